@@ -183,10 +183,10 @@ done
 # ---- The report --------------------------------------------------------------------------------------
 echo
 "$bin/account" "$scratch/counter" "$killed_at" "$scratch"/journal.? || good=false
-# Finds the first line like "2026-01-31 12:00:00.000 n2: leads in term 3" after the kill.
+# Finds the first line like "2026-01-31T12:00:00.000+01:00 info n2: leads in term 3" after the kill.
 led_ms= next=
-while read -r day time id _; do
-  ms=$(date -d "$day $time" +%s%3N)
+while read -r time _ id _; do
+  ms=$(date -d "$time" +%s%3N)
   if [ "$ms" -ge "$killed_ms" ]; then led_ms=$ms next=${id%:}; break; fi
 done < <(cat "$scratch"/n?.log | grep ' leads in term ' | sort)
 if [ -n "$led_ms" ]; then

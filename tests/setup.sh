@@ -27,7 +27,7 @@ tools=
 for group in "$@"; do
   case $group in
     ci) packages="$packages clang clang-format clang-tidy lld util-linux valgrind postgresql libpq-dev haproxy nginx
-      mandoc zsh fish bash-completion systemd iproute2" ;;
+      mandoc zsh fish bash-completion systemd iproute2 tzdata" ;;
     tools) tools=$(cd "$(dirname "$0")/.." && pwd)/build/tools ;;
     bench) packages="$packages redis-server etcd-server zookeeper libzookeeper-mt-dev valgrind" ;;
     *) echo "tests/setup.sh: unknown group '$group'; use ci, tools or bench" >&2; exit 64 ;;

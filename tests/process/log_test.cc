@@ -1,18 +1,23 @@
-// Tests the program's output: pipes that are not read, the rotation of the audit log, and errors in
-// opening the log or starting its thread.
+// Tests the program's output: the log's formats and levels, pipes that are not read, the rotation
+// of the audit log, and errors in opening the log or starting its thread.
 #include <fcntl.h>
 #include <signal.h>
 #include <sys/stat.h>
+#include <sys/wait.h>
 #include <unistd.h>
 
 #include <filesystem>
 #include <fstream>
 #include <memory>
 #include <string>
+#include <vector>
 
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_split.h"
+#include "absl/time/time.h"
 #include "cli/commands/audit_file.h"
+#include "cli/io/standard_error.h"
 #include "gmock/gmock.h"
 #include "tests/process/cluster.h"
 #include "tests/process/matchers.h"
@@ -22,6 +27,10 @@ namespace tenure::process {
 namespace {
 
 using ::testing::AllOf;
+using ::testing::Contains;
+using ::testing::ContainsRegex;
+using ::testing::Each;
+using ::testing::ElementsAre;
 using ::testing::HasSubstr;
 using ::testing::Not;
 
@@ -63,10 +72,10 @@ class LogTest : public ProcessTest {
 
   // Starts `tenure serve` with the additional shell words `words`, and waits until a first `tenure
   // lock` against it has exited.
-  Process StartServing(const std::string& words) {
+  Process StartServing(const std::string& words, const std::string& before = "") {
     for (int attempt = 0; attempt < 20; ++attempt) {
       endpoints_ = absl::StrCat("127.0.0.1:", FreePorts(1)[0]);
-      Process member = InShell(absl::StrCat("serve --listen=", endpoints_, " ", words));
+      Process member = InShell(absl::StrCat("serve --listen=", endpoints_, " ", words), before);
       Process client = InShell("lock first -- true");
       EXPECT_TRUE(Eventually([&] { return !member.running() || !client.running(); }));
       if (member.running()) return member;
@@ -88,8 +97,133 @@ class LogTest : public ProcessTest {
     return process.Wait(absl::Seconds(30)).status;
   }
 
+  static std::vector<std::string> LogLines(const std::string& log) {
+    return absl::StrSplit(log, '\n', absl::SkipEmpty());
+  }
+  // The level and event of each line, as in "info started". Fails the test unless all are JSON.
+  static std::vector<std::string> JsonEvents(const std::string& log) {
+    std::vector<std::string> events;
+    for (const std::string& line : LogLines(log)) {
+      const nlohmann::json object = nlohmann::json::parse(line);
+      EXPECT_EQ(object.at("member"), "n1");
+      events.push_back(object.at("level").get<std::string>() + " " +
+                       object.at("event").get<std::string>());
+    }
+    return events;
+  }
+  // Holds the lock `name`, and breaks it with `reason`.
+  void HoldAndBreak(const std::string& name, const std::string& reason) const {
+    Process holder({kProgram, "lock", name, "--", "sh", "-c", "echo held; exec cat"},
+                   {.environment = {"TENURE_ENDPOINTS=" + endpoints_}, .input_stays_open = true});
+    ASSERT_TRUE(holder.AwaitOut("held")) << holder.err();
+    const Result broken = RunTenure({"break", "lock", name, "--reason=" + reason}, endpoints_);
+    EXPECT_EQ(broken.status, 0) << broken.err;
+    holder.Wait();
+  }
+
   std::string endpoints_;
 };
+
+TEST_F(LogTest, TextLinesHaveLocalTimeWithOffsetAndNoDebugLevelByDefault) {
+  absl::TimeZone zone;
+  if (!absl::LoadTimeZone("Asia/Kolkata", &zone)) GTEST_SKIP() << "tzdata is not installed";
+  Process member = StartServing("", "TZ=Asia/Kolkata");
+  EXPECT_EQ(TerminateAndWait(member), 0);
+  const std::vector<std::string> lines = LogLines(member.err());
+  EXPECT_THAT(lines, Each(ContainsRegex("^[-0-9]{10}T[:.0-9]{12}[+]05:30 (info|warning) n1: ")));
+  EXPECT_THAT(lines, Contains(HasSubstr(" info n1: leads in term ")));
+  EXPECT_THAT(lines, Contains(HasSubstr(" warning n1: no --cluster")));
+}
+
+TEST_F(LogTest, LevelWarningLeavesOutLowerLines) {
+  Process member = StartServing("--log-format=json", "TENURE_LOG_LEVEL=Warning");
+  HoldAndBreak("a", "it hangs");
+  EXPECT_EQ(TerminateAndWait(member), 0);
+  EXPECT_THAT(JsonEvents(member.err()),
+              AllOf(Contains("warning broken"), Each(::testing::StartsWith("warning "))));
+}
+
+TEST_F(LogTest, JsonCoversDebugLinesAndTheProgramsOwnLines) {
+  std::filesystem::create_directory(Path("logs"));
+  Process member =
+      StartServing("--log-level=debug --audit-log=logs/audit", "TENURE_LOG_FORMAT=json");
+  std::filesystem::remove_all(Path("logs"));
+  Audit("alice");
+  EXPECT_EQ(TerminateAndWait(member), 0);
+  EXPECT_THAT(JsonEvents(member.err()),
+              ::testing::IsSupersetOf({"warning development", "info leader_elected",
+                                       "debug client_connected", "warning audit_not_reopened",
+                                       "error audit_unwritten", "info stopping"}));
+}
+
+TEST_F(LogTest, MemberWithoutMajorityWarnsAndNamesTheUnreachablePeer) {
+  Cluster cluster({.members = 2, .flags = {"--log-format=json"}});
+  cluster.member(1).Kill();
+  Process& left = cluster.member(0);
+  ASSERT_TRUE(left.AwaitErr(R"("event":"no_leader")")) << left.err();
+  ASSERT_TRUE(left.AwaitErr(R"("event":"peer_unreachable","peer":"n2")")) << left.err();
+  left.Kill();
+  EXPECT_THAT(JsonEvents(left.err()),
+              AllOf(Contains("warning no_leader"), Contains("warning peer_unreachable")));
+}
+
+TEST_F(LogTest, FailedStartAndFailedCheckOfSettingsAreOneJsonErrorEach) {
+  for (const char* const words :
+       {"--audit-log=none/audit", "--data=/dev/null/data", "--data=/dev/null/data --show-config"}) {
+    const Result result =
+        InShell(absl::StrCat("serve --log-format=json --log-level=error --listen=127.0.0.1:",
+                             FreePorts(1)[0], " ", words))
+            .Wait();
+    EXPECT_NE(result.status, 0);
+    EXPECT_THAT(JsonEvents(result.err), ElementsAre("error program_failed")) << words;
+  }
+}
+
+TEST_F(LogTest, UnknownLevelOrFormatIsRefusedWithTheChoices) {
+  const Result level = InShell("serve --show-config --log-level=loud").Wait();
+  EXPECT_EQ(level.status, 64);
+  EXPECT_THAT(level.err, HasSubstr("--log-level: 'loud' is none of debug, info, warning, error"));
+  EXPECT_THAT(InShell("serve --show-config", "TENURE_LOG_FORMAT=xml").Wait().err,
+              HasSubstr("TENURE_LOG_FORMAT: 'xml' is none of text, json"));
+}
+
+TEST_F(LogTest, ClientsTextForgesNoLineAndSendsNoControlCode) {
+  const std::string hostile =
+      "x\xc2\x9b"
+      "2K\xff\x1b[2K\"}\r\nforged";
+  for (const std::string format : {"text", "json"}) {
+    Process member = StartServing("--log-format=" + format);
+    HoldAndBreak(hostile, hostile);
+    EXPECT_EQ(TerminateAndWait(member), 0);
+    const std::string log = member.err();
+    EXPECT_THAT(log, AllOf(HasSubstr("forged"), Not(HasSubstr("\nforged"))));
+    EXPECT_EQ(log.find_first_of("\x9b\xff\x1b\r"), std::string::npos) << log;
+    if (format == "json") {
+      EXPECT_THAT(JsonEvents(log), Contains("warning broken"));
+    }
+  }
+}
+
+// The queue holds 1 MiB, and its thread takes at most one line while the pipe is full.
+TEST_F(LogTest, DroppedLinesAreReportedAsJsonAtEveryLevel) {
+  FullPipe pipe(Path("pipe"));
+  const pid_t child = fork();
+  if (child == 0) {
+    dup2(open(Path("pipe").c_str(), O_WRONLY), STDERR_FILENO);
+    cli::StartLog("n1", cli::LogLevel::kError, cli::LogFormat::kJson);
+    if (!cli::QueueStandardError().ok()) _exit(1);
+    for (int line = 0; line < 200; ++line) cli::WriteErrorLine(std::string(8000, '.'));
+    std::ofstream(Path("queued")) << "1\n" << std::flush;
+    pause();
+    _exit(1);
+  }
+  ASSERT_GT(child, 0);
+  AwaitNumber("queued");
+  EXPECT_TRUE(pipe.ReadUntil("\"count\":"));
+  kill(child, SIGKILL);
+  waitpid(child, nullptr, 0);
+  EXPECT_THAT(JsonEvents(pipe.text()), Contains("warning lines_dropped"));
+}
 
 TEST_F(LogTest, MemberServesAndExitsWhileItsOutputPipesAreFull) {
   const FullPipe pipe(Path("pipe"));

@@ -48,10 +48,13 @@ class Appender {
       return;
     }
     if (!PathMatchesOpenFile() && !TryReopen() && WasRemoved()) {
-      return WriteLogLine(absl::StrCat("--audit-log: the file is gone; the line was ", line));
+      return WriteLogLine(LogLevel::kError, "audit_unwritten",
+                          absl::StrCat("--audit-log: the file is gone; the line was ", line),
+                          {{"path", path_}});
     }
     if (!WriteAll(file_.get(), absl::StrCat(line, "\n"))) {
-      WriteLogLine(absl::StrCat(CannotWrite(path_), "; the line was ", line));
+      WriteLogLine(LogLevel::kError, "audit_unwritten",
+                   absl::StrCat(CannotWrite(path_), "; the line was ", line), {{"path", path_}});
     }
   }
 
@@ -77,7 +80,9 @@ class Appender {
       return true;
     }
     if (!std::exchange(open_error_logged_, true)) {
-      WriteLogLine(absl::StrCat(CannotWrite(path_), "; lines still go to the previous file"));
+      WriteLogLine(LogLevel::kWarning, "audit_not_reopened",
+                   absl::StrCat(CannotWrite(path_), "; lines still go to the previous file"),
+                   {{"path", path_}});
     }
     return false;
   }
@@ -108,8 +113,10 @@ absl::StatusOr<std::unique_ptr<AuditFile>> AuditFile::Open(const std::string& pa
            [appender, member](std::uint64_t lines) {
              const absl::Time now = absl::Now();  // wall-clock: audit lines show the time of day
              appender->Write(DroppedLinesJson(now, member, lines));
-             WriteLogLine(absl::StrCat("--audit-log: dropped ", lines,
-                                       " lines, because writing to the file was too slow"));
+             WriteLogLine(LogLevel::kError, "audit_dropped",
+                          absl::StrCat("--audit-log: dropped ", lines,
+                                       " lines, because writing to the file was too slow"),
+                          {{"count", absl::StrCat(lines)}});
            },
        .bytes_max = std::size_t{4} << 20,
        .flush_timeout = absl::Seconds(5)});
@@ -121,8 +128,10 @@ AuditFile::AuditFile(std::unique_ptr<LineQueue> queue) : queue_(std::move(queue)
 
 AuditFile::~AuditFile() {
   if (const std::uint64_t lines = queue_->Flush()) {
-    WriteLogLine(absl::StrCat("--audit-log: dropped the last ", lines,
-                              " lines, because writing to the file was too slow"));
+    WriteLogLine(LogLevel::kError, "audit_dropped",
+                 absl::StrCat("--audit-log: dropped the last ", lines,
+                              " lines, because writing to the file was too slow"),
+                 {{"count", absl::StrCat(lines)}});
   }
 }
 

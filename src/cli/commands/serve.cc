@@ -90,15 +90,15 @@ void LeaveAndStop(Member& member, int signal, absl::Duration limit, Signals& sig
   if (!leaving.ok()) {
     // No thread could be started, so the member leaves on this thread. A second signal cannot
     // interrupt that.
-    WriteLogLine(absl::StrCat(member.id().name, ": ", leaving.status().message()));
+    WriteLogLine(LogLevel::kWarning, "leave_trouble", leaving.status().message());
     leave();
   }
   AwaitEnd(signals, outputs, stopped.descriptor(), left.descriptor());
   const std::optional<absl::Status> status = left.Pop(0);
   if (!status.has_value()) {
-    WriteLogLine(absl::StrCat(member.id().name, ": stops waiting for the other members"));
+    WriteLogLine(LogLevel::kWarning, "leave_trouble", "stops waiting for the other members");
   } else if (!status->ok()) {
-    WriteLogLine(absl::StrCat(member.id().name, ": ", status->message()));
+    WriteLogLine(LogLevel::kWarning, "leave_trouble", status->message());
   }
   member.Stop();
   if (leaving.ok()) leaving->join();
@@ -112,7 +112,7 @@ std::optional<int> ServeOnce(const ServeFlags& flags, Signals& signals, Outputs&
   const std::string id = options.id;
   const std::string data = options.data;
   const absl::Duration election_timeout_max = options.election_timeout_max;
-  options.log = WriteLogLine;  // adds the time; the member's lines already have its name
+  options.log_record = WriteLogRecord;
   options.on_stopped = stopped.callback();
   if (AuditFile* const audit = outputs.audit.get()) {
     options.audit = [audit](absl::string_view line) { audit->Append(line); };
@@ -120,15 +120,16 @@ std::optional<int> ServeOnce(const ServeFlags& flags, Signals& signals, Outputs&
   absl::StatusOr<std::unique_ptr<Member>> member =
       StartMember(std::move(options), serve.replica.transport);
   if (!member.ok()) {
-    Complain("serve", member.status().message());
+    WriteErrorLine(member.status().message());
     const bool usage = ExitStatusFor(member.status()) == kExitUsage;
     return usage ? kExitUsage : ExitStatusOfMember(member.status(), serve.final_status);
   }
   if (flags.development) {
     const std::string where = data.empty() ? "in memory" : "on disk in " + data;
-    WriteErrorLine(absl::StrCat("tenure: no --cluster: one member, ", where,
-                                ", for development; --new is implied: the first start assumes that "
-                                "no process still holds an earlier lock"));
+    WriteLogLine(LogLevel::kWarning, "development",
+                 absl::StrCat("no --cluster: one member, ", where,
+                              ", for development; --new is implied: the first start assumes that "
+                              "no process still holds an earlier lock"));
   }
   // Delays the "serves on" line, because the member may have been removed while it was down. It
   // learns that from the first peer that it reaches. No member votes so soon after its start, so
@@ -139,7 +140,8 @@ std::optional<int> ServeOnce(const ServeFlags& flags, Signals& signals, Outputs&
   }
 
   if (const int signal = AwaitEnd(signals, outputs, stopped.descriptor())) {
-    WriteLogLine(absl::StrCat(id, ": stops: ", signal == SIGTERM ? "SIGTERM" : "SIGINT"));
+    const char* const name = signal == SIGTERM ? "SIGTERM" : "SIGINT";
+    WriteLogLine(LogLevel::kInfo, "stopping", absl::StrCat("stops: ", name), {{"signal", name}});
     LeaveAndStop(**member, signal, serve.leave_timeout, signals, outputs, stopped);
     return kExitOk;
   }
@@ -147,13 +149,18 @@ std::optional<int> ServeOnce(const ServeFlags& flags, Signals& signals, Outputs&
   // kAborted asks for a restart within this process: the cluster was still empty, or this member's
   // data was too old and was deleted.
   if (absl::IsAborted(why)) return std::nullopt;
-  Complain("serve", absl::StrCat(id, " has stopped: ", why.message()));
+  WriteErrorLine(absl::StrCat("has stopped: ", why.message()));
   return ExitStatusOfMember(why, serve.final_status);
 }
 
 }  // namespace
 
 int RunServe(const ServeFlags& flags) {
+  // A person reads the errors of --show-config, unless JSON is asked for.
+  if (const ServeOptions options = OptionsOf(flags);
+      !flags.show_config || options.log_format == LogFormat::kJson) {
+    StartLog(options.replica.member.id, options.log_level, options.log_format);
+  }
   if (flags.show_config) return RunShowConfig(flags);
   // Ignores SIGPIPE, because a member must keep running when the reader of its log pipe is gone.
   signal(SIGPIPE, SIG_IGN);
@@ -165,7 +172,7 @@ int RunServe(const ServeFlags& flags) {
   Signals signals({SIGHUP, SIGINT, SIGTERM});
   absl::StatusOr<Outputs> outputs = OpenOutputs(OptionsOf(flags));
   if (!outputs.ok()) {
-    Complain("serve", outputs.status().message());
+    WriteErrorLine(outputs.status().message());
     return ExitStatusFor(outputs.status());
   }
   ServeFlags now = flags;

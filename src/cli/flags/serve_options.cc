@@ -1,12 +1,14 @@
 #include "cli/flags/serve_options.h"
 
 #include <algorithm>
+#include <cstddef>
 #include <optional>
 #include <utility>
 
 #include "absl/status/status.h"
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
 #include "base/host_port.h"
 #include "base/require.h"
 #include "base/text.h"
@@ -18,6 +20,24 @@
 
 namespace tenure::cli {
 namespace {
+
+// `names` has the word for each enumerator, by its value.
+template <typename Enum>
+config::Field ChoiceField(Enum& choice, const char* placeholder,
+                          absl::Span<const char* const> names) {
+  const auto parse = [&choice, names](absl::string_view text) {
+    for (std::size_t i = 0; i < names.size(); ++i) {
+      if (!absl::EqualsIgnoreCase(text, names[i])) continue;
+      choice = static_cast<Enum>(i);
+      return absl::OkStatus();
+    }
+    return absl::InvalidArgumentError(
+        absl::StrCat("'", Shown(text), "' is none of ", absl::StrJoin(names, ", ")));
+  };
+  return {.placeholder = placeholder, .parse = parse, .print = [&choice, names] {
+            return names[static_cast<std::size_t>(choice)];
+          }};
+}
 
 // std::map::merge keeps the values that are there, so the earlier source wins.
 absl::Status AddLowerSources(absl::Span<const config::Setting> settings, config::Values& values) {
@@ -69,7 +89,11 @@ std::vector<config::Setting> ServeSettings(ServeOptions& options) {
   const auto grouped = [](const config::Setting& setting) { return !setting.group.empty(); };
   settings.insert(
       std::ranges::find_if(settings, grouped),
-      {{"leave-timeout", config::DurationField(options.leave_timeout),
+      {{"log-level", ChoiceField(options.log_level, "LEVEL", kLogLevelNames),
+        "The lowest level that is logged: debug, info, warning or error"},
+       {"log-format", ChoiceField(options.log_format, "FORMAT", kLogFormatNames),
+        "The format of the log on standard error: text, or json for one object a line"},
+       {"leave-timeout", config::DurationField(options.leave_timeout),
         "In memory: how long to wait at most, after SIGTERM, until the other members have all of "
         "this member's data"},
        {"final-status", config::NumberField(options.final_status, "STATUS", 1, 255),

@@ -1,4 +1,4 @@
-// The settings of `tenure serve`: those of every member, and three of the program.
+// The settings of `tenure serve`: those of every member, and those of the program.
 #ifndef CLI_FLAGS_SERVE_OPTIONS_H_
 #define CLI_FLAGS_SERVE_OPTIONS_H_
 
@@ -9,6 +9,7 @@
 #include "absl/time/time.h"
 #include "cli/flags/exit_status.h"
 #include "cli/flags/flags.h"
+#include "cli/flags/log_choices.h"
 #include "config/setting.h"
 #include "tenure/replica.h"
 
@@ -16,6 +17,8 @@ namespace tenure::cli {
 
 struct ServeOptions {
   ReplicaOptions replica;  // `tenure serve` uses only `member` and `transport`
+  LogLevel log_level = LogLevel::kInfo;
+  LogFormat log_format = LogFormat::kText;
   absl::Duration leave_timeout = absl::Seconds(20);
   // The exit status if the member stops for a reason that a restart cannot fix, such as damaged
   // data or its removal from the cluster.

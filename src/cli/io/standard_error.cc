@@ -10,6 +10,7 @@
 #include "absl/status/statusor.h"
 #include "absl/strings/str_cat.h"
 #include "absl/time/clock.h"
+#include "base/assertion_writer.h"
 #include "base/require.h"
 #include "cli/io/line_queue.h"
 
@@ -21,31 +22,76 @@ LineQueue* error_queue = nullptr;
 
 void WriteErrorNow(absl::string_view line) { WriteAll(STDERR_FILENO, absl::StrCat(line, "\n")); }
 
-std::string WithLocalTime(absl::string_view line) {
+void WriteOrQueue(std::string line) {
+  if (error_queue == nullptr) return WriteErrorNow(line);
+  error_queue->Add(std::move(line));
+}
+
+struct LogSettings {
+  bool started = false;
+  std::string member = "tenure";
+  LogLevel level_min = LogLevel::kInfo;
+  LogFormat format = LogFormat::kText;
+  absl::TimeZone zone = absl::LocalTimeZone();  // reads a file, which the Loop must not do
+};
+
+// Never destroyed, like the queue.
+LogSettings& TheLog() {
+  static LogSettings* const settings = new LogSettings();
+  return *settings;
+}
+
+LogRecord OwnRecord(LogLevel level, const char* event, absl::string_view message,
+                    std::vector<LogRecord::Field> fields = {}) {
+  fields.insert(fields.begin(), LogRecord::Field{"event", event});
+  return {level, TheLog().member, std::string(message), std::move(fields)};
+}
+
+std::string LineOfNow(const LogRecord& record) {
   const absl::Time now = absl::Now();  // wall-clock: for the people who read the log
-  return absl::StrCat(absl::FormatTime("%Y-%m-%d %H:%M:%E3S ", now, absl::LocalTimeZone()), line);
+  return FormatLogLine(TheLog().format, now, TheLog().zone, record);
+}
+
+// Ignores the lowest level, because the dropped lines may have been errors.
+void ReportDroppedLines(std::uint64_t lines) {
+  WriteErrorNow(LineOfNow(OwnRecord(
+      LogLevel::kWarning, "lines_dropped",
+      absl::StrCat("dropped ", lines, " lines here, because standard error was not read in time"),
+      {{"count", absl::StrCat(lines)}})));
 }
 
 }  // namespace
 
+void StartLog(std::string member, LogLevel level_min, LogFormat format) {
+  Require(error_queue == nullptr, "StartLog must be called before QueueStandardError");
+  TheLog() = {
+      .started = true, .member = std::move(member), .level_min = level_min, .format = format};
+  SetAssertionWriter([](const char* message) {
+    WriteErrorNow(LineOfNow(OwnRecord(LogLevel::kError, "assertion_failed", message)));
+  });
+}
+
 absl::Status QueueStandardError() {
   Require(error_queue == nullptr, "QueueStandardError must be called only once");
   absl::StatusOr<std::unique_ptr<LineQueue>> queue = LineQueue::Start(
-      {.name = "standard error", .write = WriteErrorNow, .on_dropped = [](std::uint64_t lines) {
-         WriteErrorNow(WithLocalTime(
-             absl::StrCat("tenure: dropped ", lines,
-                          " lines here, because standard error was not read in time")));
-       }});
+      {.name = "standard error", .write = WriteErrorNow, .on_dropped = ReportDroppedLines});
   if (queue.ok()) error_queue = queue->release();
   return queue.status();
 }
 
 void WriteErrorLine(absl::string_view line) {
-  if (error_queue == nullptr) return WriteErrorNow(line);
-  error_queue->Add(std::string(line));
+  if (TheLog().started) return WriteLogLine(LogLevel::kError, "program_failed", line);
+  WriteOrQueue(std::string(line));
 }
 
-void WriteLogLine(absl::string_view line) { WriteErrorLine(WithLocalTime(line)); }
+void WriteLogRecord(const LogRecord& record) {
+  if (record.level >= TheLog().level_min) WriteOrQueue(LineOfNow(record));
+}
+
+void WriteLogLine(LogLevel level, const char* event, absl::string_view message,
+                  std::vector<LogRecord::Field> fields) {
+  WriteLogRecord(OwnRecord(level, event, message, std::move(fields)));
+}
 
 void FlushStandardError() {
   if (error_queue != nullptr) error_queue->Flush();
