@@ -23,3 +23,12 @@ tenure_test(member_test
   TIMEOUT 120 SHARDS 4
   SLOW Member/SoakTest.* SoakDeterminism.* MoreSeeds/* Bootstrap.RandomFaultsNeverGiveTwoViableClustersAndOneAlwaysForms
     AbandonedSnapshotTest.MemberWithAPartialSnapshotLaterLeadsAndLetsOthersCatchUp)
+
+tenure_test(log_sinks_test SOURCES log_sinks_test.cc cluster.cc
+  DEPS tenure_member tenure_machine tenure_storage tenure_testing SHARDS 1 APART)
+# Writes the class that docs/logs.md shows into a header.
+set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/docs/logs.md)
+file(READ ${PROJECT_SOURCE_DIR}/docs/logs.md logs_page)
+string(REGEX MATCH "class Problems [^`]*" problems "${logs_page}")
+file(CONFIGURE OUTPUT problems_of_the_page.h CONTENT "@problems@" @ONLY)
+target_include_directories(log_sinks_test PRIVATE ${CMAKE_CURRENT_BINARY_DIR})
