@@ -19,6 +19,9 @@ target_link_libraries(tenure_cli
 tenure_test_code(tenure_cli)
 
 target_sources(tenure_cli PRIVATE io/log_format.cc)
+add_subdirectory(page)
+target_link_libraries(tenure_cli PUBLIC tenure_page)
+
 target_sources(tenure_cli PRIVATE flags/completion.cc flags/help_subcommands.cc flags/help_topic.cc flags/man_page.cc)
 # `tenure completion` prints the same scripts that are installed.
 set(scripts ${PROJECT_SOURCE_DIR}/src/packaging/completions)

@@ -1,0 +1,14 @@
+# The status page. The program contains the files of web/ as strings.
+add_library(tenure_page STATIC page_json.cc status_page.cc)
+set_target_properties(tenure_page PROPERTIES CXX_EXTENSIONS OFF)
+target_link_libraries(tenure_page PRIVATE tenure_build_flags PUBLIC tenure_base absl::any_invocable absl::statusor)
+tenure_test_code(tenure_page)
+
+set(web_files)
+foreach(name IN ITEMS index.html)
+  set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS web/${name})
+  file(READ web/${name} content)
+  string(APPEND web_files "{\"${name}\", R\"web_file(${content})web_file\"},\n")
+endforeach()
+file(CONFIGURE OUTPUT generated/web_files.inc CONTENT @web_files@ @ONLY)
+target_include_directories(tenure_page PRIVATE ${CMAKE_CURRENT_BINARY_DIR}/generated)
