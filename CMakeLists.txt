@@ -77,11 +77,14 @@ if((TENURE_BUILD_GRPC OR TENURE_BUILD_TESTS) AND NOT TARGET protobuf::libprotobu
 endif()
 # Without SQLite, members keep their state in memory.
 tenure_optional_part(TENURE_BUILD_SQLITE "Build the storage on disk" SQLite::SQLite3 SQLite3)
+# Without prometheus-cpp, metrics need a MetricSink of the user's own.
+tenure_optional_part(TENURE_BUILD_PROMETHEUS "Build the sink for Prometheus' metrics"
+  prometheus-cpp::core prometheus-cpp CONFIG)
 
 # An installed Tenure finds its dependencies as packages. So installing is off if this build compiles one of them.
 set(tenure_install_default ON)
 foreach(target IN ITEMS absl::status protobuf::libprotobuf OpenSSL::Crypto gRPC::grpc++ nghttp2::nghttp2
-  SQLite::SQLite3)
+  SQLite::SQLite3 prometheus-cpp::core)
   if(TARGET ${target})
     get_target_property(imported ${target} IMPORTED)
     if(NOT imported)
@@ -124,7 +127,7 @@ endif()
 include(src/cmake/tenure.cmake)
 
 # The layers, from the bottom up: see docs/architecture.md.
-foreach(layer IN ITEMS base machine raft loop storage transport member client backends config all testing)
+foreach(layer IN ITEMS base machine raft loop storage transport member client backends config all metrics testing)
   add_subdirectory(src/${layer})
 endforeach()
 tenure_parts()

@@ -43,7 +43,10 @@ tenure_program(tenure
   DEPS tenure_cli tenure::all gRPC::grpc++ OpenSSL::Crypto
   INSTALL)
 tenure_test_code(tenure_program)
-foreach(part IN ITEMS HTTP2 SQLITE)
+if(TENURE_BUILD_PROMETHEUS)
+  target_link_libraries(tenure_program PRIVATE tenure::prometheus)
+endif()
+foreach(part IN ITEMS HTTP2 SQLITE PROMETHEUS)
   if(TENURE_BUILD_${part})
     target_compile_definitions(tenure_program PRIVATE TENURE_WITH_${part}=1)
   endif()

@@ -2,8 +2,8 @@
 #
 #   tenure_layer(<name> [SOURCES ...] [DEPS ...] [PART <part>])
 #       One layer of the library, as target tenure_<name>. DEPS are other layers and outside libraries.
-#       PART names the installed library that contains the layer: tenure (default), net, http2, grpc, sqlite, testing
-#       or all. The layer is skipped if its part is not built.
+#       PART names the installed library that contains the layer: tenure (default), net, http2, grpc, sqlite,
+#       prometheus, testing or all. The layer is skipped if its part is not built.
 #   tenure_program(<name> [SOURCES ...] [DEPS ...] [INSTALL])
 #       An executable, bin/<name> in the build tree, as target <name>_program.
 #   tenure_test(<name> [SOURCES ...] [DEPS ...] [LABEL <label>] [TIMEOUT <seconds>] [RUN_SERIAL] [OPTIMISED]
@@ -26,7 +26,7 @@
 
 include(CMakePackageConfigHelpers)
 
-set(TENURE_PARTS tenure net http2 grpc sqlite all testing)
+set(TENURE_PARTS tenure net http2 grpc sqlite prometheus all testing)
 
 # Sets <result> to whether this configuration builds the part.
 function(_tenure_part_built part result)
@@ -36,6 +36,8 @@ function(_tenure_part_built part result)
   elseif(part STREQUAL "http2" AND NOT TENURE_BUILD_HTTP2)
     set(${result} FALSE PARENT_SCOPE)
   elseif(part STREQUAL "sqlite" AND NOT TENURE_BUILD_SQLITE)
+    set(${result} FALSE PARENT_SCOPE)
+  elseif(part STREQUAL "prometheus" AND NOT TENURE_BUILD_PROMETHEUS)
     set(${result} FALSE PARENT_SCOPE)
   endif()
 endfunction()
@@ -214,7 +216,7 @@ function(_tenure_part part)
     add_library(${file} ALIAS ${target})
   endif()
 
-  # External libraries that public headers use (Abseil) are linked PUBLIC, the others PRIVATE.
+  # External libraries that public headers use (Abseil, prometheus-cpp) are linked PUBLIC, the others PRIVATE.
   set(requires)
   foreach(below IN LISTS PART_ON)
     if(TARGET tenure_part_${below})
@@ -230,6 +232,9 @@ function(_tenure_part part)
     if(library MATCHES "^absl::(.*)$")
       target_link_libraries(${target} ${scope} ${library})
       list(APPEND requires absl_${CMAKE_MATCH_1})
+    elseif(library STREQUAL "prometheus-cpp::core")
+      target_link_libraries(${target} ${scope} ${library})
+      list(APPEND requires prometheus-cpp-core)
     else()
       if(scope STREQUAL "PUBLIC")
         target_link_libraries(${target} PRIVATE ${library})
@@ -304,6 +309,7 @@ function(tenure_parts)
   _tenure_part(http2 ON net tenure DESCRIPTION "Tenure's transport and remote backend on nghttp2")
   _tenure_part(grpc ON http2 net tenure DESCRIPTION "Tenure's gRPC transport and remote backend")
   _tenure_part(sqlite ON tenure DESCRIPTION "Tenure's durable storage on SQLite")
+  _tenure_part(prometheus ON tenure DESCRIPTION "Tenure's metrics in a registry of prometheus-cpp")
   _tenure_part(all ON grpc http2 sqlite tenure DESCRIPTION "All parts of Tenure that were built")
   _tenure_part(testing ON tenure DESCRIPTION "A simulated Tenure cluster for tests")
 
@@ -313,7 +319,7 @@ function(tenure_parts)
 
   # The headers of an optional part are installed only if the part is built.
   set(exclude)
-  foreach(part IN ITEMS grpc http2 sqlite testing)
+  foreach(part IN ITEMS grpc http2 sqlite prometheus testing)
     if(NOT TARGET tenure_part_${part})
       list(APPEND exclude PATTERN "tenure/${part}" EXCLUDE)
     endif()

@@ -48,7 +48,7 @@ ban_include() {  # why, extended regex of the included path's beginning, [excuse
 }
 
 # ---- Includes between layers ----------------------------------------------------------------------
-all_dirs="machine raft loop storage transport member client backends config all cli testing"
+all_dirs="machine raft loop storage transport member client backends config all metrics cli testing"
 only() {  # layer, then the other directories of src/ that it may include
   local layer=$1 dir others=
   shift
@@ -69,6 +69,7 @@ only client
 only backends machine raft loop storage transport member client
 only testing machine raft loop storage transport member client backends
 only config machine
+only metrics
 only all machine raft loop storage transport member client backends config
 
 # Within a layer, a folder includes only the folders that are listed after it.
@@ -89,7 +90,7 @@ files src/transport/http2 src/transport/streams src/transport/tls src/transport/
   ban_include "tenure::http2 needs no gRPC, and reaches the rest of Tenure through public headers" \
     "grpc|tenure/(grpc|internal)/|codec/|transport/fields|(backends|client|machine|member|raft)/"
 
-optional='tenure/(grpc|http2|sqlite|testing)/'
+optional='tenure/(grpc|http2|sqlite|prometheus|testing)/|prometheus/'
 handles='tenure/(tenure|coordinator|session|mutex|semaphore|election|idempotency|local|member)\.h'
 seams='tenure/(backend|loop|transport|storage)\.h'
 files src/raft src/machine | ban_include "raft and machine use only types and Abseil" \
@@ -102,7 +103,7 @@ files src/member src/loop |
 files include/tenure | grep -v '^include/tenure/grpc/' |
   ban_include "a public header must not include gRPC or protobuf" "grpc|google/protobuf|tenure/v1/"
 files include/tenure/grpc | ban_include "the schema is internal" "tenure/v1/"
-files include/tenure | grep -vE '^include/tenure/(grpc|http2|sqlite|testing)/' |
+files include/tenure | grep -vE '^include/tenure/(grpc|http2|sqlite|prometheus|testing)/' |
   ban_include "a core header must not include an optional part" "$optional"
 # shellcheck disable=SC2086
 files include/tenure | ban_include "a public header may include only installed headers" \

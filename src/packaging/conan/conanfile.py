@@ -25,6 +25,7 @@ class TenureRecipe(ConanFile):
         "with_grpc": [True, False],
         "with_http2": [True, False],
         "with_sqlite": [True, False],
+        "with_prometheus": [True, False],
         "with_program": [True, False],
     }
     default_options = {
@@ -32,6 +33,7 @@ class TenureRecipe(ConanFile):
         "with_grpc": True,
         "with_http2": True,
         "with_sqlite": True,
+        "with_prometheus": False,
         "with_program": False,
     }
 
@@ -68,6 +70,8 @@ class TenureRecipe(ConanFile):
             public("libnghttp2/[>=1.52 <2]")
         if self.options.with_sqlite:
             public("sqlite3/[>=3.40 <4]")
+        if self.options.with_prometheus:
+            public("prometheus-cpp/[>=1.0.1 <2]")
         if self.options.with_program:
             self.requires("cli11/[>=2.1 <3]", visible=False)
             self.requires("nlohmann_json/[>=3.11 <4]", visible=False)
@@ -86,6 +90,7 @@ class TenureRecipe(ConanFile):
             "TENURE_BUILD_GRPC": bool(self.options.with_grpc),
             "TENURE_BUILD_HTTP2": bool(self.options.with_http2),
             "TENURE_BUILD_SQLITE": bool(self.options.with_sqlite),
+            "TENURE_BUILD_PROMETHEUS": bool(self.options.with_prometheus),
             "TENURE_BUILD_PROGRAM": bool(self.options.with_program),
             "TENURE_BUILD_TESTS": False,
             "TENURE_BUILD_BENCH": False,
@@ -125,6 +130,8 @@ class TenureRecipe(ConanFile):
         if sqlite:
             parts["sqlite"] = ["tenure", "sqlite3::sqlite3"]
         parts["all"] = list(parts)
+        if self.options.with_prometheus:
+            parts["prometheus"] = ["tenure", "prometheus-cpp::prometheus-cpp"]
         parts["testing"] = ["tenure"]
         for part, requires in parts.items():
             library = "tenure" if part == "tenure" else f"tenure_{part}"

@@ -10,6 +10,7 @@ grpc/1.51.1
 libnghttp2/1.52.0
 nlohmann_json/3.11.2
 openssl/3.0
+prometheus-cpp/1.0.1
 protobuf/3.21.12
 sqlite3/3.40.1
 

@@ -1,0 +1,3 @@
+# The MetricSink for prometheus-cpp.
+tenure_layer(metrics_prometheus PART prometheus SOURCES prometheus_sink.cc
+  DEPS absl::span prometheus-cpp::core Threads::Threads)
