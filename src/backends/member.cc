@@ -202,6 +202,7 @@ class MemberImpl final : public Member {
 
   absl::Status Leave(absl::Duration limit) override {
     if (absl::Status refusal = CheckMayBlock(); !refusal.ok()) return refusal;
+    NoteStopping();
     if (StatusNow().cluster.empty()) return absl::OkStatus();
     if (storage_->durable()) {
       absl::Status paused = Pause(limit);
@@ -229,6 +230,7 @@ class MemberImpl final : public Member {
 
   absl::Status Shutdown(DurationArg limit, absl::FunctionRef<void()> finish) override {
     if (absl::Status refusal = CheckMayBlock(); !refusal.ok()) return refusal;
+    NoteStopping();
     shared_->sessions->EndWaits();
     finish();
     const Instant start = loop().Now();
@@ -294,6 +296,12 @@ class MemberImpl final : public Member {
   void Warn(absl::string_view line, const std::vector<LogRecord::Field>& fields) {
     RunOnLoop(loop(), [&] {
       if (shared_->node != nullptr) shared_->node->Log(LogRecord::Level::kWarning, line, fields);
+    });
+  }
+
+  void NoteStopping() {
+    loop().Post([shared = shared_] {
+      if (shared->node != nullptr) shared->node->NoteStopping();
     });
   }
 

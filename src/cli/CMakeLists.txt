@@ -21,6 +21,7 @@ tenure_test_code(tenure_cli)
 target_sources(tenure_cli PRIVATE io/log_format.cc)
 add_subdirectory(page)
 target_link_libraries(tenure_cli PUBLIC tenure_page)
+add_subdirectory(http)
 
 target_sources(tenure_cli PRIVATE flags/completion.cc flags/help_subcommands.cc flags/help_topic.cc flags/man_page.cc)
 # `tenure completion` prints the same scripts that are installed.
@@ -36,11 +37,11 @@ if(NOT TARGET tenure_part_all)
   return()
 endif()
 tenure_program(tenure
-  SOURCES commands/show_config.cc
+  SOURCES commands/show_config.cc commands/monitoring.cc
     commands/break.cc commands/connection.cc commands/elect.cc commands/inspect.cc commands/leased_run.cc
     commands/lock.cc main.cc commands/member.cc commands/once.cc commands/quota.cc commands/serve.cc commands/status.cc
     commands/history.cc commands/watch.cc commands/limit.cc commands/init.cc
-  DEPS tenure_cli tenure::all gRPC::grpc++ OpenSSL::Crypto
+  DEPS tenure_cli tenure_http tenure::all gRPC::grpc++ OpenSSL::Crypto
   INSTALL)
 tenure_test_code(tenure_program)
 if(TENURE_BUILD_PROMETHEUS)

@@ -99,6 +99,8 @@ class Node {
   // stopped. A follower asks the leader whether a member may be stopped. `done` runs on the Loop,
   // within one election timeout or when the node stops.
   virtual void AskStatus(StatusCallback done) = 0;
+  // From now on, AskStatus reports that this member is not ready. On the Loop only.
+  virtual void NoteStopping() = 0;
 
   // See Member::ReadLocally. On the Loop only.
   virtual absl::StatusOr<Reply> ReadLocally(const Operation& read,

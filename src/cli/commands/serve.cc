@@ -9,12 +9,14 @@
 #include <thread>
 #include <utility>
 
+#include "absl/cleanup/cleanup.h"
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "absl/strings/str_cat.h"
 #include "cli/commands/audit_file.h"
 #include "cli/commands/commands.h"
 #include "cli/commands/connection.h"
+#include "cli/commands/monitoring.h"
 #include "cli/flags/exit_status.h"
 #include "cli/flags/serve_options.h"
 #include "cli/io/line_queue.h"
@@ -105,7 +107,9 @@ void LeaveAndStop(Member& member, int signal, absl::Duration limit, Signals& sig
 }
 
 // Runs the member until it stops. Returns the exit status, or nothing if the member should restart.
-std::optional<int> ServeOnce(const ServeFlags& flags, Signals& signals, Outputs& outputs) {
+std::optional<int> ServeOnce(const ServeFlags& flags, Signals& signals, Outputs& outputs,
+                             const Monitoring& monitoring) {
+  Health& health = *monitoring.health;
   Outcome<absl::Status> stopped;
   ServeOptions serve = OptionsOf(flags);
   MemberOptions& options = serve.replica.member;
@@ -117,6 +121,7 @@ std::optional<int> ServeOnce(const ServeFlags& flags, Signals& signals, Outputs&
   if (AuditFile* const audit = outputs.audit.get()) {
     options.audit = [audit](absl::string_view line) { audit->Append(line); };
   }
+  if (monitoring.http != nullptr) options.metrics = monitoring.http->metrics();
   absl::StatusOr<std::unique_ptr<Member>> member =
       StartMember(std::move(options), serve.replica.transport);
   if (!member.ok()) {
@@ -124,6 +129,8 @@ std::optional<int> ServeOnce(const ServeFlags& flags, Signals& signals, Outputs&
     const bool usage = ExitStatusFor(member.status()) == kExitUsage;
     return usage ? kExitUsage : ExitStatusOfMember(member.status(), serve.final_status);
   }
+  health.SetMember(member->get());
+  const absl::Cleanup forget_member = [&health] { health.SetMember(nullptr); };
   if (flags.development) {
     const std::string where = data.empty() ? "in memory" : "on disk in " + data;
     WriteLogLine(LogLevel::kWarning, "development",
@@ -136,16 +143,19 @@ std::optional<int> ServeOnce(const ServeFlags& flags, Signals& signals, Outputs&
   // the wait costs nothing.
   if (!data.empty() && !flags.development) stopped.Await(election_timeout_max);
   if (!stopped.ready()) {
+    health.SetPhase(Phase::kRunning);
     outputs.standard->Add(absl::StrCat("tenure: ", id, " serves on ", (*member)->address()));
   }
 
   if (const int signal = AwaitEnd(signals, outputs, stopped.descriptor())) {
+    health.SetPhase(Phase::kStopping);
     const char* const name = signal == SIGTERM ? "SIGTERM" : "SIGINT";
     WriteLogLine(LogLevel::kInfo, "stopping", absl::StrCat("stops: ", name), {{"signal", name}});
     LeaveAndStop(**member, signal, serve.leave_timeout, signals, outputs, stopped);
     return kExitOk;
   }
   const absl::Status why = *stopped.Pop(0);
+  health.SetPhase(absl::IsAborted(why) ? Phase::kStarting : Phase::kFailed);
   // kAborted asks for a restart within this process: the cluster was still empty, or this member's
   // data was too old and was deleted.
   if (absl::IsAborted(why)) return std::nullopt;
@@ -175,9 +185,20 @@ int RunServe(const ServeFlags& flags) {
     WriteErrorLine(outputs.status().message());
     return ExitStatusFor(outputs.status());
   }
+  const ServeOptions first = OptionsOf(flags);
+  const absl::StatusOr<Monitoring> monitoring = Monitoring::Start(first);
+  if (!monitoring.ok()) {
+    WriteErrorLine(monitoring.status().message());
+    return ExitStatusFor(monitoring.status());
+  }
+  if (monitoring->http != nullptr) {
+    outputs->standard->Add(absl::StrCat("tenure: ", first.replica.member.id, " serves HTTP on ",
+                                        monitoring->http->url()));
+  }
   ServeFlags now = flags;
   while (true) {
-    if (const std::optional<int> status = ServeOnce(now, signals, *outputs)) return *status;
+    if (const std::optional<int> status = ServeOnce(now, signals, *outputs, *monitoring))
+      return *status;
     // A member on disk restarts without --new. Its data was just deleted, but clients may still
     // hold locks that were granted before.
     if (now.values.contains("data")) now.values.erase("new");

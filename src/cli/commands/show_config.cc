@@ -17,6 +17,7 @@
 #include "cli/commands/connection.h"
 #include "cli/flags/exit_status.h"
 #include "cli/flags/serve_options.h"
+#include "cli/http/http_service.h"
 #include "cli/io/print.h"
 #include "config/config_file.h"
 #include "member/access/permissions.h"
@@ -82,6 +83,7 @@ absl::Status CheckAsAtStart(const ServeOptions& options) {
 #endif
   absl::Status first = ValidateMemberOptions(member);
   first.Update(CheckRuleFile(member));
+  if (!options.http.empty()) first.Update(HttpService::Check(options.http, member));
   first.Update(CheckCertificates(member));
   first.Update(CheckWritable("audit-log", options.audit_log, /*directory=*/false));
   first.Update(CheckWritable("data", member.data, /*directory=*/true));

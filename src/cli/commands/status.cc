@@ -163,25 +163,13 @@ const char* MayStopOneText(const ClusterStatus& status) {
   return status.may_stop_one ? "One member may be stopped.\n" : "No member may be stopped now.\n";
 }
 
-// Whether the cluster runs without the member that gave `status`.
-bool IsOutside(const ClusterStatus& status, absl::Duration timeout) {
-  std::vector<std::string> others;
-  for (const MemberStatus& member : status.members) {
-    if (member.role == "removed") return true;
-    if (member.id != status.answered_by) others.push_back(member.address);
-  }
-  return status.leader.empty() && !others.empty() &&
-         RunsWithout(AskStatus(absl::StrJoin(others, ","), timeout), status.answered_by.name);
-}
-
 // The exit status for --ready, --probe and --may-stop-one.
 int ProbeExitStatus(const StatusFlags& flags, const ClusterStatus& status) {
   // A member may also be stopped while the cluster grants nothing.
   const bool needs_grants = flags.ready || flags.probe || status.leader.empty();
   if (const std::string why = WhyNotReady(status); needs_grants && !why.empty()) {
     const bool lenient = !flags.ready && !flags.may_stop_one;
-    const bool outside = lenient && !status.waits_for_start &&
-                         IsOutside(status, std::min(flags.timeout, kOtherAnswersTimeout));
+    const bool outside = lenient && !status.waits_for_start && IsOutside(status, flags.timeout);
     Complain("status", absl::StrCat(status.answered_by.name,
                                     " is not ready: ", outside ? WhyOutside(status) : why));
     return outside || (lenient && status.waits_for_start) ? kExitOk : kExitUnavailable;
@@ -266,6 +254,17 @@ absl::StatusOr<ClusterStatus> AskStatus(const std::string& endpoints, absl::Dura
     status->data_format = 1;
   }
   return status;
+}
+
+bool IsOutside(const ClusterStatus& status, absl::Duration timeout) {
+  std::vector<std::string> others;
+  for (const MemberStatus& member : status.members) {
+    if (member.role == "removed") return true;
+    if (member.id != status.answered_by) others.push_back(member.address);
+  }
+  return status.leader.empty() && !others.empty() &&
+         RunsWithout(AskStatus(absl::StrJoin(others, ","), std::min(timeout, kOtherAnswersTimeout)),
+                     status.answered_by.name);
 }
 
 int RunStatus(const StatusFlags& flags) {

@@ -1,4 +1,4 @@
-// The parts of `tenure status` that `tenure member` uses too.
+// The parts of `tenure status` that other subcommands use too.
 #ifndef CLI_COMMANDS_STATUS_H_
 #define CLI_COMMANDS_STATUS_H_
 
@@ -17,6 +17,10 @@ std::string MemberTable(const ClusterStatus& status);
 // arrives. Otherwise prefers a member that knows a leader, and then one that kept its data. With a
 // single endpoint, returns that member's answer.
 absl::StatusOr<ClusterStatus> AskStatus(const std::string& endpoints, absl::Duration timeout);
+
+// Whether the cluster runs without the member that gave `status`. May ask the other members, for at
+// most `timeout` and at most half a second.
+bool IsOutside(const ClusterStatus& status, absl::Duration timeout = absl::InfiniteDuration());
 
 }  // namespace tenure::cli
 

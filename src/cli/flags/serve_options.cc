@@ -101,7 +101,10 @@ std::vector<config::Setting> ServeSettings(ServeOptions& options) {
         "damaged, or its program is too old"},
        {"audit-log", config::PathField(options.audit_log),
         "Append a line of JSON for each break, change of members and refusal. Rotate the file by "
-        "renaming it"}});
+        "renaming it"},
+       {"http", config::TextField(options.http, "ADDR"),
+        "Serve the status page, /metrics, /livez and /readyz on this address, such as "
+        "127.0.0.1:7480"}});
   return settings;
 }
 

@@ -24,6 +24,7 @@ struct ServeOptions {
   // data or its removal from the cluster.
   int final_status = kExitUnavailable;
   std::string audit_log;  // the audit log's path; empty: no audit log
+  std::string http;       // the address of the HTTP server; empty: none
 };
 
 // They read and write `options`, which must outlive them.

@@ -325,6 +325,17 @@ void Actor::OnLog(LogRecord::Level level, std::string line) {
   if (!closed_) Log(level, line, {{"event", "transport"}});
 }
 
+// Clients and followers ask the Reporter directly. So a leader that stops makes no follower
+// unready.
+void Actor::AskStatus(StatusCallback done) {
+  if (!stopping_) return reporter_.Ask(std::move(done));
+  reporter_.Ask([done = std::move(done)](ClusterStatus status) mutable {
+    status.not_ready = absl::StrCat(status.answered_by.name, " is stopping");
+    status.waits_for_start = false;
+    std::move(done)(std::move(status));
+  });
+}
+
 absl::StatusOr<Reply> Actor::ReadLocally(const Operation& read,
                                          const std::optional<ClientIdentity>& who) {
   if (closed_) return absl::UnavailableError("the member has stopped");

@@ -68,7 +68,8 @@ class Actor final : public Node, public TransportSink, private Host {
   void SendOnPort(PortId port, std::vector<ClientRequest> requests) override;
   void ClosePort(PortId port) override;
   ClusterStatus Status() const override { return reporter_.Status(); }
-  void AskStatus(StatusCallback done) override { reporter_.Ask(std::move(done)); }
+  void AskStatus(StatusCallback done) override;
+  void NoteStopping() override { stopping_ = true; }
   absl::StatusOr<Reply> ReadLocally(const Operation& read,
                                     const std::optional<ClientIdentity>& who) override;
   void HandOver(absl::AnyInvocable<void(absl::Status) &&> done) override;
@@ -246,6 +247,7 @@ class Actor final : public Node, public TransportSink, private Host {
   bool started_ = false;  // only Start() and Stop() use started_ and stopped_
   bool stopped_ = false;
   bool begun_ = false;
+  bool stopping_ = false;
   bool closed_ = false;
   absl::Status failed_;  // why the member stopped by itself, or OK
 

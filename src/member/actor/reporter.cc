@@ -48,7 +48,7 @@ ClusterStatus Reporter::Status() const {
           {.id = {peer.name, heard},
            .address = peer.address,
            .role = own ? "free" : "unknown",
-           .reachable = own || host_.bootstrap().Present(peer.name, loop_.Now()),
+           .reachable = own ? !host_.failed() : host_.bootstrap().Present(peer.name, loop_.Now()),
            .applied = 0});
     }
     Explain(status);

@@ -14,8 +14,8 @@
 #include "absl/strings/str_cat.h"
 #include "base/descriptor.h"
 #include "base/host_port.h"
-#include "transport/http2/tls_channel.h"
 #include "transport/net/resolver.h"
+#include "transport/tls/tls_channel.h"
 
 namespace tenure::net {
 namespace {

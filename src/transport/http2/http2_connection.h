@@ -13,7 +13,7 @@
 #include "base/descriptor.h"
 #include "transport/http2/epoll_loop.h"
 #include "transport/http2/http2_session.h"
-#include "transport/http2/tls_channel.h"
+#include "transport/tls/tls_channel.h"
 
 namespace tenure::net {
 

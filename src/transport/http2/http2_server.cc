@@ -10,8 +10,8 @@
 #include "transport/http2/epoll_loop.h"
 #include "transport/http2/http2_connection.h"
 #include "transport/http2/http2_server_stream.h"
-#include "transport/http2/tls_channel.h"
 #include "transport/streams/stream_transport.h"
+#include "transport/tls/tls_channel.h"
 
 namespace tenure::net {
 namespace {

@@ -25,6 +25,7 @@ void Http2ServerStream::OnInput() {
     Detach();
     return OnEnded();
   }
+  if (awaits_answer()) return;
   if (const std::optional<absl::Status>& end = call()->end; end.has_value()) Close(*end);
 }
 

@@ -3,7 +3,6 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <linux/tcp.h>
-#include <netdb.h>
 #include <netinet/in.h>
 #include <poll.h>
 #include <string.h>
@@ -21,7 +20,6 @@
 #include "absl/strings/str_cat.h"
 #include "base/close_on_fork.h"
 #include "base/descriptor.h"
-#include "base/host_port.h"
 #include "base/start_thread.h"
 #include "tenure/loop.h"
 #include "transport/net/first_bytes.h"
@@ -30,7 +28,6 @@
 namespace tenure::net {
 namespace {
 
-constexpr int kBacklog = 1024;
 constexpr unsigned kDeadAfterMs = 10'000;
 constexpr std::uint64_t kHurryBytes = 256 << 10;
 // How often a connection's first bytes may be peeked at before it is closed. Each peek parses all
@@ -51,102 +48,37 @@ constexpr rlim_t kLeastOwn = 16;
 // reason.
 constexpr absl::Duration kRefusedTimeout = absl::Milliseconds(100);
 
-absl::Status CannotListen(const std::string& address, int error) {
-  std::string what = strerror(error);
-  if (error == EADDRINUSE) {
-    what = "the port is taken by another process; stop it or choose another address";
-  } else if (error == EADDRNOTAVAIL) {
-    what = "this machine has no such address; bind one that it has, or 0.0.0.0";
-  } else if (error == EACCES) {
-    what = "not permitted; choose a port from 1024 up";
-  }
-  return absl::UnavailableError(absl::StrCat("cannot listen on ", address, ": ", what));
-}
-
-int BindOne(const addrinfo& info) {
-  const int fd = AboveStandardStreams(
-      socket(info.ai_family, info.ai_socktype | SOCK_CLOEXEC | SOCK_NONBLOCK, 0));
-  if (fd < 0) return -1;
-  const int on = 1;
-  // Lets a restarted member use the port at once, although old connections may linger.
-  setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &on, sizeof(on));
-  if (bind(fd, info.ai_addr, info.ai_addrlen) == 0 && listen(fd, kBacklog) == 0) return fd;
-  const int error = errno;
-  close(fd);
-  errno = error;
-  return -1;
-}
-
-int BoundPort(int fd) {
-  sockaddr_storage bound = {};
-  socklen_t size = sizeof(bound);
-  if (getsockname(fd, reinterpret_cast<sockaddr*>(&bound), &size) != 0) return 0;
-  return ntohs(bound.ss_family == AF_INET6 ? reinterpret_cast<sockaddr_in6*>(&bound)->sin6_port
-                                           : reinterpret_cast<sockaddr_in*>(&bound)->sin_port);
-}
-
 }  // namespace
 
 absl::StatusOr<std::unique_ptr<Acceptor>> Acceptor::Listen(const std::string& address,
                                                            Limits limits, OnAccepted on_accepted,
                                                            OnRefused on_refused) {
+  absl::StatusOr<ListeningSocket> listening = ListeningSocket::Open(address, "--listen");
+  if (!listening.ok()) return listening.status();
   std::unique_ptr<Acceptor> acceptor(
-      new Acceptor(limits, std::move(on_accepted), std::move(on_refused)));
-  const absl::Status bound = acceptor->Bind(address);
-  if (!bound.ok()) return bound;
+      new Acceptor(*std::move(listening), limits, std::move(on_accepted), std::move(on_refused)));
+  if (absl::Status opened = acceptor->OpenEvents(); !opened.ok()) return opened;
   return acceptor;
 }
 
-Acceptor::Acceptor(Limits limits, OnAccepted on_accepted, OnRefused on_refused)
-    : limits_(limits), on_accepted_(std::move(on_accepted)), on_refused_(std::move(on_refused)) {}
+Acceptor::Acceptor(ListeningSocket listening, Limits limits, OnAccepted on_accepted,
+                   OnRefused on_refused)
+    : limits_(limits),
+      on_accepted_(std::move(on_accepted)),
+      on_refused_(std::move(on_refused)),
+      listening_(std::move(listening)) {}
 
 Acceptor::~Acceptor() {
   Stop();
-  CloseCloseOnFork(listening_);
   if (wake_ >= 0) close(wake_);
   if (undetected_epoll_ >= 0) close(undetected_epoll_);
 }
 
-absl::Status Acceptor::Bind(const std::string& address) {
-  const HostPort parts(address);
-  if (!parts.PortNumber().has_value() || parts.LacksBrackets()) {
-    return absl::InvalidArgumentError(
-        absl::StrCat("'", address, "' is not an address to listen on; write host:port"));
-  }
-  const std::string host(parts.host);  // empty: listen on all IPv4 addresses
-  const std::string port = absl::StrCat(*parts.PortNumber());
-  addrinfo hints = {};
-  hints.ai_flags = AI_PASSIVE | AI_NUMERICSERV;
-  hints.ai_socktype = SOCK_STREAM;
-  addrinfo* found = nullptr;
-  const int error =
-      getaddrinfo(host.empty() ? nullptr : host.c_str(), port.c_str(), &hints, &found);
-  if (error != 0) {
-    return absl::UnavailableError(absl::StrCat("cannot listen on ", address, ": ",
-                                               gai_strerror(error),
-                                               "; listen on an address of this host (`--listen`)"));
-  }
-  for (const addrinfo* info = found; info != nullptr && listening_ < 0; info = info->ai_next) {
-    listening_ = OpenCloseOnFork([info] { return BindOne(*info); });
-  }
-  const int bind_error = errno;
-  freeaddrinfo(found);
-  if (listening_ < 0) return CannotListen(address, bind_error);
+absl::Status Acceptor::OpenEvents() {
   wake_ = AboveStandardStreams(eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK));
   undetected_epoll_ = AboveStandardStreams(epoll_create1(EPOLL_CLOEXEC));
-  if (wake_ < 0 || undetected_epoll_ < 0) return CannotListen(address, errno);
-  bound_address_ = absl::StrCat(parts.host_as_written, ":", BoundPort(listening_));
+  if (wake_ < 0 || undetected_epoll_ < 0) return CannotListen(bound_address(), errno);
   return absl::OkStatus();
-}
-
-bool Acceptor::loopback() const {
-  sockaddr_storage bound = {};
-  socklen_t size = sizeof(bound);
-  if (getsockname(listening_, reinterpret_cast<sockaddr*>(&bound), &size) != 0) return false;
-  if (bound.ss_family == AF_INET6) {
-    return IN6_IS_ADDR_LOOPBACK(&reinterpret_cast<const sockaddr_in6&>(bound).sin6_addr);
-  }
-  return ntohl(reinterpret_cast<const sockaddr_in&>(bound).sin_addr.s_addr) >> 24 == 127;
 }
 
 absl::Status Acceptor::Start() {
@@ -160,7 +92,7 @@ void Acceptor::Stop() {
     return;  // cannot happen: the write fails only if the eventfd's counter overflows
   thread_.join();
   // Closes the listening socket, so that new clients are refused instead of waiting in its backlog.
-  CloseCloseOnFork(std::exchange(listening_, -1));
+  listening_.Close();
 }
 
 std::shared_ptr<Connection> Acceptor::Find(absl::string_view name) {
@@ -195,8 +127,9 @@ void Acceptor::Run() {
   while (true) {
     const int timeout_ms =
         connections_.empty() ? -1 : static_cast<int>(absl::ToInt64Milliseconds(Interval()));
-    std::array<pollfd, 3> polled = {
-        {{wake_, POLLIN, 0}, {full ? -1 : listening_, POLLIN, 0}, {undetected_epoll_, POLLIN, 0}}};
+    std::array<pollfd, 3> polled = {{{wake_, POLLIN, 0},
+                                     {full ? -1 : listening_.descriptor(), POLLIN, 0},
+                                     {undetected_epoll_, POLLIN, 0}}};
     poll(polled.data(), polled.size(), !handshakes_.empty() ? 1 : full ? 100 : timeout_ms);
     if (polled[0].revents != 0) break;
     if (polled[2].revents != 0) OnFirstBytesReady();
@@ -216,9 +149,9 @@ void Acceptor::Run() {
 
 // Accepts the waiting connections. False if accept fails, usually for lack of a file descriptor.
 bool Acceptor::AcceptAll() {
-  for (int i = 0; i < kBacklog; ++i) {
-    const int fd =
-        AboveStandardStreams(accept4(listening_, nullptr, nullptr, SOCK_NONBLOCK | SOCK_CLOEXEC));
+  for (int i = 0; i < ListeningSocket::kBacklog; ++i) {
+    const int fd = AboveStandardStreams(
+        accept4(listening_.descriptor(), nullptr, nullptr, SOCK_NONBLOCK | SOCK_CLOEXEC));
     if (fd >= 0) {
       Accepted(fd);
     } else if (errno != EINTR && errno != ECONNABORTED) {

@@ -24,6 +24,7 @@
 #include "base/require.h"
 #include "tenure/types.h"
 #include "transport/net/handshake_queue.h"
+#include "transport/net/listening_socket.h"
 
 namespace tenure::net {
 
@@ -114,9 +115,9 @@ class Acceptor {
   ~Acceptor();
 
   // True if the bound address is a loopback address.
-  bool loopback() const;
+  bool loopback() const { return listening_.loopback(); }
   // The address that was bound. If its port was 0, this has the port that the system chose.
-  const std::string& bound_address() const { return bound_address_; }
+  const std::string& bound_address() const { return listening_.address(); }
 
   // Finds a connection by the `name` that gRPC gives it (peer_name.h). Null if the connection is
   // closed, or the name has an unknown format.
@@ -132,8 +133,8 @@ class Acceptor {
   void Stop();
 
  private:
-  Acceptor(Limits limits, OnAccepted on_accepted, OnRefused on_refused);
-  absl::Status Bind(const std::string& address);
+  Acceptor(ListeningSocket listening, Limits limits, OnAccepted on_accepted, OnRefused on_refused);
+  absl::Status OpenEvents();
   void Run();
   bool AcceptAll();
   enum class Room { kForAll, kReserve, kNone };
@@ -156,8 +157,7 @@ class Acceptor {
   const Limits limits_;
   const OnAccepted on_accepted_;
   const OnRefused on_refused_;
-  std::string bound_address_;
-  int listening_ = -1;
+  ListeningSocket listening_;
   int wake_ = -1;              // an eventfd that Stop writes to
   int undetected_epoll_ = -1;  // an epoll set of the sockets whose protocol is not known yet
   Instant watched_at_;

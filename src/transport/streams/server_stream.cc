@@ -63,6 +63,15 @@ void ServerStream::Close(const absl::Status& why) {
   Finish();
 }
 
+void ServerStream::Answer(absl::string_view frame) {
+  if (closing_) return;
+  outgoing().Append([frame](std::string* bytes) { bytes->append(frame.data(), frame.size()); });
+  Flush();
+  // Close drops a frame that is still queued.
+  Close(outgoing().empty() ? absl::OkStatus()
+                           : absl::UnavailableError("the client reads too slowly"));
+}
+
 void ServerStream::Abandon() {
   Close(absl::CancelledError("stopping"));
   Cancel();

@@ -51,6 +51,15 @@ class ServerStream : public Stream {
   // Ends the stream at once, without waiting until the other side has received the reason.
   void Abandon() override;
 
+  // For a call with one request and one answer: reads no further, and keeps the call open although
+  // the other side has sent all. Call from OnFrame.
+  void AwaitAnswer() {
+    awaits_answer_ = true;
+    PauseReading();
+  }
+  // Sends the only frame of such a call, and ends it with the status OK.
+  void Answer(absl::string_view frame);
+
   bool closing() const { return closing_; }
   // The time from which the silence timeout counts. It is the arrival of the last whole frame,
   // moved forward in proportion to the bytes that have arrived since. So a long frame on a slow
@@ -76,6 +85,7 @@ class ServerStream : public Stream {
   // The subclass calls this when the call has ended. It may destroy the stream.
   void OnEnded();
 
+  bool awaits_answer() const { return awaits_answer_; }
   Owner* owner() const { return owner_; }
   const absl::Status& why() const { return why_; }
 
@@ -91,6 +101,7 @@ class ServerStream : public Stream {
   std::uint64_t frames_written_seen_ = 0;  // outgoing().popped() at the previous Watch()
   Instant keep_alive_at_;
   bool has_hello_ = false;
+  bool awaits_answer_ = false;
   bool closing_ = false;
   // Cancels a closing call if sending its last frame or its final status takes too long.
   TimerHandle end_;

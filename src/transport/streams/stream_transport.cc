@@ -156,11 +156,13 @@ void StreamTransport::OnRefused(const std::string& remote, const absl::Status& w
 
 void StreamTransport::OnAccepted(const std::shared_ptr<ServerStream>& stream) {
   const bool peer = stream->method() == kPeerMethod;
-  if (!peer && stream->method() != kClientMethod) {
-    return stream->Close(absl::UnimplementedError("this port speaks tenure.v1.Tenure only"));
+  const bool health = stream->method() == kHealthMethod;
+  if (!peer && !health && stream->method() != kClientMethod) {
+    return stream->Close(absl::UnimplementedError(
+        "this port speaks only tenure.v1.Tenure, and grpc.health.v1.Health/Check"));
   }
   Incoming& incoming = incoming_[stream.get()];
-  incoming.kind = peer ? StreamKind::kPeer : StreamKind::kClient;
+  incoming.kind = peer ? StreamKind::kPeer : health ? StreamKind::kHealth : StreamKind::kClient;
   incoming.stream = stream;
   incoming.opened = loop_->Now();
   stream->Begin();
@@ -175,6 +177,8 @@ void StreamTransport::OnFrame(ServerStream* stream, absl::string_view frame) {
     status = FrameTooLarge(frame.size(), options_.max_frame_bytes);
   } else if (incoming.kind == StreamKind::kPeer) {
     status = OnPeerFrame(incoming, frame);
+  } else if (incoming.kind == StreamKind::kHealth) {
+    health_->Check(stream, frame, *sink_);
   } else {
     status = OnClientFrame(incoming, frame);
   }
@@ -187,6 +191,7 @@ void StreamTransport::OnClosed(ServerStream* stream) {
   const Incoming incoming = std::move(found->second);
   incoming_.erase(found);
   admission_->Forget(stream);
+  health_->Forget(stream);
   if (!incoming.peer.empty()) {
     Require(peer_streams_ > 0, "each stream of a peer is counted");
     --peer_streams_;

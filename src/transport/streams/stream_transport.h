@@ -17,6 +17,7 @@
 #include "tenure/wire.h"
 #include "transport/net/acceptor.h"
 #include "transport/streams/admission.h"
+#include "transport/streams/health_service.h"
 #include "transport/streams/peer_link.h"
 #include "transport/streams/server_stream.h"
 #include "transport/streams/slow_clients.h"
@@ -62,7 +63,7 @@ class StreamTransport final : public Transport, private ServerStream::Owner {
     // reserved capacity (CheckRoom).
     bool has_session = false;
   };
-  enum class StreamKind : std::uint8_t { kPeer, kClient };
+  enum class StreamKind : std::uint8_t { kPeer, kClient, kHealth };
   // A stream that a peer or a client has opened to this member.
   struct Incoming {
     StreamKind kind = StreamKind::kClient;
@@ -125,6 +126,7 @@ class StreamTransport final : public Transport, private ServerStream::Owner {
   std::unordered_map<ConnectionId, Client> clients_;
   ConnectionId last_client_ = 0;
   BufferPool buffers_;  // memory of sent replies, reused for the next requests
+  const std::shared_ptr<HealthService> health_ = std::make_shared<HealthService>();
   SlowClients slow_clients_;
   TimerHandle slow_turn_;
   std::size_t peer_streams_ = 0;

@@ -1,4 +1,4 @@
-#include "transport/http2/tls_channel.h"
+#include "transport/tls/tls_channel.h"
 
 #include <openssl/err.h>
 

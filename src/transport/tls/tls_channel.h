@@ -1,7 +1,7 @@
 // TLS 1.3 for one connection, by OpenSSL. The class does no I/O: the caller moves the bytes. So a
 // broken connection raises no SIGPIPE.
-#ifndef TENURE_TRANSPORT_HTTP2_TLS_CHANNEL_H_
-#define TENURE_TRANSPORT_HTTP2_TLS_CHANNEL_H_
+#ifndef TENURE_TRANSPORT_TLS_TLS_CHANNEL_H_
+#define TENURE_TRANSPORT_TLS_TLS_CHANNEL_H_
 
 #include <openssl/ssl.h>
 
@@ -64,4 +64,4 @@ class TlsChannel {
 
 }  // namespace tenure::net
 
-#endif  // TENURE_TRANSPORT_HTTP2_TLS_CHANNEL_H_
+#endif  // TENURE_TRANSPORT_TLS_TLS_CHANNEL_H_

@@ -1,0 +1,39 @@
+// Reports the member's health to systemd, by sd_notify(3).
+#ifndef CLI_HEALTH_SERVICE_MANAGER_H_
+#define CLI_HEALTH_SERVICE_MANAGER_H_
+
+#include <string>
+
+#include "absl/status/status.h"
+#include "absl/time/time.h"
+#include "cli/health/health.h"
+
+namespace tenure::cli {
+
+// Not thread-safe.
+class ServiceManager {
+ public:
+  // Whether a service manager waits for messages from this process.
+  static bool Listens();
+  // kUnimplemented if this build has no libsystemd. Report then does nothing.
+  static absl::Status CheckBuilt();
+
+  // `leave_timeout` is how long the member may wait for the others when it stops.
+  explicit ServiceManager(absl::Duration leave_timeout);
+
+  // The longest time between two calls of Report that the watchdog allows.
+  absl::Duration interval_max() const { return watchdog_timeout_ / 4; }
+  // Blocks while the service manager's socket is full.
+  void Report(const HealthReport& report);
+
+ private:
+  const absl::Duration leave_timeout_;
+  absl::Duration watchdog_timeout_ = absl::InfiniteDuration();
+  bool sent_ready_ = false;
+  bool sent_stopping_ = false;
+  std::string sent_summary_;
+};
+
+}  // namespace tenure::cli
+
+#endif  // CLI_HEALTH_SERVICE_MANAGER_H_
