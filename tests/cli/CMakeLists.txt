@@ -14,6 +14,11 @@ set(TENURE_TESTS_WITHOUT_THREADS OFF)
 tenure_test(line_queue_test SOURCES io/line_queue_test.cc ${PROJECT_SOURCE_DIR}/src/cli/io/line_queue.cc
   DEPS tenure_loop SHARDS 1 APART)
 
+if(TARGET tenure_libevent)
+  tenure_test(http_server_test SOURCES health/health_test.cc http/http_server_test.cc
+    DEPS tenure_http tenure::tenure SHARDS 1 APART)
+endif()
+
 if(TARGET tenure_program AND NOT TENURE_SANITIZE)
   add_dependencies(area_cli tenure_program)
   foreach(tool IN ITEMS mandoc bash zsh fish)

@@ -22,7 +22,7 @@ struct Target {
 
 extern const Target kFirstBytes, kTlsFiles, kFrames, kCalls, kCommands, kEntries, kSnapshots, kRows;
 extern const Target kClusterLists, kUris, kRules, kCommandLines, kOutputs, kCgroups, kAnswers;
-extern const Target kStorageImages, kServerSessions, kClientSessions, kConfigFiles;
+extern const Target kStorageImages, kServerSessions, kClientSessions, kConfigFiles, kProbes;
 
 inline void Require(bool holds, const char* what) {
   if (holds) return;

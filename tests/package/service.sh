@@ -26,7 +26,7 @@ case $1 in
     ;;
   --inside) ;;
   *)
-    for needed in systemd-analyze systemd-sysusers ip setpriv; do
+    for needed in systemd-analyze systemd-sysusers ip setpriv curl; do
       command -v $needed >/dev/null || skip "$needed is not installed"
     done
     if dpkg -s tenure >/dev/null 2>&1 || [ -e /var/lib/tenure ]; then skip "this machine has its own Tenure"; fi
@@ -94,6 +94,9 @@ done
 client() { TENURE_TLS_CERT=client.pem TENURE_TLS_KEY=client.key TENURE_TLS_CA=ca.pem "$@" >client.log 2>&1 || fail "$*"; }
 client sh -c "$(from_manual 'tenure init ')"
 client tenure lock first --endpoints=10.0.0.1:7400 -- true
+curl -qfsS --noproxy '*' --cacert ca.pem "https://$(sed -n 's/^http = //p' $settings)/livez" >curl.log 2>&1 ||
+  fail "the member is not live"
+[ "$(from_unit Type)" != notify ] || grep -q libsystemd /proc/$member/maps || fail "the program cannot notify systemd"
 tenure serve --config=<(sed -E 's/^#([a-z])/\1/' $settings) --show-config >show.log 2>&1 || fail "a commented key is wrong"
 
 echo "An upgrade keeps the member running, and keeps the settings"

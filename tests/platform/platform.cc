@@ -52,7 +52,8 @@ void WriteSecret(const fs::path& from, const fs::path& volume, const std::string
 }
 
 std::string EnterOwnNetwork() {
-  for (const std::string name : {"kubectl", "ip", "unshare", "nsenter", "setpriv", "openssl"}) {
+  for (const std::string name :
+       {"kubectl", "curl", "ip", "unshare", "nsenter", "setpriv", "openssl"}) {
     if (FindProgram(name).empty())
       return name + " is missing; `tests/setup.sh ci tools` installs it";
   }

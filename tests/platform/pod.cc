@@ -1,9 +1,7 @@
 #include "tests/platform/pod.h"
 
-#include <arpa/inet.h>
 #include <grpcpp/generic/generic_stub.h>
 #include <grpcpp/grpcpp.h>
-#include <sys/socket.h>
 
 #include <chrono>
 #include <filesystem>
@@ -13,7 +11,6 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_replace.h"
-#include "base/descriptor.h"
 #include "tests/platform/programs.h"
 
 namespace tenure::platform {
@@ -24,15 +21,12 @@ constexpr char kProgramsMount[] = TENURE_BIN_DIR ":/usr/local/bin:ro";
 // Longer than the manifests' timeouts, so that a busy machine fails no probe.
 constexpr int kProbeTimeoutS = 20;
 
-bool AcceptsConnection(const std::string& address, int port) {
-  const Descriptor probe(socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0));
-  const timeval timeout = {.tv_sec = kProbeTimeoutS, .tv_usec = 0};
-  setsockopt(probe.get(), SOL_SOCKET, SO_SNDTIMEO, &timeout, sizeof(timeout));
-  sockaddr_in to = {};
-  to.sin_family = AF_INET;
-  to.sin_port = htons(static_cast<std::uint16_t>(port));
-  inet_pton(AF_INET, address.c_str(), &to.sin_addr);
-  return connect(probe.get(), reinterpret_cast<const sockaddr*>(&to), sizeof(to)) == 0;
+// Like a kubelet, curl neither verifies the server's certificate nor presents one.
+bool AnswersGet(const std::string& url) {
+  return process::Process({FindProgram("curl"), "-qfs", "--insecure", "--noproxy", "*",
+                           absl::StrCat("-m", kProbeTimeoutS), url})
+             .Wait()
+             .status == 0;
 }
 
 }  // namespace
@@ -160,9 +154,10 @@ process::Result Pod::Exec(const std::vector<std::string>& command) const {
 
 bool Pod::Probe(const std::string& kind) const {
   const Json& probe = container().at(kind);
-  if (probe.contains("exec")) return Exec(probe.at("exec").at("command")).status == 0;
-  if (probe.contains("tcpSocket")) {
-    return AcceptsConnection(placement_.address, Port(probe.at("tcpSocket").at("port")));
+  if (probe.contains("httpGet")) {
+    const Json& get = probe.at("httpGet");
+    return AnswersGet(absl::StrCat(get.value("scheme", "HTTP"), "://", placement_.address, ":",
+                                   Port(get.at("port")), get.value("path", "/")));
   }
   const Json& health = probe.at("grpc");
   return IsServing(absl::StrCat(placement_.address, ":", Port(health.at("port"))),

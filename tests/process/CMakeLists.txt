@@ -38,6 +38,12 @@ add_dependencies(process_test journaling_client_program)
 tenure_test(history_command_test SOURCES history_command_test.cc DEPS process_harness LABEL process TIMEOUT 120 APART)
 tenure_test(log_test SOURCES log_test.cc DEPS process_harness LABEL process TIMEOUT 120 APART)
 
+if(TARGET tenure_libevent AND TENURE_BUILD_HTTP2 AND TENURE_BUILD_SQLITE)
+  tenure_test(health_test SOURCES health_test.cc ${PROJECT_SOURCE_DIR}/tests/transport/tls/certificates.cc
+    DEPS process_harness tenure_http tenure::all gRPC::grpc++ absl::synchronization OpenSSL::Crypto
+    LABEL process TIMEOUT 120 USES_TREE APART)
+endif()
+
 if(TENURE_BUILD_HTTP2)
   # Opens many connections from one thread.
   tenure_program(flood SOURCES flood.cc DEPS tenure_transport_http2 tenure_machine)

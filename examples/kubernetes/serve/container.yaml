@@ -8,20 +8,21 @@ spec:
       containers:
         - name: main
           # A removed member waits until it is added again. Otherwise its pod would restart in a loop.
-          command: [tenure, serve, --wait-if-removed]
-          # Allows 30 minutes to open the data.
+          command: [tenure, serve, --wait-if-removed, "--http=0.0.0.0:7480"]
+          ports:
+            - {name: https, containerPort: 7480}
+          # /livez also passes while the member opens its data, however long that takes.
           startupProbe:
-            tcpSocket: {port: tenure}
+            httpGet: {scheme: HTTPS, port: https, path: /livez}
             periodSeconds: 1
-            failureThreshold: 1800
-          # Not `tenure status`: an expired certificate would then restart all members at once.
+            failureThreshold: 60
+          # The kubelet verifies no certificate. So an expired one restarts no member.
           livenessProbe:
-            tcpSocket: {port: tenure}
+            httpGet: {scheme: HTTPS, port: https, path: /livez}
             periodSeconds: 10
             timeoutSeconds: 5
             failureThreshold: 6
           readinessProbe:
-            exec:
-              command: [tenure, status, --probe]
+            httpGet: {scheme: HTTPS, port: https, path: "/readyz?probe"}
             periodSeconds: 2
             timeoutSeconds: 10
