@@ -156,7 +156,7 @@ TEST_P(HealthOnTransportTest, EmbeddedMemberIsNotReadyAfterLeaveAndNotLiveAfterI
   options.data = Path("n1");
   options.transport =
       GetParam() == std::string("grpc") ? TransportKind::kGrpc : TransportKind::kHttp2;
-  const absl::StatusOr<std::unique_ptr<Member>> member = StartMember(std::move(options));
+  const absl::StatusOr<std::unique_ptr<Member>> member = StartMember(std::move(options), {});
   ASSERT_TRUE(member.ok()) << member.status();
   ASSERT_TRUE(Eventually([&] { return CheckHealth(Address(0), "") == "SERVING"; }));
 

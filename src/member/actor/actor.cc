@@ -328,6 +328,14 @@ void Actor::OnLog(LogRecord::Level level, std::string line) {
 // Clients and followers ask the Reporter directly. So a leader that stops makes no follower
 // unready.
 void Actor::AskStatus(StatusCallback done) {
+  if (!failed_.ok()) {
+    // A health check knows a failed member by its own entry, which a removed member would lack.
+    ClusterStatus status = Status();
+    const auto own = [this](const MemberStatus& member) { return member.id == self_; };
+    if (std::none_of(status.members.begin(), status.members.end(), own))
+      status.members.push_back({.id = self_, .address = address_, .role = "unknown"});
+    return std::move(done)(std::move(status));
+  }
   if (!stopping_) return reporter_.Ask(std::move(done));
   reporter_.Ask([done = std::move(done)](ClusterStatus status) mutable {
     status.not_ready = absl::StrCat(status.answered_by.name, " is stopping");
