@@ -28,8 +28,9 @@ std::string SummaryOf(const absl::StatusOr<Reply>& reply) {
 
 absl::Status Health::Start() {
   absl::StatusOr<std::thread> thread = StartThreadFor("health checks", [this] { Run(); });
-  if (thread.ok()) thread_ = *std::move(thread);
-  return thread.status();
+  if (!thread.ok()) return thread.status();
+  thread_ = *std::move(thread);
+  return absl::OkStatus();
 }
 
 Health::~Health() {

@@ -64,8 +64,9 @@ class RunningHttpService final : public HttpService {
         [this](HttpRequest request, HttpServer::Load load, HttpServer::Respond respond) {
           routes_->Serve(std::move(request), load, std::move(respond));
         });
-    if (server.ok()) server_ = *std::move(server);
-    return server.status();
+    if (!server.ok()) return server.status();
+    server_ = *std::move(server);
+    return absl::OkStatus();
   }
 
   std::string url() const override { return url_; }
