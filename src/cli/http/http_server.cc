@@ -103,6 +103,8 @@ absl::StatusOr<std::unique_ptr<HttpServer>> HttpServer::Start(net::ListeningSock
   absl::StatusOr<std::thread> thread = StartThreadFor("the HTTP server", [self = server.get()] {
     accept_again_of_thread = self->accept_again_;
     event_base_dispatch(self->shared_.base);
+    // libevent may still write to a closed connection. Only this thread blocks SIGPIPE.
+    self->CloseAll();
   });
   if (!thread.ok()) return thread.status();
   server->thread_ = *std::move(thread);
@@ -155,8 +157,14 @@ absl::Status HttpServer::Prepare() {
 
 HttpServer::~HttpServer() {
   mailbox_->End();
-  if (thread_.joinable()) thread_.join();
-  if (shared_.base == nullptr) return;
+  if (thread_.joinable()) {
+    thread_.join();
+  } else if (shared_.base != nullptr) {
+    CloseAll();
+  }
+}
+
+void HttpServer::CloseAll() {
   for (const auto& [filter, connection] : connections_) connection->Close();
   event_free(mail_);
   event_free(accept_again_);

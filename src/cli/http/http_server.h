@@ -47,6 +47,7 @@ class HttpServer {
 
   HttpServer(net::ListeningSocket socket, Handler handler);
   absl::Status Prepare();
+  void CloseAll();
   bufferevent* OnAccepted();
   void OnFreed(HttpConnection* connection);
   void OnRequest(evhttp_request* request);
