@@ -5,7 +5,8 @@ target_link_libraries(tenure_page PRIVATE tenure_build_flags PUBLIC tenure_base 
 tenure_test_code(tenure_page)
 
 set(web_files)
-foreach(name IN ITEMS index.html)
+foreach(name IN ITEMS api.js app.js dom.js history_reader.js history_view.js icon.svg index.html parts.js place.js
+    state_views.js style.css time.js)
   set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS web/${name})
   file(READ web/${name} content)
   string(APPEND web_files "{\"${name}\", R\"web_file(${content})web_file\"},\n")

@@ -1,0 +1,195 @@
+// Shows the view that the URL names, keeps it up to date, and says when its data may be old.
+//
+// A view has:
+//   title          the heading
+//   load()         resolves to the content, or throws a ReadError. It is called again for each update
+//   filters        the fields of the form that it uses
+//   tab            the tab that it belongs to, if that has another name
+//   asksForPrefix  a prefix helps if the rules deny the view
+//   advice         what to say about a denial otherwise
+import {read} from './api.js';
+import {el, patch, patchInView} from './dom.js';
+import {historyView} from './history_view.js';
+import {empty, failure, marked, muted, notice} from './parts.js';
+import {currentPlace, urlOf} from './place.js';
+import * as stateViews from './state_views.js';
+import {clock, dateAndClock, parseTime, zone} from './time.js';
+
+const UPDATE_EVERY_MS = 1000;
+const VIEWS = new Map(Object.entries({...stateViews, history: historyView}));
+const TABS = ['overview', 'history', 'locks', 'elections', 'sessions', 'operations'];
+const ASK_FOR_PREFIX = 'Rules can limit you to some names. Enter a prefix that your rules cover, such as orders/, under ' +
+    '“Name begins with”.';
+
+const byId = (id) => document.getElementById(id);
+const form = byId('filters');
+const inputs = [...form.querySelectorAll('input')];
+
+let shown;  // {place, view, loadedAt, error, busy}
+let status;  // the last one that the member gave
+let statusError;
+let statusRead;  // the read that is under way
+let paused = false;
+
+// ---- The frame around the view
+
+function alertOf() {
+  const member = status?.answered_by ?? 'The member';
+  const error = statusError ?? (shown.loadedAt && shown.error);
+  if (error && !error.denied) {
+    return notice('bad', error.status === 0 ? `${member} does not answer.` : `${member} gives no data: ${error.message}`,
+        [shown.loadedAt && `What you see is from ${clock(shown.loadedAt)}, and may be old. `,
+          'This page keeps trying. Every other member has the same page.']);
+  }
+  if (!status || error) return null;
+  if (!status.leader) return notice('bad', `${member} knows no leader, so what you see may be old.`, status.not_ready);
+  const message = status.message || status.not_ready;
+  return message && notice('warn', status.not_ready ? 'The cluster grants nothing now.' : 'The cluster needs attention.', message);
+}
+
+function showFrame() {
+  const role = status?.members.find(({name}) => name === status.answered_by)?.role;
+  patch(byId('summary'), status && [el('strong', status.answered_by), ` ${role ?? ''}`,
+    muted(role !== 'leader' && ` · leader ${status.leader || 'none'}`, ` · term ${status.term}`)]);
+  const failed = statusError ?? shown.error;
+  patch(byId('freshness'), paused ? marked('warn', 'Paused', shown.loadedAt && ` at ${clock(shown.loadedAt)}`) :
+    failed ? marked(failed.denied ? 'plain' : 'bad', 'Not live') :
+    status && (status.leader ? marked('good', 'Live') : marked('bad', 'No leader')));
+  patch(byId('alert'), alertOf());
+  byId('alert').classList.toggle('pinned', statusError?.status === 0);
+  document.title = [byId('title').textContent.slice(0, 80), status?.answered_by, 'Tenure'].filter(Boolean).join(' · ');
+}
+
+function showFilters() {
+  const {view, error} = shown;
+  const names = [...view.filters ?? [], error?.denied && view.asksForPrefix && 'prefix'];
+  for (const input of inputs) input.parentElement.hidden = !names.includes(input.name);
+  form.hidden = !view.filters;
+}
+
+// ---- Updates
+
+function updateStatus() {
+  statusRead ??= read('status').then((fresh) => {
+    const replaced = status && status.cluster !== fresh.cluster;
+    [status, statusError] = [fresh, null];
+    // Another cluster has other records under the same numbers.
+    if (replaced) shown.view = VIEWS.get(shown.place.view)(shown.place);
+    return fresh;
+  }, (error) => {
+    statusError = error;
+    throw error;
+  }).finally(() => {
+    statusRead = null;
+    showFrame();
+  });
+  return statusRead;
+}
+
+async function update() {
+  const mine = shown;
+  // Each denial is a line in the member's audit log, so a denied read is not repeated.
+  const freshStatus = statusError?.denied ? Promise.reject(statusError) : updateStatus();
+  freshStatus.catch(() => {});  // showFrame() reports it
+  if (mine.busy || mine.error?.denied) return;
+  mine.busy = true;
+  let content;
+  try {
+    content = await mine.view.load(() => mine === shown, freshStatus);
+    [mine.loadedAt, mine.error] = [Date.now(), null];
+  } catch (error) {
+    mine.error = error;
+    // Old data is better than none, unless the viewer may no longer see it.
+    if (!mine.loadedAt || error.denied) content = failure(error, mine.view.asksForPrefix ? ASK_FOR_PREFIX : mine.view.advice);
+  }
+  mine.busy = false;
+  if (mine !== shown) return;
+  if (content) patchInView(byId('view'), content);
+  byId('view').ariaBusy = false;
+  showFilters();
+  showFrame();
+}
+
+function updateIfWatched() {
+  if (!paused && !document.hidden) update();
+}
+
+// ---- Navigation
+
+async function show() {
+  const place = currentPlace();
+  if (!VIEWS.has(place.view)) place.view = 'overview';
+  const view = VIEWS.get(place.view)(place);
+  const mine = shown = {place, view};
+  if (statusError?.denied) statusError = null;
+  // A prefix goes along to the other views, because the viewer's rules may need it.
+  patch(byId('tabs'), TABS.map((tab) => el('a',
+      {'href': urlOf({view: tab, prefix: place.prefix}), 'aria-current': tab === (view.tab ?? place.view) && 'page'},
+      tab[0].toUpperCase() + tab.slice(1))));
+  patch(byId('title'), view.title);
+  const at = Date.parse(place.at);
+  form.elements.q.value = place.q ?? '';
+  form.elements.prefix.value = place.prefix ?? '';
+  form.elements.at.value = at ? dateAndClock(at) : '';
+  form.elements.at.setCustomValidity('');
+  form.elements.losses.checked = Boolean(place.losses);
+  const typing = form.contains(document.activeElement) && view.filters;
+  showFilters();
+  patch(byId('view'), empty('Reading…'));
+  byId('view').ariaBusy = true;
+  scrollTo(0, 0);
+  if (!typing) byId('title').focus({preventScroll: true});
+  await update();
+  const asked = mine === shown && document.querySelector('.asked');
+  if (asked && asked.getBoundingClientRect().bottom > innerHeight * 0.8) asked.scrollIntoView({block: 'center'});
+}
+
+function go(place) {
+  if (urlOf(place) === location.hash) show();
+  else location.hash = urlOf(place);
+}
+
+form.addEventListener('submit', (event) => {
+  event.preventDefault();
+  const {q, prefix, at, losses} = form.elements;
+  const unixMs = parseTime(at.value.trim());
+  if (at.value.trim() && !(unixMs > 0)) {
+    at.setCustomValidity('Write a time such as 03:12, 2026-03-01 03:12:40, or 2h for two hours ago.');
+    at.reportValidity();
+    return;
+  }
+  const {view, name} = shown.place;
+  go({view, name, prefix: prefix.value, q: q.value, losses: losses.checked && 1, at: unixMs && new Date(unixMs).toISOString()});
+});
+form.elements.at.addEventListener('input', () => form.elements.at.setCustomValidity(''));
+form.elements.losses.addEventListener('change', () => form.requestSubmit());
+
+byId('pause').addEventListener('click', () => {
+  paused = !paused;
+  byId('pause').textContent = paused ? 'Resume' : 'Pause';
+  showFrame();
+  updateIfWatched();
+});
+
+addEventListener('keydown', (event) => {
+  const typing = event.target.matches?.('input[type=search]');
+  if (typing && event.key === 'Escape') {
+    event.preventDefault();
+    byId('title').focus();
+  }
+  if (typing || event.ctrlKey || event.metaKey || event.altKey) return;
+  const tab = /^\d$/.test(event.key) && TABS[event.key - 1];
+  const field = event.key === '/' && inputs.find((input) => input.offsetParent);
+  if (tab) go({view: tab, prefix: shown.place.prefix});
+  if (field) {
+    event.preventDefault();
+    field.focus();
+    field.select();
+  }
+});
+
+addEventListener('hashchange', show);
+document.addEventListener('visibilitychange', updateIfWatched);
+setInterval(updateIfWatched, UPDATE_EVERY_MS);
+byId('zone').textContent = `Times are in your time zone, ${zone(Date.now())}.`;
+show();

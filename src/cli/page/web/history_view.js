@@ -1,0 +1,94 @@
+// The history as a time line.
+import {el} from './dom.js';
+import {HistoryReader, hasSuccessor} from './history_reader.js';
+import {PAGE_ROWS, below, cells, count, empty, head, link, marked, muted, note, pager, short, whole} from './parts.js';
+import {currentPlace} from './place.js';
+import {ago, clock, dateAndClock, day, duration, fraction, zone} from './time.js';
+
+const WARNINGS = ['stalled', 'recovered', 'closed'];
+
+function eventOf({event, loss}) {
+  const words = event.replaceAll('_', ' ');
+  if (loss) return marked('bad', `Lost: ${words}`);
+  const tone = event === 'granted' ? 'good' : WARNINGS.includes(event) ? 'warn' : 'plain';
+  return marked(tone, words[0].toUpperCase() + words.slice(1));
+}
+
+function nameOf({subject, name}) {
+  if (name === '') return muted(subject);
+  const view = subject === 'lock' || subject === 'election' ? subject : 'history';
+  return [subject !== 'lock' && muted(`${subject} `), link({view, name, prefix: currentPlace().prefix}, short(name))];
+}
+
+function holderOf({label, session, token}) {
+  return session !== 0 && [short(label), below(token ? `token ${token}` : `session ${session}`)];
+}
+
+function successorOf(loss, reader) {
+  const grant = reader.successorOf(loss);
+  if (!grant) return muted(grant === null ? 'none recorded so far' : 'searching…');
+  const gap = grant.time_unix_ms - loss.time_unix_ms;
+  const when = gap <= 0 ? 'at once' : `${duration(gap)} later, at ${clock(grant.time_unix_ms)}`;
+  return [el('strong', short(grant.label)), below(when)];
+}
+
+// `at` is the time that the viewer went to, if any.
+export function timeLine(reader, at) {
+  const columns = [
+    ['Time', 'time', ({time_unix_ms: time, loss}) => [clock(time), muted(fraction(time)), loss && below(ago(time))]],
+    ['Event', 'event', eventOf],
+    ['Name', 'name', nameOf],
+    ['Holder', 'holder', holderOf],
+    ['Why', 'why', ({reason, held_ms: held}) => [reason && whole(reason), held > 0 && below(`held for ${duration(held)}`)]],
+    ['Next holder', 'holder', (record) => hasSuccessor(record) && successorOf(record, reader)],
+  ];
+  const across = (kind, key, ...content) => el(`tr.${kind}`, {'data-key': key}, el('td', {colspan: columns.length}, content));
+  let lastDay;
+  const dayRow = (time) => {
+    const [before, now] = [lastDay, `${day(time)} · ${zone(time)}`];
+    lastDay = now;
+    return now !== before && across('day', now, now);
+  };
+  const recordRows = (records) => records.map((record) => [
+    dayRow(record.time_unix_ms),
+    el(record.loss && record.name ? 'tr.loss' : 'tr', {'data-key': record.number}, cells(columns, record)),
+  ]);
+  return el('table.timeline', head(columns), el('tbody',
+      recordRows(reader.newer),
+      at && [dayRow(at), across('asked', 'asked', `${clock(at)}, the time that you asked for`)],
+      recordRows(reader.older)));
+}
+
+// Says what the history lacks, so that nobody takes a missing record for a missing event.
+export function gaps({dropped, dropped_ordinary: ordinary, prefixes, bytes_max: bytes}) {
+  if (bytes === 0) return note(marked('warn', 'The history is switched off.'));
+  const lost = ({records, through_unix_ms: time}, what) => records > 0 &&
+    note(marked('warn', `Dropped to save space: ${count(records)} ${what}, up to ${dateAndClock(time)}.`));
+  return [lost(dropped, 'records of losses and changes'), lost(ordinary, 'ordinary grants and releases'),
+    !prefixes.includes('') && note('Each loss is recorded, with the next grant. Ordinary grants and releases of locks are ',
+        prefixes.length === 0 ? ['not: ', el('code', 'tenure history --record=PREFIX'), ' adds them.'] :
+          ['recorded only for ', prefixes.map((prefix, i) => [i > 0 && ', ', short(prefix)]), '.'])];
+}
+
+export function historyView(place) {
+  const {q, prefix, name, losses} = place;
+  const [at, before, after] = [Math.max(Date.parse(place.at), 2), Number(place.before), Number(place.after)];
+  const reader = new HistoryReader({name, prefix, contains: q, only_losses: losses && 1}, {at, before, after}, PAGE_ROWS);
+  const newest = {view: 'history', q, prefix, name, losses};
+  return {
+    title: name ? ['History of ', short(name)] : 'History',
+    filters: ['q', 'at', 'losses', prefix && !name && 'prefix'],
+    asksForPrefix: !name,
+    async load(isWanted) {
+      await reader.load(isWanted);
+      const newer = reader.nextNewer ?? (before && before - 1);
+      const older = reader.nextOlder ?? after + 1;
+      const steps = pager([['Newest', !reader.isPresent && newest], ['Newer', newer && {...newest, after: newer}],
+        ['Older', older && {...newest, before: older}]]);
+      const found = reader.newer.length + reader.older.length > 0;
+      const nothing = newer || older ? 'No record matches in this part of the history. Go on with Newer or Older.' :
+        'No record matches.';
+      return [steps, found ? timeLine(reader, at) : empty(nothing), found && steps?.cloneNode(true), gaps(reader.page)];
+    },
+  };
+}

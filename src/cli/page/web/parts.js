@@ -1,0 +1,57 @@
+// The parts that several views are made of.
+import {el} from './dom.js';
+import {urlOf} from './place.js';
+
+export const PAGE_ROWS = 50;
+const SHORT_CHARACTERS = 80;
+
+export const count = (number) => number.toLocaleString('en');
+export const link = (place, ...content) => el('a', {href: urlOf(place)}, content);
+export const muted = (...content) => el('span.muted', content);
+export const below = (...content) => el('div.below', content);
+export const note = (...content) => el('p.note', content);
+export const empty = (...content) => el('p.empty', content);
+
+// Shows a text that a user chose. <bdi> keeps right-to-left letters from moving the text around them.
+export const whole = (text) => el('bdi', text);
+
+// Like whole(), without the middle of a long text.
+export function short(text) {
+  const characters = [...text];
+  if (characters.length <= SHORT_CHARACTERS) return whole(text);
+  const half = SHORT_CHARACTERS / 2;
+  return el('bdi', characters.slice(0, half).join(''), muted('…'), characters.slice(-half).join(''));
+}
+
+// `tone` is 'good', 'warn', 'bad' or 'plain'. The mark's shape differs too, for those who cannot tell the colours apart.
+export const marked = (tone, ...content) => el(`span.marked.${tone}`, content);
+
+export function notice(tone, headline, ...paragraphs) {
+  return el(`div.notice.${tone}`, el('strong', headline), paragraphs.filter(Boolean).map((each) => el('p', each)));
+}
+
+// Explains a ReadError. `advice` says what a viewer can do about a denial.
+export function failure(error, advice) {
+  if (!error.denied) return notice('warn', 'This cannot be shown now.', error.message);
+  return notice('plain', 'Your rules do not allow this.', advice, muted(error.message));
+}
+
+// `pairs` has a label and a value for each fact. Facts without a value are left out.
+export function facts(pairs) {
+  return el('dl.facts', pairs.map(([label, value]) => value && el('div', {'data-key': label}, el('dt', label), el('dd', value))));
+}
+
+// A column is [heading, class, function from a row to the cell's content]. A phone shows the heading in each cell.
+export const head = (columns) => el('thead', el('tr', columns.map(([heading, kind]) => el(`th.${kind}`, {scope: 'col'}, heading))));
+export const cells = (columns, row) => columns.map(([heading, kind, content]) => el(`td.${kind}`, {'data-label': heading}, content(row)));
+
+export function table(columns, rows, keyOf) {
+  return el('table', head(columns), el('tbody', rows.map((row) => el('tr', {'data-key': keyOf(row)}, cells(columns, row)))));
+}
+
+// `steps` has a label and a place for each link. A step without a place is shown as unavailable.
+export function pager(steps) {
+  if (!steps.some(([, place]) => place)) return null;
+  return el('nav.pager', {'aria-label': 'Pages'},
+      steps.map(([label, place]) => el('a', {'data-key': label, 'href': place && urlOf(place)}, label)));
+}

@@ -1,0 +1,203 @@
+// The views of the present state. Each function takes a place, and returns a view (see app.js).
+import {read} from './api.js';
+import {el} from './dom.js';
+import {HistoryReader} from './history_reader.js';
+import {gaps, timeLine} from './history_view.js';
+import {PAGE_ROWS, below, count, empty, facts, failure, link, marked, muted, note, pager, short, table, whole}
+  from './parts.js';
+import {urlOf} from './place.js';
+import {duration} from './time.js';
+
+const LATEST_LOSSES = 5;
+const RECORDS_OF_NAME = 20;
+const NEEDS_ALL_NAMES = 'This list has the clients of all names, so it needs a rule with the prefix *.';
+
+const section = (heading, ...content) => el('section', {'data-key': heading}, el('h2', heading), content);
+const unlessZero = (number) => number > 0 && count(number);
+const seconds = (ms) => ms < 1000 ? '<\u00a01\u00a0s' : duration(ms);
+const sessionLink = ({session}) => link({view: 'sessions', after: session - 1}, String(session));
+const client = ({label, owner}) => [short(label), owner && below('owner ', short(owner))];
+
+// ---- Overview
+
+function membersOf(status) {
+  const leads = status.leader === status.answered_by;
+  const isSelf = ({name}) => name === status.answered_by;
+  const isKnown = (member) => member.role !== 'unknown';
+  const isCounted = (member) => isSelf(member) || (leads && (member.reachable || member.applied > 0));
+  const unknown = () => muted('unknown');
+  const lag = (behind) => behind > 0 ? `${count(behind)} ${behind === 1 ? 'entry' : 'entries'}` : 'none';
+  return [table([
+    ['Member', 'title', (member) => [el('strong', member.name), isSelf(member) && muted(' serves this page')]],
+    ['Role', 'text', (member) => isKnown(member) ? member.role : unknown()],
+    ['Reachable', 'text', (member) => !isKnown(member) && status.cluster ? unknown() :
+      member.reachable ? marked('good', 'yes') : marked('bad', 'no')],
+    ['Address', 'text', (member) => whole(member.address)],
+    ['Applied', 'number', (member) => isCounted(member) ? count(member.applied) : unknown()],
+    ['Lag', 'number', (member) => isCounted(member) ? lag(status.commit - member.applied) : unknown()],
+  ], status.members, (member) => member.name),
+  leads ? note(status.may_stop_one ? 'One member may be stopped.' : 'No member may be stopped now.') :
+    note('Only the leader knows the lag of the other members. ', status.leader && `Open the page of ${status.leader} to see it.`)];
+}
+
+export function overview({prefix}) {
+  const reader = new HistoryReader({prefix, only_losses: 1}, {}, LATEST_LOSSES);
+  let denial;
+  const losses = async (isWanted) => {
+    try {
+      if (!denial) await reader.load(isWanted);
+    } catch (error) {
+      if (error.status === 0) throw error;
+      if (!error.denied) return failure(error);
+      denial = error;
+    }
+    if (denial) return failure(denial, ['Open the ', link({view: 'history'}, 'history'), ', and enter a prefix that your rules cover.']);
+    return [prefix && note('Of names that begin with ', short(prefix), '.'),
+      reader.older.length > 0 ? timeLine(reader) : empty(reader.nextOlder ? 'No recent loss.' : 'No loss is recorded.'),
+      note(link({view: 'history', prefix, losses: 1}, 'All losses'))];
+  };
+  return {
+    title: 'Overview',
+    async load(isWanted, readStatus) {
+      const [status, latest] = await Promise.all([readStatus, losses(isWanted)]);
+      return [
+        facts([['Leader', status.leader || marked('bad', 'none')], ['Term', count(status.term)],
+          ['Committed entries', count(status.commit)], ['Sessions', count(status.sessions)], ['Locks', count(status.locks)],
+          ['Version', status.version], ['Cluster', whole(status.cluster || 'not begun')]]),
+        section('Members', membersOf(status)), section('Latest losses', latest)];
+    },
+  };
+}
+
+// ---- Lists
+
+// A member lists only forwards. So this remembers from which page each page was reached.
+const previousPlaces = new Map();
+
+// `cursorOf` gives the parameters that ask for the rows after a row.
+function listView(place, {title, columns, cursorOf, nothing, ...rest}) {
+  const {view, ...parameters} = place;
+  const first = {view, prefix: place.prefix};
+  return {
+    title,
+    ...rest,
+    async load() {
+      const {rows, more} = await read(view, {...parameters, limit: PAGE_ROWS});
+      const next = more && {...first, ...cursorOf(rows.at(-1))};
+      if (next) previousPlaces.set(urlOf(next), place);
+      const isFirst = urlOf(place) === urlOf(first);
+      const steps = pager([['First', !isFirst && first], ['Previous', previousPlaces.get(urlOf(place))], ['Next', next]]);
+      if (rows.length === 0) return [steps, empty(isFirst ? nothing : 'Nothing follows here.')];
+      return [steps, table(columns, rows, (row) => JSON.stringify(cursorOf(row))), steps?.cloneNode(true)];
+    },
+  };
+}
+
+export const sessions = (place) => listView(place, {
+  title: 'Sessions',
+  advice: NEEDS_ALL_NAMES,
+  nothing: 'No session is open.',
+  cursorOf: ({session}) => ({after: session}),
+  columns: [
+    ['Client', 'title', ({label}) => link({view: 'history', q: label}, short(label || '(no label)'))],
+    ['Session', 'id', ({session}) => whole(String(session))],
+    ['Holds', 'number', ({locks}) => unlessZero(locks)],
+    ['Waits for', 'number', ({waits}) => unlessZero(waits)],
+    ['TTL', 'number', ({ttl_ms: ttl}) => duration(ttl)],
+    // A healthy client renews long before a third is left.
+    ['Lease left', 'number', ({ttl_ms: ttl, expires_in_ms: left}) => left < ttl / 3 ? marked('warn', seconds(left)) : seconds(left)],
+  ],
+});
+
+function stateOf({holder, shares, permits, total, held_back_ms: heldBack}) {
+  if (total > 0) return `${count(permits)} of ${count(total)} permits taken`;
+  if (shares > 0) return `shared by ${count(shares)}`;
+  if (holder) return '';
+  return heldBack > 0 ? marked('warn', `held back for ${seconds(heldBack)}`) : 'nobody';
+}
+
+// Locks and elections differ in their words alone.
+const LOCK = {view: 'lock', list: 'Locks', holder: 'Holder', held: 'Held for', queue: 'Waiters', token: 'Token',
+  nothing: 'No lock is held or waited for'};
+const ELECTION = {view: 'election', list: 'Elections', holder: 'Leader', held: 'Leads for', queue: 'Candidates', token: 'Term',
+  nothing: 'No election has a leader or a candidate'};
+
+const namesView = (words) => (place) => listView(place, {
+  title: words.list,
+  filters: ['prefix'],
+  asksForPrefix: true,
+  nothing: [words.nothing, place.prefix && [' under ', short(place.prefix)], '.'],
+  cursorOf: ({name}) => ({after: name}),
+  columns: [
+    ['Name', 'title', ({name}) => link({view: words.view, name, prefix: place.prefix}, short(name))],
+    [words.holder, 'text', (row) => [row.holder && short(row.holder.label), stateOf(row) && muted(row.holder && ' · ', stateOf(row))]],
+    [words.token, 'id', ({holder}) => holder && whole(String(holder.token))],
+    [words.held, 'number', ({holder}) => holder && seconds(holder.held_ms)],
+    [words.queue, 'number', ({waiting}) => unlessZero(waiting)],
+  ],
+});
+export const locks = namesView(LOCK);
+export const elections = namesView(ELECTION);
+
+export const operations = (place) => listView(place, {
+  title: 'Operations in progress',
+  advice: NEEDS_ALL_NAMES,
+  nothing: 'No idempotent operation is in progress.',
+  cursorOf: ({scope, key}) => ({after_scope: scope, after_key: key}),
+  columns: [
+    ['Scope and key', 'title', ({scope, key, lock}) => [link({view: 'history', name: `${scope}/${key}`}, short(`${scope}/${key}`)),
+      lock && below('with the lock ', link({view: 'lock', name: lock}, short(lock)))]],
+    ['Run by', 'text', ({holder}) => holder ? client(holder) : muted('nobody')],
+    ['Attempt', 'number', ({attempts}) => count(attempts)],
+    ['Runs for', 'number', ({holder}) => holder && seconds(holder.held_ms)],
+    ['Deadline in', 'number', ({holder, ends_in_ms: left}) =>
+      holder && (left === null ? muted('none') : left === 0 ? marked('warn', 'overdue') : seconds(left))],
+    ['Waiters', 'number', ({waiting}) => unlessZero(waiting)],
+  ],
+});
+
+// ---- One lock or election
+
+const firstOf = (rows, all) => rows.length < all && note(`These are the first ${count(rows.length)} of ${count(all)}.`);
+
+function holdersOf(object, words) {
+  const holders = object.shares > 0 ? object.sharers : [object.holder].filter(Boolean);
+  if (holders.length === 0) return empty('Nobody. ', object.held_back_ms > 0 && stateOf(object));
+  return [stateOf(object) && note(stateOf(object)), table([
+    ['Client', 'title', (holder) => [client(holder), holder.value && below('value ', whole(holder.value))]],
+    ['Session', 'id', sessionLink],
+    [words.token, 'id', ({token}) => whole(String(token))],
+    object.total > 0 && ['Permits', 'number', ({permits}) => count(permits)],
+    [words.held, 'number', ({held_ms: held}) => seconds(held)],
+  ].filter(Boolean), holders, ({token}) => token), firstOf(holders, object.shares)];
+}
+
+function waitersOf({waiters, waiting}, words) {
+  if (waiters.length === 0) return empty('None.');
+  return [table([
+    ['Client, in the order of the queue', 'title', (waiter) => [client(waiter), waiter.value && below('value ', short(waiter.value))]],
+    ['Session', 'id', sessionLink],
+    words === ELECTION ? ['Priority', 'id', ({priority}) => count(priority)] :
+      ['Wants', 'id', ({shared, permits}) => permits ? `permits: ${count(permits)}` : shared ? 'shared' : 'exclusive'],
+    ['Waits for', 'number', ({waited_ms: waited}) => seconds(waited)],
+  ], waiters, ({session}) => session), firstOf(waiters, waiting)];
+}
+
+const nameView = (words) => ({name = '', prefix}) => {
+  const reader = new HistoryReader({name}, {}, RECORDS_OF_NAME);
+  const history = () => [reader.older.length > 0 ? timeLine(reader) : empty('No record of this name.'),
+    note(link({view: 'history', name, prefix}, 'Search the history of this name')), gaps(reader.page)];
+  return {
+    title: [muted(`${words.view} `), whole(name)],
+    tab: words.list.toLowerCase(),
+    async load(isWanted) {
+      const object = await read(words.view, {name});
+      // A cluster with an older machine version has no history.
+      const records = await reader.load(isWanted).then(history, failure);
+      return [section(words.holder, holdersOf(object, words)), section(words.queue, waitersOf(object, words)),
+        section('History', records)];
+    },
+  };
+};
+export const lock = nameView(LOCK);
+export const election = nameView(ELECTION);
