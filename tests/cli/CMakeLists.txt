@@ -27,3 +27,17 @@ if(TARGET tenure_program AND NOT TENURE_SANITIZE)
     set_tests_properties(cli.help_in_${tool} PROPERTIES LABELS process TIMEOUT 120 SKIP_RETURN_CODE 77)
   endforeach()
 endif()
+
+# The status page in headless Chromium. The test is skipped if Chromium is missing.
+find_program(TENURE_PYTHON python3)
+if(TARGET tenure_program AND TENURE_BUILD_HTTP2 AND TENURE_PYTHON AND NOT TENURE_SANITIZE)
+  tenure_program(hold_locks SOURCES page/hold_locks.cc DEPS tenure::http2)
+  tenure_test_code(hold_locks_program)
+  set_target_properties(hold_locks_program PROPERTIES EXCLUDE_FROM_ALL ON)
+  add_dependencies(area_cli hold_locks_program)
+  add_dependencies(apart hold_locks_program)
+  add_test(NAME cli.status_page
+    COMMAND ${TENURE_PYTHON} ${CMAKE_CURRENT_SOURCE_DIR}/page/page_test.py ${PROJECT_BINARY_DIR}/bin)
+  set_tests_properties(cli.status_page PROPERTIES LABELS process_apart TIMEOUT 300 SKIP_RETURN_CODE 77
+    PROCESSORS 3 COST 20)
+endif()

@@ -1,0 +1,343 @@
+#!/usr/bin/env python3
+"""Tests the status page in headless Chromium, against three real members.
+
+    page_test.py PROGRAMS [unittest's arguments]
+
+PROGRAMS is the directory with `tenure` and `hold_locks`. Exits with 77 if Chromium is missing. All tests share one
+cluster, and run in the order of this file. The last ones drop the history and stop members.
+"""
+import datetime
+import http.server
+import json
+import random
+import signal
+import sys
+import tempfile
+import threading
+import unittest
+import urllib.error
+
+sys.dont_write_bytecode = True
+import processes
+from browser import CHROMIUM, DESKTOP, PHONE, Browser, Tab
+from cluster import ADMIN, NAMES, ORDERS_VIEWER, Cluster
+
+LOST = 'billing/invoice-run'
+KILLED, SUCCESSOR = 'billing-7f9c:4121', 'billing-2d41:3977'
+MARKUP = '<img src=x onerror=alert(1)>'
+# Each name, and the text that the page shows for it.
+ODD_NAMES = {
+    b'odd/' + MARKUP.encode(): 'odd/' + MARKUP,
+    b'odd/</script>"\'&amp;': 'odd/</script>"\'&amp;',
+    b'odd/a b+c%41&d=#?': 'odd/a b+c%41&d=#?',
+    b'odd/nul\0\n\x1b': r'odd/nul\x00\x0a\x1b',
+    b'odd/\xff\xc3': r'odd/\xff\xc3',
+    b'odd/\\xff': r'odd/\\xff',
+    'odd/\u202egpj.exe'.encode(): r'odd/\xe2\x80\xaegpj.exe',
+    'odd/größe/שלום/🔒'.encode(): 'odd/größe/שלום/🔒',
+}
+LONG_NAME = b'long/' + b'\xfe' * 4091
+# More than a member searches for one request.
+BULK = [f'bulk/{i:03}/'.ljust(4096, 'x') for i in range(160)]
+# A zone without daylight saving time, and with an offset that no rounding to hours gives.
+ZONE, OFFSET = 'Asia/Kolkata', datetime.timezone(datetime.timedelta(hours=5, minutes=30))
+
+# Gives the lowest contrast of any visible text (https://www.w3.org/TR/WCAG22/#dfn-contrast-ratio), and the luminance of
+# the page. Unavailable links are exempt.
+CONTRAST = r'''(() => {
+  const luminance = (colour) => colour.match(/[\d.]+/g).slice(0, 3).map((each) => each / 255)
+      .map((c) => c <= 0.04045 ? c / 12.92 : ((c + 0.055) / 1.055) ** 2.4)
+      .reduce((sum, c, i) => sum + c * [0.2126, 0.7152, 0.0722][i], 0);
+  const behind = (element) => {
+    const colour = getComputedStyle(element).backgroundColor;
+    return colour === 'rgba(0, 0, 0, 0)' ? behind(element.parentElement) : luminance(colour);
+  };
+  const ratios = [...document.querySelectorAll('body *:not(a:not([href]))')]
+      .filter((each) => each.checkVisibility() && [...each.childNodes].some((node) => node instanceof Text))
+      .map((each) => [luminance(getComputedStyle(each).color) + 0.05, behind(each) + 0.05])
+      .map(([a, b]) => Math.max(a / b, b / a));
+  return [Math.min(...ratios), behind(document.body)];
+})()'''
+
+
+def setUpModule():
+    global browser, cluster, loss
+    directory = tempfile.TemporaryDirectory(ignore_cleanup_errors=True)
+    unittest.addModuleCleanup(directory.cleanup)
+    browser = Browser(directory.name)
+    unittest.addModuleCleanup(browser.close)
+    cluster = Cluster(PROGRAMS, directory.name)
+    unittest.addModuleCleanup(cluster.close)
+
+    processes.kill(cluster.hold(KILLED, [LOST], ttl_seconds=2))
+    successor = cluster.ask_for(SUCCESSOR, [LOST])
+    cluster.hold('orders-1:77', ['orders/1', 'orders/2'])
+    cluster.ask_for('orders-2:78', ['orders/1'])
+    cluster.hold(MARKUP, [*ODD_NAMES, LONG_NAME])
+    cluster.tenure('history', '--record=bulk/')
+    assert successor.stdout.readline() == 'held\n'
+    cluster.hold('bulk:1', BULK)
+    for member in NAMES:
+        processes.until(lambda: cluster.read('lock', member, name=BULK[-1])['holder'], lambda: f'{member} to catch up')
+    loss = cluster.read('history', name=LOST)['records'][0]
+
+
+def proxy_with_path(token):
+    """Starts a reverse proxy that serves n1's page under /tenure/, and adds the token."""
+    class Handler(http.server.BaseHTTPRequestHandler):
+        def do_GET(self):
+            if not self.path.startswith('/tenure/'):
+                return self.send_error(404)
+            try:
+                answer = cluster.get(self.path.removeprefix('/tenure/'), token=token)
+            except urllib.error.HTTPError as error:
+                answer = error
+            with answer:
+                self.send_response_only(answer.status)
+                for header in answer.headers.items():
+                    self.send_header(*header)
+                self.end_headers()
+                self.wfile.write(answer.read())
+
+        def log_message(self, *_):
+            pass
+
+    server = http.server.ThreadingHTTPServer(('127.0.0.1', 0), Handler)
+    threading.Thread(target=server.serve_forever, args=[0.05], daemon=True).start()
+    return server
+
+
+class StatusPageTest(unittest.TestCase):
+    def new_tab(self, url, token=ADMIN):
+        """When the test ends, checks that the page had no fault, and asked for nothing outside its own path."""
+        tab = Tab(browser, token, ZONE)
+        self.addCleanup(tab.close)
+        self.addCleanup(lambda: self.assertEqual(tab.faults, []))
+        base = url.split('#')[0]
+        self.addCleanup(lambda: self.assertEqual([each for each in tab.requests if not each.startswith(base)], []))
+        tab.open(url)
+        return tab
+
+    def open(self, place, member='n1'):
+        return self.new_tab(cluster.pages[member] + place)
+
+    def await_updates(self, tab, updates):
+        polls = lambda: tab.run('true') and sum(url.endswith('api/status') for url in tab.requests)
+        before = polls()
+        tab.until(lambda: polls() >= before + updates, f'{updates} updates')
+
+    def assert_shows_loss(self, tab):
+        time, event, name, holder, why, successor = tab.texts('tr.loss td')[:6]
+        local = datetime.datetime.fromtimestamp(loss['time_unix_ms'] // 1000, OFFSET)
+        self.assertIn(local.strftime('%H:%M:%S'), time)
+        self.assertEqual((event, name), ('Lost: expired', LOST))
+        self.assertIn(KILLED, holder)
+        self.assertIn('no renewal for 2s', why)
+        self.assertIn(SUCCESSOR, successor)
+
+    def test_keyboard_alone_finds_who_lost_a_lock_at_a_time_and_why_and_who_got_it_next(self):
+        tab = self.open('')
+        self.assert_shows_loss(tab)
+        tab.press('Tab')
+        self.assertEqual(tab.run('document.activeElement.textContent'), LOST)
+        minute = datetime.datetime.fromtimestamp(loss['time_unix_ms'] // 1000, OFFSET).strftime('%H:%M')
+        tab.navigate(lambda: tab.press('2'))
+        tab.navigate(lambda: tab.press('/', *'invoice', 'Tab', *minute, 'Enter'))
+        self.assert_shows_loss(tab)
+        self.assertIn(f'{minute}:00', tab.texts('tr.asked')[0])
+        self.assertIn('UTC+05:30', tab.texts('tr.day')[0])
+        self.assertEqual(set(tab.texts('td.name')), {LOST})
+        # The URL alone leads to the same records.
+        again = self.new_tab(tab.run('location.href'))
+        self.assert_shows_loss(again)
+        self.assertEqual(again.run('document.forms[0].q.value'), 'invoice')
+
+    def test_search_for_a_holder_passes_empty_pages_and_finds_the_next_holder(self):
+        first = cluster.read('history', contains=KILLED, newest_first=1)
+        self.assertEqual(first['records'], [])
+        self.assertNotEqual(first['next'], 0)
+        self.assert_shows_loss(self.open(f'#history?q={KILLED}'))
+
+    def test_times_are_read_in_each_documented_form_and_nonsense_is_refused(self):
+        tab = self.open('#history')
+        parse = lambda text: tab.run(f'import("./time.js").then((time) => time.parseTime({json.dumps(text)}) || null)')
+        instant = int(datetime.datetime(2026, 3, 1, 3, 12, 40, tzinfo=OFFSET).timestamp() * 1000)
+        for text in '2026-03-01 03:12:40', '2026-02-28T21:42:40Z', '2026-02-28 22:42:40+01:00':
+            self.assertEqual(parse(text), instant, text)
+        before, two_hours_ago, last_0312, after = tab.run('Date.now()'), parse('2h ago'), parse('3:12'), tab.run('Date.now()')
+        self.assertTrue(before <= two_hours_ago + 7_200_000 <= after)
+        self.assertTrue(before - 86_400_000 < last_0312 <= after)
+        self.assertEqual((last_0312 - instant + 40_000) % 86_400_000, 0)
+        for text in 'soon', '25:00', '2026-13-01', 'T', '12':
+            self.assertIsNone(parse(text), text)
+        tab.press('/', 'Tab', *'soon', 'Enter')
+        self.assertIn('Write a time', tab.run('document.forms[0].at.validationMessage'))
+
+    def test_history_pages_show_each_record_once_in_both_directions(self):
+        tab = self.open('#history?prefix=bulk/')
+        numbers = lambda: [int(name.split('/')[1]) for name in tab.texts('td.name')]
+        pages = [numbers()]
+        while tab.follow('Older'):
+            pages.append(numbers())
+        self.assertEqual(sum(pages, []), list(reversed(range(len(BULK)))))
+        for page in reversed(pages[:-1]):
+            self.assertTrue(tab.follow('Newer'))
+            self.assertEqual(numbers(), page)
+        self.assertFalse(tab.follow('Newer'))
+
+    def test_odd_names_stay_text_and_their_links_lead_to_their_locks(self):
+        tab = self.open('#locks?prefix=odd/')
+        self.assertEqual(tab.texts('td.title'), [ODD_NAMES[name] for name in sorted(ODD_NAMES)])
+        for shown in ODD_NAMES.values():
+            self.assertTrue(tab.follow(shown))
+            self.assertEqual((tab.texts('h1 bdi'), tab.texts('td.title')), ([shown], [MARKUP]))
+            self.assertEqual(tab.run('document.querySelectorAll("img, body script").length'), 0)
+            tab.navigate(lambda: tab.run('history.back()'))
+        tab.open(cluster.pages['n1'] + '#locks?prefix=long/')
+        tab.navigate(lambda: tab.press('Tab', 'Tab', 'Tab', 'Enter'))
+        self.assertEqual((tab.texts('h1 bdi'), tab.texts('td.title')), (['long/' + r'\xfe' * 4091], [MARKUP]))
+
+    def test_pages_of_random_names_show_each_lock_once(self):
+        generator = random.Random(36)
+        names = {b'random/\xff' + generator.randbytes(generator.randrange(1, 12)) for _ in range(130)}
+        cluster.hold('random:1', names)
+        leader = cluster.leader()
+        tab = self.open(r'#locks?prefix=random/\xff', leader)
+        pages = [tab.texts('td.title')]
+        while tab.follow('Next'):
+            pages.append(tab.texts('td.title'))
+        self.assertEqual([len(page) for page in pages], [50, 50, len(names) - 100])
+        self.assertEqual([text.encode().decode('unicode_escape').encode('latin-1') for text in sum(pages, [])], sorted(names))
+        self.assertTrue(tab.follow('Previous'))
+        self.assertEqual(tab.texts('td.title'), pages[1])
+
+    def test_update_keeps_focus_and_selection_and_scroll_position(self):
+        cluster.hold('live:1', [f'live/b{i:02}' for i in range(40)])
+        tab = self.open('#locks?prefix=live/')
+        tab.until_text('td.title', 'live/b39')
+        tab.run('''window.link = document.querySelectorAll('td.title a')[20];
+                   link.focus(); link.scrollIntoView({block: 'center'}); getSelection().selectAllChildren(link)''')
+        state = '[document.activeElement === link, getSelection().toString(), Math.round(link.getBoundingClientRect().top)]'
+        _, _, top = tab.run(state)
+        cluster.hold('live:2', ['live/a1', 'live/a2', 'live/a3'])
+        tab.until_text('td.title', 'live/a3')
+        focused, selected, top_after = tab.run(state)
+        self.assertEqual((focused, selected), (True, 'live/b20'))
+        self.assertAlmostEqual(top_after, top, delta=1)
+        self.assertEqual({url.split('api/')[1].split('?')[0] for url in tab.requests if 'api/' in url}, {'status', 'locks'})
+
+    def test_break_appears_live_and_hidden_tab_asks_for_nothing(self):
+        hidden = self.open('#sessions')
+        self.assertIn(SUCCESSOR, hidden.texts('td.title'))
+        tab = self.open('#lock?name=orders/1')
+        hidden.until(lambda: hidden.run('document.hidden'), 'a hidden tab')
+        requests = len(hidden.requests)
+        self.assertEqual(tab.texts('td.title'), ['orders-1:77', 'orders-2:78'])
+        cluster.tenure('break', 'lock', 'orders/1', '--reason=stuck since the deploy')
+        tab.until_text('tr.loss', 'stuck since the deploy')
+        self.assertIn('orders-2:78', tab.texts('tr.loss td')[5])
+        self.await_updates(tab, 1)
+        self.assertEqual(tab.texts('td.title'), ['orders-2:78'])
+        hidden.run('true')
+        self.assertEqual(len(hidden.requests), requests)
+
+    def test_elections_and_sharers_and_operations_are_shown_without_outcome_or_fingerprint(self):
+        for value in 'a:80', 'b:80':
+            cluster.start_tenure('elect', 'scheduler', f'--value={value}', '--ttl=60s', '--', 'sleep', '600')
+            cluster.start_tenure('lock', 'config', '--shared', '--ttl=60s', '--', 'sleep', '600')
+        cluster.start_tenure('once', 'running', '--scope=pay', '--fingerprint=secret', '--ttl=60s', '--', 'sleep', '600')
+        cluster.tenure('once', 'done', '--scope=pay', '--fingerprint=secret', '--', 'echo', 'secret')
+        for path, has_settled in (('election?name=scheduler', lambda it: it['waiters']),
+                                  ('lock?name=config', lambda it: it['shares'] == 2),
+                                  ('operations', lambda it: [row['key'] for row in it['rows']] == ['running'])):
+            processes.until(lambda: has_settled(json.load(cluster.get(f'api/{path}'))), lambda: path)
+        tab = self.open('#elections')
+        self.assertTrue(tab.follow('scheduler'))
+        self.assertEqual(sorted(tab.texts('td.title .below')), ['value a:80', 'value b:80'])
+        tab.open(cluster.pages['n1'] + '#lock?name=config')
+        self.assertEqual(len(tab.texts('td.title')), 2)
+        self.assertIn('shared by 2', tab.texts('.note'))
+        self.assertTrue(tab.follow('Operations'))
+        self.assertEqual(tab.texts('td.title'), ['pay/running'])
+        for path in 'operations', 'sessions':
+            self.assertNotIn('secret', json.dumps(cluster.read(path)))
+
+    def test_each_view_fits_a_phone_and_has_contrast_in_dark_and_light(self):
+        tab = self.open('#sessions')
+        for place in ('overview', 'history?at=2020-01-01T00:00:00Z', 'locks', 'elections', 'operations', 'sessions',
+                      f'lock?name={BULK[0]}', 'election?name=scheduler'):
+            tab.open(f'{cluster.pages["n1"]}#{place}')
+            for size, scheme in (PHONE, 'dark'), (DESKTOP, 'light'):
+                with self.subTest(place=place[:30], scheme=scheme):
+                    tab.look(size, scheme)
+                    self.assertLessEqual(tab.run('document.documentElement.scrollWidth'), size[0])
+                    contrast, luminance = tab.run(CONTRAST)
+                    self.assertGreaterEqual(contrast, 4.5)
+                    self.assertEqual(luminance < 0.5, scheme == 'dark')
+
+    def test_viewer_with_a_prefix_is_told_why_and_can_enter_it_under_the_path_of_a_proxy(self):
+        proxy = proxy_with_path(ORDERS_VIEWER)
+        self.addCleanup(proxy.server_close)
+        self.addCleanup(proxy.shutdown)
+        tab = self.new_tab(f'http://127.0.0.1:{proxy.server_port}/tenure/#locks', token=None)
+        self.assertIn('Enter a prefix that your rules cover', tab.texts('#view')[0])
+        self.await_updates(tab, 2)
+        self.assertEqual(sum('api/locks' in url for url in tab.requests), 1)
+        tab.navigate(lambda: tab.press('/', *'orders/', 'Enter'))
+        self.assertEqual(tab.texts('td.title'), ['orders/1', 'orders/2'])
+        tab.navigate(lambda: tab.press('Escape', '2'))
+        self.assertEqual(set(tab.texts('td.name')), {'orders/1'})
+        self.assertNotIn('bulk/', tab.texts('body')[0])
+        self.assertTrue(tab.follow('Sessions'))
+        self.assertIn('needs a rule with the prefix *', tab.texts('#view')[0])
+        for path in ('sessions', 'locks', 'elections', 'operations', 'history', 'history?contains=orders/',
+                     f'lock?name={LOST}', 'election?name=scheduler', f'history?name={LOST}&prefix=orders/'):
+            with self.subTest(path), self.assertRaisesRegex(urllib.error.HTTPError, '403'):
+                cluster.get(f'api/{path}', token=ORDERS_VIEWER)
+
+    def test_answers_forbid_sniffing_and_framing_and_caching_and_bad_requests_are_refused(self):
+        for path in '', 'app.js', 'api/status':
+            with cluster.get(path) as answer:
+                self.assertRegex(answer.headers['Content-Security-Policy'], "default-src 'none'.*frame-ancestors 'none'")
+                self.assertEqual(answer.headers.get_all('X-Content-Type-Options'), ['nosniff'])
+                self.assertEqual(answer.headers.get_all('Cache-Control'), ['no-store'])
+        for path, status in (('api/sessions?after=x', 400), ('api/history?limit=-1', 400), ('api/lock', 400),
+                             ('api/operation?scope=pay&key=done', 404)):
+            with self.subTest(path), self.assertRaisesRegex(urllib.error.HTTPError, str(status)):
+                cluster.get(path)
+
+    def test_dropped_records_are_reported(self):
+        tab = self.open('#history?losses=1')
+        self.assertNotIn('Dropped', tab.texts('#view')[0])
+        cluster.tenure('history', '--bytes=256KiB')
+        tab.until_text('.note', 'Dropped to save space')
+        self.assertEqual(tab.texts('td.name').count(LOST), 1)
+
+    def test_page_says_when_its_member_has_no_leader_and_when_it_stops(self):
+        leader = cluster.leader()
+        follower, other = (name for name in NAMES if name != leader)
+        self.assertNotIn('unknown', self.open('', leader).texts('table')[0])
+        tab = self.open('', follower)
+        self.assertIn(f'Only the leader knows the lag of the other members. Open the page of {leader}', tab.texts('#view')[0])
+        self.assertEqual(tab.texts('#freshness'), ['Live'])
+        for name in leader, other:
+            processes.kill(cluster.members[name])
+        tab.until_text('#alert', f'{follower} knows no leader, so what you see may be old')
+        self.assertTrue(tab.follow('Locks'))
+        cluster.members[follower].send_signal(signal.SIGSTOP)
+        tab.until_text('#alert', f'{follower} does not answer')
+        self.assertEqual(tab.texts('#freshness'), ['Not live'])
+        self.assertIn(LOST, tab.texts('td.title'))
+        cluster.members[follower].send_signal(signal.SIGCONT)
+        tab.until_text('#alert', f'{follower} knows no leader')
+
+
+if __name__ == '__main__':
+    if CHROMIUM is None:
+        print('skipped: chromium is not installed')
+        sys.exit(77)
+    PROGRAMS = sys.argv.pop(1)
+    loader = unittest.TestLoader()
+    line_of = lambda name: getattr(StatusPageTest, name).__code__.co_firstlineno
+    loader.sortTestMethodsUsing = lambda a, b: line_of(a) - line_of(b)
+    unittest.main(testLoader=loader, verbosity=2)

@@ -1,0 +1,34 @@
+"""Starts processes that cannot outlive the test, and waits for conditions."""
+import ctypes
+import os
+import signal
+import subprocess
+import time
+
+PATIENCE_SECONDS = 60
+_PR_SET_PDEATHSIG = 1  # prctl(2)
+_prctl = ctypes.CDLL(None).prctl
+
+
+def start(arguments, **options):
+    return subprocess.Popen(arguments, start_new_session=True,
+                            preexec_fn=lambda: _prctl(_PR_SET_PDEATHSIG, signal.SIGKILL), **options)
+
+
+def kill(process):
+    """Kills a process from start(), with its group."""
+    if process.poll() is None:
+        os.killpg(process.pid, signal.SIGKILL)
+    process.wait()
+    if process.stdout:
+        process.stdout.close()
+
+
+def until(condition, describe):
+    """Returns the first true result of condition(). describe() says what did not happen in time."""
+    deadline = time.monotonic() + PATIENCE_SECONDS
+    while not (result := condition()):
+        if time.monotonic() > deadline:
+            raise AssertionError(f'waited in vain for {describe()}')
+        time.sleep(0.03)  # sleep: between two looks at the condition
+    return result

@@ -1,0 +1,67 @@
+#!/usr/bin/env python3
+"""Plays a small incident on three members, and takes pictures of each view: desktop and phone, light and dark.
+
+    screenshots.py PROGRAMS DIRECTORY
+
+PROGRAMS is the directory with `tenure` and `hold_locks`. DIRECTORY/status_page.png is the picture for the manual.
+"""
+import contextlib
+import datetime
+import sys
+import tempfile
+
+sys.dont_write_bytecode = True
+import processes
+from browser import DESKTOP, PHONE, Browser, Tab
+from cluster import ADMIN, NAMES, Cluster
+
+LOST = 'billing/invoice-run'
+
+
+def play(cluster):
+    cluster.hold('orders-5c8e:212', [f'orders/{number}' for number in range(48210, 48290)])
+    cluster.hold('export-91ab:866', ['reports/nightly-export'])
+    cluster.tenure('history', '--record=billing/')
+    holder = cluster.hold('billing-7f9c:4121', [LOST], ttl_seconds=10)
+    successor = cluster.ask_for('billing-2d41:3977', [LOST])
+    cluster.ask_for('billing-e03b:4410', [LOST])
+    cluster.ask_for('export-44d0:871', ['reports/nightly-export'])
+    processes.kill(holder)
+    successor.stdout.readline()
+    cluster.tenure('break', 'lock', 'reports/nightly-export', '--reason=stuck since the deploy')
+
+
+def main(programs, pictures):
+    with tempfile.TemporaryDirectory(ignore_cleanup_errors=True) as directory, \
+            contextlib.closing(Cluster(programs, directory)) as cluster, \
+            contextlib.closing(Browser(directory)) as browser:
+        play(cluster)
+        leader = cluster.leader()
+        tab, page = Tab(browser, ADMIN), cluster.pages[leader]
+        tab.look((1200, 640), 'light')
+        tab.open(f'{page}#history')
+        tab.screenshot(f'{pictures}/status_page.png')
+
+        def take(name, place):
+            tab.open(f'{page}#{place}')
+            for device, size in ('desktop', DESKTOP), ('phone', PHONE):
+                for scheme in 'light', 'dark':
+                    tab.look(size, scheme)
+                    tab.screenshot(f'{pictures}/{name}-{device}-{scheme}.png')
+
+        for _ in range(2):
+            cluster.start_tenure('elect', 'scheduler', '--value=10.0.4.17:8080', '--', 'sleep', '600')
+        cluster.start_tenure('once', 'charge-48213', '--scope=payments', '--', 'sleep', '600')
+        for view in 'overview', 'history', 'locks', 'sessions', 'elections', 'operations':
+            take(view, view)
+        take('lock', f'lock?name={LOST}')
+        lost_ms = cluster.read('history', name=LOST, only_losses=1)['records'][0]['time_unix_ms']
+        take('time', 'history?at=' + datetime.datetime.fromtimestamp(lost_ms // 1000, datetime.timezone.utc).strftime('%FT%TZ'))
+        for name in set(NAMES) - {leader}:
+            processes.kill(cluster.members[name])
+        tab.until_text('#alert', 'no leader')
+        take('no_leader', 'overview')
+
+
+if __name__ == '__main__':
+    main(*sys.argv[1:]) if len(sys.argv) == 3 else sys.exit(__doc__)
