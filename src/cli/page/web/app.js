@@ -7,7 +7,7 @@
 //   tab            the tab that it belongs to, if that has another name
 //   asksForPrefix  a prefix helps if the rules deny the view
 //   advice         what to say about a denial otherwise
-import {read} from './api.js';
+import {ReadError, read} from './api.js';
 import {el, patch, patchInView} from './dom.js';
 import {historyView} from './history_view.js';
 import {empty, failure, marked, muted, notice} from './parts.js';
@@ -56,7 +56,6 @@ function showFrame() {
     failed ? marked(failed.denied ? 'plain' : 'bad', 'Not live') :
     status && (status.leader ? marked('good', 'Live') : marked('bad', 'No leader')));
   patch(byId('alert'), alertOf());
-  byId('alert').classList.toggle('pinned', statusError?.status === 0);
   document.title = [byId('title').textContent.slice(0, 80), status?.answered_by, 'Tenure'].filter(Boolean).join(' · ');
 }
 
@@ -98,6 +97,7 @@ async function update() {
     content = await mine.view.load(() => mine === shown, freshStatus);
     [mine.loadedAt, mine.error] = [Date.now(), null];
   } catch (error) {
+    if (mine === shown && !(error instanceof ReadError)) reportError(error);
     mine.error = error;
     // Old data is better than none, unless the viewer may no longer see it.
     if (!mine.loadedAt || error.denied) content = failure(error, mine.view.asksForPrefix ? ASK_FOR_PREFIX : mine.view.advice);

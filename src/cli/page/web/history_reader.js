@@ -21,7 +21,7 @@ class Search {
   page = null;  // the last answer
   #query;
   #rows;
-  #newest = 0;  // of a search from the present: the highest number that an earlier load has seen
+  #seen = 0;  // the highest number that an earlier load has covered
 
   constructor(query, rows) {
     this.#query = {...query, limit: query.only_losses ? 1000 : rows + 1};
@@ -29,22 +29,23 @@ class Search {
   }
 
   async load(isWanted) {
-    const {newest_first: backwards, after: start, until_unix_ms: until} = this.#query;
+    const backwards = this.#query.newest_first;
     const found = [];
-    let after = start;
-    let newest = this.#newest;
+    let after = backwards ? this.#query.after : this.#seen || this.#query.after;
+    let seen = this.#seen;
+    let joins = false;  // a search backwards has reached what earlier loads found
     for (let requests = 0; requests < REQUESTS_PER_SEARCH && isWanted(); ++requests) {
       this.page = await read('history', {...this.#query, after});
-      found.push(...this.page.records.filter((record) => record.number > this.#newest));
+      found.push(...this.page.records.filter(({number}) => number > this.#seen));
       after = this.page.next;
-      if (backwards && !start && !until) newest = Math.max(newest, after, found[0]?.number ?? 0);
-      if (after <= this.#newest || found.length > this.#rows) break;
+      seen = Math.max(seen, after, ...this.page.records.map(({number}) => number));
+      joins = backwards && this.#seen !== 0 && after <= this.#seen;
+      if (after === 0 || joins || found.length > this.#rows) break;
     }
-    const joins = this.#newest !== 0 && after <= this.#newest;
-    const all = joins ? [...found, ...this.records] : found;
+    const all = !backwards ? [...this.records, ...found] : joins ? [...found, ...this.records] : found;
     this.records = all.slice(0, this.#rows);
     this.next = all.length > this.#rows ? this.records.at(-1).number : joins ? this.next : after;
-    this.#newest = newest;
+    this.#seen = seen;
   }
 }
 
@@ -52,6 +53,7 @@ export class HistoryReader {
   #filter;
   #older;
   #newer;
+  #at;
   #pastIsRead = false;
   #lookups = new Map();  // by the number of a loss: {grant, after, searched}
 
@@ -59,6 +61,7 @@ export class HistoryReader {
   // the number `after`. Without any of these, they are the newest ones.
   constructor(filter, {at, before, after}, rows) {
     this.#filter = filter;
+    this.#at = at;
     if (at || after) this.#newer = new Search({...filter, after, since_unix_ms: at}, at ? ROWS_AFTER_TIME : rows);
     if (!after) this.#older = new Search({...filter, newest_first: 1, after: before, until_unix_ms: at && at - 1}, rows);
     this.isPresent = !at && !before && !after;
@@ -79,7 +82,7 @@ export class HistoryReader {
     const newerIsRead = this.#pastIsRead && this.nextNewer !== 0;
     await Promise.all([!newerIsRead && this.#newer?.load(isWanted),
       (this.isPresent || !this.#pastIsRead) && this.#older?.load(isWanted)]);
-    this.#pastIsRead = true;
+    this.#pastIsRead = !(this.#at > Date.now());
     await this.#findSuccessors(isWanted);
   }
 

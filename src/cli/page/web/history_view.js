@@ -7,21 +7,21 @@ import {ago, clock, dateAndClock, day, duration, fraction, zone} from './time.js
 
 const WARNINGS = ['stalled', 'recovered', 'closed'];
 
-function eventOf({event, loss}) {
+function eventOf({subject, event, loss}) {
   const words = event.replaceAll('_', ' ');
-  if (loss) return marked('bad', `Lost: ${words}`);
+  if (loss) return marked('bad', subject === 'session' ? `Session ${words}` : `Lost: ${words}`);
   const tone = event === 'granted' ? 'good' : WARNINGS.includes(event) ? 'warn' : 'plain';
   return marked(tone, words[0].toUpperCase() + words.slice(1));
 }
 
 function nameOf({subject, name}) {
-  if (name === '') return muted(subject);
+  if (name === '') return subject !== 'session' && muted(subject);
   const view = subject === 'lock' || subject === 'election' ? subject : 'history';
   return [subject !== 'lock' && muted(`${subject} `), link({view, name, prefix: currentPlace().prefix}, short(name))];
 }
 
 function holderOf({label, session, token}) {
-  return session !== 0 && [short(label), below(token ? `token ${token}` : `session ${session}`)];
+  return session !== 0 && [short(label), el('div.below.token', token ? `token ${token}` : `session ${session}`)];
 }
 
 function successorOf(loss, reader) {
@@ -39,8 +39,8 @@ export function timeLine(reader, at) {
     ['Event', 'event', eventOf],
     ['Name', 'name', nameOf],
     ['Holder', 'holder', holderOf],
-    ['Why', 'why', ({reason, held_ms: held}) => [reason && whole(reason), held > 0 && below(`held for ${duration(held)}`)]],
-    ['Next holder', 'holder', (record) => hasSuccessor(record) && successorOf(record, reader)],
+    ['Reason', 'why', ({reason, held_ms: held}) => [reason && whole(reason), held > 0 && below(`held for ${duration(held)}`)]],
+    ['Next holder', 'holder', (record) => successorOf(record, reader)],
   ];
   const across = (kind, key, ...content) => el(`tr.${kind}`, {'data-key': key}, el('td', {colspan: columns.length}, content));
   let lastDay;
@@ -49,9 +49,15 @@ export function timeLine(reader, at) {
     lastDay = now;
     return now !== before && across('day', now, now);
   };
+  const cellsOf = (record) => {
+    if (hasSuccessor(record)) return cells(columns, record);
+    const fewer = cells(columns.slice(0, -1), record);
+    fewer.at(-1).colSpan = 2;
+    return fewer;
+  };
   const recordRows = (records) => records.map((record) => [
     dayRow(record.time_unix_ms),
-    el(record.loss && record.name ? 'tr.loss' : 'tr', {'data-key': record.number}, cells(columns, record)),
+    el(record.loss && record.name ? 'tr.loss' : 'tr', {'data-key': record.number}, cellsOf(record)),
   ]);
   return el('table.timeline', head(columns), el('tbody',
       recordRows(reader.newer),

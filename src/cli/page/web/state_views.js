@@ -15,7 +15,7 @@ const NEEDS_ALL_NAMES = 'This list has the clients of all names, so it needs a r
 const section = (heading, ...content) => el('section', {'data-key': heading}, el('h2', heading), content);
 const unlessZero = (number) => number > 0 && count(number);
 const seconds = (ms) => ms < 1000 ? '<\u00a01\u00a0s' : duration(ms);
-const sessionLink = ({session}) => link({view: 'sessions', after: session - 1}, String(session));
+const sessionLink = ({session}) => link({view: 'sessions', after: session - 1}, whole(String(session)));
 const client = ({label, owner}) => [short(label), owner && below('owner ', short(owner))];
 
 // ---- Overview
@@ -53,7 +53,8 @@ export function overview({prefix}) {
     }
     if (denial) return failure(denial, ['Open the ', link({view: 'history'}, 'history'), ', and enter a prefix that your rules cover.']);
     return [prefix && note('Of names that begin with ', short(prefix), '.'),
-      reader.older.length > 0 ? timeLine(reader) : empty(reader.nextOlder ? 'No recent loss.' : 'No loss is recorded.'),
+      reader.older.length > 0 ? timeLine(reader) :
+        [empty(reader.nextOlder ? 'No recent loss.' : 'No loss is recorded.'), gaps(reader.page)],
       note(link({view: 'history', prefix, losses: 1}, 'All losses'))];
   };
   return {
@@ -131,7 +132,7 @@ const namesView = (words) => (place) => listView(place, {
   columns: [
     ['Name', 'title', ({name}) => link({view: words.view, name, prefix: place.prefix}, short(name))],
     [words.holder, 'text', (row) => [row.holder && short(row.holder.label), stateOf(row) && muted(row.holder && ' · ', stateOf(row))]],
-    [words.token, 'id', ({holder}) => holder && whole(String(holder.token))],
+    [words.token, 'id.token', ({holder}) => holder && whole(String(holder.token))],
     [words.held, 'number', ({holder}) => holder && seconds(holder.held_ms)],
     [words.queue, 'number', ({waiting}) => unlessZero(waiting)],
   ],

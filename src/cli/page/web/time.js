@@ -31,7 +31,7 @@ export function dateAndClock(unixMs) {
   return `${date.getFullYear()}-${pad(date.getMonth() + 1)}-${pad(date.getDate())} ${clock(unixMs)}`;
 }
 
-const DAY = new Intl.DateTimeFormat('en-GB', {dateStyle: 'full'});
+const DAY = new Intl.DateTimeFormat('en-GB', {weekday: 'short', day: 'numeric', month: 'short', year: 'numeric'});
 export const day = (unixMs) => DAY.format(unixMs);
 
 // Names the zone with its offset at that time, such as "Europe/Berlin (UTC+01:00)".
@@ -48,12 +48,12 @@ export function parseTime(text) {
   const [, count, unit] = text.match(/^(\d{1,4}(?:\.\d+)?) *(s|m|min|h|d)(?: +ago)?$/i) ?? [];
   if (unit) return Math.round(Date.now() - count * UNITS.find(([name]) => name[0] === unit[0].toLowerCase())[1]);
   const parts = text.match(/^(\d{4}-\d\d-\d\d)?[ T]*(?:(\d\d?):(\d\d)(:\d\d(?:\.\d+)?)? *(Z|UTC|[+-]\d\d:\d\d)?)?$/i);
-  if (!parts || !text) return NaN;
+  if (!parts?.[1] && !parts?.[2]) return NaN;
   const [, date, hours = 0, minutes = '00', seconds = ':00', offset = ''] = parts;
   const on = (isoDate) => Date.parse(`${isoDate}T${pad(hours)}:${minutes}${seconds}${offset.replace(/utc|z/i, 'Z')}`);
   if (date) return on(date);
   // In another zone, it may be tomorrow already.
   const today = new Date();
-  const days = [1, 0, -1, -2].map((days) => new Date(today.getFullYear(), today.getMonth(), today.getDate() + days));
+  const days = [1, 0, -1, -2].map((shift) => new Date(today.getFullYear(), today.getMonth(), today.getDate() + shift));
   return days.map((each) => on(dateAndClock(each).split(' ')[0])).find((unixMs) => unixMs <= today) ?? NaN;
 }
