@@ -19,6 +19,8 @@ _FLAGS = [
     '--headless', '--remote-debugging-pipe', '--no-first-run', '--disable-gpu', '--disable-dev-shm-usage',
     # The sandbox does not start as root, or in most containers.
     '--no-sandbox', '--no-zygote',
+    # The test makes its own certificate authority.
+    '--ignore-certificate-errors',
     # Chromium reaches nothing but loopback.
     '--host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE 127.0.0.1', '--no-proxy-server', '--disable-background-networking',
     '--disable-component-update', '--disable-sync', '--disable-extensions', '--disable-breakpad', '--no-pings',

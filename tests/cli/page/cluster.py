@@ -1,14 +1,16 @@
-"""Three `tenure serve` processes on loopback, and their clients."""
+"""Three `tenure serve` processes on loopback, with TLS and rules, and their clients."""
 import hashlib
 import json
 import os
 import random
+import ssl
 import subprocess
 import urllib.parse
 import urllib.request
 
 import processes
 
+CERTIFICATES = os.path.join(os.path.dirname(__file__), '../../../examples/certificates.sh')
 NAMES = ['n1', 'n2', 'n3']
 # The bearer tokens of a client that may do everything, and of one that may only see names under orders/.
 ADMIN = 'a' * 32
@@ -19,7 +21,10 @@ class Cluster:
     def __init__(self, programs, directory):
         self.programs, self.directory = programs, directory
         self.members, self.clients = {}, []
-        self.token_file = f'{directory}/token'
+        subprocess.run([CERTIFICATES, directory, *NAMES], check=True, stdout=subprocess.DEVNULL)
+        self.ca_file, self.token_file = f'{directory}/ca.pem', f'{directory}/token'
+        trust = urllib.request.HTTPSHandler(context=ssl.create_default_context(cafile=self.ca_file))
+        self._opener = urllib.request.build_opener(urllib.request.ProxyHandler({}), trust)
         with open(self.token_file, 'w') as file:
             file.write(ADMIN)
         with open(f'{directory}/rules', 'w') as file:
@@ -38,12 +43,14 @@ class Cluster:
         addresses = {name: f'127.0.0.1:{port + i}' for i, name in enumerate(NAMES)}
         http = {name: f'127.0.0.1:{port + 3 + i}' for i, name in enumerate(NAMES)}
         self.endpoints = ','.join(addresses.values())
-        self.pages = {name: f'http://{address}/' for name, address in http.items()}
+        self.pages = {name: f'https://{address}/' for name, address in http.items()}
         with open(f'{self.directory}/log', 'w') as log:
             for name in NAMES:
                 self.members[name] = processes.start(
                     [f'{self.programs}/tenure', 'serve', f'--id={name}', '--new', f'--http={http[name]}',
                      '--cluster=' + ','.join(f'{each}={address}' for each, address in addresses.items()),
+                     '--require-tls', f'--tls-ca={self.ca_file}', f'--tls-cert={self.directory}/{name}.pem',
+                     f'--tls-key={self.directory}/{name}.key',
                      f'--permissions={self.directory}/rules', '--limits=name_bytes=4KiB'], stdout=log, stderr=log)
         ended = lambda: any(member.poll() is not None for member in self.members.values())
         processes.until(lambda: ended() or all(map(self._is_ready, NAMES)), lambda: 'ready members')
@@ -61,8 +68,7 @@ class Cluster:
 
     def get(self, path, member='n1', token=ADMIN):
         request = urllib.request.Request(self.pages[member] + path, headers={'Authorization': f'Bearer {token}'})
-        opener = urllib.request.build_opener(urllib.request.ProxyHandler({}))
-        return opener.open(request, timeout=processes.PATIENCE_SECONDS)
+        return self._opener.open(request, timeout=processes.PATIENCE_SECONDS)
 
     def read(self, path, member='n1', **parameters):
         with self.get(f'api/{path}?{urllib.parse.urlencode(parameters, quote_via=urllib.parse.quote)}', member) as answer:
@@ -72,7 +78,8 @@ class Cluster:
         return processes.until(lambda: self.read('status')['leader'], lambda: 'a leader')
 
     def start_tenure(self, *arguments):
-        environment = {**os.environ, 'TENURE_ENDPOINTS': self.endpoints, 'TENURE_BEARER_TOKEN_FILE': self.token_file}
+        environment = {**os.environ, 'TENURE_ENDPOINTS': self.endpoints, 'TENURE_TLS_CA': self.ca_file,
+                       'TENURE_BEARER_TOKEN_FILE': self.token_file}
         self.clients.append(processes.start([f'{self.programs}/tenure', *arguments], env=environment,
                                             stdin=subprocess.DEVNULL, stdout=subprocess.DEVNULL))
         return self.clients[-1]
@@ -82,8 +89,9 @@ class Cluster:
 
     def ask_for(self, label, names, ttl_seconds=60):
         """Starts a client that waits for these locks. Each name is bytes or a string."""
-        client = processes.start([f'{self.programs}/hold_locks', self.endpoints, label, str(ttl_seconds), self.token_file],
-                                 stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True)
+        client = processes.start(
+            [f'{self.programs}/hold_locks', self.endpoints, label, str(ttl_seconds), self.ca_file, self.token_file],
+            stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True)
         self.clients.append(client)
         with client.stdin:
             client.stdin.writelines(os.fsencode(name).hex() + '\n' for name in names)

@@ -1,7 +1,7 @@
 // A client for the tests of the status page. Unlike `tenure lock`, it takes many locks, and names
 // with any bytes.
 //
-//   hold_locks ENDPOINTS LABEL TTL_SECONDS TOKEN_FILE
+//   hold_locks ENDPOINTS LABEL TTL_SECONDS CA_FILE TOKEN_FILE
 //
 // Reads one name a line from standard input, in hexadecimal. Prints "held" when it has all those
 // locks, and keeps them until it is killed.
@@ -35,12 +35,13 @@ void ExitUnlessOk(const absl::Status& status) {
 
 int main(int argc, char** argv) {
   int ttl_seconds = 0;
-  if (argc != 5 || !absl::SimpleAtoi(argv[3], &ttl_seconds))
-    ExitUnlessOk(absl::InvalidArgumentError("give ENDPOINTS LABEL TTL_SECONDS TOKEN_FILE"));
+  if (argc != 6 || !absl::SimpleAtoi(argv[3], &ttl_seconds))
+    ExitUnlessOk(absl::InvalidArgumentError("give ENDPOINTS LABEL TTL_SECONDS CA_FILE TOKEN_FILE"));
   const absl::StatusOr<tenure::Coordinator> coordinator = tenure::http2::Connect(
       absl::StrSplit(argv[1], ','),
       {.coordinator = {.session = {.ttl = absl::Seconds(ttl_seconds), .label = argv[2]}},
-       .bearer_token_file = argv[4]});
+       .tls_ca = argv[4],
+       .bearer_token_file = argv[5]});
   ExitUnlessOk(coordinator.status());
 
   std::mutex mutex;

@@ -179,7 +179,9 @@ class StatusPageTest(unittest.TestCase):
         pages = [numbers()]
         while tab.follow('Older'):
             pages.append(numbers())
-        self.assertEqual(sum(pages, []), list(reversed(range(len(BULK)))))
+        granted = cluster.read('history', prefix='bulk/', newest_first=1)['records']
+        self.assertEqual(pages[0], [int(record['name'].split('/')[1]) for record in granted])
+        self.assertEqual(sorted(sum(pages, [])), list(range(len(BULK))))
         for page in reversed(pages[:-1]):
             self.assertTrue(tab.follow('Newer'))
             self.assertEqual(numbers(), page)

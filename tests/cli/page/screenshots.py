@@ -24,6 +24,7 @@ def play(cluster):
     cluster.tenure('history', '--record=billing/')
     holder = cluster.hold('billing-7f9c:4121', [LOST], ttl_seconds=10)
     successor = cluster.ask_for('billing-2d41:3977', [LOST])
+    processes.until(lambda: cluster.read('lock', name=LOST)['waiting'], lambda: 'the first waiter')
     cluster.ask_for('billing-e03b:4410', [LOST])
     cluster.ask_for('export-44d0:871', ['reports/nightly-export'])
     processes.kill(holder)
@@ -38,7 +39,8 @@ def main(programs, pictures):
         play(cluster)
         leader = cluster.leader()
         tab, page = Tab(browser, ADMIN), cluster.pages[leader]
-        tab.look((1200, 640), 'light')
+        tab.call('Emulation.setScrollbarsHidden', hidden=True)
+        tab.look((1200, 600), 'light')
         tab.open(f'{page}#history')
         tab.screenshot(f'{pictures}/status_page.png')
 
