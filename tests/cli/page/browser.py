@@ -24,7 +24,8 @@ _FLAGS = [
     # Chromium reaches nothing but loopback.
     '--host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE 127.0.0.1', '--no-proxy-server', '--disable-background-networking',
     '--disable-component-update', '--disable-sync', '--disable-extensions', '--disable-breakpad', '--no-pings',
-    '--disable-features=MediaRouter,DnsOverHttps']
+    # The last three would start processes that only use processor time here.
+    '--disable-features=MediaRouter,DnsOverHttps,SpareRendererForSitePerProcess,WebUIOmniboxPopup,WebUIOmniboxAimPopup']
 _KEY_CODES = {'Tab': 9, 'Enter': 13, 'Escape': 27}
 
 

@@ -60,8 +60,16 @@ CONTRAST = r'''(() => {
 })()'''
 
 
+def await_applied():
+    """Waits until all members have applied what the leader has committed."""
+    commit = cluster.read('status', cluster.leader())['commit']
+    for name in NAMES:
+        applied = lambda: next(each['applied'] for each in cluster.read('status', name)['members'] if each['name'] == name)
+        processes.until(lambda: applied() >= commit, lambda: f'{name} to catch up')
+
+
 def setUpModule():
-    global browser, cluster, loss
+    global browser, cluster, tab, bases, loss
     directory = tempfile.TemporaryDirectory(ignore_cleanup_errors=True)
     unittest.addModuleCleanup(directory.cleanup)
     browser = Browser(directory.name)
@@ -77,8 +85,8 @@ def setUpModule():
     cluster.tenure('history', '--record=bulk/')
     assert successor.stdout.readline() == 'held\n'
     cluster.hold('bulk:1', BULK)
-    for member in NAMES:
-        processes.until(lambda: cluster.read('lock', member, name=BULK[-1])['holder'], lambda: f'{member} to catch up')
+    tab, bases = Tab(browser, ADMIN, ZONE), list(cluster.pages.values())
+    await_applied()
     loss = cluster.read('history', name=LOST)['records'][0]
 
 
@@ -108,25 +116,22 @@ def proxy_with_path(token):
 
 
 class StatusPageTest(unittest.TestCase):
-    def new_tab(self, url, token=ADMIN):
-        """When the test ends, checks that the page had no fault, and asked for nothing outside its own path."""
-        tab = Tab(browser, token, ZONE)
-        self.addCleanup(tab.close)
-        self.addCleanup(lambda: self.assertEqual(tab.faults, []))
-        base = url.split('#')[0]
-        self.addCleanup(lambda: self.assertEqual([each for each in tab.requests if not each.startswith(base)], []))
-        tab.open(url)
-        return tab
+    def tearDown(self):
+        """Checks that the page had no fault, and asked for nothing outside its own path."""
+        tab.run('true')
+        faults, requests, tab.faults, tab.requests = tab.faults, tab.requests, [], []
+        self.assertEqual(faults, [])
+        self.assertEqual([url for url in requests if not url.startswith(tuple(bases))], [])
 
     def open(self, place, member='n1'):
-        return self.new_tab(cluster.pages[member] + place)
+        tab.open(cluster.pages[member] + place)
 
-    def await_updates(self, tab, updates):
-        polls = lambda: tab.run('true') and sum(url.endswith('api/status') for url in tab.requests)
+    def await_updates(self, updates, viewer):
+        polls = lambda: viewer.run('true') and sum(url.endswith('api/status') for url in viewer.requests)
         before = polls()
-        tab.until(lambda: polls() >= before + updates, f'{updates} updates')
+        viewer.until(lambda: polls() >= before + updates, f'{updates} updates')
 
-    def assert_shows_loss(self, tab):
+    def assert_shows_loss(self):
         time, event, name, holder, why, successor = tab.texts('tr.loss td')[:6]
         local = datetime.datetime.fromtimestamp(loss['time_unix_ms'] // 1000, OFFSET)
         self.assertIn(local.strftime('%H:%M:%S'), time)
@@ -136,30 +141,31 @@ class StatusPageTest(unittest.TestCase):
         self.assertIn(SUCCESSOR, successor)
 
     def test_keyboard_alone_finds_who_lost_a_lock_at_a_time_and_why_and_who_got_it_next(self):
-        tab = self.open('')
-        self.assert_shows_loss(tab)
+        self.open('')
+        self.assert_shows_loss()
         tab.press('Tab')
         self.assertEqual(tab.run('document.activeElement.textContent'), LOST)
         minute = datetime.datetime.fromtimestamp(loss['time_unix_ms'] // 1000, OFFSET).strftime('%H:%M')
         tab.navigate(lambda: tab.press('2'))
         tab.navigate(lambda: tab.press('/', *'invoice', 'Tab', *minute, 'Enter'))
-        self.assert_shows_loss(tab)
+        self.assert_shows_loss()
         self.assertIn(f'{minute}:00', tab.texts('tr.asked')[0])
         self.assertIn('UTC+05:30', tab.texts('tr.day')[0])
         self.assertEqual(set(tab.texts('td.name')), {LOST})
         # The URL alone leads to the same records.
-        again = self.new_tab(tab.run('location.href'))
-        self.assert_shows_loss(again)
-        self.assertEqual(again.run('document.forms[0].q.value'), 'invoice')
+        tab.navigate(lambda: tab.call('Page.reload'))
+        self.assert_shows_loss()
+        self.assertEqual(tab.run('document.forms[0].q.value'), 'invoice')
 
     def test_search_for_a_holder_passes_empty_pages_and_finds_the_next_holder(self):
         first = cluster.read('history', contains=KILLED, newest_first=1)
         self.assertEqual(first['records'], [])
         self.assertNotEqual(first['next'], 0)
-        self.assert_shows_loss(self.open(f'#history?q={KILLED}'))
+        self.open(f'#history?q={KILLED}')
+        self.assert_shows_loss()
 
     def test_times_are_read_in_each_documented_form_and_nonsense_is_refused(self):
-        tab = self.open('#history')
+        self.open('#history')
         parse = lambda text: tab.run(f'import("./time.js").then((time) => time.parseTime({json.dumps(text)}) || null)')
         instant = int(datetime.datetime(2026, 3, 1, 3, 12, 40, tzinfo=OFFSET).timestamp() * 1000)
         for text in '2026-03-01 03:12:40', '2026-02-28T21:42:40Z', '2026-02-28 22:42:40+01:00':
@@ -174,7 +180,7 @@ class StatusPageTest(unittest.TestCase):
         self.assertIn('Write a time', tab.run('document.forms[0].at.validationMessage'))
 
     def test_history_pages_show_each_record_once_in_both_directions(self):
-        tab = self.open('#history?prefix=bulk/')
+        self.open('#history?prefix=bulk/')
         numbers = lambda: [int(name.split('/')[1]) for name in tab.texts('td.name')]
         pages = [numbers()]
         while tab.follow('Older'):
@@ -188,14 +194,14 @@ class StatusPageTest(unittest.TestCase):
         self.assertFalse(tab.follow('Newer'))
 
     def test_odd_names_stay_text_and_their_links_lead_to_their_locks(self):
-        tab = self.open('#locks?prefix=odd/')
+        self.open('#locks?prefix=odd/')
         self.assertEqual(tab.texts('td.title'), [ODD_NAMES[name] for name in sorted(ODD_NAMES)])
         for shown in ODD_NAMES.values():
             self.assertTrue(tab.follow(shown))
             self.assertEqual((tab.texts('h1 bdi'), tab.texts('td.title')), ([shown], [MARKUP]))
             self.assertEqual(tab.run('document.querySelectorAll("img, body script").length'), 0)
             tab.navigate(lambda: tab.run('history.back()'))
-        tab.open(cluster.pages['n1'] + '#locks?prefix=long/')
+        self.open('#locks?prefix=long/')
         tab.navigate(lambda: tab.press('Tab', 'Tab', 'Tab', 'Enter'))
         self.assertEqual((tab.texts('h1 bdi'), tab.texts('td.title')), (['long/' + r'\xfe' * 4091], [MARKUP]))
 
@@ -203,8 +209,8 @@ class StatusPageTest(unittest.TestCase):
         generator = random.Random(36)
         names = {b'random/\xff' + generator.randbytes(generator.randrange(1, 12)) for _ in range(130)}
         cluster.hold('random:1', names)
-        leader = cluster.leader()
-        tab = self.open(r'#locks?prefix=random/\xff', leader)
+        await_applied()
+        self.open(r'#locks?prefix=random/\xff')
         pages = [tab.texts('td.title')]
         while tab.follow('Next'):
             pages.append(tab.texts('td.title'))
@@ -215,8 +221,9 @@ class StatusPageTest(unittest.TestCase):
 
     def test_update_keeps_focus_and_selection_and_scroll_position(self):
         cluster.hold('live:1', [f'live/b{i:02}' for i in range(40)])
-        tab = self.open('#locks?prefix=live/')
-        tab.until_text('td.title', 'live/b39')
+        self.open('#locks?prefix=live/')
+        tab.until(lambda: len(tab.texts('td.title')) == 40, 'all locks')
+        earlier = len(tab.requests)
         tab.run('''window.link = document.querySelectorAll('td.title a')[20];
                    link.focus(); link.scrollIntoView({block: 'center'}); getSelection().selectAllChildren(link)''')
         state = '[document.activeElement === link, getSelection().toString(), Math.round(link.getBoundingClientRect().top)]'
@@ -226,22 +233,41 @@ class StatusPageTest(unittest.TestCase):
         focused, selected, top_after = tab.run(state)
         self.assertEqual((focused, selected), (True, 'live/b20'))
         self.assertAlmostEqual(top_after, top, delta=1)
-        self.assertEqual({url.split('api/')[1].split('?')[0] for url in tab.requests if 'api/' in url}, {'status', 'locks'})
+        self.assertEqual({url.split('api/')[1].split('?')[0] for url in tab.requests[earlier:]}, {'status', 'locks'})
 
-    def test_break_appears_live_and_hidden_tab_asks_for_nothing(self):
-        hidden = self.open('#sessions')
-        self.assertIn(SUCCESSOR, hidden.texts('td.title'))
-        tab = self.open('#lock?name=orders/1')
-        hidden.until(lambda: hidden.run('document.hidden'), 'a hidden tab')
-        requests = len(hidden.requests)
-        self.assertEqual(tab.texts('td.title'), ['orders-1:77', 'orders-2:78'])
+    def test_paused_page_asks_for_nothing_until_it_is_resumed(self):
+        self.open('#locks?prefix=paused/')
+        tab.run('document.getElementById("pause").click()')
+        cluster.hold('paused:1', ['paused/1'])
+        await_applied()
+        self.assertIn('Paused', tab.texts('#freshness')[0])
+        requests = len(tab.requests)
+        # The event asks for an update at once, as the timer would later.
+        tab.run('document.dispatchEvent(new Event("visibilitychange")); fetch("api/sessions").then(() => true)')
+        self.assertEqual(tab.requests[requests:], [cluster.pages['n1'] + 'api/sessions'])
+        tab.run('document.getElementById("pause").click()')
+        tab.until_text('td.title', 'paused/1')
+
+    def test_break_appears_live_and_hidden_tab_asks_for_nothing_until_it_is_shown(self):
+        self.open('#history?prefix=orders/&at=2020-01-01T00:00:00Z')
+        cluster.tenure('break', 'lock', 'orders/2', '--reason=first')
+        tab.until_text('tr.loss', 'none recorded so far')
+        # The other viewer gives its token as a person does: as a password.
+        other = Tab(browser)
+        other.open(cluster.pages['n2'].replace('//', f'//viewer:{ORDERS_VIEWER}@') + '#lock?name=orders/1')
+        self.assertEqual(other.texts('td.title'), ['orders-1:77', 'orders-2:78'])
+        self.assertTrue(tab.run('document.hidden'))
+        requests = len(tab.requests)
         cluster.tenure('break', 'lock', 'orders/1', '--reason=stuck since the deploy')
-        tab.until_text('tr.loss', 'stuck since the deploy')
-        self.assertIn('orders-2:78', tab.texts('tr.loss td')[5])
-        self.await_updates(tab, 1)
-        self.assertEqual(tab.texts('td.title'), ['orders-2:78'])
-        hidden.run('true')
-        self.assertEqual(len(hidden.requests), requests)
+        other.until_text('tr.loss', 'stuck since the deploy')
+        self.assertIn('orders-2:78', other.texts('tr.loss td')[5])
+        other.until(lambda: other.texts('td.title') == ['orders-2:78'], 'the next holder')
+        self.await_updates(1, other)
+        self.assertEqual(len(tab.requests), requests)
+        other.close()
+        tab.call('Page.bringToFront')
+        tab.until_text('tr.loss', 'orders-2:78')
+        self.assertEqual(tab.texts('tr.loss td.name'), ['orders/1', 'orders/2'])
 
     def test_elections_and_sharers_and_operations_are_shown_without_outcome_or_fingerprint(self):
         for value in 'a:80', 'b:80':
@@ -253,22 +279,23 @@ class StatusPageTest(unittest.TestCase):
                                   ('lock?name=config', lambda it: it['shares'] == 2),
                                   ('operations', lambda it: [row['key'] for row in it['rows']] == ['running'])):
             processes.until(lambda: has_settled(json.load(cluster.get(f'api/{path}'))), lambda: path)
-        tab = self.open('#elections')
+        self.open('#elections')
         self.assertTrue(tab.follow('scheduler'))
         self.assertEqual(sorted(tab.texts('td.title .below')), ['value a:80', 'value b:80'])
-        tab.open(cluster.pages['n1'] + '#lock?name=config')
+        self.open('#lock?name=config')
         self.assertEqual(len(tab.texts('td.title')), 2)
         self.assertIn('shared by 2', tab.texts('.note'))
+        self.assertTrue(tab.follow('Sessions'))
+        self.assertIn(SUCCESSOR, tab.texts('td.title'))
         self.assertTrue(tab.follow('Operations'))
         self.assertEqual(tab.texts('td.title'), ['pay/running'])
         for path in 'operations', 'sessions':
             self.assertNotIn('secret', json.dumps(cluster.read(path)))
 
     def test_each_view_fits_a_phone_and_has_contrast_in_dark_and_light(self):
-        tab = self.open('#sessions')
         for place in ('overview', 'history?at=2020-01-01T00:00:00Z', 'locks', 'elections', 'operations', 'sessions',
                       f'lock?name={BULK[0]}', 'election?name=scheduler'):
-            tab.open(f'{cluster.pages["n1"]}#{place}')
+            self.open(f'#{place}')
             for size, scheme in (PHONE, 'dark'), (DESKTOP, 'light'):
                 with self.subTest(place=place[:30], scheme=scheme):
                     tab.look(size, scheme)
@@ -281,14 +308,15 @@ class StatusPageTest(unittest.TestCase):
         proxy = proxy_with_path(ORDERS_VIEWER)
         self.addCleanup(proxy.server_close)
         self.addCleanup(proxy.shutdown)
-        tab = self.new_tab(f'http://127.0.0.1:{proxy.server_port}/tenure/#locks', token=None)
+        bases.append(f'http://127.0.0.1:{proxy.server_port}/tenure/')
+        tab.open(bases[-1] + '#locks')
         self.assertIn('Enter a prefix that your rules cover', tab.texts('#view')[0])
-        self.await_updates(tab, 2)
+        self.await_updates(2, tab)
         self.assertEqual(sum('api/locks' in url for url in tab.requests), 1)
         tab.navigate(lambda: tab.press('/', *'orders/', 'Enter'))
-        self.assertEqual(tab.texts('td.title'), ['orders/1', 'orders/2'])
+        self.assertEqual(tab.texts('td.title'), ['orders/1'])
         tab.navigate(lambda: tab.press('Escape', '2'))
-        self.assertEqual(set(tab.texts('td.name')), {'orders/1'})
+        self.assertEqual(set(tab.texts('td.name')), {'orders/1', 'orders/2'})
         self.assertNotIn('bulk/', tab.texts('body')[0])
         self.assertTrue(tab.follow('Sessions'))
         self.assertIn('needs a rule with the prefix *', tab.texts('#view')[0])
@@ -307,9 +335,11 @@ class StatusPageTest(unittest.TestCase):
                              ('api/operation?scope=pay&key=done', 404)):
             with self.subTest(path), self.assertRaisesRegex(urllib.error.HTTPError, str(status)):
                 cluster.get(path)
+        with self.assertRaisesRegex(urllib.error.HTTPError, '401'):
+            cluster.get('api/status', token='unknown')
 
     def test_dropped_records_are_reported(self):
-        tab = self.open('#history?losses=1')
+        self.open('#history?losses=1')
         self.assertNotIn('Dropped', tab.texts('#view')[0])
         cluster.tenure('history', '--bytes=256KiB')
         tab.until_text('.note', 'Dropped to save space')
@@ -318,8 +348,9 @@ class StatusPageTest(unittest.TestCase):
     def test_page_says_when_its_member_has_no_leader_and_when_it_stops(self):
         leader = cluster.leader()
         follower, other = (name for name in NAMES if name != leader)
-        self.assertNotIn('unknown', self.open('', leader).texts('table')[0])
-        tab = self.open('', follower)
+        self.open('', leader)
+        self.assertNotIn('unknown', tab.texts('table')[0])
+        self.open('', follower)
         self.assertIn(f'Only the leader knows the lag of the other members. Open the page of {leader}', tab.texts('#view')[0])
         self.assertEqual(tab.texts('#freshness'), ['Live'])
         for name in leader, other:
