@@ -17,6 +17,7 @@ DESKTOP = (1280, 800)
 PHONE = (360, 740)
 _FLAGS = [
     '--headless', '--remote-debugging-pipe', '--no-first-run', '--disable-gpu', '--disable-dev-shm-usage',
+    '--disable-lcd-text',
     # The sandbox does not start as root, or in most containers.
     '--no-sandbox', '--no-zygote',
     # The test makes its own certificate authority.

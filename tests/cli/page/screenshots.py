@@ -40,7 +40,7 @@ def main(programs, pictures):
         leader = cluster.leader()
         tab, page = Tab(browser, ADMIN), cluster.pages[leader]
         tab.call('Emulation.setScrollbarsHidden', hidden=True)
-        tab.look((1200, 600), 'light')
+        tab.look((1280, 563), 'light')
         tab.open(f'{page}#history')
         tab.screenshot(f'{pictures}/status_page.png')
 

@@ -2,7 +2,8 @@
 //
 // A view has:
 //   title          the heading
-//   load()         resolves to the content, or throws a ReadError. It is called again for each update
+//   load()         resolves to the content, or throws a ReadError. It is called again for each update. Its arguments are
+//                  isWanted(), preview(content) to show what it has so far, and a promise of the member's status
 //   filters        the fields of the form that it uses
 //   tab            the tab that it belongs to, if that has another name
 //   asksForPrefix  a prefix helps if the rules deny the view
@@ -92,9 +93,10 @@ async function update() {
   freshStatus.catch(() => {});  // showFrame() reports it
   if (mine.busy || mine.error?.denied) return;
   mine.busy = true;
+  const preview = (part) => mine === shown && !mine.loadedAt && !mine.error && patch(byId('view'), part);
   let content;
   try {
-    content = await mine.view.load(() => mine === shown, freshStatus);
+    content = await mine.view.load(() => mine === shown, preview, freshStatus);
     [mine.loadedAt, mine.error] = [Date.now(), null];
   } catch (error) {
     if (mine === shown && !(error instanceof ReadError)) reportError(error);

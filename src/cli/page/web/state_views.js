@@ -59,13 +59,15 @@ export function overview({prefix}) {
   };
   return {
     title: 'Overview',
-    async load(isWanted, readStatus) {
-      const [status, latest] = await Promise.all([readStatus, losses(isWanted)]);
-      return [
+    async load(isWanted, preview, freshStatus) {
+      const status = await freshStatus;
+      const present = () => [
         facts([['Leader', status.leader || marked('bad', 'none')], ['Term', count(status.term)],
           ['Committed entries', count(status.commit)], ['Sessions', count(status.sessions)], ['Locks', count(status.locks)],
           ['Version', status.version], ['Cluster', whole(status.cluster || 'not begun')]]),
-        section('Members', membersOf(status)), section('Latest losses', latest)];
+        section('Members', membersOf(status))];
+      preview([present(), section('Latest losses', empty('Searching…'))]);
+      return [present(), section('Latest losses', await losses(isWanted))];
     },
   };
 }
@@ -191,12 +193,12 @@ const nameView = (words) => ({name = '', prefix}) => {
   return {
     title: [muted(`${words.view} `), whole(name)],
     tab: words.list.toLowerCase(),
-    async load(isWanted) {
+    async load(isWanted, preview) {
       const object = await read(words.view, {name});
+      const present = () => [section(words.holder, holdersOf(object, words)), section(words.queue, waitersOf(object, words))];
+      preview([present(), section('History', empty('Searching…'))]);
       // A cluster with an older machine version has no history.
-      const records = await reader.load(isWanted).then(history, failure);
-      return [section(words.holder, holdersOf(object, words)), section(words.queue, waitersOf(object, words)),
-        section('History', records)];
+      return [present(), section('History', await reader.load(isWanted).then(history, failure))];
     },
   };
 };
