@@ -71,7 +71,8 @@ class Cluster:
         return self._opener.open(request, timeout=processes.PATIENCE_SECONDS)
 
     def read(self, path, member='n1', **parameters):
-        with self.get(f'api/{path}?{urllib.parse.urlencode(parameters, quote_via=urllib.parse.quote)}', member) as answer:
+        with self.get(f'api/{path}?{urllib.parse.urlencode(parameters, quote_via=urllib.parse.quote)}',
+                      member) as answer:
             return json.load(answer)
 
     def leader(self):

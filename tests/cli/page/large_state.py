@@ -42,8 +42,8 @@ def main(programs, locks='1000000'):
         with contextlib.closing(Browser(directory)) as browser:
             tab, page = Tab(browser, ADMIN), cluster.pages[leader]
             tab.open(page)
-            for place in ('overview', 'locks', f'locks?after={middle}', f'locks?prefix={middle[:-1]}', f'lock?name={middle}',
-                          'history', 'history?q=absent'):
+            for place in ('overview', 'locks', f'locks?after={middle}', f'locks?prefix={middle[:-1]}',
+                          f'lock?name={middle}', 'history', 'history?q=absent'):
                 print(median_ms(lambda: tab.open(f'{page}#{place}'), before=lambda: tab.open(f'{page}#elections')),
                       f'#{place}, {len(tab.texts("tbody tr"))} rows')
 

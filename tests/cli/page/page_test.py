@@ -64,7 +64,8 @@ def await_applied():
     """Waits until all members have applied what the leader has committed."""
     commit = cluster.read('status', cluster.leader())['commit']
     for name in NAMES:
-        applied = lambda: next(each['applied'] for each in cluster.read('status', name)['members'] if each['name'] == name)
+        applied = lambda: next(each['applied'] for each in cluster.read('status',
+                                                                        name)['members'] if each['name'] == name)
         processes.until(lambda: applied() >= commit, lambda: f'{name} to catch up')
 
 
@@ -170,7 +171,9 @@ class StatusPageTest(unittest.TestCase):
         instant = int(datetime.datetime(2026, 3, 1, 3, 12, 40, tzinfo=OFFSET).timestamp() * 1000)
         for text in '2026-03-01 03:12:40', '2026-02-28T21:42:40Z', '2026-02-28 22:42:40+01:00':
             self.assertEqual(parse(text), instant, text)
-        before, two_hours_ago, last_0312, after = tab.run('Date.now()'), parse('2h ago'), parse('3:12'), tab.run('Date.now()')
+        before = tab.run('Date.now()')
+        two_hours_ago, last_0312 = parse('2h ago'), parse('3:12')
+        after = tab.run('Date.now()')
         self.assertTrue(before <= two_hours_ago + 7_200_000 <= after)
         self.assertTrue(before - 86_400_000 < last_0312 <= after)
         self.assertEqual((last_0312 - instant + 40_000) % 86_400_000, 0)
@@ -215,7 +218,8 @@ class StatusPageTest(unittest.TestCase):
         while tab.follow('Next'):
             pages.append(tab.texts('td.title'))
         self.assertEqual([len(page) for page in pages], [50, 50, len(names) - 100])
-        self.assertEqual([text.encode().decode('unicode_escape').encode('latin-1') for text in sum(pages, [])], sorted(names))
+        self.assertEqual([text.encode().decode('unicode_escape').encode('latin-1') for text in sum(pages, [])],
+                         sorted(names))
         self.assertTrue(tab.follow('Previous'))
         self.assertEqual(tab.texts('td.title'), pages[1])
 
@@ -226,7 +230,7 @@ class StatusPageTest(unittest.TestCase):
         earlier = len(tab.requests)
         tab.run('''window.link = document.querySelectorAll('td.title a')[20];
                    link.focus(); link.scrollIntoView({block: 'center'}); getSelection().selectAllChildren(link)''')
-        state = '[document.activeElement === link, getSelection().toString(), Math.round(link.getBoundingClientRect().top)]'
+        state = '[document.activeElement === link, getSelection().toString(), link.getBoundingClientRect().top]'
         _, _, top = tab.run(state)
         cluster.hold('live:2', ['live/a1', 'live/a2', 'live/a3'])
         tab.until_text('td.title', 'live/a3')
@@ -273,7 +277,8 @@ class StatusPageTest(unittest.TestCase):
         for value in 'a:80', 'b:80':
             cluster.start_tenure('elect', 'scheduler', f'--value={value}', '--ttl=60s', '--', 'sleep', '600')
             cluster.start_tenure('lock', 'config', '--shared', '--ttl=60s', '--', 'sleep', '600')
-        cluster.start_tenure('once', 'running', '--scope=pay', '--fingerprint=secret', '--ttl=60s', '--', 'sleep', '600')
+        cluster.start_tenure('once', 'running', '--scope=pay', '--fingerprint=secret', '--ttl=60s', '--', 'sleep',
+                             '600')
         cluster.tenure('once', 'done', '--scope=pay', '--fingerprint=secret', '--', 'echo', 'secret')
         for path, has_settled in (('election?name=scheduler', lambda it: it['waiters']),
                                   ('lock?name=config', lambda it: it['shares'] == 2),
@@ -328,7 +333,8 @@ class StatusPageTest(unittest.TestCase):
     def test_answers_forbid_sniffing_and_framing_and_caching_and_bad_requests_are_refused(self):
         for path in '', 'app.js', 'api/status':
             with cluster.get(path) as answer:
-                self.assertRegex(answer.headers['Content-Security-Policy'], "default-src 'none'.*frame-ancestors 'none'")
+                self.assertRegex(answer.headers['Content-Security-Policy'],
+                                 "default-src 'none'.*frame-ancestors 'none'")
                 self.assertEqual(answer.headers.get_all('X-Content-Type-Options'), ['nosniff'])
                 self.assertEqual(answer.headers.get_all('Cache-Control'), ['no-store'])
         for path, status in (('api/sessions?after=x', 400), ('api/history?limit=-1', 400), ('api/lock', 400),
@@ -351,7 +357,8 @@ class StatusPageTest(unittest.TestCase):
         self.open('', leader)
         self.assertNotIn('unknown', tab.texts('table')[0])
         self.open('', follower)
-        self.assertIn(f'Only the leader knows the lag of the other members. Open the page of {leader}', tab.texts('#view')[0])
+        self.assertIn(f'Only the leader knows the lag of the other members. Open the page of {leader}',
+                      tab.texts('#view')[0])
         self.assertEqual(tab.texts('#freshness'), ['Live'])
         for name in leader, other:
             processes.kill(cluster.members[name])

@@ -6,9 +6,9 @@
 PROGRAMS is the directory with `tenure` and `hold_locks`. DIRECTORY/status_page.png is the picture for the manual.
 """
 import contextlib
-import datetime
 import sys
 import tempfile
+import time
 
 sys.dont_write_bytecode = True
 import processes
@@ -58,7 +58,7 @@ def main(programs, pictures):
             take(view, view)
         take('lock', f'lock?name={LOST}')
         lost_ms = cluster.read('history', name=LOST, only_losses=1)['records'][0]['time_unix_ms']
-        take('time', 'history?at=' + datetime.datetime.fromtimestamp(lost_ms // 1000, datetime.timezone.utc).strftime('%FT%TZ'))
+        take('time', time.strftime('history?at=%FT%TZ', time.gmtime(lost_ms // 1000)))
         for name in set(NAMES) - {leader}:
             processes.kill(cluster.members[name])
         tab.until_text('#alert', 'no leader')

@@ -2,7 +2,7 @@
 //
 // A view has:
 //   title          the heading
-//   load()         resolves to the content, or throws a ReadError. It is called again for each update. Its arguments are
+//   load()         resolves to the content, or throws a ReadError. It is called again for each update. It gets
 //                  isWanted(), preview(content) to show what it has so far, and a promise of the member's status
 //   filters        the fields of the form that it uses
 //   tab            the tab that it belongs to, if that has another name
@@ -19,8 +19,8 @@ import {clock, dateAndClock, parseTime, zone} from './time.js';
 const UPDATE_EVERY_MS = 1000;
 const VIEWS = new Map(Object.entries({...stateViews, history: historyView}));
 const TABS = ['overview', 'history', 'locks', 'elections', 'sessions', 'operations'];
-const ASK_FOR_PREFIX = 'Rules can limit you to some names. Enter a prefix that your rules cover, such as orders/, under ' +
-    '“Name begins with”.';
+const ASK_FOR_PREFIX = 'Rules can limit you to some names. Enter a prefix that your rules cover, such as ' +
+    'orders/, under “Name begins with”.';
 
 const byId = (id) => document.getElementById(id);
 const form = byId('filters');
@@ -38,14 +38,16 @@ function alertOf() {
   const member = status?.answered_by ?? 'The member';
   const error = statusError ?? (shown.loadedAt && shown.error);
   if (error && !error.denied) {
-    return notice('bad', error.status === 0 ? `${member} does not answer.` : `${member} gives no data: ${error.message}`,
+    return notice('bad',
+        error.status === 0 ? `${member} does not answer.` : `${member} gives no data: ${error.message}`,
         [shown.loadedAt && `What you see is from ${clock(shown.loadedAt)}, and may be old. `,
           'This page keeps trying. Every other member has the same page.']);
   }
   if (!status || error) return null;
   if (!status.leader) return notice('bad', `${member} knows no leader, so what you see may be old.`, status.not_ready);
   const message = status.message || status.not_ready;
-  return message && notice('warn', status.not_ready ? 'The cluster grants nothing now.' : 'The cluster needs attention.', message);
+  return message &&
+      notice('warn', status.not_ready ? 'The cluster grants nothing now.' : 'The cluster needs attention.', message);
 }
 
 function showFrame() {
@@ -102,7 +104,8 @@ async function update() {
     if (mine === shown && !(error instanceof ReadError)) reportError(error);
     mine.error = error;
     // Old data is better than none, unless the viewer may no longer see it.
-    if (!mine.loadedAt || error.denied) content = failure(error, mine.view.asksForPrefix ? ASK_FOR_PREFIX : mine.view.advice);
+    const advice = mine.view.asksForPrefix ? ASK_FOR_PREFIX : mine.view.advice;
+    if (!mine.loadedAt || error.denied) content = failure(error, advice);
   }
   mine.busy = false;
   if (mine !== shown) return;
@@ -161,7 +164,8 @@ form.addEventListener('submit', (event) => {
     return;
   }
   const {view, name} = shown.place;
-  go({view, name, prefix: prefix.value, q: q.value, losses: losses.checked && 1, at: unixMs && new Date(unixMs).toISOString()});
+  go({view, name, prefix: prefix.value, q: q.value, losses: losses.checked && 1,
+    at: unixMs && new Date(unixMs).toISOString()});
 });
 form.elements.at.addEventListener('input', () => form.elements.at.setCustomValidity(''));
 form.elements.losses.addEventListener('change', () => form.requestSubmit());

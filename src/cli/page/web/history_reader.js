@@ -1,5 +1,5 @@
-// Reads the records around one place of the history, and finds who got each lost name next. A record never changes, so a
-// repeated load reads only what is new.
+// Reads the records around one place of the history, and finds who got each lost name next. A record never changes, so
+// a repeated load reads only what is new.
 import {read} from './api.js';
 
 // A member searches about 512 KiB for one request. So one load covers a history of the default size.
@@ -63,14 +63,15 @@ export class HistoryReader {
     this.#filter = filter;
     this.#at = at;
     if (at || after) this.#newer = new Search({...filter, after, since_unix_ms: at}, at ? ROWS_AFTER_TIME : rows);
-    if (!after) this.#older = new Search({...filter, newest_first: 1, after: before, until_unix_ms: at && at - 1}, rows);
+    const backwards = {...filter, newest_first: 1, after: before, until_unix_ms: at && at - 1};
+    if (!after) this.#older = new Search(backwards, rows);
     this.isPresent = !at && !before && !after;
   }
 
   // Both are sorted newest first.
   get newer() { return [...this.#newer?.records ?? []].reverse(); }
   get older() { return this.#older?.records ?? []; }
-  // The numbers from which the neighbouring pages go on. 0: this page has reached that end. Undefined: it has not looked.
+  // The numbers from which the neighbouring pages go on. 0: this page has reached that end. Undefined: not searched.
   get nextNewer() { return this.#newer?.next; }
   get nextOlder() { return this.#older?.next; }
   // The last answer, with the history's settings and what it has dropped.

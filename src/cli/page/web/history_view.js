@@ -39,10 +39,12 @@ export function timeLine(reader, at) {
     ['Event', 'event', eventOf],
     ['Name', 'name', nameOf],
     ['Holder', 'holder', holderOf],
-    ['Reason', 'why', ({reason, held_ms: held}) => [reason && whole(reason), held > 0 && below(`held for ${duration(held)}`)]],
+    ['Reason', 'why', ({reason, held_ms: held}) =>
+        [reason && whole(reason), held > 0 && below(`held for ${duration(held)}`)]],
     ['Next holder', 'holder', (record) => successorOf(record, reader)],
   ];
-  const across = (kind, key, ...content) => el(`tr.${kind}`, {'data-key': key}, el('td', {colspan: columns.length}, content));
+  const across = (kind, key, ...content) =>
+      el(`tr.${kind}`, {'data-key': key}, el('td', {colspan: columns.length}, content));
   let lastDay;
   const dayRow = (time) => {
     const [before, now] = [lastDay, `${day(time)} · ${zone(time)}`];
@@ -71,7 +73,8 @@ export function gaps({dropped, dropped_ordinary: ordinary, prefixes, bytes_max: 
   const lost = ({records, through_unix_ms: time}, what) => records > 0 &&
     note(marked('warn', `Dropped to save space: ${count(records)} ${what}, up to ${dateAndClock(time)}.`));
   return [lost(dropped, 'records of losses and changes'), lost(ordinary, 'ordinary grants and releases'),
-    !prefixes.includes('') && note('Each loss is recorded, with the next grant. Ordinary grants and releases of locks are ',
+    !prefixes.includes('') &&
+        note('Each loss is recorded, with the next grant. Ordinary grants and releases of locks are ',
         prefixes.length === 0 ? ['not: ', el('code', 'tenure history --record=PREFIX'), ' adds them.'] :
           ['recorded only for ', prefixes.map((prefix, i) => [i > 0 && ', ', short(prefix)]), '.'])];
 }
@@ -79,7 +82,8 @@ export function gaps({dropped, dropped_ordinary: ordinary, prefixes, bytes_max: 
 export function historyView(place) {
   const {q, prefix, name, losses} = place;
   const [at, before, after] = [Math.max(Date.parse(place.at), 2), Number(place.before), Number(place.after)];
-  const reader = new HistoryReader({name, prefix, contains: q, only_losses: losses && 1}, {at, before, after}, PAGE_ROWS);
+  const filter = {name, prefix, contains: q, only_losses: losses && 1};
+  const reader = new HistoryReader(filter, {at, before, after}, PAGE_ROWS);
   const newest = {view: 'history', q, prefix, name, losses};
   return {
     title: name ? ['History of ', short(name)] : 'History',

@@ -23,7 +23,7 @@ export function short(text) {
   return el('bdi', characters.slice(0, half).join(''), muted('…'), characters.slice(-half).join(''));
 }
 
-// `tone` is 'good', 'warn', 'bad' or 'plain'. The mark's shape differs too, for those who cannot tell the colours apart.
+// `tone` is 'good', 'warn', 'bad' or 'plain'. The mark's shape differs too, for colour-blind viewers.
 export const marked = (tone, ...content) => el(`span.marked.${tone}`, content);
 
 export function notice(tone, headline, ...paragraphs) {
@@ -38,15 +38,19 @@ export function failure(error, advice) {
 
 // `pairs` has a label and a value for each fact. Facts without a value are left out.
 export function facts(pairs) {
-  return el('dl.facts', pairs.map(([label, value]) => value && el('div', {'data-key': label}, el('dt', label), el('dd', value))));
+  return el('dl.facts',
+      pairs.map(([label, value]) => value && el('div', {'data-key': label}, el('dt', label), el('dd', value))));
 }
 
 // A column is [heading, class, function from a row to the cell's content]. A phone shows the heading in each cell.
-export const head = (columns) => el('thead', el('tr', columns.map(([heading, kind]) => el(`th.${kind}`, {scope: 'col'}, heading))));
-export const cells = (columns, row) => columns.map(([heading, kind, content]) => el(`td.${kind}`, {'data-label': heading}, content(row)));
+export const head = (columns) =>
+    el('thead', el('tr', columns.map(([heading, kind]) => el(`th.${kind}`, {scope: 'col'}, heading))));
+export const cells = (columns, row) =>
+    columns.map(([heading, kind, content]) => el(`td.${kind}`, {'data-label': heading}, content(row)));
 
 export function table(columns, rows, keyOf) {
-  return el('table', head(columns), el('tbody', rows.map((row) => el('tr', {'data-key': keyOf(row)}, cells(columns, row)))));
+  return el('table', head(columns),
+      el('tbody', rows.map((row) => el('tr', {'data-key': keyOf(row)}, cells(columns, row)))));
 }
 
 // `steps` has a label and a place for each link. A step without a place is shown as unavailable.

@@ -37,7 +37,8 @@ function membersOf(status) {
     ['Lag', 'number', (member) => isCounted(member) ? lag(status.commit - member.applied) : unknown()],
   ], status.members, (member) => member.name),
   leads ? note(status.may_stop_one ? 'One member may be stopped.' : 'No member may be stopped now.') :
-    note('Only the leader knows the lag of the other members. ', status.leader && `Open the page of ${status.leader} to see it.`)];
+    note('Only the leader knows the lag of the other members. ',
+        status.leader && `Open the page of ${status.leader} to see it.`)];
 }
 
 export function overview({prefix}) {
@@ -51,7 +52,8 @@ export function overview({prefix}) {
       if (!error.denied) return failure(error);
       denial = error;
     }
-    if (denial) return failure(denial, ['Open the ', link({view: 'history'}, 'history'), ', and enter a prefix that your rules cover.']);
+    if (denial) return failure(denial,
+        ['Open the ', link({view: 'history'}, 'history'), ', and enter a prefix that your rules cover.']);
     return [prefix && note('Of names that begin with ', short(prefix), '.'),
       reader.older.length > 0 ? timeLine(reader) :
         [empty(reader.nextOlder ? 'No recent loss.' : 'No loss is recorded.'), gaps(reader.page)],
@@ -63,8 +65,9 @@ export function overview({prefix}) {
       const status = await freshStatus;
       const present = () => [
         facts([['Leader', status.leader || marked('bad', 'none')], ['Term', count(status.term)],
-          ['Committed entries', count(status.commit)], ['Sessions', count(status.sessions)], ['Locks', count(status.locks)],
-          ['Version', status.version], ['Cluster', whole(status.cluster || 'not begun')]]),
+          ['Committed entries', count(status.commit)], ['Sessions', count(status.sessions)],
+          ['Locks', count(status.locks)], ['Version', status.version],
+          ['Cluster', whole(status.cluster || 'not begun')]]),
         section('Members', membersOf(status))];
       preview([present(), section('Latest losses', empty('Searching…'))]);
       return [present(), section('Latest losses', await losses(isWanted))];
@@ -89,7 +92,8 @@ function listView(place, {title, columns, cursorOf, nothing, ...rest}) {
       const next = more && {...first, ...cursorOf(rows.at(-1))};
       if (next) previousPlaces.set(urlOf(next), place);
       const isFirst = urlOf(place) === urlOf(first);
-      const steps = pager([['First', !isFirst && first], ['Previous', previousPlaces.get(urlOf(place))], ['Next', next]]);
+      const steps = pager([['First', !isFirst && first], ['Previous', previousPlaces.get(urlOf(place))],
+          ['Next', next]]);
       if (rows.length === 0) return [steps, empty(isFirst ? nothing : 'Nothing follows here.')];
       return [steps, table(columns, rows, (row) => JSON.stringify(cursorOf(row))), steps?.cloneNode(true)];
     },
@@ -108,7 +112,8 @@ export const sessions = (place) => listView(place, {
     ['Waits for', 'number', ({waits}) => unlessZero(waits)],
     ['TTL', 'number', ({ttl_ms: ttl}) => duration(ttl)],
     // A healthy client renews long before a third is left.
-    ['Lease left', 'number', ({ttl_ms: ttl, expires_in_ms: left}) => left < ttl / 3 ? marked('warn', seconds(left)) : seconds(left)],
+    ['Lease left', 'number', ({ttl_ms: ttl, expires_in_ms: left}) =>
+      left < ttl / 3 ? marked('warn', seconds(left)) : seconds(left)],
   ],
 });
 
@@ -122,8 +127,8 @@ function stateOf({holder, shares, permits, total, held_back_ms: heldBack}) {
 // Locks and elections differ in their words alone.
 const LOCK = {view: 'lock', list: 'Locks', holder: 'Holder', held: 'Held for', queue: 'Waiters', token: 'Token',
   nothing: 'No lock is held or waited for'};
-const ELECTION = {view: 'election', list: 'Elections', holder: 'Leader', held: 'Leads for', queue: 'Candidates', token: 'Term',
-  nothing: 'No election has a leader or a candidate'};
+const ELECTION = {view: 'election', list: 'Elections', holder: 'Leader', held: 'Leads for', queue: 'Candidates',
+  token: 'Term', nothing: 'No election has a leader or a candidate'};
 
 const namesView = (words) => (place) => listView(place, {
   title: words.list,
@@ -133,7 +138,8 @@ const namesView = (words) => (place) => listView(place, {
   cursorOf: ({name}) => ({after: name}),
   columns: [
     ['Name', 'title', ({name}) => link({view: words.view, name, prefix: place.prefix}, short(name))],
-    [words.holder, 'text', (row) => [row.holder && short(row.holder.label), stateOf(row) && muted(row.holder && ' · ', stateOf(row))]],
+    [words.holder, 'text', (row) =>
+        [row.holder && short(row.holder.label), stateOf(row) && muted(row.holder && ' · ', stateOf(row))]],
     [words.token, 'id.token', ({holder}) => holder && whole(String(holder.token))],
     [words.held, 'number', ({holder}) => holder && seconds(holder.held_ms)],
     [words.queue, 'number', ({waiting}) => unlessZero(waiting)],
@@ -148,7 +154,8 @@ export const operations = (place) => listView(place, {
   nothing: 'No idempotent operation is in progress.',
   cursorOf: ({scope, key}) => ({after_scope: scope, after_key: key}),
   columns: [
-    ['Scope and key', 'title', ({scope, key, lock}) => [link({view: 'history', name: `${scope}/${key}`}, short(`${scope}/${key}`)),
+    ['Scope and key', 'title', ({scope, key, lock}) => [
+      link({view: 'history', name: `${scope}/${key}`}, short(`${scope}/${key}`)),
       lock && below('with the lock ', link({view: 'lock', name: lock}, short(lock)))]],
     ['Run by', 'text', ({holder}) => holder ? client(holder) : muted('nobody')],
     ['Attempt', 'number', ({attempts}) => count(attempts)],
@@ -178,7 +185,8 @@ function holdersOf(object, words) {
 function waitersOf({waiters, waiting}, words) {
   if (waiters.length === 0) return empty('None.');
   return [table([
-    ['Client, in the order of the queue', 'title', (waiter) => [client(waiter), waiter.value && below('value ', short(waiter.value))]],
+    ['Client, in the order of the queue', 'title', (waiter) =>
+        [client(waiter), waiter.value && below('value ', short(waiter.value))]],
     ['Session', 'id', sessionLink],
     words === ELECTION ? ['Priority', 'id', ({priority}) => count(priority)] :
       ['Wants', 'id', ({shared, permits}) => permits ? `permits: ${count(permits)}` : shared ? 'shared' : 'exclusive'],
@@ -195,7 +203,8 @@ const nameView = (words) => ({name = '', prefix}) => {
     tab: words.list.toLowerCase(),
     async load(isWanted, preview) {
       const object = await read(words.view, {name});
-      const present = () => [section(words.holder, holdersOf(object, words)), section(words.queue, waitersOf(object, words))];
+      const present = () =>
+          [section(words.holder, holdersOf(object, words)), section(words.queue, waitersOf(object, words))];
       preview([present(), section('History', empty('Searching…'))]);
       // A cluster with an older machine version has no history.
       return [present(), section('History', await reader.load(isWanted).then(history, failure))];

@@ -37,7 +37,8 @@ export const day = (unixMs) => DAY.format(unixMs);
 // Names the zone with its offset at that time, such as "Europe/Berlin (UTC+01:00)".
 export function zone(unixMs) {
   const minutes = -new Date(unixMs).getTimezoneOffset();
-  const offset = `${minutes < 0 ? '−' : '+'}${pad(Math.floor(Math.abs(minutes) / 60))}:${pad(Math.abs(minutes) % 60)}`;
+  const size = Math.abs(minutes);
+  const offset = `${minutes < 0 ? '−' : '+'}${pad(Math.floor(size / 60))}:${pad(size % 60)}`;
   const name = DAY.resolvedOptions().timeZone;
   return name === 'UTC' ? name : `${name} (UTC${offset})`;
 }
