@@ -70,6 +70,9 @@ class Locks {
   void DenyWait(Session& session, Sequence sequence);
 
   const LockTable& table() const { return table_; }
+  std::uint64_t waiter_count(ObjectKind kind) const {
+    return waiters_[static_cast<std::size_t>(kind)];
+  }
   const Reads& reads() const { return reads_; }
   const KeyUsage& key_usage() const { return key_usage_; }
   bool has_pending() const { return !pending_.empty(); }
@@ -240,6 +243,7 @@ class Locks {
   Timers<Lock*> expiries_;  // of unpacked keys
   NamedWaits named_;
   KeyUsage key_usage_;
+  std::uint64_t waiters_[3] = {};  // in all queues, by ObjectKind; without observers
   absl::btree_map<std::uint64_t, Lock*> pending_;  // locks with deferred grants, oldest first
   std::vector<Lock*> changed_;  // locks whose waiters may now be granted; empty between commands
   absl::btree_map<std::uint64_t, Lock*> to_notify_;  // locks with observers to notify, oldest first

@@ -65,6 +65,7 @@ void Locks::Link(std::unique_ptr<Wait> owned) {
     ++lock.history->candidates[wait->priority];
   }
   ++wait->session->waits;
+  if (!wait->observes) ++waiters_[static_cast<std::size_t>(lock.kind)];
   if (wait->deadline_ns != kWaitForever) timers_.Add(wait->deadline_ns, wait->id, {wait});
   if (!wait->owner.empty()) named_.try_emplace({wait->session->id, wait->owner, wait->id}, wait);
 }
@@ -81,6 +82,7 @@ std::unique_ptr<Wait> Locks::Unlink(Wait* wait) {
     if (--candidates->second == 0) lock.history->candidates.erase(candidates);
   }
   --wait->session->waits;
+  if (!wait->observes) --waiters_[static_cast<std::size_t>(lock.kind)];
   if (wait->deadline_ns != kWaitForever) timers_.Remove(wait->deadline_ns, wait->id);
   if (!wait->owner.empty()) named_.erase({wait->session->id, wait->owner, wait->id});
   if (lock.kind == ObjectKind::kOperation) table_.MayPack(lock);

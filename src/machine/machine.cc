@@ -462,6 +462,9 @@ bool Machine::Dismantle(std::size_t keys) {
   return impl_->locks.Dismantle(keys);
 }
 
+std::uint64_t Machine::waiter_count(ObjectKind kind) const {
+  return impl_->locks.waiter_count(kind);
+}
 std::uint64_t Machine::unpacked_key_count() const {
   return key_count() - impl_->locks.table().packed().by_name().size();
 }

@@ -139,9 +139,10 @@ class Machine {
   std::int64_t now_ns() const;  // cluster time: the timestamp of the last entry
   Revision revision() const;
   std::uint64_t session_count() const;
-  std::uint64_t lock_count() const;      // held, waited for, watched or delayed
-  std::uint64_t election_count() const;  // led or campaigned for
-  std::uint64_t key_count() const;       // idempotency keys, in any state
+  std::uint64_t lock_count() const;                   // held, waited for, watched or delayed
+  std::uint64_t election_count() const;               // led or campaigned for
+  std::uint64_t key_count() const;                    // idempotency keys, in any state
+  std::uint64_t waiter_count(ObjectKind kind) const;  // in all queues of that kind
   // The keys that are attempted, waited for or were broken. Each needs about 1 KB more.
   std::uint64_t unpacked_key_count() const;
   std::int64_t grants_from_ns() const;

@@ -77,19 +77,17 @@ bool Quotas::Set(const Quota& quota) {
 
 std::vector<QuotaUse> Quotas::List() const {
   std::vector<QuotaUse> list;
-  for (std::size_t i = 0; i < all.size(); ++i) {
-    QuotaUse& one = list.emplace_back(QuotaUse{all[i], {}});
-    if (all[i].of_names) {
-      one.used = names_[i];
-      continue;
-    }
-    // The quota "*" covers many clients: report the highest usage among them.
-    for (const auto& [client, used] : clients_) {
-      if (QuotaOf(all, client) != &all[i]) continue;
-      one.used.sessions = std::max(one.used.sessions, used.sessions);
-      one.used.locks = std::max(one.used.locks, used.locks);
-      one.used.bytes = std::max(one.used.bytes, used.bytes);
-    }
+  list.reserve(all.size());
+  for (std::size_t i = 0; i < all.size(); ++i)
+    list.push_back({all[i], all[i].of_names ? names_[i] : Quota()});
+  // The quota "*" covers many clients: report the highest usage among them.
+  for (const auto& [client, used] : clients_) {
+    const Quota* const quota = QuotaOf(all, client);
+    if (quota == nullptr) continue;
+    Quota& most = list[static_cast<std::size_t>(quota - all.data())].used;
+    most.sessions = std::max(most.sessions, used.sessions);
+    most.locks = std::max(most.locks, used.locks);
+    most.bytes = std::max(most.bytes, used.bytes);
   }
   return list;
 }
