@@ -108,6 +108,19 @@ absl::Status StreamTransport::Start(const Identity& self, TransportSink* sink) {
 
 std::optional<TransportSecurity> StreamTransport::security() const { return SecurityOf(options_); }
 
+std::vector<CertificateExpiry> StreamTransport::CertificateExpiries() const {
+  if (!tls_.ok() || *tls_ == nullptr) return {};
+  const std::shared_ptr<const TlsContent> content = (*tls_)->content();
+  std::vector<CertificateExpiry> expiries;
+  const auto add = [&expiries](const char* option, const Chain& certificates) {
+    if (!certificates.empty()) expiries.push_back({option, FirstExpiry(certificates)});
+  };
+  add("tls_cert", content->own.chain);
+  add("tls_ca", content->trust.authorities());
+  add("tls_member_ca", content->trust.member_authorities());
+  return expiries;
+}
+
 std::string StreamTransport::Warning() const {
   loop_->RequireOnLoop();
   const std::string of_tls = tls_watch_ == nullptr ? "" : tls_watch_->Warning();

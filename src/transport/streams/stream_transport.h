@@ -46,6 +46,7 @@ class StreamTransport final : public Transport, private ServerStream::Owner {
   bool Reaches(absl::string_view peer) const override;
   std::string Warning() const override;
   std::optional<TransportSecurity> security() const override;
+  std::vector<CertificateExpiry> CertificateExpiries() const override;
   void SendToClient(ConnectionId connection, ServerMessage message) override;
   void CloseClient(ConnectionId connection, absl::Status why) override;
   void Stop() override;

@@ -78,6 +78,13 @@ absl::Time TimeOf(const ASN1_TIME* time) {
   return absl::FromTM(parts, absl::UTCTimeZone());
 }
 
+absl::Time FirstExpiry(const Chain& certificates) {
+  absl::Time first = absl::InfiniteFuture();
+  for (const std::shared_ptr<X509>& certificate : certificates)
+    first = std::min(first, TimeOf(X509_get0_notAfter(certificate.get())));
+  return first;
+}
+
 std::string DateOf(const ASN1_TIME* time) {
   return absl::FormatTime("%Y-%m-%d %H:%M:%S UTC", TimeOf(time), absl::UTCTimeZone());
 }

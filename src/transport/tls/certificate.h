@@ -34,6 +34,8 @@ std::string Describe(X509* certificate);
 std::string Printable(absl::string_view name);
 
 absl::Time TimeOf(const ASN1_TIME* time);
+// When the first of the certificates expires. The infinite future if there are none.
+absl::Time FirstExpiry(const Chain& certificates);
 // Formats `time` like "2030-01-31 12:00:00 UTC".
 std::string DateOf(const ASN1_TIME* time);
 

@@ -37,6 +37,8 @@ class Trust {
   absl::Status Recheck(const Chain& verified) const;
   // Fails if a chain from Verify no longer contains a trusted authority.
   absl::Status CheckAuthority(const Chain& verified) const;
+  const Chain& authorities() const { return authorities_.all; }
+  const Chain& member_authorities() const { return member_authorities_.all; }
   // Describes a revocation list whose next update is overdue. Empty if there is none.
   std::string OverdueList() const;
 
