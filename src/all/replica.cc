@@ -147,6 +147,10 @@ absl::StatusOr<Replica> StartReplica(ReplicaOptions options) {
         "a=host:7400,b=host:7400,c=host:7400, or to memory: for this process alone");
   }
   if (options.member.id.empty()) options.member.id = config::DefaultName(cluster);
+  // A sink that is set once serves both the member and the client.
+  std::shared_ptr<MetricSink>& client_metrics = options.client.coordinator.metrics;
+  if (client_metrics == nullptr) client_metrics = options.member.metrics;
+  if (options.member.metrics == nullptr) options.member.metrics = client_metrics;
   auto replica = std::make_unique<Replica::Impl>();
   replica->name = options.member.id;
   const bool is_uri = absl::StartsWith(cluster, "memory:") ||

@@ -5,6 +5,7 @@
 #include <type_traits>
 
 #include "absl/strings/str_cat.h"
+#include "client/client_metrics.h"
 #include "client/describe.h"
 #include "client/session_core.h"
 #include "tenure/errors.h"
@@ -55,6 +56,18 @@ Call::Keeps Call::KeepsFor(const Operation& operation, bool has_caller) {
   return has_caller ? Keeps::kUntilNotified : Keeps::kNever;
 }
 
+void Call::Measure(const std::shared_ptr<ClientMetrics>& metrics) {
+  metrics_ = metrics;
+  measured_at_ = metrics->Now();
+}
+
+void Call::CountAnswer(const absl::StatusOr<Reply>& answer) {
+  const std::shared_ptr<ClientMetrics> metrics = metrics_.lock();
+  if (metrics == nullptr || metrics->InForkedChild()) return;
+  const Instant asked_at = std::exchange(measured_at_, metrics->Now());
+  metrics->OnAnswer(operation(), answer, measured_at_.HolderElapsedNs(asked_at));
+}
+
 bool Call::SessionIsOver() const {
   const SessionPtr session = session_.lock();
   return started_ && (session == nullptr || !session->Valid());
@@ -92,6 +105,7 @@ void Call::End(const SessionPtr& session, absl::StatusOr<Reply>& answer, bool ca
   if (outcome_) std::exchange(outcome_, nullptr)(session, answer);
   if (caller_notified) return;
   if (answer.ok() && answer->code != ReplyCode::kOk) answer = RefusalStatus(operation(), *answer);
+  if (is_wait_) CountAnswer(answer);
   NotifyCaller(session, answer);
 }
 
@@ -182,6 +196,7 @@ void PendingCancel::Limit(const std::shared_ptr<PendingCancel>& pending_cancel,
 void PendingCancel::NotifyCaller() {
   if (caller_notified_.exchange(true)) return;
   const SessionPtr kept = std::move(call_->kept_session_);
+  call_->CountAnswer(answer_);
   call_->NotifyCaller(nullptr, answer_);
 }
 

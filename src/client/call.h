@@ -22,6 +22,7 @@
 namespace tenure::client_internal {
 
 class Call;
+class ClientMetrics;
 class PendingCancel;
 class SessionCore;
 
@@ -68,6 +69,11 @@ class Call {
   // The time until the deadline. Valid only after SessionCore::Start().
   absl::Duration TimeLeft(Instant now) const;
 
+  // Makes `metrics` count the answer to this wait. Call it before the call is started.
+  void Measure(const std::shared_ptr<ClientMetrics>& metrics);
+  // When the caller got its answer. Meaningful only after Measure().
+  Instant answered_at() const { return measured_at_; }
+
   // True if the call was started on a session, and that session has ended since.
   bool SessionIsOver() const;
 
@@ -99,6 +105,8 @@ class Call {
     kUntilAnswered,  // every other change, also past its timeout
   };
   static Keeps KeepsFor(const Operation& operation, bool has_caller);
+
+  void CountAnswer(const absl::StatusOr<Reply>& answer);
 
   Sequence sequence() const { return command_.sequence; }
   // Claims the right to run the caller's callback. Returns false if that right was claimed before.
@@ -135,6 +143,8 @@ class Call {
   const bool is_wait_;
   const bool is_reserved_;  // IsReserved(): may use the reserved share of the session's window
   const Keeps keeps_;
+  std::weak_ptr<ClientMetrics> metrics_;  // weak, because it keeps the backend alive
+  Instant measured_at_;                   // when the caller asked, and then when it was answered
 
   // SessionCore::Start() sets the next three fields before other threads can see the call. They are
   // constant afterwards.

@@ -21,6 +21,9 @@ CoordinatorCore::CoordinatorCore(std::shared_ptr<Backend> backend, CoordinatorOp
       callbacks_(std::make_shared<CallbackRunner>(backend_)),
       group_(std::make_shared<SessionGroup>()),
       options_(std::move(options)),
+      metrics_(options_.metrics == nullptr
+                   ? nullptr
+                   : MakeForThisProcess<ClientMetrics>(options_.metrics, backend_, group_)),
       random_(Seed(options_.seed)) {}
 
 CoordinatorCore::~CoordinatorCore() {
@@ -39,8 +42,8 @@ InstanceKey CoordinatorCore::NewKey() {
 }
 
 SessionPtr CoordinatorCore::NewSession(SessionOptions options) {
-  auto session =
-      MakeForThisProcess<SessionCore>(backend_, callbacks_, group_, std::move(options), NewKey());
+  auto session = MakeForThisProcess<SessionCore>(backend_, callbacks_, group_, metrics_,
+                                                 std::move(options), NewKey());
   group_->Add(session);
   return session;
 }

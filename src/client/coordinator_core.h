@@ -36,6 +36,7 @@ class CoordinatorCore : public std::enable_shared_from_this<CoordinatorCore> {
   CallbackRunner& callbacks() const { return *callbacks_; }
   bool InForkedChild() const { return group_->InForkedChild(); }
   const std::shared_ptr<SessionGroup>& sessions() const { return group_; }
+  const std::shared_ptr<ClientMetrics>& metrics() const { return metrics_; }  // may be null
 
   // Returns the implicit session if it is open and valid, and null otherwise.
   SessionPtr UsableSession() const;
@@ -80,6 +81,7 @@ class CoordinatorCore : public std::enable_shared_from_this<CoordinatorCore> {
   const std::shared_ptr<CallbackRunner> callbacks_;
   const std::shared_ptr<SessionGroup> group_;
   const CoordinatorOptions options_;
+  const std::shared_ptr<ClientMetrics> metrics_;
 
   mutable AdaptiveMutex mutex_;
   std::mt19937_64 random_;

@@ -9,14 +9,40 @@
 #include "client/grant_list.h"
 
 namespace tenure::client_internal {
+namespace {
 
-Grant::Grant(SessionPtr core, GrantKind kind, std::string name, const LockGranted& granted)
-    : core_(std::move(core)), kind_(kind), name_(std::move(name)), granted_(granted) {
+ObjectKind ObjectKindOf(GrantKind kind) {
+  if (kind == GrantKind::kLock) return ObjectKind::kLock;
+  return kind == GrantKind::kElection ? ObjectKind::kElection : ObjectKind::kOperation;
+}
+
+}  // namespace
+
+Grant::Grant(SessionPtr core, GrantKind kind, std::string name, const LockGranted& granted,
+             Instant since)
+    : core_(std::move(core)),
+      kind_(kind),
+      name_(std::move(name)),
+      granted_(granted),
+      since_(since) {
   core_->WithGrants([this](GrantList& grants) { grants.Add(this); });
 }
 
 Grant::~Grant() {
+  if (core_->metrics() != nullptr && !released()) CountHold();
   if (listed_) core_->WithGrants([this](GrantList& grants) { grants.Remove(this); });
+}
+
+void Grant::CountHold() const {
+  if (core_->InForkedChild()) return;
+  ClientMetrics& metrics = *core_->metrics();
+  metrics.OnHoldEnded(ObjectKindOf(kind_), metrics.Now().HolderElapsedNs(since_));
+}
+
+void Grant::CountLoss(Loss loss) const {
+  // A grant is lost only once, and not after its release.
+  if (core_->metrics() == nullptr || released() || broken_.load(std::memory_order_acquire)) return;
+  core_->metrics()->OnGrantLost(ObjectKindOf(kind_), loss);
 }
 
 void Grant::Release(absl::Duration timeout, StatusDone&& done) {
@@ -77,7 +103,8 @@ absl::Status WhyNotGranted(const Call& call, const absl::StatusOr<Reply>& answer
 std::unique_ptr<Grant> MakeGrant(const SessionPtr& core, const Call& call, const Reply& granted) {
   const bool is_election = std::holds_alternative<Campaign>(call.operation());
   return std::make_unique<Grant>(core, is_election ? GrantKind::kElection : GrantKind::kLock,
-                                 NameOf(call.operation()), std::get<LockGranted>(granted.result));
+                                 NameOf(call.operation()), std::get<LockGranted>(granted.result),
+                                 call.answered_at());
 }
 
 std::vector<std::unique_ptr<Grant>> MakeGrants(const SessionPtr& core, const Call& call,
@@ -87,7 +114,8 @@ std::vector<std::unique_ptr<Grant>> MakeGrants(const SessionPtr& core, const Cal
   for (const LockInSet& lock : std::get<AcquireAll>(call.operation()).locks) {
     LockGranted one{.token = all.token, .fence = all.fence};
     if (grants.size() < all.fences.size()) one.fence = all.fences[grants.size()];
-    grants.push_back(std::make_unique<Grant>(core, GrantKind::kLock, lock.name, one));
+    grants.push_back(
+        std::make_unique<Grant>(core, GrantKind::kLock, lock.name, one, call.answered_at()));
   }
   return grants;
 }
@@ -106,6 +134,7 @@ void GrantList::Add(Grant* grant) {
 }
 
 void GrantList::MarkBroken(const LockLostEvent& lost, Grant& grant) {
+  grant.CountLoss(Loss::kRevoked);
   grant.broken_by_ = std::make_unique<const std::string>(lost.by);
   grant.broken_.store(true, std::memory_order_release);
 }
@@ -137,6 +166,10 @@ std::vector<std::stop_source> GrantList::Break(Revision revision, const LockLost
     breaks_.pop_front();
   }
   return to_fire;
+}
+
+void GrantList::CountLosses(Loss loss) const {
+  for (const Grant* grant = first_; grant != nullptr; grant = grant->next_) grant->CountLoss(loss);
 }
 
 std::vector<std::stop_source> GrantList::LoseAll() {

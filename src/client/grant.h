@@ -24,7 +24,9 @@ enum class GrantKind : std::uint8_t { kLock, kElection, kOperation };
 // it. So a Grant is not movable.
 class Grant {
  public:
-  Grant(SessionPtr core, GrantKind kind, std::string name, const LockGranted& granted);
+  // `since` is Call::answered_at() of the request.
+  Grant(SessionPtr core, GrantKind kind, std::string name, const LockGranted& granted,
+        Instant since);
   Grant(const Grant&) = delete;
   Grant& operator=(const Grant&) = delete;
   ~Grant();
@@ -51,16 +53,25 @@ class Grant {
 
   // Marks the grant as released or handed over. The handle is then empty, and the session's loss no
   // longer fires lost(). Returns false if the grant was already marked.
-  bool MarkReleased() { return !released_.exchange(true, std::memory_order_acq_rel); }
+  bool MarkReleased() {
+    if (released_.exchange(true, std::memory_order_acq_rel)) return false;
+    if (core_->metrics() != nullptr) CountHold();
+    return true;
+  }
   bool released() const { return released_.load(std::memory_order_acquire); }
 
  private:
   friend class GrantList;
 
+  // For the metrics.
+  void CountHold() const;
+  void CountLoss(Loss loss) const;
+
   const SessionPtr core_;
   const GrantKind kind_;
   const std::string name_;
   const LockGranted granted_;
+  const Instant since_;
   std::atomic<bool> broken_{false};
   std::atomic<bool> released_{false};
   // The session's mutex guards the fields below, except listed_. The first call of lost() creates

@@ -7,6 +7,7 @@
 #include <stop_token>
 #include <vector>
 
+#include "client/client_metrics.h"
 #include "client/sequences.h"
 #include "tenure/command.h"
 #include "tenure/types.h"
@@ -34,6 +35,8 @@ class GrantList {
   // Records that the session, and so every grant, is lost. Returns the stop sources that the caller
   // must fire after it releases the mutex.
   std::vector<std::stop_source> LoseAll();
+  // Counts the grants that are still held as lost, in the metrics.
+  void CountLosses(Loss loss) const;
   bool all_lost() const { return all_lost_; }
 
  private:

@@ -13,6 +13,9 @@ const std::shared_ptr<HandleCore>& HandleCore::Of(const std::shared_ptr<HandleCo
 void HandleCore::Start(const CallPtr& call, std::stop_token cancel) const {
   absl::Status refusal = Refusal();
   if (!refusal.ok()) return call->End(nullptr, std::move(refusal), /*caller_notified=*/false);
+  const std::shared_ptr<ClientMetrics>& metrics =
+      session_ != nullptr ? session_->metrics() : coordinator_->metrics();
+  if (metrics != nullptr) call->Measure(metrics);
   refusal = CheckWait(call->timeout());
   if (refusal.ok()) refusal = CheckDurations(call->operation());
   if (!refusal.ok()) {

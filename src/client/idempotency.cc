@@ -31,8 +31,8 @@ using client_internal::RunCallback;
 class client_internal::AttemptCore {
  public:
   AttemptCore(const SessionPtr& session, std::string of_scope, std::string key,
-              AttemptStarted started)
-      : grant(session, GrantKind::kOperation, std::move(key), {started.token, 0, 0}),
+              AttemptStarted started, Instant since)
+      : grant(session, GrantKind::kOperation, std::move(key), {started.token, 0, 0}, since),
         scope(std::move(of_scope)),
         number(started.attempts),
         point(std::move(started.point)) {}
@@ -274,7 +274,7 @@ struct DeliverBegun {
       const auto& begin = std::get<Begin>(call.operation());
       begun.state = Begun::State::kStarted;
       begun.attempt = Attempt(std::make_shared<client_internal::AttemptCore>(
-          session, begin.scope, begin.key, std::move(*started)));
+          session, begin.scope, begin.key, std::move(*started), call.answered_at()));
     } else if (auto* outcome = std::get_if<OperationDone>(&answer->result)) {
       begun.state = Begun::State::kDone;
       begun.outcome.expires_in = absl::Nanoseconds(outcome->expires_in_ns);
@@ -288,6 +288,7 @@ struct DeliverBegun {
       // the key was forgotten meanwhile, a repeated Begin starts a new attempt.
       const client_internal::CallPtr again = client_internal::NewWait(
           Operation(call.operation()), call.timeout(), DeliverBegun{std::move(done), cancel});
+      if (session->metrics() != nullptr) again->Measure(session->metrics());
       again->set_time_left(call.TimeLeft(session->loop().Now()));
       return session->Start(again, cancel);
     } else {

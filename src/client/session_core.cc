@@ -44,12 +44,14 @@ class Sink final : public EventSink {
 
 SessionCore::SessionCore(std::shared_ptr<Backend> backend,
                          std::shared_ptr<CallbackRunner> callbacks,
-                         std::shared_ptr<SessionGroup> group, SessionOptions options,
+                         std::shared_ptr<SessionGroup> group,
+                         std::shared_ptr<ClientMetrics> metrics, SessionOptions options,
                          InstanceKey key)
     : backend_(std::move(backend)),
       inline_backend_(backend_->inline_backend()),
       callbacks_(std::move(callbacks)),
       group_(std::move(group)),
+      metrics_(std::move(metrics)),
       options_(WithDefaults(std::move(options))),
       key_(key),
       closer_(std::make_shared<SessionCloser>(backend_, key)),
@@ -112,6 +114,7 @@ bool SessionCore::OnOpened(const SessionOpened& opened) {
   lease_.Begin(open_sent_, opened.ttl_ns);
   round_trip_ns_.store(loop().Now().HolderElapsedNs(open_sent_), std::memory_order_relaxed);
   id_.store(opened.session, std::memory_order_release);
+  if (metrics_ != nullptr) metrics_->OnSessionOpened();
   lock.unlock();
   backend_->Listen(opened.session, 0, std::make_shared<Sink>(weak_from_this(), key_));
   lock.lock();
@@ -186,6 +189,11 @@ void SessionCore::End(Cause cause, const absl::Status& why, absl::Duration timeo
     } else {
       closer_->Begin(id(), absl::Nanoseconds(lease_.ttl_ns()), /*lapsed=*/cause == Cause::kExpired);
       close = true;
+    }
+    if (lost && metrics_ != nullptr) {
+      const Loss loss = cause == Cause::kExpired ? Loss::kLapsed : Loss::kEndedByCluster;
+      metrics_->OnSessionLost(loss);
+      grants_.CountLosses(loss);
     }
     watchers = watchers_;
     SetState(lost ? SessionState::kExpired : SessionState::kClosed);

@@ -21,6 +21,7 @@
 #include "base/adaptive_mutex.h"
 #include "base/numbered_table.h"
 #include "client/call.h"
+#include "client/client_metrics.h"
 #include "client/grant_list.h"
 #include "client/inline_backend.h"
 #include "client/lease.h"
@@ -41,7 +42,8 @@ class SessionCore : public std::enable_shared_from_this<SessionCore> {
   using OpenDone = absl::AnyInvocable<void(absl::StatusOr<SessionPtr>) &&>;
 
   SessionCore(std::shared_ptr<Backend> backend, std::shared_ptr<CallbackRunner> callbacks,
-              std::shared_ptr<SessionGroup> group, SessionOptions options, InstanceKey key);
+              std::shared_ptr<SessionGroup> group, std::shared_ptr<ClientMetrics> metrics,
+              SessionOptions options, InstanceKey key);
   // Closes the session in the background, and fails all pending calls.
   ~SessionCore();
 
@@ -55,6 +57,7 @@ class SessionCore : public std::enable_shared_from_this<SessionCore> {
   Loop& loop() const { return backend_->loop(); }
   CallbackRunner& callbacks() const { return *callbacks_; }
   const SessionGroup* group() const { return group_.get(); }
+  const std::shared_ptr<ClientMetrics>& metrics() const { return metrics_; }  // may be null
   const std::shared_ptr<SessionCloser>& closer() const { return closer_; }
   bool InForkedChild() const { return group_->InForkedChild(); }
 
@@ -181,6 +184,7 @@ class SessionCore : public std::enable_shared_from_this<SessionCore> {
   InlineBackend* const inline_backend_;  // backend_ if it has that type, otherwise null
   const std::shared_ptr<CallbackRunner> callbacks_;
   const std::shared_ptr<SessionGroup> group_;
+  const std::shared_ptr<ClientMetrics> metrics_;
   const SessionOptions options_;
   const InstanceKey key_;
   const std::shared_ptr<SessionCloser> closer_;

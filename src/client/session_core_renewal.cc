@@ -89,6 +89,8 @@ void SessionCore::OnRenewalAnswer(std::uint64_t attempt, const std::vector<Seque
       answer.ok() ? std::get_if<SessionRenewed>(&answer->result) : nullptr;
   if (renewed != nullptr) {
     if (renewed->attempt != attempt) return;
+    if (metrics_ != nullptr && !opening)
+      metrics_->OnRenewed(lease_.RemainingNs(now), lease_.ttl_ns());
     lease_.Renewed(attempt, renewed->ttl_ns, now);
     SetState(SessionState::kSafe);
     round_trip_ns_.store(now.HolderElapsedNs(lease_.basis()), std::memory_order_relaxed);
@@ -109,6 +111,7 @@ void SessionCore::OnRenewalAnswer(std::uint64_t attempt, const std::vector<Seque
   lease_.Failed(attempt, now);
   SetState(SessionState::kJeopardy);
   ArmTimer();
+  if (metrics_ != nullptr) metrics_->OnRenewalFailed();
 }
 
 void SessionCore::SetState(SessionState state) {

@@ -9,6 +9,7 @@ tenure_layer(member
     actor/actor_turn.cc actor/actor_snapshots.cc actor/shared_snapshot.cc actor/snapshot_loader.cc
     membership/versions.cc access/wait_review.cc
     actor/limit_warnings.cc actor/attendance.cc actor/historian.cc
+    metrics/cluster_meter.cc metrics/gauge_set.cc metrics/member_metrics.cc
   DEPS tenure_base tenure_machine tenure_raft absl::any_invocable absl::flat_hash_map
     absl::function_ref absl::inlined_vector absl::span absl::status absl::statusor absl::strings
     absl::time absl::btree absl::cleanup)

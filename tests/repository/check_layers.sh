@@ -82,8 +82,8 @@ top_down() {  # layer, its folders...
     above="$above${above:+|}$layer/$folder/"
   done
 }
-top_down member actor membership access replies bootstrap
-top_down cli commands http health supervisor io flags
+top_down member actor metrics membership access replies bootstrap
+top_down cli commands http page health supervisor io flags
 top_down transport grpc http2 streams tls net
 files src/transport/grpc | ban_include "the two network transports share only src/transport/streams" "transport/http2/"
 files src/transport/http2 src/transport/streams src/transport/tls src/transport/net src/backends/http2 |

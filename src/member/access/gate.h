@@ -50,6 +50,7 @@ class Gate final : private Part, private PortSink {
   bool KnowsToken(absl::string_view digest) const {
     return permissions() != nullptr && permissions()->KnowsToken(digest);
   }
+  std::size_t client_count() const { return clients_.size(); }
   void OnClientOpened(ConnectionId connection, ClientIdentity who);
   void OnClientClosed(ConnectionId connection) { clients_.erase(connection); }
 

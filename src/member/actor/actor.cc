@@ -147,6 +147,8 @@ Actor::Actor(StartState start, Transport* transport, Storage* storage)
       restart_check_(this, process_),
       snapshots_(storage, {options_.log_bytes_max, options_.snapshot_log_bytes}),
       loader_(storage, newest_version_, environment_.turn_bytes) {
+  if (options_.metrics != nullptr)
+    metrics_ = std::make_unique<MemberMetrics>(static_cast<Host*>(this), transport, &responder_);
   anchor_->actor = this;
   anchor_->loop = &loop_;
 }
@@ -194,6 +196,7 @@ void Actor::Close() {
   gate_.Flush();
   changes_.Close();
   reporter_.AnswerDue();
+  if (metrics_ != nullptr) metrics_->Close();
 }
 
 void Actor::FailAndStop(absl::Status why) {
@@ -214,6 +217,7 @@ void Actor::Retire(absl::Status why) {
   leader_ = {};
   responder_.OnLeaderChanged();
   core_deadline_ = bootstrap_deadline_ = Instant::InfiniteFuture();
+  if (metrics_ != nullptr) metrics_->UpdateSoon();
 }
 
 void Actor::EraseAndStop(absl::string_view why) {

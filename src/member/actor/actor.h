@@ -35,6 +35,7 @@
 #include "member/membership/restart_check.h"
 #include "member/membership/roster.h"
 #include "member/membership/versions.h"
+#include "member/metrics/member_metrics.h"
 #include "member/node.h"
 #include "member/replies/responder.h"
 #include "raft/core.h"
@@ -215,7 +216,8 @@ class Actor final : public Node, public TransportSink, private Host {
   // error, for example because an entry could not be applied.
   bool Apply(std::vector<raft::Entry>& entries);
   absl::Status BeginCluster(const raft::Entry& entry);
-  absl::Status ApplyEntry(const raft::Entry& entry);
+  // `meter` counts the entry's commands. It may be null.
+  absl::Status ApplyEntry(const raft::Entry& entry, ClusterMeter* meter);
   // Applies what an entry of another kind than kCommands means to the history.
   absl::Status ApplyToHistory(const raft::Entry& entry, std::string change_of_members);
   void OnRoleChange(const raft::RoleChange& change);
@@ -304,6 +306,7 @@ class Actor final : public Node, public TransportSink, private Host {
   RestartCheck restart_check_;
   Snapshots snapshots_;
   SnapshotLoader loader_;
+  std::unique_ptr<MemberMetrics> metrics_;  // null without MemberOptions::metrics
   bool prefetching_ = false;  // the storage reads the bytes for the loader's next step
   bool installing_ = false;   // the loader's snapshot came from a leader
   Term receiving_term_ = 0;   // the term in which an unfinished snapshot was arriving; 0: none

@@ -101,6 +101,7 @@ void Actor::Write(raft::WriteBatch batch) {
   const raft::WriteId id = last_write_ = batch.id;
   if (storage_->durable()) {
     batch.attested = restart_check_.records().PopChanged();
+    if (metrics_ != nullptr) metrics_->OnWriteBegun();
   } else {
     Snapshots::RemoveBytes(batch);
   }
@@ -118,6 +119,7 @@ void Actor::OnWritten(raft::WriteId id, absl::Status status) {
     write_status_.Update(
         absl::Status(status.code(), absl::StrCat("its storage failed: ", status.message())));
   }
+  if (metrics_ != nullptr && storage_->durable()) metrics_->OnWriteEnded();
   Schedule();
 }
 
@@ -136,10 +138,15 @@ bool Actor::ReportDurable() {
 // ---- Applying
 
 bool Actor::Apply(std::vector<raft::Entry>& entries) {
+  if (metrics_ != nullptr) metrics_->BeginApplying(entries);
   for (const raft::Entry& entry : entries) {
     if (!failed_.ok()) return false;
     Require(entry.index == applied_ + 1, "entries are applied in log order");
-    if (absl::Status status = ApplyEntry(entry); !status.ok()) {
+    ClusterMeter* const meter = metrics_ == nullptr ? nullptr : metrics_->MeterFor(entry);
+    if (meter != nullptr) machine_.SetMeter(meter);
+    const absl::Status status = ApplyEntry(entry, meter);
+    if (meter != nullptr) machine_.SetMeter(nullptr);
+    if (!status.ok()) {
       FailAndStop(absl::Status(
           status.code(),
           absl::StrCat("entry ", entry.index, " cannot be applied: ", status.message())));
@@ -147,6 +154,7 @@ bool Actor::Apply(std::vector<raft::Entry>& entries) {
     }
     applied_ = entry.index;
   }
+  if (metrics_ != nullptr) metrics_->EndApplying();
   return true;
 }
 
@@ -180,7 +188,7 @@ absl::Status Actor::BeginCluster(const raft::Entry& entry) {
   return absl::OkStatus();
 }
 
-absl::Status Actor::ApplyEntry(const raft::Entry& entry) {
+absl::Status Actor::ApplyEntry(const raft::Entry& entry, ClusterMeter* meter) {
   if (entry.BeginsCluster()) return BeginCluster(entry);
   if (entry.index == 1) {
     return absl::DataLossError("a cluster's first entry must be its configuration and first state");
@@ -200,6 +208,7 @@ absl::Status Actor::ApplyEntry(const raft::Entry& entry) {
     absl::Status status =
         machine::ForEachCommand(*entry.payload, newest_version_, [&](const Command& command) {
           Reply reply = machine_.Run(command);
+          if (meter != nullptr) meter->OnReply(command, reply);
           if (environment_.observer != nullptr) {
             commands.push_back(command);
             applied.replies.push_back(reply);
@@ -255,6 +264,7 @@ void Actor::OnRoleChange(const raft::RoleChange& change) {
     Log(LogLevel::kDebug, absl::StrCat(what, ", in term ", change.term),
         {{"event", "election"}, {"term", absl::StrCat(change.term)}});
   }
+  if (metrics_ != nullptr) metrics_->OnRoleChange(change);
   if (leadership_ended) {
     if (leader_.empty()) {
       Log(LogLevel::kInfo,
@@ -309,6 +319,7 @@ std::string Actor::OnConfiguration(std::shared_ptr<const raft::Configuration> co
 void Actor::ChangeCluster(const ClusterId& cluster, bool begins) {
   cluster_ = cluster;
   gated_.clear();  // these messages were for the old cluster
+  if (metrics_ != nullptr) metrics_->OnClusterChanged();
   if (!begins) return;
   restart_check_.End();
   recovery_write_ = last_write_ + 1;

@@ -36,6 +36,7 @@ void Actor::AdvanceSnapshot() {
   std::optional<raft::SnapshotPiece> piece = snapshots_.Next(*core_, machine_, applied_, durable_);
   if (!piece.has_value()) return;
   if (piece->offset == 0) taking_since_ = now_;
+  if (piece->last && metrics_ != nullptr) metrics_->OnSnapshotTaken();
   const std::uint64_t bytes = piece->offset + piece->data->size();
   const bool large = bytes >= kLoggedSnapshotBytes;
   if (large && piece->offset < kLoggedSnapshotBytes) {
@@ -168,6 +169,7 @@ void Actor::OnLoaded(SnapshotLoader::Result machine) {
       {{"event", "snapshot_installed"},
        {"index", absl::StrCat(snapshot.index)},
        {"bytes", absl::StrCat(snapshot.bytes)}});
+  if (metrics_ != nullptr) metrics_->OnSnapshotInstalled();
 }
 
 void Actor::ReplaceMachine(machine::Machine machine, Index applied) {

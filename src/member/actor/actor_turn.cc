@@ -71,6 +71,8 @@ void Actor::Turn() {
   responder_.Flush();
   in_turn_ = false;
   if (closed_) return;  // a port's sink may have stopped the member
+  if (metrics_ != nullptr && metrics_->UpdateIsDue())
+    metrics_->Update({gate_.client_count(), requests_.pending_count()});
   Arm();
   // Remaining work waits for the next turn, so that the Loop serves its sockets first.
   if ((requests_.has_queued() || HasSnapshotWork() || gate_.busy()) &&
@@ -293,6 +295,8 @@ void Actor::ProposeEntry(std::int64_t stamp_ns, Requests::Batch batch) {
   if (!payload.empty()) propose.payload = std::make_shared<const std::string>(std::move(payload));
   raft::Output output = core_->Step(now_, std::move(propose));
   requests_.OnProposed(output.proposed, std::move(batch.asked));
+  if (metrics_ != nullptr && output.proposed.has_value())
+    metrics_->OnProposed(output.proposed->index);
   Execute(std::move(output));
 }
 
@@ -336,6 +340,7 @@ void Actor::Arm() {
     due = Instant::Earlier(due, restart_check_.ask_at());
   }
   due = Instant::Earlier(due, gate_.due());
+  if (metrics_ != nullptr) due = Instant::Earlier(due, metrics_->deadline());
   if (due == Instant::InfiniteFuture()) return;
   const bool sooner = due.boottime_ns() < armed_.boottime_ns() ||
                       due.monotonic_raw_ns() < armed_.monotonic_raw_ns();

@@ -52,6 +52,7 @@ class Requests final : private Part {
   // Handles requests that another member forwards, or the leader's answers to forwarded requests.
   void HandleForward(const MemberId& from, Forward& forward);
   bool has_queued() const { return !queue_.empty(); }
+  std::size_t pending_count() const { return queue_.size() + in_flight_; }
   // Admits, refuses or forwards queued requests, up to the limit for one turn.
   void AdmitQueued();
   // Refuses the reads and writes that this turn admitted, with kNotLeader. Call it if leadership

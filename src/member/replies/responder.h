@@ -3,11 +3,13 @@
 #ifndef TENURE_MEMBER_REPLIES_RESPONDER_H_
 #define TENURE_MEMBER_REPLIES_RESPONDER_H_
 
+#include <array>
 #include <cstddef>
 #include <cstdint>
 #include <memory>
 #include <optional>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "member/host.h"
@@ -56,6 +58,11 @@ class Responder {
   void AnswerStatus(const RequestRef& request, const ClusterStatus& status);
   void AnswerGreeting(const RequestRef& request, std::shared_ptr<const ClusterView> view);
   void Refuse(const RequestRef& request, Refusal refusal, std::string message);
+  // How many requests were refused since the last call, by Refusal.
+  static constexpr std::size_t kRefusalKinds = static_cast<std::size_t>(Refusal::kDenied) + 1;
+  std::array<std::uint64_t, kRefusalKinds> PopRefusalCounts() {
+    return std::exchange(refusal_counts_, {});
+  }
   // Sends each event to the listeners of its session.
   void Deliver(const std::vector<SessionEvent>& events);
   // Subscribes the requester to the session's events, and first sends those that it `missed`.
@@ -107,6 +114,7 @@ class Responder {
   Requesters requesters_;
   Listeners listeners_;
   BufferPool buffers_;
+  std::array<std::uint64_t, kRefusalKinds> refusal_counts_ = {};
   Instant lost_check_at_;  // when FailTimedOut() next looks for timed-out requests
   Instant idle_check_at_;  // when MayServe() may next drop idle ports of other members
 };

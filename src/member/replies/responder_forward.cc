@@ -117,6 +117,7 @@ std::optional<RequesterRef> Responder::HandleRequests(const MemberId& from,
       ClientReply& reply = message.replies.emplace_back();
       reply.id = request.id;
       reply.refusal = full ? Refusal::kOverloaded : Refusal::kNotLeader;
+      ++refusal_counts_[static_cast<std::size_t>(reply.refusal)];
       reply.message = full ? "too many callers" : host_.NotLeaderMessage();
       if (!full) reply.leader_address = host_.LeaderAddress();
     }
