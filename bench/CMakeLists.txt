@@ -76,3 +76,7 @@ tenure_program(tenure_instructions
   DEPS tenure::all tenure_machine tenure_raft tenure_testing)
 # At -O3, GCC 12 takes the move of a string in pure_cases.cc for a read of uninitialised memory.
 target_compile_options(tenure_instructions_program PRIVATE $<$<CXX_COMPILER_ID:GNU>:-Wno-maybe-uninitialized>)
+if(TENURE_BUILD_PROMETHEUS)
+  target_link_libraries(tenure_instructions_program PRIVATE tenure::prometheus)
+  target_compile_definitions(tenure_instructions_program PRIVATE TENURE_WITH_PROMETHEUS=1)
+endif()

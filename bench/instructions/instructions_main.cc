@@ -30,6 +30,9 @@
 #include "tenure/member.h"
 #include "tenure/tenure.h"
 #include "tenure/testing/world.h"
+#ifdef TENURE_WITH_PROMETHEUS
+#include "tenure/prometheus/metrics.h"
+#endif
 
 namespace tenure::bench {
 namespace {
@@ -79,9 +82,9 @@ class Cycles {
 };
 
 // Runs lock cycles against the "memory:" backend: a client and the state machine in one process.
-void Client(int cycles) {
+void Client(int cycles, const std::shared_ptr<MetricSink>& metrics = nullptr) {
   testing::World world(1);
-  auto coordinator = world.AddNode("client").Open("memory:");
+  auto coordinator = world.AddNode("client").Open("memory:", {.metrics = metrics});
   Require(coordinator.status());
   Cycles(world, *std::move(coordinator), 1, cycles);
 }
@@ -116,7 +119,8 @@ struct Background {
 
 // Runs lock cycles with a client, a leader and its followers, without disks. The instruction count
 // includes the simulated network.
-void Cluster(int in_flight, int cycles, const Background& background = {}) {
+void Cluster(int in_flight, int cycles, const Background& background,
+             const std::shared_ptr<MetricSink>& metrics = nullptr) {
   testing::World world(1);
   std::vector<std::string> names;
   for (int i = 1; i <= background.members; ++i) names.push_back(absl::StrCat("n", i));
@@ -128,14 +132,14 @@ void Cluster(int in_flight, int cycles, const Background& background = {}) {
   };
   std::vector<std::unique_ptr<Member>> members;
   for (const std::string& name : names) {
-    auto member =
-        world.AddNode(name).StartMember({.id = name, .cluster = list("="), .assert_new = true});
+    auto member = world.AddNode(name).StartMember(
+        {.id = name, .cluster = list("="), .assert_new = true, .metrics = metrics});
     Require(member.status());
     members.push_back(*std::move(member));
   }
   const std::string uri = absl::StrCat("tenure://", list(""));
-  const auto open = [&world, &uri](absl::string_view name) {
-    absl::StatusOr<Coordinator> coordinator = world.AddNode(name).Open(uri);
+  const auto open = [&](absl::string_view name) {
+    absl::StatusOr<Coordinator> coordinator = world.AddNode(name).Open(uri, {.metrics = metrics});
     Require(coordinator.status());
     return *std::move(coordinator);
   };
@@ -149,6 +153,12 @@ void Cluster(int in_flight, int cycles, const Background& background = {}) {
   Cycles(world, client, in_flight, cycles);
 }
 
+#ifdef TENURE_WITH_PROMETHEUS
+std::shared_ptr<MetricSink> NewMetrics() {
+  return NewPrometheusMetrics(std::make_shared<prometheus::Registry>());
+}
+#endif
+
 const std::map<std::string, std::function<void(int, const Background&)>>& Cases() {
   static const auto& cases =
       *new std::map<std::string, std::function<void(int, const Background&)>>{
@@ -160,6 +170,17 @@ const std::map<std::string, std::function<void(int, const Background&)>>& Cases(
            [](int cycles, const Background& background) { Cluster(1, cycles, background); }},
           {"cluster64",
            [](int cycles, const Background& background) { Cluster(64, cycles, background); }},
+#ifdef TENURE_WITH_PROMETHEUS
+          {"client_metrics", [](int cycles, const Background&) { Client(cycles, NewMetrics()); }},
+          {"cluster_metrics",
+           [](int cycles, const Background& background) {
+             Cluster(1, cycles, background, NewMetrics());
+           }},
+          {"cluster64_metrics",
+           [](int cycles, const Background& background) {
+             Cluster(64, cycles, background, NewMetrics());
+           }},
+#endif
       };
   return cases;
 }

@@ -52,14 +52,14 @@ done < <(grep -v '^#' "$expected")
 wait
 
 passed=0 failed=0
-printf '%-10s %9s %9s\n' "cycle of" expected now
+printf '%-17s %9s %9s\n' "cycle of" expected now
 while read -r line; do
   case $line in "#"*) echo "$line" >>"$counts/new"; continue ;; esac
   read -r name cycles before <<<"$line"
   now=$(cat "$counts/$name")
   echo "$name $cycles ${now:-0}" >>"$counts/new"
   verdict=$(awk -v a="$before" -v b="${now:-0}" 'BEGIN { print (b > 0 && b <= a * 1.05 && b >= a * 0.95) ? "ok" : "FAILED" }')
-  printf '%-10s %9d %9d  %s\n' "$name" "$before" "${now:-0}" "$verdict"
+  printf '%-17s %9d %9d  %s\n' "$name" "$before" "${now:-0}" "$verdict"
   if [ "$verdict" = ok ]; then passed=$((passed + 1)); else failed=$((failed + 1)); fi
 done <"$expected"
 if [ -n "$update" ]; then
