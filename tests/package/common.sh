@@ -9,14 +9,15 @@ compiler=$(setting CMAKE_CXX_COMPILER)
 grpc=$(setting TENURE_BUILD_GRPC)
 http2=$(setting TENURE_BUILD_HTTP2)
 sqlite=$(setting TENURE_BUILD_SQLITE)
+prometheus=$(setting TENURE_BUILD_PROMETHEUS)
 launcher=$(command -v ccache || true)
 fast_link=$(! command -v mold >/dev/null || echo -fuse-ld=mold)
 
-# Fails if a program loads a library or uses a symbol of gRPC, protobuf or SQLite.
+# Fails if a program loads a library or uses a symbol of gRPC, protobuf, SQLite or prometheus-cpp.
 no_grpc() {
   # `grep -q` would exit early, and readelf would then fail with a broken pipe.
   readelf -d "$1" | grep NEEDED >/dev/null || fail "$1: readelf finds no dynamic section"
-  if ldd "$1" | grep -iE 'libgrpc|libgpr|protobuf|sqlite'; then
+  if ldd "$1" | grep -iE 'libgrpc|libgpr|protobuf|sqlite|prometheus'; then
     fail "$1 links the libraries above, which it must not need"
   fi
   if nm -C "$1" | grep -E '(^|[^a-z_:])(google::protobuf|grpc|grpc_core|grpc_event_engine|sqlite3)(::|_)'; then

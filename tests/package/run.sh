@@ -59,6 +59,12 @@ if [ "$sqlite" = ON ]; then
   fi
 fi
 
+if [ "$prometheus" = ON ]; then
+  echo "find_package, the metrics"
+  consume metrics -DCONSUMER_PART=prometheus -DCMAKE_DISABLE_FIND_PACKAGE_gRPC=ON
+  "$scratch/metrics/metrics"
+fi
+
 echo "find_package, the test kit: the program in docs/testing.md finds its bug, and passes with the fix shown there"
 mkdir "$scratch/page"
 code() { awk -v fence="\`\`\`$1" '$0 == fence { on = 1; next } /^```/ { on = 0 } on' "$here/../../docs/testing.md"; }
@@ -125,6 +131,11 @@ fi
 if [ "$sqlite" = ON ]; then
   compile tenure-sqlite disk.cc pkg_disk
   "$scratch/pkg_disk" "$scratch/pkg_data"
+fi
+if [ "$prometheus" = ON ]; then
+  quietly sh -c "'$compiler' $fast_link '$scratch/metrics/CMakeFiles/metrics.dir/metrics.cc.o' \
+    $(pkg-config --libs tenure-prometheus) -o '$scratch/pkg_metrics'"
+  "$scratch/pkg_metrics"
 fi
 if [ "$grpc" = ON ]; then
   compile tenure-all all.cc pkg_all
