@@ -13,6 +13,9 @@ tenure_program(scheduler SOURCES scheduler.cc DEPS tenure::all)
 tenure_program(consumer SOURCES consumer.cc DEPS tenure::all)
 tenure_program(shard_worker SOURCES shard_worker.cc DEPS tenure::all)
 tenure_program(replica SOURCES replica.cc DEPS tenure::all gRPC::grpc++ absl::str_format)
+if(TARGET tenure::prometheus AND TARGET prometheus-cpp::pull)
+  tenure_program(monitored SOURCES monitoring/monitored.cc DEPS tenure::all tenure::prometheus prometheus-cpp::pull)
+endif()
 
 # The payments service has its own protobuf schema.
 set(payments_generated ${CMAKE_CURRENT_BINARY_DIR}/generated)

@@ -1,0 +1,163 @@
+# Alert rules for Tenure (docs/metrics.md). They take each job for one cluster.
+# After a change, run: promtool test rules alerts_test.yml
+groups:
+  - name: tenure
+    rules:
+      - alert: TenureScrapeFails
+        expr: up{job=~".*tenure.*"} == 0
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} does not answer scrapes"
+          description: "Check that the member runs, and that it has --http."
+
+      - alert: TenureNoLeader
+        expr: tenure_has_leader == 0
+        for: 30s
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.member }} has no leader"
+          description: "If all members report this, nothing is granted and leases run out. `tenure status` says what is missing."
+
+      - alert: TenureNotReady
+        expr: tenure_ready == 0 and tenure_has_leader == 1
+        for: 2m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.member }} has a leader, but no lock can be granted"
+          description: "`tenure status` gives the reason."
+
+      - alert: TenureMemberFailed
+        expr: tenure_failed == 1
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.member }} has stopped by itself"
+          description: "Its log gives the reason."
+
+      - alert: TenureMemberHangs
+        expr: rate(tenure_updates_total[2m]) == 0 and tenure_failed == 0
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.member }} hangs, and its other metrics are stale"
+          description: "A callback may block the member's Loop. Take a stack trace, and restart the process."
+
+      - alert: TenurePeerDown
+        expr: max by (job, peer) (tenure_peer_up) == 0
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.peer }} does not answer the leader"
+          description: "Start or replace it. Stop no other member while tenure_may_stop_one is 0."
+
+      - alert: TenurePeerLags
+        expr: tenure_peer_lag_entries > 10000 and tenure_peer_up == 1
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.peer }} does not keep up with the log"
+          description: "Check its disk, its processor and its network."
+
+      - alert: TenureSeveralClusters
+        expr: count by (job) (count by (job, cluster_id) (tenure_cluster_info)) > 1
+        for: 2m
+        labels: {severity: critical}
+        annotations:
+          summary: "The members of {{ $labels.job }} belong to different clusters"
+          description: "Two clusters can grant the same lock. Compare `tenure status` of each member."
+
+      - alert: TenureLeaderChangesOften
+        expr: max by (job) (increase(tenure_leader_changes_total[15m])) > 4
+        labels: {severity: warning}
+        annotations:
+          summary: "The leader of {{ $labels.job }} keeps changing"
+          description: "Look for pauses, a slow disk or a slow network. `tenure history` lists the changes."
+
+      - alert: TenureGrantsLost
+        expr: sum by (job, kind, reason) (increase(tenure_grants_lost_total{reason!="broken"}[5m])) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "A holder lost its {{ $labels.kind }}: {{ $labels.reason }}"
+          description: "`tenure history --since=10m` says who lost what."
+
+      - alert: TenureLeasesRunLow
+        expr: sum by (job) (increase(tenure_lease_left_ratio_bucket{le="0.25"}[5m])) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "A renewal reached {{ $labels.job }} with at most a quarter of its lease left"
+          description: "A holder nearly lost its locks. Find the pause, or raise the TTL."
+
+      - alert: TenureCommitsSlow
+        expr: histogram_quantile(0.99, sum by (job, le) (rate(tenure_commit_seconds_bucket[5m]))) > 0.25
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "Commits of {{ $labels.job }} take more than 250 ms"
+          description: "Check the disks and the network of the members."
+
+      - alert: TenureDiskSlow
+        expr: histogram_quantile(0.99, rate(tenure_sync_seconds_bucket[5m])) > 0.1
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "Writes to the disk of {{ $labels.member }} take more than 100 ms"
+          description: "Give the member a faster disk, or one of its own."
+
+      - alert: TenureDiskStalls
+        expr: tenure_sync_pending_seconds > 5
+        labels: {severity: critical}
+        annotations:
+          summary: "The disk of {{ $labels.member }} has not finished a write for 5 s"
+          description: "Check the disk and the kernel's log."
+
+      - alert: TenureLogNearlyFull
+        expr: tenure_log_bytes / tenure_log_max_bytes > 0.8
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: "The log of {{ $labels.member }} is more than 80 % full"
+          description: "At 90 % new commands are refused. Lower the load, or raise --log-bytes-max."
+
+      - alert: TenureOverloaded
+        expr: sum by (job) (rate(tenure_requests_refused_total{reason="overloaded"}[2m])) > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.job }} keeps refusing requests"
+          description: "A queue or the log is full, or a client exceeds its quota of commands."
+
+      - alert: TenureLimitNearlyReached
+        expr: max by (job, limit) (tenure_limit_used / tenure_limit_max) > 0.8
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "More than 80 % of the limit {{ $labels.limit }} is in use"
+          description: "Raise it with `tenure limit`."
+
+      - alert: TenureQuotaNearlyReached
+        expr: max by (job, of, quota, resource) (tenure_quota_used / tenure_quota_max) > 0.8
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "More than 80 % of the {{ $labels.resource }} of the quota {{ $labels.quota }} are in use"
+          description: "Raise it with `tenure quota`."
+
+      - alert: TenureCertificateExpiresSoon
+        expr: tenure_certificate_expiry_timestamp_seconds - time() < 7 * 86400
+        labels: {severity: warning}
+        annotations:
+          summary: "A certificate in {{ $labels.file }} of {{ $labels.member }} expires within a week"
+          description: "Replace the file. The member reads it again without a restart."
+
+      - alert: TenureClientLostSession
+        expr: sum by (job, instance, reason) (increase(tenure_client_sessions_lost_total[5m])) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} lost a session and all that it held: {{ $labels.reason }}"
+          description: "The process was paused, or it could not reach a leader."
+
+      - alert: TenureClientLeasesRunLow
+        expr: sum by (job, instance) (increase(tenure_client_lease_left_ratio_bucket{le="0.25"}[5m])) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} renewed a session with at most a quarter of its lease left"
+          description: "The process nearly lost its locks. Find the pause, or raise the TTL."

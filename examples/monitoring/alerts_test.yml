@@ -1,0 +1,298 @@
+# For each rule of alerts.yml: a moment at which it is still quiet, and one at which it fires.
+# Run: promtool test rules alerts_test.yml
+rule_files:
+  - alerts.yml
+evaluation_interval: 1m
+
+tests:
+  - interval: 1m
+    input_series:
+      - {series: 'up{job="tenure",instance="a"}', values: '1 1 0 1 1 0 0 0 0'}
+      - {series: 'up{job="orders",instance="b"}', values: '0x8'}
+    alert_rule_test:
+      - {alertname: TenureScrapeFails, eval_time: 6m}
+      - alertname: TenureScrapeFails
+        eval_time: 7m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: tenure, instance: a}
+            exp_annotations:
+              summary: "a does not answer scrapes"
+              description: "Check that the member runs, and that it has --http."
+
+  - interval: 1m
+    input_series:
+      - {series: 'tenure_has_leader{job="tenure",instance="a",member="n1"}', values: '1 0 1 0 0'}
+    alert_rule_test:
+      - {alertname: TenureNoLeader, eval_time: 3m}
+      - alertname: TenureNoLeader
+        eval_time: 4m
+        exp_alerts:
+          - exp_labels: {severity: critical, job: tenure, instance: a, member: n1}
+            exp_annotations:
+              summary: "n1 has no leader"
+              description: "If all members report this, nothing is granted and leases run out. `tenure status` says what is missing."
+
+  - interval: 1m
+    input_series:
+      - {series: 'tenure_ready{job="tenure",instance="a",member="n1"}', values: '0x8'}
+      - {series: 'tenure_has_leader{job="tenure",instance="a",member="n1"}', values: '0 0 0 0 1 1 1 1 1'}
+    alert_rule_test:
+      - {alertname: TenureNotReady, eval_time: 5m}
+      - alertname: TenureNotReady
+        eval_time: 6m
+        exp_alerts:
+          - exp_labels: {severity: critical, job: tenure, instance: a, member: n1}
+            exp_annotations:
+              summary: "n1 has a leader, but no lock can be granted"
+              description: "`tenure status` gives the reason."
+
+  - interval: 1m
+    input_series:
+      - {series: 'tenure_failed{job="tenure",instance="a",member="n1"}', values: '0 0 1'}
+    alert_rule_test:
+      - {alertname: TenureMemberFailed, eval_time: 1m}
+      - alertname: TenureMemberFailed
+        eval_time: 2m
+        exp_alerts:
+          - exp_labels: {severity: critical, job: tenure, instance: a, member: n1}
+            exp_annotations:
+              summary: "n1 has stopped by itself"
+              description: "Its log gives the reason."
+
+  - interval: 1m
+    input_series:
+      - {series: 'tenure_updates_total{job="tenure",instance="a",member="n1"}', values: '0 60 120 120 120 120'}
+      - {series: 'tenure_failed{job="tenure",instance="a",member="n1"}', values: '0x5'}
+      - {series: 'tenure_updates_total{job="tenure",instance="b",member="stopped"}', values: '7x5'}
+    alert_rule_test:
+      - {alertname: TenureMemberHangs, eval_time: 2m}
+      - alertname: TenureMemberHangs
+        eval_time: 5m
+        exp_alerts:
+          - exp_labels: {severity: critical, job: tenure, instance: a, member: n1}
+            exp_annotations:
+              summary: "n1 hangs, and its other metrics are stale"
+              description: "A callback may block the member's Loop. Take a stack trace, and restart the process."
+
+  - interval: 1m
+    input_series:
+      - {series: 'tenure_peer_up{job="tenure",instance="a",member="n1",peer="n2"}', values: '1 0 1 0 0'}
+    alert_rule_test:
+      - {alertname: TenurePeerDown, eval_time: 3m}
+      - alertname: TenurePeerDown
+        eval_time: 4m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: tenure, peer: n2}
+            exp_annotations:
+              summary: "n2 does not answer the leader"
+              description: "Start or replace it. Stop no other member while tenure_may_stop_one is 0."
+
+  - interval: 1m
+    input_series:
+      - {series: 'tenure_peer_lag_entries{job="tenure",instance="a",member="n1",peer="n2"}', values: '5 20000x9'}
+      - {series: 'tenure_peer_up{job="tenure",instance="a",member="n1",peer="n2"}', values: '1x10'}
+    alert_rule_test:
+      - {alertname: TenurePeerLags, eval_time: 5m}
+      - alertname: TenurePeerLags
+        eval_time: 6m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: tenure, instance: a, member: n1, peer: n2}
+            exp_annotations:
+              summary: "n2 does not keep up with the log"
+              description: "Check its disk, its processor and its network."
+
+  - interval: 1m
+    input_series:
+      - {series: 'tenure_cluster_info{job="tenure",instance="a",member="n1",cluster_id="x"}', values: '1x5'}
+      - {series: 'tenure_cluster_info{job="tenure",instance="b",member="n2",cluster_id="x"}', values: '1x5'}
+      - {series: 'tenure_cluster_info{job="tenure",instance="c",member="n3",cluster_id="y"}', values: '_ _ _ 1 1 1'}
+    alert_rule_test:
+      - {alertname: TenureSeveralClusters, eval_time: 4m}
+      - alertname: TenureSeveralClusters
+        eval_time: 5m
+        exp_alerts:
+          - exp_labels: {severity: critical, job: tenure}
+            exp_annotations:
+              summary: "The members of tenure belong to different clusters"
+              description: "Two clusters can grant the same lock. Compare `tenure status` of each member."
+
+  - interval: 1m
+    input_series:
+      - {series: 'tenure_leader_changes_total{job="tenure",instance="a",member="n1"}', values: '1x15 2 3 4 5 6 7'}
+    alert_rule_test:
+      - {alertname: TenureLeaderChangesOften, eval_time: 18m}
+      - alertname: TenureLeaderChangesOften
+        eval_time: 21m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: tenure}
+            exp_annotations:
+              summary: "The leader of tenure keeps changing"
+              description: "Look for pauses, a slow disk or a slow network. `tenure history` lists the changes."
+
+  - interval: 1m
+    input_series:
+      - {series: 'tenure_grants_lost_total{job="tenure",instance="a",member="n1",kind="lock",reason="expired"}', values: '0 0 0 1'}
+      - {series: 'tenure_grants_lost_total{job="tenure",instance="a",member="n1",kind="lock",reason="broken"}', values: '0 1 2 3'}
+    alert_rule_test:
+      - {alertname: TenureGrantsLost, eval_time: 2m}
+      - alertname: TenureGrantsLost
+        eval_time: 3m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: tenure, kind: lock, reason: expired}
+            exp_annotations:
+              summary: "A holder lost its lock: expired"
+              description: "`tenure history --since=10m` says who lost what."
+
+  - interval: 1m
+    input_series:
+      - {series: 'tenure_lease_left_ratio_bucket{job="tenure",instance="a",member="n1",le="0.25"}', values: '0 0 0 1'}
+      - {series: 'tenure_lease_left_ratio_bucket{job="tenure",instance="a",member="n1",le="0.75"}', values: '0+20x3'}
+    alert_rule_test:
+      - {alertname: TenureLeasesRunLow, eval_time: 2m}
+      - alertname: TenureLeasesRunLow
+        eval_time: 3m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: tenure}
+            exp_annotations:
+              summary: "A renewal reached tenure with at most a quarter of its lease left"
+              description: "A holder nearly lost its locks. Find the pause, or raise the TTL."
+
+  - interval: 1m
+    input_series:
+      - {series: 'tenure_commit_seconds_bucket{job="tenure",instance="a",member="n1",le="0.1"}', values: '0+100x10 1000x30'}
+      - {series: 'tenure_commit_seconds_bucket{job="tenure",instance="a",member="n1",le="1"}', values: '0+100x40'}
+      - {series: 'tenure_commit_seconds_bucket{job="tenure",instance="a",member="n1",le="+Inf"}', values: '0+100x40'}
+    alert_rule_test:
+      - {alertname: TenureCommitsSlow, eval_time: 15m}
+      - alertname: TenureCommitsSlow
+        eval_time: 25m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: tenure}
+            exp_annotations:
+              summary: "Commits of tenure take more than 250 ms"
+              description: "Check the disks and the network of the members."
+
+  - interval: 1m
+    input_series:
+      - {series: 'tenure_sync_seconds_bucket{job="tenure",instance="a",member="n1",le="0.1"}', values: '0+100x10 1000x30'}
+      - {series: 'tenure_sync_seconds_bucket{job="tenure",instance="a",member="n1",le="1"}', values: '0+100x40'}
+      - {series: 'tenure_sync_seconds_bucket{job="tenure",instance="a",member="n1",le="+Inf"}', values: '0+100x40'}
+    alert_rule_test:
+      - {alertname: TenureDiskSlow, eval_time: 15m}
+      - alertname: TenureDiskSlow
+        eval_time: 25m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: tenure, instance: a, member: n1}
+            exp_annotations:
+              summary: "Writes to the disk of n1 take more than 100 ms"
+              description: "Give the member a faster disk, or one of its own."
+
+  - interval: 1m
+    input_series:
+      - {series: 'tenure_sync_pending_seconds{job="tenure",instance="a",member="n1"}', values: '0 0.2 30'}
+    alert_rule_test:
+      - {alertname: TenureDiskStalls, eval_time: 1m}
+      - alertname: TenureDiskStalls
+        eval_time: 2m
+        exp_alerts:
+          - exp_labels: {severity: critical, job: tenure, instance: a, member: n1}
+            exp_annotations:
+              summary: "The disk of n1 has not finished a write for 5 s"
+              description: "Check the disk and the kernel's log."
+
+  - interval: 1m
+    input_series:
+      - {series: 'tenure_log_bytes{job="tenure",instance="a",member="n1"}', values: '70 70 70 85 85 85'}
+      - {series: 'tenure_log_max_bytes{job="tenure",instance="a",member="n1"}', values: '100x5'}
+    alert_rule_test:
+      - {alertname: TenureLogNearlyFull, eval_time: 4m}
+      - alertname: TenureLogNearlyFull
+        eval_time: 5m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: tenure, instance: a, member: n1}
+            exp_annotations:
+              summary: "The log of n1 is more than 80 % full"
+              description: "At 90 % new commands are refused. Lower the load, or raise --log-bytes-max."
+
+  - interval: 1m
+    input_series:
+      - {series: 'tenure_requests_refused_total{job="tenure",instance="a",member="n1",reason="overloaded"}', values: '0x5 1+1x9'}
+      - {series: 'tenure_requests_refused_total{job="tenure",instance="a",member="n1",reason="not_leader"}', values: '0+9x15'}
+    alert_rule_test:
+      - {alertname: TenureOverloaded, eval_time: 10m}
+      - alertname: TenureOverloaded
+        eval_time: 11m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: tenure}
+            exp_annotations:
+              summary: "tenure keeps refusing requests"
+              description: "A queue or the log is full, or a client exceeds its quota of commands."
+
+  - interval: 1m
+    input_series:
+      - {series: 'tenure_limit_used{job="tenure",instance="a",member="n1",limit="sessions"}', values: '80 81x9'}
+      - {series: 'tenure_limit_max{job="tenure",instance="a",member="n1",limit="sessions"}', values: '100x10'}
+      - {series: 'tenure_limit_used{job="tenure",instance="a",member="n1",limit="keys"}', values: '900x10'}
+      - {series: 'tenure_limit_max{job="tenure",instance="a",member="n1",limit="keys"}', values: 'Inf Inf Inf Inf Inf Inf Inf Inf Inf Inf Inf'}
+    alert_rule_test:
+      - {alertname: TenureLimitNearlyReached, eval_time: 5m}
+      - alertname: TenureLimitNearlyReached
+        eval_time: 6m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: tenure, limit: sessions}
+            exp_annotations:
+              summary: "More than 80 % of the limit sessions is in use"
+              description: "Raise it with `tenure limit`."
+
+  - interval: 1m
+    input_series:
+      - {series: 'tenure_quota_used{job="tenure",instance="a",member="n1",of="prefix",quota="jobs/",resource="locks"}', values: '8 9x9'}
+      - {series: 'tenure_quota_max{job="tenure",instance="a",member="n1",of="prefix",quota="jobs/",resource="locks"}', values: '10x10'}
+    alert_rule_test:
+      - {alertname: TenureQuotaNearlyReached, eval_time: 5m}
+      - alertname: TenureQuotaNearlyReached
+        eval_time: 6m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: tenure, of: prefix, quota: jobs/, resource: locks}
+            exp_annotations:
+              summary: "More than 80 % of the locks of the quota jobs/ are in use"
+              description: "Raise it with `tenure quota`."
+
+  - interval: 1m
+    input_series:
+      - {series: 'tenure_certificate_expiry_timestamp_seconds{job="tenure",instance="a",member="n1",file="tls_cert"}', values: '604890x3'}
+    alert_rule_test:
+      - {alertname: TenureCertificateExpiresSoon, eval_time: 1m}
+      - alertname: TenureCertificateExpiresSoon
+        eval_time: 2m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: tenure, instance: a, member: n1, file: tls_cert}
+            exp_annotations:
+              summary: "A certificate in tls_cert of n1 expires within a week"
+              description: "Replace the file. The member reads it again without a restart."
+
+  - interval: 1m
+    input_series:
+      - {series: 'tenure_client_sessions_lost_total{job="orders",instance="b",reason="lapsed"}', values: '0 0 0 1'}
+    alert_rule_test:
+      - {alertname: TenureClientLostSession, eval_time: 2m}
+      - alertname: TenureClientLostSession
+        eval_time: 3m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: orders, instance: b, reason: lapsed}
+            exp_annotations:
+              summary: "b lost a session and all that it held: lapsed"
+              description: "The process was paused, or it could not reach a leader."
+
+  - interval: 1m
+    input_series:
+      - {series: 'tenure_client_lease_left_ratio_bucket{job="orders",instance="b",le="0.25"}', values: '0 0 0 1'}
+    alert_rule_test:
+      - {alertname: TenureClientLeasesRunLow, eval_time: 2m}
+      - alertname: TenureClientLeasesRunLow
+        eval_time: 3m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: orders, instance: b}
+            exp_annotations:
+              summary: "b renewed a session with at most a quarter of its lease left"
+              description: "The process nearly lost its locks. Find the pause, or raise the TTL."

@@ -1,0 +1,14 @@
+if(NOT TENURE_BUILD_PROMETHEUS)
+  message(STATUS "No prometheus-cpp (prometheus-cpp-dev): the metrics are not tested")
+  return()
+endif()
+# The sink, and the values of members and clients in virtual time.
+tenure_test(metrics_test SOURCES sink_test.cc values_test.cc
+  DEPS tenure_testing tenure_backends tenure_metrics_prometheus SHARDS 1 APART)
+
+# examples/monitoring and docs/metrics.md, with a real Prometheus and real members.
+if(TARGET tenure_program AND TARGET monitored_program AND TENURE_BUILD_SQLITE)
+  tenure_test(monitoring_test SOURCES monitoring_test.cc
+    DEPS process_harness LABEL process TIMEOUT 180 USES_TREE APART)
+  add_dependencies(monitoring_test monitored_program)
+endif()
