@@ -291,8 +291,9 @@ class TransportSink {
   virtual void OnRefused(std::string /*address*/, absl::Status /*why*/) {}  // NOLINT
   // A line for the member's log, for operators.
   virtual void OnNotice(std::string /*line*/) {}  // NOLINT(performance-unnecessary-value-param)
-  // Like OnNotice, with a level. OnNotice logs a warning.
-  virtual void OnLog(LogRecord::Level /*level*/, std::string line) { OnNotice(std::move(line)); }
+  // Like OnNotice, with a level and fields (docs/logs.md). The member sets `record.member`.
+  // OnNotice logs a warning with the event "transport".
+  virtual void OnLog(LogRecord record) { OnNotice(std::move(record.message)); }
   // The member's status, for a health check. WhyNotReady (reply.h) evaluates it. `done` runs on the
   // Loop, inside this call or within one election timeout.
   virtual void AskStatus(absl::AnyInvocable<void(ClusterStatus) &&> done) { std::move(done)({}); }

@@ -325,8 +325,8 @@ void Actor::OnRefused(std::string address, absl::Status why) {
   if (gate_.due() != Instant::InfiniteFuture()) Schedule();
 }
 
-void Actor::OnLog(LogRecord::Level level, std::string line) {
-  if (!closed_) Log(level, line, {{"event", "transport"}});
+void Actor::OnLog(LogRecord record) {
+  if (!closed_) Log(record.level, record.message, std::move(record.fields));
 }
 
 // Clients and followers ask the Reporter directly. So a leader that stops makes no follower

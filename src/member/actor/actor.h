@@ -85,8 +85,10 @@ class Actor final : public Node, public TransportSink, private Host {
   void OnClientRequests(ConnectionId connection, std::vector<ClientRequest> requests) override;
   void OnClientClosed(ConnectionId connection) override;
   void OnRefused(std::string address, absl::Status why) override;
-  void OnNotice(std::string line) override { OnLog(LogRecord::Level::kWarning, std::move(line)); }
-  void OnLog(LogRecord::Level level, std::string line) override;
+  void OnNotice(std::string line) override {
+    OnLog({LogLevel::kWarning, "", std::move(line), {{"event", "transport"}}});
+  }
+  void OnLog(LogRecord record) override;
 
  private:
   // Callbacks and work posted to the Loop hold a shared Anchor instead of a pointer to the actor,

@@ -84,8 +84,10 @@ absl::Status Admission::Report(const ServerStream& stream, absl::string_view rol
   const Instant now = stream.loop()->Now();
   if (now.Reached(logged_at_ + kBetweenLoggedRefusals)) {
     logged_at_ = now;
-    sink_->OnLog(LogRecord::Level::kWarning,
-                 absl::StrCat("refuses ", role, " at ", stream.remote(), ": ", verdict.message()));
+    sink_->OnLog({.level = LogRecord::Level::kWarning,
+                  .message = absl::StrCat("refuses ", role, " at ", stream.remote(), ": ",
+                                          verdict.message()),
+                  .fields = {{"event", "connection_refused"}, {"address", stream.remote()}}});
   }
   return verdict;
 }

@@ -98,7 +98,9 @@ absl::Status StreamTransport::Start(const Identity& self, TransportSink* sink) {
         "speaks plain text on ", acceptor_->bound_address(),
         ", so everybody who reaches it can read and change everything: give it ",
         *tls_ == nullptr ? "--tls-cert, --tls-key, --tls-ca and " : "", "--require-tls");
-    sink_->OnLog(LogRecord::Level::kWarning, warning_);
+    sink_->OnLog({.level = LogRecord::Level::kWarning,
+                  .message = warning_,
+                  .fields = {{"event", "plain_text"}, {"address", acceptor_->bound_address()}}});
   });
   absl::Status started = acceptor_->Start();
   // Stops using the sink, because the caller may destroy it after a failed Start.
@@ -256,8 +258,7 @@ void StreamTransport::WatchStreams() {
 }
 
 void StreamTransport::WatchCertificates() {
-  for (LogRecord& line : tls_watch_->DrainNotices())
-    sink_->OnLog(line.level, std::move(line.message));
+  for (LogRecord& line : tls_watch_->DrainNotices()) sink_->OnLog(std::move(line));
   admission_->CloseExpiredOrRevoked();
   watch_certificates_ = loop_->At(loop_->Now() + absl::Seconds(1), [this] { WatchCertificates(); });
 }
@@ -266,9 +267,12 @@ void StreamTransport::ReportRefusals(Instant now) {
   const std::uint64_t refused = refused_clients_ + acceptor_->turned_away();
   if (refused == reported_refusals_) return;
   if (reported_refusals_ != 0 && !now.Reached(reported_at_ + kBetweenReports)) return;
-  sink_->OnLog(LogRecord::Level::kWarning,
-               absl::StrCat("connections refused: ", refused - reported_refusals_, "; ",
-                            NoRoomMessage(options_.max_connections)));
+  sink_->OnLog({.level = LogRecord::Level::kWarning,
+                .message = absl::StrCat("connections refused: ", refused - reported_refusals_, "; ",
+                                        NoRoomMessage(options_.max_connections)),
+                .fields = {{"event", "connections_full"},
+                           {"count", absl::StrCat(refused - reported_refusals_)},
+                           {"max", absl::StrCat(options_.max_connections)}}});
   reported_refusals_ = refused;
   reported_at_ = now;
 }

@@ -59,18 +59,20 @@ class TlsWatch::State {
            fault.ok()
                ? "can use its TLS files again"
                : absl::StrCat(fault.message(), starting ? "; the rest is in force"
-                                                        : "; the earlier content stays in force"));
+                                                        : "; the earlier content stays in force"),
+           {{"event", fault.ok() ? "tls_usable" : "tls_unusable"}});
     }
     for (const std::string& option : tls_->DrainReplaced())
-      Note(Level::kInfo, "uses a new " + option);
-    if (warning != warning_ && !warning.empty()) Note(Level::kWarning, warning);
+      Note(Level::kInfo, "uses a new " + option, {{"event", "tls_renewed"}, {"option", option}});
+    if (warning != warning_ && !warning.empty())
+      Note(Level::kWarning, warning, {{"event", "tls_warning"}});
     fault_ = fault;
     warning_ = warning;
   }
 
-  void Note(Level level, std::string line) {
+  void Note(Level level, std::string line, std::vector<LogRecord::Field> fields) {
     if (notices_.size() == kNoticesMax) notices_.erase(notices_.begin());
-    notices_.push_back({.level = level, .message = std::move(line)});
+    notices_.push_back({.level = level, .message = std::move(line), .fields = std::move(fields)});
   }
 
   const std::shared_ptr<Tls> tls_;
