@@ -94,6 +94,9 @@ struct HistoryQuery {
   // Only records that follow the one with this number, in the chosen order. 0: from the first.
   std::uint64_t after = 0;
   std::uint32_t limit = 1000;  // the most records in one page, from 1 to 1,000
+  // Only records for which IsLoss() is true. Does not search the ordinary records, so it is quick,
+  // but finds only 1,000 of the losses of one session.
+  bool only_losses = false;
 };
 
 // The oldest records, which the history has dropped to stay within its size.

@@ -79,7 +79,8 @@ class Member {
   virtual ~Member() = default;
 
   // A coordinator that uses this member. If the member leads, commands run in this process.
-  // Otherwise the member forwards them to the leader. After Stop, the coordinator's calls fail.
+  // Otherwise the member forwards them to the leader. After Stop, the coordinator's calls fail. The
+  // coordinator does not inherit MemberOptions::metrics.
   virtual Coordinator coordinator(CoordinatorOptions options = {}) = 0;
 
   // Returns a handle that tells whether this member is the Raft leader.
@@ -108,7 +109,8 @@ class Member {
   // not call it on the Loop.
   virtual absl::Status HandOver() = 0;
   // Prepares the cluster for this member's stop, so that a rolling restart interrupts nothing. Call
-  // it before Stop, and not on the Loop.
+  // it before Stop, and not on the Loop. From then on, GetStatus and gRPC's health service report
+  // that the member is not ready.
   // - A member with a disk waits until the others can serve without it, for at most 30 heartbeat
   //   intervals. Then it hands leadership over.
   // - A member in memory waits until the others have all its data. Then it gives up its vote.

@@ -31,10 +31,11 @@ struct ReplicaOptions {
   //   "tenure://host:7400,..."  A cluster that runs elsewhere, as for Open (tenure.h)
   //   "memory:"                 No cluster: this process alone, for development
   //
-  // The TLS options apply to every replica, and so does `log`. `log` may run on any thread, but on
-  // one at a time. The other options apply to members only. `wait_if_removed` is always on.
-  // `on_stopped` runs on a thread of the replica, after the member has stopped. It is not called
-  // for kAborted, because the replica then starts its member again.
+  // The TLS options apply to every replica, and so do `log` and `log_record`. These two may run on
+  // any thread, but on one at a time. `metrics` also serves the client, unless that has a sink of
+  // its own. The other options apply to members only. `wait_if_removed` is always on. `on_stopped`
+  // runs on a thread of the replica, after the member has stopped. It is not called for kAborted,
+  // because the replica then starts its member again.
   MemberOptions member = {};
   // For a member's transport.
   TransportOptions transport = {};

@@ -261,7 +261,7 @@ TENURE_COMMAND(ListQuotas, 72, kObserve);
 TENURE_COMMAND(ListAttempts, 73, kObserve, r.after_scope, r.after_key, r.limit);
 TENURE_COMMAND(ReadHistory, 74, kObserve, r.query.name, r.query.by_prefix, r.query.contains,
                r.query.since_unix_ms, r.query.until_unix_ms, r.query.newest_first, r.query.after,
-               r.query.limit);
+               r.query.limit, r.query.only_losses);
 TENURE_COMMAND(ChangeMembers, 96, kOperate, r.action, r.name, r.address, r.lost, r.assert_new,
                r.replaced);
 TENURE_COMMAND(ReadBackup, 97, kOperate, r.backup, r.offset);

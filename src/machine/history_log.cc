@@ -22,7 +22,8 @@ bool Matches(const HistoryQuery& query, const HistoryRecord& record) {
   const bool named = query.by_prefix || query.name.empty()
                          ? absl::StartsWith(record.name, query.name)
                          : record.name == query.name;
-  return named && record.time_unix_ms >= query.since_unix_ms &&
+  return named && (!query.only_losses || IsLoss(record.event)) &&
+         record.time_unix_ms >= query.since_unix_ms &&
          (query.until_unix_ms == 0 || record.time_unix_ms <= query.until_unix_ms) &&
          (absl::StrContains(record.name, query.contains) ||
           absl::StrContains(record.label, query.contains));
@@ -92,7 +93,9 @@ HistoryPage HistoryLog::Read(const HistoryQuery& query) const {
                    .dropped_ordinary = ordinary_.dropped(),
                    .settings = SettingsFor(query, state_.settings)};
   const std::size_t limit = std::clamp<std::uint32_t>(query.limit, 1, kPageMax);
-  HistoryRing::Reader notable(notable_, query), ordinary(ordinary_, query);
+  const HistoryRing none;
+  HistoryRing::Reader notable(notable_, query),
+      ordinary(query.only_losses ? none : ordinary_, query);
   std::uint64_t visited = 0;  // the number of the last record that was looked at
   for (int blocks = 0;;) {
     blocks += int{notable.NeedsBlock()} + int{ordinary.NeedsBlock()};

@@ -178,6 +178,10 @@ TEST_F(HistoryTest, OrdinaryGrantsDisplaceNoLossAndWhatIsDroppedIsCounted) {
   EXPECT_EQ(Story("x"), Lines{"expired lost"});
   const HistoryPage page = Page({});
   const std::vector<HistoryRecord> kept = Records({.name = "busy"});
+  const HistoryPage losses = Page({.newest_first = true, .limit = 2, .only_losses = true});
+  EXPECT_EQ(losses.records.size(), 2u);
+  EXPECT_EQ(losses.records.at(0).name, "x");
+  EXPECT_EQ(losses.next, 0u);
   EXPECT_EQ(page.dropped, DroppedHistory{});
   EXPECT_EQ(page.dropped_ordinary.records + kept.size(), 2u * kCycles + 1);
   EXPECT_LE(kept.front().time_unix_ms - page.dropped_ordinary.through_unix_ms, 1);

@@ -64,6 +64,8 @@ TEST_F(HistoryCommandTest, ShowsWhoLostALockWhenAndWhyAndWhoGotItNextAfterAResta
   EXPECT_THAT(Run({"history", "--until=2h"}).out, HasSubstr("No record matches"));
   EXPECT_THAT(Run({"history", "--contains=ter/", "--last=1"}).out,
               AllOf(HasSubstr("granted"), Not(HasSubstr("expired"))));
+  EXPECT_THAT(Run({"history", "--losses"}).out,
+              AllOf(HasSubstr("expired"), Not(HasSubstr("granted"))));
   const Result backwards = Run({"history", "--since=1h", "--until=2h"});
   EXPECT_EQ(backwards.status, 64);
   EXPECT_THAT(backwards.err, IsOneLine());

@@ -74,7 +74,10 @@ std::string NotesOn(const HistoryPage& found, const HistoryQuery& query) {
 }
 
 absl::StatusOr<HistoryQuery> QueryOf(const HistoryFlags& flags) {
-  HistoryQuery query{.name = flags.name, .by_prefix = flags.by_prefix, .contains = flags.contains};
+  HistoryQuery query{.name = flags.name,
+                     .by_prefix = flags.by_prefix,
+                     .contains = flags.contains,
+                     .only_losses = flags.only_losses};
   const absl::Time now = absl::Now();  // wall-clock: the history has wall-clock times
   const auto ms_of = [now](const std::string& text, absl::Time Moment::*end) -> std::int64_t {
     const absl::StatusOr<Moment> moment = ParseMoment(text, now, absl::LocalTimeZone());

@@ -150,6 +150,7 @@ struct HistoryFlags {
   std::string contains;
   std::string since;  // this and the next: for ParseMoment (moment.h); empty: no limit
   std::string until;
+  bool only_losses = false;
   std::uint32_t last = 0;  // 0: all records
 
   bool settings = false;  // show the settings, after the changes below, and no records

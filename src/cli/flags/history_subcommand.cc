@@ -34,6 +34,7 @@ class HistorySubcommand final : public Subcommand {
             ->type_name("TIME"),
         history->add_option("--until", flags_.until, "Up to and including this time")
             ->type_name("TIME"),
+        history->add_flag("--losses", flags_.only_losses, "Only losses"),
         history->add_option("--last", flags_.last, "Only the newest N records")
             ->type_name("N")
             ->check(CLI::Range(1, 100'000'000))};

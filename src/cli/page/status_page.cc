@@ -2,7 +2,6 @@
 
 #include <algorithm>
 #include <cstdint>
-#include <variant>
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
@@ -102,7 +101,8 @@ HistoryQuery HistoryQueryOf(Parameters& given) {
           .until_unix_ms = given.Number("until_unix_ms"),
           .newest_first = given.Number("newest_first") != 0,
           .after = given.Unsigned("after"),
-          .limit = given.Limit()};
+          .limit = given.Limit(),
+          .only_losses = given.Number("only_losses") != 0};
 }
 
 // No path leads to GetOperation, which has stored outcomes.
@@ -124,12 +124,10 @@ absl::StatusOr<Operation> ReadAt(absl::string_view path, Parameters& given) {
   return absl::NotFoundError("there is no such path: the status page is at /");
 }
 
-PageResponse RespondWithReply(absl::StatusOr<Reply> reply, bool only_losses) {
+PageResponse RespondWithReply(const absl::StatusOr<Reply>& reply) {
   if (!reply.ok()) return RespondWithError(reply.status());
   if (reply->code != ReplyCode::kOk)
     return RespondWithError(reply->code == ReplyCode::kInvalid ? 400 : 503, reply->message);
-  if (auto* const history = std::get_if<HistoryPage>(&reply->result); history && only_losses)
-    std::erase_if(history->records, [](const HistoryRecord& each) { return !IsLoss(each.event); });
   return Respond(200, "application/json", page::ResultJson(reply->result));
 }
 
@@ -144,15 +142,13 @@ void ServeStatusPage(Member& member, PageRequest request,
   }
   Parameters given(request.query);
   absl::StatusOr<Operation> read = ReadAt(request.path, given);
-  const bool only_losses = given.Number("only_losses") != 0;
   if (absl::Status error = read.ok() ? given.status() : read.status(); !error.ok())
     return std::move(done)([error = std::move(error)] { return RespondWithError(error); });
-  member.ReadLocally(*std::move(read), std::move(request.who),
-                     [only_losses, done = std::move(done)](absl::StatusOr<Reply> reply) mutable {
-                       std::move(done)([only_losses, reply = std::move(reply)]() mutable {
-                         return RespondWithReply(std::move(reply), only_losses);
-                       });
-                     });
+  member.ReadLocally(
+      *std::move(read), std::move(request.who),
+      [done = std::move(done)](absl::StatusOr<Reply> reply) mutable {
+        std::move(done)([reply = std::move(reply)] { return RespondWithReply(reply); });
+      });
 }
 
 }  // namespace tenure::cli

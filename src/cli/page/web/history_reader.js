@@ -24,7 +24,7 @@ class Search {
   #seen = 0;  // the highest number that an earlier load has covered
 
   constructor(query, rows) {
-    this.#query = {...query, limit: query.only_losses ? 1000 : rows + 1};
+    this.#query = {...query, limit: rows + 1};
     this.#rows = rows;
   }
 
