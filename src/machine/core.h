@@ -69,6 +69,9 @@ inline constexpr std::int64_t kRetentionMaxNs = 36'525 * std::int64_t{86'400'000
 // a budget of their own. So a million of them delay no hand-over and no end of a wait.
 inline constexpr std::uint32_t kExpiryLastVersion = 3;
 
+// The value of Core::grants_from_ns while Machine::awaits_start().
+inline constexpr std::int64_t kGrantsAwaitStart = std::numeric_limits<std::int64_t>::max() - 1;
+
 // Returns a + b, or the maximum value if that would overflow. `b` must not be negative.
 inline std::int64_t SaturatingAdd(std::int64_t a, std::int64_t b) {
   constexpr std::int64_t kMax = std::numeric_limits<std::int64_t>::max();

@@ -302,6 +302,8 @@ absl::StatusOr<Applied> Machine::StartRecovered(const Genesis& genesis, std::int
     core.seat = (core.seat + lane_offset) % kLanes;
     core.hash.Add(core.seat);
   }
+  const bool restored = awaits_start();
+  if (restored) core.grants_from_ns = 0;
   if (genesis.grants_from_ns > 0) {
     // This machine may have granted longer leases than `genesis` allows, so the pause before grants
     // grows by the difference of the two maximum TTLs. The difference is doubled to allow for clock
@@ -312,8 +314,12 @@ absl::StatusOr<Applied> Machine::StartRecovered(const Genesis& genesis, std::int
         stamp_ns, SaturatingAdd(genesis.grants_from_ns, SaturatingAdd(longer, longer)));
     core.hash.AddSigned(core.grants_from_ns);
   }
-  ForgetWallClock();
-  RecordEvent(HistoryEvent::kRecovered, "a new cluster, with the data of an earlier one");
+  if (restored) {
+    RecordEvent(HistoryEvent::kStarted, "a new cluster, with the restored data");
+  } else {
+    ForgetWallClock();
+    RecordEvent(HistoryEvent::kRecovered, "a new cluster, with the data of an earlier one");
+  }
   impl_->sessions.EndAll();
   // The earlier cluster may never have committed this log's last entries, and may have granted the
   // same locks to other sessions. So retries must not get the kept replies.

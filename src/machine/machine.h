@@ -75,6 +75,14 @@ class Machine {
   absl::StatusOr<Applied> StartRecovered(const Genesis& genesis, std::int64_t stamp_ns,
                                          std::uint64_t lane_offset = 0);
 
+  // Turns the state of a backup into the state that a restore stores. Removes all sessions, and
+  // continues the revisions from `first_revision`. The machine then grants nothing until
+  // StartRecovered(). The history gets `reason`, and the time `unix_ns`. The cost grows with the
+  // sessions, holds and waits. kDataLoss: the machine was never started.
+  absl::Status PrepareRestored(Revision first_revision, std::int64_t unix_ns, std::string reason);
+  // True from PrepareRestored() until StartRecovered().
+  bool awaits_start() const;
+
   // Raises the active machine version, so that commands that need `version` are accepted from now
   // on. Does nothing if the active version is already that high.
   void RaiseVersion(std::uint32_t version);
@@ -172,6 +180,9 @@ class Machine {
   // history, and nothing else that grows. The machine keeps running.
   // Returns null while an earlier encoder is neither finished nor destroyed.
   std::unique_ptr<SnapshotEncoder> Freeze();
+  // Like Freeze(), but leaves out the sessions' secret keys, kept replies and events. So the
+  // snapshot is good only for PrepareRestored().
+  std::unique_ptr<SnapshotEncoder> FreezeForBackup();
 
   // Frees the memory of up to `keys` finished keys, because the destructor would need seconds for
   // millions. Returns true when none is left. Afterwards, call only this and the destructor.

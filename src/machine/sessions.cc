@@ -155,6 +155,15 @@ void Sessions::ForgetReplies() {
   }
 }
 
+void Sessions::EraseAll() {
+  Require(buried_.size() == by_id_.size() && core_->frozen == nullptr,
+          "all sessions are buried, and no snapshot needs them");
+  buried_.clear();
+  buried_replies_ = 0;
+  last_found_ = nullptr;
+  by_id_.clear();
+}
+
 void Sessions::BuryFirstDead() {
   Session* session = FirstDead();
   Require(session->dead && session->claims.empty(), "a buried session is dead and has no claims");

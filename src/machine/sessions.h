@@ -120,6 +120,8 @@ class Sessions {
   // Drops every session's kept replies, so that late retries cannot get them. For disaster
   // recovery.
   void ForgetReplies();
+  // Deletes all sessions, which must be buried. For a restore.
+  void EraseAll();
   // The session that ended first among those not yet buried. Null if there is none.
   Session* FirstDead() const { return dead_.empty() ? nullptr : dead_.begin()->second; }
   // Marks FirstDead() as fully cleaned up; it must have no claims or events left. Deletes the

@@ -24,7 +24,7 @@ namespace {
 // remaining copies at the end.
 class Walk final : public SnapshotEncoder, public BeforeImages {
  public:
-  explicit Walk(Machine::Impl* machine) : machine_(machine) {
+  Walk(Machine::Impl* machine, bool for_backup) : machine_(machine), for_backup_(for_backup) {
     Core& core = machine_->core;
     core.frozen = this;
     ++core.epoch;
@@ -34,7 +34,9 @@ class Walk final : public SnapshotEncoder, public BeforeImages {
   ~Walk() override { Detach(); }
 
   void Save(SessionState& session) override { saved_.emplace_back(session); }
-  void Save(KeptEvent& event) override { saved_.emplace_back(Encode(event)); }
+  void Save(KeptEvent& event) override {
+    if (!for_backup_) saved_.emplace_back(Encode(event));
+  }
   void Save(Lock& lock) override { saved_.emplace_back(Encode(lock)); }
   void Save(Wait& wait) override { saved_.emplace_back(Encode(wait)); }
 
@@ -121,7 +123,7 @@ class Walk final : public SnapshotEncoder, public BeforeImages {
     // step. A deleted session's events were copied to `saved_` before they were deleted.
     if (Session* const session = machine_->sessions.Find(session_)) {
       const auto event = session->events.upper_bound(event_);
-      if (event != session->events.end()) {
+      if (event != session->events.end() && !for_backup_) {
         event_ = event->first;
         Visit(event->second);
         return true;
@@ -220,6 +222,10 @@ class Walk final : public SnapshotEncoder, public BeforeImages {
     }
   }
   void Begin(SessionState state) {
+    if (for_backup_) {
+      state.key = {0, state.id};  // the decoder needs a different key for each session
+      state.window = SequenceWindow();
+    }
     Append(codec::EncodeAlternative(StoredSession{state, state.window.floor()}));
     writing_ = std::move(state);
     slot_ = 0;
@@ -265,6 +271,7 @@ class Walk final : public SnapshotEncoder, public BeforeImages {
   }
 
   Machine::Impl* machine_;  // null once the walk is over
+  const bool for_backup_;
   bool broken_ = false;
   bool done_ = false;
   bool sessions_ = true;                 // the walk is still visiting sessions
@@ -294,7 +301,12 @@ class Walk final : public SnapshotEncoder, public BeforeImages {
 
 std::unique_ptr<SnapshotEncoder> Machine::Freeze() {
   if (impl_->core.frozen != nullptr) return nullptr;
-  return std::make_unique<Walk>(impl_.get());
+  return std::make_unique<Walk>(impl_.get(), /*for_backup=*/false);
+}
+
+std::unique_ptr<SnapshotEncoder> Machine::FreezeForBackup() {
+  if (impl_->core.frozen != nullptr) return nullptr;
+  return std::make_unique<Walk>(impl_.get(), /*for_backup=*/true);
 }
 
 }  // namespace tenure::machine

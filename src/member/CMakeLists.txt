@@ -7,6 +7,7 @@ tenure_layer(member
     actor/reporter.cc replies/requesters.cc actor/requests.cc replies/responder.cc membership/restart_check.cc
     membership/roster.cc access/rule.cc access/rule_file.cc actor/snapshots.cc membership/recovery_start_anew.cc
     actor/actor_turn.cc actor/actor_snapshots.cc actor/shared_snapshot.cc actor/snapshot_loader.cc
+    actor/backups.cc membership/restored_start.cc
     membership/versions.cc access/wait_review.cc
     actor/limit_warnings.cc actor/attendance.cc actor/historian.cc
     metrics/cluster_meter.cc metrics/gauge_set.cc metrics/member_metrics.cc

@@ -113,6 +113,7 @@ void Core::Impl::On(Propose& propose) {
   entry.kind = propose.kind;
   entry.stamp_ns = std::max(propose.stamp_ns, log_.last_stamp_ns());
   entry.payload = std::move(propose.payload);
+  if (entry.kind == EntryKind::kConfiguration) entry.configuration = log_.configuration();
   out_.proposed = Output::Proposed{entry.index, entry.term};
   AppendToLog(std::move(entry));
   SendToAll();

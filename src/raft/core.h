@@ -115,7 +115,8 @@ struct WriteFailed {
 struct Propose {
   Payload payload;
   std::int64_t stamp_ns = 0;
-  EntryKind kind = EntryKind::kCommands;  // not kConfiguration
+  // An entry of kConfiguration repeats the present configuration, which must be committed.
+  EntryKind kind = EntryKind::kCommands;
 };
 // Asks for a linearizable read (ReadIndex, section 6.4). Output::reads_ready or reads_refused has
 // the answer. The caller chooses the id, which must be unique among pending reads.

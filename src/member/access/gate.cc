@@ -173,6 +173,8 @@ void Gate::OnRefused(absl::string_view address, const absl::Status& why) {
 }
 
 void Gate::Audit(const std::string& who, absl::string_view address, const Operation& operation) {
+  const auto* const backup = std::get_if<ReadBackup>(&operation);
+  if (backup != nullptr && backup->backup != 0) return;  // only its first request is logged
   const machine::Role role = RoleFor(operation);
   if (role == machine::Role::kBreak) {
     const auto* const broken = std::get_if<BreakLock>(&operation);

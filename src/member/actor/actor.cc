@@ -143,7 +143,8 @@ Actor::Actor(StartState start, Transport* transport, Storage* storage)
       versions_(this, &gate_, newest_version_),
       reporter_(this, this, transport, &members_, &recovery_, &versions_, &gate_, &roster_,
                 environment_.memory_bytes),
-      requests_(this, &gate_, &responder_, &changes_, &recovery_, &reporter_, newest_version_),
+      requests_(this, &gate_, &responder_, &changes_, &recovery_, &reporter_, &backups_,
+                newest_version_),
       restart_check_(this, process_),
       snapshots_(storage, {options_.log_bytes_max, options_.snapshot_log_bytes}),
       loader_(storage, newest_version_, environment_.turn_bytes) {

@@ -20,6 +20,7 @@
 #include "absl/strings/string_view.h"
 #include "machine/machine.h"
 #include "member/access/gate.h"
+#include "member/actor/backups.h"
 #include "member/actor/cluster_clock.h"
 #include "member/actor/historian.h"
 #include "member/actor/reporter.h"
@@ -33,6 +34,7 @@
 #include "member/membership/members.h"
 #include "member/membership/recovery.h"
 #include "member/membership/restart_check.h"
+#include "member/membership/restored_start.h"
 #include "member/membership/roster.h"
 #include "member/membership/versions.h"
 #include "member/metrics/member_metrics.h"
@@ -304,6 +306,8 @@ class Actor final : public Node, public TransportSink, private Host {
   Versions versions_;
   Reporter reporter_;
   Historian historian_{this};
+  RestoredStart restored_start_{this, &members_};
+  Backups backups_{this, &responder_};
   Requests requests_;
   RestartCheck restart_check_;
   Snapshots snapshots_;

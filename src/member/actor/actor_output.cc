@@ -159,7 +159,7 @@ bool Actor::Apply(std::vector<raft::Entry>& entries) {
 }
 
 // Applies a cluster's first entry. Entry 1 starts an empty state machine. A later one begins a
-// recovered cluster, which keeps a part of the earlier cluster's state.
+// recovered or restored cluster, which keeps a part of the earlier cluster's state.
 absl::Status Actor::BeginCluster(const raft::Entry& entry) {
   absl::StatusOr<machine::Genesis> genesis =
       machine::DecodeGenesis(*entry.payload, newest_version_);
@@ -298,6 +298,7 @@ void Actor::OnLeadershipLost() {
   clock_.Resign();
   versions_.OnLeadershipLost();
   requests_.OnLeadershipLost();
+  backups_.DropAll();
   // Only a leader sends session events, so the listeners are dropped below. They must subscribe
   // again at the next leader.
   changes_.OnTransferEnded(/*still_leads=*/false);

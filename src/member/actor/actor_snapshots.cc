@@ -25,7 +25,8 @@ std::string TimeSince(Instant since, Instant now) {
 }  // namespace
 
 bool Actor::HasSnapshotWork() const {
-  return failed_.ok() && (snapshots_.HasNext(durable_) || (loader_.busy() && !prefetching_));
+  return failed_.ok() &&
+         (snapshots_.HasNext(durable_) || backups_.busy() || (loader_.busy() && !prefetching_));
 }
 
 // ---- Taking
@@ -174,6 +175,7 @@ void Actor::OnLoaded(SnapshotLoader::Result machine) {
 
 void Actor::ReplaceMachine(machine::Machine machine, Index applied) {
   snapshots_.OnNewMachine();
+  backups_.DropAll();
   loader_.Discard(std::exchange(machine_, std::move(machine)));
   applied_ = applied_reported_ = applied;
 }

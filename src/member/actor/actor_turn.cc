@@ -66,6 +66,7 @@ void Actor::Turn() {
   ProposeTurn();
   ReportProgress();
   AdvanceSnapshot();
+  backups_.Advance(machine_);
   responder_.FailTimedOut();
   reporter_.AnswerDue();
   responder_.Flush();
@@ -280,6 +281,7 @@ void Actor::ProposeTurn() {
   std::vector<Requests::Batch> batches = requests_.DrainBatches();
   if (batches.empty() && EntryIsDue(stamp)) batches.emplace_back();
   historian_.MaybeProposeWallClock(stamp, !batches.empty());
+  restored_start_.MaybePropose(stamp);
   for (Requests::Batch& batch : batches) ProposeEntry(stamp, std::move(batch));
   if (reporter_.PopWantsRound() || requests_.has_new_reads())
     Step(raft::Read{requests_.StartReads()});

@@ -15,6 +15,7 @@
 #include "absl/time/time.h"
 #include "machine/codec.h"
 #include "member/bootstrap/cluster_list.h"
+#include "member/membership/restored_start.h"
 
 namespace tenure::member {
 namespace {
@@ -283,10 +284,12 @@ MemberStatus Reporter::StatusOf(const raft::Server& server) const {
 }
 
 std::int64_t Reporter::HeldBackNs() const {
+  if (state().awaits_start()) return 0;  // the wait has not begun
   return std::max<std::int64_t>(state().grants_from_ns() - host_.ClusterTimeNs(), 0);
 }
 
 std::string Reporter::HeldBack() const {
+  if (state().awaits_start()) return WhyRestoredWaits(host_);
   const std::int64_t ns = HeldBackNs();
   if (ns == 0) return "";
   const bool has_init =

@@ -13,6 +13,7 @@
 #include "machine/codec.h"
 #include "machine/quotas.h"
 #include "member/bootstrap/genesis.h"
+#include "member/membership/restored_start.h"
 
 namespace tenure::member {
 namespace {
@@ -129,6 +130,7 @@ void Requests::AdmitWrite(RequesterRef ref, ClientRequest& request) {
     return Refuse(asked, Refusal::kInvalid, "a read was sent as a write");
   if (core().short_handed())
     return Refuse(asked, Refusal::kOverloaded, "a lost member is being replaced");
+  if (state().awaits_start()) return Refuse(asked, Refusal::kOverloaded, WhyRestoredWaits(host_));
   // A member with an older program would stop at an entry that needs a newer machine version than
   // the active one. A leader knows the active version once it has applied all entries from before
   // its term. At least the first version is active.
@@ -243,6 +245,7 @@ void Requests::AdmitRead(RequesterRef ref, ClientRequest& request) {
   }
   if (core().short_handed())
     return Refuse(asked, Refusal::kOverloaded, "a lost member is being replaced");
+  if (state().awaits_start()) return Refuse(asked, Refusal::kOverloaded, WhyRestoredWaits(host_));
   ++in_flight_;
   new_reads_.push_back(std::move(read));
 }
@@ -339,6 +342,8 @@ void Requests::ServeRead(PendingRead& read) {
   --in_flight_;
   if (core().short_handed())
     return Refuse(read.asked, Refusal::kOverloaded, "a lost member is being replaced");
+  if (const auto* const backup = std::get_if<ReadBackup>(&read.operation))
+    return backups_.Serve(read.asked, *backup);
   if (!read.listen)
     return responder_.Answer(read.asked, state().Query(read.operation, host_.ClusterTimeNs()));
   if (read.key != InstanceKey() && state().HasAnotherKey(read.session, read.key)) {

@@ -16,6 +16,7 @@
 #include "absl/types/span.h"
 #include "member/access/gate.h"
 #include "member/access/rates.h"
+#include "member/actor/backups.h"
 #include "member/actor/reporter.h"
 #include "member/actor/request_queue.h"
 #include "member/host.h"
@@ -36,13 +37,14 @@ class Requests final : private Part {
   };
 
   Requests(Host* host, Gate* gate, Responder* responder, Changes* changes, Recovery* recovery,
-           Reporter* reporter, std::uint32_t newest_version)
+           Reporter* reporter, Backups* backups, std::uint32_t newest_version)
       : Part(host),
         gate_(*gate),
         responder_(*responder),
         changes_(*changes),
         recovery_(*recovery),
         reporter_(*reporter),
+        backups_(*backups),
         newest_version_(newest_version),
         greeter_(host, responder) {}
 
@@ -122,6 +124,7 @@ class Requests final : private Part {
   Changes& changes_;
   Recovery& recovery_;
   Reporter& reporter_;
+  Backups& backups_;
   const std::uint32_t newest_version_;
 
   Greeter greeter_;

@@ -251,6 +251,7 @@ void Bootstrap::HelloWhileIn(const MemberId& from, Heard& known, const Hello& he
   if (can_follow) out_.strangers.push_back({from, false, false, 0, hello.address});
   AskForLoss(from);
   if (configuration_->voters.empty()) return;  // this member has no configuration yet
+  if (can_follow && earlier != nullptr && earlier->id.incarnation == kNotJoined) return;
   std::string reason = absl::StrCat(from.name, " is not a member of cluster ", cluster_.ToString(),
                                     ": add it with `", AddCommand(from.name, hello.address), "`");
   if (earlier != nullptr) {
@@ -300,15 +301,19 @@ void Bootstrap::MaybePropose() {
   if (now_.Reached(*propose_at_)) Propose();
 }
 
+bool Bootstrap::AllAssertNew() const {
+  return options_.assert_new && std::all_of(known_.begin(), known_.end(), [](const auto& each) {
+           return each.second.asserts_new;
+         });
+}
+
 void Bootstrap::Propose() {
-  bool all_new = options_.assert_new;
   std::uint32_t version = options_.machine_version;
-  for (const auto& [name, known] : known_) all_new = all_new && known.asserts_new;
   for (const Peer& peer : options_.members) {
     if (peer.name != options_.self.name)
       version = std::min(version, known_[peer.name].machine_version);
   }
-  absl::StatusOr<std::string> genesis = options_.make_genesis(all_new, version);
+  absl::StatusOr<std::string> genesis = options_.make_genesis(AllAssertNew(), version);
   if (!genesis.ok()) {
     if (refused_ != genesis.status().message()) {
       refused_ = std::string(genesis.status().message());

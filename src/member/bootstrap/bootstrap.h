@@ -167,6 +167,9 @@ class Bootstrap {
   // Sets the lowest machine version that a joining member must support.
   void RequireVersion(std::uint32_t machine_version) { required_version_ = machine_version; }
 
+  // Whether this member, and each member whose Hello it has, was started with --new.
+  bool AllAssertNew() const;
+
   State state() const { return state_; }
   // Whether the configuration has `id`, with that exact incarnation, as a voter or learner.
   bool Named(const MemberId& id) const;

@@ -2,12 +2,17 @@
 #ifndef TENURE_MEMBER_BOOTSTRAP_SERVERS_H_
 #define TENURE_MEMBER_BOOTSTRAP_SERVERS_H_
 
+#include <cstdint>
+#include <limits>
 #include <string>
 #include <vector>
 
 #include "tenure/raft_types.h"
 
 namespace tenure::member {
+
+// The incarnation of a learner that a restore has listed, and that has not joined yet.
+inline constexpr std::uint64_t kNotJoined = std::numeric_limits<std::uint64_t>::max();
 
 // Null if no server has that name.
 inline const raft::Server* FindName(const std::vector<raft::Server>& servers,

@@ -165,8 +165,9 @@ void Members::OnStranger(const Bootstrap::Output::Stranger& stranger) {
   next.learners.push_back({stranger.id, std::move(address)});
   Log(LogLevel::kInfo,
       absl::StrCat(stranger.id.ToString(), " joins as a learner",
-                   earlier == nullptr ? std::string()
-                                      : absl::StrCat(", to replace ", earlier->id.ToString())),
+                   earlier == nullptr || earlier->id.incarnation == kNotJoined
+                       ? std::string()
+                       : absl::StrCat(", to replace ", earlier->id.ToString())),
       {{"event", "peer_joined"}, {"peer", stranger.id.name}});
   Configure(std::move(next));
 }
@@ -234,7 +235,7 @@ void Members::AskForLosses() {
       const auto progress = core().progress(server.id);
       if (server.id.name == self().name || (progress.has_value() && progress->active)) continue;
       host_.ExecuteBootstrap(host_.bootstrap().Summon(Now(), {server.id.name, server.address}));
-      if (core().lost(server.id)) continue;
+      if (core().lost(server.id) || server.id.incarnation == kNotJoined) continue;
       host_.Send({server.id.name, 0}, Handshake(LostQuery{server.id}));
     }
   }

@@ -13,6 +13,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "member/membership/recovery.h"
+#include "member/membership/restored_start.h"
 
 namespace tenure::member {
 namespace {
@@ -285,6 +286,8 @@ void Recovery::ReportConflict(std::string what) {
 // of its static list, and may have to stop. It keeps running if it has a leader of its own.
 void Recovery::OnForeignCluster(const Bootstrap::Output::OtherCluster& another) {
   if (!has_core() || host_.failed()) return;
+  // A member without a log has nothing to lose. It may have followed a cluster that has no leader.
+  if (core().last_index() == 0 && leader().empty()) return OnSuccessor(another);
   const std::vector<raft::Ancestor>& ancestors = another.configuration->line;
   const std::string theirs =
       absl::StrCat("cluster ", another.cluster.ToString(), ", which ", another.from.name, " leads");
@@ -295,6 +298,12 @@ void Recovery::OnForeignCluster(const Bootstrap::Output::OtherCluster& another) 
         theirs, ", runs at the same time as cluster ", host_.cluster().ToString(),
         ", and both have the same origin: both may grant the same locks. Stop the members of one "
         "of them, and start them without their data: then they join the other"));
+  }
+  // The operator has just chosen the restored data, so this member keeps it and waits.
+  if (IsRestoredAndAlone(core().configuration())) {
+    return ReportConflict(absl::StrCat(
+        "it was restored from a backup, but the members of its list belong to ", theirs,
+        ". To use the backup, stop them, and start them with empty directories"));
   }
   std::string what =
       absl::StrCat("it holds the data of another cluster, ", host_.cluster().ToString(),
