@@ -48,7 +48,7 @@ ban_include() {  # why, extended regex of the included path's beginning, [excuse
 }
 
 # ---- Includes between layers ----------------------------------------------------------------------
-all_dirs="machine raft loop storage transport member client backends config all metrics cli testing"
+all_dirs="machine raft loop storage transport member client backup backends config all metrics cli testing"
 only() {  # layer, then the other directories of src/ that it may include
   local layer=$1 dir others=
   shift
@@ -66,6 +66,7 @@ only storage
 only transport proto loop
 only member raft machine
 only client
+only backup machine member client
 only backends machine raft loop storage transport member client
 only testing machine raft loop storage transport member client backends
 only config machine

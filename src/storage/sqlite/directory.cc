@@ -14,6 +14,7 @@
 #include "absl/strings/str_cat.h"
 #include "base/close_on_fork.h"
 #include "base/descriptor.h"
+#include "tenure/errors.h"
 
 namespace tenure::sqlite {
 namespace {
@@ -83,7 +84,8 @@ absl::Status SystemDirectory::Scan(const std::string& file,
 
 }  // namespace
 
-absl::StatusOr<std::unique_ptr<Directory>> LockDirectory(const std::string& path) {
+absl::StatusOr<std::unique_ptr<Directory>> LockDirectory(const std::string& path,
+                                                         bool for_restore) {
   if (path.empty()) return absl::InvalidArgumentError("a storage on disk needs a directory");
   if (mkdir(path.c_str(), 0700) == 0) {
     if (absl::Status synced = SyncDirectory(ParentOf(path)); !synced.ok()) return synced;
@@ -104,7 +106,13 @@ absl::StatusOr<std::unique_ptr<Directory>> LockDirectory(const std::string& path
                      " is in use by another process: stop that one, or give this member a "
                      "directory of its own"));
   }
-  return std::make_unique<SystemDirectory>(path, lock);
+  auto directory = std::make_unique<SystemDirectory>(path, lock);
+  // Otherwise the member would start without data, and could form an empty cluster.
+  if (!for_restore && access(absl::StrCat(path, "/", kUnfinishedRestore).c_str(), F_OK) == 0) {
+    return WithoutRestart(absl::FailedPreconditionError(absl::StrCat(
+        "a restore into ", path, " was interrupted: run `tenure restore` again, or empty ", path)));
+  }
+  return directory;
 }
 
 absl::StatusOr<std::uint64_t> LastSealed(const Directory& directory, const Nonce& nonce) {

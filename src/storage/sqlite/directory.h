@@ -37,9 +37,13 @@ class Directory {
   virtual absl::StatusOr<Nonce> NewNonce() = 0;
 };
 
+// A data directory has a subdirectory of this name until a restore into it is complete.
+inline constexpr char kUnfinishedRestore[] = "unfinished-restore";
+
 // A directory of the file system. Creates it if it is missing, makes that survive a loss of power,
-// and locks it against other processes.
-absl::StatusOr<std::unique_ptr<Directory>> LockDirectory(const std::string& path);
+// and locks it against other processes. Only a restore gets one that has kUnfinishedRestore.
+absl::StatusOr<std::unique_ptr<Directory>> LockDirectory(const std::string& path,
+                                                         bool for_restore = false);
 
 // Searches the raw bytes of the write-ahead log for seals (transaction markers, see format.h).
 // Returns the highest transaction number found, even if SQLite cannot read that transaction. 0 if
