@@ -9,7 +9,7 @@ add_library(tenure_cli STATIC
   commands/audit_file.cc flags/cluster_subcommands.cc supervisor/child.cc flags/flags.cc commands/json.cc
   supervisor/kept_output.cc flags/lease_subcommands.cc io/line_queue.cc io/print.cc supervisor/process_tree.cc
   supervisor/runner.cc commands/seats.cc flags/serve_subcommand.cc io/standard_error.cc io/standard_streams.cc
-  flags/serve_options.cc flags/history_subcommand.cc flags/moment.cc
+  flags/serve_options.cc flags/backup_subcommands.cc flags/history_subcommand.cc flags/moment.cc
   flags/subcommand.cc commands/table.cc io/terminal.cc supervisor/watchdog.cc supervisor/watchdog_process.cc)
 set_target_properties(tenure_cli PROPERTIES CXX_EXTENSIONS OFF)
 target_link_libraries(tenure_cli
@@ -38,6 +38,7 @@ if(NOT TARGET tenure_part_all)
 endif()
 tenure_program(tenure
   SOURCES commands/show_config.cc commands/monitoring.cc
+    commands/backup.cc commands/progress_meter.cc
     commands/break.cc commands/connection.cc commands/elect.cc commands/inspect.cc commands/leased_run.cc
     commands/lock.cc main.cc commands/member.cc commands/once.cc commands/quota.cc commands/serve.cc commands/status.cc
     commands/history.cc commands/watch.cc commands/limit.cc commands/init.cc

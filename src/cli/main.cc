@@ -37,6 +37,8 @@ struct Dispatch {
   int operator()(const QuotaFlags& flags) const { return RunQuota(flags); }
   int operator()(const InitFlags& flags) const { return RunInit(flags); }
   int operator()(const LimitFlags& flags) const { return RunLimit(flags); }
+  int operator()(const BackupFlags& flags) const { return RunBackup(flags); }
+  int operator()(const RestoreFlags& flags) const { return RunRestore(flags); }
 };
 
 }  // namespace

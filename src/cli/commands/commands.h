@@ -31,6 +31,10 @@ int RunQuota(const QuotaFlags& flags);
 int RunInit(const InitFlags& flags);
 int RunLimit(const LimitFlags& flags);
 
+// Both are in backup.cc.
+int RunBackup(const BackupFlags& flags);
+int RunRestore(const RestoreFlags& flags);
+
 }  // namespace tenure::cli
 
 #endif  // CLI_COMMANDS_COMMANDS_H_

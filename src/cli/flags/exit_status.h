@@ -5,10 +5,11 @@
 namespace tenure::cli {
 
 inline constexpr int kExitOk = 0;
-inline constexpr int kExitUsage = 64;        // invalid flags, names or configuration
+inline constexpr int kExitUsage = 64;      // invalid flags, names or configuration
+inline constexpr int kExitBadBackup = 65;  // `restore`: the file is damaged, or of a later release
 inline constexpr int kExitUnavailable = 69;  // no cluster answered, or a member cannot run
 inline constexpr int kExitMismatch = 73;     // `once`: the key was used with another fingerprint
-inline constexpr int kExitNotPrinted = 74;   // standard output cannot be written
+inline constexpr int kExitNotPrinted = 74;   // standard output or a file cannot be written
 inline constexpr int kExitNotAcquired = 75;  // not granted, refused for now, or nothing to break
 inline constexpr int kExitLost = 76;      // the lock, leadership or key was lost while COMMAND ran
 inline constexpr int kExitOutlived = 77;  // like kExitLost, but COMMAND's processes may still run

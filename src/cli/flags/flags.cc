@@ -90,12 +90,12 @@ std::optional<Ending> Prepare(const KnownOptions& known, std::vector<std::string
                        argument.find('=') + 1 == argument.size();
     // An option with an empty value usually comes from an unset shell variable, as in
     // `--data="$DIR"`, `--data "$DIR"` or `--data=$DIR`. That is an error for the flags of `serve`
-    // and for connection flags.
+    // and `restore`, and for connection flags.
     const std::string& without = argument.empty() ? option : argument;
-    const bool needs_value = absl::StartsWith(without, "--endpoints") ||
-                             absl::StartsWith(without, "--tls-") ||
-                             absl::StartsWith(without, "--cluster-id") ||
-                             absl::StartsWith(without, "--bearer-") || subcommand == "serve";
+    const bool needs_value =
+        absl::StartsWith(without, "--endpoints") || absl::StartsWith(without, "--tls-") ||
+        absl::StartsWith(without, "--cluster-id") || absl::StartsWith(without, "--bearer-") ||
+        subcommand == "serve" || subcommand == "restore";
     if ((empty || (argument.empty() && !option.empty())) && needs_value) {
       return Usage(subcommand,
                    absl::StrCat(without, " has no value: give it one, or leave it out"));
@@ -214,9 +214,9 @@ Invocation ParseArguments(const std::vector<std::string>& arguments,
   std::string endpoints;
 
   std::vector<std::unique_ptr<Subcommand>> subcommands;
-  for (const auto make :
-       {MakeServe, MakeInit, MakeLock, MakeElect, MakeOnce, MakeWatch, MakeBreak, MakeForget,
-        MakeStatus, MakeInspect, MakeHistory, MakeMembers, MakeQuota, MakeLimit}) {
+  for (const auto make : {MakeServe, MakeInit, MakeLock, MakeElect, MakeOnce, MakeWatch, MakeBreak,
+                          MakeForget, MakeStatus, MakeInspect, MakeHistory, MakeMembers, MakeQuota,
+                          MakeLimit, MakeBackup, MakeRestore}) {
     subcommands.push_back(make(app, &endpoints));
   }
 

@@ -134,6 +134,21 @@ struct InitFlags {
   absl::Duration timeout = absl::Minutes(2);
 };
 
+struct BackupFlags {
+  std::string file;  // "-": standard output
+  std::string endpoints;
+  absl::Duration timeout = absl::Seconds(30);  // for each answer
+};
+
+struct RestoreFlags {
+  std::string file;    // "-": standard input
+  bool check = false;  // only check the file; the other fields are empty then
+  std::string id;
+  std::string cluster;
+  std::string data;
+  std::uint64_t revision_floor = 0;
+};
+
 struct InspectFlags {
   enum class What { kLocks, kLock, kSessions, kKeys, kKey, kElections, kElection };
   What what = What::kLocks;
@@ -186,9 +201,10 @@ struct Ending {
   std::string text;
 };
 
-using Invocation = std::variant<Ending, ServeFlags, LockFlags, OnceFlags, ElectFlags, WatchFlags,
-                                BreakFlags, ForgetFlags, StatusFlags, InspectFlags, HistoryFlags,
-                                MemberFlags, QuotaFlags, LimitFlags, InitFlags>;
+using Invocation =
+    std::variant<Ending, BackupFlags, RestoreFlags, ServeFlags, LockFlags, OnceFlags, ElectFlags,
+                 WatchFlags, BreakFlags, ForgetFlags, StatusFlags, InspectFlags, HistoryFlags,
+                 MemberFlags, QuotaFlags, LimitFlags, InitFlags>;
 
 // `arguments` are those after the program's name. `environment_endpoints` is the value of
 // TENURE_ENDPOINTS. If `tls` is not null, it receives the TLS flags, which every subcommand

@@ -12,7 +12,8 @@ namespace tenure::cli {
 
 Subcommand::Subcommand(CLI::App& program, const std::string& name, const std::string& description)
     : app_(program.add_subcommand(name, description)) {
-  if (name == "serve") return;  // its TLS flags are among the settings of a member
+  if (name == "serve") return;    // its TLS flags are among the settings of a member
+  if (name == "restore") return;  // it connects to nothing
   // A client reads a variable as a member does, because a probe runs in its member's environment.
   const CLI::Validator trim(
       [](std::string& text) {

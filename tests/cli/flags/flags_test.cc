@@ -260,7 +260,8 @@ TEST(Flags, BreakParsesLockElectionAndKey) {
 TEST(Flags, InvalidArgumentsGiveOneLineErrorWithAdvice) {
   EXPECT_THAT(UsageError({}),
               HasSubstr("serve, init, lock, elect, once, watch, break, forget, status, "
-                        "inspect, history, member, quota, limit, completion and manual"));
+                        "inspect, history, member, quota, limit, backup, restore, completion and "
+                        "manual"));
   EXPECT_THAT(UsageError({"lokc", "x", "--", "true"}),
               HasSubstr("there is no subcommand 'lokc'; there are serve, init"));
   EXPECT_THAT(UsageError({"serve", "--colour=red"}), HasSubstr("--colour"));
