@@ -99,6 +99,8 @@ std::vector<std::string> CommandLineSeeds() {
         "help lock",
         "member add n1=h:1 --replace=n2",
         "member recover n1 --lost=n2,n3 --new",
+        "backup - --timeout=5s",
+        "restore f --data=d --id=n1 --cluster=n1=h:1 --revision-floor=7",
         "--version",
         "limit key_memory_bytes=8GiB keys=none ttl_max_ns=1d2h --json",
         "__complete break --reason x lock --to",

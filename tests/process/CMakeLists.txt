@@ -36,6 +36,9 @@ tenure_test(process_test
 add_dependencies(process_test journaling_client_program)
 
 tenure_test(history_command_test SOURCES history_command_test.cc DEPS process_harness LABEL process TIMEOUT 120 APART)
+tenure_test(process_backup_test SOURCES backup_test.cc DEPS process_harness tenure::all
+  LABEL process TIMEOUT 120 USES_TREE APART)
+
 tenure_test(log_test SOURCES log_test.cc DEPS process_harness LABEL process TIMEOUT 120 APART)
 
 if(TARGET tenure_libevent AND TENURE_BUILD_HTTP2 AND TENURE_BUILD_SQLITE)

@@ -1,0 +1,18 @@
+#!/bin/bash
+# Made the backups in this folder. Never replace one: each shows that later releases restore it. Add one when the format
+# of backups or of snapshots changes. tests/process/backup_test.cc restores all of them.
+#
+#   tests/backup/files/make.sh PROGRAM FREE_PORT FILE
+set -euo pipefail
+tenure=$1
+export TENURE_ENDPOINTS=127.0.0.1:$2
+"$tenure" serve --listen="$TENURE_ENDPOINTS" &
+member=$!
+trap 'kill $member' EXIT
+"$tenure" init
+"$tenure" limit sessions=4321
+"$tenure" quota names orders/ --locks=12
+"$tenure" once paid -- echo "paid 42"
+"$tenure" once declined -- sh -c 'echo declined; exit 3' || true
+# The backup has a held lock, a leader and an attempt.
+"$tenure" lock held -- "$tenure" elect led -- "$tenure" once running -- "$tenure" backup "$3"
