@@ -57,7 +57,8 @@ tenure_program(tenure_takeover
 tenure_test_code(tenure_takeover_program)
 
 tenure_program(tenure_scale
-  SOURCES scale/cluster.cc scale/load.cc scale/phases.cc scale/prober.cc scale/scale_main.cc
+  SOURCES scale/cluster.cc scale/load.cc scale/phases.cc scale/phases_backup.cc scale/prober.cc
+    scale/scale_main.cc
   DEPS tenure_bench_servers tenure::all absl::flags absl::flags_parse absl::str_format Threads::Threads)
 tenure_test_code(tenure_scale_program)
 

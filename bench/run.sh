@@ -23,7 +23,8 @@
 # These three also take --seconds=S, --warmup=S, --java-warmup=S, --rounds=N, --processes=N, --threads=N and --json=FILE.
 #
 # For --keys:
-#   --phases=A,B        after the fill, of steady, snapshot, restart, catch-up, empty, restart-all and expiry (default: all)
+#   --phases=A,B        after the fill, of steady, snapshot, restart, catch-up, empty, restart-all, expiry and backup
+#                       (default: all)
 #   --directory=DIR     where the members keep their data (default: build/release)
 # It also takes --key_bytes=36, --fingerprint_bytes=32, --outcome_bytes=200 and --in_flight=512.
 set -euo pipefail

@@ -26,7 +26,8 @@ LimitUse LimitOf(const ClusterStatus& status, const std::string& name) {
 }
 
 Cluster::Cluster(const std::string& bin, const std::string& transport)
-    : servers_({.bin = bin, .http2 = transport == "http2", .disk = true}),
+    : program_(bin + "/tenure"),
+      servers_({.bin = bin, .http2 = transport == "http2", .disk = true}),
       uri_(absl::StrCat(servers_.address(), "?transport=", transport)),
       coordinator_(Connect()) {
   AwaitHealthy();
@@ -98,6 +99,15 @@ std::uint64_t Cluster::DiskBytes(const std::string& member) const {
 
 void Cluster::EmptyDirectory(const std::string& member) const {
   std::filesystem::remove_all(servers_.directory() + "/" + member);
+}
+
+void Cluster::Restore(const std::string& file, const ClusterStatus& status) const {
+  std::string list;
+  for (const MemberStatus& member : status.members)
+    absl::StrAppend(&list, list.empty() ? "" : ",", member.id.name, "=", member.address);
+  Process({program_, "restore", file, "--id=n1", "--cluster=" + list,
+           absl::StrCat("--data=", servers_.directory(), "/n1")})
+      .AwaitSuccess();
 }
 
 }  // namespace tenure::bench

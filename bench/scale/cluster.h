@@ -61,8 +61,11 @@ class Cluster {
   void ResetPeaks() const;
   std::uint64_t DiskBytes(const std::string& member) const;
   void EmptyDirectory(const std::string& member) const;
+  // Runs `tenure restore` for n1, with the members that `status` lists.
+  void Restore(const std::string& file, const ClusterStatus& status) const;
 
  private:
+  const std::string program_;
   TenureServers servers_;
   const std::string uri_;
   Coordinator coordinator_;

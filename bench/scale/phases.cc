@@ -101,7 +101,7 @@ void Phases::Measure(const std::string& name, absl::FunctionRef<std::string()> b
 
   const Prober::Tally probes = prober_.Collect();
   const Term before = std::exchange(term_, cluster_.Status().term);
-  const Term elections = term_ - before;
+  const Term elections = term_ - std::min(before, term_);  // a restored cluster counts from 1
   const bool lost = !prober_.lease_valid();
   if (lost || !calm) prober_.NewLease();
   const double p50_ms = probes.latencies.Quantile(0.5) / 1000;

@@ -37,6 +37,7 @@ class Phases {
   void CatchUpEmpty();
   void RestartAll();
   void Expiry();
+  void Backup();  // replaces the cluster by a restored one
   void Replay();
 
   // Prints a table of all phases. False if there was an unexpected election or a lost lease.

@@ -34,7 +34,7 @@ ABSL_FLAG(std::uint32_t, outcome_bytes, 200, "the size of an outcome");
 ABSL_FLAG(std::uint32_t, in_flight, 512, "the operations that run at once during the fill");
 ABSL_FLAG(std::vector<std::string>, phases,
           std::vector<std::string>({"steady", "snapshot", "restart", "catch-up", "empty",
-                                    "restart-all", "expiry"}),
+                                    "restart-all", "expiry", "backup"}),
           "the phases after the fill, in their order");
 
 namespace tenure::bench {
@@ -61,6 +61,7 @@ Phase PhaseNamed(const std::string& name) {
   if (name == "empty") return &Phases::CatchUpEmpty;
   if (name == "restart-all") return &Phases::RestartAll;
   if (name == "expiry") return &Phases::Expiry;
+  if (name == "backup") return &Phases::Backup;
   Refuse(absl::StrCat("there is no phase '", name, "'; see bench/run.sh --help"));
 }
 
@@ -105,7 +106,7 @@ void RequireRoom(std::uint64_t state_bytes, const std::string& directory) {
   }
   if (disk.f_type == TMPFS_MAGIC) Refuse(directory + " is in memory: give a --directory on a disk");
   require("memory", 3 * (state_bytes + kLogBytes), AvailableMemoryBytes(), "lower --keys");
-  require("disk in " + directory, 3 * (2 * state_bytes + kLogBytes),
+  require("disk in " + directory, 3 * (2 * state_bytes + kLogBytes) + state_bytes,
           std::filesystem::space(directory).available, "lower --keys, or give another --directory");
 }
 
