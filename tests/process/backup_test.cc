@@ -188,6 +188,7 @@ TEST_F(BackupTest, RestoreTakesServesFileAndRefusesADirectoryWithData) {
   EXPECT_THAT(RunTenure({"restore", kFirstBackup, "--data=" + Path("data")}).err,
               HasSubstr("give --data and --cluster"));
   EXPECT_EQ(RunTenure({"restore", kFirstBackup, "--check", "--data=" + Path("data")}).status, 64);
+  EXPECT_EQ(RunTenure({"__complete", "restore", "--check", "mon"}).out, "files\n");
   fs::create_directories(Path("data/lost+found"));
   const bool is_root = geteuid() == 0;
   ASSERT_TRUE(!is_root || chown(Path("data").c_str(), 4242, 4242) == 0);

@@ -13,15 +13,14 @@
 #include "cli/commands/progress_meter.h"
 #include "cli/io/print.h"
 #include "cli/io/standard_error.h"
-#include "config/units.h"
 #include "storage/sqlite/restore_directory.h"
 
 namespace tenure::cli {
 namespace {
 
 std::string SummaryOf(const BackupInfo& info) {
-  return absl::StrCat(info.keys, info.keys == 1 ? " key, " : " keys, ",
-                      config::FormatRoundedSize(info.bytes), ", taken at ",
+  return absl::StrCat(info.keys, info.keys == 1 ? " key, " : " keys, ", SizeWithUnit(info.bytes),
+                      ", taken at ",
                       absl::FormatTime("%Y-%m-%dT%H:%M:%SZ", info.time, absl::UTCTimeZone()),
                       " from cluster ", info.cluster.ToString(), " at revision ", info.revision);
 }

@@ -19,13 +19,17 @@ std::string TextOfProgress(const BackupProgress& progress) {
   const char* const verb = progress.step == Step::kReceiving ? "received "
                            : progress.step == Step::kReading ? "checked "
                                                              : "stored ";
-  std::string text = absl::StrCat(verb, config::FormatRoundedSize(progress.done_bytes));
+  std::string text = absl::StrCat(verb, SizeWithUnit(progress.done_bytes));
   if (progress.total_bytes == 0) return text;
-  return absl::StrCat(text, " of ", config::FormatRoundedSize(progress.total_bytes), " (",
+  return absl::StrCat(text, " of ", SizeWithUnit(progress.total_bytes), " (",
                       100 * progress.done_bytes / progress.total_bytes, " %)");
 }
 
 }  // namespace
+
+std::string SizeWithUnit(std::uint64_t bytes) {
+  return config::FormatRoundedSize(bytes) + (bytes < 1024 ? "B" : "");
+}
 
 ProgressMeter::ProgressMeter(std::string subcommand)
     : subcommand_(std::move(subcommand)), on_terminal_(isatty(STDERR_FILENO) == 1) {

@@ -3,12 +3,17 @@
 #ifndef CLI_COMMANDS_PROGRESS_METER_H_
 #define CLI_COMMANDS_PROGRESS_METER_H_
 
+#include <cstddef>
+#include <cstdint>
 #include <string>
 
 #include "tenure/backup.h"
 #include "tenure/types.h"
 
 namespace tenure::cli {
+
+// Such as "1.2GiB" or "300B".
+std::string SizeWithUnit(std::uint64_t bytes);
 
 class ProgressMeter {
  public:

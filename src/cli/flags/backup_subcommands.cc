@@ -18,7 +18,7 @@ class Backup final : public Subcommand {
       : Subcommand(program, "backup", "Copy the state of a running cluster into a file") {
     app()
         ->add_option("FILE", flags_.file, "The file to write; - is standard output")
-        ->type_name("FILE")
+        ->type_name("")
         ->required();
     AddDuration(app(), "--timeout", &flags_.timeout, "How long to wait for each answer");
     AddEndpoints(app(), endpoints);
@@ -43,7 +43,7 @@ class Restore final : public Subcommand {
       : Subcommand(program, "restore", "Make one member of a new cluster from a backup") {
     app()
         ->add_option("FILE", flags_.file, "The backup; - is standard input")
-        ->type_name("FILE")
+        ->type_name("")
         ->required();
     app()->add_flag("--check", flags_.check, "Only check FILE, and write nothing");
     Add("data", "DIR", "The member's data directory, which must be empty");

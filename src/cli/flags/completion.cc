@@ -55,6 +55,10 @@ class CompletionPlace {
     return lines;
   }
 
+  bool takes_file() const {
+    return std::any_of(topic_->options.begin(), topic_->options.end(),
+                       [](const HelpOption& option) { return option.positional == "FILE"; });
+  }
   bool runs_command() const { return topic_->runs_command; }
 
  private:
@@ -95,6 +99,7 @@ std::string CompleteWords(const HelpTopic& program, const std::vector<std::strin
   if (const std::size_t equals = typed.find('='); equals != std::string::npos) {
     return CompleteValue(place.WithValue(typed.substr(0, equals)));
   }
+  if (place.takes_file() && !absl::StartsWith(typed, "-")) return "files\n";
   return "words\n" + place.Offer(typed);
 }
 
