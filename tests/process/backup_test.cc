@@ -93,7 +93,7 @@ TEST_F(BackupTest, CommandsOfTheManualBackUpAndRestoreACluster) {
   ASSERT_EQ(parts.size(), 13u) << "this test runs six blocks";
   Cluster cluster({.assert_new = false, .data = Path("")});
   const auto run = [&](std::size_t block) {
-    const Result result =
+    Result result =
         Shell(absl::StrReplaceAll(
                   parts[2 * block + 1],
                   {{"/var/lib/tenure", cluster.data(0)},
