@@ -56,9 +56,9 @@ struct BackupOptions {
 //
 // The file appears, or replaces an earlier one, only when it is complete and synced.
 //   kFailedPrecondition  The file cannot be written, for example because the disk is full
-//   kUnavailable         No leader answers, or the call cannot start over: it has done so ten
-//   times,
-//                        it has written to standard output, or another cluster answers now
+//   kUnavailable         No leader answers, or the call cannot start over: it has done so
+//                        ten times, it has written to standard output, or another cluster
+//                        answers now
 //   kResourceExhausted   Four backups are under way, or the cluster is overloaded
 //   kPermissionDenied    No rule allows it
 //   kUnimplemented       The leader's program is too old, or the backend is `memory:`

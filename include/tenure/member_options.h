@@ -41,14 +41,15 @@ struct MemberOptions {
   // the data in memory. Used by StartMember only, because Member::Start takes a Storage.
   std::string data = {};
   // Asserts that no process still holds a lock of an earlier cluster. Unless every member sets this
-  // option, a new cluster grants nothing for `ttl_max`. Set it at the first start only.
+  // option, a new cluster grants nothing for `ttl_max`. Set it at the first start only, or
+  // at the first after a restore.
   // Coordinator::InitCluster does the same for a running cluster, and needs no option.
   bool assert_new = false;
 
   // The highest fencing token that an earlier cluster is known to have granted. The new cluster's
-  // tokens start far above it. Set it only if all data of that cluster is lost and the wall clock
-  // may be behind, and then on every member. 0 relies on the wall clock (docs/recovering.md,
-  // Clocks).
+  // tokens start far above it. Set it only if all data of that cluster is lost or restored from a
+  // backup, and the wall clock may be behind, and then on every member. 0 relies on the wall clock
+  // (docs/recovering.md, Clocks).
   Revision revision_floor = 0;
 
   // For members with a disk. After a restart, a member asks the other voters what it had reported

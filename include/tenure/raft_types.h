@@ -81,7 +81,7 @@ struct Entry {
   std::shared_ptr<const Configuration> configuration;  // for kConfiguration only
 
   std::size_t payload_bytes() const { return payload == nullptr ? 0 : payload->size(); }
-  // True for entry 1, and for the entry that begins a new cluster in a disaster recovery.
+  // True for entry 1, and for the entry that begins a new cluster in a recovery or after a restore.
   bool BeginsCluster() const { return kind == EntryKind::kConfiguration && payload_bytes() > 0; }
 };
 
