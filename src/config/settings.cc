@@ -29,7 +29,7 @@ void AddCommon(ReplicaOptions& options, std::vector<Setting>& settings) {
   add("new", SwitchField(member.assert_new),
       "Assert that no process still holds a lock of an earlier cluster. Unless every member has "
       "it, a new cluster grants nothing for the longest TTL, or until `tenure init`. A member that "
-      "has data ignores it");
+      "has data ignores it, except at the start of a restored cluster");
   add("listen", TextField(member.listen, "ADDR"),
       "The address to bind, if not this member's in --cluster");
   add("data", PathField(member.data, "DIR"),

@@ -143,6 +143,7 @@ TEST_F(Recover, SurvivorsDataBeginsANewClusterThatTheOthersJoin) {
       absl::Seconds(10)))
       << cluster_->Status(survivor_).message;
 
+  cluster_->options().wall_clock -= absl::Hours(1);  // so the tokens cannot come from the clock
   const Reply recovered = Answer(survivor_);
   ASSERT_EQ(recovered.code, ReplyCode::kOk) << recovered.message;
   const ClusterId second = cluster_->Status(survivor_).cluster;
