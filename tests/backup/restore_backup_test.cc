@@ -276,6 +276,22 @@ TEST_F(RestoreBackupTest, OldMajorityKeepsServingAndRestoredMemberWaitsWithItsDa
   EXPECT_GT(NextToken(), old_token);
 }
 
+TEST_F(RestoreBackupTest, OldMajorityOutlastsATimeWithoutALeaderBesideARestoredMember) {
+  Wipe(0);
+  ASSERT_TRUE(Restore(0).ok());
+  cluster_.Start(0);
+  world_.RunFor(absl::Seconds(5));
+  for (const int member : {1, 2}) {
+    cluster_.machine(member).Pause();
+    world_.RunFor(absl::Seconds(5));
+    cluster_.machine(member).Resume();
+  }
+  world_.RunFor(absl::Seconds(5));
+  ASSERT_EQ(cluster_.stopped(1), absl::OkStatus());
+  ASSERT_EQ(cluster_.stopped(2), absl::OkStatus());
+  EXPECT_TRUE(Serves(1));
+}
+
 TEST_F(RestoreBackupTest, OldMajorityThatReturnsStopsAndNoSideLosesData) {
   for (const int member : {1, 2}) {
     Stop(member);

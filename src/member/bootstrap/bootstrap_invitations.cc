@@ -11,6 +11,7 @@
 #include "absl/strings/str_cat.h"
 #include "member/bootstrap/bootstrap.h"
 #include "member/bootstrap/cluster_list.h"
+#include "member/bootstrap/servers.h"
 
 namespace tenure::member {
 namespace {
@@ -47,6 +48,13 @@ void Bootstrap::Summon(const Peer& who) {
       const auto known = known_.find(server.id.name);
       if (known != known_.end() && MayMove(server.address, known->second.address))
         server.address = known->second.address;
+    }
+  }
+  // A restored cluster that does not serve yet claims no member that has not joined. Otherwise
+  // the members of a working cluster would stop, as if they had the wrong data.
+  if (all->voters.size() <= all->learners.size()) {
+    for (raft::Server& learner : all->learners) {
+      if (learner.id.incarnation == kNotJoined) learner.id.incarnation = 0;
     }
   }
   const MemberId any_incarnation{who.name, 0};

@@ -20,8 +20,14 @@ bool MajorityVotes(const raft::Configuration& configuration) {
 
 absl::StatusOr<machine::Genesis> GenesisOfRestored(Host& host) {
   const MemberOptions& options = host.options();
-  return MakeGenesis({options.ttl_max, options.clock_drift_max, host.bootstrap().AllAssertNew(),
-                      options.revision_floor},
+  // A leader that has just started may have no Hello of another voter yet.
+  const std::vector<raft::Server>& voters = host.core()->configuration().voters;
+  const bool all_new =
+      host.bootstrap().AllAssertNew() &&
+      std::all_of(voters.begin(), voters.end(), [&host](const raft::Server& voter) {
+        return voter.id == host.self() || host.bootstrap().HeardIncarnation(voter.id.name) != 0;
+      });
+  return MakeGenesis({options.ttl_max, options.clock_drift_max, all_new, options.revision_floor},
                      host.WallClock());
 }
 
@@ -30,11 +36,12 @@ absl::StatusOr<machine::Genesis> GenesisOfRestored(Host& host) {
 raft::Configuration RestoredConfiguration(const MemberId& self, absl::Span<const Peer> members) {
   raft::Configuration configuration;
   for (const Peer& peer : members) {
-    if (peer.name == self.name) {
-      configuration.voters.push_back({self, peer.address});
-    } else {
-      configuration.learners.push_back({{peer.name, kNotJoined}, peer.address});
-    }
+    const bool restored = peer.name == self.name;
+    raft::Server& server =
+        (restored ? configuration.voters : configuration.learners).emplace_back();
+    server.id.name = peer.name;
+    server.id.incarnation = restored ? self.incarnation : kNotJoined;
+    server.address = peer.address;
   }
   return configuration;
 }
