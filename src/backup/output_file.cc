@@ -19,7 +19,10 @@ namespace tenure::backup {
 namespace {
 
 std::string TemporaryName(const std::string& path) {
-  return absl::StrCat(path, ".partial-", absl::Hex(std::random_device()(), absl::kZeroPad8));
+  constexpr std::size_t kNameBytesMax = NAME_MAX - sizeof(".partial-12345678");
+  const std::size_t name_begins = path.rfind('/') + 1;  // 0 without a slash
+  return absl::StrCat(path.substr(0, name_begins + kNameBytesMax), ".partial-",
+                      absl::Hex(std::random_device()(), absl::kZeroPad8));
 }
 
 std::string LinkTo(const Descriptor& file) { return absl::StrCat("/proc/self/fd/", file.get()); }
@@ -50,6 +53,13 @@ absl::Status OutputFile::Open(const std::string& path) {
         !S_ISREG(found.st_mode)) {
       return absl::FailedPreconditionError(absl::StrCat(
           path, " is not a regular file: give a file's name, or - for standard output"));
+    }
+    // With "/dev/stdout >> file", a rename would erase what that file holds.
+    struct stat output = {};
+    if (fstat(STDOUT_FILENO, &output) == 0 && output.st_dev == found.st_dev &&
+        output.st_ino == found.st_ino) {
+      return absl::FailedPreconditionError(
+          absl::StrCat(path, " is standard output: give - instead"));
     }
     path_ = resolved;
   } else if (errno != ENOENT || path.empty()) {

@@ -157,6 +157,7 @@ TEST_F(TakeBackupTest, PathMustBeARegularFileOrALinkToOne) {
   const BackupInfo info = ValueOf(TakeBackup(client_, directory_ / "link"));
   EXPECT_TRUE(std::filesystem::is_symlink(directory_ / "link"));
   EXPECT_EQ(ValueOf(CheckBackup(file_)), info);
+  EXPECT_EQ(TakeBackup(client_, directory_ / std::string(255, 'n')).status(), absl::OkStatus());
 }
 
 TEST_F(TakeBackupTest, CoordinatorWithoutAClusterIsRefused) {

@@ -1,5 +1,7 @@
 #include "storage/sqlite/connection.h"
 
+#include <sys/stat.h>
+
 #include <cstring>
 #include <utility>
 
@@ -61,6 +63,9 @@ absl::string_view Statement::Bytes(int column) const {
 absl::StatusOr<Connection> Connection::Open(const std::string& file, bool create, const char* vfs) {
   Connection connection;
   connection.file_ = file;
+  // SQLite would create the file with the mode 0644. Its other files get this file's mode
+  // (findCreateFileMode in its os_unix.c). It also reports any error.
+  if (create && vfs == nullptr) mknod(file.c_str(), S_IFREG | 0600, 0);
   sqlite3* opened = nullptr;
   const int code = sqlite3_open_v2(file.c_str(), &opened,
                                    SQLITE_OPEN_READWRITE | SQLITE_OPEN_NOMUTEX |
