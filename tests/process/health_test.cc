@@ -221,6 +221,22 @@ TEST_F(HealthTest, ServerOutlivesMembersRestartWithinItsProcess) {
   EXPECT_THAT(Fetch(url + "/api/status"), StartsWith("200 "));
 }
 
+TEST_F(HealthTest, ServiceManagerThatReadsNothingHoldsUpNeitherProbesNorTheExit) {
+  for_testing::NotifySocket systemd;
+  // With this watchdog, a report in each millisecond fills the socket.
+  Process member =
+      Serve(0, 1, {"--new", "--data=" + Path("")},
+            {.environment = {"NOTIFY_SOCKET=" + systemd.path(), "WATCHDOG_USEC=4000"}});
+  const std::string url = UrlOf(member);
+  ASSERT_TRUE(Eventually([&] { return Fetch(url + "/readyz") == "200 ok\n"; }));
+  using std::filesystem::perms;
+  for (const char* const file : {"tenure.db", "tenure.db-wal"})
+    EXPECT_EQ(std::filesystem::status(Path(file)).permissions(),
+              perms::owner_read | perms::owner_write);
+  member.Signal(SIGTERM);
+  EXPECT_EQ(member.Wait().status, 0);
+}
+
 TEST_F(HealthTest, MemberThatOpensItsDataIsLiveAndTellsSystemdOfEachPhase) {
 #ifndef TENURE_WITH_SYSTEMD
   GTEST_SKIP() << "built without libsystemd";

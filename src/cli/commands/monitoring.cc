@@ -7,12 +7,13 @@
 #include "cli/commands/connection.h"
 #include "cli/commands/status.h"
 #include "cli/health/service_manager.h"
+#include "cli/io/line_queue.h"
 #include "cli/io/standard_error.h"
 
 namespace tenure::cli {
 namespace {
 
-Health::Options HealthOptionsOf(const ServeOptions& serve) {
+absl::StatusOr<Health::Options> HealthOptionsOf(const ServeOptions& serve) {
   Health::Options options = {.is_outside = [](const ClusterStatus& own) { return IsOutside(own); }};
   if (!ServiceManager::Listens()) return options;
   if (const absl::Status built = ServiceManager::CheckBuilt(); !built.ok())
@@ -21,7 +22,16 @@ Health::Options HealthOptionsOf(const ServeOptions& serve) {
   const absl::Duration stuck_after = options.interval * options.missed_intervals_max;
   options.interval = std::clamp(manager.interval_max(), absl::Milliseconds(1), options.interval);
   options.missed_intervals_max = static_cast<int>(stuck_after / options.interval);
-  options.on_report = [manager](const HealthReport& report) mutable { manager.Report(report); };
+  // A service manager that reads nothing must hold up neither the probes nor the exit.
+  absl::StatusOr<std::shared_ptr<LineQueue>> queue =
+      LineQueue::Start({.name = "messages to systemd", .write = [](absl::string_view message) {
+                          ServiceManager::Send(std::string(message));
+                        }});
+  if (!queue.ok()) return queue.status();
+  options.on_report = [manager, queue = *std::move(queue)](const HealthReport& report) mutable {
+    if (std::string message = manager.MessageFor(report); !message.empty())
+      queue->Add(std::move(message));
+  };
   return options;
 }
 
@@ -29,8 +39,9 @@ Health::Options HealthOptionsOf(const ServeOptions& serve) {
 
 absl::StatusOr<Monitoring> Monitoring::Start(const ServeOptions& options) {
   const MemberOptions& member = options.replica.member;
-  Monitoring monitoring = {.health = std::make_unique<Health>(HealthOptionsOf(options)),
-                           .http = nullptr};
+  absl::StatusOr<Health::Options> health = HealthOptionsOf(options);
+  if (!health.ok()) return health.status();
+  Monitoring monitoring = {.health = std::make_unique<Health>(*std::move(health)), .http = nullptr};
   if (options.http.empty() && !ServiceManager::Listens()) return monitoring;
   // IsOutside asks the other members as a client, with this member's certificate.
   TlsFlags files;

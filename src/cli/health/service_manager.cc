@@ -47,7 +47,7 @@ ServiceManager::ServiceManager(absl::Duration leave_timeout) : leave_timeout_(le
 #endif
 }
 
-void ServiceManager::Report(const HealthReport& report) {
+std::string ServiceManager::MessageFor(const HealthReport& report) {
   std::string message;
   if (report.phase == Phase::kStarting && !sent_ready_) message += ExtendTimeoutBy(kSpareTime);
   // READY needs no leader. Otherwise a cluster's first member could never finish its start.
@@ -62,6 +62,10 @@ void ServiceManager::Report(const HealthReport& report) {
         absl::StrReplaceAll(report.summary.substr(0, kSummaryBytesMax), {{"\n", " "}, {"\r", " "}}),
         "\n");
   }
+  return message;
+}
+
+void ServiceManager::Send([[maybe_unused]] const std::string& message) {
 #ifdef TENURE_WITH_SYSTEMD
   if (!message.empty()) sd_notify(/*unset_environment=*/0, message.c_str());
 #endif

@@ -15,16 +15,18 @@ class ServiceManager {
  public:
   // Whether a service manager waits for messages from this process.
   static bool Listens();
-  // kUnimplemented if this build has no libsystemd. Report then does nothing.
+  // kUnimplemented if this build has no libsystemd. Send then does nothing.
   static absl::Status CheckBuilt();
 
   // `leave_timeout` is how long the member may wait for the others when it stops.
   explicit ServiceManager(absl::Duration leave_timeout);
 
-  // The longest time between two calls of Report that the watchdog allows.
+  // The longest time between two calls of MessageFor that the watchdog allows.
   absl::Duration interval_max() const { return watchdog_timeout_ / 4; }
-  // Blocks while the service manager's socket is full.
-  void Report(const HealthReport& report);
+  // The message that the service manager needs after `report`. Empty if it needs none.
+  std::string MessageFor(const HealthReport& report);
+  // Blocks while the service manager's socket is full. Thread-safe.
+  static void Send(const std::string& message);
 
  private:
   const absl::Duration leave_timeout_;

@@ -119,7 +119,7 @@ TEST(ServiceManagerTest, EachPhaseIsAnnouncedOnceAndWatchdogFollowsLiveness) {
   ServiceManager manager(absl::Seconds(20));
   EXPECT_EQ(manager.interval_max(), absl::Milliseconds(500));
   const auto sent_for = [&](const HealthReport& report) {
-    manager.Report(report);
+    ServiceManager::Send(manager.MessageFor(report));
     return systemd.Take();
   };
   EXPECT_EQ(sent_for({Phase::kStarting, true, "a"}),
