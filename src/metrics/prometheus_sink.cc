@@ -23,6 +23,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/text.h"
 #include "tenure/prometheus/metrics.h"
 
 namespace tenure {
@@ -80,6 +81,11 @@ class PrometheusGauge final : public MetricSink::Gauge {
   prometheus::Family<prometheus::Gauge>& family_;
   prometheus::Gauge* gauge_ = nullptr;
 };
+
+bool IsUtf8(absl::string_view text) {
+  while (const std::size_t bytes = CharacterBytes(text)) text.remove_prefix(bytes);
+  return text.empty();
+}
 
 class PrometheusSink final : public MetricSink {
  public:
@@ -158,6 +164,10 @@ class PrometheusSink final : public MetricSink {
     MetricLabels all = labels_;
     all.insert(labels.begin(), labels.end());
     if (all.size() != labels_.size() + labels.size()) return Reject<Series>("label");
+    // One such value would make Prometheus reject the whole scrape.
+    for (const auto& [name, value] : all) {
+      if (!IsUtf8(value)) return Reject<Series>("label");
+    }
     try {
       return make(*family, all);
     } catch (const std::invalid_argument&) {

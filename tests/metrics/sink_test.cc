@@ -65,8 +65,9 @@ TEST_F(SinkTest, RejectedSeriesAreLeftOutAndCounted) {
   EXPECT_EQ(NewSink({{"no name", "x"}})->OpenCounter(kTestCounter, {}), nullptr);
   EXPECT_EQ(NewSink({{"kind", "x"}})->OpenCounter(kTestCounter, {{"kind", "lock"}}), nullptr);
   EXPECT_EQ(NewSink({{"le", "x"}})->OpenHistogram(kTestHistogram, {}), nullptr);
+  EXPECT_EQ(NewSink({{"shard", "e\xff"}})->OpenCounter(kTestCounter, {}), nullptr);
   EXPECT_EQ(Scrape(*registry_, "tenure_rejected_series_total", {{"reason", "name"}}), 1);
-  EXPECT_EQ(Scrape(*registry_, "tenure_rejected_series_total", {{"reason", "label"}}), 3);
+  EXPECT_EQ(Scrape(*registry_, "tenure_rejected_series_total", {{"reason", "label"}}), 4);
 }
 
 TEST_F(SinkTest, CoordinatorsShareASinkWhoseRegistryRefusesDuplicates) {

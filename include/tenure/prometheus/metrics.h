@@ -21,8 +21,9 @@ namespace tenure {
 // InsertBehavior::Throw. Counters and histograms with equal labels add up.
 //
 // The sink leaves out a series that the registry rejects, and counts it in
-// tenure_rejected_series_total. That happens if one of `labels` has an invalid name or one that the
-// series has itself, or if the registry has another metric of that name.
+// tenure_rejected_series_total. That happens if one of `labels` has an invalid name, a name that
+// the series has itself, or a value that is not UTF-8, or if the registry has another metric of
+// that name.
 std::shared_ptr<MetricSink> NewPrometheusMetrics(std::shared_ptr<::prometheus::Registry> registry,
                                                  std::map<std::string, std::string> labels = {});
 
