@@ -39,7 +39,7 @@ enum class HistoryEvent : std::uint8_t {
   kStarted = 10,
   kRecovered = 11,  // recovered, or restored from a backup
   kLeaderElected = 12,
-  kStalled = 13,  // sessions were open, but the cluster had no working leader
+  kStalled = 13,  // the cluster had no working leader for a while
   kMembersChanged = 14,
   kSettingChanged = 15,  // a limit, a quota, the history's settings, the machine version, or init
 };
@@ -65,7 +65,7 @@ struct HistoryRecord {
   SessionId session = 0;     // the holder's session; 0: none
   std::string label = {};    // the label of `session`, by default "host:pid"
   Revision token = 0;        // of the grant that began or ended; 0: none
-  std::int64_t held_ns = 0;  // how long the grant had lasted, if it ended here
+  std::int64_t held_ns = 0;  // if the grant ended here: its length, in cluster time
   std::string reason = {};   // a sentence for people; its wording may change
 
   friend bool operator==(const HistoryRecord&, const HistoryRecord&) = default;
@@ -75,8 +75,9 @@ struct HistorySettings {
   // Every grant and release is recorded for names that begin with one of these. The empty prefix
   // covers all names. At most 64 prefixes.
   std::vector<std::string> prefixes = {};
-  // The memory for the history in each member, from 256 KiB to 1 GiB. Half of it is for ordinary
-  // grants and releases, so they never displace a loss. 0 erases the history and records nothing.
+  // The memory for the history in each member, from 256 KiB to 1 GiB. Half of it is for *ordinary*
+  // records, so they never displace a loss: grants and releases that involve no loss, and lost
+  // sessions that held nothing. 0 erases the history and records nothing.
   std::uint64_t bytes_max = 16 << 20;
 
   friend bool operator==(const HistorySettings&, const HistorySettings&) = default;
@@ -94,8 +95,7 @@ struct HistoryQuery {
   // Only records that follow the one with this number, in the chosen order. 0: from the first.
   std::uint64_t after = 0;
   std::uint32_t limit = 1000;  // the most records in one page, from 1 to 1,000
-  // Only records for which IsLoss() is true. Does not search the ordinary records, so it is quick,
-  // but finds only 1,000 of the losses of one session.
+  // Only records for which IsLoss() is true, without ordinary ones (see HistorySettings). Quick.
   bool only_losses = false;
 };
 
@@ -112,8 +112,8 @@ struct HistoryPage {
   // HistoryQuery::after for the next page. 0: this was the last page. A member searches only about
   // 512 KiB for one page, so a page can be empty although more follow.
   std::uint64_t next = 0;
-  DroppedHistory dropped;           // losses, leaderships and changes of the cluster
-  DroppedHistory dropped_ordinary;  // ordinary grants and releases
+  DroppedHistory dropped;           // losses, the grants after them, and changes of the cluster
+  DroppedHistory dropped_ordinary;  // ordinary records: see HistorySettings
   HistorySettings settings;         // with only those prefixes that concern the query's name
 };
 

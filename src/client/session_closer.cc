@@ -16,9 +16,8 @@ bool NeedsNewerVersion(const absl::StatusOr<Reply>& answer) {
 
 }  // namespace
 
-void SessionCloser::Begin(SessionId id, absl::Duration ttl, bool lapsed) {
+void SessionCloser::Begin(SessionId id, absl::Duration ttl) {
   id_ = id;
-  reports_lapse_.store(lapsed, std::memory_order_relaxed);
   ttl_ = ttl;
   Enter(State::kClosing);
 }

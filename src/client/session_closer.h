@@ -25,14 +25,16 @@ class SessionCloser : public std::enable_shared_from_this<SessionCloser> {
   // When the SessionCore ends, it calls exactly one of Begin(), LeaveToExpire() and Skip(), before
   // it runs any callback.
   //
-  // Records that a CloseSession must be sent to the cluster. Send() sends it. `lapsed`: see
-  // CloseSession.
-  void Begin(SessionId id, absl::Duration ttl, bool lapsed);
+  // Records that a CloseSession must be sent to the cluster. Send() sends it.
+  void Begin(SessionId id, absl::Duration ttl);
   // Records that no close may be sent. The session must expire in the cluster, because a close
   // would free its locks without their lock_delay.
   void LeaveToExpire(SessionId id);
   // No close is needed: the cluster has ended the session, or never opened it.
   void Skip() { Enter(State::kEnded); }
+
+  // Makes a later close tell the cluster that the holder gave up (CloseSession::lapsed).
+  void ReportLapse() { reports_lapse_.store(true, std::memory_order_relaxed); }
 
   // Sends the close. Call Begin() first. `done` gets OK, kNotFound if the session had already
   // ended, or the backend's error after `timeout`. After such an error the close continues in the

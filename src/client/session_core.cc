@@ -74,26 +74,26 @@ void SessionCore::Open(OpenDone done) {
   Command command;
   command.key = key_;
   command.operation = OpenSession{absl::ToInt64Nanoseconds(options_.ttl), options_.label};
-  backend_->Call(
-      std::move(command), {.timeout = timeout, .insist = true, .wanted = weak_from_this()},
-      [weak = weak_from_this(), backend = std::weak_ptr<Backend>(backend_),
-       key = key_](const absl::StatusOr<Reply>& answer) {
-        const SessionPtr self = weak.lock();
-        const SessionOpened* opened =
-            answer.ok() ? std::get_if<SessionOpened>(&answer->result) : nullptr;
-        if (opened == nullptr) {
-          if (self != nullptr) self->OnOpenFailed(answer);
-          return;
-        }
-        if (self != nullptr && self->OnOpened(*opened)) return;
-        // The cluster opened the session, but the SessionCore has ended or is gone.
-        // Close the session.
-        if (const std::shared_ptr<Backend> alive = backend.lock()) {
-          const auto closer = std::make_shared<SessionCloser>(alive, key);
-          closer->Begin(opened->session, absl::Nanoseconds(opened->ttl_ns), /*lapsed=*/false);
-          closer->Send(*alive, {}, {}, nullptr);
-        }
-      });
+  backend_->Call(std::move(command),
+                 {.timeout = timeout, .insist = true, .wanted = weak_from_this()},
+                 [weak = weak_from_this(), backend = std::weak_ptr<Backend>(backend_),
+                  key = key_](const absl::StatusOr<Reply>& answer) {
+                   const SessionPtr self = weak.lock();
+                   const SessionOpened* opened =
+                       answer.ok() ? std::get_if<SessionOpened>(&answer->result) : nullptr;
+                   if (opened == nullptr) {
+                     if (self != nullptr) self->OnOpenFailed(answer);
+                     return;
+                   }
+                   if (self != nullptr && self->OnOpened(*opened)) return;
+                   // The cluster opened the session, but the SessionCore has ended or is gone.
+                   // Close the session.
+                   if (const std::shared_ptr<Backend> alive = backend.lock()) {
+                     const auto closer = std::make_shared<SessionCloser>(alive, key);
+                     closer->Begin(opened->session, absl::Nanoseconds(opened->ttl_ns));
+                     closer->Send(*alive, {}, {}, nullptr);
+                   }
+                 });
 }
 
 void SessionCore::OnOpenFailed(const absl::StatusOr<Reply>& answer) {
@@ -187,7 +187,8 @@ void SessionCore::End(Cause cause, const absl::Status& why, absl::Duration timeo
     } else if (MustExpireForLockDelay()) {
       closer_->LeaveToExpire(id());
     } else {
-      closer_->Begin(id(), absl::Nanoseconds(lease_.ttl_ns()), /*lapsed=*/cause == Cause::kExpired);
+      closer_->Begin(id(), absl::Nanoseconds(lease_.ttl_ns()));
+      if (cause == Cause::kExpired) closer_->ReportLapse();
       close = true;
     }
     if (lost && metrics_ != nullptr) {

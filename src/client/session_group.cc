@@ -43,6 +43,10 @@ void SessionGroup::EndWaits() {
   }
 }
 
+void SessionGroup::ReportLapses() {
+  for (const Entry& entry : Entries()) entry.closer->ReportLapse();
+}
+
 void SessionGroup::Close(const std::shared_ptr<Backend>& fallback, absl::Duration timeout,
                          StatusDone done) {
   const std::vector<Entry> entries = Entries();

@@ -39,6 +39,10 @@ class SessionGroup {
   std::stop_token ending() const { return ending_.get_token(); }
   bool is_ending() const { return ending_.stop_requested(); }
 
+  // For a holder that gives up shortly before its leases end: the closes of the present sessions
+  // will count as lapses in the history.
+  void ReportLapses();
+
   // Closes all sessions. `done` gets OK if the cluster confirms every end within `timeout`, and
   // otherwise the first error. Sessions whose backend is gone use `fallback`.
   void Close(const std::shared_ptr<Backend>& fallback, absl::Duration timeout, StatusDone done);

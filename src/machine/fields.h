@@ -352,7 +352,8 @@ TENURE_FIELDS(SessionEvent, 0, r.session, r.revision, r.body);
 // ---- Payloads of entries
 
 TENURE_FIELDS(machine::VersionRaise, 0, r.machine_version);
-TENURE_FIELDS(machine::WallClockReading, 0, r.machine_version, r.unix_ns, r.leader, r.term);
+TENURE_FIELDS(machine::WallClockReading, 0, r.machine_version, r.unix_ns, r.leader, r.term,
+              r.stalled_ns);
 TENURE_FIELDS(machine::Limits, 0, r.ttl_min_ns, r.ttl_max_ns, r.sessions_max, r.locks_max,
               r.waiters_per_lock_max, r.waits_per_session_max, r.locks_per_session_max, r.window,
               r.name_bytes_max, r.value_bytes_max, r.label_bytes_max, r.cleanup_per_entry,
@@ -399,7 +400,7 @@ TENURE_FIELDS(machine::StoredWait, 6, r.session, r.wait.acquire, r.lock, r.wait.
 TENURE_FIELDS(machine::HistoryLog::Undated, 0, r.record, r.ordinary);
 TENURE_FIELDS(machine::StoredHistoryLog, 7, r.state.settings, r.state.wall_clock_offset_ns,
               r.state.wall_clock_known, r.state.last_number, r.dropped, r.dropped_ordinary,
-              r.state.undated, r.awaited);
+              r.state.undated, r.awaited, r.state.stall_ms, r.state.stall_end_ns);
 TENURE_FIELDS(machine::StoredHistoryBlock, 8, r.ordinary, r.records);
 TENURE_FIELDS(machine::StoredTrailer, 15, r.records, Fixed(r.hash));
 

@@ -3,6 +3,8 @@
 #include <algorithm>
 
 #include "absl/strings/match.h"
+#include "absl/strings/str_cat.h"
+#include "absl/time/time.h"
 #include "machine/core.h"
 
 namespace tenure::machine {
@@ -12,10 +14,15 @@ namespace {
 constexpr std::size_t kUndatedMax = 1024;
 constexpr std::size_t kNewsMax = 64;
 constexpr int kBlocksPerRead = 16;
+constexpr absl::Duration kStallMentionedFor = absl::Minutes(1);  // the longest TTL, by default
 
 // Wraps around on overflow, because a damaged snapshot can hold any number.
 std::int64_t WrappingAdd(std::int64_t a, std::uint64_t b) {
   return static_cast<std::int64_t>(static_cast<std::uint64_t>(a) + b);
+}
+
+bool EndsLease(const HistoryRecord& record) {
+  return record.event == HistoryEvent::kExpired || record.event == HistoryEvent::kLapsed;
 }
 
 bool Matches(const HistoryQuery& query, const HistoryRecord& record) {
@@ -56,6 +63,11 @@ void HistoryLog::Add(HistoryRecord record, bool ordinary) {
   state_.undated.push_back({std::move(record), ordinary});
 }
 
+bool HistoryLog::HasUndatedLapse() const {
+  return std::any_of(state_.undated.begin(), state_.undated.end(),
+                     [](const Undated& each) { return EndsLease(each.record); });
+}
+
 void HistoryLog::DateRecords(std::int64_t now_ns) {
   if (!state_.wall_clock_known && state_.undated.size() <= kUndatedMax) return;
   news_.records.clear();
@@ -63,6 +75,7 @@ void HistoryLog::DateRecords(std::int64_t now_ns) {
   for (auto& [record, ordinary] : state_.undated) {
     record.number = ++state_.last_number;
     record.time_unix_ms = UnixMs(now_ns);
+    MentionStall(record, now_ns);
     (ordinary ? ordinary_ : notable_).Append(record);
     if (ordinary) continue;
     if (news_.records.size() < kNewsMax) {
@@ -74,6 +87,21 @@ void HistoryLog::DateRecords(std::int64_t now_ns) {
   state_.undated.clear();
   if (state_.undated.capacity() > kUndatedMax) state_.undated.shrink_to_fit();
   Trim();
+}
+
+void HistoryLog::OnStall(std::int64_t stall_ms, std::int64_t now_ns) {
+  state_.stall_ms = stall_ms;
+  state_.stall_end_ns = now_ns;
+}
+
+void HistoryLog::MentionStall(HistoryRecord& record, std::int64_t now_ns) const {
+  const absl::Duration ago = absl::Nanoseconds(now_ns) - absl::Nanoseconds(state_.stall_end_ns);
+  if (!EndsLease(record) || state_.stall_ms == 0 || ago > kStallMentionedFor) return;
+  absl::StrAppend(
+      &record.reason, "; the cluster had no working leader for about ",
+      absl::FormatDuration(absl::Seconds(state_.stall_ms / 1000)), ", until ",
+      absl::FormatDuration(absl::Ceil(std::max(ago, absl::Seconds(1)), absl::Seconds(1))),
+      " before");
 }
 
 void HistoryLog::SetWallClock(std::int64_t unix_ns, std::int64_t now_ns) {

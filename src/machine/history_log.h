@@ -17,7 +17,7 @@ namespace tenure::machine {
 // From this machine version on, the machine keeps a history, and an outcome says who stored it.
 inline constexpr std::uint32_t kHistoryVersion = 3;
 
-// The records of one log entry, without ordinary grants and releases, for the member's log.
+// The records of one log entry, without ordinary ones, for the member's log.
 struct HistoryNews {
   std::vector<HistoryRecord> records;  // the first 64
   std::uint64_t more = 0;
@@ -39,6 +39,8 @@ class HistoryLog {
     bool wall_clock_known = false;
     std::uint64_t last_number = 0;
     std::vector<Undated> undated;
+    std::int64_t stall_ms = 0;      // the length of the last stall; 0: there was none
+    std::int64_t stall_end_ns = 0;  // cluster time
   };
 
   const State& state() const { return state_; }
@@ -47,12 +49,17 @@ class HistoryLog {
 
   void Add(HistoryRecord record, bool ordinary);
   bool has_undated() const { return !state_.undated.empty(); }
+  // Whether one of those is about a lease that has run out.
+  bool HasUndatedLapse() const;
   // Call at the end of an entry, if has_undated().
   void DateRecords(std::int64_t now_ns);
   bool has_news() const { return !news_.records.empty(); }
   HistoryNews PopNews() { return std::exchange(news_, {}); }
 
   void SetWallClock(std::int64_t unix_ns, std::int64_t now_ns);
+  // Notes that cluster time has just stood still for that long. The losses that follow say so,
+  // because a client that may read only its own names does not see the cluster's records.
+  void OnStall(std::int64_t stall_ms, std::int64_t now_ns);
   void ForgetWallClock() { state_.wall_clock_known = false; }
   // The wall clock at that cluster time, by the last offset. 0 if there never was one.
   std::int64_t UnixMs(std::int64_t now_ns) const;
@@ -67,6 +74,7 @@ class HistoryLog {
 
  private:
   void Trim();
+  void MentionStall(HistoryRecord& record, std::int64_t now_ns) const;
 
   State state_;
   HistoryRing notable_;

@@ -228,8 +228,11 @@ void LockCommand::Run(const BreakLock& broken) {
   if (!delayed && (hold == nullptr || hold->session->dead)) {
     return Refuse(ReplyCode::kAbsent, "nobody holds '", broken.name, "' with token ", broken.token);
   }
-  const std::string by = absl::StrCat(delayed ? "ended" : "broken", " by ", session_.label,
-                                      " (session ", session_.id, "): ", broken.reason);
+  // A client chooses its label itself, but has proved its name.
+  const bool proved = core_->version >= kHistoryVersion && !session_.client.empty();
+  const std::string by =
+      absl::StrCat(delayed ? "ended" : "broken", " by ", session_.label, " (session ", session_.id,
+                   proved ? " of " + session_.client : "", "): ", broken.reason);
   const Revision revision = delayed ? core_->Raise() : core_->revision + 1;
   core_->hash.AddBytes(by);
   // The break is recorded in the history, so the lock needs one.

@@ -314,10 +314,10 @@ absl::StatusOr<Applied> Machine::StartRecovered(const Genesis& genesis, std::int
         stamp_ns, SaturatingAdd(genesis.grants_from_ns, SaturatingAdd(longer, longer)));
     core.hash.AddSigned(core.grants_from_ns);
   }
+  ForgetWallClock();
   if (restored) {
     RecordEvent(HistoryEvent::kStarted, "a new cluster, with the restored data");
   } else {
-    ForgetWallClock();
     RecordEvent(HistoryEvent::kRecovered, "a new cluster, with the data of an earlier one");
   }
   impl_->sessions.EndAll();

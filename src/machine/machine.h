@@ -40,6 +40,7 @@ struct WallClockReading {
   std::int64_t unix_ns = 0;
   std::string leader = {};  // the leader's name, in its first reading only
   Term term = 0;
+  std::int64_t stalled_ns = 0;  // the leader has just committed nothing for this long
 };
 
 // The result of applying one entry.

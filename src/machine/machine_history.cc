@@ -59,9 +59,13 @@ void Machine::SetWallClock(const WallClockReading& reading) {
   HistoryLog& log = core.recorder.log();
   const std::int64_t expected_ms = log.UnixMs(core.now_ns);
   log.SetWallClock(reading.unix_ns, core.now_ns);
-  const std::int64_t stalled_ms = log.UnixMs(core.now_ns) - expected_ms;
-  // Without sessions, cluster time also stops in a cluster that works.
-  if (expected_ms != 0 && stalled_ms >= kStallMs && session_count() > 0) {
+  // Without sessions, cluster time also stops in a cluster that works. A new leader may have ended
+  // the last session already.
+  const bool counts = expected_ms != 0 && (session_count() > 0 || log.HasUndatedLapse());
+  const std::int64_t stalled_ms =
+      std::max(reading.stalled_ns / 1'000'000, counts ? log.UnixMs(core.now_ns) - expected_ms : 0);
+  if (stalled_ms >= kStallMs) {
+    log.OnStall(stalled_ms, core.now_ns);
     RecordEvent(HistoryEvent::kStalled,
                 absl::StrCat("no leader worked for about ",
                              absl::FormatDuration(absl::Seconds(stalled_ms / 1000)),

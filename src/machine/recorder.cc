@@ -6,6 +6,7 @@
 
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
+#include "absl/strings/strip.h"
 #include "absl/time/time.h"
 #include "machine/core.h"
 #include "machine/lock.h"
@@ -26,6 +27,9 @@ std::string Rounded(std::int64_t ns) {
   return absl::FormatDuration(absl::Trunc(absl::Nanoseconds(ns), absl::Milliseconds(1)));
 }
 
+// The text of a break without a reason ends with a colon.
+std::string Trimmed(absl::string_view by) { return std::string(absl::StripSuffix(by, ": ")); }
+
 std::uint64_t HashOfName(const Lock& lock) {
   StateHash hash;
   hash.Add(static_cast<std::uint64_t>(lock.kind));
@@ -45,7 +49,7 @@ std::string WhyEnded(const Session& dead) {
       return absl::StrCat("no renewal for ", Rounded(dead.ttl_ns),
                           ": the holder died, hung or was cut off");
     case HistoryEvent::kLapsed:
-      return absl::StrCat("the holder gave up: no renewal was answered for ", Rounded(dead.ttl_ns));
+      return "the holder gave up, because no renewal was answered in time";
     case HistoryEvent::kEndedByRecovery:
       return "a recovery or restore ended all sessions";
     default:
@@ -118,18 +122,19 @@ void Recorder::SetMeter(Meter* meter) {
 void Recorder::SetSettings(HistorySettings settings) {
   log_.SetSettings(std::move(settings));
   if (!records()) {
-    position_by_hash_.clear();
+    by_hash_.clear();
     hash_by_position_.clear();
   }
   UpdateIgnoresOrdinary();
 }
 
 void Recorder::UpdateIgnoresOrdinary() {
-  ignores_ordinary_ = meter_ == nullptr && position_by_hash_.empty() &&
-                      (log_.settings().prefixes.empty() || !records());
+  ignores_ordinary_ =
+      meter_ == nullptr && by_hash_.empty() && (log_.settings().prefixes.empty() || !records());
 }
 
-bool Recorder::HasRecordedPrefix(const Lock& lock) const {
+bool Recorder::RecordsOrdinary(const Lock& lock) const {
+  if (lock.kind == ObjectKind::kElection) return true;
   const std::vector<std::string>& prefixes = log_.settings().prefixes;
   if (prefixes.empty()) return false;
   const bool is_key = lock.kind == ObjectKind::kOperation;
@@ -145,8 +150,8 @@ void Recorder::OnGranted(const Claim& hold, std::int64_t waited_ns) {
   const Lock& lock = *hold.lock;
   if (meter_ != nullptr) meter_->OnGranted(lock.kind, waited_ns);
   if (!records()) return;
-  const bool notable = lock.kind == ObjectKind::kElection || StopAwaiting(lock);
-  if (!notable && !HasRecordedPrefix(lock)) return;
+  const bool notable = StopAwaiting(lock);
+  if (!notable && !RecordsOrdinary(lock)) return;
   log_.Add(RecordOf(hold, HistoryEvent::kGranted, HowGranted(hold, waited_ns)), !notable);
 }
 
@@ -156,23 +161,21 @@ void Recorder::OnEnded(const Claim& hold, ChangeKind why, absl::string_view by) 
   const std::int64_t held_ns = core_.now_ns - hold.granted_ns;
   if (meter_ != nullptr) meter_->OnEnded(lock.kind, event, held_ns);
   if (!records()) return;
-  const bool is_election = lock.kind == ObjectKind::kElection;
-  const bool released = event == HistoryEvent::kReleased;
-  if (released && !is_election && !HasRecordedPrefix(lock)) return;
+  const bool released = event == HistoryEvent::kReleased || event == HistoryEvent::kHandedOver;
+  if (released && !RecordsOrdinary(lock)) return;
   const Session& session = *hold.session;
-  const bool notable =
-      is_election || (!released && (!session.dead || session.claims.size() <= kNotableHoldsMax));
-  HistoryRecord record = RecordOf(hold, event, session.dead ? WhyEnded(session) : std::string(by));
+  const bool notable = !released && (!session.dead || session.claims.size() <= kNotableHoldsMax);
+  HistoryRecord record = RecordOf(hold, event, session.dead ? WhyEnded(session) : Trimmed(by));
   record.held_ns = held_ns;
   log_.Add(std::move(record), !notable);
-  if (notable && !is_election) Await(HashOfName(lock));
+  if (notable) Await(HashOfName(lock));
 }
 
 void Recorder::OnDelayEnded(const Lock& lock, Revision token, absl::string_view by) {
   if (!records()) return;
   HistoryRecord record = RecordOf(lock, HistoryEvent::kDelayEnded);
   record.token = token;
-  record.reason = std::string(by);
+  record.reason = Trimmed(by);
   log_.Add(std::move(record), /*ordinary=*/false);
 }
 
@@ -180,14 +183,14 @@ void Recorder::OnSessionEnded(const Session& session) {
   const HistoryEvent event = EndOf(session);
   if (meter_ != nullptr) meter_->OnSessionEnded(event);
   if (!records() || !IsLoss(event)) return;
+  const std::size_t holds = session.claims.size() - session.waits;
   log_.Add({.subject = HistorySubject::kSession,
             .event = event,
             .session = session.id,
             .label = session.label,
-            .reason =
-                absl::StrCat(WhyEnded(session), "; it held ", session.claims.size() - session.waits,
-                             " and waited for ", session.waits)},
-           /*ordinary=*/false);
+            .reason = absl::StrCat(WhyEnded(session), "; it held ", holds, " and waited for ",
+                                   session.waits)},
+           /*ordinary=*/holds == 0);
 }
 
 void Recorder::OnClusterEvent(HistoryEvent event, std::string reason) {
@@ -199,23 +202,23 @@ void Recorder::OnClusterEvent(HistoryEvent event, std::string reason) {
 // ---- The names whose next grant is recorded
 
 void Recorder::Await(std::uint64_t hash) {
-  std::uint64_t& position = position_by_hash_[hash];
-  hash_by_position_.erase(position);
-  position = ++last_position_;
-  hash_by_position_.emplace(position, hash);
+  by_hash_.emplace(hash, ++last_position_);
+  hash_by_position_.emplace(last_position_, hash);
   if (hash_by_position_.size() > kAwaitedMax) {
-    position_by_hash_.erase(hash_by_position_.begin()->second);
-    hash_by_position_.erase(hash_by_position_.begin());
+    const auto oldest = hash_by_position_.begin();
+    by_hash_.erase({oldest->second, oldest->first});
+    hash_by_position_.erase(oldest);
   }
   ignores_ordinary_ = false;
 }
 
 bool Recorder::StopAwaiting(const Lock& lock) {
-  if (position_by_hash_.empty()) return false;
-  const auto found = position_by_hash_.find(HashOfName(lock));
-  if (found == position_by_hash_.end()) return false;
+  if (by_hash_.empty()) return false;
+  const std::uint64_t hash = HashOfName(lock);
+  const auto found = by_hash_.lower_bound({hash, 0});
+  if (found == by_hash_.end() || found->first != hash) return false;
   hash_by_position_.erase(found->second);
-  position_by_hash_.erase(found);
+  by_hash_.erase(found);
   UpdateIgnoresOrdinary();
   return true;
 }

@@ -4,10 +4,11 @@
 
 #include <cstdint>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "absl/container/btree_map.h"
-#include "absl/container/flat_hash_map.h"
+#include "absl/container/btree_set.h"
 #include "absl/status/status.h"
 #include "absl/strings/string_view.h"
 #include "machine/history_log.h"
@@ -53,7 +54,7 @@ class Recorder {
 
  private:
   bool records() const;
-  bool HasRecordedPrefix(const Lock& lock) const;
+  bool RecordsOrdinary(const Lock& lock) const;
   void Await(std::uint64_t hash);
   bool StopAwaiting(const Lock& lock);
   void UpdateIgnoresOrdinary();
@@ -62,9 +63,9 @@ class Recorder {
   HistoryLog log_;
   Meter* meter_ = nullptr;  // not replicated
   bool ignores_ordinary_ = true;
-  // The names whose next grant is recorded, because their last holder was lost. Two names with one
-  // hash only cause a needless record. The two maps are inverse; the positions only give an order.
-  absl::flat_hash_map<std::uint64_t, std::uint64_t> position_by_hash_;  // never iterated
+  // One item for each lost hold whose successor is still to be recorded: the hash of its name, and
+  // a position that gives the order. Two names with one hash only misplace a record.
+  absl::btree_set<std::pair<std::uint64_t, std::uint64_t>> by_hash_;
   absl::btree_map<std::uint64_t, std::uint64_t> hash_by_position_;
   std::uint64_t last_position_ = 0;
 };

@@ -109,6 +109,28 @@ TEST_F(HistoryTest, EachWayToLoseALockHasItsEvent) {
   EXPECT_EQ(Records({.contains = "lapses"}).size(), 3u);
 }
 
+TEST_F(HistoryTest, EachLostPermitHasItsSuccessor) {
+  const auto take = [this](double ttl_seconds, const std::string& label) {
+    Client client = Open(ttl_seconds, label);
+    Execute(client.Next(
+        AcquireLock{.name = "s", .mode = LockMode::kPermits, .permits = 1, .total = 3}));
+  };
+  for (const char* const label : {"a", "b"}) take(1, label);
+  Advance(1);
+  machine = *Restore(Snapshot(machine));
+  for (const char* const label : {"c", "d", "e"}) take(10, label);
+  EXPECT_EQ(Story("s"), (Lines{"expired a", "expired b", "granted c", "granted d"}));
+}
+
+TEST_F(HistoryTest, BreakNamesTheClientThatTheAdministratorHasProved) {
+  Client holder = Open(), admin{.key = {1, 1}};
+  admin.session =
+      Session(Execute(admin.Unsequenced(OpenSession{kSecond, "anybody", "ops.example"})));
+  Execute(admin.Next(BreakLock{ObjectKind::kLock, "", "x", Token(Acquire(holder, "x")), ""}));
+  EXPECT_EQ(Records({.name = "x"}).at(0).reason,
+            absl::StrCat("broken by anybody (session ", admin.session, " of ops.example)"));
+}
+
 TEST_F(HistoryTest, EveryChangeOfALeadIsRecorded) {
   Client a = Open(10, "a"), b = Open(10, "b");
   const Revision term = Token(Execute(a.Next(Campaign{"e"})));
@@ -194,6 +216,19 @@ TEST_F(HistoryTest, OrdinaryGrantsDisplaceNoLossAndWhatIsDroppedIsCounted) {
   EXPECT_EQ(Page({}).dropped_ordinary.records, 2u * kCycles + 1);
 }
 
+TEST_F(HistoryTest, BusyElectionAndLostSessionsThatHeldNothingDisplaceNoLoss) {
+  Set({.bytes_max = 256 << 10});
+  Client lost = Open(1, "lost"), busy = Open(60, std::string(256, 'b'));
+  Acquire(lost, "x");
+  Advance(1);
+  for (int i = 0; i < 600; ++i) {
+    Execute(Open(1, std::string(256, 'l')).Unsequenced(CloseSession{.lapsed = true}));
+    Execute(busy.Next(Resign{"e", Token(Execute(busy.Next(Campaign{"e"})))}));
+  }
+  EXPECT_EQ(Story("x"), Lines{"expired lost"});
+  EXPECT_GT(Page({}).dropped_ordinary.records, 0u);
+}
+
 TEST_F(HistoryTest, SessionWithVeryManyLocksDisplacesNoEarlierLoss) {
   Set({.bytes_max = 512 << 10});
   Client small = Open(1, "small"), huge = Open(2, "huge");
@@ -210,7 +245,6 @@ TEST_F(HistoryTest, SessionWithVeryManyLocksDisplacesNoEarlierLoss) {
 
 TEST_F(HistoryTest, RecordsOfANewLeaderWaitForItsClockAndAStallIsRecorded) {
   Client a = Open(1, "a");
-  Open(60, "b");
   Acquire(a, "x");
   machine.ForgetWallClock();
   Advance(1);
@@ -220,6 +254,9 @@ TEST_F(HistoryTest, RecordsOfANewLeaderWaitForItsClockAndAStallIsRecorded) {
   const std::vector<HistoryRecord> records = Records({.since_unix_ms = kStartMs + 3'601'000});
   ASSERT_EQ(records.size(), 4u);
   EXPECT_EQ(records[1].name, "x");
+  EXPECT_TRUE(records[1].reason.ends_with(
+      "; the cluster had no working leader for about 1h, until 1s before"))
+      << records[1].reason;
   EXPECT_EQ(records[2].reason, "no leader worked for about 1h, or a wall clock jumped");
   EXPECT_EQ(records[3].reason, "n2 leads the cluster in term 2");
 }
@@ -267,11 +304,12 @@ TEST_F(HistoryTest, RandomQueriesInPagesFindWhatAScanOfAllRecordsFinds) {
   for (int i = 0; i < 1600; ++i) {
     if (i % 100 == 0) SetClock(kStartMs + i * 10 - static_cast<std::int64_t>(random() % 1500));
     client.acknowledged_through = client.last;
+    client.events_seen_through = machine.revision();
     const std::string name = absl::StrCat("a", random() % 20);
     if (random() % 3 != 0) {
       Cycle(client, name);
     } else {
-      Execute(client.Next(Resign{name, Token(Execute(client.Next(Campaign{name})))}));
+      Execute(client.Next(BreakLock{ObjectKind::kLock, "", name, Token(Acquire(client, name))}));
     }
   }
   const std::vector<HistoryRecord> all = Records();

@@ -66,9 +66,25 @@ TEST_F(HistoryCommandTest, ShowsWhoLostALockWhenAndWhyAndWhoGotItNextAfterAResta
               AllOf(HasSubstr("granted"), Not(HasSubstr("expired"))));
   EXPECT_THAT(Run({"history", "--losses"}).out,
               AllOf(HasSubstr("expired"), Not(HasSubstr("granted"))));
+  const std::string soon =
+      absl::FormatTime("%H:%M", absl::Now() + absl::Hours(1), absl::FixedTimeZone(19'800));
+  EXPECT_THAT(Run({"history", "--since=" + minute, "--until=" + soon}).out, story);
   const Result backwards = Run({"history", "--since=1h", "--until=2h"});
   EXPECT_EQ(backwards.status, 64);
   EXPECT_THAT(backwards.err, IsOneLine());
+}
+
+TEST_F(HistoryCommandTest, HolderThatEndsItsCommandBeforeTheClusterEndsTheLeaseIsALoss) {
+  Process holder = Tenure({"lock", "x", "--ttl=2s", "--", "sh", "-c", "echo holds; exec cat"},
+                          cluster_.endpoints(), {.input_stays_open = true});
+  ASSERT_TRUE(holder.AwaitOut("holds"));
+  cluster_.member(0).Pause();
+  ASSERT_TRUE(holder.AwaitErr("lost x"));
+  cluster_.member(0).Resume();
+  EXPECT_EQ(holder.Wait().status, 76);
+  TokenOf(cluster_, "x");
+  // On a very slow machine, the holder's close may come too late.
+  EXPECT_THAT(Run({"history", "x", "--losses"}).out, ContainsRegex("lock x +(lapsed|expired)"));
 }
 
 TEST_F(HistoryCommandTest, SettingsChooseWhatIsRecordedAndNamesStayText) {
@@ -85,7 +101,7 @@ TEST_F(HistoryCommandTest, SettingsChooseWhatIsRecordedAndNamesStayText) {
                                           Not(HasSubstr("lock billing"))));
   ASSERT_EQ(Run({"history", "--bytes=0"}).status, 0);
   EXPECT_THAT(Run({"history"}).out,
-              AllOf(HasSubstr("has dropped 2 records of ordinary"), HasSubstr("switched off")));
+              AllOf(HasSubstr("has dropped 2 ordinary records"), HasSubstr("switched off")));
 }
 
 TEST_F(HistoryCommandTest, InspectShowsTheLeadersOfAnElectionAndWhoStoredAnOutcome) {

@@ -67,7 +67,10 @@ int RunBackup(const BackupFlags& flags) {
   const absl::StatusOr<BackupInfo> info = ConnectAndTake(flags, meter);
   meter.Clear();
   if (!info.ok()) {
-    Complain("backup", info.status().message());
+    Complain("backup", absl::StrCat(absl::IsUnimplemented(info.status())
+                                        ? "upgrade the members first; the leader says: "
+                                        : "",
+                                    info.status().message()));
     return absl::IsFailedPrecondition(info.status()) ? kExitNotPrinted
                                                      : ExitStatusFor(info.status());
   }

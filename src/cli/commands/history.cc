@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "absl/status/statusor.h"
+#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/time/clock.h"
 #include "cli/commands/commands.h"
@@ -55,12 +56,16 @@ std::string RecordTable(const std::vector<HistoryRecord>& records) {
 std::string NotesOn(const HistoryPage& found, const HistoryQuery& query) {
   std::string notes;
   for (const auto& [what, dropped] :
-       {std::pair("", found.dropped),
-        {" of ordinary grants and releases", found.dropped_ordinary}}) {
+       {std::pair("", found.dropped), {" ordinary", found.dropped_ordinary}}) {
     if (dropped.records == 0 || dropped.through_unix_ms < query.since_unix_ms) continue;
-    absl::StrAppend(&notes, "The history has dropped ", dropped.records, " records", what,
+    absl::StrAppend(&notes, "The history has dropped ", dropped.records, what, " records",
                     ", up to ", LocalTimeText(dropped.through_unix_ms),
                     ". `tenure history --bytes=SIZE` keeps more.\n");
+  }
+  if (found.records.empty() && query.until_unix_ms != 0) {
+    notes +=
+        "The cluster records a loss when it learns of it, which can be after an outage. Try a "
+        "later --until.\n";
   }
   if (found.settings.bytes_max == 0) {
     absl::StrAppend(
@@ -79,12 +84,18 @@ absl::StatusOr<HistoryQuery> QueryOf(const HistoryFlags& flags) {
                      .contains = flags.contains,
                      .only_losses = flags.only_losses};
   const absl::Time now = absl::Now();  // wall-clock: the history has wall-clock times
-  const auto ms_of = [now](const std::string& text, absl::Time Moment::*end) -> std::int64_t {
-    const absl::StatusOr<Moment> moment = ParseMoment(text, now, absl::LocalTimeZone());
+  const auto ms_of = [](const std::string& text, absl::Time latest,
+                        absl::Time Moment::*end) -> std::int64_t {
+    const absl::StatusOr<Moment> moment = ParseMoment(text, latest, absl::LocalTimeZone());
     return moment.ok() ? std::max<std::int64_t>(absl::ToUnixMillis(*moment.*end), 1) : 0;
   };
-  query.since_unix_ms = ms_of(flags.since, &Moment::first);
-  query.until_unix_ms = ms_of(flags.until, &Moment::last);
+  query.since_unix_ms = ms_of(flags.since, now, &Moment::first);
+  query.until_unix_ms = ms_of(flags.until, now, &Moment::last);
+  if (query.until_unix_ms < query.since_unix_ms && absl::StrContains(flags.until, ':')) {
+    // A time of day that has not come yet: the first such time after --since.
+    const absl::Time day_later = absl::FromUnixMillis(query.since_unix_ms - 1) + absl::Hours(24);
+    query.until_unix_ms = ms_of(flags.until, day_later, &Moment::last);
+  }
   if (query.until_unix_ms == 0 || query.since_unix_ms <= query.until_unix_ms) return query;
   return absl::InvalidArgumentError(absl::StrCat(
       "--since means ", LocalTimeText(query.since_unix_ms), ", which is after --until, ",
@@ -149,6 +160,14 @@ absl::StatusOr<std::string> HistoryText(const HistoryFlags& flags) {
   if (!coordinator.ok()) return coordinator.status();
   absl::StatusOr<std::string> text =
       flags.settings ? ShowSettings(*coordinator, flags) : ShowRecords(*coordinator, flags);
+  if (absl::IsUnavailable(text.status()) && !flags.settings) {
+    return absl::UnavailableError(absl::StrCat(
+        text.status().message(), "; without a leader, a member's status page shows the history"));
+  }
+  if (absl::IsPermissionDenied(text.status()) && flags.settings) {
+    return absl::PermissionDeniedError(
+        absl::StrCat(text.status().message(), "; a change of the settings needs the role operate"));
+  }
   if (!absl::IsUnimplemented(text.status())) return text;
   return absl::UnimplementedError(
       absl::StrCat("upgrade every member first; the leader says: ", text.status().message()));

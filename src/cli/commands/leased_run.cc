@@ -8,6 +8,7 @@
 #include "cli/flags/exit_status.h"
 #include "cli/io/standard_error.h"
 #include "cli/io/terminal.h"
+#include "client/session_group.h"
 
 namespace tenure::cli {
 namespace {
@@ -79,6 +80,8 @@ RunResult LeasedRun::RunUnderLease(std::vector<std::string> environment,
        .until_idle = flags_.until_idle,
        .output = output});
   watchdog_.reset();
+  // The watchdog ends COMMAND before the lease ends, so the session may still be valid.
+  if (result.lost && !absl::IsAborted(held())) coordinator_.sessions()->ReportLapses();
   return result;
 }
 

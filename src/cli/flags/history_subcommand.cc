@@ -42,7 +42,8 @@ class HistorySubcommand final : public Subcommand {
     AddDuration(history, "--timeout", &flags_.timeout, "How long to wait for each answer");
     AddEndpoints(history, endpoints);
     settings_ = {
-        history->add_flag("--settings", "Show what is recorded, instead of the records"),
+        history->add_flag("--settings", flags_.settings,
+                          "Show what is recorded, instead of the records"),
         history->add_option("--record", flags_.record,
                             "Also record ordinary grants and releases of these names; * for all"),
         history->add_option("--stop-recording", flags_.stop_recording, "Undo a --record"),

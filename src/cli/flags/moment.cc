@@ -6,6 +6,7 @@
 
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
+#include "absl/strings/strip.h"
 #include "absl/time/civil_time.h"
 #include "base/text.h"
 #include "config/units.h"
@@ -36,7 +37,9 @@ std::optional<Moment> ParseDateAndTime(std::string text, absl::TimeZone zone) {
 }  // namespace
 
 absl::StatusOr<Moment> ParseMoment(absl::string_view text, absl::Time now, absl::TimeZone zone) {
-  if (const absl::StatusOr<absl::Duration> ago = config::ParseDuration(text); ago.ok()) {
+  if (const absl::StatusOr<absl::Duration> ago =
+          config::ParseDuration(absl::StripSuffix(text, " ago"));
+      ago.ok()) {
     return Moment{now - *ago, now - *ago};
   }
   // absl::ParseTime also accepts words, such as "infinite-past".

@@ -15,7 +15,7 @@ struct Moment {
 };
 
 // `text` is one of these, where a time without an offset is in `zone`:
-//   2h                         that long before `now`
+//   2h or 2h ago               that long before `now`
 //   03:10 or 03:10:30          the last such time of day, up to `now`
 //   2026-03-01                 that whole day
 //   2026-03-01 03:10           also with T in place of the space, with seconds, and with an offset

@@ -172,6 +172,7 @@ absl::Status Actor::BeginCluster(const raft::Entry& entry) {
         machine_.StartRecovered(*genesis, entry.stamp_ns, PlaceOfSurvivor(*entry.configuration));
     if (!begun.ok()) return begun.status();
     applied = *std::move(begun);
+    historian_.AwaitWallClock();
   }
   versions_.Publish();
   // Logs for how long the new cluster grants nothing. Only a leader does, because a follower that
@@ -235,8 +236,12 @@ absl::Status Actor::ApplyEntry(const raft::Entry& entry, ClusterMeter* meter) {
 }
 
 absl::Status Actor::ApplyToHistory(const raft::Entry& entry, std::string change_of_members) {
-  if (!change_of_members.empty())
+  if (!change_of_members.empty()) {
     machine_.RecordEvent(HistoryEvent::kMembersChanged, std::move(change_of_members));
+    // Raft gives this entry the stamp of the one before, which can be old.
+    machine_.ForgetWallClock();
+    historian_.AwaitWallClock();
+  }
   if (entry.kind == raft::EntryKind::kNoOp) machine_.ForgetWallClock();
   if (entry.kind != raft::EntryKind::kWallClock) return absl::OkStatus();
   if (entry.payload == nullptr) return absl::DataLossError("it has no reading of the wall clock");

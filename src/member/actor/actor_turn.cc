@@ -218,6 +218,7 @@ void Actor::HandleTimers() {
   reporter_.LogTrouble();
   reporter_.LogOutOfReach();
   reporter_.LogLimits();
+  if (const std::int64_t stalled_ns = reporter_.WatchCommits()) historian_.OnStall(stalled_ns);
 }
 
 void Actor::OnHeartbeat() {

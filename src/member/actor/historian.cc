@@ -9,6 +9,7 @@
 #include "absl/strings/str_join.h"
 #include "absl/time/time.h"
 #include "machine/codec.h"
+#include "member/bootstrap/servers.h"
 
 namespace tenure::member {
 namespace {
@@ -40,8 +41,9 @@ std::string ChangeOfMember(const raft::Server& server, bool votes,
   const raft::Server* const was = voter != nullptr ? voter : FindById(before.learners, server.id);
   const char* const role = votes ? "a voter" : "a learner";
   if (was == nullptr) {
-    const bool known =
-        FindByName(before.voters, name) != nullptr || FindByName(before.learners, name) != nullptr;
+    const raft::Server* const learner = FindByName(before.learners, name);
+    const bool known = FindByName(before.voters, name) != nullptr ||
+                       (learner != nullptr && learner->id.incarnation != kNotJoined);
     return absl::StrCat(name, known ? " returns without its data, as " : " joins as ", role);
   }
   if ((voter != nullptr) != votes) return absl::StrCat(name, " becomes ", role);
@@ -101,21 +103,33 @@ bool Historian::MayBeWrong(std::int64_t stamp_ns) const {
   return lost_ns > kWallClockErrorMaxNs || Now().Reached(check_at_);
 }
 
+void Historian::OnStall(std::int64_t stalled_ns) {
+  // If only that report has waited, another one could wait as long again, and so on for ever.
+  if (!leading() || core().last_index() == stall_index_) return;
+  stalled_ns_ = stalled_ns;
+  AwaitWallClock();
+}
+
 void Historian::ProposeWallClock(std::int64_t stamp_ns, bool first) {
   machine::WallClockReading reading{.unix_ns = absl::ToUnixNanos(host_.WallClock())};
   const __int128 error_ns = __int128{reading.unix_ns} - read_unix_ns_ - (stamp_ns - read_stamp_ns_);
-  if (first || error_ns > kWallClockErrorMaxNs || error_ns < -kWallClockErrorMaxNs) {
+  if (first || awaited_ || error_ns > kWallClockErrorMaxNs || error_ns < -kWallClockErrorMaxNs) {
     const Term term = core().term();
     if (first) {
       reading.leader = self().name;
       reading.term = term;
     }
+    reading.stalled_ns = first ? 0 : stalled_ns_;
     raft::Propose propose;
     propose.kind = raft::EntryKind::kWallClock;
     propose.payload = std::make_shared<const std::string>(machine::EncodeWallClockReading(reading));
     propose.stamp_ns = stamp_ns;
-    if (!host_.Step(std::move(propose)).proposed.has_value()) return;
+    const auto proposed = host_.Step(std::move(propose)).proposed;
+    if (!proposed.has_value()) return;
+    if (reading.stalled_ns != 0) stall_index_ = proposed->index;
     reading_term_ = term;
+    awaited_ = false;
+    stalled_ns_ = 0;
     read_unix_ns_ = reading.unix_ns;
   } else {
     read_unix_ns_ += stamp_ns - read_stamp_ns_;  // the last reading still holds

@@ -22,9 +22,19 @@ class Historian final : private Part {
   // last one no longer dates these entries correctly.
   void MaybeProposeWallClock(std::int64_t stamp_ns, bool has_entries) {
     const bool first = reading_term_ != core().term();
-    if (first ? state().version() >= machine::kHistoryVersion : has_entries && MayBeWrong(stamp_ns))
+    if (first || awaited_ ? state().version() >= machine::kHistoryVersion
+                          : has_entries && MayBeWrong(stamp_ns))
       ProposeWallClock(stamp_ns, first);
   }
+
+  // Call when the machine waits for a reading although the term goes on.
+  void AwaitWallClock() {
+    awaited_ = true;
+    if (leading()) host_.ScheduleNext();
+  }
+
+  // Call when a leader commits again after a long wait. Its next reading reports that.
+  void OnStall(std::int64_t stalled_ns);
 
   // Call for each committed configuration. Returns how it differs from the one before, as a reason
   // for the history. Empty if it does not.
@@ -42,6 +52,9 @@ class Historian final : private Part {
 
   // The last reading that this member proposed.
   Term reading_term_ = 0;
+  bool awaited_ = false;         // the machine waits for a later one
+  std::int64_t stalled_ns_ = 0;  // for the next one
+  Index stall_index_ = 0;        // of the last reading that reported a stall
   Instant read_at_;
   std::int64_t read_stamp_ns_ = 0;
   std::int64_t read_unix_ns_ = 0;

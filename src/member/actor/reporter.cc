@@ -84,7 +84,7 @@ ClusterStatus Reporter::Status() const {
   // A member may be stopped if the remaining voters are a majority that can elect a leader at once,
   // even if the stopped one is the leader. Never during a change of members, which also needs a
   // majority of the old voters.
-  status.may_stop_one = members_.MayConfigure() && ready > quorum;
+  status.may_stop_one = members_.MayConfigure() && ready > quorum && !commits_.stalled();
   if (members_.IsOutside()) {
     std::erase_if(status.members, [this](const auto& each) { return each.id == self(); });
     status.members.push_back({self(), host_.address(), "removed", true, host_.applied()});
@@ -116,6 +116,7 @@ std::string Reporter::WhyNoGrants() const {
 }
 
 std::string Reporter::WhyGrantsWait() const {
+  if (commits_.stalled()) return CommitWatch::kMessage;
   if (leading() && core().short_handed()) return "clients wait until a lost member is replaced";
   const std::size_t log_bytes_max = host_.options().log_bytes_max;
   if (core().log_bytes() >= log_bytes_max - log_bytes_max / 10)
@@ -298,7 +299,7 @@ std::string Reporter::HeldBack() const {
       "a new cluster grants nothing for another ",
       absl::FormatDuration(absl::Ceil(absl::Nanoseconds(ns), absl::Seconds(1))),
       ", because processes may still hold locks of an earlier one",
-      has_init ? ": if there was no earlier one, `tenure init` ends this wait" : "");
+      has_init ? ": if there are no such processes, `tenure init` ends this wait" : "");
 }
 
 std::string Reporter::AdviceOn(const MemberStatus& member) const {

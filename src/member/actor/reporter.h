@@ -10,6 +10,7 @@
 
 #include "member/access/gate.h"
 #include "member/actor/attendance.h"
+#include "member/actor/commit_watch.h"
 #include "member/actor/limit_warnings.h"
 #include "member/host.h"
 #include "member/membership/members.h"
@@ -57,6 +58,8 @@ class Reporter final : private Part, private PortSink {
   // Logs each member that cannot be reached, once for each outage.
   void LogOutOfReach();
   void LogLimits() { limit_warnings_.LogNew(); }
+  // See CommitWatch::Update().
+  std::int64_t WatchCommits() { return commits_.Update(); }
   // A message that says for how much longer a new cluster delays all grants, and why. Empty once
   // that delay is over.
   std::string HeldBack() const;
@@ -104,6 +107,7 @@ class Reporter final : private Part, private PortSink {
   const Roster& roster_;
   const Attendance attendance_;
   LimitWarnings limit_warnings_;
+  CommitWatch commits_{&host_};
 
   std::deque<PendingStatus> statuses_;
   bool wants_round_ = false;

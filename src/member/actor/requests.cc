@@ -31,9 +31,20 @@ constexpr std::uint32_t kFirstMachineVersion = 1;
 // The most requests that one turn admits, so that heartbeats and timers stay on time.
 constexpr std::size_t kRequestsPerTurn = 8192;
 
+constexpr std::size_t kLongReadsPerTurn = 4;
+
+bool IsLongRead(const Operation& read) {
+  return std::holds_alternative<ReadHistory>(read) || std::holds_alternative<ListLocks>(read) ||
+         std::holds_alternative<ListElections>(read) ||
+         std::holds_alternative<ListSessions>(read) ||
+         std::holds_alternative<ListOperations>(read) || std::holds_alternative<ListAttempts>(read);
+}
+
 }  // namespace
 
 void Requests::AdmitQueued() {
+  long_reads_left_ = kLongReadsPerTurn;
+  if (!long_reads_.empty()) ServeLongReads();
   greeter_.AnnounceChanges();
   for (std::size_t i = 0; i < kRequestsPerTurn && !queue_.empty(); ++i) {
     queue_.PopFirst([this](RequesterRef ref, ClientRequest& request) { Admit(ref, request); });
@@ -313,6 +324,11 @@ std::vector<RequestRef> Requests::PopWaitingFor(const raft::Entry& entry) {
 }
 
 void Requests::OnLeadershipLost() {
+  // A follower may replace its state machine by an empty one, to load a snapshot.
+  for (const PendingRead& read : std::exchange(long_reads_, {})) {
+    --in_flight_;
+    Refuse(read.asked, Refusal::kNotLeader, host_.NotLeaderMessage());
+  }
   // The outcome of these writes is uncertain, because the next leader may commit or overwrite their
   // entries.
   for (const PendingEntry& entry : std::exchange(pending_, {})) {
@@ -334,7 +350,27 @@ void Requests::ServeReads(absl::Span<const raft::ReadReady> ready) {
   for (const raft::ReadReady& one : ready) {
     auto group = reads_.extract(one.id);  // all committed entries are applied by now
     if (group.empty()) continue;
-    for (PendingRead& read : group.mapped()) ServeRead(read);
+    for (PendingRead& read : group.mapped()) {
+      if (IsLongRead(read.operation)) {
+        long_reads_.push_back(std::move(read));
+      } else {
+        ServeRead(read);
+      }
+    }
+  }
+  if (!long_reads_.empty()) ServeLongReads();
+}
+
+// A read that waits here stays linearizable, because the state only gets newer.
+void Requests::ServeLongReads() {
+  for (; !long_reads_.empty() && long_reads_left_ > 0; long_reads_.pop_front()) {
+    PendingRead& read = long_reads_.front();
+    if (responder_.Waits(read.asked)) {
+      --long_reads_left_;
+      ServeRead(read);
+    } else {
+      --in_flight_;
+    }
   }
 }
 

@@ -53,9 +53,10 @@ class Requests final : private Part {
   }
   // Handles requests that another member forwards, or the leader's answers to forwarded requests.
   void HandleForward(const MemberId& from, Forward& forward);
-  bool has_queued() const { return !queue_.empty(); }
+  bool has_queued() const { return !queue_.empty() || !long_reads_.empty(); }
   std::size_t pending_count() const { return queue_.size() + in_flight_; }
-  // Admits, refuses or forwards queued requests, up to the limit for one turn.
+  // Admits, refuses or forwards queued requests, and answers long reads, up to the limits for one
+  // turn.
   void AdmitQueued();
   // Refuses the reads and writes that this turn admitted, with kNotLeader. Call it if leadership
   // ended before they were proposed.
@@ -112,6 +113,8 @@ class Requests final : private Part {
   // Refuses if this member stops leading meanwhile, so that the client asks the next leader.
   void AnswerLeadersStatus(const RequestRef& asked);
   void ServeRead(PendingRead& read);
+  // Answers a few of `long_reads_`.
+  void ServeLongReads();
   // Refuses admitted writes with kNotLeader. Only for writes that can never be committed, because
   // they were not proposed or their entry was overwritten.
   void RefuseWrites(const std::vector<RequestRef>& asked);
@@ -136,6 +139,9 @@ class Requests final : private Part {
   std::vector<Batch> batches_;
   std::deque<PendingEntry> pending_;
   std::vector<PendingRead> new_reads_;
+  // Confirmed reads of a whole page, which can take a millisecond each. They count in `in_flight_`.
+  std::deque<PendingRead> long_reads_;
+  std::size_t long_reads_left_ = 0;  // how many more this turn may answer
   raft::ReadId last_read_ = 0;
   absl::flat_hash_map<raft::ReadId, std::vector<PendingRead>> reads_;
 };

@@ -20,6 +20,7 @@ std::string Ends(const std::string& text) {
 
 TEST(MomentTest, EachFormCoversAsMuchTimeAsItLeavesOpen) {
   EXPECT_EQ(Ends("2h"), "01 21:30:00 to 01 21:30:00");
+  EXPECT_EQ(Ends("1d ago"), "28 23:30:00 to 28 23:30:00");
   EXPECT_EQ(Ends("01:10"), "01 23:10:00 to 01 23:10:59.999");
   EXPECT_EQ(Ends("03:10:30"),
             "01 01:10:30 to 01 01:10:30.999");  // yesterday, by the reader's clock

@@ -142,6 +142,52 @@ TEST_F(HistorianTest, MemberThatReturnsEmptyGetsTheHistoryAndShowsItWithoutALead
   EXPECT_TRUE(absl::IsInvalidArgument(ReadLocally(old, ReadBackup{}).status()));
 }
 
+TEST_F(HistorianTest, ChangeOfMembersInAnIdleClusterHasItsOwnTime) {
+  Begin(/*durable=*/false);
+  world_.RunFor(absl::Minutes(1));
+  const int follower = (Leader() + 1) % 3;
+  Kill(follower);
+  Start(follower);
+  const std::int64_t started_ms = NowMs();
+  world_.RunFor(absl::Seconds(5));
+  const std::vector<HistoryRecord> records = Records({.since_unix_ms = started_ms});
+  ASSERT_FALSE(records.empty());
+  EXPECT_EQ(records[0].event, HistoryEvent::kMembersChanged);
+}
+
+TEST_F(HistorianTest, HangingDisksMakeTheClusterNotReadyAndAreRecordedAsAStall) {
+  Begin(/*durable=*/true);
+  const Session session = *admin_.OpenSession({.ttl = absl::Minutes(1)});
+  for (testing::VirtualNode* const node : nodes_)
+    node->disk().SetLatency(absl::Seconds(20), absl::Seconds(20));
+  world_.RunFor(absl::Seconds(10));
+  EXPECT_THAT(std::string(admin_.CheckReady().message()),
+              ::testing::HasSubstr("has committed nothing"));
+  EXPECT_FALSE(admin_.Status()->may_stop_one);
+  for (testing::VirtualNode* const node : nodes_)
+    node->disk().SetLatency(absl::ZeroDuration(), absl::ZeroDuration());
+  world_.RunFor(absl::Seconds(30));
+  EXPECT_EQ(admin_.CheckReady(), absl::OkStatus());
+  EXPECT_THAT(Reasons(HistoryEvent::kStalled),
+              ::testing::Contains(::testing::ContainsRegex("about (19|20)s")));
+}
+
+TEST_F(HistorianTest, CommandOvertakesACrowdOfLongReadsWhichAreAllAnswered) {
+  Begin(/*durable=*/false);
+  const Session session = *admin_.OpenSession();
+  nodes_[Leader()]->SetTurnCost(absl::Milliseconds(1));
+  int answered = 0;
+  for (int i = 0; i < 400; ++i) {
+    admin_.ReadHistory({}, absl::Seconds(5), [&answered](const absl::StatusOr<HistoryPage>& page) {
+      answered += page.ok();
+    });
+  }
+  ASSERT_TRUE(world_.RunUntil([&] { return answered > 0; }, absl::Seconds(5)));
+  EXPECT_TRUE(session.mutex("x").Lock().ok());
+  EXPECT_LT(answered, 400);
+  EXPECT_TRUE(world_.RunUntil([&] { return answered == 400; }, absl::Seconds(5)));
+}
+
 TEST_F(HistorianTest, FloodOfLossesIsLoggedInPartAndTheRestIsCounted) {
   Begin(/*durable=*/false);
   testing::VirtualNode& node = world_.AddNode("holder");

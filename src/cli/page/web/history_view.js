@@ -72,7 +72,7 @@ export function gaps({dropped, dropped_ordinary: ordinary, prefixes, bytes_max: 
   if (bytes === 0) return note(marked('warn', 'The history is switched off.'));
   const lost = ({records, through_unix_ms: time}, what) => records > 0 &&
     note(marked('warn', `Dropped to save space: ${count(records)} ${what}, up to ${dateAndClock(time)}.`));
-  return [lost(dropped, 'records of losses and changes'), lost(ordinary, 'ordinary grants and releases'),
+  return [lost(dropped, 'records of losses and changes'), lost(ordinary, 'ordinary records'),
     !prefixes.includes('') &&
         note('Each loss is recorded, with the next grant. Ordinary grants and releases of locks are ',
         prefixes.length === 0 ? ['not: ', el('code', 'tenure history --record=PREFIX'), ' adds them.'] :
