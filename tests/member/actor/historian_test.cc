@@ -157,7 +157,7 @@ TEST_F(HistorianTest, ChangeOfMembersInAnIdleClusterHasItsOwnTime) {
 
 TEST_F(HistorianTest, HangingDisksMakeTheClusterNotReadyAndAreRecordedAsAStall) {
   Begin(/*durable=*/true);
-  const Session session = *admin_.OpenSession({.ttl = absl::Minutes(1)});
+  const tenure::Session session = *admin_.OpenSession({.ttl = absl::Minutes(1)});
   for (testing::VirtualNode* const node : nodes_)
     node->disk().SetLatency(absl::Seconds(20), absl::Seconds(20));
   world_.RunFor(absl::Seconds(10));
@@ -174,7 +174,7 @@ TEST_F(HistorianTest, HangingDisksMakeTheClusterNotReadyAndAreRecordedAsAStall) 
 
 TEST_F(HistorianTest, CommandOvertakesACrowdOfLongReadsWhichAreAllAnswered) {
   Begin(/*durable=*/false);
-  const Session session = *admin_.OpenSession();
+  const tenure::Session session = *admin_.OpenSession();
   nodes_[Leader()]->SetTurnCost(absl::Milliseconds(1));
   int answered = 0;
   for (int i = 0; i < 400; ++i) {
