@@ -553,6 +553,8 @@ constexpr const char* kElsewhere[] = {
     // Only passed on to Observer::Next and BeginOptions, which have rows above
     "Next(wait)", "IdempotentOptions::deadline", "IdempotentOptions::retention",
     "IdempotentOptions::wait",
+    // Only passed on to CallOptions::timeout, which has a row above
+    "BackupOptions::timeout",
     // Only sent on to gRPC clients, as a hint
     "IdempotentOptions::retry_after",
     // In tests/transport/streams/durations_test.cc, because they need sockets

@@ -43,9 +43,9 @@ TEST_F(HistoryCommandTest, ShowsWhoLostALockWhenAndWhyAndWhoGotItNextAfterAResta
   cluster_.Restart(0);
   cluster_.AwaitLeader();
 
-  const auto story = AllOf(ContainsRegex("[0-9] [+]05:30  lock printer/3  expired  [^ ]*" + lost +
+  const auto story = AllOf(ContainsRegex("[0-9] [+]05:30  lock printer/3 +expired +[^ ]*" + lost +
                                          " .*no renewal for 2s"),
-                           ContainsRegex(absl::StrCat("lock printer/3  granted  [^ ]* +", next)));
+                           ContainsRegex(absl::StrCat("lock printer/3 +granted +[^ ]* +", next)));
   EXPECT_THAT(Run({"history", "printer/3", "--since=2h"}).out,
               AllOf(story, HasSubstr("--record=PREFIX")));
   EXPECT_THAT(Run({"inspect", "lock", "printer/3"}).out, story);

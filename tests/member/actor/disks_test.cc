@@ -72,6 +72,8 @@ TEST(Node, C22_FailedWriteStopsTheMemberAndAnotherLeads) {
   const int leader = cluster.Leader();
   auto port = Caller::Port(cluster, leader);
   const Session session = OpenSessionOn(*port, absl::Seconds(30), 1);
+  // The write fails at once, before the followers can commit it without the leader.
+  cluster.machine(leader).disk().SetLatency(absl::ZeroDuration(), absl::ZeroDuration());
   cluster.machine(leader).disk().FailNextWrite(absl::DataLossError("sector 7"));
   const ClientReply reply = port->Await(port->Write(session.Renew(1)));
   EXPECT_EQ(reply.refusal, Refusal::kUncertain);
