@@ -113,8 +113,9 @@ std::vector<LockGuard> HoldLocks(testing::World& world, absl::string_view prefix
 // The size of the cluster, and its background load.
 struct Background {
   int members = 3;
-  int locks = 0;     // how many other locks a single session holds during the measurement
-  int sessions = 0;  // how many further sessions each hold one lock during the measurement
+  int locks = 0;          // how many other locks a single session holds during the measurement
+  int sessions = 0;       // how many further sessions each hold one lock during the measurement
+  bool recorded = false;  // the history records every grant and release
 };
 
 // Runs lock cycles with a client, a leader and its followers, without disks. The instruction count
@@ -149,7 +150,8 @@ void Cluster(int in_flight, int cycles, const Background& background,
       world, "many/", background.locks, [&](int) -> const Coordinator& { return holders.back(); });
   const std::vector<LockGuard> one_each = HoldLocks(
       world, "one/", background.sessions, [&](int i) -> const Coordinator& { return holders[i]; });
-  const Coordinator client = open("client");
+  Coordinator client = open("client");
+  if (background.recorded) Require(client.SetHistory({.prefixes = {""}}).status());
   Cycles(world, client, in_flight, cycles);
 }
 
@@ -170,6 +172,8 @@ const std::map<std::string, std::function<void(int, const Background&)>>& Cases(
            [](int cycles, const Background& background) { Cluster(1, cycles, background); }},
           {"cluster64",
            [](int cycles, const Background& background) { Cluster(64, cycles, background); }},
+          {"cluster_recorded",
+           [](int cycles, const Background&) { Cluster(1, cycles, {.recorded = true}); }},
 #ifdef TENURE_WITH_PROMETHEUS
           {"client_metrics", [](int cycles, const Background&) { Client(cycles, NewMetrics()); }},
           {"cluster_metrics",
