@@ -17,13 +17,8 @@ namespace tenure::fuzz {
 namespace {
 
 std::vector<std::string> ProbeSeeds() {
-  return {"\x0a\x08liveness",
-          "\x10\x81\x01\x0a\x01z\x1d"
-          "1234",
-          "probe&name=a%00+%26&limit=5",
-          "Bearer secret",
-          "Basic YW55OnNlY3JldA==",
-          "[::1]"};
+  return {"\x0a\x08liveness", "\x10\x81\x01\x0a\x01z\x1dwxyz", "probe&name=a%00+%26&limit=5",
+          "Bearer secret",    "Basic YW55OnNlY3JldA==",        "[::1]"};
 }
 
 // Compares with protobuf's parser, except for groups, which proto3 lacks.
