@@ -127,7 +127,7 @@ endif()
 include(src/cmake/tenure.cmake)
 
 # The layers, from the bottom up: see docs/architecture.md.
-foreach(layer IN ITEMS base machine raft loop storage transport member client backup backends config all metrics testing)
+foreach(layer IN ITEMS base machine raft loop storage transport member client groups backup backends config all metrics testing)
   add_subdirectory(src/${layer})
 endforeach()
 tenure_parts()

@@ -49,6 +49,7 @@
 #include "tenure/mutex.h"
 #include "tenure/observer.h"
 #include "tenure/session.h"
+#include "tenure/work_group.h"
 
 namespace tenure::co {
 
@@ -282,6 +283,44 @@ inline Awaitable<absl::StatusOr<News>> Next(Observer& observer,
                                             DurationArg wait = absl::InfiniteDuration()) {
   const std::stop_token never;
   return Next(observer, wait, never);
+}
+
+// Like Next for an Observer.
+inline Awaitable<absl::StatusOr<GroupDescription>> Next(GroupObserver& observer, DurationArg wait,
+                                                        const std::stop_token& cancel) {
+  return Awaitable<absl::StatusOr<GroupDescription>>(
+      cancel, [&observer, wait](const std::stop_token& joined, auto done) {
+        observer.Next(wait, joined, std::move(done));
+      });
+}
+inline Awaitable<absl::StatusOr<GroupDescription>> Next(
+    GroupObserver& observer, DurationArg wait = absl::InfiniteDuration()) {
+  const std::stop_token never;
+  return Next(observer, wait, never);
+}
+
+// Is a member of `group` until the call is cancelled; see the callback form of WorkGroup::Run.
+// `work` typically starts a coroutine that takes the Partition by value. `options` and `work` must
+// be named variables, and are copied. After Asio's cancellation, the member leaves and the result
+// is OK.
+template <typename Options, typename Work>
+requires std::is_same_v<std::remove_const_t<Options>, WorkOptions> Awaitable<absl::Status> Run(
+    WorkGroup group, Options& options, Work& work) {
+  return Awaitable<absl::Status>(options.cancel, [group = std::move(group), options = options,
+                                                  work = std::decay_t<Work>(work)](
+                                                     std::stop_token&& cancel, auto done) mutable {
+    options.cancel = std::move(cancel);
+    group.Run(std::move(options), std::move(work), std::move(done));
+  });
+}
+
+// Waits until partition.stop() fires. The result is OK then, and kCancelled if the wait is
+// cancelled first.
+inline Awaitable<absl::Status> Stopped(const Partition& partition) {
+  return Awaitable<absl::Status>(
+      std::stop_token(), [stop = partition.stop()](const std::stop_token& cancel, auto done) {
+        groups_internal::AwaitStop(stop, cancel, std::move(done));
+      });
 }
 
 }  // namespace tenure::co

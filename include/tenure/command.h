@@ -199,6 +199,9 @@ struct Observe {
   ObjectKind kind = ObjectKind::kElection;
   std::string name;
   Revision after = 0;
+  // For kLock only: observes all locks and semaphores whose names begin with `name`. A prefix keeps
+  // about 128 KiB of changes.
+  bool by_prefix = false;
 };
 
 // ---- Idempotent operations. A scope and a key identify an operation.
@@ -331,6 +334,10 @@ struct ListLocks {
   std::uint32_t limit = 1000;
   std::string prefix = {};  // only names that begin with this
 };
+// The answer is HolderList.
+struct ListHolders {
+  HolderQuery query;
+};
 struct GetElection {
   std::string name;
   Revision after = 0;  // the answer lists the election's changes after this revision
@@ -408,7 +415,7 @@ class Operation
                           BreakLock, GetLock, ListLocks, GetElection, ListElections, GetOperation,
                           ListOperations, ListSessions, GetStatus, ChangeMembers, AcquireAll,
                           SetQuota, ListQuotas, SetLimits, InitCluster, SetHistory, ListAttempts,
-                          ReadHistory, ReadBackup> {
+                          ReadHistory, ReadBackup, ListHolders> {
  public:
   using variant::variant;
   Operation();
@@ -439,6 +446,7 @@ struct Command {
 inline bool IsWrite(const Operation& operation) {
   return !std::holds_alternative<GetLock>(operation) &&
          !std::holds_alternative<ListLocks>(operation) &&
+         !std::holds_alternative<ListHolders>(operation) &&
          !std::holds_alternative<GetElection>(operation) &&
          !std::holds_alternative<ListElections>(operation) &&
          !std::holds_alternative<GetOperation>(operation) &&
@@ -462,7 +470,10 @@ inline std::uint32_t VersionFor(const Operation& operation) {
   if (const auto* const list = std::get_if<ListElections>(&operation);
       list && !list->prefix.empty())
     return 3;
+  if (const auto* const observe = std::get_if<Observe>(&operation); observe && observe->by_prefix)
+    return 3;
   if (std::holds_alternative<SetLimits>(operation) ||
+      std::holds_alternative<ListHolders>(operation) ||
       std::holds_alternative<InitCluster>(operation) ||
       std::holds_alternative<SetHistory>(operation) ||
       std::holds_alternative<ListAttempts>(operation) ||

@@ -103,6 +103,11 @@ class Coordinator {
   // Returns the store of the idempotent operations in `scope`. Its attempts belong to the implicit
   // session.
   IdempotencyStore idempotency(TextArg scope) const;
+  // Reports each grant, release and loss of the locks and semaphores whose names begin with
+  // `prefix`. Change::lock has the name. Works like Mutex::Observe, except that the first result
+  // has only a revision: call ListHolders after it for the current state. Needs the role `observe`
+  // for the prefix, which must not be empty, and machine version 3.
+  Observer ObservePrefix(TextArg prefix, Revision after = 0) const;
 
   // Opens another session. Blocks for one round trip. Errors: kUnavailable if no cluster answered
   // within the options' open_timeout, kCancelled, kInvalidArgument, kResourceExhausted.
@@ -229,6 +234,12 @@ class Coordinator {
                                      DurationArg timeout = absl::Seconds(5));
   void ListLocks(TextArg after, std::uint32_t limit, DurationArg timeout,
                  absl::AnyInvocable<void(absl::StatusOr<LockList>) &&> done);
+  // Lists the holders of one lock or semaphore, or of all whose names begin with a prefix. Each
+  // sharer is one entry. Each page is linearizable by itself.
+  //   kUnimplemented  A member still runs a program without machine version 3
+  absl::StatusOr<HolderList> ListHolders(HolderQuery query, DurationArg timeout = absl::Seconds(5));
+  void ListHolders(HolderQuery query, DurationArg timeout,
+                   absl::AnyInvocable<void(absl::StatusOr<HolderList>) &&> done);
   // Like ListLocks, for elections that have a leader or candidates.
   absl::StatusOr<ElectionList> ListElections(TextArg after = "", std::uint32_t limit = 1000,
                                              DurationArg timeout = absl::Seconds(5));

@@ -1,4 +1,4 @@
-// Reports each change of a lock or an election.
+// Reports each change of a lock, of an election, or of all locks under a prefix.
 #ifndef TENURE_OBSERVER_H_
 #define TENURE_OBSERVER_H_
 
@@ -24,12 +24,18 @@ struct News {
   // True for the first result of Next, which reports the current state. In `change`, only
   // `revision` is set then.
   bool initial = false;
-  // True if changes before this one were missed. The cluster keeps only the last 32.
+  // True if changes before this one were missed. The cluster keeps only the last 32 of a lock
+  // or election, and about 128 KiB of a prefix.
   bool gap = false;
   Change change;
   // The holder or leader after this change. Session 0 means that there is none. For a shared lock,
-  // this is the first holder. `held_ns` is set only if `initial` is true.
+  // this is the first holder. `held_ns` is set only if `initial` is true. For a prefix, this is the
+  // holder that `change` granted the lock to, if any.
   LockHolder holder;
+  // True if the next call of Next has its result at once, with a change that the Observer has
+  // already fetched. A callback then runs inside that call. So a caller can apply all these changes
+  // before it acts on them.
+  bool more = false;
 };
 
 // Reports each change once and in order, even after a change of the cluster's leader or the loss of
@@ -60,7 +66,9 @@ class Observer {
   void Next(DurationArg wait, const std::stop_token& cancel,
             absl::AnyInvocable<void(absl::StatusOr<News>) &&> done);
 
-  // The revision of the last result. Pass it to Observe to continue with another Observer.
+  // The revision of the last result. Pass it to Observe to continue with another Observer. Under a
+  // prefix, the grants of one AcquireAll share a revision, so do that only while News::more is
+  // false.
   Revision revision() const;
 
  private:

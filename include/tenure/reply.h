@@ -115,6 +115,10 @@ struct Change {
   // The first holder of a shared lock after this change, if that is not this change's holder.
   // Otherwise empty.
   std::vector<LockHolder> shared_by = {};
+  // The rest is set only for the observer of a prefix, and `shared_by` is not.
+  std::string lock = {};      // the name of the lock or semaphore that changed
+  std::uint64_t permits = 0;  // this and `seat`: as in ListedHolder
+  std::uint64_t seat = 0;
 
   friend bool operator==(const Change&, const Change&) = default;
 };
@@ -182,7 +186,7 @@ struct LockDescription {
   std::vector<LockWaiter> waiters;  // the first 100, in their order; only from GetLock
   // The number of holders of a shared lock or of permits. `holder` is then the first of them.
   std::uint64_t shares = 0;
-  std::vector<LockHolder> sharers;  // the first 100, by their tokens; only from GetLock
+  std::vector<LockHolder> sharers;  // the first 100 by token (all: ListHolders); only from GetLock
   std::uint64_t permits = 0;        // the number of permits that are taken
   std::uint64_t total = 0;          // the semaphore's total; 0: this is not a semaphore
   std::uint64_t holds = 0;          // the number of holds of a reentrant exclusive holder
@@ -198,6 +202,27 @@ struct LockDescription {
 struct LockList {
   std::vector<LockDescription> locks;  // locks that are held or waited for, sorted by name
   bool more = false;
+};
+// Selects holders of locks and semaphores, for Coordinator::ListHolders.
+struct HolderQuery {
+  std::string name = {};   // a client needs the role `observe` for this name
+  bool by_prefix = false;  // `name` is the beginning of the names, and not a whole name
+  // The page begins after this holder. For the next page, pass the last holder's lock and token.
+  std::string after_lock = {};
+  Revision after_token = 0;
+  std::uint32_t limit = 1000;  // the most holders in one page, from 1 to 1,000
+};
+struct ListedHolder {
+  std::string lock;        // the name of the lock or semaphore
+  LockHolder holder;       // session 0: this entry only says where the next page begins
+  std::uint64_t seat = 0;  // the lowest seat of the holder's permits; 0 for a lock
+
+  friend bool operator==(const ListedHolder&, const ListedHolder&) = default;
+};
+struct HolderList {
+  std::vector<ListedHolder> holders;  // sorted by name, and then by token
+  bool more = false;
+  Revision revision = 0;  // the page shows all changes up to this revision, and no later one
 };
 struct Candidate {
   SessionId session = 0;
@@ -377,13 +402,13 @@ enum class ReplyCode : std::uint8_t {
 
 // The result of a command with kOk, or the cycle of a deadlock.
 class ReplyResult
-    : public std::variant<std::monostate, SessionOpened, SessionRenewed, SessionClosed, LockGranted,
-                          LockQueued, LockHeld, LockReleased, WaitCancelled, Proclaimed, Observing,
-                          Observed, AttemptStarted, AttemptInProgress, OperationDone,
-                          AttemptExtended, AttemptFinished, OperationForgotten, LockBroken,
-                          Deadlock, OperationDescription, OperationList, LockDescription, LockList,
-                          ElectionDescription, ElectionList, SessionList, ClusterStatus, QuotaList,
-                          LimitList, ClusterInitialized, HistoryPage, HistorySettings, BackupPart> {
+    : public std::variant<
+          std::monostate, SessionOpened, SessionRenewed, SessionClosed, LockGranted, LockQueued,
+          LockHeld, LockReleased, WaitCancelled, Proclaimed, Observing, Observed, AttemptStarted,
+          AttemptInProgress, OperationDone, AttemptExtended, AttemptFinished, OperationForgotten,
+          LockBroken, Deadlock, OperationDescription, OperationList, LockDescription, LockList,
+          ElectionDescription, ElectionList, SessionList, ClusterStatus, QuotaList, LimitList,
+          ClusterInitialized, HistoryPage, HistorySettings, BackupPart, HolderList> {
  public:
   using variant::variant;
   ReplyResult();

@@ -27,6 +27,7 @@ class Election;
 class IdempotencyStore;
 class LockSetGuard;
 class Mutex;
+class Observer;
 class Semaphore;
 class SharedMutex;
 struct AcquireAllOptions;
@@ -107,6 +108,8 @@ class Session {
   Election election(TextArg name) const;
   // Operations whose attempts belong to this session.
   IdempotencyStore idempotency(TextArg scope) const;
+  // An observer whose waits belong to this session: see Coordinator::ObservePrefix.
+  Observer ObservePrefix(TextArg prefix, Revision after = 0) const;
 
   // Closes the session and releases everything that it holds, in one step. Its guards stop being
   // Valid(), and its waits end with kFailedPrecondition. Waits up to `timeout` for the cluster's

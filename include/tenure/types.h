@@ -41,6 +41,10 @@ struct SeatRange {
 // Identifies a session within a cluster: the revision that opened it. 0 means "none".
 using SessionId = std::uint64_t;
 
+// The names of all locks of work groups begin with this (work_group.h). The history records every
+// grant and release of such a lock.
+inline constexpr char kGroupPrefix[] = "groups/";
+
 // One owner in a cycle of owners that wait for each other, and the lock that it waits for.
 struct WaitingOwner {
   SessionId session = 0;

@@ -9,6 +9,7 @@
 #include "client/coordinator_core.h"
 #include "client/describe.h"
 #include "client/handle_core.h"
+#include "client/observer_core.h"
 
 namespace tenure {
 
@@ -144,6 +145,10 @@ Election Coordinator::election(TextArg name) const {
 
 IdempotencyStore Coordinator::idempotency(TextArg scope) const {
   return IdempotencyStore(std::make_shared<HandleCore>(scope, core_));
+}
+
+Observer Coordinator::ObservePrefix(TextArg prefix, Revision after) const {
+  return client_internal::PrefixObserver(std::make_shared<HandleCore>(prefix, core_), after);
 }
 
 absl::StatusOr<Session> Coordinator::OpenSession(SessionOptions options) {
@@ -332,6 +337,13 @@ absl::StatusOr<LockList> Coordinator::ListLocks(TextArg after, std::uint32_t lim
 void Coordinator::ListLocks(TextArg after, std::uint32_t limit, DurationArg timeout,
                             ReadDone<LockList> done) {
   Read<LockList>(core_, tenure::ListLocks{std::string(after), limit}, timeout, std::move(done));
+}
+
+absl::StatusOr<HolderList> Coordinator::ListHolders(HolderQuery query, DurationArg timeout) {
+  return BlockingRead<HolderList>(core_, tenure::ListHolders{std::move(query)}, timeout);
+}
+void Coordinator::ListHolders(HolderQuery query, DurationArg timeout, ReadDone<HolderList> done) {
+  Read<HolderList>(core_, tenure::ListHolders{std::move(query)}, timeout, std::move(done));
 }
 
 absl::StatusOr<ElectionList> Coordinator::ListElections(TextArg after, std::uint32_t limit,

@@ -20,6 +20,7 @@ LockHolder HolderAfter(const Change& change) {
   holder.token = change.token;
   holder.label = change.label;
   holder.value = change.value;
+  holder.permits = change.permits;
   return holder;
 }
 
@@ -59,6 +60,7 @@ void ObserverCore::Ask(absl::Duration wait, Request request) {
   Observe observe;
   observe.kind = kind_;
   observe.name = handle_->name();
+  observe.by_prefix = by_prefix_;
   {
     const std::lock_guard<std::mutex> lock(mutex_);
     observe.after = needs_initial_ ? 0 : after_;
@@ -119,6 +121,7 @@ std::optional<News> ObserverCore::Pop(const std::unique_lock<std::mutex>& lock) 
   if (fetched_.empty()) return std::nullopt;
   News news = std::move(fetched_.front());
   fetched_.pop_front();
+  news.more = !fetched_.empty();
   returned_revision_ = news.change.revision;
   return news;
 }

@@ -27,8 +27,13 @@ class ObserverCore : public std::enable_shared_from_this<ObserverCore> {
  public:
   using Done = absl::AnyInvocable<void(absl::StatusOr<News>) &&>;
 
-  ObserverCore(const std::shared_ptr<HandleCore>& handle, ObjectKind kind, Revision after)
-      : handle_(HandleCore::Of(handle)), kind_(kind), needs_initial_(after == 0), after_(after) {}
+  ObserverCore(const std::shared_ptr<HandleCore>& handle, ObjectKind kind, Revision after,
+               bool by_prefix = false)
+      : handle_(HandleCore::Of(handle)),
+        kind_(kind),
+        by_prefix_(by_prefix),
+        needs_initial_(after == 0),
+        after_(after) {}
 
   const HandleCore& handle() const { return *handle_; }
   Revision revision() const;
@@ -53,6 +58,7 @@ class ObserverCore : public std::enable_shared_from_this<ObserverCore> {
 
   const std::shared_ptr<HandleCore> handle_;
   const ObjectKind kind_;
+  const bool by_prefix_;
   std::stop_source stop_;
 
   mutable std::mutex mutex_;
@@ -62,6 +68,12 @@ class ObserverCore : public std::enable_shared_from_this<ObserverCore> {
   Revision returned_revision_ = 0;
   std::deque<News> fetched_;
 };
+
+// An Observer of the locks whose names begin with the handle's name.
+inline Observer PrefixObserver(const std::shared_ptr<HandleCore>& handle, Revision after) {
+  return Observer(
+      std::make_shared<ObserverCore>(handle, ObjectKind::kLock, after, /*by_prefix=*/true));
+}
 
 }  // namespace tenure::client_internal
 

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "client/handle_core.h"
+#include "client/observer_core.h"
 #include "client/session_core.h"
 #include "tenure/election.h"
 #include "tenure/idempotency.h"
@@ -49,6 +50,9 @@ Election Session::election(TextArg name) const {
 }
 IdempotencyStore Session::idempotency(TextArg scope) const {
   return IdempotencyStore(std::make_shared<HandleCore>(scope, core_));
+}
+Observer Session::ObservePrefix(TextArg prefix, Revision after) const {
+  return client_internal::PrefixObserver(std::make_shared<HandleCore>(prefix, core_), after);
 }
 
 absl::Status Session::Close(DurationArg timeout) {

@@ -240,7 +240,8 @@ TENURE_COMMAND(Campaign, 41, kUse, r.name, r.wait_ns, r.value, r.priority);
 TENURE_COMMAND(Proclaim, 42, kUse, r.name, r.term, r.value);
 TENURE_COMMAND(Resign, 43, kUse, r.name, r.term);
 TENURE_COMMAND(HandOver, 44, kUse, r.name, r.term, r.candidate, r.campaign);
-TENURE_COMMAND(Observe, 45, kObserve, ClosedEnum(r.kind, ObjectKind::kElection), r.name, r.after);
+TENURE_COMMAND(Observe, 45, kObserve, ClosedEnum(r.kind, ObjectKind::kElection), r.name, r.after,
+               r.by_prefix);
 TENURE_COMMAND(Begin, 51, kUse, r.scope, r.key, r.fingerprint, r.deadline_ns, r.retention_ns,
                r.wait_ns, r.lock, r.value);
 TENURE_COMMAND(Checkpoint, 52, kUse, r.scope, r.key, r.token, r.point);
@@ -262,6 +263,8 @@ TENURE_COMMAND(ListAttempts, 73, kObserve, r.after_scope, r.after_key, r.limit);
 TENURE_COMMAND(ReadHistory, 74, kObserve, r.query.name, r.query.by_prefix, r.query.contains,
                r.query.since_unix_ms, r.query.until_unix_ms, r.query.newest_first, r.query.after,
                r.query.limit, r.query.only_losses);
+TENURE_COMMAND(ListHolders, 75, kObserve, r.query.name, r.query.by_prefix, r.query.after_lock,
+               r.query.after_token, r.query.limit);
 TENURE_COMMAND(ChangeMembers, 96, kOperate, r.action, r.name, r.address, r.lost, r.assert_new,
                r.replaced);
 TENURE_COMMAND(ReadBackup, 97, kOperate, r.backup, r.offset);
@@ -275,7 +278,8 @@ TENURE_FIELDS(LockHolder, 0, r.session, r.token, r.label, r.value, r.held_ns, r.
 TENURE_FIELDS(WaitingOwner, 0, r.session, r.owner, r.lock);
 TENURE_FIELDS(BreakRecord, 0, r.revision, r.token, r.session, r.label, r.by, r.ago_ns);
 TENURE_FIELDS(Change, 0, r.revision, r.kind, r.token, r.session, r.label, r.value, r.at_ns,
-              r.shared_by);
+              r.shared_by, r.lock, r.permits, r.seat);
+TENURE_FIELDS(ListedHolder, 0, r.lock, r.holder, r.seat);
 TENURE_FIELDS(Candidate, 0, r.session, r.campaign, r.label, r.value, r.priority, r.waited_ns);
 TENURE_FIELDS(LockWaiter, 0, r.session, r.label, r.waited_ns, r.mode, r.permits, r.owner);
 TENURE_FIELDS(SessionDescription, 0, r.session, r.label, r.ttl_ns, r.expires_in_ns, r.locks,
@@ -335,6 +339,7 @@ TENURE_FIELDS(HistorySettings, 76, r.prefixes, r.bytes_max);
 TENURE_FIELDS(HistoryPage, 75, r.records, r.next, r.dropped, r.dropped_ordinary, r.settings);
 TENURE_FIELDS(BackupPart, 77, r.backup, r.bytes, r.data, Fixed(r.cluster.high),
               Fixed(r.cluster.low), r.revision, r.time_unix_ms, r.keys);
+TENURE_FIELDS(HolderList, 78, r.holders, r.more, r.revision);
 TENURE_FIELDS(Reply, 0, r.code, r.message, r.revision, r.result);
 
 // ---- Events
@@ -386,13 +391,13 @@ TENURE_FIELDS(machine::StoredShares, 0, r.at->total, r.at->first, r.held.delay_n
               r.at->delayed_until_ns, r.at->delay, r.held.owner, r.at->more_holds);
 TENURE_FIELDS(machine::StoredLock, 5, r.lock.name, r.lock.held.value, r.holder, r.lock.held.token,
               r.lock.held.acquire, r.lock.held.granted_ns, r.lock.pending,
-              ClosedEnum(r.lock.kind, ObjectKind::kOperation),
+              ClosedEnum(r.lock.kind, machine::kPrefixKind),
               IfPresent(machine::StoredHistory{r.lock.history, r.with}),
               IfPresent(machine::StoredShares{r.lock.shares, r.lock.held}), r.lock.held.part);
 TENURE_FIELDS(machine::StoredWantedKey, 0, r.at->name, r.at->fingerprint, r.at->retention_ns);
 TENURE_FIELDS(machine::StoredWait, 6, r.session, r.wait.acquire, r.lock, r.wait.id,
               r.wait.queued_ns, r.wait.deadline_ns, r.wait.value,
-              ClosedEnum(r.kind, ObjectKind::kOperation), r.wait.priority, r.wait.observes,
+              ClosedEnum(r.kind, machine::kPrefixKind), r.wait.priority, r.wait.observes,
               r.wait.after, r.wait.attempt_ns, ClosedEnum(r.wait.mode, LockMode::kPermits),
               r.wait.permits, r.wait.delay_ns, r.wait.owner, r.wait.token, r.wait.granted_ns,
               Reserved(), r.wait.part, r.parts, IfPresent(machine::StoredWantedKey{r.wait.key}),

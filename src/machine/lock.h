@@ -22,6 +22,15 @@ namespace tenure::machine {
 struct Lock;
 struct Wait;
 
+// The kind of a Lock that stands for an observed prefix of names. It is never held, and its history
+// has the changes of all locks under the prefix. It is no enumerator, because clients never see it.
+inline constexpr ObjectKind kPrefixKind{3};
+
+// The memory that a change takes in the history of a prefix, roughly.
+inline std::uint64_t PrefixChangeBytes(const Change& change) {
+  return 64 + change.lock.size() + change.label.size() + change.value.size();
+}
+
 // The name under which LockTable stores an idempotency key: scope, NUL, key. A scope never contains
 // NUL.
 std::string KeyName(absl::string_view scope, absl::string_view key);
@@ -114,6 +123,7 @@ struct Shares {
 struct History {
   std::deque<Change> changes;
   Revision dropped_through = 0;  // changes up to this revision are missing from `changes`
+  std::uint64_t bytes = 0;       // of a prefix: the PrefixChangeBytes() of `changes`
   Waits observers;               // in order of arrival
   std::uint64_t idle = 0;        // position in LockTable::idle_; 0: not on that list
   std::uint64_t untold = 0;      // position in Locks::to_notify_; 0: not queued

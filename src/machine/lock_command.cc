@@ -258,10 +258,13 @@ void LockCommand::Run(const Observe& observe) {
   if (observe.kind == ObjectKind::kOperation) {
     return Refuse(ReplyCode::kInvalid, "an operation is not observed but awaited");
   }
+  if (observe.by_prefix && observe.kind != ObjectKind::kLock) {
+    return Refuse(ReplyCode::kInvalid, "only locks are observed by a prefix");
+  }
   if (!Check(observe.name, "")) return;
-  const LockTable::Name name{observe.kind, observe.name};
+  const LockTable::Name name{observe.by_prefix ? kPrefixKind : observe.kind, observe.name};
   Lock* lock = table_.Find(name);
-  if (!HasRoom(lock, observe.kind) || !HasRoomToWait(lock, true) || !WithinQuota({observe.name})) {
+  if (!HasRoom(lock, name.kind) || !HasRoomToWait(lock, true) || !WithinQuota({observe.name})) {
     return;
   }
   if (lock == nullptr) lock = table_.Create(name);
@@ -357,7 +360,10 @@ bool LockCommand::HasRoom(const Lock* lock, ObjectKind kind) const {
   const std::uint64_t count = table_.count(kind);
   const auto limit = election ? &Limits::elections_max : &Limits::locks_max;
   return (lock != nullptr && lock->counted()) || count < core_->limits.*limit ||
-         Fail(ReplyCode::kLimit, "the cluster has ", count, election ? " elections" : " locks",
+         Fail(ReplyCode::kLimit, "the cluster has ", count,
+              election              ? " elections"
+              : kind == kPrefixKind ? " observed prefixes"
+                                    : " locks",
               core_->ItsLimit(limit), "; wait until some are released", core_->HowToRaise(limit));
 }
 

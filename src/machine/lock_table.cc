@@ -115,6 +115,23 @@ void LockTable::ForEachAfter(const Name& name, absl::FunctionRef<bool(const Lock
   }
 }
 
+void LockTable::ForEachPrefixOf(absl::string_view name,
+                                absl::FunctionRef<void(Lock&)> visit) const {
+  // A prefix of `name` sorts before it. Any name between the two begins with that prefix too.
+  for (auto it = prefixes_.upper_bound(name); it != prefixes_.begin();
+       it = prefixes_.upper_bound(name)) {
+    const auto [before, prefix] = *--it;
+    const auto differs =
+        std::mismatch(before.begin(), before.end(), name.begin(), name.end()).first;
+    auto length = static_cast<std::size_t>(differs - before.begin());
+    if (differs == before.end()) {
+      visit(*prefix);
+      if (length-- == 0) return;
+    }
+    name = name.substr(0, length);
+  }
+}
+
 [[gnu::noinline]] void LockTable::Sort() const {
   for (auto it = recent_.empty() ? recent_.end() : recent_.begin(); it != recent_.end();) {
     Require(sorted_.insert(std::move(recent_.extract(it++).value())).second,
@@ -139,7 +156,12 @@ void LockTable::ForEachAfter(const Name& name, absl::FunctionRef<bool(const Lock
   ++counts_[static_cast<std::size_t>(name.kind)];
   // An earlier election or key of this name may have been evicted with its history. So changes up
   // to `forgotten_through` count as dropped.
-  if (name.kind != ObjectKind::kLock) lock->StartHistory(core_->forgotten_through);
+  if (name.kind != ObjectKind::kLock) {
+    // The changes under a prefix were recorded nowhere until now.
+    const bool prefix = name.kind == kPrefixKind;
+    lock->StartHistory(prefix ? core_->revision : core_->forgotten_through);
+    if (prefix) prefixes_.emplace(lock->name, lock.get());
+  }
   return recent_.insert(std::move(lock)).first->get();
 }
 
@@ -171,6 +193,7 @@ void LockTable::AddToIdleList(Lock& lock) {
   Lock& oldest = *idle_.begin()->second;
   idle_.erase(idle_.begin());
   core_->forgotten_through = std::max(core_->forgotten_through, oldest.history->last_change());
+  if (oldest.kind == kPrefixKind) prefixes_.erase(oldest.name);
   Erase(oldest);
 }
 
@@ -191,6 +214,11 @@ Lock* LockTable::Restore(std::unique_ptr<Lock> lock) {
   const auto [it, added] = sorted_.insert(std::move(lock));
   if (!added) return nullptr;
   Lock* const restored = it->get();
+  if (restored->kind == kPrefixKind) {
+    prefixes_.emplace(restored->name, restored);
+    for (const Change& change : restored->history->changes)
+      restored->history->bytes += PrefixChangeBytes(change);
+  }
   if (restored->counted()) {
     ++counts_[static_cast<std::size_t>(restored->kind)];
   } else if (!idle_.emplace(restored->history->idle, restored).second) {

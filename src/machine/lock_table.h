@@ -51,6 +51,10 @@ class LockTable {
     const auto it = sorted_.upper_bound(name);
     return it == sorted_.end() ? nullptr : it->get();
   }
+  // Visits the observed prefixes of `name`, the longest first. Costs one search for each of them,
+  // and a few more.
+  void ForEachPrefixOf(absl::string_view name, absl::FunctionRef<void(Lock&)> visit) const;
+  bool has_prefixes() const { return !prefixes_.empty(); }
   // The number of objects of that kind, without idle ones that are kept only for their histories.
   std::uint64_t count(ObjectKind kind) const { return counts_[static_cast<std::size_t>(kind)]; }
 
@@ -124,7 +128,8 @@ class LockTable {
   Core* core_;
   mutable absl::flat_hash_set<std::unique_ptr<Lock>, Hash, Equal> recent_;
   mutable absl::btree_set<std::unique_ptr<Lock>, Order> sorted_;
-  std::uint64_t counts_[3] = {0, 0, 0};  // by kind
+  std::uint64_t counts_[4] = {};                        // by kind
+  absl::btree_map<absl::string_view, Lock*> prefixes_;  // all of kPrefixKind, by their names
   absl::btree_map<std::uint64_t, Lock*> idle_;
   std::vector<std::unique_ptr<Lock>> spare_;  // erased locks, kept to reuse their memory
   PackedKeys packed_;

@@ -180,13 +180,20 @@ class Locks {
   static LockGranted GrantOf(const Session& session, Sequence sequence);
   void NotifyGranted(Session& session, Sequence acquire);
   void NotifyLost(const Claim& hold, std::string by);
-  // Appends a change of `hold` to the lock's history, if any, and schedules the observers' events.
+  // Appends a change of `hold` to the histories of the lock and of its observed prefixes, if any.
+  // Schedules the observers' events.
   void Record(Lock& lock, const Claim& hold, Revision revision, ChangeKind kind,
               absl::string_view by = "");
   void Record(Lock& lock, Change change);
+  void RecordUnderPrefixes(const Lock& lock, const Claim& hold, Change change);
+  // Whether Record() has a history to append to.
+  bool IsObserved(const Lock& lock) const {
+    return lock.history != nullptr || (table_.has_prefixes() && IsUnderPrefix(lock));
+  }
+  bool IsUnderPrefix(const Lock& lock) const;
   // Whether the Recorder has no use for an ordinary grant or release of `lock`.
   bool IsUnrecorded(const Lock& lock) const {
-    return core_->recorder.ignores_ordinary() && lock.kind != ObjectKind::kElection;
+    return core_->recorder.ignores_ordinary() && !Recorder::RecordsAlways(lock.kind, lock.name);
   }
   void NotifyChange(Wait* observer);
   // Queues the lock for NotifyObservers(). The caller must have called Core::Touch() on the lock.

@@ -206,7 +206,7 @@ void Locks::End(Claim& hold, ChangeKind why, absl::string_view by) {
     core_->Touch(static_cast<Wait&>(hold));
     share = shares->Remove(hold.token);
   }
-  if (lock.history != nullptr)
+  if (IsObserved(lock))
     Record(lock, hold, core_->Raise(), why, why == ChangeKind::kBroken ? by : "");
   if (why != ChangeKind::kReleased || !IsUnrecorded(lock)) core_->recorder.OnEnded(hold, why, by);
   DropClaim(hold);

@@ -13,15 +13,39 @@ namespace {
 // thousands of long events would overflow a client's connection, again after every reconnect.
 // Changing this value would change the behaviour of machine version 1.
 constexpr std::uint64_t kChangeEventBytesMax = 1 << 20;
+// The changes that a prefix keeps, in PrefixChangeBytes(). Changing this value would change the
+// behaviour of machine version 3.
+constexpr std::uint64_t kPrefixBytesKept = 128 << 10;
 
 }  // namespace
 
 void Locks::Record(Lock& lock, const Claim& hold, Revision revision, ChangeKind kind,
                    absl::string_view by) {
-  if (lock.history == nullptr) return;
+  if (!IsObserved(lock)) return;
   const bool holds = kind == ChangeKind::kGranted || kind == ChangeKind::kValue;
-  Record(lock, {revision, kind, hold.token, hold.session->id, hold.session->label,
-                holds ? hold.value : std::string(by)});
+  Change change{revision,
+                kind,
+                hold.token,
+                hold.session->id,
+                hold.session->label,
+                holds ? hold.value : std::string(by)};
+  if (table_.has_prefixes() && lock.kind == ObjectKind::kLock)
+    RecordUnderPrefixes(lock, hold, change);
+  if (lock.history != nullptr) Record(lock, std::move(change));
+}
+
+bool Locks::IsUnderPrefix(const Lock& lock) const {
+  bool found = false;
+  if (lock.kind == ObjectKind::kLock)
+    table_.ForEachPrefixOf(lock.name, [&](Lock&) { found = true; });
+  return found;
+}
+
+void Locks::RecordUnderPrefixes(const Lock& lock, const Claim& hold, Change change) {
+  change.lock = lock.name;
+  change.permits = hold.permits;
+  change.seat = Reads::SeatOf(hold);
+  table_.ForEachPrefixOf(lock.name, [&](Lock& prefix) { Record(prefix, change); });
 }
 
 void Locks::Record(Lock& lock, Change change) {
@@ -39,8 +63,12 @@ void Locks::Record(Lock& lock, Change change) {
   }
   core_->hash.Add(change.revision);
   core_->hash.Add(static_cast<std::uint64_t>(change.kind));
+  const bool prefix = lock.kind == kPrefixKind;
+  if (prefix) history.bytes += PrefixChangeBytes(change);
   history.changes.push_back(std::move(change));
-  while (history.changes.size() > core_->limits.changes_kept) {
+  while (prefix ? history.bytes > kPrefixBytesKept
+                : history.changes.size() > core_->limits.changes_kept) {
+    if (prefix) history.bytes -= PrefixChangeBytes(history.changes.front());
     history.dropped_through = history.changes.front().revision;
     history.changes.pop_front();
   }
@@ -61,13 +89,15 @@ void Locks::NotifyChange(Wait* observer) {
   const History& history = *observer->lock->history;
   ChangedEvent event{observer->acquire, observer->lock->name,
                      history.dropped_through > observer->after};
-  const auto change =
-      std::find_if(history.changes.begin(), history.changes.end(),
-                   [observer](const Change& each) { return each.revision > observer->after; });
+  const auto change = Reads::FirstChangeAfter(history, observer->after);
   if (change != history.changes.end()) event.change = *change;
+  // The grants of one AcquireAll share a revision. An observer that got one of them would skip the
+  // others, so it must fetch them all.
+  const bool several = observer->lock->kind == kPrefixKind && history.changes.end() - change > 1 &&
+                       change[1].revision == change->revision;
   SessionEvent notification{session.id, 0, std::move(event)};
   const std::uint64_t bytes = ChangeBytes(notification);
-  if (bytes * history.observers.size() > kChangeEventBytesMax ||
+  if (several || bytes * history.observers.size() > kChangeEventBytesMax ||
       bytes + session.changes_bytes > kChangeEventBytesMax) {
     notification.body = ChangedEvent{observer->acquire};
   }

@@ -90,6 +90,10 @@ LockHolder Reads::DescribeHold(const Claim& hold) const {
           hold.permits};
 }
 
+std::uint64_t Reads::SeatOf(const Claim& hold) {
+  return hold.mode == LockMode::kPermits ? static_cast<const Wait&>(hold).seats[0].first : 0;
+}
+
 LockHolder Reads::DescribeHolder(const Lock& lock) const {
   if (lock.shares == nullptr || lock.shares->holders.empty()) return DescribeHold(lock.held);
   // Skips the shares of dead sessions that clean-up has not removed yet.
@@ -160,12 +164,53 @@ void Reads::Read(const ListLocks& list, Reply& reply) const {
            [this](const Lock& lock) { return DescribeLock(lock); });
 }
 
+void Reads::Read(const ListHolders& list, Reply& reply) const {
+  const HolderQuery& query = list.query;
+  if (!query.by_prefix && !CheckName(query.name, *core_, reply)) return;
+  HolderList& page = reply.result.emplace<HolderList>();
+  page.revision = core_->revision;
+  const std::size_t size = std::clamp<std::uint32_t>(query.limit, 1, kPageMax);
+  std::size_t bytes = 0, skipped = 0;
+  // Returns false if the page is full. An entry without a live holder is skipped, up to a bound.
+  const auto add = [&](const Lock& lock, const Claim& hold) {
+    const bool live = hold.session != nullptr && !hold.session->dead;
+    if (!live && ++skipped < kSkippedMax) return true;
+    page.more = page.holders.size() == size || bytes >= kPageBytesMax;
+    if (page.more) return false;
+    LockHolder& holder =
+        page.holders.emplace_back(ListedHolder{lock.name, DescribeHold(hold), SeatOf(hold)}).holder;
+    holder.token = hold.token;
+    bytes +=
+        lock.name.size() + holder.label.size() + holder.value.size() + holder.owner.size() + 128;
+    return true;
+  };
+  const auto visit = [&](const Lock& lock) {
+    if (query.by_prefix ? !absl::StartsWith(lock.name, query.name) : lock.name != query.name)
+      return false;
+    const bool resumed = lock.name == query.after_lock;
+    const Revision after = resumed ? query.after_token : 0;
+    if (lock.shares == nullptr || lock.shares->holders.empty()) {
+      // A lock appears once, even if it has got another exclusive holder since the last page.
+      return resumed || add(lock, lock.held);
+    }
+    const auto& holders = lock.shares->holders;
+    return std::all_of(holders.upper_bound(after), holders.end(),
+                       [&](const auto& share) { return add(lock, *share.second); });
+  };
+  const LockTable::Name from{ObjectKind::kLock, std::max(query.name, query.after_lock)};
+  const Lock* const first = table_->Find(from);
+  if (first == nullptr || visit(*first)) table_->ForEachAfter(from, visit);
+}
+
 // ---- Elections
 
+std::deque<Change>::const_iterator Reads::FirstChangeAfter(const History& history, Revision after) {
+  return std::partition_point(history.changes.begin(), history.changes.end(),
+                              [after](const Change& change) { return change.revision <= after; });
+}
+
 bool Reads::CopyChanges(const History& history, Revision after, std::vector<Change>& changes) {
-  for (const Change& change : history.changes) {
-    if (change.revision > after) changes.push_back(change);
-  }
+  changes.insert(changes.end(), FirstChangeAfter(history, after), history.changes.end());
   return after != 0 && history.dropped_through > after;
 }
 

@@ -3,6 +3,7 @@
 #define TENURE_MACHINE_READS_H_
 
 #include <cstdint>
+#include <deque>
 #include <vector>
 
 #include "machine/core.h"
@@ -18,6 +19,7 @@ class Reads {
 
   void Read(const GetLock& get, Reply& reply) const;
   void Read(const ListLocks& list, Reply& reply) const;
+  void Read(const ListHolders& list, Reply& reply) const;
   void Read(const GetElection& get, Reply& reply) const;
   void Read(const ListElections& list, Reply& reply) const;
   void Read(const GetOperation& get, Reply& reply) const;
@@ -44,6 +46,10 @@ class Reads {
   // Copies the changes with a revision above `after`. Returns true if there is a gap: the history
   // has already dropped some of those changes.
   static bool CopyChanges(const History& history, Revision after, std::vector<Change>& changes);
+  static std::deque<Change>::const_iterator FirstChangeAfter(const History& history,
+                                                             Revision after);
+  // The lowest seat of a hold of permits; 0 for a lock.
+  static std::uint64_t SeatOf(const Claim& hold);
 
  private:
   LockHolder DescribeHold(const Claim& hold) const;

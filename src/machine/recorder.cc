@@ -134,7 +134,7 @@ void Recorder::UpdateIgnoresOrdinary() {
 }
 
 bool Recorder::RecordsOrdinary(const Lock& lock) const {
-  if (lock.kind == ObjectKind::kElection) return true;
+  if (RecordsAlways(lock.kind, lock.name)) return true;
   const std::vector<std::string>& prefixes = log_.settings().prefixes;
   if (prefixes.empty()) return false;
   const bool is_key = lock.kind == ObjectKind::kOperation;

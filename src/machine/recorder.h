@@ -28,6 +28,12 @@ absl::Status CheckHistorySettings(const HistorySettings& settings, std::uint64_t
 
 class Recorder {
  public:
+  // Whether ordinary grants and releases are recorded, whatever the settings' prefixes.
+  static bool RecordsAlways(ObjectKind kind, const std::string& name) {
+    return kind == ObjectKind::kElection ||
+           (name.starts_with(kGroupPrefix) && kind == ObjectKind::kLock);
+  }
+
   explicit Recorder(const Core* core) : core_(*core) {}
 
   HistoryLog& log() { return log_; }

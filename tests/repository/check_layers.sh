@@ -48,7 +48,7 @@ ban_include() {  # why, extended regex of the included path's beginning, [excuse
 }
 
 # ---- Includes between layers ----------------------------------------------------------------------
-all_dirs="machine raft loop storage transport member client backup backends config all metrics cli testing"
+all_dirs="machine raft loop storage transport member client groups backup backends config all metrics cli testing"
 only() {  # layer, then the other directories of src/ that it may include
   local layer=$1 dir others=
   shift
@@ -66,6 +66,7 @@ only storage
 only transport proto loop
 only member raft machine
 only client
+only groups client
 only backup machine member client
 only backends machine raft loop storage transport member client
 only testing machine raft loop storage transport member client backends
@@ -99,6 +100,8 @@ files src/raft src/machine | ban_include "raft and machine use only types and Ab
 files src | ban_include "the library uses src/codec, not protobuf" "tenure/v1/|google/protobuf"
 files src/client | ban_include "client may use backend.h, loop.h and types.h, but not their implementations" \
   "$optional|tenure/(tenure|transport|storage|member|link|remote|wire)\.h|grpc"
+files src/groups | grep -v '/work_group\.cc$' |
+  ban_include "a recipe uses only the public handles, as a user's own would" "client/|base/|tenure/internal/"
 files src/member src/loop |
   ban_include "member and loop may use interfaces, but not the optional parts or gRPC" "$optional|grpc"
 files include/tenure | grep -v '^include/tenure/grpc/' |

@@ -42,6 +42,7 @@ struct Names {
   List operator()(const GetStatus&) const { return {}; }
   List operator()(const ListSessions&) const { return {""}; }
   List operator()(const ListLocks& list) const { return {list.prefix}; }
+  List operator()(const ListHolders& list) const { return {list.query.name}; }
   List operator()(const ListElections& list) const { return {list.prefix}; }
   List operator()(const ListAttempts&) const { return {""}; }
   List operator()(const ReadHistory& read) const { return {read.query.name}; }

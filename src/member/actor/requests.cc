@@ -37,7 +37,8 @@ bool IsLongRead(const Operation& read) {
   return std::holds_alternative<ReadHistory>(read) || std::holds_alternative<ListLocks>(read) ||
          std::holds_alternative<ListElections>(read) ||
          std::holds_alternative<ListSessions>(read) ||
-         std::holds_alternative<ListOperations>(read) || std::holds_alternative<ListAttempts>(read);
+         std::holds_alternative<ListOperations>(read) ||
+         std::holds_alternative<ListAttempts>(read) || std::holds_alternative<ListHolders>(read);
 }
 
 }  // namespace

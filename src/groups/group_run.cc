@@ -1,0 +1,117 @@
+#include "groups/group_run.h"
+
+#include <algorithm>
+#include <cstddef>
+#include <exception>
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "tenure/errors.h"
+
+namespace tenure::groups_internal {
+namespace {
+
+// A group with fewer partitions may still have this many runs of work that ignore their stop token.
+constexpr std::size_t kOverdueMin = 64;
+
+absl::Status CheckOptions(const WorkOptions& options) {
+  if (options.partitions < 1 || options.partitions > kPartitionsMax) {
+    return absl::InvalidArgumentError(
+        absl::StrCat("a group has 1 to ", kPartitionsMax, " partitions, not ", options.partitions));
+  }
+  if (options.weight < 1 || options.weight > kWeightMax) {
+    return absl::InvalidArgumentError(
+        absl::StrCat("a member's weight is from 1 to ", kWeightMax, ", not ", options.weight));
+  }
+  if (std::min({options.drain_timeout, options.join_delay, options.restart_delay}) <
+      absl::ZeroDuration()) {
+    return absl::InvalidArgumentError(
+        "drain_timeout, join_delay and restart_delay must not be negative");
+  }
+  if (options.join_delay > absl::Hours(1))
+    return absl::InvalidArgumentError("join_delay is an hour at most");
+  return absl::OkStatus();
+}
+
+}  // namespace
+
+void GroupRun::Start(const Coordinator& coordinator, GroupNames names, WorkOptions options,
+                     WorkFunction work, Done done) {
+  absl::Status status = names.Check();
+  status.Update(CheckOptions(options));
+  if (!status.ok()) return std::move(done)(std::move(status));
+  const std::shared_ptr<GroupRun> run(new GroupRun(
+      coordinator, std::move(names), std::move(options), std::move(work), std::move(done)));
+  run->loop().Post([run] {
+    run->keep_alive_ = run->loop().At(Instant::InfiniteFuture(), [run] {});
+    if (run->options_.cancel.stop_requested()) return run->End(absl::OkStatus());
+    run->on_cancel_.emplace(run->options_.cancel,
+                            run->OnLoop([self = run.get()] { self->End(absl::OkStatus()); }));
+    run->Join();
+  });
+}
+
+GroupRun::GroupRun(const Coordinator& coordinator, GroupNames names, WorkOptions options,
+                   WorkFunction work, Done done)
+    : LoopObject(coordinator.backend()),
+      coordinator_(coordinator),
+      names_(std::move(names)),
+      options_(std::move(options)),
+      work_(std::move(work)),
+      done_(std::move(done)) {}
+
+void GroupRun::Join() {
+  membership_ = std::make_shared<Membership>(coordinator_, names_, options_,
+                                             static_cast<Membership::Host&>(*this));
+  membership_->Join();
+}
+
+void GroupRun::End(absl::Status result) {
+  if (result_.has_value()) return;
+  result_ = std::move(result);
+  membership_ == nullptr ? Finish() : membership_->Leave(*result_, /*transient=*/false);
+}
+
+// Posts the rest, because a caller further up the stack may still use this object.
+void GroupRun::Finish() noexcept {
+  pause_timer_.Cancel();
+  loop().Post([self = shared_from_this()] {
+    self->keep_alive_.Cancel();
+    self->work_ = nullptr;
+    std::move(self->done_)(*self->result_);
+  });
+}
+
+void GroupRun::Work(Partition partition) {
+  pause_ = absl::ZeroDuration();
+  try {
+    work_(std::move(partition));
+  } catch (const std::exception& thrown) {
+    End(absl::UnknownError(
+        absl::StrCat("the partition's function threw an exception: ", thrown.what())));
+  } catch (...) {
+    End(absl::UnknownError("the partition's function threw an exception"));
+  }
+}
+
+void GroupRun::OnOverdue(std::weak_ptr<Ownership> ownership) {
+  overdue_.push_back(std::move(ownership));
+  const std::size_t most = std::max<std::size_t>(kOverdueMin, options_.partitions);
+  if (overdue_.size() > most)
+    std::erase_if(overdue_, [](const auto& each) { return each.expired(); });
+  if (overdue_.size() <= most) return;
+  End(absl::ResourceExhaustedError(absl::StrCat(
+      overdue_.size(), " runs of the work for '", names_.group(),
+      "' go on after their drain timeout: end the work when Partition::stop() fires")));
+}
+
+void GroupRun::OnLeft(absl::Status why, bool transient) {
+  membership_ = nullptr;
+  if (!transient && !result_.has_value()) result_ = why;
+  if (result_.has_value()) return Finish();
+  if (options_.on_retry) options_.on_retry(why);
+  pause_ = std::clamp(2 * pause_, absl::Milliseconds(20), absl::Seconds(1));
+  pause_timer_ = After(std::clamp(RetryAfter(why), pause_, absl::Minutes(1)), [this] { Join(); });
+}
+
+}  // namespace tenure::groups_internal

@@ -1,0 +1,62 @@
+// One call of WorkGroup::Run. It keeps a Membership going: after a transient error it pauses, and
+// then joins again with a new session.
+#ifndef TENURE_GROUPS_GROUP_RUN_H_
+#define TENURE_GROUPS_GROUP_RUN_H_
+
+#include <functional>
+#include <memory>
+#include <optional>
+#include <stop_token>
+#include <vector>
+
+#include "absl/functional/any_invocable.h"
+#include "absl/status/status.h"
+#include "absl/time/time.h"
+#include "groups/group_names.h"
+#include "groups/loop_object.h"
+#include "groups/membership.h"
+#include "tenure/coordinator.h"
+#include "tenure/work_group.h"
+
+namespace tenure::groups_internal {
+
+class GroupRun final : public LoopObject<GroupRun>, private Membership::Host {
+ public:
+  using WorkFunction = absl::AnyInvocable<void(Partition)>;
+  using Done = absl::AnyInvocable<void(absl::Status) &&>;
+
+  // From any thread. `coordinator` must not be empty.
+  static void Start(const Coordinator& coordinator, GroupNames names, WorkOptions options,
+                    WorkFunction work, Done done);
+
+ private:
+  GroupRun(const Coordinator& coordinator, GroupNames names, WorkOptions options, WorkFunction work,
+           Done done);
+
+  void Join();
+  // Leaves for good, with `result` for the caller.
+  void End(absl::Status result);
+  void Finish() noexcept;
+
+  void Work(Partition partition) override;
+  void OnOverdue(std::weak_ptr<Ownership> ownership) override;
+  void OnLeft(absl::Status why, bool transient) override;
+
+  const Coordinator coordinator_;
+  const GroupNames names_;
+  const WorkOptions options_;
+  WorkFunction work_;
+  Done done_;
+  std::optional<absl::Status> result_;
+  std::shared_ptr<Membership> membership_;  // null during a pause
+  absl::Duration pause_;
+  TimerHandle pause_timer_;
+  std::vector<std::weak_ptr<Ownership>> overdue_;
+  std::optional<std::stop_callback<std::function<void()>>> on_cancel_;
+  // Never fires, but its callback owns this object. So a Loop that stops frees the object too.
+  TimerHandle keep_alive_;
+};
+
+}  // namespace tenure::groups_internal
+
+#endif  // TENURE_GROUPS_GROUP_RUN_H_

@@ -1,0 +1,69 @@
+// One process's copy of the state of a group: its members, and the owner of each partition.
+#ifndef TENURE_GROUPS_GROUP_VIEW_H_
+#define TENURE_GROUPS_GROUP_VIEW_H_
+
+#include <cstdint>
+#include <map>
+#include <utility>
+#include <vector>
+
+#include "absl/container/flat_hash_map.h"
+#include "groups/group_names.h"
+#include "tenure/reply.h"
+#include "tenure/work_group.h"
+
+namespace tenure::groups_internal {
+
+// The changes that bring a GroupView up to `revision`.
+struct GroupUpdate {
+  bool whole = false;  // `changes` are the grants of all current holders, and replace the view
+  std::vector<Change> changes = {};
+  Revision revision = 0;
+
+  // Appends the holders of one page as grants.
+  void Add(HolderList page);
+};
+
+// Not thread-safe. A change costs O(log members).
+class GroupView {
+ public:
+  explicit GroupView(GroupNames names) : names_(std::move(names)) {}
+
+  void Apply(GroupUpdate update);
+
+  // The token of the latest join that this view has seen.
+  Revision last_join() const { return last_join_; }
+  bool IsFree(std::uint32_t partition) const {
+    return partition >= owners_.size() || owners_[partition].session == 0;
+  }
+  // Where a member stands. `missing_before` counts the partitions that earlier members still lack.
+  struct Standing {
+    std::uint32_t share = 0;
+    std::uint32_t missing_before = 0;
+  };
+  // The share is 0 if `session` is no member. Takes O(members).
+  Standing StandingOf(SessionId session) const;
+  GroupDescription Describe() const;
+
+ private:
+  void Apply(Change& change);
+  void ApplyToPartition(std::uint32_t number, Change& change);
+  void UpdateShares();
+  std::uint32_t partitions() const { return sizes_.empty() ? 0 : sizes_.rbegin()->second; }
+  std::uint32_t OwnedBy(SessionId session) const;
+
+  GroupNames names_;
+  Revision revision_ = 0;
+  Revision last_join_ = 0;
+  std::map<Revision, std::uint32_t> sizes_;  // the number of partitions, by the token that says so
+  // By seat and token. A new member gets the lowest free seat, and so the place and the share of a
+  // member that has just left. Its `owned` is not kept here.
+  std::map<std::pair<std::uint64_t, Revision>, GroupMember> members_;
+  bool shares_stale_ = false;
+  std::vector<PartitionOwner> owners_;  // grows to the highest partition that has had an owner
+  absl::flat_hash_map<SessionId, std::uint32_t> owned_;
+};
+
+}  // namespace tenure::groups_internal
+
+#endif  // TENURE_GROUPS_GROUP_VIEW_H_

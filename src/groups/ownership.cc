@@ -1,0 +1,68 @@
+// Ownership, and the Partition that shows it to users.
+#include "groups/ownership.h"
+
+#include <memory>
+
+#include "absl/time/time.h"
+
+namespace tenure {
+
+void groups_internal::Ownership::Release() {
+  // The client repeats the release until the lease ends, whatever this call's result.
+  guard_.Unlock(absl::ZeroDuration(), [](const absl::Status& /*result*/) {});
+}
+
+void groups_internal::Ownership::Lose(absl::Status why) {
+  {
+    const std::lock_guard<std::mutex> lock(mutex_);
+    // If the lock is already lost, that is the reason.
+    why_lost_.Update(guard_.status());
+    why_lost_.Update(std::move(why));
+  }
+  Release();
+  lost_.request_stop();
+  stop_.request_stop();
+}
+
+Partition::Partition() noexcept = default;
+Partition::Partition(std::shared_ptr<groups_internal::Ownership> ownership)
+    : ownership_(std::move(ownership)) {}
+Partition::Partition(Partition&&) noexcept = default;
+
+Partition& Partition::operator=(Partition&& other) noexcept {
+  const Partition former(std::exchange(ownership_, std::exchange(other.ownership_, nullptr)));
+  return *this;
+}
+
+Partition::~Partition() {
+  if (ownership_ != nullptr) ownership_->on_work_ended_();
+}
+
+std::uint32_t Partition::number() const { return ownership_ == nullptr ? 0 : ownership_->number_; }
+Revision Partition::token() const { return ownership_ == nullptr ? 0 : ownership_->token_; }
+bool Partition::Valid() const { return ownership_ != nullptr && ownership_->guard_.Valid(); }
+Session Partition::session() const {
+  return ownership_ == nullptr ? Session() : ownership_->session_;
+}
+
+std::stop_token Partition::stop() const {
+  if (ownership_ != nullptr) return ownership_->stop_.get_token();
+  std::stop_source stopped;  // so that a loop over an empty Partition ends
+  stopped.request_stop();
+  return stopped.get_token();
+}
+
+std::stop_token Partition::lost() const {
+  return ownership_ == nullptr ? std::stop_token() : ownership_->lost_.get_token();
+}
+
+absl::Status Partition::status() const {
+  if (ownership_ == nullptr) return LockGuard().status();
+  // Lose() sets the reason before it empties the guard, so the guard is read first.
+  const absl::Status of_guard = ownership_->guard_.status();
+  if (of_guard.ok()) return of_guard;
+  const std::lock_guard<std::mutex> lock(ownership_->mutex_);
+  return ownership_->why_lost_.ok() ? of_guard : ownership_->why_lost_;
+}
+
+}  // namespace tenure

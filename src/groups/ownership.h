@@ -1,0 +1,54 @@
+// What a member and the user's Partition share of one grant of a partition.
+#ifndef TENURE_GROUPS_OWNERSHIP_H_
+#define TENURE_GROUPS_OWNERSHIP_H_
+
+#include <cstdint>
+#include <mutex>
+#include <stop_token>
+#include <utility>
+
+#include "absl/functional/any_invocable.h"
+#include "absl/status/status.h"
+#include "tenure/mutex.h"
+#include "tenure/session.h"
+#include "tenure/work_group.h"
+
+namespace tenure::groups_internal {
+
+// Thread-safe.
+class Ownership {
+ public:
+  // `on_work_ended` runs in the destructor of the user's Partition.
+  Ownership(std::uint32_t number, Session session, LockGuard guard,
+            absl::AnyInvocable<void()> on_work_ended)
+      : number_(number),
+        token_(guard.token()),
+        session_(std::move(session)),
+        guard_(std::move(guard)),
+        on_work_ended_(std::move(on_work_ended)) {}
+
+  // ---- For the member
+  std::stop_token lock_lost() const { return guard_.lost(); }
+  void Stop() { stop_.request_stop(); }
+  // Releases the lock after the work has ended.
+  void Release();
+  // Releases the lock under the running work, and fires both stop tokens.
+  void Lose(absl::Status why);
+
+ private:
+  friend class tenure::Partition;
+
+  const std::uint32_t number_;
+  const Revision token_;
+  const Session session_;
+  LockGuard guard_;
+  absl::AnyInvocable<void()> on_work_ended_;
+  std::stop_source stop_;
+  std::stop_source lost_;
+  mutable std::mutex mutex_;
+  absl::Status why_lost_;  // guarded by mutex_
+};
+
+}  // namespace tenure::groups_internal
+
+#endif  // TENURE_GROUPS_OWNERSHIP_H_

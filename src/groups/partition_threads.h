@@ -1,0 +1,54 @@
+// The blocking form of WorkGroup::Run. The calling thread starts and joins one thread for each
+// partition, so the Loop does neither.
+#ifndef TENURE_GROUPS_PARTITION_THREADS_H_
+#define TENURE_GROUPS_PARTITION_THREADS_H_
+
+#include <condition_variable>
+#include <exception>
+#include <list>
+#include <memory>
+#include <mutex>
+#include <optional>
+#include <stop_token>
+#include <thread>
+#include <vector>
+
+#include "absl/functional/function_ref.h"
+#include "absl/status/status.h"
+#include "tenure/work_group.h"
+
+namespace tenure::groups_internal {
+
+class PartitionThreads {
+ public:
+  explicit PartitionThreads(absl::FunctionRef<void(const Partition&)> work) : work_(work) {}
+
+  // Call it once. Rethrows the first exception of `work`.
+  absl::Status Run(WorkGroup group, WorkOptions options);
+
+ private:
+  using Threads = std::list<std::thread>;
+
+  // What other threads pass to the thread of Run().
+  struct Mail {
+    std::vector<Partition> granted;
+    std::vector<Threads::iterator> ended;
+    std::exception_ptr thrown;
+    std::optional<absl::Status> left;
+  };
+  void Send(absl::FunctionRef<void(Mail&)> write);
+  Mail Receive();
+  absl::Status StartThread(Partition partition);
+
+  const absl::FunctionRef<void(const Partition&)> work_;
+  std::stop_source leave_;
+  Threads threads_;
+
+  std::mutex mutex_;
+  std::condition_variable arrived_;
+  std::optional<Mail> mail_;  // guarded by mutex_
+};
+
+}  // namespace tenure::groups_internal
+
+#endif  // TENURE_GROUPS_PARTITION_THREADS_H_

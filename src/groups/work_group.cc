@@ -1,0 +1,147 @@
+// The public classes of work groups. This file alone uses the client's internals, so that empty
+// handles, forked children and blocking calls behave as with every other handle.
+#include "tenure/work_group.h"
+
+#include <atomic>
+#include <optional>
+
+#include "absl/strings/numbers.h"
+#include "client/blocking.h"
+#include "client/session_group.h"
+#include "client/stop_hook.h"
+#include "groups/group_feed.h"
+#include "groups/group_follower.h"
+#include "groups/group_names.h"
+#include "groups/group_run.h"
+#include "groups/group_view.h"
+#include "groups/partition_threads.h"
+#include "tenure/idempotency.h"
+
+namespace tenure {
+namespace {
+
+using groups_internal::GroupNames;
+
+absl::Status RefusalOf(const Coordinator& coordinator) {
+  return client_internal::HandleRefusal(coordinator.sessions().get());
+}
+
+// `coordinator` is a copy, because a callback may destroy the caller's handle.
+template <typename Start>
+absl::StatusOr<GroupDescription> AwaitDescription(
+    Coordinator coordinator, Start start) {  // NOLINT(performance-unnecessary-value-param)
+  if (absl::Status refusal = RefusalOf(coordinator); !refusal.ok()) return refusal;
+  return client_internal::Block<absl::StatusOr<GroupDescription>>(coordinator.backend()->loop(),
+                                                                  start);
+}
+
+}  // namespace
+
+std::uint32_t PartitionOf(TextArg key, std::uint32_t partitions) {
+  std::uint64_t hash = 0;
+  if (partitions == 0 || !absl::SimpleHexAtoi(Fingerprint(key).substr(0, 16), &hash)) return 0;
+  return static_cast<std::uint32_t>(hash % partitions);
+}
+
+const PartitionOwner* GroupDescription::OwnerOf(TextArg key) const {
+  if (owners.empty()) return nullptr;
+  const PartitionOwner& owner = owners[PartitionOf(key, static_cast<std::uint32_t>(owners.size()))];
+  return owner.session == 0 ? nullptr : &owner;
+}
+
+void groups_internal::AwaitStop(const std::stop_token& stop, const std::stop_token& cancel,
+                                absl::AnyInvocable<void(absl::Status) &&> done) {
+  struct Waiter {
+    std::atomic<bool> answered{false};
+    absl::AnyInvocable<void(absl::Status) &&> done;
+    client_internal::StopHook on_stop, on_cancel;
+    std::shared_ptr<Waiter> self;  // keeps the hooks until one of them has run
+  };
+  const auto waiter = std::make_shared<Waiter>();
+  waiter->done = std::move(done);
+  waiter->self = waiter;
+  const auto answer = [weak = std::weak_ptr(waiter)](const absl::Status& status) {
+    const std::shared_ptr<Waiter> alive = weak.lock();
+    if (alive == nullptr || alive->answered.exchange(true)) return;
+    alive->self = nullptr;
+    client_internal::RunCallback(alive->done, status);
+  };
+  waiter->on_stop = {stop, [answer] { answer(absl::OkStatus()); }};
+  waiter->on_cancel = {
+      cancel, [answer] {
+        answer(absl::CancelledError("the wait for the partition's stop was cancelled"));
+      }};
+}
+
+// ---- GroupObserver
+
+GroupObserver::GroupObserver() noexcept = default;
+GroupObserver::GroupObserver(std::shared_ptr<groups_internal::GroupFollower> follower)
+    : follower_(std::move(follower)) {}
+GroupObserver::GroupObserver(GroupObserver&&) noexcept = default;
+GroupObserver& GroupObserver::operator=(GroupObserver&&) noexcept = default;
+GroupObserver::~GroupObserver() = default;
+
+absl::StatusOr<GroupDescription> GroupObserver::Next(DurationArg wait,
+                                                     const std::stop_token& cancel) {
+  return AwaitDescription(follower_ == nullptr ? Coordinator() : follower_->coordinator(),
+                          [&](auto done) { Next(wait, cancel, std::move(done)); });
+}
+void GroupObserver::Next(DurationArg wait, const std::stop_token& cancel, Callback done) {
+  const absl::Status refusal =
+      RefusalOf(follower_ == nullptr ? Coordinator() : follower_->coordinator());
+  if (!refusal.ok()) return client_internal::RunCallback(done, refusal);
+  // A copy, because the callback may destroy this observer inside the call.
+  const std::shared_ptr<groups_internal::GroupFollower> follower = follower_;
+  follower->Next(wait, cancel,
+                 [done = std::move(done)](absl::StatusOr<GroupDescription> result) mutable {
+                   client_internal::RunCallback(done, std::move(result));
+                 });
+}
+
+// ---- WorkGroup
+
+absl::Status WorkGroup::Run(WorkOptions options, absl::FunctionRef<void(const Partition&)> work) {
+  if (absl::Status refusal = RefusalOf(coordinator_); !refusal.ok()) return refusal;
+  const Loop& loop = coordinator_.backend()->loop();
+  if (absl::Status status = client_internal::MayBlock(loop); !status.ok()) return status;
+  if (!loop.has_thread()) {
+    return absl::FailedPreconditionError(
+        "a simulated process has no threads for partitions: use the callback form of Run");
+  }
+  return groups_internal::PartitionThreads(work).Run(*this, std::move(options));
+}
+void WorkGroup::Run(WorkOptions options, absl::AnyInvocable<void(Partition)> work,
+                    absl::AnyInvocable<void(absl::Status) &&> done) {
+  if (client_internal::Refuses(coordinator_.sessions().get(), done)) return;
+  groups_internal::GroupRun::Start(coordinator_, GroupNames(name_), std::move(options),
+                                   std::move(work),
+                                   [done = std::move(done)](absl::Status status) mutable {
+                                     client_internal::RunCallback(done, std::move(status));
+                                   });
+}
+
+absl::StatusOr<GroupDescription> WorkGroup::Describe(DurationArg timeout) {
+  return AwaitDescription(coordinator_, [&](auto done) { Describe(timeout, std::move(done)); });
+}
+void WorkGroup::Describe(DurationArg timeout, GroupObserver::Callback done) {
+  if (client_internal::Refuses(coordinator_.sessions().get(), done)) return;
+  const GroupNames names(name_);
+  if (absl::Status status = names.Check(); !status.ok())
+    return client_internal::RunCallback(done, std::move(status));
+  const auto feed = std::make_shared<groups_internal::GroupFeed>(coordinator_, names.prefix());
+  feed->List(timeout, [feed, names, done = std::move(done)](
+                          absl::StatusOr<groups_internal::GroupUpdate> update) mutable {
+    if (!update.ok()) return client_internal::RunCallback(done, update.status());
+    groups_internal::GroupView view(names);
+    view.Apply(*std::move(update));
+    client_internal::RunCallback(done, view.Describe());
+  });
+}
+
+GroupObserver WorkGroup::Observe() const {
+  return GroupObserver(
+      std::make_shared<groups_internal::GroupFollower>(coordinator_, GroupNames(name_)));
+}
+
+}  // namespace tenure
