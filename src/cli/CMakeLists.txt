@@ -10,7 +10,8 @@ add_library(tenure_cli STATIC
   supervisor/kept_output.cc flags/lease_subcommands.cc io/line_queue.cc io/print.cc supervisor/process_tree.cc
   supervisor/runner.cc commands/seats.cc flags/serve_subcommand.cc io/standard_error.cc io/standard_streams.cc
   flags/serve_options.cc flags/backup_subcommands.cc flags/history_subcommand.cc flags/moment.cc
-  flags/subcommand.cc commands/table.cc io/terminal.cc supervisor/watchdog.cc supervisor/watchdog_process.cc)
+  flags/subcommand.cc commands/table.cc io/terminal.cc supervisor/watchdog.cc supervisor/watchdog_process.cc
+  supervisor/watchdog_spawner.cc)
 set_target_properties(tenure_cli PROPERTIES CXX_EXTENSIONS OFF)
 target_link_libraries(tenure_cli
   PRIVATE tenure_build_flags tenure_member CLI11::CLI11 nlohmann_json::nlohmann_json
@@ -41,7 +42,8 @@ tenure_program(tenure
     commands/backup.cc commands/progress_meter.cc
     commands/break.cc commands/connection.cc commands/elect.cc commands/inspect.cc commands/leased_run.cc
     commands/lock.cc main.cc commands/member.cc commands/once.cc commands/quota.cc commands/serve.cc commands/status.cc
-    commands/history.cc commands/watch.cc commands/limit.cc commands/init.cc
+    commands/history.cc commands/watch.cc commands/limit.cc commands/init.cc commands/inspect_groups.cc
+    commands/work.cc supervisor/partition_runner.cc
   DEPS tenure_cli tenure_http tenure::all gRPC::grpc++ OpenSSL::Crypto
   INSTALL)
 tenure_test_code(tenure_program)

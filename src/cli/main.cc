@@ -26,6 +26,7 @@ struct Dispatch {
   int operator()(const ServeFlags& flags) const { return RunServe(flags); }
   int operator()(const LockFlags& flags) const { return RunLock(flags); }
   int operator()(const ElectFlags& flags) const { return RunElect(flags); }
+  int operator()(const WorkFlags& flags) const { return RunWork(flags); }
   int operator()(const WatchFlags& flags) const { return RunWatch(flags); }
   int operator()(const OnceFlags& flags) const { return RunOnce(flags); }
   int operator()(const BreakFlags& flags) const { return RunBreak(flags); }

@@ -36,6 +36,7 @@ tenure_test(process_test
 add_dependencies(process_test journaling_client_program)
 
 tenure_test(history_command_test SOURCES history_command_test.cc DEPS process_harness LABEL process TIMEOUT 120 APART)
+tenure_test(work_command_test SOURCES work_test.cc DEPS process_harness LABEL process TIMEOUT 120 APART)
 tenure_test(process_backup_test SOURCES backup_test.cc DEPS process_harness tenure::all
   LABEL process TIMEOUT 120 USES_TREE APART)
 

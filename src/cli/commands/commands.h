@@ -11,11 +11,12 @@ namespace tenure::cli {
 int RunServe(const ServeFlags& flags);
 int RunShowConfig(const ServeFlags& flags);
 
-// These run COMMAND, the user's program after `--`, while they hold a lock, a leadership or an
-// idempotency key. They fork, so call them before the process has threads.
+// These run COMMAND, the user's program after `--`, while they hold a lock, a leadership, an
+// idempotency key or a partition. They fork, so call them before the process has threads.
 int RunLock(const LockFlags& flags);
 int RunElect(const ElectFlags& flags);
 int RunOnce(const OnceFlags& flags);
+int RunWork(const WorkFlags& flags);
 
 // These read the cluster's state.
 int RunStatus(const StatusFlags& flags);

@@ -181,9 +181,9 @@ std::string LocalTimeText(std::int64_t unix_ms) {
 }
 
 std::string RecentHistory(Coordinator& coordinator, HistorySubject subject, const std::string& name,
-                          absl::Duration timeout) {
+                          absl::Duration timeout, bool by_prefix) {
   const Instant start = ReadMonotonicClocks();
-  HistoryQuery query{.name = name, .newest_first = true, .limit = 100};
+  HistoryQuery query{.name = name, .by_prefix = by_prefix, .newest_first = true, .limit = 100};
   std::vector<HistoryRecord> records;
   for (int pages = 0; pages < kRecentPagesMax && records.size() < kRecentRecords; ++pages) {
     const absl::Duration passed = absl::Nanoseconds(ReadMonotonicClocks().HolderElapsedNs(start));

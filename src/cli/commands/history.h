@@ -14,10 +14,10 @@ namespace tenure::cli {
 // In the local time zone, with its offset: "2026-03-01 03:10:00.250 +01:00".
 std::string LocalTimeText(std::int64_t unix_ms);
 
-// The newest records of one lock, election or operation, as a table after an empty line. Empty if
-// there are none, or if the cluster does not give them within `timeout`.
+// The newest records of one lock, election or operation, or of a prefix of names, as a table after
+// an empty line. Empty if there are none, or if the cluster does not give them within `timeout`.
 std::string RecentHistory(Coordinator& coordinator, HistorySubject subject, const std::string& name,
-                          absl::Duration timeout);
+                          absl::Duration timeout, bool by_prefix = false);
 
 }  // namespace tenure::cli
 

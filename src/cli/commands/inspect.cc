@@ -1,4 +1,5 @@
-// `tenure inspect`: prints locks, elections, sessions and idempotency keys as tables or JSON.
+// `tenure inspect`: prints locks, elections, groups, sessions and idempotency keys as tables or
+// JSON.
 #include <algorithm>
 #include <cstdint>
 #include <iterator>
@@ -13,6 +14,7 @@
 #include "cli/commands/commands.h"
 #include "cli/commands/connection.h"
 #include "cli/commands/history.h"
+#include "cli/commands/inspect_groups.h"
 #include "cli/commands/json.h"
 #include "cli/commands/table.h"
 #include "cli/flags/exit_status.h"
@@ -116,6 +118,17 @@ std::string SharerTable(const LockDescription& lock) {
   }
   if (lock.total > 0) absl::StrAppend(&text, lock.permits, " of ", lock.total, " permits taken\n");
   return text;
+}
+
+std::string HolderTable(const std::vector<ListedHolder>& holders) {
+  std::vector<std::vector<std::string>> rows = {
+      {"LOCK", "HELD BY", "SESSION", "TOKEN", "FOR", "PERMITS", "VALUE"}};
+  for (const auto& [lock, holder, seat] : holders) {
+    rows.push_back({lock, holder.label, absl::StrCat(holder.session), absl::StrCat(holder.token),
+                    Seconds(holder.held_ns),
+                    holder.permits == 0 ? "-" : absl::StrCat(holder.permits), holder.value});
+  }
+  return Table(rows);
 }
 
 std::string KeyTable(const std::vector<OperationDescription>& keys) {
@@ -260,6 +273,15 @@ class Inspection {
                (election->waiting > 0 ? CandidateTable(*election) : "") +
                BreakText(election->broken) + HistoryOf(*election);
       }
+      case InspectFlags::What::kGroups:
+        return GroupsText(coordinator_, flags_);
+      case InspectFlags::What::kGroup:
+        return GroupText(coordinator_, flags_);
+      case InspectFlags::What::kHolders: {
+        absl::StatusOr<std::vector<ListedHolder>> holders = Holders();
+        if (!holders.ok()) return holders.status();
+        return flags_.json ? HoldersJson(*holders) + "\n" : HolderTable(*holders);
+      }
       case InspectFlags::What::kSessions: {
         absl::StatusOr<std::vector<SessionDescription>> sessions = Sessions();
         if (!sessions.ok()) return sessions.status();
@@ -291,6 +313,21 @@ class Inspection {
           coordinator_.ListLocks(all.empty() ? "" : all.back().name, 1000, TimeLeft());
       if (!page.ok()) return page.status();
       std::move(page->locks.begin(), page->locks.end(), std::back_inserter(all));
+      if (!page->more) return all;
+    }
+  }
+
+  absl::StatusOr<std::vector<ListedHolder>> Holders() {
+    std::vector<ListedHolder> all;
+    HolderQuery query{.name = flags_.prefix, .by_prefix = true};
+    while (true) {
+      absl::StatusOr<HolderList> page = coordinator_.ListHolders(query, TimeLeft());
+      if (!page.ok()) return page.status();
+      for (ListedHolder& listed : page->holders) {
+        query.after_lock = listed.lock;
+        query.after_token = listed.holder.token;
+        if (listed.holder.session != 0) all.push_back(std::move(listed));
+      }
       if (!page->more) return all;
     }
   }

@@ -1,5 +1,6 @@
 #include "cli/commands/json.h"
 
+#include <algorithm>
 #include <cstdint>
 #include <initializer_list>
 #include <type_traits>
@@ -90,6 +91,11 @@ Json ToJson(const T& value) {
     codec::WithFields(value, [&](const auto&... fields) {
       (AddField(names.Next(), ToJson(fields), object), ...);
     });
+    if constexpr (std::is_same_v<T, Change>) {  // only a change under a prefix has these
+      for (const char* key : {"lock", "permits", "seat"}) {
+        if (value.lock.empty()) object.erase(key);
+      }
+    }
     return object;
   } else if constexpr (std::is_same_v<T, codec::IfRecorded<const BreakRecord>>) {
     return value.value.revision == 0 ? Json() : ToJson(value.value);
@@ -130,6 +136,31 @@ Json List(const std::vector<R>& records, std::initializer_list<const char*> deta
     for (const char* detail : details) list.back().erase(detail);
   }
   return list;
+}
+
+Json Summary(const GroupDescription& group) {
+  Json members = Json::array();
+  for (const GroupMember& member : group.members) {
+    members.push_back({{"session", member.session},
+                       {"label", member.label},
+                       {"value", member.value},
+                       {"weight", member.weight},
+                       {"share", member.share},
+                       {"owned", member.owned}});
+  }
+  return {{"name", group.name},
+          {"revision", group.revision},
+          {"partitions", group.owners.size()},
+          {"unowned", std::count(group.owners.begin(), group.owners.end(), PartitionOwner())},
+          {"members", std::move(members)}};
+}
+
+Json OwnerObject(const PartitionOwner& owner) {
+  if (owner.session == 0) return nullptr;
+  return {{"session", owner.session},
+          {"token", owner.token},
+          {"label", owner.label},
+          {"value", owner.value}};
 }
 
 }  // namespace
@@ -196,6 +227,28 @@ std::string ElectionsJson(const std::vector<ElectionDescription>& elections) {
   return Text({{"elections", List(elections, {"candidates", "changes", "broken"})}});
 }
 std::string ElectionJson(const ElectionDescription& election) { return Text(Object(election)); }
+
+std::string HoldersJson(const std::vector<ListedHolder>& holders) {
+  return Text({{"holders", ToJson(holders)}});
+}
+
+std::string GroupsJson(const std::vector<GroupDescription>& groups) {
+  Json list = Json::array();
+  for (const GroupDescription& group : groups) list.push_back(Summary(group));
+  return Text({{"groups", std::move(list)}});
+}
+
+std::string GroupJson(const GroupDescription& group) {
+  Json object = Summary(group);
+  Json owners = Json::array();
+  for (const PartitionOwner& owner : group.owners) owners.push_back(OwnerObject(owner));
+  object["owners"] = std::move(owners);
+  return Text(object);
+}
+
+std::string RouteJson(absl::string_view key, std::uint32_t partition, const PartitionOwner& owner) {
+  return Text({{"key", std::string(key)}, {"partition", partition}, {"owner", OwnerObject(owner)}});
+}
 
 std::string NewsJson(absl::string_view kind, absl::string_view name, const News& news) {
   const auto line = [&](const char* event, const Change& change, Json holder) {

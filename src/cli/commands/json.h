@@ -10,6 +10,7 @@
 #include "absl/time/time.h"
 #include "tenure/command.h"
 #include "tenure/observer.h"
+#include "tenure/work_group.h"
 
 namespace tenure::cli {
 
@@ -28,6 +29,11 @@ const char* NameOf(OperationState state);
 const char* NameOf(ChangeKind kind);
 std::string ElectionJson(const ElectionDescription& election);
 std::string ElectionsJson(const std::vector<ElectionDescription>& elections);
+std::string HoldersJson(const std::vector<ListedHolder>& holders);
+std::string GroupsJson(const std::vector<GroupDescription>& groups);
+// `owners` has one element for each partition; null if the partition has no owner.
+std::string GroupJson(const GroupDescription& group);
+std::string RouteJson(absl::string_view key, std::uint32_t partition, const PartitionOwner& owner);
 // Returns a line of `tenure watch`. If changes were missed, a "gap" line comes first.
 std::string NewsJson(absl::string_view kind, absl::string_view name, const News& news);
 std::string QuotasJson(const QuotaList& list);

@@ -1,4 +1,4 @@
-// tenure watch: prints each change of a lock or an election as a JSON object.
+// tenure watch: prints each change of a lock, an election or a prefix as a JSON object.
 #include <poll.h>
 #include <signal.h>
 #include <unistd.h>
@@ -60,7 +60,9 @@ class WatchRun {
     if (!session.ok()) return session.status();
     session_ = *std::move(session);
     const bool election = flags_.what == WatchFlags::What::kElection;
+    const bool prefix = flags_.what == WatchFlags::What::kPrefix;
     Observer observer = election ? session_.election(flags_.name).Observe(after_)
+                        : prefix ? session_.ObservePrefix(flags_.name, after_)
                                  : session_.mutex(flags_.name).Observe(after_);
     while (true) {
       Outcome<absl::StatusOr<News>> next;
@@ -73,8 +75,12 @@ class WatchRun {
         lost_ = !session_.Valid();
         return news.status();
       }
-      printed_ =
-          Print("watch", NewsJson(election ? "election" : "lock", flags_.name, *news), &signals_);
+      printed_ = Print("watch",
+                       NewsJson(election ? "election"
+                                : prefix ? "prefix"
+                                         : "lock",
+                                flags_.name, *news),
+                       &signals_);
       if (printed_ != Printed::kAll) return absl::OkStatus();
       // Only the first answer has a timeout. After that, the watch waits out any outage.
       after_ = observer.revision();

@@ -24,7 +24,9 @@ class Watch final : public Subcommand {
     watch->fallthrough();
     CLI::App* watch_lock = watch->add_subcommand("lock", "A lock")->fallthrough();
     election_ = watch->add_subcommand("election", "An election")->fallthrough();
-    for (CLI::App* what : {watch_lock, election_}) {
+    prefix_ =
+        watch->add_subcommand("prefix", "All locks whose names begin with NAME")->fallthrough();
+    for (CLI::App* what : {watch_lock, election_, prefix_}) {
       what->add_option("NAME,--name", flags_.name, "Its name")->required();
     }
     watch
@@ -39,19 +41,23 @@ class Watch final : public Subcommand {
         "Each line has kind, name, event, revision, token, session, label, value,\n"
         "cluster_time_seconds and holder. event is state (the current state), granted, value,\n"
         "released, handed_over, lost, broken, or gap: earlier changes are no longer kept.\n"
+        "For a prefix, lines also have lock, permits and seat, and state has no holder.\n"
         "Ends with status 0 after a signal, or when nobody reads the output any more.");
   }
   Invocation Finish(const std::string& endpoints, std::vector<std::string> /*command*/) override {
     if (app()->get_subcommands().empty()) {
-      return Usage("watch", "missing subcommand; write lock NAME or election NAME");
+      return Usage("watch", "missing subcommand; write lock NAME, election NAME or prefix NAME");
     }
     flags_.endpoints = endpoints;
-    flags_.what = Chosen() == election_ ? WatchFlags::What::kElection : WatchFlags::What::kLock;
+    flags_.what = Chosen() == election_ ? WatchFlags::What::kElection
+                  : Chosen() == prefix_ ? WatchFlags::What::kPrefix
+                                        : WatchFlags::What::kLock;
     return flags_;
   }
 
  private:
   WatchFlags flags_;
+  CLI::App* prefix_ = nullptr;
   CLI::App* election_ = nullptr;
 };
 
@@ -172,7 +178,7 @@ class Status final : public Subcommand {
 class Inspect final : public Subcommand {
  public:
   Inspect(CLI::App& program, std::string* endpoints)
-      : Subcommand(program, "inspect", "Show locks, elections, sessions and keys") {
+      : Subcommand(program, "inspect", "Show locks, elections, groups, sessions and keys") {
     CLI::App* const inspect = app();
     inspect->require_subcommand(0, 1);
     inspect->fallthrough();
@@ -194,6 +200,20 @@ class Inspect final : public Subcommand {
             ->fallthrough();
     election_->add_option("NAME,--name", flags_.name, "The election's name")->required();
     key_->add_option("KEY,--key,--name", flags_.name, "The operation's key")->required();
+    groups_ = inspect->add_subcommand("groups", "All work groups")->fallthrough();
+    group_ = inspect->add_subcommand("group", "One work group: its members, and who owns what")
+                 ->fallthrough();
+    group_->add_option("NAME,--name", flags_.name, "The group's name")->required();
+    routed_ =
+        group_
+            ->add_option("--key", routed_key_, "Show only the partition of this key, and its owner")
+            ->type_name("TEXT");
+    holders_ = inspect->add_subcommand("holders", "Every holder of a lock, also each sharer")
+                   ->fallthrough();
+    for (CLI::App* what : {groups_, holders_}) {
+      what->add_option("--prefix", flags_.prefix, "Only names that begin with this")
+          ->type_name("TEXT");
+    }
     for (CLI::App* what : {keys_, key_}) {
       what->add_option("--scope", flags_.scope, "The scope of the keys")->type_name("TEXT");
     }
@@ -202,14 +222,18 @@ class Inspect final : public Subcommand {
     if (app()->get_subcommands().empty()) {
       return Usage("inspect",
                    "missing subcommand; write locks, lock NAME, elections, election NAME, "
-                   "sessions, keys or key KEY");
+                   "groups, group NAME, holders, sessions, keys or key KEY");
     }
     flags_.endpoints = endpoints;
+    if (routed_->count() > 0) flags_.key = routed_key_;
     flags_.what = Chosen() == locks_       ? InspectFlags::What::kLocks
                   : Chosen() == lock_      ? InspectFlags::What::kLock
                   : Chosen() == sessions_  ? InspectFlags::What::kSessions
                   : Chosen() == elections_ ? InspectFlags::What::kElections
                   : Chosen() == election_  ? InspectFlags::What::kElection
+                  : Chosen() == groups_    ? InspectFlags::What::kGroups
+                  : Chosen() == group_     ? InspectFlags::What::kGroup
+                  : Chosen() == holders_   ? InspectFlags::What::kHolders
                   : Chosen() == keys_      ? InspectFlags::What::kKeys
                                            : InspectFlags::What::kKey;
     return flags_;
@@ -222,6 +246,11 @@ class Inspect final : public Subcommand {
   CLI::App* sessions_ = nullptr;
   CLI::App* keys_ = nullptr;
   CLI::App* key_ = nullptr;
+  CLI::App* groups_ = nullptr;
+  CLI::App* group_ = nullptr;
+  CLI::App* holders_ = nullptr;
+  CLI::Option* routed_ = nullptr;
+  std::string routed_key_;
   CLI::App* elections_ = nullptr;
   CLI::App* election_ = nullptr;
 };

@@ -214,9 +214,9 @@ Invocation ParseArguments(const std::vector<std::string>& arguments,
   std::string endpoints;
 
   std::vector<std::unique_ptr<Subcommand>> subcommands;
-  for (const auto make : {MakeServe, MakeInit, MakeLock, MakeElect, MakeOnce, MakeWatch, MakeBreak,
-                          MakeForget, MakeStatus, MakeInspect, MakeHistory, MakeMembers, MakeQuota,
-                          MakeLimit, MakeBackup, MakeRestore}) {
+  for (const auto make : {MakeServe, MakeInit, MakeLock, MakeElect, MakeOnce, MakeWork, MakeWatch,
+                          MakeBreak, MakeForget, MakeStatus, MakeInspect, MakeHistory, MakeMembers,
+                          MakeQuota, MakeLimit, MakeBackup, MakeRestore}) {
     subcommands.push_back(make(app, &endpoints));
   }
 

@@ -111,8 +111,16 @@ struct ElectFlags : LeaseFlags {
   std::uint32_t priority = 0;
 };
 
+struct WorkFlags : LeaseFlags {  // `wait` is not used
+  std::string value;
+  std::uint32_t partitions = 0;
+  std::uint32_t weight = 1;
+  absl::Duration drain_timeout = absl::Seconds(10);
+  absl::Duration restart_delay = absl::Seconds(1);
+};
+
 struct WatchFlags {
-  enum class What { kLock, kElection };
+  enum class What { kLock, kElection, kPrefix };
   What what = What::kLock;
   std::string name;
   std::uint64_t after = 0;  // print changes after this revision; 0: begin with the current state
@@ -150,10 +158,23 @@ struct RestoreFlags {
 };
 
 struct InspectFlags {
-  enum class What { kLocks, kLock, kSessions, kKeys, kKey, kElections, kElection };
+  enum class What {
+    kLocks,
+    kLock,
+    kSessions,
+    kKeys,
+    kKey,
+    kElections,
+    kElection,
+    kGroups,
+    kGroup,
+    kHolders
+  };
   What what = What::kLocks;
-  std::string name;   // the lock's or election's name, or the idempotency key
-  std::string scope;  // for kKeys and kKey: the scope of the idempotency keys
+  std::string name;                // the lock's, election's or group's name, or the idempotency key
+  std::string scope;               // for kKeys and kKey: the scope of the idempotency keys
+  std::string prefix;              // for kGroups and kHolders: only names that begin with this
+  std::optional<std::string> key;  // for kGroup: show only the partition of this key
   std::string endpoints;
   bool json = false;
   absl::Duration timeout = absl::Seconds(5);
@@ -204,7 +225,7 @@ struct Ending {
 using Invocation =
     std::variant<Ending, BackupFlags, RestoreFlags, ServeFlags, LockFlags, OnceFlags, ElectFlags,
                  WatchFlags, BreakFlags, ForgetFlags, StatusFlags, InspectFlags, HistoryFlags,
-                 MemberFlags, QuotaFlags, LimitFlags, InitFlags>;
+                 MemberFlags, QuotaFlags, LimitFlags, InitFlags, WorkFlags>;
 
 // `arguments` are those after the program's name. `environment_endpoints` is the value of
 // TENURE_ENDPOINTS. If `tls` is not null, it receives the TLS flags, which every subcommand

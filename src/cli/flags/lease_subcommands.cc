@@ -1,4 +1,4 @@
-// The flags of the subcommands that run COMMAND under a lease: lock, once and elect.
+// The flags of the subcommands that run COMMAND under a lease: lock, once, elect and work.
 #include <memory>
 #include <string>
 #include <utility>
@@ -10,6 +10,7 @@
 #include "absl/strings/str_split.h"
 #include "absl/strings/string_view.h"
 #include "cli/flags/subcommand.h"
+#include "tenure/work_group.h"
 
 namespace tenure::cli {
 namespace {
@@ -24,7 +25,7 @@ std::string ExitStatuses(absl::string_view done, absl::string_view own = "") {
       " in time,\n76 lost while running, 77 lost, and a process that COMMAND started may run on.");
 }
 
-// Checks the flags that lock, once and elect share, and moves `command` into `flags`. Returns an
+// Checks the flags that these subcommands share, and moves `command` into `flags`. Returns an
 // error message, or "" if they are valid.
 std::string CheckLeaseFlags(LeaseFlags& flags, const char* subcommand, const char* what,
                             std::vector<std::string> command) {
@@ -87,6 +88,16 @@ Invocation CheckElect(ElectFlags flags, std::vector<std::string> command) {
   }
   const std::string error = CheckLeaseFlags(flags, "elect", "election's NAME", std::move(command));
   if (!error.empty()) return Usage("elect", error);
+  return flags;
+}
+
+Invocation CheckWork(WorkFlags flags, std::vector<std::string> command) {
+  if (flags.partitions < 1 || flags.partitions > kPartitionsMax)
+    return Usage("work", absl::StrCat("--partitions: must be from 1 to ", kPartitionsMax));
+  if (flags.weight < 1 || flags.weight > kWeightMax)
+    return Usage("work", absl::StrCat("--weight: must be from 1 to ", kWeightMax));
+  const std::string error = CheckLeaseFlags(flags, "work", "group's NAME", std::move(command));
+  if (!error.empty()) return Usage("work", error);
   return flags;
 }
 
@@ -221,8 +232,56 @@ class Elect final : public Subcommand {
   ElectFlags flags_;
 };
 
+class Work final : public Subcommand {
+ public:
+  Work(CLI::App& program, std::string* endpoints)
+      : Subcommand(
+            program, "work",
+            "Run COMMAND for each owned partition: tenure work NAME --partitions=N -- COMMAND...") {
+    CLI::App* const work = app();
+    work->add_option("NAME,--name", flags_.name, "The group's name")->required();
+    work->add_option("--partitions", flags_.partitions,
+                     "The number of partitions; the same for all members")
+        ->type_name("N")
+        ->required();
+    work->add_option("--weight", flags_.weight,
+                     "Members get partitions in proportion to their weights. 1 by default")
+        ->type_name("N");
+    work->add_option("--value", flags_.value,
+                     "What observers see of this member, such as its address")
+        ->type_name("TEXT");
+    AddDuration(
+        work, "--drain-timeout", &flags_.drain_timeout,
+        "When a partition moves, COMMAND gets SIGTERM, and this much later SIGKILL; inf: never");
+    AddDuration(work, "--restart-delay", &flags_.restart_delay,
+                "If COMMAND ends by itself, it runs again after this delay");
+    AddLease(work, &flags_);
+    AddEndpoints(work, endpoints);
+    work->footer(
+        "COMMAND finds its partition in TENURE_PARTITION, from 0 on, and its fencing token in\n"
+        "TENURE_FENCING_TOKEN. It also gets TENURE_PARTITIONS and TENURE_NAME.\n"
+        "SIGTERM or SIGINT ends each COMMAND and leaves the group. A second signal kills them.\n"
+        "Exit status: 0 after a signal, 64 usage or another number of partitions, 69 the cluster "
+        "or\n"
+        "this machine cannot run it, 76 a watchdog died, 77 a process that COMMAND started may run "
+        "on,\n"
+        "126, 127 COMMAND cannot be run or found.");
+  }
+  bool RunsCommand() const override { return true; }
+  Invocation Finish(const std::string& endpoints, std::vector<std::string> command) override {
+    flags_.endpoints = endpoints;
+    return CheckWork(std::move(flags_), std::move(command));
+  }
+
+ private:
+  WorkFlags flags_;
+};
+
 }  // namespace
 
+std::unique_ptr<Subcommand> MakeWork(CLI::App& program, std::string* endpoints) {
+  return std::make_unique<Work>(program, endpoints);
+}
 std::unique_ptr<Subcommand> MakeLock(CLI::App& program, std::string* endpoints) {
   return std::make_unique<Lock>(program, endpoints);
 }

@@ -26,7 +26,7 @@ class Subcommand {
 
   CLI::App* app() const { return app_; }
   const TlsFlags& tls() const { return tls_; }
-  // True if this subcommand takes a COMMAND to run after `--`, as lock, elect and once do.
+  // True if this subcommand takes a COMMAND to run after `--`, as lock does.
   virtual bool RunsCommand() const { return false; }
   virtual Invocation Finish(const std::string& endpoints, std::vector<std::string> command) = 0;
 
@@ -47,6 +47,7 @@ std::unique_ptr<Subcommand> MakeServe(CLI::App& program, std::string* endpoints)
 std::unique_ptr<Subcommand> MakeLock(CLI::App& program, std::string* endpoints);
 std::unique_ptr<Subcommand> MakeOnce(CLI::App& program, std::string* endpoints);
 std::unique_ptr<Subcommand> MakeElect(CLI::App& program, std::string* endpoints);
+std::unique_ptr<Subcommand> MakeWork(CLI::App& program, std::string* endpoints);
 std::unique_ptr<Subcommand> MakeWatch(CLI::App& program, std::string* endpoints);
 std::unique_ptr<Subcommand> MakeBreak(CLI::App& program, std::string* endpoints);
 std::unique_ptr<Subcommand> MakeForget(CLI::App& program, std::string* endpoints);

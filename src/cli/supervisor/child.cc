@@ -47,8 +47,8 @@ void CloseInheritedDescriptors(Descriptor& control, Descriptor& go) {
   static_cast<void>(high_go.Release());
 }
 
-// Renames this process to "lease-watchdog", also in its command line. So the watchdog survives
-// `killall tenure` and `pkill tenure`, and can then end COMMAND and its descendants.
+}  // namespace
+
 void SetWatchdogProcessName() {
   constexpr absl::string_view kName = "lease-watchdog";
   prctl(PR_SET_NAME, kName.data());
@@ -67,8 +67,6 @@ void SetWatchdogProcessName() {
   std::memset(words, 0, end - start);
   std::memcpy(words, kName.data(), kName.size());
 }
-
-}  // namespace
 
 void BecomeWatchdog(Descriptor control, const std::vector<std::string>& command,
                     const sigset_t& caller_mask, volatile int* exec_failed) {

@@ -11,9 +11,13 @@
 
 namespace tenure::cli {
 
-// Runs in the child of Watchdog::Fork, with all signals blocked. Forks the process that will run
-// COMMAND, closes the descriptors inherited from `tenure`, and enforces the lease's deadline.
-// `caller_mask` is the original signal mask of `tenure`, which COMMAND gets.
+// Renames this process to "lease-watchdog", also in its command line. So it survives `killall
+// tenure` and `pkill tenure`, and can then end COMMAND and its descendants.
+void SetWatchdogProcessName();
+
+// Runs in the child of Watchdog::Fork or of a WatchdogSpawner, with all signals blocked. Forks the
+// process that will run COMMAND, closes the descriptors inherited from `tenure`, and enforces the
+// lease's deadline. `caller_mask` is the original signal mask of `tenure`, which COMMAND gets.
 [[noreturn]] void BecomeWatchdog(Descriptor control, const std::vector<std::string>& command,
                                  const sigset_t& caller_mask, volatile int* exec_failed);
 

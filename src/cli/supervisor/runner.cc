@@ -14,25 +14,11 @@
 #include "cli/flags/exit_status.h"
 #include "cli/io/standard_error.h"
 #include "cli/io/terminal.h"
+#include "cli/supervisor/lease_timing.h"
 #include "tenure/loop.h"
 
 namespace tenure::cli {
 namespace {
-
-// COMMAND gets SIGKILL this long before the lease ends, so that it is dead when the lease does end.
-absl::Duration KillMargin(absl::Duration ttl) {
-  return std::clamp(ttl / 20, absl::Milliseconds(50), absl::Milliseconds(250));
-}
-
-// How often the watchdog gets a new deadline. The period is well below the time between SIGTERM and
-// the deadline (up to a quarter of the TTL), but long enough to cost little CPU time.
-absl::Duration FeedPeriod(absl::Duration ttl) {
-  return std::clamp(ttl / 40, absl::Milliseconds(20), absl::Milliseconds(250));
-}
-
-int ExitStatusOf(int status) {
-  return WIFSIGNALED(status) ? kExitSignalBase + WTERMSIG(status) : WEXITSTATUS(status);
-}
 
 class Run {
  public:
@@ -40,7 +26,7 @@ class Run {
       : watchdog_(watchdog), signals_(signals), options_(options), terminal_(watchdog.group()) {}
 
   RunResult RunUntilExit() {
-    const absl::Duration window = std::min(options_.grace, options_.ttl / 4);
+    const absl::Duration window = TermWindow(options_.grace, options_.ttl);
     const absl::Duration margin = KillMargin(options_.ttl);
     const Instant first = Deadline();
     const absl::Duration period = FeedPeriod(options_.ttl);

@@ -47,6 +47,11 @@ bool KillDescendants(pid_t keep, absl::Duration limit) {
   }
 }
 
+bool ReceivePid(const Descriptor& socket, pid_t& pid) {
+  // With a timeout, recv fails with EINTR after the process was stopped and continued (signal(7)).
+  return TEMP_FAILURE_RETRY(recv(socket.get(), &pid, sizeof(pid), 0)) == sizeof(pid);
+}
+
 bool CanListChildren() { return Children().has_value(); }
 
 absl::StatusOr<std::unique_ptr<Watchdog>> Watchdog::Fork(const std::vector<std::string>& command) {
@@ -58,7 +63,7 @@ absl::StatusOr<std::unique_ptr<Watchdog>> Watchdog::Fork(const std::vector<std::
   Descriptor theirs(control[1]);
   // Makes this process the subreaper of COMMAND's processes if the watchdog is killed.
   prctl(PR_SET_CHILD_SUBREAPER, 1);
-  volatile int* const flag = NewFlag();
+  std::shared_ptr<volatile int> flag = NewFlag();
   if (flag == nullptr) return SystemError("share memory");
   sigset_t all;
   sigset_t caller_mask;
@@ -67,32 +72,38 @@ absl::StatusOr<std::unique_ptr<Watchdog>> Watchdog::Fork(const std::vector<std::
   const pid_t process = fork();
   if (process == 0) {
     ours.Close();
-    BecomeWatchdog(std::move(theirs), command, caller_mask, flag);
+    BecomeWatchdog(std::move(theirs), command, caller_mask, flag.get());
   }
   sigprocmask(SIG_SETMASK, &caller_mask, nullptr);
   if (process < 0) return SystemError("fork the watchdog");
   theirs.Close();
+  return Adopt(std::move(ours), process, std::move(flag));
+}
+
+absl::StatusOr<std::unique_ptr<Watchdog>> Watchdog::Adopt(
+    Descriptor control, pid_t process, std::shared_ptr<volatile int> exec_failed) {
   std::unique_ptr<Watchdog> watchdog(new Watchdog);
-  watchdog->control_ = std::move(ours);
-  watchdog->exec_failed_ = flag;
+  watchdog->control_ = std::move(control);
+  watchdog->exec_failed_ = std::move(exec_failed);
   watchdog->process_ = process;
   // The watchdog first sends COMMAND's process id.
-  if (recv(watchdog->control_.get(), &watchdog->group_, sizeof(pid_t), 0) != sizeof(pid_t)) {
+  if (!ReceivePid(watchdog->control_, watchdog->group_)) {
     watchdog->group_ = 0;
     return absl::InternalError("the watchdog could not fork COMMAND");
   }
   return watchdog;
 }
 
-volatile int* Watchdog::NewFlag() {
+std::shared_ptr<volatile int> Watchdog::NewFlag() {
   void* const memory =
       mmap(nullptr, sizeof(int), PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS, -1, 0);
-  return memory == MAP_FAILED ? nullptr : static_cast<volatile int*>(memory);
+  if (memory == MAP_FAILED) return nullptr;
+  return {static_cast<volatile int*>(memory),
+          [memory](volatile int* /*same*/) { munmap(memory, sizeof(int)); }};
 }
 
 Watchdog::~Watchdog() {
   control_.Close();
-  if (exec_failed_ != nullptr) munmap(const_cast<int*>(exec_failed_), sizeof(int));
   if (process_ <= 0) return;
   // Waits for the watchdog to reap COMMAND and exit, but for one second at most, because the
   // watchdog may be stopped.

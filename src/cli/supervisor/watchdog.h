@@ -90,15 +90,24 @@ class Watchdog {
   pid_t process() const { return process_; }
 
  private:
+  friend class WatchdogSpawner;
+
   Watchdog() = default;
-  static volatile int* NewFlag();
+  // Returns memory that forked processes share. It is unmapped with the last copy. Null on failure.
+  static std::shared_ptr<volatile int> NewFlag();
+  // Takes over the connection to the new watchdog `process`.
+  static absl::StatusOr<std::unique_ptr<Watchdog>> Adopt(Descriptor control, pid_t process,
+                                                         std::shared_ptr<volatile int> exec_failed);
 
   Descriptor control_;
-  volatile int* exec_failed_ = nullptr;  // in memory that is shared with COMMAND's process
+  std::shared_ptr<volatile int> exec_failed_;  // in memory that is shared with COMMAND's process
   pid_t process_ = 0;
   pid_t group_ = 0;
   bool until_idle_ = false;
 };
+
+// Blocks until a process id arrives on `socket`. False if none does.
+bool ReceivePid(const Descriptor& socket, pid_t& pid);
 
 // Whether /proc lists child processes, which is needed to find COMMAND's descendants.
 bool CanListChildren();

@@ -1,0 +1,226 @@
+// tenure work: join a work group, and run COMMAND once for each partition that this member owns.
+#include <poll.h>
+#include <signal.h>
+#include <sys/eventfd.h>
+#include <sys/resource.h>
+#include <sys/wait.h>
+
+#include <algorithm>
+#include <deque>
+#include <list>
+#include <memory>
+#include <mutex>
+#include <optional>
+#include <stop_token>
+#include <utility>
+#include <vector>
+
+#include "absl/strings/escaping.h"
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_replace.h"
+#include "base/descriptor.h"
+#include "cli/commands/commands.h"
+#include "cli/commands/connection.h"
+#include "cli/flags/exit_status.h"
+#include "cli/io/signals.h"
+#include "cli/io/standard_error.h"
+#include "cli/supervisor/lease_timing.h"
+#include "cli/supervisor/outcome.h"
+#include "cli/supervisor/partition_runner.h"
+#include "cli/supervisor/watchdog_spawner.h"
+#include "tenure/work_group.h"
+
+namespace tenure::cli {
+namespace {
+
+// Passes partitions from the backend's Loop to the main thread, and wakes that thread.
+class Inbox {
+ public:
+  int descriptor() const { return event_.get(); }
+  void Wake() const { eventfd_write(event_.get(), 1); }
+  void Push(Partition partition) {
+    const std::lock_guard<std::mutex> lock(mutex_);
+    partitions_.push_back(std::move(partition));
+    Wake();
+  }
+  // Takes one partition. The descriptor stays readable while there are more.
+  std::optional<Partition> Pop() {
+    const std::lock_guard<std::mutex> lock(mutex_);
+    eventfd_t count = 0;
+    if (partitions_.size() <= 1) eventfd_read(event_.get(), &count);
+    if (partitions_.empty()) return std::nullopt;
+    Partition first = std::move(partitions_.front());
+    partitions_.pop_front();
+    return first;
+  }
+
+ private:
+  Descriptor event_{eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK)};
+  std::mutex mutex_;
+  std::deque<Partition> partitions_;
+};
+
+// A status message can quote text from other clients, such as the reason for a break.
+void ComplainOfWork(absl::string_view text) {
+  Complain("work", absl::StrReplaceAll(absl::Utf8SafeCEscape(text), {{"\\'", "'"}}));
+}
+
+class WorkRun {
+ public:
+  WorkRun(const WorkFlags& flags, WatchdogSpawner spawner)
+      : flags_(flags), spawner_(std::move(spawner)) {}
+
+  int Run() {
+    if (const absl::Status queued = QueueStandardError(); !queued.ok())
+      return ExitStatusAfter(queued);
+    absl::StatusOr<Coordinator> coordinator = ConnectTo(flags_.endpoints);
+    if (!coordinator.ok()) return ExitStatusAfter(coordinator.status());
+    WorkGroup(*coordinator, flags_.name)
+        .Run(
+            {.partitions = flags_.partitions,
+             .weight = flags_.weight,
+             .value = flags_.value,
+             .session = {.ttl = flags_.ttl},
+             // PartitionRunner enforces --drain-timeout, so that COMMAND is dead before its
+             // partition moves.
+             .drain_timeout = absl::InfiniteDuration(),
+             .restart_delay = flags_.restart_delay,
+             .cancel = leave_.get_token(),
+             .on_retry =
+                 [](const absl::Status& why) {
+                   ComplainOfWork(absl::StrCat(why.message(), "; trying again"));
+                 }},
+            [inbox = inbox_](Partition partition) { inbox->Push(std::move(partition)); },
+            left_.callback());
+    while (!left_.ready()) {
+      Await();
+      HandleSignals();
+      // One start in each round, so that many starts delay no deadline.
+      if (std::optional<Partition> partition = inbox_->Pop()) Start(*std::move(partition));
+      Supervise();
+    }
+    const absl::Status left = *left_.Pop(0);
+    return left.ok() ? exit_status_ : ExitStatusAfter(left);
+  }
+
+ private:
+  static int ExitStatusAfter(const absl::Status& status) {
+    ComplainOfWork(status.message());
+    return absl::IsFailedPrecondition(status) ? kExitUsage : ExitStatusFor(status);
+  }
+
+  void Await() const {
+    std::vector<pollfd> ready = {{inbox_->descriptor(), POLLIN, 0},
+                                 {signals_.descriptor(), POLLIN, 0},
+                                 {left_.descriptor(), POLLIN, 0}};
+    for (const PartitionRunner& runner : runners_)
+      ready.push_back({runner.descriptor(), POLLIN, 0});
+    const int timeout_ms = runners_.empty() ? -1
+                                            : static_cast<int>(absl::ToInt64Milliseconds(FeedPeriod(
+                                                  runners_.front().partition().session().ttl())));
+    poll(ready.data(), ready.size(), timeout_ms);
+  }
+
+  void HandleSignals() {
+    while (const int signal = signals_.Next()) {
+      if (signal == SIGCHLD) {
+        while (waitpid(-1, nullptr, WNOHANG) > 0) continue;  // the orphans of COMMAND
+      } else if (!IsTerminationSignal(signal)) {
+        for (PartitionRunner& runner : runners_) runner.ForwardSignal(signal);
+      } else if (!leave_.request_stop()) {
+        for (PartitionRunner& runner : runners_) runner.Kill();
+      }
+    }
+  }
+
+  void Start(Partition partition) {
+    if (leave_.stop_requested() || partition.stop().stop_requested() || !partition.Valid()) return;
+    absl::StatusOr<std::unique_ptr<Watchdog>> watchdog = spawner_.Spawn();
+    if (!watchdog.ok()) return Leave(kExitUnavailable, watchdog.status().message());
+    PartitionRunner& runner = runners_.emplace_back(
+        flags_, std::move(partition), *std::move(watchdog), [inbox = inbox_] { inbox->Wake(); });
+    if (const absl::Status started = runner.Start(); !started.ok()) Abandon(started);
+  }
+
+  void Supervise() {
+    for (auto runner = runners_.begin(); runner != runners_.end();) {
+      const absl::StatusOr<std::optional<RunResult>> result = runner->Proceed();
+      if (!result.ok()) return Abandon(result.status());
+      if (result->has_value()) OnEnded(runner->partition(), **result);
+      runner = result->has_value() ? runners_.erase(runner) : std::next(runner);
+    }
+  }
+
+  void OnEnded(const Partition& partition, const RunResult& result) {
+    const std::string which =
+        absl::StrCat("partition ", partition.number(), ", token ", partition.token(), ": ");
+    if (result.outlived) {
+      Leave(kExitOutlived, which + "COMMAND was ended, but what it had started may run on");
+    } else if (!result.ran &&
+               (result.exit_status == kExitCannotRun || result.exit_status == kExitNotFound)) {
+      Leave(result.exit_status, which + "COMMAND cannot be run");
+    } else if (result.lost && !partition.Valid()) {
+      ComplainOfWork(
+          absl::StrCat(which, "lost, and COMMAND was ended: ", partition.status().message()));
+    } else if (result.lost) {
+      ComplainOfWork(which + (result.interrupted
+                                  ? "COMMAND did not end after SIGTERM, and was killed"
+                                  : "the lease was about to end, and COMMAND was ended"));
+    } else if (!result.interrupted && !leave_.stop_requested()) {
+      ComplainOfWork(absl::StrCat(which, "COMMAND ended with status ", result.exit_status,
+                                  "; it runs again in ",
+                                  absl::FormatDuration(flags_.restart_delay)));
+    }
+  }
+
+  // Kills everything, because no COMMAND may run unwatched. The orphans of a dead watchdog cannot
+  // be told apart from other processes.
+  void Abandon(const absl::Status& why) {
+    for (const PartitionRunner& runner : runners_) kill(-runner.group(), SIGKILL);
+    const bool all = KillDescendants(0, absl::Seconds(2));
+    Leave(all ? kExitLost : kExitOutlived,
+          absl::StrCat(why.message(), "; each COMMAND was killed"));
+    runners_.clear();
+  }
+
+  void Leave(int exit_status, absl::string_view why) {
+    if (exit_status_ == kExitOk || exit_status == kExitOutlived) {
+      ComplainOfWork(absl::StrCat(why, "; leaving the group"));
+      exit_status_ = exit_status;
+    }
+    leave_.request_stop();
+  }
+
+  const WorkFlags& flags_;
+  WatchdogSpawner spawner_;
+  Signals signals_{SIGHUP, SIGINT, SIGQUIT, SIGTERM, SIGUSR1, SIGUSR2, SIGCHLD};
+  const std::shared_ptr<Inbox> inbox_ = std::make_shared<Inbox>();
+  std::list<PartitionRunner> runners_;
+  std::stop_source leave_;
+  Outcome<absl::Status> left_;
+  int exit_status_ = kExitOk;
+};
+
+}  // namespace
+
+int RunWork(const WorkFlags& flags) {
+  if (flags.until_idle && !CanListChildren()) {
+    Complain("work",
+             "--until-idle: needs /proc to find the processes that COMMAND starts; mount it");
+    return kExitUsage;
+  }
+  absl::StatusOr<WatchdogSpawner> spawner = WatchdogSpawner::Fork(flags.command);
+  if (!spawner.ok()) {
+    Complain("work", spawner.status().message());
+    return kExitUnavailable;
+  }
+  // Each partition takes a descriptor. COMMAND keeps the lower limit, because the spawner is
+  // already forked.
+  if (rlimit files; getrlimit(RLIMIT_NOFILE, &files) == 0) {
+    files.rlim_cur = files.rlim_max;
+    setrlimit(RLIMIT_NOFILE, &files);
+  }
+  return WorkRun(flags, *std::move(spawner)).Run();
+}
+
+}  // namespace tenure::cli

@@ -1,0 +1,54 @@
+// Runs COMMAND for one partition of `tenure work`, and ends it before the partition moves. Unlike
+// RunCommand, it never blocks, and lends no terminal. So one thread supervises all partitions.
+#ifndef CLI_SUPERVISOR_PARTITION_RUNNER_H_
+#define CLI_SUPERVISOR_PARTITION_RUNNER_H_
+
+#include <functional>
+#include <memory>
+#include <optional>
+#include <stop_token>
+#include <utility>
+
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "cli/flags/flags.h"
+#include "cli/supervisor/runner.h"
+#include "cli/supervisor/watchdog.h"
+#include "tenure/work_group.h"
+
+namespace tenure::cli {
+
+// The destructor releases the partition.
+class PartitionRunner {
+ public:
+  // `wake` asks for a call of Proceed(). It runs on any thread.
+  PartitionRunner(const WorkFlags& flags, Partition partition, std::unique_ptr<Watchdog> watchdog,
+                  const std::function<void()>& wake);
+
+  absl::Status Start();
+  // Call it after `wake`, when descriptor() is readable, and once every FeedPeriod(). Returns the
+  // result when COMMAND has ended. After an error the watchdog is gone, and COMMAND may still run.
+  absl::StatusOr<std::optional<RunResult>> Proceed();
+  // The next Proceed() ends COMMAND without a further delay.
+  void Kill() { kill_at_ = Instant(); }
+  void ForwardSignal(int signal) { watchdog_->ForwardSignal(signal); }
+
+  const Partition& partition() const { return partition_; }
+  int descriptor() const { return watchdog_->descriptor(); }
+  pid_t group() const { return watchdog_->group(); }
+
+ private:
+  Instant Deadline();
+
+  const WorkFlags& flags_;
+  const Partition partition_;
+  const std::unique_ptr<Watchdog> watchdog_;
+  const std::stop_callback<std::function<void()>> on_stop_, on_lost_;
+  bool draining_ = false;  // COMMAND has got SIGTERM, because the partition moves
+  Instant kill_at_ = Instant::InfiniteFuture();
+  std::optional<Instant> expired_at_;
+};
+
+}  // namespace tenure::cli
+
+#endif  // CLI_SUPERVISOR_PARTITION_RUNNER_H_

@@ -1,0 +1,150 @@
+// Tests `tenure work`, and the groups in `inspect` and `watch`, with the commands of
+// docs/groups.md.
+#include <signal.h>
+
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "absl/strings/str_cat.h"
+#include "gmock/gmock.h"
+#include "tests/process/cluster.h"
+#include "tests/process/watch.h"
+
+namespace tenure::process {
+namespace {
+
+using ::testing::AllOf;
+using ::testing::ContainsRegex;
+using ::testing::HasSubstr;
+using ::testing::Not;
+
+// Prints "two" if another COMMAND still runs for its partition, because the kernel's lock is taken.
+constexpr char kGuarded[] = R"(exec 9>"$DIR/$TENURE_PARTITION"; flock -n 9 || echo two
+  echo "runs $TENURE_NAME $TENURE_PARTITION/$TENURE_PARTITIONS $TENURE_FENCING_TOKEN"
+  exec tail -f /dev/null)";
+
+class WorkCommandTest : public ProcessTest {
+ protected:
+  Process Work(std::vector<std::string> flags, const std::string& script) {
+    flags.insert(flags.begin(), {"work", "orders"});
+    flags.insert(flags.end(), {"--", "sh", "-c", script});
+    return Tenure(std::move(flags), cluster_.endpoints(), {.environment = {"DIR=" + Path("")}});
+  }
+  Result Run(std::vector<std::string> arguments) {
+    return RunTenure(std::move(arguments), cluster_.endpoints());
+  }
+  nlohmann::json Group() {
+    return nlohmann::json::parse(Run({"inspect", "group", "orders", "--json"}).out);
+  }
+  // Waits until the members own these numbers of partitions, in any order.
+  bool AwaitShares(const std::vector<int>& wanted) {
+    return Eventually([&] {
+      std::vector<int> owned;
+      const nlohmann::json group = Group();
+      for (const nlohmann::json& member : group["members"]) owned.push_back(member["owned"]);
+      return ::testing::Value(owned, ::testing::UnorderedElementsAreArray(wanted));
+    });
+  }
+
+  Cluster cluster_{{.members = 1, .data = "", .flags = {}}};
+};
+
+TEST_F(WorkCommandTest, NoPartitionRunsTwiceThroughAJoinAPauseAKillAndALeave) {
+  Process first = Work({"--partitions=6", "--ttl=3s"}, kGuarded);
+  ASSERT_TRUE(AwaitShares({6}));
+  ASSERT_TRUE(
+      first.AwaitOut(absl::StrCat("runs orders 5/6 ", Group()["owners"][5]["token"].dump())));
+  Process second = Work({"--partitions=6", "--ttl=3s", "--weight=2"}, kGuarded);
+  ASSERT_TRUE(AwaitShares({2, 4}));
+  second.Pause();
+  ASSERT_TRUE(AwaitShares({6}));
+  second.Resume();
+  ASSERT_TRUE(AwaitShares({2, 4}));
+  EXPECT_TRUE(second.AwaitErr("lost, and COMMAND was ended"));
+  Process third = Work({"--partitions=6", "--ttl=3s"}, kGuarded);
+  second.Kill();
+  ASSERT_TRUE(AwaitShares({3, 3}));
+  first.Signal(SIGTERM);
+  EXPECT_EQ(first.Wait().status, 0);
+  ASSERT_TRUE(AwaitShares({6}));
+  third.Signal(SIGINT);
+  EXPECT_EQ(third.Wait().status, 0);
+  EXPECT_THAT(first.out() + second.out() + third.out(), Not(HasSubstr("two")));
+  EXPECT_EQ(Group()["partitions"], 0);
+  cluster_.member(0).Kill();
+  EXPECT_TRUE(NothingLeft());
+}
+
+TEST_F(WorkCommandTest, ACommandThatIgnoresSigtermIsKilledAfterTheDrainTimeoutOrASecondSignal) {
+  const std::string stubborn = absl::StrCat("trap '' TERM; ", kGuarded);
+  Process first = Work({"--partitions=2", "--drain-timeout=200ms"}, stubborn);
+  ASSERT_TRUE(first.AwaitOut("0/2") && first.AwaitOut("1/2"));
+  Process second = Work({"--partitions=2", "--drain-timeout=inf"}, stubborn);
+  ASSERT_TRUE(second.AwaitOut("runs"));
+  EXPECT_TRUE(first.AwaitErr("did not end after SIGTERM, and was killed"));
+  second.Signal(SIGTERM);
+  ASSERT_TRUE(AwaitShares({1}));
+  EXPECT_THAT(Run({"inspect", "group", "orders"}).out, HasSubstr("(no member)"));
+  second.Signal(SIGTERM);
+  EXPECT_EQ(second.Wait().status, 0);
+  ASSERT_TRUE(AwaitShares({2}));
+  EXPECT_THAT(first.out() + second.out(), Not(HasSubstr("two")));
+}
+
+TEST_F(WorkCommandTest, ACommandThatEndsRunsAgainAndOneThatIsMissingEndsTheMember) {
+  Process worker = Work({"--partitions=1", "--restart-delay=10ms"},
+                        R"(test -e "$DIR/ran" && echo again; : >"$DIR/ran"; exit 3)");
+  EXPECT_TRUE(worker.AwaitOut("again"));
+  EXPECT_TRUE(worker.AwaitErr("COMMAND ended with status 3; it runs again in 10ms"));
+  EXPECT_EQ(Run({"work", "other", "--partitions=2", "--", "/no/such/program"}).status, 127);
+
+  const Result refused = Run({"work", "orders", "--partitions=2", "--", "true"});
+  EXPECT_EQ(refused.status, 64);
+  EXPECT_THAT(refused.err, HasSubstr("the group 'orders' has 1 partitions"));
+  EXPECT_EQ(Run({"work", "a:b", "--partitions=2", "--", "true"}).status, 64);
+  EXPECT_EQ(Run({"work", "a", "--partitions=0", "--", "true"}).status, 64);
+}
+
+TEST_F(WorkCommandTest, IfAWatchdogDiesEveryCommandIsKilled) {
+  Process worker = Work({"--partitions=2"},
+                        R"(echo $PPID >"$DIR/watchdog$TENURE_PARTITION"; tail -f /dev/null)");
+  AwaitNumber("watchdog1");
+  kill(AwaitNumber("watchdog0"), SIGKILL);
+  EXPECT_EQ(worker.Wait().status, 76);
+  cluster_.member(0).Kill();
+  EXPECT_TRUE(NothingLeft());
+}
+
+TEST_F(WorkCommandTest, InspectWatchAndTheHistoryShowTheGroup) {
+  Process watch = Tenure({"watch", "prefix", "groups/orders:"}, cluster_.endpoints());
+  ASSERT_TRUE(watch.AwaitOut(R"("event":"state")"));
+  Process worker = Work({"--partitions=64", "--value=10.0.0.1:80"}, kGuarded);
+  ASSERT_TRUE(AwaitShares({64}));
+  Process other = Tenure({"work", "orders/eu", "--partitions=1", "--", "sh", "-c",
+                          "echo runs; exec tail -f /dev/null"},
+                         cluster_.endpoints());
+  ASSERT_TRUE(other.AwaitOut("runs"));
+  EXPECT_TRUE(watch.AwaitOut(R"("lock":"groups/orders:63")"));
+  EXPECT_THAT(watch.out(), Not(HasSubstr("orders/eu")));
+  EXPECT_THAT(Run({"inspect", "groups"}).out,
+              AllOf(ContainsRegex("orders +64 +0 +1"), ContainsRegex("orders/eu +1 +0 +1")));
+  EXPECT_EQ(
+      nlohmann::json::parse(Run({"inspect", "groups", "--prefix=orders/", "--json"}).out)["groups"]
+          .size(),
+      1U);
+  EXPECT_THAT(Run({"inspect", "group", "orders"}).out,
+              AllOf(ContainsRegex("1 +64 +64 +10.0.0.1:80 +0-63"), HasSubstr("granted")));
+  EXPECT_THAT(Run({"inspect", "group", "orders", "--key=customer-42"}).out,
+              ContainsRegex("customer-42 +53 .*10.0.0.1:80"));
+  EXPECT_EQ(nlohmann::json::parse(
+                Run({"inspect", "holders", "--prefix=groups/orders:", "--json"}).out)["holders"]
+                .size(),
+            66U);
+  EXPECT_THAT(Run({"history", "groups/orders:", "--prefix"}).out,
+              ContainsRegex("groups/orders:members +granted"));
+}
+
+}  // namespace
+
+}  // namespace tenure::process
