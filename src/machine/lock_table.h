@@ -5,6 +5,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <map>
 #include <memory>
 #include <vector>
 
@@ -128,8 +129,8 @@ class LockTable {
   Core* core_;
   mutable absl::flat_hash_set<std::unique_ptr<Lock>, Hash, Equal> recent_;
   mutable absl::btree_set<std::unique_ptr<Lock>, Order> sorted_;
-  std::uint64_t counts_[4] = {};                        // by kind
-  absl::btree_map<absl::string_view, Lock*> prefixes_;  // all of kPrefixKind, by their names
+  std::uint64_t counts_[4] = {};                 // by kind
+  std::map<absl::string_view, Lock*> prefixes_;  // all of kPrefixKind, by their names
   absl::btree_map<std::uint64_t, Lock*> idle_;
   std::vector<std::unique_ptr<Lock>> spare_;  // erased locks, kept to reuse their memory
   PackedKeys packed_;
