@@ -8,7 +8,9 @@ endif()
 set(parsers tenure_cli tenure_config tenure_machine tenure_member tenure_storage tenure_storage_sqlite tenure_transport
   tenure_transport_grpc tenure_transport_http2 tenure_transport_streams tenure_http)
 set(more_parsers answers.cc ${PROJECT_SOURCE_DIR}/src/all/uri.cc ${PROJECT_SOURCE_DIR}/src/client/stored_failure.cc
-  ${PROJECT_SOURCE_DIR}/src/backends/usable_memory.cc ${PROJECT_SOURCE_DIR}/src/backup/backup_file.cc)
+  ${PROJECT_SOURCE_DIR}/src/backends/usable_memory.cc ${PROJECT_SOURCE_DIR}/src/backup/backup_file.cc
+  ${PROJECT_SOURCE_DIR}/src/groups/group_names.cc ${PROJECT_SOURCE_DIR}/src/groups/group_view.cc
+  ${PROJECT_SOURCE_DIR}/src/groups/shares.cc)
 if(TENURE_SANITIZE STREQUAL "address")
   set(counts -fsanitize-coverage=inline-8bit-counters,pc-table)
   foreach(parser IN LISTS parsers)
@@ -18,7 +20,7 @@ if(TENURE_SANITIZE STREQUAL "address")
 endif()
 
 add_executable(tenure_fuzz EXCLUDE_FROM_ALL
-  backups.cc machine.cc main.cc members.cc probes.cc sessions.cc storage.cc texts.cc ${more_parsers}
+  backups.cc groups.cc machine.cc main.cc members.cc probes.cc sessions.cc storage.cc texts.cc ${more_parsers}
   ${PROJECT_SOURCE_DIR}/tests/transport/tls/certificates.cc ${PROJECT_SOURCE_DIR}/tests/sanitizers.cc)
 set_target_properties(tenure_fuzz PROPERTIES CXX_EXTENSIONS OFF
   RUNTIME_OUTPUT_DIRECTORY ${PROJECT_BINARY_DIR}/bin)

@@ -65,10 +65,17 @@ void ReadCommand(absl::string_view bytes) {
   (void)machine::DecodeEvent(bytes);
 }
 
+// Even seeds use the newest machine version, so their logs also observe prefixes.
+machine::Genesis GenesisOfSeed(int seed) {
+  machine::Genesis genesis = machine::TightGenesis(3);
+  if (seed % 2 == 0) genesis.machine_version = kNewestMachineVersion;
+  return genesis;
+}
+
 std::vector<machine::Entry> Log(int seed, int entries) {
   std::vector<machine::Applied> applied;
   std::vector<std::uint64_t> hashes;
-  return machine::RandomLog(seed, machine::TightGenesis(3), entries, &applied, &hashes);
+  return machine::RandomLog(seed, GenesisOfSeed(seed), entries, &applied, &hashes);
 }
 
 std::vector<std::string> EntrySeeds() {
@@ -80,6 +87,8 @@ std::vector<std::string> EntrySeeds() {
         commands.push_back(machine::EncodeCommand(command));
       }
     }
+    const Command list{.machine_version = 3, .operation = ListHolders{{"sh", true, "sh0", 1, 2}}};
+    commands.push_back(machine::EncodeCommand(list));
     seeds.push_back(
         machine::EncodePayload(std::vector<absl::string_view>(commands.begin(), commands.end())));
   }
@@ -107,13 +116,16 @@ void ReadEntry(absl::string_view bytes) {
   }
   const auto commands = machine::DecodePayload(bytes);
   if (!commands.ok()) return;
-  Machine machine;
-  Require(machine.Start(machine::TightGenesis(3), 0).ok(), "the machine starts");
-  std::int64_t stamp_ns = 0;
-  for (const Command& command : *commands) {
-    stamp_ns += 100 * machine::kMillisecond;
-    const machine::Applied applied = machine.Apply(stamp_ns, {&command, 1});
-    Require(applied.replies.size() == 1, "each command has a reply");
+  for (const int seed : {1, 2}) {
+    Machine machine;
+    Require(machine.Start(GenesisOfSeed(seed), 0).ok(), "the machine starts");
+    std::int64_t stamp_ns = 0;
+    for (const Command& command : *commands) {
+      stamp_ns += 100 * machine::kMillisecond;
+      const machine::Applied applied = machine.Apply(stamp_ns, {&command, 1});
+      Require(applied.replies.size() == 1, "each command has a reply");
+      if (!IsWrite(command.operation)) (void)machine.Query(command.operation);
+    }
   }
 }
 
@@ -172,6 +184,7 @@ void ReadSnapshot(absl::string_view bytes) {
   absl::StatusOr<Machine> restored = Restore(again);
   Require(restored.ok() && Snapshot(*restored) == again,
           "the snapshot of a restored machine round-trips");
+  (void)machine->Query(ListHolders{{.by_prefix = true}});
   machine->Apply(machine->now_ns(), {});
 }
 

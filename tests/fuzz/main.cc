@@ -21,10 +21,11 @@ const Target* target = nullptr;
 void Choose() {
   const char* const wanted = std::getenv("TENURE_FUZZ");
   for (const Target* const each :
-       {&kFirstBytes,     &kTlsFiles, &kFrames,       &kCalls,   &kCommands,      &kEntries,
-        &kSnapshots,      &kRows,     &kClusterLists, &kUris,    &kRules,         &kCommandLines,
-        &kOutputs,        &kCgroups,  &kConfigFiles,  &kAnswers, &kStorageImages, &kServerSessions,
-        &kClientSessions, &kProbes,   &kBackups}) {
+       {&kFirstBytes, &kTlsFiles,      &kFrames,         &kCalls,          &kCommands,
+        &kEntries,    &kSnapshots,     &kRows,           &kClusterLists,   &kUris,
+        &kRules,      &kCommandLines,  &kOutputs,        &kCgroups,        &kConfigFiles,
+        &kAnswers,    &kStorageImages, &kServerSessions, &kClientSessions, &kProbes,
+        &kBackups,    &kGroupLocks,    &kGroupChanges}) {
     if (wanted == nullptr) {
       std::puts(each->name);
     } else if (absl::string_view(each->name) == wanted) {

@@ -32,7 +32,7 @@ for target in "${targets[@]}"; do
     case $target in
       command_lines) runs=100 ;;
       snapshots|calls) runs=400 ;;
-      entries|config_files) runs=1000 ;;
+      entries|config_files|group_changes) runs=1000 ;;
       *_sessions) runs=3000 ;;
       *) runs=10000 ;;
     esac

@@ -68,6 +68,8 @@ std::vector<Command> AllCommands() {
       ListAttempts{"s", "k", 3},
       ReadHistory{{"name", true, "text", 1, 2, true, 3, 4}},
       ReadBackup{1, 2},
+      Observe{ObjectKind::kLock, "p/", 8, true},
+      ListHolders{{"p/", true, "p/a", kBig, 5}},
       SetLimits{{1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15, 16, 17, 18, 19}},
   };
   for (const Operation& operation : operations) {
@@ -144,7 +146,7 @@ std::vector<Reply> AllReplies() {
   add(LockReleased{});
   add(LockReleased{2});
   add(WaitCancelled{});
-  const Change change{1, ChangeKind::kLost, 2, 3, "label", "value", 4, {holder}};
+  const Change change{1, ChangeKind::kLost, 2, 3, "label", "value", 4, {holder}, "lock", 5, 6};
   add(Proclaimed{});
   add(Observing{});
   add(Observed{holder, {change, change}, true});
@@ -173,6 +175,7 @@ std::vector<Reply> AllReplies() {
   add(HistoryPage{{record, record}, 6, {7, 8}, {9, 10}, {{"p"}, 11}});
   add(HistorySettings{{"p"}, 12});
   add(BackupPart{1, 2, "data", {3, 4}, 5, 6, 7});
+  add(HolderList{{{"a", holder, 5}, {"b", {}, 0}}, true, 6});
   add(FullStatus());
   replies.push_back({ReplyCode::kNotHeld, "not yours", 78, {}});
   return replies;
@@ -236,6 +239,9 @@ TEST(CodecTest, RepliesRoundTrip) {
     }
     if (const auto* list = std::get_if<OperationList>(&reply.result)) {
       EXPECT_EQ(std::get<OperationList>(back.result).operations, list->operations);
+    }
+    if (const auto* list = std::get_if<HolderList>(&reply.result)) {
+      EXPECT_EQ(std::get<HolderList>(back.result).holders, list->holders);
     }
     if (const auto* observed = std::get_if<Observed>(&reply.result)) {
       EXPECT_EQ(std::get<Observed>(back.result).changes, observed->changes);

@@ -36,8 +36,10 @@ void ExpectSame(const Applied& a, const Applied& b) {
 constexpr int kEntries = 1000;
 constexpr int kRestoredEntries = testing::kSanitized ? 200 : kEntries;
 
+// The seeds from 100 use the newest machine version, so their logs also observe prefixes.
 Genesis LogGenesis(int seed) {
   Genesis genesis = TightGenesis(seed % 2 == 0 ? 1 : 3);
+  if (seed >= 100) genesis.machine_version = kNewestMachineVersion;
   if (seed % 3 == 0) genesis.grants_from_ns = 2'000 * kMillisecond;
   return genesis;
 }
@@ -92,8 +94,8 @@ TEST_P(RandomSnapshotTest, RestoredMachineEqualsOriginalAfterEveryEntry) {
   EXPECT_GT(interleaved, kRestoredEntries);
 }
 
-INSTANTIATE_TEST_SUITE_P(Seeds, RandomSnapshotTest, ::testing::Range(1, 2));
-INSTANTIATE_TEST_SUITE_P(MoreSeeds, RandomSnapshotTest, ::testing::Range(2, 7));
+INSTANTIATE_TEST_SUITE_P(Seeds, RandomSnapshotTest, ::testing::Values(1, 100));
+INSTANTIATE_TEST_SUITE_P(MoreSeeds, RandomSnapshotTest, ::testing::Values(2, 3, 4, 5, 6, 101, 102));
 
 TEST(SnapshotCoverageTest, RandomLogsCoverAllResultAndEventTypes) {
   std::set<std::size_t> results, event_types;

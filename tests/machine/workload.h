@@ -28,10 +28,10 @@ struct Entry {
 class Workload {
  public:
   // If `shares` is true, the workload also has commands that Model does not support, such as shared
-  // locks.
+  // locks. If `prefixes` is true, it also observes prefixes, which needs machine version 3.
   Workload(std::uint32_t seed, const std::map<Revision, Model::GrantId>* grants,
-           bool shares = false)
-      : random_(seed), grants_(grants), shares_(shares) {}
+           bool shares = false, bool prefixes = false)
+      : random_(seed), grants_(grants), shares_(shares), prefixes_(prefixes) {}
 
   Entry Next() {
     Entry entry;
@@ -114,6 +114,7 @@ class Workload {
       command.sequence = ++client.last;
       if (Chance(3)) command.sequence += Below(30);  // sent out of order, or beyond the window
       command.operation = DrawOperation(client, command.sequence);
+      if (prefixes_) command.machine_version = VersionFor(command.operation);
     }
     return command;
   }
@@ -132,6 +133,7 @@ class Workload {
   }
 
   Operation DrawOperation(const Client& client, Sequence sequence) {
+    if (prefixes_ && Chance(8)) return DrawPrefixObserver();
     if (shares_ && Chance(25)) return DrawShares();
     const std::string name = absl::StrCat("lock", Below(4));
     const std::uint64_t what = Below(100);
@@ -169,6 +171,11 @@ class Workload {
     return ReleaseLock{held, it->first};
   }
 
+  Operation DrawPrefixObserver() {
+    const char* const prefixes[] = {"sh", "sh2", "lock", "lock1", "o"};
+    const char* const prefix = prefixes[Below(5)];
+    return Observe{ObjectKind::kLock, prefix, DrawAfter(), /*by_prefix=*/true};
+  }
   Operation DrawShares() {
     const std::uint64_t what = Below(10);
     if (what < 2) {
@@ -249,6 +256,7 @@ class Workload {
   std::mt19937 random_;
   const std::map<Revision, Model::GrantId>* grants_;
   bool shares_;
+  bool prefixes_;
   std::int64_t now_ = 0;
   std::uint64_t keys_ = 0;
   std::vector<Client> clients_;
@@ -273,7 +281,8 @@ inline std::vector<Entry> RandomLog(int seed, const Genesis& genesis, int entrie
   Machine machine;
   EXPECT_TRUE(machine.Start(genesis, 0).ok());
   std::map<Revision, Model::GrantId> grants;
-  Workload workload(static_cast<std::uint32_t>(seed), &grants, /*shares=*/true);
+  Workload workload(static_cast<std::uint32_t>(seed), &grants, /*shares=*/true,
+                    /*prefixes=*/genesis.machine_version >= 3);
   std::vector<Entry> log;
   for (int i = 0; i < entries; ++i) {
     log.push_back(workload.Next());

@@ -7,9 +7,10 @@ set(checks calls.cc holders.cc)
 tenure_test(stress_checks_test SOURCES checks_test.cc ${checks} DEPS tenure_base APART SHARDS 1)
 
 _tenure_executable(tenure_stress TEST
-  SOURCES ${checks} actor.cc agenda.cc coordinator_actions.cc election_actions.cc lock_actions.cc main.cc
-    members_target.cc memory_target.cc operation_actions.cc processes_target.cc round.cc
-  DEPS process_harness tenure::all absl::failure_signal_handler absl::flags absl::flags_parse absl::symbolize)
+  SOURCES ${checks} actor.cc agenda.cc coordinator_actions.cc election_actions.cc group_actions.cc lock_actions.cc
+    main.cc members_target.cc memory_target.cc operation_actions.cc processes_target.cc round.cc
+  DEPS process_harness tenure::all tenure_groups absl::failure_signal_handler absl::flags absl::flags_parse
+    absl::symbolize)
 if(TENURE_SANITIZE STREQUAL "address" AND CMAKE_CXX_COMPILER_ID STREQUAL "Clang")
   # With -fsanitize=function, Clang 14 cannot compile an inline coroutine: "Cannot represent a difference across
   # sections". The option below must follow -fsanitize. So it is set on a library, whose options come after the target's

@@ -23,6 +23,7 @@ struct Action {
 
 std::vector<Action> LockActions();         // lock_actions.cc
 std::vector<Action> ElectionActions();     // election_actions.cc
+std::vector<Action> GroupActions();        // group_actions.cc
 std::vector<Action> OperationActions();    // operation_actions.cc
 std::vector<Action> CoordinatorActions();  // coordinator_actions.cc
 // Actions that only work on targets with a cluster of members.

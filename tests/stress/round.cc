@@ -21,7 +21,8 @@ constexpr std::uint64_t kSuccessesMin = 3;
 
 std::vector<Action> AllActions(Target& target) {
   std::vector<Action> all = target.actions();
-  for (const auto table : {LockActions, ElectionActions, OperationActions, CoordinatorActions}) {
+  for (const auto table :
+       {LockActions, ElectionActions, GroupActions, OperationActions, CoordinatorActions}) {
     for (Action& action : table()) all.push_back(std::move(action));
   }
   return all;

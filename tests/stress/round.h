@@ -16,6 +16,7 @@
 #include <vector>
 
 #include "tenure/coordinator.h"
+#include "tenure/work_group.h"
 #include "tests/stress/action.h"
 #include "tests/stress/agenda.h"
 #include "tests/stress/calls.h"
@@ -27,7 +28,7 @@
 
 namespace tenure::stress {
 
-// A guard, a leadership or an attempt that several threads use.
+// A guard, a leadership, an attempt or a partition that several threads use.
 template <typename Handle>
 struct Held {
   Handle handle;
@@ -89,6 +90,7 @@ class Round : public std::enable_shared_from_this<Round> {
   Shelf<Held<LockSetGuard>> sets;
   Shelf<Held<Leadership>> leads;
   Shelf<Held<Attempt>> attempts;
+  Shelf<Held<Partition>> partitions;
   // Counts the calls that begin an operation.
   std::atomic<std::uint64_t> operations{0};
 

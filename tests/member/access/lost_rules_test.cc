@@ -209,6 +209,30 @@ TEST_P(LostRulesCallerTest, EachWaitWithoutARuleEndsWithPermissionDenied) {
   world_.RunFor(absl::Seconds(15));
   EXPECT_TRUE(session_.Valid());
 }
+
+TEST_P(LostRulesCallerTest, ObserverOfAPrefixNeedsARuleForAllOfItAsLongAsItWaits) {
+  ASSERT_NO_FATAL_FAILURE(Connect());
+  ChangeRules("certificate client observe groups/a:");
+  Observer exact = session_.ObservePrefix("groups/a:");
+  Observer longer = session_.ObservePrefix("groups/a:1");
+  Observer shorter = session_.ObservePrefix("groups/a");
+  for (Observer* const observer : {&exact, &longer, &shorter}) {
+    observer->Next(absl::InfiniteDuration(), RecordStatus());
+    world_.RunFor(absl::Seconds(1));
+  }
+  ASSERT_THAT(*ends_, ::testing::ElementsAre(absl::StatusCode::kOk, absl::StatusCode::kOk,
+                                             absl::StatusCode::kPermissionDenied));
+  ends_->clear();
+  exact.Next(absl::InfiniteDuration(), RecordStatus());
+  longer.Next(absl::InfiniteDuration(), RecordStatus());
+  world_.RunFor(absl::Seconds(3));
+  ASSERT_EQ(ends_->size(), 0u);
+
+  ChangeRules("certificate client observe groups/a:1");
+  EXPECT_EQ(*ends_, std::vector(1, absl::StatusCode::kPermissionDenied));
+  ChangeRules("certificate somebody use *");
+  EXPECT_EQ(*ends_, std::vector(2, absl::StatusCode::kPermissionDenied));
+}
 INSTANTIATE_TEST_SUITE_P(DirectOrForwarded, LostRulesCallerTest, ::testing::Bool());
 
 }  // namespace

@@ -451,6 +451,10 @@ TEST_F(GateTest, HistoryAndListsShowAClientOnlyItsPrefixAlsoWhenReadLocally) {
            {ListLocks{.prefix = "orders/"}, true},
            {ListLocks{.after = "orders/"}, false},
            {ListElections{.prefix = "orders/"}, true},
+           {ListHolders{{.name = "orders/", .by_prefix = true}}, true},
+           {ListHolders{{.name = "orders/1"}}, true},
+           {ListHolders{{.name = "orders", .by_prefix = true}}, false},
+           {ListHolders{{.by_prefix = true, .after_lock = "orders/"}}, false},
            {ListAttempts{"orders"}, false}}) {
     SCOPED_TRACE(Describe(read));
     const std::string command = machine::EncodeCommand({.machine_version = 3, .operation = read});

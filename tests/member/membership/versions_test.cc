@@ -11,6 +11,7 @@
 #include <variant>
 #include <vector>
 
+#include "machine/codec.h"
 #include "machine/machine.h"
 #include "tests/member/cluster.h"
 
@@ -92,6 +93,25 @@ TEST_F(VersionsTest, NewerVersionBecomesActiveOnceAllMembersHaveIt) {
     EXPECT_EQ(TryNewer().refusal, Refusal::kNone);
     ASSERT_TRUE(cluster_->AwaitConverged());
     cluster_->CheckHashes();
+  }
+}
+
+TEST_F(VersionsTest, ProgramsBeforeVersion3RefuseToListHoldersAndToObserveAPrefix) {
+  for (const std::uint32_t program : {1U, 2U}) {
+    SCOPED_TRACE(program);
+    ASSERT_NO_FATAL_FAILURE(Begin({program}, false));
+    auto port = Caller::Port(*cluster_, 0);
+    const Session session = OpenSessionOn(*port, absl::Seconds(10), 1);
+    Command command{.machine_version = 3,
+                    .session = session.id,
+                    .key = session.key,
+                    .sequence = 1,
+                    .operation = Observe{ObjectKind::kLock, "p/", 0, /*by_prefix=*/true}};
+    EXPECT_EQ(port->Await(port->Write(command)).refusal, Refusal::kVersion);
+    command = {.machine_version = 3, .operation = ListHolders{{"p"}}};
+    const ClientRequest read{.kind = RequestKind::kRead,
+                             .command = machine::EncodeCommand(command)};
+    EXPECT_EQ(port->Await(port->Send(read)).refusal, Refusal::kVersion);
   }
 }
 

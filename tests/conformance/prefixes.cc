@@ -1,0 +1,92 @@
+// Lists and observers of locks by prefix.
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "conformance/conformance.h"
+#include "tenure/lock_set.h"
+#include "tenure/mutex.h"
+#include "tenure/observer.h"
+#include "tenure/semaphore.h"
+#include "tenure/session.h"
+
+namespace tenure::conformance {
+namespace {
+
+TEST_P(Conformance, ListHoldersPagesThroughTheLocksAndSharersOfAPrefix) {
+  std::vector<LockGuard> guards;
+  std::vector<std::pair<std::string, Revision>> expected, listed;
+  for (const std::string name : {"p", "p/a", "p/s", "p/s", "p/s", "p/z", "q"}) {
+    absl::StatusOr<LockGuard> guard =
+        name == "p/s" ? one().semaphore(name, 6).Acquire({.permits = 2, .wait = kLong})
+                      : one().mutex(name).Lock({.wait = kLong});
+    ASSERT_TRUE(guard.ok()) << guard.status();
+    if (name.starts_with("p/")) expected.emplace_back(name, guard->token());
+    guards.push_back(*std::move(guard));
+  }
+  HolderQuery query{.name = "p/", .by_prefix = true, .limit = 2};
+  for (const bool more : {true, true, false}) {
+    const absl::StatusOr<HolderList> page = two().ListHolders(query, kLong);
+    ASSERT_TRUE(page.ok()) << page.status();
+    ASSERT_EQ(page->more, more);
+    EXPECT_GE(page->revision, guards.back().token());
+    for (const ListedHolder& each : page->holders) {
+      listed.emplace_back(each.lock, each.holder.token);
+      query.after_lock = each.lock;
+      query.after_token = each.holder.token;
+    }
+  }
+  EXPECT_EQ(listed, expected);
+
+  Awaited<absl::StatusOr<HolderList>> answer;
+  two().ListHolders({.name = "p/s"}, kLong, answer.Callback());
+  const absl::StatusOr<HolderList> sharers = answer.Get();
+  ASSERT_TRUE(sharers.ok()) << sharers.status();
+  ASSERT_EQ(sharers->holders.size(), 3u);
+  EXPECT_EQ(sharers->holders[2].holder.permits, 2u);
+  EXPECT_EQ(sharers->holders[2].seat, 4u);
+  EXPECT_EQ(two().ListHolders({}, kLong).status().code(), absl::StatusCode::kInvalidArgument);
+}
+
+TEST_P(Conformance, PrefixObserverReportsEachGrantOfASetAndNothingOutsideItsPrefix) {
+  absl::StatusOr<Session> session = two().OpenSession({.ttl = kLong});
+  ASSERT_TRUE(session.ok()) << session.status();
+  Observer waiting = session->ObservePrefix("p/");
+  const absl::StatusOr<News> initial = waiting.Next(kLong);
+  ASSERT_TRUE(initial.ok()) << initial.status();
+  EXPECT_TRUE(initial->initial);
+  Awaited<absl::StatusOr<News>> pending;
+  waiting.Next(kLong, pending.Callback());
+  // This round trip also gives the observer time to begin its wait.
+  const absl::StatusOr<LockGuard> outside = session->mutex("p").Lock({.wait = kLong});
+  ASSERT_TRUE(outside.ok()) << outside.status();
+  const absl::StatusOr<LockSetGuard> set =
+      one().AcquireAll({{"p/1"}, {"p/2"}, {"q"}}, {.wait = kLong});
+  ASSERT_TRUE(set.ok()) << set.status();
+
+  const auto expect = [](const absl::StatusOr<News>& news, ChangeKind kind, const char* lock,
+                         Revision token, bool more) {
+    ASSERT_TRUE(news.ok()) << news.status();
+    EXPECT_FALSE(news->initial || news->gap);
+    EXPECT_EQ(news->change.kind, kind);
+    EXPECT_EQ(news->change.lock, lock);
+    EXPECT_EQ(news->change.token, token);
+    EXPECT_EQ(news->holder.token, kind == ChangeKind::kGranted ? token : 0);
+    EXPECT_EQ(news->more, more) << lock;
+  };
+  expect(pending.Get(), ChangeKind::kGranted, "p/1", set->token(), true);
+  expect(waiting.Next(absl::ZeroDuration()), ChangeKind::kGranted, "p/2", set->token(), false);
+
+  absl::StatusOr<LockGuard> permits = one().semaphore("p/s", 3).Acquire({.wait = kLong});
+  ASSERT_TRUE(permits.ok()) << permits.status();
+  const Revision token = permits->token();
+  ASSERT_TRUE(permits->Unlock(kLong).ok());
+  Observer resumed = two().ObservePrefix("p/", waiting.revision());
+  expect(resumed.Next(kLong), ChangeKind::kGranted, "p/s", token, true);
+  expect(resumed.Next(kLong), ChangeKind::kReleased, "p/s", token, false);
+  EXPECT_EQ(two().ObservePrefix("").Next(kLong).status().code(),
+            absl::StatusCode::kInvalidArgument);
+}
+
+}  // namespace
+}  // namespace tenure::conformance
