@@ -11,10 +11,16 @@ add_compile_options(${TENURE_TEST_OPTIONS})
 tenure_program(twenty_lines SOURCES twenty_lines.cc DEPS tenure::all)
 tenure_program(scheduler SOURCES scheduler.cc DEPS tenure::all)
 tenure_program(consumer SOURCES consumer.cc DEPS tenure::all)
-tenure_program(shard_worker SOURCES shard_worker.cc DEPS tenure::all)
 tenure_program(replica SOURCES replica.cc DEPS tenure::all gRPC::grpc++ absl::str_format)
 if(TARGET tenure::prometheus AND TARGET prometheus-cpp::pull)
   tenure_program(monitored SOURCES monitoring/monitored.cc DEPS tenure::all tenure::prometheus prometheus-cpp::pull)
+endif()
+
+find_path(TENURE_HIREDIS_HEADERS hiredis/hiredis.h)
+find_library(TENURE_HIREDIS hiredis)
+if(TENURE_HIREDIS_HEADERS AND TENURE_HIREDIS AND TENURE_BUILD_SQLITE)
+  tenure_program(event_consumer SOURCES event_consumer.cc DEPS tenure::all SQLite::SQLite3 ${TENURE_HIREDIS})
+  target_include_directories(event_consumer_program SYSTEM PRIVATE ${TENURE_HIREDIS_HEADERS})
 endif()
 
 # The payments service has its own protobuf schema.
