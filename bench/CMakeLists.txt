@@ -56,6 +56,11 @@ tenure_program(tenure_takeover
   DEPS tenure_bench_servers tenure::all Threads::Threads)
 tenure_test_code(tenure_takeover_program)
 
+tenure_program(tenure_rebalance
+  SOURCES compare/rebalance_main.cc
+  DEPS tenure_bench_servers tenure::all Threads::Threads)
+tenure_test_code(tenure_rebalance_program)
+
 tenure_program(tenure_scale
   SOURCES scale/cluster.cc scale/load.cc scale/phases.cc scale/phases_backup.cc scale/prober.cc
     scale/scale_main.cc

@@ -7,10 +7,11 @@
 #   bench/run.sh --tls            compares TLS with plain text
 #   bench/run.sh --instructions   counts the instructions of real members and clients
 #   bench/run.sh --takeover       measures the clients' wait when a leader is killed or hands over (--times=N, default 200)
+#   bench/run.sh --rebalance      measures joins and leaves of work groups (--times=N, default 10); writes no file
 #   bench/run.sh --keys=N         fills three members with disks with N idempotency keys, and disturbs them; writes no file
 #
 #   --quick             shorter and fewer runs
-#   --transport=NAME    the members' transport for --tls, --instructions and --takeover: grpc (the default) or http2;
+#   --transport=NAME    the members' transport for --tls, --instructions, --takeover and --rebalance: grpc (the default) or http2;
 #                       for --keys the default is http2
 #   --preset=NAME       builds another preset; `quick` shows soonest whether the benchmarks work
 #
@@ -34,7 +35,7 @@ mode= quick= transport= against= compares= directory= preset=bench passed=()
 for argument in "$@"; do
   case $argument in
     --help | -h) sed -n '2,/^set /s/^# \{0,1\}//p' "$0"; exit 0 ;;
-    --peers | --tls | --instructions | --takeover)
+    --peers | --tls | --instructions | --takeover | --rebalance)
       [ -z "$mode" ] || usage "give only one of --$mode and $argument"
       mode=${argument#--} ;;
     --keys=*)
@@ -55,7 +56,7 @@ cd "$(dirname "$0")/.."
 [ -n "$mode" ] || [ -z "$compares" ] || mode=peers
 case $mode in
   "" | peers) [ -z "$transport" ] || usage "choose the transport with --systems or --benchmark_filter" ;;
-  takeover | keys) [ -z "$compares" ] || usage "--$mode measures one cluster of this build" ;;
+  takeover | rebalance | keys) [ -z "$compares" ] || usage "--$mode measures one cluster of this build" ;;
 esac
 [ -z "$directory" ] || [ "$mode" = keys ] || usage "--directory needs --keys"
 
@@ -99,6 +100,10 @@ case $mode in
     targets=(tenure_takeover_program tenure_program)
     command=("$bin/tenure_takeover" --bin="$bin" --json="$json" --transport="${transport:-grpc}")
     short=(--times=10) ;;
+  rebalance)
+    targets=(tenure_rebalance_program tenure_program)
+    command=("$bin/tenure_rebalance" --bin="$bin" --transport="${transport:-grpc}")
+    short=(--times=2) ;;
 esac
 [ -z "$quick" ] || command+=("${short[@]}")
 if [ -n "$against" ]; then

@@ -145,6 +145,8 @@ constexpr Row kRows[] = {
    }},
   {"Coordinator::ListElections(timeout)", kTimeout,
    [](Scene& s) { return s.c.ListElections("", 9, s.Edge()).status(); }},
+  {"Coordinator::ListHolders(timeout)", kTimeout,
+   [](Scene& s) { return s.c.ListHolders({.name = "a"}, s.Edge()).status(); }},
   {"Coordinator::ListLocks(timeout)", kTimeout,
    [](Scene& s) { return s.c.ListLocks("", 9, s.Edge()).status(); }},
   {"Coordinator::CheckReady(timeout)", kTimeout, [](Scene& s) { return s.c.CheckReady(s.Edge()); }},
@@ -555,6 +557,10 @@ constexpr const char* kElsewhere[] = {
     "IdempotentOptions::wait",
     // Only passed on to CallOptions::timeout, which has a row above
     "BackupOptions::timeout",
+    // Only passed on to Observer::Next and Coordinator::ListHolders
+    "GroupObserver::Next(wait)", "WorkGroup::Describe(timeout)",
+    // In tests/groups
+    "WorkOptions::drain_timeout", "WorkOptions::join_delay", "WorkOptions::restart_delay",
     // Only sent on to gRPC clients, as a hint
     "IdempotentOptions::retry_after",
     // In tests/transport/streams/durations_test.cc, because they need sockets

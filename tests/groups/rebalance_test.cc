@@ -1,0 +1,164 @@
+// Tests which partitions move when members join, leave and die, on virtual time.
+#include <cstddef>
+#include <cstdint>
+#include <vector>
+
+#include "gmock/gmock.h"
+#include "groups/group_scene.h"
+
+namespace tenure::groups_test {
+namespace {
+
+using ::testing::Each;
+using ::testing::Le;
+using ::testing::SizeIs;
+
+std::vector<Worker*> JoinAndSettle(GroupScene& scene, int count) {
+  std::vector<Worker*> workers;
+  workers.reserve(count);
+  for (int i = 0; i < count; ++i) workers.push_back(&scene.Join());
+  EXPECT_EQ(scene.Settle(), scene.partitions) << "members that start together cause one rebalance";
+  EXPECT_TRUE(scene.Balanced());
+  scene.TakeGrants();
+  return workers;
+}
+
+TEST(RebalanceTest, AJoinALeaveAKillAndNineJoinsAtOnceMakeTheFewestMoves) {
+  for (std::uint64_t seed = 1; seed <= 5; ++seed) {
+    GroupScene scene(64, seed);
+    const std::vector<Worker*> first = JoinAndSettle(scene, 4);
+    scene.Join();
+    EXPECT_EQ(scene.Settle(), 12U);
+    EXPECT_TRUE(scene.Balanced());
+
+    first[1]->leave.request_stop();
+    EXPECT_EQ(scene.Settle(), 13U);
+    EXPECT_TRUE(scene.Balanced());
+    EXPECT_EQ(first[1]->result, absl::OkStatus());
+
+    GroupScene::Kill(*first[2]);
+    scene.TakeGrants();
+    EXPECT_TRUE(
+        scene.world.RunUntil([&] { return scene.Balanced(); }, kTtl + absl::Milliseconds(100)));
+    EXPECT_THAT(scene.TakeGrants(), ::testing::Contains(1).Times(16));
+
+    // Twelve members own 5 or 6 each, so the three old ones keep at most 18.
+    for (int i = 0; i < 9; ++i) scene.Join();
+    scene.Settle();
+    EXPECT_TRUE(scene.Balanced());
+    EXPECT_THAT(scene.TakeGrants(),
+                ::testing::AllOf(Each(Le(1)), ::testing::Contains(0).Times(::testing::Ge(15))));
+  }
+}
+
+TEST(RebalanceTest, NineJoinsIntoAGrowingGroupLeaveTheOldMembersTheLargerShares) {
+  GroupScene scene(64);
+  JoinAndSettle(scene, 3);
+  for (int i = 0; i < 9; ++i) scene.Join();
+  EXPECT_EQ(scene.Settle(), 64U - 3 * 6);
+}
+
+TEST(RebalanceTest, ARollingRestartMovesEachPartitionAtMostTwice) {
+  for (const auto& [partitions, members] : {std::pair{64, 5}, {61, 5}, {7, 3}, {3, 4}, {100, 7}}) {
+    for (const bool start_first : {false, true}) {
+      GroupScene scene(partitions);
+      for (Worker* old : JoinAndSettle(scene, members)) {
+        for (const bool starts : {start_first, !start_first}) {
+          starts ? void(scene.Join()) : void(old->leave.request_stop());
+          scene.Settle();
+          EXPECT_TRUE(scene.Balanced());
+        }
+      }
+      EXPECT_THAT(scene.TakeGrants(), Each(Le(2)))
+          << partitions << " among " << members << ", " << start_first;
+    }
+  }
+}
+
+TEST(RebalanceTest, SharesFollowTheWeightsAndSurplusMembersStandBy) {
+  GroupScene weighted(64);
+  const Worker &light = weighted.Join(), &heavy = weighted.Join({.weight = 3});
+  weighted.Settle();
+  EXPECT_THAT(light.Owned(), SizeIs(16));
+  EXPECT_THAT(heavy.Owned(), SizeIs(48));
+
+  GroupScene small(1);
+  Worker& active = *JoinAndSettle(small, 1)[0];
+  const Worker& standby = small.Join();
+  EXPECT_EQ(small.Settle(), 0U);
+  active.leave.request_stop();
+  small.Settle();
+  EXPECT_THAT(standby.Owned(), SizeIs(1));
+}
+
+TEST(RebalanceTest, AnIdleGroupSendsNoMoreThanIdleSessionsDo) {
+  const auto entries_in_a_minute = [](GroupScene& scene) {
+    const Index before = scene.admin().Status()->commit;
+    const std::uint64_t messages = scene.world.network().messages_sent();
+    scene.world.RunFor(absl::Minutes(1));
+    return std::pair(scene.admin().Status()->commit - before,
+                     scene.world.network().messages_sent() - messages);
+  };
+  GroupScene group(64), sessions(64);
+  JoinAndSettle(group, 3);
+  std::vector<Session> idle;
+  for (int i = 0; i < 3; ++i) {
+    idle.push_back(*sessions.admin().OpenSession({.ttl = kTtl}));
+    sessions.world.RunFor(absl::Milliseconds(300));
+  }
+  const auto with_group = entries_in_a_minute(group), without = entries_in_a_minute(sessions);
+  EXPECT_LE(with_group.first, without.first * 11 / 10);
+  EXPECT_LE(with_group.second,
+            without.second * 11 / 10);  // a read would need a round of heartbeats
+}
+
+TEST(RebalanceTest, AMemberThatHoldsOnToItsPartitionsDelaysOnlyThoseAndLosesThem) {
+  GroupScene scene(12);
+  const Worker& stubborn =
+      scene.Join({.drain_timeout = absl::Seconds(30)}, absl::InfiniteDuration());
+  scene.Join();
+  scene.Settle();
+  const Worker& late = scene.Join();
+  scene.Settle();
+  EXPECT_THAT(late.Owned(), SizeIs(2));
+  scene.world.RunFor(absl::Seconds(30));
+  EXPECT_TRUE(scene.Balanced(0));
+  int overdue = 0;
+  for (const Worker::Job& job : stubborn.jobs) {
+    if (job.partition.Valid()) continue;
+    ++overdue;
+    EXPECT_TRUE(job.partition.lost().stop_requested());
+    EXPECT_THAT(job.partition.status().ToString(),
+                ::testing::ContainsRegex("ABORTED.*went on for 30s"));
+  }
+  EXPECT_EQ(overdue, 2);
+}
+
+TEST(RebalanceTest, APausedMemberDelaysNoMoveBetweenOthersAndJoinsAgainAfterItsLease) {
+  GroupScene scene(12);
+  Worker& paused = *JoinAndSettle(scene, 2)[0];
+  paused.node->Pause();
+  const Worker& late = scene.Join();
+  scene.world.RunFor(absl::Milliseconds(300));
+  EXPECT_THAT(late.Owned(), SizeIs(2));
+  scene.world.RunFor(kTtl);
+  EXPECT_THAT(late.Owned(), SizeIs(6));
+  paused.node->Resume();
+  scene.Settle();
+  EXPECT_TRUE(scene.Balanced(0));
+  EXPECT_THAT(paused.retries, SizeIs(1));
+}
+
+TEST(RebalanceTest, JoinsWithoutAPauseDelayARebalanceByTenJoinDelaysAtMost) {
+  GroupScene scene(64);
+  const Worker& first = scene.Join();
+  for (int i = 0; i < 14; ++i) {
+    scene.world.RunFor(absl::Milliseconds(90));
+    scene.Join();
+  }
+  EXPECT_THAT(first.Owned(), ::testing::Not(::testing::IsEmpty()));
+}
+
+}  // namespace
+
+}  // namespace tenure::groups_test
