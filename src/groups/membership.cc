@@ -213,8 +213,8 @@ void Membership::Stop(std::uint32_t number) {
   slot.ownership->Stop();
 }
 
-// The slot stays until the work has ended, so that the work of one partition does not run twice in
-// this process.
+// The slot stays until the work has ended or is overdue. Until then, this member starts no second
+// run of the partition's work.
 void Membership::OnLost(std::uint32_t number, Revision token) {
   Slot* const slot = Find(number, token);
   if (slot == nullptr) return;
