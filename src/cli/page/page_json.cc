@@ -10,6 +10,8 @@
 #include <variant>
 #include <vector>
 
+#include "absl/container/flat_hash_set.h"
+#include "absl/functional/function_ref.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
 #include "base/require.h"
@@ -76,6 +78,7 @@ Value Fields(std::initializer_list<std::pair<const char*, Value>> fields) {
   return {json + "}"};
 }
 
+Value Of(const Value& value) { return value; }
 template <typename Element>
 Value Of(const std::vector<Element>& elements);
 
@@ -210,7 +213,88 @@ std::string RowsJson(const std::vector<Row>& rows, bool more) {
   return Fields({{"rows", Of(rows)}, {"more", Of(more)}}).json;
 }
 
+Value MemberCount(const GroupState& state, const GroupDescription& group) {
+  return state.has_members ? Of(group.members.size()) : Value();
+}
+
+Value UnownedCount(const GroupState& state, const GroupDescription& group) {
+  if (!state.has_owners) return {};
+  return Of(std::count_if(group.owners.begin(), group.owners.end(),
+                          [](const PartitionOwner& owner) { return owner.session == 0; }));
+}
+
+// Up to `limit` rows from the position `from` on, and the positions where the neighbouring pages
+// begin. Only the positions below `size` for which `wanted` is true have a row.
+Value PageOf(std::size_t size, std::uint64_t from, std::uint32_t limit,
+             absl::FunctionRef<bool(std::size_t)> wanted,
+             absl::FunctionRef<Value(std::size_t)> row) {
+  std::vector<std::size_t> positions;
+  for (std::size_t i = 0; i < size; ++i) {
+    if (wanted(i)) positions.push_back(i);
+  }
+  const auto first = static_cast<std::size_t>(
+      std::lower_bound(positions.begin(), positions.end(), from) - positions.begin());
+  const std::size_t end = std::min(positions.size(), first + limit);
+  std::vector<Value> rows;
+  for (std::size_t i = first; i < end; ++i) rows.push_back(row(positions[i]));
+  return Fields(
+      {{"rows", Of(rows)},
+       {"previous", first == 0 ? Value() : Of(positions[first > limit ? first - limit : 0])},
+       {"next", end == positions.size() ? Value() : Of(positions[end])}});
+}
+
 }  // namespace
+
+std::string GroupJson(const GroupState& state, const GroupRows& rows) {
+  const GroupDescription group = state.view.Describe();
+  absl::flat_hash_set<SessionId> sessions;
+  for (const GroupMember& member : group.members) sessions.insert(member.session);
+  const auto member_row = [&](std::size_t position) {
+    const GroupMember& member = group.members[position];
+    return Fields({{"session", Of(member.session)},
+                   {"label", Of(member.label)},
+                   {"value", Of(member.value)},
+                   {"weight", Of(member.weight)},
+                   {"share", state.has_members ? Of(member.share) : Value()},
+                   {"owned", state.has_owners ? Of(member.owned) : Value()}});
+  };
+  const auto partition_row = [&](std::size_t number) {
+    const PartitionOwner& owner = group.owners[number];
+    return Fields({{"number", Of(number)},
+                   {"session", Of(owner.session)},
+                   {"label", Of(owner.label)},
+                   {"token", Of(owner.token)},
+                   {"is_member", Of(sessions.contains(owner.session))}});
+  };
+  const auto all = [](std::size_t) { return true; };
+  const auto wanted = [&](std::size_t number) {
+    return state.has_owners && (!rows.only_unowned || group.owners[number].session == 0);
+  };
+  return Fields({{"name", Of(group.name)},
+                 {"partitions", Of(group.owners.size())},
+                 {"members", MemberCount(state, group)},
+                 {"unowned", UnownedCount(state, group)},
+                 {"reads", Of(state.reads)},
+                 {"member_page",
+                  PageOf(group.members.size(), rows.members_from, rows.limit, all, member_row)},
+                 {"partition_page",
+                  PageOf(group.owners.size(), rows.from, rows.limit, wanted, partition_row)}})
+      .json;
+}
+
+std::string GroupsJson(const GroupStates& states) {
+  std::vector<Value> rows;
+  for (const GroupState& state : states.groups) {
+    const GroupDescription group = state.view.Describe();
+    rows.push_back(Fields({{"name", Of(group.name)},
+                           {"partitions", Of(state.partitions)},
+                           {"members", MemberCount(state, group)},
+                           {"unowned", UnownedCount(state, group)}}));
+  }
+  return Fields(
+             {{"rows", Of(rows)}, {"more", Of(!states.next.empty())}, {"after", Of(states.next)}})
+      .json;
+}
 
 std::string ResultJson(const ReplyResult& result) {
   if (const auto* status = std::get_if<ClusterStatus>(&result)) return Of(*status).json;

@@ -9,6 +9,7 @@
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/string_view.h"
+#include "cli/page/group_reads.h"
 #include "cli/page/page_json.h"
 #include "tenure/command.h"
 
@@ -131,6 +132,41 @@ PageResponse RespondWithReply(const absl::StatusOr<Reply>& reply) {
   return Respond(200, "application/json", page::ResultJson(reply->result));
 }
 
+using PageDone = absl::AnyInvocable<void(RenderPage) &&>;
+
+void Refuse(absl::Status error, PageDone done) {
+  std::move(done)([error = std::move(error)] { return RespondWithError(error); });
+}
+
+// A callback that takes a State, and answers with `json(state)`.
+template <typename State, typename Json>
+auto AnswerWith(Json json, PageDone done) {
+  return [json, done = std::move(done)](absl::StatusOr<State> state) mutable {
+    if (!state.ok()) return Refuse(state.status(), std::move(done));
+    std::move(done)([json, state = *std::move(state)] {
+      return Respond(200, "application/json", json(state));
+    });
+  };
+}
+
+void ServeGroups(Member& member, ClientIdentity who, Parameters& given, PageDone done) {
+  const std::uint32_t limit = given.Limit();
+  if (!given.status().ok()) return Refuse(given.status(), std::move(done));
+  page::ReadGroups(member, std::move(who), given.Bytes("prefix"), given.Bytes("after"), limit,
+                   AnswerWith<page::GroupStates>(&page::GroupsJson, std::move(done)));
+}
+
+void ServeGroup(Member& member, ClientIdentity who, Parameters& given, PageDone done) {
+  const page::GroupRows rows{.members_from = given.Unsigned("members_from"),
+                             .from = given.Unsigned("from"),
+                             .only_unowned = given.Number("unowned") != 0,
+                             .limit = given.Limit()};
+  if (!given.status().ok()) return Refuse(given.status(), std::move(done));
+  const auto json = [rows](const page::GroupState& state) { return page::GroupJson(state, rows); };
+  page::ReadGroup(member, std::move(who), given.Bytes("name"),
+                  AnswerWith<page::GroupState>(json, std::move(done)));
+}
+
 }  // namespace
 
 void ServeStatusPage(Member& member, PageRequest request,
@@ -141,9 +177,13 @@ void ServeStatusPage(Member& member, PageRequest request,
     return std::move(done)([&file] { return Respond(200, TypeOf(file.name), file.content); });
   }
   Parameters given(request.query);
+  if (request.path == "/api/groups")
+    return ServeGroups(member, std::move(request.who), given, std::move(done));
+  if (request.path == "/api/group")
+    return ServeGroup(member, std::move(request.who), given, std::move(done));
   absl::StatusOr<Operation> read = ReadAt(request.path, given);
   if (absl::Status error = read.ok() ? given.status() : read.status(); !error.ok())
-    return std::move(done)([error = std::move(error)] { return RespondWithError(error); });
+    return Refuse(std::move(error), std::move(done));
   member.ReadLocally(
       *std::move(read), std::move(request.who),
       [done = std::move(done)](absl::StatusOr<Reply> reply) mutable {

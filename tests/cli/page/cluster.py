@@ -15,6 +15,8 @@ NAMES = ['n1', 'n2', 'n3']
 # The bearer tokens of a client that may do everything, and of one that may only see names under orders/.
 ADMIN = 'a' * 32
 ORDERS_VIEWER = 'b' * 32
+# Those of viewers who may only see the group `orders`, and the groups under team-a/.
+GROUP_VIEWER, TEAM_VIEWER = 'c' * 32, 'd' * 32
 
 
 class Cluster:
@@ -28,7 +30,8 @@ class Cluster:
         with open(self.token_file, 'w') as file:
             file.write(ADMIN)
         with open(f'{directory}/rules', 'w') as file:
-            for token, rule in (ADMIN, 'use,break,operate *'), (ORDERS_VIEWER, 'observe orders/'):
+            for token, rule in ((ADMIN, 'use,break,operate *'), (ORDERS_VIEWER, 'observe orders/'),
+                                (GROUP_VIEWER, 'observe groups/orders:'), (TEAM_VIEWER, 'observe groups/team-a/')):
                 file.write(f'token {hashlib.sha256(token.encode()).hexdigest()} {rule}\n')
         for _ in range(10):
             if self._start():
@@ -88,10 +91,11 @@ class Cluster:
     def tenure(self, *arguments):
         assert self.start_tenure(*arguments).wait(processes.PATIENCE_SECONDS) == 0, arguments
 
-    def ask_for(self, label, names, ttl_seconds=60):
+    def ask_for(self, label, names, ttl_seconds=60, partitions=0):
         """Starts a client that waits for these locks. Each name is bytes or a string."""
         client = processes.start(
-            [f'{self.programs}/hold_locks', self.endpoints, label, str(ttl_seconds), self.ca_file, self.token_file],
+            [f'{self.programs}/hold_locks', self.endpoints, label, str(ttl_seconds), self.ca_file, self.token_file,
+             str(partitions)],
             stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True)
         self.clients.append(client)
         with client.stdin:
@@ -101,5 +105,11 @@ class Cluster:
     def hold(self, label, names, ttl_seconds=60):
         """Like ask_for(), but returns when the client holds the locks."""
         client = self.ask_for(label, names, ttl_seconds)
+        assert client.stdout.readline() == 'held\n'
+        return client
+
+    def join(self, label, groups, partitions):
+        """Starts the only member of these work groups. It gives up each partition whose number ends with 7."""
+        client = self.ask_for(label, groups, partitions=partitions)
         assert client.stdout.readline() == 'held\n'
         return client

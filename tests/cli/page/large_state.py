@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Fills three members with locks, and prints how long the status page takes to show its views.
+"""Fills three members with locks and a large work group, and prints how long the status page takes to show its views.
 
     large_state.py PROGRAMS [LOCKS]
 
@@ -34,16 +34,17 @@ def main(programs, locks='1000000'):
         cluster.tenure('history', '--record=orders/')
         start = time.monotonic()
         cluster.hold('filler:1', map(name, range(int(locks))))
+        cluster.join('worker:1', ['large'], 65536)
         leader = cluster.leader()
         print(f'{cluster.read("status", leader)["locks"]} locks after {time.monotonic() - start:.1f} s')
         for path, query in (('status', {}), ('locks', {'after': middle}), ('history', {'newest_first': 1}),
-                            ('history', {'contains': 'absent'})):
+                            ('history', {'contains': 'absent'}), ('groups', {}), ('group', {'name': 'large'})):
             print(median_ms(lambda: cluster.read(path, leader, **query)), f'api/{path}', query)
         with contextlib.closing(Browser(directory)) as browser:
             tab, page = Tab(browser, ADMIN), cluster.pages[leader]
             tab.open(page)
             for place in ('overview', 'locks', f'locks?after={middle}', f'locks?prefix={middle[:-1]}',
-                          f'lock?name={middle}', 'history', 'history?q=absent'):
+                          f'lock?name={middle}', 'history', 'history?q=absent', 'groups', 'group?name=large'):
                 print(median_ms(lambda: tab.open(f'{page}#{place}'), before=lambda: tab.open(f'{page}#elections')),
                       f'#{place}, {len(tab.texts("tbody tr"))} rows')
 

@@ -6,6 +6,7 @@
 PROGRAMS is the directory with `tenure` and `hold_locks`. Exits with 77 if Chromium is missing. All tests share one
 cluster, and run in the order of this file. The last ones drop the history and stop members.
 """
+import contextlib
 import datetime
 import http.server
 import json
@@ -20,7 +21,7 @@ import urllib.error
 sys.dont_write_bytecode = True
 import processes
 from browser import CHROMIUM, DESKTOP, PHONE, Browser, Tab
-from cluster import ADMIN, NAMES, ORDERS_VIEWER, Cluster
+from cluster import ADMIN, GROUP_VIEWER, NAMES, ORDERS_VIEWER, TEAM_VIEWER, Cluster
 
 LOST = 'billing/invoice-run'
 KILLED, SUCCESSOR = 'billing-7f9c:4121', 'billing-2d41:3977'
@@ -131,6 +132,12 @@ class StatusPageTest(unittest.TestCase):
         polls = lambda: viewer.run('true') and sum(url.endswith('api/status') for url in viewer.requests)
         before = polls()
         viewer.until(lambda: polls() >= before + updates, f'{updates} updates')
+
+    def rows(self, section=None, viewer=None):
+        """The texts of the cells in each row of the view, or of one section."""
+        selector = json.dumps(f'[data-key={section}] tbody tr' if section else 'tbody tr')
+        return (viewer or tab).run(
+            f'[...document.querySelectorAll({selector})].map((row) => [...row.cells].map((cell) => cell.innerText))')
 
     def assert_shows_loss(self):
         time, event, name, holder, why, successor = tab.texts('tr.loss td')[:6]
@@ -297,9 +304,116 @@ class StatusPageTest(unittest.TestCase):
         for path in 'operations', 'sessions':
             self.assertNotIn('secret', json.dumps(cluster.read(path)))
 
+    def test_keyboard_leads_to_a_group_with_its_shares_and_owners_and_a_dead_member_leaves(self):
+        work = lambda *flags: cluster.start_tenure('work', 'orders', '--partitions=4', *flags, '--', 'sleep', '600')
+        work('--weight=3', f'--value={MARKUP}', '--ttl=60s')
+        light = work('--value=b:80', '--ttl=2s')
+        self.open('')
+        tab.navigate(lambda: tab.press('7'))
+        tab.until(lambda: self.rows() == [['orders', '4', '2', '0']], 'the group')
+        tab.navigate(lambda: tab.press('Tab', 'Tab', 'Tab', 'Enter'))
+        members = lambda: sorted((row[0].split('\n')[-1], *row[2:]) for row in self.rows('Members'))
+        tab.until(lambda: members() == [(f'value {MARKUP}', '3', '3', '3'), ('value b:80', '1', '1', '1')], 'shares')
+        self.assertEqual(tab.run('document.querySelectorAll("img").length'), 0)
+        holders = [cluster.read('lock', name=f'groups/orders:{number}')['holder'] for number in range(4)]
+        self.assertEqual(self.rows('Partitions'), [[str(number), holder['label'], str(holder['session']),
+                                                    str(holder['token'])] for number, holder in enumerate(holders)])
+        processes.kill(light)
+        tab.until(lambda: members() == [(f'value {MARKUP}', '3', '4', '4')], 'the takeover')
+        tab.until_text('[data-key=History] tr.loss', 'groups/orders:members')
+
+    def test_lock_of_a_group_leads_to_the_group_from_each_view(self):
+        for place in 'history?prefix=groups/', 'locks?prefix=groups/', 'lock?name=groups/orders:2':
+            self.open(f'#{place}')
+            self.assertTrue(tab.follow('group orders'), place)
+            self.assertEqual((tab.texts('h1 bdi'), tab.texts('[aria-current]')), (['orders'], ['Groups']))
+        self.open('#group?name=absent')
+        self.assertIn('No process is in this group.', tab.texts('.empty'))
+
+    def test_pages_of_groups_show_each_once_and_pass_other_locks_and_odd_names_stay_text(self):
+        # The locks of "g1" sort after those of "g10".
+        names = [f'many/g{i}' for i in range(55)]
+        cluster.join('many:1', names, 1)
+        cluster.join(MARKUP, ODD_NAMES, 1)
+        cluster.hold('by-hand:1', ['groups/many/g1;', 'groups/many/g2x:0', *(f'groups/many/g3-{i}' for i in range(40))])
+        await_applied()
+        self.open('#groups')
+        tab.navigate(lambda: tab.press('/', *'many/', 'Enter'))
+        first = tab.texts('td.title')
+        self.assertTrue(tab.follow('Next'))
+        self.assertEqual(first + tab.texts('td.title'), sorted(names, key=lambda name: name + ':'))
+        self.assertFalse(tab.follow('Next'))
+        self.assertTrue(tab.follow('Previous'))
+        self.assertEqual(tab.texts('td.title'), first)
+        self.open('#groups?prefix=groups/odd/')
+        self.assertCountEqual(tab.texts('td.title'), ODD_NAMES.values())
+        for shown in ODD_NAMES.values():
+            self.assertTrue(tab.follow(shown))
+            self.assertEqual((tab.texts('h1 bdi'), tab.texts('td.title')), ([shown], [MARKUP]))
+            self.assertEqual(tab.run('document.querySelectorAll("img, body script").length'), 0)
+            tab.navigate(lambda: tab.run('history.back()'))
+
+    def test_one_request_for_groups_passes_a_bounded_number_of_other_locks(self):
+        holder = cluster.hold('by-hand:2', [f'groups/stray/{i}:0' for i in range(200)])
+        self.addCleanup(processes.kill, holder)
+        cluster.join('stray:1', ['stray/last'], 1)
+        await_applied()
+        self.open('#groups?prefix=groups/stray/')
+        self.assertIn('Go on with Next', tab.texts('.empty')[0])
+        self.assertTrue(tab.follow('Next'))
+        self.assertEqual(tab.texts('td.title'), ['stray/last'])
+
+    def test_partitions_are_paged_by_number_and_those_without_an_owner_stand_out(self):
+        cluster.join('large:1', ['team-a/large'], 1100)
+        cluster.join('small:1', ['team-a/small'], 20)
+        for name, unowned in ('team-a/large', 110), ('team-a/small', 2):
+            processes.until(lambda: cluster.read('group', name=name)['unowned'] == unowned, lambda: name)
+        self.open('#groups?prefix=groups/team-a/')
+        self.assertEqual(self.rows(), [['team-a/large', '1,100', '1', 'not counted'], ['team-a/small', '20', '1', '2']])
+        self.assertTrue(tab.follow('team-a/large'))
+        self.assertEqual(tab.texts('.facts dd'), ['1,100', '1', '110'])
+        self.assertEqual(self.rows('Members')[0][2:], ['1', '1,100', '990'])
+        numbers = lambda: [int(row[0]) for row in self.rows('Partitions')]
+        self.assertEqual(numbers(), list(range(50)))
+        self.assertEqual(tab.texts('tr.unowned td:first-child'), ['7', '17', '27', '37', '47'])
+        self.assertTrue(tab.follow('Next'))
+        self.assertEqual(numbers(), list(range(50, 100)))
+        self.assertEqual(tab.run('document.activeElement.textContent'), 'Partitions')
+        tab.navigate(lambda: tab.press('/', *'1080', 'Enter'))
+        self.assertEqual(numbers(), list(range(1080, 1100)))
+        self.assertFalse(tab.follow('Next'))
+        tab.navigate(lambda: tab.run('document.forms[0].unowned.click()'))
+        self.assertEqual(numbers(), [1087, 1097])
+        self.assertTrue(tab.follow('Previous'))
+        self.assertEqual(numbers(), list(range(587, 1087, 10)))
+
+    def test_viewer_with_a_rule_for_some_groups_sees_those_and_no_others(self):
+        for token, entered, names in ((GROUP_VIEWER, 'orders', ['orders']),
+                                      (GROUP_VIEWER, 'groups/orders:', ['orders']),
+                                      (TEAM_VIEWER, 'team-a/', ['team-a/large', 'team-a/small'])):
+            with self.subTest(entered), contextlib.closing(Tab(browser, token)) as viewer:
+                viewer.open(cluster.pages['n1'] + '#groups')
+                self.assertIn('Rules can limit you to some groups', viewer.texts('#view')[0])
+                viewer.navigate(lambda: viewer.press('/', *entered, 'Enter'))
+                viewer.until(lambda: viewer.texts('td.title') == names, 'the groups')
+                self.assertTrue(viewer.follow(names[-1]))
+                self.assertTrue(self.rows('Partitions', viewer))
+                self.assertIn(f'groups/{names[-1]}:', viewer.texts('[data-key=History]')[0])
+                # The prefix goes along as one of locks.
+                self.assertTrue(viewer.follow('Locks'))
+                self.assertIn(f'groups/{names[0]}:0', viewer.texts('td.title > a'))
+                self.assertEqual(viewer.faults, [])
+                for path in 'groups', 'groups?prefix=many/', 'group?name=many/g1':
+                    with self.assertRaisesRegex(urllib.error.HTTPError, '403'):
+                        cluster.get(f'api/{path}', token=token)
+        tab.call('Page.bringToFront')
+
+    def test_operations_are_listed_while_members_observe_their_groups(self):
+        self.assertEqual([row['key'] for row in cluster.read('operations')['rows']], ['running'])
+
     def test_each_view_fits_a_phone_and_has_contrast_in_dark_and_light(self):
         for place in ('overview', 'history?at=2020-01-01T00:00:00Z', 'locks', 'elections', 'operations', 'sessions',
-                      f'lock?name={BULK[0]}', 'election?name=scheduler'):
+                      f'lock?name={BULK[0]}', 'election?name=scheduler', 'groups', 'group?name=team-a/small'):
             self.open(f'#{place}')
             for size, scheme in (PHONE, 'dark'), (DESKTOP, 'light'):
                 with self.subTest(place=place[:30], scheme=scheme):
@@ -338,6 +452,7 @@ class StatusPageTest(unittest.TestCase):
                 self.assertEqual(answer.headers.get_all('X-Content-Type-Options'), ['nosniff'])
                 self.assertEqual(answer.headers.get_all('Cache-Control'), ['no-store'])
         for path, status in (('api/sessions?after=x', 400), ('api/history?limit=-1', 400), ('api/lock', 400),
+                             ('api/group', 400), ('api/group?name=a:b', 400), ('api/group?name=a&from=x', 400),
                              ('api/operation?scope=pay&key=done', 404)):
             with self.subTest(path), self.assertRaisesRegex(urllib.error.HTTPError, str(status)):
                 cluster.get(path)

@@ -56,6 +56,14 @@ def main(programs, pictures):
         cluster.start_tenure('once', 'charge-48213', '--scope=payments', '--', 'sleep', '600')
         for view in 'overview', 'history', 'locks', 'sessions', 'elections', 'operations':
             take(view, view)
+        cluster.join('mailer-0b7e:530', ['mail/outbox'], 24)
+        for weight in 1, 2:
+            cluster.start_tenure('work', 'orders', '--partitions=6', f'--weight={weight}',
+                                 f'--value=10.0.4.{weight}:8080', '--', 'sleep', '600')
+        processes.until(lambda: cluster.read('group', name='orders')['members'] == 2, lambda: 'both members')
+        take('groups', 'groups')
+        take('group', 'group?name=orders')
+        take('unowned', 'group?name=mail/outbox')
         take('lock', f'lock?name={LOST}')
         lost_ms = cluster.read('history', name=LOST, only_losses=1)['records'][0]['time_unix_ms']
         take('time', time.strftime('history?at=%FT%TZ', time.gmtime(lost_ms // 1000)))

@@ -8,17 +8,21 @@
 //   tab            the tab that it belongs to, if that has another name
 //   asksForPrefix  a prefix helps if the rules deny the view
 //   advice         what to say about a denial otherwise
+//   prefixBase     the beginning of the place's prefix, which the search field leaves out
+//   section        the heading of the section to go to
 import {ReadError, read} from './api.js';
 import {el, patch, patchInView} from './dom.js';
+import {group, groups} from './group_views.js';
 import {historyView} from './history_view.js';
 import {empty, failure, marked, muted, notice} from './parts.js';
 import {currentPlace, urlOf} from './place.js';
-import * as stateViews from './state_views.js';
+import {election, elections, lock, locks, operations, overview, sessions} from './state_views.js';
 import {clock, dateAndClock, parseTime, zone} from './time.js';
 
 const UPDATE_EVERY_MS = 1000;
-const VIEWS = new Map(Object.entries({...stateViews, history: historyView}));
-const TABS = ['overview', 'history', 'locks', 'elections', 'sessions', 'operations'];
+const VIEWS = new Map(Object.entries(
+    {overview, history: historyView, locks, lock, elections, election, sessions, operations, groups, group}));
+const TABS = ['overview', 'history', 'locks', 'elections', 'sessions', 'operations', 'groups'];
 const ASK_FOR_PREFIX = 'Rules can limit you to some names. Enter a prefix that your rules cover, such as ' +
     'orders/, under “Name begins with”.';
 
@@ -110,7 +114,6 @@ async function update() {
   mine.busy = false;
   if (mine !== shown) return;
   if (content) patchInView(byId('view'), content);
-  byId('view').ariaBusy = false;
   showFilters();
   showFrame();
 }
@@ -120,6 +123,13 @@ function updateIfWatched() {
 }
 
 // ---- Navigation
+
+// The search field takes a prefix with or without the view's `prefixBase`.
+function textOfPrefix(prefix = '', base = '') {
+  if (!prefix.startsWith(base)) return '';
+  return prefix.startsWith(base, base.length) ? prefix : prefix.slice(base.length);
+}
+const prefixOfText = (text, base = '') => !text || text.startsWith(base) ? text : base + text;
 
 async function show() {
   const place = currentPlace();
@@ -134,10 +144,12 @@ async function show() {
   patch(byId('title'), view.title);
   const at = Date.parse(place.at);
   form.elements.q.value = place.q ?? '';
-  form.elements.prefix.value = place.prefix ?? '';
+  form.elements.prefix.value = textOfPrefix(place.prefix, view.prefixBase);
   form.elements.at.value = at ? dateAndClock(at) : '';
   form.elements.at.setCustomValidity('');
   form.elements.losses.checked = Boolean(place.losses);
+  form.elements.from.value = place.from ?? '';
+  form.elements.unowned.checked = Boolean(place.unowned);
   const typing = form.contains(document.activeElement) && view.filters;
   showFilters();
   patch(byId('view'), empty('Reading…'));
@@ -145,8 +157,13 @@ async function show() {
   scrollTo(0, 0);
   if (!typing) byId('title').focus({preventScroll: true});
   await update();
-  const asked = mine === shown && document.querySelector('.asked');
+  if (mine !== shown) return;
+  byId('view').ariaBusy = false;
+  const asked = document.querySelector('.asked');
   if (asked && asked.getBoundingClientRect().bottom > innerHeight * 0.8) asked.scrollIntoView({block: 'center'});
+  const heading = [...byId('view').querySelectorAll('h2')].find((h2) => h2.textContent === view.section);
+  if (heading && heading.getBoundingClientRect().bottom > innerHeight * 0.6) heading.scrollIntoView();
+  if (heading && !typing) heading.focus({preventScroll: true});
 }
 
 function go(place) {
@@ -156,7 +173,7 @@ function go(place) {
 
 form.addEventListener('submit', (event) => {
   event.preventDefault();
-  const {q, prefix, at, losses} = form.elements;
+  const {q, prefix, at, losses, from, unowned} = form.elements;
   const unixMs = parseTime(at.value.trim());
   if (at.value.trim() && !(unixMs > 0)) {
     at.setCustomValidity('Write a time such as 03:12, 2026-03-01 03:12:40, or 2h for two hours ago.');
@@ -164,11 +181,12 @@ form.addEventListener('submit', (event) => {
     return;
   }
   const {view, name} = shown.place;
-  go({view, name, prefix: prefix.value, q: q.value, losses: losses.checked && 1,
+  go({view, name, prefix: prefixOfText(prefix.value, shown.view.prefixBase), q: q.value,
+    losses: losses.checked && 1, from: from.value, unowned: unowned.checked && 1,
     at: unixMs && new Date(unixMs).toISOString()});
 });
 form.elements.at.addEventListener('input', () => form.elements.at.setCustomValidity(''));
-form.elements.losses.addEventListener('change', () => form.requestSubmit());
+for (const name of ['losses', 'unowned']) form.elements[name].addEventListener('change', () => form.requestSubmit());
 
 byId('pause').addEventListener('click', () => {
   paused = !paused;

@@ -1,7 +1,8 @@
 // The history as a time line.
 import {el} from './dom.js';
 import {HistoryReader, hasSuccessor} from './history_reader.js';
-import {PAGE_ROWS, below, cells, count, empty, head, link, marked, muted, note, pager, short, whole} from './parts.js';
+import {PAGE_ROWS, below, cells, count, empty, groupLink, head, link, marked, muted, note, pager, short, whole}
+  from './parts.js';
 import {currentPlace} from './place.js';
 import {ago, clock, dateAndClock, day, duration, fraction, zone} from './time.js';
 
@@ -17,7 +18,8 @@ function eventOf({subject, event, loss}) {
 function nameOf({subject, name}) {
   if (name === '') return subject !== 'session' && muted(subject);
   const view = subject === 'lock' || subject === 'election' ? subject : 'history';
-  return [subject !== 'lock' && muted(`${subject} `), link({view, name, prefix: currentPlace().prefix}, short(name))];
+  return [subject !== 'lock' && muted(`${subject} `), link({view, name, prefix: currentPlace().prefix}, short(name)),
+    subject === 'lock' && groupLink(name) && below(groupLink(name))];
 }
 
 function holderOf({label, session, token}) {
@@ -67,16 +69,17 @@ export function timeLine(reader, at) {
       recordRows(reader.older)));
 }
 
-// Says what the history lacks, so that nobody takes a missing record for a missing event.
-export function gaps({dropped, dropped_ordinary: ordinary, prefixes, bytes_max: bytes}) {
+// Says what the history lacks, so that nobody takes a missing record for a missing event. `ofGroup`: the view has
+// only the locks of a work group, whose grants are always recorded.
+export function gaps({dropped, dropped_ordinary: ordinary, prefixes, bytes_max: bytes}, ofGroup) {
   if (bytes === 0) return note(marked('warn', 'The history is switched off.'));
   const lost = ({records, through_unix_ms: time}, what) => records > 0 &&
     note(marked('warn', `Dropped to save space: ${count(records)} ${what}, up to ${dateAndClock(time)}.`));
   return [lost(dropped, 'records of losses and changes'), lost(ordinary, 'ordinary records'),
-    !prefixes.includes('') &&
-        note('Each loss is recorded, with the next grant. Ordinary grants and releases of locks are ',
-        prefixes.length === 0 ? ['not: ', el('code', 'tenure history --record=PREFIX'), ' adds them.'] :
-          ['recorded only for ', prefixes.map((prefix, i) => [i > 0 && ', ', short(prefix)]), '.'])];
+    !ofGroup && !prefixes.includes('') &&
+        note('Each loss is recorded, with the next grant. Ordinary grants and releases of locks are recorded only for ',
+        'work groups', prefixes.map((prefix) => [', ', short(prefix)]),
+        prefixes.length === 0 ? [': ', el('code', 'tenure history --record=PREFIX'), ' adds others.'] : '.')];
 }
 
 export function historyView(place) {

@@ -1,8 +1,9 @@
 // The parts that several views are made of.
 import {el} from './dom.js';
-import {urlOf} from './place.js';
+import {currentPlace, urlOf} from './place.js';
 
 export const PAGE_ROWS = 50;
+export const GROUP_PREFIX = 'groups/';
 const SHORT_CHARACTERS = 80;
 
 export const count = (number) => number.toLocaleString('en');
@@ -11,6 +12,9 @@ export const muted = (...content) => el('span.muted', content);
 export const below = (...content) => el('div.below', content);
 export const note = (...content) => el('p.note', content);
 export const empty = (...content) => el('p.empty', content);
+export const section = (heading, ...content) =>
+    el('section', {'data-key': heading}, el('h2', {tabindex: -1}, heading), content);
+export const sessionLink = ({session}) => link({view: 'sessions', after: session - 1}, whole(String(session)));
 
 // Shows a text that a user chose. <bdi> keeps right-to-left letters from moving the text around them.
 export const whole = (text) => el('bdi', text);
@@ -21,6 +25,13 @@ export function short(text) {
   if (characters.length <= SHORT_CHARACTERS) return whole(text);
   const half = SHORT_CHARACTERS / 2;
   return el('bdi', characters.slice(0, half).join(''), muted('…'), characters.slice(-half).join(''));
+}
+
+// A link to the work group that `lock` belongs to. Null if there is none, or if the page shows that group.
+export function groupLink(lock) {
+  const name = lock.startsWith(GROUP_PREFIX) && lock.slice(GROUP_PREFIX.length).match(/^([^:]+):/)?.[1];
+  const {view, prefix} = currentPlace();
+  return name && view !== 'group' ? link({view: 'group', name, prefix}, 'group ', short(name)) : null;
 }
 
 // `tone` is 'good', 'warn', 'bad' or 'plain'. The mark's shape differs too, for colour-blind viewers.
@@ -48,9 +59,9 @@ export const head = (columns) =>
 export const cells = (columns, row) =>
     columns.map(([heading, kind, content]) => el(`td.${kind}`, {'data-label': heading}, content(row)));
 
-export function table(columns, rows, keyOf) {
-  return el('table', head(columns),
-      el('tbody', rows.map((row) => el('tr', {'data-key': keyOf(row)}, cells(columns, row)))));
+export function table(columns, rows, keyOf, classOf) {
+  const tr = (row) => el('tr', {'data-key': String(keyOf(row)), 'class': classOf?.(row)}, cells(columns, row));
+  return el('table', head(columns), el('tbody', rows.map(tr)));
 }
 
 // `steps` has a label and a place for each link. A step without a place is shown as unavailable.

@@ -3,8 +3,8 @@ import {read} from './api.js';
 import {el} from './dom.js';
 import {HistoryReader} from './history_reader.js';
 import {gaps, timeLine} from './history_view.js';
-import {PAGE_ROWS, below, count, empty, facts, failure, link, marked, muted, note, pager, short, table, whole}
-  from './parts.js';
+import {PAGE_ROWS, below, count, empty, facts, failure, groupLink, link, marked, muted, note, pager, section,
+  sessionLink, short, table, whole} from './parts.js';
 import {urlOf} from './place.js';
 import {duration} from './time.js';
 
@@ -12,10 +12,8 @@ const LATEST_LOSSES = 5;
 const RECORDS_OF_NAME = 20;
 const NEEDS_ALL_NAMES = 'This list has the clients of all names, so it needs a rule with the prefix *.';
 
-const section = (heading, ...content) => el('section', {'data-key': heading}, el('h2', heading), content);
 const unlessZero = (number) => number > 0 && count(number);
 const seconds = (ms) => ms < 1000 ? '<\u00a01\u00a0s' : duration(ms);
-const sessionLink = ({session}) => link({view: 'sessions', after: session - 1}, whole(String(session)));
 const client = ({label, owner}) => [short(label), owner && below('owner ', short(owner))];
 
 // ---- Overview
@@ -80,20 +78,22 @@ export function overview({prefix}) {
 // A member lists only forwards. So this remembers from which page each page was reached.
 const previousPlaces = new Map();
 
-// `cursorOf` gives the parameters that ask for the rows after a row.
-function listView(place, {title, columns, cursorOf, nothing, ...rest}) {
+// `cursorOf` gives the parameters that ask for the rows after a row. An answer with `after` names that place itself.
+export function listView(place, {title, columns, cursorOf, nothing, readRows, ...rest}) {
   const {view, ...parameters} = place;
   const first = {view, prefix: place.prefix};
   return {
     title,
     ...rest,
     async load() {
-      const {rows, more} = await read(view, {...parameters, limit: PAGE_ROWS});
-      const next = more && {...first, ...cursorOf(rows.at(-1))};
+      const query = {...parameters, limit: PAGE_ROWS};
+      const {rows, more, after} = await (readRows ? readRows(query) : read(view, query));
+      const next = more && {...first, ...after ? {after} : cursorOf(rows.at(-1))};
       if (next) previousPlaces.set(urlOf(next), place);
       const isFirst = urlOf(place) === urlOf(first);
       const steps = pager([['First', !isFirst && first], ['Previous', previousPlaces.get(urlOf(place))],
           ['Next', next]]);
+      if (rows.length === 0 && more) return [steps, empty('Nothing is in this part of the list. Go on with Next.')];
       if (rows.length === 0) return [steps, empty(isFirst ? nothing : 'Nothing follows here.')];
       return [steps, table(columns, rows, (row) => JSON.stringify(cursorOf(row))), steps?.cloneNode(true)];
     },
@@ -137,7 +137,8 @@ const namesView = (words) => (place) => listView(place, {
   nothing: [words.nothing, place.prefix && [' under ', short(place.prefix)], '.'],
   cursorOf: ({name}) => ({after: name}),
   columns: [
-    ['Name', 'title', ({name}) => link({view: words.view, name, prefix: place.prefix}, short(name))],
+    ['Name', 'title', ({name}) => [link({view: words.view, name, prefix: place.prefix}, short(name)),
+      words === LOCK && groupLink(name) && below(groupLink(name))]],
     [words.holder, 'text', (row) =>
         [row.holder && short(row.holder.label), stateOf(row) && muted(row.holder && ' · ', stateOf(row))]],
     [words.token, 'id.token', ({holder}) => holder && whole(String(holder.token))],
@@ -203,8 +204,9 @@ const nameView = (words) => ({name = '', prefix}) => {
     tab: words.list.toLowerCase(),
     async load(isWanted, preview) {
       const object = await read(words.view, {name});
-      const present = () =>
-          [section(words.holder, holdersOf(object, words)), section(words.queue, waitersOf(object, words))];
+      const present = () => [
+        words === LOCK && groupLink(name) && note('This lock belongs to the ', groupLink(name), '.'),
+        section(words.holder, holdersOf(object, words)), section(words.queue, waitersOf(object, words))];
       preview([present(), section('History', empty('Searching…'))]);
       // A cluster with an older machine version has no history.
       return [present(), section('History', await reader.load(isWanted).then(history, failure))];
