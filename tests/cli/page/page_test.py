@@ -354,8 +354,7 @@ class StatusPageTest(unittest.TestCase):
             tab.navigate(lambda: tab.run('history.back()'))
 
     def test_one_request_for_groups_passes_a_bounded_number_of_other_locks(self):
-        holder = cluster.hold('by-hand:2', [f'groups/stray/{i}:0' for i in range(200)])
-        self.addCleanup(processes.kill, holder)
+        cluster.hold('by-hand:2', [f'groups/stray/{i}:0' for i in range(200)])
         cluster.join('stray:1', ['stray/last'], 1)
         await_applied()
         self.open('#groups?prefix=groups/stray/')
