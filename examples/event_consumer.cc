@@ -245,7 +245,7 @@ absl::Status Consume(const std::string& where, const Settings& settings,
   return group.Run({.partitions = kPartitions,
                     .session = {.ttl = settings.ttl},
                     .cancel = leave,
-                    .on_retry = [](const absl::Status& why) { Log(why.ToString()); }},
+                    .on_error = [](const absl::Status& why) { Log(why.ToString()); }},
                    work);
 }
 

@@ -66,7 +66,7 @@ class Group {
             {.partitions = static_cast<std::uint32_t>(jobs_.size()),
              .value = "10.0.0.1:8080",
              .cancel = worker.leave.get_token(),
-             .on_retry =
+             .on_error =
                  [](const absl::Status& why) {
                    std::fprintf(stderr, "%s\n", why.ToString().c_str());
                  }},

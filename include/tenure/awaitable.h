@@ -302,7 +302,7 @@ inline Awaitable<absl::StatusOr<GroupDescription>> Next(
 // Is a member of `group` until the call is cancelled; see the callback form of WorkGroup::Run.
 // `work` typically starts a coroutine that takes the Partition by value. `options` and `work` must
 // be named variables, and are copied. After Asio's cancellation, the member leaves and the result
-// is OK.
+// is OK. Cancel and await this call before you destroy what `work` uses.
 template <typename Options, typename Work>
 requires std::is_same_v<std::remove_const_t<Options>, WorkOptions> Awaitable<absl::Status> Run(
     WorkGroup group, Options& options, Work& work) {

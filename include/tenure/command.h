@@ -200,7 +200,7 @@ struct Observe {
   std::string name;
   Revision after = 0;
   // For kLock only: observes all locks and semaphores whose names begin with `name`. A prefix keeps
-  // about 128 KiB of changes.
+  // about 32 KiB of changes.
   bool by_prefix = false;
 };
 

@@ -236,7 +236,7 @@ class Coordinator {
                  absl::AnyInvocable<void(absl::StatusOr<LockList>) &&> done);
   // Lists the holders of one lock or semaphore, or of all whose names begin with a prefix. Each
   // sharer is one entry. Each page is linearizable by itself.
-  //   kUnimplemented  A member still runs a program without machine version 3
+  //   kUnimplemented  The cluster's leader runs a program without machine version 3
   absl::StatusOr<HolderList> ListHolders(HolderQuery query, DurationArg timeout = absl::Seconds(5));
   void ListHolders(HolderQuery query, DurationArg timeout,
                    absl::AnyInvocable<void(absl::StatusOr<HolderList>) &&> done);

@@ -95,7 +95,7 @@ class Member {
   // Answers a read (command.h), such as ListLocks, GetStatus or ReadHistory, from this member's own
   // state. So it works without a leader, but the answer can be out of date. If `who` is set, the
   // member's rules (MemberOptions::permissions) must allow that client the read. `done` runs on the
-  // member's Loop, and must not block or throw.
+  // member's Loop, and must not block or throw. After an answer, it may start another read.
   //   kPermissionDenied  No rule allows it
   //   kInvalidArgument   `read` is not a read of the state
   //   kUnavailable       The member has stopped, or has no state yet

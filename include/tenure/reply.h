@@ -119,6 +119,7 @@ struct Change {
   std::string lock = {};      // the name of the lock or semaphore that changed
   std::uint64_t permits = 0;  // this and `seat`: as in ListedHolder
   std::uint64_t seat = 0;
+  std::string owner = {};  // as in AcquireLock
 
   friend bool operator==(const Change&, const Change&) = default;
 };

@@ -63,9 +63,9 @@ class Partition {
   // The fencing token. It is higher than that of every earlier owner. Send it with every read and
   // write, and let the receiver keep one fence for each partition (fencing.h).
   Revision token() const;
-  // Fires when the work should end: the partition should move, this member leaves, or the partition
-  // is lost. While Valid() is true, the work can still finish its last write. The token's callbacks
-  // run on the backend's Loop, and must not block.
+  // Fires when the work has ended, or should end: the partition should move, this member leaves, or
+  // the partition is lost. While Valid() is true, the work can still finish its last write. The
+  // token's callbacks run on the backend's Loop, and must not block.
   std::stop_token stop() const;
   // Fires when the partition is lost: the session ended, an administrator broke the lock, or
   // WorkOptions::drain_timeout has passed.
@@ -91,6 +91,10 @@ struct WorkOptions {
   std::uint32_t weight = 1;
   // What observers see of this member, such as its address. By default up to 4 KiB.
   std::string value = {};
+  // Names this member across restarts, such as its host. By default up to 256 bytes. Of the members
+  // with one id, only the newest has a share. Without an id, a process that crashes again and again
+  // gets one more share with each start, until its earlier leases have ended.
+  std::string id = {};
   // The member opens a session of its own with these options. CoordinatorOptions::session does not
   // apply, and `session.cancel` is ignored. The partitions of a dead member move after the TTL.
   SessionOptions session = {};
@@ -100,14 +104,15 @@ struct WorkOptions {
   // Partitions move to a new member only when no other member has joined for this long, but at the
   // latest after ten times as long. So members that start together cause one rebalance.
   absl::Duration join_delay = absl::Milliseconds(100);
-  // If the work ends before Partition::stop() has fired, the member releases the partition. It
-  // takes the partition again after this delay, with a new token.
+  // If the work ends before Partition::stop() has fired, the member keeps the partition idle for
+  // this long. Then the work runs again, with a new token.
   absl::Duration restart_delay = absl::Seconds(1);
   // A stop request on this token makes the member leave the group.
   std::stop_token cancel = {};
-  // Gets each error after which the member tries again, such as a lost session or an unreachable
-  // cluster. Runs on the backend's Loop, and must not block or throw. May be null.
-  std::function<void(const absl::Status&)> on_retry = nullptr;
+  // Gets each error that does not end the call, such as a lost session, an unreachable cluster, or
+  // work that outlasts its drain timeout. Runs on the backend's Loop, and must not block or throw.
+  // May be null.
+  std::function<void(const absl::Status&)> on_error = nullptr;
 };
 
 struct GroupMember {
@@ -117,6 +122,7 @@ struct GroupMember {
   std::uint32_t weight = 0;
   std::uint32_t share = 0;  // the number of partitions that it should own
   std::uint32_t owned = 0;  // the number that it owns now
+  std::string id = {};      // WorkOptions::id
 
   friend bool operator==(const GroupMember&, const GroupMember&) = default;
 };
@@ -184,13 +190,14 @@ class WorkGroup {
   // Joins the group, and calls `work` for each partition that this member gets, each time on a new
   // thread. `work` should return soon after Partition::stop() has fired.
   //
-  // When options.cancel is stopped, the member leaves. Run then returns OK, once every `work` has
-  // returned. If `work` throws, the member leaves and Run rethrows. After a lost session or a
-  // transient error, the member joins again. All other errors end the call:
+  // When options.cancel is stopped, the member leaves, and the result is OK. If `work` throws, the
+  // member leaves and Run rethrows. After a lost session or a transient error, the member joins
+  // again. All other errors make it leave. In each case, Run returns only when every `work` has
+  // returned.
   //   kFailedPrecondition  The group has another number of partitions; the message has both. Or
   //                        the call is made on a Loop, or in the test kit, which has no threads
   //   kInvalidArgument     The name or an option is not allowed, such as a negative duration
-  //   kPermissionDenied    No rule allows the call
+  //   kPermissionDenied    No rule allows the call, or a rule that it needs was removed
   //   kCancelled           The coordinator was shut down
   //   kResourceExhausted   No thread could be started, or more than 64 runs of `work`, and more
   //                        than there are partitions, still go on after their drain timeout
@@ -201,6 +208,7 @@ class WorkGroup {
   // coroutines. Both callbacks run on the backend's Loop, and must not block. `done` can also run
   // inside this call.
   // - `work` gets each partition. Keep the Partition while you work, and then destroy it.
+  // - No call of `work` begins after options.cancel is stopped, but one may be under way.
   // - `done` runs once, when the member has left. By then each Partition is destroyed or lost.
   // - If `work` throws, the member leaves, and `done` gets kUnknown with the exception's text.
   // Until `done` runs, the call keeps the coordinator alive.

@@ -20,6 +20,7 @@ LockHolder HolderAfter(const Change& change) {
   holder.token = change.token;
   holder.label = change.label;
   holder.value = change.value;
+  holder.owner = change.owner;
   holder.permits = change.permits;
   return holder;
 }

@@ -69,12 +69,13 @@ void GroupRun::Join() {
 void GroupRun::End(absl::Status result) {
   if (result_.has_value()) return;
   result_ = std::move(result);
-  membership_ == nullptr ? Finish() : membership_->Leave(*result_, /*transient=*/false);
+  pause_timer_.Cancel();
+  membership_ == nullptr ? FinishIfLeft() : membership_->Leave(*result_, /*transient=*/false);
 }
 
 // Posts the rest, because a caller further up the stack may still use this object.
-void GroupRun::Finish() noexcept {
-  pause_timer_.Cancel();
+void GroupRun::FinishIfLeft() {
+  if (!result_.has_value() || membership_ != nullptr || !leaving_.empty()) return;
   loop().Post([self = shared_from_this()] {
     self->keep_alive_.Cancel();
     self->work_ = nullptr;
@@ -83,6 +84,7 @@ void GroupRun::Finish() noexcept {
 }
 
 void GroupRun::Work(Partition partition) {
+  if (options_.cancel.stop_requested()) return;
   pause_ = absl::ZeroDuration();
   try {
     work_(std::move(partition));
@@ -105,11 +107,27 @@ void GroupRun::OnOverdue(std::weak_ptr<Ownership> ownership) {
       "' go on after their drain timeout: end the work when Partition::stop() fires")));
 }
 
-void GroupRun::OnLeft(absl::Status why, bool transient) {
-  membership_ = nullptr;
+bool GroupRun::IsDraining(std::uint32_t number) const {
+  return std::any_of(leaving_.begin(), leaving_.end(),
+                     [number](const auto& earlier) { return earlier->Has(number); });
+}
+
+void GroupRun::OnDrained() {
+  if (membership_ != nullptr) membership_->Reconsider();
+}
+
+void GroupRun::OnLeft(const Membership& left) {
+  std::erase_if(leaving_, [&left](const auto& earlier) { return earlier.get() == &left; });
+  FinishIfLeft();
+}
+
+// The next Membership does not wait for this one's work, so one run that hangs delays no other
+// partition.
+void GroupRun::OnLeaving(const absl::Status& why, bool transient) {
+  leaving_.push_back(std::exchange(membership_, nullptr));
   if (!transient && !result_.has_value()) result_ = why;
-  if (result_.has_value()) return Finish();
-  if (options_.on_retry) options_.on_retry(why);
+  if (result_.has_value()) return;
+  if (options_.on_error) options_.on_error(why);
   pause_ = std::clamp(2 * pause_, absl::Milliseconds(20), absl::Seconds(1));
   pause_timer_ = After(std::clamp(RetryAfter(why), pause_, absl::Minutes(1)), [this] { Join(); });
 }

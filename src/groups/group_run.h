@@ -3,6 +3,7 @@
 #ifndef TENURE_GROUPS_GROUP_RUN_H_
 #define TENURE_GROUPS_GROUP_RUN_H_
 
+#include <cstdint>
 #include <functional>
 #include <memory>
 #include <optional>
@@ -36,11 +37,14 @@ class GroupRun final : public LoopObject<GroupRun>, private Membership::Host {
   void Join();
   // Leaves for good, with `result` for the caller.
   void End(absl::Status result);
-  void Finish() noexcept;
+  void FinishIfLeft();
 
   void Work(Partition partition) override;
   void OnOverdue(std::weak_ptr<Ownership> ownership) override;
-  void OnLeft(absl::Status why, bool transient) override;
+  bool IsDraining(std::uint32_t number) const override;
+  void OnDrained() override;
+  void OnLeaving(const absl::Status& why, bool transient) override;
+  void OnLeft(const Membership& left) override;
 
   const Coordinator coordinator_;
   const GroupNames names_;
@@ -48,7 +52,8 @@ class GroupRun final : public LoopObject<GroupRun>, private Membership::Host {
   WorkFunction work_;
   Done done_;
   std::optional<absl::Status> result_;
-  std::shared_ptr<Membership> membership_;  // null during a pause
+  std::shared_ptr<Membership> membership_;            // null during a pause
+  std::vector<std::shared_ptr<Membership>> leaving_;  // earlier ones, whose work still drains
   absl::Duration pause_;
   TimerHandle pause_timer_;
   std::vector<std::weak_ptr<Ownership>> overdue_;

@@ -21,7 +21,8 @@ void GroupUpdate::Add(HolderList page) {
                        .value = std::move(holder.value),
                        .lock = std::move(listed.lock),
                        .permits = holder.permits,
-                       .seat = listed.seat});
+                       .seat = listed.seat,
+                       .owner = std::move(holder.owner)});
   }
 }
 
@@ -47,9 +48,13 @@ void GroupView::Apply(Change& change) {
     if (!granted) {
       members_.erase({change.seat, change.token});
     } else if (change.permits >= 1 && change.permits <= kWeightMax) {
-      members_[{change.seat, change.token}] = {change.session, std::move(change.label),
+      members_[{change.seat, change.token}] = {change.session,
+                                               std::move(change.label),
                                                std::move(change.value),
-                                               static_cast<std::uint32_t>(change.permits)};
+                                               static_cast<std::uint32_t>(change.permits),
+                                               0,
+                                               0,
+                                               std::move(change.owner)};
       last_join_ = std::max(last_join_, change.token);
     }
   } else if (change.lock == names_.size()) {
@@ -77,12 +82,19 @@ void GroupView::ApplyToPartition(std::uint32_t number, Change& change) {
 }
 
 void GroupView::UpdateShares() {
+  absl::flat_hash_map<absl::string_view, Revision> newest;  // by id
+  for (const auto& [place, member] : members_)
+    newest[member.id] = std::max(newest[member.id], place.second);
+  std::vector<GroupMember*> sharing;
   std::vector<std::uint32_t> weights;
-  weights.reserve(members_.size());
-  for (const auto& [place, member] : members_) weights.push_back(member.weight);
+  for (auto& [place, member] : members_) {
+    member.share = 0;
+    if (!member.id.empty() && newest[member.id] != place.second) continue;
+    sharing.push_back(&member);
+    weights.push_back(member.weight);
+  }
   const std::vector<std::uint32_t> shares = Shares(partitions(), weights);
-  auto share = shares.begin();
-  for (auto& [place, member] : members_) member.share = *share++;
+  for (std::size_t i = 0; i < shares.size(); ++i) sharing[i]->share = shares[i];
 }
 
 std::uint32_t GroupView::OwnedBy(SessionId session) const {

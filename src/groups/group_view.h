@@ -27,12 +27,15 @@ struct GroupUpdate {
 // Not thread-safe. A change costs O(log members).
 class GroupView {
  public:
-  explicit GroupView(GroupNames names) : names_(std::move(names)) {}
+  // `partitions` counts while the updates do not say how many there are.
+  explicit GroupView(GroupNames names, std::uint32_t partitions = 0)
+      : names_(std::move(names)), default_partitions_(partitions) {}
 
   void Apply(GroupUpdate update);
 
   // The token of the latest join that this view has seen.
   Revision last_join() const { return last_join_; }
+  bool has_owners() const { return !owned_.empty(); }
   bool IsFree(std::uint32_t partition) const {
     return partition >= owners_.size() || owners_[partition].session == 0;
   }
@@ -49,10 +52,13 @@ class GroupView {
   void Apply(Change& change);
   void ApplyToPartition(std::uint32_t number, Change& change);
   void UpdateShares();
-  std::uint32_t partitions() const { return sizes_.empty() ? 0 : sizes_.rbegin()->second; }
+  std::uint32_t partitions() const {
+    return sizes_.empty() ? default_partitions_ : sizes_.rbegin()->second;
+  }
   std::uint32_t OwnedBy(SessionId session) const;
 
   GroupNames names_;
+  std::uint32_t default_partitions_;
   Revision revision_ = 0;
   Revision last_join_ = 0;
   std::map<Revision, std::uint32_t> sizes_;  // the number of partitions, by the token that says so

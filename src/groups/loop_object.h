@@ -3,6 +3,8 @@
 #ifndef TENURE_GROUPS_LOOP_OBJECT_H_
 #define TENURE_GROUPS_LOOP_OBJECT_H_
 
+#include <unistd.h>
+
 #include <memory>
 #include <utility>
 
@@ -22,11 +24,13 @@ class LoopObject : public std::enable_shared_from_this<Self> {
   Loop& loop() const { return backend_->loop(); }
 
   // Returns a callback that posts `handle(arguments...)` to the Loop, unless this object is gone by
-  // then. So `handle` may capture `this`.
+  // then. So `handle` may capture `this`. The callback does nothing in a forked child, where the
+  // Loop is the parent's.
   template <typename Handle>
   auto OnLoop(Handle handle) {
-    return [weak = this->weak_from_this(), backend = std::weak_ptr(backend_),
+    return [weak = this->weak_from_this(), backend = std::weak_ptr(backend_), process = process_,
             handle](auto... arguments) {
+      if (getpid() != process) return;
       const std::shared_ptr<Backend> alive = backend.lock();
       if (alive == nullptr || weak.expired()) return;
       alive->loop().Post([weak, handle, ... arguments = std::move(arguments)]() mutable {
@@ -45,6 +49,7 @@ class LoopObject : public std::enable_shared_from_this<Self> {
 
  private:
   const std::shared_ptr<Backend> backend_;  // keeps the Loop alive, for the timers
+  const pid_t process_ = getpid();
 };
 
 }  // namespace tenure::groups_internal

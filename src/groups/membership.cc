@@ -11,6 +11,7 @@ namespace tenure::groups_internal {
 namespace {
 
 constexpr absl::Duration kCallTimeout = absl::Seconds(5);
+constexpr absl::Duration kCloseTimeout = absl::Seconds(2);
 constexpr absl::Duration kBackoff = absl::Seconds(1);
 // After a refusal, the view gets this long to show who was faster.
 constexpr absl::Duration kRestAfterRefusal = absl::Milliseconds(250);
@@ -26,8 +27,7 @@ Membership::Membership(const Coordinator& coordinator, const GroupNames& names,
       coordinator_(coordinator),
       names_(names),
       options_(options),
-      host_(host),
-      view_(names) {}
+      host_(host) {}
 
 // ---- Joining
 
@@ -43,6 +43,7 @@ void Membership::OnOpened(absl::StatusOr<Session> session) {
   if (leaving_) return;
   if (!session.ok()) return Fail(session.status());
   session_ = *std::move(session);
+  session_.Watch(OnLoop([this](SessionState /*state*/) { OnSessionChanged(); }));
   session_.semaphore(names_.size(), kSizeBase + options_.partitions)
       .Acquire({.value = absl::StrCat(options_.partitions), .cancel = waits_.get_token()},
                OnLoop([this](absl::StatusOr<LockGuard> guard) { OnSizeAgreed(std::move(guard)); }));
@@ -53,7 +54,10 @@ void Membership::OnSizeAgreed(absl::StatusOr<LockGuard> guard) {
     return ExplainConflict(guard.status());
   if (!Keep(std::move(guard))) return;
   session_.semaphore(names_.members(), kWeightsTotal)
-      .Acquire({.permits = options_.weight, .value = options_.value, .cancel = waits_.get_token()},
+      .Acquire({.permits = options_.weight,
+                .value = options_.value,
+                .cancel = waits_.get_token(),
+                .owner = options_.id},
                OnLoop([this](absl::StatusOr<LockGuard> joined) { OnJoined(std::move(joined)); }));
 }
 
@@ -76,12 +80,24 @@ void Membership::ExplainConflict(const absl::Status& conflict) {
 
 void Membership::OnJoined(absl::StatusOr<LockGuard> guard) {
   if (!Keep(std::move(guard))) return;
-  feed_ = std::make_shared<GroupFeed>(coordinator_, names_.prefix(),
-                                      session_.ObservePrefix(names_.prefix()));
-  Follow();
+  const GroupView empty(names_, options_.partitions);
+  members_ = std::make_shared<LiveView>(coordinator_, session_, names_.members(), empty,
+                                        waits_.get_token(),
+                                        [this](const absl::Status& status) { OnMembers(status); });
+  owners_ =
+      std::make_shared<LiveView>(coordinator_, session_, names_.prefix(), empty, waits_.get_token(),
+                                 [this](const absl::Status& status) { OnOwners(status); });
+  members_->Update();
+  owners_->Update();
 }
 
 bool Membership::Keep(absl::StatusOr<LockGuard> guard) {
+  if (absl::IsInvalidArgument(guard.status())) {
+    Fail(absl::InvalidArgumentError(absl::StrCat("cannot join the group '", names_.group(),
+                                                 "', because its name, a value or an id is too "
+                                                 "long, or the cluster's limit `permits` is below ",
+                                                 kWeightsTotal, ": ", guard.status().message())));
+  }
   if (!guard.ok()) Fail(guard.status());
   if (leaving_) return false;
   on_guard_lost_.push_back(
@@ -103,24 +119,30 @@ bool Membership::IsTransient(const absl::Status& why) const {
 
 // ---- Following the group
 
-void Membership::Follow() {
-  feed_->Next(absl::InfiniteDuration(), waits_.get_token(),
-              OnLoop([this](absl::StatusOr<GroupUpdate> update) { OnUpdate(std::move(update)); }));
+void Membership::OnMembers(const absl::Status& status) {
+  if (!Check(status)) return;
+  const GroupView& view = members_->view();
+  share_ = view.StandingOf(session_.id()).share;
+  if (std::exchange(last_join_, view.last_join()) != view.last_join()) AwaitFurtherJoins();
+  members_->Update();
+  Rebalance();
 }
 
-void Membership::OnUpdate(absl::StatusOr<GroupUpdate> update) {
-  if (leaving_) return;
-  if (!update.ok()) {
-    if (KindOf(update.status()) == ErrorKind::kRefused) return Fail(update.status());
-    if (options_.on_retry) options_.on_retry(update.status());
-    follow_timer_ = After(kBackoff, [this] { Follow(); });
-    return;
-  }
-  const Revision last_join = view_.last_join();
-  view_.Apply(*std::move(update));
-  if (view_.last_join() != last_join) AwaitFurtherJoins();
+void Membership::OnOwners(const absl::Status& status) {
+  if (!Check(status)) return;
+  // In a group that is already at work, a free partition needs an owner at once.
+  may_ask_ |= owners_->view().has_owners();
+  candidates_stale_ = true;
   Rebalance();
-  if (!leaving_) Follow();
+}
+
+bool Membership::Check(const absl::Status& status) {
+  if (KindOf(status) == ErrorKind::kRefused) {
+    Fail(status);
+  } else if (!status.ok() && options_.on_error) {
+    options_.on_error(status);
+  }
+  return status.ok();
 }
 
 void Membership::AwaitFurtherJoins() {
@@ -130,7 +152,7 @@ void Membership::AwaitFurtherJoins() {
   join_timer_ =
       After(std::min(options_.join_delay, kJoinDelaysMax * options_.join_delay - waited), [this] {
         first_join_.reset();
-        settled_ = true;
+        may_ask_ = true;
         Rebalance();
       });
 }
@@ -143,30 +165,50 @@ void Membership::RebalanceSoon() {
   })();
 }
 
+void Membership::Reconsider() {
+  candidates_stale_ = true;
+  RebalanceSoon();
+}
+
 void Membership::Rebalance() {
-  if (leaving_ || !settled_) return;
-  const GroupView::Standing standing = view_.StandingOf(session_.id());
-  share_ = standing.share;
+  if (leaving_ || owners_ == nullptr) return;
   // The newest partitions go first. So those of a member that restarts return to it, and the others
   // stay.
   while (working_.size() > share_ && !first_join_.has_value()) Stop(working_.rbegin()->second);
 
-  const auto lacks = [this] { return working_.size() + asked_ < share_ && asked_ < kAskedMax; };
-  if (backing_off_ || !lacks()) return;
-  std::vector<std::uint32_t> free;
+  const bool asks = may_ask_ && !backing_off_;
+  if (asks && Lacks() && owners_->current()) {
+    if (std::exchange(candidates_stale_, false)) FindCandidates();
+    for (; Lacks() && asked_ < kAskedMax && !candidates_.empty(); candidates_.pop_back())
+      Ask(candidates_.back());
+  }
+  if (!asks || !Lacks()) {
+    candidates_ = {};
+    candidates_stale_ = true;
+    owners_->SetAside();
+  } else if (candidates_.empty() || !owners_->current()) {
+    owners_->Update();
+  }
+}
+
+// Each member begins at another place in the list, so that two rarely ask for the same partition.
+void Membership::FindCandidates() {
+  const GroupView& view = owners_->view();
+  candidates_.clear();
   for (std::uint32_t number = 0; number < options_.partitions; ++number) {
-    if (view_.IsFree(number)) free.push_back(number);
+    if (view.IsFree(number)) candidates_.push_back(number);
   }
-  // Each member begins at another place in the list, so that two rarely ask for the same partition.
-  for (std::size_t i = 0; i < free.size() && lacks(); ++i) {
-    const std::uint32_t number = free[(standing.missing_before + i) % free.size()];
-    if (slots_.try_emplace(number).second) Ask(number);
-  }
+  if (candidates_.empty()) return;
+  const std::size_t first = view.StandingOf(session_.id()).missing_before % candidates_.size();
+  std::rotate(candidates_.begin(), candidates_.begin() + static_cast<std::ptrdiff_t>(first),
+              candidates_.end());
+  std::reverse(candidates_.begin(), candidates_.end());
 }
 
 // ---- One partition
 
 void Membership::Ask(std::uint32_t number) {
+  if (host_.IsDraining(number) || !slots_.try_emplace(number).second) return;
   ++asked_;
   session_.mutex(names_.partition(number))
       .Lock({.wait = absl::ZeroDuration(), .value = options_.value},
@@ -177,17 +219,23 @@ void Membership::Ask(std::uint32_t number) {
 
 void Membership::OnAnswer(std::uint32_t number, absl::StatusOr<LockGuard> guard) {
   --asked_;
-  if (leaving_) return;
+  if (leaving_) {
+    guard = LockGuard();
+    return CloseIfDrained();
+  }
   RebalanceSoon();
-  if (absl::IsAborted(guard.status())) return Rest(number, kRestAfterRefusal);
   if (guard.ok() && guard->Valid() && working_.size() < share_)
     return Start(number, *std::move(guard));
+  if (absl::IsAborted(guard.status())) {
+    // Another member was faster, so the view is behind.
+    slots_.at(number).timer = After(kRestAfterRefusal, [this, number] { Forget(number); });
+    candidates_.clear();
+    return owners_->SetAside();
+  }
   Forget(number);
-  if (guard.ok())
-    return;  // the share has shrunk meanwhile, and the guard's destructor releases the lock
-  if (KindOf(guard.status()) == ErrorKind::kRefused) return Fail(guard.status());
-  if (std::exchange(backing_off_, true)) return;
-  if (options_.on_retry) options_.on_retry(guard.status());
+  // With a guard, the share has shrunk meanwhile. The guard's destructor releases the lock.
+  if (guard.ok() || std::exchange(backing_off_, true)) return;
+  Check(guard.status());
   backoff_timer_ = After(kBackoff, [this] {
     backing_off_ = false;
     Rebalance();
@@ -209,6 +257,7 @@ void Membership::Start(std::uint32_t number, LockGuard guard) {
 void Membership::Stop(std::uint32_t number) {
   Slot& slot = slots_.at(number);
   if (working_.erase(slot.token) == 0) return;
+  if (slot.idle) return Release(number);
   slot.timer = After(options_.drain_timeout, [this, number] { OnOverdue(number); });
   slot.ownership->Stop();
 }
@@ -226,29 +275,35 @@ void Membership::OnLost(std::uint32_t number, Revision token) {
 void Membership::OnWorkEnded(std::uint32_t number, Revision token) {
   Slot* const slot = Find(number, token);
   if (slot == nullptr) return;
-  slot->ownership->Release();
-  const bool by_itself = working_.erase(token) != 0;
-  Forget(number);
-  if (by_itself) Rest(number, options_.restart_delay);
+  slot->ownership->Stop();
+  if (!working_.contains(token)) return Release(number);
+  // The member keeps the lock meanwhile. Otherwise another member would start the work at once.
+  slot->idle = true;
+  slot->timer = After(options_.restart_delay, [this, number] { Stop(number); });
 }
 
 void Membership::OnOverdue(std::uint32_t number) {
   const std::shared_ptr<Ownership> ownership = slots_.at(number).ownership;
-  ownership->Lose(absl::AbortedError(absl::StrCat("partition ", number, " of '", names_.group(),
-                                                  "' was released, because its work went on for ",
-                                                  absl::FormatDuration(options_.drain_timeout),
-                                                  " after it was told to stop")));
+  const absl::Status why = absl::AbortedError(
+      absl::StrCat("partition ", number, " of '", names_.group(),
+                   "' was released, because its work went on for ",
+                   absl::FormatDuration(options_.drain_timeout), " after it was told to stop"));
+  ownership->Lose(why);
+  if (options_.on_error) options_.on_error(why);
   Forget(number);
   host_.OnOverdue(ownership);
 }
 
-void Membership::Rest(std::uint32_t number, absl::Duration delay) {
-  slots_[number].timer = After(delay, [this, number] { Forget(number); });
+void Membership::Release(std::uint32_t number) {
+  slots_.at(number).ownership->Release();
+  Forget(number);
 }
 
 void Membership::Forget(std::uint32_t number) {
   slots_.erase(number);
-  leaving_ ? CloseIfDrained() : RebalanceSoon();
+  if (!leaving_) return Reconsider();
+  host_.OnDrained();
+  CloseIfDrained();
 }
 
 Membership::Slot* Membership::Find(std::uint32_t number, Revision token) {
@@ -258,30 +313,44 @@ Membership::Slot* Membership::Find(std::uint32_t number, Revision token) {
 
 // ---- Leaving
 
-void Membership::Leave(absl::Status why, bool transient) {
+// Unlike lost(), this also notices a session that the user has closed.
+void Membership::OnSessionChanged() {
+  if (session_.Valid() || closing_) return;
+  leaving_ ? StopAll() : Leave(session_.status(), /*transient=*/true);
+}
+
+void Membership::Leave(const absl::Status& why, bool transient) {
   if (std::exchange(leaving_, true)) return;
-  why_left_ = std::move(why);
-  transient_ = transient;
   waits_.request_stop();
-  follow_timer_.Cancel();
   // The membership ends first. So the others take each partition as soon as its work has ended.
   if (guards_.size() > 1) guards_.pop_back();
   std::erase_if(slots_, [](const auto& slot) { return slot.second.ownership == nullptr; });
-  // A session that is closed fires no lost(), so its partitions are told here.
-  for (auto& [number, slot] : slots_) {
-    if (!session_.Valid()) slot.ownership->Lose(absl::OkStatus());
-    Stop(number);
-  }
+  StopAll();
+  host_.OnLeaving(why, transient);
   CloseIfDrained();
 }
 
+void Membership::StopAll() {
+  for (auto slot = slots_.begin(); slot != slots_.end();) {
+    if (!session_.Valid()) slot->second.ownership->Lose(absl::OkStatus());
+    Stop((slot++)->first);  // may erase the slot
+  }
+}
+
+// Waits for the open requests too. A grant that the close ended would count as a loss.
 void Membership::CloseIfDrained() {
-  if (!slots_.empty() || std::exchange(closing_, true)) return;
+  if (!slots_.empty() || asked_ > 0 || std::exchange(closing_, true)) return;
   guards_.clear();
-  // Whatever the result, the session ends at the latest with its lease.
-  session_.Close(kCallTimeout, OnLoop([this](const absl::Status& /*closed*/) {
-                   host_.OnLeft(why_left_, transient_);
-                 }));
+  session_.Close(
+      kCloseTimeout, OnLoop([this, was_valid = session_.Valid()](const absl::Status& closed) {
+        if (was_valid && !closed.ok() && options_.on_error) {
+          options_.on_error(
+              {closed.code(),
+               absl::StrCat("the cluster did not confirm the leave from '", names_.group(),
+                            "', so the partitions may move only when the lease ends")});
+        }
+        host_.OnLeft(*this);
+      }));
 }
 
 }  // namespace tenure::groups_internal

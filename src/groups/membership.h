@@ -3,6 +3,9 @@
 // Members exchange no messages and have no leader. Each computes its own share from the list of
 // members. Above its share, it gives up the partitions that it got last. Below its share, it tries
 // to lock partitions that are free. It never waits in a lock's queue or for another member.
+//
+// A member always follows the list of members, but the owners only while it lacks partitions. So a
+// move costs the members that it does not concern nothing.
 #ifndef TENURE_GROUPS_MEMBERSHIP_H_
 #define TENURE_GROUPS_MEMBERSHIP_H_
 
@@ -17,9 +20,8 @@
 #include "absl/functional/any_invocable.h"
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
-#include "groups/group_feed.h"
 #include "groups/group_names.h"
-#include "groups/group_view.h"
+#include "groups/live_view.h"
 #include "groups/loop_object.h"
 #include "groups/ownership.h"
 #include "tenure/coordinator.h"
@@ -35,10 +37,17 @@ class Membership : public LoopObject<Membership> {
    public:
     // Passes a partition to the user's function.
     virtual void Work(Partition partition) = 0;
+    // Whether the work of an earlier Membership on that partition is still draining.
+    virtual bool IsDraining(std::uint32_t number) const = 0;
+    // Reports that the drain of a partition has ended, after OnLeaving().
+    virtual void OnDrained() = 0;
     // Reports that a partition was released while its work goes on.
     virtual void OnOverdue(std::weak_ptr<Ownership> ownership) = 0;
-    // The last call. `transient`: another Membership may succeed. The host may destroy this one.
-    virtual void OnLeft(absl::Status why, bool transient) = 0;
+    // Reports that the member is out of the group, although its work may still drain. `transient`:
+    // another Membership may succeed.
+    virtual void OnLeaving(const absl::Status& why, bool transient) = 0;
+    // The last call. The host may destroy the Membership.
+    virtual void OnLeft(const Membership& left) = 0;
 
    protected:
     ~Host() = default;
@@ -50,7 +59,10 @@ class Membership : public LoopObject<Membership> {
 
   void Join();
   // Stops all work, and closes the session when that work has ended. Only the first call counts.
-  void Leave(absl::Status why, bool transient);
+  void Leave(const absl::Status& why, bool transient);
+  bool Has(std::uint32_t number) const { return slots_.contains(number); }
+  // Looks for free partitions again, after the work that is already posted.
+  void Reconsider();
 
  private:
   using StopCallback = std::stop_callback<std::function<void()>>;
@@ -60,8 +72,9 @@ class Membership : public LoopObject<Membership> {
   struct Slot {
     std::shared_ptr<Ownership> ownership;
     Revision token = 0;
+    bool idle = false;  // the work has ended by itself
     std::optional<StopCallback> on_lost;
-    TimerHandle timer;  // the drain timeout, or the end of the rest
+    TimerHandle timer;  // the drain timeout, the restart delay, or the end of the rest
   };
 
   // ---- Joining
@@ -75,12 +88,16 @@ class Membership : public LoopObject<Membership> {
   bool IsTransient(const absl::Status& why) const;
 
   // ---- Following the group
-  void Follow();
-  void OnUpdate(absl::StatusOr<GroupUpdate> update);
+  void OnMembers(const absl::Status& status);
+  void OnOwners(const absl::Status& status);
+  // Reports an error, or leaves if no retry can help. True if there is no error.
+  bool Check(const absl::Status& status);
   void AwaitFurtherJoins();
   // Runs Rebalance() once, after the work that is already posted.
   void RebalanceSoon();
   void Rebalance();
+  bool Lacks() const { return working_.size() + asked_ < share_; }
+  void FindCandidates();
 
   // ---- One partition
   void Ask(std::uint32_t number);
@@ -90,10 +107,12 @@ class Membership : public LoopObject<Membership> {
   void OnLost(std::uint32_t number, Revision token);
   void OnWorkEnded(std::uint32_t number, Revision token);
   void OnOverdue(std::uint32_t number);
-  void Rest(std::uint32_t number, absl::Duration delay);
+  void Release(std::uint32_t number);
   void Forget(std::uint32_t number);
   Slot* Find(std::uint32_t number, Revision token);
 
+  void OnSessionChanged();
+  void StopAll();
   void CloseIfDrained();
 
   Coordinator coordinator_;
@@ -106,14 +125,16 @@ class Membership : public LoopObject<Membership> {
   std::vector<LockGuard> guards_;  // of `size`, and then of `members`
   std::vector<std::unique_ptr<StopCallback>> on_guard_lost_;
 
-  std::shared_ptr<GroupFeed> feed_;
-  GroupView view_;
-  TimerHandle follow_timer_;
+  std::shared_ptr<LiveView> members_;
+  std::shared_ptr<LiveView> owners_;
   std::uint32_t share_ = 0;
+  Revision last_join_ = 0;
+  std::vector<std::uint32_t> candidates_;  // free partitions to ask for, the best one last
+  bool candidates_stale_ = true;
 
   std::optional<Instant> first_join_;  // set while further joins are awaited
   TimerHandle join_timer_;
-  bool settled_ = false;  // the joins around this member's own are over
+  bool may_ask_ = false;  // false while a new group waits for further joins
   bool rebalance_posted_ = false;
   bool backing_off_ = false;  // after an error, this member asks for no partition for a while
   TimerHandle backoff_timer_;
@@ -124,8 +145,6 @@ class Membership : public LoopObject<Membership> {
 
   bool leaving_ = false;
   bool closing_ = false;
-  absl::Status why_left_;
-  bool transient_ = false;
 };
 
 }  // namespace tenure::groups_internal

@@ -278,7 +278,7 @@ TENURE_FIELDS(LockHolder, 0, r.session, r.token, r.label, r.value, r.held_ns, r.
 TENURE_FIELDS(WaitingOwner, 0, r.session, r.owner, r.lock);
 TENURE_FIELDS(BreakRecord, 0, r.revision, r.token, r.session, r.label, r.by, r.ago_ns);
 TENURE_FIELDS(Change, 0, r.revision, r.kind, r.token, r.session, r.label, r.value, r.at_ns,
-              r.shared_by, r.lock, r.permits, r.seat);
+              r.shared_by, r.lock, r.permits, r.seat, r.owner);
 TENURE_FIELDS(ListedHolder, 0, r.lock, r.holder, r.seat);
 TENURE_FIELDS(Candidate, 0, r.session, r.campaign, r.label, r.value, r.priority, r.waited_ns);
 TENURE_FIELDS(LockWaiter, 0, r.session, r.label, r.waited_ns, r.mode, r.permits, r.owner);
@@ -386,7 +386,7 @@ TENURE_FIELDS(machine::StoredKey, 0, r.at->fingerprint, r.at->point, r.at->respo
               r.at->expires_ns, r.at->expiry, r.at->attempts, r.with, r.at->client,
               r.at->finished_by, r.at->finished_unix_ms);
 TENURE_FIELDS(machine::StoredHistory, 0, r.at->changes, r.at->dropped_through, r.at->idle,
-              r.at->untold, IfPresent(machine::StoredKey{r.at->key, r.with}));
+              r.at->untold, IfPresent(machine::StoredKey{r.at->key, r.with}), r.at->observed_at);
 TENURE_FIELDS(machine::StoredShares, 0, r.at->total, r.at->first, r.held.delay_ns,
               r.at->delayed_until_ns, r.at->delay, r.held.owner, r.at->more_holds);
 TENURE_FIELDS(machine::StoredLock, 5, r.lock.name, r.lock.held.value, r.holder, r.lock.held.token,

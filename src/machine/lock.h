@@ -28,7 +28,7 @@ inline constexpr ObjectKind kPrefixKind{3};
 
 // The memory that a change takes in the history of a prefix, roughly.
 inline std::uint64_t PrefixChangeBytes(const Change& change) {
-  return 64 + change.lock.size() + change.label.size() + change.value.size();
+  return 64 + change.lock.size() + change.label.size() + change.value.size() + change.owner.size();
 }
 
 // The name under which LockTable stores an idempotency key: scope, NUL, key. A scope never contains
@@ -124,6 +124,7 @@ struct History {
   std::deque<Change> changes;
   Revision dropped_through = 0;  // changes up to this revision are missing from `changes`
   std::uint64_t bytes = 0;       // of a prefix: the PrefixChangeBytes() of `changes`
+  Revision observed_at = 0;      // of a prefix: the revision of the last Observe
   Waits observers;               // in order of arrival
   std::uint64_t idle = 0;        // position in LockTable::idle_; 0: not on that list
   std::uint64_t untold = 0;      // position in Locks::to_notify_; 0: not queued

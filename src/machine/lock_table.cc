@@ -189,12 +189,26 @@ void LockTable::AddToIdleList(Lock& lock) {
   core_->Touch(lock);
   lock.history->idle = ++core_->last_idle;
   idle_.emplace(lock.history->idle, &lock);
-  if (idle_.size() <= kIdleMax) return;
-  Lock& oldest = *idle_.begin()->second;
-  idle_.erase(idle_.begin());
-  core_->forgotten_through = std::max(core_->forgotten_through, oldest.history->last_change());
-  if (oldest.kind == kPrefixKind) prefixes_.erase(oldest.name);
-  Erase(oldest);
+  if (idle_.size() > kIdleMax) EraseIdle(*idle_.begin()->second);
+}
+
+void LockTable::EraseIdle(Lock& lock) {
+  idle_.erase(lock.history->idle);
+  if (lock.kind == kPrefixKind) {
+    prefixes_.erase(lock.name);
+  } else {
+    core_->forgotten_through = std::max(core_->forgotten_through, lock.history->last_change());
+  }
+  Erase(lock);
+}
+
+void LockTable::ForgetChangesOfPrefixes() {
+  for (const auto& [name, prefix] : prefixes_) {
+    core_->Touch(*prefix);
+    prefix->history->changes.clear();
+    prefix->history->bytes = 0;
+    prefix->history->dropped_through = core_->revision;
+  }
 }
 
 [[gnu::flatten]] void LockTable::Erase(Lock& lock) {

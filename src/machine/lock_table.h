@@ -53,7 +53,7 @@ class LockTable {
     return it == sorted_.end() ? nullptr : it->get();
   }
   // Visits the observed prefixes of `name`, the longest first. Costs one search for each of them,
-  // and a few more.
+  // and a few more. `visit` may erase the prefix.
   void ForEachPrefixOf(absl::string_view name, absl::FunctionRef<void(Lock&)> visit) const;
   bool has_prefixes() const { return !prefixes_.empty(); }
   // The number of objects of that kind, without idle ones that are kept only for their histories.
@@ -70,6 +70,10 @@ class LockTable {
     if (lock->idle()) return Retire(*lock);
     if (lock->kind == ObjectKind::kOperation) MayPack(*lock);
   }
+  // Deletes a lock that is on the idle list.
+  void EraseIdle(Lock& lock);
+  // Drops the changes of all observed prefixes, so that each of their observers gets a gap.
+  void ForgetChangesOfPrefixes();
   // Deletes an unpacked key that nobody uses. The caller must have called Core::Touch() on it.
   void EraseKey(Lock& key);
   // Adds a lock from a snapshot. Null if its name or its position in the idle list is taken.

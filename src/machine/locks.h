@@ -50,6 +50,7 @@ class Locks {
   void PackKeys() {
     if (table_.has_keys_to_pack()) PackUnusedKeys();
   }
+  void ForgetChangesOfPrefixes() { table_.ForgetChangesOfPrefixes(); }
   // See PackedKeys::Dismantle().
   bool Dismantle(std::size_t keys) { return table_.Dismantle(keys); }
   // Continues the grants that DeferGrant() deferred, oldest first, within Core::budget.

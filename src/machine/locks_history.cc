@@ -13,9 +13,10 @@ namespace {
 // thousands of long events would overflow a client's connection, again after every reconnect.
 // Changing this value would change the behaviour of machine version 1.
 constexpr std::uint64_t kChangeEventBytesMax = 1 << 20;
-// The changes that a prefix keeps, in PrefixChangeBytes(). Changing this value would change the
-// behaviour of machine version 3.
-constexpr std::uint64_t kPrefixBytesKept = 128 << 10;
+// The changes that a prefix keeps, in PrefixChangeBytes(). That also bounds the reply to an
+// Observe, which every member computes. Changing this value would change the behaviour of machine
+// version 3.
+constexpr std::uint64_t kPrefixBytesKept = 32 << 10;
 
 }  // namespace
 
@@ -45,7 +46,13 @@ void Locks::RecordUnderPrefixes(const Lock& lock, const Claim& hold, Change chan
   change.lock = lock.name;
   change.permits = hold.permits;
   change.seat = Reads::SeatOf(hold);
-  table_.ForEachPrefixOf(lock.name, [&](Lock& prefix) { Record(prefix, change); });
+  change.owner = hold.owner;
+  table_.ForEachPrefixOf(lock.name, [&](Lock& prefix) {
+    Record(prefix, change);
+    // An observer that returned now would get a gap anyway. So an abandoned prefix stops costing.
+    if (!prefix.counted() && prefix.history->dropped_through > prefix.history->observed_at)
+      table_.EraseIdle(prefix);
+  });
 }
 
 void Locks::Record(Lock& lock, Change change) {

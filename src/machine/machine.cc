@@ -320,6 +320,8 @@ absl::StatusOr<Applied> Machine::StartRecovered(const Genesis& genesis, std::int
   } else {
     RecordEvent(HistoryEvent::kRecovered, "a new cluster, with the data of an earlier one");
   }
+  // Their observers may have seen changes that this log lacks, and would keep them for ever.
+  impl_->locks.ForgetChangesOfPrefixes();
   impl_->sessions.EndAll();
   // The earlier cluster may never have committed this log's last entries, and may have granted the
   // same locks to other sessions. So retries must not get the kept replies.

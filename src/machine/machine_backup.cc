@@ -29,6 +29,7 @@ absl::Status Machine::PrepareRestored(Revision first_revision, std::int64_t unix
        lock = table.NextAfter({lock->kind, lock->name})) {
     if (lock->history == nullptr || lock->kind == ObjectKind::kOperation) continue;
     lock->history->changes.clear();
+    lock->history->bytes = 0;
     lock->history->dropped_through = core.revision;
   }
 

@@ -320,7 +320,8 @@ void Reads::Read(const ListAttempts& list, Reply& reply) const {
   const std::string after = KeyName(list.after_scope, list.after_key);
   const auto walk = [&](VisitLock visit) {
     const Lock* key = table_->NextAfter({ObjectKind::kOperation, after});
-    while (key != nullptr && visit(*key)) key = table_->NextAfter({key->kind, key->name});
+    while (key != nullptr && key->kind == ObjectKind::kOperation && visit(*key))
+      key = table_->NextAfter({key->kind, key->name});
   };
   FillPage(
       walk, "", list.limit, page.operations, page.more, &OperationDescription::holder,

@@ -36,7 +36,7 @@ class Hasher {
   void Add(const Change& change) const {
     (*this)(change.revision, change.kind, change.token, change.session, change.value);
     for (const LockHolder& holder : change.shared_by) Add(holder.token);
-    if (!change.lock.empty()) (*this)(change.lock, change.permits, change.seat);
+    if (!change.lock.empty()) (*this)(change.lock, change.permits, change.seat, change.owner);
   }
   template <typename T>
   void Add(const std::vector<T>& fields) const {

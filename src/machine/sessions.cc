@@ -20,8 +20,8 @@ constexpr std::size_t kBuriedRepliesMax = 16'384;
 std::uint64_t ChangeBytes(const SessionEvent& event) {
   const auto* changed = std::get_if<ChangedEvent>(&event.body);
   if (changed == nullptr) return 0;
-  return changed->name.size() + changed->change.lock.size() + changed->change.label.size() +
-         changed->change.value.size();
+  return changed->name.size() + changed->change.lock.size() + changed->change.owner.size() +
+         changed->change.label.size() + changed->change.value.size();
 }
 
 Session* Sessions::Find(SessionId id) const {

@@ -98,7 +98,7 @@ TEST(GroupFaultsTest, NoPartitionHasTwoOwnersAndEachHasOneSoonAfterTheFaults) {
     EXPECT_TRUE(scene.Balanced());
     EXPECT_EQ(scene.Settle(), 0U);
     for (const Worker& worker : scene.workers()) {
-      rejoins += worker.retries.size();
+      rejoins += worker.errors.size();
       if (!worker.node->alive()) continue;
       EXPECT_EQ(worker.result,
                 worker.leave.stop_requested() ? std::optional(absl::OkStatus()) : std::nullopt);

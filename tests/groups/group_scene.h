@@ -50,7 +50,7 @@ struct Worker {
   absl::Duration drain;  // how long its work goes on after the stop token has fired
   std::stop_source leave;
   std::list<Job> jobs;
-  std::vector<absl::Status> retries;
+  std::vector<absl::Status> errors;
   std::optional<absl::Status> result;
 };
 
@@ -103,7 +103,7 @@ class GroupScene {
     if (options.partitions == 0) options.partitions = partitions;
     options.session = {.ttl = kTtl, .label = worker.node->name()};
     options.cancel = worker.leave.get_token();
-    options.on_retry = [&worker](const absl::Status& why) { worker.retries.push_back(why); };
+    options.on_error = [&worker](const absl::Status& why) { worker.errors.push_back(why); };
     WorkGroup(worker.coordinator, "g")
         .Run(
             std::move(options),

@@ -146,7 +146,49 @@ TEST(RebalanceTest, APausedMemberDelaysNoMoveBetweenOthersAndJoinsAgainAfterItsL
   paused.node->Resume();
   scene.Settle();
   EXPECT_TRUE(scene.Balanced(0));
-  EXPECT_THAT(paused.retries, SizeIs(1));
+  EXPECT_THAT(paused.errors, SizeIs(1));
+}
+
+TEST(RebalanceTest, AMemberWithAnIdThatCrashesAgainAndAgainIdlesOnlyOneShare) {
+  GroupScene scene(64);
+  const std::vector<Worker*> healthy = JoinAndSettle(scene, 3);
+  for (int i = 0; i < 12; ++i) {
+    Worker& crashing = scene.Join({.id = "host-4"});
+    scene.world.RunFor(absl::Milliseconds(500));
+    GroupScene::Kill(crashing);
+    for (const Worker* worker : healthy) ASSERT_THAT(worker->Owned(), SizeIs(16)) << i;
+  }
+  scene.Join({.id = "host-4"});
+  scene.world.RunFor(kTtl + absl::Seconds(1));
+  EXPECT_TRUE(scene.Balanced(0));
+}
+
+TEST(RebalanceTest, ANewMemberTakesThePartitionsOfOneThatLeavesDespiteItsJoinDelay) {
+  GroupScene scene(12);
+  Worker& old = *JoinAndSettle(scene, 1)[0];
+  const Worker& replacement = scene.Join({.join_delay = absl::Minutes(1)});
+  scene.world.RunFor(absl::Milliseconds(50));
+  old.leave.request_stop();
+  scene.world.RunFor(absl::Milliseconds(50));
+  EXPECT_THAT(replacement.Owned(), SizeIs(12));
+}
+
+TEST(RebalanceTest, MovesBetweenOthersCostAMemberNoCommand) {
+  // The revisions that 20 moves use up, beside that many members that keep their share of none.
+  const auto cost = [](int bystanders) {
+    GroupScene scene(20);
+    const Worker& owner = scene.Join({.weight = kWeightMax, .restart_delay = absl::ZeroDuration()});
+    for (int i = 0; i < bystanders; ++i) scene.Join();
+    scene.Settle();
+    const Revision before = scene.admin().Status()->revision;
+    for (int i = 0; i < 20; ++i) {
+      scene.workers().front().jobs.pop_front();
+      scene.world.RunFor(absl::Milliseconds(50));
+    }
+    EXPECT_THAT(owner.Owned(), SizeIs(20));
+    return scene.admin().Status()->revision - before;
+  };
+  EXPECT_LE(cost(10), cost(0) * 3 / 2);
 }
 
 TEST(RebalanceTest, JoinsWithoutAPauseDelayARebalanceByTenJoinDelaysAtMost) {

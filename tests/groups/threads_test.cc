@@ -1,4 +1,7 @@
 // Tests the forms of WorkGroup::Run on real threads, with the code of docs/groups.md.
+#include <sys/wait.h>
+#include <unistd.h>
+
 #include <algorithm>
 #include <atomic>
 #include <condition_variable>
@@ -134,6 +137,41 @@ TEST(GroupThreadsTest, ShutdownStopsTheWorkWhileItsPartitionsAreStillValid) {
   });
   started.wait();
   EXPECT_TRUE(coordinator.Shutdown(absl::Minutes(1), [&] { member.join(); }).ok());
+}
+
+TEST(GroupThreadsTest, AForkedChildThatDestroysAPartitionLeavesTheParentsLoopAlone) {
+  const Coordinator coordinator = *OpenLocal();
+  std::stop_source leave;
+  std::promise<Partition> granted;
+  std::promise<absl::Status> left;
+  WorkGroup(coordinator, "g")
+      .Run(
+          {.partitions = 1, .cancel = leave.get_token()},
+          [&](Partition partition) { granted.set_value(std::move(partition)); },
+          [&](absl::Status status) { left.set_value(std::move(status)); });
+  Partition partition = granted.get_future().get();
+  {
+    // Keeps the Loop's mutex busy, so that some children inherit it locked.
+    const std::jthread busy([&](const std::stop_token& stop) {
+      Loop& loop = coordinator.backend()->loop();
+      while (!stop.stop_requested()) loop.At(Instant::InfiniteFuture(), [] {}).Cancel();
+    });
+    for (int i = 0; i < 40 && !HasFailure(); ++i) {
+      const pid_t child = fork();
+      if (child == 0) {
+        alarm(20);
+        partition = Partition();
+        _exit(0);
+      }
+      int status = -1;
+      waitpid(child, &status, 0);
+      EXPECT_EQ(status, 0);
+    }
+  }
+  EXPECT_TRUE(partition.Valid());
+  partition = Partition();
+  leave.request_stop();
+  EXPECT_TRUE(left.get_future().get().ok());
 }
 
 TEST(GroupThreadsTest, EmptyHandlesFailAndAnEmptyPartitionIsStopped) {

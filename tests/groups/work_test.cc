@@ -59,9 +59,66 @@ TEST(WorkTest, WorkThatEndsByItselfRunsAgainAfterTheRestartDelay) {
   worker.jobs.pop_front();
   scene.world.RunFor(absl::Milliseconds(2900));
   EXPECT_EQ(worker.jobs.size(), 1U);
-  EXPECT_EQ(scene.group().Describe()->members[0].owned, 1U);
   scene.world.RunFor(absl::Milliseconds(200));
   EXPECT_EQ(worker.jobs.size(), 2U);
+}
+
+TEST(WorkTest, TheRestartDelayHoldsEvenIfTheWorkOfAllMembersEnds) {
+  GroupScene scene(4);
+  for (int i = 0; i < 2; ++i) scene.Join({.restart_delay = absl::Hours(1)});
+  scene.Settle();
+  const std::stop_token stop = scene.workers().front().jobs.front().partition.stop();
+  for (Worker& worker : scene.workers()) worker.jobs.clear();
+  EXPECT_EQ(scene.Settle(), 0U);
+  EXPECT_TRUE(stop.stop_requested());
+  // An idle partition still moves.
+  scene.workers().front().leave.request_stop();
+  EXPECT_EQ(scene.Settle(), 2U);
+}
+
+TEST(WorkTest, AfterALostSessionWorkThatHangsDelaysOnlyItsOwnPartition) {
+  GroupScene scene(8);
+  Worker& worker = scene.Join({.drain_timeout = absl::InfiniteDuration()});
+  scene.Settle();
+  worker.jobs.front().on_stop.reset();
+  worker.node->Pause();
+  scene.world.RunFor(kTtl * 2);
+  worker.node->Resume();
+  EXPECT_EQ(scene.Settle(), 7U);
+  EXPECT_EQ(worker.errors.size(), 1U);
+  worker.jobs.pop_front();
+  EXPECT_EQ(scene.Settle(), 1U);
+}
+
+TEST(WorkTest, ClosingTheSessionDuringALeaveLosesThePartitions) {
+  GroupScene scene(1);
+  Worker& worker =
+      scene.Join({.drain_timeout = absl::InfiniteDuration()}, absl::InfiniteDuration());
+  scene.Settle();
+  worker.leave.request_stop();
+  scene.Settle();
+  ASSERT_TRUE(worker.jobs.front().partition.session().Close().ok());
+  scene.Settle();
+  EXPECT_TRUE(worker.jobs.front().partition.lost().stop_requested());
+}
+
+TEST(WorkTest, NoWorkBeginsAfterTheCancellationAndNoGrantCountsAsLost) {
+  for (std::uint64_t seed = 1; seed <= 5; ++seed) {
+    GroupScene scene(32, seed);
+    std::stop_source leave;
+    int calls = 0;
+    const auto work = [&](Partition /*partition*/) {
+      ++calls;
+      leave.request_stop();
+    };
+    scene.group().Run({.partitions = 32, .cancel = leave.get_token()}, work,
+                      [](const absl::Status&) {});
+    scene.Settle();
+    EXPECT_EQ(calls, 1);
+    const absl::StatusOr<HistoryPage> history = scene.admin().ReadHistory();
+    for (const HistoryRecord& record : history->records)
+      EXPECT_NE(record.event, HistoryEvent::kClosed) << record.name;
+  }
 }
 
 TEST(WorkTest, ABrokenPartitionIsLostAndRunsAgainOnlyWhenItsWorkHasEnded) {
@@ -86,8 +143,8 @@ TEST(WorkTest, AMemberJoinsAgainAfterItsMembershipWasBrokenOrItsSessionClosed) {
   const Revision token = scene.admin().mutex("groups/g:members").Inspect()->holder.token;
   ASSERT_TRUE(scene.admin().BreakLock("groups/g:members", token, "go away").ok());
   EXPECT_EQ(scene.Settle(), 4U);
-  ASSERT_EQ(worker.retries.size(), 1U);
-  EXPECT_THAT(worker.retries[0].ToString(), ContainsRegex("go away"));
+  ASSERT_EQ(worker.errors.size(), 1U);
+  EXPECT_THAT(worker.errors[0].ToString(), ContainsRegex("go away"));
 
   const std::stop_token lost = worker.jobs.front().partition.lost();
   ASSERT_TRUE(worker.jobs.front().partition.session().Close().ok());
@@ -109,9 +166,9 @@ TEST(WorkTest, AtALimitTheMemberSaysSoAndTakesTheRestOnceTheLimitIsRaised) {
   ASSERT_TRUE(scene.admin().SetLimits({.locks = 5}).ok());
   const Worker& worker = scene.Join();
   EXPECT_EQ(scene.Settle(), 3U);
-  ASSERT_FALSE(worker.retries.empty());
-  EXPECT_LE(worker.retries.size(), 5U);
-  EXPECT_TRUE(absl::IsResourceExhausted(worker.retries[0]));
+  ASSERT_FALSE(worker.errors.empty());
+  EXPECT_LE(worker.errors.size(), 5U);
+  EXPECT_TRUE(absl::IsResourceExhausted(worker.errors[0]));
   ASSERT_TRUE(scene.admin().SetLimits({.locks = 100}).ok());
   EXPECT_EQ(scene.Settle(), 5U);
 }
@@ -142,7 +199,7 @@ TEST(WorkTest, AMemberCanLeaveAtEachStepOfItsJoinAndWithoutACluster) {
   for (std::size_t i = 0; i < 3; ++i) scene.member_node(i).Pause();
   Worker& worker = scene.Join();
   scene.world.RunFor(absl::Seconds(30));
-  EXPECT_FALSE(worker.retries.empty());
+  EXPECT_FALSE(worker.errors.empty());
   worker.leave.request_stop();
   scene.world.RunFor(absl::Milliseconds(1));
   EXPECT_EQ(Text(worker.result), "OK");

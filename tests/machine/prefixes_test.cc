@@ -186,7 +186,7 @@ TEST_F(PrefixesTest, EachPrefixGetsTheChangesThatANaiveSearchFinds) {
   }
 }
 
-TEST_F(PrefixesTest, HistoryKeeps128KibibytesAndThenReportsAGap) {
+TEST_F(PrefixesTest, HistoryKeeps32KibibytesAndThenReportsAGap) {
   Client a = Open(60, "a");
   const Revision start = Watch("p/");
   // Each grant counts 1 KiB: 64 bytes, the name, the label and the value.
@@ -195,16 +195,40 @@ TEST_F(PrefixesTest, HistoryKeeps128KibibytesAndThenReportsAGap) {
   const auto grant = [&](int i) {
     tokens.push_back(Token(Send(a, AcquireLock{absl::StrCat("p/", 100 + i), 0, value})));
   };
-  for (int i = 0; i < 128; ++i) grant(i);
+  for (int i = 0; i < 32; ++i) grant(i);
   EXPECT_FALSE(Since("p/", start).gap);
   // The bytes are not in the snapshot. The restored machine must count them again.
   machine = *Restore(Snapshot(machine));
-  grant(128);
+  grant(32);
   const Observed behind = Since("p/", start);
   EXPECT_TRUE(behind.gap);
-  ASSERT_EQ(behind.changes.size(), 128u);
-  EXPECT_EQ(behind.changes[0].token, tokens[1]);
-  EXPECT_FALSE(Since("p/", tokens[0]).gap);
+  EXPECT_TRUE(behind.changes.empty());
+  const Observed kept = Since("p/", tokens[0]);
+  EXPECT_FALSE(kept.gap);
+  ASSERT_EQ(kept.changes.size(), 32u);
+  EXPECT_EQ(kept.changes[0].token, tokens[1]);
+  EXPECT_TRUE(std::get<Observed>(Send(watcher_, Under("p/", 0)).result).changes.empty());
+}
+
+TEST_F(PrefixesTest, AbandonedPrefixIsDroppedWhenItsHistoryOverflows) {
+  Client a = Open();
+  Watch("p/");
+  for (int i = 0; i < 10; ++i) Cycle(a, "p/1", std::string(4096, 'v'));
+  const Revision late = machine.revision();
+  Cycle(a, "p/1");
+  EXPECT_TRUE(Since("p/", late).gap);
+}
+
+TEST_F(PrefixesTest, RecoveryIsAGapForAnObserverThatWasAheadOfTheLog) {
+  const Revision ahead = Watch("p/") + 800;
+  ASSERT_TRUE(machine.StartRecovered({}, machine.now_ns(), 1).ok());
+  watcher_ = Open();
+  EXPECT_TRUE(Since("p/", ahead).gap);
+}
+
+TEST_F(PrefixesTest, ListOfAttemptsEndsBeforeThePrefixes) {
+  ASSERT_TRUE(Is<Observing>(Send(watcher_, Under("p/", Watch("p/")))));
+  EXPECT_TRUE(std::get<OperationList>(machine.Query(ListAttempts{}).result).operations.empty());
 }
 
 TEST_F(PrefixesTest, PartlyDroppedRevisionIsAGap) {
@@ -370,7 +394,7 @@ TEST_F(PrefixesTest, ChangesOfRandomLogsAddUpToTheListedHolders) {
       while (machine.HasBacklog()) Apply({});
       for (const std::string& prefix : prefixes) {
         const Observed observed = Since(prefix, first.session);
-        ASSERT_FALSE(observed.gap);
+        if (observed.gap) continue;  // the later entries overflow a busy prefix
         using Hold = std::tuple<SessionId, std::uint64_t, std::uint64_t>;
         std::map<std::pair<std::string, Revision>, Hold> summed, listed;
         Revision last = 0;

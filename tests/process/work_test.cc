@@ -106,6 +106,33 @@ TEST_F(WorkCommandTest, ACommandThatEndsRunsAgainAndOneThatIsMissingEndsTheMembe
   EXPECT_EQ(Run({"work", "a", "--partitions=0", "--", "true"}).status, 64);
 }
 
+TEST_F(WorkCommandTest, NothingThatACommandStartedOutlivesItsKillOrItsPartition) {
+  // The child has a session of its own, and keeps the kernel's lock for as long as it runs.
+  const std::string script = R"(exec 9>"$DIR/lock"; flock -n 9 || echo two
+    setsid sh -c 'echo "child of $0"; exec tail -f /dev/null' $$ &
+    echo $$ >>"$DIR/$TENURE_FENCING_TOKEN"; wait)";
+  Process worker = Work({"--partitions=1", "--restart-delay=0"}, script);
+  ASSERT_TRUE(AwaitShares({1}));
+  const int first = AwaitNumber(Group()["owners"][0]["token"].dump());
+  ASSERT_TRUE(worker.AwaitOut(absl::StrCat("child of ", first)));
+  kill(first, SIGKILL);
+  ASSERT_TRUE(worker.AwaitErr("COMMAND ended with status 137"));
+  ASSERT_TRUE(
+      Eventually([&] { return worker.out().find("child of") != worker.out().rfind("child of"); }));
+  worker.Signal(SIGTERM);
+  EXPECT_EQ(worker.Wait().status, 0);
+  EXPECT_THAT(worker.out(), Not(HasSubstr("two")));
+  cluster_.member(0).Kill();
+  EXPECT_TRUE(NothingLeft());
+}
+
+TEST_F(WorkCommandTest, IfTheParentOfTheWatchdogsDiesTheMemberExitsAtOnce) {
+  Process worker = Work({"--partitions=1"},
+                        R"(cut -d ' ' -f 4 /proc/$PPID/stat >"$DIR/parent"; tail -f /dev/null)");
+  kill(AwaitNumber("parent"), SIGKILL);
+  EXPECT_EQ(worker.Wait().status, 76);
+}
+
 TEST_F(WorkCommandTest, IfAWatchdogDiesEveryCommandIsKilled) {
   Process worker = Work({"--partitions=2"},
                         R"(echo $PPID >"$DIR/watchdog$TENURE_PARTITION"; tail -f /dev/null)");

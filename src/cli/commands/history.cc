@@ -73,7 +73,7 @@ std::string NotesOn(const HistoryPage& found, const HistoryQuery& query) {
   } else if (found.settings.prefixes.empty()) {
     absl::StrAppend(&notes,
                     "Ordinary grants and releases of locks and operations are recorded only after "
-                    "`tenure history --record=PREFIX`.\n");
+                    "`tenure history --record=PREFIX`. Those of work groups always are.\n");
   }
   return notes.empty() ? "" : "\n" + notes;
 }

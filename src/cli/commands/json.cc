@@ -92,7 +92,7 @@ Json ToJson(const T& value) {
       (AddField(names.Next(), ToJson(fields), object), ...);
     });
     if constexpr (std::is_same_v<T, Change>) {  // only a change under a prefix has these
-      for (const char* key : {"lock", "permits", "seat"}) {
+      for (const char* key : {"lock", "permits", "seat", "owner"}) {
         if (value.lock.empty()) object.erase(key);
       }
     }
@@ -143,6 +143,7 @@ Json Summary(const GroupDescription& group) {
   for (const GroupMember& member : group.members) {
     members.push_back({{"session", member.session},
                        {"label", member.label},
+                       {"id", member.id},
                        {"value", member.value},
                        {"weight", member.weight},
                        {"share", member.share},

@@ -60,9 +60,11 @@ class Inbox {
   std::deque<Partition> partitions_;
 };
 
-// A status message can quote text from other clients, such as the reason for a break.
+// A status message can quote text from other clients, such as the reason for a break. This program
+// opens its new sessions by itself.
 void ComplainOfWork(absl::string_view text) {
-  Complain("work", absl::StrReplaceAll(absl::Utf8SafeCEscape(text), {{"\\'", "'"}}));
+  Complain("work", absl::StrReplaceAll(absl::Utf8SafeCEscape(text),
+                                       {{"\\'", "'"}, {"; open a new session", ""}}));
 }
 
 class WorkRun {
@@ -80,24 +82,24 @@ class WorkRun {
             {.partitions = flags_.partitions,
              .weight = flags_.weight,
              .value = flags_.value,
+             .id = flags_.id,
              .session = {.ttl = flags_.ttl},
              // PartitionRunner enforces --drain-timeout, so that COMMAND is dead before its
              // partition moves.
              .drain_timeout = absl::InfiniteDuration(),
              .restart_delay = flags_.restart_delay,
              .cancel = leave_.get_token(),
-             .on_retry =
-                 [](const absl::Status& why) {
-                   ComplainOfWork(absl::StrCat(why.message(), "; trying again"));
-                 }},
+             .on_error = [](const absl::Status& why) { ComplainOfWork(why.message()); }},
             [inbox = inbox_](Partition partition) { inbox->Push(std::move(partition)); },
             left_.callback());
     while (!left_.ready()) {
-      Await();
+      const std::vector<pollfd> ready = Await();
+      if (ready[kSpawner].revents != 0)
+        Abandon(absl::DataLossError("the watchdogs' parent is gone"));
       HandleSignals();
+      Supervise(ready);
       // One start in each round, so that many starts delay no deadline.
       if (std::optional<Partition> partition = inbox_->Pop()) Start(*std::move(partition));
-      Supervise();
     }
     const absl::Status left = *left_.Pop(0);
     return left.ok() ? exit_status_ : ExitStatusAfter(left);
@@ -109,16 +111,21 @@ class WorkRun {
     return absl::IsFailedPrecondition(status) ? kExitUsage : ExitStatusFor(status);
   }
 
-  void Await() const {
+  // Await()'s result has the spawner at this place, and then the runners.
+  static constexpr std::size_t kSpawner = 3;
+
+  std::vector<pollfd> Await() const {
     std::vector<pollfd> ready = {{inbox_->descriptor(), POLLIN, 0},
                                  {signals_.descriptor(), POLLIN, 0},
-                                 {left_.descriptor(), POLLIN, 0}};
+                                 {left_.descriptor(), POLLIN, 0},
+                                 {leave_.stop_requested() ? -1 : spawner_.descriptor(), POLLIN, 0}};
     for (const PartitionRunner& runner : runners_)
       ready.push_back({runner.descriptor(), POLLIN, 0});
     const int timeout_ms = runners_.empty() ? -1
                                             : static_cast<int>(absl::ToInt64Milliseconds(FeedPeriod(
                                                   runners_.front().partition().session().ttl())));
     poll(ready.data(), ready.size(), timeout_ms);
+    return ready;
   }
 
   void HandleSignals() {
@@ -142,9 +149,11 @@ class WorkRun {
     if (const absl::Status started = runner.Start(); !started.ok()) Abandon(started);
   }
 
-  void Supervise() {
+  void Supervise(const std::vector<pollfd>& ready) {
+    std::size_t place = kSpawner;
     for (auto runner = runners_.begin(); runner != runners_.end();) {
-      const absl::StatusOr<std::optional<RunResult>> result = runner->Proceed();
+      const absl::StatusOr<std::optional<RunResult>> result =
+          runner->Proceed(ready[++place].revents != 0);
       if (!result.ok()) return Abandon(result.status());
       if (result->has_value()) OnEnded(runner->partition(), **result);
       runner = result->has_value() ? runners_.erase(runner) : std::next(runner);
@@ -165,7 +174,8 @@ class WorkRun {
     } else if (result.lost) {
       ComplainOfWork(which + (result.interrupted
                                   ? "COMMAND did not end after SIGTERM, and was killed"
-                                  : "the lease was about to end, and COMMAND was ended"));
+                                  : "COMMAND's processes were killed, because the lease was about "
+                                    "to end or they outlived COMMAND"));
     } else if (!result.interrupted && !leave_.stop_requested()) {
       ComplainOfWork(absl::StrCat(which, "COMMAND ended with status ", result.exit_status,
                                   "; it runs again in ",
@@ -204,9 +214,8 @@ class WorkRun {
 }  // namespace
 
 int RunWork(const WorkFlags& flags) {
-  if (flags.until_idle && !CanListChildren()) {
-    Complain("work",
-             "--until-idle: needs /proc to find the processes that COMMAND starts; mount it");
+  if (!CanListChildren()) {
+    Complain("work", "needs /proc to find the processes that COMMAND starts; mount it");
     return kExitUsage;
   }
   absl::StatusOr<WatchdogSpawner> spawner = WatchdogSpawner::Fork(flags.command);

@@ -41,7 +41,7 @@ class Watch final : public Subcommand {
         "Each line has kind, name, event, revision, token, session, label, value,\n"
         "cluster_time_seconds and holder. event is state (the current state), granted, value,\n"
         "released, handed_over, lost, broken, or gap: earlier changes are no longer kept.\n"
-        "For a prefix, lines also have lock, permits and seat, and state has no holder.\n"
+        "For a prefix, lines also have lock, owner, permits and seat, and state has no holder.\n"
         "Ends with status 0 after a signal, or when nobody reads the output any more.");
   }
   Invocation Finish(const std::string& endpoints, std::vector<std::string> /*command*/) override {

@@ -111,8 +111,9 @@ struct ElectFlags : LeaseFlags {
   std::uint32_t priority = 0;
 };
 
-struct WorkFlags : LeaseFlags {  // `wait` is not used
+struct WorkFlags : LeaseFlags {  // `wait` and `until_idle` are not used
   std::string value;
+  std::string id;
   std::uint32_t partitions = 0;
   std::uint32_t weight = 1;
   absl::Duration drain_timeout = absl::Seconds(10);

@@ -96,17 +96,23 @@ Invocation CheckWork(WorkFlags flags, std::vector<std::string> command) {
     return Usage("work", absl::StrCat("--partitions: must be from 1 to ", kPartitionsMax));
   if (flags.weight < 1 || flags.weight > kWeightMax)
     return Usage("work", absl::StrCat("--weight: must be from 1 to ", kWeightMax));
+  if (flags.restart_delay == absl::InfiniteDuration())
+    return Usage("work", "--restart-delay: must be finite");
   const std::string error = CheckLeaseFlags(flags, "work", "group's NAME", std::move(command));
   if (!error.empty()) return Usage("work", error);
   return flags;
 }
 
-void AddLease(CLI::App* app, LeaseFlags* flags) {
+void AddTtlAndGrace(CLI::App* app, LeaseFlags* flags) {
   AddDuration(app, "--ttl", &flags->ttl,
               "The lease: how long others wait if this process vanishes. At least 1s");
   AddDuration(
       app, "--grace", &flags->grace,
       "How long before the end of the lease COMMAND gets SIGTERM. A quarter of the TTL at most");
+}
+
+void AddLease(CLI::App* app, LeaseFlags* flags) {
+  AddTtlAndGrace(app, flags);
   app->add_flag("--until-idle", flags->until_idle,
                 "Wait also for the processes that COMMAND leaves running, and pass signals on to "
                 "all of them");
@@ -255,7 +261,11 @@ class Work final : public Subcommand {
         "When a partition moves, COMMAND gets SIGTERM, and this much later SIGKILL; inf: never");
     AddDuration(work, "--restart-delay", &flags_.restart_delay,
                 "If COMMAND ends by itself, it runs again after this delay");
-    AddLease(work, &flags_);
+    work->add_option("--id", flags_.id,
+                     "Names this member across restarts, such as its host. Only the newest member "
+                     "with an id has a share")
+        ->type_name("TEXT");
+    AddTtlAndGrace(work, &flags_);
     AddEndpoints(work, endpoints);
     work->footer(
         "COMMAND finds its partition in TENURE_PARTITION, from 0 on, and its fencing token in\n"

@@ -1,5 +1,6 @@
-// Runs COMMAND for one partition of `tenure work`, and ends it before the partition moves. Unlike
-// RunCommand, it never blocks, and lends no terminal. So one thread supervises all partitions.
+// Runs COMMAND for one partition of `tenure work`, and ends it and all its descendants before the
+// partition moves. Unlike RunCommand, it never blocks, and lends no terminal. So one thread
+// supervises all partitions.
 #ifndef CLI_SUPERVISOR_PARTITION_RUNNER_H_
 #define CLI_SUPERVISOR_PARTITION_RUNNER_H_
 
@@ -26,9 +27,10 @@ class PartitionRunner {
                   const std::function<void()>& wake);
 
   absl::Status Start();
-  // Call it after `wake`, when descriptor() is readable, and once every FeedPeriod(). Returns the
-  // result when COMMAND has ended. After an error the watchdog is gone, and COMMAND may still run.
-  absl::StatusOr<std::optional<RunResult>> Proceed();
+  // `readable`: descriptor() is. Call it after `wake`, when descriptor() is readable, and once
+  // every FeedPeriod(). Returns the result when COMMAND has ended. After an error the watchdog is
+  // gone, and COMMAND may still run.
+  absl::StatusOr<std::optional<RunResult>> Proceed(bool readable);
   // The next Proceed() ends COMMAND without a further delay.
   void Kill() { kill_at_ = Instant(); }
   void ForwardSignal(int signal) { watchdog_->ForwardSignal(signal); }
@@ -39,12 +41,18 @@ class PartitionRunner {
 
  private:
   Instant Deadline();
+  // Sends SIGTERM to COMMAND and all its descendants, once. SIGKILL follows after the drain
+  // timeout.
+  void Drain();
 
   const WorkFlags& flags_;
   const Partition partition_;
   const std::unique_ptr<Watchdog> watchdog_;
   const std::stop_callback<std::function<void()>> on_stop_, on_lost_;
-  bool draining_ = false;  // COMMAND has got SIGTERM, because the partition moves
+  bool draining_ = false;
+  bool moves_ =
+      false;  // the drain began because the partition moves, and not because COMMAND exited
+  Instant feed_at_;
   Instant kill_at_ = Instant::InfiniteFuture();
   std::optional<Instant> expired_at_;
 };

@@ -30,6 +30,8 @@ class WatchdogSpawner {
   // Blocks while the spawner forks, but gives up after a few seconds. All these watchdogs share one
   // exec_failed().
   absl::StatusOr<std::unique_ptr<Watchdog>> Spawn();
+  // Readable once the spawner has died.
+  int descriptor() const { return requests_.get(); }
 
  private:
   WatchdogSpawner(Descriptor requests, std::shared_ptr<volatile int> exec_failed)
