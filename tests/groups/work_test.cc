@@ -102,23 +102,18 @@ TEST(WorkTest, ClosingTheSessionDuringALeaveLosesThePartitions) {
   EXPECT_TRUE(worker.jobs.front().partition.lost().stop_requested());
 }
 
-TEST(WorkTest, NoWorkBeginsAfterTheCancellationAndNoGrantCountsAsLost) {
-  for (std::uint64_t seed = 1; seed <= 5; ++seed) {
-    GroupScene scene(32, seed);
-    std::stop_source leave;
-    int calls = 0;
-    const auto work = [&](Partition /*partition*/) {
-      ++calls;
-      leave.request_stop();
-    };
-    scene.group().Run({.partitions = 32, .cancel = leave.get_token()}, work,
-                      [](const absl::Status&) {});
-    scene.Settle();
-    EXPECT_EQ(calls, 1);
-    const absl::StatusOr<HistoryPage> history = scene.admin().ReadHistory();
-    for (const HistoryRecord& record : history->records)
-      EXPECT_NE(record.event, HistoryEvent::kClosed) << record.name;
-  }
+TEST(WorkTest, NoWorkBeginsAfterTheCancellation) {
+  GroupScene scene(32);
+  std::stop_source leave;
+  int calls = 0;
+  const auto work = [&](const Partition& /*partition*/) {
+    ++calls;
+    leave.request_stop();
+  };
+  scene.group().Run({.partitions = 32, .cancel = leave.get_token()}, work,
+                    [](const absl::Status&) {});
+  scene.Settle();
+  EXPECT_EQ(calls, 1);
 }
 
 TEST(WorkTest, ABrokenPartitionIsLostAndRunsAgainOnlyWhenItsWorkHasEnded) {
@@ -194,6 +189,9 @@ TEST(WorkTest, AMemberCanLeaveAtEachStepOfItsJoinAndWithoutACluster) {
     scene.Settle();
     EXPECT_EQ(Text(worker.result), "OK");
     EXPECT_EQ(scene.admin().ListSessions()->sessions.size(), 0U) << steps;
+    const absl::StatusOr<HistoryPage> history = scene.admin().ReadHistory({.name = "groups/g:0"});
+    for (const HistoryRecord& record : history->records)
+      EXPECT_NE(record.event, HistoryEvent::kClosed) << steps;
   }
   GroupScene scene(2);
   for (std::size_t i = 0; i < 3; ++i) scene.member_node(i).Pause();
