@@ -157,17 +157,16 @@ TEST_F(WorkCommandTest, InspectWatchAndTheHistoryShowTheGroup) {
   EXPECT_THAT(Run({"inspect", "groups"}).out,
               AllOf(ContainsRegex("orders +64 +0 +1"), ContainsRegex("orders/eu +1 +0 +1")));
   EXPECT_EQ(
-      nlohmann::json::parse(Run({"inspect", "groups", "--prefix=orders/", "--json"}).out)["groups"]
-          .size(),
+      nlohmann::json::parse(Run({"inspect", "groups", "orders/", "--json"}).out)["groups"].size(),
       1U);
   EXPECT_THAT(Run({"inspect", "group", "orders"}).out,
               AllOf(ContainsRegex("1 +64 +64 +10.0.0.1:80 +0-63"), HasSubstr("granted")));
   EXPECT_THAT(Run({"inspect", "group", "orders", "--key=customer-42"}).out,
               ContainsRegex("customer-42 +53 .*10.0.0.1:80"));
-  EXPECT_EQ(nlohmann::json::parse(
-                Run({"inspect", "holders", "--prefix=groups/orders:", "--json"}).out)["holders"]
-                .size(),
-            66U);
+  EXPECT_EQ(
+      nlohmann::json::parse(Run({"inspect", "holders", "groups/orders:", "--json"}).out)["holders"]
+          .size(),
+      66U);
   EXPECT_THAT(Run({"history", "groups/orders:", "--prefix"}).out,
               ContainsRegex("groups/orders:members +granted"));
 }

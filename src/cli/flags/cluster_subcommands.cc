@@ -211,8 +211,7 @@ class Inspect final : public Subcommand {
     holders_ = inspect->add_subcommand("holders", "Every holder of a lock, also each sharer")
                    ->fallthrough();
     for (CLI::App* what : {groups_, holders_}) {
-      what->add_option("--prefix", flags_.prefix, "Only names that begin with this")
-          ->type_name("TEXT");
+      what->add_option("PREFIX,--name", flags_.prefix, "Only names that begin with this");
     }
     for (CLI::App* what : {keys_, key_}) {
       what->add_option("--scope", flags_.scope, "The scope of the keys")->type_name("TEXT");

@@ -17,6 +17,7 @@
 #include "absl/strings/str_split.h"
 #include "absl/strings/string_view.h"
 #include "absl/strings/strip.h"
+#include "base/require.h"
 #include "cli/flags/completion.h"
 #include "cli/flags/exit_status.h"
 #include "cli/flags/help_subcommands.h"
@@ -67,6 +68,8 @@ struct KnownOptions {
     for (const CLI::Option* option : app.get_options()) {
       for (const std::string& name : option->get_lnames()) {
         (option->get_items_expected_max() == 0 ? without : with_value).insert("--" + name);
+        Require(!with_value.contains("--" + name) || !without.contains("--" + name),
+                "an option takes a value in all subcommands or in none");
       }
     }
     for (const CLI::App* part : app.get_subcommands([](const CLI::App*) { return true; })) {

@@ -259,7 +259,7 @@ TEST(Flags, BreakParsesLockElectionAndKey) {
 
 TEST(Flags, InvalidArgumentsGiveOneLineErrorWithAdvice) {
   EXPECT_THAT(UsageError({}),
-              HasSubstr("serve, init, lock, elect, once, watch, break, forget, status, "
+              HasSubstr("serve, init, lock, elect, once, work, watch, break, forget, status, "
                         "inspect, history, member, quota, limit, backup, restore, completion and "
                         "manual"));
   EXPECT_THAT(UsageError({"lokc", "x", "--", "true"}),
@@ -440,7 +440,7 @@ TEST(Flags, WatchParsesLockOrElectionWithNameAndAfterFlag) {
   EXPECT_EQ(election.after, 0u);
   EXPECT_EQ(election.endpoints, "h:1");
   EXPECT_EQ(election.timeout, absl::Seconds(5));
-  EXPECT_THAT(UsageError({"watch"}), HasSubstr("lock NAME or election NAME"));
+  EXPECT_THAT(UsageError({"watch"}), HasSubstr("lock NAME, election NAME or prefix NAME"));
   EXPECT_THAT(UsageError({"watch", "lock"}), HasSubstr("NAME"));
   EXPECT_THAT(UsageError({"watch", "lock", "a", "--", "x"}), HasSubstr("no COMMAND"));
 }

@@ -22,6 +22,7 @@
 
 #include "absl/strings/escaping.h"
 #include "absl/strings/numbers.h"
+#include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
 #include "tenure/http2/connect.h"
 #include "tenure/work_group.h"
@@ -47,7 +48,7 @@ int main(int argc, char** argv) {
         "give ENDPOINTS LABEL TTL_SECONDS CA_FILE TOKEN_FILE [PARTITIONS]"));
   }
   const tenure::SessionOptions session{.ttl = absl::Seconds(ttl_seconds), .label = argv[2]};
-  const absl::StatusOr<tenure::Coordinator> coordinator = tenure::http2::Connect(
+  absl::StatusOr<tenure::Coordinator> coordinator = tenure::http2::Connect(
       absl::StrSplit(argv[1], ','),
       {.coordinator = {.session = session}, .tls_ca = argv[4], .bearer_token_file = argv[5]});
   ExitUnlessOk(coordinator.status());
@@ -65,14 +66,22 @@ int main(int argc, char** argv) {
     await_open_at_most(kRequestsAtOnce);
     if (partitions != 0) {
       asked += partitions;
-      const auto work = [&](tenure::Partition partition) {
+      const std::string name = absl::HexStringToBytes(line);
+      const auto work = [&, name](tenure::Partition partition) {
+        // The member does not take a broken partition again while its work goes on.
+        if (partition.number() % 10 == 7) {
+          coordinator->BreakLock(absl::StrCat(tenure::kGroupPrefix, name, ":", partition.number()),
+                                 partition.token(), "", absl::Minutes(1), ExitUnlessOk);
+        }
         const std::lock_guard lock(mutex);
-        if (partition.number() % 10 != 7) kept.push_back(std::move(partition));
+        kept.push_back(std::move(partition));
         ++got;
         granted.notify_one();
       };
-      tenure::WorkGroup(*coordinator, absl::HexStringToBytes(line))
-          .Run({.partitions = partitions, .session = session, .restart_delay = absl::Hours(1)},
+      tenure::WorkGroup(*coordinator, name)
+          .Run({.partitions = partitions,
+                .session = session,
+                .drain_timeout = absl::InfiniteDuration()},
                work, ExitUnlessOk);
       continue;
     }

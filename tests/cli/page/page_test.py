@@ -459,7 +459,7 @@ class StatusPageTest(unittest.TestCase):
             cluster.get('api/status', token='unknown')
 
     def test_dropped_records_are_reported(self):
-        self.open('#history?losses=1')
+        self.open('#history?losses=1&prefix=billing/')
         self.assertNotIn('Dropped', tab.texts('#view')[0])
         cluster.tenure('history', '--bytes=256KiB')
         tab.until_text('.note', 'Dropped to save space')
