@@ -26,10 +26,13 @@ void GroupFollower::Next(absl::Duration wait, const std::stop_token& cancel,
         std::shared_ptr<GroupFollower> self = weak.lock();
         if (self == nullptr)
           return std::move(done)(absl::CancelledError("the group's observer was destroyed"));
-        if (update.ok()) self->view_.Apply(*std::move(update));
-        absl::StatusOr<GroupDescription> result =
-            update.ok() ? absl::StatusOr<GroupDescription>(self->view_.Describe())
-                        : update.status();
+        absl::StatusOr<GroupDescription> result;
+        if (update.ok()) {
+          self->view_.Apply(*std::move(update));
+          result = self->view_.Describe();
+        } else {
+          result = update.status();
+        }
         self->busy_ = false;
         self = nullptr;
         std::move(done)(std::move(result));

@@ -59,7 +59,7 @@ std::stop_token Partition::lost() const {
 absl::Status Partition::status() const {
   if (ownership_ == nullptr) return LockGuard().status();
   // Lose() sets the reason before it empties the guard, so the guard is read first.
-  const absl::Status of_guard = ownership_->guard_.status();
+  absl::Status of_guard = ownership_->guard_.status();
   if (of_guard.ok()) return of_guard;
   const std::lock_guard<std::mutex> lock(ownership_->mutex_);
   return ownership_->why_lost_.ok() ? of_guard : ownership_->why_lost_;
