@@ -7,7 +7,7 @@
 
 #include "absl/strings/str_join.h"
 #include "absl/time/clock.h"
-#include "backends/on_loop.h"
+#include "base/on_loop.h"
 #include "base/threadless_loop.h"
 #include "loop/turn_budget.h"
 #include "member/actor/limit_warnings.h"

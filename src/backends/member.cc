@@ -18,9 +18,9 @@
 #include "absl/time/time.h"
 #include "backends/applied_options.h"
 #include "backends/majority.h"
-#include "backends/on_loop.h"
 #include "backends/replicated.h"
 #include "backends/usable_memory.h"
+#include "base/on_loop.h"
 #include "base/require.h"
 #include "base/threadless_loop.h"
 #include "client/blocking.h"
@@ -95,7 +95,7 @@ class PortLink final : public Link, public member::PortSink {
 // Runs `work` on `loop` and waits for it.
 void RunOnLoop(Loop& loop, absl::AnyInvocable<void() &&> work) {
   if (loop.OnLoop()) return std::move(work)();
-  backends::RunOn(loop, [&](std::promise<void> /*end*/) { std::move(work)(); });
+  RunOn(loop, [&](std::promise<void> /*end*/) { std::move(work)(); });
 }
 
 // A backend that fails every call, with a Loop that runs nothing. Member::coordinator() uses it in
@@ -145,12 +145,11 @@ class MemberImpl final : public Member {
     }
     // This destructor runs on the Loop's thread: a callback destroyed the member, directly or
     // through exit(). Stopping waits for the Loop, so another thread must stop the member.
-    backends::RunOffLoop(loop(),
-                         [shared = shared_, storage = std::move(storage_), node = std::move(node_),
-                          backends = std::exchange(backends_, {})]() mutable {
-                           StopAll(*shared, *node, backends);
-                           node.reset();
-                         });
+    RunOffLoop(loop(), [shared = shared_, storage = std::move(storage_), node = std::move(node_),
+                        backends = std::exchange(backends_, {})]() mutable {
+      StopAll(*shared, *node, backends);
+      node.reset();
+    });
   }
 
   Coordinator coordinator(CoordinatorOptions options) override {
@@ -193,7 +192,7 @@ class MemberImpl final : public Member {
 
   absl::Status HandOver() override {
     if (absl::Status refusal = CheckMayBlock(); !refusal.ok()) return refusal;
-    return backends::Await(loop(), absl::OkStatus(), [shared = shared_](auto done) {
+    return Await(loop(), absl::OkStatus(), [shared = shared_](auto done) {
       // If the node has stopped or stops meanwhile, `done` is destroyed uncalled, and HandOver
       // returns OK.
       if (shared->node != nullptr) shared->node->HandOver(std::move(done));
@@ -235,9 +234,9 @@ class MemberImpl final : public Member {
     finish();
     const Instant start = loop().Now();
     const std::shared_ptr<Backend> spare = NewBackend();
-    absl::Status status = backends::Await(
-        loop(), absl::Status(absl::CancelledError("the member has stopped")),
-        [&](auto done) { shared_->sessions->Close(spare, limit / 2, std::move(done)); });
+    absl::Status status =
+        Await(loop(), absl::Status(absl::CancelledError("the member has stopped")),
+              [&](auto done) { shared_->sessions->Close(spare, limit / 2, std::move(done)); });
     const absl::Duration passed = absl::Nanoseconds(loop().Now().HolderElapsedNs(start));
     status.Update(Leave(std::max(limit - passed, absl::ZeroDuration())));
     Stop();
@@ -341,7 +340,7 @@ class MemberImpl final : public Member {
 
   absl::StatusOr<Reply> Ask(Operation operation, CallOptions options) {
     const std::shared_ptr<Backend> backend = NewBackend();
-    return backends::Await(
+    return Await(
         loop(), absl::StatusOr<Reply>(absl::CancelledError("it has stopped")), [&](auto done) {
           backend->Call({.operation = std::move(operation)}, std::move(options), std::move(done));
         });
@@ -400,7 +399,7 @@ absl::StatusOr<std::unique_ptr<Member>> backends::StartMember(MemberOptions opti
   // own thread. So the deleter destroys it on another thread. A forked child never destroys it.
   const std::shared_ptr<Shared> shared(new Shared(std::move(transport)), [](Shared* last) {
     if (last->InForkedChild()) return;
-    backends::ReleaseOffLoop(last->transport->loop(), std::unique_ptr<Shared>(last));
+    ReleaseOffLoop(last->transport->loop(), std::unique_ptr<Shared>(last));
   });
   const absl::Duration pause_timeout = 30 * options.heartbeat_interval;
   absl::StatusOr<std::unique_ptr<member::Node>> node = member::Node::Start(

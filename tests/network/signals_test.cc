@@ -6,7 +6,7 @@
 #include <memory>
 #include <string>
 
-#include "backends/on_loop.h"
+#include "base/on_loop.h"
 #include "tests/loop/await.h"
 #include "tests/process/watch.h"
 #include "transport/grpc/grpc_loop.h"
@@ -33,7 +33,7 @@ void ExpectTimerFiresDespiteSignals(Loop& loop, pthread_t thread) {
 }
 
 pthread_t ThreadOf(Loop& loop) {
-  return backends::Await(loop, pthread_t(), [](auto done) { done(pthread_self()); });
+  return Await(loop, pthread_t(), [](auto done) { done(pthread_self()); });
 }
 
 class SignalsTest : public ::testing::TestWithParam<std::string> {};

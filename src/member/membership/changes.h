@@ -58,7 +58,7 @@ class Changes final : private Part {
     std::erase_if(paused_, [this](const auto& each) { return !members_.HasName(each.first); });
   }
   // Destroys the pending callbacks of HandOver() without calling them. That wakes callers that
-  // block in backends::Await.
+  // block in Await.
   void Close() { handovers_.clear(); }
 
  private:

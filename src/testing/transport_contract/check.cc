@@ -13,7 +13,7 @@
 #include <thread>
 
 #include "absl/strings/str_cat.h"
-#include "backends/on_loop.h"
+#include "base/on_loop.h"
 #include "base/start_thread.h"
 #include "base/threadless_loop.h"
 
@@ -107,7 +107,7 @@ void Check::Step(absl::string_view what, absl::Duration extra) {
 void Check::On(Loop& loop, absl::string_view what, absl::FunctionRef<void()> work) {
   Step(what);
   bool ran = false;
-  backends::RunOn(loop, [&](std::promise<void> /*end*/) {
+  RunOn(loop, [&](std::promise<void> /*end*/) {
     work();
     ran = true;
   });

@@ -13,7 +13,7 @@
 #include <variant>
 #include <vector>
 
-#include "backends/on_loop.h"
+#include "base/on_loop.h"
 #include "tenure/link.h"
 #include "tenure/transport.h"
 
@@ -114,7 +114,7 @@ class PlantedTransport final : public Transport, private TransportSink {
   void Stop() override {
     if (Has(Fault::kStopHangs)) plant_->unblocked.wait();
     if (!Has(Fault::kCallsAfterStop)) return real_->Stop();
-    backends::RunOn(loop(), [](std::promise<void> /*end*/) {});
+    RunOn(loop(), [](std::promise<void> /*end*/) {});
   }
 
  private:

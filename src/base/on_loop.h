@@ -1,7 +1,7 @@
 // Helpers that run work on a Loop and wait for it, or that move work and destruction off a Loop's
 // thread.
-#ifndef TENURE_BACKENDS_ON_LOOP_H_
-#define TENURE_BACKENDS_ON_LOOP_H_
+#ifndef TENURE_BASE_ON_LOOP_H_
+#define TENURE_BASE_ON_LOOP_H_
 
 #include <chrono>
 #include <future>
@@ -14,7 +14,7 @@
 #include "base/start_thread.h"
 #include "base/threadless_loop.h"
 
-namespace tenure::backends {
+namespace tenure {
 
 // Runs `work(end)` on the Loop, and waits until the promise `end` is destroyed, which signals
 // completion. Returns true then, also if a stopped Loop drops the work, or false after `limit`. For
@@ -85,6 +85,6 @@ void ReleaseOffLoop(Loop& loop, Owner owner) {
   loop.Post(std::move(release));
 }
 
-}  // namespace tenure::backends
+}  // namespace tenure
 
-#endif  // TENURE_BACKENDS_ON_LOOP_H_
+#endif  // TENURE_BASE_ON_LOOP_H_
