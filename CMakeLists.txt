@@ -57,6 +57,11 @@ endmacro()
 # Without gRPC and nghttp2, the library works only within one process.
 tenure_optional_part(TENURE_BUILD_GRPC "Build the gRPC transport and the remote backend"
   gRPC::grpc++ gRPC CONFIG)
+option(TENURE_BUILD_ETCD "Build the backend over etcd (needs gRPC)" ${TENURE_BUILD_GRPC})
+if(TENURE_BUILD_ETCD AND NOT TENURE_BUILD_GRPC)
+  message(STATUS "No tenure::etcd, because it needs TENURE_BUILD_GRPC")
+  set(TENURE_BUILD_ETCD OFF)
+endif()
 if(NOT DEFINED TENURE_BUILD_HTTP2 OR TENURE_BUILD_HTTP2)
   include(src/cmake/nghttp2.cmake)
 endif()
@@ -127,7 +132,7 @@ endif()
 include(src/cmake/tenure.cmake)
 
 # The layers, from the bottom up: see docs/architecture.md.
-foreach(layer IN ITEMS base machine raft loop storage transport member client groups backup backends config all metrics testing)
+foreach(layer IN ITEMS base machine raft loop storage transport member client groups backup backends etcd config all metrics testing)
   add_subdirectory(src/${layer})
 endforeach()
 tenure_parts()

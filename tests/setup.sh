@@ -6,7 +6,7 @@
 #     ci      Clang and its tools, for .ci/run and the presets asan and tsan; PostgreSQL, for the manual's SQL;
 #             haproxy and nginx, for the tests of proxies; mandoc, shells and systemd, for the tests of the packages;
 #             Prometheus, for the tests of the metrics; Chromium and Python, for the test of the status page;
-#             Redis, for the test of the event consumer
+#             Redis, for the test of the event consumer; etcd, for the tests of the backend over it
 #     tools   Kubernetes' servers and Conan, which Debian lacks. They come from conda-forge, into build/tools, if
 #             micromamba is installed. Without them, their tests are skipped
 #     bench   Redis, etcd and ZooKeeper, which the benchmarks measure against
@@ -29,7 +29,8 @@ tools=
 for group in "$@"; do
   case $group in
     ci) packages="$packages clang clang-format clang-tidy lld util-linux valgrind postgresql libpq-dev haproxy nginx
-      mandoc zsh fish bash-completion systemd iproute2 tzdata prometheus curl chromium python3 redis-server" ;;
+      mandoc zsh fish bash-completion systemd iproute2 tzdata prometheus curl chromium python3 redis-server
+      etcd-server etcd-client" ;;
     tools) tools=$(cd "$(dirname "$0")/.." && pwd)/build/tools ;;
     bench) packages="$packages redis-server etcd-server zookeeper libzookeeper-mt-dev valgrind" ;;
     *) echo "tests/setup.sh: unknown group '$group'; use ci, tools or bench" >&2; exit 64 ;;

@@ -1,11 +1,12 @@
 // Tenure: locks, leader election and idempotent operations for the replicas of a service, without a
 // separate server. docs/headers.md lists all headers.
 //
-// Start here. A Coordinator comes from one of four places:
+// Start here. A Coordinator comes from one of five places:
 //
 //   tenure::StartReplica()                  one copy of a service: include replica.h
 //   tenure::Open("memory:")                 everything in this process: for tests and tools
 //   tenure::Open("tenure://h1:7400,...")    a cluster: `tenure serve`, or services with members
+//   tenure::Open("etcd://h1:2379,.../app")  an etcd that already runs: see docs/etcd.md
 //   tenure::StartMember({...})              this process is a member: (*member)->coordinator()
 //
 // A Coordinator provides locks (mutex.h, semaphore.h), elections (election.h) and operations that
@@ -47,7 +48,7 @@ namespace tenure {
 //
 // "tenure://h1:7400,h2:7400?tls_cert=FILE&tls_key=FILE&tls_ca=FILE" uses TLS (docs/security.md).
 // The URI also takes tls_crl, require_tls, bearer_token_file, cluster_id, and transport=grpc or
-// transport=http2 (ConnectOptions in network_options.h).
+// transport=http2 (ConnectOptions in network_options.h). etcd/connect.h describes etcd's URI.
 //   kInvalidArgument     The URI is malformed, or names a file that cannot be used
 //   kUnimplemented       This build lacks the library that the URI needs
 //   kResourceExhausted   The process is at its limit of threads or of open files

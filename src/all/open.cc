@@ -1,5 +1,5 @@
-// tenure::Open and tenure::StartMember. They use the optional parts (gRPC, http2, SQLite) if those
-// were built.
+// tenure::Open and tenure::StartMember. They use the optional parts (gRPC, http2, etcd, SQLite) if
+// those were built.
 #include <memory>
 #include <string>
 #include <utility>
@@ -16,6 +16,9 @@
 #include "tenure/start_member.h"
 #include "tenure/storage.h"
 #include "tenure/tenure.h"
+#ifdef TENURE_WITH_ETCD
+#include "tenure/etcd/connect.h"
+#endif
 #ifdef TENURE_WITH_GRPC
 #include "tenure/grpc/connect.h"
 #include "tenure/grpc/transport.h"
@@ -75,12 +78,17 @@ absl::StatusOr<Coordinator> Open(TextArg uri, CoordinatorOptions options) {
     return ConnectTo(*std::move(cluster));
   }
   if (absl::StartsWith(rest, "etcd://")) {
+#ifdef TENURE_WITH_ETCD
+    return etcd::Open(rest, {.coordinator = std::move(options)});
+#else
     return absl::UnimplementedError(
-        "there is no backend for etcd yet; use tenure://host:port,... or memory:");
+        "this build has no etcd part: build Tenure with TENURE_BUILD_ETCD=ON");
+#endif
   }
   return absl::InvalidArgumentError(
       absl::StrCat("'", rest.substr(0, rest.find('?')),
-                   "' is not a coordinator: use memory: or tenure://host:port,host:port,..."));
+                   "' is not a coordinator: use memory:, tenure://host:port,host:port,... "
+                   "or etcd://host:port,host:port,.../PREFIX"));
 }
 
 namespace {

@@ -2,10 +2,12 @@
 #ifndef TENURE_BASE_HOST_PORT_H_
 #define TENURE_BASE_HOST_PORT_H_
 
+#include <algorithm>
 #include <cstddef>
 #include <cstdint>
 #include <optional>
 
+#include "absl/strings/ascii.h"
 #include "absl/strings/numbers.h"
 #include "absl/strings/string_view.h"
 
@@ -29,6 +31,15 @@ struct HostPort {
     if (!absl::SimpleAtoi(port, &number) || number < 0 || number > 65535) return std::nullopt;
     return static_cast<std::uint16_t>(number);
   }
+  // True for a host name, an IPv4 address, or an IPv6 address in brackets.
+  bool HasValidHost() const {
+    return !host.empty() && std::all_of(host.begin(), host.end(), [this](char c) {
+      return absl::ascii_isalnum(static_cast<unsigned char>(c)) || c == '-' || c == '_' ||
+             c == '.' || (bracketed && (c == ':' || c == '%'));
+    });
+  }
+  // True if one can connect to it.
+  bool IsAddress() const { return HasValidHost() && PortNumber().value_or(0) != 0; }
   // True for an IPv6 address without its brackets, such as "::1:7400".
   bool LacksBrackets() const { return !bracketed && host.find(':') != absl::string_view::npos; }
 

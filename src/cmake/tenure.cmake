@@ -2,8 +2,8 @@
 #
 #   tenure_layer(<name> [SOURCES ...] [DEPS ...] [PART <part>])
 #       One layer of the library, as target tenure_<name>. DEPS are other layers and outside libraries.
-#       PART names the installed library that contains the layer: tenure (default), net, http2, grpc, sqlite,
-#       prometheus, testing or all. The layer is skipped if its part is not built.
+#       PART names the installed library that contains the layer: tenure (default), net, http2, grpc, etcd,
+#       sqlite, prometheus, testing or all. The layer is skipped if its part is not built.
 #   tenure_program(<name> [SOURCES ...] [DEPS ...] [INSTALL])
 #       An executable, bin/<name> in the build tree, as target <name>_program.
 #   tenure_test(<name> [SOURCES ...] [DEPS ...] [LABEL <label>] [TIMEOUT <seconds>] [RUN_SERIAL] [OPTIMISED]
@@ -26,7 +26,7 @@
 
 include(CMakePackageConfigHelpers)
 
-set(TENURE_PARTS tenure net http2 grpc sqlite prometheus all testing)
+set(TENURE_PARTS tenure net http2 grpc etcd sqlite prometheus all testing)
 
 # Sets <result> to whether this configuration builds the part.
 function(_tenure_part_built part result)
@@ -34,6 +34,8 @@ function(_tenure_part_built part result)
   if(part STREQUAL "grpc" AND NOT TENURE_BUILD_GRPC)
     set(${result} FALSE PARENT_SCOPE)
   elseif(part STREQUAL "http2" AND NOT TENURE_BUILD_HTTP2)
+    set(${result} FALSE PARENT_SCOPE)
+  elseif(part STREQUAL "etcd" AND NOT TENURE_BUILD_ETCD)
     set(${result} FALSE PARENT_SCOPE)
   elseif(part STREQUAL "sqlite" AND NOT TENURE_BUILD_SQLITE)
     set(${result} FALSE PARENT_SCOPE)
@@ -308,9 +310,10 @@ function(tenure_parts)
   _tenure_part(net ON tenure DESCRIPTION "What Tenure's network transports share; it has no headers")
   _tenure_part(http2 ON net tenure DESCRIPTION "Tenure's transport and remote backend on nghttp2")
   _tenure_part(grpc ON http2 net tenure DESCRIPTION "Tenure's gRPC transport and remote backend")
+  _tenure_part(etcd ON grpc tenure DESCRIPTION "Tenure's backend over etcd")
   _tenure_part(sqlite ON tenure DESCRIPTION "Tenure's durable storage on SQLite")
   _tenure_part(prometheus ON tenure DESCRIPTION "Tenure's metrics in a registry of prometheus-cpp")
-  _tenure_part(all ON grpc http2 sqlite tenure DESCRIPTION "All parts of Tenure that were built")
+  _tenure_part(all ON etcd grpc http2 sqlite tenure DESCRIPTION "All parts of Tenure that were built")
   _tenure_part(testing ON tenure DESCRIPTION "A simulated Tenure cluster for tests")
 
   if(NOT TENURE_INSTALL)
@@ -319,7 +322,7 @@ function(tenure_parts)
 
   # The headers of an optional part are installed only if the part is built.
   set(exclude)
-  foreach(part IN ITEMS grpc http2 sqlite prometheus testing)
+  foreach(part IN ITEMS grpc http2 etcd sqlite prometheus testing)
     if(NOT TARGET tenure_part_${part})
       list(APPEND exclude PATTERN "tenure/${part}" EXCLUDE)
     endif()

@@ -7,9 +7,13 @@ tenure_test(conformance_test
   TIMEOUT 240 SHARDS 16 APART
   # The runs with a sanitizer still cover a client on a follower, and a remote cluster whose leader dies.
   SLOW *TenThousandWaiters*/remote Member/Conformance.*/on_leader Member/Conformance.*/leader_dies
-    Remote/Conformance.*/remote Http2/*)
+    Remote/Conformance.*/remote Http2/* Etcd/*/three Etcd/*/leader_* *TenThousandWaiters*/one)
 target_include_directories(conformance_test PRIVATE ${PROJECT_SOURCE_DIR}/tests)
 if(TENURE_BUILD_GRPC)
   target_sources(conformance_test PRIVATE remote_test.cc)
   target_link_libraries(conformance_test PRIVATE tenure_all tenure_remote tenure_transport_grpc)
+endif()
+if(TENURE_BUILD_ETCD AND TARGET tenure_program AND TARGET count_under_lock_program)
+  target_sources(conformance_test PRIVATE etcd_test.cc)
+  target_link_libraries(conformance_test PRIVATE etcd_harness)
 endif()

@@ -48,6 +48,10 @@ enum class Capability {
   kOutage,      // the whole cluster can become unreachable while clients keep running
   kRestart,     // the whole cluster can restart without its data
   kSteady,      // no member is killed during a test, so answers come at once
+  kDeadlocks,   // deadlocks are detected
+  // The state machine itself keeps the last 32 changes, so an observer gets all of them at once.
+  // Without this, they come from a watch, a moment later and from further back.
+  kOwnChanges,
 };
 
 inline const char* NameOf(Capability capability) {
@@ -66,6 +70,10 @@ inline const char* NameOf(Capability capability) {
       return "a full restart";
     case Capability::kSteady:
       return "a steady leader";
+    case Capability::kDeadlocks:
+      return "the detection of deadlocks";
+    case Capability::kOwnChanges:
+      return "its own list of changes";
   }
   return "?";
 }
@@ -105,6 +113,7 @@ struct BackendCase {
   std::string name;
   std::unique_ptr<BackendFixture> (*make)(Elections elections);
   std::vector<Capability> lacks;
+  std::string missing = {};  // not empty: why the backend cannot run here
 
   friend void PrintTo(const BackendCase& backend, std::ostream* out) { *out << backend.name; }
   bool Has(Capability capability) const {
@@ -123,10 +132,14 @@ struct BackendCase {
 
 class Conformance : public testing::TestWithParam<BackendCase> {
  protected:
-  explicit Conformance(Elections elections = Elections::kQuick)
-      : fixture_(GetParam().make(elections)),
-        one_(fixture_->Connect()),
-        two_(fixture_->Connect()) {}
+  explicit Conformance(Elections elections = Elections::kQuick) : elections_(elections) {}
+
+  void SetUp() override {
+    if (!GetParam().missing.empty()) GTEST_SKIP() << GetParam().missing;
+    fixture_ = GetParam().make(elections_);
+    one_ = fixture_->Connect();
+    two_ = fixture_->Connect();
+  }
 
   BackendFixture& fixture() { return *fixture_; }
   bool Has(Capability capability) const { return GetParam().Has(capability); }
@@ -135,6 +148,7 @@ class Conformance : public testing::TestWithParam<BackendCase> {
   Coordinator& two() { return two_; }
 
  private:
+  const Elections elections_;
   std::unique_ptr<BackendFixture> fixture_;
   Coordinator one_;
   Coordinator two_;

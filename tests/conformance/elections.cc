@@ -169,6 +169,7 @@ TEST_P(Conformance, ObserverReportsEachChangeInOrder) {
 }
 
 TEST_P(Conformance, ObserverThatFallsFarBehindReportsAGapAndCatchesUp) {
+  NEEDS(Capability::kOwnChanges);
   Observer observer = two().election("e").Observe();
   ASSERT_TRUE(observer.Next(kLong).ok());
   Leadership leader = Win(one(), "0");

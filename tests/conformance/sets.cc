@@ -197,6 +197,7 @@ TEST_P(Conformance, ReentrantOwnerMayHoldALockMoreThanOnce) {
 }
 
 TEST_P(Conformance, DeadlockDetectionRefusesTheRequestThatWouldCloseACycle) {
+  NEEDS(Capability::kDeadlocks);
   absl::StatusOr<Session> first = one().OpenSession(), second = two().OpenSession();
   ASSERT_TRUE(first.ok()) << first.status();
   ASSERT_TRUE(second.ok()) << second.status();

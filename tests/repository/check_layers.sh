@@ -48,7 +48,7 @@ ban_include() {  # why, extended regex of the included path's beginning, [excuse
 }
 
 # ---- Includes between layers ----------------------------------------------------------------------
-all_dirs="machine raft loop storage transport member client groups backup backends config all metrics cli testing"
+all_dirs="machine raft loop storage transport member client groups backup backends etcd config all metrics cli testing"
 only() {  # layer, then the other directories of src/ that it may include
   local layer=$1 dir others=
   shift
@@ -70,6 +70,7 @@ only groups client
 only backup machine member client
 only backends machine raft loop storage transport member client
 only testing machine raft loop storage transport member client backends
+only etcd transport
 only config machine
 only metrics
 only all machine raft loop storage transport member client backends config
@@ -87,12 +88,17 @@ top_down() {  # layer, its folders...
 top_down member actor metrics membership access replies bootstrap
 top_down cli commands http page health supervisor io flags
 top_down transport grpc http2 streams tls net
+top_down etcd backend rpc rules schema
+files src/etcd/backend src/etcd/rpc src/etcd/rules src/etcd/schema |
+  ban_include "the folders of src/etcd need no gRPC, and reach the rest of Tenure through public headers" \
+    "grpc|transport/|tenure/(grpc|internal)/"
+files src/etcd/rules src/etcd/schema | ban_include "etcd's rules are pure" "tenure/(backend|loop)\.h|absl/time/clock|random>"
 files src/transport/grpc | ban_include "the two network transports share only src/transport/streams" "transport/http2/"
 files src/transport/http2 src/transport/streams src/transport/tls src/transport/net src/backends/http2 |
   ban_include "tenure::http2 needs no gRPC, and reaches the rest of Tenure through public headers" \
     "grpc|tenure/(grpc|internal)/|codec/|transport/fields|(backends|client|machine|member|raft)/"
 
-optional='tenure/(grpc|http2|sqlite|prometheus|testing)/|prometheus/'
+optional='tenure/(grpc|http2|etcd|sqlite|prometheus|testing)/|prometheus/'
 handles='tenure/(tenure|coordinator|session|mutex|semaphore|election|idempotency|local|member)\.h'
 seams='tenure/(backend|loop|transport|storage)\.h'
 files src/raft src/machine | ban_include "raft and machine use only types and Abseil" \
@@ -107,7 +113,7 @@ files src/member src/loop |
 files include/tenure | grep -v '^include/tenure/grpc/' |
   ban_include "a public header must not include gRPC or protobuf" "grpc|google/protobuf|tenure/v1/"
 files include/tenure/grpc | ban_include "the schema is internal" "tenure/v1/"
-files include/tenure | grep -vE '^include/tenure/(grpc|http2|sqlite|prometheus|testing)/' |
+files include/tenure | grep -vE '^include/tenure/(grpc|http2|etcd|sqlite|prometheus|testing)/' |
   ban_include "a core header must not include an optional part" "$optional"
 # shellcheck disable=SC2086
 files include/tenure | ban_include "a public header may include only installed headers" \

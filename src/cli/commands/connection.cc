@@ -10,6 +10,10 @@
 #include "cli/io/standard_error.h"
 #include "tenure/grpc/connect.h"
 #include "tenure/grpc/process.h"
+#include "tenure/tenure.h"
+#ifdef TENURE_WITH_ETCD
+#include "tenure/etcd/connect.h"
+#endif
 
 namespace tenure::cli {
 namespace {
@@ -17,6 +21,24 @@ namespace {
 TlsFlags& Files() {
   static TlsFlags* const files = new TlsFlags();
   return *files;
+}
+
+absl::StatusOr<Coordinator> ConnectToEtcd(const std::string& uri, CoordinatorOptions options) {
+#ifdef TENURE_WITH_ETCD
+  const TlsFlags& files = Files();
+  if (!files.bearer_token.empty() || !files.crl.empty() || !files.cluster_id.empty()) {
+    return absl::UnimplementedError(
+        "on etcd, Tenure has no --bearer-token-file, --tls-crl or --cluster-id: leave them out, "
+        "and unset their variables");
+  }
+  return etcd::Open(uri, {.coordinator = std::move(options),
+                          .tls_cert = files.cert,
+                          .tls_key = files.key,
+                          .tls_ca = files.ca,
+                          .require_tls = files.required});
+#else
+  return Open(uri, std::move(options));  // says that the part is missing
+#endif
 }
 
 }  // namespace
@@ -29,6 +51,7 @@ void QuietLibraries() {
 }
 
 absl::StatusOr<Coordinator> ConnectTo(const std::string& endpoints, CoordinatorOptions options) {
+  if (IsEtcd(endpoints)) return ConnectToEtcd(endpoints, std::move(options));
   const TlsFlags& files = Files();
   return grpc::Connect(absl::StrSplit(endpoints, ','), {.coordinator = std::move(options),
                                                         .tls_cert = files.cert,

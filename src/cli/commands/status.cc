@@ -43,8 +43,10 @@ class Survey {
       : endpoints_(endpoints), timeout_(timeout), until_(ReadMonotonicClocks() + timeout) {}
 
   absl::StatusOr<ClusterStatus> Result() {
-    for (const absl::string_view endpoint : absl::StrSplit(endpoints_, ',')) {
-      if (absl::Status status = Ask(std::string(endpoint)); !status.ok()) return status;
+    std::vector<std::string> endpoints = {endpoints_};
+    if (!IsEtcd(endpoints_)) endpoints = absl::StrSplit(endpoints_, ',');
+    for (const std::string& endpoint : endpoints) {
+      if (absl::Status status = Ask(endpoint); !status.ok()) return status;
     }
     const bool several = asked_.size() > 1;
     std::optional<ClusterStatus> best;
@@ -209,6 +211,15 @@ std::string LimitLines(const ClusterStatus& status) {
   return status.limits.empty() ? "" : absl::StrCat(text, line, "\n");
 }
 
+// What etcd does not report is left out.
+std::string EtcdStatusText(const ClusterStatus& status) {
+  return absl::StrCat("leader    ", status.leader.name, "\nterm      ", status.term, "\nrevision  ",
+                      status.revision, "\nsessions  ", status.sessions, "\nlocks     ",
+                      status.locks, "\nversion   ", status.version, "\n", status.message,
+                      status.message.empty() ? "\n" : "\n\n", MemberTable(status), "as ",
+                      status.answered_by.name, " sees it\n");
+}
+
 std::string StatusText(const ClusterStatus& status) {
   std::string text = absl::StrCat(
       "leader    ", status.leader.empty() ? "none" : status.leader.name, "\nterm      ",
@@ -268,9 +279,15 @@ bool IsOutside(const ClusterStatus& status, absl::Duration timeout) {
 }
 
 int RunStatus(const StatusFlags& flags) {
+  if (IsEtcd(flags.endpoints) && (flags.probe || flags.may_stop_one)) {
+    Complain("status",
+             "on etcd, Tenure has no members to probe or stop: use `etcdctl endpoint health`");
+    return kExitUsage;
+  }
   const absl::StatusOr<ClusterStatus> status = AskStatus(flags.endpoints, flags.timeout);
   if (!status.ok()) {
-    if (absl::IsInvalidArgument(status.status()) || absl::IsPermissionDenied(status.status())) {
+    if (absl::IsInvalidArgument(status.status()) || absl::IsPermissionDenied(status.status()) ||
+        (IsEtcd(flags.endpoints) && absl::IsUnimplemented(status.status()))) {
       Complain("status", status.status().message());
       return kExitUsage;
     }
@@ -281,7 +298,9 @@ int RunStatus(const StatusFlags& flags) {
   }
   const bool probe = flags.ready || flags.probe || flags.may_stop_one;
   if (flags.json || !probe) {
-    const std::string text = flags.json ? StatusJson(*status) + "\n" : StatusText(*status);
+    const std::string text = flags.json                ? StatusJson(*status) + "\n"
+                             : IsEtcd(flags.endpoints) ? EtcdStatusText(*status)
+                                                       : StatusText(*status);
     const int printed = ExitStatusFor(Print("status", text));
     if (printed != kExitOk || !probe) return printed;
   }

@@ -131,6 +131,7 @@ std::optional<Ending> Prepare(const KnownOptions& known, std::vector<std::string
 
 // Normalizes a list of endpoints: "tenure://a:1, b:2," becomes "a:1,b:2".
 std::string NormalizeEndpoints(absl::string_view text) {
+  if (std::string uri(absl::StripAsciiWhitespace(text)); IsEtcd(uri)) return uri;
   std::vector<absl::string_view> endpoints;
   for (absl::string_view endpoint : absl::StrSplit(text, ',')) {
     endpoint = absl::StripAsciiWhitespace(endpoint);

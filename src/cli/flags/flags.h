@@ -20,6 +20,9 @@ namespace tenure::cli {
 
 inline constexpr char kDefaultEndpoint[] = "127.0.0.1:7400";
 
+// True if `endpoints` is the URI of an etcd, and not a list of members.
+inline bool IsEtcd(const std::string& endpoints) { return endpoints.starts_with("etcd://"); }
+
 // A client's TLS settings. The strings are file paths, except `cluster_id`.
 struct TlsFlags {
   std::string cert;

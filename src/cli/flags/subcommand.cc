@@ -68,7 +68,8 @@ CLI::Option* AddDuration(CLI::App* app, const std::string& flag, absl::Duration*
 void AddEndpoints(CLI::App* app, std::string* endpoints) {
   app->add_option(
          "--endpoints", *endpoints,
-         absl::StrCat("Members to ask: host:port,host:port,... (or TENURE_ENDPOINTS; else ",
+         absl::StrCat("Members to ask: host:port,host:port,... or etcd://host:port,.../PREFIX "
+                      "(or TENURE_ENDPOINTS; else ",
                       kDefaultEndpoint, ")"))
       ->type_name("LIST");
 }

@@ -32,15 +32,6 @@ bool IsName(absl::string_view name) {
          });
 }
 
-// A host name, an IPv4 address, or an IPv6 address in brackets.
-bool HasValidHost(const HostPort& address) {
-  return !address.host.empty() &&
-         std::all_of(address.host.begin(), address.host.end(), [&address](char c) {
-           return absl::ascii_isalnum(static_cast<unsigned char>(c)) || c == '-' || c == '_' ||
-                  c == '.' || (address.bracketed && (c == ':' || c == '%'));
-         });
-}
-
 // Whether the host is a loopback or wildcard address.
 bool IsOwnMachine(absl::string_view address) {
   const absl::string_view host = HostPort(address).host_as_written;
@@ -50,10 +41,7 @@ bool IsOwnMachine(absl::string_view address) {
 
 }  // namespace
 
-bool IsAddress(absl::string_view address) {
-  const HostPort parts(address);
-  return HasValidHost(parts) && parts.PortNumber().value_or(0) != 0;
-}
+bool IsAddress(absl::string_view address) { return HostPort(address).IsAddress(); }
 
 bool MayMove(absl::string_view from, absl::string_view to) {
   return to != from && IsAddress(to) && (!IsOwnMachine(to) || IsOwnMachine(from));

@@ -8,17 +8,9 @@
 #include "absl/status/status.h"
 #include "absl/strings/str_cat.h"
 #include "absl/time/time.h"
+#include "base/first_revision.h"
 
 namespace tenure::member {
-namespace {
-
-constexpr std::int64_t k2020 = 1'577'836'800;  // 2020-01-01, in Unix seconds
-// 2026-01-01. A wall clock that shows an earlier time must be wrong.
-constexpr std::int64_t kEarliestWallClock = 1'767'225'600;
-// The Unix time (in 2088) from which the first revision would reach 2^53.
-constexpr std::int64_t kTokensEnd = k2020 + (std::int64_t{1} << 31);
-
-}  // namespace
 
 absl::Status CheckRevisionFloor(Revision floor) {
   if (floor <= kRevisionFloorMax) return absl::OkStatus();
@@ -61,20 +53,11 @@ std::int64_t HoldBackNs(absl::Duration ttl_max, double clock_drift_max) {
 }
 
 absl::StatusOr<machine::Genesis> MakeGenesis(const GenesisOptions& options, absl::Time wall_clock) {
-  const std::int64_t now = absl::ToUnixSeconds(wall_clock);
-  if (now < kEarliestWallClock || now >= kTokensEnd) {
-    return absl::FailedPreconditionError(absl::StrCat(
-        "this machine's wall clock says ", absl::FormatTime(wall_clock, absl::UTCTimeZone()),
-        ", which is implausible: a new cluster's fencing tokens would not rise above an earlier "
-        "one's; set the clock"));
-  }
+  const absl::StatusOr<Revision> first = FirstRevisionAt(wall_clock);
+  if (!first.ok()) return first.status();
   if (absl::Status status = CheckRevisionFloor(options.revision_floor); !status.ok()) return status;
   machine::Genesis genesis;
-  // The first revision grows by 2^22 for each second since 2020. Fractions of a second count, so
-  // that a cluster that starts over within the same second still gets higher revisions.
-  const absl::Duration age = wall_clock - absl::FromUnixSeconds(k2020);
-  genesis.first_revision = static_cast<Revision>(
-      (static_cast<__int128>(absl::ToInt64Nanoseconds(age)) << 22) / 1'000'000'000);
+  genesis.first_revision = *first;
   if (options.revision_floor != 0) {
     genesis.first_revision =
         std::max(genesis.first_revision, options.revision_floor + (Revision{1} << 32));

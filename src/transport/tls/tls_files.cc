@@ -26,14 +26,17 @@ absl::Status InFile(const char* option, const std::string& file, const absl::Sta
   return absl::InvalidArgumentError(absl::StrCat(option, ": '", file, "' ", fault.message()));
 }
 
-// Reads a whole file. If it is a pipe, as with `--tls-key=<(COMMAND)`, only the `first` read waits
-// for data. Later reads are non-blocking, because the pipe's writer is gone and they would hang.
 absl::StatusOr<std::string> ReadTlsFile(const char* option, const std::string& file, bool first) {
-  if (file.empty()) {
-    return absl::InvalidArgumentError(
-        absl::StrCat("TLS needs a certificate, its key and the authority: ", option,
-                     " is missing. A client may give bearer_token_file in place of the first two"));
-  }
+  if (!file.empty()) return ReadOptionFile(option, file, first);
+  return absl::InvalidArgumentError(
+      absl::StrCat("TLS needs a certificate, its key and the authority: ", option,
+                   " is missing. A client may give bearer_token_file in place of the first two"));
+}
+
+}  // namespace
+
+absl::StatusOr<std::string> ReadOptionFile(const char* option, const std::string& file,
+                                           bool first) {
   const auto failed = [&](const char* why) {
     return absl::InvalidArgumentError(
         absl::StrCat(option, ": cannot read '", file, "' (", why, ")"));
@@ -53,8 +56,6 @@ absl::StatusOr<std::string> ReadTlsFile(const char* option, const std::string& f
   if (bytes.empty()) return failed("it is empty");
   return bytes;
 }
-
-}  // namespace
 
 CheckedFiles::~CheckedFiles() {
   if (copy_ >= 0) close(copy_);

@@ -26,6 +26,11 @@
 
 namespace tenure::net {
 
+// Reads the whole file that `option` names. If it is a pipe, as with `--tls-key=<(COMMAND)`, only
+// the `first` read waits for data. Later reads are non-blocking, because the pipe's writer is gone
+// and they would hang. kInvalidArgument if the file is unreadable, empty or huge.
+absl::StatusOr<std::string> ReadOptionFile(const char* option, const std::string& file, bool first);
+
 // Paths of files that are read again while the process runs. pem.h lists their formats.
 struct TlsFiles {
   std::string cert;  // this process's certificate, and any intermediates

@@ -1,0 +1,56 @@
+// What a session may have in etcd: to move it to another lease, and to guess the facts.
+#ifndef TENURE_ETCD_BACKEND_HOLDINGS_H_
+#define TENURE_ETCD_BACKEND_HOLDINGS_H_
+
+#include <cstdint>
+#include <map>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "etcd/rules/queue.h"
+#include "etcd/rules/request.h"
+#include "etcd/schema/api.h"
+#include "etcd/schema/key_space.h"
+
+namespace tenure::etcd {
+
+class Holdings {
+ public:
+  Holdings(const KeySpace& keys, std::string instance)
+      : keys_(keys), instance_(std::move(instance)) {}
+
+  // Call it before the request's first write.
+  void Expect(const Request& request);
+  // The request can write nothing any more. What it holds stays.
+  void Settle(Sequence sequence);
+  // Learns from a Txn of this session that has succeeded.
+  void OnWritten(const Txn& txn, EtcdRevision revision);
+  // Learns from a fresh read.
+  void OnRead(const Queue& queue);
+  // False if the loss is known already.
+  bool OnLost(const Notice& notice);
+
+  // The session's holds at `name`, with the record of an attempt. Null if it has none.
+  const Queue* Find(const Name& name) const;
+  const std::map<Name, Queue>& holds() const { return holds_; }
+  // The names at which the request may have keys.
+  std::vector<Name> NamesOf(Sequence sequence) const;
+  // All keys that may be on one of the session's leases, except the session's own and receipts.
+  // Those of one group must move in one Txn, because a break turns a holder key into a notice.
+  std::vector<std::vector<std::string>> KeyGroups() const;
+
+ private:
+  void Set(const Name& name, const Claim& hold);
+  void Erase(const Name& name, Sequence sequence);
+  bool Holds(const Name& name, Sequence sequence) const;
+
+  const KeySpace& keys_;
+  const std::string instance_;
+  std::map<Sequence, std::map<Name, std::uint32_t>> claims_;  // with Claim::part
+  std::map<Name, Queue> holds_;
+};
+
+}  // namespace tenure::etcd
+
+#endif  // TENURE_ETCD_BACKEND_HOLDINGS_H_

@@ -1,0 +1,83 @@
+#include "etcd/backend/retention_clock.h"
+
+#include <memory>
+
+#include "etcd/rpc/signal.h"
+#include "etcd/rules/retention.h"
+#include "etcd/schema/coding.h"
+#include "etcd/schema/txn.h"
+
+namespace tenure::etcd {
+
+bool RetentionClock::IsYoungerThan(absl::Duration age) const {
+  return reading_.has_value() && !context_.loop.Now().Reached(reading_->asked_at + age);
+}
+
+void RetentionClock::Fill(Scales& scales) const {
+  if (!reading_.has_value()) return;
+  scales.clock_min_s = reading_->time_s;
+  scales.clock_max_s =
+      reading_->time_s + CeilSeconds(context_.loop.Now().HolderElapsedNs(reading_->asked_at));
+}
+
+bool RetentionClock::MayHaveExpired(const Queue& queue) const {
+  Scales scales;
+  Fill(scales);
+  const std::optional<Record>& record = queue.record();
+  return record.has_value() && record->settled && record->expires_s > scales.clock_min_s &&
+         record->expires_s <= scales.clock_max_s;
+}
+
+Task<absl::Status> RetentionClock::Read(absl::Duration age_max, Effort& effort) {
+  if (IsYoungerThan(age_max)) co_return absl::OkStatus();
+  const std::unique_ptr<Lanes::Turn> turn = readers_.Enter({"reading"});
+  co_await turn->Begin();
+  // A write of the clock leaves the caller's own command in no doubt.
+  Effort own{effort.wanted};
+  for (int failures = 0; !IsYoungerThan(age_max); ++failures) {
+    if (failures > 0) co_await Sleep(context_.loop, context_.client.Backoff(failures));
+    const absl::StatusOr<bool> read = co_await TryToRead(own);
+    if (!read.ok() || *read) co_return read.status();
+  }
+  co_return absl::OkStatus();
+}
+
+Task<absl::StatusOr<bool>> RetentionClock::TryToRead(Effort& effort) {
+  Client& client = context_.client;
+  const std::string key = context_.keys.clock();
+  const Instant asked_at = context_.loop.Now();
+  const Txn read{.success = {etcd::Read({key})}};
+  const absl::StatusOr<TxnResponse> before = co_await client.Run(read, effort);
+  if (!before.ok()) co_return before.status();
+  const KeyValue* const stored = FirstKey(*before, 0);
+  const ClockState state = stored == nullptr ? ClockState() : ValueOf<ClockState>(*stored);
+  absl::StatusOr<LeaseResponse> lease = LeaseResponse{.ttl_s = -1};
+  if (state.clock_lease != 0)
+    lease = co_await client.AskLease(Method::kLeaseTimeToLive, state.clock_lease, effort);
+  if (!lease.ok() && !absl::IsNotFound(lease.status())) co_return lease.status();
+
+  std::optional<ClockState> next = state;
+  const bool starts =
+      !lease.ok() || lease->ttl_s < 0;  // at first, and after an operator revoked the lease
+  if (starts) {
+    lease = co_await client.GrantLease(kClockLeaseS, effort);
+    if (!lease.ok()) co_return lease.status();
+    next->clock_lease = lease->id;
+    next->remaining_s = 0;  // the first answer adds no time
+  } else {
+    // Only the leader of one term counts a lease down steadily.
+    const absl::StatusOr<TxnResponse> after = co_await client.Run(read, effort);
+    if (!after.ok()) co_return after.status();
+    next = AdvanceClock(state, lease->ttl_s);
+    if (!next.has_value() || after->header.raft_term != before->header.raft_term) co_return false;
+    reading_ = Reading{next->time_s, asked_at};
+    if (next->remaining_s == state.remaining_s) co_return true;
+  }
+  // A reading holds whether or not it is stored. Storing it keeps the time past the next refill.
+  const Txn store{{ModifiedAt(key, state.modified)}, {Write(key, Encode(*next))}};
+  const absl::StatusOr<TxnResponse> written = co_await client.Run(store, effort);
+  if (starts && !written.ok()) co_return written.status();
+  co_return !starts;
+}
+
+}  // namespace tenure::etcd

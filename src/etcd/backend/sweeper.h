@@ -1,0 +1,31 @@
+// Deletes expired records. Every client that uses idempotency keys does so.
+#ifndef TENURE_ETCD_BACKEND_SWEEPER_H_
+#define TENURE_ETCD_BACKEND_SWEEPER_H_
+
+#include "etcd/backend/context.h"
+#include "etcd/backend/retention_clock.h"
+#include "etcd/rpc/task.h"
+#include "etcd/rpc/tasks.h"
+
+namespace tenure::etcd {
+
+class Sweeper {
+ public:
+  Sweeper(Context& context, RetentionClock& clock) : context_(context), clock_(clock) {}
+
+  // Sweeps now and about once a minute from then on. Does nothing the second time.
+  void Start();
+
+ private:
+  Task<> Run();
+  // True if more records are due.
+  Task<bool> SweepSome(Effort& effort);
+
+  Context& context_;
+  RetentionClock& clock_;
+  Tasks tasks_;
+};
+
+}  // namespace tenure::etcd
+
+#endif  // TENURE_ETCD_BACKEND_SWEEPER_H_

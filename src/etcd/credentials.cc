@@ -1,0 +1,89 @@
+#include "etcd/credentials.h"
+
+#include <openssl/err.h>
+#include <openssl/x509.h>
+
+#include "absl/status/statusor.h"
+#include "absl/strings/str_cat.h"
+#include "absl/strings/strip.h"
+#include "transport/tls/pem.h"
+#include "transport/tls/tls_files.h"
+
+namespace tenure::etcd {
+namespace {
+
+absl::Status InFile(const char* option, const std::string& file, absl::string_view fault) {
+  return absl::InvalidArgumentError(absl::StrCat(option, ": '", file, "' ", fault));
+}
+
+absl::StatusOr<net::Chain> ReadCertificates(const char* option, const std::string& file,
+                                            bool first) {
+  const absl::StatusOr<std::string> bytes = net::ReadOptionFile(option, file, first);
+  if (!bytes.ok()) return bytes.status();
+  const net::Decoded<X509> certificates = net::CertificatesIn(*bytes);
+  if (!certificates.fault.ok()) return InFile(option, file, certificates.fault.message());
+  return certificates.intact;
+}
+
+}  // namespace
+
+Credentials::Credentials(const ConnectOptions& options) : options_(options) {
+  options_.coordinator = {};
+}
+
+absl::Status Credentials::Load() {
+  if (options_.tls_cert.empty() != options_.tls_key.empty())
+    return absl::InvalidArgumentError("tls_cert and tls_key go together: give both, or neither");
+  if (options_.tls_ca.empty() && (options_.require_tls || !options_.tls_cert.empty()))
+    return absl::InvalidArgumentError("TLS needs tls_ca, the authority of etcd's certificates");
+  if (options_.user.empty() != options_.password_file.empty())
+    return absl::InvalidArgumentError("user and password_file go together: give both, or neither");
+  const absl::Status tls = LoadTls(/*first=*/true);
+  return tls.ok() ? LoadPassword(/*first=*/true) : tls;
+}
+
+std::shared_ptr<::grpc::ChannelCredentials> Credentials::ForChannel() {
+  LoadTls(/*first=*/false).IgnoreError();
+  return channel_;
+}
+
+std::string Credentials::Password() {
+  LoadPassword(/*first=*/false).IgnoreError();
+  return password_;
+}
+
+// gRPC gets only what was checked here. With a damaged file, it would fail each handshake without
+// saying which file is wrong.
+absl::Status Credentials::LoadTls(bool first) {
+  if (options_.tls_ca.empty()) return absl::OkStatus();
+  const absl::StatusOr<net::Chain> authorities = ReadCertificates("tls_ca", options_.tls_ca, first);
+  if (!authorities.ok()) return authorities.status();
+  ::grpc::SslCredentialsOptions tls{.pem_root_certs = net::ToPem(*authorities)};
+  if (!options_.tls_cert.empty()) {
+    const absl::StatusOr<net::Chain> chain = ReadCertificates("tls_cert", options_.tls_cert, first);
+    if (!chain.ok()) return chain.status();
+    const absl::StatusOr<std::string> bytes =
+        net::ReadOptionFile("tls_key", options_.tls_key, first);
+    if (!bytes.ok()) return bytes.status();
+    const absl::StatusOr<std::shared_ptr<EVP_PKEY>> key = net::KeyIn(*bytes);
+    if (!key.ok()) return InFile("tls_key", options_.tls_key, key.status().message());
+    const bool matches = X509_check_private_key(chain->front().get(), key->get()) == 1;
+    ERR_clear_error();
+    if (!matches) return InFile("tls_key", options_.tls_key, "is not the key of tls_cert");
+    tls.pem_cert_chain = net::ToPem(*chain);
+    tls.pem_private_key = net::ToPem({}, key->get());
+  }
+  channel_ = ::grpc::SslCredentials(tls);
+  return absl::OkStatus();
+}
+
+absl::Status Credentials::LoadPassword(bool first) {
+  if (options_.password_file.empty()) return absl::OkStatus();
+  const absl::StatusOr<std::string> bytes =
+      net::ReadOptionFile("password_file", options_.password_file, first);
+  if (!bytes.ok()) return bytes.status();
+  password_ = std::string(absl::StripSuffix(absl::StripSuffix(*bytes, "\n"), "\r"));
+  return absl::OkStatus();
+}
+
+}  // namespace tenure::etcd

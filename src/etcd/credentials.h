@@ -1,0 +1,37 @@
+// The files with which a client proves who it is, and says whom it trusts.
+#ifndef TENURE_ETCD_CREDENTIALS_H_
+#define TENURE_ETCD_CREDENTIALS_H_
+
+#include <grpcpp/security/credentials.h>
+
+#include <memory>
+#include <string>
+
+#include "absl/status/status.h"
+#include "tenure/etcd/connect.h"
+
+namespace tenure::etcd {
+
+// Reads the files again at each use. One that has become unusable keeps its earlier content.
+class Credentials {
+ public:
+  explicit Credentials(const ConnectOptions& options);
+
+  // Call it first. kInvalidArgument names the option that lacks its partner, or whose file is
+  // unusable.
+  absl::Status Load();
+  std::shared_ptr<::grpc::ChannelCredentials> ForChannel();
+  std::string Password();
+
+ private:
+  absl::Status LoadTls(bool first);
+  absl::Status LoadPassword(bool first);
+
+  ConnectOptions options_;
+  std::shared_ptr<::grpc::ChannelCredentials> channel_ = ::grpc::InsecureChannelCredentials();
+  std::string password_;
+};
+
+}  // namespace tenure::etcd
+
+#endif  // TENURE_ETCD_CREDENTIALS_H_

@@ -1,0 +1,37 @@
+#include "etcd/rpc/lanes.h"
+
+namespace tenure::etcd {
+
+Lanes::Turn::~Turn() {
+  for (const auto& [lane, place] : places_) {
+    std::list<Turn*>& turns = lane->second;
+    const bool was_first = place == turns.begin();
+    turns.erase(place);
+    if (turns.empty()) {
+      lanes_.lanes_.erase(lane);
+    } else if (was_first && --turns.front()->blocked_ == 0) {
+      turns.front()->begun_.Set();
+    }
+  }
+}
+
+std::unique_ptr<Lanes::Turn> Lanes::Enter(const std::vector<std::string>& lanes) {
+  auto turn = std::make_unique<Turn>(*this);
+  for (const std::string& name : lanes) {
+    const auto lane = lanes_.try_emplace(name).first;
+    std::list<Turn*>& turns = lane->second;
+    if (!turns.empty() && turns.back() == turn.get()) continue;
+    if (!turns.empty()) ++turn->blocked_;
+    turn->places_.emplace_back(lane, turns.insert(turns.end(), turn.get()));
+  }
+  if (turn->blocked_ == 0) turn->begun_.Set();
+  return turn;
+}
+
+std::unique_ptr<Lanes::Turn> Lanes::EnterAll() {
+  std::vector<std::string> all;
+  for (const auto& [name, turns] : lanes_) all.push_back(name);
+  return Enter(all);
+}
+
+}  // namespace tenure::etcd

@@ -1,0 +1,106 @@
+// The backend over etcd, on real etcd processes.
+#include <memory>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "conformance/cluster.h"
+#include "conformance/conformance.h"
+#include "tenure/tenure.h"
+#include "tests/etcd/etcd_cluster.h"
+
+namespace tenure::conformance {
+namespace {
+
+class EtcdFixture : public BackendFixture {
+ public:
+  // A lone member cannot lose an election, and etcd grants a TTL of 1 s only with a short timeout.
+  EtcdFixture(int members, Elections elections)
+      : cluster_({.members = members,
+                  .election_timeout = absl::Milliseconds(members == 1                    ? 100
+                                                         : elections == Elections::kSlow ? 1300
+                                                                                         : 400)}) {}
+
+  Coordinator Connect(CoordinatorOptions options) override {
+    return Open(cluster_.Uri(), std::move(options)).value();
+  }
+  void KillLeader() override { cluster_.Kill(cluster_.Leader()); }
+  // A paused leader is worse than one that is cut off: it wakes up with its old deadlines.
+  void DeposeLeader() override {
+    const int leader = cluster_.Leader();
+    cluster_.Pause(leader);
+    cluster_.Leader();
+    cluster_.Resume(leader);
+  }
+  void TakeDown() override {
+    for (int i = 0; i < cluster_.size(); ++i) cluster_.Kill(i);
+  }
+  bool Restart() override {
+    cluster_.StartAnew();
+    return true;
+  }
+  // gRPC starts and ends threads of its own.
+  int ThreadSlack() const override { return 4; }
+
+ protected:
+  etcd::EtcdCluster cluster_;
+};
+
+// Kills or pauses the leader while the third command of each test is in flight.
+class LeaderFailsFixture final : public EtcdFixture {
+ public:
+  LeaderFailsFixture(Elections elections, bool pauses)
+      : EtcdFixture(3, elections), pauses_(pauses) {}
+  Coordinator Connect(CoordinatorOptions options) override {
+    return tripwire_.Watch(EtcdFixture::Connect({}), std::move(options));
+  }
+
+ private:
+  void Fail() {
+    if (!pauses_) return cluster_.Kill(leader_);
+    cluster_.Pause(leader_);
+    cluster_.Leader();
+    cluster_.Resume(leader_);
+  }
+
+  const bool pauses_;
+  const int leader_ = cluster_.Leader();
+  Tripwire tripwire_{3, [this] { Fail(); }};
+};
+
+template <int kMembers>
+std::unique_ptr<BackendFixture> NewEtcd(Elections elections) {
+  return std::make_unique<EtcdFixture>(kMembers, elections);
+}
+template <bool kPauses>
+std::unique_ptr<BackendFixture> LeaderFails(Elections elections) {
+  return std::make_unique<LeaderFailsFixture>(elections, kPauses);
+}
+
+BackendCase EtcdCase(std::string name, decltype(BackendCase::make) make,
+                     std::vector<Capability> lacks) {
+  lacks.insert(lacks.end(), {Capability::kDeadlocks, Capability::kOwnChanges});
+  return {std::move(name), make, std::move(lacks),
+          etcd::EtcdCluster::IsInstalled()
+              ? ""
+              : "etcd is missing: install etcd-server and etcd-client"};
+}
+
+const std::vector<Capability> kNeedASoundCluster = {Capability::kLeaderKill, Capability::kLeaderCut,
+                                                    Capability::kOutage, Capability::kRestart,
+                                                    Capability::kSteady};
+const BackendCase kOne =
+    EtcdCase("one", &NewEtcd<1>, {Capability::kLeaderKill, Capability::kLeaderCut});
+const BackendCase kThree = EtcdCase("three", &NewEtcd<3>, {});
+
+INSTANTIATE_TEST_SUITE_P(
+    Etcd, Conformance,
+    ::testing::Values(kOne, kThree,
+                      EtcdCase("leader_dies", &LeaderFails<false>, kNeedASoundCluster),
+                      EtcdCase("leader_pauses", &LeaderFails<true>, kNeedASoundCluster)),
+    BackendCase::Name);
+INSTANTIATE_TEST_SUITE_P(Etcd, SteadyConformance, ::testing::Values(kOne, kThree),
+                         BackendCase::Name);
+
+}  // namespace
+}  // namespace tenure::conformance
