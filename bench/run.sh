@@ -18,7 +18,7 @@
 # For --peers, --tls and --instructions; alone, each implies --peers:
 #   --shapes=A,B        of processes, one, leader, threads, members, handover, once, once-processes, callbacks,
 #                       memory and memory-threads
-#   --systems=A,B       of grpc, http2, redis, grpc-disk, http2-disk, etcd and zookeeper
+#   --systems=A,B       of grpc, http2, redis, grpc-disk, http2-disk, on-etcd (Tenure on etcd), etcd and zookeeper
 #   --against=COMMIT    adds that commit's Tenure; or give the prefix of an installed one
 #   --pacing-off=A,B    for each of these rules, adds each Tenure system without it
 # These three also take --seconds=S, --warmup=S, --java-warmup=S, --rounds=N, --processes=N, --threads=N and --json=FILE.

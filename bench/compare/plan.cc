@@ -73,6 +73,7 @@ std::vector<System> AllSystems(const std::string& bin) {
           {"redis", "Redis, 1 server, in memory", "redis", {.bin = bin}},
           Tenure(bin, false, true),
           Tenure(bin, true, true),
+          {"on-etcd", "Tenure on etcd, 3 members, disks", "on-etcd", {.bin = bin}, {"etcd"}},
           {"etcd", "etcd, 3 members, disks", "etcd", {.bin = bin}},
           {"zookeeper", "ZooKeeper, 3 servers, disks", "zookeeper", {.bin = bin}}};
 }
@@ -88,6 +89,7 @@ bool IsInstalled(const System& system) {
 #ifdef TENURE_BENCH_ZOOKEEPER
   if (system.client == "zookeeper") return std::filesystem::exists(kZooKeeperJar);
 #endif
+  if (system.client == "on-etcd") return std::filesystem::exists(kEtcdProgram);
   return system.client == "tenure";
 }
 

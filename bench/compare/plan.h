@@ -44,7 +44,7 @@ struct PlanOptions {
   std::string shapes =
       "processes,one,leader,threads,members,handover,once,once-processes,callbacks,memory,memory-"
       "threads";
-  std::string systems = "grpc,http2,redis,grpc-disk,http2-disk,etcd,zookeeper";
+  std::string systems = "grpc,http2,redis,grpc-disk,http2-disk,on-etcd,etcd,zookeeper";
   std::string pacing_off;
   std::string certificates;
   std::string against;

@@ -18,7 +18,7 @@ constexpr std::chrono::minutes kAnswerLimit(2);
 
 std::unique_ptr<Servers> StartServers(const Shape& shape, const System& system) {
   if (system.client == "redis") return std::make_unique<RedisServers>();
-  if (system.client == "etcd") return std::make_unique<EtcdServers>();
+  if (system.client == "etcd" || system.client == "on-etcd") return std::make_unique<EtcdServers>();
   if (system.client == "zookeeper") return std::make_unique<ZooKeeperServers>();
   if (shape.members == Shape::Members::kApart)
     return std::make_unique<TenureServers>(system.options);

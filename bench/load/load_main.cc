@@ -25,7 +25,7 @@
 #include "bench/load/client.h"
 #include "bench/load/histogram.h"
 
-ABSL_FLAG(std::string, system, "tenure", "tenure, redis, etcd or zookeeper");
+ABSL_FLAG(std::string, system, "tenure", "tenure, on-etcd, redis, etcd or zookeeper");
 ABSL_FLAG(std::string, address, "", "Tenure's URI, or a peer's host:port");
 ABSL_FLAG(std::string, work, "own_lock", "own_lock, shared_lock, execute or callbacks");
 ABSL_FLAG(int, workers, 1, "Threads, or with --work=callbacks the cycles in flight");
@@ -58,6 +58,7 @@ std::unique_ptr<Client> Connect() {
 #ifdef TENURE_BENCH_ZOOKEEPER
   if (system == "zookeeper") return NewZooKeeperClient(address);
 #endif
+  if (system == "on-etcd") return NewTenureClient("etcd://" + address + "/bench");
   if (system != "tenure") Fail("this build has no client for '" + system + "'");
   if (absl::GetFlag(FLAGS_member).empty()) return NewTenureClient(address);
   return NewTenureClient({.id = absl::GetFlag(FLAGS_member),

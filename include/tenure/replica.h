@@ -29,6 +29,7 @@ struct ReplicaOptions {
   // `member.cluster` (TENURE_CLUSTER) has no default, and is one of these:
   //   "a=host:7400,b=..."       The members. A replica with one of these names runs that member
   //   "tenure://host:7400,..."  A cluster that runs elsewhere, as for Open (tenure.h)
+  //   "etcd://host:2379,..."    An etcd, as for etcd::Open (etcd/connect.h)
   //   "memory:"                 No cluster: this process alone, for development
   //
   // The TLS options apply to every replica, and so do `log` and `log_record`. These two may run on

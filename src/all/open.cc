@@ -68,6 +68,25 @@ absl::StatusOr<Coordinator> ConnectTo(ClusterUri cluster) {
 #endif
 }
 
+absl::StatusOr<Coordinator> ConnectToEtcd([[maybe_unused]] absl::string_view uri,
+                                          ConnectOptions client) {
+  if (!client.bearer_token_file.empty() || !client.tls_crl.empty() || !client.cluster_id.empty()) {
+    return absl::UnimplementedError(
+        "on etcd, Tenure has no bearer-token-file, tls-crl or cluster-id: leave these settings "
+        "out");
+  }
+#ifdef TENURE_WITH_ETCD
+  return etcd::Open(uri, {.coordinator = std::move(client.coordinator),
+                          .tls_cert = std::move(client.tls_cert),
+                          .tls_key = std::move(client.tls_key),
+                          .tls_ca = std::move(client.tls_ca),
+                          .require_tls = client.require_tls});
+#else
+  return absl::UnimplementedError(
+      "this build has no etcd part: build Tenure with TENURE_BUILD_ETCD=ON");
+#endif
+}
+
 absl::StatusOr<Coordinator> Open(TextArg uri, CoordinatorOptions options) {
   if (uri == "memory:") return OpenLocal(std::move(options));
   absl::string_view rest = uri;
@@ -77,14 +96,8 @@ absl::StatusOr<Coordinator> Open(TextArg uri, CoordinatorOptions options) {
     cluster->options.coordinator = std::move(options);
     return ConnectTo(*std::move(cluster));
   }
-  if (absl::StartsWith(rest, "etcd://")) {
-#ifdef TENURE_WITH_ETCD
-    return etcd::Open(rest, {.coordinator = std::move(options)});
-#else
-    return absl::UnimplementedError(
-        "this build has no etcd part: build Tenure with TENURE_BUILD_ETCD=ON");
-#endif
-  }
+  if (absl::StartsWith(rest, "etcd://"))
+    return ConnectToEtcd(rest, {.coordinator = std::move(options)});
   return absl::InvalidArgumentError(
       absl::StrCat("'", rest.substr(0, rest.find('?')),
                    "' is not a coordinator: use memory:, tenure://host:port,host:port,... "

@@ -66,8 +66,9 @@ ConnectOptions ClientOptionsOf(const ReplicaOptions& options) {
   return client;
 }
 
-// Opens a coordinator that has no list of members: "memory:", or a cluster elsewhere.
+// Opens a coordinator that has no list of members: "memory:", a cluster elsewhere, or etcd.
 absl::StatusOr<Coordinator> OpenByUri(absl::string_view uri, ConnectOptions client) {
+  if (absl::StartsWith(uri, "etcd://")) return ConnectToEtcd(uri, std::move(client));
   if (!absl::ConsumePrefix(&uri, "tenure://")) return Open(uri, std::move(client.coordinator));
   absl::StatusOr<ClusterUri> cluster = ParseClusterUri(uri, std::move(client));
   if (!cluster.ok()) return cluster.status();

@@ -1,4 +1,5 @@
-# Tests the code in docs/fencing.md, docs/idempotency.md and docs/tutorial.md. The code is extracted from those pages.
+# Tests the code in docs/fencing.md, docs/idempotency.md, docs/tutorial.md and the pages about etcd. The code is
+# extracted from those pages.
 if(NOT TARGET SQLite::SQLite3)
   message(STATUS "No SQLite (libsqlite3-dev): the manual's SQL is not tested")
   return()
@@ -27,6 +28,19 @@ if(libpq_headers AND libpq_library)
   target_link_libraries(manual_test PRIVATE ${libpq_library})
 else()
   target_sources(manual_test PRIVATE no_postgres.cc)
+endif()
+
+if(TARGET etcd_harness)
+  # Writes the C++ block of each page into a file.
+  foreach(name IN ITEMS etcd choosing)
+    set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/docs/${name}.md)
+    file(READ ${PROJECT_SOURCE_DIR}/docs/${name}.md text)
+    string(REGEX MATCH "```cpp([^`]*)" block "${text}")
+    string(REPLACE [["etcd://127.0.0.1:2379/shop"]] uri block "${CMAKE_MATCH_1}")
+    file(CONFIGURE OUTPUT code_of_${name}.inc CONTENT "@block@" @ONLY)
+  endforeach()
+  tenure_test(manual_etcd_test SOURCES etcd_test.cc DEPS etcd_harness tenure::all LABEL process USES_TREE APART)
+  target_include_directories(manual_etcd_test PRIVATE ${CMAKE_CURRENT_BINARY_DIR})
 endif()
 
 # Installs this build, and follows the tutorial. With TENURE_CI_FULL it builds Tenure once more, as the page says.

@@ -8,6 +8,7 @@ setting() { sed -n "s/^$1:[A-Z]*=//p" "$build/CMakeCache.txt"; }
 compiler=$(setting CMAKE_CXX_COMPILER)
 grpc=$(setting TENURE_BUILD_GRPC)
 http2=$(setting TENURE_BUILD_HTTP2)
+etcd=$(setting TENURE_BUILD_ETCD)
 sqlite=$(setting TENURE_BUILD_SQLITE)
 prometheus=$(setting TENURE_BUILD_PROMETHEUS)
 launcher=$(command -v ccache || true)

@@ -99,6 +99,10 @@ if [ "$grpc" = ON ]; then
   if (no_grpc "$scratch/all/everything") >/dev/null; then
     fail "no_grpc accepts a program that links gRPC"
   fi
+  if [ "$etcd" = ON ]; then
+    consume etcd -DCONSUMER_PART=etcd
+    "$scratch/etcd/on_etcd"
+  fi
   # Requesting a part whose dependency is missing must fail with a message that names the dependency.
   if cmake -S "$here/consumer" -B "$scratch/refused" -G Ninja "-DCMAKE_PREFIX_PATH=$prefix" \
       "-DCMAKE_CXX_COMPILER=$compiler" -DCONSUMER_PART=all -DCMAKE_DISABLE_FIND_PACKAGE_gRPC=ON \
@@ -127,6 +131,10 @@ if [ "$http2" = ON ]; then
     $(pkg-config --libs tenure-http2) -o '$scratch/pkg_http2'"
   "$scratch/pkg_http2"
   no_grpc "$scratch/pkg_http2"
+fi
+if [ "$grpc" = ON ] && [ "$etcd" = ON ]; then
+  compile tenure-etcd on_etcd.cc pkg_etcd
+  "$scratch/pkg_etcd"
 fi
 if [ "$sqlite" = ON ]; then
   compile tenure-sqlite disk.cc pkg_disk

@@ -24,6 +24,7 @@ class TenureRecipe(ConanFile):
         "shared": [True, False],
         "with_grpc": [True, False],
         "with_http2": [True, False],
+        "with_etcd": [True, False],
         "with_sqlite": [True, False],
         "with_prometheus": [True, False],
         "with_program": [True, False],
@@ -32,6 +33,7 @@ class TenureRecipe(ConanFile):
         "shared": False,
         "with_grpc": True,
         "with_http2": True,
+        "with_etcd": True,
         "with_sqlite": True,
         "with_prometheus": False,
         "with_program": False,
@@ -51,6 +53,10 @@ class TenureRecipe(ConanFile):
         for folder in ("include", "src"):
             copy(self, "*", os.path.join(self._tree, folder), os.path.join(self.export_sources_folder, folder),
                  excludes="packaging/conan/*")
+
+    def configure(self):
+        if not self.options.with_grpc:
+            self.options.rm_safe("with_etcd")
 
     def layout(self):
         cmake_layout(self)
@@ -89,6 +95,7 @@ class TenureRecipe(ConanFile):
         toolchain.cache_variables.update({
             "TENURE_BUILD_GRPC": bool(self.options.with_grpc),
             "TENURE_BUILD_HTTP2": bool(self.options.with_http2),
+            "TENURE_BUILD_ETCD": bool(self.options.get_safe("with_etcd")),
             "TENURE_BUILD_SQLITE": bool(self.options.with_sqlite),
             "TENURE_BUILD_PROMETHEUS": bool(self.options.with_prometheus),
             "TENURE_BUILD_PROGRAM": bool(self.options.with_program),
@@ -127,6 +134,8 @@ class TenureRecipe(ConanFile):
             parts["http2"] = ["net", "libnghttp2::libnghttp2"]
         if grpc:
             parts["grpc"] = ["http2" if http2 else "net", "grpc::grpc++", "protobuf::libprotobuf"]
+        if self.options.get_safe("with_etcd"):
+            parts["etcd"] = ["grpc"]
         if sqlite:
             parts["sqlite"] = ["tenure", "sqlite3::sqlite3"]
         parts["all"] = list(parts)

@@ -18,7 +18,7 @@ class TenureTest(ConanFile):
 
     def generate(self):
         options = self.dependencies["tenure"].options
-        parts = [part for part in ("grpc", "http2", "sqlite") if options.get_safe(f"with_{part}")]
+        parts = [part for part in ("grpc", "http2", "etcd", "sqlite") if options.get_safe(f"with_{part}")]
         CMakeDeps(self).generate()
         toolchain = CMakeToolchain(self)
         toolchain.user_presets_path = False

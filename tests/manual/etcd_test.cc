@@ -1,0 +1,108 @@
+// Runs the code of docs/etcd.md, docs/etcd_operating.md and docs/choosing.md on a real etcd.
+#include <fstream>
+#include <sstream>
+#include <string>
+#include <vector>
+
+#include "absl/strings/str_replace.h"
+#include "absl/strings/str_split.h"
+#include "gmock/gmock.h"
+#include "tenure/replica.h"
+#include "tenure/tenure.h"
+#include "tests/etcd/etcd_cluster.h"
+
+namespace tenure::manual {
+namespace {
+
+using ::testing::HasSubstr;
+
+// The blocks of shell commands on a page.
+std::vector<std::string> ShellBlocks(const std::string& page) {
+  std::ostringstream text;
+  text << std::ifstream(TENURE_SOURCE_DIR "/docs/" + page).rdbuf();
+  std::vector<std::string> blocks = absl::StrSplit(text.str(), "```sh\n");
+  blocks.erase(blocks.begin());
+  for (std::string& block : blocks) block.resize(block.find("```"));
+  return blocks;
+}
+
+// Runs `script` against `cluster`, and returns its output.
+std::string Shell(const etcd::EtcdCluster& cluster, const std::string& script) {
+  const for_testing::ScratchDirectory directory;
+  const std::string own = absl::StrReplaceAll(script, {{"127.0.0.1:2379", cluster.endpoint(0)}});
+  const process::Result result =
+      process::Process(
+          {"/bin/bash", "-e", "-c", "PATH=" TENURE_BIN_DIR ":$PATH; cd \"$HOME\"\n" + own},
+          {.environment = {"HOME=" + directory.path(), "ETCDCTL_ENDPOINTS=" + cluster.endpoint(0)}})
+          .Wait();
+  EXPECT_EQ(result.status, 0) << script << result.err;
+  return result.out;
+}
+
+absl::Status CodeOfEtcdPage(const std::string& uri, const etcd::EtcdCluster& cluster) {
+#include "code_of_etcd.inc"
+  EXPECT_THAT(cluster.Ctl({"get", "--prefix", "--keys-only", "shop/report/"}).out,
+              HasSubstr("tenure.lock."));
+  return absl::OkStatus();
+}
+
+absl::Status CodeOfChoosingPage(Coordinator old_place, Coordinator new_place) {
+#include "code_of_choosing.inc"
+  EXPECT_GT(new_guard->token(), old_guard->token());
+  EXPECT_TRUE(absl::IsAborted(old_place.mutex("report").TryLock().status()));
+  EXPECT_TRUE(absl::IsAborted(new_place.mutex("report").TryLock().status()));
+  return absl::OkStatus();
+}
+
+TEST(EtcdPages, TheCodeTakesItsLocks) {
+  NEEDS_ETCD();
+  const etcd::EtcdCluster cluster({.members = 1});
+  EXPECT_EQ(CodeOfEtcdPage(cluster.Uri("shop"), cluster), absl::OkStatus());
+  EXPECT_EQ(CodeOfChoosingPage(OpenLocal().value(), Open(cluster.Uri("next")).value()),
+            absl::OkStatus());
+}
+
+TEST(EtcdPages, TheProgramRunsOnceAndExcludesEtcdctl) {
+  NEEDS_ETCD();
+  const etcd::EtcdCluster cluster({.members = 1});
+  const std::vector<std::string> blocks = ShellBlocks("etcd.md");
+  ASSERT_EQ(blocks.size(), 2u);
+  const std::vector<std::string> lines =
+      absl::StrSplit(Shell(cluster, blocks[0] + blocks[1]), '\n', absl::SkipEmpty());
+  ASSERT_EQ(lines.size(), 5u);
+  EXPECT_THAT(lines[0], ::testing::MatchesRegex("token [0-9]{15,}"));
+  EXPECT_EQ(lines[1], lines[2]);
+  EXPECT_EQ(lines[3], "75");
+  EXPECT_EQ(lines[4], "124");
+}
+
+TEST(EtcdPages, TheOperatorsCommandsWork) {
+  NEEDS_ETCD();
+  const etcd::EtcdCluster cluster({.members = 1});
+  const std::vector<std::string> blocks = ShellBlocks("etcd_operating.md");
+  ASSERT_EQ(blocks.size(), 3u);
+  ASSERT_TRUE(Open(cluster.Uri("shop"))->mutex("a").Lock().ok());
+  EXPECT_THAT(Shell(cluster, blocks[1]), HasSubstr("compacted revision"));
+  EXPECT_EQ(Shell(cluster, blocks[2]), "1\n");
+  EXPECT_THAT(Shell(cluster, blocks[0]), ::testing::EndsWith("mine\n"));
+}
+
+TEST(EtcdPages, AReplicaTakesTheUriAndItsTlsSettings) {
+  NEEDS_ETCD();
+  const etcd::EtcdCluster cluster({.members = 1});
+  const auto start = [&cluster](bool require_tls) {
+    ReplicaOptions options;
+    options.read_environment = false;
+    options.member.cluster = cluster.Uri("shop");
+    options.member.require_tls = require_tls;
+    return StartReplica(std::move(options));
+  };
+  const absl::StatusOr<Replica> replica = start(false);
+  ASSERT_TRUE(replica.ok()) << replica.status();
+  EXPECT_TRUE(replica->readiness(absl::Seconds(20)).can_grant);
+  EXPECT_THAT(std::string(start(true).status().message()), HasSubstr("tls_ca"));
+}
+
+}  // namespace
+
+}  // namespace tenure::manual
