@@ -12,8 +12,15 @@ tenure_layer(etcd_grpc PART etcd
   SOURCES connect.cc credentials.cc grpc_channel.cc uri.cc
   DEPS tenure_etcd_core tenure_transport_grpc gRPC::grpc++ absl::strings absl::time OpenSSL::Crypto)
 
-if(TENURE_BUILD_ETCD AND TENURE_SANITIZE STREQUAL "address" AND CMAKE_CXX_COMPILER_ID STREQUAL "Clang")
-  # With -fsanitize=function, Clang 14 cannot compile an inline coroutine. This option must follow -fsanitize.
-  get_target_property(options tenure_build_flags INTERFACE_COMPILE_OPTIONS)
-  target_compile_options(tenure_etcd_core PRIVATE ${options} -fno-sanitize=function)
+if(NOT TENURE_BUILD_ETCD)
+  return()
+endif()
+# In a unity build, GCC takes each source for a header, and objects to a coroutine that has a lambda.
+target_compile_options(tenure_etcd_core PRIVATE $<$<CXX_COMPILER_ID:GNU>:-Wno-subobject-linkage>)
+if(TENURE_SANITIZE STREQUAL "address" AND CMAKE_CXX_COMPILER_ID STREQUAL "Clang")
+  # With -fsanitize=function, Clang 14 cannot compile an inline coroutine. The option below must follow -fsanitize. So it
+  # is set on a library, whose options come after the target's own.
+  add_library(tenure_etcd_options INTERFACE)
+  target_compile_options(tenure_etcd_options INTERFACE -fno-sanitize=function)
+  target_link_libraries(tenure_etcd_core PRIVATE tenure_etcd_options)
 endif()
