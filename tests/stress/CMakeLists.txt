@@ -19,13 +19,21 @@ if(TENURE_SANITIZE STREQUAL "address" AND CMAKE_CXX_COMPILER_ID STREQUAL "Clang"
   target_compile_options(tenure_stress_options INTERFACE -fno-sanitize=function)
   target_link_libraries(tenure_stress PRIVATE tenure_stress_options)
 endif()
+set(targets memory members processes)
+if(TARGET etcd_harness)
+  target_sources(tenure_stress PRIVATE etcd_target.cc)
+  target_compile_definitions(tenure_stress PRIVATE TENURE_STRESS_ETCD)
+  target_link_libraries(tenure_stress PRIVATE etcd_harness)
+  list(APPEND targets etcd etcd1)
+endif()
 set_target_properties(tenure_stress PROPERTIES EXCLUDE_FROM_ALL ON)
 add_dependencies(apart tenure_stress)
 add_dependencies(area_stress tenure_stress)
 add_dependencies(unit_tests tenure_stress)
 
-foreach(target IN ITEMS memory members processes)
+foreach(target IN LISTS targets)
   add_test(NAME tenure_stress.${target} COMMAND tenure_stress --target=${target} --seed=1 --seconds=3)
   # Runs alone, because its threads would starve other tests.
-  set_tests_properties(tenure_stress.${target} PROPERTIES LABELS unit_apart TIMEOUT 400 RUN_SERIAL ON)
+  set_tests_properties(tenure_stress.${target} PROPERTIES LABELS unit_apart TIMEOUT 400 RUN_SERIAL ON
+    SKIP_RETURN_CODE 77)
 endforeach()

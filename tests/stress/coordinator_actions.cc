@@ -216,10 +216,15 @@ std::vector<Action> CoordinatorActions() {
       {"Coordinator::ListLocks", 1, ListLocks},
       {"Coordinator::ListElections", 1, ListElections},
       {"Coordinator::ListSessions", 1, ListSessions},
+      {"Coordinator::CheckReady", 1, CheckReady},
+  };
+}
+
+std::vector<Action> NativeActions() {
+  return {
       {"Coordinator::SetLimits", 1, SetLimits},
       {"Coordinator::ReadHistory", 1, ReadHistory},
       {"Coordinator::SetHistory", 1, SetHistory},
-      {"Coordinator::CheckReady", 1, CheckReady},
       {"Coordinator::InitCluster", 1, InitCluster},
   };
 }

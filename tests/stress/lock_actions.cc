@@ -37,7 +37,8 @@ LockOptions AnyLockOptions(Actor& actor, bool exclusive) {
   LockOptions options{.wait = wait, .cancel = cancel};
   options.owner = actor.OneOf({"", "a", "b", "again"});
   options.reentrant = exclusive && options.owner == "again";
-  options.detect_deadlock = !options.owner.empty() && actor.OneIn(2);
+  options.detect_deadlock =
+      !options.owner.empty() && actor.OneIn(2) && actor.round().stage.target.is_native();
   if (exclusive && actor.client().delays && actor.OneIn(3))
     options.lock_delay = absl::Milliseconds(5);
   return options;

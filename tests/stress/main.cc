@@ -21,7 +21,7 @@
 #include "tenure/grpc/process.h"
 #include "tests/stress/round.h"
 
-ABSL_FLAG(std::string, target, "memory", "memory, members or processes");
+ABSL_FLAG(std::string, target, "memory", "memory, members, processes, etcd or etcd1");
 ABSL_FLAG(std::uint64_t, seed, 0, "decides all choices, but not the order of threads; 0 draws one");
 ABSL_FLAG(int, seconds, 0, "runs at least this long, and until each action has succeeded");
 ABSL_FLAG(int, minutes, 0, "adds to --seconds");
@@ -36,11 +36,18 @@ namespace {
 // If an action has not succeeded often enough when the time is over, the run goes on until it has
 // played this many rounds in all. It fails if successes are still missing then.
 constexpr int kRoundsForDemands = 20;
+// The exit status by which ctest knows that a test was skipped.
+constexpr int kSkipped = 77;
+
+bool IsEtcd(const std::string& target) { return target == "etcd" || target == "etcd1"; }
 
 std::unique_ptr<Target> NewTarget(const std::string& name, std::uint64_t seed, Verdict& verdict) {
   if (name == "memory") return NewMemoryTarget();
   if (name == "members") return NewMembersTarget(verdict, /*on_disk=*/seed % 2 == 0);
   if (name == "processes") return NewProcessesTarget(absl::GetFlag(FLAGS_program));
+#ifdef TENURE_STRESS_ETCD
+  if (IsEtcd(name)) return NewEtcdTarget(name == "etcd" ? 3 : 1, /*etcd_tokens=*/seed % 2 == 0);
+#endif
   return nullptr;
 }
 
@@ -76,8 +83,14 @@ int Main(const std::string& program) {
     if (!absl::GetFlag(FLAGS_keep_going)) std::_Exit(1);
   });
   std::unique_ptr<Target> target = NewTarget(target_name, seed, verdict);
+  if (target == nullptr && IsEtcd(target_name)) {
+    std::puts(
+        "Skipped: this needs TENURE_BUILD_ETCD, and the packages etcd-server and etcd-client");
+    return kSkipped;
+  }
   if (target == nullptr || threads < 1) {
-    std::fputs("--target is memory, members or processes, and --threads at least 1\n", stderr);
+    std::fputs("--target is memory, members, processes, etcd or etcd1, and --threads at least 1\n",
+               stderr);
     return 64;
   }
   Calls calls(verdict, target->codes());

@@ -25,6 +25,9 @@ std::vector<Action> AllActions(Target& target) {
        {LockActions, ElectionActions, GroupActions, OperationActions, CoordinatorActions}) {
     for (Action& action : table()) all.push_back(std::move(action));
   }
+  if (target.is_native()) {
+    for (Action& action : NativeActions()) all.push_back(std::move(action));
+  }
   return all;
 }
 

@@ -44,6 +44,8 @@ class Target {
   virtual std::vector<Action> disturbances() { return {}; }
   // Status codes that any call may return on this target, besides its documented ones.
   virtual Codes codes() const { return {}; }
+  // False on etcd, which has neither NativeActions nor the detection of deadlocks.
+  virtual bool is_native() const { return true; }
 };
 
 std::unique_ptr<Target> NewMemoryTarget();
@@ -52,6 +54,9 @@ std::unique_ptr<Target> NewMembersTarget(Verdict& verdict, bool on_disk);
 // A target with three member processes that have disks. They run `program`, or this build's
 // `tenure` if `program` is empty.
 std::unique_ptr<Target> NewProcessesTarget(const std::string& program);
+// A target with `members` processes of etcd. Null if etcd is not installed. With `etcd_tokens`,
+// tokens are etcd's revisions. Defined only in builds with TENURE_BUILD_ETCD.
+std::unique_ptr<Target> NewEtcdTarget(int members, bool etcd_tokens);
 
 }  // namespace tenure::stress
 
