@@ -52,14 +52,16 @@ absl::StatusOr<Coordinator> Connect(std::vector<std::string> endpoints, ConnectO
   if (!backend.prefix.empty() && !absl::EndsWith(backend.prefix, "/")) backend.prefix += '/';
   // wall-clock: for the first token, and for the ages that people are shown
   backend.wall_clock = [] { return absl::Now(); };
-  backend.client = {.endpoints = std::move(endpoints),
-                    .dialer =
-                        [&own = *loop, credentials](const std::string& endpoint) {
-                          return NewGrpcChannel(own, endpoint, credentials->ForChannel());
-                        },
-                    .user = std::move(options.user),
-                    .password = [credentials] { return credentials->Password(); },
-                    .seed = std::random_device()()};
+  backend.client = {
+      .endpoints = std::move(endpoints),
+      .dialer =
+          [&own = *loop, credentials](const std::string& endpoint) {
+            return NewGrpcChannel(own, endpoint, credentials->ForChannel());
+          },
+      .user = std::move(options.user),
+      .password = [credentials] { return credentials->Password(); },
+      .seed = std::random_device()(),
+      .advice = [credentials](absl::string_view failure) { return credentials->Advice(failure); }};
   return Coordinator(NewEtcdBackend(std::move(loop), std::move(backend)),
                      std::move(options.coordinator));
 }

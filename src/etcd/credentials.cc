@@ -4,6 +4,7 @@
 #include <openssl/x509.h>
 
 #include "absl/status/statusor.h"
+#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/strip.h"
 #include "transport/tls/pem.h"
@@ -50,6 +51,24 @@ std::shared_ptr<::grpc::ChannelCredentials> Credentials::ForChannel() {
 std::string Credentials::Password() {
   LoadPassword(/*first=*/false).IgnoreError();
   return password_;
+}
+
+// gRPC has no codes for these failures. If etcd refuses the client, gRPC reports only that the
+// connection ended before it was ready, and its words depend on the timing.
+std::string Credentials::Advice(absl::string_view failure) const {
+  const auto says = [failure](absl::string_view text) { return absl::StrContains(failure, text); };
+  if (says("certificate verify failed") || says("CERTIFICATE_VERIFY_FAILED"))
+    return "tls_ca is not the authority of etcd's certificate, or that certificate has expired";
+  if (says("is not in peer certificate") || says("Hostname Verification"))
+    return "etcd's certificate does not name this endpoint: use a name or address that it has";
+  const bool hung_up = says("Socket closed") || says("Endpoint read failed") ||
+                       says("reset by peer") || says("Broken pipe") || says("andshake") ||
+                       says("TSI_");
+  if (!says("failed to connect") || !hung_up) return "";
+  if (options_.tls_ca.empty()) return "if etcd serves TLS there, give tls_ca";
+  if (options_.tls_cert.empty())
+    return "check that etcd serves TLS there, and give tls_cert and tls_key if it requires them";
+  return "check that etcd serves TLS there, and that etcd trusts tls_cert";
 }
 
 // gRPC gets only what was checked here. With a damaged file, it would fail each handshake without

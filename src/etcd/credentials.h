@@ -8,6 +8,7 @@
 #include <string>
 
 #include "absl/status/status.h"
+#include "absl/strings/string_view.h"
 #include "tenure/etcd/connect.h"
 
 namespace tenure::etcd {
@@ -22,6 +23,8 @@ class Credentials {
   absl::Status Load();
   std::shared_ptr<::grpc::ChannelCredentials> ForChannel();
   std::string Password();
+  // Which option to check, if gRPC's message `failure` is about a handshake. Otherwise empty.
+  std::string Advice(absl::string_view failure) const;
 
  private:
   absl::Status LoadTls(bool first);

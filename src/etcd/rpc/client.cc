@@ -191,7 +191,8 @@ absl::Status Client::Explain(const Link& link, const absl::Status& error) const 
   }
   if (absl::IsUnimplemented(error))
     return {error.code(), said + "; check that this is etcd's client port"};
-  return {error.code(), said};
+  const std::string advice = options_.advice == nullptr ? "" : options_.advice(error.message());
+  return {error.code(), advice.empty() ? said : absl::StrCat(said, "; ", advice)};
 }
 
 // ---- The connection

@@ -14,6 +14,7 @@
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
+#include "absl/strings/string_view.h"
 #include "absl/time/time.h"
 #include "etcd/rpc/channel.h"
 #include "etcd/rpc/lanes.h"
@@ -41,6 +42,8 @@ struct ClientOptions {
   std::string user;  // empty: no login
   std::function<std::string()> password;
   std::uint64_t seed = 0;  // chooses the first endpoint, and the jitter
+  // What to check after a Channel has failed with this message, or nothing. May be null.
+  std::function<std::string(absl::string_view failure)> advice = nullptr;
 };
 
 // True if etcd has refused a write because its database is full. The write may still have taken
