@@ -67,7 +67,7 @@ int RunBackup(const BackupFlags& flags) {
   const absl::StatusOr<BackupInfo> info = ConnectAndTake(flags, meter);
   meter.Clear();
   if (!info.ok()) {
-    Complain("backup", absl::StrCat(absl::IsUnimplemented(info.status())
+    Complain("backup", absl::StrCat(absl::IsUnimplemented(info.status()) && !IsEtcd(flags.endpoints)
                                         ? "upgrade the members first; the leader says: "
                                         : "",
                                     info.status().message()));

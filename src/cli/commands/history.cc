@@ -168,7 +168,7 @@ absl::StatusOr<std::string> HistoryText(const HistoryFlags& flags) {
     return absl::PermissionDeniedError(
         absl::StrCat(text.status().message(), "; a change of the settings needs the role operate"));
   }
-  if (!absl::IsUnimplemented(text.status())) return text;
+  if (!absl::IsUnimplemented(text.status()) || IsEtcd(flags.endpoints)) return text;
   return absl::UnimplementedError(
       absl::StrCat("upgrade every member first; the leader says: ", text.status().message()));
 }

@@ -95,6 +95,10 @@ absl::StatusOr<ClusterStatus> Execute(Coordinator& coordinator, const MemberFlag
 }  // namespace
 
 int RunMember(const MemberFlags& flags) {
+  if (IsEtcd(flags.endpoints)) {
+    Complain("member", "on etcd, Tenure has no members: use `etcdctl member`");
+    return kExitUsage;
+  }
   absl::StatusOr<Coordinator> coordinator = ConnectTo(flags.endpoints);
   if (!coordinator.ok()) {
     Complain("member", coordinator.status().message());
