@@ -1,0 +1,242 @@
+// Users, roles, expiring tokens and TLS.
+#include <functional>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "absl/strings/str_cat.h"
+#include "tests/etcd/etcd_fixture.h"
+#include "tests/process/matchers.h"
+#include "tests/transport/tls/certificates.h"
+
+namespace tenure::etcd {
+namespace {
+
+using ::testing::AllOf;
+using ::testing::HasSubstr;
+
+class EtcdAccessTest : public EtcdTest {
+ protected:
+  // The user "alice" may use the keys under "app/".
+  void StartWithUsers(EtcdOptions options = OneMember()) {
+    options.flags.emplace_back("--bcrypt-cost=4");
+    StartEtcd(std::move(options));
+    Ctl({"user", "add", "root:root-secret"});
+    Ctl({"user", "grant-role", "root", "root"});
+    Ctl({"user", "add", "alice:secret"});
+    Ctl({"role", "add", "app"});
+    Ctl({"role", "grant-permission", "app", "--prefix", "readwrite", "app/"});
+    Ctl({"user", "grant-role", "alice", "app"});
+    Ctl({"auth", "enable"});
+    etcd().options().ctl_flags.emplace_back("--user=root:root-secret");
+  }
+  std::string AsAlice(const std::string& prefix = "app", const std::string& password = "secret") {
+    return absl::StrCat(prefix, "?user=alice&password_file=", WriteFile(password, password + "\n"));
+  }
+
+  // A holder, a waiter and an observer are under way when `spoil` makes their tokens invalid.
+  void ExpectAllGoOnAfter(const std::function<void()>& spoil) {
+    const Coordinator holder = Client(AsAlice()), waiter = Client(AsAlice()),
+                      onlooker = Client(AsAlice());
+    absl::StatusOr<LockGuard> a = holder.mutex("a").TryLock(), b = holder.mutex("b").TryLock();
+    ASSERT_WORKS(a);
+    ASSERT_WORKS(b);
+    Later<LockGuard> early, late;
+    waiter.mutex("a").Lock({}, early.callback());
+    ASSERT_TRUE(AwaitWaiting(holder.mutex("a"), 1));
+    Observer of_a = onlooker.mutex("a").Observe(), of_b = onlooker.mutex("b").Observe();
+    NextOf(of_a);
+    Later<News> news;
+    of_a.Next(kLongEnough, news.callback());
+    spoil();
+
+    // These two need new watches.
+    waiter.mutex("b").Lock({}, late.callback());
+    NextOf(of_b);
+    ASSERT_TRUE(AwaitWaiting(holder.mutex("b"), 1));
+    ASSERT_WORKS(a->Unlock(kLongEnough));
+    ASSERT_WORKS(b->Unlock(kLongEnough));
+    a = early.Get();
+    b = late.Get();
+    ASSERT_WORKS(a);
+    ASSERT_WORKS(b);
+    const absl::StatusOr<News> released = news.Get();
+    ASSERT_WORKS(released);
+    EXPECT_EQ(released->change.kind, ChangeKind::kReleased);
+    EXPECT_EQ(NextOf(of_a).holder.token, a->token());
+    EXPECT_EQ(NextOf(of_b).change.kind, ChangeKind::kReleased);
+    EXPECT_EQ(NextOf(of_b).holder.token, b->token());
+  }
+
+  // etcd requires a client certificate of `authority_`, and has one itself for `names`.
+  EtcdOptions WithTls(const std::string& names = "IP:127.0.0.1") {
+    const for_testing::Certificate server = authority_.Issue(names);
+    const for_testing::Certificate root = authority_.IssueWith("DNS:r", {.common_names = {"root"}});
+    const std::string ca = WriteFile("ca.pem", authority_.pem());
+    EtcdOptions options = OneMember({"--client-cert-auth", "--trusted-ca-file=" + ca,
+                                     "--cert-file=" + WriteFile("server.pem", server.cert),
+                                     "--key-file=" + WriteFile("server.key", server.key)});
+    options.tls = true;
+    options.ctl_flags = {"--cacert=" + ca, "--cert=" + WriteFile("root.pem", root.cert),
+                         "--key=" + WriteFile("root.key", root.key)};
+    return options;
+  }
+  std::string WithCertificate(const std::string& user, const for_testing::Authority& issuer,
+                              const std::string& ca = "ca.pem") {
+    const for_testing::Certificate own = issuer.IssueWith("DNS:c", {.common_names = {user}});
+    return absl::StrCat("app?tls_ca=", Path(ca), "&tls_cert=", WriteFile(user + ".pem", own.cert),
+                        "&tls_key=", WriteFile(user + ".key", own.key));
+  }
+  // A connection that fails is tried again until the call's timeout. On a loaded machine, the first
+  // handshake can outlast that timeout.
+  void ExpectUnavailable(const std::string& rest, const std::string& advice) {
+    Mutex mutex = Client(rest).mutex("a");
+    absl::Status status;
+    EXPECT_TRUE(Eventually([&] {
+      status = mutex.Inspect(absl::Milliseconds(200)).status();
+      return absl::IsUnavailable(status) && absl::StrContains(status.message(), advice);
+    })) << status;
+  }
+
+  const for_testing::Authority authority_{"etcd"};
+};
+
+TEST_F(EtcdAccessTest, ARoleForThePrefixSufficesForEverything) {
+  StartWithUsers();
+  Coordinator client = Client(AsAlice());
+  Observer observer = client.ObservePrefix("a");
+  NextOf(observer);
+  const absl::StatusOr<LockGuard> guard = client.mutex("a").Lock({.lock_delay = absl::Hours(1)});
+  ASSERT_WORKS(guard);
+  EXPECT_EQ(NextOf(observer).change.lock, "a");
+  EXPECT_WORKS(client.BreakLock("a", guard->token(), "stuck"));
+  EXPECT_WORKS(client.election("e").Campaign("v"));
+  EXPECT_WORKS(client.idempotency("s").Execute("k", "f", [](Attempt&) { return "result"; }));
+  EXPECT_WORKS(client.ListLocks());
+  EXPECT_WORKS(client.ListSessions());
+  EXPECT_WORKS(client.Status());
+  EXPECT_WORKS(client.CheckReady());
+  EXPECT_WORKS(client.Shutdown(kLongEnough));
+  EXPECT_EQ(StartTenure({"lock", "b", "--", "true"}, AsAlice()).Wait().status, 0);
+}
+
+TEST_F(EtcdAccessTest, AWrongLoginOrRoleIsRefusedWithAdvice) {
+  StartWithUsers();
+  const std::pair<std::string, std::string> cases[] = {
+      {"app", "give user and password_file"},
+      {AsAlice("app", "wrong"), "check the user 'alice' and its password"},
+      {AsAlice("other"), "needs a role with readwrite on the whole prefix"}};
+  for (const auto& [rest, advice] : cases) {
+    const auto denied = FailsWith(absl::StatusCode::kPermissionDenied, advice);
+    Mutex mutex = Client(rest).mutex("a");
+    EXPECT_THAT(mutex.Lock({.wait = kLongEnough}), denied);
+    EXPECT_THAT(mutex.Inspect(), denied);
+    EXPECT_THAT(mutex.Observe().Next(kLongEnough), denied);
+    const process::Result result = StartTenure({"lock", "a", "--", "true"}, rest).Wait();
+    EXPECT_EQ(result.status, 64);
+    EXPECT_THAT(result.err, AllOf(process::IsOneLine(), HasSubstr(advice)));
+  }
+}
+
+TEST_F(EtcdAccessTest, ARevokedRoleEndsAWaiterAndAnObserver) {
+  StartWithUsers();
+  const Coordinator root =
+      Client("app?user=root&password_file=" + WriteFile("root", "root-secret"));
+  const Coordinator alice = Client(AsAlice(), {.ttl = absl::Seconds(3)});
+  absl::StatusOr<LockGuard> guard = root.mutex("a").TryLock();
+  ASSERT_WORKS(guard);
+  Observer observer = alice.mutex("a").Observe();
+  NextOf(observer);
+  Later<News> news;
+  observer.Next(absl::InfiniteDuration(), news.callback());
+  Later<LockGuard> wait;
+  alice.mutex("a").Lock({}, wait.callback());
+  ASSERT_TRUE(AwaitWaiting(root.mutex("a"), 1));
+  Ctl({"user", "revoke-role", "alice", "app"});
+  ASSERT_WORKS(guard->Unlock());
+  EXPECT_THAT(wait.Get(), FailsWith(absl::StatusCode::kFailedPrecondition, "was lost"));
+  EXPECT_THAT(news.Get(), FailsWith(absl::StatusCode::kPermissionDenied, "needs a role"));
+  EXPECT_NE(TokenFrom(root, "a"), 0U);
+}
+
+TEST_F(EtcdAccessTest, AUserIsHarmlessUntilAuthenticationIsEnabled) {
+  StartWithUsers();
+  Ctl({"auth", "disable"});
+  etcd().options().ctl_flags.clear();
+  ExpectAllGoOnAfter([this] { Ctl({"auth", "enable"}); });
+}
+
+TEST_F(EtcdAccessTest, ClientsGoOnAfterAuthenticationIsDisabled) {
+  StartWithUsers();
+  ExpectAllGoOnAfter([this] { Ctl({"auth", "disable"}); });
+}
+
+TEST_F(EtcdAccessTest, ClientsGoOnAfterTheirJsonWebTokensExpire) {
+  StartWithUsers(OneMember({absl::StrCat("--auth-token=jwt,sign-method=HS256,ttl=2s,priv-key=",
+                                         WriteFile("jwt.key", "a key for this test"))}));
+  ExpectAllGoOnAfter([] {
+    const Instant expired = ReadMonotonicClocks() + absl::Seconds(3);
+    ASSERT_TRUE(Eventually([&] { return ReadMonotonicClocks().Reached(expired); }));
+  });
+}
+
+TEST_F(EtcdAccessTest, ClientsGoOnAfterARestartHasLostTheirTokens) {
+  // Without a recent snapshot, etcd would make the same tokens again from its log.
+  StartWithUsers(OneMember({"--snapshot-count=1"}));
+  ExpectAllGoOnAfter([this] {
+    etcd().Kill(0);
+    etcd().Start(0);
+  });
+}
+
+TEST_F(EtcdAccessTest, ClientsReadTheFileAgainAfterThePasswordHasChanged) {
+  StartWithUsers();
+  ExpectAllGoOnAfter([this] {
+    WriteFile("secret", "new");
+    const Process passwd(etcd().CtlCommand({"user", "passwd", "alice", "--interactive=false"}),
+                         {.input = "new\n"});
+    ASSERT_TRUE(Eventually([&] { return absl::StrContains(passwd.out(), "Password updated"); }));
+  });
+}
+
+TEST_F(EtcdAccessTest, TheCommonNameOfAClientCertificateIsTheUser) {
+  StartWithUsers(WithTls());
+  const Coordinator client = Client(WithCertificate("alice", authority_));
+  Observer observer = client.mutex("a").Observe();
+  NextOf(observer);
+  const Revision token = TokenFrom(client, "a");
+  EXPECT_EQ(NextOf(observer).holder.token, token);
+  EXPECT_THAT(Client(WithCertificate("bob", authority_)).mutex("a").TryLock(),
+              FailsWith(absl::StatusCode::kPermissionDenied, "needs a role"));
+  const process::Result result =
+      StartTenure({"lock", "a", "--tls-ca=" + Path("ca.pem"), "--tls-cert=" + Path("alice.pem"),
+                   "--tls-key=" + Path("alice.key"), "--", "true"})
+          .Wait();
+  EXPECT_EQ(result.status, 0) << result.err;
+}
+
+TEST_F(EtcdAccessTest, AFailedHandshakeSaysWhatToCheck) {
+  StartEtcd(WithTls());
+  const for_testing::Authority stranger("stranger");
+  WriteFile("stranger.pem", stranger.pem());
+  ExpectUnavailable(WithCertificate("alice", authority_, "stranger.pem"),
+                    "tls_ca is not the authority of etcd's certificate");
+  ExpectUnavailable(WithCertificate("alice", stranger), "etcd trusts tls_cert");
+  ExpectUnavailable("app?tls_ca=" + Path("ca.pem"), "give tls_cert and tls_key");
+  ExpectUnavailable("app", "give tls_ca");
+}
+
+TEST_F(EtcdAccessTest, TlsToAnEtcdWithoutTlsSaysSo) {
+  StartEtcd();
+  ExpectUnavailable("app?tls_ca=" + WriteFile("ca.pem", authority_.pem()), "serves TLS");
+}
+
+TEST_F(EtcdAccessTest, ACertificateThatDoesNotNameTheEndpointIsRefused) {
+  EtcdOptions options = WithTls("DNS:other.invalid");
+  options.ctl_flags.emplace_back("--insecure-skip-tls-verify");
+  StartEtcd(std::move(options));
+  ExpectUnavailable(WithCertificate("alice", authority_), "does not name this endpoint");
+}
+
+}  // namespace
+}  // namespace tenure::etcd

@@ -1,0 +1,115 @@
+// The fixture and matchers for tests that judge the backend by real etcd processes.
+#ifndef TENURE_TESTS_ETCD_ETCD_FIXTURE_H_
+#define TENURE_TESTS_ETCD_ETCD_FIXTURE_H_
+
+#include <chrono>
+#include <cstdint>
+#include <future>
+#include <memory>
+#include <optional>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "absl/strings/match.h"
+#include "gmock/gmock.h"
+#include "nlohmann/json.hpp"
+#include "tenure/tenure.h"
+#include "tests/etcd/etcd_cluster.h"
+#include "tests/process/cluster.h"
+#include "tests/process/watch.h"
+
+namespace tenure::etcd {
+
+using process::Eventually;
+using process::Process;
+
+// Longer than anything takes on a loaded machine. Only a failing test waits for so long.
+inline constexpr absl::Duration kLongEnough = absl::Seconds(30);
+
+inline absl::Status StatusIn(const absl::Status& status) { return status; }
+template <typename T>
+absl::Status StatusIn(const absl::StatusOr<T>& result) {
+  return result.status();
+}
+
+#define ASSERT_WORKS(result) ASSERT_EQ(::tenure::etcd::StatusIn(result), absl::OkStatus())
+#define EXPECT_WORKS(result) EXPECT_EQ(::tenure::etcd::StatusIn(result), absl::OkStatus())
+
+// Matches a Status or StatusOr with this code, whose message contains `text`.
+MATCHER_P2(FailsWith, code, text, "") {
+  const absl::Status status = StatusIn(arg);
+  *result_listener << status;
+  return status.code() == code && absl::StrContains(status.message(), text);
+}
+
+// The result of a call that was started with callback().
+template <typename T>
+class Later {
+ public:
+  auto callback() {
+    return
+        [promise = promise_](absl::StatusOr<T> result) { promise->set_value(std::move(result)); };
+  }
+  bool ready() const { return IsReadyWithin(absl::ZeroDuration()); }
+  absl::StatusOr<T> Get() {
+    if (!IsReadyWithin(kLongEnough)) return absl::InternalError("the call is still under way");
+    return future_.get();
+  }
+
+ private:
+  bool IsReadyWithin(absl::Duration limit) const {
+    return future_.wait_for(absl::ToChronoMilliseconds(limit)) == std::future_status::ready;
+  }
+
+  std::shared_ptr<std::promise<absl::StatusOr<T>>> promise_ =
+      std::make_shared<std::promise<absl::StatusOr<T>>>();
+  std::future<absl::StatusOr<T>> future_ = promise_->get_future();
+};
+
+// One member, which elects itself soon, and grants leases of one second.
+inline EtcdOptions OneMember(std::vector<std::string> flags = {}) {
+  return {.members = 1, .election_timeout = absl::Milliseconds(200), .flags = std::move(flags)};
+}
+
+// Skips the test if etcd is missing.
+class EtcdTest : public process::ProcessTest {
+ protected:
+  void SetUp() override { NEEDS_ETCD(); }
+
+  void StartEtcd(EtcdOptions options = OneMember()) { etcd_.emplace(std::move(options)); }
+  EtcdCluster& etcd() { return *etcd_; }
+
+  // A new coordinator. `rest` is the prefix and any settings.
+  Coordinator Client(const std::string& rest = "app", SessionOptions session = {});
+  Process StartCtl(const std::vector<std::string>& arguments);
+  // The output of etcdctl, which must succeed.
+  std::string Ctl(const std::vector<std::string>& arguments);
+  // Starts `tenure` on the prefix "app".
+  Process StartTenure(std::vector<std::string> arguments, const std::string& rest = "app");
+
+  // The keys that begin with `prefix`, in their order.
+  std::vector<std::string> Keys(const std::string& prefix);
+  bool AwaitKeys(const std::string& prefix, std::size_t count);
+  // The fields of a key, such as "lease" and "create_revision".
+  nlohmann::json Fields(const std::string& key);
+  std::int64_t EtcdRevisionNow();
+  void Compact();
+  // Writes a file of this test, and returns its path.
+  std::string WriteFile(const std::string& name, const std::string& content);
+
+ private:
+  std::optional<EtcdCluster> etcd_;
+};
+
+// Waits until `count` requests wait for the lock, or campaign.
+[[nodiscard]] bool AwaitWaiting(Mutex mutex, std::uint64_t count);
+[[nodiscard]] bool AwaitWaiting(Election election, std::uint64_t count);
+// The next result of `observer`. Fails the test if there is none.
+News NextOf(Observer& observer);
+// Takes and releases the lock, and returns its token. Fails the test if that is impossible.
+Revision TokenFrom(const Coordinator& coordinator, const std::string& name = "token");
+
+}  // namespace tenure::etcd
+
+#endif  // TENURE_TESTS_ETCD_ETCD_FIXTURE_H_

@@ -1,0 +1,115 @@
+// Sessions and locks outlive the members of etcd that they use.
+#include <cstdlib>
+#include <string>
+#include <vector>
+
+#include "absl/strings/str_cat.h"
+#include "tests/etcd/etcd_fixture.h"
+#include "tests/testing/reserved_ports.h"
+
+namespace tenure::etcd {
+namespace {
+
+using EtcdFailoverTest = EtcdTest;
+
+// A leader that wakes from a pause revokes the leases that have run out by its own clock, even if
+// its successor has renewed them. TENURE_ETCD_PAUSES sets the number of pauses.
+TEST_F(EtcdFailoverTest, APauseOfTheLeaderBeyondTheTtlEndsNoSessionAndMovesNoLock) {
+  const char* const asked = std::getenv("TENURE_ETCD_PAUSES");
+  const int pauses = asked == nullptr ? 2 : std::stoi(asked);
+  constexpr int kClients = 6;  // each begins with a random member
+  constexpr absl::Duration kTtl = absl::Seconds(5);
+  StartEtcd({});
+  std::vector<Coordinator> clients;
+  std::vector<LockGuard> guards;
+  std::vector<Later<LockGuard>> waits(kClients);
+  for (int i = 0; i < kClients; ++i) {
+    clients.push_back(Client("app", {.ttl = kTtl}));
+    absl::StatusOr<LockGuard> guard = clients[i].mutex(absl::StrCat(i)).TryLock();
+    ASSERT_WORKS(guard);
+    guards.push_back(*std::move(guard));
+  }
+  for (int i = 0; i < kClients; ++i) {
+    Mutex mutex = clients[(i + 1) % kClients].mutex(absl::StrCat(i));
+    mutex.Lock({}, waits[i].callback());
+    ASSERT_TRUE(AwaitWaiting(mutex, 1));
+  }
+  const std::vector<std::string> keys = Keys("app/__tenure/lock/");
+
+  for (int pause = 1; pause <= pauses; ++pause) {
+    SCOPED_TRACE(absl::StrCat("pause ", pause));
+    const int leader = etcd().Leader();
+    etcd().Pause(leader);
+    const Instant overdue = ReadMonotonicClocks() + kTtl + absl::Seconds(1);
+    ASSERT_TRUE(Eventually([&] { return ReadMonotonicClocks().Reached(overdue); }));
+    etcd().Resume(leader);
+    // Once the woken member has passed a write on, its revocations have been proposed too.
+    std::vector<std::string> put = etcd().CtlCommand({"put", "awake", "yes"});
+    put[1] = "--endpoints=" + etcd().endpoint(leader);
+    ASSERT_TRUE(Eventually([&] { return Process(put).Wait().status == 0; }));
+    for (int i = 0; i < kClients; ++i) {
+      ASSERT_WORKS(guards[i].status());
+      ASSERT_FALSE(waits[i].ready());
+    }
+    ASSERT_EQ(Keys("app/__tenure/lock/"), keys);
+  }
+  for (int i = 0; i < kClients; ++i) {
+    EXPECT_WORKS(guards[i].Unlock(kLongEnough));
+    EXPECT_WORKS(waits[i].Get());
+  }
+}
+
+TEST_F(EtcdFailoverTest, AClientGetsPastEndpointsThatRefuseOrStaySilent) {
+  StartEtcd();
+  const for_testing::ReservedPorts refusing(2);
+  const process::Listener silent;
+  const std::string uri = absl::StrCat("etcd://", refusing.address(0), ",", silent.address(), ",",
+                                       refusing.address(1), ",", etcd().endpoint(0), "/app");
+  // Each client begins with a random endpoint.
+  std::vector<Coordinator> clients;
+  std::vector<Later<LockGuard>> locks(8);
+  for (Later<LockGuard>& lock : locks) {
+    clients.push_back(*tenure::Open(uri));
+    clients.back().mutex(absl::StrCat(clients.size())).Lock({}, lock.callback());
+  }
+  for (Later<LockGuard>& lock : locks) EXPECT_WORKS(lock.Get());
+}
+
+TEST_F(EtcdFailoverTest, AHolderAWaiterAndAnObserverOutliveEachMemberInTurn) {
+  StartEtcd({});
+  Mutex mutex = Client().mutex("a");
+  Observer observer = Client().mutex("a").Observe();
+  NextOf(observer);
+  absl::StatusOr<LockGuard> guard = mutex.TryLock();
+  ASSERT_WORKS(guard);
+  EXPECT_EQ(NextOf(observer).holder.token, guard->token());
+  for (int i = 0; i < etcd().size(); ++i) {
+    Later<LockGuard> next;
+    Mutex waiter = Client().mutex("a");
+    waiter.Lock({}, next.callback());
+    ASSERT_TRUE(AwaitWaiting(mutex, 1));
+    etcd().Kill(i);
+    const Revision before = guard->token();
+    ASSERT_WORKS(guard->Unlock(kLongEnough));
+    guard = next.Get();
+    ASSERT_WORKS(guard);
+    EXPECT_GT(guard->token(), before);
+    EXPECT_EQ(NextOf(observer).change.kind, ChangeKind::kReleased);
+    EXPECT_EQ(NextOf(observer).holder.token, guard->token());
+    etcd().Start(i);
+    ASSERT_TRUE(Eventually([&] { return etcd().Ctl({"endpoint", "health"}).status == 0; }));
+  }
+}
+
+TEST_F(EtcdFailoverTest, WithoutAnyMemberACallFailsAndNamesTheEndpoint) {
+  StartEtcd();
+  etcd().Kill(0);
+  const Coordinator client = Client();
+  EXPECT_THAT(client.mutex("a").Lock({.wait = absl::Seconds(1)}),
+              FailsWith(absl::StatusCode::kUnavailable, "etcd at " + etcd().endpoint(0)));
+  etcd().Start(0);
+  EXPECT_NE(TokenFrom(client), 0U);
+}
+
+}  // namespace
+}  // namespace tenure::etcd

@@ -1,0 +1,94 @@
+// Tokens rise and outcomes stay when a service moves to etcd, or etcd is restored.
+#include <filesystem>
+#include <string>
+#include <vector>
+
+#include "tests/etcd/etcd_fixture.h"
+
+namespace tenure::etcd {
+namespace {
+
+class EtcdRestoreTest : public EtcdTest {
+ protected:
+  void Save() { Ctl({"snapshot", "save", Path("snapshot")}); }
+  void Restore() {
+    etcd().Kill(0);
+    std::filesystem::remove_all(etcd().data(0));
+    std::vector<std::string> restore = etcd().IdentityFlags(0);
+    restore.insert(restore.begin(), {"snapshot", "restore", Path("snapshot")});
+    Ctl(restore);
+    etcd().Start(0);
+    etcd().Leader();
+  }
+  void DeleteMeta() { Ctl({"del", "app/__tenure/meta"}); }
+  // Returns the last of many tokens.
+  static Revision UseALot(const Coordinator& client) {
+    for (int i = 0; i < 20; ++i) TokenFrom(client);
+    return TokenFrom(client);
+  }
+};
+
+TEST_F(EtcdRestoreTest, TokensRiseAboveThoseOfMemoryAndOfANativeCluster) {
+  StartEtcd();
+  const Revision in_memory = UseALot(*tenure::Open("memory:"));
+  EXPECT_GT(TokenFrom(Client("first")), in_memory);
+  const process::Cluster native({.members = 1});
+  const Revision in_cluster = UseALot(*tenure::Open("tenure://" + native.endpoints()));
+  EXPECT_GT(TokenFrom(Client("second")), in_cluster);
+}
+
+TEST_F(EtcdRestoreTest, OutcomesSurviveAndTokensRiseOnceTheMetaKeyIsDeleted) {
+  StartEtcd();
+  int runs = 0;
+  const auto charge = [&runs](Attempt&) { return std::to_string(++runs); };
+  ASSERT_WORKS(Client().idempotency("s").Execute("k", "f", charge));
+  Save();
+  const Revision before = UseALot(Client());
+  Restore();
+  DeleteMeta();
+  const Coordinator client = Client();
+  EXPECT_GT(TokenFrom(client), before);
+  EXPECT_EQ(client.idempotency("s").Execute("k", "f", charge).value_or("failed"), "1");
+  EXPECT_EQ(client.idempotency("s").Execute("new", "f", charge).value_or("failed"), "2");
+}
+
+TEST_F(EtcdRestoreTest, ARunningClientLosesItsLocksAndGrantsNothingUntilTheMetaKeyIsDeleted) {
+  StartEtcd();
+  const Coordinator client = Client();
+  const absl::StatusOr<LockGuard> guard = client.mutex("held").TryLock();
+  ASSERT_WORKS(guard);
+  Save();
+  const Revision before = UseALot(client);
+  Restore();
+  ASSERT_TRUE(Eventually([&] { return !guard->Valid(); }));
+  EXPECT_THAT(client.mutex("a").TryLock(),
+              FailsWith(absl::StatusCode::kFailedPrecondition, "delete the key app/__tenure/meta"));
+  // The refusal lasts.
+  EXPECT_THAT(client.mutex("a").TryLock(),
+              FailsWith(absl::StatusCode::kFailedPrecondition, "delete the key app/__tenure/meta"));
+  DeleteMeta();
+  EXPECT_GT(TokenFrom(client), before);
+}
+
+TEST_F(EtcdRestoreTest, AClientAndItsObserverGoOnWithAnEmptyEtcd) {
+  StartEtcd();
+  const Coordinator client = Client();
+  const Revision before = UseALot(client);
+  const absl::StatusOr<LockGuard> lost = client.mutex("a").TryLock();
+  ASSERT_WORKS(lost);
+  Observer observer = client.mutex("a").Observe();
+  NextOf(observer);
+  Later<News> news;
+  observer.Next(kLongEnough, news.callback());
+  etcd().StartAnew();
+  ASSERT_TRUE(Eventually([&] { return !lost->Valid(); }));
+  const absl::StatusOr<News> gap = news.Get();
+  ASSERT_WORKS(gap);
+  EXPECT_TRUE(gap->gap);
+  const Revision after = TokenFrom(client, "a");
+  EXPECT_GT(after, before);
+  EXPECT_EQ(NextOf(observer).holder.token, after);
+}
+
+}  // namespace
+}  // namespace tenure::etcd
