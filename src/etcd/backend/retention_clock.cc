@@ -1,5 +1,6 @@
 #include "etcd/backend/retention_clock.h"
 
+#include <algorithm>
 #include <memory>
 
 #include "etcd/rpc/signal.h"
@@ -15,9 +16,9 @@ bool RetentionClock::IsYoungerThan(absl::Duration age) const {
 
 void RetentionClock::Fill(Scales& scales) const {
   if (!reading_.has_value()) return;
-  scales.clock_min_s = reading_->time_s;
+  scales.clock_min_s = reading_->stored_s;
   scales.clock_max_s =
-      reading_->time_s + CeilSeconds(context_.loop.Now().HolderElapsedNs(reading_->asked_at));
+      reading_->counted_s + CeilSeconds(context_.loop.Now().HolderElapsedNs(reading_->asked_at));
 }
 
 bool RetentionClock::MayHaveExpired(const Queue& queue) const {
@@ -55,29 +56,57 @@ Task<absl::StatusOr<bool>> RetentionClock::TryToRead(Effort& effort) {
   if (state.clock_lease != 0)
     lease = co_await client.AskLease(Method::kLeaseTimeToLive, state.clock_lease, effort);
   if (!lease.ok() && !absl::IsNotFound(lease.status())) co_return lease.status();
-
-  std::optional<ClockState> next = state;
-  const bool starts =
-      !lease.ok() || lease->ttl_s < 0;  // at first, and after an operator revoked the lease
-  if (starts) {
-    lease = co_await client.GrantLease(kClockLeaseS, effort);
-    if (!lease.ok()) co_return lease.status();
-    next->clock_lease = lease->id;
-    next->remaining_s = 0;  // the first answer adds no time
-  } else {
-    // Only the leader of one term counts a lease down steadily.
-    const absl::StatusOr<TxnResponse> after = co_await client.Run(read, effort);
-    if (!after.ok()) co_return after.status();
-    next = AdvanceClock(state, lease->ttl_s);
-    if (!next.has_value() || after->header.raft_term != before->header.raft_term) co_return false;
-    reading_ = Reading{next->time_s, asked_at};
-    if (next->remaining_s == state.remaining_s) co_return true;
+  if (!lease.ok() || lease->ttl_s < 0) {  // at first, and after an operator revoked the lease
+    const absl::Status started = co_await Start(state, effort);
+    if (!started.ok()) co_return started;
+    co_return false;
   }
-  // A reading holds whether or not it is stored. Storing it keeps the time past the next refill.
-  const Txn store{{ModifiedAt(key, state.modified)}, {Write(key, Encode(*next))}};
-  const absl::StatusOr<TxnResponse> written = co_await client.Run(store, effort);
-  if (starts && !written.ok()) co_return written.status();
-  co_return !starts;
+
+  // Only the leader of one term counts a lease down steadily. A deposed one goes on counting.
+  const absl::StatusOr<TxnResponse> after = co_await client.Run(read, effort);
+  if (!after.ok()) co_return after.status();
+  const std::uint64_t term = before->header.raft_term;
+  std::optional<ClockState> next = AdvanceClock(state, lease->ttl_s);
+  if (!next.has_value() || lease->header.raft_term != term || after->header.raft_term != term)
+    co_return false;
+  next->term = term;
+
+  // Records expire only by stored time, because a new leader takes away the rest.
+  Reading reading{state.time_s, next->time_s, asked_at};
+  if (state.term != term || state.remaining_s != next->remaining_s) {
+    const Txn store = Storing(*next);
+    const absl::StatusOr<TxnResponse> written = co_await client.Run(store, effort);
+    const bool succeeded = written.ok() && written->succeeded;
+    // Until the key has this term, a late reading of an earlier one can add any amount of time.
+    if (!succeeded && state.term != term) {
+      if (!written.ok()) co_return written.status();
+      co_return false;
+    }
+    if (succeeded) {
+      reading.stored_s = next->time_s;
+    } else if (const KeyValue* const newer = written.ok() ? FirstKey(*written, 0) : nullptr) {
+      reading.stored_s = std::min(ValueOf<ClockState>(*newer).time_s, next->time_s);
+    }
+  }
+  reading_ = reading;
+  co_return true;
+}
+
+Task<absl::Status> RetentionClock::Start(ClockState state, Effort& effort) {
+  const absl::StatusOr<LeaseResponse> lease =
+      co_await context_.client.GrantLease(kClockLeaseS, effort);
+  if (!lease.ok()) co_return lease.status();
+  state.clock_lease = lease->id;
+  state.remaining_s = 0;  // the first answer adds no time
+  state.term = 0;
+  const Txn store = Storing(state);
+  const absl::StatusOr<TxnResponse> written = co_await context_.client.Run(store, effort);
+  co_return written.status();
+}
+
+Txn RetentionClock::Storing(const ClockState& state) const {
+  const std::string key = context_.keys.clock();
+  return {{ModifiedAt(key, state.modified)}, {Write(key, Encode(state))}, {etcd::Read({key})}};
 }
 
 }  // namespace tenure::etcd

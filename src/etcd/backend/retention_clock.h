@@ -29,12 +29,17 @@ class RetentionClock {
 
  private:
   struct Reading {
-    std::int64_t time_s = 0;
+    std::int64_t stored_s = 0;   // what the clock's key has shown
+    std::int64_t counted_s = 0;  // with the time since, which a new leader may take away
     Instant asked_at;
   };
 
   // False if the reading has to be repeated.
   Task<absl::StatusOr<bool>> TryToRead(Effort& effort);
+  // Gives the clock a new lease. `state` is that of its key.
+  Task<absl::Status> Start(ClockState state, Effort& effort);
+  // Replaces the state that was read at `state.modified`. If that fails, it reads the key.
+  Txn Storing(const ClockState& state) const;
   bool IsYoungerThan(absl::Duration age) const;
 
   Context& context_;

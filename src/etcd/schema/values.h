@@ -138,6 +138,7 @@ struct ClockState : Stored {
   LeaseId clock_lease = 0;
   std::int64_t time_s = 0;
   std::int64_t remaining_s = 0;
+  std::uint64_t term = 0;  // etcd's Raft term at that reading
 };
 
 }  // namespace tenure::etcd
