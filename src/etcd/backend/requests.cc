@@ -10,9 +10,6 @@
 namespace tenure::etcd {
 namespace {
 
-// The pause before a write that etcd has refused is tried again.
-constexpr absl::Duration kAfterRefusal = absl::Milliseconds(500);
-
 // The event that ends the wait of `request` with `reply`, which Advance gave.
 EventBody EventOf(const Request& request, Reply reply) {
   const Sequence sequence = request.id.sequence;

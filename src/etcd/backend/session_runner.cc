@@ -6,6 +6,7 @@
 #include <variant>
 #include <vector>
 
+#include "etcd/rpc/signal.h"
 #include "etcd/rules/holds.h"
 #include "etcd/rules/request.h"
 
@@ -113,6 +114,13 @@ Task<absl::StatusOr<Reply>> SessionRunner::RunChange(Call& call, Name name) {
   Job job{{name}, Job::Guess::kHolds, nullptr, call.command().sequence};
   job.rule = [&operation](const Facts& facts) { return Decide(operation, facts); };
   absl::StatusOr<Reply> reply = co_await transactor_.Run(job, call.effort());
+  // The client sends no change twice. It gives up a hold with its release, and with any change that
+  // may have ended it. So these wait for room, or the hold would stay as long as the session.
+  while (IsFull(reply.status()) && !session_.closing &&
+         (std::holds_alternative<ReleaseLock>(operation) || call.effort().unresolved > 0)) {
+    co_await Sleep(session_.context.loop, kAfterRefusal);
+    reply = co_await transactor_.Run(job, call.effort());
+  }
   if (!reply.ok()) co_return reply;
 
   if (const auto* const extended = std::get_if<AttemptExtended>(&reply->result))

@@ -50,10 +50,9 @@ Task<absl::StatusOr<Reply>> Transactor::Decide(const Job& job, Effort& effort) {
     Decision decision = Apply(job, snapshot, conflicts);
     const bool final = decision.kind == Decision::Kind::kFinal;
     // An answer without an effect needs a receipt only to stop an earlier write that may still
-    // land. An outcome needs none, because such a write compares the record.
-    const bool in_doubt = job.sequence != 0 &&
-                          (effort.unresolved > 0 || job.sequence <= doubtful_through_) &&
-                          !std::holds_alternative<OperationDone>(decision.reply.result);
+    // land.
+    const bool in_doubt =
+        job.sequence != 0 && (effort.unresolved > 0 || job.sequence <= doubtful_through_);
     if (final && decision.txn.success.empty() && !in_doubt) {
       if (snapshot.has_value()) decision.reply.revision = snapshot->revision;
       co_return std::move(decision.reply);
@@ -80,9 +79,13 @@ Task<absl::StatusOr<Reply>> Transactor::Decide(const Job& job, Effort& effort) {
       }
     }
     if (!response.ok() || response->succeeded) {
+      // Only this read shows whether a full database has applied the write that it refused.
+      const bool may_be_applied = IsFull(response.status());
+      effort.unresolved += may_be_applied;
       const Txn read{.success = Reads(job)};
       response = co_await session_.Run(read, effort);
       if (!response.ok()) co_return response.status();
+      effort.unresolved -= may_be_applied;
     }
     snapshot = Learn(job, *response);
     if (snapshot->receipt.has_value()) co_return *std::move(snapshot->receipt);

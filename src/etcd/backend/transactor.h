@@ -12,6 +12,7 @@
 #include <vector>
 
 #include "absl/status/statusor.h"
+#include "absl/time/time.h"
 #include "etcd/backend/mirrors.h"
 #include "etcd/backend/retention_clock.h"
 #include "etcd/backend/shared_session.h"
@@ -19,6 +20,9 @@
 #include "etcd/rules/decision.h"
 
 namespace tenure::etcd {
+
+// The pause before a write that etcd has refused is tried again.
+inline constexpr absl::Duration kAfterRefusal = absl::Milliseconds(500);
 
 struct Job {
   // Where the first facts come from. A name that the source does not know counts as unused.
