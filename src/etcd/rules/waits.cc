@@ -80,10 +80,14 @@ std::optional<Decision> Prepare(const Request& request, const Facts& facts) {
   for (const Queue* queue : facts.queues) {
     if (std::optional<Decision> step = EndOverdueAttempt(*queue, facts, "taken over")) return step;
   }
-  // Seats are only as free as the list of holders is complete, and a watch may have missed one.
+  // A watch may have missed a holder, and the grant's compare finds only those that are newer than
+  // all known holders and chosen requests. Seats depend on each holder, and a fence on any.
   const bool seats =
       request.claims[0].mode == LockMode::kPermits && !facts.queues[0]->holders().empty();
-  if (seats && !facts.fresh) return Decision();
+  const bool beside_chosen =
+      std::any_of(facts.queues.begin(), facts.queues.end(),
+                  [](const Queue* queue) { return !queue->chosen().empty(); });
+  if ((seats || beside_chosen) && !facts.fresh) return Decision();
   return std::nullopt;
 }
 
