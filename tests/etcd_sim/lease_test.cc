@@ -1,0 +1,105 @@
+// Sessions while etcd's leader changes. The auditor checks that a valid guard has its key.
+#include <vector>
+
+#include "absl/strings/str_cat.h"
+#include "tests/etcd_sim/fault_test.h"
+
+namespace tenure::etcd {
+namespace {
+
+constexpr absl::Duration kShortTtl = absl::Seconds(6);
+
+class Lease : public FaultTest {
+ protected:
+  Auditor::Belief BeliefIn(Later<LockGuard>& guard) {
+    return {
+        {ObjectKind::kLock, guard->name()}, guard->token(), [&guard] { return guard->Valid(); }};
+  }
+  // Runs until the client `a` sends a matching request, which gets `fate`.
+  void RunUntilSent(const Matches& matches, Fate fate) {
+    const auto sent = std::make_shared<bool>(false);
+    Once(
+        "a", [matches, sent](const Sent& one) { return *sent = matches(one); }, fate);
+    ASSERT_TRUE(world.RunUntil([&sent] { return *sent; }, kShortTtl));
+  }
+
+  Coordinator a_ = Connect("a", {.ttl = kShortTtl});
+};
+
+TEST_F(Lease, SurvivesPausedLeaders) {
+  Later<LockGuard> guard = Lock(a_, "x"), waiter = Lock(a_, "x");
+  const Auditor::Scope held(auditor, BeliefIn(guard));
+  for (int pause = 0; pause < 30 && guard->Valid(); ++pause) {
+    etcd.PauseLeader(2 * kShortTtl);
+    world.RunFor(2 * kShortTtl + world.RandomDuration(absl::Milliseconds(1), kShortTtl));
+  }
+  ASSERT_TRUE(guard->Unlock().ok());
+  Settle();
+  EXPECT_TRUE(waiter.ok());
+}
+
+TEST_F(Lease, HasTheTermOfItsGrantAndNotOfTheAnswer) {
+  const Coordinator client = Connect("b", {.ttl = kShortTtl, .endpoints = {"1"}});
+  Once("b", Calling(Method::kLeaseGrant), {Fate::kAnswerDelayed});
+  Later<LockGuard> guard = Lock(client, "x");
+  etcd.PauseLeader(2 * kShortTtl);
+  world.RunFor(FakeEtcd::kElection + absl::Milliseconds(10));
+  Land();
+  const Auditor::Scope held(auditor, BeliefIn(guard));
+  world.RunFor(3 * kShortTtl);
+  EXPECT_TRUE(guard->Valid());
+}
+
+TEST_F(Lease, IsNotRenewedByALeaderThatIsCutOff) {
+  const Coordinator client = Connect("b", {.ttl = kShortTtl, .endpoints = {"0"}});
+  Later<LockGuard> guard = Lock(client, "x");
+  const Auditor::Scope held(auditor, BeliefIn(guard));
+  etcd.CutOffLeader(3 * kShortTtl);
+  world.RunFor(2 * kShortTtl);
+  EXPECT_THAT(Claims(), IsEmpty());
+  EXPECT_FALSE(guard->Valid());
+}
+
+TEST_F(Lease, MovesAgainIfTheLeaderChangesDuringAMove) {
+  // More than one Txn moves.
+  std::vector<absl::StatusOr<LockGuard>> others;
+  for (int i = 0; i < 40; ++i) others.push_back(a_.mutex(absl::StrCat("other ", i)).TryLock());
+  Later<LockGuard> guard = Lock(a_, "x");
+  const Auditor::Scope held(auditor, BeliefIn(guard));
+  const std::vector<std::string> claims = Claims();
+  for (const Matches& step :
+       {Calling(Method::kLeaseGrant), Putting("/session/"), Putting("x!h/")}) {
+    etcd.ChangeLeader();
+    RunUntilSent(step, {Fate::kAnswerDelayed, absl::Milliseconds(700)});
+    etcd.PauseLeader(2 * kShortTtl);
+    world.RunFor(3 * kShortTtl);
+    EXPECT_TRUE(guard->Valid());
+    EXPECT_EQ(Claims(), claims);
+  }
+}
+
+TEST_F(Lease, CountsNoRenewalBeforeAllKeysHaveMoved) {
+  Later<LockGuard> guard = Lock(a_, "x");
+  const Auditor::Scope held(auditor, BeliefIn(guard));
+  Always("a", Granting(), {Fate::kLost});
+  etcd.ChangeLeader();
+  world.RunFor(2 * kShortTtl);
+  EXPECT_FALSE(guard->Valid());
+}
+
+TEST_F(Lease, IgnoresAMoveThatArrivesAfterTheNextOne) {
+  Later<LockGuard> guard = Lock(a_, "x");
+  const Auditor::Scope held(auditor, BeliefIn(guard));
+  etcd.ChangeLeader();
+  RunUntilSent(Granting(), {Fate::kLate});
+  Settle();
+  etcd.ChangeLeader();
+  RunUntilSent(Granting(), {Fate::kServed});
+  Settle();
+  Land();
+  world.RunFor(3 * kShortTtl);
+  EXPECT_TRUE(guard->Valid());
+}
+
+}  // namespace
+}  // namespace tenure::etcd

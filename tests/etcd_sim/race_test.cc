@@ -1,0 +1,135 @@
+// A Txn meets another state than the one that it was decided for, or answers change their order.
+#include "base/first_revision.h"
+#include "tests/etcd_sim/fault_test.h"
+#include "tests/etcd_sim/go_mutex.h"
+
+namespace tenure::etcd {
+namespace {
+
+class Race : public FaultTest {
+ protected:
+  Revision TokenOf(const std::string& name) { return c_.mutex(name).Inspect()->holder.token; }
+
+  Coordinator a_ = Connect("a"), b_ = Connect("b"), c_ = Connect("c");
+};
+
+TEST_F(Race, TryMeetsAHolder) {
+  const Later<LockGuard> held = Lock(a_, "x");
+  EXPECT_TRUE(absl::IsAborted(b_.mutex("x").TryLock().status()));
+}
+
+TEST_F(Race, TryMeetsAWaiterWhoseTurnHasCome) {
+  Later<LockGuard> first = Lock(a_, "x"), second = Lock(b_, "x");
+  Once("b", Granting(), {Fate::kDelayed});
+  ASSERT_TRUE(first->Unlock().ok());
+  EXPECT_TRUE(absl::IsAborted(c_.mutex("x").TryLock().status()));
+  Land();
+  EXPECT_TRUE(second.ok());
+}
+
+TEST_F(Race, TryMeetsAGoClient) {
+  const GoMutex go(*this, "x");
+  EXPECT_TRUE(absl::IsAborted(a_.mutex("x").TryLock().status()));
+}
+
+TEST_F(Race, WaiterMeetsAGoClient) {
+  Later<LockGuard> first = Lock(a_, "x"), second = Lock(b_, "x");
+  GoMutex go(*this, "x");
+  EXPECT_FALSE(go.Holds());
+  ASSERT_TRUE(first->Unlock().ok());
+  Settle();
+  EXPECT_TRUE(go.Holds());
+  EXPECT_TRUE(second.pending());
+  go.Unlock();
+  Settle();
+  EXPECT_TRUE(second.ok());
+}
+
+TEST_F(Race, OnlyOneCandidateIsChosenBehindAGoClient) {
+  GoMutex go(*this, "e");
+  Later<Leadership> low, high;
+  Once("a", Putting("!c/"), {Fate::kDelayed});
+  a_.election("e").Campaign({}, low.Callback());
+  Settle();
+  b_.election("e").Campaign({.priority = 1}, high.Callback());
+  Settle();
+  Land();
+  go.Unlock();
+  Settle();
+  EXPECT_TRUE(high.ok());
+  EXPECT_TRUE(low.pending());
+}
+
+TEST_F(Race, ChosenRequestsGetDistinctSeats) {
+  GoMutex go(*this, "x");
+  Later<LockGuard> one, other;
+  a_.semaphore("x", 2).Acquire({}, one.Callback());
+  b_.semaphore("x", 2).Acquire({}, other.Callback());
+  Settle();
+  Once("a", Granting(), {Fate::kDelayed});
+  go.Unlock();
+  Settle();
+  Land();
+  EXPECT_NE(one->seats(), other->seats());
+}
+
+TEST_F(Race, ReaderMeetsNoReaderToJoin) {
+  absl::StatusOr<LockGuard> first = a_.shared_mutex("x").LockShared();
+  Once("b", Granting(), {Fate::kServed});  // the guess that the lock is free
+  Once("b", Granting(), {Fate::kDelayed});
+  Later<LockGuard> second;
+  b_.shared_mutex("x").LockShared({}, second.Callback());
+  Settle();
+  ASSERT_TRUE(first->Unlock().ok());
+  Land();
+  EXPECT_EQ(second->fence(), second->token());
+}
+
+TEST_F(Race, GrantsAreAnsweredOutOfOrder) {
+  Later<LockGuard> x = Lock(b_, "x"), y = Lock(b_, "y");
+  Later<LockGuard> older = Lock(a_, "x"), newer = Lock(a_, "y");
+  Once("a", Granting(), {Fate::kAnswerDelayed});
+  ASSERT_TRUE(x->Unlock().ok());
+  Settle();
+  ASSERT_TRUE(y->Unlock().ok());
+  Settle();
+  ASSERT_TRUE(older.pending() && newer.ok());
+  Land();
+  ASSERT_TRUE(older.ok());
+  EXPECT_LT(older->token(), newer->token());
+}
+
+TEST_F(Race, BreakComesBeforeTheAnswerToAGrant) {
+  Once("a", Granting(), {Fate::kAnswerDelayed});
+  Later<LockGuard> guard = Lock(a_, "x");
+  ASSERT_TRUE(c_.BreakLock("x", TokenOf("x"), "test").ok());
+  Settle();
+  Land();
+  EXPECT_TRUE(absl::IsAborted(guard->status())) << guard->status();
+}
+
+TEST_F(Race, BreakComesBeforeAWaiterKnowsOfItsGrant) {
+  Later<LockGuard> first = Lock(b_, "x"), second = Lock(a_, "x");
+  Once("a", Granting(), {.kind = Fate::kAnswerLost, .silent = true});
+  ASSERT_TRUE(first->Unlock().ok());
+  Settle();
+  const Revision token = TokenOf("x");
+  ASSERT_TRUE(c_.BreakLock("x", token, "test").ok());
+  world.RunFor(absl::Seconds(2));
+  EXPECT_EQ(second->token(), token);
+  EXPECT_TRUE(absl::IsAborted(second->status())) << second->status();
+}
+
+TEST_F(Race, TryFollowsASlowRelease) {
+  Once("a", Deleting("!h/"), {Fate::kDelayed, absl::Milliseconds(500)});
+  ASSERT_TRUE(a_.mutex("x").TryLock().ok());
+  EXPECT_TRUE(a_.mutex("x").TryLock().ok());
+}
+
+TEST_F(Race, TokensExceedThoseOfAnEarlierTenureCluster) {
+  const Revision earlier = *FirstRevisionAt(WallClock() - absl::Seconds(1));
+  EXPECT_GT(Lock(a_, "x")->token(), earlier);
+}
+
+}  // namespace
+}  // namespace tenure::etcd
