@@ -2,6 +2,7 @@
 #ifndef TENURE_ETCD_SCHEMA_CODING_H_
 #define TENURE_ETCD_SCHEMA_CODING_H_
 
+#include <cstdint>
 #include <optional>
 #include <string>
 
@@ -22,10 +23,19 @@ std::optional<T> Parse(absl::string_view bytes) {
   return parsed;
 }
 
-// The value of `kv` with its revisions. A malformed value counts as one with all its defaults.
+// False for a value that Tenure cannot have written, and with which sums could overflow.
+inline bool IsInRange(const Stored& /*value*/) { return true; }
+inline bool IsInRange(const ClockState& clock) {
+  constexpr std::int64_t kSecondsMax = std::int64_t{1} << 48;
+  return clock.time_s >= 0 && clock.time_s <= kSecondsMax && clock.remaining_s <= kSecondsMax;
+}
+
+// The value of `kv` with its revisions. A value that is malformed or out of range counts as one
+// with all its defaults.
 template <typename T>
 T ValueOf(const KeyValue& kv) {
   T value = Parse<T>(kv.value).value_or(T());
+  if (!IsInRange(value)) value = T();
   static_cast<Stored&>(value) = {kv.create_revision, kv.mod_revision, kv.lease};
   return value;
 }

@@ -36,31 +36,36 @@ void AppendEscaped(absl::string_view name, std::string& key) {
   }
 }
 
-// Moves an escaped name from the front of `key` to `name`. False if there is none.
+// Moves an escaped name from the front of `key` to `name`. False if there is none, or if
+// AppendEscaped would spell it differently.
 bool ConsumeEscaped(absl::string_view& key, std::string& name) {
-  for (std::size_t i = 0; i < key.size(); ++i) {
-    if (key[i] == kEnd) {
-      key.remove_prefix(i + 1);
-      return true;
-    }
-    if (key[i] != kEscape) {
-      name += key[i];
+  const std::size_t end = key.find(kEnd);
+  if (end == key.npos) return false;
+  const absl::string_view escaped = key.substr(0, end);
+  key.remove_prefix(end + 1);
+  for (std::size_t i = 0; i < escaped.size(); ++i) {
+    if (escaped[i] != kEscape) {
+      name += escaped[i];
       continue;
     }
     int byte = 0;
-    if (i + 2 >= key.size() || !absl::SimpleHexAtoi(key.substr(i + 1, 2), &byte)) return false;
+    if (!absl::SimpleHexAtoi(escaped.substr(i + 1, 2), &byte)) return false;
     name += static_cast<char>(byte);
     i += 2;
   }
-  return false;
+  std::string again;
+  AppendEscaped(name, again);
+  return again == escaped;
 }
 
 std::string TextOf(const ClaimId& id) { return absl::StrCat(id.instance, ".", id.sequence); }
 
+// Accepts only what TextOf writes. With "a.01" as a.1, rules would compare a key that is not there.
 std::optional<ClaimId> ParseId(absl::string_view text) {
   const std::size_t dot = text.find('.');
   ClaimId id{std::string(text.substr(0, dot))};
-  if (dot == text.npos || !absl::SimpleAtoi(text.substr(dot + 1), &id.sequence))
+  if (dot == text.npos || !absl::SimpleAtoi(text.substr(dot + 1), &id.sequence) ||
+      TextOf(id) != text)
     return std::nullopt;
   return id;
 }
@@ -182,7 +187,9 @@ std::string KeySpace::Expiry(std::int64_t expires_s, const Name& operation) cons
 }
 
 KeyRange KeySpace::ExpiriesThrough(std::int64_t time_s) const {
-  return {own_ + "expiry/", absl::StrCat(own_, "expiry/", absl::Hex(time_s + 1, absl::kZeroPad16))};
+  const std::string folder = own_ + "expiry/";
+  // '0' follows '/'
+  return {folder, absl::StrCat(folder, absl::Hex(time_s, absl::kZeroPad16), "0")};
 }
 
 }  // namespace tenure::etcd
