@@ -11,6 +11,10 @@ set(more_parsers answers.cc ${PROJECT_SOURCE_DIR}/src/all/uri.cc ${PROJECT_SOURC
   ${PROJECT_SOURCE_DIR}/src/backends/usable_memory.cc ${PROJECT_SOURCE_DIR}/src/backup/backup_file.cc
   ${PROJECT_SOURCE_DIR}/src/groups/group_names.cc ${PROJECT_SOURCE_DIR}/src/groups/group_view.cc
   ${PROJECT_SOURCE_DIR}/src/groups/shares.cc)
+if(TENURE_BUILD_ETCD)
+  list(APPEND parsers tenure_etcd_core)
+  list(APPEND more_parsers etcd_schema.cc ${PROJECT_SOURCE_DIR}/src/etcd/uri.cc)
+endif()
 if(TENURE_SANITIZE STREQUAL "address")
   set(counts -fsanitize-coverage=inline-8bit-counters,pc-table)
   foreach(parser IN LISTS parsers)
@@ -28,5 +32,9 @@ target_include_directories(tenure_fuzz PRIVATE ${PROJECT_SOURCE_DIR})
 target_link_libraries(tenure_fuzz
   PRIVATE tenure_build_flags ${parsers} tenure_schema GTest::gtest nghttp2::nghttp2 OpenSSL::Crypto
     protobuf::libprotobuf)
+if(TENURE_BUILD_ETCD)
+  target_sources(tenure_fuzz PRIVATE etcd_rules.cc)
+  target_compile_definitions(tenure_fuzz PRIVATE TENURE_FUZZ_ETCD)
+endif()
 tenure_test_code(tenure_fuzz)
 target_link_options(tenure_fuzz PRIVATE -fsanitize=fuzzer)

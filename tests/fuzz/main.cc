@@ -20,12 +20,15 @@ const Target* target = nullptr;
 
 void Choose() {
   const char* const wanted = std::getenv("TENURE_FUZZ");
-  for (const Target* const each :
-       {&kFirstBytes, &kTlsFiles,      &kFrames,         &kCalls,          &kCommands,
-        &kEntries,    &kSnapshots,     &kRows,           &kClusterLists,   &kUris,
-        &kRules,      &kCommandLines,  &kOutputs,        &kCgroups,        &kConfigFiles,
-        &kAnswers,    &kStorageImages, &kServerSessions, &kClientSessions, &kProbes,
-        &kBackups,    &kGroupLocks,    &kGroupChanges}) {
+  std::vector<const Target*> all = {
+      &kFirstBytes,     &kTlsFiles, &kFrames,       &kCalls,      &kCommands,      &kEntries,
+      &kSnapshots,      &kRows,     &kClusterLists, &kUris,       &kRules,         &kCommandLines,
+      &kOutputs,        &kCgroups,  &kConfigFiles,  &kAnswers,    &kStorageImages, &kServerSessions,
+      &kClientSessions, &kProbes,   &kBackups,      &kGroupLocks, &kGroupChanges};
+#ifdef TENURE_FUZZ_ETCD
+  all.insert(all.end(), {&kEtcdUris, &kEtcdKeys, &kEtcdMessages, &kEtcdRules});
+#endif
+  for (const Target* const each : all) {
     if (wanted == nullptr) {
       std::puts(each->name);
     } else if (absl::string_view(each->name) == wanted) {

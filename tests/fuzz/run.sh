@@ -30,9 +30,9 @@ for target in "${targets[@]}"; do
     corpus=$scratch/$target
     # With these counts, each target takes a few seconds.
     case $target in
-      command_lines) runs=100 ;;
+      command_lines|etcd_rules) runs=100 ;;
       snapshots|calls) runs=400 ;;
-      entries|config_files|group_changes) runs=1000 ;;
+      entries|config_files|group_changes|etcd_keys|etcd_messages) runs=1000 ;;
       *_sessions) runs=3000 ;;
       *) runs=10000 ;;
     esac

@@ -24,6 +24,8 @@ extern const Target kBackups, kGroupLocks, kGroupChanges;
 extern const Target kFirstBytes, kTlsFiles, kFrames, kCalls, kCommands, kEntries, kSnapshots, kRows;
 extern const Target kClusterLists, kUris, kRules, kCommandLines, kOutputs, kCgroups, kAnswers;
 extern const Target kStorageImages, kServerSessions, kClientSessions, kConfigFiles, kProbes;
+// Defined only in builds with TENURE_BUILD_ETCD.
+extern const Target kEtcdUris, kEtcdKeys, kEtcdMessages, kEtcdRules;
 
 inline void Require(bool holds, const char* what) {
   if (holds) return;
