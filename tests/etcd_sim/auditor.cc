@@ -98,8 +98,7 @@ void Auditor::OnEnd(const Name& name, const Claim& hold, const Committed& commit
 void Auditor::OnDelayDeleted(const Name& name, const Committed& committed) {
   State& state = states_[name];
   if (committed.by_lease) return;
-  if (committed.events.size() == 1 || !store_.Find(keys_.Of(name).held()).empty())
-    state.delay_waived = !state.holders.empty();
+  state.delay_waived = !state.holders.empty();
   if (EventOf(committed, keys_.Of(name).broken()) != nullptr) state.delayed_until = world_.now();
 }
 

@@ -32,6 +32,7 @@ enum class Blow : std::uint8_t {
   kStallWatches,
   kCompact,
   kPauseClient,
+  kShutDownClient,
   kKillClient,
   kCount,
 };
@@ -183,8 +184,13 @@ class Simulation {
         return etcd_.store().Compact(etcd_.store().revision());
       case Blow::kPauseClient:
         if (process.node.paused()) return;
-        process.node.Pause();
+        world_.Chance(0.5) ? process.node.Pause() : process.node.Suspend();
         return world_.After(length, [&node = process.node] { node.Resume(); });
+      case Blow::kShutDownClient:
+        if (process.node.paused()) return;
+        process.coordinator.Shutdown(length).IgnoreError();
+        Stop(process);
+        return Start(process);
       default:
         if (process.node.paused()) return;
         process.node.Kill();

@@ -16,7 +16,7 @@ namespace {
 TEST(EtcdSimulation, KeepsItsInvariants) {
   const char* const chosen = std::getenv("TENURE_ETCD_SIM_SEEDS");
   const std::pair<std::string, std::string> range =
-      absl::StrSplit(chosen != nullptr ? chosen : "1-12", '-');
+      absl::StrSplit(chosen != nullptr ? chosen : "1-16", '-');
   std::uint64_t first = 0, last = 0;
   ASSERT_TRUE(absl::SimpleAtoi(range.first, &first) && absl::SimpleAtoi(range.second, &last))
       << "TENURE_ETCD_SIM_SEEDS is FIRST-LAST, such as 1-500 or 7-7";
