@@ -4,6 +4,7 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_split.h"
 #include "tests/etcd/etcd_fixture.h"
 #include "tests/testing/reserved_ports.h"
 
@@ -39,6 +40,8 @@ TEST_F(EtcdFailoverTest, APauseOfTheLeaderBeyondTheTtlEndsNoSessionAndMovesNoLoc
   for (int pause = 1; pause <= pauses; ++pause) {
     SCOPED_TRACE(absl::StrCat("pause ", pause));
     const int leader = etcd().Leader();
+    const std::vector<std::string> leases =
+        absl::StrSplit(Ctl({"lease", "list"}), '\n', absl::SkipEmpty());
     etcd().Pause(leader);
     const Instant overdue = ReadMonotonicClocks() + kTtl + absl::Seconds(1);
     ASSERT_TRUE(Eventually([&] { return ReadMonotonicClocks().Reached(overdue); }));
@@ -47,6 +50,8 @@ TEST_F(EtcdFailoverTest, APauseOfTheLeaderBeyondTheTtlEndsNoSessionAndMovesNoLoc
     std::vector<std::string> put = etcd().CtlCommand({"put", "awake", "yes"});
     put[1] = "--endpoints=" + etcd().endpoint(leader);
     ASSERT_TRUE(Eventually([&] { return Process(put).Wait().status == 0; }));
+    // It revokes only if it wins a race, so this does the same. The first line is a heading.
+    for (std::size_t i = 1; i < leases.size(); ++i) etcd().Ctl({"lease", "revoke", leases[i]});
     for (int i = 0; i < kClients; ++i) {
       ASSERT_WORKS(guards[i].status());
       ASSERT_FALSE(waits[i].ready());
