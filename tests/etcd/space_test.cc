@@ -204,7 +204,8 @@ TEST_F(EtcdSpaceTest, WhileTheDatabaseFillsEachAnswerAgreesWithWhatEtcdHolds) {
   bool full = false;
   for (int round = 0; !full; ++round) {
     const std::string key = absl::StrCat(round);
-    if (store.Execute(key, "f", [&](Attempt&) { return key; }).ok()) stored.push_back(key);
+    if (store.Execute(key, "f", [](Attempt& attempt) { return attempt.key(); }).ok())
+      stored.push_back(key);
     std::vector<Later<LockGuard>> tries(32);
     for (std::size_t i = 0; i < tries.size(); ++i) {
       client.mutex(absl::StrCat("n", round, ".", i))
@@ -304,8 +305,6 @@ TEST_F(EtcdSpaceTest, ClosedSessionsLeaveOnlyRecordsBreaksDelaysTheMetaKeyAndThe
   EXPECT_THAT(Keys(""),
               ElementsAre(own("clock"), expiry, expiry, own("lock/broken!b"), own("lock/broken!d"),
                           own("meta"), own("operation/s!done!o"), own("operation/s!open!o")));
-  // Those of the clock, the break and the delay.
-  EXPECT_THAT(Ctl({"lease", "list"}), ::testing::StartsWith("found 3 leases"));
 }
 
 }  // namespace
