@@ -43,11 +43,7 @@ void Auditor::OnCommit(const Committed& committed) {
       continue;
     }
     const auto hold = ValueOf<Claim>(event.kv);
-    if (!holders.contains(key)) {
-      OnGrant(*name, hold, committed);
-    } else if (holders[key].proclaims != hold.proclaims) {
-      history_.push_back({Now(), *name, RevisionOf(hold.created), ChangeKind::kValue});
-    }
+    holders.contains(key) ? OnChange(*name, holders[key], hold) : OnGrant(*name, hold, committed);
     holders[key] = hold;
   }
   for (const Name& name : changed) CheckHolders(name);
@@ -56,7 +52,8 @@ void Auditor::OnCommit(const Committed& committed) {
 
 void Auditor::OnGrant(const Name& name, const Claim& hold, const Committed& committed) {
   const NameKeys keys = keys_.Of(name);
-  const State& state = states_[name];
+  State& state = states_[name];
+  state.overdue_at = world_.now() + absl::Nanoseconds(hold.attempt_ns);
   Require(granted_keys_.insert(keys.Holder(hold.id)).second, keys.Holder(hold.id),
           " is granted twice");
   Require(world_.now() >= state.delayed_until, "the delay of ", name.name, " is cut short");
@@ -75,6 +72,16 @@ void Auditor::OnGrant(const Name& name, const Claim& hold, const Committed& comm
   if (const Event* const record = EventOf(committed, keys.record()))
     granted.record = ValueOf<Record>(record->kv);
   history_.push_back({Now(), name, Now(), ChangeKind::kGranted});
+}
+
+void Auditor::OnChange(const Name& name, const Claim& former, const Claim& hold) {
+  if (former.proclaims != hold.proclaims)
+    history_.push_back({Now(), name, RevisionOf(hold.created), ChangeKind::kValue});
+  absl::Duration& overdue_at = states_[name].overdue_at;
+  if (former.ends_unix_ms != hold.ends_unix_ms)
+    overdue_at = world_.now() + absl::Nanoseconds(hold.attempt_ns);
+  Require(!hold.overdue || world_.now() >= overdue_at, "an attempt at ", name.name,
+          " is overdue before its deadline");
 }
 
 void Auditor::OnEnd(const Name& name, const Claim& hold, const Committed& committed) {

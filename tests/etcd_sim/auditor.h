@@ -83,11 +83,13 @@ class Auditor {
     std::map<std::string, Claim> holders;  // by key
     std::optional<Record> record;
     absl::Duration delayed_until;
+    absl::Duration overdue_at;                 // of an attempt
     bool delay_waived = false;                 // the holder closes its session
     std::map<std::string, Revision> outcomes;  // until when each was stored; 0: it still is
   };
 
   void OnGrant(const Name& name, const Claim& hold, const Committed& committed);
+  void OnChange(const Name& name, const Claim& former, const Claim& hold);
   void OnEnd(const Name& name, const Claim& hold, const Committed& committed);
   void OnRecord(const Name& name, const Event& event, const Committed& committed);
   void OnDelayDeleted(const Name& name, const Committed& committed);

@@ -121,6 +121,19 @@ TEST_F(LateWrite, BeginAfterTheOutcomeThatAnsweredItIsForgotten) {
   ExpectNoGhost();
 }
 
+TEST_F(LateWrite, OverdueMarkAfterAnExtend) {
+  Later<Begun> begun = BeginAt(a_, "k", {.deadline = absl::Seconds(1)});
+  Once("a", Granting(), {Fate::kLate});
+  world.RunFor(absl::Seconds(2));
+  ASSERT_TRUE(begun->attempt.Extend(absl::Seconds(5)).ok());
+  Land();
+  Later<Begun> next = BeginAt(b_, "k", {.wait = absl::InfiniteDuration()});
+  EXPECT_TRUE(next.pending());
+  world.RunFor(absl::Seconds(5));
+  EXPECT_EQ(next->attempt.number(), 2u);
+  EXPECT_FALSE(begun->attempt.Valid());
+}
+
 TEST_F(LateWrite, FloorDoesNotFall) {
   ASSERT_TRUE(Lock(a_, "x")->Unlock().ok());
   Once("a", Deleting("/receipt/"), {Fate::kLate});
