@@ -143,6 +143,7 @@ void ObserverCore::Enqueue(const std::unique_lock<std::mutex>& lock, Revision re
     after_ = revision;
     return;
   }
+  const bool had_gap = observed.gap && revision != 0;
   for (Change& change : observed.changes) {
     News news;
     news.gap = std::exchange(observed.gap, false);
@@ -154,8 +155,9 @@ void ObserverCore::Enqueue(const std::unique_lock<std::mutex>& lock, Revision re
     fetched_.push_back(current_state());
     fetched_.back().gap = true;
   }
-  // The reply covers all changes up to `revision`.
-  after_ = std::max(after_, revision);
+  // The reply covers all changes up to `revision`. After a gap that can be below `after_`, because
+  // a restored etcd counts from an earlier revision.
+  after_ = had_gap ? revision : std::max(after_, revision);
 }
 
 }  // namespace tenure::client_internal

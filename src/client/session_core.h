@@ -200,7 +200,8 @@ class SessionCore : public std::enable_shared_from_this<SessionCore> {
   // The renewals' CallOptions::wanted refers to this object. It is reset when the session ends, so
   // that the backend drops the renewals that it has not sent yet.
   std::shared_ptr<const void> renewing_ = std::make_shared<bool>();
-  absl::Status end_status_;  // why the session ended
+  absl::Status end_status_;       // why the session ended
+  absl::Status renewal_refusal_;  // set if the last renewal failed for a reason that names its cure
   Sequences sequences_;
   Revision events_seen_ = 0;
   // Calls that were sent and await their final answer, or the answer to their CancelWait.

@@ -5,6 +5,7 @@
 #include "base/require.h"
 #include "client/describe.h"
 #include "client/session_core.h"
+#include "tenure/errors.h"
 
 namespace tenure::client_internal {
 
@@ -44,9 +45,10 @@ absl::Status SessionCore::WhyOver() const {
   mutex_.RequireHeld();
   if (!usable()) return end_status_;
   if (!lease_.Over(loop().Now())) return absl::OkStatus();
-  return absl::FailedPreconditionError(absl::StrCat(
-      "session ", id(),
-      " was lost: its lease expired before a renewal was answered; open a new session"));
+  return absl::FailedPreconditionError(
+      absl::StrCat("session ", id(), " was lost: its lease expired before a renewal was answered",
+                   renewal_refusal_.ok() ? "" : absl::StrCat(" (", renewal_refusal_.message(), ")"),
+                   "; open a new session"));
 }
 
 void SessionCore::SendRenewal(std::unique_lock<AdaptiveMutex> lock) {
@@ -85,6 +87,10 @@ void SessionCore::OnRenewalAnswer(std::uint64_t attempt, const std::vector<Seque
     lock.unlock();
     return OnTimer();
   }
+  const bool refused =
+      KindOf(answer.status()) == ErrorKind::kRefused || absl::IsResourceExhausted(answer.status());
+  if (answer.ok() || (refused && !absl::IsCancelled(answer.status())))
+    renewal_refusal_ = answer.status();
   const SessionRenewed* renewed =
       answer.ok() ? std::get_if<SessionRenewed>(&answer->result) : nullptr;
   if (renewed != nullptr) {

@@ -178,6 +178,9 @@ std::unique_ptr<Channel> NewGrpcChannel(
   arguments.SetInt("grpc.enable_retries", 0);
   arguments.SetInt("grpc.use_local_subchannel_pool", 1);
   arguments.SetInt("grpc.enable_http_proxy", 0);
+  // A name can have several addresses. By default gRPC tries them in turn, and waits long for a
+  // member that is paused. This policy uses only those that have answered its handshake.
+  arguments.SetLoadBalancingPolicyName("round_robin");
   // Without the scheme, a host named "unix" would be a socket's path.
   return std::make_unique<GrpcChannel>(
       loop, ::grpc::CreateCustomChannel("dns:///" + endpoint, credentials, arguments));

@@ -238,5 +238,27 @@ TEST_F(EtcdAccessTest, ACertificateThatDoesNotNameTheEndpointIsRefused) {
   ExpectUnavailable(WithCertificate("alice", authority_), "does not name this endpoint");
 }
 
+TEST_F(EtcdAccessTest, AReleaseThatIsRefusedForAMomentTakesEffectAfterwards) {
+  StartWithUsers();
+  const Coordinator client = Client(AsAlice(), {.ttl = absl::Seconds(60)});
+  absl::StatusOr<LockGuard> guard = client.mutex("a").Lock({.wait = kLongEnough});
+  ASSERT_WORKS(guard);
+  Ctl({"user", "revoke-role", "alice", "app"});
+  EXPECT_THAT(guard->Unlock(absl::Seconds(1)),
+              FailsWith(absl::StatusCode::kDeadlineExceeded, "needs a role"));
+  Ctl({"user", "grant-role", "alice", "app"});
+  EXPECT_TRUE(AwaitKeys("app/a/", 0));
+}
+
+TEST_F(EtcdAccessTest, ASessionThatIsLostWithItsRoleSaysSo) {
+  StartWithUsers();
+  const Coordinator client = Client(AsAlice(), {.ttl = absl::Seconds(3)});
+  const absl::StatusOr<LockGuard> guard = client.mutex("a").Lock({.wait = kLongEnough});
+  ASSERT_WORKS(guard);
+  Ctl({"user", "revoke-role", "alice", "app"});
+  ASSERT_TRUE(Eventually([&] { return !guard->Valid(); }));
+  EXPECT_THAT(guard->status(), FailsWith(absl::StatusCode::kFailedPrecondition, "needs a role"));
+}
+
 }  // namespace
 }  // namespace tenure::etcd

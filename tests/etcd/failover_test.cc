@@ -116,5 +116,18 @@ TEST_F(EtcdFailoverTest, WithoutAnyMemberACallFailsAndNamesTheEndpoint) {
   EXPECT_NE(TokenFrom(client), 0U);
 }
 
+TEST_F(EtcdFailoverTest, AGrpcProxyIsRefused) {
+  StartEtcd();
+  const for_testing::ReservedPorts port(1);
+  const Process proxy({"/usr/bin/env", "etcd", "grpc-proxy", "start",
+                       "--endpoints=" + etcd().endpoint(0), "--listen-addr=" + port.address(0),
+                       "--advertise-client-url=" + port.address(0), "--data-dir=" + Path("proxy")});
+  const Coordinator client = *tenure::Open("etcd://" + port.address(0) + "/app");
+  absl::Status status;
+  EXPECT_TRUE(Eventually(
+      [&] { return absl::IsUnimplemented(status = client.mutex("a").TryLock().status()); }));
+  EXPECT_THAT(status, FailsWith(absl::StatusCode::kUnimplemented, "gRPC proxy"));
+}
+
 }  // namespace
 }  // namespace tenure::etcd

@@ -90,5 +90,49 @@ TEST_F(EtcdRestoreTest, AClientAndItsObserverGoOnWithAnEmptyEtcd) {
   EXPECT_EQ(NextOf(observer).holder.token, after);
 }
 
+TEST_F(EtcdRestoreTest, ARunningClientRefusesASnapshotWithAnEarlierBase) {
+  StartEtcd();
+  UseALot(Client());
+  Save();
+  etcd().StartAnew();
+  const Coordinator client = Client();
+  const absl::StatusOr<LockGuard> guard = client.mutex("held").TryLock();
+  ASSERT_WORKS(guard);
+  Restore();
+  ASSERT_TRUE(Eventually([&] { return !guard->Valid(); }));
+  EXPECT_THAT(client.mutex("a").TryLock(),
+              FailsWith(absl::StatusCode::kFailedPrecondition, "delete the key"));
+}
+
+TEST_F(EtcdRestoreTest, WithEtcdsOwnTokensDeletingTheMetaKeyIsNotEnough) {
+  StartEtcd();
+  const Coordinator client = Client("app?tokens=etcd");
+  const absl::StatusOr<LockGuard> guard = client.mutex("held").TryLock();
+  ASSERT_WORKS(guard);
+  Save();
+  UseALot(client);
+  Restore();
+  DeleteMeta();
+  ASSERT_TRUE(Eventually([&] { return !guard->Valid(); }));
+  EXPECT_THAT(client.mutex("a").TryLock(),
+              FailsWith(absl::StatusCode::kFailedPrecondition, "must raise etcd's revision"));
+}
+
+// The token names a Raft index that the restored etcd is far from.
+TEST_F(EtcdRestoreTest, ARunningClientLogsInAgain) {
+  StartEtcd(OneMember({"--bcrypt-cost=4"}));
+  Ctl({"user", "add", "root:secret"});
+  Ctl({"user", "grant-role", "root", "root"});
+  Ctl({"auth", "enable"});
+  etcd().options().ctl_flags.emplace_back("--user=root:secret");
+  const std::string as_root = "app?user=root&password_file=" + WriteFile("password", "secret");
+  for (int i = 0; i < 5; ++i) UseALot(Client(as_root));
+  Coordinator client = Client(as_root);
+  ASSERT_WORKS(client.ListLocks());
+  Save();
+  Restore();
+  EXPECT_WORKS(client.ListLocks("", 1, kLongEnough));
+}
+
 }  // namespace
 }  // namespace tenure::etcd

@@ -193,6 +193,11 @@ RangeResponse FakeStore::Get(const Range& range) const {
   }
   std::erase_if(response.kvs,
                 [&range](const KeyValue& kv) { return kv.mod_revision < range.min_mod_revision; });
+  if (range.sort_target == Range::SortTarget::kCreate) {
+    std::stable_sort(
+        response.kvs.begin(), response.kvs.end(),
+        [](const KeyValue& a, const KeyValue& b) { return a.create_revision < b.create_revision; });
+  }
   response.more = range.limit > 0 && std::ssize(response.kvs) > range.limit;
   if (response.more) response.kvs.resize(static_cast<std::size_t>(range.limit));
   for (KeyValue& kv : response.kvs) {

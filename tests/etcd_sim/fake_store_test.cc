@@ -105,8 +105,10 @@ class TxnMaker {
     if (kind == 4) return {Put{.key = Key(), .lease = SomeLease(), .ignore_value = true}};
     if (kind == 5) return {Delete{Keys()}};
     if (kind >= 10) return {Make(depth + 1)};
+    const bool sorted = Below(4) == 0;
     return {Range{Keys(), static_cast<std::int64_t>(Below(3)), Below(3) == 0 ? NearNow() : 0,
-                  Below(4) == 0, Below(4) == 0 ? NearNow() : 0}};
+                  Below(4) == 0, Below(4) == 0 ? NearNow() : 0, sorted,
+                  sorted ? Range::SortTarget::kCreate : Range::SortTarget::kKey}};
   }
 
   std::mt19937_64 random_;

@@ -33,6 +33,7 @@ Call::Call(Context& context, OpenCalls& open, Command command, CallOptions optio
                  std::weak_ptr<const void>().owner_before(options.wanted)),
       owner_(std::move(options.wanted)),
       settles_(options.settles),
+      from_leader_(options.from_leader),
       done_(std::move(done)) {
   effort_.wanted = [this] { return !answered() && (!has_owner_ || !owner_.expired()); };
   if (deadline == Instant::InfiniteFuture()) return;

@@ -42,6 +42,8 @@ class Call {
 
   const Command& command() const { return command_; }
   Effort& effort() { return effort_; }
+  // CheckReady asks for the leader's status, and platforms call it every few seconds.
+  bool asks_for_readiness() const { return from_leader_; }
   bool answered() const { return done_ == nullptr; }
 
   // Only the first answer counts. An error becomes "uncertain" if a write may still take effect.
@@ -58,6 +60,7 @@ class Call {
   const bool has_owner_;
   const std::weak_ptr<const void> owner_;
   const bool settles_;
+  const bool from_leader_;
   Backend::Done done_;
   Effort effort_;
   TimerHandle timer_;

@@ -23,7 +23,7 @@ void Deadlines::Set(const Name& operation, Revision token, std::int64_t deadline
 Task<> Deadlines::Mark(Name operation, Revision token) {
   Job job{{std::move(operation)}, Job::Guess::kHolds};
   job.rule = [token](const Facts& facts) { return MarkOverdue(token, facts); };
-  const std::unique_ptr<Lanes::Turn> turn = session_.Enter(job.names);
+  const std::unique_ptr<Lanes::Turn> turn = session_.Enter(job.names, /*urgent=*/true);
   co_await turn->Begin();
   const auto deadline = deadlines_.find(token);
   // An Extend may have had its turn first.

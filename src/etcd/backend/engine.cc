@@ -74,7 +74,7 @@ class Engine::Parts {
       answer = co_await RunForOtherSession(context, *call);
     } else {
       Reader reader(context, clock_, call->effort());
-      answer = co_await reader.Run(operation);
+      answer = co_await reader.Run(operation, call->asks_for_readiness());
     }
     call->Answer(std::move(answer));
   }
@@ -84,6 +84,7 @@ class Engine::Parts {
     const absl::StatusOr<OpenedSession> opened =
         co_await opener_.Open(command.key, std::get<OpenSession>(command.operation), call.effort());
     call.effort().unresolved = 0;  // a session that nobody knows of expires
+    if (IsFull(opened.status())) co_return Refusal(ReplyCode::kLimit, opened.status().message());
     if (!opened.ok()) co_return opened.status();
     if (!IsSameMeta(std::exchange(meta_, opened->meta), opened->meta)) EndFormerSessions();
     const SessionId id = opened->caller.session;

@@ -12,6 +12,8 @@ namespace {
 
 // A nested Txn needs some of kTxnOpsMax for itself.
 constexpr std::size_t kNestedMax = 100;
+// Txns that are under way together share a write to etcd's disks.
+constexpr int kTxnsAtOnce = 8;
 // A renewal has two thirds of the TTL, and must get past a paused member in that time.
 constexpr int kPatiencesPerTtl = 8;
 
@@ -120,9 +122,9 @@ Task<absl::Status> LeaseKeeper::Move(std::uint64_t term, Effort& effort) {
 
 Task<absl::Status> LeaseKeeper::RunGroups(const std::vector<std::vector<Op>>& groups,
                                           Effort& effort) {
-  const Compare alive = session_.IsAlive();
+  Batch batch{{}, Signal(session_.context.loop)};
   for (auto group = groups.begin(); group != groups.end();) {
-    Txn txn{.compare = {alive}};
+    Txn& txn = batch.txns.emplace_back(Txn{.compare = {session_.IsAlive()}});
     // etcd refuses a Txn that may put a key twice. The two names of an attempt share their notice.
     std::set<std::string> named;
     for (; group != groups.end() && txn.success.size() + group->size() <= kNestedMax; ++group) {
@@ -131,11 +133,22 @@ Task<absl::Status> LeaseKeeper::RunGroups(const std::vector<std::vector<Op>>& gr
           txn.success.push_back(op);
       }
     }
-    const absl::StatusOr<TxnResponse> response = co_await session_.Run(txn, effort);
-    if (!response.ok()) co_return response.status();
-    if (!response->succeeded) co_return absl::UnavailableError("the session's lease has changed");
   }
-  co_return absl::OkStatus();
+  Tasks senders;
+  for (int i = 0; i < kTxnsAtOnce; ++i) senders.Spawn(Send(batch, effort));
+  while (!senders.empty()) co_await batch.progress.Next();
+  co_return batch.status;
+}
+
+Task<> LeaseKeeper::Send(Batch& batch, Effort& effort) {
+  while (batch.next < batch.txns.size() && batch.status.ok()) {
+    const absl::StatusOr<TxnResponse> response =
+        co_await session_.Run(batch.txns[batch.next++], effort);
+    batch.status.Update(response.status());
+    if (response.ok() && !response->succeeded)
+      batch.status.Update(absl::UnavailableError("the session's lease has changed"));
+  }
+  batch.progress.Set();
 }
 
 Task<absl::StatusOr<Reply>> LeaseKeeper::Close(Effort& effort) {

@@ -1,7 +1,7 @@
 // Renews and ends a session's lease.
 //
-// A lease is renewed only in the Raft term that granted it. An etcd leader that was paused wakes up
-// with the deadlines that it knew, and can revoke leases that its successor has renewed
+// A lease is renewed only in the Raft term that granted it. An etcd leader that was stalled wakes
+// up with the deadlines that it knew, and can revoke leases that its successor has renewed
 // (https://github.com/etcd-io/etcd/issues/15247). So in each new term, the session moves its keys
 // to a new lease. The old lease then ends no sooner than the client's last renewal of it promised.
 #ifndef TENURE_ETCD_BACKEND_LEASE_KEEPER_H_
@@ -15,6 +15,7 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "etcd/backend/shared_session.h"
+#include "etcd/rpc/signal.h"
 #include "etcd/rpc/task.h"
 #include "etcd/rpc/tasks.h"
 #include "etcd/rpc/watcher.h"
@@ -39,10 +40,18 @@ class LeaseKeeper {
   void DropNotice(const std::string& key);
 
  private:
+  struct Batch {
+    std::vector<Txn> txns;
+    Signal progress;
+    std::size_t next = 0;
+    absl::Status status = {};
+  };
+
   Task<absl::Status> Move(std::uint64_t term, Effort& effort);
   // Runs each operation, in few Txns. Those of a group share a Txn. kUnavailable if the session's
   // lease changes meanwhile.
   Task<absl::Status> RunGroups(const std::vector<std::vector<Op>>& groups, Effort& effort);
+  Task<> Send(Batch& batch, Effort& effort);
   Task<> RaiseFloor();
   Task<> CheckInBackground();
   Task<> RunInBackground(Txn txn);

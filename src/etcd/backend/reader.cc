@@ -35,7 +35,8 @@ bool InUse(const Queue& queue) { return queue.AnyClaim() != nullptr || queue.del
 
 }  // namespace
 
-Task<absl::StatusOr<Reply>> Reader::Run(const Operation& operation) {
+Task<absl::StatusOr<Reply>> Reader::Run(const Operation& operation, bool brief) {
+  brief_ = brief;
   const absl::Status status = co_await Dispatch(operation);
   if (!status.ok()) co_return status;
   co_return std::move(reply_);
@@ -219,20 +220,23 @@ Task<absl::Status> Reader::List(const ListSessions& list) {
 }
 
 Task<absl::Status> Reader::Status() {
-  std::vector<Op> reads = {ReadKeys(context_.keys.sessions())};
+  std::vector<Op> reads;
+  if (!brief_) reads.push_back(ReadKeys(context_.keys.sessions()));
   const absl::StatusOr<TxnResponse> response = co_await ReadNow(std::move(reads));
   if (!response.ok()) co_return response.status();
   ClusterStatus& status = reply_.result.emplace<ClusterStatus>();
-  for (const KeyValue& kv : response->responses[0].range.kvs)
-    status.sessions += context_.keys.IsSession(kv.key);
-  Visit count = [&status](const Queue& queue) {
-    status.locks += InUse(queue);
-    return true;
-  };
-  KeyRange locks = context_.keys.NamesFrom({ObjectKind::kLock, ""});
-  const absl::Status counted =
-      co_await Scan(std::move(locks), /*keys_only=*/true, std::move(count));
-  if (!counted.ok()) co_return counted;
+  if (!brief_) {
+    for (const KeyValue& kv : response->responses[0].range.kvs)
+      status.sessions += context_.keys.IsSession(kv.key);
+    Visit count = [&status](const Queue& queue) {
+      status.locks += InUse(queue);
+      return true;
+    };
+    KeyRange locks = context_.keys.NamesFrom({ObjectKind::kLock, ""});
+    const absl::Status counted =
+        co_await Scan(std::move(locks), /*keys_only=*/true, std::move(count));
+    if (!counted.ok()) co_return counted;
+  }
   const absl::StatusOr<MemberListResponse> members = co_await context_.client.ListMembers(effort_);
   // Since etcd 3.5, only the user root may ask for this.
   const absl::StatusOr<StatusResponse> own = co_await context_.client.AskStatus(effort_);

@@ -25,7 +25,8 @@ class Reader {
       : context_(context), clock_(clock), effort_(effort) {}
 
   // `operation` must outlive the task.
-  Task<absl::StatusOr<Reply>> Run(const Operation& operation);
+  // With `brief`, a status counts no sessions and locks.
+  Task<absl::StatusOr<Reply>> Run(const Operation& operation, bool brief);
 
  private:
   // Returns false to end the scan.
@@ -46,6 +47,7 @@ class Reader {
   Context& context_;
   RetentionClock& clock_;
   Effort& effort_;
+  bool brief_ = false;
   Scales scales_;
   Reply reply_;
 };

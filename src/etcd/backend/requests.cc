@@ -39,16 +39,19 @@ Task<absl::StatusOr<Reply>> Requests::Arrive(Request request, Effort& effort) {
   const Sequence sequence = request.id.sequence;
   // A CancelWait looks here for the names, to take its turn after this one.
   waits_.try_emplace(sequence, Wait{request});
-  const std::unique_ptr<Lanes::Turn> turn = session_.Enter(request.names);
+  const std::unique_ptr<Lanes::Turn> turn = session_.Enter(request.names, /*urgent=*/false);
   co_await turn->Begin();
   Wait& wait = waits_.try_emplace(sequence, Wait{request}).first->second;
   session_.holdings.Expect(request);
 
-  // A mirror may not show the session's own holds yet, which decide about conflicts.
-  const bool holds =
-      std::any_of(request.names.begin(), request.names.end(),
-                  [this](const Name& name) { return session_.holdings.Find(name) != nullptr; });
-  Job job{request.names, holds ? Job::Guess::kNone : Job::Guess::kMirrors, nullptr, sequence};
+  // A mirror may not show the session's own holds yet.
+  bool guesses = true;
+  for (std::size_t i = 0; i < request.claims.size(); ++i) {
+    const Queue* const own = session_.holdings.Find(request.names[i]);
+    guesses &= own == nullptr || (mirrors_.Find(request.names[i]) != nullptr &&
+                                  !MeetsOwnHold(*own, request.claims[i], request.reentrant));
+  }
+  Job job{request.names, guesses ? Job::Guess::kMirrors : Job::Guess::kNone, nullptr, sequence};
   job.rule = [&request](const Facts& facts) { return etcd::Arrive(request, facts); };
   absl::StatusOr<Reply> reply = co_await transactor_.Run(job, effort);
   if (reply.ok() && IsQueued(request, *reply)) {
@@ -64,7 +67,7 @@ Task<absl::StatusOr<Reply>> Requests::Cancel(Sequence sequence, Sequence cancell
   const Wait* wait = Find(cancelled);
   Job job{wait != nullptr ? wait->request.names : session_.holdings.NamesOf(cancelled),
           Job::Guess::kHolds, nullptr, sequence, cancelled};
-  const std::unique_ptr<Lanes::Turn> turn = session_.Enter(job.names);
+  const std::unique_ptr<Lanes::Turn> turn = session_.Enter(job.names, /*urgent=*/false);
   co_await turn->Begin();
   wait = Find(cancelled);
   const ClaimId id{session_.caller.instance, cancelled};
@@ -72,11 +75,6 @@ Task<absl::StatusOr<Reply>> Requests::Cancel(Sequence sequence, Sequence cancell
     return etcd::Cancel(id, queued, facts);
   };
   absl::StatusOr<Reply> reply = co_await transactor_.Run(job, effort);
-  // The client sends no second CancelWait, and nobody else would end the wait.
-  while (!reply.ok() && !absl::IsCancelled(reply.status())) {
-    co_await Sleep(session_.context.loop, kAfterRefusal);
-    reply = co_await transactor_.Run(job, effort);
-  }
   if (reply.ok() && wait != nullptr) End(cancelled, *reply);
   co_return reply;
 }
@@ -119,7 +117,7 @@ Task<> Requests::Advance(Sequence sequence) {
   while (true) {
     // Leaves the callback that woke it, also without a pause.
     co_await Sleep(session_.context.loop, pause);
-    const std::unique_ptr<Lanes::Turn> turn = session_.Enter(names);
+    const std::unique_ptr<Lanes::Turn> turn = session_.Enter(names, /*urgent=*/true);
     co_await turn->Begin();
     Wait* const wait = Find(sequence);
     if (wait == nullptr || !wait->queued || session_.closing) co_return;

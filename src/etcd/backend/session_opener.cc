@@ -38,26 +38,30 @@ Task<absl::StatusOr<TxnResponse>> SessionOpener::ReadMeta(Effort& effort) {
   co_return response;
 }
 
-// `seen` is the highest revision that this client had seen before it read `meta` at `revision`.
-absl::Status SessionOpener::Admit(const Meta& meta, EtcdRevision revision, EtcdRevision seen) {
+// `seen` is the highest token that this client knew to be possible before it read `meta` at
+// `revision`.
+absl::Status SessionOpener::Admit(const Meta& meta, EtcdRevision revision, Revision seen) {
   if (context_.etcd_tokens && meta.base != 0) {
-    return absl::FailedPreconditionError(absl::StrCat(
-        "the prefix '", context_.keys.prefix(), "' has given out tokens from the wall clock, and ",
-        "etcd's revisions are lower: leave out tokens=etcd, or choose another prefix"));
+    return absl::InvalidArgumentError(absl::StrCat(
+        "the first session under the prefix '", context_.keys.prefix(),
+        "' chose tokens from the wall clock: ", "leave out tokens=etcd, or choose another prefix"));
   }
-  if (!IsSameMeta(std::exchange(meta_, meta), meta)) {
-    context_.client.ResetRevision(revision);
-  } else if (revision < seen) {
+  const Revision now = meta.base + static_cast<Revision>(revision);
+  if (now < seen) {
     return absl::FailedPreconditionError(absl::StrCat(
-        "etcd's revision has gone back from ", seen, " to ", revision, ", so tokens would repeat: ",
-        "after a restore, delete the key ", context_.keys.meta(), " (docs/etcd_operating.md)"));
+        "etcd has gone back from revision ", seen, " to ", now, ", so tokens would repeat: ",
+        meta.base == 0 ? "with tokens=etcd, a restore must raise etcd's revision"
+                       : "after a restore, delete the key " + context_.keys.meta(),
+        " (docs/etcd_operating.md)"));
   }
+  if (!IsSameMeta(std::exchange(meta_, meta), meta)) context_.client.ResetRevision(revision);
   return absl::OkStatus();
 }
 
 Task<absl::StatusOr<OpenedSession>> SessionOpener::Open(const InstanceKey& key,
                                                         const OpenSession& open, Effort& effort) {
-  const EtcdRevision seen = context_.client.revision();
+  const Revision seen =
+      meta_.format == 0 ? 0 : meta_.base + static_cast<Revision>(context_.client.revision());
   const absl::StatusOr<TxnResponse> read = co_await ReadMeta(effort);
   if (!read.ok()) co_return read.status();
   const absl::StatusOr<Meta> meta = MetaOf(FirstKey(*read, 0));

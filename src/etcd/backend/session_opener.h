@@ -39,7 +39,7 @@ class SessionOpener {
  private:
   // Reads the meta key, and makes it if the prefix is new.
   Task<absl::StatusOr<TxnResponse>> ReadMeta(Effort& effort);
-  absl::Status Admit(const Meta& meta, EtcdRevision revision, EtcdRevision seen);
+  absl::Status Admit(const Meta& meta, EtcdRevision revision, Revision seen);
 
   Context& context_;
   Meta meta_;  // of the last session

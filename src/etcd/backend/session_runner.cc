@@ -26,6 +26,20 @@ Revision AttemptOf(const Operation& operation) {
       operation);
 }
 
+// The client sends no command twice. It gives up a hold with its release, and with any change that
+// may have ended it. So if etcd refuses such a command, as when it is full or a password is being
+// replaced, the hold or the wait would stay as long as the session.
+bool MustBeAnswered(Call& call) {
+  const Operation& operation = call.command().operation;
+  const auto* const finish = std::get_if<FinishAttempt>(&operation);
+  if (call.command().sequence == 0) return false;
+  return std::holds_alternative<ReleaseLock>(operation) ||
+         std::holds_alternative<Resign>(operation) ||
+         std::holds_alternative<CancelWait>(operation) ||
+         (finish != nullptr && finish->outcome == Outcome::kAbandoned) ||
+         (call.effort().unresolved > 0 && NameOfChange(operation).has_value());
+}
+
 }  // namespace
 
 SessionRunner::SessionRunner(Context& context, Mirrors& mirrors, Feeds& feeds,
@@ -50,6 +64,12 @@ Task<> SessionRunner::Serve(std::unique_ptr<Call> call) {
   session_.acknowledged = std::max(session_.acknowledged, command.acknowledged_through);
   keeper_.DropReceipts(kReceiptsKept);
   absl::StatusOr<Reply> answer = co_await Dispatch(*call);
+  // Other commands get their turns meanwhile.
+  while (!answer.ok() && !absl::IsCancelled(answer.status()) && !session_.closing &&
+         MustBeAnswered(*call)) {
+    co_await Sleep(session_.context.loop, kAfterRefusal);
+    answer = co_await Dispatch(*call);
+  }
   call->Answer(std::move(answer));
 }
 
@@ -109,18 +129,11 @@ Task<absl::StatusOr<Reply>> SessionRunner::RunChange(Call& call, Name name) {
   const std::vector<Name> names = held == nullptr
                                       ? std::vector<Name>(1, name)
                                       : NamesOfHold(name, held->holders().begin()->second);
-  const std::unique_ptr<Lanes::Turn> turn = session_.Enter(names);
+  const std::unique_ptr<Lanes::Turn> turn = session_.Enter(names, /*urgent=*/true);
   co_await turn->Begin();
   Job job{{name}, Job::Guess::kHolds, nullptr, call.command().sequence};
   job.rule = [&operation](const Facts& facts) { return Decide(operation, facts); };
   absl::StatusOr<Reply> reply = co_await transactor_.Run(job, call.effort());
-  // The client sends no change twice. It gives up a hold with its release, and with any change that
-  // may have ended it. So these wait for room, or the hold would stay as long as the session.
-  while (IsFull(reply.status()) && !session_.closing &&
-         (std::holds_alternative<ReleaseLock>(operation) || call.effort().unresolved > 0)) {
-    co_await Sleep(session_.context.loop, kAfterRefusal);
-    reply = co_await transactor_.Run(job, call.effort());
-  }
   if (!reply.ok()) co_return reply;
 
   if (const auto* const extended = std::get_if<AttemptExtended>(&reply->result))

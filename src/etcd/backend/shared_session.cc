@@ -17,11 +17,11 @@ SharedSession::SharedSession(Context& own_context, const OpenedSession& opened)
       ttl_s(opened.ttl_s),
       seen_(opened.revision) {}
 
-std::unique_ptr<Lanes::Turn> SharedSession::Enter(const std::vector<Name>& names) {
+std::unique_ptr<Lanes::Turn> SharedSession::Enter(const std::vector<Name>& names, bool urgent) {
   std::vector<std::string> paths;
   for (const Name& name : names) paths.push_back(context.keys.Of(name).path());
   if (paths.empty()) paths.emplace_back("no name");
-  return lanes.Enter(paths);
+  return lanes.Enter(paths, urgent);
 }
 
 // No other session ever has this lease.

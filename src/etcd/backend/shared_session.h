@@ -24,7 +24,8 @@ class SharedSession {
 
   // A turn for the Txns of one command. Concurrent requests to etcd have no order, so the commands
   // of a session run one at a time for each name.
-  std::unique_ptr<Lanes::Turn> Enter(const std::vector<Name>& names);
+  // What changes or grants a hold is `urgent`: it passes new requests, of which there can be many.
+  std::unique_ptr<Lanes::Turn> Enter(const std::vector<Name>& names, bool urgent);
   // The compare that each write of the session has.
   Compare IsAlive() const;
   KeyRange OwnKeys() const { return context.keys.SessionAndNotices(caller.instance); }

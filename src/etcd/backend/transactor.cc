@@ -14,7 +14,9 @@ namespace tenure::etcd {
 namespace {
 
 // After so many conflicts, a job pauses before each further try.
-constexpr int kConflictsAtOnce = 2;
+constexpr int kConflictsAtOnce = 1;
+// Only one of the requests that race for a semaphore's seats wins. Hundreds must spread this far.
+constexpr absl::Duration kConflictPauseMax = absl::Seconds(2);
 
 std::optional<Reply> ReceiptOf(const KeyValue* kv, const SharedSession& session) {
   if (kv == nullptr) return std::nullopt;
@@ -72,9 +74,8 @@ Task<absl::StatusOr<Reply>> Transactor::Decide(const Job& job, Effort& effort) {
         co_return Stamped(std::move(decision.reply),
                           session_.RevisionOf(response->header.revision));
       } else if (response.ok() && !response->succeeded && ++conflicts > kConflictsAtOnce) {
-        co_await Sleep(
-            session_.context.loop,
-            session_.context.client.Backoff(conflicts - kConflictsAtOnce, absl::Milliseconds(50)));
+        co_await Sleep(session_.context.loop,
+                       session_.context.client.Backoff(conflicts, kConflictPauseMax));
         response = absl::AbortedError("read again");
       }
     }

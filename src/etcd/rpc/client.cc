@@ -12,6 +12,7 @@ namespace tenure::etcd {
 namespace {
 
 constexpr std::size_t kInFlightMax = 128;
+constexpr absl::Duration kFirstPatience = absl::Milliseconds(250);
 constexpr absl::Duration kPatienceMax = absl::Seconds(16);
 // A login computes a bcrypt hash, and may begin with a TLS handshake.
 constexpr absl::Duration kLoginPatienceMin = absl::Seconds(2);
@@ -105,8 +106,14 @@ Task<absl::StatusOr<std::string>> Client::Exchange(Method method, std::string re
     slot = slots_.Enter({absl::StrCat(next_slot_++ % kInFlightMax)});
     co_await slot->Begin();
   }
+  std::size_t silences = 0;
   for (int failures = 0; IsWanted(effort); ++failures) {
-    if (failures > 0) co_await Sleep(loop_, Backoff(failures));
+    if (failures > 0) {
+      // Many requests may wait for an etcd that is down, but only renewals are in a hurry.
+      const absl::Duration pause =
+          effort.urgent ? Backoff(failures) : Backoff(failures, absl::Seconds(1));
+      co_await Sleep(loop_, pause);
+    }
     const absl::Duration patience = Patience(effort, failures);
     const absl::StatusOr<Access> access = co_await TryToConnect(patience);
     if (absl::IsUnavailable(access.status())) continue;
@@ -120,6 +127,10 @@ Task<absl::StatusOr<std::string>> Client::Exchange(Method method, std::string re
     const bool busy = Says(error, "too many requests");
     if (!error.ok() && !busy && !NeedsLogin(error) && !IsFinal(error)) {
       GiveUp(*access->link, error);
+      // A simple token names a Raft index, and etcd waits until it has applied that
+      // (isValidSimpleToken in auth/simple_token.go). After a restore that can be never.
+      if (absl::IsDeadlineExceeded(error) && ++silences % options_.endpoints.size() == 0)
+        Distrust(access->token);
       continue;
     }
     effort.unresolved -= writes;
@@ -127,9 +138,10 @@ Task<absl::StatusOr<std::string>> Client::Exchange(Method method, std::string re
       trouble_ = absl::OkStatus();
       co_return answer;
     }
-    if (!busy && (!NeedsLogin(error) || options_.user.empty()))
-      co_return Explain(*access->link, error);
-    trouble_ = absl::UnavailableError(Explain(*access->link, error).message());
+    const absl::Status explained = Explain(*access->link, error);
+    if (!absl::IsNotFound(error) && !absl::IsOutOfRange(error))
+      trouble_ = absl::UnavailableError(explained.message());
+    if (!busy && (!NeedsLogin(error) || options_.user.empty())) co_return explained;
     if (!busy) Distrust(access->token);
   }
   co_return NotWanted();
@@ -159,6 +171,9 @@ Task<absl::StatusOr<std::string>> Client::TryOnce(const Access& access, Method m
 }
 
 absl::Duration Client::Patience(const Effort& effort, int failures) const {
+  // The first member is chosen blindly, and a short command should not lose a second to that.
+  if (revision_ == 0 && options_.endpoints.size() > 1)
+    return std::min(kFirstPatience * (1 << std::min(failures, 8)), kPatienceMax);
   const auto rounds = static_cast<std::size_t>(failures) / options_.endpoints.size();
   return std::min(effort.patience * (1 << std::min<std::size_t>(rounds, 8)), kPatienceMax);
 }
@@ -213,7 +228,8 @@ Task<absl::StatusOr<Client::Access>> Client::TryToConnect(absl::Duration patienc
     co_await turn->Begin();
   }
   if (link_ == nullptr) {
-    const std::string& endpoint = options_.endpoints[next_endpoint_++ % options_.endpoints.size()];
+    if (endpoints_.empty()) co_return unusable_;
+    const std::string& endpoint = endpoints_[next_endpoint_++ % endpoints_.size()];
     link_ = std::make_shared<Link>(Link{endpoint, options_.dialer(endpoint)});
   }
   Access access{link_, token_.value_or("")};
@@ -242,6 +258,13 @@ void Client::GiveUp(const Link& link, const absl::Status& why) {
   trouble_ = absl::UnavailableError(Explain(link, why).message());
   link_ = nullptr;
   if (on_switch_ != nullptr) on_switch_();
+}
+
+void Client::RuleOut(const Link& link, const absl::Status& why) {
+  std::erase(endpoints_, link.endpoint);
+  unusable_ = {why.code(), absl::StrCat("etcd at ", link.endpoint, ": ", why.message())};
+  GiveUp(link, unusable_);
+  trouble_ = unusable_;
 }
 
 void Client::Distrust(const std::string& token) {

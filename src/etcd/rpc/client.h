@@ -85,6 +85,8 @@ class Client {
   Task<absl::StatusOr<Access>> Connect(Effort& effort);
   // Turns to the next member, unless `link` was given up already.
   void GiveUp(const Link& link, const absl::Status& why);
+  // Never uses the endpoint of `link` again. Once none is left, all requests fail with `why`.
+  void RuleOut(const Link& link, const absl::Status& why);
   // Logs in again, unless `token` was replaced already.
   void Distrust(const std::string& token);
   // `on_switch` runs when the client turns to another member.
@@ -113,6 +115,8 @@ class Client {
 
   Loop& loop_;
   const ClientOptions options_;
+  std::vector<std::string> endpoints_ = options_.endpoints;  // those that are not ruled out
+  absl::Status unusable_;
   std::mt19937_64 random_;
   std::size_t next_endpoint_;
   std::shared_ptr<Link> link_;

@@ -1,5 +1,8 @@
 #include "etcd/rpc/lanes.h"
 
+#include <algorithm>
+#include <set>
+
 namespace tenure::etcd {
 
 Lanes::Turn::~Turn() {
@@ -15,14 +18,20 @@ Lanes::Turn::~Turn() {
   }
 }
 
-std::unique_ptr<Lanes::Turn> Lanes::Enter(const std::vector<std::string>& lanes) {
+std::unique_ptr<Lanes::Turn> Lanes::Enter(const std::vector<std::string>& lanes, bool urgent) {
   auto turn = std::make_unique<Turn>(*this);
-  for (const std::string& name : lanes) {
+  turn->urgent_ = urgent;
+  for (const std::string& name : std::set<std::string>(lanes.begin(), lanes.end())) {
     const auto lane = lanes_.try_emplace(name).first;
     std::list<Turn*>& turns = lane->second;
-    if (!turns.empty() && turns.back() == turn.get()) continue;
-    if (!turns.empty()) ++turn->blocked_;
-    turn->places_.emplace_back(lane, turns.insert(turns.end(), turn.get()));
+    const auto passed = [](const Turn* other) { return !other->urgent_ && other->blocked_ > 0; };
+    const auto place = urgent ? std::find_if(turns.begin(), turns.end(), passed) : turns.end();
+    if (place != turns.begin()) {
+      ++turn->blocked_;
+    } else if (place != turns.end()) {
+      ++(*place)->blocked_;
+    }
+    turn->places_.emplace_back(lane, turns.insert(place, turn.get()));
   }
   if (turn->blocked_ == 0) turn->begun_.Set();
   return turn;

@@ -38,12 +38,14 @@ class Lanes {
     Lanes& lanes_;
     std::vector<std::pair<Map::iterator, std::list<Turn*>::iterator>> places_;
     std::size_t blocked_ = 0;  // the number of lanes in which it is not first
+    bool urgent_ = false;
     Signal begun_;
   };
 
   explicit Lanes(Loop& loop) : loop_(loop) {}
 
-  std::unique_ptr<Turn> Enter(const std::vector<std::string>& lanes);
+  // An `urgent` turn goes before those that are not urgent and have not begun.
+  std::unique_ptr<Turn> Enter(const std::vector<std::string>& lanes, bool urgent = false);
   // A turn that begins after all present ones.
   std::unique_ptr<Turn> EnterAll();
 

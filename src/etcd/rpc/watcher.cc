@@ -12,6 +12,14 @@ namespace {
 constexpr absl::Duration kSoundAfter = absl::Seconds(1);
 constexpr absl::Duration kPauseMax = absl::Seconds(2);
 
+// `etcd grpc-proxy` numbers the watches itself, from 0, as etcd did before 3.4. It also renews
+// leases on its own account (proxy/grpcproxy/watch.go and lease.go).
+absl::Status IsProxy() {
+  return absl::UnimplementedError(
+      "this is a gRPC proxy, or older than etcd 3.4: list the members themselves, or use `etcd "
+      "gateway`");
+}
+
 }  // namespace
 
 Watcher::Watch::Watch(Watcher& watcher, WatchOptions options)
@@ -32,8 +40,8 @@ Watcher::Watcher(Loop& loop, Client& client) : loop_(loop), client_(client) {
 
 Watcher::~Watcher() { client_.OnSwitch(nullptr); }
 
-// A watch starts at `after`, not behind it. Otherwise etcd 3.4 would silently leave out a deletion
-// at the revision that was just compacted (https://github.com/etcd-io/etcd/issues/18089).
+// A watch starts at `after`, not behind it. Otherwise etcd 3.4.23 would silently leave out a
+// deletion at the revision that was just compacted (https://github.com/etcd-io/etcd/issues/18089).
 std::string Watcher::CreateRequest(std::int64_t id) const {
   const WatchOptions& watch = *watches_.at(id);
   return Encode(WatchRequest{WatchCreate{watch.keys, watch.after, id}});
@@ -60,6 +68,8 @@ Task<> Watcher::Run() {
     if (loop_.Now().Reached(sound_at)) failures = 0;
     if (absl::IsPermissionDenied(broken_by_) || absl::IsUnauthenticated(broken_by_)) {
       client_.Distrust(access->token);
+    } else if (broken_by_ == IsProxy()) {
+      client_.RuleOut(*access->link, broken_by_);
     } else if (!broken_by_.ok()) {
       client_.GiveUp(*access->link, broken_by_);
     }
@@ -80,6 +90,7 @@ void Watcher::OnResponse(absl::string_view bytes) {
   // v3rpc/watch.go).
   if (response->created && response->canceled)
     return Break(absl::PermissionDeniedError(response->cancel_reason));
+  if (response->created && response->watch_id == 0) return Break(IsProxy());
   const auto place = watches_.find(response->watch_id);
   if (place == watches_.end()) return;
   const std::shared_ptr<WatchOptions> watch = place->second;

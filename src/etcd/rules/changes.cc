@@ -59,22 +59,29 @@ ChangeFinder::ChangeFinder(const KeySpace& keys, const Subject& subject,
     if (by_prefix_) {
       if (!ticket.has_value() || ticket->first.kind != ObjectKind::kLock) continue;
       if (!ticket->first.name.starts_with(subject.name.name)) continue;  // "a" has tickets in "a/"
-      Look& look = looks_.emplace_back(Look{keys.Of(ticket->first), revision});
-      Compare(look, {look.keys.Holder(ticket->second)});
+      looks_.push_back({keys.Of(ticket->first), revision});
     } else if (ticket.has_value() ? ticket->first != subject.name
                                   : !observed.IsForeign(event.kv.key)) {
       continue;
     } else if (looks_.empty() || looks_.back().revision != revision) {
       Look& look = looks_.emplace_back(Look{observed, revision});
-      Compare(look, observed.held());
-      Compare(look, observed.foreign());
+      // A semaphore can have thousands of holders. Only the oldest matters beside those that
+      // change.
+      Compare(look, {.keys = observed.holders(),
+                     .limit = 1,
+                     .ascending = true,
+                     .sort_target = Range::SortTarget::kCreate});
+      Compare(look, {observed.all_chosen()});
+      Compare(look, {observed.foreign()});
       if (subject.name.kind == ObjectKind::kElection)  // only a HandOver also changes a waiter
         look.after.push_back(Add({Range{
             .keys = observed.waiters(), .revision = revision, .min_mod_revision = revision}}));
     }
     Look& look = looks_.back();
-    if (event.deleted && ticket.has_value() &&
-        look.instances.insert(ticket->second.instance).second)
+    if (!ticket.has_value()) continue;
+    look.changed.insert(ticket->second);
+    Compare(look, {{look.keys.Holder(ticket->second)}});
+    if (event.deleted && look.instances.insert(ticket->second.instance).second)
       look.sessions.push_back(Add(Read(keys.SessionAndNotices(ticket->second.instance), revision)));
   }
 }
@@ -84,9 +91,11 @@ std::size_t ChangeFinder::Add(Op read) {
   return reads_.size() - 1;
 }
 
-void ChangeFinder::Compare(Look& look, const KeyRange& keys) {
-  look.before.push_back(Add(Read(keys, look.revision - 1)));
-  look.after.push_back(Add(Read(keys, look.revision)));
+void ChangeFinder::Compare(Look& look, Range read) {
+  read.revision = look.revision - 1;
+  look.before.push_back(Add({read}));
+  read.revision = look.revision;
+  look.after.push_back(Add({std::move(read)}));
 }
 
 std::vector<Change> ChangeFinder::Find(const std::vector<OpResponse>& results,
@@ -119,11 +128,15 @@ std::vector<Change> ChangeFinder::Find(const std::vector<OpResponse>& results,
       return change;
     };
     const std::vector<KeyValue> sessions = gather(look.sessions);
+    const auto may_have_changed = [&look](const Claim* hold) {
+      return hold->session == 0 || look.changed.contains(hold->id);
+    };
     for (const Claim* hold : former) {
-      if (FindSame(holders, *hold) == nullptr)
+      if (may_have_changed(hold) && FindSame(holders, *hold) == nullptr)
         ExplainEnd(keys_, *hold, after, sessions, add(*hold, ChangeKind::kReleased));
     }
     for (const Claim* hold : holders) {
+      if (!may_have_changed(hold)) continue;
       const Claim* const earlier = FindSame(former, *hold);
       if (earlier == nullptr || earlier->value != hold->value ||
           earlier->proclaims != hold->proclaims)

@@ -44,6 +44,7 @@ class ChangeFinder {
   struct Look {
     NameKeys keys;
     EtcdRevision revision = 0;
+    std::set<ClaimId> changed = {};  // whose tickets were written
     std::vector<std::size_t> before = {};
     std::vector<std::size_t> after = {};
     std::vector<std::size_t> sessions = {};  // of the holders that are gone, with their notices
@@ -51,7 +52,7 @@ class ChangeFinder {
   };
 
   std::size_t Add(Op read);
-  void Compare(Look& look, const KeyRange& keys);
+  void Compare(Look& look, Range read);
 
   const KeySpace& keys_;
   const bool by_prefix_;

@@ -82,7 +82,9 @@ std::int64_t DelayLeftNs(const Queue& queue, const Scales& scales) {
 }
 
 Revision DelayToken(const Queue& queue, const Scales& scales) {
-  return queue.IsDelayed() ? scales.RevisionOf(queue.delay()->modified) : 0;
+  // The grant has created the key. No holder of this name has the revision after it, so a repeated
+  // break of the lost holder does not end the delay.
+  return queue.IsDelayed() ? scales.RevisionOf(queue.delay()->created + 1) : 0;
 }
 
 AttemptInProgress DescribeAttempt(const Queue& queue, const Scales& scales) {

@@ -24,21 +24,24 @@ void Report(const Claim& hold, LockGranted& granted) {
 }
 
 // A reader joins the fence of the readers that hold. One of them must still do so: otherwise a
-// resource would go on admitting readers that were lost before this one came.
+// resource would go on admitting readers that were lost before this one came. That also proves that
+// nothing keeps readers out, so readers that join at once do not disturb each other.
 void JoinReaders(const Queue& queue, const Scales& scales, Claim& reader, Txn& txn) {
-  const std::vector<const Claim*> holders = queue.AllHolders();
-  if (queue.holders().empty()) return;
-  const Claim& newest = *holders.back();
+  const Claim& newest = *queue.AllHolders().back();
   reader.fence = newest.fence != 0 ? newest.fence : scales.RevisionOf(newest.created);
   txn.compare.push_back(CreatedAt(queue.keys().Holder(newest.id), newest.created));
 }
 
-AttemptStarted StartAttempt(const Begin& begin, const Facts& facts, Txn& txn) {
+AttemptStarted StartAttempt(const Request& request, const Facts& facts, Txn& txn) {
+  const Begin& begin = *request.begin;
   const Queue& queue = *facts.queues.back();
   Record record;
   if (const Record* const earlier = LiveRecord(queue, facts.scales)) record = *earlier;
   record.fingerprint = begin.fingerprint;
-  record.retention_s = CeilSeconds(begin.retention_ns);
+  // A Begin that has waited keeps the retention that other waiters have asked for.
+  const bool waited = facts.queues[0]->FindWaiter(request.id) != nullptr ||
+                      facts.queues[0]->FindChosen(request.id) != nullptr;
+  record.retention_s = std::max(CeilSeconds(begin.retention_ns), waited ? record.retention_s : 0);
   record.settled = false;
   AttemptStarted started{0, record.point, ++record.attempts};
   WriteRecord(facts.keys, facts.scales, queue, std::move(record), txn);
@@ -55,12 +58,15 @@ Decision Grant(const Request& request, const Facts& facts, Txn txn) {
     // An attempt with a lock has one claim for both its names.
     Claim hold = request.claims[std::min(i, request.claims.size() - 1)];
     hold.since_unix_ms = facts.scales.unix_ms;
-    if (hold.mode == LockMode::kShared) JoinReaders(queue, facts.scales, hold, txn);
+    if (hold.mode == LockMode::kShared && !queue.holders().empty()) {
+      JoinReaders(queue, facts.scales, hold, txn);
+    } else {
+      // Not the revision of the read: this way an exclusive grant is safe even if a watch has
+      // missed an event.
+      txn.compare.push_back(NoneModifiedAfter(keys.held(), queue.HeldModified()));
+    }
     if (hold.mode == LockMode::kPermits) hold.seats = FreeSeats(queue, hold.permits);
     if (request.begin.has_value()) SetDeadline(hold, request.begin->deadline_ns, facts.scales);
-    // Not the revision of the read: this way an exclusive grant is safe even if a watch has missed
-    // an event.
-    txn.compare.push_back(NoneModifiedAfter(keys.held(), queue.HeldModified()));
     txn.success.push_back(Write(keys.Holder(request.id), Encode(hold), facts.caller.lease));
     if (keys.has_tickets())
       txn.success.push_back(Write(keys.Ticket(request.id), hold.value, facts.caller.lease));
@@ -69,7 +75,7 @@ Decision Grant(const Request& request, const Facts& facts, Txn txn) {
     Report(hold, granted);
   }
   if (!request.begin.has_value()) return Commit(std::move(txn), std::move(granted));
-  AttemptStarted started = StartAttempt(*request.begin, facts, txn);
+  AttemptStarted started = StartAttempt(request, facts, txn);
   return Commit(std::move(txn), std::move(started));
 }
 

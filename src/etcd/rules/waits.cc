@@ -123,6 +123,15 @@ ReplyResult Obstacle(const Request& request, const Queue& queue, const Scales& s
 
 Decision Enqueue(const Request& request, const Queue& blocking, const Facts& facts) {
   Txn txn;
+  if (request.begin.has_value()) {  // a Begin that waits can lengthen the retention
+    if (!facts.fresh) return {};
+    const Record* const record = LiveRecord(*facts.queues.back(), facts.scales);
+    if (record != nullptr && record->retention_s < CeilSeconds(request.begin->retention_ns)) {
+      Record longer = *record;
+      longer.retention_s = CeilSeconds(request.begin->retention_ns);
+      WriteRecord(facts.keys, facts.scales, *facts.queues.back(), std::move(longer), txn);
+    }
+  }
   for (std::size_t i = 0; i < request.claims.size(); ++i) {
     const Queue& queue = *facts.queues[i];
     if (queue.waiters().size() >= kWaitersMax) {
@@ -236,6 +245,11 @@ Decision Arrive(const Request& request, const Facts& facts) {
     return Take(request, facts);
   if (request.wait_ns == 0) return Answer(facts, Obstacle(request, *blocking, facts.scales));
   return Enqueue(request, blocking == nullptr ? *facts.queues[0] : *blocking, facts);
+}
+
+bool MeetsOwnHold(const Queue& queue, const Claim& asked, bool reentrant) {
+  const Claim* const own = HoldOfOwner(queue, asked);
+  return own != nullptr && (reentrant || WhyConflict(queue, asked, reentrant).has_value());
 }
 
 bool IsQueued(const Request& request, const Reply& reply) {

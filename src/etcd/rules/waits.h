@@ -17,6 +17,8 @@ namespace tenure::etcd {
 
 // Grants, queues or refuses a new request.
 Decision Arrive(const Request& request, const Facts& facts);
+// True if the answer to `asked` depends on a hold of its own owner in `queue`.
+bool MeetsOwnHold(const Queue& queue, const Claim& asked, bool reentrant);
 // True if `reply`, which Arrive gave, means that the request waits.
 bool IsQueued(const Request& request, const Reply& reply);
 

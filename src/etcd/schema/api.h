@@ -42,11 +42,17 @@ struct KeyRange {
 // ---- Transactions
 
 struct Range {
+  enum class SortTarget : std::uint8_t { kKey = 0, kCreate = 2 };
+
   KeyRange keys;
   std::int64_t limit = 0;     // 0: none
   EtcdRevision revision = 0;  // 0: the newest
   bool keys_only = false;
   EtcdRevision min_mod_revision = 0;
+  // Set both. Without an order, etcd applies the limit before it sorts (Range in
+  // etcdserver/apply.go).
+  bool ascending = false;
+  SortTarget sort_target = SortTarget::kKey;
 };
 struct Put {
   std::string key;

@@ -51,8 +51,8 @@ namespace tenure {
 TENURE_FIELDS(etcd::Header, 0, r.cluster_id, r.member_id, r.revision, r.raft_term);
 TENURE_FIELDS(etcd::KeyValue, 0, r.key, r.create_revision, r.mod_revision, r.version, r.value,
               r.lease);
-TENURE_FIELDS(etcd::Range, 1, r.keys.key, r.keys.end, r.limit, r.revision, Numbered(8, r.keys_only),
-              Numbered(10, r.min_mod_revision));
+TENURE_FIELDS(etcd::Range, 1, r.keys.key, r.keys.end, r.limit, r.revision, r.ascending,
+              r.sort_target, Numbered(8, r.keys_only), Numbered(10, r.min_mod_revision));
 TENURE_FIELDS(etcd::Put, 2, r.key, r.value, r.lease, Reserved(), r.ignore_value, r.ignore_lease);
 TENURE_FIELDS(etcd::Delete, 3, r.keys.key, r.keys.end);
 TENURE_FIELDS(etcd::Compare, 0, r.result, r.target, r.keys.key, Reserved(), r.create_revision,

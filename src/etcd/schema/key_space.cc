@@ -99,6 +99,8 @@ std::string NameKeys::Waiter(const ClaimId& id) const {
 }
 
 KeyRange NameKeys::all() const { return Under(path_); }
+KeyRange NameKeys::all_chosen() const { return Under(path_ + "c/"); }
+KeyRange NameKeys::holders() const { return Under(path_ + "h/"); }
 KeyRange NameKeys::waiters() const { return Under(path_ + "w/"); }
 
 std::string NameKeys::Ticket(const ClaimId& id) const {

@@ -35,6 +35,8 @@ class NameKeys {
   KeyRange all() const;
   // The chosen, the delay and the holders: all that can keep a request from being granted.
   KeyRange held() const { return {path_ + "c", path_ + "i"}; }
+  KeyRange all_chosen() const;
+  KeyRange holders() const;
   KeyRange waiters() const;
 
   // ---- The keys of etcd's own recipe for locks and elections (client/v3/concurrency), in which
