@@ -158,7 +158,8 @@ class FuzzedStore {
     kv.lease = line[0] & 0x40;
     events_.push_back({deleted, kv});
     for (Queue& queue : queues_) {
-      if (!Has(queue.keys().all(), key) && !Has(queue.keys().foreign(), key)) continue;
+      const bool foreign = queue.keys().has_tickets() && Has(queue.keys().foreign(), key);
+      if (!foreign && !Has(queue.keys().all(), key)) continue;
       deleted ? queue.Erase(key) : queue.Set(kv);
       written_.insert(queue.name());
     }
