@@ -7,7 +7,7 @@ tenure_test(conformance_test
   TIMEOUT 240 SHARDS 16 APART
   # The runs with a sanitizer still cover a client on a follower, and a remote cluster whose leader dies.
   SLOW *TenThousandWaiters*/remote Member/Conformance.*/on_leader Member/Conformance.*/leader_dies
-    Remote/Conformance.*/remote Http2/* Etcd/*/three Etcd/*/leader_* *TenThousandWaiters*/one)
+    Remote/Conformance.*/remote Http2/* Etcd/*)
 target_include_directories(conformance_test PRIVATE ${PROJECT_SOURCE_DIR}/tests)
 if(TENURE_BUILD_GRPC)
   target_sources(conformance_test PRIVATE remote_test.cc)

@@ -101,6 +101,8 @@ class BackendFixture {
   // By how many threads the process may grow for reasons of the backend's own, while a test checks
   // that waits start no threads.
   virtual int ThreadSlack() const { return 0; }
+  // True if each command of a crowd takes a write of its own. Tests then use smaller crowds.
+  virtual bool IsSlow() const { return false; }
 };
 
 // Chooses a short or a long Raft election timeout for the members, if the backend has members.

@@ -41,6 +41,7 @@ class EtcdFixture : public BackendFixture {
   }
   // gRPC starts and ends threads of its own.
   int ThreadSlack() const override { return 4; }
+  bool IsSlow() const override { return true; }
 
  protected:
   etcd::EtcdCluster cluster_;

@@ -157,7 +157,7 @@ TEST_P(Conformance, L20_EachUnlockGrantsTheLockOnlyToTheOldestWaiter) {
 // in order, and the lock ends up free. Needs a steady leader, because requests that are resent
 // after a fail-over may change their order.
 TEST_P(SteadyConformance, L14_L20_TenThousandWaitersAreServedInOrderWhileHalfCancel) {
-  constexpr std::size_t kWaiters = testing::kSanitized ? 1'000 : 10'000;
+  const std::size_t count = testing::kSanitized || fixture().IsSlow() ? 1'000 : 10'000;
   RawClient holder(two(), {1, 1});
   const SessionId session =
       holder.Get<SessionOpened>(OpenSession{60'000'000'000, "holder"}).session;
@@ -172,13 +172,13 @@ TEST_P(SteadyConformance, L14_L20_TenThousandWaitersAreServedInOrderWhileHalfCan
   };
   const auto seen = std::make_shared<Seen>();
   Awaited<int> all;
-  std::vector<std::stop_source> stops(kWaiters);
+  std::vector<std::stop_source> stops(count);
   absl::StatusOr<Session> waiters = one().OpenSession();
   ASSERT_TRUE(waiters.ok()) << waiters.status();
   Mutex mutex = waiters->mutex("a");
-  for (std::size_t i = 0; i < kWaiters; ++i) {
+  for (std::size_t i = 0; i < count; ++i) {
     mutex.Lock({.cancel = stops[i].get_token()},
-               [seen, i, done = all.Callback()](Guard guard) mutable {
+               [seen, i, count, done = all.Callback()](Guard guard) mutable {
                  const std::lock_guard<std::mutex> lock(seen->mutex);
                  if (guard.ok()) {
                    seen->granted.push_back(i);
@@ -188,16 +188,16 @@ TEST_P(SteadyConformance, L14_L20_TenThousandWaitersAreServedInOrderWhileHalfCan
                  } else {
                    ++seen->others;
                  }
-                 if (seen->granted.size() + seen->cancelled + seen->others == kWaiters) done(1);
+                 if (seen->granted.size() + seen->cancelled + seen->others == count) done(1);
                });  // the guard unlocks when the callback returns
   }
   for (;;) {
     const absl::StatusOr<LockDescription> lock = two().mutex("a").Inspect(absl::Seconds(20));
     ASSERT_TRUE(lock.ok()) << lock.status();
-    if (lock->waiting == kWaiters) break;
+    if (lock->waiting == count) break;
   }
-  std::thread leaving([&stops] {
-    for (std::size_t i = 1; i < kWaiters; i += 2) stops[i].request_stop();
+  std::thread leaving([&stops, count] {
+    for (std::size_t i = 1; i < count; i += 2) stops[i].request_stop();
   });
   holder.Get<SessionClosed>(CloseSession{}, session);
   leaving.join();
@@ -210,7 +210,7 @@ TEST_P(SteadyConformance, L14_L20_TenThousandWaitersAreServedInOrderWhileHalfCan
   EXPECT_GT(seen->tokens.front(), held);
   std::size_t stayed = 0;
   for (const std::size_t i : seen->granted) stayed += i % 2 == 0 ? 1 : 0;
-  EXPECT_EQ(stayed, kWaiters / 2) << "each remaining waiter is granted once";
+  EXPECT_EQ(stayed, count / 2) << "each remaining waiter is granted once";
   EXPECT_TRUE(two().mutex("a").Lock({.wait = absl::Seconds(20)}).ok())
       << "a cancelled waiter holds the lock";
 }
