@@ -3,10 +3,9 @@ if(NOT TENURE_BUILD_ETCD OR NOT TENURE_BUILD_TESTS OR NOT TARGET tenure_testing)
   return()
 endif()
 tenure_test(etcd_sim_test APART TIMEOUT 120
-  SOURCES auditor.cc crowd_test.cc promise_test.cc
-    delay_test.cc fake_etcd.cc fake_store.cc fake_watches.cc group_test.cc late_write_test.cc
-    lease_test.cc no_space_test.cc race_test.cc retention_test.cc scene.cc simulation.cc simulation_test.cc
-    watch_test.cc witness.cc worker.cc
+  SOURCES auditor.cc crowd_test.cc delay_test.cc fake_etcd.cc fake_store.cc fake_watches.cc group_test.cc
+    late_write_test.cc lease_test.cc no_space_test.cc promise_test.cc race_test.cc retention_test.cc scene.cc
+    simulation.cc simulation_test.cc watch_test.cc witness.cc worker.cc
   DEPS tenure_etcd_core tenure_client tenure_groups tenure_testing)
 if(TENURE_SANITIZE STREQUAL "address" AND CMAKE_CXX_COMPILER_ID STREQUAL "Clang")
   # With -fsanitize=function, Clang 14 cannot compile an inline coroutine. This option must follow -fsanitize.

@@ -105,7 +105,7 @@ class FaultTest : public ::testing::Test, protected Scene {
   // Stores an outcome, which the auditor expects to stay for `retention`.
   void Finish(const Coordinator& client, const std::string& key,
               absl::Duration retention = absl::ZeroDuration()) {
-    const std::string response = absl::StrCat("outcome ", auditor.Now());
+    std::string response = absl::StrCat("outcome ", auditor.Now());
     const auto run = [&](Attempt& /*attempt*/) {
       auditor.ExpectKept(response, retention);
       return response;

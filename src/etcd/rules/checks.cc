@@ -55,7 +55,7 @@ absl::Status CheckWait(std::int64_t wait_ns) {
 
 // Checks what AcquireLock and AcquireAll have in common.
 absl::Status CheckRequest(const auto& asked, bool exclusive) {
-  const absl::Status valid =
+  absl::Status valid =
       FirstError({CheckWait(asked.wait_ns), Fits("the holder's value", asked.value, kValueBytesMax),
                   Fits("the owner", asked.owner, kLabelBytesMax),
                   Unless(asked.delay_ns == 0 || (asked.delay_ns > 0 && exclusive),
