@@ -54,8 +54,8 @@ void Auditor::OnGrant(const Name& name, const Claim& hold, const Committed& comm
   const NameKeys keys = keys_.Of(name);
   State& state = states_[name];
   state.overdue_at = world_.now() + absl::Nanoseconds(hold.attempt_ns);
-  Require(granted_keys_.insert(keys.Holder(hold.id)).second, keys.Holder(hold.id),
-          " is granted twice");
+  Require(granted_keys_.insert(absl::StrCat(keys.Holder(hold.id), " ", hold.id.sequence)).second,
+          keys.Holder(hold.id), " is granted twice");
   Require(world_.now() >= state.delayed_until, "the delay of ", name.name, " is cut short");
   const bool waited = EventOf(committed, keys.Waiter(hold.id)) != nullptr ||
                       EventOf(committed, keys.Chosen(hold.id)) != nullptr;

@@ -1,5 +1,6 @@
 // Many requests for one name. The tests count writes, which do not depend on the machine.
 #include <cstddef>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -30,6 +31,20 @@ class Crowd : public FaultTest {
     world.RunFor(absl::Seconds(10));
     for (const Later<LockGuard>& guard : guards) EXPECT_TRUE(guard.ok()) << guard.status();
     return grants_;
+  }
+
+  // Queues a request of `a_` that no client cancels.
+  void RawWait(absl::Duration wait, Sequence sequence) {
+    Later<Reply> opened;
+    Command command{.key = {1, 2},
+                    .operation = OpenSession{absl::ToInt64Nanoseconds(absl::Seconds(30))}};
+    a_.backend()->Call(command, {}, opened.Callback());
+    Settle();
+    command.session = std::get<SessionOpened>(opened->result).session;
+    command.sequence = sequence;
+    command.operation = AcquireLock{"x", absl::ToInt64Nanoseconds(wait)};
+    a_.backend()->Call(command, {}, Later<Reply>().Callback());
+    world.RunFor(absl::Seconds(2));
   }
 
   std::size_t grants_ = 0;
@@ -64,6 +79,26 @@ TEST_F(Crowd, ReleasePassesTheNewRequestsOfItsSession) {
   EXPECT_THAT(KeysWith("!w/"), SizeIs(kSize - 1));
 }
 
-}  // namespace
+// etcd's reads of a range get slower with each key that it ever had.
+TEST_F(Crowd, CyclesOfOneSessionUseTheSameKeys) {
+  std::set<std::string> used;
+  for (std::size_t i = 0; i < kSize; ++i) {
+    const absl::StatusOr<LockGuard> guard = a_.mutex("x").Lock();
+    for (const std::string& key : Claims()) used.insert(key);
+  }
+  EXPECT_LE(used.size(), 6u);
+}
 
+TEST_F(Crowd, LateWriteOfAnEarlierRequestLeavesALaterOneAlone) {
+  const Coordinator b = Connect("b");
+  Later<LockGuard> held = Lock(b, "x");
+  // The wait's own timer withdraws it with a write that has no receipt.
+  Once("a", Deleting("!w/"), {Fate::kLate});
+  RawWait(absl::Milliseconds(50), 1);
+  RawWait(absl::Minutes(1), 2);
+  Land();
+  EXPECT_THAT(KeysWith("!w/"), SizeIs(1));
+}
+
+}  // namespace
 }  // namespace tenure::etcd

@@ -57,5 +57,4 @@ TEST_F(Promise, CancelThatWaitsForRoomHoldsUpNoRelease) {
 }
 
 }  // namespace
-
 }  // namespace tenure::etcd

@@ -209,7 +209,9 @@ void DecideRequests(const FuzzedStore& store, Facts facts, std::int64_t wait_ns)
     Command command;
     command.sequence = 1;
     command.operation = operation;
-    const etcd::Request request = etcd::RequestOf(command, facts.caller).value();
+    etcd::Request request = etcd::RequestOf(command, facts.caller).value();
+    request.id.slot = 1;
+    for (etcd::Claim& claim : request.claims) claim.id = request.id;
     facts.queues = store.QueuesOf(request.names);
     if (!store.IsWritten(request.names[0]) && !store.IsWritten(request.names.back())) continue;
     CheckRequestDecision(request, facts, etcd::Arrive(request, facts));

@@ -107,7 +107,7 @@ void CheckOrderOfNumbers(const KeySpace& keys, const std::string& instance, std:
                          std::uint64_t b) {
   Require(etcd::FloorOf(etcd::FloorBytes(a)) == a, "a floor round-trips");
   Require((etcd::FloorBytes(a) < etcd::FloorBytes(b)) == (a < b), "floors are sorted");
-  Require(IsIn(keys.ReceiptsThrough({instance, a}), keys.Receipt({instance, b})) == (b <= a),
+  Require(IsIn(keys.Receipts(instance, 0, a), keys.Receipt({instance, b})) == (b <= a),
           "receipts are sorted");
   const std::string notice = keys.NoticeOf({instance, a}, static_cast<std::uint32_t>(b));
   Require(IsIn(keys.SessionAndNotices(instance), notice) && !keys.IsSession(notice),
@@ -127,7 +127,7 @@ void ReadEtcdKeys(absl::string_view input) {
   const NameKeys lock = keys.Of({ObjectKind::kLock, lines[2]});
   Require(!lock.IsForeign(key) || IsIn(lock.foreign(), key), "a foreign key lies in its range");
 
-  const ClaimId id{"0123456789abcdef01234567", etcd::FloorOf(lines[1])};
+  const ClaimId id{"0123456789abcdef01234567", 0, etcd::FloorOf(lines[1])};
   CheckOrderOfNumbers(keys, id.instance, id.sequence, etcd::FloorOf(lines[2]));
   for (const ObjectKind kind : {ObjectKind::kLock, ObjectKind::kElection, ObjectKind::kOperation}) {
     const bool scoped = kind == ObjectKind::kOperation;
@@ -144,7 +144,7 @@ std::vector<std::string> EtcdMessageSeeds() {
   constexpr std::int64_t kMax = std::numeric_limits<std::int64_t>::max();
   const etcd::Header header{1, 2, 3, 4};
   const etcd::KeyValue kv{"key", 5, 6, 2, "value", kMax};
-  const etcd::Claim claim{.id = {"ab", 7},
+  const etcd::Claim claim{.id = {"ab", 7, 3},
                           .session = 3,
                           .label = "l",
                           .mode = LockMode::kPermits,

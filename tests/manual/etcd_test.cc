@@ -104,5 +104,4 @@ TEST(EtcdPages, AReplicaTakesTheUriAndItsTlsSettings) {
 }
 
 }  // namespace
-
 }  // namespace tenure::manual

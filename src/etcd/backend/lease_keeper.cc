@@ -96,7 +96,7 @@ Task<absl::Status> LeaseKeeper::Move(std::uint64_t term, Effort& effort) {
   // The session's key goes first. From then on, no write of the session uses a former lease.
   Txn first{.compare = {session_.IsAlive()}};
   first.failure = {Read(session_.OwnKeys()),
-                   ReadKeys(keys.ReceiptsThrough({session_.caller.instance, ~Sequence{0}}))};
+                   ReadKeys(keys.Receipts(session_.caller.instance, session_.floor, ~Sequence{0}))};
   first.success = first.failure;
   first.success.insert(first.success.begin(), move(keys.Session(session_.caller.instance)));
   const absl::StatusOr<TxnResponse> response = co_await session_.Run(first, effort);
@@ -190,9 +190,10 @@ Task<> LeaseKeeper::RaiseFloor() {
   const ClaimId last{session_.caller.instance, session_.acknowledged};
   const std::string key = session_.context.keys.Session(last.instance);
   const std::string floor = FloorBytes(last.sequence);
-  const Txn raise{{session_.IsAlive(), ValueBelow(key, floor)},
-                  {Rewrite(key, floor + Encode(SessionInfo{session_.caller.label, session_.ttl_s})),
-                   {Delete{session_.context.keys.ReceiptsThrough(last)}}}};
+  const Txn raise{
+      {session_.IsAlive(), ValueBelow(key, floor)},
+      {Rewrite(key, floor + Encode(SessionInfo{session_.caller.label, session_.ttl_s})),
+       {Delete{session_.context.keys.Receipts(last.instance, session_.floor, last.sequence)}}}};
   Effort effort;
   const absl::StatusOr<TxnResponse> response = co_await session_.Run(raise, effort);
   if (response.ok() && response->succeeded)

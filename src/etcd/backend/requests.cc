@@ -43,6 +43,7 @@ Task<absl::StatusOr<Reply>> Requests::Arrive(Request request, Effort& effort) {
   co_await turn->Begin();
   Wait& wait = waits_.try_emplace(sequence, Wait{request}).first->second;
   session_.holdings.Expect(request);
+  if (!wait.queued) wait.request = request;
 
   // A mirror may not show the session's own holds yet.
   bool guesses = true;
@@ -70,7 +71,9 @@ Task<absl::StatusOr<Reply>> Requests::Cancel(Sequence sequence, Sequence cancell
   const std::unique_ptr<Lanes::Turn> turn = session_.Enter(job.names, /*urgent=*/false);
   co_await turn->Begin();
   wait = Find(cancelled);
-  const ClaimId id{session_.caller.instance, cancelled};
+  // If the request has ended meanwhile, its slot may be another's.
+  job.names = session_.holdings.NamesOf(cancelled);
+  const ClaimId id = session_.holdings.IdOf(cancelled);
   job.rule = [&id, queued = wait != nullptr && wait->queued](const Facts& facts) {
     return etcd::Cancel(id, queued, facts);
   };

@@ -25,16 +25,18 @@ Task<> Sweeper::Run() {
   Effort effort;
   while (true) {
     const absl::Status read = co_await clock_.Read(absl::Seconds(1), effort);
-    for (bool more = read.ok(); more;) more = co_await SweepSome(effort);
+    // A read from the beginning would visit all entries that were deleted so far.
+    std::string from = context_.keys.ExpiriesThrough(0).key;
+    for (bool more = read.ok(); more;) more = co_await SweepSome(from, effort);
     co_await Sleep(context_.loop, context_.client.Backoff(/*failures=*/20, kSweepEveryMax));
   }
 }
 
-Task<bool> Sweeper::SweepSome(Effort& effort) {
+Task<bool> Sweeper::SweepSome(std::string& from, Effort& effort) {
   Scales scales;
   clock_.Fill(scales);
-  const Txn list{
-      .success = {{Range{context_.keys.ExpiriesThrough(scales.clock_min_s), kRecordsAtOnce}}}};
+  const Txn list{.success = {{Range{{from, context_.keys.ExpiriesThrough(scales.clock_min_s).end},
+                                    kRecordsAtOnce}}}};
   const absl::StatusOr<TxnResponse> due = co_await context_.client.Run(list, effort);
   if (!due.ok() || FirstKey(*due, 0) == nullptr) co_return false;
   const std::vector<KeyValue>& entries = due->responses[0].range.kvs;
@@ -59,6 +61,7 @@ Task<bool> Sweeper::SweepSome(Effort& effort) {
         Encode(sweep.success.emplace_back(Op{Sweep(context_.keys, scales, entries[i], queues[i])}))
             .size();
   }
+  from = entries[sweep.success.size() - 1].key + '\0';
   const absl::StatusOr<TxnResponse> swept = co_await context_.client.Run(sweep, effort);
   co_return swept.ok() && (due->responses[0].range.more || sweep.success.size() < entries.size());
 }

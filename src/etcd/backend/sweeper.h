@@ -2,6 +2,8 @@
 #ifndef TENURE_ETCD_BACKEND_SWEEPER_H_
 #define TENURE_ETCD_BACKEND_SWEEPER_H_
 
+#include <string>
+
 #include "etcd/backend/context.h"
 #include "etcd/backend/retention_clock.h"
 #include "etcd/rpc/task.h"
@@ -18,8 +20,8 @@ class Sweeper {
 
  private:
   Task<> Run();
-  // True if more records are due.
-  Task<bool> SweepSome(Effort& effort);
+  // Sweeps from the key `from` on, and advances that. True if more records are due.
+  Task<bool> SweepSome(std::string& from, Effort& effort);
 
   Context& context_;
   RetentionClock& clock_;

@@ -151,6 +151,7 @@ Task<absl::StatusOr<TxnResponse>> Transactor::Write(const Job& job, Decision& de
     }
   }
   absl::StatusOr<TxnResponse> response = co_await session_.Run(txn, effort);
+  if (effort.unresolved > 0) session_.holdings.RetireSlots();
   if (!response.ok() || !response->succeeded) co_return response;
   // The session may have ended one of its own holds, and must hear of that first.
   for (const Op& op : txn.success) {
@@ -183,6 +184,9 @@ Transactor::Snapshot Transactor::Learn(const Job& job, const TxnResponse& respon
   session_.OnOwnKeys(response.responses[next++].range.kvs);
   if (job.sequence != 0) snapshot.receipt = ReceiptOf(FirstKey(response, next++), session_);
   if (job.cancelled != 0) snapshot.cancelled = ReceiptOf(FirstKey(response, next++), session_);
+  // The floor does the work of a receipt below it.
+  if (job.cancelled != 0 && job.cancelled <= session_.floor && !snapshot.cancelled.has_value())
+    snapshot.cancelled = Reply();
   for (const Name& name : job.names) {
     Queue& queue = snapshot.queues.emplace_back(session_.context.keys.Of(name));
     queue.SetAll(response.responses[next++].range.kvs);

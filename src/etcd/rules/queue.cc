@@ -12,7 +12,7 @@ namespace {
 
 const Claim* Find(const std::map<ClaimId, Claim>& claims, const ClaimId& id) {
   const auto place = claims.find(id);
-  return place == claims.end() ? nullptr : &place->second;
+  return place == claims.end() || place->second.id != id ? nullptr : &place->second;
 }
 
 }  // namespace
@@ -31,7 +31,7 @@ void Queue::Set(const KeyValue& kv) {
   const std::optional<ClaimId> id = ClaimIdOf(rest);
   const auto claim = [&] {
     Claim parsed = ValueOf<Claim>(kv);
-    parsed.id = *id;
+    parsed.id = {id->instance, parsed.id.sequence, id->slot};
     return parsed;
   };
   if (rest == "b") {
@@ -80,7 +80,8 @@ const Claim* Queue::FindChosen(const ClaimId& id) const { return Find(chosen_, i
 
 const Claim* Queue::FindWaiter(const ClaimId& id) const {
   const auto rank = ranks_.find(id);
-  return rank == ranks_.end() ? nullptr : &waiters_.at(rank->second);
+  const Claim* const waiter = rank == ranks_.end() ? nullptr : &waiters_.at(rank->second);
+  return waiter != nullptr && waiter->id == id ? waiter : nullptr;
 }
 
 const Claim* Queue::HolderCreatedAt(EtcdRevision revision) const {

@@ -45,7 +45,8 @@ class Queue {
   const std::optional<LastBreak>& last_break() const { return last_break_; }
   const std::optional<Record>& record() const { return record_; }
 
-  // Each of these returns null if there is none.
+  // Each of these returns null if there is none. An earlier request in the same slot does not
+  // count.
   const Claim* FindHolder(const ClaimId& id) const;
   const Claim* FindChosen(const ClaimId& id) const;
   const Claim* FindWaiter(const ClaimId& id) const;

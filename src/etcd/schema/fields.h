@@ -87,7 +87,7 @@ TENURE_FIELDS(etcd::SessionInfo, 0, r.label, r.ttl_s);
 TENURE_FIELDS(etcd::Claim, 0, r.id.instance, r.id.sequence, r.session, r.label, r.owner, r.value,
               ClosedEnum(r.mode, LockMode::kPermits), r.permits, r.total, r.priority, r.delay_ns,
               r.part, r.parts, r.since_unix_ms, r.fence, SeatPairs(r.seats), r.more_holds,
-              r.proclaims, r.operation, r.lock, r.attempt_ns, r.ends_unix_ms, r.overdue);
+              r.proclaims, r.operation, r.lock, r.attempt_ns, r.ends_unix_ms, r.overdue, r.id.slot);
 TENURE_FIELDS(etcd::Delay, 0, r.delay_ns, r.ends_unix_ms);
 TENURE_FIELDS(etcd::LastBreak, 0, r.token, r.session, r.label, r.by, r.at_unix_ms);
 TENURE_FIELDS(etcd::Notice, 0, r.name, r.hold, r.token, r.by, r.broken);

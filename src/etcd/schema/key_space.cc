@@ -58,14 +58,13 @@ bool ConsumeEscaped(absl::string_view& key, std::string& name) {
   return again == escaped;
 }
 
-std::string TextOf(const ClaimId& id) { return absl::StrCat(id.instance, ".", id.sequence); }
+std::string TextOf(const ClaimId& id) { return absl::StrCat(id.instance, ".", id.slot); }
 
 // Accepts only what TextOf writes. With "a.01" as a.1, rules would compare a key that is not there.
 std::optional<ClaimId> ParseId(absl::string_view text) {
   const std::size_t dot = text.find('.');
   ClaimId id{std::string(text.substr(0, dot))};
-  if (dot == text.npos || !absl::SimpleAtoi(text.substr(dot + 1), &id.sequence) ||
-      TextOf(id) != text)
+  if (dot == text.npos || !absl::SimpleAtoi(text.substr(dot + 1), &id.slot) || TextOf(id) != text)
     return std::nullopt;
   return id;
 }
@@ -137,8 +136,8 @@ std::string KeySpace::Receipt(const ClaimId& id) const {
   return absl::StrCat(own_, "receipt/", id.instance, "/", absl::Hex(id.sequence, absl::kZeroPad16));
 }
 
-KeyRange KeySpace::ReceiptsThrough(const ClaimId& last) const {
-  return {Receipt({last.instance, 0}), Receipt(last) + '\0'};
+KeyRange KeySpace::Receipts(absl::string_view instance, Sequence first, Sequence last) const {
+  return {Receipt({std::string(instance), first}), Receipt({std::string(instance), last}) + '\0'};
 }
 
 std::string KeySpace::PathWithoutEnd(const Name& name) const {

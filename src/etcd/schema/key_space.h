@@ -77,7 +77,7 @@ class KeySpace {
   KeyRange SessionAndNotices(absl::string_view instance) const;
   std::string NoticeOf(const ClaimId& id, std::uint32_t part) const;
   std::string Receipt(const ClaimId& id) const;
-  KeyRange ReceiptsThrough(const ClaimId& last) const;
+  KeyRange Receipts(absl::string_view instance, Sequence first, Sequence last) const;
 
   // ---- Names. The keys of a kind are sorted like their names.
 
@@ -101,7 +101,7 @@ class KeySpace {
   std::string own_;
 };
 
-// The id in a key of NameKeys::Chosen, Holder or Waiter.
+// The id in a key of NameKeys::Chosen, Holder or Waiter. It has no sequence.
 std::optional<ClaimId> ClaimIdOf(absl::string_view key);
 
 }  // namespace tenure::etcd

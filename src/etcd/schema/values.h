@@ -46,10 +46,15 @@ struct Name {
 struct ClaimId {
   std::string instance;  // the hash of the session's InstanceKey
   Sequence sequence = 0;
+  // Stands for the request in the keys of its claims. A session uses its slots again, because each
+  // read of a range also visits all keys that were deleted there since the last compaction
+  // (treeIndex in mvcc/index.go).
+  std::uint64_t slot = 0;
 
   friend bool operator==(const ClaimId&, const ClaimId&) = default;
+  // Sorts by what the keys show, so the sequence does not count.
   friend bool operator<(const ClaimId& a, const ClaimId& b) {
-    return std::tie(a.sequence, a.instance) < std::tie(b.sequence, b.instance);
+    return std::tie(a.slot, a.instance) < std::tie(b.slot, b.instance);
   }
 };
 
