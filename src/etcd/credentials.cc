@@ -7,6 +7,7 @@
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/strip.h"
+#include "base/text.h"
 #include "transport/tls/pem.h"
 #include "transport/tls/tls_files.h"
 
@@ -101,7 +102,7 @@ absl::Status Credentials::LoadPassword(bool first) {
   const absl::StatusOr<std::string> bytes =
       net::ReadOptionFile("password_file", options_.password_file, first);
   if (!bytes.ok()) return bytes.status();
-  password_ = std::string(absl::StripSuffix(absl::StripSuffix(*bytes, "\n"), "\r"));
+  password_ = std::string(absl::StripSuffix(NormalizeText(*bytes), "\n"));
   return absl::OkStatus();
 }
 

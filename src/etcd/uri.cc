@@ -54,8 +54,8 @@ absl::StatusOr<EtcdUri> ParseEtcdUri(absl::string_view uri, ConnectOptions defau
   const Pair query = absl::StrSplit(uri, absl::MaxSplits('?', 1));
   const Pair path = absl::StrSplit(query.first, absl::MaxSplits('/', 1));
   if (absl::StrContains(query.first, "://") || absl::StrContains(path.second, ','))
-    return absl::InvalidArgumentError(
-        absl::StrCat("the scheme and the prefix stand once: ", kShape));
+    return absl::InvalidArgumentError(absl::StrCat(
+        "give the endpoints without http:// or https://, and the prefix once: ", kShape));
   if (absl::StrContains(query.first, '@'))
     return absl::InvalidArgumentError(
         "a password does not belong in the URI: give ?user=NAME&password_file=FILE");

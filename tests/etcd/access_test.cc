@@ -120,6 +120,16 @@ TEST_F(EtcdAccessTest, ARoleForThePrefixSufficesForEverything) {
   EXPECT_EQ(StartTenure({"lock", "b", "--", "true"}, AsAlice()).Wait().status, 0);
 }
 
+TEST_F(EtcdAccessTest, APasswordFileMayComeFromAnyEditor) {
+  using namespace std::string_literals;
+  StartWithUsers();
+  for (const std::string& saved :
+       {"secret"s, "secret\r\n"s, "\xef\xbb\xbfsecret\n"s, "\xff\xfes\0e\0c\0r\0e\0t\0\r\0\n\0"s}) {
+    Coordinator client = Client("app?user=alice&password_file=" + WriteFile("saved", saved));
+    EXPECT_WORKS(client.ListLocks("", 1, kLongEnough));
+  }
+}
+
 TEST_F(EtcdAccessTest, AWrongLoginOrRoleIsRefusedWithAdvice) {
   StartWithUsers();
   const std::pair<std::string, std::string> cases[] = {

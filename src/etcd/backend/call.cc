@@ -8,9 +8,12 @@
 namespace tenure::etcd {
 
 void OpenCalls::Await(bool and_releases, absl::AnyInvocable<void() &&> then) {
-  const std::shared_ptr<void> last(
-      nullptr,
-      [then = std::make_shared<decltype(then)>(std::move(then))](void*) { std::move (*then)(); });
+  struct Last {
+    ~Last() { std::exchange(then, nullptr)(); }
+    absl::AnyInvocable<void() &&> then;
+  };
+  const auto last = std::make_shared<Last>();
+  last->then = std::move(then);
   for (Call* call : calls_) {
     const Operation& operation = call->command_.operation;
     const bool frees = IsReserved(operation) && !std::holds_alternative<RenewSession>(operation);

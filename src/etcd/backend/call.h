@@ -2,6 +2,7 @@
 #ifndef TENURE_ETCD_BACKEND_CALL_H_
 #define TENURE_ETCD_BACKEND_CALL_H_
 
+#include <cstddef>
 #include <list>
 #include <memory>
 #include <vector>
@@ -24,6 +25,7 @@ class OpenCalls {
   void Await(bool and_releases, absl::AnyInvocable<void() &&> then);
   // Answers all calls, because the backend stops.
   void CancelAll();
+  std::size_t size() const { return calls_.size(); }
 
  private:
   friend class Call;

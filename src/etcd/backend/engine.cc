@@ -5,6 +5,7 @@
 #include <variant>
 #include <vector>
 
+#include "absl/strings/str_cat.h"
 #include "etcd/backend/call.h"
 #include "etcd/backend/feeds.h"
 #include "etcd/backend/mirrors.h"
@@ -19,11 +20,21 @@
 #include "etcd/rules/checks.h"
 
 namespace tenure::etcd {
+namespace {
 
-class Engine::Parts {
- public:
+// Renewals and releases have no limit, because each belongs to a session or a grant.
+constexpr std::size_t kCallsMax = 100'000;
+
+}  // namespace
+
+struct Engine::Parts {
+  struct OwnSession {
+    InstanceKey key;
+    std::unique_ptr<SessionRunner> runner;
+  };
+
   Parts(Loop& loop, BackendOptions options) : context(loop, std::move(options)) {
-    tasks_.Spawn(DropEndedSessions());
+    tasks.Spawn(DropEndedSessions());
   }
 
   void Start(std::unique_ptr<Call> call) {
@@ -32,39 +43,20 @@ class Engine::Parts {
     if (absl::IsInvalidArgument(valid))
       return call->Answer(Refusal(ReplyCode::kInvalid, valid.message()));
     if (!valid.ok()) return call->Answer(valid);
+    if (calls.size() > kCallsMax && !IsReserved(command.operation)) {
+      return call->Answer(absl::ResourceExhaustedError(absl::StrCat(
+          kCallsMax, " calls are waiting for etcd; try again when some are answered")));
+    }
     const auto own = sessions.find(command.session);
     if (own == sessions.end() || !IsWrite(command.operation))
-      return tasks_.Spawn(Serve(std::move(call)));
+      return tasks.Spawn(Serve(std::move(call)));
     if (own->second.key != command.key)
       return call->Answer(Refusal(ReplyCode::kWrongKey, "session ", command.session,
                                   " belongs to another instance"));
-    if (std::holds_alternative<Begin>(command.operation)) sweeper_.Start();
+    if (std::holds_alternative<Begin>(command.operation)) sweeper.Start();
     own->second.runner->Start(std::move(call));
   }
 
-  struct OwnSession {
-    InstanceKey key;
-    std::unique_ptr<SessionRunner> runner;
-  };
-
-  Context context;
-  OpenCalls calls;
-
- private:
-  // The sessions use these, so they are declared first.
-  Mirrors mirrors_{context};
-  Feeds feeds_{context};
-  RetentionClock clock_{context};
-  Sweeper sweeper_{context, clock_};
-  SessionOpener opener_{context};
-  Meta meta_;  // of the newest session
-  std::vector<SessionId> ended_;
-  Signal some_ended_{context.loop};
-
- public:
-  std::map<SessionId, OwnSession> sessions;
-
- private:
   Task<> Serve(std::unique_ptr<Call> call) {
     const Operation& operation = call->command().operation;
     absl::StatusOr<Reply> answer;
@@ -73,7 +65,7 @@ class Engine::Parts {
     } else if (IsWrite(operation)) {
       answer = co_await RunForOtherSession(context, *call);
     } else {
-      Reader reader(context, clock_, call->effort());
+      Reader reader(context, clock, call->effort());
       answer = co_await reader.Run(operation, call->asks_for_readiness());
     }
     call->Answer(std::move(answer));
@@ -82,19 +74,19 @@ class Engine::Parts {
   Task<absl::StatusOr<Reply>> Open(Call& call) {
     const Command& command = call.command();
     const absl::StatusOr<OpenedSession> opened =
-        co_await opener_.Open(command.key, std::get<OpenSession>(command.operation), call.effort());
+        co_await opener.Open(command.key, std::get<OpenSession>(command.operation), call.effort());
     call.effort().unresolved = 0;  // a session that nobody knows of expires
     if (IsFull(opened.status())) co_return Refusal(ReplyCode::kLimit, opened.status().message());
     if (!opened.ok()) co_return opened.status();
-    if (!IsSameMeta(std::exchange(meta_, opened->meta), opened->meta)) EndFormerSessions();
+    if (!IsSameMeta(std::exchange(meta, opened->meta), opened->meta)) EndFormerSessions();
     const SessionId id = opened->caller.session;
     OwnSession& own = sessions[id];
     if (own.runner == nullptr || own.key != command.key || own.runner->session().ended()) {
       own.key = command.key;
       own.runner =
-          std::make_unique<SessionRunner>(context, mirrors_, feeds_, clock_, *opened, [this, id] {
-            ended_.push_back(id);
-            some_ended_.Set();
+          std::make_unique<SessionRunner>(context, mirrors, feeds, clock, *opened, [this, id] {
+            ended.push_back(id);
+            some_ended.Set();
           });
     }
     Reply reply{.revision = id};
@@ -106,13 +98,13 @@ class Engine::Parts {
     for (const auto& [id, own] : sessions)
       own.runner->session().End(SessionEnd::kUnknown,
                                 "has ended, because etcd was restored or its data was deleted");
-    clock_.Forget();
+    clock.Forget();
   }
 
   Task<> DropEndedSessions() {
     while (true) {
-      co_await some_ended_.Next();
-      for (const SessionId id : std::exchange(ended_, {})) {
+      co_await some_ended.Next();
+      for (const SessionId id : std::exchange(ended, {})) {
         const auto own = sessions.find(id);
         // Its calls are answered when it is out of the map.
         if (own != sessions.end() && own->second.runner->session().ended()) sessions.extract(own);
@@ -120,7 +112,19 @@ class Engine::Parts {
     }
   }
 
-  Tasks tasks_;
+  // Each uses only those before it.
+  Context context;
+  OpenCalls calls;
+  Mirrors mirrors{context};
+  Feeds feeds{context};
+  RetentionClock clock{context};
+  Sweeper sweeper{context, clock};
+  SessionOpener opener{context};
+  Meta meta;  // of the newest session
+  std::vector<SessionId> ended;
+  Signal some_ended{context.loop};
+  std::map<SessionId, OwnSession> sessions;
+  Tasks tasks;
 };
 
 Engine::Engine(Loop& loop, BackendOptions options)

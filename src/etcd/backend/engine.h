@@ -33,7 +33,7 @@ class Engine : public std::enable_shared_from_this<Engine> {
   void StopWithin(absl::Duration limit);
 
  private:
-  class Parts;
+  struct Parts;
 
   Loop& loop_;
   std::unique_ptr<Parts> parts_;  // null once it has stopped
