@@ -7,6 +7,8 @@ tenure_test(etcd_sim_test APART TIMEOUT 120
     late_write_test.cc lease_test.cc no_space_test.cc promise_test.cc race_test.cc retention_test.cc scene.cc
     simulation.cc simulation_test.cc watch_test.cc witness.cc worker.cc
   DEPS tenure_etcd_core tenure_client tenure_groups tenure_testing)
+# In a unity build, GCC takes each source for a header, and objects to a coroutine that has a lambda.
+target_compile_options(etcd_sim_test PRIVATE $<$<CXX_COMPILER_ID:GNU>:-Wno-subobject-linkage>)
 if(TENURE_SANITIZE STREQUAL "address" AND CMAKE_CXX_COMPILER_ID STREQUAL "Clang")
   # With -fsanitize=function, Clang 14 cannot compile an inline coroutine. This option must follow -fsanitize.
   get_target_property(options tenure_build_flags INTERFACE_COMPILE_OPTIONS)
