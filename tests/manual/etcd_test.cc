@@ -46,7 +46,7 @@ absl::Status CodeOfEtcdPage(const std::string& uri, const etcd::EtcdCluster& clu
   return absl::OkStatus();
 }
 
-absl::Status CodeOfChoosingPage(Coordinator old_place, Coordinator new_place) {
+absl::Status CodeOfChoosingPage(const Coordinator& old_place, const Coordinator& new_place) {
 #include "code_of_choosing.inc"
   EXPECT_GT(new_guard->token(), old_guard->token());
   EXPECT_TRUE(absl::IsAborted(old_place.mutex("report").TryLock().status()));
