@@ -195,7 +195,7 @@ TEST_F(EtcdctlLockTest, TokensCanBeTheRevisionsThatEtcdctlSees) {
 
   TokenFrom(Client("other"));
   EXPECT_THAT(Client("other?tokens=etcd").mutex("a").TryLock(),
-              FailsWith(absl::StatusCode::kFailedPrecondition, "leave out tokens=etcd"));
+              FailsWith(absl::StatusCode::kInvalidArgument, "leave out tokens=etcd"));
 }
 
 }  // namespace
