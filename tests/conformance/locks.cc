@@ -157,7 +157,7 @@ TEST_P(Conformance, L20_EachUnlockGrantsTheLockOnlyToTheOldestWaiter) {
 // in order, and the lock ends up free. Needs a steady leader, because requests that are resent
 // after a fail-over may change their order.
 TEST_P(SteadyConformance, L14_L20_TenThousandWaitersAreServedInOrderWhileHalfCancel) {
-  const std::size_t count = testing::kSanitized || fixture().IsSlow() ? 1'000 : 10'000;
+  const std::size_t count = fixture().IsSlow() || testing::kSanitized ? 1'000 : 10'000;
   RawClient holder(two(), {1, 1});
   const SessionId session =
       holder.Get<SessionOpened>(OpenSession{60'000'000'000, "holder"}).session;
