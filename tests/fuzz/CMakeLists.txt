@@ -13,7 +13,8 @@ set(more_parsers answers.cc ${PROJECT_SOURCE_DIR}/src/all/uri.cc ${PROJECT_SOURC
   ${PROJECT_SOURCE_DIR}/src/groups/shares.cc)
 if(TENURE_BUILD_ETCD)
   list(APPEND parsers tenure_etcd_core)
-  list(APPEND more_parsers etcd_schema.cc ${PROJECT_SOURCE_DIR}/src/etcd/uri.cc)
+  list(APPEND more_parsers etcd_schema.cc ${PROJECT_SOURCE_DIR}/src/etcd/uri.cc
+    ${PROJECT_SOURCE_DIR}/src/backends/reply_bytes.cc)
 endif()
 if(TENURE_SANITIZE STREQUAL "address")
   set(counts -fsanitize-coverage=inline-8bit-counters,pc-table)
