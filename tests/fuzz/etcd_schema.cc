@@ -70,7 +70,7 @@ void CheckAnyKey(const KeySpace& keys, const std::string& key) {
   if (const auto ticket = keys.TicketOf(key))
     Require(keys.Of(ticket->first).Ticket(ticket->second) == key, "a ticket has one spelling");
   if (const std::optional<ClaimId> id = etcd::ClaimIdOf(key)) {
-    Require(absl::EndsWith(key, absl::StrCat(id->instance, ".", id->sequence)),
+    Require(absl::EndsWith(key, absl::StrCat(id->instance, ".", id->slot)),
             "an id has one spelling");
   }
   Require(!keys.IsSession(key) || IsIn(keys.sessions(), key), "a session lies among the sessions");

@@ -5,6 +5,7 @@
 #include <functional>
 #include <future>
 
+#include "tests/testing/reserved_ports.h"
 #include "tests/transport/streams/fixture.h"
 
 namespace tenure::net {
@@ -31,11 +32,11 @@ class DurationsTest : public TransportPairTest {
   void ExpectReachesALatePeer(const TransportOptions& options) {
     Member n1(member_kind_, kN1, options);
     ASSERT_TRUE(n1.Start().ok());
-    std::string address;
+    const for_testing::ReservedPorts port(1);
+    const std::string& address = port.address(0);
     {
       Member earlier(other_kind_, kN2);
-      ASSERT_TRUE(earlier.Start().ok());
-      address = earlier.address();
+      ASSERT_TRUE(earlier.Start(address).ok());
       n1.SetPeers({{"n2", address}});
       SendUntilReceived(n1, earlier, kN1, kN2, 1);
     }
