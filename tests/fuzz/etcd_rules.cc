@@ -1,5 +1,5 @@
-// Fuzzes the rules of the backend over etcd with any keys and values. Whoever may write under the
-// prefix can put them there.
+// Fuzzes the rules of the backend over etcd with any keys and values. A user with write access to
+// the prefix can put them there.
 //
 // The input's first byte chooses the commands: see RunEtcdRules. Each line after it is one write: a
 // byte that chooses its place, the rest of its key, and "=" with a value. Without "=" it is a

@@ -115,7 +115,7 @@ class Client {
 
   Loop& loop_;
   const ClientOptions options_;
-  std::vector<std::string> endpoints_ = options_.endpoints;  // those that are not ruled out
+  std::vector<std::string> endpoints_ = options_.endpoints;  // the usable endpoints
   absl::Status unusable_;
   std::mt19937_64 random_;
   std::size_t next_endpoint_;

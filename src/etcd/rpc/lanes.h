@@ -44,7 +44,7 @@ class Lanes {
 
   explicit Lanes(Loop& loop) : loop_(loop) {}
 
-  // An `urgent` turn goes before those that are not urgent and have not begun.
+  // An `urgent` turn passes the ordinary turns that still wait.
   std::unique_ptr<Turn> Enter(const std::vector<std::string>& lanes, bool urgent = false);
   // A turn that begins after all present ones.
   std::unique_ptr<Turn> EnterAll();

@@ -80,8 +80,8 @@ std::optional<Decision> Prepare(const Request& request, const Facts& facts) {
   for (const Queue* queue : facts.queues) {
     if (std::optional<Decision> step = EndOverdueAttempt(*queue, facts, "taken over")) return step;
   }
-  // A watch may have missed a holder, and the grant's compare finds only those that are newer than
-  // all known holders and chosen requests. Seats depend on each holder, and a fence on any.
+  // A watch may have missed a holder. The grant's compare finds it only if it is newer than all
+  // known holders and chosen requests. Seats depend on each holder, and a fence on any.
   const bool seats =
       request.claims[0].mode == LockMode::kPermits && !facts.queues[0]->holders().empty();
   const bool beside_chosen =
