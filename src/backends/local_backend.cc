@@ -10,7 +10,7 @@
 #include "base/on_loop.h"
 #include "base/threadless_loop.h"
 #include "loop/turn_budget.h"
-#include "member/actor/limit_warnings.h"
+#include "machine/limits.h"
 #include "tenure/local.h"
 
 namespace tenure::backends {
@@ -180,7 +180,7 @@ ClusterStatus LocalBackend::Status(const MutexLock& lock) const {
   status.machine_version = machine_.version();
   status.newest_machine_version = kNewestMachineVersion;
   status.limits = machine_.ListLimits();
-  status.message = absl::StrJoin(member::WarningsOfUse(status.limits), "; ");
+  status.message = absl::StrJoin(machine::WarningsOfUse(status.limits), "; ");
   status.version = TENURE_VERSION_STRING;
   status.wire_protocol = kWireProtocolVersion;
   status.data_format = kDataFormatVersion;

@@ -12,13 +12,13 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/string_view.h"
 #include "backends/replicated.h"
-#include "member/bootstrap/cluster_list.h"
+#include "base/host_port.h"
 
 namespace tenure {
 namespace {
 
 absl::Status CheckEndpoint(const std::string& endpoint) {
-  if (!member::IsAddress(endpoint)) {
+  if (!HostPort(endpoint).IsAddress()) {
     return absl::InvalidArgumentError(
         absl::StrCat("'", endpoint, "' is not host:port; give members as 10.0.0.1:7400"));
   }

@@ -4,6 +4,7 @@
 
 #include <cstdint>
 #include <string>
+#include <vector>
 
 #include "absl/status/status.h"
 #include "absl/strings/string_view.h"
@@ -79,6 +80,13 @@ absl::Status ChangeLimits(const ClusterLimits& changes, Limits& limits);
 // The end of a refusal's message, which names the command that raises the limit `field`. Empty
 // before kLimitsVersion, because such messages are part of the state hash.
 std::string HowToRaise(std::uint32_t version, std::uint64_t Limits::*field);
+
+// Whether the limit is counted, and 80 % or more of it is in use.
+bool IsNearlyFull(const LimitUse& use);
+// Tells an operator of such a limit.
+std::string WarningOfUse(const LimitUse& use);
+// One warning for each limit that is nearly full.
+std::vector<std::string> WarningsOfUse(absl::Span<const LimitUse> limits);
 
 }  // namespace tenure::machine
 

@@ -19,29 +19,10 @@ constexpr absl::Duration kLimitCheckInterval = absl::Seconds(1);
 // use that hovers around the threshold is logged once.
 constexpr absl::Duration kLimitQuietTime = absl::Minutes(10);
 
-// Limits and their use are at most 2^53, so the products here cannot overflow.
-bool IsNearlyFull(const LimitUse& use) { return use.counted && use.used * 5 >= use.limit * 4; }
-
-std::string WarningOfUse(const LimitUse& use) {
-  const std::string level = use.used >= use.limit
-                                ? "reached, so the cluster refuses more"
-                                : absl::StrCat(use.used * 100 / use.limit, " % used");
-  return absl::StrCat("the limit ", use.name, " is ", level, " (", use.used, " of ", use.limit,
-                      "): raise it with `tenure limit ", use.name, "=N`");
-}
-
 }  // namespace
 
-std::vector<std::string> WarningsOfUse(absl::Span<const LimitUse> limits) {
-  std::vector<std::string> warnings;
-  for (const LimitUse& use : limits) {
-    if (IsNearlyFull(use)) warnings.push_back(WarningOfUse(use));
-  }
-  return warnings;
-}
-
 std::vector<std::string> LimitWarnings::Current() const {
-  std::vector<std::string> warnings = WarningsOfUse(state().ListLimits());
+  std::vector<std::string> warnings = machine::WarningsOfUse(state().ListLimits());
   for (const std::string& own : OfThisMember()) {
     warnings.push_back(absl::StrCat(self().name, " ", own));
   }
@@ -72,14 +53,14 @@ bool LimitWarnings::IsUpToDate() const {
 
 void LimitWarnings::LogUse(const LimitUse& use) {
   const auto known = logged_.find(use.name);
-  if (!IsNearlyFull(use)) {
+  if (!machine::IsNearlyFull(use)) {
     if (known != logged_.end() && Now().Reached(known->second.forget_at)) logged_.erase(known);
     return;
   }
   Logged& logged = logged_[use.name];
   const bool full = use.used >= use.limit;
   if (logged.limit != use.limit || (full && !logged.full)) {
-    Log(full ? LogLevel::kError : LogLevel::kWarning, WarningOfUse(use),
+    Log(full ? LogLevel::kError : LogLevel::kWarning, machine::WarningOfUse(use),
         {{"event", full ? "limit_reached" : "limit_near"},
          {"limit", use.name},
          {"used", absl::StrCat(use.used)},

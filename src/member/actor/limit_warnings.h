@@ -7,14 +7,10 @@
 #include <string>
 #include <vector>
 
-#include "absl/types/span.h"
 #include "member/host.h"
 #include "tenure/limits.h"
 
 namespace tenure::member {
-
-// One warning for each counted limit of which 80 % or more is in use.
-std::vector<std::string> WarningsOfUse(absl::Span<const LimitUse> limits);
 
 class LimitWarnings final : private Part {
  public:
