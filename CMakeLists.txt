@@ -132,7 +132,8 @@ endif()
 include(src/cmake/tenure.cmake)
 
 # The layers, from the bottom up: see docs/architecture.md.
-foreach(layer IN ITEMS base machine raft loop storage transport member client groups backup backends etcd config all metrics testing)
+foreach(layer IN ITEMS base machine raft loop storage transport client groups backends member backup config open prometheus
+    testing)
   add_subdirectory(src/${layer})
 endforeach()
 tenure_parts()

@@ -29,8 +29,8 @@ namespace tenure {
 class MetricSink;  // metrics.h
 
 namespace client_internal {
-class CoordinatorCore;  // src/client/coordinator_core.h
-class SessionGroup;     // src/client/session_group.h
+class CoordinatorCore;  // src/client/core/coordinator_core.h
+class SessionGroup;     // src/client/session/session_group.h
 }  // namespace client_internal
 
 struct CoordinatorOptions {

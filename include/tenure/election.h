@@ -35,8 +35,8 @@
 namespace tenure {
 
 namespace client_internal {
-class Grant;       // src/client/grant.h
-class HandleCore;  // src/client/handle_core.h
+class Grant;       // src/client/session/grant.h
+class HandleCore;  // src/client/core/handle_core.h
 class LeadState;   // src/client/election.cc
 }  // namespace client_internal
 

@@ -40,7 +40,7 @@ class Backend;
 
 namespace client_internal {
 class AttemptCore;  // src/client/idempotency.cc
-class HandleCore;   // src/client/handle_core.h
+class HandleCore;   // src/client/core/handle_core.h
 }  // namespace client_internal
 
 // True for failures that a retry would repeat, which are therefore worth storing: kInvalidArgument,

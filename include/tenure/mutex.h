@@ -23,8 +23,8 @@
 namespace tenure {
 
 namespace client_internal {
-class Grant;       // src/client/grant.h
-class HandleCore;  // src/client/handle_core.h
+class Grant;       // src/client/session/grant.h
+class HandleCore;  // src/client/core/handle_core.h
 }  // namespace client_internal
 
 // Holds a lock from Lock() until Unlock() or destruction. Move-only. Thread-safe except for moves

@@ -17,7 +17,7 @@
 namespace tenure {
 
 namespace client_internal {
-class ObserverCore;  // src/client/observer_core.h
+class ObserverCore;  // src/client/core/observer_core.h
 }
 
 struct News {

@@ -71,7 +71,7 @@ struct Readiness {
 // destructor does nothing.
 class Replica {
  public:
-  class Impl;  // src/all/replica.cc
+  class Impl;  // src/open/replica.cc
 
   Replica();  // creates an empty object, whose calls fail with kFailedPrecondition
   explicit Replica(std::unique_ptr<Impl> impl);

@@ -34,7 +34,7 @@ struct AcquireAllOptions;
 struct LockInSet;
 
 namespace client_internal {
-class SessionCore;  // src/client/session_core.h
+class SessionCore;  // src/client/session/session_core.h
 }
 
 enum class SessionState {

@@ -1,11 +1,13 @@
 # The backends. Each is one way to send commands to a state machine.
-tenure_layer(backends
-  SOURCES applied_options.cc cluster_link.cc known_cluster.cc local_backend.cc majority.cc member.cc
-    member_connection.cc
-    remote.cc replicated.cc replicated_engine.cc reply_bytes.cc usable_memory.cc
-  DEPS tenure_client tenure_base tenure_loop tenure_machine tenure_member absl::any_invocable
-    absl::btree absl::flat_hash_map absl::status absl::statusor absl::strings absl::time
-    Threads::Threads)
+# They are separate layers, so that a program links only those that it opens.
+tenure_layer(local SOURCES local/local_backend.cc
+  DEPS tenure_client tenure_base tenure_loop tenure_machine absl::any_invocable absl::status absl::statusor absl::strings
+    absl::time Threads::Threads)
+tenure_layer(remote
+  SOURCES remote/cluster_link.cc remote/known_cluster.cc remote/member_connection.cc remote/remote.cc
+    remote/replicated.cc remote/replicated_engine.cc
+  DEPS tenure_client tenure_base tenure_loop tenure_machine absl::any_invocable absl::btree absl::flat_hash_map
+    absl::status absl::statusor absl::strings absl::time Threads::Threads)
 
 if(TENURE_BUILD_HTTP2)
   add_subdirectory(http2)
@@ -13,3 +15,4 @@ endif()
 if(TENURE_BUILD_GRPC)
   add_subdirectory(grpc)
 endif()
+add_subdirectory(etcd)

@@ -13,7 +13,7 @@
 #include "absl/status/statusor.h"
 #include "absl/strings/string_view.h"
 #include "machine/machine.h"
-#include "machine/snapshot.h"
+#include "machine/snapshot/snapshot.h"
 #include "tenure/backup.h"
 
 struct evp_md_ctx_st;

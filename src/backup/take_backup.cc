@@ -1,4 +1,4 @@
-// The client's side of a backup. src/member/actor/backups.h has the protocol.
+// The client's side of a backup. src/member/snapshots/backups.h has the protocol.
 #include <memory>
 #include <string>
 #include <utility>
@@ -7,9 +7,9 @@
 #include "absl/strings/str_cat.h"
 #include "backup/backup_file.h"
 #include "backup/output_file.h"
-#include "client/blocking.h"
-#include "client/describe.h"
-#include "client/session_group.h"
+#include "client/errors/describe.h"
+#include "client/session/session_group.h"
+#include "client/waiting/blocking.h"
 #include "tenure/backup.h"
 #include "tenure/coordinator.h"
 

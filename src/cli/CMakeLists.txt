@@ -6,11 +6,11 @@ if(NOT TARGET CLI11::CLI11 OR NOT TARGET nlohmann_json::nlohmann_json)
 endif()
 
 add_library(tenure_cli STATIC
-  commands/audit_file.cc flags/cluster_subcommands.cc supervisor/child.cc flags/flags.cc commands/json.cc
+  serve/audit_file.cc flags/cluster_subcommands.cc supervisor/child.cc flags/flags.cc output/json.cc
   supervisor/kept_output.cc flags/lease_subcommands.cc io/line_queue.cc io/print.cc supervisor/process_tree.cc
   supervisor/runner.cc commands/seats.cc flags/serve_subcommand.cc io/standard_error.cc io/standard_streams.cc
   flags/serve_options.cc flags/backup_subcommands.cc flags/history_subcommand.cc flags/moment.cc
-  flags/subcommand.cc commands/table.cc io/terminal.cc supervisor/watchdog.cc supervisor/watchdog_process.cc
+  flags/subcommand.cc output/table.cc io/terminal.cc supervisor/watchdog.cc supervisor/watchdog_process.cc
   supervisor/watchdog_spawner.cc)
 set_target_properties(tenure_cli PROPERTIES CXX_EXTENSIONS OFF)
 target_link_libraries(tenure_cli
@@ -20,9 +20,9 @@ target_link_libraries(tenure_cli
 tenure_test_code(tenure_cli)
 
 target_sources(tenure_cli PRIVATE io/log_format.cc)
-add_subdirectory(page)
+add_subdirectory(serve/page)
 target_link_libraries(tenure_cli PUBLIC tenure_page)
-add_subdirectory(http)
+add_subdirectory(serve/http)
 
 target_sources(tenure_cli PRIVATE flags/completion.cc flags/help_subcommands.cc flags/help_topic.cc flags/man_page.cc)
 # `tenure completion` prints the same scripts that are installed.
@@ -38,10 +38,10 @@ if(NOT TARGET tenure_part_all)
   return()
 endif()
 tenure_program(tenure
-  SOURCES commands/show_config.cc commands/monitoring.cc
-    commands/backup.cc commands/progress_meter.cc
+  SOURCES serve/show_config.cc serve/monitoring.cc
+    commands/backup.cc output/progress_meter.cc
     commands/break.cc commands/connection.cc commands/elect.cc commands/inspect.cc commands/leased_run.cc
-    commands/lock.cc main.cc commands/member.cc commands/once.cc commands/quota.cc commands/serve.cc commands/status.cc
+    commands/lock.cc main.cc commands/member.cc commands/once.cc commands/quota.cc serve/serve.cc commands/status.cc
     commands/history.cc commands/watch.cc commands/limit.cc commands/init.cc commands/inspect_groups.cc
     commands/work.cc supervisor/partition_runner.cc
   DEPS tenure_cli tenure_http tenure::all gRPC::grpc++ OpenSSL::Crypto

@@ -6,10 +6,10 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "client/coordinator_core.h"
-#include "client/describe.h"
-#include "client/handle_core.h"
-#include "client/observer_core.h"
+#include "client/core/coordinator_core.h"
+#include "client/core/handle_core.h"
+#include "client/core/observer_core.h"
+#include "client/errors/describe.h"
 
 namespace tenure {
 

@@ -10,12 +10,12 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/time/time.h"
-#include "client/campaigning.h"
-#include "client/grant.h"
-#include "client/handle_core.h"
-#include "client/observer_core.h"
-#include "client/ownership.h"
-#include "client/stop_hook.h"
+#include "client/core/campaigning.h"
+#include "client/core/handle_core.h"
+#include "client/core/observer_core.h"
+#include "client/core/ownership.h"
+#include "client/session/grant.h"
+#include "client/waiting/stop_hook.h"
 #include "tenure/errors.h"
 
 namespace tenure {

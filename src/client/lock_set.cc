@@ -7,10 +7,10 @@
 #include <utility>
 #include <vector>
 
-#include "client/answers.h"
-#include "client/grant.h"
-#include "client/handle_core.h"
-#include "client/stop_hook.h"
+#include "client/core/handle_core.h"
+#include "client/errors/answers.h"
+#include "client/session/grant.h"
+#include "client/waiting/stop_hook.h"
 #include "tenure/coordinator.h"
 #include "tenure/session.h"
 

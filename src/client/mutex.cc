@@ -6,9 +6,9 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "client/grant.h"
-#include "client/handle_core.h"
-#include "client/observer_core.h"
+#include "client/core/handle_core.h"
+#include "client/core/observer_core.h"
+#include "client/session/grant.h"
 #include "tenure/semaphore.h"
 
 namespace tenure {

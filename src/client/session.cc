@@ -3,9 +3,9 @@
 #include <memory>
 #include <utility>
 
-#include "client/handle_core.h"
-#include "client/observer_core.h"
-#include "client/session_core.h"
+#include "client/core/handle_core.h"
+#include "client/core/observer_core.h"
+#include "client/session/session_core.h"
 #include "tenure/election.h"
 #include "tenure/idempotency.h"
 #include "tenure/mutex.h"

@@ -6,9 +6,9 @@
 #include <optional>
 
 #include "absl/strings/numbers.h"
-#include "client/blocking.h"
-#include "client/session_group.h"
-#include "client/stop_hook.h"
+#include "client/session/session_group.h"
+#include "client/waiting/blocking.h"
+#include "client/waiting/stop_hook.h"
 #include "groups/group_feed.h"
 #include "groups/group_follower.h"
 #include "groups/group_names.h"

@@ -15,9 +15,9 @@
 #include "absl/status/status.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/string_view.h"
+#include "machine/history/recorder.h"
 #include "machine/machine.h"
 #include "machine/quotas.h"
-#include "machine/recorder.h"
 #include "machine/state_hash.h"
 #include "tenure/command.h"
 

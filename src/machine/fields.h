@@ -14,7 +14,7 @@
 #include "absl/strings/string_view.h"
 #include "codec/fields.h"
 #include "machine/core.h"
-#include "machine/lock.h"
+#include "machine/locks/lock.h"
 #include "machine/machine.h"
 #include "machine/sessions.h"
 #include "tenure/command.h"

@@ -7,9 +7,9 @@
 #include <variant>
 
 #include "machine/fields.h"
-#include "machine/lock_command.h"
+#include "machine/locks/lock_command.h"
 #include "machine/machine_impl.h"
-#include "machine/snapshot.h"
+#include "machine/snapshot/snapshot.h"
 
 namespace tenure::machine {
 namespace {

@@ -15,7 +15,7 @@
 #include "absl/status/statusor.h"
 #include "absl/strings/string_view.h"
 #include "absl/types/span.h"
-#include "machine/history_log.h"
+#include "machine/history/history_log.h"
 #include "machine/limits.h"
 #include "machine/meter.h"
 #include "tenure/command.h"

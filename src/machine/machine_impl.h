@@ -8,7 +8,7 @@
 #include "absl/types/span.h"
 #include "codec/fields.h"
 #include "machine/core.h"
-#include "machine/locks.h"
+#include "machine/locks/locks.h"
 #include "machine/machine.h"
 #include "machine/sessions.h"
 

@@ -4,13 +4,14 @@ tenure_layer(member
     replies/responder_forward.cc access/gate.cc bootstrap/genesis.cc replies/greeter.cc
     bootstrap/bootstrap_invitations.cc membership/changes_leave.cc membership/members.cc actor/actor.cc
     actor/actor_output.cc access/permissions.cc bootstrap/bootstrap_questions.cc access/rates.cc membership/recovery.cc
-    actor/reporter.cc replies/requesters.cc actor/requests.cc replies/responder.cc membership/restart_check.cc
-    membership/roster.cc access/rule.cc access/rule_file.cc actor/snapshots.cc membership/recovery_start_anew.cc
-    actor/actor_turn.cc actor/actor_snapshots.cc actor/shared_snapshot.cc actor/snapshot_loader.cc
-    actor/backups.cc membership/restored_start.cc
+    reports/reporter.cc replies/requesters.cc actor/requests.cc replies/responder.cc membership/restart_check.cc
+    membership/roster.cc access/rule.cc access/rule_file.cc snapshots/snapshots.cc membership/recovery_start_anew.cc
+    actor/actor_turn.cc actor/actor_snapshots.cc snapshots/shared_snapshot.cc snapshots/snapshot_loader.cc
+    snapshots/backups.cc membership/restored_start.cc
     membership/versions.cc access/wait_review.cc
-    actor/limit_warnings.cc actor/attendance.cc actor/historian.cc
+    reports/limit_warnings.cc reports/attendance.cc reports/historian.cc
     metrics/cluster_meter.cc metrics/gauge_set.cc metrics/member_metrics.cc
-  DEPS tenure_base tenure_machine tenure_raft absl::any_invocable absl::flat_hash_map
+    applied_options.cc majority.cc member.cc usable_memory.cc
+  DEPS tenure_base tenure_machine tenure_raft tenure_remote absl::any_invocable absl::flat_hash_map
     absl::function_ref absl::inlined_vector absl::span absl::status absl::statusor absl::strings
     absl::time absl::btree absl::cleanup)

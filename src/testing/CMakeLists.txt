@@ -1,7 +1,7 @@
 tenure_layer(testing PART testing
   SOURCES disk_impl.cc network_impl.cc virtual_node.cc network_impl_streams.cc threads.cc virtual_loop.cc
     virtual_transport.cc world.cc
-  DEPS tenure_backends tenure_base tenure_loop tenure_member tenure_storage tenure_transport absl::any_invocable
+  DEPS tenure_local tenure_base tenure_loop tenure_member tenure_storage tenure_transport absl::any_invocable
     absl::function_ref absl::span
     absl::status absl::statusor absl::strings absl::time)
 if(TARGET tenure_testing)

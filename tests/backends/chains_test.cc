@@ -10,13 +10,13 @@
 #include <thread>
 #include <utility>
 
-#include "backends/local_backend.h"
+#include "backends/local/local_backend.h"
 #include "tenure/coordinator.h"
 #include "tenure/member.h"
 #include "tenure/mutex.h"
 #include "tenure/storage.h"
 #include "tenure/transport.h"
-#include "tests/loop/await.h"
+#include "tests/support/one_shot_event.h"
 
 namespace tenure::backends {
 namespace {

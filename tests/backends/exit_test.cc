@@ -14,9 +14,9 @@
 #include "tenure/local.h"
 #include "tenure/member.h"
 #include "tests/member/passing_storage.h"
-#include "tests/testing/during_exit.h"
-#include "tests/testing/scratch_directory.h"
-#include "tests/testing/transports.h"
+#include "tests/support/during_exit.h"
+#include "tests/support/scratch_directory.h"
+#include "tests/support/transports.h"
 #ifdef TENURE_WITH_SQLITE
 #include "tenure/sqlite/storage.h"
 #endif

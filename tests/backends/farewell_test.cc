@@ -12,13 +12,13 @@
 #include <vector>
 
 #include "absl/status/statusor.h"
-#include "backends/replicated.h"
+#include "backends/remote/replicated.h"
 #include "machine/codec.h"
 #include "tenure/coordinator.h"
 #include "tenure/link.h"
 #include "tenure/loop.h"
 #include "tenure/session.h"
-#include "tests/loop/await.h"
+#include "tests/support/one_shot_event.h"
 
 namespace tenure::backends {
 namespace {

@@ -1,5 +1,5 @@
 // Which members a client accepts as those of its own cluster, and which addresses it tries.
-#include "backends/known_cluster.h"
+#include "backends/remote/known_cluster.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

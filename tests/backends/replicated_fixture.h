@@ -14,8 +14,8 @@
 #include <vector>
 
 #include "absl/status/status.h"
-#include "backends/member_connection.h"
-#include "backends/replicated.h"
+#include "backends/remote/member_connection.h"
+#include "backends/remote/replicated.h"
 #include "machine/codec.h"
 #include "tenure/errors.h"
 #include "tenure/link.h"

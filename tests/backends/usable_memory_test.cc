@@ -1,5 +1,5 @@
 // Tests how a process finds its limit of memory, on a tree of files like the kernel's.
-#include "backends/usable_memory.h"
+#include "member/usable_memory.h"
 
 #include <gtest/gtest.h>
 
@@ -8,7 +8,7 @@
 #include <fstream>
 #include <string>
 
-#include "tests/testing/scratch_directory.h"
+#include "tests/support/scratch_directory.h"
 
 namespace tenure::backends {
 namespace {

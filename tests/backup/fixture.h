@@ -15,7 +15,7 @@
 #include "tenure/backup.h"
 #include "tenure/coordinator.h"
 #include "tests/member/cluster.h"
-#include "tests/testing/scratch_directory.h"
+#include "tests/support/scratch_directory.h"
 
 namespace tenure::backup {
 

@@ -11,7 +11,7 @@
 #include "backup/backup_file.h"
 #include "machine/codec.h"
 #include "tests/backup/fixture.h"
-#include "tests/member/actor/stored_keys.h"
+#include "tests/member/snapshots/stored_keys.h"
 
 namespace tenure::backup {
 namespace {

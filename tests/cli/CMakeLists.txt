@@ -2,8 +2,8 @@
 if(NOT TARGET tenure_cli)
   return()
 endif()
-tenure_test(cli_test APART SOURCES flags/flags_test.cc flags/help_test.cc commands/json_test.cc supervisor/kept_output_test.cc
-  commands/table_test.cc flags/serve_options_test.cc flags/moment_test.cc
+tenure_test(cli_test APART SOURCES flags/flags_test.cc flags/help_test.cc output/json_test.cc supervisor/kept_output_test.cc
+  output/table_test.cc flags/serve_options_test.cc flags/moment_test.cc
   DEPS tenure_cli nlohmann_json::nlohmann_json SHARDS 1)
 tenure_test(log_format_test SOURCES io/log_format_test.cc DEPS tenure_cli nlohmann_json::nlohmann_json SHARDS 1 APART)
 tenure_test(cli_runner_test SOURCES supervisor/runner_test.cc supervisor/terminal_test.cc DEPS tenure_cli LABEL process
@@ -15,7 +15,7 @@ tenure_test(line_queue_test SOURCES io/line_queue_test.cc ${PROJECT_SOURCE_DIR}/
   DEPS tenure_loop SHARDS 1 APART)
 
 if(TARGET tenure_libevent)
-  tenure_test(http_server_test SOURCES health/health_test.cc http/http_server_test.cc
+  tenure_test(http_server_test SOURCES serve/health/health_test.cc serve/http/http_server_test.cc
     DEPS tenure_http tenure::tenure SHARDS 1 APART)
 endif()
 
@@ -31,13 +31,13 @@ endif()
 # The status page in headless Chromium. The test is skipped if Chromium is missing.
 find_program(TENURE_PYTHON python3)
 if(TARGET tenure_program AND TENURE_BUILD_HTTP2 AND TENURE_PYTHON AND NOT TENURE_SANITIZE)
-  tenure_program(hold_locks SOURCES page/hold_locks.cc DEPS tenure::http2)
+  tenure_program(hold_locks SOURCES serve/page/hold_locks.cc DEPS tenure::http2)
   tenure_test_code(hold_locks_program)
   set_target_properties(hold_locks_program PROPERTIES EXCLUDE_FROM_ALL ON)
   add_dependencies(area_cli hold_locks_program)
   add_dependencies(apart hold_locks_program)
   add_test(NAME cli.status_page
-    COMMAND ${TENURE_PYTHON} ${CMAKE_CURRENT_SOURCE_DIR}/page/page_test.py ${PROJECT_BINARY_DIR}/bin)
+    COMMAND ${TENURE_PYTHON} ${CMAKE_CURRENT_SOURCE_DIR}/serve/page/page_test.py ${PROJECT_BINARY_DIR}/bin)
   set_tests_properties(cli.status_page PROPERTIES LABELS process_apart TIMEOUT 300 SKIP_RETURN_CODE 77
     PROCESSORS 3 COST 20)
 endif()

@@ -3,7 +3,7 @@ tenure_test(client_test
     call_test.cc callbacks_test.cc campaigning_test.cc describe_test.cc durations_test.cc election_test.cc
     every_message_test.cc fork_test.cc idempotency_test.cc lease_test.cc lifetime_test.cc lock_test.cc
     observer_test.cc request_test.cc session_test.cc shutdown_test.cc slow_cluster_test.cc user_code_test.cc
-  DEPS tenure_backends tenure_testing TIMEOUT 120 SHARDS 4 USES_TREE)
+  DEPS tenure_local tenure_member tenure_testing TIMEOUT 120 SHARDS 4 USES_TREE)
 target_include_directories(client_test PRIVATE ${PROJECT_SOURCE_DIR}/tests)
 find_path(asio_headers asio/use_awaitable.hpp)
 if(asio_headers)

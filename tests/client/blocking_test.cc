@@ -1,4 +1,4 @@
-#include "client/blocking.h"
+#include "client/waiting/blocking.h"
 
 #include <gtest/gtest.h>
 

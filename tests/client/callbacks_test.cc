@@ -17,7 +17,7 @@
 #include "tenure/fencing.h"
 #include "tenure/local.h"
 #include "tenure/observer.h"
-#include "tests/testing/sanitized.h"
+#include "tests/support/sanitized.h"
 
 namespace tenure::client_internal {
 namespace {

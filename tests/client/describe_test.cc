@@ -1,5 +1,5 @@
 // The error messages of refused and timed-out calls.
-#include "client/describe.h"
+#include "client/errors/describe.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

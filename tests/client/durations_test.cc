@@ -568,7 +568,7 @@ constexpr const char* kElsewhere[] = {
     "TransportOptions::hello_timeout", "TransportOptions::last_retry",
     "TransportOptions::silence_timeout", "TransportOptions::spin",
     "TransportOptions::stall_timeout",
-    // In tests/replica, for the same reason
+    // In tests/open, for the same reason
     "Replica::readiness(timeout)", "Replica::Shutdown(limit)",
     // In the tests of the contract suites, in tests/storage and tests/transport/contract
     "StorageContractOptions::timeout", "TransportContractOptions::quiet_time",

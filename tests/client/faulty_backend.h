@@ -13,7 +13,7 @@
 #include <vector>
 
 #include "absl/status/status.h"
-#include "backends/local_backend.h"
+#include "backends/local/local_backend.h"
 #include "tenure/backend.h"
 #include "tenure/command.h"
 #include "tenure/errors.h"

@@ -10,7 +10,7 @@
 #include <string>
 #include <utility>
 
-#include "backends/local_backend.h"
+#include "backends/local/local_backend.h"
 #include "client/faulty_backend.h"
 #include "tenure/coordinator.h"
 #include "tenure/mutex.h"

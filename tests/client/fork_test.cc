@@ -13,15 +13,15 @@
 #include <variant>
 #include <vector>
 
+#include "client/errors/fork_check.h"
 #include "client/fixture.h"
-#include "client/fork_check.h"
 #include "tenure/backend.h"
 #include "tenure/local.h"
 #include "tenure/lock_set.h"
 #include "tenure/loop.h"
 #include "tenure/mutex.h"
 #include "tenure/session.h"
-#include "tests/testing/sanitized.h"
+#include "tests/support/sanitized.h"
 
 namespace tenure {
 namespace {

@@ -1,6 +1,6 @@
 // The timing guarantees of a session's lease. Prefixes such as L5 refer to rows of
 // tests/pitfalls.md.
-#include "client/lease.h"
+#include "client/session/lease.h"
 
 #include <memory>
 #include <optional>

@@ -8,12 +8,12 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
-#include "client/call.h"
 #include "client/fixture.h"
+#include "client/session/call.h"
 #include "gmock/gmock.h"
 #include "tenure/errors.h"
 #include "tenure/fencing.h"
-#include "tests/testing/sanitized.h"
+#include "tests/support/sanitized.h"
 
 namespace tenure::client_internal {
 namespace {

@@ -8,7 +8,7 @@
 #include <vector>
 
 #include "client/fixture.h"
-#include "client/session_group.h"
+#include "client/session/session_group.h"
 #include "tenure/election.h"
 #include "tenure/local.h"
 #include "tenure/lock_set.h"

@@ -11,7 +11,7 @@
 #include "gmock/gmock.h"
 #include "tenure/errors.h"
 #include "tenure/session.h"
-#include "testing/sanitized.h"
+#include "tests/support/sanitized.h"
 
 namespace tenure::conformance {
 namespace {

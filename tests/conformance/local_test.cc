@@ -2,7 +2,7 @@
 #include <memory>
 #include <utility>
 
-#include "backends/local_backend.h"
+#include "backends/local/local_backend.h"
 #include "conformance/conformance.h"
 #include "tenure/mutex.h"
 

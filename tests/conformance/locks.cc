@@ -13,7 +13,7 @@
 #include "tenure/fencing.h"
 #include "tenure/mutex.h"
 #include "tenure/session.h"
-#include "testing/sanitized.h"
+#include "tests/support/sanitized.h"
 
 namespace tenure::conformance {
 namespace {

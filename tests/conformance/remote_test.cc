@@ -1,5 +1,5 @@
 // Three members on loopback: the remote backend, and clients that are embedded in a member on
-// http2. tests/testing/transports.h chooses the other transports.
+// http2. tests/support/transports.h chooses the other transports.
 #include <arpa/inet.h>
 #include <netinet/in.h>
 #include <sys/socket.h>
@@ -22,9 +22,9 @@
 #include "tenure/grpc/connect.h"
 #include "tenure/http2/transport.h"
 #include "tenure/tenure.h"
-#include "tests/testing/reserved_ports.h"
-#include "tests/testing/sanitized.h"
-#include "tests/testing/transports.h"
+#include "tests/support/reserved_ports.h"
+#include "tests/support/sanitized.h"
+#include "tests/support/transports.h"
 
 namespace tenure::conformance {
 namespace {

@@ -7,7 +7,7 @@ set_target_properties(etcd_harness PROPERTIES CXX_EXTENSIONS OFF)
 target_link_libraries(etcd_harness PRIVATE tenure_build_flags PUBLIC process_harness)
 tenure_test_code(etcd_harness)
 
-set(certificates ${PROJECT_SOURCE_DIR}/tests/transport/tls/certificates.cc)
+set(certificates ${PROJECT_SOURCE_DIR}/tests/support/certificates.cc)
 tenure_test(etcd_connect_test SOURCES connect_test.cc ${certificates} DEPS tenure::all OpenSSL::Crypto APART)
 tenure_test(etcd_process_test
   SOURCES access_test.cc etcd_fixture.cc etcdctl_elect_test.cc etcdctl_lock_test.cc failover_test.cc lacks_test.cc

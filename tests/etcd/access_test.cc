@@ -6,8 +6,8 @@
 
 #include "absl/strings/str_cat.h"
 #include "tests/etcd/etcd_fixture.h"
-#include "tests/process/matchers.h"
-#include "tests/transport/tls/certificates.h"
+#include "tests/support/certificates.h"
+#include "tests/support/matchers.h"
 
 namespace tenure::etcd {
 namespace {

@@ -6,11 +6,11 @@
 #include <utility>
 #include <vector>
 
-#include "etcd/uri.h"
+#include "backends/etcd/uri.h"
 #include "gmock/gmock.h"
-#include "tests/testing/reserved_ports.h"
-#include "tests/testing/scratch_directory.h"
-#include "tests/transport/tls/certificates.h"
+#include "tests/support/certificates.h"
+#include "tests/support/reserved_ports.h"
+#include "tests/support/scratch_directory.h"
 
 namespace tenure::etcd {
 namespace {

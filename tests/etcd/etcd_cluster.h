@@ -8,9 +8,9 @@
 
 #include "absl/time/time.h"
 #include "gtest/gtest.h"
-#include "tests/process/process.h"
-#include "tests/testing/reserved_ports.h"
-#include "tests/testing/scratch_directory.h"
+#include "tests/support/process.h"
+#include "tests/support/reserved_ports.h"
+#include "tests/support/scratch_directory.h"
 
 namespace tenure::etcd {
 

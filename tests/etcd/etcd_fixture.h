@@ -17,7 +17,7 @@
 #include "tenure/tenure.h"
 #include "tests/etcd/etcd_cluster.h"
 #include "tests/process/cluster.h"
-#include "tests/process/watch.h"
+#include "tests/support/watch.h"
 
 namespace tenure::etcd {
 

@@ -6,7 +6,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
 #include "tests/etcd/etcd_fixture.h"
-#include "tests/testing/reserved_ports.h"
+#include "tests/support/reserved_ports.h"
 
 namespace tenure::etcd {
 namespace {

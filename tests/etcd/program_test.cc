@@ -9,7 +9,7 @@
 #include "absl/strings/str_join.h"
 #include "tenure/work_group.h"
 #include "tests/etcd/etcd_fixture.h"
-#include "tests/process/matchers.h"
+#include "tests/support/matchers.h"
 
 namespace tenure::etcd {
 namespace {

@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "etcd/schema/coding.h"
+#include "backends/etcd/schema/coding.h"
 #include "gtest/gtest.h"
 
 namespace tenure::etcd {

@@ -14,8 +14,8 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/time/time.h"
-#include "etcd/schema/key_space.h"
-#include "etcd/schema/values.h"
+#include "backends/etcd/schema/key_space.h"
+#include "backends/etcd/schema/values.h"
 #include "tenure/reply.h"
 #include "tenure/testing/world.h"
 #include "tests/etcd_sim/fake_store.h"

@@ -9,7 +9,7 @@
 #include <utility>
 
 #include "absl/status/status.h"
-#include "etcd/rpc/channel.h"
+#include "backends/etcd/rpc/channel.h"
 #include "tenure/testing/world.h"
 
 namespace tenure::etcd {

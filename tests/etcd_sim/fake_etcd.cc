@@ -5,7 +5,7 @@
 
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
-#include "etcd/schema/coding.h"
+#include "backends/etcd/schema/coding.h"
 
 namespace tenure::etcd {
 namespace {

@@ -15,7 +15,7 @@
 #include "absl/status/status.h"
 #include "absl/strings/string_view.h"
 #include "absl/time/time.h"
-#include "etcd/rpc/channel.h"
+#include "backends/etcd/rpc/channel.h"
 #include "tenure/testing/world.h"
 #include "tests/etcd_sim/fake_call.h"
 #include "tests/etcd_sim/fake_store.h"

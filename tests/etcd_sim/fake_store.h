@@ -11,7 +11,7 @@
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
-#include "etcd/schema/api.h"
+#include "backends/etcd/schema/api.h"
 
 namespace tenure::etcd {
 

@@ -9,9 +9,9 @@
 
 #include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
-#include "etcd/grpc_channel.h"
-#include "etcd/schema/coding.h"
-#include "etcd/schema/txn.h"
+#include "backends/etcd/grpc_channel.h"
+#include "backends/etcd/schema/coding.h"
+#include "backends/etcd/schema/txn.h"
 #include "gtest/gtest.h"
 #include "tests/etcd/etcd_cluster.h"
 

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <variant>
 
-#include "etcd/schema/coding.h"
+#include "backends/etcd/schema/coding.h"
 
 namespace tenure::etcd {
 

@@ -10,7 +10,7 @@
 #include <string>
 #include <utility>
 
-#include "etcd/schema/api.h"
+#include "backends/etcd/schema/api.h"
 #include "tests/etcd_sim/fake_call.h"
 #include "tests/etcd_sim/fake_store.h"
 

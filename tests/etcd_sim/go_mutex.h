@@ -8,7 +8,7 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
-#include "etcd/schema/txn.h"
+#include "backends/etcd/schema/txn.h"
 #include "tests/etcd_sim/scene.h"
 
 namespace tenure::etcd {

@@ -7,8 +7,8 @@
 #include <utility>
 
 #include "absl/functional/any_invocable.h"
-#include "etcd/rpc/signal.h"
-#include "etcd/rpc/task.h"
+#include "backends/etcd/rpc/signal.h"
+#include "backends/etcd/rpc/task.h"
 #include "tenure/loop.h"
 
 namespace tenure::etcd {

@@ -7,7 +7,7 @@
 
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
-#include "etcd/backend/etcd_backend.h"
+#include "backends/etcd/backend/etcd_backend.h"
 
 namespace tenure::etcd {
 

@@ -8,7 +8,7 @@
 
 #include "absl/strings/string_view.h"
 #include "absl/time/time.h"
-#include "etcd/schema/key_space.h"
+#include "backends/etcd/schema/key_space.h"
 #include "tenure/coordinator.h"
 #include "tenure/testing/world.h"
 #include "tests/etcd_sim/auditor.h"

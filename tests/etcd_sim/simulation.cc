@@ -8,8 +8,8 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
-#include "etcd/rpc/signal.h"
-#include "etcd/rpc/tasks.h"
+#include "backends/etcd/rpc/signal.h"
+#include "backends/etcd/rpc/tasks.h"
 #include "tests/etcd_sim/go_mutex.h"
 #include "tests/etcd_sim/scene.h"
 #include "tests/etcd_sim/witness.h"

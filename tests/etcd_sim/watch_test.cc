@@ -1,5 +1,5 @@
 // Watches drop events, break, and fall behind a compaction.
-#include "etcd/schema/txn.h"
+#include "backends/etcd/schema/txn.h"
 #include "tests/etcd_sim/fault_test.h"
 #include "tests/etcd_sim/go_mutex.h"
 

@@ -4,7 +4,7 @@
 #include <utility>
 #include <vector>
 
-#include "etcd/rpc/signal.h"
+#include "backends/etcd/rpc/signal.h"
 #include "tests/etcd_sim/pending.h"
 
 namespace tenure::etcd {

@@ -5,7 +5,7 @@
 #include <cstddef>
 #include <set>
 
-#include "etcd/rpc/task.h"
+#include "backends/etcd/rpc/task.h"
 #include "tenure/coordinator.h"
 #include "tests/etcd_sim/auditor.h"
 

@@ -4,7 +4,7 @@
 #include <optional>
 
 #include "absl/strings/str_cat.h"
-#include "etcd/rpc/signal.h"
+#include "backends/etcd/rpc/signal.h"
 #include "tests/etcd_sim/pending.h"
 
 namespace tenure::etcd {

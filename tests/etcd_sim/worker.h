@@ -8,7 +8,7 @@
 #include <utility>
 #include <vector>
 
-#include "etcd/rpc/task.h"
+#include "backends/etcd/rpc/task.h"
 #include "tenure/coordinator.h"
 #include "tests/etcd_sim/scene.h"
 

@@ -20,7 +20,7 @@
 #include "tenure/work_group.h"
 #include "tests/manual/page.h"
 #include "tests/process/cluster.h"
-#include "tests/process/watch.h"
+#include "tests/support/watch.h"
 
 namespace tenure::process {
 namespace {

@@ -16,8 +16,8 @@
 #include "absl/strings/strip.h"
 #include "gmock/gmock.h"
 #include "tests/process/cluster.h"
-#include "tests/process/process.h"
-#include "tests/process/watch.h"
+#include "tests/support/process.h"
+#include "tests/support/watch.h"
 
 namespace tenure::process {
 namespace {

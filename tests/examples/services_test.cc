@@ -16,7 +16,7 @@
 #include "examples/ledger.h"
 #include "gmock/gmock.h"
 #include "tests/process/cluster.h"
-#include "tests/process/watch.h"
+#include "tests/support/watch.h"
 
 namespace tenure::process {
 namespace {

@@ -7,14 +7,14 @@ endif()
 # libFuzzer measures coverage in these targets and files.
 set(parsers tenure_cli tenure_config tenure_machine tenure_member tenure_storage tenure_storage_sqlite tenure_transport
   tenure_transport_grpc tenure_transport_http2 tenure_transport_streams tenure_http)
-set(more_parsers answers.cc ${PROJECT_SOURCE_DIR}/src/all/uri.cc ${PROJECT_SOURCE_DIR}/src/client/stored_failure.cc
-  ${PROJECT_SOURCE_DIR}/src/backends/usable_memory.cc ${PROJECT_SOURCE_DIR}/src/backup/backup_file.cc
+set(more_parsers answers.cc ${PROJECT_SOURCE_DIR}/src/open/uri.cc ${PROJECT_SOURCE_DIR}/src/client/errors/stored_failure.cc
+  ${PROJECT_SOURCE_DIR}/src/member/usable_memory.cc ${PROJECT_SOURCE_DIR}/src/backup/backup_file.cc
   ${PROJECT_SOURCE_DIR}/src/groups/group_names.cc ${PROJECT_SOURCE_DIR}/src/groups/group_view.cc
   ${PROJECT_SOURCE_DIR}/src/groups/shares.cc)
 if(TENURE_BUILD_ETCD)
   list(APPEND parsers tenure_etcd_core)
-  list(APPEND more_parsers etcd_schema.cc ${PROJECT_SOURCE_DIR}/src/etcd/uri.cc
-    ${PROJECT_SOURCE_DIR}/src/backends/reply_bytes.cc)
+  list(APPEND more_parsers etcd_schema.cc ${PROJECT_SOURCE_DIR}/src/backends/etcd/uri.cc
+    ${PROJECT_SOURCE_DIR}/src/machine/reply_bytes.cc)
 endif()
 if(TENURE_SANITIZE STREQUAL "address")
   set(counts -fsanitize-coverage=inline-8bit-counters,pc-table)
@@ -26,7 +26,7 @@ endif()
 
 add_executable(tenure_fuzz EXCLUDE_FROM_ALL
   backups.cc groups.cc machine.cc main.cc members.cc probes.cc sessions.cc storage.cc texts.cc ${more_parsers}
-  ${PROJECT_SOURCE_DIR}/tests/transport/tls/certificates.cc ${PROJECT_SOURCE_DIR}/tests/sanitizers.cc)
+  ${PROJECT_SOURCE_DIR}/tests/support/certificates.cc ${PROJECT_SOURCE_DIR}/tests/sanitizers.cc)
 set_target_properties(tenure_fuzz PROPERTIES CXX_EXTENSIONS OFF
   RUNTIME_OUTPUT_DIRECTORY ${PROJECT_BINARY_DIR}/bin)
 target_include_directories(tenure_fuzz PRIVATE ${PROJECT_SOURCE_DIR})

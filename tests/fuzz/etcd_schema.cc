@@ -11,11 +11,11 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_split.h"
-#include "etcd/rules/describe.h"
-#include "etcd/rules/retention.h"
-#include "etcd/schema/coding.h"
-#include "etcd/schema/key_space.h"
-#include "etcd/uri.h"
+#include "backends/etcd/rules/describe.h"
+#include "backends/etcd/rules/retention.h"
+#include "backends/etcd/schema/coding.h"
+#include "backends/etcd/schema/key_space.h"
+#include "backends/etcd/uri.h"
 #include "tests/fuzz/target.h"
 
 namespace tenure::fuzz {

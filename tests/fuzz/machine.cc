@@ -12,7 +12,7 @@
 #include "codec/encoder.h"
 #include "machine/codec.h"
 #include "machine/fields.h"
-#include "machine/snapshot.h"
+#include "machine/snapshot/snapshot.h"
 #include "machine/state_hash.h"
 #include "tenure/v1/command.pb.h"
 #include "tenure/v1/log.pb.h"

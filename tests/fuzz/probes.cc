@@ -10,7 +10,7 @@
 #include "transport/streams/health_service.h"
 
 #ifdef TENURE_WITH_LIBEVENT
-#include "cli/http/http_request.h"
+#include "cli/serve/http/http_request.h"
 #endif
 
 namespace tenure::fuzz {

@@ -9,8 +9,6 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_split.h"
-#include "all/uri.h"
-#include "backends/usable_memory.h"
 #include "cli/flags/flags.h"
 #include "cli/flags/serve_options.h"
 #include "cli/supervisor/kept_output.h"
@@ -19,6 +17,8 @@
 #include "machine/limits.h"
 #include "member/access/permissions.h"
 #include "member/bootstrap/cluster_list.h"
+#include "member/usable_memory.h"
+#include "open/uri.h"
 #include "tests/fuzz/target.h"
 
 namespace tenure::fuzz {

@@ -15,7 +15,7 @@
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
 #include "tenure/loop.h"
-#include "tests/loop/await.h"
+#include "tests/support/one_shot_event.h"
 
 namespace tenure {
 

@@ -6,7 +6,7 @@
 #include <cstdlib>
 #include <new>
 
-#include "tests/testing/sanitized.h"
+#include "tests/support/sanitized.h"
 
 namespace {
 

@@ -14,8 +14,8 @@
 #include "absl/functional/function_ref.h"
 #include "absl/strings/str_cat.h"
 #include "fixture.h"
-#include "machine/snapshot.h"
-#include "tests/testing/sanitized.h"
+#include "machine/snapshot/snapshot.h"
+#include "tests/support/sanitized.h"
 
 namespace tenure::machine {
 namespace {

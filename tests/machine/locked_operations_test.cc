@@ -7,7 +7,7 @@
 #include "absl/strings/str_cat.h"
 #include "fixture.h"
 #include "gmock/gmock.h"
-#include "machine/snapshot.h"
+#include "machine/snapshot/snapshot.h"
 
 namespace tenure::machine {
 namespace {

@@ -14,7 +14,7 @@
 #include "absl/strings/match.h"
 #include "allocations.h"
 #include "keys_fixture.h"
-#include "machine/packed_key.h"
+#include "machine/keys/packed_key.h"
 #include "machine/quotas.h"
 #include "snapshots.h"
 #include "workload.h"

@@ -12,7 +12,7 @@
 #include "absl/strings/str_cat.h"
 #include "fixture.h"
 #include "machine/core.h"
-#include "machine/snapshot.h"
+#include "machine/snapshot/snapshot.h"
 #include "snapshots.h"
 #include "workload.h"
 

@@ -8,7 +8,7 @@
 #include "fixture.h"
 #include "gtest/gtest.h"
 #include "machine/codec.h"
-#include "machine/snapshot.h"
+#include "machine/snapshot/snapshot.h"
 #include "machine/state_hash.h"
 #include "snapshots.h"
 #include "workload.h"

@@ -6,7 +6,7 @@
 #include <vector>
 
 #include "fixture.h"
-#include "machine/snapshot.h"
+#include "machine/snapshot/snapshot.h"
 
 namespace tenure::machine {
 namespace {

@@ -2,7 +2,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include "machine/free_seats.h"
+#include "machine/locks/free_seats.h"
 #include "shares_fixture.h"
 
 namespace tenure::machine {

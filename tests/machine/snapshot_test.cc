@@ -1,6 +1,6 @@
 // Tests that a snapshot can be taken at any time and encoded while the machine runs, that it
 // restores an equal machine, and that the decoder refuses damaged snapshots.
-#include "machine/snapshot.h"
+#include "machine/snapshot/snapshot.h"
 
 #include <algorithm>
 #include <cstdint>
@@ -16,7 +16,7 @@
 #include "machine/codec.h"
 #include "snapshots.h"
 #include "tenure/v1/snapshot.pb.h"
-#include "tests/testing/sanitized.h"
+#include "tests/support/sanitized.h"
 #include "workload.h"
 
 namespace tenure::machine {

@@ -10,7 +10,7 @@
 #include <vector>
 
 #include "gtest/gtest.h"
-#include "machine/snapshot.h"
+#include "machine/snapshot/snapshot.h"
 #include "machine/state_hash.h"
 #include "tenure/v1/snapshot.pb.h"
 

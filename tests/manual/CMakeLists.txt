@@ -15,7 +15,7 @@ file(CONFIGURE OUTPUT account_of_the_page.h CONTENT "@account@" @ONLY)
 # One process, so that PostgreSQL starts once.
 tenure_test(manual_test
   SOURCES fencing_test.cc idempotency_test.cc page.cc sqlite.cc
-  DEPS tenure_backends SQLite::SQLite3 LABEL process TIMEOUT 180 SHARDS 1 USES_TREE APART)
+  DEPS tenure_local tenure_member SQLite::SQLite3 LABEL process TIMEOUT 180 SHARDS 1 USES_TREE APART)
 target_include_directories(manual_test PRIVATE ${CMAKE_CURRENT_BINARY_DIR})
 
 # libpq may be installed later: CMake repeats the search until it succeeds, and tests/build.sh always configures. The

@@ -14,7 +14,7 @@
 #include "gmock/gmock.h"
 #include "tenure/mutex.h"
 #include "tests/manual/page.h"
-#include "tests/process/watch.h"
+#include "tests/support/watch.h"
 
 namespace tenure::manual {
 namespace {

@@ -16,7 +16,7 @@
 #include "absl/strings/str_cat.h"
 #include "gmock/gmock.h"
 #include "tests/manual/page.h"
-#include "tests/process/watch.h"
+#include "tests/support/watch.h"
 
 namespace tenure::manual {
 namespace {

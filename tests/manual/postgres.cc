@@ -20,8 +20,8 @@
 #include "absl/strings/str_replace.h"
 #include "gtest/gtest.h"
 #include "tests/manual/database.h"
-#include "tests/process/watch.h"
-#include "tests/testing/scratch_directory.h"
+#include "tests/support/scratch_directory.h"
+#include "tests/support/watch.h"
 
 namespace tenure::manual {
 namespace {

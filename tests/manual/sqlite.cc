@@ -5,7 +5,7 @@
 
 #include "gtest/gtest.h"
 #include "tests/manual/database.h"
-#include "tests/testing/scratch_directory.h"
+#include "tests/support/scratch_directory.h"
 
 namespace tenure::manual {
 namespace {

@@ -2,24 +2,24 @@
 tenure_test(member_threads_test SOURCES threads_test.cc DEPS tenure_member tenure_storage tenure_transport)
 set(TENURE_TESTS_WITHOUT_THREADS ON)
 tenure_test(member_test
-  SOURCES actor/abandoned_snapshot_test.cc membership/agreement_test.cc membership/attestations_test.cc
+  SOURCES snapshots/abandoned_snapshot_test.cc membership/agreement_test.cc membership/attestations_test.cc
     access/audit_log_test.cc bootstrap/bootstrap_test.cc membership/careless_operator_test.cc
     membership/change_rules_test.cc membership/changes_test.cc cluster.cc actor/cluster_clock_test.cc
-    cut_off_client_test.cc actor/damaged_snapshot_test.cc actor/disk_wear_test.cc actor/disks_test.cc
+    cut_off_client_test.cc snapshots/damaged_snapshot_test.cc actor/disk_wear_test.cc actor/disks_test.cc
     membership/foreign_data_test.cc replies/forward_test.cc bootstrap/genesis_test.cc replies/greeter_test.cc
     membership/hand_over_test.cc actor/inbox_test.cc bootstrap/invitations_test.cc membership/late_messages_test.cc
     actor/lead_test.cc membership/leave_test.cc access/lost_rules_test.cc membership/members_test.cc
     membership/membership_rules_test.cc membership/moved_test.cc node_test.cc option_limits_test.cc options_test.cc
     paused_machine_test.cc access/permissions_test.cc bootstrap/proposals_test.cc bootstrap/questions_test.cc
     access/quotas_test.cc access/rates_test.cc membership/recover_rules_test.cc membership/recover_test.cc
-    actor/leader_time_test.cc membership/removal_test.cc actor/reporter_test.cc actor/requests_test.cc
+    actor/leader_time_test.cc membership/removal_test.cc reports/reporter_test.cc actor/requests_test.cc
     replies/responder_test.cc membership/restart_check_test.cc membership/restart_rules_test.cc
     membership/roster_test.cc access/rule_test.cc membership/short_lists_test.cc slow_disks_test.cc slow_links_test.cc
-    smoke_test.cc actor/snapshots_test.cc soak_test.cc actor/spare_voters_test.cc actor/start_and_stop_test.cc
+    smoke_test.cc snapshots/snapshots_test.cc soak_test.cc actor/spare_voters_test.cc actor/start_and_stop_test.cc
     membership/start_anew_test.cc tables_test.cc membership/version_rules_test.cc
-    membership/versions_test.cc actor/limit_warnings_test.cc actor/historian_test.cc
-    actor/diskless_snapshots_test.cc actor/loading_test.cc actor/snapshot_pace_test.cc scaling_test.cc
-  DEPS tenure_backends tenure_member tenure_machine tenure_storage tenure_testing tenure_transport
+    membership/versions_test.cc reports/limit_warnings_test.cc reports/historian_test.cc
+    snapshots/diskless_snapshots_test.cc snapshots/loading_test.cc snapshots/snapshot_pace_test.cc scaling_test.cc
+  DEPS tenure_local tenure_member tenure_machine tenure_storage tenure_testing tenure_transport
   TIMEOUT 120 SHARDS 4
   SLOW Member/SoakTest.* SoakDeterminism.* MoreSeeds/* Bootstrap.RandomFaultsNeverGiveTwoViableClustersAndOneAlwaysForms
     AbandonedSnapshotTest.MemberWithAPartialSnapshotLaterLeadsAndLetsOthersCatchUp)

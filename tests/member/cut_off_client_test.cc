@@ -10,7 +10,7 @@
 #include <vector>
 
 #include "absl/status/statusor.h"
-#include "backends/replicated.h"
+#include "backends/remote/replicated.h"
 #include "machine/codec.h"
 #include "tenure/coordinator.h"
 #include "tenure/mutex.h"

@@ -13,7 +13,7 @@
 #include "machine/machine.h"
 #include "raft/core.h"
 #include "tests/member/cluster.h"
-#include "tests/testing/sanitized.h"
+#include "tests/support/sanitized.h"
 
 namespace tenure::member {
 namespace {

@@ -8,7 +8,7 @@
 
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
-#include "backends/replicated.h"
+#include "backends/remote/replicated.h"
 #include "tenure/coordinator.h"
 #include "tenure/mutex.h"
 #include "tenure/session.h"

@@ -9,7 +9,7 @@
 #include <vector>
 
 #include "absl/status/statusor.h"
-#include "backends/replicated.h"
+#include "backends/remote/replicated.h"
 #include "tenure/coordinator.h"
 #include "tenure/mutex.h"
 #include "tenure/session.h"

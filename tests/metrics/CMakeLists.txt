@@ -4,7 +4,7 @@ if(NOT TENURE_BUILD_PROMETHEUS)
 endif()
 # The sink, and the values of members and clients in virtual time.
 tenure_test(metrics_test SOURCES sink_test.cc values_test.cc
-  DEPS tenure_testing tenure_backends tenure_metrics_prometheus SHARDS 1 APART)
+  DEPS tenure_testing tenure_local tenure_member tenure_metrics_prometheus SHARDS 1 APART)
 
 # examples/monitoring and docs/metrics.md, with a real Prometheus and real members.
 if(TARGET tenure_program AND TARGET monitored_program AND TENURE_BUILD_SQLITE)

@@ -16,7 +16,7 @@
 #include "absl/strings/str_replace.h"
 #include "tenure/tenure.h"
 #include "tests/process/cluster.h"
-#include "tests/process/watch.h"
+#include "tests/support/watch.h"
 #include "transport/tls/bearer_token.h"
 
 namespace tenure::process {

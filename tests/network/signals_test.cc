@@ -7,8 +7,8 @@
 #include <string>
 
 #include "base/on_loop.h"
-#include "tests/loop/await.h"
-#include "tests/process/watch.h"
+#include "tests/support/one_shot_event.h"
+#include "tests/support/watch.h"
 #include "transport/grpc/grpc_loop.h"
 #include "transport/http2/epoll_loop.h"
 

@@ -14,7 +14,7 @@
 #include <vector>
 
 #include "tests/network/slow_proxy.h"
-#include "tests/process/watch.h"
+#include "tests/support/watch.h"
 #include "tests/transport/streams/fixture.h"
 #include "transport/streams/client_stream.h"
 

@@ -19,10 +19,10 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_replace.h"
 #include "tenure/tenure.h"
-#include "tests/loop/await.h"
 #include "tests/process/cluster.h"
-#include "tests/process/watch.h"
-#include "tests/testing/transports.h"
+#include "tests/support/one_shot_event.h"
+#include "tests/support/transports.h"
+#include "tests/support/watch.h"
 
 namespace {
 

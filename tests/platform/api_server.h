@@ -6,7 +6,7 @@
 #include <vector>
 
 #include "tests/platform/programs.h"
-#include "tests/process/process.h"
+#include "tests/support/process.h"
 
 namespace tenure::platform {
 

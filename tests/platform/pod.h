@@ -7,7 +7,7 @@
 #include <vector>
 
 #include "tests/platform/manifests.h"
-#include "tests/process/process.h"
+#include "tests/support/process.h"
 
 namespace tenure::platform {
 

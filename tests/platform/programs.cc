@@ -10,8 +10,8 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_split.h"
-#include "tests/process/process.h"
-#include "tests/process/watch.h"
+#include "tests/support/process.h"
+#include "tests/support/watch.h"
 
 namespace tenure::platform {
 

@@ -7,7 +7,7 @@
 #include "gtest/gtest.h"
 #include "tests/platform/pod.h"
 #include "tests/platform/programs.h"
-#include "tests/process/process.h"
+#include "tests/support/process.h"
 
 namespace tenure::platform {
 namespace {

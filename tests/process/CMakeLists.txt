@@ -2,7 +2,7 @@
 if(NOT TARGET tenure_program OR NOT TARGET count_under_lock_program)
   return()
 endif()
-add_library(process_harness STATIC cluster.cc process.cc relay.cc)
+add_library(process_harness STATIC cluster.cc ../support/process.cc ../support/relay.cc)
 set_target_properties(process_harness PROPERTIES CXX_EXTENSIONS OFF)
 target_include_directories(process_harness PUBLIC ${PROJECT_SOURCE_DIR})
 target_compile_definitions(process_harness PRIVATE TENURE_BIN_DIR="${PROJECT_BINARY_DIR}/bin")
@@ -24,7 +24,7 @@ tenure_test(process_test
     history_test.cc lock_test.cc member_test.cc once_test.cc released_test.cc restart_test.cc rolling_restart_test.cc
     serve_test.cc status_test.cc start_options_test.cc strangers_test.cc tls_test.cc limit_test.cc
     config_test.cc first_start_test.cc
-  DEPS process_harness tenure_checker tenure_remote tenure::all
+  DEPS process_harness tenure_checker tenure_remote_grpc tenure::all
   LABEL process TIMEOUT 120 USES_TREE
   SLOW FirstStartTest.* SlowLinkTest.* HistoryTest.* ReleasedTest.* OpenFileLimitTest.*
     RollingRestartTest.LastInMemoryMemberDelaysExitAfterSigtermUntilTimeoutOrSecondSigterm LockTest.LockDelayAppliesAlthoughHolderGaveUpBeforeClusterExpiredItsLease
@@ -43,7 +43,7 @@ tenure_test(process_backup_test SOURCES backup_test.cc DEPS process_harness tenu
 tenure_test(log_test SOURCES log_test.cc DEPS process_harness LABEL process TIMEOUT 120 APART)
 
 if(TARGET tenure_libevent AND TENURE_BUILD_HTTP2 AND TENURE_BUILD_SQLITE)
-  tenure_test(health_test SOURCES health_test.cc ${PROJECT_SOURCE_DIR}/tests/transport/tls/certificates.cc
+  tenure_test(health_test SOURCES health_test.cc ${PROJECT_SOURCE_DIR}/tests/support/certificates.cc
     DEPS process_harness tenure_http tenure::all gRPC::grpc++ absl::synchronization OpenSSL::Crypto
     LABEL process TIMEOUT 120 USES_TREE APART)
 endif()

@@ -19,9 +19,9 @@
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
 #include "tests/process/cluster.h"
-#include "tests/process/matchers.h"
 #include "tests/process/tls_fixture.h"
-#include "tests/process/watch.h"
+#include "tests/support/matchers.h"
+#include "tests/support/watch.h"
 
 namespace tenure::process {
 namespace {

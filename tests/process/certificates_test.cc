@@ -14,7 +14,7 @@
 #include "tenure/tenure.h"
 #include "tests/process/cluster.h"
 #include "tests/process/tls_fixture.h"
-#include "tests/process/watch.h"
+#include "tests/support/watch.h"
 #include "tests/transport/net/stranger.h"
 #include "tests/transport/tls/client_hello.h"
 

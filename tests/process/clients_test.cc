@@ -7,8 +7,8 @@
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
 #include "tests/process/cluster.h"
-#include "tests/process/relay.h"
 #include "tests/process/tls_fixture.h"
+#include "tests/support/relay.h"
 
 namespace tenure::process {
 namespace {

@@ -18,7 +18,7 @@
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_replace.h"
 #include "cli/supervisor/watchdog.h"
-#include "tests/process/watch.h"
+#include "tests/support/watch.h"
 
 namespace tenure::process {
 namespace {

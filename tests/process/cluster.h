@@ -9,8 +9,8 @@
 
 #include "gtest/gtest.h"
 #include "nlohmann/json.hpp"
-#include "tests/process/process.h"
-#include "tests/testing/scratch_directory.h"
+#include "tests/support/process.h"
+#include "tests/support/scratch_directory.h"
 
 namespace tenure::process {
 

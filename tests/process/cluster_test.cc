@@ -10,7 +10,7 @@
 #include "absl/strings/str_cat.h"
 #include "examples/journal.h"
 #include "gmock/gmock.h"
-#include "tests/process/watch.h"
+#include "tests/support/watch.h"
 
 namespace tenure::process {
 namespace {

@@ -14,8 +14,8 @@
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
 #include "tests/process/cluster.h"
-#include "tests/process/matchers.h"
-#include "tests/testing/scratch_directory.h"
+#include "tests/support/matchers.h"
+#include "tests/support/scratch_directory.h"
 
 namespace tenure::process {
 namespace {

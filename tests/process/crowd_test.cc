@@ -11,7 +11,7 @@
 
 #include "gmock/gmock.h"
 #include "tests/process/cluster.h"
-#include "tests/process/watch.h"
+#include "tests/support/watch.h"
 #include "transport/streams/client_link.h"
 #ifdef TENURE_WITH_HTTP2
 #include "transport/http2/epoll_loop.h"

@@ -8,7 +8,7 @@
 
 #include "gmock/gmock.h"
 #include "tests/process/cluster.h"
-#include "tests/process/watch.h"
+#include "tests/support/watch.h"
 
 namespace tenure::process {
 namespace {

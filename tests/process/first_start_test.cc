@@ -7,9 +7,9 @@
 #include "absl/strings/str_cat.h"
 #include "gmock/gmock.h"
 #include "tests/process/cluster.h"
-#include "tests/process/matchers.h"
-#include "tests/process/watch.h"
-#include "tests/testing/reserved_ports.h"
+#include "tests/support/matchers.h"
+#include "tests/support/reserved_ports.h"
+#include "tests/support/watch.h"
 
 namespace tenure::process {
 namespace {

@@ -15,7 +15,7 @@
 #include "absl/strings/str_format.h"
 #include "tests/process/cluster.h"
 #include "tests/process/tls_fixture.h"
-#include "tests/process/watch.h"
+#include "tests/support/watch.h"
 
 namespace tenure::process {
 namespace {

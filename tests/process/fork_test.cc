@@ -23,9 +23,9 @@
 #include "tenure/storage.h"
 #include "tenure/tenure.h"
 #include "tests/process/cluster.h"
-#include "tests/process/watch.h"
-#include "tests/testing/sanitized.h"
-#include "tests/testing/transports.h"
+#include "tests/support/sanitized.h"
+#include "tests/support/transports.h"
+#include "tests/support/watch.h"
 
 namespace tenure::process {
 namespace {

@@ -20,10 +20,10 @@
 #include "base/host_port.h"
 #include "gmock/gmock.h"
 #include "tenure/start_member.h"
-#include "tests/cli/health/notify_socket.h"
+#include "tests/cli/serve/health/notify_socket.h"
 #include "tests/process/cluster.h"
-#include "tests/process/watch.h"
-#include "tests/transport/tls/certificates.h"
+#include "tests/support/certificates.h"
+#include "tests/support/watch.h"
 #include "transport/tls/bearer_token.h"
 
 namespace tenure::process {

@@ -10,7 +10,7 @@
 #include "tests/checker/lock_history.h"
 #include "tests/process/cluster.h"
 #include "tests/process/lock_journal.h"
-#include "tests/process/watch.h"
+#include "tests/support/watch.h"
 
 namespace tenure::process {
 namespace {

@@ -8,8 +8,8 @@
 #include "gmock/gmock.h"
 #include "tenure/tenure.h"
 #include "tests/process/cluster.h"
-#include "tests/process/matchers.h"
-#include "tests/process/watch.h"
+#include "tests/support/matchers.h"
+#include "tests/support/watch.h"
 
 namespace tenure::process {
 namespace {

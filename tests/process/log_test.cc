@@ -16,12 +16,12 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
 #include "absl/time/time.h"
-#include "cli/commands/audit_file.h"
 #include "cli/io/standard_error.h"
+#include "cli/serve/audit_file.h"
 #include "gmock/gmock.h"
 #include "tests/process/cluster.h"
-#include "tests/process/matchers.h"
-#include "tests/process/watch.h"
+#include "tests/support/matchers.h"
+#include "tests/support/watch.h"
 
 namespace tenure::process {
 namespace {

@@ -8,7 +8,7 @@
 #include "absl/strings/str_cat.h"
 #include "gmock/gmock.h"
 #include "tests/process/cluster.h"
-#include "tests/process/matchers.h"
+#include "tests/support/matchers.h"
 
 namespace tenure::process {
 namespace {

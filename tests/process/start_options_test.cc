@@ -12,7 +12,7 @@
 #include "tenure/tenure.h"
 #include "tests/process/cluster.h"
 #include "tests/process/tls_fixture.h"
-#include "tests/testing/transports.h"
+#include "tests/support/transports.h"
 #include "tests/transport/net/stranger.h"
 
 namespace tenure::process {

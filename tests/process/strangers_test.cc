@@ -7,7 +7,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "tests/process/cluster.h"
-#include "tests/process/watch.h"
+#include "tests/support/watch.h"
 #include "tests/transport/net/stranger.h"
 #include "transport/streams/client_stream.h"
 

@@ -1,6 +1,6 @@
 // Tests the ways to choose a transport: flag, variable, URI and options. The test process itself
 // never uses gRPC, so that its children can tell whether they do.
-#include "tests/testing/transports.h"
+#include "tests/support/transports.h"
 
 #include <fcntl.h>
 #include <grpc/grpc.h>
@@ -21,7 +21,7 @@
 #include "tenure/http2/connect.h"
 #include "tenure/tenure.h"
 #include "tests/process/cluster.h"
-#include "tests/process/matchers.h"
+#include "tests/support/matchers.h"
 
 namespace tenure::process {
 namespace {

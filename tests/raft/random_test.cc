@@ -17,7 +17,7 @@
 #include "raft/prng.h"
 #include "tests/raft/cluster.h"
 #include "tests/raft/values.h"
-#include "tests/testing/sanitized.h"
+#include "tests/support/sanitized.h"
 
 namespace tenure::raft {
 namespace {

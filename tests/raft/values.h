@@ -7,7 +7,7 @@
 #include <utility>
 
 #include "tenure/raft_types.h"
-#include "tests/testing/instants.h"
+#include "tests/support/instants.h"
 
 namespace tenure::raft {
 

@@ -48,7 +48,7 @@ ban_include() {  # why, extended regex of the included path's beginning, [excuse
 }
 
 # ---- Includes between layers ----------------------------------------------------------------------
-all_dirs="machine raft loop storage transport member client groups backup backends etcd config all metrics cli testing"
+all_dirs="machine raft loop storage transport client groups backends member backup config open prometheus cli testing"
 only() {  # layer, then the other directories of src/ that it may include
   local layer=$1 dir others=
   shift
@@ -64,16 +64,15 @@ only machine
 only loop
 only storage
 only transport proto loop
-only member raft machine
 only client
 only groups client
 only backup machine member client
-only backends machine raft loop storage transport member client
+only backends machine raft loop transport client
+only member raft machine client backends
 only testing machine raft loop storage transport member client backends
-only etcd transport
 only config machine
-only metrics
-only all machine raft loop storage transport member client backends config
+only prometheus
+only open machine raft loop storage transport member client backends config
 
 # Within a layer, a folder includes only the folders that are listed after it.
 top_down() {  # layer, its folders...
@@ -85,14 +84,20 @@ top_down() {  # layer, its folders...
     above="$above${above:+|}$layer/$folder/"
   done
 }
-top_down member actor metrics membership access replies bootstrap
-top_down cli commands http page health supervisor io flags
+top_down client core session errors waiting
+top_down member actor snapshots reports metrics membership access replies bootstrap
+top_down cli serve commands output supervisor io flags
+top_down cli/serve http page health
 top_down transport grpc http2 streams tls net
-top_down etcd backend rpc rules schema
-files src/etcd/backend src/etcd/rpc src/etcd/rules src/etcd/schema |
-  ban_include "the folders of src/etcd need no gRPC, and reach the rest of Tenure through public headers" \
+top_down backends/etcd backend rpc rules schema
+files src/member/*/ | ban_include "only the class Member, at the top of src/member, is also a client" "client/|backends/"
+files src/backends/local | ban_include "the local backend needs no other one" "raft/|transport/|backends/(remote|etcd)/"
+files src/backends/etcd |
+  ban_include "the backend on etcd has no state machine" "(client|loop|machine|raft)/|backends/(local|remote)/"
+files src/backends/etcd/backend src/backends/etcd/rpc src/backends/etcd/rules src/backends/etcd/schema |
+  ban_include "the folders of src/backends/etcd need no gRPC, and reach the rest of Tenure through public headers" \
     "grpc|transport/|tenure/(grpc|internal)/"
-files src/etcd/rules src/etcd/schema | ban_include "etcd's rules are pure" "tenure/(backend|loop)\.h|absl/time/clock|random>"
+files src/backends/etcd/rules src/backends/etcd/schema | ban_include "etcd's rules are pure" "tenure/(backend|loop)\.h|absl/time/clock|random>"
 files src/transport/grpc | ban_include "the two network transports share only src/transport/streams" "transport/http2/"
 files src/transport/http2 src/transport/streams src/transport/tls src/transport/net src/backends/http2 |
   ban_include "tenure::http2 needs no gRPC, and reaches the rest of Tenure through public headers" \
@@ -117,7 +122,7 @@ files include/tenure | grep -vE '^include/tenure/(grpc|http2|etcd|sqlite|prometh
   ban_include "a core header must not include an optional part" "$optional"
 # shellcheck disable=SC2086
 files include/tenure | ban_include "a public header may include only installed headers" \
-  "$(echo $all_dirs | sed 's/ /\/|/g')/|src/|tests/"
+  "$(echo ${all_dirs/prometheus} | sed 's/ /\/|/g')/|src/|tests/"
 files src include |
   ban_include "the library must not include tests, benchmarks or examples" "tests/|bench/|examples/|gtest|gmock"
 

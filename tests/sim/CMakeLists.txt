@@ -11,7 +11,7 @@ add_library(tenure_sim_kit STATIC ${byte_disk} clients.cc facts.cc faults.cc mem
   plan.cc process.cc process_operations.cc recoveries.cc rough_start.cc run.cc scene.cc stranger.cc ${invariants})
 target_include_directories(tenure_sim_kit PUBLIC ${PROJECT_SOURCE_DIR})
 target_link_libraries(tenure_sim_kit
-  PUBLIC tenure_backends tenure_machine tenure_member tenure_raft tenure_testing tenure_checker
+  PUBLIC tenure_local tenure_machine tenure_member tenure_raft tenure_testing tenure_checker
   PRIVATE tenure_build_flags)
 if(TENURE_BUILD_SQLITE)
   target_link_libraries(tenure_sim_kit PRIVATE tenure_virtual_files)

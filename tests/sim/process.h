@@ -10,7 +10,7 @@
 #include <utility>
 #include <vector>
 
-#include "backends/replicated.h"
+#include "backends/remote/replicated.h"
 #include "tenure/idempotency.h"
 #include "testing/virtual_link.h"
 #include "tests/sim/clients.h"

@@ -11,7 +11,7 @@
 #include "absl/strings/str_join.h"
 #include "tests/sim/byte_disk.h"
 #include "tests/sim/run.h"
-#include "tests/testing/sanitized.h"
+#include "tests/support/sanitized.h"
 
 namespace tenure::sim {
 namespace {

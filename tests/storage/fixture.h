@@ -11,7 +11,7 @@
 
 #include "gtest/gtest.h"
 #include "tenure/storage.h"
-#include "tests/testing/scratch_directory.h"
+#include "tests/support/scratch_directory.h"
 
 namespace tenure {
 

@@ -14,9 +14,9 @@
 #include "absl/strings/strip.h"
 #include "tenure/tenure.h"
 #include "tests/etcd/etcd_cluster.h"
-#include "tests/process/watch.h"
 #include "tests/stress/actor.h"
 #include "tests/stress/target.h"
+#include "tests/support/watch.h"
 
 namespace tenure::stress {
 namespace {

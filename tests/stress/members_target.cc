@@ -12,11 +12,11 @@
 #include "absl/strings/str_join.h"
 #include "tenure/tenure.h"
 #include "tests/process/cluster.h"
-#include "tests/process/watch.h"
 #include "tests/stress/ask.h"
 #include "tests/stress/target.h"
-#include "tests/testing/scratch_directory.h"
-#include "tests/testing/transports.h"
+#include "tests/support/scratch_directory.h"
+#include "tests/support/transports.h"
+#include "tests/support/watch.h"
 
 namespace tenure::stress {
 namespace {

@@ -9,10 +9,10 @@
 
 #include "tenure/tenure.h"
 #include "tests/process/cluster.h"
-#include "tests/process/watch.h"
 #include "tests/stress/actor.h"
 #include "tests/stress/target.h"
-#include "tests/testing/scratch_directory.h"
+#include "tests/support/scratch_directory.h"
+#include "tests/support/watch.h"
 
 namespace tenure::stress {
 namespace {

@@ -6,8 +6,8 @@
 
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
-#include "tests/process/watch.h"
 #include "tests/stress/actor.h"
+#include "tests/support/watch.h"
 
 namespace tenure::stress {
 namespace {

@@ -1,7 +1,7 @@
-tenure_layer(remote PART grpc
+tenure_layer(remote_grpc PART grpc
   SOURCES connect.cc
-  DEPS tenure_backends tenure_client tenure_transport_grpc absl::status absl::statusor absl::strings
+  DEPS tenure_remote tenure_client tenure_transport_grpc absl::status absl::statusor absl::strings
     protobuf::libprotobuf)  # for users of tenure/grpc/idempotent_handler.h
 if(TENURE_BUILD_HTTP2)
-  target_link_libraries(tenure_remote PUBLIC tenure_remote_http2)
+  target_link_libraries(tenure_remote_grpc PUBLIC tenure_remote_http2)
 endif()

@@ -10,9 +10,9 @@
 #include "absl/time/time.h"
 #include "cli/commands/commands.h"
 #include "cli/commands/connection.h"
-#include "cli/commands/progress_meter.h"
 #include "cli/io/print.h"
 #include "cli/io/standard_error.h"
+#include "cli/output/progress_meter.h"
 #include "storage/sqlite/restore_directory.h"
 
 namespace tenure::cli {

@@ -6,9 +6,9 @@
 #include "absl/strings/str_replace.h"
 #include "absl/strings/str_split.h"
 #include "absl/synchronization/mutex.h"  // absl-mutex: only to turn its deadlock detection off
-#include "all/connect.h"
 #include "cli/flags/exit_status.h"
 #include "cli/io/standard_error.h"
+#include "open/connect.h"
 #include "tenure/grpc/connect.h"
 #include "tenure/grpc/process.h"
 

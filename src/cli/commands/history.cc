@@ -13,10 +13,10 @@
 #include "absl/time/clock.h"
 #include "cli/commands/commands.h"
 #include "cli/commands/connection.h"
-#include "cli/commands/json.h"
-#include "cli/commands/table.h"
 #include "cli/flags/moment.h"
 #include "cli/io/print.h"
+#include "cli/output/json.h"
+#include "cli/output/table.h"
 #include "config/units.h"
 #include "tenure/loop.h"
 

@@ -9,8 +9,8 @@
 #include "absl/container/flat_hash_map.h"
 #include "absl/strings/str_cat.h"
 #include "cli/commands/history.h"
-#include "cli/commands/json.h"
-#include "cli/commands/table.h"
+#include "cli/output/json.h"
+#include "cli/output/table.h"
 #include "groups/group_names.h"
 #include "tenure/work_group.h"
 

@@ -8,7 +8,7 @@
 #include "cli/flags/exit_status.h"
 #include "cli/io/standard_error.h"
 #include "cli/io/terminal.h"
-#include "client/session_group.h"
+#include "client/session/session_group.h"
 
 namespace tenure::cli {
 namespace {

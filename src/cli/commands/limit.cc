@@ -8,10 +8,10 @@
 #include "absl/strings/str_cat.h"
 #include "cli/commands/commands.h"
 #include "cli/commands/connection.h"
-#include "cli/commands/json.h"
 #include "cli/commands/status.h"
-#include "cli/commands/table.h"
 #include "cli/io/print.h"
+#include "cli/output/json.h"
+#include "cli/output/table.h"
 #include "config/limit_values.h"
 #include "tenure/coordinator.h"
 

@@ -9,10 +9,10 @@
 #include "absl/strings/str_join.h"
 #include "cli/commands/commands.h"
 #include "cli/commands/connection.h"
-#include "cli/commands/json.h"
 #include "cli/commands/status.h"
 #include "cli/flags/exit_status.h"
 #include "cli/io/print.h"
+#include "cli/output/json.h"
 #include "tenure/coordinator.h"
 
 namespace tenure::cli {

@@ -10,9 +10,9 @@
 #include "absl/time/time.h"
 #include "cli/commands/commands.h"
 #include "cli/commands/connection.h"
-#include "cli/commands/json.h"
-#include "cli/commands/table.h"
 #include "cli/io/print.h"
+#include "cli/output/json.h"
+#include "cli/output/table.h"
 #include "tenure/coordinator.h"
 
 namespace tenure::cli {

@@ -16,14 +16,14 @@
 #include "absl/types/span.h"
 #include "member/access/gate.h"
 #include "member/access/rates.h"
-#include "member/actor/backups.h"
-#include "member/actor/reporter.h"
 #include "member/actor/request_queue.h"
 #include "member/host.h"
 #include "member/membership/changes.h"
 #include "member/membership/recovery.h"
 #include "member/replies/greeter.h"
 #include "member/replies/responder.h"
+#include "member/reports/reporter.h"
+#include "member/snapshots/backups.h"
 
 namespace tenure::member {
 

@@ -16,8 +16,8 @@
 #include "cli/supervisor/runner.h"
 #include "cli/supervisor/watchdog.h"
 #include "gtest/gtest.h"
-#include "tests/process/watch.h"
-#include "tests/testing/scratch_directory.h"
+#include "tests/support/scratch_directory.h"
+#include "tests/support/watch.h"
 
 namespace tenure::cli {
 

@@ -28,7 +28,7 @@
 #include "gtest/gtest.h"
 #include "tenure/loop.h"
 #include "tests/cli/supervisor/runner_fixture.h"
-#include "tests/process/watch.h"
+#include "tests/support/watch.h"
 
 namespace tenure::cli {
 namespace {

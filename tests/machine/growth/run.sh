@@ -22,9 +22,9 @@ echo "$places"
   { echo "the patch changes more than ${most[$what]} places"; exit 1; }
 
 # For an attribute, only the codec is compiled and checked.
-declare -A files=([attribute]=codec [command]='*')
-# shellcheck disable=SC2086  # a pattern
-printf '#include "%s"\n' "$copy"/src/machine/${files[$what]}.cc "$copy"/src/base/*.cc "$here/${what}_check.cc" \
+declare -A names=([attribute]=codec.cc [command]='*.cc')
+mapfile -t files < <(find "$copy/src/machine" -name "${names[$what]}" | sort)
+printf '#include "%s"\n' "${files[@]}" "$copy"/src/base/*.cc "$here/${what}_check.cc" \
   >"$copy/all.cc"
 "$(command -v clang++ || echo "${2:-c++}")" -std=c++20 -O0 -w -I"$copy/src" -I"$copy/include" "$copy/all.cc" -o "$copy/check" \
   $(pkg-config --libs absl_btree absl_flat_hash_map absl_status absl_statusor absl_strings)

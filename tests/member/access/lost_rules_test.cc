@@ -11,7 +11,7 @@
 
 #include "absl/status/statusor.h"
 #include "absl/strings/str_cat.h"
-#include "backends/replicated.h"
+#include "backends/remote/replicated.h"
 #include "machine/codec.h"
 #include "tenure/coordinator.h"
 #include "tenure/election.h"
@@ -21,7 +21,7 @@
 #include "tenure/session.h"
 #include "testing/virtual_link.h"
 #include "tests/member/cluster.h"
-#include "tests/testing/scratch_directory.h"
+#include "tests/support/scratch_directory.h"
 
 namespace tenure::member {
 namespace {

@@ -19,7 +19,7 @@
 #include "member/access/gate.h"
 #include "tests/member/cluster.h"
 #include "tests/member/recording_host.h"
-#include "tests/testing/scratch_directory.h"
+#include "tests/support/scratch_directory.h"
 
 namespace tenure::member {
 namespace {

@@ -16,7 +16,7 @@
 #include "member/access/permissions.h"
 #include "member/access/rule_file.h"
 #include "tests/member/recording_host.h"
-#include "tests/testing/scratch_directory.h"
+#include "tests/support/scratch_directory.h"
 
 namespace tenure::member {
 namespace {

@@ -3,7 +3,7 @@
 #include <gtest/gtest.h>
 
 #include "tenure/types.h"
-#include "tests/testing/instants.h"
+#include "tests/support/instants.h"
 
 namespace tenure::member {
 namespace {

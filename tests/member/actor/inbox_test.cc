@@ -6,7 +6,7 @@
 #include <string>
 
 #include "tests/member/solo.h"
-#include "tests/testing/scratch_directory.h"
+#include "tests/support/scratch_directory.h"
 
 namespace tenure::member {
 namespace {

@@ -16,8 +16,8 @@
 #include "absl/strings/str_cat.h"
 #include "raft/prng.h"
 #include "tests/member/bootstrap/village.h"
-#include "tests/testing/instants.h"
-#include "tests/testing/sanitized.h"
+#include "tests/support/instants.h"
+#include "tests/support/sanitized.h"
 
 namespace tenure::member {
 namespace {

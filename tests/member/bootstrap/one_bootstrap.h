@@ -14,7 +14,7 @@
 #include <vector>
 
 #include "member/bootstrap/bootstrap.h"
-#include "tests/testing/instants.h"
+#include "tests/support/instants.h"
 
 namespace tenure::member {
 

@@ -13,7 +13,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "member/bootstrap/bootstrap.h"
-#include "tests/testing/instants.h"
+#include "tests/support/instants.h"
 
 namespace tenure::member {
 

@@ -12,7 +12,7 @@
 #include "absl/strings/str_cat.h"
 #include "machine/codec.h"
 #include "tests/member/cluster.h"
-#include "tests/testing/sanitized.h"
+#include "tests/support/sanitized.h"
 
 namespace tenure::member {
 namespace {

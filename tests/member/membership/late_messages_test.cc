@@ -8,7 +8,7 @@
 #include <vector>
 
 #include "tests/member/cluster.h"
-#include "tests/testing/sanitized.h"
+#include "tests/support/sanitized.h"
 
 namespace tenure::member {
 namespace {

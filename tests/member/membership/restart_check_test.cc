@@ -9,7 +9,7 @@
 #include <utility>
 
 #include "tests/member/cluster.h"
-#include "tests/testing/sanitized.h"
+#include "tests/support/sanitized.h"
 
 namespace tenure::member {
 namespace {

@@ -9,7 +9,7 @@
 #include "gtest/gtest.h"
 #include "member/membership/versions.h"
 #include "tests/member/membership/change_bench.h"
-#include "tests/testing/scratch_directory.h"
+#include "tests/support/scratch_directory.h"
 
 namespace tenure::member {
 namespace {

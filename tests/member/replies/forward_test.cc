@@ -11,7 +11,7 @@
 #include <vector>
 
 #include "absl/status/statusor.h"
-#include "backends/replicated.h"
+#include "backends/remote/replicated.h"
 #include "machine/codec.h"
 #include "tenure/coordinator.h"
 #include "tenure/link.h"
@@ -24,7 +24,7 @@ namespace {
 
 using testing::World;
 
-// A link over a port, like the one in src/backends/member.cc.
+// A link over a port, like the one in src/member/member.cc.
 class PortLink final : public Link, public PortSink {
  public:
   PortLink(Node* node, Loop& loop, LinkSink* sink)

@@ -8,7 +8,7 @@
 #include <utility>
 
 #include "absl/status/statusor.h"
-#include "backends/replicated.h"
+#include "backends/remote/replicated.h"
 #include "machine/codec.h"
 #include "tenure/coordinator.h"
 #include "tenure/mutex.h"

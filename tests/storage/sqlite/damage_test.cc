@@ -12,7 +12,7 @@
 #include "gtest/gtest.h"
 #include "storage/sqlite/connection.h"
 #include "tests/storage/sqlite/fixture.h"
-#include "tests/testing/sanitized.h"
+#include "tests/support/sanitized.h"
 
 namespace tenure::sqlite {
 namespace {

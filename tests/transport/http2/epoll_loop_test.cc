@@ -18,7 +18,7 @@
 #include <vector>
 
 #include "base/descriptor.h"
-#include "tests/loop/await.h"
+#include "tests/support/one_shot_event.h"
 
 namespace tenure::net {
 namespace {

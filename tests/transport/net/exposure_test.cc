@@ -13,7 +13,7 @@
 #include <vector>
 
 #include "tenure/wire.h"
-#include "tests/testing/sanitized.h"
+#include "tests/support/sanitized.h"
 #include "tests/transport/net/stranger.h"
 #include "tests/transport/streams/fixture.h"
 #include "transport/streams/client_stream.h"

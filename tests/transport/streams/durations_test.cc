@@ -5,7 +5,7 @@
 #include <functional>
 #include <future>
 
-#include "tests/testing/reserved_ports.h"
+#include "tests/support/reserved_ports.h"
 #include "tests/transport/streams/fixture.h"
 
 namespace tenure::net {

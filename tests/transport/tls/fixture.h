@@ -11,9 +11,9 @@
 #include <string>
 
 #include "tenure/wire.h"
-#include "tests/testing/scratch_directory.h"
+#include "tests/support/certificates.h"
+#include "tests/support/scratch_directory.h"
 #include "tests/transport/streams/fixture.h"
-#include "tests/transport/tls/certificates.h"
 #include "transport/streams/client_stream.h"
 
 namespace tenure::net {

@@ -7,10 +7,10 @@
 
 #include "absl/strings/str_cat.h"
 #include "tenure/wire.h"
-#include "tests/testing/during_exit.h"
+#include "tests/support/certificates.h"
+#include "tests/support/during_exit.h"
 #include "tests/transport/net/stranger.h"
 #include "tests/transport/streams/fixture.h"
-#include "tests/transport/tls/certificates.h"
 #include "tests/transport/tls/client_hello.h"
 #include "tests/transport/tls/fixture.h"
 #include "transport/grpc/tls_listener.h"

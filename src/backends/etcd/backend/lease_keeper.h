@@ -1,0 +1,72 @@
+// Renews and ends a session's lease.
+//
+// A lease is renewed only in the Raft term that granted it. An etcd leader that was stalled wakes
+// up with the deadlines that it knew, and can revoke leases that its successor has renewed
+// (https://github.com/etcd-io/etcd/issues/15247). So in each new term, the session moves its keys
+// to a new lease. The old lease then ends no sooner than the client's last renewal of it promised.
+#ifndef TENURE_BACKENDS_ETCD_BACKEND_LEASE_KEEPER_H_
+#define TENURE_BACKENDS_ETCD_BACKEND_LEASE_KEEPER_H_
+
+#include <cstdint>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "backends/etcd/backend/shared_session.h"
+#include "backends/etcd/rpc/signal.h"
+#include "backends/etcd/rpc/task.h"
+#include "backends/etcd/rpc/tasks.h"
+#include "backends/etcd/rpc/watcher.h"
+#include "tenure/reply.h"
+
+namespace tenure::etcd {
+
+class LeaseKeeper {
+ public:
+  // `term` is that of the session's lease.
+  LeaseKeeper(SharedSession& session, std::uint64_t term);
+
+  Task<absl::StatusOr<Reply>> Renew(std::uint64_t attempt, Effort& effort);
+  // Waits for the session's earlier commands.
+  Task<absl::StatusOr<Reply>> Close(Effort& effort);
+  // Reads the session's keys and the meta key. Returns etcd's Raft term.
+  Task<absl::StatusOr<std::uint64_t>> Check(Effort& effort);
+
+  // Raises the floor in the background, and deletes the receipts below it, if there are `at_least`.
+  void DropReceipts(Sequence at_least);
+  // Deletes a notice in the background.
+  void DropNotice(const std::string& key);
+
+ private:
+  struct Batch {
+    std::vector<Txn> txns;
+    Signal progress;
+    std::size_t next = 0;
+    absl::Status status = {};
+  };
+
+  Task<absl::Status> Move(std::uint64_t term, Effort& effort);
+  // Runs each operation, in few Txns. Those of a group share a Txn. kUnavailable if the session's
+  // lease changes meanwhile.
+  Task<absl::Status> RunGroups(const std::vector<std::vector<Op>>& groups, Effort& effort);
+  Task<> Send(Batch& batch, Effort& effort);
+  Task<> RaiseFloor();
+  Task<> CheckInBackground();
+  Task<> RunInBackground(Txn txn);
+  void OnEvents(const std::vector<Event>& events);
+
+  SharedSession& session_;
+  // All keys of the session are on this lease, which was granted no earlier than in this term.
+  LeaseId settled_lease_;
+  std::uint64_t settled_term_;
+  std::set<LeaseId> leases_;  // all that may have a key
+  const Watcher::Watch watch_;
+  Tasks floors_;  // at most one
+  Tasks tasks_;
+};
+
+}  // namespace tenure::etcd
+
+#endif  // TENURE_BACKENDS_ETCD_BACKEND_LEASE_KEEPER_H_

@@ -1,0 +1,54 @@
+#include "backends/etcd/backend/other_session.h"
+
+#include <algorithm>
+#include <utility>
+#include <variant>
+#include <vector>
+
+#include "backends/etcd/backend/session_opener.h"
+#include "backends/etcd/rules/decision.h"
+#include "backends/etcd/schema/txn.h"
+#include "tenure/reply_bytes.h"
+
+namespace tenure::etcd {
+
+Task<absl::StatusOr<Reply>> RunForOtherSession(Context& context, Call& call) {
+  const Command& command = call.command();
+  const ClaimId id{InstanceOf(command.key), command.sequence};
+  const Txn read{.success = {Read({context.keys.meta()}), ReadKeys(context.keys.sessions()),
+                             Read({context.keys.Receipt(id)})}};
+  const absl::StatusOr<TxnResponse> response = co_await context.client.Run(read, call.effort());
+  if (!response.ok()) co_return response.status();
+  const absl::StatusOr<Meta> meta = MetaOf(FirstKey(*response, 0));
+  if (!meta.ok()) co_return meta.status();
+  const Scales scales{meta->base};
+  const std::vector<KeyValue>& all = response->responses[1].range.kvs;
+  const auto session = std::find_if(all.begin(), all.end(), [&](const KeyValue& kv) {
+    return scales.RevisionOf(kv.create_revision) == command.session &&
+           context.keys.IsSession(kv.key);
+  });
+  if (session == all.end())
+    co_return Refusal(ReplyCode::kSessionEnded, "session ", command.session,
+                      " has ended, or never was");
+  if (session->key != context.keys.Session(id.instance))
+    co_return Refusal(ReplyCode::kWrongKey, "session ", command.session,
+                      " belongs to another instance");
+
+  if (std::holds_alternative<CloseSession>(command.operation)) {
+    const absl::StatusOr<LeaseResponse> revoked =
+        co_await context.client.AskLease(Method::kLeaseRevoke, session->lease, call.effort());
+    if (!revoked.ok() && !absl::IsNotFound(revoked.status())) co_return revoked.status();
+    Reply reply;
+    reply.result = SessionClosed{};
+    co_return reply;
+  }
+  if (const KeyValue* const receipt = FirstKey(*response, 2)) {
+    absl::StatusOr<Reply> reply = ReplyFromBytes(receipt->value);
+    if (reply.ok())
+      co_return Stamped(*std::move(reply), scales.RevisionOf(receipt->create_revision));
+  }
+  co_return Refusal(ReplyCode::kInvalid, "on etcd, only the client that opened session ",
+                    command.session, " can use it");
+}
+
+}  // namespace tenure::etcd

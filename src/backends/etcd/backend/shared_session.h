@@ -1,0 +1,71 @@
+// What the backend knows about one session.
+#ifndef TENURE_BACKENDS_ETCD_BACKEND_SHARED_SESSION_H_
+#define TENURE_BACKENDS_ETCD_BACKEND_SHARED_SESSION_H_
+
+#include <functional>
+#include <memory>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "backends/etcd/backend/context.h"
+#include "backends/etcd/backend/event_outbox.h"
+#include "backends/etcd/backend/holdings.h"
+#include "backends/etcd/backend/session_opener.h"
+#include "backends/etcd/rpc/lanes.h"
+#include "backends/etcd/rules/decision.h"
+
+namespace tenure::etcd {
+
+// Its parts (LeaseKeeper, Transactor, Waits, Deadlines) share this.
+class SharedSession {
+ public:
+  SharedSession(Context& context, const OpenedSession& opened);
+
+  // A turn for the Txns of one command. Concurrent requests to etcd have no order, so the commands
+  // of a session run one at a time for each name.
+  // What changes or grants a hold is `urgent`: it passes new requests, of which there can be many.
+  std::unique_ptr<Lanes::Turn> Enter(const std::vector<Name>& names, bool urgent);
+  // The compare that each write of the session has.
+  Compare IsAlive() const;
+  KeyRange OwnKeys() const { return context.keys.SessionAndNotices(caller.instance); }
+
+  // Runs `txn`, and ends the session if the answer shows that etcd was restored.
+  Task<absl::StatusOr<TxnResponse>> Run(const Txn& txn, Effort& effort);
+  // Learns from a linearizable read of OwnKeys(): the lease, the floor, notices, or the end.
+  void OnOwnKeys(const std::vector<KeyValue>& kvs);
+  // Learns from a key that was put, if it is one of the session's notices.
+  void OnPut(const KeyValue& kv);
+  void End(SessionEnd reason, absl::string_view why);
+
+  bool ended() const { return end_.has_value(); }
+  const Reply& end() const { return *end_; }
+  Revision RevisionOf(EtcdRevision revision) const {
+    return meta.base + static_cast<Revision>(revision);
+  }
+
+  Context& context;
+  Caller caller;  // its lease is that of the session's key, as far as is known
+  const Meta meta;
+  const std::int64_t ttl_s;
+  Holdings holdings{context.keys, caller.instance};
+  EventOutbox events{caller.session};
+  Lanes lanes{context.loop};
+  Sequence floor = 0;
+  Sequence acknowledged = 0;  // the floor can rise to this
+  Sequence last_receipt = 0;  // the highest sequence number that may have a receipt
+  bool closing = false;
+
+  std::function<void(const std::string& key, const Notice& notice)>
+      on_lost;  // after the LockLostEvent
+  std::function<void()> on_end;
+
+ private:
+  EtcdRevision seen_;  // the highest revision in an answer
+  EtcdRevision key_modified_ = 0;
+  std::optional<Reply> end_;
+};
+
+}  // namespace tenure::etcd
+
+#endif  // TENURE_BACKENDS_ETCD_BACKEND_SHARED_SESSION_H_

@@ -1,0 +1,274 @@
+#include "backends/etcd/rpc/client.h"
+
+#include <algorithm>
+
+#include "absl/strings/match.h"
+#include "absl/strings/str_cat.h"
+#include "backends/etcd/rpc/signal.h"
+#include "backends/etcd/schema/coding.h"
+#include "backends/etcd/schema/txn.h"
+
+namespace tenure::etcd {
+namespace {
+
+constexpr std::size_t kInFlightMax = 128;
+constexpr absl::Duration kFirstPatience = absl::Milliseconds(250);
+constexpr absl::Duration kPatienceMax = absl::Seconds(16);
+// A login computes a bcrypt hash, and may begin with a TLS handshake.
+constexpr absl::Duration kLoginPatienceMin = absl::Seconds(2);
+
+// etcd's errors share few codes, so its own client tells them apart by their texts too
+// (api/v3rpc/rpctypes/error.go).
+bool Says(const absl::Status& status, absl::string_view text) {
+  return absl::StrContains(status.message(), text);
+}
+
+bool NeedsLogin(const absl::Status& status) {
+  return absl::IsUnauthenticated(status) || Says(status, "user name is empty") ||
+         Says(status, "invalid auth token") || Says(status, "revision of auth store is old");
+}
+
+// True if every member would give this answer.
+bool IsFinal(const absl::Status& status) {
+  return absl::IsPermissionDenied(status) || absl::IsOutOfRange(status) ||
+         absl::IsNotFound(status) || absl::IsInvalidArgument(status) || IsFull(status) ||
+         Says(status, "larger than max");
+}
+
+bool IsWanted(const Effort& effort) { return effort.wanted == nullptr || effort.wanted(); }
+
+absl::Status NotWanted() { return absl::CancelledError("the request is not wanted any more"); }
+
+}  // namespace
+
+bool IsFull(const absl::Status& status) { return Says(status, "database space exceeded"); }
+
+Client::Client(Loop& loop, ClientOptions options)
+    : loop_(loop),
+      options_(std::move(options)),
+      random_(options_.seed),
+      next_endpoint_(random_() % options_.endpoints.size()) {}
+
+// ---- Requests
+
+template <typename Response>
+Task<absl::StatusOr<Response>> Client::Ask(Method method, std::string request, bool writes,
+                                           Effort& effort) {
+  const absl::StatusOr<std::string> bytes =
+      co_await Exchange(method, std::move(request), writes, effort);
+  if (!bytes.ok()) co_return bytes.status();
+  std::optional<Response> response = Parse<Response>(*bytes);
+  if (response.has_value()) co_return *std::move(response);
+  effort.unresolved += writes;
+  co_return absl::UnimplementedError(
+      "the server's answer is malformed: check that it is etcd 3.4 or later");
+}
+
+Task<absl::StatusOr<TxnResponse>> Client::Run(const Txn& txn, Effort& effort) {
+  absl::StatusOr<TxnResponse> response =
+      co_await Ask<TxnResponse>(Method::kTxn, Encode(txn), Writes(txn), effort);
+  if (!response.ok()) co_return response;
+  if (response->responses.size() != (response->succeeded ? txn.success : txn.failure).size()) {
+    effort.unresolved += Writes(txn);
+    co_return absl::UnimplementedError(
+        "the server's answer is incomplete: check that it is etcd 3.4 or later");
+  }
+  revision_ = std::max(revision_, response->header.revision);
+  co_return response;
+}
+
+// A lease that is granted twice does no harm: the unused one expires.
+Task<absl::StatusOr<LeaseResponse>> Client::GrantLease(std::int64_t ttl_s, Effort& effort) {
+  return Ask<LeaseResponse>(Method::kLeaseGrant, Encode(LeaseGrant{ttl_s}), /*writes=*/false,
+                            effort);
+}
+
+Task<absl::StatusOr<LeaseResponse>> Client::AskLease(Method method, LeaseId lease, Effort& effort,
+                                                     bool with_keys) {
+  return Ask<LeaseResponse>(method, Encode(LeaseRequest{lease, with_keys}),
+                            method == Method::kLeaseRevoke, effort);
+}
+
+Task<absl::StatusOr<MemberListResponse>> Client::ListMembers(Effort& effort) {
+  return Ask<MemberListResponse>(Method::kMemberList, "", /*writes=*/false, effort);
+}
+
+Task<absl::StatusOr<StatusResponse>> Client::AskStatus(Effort& effort) {
+  return Ask<StatusResponse>(Method::kStatus, "", /*writes=*/false, effort);
+}
+
+// ---- Tries
+
+Task<absl::StatusOr<std::string>> Client::Exchange(Method method, std::string request, bool writes,
+                                                   Effort& effort) {
+  std::unique_ptr<Lanes::Turn> slot;
+  if (!effort.urgent) {
+    slot = slots_.Enter({absl::StrCat(next_slot_++ % kInFlightMax)});
+    co_await slot->Begin();
+  }
+  std::size_t silences = 0;
+  for (int failures = 0; IsWanted(effort); ++failures) {
+    if (failures > 0) {
+      // Many requests may wait for an etcd that is down, but only renewals are in a hurry.
+      const absl::Duration pause =
+          effort.urgent ? Backoff(failures) : Backoff(failures, absl::Seconds(1));
+      co_await Sleep(loop_, pause);
+    }
+    const absl::Duration patience = Patience(effort, failures);
+    const absl::StatusOr<Access> access = co_await TryToConnect(patience);
+    if (absl::IsUnavailable(access.status())) continue;
+    if (!access.ok()) co_return access.status();
+    if (!IsWanted(effort)) break;
+    effort.unresolved += writes;
+    absl::StatusOr<std::string> answer = co_await TryOnce(*access, method, request, patience);
+    const absl::Status error = answer.status();
+    // etcd refuses with "too many requests" before it proposes (processInternalRaftRequestOnce in
+    // etcdserver/v3_server.go).
+    const bool busy = Says(error, "too many requests");
+    if (!error.ok() && !busy && !NeedsLogin(error) && !IsFinal(error)) {
+      GiveUp(*access->link, error);
+      // A simple token names a Raft index, and etcd waits until it has applied that
+      // (isValidSimpleToken in auth/simple_token.go). After a restore that can be never.
+      if (absl::IsDeadlineExceeded(error) && ++silences % options_.endpoints.size() == 0)
+        Distrust(access->token);
+      continue;
+    }
+    effort.unresolved -= writes;
+    if (error.ok()) {
+      trouble_ = absl::OkStatus();
+      co_return answer;
+    }
+    const absl::Status explained = Explain(*access->link, error);
+    if (!absl::IsNotFound(error) && !absl::IsOutOfRange(error))
+      trouble_ = absl::UnavailableError(explained.message());
+    if (!busy && (!NeedsLogin(error) || options_.user.empty())) co_return explained;
+    if (!busy) Distrust(access->token);
+  }
+  co_return NotWanted();
+}
+
+Task<absl::StatusOr<std::string>> Client::TryOnce(const Access& access, Method method,
+                                                  const std::string& request,
+                                                  absl::Duration patience) {
+  Signal over(loop_);
+  std::optional<std::string> response;
+  std::optional<absl::Status> end;
+  RpcHandlers handlers;
+  handlers.on_response = [&response](absl::string_view bytes) { response.emplace(bytes); };
+  handlers.on_end = [&end, &over](const absl::Status& status) {
+    end = status;
+    over.Set();
+  };
+  const std::unique_ptr<Rpc> rpc =
+      access.link->channel->Start(method, access.token, request, std::move(handlers));
+  const TimerHandle timer = loop_.At(loop_.Now() + patience, [&over] { over.Set(); });
+  co_await over.Next();
+  if (!end.has_value())
+    co_return absl::DeadlineExceededError("no answer within " + absl::FormatDuration(patience));
+  if (!end->ok()) co_return *end;
+  if (!response.has_value()) co_return absl::UnavailableError("the call ended without an answer");
+  co_return *std::move(response);
+}
+
+absl::Duration Client::Patience(const Effort& effort, int failures) const {
+  // The first member is chosen blindly, and a short command should not lose a second to that.
+  if (revision_ == 0 && options_.endpoints.size() > 1)
+    return std::min(kFirstPatience * (1 << std::min(failures, 8)), kPatienceMax);
+  const auto rounds = static_cast<std::size_t>(failures) / options_.endpoints.size();
+  return std::min(effort.patience * (1 << std::min<std::size_t>(rounds, 8)), kPatienceMax);
+}
+
+absl::Duration Client::Backoff(int failures, absl::Duration longest) {
+  const absl::Duration pause =
+      std::min(absl::Milliseconds(1) * (1 << std::min(failures, 20)), longest);
+  return pause * static_cast<std::int64_t>(500 + random_() % 500) / 1000;
+}
+
+absl::Status Client::Explain(const Link& link, const absl::Status& error) const {
+  const std::string said = absl::StrCat("etcd at ", link.endpoint, ": ", error.message());
+  if (IsFull(error)) {
+    return absl::ResourceExhaustedError(
+        said + "; an operator must compact and defragment it, and run `etcdctl alarm disarm`");
+  }
+  if (NeedsLogin(error) && options_.user.empty())
+    return absl::PermissionDeniedError(said +
+                                       "; give user and password_file, or a client certificate");
+  if (Says(error, "authentication failed"))
+    return absl::PermissionDeniedError(
+        absl::StrCat(said, "; check the user '", options_.user, "' and its password"));
+  if (absl::IsPermissionDenied(error))
+    return absl::PermissionDeniedError(
+        said + "; the user needs a role with readwrite on the whole prefix");
+  if (Says(error, "too many operations") || Says(error, "too large") ||
+      Says(error, "larger than max")) {
+    return absl::InvalidArgumentError(
+        said + "; Tenure needs at least the defaults of --max-txn-ops and --max-request-bytes");
+  }
+  if (absl::IsUnimplemented(error))
+    return {error.code(), said + "; check that this is etcd's client port"};
+  const std::string advice = options_.advice == nullptr ? "" : options_.advice(error.message());
+  return {error.code(), advice.empty() ? said : absl::StrCat(said, "; ", advice)};
+}
+
+// ---- The connection
+
+Task<absl::StatusOr<Client::Access>> Client::Connect(Effort& effort) {
+  for (int failures = 0; IsWanted(effort); ++failures) {
+    if (failures > 0) co_await Sleep(loop_, Backoff(failures));
+    absl::StatusOr<Access> access = co_await TryToConnect(Patience(effort, failures));
+    if (!absl::IsUnavailable(access.status())) co_return access;
+  }
+  co_return NotWanted();
+}
+
+Task<absl::StatusOr<Client::Access>> Client::TryToConnect(absl::Duration patience) {
+  std::unique_ptr<Lanes::Turn> turn;
+  if (!options_.user.empty() && !token_.has_value()) {
+    turn = logins_.Enter({"login"});
+    co_await turn->Begin();
+  }
+  if (link_ == nullptr) {
+    if (endpoints_.empty()) co_return unusable_;
+    const std::string& endpoint = endpoints_[next_endpoint_++ % endpoints_.size()];
+    link_ = std::make_shared<Link>(Link{endpoint, options_.dialer(endpoint)});
+  }
+  Access access{link_, token_.value_or("")};
+  if (options_.user.empty() || token_.has_value()) co_return access;
+
+  const std::string request = Encode(Authenticate{options_.user, options_.password()});
+  const absl::Duration longer = std::max(patience, kLoginPatienceMin);
+  const absl::StatusOr<std::string> answer =
+      co_await TryOnce(access, Method::kAuthenticate, request, longer);
+  if (answer.ok() || Says(answer.status(), "authentication is not enabled")) {
+    if (answer.ok())
+      access.token = Parse<AuthenticateResponse>(*answer).value_or(AuthenticateResponse()).token;
+    token_ = access.token;
+    if (access.link != link_) co_return absl::UnavailableError("the member was given up meanwhile");
+    co_return access;
+  }
+  if (IsFinal(answer.status())) co_return trouble_ = Explain(*access.link, answer.status());
+  GiveUp(*access.link, answer.status());
+  co_return absl::UnavailableError(answer.status().message());
+}
+
+// The next link gets a new Channel, even to the same member. So names and certificates are read
+// again.
+void Client::GiveUp(const Link& link, const absl::Status& why) {
+  if (&link != link_.get()) return;
+  trouble_ = absl::UnavailableError(Explain(link, why).message());
+  link_ = nullptr;
+  if (on_switch_ != nullptr) on_switch_();
+}
+
+void Client::RuleOut(const Link& link, const absl::Status& why) {
+  std::erase(endpoints_, link.endpoint);
+  unusable_ = {why.code(), absl::StrCat("etcd at ", link.endpoint, ": ", why.message())};
+  GiveUp(link, unusable_);
+  trouble_ = unusable_;
+}
+
+void Client::Distrust(const std::string& token) {
+  if (token_ == token) token_.reset();
+}
+
+}  // namespace tenure::etcd

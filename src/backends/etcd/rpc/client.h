@@ -1,0 +1,134 @@
+// Sends requests to etcd until one of its members answers.
+#ifndef TENURE_BACKENDS_ETCD_RPC_CLIENT_H_
+#define TENURE_BACKENDS_ETCD_RPC_CLIENT_H_
+
+#include <cstddef>
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <optional>
+#include <random>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "absl/strings/string_view.h"
+#include "absl/time/time.h"
+#include "backends/etcd/rpc/channel.h"
+#include "backends/etcd/rpc/lanes.h"
+#include "backends/etcd/rpc/task.h"
+#include "backends/etcd/schema/api.h"
+#include "tenure/loop.h"
+
+namespace tenure::etcd {
+
+// How hard to try, for all the requests of one piece of work.
+struct Effort {
+  // The client gives up with kCancelled once this returns false. Null: never.
+  std::function<bool()> wanted = nullptr;
+  // How long to wait for a member, which may be paused, before asking the next one. It doubles
+  // after each round through the members.
+  absl::Duration patience = absl::Seconds(1);
+  bool urgent = false;  // overtakes requests that wait for their turn
+  // Counted by the client: the writes that were sent, and that may take effect without an answer.
+  int unresolved = 0;
+};
+
+struct ClientOptions {
+  std::vector<std::string> endpoints;
+  Dialer dialer;
+  std::string user;  // empty: no login
+  std::function<std::string()> password;
+  std::uint64_t seed = 0;  // chooses the first endpoint, and the jitter
+  // What to check after a Channel has failed with this message, or nothing. May be null.
+  std::function<std::string(absl::string_view failure)> advice = nullptr;
+};
+
+// True if etcd has refused a write because its database is full. The write may still have taken
+// effect, but it cannot do so later (quotaApplierV3 in etcdserver/apply.go).
+bool IsFull(const absl::Status& status);
+
+// For the Loop only. A request is repeated after each failure that another try can mend. The errors
+// that remain say what to do:
+//   kCancelled          The work is not wanted any more
+//   kPermissionDenied   The login or the user's role
+//   kResourceExhausted  IsFull()
+//   kOutOfRange         The revision is compacted, or lies in the future
+//   kNotFound           There is no such lease
+//   kInvalidArgument, kUnimplemented  The server does not take such requests
+class Client {
+ public:
+  Client(Loop& loop, ClientOptions options);
+
+  // The response has as many elements as the branch that ran.
+  Task<absl::StatusOr<TxnResponse>> Run(const Txn& txn, Effort& effort);
+  Task<absl::StatusOr<LeaseResponse>> GrantLease(std::int64_t ttl_s, Effort& effort);
+  // `method` is kLeaseRevoke, kLeaseKeepAlive or kLeaseTimeToLive.
+  Task<absl::StatusOr<LeaseResponse>> AskLease(Method method, LeaseId lease, Effort& effort,
+                                               bool with_keys = false);
+  Task<absl::StatusOr<MemberListResponse>> ListMembers(Effort& effort);
+  Task<absl::StatusOr<StatusResponse>> AskStatus(Effort& effort);
+
+  // ---- For the stream of watches
+
+  // The connection to the member that is in use.
+  struct Link {
+    std::string endpoint;
+    std::unique_ptr<Channel> channel;
+  };
+  struct Access {
+    std::shared_ptr<Link> link;
+    std::string token;
+  };
+  Task<absl::StatusOr<Access>> Connect(Effort& effort);
+  // Turns to the next member, unless `link` was given up already.
+  void GiveUp(const Link& link, const absl::Status& why);
+  // Never uses the endpoint of `link` again. Once none is left, all requests fail with `why`.
+  void RuleOut(const Link& link, const absl::Status& why);
+  // Logs in again, unless `token` was replaced already.
+  void Distrust(const std::string& token);
+  // `on_switch` runs when the client turns to another member.
+  void OnSwitch(std::function<void()> on_switch) { on_switch_ = std::move(on_switch); }
+
+  // A pause that grows with the number of `failures`, and has jitter.
+  absl::Duration Backoff(int failures, absl::Duration longest = absl::Milliseconds(250));
+  // Why the last request failed. OK after an answer.
+  const absl::Status& trouble() const { return trouble_; }
+  // The highest revision in the answer to a Txn.
+  EtcdRevision revision() const { return revision_; }
+  void ResetRevision(EtcdRevision revision) { revision_ = revision; }
+
+ private:
+  template <typename Response>
+  Task<absl::StatusOr<Response>> Ask(Method method, std::string request, bool writes,
+                                     Effort& effort);
+  Task<absl::StatusOr<std::string>> Exchange(Method method, std::string request, bool writes,
+                                             Effort& effort);
+  Task<absl::StatusOr<std::string>> TryOnce(const Access& access, Method method,
+                                            const std::string& request, absl::Duration patience);
+  // kUnavailable: try again.
+  Task<absl::StatusOr<Access>> TryToConnect(absl::Duration patience);
+  absl::Duration Patience(const Effort& effort, int failures) const;
+  absl::Status Explain(const Link& link, const absl::Status& error) const;
+
+  Loop& loop_;
+  const ClientOptions options_;
+  std::vector<std::string> endpoints_ = options_.endpoints;  // the usable endpoints
+  absl::Status unusable_;
+  std::mt19937_64 random_;
+  std::size_t next_endpoint_;
+  std::shared_ptr<Link> link_;
+  std::optional<std::string> token_;  // not set: a login is due
+  Lanes logins_{loop_};
+  Lanes slots_{loop_};  // each request in flight has one
+  std::size_t next_slot_ = 0;
+  absl::Status trouble_;
+  EtcdRevision revision_ = 0;
+  std::function<void()> on_switch_;
+};
+
+}  // namespace tenure::etcd
+
+#endif  // TENURE_BACKENDS_ETCD_RPC_CLIENT_H_

@@ -1,0 +1,103 @@
+// What a client knows of its cluster: its identity, its members' addresses, and what each address
+// answered last. KnownCluster decides which address to try next, and whether a member belongs to
+// the cluster. It reads no clock and opens no connection.
+#ifndef TENURE_BACKENDS_REMOTE_KNOWN_CLUSTER_H_
+#define TENURE_BACKENDS_REMOTE_KNOWN_CLUSTER_H_
+
+#include <cstddef>
+#include <cstdint>
+#include <map>
+#include <string>
+#include <vector>
+
+#include "absl/functional/function_ref.h"
+#include "absl/status/status.h"
+#include "tenure/raft_types.h"
+#include "tenure/transport.h"
+#include "tenure/types.h"
+
+namespace tenure::backends {
+
+// Not thread-safe.
+class KnownCluster {
+ public:
+  // `endpoints`: the user's list, not empty. `pinned`: the only cluster to accept, besides those
+  // that are recovered from it. If it is empty, the first cluster that answers is the client's own.
+  KnownCluster(std::vector<std::string> endpoints, ClusterId pinned);
+
+  // True if the cluster's id is known: the user pinned it, or a member has reported it.
+  bool identified() const { return !id_.empty(); }
+  const std::vector<std::string>& endpoints() const { return endpoints_; }
+  bool IsEndpoint(const std::string& address) const;
+  bool IsMemberAddress(const std::string& address) const;
+  // True for an endpoint that no member has as its own address: a load balancer, or another name.
+  bool IsIndirect(const std::string& address) const;
+
+  // Checks that the member at `address` belongs to the client's cluster, and updates the member
+  // list from its view. A member of another cluster gives kPermissionDenied if an id is pinned.
+  // Otherwise it gives kUnavailable, unless that cluster seems to be the client's own, restarted
+  // with a new id.
+  absl::Status Admit(const std::string& address, const ClusterView& view, Instant now);
+  // A connection to `address` ended before a member answered.
+  void NoteFailure(const std::string& address, const absl::Status& why);
+  // The client now uses the member at `address`.
+  void NoteConnected(const std::string& address);
+
+  // The error with which some address refused this client, for example because of its certificate.
+  // OK if none did.
+  absl::Status AnyRefusal() const;
+  // If all addresses were tried and a majority refused this client, returns one such error and
+  // forgets all answers. Otherwise OK.
+  absl::Status PopMajorityRefusal();
+
+  // The next address to try among those that `wanted` accepts. Empty if there is none. Alternates
+  // between members' own addresses and other endpoints (IsIndirect), starting with the kind that
+  // worked last.
+  std::string NextAddress(absl::FunctionRef<bool(const std::string&)> wanted);
+
+ private:
+  // The latest result of connecting to one address. All results are cleared when a member of the
+  // client's cluster names a leader.
+  struct Answer {
+    // The id of another cluster than the client's that answers at this address; else empty.
+    ClusterId foreign = {};
+    Instant since = {};  // when `foreign` first answered there
+    absl::Status refusal = {};
+    std::string member = {};  // the name of the member of `foreign` that answered
+    bool own = false;         // a member of the client's cluster answered there, but knew no leader
+  };
+
+  bool Continues(const ClusterView& view) const;
+  bool IsRestartedCluster(const ClusterView& view, Instant now) const;
+  void Learn(const ClusterView& view);
+  // Null for an address that is not one of `addresses_`.
+  Answer* AnswerAt(const std::string& address);
+  // The known addresses for which IsIndirect() equals `indirect`.
+  std::vector<std::string> Addresses(bool indirect) const;
+  bool direct() const { return reaches_members_ && !served_indirectly_; }
+  // The addresses whose answers decide whether the cluster was replaced or refuses this client: the
+  // members' own addresses if the client uses those, else the user's endpoints.
+  std::vector<std::string> EvidenceAddresses() const;
+  bool AllTried(const std::vector<std::string>& addresses) const;
+
+  const std::vector<std::string> endpoints_;
+  const ClusterId pinned_;
+  ClusterId id_;
+  std::vector<raft::Server> members_;
+  Index members_index_ = 0;
+  std::vector<std::string> addresses_;  // the endpoints, then the other addresses of members
+  std::map<std::string, Answer> answers_;
+
+  int refusals_ = 0;  // refusals of this client since Admit() last accepted a member
+  // True once a member has answered at its own address. Until then, such an address may lead to a
+  // different machine from the client's network than from the members'.
+  bool reaches_members_ = false;
+  bool served_indirectly_ = false;
+  bool other_kind_next_ = false;
+  std::size_t next_direct_ = 0;
+  std::size_t next_indirect_ = 0;
+};
+
+}  // namespace tenure::backends
+
+#endif  // TENURE_BACKENDS_REMOTE_KNOWN_CLUSTER_H_

@@ -1,0 +1,107 @@
+// A client's connection to one member. It asks which cluster the member belongs to, and afterwards
+// measures how long the member is silent.
+#ifndef TENURE_BACKENDS_REMOTE_MEMBER_CONNECTION_H_
+#define TENURE_BACKENDS_REMOTE_MEMBER_CONNECTION_H_
+
+#include <cstdint>
+#include <memory>
+#include <optional>
+#include <string>
+
+#include "absl/status/status.h"
+#include "absl/time/time.h"
+#include "tenure/buffer_pool.h"
+#include "tenure/link.h"
+#include "tenure/loop.h"
+#include "tenure/transport.h"
+
+namespace tenure::backends {
+
+// The request id of the greetings and pings that a connection sends itself. ReplicatedEngine never
+// uses this id.
+inline constexpr std::uint64_t kGreetingId = std::uint64_t{1} << 62;
+
+// Use it only on its Loop. Another thread may destroy it once the Loop has stopped.
+class MemberConnection final : private LinkSink {
+ public:
+  // Receives the connection's notifications. The Owner may destroy the connection inside any of
+  // them.
+  class Owner {
+   public:
+    // The member has answered the greeting. Requests may be sent from now on.
+    virtual void OnGreeted(MemberConnection& connection) = 0;
+    // `message` is empty if the member only answered a ping. `view_changed` is true if view() was
+    // updated.
+    virtual void OnMessage(MemberConnection& connection, ServerMessage message,
+                           bool view_changed) = 0;
+    // The connection has failed or ended. This is the last call to the Owner.
+    virtual void OnClosed(MemberConnection& connection, absl::Status why) = 0;
+
+   protected:
+    ~Owner() = default;
+  };
+  struct Options {
+    // A member of an earlier release refuses the greeting, which normally returns the ClusterView.
+    // If this is set, the connection then asks that member for its status, and builds the view from
+    // that.
+    bool needs_view = false;
+    int timeout_factor = 1;  // multiplies the time limits for connecting and for the greeting
+    BufferPool* buffers = nullptr;
+  };
+
+  MemberConnection(Loop* loop, const LinkFactory& factory, std::string address, Owner* owner,
+                   const Options& options);
+
+  const std::string& address() const { return address_; }
+  Instant started() const { return started_; }
+  bool greeted() const { return state_ == State::kGreeted; }
+  // What the member last reported about its cluster and leader. Null if the member runs an earlier
+  // release and was not asked for its status, or refused it.
+  const ClusterView* view() const { return view_.get(); }
+  Link& link() { return *link_; }
+
+  // Restarts the silence timer. Call it when a request is sent and no other is unanswered.
+  void StartWaiting() { heard_ = loop_->Now(); }
+  // The time since the last sign of life, minus the shortest round trip. Signs of life are
+  // messages, parts of a long message, and a leader's answers to Ping(). A follower's answers to
+  // Ping() do not count, because the follower may be unable to reach the leader.
+  absl::Duration Silence(Instant now);
+  // The last sign of life or StartWaiting(), from which Silence() counts.
+  Instant heard() const { return heard_; }
+  // How long the member was silent before its last message.
+  absl::Duration last_silence() const { return last_silence_; }
+  // Sends the greeting again to see whether the member is alive, unless an earlier ping is
+  // unanswered.
+  void Ping();
+
+ private:
+  enum class State : std::uint8_t { kGreeting, kAskingStatus, kGreeted };
+
+  void OnConnected(std::string /*leader_address*/) override {}
+  void OnMessage(ServerMessage message) override;
+  void OnClosed(absl::Status why) override { owner_.OnClosed(*this, std::move(why)); }
+  BufferPool* buffers() override { return options_.buffers; }
+  int timeout_factor() const override { return options_.timeout_factor; }
+
+  void OnFirstAnswer(const ClientReply& reply);
+  void NoteHeard(Instant now);
+
+  Loop* const loop_;
+  const std::string address_;
+  Owner& owner_;
+  const Options options_;
+  const Instant started_;
+  State state_ = State::kGreeting;
+  std::shared_ptr<const ClusterView> view_;
+  Instant heard_;
+  std::uint64_t heard_bytes_ = 0;
+  absl::Duration last_silence_;
+  absl::Duration round_trip_;  // the shortest time from a greeting or ping to its answer
+  std::optional<Instant> pinged_;
+  TimerHandle greeting_timeout_;
+  const std::unique_ptr<Link> link_;  // declared last, because its constructor reads options_
+};
+
+}  // namespace tenure::backends
+
+#endif  // TENURE_BACKENDS_REMOTE_MEMBER_CONNECTION_H_

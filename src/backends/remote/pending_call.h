@@ -1,0 +1,43 @@
+// One call of a replicated backend, from Backend::Call to its answer.
+#ifndef TENURE_BACKENDS_REMOTE_PENDING_CALL_H_
+#define TENURE_BACKENDS_REMOTE_PENDING_CALL_H_
+
+#include <cstdint>
+#include <memory>
+#include <string>
+
+#include "tenure/backend.h"
+#include "tenure/transport.h"
+#include "tenure/types.h"
+
+namespace tenure::backends {
+
+struct CallState {
+  bool changes = true;            // the command changes the cluster's state
+  bool outlives_session = false;  // the command's effect remains after its session ends
+  bool renews = false;            // a renewal, which overtakes queued calls
+  bool retry = true;
+  bool settles = false;     // Backend::Settle() waits for this call
+  bool insist = false;      // resent until its deadline if the member refuses it as overloaded
+  bool queued = false;      // waits because too many calls are in flight
+  bool in_flight = false;   // sent on the present link, not answered
+  bool unresolved = false;  // an earlier send got no answer and may have taken effect
+  bool has_owner = false;
+  int resend_in_ticks = 0;  // after an overload refusal: the engine's ticks until it is sent again
+  std::weak_ptr<const void> owner;
+  Instant deadline = Instant::InfiniteFuture();
+  Backend::Done done;
+
+  // True if the object that CallOptions::wanted points to was destroyed. The call is then not sent
+  // again.
+  bool abandoned() const { return has_owner && owner.expired(); }
+  bool may_have_happened() const { return changes && (unresolved || in_flight); }
+};
+struct PendingCall : CallState {
+  ClientRequest request;  // ReplicatedEngine::Start sets request.id
+};
+using PendingPtr = std::unique_ptr<PendingCall>;
+
+}  // namespace tenure::backends
+
+#endif  // TENURE_BACKENDS_REMOTE_PENDING_CALL_H_

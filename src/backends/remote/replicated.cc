@@ -1,0 +1,113 @@
+#include "backends/remote/replicated.h"
+
+#include <atomic>
+#include <future>
+#include <mutex>
+#include <utility>
+#include <variant>
+
+#include "absl/strings/str_cat.h"
+#include "absl/time/time.h"
+#include "backends/remote/call_inbox.h"
+#include "backends/remote/replicated_engine.h"
+#include "base/close_down.h"
+#include "base/on_loop.h"
+#include "client/session/call.h"
+#include "machine/codec.h"
+#include "tenure/errors.h"
+
+namespace tenure::backends {
+namespace {
+
+RequestKind KindOfOperation(const Operation& operation, const CallOptions& options) {
+  if (std::holds_alternative<GetStatus>(operation) && !options.from_leader)
+    return RequestKind::kStatus;
+  if (IsForMember(operation)) return RequestKind::kMember;
+  return IsWrite(operation) ? RequestKind::kWrite : RequestKind::kRead;
+}
+
+// Accepts calls from any thread, and passes them to the engine in batches.
+class ReplicatedBackend final : public Backend {
+ public:
+  ReplicatedBackend(std::shared_ptr<Loop> loop, LinkFactory factory,
+                    const ReplicatedOptions& options)
+      : loop_(std::move(loop)),
+        engine_(std::make_shared<ReplicatedEngine>(loop_.get(), std::move(factory), options)),
+        inbox_(std::make_shared<CallInbox>()),
+        linger_(options.linger) {}
+
+  ~ReplicatedBackend() override { CloseDown(std::move(loop_), std::move(engine_), linger_); }
+
+  void Call(Command command, CallOptions options, Done done) override {
+    CallByReference(command, std::move(options), std::move(done));
+  }
+  void CallByReference(const Command& command, CallOptions&& options, Done&& done) override {
+    const bool on_loop = loop_->OnLoop();
+    PendingPtr pending = on_loop ? engine_->NewCall() : std::make_unique<PendingCall>();
+    PendingCall& call = *pending;
+    call.request.kind = KindOfOperation(command.operation, options);
+    // A membership change is not a kWrite request, but it changes the cluster too.
+    call.changes = call.request.kind == RequestKind::kWrite ||
+                   std::holds_alternative<ChangeMembers>(command.operation);
+    call.request.reserved = IsReserved(command.operation);
+    call.renews = std::holds_alternative<RenewSession>(command.operation);
+    call.outlives_session = command.sequence != 0 && !client_internal::IsWait(command.operation);
+    call.retry = options.retry;
+    call.settles = options.settles;
+    call.insist = options.insist || call.request.reserved;
+    call.has_owner = !options.wanted.expired();
+    call.owner = std::move(options.wanted);
+    machine::AppendCommand(command, &call.request.command);
+    if (options.timeout != absl::InfiniteDuration()) {
+      call.deadline = loop_->Now() + options.timeout;
+    }
+    call.done = std::move(done);
+    // On the Loop, a call starts directly if no earlier call waits in the inbox. Only a renewal may
+    // overtake those calls.
+    if (on_loop && (call.renews || inbox_->empty())) return engine_->Start(std::move(pending));
+    if (!inbox_->Add(std::move(pending), on_loop)) return;
+    loop_->Post([engine = engine_, inbox = inbox_] {
+      for (PendingPtr& each : inbox->PopBatch()) engine->Start(std::move(each));
+    });
+  }
+
+  void Listen(SessionId session, Revision after, std::shared_ptr<EventSink> sink) override {
+    loop_->Post([engine = engine_, session, after, sink = std::move(sink)]() mutable {
+      engine->Listen(session, after, std::move(sink));
+    });
+  }
+
+  void Unlisten(SessionId session) override {
+    loop_->Post([engine = engine_, session] { engine->Unlisten(session); });
+  }
+
+  absl::Status Trouble() override { return engine_->last_error(); }
+  Loop& loop() override { return *loop_; }
+
+  void Settle() override {
+    if (loop_->OnLoop() || !HasThread(*loop_) || linger_ <= absl::ZeroDuration()) return;
+    RunOn(
+        *loop_,
+        [engine = engine_](std::promise<void> end) { engine->Settle([end = std::move(end)] {}); },
+        linger_);
+  }
+
+  void Shutdown() override {
+    loop_->Post([engine = engine_] { engine->Stop(); });
+  }
+
+ private:
+  std::shared_ptr<Loop> loop_;
+  std::shared_ptr<ReplicatedEngine> engine_;
+  const std::shared_ptr<CallInbox> inbox_;
+  const absl::Duration linger_;
+};
+
+}  // namespace
+
+std::shared_ptr<Backend> NewReplicatedBackend(std::shared_ptr<Loop> loop, LinkFactory factory,
+                                              const ReplicatedOptions& options) {
+  return std::make_shared<ReplicatedBackend>(std::move(loop), std::move(factory), options);
+}
+
+}  // namespace tenure::backends

@@ -1,0 +1,52 @@
+// The Backend for a replicated cluster. It finds and follows the leader over Links, resends
+// requests where that is safe, and carries all sessions of a process over one connection. The Links
+// are a transport's connections for remote clients, an in-memory port for a member's own process,
+// and virtual connections in tests.
+#ifndef TENURE_BACKENDS_REMOTE_REPLICATED_H_
+#define TENURE_BACKENDS_REMOTE_REPLICATED_H_
+
+#include <cstddef>
+#include <cstdint>
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "absl/time/time.h"
+#include "tenure/backend.h"
+#include "tenure/link.h"
+#include "tenure/loop.h"
+
+namespace tenure::backends {
+
+struct ReplicatedOptions {
+  // The addresses to try first, in turn. The client learns the leader and the other members from
+  // them.
+  std::vector<std::string> endpoints;
+  // The id of the only cluster to accept, besides its successors after a disaster recovery. Empty:
+  // the client adopts the first cluster that answers.
+  ClusterId cluster = {};
+  // The client looks for another member if requests are in flight and its member gives no sign of
+  // life for this long, as a paused leader does.
+  absl::Duration silence_max = absl::Seconds(1);
+  // The wait between attempts to find a leader doubles from min to max, with jitter. It starts
+  // lower if the leader has stepped down.
+  absl::Duration backoff_min = absl::Milliseconds(20);
+  absl::Duration backoff_max = absl::Milliseconds(200);
+  // The limit on pending calls. Further calls fail with kResourceExhausted, except those that renew
+  // or release something.
+  std::size_t calls_max = 65536;
+  // How long the backend's destructor waits for answers to closes and unlocks that were sent
+  // already, if a member is connected. Tests on simulated time set it to zero.
+  absl::Duration linger = absl::Milliseconds(300);
+  std::uint64_t seed = 1;  // seeds the random jitter of the backoff
+};
+
+// The backend does its work on `loop`. When it is destroyed, it drops its reference to `loop`:
+// never on the Loop's own thread, unless `linger` is zero. Objects that `factory` uses must live as
+// long as `loop`.
+std::shared_ptr<Backend> NewReplicatedBackend(std::shared_ptr<Loop> loop, LinkFactory factory,
+                                              const ReplicatedOptions& options);
+
+}  // namespace tenure::backends
+
+#endif  // TENURE_BACKENDS_REMOTE_REPLICATED_H_

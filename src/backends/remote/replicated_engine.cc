@@ -1,0 +1,517 @@
+#include "backends/remote/replicated_engine.h"
+
+#include <cstddef>
+#include <cstdint>
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "machine/codec.h"
+#include "tenure/errors.h"
+
+namespace tenure::backends {
+namespace {
+
+// How often deadlines are checked while calls are pending. An exact timer for each call would cost
+// more than the call.
+constexpr std::int64_t kTickNs = 20'000'000;
+constexpr int kOverloadTicks = 5;
+constexpr absl::Duration kOverloadRetryAfter = absl::Nanoseconds(kOverloadTicks * kTickNs);
+
+// The most requests sent in one message: a quarter of what the benchmarks in bench/ need in flight
+// to keep a member busy. With larger batches, client and members would take turns instead of
+// working in parallel.
+constexpr std::size_t kBatchRequestsMax = 256;
+
+// The limits on calls that are sent and not answered. They bound how long a renewal waits behind
+// other calls, in the socket and at the member. kInFlightMax equals the requests that a member
+// handles in one turn, and the commands that one session may have unanswered.
+constexpr std::size_t kInFlightMax = 8192;
+constexpr std::size_t kInFlightBytesMax = 4 << 20;
+
+// A client sends its batch once the batch holds half of all unanswered requests. Batching pays
+// because a network message costs about the same, whatever its size. With two messages in flight,
+// no request is held back for a whole round trip. Batches matter most with a member of 0.1.0,
+// which often reads only one message for each of its answers.
+constexpr std::size_t kFramesUnderWay = 2;
+
+// The longest time for which requests are held back to form a batch: far above a round trip on a
+// local network, and small against one between regions.
+constexpr std::int64_t kBatchDelayMaxNs = 1'000'000;
+
+constexpr std::size_t kCacheLineBytes = 64;
+
+template <std::size_t kBytes>
+void Prefetch(const void* address) {
+  for (std::size_t offset = 0; offset < kBytes; offset += kCacheLineBytes) {
+    __builtin_prefetch(static_cast<const char*>(address) + offset);
+  }
+}
+
+bool IsForLeader(RequestKind kind) {
+  return kind != RequestKind::kStatus && kind != RequestKind::kMember;
+}
+
+absl::Status ClosedStatus(const PendingCall& call) {
+  if (!call.may_have_happened())
+    return absl::CancelledError("the coordinator is closed; open another");
+  return absl::UnknownError("the coordinator was closed before an answer: it may have happened");
+}
+
+absl::StatusOr<Reply> AnswerTo(const PendingCall& call, const ClientReply& reply) {
+  absl::StatusOr<Reply> answer = reply.answer == nullptr
+                                     ? machine::DecodeReply(reply.reply)
+                                     : absl::StatusOr<Reply>(std::move(*reply.answer));
+  // Turns kSessionEnded into an unknown outcome for a resent command, because its earlier,
+  // unanswered send may have taken effect before the session ended.
+  if (call.outlives_session && call.unresolved && answer.ok() &&
+      answer->code == ReplyCode::kSessionEnded) {
+    answer = absl::UnknownError(answer->message);
+  }
+  return answer;  // a single return statement lets the compiler elide the move
+}
+
+}  // namespace
+
+ReplicatedEngine::ReplicatedEngine(Loop* loop, LinkFactory factory,
+                                   const ReplicatedOptions& options)
+    : loop_(loop), options_(options), cluster_(loop, std::move(factory), options, this) {}
+
+void ReplicatedEngine::Start(PendingPtr call) {
+  RequireOnLoop(*loop_);
+  absl::Status refused;
+  if (stopped_ || draining_) {
+    refused = ClosedStatus(*call);
+  } else if (calls_.size() >= options_.calls_max && !call->request.reserved) {
+    // Reserved calls, such as releases, are exempt from the limit: earlier grants bound their
+    // number.
+    refused = WithRetryAfter(absl::ResourceExhaustedError(absl::StrCat(
+                                 options_.calls_max, " calls are under way; try again later")),
+                             kOverloadRetryAfter);
+  }
+  if (!refused.ok()) {
+    // Posted, because a caller that retries at once would otherwise recurse.
+    return loop_->Post([call = std::move(call), why = std::move(refused)]() mutable {
+      std::move(call->done)(std::move(why));
+    });
+  }
+  PendingCall& added = *call;
+  added.request.id = ++last_call_;
+  if (added.settles) ++settling_;
+  calls_.Add(last_call_, std::move(call));
+  ArmTick();
+  if (cluster_.connected()) {
+    Submit(added);
+  } else {
+    cluster_.Connect();
+  }
+}
+
+void ReplicatedEngine::Listen(SessionId session, Revision after, std::shared_ptr<EventSink> sink) {
+  if (stopped_) return sink->OnShutdown();
+  Listener& listener = listeners_[session];
+  if (listener.request != 0) listen_requests_.erase(listener.request);
+  listener = Listener{.after = after, .sink = std::move(sink)};
+  if (cluster_.connected()) {
+    SendListen(session, &listener);
+  } else {
+    cluster_.Connect();
+  }
+}
+
+void ReplicatedEngine::Unlisten(SessionId session) {
+  RequireOnLoop(*loop_);
+  const auto it = listeners_.find(session);
+  if (it == listeners_.end()) return;
+  if (it->second.request != 0) listen_requests_.erase(it->second.request);
+  listeners_.erase(it);
+  if (cluster_.connected()) {
+    QueueRequest(
+        {.kind = RequestKind::kUnlisten, .session = session, .forward = cluster_.forwards()});
+  }
+}
+
+ClusterLink::User::Needs ReplicatedEngine::needs() {
+  bool leader = !listeners_.empty();
+  if (!leader) {
+    ForEachCall([&](const PendingCall& call) { leader |= IsForLeader(call.request.kind); });
+  }
+  if (leader) return Needs::kLeader;
+  return calls_.empty() ? Needs::kNothing : Needs::kAnyMember;
+}
+
+bool ReplicatedEngine::HasUnrepeatableRequest() {
+  bool found = false;
+  ForEachCall([&](const PendingCall& call) { found |= call.in_flight && !call.retry; });
+  return found;
+}
+
+// Sends the listen requests first. They name the client's sessions, and a member at its client
+// limit still admits clients that have sessions.
+void ReplicatedEngine::OnConnected() {
+  for (auto& [session, listener] : listeners_) SendListen(session, &listener);
+  ForEachCall([this](PendingCall& call) {
+    if (!call.in_flight && !call.abandoned()) Submit(call);
+  });
+}
+
+// Marks the calls in flight as possibly executed, unless `none_ran`. They are resent on the next
+// connection, which may reveal the outcome. Those that must not be retried fail with kUnknown.
+void ReplicatedEngine::OnDisconnected(bool none_ran) {
+  unsent_ = 0;
+  queued_.clear();
+  listen_requests_.clear();
+  for (auto& [session, listener] : listeners_) {
+    listener.confirmed = false;
+    listener.request = 0;
+  }
+  ForEachCall([this, none_ran](PendingCall& call) {
+    call.queued = false;
+    if (!call.in_flight) return;
+    ClearInFlight(call);
+    if (none_ran) return;
+    call.unresolved = true;
+    if (!call.retry) {
+      Finish(call,
+             absl::UnknownError(absl::StrCat("the connection to ", cluster_.address(),
+                                             " was lost before an answer: it may have happened")));
+    }
+  });
+}
+
+// The cluster refuses this client's certificate or token. Fails the pending calls, except reserved
+// ones (such as renewals and releases) and those with an unknown outcome. Those keep trying,
+// because the certificate or token may be replaced before their deadline.
+void ReplicatedEngine::OnRefused(const absl::Status& why) {
+  ForEachCall([&](const PendingCall& call) {
+    if (!call.request.reserved && !call.may_have_happened()) Finish(call, why);
+  });
+}
+
+void ReplicatedEngine::OnMessage(ServerMessage message) {
+  const auto self = shared_from_this();
+  TurnBudget budget(*loop_);
+  bool not_leader = false;
+  std::string leader_address;
+  for (ClientReply& reply : message.replies) {
+    if (reply.refusal == Refusal::kNotLeader) {
+      not_leader = true;
+      if (!reply.leader_address.empty()) leader_address = reply.leader_address;
+    }
+    PrefetchAfter(reply.id);
+    OnReply(reply, budget);
+    cluster_.buffers().Keep(reply.reply);
+  }
+  for (const std::string& bytes : message.events) OnEvent(bytes, budget);
+  FlushSoon();  // with fewer requests in flight, the held-back ones may now be enough to send
+  if (not_leader && cluster_.connected()) return cluster_.OnNotLeader(leader_address);
+  SendQueued();
+}
+
+// Prefetches the two calls after `id` into the processor's cache, while the callback of `id` runs.
+// With hundreds of calls in flight, a call has left the cache when its reply comes, and replies
+// mostly come in order.
+void ReplicatedEngine::PrefetchAfter(std::uint64_t id) const {
+  if (const PendingPtr& later = calls_.Find(id + 2)) {
+    Prefetch<sizeof(PendingCall)>(later.get());
+  }
+  if (const PendingPtr& next = calls_.Find(id + 1)) {
+    Prefetch<1>(next->request.command.data());
+  }
+}
+
+void ReplicatedEngine::OnReply(const ClientReply& reply, TurnBudget& budget) {
+  if ((reply.id & kListenBit) != 0) return OnListenReply(reply);
+  const PendingPtr& found = calls_.Find(reply.id);
+  // Ignores a late reply, such as to a call that has timed out.
+  if (found == nullptr || !found->in_flight) return;
+  PendingCall& call = *found;
+  ClearInFlight(call);
+  if (reply.refusal != Refusal::kNone) return OnRefusal(call, reply);
+  if (IsForLeader(call.request.kind)) cluster_.OnServed();
+  PendingPtr finished = calls_.Extract(reply.id);
+  if (call.renews || MayCallBack(budget)) {
+    std::move(call.done)(AnswerTo(call, reply));
+  } else {
+    callbacks_.Add(*loop_, [done = std::move(call.done), answer = AnswerTo(call, reply)]() mutable {
+      std::move(done)(std::move(answer));
+    });
+  }
+  OnFinished(std::move(finished));
+}
+
+void ReplicatedEngine::OnRefusal(PendingCall& call, const ClientReply& reply) {
+  const std::string last_error = absl::StrCat(cluster_.address(), ": ", reply.message);
+  cluster_.set_last_error(
+      reply.refusal == Refusal::kOverloaded
+          ? WithRetryAfter(absl::ResourceExhaustedError(last_error), kOverloadRetryAfter)
+          : absl::UnavailableError(last_error));
+  switch (reply.refusal) {
+    case Refusal::kNone:
+    case Refusal::kNotLeader:  // OnMessage reconnects, which resends the call
+      return;
+    case Refusal::kOverloaded:
+      // A later tick resends the call if it has CallOptions::insist or is reserved. It also resends
+      // a call whose earlier send may have taken effect, because this refusal does not reveal that
+      // outcome.
+      if (call.retry && (call.insist || call.may_have_happened())) {
+        call.resend_in_ticks = kOverloadTicks;
+        return;
+      }
+      if (call.may_have_happened()) return Finish(call, absl::UnknownError(reply.message));
+      return Finish(
+          call, WithRetryAfter(absl::ResourceExhaustedError(reply.message), kOverloadRetryAfter));
+    case Refusal::kUncertain:
+      call.unresolved = true;
+      if (call.retry) return;  // the next tick resends the call
+      return Finish(call, absl::UnknownError(reply.message));
+    case Refusal::kVersion:
+      if (call.may_have_happened()) return Finish(call, absl::UnknownError(reply.message));
+      return Finish(call, absl::UnimplementedError(reply.message));
+    case Refusal::kDenied:
+      if (call.may_have_happened()) return Finish(call, absl::UnknownError(reply.message));
+      return Finish(call, absl::PermissionDeniedError(reply.message));
+    case Refusal::kInvalid:
+      return Finish(call, absl::InvalidArgumentError(reply.message));
+  }
+  Finish(call,
+         absl::InternalError(absl::StrCat("refusal ", static_cast<int>(reply.refusal),
+                                          " is unknown to this version; upgrade this client")));
+}
+
+void ReplicatedEngine::OnListenReply(const ClientReply& reply) {
+  const auto it = listen_requests_.find(reply.id);
+  if (it == listen_requests_.end()) return;
+  Listener& listener = listeners_[it->second];
+  listen_requests_.erase(it);
+  listener.request = 0;
+  // After any refusal but kDenied the listener stays unconfirmed, and OnTick() repeats its request.
+  listener.confirmed = reply.refusal == Refusal::kNone || reply.refusal == Refusal::kDenied;
+}
+
+void ReplicatedEngine::OnEvent(const std::string& bytes, TurnBudget& budget) {
+  absl::StatusOr<SessionEvent> event = machine::DecodeEvent(bytes);
+  if (!event.ok()) return cluster_.Reconnect(event.status());
+  const auto it = listeners_.find(event->session);
+  if (it == listeners_.end() || event->revision <= it->second.after) return;
+  it->second.after = event->revision;
+  const std::shared_ptr<EventSink> sink = it->second.sink;
+  if (MayCallBack(budget)) return sink->OnEvent(*std::move(event));
+  callbacks_.Add(*loop_, [self = shared_from_this(), sink, later = *std::move(event)]() mutable {
+    if (self->listeners_.contains(later.session)) sink->OnEvent(std::move(later));
+  });
+}
+
+void ReplicatedEngine::Finish(const PendingCall& call, absl::Status why) {
+  PendingPtr finished = calls_.Extract(call.request.id);
+  Require(finished != nullptr, "a call ends once");
+  if (finished->in_flight) ClearInFlight(*finished);
+  std::move(finished->done)(std::move(why));
+  OnFinished(std::move(finished));
+}
+
+void ReplicatedEngine::OnFinished(PendingPtr call) {
+  if (call->settles) {
+    Require(settling_ > 0, "each call that Settle() waits for is counted");
+    if (--settling_ == 0 && !settled_.empty()) {
+      for (auto& settled : std::exchange(settled_, {})) callbacks_.Add(*loop_, std::move(settled));
+    }
+  }
+  if (draining_ && calls_.empty() && drained_) std::exchange(drained_, nullptr)();
+  constexpr std::size_t kSpareBytesMax = 1024;
+  if (call->request.command.capacity() > kSpareBytesMax) return;
+  static_cast<CallState&>(*call) = {};
+  call->request.command.clear();
+  spare_ = std::move(call);
+}
+
+void ReplicatedEngine::Settle(absl::AnyInvocable<void() &&> settled) {
+  RequireOnLoop(*loop_);
+  if (settling_ > 0 && cluster_.connected()) return settled_.push_back(std::move(settled));
+  callbacks_.Add(*loop_, std::move(settled));
+}
+
+void ReplicatedEngine::Drain(absl::AnyInvocable<void() &&> drained) {
+  RequireOnLoop(*loop_);
+  if (stopped_) return std::move(drained)();
+  draining_ = true;
+  ForEachCall([this](const PendingCall& call) {
+    if (call.request.reserved && cluster_.connected()) return;
+    Finish(call, ClosedStatus(call));
+  });
+  SendQueued();
+  if (calls_.empty()) return std::move(drained)();
+  drained_ = std::move(drained);
+}
+
+void ReplicatedEngine::Stop() {
+  if (stopped_) return;
+  stopped_ = true;
+  tick_.Cancel();
+  batch_timer_.Cancel();
+  stop_timer_.Cancel();
+  cluster_.Stop();
+  listen_requests_.clear();
+  unsent_ = 0;
+  callbacks_.RunAll();
+  // Notifies the listeners before it fails the calls. Otherwise a wait for a lock whose request is
+  // in flight would end with kUnknown instead of kCancelled.
+  for (const auto& [session, listener] : std::exchange(listeners_, {})) listener.sink->OnShutdown();
+  ForEachCall([this](const PendingCall& call) { Finish(call, ClosedStatus(call)); });
+  if (drained_) std::exchange(drained_, nullptr)();
+}
+
+void ReplicatedEngine::StopWithin(absl::Duration limit) {
+  RequireOnLoop(*loop_);
+  if (stopped_) return;
+  stop_timer_ = loop_->At(loop_->Now() + limit, [self = shared_from_this()] { self->Stop(); });
+  // Stop() is posted, because it destroys the link, which is still delivering the last answer.
+  Drain([weak = weak_from_this(), loop = loop_] {
+    loop->Post([weak] {
+      if (const auto self = weak.lock()) self->Stop();
+    });
+  });
+}
+
+// Starts the periodic timer that checks the deadlines of all calls. One coarse timer is enough,
+// because calls are short: even a wait for a lock is answered at once, and ends later with an
+// event. The timer runs only while a request is pending.
+void ReplicatedEngine::ArmTick() {
+  if (tick_armed_) return;
+  tick_armed_ = true;
+  tick_ = loop_->At(loop_->Now().PlusNs(kTickNs), [this] { OnTick(); });
+}
+
+// Ends overdue calls, resends temporarily refused ones, and watches the connection.
+void ReplicatedEngine::OnTick() {
+  const auto self = shared_from_this();
+  tick_armed_ = false;
+  const Instant now = loop_->Now();
+  ForEachCall([&](PendingCall& call) {
+    if (now.Reached(call.deadline)) {
+      FinishTimedOut(call);
+    } else if (!call.in_flight && call.abandoned()) {
+      Finish(call, absl::CancelledError("the caller no longer waits for this call"));
+    } else if (cluster_.connected() && !call.in_flight && !call.queued &&
+               --call.resend_in_ticks < 0) {
+      Submit(call);
+    }
+  });
+  if (stopped_) return;
+  SendQueued();
+  bool unconfirmed = false;  // some listener is not confirmed by a member yet
+  for (auto& [session, listener] : listeners_) {
+    unconfirmed |= !listener.confirmed;
+    if (!cluster_.connected()) break;
+    if (!listener.confirmed && listener.request == 0) SendListen(session, &listener);
+  }
+  cluster_.Tick(now);
+  if (!stopped_ && (!calls_.empty() || unconfirmed || AwaitsAnswer())) ArmTick();
+}
+
+void ReplicatedEngine::FinishTimedOut(const PendingCall& call) {
+  absl::Status last = last_error();
+  if (last.ok())
+    last = absl::UnavailableError(absl::StrCat(cluster_.address(), ": it does not answer"));
+  if (call.may_have_happened()) {
+    return Finish(call, absl::DeadlineExceededError(absl::StrCat(
+                            "no answer in time, it may have happened: ", last.message())));
+  }
+  const absl::Status late(
+      last.code(), absl::StrCat("no leader answered in time, nothing happened: ", last.message()));
+  Finish(call, absl::IsResourceExhausted(last) ? WithRetryAfter(late, RetryAfter(last)) : late);
+}
+
+// ---- Sending
+
+void ReplicatedEngine::Submit(PendingCall& call) {
+  if (queued_.empty() && HasRoom()) return SendCall(call);
+  if (call.renews) {
+    SendCall(call);
+    return Flush();
+  }
+  call.queued = true;
+  queued_.push_back(call.request.id);
+}
+
+bool ReplicatedEngine::HasRoom() const {
+  return in_flight_ < kInFlightMax && in_flight_bytes_ < kInFlightBytesMax;
+}
+
+void ReplicatedEngine::SendQueued() {
+  while (!queued_.empty() && cluster_.connected()) {
+    PendingCall* const call = calls_.Find(queued_.front()).get();
+    if (call != nullptr && !HasRoom()) return;
+    queued_.pop_front();
+    if (call == nullptr) continue;
+    call->queued = false;
+    if (!call->abandoned()) SendCall(*call);
+  }
+}
+
+void ReplicatedEngine::ClearInFlight(PendingCall& call) {
+  const std::size_t bytes = call.request.command.size();
+  Require(call.in_flight && in_flight_ > 0 && in_flight_bytes_ >= bytes,
+          "each call in flight is counted");
+  call.in_flight = false;
+  --in_flight_;
+  in_flight_bytes_ -= bytes;
+}
+
+void ReplicatedEngine::SendCall(PendingCall& call) {
+  Require(!call.in_flight && !call.queued, "a call to send is neither in flight nor queued");
+  if (!AwaitsAnswer()) cluster_.StartWaiting();
+  call.in_flight = true;
+  ++in_flight_;
+  in_flight_bytes_ += call.request.command.size();
+  call.request.forward = cluster_.forwards();
+  QueueRequest(call.request);
+}
+
+void ReplicatedEngine::SendListen(SessionId session, Listener* listener) {
+  if (!AwaitsAnswer()) cluster_.StartWaiting();
+  listener->request = kListenBit | ++next_listen_request_;
+  listen_requests_[listener->request] = session;
+  QueueRequest({.id = listener->request,
+                .kind = RequestKind::kListen,
+                .session = session,
+                .after = listener->after,
+                .forward = cluster_.forwards(),
+                .key = listener->sink->key()});
+  ArmTick();
+}
+
+void ReplicatedEngine::QueueRequest(const ClientRequest& request) {
+  cluster_.link().Add(request);
+  ++unsent_;
+  // A full batch leaves at once, so the member can work while this turn produces more requests.
+  if (unsent_ >= kBatchRequestsMax) return Flush();
+  FlushSoon();
+}
+
+void ReplicatedEngine::FlushSoon() {
+  if (unsent_ == 0 || flush_deferred_) return;
+  flush_deferred_ = true;
+  // Post, not Defer: the link writes at the end of the turn, and needs the requests before then.
+  loop_->Post([self = shared_from_this()] {
+    self->flush_deferred_ = false;
+    const bool few = kFramesUnderWay * self->unsent_ < self->in_flight_;
+    if (few) return self->DelayBatch();
+    self->Flush();
+  });
+}
+
+// Holds the unsent requests back for at most kBatchDelayMaxNs, like Nagle's algorithm (RFC 896).
+// Each new answer or request calls FlushSoon(), which may send them earlier.
+void ReplicatedEngine::DelayBatch() {
+  if (std::exchange(batch_delayed_, true)) return;
+  batch_timer_ = loop_->At(loop_->Now().PlusNs(kBatchDelayMaxNs), [this] { Flush(); });
+}
+
+void ReplicatedEngine::Flush() {
+  if (std::exchange(batch_delayed_, false)) batch_timer_.Cancel();
+  if (unsent_ == 0 || !cluster_.connected()) return;
+  unsent_ = 0;
+  cluster_.link().SendAdded();
+}
+
+}  // namespace tenure::backends

@@ -1,0 +1,154 @@
+// The part of a replicated backend that runs on its Loop: the pending calls, and the listeners for
+// sessions' events.
+#ifndef TENURE_BACKENDS_REMOTE_REPLICATED_ENGINE_H_
+#define TENURE_BACKENDS_REMOTE_REPLICATED_ENGINE_H_
+
+#include <cstddef>
+#include <cstdint>
+#include <deque>
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "absl/container/btree_map.h"
+#include "absl/status/status.h"
+#include "backends/remote/cluster_link.h"
+#include "backends/remote/pending_call.h"
+#include "backends/remote/replicated.h"
+#include "base/numbered_table.h"
+#include "base/require_thread.h"
+#include "base/work_chain.h"
+#include "loop/turn_budget.h"
+#include "tenure/backend.h"
+#include "tenure/link.h"
+#include "tenure/loop.h"
+
+namespace tenure::backends {
+
+// Set in the ids of kListen requests, to tell their replies from those of calls.
+constexpr inline std::uint64_t kListenBit = std::uint64_t{1} << 63;
+
+// Use only on the Loop; another thread may call Stop() once the Loop has stopped. Held by
+// shared_ptr, because a callback may destroy the owning backend.
+//
+// Calls are sent in order, and only a limited number are in flight. The others are queued here,
+// where a renewal can overtake them. That is safe: a renewal has no sequence number, and
+// acknowledges only commands that are answered or will not be sent again.
+class ReplicatedEngine final : private ClusterLink::User,
+                               public std::enable_shared_from_this<ReplicatedEngine> {
+ public:
+  ReplicatedEngine(Loop* loop, LinkFactory factory, const ReplicatedOptions& options);
+
+  // Returns an empty call for Start(). Reuses the last finished call's object, to save an
+  // allocation.
+  PendingPtr NewCall() {
+    RequireOnLoop(*loop_);
+    return spare_ != nullptr ? std::move(spare_) : std::make_unique<PendingCall>();
+  }
+  void Start(PendingPtr call);
+  void Listen(SessionId session, Revision after, std::shared_ptr<EventSink> sink);
+  void Unlisten(SessionId session);
+
+  // Runs `settled` once all calls with CallOptions::settles have ended and their callbacks have
+  // returned. Without a connection, it does not wait for those calls.
+  void Settle(absl::AnyInvocable<void() &&> settled);
+  // Refuses new calls and fails pending ones like Stop(). Reserved calls, such as closes and
+  // unlocks, continue if a member is connected. `drained` runs when they have ended, or at Stop().
+  void Drain(absl::AnyInvocable<void() &&> drained);
+  // Closes the link and fails all pending calls.
+  void Stop();
+  // Drains, then stops, at the latest after `limit`. A timer keeps the engine alive until then.
+  void StopWithin(absl::Duration limit);
+
+  // Why the cluster does not answer, for error messages. OK if no problem is known.
+  absl::Status last_error() const { return cluster_.last_error(); }
+
+ private:
+  struct Listener {
+    Revision after = 0;
+    std::shared_ptr<EventSink> sink;
+    std::uint64_t request = 0;  // the kListen request under way; 0: none
+    // The connected member has answered the kListen request, so it is not repeated.
+    bool confirmed = false;
+  };
+
+  Needs needs() override;
+  bool AwaitsAnswer() const override { return in_flight_ > 0 || !listen_requests_.empty(); }
+  bool HasUnrepeatableRequest() override;
+  void OnConnected() override;
+  void OnMessage(ServerMessage message) override;
+  void OnDisconnected(bool none_ran) override;
+  void OnRefused(const absl::Status& why) override;
+
+  void PrefetchAfter(std::uint64_t id) const;
+  // True if the next callback may run at once: none is queued, and the turn has budget left. One
+  // message can have thousands of answers and events, and the remaining callbacks are queued in
+  // order in callbacks_. The callback of a renewal always runs at once.
+  bool MayCallBack(TurnBudget& budget) const { return callbacks_.idle() && budget.TrySpend(); }
+  void OnReply(const ClientReply& reply, TurnBudget& budget);
+  void OnEvent(const std::string& bytes, TurnBudget& budget);
+  void OnListenReply(const ClientReply& reply);
+  void OnRefusal(PendingCall& call, const ClientReply& reply);
+  void Finish(const PendingCall& call, absl::Status why);
+  void OnFinished(PendingPtr call);
+  // Visits all calls, oldest first. `visit` may finish any call.
+  void ForEachCall(auto visit) {
+    calls_.ForEach([&visit](const PendingPtr& call) { visit(*call); });
+  }
+
+  // ---- sending
+  // Sends the call, or queues it if too many are in flight. Requires a connection.
+  void Submit(PendingCall& call);
+  bool HasRoom() const;
+  void SendQueued();
+  void SendCall(PendingCall& call);
+  // Marks the call as no longer in flight.
+  void ClearInFlight(PendingCall& call);
+  void SendListen(SessionId session, Listener* listener);
+  void QueueRequest(const ClientRequest& request);
+  void FlushSoon();
+  void DelayBatch();
+  void Flush();
+
+  // ---- time
+  void ArmTick();
+  void OnTick();
+  void FinishTimedOut(const PendingCall& call);
+
+  Loop* const loop_;
+  const ReplicatedOptions options_;
+
+  NumberedTable<PendingPtr> calls_;
+  std::uint64_t last_call_ = 0;  // ids are never reused, so a late answer matches no newer call
+  PendingPtr spare_;
+  WorkChain callbacks_;
+  absl::btree_map<SessionId, Listener> listeners_;
+  std::uint64_t next_listen_request_ = 0;
+  absl::btree_map<std::uint64_t, SessionId> listen_requests_;
+
+  ClusterLink cluster_;
+  std::size_t in_flight_ = 0;  // calls sent on the present connection and not answered yet
+  std::size_t in_flight_bytes_ = 0;
+  // The ids of calls that wait for room in flight, oldest first; some may have ended.
+  std::deque<std::uint64_t> queued_;
+
+  std::size_t unsent_ = 0;  // requests added to the link and not flushed yet
+  bool flush_deferred_ = false;
+  bool batch_delayed_ = false;
+  TimerHandle batch_timer_;
+
+  TimerHandle tick_;
+  bool tick_armed_ = false;
+
+  std::size_t settling_ = 0;  // the number of pending calls with CallOptions::settles
+  std::vector<absl::AnyInvocable<void() &&>> settled_;
+
+  bool stopped_ = false;
+  bool draining_ = false;
+  absl::AnyInvocable<void() &&> drained_;
+  TimerHandle stop_timer_;
+};
+
+}  // namespace tenure::backends
+
+#endif  // TENURE_BACKENDS_REMOTE_REPLICATED_ENGINE_H_

@@ -1,0 +1,107 @@
+// tenure serve --show-config: prints the settings, and checks them as a start would. It binds no
+// port and writes no file, so it can run beside the member.
+#include <unistd.h>
+
+#include <cerrno>
+#include <filesystem>
+#include <fstream>
+#include <memory>
+#include <sstream>
+#include <string>
+#include <system_error>
+
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "absl/strings/str_cat.h"
+#include "cli/commands/commands.h"
+#include "cli/commands/connection.h"
+#include "cli/flags/exit_status.h"
+#include "cli/flags/serve_options.h"
+#include "cli/io/print.h"
+#include "cli/serve/http/http_service.h"
+#include "config/config_file.h"
+#include "member/access/permissions.h"
+#include "transport/tls/tls.h"
+
+namespace tenure::cli {
+namespace {
+
+absl::Status CheckCertificates(const MemberOptions& member) {
+  const absl::StatusOr<std::shared_ptr<net::Tls>> tls =
+      net::Tls::Load({.cert = member.tls_cert,
+                      .key = member.tls_key,
+                      .ca = member.tls_ca,
+                      .required = member.require_tls,
+                      .crl = member.tls_crl,
+                      .member_ca = member.tls_member_ca});
+  if (!tls.ok() || *tls == nullptr) return tls.status();
+  return (*tls)->BeginAs(member.id);
+}
+
+absl::Status CheckRuleFile(const MemberOptions& member) {
+  if (member.permissions.empty()) return absl::OkStatus();
+  if (!member.require_tls) {
+    return absl::InvalidArgumentError("permissions need require_tls: give --require-tls");
+  }
+  std::ostringstream bytes;
+  bytes << std::ifstream(member.permissions, std::ios::binary).rdbuf();
+  const absl::Status valid = bytes.view().empty()
+                                 ? absl::InvalidArgumentError("it cannot be read, or is empty")
+                                 : member::Permissions::Parse(bytes.str()).status();
+  if (valid.ok()) return absl::OkStatus();
+  return absl::InvalidArgumentError(
+      absl::StrCat("permissions: ", member.permissions, ", ", valid.message()));
+}
+
+// Whether this user could write `path`, or create it if it is missing.
+absl::Status CheckWritable(const char* name, const std::string& path, bool directory) {
+  if (path.empty()) return absl::OkStatus();
+  std::filesystem::path target = path;
+  if (directory && !target.has_filename()) target = target.parent_path();  // "data/"
+  std::error_code error;
+  if (!std::filesystem::exists(target, error)) {
+    target = target.parent_path() / ".";
+  } else if (std::filesystem::is_directory(target, error) != directory) {
+    return absl::InvalidArgumentError(
+        absl::StrCat(name, ": '", path, directory ? "' is not a directory" : "' is a directory"));
+  }
+  if (access(target.c_str(), W_OK) == 0) return absl::OkStatus();
+  return absl::InvalidArgumentError(
+      absl::StrCat(name, ": cannot write '", path, "': ", std::generic_category().message(errno)));
+}
+
+absl::Status CheckAsAtStart(const ServeOptions& options) {
+  const MemberOptions& member = options.replica.member;
+#ifndef TENURE_WITH_HTTP2
+  if (member.transport == TransportKind::kHttp2) {
+    return absl::InvalidArgumentError("transport: this build has no http2 part");
+  }
+#endif
+#ifndef TENURE_WITH_SQLITE
+  if (!member.data.empty())
+    return absl::InvalidArgumentError("data: this build has no SQLite part");
+#endif
+  absl::Status first = ValidateMemberOptions(member);
+  first.Update(CheckRuleFile(member));
+  if (!options.http.empty()) first.Update(HttpService::Check(options.http, member));
+  first.Update(CheckCertificates(member));
+  first.Update(CheckWritable("audit-log", options.audit_log, /*directory=*/false));
+  first.Update(CheckWritable("data", member.data, /*directory=*/true));
+  return first;
+}
+
+}  // namespace
+
+int RunShowConfig(const ServeFlags& flags) {
+  ServeOptions options = OptionsOf(flags);
+  const absl::StatusOr<std::string> file =
+      config::FormatConfigFile(ServeSettings(options), flags.values);
+  // Prints settings that fail the checks too, because their sources show what to correct.
+  const int printed = file.ok() ? ExitStatusFor(Print("serve", *file)) : kExitOk;
+  const absl::Status valid = file.ok() ? CheckAsAtStart(options) : file.status();
+  if (valid.ok()) return printed;
+  Complain("serve", valid.message());
+  return kExitUsage;
+}
+
+}  // namespace tenure::cli

@@ -1,0 +1,95 @@
+// The state that all copies of a Coordinator share: the backend and the implicit session.
+#ifndef TENURE_CLIENT_CORE_COORDINATOR_CORE_H_
+#define TENURE_CLIENT_CORE_COORDINATOR_CORE_H_
+
+#include <memory>
+#include <mutex>
+#include <random>
+#include <stop_token>
+#include <vector>
+
+#include "absl/functional/any_invocable.h"
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "absl/time/time.h"
+#include "base/adaptive_mutex.h"
+#include "client/session/session_core.h"
+#include "client/session/session_group.h"
+#include "client/waiting/stop_hook.h"
+#include "tenure/backend.h"
+#include "tenure/coordinator.h"
+
+namespace tenure::client_internal {
+
+// Opens and tracks the sessions of a Coordinator. Thread-safe. Callbacks run outside its mutex.
+// Code that calls this class must first check that HandleCore::Refusal() is OK.
+class CoordinatorCore : public std::enable_shared_from_this<CoordinatorCore> {
+ public:
+  using SessionDone = absl::AnyInvocable<void(absl::StatusOr<SessionPtr>) &&>;
+
+  CoordinatorCore(std::shared_ptr<Backend> backend, CoordinatorOptions options);
+  // Callers that still wait for a session to open get kCancelled.
+  ~CoordinatorCore();
+
+  Backend& backend() const { return *backend_; }
+  const std::shared_ptr<Backend>& shared_backend() const { return backend_; }
+  CallbackRunner& callbacks() const { return *callbacks_; }
+  bool InForkedChild() const { return group_->InForkedChild(); }
+  const std::shared_ptr<SessionGroup>& sessions() const { return group_; }
+  const std::shared_ptr<ClientMetrics>& metrics() const { return metrics_; }  // may be null
+
+  // Returns the implicit session if it is open and valid, and null otherwise.
+  SessionPtr UsableSession() const;
+  // Passes the implicit session to `done`, and opens it first if necessary. Concurrent callers
+  // share one Opening, which continues while any of them waits. A caller gets kUnavailable after
+  // its `limit`, or kCancelled when its `cancel` is stopped.
+  void WithSession(absl::Duration limit, std::stop_token cancel, SessionDone done);
+  // Opens an explicit session. Fails with kCancelled if options.cancel is stopped first.
+  void OpenSession(SessionOptions options, SessionDone done);
+
+ private:
+  struct Waiter {
+    SessionDone done;
+    TimerHandle timer;
+    // Only FailWaiterOnStop() and ~Waiter touch these two hooks, so they need no mutex.
+    StopHook on_stop;
+    StopHook on_ending;
+  };
+  // A session that is being opened, and the callers that wait for it. The session is dropped when
+  // the last of them times out or cancels.
+  struct Opening {
+    SessionPtr session;
+    std::vector<std::shared_ptr<Waiter>> waiters;  // oldest first
+  };
+  using OpeningPtr = std::shared_ptr<Opening>;
+
+  // The caller of the next four functions must hold mutex_.
+  InstanceKey NewKey();
+  SessionPtr NewSession(SessionOptions options);
+  SessionPtr NewImplicitSession();
+  std::shared_ptr<Waiter> AddWaiter(const OpeningPtr& opening, absl::Duration limit,
+                                    SessionDone done);
+  void Open(const OpeningPtr& opening);
+  void OnOpened(const OpeningPtr& opening, absl::StatusOr<SessionPtr> session);
+  // Fails `waiter` with kCancelled when `cancel` is stopped or the coordinator shuts down.
+  void FailWaiterOnStop(const OpeningPtr& opening, const std::shared_ptr<Waiter>& waiter,
+                        std::stop_token cancel);
+  void FailWaiter(const OpeningPtr& opening, const std::shared_ptr<Waiter>& waiter,
+                  absl::Status why);
+
+  const std::shared_ptr<Backend> backend_;
+  const std::shared_ptr<CallbackRunner> callbacks_;
+  const std::shared_ptr<SessionGroup> group_;
+  const CoordinatorOptions options_;
+  const std::shared_ptr<ClientMetrics> metrics_;
+
+  mutable AdaptiveMutex mutex_;
+  std::mt19937_64 random_;
+  SessionPtr implicit_;
+  OpeningPtr next_implicit_;
+  std::vector<OpeningPtr> openings_;  // all sessions being opened, including next_implicit_
+};
+
+}  // namespace tenure::client_internal
+
+#endif  // TENURE_CLIENT_CORE_COORDINATOR_CORE_H_

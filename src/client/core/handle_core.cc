@@ -1,0 +1,41 @@
+#include "client/core/handle_core.h"
+
+#include "client/errors/durations.h"
+
+namespace tenure::client_internal {
+
+const std::shared_ptr<HandleCore>& HandleCore::Of(const std::shared_ptr<HandleCore>& core) {
+  static const auto* const refuses =
+      new std::shared_ptr<HandleCore>(std::make_shared<HandleCore>());
+  return core != nullptr ? core : *refuses;
+}
+
+void HandleCore::Start(const CallPtr& call, std::stop_token cancel) const {
+  absl::Status refusal = Refusal();
+  if (!refusal.ok()) return call->End(nullptr, std::move(refusal), /*caller_notified=*/false);
+  const std::shared_ptr<ClientMetrics>& metrics =
+      session_ != nullptr ? session_->metrics() : coordinator_->metrics();
+  if (metrics != nullptr) call->Measure(metrics);
+  refusal = CheckWait(call->timeout());
+  if (refusal.ok()) refusal = CheckDurations(call->operation());
+  if (!refusal.ok()) {
+    return Call::Fail(callbacks(), call, nullptr, std::move(refusal), /*caller_notified=*/false);
+  }
+  if (session_ != nullptr) return session_->Start(call, std::move(cancel));
+  if (const SessionPtr session = coordinator_->UsableSession()) {
+    return session->Start(call, std::move(cancel));
+  }
+  // A try has a timeout of zero, in which no session can be opened. So allow kTryTimeout for
+  // opening.
+  const absl::Duration limit =
+      call->timeout() == absl::ZeroDuration() ? kTryTimeout : call->timeout();
+  coordinator_->WithSession(
+      limit, cancel,
+      [call, cancel, start = loop().Now(), &loop = loop()](absl::StatusOr<SessionPtr> session) {
+        if (!session.ok()) return call->End(nullptr, session.status(), /*caller_notified=*/false);
+        call->set_time_left(call->timeout() - absl::Nanoseconds(loop.Now().HolderElapsedNs(start)));
+        (*session)->Start(call, cancel);
+      });
+}
+
+}  // namespace tenure::client_internal

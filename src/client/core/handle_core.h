@@ -1,0 +1,143 @@
+// The state that all copies of a handle (Mutex, Election ...) share: a name, and a session or a
+// coordinator. Also the helpers for blocking calls (Await) and for calls without a session (Read).
+#ifndef TENURE_CLIENT_CORE_HANDLE_CORE_H_
+#define TENURE_CLIENT_CORE_HANDLE_CORE_H_
+
+#include <memory>
+#include <stop_token>
+#include <string>
+#include <type_traits>
+#include <utility>
+#include <variant>
+
+#include "absl/functional/any_invocable.h"
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "absl/time/time.h"
+#include "client/core/coordinator_core.h"
+#include "client/errors/describe.h"
+#include "client/session/call.h"
+#include "client/session/grant.h"
+#include "client/session/session_core.h"
+#include "client/waiting/blocking.h"
+#include "tenure/backend.h"
+
+namespace tenure::client_internal {
+
+// A handle uses an explicit session or its coordinator's implicit session. The handle refuses every
+// call if it has neither a session nor a coordinator, and also in a forked child.
+class HandleCore {
+ public:
+  HandleCore() = default;
+  HandleCore(absl::string_view name, SessionPtr session)
+      : name_(name), session_(std::move(session)) {}
+  HandleCore(absl::string_view name, std::shared_ptr<CoordinatorCore> coordinator)
+      : name_(name), coordinator_(std::move(coordinator)) {}
+
+  // Returns `core`. If that is null (an empty handle), returns a core that refuses every call.
+  static const std::shared_ptr<HandleCore>& Of(const std::shared_ptr<HandleCore>& core);
+
+  const std::string& name() const { return name_; }
+  // Null for an empty handle.
+  const SessionGroup* group() const {
+    if (session_ != nullptr) return session_->group();
+    return coordinator_ == nullptr ? nullptr : coordinator_->sessions().get();
+  }
+  // OK, or the reason why the handle refuses every call. backend(), callbacks() and loop() may be
+  // used only if this is OK.
+  absl::Status Refusal() const { return HandleRefusal(group()); }
+  // If Refusal() is an error, passes it to `done` and returns true.
+  template <typename Done>
+  bool Refuses(Done& done) const {
+    return client_internal::Refuses(group(), done);
+  }
+  Backend& backend() const {
+    return session_ != nullptr ? session_->backend() : coordinator_->backend();
+  }
+  CallbackRunner& callbacks() const {
+    return session_ != nullptr ? session_->callbacks() : coordinator_->callbacks();
+  }
+  Loop& loop() const { return backend().loop(); }
+  // Null for an empty handle.
+  std::shared_ptr<Backend> shared_backend() const {
+    if (session_ != nullptr) return session_->shared_backend();
+    return coordinator_ == nullptr ? nullptr : coordinator_->shared_backend();
+  }
+  // True if the handle uses an explicit session. False if it uses the coordinator's implicit
+  // session, which is reopened after a loss.
+  bool HasOwnSession() const { return session_ != nullptr; }
+
+  // Starts the call. Opens the implicit session if necessary, within the call's timeout.
+  void Start(const CallPtr& call, std::stop_token cancel = {}) const;
+
+  // Sends the request `wanted`, such as an AcquireLock. `done` gets the grant wrapped in a Guard,
+  // or an error.
+  template <typename Guard>
+  void Ask(Operation&& wanted, absl::Duration wait, const std::stop_token& cancel,
+           absl::AnyInvocable<void(absl::StatusOr<Guard>) &&>&& done) const {
+    Start(NewWait(std::move(wanted), wait,
+                  [done = std::move(done)](const SessionPtr& session, const Call& call,
+                                           const absl::StatusOr<Reply>& answer) mutable {
+                    absl::Status why_not = WhyNotGranted(call, answer);
+                    if (!why_not.ok()) return std::move(done)(std::move(why_not));
+                    if constexpr (std::is_constructible_v<Guard, std::unique_ptr<Grant>>) {
+                      std::move(done)(Guard(MakeGrant(session, call, *answer)));
+                    } else {
+                      std::move(done)(Guard(MakeGrants(session, call, *answer)));
+                    }
+                  }),
+          cancel);
+  }
+
+ private:
+  const std::string name_;
+  const SessionPtr session_;
+  const std::shared_ptr<CoordinatorCore> coordinator_;
+};
+
+template <typename T>
+using Result = std::conditional_t<std::is_void_v<T>, absl::Status, absl::StatusOr<T>>;
+
+// Calls `start(done)`, blocks until `done` is called, and returns the result that `done` got.
+template <typename T, typename Start>
+Result<T> Await(const HandleCore& core, Start&& start) {
+  if (absl::Status refusal = core.Refusal(); !refusal.ok()) return refusal;
+  return Block<Result<T>>(core.loop(), std::forward<Start>(start));
+}
+template <typename T, typename Start>
+Result<T> Await(const std::shared_ptr<HandleCore>& core, Start&& start) {
+  return Await<T>(*HandleCore::Of(core), std::forward<Start>(start));
+}
+// Await() for a call on `session`, which stays alive until the answer arrives. A null session
+// stands for an empty handle, so the call is refused.
+template <typename T, typename Start>
+Result<T> Await(SessionPtr session, Start&& start) {  // NOLINT(performance-unnecessary-value-param)
+  return Await<T>(HandleCore("", std::move(session)), std::forward<Start>(start));
+}
+
+// Sends an operation that needs no session: a read, or a change of the cluster itself. T is the
+// expected type of Reply::result.
+template <typename T>
+void Read(const HandleCore& core, Operation operation, absl::Duration timeout,
+          absl::AnyInvocable<void(absl::StatusOr<T>) &&> done) {
+  if (core.Refuses(done)) return;
+  Command command;
+  command.machine_version = VersionFor(operation);
+  command.operation = std::move(operation);
+  core.backend().Call(std::move(command), {.timeout = timeout},
+                      [done = std::move(done)](absl::StatusOr<Reply> answer) mutable noexcept {
+                        if (!answer.ok()) return std::move(done)(answer.status());
+                        T* result = std::get_if<T>(&answer->result);
+                        if (result == nullptr) return std::move(done)(RefusalStatus(*answer));
+                        std::move(done)(std::move(*result));
+                      });
+}
+template <typename T>
+void Read(const std::shared_ptr<HandleCore>& core, Operation operation, absl::Duration timeout,
+          absl::AnyInvocable<void(absl::StatusOr<T>) &&> done) {
+  Read(*HandleCore::Of(core), std::move(operation), timeout, std::move(done));
+}
+
+}  // namespace tenure::client_internal
+
+#endif  // TENURE_CLIENT_CORE_HANDLE_CORE_H_

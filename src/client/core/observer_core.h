@@ -1,0 +1,80 @@
+// The state of an Observer: the revision up to which it has fetched changes, and the fetched
+// changes that Next() has not returned yet.
+#ifndef TENURE_CLIENT_CORE_OBSERVER_CORE_H_
+#define TENURE_CLIENT_CORE_OBSERVER_CORE_H_
+
+#include <deque>
+#include <memory>
+#include <mutex>
+#include <optional>
+#include <stop_token>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "absl/functional/any_invocable.h"
+#include "absl/status/statusor.h"
+#include "absl/time/time.h"
+#include "client/core/handle_core.h"
+#include "client/waiting/stop_hook.h"
+#include "tenure/command.h"
+#include "tenure/observer.h"
+
+namespace tenure::client_internal {
+
+// Thread-safe. Callbacks run outside its mutex.
+class ObserverCore : public std::enable_shared_from_this<ObserverCore> {
+ public:
+  using Done = absl::AnyInvocable<void(absl::StatusOr<News>) &&>;
+
+  ObserverCore(const std::shared_ptr<HandleCore>& handle, ObjectKind kind, Revision after,
+               bool by_prefix = false)
+      : handle_(HandleCore::Of(handle)),
+        kind_(kind),
+        by_prefix_(by_prefix),
+        needs_initial_(after == 0),
+        after_(after) {}
+
+  const HandleCore& handle() const { return *handle_; }
+  Revision revision() const;
+  // Passes the next change to `done`. `cancel` ends only this call: the observer stays usable.
+  void Next(absl::Duration wait, const std::stop_token& cancel, Done done);
+  // Cancels a pending Next().
+  void Stop() { stop_.request_stop(); }
+
+ private:
+  struct Request {
+    EitherStop ends;  // stopped by the caller's cancel token, or by Stop()
+    Instant deadline;
+    Done done;
+  };
+  void Ask(absl::Duration wait, Request request);
+  absl::Duration TimeLeft(const Request& request) const;
+  void OnAnswer(const Call& call, absl::StatusOr<Reply>& answer, Request request);
+  // Pop() removes and returns the oldest change in fetched_. Enqueue() appends the changes of a
+  // reply to fetched_. For both, `lock` must hold mutex_.
+  std::optional<News> Pop(const std::unique_lock<std::mutex>& lock);
+  void Enqueue(const std::unique_lock<std::mutex>& lock, Revision revision, Observed& observed);
+
+  const std::shared_ptr<HandleCore> handle_;
+  const ObjectKind kind_;
+  const bool by_prefix_;
+  std::stop_source stop_;
+
+  mutable std::mutex mutex_;
+  bool busy_ = false;
+  bool needs_initial_;  // the next News is the initial one, with the current state
+  Revision after_;      // changes up to this revision have been fetched
+  Revision returned_revision_ = 0;
+  std::deque<News> fetched_;
+};
+
+// An Observer of the locks whose names begin with the handle's name.
+inline Observer PrefixObserver(const std::shared_ptr<HandleCore>& handle, Revision after) {
+  return Observer(
+      std::make_shared<ObserverCore>(handle, ObjectKind::kLock, after, /*by_prefix=*/true));
+}
+
+}  // namespace tenure::client_internal
+
+#endif  // TENURE_CLIENT_CORE_OBSERVER_CORE_H_

@@ -1,0 +1,42 @@
+// Combines the statuses of parallel calls.
+#ifndef TENURE_CLIENT_ERRORS_ANSWERS_H_
+#define TENURE_CLIENT_ERRORS_ANSWERS_H_
+
+#include <cstddef>
+#include <mutex>
+#include <utility>
+
+#include "absl/functional/any_invocable.h"
+#include "absl/status/status.h"
+#include "base/require.h"
+
+namespace tenure::client_internal {
+
+// Collects statuses through Add(). When all `count` have arrived, calls `done` with the first error
+// among them, or with OK. Thread-safe.
+class Answers {
+ public:
+  // `count` must be above zero.
+  Answers(std::size_t count, absl::AnyInvocable<void(absl::Status) &&> done)
+      : missing_(count), done_(std::move(done)) {}
+
+  void Add(absl::Status status) {
+    {
+      const std::lock_guard<std::mutex> lock(mutex_);
+      Require(missing_ > 0, "there are at most `count` answers");
+      if (first_.ok()) first_ = std::move(status);
+      if (--missing_ > 0) return;
+    }
+    std::move(done_)(std::move(first_));
+  }
+
+ private:
+  std::mutex mutex_;
+  std::size_t missing_;
+  absl::Status first_;
+  absl::AnyInvocable<void(absl::Status) &&> done_;
+};
+
+}  // namespace tenure::client_internal
+
+#endif  // TENURE_CLIENT_ERRORS_ANSWERS_H_

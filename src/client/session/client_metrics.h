@@ -1,0 +1,86 @@
+// Measures a coordinator and its sessions, and passes the figures to CoordinatorOptions::metrics
+// (docs/metrics.md). A coordinator has this object only if that option is set.
+#ifndef TENURE_CLIENT_SESSION_CLIENT_METRICS_H_
+#define TENURE_CLIENT_SESSION_CLIENT_METRICS_H_
+
+#include <array>
+#include <atomic>
+#include <cstdint>
+#include <iterator>
+#include <memory>
+#include <mutex>
+
+#include "absl/status/statusor.h"
+#include "base/tallies.h"
+#include "client/session/session_group.h"
+#include "tenure/backend.h"
+#include "tenure/command.h"
+#include "tenure/loop.h"
+
+namespace tenure::client_internal {
+
+// Why a holder lost a grant or a session.
+enum class Loss : std::uint8_t {
+  kLapsed,          // the lease ran out by this host's clocks
+  kEndedByCluster,  // the cluster ended the session first
+  kRevoked,         // a grant was broken or taken over
+};
+
+// Thread-safe. A measurement reaches the sink a second later, or when this object is destroyed. An
+// idle coordinator has no timer. The methods run no user code, so callers may hold a mutex. Do not
+// call them in a forked child.
+class ClientMetrics : public std::enable_shared_from_this<ClientMetrics> {
+ public:
+  ClientMetrics(std::shared_ptr<MetricSink> sink, std::shared_ptr<Backend> backend,
+                std::shared_ptr<const SessionGroup> group);
+  ~ClientMetrics();
+
+  bool InForkedChild() const { return group_->InForkedChild(); }
+  Instant Now() const { return loop_.Now(); }
+
+  // The caller of a wait gets `answer`, `waited_ns` after it asked.
+  void OnAnswer(const Operation& asked, const absl::StatusOr<Reply>& answer,
+                std::int64_t waited_ns);
+  void OnHoldEnded(ObjectKind kind, std::int64_t held_ns);
+  void OnGrantLost(ObjectKind kind, Loss loss);
+
+  void OnSessionOpened();
+  void OnSessionLost(Loss loss);  // not kRevoked
+  // `left_ns` is what was left of the lease when the renewal's answer arrived.
+  void OnRenewed(std::int64_t left_ns, std::int64_t ttl_ns);
+  void OnRenewalFailed();
+
+ private:
+  struct OfKind {
+    Tallies::Histogram* wait = nullptr;
+    Tallies::Histogram* hold = nullptr;
+    std::array<Tallies::Counter*, 3> lost = {};     // by Loss
+    std::array<Tallies::Counter*, 6> refused = {};  // by the reasons in client_metrics.cc
+  };
+
+  // Call after each measurement.
+  void FlushLater() {
+    if (!flush_pending_) SetTimer();
+  }
+  void SetTimer();
+
+  const std::shared_ptr<Backend> backend_;  // keeps the timer's Loop alive
+  const std::shared_ptr<const SessionGroup> group_;
+  Loop& loop_;
+
+  Tallies tallies_;  // only the timer and the destructor flush it
+  std::array<OfKind, std::size(kKindLabels)> kinds_;
+  Tallies::Counter* const replayed_;
+  Tallies::Counter* const sessions_opened_;
+  std::array<Tallies::Counter*, 2> sessions_lost_ = {};  // by Loss
+  Tallies::Counter* const renewals_failed_;
+  Tallies::Histogram* const lease_left_;
+
+  std::atomic<bool> flush_pending_{false};
+  std::mutex mutex_;  // guards timer_
+  TimerHandle timer_;
+};
+
+}  // namespace tenure::client_internal
+
+#endif  // TENURE_CLIENT_SESSION_CLIENT_METRICS_H_

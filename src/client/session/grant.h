@@ -1,0 +1,105 @@
+// A Grant is what a guard owns: a lock, a seat of a semaphore, a leadership or an attempt.
+#ifndef TENURE_CLIENT_SESSION_GRANT_H_
+#define TENURE_CLIENT_SESSION_GRANT_H_
+
+#include <atomic>
+#include <cstdint>
+#include <memory>
+#include <optional>
+#include <stop_token>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "absl/status/status.h"
+#include "client/session/session_core.h"
+#include "tenure/command.h"
+#include "tenure/types.h"
+
+namespace tenure::client_internal {
+
+enum class GrantKind : std::uint8_t { kLock, kElection, kOperation };
+
+// Each Grant is a node of its session's GrantList, which marks it as broken if the cluster revokes
+// it. So a Grant is not movable.
+class Grant {
+ public:
+  // `since` is Call::answered_at() of the request.
+  Grant(SessionPtr core, GrantKind kind, std::string name, const LockGranted& granted,
+        Instant since);
+  Grant(const Grant&) = delete;
+  Grant& operator=(const Grant&) = delete;
+  ~Grant();
+
+  const SessionPtr& core() const { return core_; }
+  GrantKind kind() const { return kind_; }
+  const std::string& name() const { return name_; }
+  // Releases the lock or the leadership in the background. Call it once, after MarkReleased()
+  // returned true. `done` may be null.
+  void Release(absl::Duration timeout = absl::InfiniteDuration(), StatusDone&& done = nullptr);
+  Revision token() const { return granted_.token; }
+  // The fencing number, which the protected resource compares to reject former holders
+  // (docs/fencing.md). It equals the token unless the cluster sent a separate fence.
+  Revision fence() const { return granted_.fence != 0 ? granted_.fence : granted_.token; }
+  std::vector<SeatRange> seats() const {
+    return granted_.seats.empty() ? std::vector<SeatRange>{{granted_.seat, 1}} : granted_.seats;
+  }
+
+  bool Valid() const { return !broken_.load(std::memory_order_acquire) && core_->Valid(); }
+  // Fires when the grant is revoked or the session is lost.
+  std::stop_token lost();
+  // OK while Valid(). Otherwise kAborted if the grant was revoked, or else the session's status.
+  absl::Status status() const;
+
+  // Marks the grant as released or handed over. The handle is then empty, and the session's loss no
+  // longer fires lost(). Returns false if the grant was already marked.
+  bool MarkReleased() {
+    if (released_.exchange(true, std::memory_order_acq_rel)) return false;
+    if (core_->metrics() != nullptr) CountHold();
+    return true;
+  }
+  bool released() const { return released_.load(std::memory_order_acquire); }
+
+ private:
+  friend class GrantList;
+
+  // For the metrics.
+  void CountHold() const;
+  void CountLoss(Loss loss) const;
+
+  const SessionPtr core_;
+  const GrantKind kind_;
+  const std::string name_;
+  const LockGranted granted_;
+  const Instant since_;
+  std::atomic<bool> broken_{false};
+  std::atomic<bool> released_{false};
+  // The session's mutex guards the fields below, except listed_. The first call of lost() creates
+  // lost_, because most holders never call lost().
+  std::optional<std::stop_source> lost_;
+  std::unique_ptr<const std::string> broken_by_;  // who revoked it; a pointer, as that is rare
+  bool listed_ = true;
+  Grant* previous_ = nullptr;
+  Grant* next_ = nullptr;
+};
+
+inline SessionPtr SessionOf(const Grant* grant) {
+  return grant == nullptr ? nullptr : grant->core();
+}
+// The SessionGroup of the grant's session, or null if `grant` is null (an empty handle). Pass the
+// result to HandleRefusal() or Refuses().
+inline const SessionGroup* GroupOf(const Grant* grant) {
+  return grant == nullptr ? nullptr : grant->core()->group();
+}
+
+// Returns OK if `answer` to `call` is a LockGranted, and otherwise the error for the caller.
+absl::Status WhyNotGranted(const Call& call, const absl::StatusOr<Reply>& answer);
+// MakeGrant builds the Grant for a LockGranted reply. MakeGrants builds a Grant for each lock of an
+// AcquireAll, in the order of the request.
+std::unique_ptr<Grant> MakeGrant(const SessionPtr& core, const Call& call, const Reply& granted);
+std::vector<std::unique_ptr<Grant>> MakeGrants(const SessionPtr& core, const Call& call,
+                                               const Reply& granted);
+
+}  // namespace tenure::client_internal
+
+#endif  // TENURE_CLIENT_SESSION_GRANT_H_

@@ -1,0 +1,67 @@
+// Lists the grants that a session's handles hold, and finds the grants that a loss affects.
+#ifndef TENURE_CLIENT_SESSION_GRANT_LIST_H_
+#define TENURE_CLIENT_SESSION_GRANT_LIST_H_
+
+#include <cstddef>
+#include <deque>
+#include <stop_token>
+#include <vector>
+
+#include "client/session/client_metrics.h"
+#include "client/session/sequences.h"
+#include "tenure/command.h"
+#include "tenure/types.h"
+
+namespace tenure::client_internal {
+
+class Grant;
+
+// Not thread-safe. The session's mutex guards it.
+class GrantList {
+ public:
+  void Add(Grant* grant);
+  void Remove(Grant* grant);
+  // Marks as broken the grants that the event `lost` revokes, after an administrator's break or the
+  // takeover of an overdue attempt. Reentrant holds share a token, and all are lost. The locks of a
+  // set also share a token, but only the named lock is lost. `revision` is the revision of the
+  // event. `sequences` shows which of the session's commands are unanswered. Returns the stop
+  // sources that the caller must fire after it releases the mutex.
+  std::vector<std::stop_source> Break(Revision revision, const LockLostEvent& lost,
+                                      const Sequences& sequences);
+  // Between these two calls, Break() forgets no revocation. They enclose a time in which a command
+  // is answered, but its Grant is not added yet. Such times may overlap.
+  void BeginDelayedGrant() { ++delayed_grants_; }
+  void EndDelayedGrant() { --delayed_grants_; }
+  // Records that the session, and so every grant, is lost. Returns the stop sources that the caller
+  // must fire after it releases the mutex.
+  std::vector<std::stop_source> LoseAll();
+  // Counts the grants that are still held as lost, in the metrics.
+  void CountLosses(Loss loss) const;
+  bool all_lost() const { return all_lost_; }
+
+ private:
+  static bool Matches(const LockLostEvent& lost, const Grant& grant);
+  static void MarkBroken(const LockLostEvent& lost, Grant& grant);
+
+  // A past revocation, which Add() applies to a grant that arrives later. The LockLostEvent may
+  // overtake the reply that brings the grant: with the local backend, the breaking thread may
+  // deliver the event first, and with other backends the reply may be lost and requested again. One
+  // revocation may match several guards of one owner.
+  struct Broken {
+    Revision revision = 0;
+    LockLostEvent lost;
+    Sequence sent_through = 0;  // kept until the commands up to this sequence are all answered
+  };
+  // At least this many of the latest breaks are kept, even if all commands are answered: a thread
+  // may have received its grant but not have called Add() yet.
+  static constexpr std::size_t kBreaksMin = 64;
+
+  Grant* first_ = nullptr;
+  bool all_lost_ = false;
+  int delayed_grants_ = 0;
+  std::deque<Broken> breaks_;
+};
+
+}  // namespace tenure::client_internal
+
+#endif  // TENURE_CLIENT_SESSION_GRANT_LIST_H_

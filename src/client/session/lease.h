@@ -1,0 +1,64 @@
+// Computes the deadline and renewal times of a lease, on the holder's side. Reads no clock. Not
+// thread-safe.
+#ifndef TENURE_CLIENT_SESSION_LEASE_H_
+#define TENURE_CLIENT_SESSION_LEASE_H_
+
+#include <cstdint>
+#include <deque>
+
+#include "tenure/types.h"
+
+namespace tenure::client_internal {
+
+// The lease counts from when the acknowledged renewal was *sent*, not from its answer. It lasts
+// TTL*(1-r)/(1+r), where r is `drift_max`. So it ends before the cluster's deadline, even if this
+// clock is slow and the leader's is fast. An Instant holds two clocks of the host, and the clock
+// that has advanced more counts.
+// The first renewal is sent after TTL/3, and another every TTL/8 until a renewal is answered. Each
+// is a separate attempt, and an answer counts only for its own attempt.
+class Lease {
+ public:
+  explicit Lease(double drift_max) : factor_((1 - drift_max) / (1 + drift_max)) {}
+
+  // Starts the lease of a newly opened session. `sent` is when OpenSession was first sent.
+  void Begin(Instant sent, std::int64_t ttl_ns);
+
+  // Records that a renewal is about to be sent, and returns its number. Read `now` before sending.
+  std::uint64_t NewAttempt(Instant now);
+  // Extends the lease, because the cluster acknowledged renewal `attempt`. An expired lease must
+  // stay expired: do not call this if Over(now), unless the session is still being opened.
+  void Renewed(std::uint64_t attempt, std::int64_t ttl_ns, Instant now);
+  // Records that renewal `attempt` failed, which puts the lease in jeopardy. Has no effect if a
+  // later renewal was already answered.
+  void Failed(std::uint64_t attempt, Instant now);
+
+  bool Over(Instant now) const { return now.HolderElapsedNs(basis_) >= length_ns_; }
+  std::int64_t RemainingNs(Instant now) const;
+  // The lease is over when either of the two clocks in an Instant reaches this deadline.
+  Instant deadline() const { return basis_.PlusNs(length_ns_); }
+  Instant next_attempt() const { return next_attempt_; }
+  // Set when a renewal fails or is still unanswered when the next is due. Renewed() clears it.
+  bool in_jeopardy() const { return in_jeopardy_; }
+  // The start of the lease: when the last acknowledged renewal, or the opening, was sent.
+  Instant basis() const { return basis_; }
+  std::int64_t ttl_ns() const { return ttl_ns_; }
+
+ private:
+  struct Attempt {
+    std::uint64_t number = 0;
+    Instant sent;
+  };
+
+  const double factor_;
+  Instant basis_;
+  std::int64_t ttl_ns_ = 0;
+  std::int64_t length_ns_ = 0;  // 0 before Begin(), so Over() is true
+  std::uint64_t last_attempt_ = 0;
+  std::deque<Attempt> unanswered_;  // renewals that await their answer, oldest first
+  Instant next_attempt_;
+  bool in_jeopardy_ = false;
+};
+
+}  // namespace tenure::client_internal
+
+#endif  // TENURE_CLIENT_SESSION_LEASE_H_

@@ -1,0 +1,76 @@
+// The client's half of "exactly once": numbers commands, and acknowledges their replies to the
+// state machine. Not thread-safe.
+#ifndef TENURE_CLIENT_SESSION_SEQUENCES_H_
+#define TENURE_CLIENT_SESSION_SEQUENCES_H_
+
+#include <algorithm>
+#include <cstddef>
+#include <deque>
+#include <utility>
+#include <vector>
+
+#include "base/require.h"
+#include "tenure/command.h"
+#include "tenure/types.h"
+
+namespace tenure::client_internal {
+
+class Sequences {
+ public:
+  Sequence Next() {
+    finished_.push_back(false);
+    return through_ + finished_.size();
+  }
+
+  // Marks a command as finished: its reply has arrived, or it will never be sent again. Later
+  // commands acknowledge it. Idempotent.
+  void Finish(Sequence sequence) {
+    Require(sequence <= last(), "only a sequence that was assigned is finished");
+    if (sequence <= through_ || finished_[sequence - through_ - 1]) return;
+    finished_[sequence - through_ - 1] = true;
+    if (sequence != through_ + 1) {
+      unsent_acks_.push_back(sequence);
+      return;
+    }
+    while (!finished_.empty() && finished_.front()) {
+      finished_.pop_front();
+      ++through_;
+    }
+  }
+
+  // Writes acknowledgements into `command`. Every command acknowledges all sequences up to
+  // through(). A finished sequence above through() goes into one command only, so pass
+  // command.acknowledged to ResendAcks() if that command gets no reply.
+  void Acknowledge(Command& command) {
+    command.acknowledged_through = through_;
+    if (unsent_acks_.empty()) return;
+    std::erase_if(unsent_acks_, [this](Sequence sequence) { return sequence <= through_; });
+    const std::size_t count = std::min(unsent_acks_.size(), kAcksPerCommandMax);
+    command.acknowledged.assign(unsent_acks_.begin(),
+                                unsent_acks_.begin() + static_cast<std::ptrdiff_t>(count));
+    unsent_acks_.erase(unsent_acks_.begin(),
+                       unsent_acks_.begin() + static_cast<std::ptrdiff_t>(count));
+  }
+  void ResendAcks(const std::vector<Sequence>& acks) {
+    unsent_acks_.insert(unsent_acks_.end(), acks.begin(), acks.end());
+  }
+
+  // All sequences up to this one are finished.
+  Sequence through() const { return through_; }
+  // The latest result of Next().
+  Sequence last() const { return through_ + finished_.size(); }
+  // The number of assigned sequences above through(), finished or not. They fill the session's
+  // window.
+  std::size_t ahead() const { return finished_.size(); }
+
+ private:
+  static constexpr std::size_t kAcksPerCommandMax = 256;
+
+  Sequence through_ = 0;
+  std::deque<bool> finished_;          // index 0 is sequence through_ + 1
+  std::vector<Sequence> unsent_acks_;  // finished out of order, and not acknowledged yet
+};
+
+}  // namespace tenure::client_internal
+
+#endif  // TENURE_CLIENT_SESSION_SEQUENCES_H_

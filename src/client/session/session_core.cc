@@ -1,0 +1,260 @@
+// SessionCore: opening, closing and accessors.
+#include "client/session/session_core.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "base/default_label.h"
+#include "client/errors/describe.h"
+#include "client/errors/durations.h"
+#include "tenure/errors.h"
+
+namespace tenure::client_internal {
+namespace {
+
+SessionOptions WithDefaults(SessionOptions options) {
+  if (options.label.empty()) options.label = DefaultLabel();
+  // Cap the drift at 0.5, because a higher value would leave almost no lease.
+  options.clock_drift_max = std::clamp(options.clock_drift_max, 0.0, 0.5);
+  options.open_timeout = std::max(options.open_timeout, absl::Milliseconds(1));
+  return options;
+}
+
+absl::Status ClosedStatus() { return absl::FailedPreconditionError("the session was closed"); }
+
+// Passes the backend's events to the session, without keeping the session alive.
+class Sink final : public EventSink {
+ public:
+  Sink(std::weak_ptr<SessionCore> core, InstanceKey key) : core_(std::move(core)), key_(key) {}
+  void OnEvent(SessionEvent event) override {
+    if (const SessionPtr core = core_.lock()) core->OnEvent(std::move(event));
+  }
+  void OnShutdown() override {
+    if (const SessionPtr core = core_.lock()) core->OnBackendShutdown();
+  }
+  InstanceKey key() const override { return key_; }
+
+ private:
+  const std::weak_ptr<SessionCore> core_;
+  const InstanceKey key_;
+};
+
+}  // namespace
+
+SessionCore::SessionCore(std::shared_ptr<Backend> backend,
+                         std::shared_ptr<CallbackRunner> callbacks,
+                         std::shared_ptr<SessionGroup> group,
+                         std::shared_ptr<ClientMetrics> metrics, SessionOptions options,
+                         InstanceKey key)
+    : backend_(std::move(backend)),
+      inline_backend_(backend_->inline_backend()),
+      callbacks_(std::move(callbacks)),
+      group_(std::move(group)),
+      metrics_(std::move(metrics)),
+      options_(WithDefaults(std::move(options))),
+      key_(key),
+      closer_(std::make_shared<SessionCloser>(backend_, key)),
+      lease_(options_.clock_drift_max) {}
+
+SessionCore::~SessionCore() { End(Cause::kClosed, ClosedStatus()); }
+
+// ---- Opening
+
+void SessionCore::Open(OpenDone done) {
+  if (absl::Status valid = CheckDurations(options_); !valid.ok()) return std::move(done)(valid);
+  const absl::Duration timeout = options_.open_timeout;
+  {
+    const std::lock_guard lock(mutex_);
+    open_done_ = std::move(done);
+    // The lease counts from now, even if the backend has to resend the command.
+    open_sent_ = loop().Now();
+    open_deadline_ = open_sent_ + timeout;
+  }
+  Command command;
+  command.key = key_;
+  command.operation = OpenSession{absl::ToInt64Nanoseconds(options_.ttl), options_.label};
+  backend_->Call(std::move(command),
+                 {.timeout = timeout, .insist = true, .wanted = weak_from_this()},
+                 [weak = weak_from_this(), backend = std::weak_ptr<Backend>(backend_),
+                  key = key_](const absl::StatusOr<Reply>& answer) {
+                   const SessionPtr self = weak.lock();
+                   const SessionOpened* opened =
+                       answer.ok() ? std::get_if<SessionOpened>(&answer->result) : nullptr;
+                   if (opened == nullptr) {
+                     if (self != nullptr) self->OnOpenFailed(answer);
+                     return;
+                   }
+                   if (self != nullptr && self->OnOpened(*opened)) return;
+                   // The cluster opened the session, but the SessionCore has ended or is gone.
+                   // Close the session.
+                   if (const std::shared_ptr<Backend> alive = backend.lock()) {
+                     const auto closer = std::make_shared<SessionCloser>(alive, key);
+                     closer->Begin(opened->session, absl::Nanoseconds(opened->ttl_ns));
+                     closer->Send(*alive, {}, {}, nullptr);
+                   }
+                 });
+}
+
+void SessionCore::OnOpenFailed(const absl::StatusOr<Reply>& answer) {
+  if (answer.ok()) return FinishOpening(RefusalStatus(*answer));
+  const absl::Status& why = answer.status();
+  if (KindOf(why) == ErrorKind::kRefused) return FinishOpening(why);
+  const std::string message =
+      absl::StrCat("no session was opened within ", absl::FormatDuration(options_.open_timeout),
+                   " (", why.message(), ")");
+  if (!absl::IsResourceExhausted(why)) return FinishOpening(absl::UnavailableError(message));
+  FinishOpening(WithRetryAfter(absl::ResourceExhaustedError(message), RetryAfter(why)));
+}
+
+bool SessionCore::OnOpened(const SessionOpened& opened) {
+  std::unique_lock<AdaptiveMutex> lock(mutex_);
+  if (id() != 0) return true;
+  if (!usable()) return false;
+  lease_.Begin(open_sent_, opened.ttl_ns);
+  round_trip_ns_.store(loop().Now().HolderElapsedNs(open_sent_), std::memory_order_relaxed);
+  id_.store(opened.session, std::memory_order_release);
+  if (metrics_ != nullptr) metrics_->OnSessionOpened();
+  lock.unlock();
+  backend_->Listen(opened.session, 0, std::make_shared<Sink>(weak_from_this(), key_));
+  lock.lock();
+  if (!usable()) {  // the session ended meanwhile, maybe before Listen()
+    lock.unlock();
+    backend_->Unlisten(opened.session);
+  } else if (loop().Now().Reached(lease_.next_attempt())) {
+    // Opening took so long that a renewal is already due. No caller has the session yet, so it
+    // holds nothing, and a renewal may safely restart even an expired lease.
+    SendRenewal(std::move(lock));
+  } else {
+    lock.unlock();
+    FinishOpening(absl::OkStatus());
+  }
+  return true;
+}
+
+void SessionCore::FinishOpening(absl::Status status) {
+  OpenDone done;
+  {
+    const std::lock_guard lock(mutex_);
+    done = std::exchange(open_done_, nullptr);
+    if (status.ok()) ArmTimer();  // the timer now also watches the lease's deadline
+  }
+  if (!done) return;
+  if (status.ok()) return std::move(done)(shared_from_this());
+  std::move(done)(std::move(status));
+}
+
+// ---- Ending the session
+
+void SessionCore::Close(absl::Duration timeout, StatusDone done) {
+  // A callback that End() runs may drop the session's last handle.
+  const SessionPtr alive = shared_from_this();
+  if (Locked([this] {
+        return MustExpireForLockDelay();
+      })) {  // the lease is over, but the expiry timer may not have fired yet
+    End(Cause::kExpired, status());
+  }
+  if (state_.load() == SessionState::kExpired) {
+    return callbacks_->Refuse(std::move(done),
+                              absl::NotFoundError("the session was lost before it was closed"));
+  }
+  EndOrConfirm(Cause::kClosed, timeout, std::move(done));
+}
+
+void SessionCore::ShutDown(absl::Duration timeout, StatusDone done) {
+  EndOrConfirm(Cause::kShutDown, timeout, std::move(done));
+}
+
+void SessionCore::EndOrConfirm(Cause cause, absl::Duration timeout, StatusDone done) {
+  End(cause, ClosedStatus(), timeout, &done);
+  if (done != nullptr) closer_->Confirm(backend_, timeout, std::move(done));
+}
+
+void SessionCore::End(Cause cause, const absl::Status& why, absl::Duration timeout,
+                      StatusDone* done) {
+  const bool lost = cause == Cause::kExpired || cause == Cause::kEndedByCluster;
+  std::vector<Ended> calls;
+  std::vector<std::stop_source> holders;
+  // SetState() posts the watchers to the Loop, and a stopped Loop destroys posted work at once.
+  // This copy keeps their destructors from running under the mutex.
+  std::vector<std::shared_ptr<Watcher>> watchers;
+  bool close = false;
+  {
+    const std::lock_guard lock(mutex_);
+    if (!usable()) return;
+    if (id() == 0 || cause == Cause::kEndedByCluster) {
+      closer_->Skip();
+    } else if (MustExpireForLockDelay()) {
+      closer_->LeaveToExpire(id());
+    } else {
+      closer_->Begin(id(), absl::Nanoseconds(lease_.ttl_ns()));
+      if (cause == Cause::kExpired) closer_->ReportLapse();
+      close = true;
+    }
+    if (lost && metrics_ != nullptr) {
+      const Loss loss = cause == Cause::kExpired ? Loss::kLapsed : Loss::kEndedByCluster;
+      metrics_->OnSessionLost(loss);
+      grants_.CountLosses(loss);
+    }
+    watchers = watchers_;
+    SetState(lost ? SessionState::kExpired : SessionState::kClosed);
+    end_status_ = why;
+    renewing_ = nullptr;
+    timer_.Cancel();  // renewals stop here
+    calls = DrainCalls();
+    if (cause != Cause::kClosed) holders = grants_.LoseAll();
+  }
+  // lost() fires before the close is sent, so that holders learn of the loss before others get
+  // their locks.
+  if (cause != Cause::kClosed) lost_.request_stop();
+  for (std::stop_source& holder : holders) holder.request_stop();
+  if (id() != 0) backend_->Unlisten(id());
+  if (close) {
+    // Keep the unanswered outcomes and releases alive, so that the backend resends them before the
+    // close. The outcomes are then stored, and observers see a release instead of a lost session.
+    std::vector<CallPtr> earlier;
+    for (const auto& [call, caller_notified] : calls) {
+      if (call->is_reserved_ && !lost) earlier.push_back(call);
+    }
+    closer_->Send(*backend_, std::move(earlier), timeout,
+                  done == nullptr ? nullptr : std::exchange(*done, nullptr));
+  }
+  for (const auto& [call, caller_notified] : calls)
+    Call::Fail(*callbacks_, call, nullptr, call->StatusAfterSessionEnd(why), caller_notified);
+  FinishOpening(absl::UnavailableError(why.message()));  // fails Open() if that is still pending
+}
+
+// ---- Accessors
+
+SessionState SessionCore::state() const {
+  const SessionState state = state_.load(std::memory_order_acquire);
+  if (state > SessionState::kJeopardy || Valid()) return state;
+  return SessionState::kExpired;
+}
+
+// Valid() and OnRenewalAnswer() both read the clocks under the mutex. So once a caller has seen the
+// lease expired, every later renewal answer sees that too. Valid() never becomes true again.
+bool SessionCore::Valid() const {
+  return usable() && Locked([this] { return !lease_.Over(loop().Now()); });
+}
+
+absl::Status SessionCore::status() const {
+  return InForkedChild() ? ForkedStatus() : Locked([this] { return WhyOver(); });
+}
+
+absl::Duration SessionCore::remaining() const {
+  if (!usable()) return absl::ZeroDuration();
+  return Locked([this] { return absl::Nanoseconds(lease_.RemainingNs(loop().Now())); });
+}
+
+absl::Duration SessionCore::ttl() const {
+  return Locked([this] { return absl::Nanoseconds(lease_.ttl_ns()); });
+}
+
+void SessionCore::Watch(Watcher watcher) {
+  Locked([&] {
+    if (usable()) watchers_.push_back(std::make_shared<Watcher>(std::move(watcher)));
+  });
+}
+
+}  // namespace tenure::client_internal

@@ -1,0 +1,229 @@
+// The state that all handles of a session share: its lease, its calls in flight (each takes effect
+// exactly once), its grants, and the events that it has seen.
+#ifndef TENURE_CLIENT_SESSION_SESSION_CORE_H_
+#define TENURE_CLIENT_SESSION_SESSION_CORE_H_
+
+#include <array>
+#include <atomic>
+#include <cstdint>
+#include <deque>
+#include <memory>
+#include <mutex>
+#include <stop_token>
+#include <utility>
+#include <vector>
+
+#include "absl/functional/any_invocable.h"
+#include "absl/functional/function_ref.h"
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "absl/time/time.h"
+#include "base/adaptive_mutex.h"
+#include "base/numbered_table.h"
+#include "client/session/call.h"
+#include "client/session/client_metrics.h"
+#include "client/session/grant_list.h"
+#include "client/session/inline_backend.h"
+#include "client/session/lease.h"
+#include "client/session/sequences.h"
+#include "client/session/session_closer.h"
+#include "client/session/session_group.h"
+#include "tenure/backend.h"
+#include "tenure/command.h"
+#include "tenure/session.h"
+#include "tenure/types.h"
+
+namespace tenure::client_internal {
+
+// Thread-safe. Callbacks run outside its mutex. Timers and backend callbacks hold weak references,
+// so the session closes when its last handle is destroyed (docs/architecture.md, Lifetimes).
+class SessionCore : public std::enable_shared_from_this<SessionCore> {
+ public:
+  using OpenDone = absl::AnyInvocable<void(absl::StatusOr<SessionPtr>) &&>;
+
+  SessionCore(std::shared_ptr<Backend> backend, std::shared_ptr<CallbackRunner> callbacks,
+              std::shared_ptr<SessionGroup> group, std::shared_ptr<ClientMetrics> metrics,
+              SessionOptions options, InstanceKey key);
+  // Closes the session in the background, and fails all pending calls.
+  ~SessionCore();
+
+  // Opens the session within options.open_timeout, and passes it to `done`. Call once. If this
+  // object is destroyed first, a session that the cluster still opens is closed again.
+  void Open(OpenDone done);
+
+  SessionId id() const { return id_.load(std::memory_order_acquire); }
+  Backend& backend() const { return *backend_; }
+  const std::shared_ptr<Backend>& shared_backend() const { return backend_; }
+  Loop& loop() const { return backend_->loop(); }
+  CallbackRunner& callbacks() const { return *callbacks_; }
+  const SessionGroup* group() const { return group_.get(); }
+  const std::shared_ptr<ClientMetrics>& metrics() const { return metrics_; }  // may be null
+  const std::shared_ptr<SessionCloser>& closer() const { return closer_; }
+  bool InForkedChild() const { return group_->InForkedChild(); }
+
+  SessionState state() const;
+  // False once the session is marked expired or closed. Unlike Valid(), reads no clock.
+  bool usable() const { return state_.load(std::memory_order_acquire) <= SessionState::kJeopardy; }
+  bool Valid() const;
+  // OK while Valid(). Otherwise the reason why the session ended.
+  absl::Status status() const;
+  absl::Duration remaining() const;
+  absl::Duration ttl() const;
+  std::stop_token lost() const { return lost_.get_token(); }
+  // Returns `limit` plus twice the round-trip time of the last renewal or of the opening. Used for
+  // the timeouts that callers cannot choose, so that calls to a slow or distant cluster still
+  // succeed.
+  absl::Duration PlusRoundTrips(absl::Duration limit) const {
+    return limit + absl::Nanoseconds(2 * round_trip_ns_.load(std::memory_order_relaxed));
+  }
+  void Watch(absl::AnyInvocable<void(SessionState)> watcher);
+
+  void Close(absl::Duration timeout, StatusDone done);
+  // Closes the session like Close(), but also fires lost(). If the session was already lost, `done`
+  // still waits until the cluster has ended it.
+  void ShutDown(absl::Duration timeout, StatusDone done);
+  // Ends all pending waits (lock requests, campaigns ...) with kCancelled. Call it only after the
+  // SessionGroup has begun to refuse new waits.
+  void EndWaits();
+  // The backend was shut down: ends all pending waits, and a pending Open(), with kCancelled.
+  // Grants stay valid until the lease ends.
+  void OnBackendShutdown();
+
+  // ---- for the handles that use the session
+
+  // Gives the call a sequence number and sends it, as soon as the session's window of
+  // unacknowledged commands has room. Fails the call at once if the session has ended, or with
+  // kResourceExhausted if too many calls wait for room. `cancel` ends a wait with kCancelled.
+  void Start(const CallPtr& call, std::stop_token cancel = {});
+  // Handles a call's timeout or cancellation, and notifies the caller if that has not happened yet.
+  // A wait is cancelled in the cluster. Any other command continues in the background.
+  void StopWaiting(const CallPtr& call, bool cancelled);
+  void OnEvent(SessionEvent event);
+  // Runs `function` on the session's grants, under the session's mutex. Does nothing in a forked
+  // child.
+  void WithGrants(absl::FunctionRef<void(GrantList&)> function);
+
+ private:
+  using Watcher = absl::AnyInvocable<void(SessionState)>;
+  // A call that was removed from the session, and whether its caller was already notified.
+  using Ended = std::pair<CallPtr, bool>;
+  // Why a session ends.
+  enum class Cause : std::uint8_t {
+    kClosed,    // by Close(), or because its last handle was destroyed
+    kShutDown,  // by SessionGroup::Close(), when a coordinator or a member shuts down
+    kExpired,   // its lease ran out, as measured by this host's clocks
+    kEndedByCluster,
+  };
+
+  // Runs `function` under mutex_. In a forked child, returns a default value instead, because a
+  // thread of the parent may have held the mutex at the fork.
+  template <typename Function>
+  auto Locked(Function function) const -> decltype(function()) {
+    if (InForkedChild()) return decltype(function())();
+    const std::lock_guard lock(mutex_);
+    return function();
+  }
+
+  // ---- opening (session_core.cc)
+  void OnOpenFailed(const absl::StatusOr<Reply>& answer);
+  bool OnOpened(const SessionOpened& opened);  // false if the session has already ended
+  void FinishOpening(absl::Status status);
+
+  // ---- ending the session (session_core.cc)
+  // Ends the session unless it has already ended. In both cases, `done` runs when the cluster has
+  // confirmed the end, or after `timeout`.
+  void EndOrConfirm(Cause cause, absl::Duration timeout, StatusDone done);
+  // The only function that ends a session: stops renewals, fails the pending calls, and sends a
+  // close if one is needed. Does nothing if the session has already ended. If End() sends a close,
+  // it moves `*done` out and passes it to SessionCloser::Send.
+  void End(Cause cause, const absl::Status& why, absl::Duration timeout = {},
+           StatusDone* done = nullptr);
+  // True if the lease has expired and some request of the session had a lock_delay. The client then
+  // sends no release or close, because either would free the lock without the delay. Under mutex_.
+  bool MustExpireForLockDelay() const {
+    mutex_.RequireHeld();
+    return asked_for_delay_ && lease_.Over(loop().Now());
+  }
+
+  // ---- renewal (session_core_renewal.cc)
+  void ArmTimer();  // under mutex_
+  void OnTimer();
+  absl::Status WhyOver() const;  // under mutex_; OK while the lease lasts
+  void SendRenewal(std::unique_lock<AdaptiveMutex> lock);
+  void OnRenewalAnswer(std::uint64_t attempt, const std::vector<Sequence>& sent_acks,
+                       absl::StatusOr<Reply> answer);
+  void SetState(SessionState state);  // under mutex_
+
+  // ---- calls and events (session_core_calls.cc)
+  void FillHeader(
+      Command& command);  // adds the session's id, key and acknowledgements; under mutex_
+  // True if `call` may be sent now. The state machine keeps replies for a limited number of
+  // unacknowledged commands (the window), so further calls wait in held_back_.
+  bool HasRoomFor(const Call& call) const;  // under mutex_
+  void WatchDeadline(Instant deadline);     // under mutex_
+  void SetTimer(const CallPtr& call);       // under mutex_
+  void SetTimers();
+  static void StopWaitingIfAlive(const std::weak_ptr<Call>& weak, bool cancelled);
+  // Gives the call the next sequence number, releases `lock`, and passes the call to the backend.
+  void Send(const SessionPtr& self, const CallPtr& call, std::unique_lock<AdaptiveMutex>& lock);
+  // Runs a numbered call on inline_backend_, and finishes its sequence before it releases `lock`.
+  void RunInline(const SessionPtr& self, const CallPtr& call,
+                 std::unique_lock<AdaptiveMutex>& lock);
+  void SendHeldBack();
+  void Remove(Sequence sequence);  // finishes the sequence, and drops its call; under mutex_
+  void OnAnswer(const SessionPtr& self, const CallPtr& call, absl::StatusOr<Reply>& answer);
+  // Sends a CancelWait for the wait `abandoned`, and releases a grant that came first. Keeps
+  // `pending_cancel` (may be null) alive until the CancelWait is answered, which delays the
+  // callback of `abandoned` until then.
+  void Cancel(const CallPtr& abandoned, std::shared_ptr<PendingCancel> pending_cancel);
+  // Releases a grant that arrived after the caller gave up the wait.
+  void ReleaseLateGrant(Call& abandoned, const Reply& granted);
+  std::vector<Ended> DrainCalls();  // removes all calls, sent ones first; under mutex_
+
+  const std::shared_ptr<Backend> backend_;
+  InlineBackend* const inline_backend_;  // backend_ if it has that type, otherwise null
+  const std::shared_ptr<CallbackRunner> callbacks_;
+  const std::shared_ptr<SessionGroup> group_;
+  const std::shared_ptr<ClientMetrics> metrics_;
+  const SessionOptions options_;
+  const InstanceKey key_;
+  const std::shared_ptr<SessionCloser> closer_;
+  std::atomic<SessionId> id_{0};
+  std::atomic<SessionState> state_{SessionState::kSafe};
+  std::atomic<std::int64_t> round_trip_ns_{0};  // of the last renewal or the opening
+  std::stop_source lost_;
+
+  mutable AdaptiveMutex mutex_;
+  std::vector<std::shared_ptr<Watcher>> watchers_;
+  Lease lease_;
+  TimerHandle timer_;
+  // The renewals' CallOptions::wanted refers to this object. It is reset when the session ends, so
+  // that the backend drops the renewals that it has not sent yet.
+  std::shared_ptr<const void> renewing_ = std::make_shared<bool>();
+  absl::Status end_status_;       // why the session ended
+  absl::Status renewal_refusal_;  // set if the last renewal failed for a reason that names its cure
+  Sequences sequences_;
+  Revision events_seen_ = 0;
+  // Calls that were sent and await their final answer, or the answer to their CancelWait.
+  NumberedTable<CallPtr> calls_;
+  // Calls up to this sequence have their own timeout timers. Later calls share deadlines_timer_.
+  Sequence timed_through_ = 0;
+  Instant earliest_deadline_ = Instant::InfiniteFuture();  // of the calls above timed_through_
+  TimerHandle deadlines_timer_;
+  // Calls that are not sent yet, because the window of unacknowledged commands is full. [0] holds
+  // ordinary calls, [1] those that may use the reserved share (Call::is_reserved_).
+  std::array<std::deque<CallPtr>, 2> held_back_;
+  std::atomic<bool> holds_back_{false};
+  bool sends_held_back_ = false;
+  bool asked_for_delay_ = false;  // some request of this session had a lock_delay
+  GrantList grants_;
+
+  // The next three fields are used only while the session is being opened.
+  OpenDone open_done_;
+  Instant open_sent_;
+  Instant open_deadline_;
+};
+
+}  // namespace tenure::client_internal
+
+#endif  // TENURE_CLIENT_SESSION_SESSION_CORE_H_

@@ -1,0 +1,387 @@
+// SessionCore: sends calls exactly once, and handles their replies and events.
+#include <algorithm>
+#include <string>
+#include <utility>
+#include <variant>
+
+#include "absl/strings/str_cat.h"
+#include "base/require.h"
+#include "client/errors/describe.h"
+#include "client/session/session_core.h"
+#include "tenure/errors.h"
+
+namespace tenure::client_internal {
+namespace {
+
+// The machine's limit on a session's unacknowledged commands (machine::Limits::window). Ordinary
+// calls may use half, so that reserved calls, such as releases, find room.
+constexpr std::size_t kWindow = 8192;
+constexpr std::size_t kOrdinaryWindow = kWindow / 2;
+// At most this many ordinary calls may wait for room in the window. Reserved calls, such as
+// releases and cancels, need no limit, because each belongs to an earlier grant or command.
+constexpr std::size_t kHeldBackMax = 100'000;
+
+bool AsksForDelay(const Operation& operation) {
+  if (const auto* one = std::get_if<AcquireLock>(&operation)) return one->delay_ns > 0;
+  if (const auto* several = std::get_if<AcquireAll>(&operation)) return several->delay_ns > 0;
+  return false;
+}
+
+bool EndsSession(const Reply& reply) {
+  return reply.code == ReplyCode::kSessionEnded || reply.code == ReplyCode::kWrongKey;
+}
+
+}  // namespace
+
+void SessionCore::FillHeader(Command& command) {
+  mutex_.RequireHeld();
+  command.machine_version = VersionFor(command.operation);
+  command.session = id();
+  command.key = key_;
+  command.events_seen_through = events_seen_;
+  sequences_.Acknowledge(command);
+}
+
+void SessionCore::Start(const CallPtr& call, std::stop_token cancel) {
+  // Check for a forked child here too, because the destructors of handles call Start() directly.
+  if (absl::Status refusal = HandleRefusal(group()); !refusal.ok()) {
+    return call->End(nullptr, std::move(refusal), call->caller_notified_);
+  }
+  const SessionPtr self = shared_from_this();
+  if (cancel.stop_requested()) {
+    const std::string what = NameOf(call->operation());
+    return Call::Fail(*callbacks_, call, self,
+                      absl::CancelledError("cancelled before requesting " + what),
+                      /*caller_notified=*/false);
+  }
+  Require(!std::exchange(call->started_, true), "a call is started once");
+  call->session_ = self;
+  if (call->keeps_ == Call::Keeps::kUntilNotified) call->kept_session_ = self;
+  if (call->keeps_ == Call::Keeps::kUntilAnswered) {
+    call->keeping_timer_ = loop().At(Instant::InfiniteFuture(), [self] {});
+  }
+  const absl::Duration timeout = call->caller_notified_
+                                     ? absl::InfiniteDuration()
+                                     : call->PrepareToWait(PlusRoundTrips(kTryTimeout));
+  if (timeout != absl::InfiniteDuration()) call->deadline_ = loop().Now() + timeout;
+  std::unique_lock<AdaptiveMutex> lock(mutex_);
+  std::deque<CallPtr>& before = held_back_[call->is_reserved_ ? 1 : 0];
+  absl::Status refused;
+  if (!usable() || MustExpireForLockDelay()) {
+    refused = NotDoneStatus(call->operation(), WhyOver());
+  } else if (call->is_wait_ && group_->is_ending()) {
+    refused = ShutDownStatus();
+  } else if (!sends_held_back_ && before.empty() && HasRoomFor(*call)) {
+    // Send at once only if no held-back call is queued or being sent. Callers rely on calls being
+    // sent in the order in which they were made.
+    WatchDeadline(call->deadline_);
+    Send(self, call, lock);
+  } else if (call->is_reserved_ || before.size() < kHeldBackMax) {
+    before.push_back(call);
+    SetTimer(call);
+    holds_back_.store(true, std::memory_order_relaxed);
+  } else {
+    refused = absl::ResourceExhaustedError(absl::StrCat(
+        kHeldBackMax,
+        " calls of this session are waiting to be sent; try again when some are answered"));
+  }
+  if (lock.owns_lock()) lock.unlock();
+  if (!refused.ok())
+    return Call::Fail(*callbacks_, call, self, std::move(refused), call->caller_notified_);
+  if (!cancel.stop_possible()) return;
+  call->on_stop_ = StopHook(std::move(cancel), [weak = std::weak_ptr<Call>(call)] {
+    StopWaitingIfAlive(weak, /*cancelled=*/true);
+  });
+}
+
+// Most calls are answered long before their deadlines. So they share one timer, for the earliest
+// deadline. When it fires, the calls that are still open get timers of their own.
+void SessionCore::WatchDeadline(Instant deadline) {
+  mutex_.RequireHeld();
+  const Instant earliest = Instant::Earlier(deadline, earliest_deadline_);
+  if (std::exchange(earliest_deadline_, earliest) == earliest) return;
+  deadlines_timer_ = loop().At(earliest, [weak = weak_from_this()] {
+    if (const SessionPtr self = weak.lock()) self->SetTimers();
+  });
+}
+
+void SessionCore::SetTimers() {
+  const std::lock_guard lock(mutex_);
+  earliest_deadline_ = Instant::InfiniteFuture();
+  for (timed_through_ = std::max(timed_through_, sequences_.through());
+       timed_through_ < sequences_.last();) {
+    if (const CallPtr& call = calls_.Find(++timed_through_)) SetTimer(call);
+  }
+}
+
+void SessionCore::SetTimer(const CallPtr& call) {
+  mutex_.RequireHeld();
+  if (call->caller_notified_ || call->deadline_ == Instant::InfiniteFuture()) return;
+  call->timer_ =
+      loop().At(call->deadline_, [session = weak_from_this(), weak = std::weak_ptr<Call>(call)] {
+        const SessionPtr self = session.lock();
+        if (self == nullptr) return;
+        self->callbacks_->RunLater([weak] { StopWaitingIfAlive(weak, /*cancelled=*/false); });
+      });
+}
+
+bool SessionCore::HasRoomFor(const Call& call) const {
+  mutex_.RequireHeld();
+  return sequences_.ahead() < (call.is_reserved_ ? kWindow : kOrdinaryWindow);
+}
+
+void SessionCore::Remove(Sequence sequence) {
+  mutex_.RequireHeld();
+  sequences_.Finish(sequence);
+  calls_.Extract(sequence);
+}
+
+void SessionCore::Send(const SessionPtr& self, const CallPtr& call,
+                       std::unique_lock<AdaptiveMutex>& lock) {
+  call->command_.sequence = sequences_.Next();
+  FillHeader(call->command_);
+  asked_for_delay_ |= AsksForDelay(call->operation());
+  if (inline_backend_ != nullptr && inline_backend_->MayAnswerInline()) {
+    return RunInline(self, call, lock);
+  }
+  calls_.Add(call->sequence(), call);
+  lock.unlock();
+  // Give the backend no timeout, because the session's own timers enforce the call's deadline.
+  backend_->CallByReference(call->command_,
+                            {.timeout = absl::InfiniteDuration(),
+                             .insist = !call->is_try(),
+                             .wanted = call,
+                             .settles = call->keeps_ != Call::Keeps::kNever},
+                            [weak = std::weak_ptr<Call>(call)](absl::StatusOr<Reply>&& answer) {
+                              const CallPtr answered = weak.lock();
+                              const SessionPtr session =
+                                  answered == nullptr ? nullptr : answered->session_.lock();
+                              if (session != nullptr) session->OnAnswer(session, answered, answer);
+                            });
+}
+
+void SessionCore::RunInline(const SessionPtr& self, const CallPtr& call,
+                            std::unique_lock<AdaptiveMutex>& lock) {
+  bool has_events = false;
+  absl::StatusOr<Reply> answer = inline_backend_->Execute(call->command_, &has_events);
+  if (answer.ok()) sequences_.Finish(call->sequence());
+  if (!answer.ok() || EndsSession(*answer) || call->IsQueuedReply(*answer)) {
+    calls_.Add(call->sequence(), call);
+    lock.unlock();
+    return inline_backend_->AnswerInline(has_events, [&] { OnAnswer(self, call, answer); });
+  }
+  const bool caller_notified = !call->ClaimCaller();
+  // The events' callbacks run before the caller gets its grant. They may revoke that grant.
+  const bool delays_grant = has_events && call->is_wait_;
+  if (delays_grant) grants_.BeginDelayedGrant();
+  lock.unlock();
+  inline_backend_->AnswerInline(has_events, [&] { call->End(self, answer, caller_notified); });
+  if (delays_grant) Locked([this] { grants_.EndDelayedGrant(); });
+}
+
+void SessionCore::SendHeldBack() {
+  if (!holds_back_.load(std::memory_order_relaxed)) return;
+  const SessionPtr self = shared_from_this();
+  std::unique_lock<AdaptiveMutex> lock(mutex_);
+  if (std::exchange(sends_held_back_, true)) return;  // an active SendHeldBack() will send them
+  while (true) {
+    CallPtr next;
+    for (std::deque<CallPtr>& queue : held_back_) {
+      if (next != nullptr || queue.empty() || !HasRoomFor(*queue.front())) continue;
+      next = std::move(queue.front());
+      queue.pop_front();
+    }
+    if (next == nullptr) break;
+    if (next->is_wait_ && next->caller_notified_) continue;  // its caller gave up: never send it
+    Send(self, next, lock);
+    lock.lock();
+  }
+  sends_held_back_ = false;
+  holds_back_.store(!held_back_[0].empty() || !held_back_[1].empty(), std::memory_order_relaxed);
+}
+
+void SessionCore::OnAnswer(const SessionPtr& self, const CallPtr& call,
+                           absl::StatusOr<Reply>& answer) {
+  std::unique_lock<AdaptiveMutex> lock(mutex_);
+  if (!answer.ok()) sequences_.ResendAcks(call->command_.acknowledged);
+  if (answer.ok() && EndsSession(*answer)) {
+    const bool open = calls_.Extract(call->sequence()) != nullptr;
+    const bool caller_notified = !call->ClaimCaller();
+    lock.unlock();
+    End(Cause::kEndedByCluster, RefusalStatus(*answer));
+    if (open) call->End(self, answer, caller_notified);
+    return;
+  }
+  if (calls_.Find(call->sequence()) == nullptr) return;  // an event has already answered the call
+  // The caller gave up this wait. The reply to its CancelWait handles any grant.
+  if (call->is_wait_ && call->caller_notified_) return;
+  if (answer.ok() && call->IsQueuedReply(*answer)) {
+    sequences_.Finish(call->sequence());
+    call->queued_ = std::make_unique<const Reply>(*std::move(answer));
+    SetTimer(call);
+    lock.unlock();
+    SendHeldBack();
+    // The call is queued, and an event will answer it. Only an Observe with a wait of zero is both
+    // queued and a try. It times out now.
+    if (call->is_try()) StopWaiting(call, /*cancelled=*/false);
+    return;
+  }
+  const bool caller_notified = !call->ClaimCaller();
+  if (call->is_wait_ && KindOf(answer.status()) == ErrorKind::kUncertain) {
+    lock.unlock();
+    Cancel(call, nullptr);
+  } else {
+    Remove(call->sequence());
+    lock.unlock();
+    SendHeldBack();
+  }
+  if (!answer.ok()) answer = call->StatusAfterFailure(answer.status());
+  call->End(self, answer, caller_notified);
+}
+
+void SessionCore::StopWaitingIfAlive(const std::weak_ptr<Call>& weak, bool cancelled) {
+  const CallPtr call = weak.lock();
+  const SessionPtr session = call == nullptr ? nullptr : call->session_.lock();
+  if (session != nullptr) session->StopWaiting(call, cancelled);
+}
+
+void SessionCore::StopWaiting(const CallPtr& call, bool cancelled) {
+  if (InForkedChild()) return;  // the call belongs to the parent process
+  const bool silent = state_.load(std::memory_order_acquire) == SessionState::kJeopardy;
+  std::shared_ptr<PendingCancel> pending_cancel;
+  bool sent = false;
+  bool awaited = false;
+  {
+    const std::lock_guard lock(mutex_);
+    if (!call->ClaimCaller()) return;
+    pending_cancel = std::make_shared<PendingCancel>(call);
+    sent = call->is_wait_ && call->sequence() != 0;
+    awaited = sent && !silent && call->MayBlockOthers(cancelled);
+    if (awaited) call->pending_cancel_ = pending_cancel;
+  }
+  if (cancelled) {
+    pending_cancel->set_answer(
+        absl::CancelledError("the wait for " + NameOf(call->operation()) + " was cancelled"));
+  } else {
+    pending_cancel->set_answer(call->ResultAtTimeout(silent, backend_->Trouble()));
+  }
+  if (awaited) PendingCancel::Limit(pending_cancel, callbacks_, PlusRoundTrips(kCancelTimeout));
+  if (sent) Cancel(call, awaited ? std::move(pending_cancel) : nullptr);
+}
+
+void SessionCore::EndWaits() {
+  std::vector<CallPtr> waits;
+  const auto note = [&waits](const CallPtr& call) {
+    if (call->is_wait_) waits.push_back(call);
+  };
+  Locked([&] {
+    calls_.ForEach(note);
+    std::for_each(held_back_[0].begin(), held_back_[0].end(), note);
+  });
+  for (const CallPtr& call : waits) StopWaiting(call, /*cancelled=*/true);
+}
+
+void SessionCore::OnBackendShutdown() {
+  EndWaits();
+  FinishOpening(absl::CancelledError("the backend was shut down before the session was open"));
+}
+
+void SessionCore::Cancel(const CallPtr& abandoned, std::shared_ptr<PendingCancel> pending_cancel) {
+  Start(NewChange(CancelWait{abandoned->sequence()}, absl::InfiniteDuration(), nullptr,
+                  [abandoned, pending_cancel = std::move(pending_cancel)](
+                      const SessionPtr& self, const absl::StatusOr<Reply>& answer) {
+                    if (self == nullptr || !answer.ok()) return;
+                    self->Locked([&] { self->Remove(abandoned->sequence()); });
+                    self->SendHeldBack();
+                    self->ReleaseLateGrant(*abandoned, *answer);
+                  }));
+}
+
+void SessionCore::ReleaseLateGrant(Call& abandoned, const Reply& granted) {
+  const auto* lock = std::get_if<LockGranted>(&granted.result);
+  const auto* attempt = std::get_if<AttemptStarted>(&granted.result);
+  if (lock == nullptr && attempt == nullptr) return;
+  // Both the grant's event and the reply to CancelWait may report the grant. Release only once: a
+  // second release could drop a hold that the same owner has acquired since.
+  if (abandoned.late_grant_released_.exchange(true)) return;
+  const Revision token = lock != nullptr ? lock->token : attempt->token;
+  const auto release = [this,
+                        pending_cancel = abandoned.pending_cancel_.lock()](Operation&& operation) {
+    Start(NewChange(std::move(operation), absl::InfiniteDuration(), nullptr,
+                    [pending_cancel](const SessionPtr&, const absl::StatusOr<Reply>&) {}));
+  };
+  if (const auto* all = std::get_if<AcquireAll>(&abandoned.operation())) {
+    for (const LockInSet& one : all->locks) release(ReleaseLock{one.name, token});
+  } else if (const auto* begin = std::get_if<Begin>(&abandoned.operation())) {
+    release(FinishAttempt{begin->scope, begin->key, token, Outcome::kAbandoned, ""});
+  } else if (std::holds_alternative<Campaign>(abandoned.operation())) {
+    release(Resign{NameOf(abandoned.operation()), token});
+  } else {
+    release(ReleaseLock{NameOf(abandoned.operation()), token});
+  }
+}
+
+void SessionCore::WithGrants(absl::FunctionRef<void(GrantList&)> function) {
+  Locked([&] { function(grants_); });
+}
+
+std::vector<SessionCore::Ended> SessionCore::DrainCalls() {
+  mutex_.RequireHeld();
+  std::vector<Ended> taken;
+  const auto take = [&taken](const CallPtr& call) {
+    taken.emplace_back(call, !call->ClaimCaller());
+  };
+  std::exchange(calls_, {}).ForEach(take);
+  for (const auto& queue : std::exchange(held_back_, {}))
+    std::for_each(queue.begin(), queue.end(), take);
+  return taken;
+}
+
+// ---- Events
+
+namespace {
+
+// Returns the sequence of the command whose wait the event ends, or 0 if there is none.
+struct EndedWait {
+  Sequence operator()(const LockGrantedEvent& event) const { return event.acquire; }
+  Sequence operator()(const WaitEndedEvent& event) const { return event.acquire; }
+  Sequence operator()(const ChangedEvent& event) const { return event.observe; }
+  Sequence operator()(const AttemptStartedEvent& event) const { return event.begin; }
+  Sequence operator()(const OperationEndedEvent& event) const { return event.begin; }
+  Sequence operator()(const LockLostEvent& /*event*/) const { return 0; }
+  Sequence operator()(const SessionEndedEvent& /*event*/) const { return 0; }
+};
+
+}  // namespace
+
+void SessionCore::OnEvent(SessionEvent event) {
+  CallPtr call;
+  bool caller_notified = false;
+  std::vector<std::stop_source> broken;
+  {
+    const std::lock_guard lock(mutex_);
+    if (event.session != id() || event.revision <= events_seen_ || !usable()) return;
+    events_seen_ = event.revision;
+    if (const auto* lost = std::get_if<LockLostEvent>(&event.body)) {
+      broken = grants_.Break(event.revision, *lost, sequences_);
+    } else if (call = calls_.Find(std::visit(EndedWait(), event.body)); call != nullptr) {
+      caller_notified = !call->ClaimCaller();
+      // The event answers the command, even if its reply has not arrived. A call whose caller gave
+      // up stays in calls_ until its CancelWait is answered.
+      if (!caller_notified) Remove(call->sequence());
+    }
+  }
+  if (std::holds_alternative<SessionEndedEvent>(event.body)) {
+    End(Cause::kEndedByCluster,
+        absl::FailedPreconditionError("the cluster has ended the session; open a new one"));
+    return;
+  }
+  SendHeldBack();
+  for (std::stop_source& source : broken) source.request_stop();
+  if (call == nullptr) return;
+  absl::StatusOr<Reply> answer = call->ReplyFromEvent(event.body);
+  if (!caller_notified) return call->End(shared_from_this(), answer, caller_notified);
+  if (answer.ok()) ReleaseLateGrant(*call, *answer);
+}
+
+}  // namespace tenure::client_internal

@@ -1,0 +1,67 @@
+#include "client/session/session_group.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "client/errors/answers.h"
+#include "client/session/session_core.h"
+
+namespace tenure::client_internal {
+
+void SessionGroup::Join(const std::shared_ptr<SessionGroup>& parent) {
+  fork_check_ = parent->fork_check_;
+  if (InForkedChild()) return;
+  parent_ = parent;
+  on_parent_ending_ = StopHook::Forward(parent->ending(), ending_);
+}
+
+void SessionGroup::Add(const SessionPtr& session) {
+  if (parent_ != nullptr) parent_->Add(session);
+  const std::lock_guard<std::mutex> lock(mutex_);
+  entries_.push_back({session, session->closer()});
+  if (entries_.size() < clean_at_) return;
+  std::erase_if(entries_, [](const Entry& entry) { return entry.closer->is_confirmed(); });
+  // The cluster fails to confirm the end of a session only during an outage. Remember at most this
+  // many such sessions, and drop the oldest, which have long expired.
+  constexpr std::ptrdiff_t kUnconfirmedMax = 4096;
+  const auto is_idle = [](const Entry& entry) { return entry.closer->is_idle(); };
+  std::ptrdiff_t excess =
+      std::count_if(entries_.begin(), entries_.end(), is_idle) - kUnconfirmedMax;
+  std::erase_if(entries_, [&](const Entry& entry) { return is_idle(entry) && excess-- > 0; });
+  clean_at_ = std::max(clean_at_, 2 * entries_.size());
+}
+
+std::vector<SessionGroup::Entry> SessionGroup::Entries() {
+  const std::lock_guard<std::mutex> lock(mutex_);
+  return entries_;
+}
+
+void SessionGroup::EndWaits() {
+  ending_.request_stop();
+  for (const Entry& entry : Entries()) {
+    if (const SessionPtr session = entry.session.lock()) session->EndWaits();
+  }
+}
+
+void SessionGroup::ReportLapses() {
+  for (const Entry& entry : Entries()) entry.closer->ReportLapse();
+}
+
+void SessionGroup::Close(const std::shared_ptr<Backend>& fallback, absl::Duration timeout,
+                         StatusDone done) {
+  const std::vector<Entry> entries = Entries();
+  if (entries.empty()) return std::move(done)(absl::OkStatus());
+  const auto answers = std::make_shared<Answers>(entries.size(), std::move(done));
+  const auto on_closed = [answers](absl::Status status) {
+    answers->Add(absl::IsNotFound(status) ? absl::OkStatus() : std::move(status));
+  };
+  for (const Entry& entry : entries) {
+    if (const SessionPtr session = entry.session.lock()) {
+      session->ShutDown(timeout, on_closed);
+    } else {
+      entry.closer->Confirm(fallback, timeout, on_closed);
+    }
+  }
+}
+
+}  // namespace tenure::client_internal

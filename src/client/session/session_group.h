@@ -1,0 +1,85 @@
+// Tracks all sessions of one coordinator, or of one member, so that a shutdown can end them
+// together. Also has the check that refuses calls on empty handles and in forked children.
+#ifndef TENURE_CLIENT_SESSION_SESSION_GROUP_H_
+#define TENURE_CLIENT_SESSION_SESSION_GROUP_H_
+
+#include <cstddef>
+#include <memory>
+#include <mutex>
+#include <stop_token>
+#include <vector>
+
+#include "absl/status/status.h"
+#include "absl/time/time.h"
+#include "client/errors/describe.h"
+#include "client/errors/fork_check.h"
+#include "client/session/call.h"
+#include "client/session/session_closer.h"
+#include "client/waiting/stop_hook.h"
+#include "client/waiting/user_code.h"
+#include "tenure/backend.h"
+
+namespace tenure::client_internal {
+
+// Tracks each session from its creation until the cluster has confirmed its end. Holds only weak
+// references to the sessions. Lives as long as the coordinator or one of its sessions. Thread-safe.
+class SessionGroup {
+ public:
+  // Makes this group a part of `parent`: shutting down `parent` then also ends this group's
+  // sessions, and InForkedChild() compares with the process that created `parent`. Call it before
+  // this group is used.
+  void Join(const std::shared_ptr<SessionGroup>& parent);
+
+  bool InForkedChild() const { return fork_check_->InChild(); }
+  void Add(const SessionPtr& session);
+
+  // Ends all current and future waits and session openings with kCancelled.
+  void EndWaits();
+  // Fires when EndWaits() is called.
+  std::stop_token ending() const { return ending_.get_token(); }
+  bool is_ending() const { return ending_.stop_requested(); }
+
+  // For a holder that gives up shortly before its leases end: the closes of the present sessions
+  // will count as lapses in the history.
+  void ReportLapses();
+
+  // Closes all sessions. `done` gets OK if the cluster confirms every end within `timeout`, and
+  // otherwise the first error. Sessions whose backend is gone use `fallback`.
+  void Close(const std::shared_ptr<Backend>& fallback, absl::Duration timeout, StatusDone done);
+
+ private:
+  struct Entry {
+    std::weak_ptr<SessionCore> session;
+    std::shared_ptr<SessionCloser> closer;
+  };
+
+  std::vector<Entry> Entries();
+
+  std::shared_ptr<const ForkCheck> fork_check_ = std::make_shared<const ForkCheck>();
+  std::shared_ptr<SessionGroup> parent_;  // null unless Join() was called
+  std::stop_source ending_;
+  StopHook on_parent_ending_;
+
+  std::mutex mutex_;
+  std::vector<Entry> entries_;
+  std::size_t clean_at_ = 64;  // Add() drops ended sessions when entries_ reaches this size
+};
+
+// Returns an error if a handle must refuse calls: if it is empty (`group` is null), or in a forked
+// child. Every call of a handle makes this check first.
+inline absl::Status HandleRefusal(const SessionGroup* group) {
+  if (group == nullptr) return EmptyStatus();
+  return group->InForkedChild() ? ForkedStatus() : absl::OkStatus();
+}
+
+// If HandleRefusal() is an error, passes it to `done` and returns true.
+template <typename Done>
+bool Refuses(const SessionGroup* group, Done& done) {
+  const absl::Status refusal = HandleRefusal(group);
+  if (!refusal.ok()) RunCallback(done, refusal);
+  return !refusal.ok();
+}
+
+}  // namespace tenure::client_internal
+
+#endif  // TENURE_CLIENT_SESSION_SESSION_GROUP_H_

@@ -1,0 +1,103 @@
+// Turns the callback form of a client call into its blocking form: the caller's thread waits here
+// until the callback has run.
+#ifndef TENURE_CLIENT_WAITING_BLOCKING_H_
+#define TENURE_CLIENT_WAITING_BLOCKING_H_
+
+#include <atomic>
+#include <cstdint>
+#include <memory>
+#include <optional>
+#include <utility>
+
+#include "absl/status/status.h"
+#include "base/threadless_loop.h"
+#include "client/waiting/sleepers.h"
+
+namespace tenure::client_internal {
+
+// Passes one result from any thread to a waiting thread. Lives on the waiting thread's stack.
+template <typename T>
+class Answer {
+ public:
+  explicit Answer(Loop* loop) : loop_(loop) {}
+
+  // Tells the Loop that a thread is about to block on this answer. Set() tells it when that wait
+  // ends.
+  void Announce() {
+    announced_ = true;
+    loop_->NoteWaiter(true);
+  }
+
+  // Stores the result and wakes the waiting thread. The caller must keep the Loop alive meanwhile.
+  void Set(T value) {
+    value_.emplace(std::move(value));
+    if (announced_) loop_->NoteWaiter(false);
+    // Copy these members before storing kReady: the waiting thread may then destroy this object.
+    Loop* const loop = loop_;
+    const FutexSlot slot = slot_;
+    // An unannounced waiting thread runs the Loop itself (Loop::Drive) and sleeps inside it. So
+    // another thread must post work to wake it.
+    const bool wakes_loop = !announced_ && !loop->OnLoop();
+    if (state_.exchange(kReady, std::memory_order_acq_rel) == kAsleep) Wakeups::Add(loop, slot);
+    if (wakes_loop) loop->Post([] {});
+  }
+
+  bool ready() const { return state_.load(std::memory_order_acquire) == kReady; }
+
+  T Wait() {
+    while (!ready()) {
+      const std::uint32_t seen = slot_.wakeups();
+      State expected = kAwake;
+      state_.compare_exchange_strong(expected, kAsleep, std::memory_order_acq_rel);
+      if (!ready()) slot_.Sleep(seen);
+    }
+    return *std::move(value_);
+  }
+
+ private:
+  enum State : std::uint8_t { kAwake, kAsleep, kReady };
+
+  Loop* const loop_;
+  const FutexSlot slot_ = FutexSlot::OfThisThread();
+  bool announced_ = false;
+  std::atomic<State> state_{kAwake};
+  std::optional<T> value_;
+};
+
+// Returns an error on the Loop's own thread, where a blocking call would deadlock.
+inline absl::Status MayBlock(const Loop& loop) {
+  if (!loop.OnLoop()) return absl::OkStatus();
+  return absl::FailedPreconditionError(
+      "a blocking call on the backend's own thread would deadlock: inside a callback, use the "
+      "callback form of the call");
+}
+
+// The variant of Block() for a simulated Loop, which has no thread. The answer is on the heap,
+// because it may still arrive after the simulated process was killed and this function has
+// returned.
+template <typename T, typename Start>
+T BlockInSimulation(Loop& loop, Start& start) {
+  const auto answer = std::make_shared<std::optional<T>>();
+  const auto begin = [&] { start([answer](T value) { answer->emplace(std::move(value)); }); };
+  if (loop.Drive(begin, [&] { return answer->has_value(); })) return *std::move(*answer);
+  return T(absl::CancelledError("this process was killed: destroy its objects"));
+}
+
+// Calls start(done) and waits until `done` is called with a T (an absl::Status or StatusOr). The
+// calling thread runs the Loop meanwhile, if the Loop allows that.
+template <typename T, typename Start>
+T Block(Loop& loop, Start&& start) {
+  if (absl::Status status = MayBlock(loop); !status.ok()) return T(std::move(status));
+  if (!HasThread(loop)) return BlockInSimulation<T>(loop, start);
+  Answer<T> answer(&loop);
+  const auto begin = [&] { start([&answer](T value) { answer.Set(std::move(value)); }); };
+  if (!loop.Drive(begin, [&answer] { return answer.ready(); })) {
+    answer.Announce();
+    begin();
+  }
+  return answer.Wait();
+}
+
+}  // namespace tenure::client_internal
+
+#endif  // TENURE_CLIENT_WAITING_BLOCKING_H_

@@ -1,0 +1,25 @@
+// What a status says about the voters, for a member that is about to stop.
+#ifndef TENURE_MEMBER_MAJORITY_H_
+#define TENURE_MEMBER_MAJORITY_H_
+
+#include <cstddef>
+#include <string>
+
+#include "absl/status/status.h"
+#include "tenure/reply.h"
+#include "tenure/types.h"
+
+namespace tenure::backends {
+
+std::size_t CountVoters(const ClusterStatus& status);
+bool IsVoter(const ClusterStatus& status, const MemberId& id);
+
+// kUnavailable if the stop of `id` leaves too few voters that answer. The message says what helps.
+absl::Status CheckMajorityWithout(const MemberId& id, const ClusterStatus& of_leader);
+// A sentence to append to the error of a member in memory that could not leave, from its `own`
+// status. Empty unless it still votes in a cluster with a leader.
+std::string RiskOfStopping(const ClusterStatus& own);
+
+}  // namespace tenure::backends
+
+#endif  // TENURE_MEMBER_MAJORITY_H_

@@ -1,0 +1,411 @@
+// Implements tenure::Member, which owns a member::Node with its transport and storage, and gives
+// out coordinators in the same process. Also implements GroupLeadership.
+#include "member/member.h"
+
+#include <algorithm>
+#include <future>
+#include <memory>
+#include <mutex>
+#include <optional>
+#include <string>
+#include <utility>
+#include <variant>
+#include <vector>
+
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "absl/strings/str_cat.h"
+#include "absl/time/time.h"
+#include "backends/remote/replicated.h"
+#include "base/on_loop.h"
+#include "base/require.h"
+#include "base/threadless_loop.h"
+#include "client/errors/describe.h"
+#include "client/session/session_group.h"
+#include "client/waiting/blocking.h"
+#include "member/applied_options.h"
+#include "member/lead_board.h"
+#include "member/majority.h"
+#include "member/node.h"
+#include "member/usable_memory.h"
+#include "tenure/link.h"
+#include "tenure/member.h"
+
+namespace tenure {
+namespace {
+
+// State that a member shares with its coordinators. Through it they keep the transport and its Loop
+// alive after the member is gone. `node` is null once the member has stopped. Access `node` only on
+// the Loop.
+struct Shared {
+  explicit Shared(std::unique_ptr<Transport> t) : transport(std::move(t)) {}
+
+  // A child of fork() must not use or destroy anything here, because the threads, sockets and files
+  // belong to the parent.
+  bool InForkedChild() const { return sessions->InForkedChild(); }
+
+  // The sessions of all coordinators from Member::coordinator(), so that Shutdown() can close them.
+  const std::shared_ptr<client_internal::SessionGroup> sessions =
+      std::make_shared<client_internal::SessionGroup>();
+  const std::unique_ptr<Transport> transport;
+  member::Node* node = nullptr;
+};
+
+// A Link to the member in this process, over an in-memory connection (a port).
+class PortLink final : public Link, public member::PortSink {
+ public:
+  PortLink(std::shared_ptr<Shared> shared, LinkSink* sink)
+      : shared_(std::move(shared)), state_(std::make_shared<State>(State{sink})) {
+    Require(shared_->transport->loop().OnLoop(), "a port is opened on the Loop");
+    if (shared_->node != nullptr) port_ = shared_->node->OpenPort(this);
+    shared_->transport->loop().Post([state = state_, open = shared_->node != nullptr] {
+      if (state->sink == nullptr) return;
+      if (open) {
+        state->sink->OnConnected("");
+      } else {
+        state->sink->OnClosed(absl::UnavailableError("this process's member has stopped"));
+      }
+    });
+  }
+
+  ~PortLink() override {
+    state_->sink = nullptr;
+    if (port_ != 0 && shared_->node != nullptr) shared_->node->ClosePort(port_);
+  }
+
+  void Send(std::vector<ClientRequest> requests) override {
+    Require(shared_->transport->loop().OnLoop(), "a port is used on the Loop");
+    if (shared_->node != nullptr) shared_->node->SendOnPort(port_, std::move(requests));
+  }
+
+  void OnMessage(ServerMessage message) override {
+    if (state_->sink != nullptr) state_->sink->OnMessage(std::move(message));
+  }
+
+ private:
+  struct State {
+    LinkSink* sink;
+  };
+
+  const std::shared_ptr<Shared> shared_;
+  const std::shared_ptr<State> state_;
+  member::PortId port_ = 0;
+};
+
+// Runs `work` on `loop` and waits for it.
+void RunOnLoop(Loop& loop, absl::AnyInvocable<void() &&> work) {
+  if (loop.OnLoop()) return std::move(work)();
+  RunOn(loop, [&](std::promise<void> /*end*/) { std::move(work)(); });
+}
+
+// A backend that fails every call, with a Loop that runs nothing. Member::coordinator() uses it in
+// a forked child.
+class ForkedBackend final : public Backend, private Loop {
+ public:
+  void Call(Command /*command*/, CallOptions /*options*/, Done done) override {
+    std::move(done)(client_internal::ForkedStatus());
+  }
+  void Listen(SessionId /*session*/, Revision /*after*/,
+              std::shared_ptr<EventSink> /*sink*/) override {}
+  void Unlisten(SessionId /*session*/) override {}
+  Loop& loop() override { return *this; }
+  void Shutdown() override {}
+
+ private:
+  using Work = absl::AnyInvocable<void() &&>;
+
+  Instant Now() override { return ReadMonotonicClocks(); }
+  TimerHandle At(Instant /*when*/, Work /*wake*/) override { return {}; }
+  void Post(Work /*work*/) override {}
+  void Defer(Work /*work*/) override {}
+  bool OnLoop() const override { return false; }
+  absl::Status status() const override { return client_internal::ForkedStatus(); }
+};
+
+class MemberImpl final : public Member {
+ public:
+  MemberImpl(std::shared_ptr<Shared> shared, std::unique_ptr<Storage> storage,
+             std::unique_ptr<member::Node> node, absl::Duration pause_timeout)
+      : shared_(std::move(shared)),
+        storage_(std::move(storage)),
+        node_(std::move(node)),
+        pause_timeout_(pause_timeout) {
+    RunOnLoop(loop(), [this] { shared_->node = node_.get(); });
+  }
+
+  ~MemberImpl() override {
+    if (InForkedChild()) {
+      static_cast<void>(node_.release());
+      static_cast<void>(storage_.release());
+      return;
+    }
+    if (!HasThread(loop()) || !loop().OnLoop()) {
+      Stop();
+      return;
+    }
+    // This destructor runs on the Loop's thread: a callback destroyed the member, directly or
+    // through exit(). Stopping waits for the Loop, so another thread must stop the member.
+    RunOffLoop(loop(), [shared = shared_, storage = std::move(storage_), node = std::move(node_),
+                        backends = std::exchange(backends_, {})]() mutable {
+      StopAll(*shared, *node, backends);
+      node.reset();
+    });
+  }
+
+  Coordinator coordinator(CoordinatorOptions options) override {
+    Coordinator made(InForkedChild() ? std::make_shared<ForkedBackend>() : NewBackend(),
+                     std::move(options));
+    made.sessions()->Join(shared_->sessions);
+    return made;
+  }
+
+  GroupLeadership leadership() override {
+    if (InForkedChild()) return {};
+    loop().Post([shared = shared_] {
+      if (shared->node != nullptr) shared->node->WatchLead();
+    });
+    return GroupLeadership(node_->lead(), shared_);
+  }
+
+  MemberId id() const override { return node_->id(); }
+  std::string address() const override { return shared_->transport->bound_address(); }
+
+  void GetStatus(absl::AnyInvocable<void(ClusterStatus) &&> done) override {
+    if (InForkedChild()) {
+      return std::move(done)({.message = std::string(client_internal::ForkedStatus().message())});
+    }
+    loop().Post([shared = shared_, done = std::move(done)]() mutable {
+      if (shared->node != nullptr) return shared->node->AskStatus(std::move(done));
+      std::move(done)({.message = "the member has stopped"});
+    });
+  }
+
+  void ReadLocally(Operation read, std::optional<ClientIdentity> who,
+                   absl::AnyInvocable<void(absl::StatusOr<Reply>) &&> done) override {
+    if (InForkedChild()) return std::move(done)(client_internal::ForkedStatus());
+    loop().Post([shared = shared_, read = std::move(read), who = std::move(who),
+                 done = std::move(done)]() mutable {
+      if (shared->node != nullptr) return std::move(done)(shared->node->ReadLocally(read, who));
+      std::move(done)(absl::UnavailableError("the member has stopped"));
+    });
+  }
+
+  absl::Status HandOver() override {
+    if (absl::Status refusal = CheckMayBlock(); !refusal.ok()) return refusal;
+    return Await(loop(), absl::OkStatus(), [shared = shared_](auto done) {
+      // If the node has stopped or stops meanwhile, `done` is destroyed uncalled, and HandOver
+      // returns OK.
+      if (shared->node != nullptr) shared->node->HandOver(std::move(done));
+    });
+  }
+
+  absl::Status Leave(absl::Duration limit) override {
+    if (absl::Status refusal = CheckMayBlock(); !refusal.ok()) return refusal;
+    NoteStopping();
+    if (StatusNow().cluster.empty()) return absl::OkStatus();
+    if (storage_->durable()) {
+      absl::Status paused = Pause(limit);
+      paused.Update(HandOver());
+      return paused;
+    }
+    const absl::StatusOr<Reply> reply = AskToLeave(MemberAction::kLeave, limit);
+    if (reply.ok() && reply->code == ReplyCode::kOk) {
+      const auto* const after = std::get_if<ClusterStatus>(&reply->result);
+      if (after != nullptr && backends::CountVoters(*after) > 1 && backends::IsVoter(*after, id()))
+        Warn("all voters stop together: the cluster ends, and its state in memory is lost",
+             {{"event", "cluster_ends"}});
+      return absl::OkStatus();
+    }
+    // kInvalid means that the leader's version does not know kLeave.
+    if (reply.ok() && reply->code == ReplyCode::kInvalid) return HandOver();
+    const std::string late =
+        absl::StrCat("the other members did not receive it within ",
+                     absl::FormatDuration(absl::Ceil(std::max(limit, absl::ZeroDuration()),
+                                                     absl::Milliseconds(100))));
+    return absl::UnavailableError(absl::StrCat(
+        "what ", id().name, " holds may be lost now: ", reply.ok() ? reply->message : late,
+        backends::RiskOfStopping(StatusNow())));
+  }
+
+  absl::Status Shutdown(DurationArg limit, absl::FunctionRef<void()> finish) override {
+    if (absl::Status refusal = CheckMayBlock(); !refusal.ok()) return refusal;
+    NoteStopping();
+    shared_->sessions->EndWaits();
+    finish();
+    const Instant start = loop().Now();
+    const std::shared_ptr<Backend> spare = NewBackend();
+    absl::Status status =
+        Await(loop(), absl::Status(absl::CancelledError("the member has stopped")),
+              [&](auto done) { shared_->sessions->Close(spare, limit / 2, std::move(done)); });
+    const absl::Duration passed = absl::Nanoseconds(loop().Now().HolderElapsedNs(start));
+    status.Update(Leave(std::max(limit - passed, absl::ZeroDuration())));
+    Stop();
+    return status;
+  }
+
+  void Stop() override {
+    if (InForkedChild()) return;
+    std::vector<std::weak_ptr<Backend>> backends;
+    {
+      const std::lock_guard lock(mutex_);
+      if (stopped_) return;
+      stopped_ = true;
+      backends.swap(backends_);
+    }
+    StopAll(*shared_, *node_, backends);
+  }
+
+ private:
+  static void StopAll(Shared& shared, member::Node& node,
+                      const std::vector<std::weak_ptr<Backend>>& backends) {
+    for (const auto& weak : backends) {
+      if (const auto backend = weak.lock()) backend->Shutdown();
+    }
+    // This work is posted after the backends' shutdowns, so their links to the node are closed when
+    // it runs.
+    RunOnLoop(shared.transport->loop(), [&shared] { shared.node = nullptr; });
+    node.Stop();
+  }
+
+  Loop& loop() const { return shared_->transport->loop(); }
+  bool InForkedChild() const { return shared_->InForkedChild(); }
+  // Returns an error in a forked child or on the Loop's thread, where a call must not block.
+  absl::Status CheckMayBlock() const {
+    absl::Status refusal = client_internal::HandleRefusal(shared_->sessions.get());
+    return refusal.ok() && HasThread(loop()) ? client_internal::MayBlock(loop()) : refusal;
+  }
+
+  std::shared_ptr<Backend> NewBackend() {
+    const std::shared_ptr<Loop> loop(shared_, &shared_->transport->loop());
+    auto backend =
+        backends::NewReplicatedBackend(loop,
+                                       [shared = shared_](const std::string&, LinkSink* sink) {
+                                         return std::make_unique<PortLink>(shared, sink);
+                                       },
+                                       {.endpoints = {"this member"}});
+    {
+      const std::lock_guard lock(mutex_);
+      std::erase_if(backends_, [](const auto& weak) { return weak.expired(); });
+      backends_.push_back(backend);
+      if (stopped_) backend->Shutdown();
+    }
+    return backend;
+  }
+
+  void Warn(absl::string_view line, const std::vector<LogRecord::Field>& fields) {
+    RunOnLoop(loop(), [&] {
+      if (shared_->node != nullptr) shared_->node->Log(LogRecord::Level::kWarning, line, fields);
+    });
+  }
+
+  void NoteStopping() {
+    loop().Post([shared = shared_] {
+      if (shared->node != nullptr) shared->node->NoteStopping();
+    });
+  }
+
+  // Empty once the member has stopped.
+  ClusterStatus StatusNow() {
+    ClusterStatus status;
+    RunOnLoop(loop(), [&] {
+      if (shared_->node != nullptr) status = shared_->node->Status();
+    });
+    return status;
+  }
+
+  // Waits until the others can do without this member, which has a disk. It loses no data by
+  // stopping earlier, so it waits at most pause_timeout_. The last quarter of that time is for
+  // finding out why the leader has not agreed.
+  absl::Status Pause(absl::Duration limit) {
+    limit = std::min(limit, pause_timeout_);
+    const absl::StatusOr<Reply> agreed = AskToLeave(MemberAction::kPause, limit * 3 / 4);
+    if (agreed.ok()) {
+      const auto* const status = std::get_if<ClusterStatus>(&agreed->result);
+      if (status != nullptr && backends::CountVoters(*status) == 2 &&
+          backends::IsVoter(*status, id()))
+        Warn("a leader needs both of two voters: the cluster grants nothing while one is stopped",
+             {{"event", "cluster_pauses"}});
+      return absl::OkStatus();
+    }
+    const absl::StatusOr<Reply> reply =
+        Ask(tenure::GetStatus{}, {.timeout = limit / 4, .from_leader = true});
+    const auto* const status = reply.ok() ? std::get_if<ClusterStatus>(&reply->result) : nullptr;
+    // Without a leader there is no majority that this stop could take away.
+    return status == nullptr ? absl::OkStatus() : backends::CheckMajorityWithout(id(), *status);
+  }
+
+  absl::StatusOr<Reply> AskToLeave(MemberAction how, absl::Duration limit) {
+    return Ask(ChangeMembers{how, id().name}, {.timeout = limit});
+  }
+
+  absl::StatusOr<Reply> Ask(Operation operation, CallOptions options) {
+    const std::shared_ptr<Backend> backend = NewBackend();
+    return Await(
+        loop(), absl::StatusOr<Reply>(absl::CancelledError("it has stopped")), [&](auto done) {
+          backend->Call({.operation = std::move(operation)}, std::move(options), std::move(done));
+        });
+  }
+
+  const std::shared_ptr<Shared> shared_;
+  std::unique_ptr<Storage> storage_;
+  std::unique_ptr<member::Node> node_;
+  // How long Leave() of a member on disk waits for the answer to its kPause request.
+  const absl::Duration pause_timeout_;
+  std::mutex mutex_;
+  std::vector<std::weak_ptr<Backend>> backends_;
+  bool stopped_ = false;
+};
+
+// True in a forked child. `keeps` is GroupLeadership::keeps_, which points to a Shared.
+bool Inherited(const std::shared_ptr<void>& keeps) {
+  return static_cast<const Shared*>(keeps.get())->InForkedChild();
+}
+
+}  // namespace
+
+Term GroupLeadership::term() const {
+  return board_ == nullptr || Inherited(keeps_) ? 0 : board_->Leads();
+}
+
+std::stop_token GroupLeadership::lost() const {
+  if (board_ == nullptr) return {};
+  if (!Inherited(keeps_)) return board_->lost();
+  std::stop_source over;
+  over.request_stop();
+  return over.get_token();
+}
+
+absl::StatusOr<std::unique_ptr<Member>> Member::Start(MemberOptions options,
+                                                      std::unique_ptr<Transport> transport,
+                                                      std::unique_ptr<Storage> storage) {
+  member::NodeEnvironment environment;
+  // A simulation must not depend on the machine that runs it.
+  if (transport != nullptr && HasThread(transport->loop())) {
+    environment.memory_bytes = backends::UsableMemoryBytes();
+  }
+  return backends::StartMember(std::move(options), std::move(transport), std::move(storage),
+                               std::move(environment));
+}
+
+absl::StatusOr<std::unique_ptr<Member>> backends::StartMember(MemberOptions options,
+                                                              std::unique_ptr<Transport> transport,
+                                                              std::unique_ptr<Storage> storage,
+                                                              member::NodeEnvironment environment) {
+  if (transport == nullptr || storage == nullptr) {
+    return absl::InvalidArgumentError("a member needs a transport and a storage");
+  }
+  if (absl::Status applied = CheckApplied(options, *transport); !applied.ok()) return applied;
+  // The transport owns the Loop, and a coordinator may drop the last reference to it on the Loop's
+  // own thread. So the deleter destroys it on another thread. A forked child never destroys it.
+  const std::shared_ptr<Shared> shared(new Shared(std::move(transport)), [](Shared* last) {
+    if (last->InForkedChild()) return;
+    ReleaseOffLoop(last->transport->loop(), std::unique_ptr<Shared>(last));
+  });
+  const absl::Duration pause_timeout = 30 * options.heartbeat_interval;
+  absl::StatusOr<std::unique_ptr<member::Node>> node = member::Node::Start(
+      std::move(options), shared->transport.get(), storage.get(), std::move(environment));
+  if (!node.ok()) return node.status();
+  return std::make_unique<MemberImpl>(shared, std::move(storage), *std::move(node), pause_timeout);
+}
+
+}  // namespace tenure

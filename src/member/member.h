@@ -1,0 +1,21 @@
+// Like Member::Start, but takes a NodeEnvironment, with which tests and the simulator replace the
+// real one.
+#ifndef TENURE_MEMBER_MEMBER_H_
+#define TENURE_MEMBER_MEMBER_H_
+
+#include <memory>
+
+#include "absl/status/statusor.h"
+#include "member/node.h"
+#include "tenure/member.h"
+
+namespace tenure::backends {
+
+absl::StatusOr<std::unique_ptr<Member>> StartMember(MemberOptions options,
+                                                    std::unique_ptr<Transport> transport,
+                                                    std::unique_ptr<Storage> storage,
+                                                    member::NodeEnvironment environment);
+
+}  // namespace tenure::backends
+
+#endif  // TENURE_MEMBER_MEMBER_H_

@@ -1,0 +1,78 @@
+#include "member/reports/attendance.h"
+
+#include <cstddef>
+#include <vector>
+
+#include "absl/status/status.h"
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
+#include "absl/time/time.h"
+
+namespace tenure::member {
+namespace {
+
+// No member counts as down or as silent this soon after the start. A new pod's network and names
+// may come late.
+constexpr absl::Duration kFirstContactTime = absl::Seconds(2);
+
+}  // namespace
+
+bool Attendance::Runs(const std::string& name) const {
+  return transport_.Reaches(name) || host_.bootstrap().Present(name, loop_.Now());
+}
+
+bool Attendance::IsDown(const std::string& name) const {
+  if (name == self().name || Runs(name) || !loop_.Now().Reached(started_ + kFirstContactTime))
+    return false;
+  const absl::Status trouble = transport_.Trouble(name);
+  // A transport need not report trouble. Members of no cluster say hello, so silence is enough
+  // then.
+  if (trouble.ok()) return !has_core();
+  // kFailedPrecondition: the name leads to another member, as a stale name of a pod can.
+  return absl::IsUnavailable(trouble) || absl::IsNotFound(trouble) ||
+         absl::IsFailedPrecondition(trouble);
+}
+
+std::string Attendance::WhyNoCluster() const {
+  bool ignored = false;
+  std::string why = host_.bootstrap().Trouble(loop_.Now(), [&](const std::string& name) {
+    const bool reached = transport_.Reaches(name);
+    ignored |= reached;
+    return reached;
+  });
+  // A member that runs answers only after its own next attempt to connect.
+  return ignored && !loop_.Now().Reached(started_ + kFirstContactTime) ? "" : why;
+}
+
+std::string Attendance::WhyNoMajority() const {
+  if (!has_core() || !leader().empty()) return "";
+  const std::vector<raft::Server>& voters = core().configuration().voters;
+  std::vector<std::string> down;
+  for (const raft::Server& voter : voters) {
+    if (IsDown(voter.id.name)) down.push_back(voter.id.name);
+  }
+  const std::size_t majority = voters.size() / 2 + 1;
+  if (down.empty() || voters.size() - down.size() >= majority) return "";
+  return absl::StrCat(
+      "a leader needs ", majority, " of ", voters.size(), " voters, and ", self().name,
+      " cannot reach ", absl::StrJoin(down, ", "),
+      ": start them. To shrink the cluster, then run `tenure member remove` for each "
+      "before it stops. If they are gone for good, see `tenure member recover --help`");
+}
+
+// The cluster may run without this member, for example while the others still have its old address.
+// A rolling update must wait then. So each member that runs has to confirm that it lacks a leader.
+bool Attendance::AwaitsLaterMember() const {
+  bool later_is_down = false;
+  for (const Peer& peer : members_.listed()) {
+    if (peer.name == self().name) continue;
+    if (peer.name > self().name && IsDown(peer.name)) {
+      later_is_down = true;
+    } else if (!leading() && !host_.bootstrap().LacksLeader(peer.name, loop_.Now())) {
+      return false;
+    }
+  }
+  return later_is_down;
+}
+
+}  // namespace tenure::member

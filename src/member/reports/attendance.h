@@ -1,0 +1,45 @@
+// Which other members run, as far as this member can tell without a leader, and what follows from
+// that for an operator and for a platform that starts the members in order.
+#ifndef TENURE_MEMBER_REPORTS_ATTENDANCE_H_
+#define TENURE_MEMBER_REPORTS_ATTENDANCE_H_
+
+#include <string>
+
+#include "member/host.h"
+#include "member/membership/members.h"
+#include "tenure/transport.h"
+
+namespace tenure::member {
+
+class Attendance final : private Part {
+ public:
+  Attendance(Host* host, Transport* transport, const Members* members)
+      : Part(host),
+        transport_(*transport),
+        loop_(transport->loop()),
+        members_(*members),
+        started_(loop_.Now()) {}
+
+  // Why this member is in no cluster yet. Empty if it is in one, or if there is no known obstacle.
+  std::string WhyNoCluster() const;
+  // Names the voters that are down, and what helps, if the others are no majority. Otherwise empty.
+  std::string WhyNoMajority() const;
+  // Whether a member with a later name is down, and the other members lack a leader too. See
+  // ClusterStatus::waits_for_start.
+  bool AwaitsLaterMember() const;
+
+ private:
+  // Both are false while that is not known yet, and if the member fails in another way, such as by
+  // its certificate.
+  bool Runs(const std::string& name) const;
+  bool IsDown(const std::string& name) const;
+
+  const Transport& transport_;
+  Loop& loop_;
+  const Members& members_;
+  const Instant started_;
+};
+
+}  // namespace tenure::member
+
+#endif  // TENURE_MEMBER_REPORTS_ATTENDANCE_H_

@@ -1,0 +1,53 @@
+// Warns of the cluster's limits, in the status and in the log (docs/limits.md).
+#ifndef TENURE_MEMBER_REPORTS_LIMIT_WARNINGS_H_
+#define TENURE_MEMBER_REPORTS_LIMIT_WARNINGS_H_
+
+#include <cstdint>
+#include <map>
+#include <string>
+#include <vector>
+
+#include "member/host.h"
+#include "tenure/limits.h"
+
+namespace tenure::member {
+
+class LimitWarnings final : private Part {
+ public:
+  // `memory_bytes`: as in NodeEnvironment.
+  LimitWarnings(Host* host, std::uint64_t memory_bytes) : Part(host), memory_bytes_(memory_bytes) {}
+
+  // The warnings that apply now, for the status.
+  std::vector<std::string> Current() const;
+  // Logs the warnings that are new. Cheap enough for every turn.
+  void LogNew();
+
+ private:
+  // What the log has said of one limit.
+  struct Logged {
+    std::uint64_t limit = 0;
+    bool full = false;
+    Instant forget_at;
+  };
+
+  bool IsUpToDate() const;
+  void LogUse(const LimitUse& use);
+  // The warnings of OfMemory() and OfTtl() that apply.
+  std::vector<std::string> OfThisMember() const;
+  // Empty if MemberOptions::ttl_max covers the cluster's longest lease.
+  std::string OfTtl() const;
+  // Empty if the budget for keys and the log fit into this member's memory.
+  std::string OfMemory() const;
+  // Empty if the cluster has all limits that MemberOptions::limits sets.
+  std::string OfOptions() const;
+
+  const std::uint64_t memory_bytes_;
+  Instant check_at_;
+  std::map<std::string, Logged> logged_;  // by the limit's name
+  std::vector<std::string> own_logged_;
+  bool options_compared_ = false;
+};
+
+}  // namespace tenure::member
+
+#endif  // TENURE_MEMBER_REPORTS_LIMIT_WARNINGS_H_

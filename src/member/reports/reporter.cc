@@ -1,0 +1,390 @@
+#include "member/reports/reporter.h"
+
+#include <algorithm>
+#include <cstddef>
+#include <cstdint>
+#include <map>
+#include <set>
+#include <string>
+#include <utility>
+#include <variant>
+#include <vector>
+
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
+#include "absl/time/time.h"
+#include "machine/codec.h"
+#include "member/bootstrap/cluster_list.h"
+#include "member/membership/restored_start.h"
+
+namespace tenure::member {
+namespace {
+
+// The most status requests that wait for other members' answers. Further requests are answered at
+// once, from what this member knows.
+constexpr std::size_t kStatusesMax = 1024;
+// An unreachable member is logged only after this long, because every restart causes a short
+// outage.
+constexpr absl::Duration kUnreachableLogDelay = absl::Seconds(2);
+// A member that is in no cluster yet logs the reason only after this delay, because members start
+// at slightly different times.
+constexpr absl::Duration kTroubleLogDelay = absl::Seconds(2);
+
+}  // namespace
+
+ClusterStatus Reporter::Status() const {
+  ClusterStatus status;
+  status.cluster = host_.cluster();
+  status.answered_by = self();
+  status.newest_machine_version = versions_.newest();
+  status.version = TENURE_VERSION_STRING;
+  status.wire_protocol = kWireProtocolVersion;
+  status.data_format = kDataFormatVersion;
+  if (!has_core()) {
+    for (const Peer& peer : members_.listed()) {
+      const bool own = peer.name == self().name;
+      const std::uint64_t heard =
+          own ? self().incarnation : host_.bootstrap().HeardIncarnation(peer.name);
+      status.members.push_back(
+          {.id = {peer.name, heard},
+           .address = peer.address,
+           .role = own ? "free" : "unknown",
+           .reachable = own ? !host_.failed() : host_.bootstrap().Present(peer.name, loop_.Now()),
+           .applied = 0});
+    }
+    Explain(status);
+    return status;
+  }
+  // Naming a leader means that this member is ready. A rolling restart must wait until it can lead.
+  if (leading() || !core().catching_up()) status.leader = leader();
+  status.term = core().term();
+  status.revision = state().revision();
+  status.commit = core().commit_index();
+  status.applied = host_.applied();
+  status.log_bytes = core().log_bytes();
+  status.cluster_time_ns = host_.ClusterTimeNs();
+  status.held_back_ns = HeldBackNs();
+  status.sessions = state().session_count();
+  status.locks = state().lock_count();
+  status.state_hash = state().StateHash();
+  status.machine_version = state().version();
+  status.limits = state().ListLimits();
+
+  const raft::Configuration& configuration = core().configuration();
+  std::size_t ready = 0;
+  for (const raft::Server& server : configuration.voters) {
+    status.members.push_back(StatusOf(server));
+    if (members_.MayTakeOver(server.id)) ++ready;
+  }
+  for (const raft::Server& server : configuration.learners) {
+    status.members.push_back(StatusOf(server));
+    if (status.members.back().role != "lost") status.members.back().role = "learner";
+  }
+  const std::size_t quorum = configuration.voters.size() / 2 + 1;
+  // A member may be stopped if the remaining voters are a majority that can elect a leader at once,
+  // even if the stopped one is the leader. Never during a change of members, which also needs a
+  // majority of the old voters.
+  status.may_stop_one = members_.MayConfigure() && ready > quorum && !commits_.stalled();
+  if (members_.IsOutside()) {
+    std::erase_if(status.members, [this](const auto& each) { return each.id == self(); });
+    status.members.push_back({self(), host_.address(), "removed", true, host_.applied()});
+  }
+  Explain(status);
+  return status;
+}
+
+void Reporter::Explain(ClusterStatus& status) const {
+  status.message = Advice(status);
+  if (!status.leader.empty()) {
+    status.not_ready = WhyNoGrants();
+  } else if (!status.message.empty()) {
+    status.not_ready = status.message;
+  } else {
+    status.not_ready = absl::StrCat(
+        self().name, has_core() ? " still applies its log" : " is not in a cluster yet");
+  }
+  const bool lacks_members = leader().empty() || (leading() && core().short_handed());
+  status.waits_for_start =
+      lacks_members && !host_.failed() && !members_.IsOutside() && attendance_.AwaitsLaterMember();
+}
+
+std::string Reporter::WhyNoGrants() const {
+  // Until then, the state does not show whether grants wait for an earlier cluster's holders.
+  if (host_.applied() < (leading() ? core().term_start_index() : 1))
+    return "the leader has only just begun";
+  return WhyGrantsWait();
+}
+
+std::string Reporter::WhyGrantsWait() const {
+  if (commits_.stalled()) return CommitWatch::kMessage;
+  if (leading() && core().short_handed()) return "clients wait until a lost member is replaced";
+  const std::size_t log_bytes_max = host_.options().log_bytes_max;
+  if (core().log_bytes() >= log_bytes_max - log_bytes_max / 10)
+    return "the log is nearly full: new commands are refused";
+  return HeldBack();
+}
+
+void Reporter::Ask(Node::StatusCallback done) {
+  if (host_.closed() || leader().empty() || statuses_.size() >= kStatusesMax) {
+    return std::move(done)(Status());
+  }
+  // Only the leader knows which members it reaches, and so whether a member may be stopped.
+  const std::uint64_t question = leading() ? 0 : AskTheLeader();
+  statuses_.push_back({loop_.Now(), std::move(done), question});
+  wants_round_ |= question == 0;
+  host_.Schedule();
+}
+
+std::uint64_t Reporter::AskTheLeader() {
+  if (leader_port_ == 0) leader_port_ = node_.OpenPort(this);
+  Command command;
+  command.operation = GetStatus{};
+  node_.SendOnPort(leader_port_, {{.id = ++leader_asked_,
+                                   .kind = RequestKind::kRead,
+                                   .command = machine::EncodeCommand(command)}});
+  return leader_asked_;
+}
+
+void Reporter::OnMessage(ServerMessage message) {
+  for (const ClientReply& answer : message.replies) {
+    if (answer.id <= leader_answered_) continue;
+    leader_answered_ = answer.id;
+    const absl::StatusOr<Reply> reply = machine::DecodeReply(answer.reply);
+    const auto* theirs = reply.ok() ? std::get_if<ClusterStatus>(&reply->result) : nullptr;
+    leader_lets_stop_one_ = theirs != nullptr && theirs->may_stop_one;
+    leader_not_ready_ = theirs != nullptr ? WhyNotReady(*theirs) : "";
+  }
+  // The answer may arrive after this turn's AnswerDue(), so another turn is requested.
+  host_.ScheduleNext();
+}
+
+// Whether each voter has answered since `since`. A voter that has been silent for an election
+// timeout is not waited for.
+bool Reporter::HeardOfAllSince(Instant since) const {
+  const std::vector<raft::Server>& voters = core().configuration().voters;
+  return std::all_of(voters.begin(), voters.end(), [&](const raft::Server& server) {
+    const auto progress = core().progress(server.id);
+    return !progress.has_value() || !progress->active ||
+           progress->contact.LeaderElapsedNs(since) >= 0;
+  });
+}
+
+bool Reporter::IsOver(const PendingStatus& status) const {
+  if (host_.closed() || host_.failed()) return true;
+  const bool late = Now().Reached(status.since + host_.options().election_timeout_max);
+  if (status.question != 0) return status.question <= leader_answered_ || late;
+  if (!leading()) return true;
+  // A new leader first applies its log, or each hand-over could fail a probe.
+  return HeardOfAllSince(status.since) && (late || host_.applied() >= core().term_start_index());
+}
+
+void Reporter::AnswerDue() {
+  while (!statuses_.empty() && IsOver(statuses_.front())) {
+    PendingStatus asked = std::move(statuses_.front());
+    statuses_.pop_front();
+    ClusterStatus status = Status();
+    if (!leading() && asked.question != 0 && asked.question <= leader_answered_) {
+      status.may_stop_one = leader_lets_stop_one_;
+      if (status.not_ready.empty()) status.not_ready = leader_not_ready_;
+    }
+    std::move(asked.done)(std::move(status));
+  }
+}
+
+std::string Reporter::OutOfReach(const std::string& name) const {
+  const absl::Status trouble = transport_.Trouble(name);
+  if (trouble.ok() || (!has_core() && absl::IsUnavailable(trouble))) return "";
+  return absl::StrCat(name, " cannot be reached: ", trouble.message());
+}
+
+std::string Reporter::LongOutOfReach(const std::string& name) const {
+  const auto since = out_of_reach_.find(name);
+  const bool logged = since != out_of_reach_.end() && since->second == Instant::InfiniteFuture();
+  return logged ? OutOfReach(name) : "";
+}
+
+void Reporter::OnFirstStart() { trouble_due_ = Now() + kTroubleLogDelay; }
+
+std::string Reporter::WhyNoLeader() const {
+  if (!has_core()) return attendance_.WhyNoCluster();
+  if (!members_.IsOutside()) return attendance_.WhyNoMajority();
+  return absl::StrCat(self().name, " was removed from the cluster, and waits until `",
+                      AddCommand(self().name, host_.address()), "` lets it return");
+}
+
+void Reporter::LogTrouble() {
+  if (!leader().empty()) return trouble_logged_.clear();
+  if (!Now().Reached(trouble_due_)) return;
+  std::string trouble = WhyNoLeader();
+  if (trouble.empty() || trouble == trouble_logged_) return;
+  if (has_core() && members_.IsOutside()) {
+    Log(LogLevel::kError, trouble, {{"event", "removed"}});
+  } else {
+    Log(LogLevel::kWarning, trouble, {{"event", has_core() ? "no_leader" : "no_cluster"}});
+  }
+  trouble_logged_ = std::move(trouble);
+  trouble_due_ = Now() + kTroubleLogDelay;
+}
+
+void Reporter::LogOutOfReach() {
+  if (!Now().Reached(reach_check_at_)) return;
+  reach_check_at_ = Now() + kUnreachableLogDelay / 2;
+  std::set<std::string> names;
+  if (has_core()) {
+    names = members_.NamesInLog();
+  } else {
+    for (const Peer& peer : members_.listed()) names.insert(peer.name);
+  }
+  std::erase_if(out_of_reach_, [&](const auto& each) { return !names.contains(each.first); });
+  for (const std::string& name : names) {
+    const std::string why = OutOfReach(name);
+    if (why.empty()) {
+      out_of_reach_.erase(name);
+      continue;
+    }
+    Instant& since = out_of_reach_.try_emplace(name, Now()).first->second;
+    if (since == Instant::InfiniteFuture() || !Now().Reached(since + kUnreachableLogDelay))
+      continue;
+    since = Instant::InfiniteFuture();
+    Log(LogLevel::kWarning, why, {{"event", "peer_unreachable"}, {"peer", name}});
+  }
+}
+
+bool Reporter::HeardAnother(const MemberId& id) const {
+  const std::uint64_t heard = host_.bootstrap().HeardIncarnation(id.name);
+  return id != self() && heard != 0 && heard != id.incarnation;
+}
+
+MemberStatus Reporter::StatusOf(const raft::Server& server) const {
+  MemberStatus member;
+  member.id = server.id;
+  member.address = server.address;
+  if (server.id == self()) {
+    member.reachable = !host_.failed();
+    member.applied = host_.applied();
+    member.role = leading()                                ? "leader"
+                  : core().role() == raft::Role::kFollower ? "follower"
+                                                           : "candidate";
+    return member;
+  }
+  const auto progress = core().progress(server.id);
+  const bool answers = progress.has_value() && progress->active;
+  if (core().lost(server.id) || (HeardAnother(server.id) && !answers)) {
+    member.role = "lost";  // only another incarnation of that name answers
+    return member;
+  }
+  if (progress.has_value()) {
+    member.role = "follower";
+    member.reachable = progress->active;
+    member.applied = progress->applied;
+    return member;
+  }
+  member.role = server.id == leader() ? "leader" : "unknown";
+  member.reachable = server.id == leader();
+  return member;
+}
+
+std::int64_t Reporter::HeldBackNs() const {
+  if (state().awaits_start()) return 0;  // the wait has not begun
+  return std::max<std::int64_t>(state().grants_from_ns() - host_.ClusterTimeNs(), 0);
+}
+
+std::string Reporter::HeldBack() const {
+  if (state().awaits_start()) return WhyRestoredWaits(host_);
+  const std::int64_t ns = HeldBackNs();
+  if (ns == 0) return "";
+  const bool has_init =
+      core().configuration().line.empty() && state().version() >= VersionFor(InitCluster{});
+  return absl::StrCat(
+      "a new cluster grants nothing for another ",
+      absl::FormatDuration(absl::Ceil(absl::Nanoseconds(ns), absl::Seconds(1))),
+      ", because processes may still hold locks of an earlier one",
+      has_init ? ": if there are no such processes, `tenure init` ends this wait" : "");
+}
+
+std::string Reporter::AdviceOn(const MemberStatus& member) const {
+  const std::string& name = member.id.name;
+  const ClusterId other = host_.bootstrap().OtherClusterOf(name, loop_.Now());
+  if (!other.empty()) {
+    return absl::StrCat(name, " has the data of another cluster, ", other.ToString(),
+                        ": correct the directory of whichever member has the wrong one. If ",
+                        self().name,
+                        " was left out of that cluster, `tenure member add` lets it in");
+  }
+  if (member.role == "lost") {
+    return absl::StrCat(name, " restarted without its memory: its incarnation ",
+                        absl::Hex(member.id.incarnation, absl::kZeroPad16),
+                        " is lost, and the new one votes once it has caught up and replaced it");
+  }
+  // Even a follower reports another member that it has long been unable to reach. That outage is
+  // harmless now, but may prevent an election when the leader fails.
+  if (!leading()) return leader().empty() ? "" : LongOutOfReach(name);
+  if (!member.reachable) {
+    const absl::Status trouble = transport_.Trouble(name);
+    return absl::StrCat(
+        name, " does not answer", trouble.ok() ? "" : absl::StrCat(" (", trouble.message(), ")"),
+        ": start it, or replace it if it is gone for good (`tenure member remove ", name, "`)");
+  }
+  if (HeardAnother(member.id) && host_.bootstrap().Present(name, loop_.Now())) {
+    return absl::StrCat(
+        "another process says that it is ", name,
+        ", which still answers: the other process is ignored; stop it if it keeps running");
+  }
+  return LongOutOfReach(name);
+}
+
+std::string Reporter::Advice(const ClusterStatus& status) const {
+  std::vector<std::string> advice;
+  if (host_.failed())
+    advice.push_back(absl::StrCat(self().name, " has stopped: ", host_.failure().message()));
+  if (members_.IsOutside()) return WhyNoLeader();
+  if (std::string why = attendance_.WhyNoCluster(); !why.empty()) advice.push_back(std::move(why));
+  if (const std::string warning = transport_.Warning(); !warning.empty())
+    advice.push_back(absl::StrCat(self().name, " ", warning));
+  if (const std::string trouble = gate_.Trouble(); !trouble.empty())
+    advice.push_back(absl::StrCat(self().name, ": ", trouble));
+  if (std::string why = roster_.Advice(loop_.Now()); !why.empty()) advice.push_back(std::move(why));
+  if (!has_core()) {
+    for (const Peer& peer : members_.listed()) {
+      if (std::string why = OutOfReach(peer.name); !why.empty()) advice.push_back(std::move(why));
+    }
+    return absl::StrJoin(advice, "; ");
+  }
+  if (std::string loading = host_.Loading(); !loading.empty()) advice.push_back(std::move(loading));
+  if (leader().empty() && !host_.failed()) {
+    advice.push_back("no leader is known");
+    if (std::string why = WhyNoLeader(); !why.empty()) advice.push_back(std::move(why));
+    for (const std::string& name : members_.NamesInLog()) {
+      if (std::string why = OutOfReach(name); !why.empty()) advice.push_back(std::move(why));
+    }
+  }
+  if (leader().empty() && !recovery_.why_not_following().empty())
+    advice.push_back(recovery_.why_not_following());
+  // A conflict with another cluster is the cause of the single members' problems. So it is reported
+  // instead of the advice on each member.
+  if (std::string conflict = recovery_.Conflict(loop_.Now()); !conflict.empty()) {
+    advice.push_back(std::move(conflict));
+  } else {
+    for (const MemberStatus& member : status.members) {
+      if (std::string why = AdviceOn(member); !why.empty()) advice.push_back(std::move(why));
+    }
+  }
+  if (std::string lost = recovery_.MajorityLost();
+      !lost.empty() && leader().empty() && recovery_.why_not_following().empty())
+    advice.push_back(std::move(lost));
+  if (leading() &&
+      (core().configuration().joint() || core().configuration_index() > core().commit_index())) {
+    advice.push_back("a change of members is under way: stop none now");
+  }
+  if (std::string why = WhyGrantsWait(); !why.empty()) advice.push_back(std::move(why));
+  if (std::string why = versions_.HeldBack(); !why.empty()) advice.push_back(std::move(why));
+  if (const auto others = versions_.WithOtherPermissions(); leading() && !others.empty()) {
+    advice.push_back(absl::StrCat("the permissions of ", absl::StrJoin(others, " and "),
+                                  " are not those of ", self().name,
+                                  ": give every member the same file"));
+  }
+  for (std::string& warning : limit_warnings_.Current()) advice.push_back(std::move(warning));
+  return absl::StrJoin(advice, "; ");
+}
+
+}  // namespace tenure::member

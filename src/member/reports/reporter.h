@@ -1,0 +1,129 @@
+// Reports the health of a member and its cluster, in the status and in the log.
+#ifndef TENURE_MEMBER_REPORTS_REPORTER_H_
+#define TENURE_MEMBER_REPORTS_REPORTER_H_
+
+#include <cstdint>
+#include <deque>
+#include <map>
+#include <string>
+#include <utility>
+
+#include "member/access/gate.h"
+#include "member/host.h"
+#include "member/membership/members.h"
+#include "member/membership/recovery.h"
+#include "member/membership/roster.h"
+#include "member/membership/versions.h"
+#include "member/node.h"
+#include "member/reports/attendance.h"
+#include "member/reports/commit_watch.h"
+#include "member/reports/limit_warnings.h"
+
+namespace tenure::member {
+
+class Reporter final : private Part, private PortSink {
+ public:
+  Reporter(Host* host, Node* node, Transport* transport, const Members* members,
+           const Recovery* recovery, const Versions* versions, const Gate* gate,
+           const Roster* roster, std::uint64_t memory_bytes)
+      : Part(host),
+        node_(*node),
+        transport_(*transport),
+        loop_(transport->loop()),
+        members_(*members),
+        recovery_(*recovery),
+        versions_(*versions),
+        gate_(*gate),
+        roster_(*roster),
+        attendance_(host, transport, members),
+        limit_warnings_(host, memory_bytes) {}
+
+  // The status, from what this member knows now.
+  ClusterStatus Status() const;
+  // Like Status(), but fresher. A leader first waits for a round of heartbeats. A follower first
+  // asks the leader whether a member may be stopped, and whether it could grant a lock.
+  void Ask(Node::StatusCallback done);
+  // Whether an Ask() since the last call needs this leader to send a round of heartbeats, to see
+  // which members answer. Clears the flag.
+  bool PopWantsRound() { return std::exchange(wants_round_, false); }
+  // Runs the callbacks of those Ask() calls that have their answers or have timed out.
+  void AnswerDue();
+
+  void OnFirstStart();
+  // Why this member is in no cluster, was removed, or finds no majority, and what helps. Empty if
+  // none of these is known to be the case.
+  std::string WhyNoLeader() const;
+  // Logs WhyNoLeader() when it changes, at most every two seconds.
+  void LogTrouble();
+  // Logs each member that cannot be reached, once for each outage.
+  void LogOutOfReach();
+  void LogLimits() { limit_warnings_.LogNew(); }
+  // See CommitWatch::Update().
+  std::int64_t WatchCommits() { return commits_.Update(); }
+  // A message that says for how much longer a new cluster delays all grants, and why. Empty once
+  // that delay is over.
+  std::string HeldBack() const;
+
+ private:
+  struct PendingStatus {
+    Instant since;
+    Node::StatusCallback done;
+    // The id of the status request sent to the leader. 0: none was sent, because this member leads.
+    std::uint64_t question = 0;
+  };
+
+  bool IsOver(const PendingStatus& status) const;
+  bool HeardOfAllSince(Instant since) const;
+  // Sends a status request to the leader. Returns the request's id.
+  std::uint64_t AskTheLeader();
+  void OnMessage(ServerMessage message) override;  // receives the answer to AskTheLeader()
+
+  // Why the member `name` is unreachable. Empty if it is reachable. Also empty if this member is in
+  // no cluster yet and `name` may simply not have started.
+  std::string OutOfReach(const std::string& name) const;
+  // Like OutOfReach(), but empty until the outage has lasted long enough to be logged.
+  std::string LongOutOfReach(const std::string& name) const;
+  // Whether the last Hello with the name of `id` came from another incarnation than `id`: a
+  // restarted member, or a second process started by mistake.
+  bool HeardAnother(const MemberId& id) const;
+  MemberStatus StatusOf(const raft::Server& server) const;
+  std::string Advice(const ClusterStatus& status) const;
+  std::string AdviceOn(const MemberStatus& member) const;
+  std::int64_t HeldBackNs() const;
+  // Why a cluster with a leader grants no lock now. Empty if it does. WhyGrantsWait() has only the
+  // reasons that last long enough to concern an operator.
+  std::string WhyNoGrants() const;
+  std::string WhyGrantsWait() const;
+  // Sets `message` and the fields on readiness, from the other fields.
+  void Explain(ClusterStatus& status) const;
+
+  Node& node_;
+  Transport& transport_;
+  Loop& loop_;
+  const Members& members_;
+  const Recovery& recovery_;
+  const Versions& versions_;
+  const Gate& gate_;
+  const Roster& roster_;
+  const Attendance attendance_;
+  LimitWarnings limit_warnings_;
+  CommitWatch commits_{&host_};
+
+  std::deque<PendingStatus> statuses_;
+  bool wants_round_ = false;
+  PortId leader_port_ = 0;  // the port for AskTheLeader(); 0: not opened yet
+  std::uint64_t leader_asked_ = 0;
+  std::uint64_t leader_answered_ = 0;
+  bool leader_lets_stop_one_ = false;
+  std::string leader_not_ready_;
+
+  std::string trouble_logged_;
+  Instant trouble_due_;
+  // By member name: when its outage began. The infinite future once that outage has been logged.
+  std::map<std::string, Instant> out_of_reach_;
+  Instant reach_check_at_;
+};
+
+}  // namespace tenure::member
+
+#endif  // TENURE_MEMBER_REPORTS_REPORTER_H_

@@ -1,0 +1,164 @@
+#include "open/kept_member.h"
+
+#include <utility>
+
+#include "absl/functional/any_invocable.h"
+#include "absl/strings/str_cat.h"
+#include "absl/strings/string_view.h"
+#include "base/start_thread.h"
+#include "tenure/start_member.h"
+
+namespace tenure {
+namespace {
+
+template <typename Line>
+absl::AnyInvocable<void(Line)> ReferenceTo(absl::AnyInvocable<void(Line)>& sink,
+                                           const std::shared_ptr<MemberOptions>& owner) {
+  if (!sink) return nullptr;
+  return [&sink, owner](Line line) { sink(line); };
+}
+
+// A copy whose sinks call those of `options`, and that has no `on_stopped`. A new field
+// of MemberOptions makes this fail to compile, so none is forgotten.
+MemberOptions CopyOf(const std::shared_ptr<MemberOptions>& options) {
+  auto& [id, cluster, listen, data, assert_new, revision_floor, strict_restart, heartbeat_interval,
+         election_timeout_min, election_timeout_max, ttl_max, clock_drift_max, snapshot_log_bytes,
+         log_bytes_max, commands_pending_max, tls_cert, tls_key, tls_ca, require_tls, permissions,
+         priority, lease_reads, seed, incarnation, log, audit, on_stopped, tls_member_ca, tls_crl,
+         transport, limits, wait_if_removed, log_record, metrics] = *options;
+  return {id,
+          cluster,
+          listen,
+          data,
+          assert_new,
+          revision_floor,
+          strict_restart,
+          heartbeat_interval,
+          election_timeout_min,
+          election_timeout_max,
+          ttl_max,
+          clock_drift_max,
+          snapshot_log_bytes,
+          log_bytes_max,
+          commands_pending_max,
+          tls_cert,
+          tls_key,
+          tls_ca,
+          require_tls,
+          permissions,
+          priority,
+          lease_reads,
+          seed,
+          incarnation,
+          ReferenceTo(log, options),
+          ReferenceTo(audit, options),
+          nullptr,
+          tls_member_ca,
+          tls_crl,
+          transport,
+          limits,
+          wait_if_removed,
+          ReferenceTo(log_record, options),
+          metrics};
+}
+
+}  // namespace
+
+absl::StatusOr<std::unique_ptr<KeptMember>> KeptMember::Start(MemberOptions options,
+                                                              TransportOptions transport) {
+  std::unique_ptr<KeptMember> kept(new KeptMember());
+  State& state = *kept->state_;
+  state.options = std::move(options);
+  state.transport = std::move(transport);
+  if (absl::Status started = state.StartMember(); !started.ok()) return started;
+  const std::lock_guard lock(state.mutex);
+  if (absl::Status started =
+          StartThread(&kept->keeper_, [shared = kept->state_] { shared->Keep(); });
+      !started.ok()) {
+    return started;
+  }
+  return kept;
+}
+
+KeptMember::~KeptMember() {
+  EndKeeper();
+  TakeMember();
+}
+
+absl::Status KeptMember::State::StartMember() {
+  MemberOptions copy = CopyOf({shared_from_this(), &options});
+  copy.on_stopped = [state = shared_from_this()](absl::Status why) {
+    const std::lock_guard lock(state->mutex);
+    state->stopped = std::move(why);
+    state->changed.notify_one();
+  };
+  absl::StatusOr<std::unique_ptr<Member>> started = tenure::StartMember(std::move(copy), transport);
+  if (!started.ok()) return started.status();
+  const std::lock_guard lock(mutex);
+  member = *std::move(started);
+  return absl::OkStatus();
+}
+
+void KeptMember::State::Keep() {
+  absl::Status why;
+  while (why.ok()) {
+    std::unique_ptr<Member> ended;
+    {
+      std::unique_lock lock(mutex);
+      changed.wait(lock, [this] { return closing || stopped.has_value(); });
+      if (closing) return;
+      ended = std::move(member);
+      why = *std::exchange(stopped, std::nullopt);
+    }
+    ended.reset();  // frees the port and the data directory
+    if (!absl::IsAborted(why)) break;
+    // A member with a disk has just deleted its data, but clients may still hold earlier locks.
+    if (!options.data.empty()) options.assert_new = false;
+    why = StartMember();
+  }
+  {
+    const std::lock_guard lock(mutex);
+    stopped = why;
+  }
+  if (options.on_stopped) options.on_stopped(why);
+}
+
+void KeptMember::EndKeeper() {
+  std::thread keeper;
+  {
+    const std::lock_guard lock(state_->mutex);
+    state_->closing = true;
+    state_->changed.notify_one();
+    keeper = std::move(keeper_);
+  }
+  if (keeper.get_id() == std::this_thread::get_id()) keeper.detach();
+  if (keeper.joinable()) keeper.join();
+}
+
+std::unique_ptr<Member> KeptMember::TakeMember() {
+  const std::lock_guard lock(state_->mutex);
+  return std::move(state_->member);
+}
+
+absl::StatusOr<ClusterStatus> KeptMember::Status(absl::Duration timeout) const {
+  Coordinator own;
+  {
+    const std::lock_guard lock(state_->mutex);
+    if (state_->stopped.has_value()) {
+      return absl::UnavailableError(
+          absl::StrCat("its member has stopped: ", state_->stopped->message()));
+    }
+    if (state_->member == nullptr) return absl::UnavailableError("its member does not run");
+    own = state_->member->coordinator();
+  }
+  return own.Status(timeout);
+}
+
+absl::Status KeptMember::LeaveAndStop(absl::Duration limit) {
+  EndKeeper();
+  const std::lock_guard lock(leaving_);
+  const std::unique_ptr<Member> member = TakeMember();
+  return member == nullptr ? absl::OkStatus() : member->Leave(limit);
+}
+
+}  // namespace tenure

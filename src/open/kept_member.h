@@ -1,0 +1,64 @@
+// A member that starts again when it stops with kAborted.
+#ifndef TENURE_OPEN_KEPT_MEMBER_H_
+#define TENURE_OPEN_KEPT_MEMBER_H_
+
+#include <condition_variable>
+#include <memory>
+#include <mutex>
+#include <optional>
+#include <thread>
+
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "absl/time/time.h"
+#include "tenure/member.h"
+#include "tenure/member_options.h"
+#include "tenure/network_options.h"
+
+namespace tenure {
+
+// A thread of its own stops and starts the member, because a member's callback may do neither.
+// Thread-safe.
+class KeptMember {
+ public:
+  // The errors are those of StartMember. `options.on_stopped` runs on the keeping thread.
+  static absl::StatusOr<std::unique_ptr<KeptMember>> Start(MemberOptions options,
+                                                           TransportOptions transport);
+  ~KeptMember();
+
+  // The member's own view of the cluster, or why there is no member.
+  absl::StatusOr<ClusterStatus> Status(absl::Duration timeout) const;
+  // Member::Leave, and then Stop. A later call waits for that, and returns OK.
+  absl::Status LeaveAndStop(absl::Duration limit);
+
+ private:
+  // The keeping thread and the member's callbacks share this state, because a callback may destroy
+  // the KeptMember. TakeMember() breaks the cycle.
+  struct State : std::enable_shared_from_this<State> {
+    absl::Status StartMember();
+    void Keep();
+
+    // Only the keeping thread changes these, and only while no member runs.
+    MemberOptions options;
+    TransportOptions transport;
+
+    std::mutex mutex;
+    std::condition_variable changed;
+    std::unique_ptr<Member> member;       // null between two starts, and after the last
+    std::optional<absl::Status> stopped;  // why the last member has stopped by itself
+    bool closing = false;
+  };
+
+  KeptMember() = default;
+  void EndKeeper();
+  // Null if no member runs.
+  std::unique_ptr<Member> TakeMember();
+
+  const std::shared_ptr<State> state_ = std::make_shared<State>();
+  std::mutex leaving_;
+  std::thread keeper_;  // guarded by `state_->mutex`
+};
+
+}  // namespace tenure
+
+#endif  // TENURE_OPEN_KEPT_MEMBER_H_

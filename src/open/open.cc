@@ -1,0 +1,157 @@
+// tenure::Open and tenure::StartMember. They use the optional parts (gRPC, http2, etcd, SQLite) if
+// those were built.
+#include <memory>
+#include <string>
+#include <utility>
+
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "absl/strings/match.h"
+#include "absl/strings/str_cat.h"
+#include "absl/strings/string_view.h"
+#include "absl/strings/strip.h"
+#include "open/connect.h"
+#include "open/uri.h"
+#include "tenure/sqlite/storage.h"
+#include "tenure/start_member.h"
+#include "tenure/storage.h"
+#include "tenure/tenure.h"
+#ifdef TENURE_WITH_ETCD
+#include "tenure/etcd/connect.h"
+#endif
+#ifdef TENURE_WITH_GRPC
+#include "tenure/grpc/connect.h"
+#include "tenure/grpc/transport.h"
+#include "transport/grpc/fork.h"
+#endif
+#ifdef TENURE_WITH_HTTP2
+#include "tenure/http2/connect.h"
+#include "tenure/http2/transport.h"
+#endif
+
+namespace tenure {
+namespace {
+
+[[maybe_unused]] absl::Status NotBuilt(TransportKind kind) {
+  const bool http2 = kind == TransportKind::kHttp2;
+  return absl::UnimplementedError(
+      absl::StrCat("this build has no ", http2 ? "http2" : "gRPC", " part: build Tenure with ",
+                   http2 ? "TENURE_BUILD_HTTP2" : "TENURE_BUILD_GRPC", "=ON"));
+}
+
+absl::StatusOr<std::unique_ptr<Transport>> TransportFor(
+    TransportKind kind, [[maybe_unused]] const TransportOptions& options) {
+#ifdef TENURE_WITH_GRPC
+  if (kind != TransportKind::kHttp2) {
+    if (absl::Status may = net::CheckFork(); !may.ok()) return may;
+    return grpc::NewTransport(options);
+  }
+#endif
+#ifdef TENURE_WITH_HTTP2
+  if (kind != TransportKind::kGrpc) return http2::NewTransport(options);
+#endif
+  return NotBuilt(kind);
+}
+
+}  // namespace
+
+absl::StatusOr<Coordinator> ConnectTo(ClusterUri cluster) {
+#ifdef TENURE_WITH_GRPC
+  return grpc::Connect(std::move(cluster.endpoints), std::move(cluster.options));
+#else
+#ifdef TENURE_WITH_HTTP2
+  if (cluster.options.transport != TransportKind::kGrpc) {
+    return http2::Connect(std::move(cluster.endpoints), std::move(cluster.options));
+  }
+#endif
+  return NotBuilt(cluster.options.transport);
+#endif
+}
+
+absl::StatusOr<Coordinator> ConnectToEtcd([[maybe_unused]] absl::string_view uri,
+                                          ConnectOptions client) {
+  if (!client.bearer_token_file.empty() || !client.tls_crl.empty() || !client.cluster_id.empty()) {
+    return absl::UnimplementedError(
+        "on etcd, Tenure has no bearer-token-file, tls-crl or cluster-id: leave these settings "
+        "out");
+  }
+#ifdef TENURE_WITH_ETCD
+  return etcd::Open(uri, {.coordinator = std::move(client.coordinator),
+                          .tls_cert = std::move(client.tls_cert),
+                          .tls_key = std::move(client.tls_key),
+                          .tls_ca = std::move(client.tls_ca),
+                          .require_tls = client.require_tls});
+#else
+  return absl::UnimplementedError(
+      "this build has no etcd part: build Tenure with TENURE_BUILD_ETCD=ON");
+#endif
+}
+
+absl::StatusOr<Coordinator> Open(TextArg uri, CoordinatorOptions options) {
+  if (uri == "memory:") return OpenLocal(std::move(options));
+  absl::string_view rest = uri;
+  if (absl::ConsumePrefix(&rest, "tenure://")) {
+    absl::StatusOr<ClusterUri> cluster = ParseClusterUri(rest);
+    if (!cluster.ok()) return cluster.status();
+    cluster->options.coordinator = std::move(options);
+    return ConnectTo(*std::move(cluster));
+  }
+  if (absl::StartsWith(rest, "etcd://"))
+    return ConnectToEtcd(rest, {.coordinator = std::move(options)});
+  return absl::InvalidArgumentError(
+      absl::StrCat("'", rest.substr(0, rest.find('?')),
+                   "' is not a coordinator: use memory:, tenure://host:port,host:port,... "
+                   "or etcd://host:port,host:port,.../PREFIX"));
+}
+
+namespace {
+
+absl::StatusOr<std::unique_ptr<Storage>> StorageFor(const std::string& data,
+                                                    sqlite::StorageOptions options) {
+  if (options.directory.empty()) options.directory = data;
+  if (!data.empty() && data != options.directory) {
+    return absl::InvalidArgumentError(absl::StrCat("data is '", data,
+                                                   "', but the storage's directory is '",
+                                                   options.directory, "': give only one of them"));
+  }
+  if (options.directory.empty()) return NewMemoryStorage();
+#ifdef TENURE_WITH_SQLITE
+  return sqlite::NewStorage(std::move(options));
+#else
+  return absl::UnimplementedError(
+      "this build has no SQLite part and keeps members in memory only: build Tenure with "
+      "TENURE_BUILD_SQLITE=ON, or name no directory for data");
+#endif
+}
+
+}  // namespace
+
+absl::StatusOr<std::unique_ptr<Member>> StartMember(MemberOptions options) {
+  return StartMember(std::move(options), {}, {});
+}
+
+absl::StatusOr<std::unique_ptr<Member>> StartMember(MemberOptions options,
+                                                    const TransportOptions& transport) {
+  return StartMember(std::move(options), transport, {});
+}
+
+absl::StatusOr<std::unique_ptr<Member>> StartMember(MemberOptions options,
+                                                    const TransportOptions& transport,
+                                                    const sqlite::StorageOptions& storage) {
+  absl::StatusOr<std::unique_ptr<Storage>> made = StorageFor(options.data, storage);
+  if (!made.ok()) return made.status();
+  // Fills the transport's empty TLS settings from `options`. If both give a setting with different
+  // values, Member::Start returns an error.
+  TransportOptions merged = transport;
+  if (merged.tls_cert.empty()) merged.tls_cert = options.tls_cert;
+  if (merged.tls_key.empty()) merged.tls_key = options.tls_key;
+  if (merged.tls_ca.empty()) merged.tls_ca = options.tls_ca;
+  if (merged.tls_member_ca.empty()) merged.tls_member_ca = options.tls_member_ca;
+  if (merged.tls_crl.empty()) merged.tls_crl = options.tls_crl;
+  merged.require_tls |= options.require_tls;
+  absl::StatusOr<std::unique_ptr<Transport>> network = TransportFor(options.transport, merged);
+  if (!network.ok()) return network.status();
+  return Member::Start(std::move(options), *std::move(network), *std::move(made));
+}
+
+}  // namespace tenure

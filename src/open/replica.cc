@@ -1,0 +1,231 @@
+#include "tenure/replica.h"
+
+#include <unistd.h>
+
+#include <algorithm>
+#include <atomic>
+#include <memory>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "absl/strings/match.h"
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
+#include "absl/strings/string_view.h"
+#include "absl/strings/strip.h"
+#include "client/errors/describe.h"
+#include "client/session/session_group.h"
+#include "client/waiting/blocking.h"
+#include "config/environment.h"
+#include "config/host_name.h"
+#include "member/bootstrap/cluster_list.h"
+#include "member/log_sinks.h"
+#include "open/connect.h"
+#include "open/kept_member.h"
+#include "open/outside_member.h"
+#include "open/uri.h"
+#include "tenure/tenure.h"
+
+namespace tenure {
+
+class Replica::Impl {
+ public:
+  // An error in a forked child, and on the Loop, where nothing may block.
+  absl::Status CheckMayBlock() const {
+    absl::Status refusal = client_internal::HandleRefusal(coordinator.sessions().get());
+    return refusal.ok() ? client_internal::MayBlock(coordinator.backend()->loop()) : refusal;
+  }
+
+  std::string name;
+  std::string role;  // a sentence that says what this replica is, and why
+  Coordinator coordinator;
+  std::unique_ptr<KeptMember> member;  // null if the name is not in the list
+  std::atomic<bool> stopping = false;
+};
+
+namespace {
+
+// Fills the client's empty settings from those of the member.
+ConnectOptions ClientOptionsOf(const ReplicaOptions& options) {
+  ConnectOptions client = options.client;
+  const auto inherit = [&client](const auto& from) {
+    if (client.tls_cert.empty()) client.tls_cert = from.tls_cert;
+    if (client.tls_key.empty()) client.tls_key = from.tls_key;
+    if (client.tls_ca.empty())
+      client.tls_ca = from.tls_member_ca;  // a client verifies members only
+    if (client.tls_ca.empty()) client.tls_ca = from.tls_ca;
+    if (client.tls_crl.empty()) client.tls_crl = from.tls_crl;
+    client.require_tls |= from.require_tls;
+  };
+  inherit(options.member);
+  inherit(options.transport);
+  if (client.transport == TransportKind::kDefault) client.transport = options.member.transport;
+  std::string& label = client.coordinator.session.label;
+  if (label.empty()) label = absl::StrCat(options.member.id, ":", getpid());
+  return client;
+}
+
+// Opens a coordinator that has no list of members: "memory:", a cluster elsewhere, or etcd.
+absl::StatusOr<Coordinator> OpenByUri(absl::string_view uri, ConnectOptions client) {
+  if (absl::StartsWith(uri, "etcd://")) return ConnectToEtcd(uri, std::move(client));
+  if (!absl::ConsumePrefix(&uri, "tenure://")) return Open(uri, std::move(client.coordinator));
+  absl::StatusOr<ClusterUri> cluster = ParseClusterUri(uri, std::move(client));
+  if (!cluster.ok()) return cluster.status();
+  return ConnectTo(*std::move(cluster));
+}
+
+// Call it before the member starts, because the sinks get one call at a time.
+void LogRole(MemberOptions& sinks, const Replica::Impl& replica, const char* role) {
+  member::LogToSinks(sinks, {member::LogLevel::kInfo,
+                             replica.name,
+                             replica.role,
+                             {{"event", "replica_started"}, {"role", role}}});
+}
+
+// Connects to the listed members, and starts this replica's member if it is one of them.
+absl::Status JoinList(ReplicaOptions options, Replica::Impl& replica) {
+  const absl::StatusOr<std::vector<Peer>> members =
+      member::ParseClusterList(options.member.cluster);
+  if (!members.ok()) {
+    return absl::InvalidArgumentError(absl::StrCat(
+        members.status().message(), ". The cluster can also be memory: or tenure://host:port,..."));
+  }
+  ClusterUri cluster = {.options = ClientOptionsOf(options)};
+  std::vector<std::string> names;
+  for (const Peer& peer : *members) {
+    cluster.endpoints.push_back(peer.address);
+    names.push_back(peer.name);
+  }
+  absl::StatusOr<Coordinator> coordinator = ConnectTo(std::move(cluster));
+  if (!coordinator.ok()) return coordinator.status();
+  replica.coordinator = *std::move(coordinator);
+  const bool listed = std::find(names.begin(), names.end(), replica.name) != names.end();
+  replica.role = listed ? absl::StrCat("is one of the members ", absl::StrJoin(names, ", "))
+                        : absl::StrCat("is a client, because it is none of the members ",
+                                       absl::StrJoin(names, ", "));
+  LogRole(options.member, replica, listed ? "member" : "client");
+  if (!listed) return absl::OkStatus();
+  options.member.wait_if_removed = true;
+  absl::StatusOr<std::unique_ptr<KeptMember>> member =
+      KeptMember::Start(std::move(options.member), std::move(options.transport));
+  if (!member.ok()) return member.status();
+  replica.member = *std::move(member);
+  return absl::OkStatus();
+}
+
+absl::Status JoinUri(ReplicaOptions options, Replica::Impl& replica) {
+  const absl::string_view uri = options.member.cluster;
+  absl::StatusOr<Coordinator> coordinator = OpenByUri(uri, ClientOptionsOf(options));
+  if (!coordinator.ok()) return coordinator.status();
+  replica.coordinator = *std::move(coordinator);
+  replica.role = uri == "memory:" ? "runs on memory:, and so agrees with no other process"
+                                  : absl::StrCat("is a client of ", uri.substr(0, uri.find('?')));
+  LogRole(options.member, replica, uri == "memory:" ? "alone" : "client");
+  return absl::OkStatus();
+}
+
+absl::Duration TimeLeft(absl::Duration limit, Instant since) {
+  const absl::Duration passed = absl::Nanoseconds(ReadMonotonicClocks().HolderElapsedNs(since));
+  return std::max(limit - passed, absl::ZeroDuration());
+}
+
+absl::Status EmptyReplica() {
+  return absl::FailedPreconditionError("this Replica is empty: get one from StartReplica");
+}
+
+}  // namespace
+
+absl::StatusOr<Replica> StartReplica(ReplicaOptions options) {
+  if (options.read_environment) {
+    if (absl::Status read = config::ReadEnvironment(options); !read.ok()) return read;
+  }
+  const std::string& cluster = options.member.cluster;
+  // "memory:" is no default, because each replica of a misconfigured service would lead.
+  if (cluster.empty()) {
+    return absl::InvalidArgumentError(
+        "no cluster is set: set TENURE_CLUSTER to the members, as in "
+        "a=host:7400,b=host:7400,c=host:7400, or to memory: for this process alone");
+  }
+  if (options.member.id.empty()) options.member.id = config::DefaultName(cluster);
+  // A sink that is set once serves both the member and the client.
+  std::shared_ptr<MetricSink>& client_metrics = options.client.coordinator.metrics;
+  if (client_metrics == nullptr) client_metrics = options.member.metrics;
+  if (options.member.metrics == nullptr) options.member.metrics = client_metrics;
+  auto replica = std::make_unique<Replica::Impl>();
+  replica->name = options.member.id;
+  const bool is_uri = absl::StartsWith(cluster, "memory:") ||
+                      absl::StrContains(cluster.substr(0, cluster.find('=')), "://");
+  const absl::Status joined = (is_uri ? JoinUri : JoinList)(std::move(options), *replica);
+  if (!joined.ok()) return joined;
+  return Replica(std::move(replica));
+}
+
+Replica::Replica() = default;
+Replica::Replica(std::unique_ptr<Impl> impl) : impl_(std::move(impl)) {}
+Replica::Replica(Replica&&) noexcept = default;
+
+Replica& Replica::operator=(Replica&& other) noexcept {
+  Replica taken(std::move(other));
+  impl_.swap(taken.impl_);
+  return *this;
+}
+
+Replica::~Replica() {
+  // The threads, sockets and files belong to the parent.
+  if (impl_ != nullptr && impl_->coordinator.sessions()->InForkedChild())
+    static_cast<void>(impl_.release());
+}
+
+std::string Replica::name() const { return impl_ == nullptr ? "" : impl_->name; }
+bool Replica::is_member() const { return impl_ != nullptr && impl_->member != nullptr; }
+Coordinator Replica::coordinator() const {
+  return impl_ == nullptr ? Coordinator() : impl_->coordinator;
+}
+
+Readiness Replica::readiness(DurationArg timeout) const {
+  const absl::Status refusal = impl_ == nullptr ? EmptyReplica() : impl_->CheckMayBlock();
+  if (!refusal.ok()) return {.reason = std::string(refusal.message())};
+  const std::string& name = impl_->name;
+  if (impl_->stopping) return {.reason = absl::StrCat(name, " is shutting down")};
+  const Instant start = ReadMonotonicClocks();
+  absl::StatusOr<ClusterStatus> own;
+  std::string of_member;  // why the member is not ready
+  const auto ask_member = [&](absl::Duration limit) {
+    own = impl_->member->Status(limit);
+    const std::string why = own.ok() ? WhyNotReady(*own) : std::string(own.status().message());
+    of_member = why.empty() ? "" : absl::StrCat(name, ": ", why);
+  };
+  if (impl_->member != nullptr) ask_member(timeout);
+  if (own.ok() && own->waits_for_start) return {.passes_probe = true, .reason = of_member};
+  Coordinator& cluster = impl_->coordinator;
+  if (const absl::Status grants = cluster.CheckReady(timeout); !grants.ok()) {
+    return {.reason = of_member.empty()
+                          ? absl::StrCat(name, " ", impl_->role, ": ", grants.message())
+                          : of_member};
+  }
+  // The cluster may have become ready only while this call waited for it.
+  if (!of_member.empty()) ask_member(TimeLeft(2 * absl::Duration(timeout), start));
+  if (of_member.empty()) return {.can_grant = true, .passes_probe = true};
+  const bool outside =
+      RunsWithout(cluster.Status(TimeLeft(2 * absl::Duration(timeout), start)), name);
+  if (outside && own.ok()) of_member = absl::StrCat(name, ": ", WhyOutside(*own));
+  return {.can_grant = true, .passes_probe = outside, .reason = of_member};
+}
+
+absl::Status Replica::Shutdown(DurationArg limit, absl::FunctionRef<void()> finish) {
+  if (impl_ == nullptr) return EmptyReplica();
+  if (absl::Status refusal = impl_->CheckMayBlock(); !refusal.ok()) return refusal;
+  impl_->stopping = true;
+  if (impl_->member == nullptr) return impl_->coordinator.Shutdown(limit, finish);
+  Instant finished;
+  const absl::Status closed = impl_->coordinator.Shutdown(limit / 2, [&] {
+    finish();
+    finished = ReadMonotonicClocks();
+  });
+  absl::Status status = impl_->member->LeaveAndStop(TimeLeft(limit, finished));
+  status.Update(closed);
+  return status;
+}
+
+}  // namespace tenure

@@ -1,0 +1,354 @@
+// Tests replicas on real sockets and threads.
+#include "tenure/replica.h"
+
+#include <stdlib.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include <filesystem>
+#include <future>
+#include <map>
+#include <mutex>
+#include <string>
+#include <thread>
+#include <utility>
+#include <vector>
+
+#include "absl/strings/match.h"
+#include "absl/strings/str_cat.h"
+#include "config/host_name.h"
+#include "gmock/gmock.h"
+#include "tests/support/reserved_ports.h"
+#include "tests/support/scratch_directory.h"
+#include "tests/support/watch.h"
+
+namespace tenure {
+namespace {
+
+using process::Eventually;
+using ::testing::AllOf;
+using ::testing::HasSubstr;
+using ::testing::Not;
+
+constexpr absl::Duration kBrief = absl::Milliseconds(200);
+
+class ReplicaTest : public ::testing::Test {
+ protected:
+  // The options of replica `i`, whose name is "r" and that number. The first `members` are listed.
+  ReplicaOptions Options(int i, int members = 3) {
+    ReplicaOptions options = {.read_environment = false};
+    MemberOptions& member = options.member;
+    member.id = absl::StrCat("r", i);
+    for (int each = 0; each < members; ++each) {
+      absl::StrAppend(&member.cluster, each == 0 ? "r" : ",r", each, "=", ports_.address(each));
+    }
+    if (on_disk_) member.data = directory_ / member.id;
+    member.assert_new = assert_new_;
+    member.transport = TransportKind::kHttp2;
+    member.log = [this](absl::string_view line) {
+      const std::lock_guard lock(mutex_);
+      absl::StrAppend(&log_, line, "\n");
+    };
+    return options;
+  }
+  Replica& Start(int i, ReplicaOptions options) {
+    replicas_.erase(i);
+    absl::StatusOr<Replica> replica = StartReplica(std::move(options));
+    EXPECT_TRUE(replica.ok()) << replica.status();
+    return replicas_[i] = std::move(replica).value_or(Replica());
+  }
+  Replica& Start(int i) { return Start(i, Options(i)); }
+  void StartThree() {
+    for (int i = 0; i < 3; ++i) Start(i);
+    for (int i = 0; i < 3; ++i) AwaitWell(i);
+  }
+  // Waits until the replica's readiness has a reason with `text`, and returns that readiness.
+  Readiness AwaitReason(int i, const std::string& text) {
+    Readiness last;
+    EXPECT_TRUE(Eventually([&] {
+      last = replicas_[i].readiness(kBrief);
+      return absl::StrContains(last.reason, text);
+    })) << last.reason;
+    return last;
+  }
+  void AwaitWell(int i) {
+    Readiness last;
+    EXPECT_TRUE(Eventually([&] {
+      last = replicas_[i].readiness();
+      return last.can_grant && last.passes_probe && last.reason.empty();
+    })) << last.reason;
+  }
+  bool AwaitProbe(int i) {
+    return Eventually([&] { return replicas_[i].readiness(kBrief).passes_probe; });
+  }
+  bool Logged(const std::string& text) {
+    const std::lock_guard lock(mutex_);
+    return absl::StrContains(log_, text);
+  }
+
+  const for_testing::ReservedPorts ports_{5};
+  const for_testing::ScratchDirectory directory_;
+  bool on_disk_ = false;
+  bool assert_new_ = true;
+  std::mutex mutex_;
+  std::string log_;
+  std::map<int, Replica> replicas_;
+};
+
+TEST_F(ReplicaTest, LogRecordAloneGetsTheRoleAndTheMembersLines) {
+  std::vector<LogRecord> records;  // needs no mutex, because the sink gets one call at a time
+  for (const int i : {0, 1}) {
+    ReplicaOptions options = Options(i, /*members=*/1);
+    options.member.log = nullptr;
+    options.member.log_record = [&records](const LogRecord& record) { records.push_back(record); };
+    Start(i, std::move(options));
+    if (i == 0) AwaitWell(i);
+    replicas_.erase(i);
+  }
+  using Fields = std::vector<LogRecord::Field>;
+  ASSERT_GE(records.size(), 3u);
+  EXPECT_EQ(records[0].fields, (Fields{{"event", "replica_started"}, {"role", "member"}}));
+  EXPECT_THAT(records[1].message, HasSubstr("starts as a new incarnation"));
+  EXPECT_EQ(records.back().member, "r1");
+  EXPECT_EQ(records.back().fields, (Fields{{"event", "replica_started"}, {"role", "client"}}));
+}
+
+TEST_F(ReplicaTest, StartInOrderPassesEachProbeAndGrantsOnlyAfterInit) {
+  assert_new_ = false;
+  for (int i = 0; i < 2; ++i) {
+    EXPECT_TRUE(Start(i).is_member());
+    ASSERT_TRUE(AwaitProbe(i));
+    const Readiness waiting = AwaitReason(i, "r2 to start");
+    EXPECT_FALSE(waiting.can_grant);
+  }
+  Start(2);
+  EXPECT_FALSE(Start(3).is_member());
+  EXPECT_TRUE(Logged("r3: is a client, because it is none of the members r0, r1, r2"));
+  for (int i = 0; i < 4; ++i) {
+    const Readiness held_back = AwaitReason(i, "`tenure init` ends this wait");
+    EXPECT_FALSE(held_back.can_grant || held_back.passes_probe);
+  }
+  EXPECT_FALSE(replicas_[0].coordinator().mutex("a").TryLock().ok());
+
+  ASSERT_TRUE(replicas_[3].coordinator().InitCluster().ok());
+  const absl::StatusOr<LockGuard> guard = replicas_[3].coordinator().mutex("a").TryLock();
+  ASSERT_TRUE(guard.ok()) << guard.status();
+  for (int i = 0; i < 4; ++i) AwaitWell(i);
+  EXPECT_THAT(replicas_[0].coordinator().mutex("a").TryLock().status().message(), HasSubstr("r3:"));
+}
+
+TEST_F(ReplicaTest, RestartOfAllInOrderPassesEachProbeButTheLastMemberAloneDoesNot) {
+  on_disk_ = true;
+  StartThree();
+  replicas_.clear();
+  // In a rolling update, which begins with the last member, this must stop the platform.
+  Start(2);
+  const Readiness alone =
+      AwaitReason(2, "a leader needs 2 of 3 voters, and r2 cannot reach r0, r1");
+  EXPECT_FALSE(alone.passes_probe);
+  replicas_.clear();
+
+  Start(0);
+  ASSERT_TRUE(AwaitProbe(0));
+  EXPECT_FALSE(replicas_[0].readiness(kBrief).can_grant);
+  Start(1);
+  AwaitWell(1);
+}
+
+TEST_F(ReplicaTest, ReplicaWithALongerListWorksAsAClientUntilItIsAdded) {
+  StartThree();
+  Replica& added = Start(3, Options(3, 4));
+  const std::string command = absl::StrCat("`tenure member add r3=", ports_.address(3), "`");
+  EXPECT_THAT(AwaitReason(3, "r0, r1, r2 run, but do not answer r3").reason,
+              AllOf(HasSubstr(command), Not(HasSubstr("to start"))));
+  EXPECT_TRUE(AwaitProbe(3));
+  EXPECT_TRUE(added.coordinator().mutex("a").TryLock().ok());
+  ASSERT_TRUE(added.coordinator().AddMember("r3", ports_.address(3)).ok());
+  AwaitWell(3);
+}
+
+TEST_F(ReplicaTest, MemberThatARunningClusterDoesNotAnswerIsNotExcusedByALaterOneThatIsDown) {
+  StartThree();
+  Start(3, Options(3, 5));
+  // By then r4 counts as down.
+  ASSERT_TRUE(Eventually([&] { return Logged("do not answer r3"); }));
+  EXPECT_TRUE(replicas_[3].readiness(absl::Seconds(10)).can_grant);
+  EXPECT_FALSE(Open("tenure://" + ports_.address(3))->Status()->waits_for_start);
+}
+
+TEST_F(ReplicaTest, ConcurrentShutdownsBothReturnAfterTheMemberHasStopped) {
+  on_disk_ = true;
+  StartThree();
+  replicas_.erase(2);  // so r1 waits before it stops
+  Replica& replica = replicas_[1];
+  std::mutex port;
+  const auto stop = [&] {
+    replica.Shutdown(absl::Seconds(1)).IgnoreError();
+    const std::lock_guard lock(port);
+    EXPECT_TRUE(
+        StartMember(
+            {.id = "a", .cluster = "a=" + ports_.address(1), .transport = TransportKind::kHttp2})
+            .ok());
+  };
+  const std::jthread other(stop);
+  stop();
+}
+
+TEST_F(ReplicaTest, RemovedReplicaKeepsItsLockAndReturnsWhenItIsAddedAfterARestart) {
+  on_disk_ = true;
+  StartThree();
+  Coordinator admin = replicas_[0].coordinator();
+  {
+    const absl::StatusOr<LockGuard> guard = replicas_[2].coordinator().mutex("a").Lock();
+    ASSERT_TRUE(admin.RemoveMember("r2").ok());
+    AwaitReason(2, "r2 was removed from the cluster");
+    EXPECT_TRUE(AwaitProbe(2));
+    EXPECT_TRUE(guard->Valid());
+  }
+  EXPECT_TRUE(replicas_[2].Shutdown().ok());
+  Start(2);
+  AwaitReason(2, absl::StrCat("`tenure member add r2=", ports_.address(2), "`"));
+  ASSERT_TRUE(admin.AddMember("r2", ports_.address(2)).ok());
+  AwaitWell(2);
+}
+
+TEST_F(ReplicaTest, ShutdownFailsTheProbeFirstHandsOverTheLeadAndSaysWhenItTakesTheMajority) {
+  on_disk_ = true;
+  StartThree();
+  const absl::StatusOr<Leadership> lead = replicas_[2].coordinator().election("e").Campaign();
+  const absl::Status stopped = replicas_[2].Shutdown(absl::Seconds(20), [&] {
+    EXPECT_TRUE(lead->Valid());
+    EXPECT_EQ(replicas_[2].readiness().reason, "r2 is shutting down");
+  });
+  EXPECT_TRUE(stopped.ok()) << stopped;
+  EXPECT_FALSE(lead->Valid());
+  EXPECT_TRUE(replicas_[0].coordinator().election("e").Campaign({.wait = absl::Seconds(0)}).ok());
+  EXPECT_TRUE(replicas_[2].Shutdown().ok());
+  EXPECT_THAT(replicas_[1].Shutdown().ToString(),
+              HasSubstr("the stop of r1 takes the majority away"));
+}
+
+TEST_F(ReplicaTest, MemberWithOutdatedDataStartsOverWithinTheReplica) {
+  on_disk_ = true;
+  StartThree();
+  replicas_.erase(2);
+  std::filesystem::copy(directory_ / "r2", directory_ / "copy");
+  Start(2);
+  AwaitWell(2);
+  replicas_.erase(1);  // so r2 has to store what follows
+  ASSERT_TRUE(replicas_[0].coordinator().mutex("a").Lock().ok());
+  Start(1);
+  AwaitWell(1);
+  replicas_.erase(2);
+  std::filesystem::remove_all(directory_ / "r2");
+  std::filesystem::rename(directory_ / "copy", directory_ / "r2");
+
+  ReplicaOptions options = Options(2);
+  options.member.on_stopped = [](const absl::Status& why) { ADD_FAILURE() << why; };
+  Start(2, std::move(options));
+  EXPECT_TRUE(Eventually([&] { return Logged("its storage went back"); }));
+  AwaitWell(2);
+}
+
+TEST_F(ReplicaTest, MemberThatFailsIsReportedAndItsCallbackMayShutTheReplicaDown) {
+  on_disk_ = true;
+  StartThree();
+  replicas_.erase(2);  // so r0 has to store the lock
+  ASSERT_TRUE(replicas_[0].coordinator().mutex("a").Lock().ok());
+  replicas_.clear();
+  std::filesystem::rename(directory_ / "r0", directory_ / "foreign");
+  for (const char* const name : {"r1", "r2"}) std::filesystem::remove_all(directory_ / name);
+  StartThree();
+  ASSERT_TRUE(replicas_[1].coordinator().mutex("a").Lock().ok());
+
+  std::promise<Replica*> started;
+  std::promise<std::pair<absl::Status, Readiness>> seen;
+  ReplicaOptions options = Options(0);
+  options.member.data = directory_ / "foreign";
+  options.member.on_stopped = [&](const absl::Status& why) {
+    Replica* const replica = started.get_future().get();
+    Readiness readiness;
+    EXPECT_TRUE(Eventually([&] { return (readiness = replica->readiness()).can_grant; }));
+    EXPECT_TRUE(replica->Shutdown().ok());
+    seen.set_value({why, readiness});
+  };
+  started.set_value(&Start(0, std::move(options)));
+  const auto [why, readiness] = seen.get_future().get();
+  EXPECT_EQ(why.code(), absl::StatusCode::kAlreadyExists) << why;
+  EXPECT_FALSE(readiness.passes_probe);
+  EXPECT_THAT(readiness.reason, HasSubstr("its member has stopped"));
+}
+
+TEST_F(ReplicaTest, EnvironmentChoosesMemoryAClusterElsewhereOrAMemberByTheHostsName) {
+  EXPECT_THAT(StartReplica().status().message(), HasSubstr("set TENURE_CLUSTER"));
+  setenv("TENURE_CLUSTER", "memory:", 1);
+  absl::StatusOr<Replica> local = StartReplica();
+  ASSERT_TRUE(local.ok()) << local.status();
+  EXPECT_TRUE(local->readiness().can_grant);
+  EXPECT_TRUE(local->coordinator().InitCluster().ok());
+  EXPECT_TRUE(local->coordinator().mutex("a").TryLock().ok());
+  EXPECT_TRUE(local->Shutdown().ok());
+
+  const std::string host = config::DefaultName("");
+  setenv("TENURE_CLUSTER", absl::StrCat(host, "=", ports_.address(0)).c_str(), 1);
+  absl::StatusOr<Replica> member = StartReplica(
+      {.member = {.cluster = "memory:", .assert_new = true, .transport = TransportKind::kHttp2}});
+  ASSERT_TRUE(member.ok()) << member.status();
+  EXPECT_EQ(member->name(), host);
+  EXPECT_TRUE(member->is_member());
+  const absl::StatusOr<LockGuard> guard = member->coordinator().mutex("a").Lock();
+
+  setenv("TENURE_CLUSTER", absl::StrCat("tenure://", ports_.address(0), "?transport=http2").c_str(),
+         1);
+  absl::StatusOr<Replica> client = StartReplica();
+  unsetenv("TENURE_CLUSTER");
+  ASSERT_TRUE(client.ok()) << client.status();
+  EXPECT_FALSE(client->is_member());
+  EXPECT_EQ(client->coordinator().mutex("a").TryLock().status().code(), absl::StatusCode::kAborted);
+}
+
+TEST_F(ReplicaTest, WrongOptionsAndEmptyObjectsGiveErrors) {
+  for (const char* const cluster : {"a:1,b:2", "memory:x", "tenure://a:1?x=y", "ftp://a:1"}) {
+    EXPECT_EQ(StartReplica({.member = {.cluster = cluster}}).status().code(),
+              absl::StatusCode::kInvalidArgument)
+        << cluster;
+  }
+  Replica moved = std::move(Start(0));
+  EXPECT_THAT(StartReplica(Options(0)).status().message(), HasSubstr("the port is taken"));
+  EXPECT_EQ(replicas_[0].Shutdown().code(), absl::StatusCode::kFailedPrecondition);
+  EXPECT_FALSE(replicas_[0].readiness().passes_probe);
+}
+
+TEST_F(ReplicaTest, LimitsThatAreNegativeOrZeroDoNotWaitForAClusterAndInfiniteOnesSucceed) {
+  for (const absl::Duration edge : {-absl::InfiniteDuration(), absl::ZeroDuration()}) {
+    EXPECT_FALSE(Start(1).readiness(edge).can_grant);
+    EXPECT_TRUE(replicas_[1].Shutdown(edge).ok());
+  }
+  Start(0, Options(0, 1));
+  EXPECT_TRUE(
+      Eventually([&] { return replicas_[0].readiness(absl::InfiniteDuration()).can_grant; }));
+  EXPECT_TRUE(replicas_[0].Shutdown(absl::InfiniteDuration()).ok());
+}
+
+TEST_F(ReplicaTest, CallsFailInACallbackAndInAForkedChild) {
+  Replica& replica = Start(0, Options(0, 1));
+  AwaitWell(0);
+  std::promise<absl::Status> in_callback;
+  replica.coordinator().CheckReady(
+      kBrief, [&](const absl::Status&) { in_callback.set_value(replica.Shutdown()); });
+  EXPECT_EQ(in_callback.get_future().get().code(), absl::StatusCode::kFailedPrecondition);
+
+  const pid_t child = fork();
+  if (child == 0) {
+    const bool refused = !replica.readiness().can_grant && !replica.Shutdown().ok();
+    replica = Replica();
+    _exit(refused ? 0 : 1);
+  }
+  int status = -1;
+  waitpid(child, &status, 0);
+  EXPECT_EQ(status, 0);
+  AwaitWell(0);
+}
+
+}  // namespace
+}  // namespace tenure

@@ -1,0 +1,46 @@
+// Helpers that poll for the state of other processes, which send the test no notifications.
+#ifndef TENURE_TESTS_SUPPORT_WATCH_H_
+#define TENURE_TESTS_SUPPORT_WATCH_H_
+
+#include <poll.h>
+#include <sys/types.h>
+
+#include <fstream>
+#include <functional>
+#include <string>
+
+#include "absl/strings/str_cat.h"
+#include "absl/time/time.h"
+#include "tenure/loop.h"
+
+namespace tenure::process {
+
+// Polls `condition` until it is true. Returns false if `limit` passes first.
+[[nodiscard]] inline bool Eventually(const std::function<bool()>& condition,
+                                     absl::Duration limit = absl::Seconds(30)) {
+  const Instant until = ReadMonotonicClocks() + limit;
+  while (!condition()) {
+    if (ReadMonotonicClocks().Reached(until)) return false;
+    poll(nullptr, 0, 5);
+  }
+  return true;
+}
+
+// The process state as in ps: R, S, T (stopped), Z (zombie) and so on. 0 if there is no such
+// process.
+inline char StateOf(pid_t pid) {
+  std::ifstream stat(absl::StrCat("/proc/", pid, "/stat"));
+  std::string line;
+  if (!std::getline(stat, line)) return 0;
+  const size_t name_end = line.rfind(')');
+  return name_end == std::string::npos || name_end + 2 >= line.size() ? '\0' : line[name_end + 2];
+}
+
+inline bool Alive(pid_t pid) {
+  const char state = StateOf(pid);
+  return state != 0 && state != 'Z' && state != 'X';
+}
+
+}  // namespace tenure::process
+
+#endif  // TENURE_TESTS_SUPPORT_WATCH_H_
