@@ -52,13 +52,13 @@ inline constexpr Revision kRevisionMax = Revision{1} << 53;  // larger is inexac
 inline constexpr std::uint32_t kPageMax = 1000;
 inline constexpr std::size_t kPageBytesMax = 1 << 20;
 
-// From this version on, a cluster issues only revisions of its own *lane*: each new revision
-// satisfies `revision % kLanes == Core::seat`. After disaster recovery, the new cluster takes a
-// different lane than its predecessor. So the two never issue the same token, even if both keep
-// running. The field is named `seat` as in snapshot.proto, and is unrelated to the seats of a
+// From this version on, a cluster issues only every eighth revision: each new one satisfies
+// `revision % kRevisionStride == Core::seat`. After disaster recovery, the new cluster takes a
+// different remainder than its predecessor. So the two never issue the same token, even if both
+// keep running. The field is named `seat` as in snapshot.proto, and is unrelated to the seats of a
 // semaphore.
-inline constexpr std::uint32_t kLanesVersion = 2;
-inline constexpr Revision kLanes = 8;
+inline constexpr std::uint32_t kStrideVersion = 2;
+inline constexpr Revision kRevisionStride = 8;
 
 // From this machine version on, an idempotency key's record is kept as long as the caller asked, up
 // to kRetentionMaxNs (100 years). Earlier versions keep it for Limits::retention_max_ns at most.
@@ -88,7 +88,7 @@ struct Core {
   std::int64_t ReadTimeNs() const { return std::max(now_ns, read_ns); }
   std::int64_t grants_from_ns = 0;
   Revision revision = 0;
-  Revision seat = 0;  // this cluster's lane of revisions: see kLanesVersion
+  Revision seat = 0;  // the remainder of this cluster's revisions: see kStrideVersion
   StateHash hash;
   // Counters that number the items of the queues Locks::pending_, Locks::to_notify_ and
   // LockTable::idle_. Each is the position last given out in its queue.
@@ -130,7 +130,8 @@ struct Core {
 
   // Returns a new revision for a change. The revision of a grant is its fencing token.
   Revision Raise() {
-    return revision += version < kLanesVersion ? 1 : kLanes - (revision - seat) % kLanes;
+    return revision +=
+           version < kStrideVersion ? 1 : kRevisionStride - (revision - seat) % kRevisionStride;
   }
   // The time left until the cluster starts to grant locks. A new cluster waits, because a lock
   // holder from an earlier cluster may still be running.

@@ -280,26 +280,26 @@ absl::Status Machine::Start(const Genesis& genesis, std::int64_t stamp_ns) {
 }
 
 absl::StatusOr<Applied> Machine::StartRecovered(const Genesis& genesis, std::int64_t stamp_ns,
-                                                std::uint64_t lane_offset) {
+                                                std::uint64_t remainder_offset) {
   Core& core = impl_->core;
   if (core.version == 0)
     return absl::FailedPreconditionError("cannot recover a machine that was never started");
   if (genesis.first_revision >= kRevisionMax)
     return absl::InvalidArgumentError("genesis: the first revision is not below 2^53");
-  const bool has_lanes = core.version >= kLanesVersion;
+  const bool has_stride = core.version >= kStrideVersion;
   // The recovery entry is already in the log and must succeed. So near the limit of 2^53, `leap`
   // shrinks to half of the revisions that are left.
   const Revision left = core.revision < kRevisionMax ? kRevisionMax - core.revision : 0;
-  const Revision leap = std::min(kUnseenChanges * (has_lanes ? kLanes : 1), left / 2);
+  const Revision leap = std::min(kUnseenChanges * (has_stride ? kRevisionStride : 1), left / 2);
   // Prefers the revision derived from the wall clock, if it is ahead. A later cluster without data
   // also starts from the wall clock, and its tokens must be above this cluster's.
-  const Revision ahead = has_lanes ? kWallClockLeadMin : kWallClockLeadMinV1;
+  const Revision ahead = has_stride ? kWallClockLeadMin : kWallClockLeadMinV1;
   const Revision next = genesis.first_revision >= core.revision + ahead ? genesis.first_revision
                                                                         : core.revision + leap;
   core.revision = next;
   core.hash.Add(core.revision);
-  if (has_lanes) {
-    core.seat = (core.seat + lane_offset) % kLanes;
+  if (has_stride) {
+    core.seat = (core.seat + remainder_offset) % kRevisionStride;
     core.hash.Add(core.seat);
   }
   const bool restored = awaits_start();
@@ -325,7 +325,7 @@ absl::StatusOr<Applied> Machine::StartRecovered(const Genesis& genesis, std::int
   impl_->sessions.EndAll();
   // The earlier cluster may never have committed this log's last entries, and may have granted the
   // same locks to other sessions. So retries must not get the kept replies.
-  if (has_lanes) impl_->sessions.ForgetReplies();
+  if (has_stride) impl_->sessions.ForgetReplies();
   return Apply(stamp_ns, {});
 }
 

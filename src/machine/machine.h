@@ -71,10 +71,10 @@ class Machine {
   // outcomes of operations. Revisions continue from `genesis.first_revision`, or if that is too
   // low, from far above the last one. If `genesis.grants_from_ns` is above 0, grants pause for that
   // long from now. The pause is longer if this machine's maximum TTL exceeds that of `genesis`. The
-  // rest of `genesis` is ignored. `lane_offset` is the surviving member's number in the earlier
-  // cluster. It selects the new cluster's lane of revisions: see kLanesVersion.
+  // rest of `genesis` is ignored. `remainder_offset` is the surviving member's number in the
+  // earlier cluster. It selects the remainder of the new cluster's revisions: see kStrideVersion.
   absl::StatusOr<Applied> StartRecovered(const Genesis& genesis, std::int64_t stamp_ns,
-                                         std::uint64_t lane_offset = 0);
+                                         std::uint64_t remainder_offset = 0);
 
   // Turns the state of a backup into the state that a restore stores. Removes all sessions, and
   // continues the revisions from `first_revision`. The machine then grants nothing until

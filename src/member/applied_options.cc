@@ -5,7 +5,7 @@
 
 #include "absl/strings/str_cat.h"
 
-namespace tenure::backends {
+namespace tenure::member {
 
 absl::Status CheckApplied(const MemberOptions& options, const Transport& transport) {
   const std::optional<TransportSecurity> applied = transport.security();
@@ -35,4 +35,4 @@ absl::Status CheckApplied(const MemberOptions& options, const Transport& transpo
   return absl::OkStatus();
 }
 
-}  // namespace tenure::backends
+}  // namespace tenure::member

@@ -7,7 +7,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 
-namespace tenure::backends {
+namespace tenure::member {
 namespace {
 
 bool Votes(const MemberStatus& member) {
@@ -48,4 +48,4 @@ std::string RiskOfStopping(const ClusterStatus& own) {
                       own.message.empty() ? "see `tenure status`" : own.message);
 }
 
-}  // namespace tenure::backends
+}  // namespace tenure::member

@@ -9,7 +9,7 @@
 #include "tenure/reply.h"
 #include "tenure/types.h"
 
-namespace tenure::backends {
+namespace tenure::member {
 
 std::size_t CountVoters(const ClusterStatus& status);
 bool IsVoter(const ClusterStatus& status, const MemberId& id);
@@ -20,6 +20,6 @@ absl::Status CheckMajorityWithout(const MemberId& id, const ClusterStatus& of_le
 // status. Empty unless it still votes in a cluster with a leader.
 std::string RiskOfStopping(const ClusterStatus& own);
 
-}  // namespace tenure::backends
+}  // namespace tenure::member
 
 #endif  // TENURE_MEMBER_MAJORITY_H_

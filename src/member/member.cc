@@ -211,7 +211,7 @@ class MemberImpl final : public Member {
     const absl::StatusOr<Reply> reply = AskToLeave(MemberAction::kLeave, limit);
     if (reply.ok() && reply->code == ReplyCode::kOk) {
       const auto* const after = std::get_if<ClusterStatus>(&reply->result);
-      if (after != nullptr && backends::CountVoters(*after) > 1 && backends::IsVoter(*after, id()))
+      if (after != nullptr && member::CountVoters(*after) > 1 && member::IsVoter(*after, id()))
         Warn("all voters stop together: the cluster ends, and its state in memory is lost",
              {{"event", "cluster_ends"}});
       return absl::OkStatus();
@@ -224,7 +224,7 @@ class MemberImpl final : public Member {
                                                      absl::Milliseconds(100))));
     return absl::UnavailableError(absl::StrCat(
         "what ", id().name, " holds may be lost now: ", reply.ok() ? reply->message : late,
-        backends::RiskOfStopping(StatusNow())));
+        member::RiskOfStopping(StatusNow())));
   }
 
   absl::Status Shutdown(DurationArg limit, absl::FunctionRef<void()> finish) override {
@@ -321,8 +321,7 @@ class MemberImpl final : public Member {
     const absl::StatusOr<Reply> agreed = AskToLeave(MemberAction::kPause, limit * 3 / 4);
     if (agreed.ok()) {
       const auto* const status = std::get_if<ClusterStatus>(&agreed->result);
-      if (status != nullptr && backends::CountVoters(*status) == 2 &&
-          backends::IsVoter(*status, id()))
+      if (status != nullptr && member::CountVoters(*status) == 2 && member::IsVoter(*status, id()))
         Warn("a leader needs both of two voters: the cluster grants nothing while one is stopped",
              {{"event", "cluster_pauses"}});
       return absl::OkStatus();
@@ -331,7 +330,7 @@ class MemberImpl final : public Member {
         Ask(tenure::GetStatus{}, {.timeout = limit / 4, .from_leader = true});
     const auto* const status = reply.ok() ? std::get_if<ClusterStatus>(&reply->result) : nullptr;
     // Without a leader there is no majority that this stop could take away.
-    return status == nullptr ? absl::OkStatus() : backends::CheckMajorityWithout(id(), *status);
+    return status == nullptr ? absl::OkStatus() : member::CheckMajorityWithout(id(), *status);
   }
 
   absl::StatusOr<Reply> AskToLeave(MemberAction how, absl::Duration limit) {
@@ -381,16 +380,16 @@ absl::StatusOr<std::unique_ptr<Member>> Member::Start(MemberOptions options,
   member::NodeEnvironment environment;
   // A simulation must not depend on the machine that runs it.
   if (transport != nullptr && HasThread(transport->loop())) {
-    environment.memory_bytes = backends::UsableMemoryBytes();
+    environment.memory_bytes = member::UsableMemoryBytes();
   }
-  return backends::StartMember(std::move(options), std::move(transport), std::move(storage),
-                               std::move(environment));
+  return member::StartMember(std::move(options), std::move(transport), std::move(storage),
+                             std::move(environment));
 }
 
-absl::StatusOr<std::unique_ptr<Member>> backends::StartMember(MemberOptions options,
-                                                              std::unique_ptr<Transport> transport,
-                                                              std::unique_ptr<Storage> storage,
-                                                              member::NodeEnvironment environment) {
+absl::StatusOr<std::unique_ptr<Member>> member::StartMember(MemberOptions options,
+                                                            std::unique_ptr<Transport> transport,
+                                                            std::unique_ptr<Storage> storage,
+                                                            member::NodeEnvironment environment) {
   if (transport == nullptr || storage == nullptr) {
     return absl::InvalidArgumentError("a member needs a transport and a storage");
   }

@@ -9,13 +9,13 @@
 #include "member/node.h"
 #include "tenure/member.h"
 
-namespace tenure::backends {
+namespace tenure::member {
 
 absl::StatusOr<std::unique_ptr<Member>> StartMember(MemberOptions options,
                                                     std::unique_ptr<Transport> transport,
                                                     std::unique_ptr<Storage> storage,
-                                                    member::NodeEnvironment environment);
+                                                    NodeEnvironment environment);
 
-}  // namespace tenure::backends
+}  // namespace tenure::member
 
 #endif  // TENURE_MEMBER_MEMBER_H_

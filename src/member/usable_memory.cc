@@ -14,7 +14,7 @@
 #include "absl/strings/str_split.h"
 #include "base/descriptor.h"
 
-namespace tenure::backends {
+namespace tenure::member {
 namespace {
 
 // Empty if the file cannot be read.
@@ -87,4 +87,4 @@ std::uint64_t UsableMemoryBytes(absl::string_view root) {
   return least == kUnknown ? 0 : least;
 }
 
-}  // namespace tenure::backends
+}  // namespace tenure::member

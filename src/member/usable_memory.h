@@ -8,7 +8,7 @@
 
 #include "absl/strings/string_view.h"
 
-namespace tenure::backends {
+namespace tenure::member {
 
 // The least of the physical memory, the limits of this process's control groups, RLIMIT_AS and
 // RLIMIT_DATA. 0: none of them is known. Reads files below `root`, so do not call it on a Loop.
@@ -18,6 +18,6 @@ std::uint64_t UsableMemoryBytes(absl::string_view root = "");
 // the usual mount points under /sys/fs/cgroup.
 std::vector<std::string> CgroupLimitFiles(absl::string_view groups);
 
-}  // namespace tenure::backends
+}  // namespace tenure::member
 
 #endif  // TENURE_MEMBER_USABLE_MEMORY_H_

@@ -40,8 +40,8 @@ absl::StatusOr<std::unique_ptr<Member>> VirtualNode::StartMember(MemberOptions o
   FillSeed(&options.incarnation, world.random);
   member::NodeEnvironment environment;
   environment.wall_clock = WallClockOf(world);
-  return backends::StartMember(std::move(options), NewTransport(), NewStorage(),
-                               std::move(environment));
+  return member::StartMember(std::move(options), NewTransport(), NewStorage(),
+                             std::move(environment));
 }
 
 absl::StatusOr<Coordinator> VirtualNode::Open(TextArg uri, CoordinatorOptions options) {

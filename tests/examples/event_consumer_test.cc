@@ -35,7 +35,7 @@ using Rows = std::vector<std::string>;
 
 constexpr char kConsumer[] = TENURE_BIN_DIR "/event_consumer";
 constexpr std::uint32_t kPartitions = 8;
-constexpr absl::Duration kPatience = absl::Seconds(90);
+constexpr absl::Duration kTimeout = absl::Seconds(90);
 
 // A partition's database. Triggers record each change of a sum, so the test sees their order.
 class PartitionFile {
@@ -193,15 +193,15 @@ class EventConsumerTest : public ProcessTest {
           Produce(250);
           return HasStoredEvents(name);
         },
-        kPatience);
+        kTimeout);
   }
   bool AwaitNoPartitions(char name) const {
-    return Eventually([&] { return PartitionsOf(name).empty(); }, kPatience);
+    return Eventually([&] { return PartitionsOf(name).empty(); }, kTimeout);
   }
   // Fails the test if a partition ends with fewer or more effects than events.
   bool AwaitAllStored() {
     for (const auto& file : files_) {
-      EXPECT_TRUE(Eventually([&] { return !file->Behind(); }, kPatience));
+      EXPECT_TRUE(Eventually([&] { return !file->Behind(); }, kTimeout));
       EXPECT_EQ(file->stored(), file->produced.size()) << "events were lost or applied twice";
       if (HasFailure()) return false;
     }
@@ -236,11 +236,11 @@ class EventConsumerTest : public ProcessTest {
         if (!caught) consumer.Resume();
         return caught || !behind;
       };
-      EXPECT_TRUE(Eventually(caught_or_over, kPatience));
+      EXPECT_TRUE(Eventually(caught_or_over, kTimeout));
       Finish(std::move(producer));
       return caught;
     };
-    return Eventually([&] { return try_one_burst() || HasFailure(); }, kPatience) && !HasFailure();
+    return Eventually([&] { return try_one_burst() || HasFailure(); }, kTimeout) && !HasFailure();
   }
 
   void KillInTransaction(char name) {
@@ -258,11 +258,11 @@ class EventConsumerTest : public ProcessTest {
     Produce(5000);
     ASSERT_TRUE(AwaitNoPartitions(name));
     for (std::uint32_t i = 0; i < kPartitions; ++i) {
-      ASSERT_TRUE(Eventually([&] { return blocked[i] || !files_[i]->Behind(); }, kPatience))
+      ASSERT_TRUE(Eventually([&] { return blocked[i] || !files_[i]->Behind(); }, kTimeout))
           << "the paused consumer has no transaction on partition " << i << ", but blocks it";
     }
     consumers_.at(name).Resume();
-    ASSERT_TRUE(Eventually([&] { return !PartitionsOf(name).empty(); }, kPatience));
+    ASSERT_TRUE(Eventually([&] { return !PartitionsOf(name).empty(); }, kTimeout));
     ASSERT_TRUE(StreamUntilWorking(name));
   }
 

@@ -174,7 +174,7 @@ void ReadOutput(absl::string_view stored) {
 std::vector<std::string> CgroupSeeds() { return {"4:cpu,memory:/docker/1\n0::/a/b\n0::/../c\n"}; }
 
 void ReadCgroups(absl::string_view text) {
-  for (const std::string& file : backends::CgroupLimitFiles(text)) {
+  for (const std::string& file : member::CgroupLimitFiles(text)) {
     Require(file.starts_with("/sys/fs/cgroup/") && file.find("/../") == std::string::npos,
             "only files of control groups are read");
   }

@@ -99,7 +99,7 @@ TEST_F(BoundsTest, OnlyLast1024EndedSessionsAnswerRetries) {
 }
 
 TEST_F(BoundsTest, EndedSessionsKeepAtMost16384RepliesAlsoAfterDisasterRecovery) {
-  Start({.machine_version = kLanesVersion});
+  Start({.machine_version = kStrideVersion});
   CloseWithReplies(1);
   ASSERT_TRUE(machine.StartRecovered({}, now).ok());
   const Client first = CloseWithReplies(8192), second = CloseWithReplies(8192);

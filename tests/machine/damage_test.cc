@@ -63,8 +63,8 @@ class DamagedSnapshotTest : public MachineTest {
 
 TEST_F(DamagedSnapshotTest, OutOfRangeRevisionLaneSessionIdOrTokenIsRefused) {
   const Revision future = machine.revision() + 1;
-  edited_.mutable_records(0)->mutable_header()->set_seat(kLanes);
-  ExpectRefused("a revision lane out of range");
+  edited_.mutable_records(0)->mutable_header()->set_seat(kRevisionStride);
+  ExpectRefused("a revision remainder out of range");
   SessionOf("idle").set_session(0);
   ExpectRefused("session 0");
   SessionOf("idle").set_session(future);

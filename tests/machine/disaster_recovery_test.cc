@@ -92,7 +92,7 @@ TEST_F(DisasterRecoveryTest, L22_DisasterRecoveryContinuesFromWallClockRevisionI
 // session. So the retry must not get the kept reply.
 TEST_F(DisasterRecoveryTest, RetriedAcquireGetsSessionEndedAfterDisasterRecovery) {
   Genesis first;
-  first.machine_version = kLanesVersion;
+  first.machine_version = kStrideVersion;
   Start(first);
   Client client = Open();
   const Command acquire = client.Next(AcquireLock{"door"});
@@ -105,7 +105,7 @@ TEST_F(DisasterRecoveryTest, RetriedAcquireGetsSessionEndedAfterDisasterRecovery
 // must stay close to the revision derived from the wall clock, instead of leaping far ahead.
 TEST_F(DisasterRecoveryTest, L22_RepeatedDisasterRecoverySoonAfterStartStaysAtWallClockRevision) {
   Genesis first;
-  first.machine_version = kLanesVersion;
+  first.machine_version = kStrideVersion;
   first.first_revision = Revision{1} << 40;
   Start(first);
   for (int age = 1; age < 200; age *= 2) {  // the cluster's age, in 32nds of a second
@@ -113,7 +113,7 @@ TEST_F(DisasterRecoveryTest, L22_RepeatedDisasterRecoverySoonAfterStartStaysAtWa
     Genesis next;
     next.first_revision = first.first_revision + (Revision{1} << 17) * age;
     ASSERT_TRUE(machine.StartRecovered(next, now, 1).ok());
-    EXPECT_LT(machine.revision(), next.first_revision + 2 * kLanes);
+    EXPECT_LT(machine.revision(), next.first_revision + 2 * kRevisionStride);
   }
 }
 
@@ -121,18 +121,19 @@ TEST_F(DisasterRecoveryTest, L22_RepeatedDisasterRecoverySoonAfterStartStaysAtWa
 // while the original cluster keeps running on another side.
 TEST_F(DisasterRecoveryTest, ClustersRecoveredFromSameStateIssueDistinctTokens) {
   Genesis first;
-  first.machine_version = kLanesVersion;
+  first.machine_version = kStrideVersion;
   first.first_revision = Revision{1} << 40;
   Genesis next;
   next.first_revision = first.first_revision + (Revision{1} << 27);
   std::set<Revision> tokens;
   std::size_t given = 0;
-  for (const std::uint64_t lane_offset : {0, 1, 2, 3}) {  // 0: the original cluster keeps running
+  for (const std::uint64_t remainder_offset :
+       {0, 1, 2, 3}) {  // 0: the original cluster keeps running
     Start(first);
     Client before = Open();
     Token(Acquire(before, "door"));
-    if (lane_offset > 0) {
-      ASSERT_TRUE(machine.StartRecovered(next, now, lane_offset).ok());
+    if (remainder_offset > 0) {
+      ASSERT_TRUE(machine.StartRecovered(next, now, remainder_offset).ok());
     } else {
       next.first_revision = machine.revision() + (Revision{1} << 27);
       first.first_revision = next.first_revision - 800;  // the original has reached the same range
@@ -142,7 +143,7 @@ TEST_F(DisasterRecoveryTest, ClustersRecoveredFromSameStateIssueDistinctTokens) 
     Client client = Open();
     for (int i = 0; i < 300; ++i) {
       const Revision token = Token(Acquire(client, "door"));
-      EXPECT_TRUE(tokens.insert(token).second) << lane_offset << ' ' << token;
+      EXPECT_TRUE(tokens.insert(token).second) << remainder_offset << ' ' << token;
       ++given;
       Release(client, "door", token);
     }

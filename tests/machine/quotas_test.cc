@@ -251,7 +251,7 @@ TEST_F(QuotasTest, IncrementalUsageMatchesRecountFromSnapshot) {
     if (i != 0) return;
     Client admin{.key = {5, 5}};
     entry.commands = {admin.Unsequenced(OpenSession{kSecond, "admin"})};
-    admin.session = kLanes;  // the admin's session id is the machine's first revision
+    admin.session = kRevisionStride;  // the admin's session id is the machine's first revision
     for (const Quota& quota :
          {Quota{.whose = "c0", .sessions = 2, .locks = 5}, Quota{.whose = "*", .locks = kMany},
           Quota{.of_names = true, .whose = "", .locks = kMany, .bytes = kMany},

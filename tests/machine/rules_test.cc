@@ -119,7 +119,7 @@ TEST(RulesTest, DisasterRecoveryVersionRaiseAndQuotaMatchRecordedHashes) {
   Machine machine;
   ASSERT_TRUE(machine.Start({.machine_version = 1}, 0).ok());
   const Genesis next{.grants_from_ns = kMillisecond};
-  ASSERT_TRUE(machine.StartRecovered(next, 1, /*lane_offset=*/2).ok());
+  ASSERT_TRUE(machine.StartRecovered(next, 1, /*remainder_offset=*/2).ok());
   EXPECT_EQ(machine.StateHash(), 0x1950ddcc94c711d1u);
 
   machine.RaiseVersion(2);
@@ -129,7 +129,7 @@ TEST(RulesTest, DisasterRecoveryVersionRaiseAndQuotaMatchRecordedHashes) {
   command.sequence = 1;
   command.operation = SetQuota{{false, "client", 3, 4, 5, 6}};
   ASSERT_EQ(machine.Apply(3, {command}).replies[0].code, ReplyCode::kOk);
-  ASSERT_TRUE(machine.StartRecovered(next, 4, /*lane_offset=*/3).ok());
+  ASSERT_TRUE(machine.StartRecovered(next, 4, /*remainder_offset=*/3).ok());
   EXPECT_EQ(machine.StateHash(), 0xf2336278f7b49a8u);
 }
 

@@ -17,8 +17,9 @@ tenure_test(member_test
     membership/roster_test.cc access/rule_test.cc membership/short_lists_test.cc slow_disks_test.cc slow_links_test.cc
     smoke_test.cc snapshots/snapshots_test.cc soak_test.cc actor/spare_voters_test.cc actor/start_and_stop_test.cc
     membership/start_anew_test.cc tables_test.cc membership/version_rules_test.cc
-    membership/versions_test.cc reports/limit_warnings_test.cc reports/historian_test.cc
+    membership/versions_test.cc reports/limit_warnings_test.cc reports/history_reporter_test.cc
     snapshots/diskless_snapshots_test.cc snapshots/loading_test.cc snapshots/snapshot_pace_test.cc scaling_test.cc
+    usable_memory_test.cc
   DEPS tenure_local tenure_member tenure_machine tenure_storage tenure_testing tenure_transport
   TIMEOUT 120 SHARDS 4
   SLOW Member/SoakTest.* SoakDeterminism.* MoreSeeds/* Bootstrap.RandomFaultsNeverGiveTwoViableClustersAndOneAlwaysForms

@@ -42,7 +42,7 @@ constexpr std::size_t kOpeningAtOnce = 1024;
 constexpr std::size_t kSilentAtOnce = 16;
 constexpr absl::Duration kBetweenBatches = absl::Milliseconds(10);
 // Longer than a test, so that only the members close connections.
-constexpr absl::Duration kPatience = absl::Hours(1);
+constexpr absl::Duration kTimeout = absl::Hours(1);
 
 std::string GetEnv(const char* variable) {
   const char* const value = std::getenv(variable);
@@ -91,7 +91,7 @@ class Flood {
       ++flood_.opening_;
       link_ = net::ConnectClientLink(
           &flood_.loop_, address_, this,
-          {.connect_timeout = kPatience, .dead_after = kPatience, .tls = flood_.tls_});
+          {.connect_timeout = kTimeout, .dead_after = kTimeout, .tls = flood_.tls_});
       Ask(kAskedAtOnce);
     }
 

@@ -49,7 +49,7 @@ inline bool IsInherited(const Facts& facts, const ClusterId& cluster, const raft
 // answer, although the recovery ended its session.
 inline bool GetsPreRecoveryAnswer(const Facts& facts, const ClusterId& cluster,
                                   std::uint32_t machine_version, SessionId session) {
-  if (machine_version >= machine::kLanesVersion || session == 0) return false;
+  if (machine_version >= machine::kStrideVersion || session == 0) return false;
   return std::any_of(facts.beginnings.begin(), facts.beginnings.end(), [&](const auto& began) {
     return began.second == cluster && session < began.first;
   });

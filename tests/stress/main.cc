@@ -26,7 +26,7 @@ ABSL_FLAG(std::uint64_t, seed, 0, "decides all choices, but not the order of thr
 ABSL_FLAG(int, seconds, 0, "runs at least this long, and until each action has succeeded");
 ABSL_FLAG(int, minutes, 0, "adds to --seconds");
 ABSL_FLAG(int, threads, 12, "how many threads make calls");
-ABSL_FLAG(int, patience_seconds, 60, "reports a call as hanging after this time");
+ABSL_FLAG(int, hang_timeout_seconds, 60, "reports a call as hanging after this time");
 ABSL_FLAG(bool, keep_going, false, "reports the first violation of each rule, and goes on");
 ABSL_FLAG(std::string, program, "", "the `tenure` of the target processes, if not this build's");
 
@@ -67,7 +67,7 @@ int Main(const std::string& program) {
       absl::GetFlag(FLAGS_seed) != 0 ? absl::GetFlag(FLAGS_seed) : std::random_device()();
   const std::chrono::seconds length(absl::GetFlag(FLAGS_seconds) +
                                     60 * absl::GetFlag(FLAGS_minutes));
-  const std::chrono::seconds timeout(absl::GetFlag(FLAGS_patience_seconds));
+  const std::chrono::seconds timeout(absl::GetFlag(FLAGS_hang_timeout_seconds));
   const int threads = absl::GetFlag(FLAGS_threads);
   std::string command = absl::StrCat(program, " --target=", target_name, " --seed=", seed,
                                      " --seconds=", length.count(), " --threads=", threads);

@@ -154,7 +154,7 @@ class SnapshotDecoder::Impl {
                                                    ": start the newer one"));
     }
     if (!read.ok()) return read;
-    if (core().seat >= kLanes) return Damaged("its revision lane is out of range");
+    if (core().seat >= kRevisionStride) return Damaged("its revision remainder is out of range");
     core().hash = StateHash(header.state_hash);
     core().quotas.ResetUsage(core().version);
     // Version 0 means that the machine was never started, so it is empty.

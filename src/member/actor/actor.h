@@ -35,7 +35,7 @@
 #include "member/metrics/member_metrics.h"
 #include "member/node.h"
 #include "member/replies/responder.h"
-#include "member/reports/historian.h"
+#include "member/reports/history_reporter.h"
 #include "member/reports/reporter.h"
 #include "member/snapshots/backups.h"
 #include "member/snapshots/snapshot_loader.h"
@@ -305,7 +305,7 @@ class Actor final : public Node, public TransportSink, private Host {
   Recovery recovery_;
   Versions versions_;
   Reporter reporter_;
-  Historian historian_{this};
+  HistoryReporter history_reporter_{this};
   RestoredStart restored_start_{this, &members_};
   Backups backups_{this, &responder_};
   Requests requests_;

@@ -172,7 +172,7 @@ absl::Status Actor::BeginCluster(const raft::Entry& entry) {
         machine_.StartRecovered(*genesis, entry.stamp_ns, PlaceOfSurvivor(*entry.configuration));
     if (!begun.ok()) return begun.status();
     applied = *std::move(begun);
-    historian_.AwaitWallClock();
+    history_reporter_.AwaitWallClock();
   }
   versions_.Publish();
   // Logs for how long the new cluster grants nothing. Only a leader does, because a follower that
@@ -225,7 +225,7 @@ absl::Status Actor::ApplyEntry(const raft::Entry& entry, ClusterMeter* meter) {
     return status;
   }
   applied.events = machine_.EndEntry();
-  if (machine_.HasHistoryNews()) historian_.LogNews(machine_.PopHistoryNews());
+  if (machine_.HasHistoryNews()) history_reporter_.LogNews(machine_.PopHistoryNews());
   if (entry.kind == raft::EntryKind::kVersion) {
     if (absl::Status status = versions_.Apply(entry, machine_); !status.ok()) return status;
   }
@@ -240,7 +240,7 @@ absl::Status Actor::ApplyToHistory(const raft::Entry& entry, std::string change_
     machine_.RecordEvent(HistoryEvent::kMembersChanged, std::move(change_of_members));
     // Raft gives this entry the stamp of the one before, which can be old.
     machine_.ForgetWallClock();
-    historian_.AwaitWallClock();
+    history_reporter_.AwaitWallClock();
   }
   if (entry.kind == raft::EntryKind::kNoOp) machine_.ForgetWallClock();
   if (entry.kind != raft::EntryKind::kWallClock) return absl::OkStatus();
@@ -319,7 +319,7 @@ std::string Actor::OnConfiguration(std::shared_ptr<const raft::Configuration> co
   if (core_.has_value() && *configuration == core_->configuration())
     restart_check_.records().Keep(*configuration);
   members_.OnConfiguration(configuration);
-  return historian_.OnConfiguration(std::move(configuration));
+  return history_reporter_.OnConfiguration(std::move(configuration));
 }
 
 void Actor::ChangeCluster(const ClusterId& cluster, bool begins) {

@@ -218,14 +218,15 @@ void Actor::HandleTimers() {
   reporter_.LogTrouble();
   reporter_.LogOutOfReach();
   reporter_.LogLimits();
-  if (const std::int64_t stalled_ns = reporter_.WatchCommits()) historian_.OnStall(stalled_ns);
+  if (const std::int64_t stalled_ns = reporter_.WatchCommits())
+    history_reporter_.OnStall(stalled_ns);
 }
 
 void Actor::OnHeartbeat() {
   if (!core_.has_value() || !failed_.ok() || !now_.Reached(heartbeat_at_)) return;
   heartbeat_at_ = now_ + options_.heartbeat_interval;
   members_.NoteLogEnd();
-  historian_.LogOmitted();
+  history_reporter_.LogOmitted();
   members_.ForgetRemovalIfLed();
   if (members_.IsOutside()) return;
   if ((leading() || leader_.empty()) && now_.Reached(ask_at_)) {
@@ -281,7 +282,7 @@ void Actor::ProposeTurn() {
   const std::int64_t stamp = AdvanceClusterTime();
   std::vector<Requests::Batch> batches = requests_.DrainBatches();
   if (batches.empty() && EntryIsDue(stamp)) batches.emplace_back();
-  historian_.MaybeProposeWallClock(stamp, !batches.empty());
+  history_reporter_.MaybeProposeWallClock(stamp, !batches.empty());
   restored_start_.MaybePropose(stamp);
   for (Requests::Batch& batch : batches) ProposeEntry(stamp, std::move(batch));
   if (reporter_.PopWantsRound() || requests_.has_new_reads())
@@ -308,7 +309,7 @@ absl::Status Actor::BeginTransfer(const MemberId& target) {
   // an older time, and each transfer would prolong a dead holder's lease.
   if (!core_->transferring() && machine_.HasDeadline()) {
     const std::int64_t stamp = AdvanceClusterTime();
-    historian_.MaybeProposeWallClock(stamp, /*has_entries=*/true);
+    history_reporter_.MaybeProposeWallClock(stamp, /*has_entries=*/true);
     if (stamp > core_->last_stamp_ns()) ProposeEntry(stamp, {});
   }
   return Step(raft::Transfer{target}).refused;

@@ -104,8 +104,8 @@ void Reporter::Explain(ClusterStatus& status) const {
         self().name, has_core() ? " still applies its log" : " is not in a cluster yet");
   }
   const bool lacks_members = leader().empty() || (leading() && core().short_handed());
-  status.waits_for_start =
-      lacks_members && !host_.failed() && !members_.IsOutside() && attendance_.AwaitsLaterMember();
+  status.waits_for_start = lacks_members && !host_.failed() && !members_.IsOutside() &&
+                           peer_liveness_.AwaitsLaterMember();
 }
 
 std::string Reporter::WhyNoGrants() const {
@@ -206,8 +206,8 @@ std::string Reporter::LongOutOfReach(const std::string& name) const {
 void Reporter::OnFirstStart() { trouble_due_ = Now() + kTroubleLogDelay; }
 
 std::string Reporter::WhyNoLeader() const {
-  if (!has_core()) return attendance_.WhyNoCluster();
-  if (!members_.IsOutside()) return attendance_.WhyNoMajority();
+  if (!has_core()) return peer_liveness_.WhyNoCluster();
+  if (!members_.IsOutside()) return peer_liveness_.WhyNoMajority();
   return absl::StrCat(self().name, " was removed from the cluster, and waits until `",
                       AddCommand(self().name, host_.address()), "` lets it return");
 }
@@ -338,7 +338,8 @@ std::string Reporter::Advice(const ClusterStatus& status) const {
   if (host_.failed())
     advice.push_back(absl::StrCat(self().name, " has stopped: ", host_.failure().message()));
   if (members_.IsOutside()) return WhyNoLeader();
-  if (std::string why = attendance_.WhyNoCluster(); !why.empty()) advice.push_back(std::move(why));
+  if (std::string why = peer_liveness_.WhyNoCluster(); !why.empty())
+    advice.push_back(std::move(why));
   if (const std::string warning = transport_.Warning(); !warning.empty())
     advice.push_back(absl::StrCat(self().name, " ", warning));
   if (const std::string trouble = gate_.Trouble(); !trouble.empty())

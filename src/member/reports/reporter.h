@@ -15,9 +15,9 @@
 #include "member/membership/roster.h"
 #include "member/membership/versions.h"
 #include "member/node.h"
-#include "member/reports/attendance.h"
 #include "member/reports/commit_watch.h"
 #include "member/reports/limit_warnings.h"
+#include "member/reports/peer_liveness.h"
 
 namespace tenure::member {
 
@@ -35,7 +35,7 @@ class Reporter final : private Part, private PortSink {
         versions_(*versions),
         gate_(*gate),
         roster_(*roster),
-        attendance_(host, transport, members),
+        peer_liveness_(host, transport, members),
         limit_warnings_(host, memory_bytes) {}
 
   // The status, from what this member knows now.
@@ -105,7 +105,7 @@ class Reporter final : private Part, private PortSink {
   const Versions& versions_;
   const Gate& gate_;
   const Roster& roster_;
-  const Attendance attendance_;
+  const PeerLiveness peer_liveness_;
   LimitWarnings limit_warnings_;
   CommitWatch commits_{&host_};
 

@@ -38,7 +38,7 @@ Call::Call(Context& context, OpenCalls& open, Command command, CallOptions optio
       settles_(options.settles),
       from_leader_(options.from_leader),
       done_(std::move(done)) {
-  effort_.wanted = [this] { return !answered() && (!has_owner_ || !owner_.expired()); };
+  retry_.wanted = [this] { return !answered() && (!has_owner_ || !owner_.expired()); };
   if (deadline == Instant::InfiniteFuture()) return;
   timer_ = context.loop.At(deadline, [this] {
     const absl::Status& trouble = context_.client.trouble();
@@ -50,7 +50,7 @@ Call::Call(Context& context, OpenCalls& open, Command command, CallOptions optio
 Call::~Call() {
   if (answered()) return;
   // The session's watch can report the end before the answer to the close arrives.
-  if (std::holds_alternative<CloseSession>(command_.operation) && effort_.unresolved > 0) {
+  if (std::holds_alternative<CloseSession>(command_.operation) && retry_.unresolved > 0) {
     Answer(Reply{.result = SessionClosed{}});
   } else {
     Answer(Refusal(ReplyCode::kSessionEnded, "session ", command_.session, " has ended"));
@@ -59,7 +59,7 @@ Call::~Call() {
 
 // What a renewal writes is not the caller's concern.
 bool Call::MayHaveTakenEffect() const {
-  return effort_.unresolved > 0 && !std::holds_alternative<RenewSession>(command_.operation);
+  return retry_.unresolved > 0 && !std::holds_alternative<RenewSession>(command_.operation);
 }
 
 void Call::Answer(absl::StatusOr<Reply> answer) {

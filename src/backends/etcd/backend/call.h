@@ -43,7 +43,7 @@ class Call {
   ~Call();
 
   const Command& command() const { return command_; }
-  Effort& effort() { return effort_; }
+  RetryState& retry() { return retry_; }
   // CheckReady asks for the leader's status, and platforms call it every few seconds.
   bool asks_for_readiness() const { return from_leader_; }
   bool answered() const { return done_ == nullptr; }
@@ -64,7 +64,7 @@ class Call {
   const bool settles_;
   const bool from_leader_;
   Backend::Done done_;
-  Effort effort_;
+  RetryState retry_;
   TimerHandle timer_;
   std::vector<std::shared_ptr<void>> awaited_by_;
 };

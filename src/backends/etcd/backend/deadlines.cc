@@ -23,16 +23,16 @@ void Deadlines::Set(const Name& operation, Revision token, std::int64_t deadline
 Task<> Deadlines::Mark(Name operation, Revision token) {
   Job job{{std::move(operation)}, Job::Guess::kHolds};
   job.rule = [token](const Facts& facts) { return MarkOverdue(token, facts); };
-  const std::unique_ptr<Lanes::Turn> turn = session_.Enter(job.names, /*urgent=*/true);
+  const std::unique_ptr<KeyedMutex::Turn> turn = session_.Enter(job.names, /*urgent=*/true);
   co_await turn->Begin();
   const auto deadline = deadlines_.find(token);
   // An Extend may have had its turn first.
   if (deadline == deadlines_.end() || !session_.context.loop.Now().Reached(deadline->second.at))
     co_return;
   deadlines_.erase(deadline);
-  Effort effort;
-  effort.wanted = [this] { return !session_.closing; };
-  const absl::StatusOr<Reply> marked = co_await transactor_.Run(job, effort);
+  RetryState retry;
+  retry.wanted = [this] { return !session_.closing; };
+  const absl::StatusOr<Reply> marked = co_await transactor_.Run(job, retry);
   if (!marked.ok() && !session_.closing) Set(job.names[0], token, kRetryAfterNs);
 }
 

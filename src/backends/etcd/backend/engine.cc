@@ -65,7 +65,7 @@ struct Engine::Parts {
     } else if (IsWrite(operation)) {
       answer = co_await RunForOtherSession(context, *call);
     } else {
-      Reader reader(context, clock, call->effort());
+      Reader reader(context, clock, call->retry());
       answer = co_await reader.Run(operation, call->asks_for_readiness());
     }
     call->Answer(std::move(answer));
@@ -74,8 +74,8 @@ struct Engine::Parts {
   Task<absl::StatusOr<Reply>> Open(Call& call) {
     const Command& command = call.command();
     const absl::StatusOr<OpenedSession> opened =
-        co_await opener.Open(command.key, std::get<OpenSession>(command.operation), call.effort());
-    call.effort().unresolved = 0;  // a session that nobody knows of expires
+        co_await opener.Open(command.key, std::get<OpenSession>(command.operation), call.retry());
+    call.retry().unresolved = 0;  // a session that nobody knows of expires
     if (IsFull(opened.status())) co_return Refusal(ReplyCode::kLimit, opened.status().message());
     if (!opened.ok()) co_return opened.status();
     if (!IsSameMeta(std::exchange(meta, opened->meta), opened->meta)) EndFormerSessions();

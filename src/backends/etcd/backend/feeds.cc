@@ -106,8 +106,8 @@ class Feeds::Feed {
       const auto first = reads.begin() + static_cast<std::ptrdiff_t>(results.size());
       Txn txn;
       txn.success.assign(first, first + std::min<std::ptrdiff_t>(reads.end() - first, kTxnOpsMax));
-      Effort effort;
-      absl::StatusOr<TxnResponse> response = co_await context_.client.Run(txn, effort);
+      RetryState retry;
+      absl::StatusOr<TxnResponse> response = co_await context_.client.Run(txn, retry);
       if (!response.ok()) co_return response.status();
       std::move(response->responses.begin(), response->responses.end(),
                 std::back_inserter(results));
@@ -150,11 +150,11 @@ Feeds::Feeds(Context& context) : context_(context) {}
 Feeds::~Feeds() = default;
 
 Task<absl::StatusOr<Reply>> Feeds::Observe(const Subject& subject, Revision after, Revision base,
-                                           Effort& effort) {
+                                           RetryState& retry) {
   // A revision that is not of this prefix, or of before a restore, is a gap.
-  if (after <= base) co_return co_await ReadState(subject, base, /*gap=*/after != 0, effort);
+  if (after <= base) co_return co_await ReadState(subject, base, /*gap=*/after != 0, retry);
   if (after - base > static_cast<Revision>(context_.client.revision())) {
-    absl::StatusOr<Reply> state = co_await ReadState(subject, base, /*gap=*/true, effort);
+    absl::StatusOr<Reply> state = co_await ReadState(subject, base, /*gap=*/true, retry);
     if (!state.ok() || state->revision < after) co_return state;
   }
   std::unique_ptr<Feed>& feed = feeds_[subject];
@@ -162,15 +162,15 @@ Task<absl::StatusOr<Reply>> Feeds::Observe(const Subject& subject, Revision afte
   if (tasks_.empty()) tasks_.Spawn(DropUnused());
   std::optional<Reply> reply = feed->Observe(after, base);
   if (reply.has_value()) co_return *std::move(reply);
-  co_return co_await ReadState(subject, base, /*gap=*/true, effort);
+  co_return co_await ReadState(subject, base, /*gap=*/true, retry);
 }
 
 Task<absl::StatusOr<Reply>> Feeds::ReadState(const Subject& subject, Revision base, bool gap,
-                                             Effort& effort) {
+                                             RetryState& retry) {
   Queue queue(context_.keys.Of(subject.name));
   Txn txn{.success = {Read(queue.keys().held())}};
   if (!subject.by_prefix) txn.success.push_back(Read(queue.keys().foreign()));
-  const absl::StatusOr<TxnResponse> response = co_await context_.client.Run(txn, effort);
+  const absl::StatusOr<TxnResponse> response = co_await context_.client.Run(txn, retry);
   if (!response.ok()) co_return response.status();
   if (!subject.by_prefix) {
     for (const OpResponse& each : response->responses) queue.SetAll(each.range.kvs);

@@ -40,11 +40,11 @@ class Feeds {
 
   // Answers an Observe. `base` is that of the observer's session.
   Task<absl::StatusOr<Reply>> Observe(const Subject& subject, Revision after, Revision base,
-                                      Effort& effort);
+                                      RetryState& retry);
 
  private:
   Task<absl::StatusOr<Reply>> ReadState(const Subject& subject, Revision base, bool gap,
-                                        Effort& effort);
+                                        RetryState& retry);
   Task<> DropUnused();
 
   Context& context_;

@@ -15,7 +15,7 @@ constexpr std::size_t kNestedMax = 100;
 // Txns that are under way together share a write to etcd's disks.
 constexpr int kTxnsAtOnce = 8;
 // A renewal has two thirds of the TTL, and must get past a paused member in that time.
-constexpr int kPatiencesPerTtl = 8;
+constexpr int kAttemptsPerTtl = 8;
 
 }  // namespace
 
@@ -40,9 +40,9 @@ void LeaseKeeper::OnEvents(const std::vector<Event>& events) {
   }
 }
 
-Task<absl::StatusOr<std::uint64_t>> LeaseKeeper::Check(Effort& effort) {
+Task<absl::StatusOr<std::uint64_t>> LeaseKeeper::Check(RetryState& retry) {
   const Txn read{.success = {Read(session_.OwnKeys()), Read({session_.context.keys.meta()})}};
-  const absl::StatusOr<TxnResponse> response = co_await session_.Run(read, effort);
+  const absl::StatusOr<TxnResponse> response = co_await session_.Run(read, retry);
   if (!response.ok()) co_return response.status();
   const absl::StatusOr<Meta> meta = MetaOf(FirstKey(*response, 1));
   if (!meta.ok() || !IsSameMeta(*meta, session_.meta))
@@ -53,28 +53,29 @@ Task<absl::StatusOr<std::uint64_t>> LeaseKeeper::Check(Effort& effort) {
 }
 
 Task<> LeaseKeeper::CheckInBackground() {
-  Effort effort;
-  const absl::StatusOr<std::uint64_t> term = co_await Check(effort);
+  RetryState retry;
+  const absl::StatusOr<std::uint64_t> term = co_await Check(retry);
   term.IgnoreError();  // the next renewal checks too
 }
 
 // The client counts the lease from its call, so repeating a request here cannot lengthen it.
-Task<absl::StatusOr<Reply>> LeaseKeeper::Renew(std::uint64_t attempt, Effort& effort) {
-  effort.urgent = true;
-  effort.patience = std::min(effort.patience, absl::Seconds(session_.ttl_s) / kPatiencesPerTtl);
-  const std::unique_ptr<Lanes::Turn> turn = session_.lanes.Enter({"lease"});
+Task<absl::StatusOr<Reply>> LeaseKeeper::Renew(std::uint64_t attempt, RetryState& retry) {
+  retry.urgent = true;
+  retry.attempt_timeout =
+      std::min(retry.attempt_timeout, absl::Seconds(session_.ttl_s) / kAttemptsPerTtl);
+  const std::unique_ptr<KeyedMutex::Turn> turn = session_.mutex.Enter({"lease"});
   co_await turn->Begin();
   const LeaseId lease = session_.caller.lease;
   const absl::StatusOr<LeaseResponse> kept =
-      co_await session_.context.client.AskLease(Method::kLeaseKeepAlive, lease, effort);
+      co_await session_.context.client.AskLease(Method::kLeaseKeepAlive, lease, retry);
   if (!kept.ok()) co_return kept.status();
   // A keep-alive alone proves nothing: a leader that is cut off still acknowledges it.
-  const absl::StatusOr<std::uint64_t> term = co_await Check(effort);
+  const absl::StatusOr<std::uint64_t> term = co_await Check(retry);
   if (!term.ok()) co_return term.status();
   if (session_.ended()) co_return session_.end();
   if (kept->ttl_s <= 0) co_return absl::UnavailableError("etcd did not renew the session's lease");
   if (*term != settled_term_ || lease != settled_lease_ || session_.caller.lease != lease) {
-    const absl::Status moved = co_await Move(*term, effort);
+    const absl::Status moved = co_await Move(*term, retry);
     if (session_.ended()) co_return session_.end();
     if (!moved.ok()) co_return moved;
   }
@@ -84,10 +85,10 @@ Task<absl::StatusOr<Reply>> LeaseKeeper::Renew(std::uint64_t attempt, Effort& ef
   co_return reply;
 }
 
-Task<absl::Status> LeaseKeeper::Move(std::uint64_t term, Effort& effort) {
+Task<absl::Status> LeaseKeeper::Move(std::uint64_t term, RetryState& retry) {
   const KeySpace& keys = session_.context.keys;
   const absl::StatusOr<LeaseResponse> lease =
-      co_await session_.context.client.GrantLease(session_.ttl_s, effort);
+      co_await session_.context.client.GrantLease(session_.ttl_s, retry);
   if (!lease.ok()) co_return lease.status();
   leases_.insert(lease->id);
   const auto move = [&lease](const std::string& key) {
@@ -99,7 +100,7 @@ Task<absl::Status> LeaseKeeper::Move(std::uint64_t term, Effort& effort) {
                    ReadKeys(keys.Receipts(session_.caller.instance, session_.floor, ~Sequence{0}))};
   first.success = first.failure;
   first.success.insert(first.success.begin(), move(keys.Session(session_.caller.instance)));
-  const absl::StatusOr<TxnResponse> response = co_await session_.Run(first, effort);
+  const absl::StatusOr<TxnResponse> response = co_await session_.Run(first, retry);
   if (!response.ok()) co_return response.status();
   session_.OnOwnKeys(response->responses[response->responses.size() - 2].range.kvs);
   if (session_.caller.lease != lease->id)
@@ -112,7 +113,7 @@ Task<absl::Status> LeaseKeeper::Move(std::uint64_t term, Effort& effort) {
     std::vector<Op>& moves = groups.emplace_back();
     for (const std::string& key : group) moves.push_back(If(Exists(key), move(key)));
   }
-  const absl::Status moved = co_await RunGroups(groups, effort);
+  const absl::Status moved = co_await RunGroups(groups, retry);
   if (!moved.ok()) co_return moved;
   settled_lease_ = lease->id;
   settled_term_ = term;
@@ -121,7 +122,7 @@ Task<absl::Status> LeaseKeeper::Move(std::uint64_t term, Effort& effort) {
 }
 
 Task<absl::Status> LeaseKeeper::RunGroups(const std::vector<std::vector<Op>>& groups,
-                                          Effort& effort) {
+                                          RetryState& retry) {
   Batch batch{{}, Signal(session_.context.loop)};
   for (auto group = groups.begin(); group != groups.end();) {
     Txn& txn = batch.txns.emplace_back(Txn{.compare = {session_.IsAlive()}});
@@ -135,15 +136,15 @@ Task<absl::Status> LeaseKeeper::RunGroups(const std::vector<std::vector<Op>>& gr
     }
   }
   Tasks senders;
-  for (int i = 0; i < kTxnsAtOnce; ++i) senders.Spawn(Send(batch, effort));
+  for (int i = 0; i < kTxnsAtOnce; ++i) senders.Spawn(Send(batch, retry));
   while (!senders.empty()) co_await batch.progress.Next();
   co_return batch.status;
 }
 
-Task<> LeaseKeeper::Send(Batch& batch, Effort& effort) {
+Task<> LeaseKeeper::Send(Batch& batch, RetryState& retry) {
   while (batch.next < batch.txns.size() && batch.status.ok()) {
     const absl::StatusOr<TxnResponse> response =
-        co_await session_.Run(batch.txns[batch.next++], effort);
+        co_await session_.Run(batch.txns[batch.next++], retry);
     batch.status.Update(response.status());
     if (response.ok() && !response->succeeded)
       batch.status.Update(absl::UnavailableError("the session's lease has changed"));
@@ -151,11 +152,11 @@ Task<> LeaseKeeper::Send(Batch& batch, Effort& effort) {
   batch.progress.Set();
 }
 
-Task<absl::StatusOr<Reply>> LeaseKeeper::Close(Effort& effort) {
+Task<absl::StatusOr<Reply>> LeaseKeeper::Close(RetryState& retry) {
   session_.closing = true;
-  const std::unique_ptr<Lanes::Turn> turn = session_.lanes.EnterAll();
+  const std::unique_ptr<KeyedMutex::Turn> turn = session_.mutex.EnterAll();
   co_await turn->Begin();
-  effort.urgent = true;
+  retry.urgent = true;
   // Only a lost holder leaves a delay behind.
   std::vector<std::vector<Op>> delays;
   for (const auto& entry : session_.holdings.holds()) {
@@ -164,7 +165,7 @@ Task<absl::StatusOr<Reply>> LeaseKeeper::Close(Effort& effort) {
     if (hold.delay_ns > 0)
       delays.push_back({If(Exists(keys.Holder(hold.id)), Erase(keys.delay()))});
   }
-  const absl::Status erased = co_await RunGroups(delays, effort);
+  const absl::Status erased = co_await RunGroups(delays, retry);
   if (absl::IsCancelled(erased)) co_return erased;
 
   Reply reply =
@@ -172,9 +173,9 @@ Task<absl::StatusOr<Reply>> LeaseKeeper::Close(Effort& effort) {
   const std::set<LeaseId> leases = leases_;
   for (const LeaseId lease : leases) {
     const absl::StatusOr<LeaseResponse> revoked =
-        co_await session_.context.client.AskLease(Method::kLeaseRevoke, lease, effort);
+        co_await session_.context.client.AskLease(Method::kLeaseRevoke, lease, retry);
     if (!revoked.ok() && !absl::IsNotFound(revoked.status())) co_return revoked.status();
-    if (revoked.ok() || effort.unresolved > 0) reply = {.result = SessionClosed{}};
+    if (revoked.ok() || retry.unresolved > 0) reply = {.result = SessionClosed{}};
   }
   session_.End(SessionEnd::kClosed, "was closed");
   co_return reply;
@@ -194,8 +195,8 @@ Task<> LeaseKeeper::RaiseFloor() {
       {session_.IsAlive(), ValueBelow(key, floor)},
       {Rewrite(key, floor + Encode(SessionInfo{session_.caller.label, session_.ttl_s})),
        {Delete{session_.context.keys.Receipts(last.instance, session_.floor, last.sequence)}}}};
-  Effort effort;
-  const absl::StatusOr<TxnResponse> response = co_await session_.Run(raise, effort);
+  RetryState retry;
+  const absl::StatusOr<TxnResponse> response = co_await session_.Run(raise, retry);
   if (response.ok() && response->succeeded)
     session_.floor = std::max(session_.floor, last.sequence);
 }
@@ -205,8 +206,8 @@ void LeaseKeeper::DropNotice(const std::string& key) {
 }
 
 Task<> LeaseKeeper::RunInBackground(Txn txn) {
-  Effort effort;
-  const absl::StatusOr<TxnResponse> response = co_await session_.Run(txn, effort);
+  RetryState retry;
+  const absl::StatusOr<TxnResponse> response = co_await session_.Run(txn, retry);
   response.IgnoreError();
 }
 

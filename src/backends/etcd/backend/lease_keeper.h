@@ -28,11 +28,11 @@ class LeaseKeeper {
   // `term` is that of the session's lease.
   LeaseKeeper(SharedSession& session, std::uint64_t term);
 
-  Task<absl::StatusOr<Reply>> Renew(std::uint64_t attempt, Effort& effort);
+  Task<absl::StatusOr<Reply>> Renew(std::uint64_t attempt, RetryState& retry);
   // Waits for the session's earlier commands.
-  Task<absl::StatusOr<Reply>> Close(Effort& effort);
+  Task<absl::StatusOr<Reply>> Close(RetryState& retry);
   // Reads the session's keys and the meta key. Returns etcd's Raft term.
-  Task<absl::StatusOr<std::uint64_t>> Check(Effort& effort);
+  Task<absl::StatusOr<std::uint64_t>> Check(RetryState& retry);
 
   // Raises the floor in the background, and deletes the receipts below it, if there are `at_least`.
   void DropReceipts(Sequence at_least);
@@ -47,11 +47,11 @@ class LeaseKeeper {
     absl::Status status = {};
   };
 
-  Task<absl::Status> Move(std::uint64_t term, Effort& effort);
+  Task<absl::Status> Move(std::uint64_t term, RetryState& retry);
   // Runs each operation, in few Txns. Those of a group share a Txn. kUnavailable if the session's
   // lease changes meanwhile.
-  Task<absl::Status> RunGroups(const std::vector<std::vector<Op>>& groups, Effort& effort);
-  Task<> Send(Batch& batch, Effort& effort);
+  Task<absl::Status> RunGroups(const std::vector<std::vector<Op>>& groups, RetryState& retry);
+  Task<> Send(Batch& batch, RetryState& retry);
   Task<> RaiseFloor();
   Task<> CheckInBackground();
   Task<> RunInBackground(Txn txn);

@@ -74,8 +74,8 @@ class Mirrors::Mirror {
     while (true) {
       co_await due_.Next();
       during_read_.emplace();
-      Effort effort;
-      const absl::StatusOr<TxnResponse> response = co_await context_.client.Run(read, effort);
+      RetryState retry;
+      const absl::StatusOr<TxnResponse> response = co_await context_.client.Run(read, retry);
       const std::vector<Event> events = *std::exchange(during_read_, std::nullopt);
       if (!response.ok()) continue;
       queue_.emplace(keys_).SetAll(response->responses[0].range.kvs);

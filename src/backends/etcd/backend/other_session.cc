@@ -17,7 +17,7 @@ Task<absl::StatusOr<Reply>> RunForOtherSession(Context& context, Call& call) {
   const ClaimId id{InstanceOf(command.key), command.sequence};
   const Txn read{.success = {Read({context.keys.meta()}), ReadKeys(context.keys.sessions()),
                              Read({context.keys.Receipt(id)})}};
-  const absl::StatusOr<TxnResponse> response = co_await context.client.Run(read, call.effort());
+  const absl::StatusOr<TxnResponse> response = co_await context.client.Run(read, call.retry());
   if (!response.ok()) co_return response.status();
   const absl::StatusOr<Meta> meta = MetaOf(FirstKey(*response, 0));
   if (!meta.ok()) co_return meta.status();
@@ -36,7 +36,7 @@ Task<absl::StatusOr<Reply>> RunForOtherSession(Context& context, Call& call) {
 
   if (std::holds_alternative<CloseSession>(command.operation)) {
     const absl::StatusOr<LeaseResponse> revoked =
-        co_await context.client.AskLease(Method::kLeaseRevoke, session->lease, call.effort());
+        co_await context.client.AskLease(Method::kLeaseRevoke, session->lease, call.retry());
     if (!revoked.ok() && !absl::IsNotFound(revoked.status())) co_return revoked.status();
     Reply reply;
     reply.result = SessionClosed{};

@@ -64,7 +64,7 @@ Task<absl::Status> Reader::Dispatch(const Operation& operation) {
 Task<absl::StatusOr<TxnResponse>> Reader::ReadNow(std::vector<Op> reads) {
   Txn txn{.success = std::move(reads)};
   txn.success.push_back(Read({context_.keys.meta()}));
-  absl::StatusOr<TxnResponse> response = co_await context_.client.Run(txn, effort_);
+  absl::StatusOr<TxnResponse> response = co_await context_.client.Run(txn, retry_);
   if (!response.ok()) co_return response;
   const absl::StatusOr<Meta> meta = MetaOf(FirstKey(*response, txn.success.size() - 1));
   if (!meta.ok()) co_return meta.status();
@@ -85,7 +85,7 @@ Task<absl::Status> Reader::Get(Name name, Revision after) {
   if (queue.record().has_value()) {
     const absl::Duration age_max =
         clock_.MayHaveExpired(queue) ? absl::Seconds(1) : absl::Minutes(1);
-    const absl::Status read = co_await clock_.Read(age_max, effort_);
+    const absl::Status read = co_await clock_.Read(age_max, retry_);
     read.IgnoreError();  // the record then counts as kept
     clock_.Fill(scales_);
   }
@@ -111,7 +111,7 @@ Task<absl::Status> Reader::Scan(KeyRange keys, bool keys_only, Visit visit) {
     if (range.revision == 0) {
       response = co_await ReadNow(txn.success);
     } else {
-      response = co_await context_.client.Run(txn, effort_);
+      response = co_await context_.client.Run(txn, retry_);
     }
     if (!response.ok()) co_return response.status();
     if (range.revision == 0) range.revision = response->header.revision;
@@ -148,7 +148,7 @@ Task<absl::Status> Reader::ListNames(Name start, std::string after, std::uint32_
                                     DescribeElection(queue, scales_, /*whole=*/false));
     };
   } else {
-    const absl::Status read = co_await clock_.Read(absl::Seconds(1), effort_);
+    const absl::Status read = co_await clock_.Read(absl::Seconds(1), retry_);
     read.IgnoreError();  // all records then count as kept
     visit = [this, limit, &page = reply_.result.emplace<OperationList>()](const Queue& queue) {
       return LiveRecord(queue, scales_) == nullptr ||
@@ -202,7 +202,7 @@ Task<absl::Status> Reader::List(const ListSessions& list) {
   for (const KeyValue& kv : sessions) {
     const SessionInfo info = SessionInfoOf(kv.value);
     const absl::StatusOr<LeaseResponse> lease = co_await context_.client.AskLease(
-        Method::kLeaseTimeToLive, kv.lease, effort_, /*with_keys=*/true);
+        Method::kLeaseTimeToLive, kv.lease, retry_, /*with_keys=*/true);
     if (!lease.ok() && !absl::IsNotFound(lease.status())) co_return lease.status();
     const std::int64_t ttl_s = std::clamp<std::int64_t>(info.ttl_s, 0, kClockLeaseS);
     SessionDescription& session = page.sessions.emplace_back(
@@ -237,9 +237,9 @@ Task<absl::Status> Reader::Status() {
         co_await Scan(std::move(locks), /*keys_only=*/true, std::move(count));
     if (!counted.ok()) co_return counted;
   }
-  const absl::StatusOr<MemberListResponse> members = co_await context_.client.ListMembers(effort_);
+  const absl::StatusOr<MemberListResponse> members = co_await context_.client.ListMembers(retry_);
   // Since etcd 3.5, only the user root may ask for this.
-  const absl::StatusOr<StatusResponse> own = co_await context_.client.AskStatus(effort_);
+  const absl::StatusOr<StatusResponse> own = co_await context_.client.AskStatus(retry_);
   DescribeEtcd(response->header, members.value_or(MemberListResponse()),
                own.value_or(StatusResponse()), status);
   status.cluster.low = scales_.base;

@@ -21,8 +21,8 @@ namespace tenure::etcd {
 // Serves one read.
 class Reader {
  public:
-  Reader(Context& context, RetentionClock& clock, Effort& effort)
-      : context_(context), clock_(clock), effort_(effort) {}
+  Reader(Context& context, RetentionClock& clock, RetryState& retry)
+      : context_(context), clock_(clock), retry_(retry) {}
 
   // `operation` must outlive the task.
   // With `brief`, a status counts no sessions and locks.
@@ -46,7 +46,7 @@ class Reader {
 
   Context& context_;
   RetentionClock& clock_;
-  Effort& effort_;
+  RetryState& retry_;
   bool brief_ = false;
   Scales scales_;
   Reply reply_;

@@ -35,11 +35,11 @@ Requests::Wait* Requests::Find(Sequence sequence) {
   return place == waits_.end() ? nullptr : &place->second;
 }
 
-Task<absl::StatusOr<Reply>> Requests::Arrive(Request request, Effort& effort) {
+Task<absl::StatusOr<Reply>> Requests::Arrive(Request request, RetryState& retry) {
   const Sequence sequence = request.id.sequence;
   // A CancelWait looks here for the names, to take its turn after this one.
   waits_.try_emplace(sequence, Wait{request});
-  const std::unique_ptr<Lanes::Turn> turn = session_.Enter(request.names, /*urgent=*/false);
+  const std::unique_ptr<KeyedMutex::Turn> turn = session_.Enter(request.names, /*urgent=*/false);
   co_await turn->Begin();
   Wait& wait = waits_.try_emplace(sequence, Wait{request}).first->second;
   session_.holdings.Expect(request);
@@ -54,21 +54,21 @@ Task<absl::StatusOr<Reply>> Requests::Arrive(Request request, Effort& effort) {
   }
   Job job{request.names, guesses ? Job::Guess::kMirrors : Job::Guess::kNone, nullptr, sequence};
   job.rule = [&request](const Facts& facts) { return etcd::Arrive(request, facts); };
-  absl::StatusOr<Reply> reply = co_await transactor_.Run(job, effort);
+  absl::StatusOr<Reply> reply = co_await transactor_.Run(job, retry);
   if (reply.ok() && IsQueued(request, *reply)) {
     BeginToWait(wait);
-  } else if (!wait.queued && (reply.ok() || effort.unresolved == 0)) {
+  } else if (!wait.queued && (reply.ok() || retry.unresolved == 0)) {
     End(sequence, reply.value_or(Reply()));
   }  // Otherwise a write may still land, and the client cancels the request.
   co_return reply;
 }
 
 Task<absl::StatusOr<Reply>> Requests::Cancel(Sequence sequence, Sequence cancelled,
-                                             Effort& effort) {
+                                             RetryState& retry) {
   const Wait* wait = Find(cancelled);
   Job job{wait != nullptr ? wait->request.names : session_.holdings.NamesOf(cancelled),
           Job::Guess::kHolds, nullptr, sequence, cancelled};
-  const std::unique_ptr<Lanes::Turn> turn = session_.Enter(job.names, /*urgent=*/false);
+  const std::unique_ptr<KeyedMutex::Turn> turn = session_.Enter(job.names, /*urgent=*/false);
   co_await turn->Begin();
   wait = Find(cancelled);
   // If the request has ended meanwhile, its slot may be another's.
@@ -77,7 +77,7 @@ Task<absl::StatusOr<Reply>> Requests::Cancel(Sequence sequence, Sequence cancell
   job.rule = [&id, queued = wait != nullptr && wait->queued](const Facts& facts) {
     return etcd::Cancel(id, queued, facts);
   };
-  absl::StatusOr<Reply> reply = co_await transactor_.Run(job, effort);
+  absl::StatusOr<Reply> reply = co_await transactor_.Run(job, retry);
   if (reply.ok() && wait != nullptr) End(cancelled, *reply);
   co_return reply;
 }
@@ -113,14 +113,14 @@ void Requests::Wake(Sequence sequence) {
 }
 
 Task<> Requests::Advance(Sequence sequence) {
-  Effort effort;
-  effort.wanted = [this] { return !session_.closing; };
+  RetryState retry;
+  retry.wanted = [this] { return !session_.closing; };
   absl::Duration pause = absl::ZeroDuration();
   const std::vector<Name> names = Find(sequence)->request.names;
   while (true) {
     // Leaves the callback that woke it, also without a pause.
     co_await Sleep(session_.context.loop, pause);
-    const std::unique_ptr<Lanes::Turn> turn = session_.Enter(names, /*urgent=*/true);
+    const std::unique_ptr<KeyedMutex::Turn> turn = session_.Enter(names, /*urgent=*/true);
     co_await turn->Begin();
     Wait* const wait = Find(sequence);
     if (wait == nullptr || !wait->queued || session_.closing) co_return;
@@ -129,7 +129,7 @@ Task<> Requests::Advance(Sequence sequence) {
     job.rule = [wait](const Facts& facts) {
       return etcd::Advance(wait->request, wait->expired, wait->lost, facts);
     };
-    absl::StatusOr<Reply> reply = co_await transactor_.Run(job, effort);
+    absl::StatusOr<Reply> reply = co_await transactor_.Run(job, retry);
     if (session_.ended()) co_return;
     pause = reply.ok() ? absl::ZeroDuration() : kAfterRefusal;
     if (!reply.ok()) continue;

@@ -23,9 +23,9 @@ class Requests {
   Requests(SharedSession& session, Mirrors& mirrors, Transactor& transactor, Deadlines& deadlines)
       : session_(session), mirrors_(mirrors), transactor_(transactor), deadlines_(deadlines) {}
 
-  Task<absl::StatusOr<Reply>> Arrive(Request request, Effort& effort);
+  Task<absl::StatusOr<Reply>> Arrive(Request request, RetryState& retry);
   // `sequence` is that of the CancelWait, and `cancelled` that of the request.
-  Task<absl::StatusOr<Reply>> Cancel(Sequence sequence, Sequence cancelled, Effort& effort);
+  Task<absl::StatusOr<Reply>> Cancel(Sequence sequence, Sequence cancelled, RetryState& retry);
   void OnLost(const Notice& notice);
 
  private:

@@ -29,12 +29,12 @@ bool RetentionClock::MayHaveExpired(const Queue& queue) const {
          record->expires_s <= scales.clock_max_s;
 }
 
-Task<absl::Status> RetentionClock::Read(absl::Duration age_max, Effort& effort) {
+Task<absl::Status> RetentionClock::Read(absl::Duration age_max, RetryState& retry) {
   if (IsYoungerThan(age_max)) co_return absl::OkStatus();
-  const std::unique_ptr<Lanes::Turn> turn = readers_.Enter({"reading"});
+  const std::unique_ptr<KeyedMutex::Turn> turn = readers_.Enter({"reading"});
   co_await turn->Begin();
   // A write of the clock leaves the caller's own command in no doubt.
-  Effort own{effort.wanted};
+  RetryState own{retry.wanted};
   for (int failures = 0; !IsYoungerThan(age_max); ++failures) {
     if (failures > 0) co_await Sleep(context_.loop, context_.client.Backoff(failures));
     const absl::StatusOr<bool> read = co_await TryToRead(own);
@@ -43,27 +43,27 @@ Task<absl::Status> RetentionClock::Read(absl::Duration age_max, Effort& effort) 
   co_return absl::OkStatus();
 }
 
-Task<absl::StatusOr<bool>> RetentionClock::TryToRead(Effort& effort) {
+Task<absl::StatusOr<bool>> RetentionClock::TryToRead(RetryState& retry) {
   Client& client = context_.client;
   const std::string key = context_.keys.clock();
   const Instant asked_at = context_.loop.Now();
   const Txn read{.success = {etcd::Read({key})}};
-  const absl::StatusOr<TxnResponse> before = co_await client.Run(read, effort);
+  const absl::StatusOr<TxnResponse> before = co_await client.Run(read, retry);
   if (!before.ok()) co_return before.status();
   const KeyValue* const stored = FirstKey(*before, 0);
   const ClockState state = stored == nullptr ? ClockState() : ValueOf<ClockState>(*stored);
   absl::StatusOr<LeaseResponse> lease = LeaseResponse{.ttl_s = -1};
   if (state.clock_lease != 0)
-    lease = co_await client.AskLease(Method::kLeaseTimeToLive, state.clock_lease, effort);
+    lease = co_await client.AskLease(Method::kLeaseTimeToLive, state.clock_lease, retry);
   if (!lease.ok() && !absl::IsNotFound(lease.status())) co_return lease.status();
   if (!lease.ok() || lease->ttl_s < 0) {  // at first, and after an operator revoked the lease
-    const absl::Status started = co_await Start(state, effort);
+    const absl::Status started = co_await Start(state, retry);
     if (!started.ok()) co_return started;
     co_return false;
   }
 
   // Only the leader of one term counts a lease down steadily. A deposed one goes on counting.
-  const absl::StatusOr<TxnResponse> after = co_await client.Run(read, effort);
+  const absl::StatusOr<TxnResponse> after = co_await client.Run(read, retry);
   if (!after.ok()) co_return after.status();
   const std::uint64_t term = before->header.raft_term;
   std::optional<ClockState> next = AdvanceClock(state, lease->ttl_s);
@@ -75,7 +75,7 @@ Task<absl::StatusOr<bool>> RetentionClock::TryToRead(Effort& effort) {
   Reading reading{state.time_s, next->time_s, asked_at};
   if (state.term != term || state.remaining_s != next->remaining_s) {
     const Txn store = Storing(*next);
-    const absl::StatusOr<TxnResponse> written = co_await client.Run(store, effort);
+    const absl::StatusOr<TxnResponse> written = co_await client.Run(store, retry);
     const bool succeeded = written.ok() && written->succeeded;
     // Until the key has this term, a late reading of an earlier one can add any amount of time.
     if (!succeeded && state.term != term) {
@@ -92,15 +92,15 @@ Task<absl::StatusOr<bool>> RetentionClock::TryToRead(Effort& effort) {
   co_return true;
 }
 
-Task<absl::Status> RetentionClock::Start(ClockState state, Effort& effort) {
+Task<absl::Status> RetentionClock::Start(ClockState state, RetryState& retry) {
   const absl::StatusOr<LeaseResponse> lease =
-      co_await context_.client.GrantLease(kClockLeaseS, effort);
+      co_await context_.client.GrantLease(kClockLeaseS, retry);
   if (!lease.ok()) co_return lease.status();
   state.clock_lease = lease->id;
   state.remaining_s = 0;  // the first answer adds no time
   state.term = 0;
   const Txn store = Storing(state);
-  const absl::StatusOr<TxnResponse> written = co_await context_.client.Run(store, effort);
+  const absl::StatusOr<TxnResponse> written = co_await context_.client.Run(store, retry);
   co_return written.status();
 }
 

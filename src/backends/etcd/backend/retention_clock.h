@@ -7,7 +7,7 @@
 
 #include "absl/status/status.h"
 #include "backends/etcd/backend/context.h"
-#include "backends/etcd/rpc/lanes.h"
+#include "backends/etcd/rpc/keyed_mutex.h"
 #include "backends/etcd/rpc/task.h"
 #include "backends/etcd/rules/decision.h"
 
@@ -18,7 +18,7 @@ class RetentionClock {
   explicit RetentionClock(Context& context) : context_(context) {}
 
   // Reads the clock, unless the last reading is younger than `age_max`.
-  Task<absl::Status> Read(absl::Duration age_max, Effort& effort);
+  Task<absl::Status> Read(absl::Duration age_max, RetryState& retry);
   bool has_reading() const { return reading_.has_value(); }
   // Sets the clock's two bounds. They are 0 before the first reading.
   void Fill(Scales& scales) const;
@@ -35,15 +35,15 @@ class RetentionClock {
   };
 
   // False if the reading has to be repeated.
-  Task<absl::StatusOr<bool>> TryToRead(Effort& effort);
+  Task<absl::StatusOr<bool>> TryToRead(RetryState& retry);
   // Gives the clock a new lease. `state` is that of its key.
-  Task<absl::Status> Start(ClockState state, Effort& effort);
+  Task<absl::Status> Start(ClockState state, RetryState& retry);
   // Replaces the state that was read at `state.modified`. If that fails, it reads the key.
   Txn Storing(const ClockState& state) const;
   bool IsYoungerThan(absl::Duration age) const;
 
   Context& context_;
-  Lanes readers_{context_.loop};
+  KeyedMutex readers_{context_.loop};
   std::optional<Reading> reading_;
 };
 

@@ -20,10 +20,10 @@ absl::StatusOr<Meta> MetaOf(const KeyValue* kv) {
                                                ": upgrade this client, or choose another prefix"));
 }
 
-Task<absl::StatusOr<TxnResponse>> SessionOpener::ReadMeta(Effort& effort) {
+Task<absl::StatusOr<TxnResponse>> SessionOpener::ReadMeta(RetryState& retry) {
   const std::string key = context_.keys.meta();
   const Txn read{.success = {Read({key})}};
-  absl::StatusOr<TxnResponse> response = co_await context_.client.Run(read, effort);
+  absl::StatusOr<TxnResponse> response = co_await context_.client.Run(read, retry);
   if (!response.ok() || FirstKey(*response, 0) != nullptr) co_return response;
   Meta meta{.format = kFormat};
   if (!context_.etcd_tokens) {
@@ -33,7 +33,7 @@ Task<absl::StatusOr<TxnResponse>> SessionOpener::ReadMeta(Effort& effort) {
     meta.base = *first - std::min(*first - 1, static_cast<Revision>(response->header.revision));
   }
   const Txn create{{Absent(key)}, {Write(key, Encode(meta)), Read({key})}, {Read({key})}};
-  response = co_await context_.client.Run(create, effort);
+  response = co_await context_.client.Run(create, retry);
   if (response.ok() && response->succeeded) response->responses.erase(response->responses.begin());
   co_return response;
 }
@@ -59,10 +59,11 @@ absl::Status SessionOpener::Admit(const Meta& meta, EtcdRevision revision, Revis
 }
 
 Task<absl::StatusOr<OpenedSession>> SessionOpener::Open(const InstanceKey& key,
-                                                        const OpenSession& open, Effort& effort) {
+                                                        const OpenSession& open,
+                                                        RetryState& retry) {
   const Revision seen =
       meta_.format == 0 ? 0 : meta_.base + static_cast<Revision>(context_.client.revision());
-  const absl::StatusOr<TxnResponse> read = co_await ReadMeta(effort);
+  const absl::StatusOr<TxnResponse> read = co_await ReadMeta(retry);
   if (!read.ok()) co_return read.status();
   const absl::StatusOr<Meta> meta = MetaOf(FirstKey(*read, 0));
   if (!meta.ok()) co_return meta.status();
@@ -70,7 +71,7 @@ Task<absl::StatusOr<OpenedSession>> SessionOpener::Open(const InstanceKey& key,
     co_return admitted;
 
   const absl::StatusOr<LeaseResponse> lease =
-      co_await context_.client.GrantLease(std::min(CeilSeconds(open.ttl_ns), kTtlMaxS), effort);
+      co_await context_.client.GrantLease(std::min(CeilSeconds(open.ttl_ns), kTtlMaxS), retry);
   if (!lease.ok()) co_return lease.status();
   const std::string instance = InstanceOf(key);
   const std::string own = context_.keys.Session(instance);
@@ -78,7 +79,7 @@ Task<absl::StatusOr<OpenedSession>> SessionOpener::Open(const InstanceKey& key,
   const Txn create{{Absent(own), CreatedAt(context_.keys.meta(), meta->created)},
                    {Write(own, value, lease->id), Read({own})},
                    {Read({own})}};
-  const absl::StatusOr<TxnResponse> created = co_await context_.client.Run(create, effort);
+  const absl::StatusOr<TxnResponse> created = co_await context_.client.Run(create, retry);
   if (!created.ok() && !absl::IsNotFound(created.status())) co_return created.status();
   const KeyValue* const stored =
       created.ok() ? FirstKey(*created, created->responses.size() - 1) : nullptr;

@@ -34,11 +34,11 @@ class SessionOpener {
 
   // A repeated call with the same key gives the same session.
   Task<absl::StatusOr<OpenedSession>> Open(const InstanceKey& key, const OpenSession& open,
-                                           Effort& effort);
+                                           RetryState& retry);
 
  private:
   // Reads the meta key, and makes it if the prefix is new.
-  Task<absl::StatusOr<TxnResponse>> ReadMeta(Effort& effort);
+  Task<absl::StatusOr<TxnResponse>> ReadMeta(RetryState& retry);
   absl::Status Admit(const Meta& meta, EtcdRevision revision, Revision seen);
 
   Context& context_;

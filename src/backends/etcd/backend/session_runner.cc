@@ -37,7 +37,7 @@ bool MustBeAnswered(Call& call) {
          std::holds_alternative<Resign>(operation) ||
          std::holds_alternative<CancelWait>(operation) ||
          (finish != nullptr && finish->outcome == Outcome::kAbandoned) ||
-         (call.effort().unresolved > 0 && NameOfChange(operation).has_value());
+         (call.retry().unresolved > 0 && NameOfChange(operation).has_value());
 }
 
 }  // namespace
@@ -76,13 +76,13 @@ Task<> SessionRunner::Serve(std::unique_ptr<Call> call) {
 Task<absl::StatusOr<Reply>> SessionRunner::Dispatch(Call& call) {
   const Command& command = call.command();
   const Operation& operation = command.operation;
-  Effort& effort = call.effort();
+  RetryState& retry = call.retry();
   if (session_.ended()) co_return session_.end();
   if (const auto* const renew = std::get_if<RenewSession>(&operation))
-    co_return co_await keeper_.Renew(renew->attempt, effort);
-  if (std::holds_alternative<CloseSession>(operation)) co_return co_await keeper_.Close(effort);
+    co_return co_await keeper_.Renew(renew->attempt, retry);
+  if (std::holds_alternative<CloseSession>(operation)) co_return co_await keeper_.Close(retry);
   if (command.sequence == 0) {  // the client asks in this way whether the session still exists
-    const absl::StatusOr<std::uint64_t> term = co_await keeper_.Check(effort);
+    const absl::StatusOr<std::uint64_t> term = co_await keeper_.Check(retry);
     if (!term.ok()) co_return term.status();
     co_return session_.ended()
         ? session_.end()
@@ -93,13 +93,13 @@ Task<absl::StatusOr<Reply>> SessionRunner::Dispatch(Call& call) {
     if (cancel->acquire == 0 || cancel->acquire == command.sequence)
       co_return Refusal(ReplyCode::kInvalid, "the wait to cancel is named by its own sequence");
     if (observers_.erase(cancel->acquire) == 0)
-      co_return co_await requests_.Cancel(command.sequence, cancel->acquire, effort);
+      co_return co_await requests_.Cancel(command.sequence, cancel->acquire, retry);
     Reply reply;
     reply.result = WaitCancelled{};
     co_return reply;
   }
   std::optional<Request> request = RequestOf(command, session_.caller);
-  if (request.has_value()) co_return co_await requests_.Arrive(*std::move(request), effort);
+  if (request.has_value()) co_return co_await requests_.Arrive(*std::move(request), retry);
   std::optional<Name> name = NameOfChange(operation);
   if (name.has_value()) co_return co_await RunChange(call, *std::move(name));
   co_return Refusal(ReplyCode::kInvalid, "this command takes no session");
@@ -110,7 +110,7 @@ Task<absl::StatusOr<Reply>> SessionRunner::RunObserve(Call& call) {
   const Observe& observe = std::get<Observe>(call.command().operation);
   const Subject subject{{observe.kind, observe.name}, observe.by_prefix};
   absl::StatusOr<Reply> reply =
-      co_await feeds_.Observe(subject, observe.after, session_.meta.base, call.effort());
+      co_await feeds_.Observe(subject, observe.after, session_.meta.base, call.retry());
   if (!reply.ok() || !std::holds_alternative<Observing>(reply->result)) co_return reply;
   const Sequence sequence = call.command().sequence;
   // An event without a change makes the client ask again, and get all changes at once.
@@ -129,11 +129,11 @@ Task<absl::StatusOr<Reply>> SessionRunner::RunChange(Call& call, Name name) {
   const std::vector<Name> names = held == nullptr
                                       ? std::vector<Name>(1, name)
                                       : NamesOfHold(name, held->holders().begin()->second);
-  const std::unique_ptr<Lanes::Turn> turn = session_.Enter(names, /*urgent=*/true);
+  const std::unique_ptr<KeyedMutex::Turn> turn = session_.Enter(names, /*urgent=*/true);
   co_await turn->Begin();
   Job job{{name}, Job::Guess::kHolds, nullptr, call.command().sequence};
   job.rule = [&operation](const Facts& facts) { return Decide(operation, facts); };
-  absl::StatusOr<Reply> reply = co_await transactor_.Run(job, call.effort());
+  absl::StatusOr<Reply> reply = co_await transactor_.Run(job, call.retry());
   if (!reply.ok()) co_return reply;
 
   if (const auto* const extended = std::get_if<AttemptExtended>(&reply->result))
@@ -146,9 +146,9 @@ Task<absl::StatusOr<Reply>> SessionRunner::RunChange(Call& call, Name name) {
     delay.rule = [](const Facts& facts) {
       return StartDelay(*facts.queues[0], facts).value_or(Commit({}, {}));
     };
-    Effort effort{call.effort().wanted};
-    ++call.effort().unresolved;  // the break has taken effect, even if the session ends now
-    const absl::StatusOr<Reply> started = co_await transactor_.Run(delay, effort);
+    RetryState retry{call.retry().wanted};
+    ++call.retry().unresolved;  // the break has taken effect, even if the session ends now
+    const absl::StatusOr<Reply> started = co_await transactor_.Run(delay, retry);
     started.IgnoreError();  // the next request for the lock starts it then
   }
   co_return reply;

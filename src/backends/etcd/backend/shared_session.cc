@@ -17,11 +17,12 @@ SharedSession::SharedSession(Context& own_context, const OpenedSession& opened)
       ttl_s(opened.ttl_s),
       seen_(opened.revision) {}
 
-std::unique_ptr<Lanes::Turn> SharedSession::Enter(const std::vector<Name>& names, bool urgent) {
+std::unique_ptr<KeyedMutex::Turn> SharedSession::Enter(const std::vector<Name>& names,
+                                                       bool urgent) {
   std::vector<std::string> paths;
   for (const Name& name : names) paths.push_back(context.keys.Of(name).path());
   if (paths.empty()) paths.emplace_back("no name");
-  return lanes.Enter(paths, urgent);
+  return mutex.Enter(paths, urgent);
 }
 
 // No other session ever has this lease.
@@ -29,9 +30,9 @@ Compare SharedSession::IsAlive() const {
   return OnLease(context.keys.Session(caller.instance), caller.lease);
 }
 
-Task<absl::StatusOr<TxnResponse>> SharedSession::Run(const Txn& txn, Effort& effort) {
+Task<absl::StatusOr<TxnResponse>> SharedSession::Run(const Txn& txn, RetryState& retry) {
   const EtcdRevision seen = seen_;
-  absl::StatusOr<TxnResponse> response = co_await context.client.Run(txn, effort);
+  absl::StatusOr<TxnResponse> response = co_await context.client.Run(txn, retry);
   if (!response.ok()) co_return response;
   if (response->header.revision < seen)
     End(SessionEnd::kUnknown, "has ended, because etcd was restored or replaced");

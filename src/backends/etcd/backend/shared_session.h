@@ -12,7 +12,7 @@
 #include "backends/etcd/backend/event_outbox.h"
 #include "backends/etcd/backend/holdings.h"
 #include "backends/etcd/backend/session_opener.h"
-#include "backends/etcd/rpc/lanes.h"
+#include "backends/etcd/rpc/keyed_mutex.h"
 #include "backends/etcd/rules/decision.h"
 
 namespace tenure::etcd {
@@ -25,13 +25,13 @@ class SharedSession {
   // A turn for the Txns of one command. Concurrent requests to etcd have no order, so the commands
   // of a session run one at a time for each name.
   // What changes or grants a hold is `urgent`: it passes new requests, of which there can be many.
-  std::unique_ptr<Lanes::Turn> Enter(const std::vector<Name>& names, bool urgent);
+  std::unique_ptr<KeyedMutex::Turn> Enter(const std::vector<Name>& names, bool urgent);
   // The compare that each write of the session has.
   Compare IsAlive() const;
   KeyRange OwnKeys() const { return context.keys.SessionAndNotices(caller.instance); }
 
   // Runs `txn`, and ends the session if the answer shows that etcd was restored.
-  Task<absl::StatusOr<TxnResponse>> Run(const Txn& txn, Effort& effort);
+  Task<absl::StatusOr<TxnResponse>> Run(const Txn& txn, RetryState& retry);
   // Learns from a linearizable read of OwnKeys(): the lease, the floor, notices, or the end.
   void OnOwnKeys(const std::vector<KeyValue>& kvs);
   // Learns from a key that was put, if it is one of the session's notices.
@@ -50,7 +50,7 @@ class SharedSession {
   const std::int64_t ttl_s;
   Holdings holdings{context.keys, caller.instance};
   EventOutbox events{caller.session};
-  Lanes lanes{context.loop};
+  KeyedMutex mutex{context.loop};
   Sequence floor = 0;
   Sequence acknowledged = 0;  // the floor can rise to this
   Sequence last_receipt = 0;  // the highest sequence number that may have a receipt

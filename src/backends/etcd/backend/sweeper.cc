@@ -22,22 +22,22 @@ void Sweeper::Start() {
 }
 
 Task<> Sweeper::Run() {
-  Effort effort;
+  RetryState retry;
   while (true) {
-    const absl::Status read = co_await clock_.Read(absl::Seconds(1), effort);
+    const absl::Status read = co_await clock_.Read(absl::Seconds(1), retry);
     // A read from the beginning would visit all entries that were deleted so far.
     std::string from = context_.keys.ExpiriesThrough(0).key;
-    for (bool more = read.ok(); more;) more = co_await SweepSome(from, effort);
+    for (bool more = read.ok(); more;) more = co_await SweepSome(from, retry);
     co_await Sleep(context_.loop, context_.client.Backoff(/*failures=*/20, kSweepEveryMax));
   }
 }
 
-Task<bool> Sweeper::SweepSome(std::string& from, Effort& effort) {
+Task<bool> Sweeper::SweepSome(std::string& from, RetryState& retry) {
   Scales scales;
   clock_.Fill(scales);
   const Txn list{.success = {{Range{{from, context_.keys.ExpiriesThrough(scales.clock_min_s).end},
                                     kRecordsAtOnce}}}};
-  const absl::StatusOr<TxnResponse> due = co_await context_.client.Run(list, effort);
+  const absl::StatusOr<TxnResponse> due = co_await context_.client.Run(list, retry);
   if (!due.ok() || FirstKey(*due, 0) == nullptr) co_return false;
   const std::vector<KeyValue>& entries = due->responses[0].range.kvs;
 
@@ -48,7 +48,7 @@ Task<bool> Sweeper::SweepSome(std::string& from, Effort& effort) {
     name.kind = ObjectKind::kOperation;
     read.success.push_back(Read(queues.emplace_back(context_.keys.Of(name)).keys().all()));
   }
-  const absl::StatusOr<TxnResponse> records = co_await context_.client.Run(read, effort);
+  const absl::StatusOr<TxnResponse> records = co_await context_.client.Run(read, retry);
   if (!records.ok()) co_return false;
 
   if (!clock_.has_reading()) co_return false;
@@ -62,7 +62,7 @@ Task<bool> Sweeper::SweepSome(std::string& from, Effort& effort) {
             .size();
   }
   from = entries[sweep.success.size() - 1].key + '\0';
-  const absl::StatusOr<TxnResponse> swept = co_await context_.client.Run(sweep, effort);
+  const absl::StatusOr<TxnResponse> swept = co_await context_.client.Run(sweep, retry);
   co_return swept.ok() && (due->responses[0].range.more || sweep.success.size() < entries.size());
 }
 

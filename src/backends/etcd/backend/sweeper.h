@@ -21,7 +21,7 @@ class Sweeper {
  private:
   Task<> Run();
   // Sweeps from the key `from` on, and advances that. True if more records are due.
-  Task<bool> SweepSome(std::string& from, Effort& effort);
+  Task<bool> SweepSome(std::string& from, RetryState& retry);
 
   Context& context_;
   RetentionClock& clock_;

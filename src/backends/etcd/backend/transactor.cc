@@ -34,18 +34,18 @@ bool IsOperation(const Name& name) { return name.kind == ObjectKind::kOperation;
 
 }  // namespace
 
-Task<absl::StatusOr<Reply>> Transactor::Run(const Job& job, Effort& effort) {
+Task<absl::StatusOr<Reply>> Transactor::Run(const Job& job, RetryState& retry) {
   if (std::any_of(job.names.begin(), job.names.end(), IsOperation)) {
-    const absl::Status read = co_await clock_.Read(absl::InfiniteDuration(), effort);
+    const absl::Status read = co_await clock_.Read(absl::InfiniteDuration(), retry);
     if (!read.ok()) co_return read;
   }
-  absl::StatusOr<Reply> reply = co_await Decide(job, effort);
-  if (!reply.ok() && effort.unresolved > 0)
+  absl::StatusOr<Reply> reply = co_await Decide(job, retry);
+  if (!reply.ok() && retry.unresolved > 0)
     doubtful_through_ = std::max(doubtful_through_, job.sequence);
   co_return reply;
 }
 
-Task<absl::StatusOr<Reply>> Transactor::Decide(const Job& job, Effort& effort) {
+Task<absl::StatusOr<Reply>> Transactor::Decide(const Job& job, RetryState& retry) {
   std::optional<Snapshot> snapshot;
   absl::Status full;  // set once etcd has refused a write for lack of space
   for (int conflicts = 0; !session_.ended();) {
@@ -54,7 +54,7 @@ Task<absl::StatusOr<Reply>> Transactor::Decide(const Job& job, Effort& effort) {
     // An answer without an effect needs a receipt only to stop an earlier write that may still
     // land.
     const bool in_doubt =
-        job.sequence != 0 && (effort.unresolved > 0 || job.sequence <= doubtful_through_);
+        job.sequence != 0 && (retry.unresolved > 0 || job.sequence <= doubtful_through_);
     if (final && decision.txn.success.empty() && !in_doubt) {
       if (snapshot.has_value()) decision.reply.revision = snapshot->revision;
       co_return std::move(decision.reply);
@@ -64,7 +64,7 @@ Task<absl::StatusOr<Reply>> Transactor::Decide(const Job& job, Effort& effort) {
       // A full database still deletes. So a release works, but without its receipt.
       if (!full.ok() && (decision.txn.success.empty() || !OnlyDeletes(decision.txn)))
         co_return full;
-      response = co_await Write(job, decision, final && job.sequence != 0 && full.ok(), effort);
+      response = co_await Write(job, decision, final && job.sequence != 0 && full.ok(), retry);
       if (IsFull(response.status()) && full.ok()) {
         full = response.status();
       } else if (!response.ok() &&
@@ -82,11 +82,11 @@ Task<absl::StatusOr<Reply>> Transactor::Decide(const Job& job, Effort& effort) {
     if (!response.ok() || response->succeeded) {
       // Only this read shows whether a full database has applied the write that it refused.
       const bool may_be_applied = IsFull(response.status());
-      effort.unresolved += may_be_applied;
+      retry.unresolved += may_be_applied;
       const Txn read{.success = Reads(job)};
-      response = co_await session_.Run(read, effort);
+      response = co_await session_.Run(read, retry);
       if (!response.ok()) co_return response.status();
-      effort.unresolved -= may_be_applied;
+      retry.unresolved -= may_be_applied;
     }
     snapshot = Learn(job, *response);
     if (snapshot->receipt.has_value()) co_return *std::move(snapshot->receipt);
@@ -95,7 +95,7 @@ Task<absl::StatusOr<Reply>> Transactor::Decide(const Job& job, Effort& effort) {
       co_return Refusal(ReplyCode::kForgotten, "sequence ", job.sequence,
                         " was acknowledged before");
     if (!snapshot->queues.empty() && clock_.MayHaveExpired(snapshot->queues.back())) {
-      const absl::Status read = co_await clock_.Read(absl::Seconds(1), effort);
+      const absl::Status read = co_await clock_.Read(absl::Seconds(1), retry);
       read.IgnoreError();  // the record then counts as kept
     }
   }
@@ -125,7 +125,7 @@ Decision Transactor::Apply(const Job& job, const std::optional<Snapshot>& snapsh
 }
 
 Task<absl::StatusOr<TxnResponse>> Transactor::Write(const Job& job, Decision& decision,
-                                                    bool with_receipt, Effort& effort) {
+                                                    bool with_receipt, RetryState& retry) {
   Txn& txn = decision.txn;
   // The rule has used this lease, so take it before anything is awaited.
   std::vector<Compare> guards = {session_.IsAlive()};
@@ -143,15 +143,15 @@ Task<absl::StatusOr<TxnResponse>> Transactor::Write(const Job& job, Decision& de
   txn.failure = Reads(job);
   if (decision.new_lease_s > 0) {
     const absl::StatusOr<LeaseResponse> lease =
-        co_await session_.context.client.GrantLease(decision.new_lease_s, effort);
+        co_await session_.context.client.GrantLease(decision.new_lease_s, retry);
     if (!lease.ok()) co_return lease.status();
     for (Op& op : txn.success) {
       if (auto* const put = std::get_if<Put>(&op.request); put && put->lease == kNewLease)
         put->lease = lease->id;
     }
   }
-  absl::StatusOr<TxnResponse> response = co_await session_.Run(txn, effort);
-  if (effort.unresolved > 0) session_.holdings.RetireSlots();
+  absl::StatusOr<TxnResponse> response = co_await session_.Run(txn, retry);
+  if (retry.unresolved > 0) session_.holdings.RetireSlots();
   if (!response.ok() || !response->succeeded) co_return response;
   // The session may have ended one of its own holds, and must hear of that first.
   for (const Op& op : txn.success) {

@@ -42,7 +42,7 @@ class Transactor {
       : session_(session), mirrors_(mirrors), clock_(clock) {}
 
   // The caller must have the turn for the job's names. Errors are those of Client.
-  Task<absl::StatusOr<Reply>> Run(const Job& job, Effort& effort);
+  Task<absl::StatusOr<Reply>> Run(const Job& job, RetryState& retry);
 
  private:
   // The facts of one read.
@@ -53,11 +53,11 @@ class Transactor {
     Revision revision = 0;
   };
 
-  Task<absl::StatusOr<Reply>> Decide(const Job& job, Effort& effort);
+  Task<absl::StatusOr<Reply>> Decide(const Job& job, RetryState& retry);
   Decision Apply(const Job& job, const std::optional<Snapshot>& snapshot, int conflicts) const;
   // If a compare fails, the response has the results of Reads().
   Task<absl::StatusOr<TxnResponse>> Write(const Job& job, Decision& decision, bool with_receipt,
-                                          Effort& effort);
+                                          RetryState& retry);
   std::vector<Op> Reads(const Job& job) const;
   Snapshot Learn(const Job& job, const TxnResponse& response);
 

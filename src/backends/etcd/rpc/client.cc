@@ -12,10 +12,10 @@ namespace tenure::etcd {
 namespace {
 
 constexpr std::size_t kInFlightMax = 128;
-constexpr absl::Duration kFirstPatience = absl::Milliseconds(250);
-constexpr absl::Duration kPatienceMax = absl::Seconds(16);
+constexpr absl::Duration kFirstAttemptTimeout = absl::Milliseconds(250);
+constexpr absl::Duration kAttemptTimeoutMax = absl::Seconds(16);
 // A login computes a bcrypt hash, and may begin with a TLS handshake.
-constexpr absl::Duration kLoginPatienceMin = absl::Seconds(2);
+constexpr absl::Duration kLoginTimeoutMin = absl::Seconds(2);
 
 // etcd's errors share few codes, so its own client tells them apart by their texts too
 // (api/v3rpc/rpctypes/error.go).
@@ -35,7 +35,7 @@ bool IsFinal(const absl::Status& status) {
          Says(status, "larger than max");
 }
 
-bool IsWanted(const Effort& effort) { return effort.wanted == nullptr || effort.wanted(); }
+bool IsWanted(const RetryState& retry) { return retry.wanted == nullptr || retry.wanted(); }
 
 absl::Status NotWanted() { return absl::CancelledError("the request is not wanted any more"); }
 
@@ -53,23 +53,23 @@ Client::Client(Loop& loop, ClientOptions options)
 
 template <typename Response>
 Task<absl::StatusOr<Response>> Client::Ask(Method method, std::string request, bool writes,
-                                           Effort& effort) {
+                                           RetryState& retry) {
   const absl::StatusOr<std::string> bytes =
-      co_await Exchange(method, std::move(request), writes, effort);
+      co_await Exchange(method, std::move(request), writes, retry);
   if (!bytes.ok()) co_return bytes.status();
   std::optional<Response> response = Parse<Response>(*bytes);
   if (response.has_value()) co_return *std::move(response);
-  effort.unresolved += writes;
+  retry.unresolved += writes;
   co_return absl::UnimplementedError(
       "the server's answer is malformed: check that it is etcd 3.4 or later");
 }
 
-Task<absl::StatusOr<TxnResponse>> Client::Run(const Txn& txn, Effort& effort) {
+Task<absl::StatusOr<TxnResponse>> Client::Run(const Txn& txn, RetryState& retry) {
   absl::StatusOr<TxnResponse> response =
-      co_await Ask<TxnResponse>(Method::kTxn, Encode(txn), Writes(txn), effort);
+      co_await Ask<TxnResponse>(Method::kTxn, Encode(txn), Writes(txn), retry);
   if (!response.ok()) co_return response;
   if (response->responses.size() != (response->succeeded ? txn.success : txn.failure).size()) {
-    effort.unresolved += Writes(txn);
+    retry.unresolved += Writes(txn);
     co_return absl::UnimplementedError(
         "the server's answer is incomplete: check that it is etcd 3.4 or later");
   }
@@ -78,49 +78,50 @@ Task<absl::StatusOr<TxnResponse>> Client::Run(const Txn& txn, Effort& effort) {
 }
 
 // A lease that is granted twice does no harm: the unused one expires.
-Task<absl::StatusOr<LeaseResponse>> Client::GrantLease(std::int64_t ttl_s, Effort& effort) {
+Task<absl::StatusOr<LeaseResponse>> Client::GrantLease(std::int64_t ttl_s, RetryState& retry) {
   return Ask<LeaseResponse>(Method::kLeaseGrant, Encode(LeaseGrant{ttl_s}), /*writes=*/false,
-                            effort);
+                            retry);
 }
 
-Task<absl::StatusOr<LeaseResponse>> Client::AskLease(Method method, LeaseId lease, Effort& effort,
-                                                     bool with_keys) {
+Task<absl::StatusOr<LeaseResponse>> Client::AskLease(Method method, LeaseId lease,
+                                                     RetryState& retry, bool with_keys) {
   return Ask<LeaseResponse>(method, Encode(LeaseRequest{lease, with_keys}),
-                            method == Method::kLeaseRevoke, effort);
+                            method == Method::kLeaseRevoke, retry);
 }
 
-Task<absl::StatusOr<MemberListResponse>> Client::ListMembers(Effort& effort) {
-  return Ask<MemberListResponse>(Method::kMemberList, "", /*writes=*/false, effort);
+Task<absl::StatusOr<MemberListResponse>> Client::ListMembers(RetryState& retry) {
+  return Ask<MemberListResponse>(Method::kMemberList, "", /*writes=*/false, retry);
 }
 
-Task<absl::StatusOr<StatusResponse>> Client::AskStatus(Effort& effort) {
-  return Ask<StatusResponse>(Method::kStatus, "", /*writes=*/false, effort);
+Task<absl::StatusOr<StatusResponse>> Client::AskStatus(RetryState& retry) {
+  return Ask<StatusResponse>(Method::kStatus, "", /*writes=*/false, retry);
 }
 
 // ---- Tries
 
 Task<absl::StatusOr<std::string>> Client::Exchange(Method method, std::string request, bool writes,
-                                                   Effort& effort) {
-  std::unique_ptr<Lanes::Turn> slot;
-  if (!effort.urgent) {
+                                                   RetryState& retry) {
+  std::unique_ptr<KeyedMutex::Turn> slot;
+  if (!retry.urgent) {
     slot = slots_.Enter({absl::StrCat(next_slot_++ % kInFlightMax)});
     co_await slot->Begin();
   }
   std::size_t silences = 0;
-  for (int failures = 0; IsWanted(effort); ++failures) {
+  for (int failures = 0; IsWanted(retry); ++failures) {
     if (failures > 0) {
       // Many requests may wait for an etcd that is down, but only renewals are in a hurry.
       const absl::Duration pause =
-          effort.urgent ? Backoff(failures) : Backoff(failures, absl::Seconds(1));
+          retry.urgent ? Backoff(failures) : Backoff(failures, absl::Seconds(1));
       co_await Sleep(loop_, pause);
     }
-    const absl::Duration patience = Patience(effort, failures);
-    const absl::StatusOr<Access> access = co_await TryToConnect(patience);
+    const absl::Duration attempt_timeout = AttemptTimeout(retry, failures);
+    const absl::StatusOr<Access> access = co_await TryToConnect(attempt_timeout);
     if (absl::IsUnavailable(access.status())) continue;
     if (!access.ok()) co_return access.status();
-    if (!IsWanted(effort)) break;
-    effort.unresolved += writes;
-    absl::StatusOr<std::string> answer = co_await TryOnce(*access, method, request, patience);
+    if (!IsWanted(retry)) break;
+    retry.unresolved += writes;
+    absl::StatusOr<std::string> answer =
+        co_await TryOnce(*access, method, request, attempt_timeout);
     const absl::Status error = answer.status();
     // etcd refuses with "too many requests" before it proposes (processInternalRaftRequestOnce in
     // etcdserver/v3_server.go).
@@ -133,7 +134,7 @@ Task<absl::StatusOr<std::string>> Client::Exchange(Method method, std::string re
         Distrust(access->token);
       continue;
     }
-    effort.unresolved -= writes;
+    retry.unresolved -= writes;
     if (error.ok()) {
       trouble_ = absl::OkStatus();
       co_return answer;
@@ -149,7 +150,7 @@ Task<absl::StatusOr<std::string>> Client::Exchange(Method method, std::string re
 
 Task<absl::StatusOr<std::string>> Client::TryOnce(const Access& access, Method method,
                                                   const std::string& request,
-                                                  absl::Duration patience) {
+                                                  absl::Duration attempt_timeout) {
   Signal over(loop_);
   std::optional<std::string> response;
   std::optional<absl::Status> end;
@@ -161,21 +162,23 @@ Task<absl::StatusOr<std::string>> Client::TryOnce(const Access& access, Method m
   };
   const std::unique_ptr<Rpc> rpc =
       access.link->channel->Start(method, access.token, request, std::move(handlers));
-  const TimerHandle timer = loop_.At(loop_.Now() + patience, [&over] { over.Set(); });
+  const TimerHandle timer = loop_.At(loop_.Now() + attempt_timeout, [&over] { over.Set(); });
   co_await over.Next();
   if (!end.has_value())
-    co_return absl::DeadlineExceededError("no answer within " + absl::FormatDuration(patience));
+    co_return absl::DeadlineExceededError("no answer within " +
+                                          absl::FormatDuration(attempt_timeout));
   if (!end->ok()) co_return *end;
   if (!response.has_value()) co_return absl::UnavailableError("the call ended without an answer");
   co_return *std::move(response);
 }
 
-absl::Duration Client::Patience(const Effort& effort, int failures) const {
+absl::Duration Client::AttemptTimeout(const RetryState& retry, int failures) const {
   // The first member is chosen blindly, and a short command should not lose a second to that.
   if (revision_ == 0 && options_.endpoints.size() > 1)
-    return std::min(kFirstPatience * (1 << std::min(failures, 8)), kPatienceMax);
+    return std::min(kFirstAttemptTimeout * (1 << std::min(failures, 8)), kAttemptTimeoutMax);
   const auto rounds = static_cast<std::size_t>(failures) / options_.endpoints.size();
-  return std::min(effort.patience * (1 << std::min<std::size_t>(rounds, 8)), kPatienceMax);
+  return std::min(retry.attempt_timeout * (1 << std::min<std::size_t>(rounds, 8)),
+                  kAttemptTimeoutMax);
 }
 
 absl::Duration Client::Backoff(int failures, absl::Duration longest) {
@@ -212,17 +215,17 @@ absl::Status Client::Explain(const Link& link, const absl::Status& error) const 
 
 // ---- The connection
 
-Task<absl::StatusOr<Client::Access>> Client::Connect(Effort& effort) {
-  for (int failures = 0; IsWanted(effort); ++failures) {
+Task<absl::StatusOr<Client::Access>> Client::Connect(RetryState& retry) {
+  for (int failures = 0; IsWanted(retry); ++failures) {
     if (failures > 0) co_await Sleep(loop_, Backoff(failures));
-    absl::StatusOr<Access> access = co_await TryToConnect(Patience(effort, failures));
+    absl::StatusOr<Access> access = co_await TryToConnect(AttemptTimeout(retry, failures));
     if (!absl::IsUnavailable(access.status())) co_return access;
   }
   co_return NotWanted();
 }
 
-Task<absl::StatusOr<Client::Access>> Client::TryToConnect(absl::Duration patience) {
-  std::unique_ptr<Lanes::Turn> turn;
+Task<absl::StatusOr<Client::Access>> Client::TryToConnect(absl::Duration attempt_timeout) {
+  std::unique_ptr<KeyedMutex::Turn> turn;
   if (!options_.user.empty() && !token_.has_value()) {
     turn = logins_.Enter({"login"});
     co_await turn->Begin();
@@ -236,7 +239,7 @@ Task<absl::StatusOr<Client::Access>> Client::TryToConnect(absl::Duration patienc
   if (options_.user.empty() || token_.has_value()) co_return access;
 
   const std::string request = Encode(Authenticate{options_.user, options_.password()});
-  const absl::Duration longer = std::max(patience, kLoginPatienceMin);
+  const absl::Duration longer = std::max(attempt_timeout, kLoginTimeoutMin);
   const absl::StatusOr<std::string> answer =
       co_await TryOnce(access, Method::kAuthenticate, request, longer);
   if (answer.ok() || Says(answer.status(), "authentication is not enabled")) {

@@ -17,7 +17,7 @@
 #include "absl/strings/string_view.h"
 #include "absl/time/time.h"
 #include "backends/etcd/rpc/channel.h"
-#include "backends/etcd/rpc/lanes.h"
+#include "backends/etcd/rpc/keyed_mutex.h"
 #include "backends/etcd/rpc/task.h"
 #include "backends/etcd/schema/api.h"
 #include "tenure/loop.h"
@@ -25,12 +25,12 @@
 namespace tenure::etcd {
 
 // How hard to try, for all the requests of one piece of work.
-struct Effort {
+struct RetryState {
   // The client gives up with kCancelled once this returns false. Null: never.
   std::function<bool()> wanted = nullptr;
   // How long to wait for a member, which may be paused, before asking the next one. It doubles
   // after each round through the members.
-  absl::Duration patience = absl::Seconds(1);
+  absl::Duration attempt_timeout = absl::Seconds(1);
   bool urgent = false;  // overtakes requests that wait for their turn
   // Counted by the client: the writes that were sent, and that may take effect without an answer.
   int unresolved = 0;
@@ -63,13 +63,13 @@ class Client {
   Client(Loop& loop, ClientOptions options);
 
   // The response has as many elements as the branch that ran.
-  Task<absl::StatusOr<TxnResponse>> Run(const Txn& txn, Effort& effort);
-  Task<absl::StatusOr<LeaseResponse>> GrantLease(std::int64_t ttl_s, Effort& effort);
+  Task<absl::StatusOr<TxnResponse>> Run(const Txn& txn, RetryState& retry);
+  Task<absl::StatusOr<LeaseResponse>> GrantLease(std::int64_t ttl_s, RetryState& retry);
   // `method` is kLeaseRevoke, kLeaseKeepAlive or kLeaseTimeToLive.
-  Task<absl::StatusOr<LeaseResponse>> AskLease(Method method, LeaseId lease, Effort& effort,
+  Task<absl::StatusOr<LeaseResponse>> AskLease(Method method, LeaseId lease, RetryState& retry,
                                                bool with_keys = false);
-  Task<absl::StatusOr<MemberListResponse>> ListMembers(Effort& effort);
-  Task<absl::StatusOr<StatusResponse>> AskStatus(Effort& effort);
+  Task<absl::StatusOr<MemberListResponse>> ListMembers(RetryState& retry);
+  Task<absl::StatusOr<StatusResponse>> AskStatus(RetryState& retry);
 
   // ---- For the stream of watches
 
@@ -82,7 +82,7 @@ class Client {
     std::shared_ptr<Link> link;
     std::string token;
   };
-  Task<absl::StatusOr<Access>> Connect(Effort& effort);
+  Task<absl::StatusOr<Access>> Connect(RetryState& retry);
   // Turns to the next member, unless `link` was given up already.
   void GiveUp(const Link& link, const absl::Status& why);
   // Never uses the endpoint of `link` again. Once none is left, all requests fail with `why`.
@@ -103,14 +103,15 @@ class Client {
  private:
   template <typename Response>
   Task<absl::StatusOr<Response>> Ask(Method method, std::string request, bool writes,
-                                     Effort& effort);
+                                     RetryState& retry);
   Task<absl::StatusOr<std::string>> Exchange(Method method, std::string request, bool writes,
-                                             Effort& effort);
+                                             RetryState& retry);
   Task<absl::StatusOr<std::string>> TryOnce(const Access& access, Method method,
-                                            const std::string& request, absl::Duration patience);
+                                            const std::string& request,
+                                            absl::Duration attempt_timeout);
   // kUnavailable: try again.
-  Task<absl::StatusOr<Access>> TryToConnect(absl::Duration patience);
-  absl::Duration Patience(const Effort& effort, int failures) const;
+  Task<absl::StatusOr<Access>> TryToConnect(absl::Duration attempt_timeout);
+  absl::Duration AttemptTimeout(const RetryState& retry, int failures) const;
   absl::Status Explain(const Link& link, const absl::Status& error) const;
 
   Loop& loop_;
@@ -121,8 +122,8 @@ class Client {
   std::size_t next_endpoint_;
   std::shared_ptr<Link> link_;
   std::optional<std::string> token_;  // not set: a login is due
-  Lanes logins_{loop_};
-  Lanes slots_{loop_};  // each request in flight has one
+  KeyedMutex logins_{loop_};
+  KeyedMutex slots_{loop_};  // each request in flight has one
   std::size_t next_slot_ = 0;
   absl::Status trouble_;
   EtcdRevision revision_ = 0;

@@ -48,11 +48,11 @@ std::string Watcher::CreateRequest(std::int64_t id) const {
 }
 
 Task<> Watcher::Run() {
-  Effort effort;
-  effort.wanted = [this] { return !watches_.empty(); };
+  RetryState retry;
+  retry.wanted = [this] { return !watches_.empty(); };
   for (int failures = 0; !watches_.empty(); ++failures) {
     if (failures > 0) co_await Sleep(loop_, client_.Backoff(failures, kPauseMax));
-    const absl::StatusOr<Client::Access> access = co_await client_.Connect(effort);
+    const absl::StatusOr<Client::Access> access = co_await client_.Connect(retry);
     if (!access.ok() || watches_.empty()) continue;
     RpcHandlers handlers;
     handlers.on_response = [this](absl::string_view bytes) { OnResponse(bytes); };

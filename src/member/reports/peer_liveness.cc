@@ -1,4 +1,4 @@
-#include "member/reports/attendance.h"
+#include "member/reports/peer_liveness.h"
 
 #include <cstddef>
 #include <vector>
@@ -17,11 +17,11 @@ constexpr absl::Duration kFirstContactTime = absl::Seconds(2);
 
 }  // namespace
 
-bool Attendance::Runs(const std::string& name) const {
+bool PeerLiveness::Runs(const std::string& name) const {
   return transport_.Reaches(name) || host_.bootstrap().Present(name, loop_.Now());
 }
 
-bool Attendance::IsDown(const std::string& name) const {
+bool PeerLiveness::IsDown(const std::string& name) const {
   if (name == self().name || Runs(name) || !loop_.Now().Reached(started_ + kFirstContactTime))
     return false;
   const absl::Status trouble = transport_.Trouble(name);
@@ -33,7 +33,7 @@ bool Attendance::IsDown(const std::string& name) const {
          absl::IsFailedPrecondition(trouble);
 }
 
-std::string Attendance::WhyNoCluster() const {
+std::string PeerLiveness::WhyNoCluster() const {
   bool ignored = false;
   std::string why = host_.bootstrap().Trouble(loop_.Now(), [&](const std::string& name) {
     const bool reached = transport_.Reaches(name);
@@ -44,7 +44,7 @@ std::string Attendance::WhyNoCluster() const {
   return ignored && !loop_.Now().Reached(started_ + kFirstContactTime) ? "" : why;
 }
 
-std::string Attendance::WhyNoMajority() const {
+std::string PeerLiveness::WhyNoMajority() const {
   if (!has_core() || !leader().empty()) return "";
   const std::vector<raft::Server>& voters = core().configuration().voters;
   std::vector<std::string> down;
@@ -62,7 +62,7 @@ std::string Attendance::WhyNoMajority() const {
 
 // The cluster may run without this member, for example while the others still have its old address.
 // A rolling update must wait then. So each member that runs has to confirm that it lacks a leader.
-bool Attendance::AwaitsLaterMember() const {
+bool PeerLiveness::AwaitsLaterMember() const {
   bool later_is_down = false;
   for (const Peer& peer : members_.listed()) {
     if (peer.name == self().name) continue;

@@ -1,7 +1,7 @@
 // Which other members run, as far as this member can tell without a leader, and what follows from
 // that for an operator and for a platform that starts the members in order.
-#ifndef TENURE_MEMBER_REPORTS_ATTENDANCE_H_
-#define TENURE_MEMBER_REPORTS_ATTENDANCE_H_
+#ifndef TENURE_MEMBER_REPORTS_PEER_LIVENESS_H_
+#define TENURE_MEMBER_REPORTS_PEER_LIVENESS_H_
 
 #include <string>
 
@@ -11,9 +11,9 @@
 
 namespace tenure::member {
 
-class Attendance final : private Part {
+class PeerLiveness final : private Part {
  public:
-  Attendance(Host* host, Transport* transport, const Members* members)
+  PeerLiveness(Host* host, Transport* transport, const Members* members)
       : Part(host),
         transport_(*transport),
         loop_(transport->loop()),
@@ -42,4 +42,4 @@ class Attendance final : private Part {
 
 }  // namespace tenure::member
 
-#endif  // TENURE_MEMBER_REPORTS_ATTENDANCE_H_
+#endif  // TENURE_MEMBER_REPORTS_PEER_LIVENESS_H_

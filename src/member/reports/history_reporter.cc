@@ -1,4 +1,4 @@
-#include "member/reports/historian.h"
+#include "member/reports/history_reporter.h"
 
 #include <algorithm>
 #include <utility>
@@ -98,19 +98,19 @@ std::vector<LogRecord::Field> FieldsOf(const HistoryRecord& record) {
 
 // Cluster time stops while the leader is paused or the cluster is idle. The monotonic clock shows
 // that without a reading of the wall clock.
-bool Historian::MayBeWrong(std::int64_t stamp_ns) const {
+bool HistoryReporter::MayBeWrong(std::int64_t stamp_ns) const {
   const std::int64_t lost_ns = Now().HolderElapsedNs(read_at_) - (stamp_ns - read_stamp_ns_);
   return lost_ns > kWallClockErrorMaxNs || Now().Reached(check_at_);
 }
 
-void Historian::OnStall(std::int64_t stalled_ns) {
+void HistoryReporter::OnStall(std::int64_t stalled_ns) {
   // If only that report has waited, another one could wait as long again, and so on for ever.
   if (!leading() || core().last_index() == stall_index_) return;
   stalled_ns_ = stalled_ns;
   AwaitWallClock();
 }
 
-void Historian::ProposeWallClock(std::int64_t stamp_ns, bool first) {
+void HistoryReporter::ProposeWallClock(std::int64_t stamp_ns, bool first) {
   machine::WallClockReading reading{.unix_ns = absl::ToUnixNanos(host_.WallClock())};
   const __int128 error_ns = __int128{reading.unix_ns} - read_unix_ns_ - (stamp_ns - read_stamp_ns_);
   if (first || awaited_ || error_ns > kWallClockErrorMaxNs || error_ns < -kWallClockErrorMaxNs) {
@@ -141,14 +141,15 @@ void Historian::ProposeWallClock(std::int64_t stamp_ns, bool first) {
 
 // ---- Members
 
-std::string Historian::OnConfiguration(std::shared_ptr<const raft::Configuration> configuration) {
+std::string HistoryReporter::OnConfiguration(
+    std::shared_ptr<const raft::Configuration> configuration) {
   const auto before = std::exchange(configuration_, std::move(configuration));
   return before == nullptr ? "" : ChangeOfMembers(*before, *configuration_);
 }
 
 // ---- The log
 
-void Historian::LogNews(const machine::HistoryNews& news) {
+void HistoryReporter::LogNews(const machine::HistoryNews& news) {
   if (!leading() || host_.applied() + 1 < core().term_start_index()) return;
   LogOmitted();
   omitted_ += news.more;
@@ -166,7 +167,7 @@ void Historian::LogNews(const machine::HistoryNews& news) {
   }
 }
 
-void Historian::LogOmitted() {
+void HistoryReporter::LogOmitted() {
   if (!Now().Reached(second_ends_)) return;
   second_ends_ = Now() + absl::Seconds(1);
   logged_ = 0;

@@ -14,7 +14,7 @@
 namespace tenure::member {
 namespace {
 
-class HistorianTest : public ::testing::Test {
+class HistoryReporterTest : public ::testing::Test {
  protected:
   static constexpr std::int64_t kWorldBeginsMs = 1'893'456'000'000;  // 2030-01-01
 
@@ -77,7 +77,7 @@ class HistorianTest : public ::testing::Test {
   int holders_ = 0;
 };
 
-TEST_F(HistorianTest, TimeIsRightAfterIdleMinutesAndOnlyTheLeaderLogsTheLoss) {
+TEST_F(HistoryReporterTest, TimeIsRightAfterIdleMinutesAndOnlyTheLeaderLogsTheLoss) {
   Begin(/*durable=*/false);
   world_.RunFor(absl::Minutes(5));
   LoseLock("two\nlines");
@@ -98,7 +98,7 @@ TEST_F(HistorianTest, TimeIsRightAfterIdleMinutesAndOnlyTheLeaderLogsTheLoss) {
   EXPECT_THAT(log_[0].fields, ::testing::Contains(LogRecord::Field{"name", "two\nlines"}));
 }
 
-TEST_F(HistorianTest, HistoryOutlivesARestartOfAllAndShowsWhyAHolderGaveUp) {
+TEST_F(HistoryReporterTest, HistoryOutlivesARestartOfAllAndShowsWhyAHolderGaveUp) {
   Begin(/*durable=*/true);
   LoseLock("before");
   for (int i = 0; i < 100; ++i) ASSERT_TRUE(admin_.mutex("fills the log").Lock().ok());
@@ -122,7 +122,7 @@ TEST_F(HistorianTest, HistoryOutlivesARestartOfAllAndShowsWhyAHolderGaveUp) {
   EXPECT_EQ(Reasons(HistoryEvent::kLeaderElected).size(), 2u);
 }
 
-TEST_F(HistorianTest, MemberThatReturnsEmptyGetsTheHistoryAndShowsItWithoutALeader) {
+TEST_F(HistoryReporterTest, MemberThatReturnsEmptyGetsTheHistoryAndShowsItWithoutALeader) {
   Begin(/*durable=*/false);
   LoseLock("x");
   for (int i = 0; i < 100; ++i) ASSERT_TRUE(admin_.mutex("fills the log").Lock().ok());
@@ -142,7 +142,7 @@ TEST_F(HistorianTest, MemberThatReturnsEmptyGetsTheHistoryAndShowsItWithoutALead
   EXPECT_TRUE(absl::IsInvalidArgument(ReadLocally(old, ReadBackup{}).status()));
 }
 
-TEST_F(HistorianTest, ChangeOfMembersInAnIdleClusterHasItsOwnTime) {
+TEST_F(HistoryReporterTest, ChangeOfMembersInAnIdleClusterHasItsOwnTime) {
   Begin(/*durable=*/false);
   world_.RunFor(absl::Minutes(1));
   const int follower = (Leader() + 1) % 3;
@@ -155,7 +155,7 @@ TEST_F(HistorianTest, ChangeOfMembersInAnIdleClusterHasItsOwnTime) {
   EXPECT_EQ(records[0].event, HistoryEvent::kMembersChanged);
 }
 
-TEST_F(HistorianTest, HangingDisksMakeTheClusterNotReadyAndAreRecordedAsAStall) {
+TEST_F(HistoryReporterTest, HangingDisksMakeTheClusterNotReadyAndAreRecordedAsAStall) {
   Begin(/*durable=*/true);
   const tenure::Session session = *admin_.OpenSession({.ttl = absl::Minutes(1)});
   for (testing::VirtualNode* const node : nodes_)
@@ -172,7 +172,7 @@ TEST_F(HistorianTest, HangingDisksMakeTheClusterNotReadyAndAreRecordedAsAStall) 
               ::testing::Contains(::testing::ContainsRegex("about (19|20)s")));
 }
 
-TEST_F(HistorianTest, CommandOvertakesACrowdOfLongReadsWhichAreAllAnswered) {
+TEST_F(HistoryReporterTest, CommandOvertakesACrowdOfLongReadsWhichAreAllAnswered) {
   Begin(/*durable=*/false);
   const tenure::Session session = *admin_.OpenSession();
   nodes_[Leader()]->SetTurnCost(absl::Milliseconds(1));
@@ -188,7 +188,7 @@ TEST_F(HistorianTest, CommandOvertakesACrowdOfLongReadsWhichAreAllAnswered) {
   EXPECT_TRUE(world_.RunUntil([&] { return answered == 400; }, absl::Seconds(5)));
 }
 
-TEST_F(HistorianTest, FloodOfLossesIsLoggedInPartAndTheRestIsCounted) {
+TEST_F(HistoryReporterTest, FloodOfLossesIsLoggedInPartAndTheRestIsCounted) {
   Begin(/*durable=*/false);
   testing::VirtualNode& node = world_.AddNode("holder");
   const Coordinator holder = Client(node);
@@ -204,7 +204,7 @@ TEST_F(HistorianTest, FloodOfLossesIsLoggedInPartAndTheRestIsCounted) {
   EXPECT_EQ(log_.back().message, "150 more events are not in this log: see `tenure history`");
 }
 
-TEST_F(HistorianTest, ManualsLoopReadsAllPagesOfMemoryToo) {
+TEST_F(HistoryReporterTest, ManualsLoopReadsAllPagesOfMemoryToo) {
   Coordinator coordinator = *world_.AddNode("alone").Open("memory:", {.session = {.label = "me"}});
   world_.RunFor(absl::Hours(1));
   ASSERT_TRUE(coordinator.SetHistory({.prefixes = {"printer/"}}).ok());

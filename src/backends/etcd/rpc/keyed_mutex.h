@@ -1,6 +1,6 @@
-// Makes coroutines take turns.
-#ifndef TENURE_BACKENDS_ETCD_RPC_LANES_H_
-#define TENURE_BACKENDS_ETCD_RPC_LANES_H_
+// A fair mutex for coroutines, for each of any number of keys.
+#ifndef TENURE_BACKENDS_ETCD_RPC_KEYED_MUTEX_H_
+#define TENURE_BACKENDS_ETCD_RPC_KEYED_MUTEX_H_
 
 #include <cstddef>
 #include <list>
@@ -15,9 +15,9 @@
 
 namespace tenure::etcd {
 
-// Each lane serves its turns one at a time, in the order of Enter(). A turn in several lanes begins
-// when it is first in all of them. It must not outlive the Lanes.
-class Lanes {
+// Each key serves its turns one at a time, in the order of Enter(). A turn with several keys begins
+// when it is first in all their queues. It must not outlive the KeyedMutex.
+class KeyedMutex {
  public:
   class Turn;
 
@@ -28,32 +28,32 @@ class Lanes {
   // Ends when it is destroyed.
   class Turn {
    public:
-    explicit Turn(Lanes& lanes) : lanes_(lanes), begun_(lanes.loop_) {}
+    explicit Turn(KeyedMutex& mutex) : mutex_(mutex), begun_(mutex.loop_) {}
     ~Turn();
     // Await this once.
     Signal::Awaiter Begin() { return begun_.Next(); }
 
    private:
-    friend class Lanes;
-    Lanes& lanes_;
+    friend class KeyedMutex;
+    KeyedMutex& mutex_;
     std::vector<std::pair<Map::iterator, std::list<Turn*>::iterator>> places_;
-    std::size_t blocked_ = 0;  // the number of lanes in which it is not first
+    std::size_t blocked_ = 0;  // the number of queues in which it is not first
     bool urgent_ = false;
     Signal begun_;
   };
 
-  explicit Lanes(Loop& loop) : loop_(loop) {}
+  explicit KeyedMutex(Loop& loop) : loop_(loop) {}
 
   // An `urgent` turn passes the ordinary turns that still wait.
-  std::unique_ptr<Turn> Enter(const std::vector<std::string>& lanes, bool urgent = false);
+  std::unique_ptr<Turn> Enter(const std::vector<std::string>& keys, bool urgent = false);
   // A turn that begins after all present ones.
   std::unique_ptr<Turn> EnterAll();
 
  private:
   Loop& loop_;
-  Map lanes_;
+  Map queues_;
 };
 
 }  // namespace tenure::etcd
 
-#endif  // TENURE_BACKENDS_ETCD_RPC_LANES_H_
+#endif  // TENURE_BACKENDS_ETCD_RPC_KEYED_MUTEX_H_

@@ -1,7 +1,7 @@
 // A member's part in the history: puts the leader's wall clock into the log, records changes of the
 // members, and logs what the history records.
-#ifndef TENURE_MEMBER_REPORTS_HISTORIAN_H_
-#define TENURE_MEMBER_REPORTS_HISTORIAN_H_
+#ifndef TENURE_MEMBER_REPORTS_HISTORY_REPORTER_H_
+#define TENURE_MEMBER_REPORTS_HISTORY_REPORTER_H_
 
 #include <cstdint>
 #include <memory>
@@ -13,9 +13,9 @@
 
 namespace tenure::member {
 
-class Historian final : private Part {
+class HistoryReporter final : private Part {
  public:
-  explicit Historian(Host* host) : Part(host) {}
+  explicit HistoryReporter(Host* host) : Part(host) {}
 
   // A leader calls this in each turn, before it proposes entries with that stamp. `has_entries`:
   // it has any to propose. Proposes a reading of the wall clock if the term has none yet, or if the
@@ -69,4 +69,4 @@ class Historian final : private Part {
 
 }  // namespace tenure::member
 
-#endif  // TENURE_MEMBER_REPORTS_HISTORIAN_H_
+#endif  // TENURE_MEMBER_REPORTS_HISTORY_REPORTER_H_

@@ -10,7 +10,7 @@
 
 #include "tests/support/scratch_directory.h"
 
-namespace tenure::backends {
+namespace tenure::member {
 namespace {
 
 class UsableMemoryTest : public ::testing::Test {
@@ -56,4 +56,4 @@ TEST_F(UsableMemoryTest, GroupOutsideTheNamespaceIsIgnored) {
 }
 
 }  // namespace
-}  // namespace tenure::backends
+}  // namespace tenure::member
