@@ -17,6 +17,7 @@
 #include "tenure/storage.h"
 #include "tenure/transport.h"
 #include "tests/support/one_shot_event.h"
+#include "tests/support/status.h"
 
 namespace tenure::backends {
 namespace {
@@ -43,7 +44,7 @@ bool TimerInterruptsLockingChain(const Coordinator& coordinator) {
     interrupted = fired;
     if (interrupted || cycles == 70'000) return ended.Set();
     mutex.Lock({}, [&](absl::StatusOr<LockGuard> guard) {
-      ASSERT_TRUE(guard.ok()) << guard.status();
+      ASSERT_OK(guard);
       guard->Unlock(absl::Minutes(1), [&](const absl::Status&) { cycle(); });
     });
   };
@@ -62,7 +63,7 @@ TEST(CallbackChainTest, LockUnlockCallbackChainOnSingleMemberDoesNotStarveTimer)
   const absl::StatusOr<std::unique_ptr<Member>> member =
       Member::Start({.id = "n1", .cluster = "n1=n1:1", .assert_new = true}, network->NewTransport(),
                     NewMemoryStorage());
-  ASSERT_TRUE(member.ok()) << member.status();
+  ASSERT_OK(member);
   EXPECT_TRUE(TimerInterruptsLockingChain((*member)->coordinator()));
 }
 
@@ -97,16 +98,16 @@ TEST_F(LocalBackendCallbackTest, CallbacksThatPassALockBackAndForthMoveOffTheCal
   // dropping its guard.
   std::function<void(bool)> queue = [&, self = std::this_thread::get_id()](bool first) {
     (first ? one_ : two_).mutex("a").Lock({}, [&, self, first](absl::StatusOr<LockGuard> guard) {
-      ASSERT_TRUE(guard.ok()) << guard.status();
+      ASSERT_OK(guard);
       if (std::this_thread::get_id() == self) ++grants_on_this_thread;
       if (++grants == kGrants) return ended.Set();
       queue(!first);
     });
   };
   absl::StatusOr<LockGuard> held = two_.mutex("a").Lock();
-  ASSERT_TRUE(held.ok()) << held.status();
+  ASSERT_OK(held);
   queue(true);
-  EXPECT_TRUE(held->Unlock(absl::Minutes(1)).ok());
+  EXPECT_OK(held->Unlock(absl::Minutes(1)));
   ASSERT_TRUE(ended.Await(std::chrono::minutes(1)));
   AwaitLoop(backend_->loop());
   EXPECT_LT(grants_on_this_thread, kGrants);
@@ -126,14 +127,14 @@ TEST_F(LocalBackendCallbackTest, ConsecutiveInlineAnswersOnTheLoopAreLimitedExce
 
 TEST_F(LocalBackendCallbackTest, ConsecutiveInlineAnswersInsideGrantCallbackAreLimited) {
   absl::StatusOr<LockGuard> held = one_.mutex("a").Lock();
-  ASSERT_TRUE(held.ok()) << held.status();
+  ASSERT_OK(held);
   int answers = 0;
   OneShotEvent ended;
   two_.mutex("a").Lock({}, [&](const absl::StatusOr<LockGuard>&) {
     answers = CallWhileAnsweredAtOnce();
     ended.Set();
   });
-  EXPECT_TRUE(held->Unlock().ok());
+  EXPECT_OK(held->Unlock());
   ASSERT_TRUE(ended.Await());
   EXPECT_LT(answers, kCallsMax);
 }

@@ -10,6 +10,7 @@
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
 #include "tests/backends/replicated_fixture.h"
+#include "tests/support/status.h"
 
 namespace tenure::backends {
 namespace {
@@ -39,7 +40,7 @@ class ClusterLinkTest : public ReplicatedTest {
     ASSERT_FALSE(link->sent.empty());
     Answer(link, link->sent.back(), 7);
     ASSERT_TRUE(outcome_.has_value());
-    EXPECT_TRUE(outcome_->ok()) << outcome_->status();
+    EXPECT_OK(*outcome_);
   }
   void TearDown() override {
     backend_->Shutdown();
@@ -262,7 +263,7 @@ TEST_F(ClusterLinkTest, RefusedClientCertificateFailsAcquireButReleaseKeepsRetry
   FakeLink* const link = GreetAs("a:1", "a", "a");
   Answer(link, link->sent.at(0), 1);
   ASSERT_TRUE(release.has_value());
-  EXPECT_TRUE(release->ok());
+  EXPECT_OK(*release);
 }
 
 }  // namespace

@@ -19,6 +19,7 @@
 #include "tenure/loop.h"
 #include "tenure/session.h"
 #include "tests/support/one_shot_event.h"
+#include "tests/support/status.h"
 
 namespace tenure::backends {
 namespace {
@@ -90,7 +91,7 @@ TEST(CoordinatorDestructionTest, SessionIsClosedOnDestructionDespiteRunningCallb
   OneShotEvent gone;
   std::optional<Session> session;
   coordinator.OpenSession({}, [&](absl::StatusOr<Session> answer) {
-    ASSERT_TRUE(answer.ok()) << answer.status();
+    ASSERT_OK(answer);
     session = *std::move(answer);
     opened.Set();
     EXPECT_FALSE(gone.Await(std::chrono::milliseconds(100)));

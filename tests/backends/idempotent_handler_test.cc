@@ -14,6 +14,7 @@
 #include "absl/strings/numbers.h"
 #include "gmock/gmock.h"
 #include "tenure/local.h"
+#include "tests/support/status.h"
 
 namespace tenure::over_grpc {
 namespace {
@@ -70,12 +71,12 @@ class IdempotentHandlerTest : public ::testing::Test {
 
 TEST_F(IdempotentHandlerTest, RepeatGetsStoredResponseMarkedAsReplayed) {
   const Call first = Invoke("k", "a");
-  EXPECT_TRUE(first.status.ok());
+  EXPECT_OK(first.status);
   EXPECT_EQ(first.response, "did a");
   EXPECT_EQ(first.trailing.count(kIdempotencyReplayed), 0u);
   EXPECT_GT(token_, 0u);
   const Call again = Invoke("k", "a");
-  EXPECT_TRUE(again.status.ok());
+  EXPECT_OK(again.status);
   EXPECT_EQ(again.response, "did a");
   EXPECT_EQ(again.trailing.at(kIdempotencyReplayed), "true");
   EXPECT_EQ(runs_, 1);
@@ -87,7 +88,7 @@ TEST_F(IdempotentHandlerTest, RepeatDuringFirstCallIsAbortedWithRetryPushback) {
     in_handler_ = nullptr;
     meanwhile = Invoke("k", "a", ::grpc::Status::OK, {.retry_after = absl::Milliseconds(70)});
   };
-  EXPECT_TRUE(Invoke("k", "a").status.ok());
+  EXPECT_OK(Invoke("k", "a").status);
   EXPECT_EQ(meanwhile.status.error_code(), ::grpc::StatusCode::ABORTED);
   EXPECT_EQ(meanwhile.trailing.at(kRetryPushback), "70");
   EXPECT_EQ(runs_, 1);
@@ -102,8 +103,8 @@ TEST_F(IdempotentHandlerTest, SameKeyWithDifferentRequestIsInvalidArgument) {
 }
 
 TEST_F(IdempotentHandlerTest, CallWithoutKeyAlwaysRunsUnlessKeyIsRequired) {
-  EXPECT_TRUE(Invoke("", "a").status.ok());
-  EXPECT_TRUE(Invoke("", "a").status.ok());
+  EXPECT_OK(Invoke("", "a").status);
+  EXPECT_OK(Invoke("", "a").status);
   EXPECT_EQ(runs_, 2);
   EXPECT_EQ(token_, 0u);
   EXPECT_EQ(Invoke("", "a", ::grpc::Status::OK, {.required = true}).status.error_code(),
@@ -115,9 +116,9 @@ TEST_F(IdempotentHandlerTest, CallWithoutKeyAlwaysRunsUnlessKeyIsRequired) {
 // another replica.
 TEST_F(IdempotentHandlerTest, ClosedSessionGivesUnavailableWithoutRunningHandler) {
   absl::StatusOr<Session> session = coordinator_.OpenSession();
-  ASSERT_TRUE(session.ok()) << session.status();
+  ASSERT_OK(session);
   store_ = session->idempotency("Method");
-  ASSERT_TRUE(session->Close().ok());
+  ASSERT_OK(session->Close());
   const Call call = Invoke("k", "a");
   EXPECT_EQ(call.status.error_code(), ::grpc::StatusCode::UNAVAILABLE);
   EXPECT_THAT(call.status.error_message(), HasSubstr("nothing was done"));
@@ -151,11 +152,11 @@ TEST_F(IdempotentHandlerTest, OversizedResponseIsInternalErrorAndNotStored) {
 TEST_F(IdempotentHandlerTest, UnparsableStoredResponseIsInternalError) {
   Invoke("k", "a");
   IdempotencyStore store = store_;
-  EXPECT_TRUE(store.Forget("k").ok());
+  EXPECT_OK(store.Forget("k"));
   absl::StatusOr<Begun> begun =
       store.Begin("k", Fingerprint(internal::DeterministicBytes(Text("a"))));
-  ASSERT_TRUE(begun.ok());
-  EXPECT_TRUE(begun->attempt.Complete("\xff not a message").ok());
+  ASSERT_OK(begun);
+  EXPECT_OK(begun->attempt.Complete("\xff not a message"));
   EXPECT_EQ(Invoke("k", "a").status.error_code(), ::grpc::StatusCode::INTERNAL);
 }
 

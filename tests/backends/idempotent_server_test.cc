@@ -25,6 +25,7 @@
 #include "tenure/backend.h"
 #include "tenure/grpc/idempotent_handler.h"
 #include "tenure/local.h"
+#include "tests/support/status.h"
 
 namespace tenure::over_grpc {
 namespace {
@@ -158,13 +159,13 @@ class IdempotentServerTest : public ::testing::TestWithParam<const char*> {
 TEST_P(IdempotentServerTest, RepeatedCallGetsStoredResponseOrFailureWithoutRunningHandler) {
   for (const bool again : {false, true}) {
     const Call call = Invoke("a");
-    EXPECT_TRUE(call.status.ok()) << call.status.error_message();
+    EXPECT_OK(call.status) << call.status.error_message();
     EXPECT_EQ(call.response, "did a");
     EXPECT_EQ(call.replayed, again);
   }
   EXPECT_EQ(Invoke("b").status.error_code(), ::grpc::StatusCode::INVALID_ARGUMENT);
   EXPECT_EQ(runs_, 1);
-  ASSERT_TRUE(store_.Forget("k").ok());
+  ASSERT_OK(store_.Forget("k"));
   for (const bool again : {false, true}) {
     const Call failure = Invoke("");
     EXPECT_EQ(failure.status.error_message(), "an empty request");
@@ -184,7 +185,7 @@ TEST_P(IdempotentServerTest, RepeatedCallGetsStoredErrorDetailsAndHandlersTraile
                   UnorderedElementsAre(Pair("x-receipt-bin", kBinary), Pair("x-step", "handler"),
                                        Pair("x-step", absl::StrCat("call ", calls_.load()))));
     }
-    ASSERT_TRUE(store_.Forget("k").ok());
+    ASSERT_OK(store_.Forget("k"));
   }
 }
 
@@ -201,7 +202,7 @@ TEST_P(IdempotentServerTest, ExceptionGivesStatusUnknownWithoutItsTextAndLeavesK
     EXPECT_EQ(call.status.error_code(), ::grpc::StatusCode::UNKNOWN);
     EXPECT_THAT(call.status.error_message(), ::testing::Not(::testing::HasSubstr("secret")));
     EXPECT_EQ(store_.Get("k")->state, OperationState::kClaimable);
-    ASSERT_TRUE(store_.Forget("k").ok());
+    ASSERT_OK(store_.Forget("k"));
   }
 }
 
@@ -233,7 +234,7 @@ class SlowToStore final : public Backend {
 TEST_P(IdempotentServerTest, CallSucceedsEvenIfStoringTheResponseTakesOverFiveSeconds) {
   store_ = Coordinator(std::make_shared<SlowToStore>(coordinator_.backend())).idempotency("Method");
   const Call call = Invoke("a");
-  EXPECT_TRUE(call.status.ok()) << call.status.error_message();
+  EXPECT_OK(call.status) << call.status.error_message();
 }
 
 TEST_P(IdempotentServerTest, WaitForRunningDuplicateEndsWhenClientCancelsOrServiceStops) {
@@ -241,7 +242,7 @@ TEST_P(IdempotentServerTest, WaitForRunningDuplicateEndsWhenClientCancelsOrServi
   request.set_value("a");
   const absl::StatusOr<Begun> other =
       store_.Begin("k", Fingerprint(internal::DeterministicBytes(request)));
-  ASSERT_TRUE(other.ok()) << other.status();
+  ASSERT_OK(other);
   ASSERT_EQ(other->state, Begun::State::kStarted);
 
   ::grpc::ClientContext context;
@@ -273,7 +274,7 @@ INSTANTIATE_TEST_SUITE_P(Api, CallbackServerTest, ::testing::Values(kCallback));
 
 TEST_P(CallbackServerTest, HandlerThatDropsItsFinishCallbackGivesUnknownAndFreesTheKey) {
   EXPECT_EQ(Invoke("dropped").status.error_code(), ::grpc::StatusCode::UNKNOWN);
-  ASSERT_TRUE(store_.Forget("k").ok()) << "the attempt is abandoned";
+  ASSERT_OK(store_.Forget("k")) << "the attempt is abandoned";
   EXPECT_EQ(Invoke("a").response, "did a");
 }
 
@@ -300,7 +301,7 @@ TEST_P(CallbackServerTest, HandlerThatThrowsAfterFinishingStillSucceedsAndIsRepl
     std::move(finish)(::grpc::Status::OK);
     throw std::runtime_error("after the end");
   };
-  EXPECT_TRUE(Invoke("a").status.ok());
+  EXPECT_OK(Invoke("a").status);
   EXPECT_TRUE(Invoke("a").replayed);
 }
 

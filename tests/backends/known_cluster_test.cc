@@ -10,6 +10,7 @@
 #include "absl/status/status.h"
 #include "absl/time/time.h"
 #include "tests/backends/replicated_fixture.h"
+#include "tests/support/status.h"
 
 namespace tenure::backends {
 namespace {
@@ -65,7 +66,7 @@ TEST_F(KnownClusterTest,
   const auto admits = [&](const std::string& name) {
     return cluster.Admit(name + ":2", ViewOf(name, "a", kOtherCluster), now_).ok();
   };
-  ASSERT_TRUE(cluster.Admit("a:1", ViewOf("a", "a"), now_).ok());
+  ASSERT_OK(cluster.Admit("a:1", ViewOf("a", "a"), now_));
   for (const char* address : {"a:1", "b:1", "c:1"}) {
     cluster.NoteFailure(address, absl::UnavailableError("no answer"));
   }
@@ -83,7 +84,7 @@ TEST_F(KnownClusterTest, ClusterWithNewIdIsAcceptedIfMostMembersAnswerAtHalfOfTh
   const auto admits = [&](const std::string& name) {
     return cluster.Admit(name + ":2", ViewOf(name, "a", kOtherCluster), now_).ok();
   };
-  ASSERT_TRUE(cluster.Admit("a:2", ViewOf("a", "a"), now_).ok());
+  ASSERT_OK(cluster.Admit("a:2", ViewOf("a", "a"), now_));
   for (const char* address : {"a:1", "b:1", "c:1"}) {
     cluster.NoteFailure(address, absl::UnavailableError("no answer"));
   }
@@ -114,12 +115,12 @@ TEST_F(KnownClusterTest, SuccessorAfterDisasterRecoveryIsAcceptedAtOnceEvenIfIdI
   ASSERT_TRUE(Admits("a:1", ViewOf("a", "a")));
   EXPECT_TRUE(Admits("b:1", recovered));
   KnownCluster pinned({"b:1"}, kOwnCluster);
-  EXPECT_TRUE(pinned.Admit("b:1", recovered, now_).ok());
+  EXPECT_OK(pinned.Admit("b:1", recovered, now_));
 }
 
 TEST_F(KnownClusterTest, ClientWithPinnedClusterIdRefusesClusterWithNewId) {
   KnownCluster pinned({"a:1", "b:1", "c:1"}, kOwnCluster);
-  ASSERT_TRUE(pinned.Admit("a:1", ViewOf("a", "a"), now_).ok());
+  ASSERT_OK(pinned.Admit("a:1", ViewOf("a", "a"), now_));
   for (const char* address : {"a:1", "b:1", "c:1", "a:1"}) {
     EXPECT_EQ(pinned.Admit(address, ViewOf("a", "a", kOtherCluster), now_).code(),
               absl::StatusCode::kPermissionDenied);
@@ -154,7 +155,7 @@ TEST_F(KnownClusterTest, ForeignClusterIsRefusedAtMemberAddressWhereOwnClusterWa
   KnownCluster cluster({"mapped:1"}, {});
   ClusterView view = ViewOf("a", "a");
   view.members.resize(1);
-  ASSERT_TRUE(cluster.Admit("mapped:1", view, now_).ok());
+  ASSERT_OK(cluster.Admit("mapped:1", view, now_));
   cluster.NoteFailure("mapped:1", absl::UnavailableError("no answer"));
   view.cluster = kOtherCluster;
   EXPECT_FALSE(cluster.Admit("a:1", view, now_).ok());
@@ -163,13 +164,13 @@ TEST_F(KnownClusterTest, ForeignClusterIsRefusedAtMemberAddressWhereOwnClusterWa
 
 TEST_F(KnownClusterTest, CertificateRefusalsAreIgnoredAtMemberAddressesThatClientNeverReached) {
   KnownCluster cluster({"alias:1"}, {});
-  ASSERT_TRUE(cluster.Admit("alias:1", ViewOf("a", ""), now_).ok());
+  ASSERT_OK(cluster.Admit("alias:1", ViewOf("a", ""), now_));
   for (int round = 0; round < 9; ++round) {
     for (const char* address : {"a:1", "b:1", "c:1"}) {
       cluster.NoteFailure(address, absl::PermissionDeniedError("not valid for this host"));
     }
   }
-  EXPECT_TRUE(cluster.PopMajorityRefusal().ok());
+  EXPECT_OK(cluster.PopMajorityRefusal());
 }
 
 TEST_F(KnownClusterTest, CertificateRefusalBehindBalancerIsReportedAfterSixInARow) {
@@ -202,13 +203,13 @@ TEST_F(KnownClusterTest, CertificateRefusalIsReportedOnceMajorityRefusesAndAllWe
   cluster_.NoteFailure("a:1", expired);
   Fail("b:1");
   Fail("c:1");
-  EXPECT_TRUE(cluster_.PopMajorityRefusal().ok());
+  EXPECT_OK(cluster_.PopMajorityRefusal());
   EXPECT_EQ(cluster_.AnyRefusal(), expired);
   cluster_.NoteFailure("b:1", expired);
   EXPECT_EQ(cluster_.PopMajorityRefusal(), expired);
   cluster_.NoteFailure("a:1", expired);
   cluster_.NoteFailure("b:1", expired);
-  EXPECT_TRUE(cluster_.PopMajorityRefusal().ok()) << "c was not tried again";
+  EXPECT_OK(cluster_.PopMajorityRefusal()) << "c was not tried again";
 }
 
 }  // namespace

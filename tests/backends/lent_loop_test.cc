@@ -14,6 +14,7 @@
 #include "tenure/http2/connect.h"
 #include "tenure/http2/transport.h"
 #include "tenure/member.h"
+#include "tests/support/status.h"
 
 namespace tenure {
 namespace {
@@ -79,10 +80,10 @@ class DrivenMember {
 TEST(LentLoopTest, MemberServesOthersOnTheCallersThreadAndAfterTheCallerHasLeft) {
   DrivenMember driven;
   const Coordinator remote = http2::Connect({driven.member->address()}).value();
-  EXPECT_TRUE(remote.mutex("b").TryLock().ok());
-  EXPECT_TRUE(driven.held.Unlock().ok());
+  EXPECT_OK(remote.mutex("b").TryLock());
+  EXPECT_OK(driven.held.Unlock());
   EXPECT_EQ(driven.Outcome(), absl::OkStatus());
-  EXPECT_TRUE(remote.mutex("a").Lock({.wait = absl::Seconds(30)}).ok());
+  EXPECT_OK(remote.mutex("a").Lock({.wait = absl::Seconds(30)}));
 }
 
 TEST(LentLoopTest, StopEndsTheWaitOfTheDrivingCaller) {

@@ -3,6 +3,7 @@
 #include <gtest/gtest.h>
 
 #include "tests/backends/replicated_fixture.h"
+#include "tests/support/status.h"
 
 namespace tenure::backends {
 namespace {
@@ -20,7 +21,7 @@ TEST_F(ReplicatedTest, CallIsResentToLeaderNamedInFollowersRefusal) {
   ASSERT_EQ(leader->sent.size(), 1u);
   Answer(leader, leader->sent[0], 7);
   ASSERT_TRUE(outcome.has_value());
-  ASSERT_TRUE(outcome->ok()) << outcome->status();
+  ASSERT_OK(*outcome);
   EXPECT_EQ((*outcome)->revision, 7u);
 }
 
@@ -35,7 +36,7 @@ TEST_F(ReplicatedTest, KeepsTryingMembersWhileThereIsNoLeader) {
   FakeLink* const link = AwaitConnected("b:1");
   Answer(link, link->sent[0], 1);
   ASSERT_TRUE(outcome.has_value());
-  EXPECT_TRUE(outcome->ok());
+  EXPECT_OK(*outcome);
 }
 
 TEST_F(ReplicatedTest, FirstLeaderHintIsFollowedWithoutBackoffEvenAfterLongSearch) {
@@ -57,7 +58,7 @@ TEST_F(ReplicatedTest, FirstLeaderHintIsFollowedWithoutBackoffEvenAfterLongSearc
   link = AwaitConnected("b:1");
   Answer(link, link->sent.at(0), 1);
   ASSERT_TRUE(outcome.has_value());
-  EXPECT_TRUE(outcome->ok()) << outcome->status();
+  EXPECT_OK(*outcome);
 }
 
 // The error contains the last member's message, and its address exactly once.
@@ -113,7 +114,7 @@ TEST_F(ReplicatedTest, ClientRejectedByLeaderAtClientLimitBacksOffAndGetsReason)
             "no leader answered in time, nothing happened: a:1: no room");
   full = false;
   call();
-  EXPECT_TRUE(outcome->ok()) << outcome->status();
+  EXPECT_OK(*outcome);
 }
 
 TEST_F(ReplicatedTest, LostConnectionResendsOnlyRetryableCalls) {
@@ -133,7 +134,7 @@ TEST_F(ReplicatedTest, LostConnectionResendsOnlyRetryableCalls) {
   EXPECT_EQ(second->sent[0].command, bytes) << "a retry is the same command, to the byte";
   Answer(second, second->sent[0], 3);
   ASSERT_TRUE(acquire.has_value());
-  EXPECT_TRUE(acquire->ok());
+  EXPECT_OK(*acquire);
 }
 
 class RequestBatchingTest : public ReplicatedTest {
@@ -210,7 +211,7 @@ TEST_F(ReplicatedTest, ManyRequestsOfOneTurnAreSentInSeveralBatches) {
   EXPECT_LE(link->sends, 8u) << "requests are still batched";
   for (std::size_t i = 0; i < kCalls; ++i) {
     const absl::StatusOr<Command> command = machine::DecodeCommand(link->sent[i].command);
-    ASSERT_TRUE(command.ok()) << command.status();
+    ASSERT_OK(command);
     ASSERT_EQ(command->sequence, i + 1);
   }
 }
@@ -308,7 +309,7 @@ TEST_F(ReplicatedTest, ClientSwitchesToAnotherMemberWhenItsMemberStaysSilent) {
   ASSERT_EQ(next->sent.size(), 1u);
   Answer(next, next->sent[0], 5);
   ASSERT_TRUE(outcome.has_value());
-  EXPECT_TRUE(outcome->ok());
+  EXPECT_OK(*outcome);
 }
 
 // A leader hint has led to b, which is also next in the endpoint list. Trying the silent b again
@@ -324,7 +325,7 @@ TEST_F(ReplicatedTest, ClientTriesOtherMembersBeforeItRetriesSilentLeader) {
   FakeLink* const next = AwaitConnected("c:1");
   Answer(next, next->sent[0], 5);
   ASSERT_TRUE(outcome.has_value());
-  EXPECT_TRUE(outcome->ok());
+  EXPECT_OK(*outcome);
 }
 
 TEST_F(ReplicatedTest, ListenerResumesAfterLastEventOnFailOver) {
@@ -359,7 +360,7 @@ TEST_F(ReplicatedTest, StatusRequestStaysOnFollowerDespiteLeaderHint) {
   EXPECT_EQ(link->sent[0].kind, RequestKind::kStatus);
   Answer(link, link->sent[0], 2);
   ASSERT_TRUE(outcome.has_value());
-  EXPECT_TRUE(outcome->ok());
+  EXPECT_OK(*outcome);
 }
 
 TEST_F(ReplicatedTest, ShutdownFailsPendingAndLaterCalls) {

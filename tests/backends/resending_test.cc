@@ -3,6 +3,7 @@
 #include <gtest/gtest.h>
 
 #include "tests/backends/replicated_fixture.h"
+#include "tests/support/status.h"
 
 namespace tenure::backends {
 namespace {
@@ -51,7 +52,7 @@ TEST_F(ReplicatedTest, RefusedResendIsRetriedOrUncertainBecauseFirstSendMayHaveR
   ASSERT_TRUE(world_.RunUntil([&] { return second->sent.size() >= 4; }, absl::Seconds(1)));
   Answer(second, second->sent[3], 7);
   ASSERT_TRUE(insists.has_value());
-  EXPECT_TRUE(insists->ok());
+  EXPECT_OK(*insists);
 }
 
 TEST_F(ReplicatedTest, ReleaseIsResentWhenLeaderIsOverloaded) {
@@ -68,7 +69,7 @@ TEST_F(ReplicatedTest, ReleaseIsResentWhenLeaderIsOverloaded) {
   ASSERT_TRUE(world_.RunUntil([&] { return link->sent.size() == 3; }, absl::Seconds(1)));
   Answer(link, link->sent[2], 1);
   ASSERT_TRUE(release.has_value());
-  EXPECT_TRUE(release->ok());
+  EXPECT_OK(*release);
 }
 
 TEST_F(ReplicatedTest, CallWithInsistOptionIsResentOnOverloadUntilItsDeadline) {
@@ -89,7 +90,7 @@ TEST_F(ReplicatedTest, CallWithInsistOptionIsResentOnOverloadUntilItsDeadline) {
   ASSERT_TRUE(world_.RunUntil([&] { return link->sent.size() > before; }, absl::Seconds(1)));
   Answer(link, link->sent.back(), 1);
   ASSERT_TRUE(insists.has_value());
-  EXPECT_TRUE(insists->ok()) << insists->status();
+  EXPECT_OK(*insists);
 }
 
 // `owner` stands for the object that CallOptions::wanted points to. In real use, that object is
@@ -140,7 +141,7 @@ TEST_F(ReplicatedTest, SessionEndedAnswerToResentReleaseIsUncertain) {
   ASSERT_TRUE(outcomes[0].has_value());
   ASSERT_TRUE(outcomes[1].has_value());
   EXPECT_EQ(KindOf(outcomes[0]->status()), ErrorKind::kUncertain);
-  ASSERT_TRUE(outcomes[1]->ok()) << "a release that was sent once has a definite answer";
+  ASSERT_OK(*outcomes[1]) << "a release that was sent once has a definite answer";
   EXPECT_EQ((*outcomes[1])->code, ReplyCode::kSessionEnded);
 }
 
@@ -160,7 +161,7 @@ TEST_F(ReplicatedTest, SessionEndedAnswerToResentCampaignIsReturnedAsDefinite) {
   reply.code = ReplyCode::kSessionEnded;
   Send(link, {.replies = {{.id = link->sent.at(0).id, .reply = machine::EncodeReply(reply)}}});
   ASSERT_TRUE(outcome.has_value());
-  ASSERT_TRUE(outcome->ok()) << outcome->status();
+  ASSERT_OK(*outcome);
   EXPECT_EQ((*outcome)->code, ReplyCode::kSessionEnded);
 }
 
@@ -172,7 +173,7 @@ TEST_F(ReplicatedTest, CallIsResentWhenMemberAnswersThatItsOutcomeIsUncertain) {
   ASSERT_TRUE(world_.RunUntil([&] { return link->sent.size() == 2; }, absl::Seconds(1)));
   Answer(link, link->sent[1], 9);
   ASSERT_TRUE(outcome.has_value());
-  EXPECT_TRUE(outcome->ok());
+  EXPECT_OK(*outcome);
 }
 
 TEST_F(ReplicatedTest, PermanentErrorsAreReturnedWithoutRetry) {

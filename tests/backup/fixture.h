@@ -16,6 +16,7 @@
 #include "tenure/coordinator.h"
 #include "tests/member/cluster.h"
 #include "tests/support/scratch_directory.h"
+#include "tests/support/status.h"
 
 namespace tenure::backup {
 
@@ -23,7 +24,7 @@ using ::testing::HasSubstr;
 
 template <typename T>
 T ValueOf(absl::StatusOr<T> result) {
-  EXPECT_TRUE(result.ok()) << result.status();
+  EXPECT_OK(result);
   return result.ok() ? *std::move(result) : T();
 }
 
@@ -72,7 +73,7 @@ class BackupFixture : public ::testing::Test {
   Revision NextToken() {
     LockGuard guard = ValueOf(client_.mutex("token").Lock({.wait = absl::Minutes(5)}));
     const Revision token = guard.token();
-    EXPECT_TRUE(guard.Unlock().ok());
+    EXPECT_OK(guard.Unlock());
     return token;
   }
   absl::Time WallClock() { return cluster_.options().wall_clock + world_.now(); }

@@ -6,6 +6,7 @@
 
 #include "absl/strings/match.h"
 #include "tests/backup/fixture.h"
+#include "tests/support/status.h"
 
 namespace tenure::backup {
 namespace {
@@ -53,14 +54,14 @@ class RestoreBackupTest : public BackupFixture {
 
 TEST_F(RestoreBackupTest, OutcomesPointsAndSettingsStayAndSessionsEnd) {
   Begun running = ValueOf(client_.idempotency("t").Begin("half", "f"));
-  ASSERT_TRUE(running.attempt.Checkpoint("charged").ok());
+  ASSERT_OK(running.attempt.Checkpoint("charged"));
   const auto fail = [](Attempt&) -> absl::StatusOr<std::string> {
     return absl::InvalidArgumentError("no such card");
   };
   const absl::Status failure = client_.idempotency("t").Execute("failed", "f", fail).status();
   const LockGuard held = ValueOf(client_.mutex("held").Lock());
   ValueOf(client_.SetLimits({.sessions = 77}));
-  ASSERT_TRUE(client_.SetQuota({.of_names = true, .whose = "s/", .bytes = 1 << 20}).ok());
+  ASSERT_OK(client_.SetQuota({.of_names = true, .whose = "s/", .bytes = 1 << 20}));
   const QuotaList quotas = ValueOf(client_.ListQuotas());
   ValueOf(TakeBackup(client_, file_));
 
@@ -164,7 +165,7 @@ TEST_F(RestoreBackupTest, FailedWriteLeavesAnEmptyStorage) {
 
 TEST_F(RestoreBackupTest, EmptyMembersFormNoClusterWithoutTheRestoredOne) {
   WipeAll();
-  ASSERT_TRUE(Restore(2).ok());
+  ASSERT_OK(Restore(2));
   cluster_.Start(0);
   cluster_.Start(1);
   world_.RunFor(absl::Seconds(20));
@@ -177,7 +178,7 @@ TEST_F(RestoreBackupTest, EmptyMembersFormNoClusterWithoutTheRestoredOne) {
 TEST_F(RestoreBackupTest, GrantsWaitForTheLongestTtlFromWhenAMajorityHasJoined) {
   cluster_.options().assert_new = false;
   WipeAll();
-  ASSERT_TRUE(Restore(0).ok());
+  ASSERT_OK(Restore(0));
   cluster_.Start(0);
   world_.RunFor(absl::Seconds(101));
   EXPECT_FALSE(Serves(0));
@@ -199,12 +200,12 @@ TEST_F(RestoreBackupTest, NewOnOneMemberDoesNotEndTheWaitButInitDoes) {
   RestoreAll();
   EXPECT_GT(cluster_.Status(cluster_.Leader()).held_back_ns, 0);
   EXPECT_EQ(client_.InitCluster(), absl::OkStatus());
-  EXPECT_TRUE(client_.mutex("x").TryLock().ok());
+  EXPECT_OK(client_.mutex("x").TryLock());
 }
 
 TEST_F(RestoreBackupTest, RemovalOfAbsentMembersLetsTheRestoredOneServeAlone) {
   WipeAll();
-  ASSERT_TRUE(Restore(0).ok());
+  ASSERT_OK(Restore(0));
   cluster_.Start(0);
   client_ = Connect();
   ValueOf(client_.RemoveMember("n2"));
@@ -217,7 +218,7 @@ TEST_F(RestoreBackupTest, RemovalOfAbsentMembersLetsTheRestoredOneServeAlone) {
 TEST_F(RestoreBackupTest, KillsDuringTheStartLoseNothing) {
   for (int round = 0; round < 12; ++round) {
     WipeAll();
-    ASSERT_TRUE(Restore(0).ok());
+    ASSERT_OK(Restore(0));
     cluster_.StartAll();
     for (int kill = 0; kill < 4; ++kill) {
       world_.RunFor(world_.RandomDuration(absl::ZeroDuration(), absl::Milliseconds(1200)));
@@ -242,7 +243,7 @@ TEST_F(RestoreBackupTest, SelfRepairOfAnEmptyClusterSparesRestoredData) {
 
 TEST_F(RestoreBackupTest, RestoreOnEveryMemberGivesNoClusterThatServes) {
   WipeAll();
-  for (int i = 0; i < 3; ++i) ASSERT_TRUE(Restore(i).ok());
+  for (int i = 0; i < 3; ++i) ASSERT_OK(Restore(i));
   cluster_.StartAll();
   world_.RunFor(absl::Seconds(10));
   for (int i = 0; i < 3; ++i) {
@@ -260,7 +261,7 @@ TEST_F(RestoreBackupTest, RestoreOnEveryMemberGivesNoClusterThatServes) {
 TEST_F(RestoreBackupTest, OldMajorityKeepsServingAndRestoredMemberWaitsWithItsData) {
   if (cluster_.Leader() == 0) ValueOf(client_.TransferLeadership("n2"));
   Wipe(0);
-  ASSERT_TRUE(Restore(0).ok());
+  ASSERT_OK(Restore(0));
   cluster_.Start(0);
   world_.RunFor(absl::Seconds(70));
   EXPECT_EQ(cluster_.stopped(0), absl::OkStatus());
@@ -278,7 +279,7 @@ TEST_F(RestoreBackupTest, OldMajorityKeepsServingAndRestoredMemberWaitsWithItsDa
 
 TEST_F(RestoreBackupTest, OldMajorityOutlastsATimeWithoutALeaderBesideARestoredMember) {
   Wipe(0);
-  ASSERT_TRUE(Restore(0).ok());
+  ASSERT_OK(Restore(0));
   cluster_.Start(0);
   world_.RunFor(absl::Seconds(5));
   for (const int member : {1, 2}) {
@@ -324,7 +325,7 @@ TEST_F(RestoreBackupTest, JoiningMemberThatAnOldMemberDrawsAwayComesBack) {
   Execute(0, 1);
   Wipe(0);
   Wipe(1);
-  ASSERT_TRUE(Restore(0).ok());
+  ASSERT_OK(Restore(0));
   cluster_.Start(0);
   cluster_.Start(1);
   ASSERT_TRUE(
@@ -355,7 +356,7 @@ TEST_F(RestoreBackupTest, OldClientLosesItsLockAndCannotFinishItsAttempt) {
 }
 
 TEST_F(RestoreBackupTest, ObserverOfTheOldClusterGetsAGap) {
-  ASSERT_TRUE(ValueOf(client_.election("known").Campaign()).Resign().ok());
+  ASSERT_OK(ValueOf(client_.election("known").Campaign()).Resign());
   ValueOf(TakeBackup(client_, file_));
   const Leadership known = ValueOf(client_.election("known").Campaign());
   const Leadership unknown = ValueOf(client_.election("unknown").Campaign());
@@ -389,7 +390,7 @@ TEST_F(RestoreBackupTest, TokensRiseThroughARecoveryAndTwoRestoresOfOneFile) {
 
 TEST_F(RestoreBackupTest, TokensAreAboveAClusterThatBeganAfterTheRestoreCommand) {
   WipeAll();
-  ASSERT_TRUE(Restore(0).ok());
+  ASSERT_OK(Restore(0));
   cluster_.machine(0).disk().Copy();
   WipeAll();
   AdvanceWallClock(absl::Hours(24 * 7));
@@ -431,7 +432,7 @@ TEST_F(RestoreBackupTest, ClockBehindTheBackupNeedsARevisionFloor) {
 
 TEST_F(RestoreBackupTest, ImplausibleClockAtTheStartMakesTheClusterWait) {
   WipeAll();
-  ASSERT_TRUE(Restore(0).ok());
+  ASSERT_OK(Restore(0));
   const absl::Time right = std::exchange(cluster_.options().wall_clock, absl::UnixEpoch());
   cluster_.StartAll();
   ASSERT_TRUE(AwaitHealthy());

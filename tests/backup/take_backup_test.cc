@@ -12,6 +12,7 @@
 #include "machine/codec.h"
 #include "tests/backup/fixture.h"
 #include "tests/member/snapshots/stored_keys.h"
+#include "tests/support/status.h"
 
 namespace tenure::backup {
 namespace {
@@ -123,7 +124,7 @@ TEST_F(TakeBackupTest, LeaderKilledMidwayMakesTheClientStartOver) {
   const BackupInfo info = ValueOf(TakeWith([this] {
     cluster_.Kill(cluster_.Leader());
     for (int key = 0; key < 25; ++key)
-      EXPECT_TRUE(client_.idempotency("s").Forget(absl::StrCat(key)).ok());
+      EXPECT_OK(client_.idempotency("s").Forget(absl::StrCat(key)));
   }));
   EXPECT_EQ(info.keys, std::uint64_t{kLargeKeys - 25});
   EXPECT_EQ(ValueOf(CheckBackup(file_)), info);  // shorter than what the first try had written

@@ -3,6 +3,7 @@
 #include <vector>
 
 #include "client/fixture.h"
+#include "tests/support/status.h"
 
 namespace tenure::client_internal {
 namespace {
@@ -12,7 +13,7 @@ using AdministrationTest = ClientTest;
 TEST_F(AdministrationTest, RecoverMemberSendsItsOptions) {
   net_->script = Reply{.result = ClusterStatus{}};
   SetFate<ChangeMembers>(Fate::kScript);
-  ASSERT_TRUE(client_.RecoverMember("n1", {.lost = {"n2", "n3"}, .assert_new = true}).ok());
+  ASSERT_OK(client_.RecoverMember("n1", {.lost = {"n2", "n3"}, .assert_new = true}));
   const auto& sent = std::get<ChangeMembers>(net_->sent.back().operation);
   EXPECT_EQ(sent.lost, (std::vector<std::string>{"n2", "n3"}));
   EXPECT_TRUE(sent.assert_new);
@@ -28,7 +29,7 @@ TEST_F(AdministrationTest, SetQuotaSendsTheQuota) {
 
 TEST_F(AdministrationTest, SetLimitsWorksAtTheLimitOfSessions) {
   const Session only = Open();
-  ASSERT_TRUE(client_.SetLimits({.sessions = 1}).ok());
+  ASSERT_OK(client_.SetLimits({.sessions = 1}));
   EXPECT_EQ(rival_.OpenSession().status().code(), absl::StatusCode::kResourceExhausted);
   EXPECT_NE(rival_.Status()->message.find("the limit sessions is reached"), std::string::npos);
 
@@ -37,7 +38,7 @@ TEST_F(AdministrationTest, SetLimitsWorksAtTheLimitOfSessions) {
   ASSERT_TRUE(raised.ready());
   EXPECT_EQ(raised->value().limits.at(3), (LimitUse{"sessions", 2, true, 1}));
   EXPECT_EQ(raised->value().limits, rival_.Status()->limits);
-  EXPECT_TRUE(rival_.OpenSession().ok());
+  EXPECT_OK(rival_.OpenSession());
   EXPECT_EQ(rival_.SetLimits({.locks_at_once = 257}).status().code(),
             absl::StatusCode::kInvalidArgument);
 }
@@ -47,7 +48,7 @@ TEST_F(AdministrationTest, MemoryHasTheBudgetForKeysButNoQuotas) {
             (LimitUse{"key_memory_bytes", std::uint64_t{4} << 30, true, 0}));
   EXPECT_EQ(client_.SetQuota({.whose = "billing", .locks = 3}).code(),
             absl::StatusCode::kUnimplemented);
-  EXPECT_TRUE(Lock(client_, "a").ok());
+  EXPECT_OK(Lock(client_, "a"));
 }
 
 TEST_F(AdministrationTest, CallbackFormOfBreakAttemptRevokesTheAttempt) {

@@ -13,6 +13,7 @@
 #include "tenure/mutex.h"
 #include "tenure/semaphore.h"
 #include "tenure/session.h"
+#include "tests/support/status.h"
 
 #define ASSIGN_OR_RETURN(declaration, expression) \
   auto status_or = (expression);                  \
@@ -33,8 +34,8 @@ absl::Status Bill(Coordinator& coordinator, FencingGate& database) {
 TEST(ApiTest, FencingGateAdmitsTheTokensOfSuccessiveLockHolders) {
   Coordinator coordinator = *OpenLocal();
   FencingGate database;
-  EXPECT_TRUE(Bill(coordinator, database).ok());
-  EXPECT_TRUE(Bill(coordinator, database).ok());
+  EXPECT_OK(Bill(coordinator, database));
+  EXPECT_OK(Bill(coordinator, database));
 }
 
 TEST(ApiTest, LocalBackendRunsTheCallbackOfAFreeLockInline) {
@@ -88,8 +89,8 @@ TEST(ErrorsTest, StatusCarriesADeadlockCycle) {
 TEST(FencingTest, GateRefusesZeroAndTokensBelowTheHighestSeen) {
   FencingGate gate(10);
   EXPECT_FALSE(gate.Admit(9).ok());
-  EXPECT_TRUE(gate.Admit(10).ok());
-  EXPECT_TRUE(gate.Admit(11).ok());
+  EXPECT_OK(gate.Admit(10));
+  EXPECT_OK(gate.Admit(11));
   EXPECT_FALSE(gate.Admit(10).ok());
   EXPECT_FALSE(gate.Admit(0).ok());
   EXPECT_EQ(gate.seen(), 11u);
@@ -97,11 +98,11 @@ TEST(FencingTest, GateRefusesZeroAndTokensBelowTheHighestSeen) {
 
 TEST(FencingTest, SeatGatesCompareTokensPerSemaphoreSeatAndRefuseInvalidRanges) {
   SeatGates gates(2);
-  EXPECT_TRUE(gates.Admit({{0, 1}}, 20).ok());
-  EXPECT_TRUE(gates.Admit({{1, 1}}, 10).ok()) << "a lower token is valid on another seat";
-  EXPECT_TRUE(gates.Admit({{1, 1}}, 21).ok());
+  EXPECT_OK(gates.Admit({{0, 1}}, 20));
+  EXPECT_OK(gates.Admit({{1, 1}}, 10)) << "a lower token is valid on another seat";
+  EXPECT_OK(gates.Admit({{1, 1}}, 21));
   EXPECT_EQ(gates.Admit({{1, 1}}, 10).code(), absl::StatusCode::kFailedPrecondition);
-  EXPECT_TRUE(gates.Admit({{0, 1}}, 20).ok());
+  EXPECT_OK(gates.Admit({{0, 1}}, 20));
   for (const std::vector<SeatRange>& wrong :
        {std::vector<SeatRange>{}, {{2, 1}}, {{1, 2}}, {{0, 1}, {~std::uint64_t{0}, 3}}}) {
     EXPECT_EQ(gates.Admit(wrong, 30).code(), absl::StatusCode::kInvalidArgument);
@@ -115,17 +116,17 @@ TEST(FencingTest, NewHolderOfAllPermitsFencesOutHoldersWhosePermitsWereRevoked) 
   SeatGates gates(3);
   std::vector<LockGuard> lost;
   for (int i = 0; i < 3; ++i) lost.push_back(*semaphore.TryAcquire());
-  for (const LockGuard& guard : lost) EXPECT_TRUE(gates.Admit(guard.seats(), guard.fence()).ok());
+  for (const LockGuard& guard : lost) EXPECT_OK(gates.Admit(guard.seats(), guard.fence()));
   for (const LockGuard& guard : lost) {
-    EXPECT_TRUE(coordinator.BreakLock("a", guard.token(), "it is gone").ok());
+    EXPECT_OK(coordinator.BreakLock("a", guard.token(), "it is gone"));
   }
   const LockGuard all = *semaphore.TryAcquire(3);
-  EXPECT_TRUE(gates.Admit(all.seats(), all.fence()).ok());
+  EXPECT_OK(gates.Admit(all.seats(), all.fence()));
   for (const LockGuard& guard : lost) {
     EXPECT_EQ(gates.Admit(guard.seats(), guard.fence()).code(),
               absl::StatusCode::kFailedPrecondition);
   }
-  EXPECT_TRUE(gates.Admit(all.seats(), all.fence()).ok());
+  EXPECT_OK(gates.Admit(all.seats(), all.fence()));
 }
 
 }  // namespace

@@ -10,6 +10,7 @@
 
 #include "gtest/gtest.h"
 #include "tenure/local.h"
+#include "tests/support/status.h"
 
 namespace tenure::arguments_test {
 namespace {
@@ -62,12 +63,12 @@ TEST(ArgumentsTest, CallsAcceptStdStringViewAndChronoDurations) {
   Coordinator coordinator = *OpenLocal();
   const std::string_view name = "a";
   absl::StatusOr<LockGuard> guard = coordinator.mutex(name).Lock({.wait = absl::FromChrono(1s)});
-  ASSERT_TRUE(guard.ok()) << guard.status();
-  EXPECT_TRUE(guard->Unlock(1s).ok());
+  ASSERT_OK(guard);
+  EXPECT_OK(guard->Unlock(1s));
   absl::StatusOr<Leadership> leadership = coordinator.election(name).Campaign(name);
-  ASSERT_TRUE(leadership.ok()) << leadership.status();
+  ASSERT_OK(leadership);
   EXPECT_EQ(leadership->value(), name);
-  EXPECT_TRUE(coordinator.idempotency(name).Begin(name, name, {.wait = absl::FromChrono(1s)}).ok());
+  EXPECT_OK(coordinator.idempotency(name).Begin(name, name, {.wait = absl::FromChrono(1s)}));
 }
 
 // Option fields must stay absl::Duration, because existing programs may rely on the exact type, as

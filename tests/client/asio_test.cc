@@ -29,6 +29,7 @@
 #include "gtest/gtest.h"
 #include "tenure/awaitable.h"
 #include "tenure/local.h"
+#include "tests/support/status.h"
 
 namespace tenure {
 namespace {
@@ -241,7 +242,7 @@ TEST_F(AsioOperationTest, CancellationAfterTheGrantKeepsTheLock) {
   world_.RunFor(absl::Milliseconds(100));
   signal_.emit(asio::cancellation_type::terminal);
   Settle();
-  ASSERT_TRUE(got.ok()) << got.status();
+  ASSERT_OK(got);
   EXPECT_TRUE(got->Valid());
 }
 
@@ -301,7 +302,7 @@ TEST(AsioTest, ContextCanBeDestroyedWhileAnotherThreadGrantsOrCancels) {
     if (round % 4 < 2) context->run();
     context.reset();
   }
-  EXPECT_TRUE(coordinator.mutex("a").Lock({.wait = absl::Seconds(30)}).ok());
+  EXPECT_OK(coordinator.mutex("a").Lock({.wait = absl::Seconds(30)}));
 }
 
 #ifndef ASIO_HAS_CO_AWAIT
@@ -355,7 +356,7 @@ asio::awaitable<void> LockAndUnlock(Mutex mutex, Revision* token,
   const LockOptions options{.wait = absl::Minutes(1)};
   absl::StatusOr<LockGuard> guard = co_await co::Lock(mutex, options).With(asio::use_awaitable);
   threads->push_back(std::this_thread::get_id());
-  EXPECT_TRUE(guard.ok()) << guard.status();
+  EXPECT_OK(guard);
   if (!guard.ok()) co_return;
   *token = guard->token();
   const auto give_back = [&guard](auto done) {
@@ -363,7 +364,7 @@ asio::awaitable<void> LockAndUnlock(Mutex mutex, Revision* token,
   };
   const absl::Status given_back =
       co_await co::Await<absl::Status>(give_back).With(asio::use_awaitable);
-  EXPECT_TRUE(given_back.ok()) << given_back;
+  EXPECT_OK(given_back);
 }
 
 TEST(AsioTest, CoroutineWaitsForALockAndResumesOnItsExecutor) {

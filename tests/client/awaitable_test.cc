@@ -13,6 +13,7 @@
 #include <vector>
 
 #include "client/fixture.h"
+#include "tests/support/status.h"
 
 namespace tenure::client_internal {
 namespace {
@@ -47,7 +48,7 @@ TEST_F(AwaitableTest, ContinuesAtOnceIfTheAnswerIsImmediate) {
   Guard got = absl::UnknownError("not yet");
   const Coroutine taking = AwaitLock(session, &got);
   EXPECT_TRUE(taking.handle.done());
-  EXPECT_TRUE(got.ok()) << got.status();
+  EXPECT_OK(got);
   taking.handle.destroy();
 }
 
@@ -59,7 +60,7 @@ TEST_F(AwaitableTest, ResumesWhenTheAnswerArrives) {
   EXPECT_FALSE(taking.handle.done());
   net_->Release();
   EXPECT_TRUE(taking.handle.done());
-  EXPECT_TRUE(got.ok()) << got.status();
+  EXPECT_OK(got);
   taking.handle.destroy();
 }
 
@@ -125,7 +126,7 @@ TEST_F(AwaitableTest, ResumesThroughTheGivenExecutor) {
   ASSERT_EQ(posted.size(), 1u);
   std::move(posted.front())();
   EXPECT_TRUE(taking.handle.done());
-  EXPECT_TRUE(got.ok()) << got.status();
+  EXPECT_OK(got);
   taking.handle.destroy();
 }
 

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "client/fixture.h"
+#include "tests/support/status.h"
 
 namespace tenure::client_internal {
 namespace {
@@ -142,15 +143,15 @@ TEST_F(StuckCallTest, CancellingUnansweredLockUnblocksCallsHeldBackByTheUnacknow
 }
 
 TEST_F(StuckCallTest, AcknowledgementsCarriedByARefusedCallAreResentWithTheNextCall) {
-  ASSERT_TRUE(store_.Forget("k").ok());
+  ASSERT_OK(store_.Forget("k"));
   SetFateOfFirst<Forget>(1, Fate::kRefuse);
   ASSERT_FALSE(store_.Forget("k").ok());
-  ASSERT_TRUE(store_.Forget("k").ok());
+  ASSERT_OK(store_.Forget("k"));
   EXPECT_THAT(net_->sent.back().acknowledged, ::testing::UnorderedElementsAre(2, 3));
 }
 
 TEST_F(StuckCallTest, AcknowledgementsCarriedByALostRenewalAreResentWithTheNextRenewal) {
-  ASSERT_TRUE(store_.Forget("k").ok());
+  ASSERT_OK(store_.Forget("k"));
   SetFateOfFirst<RenewSession>(1, Fate::kLoseRequest);
   ASSERT_TRUE(world_.RunUntil([&] { return net_->Count<RenewSession>() == 2; }, absl::Seconds(9)));
   EXPECT_THAT(net_->sent.back().acknowledged, ::testing::ElementsAre(2));

@@ -18,6 +18,7 @@
 #include "tenure/local.h"
 #include "tenure/observer.h"
 #include "tests/support/sanitized.h"
+#include "tests/support/status.h"
 
 namespace tenure::client_internal {
 namespace {
@@ -32,7 +33,7 @@ TEST_F(ClientTest, LockIsGrantedIfTheGrantEventArrivesBeforeTheQueuedReply) {
   session.mutex("a").Lock({}, waiting.Callback());
   *held = LockGuard();
   ASSERT_TRUE(waiting.ready());
-  ASSERT_TRUE(waiting->ok()) << waiting->status();
+  ASSERT_OK(*waiting);
   net_->Release();
   EXPECT_TRUE((*waiting)->Valid());
   EXPECT_FALSE(IsFree(rival_, "a"));
@@ -69,11 +70,11 @@ TEST(LocalCallbacks, LongChainOfCallsDoesNotOverflowTheStack) {
     std::promise<void> done = {};
   };
   absl::StatusOr<Coordinator> coordinator = OpenLocal();
-  ASSERT_TRUE(coordinator.ok());
+  ASSERT_OK(coordinator);
   Chain chain{coordinator->mutex("a")};
   chain.Lock();
   chain.done.get_future().wait();
-  EXPECT_TRUE(coordinator->mutex("a").TryLock().ok());
+  EXPECT_OK(coordinator->mutex("a").TryLock());
 }
 
 // The scheduler may pause a thread anywhere in a call. Here a waiter's callback pauses it, inside
@@ -84,15 +85,14 @@ TEST(LocalCallbacks, ThreadPausedInsideACallHoldsBackNoCallOfAnotherThread) {
   std::latch paused(1);
   std::latch resumed(1);
   absl::StatusOr<Coordinator> coordinator = OpenLocal();
-  ASSERT_TRUE(coordinator.ok());
+  ASSERT_OK(coordinator);
   Guard held = coordinator->mutex("a").Lock();
-  ASSERT_TRUE(held.ok()) << held.status();
+  ASSERT_OK(held);
   coordinator->mutex("a").Lock({}, [&](const Guard& /*guard*/) {
     paused.count_down();
     resumed.wait();
   });
-  const std::jthread unlocker(
-      [&held] { EXPECT_TRUE(held->Unlock(absl::InfiniteDuration()).ok()); });
+  const std::jthread unlocker([&held] { EXPECT_OK(held->Unlock(absl::InfiniteDuration())); });
   paused.wait();
   for (int i = 0; i < kCycles; ++i) {
     coordinator->mutex("b").TryLock(
@@ -131,7 +131,7 @@ TEST_F(ClientTest, IdleSessionAcknowledgesRepliesAndEventsInItsNextRenewal) {
     session.mutex("a").Lock({}, waiting.Callback());
     *held = LockGuard();
     ASSERT_TRUE(waiting.ready());
-    ASSERT_TRUE(waiting->ok()) << waiting->status();
+    ASSERT_OK(*waiting);
   }
   world_.RunFor(absl::Seconds(4));  // idle, so a renewal carries the remaining acknowledgements
   const Command& last = net_->sent.back();
@@ -157,7 +157,7 @@ TEST_F(ClientTest, OutOfOrderAcknowledgementsAreResentIfTheirCommandIsLost) {
   Captured<Guard> first;
   session.mutex("stuck").Lock({}, first.Callback());  // sequence 1
   const Guard second = Lock(session, "b");            // sequence 2
-  ASSERT_TRUE(second.ok());
+  ASSERT_OK(second);
   Captured<Guard> third;
   session.mutex("c").Lock({}, third.Callback());  // acknowledges 2, and is lost
   EXPECT_THAT(net_->sent.back().acknowledged, ::testing::ElementsAre(2));
@@ -192,7 +192,7 @@ TEST_F(ClientTest, ReentrantGuardWhoseGrantReplyArrivesAfterBreakLockIsInvalid) 
   Captured<Guard> first;
   session.mutex("a").Lock(again, first.Callback());
   ASSERT_TRUE(world_.RunUntil([&] { return first.ready(); }, absl::Seconds(5)));
-  ASSERT_TRUE(first->ok()) << first->status();
+  ASSERT_OK(*first);
   SetFate<AcquireLock>(Fate::kHoldReply);
   std::vector<Captured<Guard>> late(2);
   for (auto& each : late) session.mutex("a").Lock(again, each.Callback());
@@ -204,7 +204,7 @@ TEST_F(ClientTest, ReentrantGuardWhoseGrantReplyArrivesAfterBreakLockIsInvalid) 
   while (net_->held() > 0) net_->Release();
   for (auto& each : late) {
     ASSERT_TRUE(each.ready());
-    ASSERT_TRUE(each->ok()) << each->status();
+    ASSERT_OK(*each);
     EXPECT_FALSE((*each)->Valid());
     EXPECT_EQ((*each)->status().code(), absl::StatusCode::kAborted);
     EXPECT_TRUE((*each)->lost().stop_requested()) << "a token requested later is already stopped";
@@ -227,12 +227,12 @@ TEST_F(ClientTest, LockRevokedBeforeItsGrantReplyIsInvalidEvenAfterManyOtherRevo
     rival_.mutex(name).Inspect(absl::Seconds(5), seen.Callback());
     Captured<absl::Status> broken;
     rival_.BreakLock(name, (*seen)->holder.token, "stuck", absl::Seconds(5), broken.Callback());
-    EXPECT_TRUE(broken->ok()) << *broken;
+    EXPECT_OK(*broken);
   };
   break_lock("a");
   for (const Guard& other : others) break_lock(other->name());
   net_->Release();
-  ASSERT_TRUE(late->ok()) << late->status();
+  ASSERT_OK(*late);
   EXPECT_FALSE((*late)->Valid());
   EXPECT_TRUE(IsFree(rival_, "a"));
 }
@@ -247,12 +247,12 @@ TEST_F(ClientTest, LocalLockRevokedByAnObserverOfItsGrantIsInvalidEvenAfterManyO
   for (int i = 0; i < kOthers; ++i) others.push_back(Lock(session, absl::StrCat("b", i)));
   const auto break_lock = [this](const std::string& name, Revision token) {
     rival_.BreakLock(name, token, "stuck", absl::Seconds(5),
-                     [](const absl::Status& status) { EXPECT_TRUE(status.ok()) << status; });
+                     [](const absl::Status& status) { EXPECT_OK(status); });
   };
   Observer observer = rival_.mutex("a").Observe();
-  ASSERT_TRUE(observer.Next().ok());
+  ASSERT_OK(observer.Next());
   observer.Next(absl::InfiniteDuration(), [&](const absl::StatusOr<News>& news) {
-    ASSERT_TRUE(news.ok()) << news.status();
+    ASSERT_OK(news);
     break_lock("a", news->change.token);
     for (const Guard& other : others) break_lock(other->name(), other->token());
   });
@@ -260,7 +260,7 @@ TEST_F(ClientTest, LocalLockRevokedByAnObserverOfItsGrantIsInvalidEvenAfterManyO
   Captured<Guard> late;
   session.mutex("a").Lock({}, late.Callback());
   ASSERT_TRUE(late.ready());
-  ASSERT_TRUE(late->ok()) << late->status();
+  ASSERT_OK(*late);
   EXPECT_FALSE(others.back()->Valid());
   EXPECT_FALSE((*late)->Valid());
   world_.RunFor(absl::Milliseconds(1));  // runs the posted callbacks of BreakLock
@@ -289,13 +289,13 @@ TEST_F(ClientTest, ThousandsOfUnansweredTryLocksAllReturnUnavailable) {
 TEST_F(ClientTest, ReleaseIsResentBeforeTheCloseThatFollowsIt) {
   Session session = Open();
   Guard held = Lock(session, "a");
-  ASSERT_TRUE(held.ok()) << held.status();
+  ASSERT_OK(held);
   Observer observer = rival_.mutex("a").Observe();
   const auto next = [&] {
     Captured<absl::StatusOr<News>> news;
     observer.Next(absl::Minutes(1), news.Callback());
     EXPECT_TRUE(world_.RunUntil([&] { return news.ready(); }, absl::Minutes(2)));
-    EXPECT_TRUE(news->ok()) << news->status();
+    EXPECT_OK(*news);
     return std::move(**news);
   };
   EXPECT_TRUE(next().initial);

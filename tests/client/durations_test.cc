@@ -20,6 +20,7 @@
 #include "client/public_durations.h"
 #include "gmock/gmock.h"
 #include "tenure/errors.h"
+#include "tests/support/status.h"
 
 namespace tenure::durations_test {
 namespace {
@@ -244,7 +245,7 @@ constexpr Row kRows[] = {
    [](Scene& s) { return s.Busy().mutex("a").Lock({.wait = s.Edge()}).status(); }},
   {"Observer::Next(wait)", kWait, [](Scene& s) {
      Observer observer = s.Busy().mutex("a").Observe();
-     EXPECT_TRUE(observer.Next().ok());
+     EXPECT_OK(observer.Next());
      return observer.Next(s.Edge()).status();
    }},
   {"AcquireOptions::wait", kWait,
@@ -368,7 +369,7 @@ TEST_F(DurationTest, UnlockWithANegativeTimeoutReturnsAtOnceAndFinishesInTheBack
   CutOff();
   EXPECT_EQ(guard.Unlock(kLate).code(), absl::StatusCode::kDeadlineExceeded);
   Heal();
-  EXPECT_TRUE(Lock(rival_, "a", {.wait = absl::Seconds(1)}).ok());
+  EXPECT_OK(Lock(rival_, "a", {.wait = absl::Seconds(1)}));
 }
 
 TEST_F(DurationTest, NegativeWaitIsRefusedWithAdviceToPassZero) {
@@ -377,7 +378,7 @@ TEST_F(DurationTest, NegativeWaitIsRefusedWithAdviceToPassZero) {
 }
 
 TEST_F(DurationTest, LockDelayOfExactlyOneHourIsAccepted) {
-  EXPECT_TRUE(Lock(client_, "a", {.lock_delay = absl::Hours(1)}).ok());
+  EXPECT_OK(Lock(client_, "a", {.lock_delay = absl::Hours(1)}));
 }
 
 TEST_F(DurationTest, TransferLeadershipWithoutATargetUsesOneTimeoutForBothRequests) {
@@ -414,7 +415,7 @@ TEST_F(DurationTest, ElectionRunRetriesWithinMinutesDespiteAnInfiniteRetryAfter)
   std::stop_source stop;
   const auto lead = [&stop](Leadership& /*leadership*/) { stop.request_stop(); };
   world_.After(absl::Minutes(2), [&stop] { stop.request_stop(); });
-  EXPECT_TRUE(client_.election("e").Run({.cancel = stop.get_token()}, lead).ok());
+  EXPECT_OK(client_.election("e").Run({.cancel = stop.get_token()}, lead));
   EXPECT_EQ(net_->Count<Campaign>(), 2u);
 }
 
@@ -431,7 +432,7 @@ bool Soon(World& world, const bool* happened) {
 bool WritesSoon(World& world, VirtualNode& node) {
   bool written = false;
   const std::unique_ptr<Storage> storage = node.NewStorage();
-  EXPECT_TRUE(storage->Open({"a", 1}).ok());
+  EXPECT_OK(storage->Open({"a", 1}));
   storage->Write({}, [&written](const Status& /*status*/) { written = true; });
   return Soon(world, &written);
 }

@@ -6,6 +6,7 @@
 
 #include "client/fixture.h"
 #include "gmock/gmock.h"
+#include "tests/support/status.h"
 
 namespace tenure::client_internal {
 namespace {
@@ -35,12 +36,12 @@ class ElectionTest : public ClientTest {
 TEST_F(ElectionTest, E1_PausedLeaderIsInvalidEvenIfItsSuccessorProclaimsTheSameValue) {
   Session session = Open();
   const Lead paused = Campaign(session, {.value = "same name"});
-  ASSERT_TRUE(paused.ok());
+  ASSERT_OK(paused);
   EXPECT_TRUE(paused->Valid());
   net_->hold_events = true;  // the old leader receives no events
   node_.Pause();
   const Lead next = Campaign(rival_, {.value = "same name"});
-  ASSERT_TRUE(next.ok());
+  ASSERT_OK(next);
   EXPECT_FALSE(paused->Valid());
   EXPECT_GT(next->term(), paused->term());
   EXPECT_EQ(Describe().leader.value, "same name");
@@ -50,7 +51,7 @@ TEST_F(ElectionTest, E1_PausedLeaderIsInvalidEvenIfItsSuccessorProclaimsTheSameV
 TEST_F(ElectionTest, E3_HangingRenewalDoesNotExtendTheLease) {
   Session session = Open();
   const Lead leader = Campaign(session);
-  ASSERT_TRUE(leader.ok());
+  ASSERT_OK(leader);
   SetFate<RenewSession>(Fate::kHold);
   Captured<Lead> next;
   rival_.election("e").Campaign({}, next.Callback());
@@ -119,7 +120,7 @@ TEST_F(ElectionTest, ProclaimIsRefusedWhileAnEarlierOneIsUnresolved) {
   Captured<absl::Status> third;
   leader->Proclaim("three", absl::Seconds(1), third.Callback());
   ASSERT_TRUE(third.ready());
-  EXPECT_TRUE(third->ok()) << *third;
+  EXPECT_OK(*third);
   EXPECT_EQ(Describe().leader.value, "three");
 }
 
@@ -138,7 +139,7 @@ TEST_F(ElectionTest, E1_HandOverInvalidatesTheLeaderBeforeTheAnswer) {
   EXPECT_FALSE(leader->Valid());
   net_->Release();
   ASSERT_TRUE(handed.ready());
-  EXPECT_TRUE(handed->ok()) << *handed;
+  EXPECT_OK(*handed);
   EXPECT_FALSE(leader->Valid());
   *leader = Leadership();
   EXPECT_EQ(net_->Count<Resign>(), 0u) << "there was nothing left to resign";
@@ -153,7 +154,7 @@ TEST_F(ElectionTest, E5_SessionLossAfterAHandOverDoesNotFireLost) {
   rival_.election("e").Campaign({}, next.Callback());
   Captured<absl::Status> handed;
   leader->HandOver(Describe().candidates.at(0), absl::Seconds(5), handed.Callback());
-  EXPECT_TRUE(handed->ok()) << *handed;
+  EXPECT_OK(*handed);
   EXPECT_EQ(leader->term(), 0u) << "a released handle is empty";
   CutOff();
   world_.RunFor(absl::Seconds(10));
@@ -164,7 +165,7 @@ TEST_F(ElectionTest, E5_SessionLossAfterAHandOverDoesNotFireLost) {
 TEST_F(ElectionTest, LeadershipStatusIsOkUntilResign) {
   Lead leader = Campaign(client_);
   EXPECT_EQ(leader->status(), absl::OkStatus());
-  ASSERT_TRUE(leader->Resign().ok());
+  ASSERT_OK(leader->Resign());
   EXPECT_THAT(leader->status().ToString(), ::testing::HasSubstr("this handle is empty"));
 }
 
@@ -229,7 +230,7 @@ TEST_F(ElectionTest, ValueReturnsTheLastProclaimedValue) {
   EXPECT_EQ(leader->value(), "zero");
   Captured<absl::Status> proclaimed;
   leader->Proclaim("one", absl::Seconds(1), proclaimed.Callback());
-  EXPECT_TRUE(proclaimed->ok());
+  EXPECT_OK(*proclaimed);
   EXPECT_EQ(leader->value(), "one");
   Leadership& self = *leader;
   *leader = std::move(self);
@@ -247,7 +248,7 @@ TEST_F(ElectionTest, E4_CampaignResentAfterTwoLostRepliesWinsExactlyOnce) {
   Leadership kept;
   session.election("e").Campaign({}, [&](Lead lead) {
     ++called;
-    ASSERT_TRUE(lead.ok()) << lead.status();
+    ASSERT_OK(lead);
     kept = *std::move(lead);
   });
   net_->hold_events = true;
@@ -268,9 +269,9 @@ TEST_F(ElectionTest, E2_ResentResignationDoesNotEndALaterLeadership) {
   Captured<absl::Status> resigned;
   first->Resign(absl::Seconds(5), resigned.Callback());
   const Lead second = Campaign(session);
-  ASSERT_TRUE(second.ok());
+  ASSERT_OK(second);
   ASSERT_TRUE(world_.RunUntil([&] { return resigned.ready(); }, absl::Seconds(6)));
-  EXPECT_TRUE(resigned->ok()) << *resigned;
+  EXPECT_OK(*resigned);
   EXPECT_EQ(net_->Count<Resign>(), 2u);
   EXPECT_TRUE(second->Valid());
   EXPECT_EQ(Describe().leader.token, second->term());
@@ -300,7 +301,7 @@ TEST_F(ElectionTest, LeadershipGrantedAfterTheCampaignTimedOutIsResignedAutomati
 TEST_F(ElectionTest, ObserverSurvivesTheLossOfAnImplicitSessionButNotOfAnExplicitOne) {
   Observer observer = client_.election("e").Observe();
   const absl::StatusOr<News> first = Next(observer);
-  ASSERT_TRUE(first.ok()) << first.status();
+  ASSERT_OK(first);
   EXPECT_TRUE(first->initial);
   Captured<absl::StatusOr<News>> waiting;
   observer.Next(absl::InfiniteDuration(), waiting.Callback());
@@ -310,14 +311,14 @@ TEST_F(ElectionTest, ObserverSurvivesTheLossOfAnImplicitSessionButNotOfAnExplici
   Lead leader = Campaign(rival_, {.value = "a"});
   Heal();
   ASSERT_TRUE(world_.RunUntil([&] { return waiting.ready(); }, absl::Minutes(1)));
-  ASSERT_TRUE(waiting->ok()) << waiting->status();
+  ASSERT_OK(*waiting);
   EXPECT_EQ((*waiting)->change.kind, ChangeKind::kGranted);
   EXPECT_EQ((*waiting)->holder.value, "a");
   EXPECT_FALSE((*waiting)->gap);
   // An observer on an explicit session fails when that session is lost.
   Session session = Open();
   Observer own = session.election("e").Observe();
-  ASSERT_TRUE(Next(own).ok());
+  ASSERT_OK(Next(own));
   Captured<absl::StatusOr<News>> ended;
   own.Next(absl::InfiniteDuration(), ended.Callback());
   CutOff();
@@ -327,7 +328,7 @@ TEST_F(ElectionTest, ObserverSurvivesTheLossOfAnImplicitSessionButNotOfAnExplici
 
 TEST_F(ElectionTest, CallbackOfARefusedConcurrentObserverNextMayCallNextWithoutDeadlock) {
   Observer observer = client_.election("e").Observe();
-  ASSERT_TRUE(Next(observer).ok());
+  ASSERT_OK(Next(observer));
   Captured<absl::StatusOr<News>> waiting, third;
   observer.Next(absl::InfiniteDuration(), waiting.Callback());
   observer.Next(absl::ZeroDuration(), [&](const absl::StatusOr<News>&) {
@@ -339,21 +340,21 @@ TEST_F(ElectionTest, CallbackOfARefusedConcurrentObserverNextMayCallNextWithoutD
 
 TEST_F(ElectionTest, ObserverNextTimesOutOnTimeAndMissesNoLaterChange) {
   Observer observer = client_.election("e").Observe();
-  ASSERT_TRUE(Next(observer).ok());
+  ASSERT_OK(Next(observer));
   const Instant start = node_.loop().Now();
   EXPECT_EQ(Next(observer, absl::Seconds(3)).status().code(), absl::StatusCode::kAborted);
   EXPECT_EQ(node_.loop().Now().HolderElapsedNs(start), 3'000'000'000);
   // The next change goes to the next call, not to the wait that timed out.
   const Lead leader = Campaign(rival_, {.value = "a"});
   const absl::StatusOr<News> news = Next(observer);
-  ASSERT_TRUE(news.ok()) << news.status();
+  ASSERT_OK(news);
   EXPECT_EQ(news->holder.value, "a");
 }
 
 // The cluster has ended the implicit session, and the client has not noticed yet.
 TEST_F(ElectionTest, ObserverNextWithZeroWaitStillWorksAfterTheImplicitSessionExpired) {
   Observer observer = client_.election("e").Observe();
-  ASSERT_TRUE(Next(observer).ok());
+  ASSERT_OK(Next(observer));
   net_->hold_events = true;
   node_.Pause();
   world_.RunFor(absl::Seconds(20));
@@ -364,14 +365,14 @@ TEST_F(ElectionTest, ObserverNextWithZeroWaitStillWorksAfterTheImplicitSessionEx
   EXPECT_EQ(none->status().code(), absl::StatusCode::kAborted) << none->status();
   const Lead leader = Campaign(rival_, {.value = "a"});
   const absl::StatusOr<News> news = Next(observer, absl::ZeroDuration());
-  ASSERT_TRUE(news.ok()) << news.status();
+  ASSERT_OK(news);
   EXPECT_EQ(news->holder.value, "a");
 }
 
 // Run() retries after transient errors, including the loss of the implicit session.
 TEST_F(ElectionTest, E4_CallbackRunCampaignsAgainAfterSessionLossAndAfterResigning) {
   Lead rival = Campaign(rival_);
-  ASSERT_TRUE(rival.ok());
+  ASSERT_OK(rival);
   std::stop_source stop;
   std::vector<Leadership> terms;
   std::vector<Election::Again> again;
@@ -408,7 +409,7 @@ TEST_F(ElectionTest, E4_CallbackRunCampaignsAgainAfterSessionLossAndAfterResigni
   terms.clear();
   std::move(again[0])();
   ASSERT_TRUE(world_.RunUntil([&] { return ran.ready(); }, absl::Seconds(1)));
-  EXPECT_TRUE(ran->ok()) << *ran;
+  EXPECT_OK(*ran);
 }
 
 // A stop request ends Run() at any point of a campaign, also while the cluster does not answer.
@@ -427,7 +428,7 @@ TEST_F(ElectionTest, CallbackRunEndsOnStopOrOnAPermanentError) {
       EXPECT_FALSE(ran.ready()) << *ran;
       stop.request_stop();
       ASSERT_TRUE(world_.RunUntil([&] { return ran.ready(); }, absl::Milliseconds(10))) << ms;
-      EXPECT_TRUE(ran->ok()) << *ran;
+      EXPECT_OK(*ran);
     }
   }
   Heal();
@@ -447,7 +448,7 @@ TEST_F(ElectionTest, CallbackRunEndsOnStopOrOnAPermanentError) {
 
 TEST_F(ElectionTest, ObserverNextTimesOutAtItsOriginalDeadlineAfterASessionLoss) {
   Observer observer = client_.election("e").Observe();
-  ASSERT_TRUE(Next(observer).ok());
+  ASSERT_OK(Next(observer));
   Captured<absl::StatusOr<News>> waiting;
   observer.Next(absl::Seconds(60), waiting.Callback());
   CutOff();

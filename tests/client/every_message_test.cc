@@ -14,6 +14,7 @@
 #include "tenure/idempotency.h"
 #include "tenure/lock_set.h"
 #include "tenure/mutex.h"
+#include "tests/support/status.h"
 
 namespace tenure::client_internal {
 namespace {
@@ -50,7 +51,7 @@ class FaultAtEachMessageTest : public ClientTest {
         ASSERT_EQ(net_->held(), 0u);
         // No lock or wait remains, although the session's TTL is far from over.
         const auto sessions = rival_.ListSessions();
-        ASSERT_TRUE(sessions.ok()) << sessions.status();
+        ASSERT_OK(sessions);
         for (const SessionDescription& seen : sessions->sessions) {
           EXPECT_EQ(seen.waits, 0u) << seen.session;
           EXPECT_EQ(seen.locks, 0u) << seen.session;
@@ -69,7 +70,7 @@ class FaultAtEachMessageTest : public ClientTest {
   }
   SessionId HolderOf(const std::string& name) {
     const auto seen = rival_.mutex(name).Inspect();
-    EXPECT_TRUE(seen.ok()) << seen.status();
+    EXPECT_OK(seen);
     return seen.ok() ? seen->holder.session : 0;
   }
 
@@ -83,14 +84,14 @@ TEST_F(FaultAtEachMessageTest, FreeLockSetIsAcquiredAndReleased) {
     Captured<Set> got;
     session.AcquireAll(wanted, {.wait = absl::Seconds(10)}, got.Callback());
     Await(got);
-    ASSERT_TRUE(got->ok()) << got->status();
+    ASSERT_OK(*got);
     EXPECT_EQ((*got)->size(), 3u);
     EXPECT_TRUE((*got)->Valid());
     for (const LockInSet& lock : wanted) EXPECT_EQ(HolderOf(lock.name), session.id());
     Captured<absl::Status> unlocked;
     (*got)->Unlock(absl::Seconds(10), unlocked.Callback());
     Await(unlocked);
-    EXPECT_TRUE(unlocked->ok()) << *unlocked;
+    EXPECT_OK(*unlocked);
     for (const LockInSet& lock : wanted) EXPECT_EQ(HolderOf(lock.name), 0u);
   });
 }
@@ -98,14 +99,14 @@ TEST_F(FaultAtEachMessageTest, FreeLockSetIsAcquiredAndReleased) {
 TEST_F(FaultAtEachMessageTest, ContendedLockSetIsAcquiredAfterWaiting) {
   ForEach([this](Session& session, const std::string& run) {
     Guard first = Lock(rival_, run + "b");
-    ASSERT_TRUE(first.ok());
+    ASSERT_OK(first);
     Captured<Set> got;
     session.AcquireAll({{run + "a"}, {run + "b"}}, {.wait = absl::Seconds(20)}, got.Callback());
     world_.RunFor(absl::Seconds(3));
     EXPECT_FALSE(got.ready());
     first = LockGuard();
     Await(got);
-    ASSERT_TRUE(got->ok()) << got->status();
+    ASSERT_OK(*got);
     EXPECT_EQ(HolderOf(run + "a"), session.id());
     EXPECT_EQ(HolderOf(run + "b"), session.id());
     *got = LockSetGuard();  // released in the background
@@ -118,7 +119,7 @@ TEST_F(FaultAtEachMessageTest, CancelledAcquireAllEitherGetsAllLocksOrHoldsNone)
   int won = 0;
   ForEach([&](Session& session, const std::string& run) {
     Guard first = Lock(rival_, run + "b");
-    ASSERT_TRUE(first.ok());
+    ASSERT_OK(first);
     std::stop_source stop;
     Captured<Set> got;
     session.AcquireAll({{run + "a"}, {run + "b"}},
@@ -145,20 +146,20 @@ TEST_F(FaultAtEachMessageTest, ReentrantLockIsHeldUntilTheLastUnlock) {
     const std::string name = run + "a";
     const LockOptions again = {.wait = absl::Seconds(10), .owner = "o", .reentrant = true};
     Guard outer = Lock(session, name, again);
-    ASSERT_TRUE(outer.ok()) << outer.status();
+    ASSERT_OK(outer);
     Guard inner = Lock(session, name, again);
-    ASSERT_TRUE(inner.ok()) << inner.status();
+    ASSERT_OK(inner);
     EXPECT_EQ(outer->token(), inner->token());
     Captured<absl::Status> once;
     inner->Unlock(absl::Seconds(10), once.Callback());
     Await(once);
-    EXPECT_TRUE(once->ok()) << *once;
+    EXPECT_OK(*once);
     EXPECT_TRUE(outer->Valid());
     EXPECT_EQ(HolderOf(name), session.id()) << "the outer guard still holds the lock";
     Captured<absl::Status> twice;
     outer->Unlock(absl::Seconds(10), twice.Callback());
     Await(twice);
-    EXPECT_TRUE(twice->ok()) << *twice;
+    EXPECT_OK(*twice);
     EXPECT_EQ(HolderOf(name), 0u);
   });
 }
@@ -169,18 +170,18 @@ TEST_F(FaultAtEachMessageTest, DowngradeAdmitsAReader) {
     Captured<Guard> locked;
     mutex.Lock({.wait = absl::Seconds(10)}, locked.Callback());
     Await(locked);
-    ASSERT_TRUE(locked->ok()) << locked->status();
+    ASSERT_OK(*locked);
     Captured<absl::Status> downgraded;
     mutex.Downgrade(**locked, absl::Seconds(10), downgraded.Callback());
     Await(downgraded);
-    EXPECT_TRUE(downgraded->ok()) << *downgraded;
+    EXPECT_OK(*downgraded);
     const Guard other_reader =
         rival_.shared_mutex(run + "a").LockShared({.wait = absl::ZeroDuration()});
-    EXPECT_TRUE(other_reader.ok()) << other_reader.status();
+    EXPECT_OK(other_reader);
     Captured<absl::Status> unlocked;
     (*locked)->Unlock(absl::Seconds(10), unlocked.Callback());
     Await(unlocked);
-    EXPECT_TRUE(unlocked->ok()) << *unlocked;
+    EXPECT_OK(*unlocked);
   });
 }
 
@@ -190,25 +191,25 @@ TEST_F(FaultAtEachMessageTest, LeaderProclaimsAndHandsOver) {
     Captured<absl::StatusOr<Leadership>> won;
     election.Campaign({.value = "one", .wait = absl::Seconds(10)}, won.Callback());
     Await(won);
-    ASSERT_TRUE(won->ok()) << won->status();
+    ASSERT_OK(*won);
     Captured<absl::Status> proclaimed;
     (*won)->Proclaim("two", absl::Seconds(10), proclaimed.Callback());
     Await(proclaimed);
-    EXPECT_TRUE(proclaimed->ok()) << *proclaimed;
+    EXPECT_OK(*proclaimed);
     Captured<absl::StatusOr<Leadership>> next;
     rival_.election(run + "e").Campaign({.value = "next"}, next.Callback());
     const auto seen = rival_.election(run + "e").Describe();
-    ASSERT_TRUE(seen.ok()) << seen.status();
+    ASSERT_OK(seen);
     EXPECT_EQ(seen->leader.value, "two");
     ASSERT_EQ(seen->candidates.size(), 1u);
     EXPECT_FALSE(next.ready());
     Captured<absl::Status> handed;
     (*won)->HandOver(seen->candidates[0], absl::Seconds(10), handed.Callback());
     Await(handed);
-    EXPECT_TRUE(handed->ok()) << *handed;
+    EXPECT_OK(*handed);
     EXPECT_FALSE((*won)->Valid());
     ASSERT_TRUE(next.ready());
-    ASSERT_TRUE(next->ok()) << next->status();
+    ASSERT_OK(*next);
     EXPECT_GT((*next)->term(), (*won)->term());
     *next = Leadership();
   });
@@ -220,20 +221,20 @@ TEST_F(FaultAtEachMessageTest, AttemptCheckpointsAndCompletesOnce) {
     Captured<absl::StatusOr<Begun>> begun;
     store.Begin(run, "f", {.wait = absl::Seconds(10)}, begun.Callback());
     Await(begun);
-    ASSERT_TRUE(begun->ok()) << begun->status();
+    ASSERT_OK(*begun);
     ASSERT_EQ((*begun)->state, Begun::State::kStarted);
     Attempt& attempt = (*begun)->attempt;
     EXPECT_EQ(attempt.number(), 1u);
     Captured<absl::Status> checked;
     attempt.Checkpoint("half", absl::Seconds(10), checked.Callback());
     Await(checked);
-    EXPECT_TRUE(checked->ok()) << *checked;
+    EXPECT_OK(*checked);
     Captured<absl::Status> done;
     attempt.Complete("whole", absl::Seconds(10), done.Callback());
     Await(done);
-    EXPECT_TRUE(done->ok()) << *done;
+    EXPECT_OK(*done);
     const auto stored = rival_.idempotency("s").Get(run);
-    ASSERT_TRUE(stored.ok()) << stored.status();
+    ASSERT_OK(stored);
     EXPECT_EQ(stored->state, OperationState::kDone);
     EXPECT_EQ(stored->response, "whole");
     EXPECT_EQ(stored->attempts, 1u);

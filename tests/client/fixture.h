@@ -16,6 +16,7 @@
 #include "tenure/mutex.h"
 #include "tenure/session.h"
 #include "tenure/testing/world.h"
+#include "tests/support/status.h"
 
 namespace tenure::client_internal {
 
@@ -53,7 +54,7 @@ class ClientTest : public ::testing::Test {
     Captured<absl::StatusOr<Session>> opened;
     coordinator.OpenSession(std::move(options), opened.Callback());
     EXPECT_TRUE(world_.RunUntil([&] { return opened.ready(); }, absl::Seconds(60)));
-    EXPECT_TRUE(opened->ok()) << opened->status();
+    EXPECT_OK(*opened);
     return opened->ok() ? **opened : Session();
   }
   template <typename Handle>  // a Session or a Coordinator

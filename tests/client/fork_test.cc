@@ -22,6 +22,7 @@
 #include "tenure/mutex.h"
 #include "tenure/session.h"
 #include "tests/support/sanitized.h"
+#include "tests/support/status.h"
 
 namespace tenure {
 namespace {
@@ -60,7 +61,7 @@ TEST(ForkTest, CallsInAForkedChildAreRefusedAndTheParentKeepsItsLock) {
     return answers;
   }));
   EXPECT_TRUE(guard->Valid());
-  EXPECT_TRUE(guard->Unlock().ok());
+  EXPECT_OK(guard->Unlock());
 }
 
 // Forwards every call to another backend.
@@ -202,7 +203,7 @@ TEST(ForkTest, ChildDoesNotBlockOnMutexesHeldAtTheFork) {
 
   backend->loop_.BlockAt(BlockingLoop::Where::kAt);
   std::thread asks([&] {  // blocks in At() with the coordinator's mutex held
-    EXPECT_TRUE(coordinator.mutex("a").Lock({.wait = absl::Minutes(1)}).ok());
+    EXPECT_OK(coordinator.mutex("a").Lock({.wait = absl::Minutes(1)}));
   });
   backend->loop_.AwaitBlocked();
   EXPECT_TRUE(InChild([&] { return refused(coordinator.mutex("a")); }));
@@ -222,7 +223,7 @@ TEST(ForkTest, ChildCanDropALockSetWhoseLostCallbackWasRunningAtTheFork) {
     reach(1);
     stage.wait(1);
   });
-  std::thread breaks([&] { EXPECT_TRUE(coordinator.BreakLock("a", set.token(), "").ok()); });
+  std::thread breaks([&] { EXPECT_OK(coordinator.BreakLock("a", set.token(), "")); });
   stage.wait(0);
   EXPECT_TRUE(InChild([&] {
     set = LockSetGuard();

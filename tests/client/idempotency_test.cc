@@ -7,6 +7,7 @@
 #include "client/fixture.h"
 #include "gmock/gmock.h"
 #include "tenure/errors.h"
+#include "tests/support/status.h"
 
 namespace tenure::client_internal {
 namespace {
@@ -32,7 +33,7 @@ TEST_F(AttemptTest, BeginResentAfterLostRepliesStartsOnlyOneAttempt) {
   Session session = Open();
   SetFateOfFirst<tenure::Begin>(2, Fate::kLoseReply);
   const auto begun = Begin(session, {.wait = absl::Minutes(1)});
-  ASSERT_TRUE(begun.ok()) << begun.status();
+  ASSERT_OK(begun);
   EXPECT_EQ(begun->state, Begun::State::kStarted);
   EXPECT_EQ(begun->attempt.number(), 1u);
   EXPECT_EQ(net_->Count<tenure::Begin>(), 3u);
@@ -44,7 +45,7 @@ TEST_F(AttemptTest, CompletionResentAfterLostRepliesSucceedsAndIsStored) {
   SetFateOfFirst<FinishAttempt>(3, Fate::kLoseReply);
   Captured<absl::Status> done;
   begun->attempt.Complete("once", absl::Seconds(30), done.Callback());
-  EXPECT_TRUE(AwaitStatus(done).ok()) << *done;
+  EXPECT_OK(AwaitStatus(done)) << *done;
   EXPECT_EQ(net_->Count<FinishAttempt>(), 4u);
   EXPECT_EQ(rival_.idempotency("s").Get("k")->response, "once");
 }
@@ -67,7 +68,7 @@ TEST_F(AttemptTest, I1_ExecutorPausedPastItsLeaseCannotStoreItsResult) {
   EXPECT_EQ(AwaitStatus(late).code(), absl::StatusCode::kAborted);
   Captured<absl::Status> first;
   (*next)->attempt.Complete("right", absl::Seconds(5), first.Callback());
-  EXPECT_TRUE(AwaitStatus(first).ok());
+  EXPECT_OK(AwaitStatus(first));
   EXPECT_EQ(rival_.idempotency("s").Get("k")->response, "right");
 }
 
@@ -107,7 +108,7 @@ TEST_F(AttemptTest, AttemptGrantedAfterItsBeginTimedOutIsAbandonedAutomatically)
   ASSERT_EQ(net_->held(), 1u);
   net_->Release();
   ASSERT_TRUE(late.ready());
-  ASSERT_TRUE(late->ok()) << late->status();
+  ASSERT_OK(*late);
   EXPECT_EQ((**late).state, Begun::State::kInProgress);
   world_.RunFor(absl::Milliseconds(1));
   EXPECT_EQ(State(), OperationState::kClaimable);
@@ -139,7 +140,7 @@ TEST_F(AttemptTest, WaiterGetsTheOutcomeDespiteLostRequests) {
   Captured<absl::Status> done;
   (*other)->attempt.Complete("there", absl::Seconds(5), done.Callback());
   ASSERT_TRUE(world_.RunUntil([&] { return waiting.ready(); }, absl::Minutes(1)));
-  ASSERT_TRUE(waiting->ok()) << waiting->status();
+  ASSERT_OK(*waiting);
   EXPECT_EQ((*waiting)->state, Begun::State::kDone);
   EXPECT_EQ(*(*waiting)->outcome.result, "there");
 }
@@ -178,7 +179,7 @@ TEST_F(AttemptTest, CheckpointIsRefusedWhileAnEarlierOneIsUnresolved) {
   EXPECT_EQ(rival_.idempotency("s").Get("k")->point, "one");
   Captured<absl::Status> third;
   begun->attempt.Checkpoint("three", absl::Seconds(1), third.Callback());
-  EXPECT_TRUE(AwaitStatus(third).ok());
+  EXPECT_OK(AwaitStatus(third));
   EXPECT_EQ(rival_.idempotency("s").Get("k")->point, "three");
 }
 

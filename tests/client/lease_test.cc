@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "client/fixture.h"
+#include "tests/support/status.h"
 
 namespace tenure::client_internal {
 namespace {
@@ -110,7 +111,7 @@ TEST_F(ClientTest, CutOffSessionEntersJeopardyAndThenExpires) {
 TEST_F(ClientTest, HolderIsInvalidBeforeTheNextHolderIsGranted) {
   Session session = Open();
   const Guard held = Lock(session, "a");
-  ASSERT_TRUE(held.ok());
+  ASSERT_OK(held);
   world_.RunFor(absl::Seconds(17.3));
   CutOff();
   Captured<Guard> next;
@@ -176,7 +177,7 @@ TEST_F(ClientTest, SlowOpenSessionRenewsTheLeaseBeforeItReturnsTheSession) {
   world_.RunFor(absl::Seconds(30));
   Heal();
   ASSERT_TRUE(world_.RunUntil([&] { return opened.ready(); }, absl::Seconds(5)));
-  ASSERT_TRUE(opened->ok()) << opened->status();
+  ASSERT_OK(*opened);
   EXPECT_GT((*opened)->remaining(), absl::Seconds(9));
   world_.RunFor(absl::Seconds(30));
   EXPECT_TRUE((*opened)->Valid());
@@ -292,7 +293,7 @@ TEST_F(CancelledOpening, CancelAfterTheAnswerKeepsTheSession) {
     opened_.Callback()(std::move(opened));
   });
   ASSERT_TRUE(opened_.ready());
-  ASSERT_TRUE(opened_->ok()) << opened_->status();
+  ASSERT_OK(*opened_);
   EXPECT_TRUE((*opened_)->Valid());
   EXPECT_EQ(Sessions(), 1u);
 }
@@ -365,11 +366,11 @@ TEST_F(ClientTest, ClientSendsNoCloseForAnExpiredSessionSoThatItsLockDelayApplie
     if (several) {
       session.AcquireAll({{name}}, {.lock_delay = absl::Hours(1)}, set.Callback());
       ASSERT_TRUE(world_.RunUntil([&] { return set.ready(); }, absl::Seconds(5)));
-      ASSERT_TRUE(set->ok()) << set->status();
+      ASSERT_OK(*set);
     } else {
       session.mutex(name).Lock({.lock_delay = absl::Hours(1)}, one.Callback());
       ASSERT_TRUE(world_.RunUntil([&] { return one.ready(); }, absl::Seconds(5)));
-      ASSERT_TRUE(one->ok()) << one->status();
+      ASSERT_OK(*one);
     }
     node_.JumpClock(tenure::testing::Clock::kBoottime, absl::Seconds(11));
     world_.RunFor(absl::Milliseconds(1));
@@ -410,7 +411,7 @@ TEST_F(ClientTest, L16_ClosedOrDestroyedSessionSendsNoMoreRenewals) {
   Captured<absl::Status> closed;
   session.Close(absl::Seconds(5), closed.Callback());
   ASSERT_TRUE(closed.ready());
-  EXPECT_TRUE(closed->ok());
+  EXPECT_OK(*closed);
   const std::size_t sent = net_->sent.size();
   world_.RunFor(absl::Minutes(5));
   EXPECT_EQ(net_->sent.size(), sent);
@@ -469,7 +470,7 @@ TEST_F(ClientTest, LocalBackendExpiresAnUnrenewedSessionAfterItsTtl) {
   CutOff();
   const absl::Duration start = world_.now();
   const Guard next = Lock(rival_, "a");
-  ASSERT_TRUE(next.ok());
+  ASSERT_OK(next);
   EXPECT_GE(world_.now() - start, absl::Seconds(9));
   EXPECT_LE(world_.now() - start, absl::Seconds(10.2));
 }

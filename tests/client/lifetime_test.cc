@@ -13,6 +13,7 @@
 #include "client/fixture.h"
 #include "tenure/local.h"
 #include "tenure/member.h"
+#include "tests/support/status.h"
 
 namespace tenure::client_internal {
 namespace {
@@ -64,7 +65,7 @@ TEST_F(LifetimeTest, NoTimerOutlivesTheBackendWhenACancelDropsTheLastHandle) {
 TEST_F(LifetimeTest, TimedOutCompletionIsStoredAfterAllHandlesAreGone) {
   {
     absl::StatusOr<Begun> begun = Open().idempotency("s").Begin("k", "f");
-    ASSERT_TRUE(begun.ok()) << begun.status();
+    ASSERT_OK(begun);
     CutOff();
     EXPECT_EQ(begun->attempt.Complete("paid", absl::Seconds(1)).code(),
               StatusCode::kDeadlineExceeded);
@@ -268,8 +269,8 @@ class MemberLifetimeTest : public ::testing::Test {
               .value());
     }
     rival_ = members_[1]->coordinator();
-    EXPECT_TRUE(rival_.mutex("ready").Lock().ok());
-    EXPECT_TRUE(rival_.TransferLeadership("n2").ok());
+    EXPECT_OK(rival_.mutex("ready").Lock());
+    EXPECT_OK(rival_.TransferLeadership("n2"));
   }
   Member& member() { return *members_[0]; }
 
@@ -294,7 +295,7 @@ TEST_F(MemberLifetimeTest, LockRequestOfACoordinatorCreatedDuringMemberShutdownI
   const auto finish = [&] { late = member().coordinator().mutex("a").Lock(); };
   EXPECT_EQ(member().Shutdown(absl::Seconds(10), finish), absl::OkStatus());
   EXPECT_EQ(late.status().code(), StatusCode::kCancelled);
-  EXPECT_TRUE(rival_.mutex("a").TryLock().ok());
+  EXPECT_OK(rival_.mutex("a").TryLock());
 }
 
 TEST_F(MemberLifetimeTest, ShutdownFreesLocksThatADroppedCoordinatorFailedToRelease) {
@@ -306,7 +307,7 @@ TEST_F(MemberLifetimeTest, ShutdownFreesLocksThatADroppedCoordinatorFailedToRele
   world_.RunFor(absl::Seconds(1));
   ASSERT_FALSE(rival_.mutex("a").TryLock().ok());
   EXPECT_EQ(member().Shutdown(absl::Seconds(20)), absl::OkStatus());
-  EXPECT_TRUE(rival_.mutex("a").TryLock().ok());
+  EXPECT_OK(rival_.mutex("a").TryLock());
 }
 
 TEST_F(MemberLifetimeTest, CoordinatorOfAnInheritedMemberRefusesCallsInAForkedChild) {

@@ -14,6 +14,7 @@
 #include "tenure/errors.h"
 #include "tenure/fencing.h"
 #include "tests/support/sanitized.h"
+#include "tests/support/status.h"
 
 namespace tenure::client_internal {
 namespace {
@@ -23,13 +24,13 @@ using ::testing::HasSubstr;
 TEST_F(ClientTest, L9_FencingGateRefusesAHolderThatWasPausedPastItsLease) {
   Session session = Open();
   const Guard paused = Lock(session, "a");
-  ASSERT_TRUE(paused.ok());
+  ASSERT_OK(paused);
   FencingGate gate;
-  EXPECT_TRUE(gate.Admit(paused->token()).ok());
+  EXPECT_OK(gate.Admit(paused->token()));
   node_.Pause();
   const Guard next = Lock(rival_, "a");
-  ASSERT_TRUE(next.ok());
-  EXPECT_TRUE(gate.Admit(next->token()).ok());
+  ASSERT_OK(next);
+  EXPECT_OK(gate.Admit(next->token()));
   // The old holder wakes up and writes without checking Valid().
   EXPECT_EQ(gate.Admit(paused->token()).code(), absl::StatusCode::kFailedPrecondition);
   EXPECT_FALSE(paused->Valid()) << "Valid() would have shown the loss";
@@ -41,7 +42,7 @@ TEST_F(ClientTest, BurstBeyondTheUnacknowledgedCommandLimitIsQueuedAndSentInOrde
   constexpr std::size_t kBurst = 20'000;
   Session session = Open();
   Guard held = Lock(session, "held");
-  ASSERT_TRUE(held.ok());
+  ASSERT_OK(held);
   SetFate<AcquireLock>(Fate::kHold);
   std::size_t granted = 0;
   bool in_order = true;
@@ -105,7 +106,7 @@ TEST_F(ClientTest, UnlockHeldBackByTheUnacknowledgedCommandLimitTimesOutOnTime) 
   std::vector<LockGuard> guards;
   for (std::size_t i = 0; i < kGuards; ++i) {
     session.mutex(absl::StrCat(i)).Lock({}, [&](Guard guard) {
-      ASSERT_TRUE(guard.ok());
+      ASSERT_OK(guard);
       guards.push_back(*std::move(guard));
     });
   }
@@ -132,9 +133,9 @@ TEST_F(ClientTest, L10_ResentUnlockDoesNotReleaseALaterGrant) {
   Captured<absl::Status> unlocked;
   held->Unlock(absl::Seconds(5), unlocked.Callback());
   const Guard next = Lock(session, "a");  // the same session takes the lock again
-  ASSERT_TRUE(next.ok());
+  ASSERT_OK(next);
   ASSERT_TRUE(world_.RunUntil([&] { return unlocked.ready(); }, absl::Seconds(5)));
-  EXPECT_TRUE(unlocked->ok()) << *unlocked;
+  EXPECT_OK(*unlocked);
   EXPECT_EQ(net_->Count<ReleaseLock>(), 2u);
   EXPECT_FALSE(IsFree(rival_, "a"));
 }
@@ -154,7 +155,7 @@ TEST_F(ClientTest, L12_AcquireResentAfterLostRepliesIsGrantedOnceAndNotQueued) {
   SetFateOfFirst<AcquireLock>(2, Fate::kLoseReply);
   {
     const Guard held = Lock(session, "a");
-    ASSERT_TRUE(held.ok()) << held.status();
+    ASSERT_OK(held);
     EXPECT_EQ(net_->Count<AcquireLock>(), 3u);
     EXPECT_EQ(rival_.mutex("a").Inspect()->holder.token, held->token());
     EXPECT_EQ(rival_.mutex("a").Inspect()->waiting, 0u);
@@ -166,7 +167,7 @@ TEST_F(ClientTest, L12_TryLockResentAfterALostReplySucceeds) {
   Session session = Open();
   SetFateOfFirst<AcquireLock>(1, Fate::kLoseReply);
   const Guard tried = Lock(session, "a", {.wait = absl::ZeroDuration()});
-  EXPECT_TRUE(tried.ok()) << tried.status();
+  EXPECT_OK(tried);
   EXPECT_FALSE(IsFree(rival_, "a"));
 }
 
@@ -180,7 +181,7 @@ TEST_F(ClientTest, L12_TryLockWhoseRepliesAreAllLostReleasesItsGrant) {
 
 TEST_F(ClientTest, L13_NewImplicitSessionDoesNotInheritTheOldSessionsLock) {
   Guard old = Lock(client_, "a");
-  ASSERT_TRUE(old.ok());
+  ASSERT_OK(old);
   const Revision token = old->token();
   CutOff();
   ASSERT_TRUE(world_.RunUntil([&] { return old->lost().stop_requested(); }, absl::Seconds(10)));
@@ -188,7 +189,7 @@ TEST_F(ClientTest, L13_NewImplicitSessionDoesNotInheritTheOldSessionsLock) {
   EXPECT_FALSE(IsFree(client_, "a")) << "the old session still holds the lock in the cluster";
   EXPECT_FALSE(old->Valid());
   const Guard next = Lock(client_, "a");
-  ASSERT_TRUE(next.ok());
+  ASSERT_OK(next);
   EXPECT_GT(next->token(), token);
 }
 
@@ -325,7 +326,7 @@ TEST_F(ClientTest, L14_CancelledGrantIsReleasedOnceAndKeepsTheOwnersOtherHold) {
   SetFate<CancelWait>(Fate::kHoldReply);
   stop.request_stop();
   const Guard guard = Lock(session, "a", again);
-  ASSERT_TRUE(guard.ok()) << guard.status();
+  ASSERT_OK(guard);
   net_->ReleaseEvents();
   ASSERT_EQ(net_->held(), 1u);
   net_->Release();
@@ -382,7 +383,7 @@ TEST_F(ClientTest, TimedOutDowngradeCanBeRepeated) {
   Captured<absl::Status> second;
   mutex.Downgrade(*held, absl::Seconds(1), second.Callback());
   ASSERT_TRUE(world_.RunUntil([&] { return second.ready(); }, absl::Seconds(2)));
-  EXPECT_TRUE(second->ok()) << *second;
+  EXPECT_OK(*second);
   EXPECT_TRUE(held->Valid());
 }
 
@@ -402,7 +403,7 @@ TEST_F(ClientTest, RefusedUnlockIsUncertainOnlyIfAnEarlierSendMayHaveApplied) {
     const Sequence unlock = net_->sent.back().sequence;
     Heal();
     // The client never resends the refused unlock, so the next command acknowledges its sequence.
-    ASSERT_TRUE(Lock(session, sent_before ? "c" : "d").ok());
+    ASSERT_OK(Lock(session, sent_before ? "c" : "d"));
     EXPECT_GE(net_->sent.back().acknowledged_through, unlock);
   }
 }
@@ -437,7 +438,7 @@ TEST_F(ClientTest, LockReturnsUnavailableOnTimeIfTheClusterNeverAnswers) {
 // busy lock.
 TEST_F(ClientTest, QueuedWaitReturnsUnavailableIfTheClusterStopsAnswering) {
   const Guard held = Lock(rival_, "a");
-  ASSERT_TRUE(held.ok());
+  ASSERT_OK(held);
   Session session = Open();
   Captured<Guard> waited;
   session.mutex("a").Lock({.wait = absl::Seconds(8)}, waited.Callback());
@@ -460,7 +461,7 @@ TEST_F(ClientTest, ImplicitSessionStopsOpeningWhenItsLastWaiterTimesOut) {
   world_.RunFor(absl::Minutes(1));
   EXPECT_EQ(net_->sent.size(), sent);
   Heal();
-  EXPECT_TRUE(Lock(client_, "a", {.wait = absl::Seconds(2)}).ok());
+  EXPECT_OK(Lock(client_, "a", {.wait = absl::Seconds(2)}));
 }
 
 // A caller without a timeout must never get kUnavailable. So the client opens another session.
@@ -472,7 +473,7 @@ TEST_F(ClientTest, LockSucceedsOnANewSessionIfTheImplicitOneExpiresWhileOpening)
   Heal();
   net_->Release();
   ASSERT_TRUE(world_.RunUntil([&] { return got.ready(); }, absl::Minutes(1)));
-  ASSERT_TRUE(got->ok()) << got->status();
+  ASSERT_OK(*got);
   EXPECT_TRUE((*got)->Valid());
 }
 
@@ -485,7 +486,7 @@ TEST_F(ClientTest, FirstCallAfterALongPauseReopensTheImplicitSession) {
   world_.RunFor(absl::Seconds(15));
   node_.Resume();
   const Guard after = Lock(client_, "b");
-  ASSERT_TRUE(after.ok()) << after.status();
+  ASSERT_OK(after);
   EXPECT_TRUE(after->Valid());
   EXPECT_FALSE(before->Valid());
 }
@@ -499,9 +500,9 @@ TEST_F(ClientTest, ConcurrentFirstCallsShareOneSessionOpening) {
   EXPECT_EQ(net_->held(), 1u);
   net_->Release();
   ASSERT_TRUE(a.ready());
-  EXPECT_TRUE(a->ok()) << a->status();
+  EXPECT_OK(*a);
   ASSERT_TRUE(b.ready());
-  EXPECT_TRUE(b->ok()) << b->status();
+  EXPECT_OK(*b);
 }
 
 TEST_F(ClientTest, TimeToOpenTheSessionCountsTowardsTheWait) {

@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "client/fixture.h"
+#include "tests/support/status.h"
 
 namespace tenure::client_internal {
 namespace {
@@ -141,7 +142,7 @@ TEST_F(SessionLifeTest, AfterASlowOpeningLostFiresBeforeTheNextHolderIsGranted) 
   ASSERT_TRUE(world_.RunUntil([&] { return opened.ready(); }, absl::Seconds(1)));
   const LockGuard held = Lock(opened->value(), "a").value();
   const std::stop_token lost = held.lost();
-  ASSERT_TRUE(Lock(rival_, "a").ok());
+  ASSERT_OK(Lock(rival_, "a"));
   EXPECT_FALSE(held.Valid());
   EXPECT_TRUE(lost.stop_requested());
 }

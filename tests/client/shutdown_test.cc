@@ -12,6 +12,7 @@
 #include "tenure/election.h"
 #include "tenure/local.h"
 #include "tenure/lock_set.h"
+#include "tests/support/status.h"
 
 namespace tenure::client_internal {
 namespace {
@@ -57,7 +58,7 @@ TEST_F(ShutdownTest, ClosingAllSessionsFreesLocksAndLeadershipsAndFiresLost) {
   Captured<absl::Status> closed;
   group().Close(net_, absl::Seconds(5), closed.Callback());
   ASSERT_TRUE(closed.ready());
-  EXPECT_TRUE(closed->ok()) << *closed;
+  EXPECT_OK(*closed);
   EXPECT_TRUE(IsFree(rival_, "held"));
   EXPECT_TRUE(IsFree(rival_, "own"));
   EXPECT_TRUE(next.ready()) << "the next candidate leads";
@@ -113,9 +114,9 @@ TEST_F(ShutdownTest, CloseDoesNotWaitForASessionThatIsStillOpening) {
 // With real threads: Shutdown cancels a handler's wait, so `finish` can join the handler.
 TEST(Shutdown, WaitsEndBeforeTheFinishFunctionRunsAndLocksAreReleasedAfterIt) {
   absl::StatusOr<Coordinator> coordinator = OpenLocal();
-  ASSERT_TRUE(coordinator.ok());
+  ASSERT_OK(coordinator);
   absl::StatusOr<LockGuard> held = coordinator->mutex("a").Lock();
-  ASSERT_TRUE(held.ok());
+  ASSERT_OK(held);
   std::jthread handler([&] {
     EXPECT_EQ(coordinator->mutex("a").Lock().status().code(), absl::StatusCode::kCancelled);
   });
@@ -124,7 +125,7 @@ TEST(Shutdown, WaitsEndBeforeTheFinishFunctionRunsAndLocksAreReleasedAfterIt) {
     handler.join();
     valid = held->Valid();
   });
-  EXPECT_TRUE(status.ok()) << status;
+  EXPECT_OK(status);
   EXPECT_TRUE(valid) << "locks stay valid until finish returns";
   EXPECT_FALSE(held->Valid());
 }
@@ -132,14 +133,14 @@ TEST(Shutdown, WaitsEndBeforeTheFinishFunctionRunsAndLocksAreReleasedAfterIt) {
 // Gives the thread sanitizer concurrent reads and releases of the same guards to check.
 TEST(GuardThreadSafetyTest, OneThreadMayReleaseWhileOthersRead) {
   absl::StatusOr<Coordinator> coordinator = OpenLocal();
-  ASSERT_TRUE(coordinator.ok());
+  ASSERT_OK(coordinator);
   for (int round = 0; round < 50; ++round) {
     absl::StatusOr<LockGuard> guard = coordinator->mutex("a").Lock();
     absl::StatusOr<LockSetGuard> set = coordinator->AcquireAll({{"b"}, {"c"}});
     absl::StatusOr<Leadership> lead = coordinator->election("e").Campaign();
-    ASSERT_TRUE(guard.ok()) << guard.status();
-    ASSERT_TRUE(set.ok()) << set.status();
-    ASSERT_TRUE(lead.ok()) << lead.status();
+    ASSERT_OK(guard);
+    ASSERT_OK(set);
+    ASSERT_OK(lead);
     std::atomic<int> looking{0};
     std::vector<std::jthread> others;
     for (int i = 0; i < 3; ++i) {
@@ -157,9 +158,9 @@ TEST(GuardThreadSafetyTest, OneThreadMayReleaseWhileOthersRead) {
       });
     }
     while (looking.load() < 3) std::this_thread::yield();
-    EXPECT_TRUE(guard->Unlock().ok());
-    EXPECT_TRUE(set->Unlock().ok());
-    EXPECT_TRUE(lead->Resign().ok());
+    EXPECT_OK(guard->Unlock());
+    EXPECT_OK(set->Unlock());
+    EXPECT_OK(lead->Resign());
     others.clear();
     EXPECT_EQ(guard->token() + set->token() + lead->term(), 0u);
     EXPECT_FALSE(guard->Unlock().ok()) << "a released handle is empty";
@@ -184,8 +185,8 @@ TEST(GuardThreadSafetyTest, DowngradeOrProclaimRacingWithTheReleaseNeverGetsInva
       }
     });
     calling.wait(false);
-    EXPECT_TRUE(guard.Unlock().ok());
-    EXPECT_TRUE(lead.Resign().ok());
+    EXPECT_OK(guard.Unlock());
+    EXPECT_OK(lead.Resign());
   }
 }
 

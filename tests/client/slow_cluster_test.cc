@@ -5,6 +5,7 @@
 
 #include "client/fixture.h"
 #include "tenure/idempotency.h"
+#include "tests/support/status.h"
 
 namespace tenure::client_internal {
 namespace {
@@ -65,7 +66,7 @@ TEST_F(SlowClusterTest, ExecuteAllowsExtraTimeToStoreItsResult) {
       [](Attempt&, IdempotencyStore::ResultCallback finish) { std::move(finish)("paid"); }, {},
       result.Callback());
   ASSERT_TRUE(world_.RunUntil([&] { return result.ready(); }, absl::Minutes(1)));
-  EXPECT_TRUE(result->ok()) << result->status();
+  EXPECT_OK(*result);
 }
 
 }  // namespace

@@ -15,6 +15,7 @@
 #include "client/fixture.h"
 #include "gmock/gmock.h"
 #include "tenure/local.h"
+#include "tests/support/status.h"
 
 namespace tenure::client_internal {
 namespace {
@@ -51,7 +52,7 @@ void DropWhileLostRuns(Holder holder, const std::function<void()>& lose) {
 class DestructorTest : public ::testing::Test {
  protected:
   Coordinator coordinator_ = *OpenLocal();
-  const std::function<void()> shut_down_ = [this] { EXPECT_TRUE(coordinator_.Shutdown().ok()); };
+  const std::function<void()> shut_down_ = [this] { EXPECT_OK(coordinator_.Shutdown()); };
 };
 
 TEST_F(DestructorTest, DestroyingAGuardDoesNotWaitForItsRunningLostCallback) {
@@ -67,7 +68,7 @@ TEST_F(DestructorTest, LockSetDoesNotWaitForItsRunningLostCallback) {
   LockSetGuard set = *coordinator_.AcquireAll({{"a"}, {"b"}});
   const Revision token = set.token();
   DropWhileLostRuns(std::move(set),
-                    [&] { EXPECT_TRUE(coordinator_.BreakLock("a", token, "stuck").ok()); });
+                    [&] { EXPECT_OK(coordinator_.BreakLock("a", token, "stuck")); });
 }
 
 TEST_F(DestructorTest, LastHandleDoesNotWaitForeverForABlockedWatcher) {
@@ -139,7 +140,7 @@ TEST_F(UserCodeTest, LeaderFunctionThatThrowsResignsAndEndsRunWithUnknown) {
   EXPECT_EQ(ran->code(), StatusCode::kUnknown);
   EXPECT_THAT(std::string(ran->message()), HasSubstr("no schedule"));
   EXPECT_EQ(terms, 1);
-  EXPECT_TRUE(rival_.election("e").Campaign({.wait = absl::ZeroDuration()}).ok());
+  EXPECT_OK(rival_.election("e").Campaign({.wait = absl::ZeroDuration()}));
 }
 
 TEST_F(UserCodeTest, BlockingFormsPropagateExceptionsAndLeakNoGrant) {
@@ -148,7 +149,7 @@ TEST_F(UserCodeTest, BlockingFormsPropagateExceptionsAndLeakNoGrant) {
   EXPECT_EQ(rival_.idempotency("s").Begin("k", "f")->state, Begun::State::kStarted);
   EXPECT_THROW((void)client_.election("e").Run({}, [&](Leadership& lead) { (void)fail(lead); }),
                std::runtime_error);
-  EXPECT_TRUE(rival_.election("e").Campaign({.wait = absl::ZeroDuration()}).ok());
+  EXPECT_OK(rival_.election("e").Campaign({.wait = absl::ZeroDuration()}));
 
   const Guard held = Lock(client_, "a");
   EXPECT_THROW((void)client_.Shutdown(absl::Seconds(5), [&] { (void)fail(held); }),

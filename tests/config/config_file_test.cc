@@ -11,6 +11,7 @@
 #include "config/settings.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
+#include "tests/support/status.h"
 
 namespace tenure::config {
 namespace {
@@ -165,9 +166,9 @@ TEST(ConfigFile, WrittenFileGivesTheSameRandomSettings) {
       if (random() % 4 != 0) SetRandomly(setting, random);
     }
     const absl::StatusOr<std::string> file = FormatConfigFile(settings, {});
-    ASSERT_TRUE(file.ok()) << file.status();
+    ASSERT_OK(file);
     const absl::StatusOr<Values> values = ParseConfigFile(*file, "/other/t.conf", settings_back);
-    ASSERT_TRUE(values.ok()) << values.status() << *file;
+    ASSERT_OK(values) << values.status() << *file;
     ASSERT_EQ(Apply(*values, settings_back), absl::OkStatus()) << *file;
     for (std::size_t i = 0; i < settings.size(); ++i) {
       ASSERT_EQ(settings_back[i].field.print(), settings[i].field.print()) << settings[i].name;

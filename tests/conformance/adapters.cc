@@ -14,6 +14,7 @@
 #include "tenure/mutex.h"
 #include "tenure/session.h"
 #include "tests/support/sanitized.h"
+#include "tests/support/status.h"
 
 namespace tenure::conformance {
 namespace {
@@ -45,20 +46,20 @@ Detached LockAndLead(Coordinator coordinator, Awaited<absl::Status>* result, Rev
 
 TEST_P(Conformance, CoroutineLocksCampaignsObservesAndReleasesInSequence) {
   absl::StatusOr<LockGuard> held = one().mutex("a").Lock({.wait = kLong});
-  ASSERT_TRUE(held.ok()) << held.status();
+  ASSERT_OK(held);
   Awaited<absl::Status> result;
   Revision token = 0;
   Revision term = 0;
   LockAndLead(two(), &result, &token, &term);
   EXPECT_FALSE(result.IsReady()) << "the lock is held";
   const Revision first = held->token();
-  ASSERT_TRUE(held->Unlock(kLong).ok());
+  ASSERT_OK(held->Unlock(kLong));
   const absl::Status done = result.Get();
-  EXPECT_TRUE(done.ok()) << done;
+  EXPECT_OK(done);
   EXPECT_GT(token, first);
   EXPECT_GT(term, token);
   const auto seen = one().election("a").Describe(kLong);
-  ASSERT_TRUE(seen.ok()) << seen.status();
+  ASSERT_OK(seen);
   EXPECT_EQ(seen->leader.session, 0u);
 }
 
@@ -81,7 +82,7 @@ TEST_P(Conformance, CoroutinesExecuteAnOperationOnce) {
     Awaited<absl::StatusOr<std::string>> result;
     ExecuteOnce(client->idempotency("s"), &result);
     const absl::StatusOr<std::string> receipt = result.Get();
-    ASSERT_TRUE(receipt.ok()) << receipt.status();
+    ASSERT_OK(receipt);
     EXPECT_EQ(*receipt, "receipt 1");
   }
 }
@@ -95,15 +96,15 @@ Detached WaitForLock(Mutex mutex, std::stop_token cancel, Awaited<absl::Status>*
 
 TEST_P(Conformance, StopTokenCancelsALockWaitInACoroutine) {
   absl::StatusOr<LockGuard> held = one().mutex("a").Lock({.wait = kLong});
-  ASSERT_TRUE(held.ok()) << held.status();
+  ASSERT_OK(held);
   std::stop_source stop;
   Awaited<absl::Status> result;
   WaitForLock(two().mutex("a"), stop.get_token(), &result);
   EXPECT_FALSE(result.IsReady());
   stop.request_stop();
   EXPECT_EQ(result.Get().code(), absl::StatusCode::kCancelled);
-  ASSERT_TRUE(held->Unlock(kLong).ok());
-  EXPECT_TRUE(one().mutex("a").Lock({.wait = kLong}).ok());
+  ASSERT_OK(held->Unlock(kLong));
+  EXPECT_OK(one().mutex("a").Lock({.wait = kLong}));
 }
 
 // ---- The standard library's locks

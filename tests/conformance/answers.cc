@@ -9,6 +9,7 @@
 #include "tenure/errors.h"
 #include "tenure/mutex.h"
 #include "tenure/session.h"
+#include "tests/support/status.h"
 
 namespace tenure::conformance {
 namespace {
@@ -43,7 +44,7 @@ struct Holder {
 TEST_P(Conformance, L1_DeposedRaftLeaderThatRejoinsExpiresNoSession) {
   NEEDS(Capability::kLeaderCut);
   Holder holder(one(), GetParam());
-  ASSERT_TRUE(holder.held.ok()) << holder.session.status() << holder.held.status();
+  ASSERT_OK(holder.held) << holder.session.status() << holder.held.status();
   fixture().DeposeLeader();
   // The deposed Raft leader has rejoined. Its old lease deadlines must not expire the session, so
   // wait for three more renewals.
@@ -51,7 +52,7 @@ TEST_P(Conformance, L1_DeposedRaftLeaderThatRejoinsExpiresNoSession) {
   EXPECT_TRUE(holder.held->Valid());
   EXPECT_FALSE(holder.held->lost().stop_requested());
   const absl::StatusOr<LockDescription> seen = two().mutex("a").Inspect(kLong);
-  ASSERT_TRUE(seen.ok()) << seen.status();
+  ASSERT_OK(seen);
   EXPECT_EQ(seen->holder.token, holder.held->token());
 }
 
@@ -59,7 +60,7 @@ TEST_P(Conformance, L6_LeaseCountsFromWhenTheRenewalWasSent) {
   Unreliable network(one());
   Coordinator client = network.Connect();
   absl::StatusOr<Session> session = Open(client, GetParam());
-  ASSERT_TRUE(session.ok()) << session.status();
+  ASSERT_OK(session);
   network.SetPolicy([first = true](const Command& command) mutable {
     if (!Is<RenewSession>(command)) return Fate::kPass;
     return std::exchange(first, false) ? Fate::kHoldReply : Fate::kLoseRequest;
@@ -77,7 +78,7 @@ TEST_P(Conformance, L6_LeaseCountsFromWhenTheRenewalWasSent) {
 
 TEST_P(Conformance, L7_SessionSurvivesOneFailedRenewal) {
   Holder holder(one(), GetParam());
-  ASSERT_TRUE(holder.held.ok()) << holder.session.status() << holder.held.status();
+  ASSERT_OK(holder.held) << holder.session.status() << holder.held.status();
   holder.network.LoseFirst<RenewSession>(1, Fate::kLoseRequest);
   holder.network.AwaitRenewals(holder.session->id(), 2);
   EXPECT_TRUE(holder.held->Valid());
@@ -87,7 +88,7 @@ TEST_P(Conformance, L7_SessionSurvivesOneFailedRenewal) {
 
 TEST_P(Conformance, L8_RenewalWhoseAnswerIsLostKeepsTheLease) {
   Holder holder(one(), GetParam());
-  ASSERT_TRUE(holder.held.ok()) << holder.session.status() << holder.held.status();
+  ASSERT_OK(holder.held) << holder.session.status() << holder.held.status();
   holder.network.LoseFirst<RenewSession>(2, Fate::kLoseReply);
   holder.network.AwaitRenewals(holder.session->id(), 2);
   EXPECT_TRUE(holder.held->Valid());
@@ -98,16 +99,16 @@ TEST_P(Conformance, L11_WaitFailsWhenItsSessionIsClosedAndIsNeverGranted) {
   constexpr std::uint64_t kSeed = 11;
   Coordinator doomed = fixture().Connect({.seed = kSeed});
   absl::StatusOr<Session> session = doomed.OpenSession();
-  ASSERT_TRUE(session.ok()) << session.status();
+  ASSERT_OK(session);
   Guard held = one().mutex("a").Lock();
-  ASSERT_TRUE(held.ok()) << held.status();
+  ASSERT_OK(held);
   Awaited<Guard> waited;
   session->mutex("a").Lock({}, waited.Callback());
   while (one().mutex("a").Inspect(kLong)->waiting == 0) std::this_thread::yield();
   RawClient(two(), FirstKey(kSeed)).Get<SessionClosed>(CloseSession{}, session->id());
   EXPECT_EQ(waited.Get().status().code(), absl::StatusCode::kFailedPrecondition);
   EXPECT_EQ(one().mutex("a").Inspect(kLong)->waiting, 0u);
-  EXPECT_TRUE(held->Unlock(kLong).ok());
+  EXPECT_OK(held->Unlock(kLong));
   EXPECT_EQ(one().mutex("a").Inspect(kLong)->holder.token, 0u)
       << "the lock went to the closed session";
 }
@@ -116,22 +117,22 @@ TEST_P(Conformance, L15_UnlockIsResentAfterLostMessagesEvenPastItsTimeout) {
   Unreliable network(one());
   Coordinator client = network.Connect();
   Guard held = client.mutex("a").Lock();
-  ASSERT_TRUE(held.ok()) << held.status();
+  ASSERT_OK(held);
   network.LoseFirst<ReleaseLock>(3, Fate::kLoseRequest);
-  EXPECT_TRUE(held->Unlock(kLong).ok());
+  EXPECT_OK(held->Unlock(kLong));
   Guard next = two().mutex("a").TryLock();
-  ASSERT_TRUE(next.ok()) << next.status();
-  EXPECT_TRUE(next->Unlock(kLong).ok());
+  ASSERT_OK(next);
+  EXPECT_OK(next->Unlock(kLong));
   // The release also continues after its caller has timed out, with lost requests or lost replies.
   for (const Fate fate : {Fate::kLoseRequest, Fate::kLoseReply}) {
     held = client.mutex("a").Lock();
-    ASSERT_TRUE(held.ok()) << held.status();
+    ASSERT_OK(held);
     network.Lose<ReleaseLock>(fate);
     EXPECT_EQ(KindOf(held->Unlock(absl::Milliseconds(300))), ErrorKind::kUncertain);
     EXPECT_FALSE(held->Valid());
     network.SetPolicy(nullptr);
     const Guard free = client.mutex("a").Lock({.wait = kLong});
-    EXPECT_TRUE(free.ok()) << free.status() << ": the timed-out release never took effect";
+    EXPECT_OK(free) << free.status() << ": the timed-out release never took effect";
   }
 }
 
@@ -140,11 +141,11 @@ TEST_P(Conformance, L16_ClosedSessionSendsNoMoreRenewals) {
   Coordinator client = network.Connect();
   absl::StatusOr<Session> ended = Open(client, GetParam());
   absl::StatusOr<Session> other = Open(client, GetParam());
-  ASSERT_TRUE(ended.ok()) << ended.status();
-  ASSERT_TRUE(other.ok()) << other.status();
+  ASSERT_OK(ended);
+  ASSERT_OK(other);
   const SessionId session = ended->id();
   network.AwaitRenewals(session, 1);
-  EXPECT_TRUE(ended->Close(kLong).ok());
+  EXPECT_OK(ended->Close(kLong));
   const auto renewals = [&] {
     int count = 0;
     for (const auto& renewal : network.renewals()) count += renewal.session == session ? 1 : 0;
@@ -161,9 +162,9 @@ TEST_P(Conformance, E1_ExpiredLeaderIsInvalidEvenIfItsSuccessorProclaimsTheSameV
   Unreliable network(one());
   Coordinator client = network.Connect();
   absl::StatusOr<Session> session = Open(client, GetParam());
-  ASSERT_TRUE(session.ok()) << session.status();
+  ASSERT_OK(session);
   const Lead leader = session->election("e").Campaign({.value = "same name", .wait = kLong});
-  ASSERT_TRUE(leader.ok()) << leader.status();
+  ASSERT_OK(leader);
   network.LoseEvents();
   network.Lose<RenewSession>(Fate::kLoseRequest);
   Awaited<Lead> next;
@@ -173,11 +174,11 @@ TEST_P(Conformance, E1_ExpiredLeaderIsInvalidEvenIfItsSuccessorProclaimsTheSameV
   lost.Get();
   EXPECT_FALSE(leader->Valid());
   const Lead successor = next.Get();
-  ASSERT_TRUE(successor.ok()) << successor.status();
+  ASSERT_OK(successor);
   EXPECT_GT(successor->term(), leader->term());
   EXPECT_FALSE(leader->Valid());
   const auto seen = two().election("e").Describe(kLong);
-  ASSERT_TRUE(seen.ok()) << seen.status();
+  ASSERT_OK(seen);
   EXPECT_EQ(seen->leader.value, "same name");
   EXPECT_EQ(seen->leader.token, successor->term());
 }

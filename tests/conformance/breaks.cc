@@ -10,6 +10,7 @@
 #include "tenure/mutex.h"
 #include "tenure/semaphore.h"
 #include "tenure/session.h"
+#include "tests/support/status.h"
 
 namespace tenure::conformance {
 namespace {
@@ -42,13 +43,13 @@ TEST_P(Conformance, HolderOfABrokenLockLearnsWhoBrokeItAndWhy) {
   Coordinator admin = Admin(fixture());
   auto held = one().mutex("a").Lock({.wait = kLong});
   auto other = one().mutex("b").Lock({.wait = kLong});
-  ASSERT_TRUE(held.ok()) << held.status();
-  ASSERT_TRUE(other.ok()) << other.status();
-  EXPECT_TRUE(held->status().ok());
-  ASSERT_TRUE(admin.BreakLock("a", held->token(), kReason, kLong).ok());
+  ASSERT_OK(held);
+  ASSERT_OK(other);
+  EXPECT_OK(held->status());
+  ASSERT_OK(admin.BreakLock("a", held->token(), kReason, kLong));
   Await(held->lost());
   ExpectBroken(held->status(), "a");
-  EXPECT_TRUE(other->status().ok()) << "other locks of the session stay valid";
+  EXPECT_OK(other->status()) << "other locks of the session stay valid";
   // The guard keeps the reason when it is moved.
   const LockGuard moved = *std::move(held);
   ExpectBroken(moved.status(), "a");
@@ -57,15 +58,15 @@ TEST_P(Conformance, HolderOfABrokenLockLearnsWhoBrokeItAndWhy) {
 TEST_P(Conformance, BreakReasonReachesTheHolderUnchanged) {
   Coordinator admin = Admin(fixture());
   auto held = one().mutex("a").Lock({.wait = kLong});
-  ASSERT_TRUE(held.ok()) << held.status();
+  ASSERT_OK(held);
   const std::string reason = std::string("\0\xff\n", 3) + std::string(253, 'r');
-  ASSERT_TRUE(admin.BreakLock("a", held->token(), reason, kLong).ok());
+  ASSERT_OK(admin.BreakLock("a", held->token(), reason, kLong));
   Await(held->lost());
   EXPECT_THAT(std::string(held->status().message()), HasSubstr("): " + reason));
 
   auto again = one().mutex("a").Lock({.wait = kLong});
-  ASSERT_TRUE(again.ok()) << again.status();
-  ASSERT_TRUE(admin.BreakLock("a", again->token(), "", kLong).ok());
+  ASSERT_OK(again);
+  ASSERT_OK(admin.BreakLock("a", again->token(), "", kLong));
   Await(again->lost());
   EXPECT_THAT(std::string(again->status().message()), ::testing::EndsWith(")"));
 }
@@ -75,36 +76,36 @@ TEST_P(Conformance, RevokingASharedLockOrPermitAffectsOnlyItsHolder) {
   auto share = one().shared_mutex("a").LockShared({.wait = kLong});
   auto other_reader = two().shared_mutex("a").LockShared({.wait = kLong});
   auto permit = one().semaphore("s", 2).Acquire({.wait = kLong});
-  ASSERT_TRUE(share.ok()) << share.status();
-  ASSERT_TRUE(other_reader.ok()) << other_reader.status();
-  ASSERT_TRUE(permit.ok()) << permit.status();
-  ASSERT_TRUE(admin.BreakLock("a", share->token(), kReason, kLong).ok());
-  ASSERT_TRUE(admin.BreakLock("s", permit->token(), kReason, kLong).ok());
+  ASSERT_OK(share);
+  ASSERT_OK(other_reader);
+  ASSERT_OK(permit);
+  ASSERT_OK(admin.BreakLock("a", share->token(), kReason, kLong));
+  ASSERT_OK(admin.BreakLock("s", permit->token(), kReason, kLong));
   Await(share->lost());
   Await(permit->lost());
   ExpectBroken(share->status(), "a");
   ExpectBroken(permit->status(), "s");
-  EXPECT_TRUE(other_reader->status().ok());
+  EXPECT_OK(other_reader->status());
 }
 
 TEST_P(Conformance, RevokingOneLockOfASetShowsInTheStatusOfItsGuardAndOfTheSet) {
   Coordinator admin = Admin(fixture());
   const auto set = one().AcquireAll({{"a"}, {"b"}}, {.wait = kLong});
-  ASSERT_TRUE(set.ok()) << set.status();
-  EXPECT_TRUE(set->status().ok());
-  ASSERT_TRUE(admin.BreakLock("b", set->token(), kReason, kLong).ok());
+  ASSERT_OK(set);
+  EXPECT_OK(set->status());
+  ASSERT_OK(admin.BreakLock("b", set->token(), kReason, kLong));
   Await(set->lost());
   ExpectBroken(set->status(), "b");
-  EXPECT_TRUE((*set)[0].status().ok());
+  EXPECT_OK((*set)[0].status());
   ExpectBroken((*set)[1].status(), "b");
 }
 
 TEST_P(Conformance, ElectionLeaderLearnsWhoBrokeItsLeadershipAndWhy) {
   Coordinator admin = Admin(fixture());
   const auto lead = one().election("e").Campaign({.wait = kLong});
-  ASSERT_TRUE(lead.ok()) << lead.status();
-  EXPECT_TRUE(lead->status().ok());
-  ASSERT_TRUE(admin.BreakLeadership("e", lead->term(), kReason, kLong).ok());
+  ASSERT_OK(lead);
+  EXPECT_OK(lead->status());
+  ASSERT_OK(admin.BreakLeadership("e", lead->term(), kReason, kLong));
   Await(lead->lost());
   ExpectBroken(lead->status(), "the lead of e");
 }
@@ -114,11 +115,11 @@ TEST_P(Conformance, BrokenAttemptReportsWhoBrokeItAndWhy) {
   IdempotencyStore store = one().idempotency("s");
   const auto alone = store.Begin("k", "f", {.wait = kLong});
   const auto locked = store.Begin("l", "f", {.wait = kLong, .lock = "x"});
-  ASSERT_TRUE(alone.ok()) << alone.status();
-  ASSERT_TRUE(locked.ok()) << locked.status();
-  EXPECT_TRUE(alone->attempt.status().ok());
-  ASSERT_TRUE(admin.BreakAttempt("s", "k", alone->attempt.token(), kReason, kLong).ok());
-  ASSERT_TRUE(admin.BreakLock("x", locked->attempt.token(), kReason, kLong).ok());
+  ASSERT_OK(alone);
+  ASSERT_OK(locked);
+  EXPECT_OK(alone->attempt.status());
+  ASSERT_OK(admin.BreakAttempt("s", "k", alone->attempt.token(), kReason, kLong));
+  ASSERT_OK(admin.BreakLock("x", locked->attempt.token(), kReason, kLong));
   Await(alone->attempt.lost());
   Await(locked->attempt.lost());
   ExpectBroken(alone->attempt.status(), "the attempt at k");
@@ -133,12 +134,12 @@ TEST_P(Conformance, OverdueAttemptReportsWhichSessionTookItOver) {
   IdempotencyStore store = one().idempotency("s");
   const auto alone = store.Begin("k", "f", {.wait = kLong, .deadline = kSoon});
   const auto locked = store.Begin("l", "f", {.wait = kLong, .deadline = kSoon, .lock = "x"});
-  ASSERT_TRUE(alone.ok()) << alone.status();
-  ASSERT_TRUE(locked.ok()) << locked.status();
+  ASSERT_OK(alone);
+  ASSERT_OK(locked);
   const auto taken = next.idempotency("s").Begin("k", "f", {.wait = kLong});
   const auto lock = next.mutex("x").Lock({.wait = kLong});
-  ASSERT_TRUE(taken.ok()) << taken.status();
-  ASSERT_TRUE(lock.ok()) << lock.status();
+  ASSERT_OK(taken);
+  ASSERT_OK(lock);
   for (const auto* late : {&alone->attempt, &locked->attempt}) {
     Await(late->lost());
     EXPECT_FALSE(late->Valid());
@@ -148,8 +149,8 @@ TEST_P(Conformance, OverdueAttemptReportsWhichSessionTookItOver) {
                                  " was taken over by next@host (session "),
                       ::testing::EndsWith(") after its deadline")));
   }
-  EXPECT_TRUE(taken->attempt.status().ok());
-  EXPECT_TRUE(lock->status().ok());
+  EXPECT_OK(taken->attempt.status());
+  EXPECT_OK(lock->status());
 }
 
 // Handles that are empty, or whose session was closed, report kFailedPrecondition. Only a revoked
@@ -157,13 +158,13 @@ TEST_P(Conformance, OverdueAttemptReportsWhichSessionTookItOver) {
 TEST_P(Conformance, ClosedOrEmptyHandlesReportFailedPrecondition) {
   const auto over = absl::StatusCode::kFailedPrecondition;
   absl::StatusOr<Session> session = one().OpenSession();
-  ASSERT_TRUE(session.ok()) << session.status();
+  ASSERT_OK(session);
   const auto held = session->mutex("a").Lock({.wait = kLong});
   const auto lead = session->election("e").Campaign({.wait = kLong});
-  ASSERT_TRUE(held.ok()) << held.status();
-  ASSERT_TRUE(lead.ok()) << lead.status();
-  EXPECT_TRUE(session->status().ok());
-  ASSERT_TRUE(session->Close(kLong).ok());
+  ASSERT_OK(held);
+  ASSERT_OK(lead);
+  EXPECT_OK(session->status());
+  ASSERT_OK(session->Close(kLong));
   EXPECT_EQ(session->status().code(), over);
   EXPECT_EQ(held->status(), session->status());
   EXPECT_EQ(lead->status(), session->status());

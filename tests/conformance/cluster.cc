@@ -3,6 +3,7 @@
 #include <gtest/gtest.h>
 
 #include "absl/strings/str_cat.h"
+#include "tests/support/status.h"
 
 namespace tenure::conformance {
 namespace {
@@ -65,7 +66,7 @@ int Cluster::AwaitLeader(const std::function<bool(int)>& can_lead) {
       // A linearizable read waits for a leader that can serve.
       const absl::StatusOr<SessionList> read =
           member(i).coordinator().ListSessions(0, 1, absl::Seconds(30));
-      EXPECT_TRUE(read.ok()) << read.status();
+      EXPECT_OK(read);
       if (!read.ok()) std::abort();
       Awaited<ClusterStatus> status;
       member(i).GetStatus(status.Callback());

@@ -13,6 +13,7 @@
 #include "tenure/election.h"
 #include "tenure/errors.h"
 #include "tenure/session.h"
+#include "tests/support/status.h"
 
 namespace tenure::conformance {
 namespace {
@@ -24,7 +25,7 @@ using ::testing::HasSubstr;
 // Wins the uncontested election "e".
 Leadership Win(Coordinator& coordinator, const std::string& value) {
   Lead lead = coordinator.election("e").Campaign(value);
-  EXPECT_TRUE(lead.ok()) << lead.status();
+  EXPECT_OK(lead);
   return lead.ok() ? *std::move(lead) : Leadership();
 }
 
@@ -32,7 +33,7 @@ Leadership Win(Coordinator& coordinator, const std::string& value) {
 void AwaitCandidates(Coordinator& coordinator, std::size_t count) {
   for (;;) {
     const auto seen = coordinator.election("e").Describe(kLong);
-    ASSERT_TRUE(seen.ok()) << seen.status();
+    ASSERT_OK(seen);
     if (seen->waiting == count) return;
   }
 }
@@ -49,20 +50,20 @@ TEST_P(Conformance, NextCandidateIsElectedWhenTheLeaderResigns) {
   AwaitCandidates(one(), 1);
   EXPECT_FALSE(second.IsReady());
   const Revision term = first.term();
-  EXPECT_TRUE(first.Resign(kLong).ok());
+  EXPECT_OK(first.Resign(kLong));
   EXPECT_FALSE(first.Valid());
   const Lead next = second.Get();
-  ASSERT_TRUE(next.ok()) << next.status();
+  ASSERT_OK(next);
   EXPECT_GT(next->term(), term);
   const auto seen = one().election("e").Describe(kLong);
-  ASSERT_TRUE(seen.ok()) << seen.status();
+  ASSERT_OK(seen);
   EXPECT_EQ(seen->leader.token, next->term());
   EXPECT_EQ(seen->leader.value, "two");
 }
 
 TEST_P(Conformance, ElectionAndLockWithTheSameNameAreIndependent) {
   const absl::StatusOr<LockGuard> lock = one().mutex("e").Lock({.wait = kLong});
-  ASSERT_TRUE(lock.ok()) << lock.status();
+  ASSERT_OK(lock);
   const Leadership lead = Win(one(), "");
   EXPECT_GT(lead.term(), lock->token()) << "tokens and terms share one sequence";
 }
@@ -77,7 +78,7 @@ TEST_P(Conformance, HigherPriorityIsElectedFirst) {
     AwaitCandidates(one(), i + 1);
   }
   const auto seen = one().election("e").Describe(kLong);
-  ASSERT_TRUE(seen.ok()) << seen.status();
+  ASSERT_OK(seen);
   ASSERT_EQ(seen->candidates.size(), 3u);
   EXPECT_EQ(seen->candidates[0].value, "1");
   EXPECT_EQ(seen->candidates[2].value, "0");
@@ -85,11 +86,11 @@ TEST_P(Conformance, HigherPriorityIsElectedFirst) {
   leader = Leadership();
   for (const std::size_t next : {std::size_t{1}, std::size_t{2}, std::size_t{0}}) {
     Lead lead = waits[next].Get();
-    ASSERT_TRUE(lead.ok()) << lead.status();
+    ASSERT_OK(lead);
     for (const std::size_t later : {std::size_t{1}, std::size_t{2}, std::size_t{0}}) {
       EXPECT_TRUE(later != 0 || next == 0 || !waits[later].IsReady());
     }
-    EXPECT_TRUE(lead->Resign(kLong).ok());
+    EXPECT_OK(lead->Resign(kLong));
   }
 }
 
@@ -101,15 +102,15 @@ TEST_P(Conformance, LeaderHandsOverToTheChosenCandidate) {
     AwaitCandidates(one(), i + 1);
   }
   const auto seen = one().election("e").Describe(kLong);
-  ASSERT_TRUE(seen.ok()) << seen.status();
+  ASSERT_OK(seen);
   Candidate unknown = seen->candidates[1];
   unknown.campaign += 1000;
   EXPECT_EQ(leader.HandOver(unknown, kLong).code(), absl::StatusCode::kNotFound);
   EXPECT_TRUE(leader.Valid());
-  EXPECT_TRUE(leader.HandOver(seen->candidates[1], kLong).ok());
+  EXPECT_OK(leader.HandOver(seen->candidates[1], kLong));
   EXPECT_FALSE(leader.Valid());
   const Lead next = waits[1].Get();
-  ASSERT_TRUE(next.ok()) << next.status();
+  ASSERT_OK(next);
   EXPECT_FALSE(waits[0].IsReady());
 }
 
@@ -133,16 +134,16 @@ TEST_P(Conformance, CampaignEndsOnCancelTimeoutOrInvalidArgument) {
 TEST_P(Conformance, ObserverReportsEachChangeInOrder) {
   Observer observer = two().election("e").Observe();
   const NewsOr first = observer.Next(kLong);
-  ASSERT_TRUE(first.ok()) << first.status();
+  ASSERT_OK(first);
   EXPECT_TRUE(first->initial);
   EXPECT_EQ(first->holder.session, 0u);
   const NewsOr nothing = observer.Next(absl::ZeroDuration());
   EXPECT_EQ(nothing.status().code(), absl::StatusCode::kAborted) << nothing.status();
   {
     Leadership leader = Win(one(), "a");
-    EXPECT_TRUE(leader.Proclaim("b", kLong).ok());
-    EXPECT_TRUE(leader.Proclaim("c", kLong).ok());
-    EXPECT_TRUE(leader.Resign(kLong).ok());
+    EXPECT_OK(leader.Proclaim("b", kLong));
+    EXPECT_OK(leader.Proclaim("c", kLong));
+    EXPECT_OK(leader.Resign(kLong));
   }
   const ChangeKind kinds[] = {ChangeKind::kGranted, ChangeKind::kValue, ChangeKind::kValue,
                               ChangeKind::kReleased};
@@ -151,7 +152,7 @@ TEST_P(Conformance, ObserverReportsEachChangeInOrder) {
   Revision middle = 0;
   for (std::size_t i = 0; i < 4; ++i) {
     const NewsOr news = observer.Next(kLong);
-    ASSERT_TRUE(news.ok()) << news.status();
+    ASSERT_OK(news);
     EXPECT_FALSE(news->initial);
     EXPECT_FALSE(news->gap);
     EXPECT_EQ(news->change.kind, kinds[i]) << i;
@@ -164,23 +165,23 @@ TEST_P(Conformance, ObserverReportsEachChangeInOrder) {
   // A second observer resumes from a revision that the first has reported.
   Observer later = one().election("e").Observe(middle);
   const NewsOr again = later.Next(kLong);
-  ASSERT_TRUE(again.ok()) << again.status();
+  ASSERT_OK(again);
   EXPECT_EQ(again->change.value, "c");
 }
 
 TEST_P(Conformance, ObserverThatFallsFarBehindReportsAGapAndCatchesUp) {
   NEEDS(Capability::kOwnChanges);
   Observer observer = two().election("e").Observe();
-  ASSERT_TRUE(observer.Next(kLong).ok());
+  ASSERT_OK(observer.Next(kLong));
   Leadership leader = Win(one(), "0");
-  for (int i = 1; i <= 40; ++i) ASSERT_TRUE(leader.Proclaim(std::to_string(i), kLong).ok());
+  for (int i = 1; i <= 40; ++i) ASSERT_OK(leader.Proclaim(std::to_string(i), kLong));
   const NewsOr news = observer.Next(kLong);
-  ASSERT_TRUE(news.ok()) << news.status();
+  ASSERT_OK(news);
   EXPECT_TRUE(news->gap);
   NewsOr last = news;
   while (last->holder.value != "40") {
     last = observer.Next(kLong);
-    ASSERT_TRUE(last.ok()) << last.status();
+    ASSERT_OK(last);
     EXPECT_FALSE(last->gap);
   }
 }
@@ -189,7 +190,7 @@ TEST_P(Conformance, DestroyingAnObserverCancelsItsPendingNext) {
   Awaited<NewsOr> waiting;
   {
     Observer observer = two().election("e").Observe();
-    ASSERT_TRUE(observer.Next(kLong).ok());
+    ASSERT_OK(observer.Next(kLong));
     observer.Next(absl::InfiniteDuration(), waiting.Callback());
     EXPECT_EQ(observer.Next(kLong).status().code(), absl::StatusCode::kFailedPrecondition);
     EXPECT_FALSE(waiting.IsReady());
@@ -200,7 +201,7 @@ TEST_P(Conformance, DestroyingAnObserverCancelsItsPendingNext) {
 TEST_P(Conformance, ObserverMissesNoChangeAfterACancelledNext) {
   Leadership leader = Win(one(), "a");
   Observer observer = two().election("e").Observe();
-  ASSERT_TRUE(observer.Next(kLong).ok());
+  ASSERT_OK(observer.Next(kLong));
   std::stop_source stop;
   Awaited<NewsOr> waiting;
   observer.Next(absl::InfiniteDuration(), stop.get_token(), waiting.Callback());
@@ -208,9 +209,9 @@ TEST_P(Conformance, ObserverMissesNoChangeAfterACancelledNext) {
   stop.request_stop();
   EXPECT_EQ(waiting.Get().status().code(), absl::StatusCode::kCancelled);
   EXPECT_EQ(observer.Next(kLong, stop.get_token()).status().code(), absl::StatusCode::kCancelled);
-  EXPECT_TRUE(leader.Proclaim("b", kLong).ok());
+  EXPECT_OK(leader.Proclaim("b", kLong));
   const NewsOr reported = observer.Next(kLong, std::stop_token());
-  ASSERT_TRUE(reported.ok()) << reported.status();
+  ASSERT_OK(reported);
   EXPECT_EQ(reported->change.value, "b");
 }
 
@@ -225,7 +226,7 @@ TEST_P(Conformance, E2_LateResignOrProclaimDoesNotAffectTheSuccessor) {
   EXPECT_EQ(late.Execute(Resign{"e", term}, session, 3).code, ReplyCode::kNotHeld);
   EXPECT_EQ(late.Execute(Proclaim{"e", term, "late"}, session, 4).code, ReplyCode::kNotHeld);
   const auto seen = one().election("e").Describe(kLong);
-  ASSERT_TRUE(seen.ok()) << seen.status();
+  ASSERT_OK(seen);
   EXPECT_EQ(seen->leader.token, next.term());
   EXPECT_EQ(seen->leader.value, "next");
 }
@@ -239,7 +240,7 @@ TEST_P(Conformance, E4_ResentCampaignGetsTheSameElectionTermAndIsNotQueued) {
   EXPECT_EQ(client.Get<LockGranted>(campaign, session, 1).token, term);
   EXPECT_EQ(RawClient(two(), {1, 1}).Get<LockGranted>(campaign, session, 1).token, term);
   const auto seen = one().election("e").Describe(kLong);
-  ASSERT_TRUE(seen.ok()) << seen.status();
+  ASSERT_OK(seen);
   EXPECT_EQ(seen->leader.token, term);
   EXPECT_EQ(seen->waiting, 0u);
 }
@@ -249,9 +250,9 @@ TEST_P(Conformance, E5_SessionLossFiresLostOnceForTheLeaderAndFailsTheCandidate)
   constexpr std::uint64_t kSeed = 5;
   Coordinator doomed = fixture().Connect({.seed = kSeed});
   absl::StatusOr<Session> session = doomed.OpenSession();
-  ASSERT_TRUE(session.ok()) << session.status();
+  ASSERT_OK(session);
   Lead leader = session->election("e").Campaign({.wait = kLong});
-  ASSERT_TRUE(leader.ok()) << leader.status();
+  ASSERT_OK(leader);
   Awaited<Lead> candidate;
   session->election("e").Campaign({}, candidate.Callback());
   std::atomic<int> losses = 0;
@@ -270,7 +271,7 @@ TEST_P(Conformance, E5_SessionLossFiresLostOnceForTheLeaderAndFailsTheCandidate)
   // Resigning does not fire lost().
   Leadership other = Win(two(), "");
   const std::stop_callback never(other.lost(), [&losses] { ++losses; });
-  EXPECT_TRUE(other.Resign(kLong).ok());
+  EXPECT_OK(other.Resign(kLong));
   EXPECT_EQ(losses, 1);
 }
 
@@ -285,7 +286,7 @@ TEST_P(Conformance, ElectionRunCampaignsAgainAfterEachLeadershipUntilStopped) {
                                                      last = leadership.term();
                                                      if (++rounds == 3) stop.request_stop();
                                                    });
-  EXPECT_TRUE(ran.ok()) << ran;
+  EXPECT_OK(ran);
   EXPECT_EQ(rounds, 3);
   EXPECT_EQ(one().election("").Run({}, [](Leadership&) {}).code(),
             absl::StatusCode::kInvalidArgument);
@@ -317,14 +318,14 @@ TEST_P(Conformance, E5_ElectionRunFiresLostOnceOnSessionLossAndThenWinsAgain) {
           lost.Callback()(1);
         });
         const auto seen = one().election("e").Describe(kLong);
-        ASSERT_TRUE(seen.ok()) << seen.status();
+        ASSERT_OK(seen);
         EXPECT_EQ(seen->leader.token, leadership.term());
         leads.Callback()(seen->leader.session);
         lost.Get();
         EXPECT_FALSE(leadership.Valid());
       });
   closer.join();
-  EXPECT_TRUE(ran.ok()) << ran;
+  EXPECT_OK(ran);
   ASSERT_EQ(terms.size(), 2u);
   EXPECT_GT(terms[1], terms[0]);
   EXPECT_EQ(losses, 1);
@@ -357,9 +358,9 @@ TEST_P(Conformance, CallbackElectionRunCampaignsAgainAfterEachLeadershipUntilSto
   Lead other = two().election("e").Campaign({.wait = absl::ZeroDuration()});
   EXPECT_EQ(other.status().code(), absl::StatusCode::kAborted)
       << "the second leadership is still held";
-  EXPECT_TRUE(kept.Resign(kLong).ok());
+  EXPECT_OK(kept.Resign(kLong));
   std::move(after_second)();
-  EXPECT_TRUE(ran.Get().ok());
+  EXPECT_OK(ran.Get());
   ASSERT_EQ(terms.size(), 3u);
   EXPECT_GT(terms[1], terms[0]);
   EXPECT_GT(terms[2], terms[1]);
@@ -373,11 +374,11 @@ TEST_P(Conformance, EachElectionCallHasACallbackForm) {
   Awaited<Lead> won;
   one().election("e").Campaign({.value = "a", .wait = kLong}, won.Callback());
   Lead leader = won.Get();
-  ASSERT_TRUE(leader.ok()) << leader.status();
+  ASSERT_OK(leader);
   EXPECT_EQ(leader->value(), "a");
   Awaited<absl::Status> proclaimed;
   leader->Proclaim("b", kLong, proclaimed.Callback());
-  EXPECT_TRUE(proclaimed.Get().ok());
+  EXPECT_OK(proclaimed.Get());
   EXPECT_EQ(leader->value(), "b");
   Awaited<Lead> next;
   two().election("e").Campaign({.value = "c"}, next.Callback());
@@ -385,22 +386,22 @@ TEST_P(Conformance, EachElectionCallHasACallbackForm) {
   Awaited<absl::StatusOr<ElectionDescription>> described;
   one().election("e").Describe(kLong, described.Callback());
   const auto seen = described.Get();
-  ASSERT_TRUE(seen.ok()) << seen.status();
+  ASSERT_OK(seen);
   Awaited<absl::Status> handed;
   leader->HandOver(seen->candidates.at(0), kLong, handed.Callback());
-  EXPECT_TRUE(handed.Get().ok());
+  EXPECT_OK(handed.Get());
   EXPECT_FALSE(leader->Valid());
   Lead successor = next.Get();
-  ASSERT_TRUE(successor.ok()) << successor.status();
+  ASSERT_OK(successor);
   EXPECT_EQ(successor->value(), "c");
   Awaited<absl::Status> resigned;
   successor->Resign(kLong, resigned.Callback());
-  EXPECT_TRUE(resigned.Get().ok());
+  EXPECT_OK(resigned.Get());
   Observer observer = two().election("e").Observe();
   Awaited<NewsOr> next_news;
   observer.Next(kLong, next_news.Callback());
   const NewsOr news = next_news.Get();
-  ASSERT_TRUE(news.ok()) << news.status();
+  ASSERT_OK(news);
   EXPECT_EQ(news->holder.session, 0u);
 }
 
@@ -408,17 +409,17 @@ TEST_P(Conformance, ListElectionsReturnsPagesInNameOrder) {
   std::vector<Lead> leads;
   for (const char* name : {"b", "a", "c"}) {
     leads.push_back(one().election(name).Campaign({.value = name, .wait = kLong}));
-    ASSERT_TRUE(leads.back().ok()) << leads.back().status();
+    ASSERT_OK(leads.back());
   }
   const auto page = two().ListElections("", 2, kLong);
-  ASSERT_TRUE(page.ok()) << page.status();
+  ASSERT_OK(page);
   ASSERT_EQ(page->elections.size(), 2u);
   EXPECT_EQ(page->elections[0].name, "a");
   EXPECT_TRUE(page->more);
   Awaited<absl::StatusOr<ElectionList>> next;
   two().ListElections("b", 2, kLong, next.Callback());
   const auto rest = next.Get();
-  ASSERT_TRUE(rest.ok()) << rest.status();
+  ASSERT_OK(rest);
   ASSERT_EQ(rest->elections.size(), 1u);
   EXPECT_EQ(rest->elections[0].leader.value, "c");
 }
@@ -443,9 +444,9 @@ TEST_P(Conformance, EmptyElectionHandlesRefuseAllCalls) {
 TEST_P(Conformance, ForkedChildCannotUseOrResignTheParentsLeadership) {
   Coordinator third = fixture().Connect();
   Lead leader = third.election("e").Campaign({.value = "parent", .wait = kLong});
-  ASSERT_TRUE(leader.ok()) << leader.status();
+  ASSERT_OK(leader);
   Observer observer = third.election("e").Observe();
-  ASSERT_TRUE(observer.Next(kLong).ok());
+  ASSERT_OK(observer.Next(kLong));
   const pid_t child = fork();
   if (child == 0) {
     alarm(20);
@@ -472,7 +473,7 @@ TEST_P(Conformance, ForkedChildCannotUseOrResignTheParentsLeadership) {
   EXPECT_TRUE(leader->Valid());
   EXPECT_EQ(two().election("e").Campaign({.wait = absl::ZeroDuration()}).status().code(),
             absl::StatusCode::kAborted);
-  EXPECT_TRUE(leader->Resign(kLong).ok());
+  EXPECT_OK(leader->Resign(kLong));
 }
 
 // E3: an unanswered renewal does not extend the lease.
@@ -480,9 +481,9 @@ TEST_P(Conformance, E3_LeadershipEndsAtItsOwnDeadlineDuringAnOutage) {
   NEEDS(Capability::kOutage);
   Coordinator third = fixture().Connect();
   absl::StatusOr<Session> session = third.OpenSession({.ttl = absl::Seconds(1)});
-  ASSERT_TRUE(session.ok()) << session.status();
+  ASSERT_OK(session);
   const Lead leader = session->election("e").Campaign({.wait = kLong});
-  ASSERT_TRUE(leader.ok()) << leader.status();
+  ASSERT_OK(leader);
   Awaited<int> lost;
   const std::stop_callback on_lost(leader->lost(), [&] { lost.Callback()(1); });
   fixture().TakeDown();
@@ -495,7 +496,7 @@ TEST_P(Conformance, ElectionLeaderKeepsItsLeadershipWhenTheRaftLeaderDies) {
   Leadership leader = Win(one(), "a");
   Observer observer = two().election("e").Observe();
   const NewsOr first = observer.Next(kLong);
-  ASSERT_TRUE(first.ok()) << first.status();
+  ASSERT_OK(first);
   EXPECT_EQ(first->holder.token, leader.term());
   Awaited<NewsOr> news;
   observer.Next(absl::InfiniteDuration(), news.Callback());
@@ -504,20 +505,20 @@ TEST_P(Conformance, ElectionLeaderKeepsItsLeadershipWhenTheRaftLeaderDies) {
   AwaitCandidates(one(), 1);
   fixture().KillLeader();
   EXPECT_TRUE(leader.Valid());
-  EXPECT_TRUE(leader.Proclaim("still a", kLong).ok());
+  EXPECT_OK(leader.Proclaim("still a", kLong));
   NewsOr reported = news.Get();
-  ASSERT_TRUE(reported.ok()) << reported.status();
+  ASSERT_OK(reported);
   EXPECT_EQ(reported->holder.value, "still a");
   const Revision term = leader.term();
-  EXPECT_TRUE(leader.Resign(kLong).ok());
+  EXPECT_OK(leader.Resign(kLong));
   const Lead next = candidate.Get();
-  ASSERT_TRUE(next.ok()) << next.status();
+  ASSERT_OK(next);
   EXPECT_GT(next->term(), term);
   reported = observer.Next(kLong);
-  ASSERT_TRUE(reported.ok()) << reported.status();
+  ASSERT_OK(reported);
   EXPECT_EQ(reported->change.kind, ChangeKind::kReleased);
   reported = observer.Next(kLong);
-  ASSERT_TRUE(reported.ok()) << reported.status();
+  ASSERT_OK(reported);
   EXPECT_EQ(reported->holder.value, "b");
 }
 

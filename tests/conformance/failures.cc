@@ -9,6 +9,7 @@
 #include "gmock/gmock.h"
 #include "tenure/mutex.h"
 #include "tenure/session.h"
+#include "tests/support/status.h"
 
 namespace tenure::conformance {
 namespace {
@@ -19,7 +20,7 @@ using Guard = absl::StatusOr<LockGuard>;
 void HoldersAndWaitersOutlive(Coordinator& one, Coordinator& two,
                               const std::function<void()>& change_leader) {
   Guard held = one.mutex("a").Lock({.value = "still mine"});
-  ASSERT_TRUE(held.ok()) << held.status();
+  ASSERT_OK(held);
   Awaited<Guard> waited;
   two.mutex("a").Lock({}, waited.Callback());
   const Revision token = held->token();
@@ -27,13 +28,13 @@ void HoldersAndWaitersOutlive(Coordinator& one, Coordinator& two,
   EXPECT_TRUE(held->Valid());
   EXPECT_FALSE(held->lost().stop_requested());
   const absl::StatusOr<LockDescription> seen = two.mutex("a").Inspect(kLong);
-  ASSERT_TRUE(seen.ok()) << seen.status();
+  ASSERT_OK(seen);
   EXPECT_EQ(seen->holder.token, token);
   EXPECT_EQ(seen->holder.value, "still mine");
   EXPECT_FALSE(waited.IsReady());
-  EXPECT_TRUE(held->Unlock(kLong).ok());
+  EXPECT_OK(held->Unlock(kLong));
   const Guard next = waited.Get();
-  ASSERT_TRUE(next.ok()) << next.status();
+  ASSERT_OK(next);
   EXPECT_GT(next->token(), token);
 }
 
@@ -50,28 +51,28 @@ TEST_P(Conformance, L3_LocksAndWaitsSurviveAPartitionThatDeposesTheRaftLeader) {
 TEST_P(Conformance, LockWaitersKeepTheirQueueOrderWhenTheRaftLeaderDies) {
   NEEDS(Capability::kLeaderKill);
   Guard held = one().mutex("a").Lock();
-  ASSERT_TRUE(held.ok());
+  ASSERT_OK(held);
   constexpr std::size_t kWaiters = 8;
   std::vector<Awaited<Guard>> waits(kWaiters);
   for (std::size_t i = 0; i < kWaiters; ++i) {
     (i % 2 == 0 ? one() : two()).mutex("a").Lock({}, waits[i].Callback());
     for (;;) {
       const absl::StatusOr<LockDescription> seen = one().mutex("a").Inspect();
-      ASSERT_TRUE(seen.ok()) << seen.status();
+      ASSERT_OK(seen);
       if (seen->waiting == i + 1) break;
     }
   }
   fixture().KillLeader();
   Revision last = held->token();
-  ASSERT_TRUE(held->Unlock(kLong).ok());
+  ASSERT_OK(held->Unlock(kLong));
   for (std::size_t i = 0; i < kWaiters; ++i) {
     Guard next = waits[i].Get();
-    ASSERT_TRUE(next.ok()) << next.status();
+    ASSERT_OK(next);
     EXPECT_GT(next->token(), last);
     last = next->token();
     for (std::size_t j = i + 1; j < kWaiters; ++j)
       EXPECT_FALSE(waits[j].IsReady()) << i << " " << j;
-    ASSERT_TRUE(next->Unlock(kLong).ok());
+    ASSERT_OK(next->Unlock(kLong));
   }
 }
 
@@ -89,11 +90,11 @@ TEST_P(Conformance, LockStaysExclusiveWhileTheLeaderDies) {
       Mutex mutex = (t % 2 == 0 ? one() : two()).mutex("counter");
       for (int i = 0; i < kRounds; ++i) {
         Guard guard = mutex.Lock({.wait = absl::Seconds(30)});
-        ASSERT_TRUE(guard.ok()) << guard.status();
+        ASSERT_OK(guard);
         EXPECT_EQ(inside.fetch_add(1), 0);
         if (counter.fetch_add(1) == kThreads * kRounds / 2) halfway.Callback()(1);
         inside.fetch_sub(1);
-        EXPECT_TRUE(guard->Unlock(kLong).ok());
+        EXPECT_OK(guard->Unlock(kLong));
       }
     });
   }
@@ -120,7 +121,7 @@ TEST_P(Conformance, CommandsResentAfterAFailOverGetTheirOriginalReplies) {
   EXPECT_EQ(client.Get<LockGranted>(b, session, 2).token, token_b);
   client.Get<LockReleased>(ReleaseLock{"b", token_b}, session, 3);
   const absl::StatusOr<LockList> locks = two().ListLocks();
-  ASSERT_TRUE(locks.ok()) << locks.status();
+  ASSERT_OK(locks);
   ASSERT_EQ(locks->locks.size(), 1u);
   EXPECT_EQ(locks->locks[0].holder.token, token_a);
   // A new request gets a higher token.
@@ -135,7 +136,7 @@ TEST_P(Conformance, L2_NextRaftLeaderExpiresTheSessionOfACrashedHolder) {
   const Revision token = dead.Get<LockGranted>(AcquireLock{"a", 0, ""}, session, 1).token;
   fixture().KillLeader();
   const Guard next = one().mutex("a").Lock({.wait = absl::Seconds(30)});
-  ASSERT_TRUE(next.ok()) << next.status();
+  ASSERT_OK(next);
   EXPECT_GT(next->token(), token);
 }
 
@@ -147,9 +148,9 @@ TEST_P(Conformance, SessionExpiresByTheClientsClockDuringAnOutage) {
   // The TTL is long enough to survive the fail-over of the "leader_dies" backends on a slow
   // machine.
   absl::StatusOr<Session> session = one().OpenSession({.ttl = absl::Seconds(3)});
-  ASSERT_TRUE(session.ok()) << session.status();
+  ASSERT_OK(session);
   Guard held = session->mutex("a").Lock();
-  ASSERT_TRUE(held.ok()) << held.status();
+  ASSERT_OK(held);
   std::mutex mutex;
   std::vector<SessionState> states;
   Awaited<int> expired;
@@ -162,7 +163,7 @@ TEST_P(Conformance, SessionExpiresByTheClientsClockDuringAnOutage) {
   const std::stop_callback on_lost(held->lost(), [notify = lost.Callback()] { notify(1); });
   Awaited<Guard> waited;
   session->mutex("b").Lock({}, waited.Callback());
-  ASSERT_TRUE(waited.Get().ok());
+  ASSERT_OK(waited.Get());
   Awaited<Guard> queued;
   session->mutex("a").Lock({}, queued.Callback());
 
@@ -189,9 +190,9 @@ TEST_P(Conformance, L17_DestroyingHandlesDuringAnOutageEndsPendingCalls) {
   NEEDS(Capability::kOutage);
   Coordinator third = fixture().Connect();
   absl::StatusOr<Session> session = third.OpenSession();
-  ASSERT_TRUE(session.ok()) << session.status();
+  ASSERT_OK(session);
   Guard held = session->mutex("a").Lock();
-  ASSERT_TRUE(held.ok()) << held.status();
+  ASSERT_OK(held);
   Awaited<Guard> queued;
   session->mutex("a").Lock({}, queued.Callback());
   fixture().TakeDown();
@@ -214,7 +215,7 @@ TEST_P(Conformance, L17_DestroyingHandlesDuringAnOutageEndsPendingCalls) {
 TEST_P(Conformance, CallsTimeOutWithUnavailableDuringAnOutage) {
   NEEDS(Capability::kOutage);
   absl::StatusOr<Session> session = two().OpenSession();
-  ASSERT_TRUE(session.ok()) << session.status();
+  ASSERT_OK(session);
   fixture().TakeDown();
   const absl::Duration limit = absl::Milliseconds(300);
   EXPECT_EQ(one().mutex("a").Lock({.wait = limit}).status().code(), absl::StatusCode::kUnavailable)

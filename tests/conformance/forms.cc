@@ -12,6 +12,7 @@
 #include "tenure/errors.h"
 #include "tenure/mutex.h"
 #include "tenure/session.h"
+#include "tests/support/status.h"
 
 namespace tenure::conformance {
 namespace {
@@ -23,13 +24,13 @@ TEST_P(Conformance, EachCallHasACallbackForm) {
   Awaited<absl::StatusOr<Session>> opened;
   one().OpenSession({.label = "forms"}, opened.Callback());
   absl::StatusOr<Session> session = opened.Get();
-  ASSERT_TRUE(session.ok()) << session.status();
+  ASSERT_OK(session);
 
   Mutex mutex = session->mutex("a");
   Awaited<Guard> locked;
   mutex.Lock({.wait = kLong, .value = "v"}, locked.Callback());
   Guard guard = locked.Get();
-  ASSERT_TRUE(guard.ok()) << guard.status();
+  ASSERT_OK(guard);
   Awaited<Guard> tried;
   two().mutex("a").TryLock(tried.Callback());
   EXPECT_EQ(tried.Get().status().code(), absl::StatusCode::kAborted);
@@ -37,50 +38,50 @@ TEST_P(Conformance, EachCallHasACallbackForm) {
   Awaited<absl::StatusOr<LockDescription>> inspected;
   mutex.Inspect(kLong, inspected.Callback());
   const absl::StatusOr<LockDescription> seen = inspected.Get();
-  ASSERT_TRUE(seen.ok()) << seen.status();
+  ASSERT_OK(seen);
   EXPECT_EQ(seen->holder.token, guard->token());
 
   Awaited<absl::StatusOr<LockList>> locks;
   two().ListLocks("", 10, kLong, locks.Callback());
   const absl::StatusOr<LockList> listed = locks.Get();
-  ASSERT_TRUE(listed.ok()) << listed.status();
+  ASSERT_OK(listed);
   ASSERT_EQ(listed->locks.size(), 1u);
   EXPECT_EQ(listed->locks[0].name, "a");
   if (Has(Capability::kSessions)) {
     Awaited<absl::StatusOr<SessionList>> sessions;
     two().ListSessions(0, 10, kLong, sessions.Callback());
     const absl::StatusOr<SessionList> all = sessions.Get();
-    ASSERT_TRUE(all.ok()) << all.status();
+    ASSERT_OK(all);
     EXPECT_EQ(all->sessions.size(), 2u);
   }
   Awaited<absl::StatusOr<ClusterStatus>> status;
   one().Status(kLong, status.Callback());
-  EXPECT_TRUE(status.Get().ok());
+  EXPECT_OK(status.Get());
 
   Awaited<absl::Status> unlocked;
   guard->Unlock(kLong, unlocked.Callback());
-  EXPECT_TRUE(unlocked.Get().ok());
+  EXPECT_OK(unlocked.Get());
   Awaited<absl::Status> closed;
   session->Close(kLong, closed.Callback());
-  EXPECT_TRUE(closed.Get().ok());
+  EXPECT_OK(closed.Get());
   EXPECT_EQ(session->state(), SessionState::kClosed);
 }
 
 // A blocking call inside a callback would deadlock, so it returns kFailedPrecondition.
 TEST_P(Conformance, CallbacksMayStartCallsButNotBlock) {
   Guard held = one().mutex("a").Lock();
-  ASSERT_TRUE(held.ok());
+  ASSERT_OK(held);
   Awaited<absl::Status> blocked;
   Awaited<absl::Status> done;
   two().mutex("a").Lock(
       {}, [this, notify = blocked.Callback(), then = done.Callback()](Guard guard) mutable {
         notify(two().mutex("b").Lock().status());
-        ASSERT_TRUE(guard.ok());
+        ASSERT_OK(guard);
         guard->Unlock(kLong, std::move(then));
       });
-  ASSERT_TRUE(held->Unlock(kLong).ok());
+  ASSERT_OK(held->Unlock(kLong));
   EXPECT_EQ(blocked.Get().code(), absl::StatusCode::kFailedPrecondition);
-  EXPECT_TRUE(done.Get().ok());
+  EXPECT_OK(done.Get());
 }
 
 TEST_P(Conformance, EmptyHandlesRefuseAllCalls) {
@@ -124,10 +125,10 @@ TEST_P(Conformance, OversizedNamesValuesAndLabelsAreRefused) {
   EXPECT_EQ(one().mutex(std::string(513, 'n')).Inspect().status().code(),
             absl::StatusCode::kInvalidArgument);
   // A name may contain any bytes.
-  EXPECT_TRUE(one().mutex(std::string("\0\xff/ \n", 5)).Lock({.wait = kLong}).ok());
+  EXPECT_OK(one().mutex(std::string("\0\xff/ \n", 5)).Lock({.wait = kLong}));
   // The refused requests have created no lock.
   const absl::StatusOr<LockList> locks = two().ListLocks();
-  ASSERT_TRUE(locks.ok()) << locks.status();
+  ASSERT_OK(locks);
   for (const LockDescription& lock : locks->locks) EXPECT_LE(lock.name.size(), 512u);
 }
 
@@ -146,7 +147,7 @@ TEST_P(Conformance, GrantedTtlIsClampedToTheClustersMinimumAndMaximum) {
   RawClient client(one(), {3, 4});
   EXPECT_EQ(client.Get<SessionOpened>(OpenSession{1'000'000, "short"}).ttl_ns, 1'000'000'000);
   const absl::StatusOr<Session> longest = one().OpenSession({.ttl = absl::Hours(10)});
-  ASSERT_TRUE(longest.ok()) << longest.status();
+  ASSERT_OK(longest);
   EXPECT_GT(longest->remaining(), absl::Seconds(10));
   EXPECT_LT(longest->remaining(), absl::Seconds(60));
 }
@@ -158,10 +159,10 @@ TEST_P(Conformance, GrantedTtlIsClampedToTheClustersMinimumAndMaximum) {
 TEST_P(Conformance, ForkedChildCannotUseOrReleaseTheParentsLock) {
   Coordinator third = fixture().Connect();
   absl::StatusOr<Session> session = third.OpenSession();
-  ASSERT_TRUE(session.ok()) << session.status();
+  ASSERT_OK(session);
   Mutex mutex = session->mutex("a");
   Guard guard = mutex.Lock({.wait = kLong});
-  ASSERT_TRUE(guard.ok()) << guard.status();
+  ASSERT_OK(guard);
   const pid_t child = fork();
   if (child == 0) {
     alarm(20);
@@ -184,7 +185,7 @@ TEST_P(Conformance, ForkedChildCannotUseOrReleaseTheParentsLock) {
   EXPECT_TRUE(WEXITSTATUS(status) == 0) << "status " << status;
   EXPECT_TRUE(guard->Valid());
   EXPECT_EQ(two().mutex("a").TryLock().status().code(), absl::StatusCode::kAborted);
-  EXPECT_TRUE(guard->Unlock(kLong).ok());
+  EXPECT_OK(guard->Unlock(kLong));
 }
 
 }  // namespace

@@ -12,6 +12,7 @@
 #include "tenure/errors.h"
 #include "tenure/session.h"
 #include "tests/support/sanitized.h"
+#include "tests/support/status.h"
 
 namespace tenure::conformance {
 namespace {
@@ -22,7 +23,7 @@ using Text = absl::StatusOr<std::string>;
 Begun Start(Coordinator& coordinator, const std::string& key, BeginOptions options = {}) {
   if (options.wait == absl::ZeroDuration()) options.wait = kLong;
   absl::StatusOr<Begun> begun = coordinator.idempotency("s").Begin(key, "f", std::move(options));
-  EXPECT_TRUE(begun.ok()) << begun.status();
+  EXPECT_OK(begun);
   if (!begun.ok()) return {};
   EXPECT_EQ(begun->state, Begun::State::kStarted);
   return *std::move(begun);
@@ -41,11 +42,11 @@ TEST_P(Conformance, OperationRunsOnceAndAllCallersGetItsResult) {
   EXPECT_EQ(*two().idempotency("s").Execute("k", "f", run), "receipt 1");
   EXPECT_EQ(runs, 1);
   const auto stored = two().idempotency("s").Wait("k");
-  ASSERT_TRUE(stored.ok()) << stored.status();
+  ASSERT_OK(stored);
   EXPECT_EQ(*stored->result, "receipt 1");
   EXPECT_GT(stored->expires_in, absl::Hours(23));
   const auto seen = two().idempotency("s").Get("k");
-  ASSERT_TRUE(seen.ok()) << seen.status();
+  ASSERT_OK(seen);
   EXPECT_EQ(seen->state, OperationState::kDone);
   EXPECT_EQ(*OutcomeOf(*seen), "receipt 1");
 }
@@ -58,7 +59,7 @@ TEST_P(Conformance, SameKeyInDifferentScopesIsIndependent) {
   Awaited<absl::StatusOr<OperationList>> list;
   two().idempotency("s").List("", 10, kLong, list.Callback());
   const auto listed = list.Get();
-  ASSERT_TRUE(listed.ok()) << listed.status();
+  ASSERT_OK(listed);
   ASSERT_EQ(listed->operations.size(), 1u);
   EXPECT_EQ(listed->operations[0].key, "k");
   EXPECT_FALSE(listed->more);
@@ -81,7 +82,7 @@ TEST_P(Conformance, ConcurrentCallersRunTheOperationOnce) {
   for (std::thread& thread : threads) thread.join();
   EXPECT_EQ(runs, 1);
   for (const Text& answer : answers) {
-    ASSERT_TRUE(answer.ok()) << answer.status();
+    ASSERT_OK(answer);
     EXPECT_EQ(*answer, "run 1");
   }
 }
@@ -110,7 +111,7 @@ TEST_P(Conformance, I2_KeyOfACrashedExecutorIsTakenOverWhenItsSessionEnds) {
   begin.fingerprint = "f";
   const Revision token = dead.Get<AttemptStarted>(begin, session, 1).token;
   const auto now = two().idempotency("s").Begin("k", "f");
-  ASSERT_TRUE(now.ok()) << now.status();
+  ASSERT_OK(now);
   EXPECT_EQ(now->state, Begun::State::kInProgress);
   EXPECT_EQ(now->progress.holder.token, token);
   EXPECT_EQ(now->progress.holder.label, "dead");
@@ -118,7 +119,7 @@ TEST_P(Conformance, I2_KeyOfACrashedExecutorIsTakenOverWhenItsSessionEnds) {
   two().idempotency("s").Begin("k", "f", {.wait = absl::Seconds(60)}, waiting.Callback());
   dead.Get<SessionClosed>(CloseSession{}, session);
   absl::StatusOr<Begun> next = waiting.Get();
-  ASSERT_TRUE(next.ok()) << next.status();
+  ASSERT_OK(next);
   ASSERT_EQ(next->state, Begun::State::kStarted);
   EXPECT_GT(next->attempt.token(), token);
   EXPECT_EQ(next->attempt.number(), 2u);
@@ -126,7 +127,7 @@ TEST_P(Conformance, I2_KeyOfACrashedExecutorIsTakenOverWhenItsSessionEnds) {
 
 TEST_P(Conformance, I3_SameKeyWithADifferentFingerprintIsRefused) {
   const auto run = [](Attempt&) -> Text { return "done"; };
-  EXPECT_TRUE(one().idempotency("s").Execute("k", Fingerprint("10 EUR"), run).ok());
+  EXPECT_OK(one().idempotency("s").Execute("k", Fingerprint("10 EUR"), run));
   const Text other = two().idempotency("s").Execute("k", Fingerprint("20 EUR"), run);
   EXPECT_EQ(other.status().code(), absl::StatusCode::kAlreadyExists);
   EXPECT_EQ(KindOf(other.status()), ErrorKind::kRefused);
@@ -170,7 +171,7 @@ TEST_P(Conformance, I4_OutcomeIsForgottenAfterItsRetention) {
   short_lived("forgotten", absl::Seconds(1));
   const auto state = [&](const std::string& key) {
     const auto seen = two().idempotency("s").Get(key, kLong);
-    EXPECT_TRUE(seen.ok()) << seen.status();
+    EXPECT_OK(seen);
     return seen.ok() ? seen->state : OperationState::kFailed;
   };
   while (state("forgotten") == OperationState::kDone) {
@@ -234,7 +235,7 @@ TEST_P(Conformance, CallbackExecuteRunsTheOperationOnce) {
 // result that could not be stored must be reported as uncertain.
 TEST_P(Conformance, OperationThatRanButWasNotStoredReportsUncertain) {
   const Text late = one().idempotency("s").Execute("k", "f", [&](Attempt& attempt) -> Text {
-    EXPECT_TRUE(two().BreakAttempt("s", "k", attempt.token(), "stuck", kLong).ok());
+    EXPECT_OK(two().BreakAttempt("s", "k", attempt.token(), "stuck", kLong));
     return "charged";
   });
   EXPECT_EQ(KindOf(late.status()), ErrorKind::kUncertain) << late.status();
@@ -247,20 +248,20 @@ TEST_P(Conformance, I6_NextAttemptGetsTheLastCheckpoint) {
   {
     Begun first = Start(one(), "k");
     EXPECT_EQ(first.attempt.recovery_point(), "");
-    EXPECT_TRUE(first.attempt.Checkpoint("charged", kLong).ok());
-    EXPECT_TRUE(first.attempt.Checkpoint("charged, mailed", kLong).ok());
-    EXPECT_TRUE(first.attempt.Extend(absl::Minutes(1), kLong).ok());
+    EXPECT_OK(first.attempt.Checkpoint("charged", kLong));
+    EXPECT_OK(first.attempt.Checkpoint("charged, mailed", kLong));
+    EXPECT_OK(first.attempt.Extend(absl::Minutes(1), kLong));
   }  // the Attempt's destructor abandons the attempt
   Begun second = Start(two(), "k");
   EXPECT_EQ(second.attempt.recovery_point(), "charged, mailed");
   EXPECT_EQ(second.attempt.number(), 2u);
-  EXPECT_TRUE(second.attempt.Complete("done", kLong).ok());
+  EXPECT_OK(second.attempt.Complete("done", kLong));
   EXPECT_EQ(*two().idempotency("s").Wait("k", {.wait = kLong})->result, "done");
 }
 
 TEST_P(Conformance, CompletedAttemptRefusesASecondOutcome) {
   Begun begun = Start(one(), "k");
-  EXPECT_TRUE(begun.attempt.Complete("done", kLong).ok());
+  EXPECT_OK(begun.attempt.Complete("done", kLong));
   EXPECT_EQ(begun.attempt.Complete("again", kLong).code(), absl::StatusCode::kAborted);
   EXPECT_EQ(begun.attempt.Fail(absl::NotFoundError("x"), kLong).code(), absl::StatusCode::kAborted);
   begun = Begun();  // destroying the attempt keeps the outcome too
@@ -277,7 +278,7 @@ TEST_P(Conformance, OversizedResponseIsRefusedAndTheAttemptStaysOpen) {
   EXPECT_EQ(begun.attempt.Checkpoint(std::string(5'000, 'x'), kLong).code(),
             absl::StatusCode::kInvalidArgument);
   EXPECT_EQ(begun.attempt.Fail(absl::OkStatus()).code(), absl::StatusCode::kInvalidArgument);
-  EXPECT_TRUE(begun.attempt.Complete(std::string(60'000, 'x'), kLong).ok());
+  EXPECT_OK(begun.attempt.Complete(std::string(60'000, 'x'), kLong));
 }
 
 TEST_P(Conformance, BeginRefusesInvalidKeysFingerprintsScopesAndDurations) {
@@ -305,9 +306,9 @@ TEST_P(Conformance, WaitReturnsTheOutcomeWithoutStartingAnAttempt) {
   EXPECT_EQ(KindOf(none.status()), ErrorKind::kRefused);
   Awaited<absl::StatusOr<StoredOutcome>> waiting;
   store.Wait("k", {}, waiting.Callback());
-  EXPECT_TRUE(begun.attempt.Fail(absl::NotFoundError("no such account"), kLong).ok());
+  EXPECT_OK(begun.attempt.Fail(absl::NotFoundError("no such account"), kLong));
   const auto outcome = waiting.Get();
-  ASSERT_TRUE(outcome.ok()) << outcome.status();
+  ASSERT_OK(outcome);
   EXPECT_EQ(outcome->result.status(), absl::NotFoundError("no such account"));
 }
 
@@ -322,10 +323,10 @@ TEST_P(Conformance, LargeOutcomeReachesAllWaiters) {
   for (auto& one_more : waiting) {
     two().idempotency("s").Begin("k", "f", {.wait = absl::Minutes(2)}, one_more.Callback());
   }
-  EXPECT_TRUE(begun.attempt.Complete(large, kLong).ok());
+  EXPECT_OK(begun.attempt.Complete(large, kLong));
   for (auto& one_more : waiting) {
     const absl::StatusOr<Begun> answer = one_more.Get();
-    ASSERT_TRUE(answer.ok()) << answer.status();
+    ASSERT_OK(answer);
     ASSERT_EQ(answer->state, Begun::State::kDone);
     ASSERT_EQ(*answer->outcome.result, large);
   }
@@ -356,9 +357,9 @@ TEST_P(Conformance, ForgetDeletesAStoredOutcomeSoThatTheKeyCanBeUsedAgain) {
   IdempotencyStore store = one().idempotency("s");
   Begun begun = Start(one(), "k");
   EXPECT_EQ(store.Forget("k", kLong).code(), absl::StatusCode::kFailedPrecondition);
-  EXPECT_TRUE(begun.attempt.Complete("first", kLong).ok());
-  EXPECT_TRUE(store.Forget("k", kLong).ok());
-  EXPECT_TRUE(store.Forget("k", kLong).ok());
+  EXPECT_OK(begun.attempt.Complete("first", kLong));
+  EXPECT_OK(store.Forget("k", kLong));
+  EXPECT_OK(store.Forget("k", kLong));
   EXPECT_EQ(store.Get("k", kLong)->state, OperationState::kAbsent);
   EXPECT_EQ(
       *two().idempotency("s").Execute("k", "other", [](Attempt&) -> Text { return "second"; }),
@@ -367,12 +368,12 @@ TEST_P(Conformance, ForgetDeletesAStoredOutcomeSoThatTheKeyCanBeUsedAgain) {
 
 TEST_P(Conformance, ClosingTheSessionInvalidatesItsAttemptAndFreesTheKey) {
   absl::StatusOr<Session> session = one().OpenSession();
-  ASSERT_TRUE(session.ok()) << session.status();
+  ASSERT_OK(session);
   absl::StatusOr<Begun> begun = session->idempotency("s").Begin("k", "f", {.wait = kLong});
-  ASSERT_TRUE(begun.ok()) << begun.status();
+  ASSERT_OK(begun);
   ASSERT_EQ(begun->state, Begun::State::kStarted);
   EXPECT_TRUE(begun->attempt.Valid());
-  EXPECT_TRUE(session->Close(kLong).ok());
+  EXPECT_OK(session->Close(kLong));
   EXPECT_FALSE(begun->attempt.Valid());
   EXPECT_EQ(begun->attempt.Complete("late", kLong).code(), absl::StatusCode::kAborted);
   EXPECT_EQ(Start(two(), "k").attempt.number(), 2u);
@@ -382,12 +383,12 @@ TEST_P(Conformance, AttemptBegunWithALockHoldsThatLockUnderTheAttemptsToken) {
   const BeginOptions with_x = {.wait = kLong, .lock = "x", .value = "me"};
   Begun begun = Start(one(), "k", with_x);
   const auto seen = two().mutex("x").Inspect(kLong);
-  ASSERT_TRUE(seen.ok()) << seen.status();
+  ASSERT_OK(seen);
   EXPECT_EQ(seen->holder.token, begun.attempt.token());
   EXPECT_EQ(seen->holder.value, "me");
   EXPECT_EQ(two().idempotency("s").Get("k", kLong)->lock, "x");
   const auto other = two().idempotency("s").Begin("l", "f", {.lock = "x"});
-  ASSERT_TRUE(other.ok()) << other.status();
+  ASSERT_OK(other);
   EXPECT_EQ(other->state, Begun::State::kInProgress) << "a different key waits for the same lock";
   EXPECT_EQ(two().idempotency("s").Begin("k", "f").status().code(), absl::StatusCode::kOk);
   EXPECT_EQ(two().idempotency("s").Begin("k", "f", {.lock = "y"}).status().code(),
@@ -401,19 +402,19 @@ TEST_P(Conformance, AttemptBegunWithALockHoldsThatLockUnderTheAttemptsToken) {
   while (two().mutex("x").Inspect(kLong)->waiting < 1) {
   }
   two().idempotency("s").Begin("l", "f", with_x, another.Callback());
-  EXPECT_TRUE(begun.attempt.Complete("done", kLong).ok());
+  EXPECT_OK(begun.attempt.Complete("done", kLong));
   const absl::StatusOr<Begun> found = same.Get();
-  ASSERT_TRUE(found.ok()) << found.status();
+  ASSERT_OK(found);
   ASSERT_EQ(found->state, Begun::State::kDone);
   EXPECT_EQ(*found->outcome.result, "done");
   absl::StatusOr<Begun> started = another.Get();
-  ASSERT_TRUE(started.ok()) << started.status();
+  ASSERT_OK(started);
   ASSERT_EQ(started->state, Begun::State::kStarted);
 
   // An attempt whose lock is broken cannot complete.
   Awaited<int> lost;
   const std::stop_callback on_lost(started->attempt.lost(), [&] { lost.Callback()(1); });
-  EXPECT_TRUE(one().BreakLock("x", started->attempt.token(), "stuck", kLong).ok());
+  EXPECT_OK(one().BreakLock("x", started->attempt.token(), "stuck", kLong));
   lost.Get();
   EXPECT_FALSE(started->attempt.Valid());
   EXPECT_EQ(started->attempt.Complete("late", kLong).code(), absl::StatusCode::kAborted);
@@ -426,7 +427,7 @@ TEST_P(Conformance, AttemptBegunWithALockHoldsThatLockUnderTheAttemptsToken) {
                                             },
                                             {.wait = kLong, .lock = "x"}),
             "by the second");
-  EXPECT_TRUE(two().mutex("x").TryLock().ok());
+  EXPECT_OK(two().mutex("x").TryLock());
 }
 
 TEST_P(Conformance, AttemptAndItsLockSurviveTheRaftLeadersDeath) {
@@ -439,9 +440,9 @@ TEST_P(Conformance, AttemptAndItsLockSurviveTheRaftLeadersDeath) {
   fixture().KillLeader();
   EXPECT_TRUE(begun.attempt.Valid());
   EXPECT_EQ(two().mutex("x").TryLock().status().code(), absl::StatusCode::kAborted);
-  EXPECT_TRUE(begun.attempt.Complete("whole", kLong).ok());
+  EXPECT_OK(begun.attempt.Complete("whole", kLong));
   const absl::StatusOr<Begun> waited = waiting.Get();
-  ASSERT_TRUE(waited.ok()) << waited.status();
+  ASSERT_OK(waited);
   ASSERT_EQ(waited->state, Begun::State::kStarted);
   EXPECT_EQ(waited->attempt.number(), 1u);
   EXPECT_GT(waited->attempt.token(), begun.attempt.token());
@@ -453,16 +454,16 @@ TEST_P(Conformance, StoredOutcomeAndRunningAttemptSurviveTheRaftLeadersDeath) {
   const auto run = [&runs](Attempt&) -> Text { return "run " + std::to_string(++runs); };
   EXPECT_EQ(*one().idempotency("s").Execute("done", "f", run), "run 1");
   Begun begun = Start(one(), "begun");
-  EXPECT_TRUE(begun.attempt.Checkpoint("half", kLong).ok());
+  EXPECT_OK(begun.attempt.Checkpoint("half", kLong));
   Awaited<absl::StatusOr<Begun>> waiting;
   two().idempotency("s").Begin("begun", "f", {.wait = absl::Hours(1)}, waiting.Callback());
   fixture().KillLeader();
   EXPECT_EQ(*two().idempotency("s").Execute("done", "f", run), "run 1");
   EXPECT_EQ(runs, 1);
   EXPECT_TRUE(begun.attempt.Valid());
-  EXPECT_TRUE(begun.attempt.Complete("whole", kLong).ok());
+  EXPECT_OK(begun.attempt.Complete("whole", kLong));
   const absl::StatusOr<Begun> waited = waiting.Get();
-  ASSERT_TRUE(waited.ok()) << waited.status();
+  ASSERT_OK(waited);
   ASSERT_EQ(waited->state, Begun::State::kDone);
   EXPECT_EQ(*waited->outcome.result, "whole");
 }
@@ -492,7 +493,7 @@ TEST_P(Conformance, ConcurrentCallersRunTheOperationOnceWhileTheLeaderDies) {
   for (std::thread& thread : threads) thread.join();
   EXPECT_EQ(runs, 1);
   for (const Text& answer : answers) {
-    ASSERT_TRUE(answer.ok()) << answer.status();
+    ASSERT_OK(answer);
     EXPECT_EQ(*answer, "run 1");
   }
 }

@@ -5,6 +5,7 @@
 #include "backends/local/local_backend.h"
 #include "conformance/conformance.h"
 #include "tenure/mutex.h"
+#include "tests/support/status.h"
 
 namespace tenure::conformance {
 namespace {
@@ -38,14 +39,14 @@ TEST(LocalBackend, WorkDeferredByAnEventRunsRightAfterItsDelivery) {
   Coordinator one(backend);
   Coordinator two(backend);
   absl::StatusOr<LockGuard> held = one.mutex("a").Lock();
-  ASSERT_TRUE(held.ok()) << held.status();
+  ASSERT_OK(held);
   bool deferred = false;
   two.mutex("a").Lock({}, [&](const absl::StatusOr<LockGuard>& guard) {
-    EXPECT_TRUE(guard.ok()) << guard.status();
+    EXPECT_OK(guard);
     backend->loop().Defer([&deferred] { deferred = true; });
     EXPECT_FALSE(deferred);
   });
-  ASSERT_TRUE(held->Unlock().ok());
+  ASSERT_OK(held->Unlock());
   EXPECT_TRUE(deferred);
 }
 
@@ -55,7 +56,7 @@ TEST(LocalBackend, StatusReportsTheLibraryProtocolAndDataFormatVersions) {
   backend->Call({.operation = GetStatus{}}, {},
                 [&answer](absl::StatusOr<Reply> reply) { answer.set_value(std::move(reply)); });
   const absl::StatusOr<Reply> reply = answer.get_future().get();
-  ASSERT_TRUE(reply.ok()) << reply.status();
+  ASSERT_OK(reply);
   const auto& status = std::get<ClusterStatus>(reply->result);
   EXPECT_EQ(status.version, TENURE_VERSION_STRING);
   EXPECT_EQ(status.wire_protocol, kWireProtocolVersion);

@@ -14,6 +14,7 @@
 #include "tenure/mutex.h"
 #include "tenure/session.h"
 #include "tests/support/sanitized.h"
+#include "tests/support/status.h"
 
 namespace tenure::conformance {
 namespace {
@@ -23,13 +24,13 @@ using Guard = absl::StatusOr<LockGuard>;
 
 TEST_P(Conformance, GuardIsValidAfterLockAndEmptyAfterUnlock) {
   Guard guard = one().mutex("a").Lock();
-  ASSERT_TRUE(guard.ok()) << guard.status();
+  ASSERT_OK(guard);
   EXPECT_EQ(guard->name(), "a");
   EXPECT_GT(guard->token(), 0u);
   EXPECT_LT(guard->token(), Revision{1} << 53);
   EXPECT_TRUE(guard->Valid());
   EXPECT_FALSE(guard->lost().stop_requested());
-  EXPECT_TRUE(guard->Unlock().ok());
+  EXPECT_OK(guard->Unlock());
   EXPECT_FALSE(guard->Valid());
   EXPECT_EQ(guard->token(), 0u);
   EXPECT_EQ(guard->Unlock().code(), absl::StatusCode::kFailedPrecondition);
@@ -40,19 +41,19 @@ TEST_P(Conformance, L21_TokensIncreaseAcrossAllLocks) {
   Revision last = 0;
   for (int i = 0; i < 10; ++i) {
     Guard guard = (i % 2 == 0 ? one() : two()).mutex(i % 3 == 0 ? "a" : "b").Lock();
-    ASSERT_TRUE(guard.ok()) << guard.status();
+    ASSERT_OK(guard);
     EXPECT_GT(guard->token(), last);
     last = guard->token();
-    EXPECT_TRUE(gate.Admit(last).ok());
-    ASSERT_TRUE(guard->Unlock().ok());
+    EXPECT_OK(gate.Admit(last));
+    ASSERT_OK(guard->Unlock());
   }
 }
 
 TEST_P(Conformance, RefusedTryLockNamesTheHolder) {
   absl::StatusOr<Session> session = one().OpenSession({.label = "host-3"});
-  ASSERT_TRUE(session.ok()) << session.status();
+  ASSERT_OK(session);
   Guard held = session->mutex("invoices/42").Lock();
-  ASSERT_TRUE(held.ok()) << held.status();
+  ASSERT_OK(held);
   const Guard refused = two().mutex("invoices/42").TryLock();
   EXPECT_EQ(refused.status().code(), absl::StatusCode::kAborted);
   EXPECT_EQ(KindOf(refused.status()), ErrorKind::kRefused);
@@ -62,35 +63,35 @@ TEST_P(Conformance, RefusedTryLockNamesTheHolder) {
 
 TEST_P(Conformance, TryLockIsRefusedIfTheSameSessionHoldsTheLock) {
   const Guard held = one().mutex("a").Lock();
-  ASSERT_TRUE(held.ok());
+  ASSERT_OK(held);
   EXPECT_EQ(one().mutex("a").TryLock().status().code(), absl::StatusCode::kAborted);
 }
 
 TEST_P(Conformance, WaiterIsGrantedTheLockWhenTheHolderUnlocks) {
   Guard held = one().mutex("a").Lock();
-  ASSERT_TRUE(held.ok());
+  ASSERT_OK(held);
   const Revision first = held->token();
   Awaited<Guard> waited;
   two().mutex("a").Lock({}, waited.Callback());
-  ASSERT_TRUE(held->Unlock().ok());
+  ASSERT_OK(held->Unlock());
   const Guard next = waited.Get();
-  ASSERT_TRUE(next.ok()) << next.status();
+  ASSERT_OK(next);
   EXPECT_GT(next->token(), first);
 }
 
 TEST_P(Conformance, DestroyedGuardReleasesTheLock) {
   {
     const Guard held = one().mutex("a").Lock();
-    ASSERT_TRUE(held.ok());
+    ASSERT_OK(held);
   }
-  EXPECT_TRUE(two().mutex("a").Lock({.wait = absl::Seconds(20)}).ok());
+  EXPECT_OK(two().mutex("a").Lock({.wait = absl::Seconds(20)}));
 }
 
 // A wait that the cluster never answers returns kUnavailable instead of kAborted. So this wait is
 // long enough for a busy host to answer.
 TEST_P(SteadyConformance, WaitForAHeldLockReturnsAbortedAtItsDeadline) {
   const Guard held = one().mutex("a").Lock();
-  ASSERT_TRUE(held.ok());
+  ASSERT_OK(held);
   const Guard late = two().mutex("a").Lock({.wait = absl::Seconds(2)});
   EXPECT_EQ(late.status().code(), absl::StatusCode::kAborted) << late.status();
   EXPECT_THAT(late.status().message(), HasSubstr("within 2s"));
@@ -99,17 +100,17 @@ TEST_P(SteadyConformance, WaitForAHeldLockReturnsAbortedAtItsDeadline) {
 // L14: a caller that timed out is not granted the lock later.
 TEST_P(Conformance, L14_TimedOutWaiterIsNotGrantedTheLock) {
   Guard held = one().mutex("a").Lock();
-  ASSERT_TRUE(held.ok());
+  ASSERT_OK(held);
   for (int i = 0; i < 3; ++i) {
     EXPECT_FALSE(two().mutex("a").Lock({.wait = absl::Milliseconds(20)}).ok());
   }
-  ASSERT_TRUE(held->Unlock().ok());
-  EXPECT_TRUE(one().mutex("a").Lock({.wait = absl::Seconds(20)}).ok());
+  ASSERT_OK(held->Unlock());
+  EXPECT_OK(one().mutex("a").Lock({.wait = absl::Seconds(20)}));
 }
 
 TEST_P(Conformance, CancelEndsTheWait) {
   Guard held = one().mutex("a").Lock();
-  ASSERT_TRUE(held.ok());
+  ASSERT_OK(held);
   std::stop_source stop;
   Awaited<Guard> waited;
   two().mutex("a").Lock({.cancel = stop.get_token()}, waited.Callback());
@@ -117,39 +118,39 @@ TEST_P(Conformance, CancelEndsTheWait) {
   EXPECT_EQ(waited.Get().status().code(), absl::StatusCode::kCancelled);
   EXPECT_EQ(two().mutex("a").Lock({.cancel = stop.get_token()}).status().code(),
             absl::StatusCode::kCancelled);
-  ASSERT_TRUE(held->Unlock().ok());
-  EXPECT_TRUE(one().mutex("a").Lock({.wait = absl::Seconds(20)}).ok());
+  ASSERT_OK(held->Unlock());
+  EXPECT_OK(one().mutex("a").Lock({.wait = absl::Seconds(20)}));
 }
 
 // L20: each release grants the lock to one waiter, and wakes no other.
 TEST_P(Conformance, L20_EachUnlockGrantsTheLockOnlyToTheOldestWaiter) {
   Guard held = one().mutex("a").Lock();
-  ASSERT_TRUE(held.ok());
+  ASSERT_OK(held);
   constexpr std::size_t kWaiters = 20;
   std::vector<Session> sessions;
   std::vector<Awaited<Guard>> waits(kWaiters);
   for (std::size_t i = 0; i < kWaiters; ++i) {
     absl::StatusOr<Session> session = (i % 2 == 0 ? one() : two()).OpenSession();
-    ASSERT_TRUE(session.ok()) << session.status();
+    ASSERT_OK(session);
     session->mutex("a").Lock({}, waits[i].Callback());
     sessions.push_back(*std::move(session));
     // The queue is in order of arrival, so wait until this request is queued.
     for (;;) {
       const absl::StatusOr<LockDescription> seen = one().mutex("a").Inspect();
-      ASSERT_TRUE(seen.ok()) << seen.status();
+      ASSERT_OK(seen);
       if (seen->waiting == i + 1) break;
     }
   }
   Revision last = held->token();
-  ASSERT_TRUE(held->Unlock().ok());
+  ASSERT_OK(held->Unlock());
   for (std::size_t i = 0; i < kWaiters; ++i) {
     Guard next = waits[i].Get();
-    ASSERT_TRUE(next.ok()) << next.status();
+    ASSERT_OK(next);
     EXPECT_GT(next->token(), last);
     last = next->token();
     for (std::size_t j = i + 1; j < kWaiters; ++j)
       EXPECT_FALSE(waits[j].IsReady()) << i << " " << j;
-    ASSERT_TRUE(next->Unlock().ok());
+    ASSERT_OK(next->Unlock());
   }
 }
 
@@ -174,7 +175,7 @@ TEST_P(SteadyConformance, L14_L20_TenThousandWaitersAreServedInOrderWhileHalfCan
   Awaited<int> all;
   std::vector<std::stop_source> stops(count);
   absl::StatusOr<Session> waiters = one().OpenSession();
-  ASSERT_TRUE(waiters.ok()) << waiters.status();
+  ASSERT_OK(waiters);
   Mutex mutex = waiters->mutex("a");
   for (std::size_t i = 0; i < count; ++i) {
     mutex.Lock({.cancel = stops[i].get_token()},
@@ -193,7 +194,7 @@ TEST_P(SteadyConformance, L14_L20_TenThousandWaitersAreServedInOrderWhileHalfCan
   }
   for (;;) {
     const absl::StatusOr<LockDescription> lock = two().mutex("a").Inspect(absl::Seconds(20));
-    ASSERT_TRUE(lock.ok()) << lock.status();
+    ASSERT_OK(lock);
     if (lock->waiting == count) break;
   }
   std::thread leaving([&stops, count] {
@@ -211,42 +212,42 @@ TEST_P(SteadyConformance, L14_L20_TenThousandWaitersAreServedInOrderWhileHalfCan
   std::size_t stayed = 0;
   for (const std::size_t i : seen->granted) stayed += i % 2 == 0 ? 1 : 0;
   EXPECT_EQ(stayed, count / 2) << "each remaining waiter is granted once";
-  EXPECT_TRUE(two().mutex("a").Lock({.wait = absl::Seconds(20)}).ok())
+  EXPECT_OK(two().mutex("a").Lock({.wait = absl::Seconds(20)}))
       << "a cancelled waiter holds the lock";
 }
 
 TEST_P(Conformance, MovingAGuardTransfersItsLockAndReleasesTheOldOne) {
   Guard a = one().mutex("a").Lock();
   Guard b = one().mutex("b").Lock();
-  ASSERT_TRUE(a.ok()) << a.status();
-  ASSERT_TRUE(b.ok()) << b.status();
+  ASSERT_OK(a);
+  ASSERT_OK(b);
   const Revision token = b->token();
   LockGuard moved = *std::move(a);
   EXPECT_EQ(moved.name(), "a");
   moved = *std::move(b);  // releases "a"
   EXPECT_EQ(moved.name(), "b");
   EXPECT_EQ(moved.token(), token);
-  EXPECT_TRUE(two().mutex("a").Lock({.wait = absl::Seconds(20)}).ok());
+  EXPECT_OK(two().mutex("a").Lock({.wait = absl::Seconds(20)}));
   EXPECT_EQ(two().mutex("b").TryLock().status().code(), absl::StatusCode::kAborted);
   moved = LockGuard();
-  EXPECT_TRUE(two().mutex("b").Lock({.wait = absl::Seconds(20)}).ok());
+  EXPECT_OK(two().mutex("b").Lock({.wait = absl::Seconds(20)}));
 }
 
 TEST_P(Conformance, InspectShowsHolderAndQueue) {
   absl::StatusOr<LockDescription> seen = one().mutex("a").Inspect();
-  ASSERT_TRUE(seen.ok()) << seen.status();
+  ASSERT_OK(seen);
   EXPECT_EQ(seen->holder.session, 0u);
 
   absl::StatusOr<Session> session = one().OpenSession({.label = "holder"});
-  ASSERT_TRUE(session.ok());
+  ASSERT_OK(session);
   const Guard held = session->mutex("a").Lock({.value = "why"});
-  ASSERT_TRUE(held.ok());
+  ASSERT_OK(held);
   std::stop_source stop;
   Awaited<Guard> waited;
   two().mutex("a").Lock({.cancel = stop.get_token()}, waited.Callback());
   do {
     seen = one().mutex("a").Inspect();
-    ASSERT_TRUE(seen.ok()) << seen.status();
+    ASSERT_OK(seen);
   } while (seen->waiting == 0);
   EXPECT_EQ(seen->name, "a");
   EXPECT_EQ(seen->holder.session, session->id());
@@ -264,14 +265,14 @@ TEST_P(Conformance, ListLocksReturnsAllLocksInPagesOfTheGivenSize) {
   std::vector<LockGuard> guards;
   for (int i = 0; i < 7; ++i) {
     Guard guard = one().mutex(absl::StrCat("list/", i)).Lock();
-    ASSERT_TRUE(guard.ok());
+    ASSERT_OK(guard);
     guards.push_back(*std::move(guard));
   }
   std::vector<std::string> names;
   std::string after;
   for (bool more = true; more;) {
     const absl::StatusOr<LockList> page = two().ListLocks(after, 3);
-    ASSERT_TRUE(page.ok()) << page.status();
+    ASSERT_OK(page);
     ASSERT_LE(page->locks.size(), 3u);
     for (const LockDescription& lock : page->locks) names.push_back(lock.name);
     more = page->more;
@@ -281,20 +282,20 @@ TEST_P(Conformance, ListLocksReturnsAllLocksInPagesOfTheGivenSize) {
                                             "list/5", "list/6"));
   if (!Has(Capability::kSessions)) return;
   const absl::StatusOr<SessionList> sessions = two().ListSessions();
-  ASSERT_TRUE(sessions.ok()) << sessions.status();
+  ASSERT_OK(sessions);
   ASSERT_EQ(sessions->sessions.size(), 1u);
   EXPECT_EQ(sessions->sessions[0].locks, 7u);
 }
 
 TEST_P(Conformance, StatusCountsSessionsAndLocks) {
   const Guard held = one().mutex("a").Lock();
-  ASSERT_TRUE(held.ok());
+  ASSERT_OK(held);
   // Status() is not a linearizable read: one member answers from its own state, which may lag. So
   // poll until that state includes the lock.
   absl::StatusOr<ClusterStatus> status;
   do {
     status = one().Status();
-    ASSERT_TRUE(status.ok()) << status.status();
+    ASSERT_OK(status);
   } while (status->revision < held->token() || status->leader.empty());
   EXPECT_EQ(status->sessions, 1u);
   EXPECT_EQ(status->locks, 1u);

@@ -8,6 +8,7 @@
 
 #include "conformance/cluster.h"
 #include "conformance/conformance.h"
+#include "tests/support/status.h"
 
 namespace tenure::conformance {
 namespace {
@@ -18,7 +19,7 @@ class MemberFixture : public BackendFixture {
   MemberFixture(bool on_leader, Elections elections) : on_leader_(on_leader) {
     auto cluster = Cluster::Start({"a:1", "a:2", "a:3"}, elections,
                                   [this] { return network_->NewTransport(); });
-    EXPECT_TRUE(cluster.ok()) << cluster.status();
+    EXPECT_OK(cluster);
     cluster_ = *std::move(cluster);
     leader_ = cluster_->AwaitLeader();
   }
@@ -39,7 +40,7 @@ class MemberFixture : public BackendFixture {
   // Returns false, because existing clients are embedded in the old members and cannot reconnect.
   bool Restart() override {
     const absl::Status restarted = cluster_->Restart();
-    EXPECT_TRUE(restarted.ok()) << restarted;
+    EXPECT_OK(restarted);
     leader_ = cluster_->AwaitLeader();
     return false;
   }
@@ -112,7 +113,7 @@ TEST(MemberLeadership, KilledLeaderLosesLeadershipAndAnotherMemberLeads) {
   const std::unique_ptr<InProcessNetwork> network = NewInProcessNetwork();
   auto started = Cluster::Start({"a:1", "a:2", "a:3"}, Elections::kQuick,
                                 [&] { return network->NewTransport(); });
-  ASSERT_TRUE(started.ok()) << started.status();
+  ASSERT_OK(started);
   Cluster& cluster = **started;
   std::vector<GroupLeadership> leads;
   for (int i = 0; i < Cluster::kSize; ++i) leads.push_back(cluster.member(i).leadership());

@@ -7,6 +7,7 @@
 #include "tenure/fencing.h"
 #include "tenure/mutex.h"
 #include "tenure/session.h"
+#include "tests/support/status.h"
 
 namespace tenure::conformance {
 namespace {
@@ -40,12 +41,12 @@ TEST_P(Conformance, L10_RepeatedUnlockDoesNotReleaseALaterGrant) {
   const Revision token = client.Get<LockGranted>(AcquireLock{"a", 0, ""}, session, 1).token;
   client.Get<LockReleased>(ReleaseLock{"a", token}, session, 2);
   const Guard next = two().mutex("a").Lock({.wait = absl::Seconds(20)});
-  ASSERT_TRUE(next.ok()) << next.status();
+  ASSERT_OK(next);
   // First a resend of the same command, then a new command with the old token.
   client.Get<LockReleased>(ReleaseLock{"a", token}, session, 2);
   EXPECT_EQ(client.Execute(ReleaseLock{"a", token}, session, 3).code, ReplyCode::kNotHeld);
   const absl::StatusOr<LockDescription> seen = one().mutex("a").Inspect();
-  ASSERT_TRUE(seen.ok()) << seen.status();
+  ASSERT_OK(seen);
   EXPECT_EQ(seen->holder.token, next->token());
 }
 
@@ -58,7 +59,7 @@ TEST_P(Conformance, L12_ResentAcquireGetsTheSameTokenAndIsNotQueued) {
   EXPECT_EQ(client.Get<LockGranted>(acquire, session, 1).token, token);
   EXPECT_EQ(RawClient(two(), {1, 1}).Get<LockGranted>(acquire, session, 1).token, token);
   const absl::StatusOr<LockDescription> seen = one().mutex("a").Inspect();
-  ASSERT_TRUE(seen.ok()) << seen.status();
+  ASSERT_OK(seen);
   EXPECT_EQ(seen->waiting, 0u);
 }
 
@@ -68,7 +69,7 @@ TEST_P(Conformance, T14_CancelBeforeItsAcquireLeavesTheLockFree) {
   const SessionId session = client.Get<SessionOpened>(OpenSession{kTtlNs, "a"}).session;
   client.Get<WaitCancelled>(CancelWait{1}, session, 2);
   client.Get<WaitCancelled>(AcquireLock{"a", kWaitForever, ""}, session, 1);
-  EXPECT_TRUE(two().mutex("a").Lock({.wait = absl::Seconds(20)}).ok());
+  EXPECT_OK(two().mutex("a").Lock({.wait = absl::Seconds(20)}));
 }
 
 // L9: a gate that has seen the successor's token refuses the stale holder.
@@ -77,16 +78,16 @@ TEST_P(Conformance, L9_FencingGateRefusesAHolderWhoseSessionEnded) {
   FencingGate gate;
   Coordinator third = fixture().Connect({.seed = kSeed});
   absl::StatusOr<Session> session = third.OpenSession();
-  ASSERT_TRUE(session.ok()) << session.status();
+  ASSERT_OK(session);
   const Guard late = session->mutex("a").Lock({.wait = absl::Seconds(20)});
-  ASSERT_TRUE(late.ok()) << late.status();
-  EXPECT_TRUE(gate.Admit(late->token()).ok());
-  EXPECT_TRUE(gate.Admit(late->token()).ok()) << "the same token may be admitted repeatedly";
+  ASSERT_OK(late);
+  EXPECT_OK(gate.Admit(late->token()));
+  EXPECT_OK(gate.Admit(late->token())) << "the same token may be admitted repeatedly";
   // The cluster ends the holder's session, and the holder writes without checking Valid().
   RawClient(two(), FirstKey(kSeed)).Get<SessionClosed>(CloseSession{}, session->id());
   const Guard next = two().mutex("a").Lock({.wait = absl::Seconds(20)});
-  ASSERT_TRUE(next.ok()) << next.status();
-  EXPECT_TRUE(gate.Admit(next->token()).ok());
+  ASSERT_OK(next);
+  EXPECT_OK(gate.Admit(next->token()));
   const absl::Status stale = gate.Admit(late->token());
   EXPECT_EQ(stale.code(), absl::StatusCode::kFailedPrecondition);
   EXPECT_EQ(KindOf(stale), ErrorKind::kRefused);

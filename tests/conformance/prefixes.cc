@@ -9,6 +9,7 @@
 #include "tenure/observer.h"
 #include "tenure/semaphore.h"
 #include "tenure/session.h"
+#include "tests/support/status.h"
 
 namespace tenure::conformance {
 namespace {
@@ -20,14 +21,14 @@ TEST_P(Conformance, ListHoldersPagesThroughTheLocksAndSharersOfAPrefix) {
     absl::StatusOr<LockGuard> guard =
         name == "p/s" ? one().semaphore(name, 6).Acquire({.permits = 2, .wait = kLong})
                       : one().mutex(name).Lock({.wait = kLong});
-    ASSERT_TRUE(guard.ok()) << guard.status();
+    ASSERT_OK(guard);
     if (name.starts_with("p/")) expected.emplace_back(name, guard->token());
     guards.push_back(*std::move(guard));
   }
   HolderQuery query{.name = "p/", .by_prefix = true, .limit = 2};
   for (const bool more : {true, true, false}) {
     const absl::StatusOr<HolderList> page = two().ListHolders(query, kLong);
-    ASSERT_TRUE(page.ok()) << page.status();
+    ASSERT_OK(page);
     ASSERT_EQ(page->more, more);
     EXPECT_GE(page->revision, guards.back().token());
     for (const ListedHolder& each : page->holders) {
@@ -41,7 +42,7 @@ TEST_P(Conformance, ListHoldersPagesThroughTheLocksAndSharersOfAPrefix) {
   Awaited<absl::StatusOr<HolderList>> answer;
   two().ListHolders({.name = "p/s"}, kLong, answer.Callback());
   const absl::StatusOr<HolderList> sharers = answer.Get();
-  ASSERT_TRUE(sharers.ok()) << sharers.status();
+  ASSERT_OK(sharers);
   ASSERT_EQ(sharers->holders.size(), 3u);
   EXPECT_EQ(sharers->holders[2].holder.permits, 2u);
   EXPECT_EQ(sharers->holders[2].seat, 4u);
@@ -50,23 +51,23 @@ TEST_P(Conformance, ListHoldersPagesThroughTheLocksAndSharersOfAPrefix) {
 
 TEST_P(Conformance, PrefixObserverReportsEachGrantOfASetAndNothingOutsideItsPrefix) {
   absl::StatusOr<Session> session = two().OpenSession({.ttl = kLong});
-  ASSERT_TRUE(session.ok()) << session.status();
+  ASSERT_OK(session);
   Observer waiting = session->ObservePrefix("p/");
   const absl::StatusOr<News> initial = waiting.Next(kLong);
-  ASSERT_TRUE(initial.ok()) << initial.status();
+  ASSERT_OK(initial);
   EXPECT_TRUE(initial->initial);
   Awaited<absl::StatusOr<News>> pending;
   waiting.Next(kLong, pending.Callback());
   // This round trip also gives the observer time to begin its wait.
   const absl::StatusOr<LockGuard> outside = session->mutex("p").Lock({.wait = kLong});
-  ASSERT_TRUE(outside.ok()) << outside.status();
+  ASSERT_OK(outside);
   const absl::StatusOr<LockSetGuard> set =
       one().AcquireAll({{"p/1"}, {"p/2"}, {"q"}}, {.wait = kLong});
-  ASSERT_TRUE(set.ok()) << set.status();
+  ASSERT_OK(set);
 
   const auto expect = [](const absl::StatusOr<News>& news, ChangeKind kind, const char* lock,
                          Revision token, bool more) {
-    ASSERT_TRUE(news.ok()) << news.status();
+    ASSERT_OK(news);
     EXPECT_FALSE(news->initial || news->gap);
     EXPECT_EQ(news->change.kind, kind);
     EXPECT_EQ(news->change.lock, lock);
@@ -78,9 +79,9 @@ TEST_P(Conformance, PrefixObserverReportsEachGrantOfASetAndNothingOutsideItsPref
   expect(waiting.Next(absl::ZeroDuration()), ChangeKind::kGranted, "p/2", set->token(), false);
 
   absl::StatusOr<LockGuard> permits = one().semaphore("p/s", 3).Acquire({.wait = kLong});
-  ASSERT_TRUE(permits.ok()) << permits.status();
+  ASSERT_OK(permits);
   const Revision token = permits->token();
-  ASSERT_TRUE(permits->Unlock(kLong).ok());
+  ASSERT_OK(permits->Unlock(kLong));
   Observer resumed = two().ObservePrefix("p/", waiting.revision());
   absl::StatusOr<News> granted = resumed.Next(kLong);
   if (granted.ok() && !Has(Capability::kOwnChanges)) granted->more = true;  // it may come later

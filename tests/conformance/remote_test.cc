@@ -24,6 +24,7 @@
 #include "tenure/tenure.h"
 #include "tests/support/reserved_ports.h"
 #include "tests/support/sanitized.h"
+#include "tests/support/status.h"
 #include "tests/support/transports.h"
 
 namespace tenure::conformance {
@@ -42,7 +43,7 @@ class RemoteFixture : public BackendFixture {
   RemoteFixture(Elections elections, std::function<std::unique_ptr<Transport>()> new_transport) {
     absl::StatusOr<std::unique_ptr<Cluster>> cluster =
         Cluster::Start(AddressesOf(ports_), elections, std::move(new_transport));
-    EXPECT_TRUE(cluster.ok()) << cluster.status();
+    EXPECT_OK(cluster);
     cluster_ = *std::move(cluster);
     leader_ = cluster_->AwaitLeader();
   }
@@ -59,7 +60,7 @@ class RemoteFixture : public BackendFixture {
                       std::move(options))
                : grpc::Connect(std::vector<std::string>(all.begin(), all.end()),
                                {.coordinator = std::move(options), .transport = kind});
-    EXPECT_TRUE(coordinator.ok()) << coordinator.status();
+    EXPECT_OK(coordinator);
     return *std::move(coordinator);
   }
   void KillLeader() override { cluster_->Kill(leader_); }
@@ -68,7 +69,7 @@ class RemoteFixture : public BackendFixture {
   }
   bool Restart() override {
     const absl::Status restarted = cluster_->Restart();
-    EXPECT_TRUE(restarted.ok()) << restarted;
+    EXPECT_OK(restarted);
     leader_ = cluster_->AwaitLeader();
     return true;
   }
@@ -121,7 +122,7 @@ TEST_P(RemoteConformance, ThousandsOfObserversInAStalledClientAllGetTheChange) {
     for (Observer& observer : observers) {
       observer.Next(absl::Seconds(20),
                     [&, expect, notify = all.Callback()](const absl::StatusOr<News>& news) {
-                      EXPECT_TRUE(news.ok()) << news.status();
+                      EXPECT_OK(news);
                       if (news.ok()) expect(*news);
                       if (++answers == kObservers) notify(1);
                     });
@@ -131,7 +132,7 @@ TEST_P(RemoteConformance, ThousandsOfObserversInAStalledClientAllGetTheChange) {
   const auto await_waits = [&](std::uint64_t wanted) {
     for (std::uint64_t waits = wanted + 1; waits != wanted;) {
       const absl::StatusOr<SessionList> sessions = one().ListSessions();
-      ASSERT_TRUE(sessions.ok()) << sessions.status();
+      ASSERT_OK(sessions);
       waits = 0;
       for (const SessionDescription& session : sessions->sessions) waits += session.waits;
     }
@@ -145,7 +146,7 @@ TEST_P(RemoteConformance, ThousandsOfObserversInAStalledClientAllGetTheChange) {
   Awaited<int> resume;
   two().backend()->loop().Post([resume]() mutable { resume.Get(); });
   const absl::StatusOr<Leadership> leader = one().election("e").Campaign(value);
-  ASSERT_TRUE(leader.ok()) << leader.status();
+  ASSERT_OK(leader);
   await_waits(0);
   resume.Callback()(1);
   all.Get();

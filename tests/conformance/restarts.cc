@@ -13,6 +13,7 @@
 #include "tenure/mutex.h"
 #include "tenure/semaphore.h"
 #include "tenure/session.h"
+#include "tests/support/status.h"
 
 namespace tenure::conformance {
 namespace {
@@ -23,7 +24,7 @@ using Guard = absl::StatusOr<LockGuard>;
 std::vector<Revision> AcquireOneOfEach(Coordinator& client) {
   std::vector<Revision> tokens;
   const auto take = [&tokens](const Guard& guard) {
-    ASSERT_TRUE(guard.ok()) << guard.status();
+    ASSERT_OK(guard);
     tokens.push_back(guard->token());
     EXPECT_GE(guard->fence(), tokens.front());
   };
@@ -31,13 +32,13 @@ std::vector<Revision> AcquireOneOfEach(Coordinator& client) {
   take(client.shared_mutex("shared").LockShared({.wait = kLong}));
   take(client.semaphore("permits", 2).Acquire({.wait = kLong}));
   const auto set = client.AcquireAll({{"a"}, {"b"}}, {.wait = kLong});
-  EXPECT_TRUE(set.ok()) << set.status();
+  EXPECT_OK(set);
   if (set.ok()) tokens.push_back(set->token());
   const auto lead = client.election("e").Campaign({.wait = kLong});
-  EXPECT_TRUE(lead.ok()) << lead.status();
+  EXPECT_OK(lead);
   if (lead.ok()) tokens.push_back(lead->term());
   const auto begun = client.idempotency("s").Begin("key", "f", {.wait = kLong});
-  EXPECT_TRUE(begun.ok()) << begun.status();
+  EXPECT_OK(begun);
   if (begun.ok()) tokens.push_back(begun->attempt.token());
   EXPECT_TRUE(std::is_sorted(tokens.begin(), tokens.end()));
   return tokens;
@@ -55,7 +56,7 @@ TEST_P(Conformance, L22_TokensKeepIncreasingAfterTheClusterRestartsWithoutItsDat
     ASSERT_FALSE(last.empty() || next.empty());
     EXPECT_GT(next.front(), last.back());
     FencingGate gate(last.back());
-    EXPECT_TRUE(gate.Admit(next.front()).ok());
+    EXPECT_OK(gate.Admit(next.front()));
     EXPECT_FALSE(gate.Admit(last.back()).ok());
     last = next;
   }
@@ -66,11 +67,11 @@ TEST_P(Conformance, HoldersLoseTheirLocksAfterTheClusterRestartsWithoutItsData) 
   NEEDS(Capability::kRestart);
   Coordinator old = fixture().Connect();
   absl::StatusOr<Session> session = old.OpenSession({.ttl = absl::Seconds(2)});
-  ASSERT_TRUE(session.ok()) << session.status();
+  ASSERT_OK(session);
   Guard held = session->mutex("a").Lock({.wait = kLong});
   Guard implicit = old.mutex("b").Lock({.wait = kLong});
-  ASSERT_TRUE(held.ok()) << held.status();
-  ASSERT_TRUE(implicit.ok()) << implicit.status();
+  ASSERT_OK(held);
+  ASSERT_OK(implicit);
   const Revision last = implicit->token();
   Awaited<int> lost;
   const std::stop_callback on_lost(held->lost(), [notify = lost.Callback()] { notify(1); });
@@ -79,7 +80,7 @@ TEST_P(Conformance, HoldersLoseTheirLocksAfterTheClusterRestartsWithoutItsData) 
 
   Coordinator client = fixture().Connect();
   const Guard taken = client.mutex("a").Lock({.wait = kLong});
-  ASSERT_TRUE(taken.ok()) << taken.status();
+  ASSERT_OK(taken);
   lost.Get();
   EXPECT_FALSE(held->Valid());
   EXPECT_EQ(session->state(), SessionState::kExpired);
@@ -92,7 +93,7 @@ TEST_P(Conformance, HoldersLoseTheirLocksAfterTheClusterRestartsWithoutItsData) 
   Guard again = old.mutex("c").Lock({.wait = kLong});
   if (found) {
     if (absl::IsFailedPrecondition(again.status())) again = old.mutex("c").Lock({.wait = kLong});
-    ASSERT_TRUE(again.ok()) << again.status();
+    ASSERT_OK(again);
     EXPECT_GT(again->token(), last);
     EXPECT_FALSE(implicit->Valid());
   } else {

@@ -13,6 +13,7 @@
 #include "tenure/awaitable.h"
 #include "tenure/mutex.h"
 #include "tenure/session.h"
+#include "tests/support/status.h"
 
 namespace tenure::conformance {
 namespace {
@@ -31,15 +32,15 @@ int Threads() {
 TEST_P(Conformance, SessionsOfOneCoordinatorAreIndependent) {
   absl::StatusOr<Session> a = one().OpenSession();
   absl::StatusOr<Session> b = one().OpenSession();
-  ASSERT_TRUE(a.ok()) << a.status();
-  ASSERT_TRUE(b.ok()) << b.status();
+  ASSERT_OK(a);
+  ASSERT_OK(b);
   EXPECT_NE(a->id(), b->id());
   EXPECT_EQ(a->state(), SessionState::kSafe);
   EXPECT_TRUE(a->Valid());
   EXPECT_GT(a->remaining(), absl::Seconds(1));
   EXPECT_LT(a->remaining(), absl::Seconds(10));
   const Guard held = a->mutex("a").Lock();
-  ASSERT_TRUE(held.ok());
+  ASSERT_OK(held);
   EXPECT_EQ(b->mutex("a").TryLock().status().code(), absl::StatusCode::kAborted);
 }
 
@@ -73,7 +74,7 @@ void CancelLate(Coordinator& coordinator, const Ask& open) {
   EXPECT_NE(session, 0u);
   for (;;) {
     const absl::StatusOr<SessionList> all = coordinator.ListSessions();
-    ASSERT_TRUE(all.ok()) << all.status();
+    ASSERT_OK(all);
     if (all->sessions.empty()) break;
     EXPECT_EQ(all->sessions.front().session, session);
   }
@@ -117,24 +118,24 @@ TEST_P(Conformance, OpenSessionFailsIfAlreadyCancelledAndIgnoresACancelAfterItRe
   // A cancel after the answer leaves the session open.
   std::stop_source late;
   const Opened session = one().OpenSession({.cancel = late.get_token()});
-  ASSERT_TRUE(session.ok()) << session.status();
+  ASSERT_OK(session);
   late.request_stop();
   EXPECT_TRUE(session->Valid());
-  EXPECT_TRUE(session->mutex("a").TryLock().ok());
+  EXPECT_OK(session->mutex("a").TryLock());
 }
 
 // ---- Ending sessions
 
 TEST_P(Conformance, CloseReleasesAllLocksAndEndsAllWaits) {
   absl::StatusOr<Session> session = one().OpenSession();
-  ASSERT_TRUE(session.ok());
+  ASSERT_OK(session);
   Guard a = session->mutex("a").Lock();
   const Guard b = session->mutex("b").Lock();
-  ASSERT_TRUE(a.ok()) << a.status();
-  ASSERT_TRUE(b.ok()) << b.status();
+  ASSERT_OK(a);
+  ASSERT_OK(b);
   Awaited<Guard> waited;
   session->mutex("a").Lock({}, waited.Callback());
-  EXPECT_TRUE(session->Close().ok());
+  EXPECT_OK(session->Close());
   EXPECT_EQ(waited.Get().status().code(), absl::StatusCode::kFailedPrecondition);
   EXPECT_EQ(session->state(), SessionState::kClosed);
   EXPECT_FALSE(session->Valid());
@@ -142,20 +143,20 @@ TEST_P(Conformance, CloseReleasesAllLocksAndEndsAllWaits) {
   EXPECT_FALSE(session->lost().stop_requested()) << "Close() does not fire lost()";
   EXPECT_EQ(session->mutex("a").Lock().status().code(), absl::StatusCode::kFailedPrecondition);
   EXPECT_EQ(a->Unlock().code(), absl::StatusCode::kNotFound);
-  EXPECT_TRUE(session->Close().ok()) << "a second Close() succeeds";
-  EXPECT_TRUE(two().mutex("a").Lock({.wait = absl::Seconds(20)}).ok());
-  EXPECT_TRUE(two().mutex("b").Lock({.wait = absl::Seconds(20)}).ok());
+  EXPECT_OK(session->Close()) << "a second Close() succeeds";
+  EXPECT_OK(two().mutex("a").Lock({.wait = absl::Seconds(20)}));
+  EXPECT_OK(two().mutex("b").Lock({.wait = absl::Seconds(20)}));
 }
 
 TEST_P(Conformance, GuardKeepsItsSessionOpenUntilTheGuardIsDestroyed) {
   absl::StatusOr<Session> session = one().OpenSession();
-  ASSERT_TRUE(session.ok());
+  ASSERT_OK(session);
   Guard held = session->mutex("a").Lock();
-  ASSERT_TRUE(held.ok());
+  ASSERT_OK(held);
   *session = Session();
   EXPECT_TRUE(held->Valid()) << "the guard keeps the session open";
   *held = LockGuard();
-  EXPECT_TRUE(two().mutex("a").Lock({.wait = absl::Seconds(20)}).ok());
+  EXPECT_OK(two().mutex("a").Lock({.wait = absl::Seconds(20)}));
 }
 
 TEST_P(Conformance, MutexAndGuardStillWorkAfterTheirCoordinatorIsDestroyed) {
@@ -163,10 +164,10 @@ TEST_P(Conformance, MutexAndGuardStillWorkAfterTheirCoordinatorIsDestroyed) {
   Mutex mutex = third.mutex("a");
   third = Coordinator();
   Guard held = mutex.Lock();
-  ASSERT_TRUE(held.ok()) << held.status();
+  ASSERT_OK(held);
   mutex = Mutex();
   EXPECT_TRUE(held->Valid());
-  EXPECT_TRUE(held->Unlock().ok());
+  EXPECT_OK(held->Unlock());
 }
 
 // A crashed client's lock goes to the next waiter only when its lease has expired.
@@ -176,7 +177,7 @@ TEST_P(Conformance, UnrenewedSessionExpiresAndItsLockGoesToTheWaiter) {
   const Revision token = dead.Get<LockGranted>(AcquireLock{"a", 0, ""}, session, 1).token;
   EXPECT_FALSE(one().mutex("a").TryLock().ok());
   const Guard next = one().mutex("a").Lock({.wait = absl::Seconds(30)});
-  ASSERT_TRUE(next.ok()) << next.status();
+  ASSERT_OK(next);
   EXPECT_GT(next->token(), token);
   EXPECT_EQ(dead.Execute(RenewSession{1}, session).code, ReplyCode::kSessionEnded);
 }
@@ -184,9 +185,9 @@ TEST_P(Conformance, UnrenewedSessionExpiresAndItsLockGoesToTheWaiter) {
 // Needs a steady leader, because a fail-over may take longer than this lease.
 TEST_P(SteadyConformance, RenewalsKeepALockHeldBeyondAShortTtl) {
   absl::StatusOr<Session> session = one().OpenSession({.ttl = absl::Seconds(1)});
-  ASSERT_TRUE(session.ok());
+  ASSERT_OK(session);
   const Guard held = session->mutex("a").Lock();
-  ASSERT_TRUE(held.ok());
+  ASSERT_OK(held);
   // Another client waits for twice the TTL, and does not get the lock.
   EXPECT_EQ(two().mutex("a").Lock({.wait = absl::Seconds(2)}).status().code(),
             absl::StatusCode::kAborted);
@@ -197,9 +198,9 @@ TEST_P(Conformance, HolderIsNotifiedWhenTheClusterEndsItsSession) {
   constexpr std::uint64_t kSeed = 7;
   Coordinator third = fixture().Connect({.seed = kSeed});
   absl::StatusOr<Session> session = third.OpenSession();
-  ASSERT_TRUE(session.ok()) << session.status();
+  ASSERT_OK(session);
   Guard held = session->mutex("a").Lock();
-  ASSERT_TRUE(held.ok());
+  ASSERT_OK(held);
   Awaited<int> lost;
   const std::stop_callback on_lost(held->lost(), [notify = lost.Callback()] { notify(1); });
   Awaited<SessionState> state;
@@ -223,15 +224,15 @@ TEST_P(Conformance, ImplicitSessionIsReopenedAfterItsLoss) {
   constexpr std::uint64_t kSeed = 8;
   Coordinator third = fixture().Connect({.seed = kSeed});
   Guard held = third.mutex("a").Lock({.value = "mine"});
-  ASSERT_TRUE(held.ok());
+  ASSERT_OK(held);
   Awaited<int> lost;
   const std::stop_callback on_lost(held->lost(), [notify = lost.Callback()] { notify(1); });
   const absl::StatusOr<LockDescription> seen = third.mutex("a").Inspect();
-  ASSERT_TRUE(seen.ok());
+  ASSERT_OK(seen);
   RawClient(two(), FirstKey(kSeed)).Get<SessionClosed>(CloseSession{}, seen->holder.session);
   lost.Get();
   const Guard again = third.mutex("a").Lock({.wait = absl::Seconds(20)});
-  ASSERT_TRUE(again.ok()) << again.status();
+  ASSERT_OK(again);
   EXPECT_FALSE(held->Valid());
   EXPECT_TRUE(again->Valid());
 }
@@ -241,13 +242,13 @@ TEST_P(Conformance, ConcurrentFirstCallsOfACoordinatorShareOneImplicitSession) {
   for (int i = 0; i < 8; ++i) {
     threads.emplace_back([this, i] {
       const Guard guard = one().mutex(absl::StrCat("first/", i)).Lock({.wait = absl::Seconds(20)});
-      EXPECT_TRUE(guard.ok()) << guard.status();
+      EXPECT_OK(guard);
     });
   }
   for (std::thread& thread : threads) thread.join();
   if (!Has(Capability::kSessions)) return;
   const absl::StatusOr<SessionList> sessions = one().ListSessions();
-  ASSERT_TRUE(sessions.ok());
+  ASSERT_OK(sessions);
   EXPECT_EQ(sessions->sessions.size(), 1u);
 }
 
@@ -263,7 +264,7 @@ TEST_P(Conformance, LockIsExclusiveAmongThreads) {
       Mutex mutex = (t % 2 == 0 ? one() : two()).mutex("counter");
       for (int i = 0; i < 50; ++i) {
         const Guard guard = mutex.Lock({.wait = absl::Seconds(30)});
-        ASSERT_TRUE(guard.ok()) << guard.status();
+        ASSERT_OK(guard);
         const int count = counter.load();
         EXPECT_GT(guard->token(), last.load());
         last.store(guard->token());
@@ -278,8 +279,8 @@ TEST_P(Conformance, LockIsExclusiveAmongThreads) {
 TEST_P(Conformance, L18_ThousandPendingWaitsStartNoExtraThreads) {
   constexpr int kWaits = 1000;
   Guard held = one().mutex("a").Lock();
-  ASSERT_TRUE(held.ok());
-  ASSERT_TRUE(two().mutex("b").TryLock().ok());  // this starts all background threads
+  ASSERT_OK(held);
+  ASSERT_OK(two().mutex("b").TryLock());  // this starts all background threads
   const int before = Threads();
   // Each waiter unlocks for the next. Their order is arbitrary if a leader dies meanwhile.
   std::atomic<int> unlocked = 0;
@@ -287,21 +288,21 @@ TEST_P(Conformance, L18_ThousandPendingWaitsStartNoExtraThreads) {
   Awaited<int> all;
   for (int i = 0; i < kWaits; ++i) {
     two().mutex("a").Lock({.wait = absl::Seconds(60)}, [&, notify = all.Callback()](Guard guard) {
-      ASSERT_TRUE(guard.ok()) << guard.status();
+      ASSERT_OK(guard);
       EXPECT_GT(guard->token(), last.exchange(guard->token()));
       guard->Unlock(absl::Seconds(20), [&unlocked, notify](absl::Status status) {
-        EXPECT_TRUE(status.ok()) << status;
+        EXPECT_OK(status);
         if (++unlocked == kWaits) notify(1);
       });
     });
   }
   for (;;) {
     const absl::StatusOr<LockDescription> seen = one().mutex("a").Inspect();
-    ASSERT_TRUE(seen.ok()) << seen.status();
+    ASSERT_OK(seen);
     if (seen->waiting == kWaits) break;
   }
   EXPECT_LE(Threads(), before + fixture().ThreadSlack());
-  ASSERT_TRUE(held->Unlock(absl::Seconds(20)).ok());
+  ASSERT_OK(held->Unlock(absl::Seconds(20)));
   all.Get();
 }
 

@@ -12,6 +12,7 @@
 #include "tenure/lock_set.h"
 #include "tenure/mutex.h"
 #include "tenure/session.h"
+#include "tests/support/status.h"
 
 namespace tenure::conformance {
 namespace {
@@ -24,39 +25,39 @@ using ::testing::HasSubstr;
 void AwaitWaiters(Coordinator& coordinator, const std::string& name, std::size_t count) {
   for (;;) {
     const auto seen = coordinator.mutex(name).Inspect(kLong);
-    ASSERT_TRUE(seen.ok()) << seen.status();
+    ASSERT_OK(seen);
     if (seen->waiting == count) return;
   }
 }
 
 TEST_P(Conformance, AcquireAllTakesAllLocksOrNone) {
   Guard b = two().mutex("b").Lock({.wait = kLong});
-  ASSERT_TRUE(b.ok()) << b.status();
+  ASSERT_OK(b);
   const Set none = one().AcquireAll({{"a"}, {"b"}}, {.wait = absl::ZeroDuration()});
   EXPECT_EQ(none.status().code(), absl::StatusCode::kAborted) << none.status();
   EXPECT_THAT(none.status().message(), HasSubstr("b is held by"));
-  EXPECT_TRUE(two().mutex("a").Lock({.wait = kLong}).ok()) << "the refused set holds no lock";
+  EXPECT_OK(two().mutex("a").Lock({.wait = kLong})) << "the refused set holds no lock";
   Awaited<Set> waiting;
   one().AcquireAll({{"a"}, {"b", LockMode::kShared}}, {}, waiting.Callback());
   AwaitWaiters(two(), "b", 1);
   EXPECT_FALSE(two().mutex("a").TryLock().ok()) << "a later request must not overtake the set";
-  EXPECT_TRUE(b->Unlock(kLong).ok());
+  EXPECT_OK(b->Unlock(kLong));
   Set both = waiting.Get();
-  ASSERT_TRUE(both.ok()) << both.status();
+  ASSERT_OK(both);
   ASSERT_EQ(both->size(), 2u);
   EXPECT_TRUE(both->Valid());
   EXPECT_GT(both->token(), b->token());
   EXPECT_EQ((*both)[0].token(), both->token());
   EXPECT_EQ((*both)[1].name(), "b");
   const Guard reader = two().shared_mutex("b").LockShared({.wait = kLong});
-  ASSERT_TRUE(reader.ok()) << reader.status();
+  ASSERT_OK(reader);
   FencingGate gate;
-  EXPECT_TRUE(gate.Admit(reader->fence()).ok());
-  EXPECT_TRUE(gate.Admit((*both)[1].fence()).ok());
-  EXPECT_TRUE(both->Unlock(kLong).ok());
+  EXPECT_OK(gate.Admit(reader->fence()));
+  EXPECT_OK(gate.Admit((*both)[1].fence()));
+  EXPECT_OK(both->Unlock(kLong));
   EXPECT_EQ(both->size(), 0u);
   EXPECT_EQ(both->Unlock(kLong).code(), absl::StatusCode::kFailedPrecondition);
-  EXPECT_TRUE(two().mutex("a").Lock({.wait = kLong}).ok());
+  EXPECT_OK(two().mutex("a").Lock({.wait = kLong}));
 }
 
 TEST_P(Conformance, LockSetsInOppositeOrdersDoNotDeadlock) {
@@ -65,7 +66,7 @@ TEST_P(Conformance, LockSetsInOppositeOrdersDoNotDeadlock) {
   // Each set is released as soon as it is granted. A deadlock would make Get() time out.
   const auto ask = [](Coordinator& on, std::vector<LockInSet> locks, Awaited<Revision>& got) {
     on.AcquireAll(std::move(locks), {}, [callback = got.Callback()](const Set& set) mutable {
-      EXPECT_TRUE(set.ok()) << set.status();
+      EXPECT_OK(set);
       callback(set.ok() ? set->token() : 0);
     });
   };
@@ -80,45 +81,45 @@ TEST_P(Conformance, LockSetsInOppositeOrdersDoNotDeadlock) {
 
 TEST_P(Conformance, L14_CancelledLockSetLeavesAllItsLocksFree) {
   Guard b = two().mutex("b").Lock({.wait = kLong});
-  ASSERT_TRUE(b.ok()) << b.status();
+  ASSERT_OK(b);
   std::stop_source stop;
   Awaited<Set> waiting;
   one().AcquireAll({{"a"}, {"b"}}, {.cancel = stop.get_token()}, waiting.Callback());
   AwaitWaiters(two(), "b", 1);
   stop.request_stop();
   EXPECT_EQ(waiting.Get().status().code(), absl::StatusCode::kCancelled);
-  EXPECT_TRUE(b->Unlock(kLong).ok());
-  EXPECT_TRUE(two().mutex("a").Lock({.wait = kLong}).ok());
-  EXPECT_TRUE(two().mutex("b").Lock({.wait = kLong}).ok());
+  EXPECT_OK(b->Unlock(kLong));
+  EXPECT_OK(two().mutex("a").Lock({.wait = kLong}));
+  EXPECT_OK(two().mutex("b").Lock({.wait = kLong}));
 }
 
 TEST_P(Conformance, LosingOneLockOfASetKeepsTheOthers) {
   Set set = one().AcquireAll({{"a"}, {"b"}}, {.wait = kLong});
-  ASSERT_TRUE(set.ok()) << set.status();
+  ASSERT_OK(set);
   Awaited<int> lost;
   const std::stop_callback on_lost(set->lost(), [&] { lost.Callback()(1); });
   Awaited<absl::Status> broken;
   two().BreakLock("b", set->token(), "", kLong, broken.Callback());
-  EXPECT_TRUE(broken.Get().ok());
+  EXPECT_OK(broken.Get());
   lost.Get();
   EXPECT_FALSE(set->Valid());
   EXPECT_FALSE((*set)[1].Valid());
   EXPECT_TRUE((*set)[0].Valid());
   EXPECT_FALSE(two().mutex("a").TryLock().ok());
-  EXPECT_TRUE(two().mutex("b").Lock({.wait = kLong}).ok());
+  EXPECT_OK(two().mutex("b").Lock({.wait = kLong}));
   EXPECT_EQ(set->Unlock(kLong).code(), absl::StatusCode::kNotFound);
-  EXPECT_TRUE(two().mutex("a").Lock({.wait = kLong}).ok());
+  EXPECT_OK(two().mutex("a").Lock({.wait = kLong}));
 }
 
 TEST_P(Conformance, LockDelayOfASetAppliesOnlyToLostExclusiveLocks) {
   Set set = one().AcquireAll({{"a"}, {"b"}, {"c", LockMode::kShared}},
                              {.wait = kLong, .lock_delay = absl::Hours(1)});
-  ASSERT_TRUE(set.ok()) << set.status();
-  ASSERT_TRUE(two().BreakLock("a", set->token(), "", kLong).ok());
-  ASSERT_TRUE(two().BreakLock("c", set->token(), "", kLong).ok());
-  EXPECT_TRUE((*set)[1].Unlock(kLong).ok());
-  EXPECT_TRUE(two().mutex("b").Lock({.wait = kLong}).ok()) << "a released lock has no delay";
-  EXPECT_TRUE(two().mutex("c").Lock({.wait = kLong}).ok()) << "a shared lock has no delay";
+  ASSERT_OK(set);
+  ASSERT_OK(two().BreakLock("a", set->token(), "", kLong));
+  ASSERT_OK(two().BreakLock("c", set->token(), "", kLong));
+  EXPECT_OK((*set)[1].Unlock(kLong));
+  EXPECT_OK(two().mutex("b").Lock({.wait = kLong})) << "a released lock has no delay";
+  EXPECT_OK(two().mutex("c").Lock({.wait = kLong})) << "a shared lock has no delay";
   EXPECT_EQ(two().mutex("a").Lock({.wait = absl::ZeroDuration()}).status().code(),
             absl::StatusCode::kAborted);
   const auto code = [this](std::vector<LockInSet> locks, absl::Duration delay) {
@@ -146,9 +147,9 @@ TEST_P(Conformance, InvalidLockSetsAreRefused) {
 TEST_P(Conformance, HeldAndWaitingLockSetsSurviveTheRaftLeadersDeath) {
   NEEDS(Capability::kLeaderKill);
   absl::StatusOr<Session> session = one().OpenSession();
-  ASSERT_TRUE(session.ok()) << session.status();
+  ASSERT_OK(session);
   Set held = session->AcquireAll({{"a"}, {"b"}}, {.wait = kLong});
-  ASSERT_TRUE(held.ok()) << held.status();
+  ASSERT_OK(held);
   Awaited<Set> waiting;
   two().AcquireAll({{"b"}, {"c"}}, {}, waiting.Callback());
   AwaitWaiters(one(), "c", 1);
@@ -156,22 +157,22 @@ TEST_P(Conformance, HeldAndWaitingLockSetsSurviveTheRaftLeadersDeath) {
   EXPECT_TRUE(held->Valid());
   EXPECT_FALSE(two().mutex("c").TryLock().ok());
   EXPECT_FALSE(waiting.IsReady());
-  EXPECT_TRUE(held->Unlock(kLong).ok());
+  EXPECT_OK(held->Unlock(kLong));
   const Set next = waiting.Get();
-  ASSERT_TRUE(next.ok()) << next.status();
+  ASSERT_OK(next);
   EXPECT_TRUE(next->Valid());
 }
 
 TEST_P(Conformance, ReentrantOwnerMayHoldALockMoreThanOnce) {
   absl::StatusOr<Session> session = one().OpenSession();
-  ASSERT_TRUE(session.ok()) << session.status();
+  ASSERT_OK(session);
   Mutex mutex = session->mutex("a");
   const LockOptions again = {.wait = kLong, .owner = "me", .reentrant = true};
   Guard outer = mutex.Lock(again);
-  ASSERT_TRUE(outer.ok()) << outer.status();
+  ASSERT_OK(outer);
   {
     const Guard inner = mutex.Lock(again);
-    ASSERT_TRUE(inner.ok()) << inner.status();
+    ASSERT_OK(inner);
     EXPECT_EQ(inner->token(), outer->token());
     EXPECT_EQ(session->shared_mutex("a").Downgrade(*outer, kLong).code(),
               absl::StatusCode::kFailedPrecondition);
@@ -187,26 +188,26 @@ TEST_P(Conformance, ReentrantOwnerMayHoldALockMoreThanOnce) {
       << "this option requires an owner";
   // A break revokes all holds of the owner.
   const Guard inner = mutex.Lock(again);
-  ASSERT_TRUE(inner.ok()) << inner.status();
+  ASSERT_OK(inner);
   Awaited<int> lost;
   const std::stop_callback on_lost(inner->lost(), [&] { lost.Callback()(1); });
-  EXPECT_TRUE(two().BreakLock("a", outer->token(), "", kLong).ok());
+  EXPECT_OK(two().BreakLock("a", outer->token(), "", kLong));
   lost.Get();
   EXPECT_FALSE(outer->Valid() || inner->Valid());
-  EXPECT_TRUE(two().mutex("a").Lock({.wait = kLong}).ok());
+  EXPECT_OK(two().mutex("a").Lock({.wait = kLong}));
 }
 
 TEST_P(Conformance, DeadlockDetectionRefusesTheRequestThatWouldCloseACycle) {
   NEEDS(Capability::kDeadlocks);
   absl::StatusOr<Session> first = one().OpenSession(), second = two().OpenSession();
-  ASSERT_TRUE(first.ok()) << first.status();
-  ASSERT_TRUE(second.ok()) << second.status();
+  ASSERT_OK(first);
+  ASSERT_OK(second);
   const LockOptions as_a = {.wait = kLong, .owner = "a", .detect_deadlock = true};
   const LockOptions as_b = {.wait = kLong, .owner = "b", .detect_deadlock = true};
   const Guard x = first->mutex("x").Lock(as_a);
   Guard y = second->mutex("y").Lock(as_b);
-  ASSERT_TRUE(x.ok()) << x.status();
-  ASSERT_TRUE(y.ok()) << y.status();
+  ASSERT_OK(x);
+  ASSERT_OK(y);
   Awaited<Guard> waiting;
   first->mutex("y").Lock(as_a, waiting.Callback());
   AwaitWaiters(one(), "y", 1);
@@ -223,21 +224,21 @@ TEST_P(Conformance, DeadlockDetectionRefusesTheRequestThatWouldCloseACycle) {
           second->AcquireAll({{"z"}, {"x"}}, {.wait = kLong, .owner = "b", .detect_deadlock = true})
               .status()),
       cycle);
-  EXPECT_TRUE(second->mutex("z").TryLock().ok()) << "the refused set holds no lock";
+  EXPECT_OK(second->mutex("z").TryLock()) << "the refused set holds no lock";
   EXPECT_EQ(DeadlockOf(second->mutex("x").TryLock().status()).size(), 0u);
   EXPECT_EQ(second->mutex("x").Lock({.wait = kLong, .detect_deadlock = true}).status().code(),
             absl::StatusCode::kInvalidArgument)
       << "this option requires an owner";
 
-  EXPECT_TRUE(y->Unlock(kLong).ok());
-  EXPECT_TRUE(waiting.Get().ok()) << "the first waiter gets the released lock";
+  EXPECT_OK(y->Unlock(kLong));
+  EXPECT_OK(waiting.Get()) << "the first waiter gets the released lock";
 
   // A wait for permits is a deadlock only if the other holders cannot release enough.
   const Guard permit = second->semaphore("s", 2).Acquire({.wait = kLong});
   const Guard own =
       first->semaphore("s", 2).Acquire({.wait = kLong, .owner = "a", .detect_deadlock = true});
-  ASSERT_TRUE(permit.ok()) << permit.status();
-  ASSERT_TRUE(own.ok()) << own.status();
+  ASSERT_OK(permit);
+  ASSERT_OK(own);
   EXPECT_EQ(
       DeadlockOf(first->semaphore("s", 2)
                      .Acquire({.permits = 2, .wait = kLong, .owner = "a", .detect_deadlock = true})
@@ -257,29 +258,29 @@ TEST_P(Conformance, SharedMutexAndSemaphoreSupportTryAndCallbackForms) {
   Awaited<Guard> writer;
   mutex.TryLock(writer.Callback());
   Guard wrote = writer.Get();
-  ASSERT_TRUE(wrote.ok()) << wrote.status();
+  ASSERT_OK(wrote);
   EXPECT_EQ(two().shared_mutex("a").TryLockShared().status().code(), absl::StatusCode::kAborted);
   Awaited<absl::Status> downgraded;
   mutex.Downgrade(*wrote, kLong, downgraded.Callback());
-  EXPECT_TRUE(downgraded.Get().ok());
+  EXPECT_OK(downgraded.Get());
   Awaited<Guard> reader;
   two().shared_mutex("a").LockShared({.wait = kLong}, reader.Callback());
-  EXPECT_TRUE(reader.Get().ok());
+  EXPECT_OK(reader.Get());
   EXPECT_EQ(two().shared_mutex("a").TryLock().status().code(), absl::StatusCode::kAborted);
   Awaited<absl::StatusOr<LockDescription>> seen;
   mutex.Inspect(kLong, seen.Callback());
   EXPECT_EQ(seen.Get()->holder.token, wrote->token());
-  EXPECT_TRUE(mutex.Observe().Next(kLong).ok());
+  EXPECT_OK(mutex.Observe().Next(kLong));
   Semaphore semaphore = one().semaphore("s", 2);
   const Guard permit = semaphore.TryAcquire();
-  ASSERT_TRUE(permit.ok()) << permit.status();
+  ASSERT_OK(permit);
   Awaited<Guard> many;
   semaphore.TryAcquire(2, many.Callback());
   EXPECT_EQ(many.Get().status().code(), absl::StatusCode::kAborted);
   Awaited<absl::StatusOr<LockDescription>> taken;
   semaphore.Inspect(kLong, taken.Callback());
   EXPECT_EQ(taken.Get()->permits, 1u);
-  EXPECT_TRUE(semaphore.Observe().Next(kLong).ok());
+  EXPECT_OK(semaphore.Observe().Next(kLong));
 }
 
 }  // namespace

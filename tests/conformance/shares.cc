@@ -10,6 +10,7 @@
 #include "tenure/mutex.h"
 #include "tenure/semaphore.h"
 #include "tenure/session.h"
+#include "tests/support/status.h"
 
 namespace tenure::conformance {
 namespace {
@@ -21,39 +22,39 @@ using ::testing::HasSubstr;
 void AwaitWaiters(Coordinator& coordinator, std::size_t count) {
   for (;;) {
     const auto seen = coordinator.mutex("a").Inspect(kLong);
-    ASSERT_TRUE(seen.ok()) << seen.status();
+    ASSERT_OK(seen);
     if (seen->waiting == count) return;
   }
 }
 
 TEST_P(Conformance, ReadersShareALockAndExcludeAWriter) {
   Guard first = one().shared_mutex("a").LockShared({.wait = kLong});
-  ASSERT_TRUE(first.ok()) << first.status();
+  ASSERT_OK(first);
   Guard second = two().shared_mutex("a").LockShared({.wait = kLong});
-  ASSERT_TRUE(second.ok()) << second.status();
+  ASSERT_OK(second);
   EXPECT_GT(second->token(), first->token());
   EXPECT_EQ(second->fence(), first->fence()) << "readers share a fence, so a gate admits both";
   FencingGate gate;
-  EXPECT_TRUE(gate.Admit(second->fence()).ok());
-  EXPECT_TRUE(gate.Admit(first->fence()).ok());
+  EXPECT_OK(gate.Admit(second->fence()));
+  EXPECT_OK(gate.Admit(first->fence()));
   EXPECT_FALSE(two().mutex("a").TryLock().ok()) << "a Mutex of the same name is the same lock";
   const auto seen = one().shared_mutex("a").Inspect(kLong);
-  ASSERT_TRUE(seen.ok()) << seen.status();
+  ASSERT_OK(seen);
   EXPECT_EQ(seen->shares, 2u);
   ASSERT_EQ(seen->sharers.size(), 2u);
   EXPECT_EQ(seen->sharers[0].token, first->token());
-  EXPECT_TRUE(first->Unlock(kLong).ok());
+  EXPECT_OK(first->Unlock(kLong));
   EXPECT_TRUE(second->Valid());
-  EXPECT_TRUE(second->Unlock(kLong).ok());
+  EXPECT_OK(second->Unlock(kLong));
   const Guard alone = two().shared_mutex("a").Lock({.wait = kLong});
-  ASSERT_TRUE(alone.ok()) << alone.status();
-  EXPECT_TRUE(gate.Admit(alone->fence()).ok());
+  ASSERT_OK(alone);
+  EXPECT_OK(gate.Admit(alone->fence()));
   EXPECT_FALSE(gate.Admit(second->fence()).ok());
 }
 
 TEST_P(Conformance, LaterReaderDoesNotOvertakeAWaitingWriter) {
   Guard reader = one().shared_mutex("a").LockShared({.wait = kLong});
-  ASSERT_TRUE(reader.ok()) << reader.status();
+  ASSERT_OK(reader);
   Awaited<Guard> writer;
   two().shared_mutex("a").Lock({}, writer.Callback());
   AwaitWaiters(one(), 1);
@@ -61,20 +62,20 @@ TEST_P(Conformance, LaterReaderDoesNotOvertakeAWaitingWriter) {
   one().shared_mutex("a").LockShared({}, late.Callback());
   AwaitWaiters(one(), 2);
   EXPECT_FALSE(late.IsReady()) << "a later reader must not overtake the writer";
-  EXPECT_TRUE(reader->Unlock(kLong).ok());
+  EXPECT_OK(reader->Unlock(kLong));
   Guard wrote = writer.Get();
-  ASSERT_TRUE(wrote.ok()) << wrote.status();
+  ASSERT_OK(wrote);
   EXPECT_FALSE(late.IsReady());
-  EXPECT_TRUE(wrote->Unlock(kLong).ok());
-  EXPECT_TRUE(late.Get().ok());
+  EXPECT_OK(wrote->Unlock(kLong));
+  EXPECT_OK(late.Get());
 }
 
 TEST_P(Conformance, L19_UpgradeFromSharedToExclusiveIsRefusedInsteadOfDeadlocking) {
   absl::StatusOr<Session> session = one().OpenSession();
-  ASSERT_TRUE(session.ok()) << session.status();
+  ASSERT_OK(session);
   SharedMutex mutex = session->shared_mutex("a");
   Guard shared = mutex.LockShared({.wait = kLong});
-  ASSERT_TRUE(shared.ok()) << shared.status();
+  ASSERT_OK(shared);
   const Guard upgrade = mutex.Lock();
   EXPECT_EQ(upgrade.status().code(), absl::StatusCode::kFailedPrecondition) << upgrade.status();
   EXPECT_THAT(upgrade.status().message(), HasSubstr("release it first"));
@@ -91,22 +92,22 @@ TEST_P(Conformance, L19_UpgradeFromSharedToExclusiveIsRefusedInsteadOfDeadlockin
 TEST_P(Conformance, DowngradeAdmitsReadersAndKeepsTheToken) {
   SharedMutex mutex = one().shared_mutex("a");
   Guard writer = mutex.Lock({.wait = kLong});
-  ASSERT_TRUE(writer.ok()) << writer.status();
+  ASSERT_OK(writer);
   Awaited<Guard> reader;
   two().shared_mutex("a").LockShared({}, reader.Callback());
   AwaitWaiters(one(), 1);
   const Revision token = writer->token();
-  EXPECT_TRUE(mutex.Downgrade(*writer, kLong).ok());
+  EXPECT_OK(mutex.Downgrade(*writer, kLong));
   EXPECT_EQ(writer->token(), token);
   EXPECT_TRUE(writer->Valid());
   const Guard read = reader.Get();
-  ASSERT_TRUE(read.ok()) << read.status();
-  EXPECT_TRUE(mutex.Downgrade(*writer, kLong).ok()) << "a downgrade is safe to repeat";
+  ASSERT_OK(read);
+  EXPECT_OK(mutex.Downgrade(*writer, kLong)) << "a downgrade is safe to repeat";
   LockGuard none;
   EXPECT_EQ(mutex.Downgrade(none, kLong).code(), absl::StatusCode::kFailedPrecondition);
   EXPECT_EQ(one().shared_mutex("b").Downgrade(*writer, kLong).code(),
             absl::StatusCode::kInvalidArgument);
-  EXPECT_TRUE(writer->Unlock(kLong).ok());
+  EXPECT_OK(writer->Unlock(kLong));
 }
 
 // The observer reports a holder for as long as any reader holds the lock.
@@ -115,31 +116,31 @@ TEST_P(Conformance, ObserverReportsTheOldestRemainingReader) {
   Observer observer = two().shared_mutex("a").Observe(), later;
   const auto next_of = [](Observer& one) {
     const absl::StatusOr<News> news = one.Next(kLong);
-    EXPECT_TRUE(news.ok()) << news.status();
+    EXPECT_OK(news);
     return news.ok() ? news->holder.token : 0;
   };
   const auto next = [&] { return next_of(observer); };
   EXPECT_EQ(next(), 0u);
   Guard first = mutex.LockShared({.wait = kLong});
-  ASSERT_TRUE(first.ok()) << first.status();
+  ASSERT_OK(first);
   EXPECT_EQ(next(), first->token());
   Guard second = mutex.LockShared({.wait = kLong, .owner = "another"});
-  ASSERT_TRUE(second.ok()) << second.status();
+  ASSERT_OK(second);
   EXPECT_EQ(next(), first->token());
   Guard third = mutex.LockShared({.wait = kLong, .owner = "a third"});
-  ASSERT_TRUE(third.ok()) << third.status();
+  ASSERT_OK(third);
   EXPECT_EQ(next(), first->token());
   // This observer starts later, and has not seen the earlier grants.
   later = two().shared_mutex("a").Observe();
   EXPECT_EQ(next_of(later), first->token());
-  EXPECT_TRUE(second->Unlock(kLong).ok());
+  EXPECT_OK(second->Unlock(kLong));
   const Revision token = third->token();
   EXPECT_EQ(next(), first->token());
   EXPECT_EQ(next_of(later), first->token());
-  EXPECT_TRUE(first->Unlock(kLong).ok());
+  EXPECT_OK(first->Unlock(kLong));
   EXPECT_EQ(next(), token);
   EXPECT_EQ(next_of(later), token);
-  EXPECT_TRUE(third->Unlock(kLong).ok());
+  EXPECT_OK(third->Unlock(kLong));
   EXPECT_EQ(next(), 0u);
   EXPECT_EQ(next_of(later), 0u);
 }
@@ -147,18 +148,18 @@ TEST_P(Conformance, ObserverReportsTheOldestRemainingReader) {
 TEST_P(Conformance, PermitsGetDistinctSeatsAndAreGrantedInOrder) {
   Semaphore semaphore = one().semaphore("a", 3);
   Guard two_of_three = semaphore.Acquire({.permits = 2, .wait = kLong, .value = "two"});
-  ASSERT_TRUE(two_of_three.ok()) << two_of_three.status();
+  ASSERT_OK(two_of_three);
   Guard third = two().semaphore("a", 3).Acquire({.wait = kLong});
-  ASSERT_TRUE(third.ok()) << third.status();
+  ASSERT_OK(third);
   EXPECT_EQ(two_of_three->seats(), (std::vector<SeatRange>{{0, 2}}));
   EXPECT_EQ(third->seats(), (std::vector<SeatRange>{{2, 1}}));
   SeatGates gates(3);
   for (const Guard* guard : {&third, &two_of_three, &third})
-    EXPECT_TRUE(gates.Admit((*guard)->seats(), (*guard)->fence()).ok());
+    EXPECT_OK(gates.Admit((*guard)->seats(), (*guard)->fence()));
   EXPECT_EQ(semaphore.Acquire({.wait = absl::ZeroDuration()}).status().code(),
             absl::StatusCode::kAborted);
   const auto seen = semaphore.Inspect(kLong);
-  ASSERT_TRUE(seen.ok()) << seen.status();
+  ASSERT_OK(seen);
   EXPECT_EQ(seen->permits, 3u);
   EXPECT_EQ(seen->total, 3u);
   EXPECT_EQ(seen->shares, 2u);
@@ -169,20 +170,20 @@ TEST_P(Conformance, PermitsGetDistinctSeatsAndAreGrantedInOrder) {
   Awaited<Guard> few;
   two().semaphore("a", 3).Acquire({.permits = 1}, few.Callback());
   AwaitWaiters(one(), 2);
-  EXPECT_TRUE(third->Unlock(kLong).ok());
+  EXPECT_OK(third->Unlock(kLong));
   EXPECT_FALSE(few.IsReady());
-  EXPECT_TRUE(two_of_three->Unlock(kLong).ok());
+  EXPECT_OK(two_of_three->Unlock(kLong));
   Guard all = many.Get();
-  ASSERT_TRUE(all.ok()) << all.status();
+  ASSERT_OK(all);
   EXPECT_FALSE(few.IsReady());
-  EXPECT_TRUE(all->Unlock(kLong).ok());
-  EXPECT_TRUE(few.Get().ok());
+  EXPECT_OK(all->Unlock(kLong));
+  EXPECT_OK(few.Get());
 }
 
 TEST_P(Conformance, SemaphoreInUseRefusesAnotherTotalAndInvalidPermitCounts) {
   {
     const Guard held = one().semaphore("a", 3).Acquire({.wait = kLong});
-    ASSERT_TRUE(held.ok()) << held.status();
+    ASSERT_OK(held);
     EXPECT_EQ(two().semaphore("a", 4).Acquire({.wait = kLong}).status().code(),
               absl::StatusCode::kFailedPrecondition);
     EXPECT_EQ(two().mutex("a").Lock({.wait = kLong}).status().code(),
@@ -200,13 +201,13 @@ TEST_P(Conformance, SemaphoreInUseRefusesAnotherTotalAndInvalidPermitCounts) {
 
 TEST_P(Conformance, BreakLockInvalidatesTheHoldersGuardAndGrantsTheLockToTheNextWaiter) {
   Guard held = one().mutex("a").Lock({.wait = kLong});
-  ASSERT_TRUE(held.ok()) << held.status();
+  ASSERT_OK(held);
   Awaited<int> lost;
   const std::stop_callback on_lost(held->lost(), [&] { lost.Callback()(1); });
   Guard other = one().mutex("b").Lock({.wait = kLong});
-  ASSERT_TRUE(other.ok()) << other.status();
+  ASSERT_OK(other);
   Observer observer = two().mutex("a").Observe();
-  ASSERT_TRUE(observer.Next(kLong).ok());
+  ASSERT_OK(observer.Next(kLong));
   Awaited<Guard> waiting;
   two().mutex("a").Lock({}, waiting.Callback());
   AwaitWaiters(two(), 1);
@@ -218,13 +219,13 @@ TEST_P(Conformance, BreakLockInvalidatesTheHoldersGuardAndGrantsTheLockToTheNext
   EXPECT_TRUE(other->Valid()) << "other locks of the session stay valid";
   EXPECT_FALSE(other->lost().stop_requested());
   const Guard next = waiting.Get();
-  ASSERT_TRUE(next.ok()) << next.status();
+  ASSERT_OK(next);
   EXPECT_GT(next->token(), held->token());
   EXPECT_EQ(held->Unlock(kLong).code(), absl::StatusCode::kNotFound);
   EXPECT_TRUE(next->Valid());
   // The observed change names the session that broke the lock, and the reason.
   const auto news = observer.Next(kLong);
-  ASSERT_TRUE(news.ok()) << news.status();
+  ASSERT_OK(news);
   EXPECT_EQ(news->change.kind, ChangeKind::kBroken);
   EXPECT_THAT(news->change.value, HasSubstr("stuck"));
   EXPECT_THAT(news->change.value, HasSubstr("session"));
@@ -235,32 +236,32 @@ TEST_P(Conformance, LockDelayAppliesAfterBreakLockButNotAfterUnlock) {
   constexpr std::uint64_t kSeed = 11;
   {  // a release causes no delay
     Guard held = one().mutex("a").Lock({.wait = kLong, .lock_delay = absl::Hours(1)});
-    ASSERT_TRUE(held.ok()) << held.status();
-    EXPECT_TRUE(held->Unlock(kLong).ok());
-    EXPECT_TRUE(two().mutex("a").Lock({.wait = kLong}).ok());
+    ASSERT_OK(held);
+    EXPECT_OK(held->Unlock(kLong));
+    EXPECT_OK(two().mutex("a").Lock({.wait = kLong}));
   }
   Coordinator third = fixture().Connect({.seed = kSeed});
   const Guard held = third.mutex("a").Lock({.wait = kLong, .lock_delay = absl::Hours(1)});
-  ASSERT_TRUE(held.ok()) << held.status();
-  ASSERT_TRUE(two().BreakLock("a", held->token(), "", kLong).ok());
+  ASSERT_OK(held);
+  ASSERT_OK(two().BreakLock("a", held->token(), "", kLong));
   const Guard next = two().mutex("a").Lock({.wait = absl::ZeroDuration()});
   EXPECT_EQ(next.status().code(), absl::StatusCode::kAborted) << next.status();
   // An administrator can end the delay early, with BreakLock and the delay's own token. Repeating
   // that call returns kNotFound.
   const auto seen = two().mutex("a").Inspect(kLong);
-  ASSERT_TRUE(seen.ok()) << seen.status();
+  ASSERT_OK(seen);
   EXPECT_GT(seen->delay, held->token());
   EXPECT_GT(seen->delay_left_ns, absl::ToInt64Nanoseconds(absl::Minutes(50)));
   Awaited<Guard> waiting;
   one().mutex("a").Lock({}, waiting.Callback());
   AwaitWaiters(two(), 1);
-  EXPECT_TRUE(two().BreakLock("a", seen->delay, "it is gone", kLong).ok());
+  EXPECT_OK(two().BreakLock("a", seen->delay, "it is gone", kLong));
   const Guard granted = waiting.Get();
-  ASSERT_TRUE(granted.ok()) << granted.status();
+  ASSERT_OK(granted);
   EXPECT_EQ(two().BreakLock("a", seen->delay, "", kLong).code(), absl::StatusCode::kNotFound);
   EXPECT_TRUE(granted->Valid());
   const auto after = two().mutex("a").Inspect(kLong);
-  ASSERT_TRUE(after.ok()) << after.status();
+  ASSERT_OK(after);
   EXPECT_EQ(after->delay, 0u);
   EXPECT_EQ(after->broken.token, seen->delay);
   EXPECT_EQ(after->broken.session, 0u);
@@ -273,21 +274,21 @@ TEST_P(Conformance, ReadersAndPermitsSurviveTheLeadersDeath) {
   NEEDS(Capability::kLeaderKill);
   Guard first = one().shared_mutex("a").LockShared({.wait = kLong});
   Guard second = two().shared_mutex("a").LockShared({.wait = kLong});
-  ASSERT_TRUE(first.ok()) << first.status();
-  ASSERT_TRUE(second.ok()) << second.status();
+  ASSERT_OK(first);
+  ASSERT_OK(second);
   Awaited<Guard> writer;
   two().shared_mutex("a").Lock({.owner = "writer"}, writer.Callback());
   AwaitWaiters(one(), 1);
   const Guard permit = one().semaphore("s", 2).Acquire({.permits = 2, .wait = kLong});
-  ASSERT_TRUE(permit.ok()) << permit.status();
+  ASSERT_OK(permit);
   fixture().KillLeader();
   EXPECT_TRUE(first->Valid());
   EXPECT_TRUE(second->Valid());
   EXPECT_TRUE(permit->Valid());
-  EXPECT_TRUE(first->Unlock(kLong).ok());
+  EXPECT_OK(first->Unlock(kLong));
   EXPECT_FALSE(writer.IsReady());
-  EXPECT_TRUE(second->Unlock(kLong).ok());
-  EXPECT_TRUE(writer.Get().ok());
+  EXPECT_OK(second->Unlock(kLong));
+  EXPECT_OK(writer.Get());
   EXPECT_FALSE(two().semaphore("s", 2).Acquire({.wait = absl::ZeroDuration()}).ok());
 }
 

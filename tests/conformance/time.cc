@@ -9,6 +9,7 @@
 #include "tenure/idempotency.h"
 #include "tenure/mutex.h"
 #include "tenure/session.h"
+#include "tests/support/status.h"
 
 namespace tenure::conformance {
 namespace {
@@ -21,12 +22,12 @@ TEST_P(Conformance, L4_WallClockJumpsNeitherEndNorExtendALease) {
   Unreliable network(one());
   Coordinator client = network.Connect();
   absl::StatusOr<Session> session = client.OpenSession({.ttl = kTtl, .open_timeout = kLong});
-  ASSERT_TRUE(session.ok()) << session.status();
+  ASSERT_OK(session);
   const Guard held = session->mutex("a").Lock({.wait = kLong});
-  ASSERT_TRUE(held.ok()) << held.status();
+  ASSERT_OK(held);
   const auto begun =
       two().idempotency("s").Begin("k", "f", {.wait = kLong, .deadline = absl::Minutes(10)});
-  ASSERT_TRUE(begun.ok()) << begun.status();
+  ASSERT_OK(begun);
   Awaited<Guard> waited;
   two().mutex("a").Lock({.wait = absl::Minutes(10)}, waited.Callback());
 
@@ -45,7 +46,7 @@ TEST_P(Conformance, L4_WallClockJumpsNeitherEndNorExtendALease) {
   EXPECT_FALSE(waited.IsReady());
   wall_clock.Set(-absl::Hours(48));
   Guard next = two().mutex("b").Lock({.wait = kLong});
-  ASSERT_TRUE(next.ok()) << next.status();
+  ASSERT_OK(next);
   EXPECT_GT(next->token(), token);
   EXPECT_GT(two().backend()->loop().Now().HolderElapsedNs(opened),
             absl::ToInt64Nanoseconds(kTtl) * 98 / 100)
@@ -53,7 +54,7 @@ TEST_P(Conformance, L4_WallClockJumpsNeitherEndNorExtendALease) {
   EXPECT_TRUE(held->Valid());
   EXPECT_FALSE(waited.IsReady());
   const auto seen = one().mutex("a").Inspect(kLong);
-  ASSERT_TRUE(seen.ok()) << seen.status();
+  ASSERT_OK(seen);
   EXPECT_EQ(seen->holder.token, held->token());
   EXPECT_EQ(seen->waiting, 1u);
 }
@@ -62,9 +63,9 @@ TEST_P(Conformance, L4_WallClockJumpsNeitherEndNorExtendALease) {
 TEST_P(Conformance, L5_HolderSuspendedPastItsLeaseLosesTheLock) {
   const absl::Duration ttl = absl::Minutes(1);
   absl::StatusOr<Session> session = one().OpenSession({.ttl = ttl, .open_timeout = kLong});
-  ASSERT_TRUE(session.ok()) << session.status();
+  ASSERT_OK(session);
   const Guard held = session->mutex("a").Lock({.wait = kLong});
-  ASSERT_TRUE(held.ok()) << held.status();
+  ASSERT_OK(held);
   ASSERT_TRUE(held->Valid());
   SimulateSuspend(ttl);
   EXPECT_FALSE(held->Valid());
@@ -76,7 +77,7 @@ TEST_P(Conformance, L5_HolderSuspendedPastItsLeaseLosesTheLock) {
   // The cluster does not count the suspend, and would keep the lock for another TTL. The lock
   // becomes free sooner, because the holder's client closes its expired session.
   const Guard next = two().mutex("a").Lock({.wait = kLong});
-  ASSERT_TRUE(next.ok()) << next.status();
+  ASSERT_OK(next);
   EXPECT_GT(next->token(), held->token());
   EXPECT_FALSE(held->Valid());
 }

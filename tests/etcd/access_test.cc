@@ -8,6 +8,7 @@
 #include "tests/etcd/etcd_fixture.h"
 #include "tests/support/certificates.h"
 #include "tests/support/matchers.h"
+#include "tests/support/status.h"
 
 namespace tenure::etcd {
 namespace {
@@ -39,8 +40,8 @@ class EtcdAccessTest : public EtcdTest {
     const Coordinator holder = Client(AsAlice()), waiter = Client(AsAlice()),
                       onlooker = Client(AsAlice());
     absl::StatusOr<LockGuard> a = holder.mutex("a").TryLock(), b = holder.mutex("b").TryLock();
-    ASSERT_WORKS(a);
-    ASSERT_WORKS(b);
+    ASSERT_OK(a);
+    ASSERT_OK(b);
     Later<LockGuard> early, late;
     waiter.mutex("a").Lock({}, early.callback());
     ASSERT_TRUE(AwaitWaiting(holder.mutex("a"), 1));
@@ -54,14 +55,14 @@ class EtcdAccessTest : public EtcdTest {
     waiter.mutex("b").Lock({}, late.callback());
     NextOf(of_b);
     ASSERT_TRUE(AwaitWaiting(holder.mutex("b"), 1));
-    ASSERT_WORKS(a->Unlock(kLongEnough));
-    ASSERT_WORKS(b->Unlock(kLongEnough));
+    ASSERT_OK(a->Unlock(kLongEnough));
+    ASSERT_OK(b->Unlock(kLongEnough));
     a = early.Get();
     b = late.Get();
-    ASSERT_WORKS(a);
-    ASSERT_WORKS(b);
+    ASSERT_OK(a);
+    ASSERT_OK(b);
     const absl::StatusOr<News> released = news.Get();
-    ASSERT_WORKS(released);
+    ASSERT_OK(released);
     EXPECT_EQ(released->change.kind, ChangeKind::kReleased);
     EXPECT_EQ(NextOf(of_a).holder.token, a->token());
     EXPECT_EQ(NextOf(of_b).change.kind, ChangeKind::kReleased);
@@ -107,16 +108,16 @@ TEST_F(EtcdAccessTest, ARoleForThePrefixSufficesForEverything) {
   Observer observer = client.ObservePrefix("a");
   NextOf(observer);
   const absl::StatusOr<LockGuard> guard = client.mutex("a").Lock({.lock_delay = absl::Hours(1)});
-  ASSERT_WORKS(guard);
+  ASSERT_OK(guard);
   EXPECT_EQ(NextOf(observer).change.lock, "a");
-  EXPECT_WORKS(client.BreakLock("a", guard->token(), "stuck"));
-  EXPECT_WORKS(client.election("e").Campaign("v"));
-  EXPECT_WORKS(client.idempotency("s").Execute("k", "f", [](Attempt&) { return "result"; }));
-  EXPECT_WORKS(client.ListLocks());
-  EXPECT_WORKS(client.ListSessions());
-  EXPECT_WORKS(client.Status());
-  EXPECT_WORKS(client.CheckReady());
-  EXPECT_WORKS(client.Shutdown(kLongEnough));
+  EXPECT_OK(client.BreakLock("a", guard->token(), "stuck"));
+  EXPECT_OK(client.election("e").Campaign("v"));
+  EXPECT_OK(client.idempotency("s").Execute("k", "f", [](Attempt&) { return "result"; }));
+  EXPECT_OK(client.ListLocks());
+  EXPECT_OK(client.ListSessions());
+  EXPECT_OK(client.Status());
+  EXPECT_OK(client.CheckReady());
+  EXPECT_OK(client.Shutdown(kLongEnough));
   EXPECT_EQ(StartTenure({"lock", "b", "--", "true"}, AsAlice()).Wait().status, 0);
 }
 
@@ -126,7 +127,7 @@ TEST_F(EtcdAccessTest, APasswordFileMayComeFromAnyEditor) {
   for (const std::string& saved :
        {"secret"s, "secret\r\n"s, "\xef\xbb\xbfsecret\n"s, "\xff\xfes\0e\0c\0r\0e\0t\0\r\0\n\0"s}) {
     Coordinator client = Client("app?user=alice&password_file=" + WriteFile("saved", saved));
-    EXPECT_WORKS(client.ListLocks("", 1, kLongEnough));
+    EXPECT_OK(client.ListLocks("", 1, kLongEnough));
   }
 }
 
@@ -154,7 +155,7 @@ TEST_F(EtcdAccessTest, ARevokedRoleEndsAWaiterAndAnObserver) {
       Client("app?user=root&password_file=" + WriteFile("root", "root-secret"));
   const Coordinator alice = Client(AsAlice(), {.ttl = absl::Seconds(3)});
   absl::StatusOr<LockGuard> guard = root.mutex("a").TryLock();
-  ASSERT_WORKS(guard);
+  ASSERT_OK(guard);
   Observer observer = alice.mutex("a").Observe();
   NextOf(observer);
   Later<News> news;
@@ -163,7 +164,7 @@ TEST_F(EtcdAccessTest, ARevokedRoleEndsAWaiterAndAnObserver) {
   alice.mutex("a").Lock({}, wait.callback());
   ASSERT_TRUE(AwaitWaiting(root.mutex("a"), 1));
   Ctl({"user", "revoke-role", "alice", "app"});
-  ASSERT_WORKS(guard->Unlock());
+  ASSERT_OK(guard->Unlock());
   EXPECT_THAT(wait.Get(), FailsWith(absl::StatusCode::kFailedPrecondition, "was lost"));
   EXPECT_THAT(news.Get(), FailsWith(absl::StatusCode::kPermissionDenied, "needs a role"));
   EXPECT_NE(TokenFrom(root, "a"), 0U);
@@ -252,7 +253,7 @@ TEST_F(EtcdAccessTest, AReleaseThatIsRefusedForAMomentTakesEffectAfterwards) {
   StartWithUsers();
   const Coordinator client = Client(AsAlice(), {.ttl = absl::Seconds(60)});
   absl::StatusOr<LockGuard> guard = client.mutex("a").Lock({.wait = kLongEnough});
-  ASSERT_WORKS(guard);
+  ASSERT_OK(guard);
   Ctl({"user", "revoke-role", "alice", "app"});
   EXPECT_THAT(guard->Unlock(absl::Seconds(1)),
               FailsWith(absl::StatusCode::kDeadlineExceeded, "needs a role"));
@@ -264,7 +265,7 @@ TEST_F(EtcdAccessTest, ASessionThatIsLostWithItsRoleSaysSo) {
   StartWithUsers();
   const Coordinator client = Client(AsAlice(), {.ttl = absl::Seconds(3)});
   const absl::StatusOr<LockGuard> guard = client.mutex("a").Lock({.wait = kLongEnough});
-  ASSERT_WORKS(guard);
+  ASSERT_OK(guard);
   Ctl({"user", "revoke-role", "alice", "app"});
   ASSERT_TRUE(Eventually([&] { return !guard->Valid(); }));
   EXPECT_THAT(guard->status(), FailsWith(absl::StatusCode::kFailedPrecondition, "needs a role"));

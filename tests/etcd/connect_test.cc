@@ -11,6 +11,7 @@
 #include "tests/support/certificates.h"
 #include "tests/support/reserved_ports.h"
 #include "tests/support/scratch_directory.h"
+#include "tests/support/status.h"
 
 namespace tenure::etcd {
 namespace {
@@ -30,7 +31,7 @@ TEST(EtcdUriTest, HasEndpointsAPrefixAndSettings) {
   const absl::StatusOr<EtcdUri> uri = ParseEtcdUri(
       " etcd://a:1, [::1]:2,/x/y?tls_cert=/c&tls_key=/k&tls_ca=/a=b&&user=u@v&password_file=/p"
       "&require_tls=true&tokens=etcd\n");
-  ASSERT_TRUE(uri.ok()) << uri.status();
+  ASSERT_OK(uri);
   EXPECT_THAT(uri->endpoints, ElementsAre("a:1", "[::1]:2"));
   const ConnectOptions& got = uri->options;
   EXPECT_THAT(
@@ -89,7 +90,7 @@ TEST_F(EtcdConnectTest, EndpointsAndThePrefixAreChecked) {
   for (const char* const endpoint : {"", "host", "host:", "host:port", "http://host:2379"})
     EXPECT_THAT(WhyInvalid(Connect({ports_.address(0), endpoint})), HasSubstr("is not host:port"));
   EXPECT_THAT(WhyInvalid(With({.prefix = std::string(257, 'p')})), HasSubstr("the limit is 256"));
-  EXPECT_TRUE(With({.prefix = std::string(256, 'p')}).ok());
+  EXPECT_OK(With({.prefix = std::string(256, 'p')}));
 }
 
 TEST_F(EtcdConnectTest, AnOptionNeedsItsPartner) {
@@ -109,7 +110,7 @@ TEST_F(EtcdConnectTest, AnUnusableFileIsNamed) {
                             .tls_ca = File("ca", authority.pem()),
                             .user = "u",
                             .password_file = File("password", "secret")};
-  EXPECT_TRUE(With(good).ok());
+  EXPECT_OK(With(good));
   const auto why_with = [&](std::string ConnectOptions::*option, const std::string& file) {
     ConnectOptions options = good;
     options.*option = file;

@@ -4,13 +4,14 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
+#include "tests/support/status.h"
 
 namespace tenure::etcd {
 
 Coordinator EtcdTest::Client(const std::string& rest, SessionOptions session) {
   absl::StatusOr<Coordinator> opened =
       tenure::Open(etcd().Uri(rest), {.session = std::move(session)});
-  EXPECT_WORKS(opened);
+  EXPECT_OK(opened);
   return std::move(opened).value_or(Coordinator());
 }
 
@@ -69,16 +70,16 @@ bool AwaitWaiting(Election election, std::uint64_t count) {
 
 News NextOf(Observer& observer) {
   absl::StatusOr<News> news = observer.Next(kLongEnough);
-  EXPECT_WORKS(news);
+  EXPECT_OK(news);
   return std::move(news).value_or(News());
 }
 
 Revision TokenFrom(const Coordinator& coordinator, const std::string& name) {
   absl::StatusOr<LockGuard> guard = coordinator.mutex(name).Lock({.wait = kLongEnough});
-  EXPECT_WORKS(guard);
+  EXPECT_OK(guard);
   if (!guard.ok()) return 0;
   const Revision token = guard->token();
-  EXPECT_WORKS(guard->Unlock(kLongEnough));
+  EXPECT_OK(guard->Unlock(kLongEnough));
   return token;
 }
 

@@ -21,20 +21,12 @@
 
 namespace tenure::etcd {
 
+using for_testing::StatusIn;
 using process::Eventually;
 using process::Process;
 
 // Longer than anything takes on a loaded machine. Only a failing test waits for so long.
 inline constexpr absl::Duration kLongEnough = absl::Seconds(30);
-
-inline absl::Status StatusIn(const absl::Status& status) { return status; }
-template <typename T>
-absl::Status StatusIn(const absl::StatusOr<T>& result) {
-  return result.status();
-}
-
-#define ASSERT_WORKS(result) ASSERT_EQ(::tenure::etcd::StatusIn(result), absl::OkStatus())
-#define EXPECT_WORKS(result) EXPECT_EQ(::tenure::etcd::StatusIn(result), absl::OkStatus())
 
 // Matches a Status or StatusOr with this code, whose message contains `text`.
 MATCHER_P2(FailsWith, code, text, "") {

@@ -5,6 +5,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "tests/etcd/etcd_fixture.h"
+#include "tests/support/status.h"
 
 namespace tenure::etcd {
 namespace {
@@ -31,7 +32,7 @@ TEST_F(EtcdctlElectTest, EachSideSeesTheOthersLeader) {
   ASSERT_TRUE(listener.AwaitOut("from-go"));
   EXPECT_EQ(NextOf(observer).holder.value, "from-go");
   const absl::StatusOr<ElectionDescription> description = election.Describe();
-  ASSERT_WORKS(description);
+  ASSERT_OK(description);
   EXPECT_EQ(description->leader.value, "from-go");
   EXPECT_THAT(election.Campaign({.wait = absl::ZeroDuration()}),
               FailsWith(absl::StatusCode::kAborted, "etcd"));
@@ -44,9 +45,9 @@ TEST_F(EtcdctlElectTest, EachSideSeesTheOthersLeader) {
   EXPECT_FALSE(campaign.ready());
   foreign.Signal(SIGINT);
   absl::StatusOr<Leadership> leadership = campaign.Get();
-  ASSERT_WORKS(leadership);
+  ASSERT_OK(leadership);
   EXPECT_TRUE(listener.AwaitOut("from-tenure"));
-  ASSERT_WORKS(leadership->Proclaim("proclaimed"));
+  ASSERT_OK(leadership->Proclaim("proclaimed"));
   EXPECT_TRUE(listener.AwaitOut("proclaimed"));
   EXPECT_EQ(NextOf(observer).change.kind, ChangeKind::kReleased);
   EXPECT_EQ(NextOf(observer).holder.token, leadership->term());
@@ -74,14 +75,14 @@ TEST_F(EtcdctlElectTest, EachSideTakesOverAfterTheOtherIsKilled) {
   EXPECT_FALSE(campaign.ready());
   // The lease of `etcdctl elect` always lasts a minute, so this ends it early.
   Ctl({"lease", "revoke", absl::StrCat(absl::Hex(lease))});
-  EXPECT_WORKS(campaign.Get());
+  EXPECT_OK(campaign.Get());
 }
 
 TEST_F(EtcdctlElectTest, EtcdctlSeesTheLeadersThatPrioritiesAndAHandOverChoose) {
   StartEtcd();
   Election election = Own();
   absl::StatusOr<Leadership> first = election.Campaign("first");
-  ASSERT_WORKS(first);
+  ASSERT_OK(first);
   Process listener = StartCtl({"elect", "-l", "app/jobs/e"});
   ASSERT_TRUE(listener.AwaitOut("first"));
   Later<Leadership> passed, heir, urgent;
@@ -90,15 +91,15 @@ TEST_F(EtcdctlElectTest, EtcdctlSeesTheLeadersThatPrioritiesAndAHandOverChoose) 
   election.Campaign({.value = "urgent", .priority = 9}, urgent.callback());
   ASSERT_TRUE(AwaitWaiting(election, 3));
 
-  ASSERT_WORKS(first->Resign());
+  ASSERT_OK(first->Resign());
   absl::StatusOr<Leadership> second = urgent.Get();
-  ASSERT_WORKS(second);
+  ASSERT_OK(second);
   ASSERT_TRUE(listener.AwaitOut("urgent"));
   const Candidate last = election.Describe()->candidates.at(1);
   ASSERT_EQ(last.value, "heir");
-  ASSERT_WORKS(second->HandOver(last));
+  ASSERT_OK(second->HandOver(last));
   const absl::StatusOr<Leadership> third = heir.Get();
-  ASSERT_WORKS(third);
+  ASSERT_OK(third);
   ASSERT_TRUE(listener.AwaitOut("heir"));
   EXPECT_THAT(listener.out(), Not(HasSubstr("passed")));
 }
@@ -107,7 +108,7 @@ TEST_F(EtcdctlElectTest, AHandOverTakesEffectAfterACandidateOfEtcdctl) {
   StartEtcd();
   Election election = Own();
   absl::StatusOr<Leadership> first = election.Campaign("first");
-  ASSERT_WORKS(first);
+  ASSERT_OK(first);
   Later<Leadership> urgent, heir;
   election.Campaign({.value = "urgent", .priority = 9}, urgent.callback());
   election.Campaign({.value = "heir"}, heir.callback());
@@ -116,13 +117,13 @@ TEST_F(EtcdctlElectTest, AHandOverTakesEffectAfterACandidateOfEtcdctl) {
   const Candidate last = election.Describe()->candidates.at(2);
   ASSERT_EQ(last.value, "heir");
 
-  ASSERT_WORKS(first->HandOver(last));
+  ASSERT_OK(first->HandOver(last));
   ASSERT_TRUE(foreign.AwaitOut("from-go"));
   EXPECT_EQ(election.Describe()->leader.value, "from-go");
   EXPECT_FALSE(heir.ready());
   foreign.Signal(SIGINT);
   const absl::StatusOr<Leadership> second = heir.Get();
-  EXPECT_WORKS(second);
+  EXPECT_OK(second);
   EXPECT_FALSE(urgent.ready());
 }
 

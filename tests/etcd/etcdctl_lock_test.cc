@@ -5,6 +5,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "tests/etcd/etcd_fixture.h"
+#include "tests/support/status.h"
 
 namespace tenure::etcd {
 namespace {
@@ -36,12 +37,12 @@ TEST_F(EtcdctlLockTest, EachSideWaitsForTheOtherWhateverTheName) {
     SCOPED_TRACE(name);
     Mutex mutex = client.mutex(name);
     absl::StatusOr<LockGuard> guard = mutex.TryLock();
-    ASSERT_WORKS(guard);
+    ASSERT_OK(guard);
     Process foreign = Foreign(name);
     ASSERT_TRUE(AwaitWaiting(mutex, 1));
     EXPECT_THAT(Oldest(name), HasSubstr("/tenure.lock."));
     EXPECT_THAT(foreign.out(), IsEmpty());
-    ASSERT_WORKS(guard->Unlock());
+    ASSERT_OK(guard->Unlock());
     ASSERT_TRUE(foreign.AwaitOut("app/" + name));
 
     EXPECT_THAT(mutex.TryLock(), FailsWith(absl::StatusCode::kAborted, "etcd"));
@@ -53,7 +54,7 @@ TEST_F(EtcdctlLockTest, EachSideWaitsForTheOtherWhateverTheName) {
     ASSERT_TRUE(AwaitWaiting(mutex, 1));
     EXPECT_FALSE(next.ready());
     Release(foreign);
-    EXPECT_WORKS(next.Get());
+    EXPECT_OK(next.Get());
   }
 }
 
@@ -82,8 +83,8 @@ TEST_F(EtcdctlLockTest, EtcdctlWaitsForTheLastReaderAndLaterReadersWaitForIt) {
   SharedMutex mutex = client.shared_mutex("a");
   absl::StatusOr<LockGuard> first = mutex.TryLockShared();
   absl::StatusOr<LockGuard> second = Client().shared_mutex("a").TryLockShared();
-  ASSERT_WORKS(first);
-  ASSERT_WORKS(second);
+  ASSERT_OK(first);
+  ASSERT_OK(second);
   Process foreign = Foreign("a");
   ASSERT_TRUE(AwaitKeys("app/a/", 3));
   Later<LockGuard> third, fourth;
@@ -91,16 +92,16 @@ TEST_F(EtcdctlLockTest, EtcdctlWaitsForTheLastReaderAndLaterReadersWaitForIt) {
   mutex.LockShared({.owner = "fourth"}, fourth.callback());
   ASSERT_TRUE(AwaitWaiting(client.mutex("a"), 3));
 
-  ASSERT_WORKS(first->Unlock());
+  ASSERT_OK(first->Unlock());
   EXPECT_THAT(Oldest("a"), HasSubstr("/tenure.lock."));
   EXPECT_THAT(foreign.out(), IsEmpty());
-  ASSERT_WORKS(second->Unlock());
+  ASSERT_OK(second->Unlock());
   ASSERT_TRUE(foreign.AwaitOut("app/a/"));
   EXPECT_FALSE(third.ready() || fourth.ready());
   Release(foreign);
   const absl::StatusOr<LockGuard> one = third.Get(), other = fourth.Get();
-  ASSERT_WORKS(one);
-  ASSERT_WORKS(other);
+  ASSERT_OK(one);
+  ASSERT_OK(other);
   EXPECT_EQ(one->fence(), other->fence());
 }
 
@@ -108,18 +109,18 @@ TEST_F(EtcdctlLockTest, ASemaphoreIsExclusiveTowardsEtcdctl) {
   StartEtcd();
   Semaphore semaphore = Client().semaphore("a", 3);
   absl::StatusOr<LockGuard> first = semaphore.TryAcquire(), second = semaphore.TryAcquire();
-  ASSERT_WORKS(first);
-  ASSERT_WORKS(second);
+  ASSERT_OK(first);
+  ASSERT_OK(second);
   Process foreign = Foreign("a");
   ASSERT_TRUE(AwaitKeys("app/a/", 3));
-  ASSERT_WORKS(first->Unlock());
+  ASSERT_OK(first->Unlock());
   EXPECT_THAT(Oldest("a"), HasSubstr("/tenure.lock."));
   EXPECT_THAT(foreign.out(), IsEmpty());
-  ASSERT_WORKS(second->Unlock());
+  ASSERT_OK(second->Unlock());
   ASSERT_TRUE(foreign.AwaitOut("app/a/"));
   EXPECT_THAT(semaphore.TryAcquire(), FailsWith(absl::StatusCode::kAborted, ""));
   Release(foreign);
-  EXPECT_WORKS(semaphore.TryAcquire(3));
+  EXPECT_OK(semaphore.TryAcquire(3));
 }
 
 TEST_F(EtcdctlLockTest, ASetWaitsForEtcdctlOnAnyOfItsNames) {
@@ -135,7 +136,7 @@ TEST_F(EtcdctlLockTest, ASetWaitsForEtcdctlOnAnyOfItsNames) {
   ASSERT_TRUE(AwaitKeys("app/b/", 2));
   EXPECT_FALSE(set.ready());
   Release(foreign);
-  EXPECT_WORKS(set.Get());
+  EXPECT_OK(set.Get());
 }
 
 TEST_F(EtcdctlLockTest, ANameAndTheNamesBelowItAreApart) {
@@ -145,9 +146,9 @@ TEST_F(EtcdctlLockTest, ANameAndTheNamesBelowItAreApart) {
   ASSERT_TRUE(foreign.AwaitOut("app/a/c/"));
   const absl::StatusOr<LockGuard> below = client.mutex("a/b").TryLock();
   const absl::StatusOr<LockGuard> above = client.mutex("a").TryLock();
-  EXPECT_WORKS(below);
-  EXPECT_WORKS(above);
-  EXPECT_WORKS(Client("other").mutex("a").TryLock());
+  EXPECT_OK(below);
+  EXPECT_OK(above);
+  EXPECT_OK(Client("other").mutex("a").TryLock());
 }
 
 TEST_F(EtcdctlLockTest, InspectAndObserveShowEtcdctlButBreakRefusesIt) {
@@ -161,7 +162,7 @@ TEST_F(EtcdctlLockTest, InspectAndObserveShowEtcdctlButBreakRefusesIt) {
   const std::string lease = Keys("app/a/").at(0).substr(sizeof("app/a/") - 1);
 
   const absl::StatusOr<LockDescription> lock = mutex.Inspect();
-  ASSERT_WORKS(lock);
+  ASSERT_OK(lock);
   EXPECT_NE(lock->holder.session, 0U);
   EXPECT_THAT(lock->holder.label, HasSubstr(lease));
   const News granted = NextOf(observer);
@@ -181,10 +182,10 @@ TEST_F(EtcdctlLockTest, TokensCanBeTheRevisionsThatEtcdctlSees) {
   StartEtcd();
   const Coordinator client = Client("app?tokens=etcd");
   absl::StatusOr<LockGuard> guard = client.mutex("a").TryLock();
-  ASSERT_WORKS(guard);
+  ASSERT_OK(guard);
   const Revision first = guard->token();
   EXPECT_EQ(Fields(Keys("app/a/").at(0))["create_revision"], first);
-  ASSERT_WORKS(guard->Unlock());
+  ASSERT_OK(guard->Unlock());
   const Revision foreign =
       std::stoull(Ctl({"lock", "app/a", "--", "sh", "-c", "echo $ETCD_LOCK_REV"}));
   EXPECT_GT(foreign, first);

@@ -7,6 +7,7 @@
 #include "absl/strings/str_split.h"
 #include "tests/etcd/etcd_fixture.h"
 #include "tests/support/reserved_ports.h"
+#include "tests/support/status.h"
 
 namespace tenure::etcd {
 namespace {
@@ -27,7 +28,7 @@ TEST_F(EtcdFailoverTest, APauseOfTheLeaderBeyondTheTtlEndsNoSessionAndMovesNoLoc
   for (int i = 0; i < kClients; ++i) {
     clients.push_back(Client("app", {.ttl = kTtl}));
     absl::StatusOr<LockGuard> guard = clients[i].mutex(absl::StrCat(i)).TryLock();
-    ASSERT_WORKS(guard);
+    ASSERT_OK(guard);
     guards.push_back(*std::move(guard));
   }
   for (int i = 0; i < kClients; ++i) {
@@ -53,14 +54,14 @@ TEST_F(EtcdFailoverTest, APauseOfTheLeaderBeyondTheTtlEndsNoSessionAndMovesNoLoc
     // It revokes only if it wins a race, so this does the same. The first line is a heading.
     for (std::size_t i = 1; i < leases.size(); ++i) etcd().Ctl({"lease", "revoke", leases[i]});
     for (int i = 0; i < kClients; ++i) {
-      ASSERT_WORKS(guards[i].status());
+      ASSERT_OK(guards[i].status());
       ASSERT_FALSE(waits[i].ready());
     }
     ASSERT_EQ(Keys("app/__tenure/lock/"), keys);
   }
   for (int i = 0; i < kClients; ++i) {
-    EXPECT_WORKS(guards[i].Unlock(kLongEnough));
-    EXPECT_WORKS(waits[i].Get());
+    EXPECT_OK(guards[i].Unlock(kLongEnough));
+    EXPECT_OK(waits[i].Get());
   }
 }
 
@@ -77,7 +78,7 @@ TEST_F(EtcdFailoverTest, AClientGetsPastEndpointsThatRefuseOrStaySilent) {
     clients.push_back(*tenure::Open(uri));
     clients.back().mutex(absl::StrCat(clients.size())).Lock({}, lock.callback());
   }
-  for (Later<LockGuard>& lock : locks) EXPECT_WORKS(lock.Get());
+  for (Later<LockGuard>& lock : locks) EXPECT_OK(lock.Get());
 }
 
 TEST_F(EtcdFailoverTest, AHolderAWaiterAndAnObserverOutliveEachMemberInTurn) {
@@ -86,7 +87,7 @@ TEST_F(EtcdFailoverTest, AHolderAWaiterAndAnObserverOutliveEachMemberInTurn) {
   Observer observer = Client().mutex("a").Observe();
   NextOf(observer);
   absl::StatusOr<LockGuard> guard = mutex.TryLock();
-  ASSERT_WORKS(guard);
+  ASSERT_OK(guard);
   EXPECT_EQ(NextOf(observer).holder.token, guard->token());
   for (int i = 0; i < etcd().size(); ++i) {
     Later<LockGuard> next;
@@ -95,9 +96,9 @@ TEST_F(EtcdFailoverTest, AHolderAWaiterAndAnObserverOutliveEachMemberInTurn) {
     ASSERT_TRUE(AwaitWaiting(mutex, 1));
     etcd().Kill(i);
     const Revision before = guard->token();
-    ASSERT_WORKS(guard->Unlock(kLongEnough));
+    ASSERT_OK(guard->Unlock(kLongEnough));
     guard = next.Get();
-    ASSERT_WORKS(guard);
+    ASSERT_OK(guard);
     EXPECT_GT(guard->token(), before);
     EXPECT_EQ(NextOf(observer).change.kind, ChangeKind::kReleased);
     EXPECT_EQ(NextOf(observer).holder.token, guard->token());

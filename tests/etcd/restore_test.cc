@@ -4,6 +4,7 @@
 #include <vector>
 
 #include "tests/etcd/etcd_fixture.h"
+#include "tests/support/status.h"
 
 namespace tenure::etcd {
 namespace {
@@ -41,7 +42,7 @@ TEST_F(EtcdRestoreTest, OutcomesSurviveAndTokensRiseOnceTheMetaKeyIsDeleted) {
   StartEtcd();
   int runs = 0;
   const auto charge = [&runs](Attempt&) { return std::to_string(++runs); };
-  ASSERT_WORKS(Client().idempotency("s").Execute("k", "f", charge));
+  ASSERT_OK(Client().idempotency("s").Execute("k", "f", charge));
   Save();
   const Revision before = UseALot(Client());
   Restore();
@@ -56,7 +57,7 @@ TEST_F(EtcdRestoreTest, ARunningClientLosesItsLocksAndGrantsNothingUntilTheMetaK
   StartEtcd();
   const Coordinator client = Client();
   const absl::StatusOr<LockGuard> guard = client.mutex("held").TryLock();
-  ASSERT_WORKS(guard);
+  ASSERT_OK(guard);
   Save();
   const Revision before = UseALot(client);
   Restore();
@@ -75,7 +76,7 @@ TEST_F(EtcdRestoreTest, AClientAndItsObserverGoOnWithAnEmptyEtcd) {
   const Coordinator client = Client();
   const Revision before = UseALot(client);
   const absl::StatusOr<LockGuard> lost = client.mutex("a").TryLock();
-  ASSERT_WORKS(lost);
+  ASSERT_OK(lost);
   Observer observer = client.mutex("a").Observe();
   NextOf(observer);
   Later<News> news;
@@ -83,7 +84,7 @@ TEST_F(EtcdRestoreTest, AClientAndItsObserverGoOnWithAnEmptyEtcd) {
   etcd().StartAnew();
   ASSERT_TRUE(Eventually([&] { return !lost->Valid(); }));
   const absl::StatusOr<News> gap = news.Get();
-  ASSERT_WORKS(gap);
+  ASSERT_OK(gap);
   EXPECT_TRUE(gap->gap);
   const Revision after = TokenFrom(client, "a");
   EXPECT_GT(after, before);
@@ -97,7 +98,7 @@ TEST_F(EtcdRestoreTest, ARunningClientRefusesASnapshotWithAnEarlierBase) {
   etcd().StartAnew();
   const Coordinator client = Client();
   const absl::StatusOr<LockGuard> guard = client.mutex("held").TryLock();
-  ASSERT_WORKS(guard);
+  ASSERT_OK(guard);
   Restore();
   ASSERT_TRUE(Eventually([&] { return !guard->Valid(); }));
   EXPECT_THAT(client.mutex("a").TryLock(),
@@ -108,7 +109,7 @@ TEST_F(EtcdRestoreTest, WithEtcdsOwnTokensDeletingTheMetaKeyIsNotEnough) {
   StartEtcd();
   const Coordinator client = Client("app?tokens=etcd");
   const absl::StatusOr<LockGuard> guard = client.mutex("held").TryLock();
-  ASSERT_WORKS(guard);
+  ASSERT_OK(guard);
   Save();
   UseALot(client);
   Restore();
@@ -128,10 +129,10 @@ TEST_F(EtcdRestoreTest, ARunningClientLogsInAgain) {
   const std::string as_root = "app?user=root&password_file=" + WriteFile("password", "secret");
   for (int i = 0; i < 5; ++i) UseALot(Client(as_root));
   Coordinator client = Client(as_root);
-  ASSERT_WORKS(client.ListLocks());
+  ASSERT_OK(client.ListLocks());
   Save();
   Restore();
-  EXPECT_WORKS(client.ListLocks("", 1, kLongEnough));
+  EXPECT_OK(client.ListLocks("", 1, kLongEnough));
 }
 
 }  // namespace

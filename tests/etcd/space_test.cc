@@ -8,6 +8,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "tests/etcd/etcd_fixture.h"
+#include "tests/support/status.h"
 
 namespace tenure::etcd {
 namespace {
@@ -39,7 +40,7 @@ TEST_F(EtcdSpaceTest, AWaiterAndAnObserverGoOnThroughCompactions) {
   StartEtcd();
   Mutex mutex = Client().mutex("a");
   absl::StatusOr<LockGuard> guard = mutex.TryLock();
-  ASSERT_WORKS(guard);
+  ASSERT_OK(guard);
   Observer observer = Client().mutex("a").Observe();
   EXPECT_EQ(NextOf(observer).holder.token, guard->token());
   for (const bool restart : {false, true}) {
@@ -55,12 +56,12 @@ TEST_F(EtcdSpaceTest, AWaiterAndAnObserverGoOnThroughCompactions) {
       etcd().Kill(0);
       etcd().Start(0);
     }
-    ASSERT_WORKS(guard->Unlock(kLongEnough));
+    ASSERT_OK(guard->Unlock(kLongEnough));
     guard = next.Get();
-    ASSERT_WORKS(guard);
+    ASSERT_OK(guard);
     absl::StatusOr<News> seen = news.Get();
     while (seen.ok() && seen->holder.token != guard->token()) seen = observer.Next(kLongEnough);
-    ASSERT_WORKS(seen);
+    ASSERT_OK(seen);
   }
 }
 
@@ -69,7 +70,7 @@ TEST_F(EtcdSpaceTest, AnObserverBehindACompactionGetsAGapAndTheCurrentHolder) {
   const Coordinator client = Client();
   const Revision old = TokenFrom(client, "a");
   absl::StatusOr<LockGuard> guard = client.mutex("a").TryLock();
-  ASSERT_WORKS(guard);
+  ASSERT_OK(guard);
   Ctl({"put", "other", "key"});
   Compact();
   Observer observer = Client().mutex("a").Observe(old);
@@ -79,7 +80,7 @@ TEST_F(EtcdSpaceTest, AnObserverBehindACompactionGetsAGapAndTheCurrentHolder) {
   Observer of_prefix = Client().ObservePrefix("a", old);
   EXPECT_TRUE(NextOf(of_prefix).gap);
 
-  ASSERT_WORKS(guard->Unlock());
+  ASSERT_OK(guard->Unlock());
   for (const News& next : {NextOf(observer), NextOf(of_prefix)}) {
     EXPECT_FALSE(next.gap);
     EXPECT_EQ(next.change.kind, ChangeKind::kReleased);
@@ -90,50 +91,52 @@ TEST_F(EtcdSpaceTest, AFullDatabaseRefusesGrantsButRenewsAndReleases) {
   StartEtcd(Small());
   Coordinator client = Client();
   absl::StatusOr<Session> session = client.OpenSession({.ttl = absl::Seconds(3)});
-  ASSERT_WORKS(session);
+  ASSERT_OK(session);
   absl::StatusOr<LockGuard> kept = session->mutex("kept").TryLock();
   absl::StatusOr<LockGuard> released = session->mutex("released").TryLock();
   absl::StatusOr<Leadership> leadership = session->election("e").Campaign("v");
-  ASSERT_TRUE(kept.ok() && released.ok() && leadership.ok());
+  ASSERT_OK(kept);
+  ASSERT_OK(released);
+  ASSERT_OK(leadership);
   Fill();
   const Instant one_ttl_later = ReadMonotonicClocks() + session->ttl();
 
   EXPECT_THAT(session->mutex("new").TryLock(), IsFullError());
   EXPECT_THAT(Client().OpenSession(), IsFullError());
-  EXPECT_WORKS(released->Unlock());
-  EXPECT_WORKS(leadership->Resign());
+  EXPECT_OK(released->Unlock());
+  EXPECT_OK(leadership->Resign());
   EXPECT_THAT(client.CheckReady(), FailsWith(absl::StatusCode::kUnavailable, "NOSPACE"));
   ASSERT_TRUE(Eventually([&] { return ReadMonotonicClocks().Reached(one_ttl_later); }));
-  EXPECT_WORKS(kept->status());
+  EXPECT_OK(kept->status());
   for (const char* const gone : {"app/new/", "app/released/", "app/e/"})
     EXPECT_THAT(Keys(gone), IsEmpty());
 
   MakeRoom();
-  EXPECT_WORKS(client.CheckReady());
-  EXPECT_WORKS(session->mutex("new").TryLock());
-  EXPECT_WORKS(Client().mutex("released").TryLock());
-  EXPECT_WORKS(kept->Unlock());
+  EXPECT_OK(client.CheckReady());
+  EXPECT_OK(session->mutex("new").TryLock());
+  EXPECT_OK(Client().mutex("released").TryLock());
+  EXPECT_OK(kept->Unlock());
 }
 
 TEST_F(EtcdSpaceTest, AWaiterWhoseTurnComesInAFullDatabaseBlocksNobodyAfterwards) {
   StartEtcd(Small());
   Mutex mutex = Client().mutex("a"), other = Client().mutex("a");
   absl::StatusOr<LockGuard> guard = mutex.TryLock();
-  ASSERT_WORKS(guard);
+  ASSERT_OK(guard);
   Later<LockGuard> patient, hasty;
   other.Lock({}, patient.callback());
   std::stop_source cancel;
   other.Lock({.cancel = cancel.get_token()}, hasty.callback());
   ASSERT_TRUE(AwaitWaiting(mutex, 2));
   Fill();
-  ASSERT_WORKS(guard->Unlock());
+  ASSERT_OK(guard->Unlock());
   cancel.request_stop();
   EXPECT_THAT(hasty.Get(), FailsWith(absl::StatusCode::kCancelled, ""));
 
   MakeRoom();
   guard = patient.Get();
-  ASSERT_WORKS(guard);
-  ASSERT_WORKS(guard->Unlock());
+  ASSERT_OK(guard);
+  ASSERT_OK(guard->Unlock());
   EXPECT_NE(TokenFrom(Client(), "a"), 0U);
 }
 
@@ -142,11 +145,11 @@ TEST_F(EtcdSpaceTest, AFullDatabaseEndsWaitsRefusesOutcomesAndClosesSessions) {
   Coordinator client = Client();
   IdempotencyStore store = client.idempotency("s");
   const auto result = [](Attempt&) { return "result"; };
-  ASSERT_WORKS(store.Execute("done", "f", result));
+  ASSERT_OK(store.Execute("done", "f", result));
   absl::StatusOr<Begun> begun = store.Begin("open", "f");
-  ASSERT_WORKS(begun);
+  ASSERT_OK(begun);
   const absl::StatusOr<LockGuard> guard = client.mutex("a").Lock({.lock_delay = absl::Hours(1)});
-  ASSERT_WORKS(guard);
+  ASSERT_OK(guard);
   Fill();
 
   EXPECT_THAT(client.mutex("a").TryLock(), FailsWith(absl::StatusCode::kAborted, ""));
@@ -156,11 +159,11 @@ TEST_F(EtcdSpaceTest, AFullDatabaseEndsWaitsRefusesOutcomesAndClosesSessions) {
   EXPECT_THAT(store.Execute("new", "f", result, {.wait = absl::ZeroDuration()}), IsFullError());
   EXPECT_THAT(begun->attempt.Complete("result", absl::Seconds(1)), IsFullError());
   EXPECT_EQ(store.Get("open")->state, OperationState::kInProgress);
-  EXPECT_WORKS(store.Forget("done"));
+  EXPECT_OK(store.Forget("done"));
   const process::Result refused = StartTenure({"lock", "b", "--try", "--", "true"}).Wait();
   EXPECT_EQ(refused.status, 75);
   EXPECT_THAT(refused.err, ::testing::HasSubstr("etcdctl alarm disarm"));
-  EXPECT_WORKS(client.Shutdown(kLongEnough));
+  EXPECT_OK(client.Shutdown(kLongEnough));
   EXPECT_THAT(Keys("app/__tenure/lock/"), IsEmpty());
   EXPECT_THAT(Keys("app/__tenure/session/"), IsEmpty());
 }
@@ -169,11 +172,11 @@ TEST_F(EtcdSpaceTest, AnOutcomeThatAFullDatabaseRefusedIsStoredOnceThereIsRoom) 
   StartEtcd(Small());
   IdempotencyStore store = Client().idempotency("s");
   absl::StatusOr<Begun> begun = store.Begin("k", "f");
-  ASSERT_WORKS(begun);
+  ASSERT_OK(begun);
   Fill();
   EXPECT_THAT(begun->attempt.Complete("result", absl::Seconds(1)), IsFullError());
   MakeRoom();
-  EXPECT_WORKS(begun->attempt.Complete("result"));
+  EXPECT_OK(begun->attempt.Complete("result"));
   EXPECT_EQ(store.Get("k")->response, "result");
 }
 
@@ -182,7 +185,7 @@ TEST_F(EtcdSpaceTest, ANewLeaderOfAFullDatabaseEndsTheSessions) {
   StartEtcd(Small());
   const Coordinator client = Client("app", {.ttl = absl::Seconds(3)});
   const absl::StatusOr<LockGuard> guard = client.mutex("a").TryLock();
-  ASSERT_WORKS(guard);
+  ASSERT_OK(guard);
   Fill();
   etcd().Kill(0);
   etcd().Start(0);
@@ -223,7 +226,7 @@ TEST_F(EtcdSpaceTest, WhileTheDatabaseFillsEachAnswerAgreesWithWhatEtcdHolds) {
     }
   }
   EXPECT_TRUE(AwaitKeys("app/n", held.size())) << "etcd has holders that nobody knows of";
-  for (auto& [name, guard] : held) EXPECT_WORKS(guard.Unlock()) << name;
+  for (auto& [name, guard] : held) EXPECT_OK(guard.Unlock()) << name;
   EXPECT_THAT(Keys("app/__tenure/lock/"), IsEmpty());
 
   MakeRoom();
@@ -246,7 +249,7 @@ TEST_F(EtcdSpaceTest, TheLargestSetFitsTheDefaultLimitsOfEtcd) {
         .owner = label,
         .lock_delay = mode == LockMode::kShared ? absl::ZeroDuration() : absl::Hours(1)};
     absl::StatusOr<LockSetGuard> first = client.AcquireAll(locks, options);
-    ASSERT_WORKS(first);
+    ASSERT_OK(first);
     Later<LockSetGuard> next;
     other.AcquireAll(locks, options, next.callback());
     if (mode == LockMode::kShared) {
@@ -254,11 +257,11 @@ TEST_F(EtcdSpaceTest, TheLargestSetFitsTheDefaultLimitsOfEtcd) {
     } else {
       ASSERT_TRUE(AwaitWaiting(client.mutex(locks[0].name), 1));
     }
-    ASSERT_WORKS(first->Unlock(kLongEnough));
+    ASSERT_OK(first->Unlock(kLongEnough));
     absl::StatusOr<LockSetGuard> second = next.Get();
-    ASSERT_WORKS(second);
+    ASSERT_OK(second);
     EXPECT_EQ(Keys(prefix + "/ ").size(), 30U);
-    ASSERT_WORKS(second->Unlock(kLongEnough));
+    ASSERT_OK(second->Unlock(kLongEnough));
 
     // Behind another etcd client, the request takes one more step.
     Process foreign = StartCtl({"lock", absl::StrCat(prefix, "/", locks[0].name)});
@@ -268,8 +271,8 @@ TEST_F(EtcdSpaceTest, TheLargestSetFitsTheDefaultLimitsOfEtcd) {
     ASSERT_TRUE(AwaitKeys(prefix + "/ ", 31));
     foreign.Signal(SIGINT);
     absl::StatusOr<LockSetGuard> third = behind.Get();
-    ASSERT_WORKS(third);
-    ASSERT_WORKS(third->Unlock(kLongEnough));
+    ASSERT_OK(third);
+    ASSERT_OK(third->Unlock(kLongEnough));
 
     locks.push_back({"one more", mode});
     EXPECT_THAT(client.AcquireAll(locks, options),
@@ -289,16 +292,21 @@ TEST_F(EtcdSpaceTest, ClosedSessionsLeaveOnlyRecordsBreaksDelaysTheMetaKeyAndThe
   const auto set = client.AcquireAll({{"x"}, {"y"}});
   const auto leadership = client.election("e").Campaign("v");
   const auto begun = client.idempotency("s").Begin("open", "f", {.lock = "with"});
-  ASSERT_TRUE(held.ok() && broken.ok() && shared.ok() && permits.ok() && set.ok() &&
-              leadership.ok() && begun.ok());
-  ASSERT_WORKS(client.idempotency("s").Execute("done", "f", [](Attempt&) { return "result"; }));
-  ASSERT_WORKS(other.BreakLock("broken", broken->token(), "stuck"));
+  ASSERT_OK(held);
+  ASSERT_OK(broken);
+  ASSERT_OK(shared);
+  ASSERT_OK(permits);
+  ASSERT_OK(set);
+  ASSERT_OK(leadership);
+  ASSERT_OK(begun);
+  ASSERT_OK(client.idempotency("s").Execute("done", "f", [](Attempt&) { return "result"; }));
+  ASSERT_OK(other.BreakLock("broken", broken->token(), "stuck"));
   EXPECT_FALSE(other.mutex("held").TryLock().ok());
   Later<LockGuard> waiter;
   other.mutex("held").Lock({}, waiter.callback());
   ASSERT_TRUE(AwaitWaiting(client.mutex("held"), 1));
-  ASSERT_WORKS(other.Shutdown(kLongEnough));
-  ASSERT_WORKS(client.Shutdown(kLongEnough));
+  ASSERT_OK(other.Shutdown(kLongEnough));
+  ASSERT_OK(client.Shutdown(kLongEnough));
 
   const auto own = [](const std::string& rest) { return "app/__tenure/" + rest; };
   const auto expiry = ::testing::StartsWith(own("expiry/"));

@@ -6,6 +6,7 @@
 
 #include "tenure/semaphore.h"
 #include "tests/etcd_sim/fault_test.h"
+#include "tests/support/status.h"
 
 namespace tenure::etcd {
 namespace {
@@ -27,9 +28,9 @@ class Crowd : public FaultTest {
       ask(clients.emplace_back(Connect(absl::StrCat("c", clients.size()))), guard.Callback());
     world.RunFor(absl::Seconds(1));
     grants_ = 0;
-    EXPECT_TRUE(held->Unlock().ok());
+    EXPECT_OK(held->Unlock());
     world.RunFor(absl::Seconds(10));
-    for (const Later<LockGuard>& guard : guards) EXPECT_TRUE(guard.ok()) << guard.status();
+    for (const Later<LockGuard>& guard : guards) EXPECT_OK(guard);
     return grants_;
   }
 
@@ -72,10 +73,10 @@ TEST_F(Crowd, ReleasePassesTheNewRequestsOfItsSession) {
   Later<LockGuard> held = Lock(a_, "x");
   std::vector<Later<LockGuard>> guards(kSize);
   for (Later<LockGuard>& guard : guards) a_.mutex("x").Lock({}, guard.Callback());
-  EXPECT_TRUE(held->Unlock().ok());
+  EXPECT_OK(held->Unlock());
   EXPECT_LT(KeysWith("!w/").size(), 3u);
   world.RunFor(absl::Seconds(5));
-  EXPECT_TRUE(guards[0].ok());
+  EXPECT_OK(guards[0]);
   EXPECT_THAT(KeysWith("!w/"), SizeIs(kSize - 1));
 }
 

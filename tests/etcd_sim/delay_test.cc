@@ -1,5 +1,6 @@
 // A lock_delay under faults. The auditor checks that no grant comes before its end.
 #include "tests/etcd_sim/fault_test.h"
+#include "tests/support/status.h"
 
 namespace tenure::etcd {
 namespace {
@@ -34,7 +35,7 @@ TEST_F(LockDelay, FollowsABreakThatTakesLong) {
 }
 
 TEST_F(LockDelay, OutlastsAPausedLeader) {
-  ASSERT_TRUE(b_.BreakLock("x", held_->token(), "test").ok());
+  ASSERT_OK(b_.BreakLock("x", held_->token(), "test"));
   const Later<LockGuard> waiter = Lock(b_, "x");
   etcd.PauseLeader(kLockDelay / 2);
   ExpectGrantAfterTheDelay(waiter);
@@ -42,8 +43,8 @@ TEST_F(LockDelay, OutlastsAPausedLeader) {
 
 TEST_F(LockDelay, IsNotStartedByALateWriteForAnEarlierHolder) {
   Once("b", Putting("x!d"), {Fate::kLate});
-  ASSERT_TRUE(b_.BreakLock("x", held_->token(), "test").ok());
-  ASSERT_TRUE(b_.BreakLock("x", b_.mutex("x").Inspect()->delay, "test").ok());
+  ASSERT_OK(b_.BreakLock("x", held_->token(), "test"));
+  ASSERT_OK(b_.BreakLock("x", b_.mutex("x").Inspect()->delay, "test"));
   const Later<LockGuard> again = Lock(a_, "x", {.lock_delay = kLockDelay}), waiter = Lock(b_, "x");
   Land();
   node_.Kill();

@@ -14,6 +14,7 @@
 #include "backends/etcd/schema/txn.h"
 #include "gtest/gtest.h"
 #include "tests/etcd/etcd_cluster.h"
+#include "tests/support/status.h"
 
 namespace tenure::etcd {
 namespace {
@@ -135,7 +136,7 @@ TEST(FakeStore, AnswersLikeEtcd) {
     SCOPED_TRACE(step);
     if (step % 50 == 0) {
       const auto lease = real.Ask<LeaseResponse>(Method::kLeaseGrant, Encode(LeaseGrant{3600}));
-      ASSERT_TRUE(lease.ok()) << lease.status();
+      ASSERT_OK(lease);
       fake.Grant(lease->id, lease->ttl_s);
       maker.leases.push_back(lease->id);
       if (maker.leases.size() > 5) maker.leases.erase(maker.leases.begin() + 1);

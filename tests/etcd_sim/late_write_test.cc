@@ -3,6 +3,7 @@
 
 #include "tests/etcd_sim/fault_test.h"
 #include "tests/etcd_sim/go_mutex.h"
+#include "tests/support/status.h"
 
 namespace tenure::etcd {
 namespace {
@@ -20,20 +21,20 @@ class LateWrite : public FaultTest {
 
 TEST_F(LateWrite, AcquireAfterItsRelease) {
   Once("a", Granting(), {Fate::kLate});
-  ASSERT_TRUE(Lock(a_, "x")->Unlock().ok());
+  ASSERT_OK(Lock(a_, "x")->Unlock());
   ExpectNoGhost();
 }
 
 TEST_F(LateWrite, AcquireAfterItsReceiptIsDeleted) {
   Once("a", Granting(), {Fate::kLate});
-  ASSERT_TRUE(Lock(a_, "x")->Unlock().ok());
+  ASSERT_OK(Lock(a_, "x")->Unlock());
   ASSERT_TRUE(world.RunUntil([&] { return KeysWith("/receipt/").empty(); }, absl::Minutes(1)));
   ExpectNoGhost();
 }
 
 TEST_F(LateWrite, AcquireAfterAMove) {
   Once("a", Granting(), {Fate::kLate});
-  ASSERT_TRUE(Lock(a_, "x")->Unlock().ok());
+  ASSERT_OK(Lock(a_, "x")->Unlock());
   etcd.ChangeLeader();
   world.RunFor(absl::Seconds(15));
   ExpectNoGhost();
@@ -45,12 +46,12 @@ TEST_F(LateWrite, AcquireAfterItsRefusal) {
   Later<LockGuard> other = Lock(b_, "x");
   world.RunFor(absl::Seconds(2));
   ASSERT_TRUE(absl::IsAborted(tried.status())) << tried.status();
-  ASSERT_TRUE(other->Unlock().ok());
+  ASSERT_OK(other->Unlock());
   ExpectNoGhost();
 }
 
 TEST_F(LateWrite, AcquireAfterItsCancel) {
-  ASSERT_TRUE(Lock(a_, "opens the session").ok());
+  ASSERT_OK(Lock(a_, "opens the session"));
   Settle();
   // The full database fails the call while its first write is unresolved, so the client cancels.
   etcd.SetFull(true);
@@ -65,9 +66,9 @@ TEST_F(LateWrite, AcquireAfterItsCancel) {
 TEST_F(LateWrite, WaitersGrantAfterItsRelease) {
   Later<LockGuard> first = Lock(b_, "x"), second = Lock(a_, "x");
   Once("a", Granting(), {Fate::kLate});
-  ASSERT_TRUE(first->Unlock().ok());
+  ASSERT_OK(first->Unlock());
   Settle();
-  ASSERT_TRUE(second->Unlock().ok());
+  ASSERT_OK(second->Unlock());
   ExpectNoGhost();
 }
 
@@ -78,7 +79,7 @@ TEST_F(LateWrite, ConfirmationAfterItsRelease) {
   Once("a", Granting(), {Fate::kLate});
   go.Unlock();
   Settle();
-  ASSERT_TRUE(chosen->Unlock().ok());
+  ASSERT_OK(chosen->Unlock());
   ExpectNoGhost();
 }
 
@@ -88,7 +89,7 @@ TEST_F(LateWrite, WaitersGrantJustBeforeItsCancel) {
   const Later<LockGuard> second = Lock(a_, "x", {.cancel = cancel.get_token()});
   etcd.SetFull(true);
   Once("a", Granting(), {Fate::kLate});
-  ASSERT_TRUE(first->Unlock().ok());
+  ASSERT_OK(first->Unlock());
   Settle();
   etcd.SetFull(false);
   etcd.watches().SetStalled(true);
@@ -106,7 +107,7 @@ TEST_F(LateWrite, ReleaseOfAReentrantHoldCountsOnce) {
   Once("a", Granting(), {Fate::kRepeated});
   Later<LockGuard> inner = Lock(a_, "x", options);
   Once("a", Granting(), {Fate::kRepeated});
-  ASSERT_TRUE(inner->Unlock().ok());
+  ASSERT_OK(inner->Unlock());
   Land();
   EXPECT_EQ(b_.mutex("x").Inspect()->holds, 1u);
 }
@@ -117,7 +118,7 @@ TEST_F(LateWrite, BeginAfterTheOutcomeThatAnsweredItIsForgotten) {
   Finish(b_, "k");
   world.RunFor(absl::Seconds(2));
   ASSERT_EQ(begun->state, Begun::State::kDone);
-  ASSERT_TRUE(b_.idempotency("s").Forget("k").ok());
+  ASSERT_OK(b_.idempotency("s").Forget("k"));
   ExpectNoGhost();
 }
 
@@ -125,7 +126,7 @@ TEST_F(LateWrite, OverdueMarkAfterAnExtend) {
   Later<Begun> begun = BeginAt(a_, "k", {.deadline = absl::Seconds(1)});
   Once("a", Granting(), {Fate::kLate});
   world.RunFor(absl::Seconds(2));
-  ASSERT_TRUE(begun->attempt.Extend(absl::Seconds(5)).ok());
+  ASSERT_OK(begun->attempt.Extend(absl::Seconds(5)));
   Land();
   Later<Begun> next = BeginAt(b_, "k", {.wait = absl::InfiniteDuration()});
   EXPECT_TRUE(next.pending());
@@ -135,11 +136,11 @@ TEST_F(LateWrite, OverdueMarkAfterAnExtend) {
 }
 
 TEST_F(LateWrite, FloorDoesNotFall) {
-  ASSERT_TRUE(Lock(a_, "x")->Unlock().ok());
+  ASSERT_OK(Lock(a_, "x")->Unlock());
   Once("a", Deleting("/receipt/"), {Fate::kLate});
   world.RunFor(absl::Seconds(15));
   Once("a", Granting(), {Fate::kLate});
-  ASSERT_TRUE(Lock(a_, "x")->Unlock().ok());
+  ASSERT_OK(Lock(a_, "x")->Unlock());
   ASSERT_TRUE(world.RunUntil([&] { return KeysWith("/receipt/").empty(); }, absl::Minutes(1)));
   ExpectNoGhost();
 }

@@ -3,6 +3,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "tests/etcd_sim/fault_test.h"
+#include "tests/support/status.h"
 
 namespace tenure::etcd {
 namespace {
@@ -33,9 +34,9 @@ TEST_F(Lease, SurvivesPausedLeaders) {
     etcd.PauseLeader(2 * kShortTtl);
     world.RunFor(2 * kShortTtl + world.RandomDuration(absl::Milliseconds(1), kShortTtl));
   }
-  ASSERT_TRUE(guard->Unlock().ok());
+  ASSERT_OK(guard->Unlock());
   Settle();
-  EXPECT_TRUE(waiter.ok());
+  EXPECT_OK(waiter);
 }
 
 TEST_F(Lease, HasTheTermOfItsGrantAndNotOfTheAnswer) {

@@ -2,6 +2,7 @@
 #include <variant>
 
 #include "tests/etcd_sim/fault_test.h"
+#include "tests/support/status.h"
 
 namespace tenure::etcd {
 namespace {
@@ -18,7 +19,7 @@ class NoSpace : public FaultTest {
 
 TEST_F(NoSpace, RefusedGrantThatWasAppliedIsReported) {
   Once("a", Granting(), {Fate::kFullButApplied});
-  EXPECT_TRUE(Lock(a_, "x").ok());
+  EXPECT_OK(Lock(a_, "x"));
 }
 
 TEST_F(NoSpace, RefusedGrantIsUncertainUntilItsReceiptIsRead) {
@@ -64,7 +65,7 @@ TEST_F(NoSpace, SessionClosesWhileAReleaseWaitsForRoom) {
   Later<LockGuard> outer = Lock(a_, "x", options), inner = Lock(a_, "x", options);
   etcd.SetFull(true);
   EXPECT_FALSE(inner->Unlock(absl::Seconds(1)).ok());
-  EXPECT_TRUE(a_.Shutdown().ok());
+  EXPECT_OK(a_.Shutdown());
   EXPECT_THAT(Claims(), IsEmpty());
 }
 

@@ -3,6 +3,7 @@
 
 #include "tenure/observer.h"
 #include "tests/etcd_sim/fault_test.h"
+#include "tests/support/status.h"
 
 namespace tenure::etcd {
 namespace {
@@ -32,7 +33,7 @@ TEST_F(Promise, BeginThatWaitsLengthensTheRetention) {
   Later<Begun> first = BeginAt(a_, "k", {.retention = absl::Seconds(1)});
   const Later<Begun> second =
       BeginAt(b_, "k", {.wait = absl::Minutes(1), .retention = absl::Hours(1)});
-  EXPECT_TRUE(first->attempt.Complete("done").ok());
+  EXPECT_OK(first->attempt.Complete("done"));
   world.RunFor(absl::Minutes(3));
   EXPECT_EQ(b_.idempotency("s").Get("k")->response, "done");
 }
@@ -52,7 +53,7 @@ TEST_F(Promise, CancelThatWaitsForRoomHoldsUpNoRelease) {
   a_.mutex("x").Lock({.cancel = stop.get_token()}, Later<LockGuard>().Callback());
   stop.request_stop();
   Settle();
-  EXPECT_TRUE(held->Unlock().ok());
+  EXPECT_OK(held->Unlock());
   EXPECT_THAT(Claims(), IsEmpty());
 }
 

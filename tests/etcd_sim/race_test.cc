@@ -2,6 +2,7 @@
 #include "base/first_revision.h"
 #include "tests/etcd_sim/fault_test.h"
 #include "tests/etcd_sim/go_mutex.h"
+#include "tests/support/status.h"
 
 namespace tenure::etcd {
 namespace {
@@ -21,10 +22,10 @@ TEST_F(Race, TryMeetsAHolder) {
 TEST_F(Race, TryMeetsAWaiterWhoseTurnHasCome) {
   Later<LockGuard> first = Lock(a_, "x"), second = Lock(b_, "x");
   Once("b", Granting(), {Fate::kDelayed});
-  ASSERT_TRUE(first->Unlock().ok());
+  ASSERT_OK(first->Unlock());
   EXPECT_TRUE(absl::IsAborted(c_.mutex("x").TryLock().status()));
   Land();
-  EXPECT_TRUE(second.ok());
+  EXPECT_OK(second);
 }
 
 TEST_F(Race, TryMeetsAGoClient) {
@@ -36,13 +37,13 @@ TEST_F(Race, WaiterMeetsAGoClient) {
   Later<LockGuard> first = Lock(a_, "x"), second = Lock(b_, "x");
   GoMutex go(*this, "x");
   EXPECT_FALSE(go.Holds());
-  ASSERT_TRUE(first->Unlock().ok());
+  ASSERT_OK(first->Unlock());
   Settle();
   EXPECT_TRUE(go.Holds());
   EXPECT_TRUE(second.pending());
   go.Unlock();
   Settle();
-  EXPECT_TRUE(second.ok());
+  EXPECT_OK(second);
 }
 
 TEST_F(Race, OnlyOneCandidateIsChosenBehindAGoClient) {
@@ -56,7 +57,7 @@ TEST_F(Race, OnlyOneCandidateIsChosenBehindAGoClient) {
   Land();
   go.Unlock();
   Settle();
-  EXPECT_TRUE(high.ok());
+  EXPECT_OK(high);
   EXPECT_TRUE(low.pending());
 }
 
@@ -80,7 +81,7 @@ TEST_F(Race, ReaderMeetsNoReaderToJoin) {
   Later<LockGuard> second;
   b_.shared_mutex("x").LockShared({}, second.Callback());
   Settle();
-  ASSERT_TRUE(first->Unlock().ok());
+  ASSERT_OK(first->Unlock());
   Land();
   EXPECT_EQ(second->fence(), second->token());
 }
@@ -89,20 +90,21 @@ TEST_F(Race, GrantsAreAnsweredOutOfOrder) {
   Later<LockGuard> x = Lock(b_, "x"), y = Lock(b_, "y");
   Later<LockGuard> older = Lock(a_, "x"), newer = Lock(a_, "y");
   Once("a", Granting(), {Fate::kAnswerDelayed});
-  ASSERT_TRUE(x->Unlock().ok());
+  ASSERT_OK(x->Unlock());
   Settle();
-  ASSERT_TRUE(y->Unlock().ok());
+  ASSERT_OK(y->Unlock());
   Settle();
-  ASSERT_TRUE(older.pending() && newer.ok());
+  ASSERT_TRUE(older.pending());
+  ASSERT_OK(newer);
   Land();
-  ASSERT_TRUE(older.ok());
+  ASSERT_OK(older);
   EXPECT_LT(older->token(), newer->token());
 }
 
 TEST_F(Race, BreakComesBeforeTheAnswerToAGrant) {
   Once("a", Granting(), {Fate::kAnswerDelayed});
   Later<LockGuard> guard = Lock(a_, "x");
-  ASSERT_TRUE(c_.BreakLock("x", TokenOf("x"), "test").ok());
+  ASSERT_OK(c_.BreakLock("x", TokenOf("x"), "test"));
   Settle();
   Land();
   EXPECT_TRUE(absl::IsAborted(guard->status())) << guard->status();
@@ -111,10 +113,10 @@ TEST_F(Race, BreakComesBeforeTheAnswerToAGrant) {
 TEST_F(Race, BreakComesBeforeAWaiterKnowsOfItsGrant) {
   Later<LockGuard> first = Lock(b_, "x"), second = Lock(a_, "x");
   Once("a", Granting(), {.kind = Fate::kAnswerLost, .silent = true});
-  ASSERT_TRUE(first->Unlock().ok());
+  ASSERT_OK(first->Unlock());
   Settle();
   const Revision token = TokenOf("x");
-  ASSERT_TRUE(c_.BreakLock("x", token, "test").ok());
+  ASSERT_OK(c_.BreakLock("x", token, "test"));
   world.RunFor(absl::Seconds(2));
   EXPECT_EQ(second->token(), token);
   EXPECT_TRUE(absl::IsAborted(second->status())) << second->status();
@@ -122,8 +124,8 @@ TEST_F(Race, BreakComesBeforeAWaiterKnowsOfItsGrant) {
 
 TEST_F(Race, TryFollowsASlowRelease) {
   Once("a", Deleting("!h/"), {Fate::kDelayed, absl::Milliseconds(500)});
-  ASSERT_TRUE(a_.mutex("x").TryLock().ok());
-  EXPECT_TRUE(a_.mutex("x").TryLock().ok());
+  ASSERT_OK(a_.mutex("x").TryLock());
+  EXPECT_OK(a_.mutex("x").TryLock());
 }
 
 TEST_F(Race, TokensExceedThoseOfAnEarlierTenureCluster) {

@@ -1,6 +1,7 @@
 // An outcome stays for its retention, and goes some time afterwards. The auditor checks the first.
 #include "absl/strings/str_cat.h"
 #include "tests/etcd_sim/fault_test.h"
+#include "tests/support/status.h"
 
 namespace tenure::etcd {
 namespace {
@@ -16,7 +17,7 @@ class Retention : public FaultTest {
   }
   void ExpectOutcome(const Coordinator& client) {
     const absl::StatusOr<Begun> begun = client.idempotency("s").Begin("k", "f");
-    ASSERT_TRUE(begun.ok()) << begun.status();
+    ASSERT_OK(begun);
     EXPECT_EQ(begun->state, Begun::State::kDone);
   }
   bool IsStored() const { return !KeysWith("s!k!o").empty(); }

@@ -2,6 +2,7 @@
 #include "backends/etcd/schema/txn.h"
 #include "tests/etcd_sim/fault_test.h"
 #include "tests/etcd_sim/go_mutex.h"
+#include "tests/support/status.h"
 
 namespace tenure::etcd {
 namespace {
@@ -38,9 +39,9 @@ class Watch : public FaultTest {
 TEST_F(Watch, WaiterGetsOnWithoutTheEventOfARelease) {
   Later<LockGuard> first = Lock(b_, "x"), second = Lock(a_, "x");
   Drop("");
-  ASSERT_TRUE(first->Unlock().ok());
+  ASSERT_OK(first->Unlock());
   world.RunFor(absl::Seconds(6));
-  EXPECT_TRUE(second.ok());
+  EXPECT_OK(second);
 }
 
 TEST_F(Watch, WaiterGetsOnWithoutTheEventOfAGoClient) {
@@ -49,13 +50,13 @@ TEST_F(Watch, WaiterGetsOnWithoutTheEventOfAGoClient) {
   Drop("");
   go.Unlock();
   world.RunFor(absl::Seconds(6));
-  EXPECT_TRUE(chosen.ok());
+  EXPECT_OK(chosen);
 }
 
 TEST_F(Watch, RenewalFindsABreakWhoseEventIsDropped) {
   Later<LockGuard> guard = Lock(a_, "x");
   Drop("");
-  ASSERT_TRUE(b_.BreakLock("x", guard->token(), "test").ok());
+  ASSERT_OK(b_.BreakLock("x", guard->token(), "test"));
   world.RunFor(absl::Seconds(15));
   EXPECT_TRUE(absl::IsAborted(guard->status())) << guard->status();
 }
@@ -63,7 +64,7 @@ TEST_F(Watch, RenewalFindsABreakWhoseEventIsDropped) {
 TEST_F(Watch, WaiterDoesNotPassAHolderWhoseEventIsDropped) {
   Later<LockGuard> first = Lock(b_, "x"), second = Lock(b_, "x"), third = Lock(a_, "x");
   Drop("!h/");
-  ASSERT_TRUE(first->Unlock().ok());
+  ASSERT_OK(first->Unlock());
   world.RunFor(absl::Seconds(6));
   EXPECT_TRUE(second.ok() && third.pending());
 }
@@ -78,7 +79,7 @@ TEST_F(Watch, WaiterDoesNotTakeTheSeatOfAHolderWhoseEventIsDropped) {
   };
   node_.Pause();
   Always("c", Granting(), {Fate::kDelayed});
-  ASSERT_TRUE(all->Unlock().ok());
+  ASSERT_OK(all->Unlock());
   Settle();
   GoMutex go(*this, "x");
   Land();
@@ -93,11 +94,11 @@ TEST_F(Watch, WaiterDoesNotTakeTheSeatOfAHolderWhoseEventIsDropped) {
 TEST_F(Watch, WaiterGetsOnAfterACompaction) {
   Later<LockGuard> first = Lock(b_, "x"), second = Lock(a_, "x");
   etcd.watches().SetStalled(true);
-  ASSERT_TRUE(first->Unlock().ok());
+  ASSERT_OK(first->Unlock());
   CompactBehindAnotherWrite();
   etcd.watches().SetStalled(false);
   Settle();
-  EXPECT_TRUE(second.ok());
+  EXPECT_OK(second);
 }
 
 TEST_F(Watch, ObserverMissesNothingWhileItsStreamIsBroken) {
@@ -105,7 +106,7 @@ TEST_F(Watch, ObserverMissesNothingWhileItsStreamIsBroken) {
   ASSERT_TRUE(observer.Next()->initial);
   Later<News> granted = Next(observer);
   etcd.watches().SetStalled(true);
-  ASSERT_TRUE(Lock(b_, "x")->Unlock().ok());
+  ASSERT_OK(Lock(b_, "x")->Unlock());
   etcd.watches().Break();
   etcd.watches().SetStalled(false);
   Settle();
@@ -131,10 +132,10 @@ TEST_F(Watch, ObserverGetsAGapForADeletionAtTheCompactedRevision) {
   Later<LockGuard> guard = Lock(b_, "x");
   Observer observer = a_.mutex("x").Observe();
   ASSERT_TRUE(observer.Next()->initial);
-  ASSERT_TRUE(guard->Unlock().ok());
+  ASSERT_OK(guard->Unlock());
   etcd.store().Compact(etcd.store().revision());
   Later<News> news = Next(observer);
-  ASSERT_TRUE(news.ok()) << news.status();
+  ASSERT_OK(news);
   EXPECT_TRUE(news->gap);
   EXPECT_EQ(news->holder.session, 0u);
 }

@@ -17,6 +17,7 @@
 #include "absl/strings/str_cat.h"
 #include "gmock/gmock.h"
 #include "tenure/testing/world.h"
+#include "tests/support/status.h"
 
 namespace payments {
 namespace {
@@ -41,7 +42,7 @@ class SlowLedger final : public Ledger {
   absl::Status PayOut(tenure::Revision term, const std::string& replica) override {
     // No virtual time has passed since the replica checked that it leads. So no later leader can
     // have paid out yet, and the gate must admit this one.
-    EXPECT_TRUE(leaders_.Admit(term).ok()) << replica << " pays out after a later leader did";
+    EXPECT_OK(leaders_.Admit(term)) << replica << " pays out after a later leader did";
     node_.SleepFor(absl::Milliseconds(50));
     return shared_.PayOut(term, replica);
   }

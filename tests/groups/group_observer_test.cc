@@ -6,6 +6,7 @@
 
 #include "gmock/gmock.h"
 #include "groups/group_scene.h"
+#include "tests/support/status.h"
 
 namespace tenure::groups_test {
 namespace {
@@ -41,7 +42,7 @@ TEST(GroupObserverTest, AFrontEndRoutesAKeyToTheAddressOfItsOwner) {
   first.leave.request_stop();
   do {
     shown = observer.Next(absl::Seconds(1));
-    ASSERT_TRUE(shown.ok()) << shown.status();
+    ASSERT_OK(shown);
   } while (shown->OwnerOf("key") == nullptr || shown->OwnerOf("key")->value != "10.0.0.2:80");
 }
 
@@ -52,7 +53,7 @@ TEST(GroupObserverTest, ASecondNextIsRefusedAndDestructionEndsTheFirst) {
     codes.push_back(result.status().code());
   };
   GroupObserver observer = scene.group().Observe();
-  ASSERT_TRUE(observer.Next().ok());
+  ASSERT_OK(observer.Next());
   observer.Next(absl::InfiniteDuration(), {}, note);
   observer.Next(absl::InfiniteDuration(), {}, note);
   observer = GroupObserver();
@@ -75,7 +76,7 @@ TEST(GroupObserverTest, QuickAndSlowObserversOfALargeGroupEndWithTheTruth) {
     });
   };
   follow();
-  ASSERT_TRUE(slow.Next().ok());
+  ASSERT_OK(slow.Next());
   const WorkOptions wordy{.value = std::string(200, 'v')};
   Worker& first = scene.Join(wordy);
   scene.Settle();

@@ -19,6 +19,7 @@
 #include "tenure/member.h"
 #include "tenure/testing/world.h"
 #include "tenure/work_group.h"
+#include "tests/support/status.h"
 
 namespace tenure::groups_test {
 
@@ -66,7 +67,7 @@ class GroupScene {
     members_.resize(nodes_.size());
     for (std::size_t i = 0; i < nodes_.size(); ++i) StartMember(i, /*is_new=*/true);
     admin_ = Connect(world.AddNode("admin"));
-    EXPECT_TRUE(admin_.CheckReady(absl::Minutes(1)).ok());
+    EXPECT_OK(admin_.CheckReady(absl::Minutes(1)));
   }
   ~GroupScene() {
     for (Worker& worker : workers_) Kill(worker);

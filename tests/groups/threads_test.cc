@@ -19,6 +19,7 @@
 #include "tenure/awaitable.h"
 #include "tenure/local.h"
 #include "tenure/work_group.h"
+#include "tests/support/status.h"
 
 namespace tenure::groups_test {
 namespace {
@@ -60,7 +61,7 @@ void AwaitMembers(const Coordinator& coordinator, std::size_t count) {
   GroupObserver observer = WorkGroup(coordinator, "orders").Observe();
   while (true) {
     const absl::StatusOr<GroupDescription> group = observer.Next(absl::Minutes(1));
-    ASSERT_TRUE(group.ok()) << group.status();
+    ASSERT_OK(group);
     const auto has_share = [](const GroupMember& member) { return member.owned == member.share; };
     if (group->members.size() == count &&
         std::all_of(group->members.begin(), group->members.end(), has_share))
@@ -71,7 +72,7 @@ void AwaitMembers(const Coordinator& coordinator, std::size_t count) {
 TEST(GroupThreadsTest, TheBlockingAndTheCoroutineFormOfThePageShareOneGroup) {
   const Coordinator coordinator = *OpenLocal();
   std::jthread blocking([&](const std::stop_token& leave) {
-    EXPECT_TRUE(ServeOrders(coordinator, "10.0.0.1:80", leave).ok());
+    EXPECT_OK(ServeOrders(coordinator, "10.0.0.1:80", leave));
   });
   AwaitMembers(coordinator, 1);
   GroupObserver observer = WorkGroup(coordinator, "orders").Observe();
@@ -85,7 +86,7 @@ TEST(GroupThreadsTest, TheBlockingAndTheCoroutineFormOfThePageShareOneGroup) {
   blocking = std::jthread();
   AwaitMembers(coordinator, 1);
   leave.request_stop();
-  EXPECT_TRUE(left.get_future().get().ok());
+  EXPECT_OK(left.get_future().get());
   EXPECT_EQ(polling, 0);
   EXPECT_TRUE(absl::IsUnavailable(AddressOf(*observer.Next(), "customer-42").status()));
 }
@@ -108,7 +109,7 @@ TEST(GroupThreadsTest, ACoroutineAwaitsTheWholeMembership) {
   started.wait();
   EXPECT_EQ(polling, 3);
   leave.request_stop();
-  EXPECT_TRUE(left.get_future().get().ok());
+  EXPECT_OK(left.get_future().get());
   EXPECT_EQ(polling, 0);
 }
 
@@ -136,7 +137,7 @@ TEST(GroupThreadsTest, ShutdownStopsTheWorkWhileItsPartitionsAreStillValid) {
     EXPECT_TRUE(absl::IsCancelled(status)) << status;
   });
   started.wait();
-  EXPECT_TRUE(coordinator.Shutdown(absl::Minutes(1), [&] { member.join(); }).ok());
+  EXPECT_OK(coordinator.Shutdown(absl::Minutes(1), [&] { member.join(); }));
 }
 
 TEST(GroupThreadsTest, AForkedChildThatDestroysAPartitionLeavesTheParentsLoopAlone) {
@@ -171,7 +172,7 @@ TEST(GroupThreadsTest, AForkedChildThatDestroysAPartitionLeavesTheParentsLoopAlo
   EXPECT_TRUE(partition.Valid());
   partition = Partition();
   leave.request_stop();
-  EXPECT_TRUE(left.get_future().get().ok());
+  EXPECT_OK(left.get_future().get());
 }
 
 TEST(GroupThreadsTest, EmptyHandlesFailAndAnEmptyPartitionIsStopped) {

@@ -6,6 +6,7 @@
 
 #include "gmock/gmock.h"
 #include "groups/group_scene.h"
+#include "tests/support/status.h"
 
 namespace tenure::groups_test {
 namespace {
@@ -97,7 +98,7 @@ TEST(WorkTest, ClosingTheSessionDuringALeaveLosesThePartitions) {
   scene.Settle();
   worker.leave.request_stop();
   scene.Settle();
-  ASSERT_TRUE(worker.jobs.front().partition.session().Close().ok());
+  ASSERT_OK(worker.jobs.front().partition.session().Close());
   scene.Settle();
   EXPECT_TRUE(worker.jobs.front().partition.lost().stop_requested());
 }
@@ -122,7 +123,7 @@ TEST(WorkTest, ABrokenPartitionIsLostAndRunsAgainOnlyWhenItsWorkHasEnded) {
   scene.Settle();
   const Partition& partition = worker.jobs.front().partition;
   const Revision token = partition.token();
-  ASSERT_TRUE(scene.admin().BreakLock("groups/g:0", token, "stuck").ok());
+  ASSERT_OK(scene.admin().BreakLock("groups/g:0", token, "stuck"));
   scene.world.RunFor(absl::Seconds(2));
   EXPECT_TRUE(partition.stop().stop_requested() && partition.lost().stop_requested());
   EXPECT_THAT(partition.status().ToString(), ContainsRegex("ABORTED.*stuck"));
@@ -136,13 +137,13 @@ TEST(WorkTest, AMemberJoinsAgainAfterItsMembershipWasBrokenOrItsSessionClosed) {
   const Worker& worker = scene.Join();
   scene.Settle();
   const Revision token = scene.admin().mutex("groups/g:members").Inspect()->holder.token;
-  ASSERT_TRUE(scene.admin().BreakLock("groups/g:members", token, "go away").ok());
+  ASSERT_OK(scene.admin().BreakLock("groups/g:members", token, "go away"));
   EXPECT_EQ(scene.Settle(), 4U);
   ASSERT_EQ(worker.errors.size(), 1U);
   EXPECT_THAT(worker.errors[0].ToString(), ContainsRegex("go away"));
 
   const std::stop_token lost = worker.jobs.front().partition.lost();
-  ASSERT_TRUE(worker.jobs.front().partition.session().Close().ok());
+  ASSERT_OK(worker.jobs.front().partition.session().Close());
   EXPECT_EQ(scene.Settle(), 4U);
   EXPECT_TRUE(lost.stop_requested());
 }
@@ -152,19 +153,19 @@ TEST(WorkTest, APartitionThatSomebodyElseHasLockedIsTakenWhenItIsFree) {
   absl::StatusOr<LockGuard> by_hand = scene.admin().mutex("groups/g:2").Lock();
   scene.Join();
   EXPECT_EQ(scene.Settle(), 3U);
-  ASSERT_TRUE(by_hand->Unlock().ok());
+  ASSERT_OK(by_hand->Unlock());
   EXPECT_EQ(scene.Settle(), 1U);
 }
 
 TEST(WorkTest, AtALimitTheMemberSaysSoAndTakesTheRestOnceTheLimitIsRaised) {
   GroupScene scene(8);
-  ASSERT_TRUE(scene.admin().SetLimits({.locks = 5}).ok());
+  ASSERT_OK(scene.admin().SetLimits({.locks = 5}));
   const Worker& worker = scene.Join();
   EXPECT_EQ(scene.Settle(), 3U);
   ASSERT_FALSE(worker.errors.empty());
   EXPECT_LE(worker.errors.size(), 5U);
   EXPECT_TRUE(absl::IsResourceExhausted(worker.errors[0]));
-  ASSERT_TRUE(scene.admin().SetLimits({.locks = 100}).ok());
+  ASSERT_OK(scene.admin().SetLimits({.locks = 100}));
   EXPECT_EQ(scene.Settle(), 5U);
 }
 
@@ -173,8 +174,7 @@ TEST(WorkTest, WorkThatNeverEndsCannotPileUp) {
   const Worker& worker =
       scene.Join({.drain_timeout = absl::ZeroDuration()}, absl::InfiniteDuration());
   while (scene.Settle() > 0) {
-    ASSERT_TRUE(
-        scene.admin().BreakLock("groups/g:0", worker.jobs.back().partition.token(), "").ok());
+    ASSERT_OK(scene.admin().BreakLock("groups/g:0", worker.jobs.back().partition.token(), ""));
     ASSERT_LE(worker.jobs.size(), 65U);
   }
   EXPECT_THAT(Text(worker.result), ContainsRegex("RESOURCE_EXHAUSTED: 65 runs"));

@@ -9,6 +9,7 @@
 #include "loop/turn_budget.h"
 #include "tenure/testing/world.h"
 #include "tests/loop/loop_contract.h"
+#include "tests/support/status.h"
 
 namespace tenure {
 namespace {
@@ -80,7 +81,7 @@ TEST(VirtualLoopTest, TransportStopRunsAllPostedWorkFirst) {
     void OnClientClosed(ConnectionId /*id*/) override {}
   } sink;
   const std::unique_ptr<Transport> transport = node.NewTransport();
-  ASSERT_TRUE(transport->Start({.id = {"a", 1}, .address = "a:1"}, &sink).ok());
+  ASSERT_OK(transport->Start({.id = {"a", 1}, .address = "a:1"}, &sink));
   int ran = 0;
   for (int i = 0; i < 10'000; ++i) node.loop().Post([&ran] { ++ran; });
   transport->Stop();

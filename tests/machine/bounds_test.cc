@@ -9,6 +9,7 @@
 #include "fixture.h"
 #include "machine/core.h"
 #include "snapshots.h"
+#include "tests/support/status.h"
 
 namespace tenure::machine {
 namespace {
@@ -62,8 +63,8 @@ TEST_F(BoundsTest, RequestAtLimitIsAcceptedAndOneBeyondIsRefusedWithoutEffect) {
 }
 
 TEST_F(BoundsTest, GenesisAllowsEqualTtlBoundsButNotZeroRetention) {
-  EXPECT_TRUE(CheckGenesis({.limits = {.ttl_min_ns = kSecond, .ttl_max_ns = kSecond}}).ok());
-  EXPECT_TRUE(CheckGenesis({.limits = {.retention_max_ns = 1}}).ok());
+  EXPECT_OK(CheckGenesis({.limits = {.ttl_min_ns = kSecond, .ttl_max_ns = kSecond}}));
+  EXPECT_OK(CheckGenesis({.limits = {.retention_max_ns = 1}}));
   EXPECT_FALSE(CheckGenesis({.limits = {.retention_max_ns = 0}}).ok());
 }
 
@@ -101,7 +102,7 @@ TEST_F(BoundsTest, OnlyLast1024EndedSessionsAnswerRetries) {
 TEST_F(BoundsTest, EndedSessionsKeepAtMost16384RepliesAlsoAfterDisasterRecovery) {
   Start({.machine_version = kStrideVersion});
   CloseWithReplies(1);
-  ASSERT_TRUE(machine.StartRecovered({}, now).ok());
+  ASSERT_OK(machine.StartRecovered({}, now));
   const Client first = CloseWithReplies(8192), second = CloseWithReplies(8192);
   EXPECT_TRUE(Remembered(first));
   CloseWithReplies(1);

@@ -15,6 +15,7 @@
 #include "tenure/v1/command.pb.h"
 #include "tenure/v1/log.pb.h"
 #include "tests/machine/payload.h"
+#include "tests/support/status.h"
 
 namespace tenure::machine {
 namespace {
@@ -196,7 +197,7 @@ TEST(CodecTest, CommandsRoundTrip) {
   for (const Command& command : AllCommands()) {
     const std::string bytes = EncodeCommand(command);
     const absl::StatusOr<Command> back = DecodeCommand(bytes);
-    ASSERT_TRUE(back.ok()) << back.status();
+    ASSERT_OK(back);
     EXPECT_EQ(EncodeCommand(*back), bytes);
     EXPECT_EQ(back->operation.index(), command.operation.index());
     EXPECT_EQ(back->key, command.key);
@@ -220,7 +221,7 @@ TEST(CodecTest, RepliesRoundTrip) {
   for (const Reply& reply : AllReplies()) {
     const std::string bytes = EncodeReply(reply);
     const absl::StatusOr<Reply> back = DecodeReply(bytes);
-    ASSERT_TRUE(back.ok()) << back.status();
+    ASSERT_OK(back);
     EXPECT_EQ(EncodeReply(*back), bytes);
     EXPECT_EQ(back->code, reply.code);
     EXPECT_EQ(back->message, reply.message);
@@ -257,12 +258,12 @@ TEST(CodecTest, RepliesRoundTrip) {
 TEST(CodecTest, GenesisAndCommandOfNewerVersionAreRejected) {
   Genesis genesis;
   genesis.machine_version = 7;
-  EXPECT_TRUE(DecodeGenesis(EncodeGenesis(genesis), 7).ok());
+  EXPECT_OK(DecodeGenesis(EncodeGenesis(genesis), 7));
   EXPECT_EQ(DecodeGenesis(EncodeGenesis(genesis), 6).status().code(),
             absl::StatusCode::kUnimplemented);
   Command command = AllCommands().front();
   command.machine_version = 7;
-  EXPECT_TRUE(DecodeCommand(EncodeCommand(command), 7).ok());
+  EXPECT_OK(DecodeCommand(EncodeCommand(command), 7));
   EXPECT_EQ(DecodeCommand(EncodeCommand(command), 6).status().code(),
             absl::StatusCode::kUnimplemented);
 }
@@ -281,7 +282,7 @@ TEST(CodecTest, EventsRoundTrip) {
   for (const SessionEvent& event : AllEvents()) {
     const std::string bytes = EncodeEvent(event);
     const absl::StatusOr<SessionEvent> back = DecodeEvent(bytes);
-    ASSERT_TRUE(back.ok()) << back.status();
+    ASSERT_OK(back);
     EXPECT_EQ(EncodeEvent(*back), bytes);
     EXPECT_EQ(back->session, event.session);
     EXPECT_EQ(back->revision, event.revision);
@@ -295,7 +296,7 @@ TEST(CodecTest, GenesisRoundTripsAndInvalidGenesisIsRejected) {
   genesis.grants_from_ns = 61;
   genesis.limits = {1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15, 16, 17, 18, 19, 20, 21};
   const absl::StatusOr<Genesis> back = DecodeGenesis(EncodeGenesis(genesis));
-  ASSERT_TRUE(back.ok());
+  ASSERT_OK(back);
   EXPECT_EQ(back->limits, genesis.limits);
   EXPECT_EQ(back->first_revision, genesis.first_revision);
   EXPECT_EQ(back->grants_from_ns, genesis.grants_from_ns);
@@ -340,10 +341,10 @@ TEST(CodecTest, EntryPayloadKeepsCommandBytesUnchanged) {
   ASSERT_EQ(static_cast<std::size_t>(parsed.commands_size()), encoded.size());
   for (int i = 0; i < parsed.commands_size(); ++i) EXPECT_EQ(parsed.commands(i), encoded[i]);
   const absl::StatusOr<std::vector<Command>> back = DecodePayload(payload);
-  ASSERT_TRUE(back.ok()) << back.status();
+  ASSERT_OK(back);
   EXPECT_EQ(back->size(), encoded.size());
   EXPECT_EQ(EncodeCommand(back->back()), encoded[0]);
-  ASSERT_TRUE(DecodePayload("").ok());
+  ASSERT_OK(DecodePayload(""));
   EXPECT_TRUE(DecodePayload("")->empty());
 }
 
@@ -438,7 +439,7 @@ TEST(CodecTest, DecodingTruncatedOrMutatedBytesNeverCrashes) {
     int understood = 0;
     if (const auto command = DecodeCommand(bytes); command.ok()) {
       // A command that decodes must survive another round trip.
-      EXPECT_TRUE(DecodeCommand(EncodeCommand(*command)).ok());
+      EXPECT_OK(DecodeCommand(EncodeCommand(*command)));
       ++understood;
     }
     understood += DecodePayload(bytes).ok();
@@ -480,7 +481,7 @@ TEST(CodecTest, CommandDeclaringTooLowMachineVersionIsRejected) {
   EXPECT_EQ(DecodeCommand(EncodeCommand(command)).status().code(),
             absl::StatusCode::kInvalidArgument);
   command.machine_version = 2;
-  EXPECT_TRUE(DecodeCommand(EncodeCommand(command)).ok());
+  EXPECT_OK(DecodeCommand(EncodeCommand(command)));
 }
 
 TEST(CodecTest, DecodingErrorNamesPositionOfBadCommandInEntry) {

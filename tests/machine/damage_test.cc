@@ -6,6 +6,7 @@
 #include "fixture.h"
 #include "machine/core.h"
 #include "snapshots.h"
+#include "tests/support/status.h"
 
 namespace tenure::machine {
 namespace {
@@ -138,9 +139,9 @@ TEST_F(DamagedSnapshotTest, DamagedRecordIsDataLossButUnknownRecordTypeIsUnimple
 }
 
 TEST_F(DamagedSnapshotTest, RecordOver64MiBOrWithLengthPrefixOverFiveBytesIsRefused) {
-  EXPECT_TRUE(SnapshotDecoder().Add("\x0a\x80\x80\x80\x20").ok());
+  EXPECT_OK(SnapshotDecoder().Add("\x0a\x80\x80\x80\x20"));
   EXPECT_FALSE(SnapshotDecoder().Add("\x0a\x81\x80\x80\x20").ok());
-  EXPECT_TRUE(SnapshotDecoder().Add({"\x0a\x81\x80\x80\x80\x00", 6}).ok());
+  EXPECT_OK(SnapshotDecoder().Add({"\x0a\x81\x80\x80\x80\x00", 6}));
   EXPECT_FALSE(SnapshotDecoder().Add({"\x0a\x81\x80\x80\x80\x80\x00", 7}).ok());
 }
 

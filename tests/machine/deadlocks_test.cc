@@ -16,6 +16,7 @@
 #include "fixture.h"
 #include "machine/snapshot/snapshot.h"
 #include "tests/support/sanitized.h"
+#include "tests/support/status.h"
 
 namespace tenure::machine {
 namespace {
@@ -272,9 +273,9 @@ TEST_F(DeadlocksTest, CycleIsFoundAfterRestoringSnapshot) {
     while (reader->Next(1'000, &chunk)) bytes += chunk;
   }
   SnapshotDecoder writer;
-  ASSERT_TRUE(writer.Add(bytes).ok());
+  ASSERT_OK(writer.Add(bytes));
   absl::StatusOr<Machine> restored = writer.Finish();
-  ASSERT_TRUE(restored.ok()) << restored.status();
+  ASSERT_OK(restored);
   machine = *std::move(restored);
   EXPECT_EQ(Shown(Lock(a, "a", "y")), "a:y b:x ");
 }
@@ -293,7 +294,7 @@ class Game {
   };
 
   explicit Game(std::size_t clients) {
-    EXPECT_TRUE(machine_.Start(Genesis{}, 0).ok());
+    EXPECT_OK(machine_.Start(Genesis{}, 0));
     for (std::size_t i = 0; i < clients; ++i) {
       Client client;
       client.key = {7, i + 1};

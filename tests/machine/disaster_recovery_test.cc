@@ -6,6 +6,7 @@
 
 #include "fixture.h"
 #include "machine/core.h"
+#include "tests/support/status.h"
 
 namespace tenure::machine {
 namespace {
@@ -21,7 +22,7 @@ class DisasterRecoveryTest : public MachineTest {
   }
   void Recover(const Genesis& genesis) {
     absl::StatusOr<Applied> applied = machine.StartRecovered(genesis, now);
-    ASSERT_TRUE(applied.ok()) << applied.status();
+    ASSERT_OK(applied);
     last_events = applied->events;
   }
 };
@@ -97,7 +98,7 @@ TEST_F(DisasterRecoveryTest, RetriedAcquireGetsSessionEndedAfterDisasterRecovery
   Client client = Open();
   const Command acquire = client.Next(AcquireLock{"door"});
   EXPECT_TRUE(Is<LockGranted>(Execute(acquire)));
-  ASSERT_TRUE(machine.StartRecovered(Next(), now, 1).ok());
+  ASSERT_OK(machine.StartRecovered(Next(), now, 1));
   EXPECT_EQ(Execute(acquire).code, ReplyCode::kSessionEnded);
 }
 
@@ -112,7 +113,7 @@ TEST_F(DisasterRecoveryTest, L22_RepeatedDisasterRecoverySoonAfterStartStaysAtWa
     Open();
     Genesis next;
     next.first_revision = first.first_revision + (Revision{1} << 17) * age;
-    ASSERT_TRUE(machine.StartRecovered(next, now, 1).ok());
+    ASSERT_OK(machine.StartRecovered(next, now, 1));
     EXPECT_LT(machine.revision(), next.first_revision + 2 * kRevisionStride);
   }
 }
@@ -133,7 +134,7 @@ TEST_F(DisasterRecoveryTest, ClustersRecoveredFromSameStateIssueDistinctTokens) 
     Client before = Open();
     Token(Acquire(before, "door"));
     if (remainder_offset > 0) {
-      ASSERT_TRUE(machine.StartRecovered(next, now, remainder_offset).ok());
+      ASSERT_OK(machine.StartRecovered(next, now, remainder_offset));
     } else {
       next.first_revision = machine.revision() + (Revision{1} << 27);
       first.first_revision = next.first_revision - 800;  // the original has reached the same range
@@ -163,7 +164,7 @@ TEST_F(DisasterRecoveryTest, DisasterRecoveryNearTokenLimitKeepsTokensBelow2To53
     Start(first);
     for (int i = 0; i < 5; ++i) {
       const Revision before = machine.revision();
-      ASSERT_TRUE(machine.StartRecovered(Genesis(), now, 1).ok());
+      ASSERT_OK(machine.StartRecovered(Genesis(), now, 1));
       EXPECT_GT(machine.revision(), before);
       Client client = Open();
       EXPECT_LT(Token(Acquire(client, "door")), Revision{1} << 53);
@@ -175,7 +176,7 @@ TEST_F(DisasterRecoveryTest, RevisionStillRisesInStepsOfOneAfterDisasterRecovery
   Genesis first;
   first.machine_version = 1;
   Start(first);
-  ASSERT_TRUE(machine.StartRecovered(Next(), now, 3).ok());
+  ASSERT_OK(machine.StartRecovered(Next(), now, 3));
   const Revision before = machine.revision();
   Open();
   EXPECT_EQ(machine.revision(), before + 1);

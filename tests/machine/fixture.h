@@ -12,6 +12,7 @@
 #include "gtest/gtest.h"
 #include "machine/machine.h"
 #include "tenure/command.h"
+#include "tests/support/status.h"
 
 namespace tenure::machine {
 
@@ -46,7 +47,7 @@ class MachineTest : public ::testing::Test {
     machine = Machine();
     now = 0;
     events.clear();
-    ASSERT_TRUE(machine.Start(genesis, now).ok());
+    ASSERT_OK(machine.Start(genesis, now));
   }
   void SetUp() override { Start(); }
 

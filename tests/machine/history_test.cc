@@ -8,6 +8,7 @@
 #include "gmock/gmock.h"
 #include "tests/machine/fixture.h"
 #include "tests/machine/snapshots.h"
+#include "tests/support/status.h"
 
 namespace tenure::machine {
 namespace {
@@ -97,7 +98,7 @@ TEST_F(HistoryTest, EachWayToLoseALockHasItsEvent) {
   Execute(admin.Next(BreakLock{ObjectKind::kLock, "", "x", token, "stuck"}));
   Execute(admin.Next(BreakLock{ObjectKind::kLock, "", "x", GetLockState("x").delay, "it is dead"}));
   Execute(admin.Next(AcquireLock{.name = "x", .mode = LockMode::kShared}));
-  ASSERT_TRUE(machine.StartRecovered({}, now).ok());
+  ASSERT_OK(machine.StartRecovered({}, now));
   SetClock(kStartMs);
   EXPECT_EQ(Story("x"),
             (Lines{"closed closes", "granted lapses", "lapsed lapses", "granted holder",
@@ -271,7 +272,7 @@ TEST_F(HistoryTest, OlderMachineVersionRecordsNothingAndItsSnapshotHasNoNewField
   Client a = Open(1, "a");
   Execute(a.Next(FinishAttempt{"", "k", Attempt(Execute(a.Next(Begin{"", "k"})))}));
   Acquire(a, "x");
-  ASSERT_TRUE(machine.StartRecovered({}, now).ok());
+  ASSERT_OK(machine.StartRecovered({}, now));
   EXPECT_EQ(machine.Query(ReadHistory{}).code, ReplyCode::kVersion);
   v1::Snapshot snapshot;
   ASSERT_TRUE(snapshot.ParseFromString(Snapshot(machine)));

@@ -14,6 +14,7 @@
 #include "fixture.h"
 #include "machine/codec.h"
 #include "snapshots.h"
+#include "tests/support/status.h"
 
 namespace tenure::machine {
 namespace {
@@ -48,7 +49,7 @@ class SetLimitsTest : public MachineTest {
   }
   void ReloadFromSnapshot() {
     absl::StatusOr<Machine> restored = Restore(Snapshot(machine));
-    ASSERT_TRUE(restored.ok()) << restored.status();
+    ASSERT_OK(restored);
     EXPECT_EQ(restored->StateHash(), machine.StateHash());
     EXPECT_EQ(restored->ListLimits(), machine.ListLimits());
     machine = *std::move(restored);

@@ -15,6 +15,7 @@
 #include "gtest/gtest.h"
 #include "machine/machine.h"
 #include "tenure/command.h"
+#include "tests/support/status.h"
 
 namespace tenure::machine {
 namespace {
@@ -35,7 +36,7 @@ class LockModelTest : public ::testing::TestWithParam<int> {
     genesis.machine_version = 1 + static_cast<std::uint32_t>(GetParam()) % kNewestMachineVersion;
     genesis.limits.cleanup_per_entry = 1'000'000;
     genesis.limits.ttl_max_ns = kTtl;
-    ASSERT_TRUE(machine_.Start(genesis, 0).ok());
+    ASSERT_OK(machine_.Start(genesis, 0));
     for (std::size_t i = 0; i < 5; ++i) clients_.push_back(Opened(i));
   }
   std::uint64_t Below(std::uint64_t n) { return random_() % n; }

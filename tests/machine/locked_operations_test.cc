@@ -8,6 +8,7 @@
 #include "fixture.h"
 #include "gmock/gmock.h"
 #include "machine/snapshot/snapshot.h"
+#include "tests/support/status.h"
 
 namespace tenure::machine {
 namespace {
@@ -409,9 +410,9 @@ TEST_F(AttemptWithLockTest, SnapshotKeepsAttemptWithItsLockAndWaiters) {
     while (reader->Next(100, &chunk)) bytes += chunk;
   }
   SnapshotDecoder writer;
-  ASSERT_TRUE(writer.Add(bytes).ok());
+  ASSERT_OK(writer.Add(bytes));
   absl::StatusOr<Machine> restored = writer.Finish();
-  ASSERT_TRUE(restored.ok()) << restored.status();
+  ASSERT_OK(restored);
   machine = *std::move(restored);
   EXPECT_EQ(Describe().lock, "x");
   EXPECT_EQ(Describe().holder.token, token);

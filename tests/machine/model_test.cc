@@ -10,6 +10,7 @@
 #include "absl/strings/str_cat.h"
 #include "gtest/gtest.h"
 #include "machine/machine.h"
+#include "tests/support/status.h"
 #include "workload.h"
 
 namespace tenure::machine {
@@ -164,7 +165,7 @@ class ModelTest : public ::testing::TestWithParam<int> {
 TEST_P(ModelTest, RandomCommandsGiveSameResultsAsReferenceModel) {
   const Genesis genesis = MakeGenesis(GetParam());
   Machine machine;
-  ASSERT_TRUE(machine.Start(genesis, 0).ok());
+  ASSERT_OK(machine.Start(genesis, 0));
   Model model(genesis.grants_from_ns, genesis.limits.window, genesis.machine_version >= 3);
   Workload workload(static_cast<std::uint32_t>(GetParam()), &model.grants);
   Entry entry;
@@ -209,7 +210,7 @@ TEST_P(ModelTest, EventsStayOrderedAndCleanupFinishesWithOneCleanupStepPerEntry)
     }
   }
   Machine machine;
-  ASSERT_TRUE(machine.Start(TightGenesis(1), 0).ok());
+  ASSERT_OK(machine.Start(TightGenesis(1), 0));
   for (const Entry& entry : log) machine.Apply(entry.stamp, entry.commands);
   // Without further commands, all holds and waits end.
   std::int64_t stamp = log.back().stamp + 100'000 * kMillisecond;
@@ -229,7 +230,7 @@ TEST_P(ModelTest, T9_ReplayingSameLogGivesSameHashAndRepliesAfterEachEntry) {
   std::vector<std::uint64_t> hashes;
   const std::vector<Entry> log = RandomLog(GetParam(), TightGenesis(3), 2000, &applied, &hashes);
   Machine machine;
-  ASSERT_TRUE(machine.Start(TightGenesis(3), 0).ok());
+  ASSERT_OK(machine.Start(TightGenesis(3), 0));
   // The replay also runs a read after each entry, which must change nothing. Abseil seeds each hash
   // table differently, so a result that depends on iteration order would differ between the two
   // machines.
@@ -250,7 +251,7 @@ INSTANTIATE_TEST_SUITE_P(MoreSeeds, ModelTest, ::testing::Range(4, 11));
 TEST(StateHashTest, T9_HashDependsOnCommandOrderTimestampAndArguments) {
   const auto hash = [](auto change) {
     Machine machine;
-    EXPECT_TRUE(machine.Start({}, 0).ok());
+    EXPECT_OK(machine.Start({}, 0));
     std::vector<Command> commands;
     for (const std::uint64_t key : {1, 2}) {
       Command open;

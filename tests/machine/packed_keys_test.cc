@@ -17,6 +17,7 @@
 #include "machine/keys/packed_key.h"
 #include "machine/quotas.h"
 #include "snapshots.h"
+#include "tests/support/status.h"
 #include "workload.h"
 
 namespace tenure::machine {
@@ -135,7 +136,7 @@ TEST(PackedKeysInRandomLogsTest, NoKeyStaysUnpackedLongerThanInARestoredMachine)
     std::vector<Applied> applied;
     std::vector<std::uint64_t> hashes;
     Machine machine;
-    ASSERT_TRUE(machine.Start(genesis, 0).ok());
+    ASSERT_OK(machine.Start(genesis, 0));
     int with_packed = 0, with_unpacked = 0;
     for (const Entry& entry : RandomLog(seed, genesis, 400, &applied, &hashes)) {
       machine.Apply(entry.stamp, entry.commands);

@@ -11,6 +11,7 @@
 #include "allocations.h"
 #include "keys_fixture.h"
 #include "snapshots.h"
+#include "tests/support/status.h"
 
 namespace tenure::machine {
 namespace {
@@ -40,7 +41,7 @@ class PackedSnapshotTest : public ManyKeysTest {
   }
   static Machine RestoreInPlaceOf(const Machine& replaced, const std::string& bytes) {
     SnapshotDecoder decoder(kNewestMachineVersion, &replaced);
-    EXPECT_TRUE(decoder.Add(bytes).ok());
+    EXPECT_OK(decoder.Add(bytes));
     return decoder.Finish().value();
   }
 };
@@ -64,7 +65,7 @@ TEST_F(PackedSnapshotTest, SnapshotInSmallChunksHasTheStateAtFreezeWhileKeysChan
       bytes += chunk;
     }
     ASSERT_EQ(SortedRecords(bytes), expected) << "round " << round;
-    ASSERT_TRUE(Restore(bytes).ok());
+    ASSERT_OK(Restore(bytes));
   }
 }
 
@@ -119,7 +120,7 @@ TEST_F(PackedSnapshotTest, SnapshotsOfANewMachineIncludeTheKeysThatItShares) {
     CompleteMany(5);
     const std::string bytes = Snapshot(machine);
     SnapshotDecoder decoder(kNewestMachineVersion, &machine);
-    ASSERT_TRUE(decoder.Add(bytes).ok());
+    ASSERT_OK(decoder.Add(bytes));
     for (int i = 0; i < meanwhile; ++i) Snapshot(machine);
     machine = decoder.Finish().value();
     for (int i = 0; i < 4; ++i) EXPECT_TRUE(Snapshot(machine) == bytes) << meanwhile << " " << i;
@@ -144,7 +145,7 @@ TEST_F(PackedSnapshotTest, AbandonedDecoderGivesUpItsKeysInStepsAndRefusesFurthe
   CompleteMany(100);
   const std::string bytes = Snapshot(machine);
   SnapshotDecoder decoder;
-  ASSERT_TRUE(decoder.Add(bytes.substr(0, bytes.size() / 2)).ok());
+  ASSERT_OK(decoder.Add(bytes.substr(0, bytes.size() / 2)));
   Machine half = decoder.Abandon();
   EXPECT_FALSE(half.Dismantle(30));
   EXPECT_TRUE(half.Dismantle(30));
@@ -163,7 +164,7 @@ TEST_F(PackedSnapshotTest, SnapshotWithAKeyTwiceIsRefusedWhetherPackedOrNot) {
   Finish("k", token);
   const v1::Snapshot packed = parsed();
   for (const v1::Snapshot* first : {&unpacked, &packed}) {
-    ASSERT_TRUE(Restore(WithTrailer(*first)).ok());
+    ASSERT_OK(Restore(WithTrailer(*first)));
     for (const v1::Snapshot* second : {&unpacked, &packed}) {
       v1::Snapshot both = *first;
       *both.add_records() = *second->records().rbegin();

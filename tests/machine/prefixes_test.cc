@@ -15,6 +15,7 @@
 #include "machine/codec.h"
 #include "prefixes_fixture.h"
 #include "snapshots.h"
+#include "tests/support/status.h"
 #include "workload.h"
 
 namespace tenure::machine {
@@ -221,7 +222,7 @@ TEST_F(PrefixesTest, AbandonedPrefixIsDroppedWhenItsHistoryOverflows) {
 
 TEST_F(PrefixesTest, RecoveryIsAGapForAnObserverThatWasAheadOfTheLog) {
   const Revision ahead = Watch("p/") + 800;
-  ASSERT_TRUE(machine.StartRecovered({}, machine.now_ns(), 1).ok());
+  ASSERT_OK(machine.StartRecovered({}, machine.now_ns(), 1));
   watcher_ = Open();
   EXPECT_TRUE(Since("p/", ahead).gap);
 }
@@ -335,7 +336,7 @@ TEST_F(PrefixesTest, SnapshotOfARunningMachineGivesTheSameLaterAnswers) {
   const std::string bytes = ReadAll(*encoder);
   EXPECT_TRUE(SortedRecords(bytes) == SortedRecords(expected));
   absl::StatusOr<Machine> restored = Restore(bytes);
-  ASSERT_TRUE(restored.ok()) << restored.status();
+  ASSERT_OK(restored);
   EXPECT_EQ(restored->StateHash(), hash);
   EXPECT_TRUE(run(*restored) == answers);
   EXPECT_EQ(restored->StateHash(), machine.StateHash());
@@ -383,7 +384,7 @@ TEST_F(PrefixesTest, ChangesOfRandomLogsAddUpToTheListedHolders) {
         });
 
     Machine running;
-    ASSERT_TRUE(running.Start(genesis, 0).ok());
+    ASSERT_OK(running.Start(genesis, 0));
     for (std::size_t i = 0; i < log.size(); ++i) {
       running.Apply(log[i].stamp, log[i].commands);
       if (i % 50 != 49) continue;

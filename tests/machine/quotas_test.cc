@@ -14,6 +14,7 @@
 #include "machine/core.h"
 #include "machine/snapshot/snapshot.h"
 #include "snapshots.h"
+#include "tests/support/status.h"
 #include "workload.h"
 
 namespace tenure::machine {
@@ -268,7 +269,7 @@ TEST_F(QuotasTest, IncrementalUsageMatchesRecountFromSnapshot) {
     std::vector<std::uint64_t> hashes;
     const std::vector<Entry> log = RandomLog(seed, genesis, 800, &applied, &hashes, prepare);
     Machine original;
-    ASSERT_TRUE(original.Start(genesis, 0).ok());
+    ASSERT_OK(original.Start(genesis, 0));
     std::uint64_t most = 0;
     for (std::size_t i = 0; i < log.size(); ++i) {
       original.Apply(log[i].stamp, log[i].commands);
@@ -277,9 +278,9 @@ TEST_F(QuotasTest, IncrementalUsageMatchesRecountFromSnapshot) {
       SnapshotDecoder decoder;
       std::string chunk;
       const auto frozen = original.Freeze();
-      while (frozen->Next(100'000, &chunk)) ASSERT_TRUE(decoder.Add(chunk).ok());
+      while (frozen->Next(100'000, &chunk)) ASSERT_OK(decoder.Add(chunk));
       const auto copy = decoder.Finish();
-      ASSERT_TRUE(copy.ok()) << copy.status();
+      ASSERT_OK(copy);
       const auto use = std::get<QuotaList>(original.Query(ListQuotas{}).result).quotas;
       const auto again = std::get<QuotaList>(copy->Query(ListQuotas{}).result).quotas;
       ASSERT_EQ(use.size(), 5u);

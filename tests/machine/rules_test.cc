@@ -11,6 +11,7 @@
 #include "machine/snapshot/snapshot.h"
 #include "machine/state_hash.h"
 #include "snapshots.h"
+#include "tests/support/status.h"
 #include "workload.h"
 
 namespace tenure::machine {
@@ -80,7 +81,7 @@ Traces OutcomeOf(int seed) {
   const Genesis genesis = GenesisOf(seed);
   const std::vector<Entry> log = RandomLog(seed, genesis, 1500, &applied, &hashes);
   Machine machine;
-  EXPECT_TRUE(machine.Start(genesis, 0).ok());
+  EXPECT_OK(machine.Start(genesis, 0));
   StateHash state, replies, snapshots, reads;
   for (std::size_t i = 0; i < log.size(); ++i) {
     machine.Apply(log[i].stamp, log[i].commands);
@@ -117,9 +118,9 @@ TEST(RulesTest, RandomLogsMatchRecordedHashes) {
 // Covers what the random logs lack: disaster recovery, raising the version, and quotas.
 TEST(RulesTest, DisasterRecoveryVersionRaiseAndQuotaMatchRecordedHashes) {
   Machine machine;
-  ASSERT_TRUE(machine.Start({.machine_version = 1}, 0).ok());
+  ASSERT_OK(machine.Start({.machine_version = 1}, 0));
   const Genesis next{.grants_from_ns = kMillisecond};
-  ASSERT_TRUE(machine.StartRecovered(next, 1, /*remainder_offset=*/2).ok());
+  ASSERT_OK(machine.StartRecovered(next, 1, /*remainder_offset=*/2));
   EXPECT_EQ(machine.StateHash(), 0x1950ddcc94c711d1u);
 
   machine.RaiseVersion(2);
@@ -129,19 +130,19 @@ TEST(RulesTest, DisasterRecoveryVersionRaiseAndQuotaMatchRecordedHashes) {
   command.sequence = 1;
   command.operation = SetQuota{{false, "client", 3, 4, 5, 6}};
   ASSERT_EQ(machine.Apply(3, {command}).replies[0].code, ReplyCode::kOk);
-  ASSERT_TRUE(machine.StartRecovered(next, 4, /*remainder_offset=*/3).ok());
+  ASSERT_OK(machine.StartRecovered(next, 4, /*remainder_offset=*/3));
   EXPECT_EQ(machine.StateHash(), 0xf2336278f7b49a8u);
 }
 
 TEST(RulesTest, ClusterTimeStartsAtTimestampOfFirstEntry) {
   Machine machine;
-  ASSERT_TRUE(machine.Start({}, 5).ok());
+  ASSERT_OK(machine.Start({}, 5));
   EXPECT_EQ(machine.now_ns(), 5);
 }
 
 TEST(RulesTest, RaisingMachineVersionToCurrentVersionChangesNothing) {
   Machine machine;
-  ASSERT_TRUE(machine.Start({}, 0).ok());
+  ASSERT_OK(machine.Start({}, 0));
   const std::uint64_t before = machine.StateHash();
   machine.RaiseVersion(machine.version());
   EXPECT_EQ(machine.StateHash(), before);

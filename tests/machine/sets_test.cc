@@ -7,6 +7,7 @@
 
 #include "fixture.h"
 #include "machine/snapshot/snapshot.h"
+#include "tests/support/status.h"
 
 namespace tenure::machine {
 namespace {
@@ -36,9 +37,9 @@ class AcquireAllTest : public MachineTest {
     SnapshotDecoder writer;
     const std::unique_ptr<SnapshotEncoder> reader = machine.Freeze();
     std::string chunk;
-    while (reader->Next(100, &chunk)) ASSERT_TRUE(writer.Add(chunk).ok());
+    while (reader->Next(100, &chunk)) ASSERT_OK(writer.Add(chunk));
     absl::StatusOr<Machine> again = writer.Finish();
-    ASSERT_TRUE(again.ok()) << again.status();
+    ASSERT_OK(again);
     EXPECT_EQ(again->StateHash(), machine.StateHash());
     machine = *std::move(again);
   }

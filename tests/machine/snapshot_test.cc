@@ -17,6 +17,7 @@
 #include "snapshots.h"
 #include "tenure/v1/snapshot.pb.h"
 #include "tests/support/sanitized.h"
+#include "tests/support/status.h"
 #include "workload.h"
 
 namespace tenure::machine {
@@ -57,8 +58,8 @@ TEST_P(RandomSnapshotTest, RestoredMachineEqualsOriginalAfterEveryEntry) {
       RandomLog(GetParam(), genesis, kRestoredEntries, &applied, &hashes);
   std::mt19937 random(static_cast<std::uint32_t>(GetParam()));
   Machine original, machine;
-  ASSERT_TRUE(original.Start(genesis, 0).ok());
-  ASSERT_TRUE(machine.Start(genesis, 0).ok());
+  ASSERT_OK(original.Start(genesis, 0));
+  ASSERT_OK(machine.Start(genesis, 0));
   int interleaved = 0;
   for (std::size_t i = 0; i + 1 < log.size(); ++i) {
     original.Apply(log[i].stamp, log[i].commands);
@@ -80,7 +81,7 @@ TEST_P(RandomSnapshotTest, RestoredMachineEqualsOriginalAfterEveryEntry) {
     }
     reader = nullptr;
     absl::StatusOr<Machine> restored = Restore(bytes, 1 + random() % 3000);
-    ASSERT_TRUE(restored.ok()) << restored.status() << " entry " << i;
+    ASSERT_OK(restored) << restored.status() << " entry " << i;
     ASSERT_EQ(restored->StateHash(), hashes[i]);
     ASSERT_TRUE(Snapshot(*restored) == expected) << "entry " << i;
     const std::size_t last = i % 100 == 0 ? log.size() : std::min(log.size(), i + 5);
@@ -155,8 +156,8 @@ class SnapshotTest : public MachineTest {
 TEST_F(SnapshotTest, UnstartedMachineIsRestoredAsUnstarted) {
   machine = Machine();
   absl::StatusOr<Machine> restored = Restore(Snapshot(machine));
-  ASSERT_TRUE(restored.ok()) << restored.status();
-  EXPECT_TRUE(restored->Start({}, 0).ok());
+  ASSERT_OK(restored);
+  EXPECT_OK(restored->Start({}, 0));
 }
 
 TEST_F(SnapshotTest, SecondSnapshotIsRefusedUntilFirstIsFinishedOrDropped) {
@@ -169,7 +170,7 @@ TEST_F(SnapshotTest, SecondSnapshotIsRefusedUntilFirstIsFinishedOrDropped) {
   reader = nullptr;
   Advance(20);
   const std::string whole = Snapshot(machine);
-  ASSERT_TRUE(Restore(whole).ok());
+  ASSERT_OK(Restore(whole));
   EXPECT_EQ(Restore(whole)->StateHash(), machine.StateHash());
   // A finished encoder does not block the next snapshot.
   reader = machine.Freeze();
@@ -194,7 +195,7 @@ TEST_F(SnapshotTest, EncoderReportsAbortedAfterMachineIsDestroyed) {
 TEST_F(SnapshotTest, TruncatedSnapshotIsRefused) {
   Fill();
   const std::string whole = Snapshot(machine);
-  ASSERT_TRUE(Restore(whole, 1).ok());
+  ASSERT_OK(Restore(whole, 1));
   for (std::size_t size = 0; size < whole.size(); ++size) {
     const absl::Status status = Restore(whole.substr(0, size)).status();
     EXPECT_EQ(status.code(), absl::StatusCode::kDataLoss) << size << ": " << status;
@@ -224,7 +225,7 @@ TEST_F(SnapshotTest, InconsistentRecordsAreRefused) {
   const auto restore = [](const v1::Snapshot& records) {
     return Restore(WithTrailer(records)).status();
   };
-  ASSERT_TRUE(restore(whole).ok()) << restore(whole);
+  ASSERT_OK(restore(whole));
   int refused = 0;
   for (int i = 0; i < whole.records_size(); ++i) {
     v1::Snapshot twice = whole;
@@ -266,9 +267,9 @@ TEST_F(SnapshotTest, RaisedMachineVersionChangesHashAndOnlyNewerDecoderRestoresI
   const std::string bytes = Snapshot(machine);
   EXPECT_EQ(Restore(bytes).status().code(), absl::StatusCode::kUnimplemented);
   SnapshotDecoder newer(kNewestMachineVersion + 1);
-  ASSERT_TRUE(newer.Add(bytes).ok());
+  ASSERT_OK(newer.Add(bytes));
   const absl::StatusOr<Machine> restored = newer.Finish();
-  ASSERT_TRUE(restored.ok()) << restored.status();
+  ASSERT_OK(restored);
   EXPECT_EQ(restored->version(), kNewestMachineVersion + 1);
   EXPECT_EQ(restored->StateHash(), machine.StateHash());
 }
@@ -290,7 +291,7 @@ TEST_F(SnapshotTest, CommandsExecutedAfterSnapshotBeganAreNotInSnapshot) {
     const Reply reply = Execute(client.Next(operation));
     EXPECT_EQ(reply.code, ReplyCode::kOk) << reply.message;
     absl::StatusOr<Machine> restored = Restore(ReadAll(*encoder));
-    ASSERT_TRUE(restored.ok()) << restored.status();
+    ASSERT_OK(restored);
     EXPECT_TRUE(Snapshot(*restored) == before) << "operation " << operation.index();
   };
   execute_during_snapshot(a, again);
@@ -395,8 +396,8 @@ TEST_F(SnapshotTest, DestroyingEarlierEncoderDoesNotEndSnapshotInProgress) {
 
 TEST_F(SnapshotTest, SecondFinishOfDecoderFails) {
   SnapshotDecoder decoder;
-  ASSERT_TRUE(decoder.Add(Snapshot(machine)).ok());
-  EXPECT_TRUE(decoder.Finish().ok());
+  ASSERT_OK(decoder.Add(Snapshot(machine)));
+  EXPECT_OK(decoder.Finish());
   EXPECT_EQ(decoder.Finish().status().code(), absl::StatusCode::kFailedPrecondition);
 }
 
@@ -440,7 +441,7 @@ class FrozenTest : public MachineTest, public ::testing::WithParamInterface<std:
     std::vector<Reply> replies = Apply(commands);
     absl::StatusOr<Machine> restored = Restore(first + ReadAll(*encoder));
     ++entries_;
-    EXPECT_TRUE(restored.ok()) << "entry " << entries_ << ": " << restored.status();
+    EXPECT_OK(restored) << "entry " << entries_ << ": " << restored.status();
     if (restored.ok()) {
       EXPECT_TRUE(Snapshot(*restored) == before) << "entry " << entries_;
     }

@@ -13,13 +13,14 @@
 #include "machine/snapshot/snapshot.h"
 #include "machine/state_hash.h"
 #include "tenure/v1/snapshot.pb.h"
+#include "tests/support/status.h"
 
 namespace tenure::machine {
 
 inline std::string ReadAll(SnapshotEncoder& reader) {
   std::string bytes, chunk;
   while (reader.Next(100'000, &chunk)) bytes += chunk;
-  EXPECT_TRUE(reader.status().ok());
+  EXPECT_OK(reader.status());
   return bytes;
 }
 

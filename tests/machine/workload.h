@@ -14,6 +14,7 @@
 #include "gtest/gtest.h"
 #include "machine/machine.h"
 #include "model.h"
+#include "tests/support/status.h"
 
 namespace tenure::machine {
 
@@ -279,7 +280,7 @@ inline std::vector<Entry> RandomLog(int seed, const Genesis& genesis, int entrie
                                     std::vector<std::uint64_t>* hashes,
                                     const std::function<void(int, Entry&)>& change = nullptr) {
   Machine machine;
-  EXPECT_TRUE(machine.Start(genesis, 0).ok());
+  EXPECT_OK(machine.Start(genesis, 0));
   std::map<Revision, Model::GrantId> grants;
   Workload workload(static_cast<std::uint32_t>(seed), &grants, /*shares=*/true,
                     /*prefixes=*/genesis.machine_version >= 3);

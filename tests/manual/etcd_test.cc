@@ -10,6 +10,7 @@
 #include "tenure/replica.h"
 #include "tenure/tenure.h"
 #include "tests/etcd/etcd_cluster.h"
+#include "tests/support/status.h"
 
 namespace tenure::manual {
 namespace {
@@ -81,7 +82,7 @@ TEST(EtcdPages, TheOperatorsCommandsWork) {
   const etcd::EtcdCluster cluster({.members = 1});
   const std::vector<std::string> blocks = ShellBlocks("etcd_operating.md");
   ASSERT_EQ(blocks.size(), 3u);
-  ASSERT_TRUE(Open(cluster.Uri("shop"))->mutex("a").Lock().ok());
+  ASSERT_OK(Open(cluster.Uri("shop"))->mutex("a").Lock());
   EXPECT_THAT(Shell(cluster, blocks[1]), HasSubstr("compacted revision"));
   EXPECT_EQ(Shell(cluster, blocks[2]), "1\n");
   EXPECT_THAT(Shell(cluster, blocks[0]), ::testing::EndsWith("mine\n"));
@@ -98,7 +99,7 @@ TEST(EtcdPages, AReplicaTakesTheUriAndItsTlsSettings) {
     return StartReplica(std::move(options));
   };
   const absl::StatusOr<Replica> replica = start(false);
-  ASSERT_TRUE(replica.ok()) << replica.status();
+  ASSERT_OK(replica);
   EXPECT_TRUE(replica->readiness(absl::Seconds(20)).can_grant);
   EXPECT_THAT(std::string(start(true).status().message()), HasSubstr("tls_ca"));
 }

@@ -14,6 +14,7 @@
 #include "gmock/gmock.h"
 #include "tenure/mutex.h"
 #include "tests/manual/page.h"
+#include "tests/support/status.h"
 #include "tests/support/watch.h"
 
 namespace tenure::manual {
@@ -29,7 +30,7 @@ class SqlFenceTest : public SqlTest {
   // token. Tests keep using the old token, as a paused holder would.
   Revision TakeOver() {
     if (guard_.Valid()) {
-      EXPECT_TRUE(coordinator_.BreakLock("account", guard_.token(), "it is paused").ok());
+      EXPECT_OK(coordinator_.BreakLock("account", guard_.token(), "it is paused"));
     }
     guard_ = *coordinator_.mutex("account").Lock({.wait = absl::Seconds(30)});
     return guard_.fence();
@@ -128,11 +129,11 @@ TEST(FencingManualTest, FencingHeaderQuotesSameSqlAsManual) {
 
 TEST(FencingManualTest, InMemoryAccountRefusesStaleHolderAfterNextHolderHasRead) {
   Account account;
-  EXPECT_TRUE(account.Write(7, 100).ok());
+  EXPECT_OK(account.Write(7, 100));
   EXPECT_EQ(account.Read(8).value_or(-1), 100);
   EXPECT_FALSE(account.Write(7, 110).ok());
   EXPECT_FALSE(account.Read(7).ok());
-  EXPECT_TRUE(account.Write(8, 105).ok());
+  EXPECT_OK(account.Write(8, 105));
   EXPECT_EQ(account.Read(8).value_or(-1), 105);
 }
 

@@ -16,6 +16,7 @@
 #include "absl/strings/str_cat.h"
 #include "gmock/gmock.h"
 #include "tests/manual/page.h"
+#include "tests/support/status.h"
 #include "tests/support/watch.h"
 
 namespace tenure::manual {
@@ -38,7 +39,7 @@ class SqlKeyTest : public SqlTest {
   }
   // Revokes the attempt, as the expiry of its executor's lease would.
   void Lose(const Attempt& attempt) {
-    EXPECT_TRUE(coordinator_.BreakAttempt("payments", attempt.key(), attempt.token(), "lost").ok());
+    EXPECT_OK(coordinator_.BreakAttempt("payments", attempt.key(), attempt.token(), "lost"));
   }
 
   static Values PaymentOf(const Attempt& attempt) {

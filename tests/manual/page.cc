@@ -7,6 +7,7 @@
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_split.h"
 #include "tenure/local.h"
+#include "tests/support/status.h"
 
 namespace tenure::manual {
 
@@ -35,7 +36,7 @@ void SqlTest::SetUp() {
   absl::StatusOr<std::unique_ptr<Database>> database =
       GetParam() == std::string("SQLite") ? NewSqlite() : NewPostgres();
   if (absl::IsNotFound(database.status())) GTEST_SKIP() << database.status().message();
-  ASSERT_TRUE(database.ok()) << database.status();
+  ASSERT_OK(database);
   database_ = *std::move(database);
   coordinator_ = *OpenLocal();
   Execute({"CREATE TABLE accounts (id TEXT PRIMARY KEY, balance BIGINT NOT NULL)",

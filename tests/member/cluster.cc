@@ -7,6 +7,7 @@
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "machine/codec.h"
+#include "tests/support/status.h"
 
 namespace tenure::member {
 namespace {
@@ -276,7 +277,7 @@ void Caller::OnMessage(ServerMessage message) {
   }
   for (const std::string& bytes : message.events) {
     absl::StatusOr<SessionEvent> event = machine::DecodeEvent(bytes);
-    ASSERT_TRUE(event.ok()) << event.status();
+    ASSERT_OK(event);
     events.push_back(*std::move(event));
   }
 }
@@ -292,7 +293,7 @@ Reply Caller::AwaitReply(std::uint64_t id, absl::Duration limit) {
   EXPECT_EQ(reply.refusal, Refusal::kNone) << reply.message;
   if (reply.id != id || reply.refusal != Refusal::kNone) return {.code = ReplyCode::kInvalid};
   absl::StatusOr<Reply> decoded = machine::DecodeReply(reply.reply);
-  EXPECT_TRUE(decoded.ok()) << decoded.status();
+  EXPECT_OK(decoded);
   return decoded.ok() ? *decoded : Reply{};
 }
 

@@ -17,6 +17,7 @@
 #include "tenure/session.h"
 #include "testing/virtual_link.h"
 #include "tests/member/cluster.h"
+#include "tests/support/status.h"
 
 namespace tenure::member {
 namespace {
@@ -51,11 +52,11 @@ class ClientCutOffFromLeader : public ::testing::Test {
     coordinator_.OpenSession({.ttl = ttl},
                              [&](absl::StatusOr<tenure::Session> s) { opened = std::move(s); });
     ASSERT_TRUE(world_.RunUntil([&] { return opened.has_value(); }, absl::Seconds(9)));
-    ASSERT_TRUE(opened->ok()) << opened->status();
+    ASSERT_OK(*opened);
     session_ = **std::move(opened);
     session_.mutex("x").Lock({}, [this](absl::StatusOr<LockGuard> g) { guard_ = std::move(g); });
     ASSERT_TRUE(world_.RunUntil([&] { return guard_.has_value(); }, absl::Seconds(9)));
-    ASSERT_TRUE(guard_->ok()) << guard_->status();
+    ASSERT_OK(*guard_);
   }
 
   World world_{19};
@@ -86,7 +87,7 @@ TEST_F(ClientCutOffFromLeader, KeepsItsLockAndAcquiresAnotherThroughAFollower) {
   std::optional<absl::StatusOr<LockGuard>> other;
   session_.mutex("y").Lock({}, [&](absl::StatusOr<LockGuard> g) { other = std::move(g); });
   ASSERT_TRUE(world_.RunUntil([&] { return other.has_value(); }, absl::Seconds(5)));
-  EXPECT_TRUE(other->ok()) << other->status();
+  EXPECT_OK(*other);
 }
 
 // The renewal must come before the lease's last quarter, because `tenure lock` stops its COMMAND

@@ -6,6 +6,7 @@
 
 #include "member/bootstrap/cluster_list.h"
 #include "tenure/member_options.h"
+#include "tests/support/status.h"
 
 namespace tenure::member {
 namespace {
@@ -20,9 +21,9 @@ class OptionLimitsTest : public ::testing::Test {
 };
 
 TEST_F(OptionLimitsTest, MemberNamesUpTo64BytesAndTcpPortsUpTo65535AreAccepted) {
-  EXPECT_TRUE(ParseClusterList("a-b_c.1=h:65535").ok());
+  EXPECT_OK(ParseClusterList("a-b_c.1=h:65535"));
   EXPECT_FALSE(ParseClusterList("a=h:65536").ok());
-  EXPECT_TRUE(ParseClusterList(std::string(64, 'n') + "=h:1").ok());
+  EXPECT_OK(ParseClusterList(std::string(64, 'n') + "=h:1"));
   EXPECT_FALSE(ParseClusterList(std::string(65, 'n') + "=h:1").ok());
 }
 

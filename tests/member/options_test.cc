@@ -5,6 +5,7 @@
 #include "member/bootstrap/cluster_list.h"
 #include "member/bootstrap/genesis.h"
 #include "tenure/member_options.h"
+#include "tests/support/status.h"
 
 namespace tenure::member {
 namespace {
@@ -12,8 +13,8 @@ namespace {
 TEST(ClusterList, OrderOfMembersDoesNotMatter) {
   const auto a = ParseClusterList("n2=h:2,n1=h:1, n3=h:3");
   const auto b = ParseClusterList("n1=h:1,n2=h:2,n3=h:3");
-  ASSERT_TRUE(a.ok());
-  ASSERT_TRUE(b.ok());
+  ASSERT_OK(a);
+  ASSERT_OK(b);
   EXPECT_EQ(*a, *b);
   EXPECT_EQ(ClusterListDigest(*a), ClusterListDigest(*b));
   EXPECT_NE(ClusterListDigest(*a), ClusterListDigest(*ParseClusterList("n1=h:1,n2=h:2,n3=h:4")));
@@ -34,7 +35,7 @@ TEST(ClusterList, MalformedListIsRejectedWithAOneLineError) {
 TEST(ClusterList, AcceptsHostNamesIpv4AndIpv6) {
   for (const char* good : {"n1=h:1", "n1=10.0.0.1:7400", "n1=a_b-c.example:1", "n1=[::1]:7400",
                            "n1=[fe80::1%eth0]:7400"}) {
-    EXPECT_TRUE(ParseClusterList(good).ok()) << good;
+    EXPECT_OK(ParseClusterList(good)) << good;
   }
 }
 
@@ -46,15 +47,15 @@ TEST(MemberOptionsTest, IdMissingFromTheListIsNamedInTheError) {
   EXPECT_TRUE(absl::IsInvalidArgument(status));
   EXPECT_TRUE(absl::StrContains(status.message(), "n9"));
   options.id = "n2";
-  EXPECT_TRUE(ValidateMemberOptions(options).ok());
+  EXPECT_OK(ValidateMemberOptions(options));
 }
 
 // Without any data from an earlier cluster, the wall clock ensures that tokens still rise.
 TEST(Genesis, FirstRevisionRisesWithTheWallClockAndStaysBelow2To53) {
   const auto first = MakeGenesis({}, absl::FromUnixSeconds(1'790'000'000));
   const auto later = MakeGenesis({}, absl::FromUnixSeconds(1'790'000'001));
-  ASSERT_TRUE(first.ok());
-  ASSERT_TRUE(later.ok());
+  ASSERT_OK(first);
+  ASSERT_OK(later);
   EXPECT_EQ(first->first_revision, Revision{1'790'000'000 - 1'577'836'800} << 22);
   EXPECT_GT(later->first_revision, first->first_revision);
   EXPECT_LT(later->first_revision, Revision{1} << 53);
@@ -69,8 +70,8 @@ TEST(Genesis, L22_TwoStartsWithinOneSecondDoNotShareTokens) {
   const absl::Time wall = absl::FromUnixSeconds(1'790'000'000);
   const auto first = MakeGenesis({}, wall);
   const auto second = MakeGenesis({}, wall + absl::Milliseconds(100));
-  ASSERT_TRUE(first.ok());
-  ASSERT_TRUE(second.ok());
+  ASSERT_OK(first);
+  ASSERT_OK(second);
   // 400,000 is more revisions than any cluster can use in 100 ms.
   EXPECT_GT(second->first_revision, first->first_revision + 400'000);
 }
@@ -84,7 +85,7 @@ TEST(Genesis, ImplausibleWallClockIsRefused) {
 TEST(Genesis, T10_GrantDelayIsTheMaximumTtlExtendedByDrift) {
   const auto genesis = MakeGenesis({.ttl_max = absl::Seconds(60), .clock_drift_max = 0.01},
                                    absl::FromUnixSeconds(1'790'000'000));
-  ASSERT_TRUE(genesis.ok());
+  ASSERT_OK(genesis);
   EXPECT_GE(genesis->grants_from_ns, absl::ToInt64Nanoseconds(absl::Seconds(60)) * 101 / 99);
   EXPECT_LE(genesis->grants_from_ns, absl::ToInt64Nanoseconds(absl::Seconds(62)));
   EXPECT_EQ(genesis->limits.ttl_max_ns, absl::ToInt64Nanoseconds(absl::Seconds(60)));

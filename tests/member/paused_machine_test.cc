@@ -15,6 +15,7 @@
 #include "tenure/testing/world.h"
 #include "testing/virtual_link.h"
 #include "tests/member/cluster.h"
+#include "tests/support/status.h"
 
 namespace tenure::member {
 namespace {
@@ -40,7 +41,7 @@ TEST(PausedMachine, HolderLearnsOfItsLostLockFromTheCluster) {
     std::optional<absl::StatusOr<LockGuard>> guard;
     coordinator.mutex("x").Lock({}, [&](absl::StatusOr<LockGuard> g) { guard = std::move(g); });
     ASSERT_TRUE(world.RunUntil([&] { return guard.has_value(); }, absl::Seconds(5)));
-    ASSERT_TRUE(guard->ok()) << guard->status();
+    ASSERT_OK(*guard);
 
     machine.Pause();
     for (const Clock clock : {Clock::kBoottime, Clock::kMonotonicRaw}) {

@@ -9,6 +9,7 @@
 #include "absl/strings/str_cat.h"
 #include "gmock/gmock.h"
 #include "tenure/testing/world.h"
+#include "tests/support/status.h"
 
 namespace tenure::member {
 namespace {
@@ -82,15 +83,15 @@ TEST_F(ScalingTest, InitEndsTheWaitOfANewClusterAndServesTheQueue) {
   world_.RunFor(absl::Seconds(5));
   EXPECT_FALSE(guard.has_value());
 
-  ASSERT_TRUE(client_.InitCluster().ok());
+  ASSERT_OK(client_.InitCluster());
   ASSERT_TRUE(world_.RunUntil([&] { return guard.has_value(); }, absl::Milliseconds(50)));
-  EXPECT_TRUE(guard->ok());
-  EXPECT_TRUE(client_.InitCluster().ok());
+  EXPECT_OK(*guard);
+  EXPECT_OK(client_.InitCluster());
   for (int i = 0; i < 3; ++i) Kill(i);
   log_.clear();
   for (int i = 0; i < 3; ++i) Start(i);
   world_.RunFor(absl::Seconds(3));
-  EXPECT_TRUE(client_.CheckReady().ok());
+  EXPECT_OK(client_.CheckReady());
   EXPECT_THAT(log_, ::testing::Not(Says("grants nothing")));
   EXPECT_TRUE((*guard)->Valid());
 }
@@ -98,7 +99,7 @@ TEST_F(ScalingTest, InitEndsTheWaitOfANewClusterAndServesTheQueue) {
 TEST_F(ScalingTest, InitThatIsResentDoesNotEndTheWaitOfTheNextCluster) {
   durable_ = false;
   Begin(3, /*assert_new=*/false);
-  ASSERT_TRUE(client_.TransferLeadership("n1").ok());
+  ASSERT_OK(client_.TransferLeadership("n1"));
   world_.RunFor(absl::Seconds(1));
   std::optional<absl::Status> init;
   client_.InitCluster(absl::Minutes(2), [&](absl::Status status) { init = std::move(status); });
@@ -122,7 +123,7 @@ TEST_F(ScalingTest, NewLeaderIsNeitherReadyTooEarlyNorUnreadyAfterAHandOver) {
            world_.now() < absl::Seconds(30));
   EXPECT_THAT(first.ToString(), Says("grants nothing"));
 
-  ASSERT_TRUE(client_.InitCluster().ok());
+  ASSERT_OK(client_.InitCluster());
   for (const char* const leader : {"n2", "n3", "n1"}) {
     std::optional<absl::Status> moved;
     client_.TransferLeadership(leader, absl::Seconds(5),
@@ -137,13 +138,13 @@ TEST_F(ScalingTest, NewLeaderIsNeitherReadyTooEarlyNorUnreadyAfterAHandOver) {
 TEST_F(ScalingTest, RemovedMemberInMemoryStopsAtOnceAndKeepsNoNewClusterFromForming) {
   durable_ = false;
   Begin(5);
-  ASSERT_TRUE(client_.RemoveMember("n5").ok());
+  ASSERT_OK(client_.RemoveMember("n5"));
   const absl::Duration before = world_.now();
   EXPECT_THAT(Shutdown({4}), ::testing::IsEmpty());
   EXPECT_LT(world_.now() - before, absl::Seconds(2));
 
-  ASSERT_TRUE(client_.mutex("a").Lock().ok());
-  ASSERT_TRUE(client_.RemoveMember("n4").ok());
+  ASSERT_OK(client_.mutex("a").Lock());
+  ASSERT_OK(client_.RemoveMember("n4"));
   world_.RunFor(absl::Seconds(2));
   for (int i = 0; i < 3; ++i) Kill(i);
   world_.RunFor(absl::Seconds(10));
@@ -160,15 +161,15 @@ TEST_F(ScalingTest, InitDoesNotEndTheWaitOfARecoveredCluster) {
   Kill(1);
   Kill(2);
   world_.RunFor(absl::Seconds(5));
-  ASSERT_TRUE(client_.RecoverMember("n1", {.lost = {"n2", "n3"}}).ok());
+  ASSERT_OK(client_.RecoverMember("n1", {.lost = {"n2", "n3"}}));
   const absl::Status refused = client_.InitCluster();
   EXPECT_EQ(refused.code(), absl::StatusCode::kInvalidArgument);
   EXPECT_THAT(refused.message(), Says("was recovered"));
   EXPECT_THAT(client_.CheckReady().message(),
               ::testing::AllOf(Says("grants nothing"), ::testing::Not(Says("init"))));
   world_.RunFor(absl::Seconds(62));
-  EXPECT_TRUE(client_.CheckReady().ok());
-  EXPECT_TRUE(client_.InitCluster().ok());
+  EXPECT_OK(client_.CheckReady());
+  EXPECT_OK(client_.InitCluster());
 }
 
 TEST_F(ScalingTest, CheckReadyLeavesAMemberThatIsCutOff) {
@@ -180,7 +181,7 @@ TEST_F(ScalingTest, CheckReadyLeavesAMemberThatIsCutOff) {
   }
   world_.RunFor(absl::Seconds(5));
   EXPECT_NE(WhyNotReady(*any.Status()), "");
-  EXPECT_TRUE(any.CheckReady().ok());
+  EXPECT_OK(any.CheckReady());
 }
 
 TEST_F(ScalingTest, FromSevenToThreeOneByOneTheLastSaysThatItTakesTheMajorityAway) {
@@ -196,7 +197,7 @@ TEST_F(ScalingTest, FromSevenToThreeOneByOneTheLastSaysThatItTakesTheMajorityAwa
 TEST_F(ScalingTest, OfFourThatStopAtOnceOneSaysThatItTakesTheMajorityAway) {
   Begin(7);
   for (const char* const leader : {"n1", "n4", "n7"}) {
-    ASSERT_TRUE(client_.TransferLeadership(leader).ok());
+    ASSERT_OK(client_.TransferLeadership(leader));
     EXPECT_THAT(Shutdown({3, 4, 5, 6}), ::testing::ElementsAre(Says("takes the majority away")))
         << leader;
     for (const int i : {3, 4, 5, 6}) Start(i);
@@ -210,14 +211,14 @@ TEST_F(ScalingTest, FromSevenToThreeInMemoryTheClusterKeepsItsLeader) {
   for (const char* const leader : {"n1", "n4", "n7"}) {
     SCOPED_TRACE(leader);
     for (const bool at_once : {false, true}) {
-      ASSERT_TRUE(client_.TransferLeadership(leader).ok());
+      ASSERT_OK(client_.TransferLeadership(leader));
       if (at_once) {
         EXPECT_THAT(Shutdown({3, 4, 5, 6}), ::testing::IsEmpty());
       } else {
         for (const int i : {6, 5, 4, 3}) EXPECT_THAT(Shutdown({i}), ::testing::IsEmpty());
       }
       world_.RunFor(absl::Seconds(5));
-      EXPECT_TRUE(client_.mutex("a").Lock({.wait = absl::Seconds(5)}).ok());
+      EXPECT_OK(client_.mutex("a").Lock({.wait = absl::Seconds(5)}));
       for (const int i : {3, 4, 5, 6}) Start(i);
       world_.RunFor(absl::Seconds(5));
     }
@@ -227,7 +228,7 @@ TEST_F(ScalingTest, FromSevenToThreeInMemoryTheClusterKeepsItsLeader) {
 TEST_F(ScalingTest, LastVotersInMemoryAreAllAnsweredAndSayThatTheClusterEnds) {
   durable_ = false;
   Begin(3);
-  ASSERT_TRUE(client_.TransferLeadership("n3").ok());
+  ASSERT_OK(client_.TransferLeadership("n3"));
   EXPECT_THAT(Shutdown({0}), ::testing::IsEmpty());
   EXPECT_THAT(log_, ::testing::Not(Says("the cluster ends")));
   std::optional<absl::Status> second;
@@ -235,14 +236,14 @@ TEST_F(ScalingTest, LastVotersInMemoryAreAllAnsweredAndSayThatTheClusterEnds) {
   world_.RunFor(absl::Milliseconds(500));  // n2 waits for n1 to return
   EXPECT_THAT(Shutdown({2}), ::testing::IsEmpty());
   ASSERT_TRUE(world_.RunUntil([&] { return second.has_value(); }, absl::Minutes(1)));
-  EXPECT_TRUE(second->ok()) << *second;
+  EXPECT_OK(*second);
   EXPECT_THAT(log_, Says("n2: all voters stop together: the cluster ends"));
 }
 
 TEST_F(ScalingTest, MemberInMemoryThatCannotLeaveInTimeMentionsTheMajority) {
   durable_ = false;
   Begin(3);
-  ASSERT_TRUE(client_.TransferLeadership("n1").ok());
+  ASSERT_OK(client_.TransferLeadership("n1"));
   Kill(2);
   EXPECT_THAT(Shutdown({0}, absl::Seconds(2)),
               ::testing::ElementsAre(::testing::AllOf(Says("may take the majority away"),
@@ -263,7 +264,7 @@ TEST_F(ScalingTest, ShortShutdownAndOneOfTwoMembersAlsoMentionTheMajority) {
   world_.RunFor(absl::Seconds(2));
   EXPECT_THAT(Shutdown({1}, absl::Seconds(1)), ::testing::ElementsAre(Says("takes the majority")));
   Start(1);
-  ASSERT_TRUE(client_.RemoveMember("n3").ok());
+  ASSERT_OK(client_.RemoveMember("n3"));
   EXPECT_THAT(Shutdown({1}), ::testing::IsEmpty());
   EXPECT_THAT(log_, Says("n2: a leader needs both of two voters"));
 }
@@ -274,7 +275,7 @@ TEST_F(ScalingTest, RemovedMemberWaitsWithoutDisturbingAndReturnsWhenItIsAdded) 
     SCOPED_TRACE(down);
     log_.clear();
     if (down) Kill(2);
-    ASSERT_TRUE(client_.RemoveMember("n3").ok());
+    ASSERT_OK(client_.RemoveMember("n3"));
     const Term term = client_.Status()->term;
     for (int restarts = 0; restarts < 2; ++restarts) {
       if (members_[2] == nullptr) Start(2);
@@ -288,7 +289,7 @@ TEST_F(ScalingTest, RemovedMemberWaitsWithoutDisturbingAndReturnsWhenItIsAdded) 
     }
     EXPECT_THAT(log_, Says("n3: n3 was removed from the cluster"));
     EXPECT_EQ(client_.Status()->term, term);
-    ASSERT_TRUE(client_.AddMember("n3", "n3:1").ok());
+    ASSERT_OK(client_.AddMember("n3", "n3:1"));
     world_.RunFor(absl::Seconds(1));
     EXPECT_EQ(StatusOf(2).not_ready, "");
     EXPECT_TRUE(StatusOf(2).may_stop_one);

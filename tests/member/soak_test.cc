@@ -14,6 +14,7 @@
 #include "machine/codec.h"
 #include "tests/member/cluster.h"
 #include "tests/support/sanitized.h"
+#include "tests/support/status.h"
 
 namespace tenure::member {
 namespace {
@@ -144,7 +145,7 @@ class LockClient {
       }
       if (reply.refusal != Refusal::kNone || reply.reply.empty()) continue;
       const absl::StatusOr<Reply> decoded = machine::DecodeReply(reply.reply);
-      ASSERT_TRUE(decoded.ok());
+      ASSERT_OK(decoded);
       if (decoded->code == ReplyCode::kSessionEnded) return Lose();
       if (const auto* renewed = std::get_if<SessionRenewed>(&decoded->result)) {
         const auto sent = renewals_.find(renewed->attempt);
@@ -367,8 +368,7 @@ class Soak {
       cycles += clients_[i]->cycles();
     }
     compared += cluster_.hashes_compared();
-    for (int i = 0; i < cluster_.size(); ++i)
-      EXPECT_TRUE(cluster_.stopped(i).ok()) << cluster_.stopped(i);
+    for (int i = 0; i < cluster_.size(); ++i) EXPECT_OK(cluster_.stopped(i));
     // The current leader has every acknowledged grant.
     auto port = Caller::Port(cluster_, cluster_.Leader());
     for (const auto& client : clients_) {

@@ -24,6 +24,7 @@
 #include "raft/core.h"
 #include "tests/member/cluster.h"
 #include "tests/member/passing_storage.h"
+#include "tests/support/status.h"
 
 namespace tenure::member {
 
@@ -81,7 +82,7 @@ struct SoloDisk final : PassingStorage {
   SoloDisk() : PassingStorage(NewMemoryStorage()) {}
   void Write(raft::WriteBatch batch, absl::AnyInvocable<void(absl::Status) &&> done) override {
     batches.push_back(batch);
-    PassingStorage::Write(std::move(batch), [](absl::Status s) { EXPECT_TRUE(s.ok()) << s; });
+    PassingStorage::Write(std::move(batch), [](absl::Status s) { EXPECT_OK(s); });
     waiting.push_back(std::move(done));
     if (!stalled) Resume();
   }
@@ -185,7 +186,7 @@ class SoloTest : public ::testing::Test, private NodeObserver {
   }
   // Starts the member on a disk that has entry 1 of a cluster of `voters_`.
   void Resume(MemberOptions options = {}) {
-    EXPECT_TRUE(disk_.Open(Id(1)).ok());
+    EXPECT_OK(disk_.Open(Id(1)));
     disk_.Write(
         {.hard_state = raft::HardState{1, {}}, .entries = {FirstEntry(voters_)}, .entered = kOurs},
         [](absl::Status) {});

@@ -10,6 +10,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "member/node.h"
+#include "tests/support/status.h"
 
 namespace tenure::member {
 namespace {
@@ -45,7 +46,7 @@ TEST(Threads, MembersStartServeAndStopAtAnyMoment) {
       transports.push_back(network->NewTransport());
       absl::StatusOr<std::unique_ptr<Node>> node =
           Node::Start(std::move(options), transports.back().get(), storages.back().get());
-      ASSERT_TRUE(node.ok()) << node.status();
+      ASSERT_OK(node);
       nodes.push_back(*std::move(node));
     }
     Sink sink;

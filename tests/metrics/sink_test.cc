@@ -14,6 +14,7 @@
 #include "tenure/local.h"
 #include "tenure/prometheus/metrics.h"
 #include "tests/metrics/scrape.h"
+#include "tests/support/status.h"
 
 namespace tenure {
 namespace {
@@ -74,8 +75,8 @@ TEST_F(SinkTest, CoordinatorsShareASinkWhoseRegistryRefusesDuplicates) {
   const auto strict =
       std::make_shared<prometheus::Registry>(prometheus::Registry::InsertBehavior::Throw);
   const std::shared_ptr<MetricSink> sink = NewPrometheusMetrics(strict);
-  EXPECT_TRUE(OpenLocal({.metrics = sink}).ok());
-  EXPECT_TRUE(OpenLocal({.metrics = sink}).ok());
+  EXPECT_OK(OpenLocal({.metrics = sink}));
+  EXPECT_OK(OpenLocal({.metrics = sink}));
   EXPECT_EQ(Scrape(*strict, "tenure_client_sessions_opened_total"), 0);
   EXPECT_EQ(Scrape(*strict, "tenure_rejected_series_total"), std::nullopt);
 }

@@ -12,6 +12,7 @@
 #include "tenure/prometheus/metrics.h"
 #include "tenure/testing/world.h"
 #include "tests/metrics/scrape.h"
+#include "tests/support/status.h"
 
 namespace tenure {
 namespace {
@@ -109,7 +110,7 @@ TEST_F(MetricsTest, WaitsAndHoldsAreCountedOnceByTheClusterAndOnceByTheClients) 
   EXPECT_EQ(Get("tenure_waiters", {{"member", "n1"}, {"kind", "lock"}}), 1);
   EXPECT_EQ(Get("tenure_objects", {{"member", "n1"}, {"kind", "lock"}}), 1);
   EXPECT_EQ(Get("tenure_sessions", Of(0)), 2);
-  ASSERT_TRUE(first.Unlock().ok());
+  ASSERT_OK(first.Unlock());
   world_.RunFor(absl::Seconds(4));
   second = {};
   Settle();
@@ -143,7 +144,7 @@ TEST_F(MetricsTest, RenewalsShowHowMuchOfTheLeaseWasLeft) {
 TEST_F(MetricsTest, PausedHolderLosesItsLockAndItsLeadership) {
   const LockGuard guard = client_.mutex("a").Lock().value();
   const Leadership leadership = client_.election("e").Campaign().value();
-  ASSERT_TRUE(client_.mutex("released").Lock().ok());
+  ASSERT_OK(client_.mutex("released").Lock());
   Settle();
   client_node_.Pause();
   world_.RunFor(absl::Seconds(15));
@@ -172,7 +173,7 @@ TEST_F(MetricsTest, BrokenLockAndOverdueAttemptAreLostOnce) {
   const LockGuard guard = client_.mutex("a").Lock().value();
   const Begun late =
       client_.idempotency("s").Begin("k", "f", {.deadline = absl::Seconds(1)}).value();
-  ASSERT_TRUE(other.BreakLock("a", guard.token(), "test").ok());
+  ASSERT_OK(other.BreakLock("a", guard.token(), "test"));
   Settle();
   const Begun next = other.idempotency("s").Begin("k", "f").value();
   ASSERT_EQ(next.state, Begun::State::kStarted);
@@ -197,10 +198,10 @@ TEST_F(MetricsTest, OperationsAreCountedAsReplayedOrRefused) {
     EXPECT_EQ(waited->state, Begun::State::kDone);
   });
   Settle();
-  ASSERT_TRUE(begun.attempt.Complete("done").ok());
+  ASSERT_OK(begun.attempt.Complete("done"));
   EXPECT_EQ(store.Begin("k", "f")->state, Begun::State::kDone);
   EXPECT_FALSE(store.Begin("k", "another").ok());
-  ASSERT_TRUE(client_.SetLimits({.keys = 1}).ok());
+  ASSERT_OK(client_.SetLimits({.keys = 1}));
   EXPECT_FALSE(store.Begin("k2", "f").ok());
   Settle();
   EXPECT_EQ(Get("tenure_operations_replayed_total"), 2);
@@ -232,12 +233,12 @@ TEST_F(MetricsTest, ClientCountsWaitsThatEndWithoutAGrant) {
 }
 
 TEST_F(MetricsTest, RestartsOnOneRegistryCountNothingTwice) {
-  for (int i = 0; i < 5; ++i) ASSERT_TRUE(client_.mutex("a").Lock()->Unlock().ok());
+  for (int i = 0; i < 5; ++i) ASSERT_OK(client_.mutex("a").Lock()->Unlock());
   Settle();
   for (int i = 0; i < 3; ++i) Kill(i);
   EXPECT_EQ(Get("tenure_has_leader"), std::nullopt);
   for (int i = 0; i < 3; ++i) Restart(i);
-  ASSERT_TRUE(client_.mutex("a").Lock()->Unlock().ok());
+  ASSERT_OK(client_.mutex("a").Lock()->Unlock());
   Settle();
   EXPECT_EQ(Get("tenure_has_leader"), 3);
   EXPECT_EQ(Get("tenure_wait_seconds_count"), 6);
@@ -256,7 +257,7 @@ TEST_F(MetricsTest, GrantsDuringHandOversAreCountedOnce) {
   }
   for (int i = 0; i < 3; ++i) {
     world_.RunFor(absl::Milliseconds(30));
-    ASSERT_TRUE(client_.TransferLeadership().ok());
+    ASSERT_OK(client_.TransferLeadership());
   }
   world_.RunFor(absl::Seconds(4));
   ASSERT_EQ(granted, kLocks);
@@ -274,7 +275,7 @@ TEST_F(MetricsTest, RecoveryCountsItsLossesOnce) {
   Settle();
   Coordinator admin = world_.AddNode("admin").Open("tenure://n1:1").value();
   const auto recovered = admin.RecoverMember("n1", {.lost = {"n2", "n3"}});
-  ASSERT_TRUE(recovered.ok()) << recovered.status();
+  ASSERT_OK(recovered);
   Settle();
   Kill(0);
   Restart(0);
@@ -290,15 +291,15 @@ TEST_F(MetricsTest, DeadPeerLagsAndItsGaugesGoWhenItIsRemoved) {
   Settle();
   const double before = Get("tenure_commit_index", Of(dead)).value();
   Kill(dead);
-  for (int i = 0; i < 5; ++i) ASSERT_TRUE(client_.mutex("a").Lock()->Unlock().ok());
-  ASSERT_TRUE(client_.Shutdown().ok());
+  for (int i = 0; i < 5; ++i) ASSERT_OK(client_.mutex("a").Lock()->Unlock());
+  ASSERT_OK(client_.Shutdown());
   Settle();
   EXPECT_EQ(Get("tenure_peer_up", peer), 0);
   EXPECT_EQ(Get("tenure_may_stop_one"), 0);
   EXPECT_EQ(Get("tenure_peer_lag_entries", peer),
             Get("tenure_commit_index", Of(Leader())).value() - before);
   EXPECT_EQ(Get("tenure_sessions_ended_total", {{"reason", "closed"}}), 1);
-  ASSERT_TRUE(Open(world_.AddNode("admin")).RemoveMember(Name(dead)).ok());
+  ASSERT_OK(Open(world_.AddNode("admin")).RemoveMember(Name(dead)));
   Settle();
   EXPECT_EQ(Get("tenure_peer_up", peer), std::nullopt);
   EXPECT_EQ(Get("tenure_peer_up"), 1);
@@ -307,7 +308,7 @@ TEST_F(MetricsTest, DeadPeerLagsAndItsGaugesGoWhenItIsRemoved) {
 TEST_F(MetricsTest, LeaderWhoseDiskFailsReportsThatAtOnce) {
   const int leader = Leader();
   nodes_[leader]->disk().FailNextWrite(absl::UnavailableError("full"));
-  ASSERT_TRUE(client_.mutex("a").Lock().ok());
+  ASSERT_OK(client_.mutex("a").Lock());
   EXPECT_EQ(Get("tenure_failed", Of(leader)), 1);
   for (const char* const name : {"tenure_has_leader", "tenure_is_leader", "tenure_ready"})
     EXPECT_EQ(Get(name, Of(leader)), 0) << name;
@@ -318,7 +319,7 @@ TEST_F(MetricsTest, LeaderWhoseDiskFailsReportsThatAtOnce) {
 }
 
 TEST_F(MetricsTest, LatenciesFollowTheDisksAndAStalledDiskShows) {
-  for (int i = 0; i < 20; ++i) ASSERT_TRUE(client_.mutex("a").Lock()->Unlock().ok());
+  for (int i = 0; i < 20; ++i) ASSERT_OK(client_.mutex("a").Lock()->Unlock());
   Settle();
   EXPECT_NEAR(Mean("tenure_sync_seconds"), 0.002, 0.0001);
   EXPECT_GT(Get("tenure_commit_seconds_count"), 40);
@@ -326,7 +327,7 @@ TEST_F(MetricsTest, LatenciesFollowTheDisksAndAStalledDiskShows) {
   EXPECT_GT(Get("tenure_apply_seconds_count", Of(0)), 10);
   const int follower = (Leader() + 1) % 3;
   nodes_[follower]->disk().Stall();
-  ASSERT_TRUE(client_.mutex("a").Lock().ok());
+  ASSERT_OK(client_.mutex("a").Lock());
   world_.RunFor(absl::Seconds(8));
   EXPECT_NEAR(Get("tenure_sync_pending_seconds", Of(follower)).value(), 7.5, 0.6);
   EXPECT_GT(Get("tenure_syncs_pending", Of(follower)), 0);
@@ -341,23 +342,23 @@ TEST_F(MetricsTest, MemberThatInstalledASnapshotReportsItsStateAndCountsAsLeader
   Coordinator other = Open(world_.AddNode("other"));
   other.mutex("held").Lock({}, [](const absl::StatusOr<LockGuard>& /*got*/) {});
   for (int i = 0; i < 100; ++i)
-    ASSERT_TRUE(client_.mutex("a").Lock({.value = std::string(4000, 'v')})->Unlock().ok());
+    ASSERT_OK(client_.mutex("a").Lock({.value = std::string(4000, 'v')})->Unlock());
   Settle();
   Restart(behind);
   world_.RunFor(absl::Seconds(10));
   EXPECT_GT(Get("tenure_snapshots_taken_total", Of(Leader())), 0);
   EXPECT_EQ(Get("tenure_snapshots_installed_total"), 1);
   EXPECT_EQ(Get("tenure_waiters", Of(behind)), 1);
-  ASSERT_TRUE(client_.TransferLeadership(Name(behind)).ok());
-  ASSERT_TRUE(client_.mutex("a").Lock().ok());
+  ASSERT_OK(client_.TransferLeadership(Name(behind)));
+  ASSERT_OK(client_.mutex("a").Lock());
   Settle();
   EXPECT_EQ(Get("tenure_wait_seconds_count", Of(behind)), 1);
 }
 
 TEST_F(MetricsTest, LimitsAndQuotasShowTheirUseUntilTheQuotaIsRemoved) {
   const std::string prefix = "j\xff\\\xc3\xa4/";
-  ASSERT_TRUE(client_.SetLimits({.sessions = 5}).ok());
-  ASSERT_TRUE(client_.SetQuota({.of_names = true, .whose = prefix, .locks = 4}).ok());
+  ASSERT_OK(client_.SetLimits({.sessions = 5}));
+  ASSERT_OK(client_.SetQuota({.of_names = true, .whose = prefix, .locks = 4}));
   const LockGuard guard = client_.mutex(prefix + "1").Lock().value();
   world_.RunFor(absl::Seconds(12));
   const MetricLabels sessions = {{"member", "n1"}, {"limit", "sessions"}};
@@ -368,16 +369,16 @@ TEST_F(MetricsTest, LimitsAndQuotasShowTheirUseUntilTheQuotaIsRemoved) {
       {"member", "n1"}, {"of", "prefix"}, {"quota", "j\\xff\\\\\xc3\xa4/"}, {"resource", "locks"}};
   EXPECT_EQ(Get("tenure_quota_used", quota), 1);
   EXPECT_EQ(Get("tenure_quota_max", quota), 4);
-  ASSERT_TRUE(client_.SetQuota({.of_names = true, .whose = prefix}).ok());
+  ASSERT_OK(client_.SetQuota({.of_names = true, .whose = prefix}));
   Settle();
   EXPECT_EQ(Get("tenure_quota_max"), std::nullopt);
 }
 
 TEST_F(MetricsTest, RequestsBeyondAQuotaOfCommandsAreCountedAsOverloaded) {
-  ASSERT_TRUE(client_.SetQuota({.of_names = true, .whose = "a", .commands_per_second = 1}).ok());
+  ASSERT_OK(client_.SetQuota({.of_names = true, .whose = "a", .commands_per_second = 1}));
   Settle();
   EXPECT_EQ(Get("tenure_requests_refused_total", {{"reason", "overloaded"}}), 0);
-  for (int i = 0; i < 5; ++i) ASSERT_TRUE(client_.mutex("a").Lock()->Unlock().ok());
+  for (int i = 0; i < 5; ++i) ASSERT_OK(client_.mutex("a").Lock()->Unlock());
   Settle();
   EXPECT_GT(Get("tenure_requests_refused_total", {{"reason", "overloaded"}}), 0);
 }
@@ -385,7 +386,7 @@ TEST_F(MetricsTest, RequestsBeyondAQuotaOfCommandsAreCountedAsOverloaded) {
 TEST_F(MetricsTest, CoordinatorReportsItsLastFiguresWhenItIsDestroyed) {
   {
     Coordinator local = client_node_.Open("memory:", {.metrics = sink_}).value();
-    ASSERT_TRUE(local.mutex("a").Lock()->Unlock().ok());
+    ASSERT_OK(local.mutex("a").Lock()->Unlock());
     EXPECT_EQ(Get("tenure_client_hold_seconds_count"), 0);
   }
   EXPECT_EQ(Get("tenure_client_hold_seconds_count"), 1);
@@ -395,7 +396,7 @@ TEST_F(MetricsTest, SinkThatLeavesOutAllSeriesDisturbsNothing) {
   const auto rejecting = NewPrometheusMetrics(registry_, {{"no name", ""}});
   const auto member = world_.AddNode("m").StartMember(
       {.id = "m", .cluster = "m=m:1", .assert_new = true, .metrics = rejecting});
-  EXPECT_TRUE(member.value()->coordinator({.metrics = rejecting}).mutex("a").Lock().ok());
+  EXPECT_OK(member.value()->coordinator({.metrics = rejecting}).mutex("a").Lock());
   Settle();
   EXPECT_EQ(Get("tenure_has_leader", {{"member", "m"}}), std::nullopt);
   EXPECT_GT(Get("tenure_rejected_series_total"), 100);

@@ -16,6 +16,7 @@
 #include "absl/strings/str_replace.h"
 #include "tenure/tenure.h"
 #include "tests/process/cluster.h"
+#include "tests/support/status.h"
 #include "tests/support/watch.h"
 #include "transport/tls/bearer_token.h"
 
@@ -108,9 +109,9 @@ class ProxiesTest : public ProcessTest, public ::testing::WithParamInterface<con
       SCOPED_TRACE(name);
       const absl::StatusOr<Coordinator> client =
           Open(absl::StrCat("tenure://", Endpoints(port), "?transport=", transport, settings));
-      ASSERT_TRUE(client.ok()) << client.status();
+      ASSERT_OK(client);
       absl::StatusOr<LockGuard> lock = client->mutex(name).Lock({.wait = absl::Seconds(30)});
-      ASSERT_TRUE(lock.ok()) << lock.status() << Logs();
+      ASSERT_OK(lock) << lock.status() << Logs();
       ExpectLargeOutcomesPass(client->idempotency(name));
       clients_.push_back(*client);
       locks_.push_back(*std::move(lock));
@@ -131,12 +132,12 @@ class ProxiesTest : public ProcessTest, public ::testing::WithParamInterface<con
       SCOPED_TRACE(locks_[i].name());
       Mutex next = clients_[(i + 1) % clients_.size()].mutex(locks_[i].name());
       const absl::StatusOr<LockDescription> held = next.Inspect(absl::Seconds(30));
-      ASSERT_TRUE(held.ok()) << held.status() << Logs();
+      ASSERT_OK(held) << held.status() << Logs();
       const Revision token = locks_[i].token();
       EXPECT_EQ(held->holder.token, token);
       EXPECT_EQ(locks_[i].Unlock(absl::Seconds(30)), absl::OkStatus());
       const absl::StatusOr<LockGuard> taken = next.Lock({.wait = absl::Seconds(30)});
-      ASSERT_TRUE(taken.ok()) << taken.status();
+      ASSERT_OK(taken);
       EXPECT_GT(taken->token(), token);
     }
   }
@@ -202,7 +203,7 @@ class ProxiesTest : public ProcessTest, public ::testing::WithParamInterface<con
     }
     const absl::StatusOr<std::string> stored =
         store.Execute("0", "", [](Attempt&) { return std::string("new"); });
-    ASSERT_TRUE(stored.ok()) << stored.status();
+    ASSERT_OK(stored);
     EXPECT_TRUE(*stored == outcome);
   }
 

@@ -14,6 +14,7 @@
 #include <vector>
 
 #include "tests/network/slow_proxy.h"
+#include "tests/support/status.h"
 #include "tests/support/watch.h"
 #include "tests/transport/streams/fixture.h"
 #include "transport/streams/client_stream.h"
@@ -45,7 +46,7 @@ TEST_P(ClientStreamTest, ReportsCloseReasonDespiteUnreadFrames) {
   // A paused http2 client notices nothing until the member closes the connection. The member does
   // that once the connection has had no stream for hello_timeout.
   Member n1(member_kind_, kN1, {.hello_timeout = absl::Seconds(1)});
-  ASSERT_TRUE(n1.Start().ok());
+  ASSERT_OK(n1.Start());
   const auto loop = NewStreamLoop(other_kind_);
   Log log;
   bool answered = false;
@@ -86,7 +87,7 @@ TEST_P(PeerLinkTest, ReportsTroubleIfPeerAcceptsTheConnectionButNeverAnswersTheH
   GrpcLoop polls({}, std::move(queue));
 
   Member n1(member_kind_, kN1, {.stall_timeout = absl::Seconds(1)});
-  ASSERT_TRUE(n1.Start().ok());
+  ASSERT_OK(n1.Start());
   n1.SetPeers({{"n2", absl::StrCat("127.0.0.1:", port)}});
   EXPECT_TRUE(HasTrouble(n1, "n2", "does not answer the hello")) << TroubleOf(n1, "n2");
   server->Shutdown(gpr_inf_past(GPR_CLOCK_MONOTONIC));
@@ -95,8 +96,8 @@ TEST_P(PeerLinkTest, ReportsTroubleIfPeerAcceptsTheConnectionButNeverAnswersTheH
 TEST_P(PeerLinkTest, HangingNameLookupIsReportedAndASecondLookupReachesThePeer) {
   Member n1(member_kind_, kN1, {.connect_timeout = absl::Milliseconds(100)});
   Member n2(other_kind_, kN2);
-  ASSERT_TRUE(n1.Start().ok());
-  ASSERT_TRUE(n2.Start().ok());
+  ASSERT_OK(n1.Start());
+  ASSERT_OK(n2.Start());
   std::promise<void> end;
   n1.OnLoop([&] {
     n1.transport().loop().resolver().SetLookup(
@@ -114,8 +115,8 @@ TEST_P(PeerLinkTest, HangingNameLookupIsReportedAndASecondLookupReachesThePeer) 
 TEST_P(PeerLinkTest, ReachesPeerWhoseConnectionTakesLongerThanTheInitialConnectTimeout) {
   Member n1(member_kind_, kN1, {.connect_timeout = absl::Milliseconds(400)});
   Member n2(other_kind_, kN2);
-  ASSERT_TRUE(n1.Start().ok());
-  ASSERT_TRUE(n2.Start().ok());
+  ASSERT_OK(n1.Start());
+  ASSERT_OK(n2.Start());
   const SlowProxy proxy(n2.address(), {.delay = absl::Milliseconds(700)});
   n1.SetPeers({{"n2", proxy.address()}});
   SendUntilReceived(n1, n2, kN1, kN2, 7);
@@ -124,8 +125,8 @@ TEST_P(PeerLinkTest, ReachesPeerWhoseConnectionTakesLongerThanTheInitialConnectT
 TEST_P(PeerLinkTest, ReportsTroubleWhilePeerAnswersButOpensNoConnectionBack) {
   Member n1(member_kind_, kN1);
   Member n2(other_kind_, kN2);
-  ASSERT_TRUE(n1.Start().ok());
-  ASSERT_TRUE(n2.Start().ok());
+  ASSERT_OK(n1.Start());
+  ASSERT_OK(n2.Start());
   n1.SetPeers({{"n2", n2.address()}});
   EXPECT_TRUE(HasTrouble(n1, "n2", "does not connect"));
   n2.SetPeers({{"n1", n1.address()}});
@@ -136,7 +137,7 @@ TEST_P(PeerLinkTest, ReportsTroubleWhilePeerAnswersButOpensNoConnectionBack) {
 // silence_timeout and the timeout of the client's ping.
 TEST_P(SlowLinkTest, LargeRequestAndReplyArriveAlthoughEachTakesLongerThanTheTimeouts) {
   Member n1(member_kind_, kN1, {.silence_timeout = absl::Seconds(6)});
-  ASSERT_TRUE(n1.Start().ok());
+  ASSERT_OK(n1.Start());
   const SlowProxy proxy(n1.address(), {.bytes_per_second = 40'000});
   Client client(other_kind_, proxy.address());
   ASSERT_TRUE(client.log.Await([&] { return client.connected; }));

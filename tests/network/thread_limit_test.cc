@@ -21,6 +21,7 @@
 #include "tenure/tenure.h"
 #include "tests/process/cluster.h"
 #include "tests/support/one_shot_event.h"
+#include "tests/support/status.h"
 #include "tests/support/transports.h"
 #include "tests/support/watch.h"
 
@@ -148,7 +149,7 @@ TEST_F(ThreadLimitTest, ClientThatCannotStartThreadsReconnectsByHostNameAfterMem
                           "?transport=" + for_testing::TransportName(for_testing::TransportOf(0));
   EXPECT_EQ(InChild([&] {
               Coordinator coordinator = Open(uri).value();
-              EXPECT_TRUE(coordinator.Status().ok());
+              EXPECT_OK(coordinator.Status());
               threads_max = 0;
               kill(cluster.member(0).pid(), SIGKILL);
               EXPECT_TRUE(Eventually([&] { return !Alive(cluster.member(0).pid()); }));

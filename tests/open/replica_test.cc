@@ -20,6 +20,7 @@
 #include "gmock/gmock.h"
 #include "tests/support/reserved_ports.h"
 #include "tests/support/scratch_directory.h"
+#include "tests/support/status.h"
 #include "tests/support/watch.h"
 
 namespace tenure {
@@ -54,7 +55,7 @@ class ReplicaTest : public ::testing::Test {
   Replica& Start(int i, ReplicaOptions options) {
     replicas_.erase(i);
     absl::StatusOr<Replica> replica = StartReplica(std::move(options));
-    EXPECT_TRUE(replica.ok()) << replica.status();
+    EXPECT_OK(replica);
     return replicas_[i] = std::move(replica).value_or(Replica());
   }
   Replica& Start(int i) { return Start(i, Options(i)); }
@@ -130,9 +131,9 @@ TEST_F(ReplicaTest, StartInOrderPassesEachProbeAndGrantsOnlyAfterInit) {
   }
   EXPECT_FALSE(replicas_[0].coordinator().mutex("a").TryLock().ok());
 
-  ASSERT_TRUE(replicas_[3].coordinator().InitCluster().ok());
+  ASSERT_OK(replicas_[3].coordinator().InitCluster());
   const absl::StatusOr<LockGuard> guard = replicas_[3].coordinator().mutex("a").TryLock();
-  ASSERT_TRUE(guard.ok()) << guard.status();
+  ASSERT_OK(guard);
   for (int i = 0; i < 4; ++i) AwaitWell(i);
   EXPECT_THAT(replicas_[0].coordinator().mutex("a").TryLock().status().message(), HasSubstr("r3:"));
 }
@@ -162,8 +163,8 @@ TEST_F(ReplicaTest, ReplicaWithALongerListWorksAsAClientUntilItIsAdded) {
   EXPECT_THAT(AwaitReason(3, "r0, r1, r2 run, but do not answer r3").reason,
               AllOf(HasSubstr(command), Not(HasSubstr("to start"))));
   EXPECT_TRUE(AwaitProbe(3));
-  EXPECT_TRUE(added.coordinator().mutex("a").TryLock().ok());
-  ASSERT_TRUE(added.coordinator().AddMember("r3", ports_.address(3)).ok());
+  EXPECT_OK(added.coordinator().mutex("a").TryLock());
+  ASSERT_OK(added.coordinator().AddMember("r3", ports_.address(3)));
   AwaitWell(3);
 }
 
@@ -185,10 +186,8 @@ TEST_F(ReplicaTest, ConcurrentShutdownsBothReturnAfterTheMemberHasStopped) {
   const auto stop = [&] {
     replica.Shutdown(absl::Seconds(1)).IgnoreError();
     const std::lock_guard lock(port);
-    EXPECT_TRUE(
-        StartMember(
-            {.id = "a", .cluster = "a=" + ports_.address(1), .transport = TransportKind::kHttp2})
-            .ok());
+    EXPECT_OK(StartMember(
+        {.id = "a", .cluster = "a=" + ports_.address(1), .transport = TransportKind::kHttp2}));
   };
   const std::jthread other(stop);
   stop();
@@ -200,15 +199,15 @@ TEST_F(ReplicaTest, RemovedReplicaKeepsItsLockAndReturnsWhenItIsAddedAfterAResta
   Coordinator admin = replicas_[0].coordinator();
   {
     const absl::StatusOr<LockGuard> guard = replicas_[2].coordinator().mutex("a").Lock();
-    ASSERT_TRUE(admin.RemoveMember("r2").ok());
+    ASSERT_OK(admin.RemoveMember("r2"));
     AwaitReason(2, "r2 was removed from the cluster");
     EXPECT_TRUE(AwaitProbe(2));
     EXPECT_TRUE(guard->Valid());
   }
-  EXPECT_TRUE(replicas_[2].Shutdown().ok());
+  EXPECT_OK(replicas_[2].Shutdown());
   Start(2);
   AwaitReason(2, absl::StrCat("`tenure member add r2=", ports_.address(2), "`"));
-  ASSERT_TRUE(admin.AddMember("r2", ports_.address(2)).ok());
+  ASSERT_OK(admin.AddMember("r2", ports_.address(2)));
   AwaitWell(2);
 }
 
@@ -220,10 +219,10 @@ TEST_F(ReplicaTest, ShutdownFailsTheProbeFirstHandsOverTheLeadAndSaysWhenItTakes
     EXPECT_TRUE(lead->Valid());
     EXPECT_EQ(replicas_[2].readiness().reason, "r2 is shutting down");
   });
-  EXPECT_TRUE(stopped.ok()) << stopped;
+  EXPECT_OK(stopped);
   EXPECT_FALSE(lead->Valid());
-  EXPECT_TRUE(replicas_[0].coordinator().election("e").Campaign({.wait = absl::Seconds(0)}).ok());
-  EXPECT_TRUE(replicas_[2].Shutdown().ok());
+  EXPECT_OK(replicas_[0].coordinator().election("e").Campaign({.wait = absl::Seconds(0)}));
+  EXPECT_OK(replicas_[2].Shutdown());
   EXPECT_THAT(replicas_[1].Shutdown().ToString(),
               HasSubstr("the stop of r1 takes the majority away"));
 }
@@ -236,7 +235,7 @@ TEST_F(ReplicaTest, MemberWithOutdatedDataStartsOverWithinTheReplica) {
   Start(2);
   AwaitWell(2);
   replicas_.erase(1);  // so r2 has to store what follows
-  ASSERT_TRUE(replicas_[0].coordinator().mutex("a").Lock().ok());
+  ASSERT_OK(replicas_[0].coordinator().mutex("a").Lock());
   Start(1);
   AwaitWell(1);
   replicas_.erase(2);
@@ -254,12 +253,12 @@ TEST_F(ReplicaTest, MemberThatFailsIsReportedAndItsCallbackMayShutTheReplicaDown
   on_disk_ = true;
   StartThree();
   replicas_.erase(2);  // so r0 has to store the lock
-  ASSERT_TRUE(replicas_[0].coordinator().mutex("a").Lock().ok());
+  ASSERT_OK(replicas_[0].coordinator().mutex("a").Lock());
   replicas_.clear();
   std::filesystem::rename(directory_ / "r0", directory_ / "foreign");
   for (const char* const name : {"r1", "r2"}) std::filesystem::remove_all(directory_ / name);
   StartThree();
-  ASSERT_TRUE(replicas_[1].coordinator().mutex("a").Lock().ok());
+  ASSERT_OK(replicas_[1].coordinator().mutex("a").Lock());
 
   std::promise<Replica*> started;
   std::promise<std::pair<absl::Status, Readiness>> seen;
@@ -269,7 +268,7 @@ TEST_F(ReplicaTest, MemberThatFailsIsReportedAndItsCallbackMayShutTheReplicaDown
     Replica* const replica = started.get_future().get();
     Readiness readiness;
     EXPECT_TRUE(Eventually([&] { return (readiness = replica->readiness()).can_grant; }));
-    EXPECT_TRUE(replica->Shutdown().ok());
+    EXPECT_OK(replica->Shutdown());
     seen.set_value({why, readiness});
   };
   started.set_value(&Start(0, std::move(options)));
@@ -283,17 +282,17 @@ TEST_F(ReplicaTest, EnvironmentChoosesMemoryAClusterElsewhereOrAMemberByTheHosts
   EXPECT_THAT(StartReplica().status().message(), HasSubstr("set TENURE_CLUSTER"));
   setenv("TENURE_CLUSTER", "memory:", 1);
   absl::StatusOr<Replica> local = StartReplica();
-  ASSERT_TRUE(local.ok()) << local.status();
+  ASSERT_OK(local);
   EXPECT_TRUE(local->readiness().can_grant);
-  EXPECT_TRUE(local->coordinator().InitCluster().ok());
-  EXPECT_TRUE(local->coordinator().mutex("a").TryLock().ok());
-  EXPECT_TRUE(local->Shutdown().ok());
+  EXPECT_OK(local->coordinator().InitCluster());
+  EXPECT_OK(local->coordinator().mutex("a").TryLock());
+  EXPECT_OK(local->Shutdown());
 
   const std::string host = config::DefaultName("");
   setenv("TENURE_CLUSTER", absl::StrCat(host, "=", ports_.address(0)).c_str(), 1);
   absl::StatusOr<Replica> member = StartReplica(
       {.member = {.cluster = "memory:", .assert_new = true, .transport = TransportKind::kHttp2}});
-  ASSERT_TRUE(member.ok()) << member.status();
+  ASSERT_OK(member);
   EXPECT_EQ(member->name(), host);
   EXPECT_TRUE(member->is_member());
   const absl::StatusOr<LockGuard> guard = member->coordinator().mutex("a").Lock();
@@ -302,7 +301,7 @@ TEST_F(ReplicaTest, EnvironmentChoosesMemoryAClusterElsewhereOrAMemberByTheHosts
          1);
   absl::StatusOr<Replica> client = StartReplica();
   unsetenv("TENURE_CLUSTER");
-  ASSERT_TRUE(client.ok()) << client.status();
+  ASSERT_OK(client);
   EXPECT_FALSE(client->is_member());
   EXPECT_EQ(client->coordinator().mutex("a").TryLock().status().code(), absl::StatusCode::kAborted);
 }
@@ -322,12 +321,12 @@ TEST_F(ReplicaTest, WrongOptionsAndEmptyObjectsGiveErrors) {
 TEST_F(ReplicaTest, LimitsThatAreNegativeOrZeroDoNotWaitForAClusterAndInfiniteOnesSucceed) {
   for (const absl::Duration edge : {-absl::InfiniteDuration(), absl::ZeroDuration()}) {
     EXPECT_FALSE(Start(1).readiness(edge).can_grant);
-    EXPECT_TRUE(replicas_[1].Shutdown(edge).ok());
+    EXPECT_OK(replicas_[1].Shutdown(edge));
   }
   Start(0, Options(0, 1));
   EXPECT_TRUE(
       Eventually([&] { return replicas_[0].readiness(absl::InfiniteDuration()).can_grant; }));
-  EXPECT_TRUE(replicas_[0].Shutdown(absl::InfiniteDuration()).ok());
+  EXPECT_OK(replicas_[0].Shutdown(absl::InfiniteDuration()));
 }
 
 TEST_F(ReplicaTest, CallsFailInACallbackAndInAForkedChild) {

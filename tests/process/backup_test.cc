@@ -21,6 +21,7 @@
 #include "tests/process/cluster.h"
 #include "tests/process/tls_fixture.h"
 #include "tests/support/matchers.h"
+#include "tests/support/status.h"
 #include "tests/support/watch.h"
 
 namespace tenure::process {
@@ -65,7 +66,7 @@ class BackupTest : public ProcessTest {
       const auto run = [](Attempt&) -> absl::StatusOr<std::string> {
         return std::string(60'000, 'o');
       };
-      ASSERT_TRUE(client.idempotency("fill").Execute(absl::StrCat(key), "", run).ok());
+      ASSERT_OK(client.idempotency("fill").Execute(absl::StrCat(key), "", run));
     }
   }
   static void AwaitHealthy(const Cluster& cluster) {
@@ -253,7 +254,7 @@ TEST_F(BackupTest, BackupToAFileStartsOverIfTheLeaderDiesMidway) {
   };
   const absl::StatusOr<BackupInfo> info =
       TakeBackup(*Open("tenure://" + cluster.endpoints()), Path("b"), {.progress = kill_once});
-  ASSERT_TRUE(info.ok()) << info.status();
+  ASSERT_OK(info);
   EXPECT_THAT(RunTenure({"restore", "--check", Path("b")}).out, HasSubstr("intact: 31 keys"));
 }
 
@@ -290,7 +291,7 @@ TEST_F(BackupTest, EmbeddedMembersInMemoryAreRestoredThroughOneDirectory) {
     options.cluster = cluster;
     options.data = data;
     absl::StatusOr<std::unique_ptr<Member>> member = StartMember(std::move(options));
-    EXPECT_TRUE(member.ok()) << member.status();
+    EXPECT_OK(member);
     return member.ok() ? *std::move(member) : nullptr;
   };
   const auto healthy = [&] { return RunTenure({"status", "--may-stop-one"}, all).status == 0; };

@@ -14,6 +14,7 @@
 #include "tenure/tenure.h"
 #include "tests/process/cluster.h"
 #include "tests/process/tls_fixture.h"
+#include "tests/support/status.h"
 #include "tests/support/watch.h"
 #include "tests/transport/net/stranger.h"
 #include "tests/transport/tls/client_hello.h"
@@ -171,9 +172,9 @@ TEST_F(TlsTest, UnusableTlsFilesAreLoggedAndPreviousCertificateStaysInUse) {
 TEST_F(TlsTest, LockStaysHeldWhileCertificatesAndAuthorityAreReplacedUnderLoad) {
   Cluster cluster(Options());
   absl::StatusOr<Coordinator> coordinator = OpenAs("certificates/client", cluster);
-  ASSERT_TRUE(coordinator.ok()) << coordinator.status();
+  ASSERT_OK(coordinator);
   absl::StatusOr<LockGuard> held = coordinator->mutex("held").Lock();
-  ASSERT_TRUE(held.ok()) << held.status();
+  ASSERT_OK(held);
   std::atomic<int> cycles = 0;
   std::vector<std::jthread> load;
   for (int i = 0; i < 4; ++i) {

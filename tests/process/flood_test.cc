@@ -15,6 +15,7 @@
 #include "absl/strings/str_format.h"
 #include "tests/process/cluster.h"
 #include "tests/process/tls_fixture.h"
+#include "tests/support/status.h"
 #include "tests/support/watch.h"
 
 namespace tenure::process {
@@ -114,7 +115,7 @@ TEST_F(FloodTest, X4_HoldersKeepLocksAndNewClientsAcquireDuringConnectionAndRequ
     ASSERT_TRUE(holders.back().AwaitOut("held")) << holders.back().err();
   }
   absl::StatusOr<Coordinator> coordinator = OpenAs("certificates/ops", cluster);
-  ASSERT_TRUE(coordinator.ok()) << coordinator.status();
+  ASSERT_OK(coordinator);
   Probe probe(coordinator->mutex("orders/probe"));
   ASSERT_TRUE(Eventually([&] { return probe.cycles() > 0; }));
   const int term = cluster.Status()["term"];
@@ -130,7 +131,7 @@ TEST_F(FloodTest, X4_HoldersKeepLocksAndNewClientsAcquireDuringConnectionAndRequ
   const Result late = RunAs("certificates/ops", {"lock", "orders/late", "--", "true"}, cluster);
   EXPECT_EQ(late.status, 0) << late.err;
   const absl::StatusOr<ClusterStatus> status = coordinator->Status();
-  ASSERT_TRUE(status.ok()) << status.status();
+  ASSERT_OK(status);
   std::cout << probe.Finish() << "; elections: " << status->term - term << "\n";
   for (Process& holder : holders) {
     holder.CloseInput();

@@ -23,6 +23,7 @@
 #include "tests/cli/serve/health/notify_socket.h"
 #include "tests/process/cluster.h"
 #include "tests/support/certificates.h"
+#include "tests/support/status.h"
 #include "tests/support/watch.h"
 #include "transport/tls/bearer_token.h"
 
@@ -157,7 +158,7 @@ TEST_P(HealthOnTransportTest, EmbeddedMemberIsNotReadyAfterLeaveAndNotLiveAfterI
   options.transport =
       GetParam() == std::string("grpc") ? TransportKind::kGrpc : TransportKind::kHttp2;
   const absl::StatusOr<std::unique_ptr<Member>> member = StartMember(std::move(options), {});
-  ASSERT_TRUE(member.ok()) << member.status();
+  ASSERT_OK(member);
   ASSERT_TRUE(Eventually([&] { return CheckHealth(Address(0), "") == "SERVING"; }));
 
   (*member)->Leave(absl::Seconds(1)).IgnoreError();

@@ -9,6 +9,7 @@
 #include "tenure/tenure.h"
 #include "tests/process/cluster.h"
 #include "tests/support/matchers.h"
+#include "tests/support/status.h"
 #include "tests/support/watch.h"
 
 namespace tenure::process {
@@ -59,13 +60,11 @@ TEST_F(LimitCommandTest, OnceStoresAsMuchOutputAsTheLimitAdmits) {
 TEST_F(LimitCommandTest, GreatestSizesReachEveryWaiterOfACluster) {
   const Cluster cluster;
   Coordinator client = tenure::Open("tenure://" + cluster.endpoints()).value();
-  ASSERT_TRUE(client
-                  .SetLimits({.locks_at_once = 256,
+  ASSERT_OK(client.SetLimits({.locks_at_once = 256,
                               .name_bytes = 4096,
                               .value_bytes = 16 << 10,
                               .label_bytes = 1024,
-                              .response_bytes = 1 << 20})
-                  .ok());
+                              .response_bytes = 1 << 20}));
   std::vector<LockInSet> locks;
   for (int i = 1000; i < 1256; ++i) locks.push_back({absl::StrCat(i, std::string(4092, 'n'))});
   AcquireAllOptions options;

@@ -12,6 +12,7 @@
 #include "tenure/tenure.h"
 #include "tests/process/cluster.h"
 #include "tests/process/tls_fixture.h"
+#include "tests/support/status.h"
 #include "tests/support/transports.h"
 #include "tests/transport/net/stranger.h"
 
@@ -72,7 +73,7 @@ TEST_F(StartOptionsTest, MemberStartRejectsTlsOptionsThatGivenTransportWouldIgno
 TEST_F(StartOptionsTest, StartMemberMergesMemberTransportAndStorageOptionsAndRejectsConflicts) {
   const auto member =
       StartMember(WithTls(Plain()), {.spin = absl::ZeroDuration()}, {.directory = Path("data")});
-  ASSERT_TRUE(member.ok()) << member.status();
+  ASSERT_OK(member);
   EXPECT_EQ(RunTenure({"status"}, (*member)->address()).status,
             0);  // connects with TLS
   EXPECT_TRUE(std::filesystem::exists(Path("data")));

@@ -9,6 +9,7 @@
 
 #include "raft/log.h"
 #include "tests/raft/one_core.h"
+#include "tests/support/status.h"
 
 namespace tenure::raft {
 namespace {
@@ -85,7 +86,7 @@ TEST_F(LargeStatesTest, JointConfigurationThatATimerCommitsIsCompleted) {
   Lead();
   CommitTheRest();
   for (int i = 0; i < 3; ++i) Step(Propose{Bytes("x"), 0});
-  ASSERT_TRUE(Step(Configure{Servers({kA, kB, kD}), {}}).refused.ok());
+  ASSERT_OK(Step(Configure{Servers({kA, kB, kD}), {}}).refused);
   BothAck();
   ASSERT_TRUE(core_->configuration().joint());
   CommitTheRest();

@@ -6,6 +6,7 @@
 
 #include "raft/core.h"
 #include "tests/raft/one_core.h"
+#include "tests/support/status.h"
 
 namespace tenure::raft {
 namespace {
@@ -60,15 +61,15 @@ TEST_F(HandOverTest, TransferIsRefusedOnFollowerAndIfTargetIsLostOrLearnerOrUnkn
 TEST_F(HandOverTest, TransferToTheLeaderItselfSucceedsAndStartsNothing) {
   Lead();
   EXPECT_TRUE(core_->progress(kA)->may_lead);
-  EXPECT_TRUE(Step(Transfer{kA}).refused.ok());
+  EXPECT_OK(Step(Transfer{kA}).refused);
   EXPECT_FALSE(core_->transferring());
 }
 
 TEST_F(HandOverTest, SecondTransferRequestIsRefusedOnlyIfItNamesAnotherVoter) {
   Lead();
   Step(Transfer{kB});
-  EXPECT_TRUE(Step(Transfer{kB}).refused.ok());
-  EXPECT_TRUE(Step(Transfer{}).refused.ok());
+  EXPECT_OK(Step(Transfer{kB}).refused);
+  EXPECT_OK(Step(Transfer{}).refused);
   EXPECT_EQ(Step(Transfer{kC}).refused.code(), absl::StatusCode::kFailedPrecondition);
 }
 

@@ -78,6 +78,8 @@ plant breach examples/a.cc 'gpr_set_log_function(f);'
 plant breach src/machine/a.cc 'auto* a = pb::Arena::CreateMessage<A>(&arena);'
 plant breach tests/a/a_test.cc 'std::this_thread::sleep_for(x);'
 plant ok tests/a/a_test.cc 'usleep(10);  // sleep: the poll of a process that tells nobody when it is up'
+plant breach tests/a/a_test.cc 'ASSERT_TRUE(mutex.Lock().ok());'
+plant ok tests/a/a_test.cc 'ASSERT_TRUE(Eventually([&] { return mutex.Lock().ok(); }));'
 plant breach tests/a/a.sh 'start; sleep 1'
 plant ok tests/a/a.sh 'start  # do not sleep 1'
 

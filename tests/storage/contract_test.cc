@@ -14,6 +14,7 @@
 #include "tenure/testing/world.h"
 #include "tests/storage/fixture.h"
 #include "tests/storage/flawed_storage.h"
+#include "tests/support/status.h"
 #ifdef TENURE_WITH_SQLITE
 #include "tenure/sqlite/storage.h"
 #endif
@@ -61,9 +62,9 @@ void ExpectKeepsRulesOfMemory(const StorageContractOptions& options) {
 }
 
 void ExpectReadSharesPayload(Storage& storage) {
-  ASSERT_TRUE(storage.Open({"n1", 7}).ok());
+  ASSERT_OK(storage.Open({"n1", 7}));
   const raft::Entry entry = EntryAt(1, 1);
-  ASSERT_TRUE(WriteTo(storage, Append({entry})).ok());
+  ASSERT_OK(WriteTo(storage, Append({entry})));
   EXPECT_EQ(storage.Read(1, 1, 100).value().at(0).payload, entry.payload);
 }
 
@@ -116,10 +117,10 @@ TEST(StorageContractTest, SqliteStorageReturnsWrittenPayloadWithoutCopy) {
 TEST(StorageContractTest, SqliteStorageCanBeOpenedAgain) {
   const ScratchDirectory scratch;
   const std::unique_ptr<Storage> storage = sqlite::NewStorage({.directory = scratch / "data"});
-  ASSERT_TRUE(storage->Open({"n1", 7}).ok());
-  ASSERT_TRUE(WriteTo(*storage, Entering(2)).ok());
+  ASSERT_OK(storage->Open({"n1", 7}));
+  ASSERT_OK(WriteTo(*storage, Entering(2)));
   EXPECT_THAT(Indexes(storage->Open({"n1", 8}).value().entries), ElementsAre(1, 2));
-  ASSERT_TRUE(WriteTo(*storage, Append({EntryAt(3, 1)})).ok());
+  ASSERT_OK(WriteTo(*storage, Append({EntryAt(3, 1)})));
   EXPECT_THAT(Indexes(storage->Open({"n1", 9}).value().entries), ElementsAre(1, 2, 3));
 }
 #endif

@@ -9,6 +9,7 @@
 #include "gtest/gtest.h"
 #include "tenure/v1/storage.pb.h"
 #include "tests/storage/fixture.h"
+#include "tests/support/status.h"
 
 namespace tenure {
 namespace {
@@ -56,7 +57,7 @@ TEST(StorageImageTest, BatchesEncodeAsProtobufDoesAndKeepEmptyPartsApartFromAbse
 
 TEST(StorageImageTest, ImageEncodesAsProtobufDoesAndKeepsAnUnfinishedSnapshot) {
   StorageImage image;
-  ASSERT_TRUE(image.Open({"n1", 7}).ok());
+  ASSERT_OK(image.Open({"n1", 7}));
   raft::WriteBatch first = Entering(3);
   first.entries[0].configuration = std::make_shared<const raft::Configuration>();
   first.attested = std::vector{raft::Attested{.term = 4}};
@@ -64,7 +65,7 @@ TEST(StorageImageTest, ImageEncodesAsProtobufDoesAndKeepsAnUnfinishedSnapshot) {
   raft::WriteBatch complete = LastPiece(2, 1, 2, "c");
   complete.snapshot->configuration = nullptr;
   for (const raft::WriteBatch& batch : {first, Piece(2, 0, "ab"), complete, Piece(3, 0, "un")}) {
-    ASSERT_TRUE(image.Apply(batch).ok());
+    ASSERT_OK(image.Apply(batch));
   }
   const std::string bytes = BytesOfText<v1::StoredImage>(R"(
       cluster { high: 1 low: 2 } name: "n1" incarnation: 7
@@ -79,16 +80,16 @@ TEST(StorageImageTest, ImageEncodesAsProtobufDoesAndKeepsAnUnfinishedSnapshot) {
   EXPECT_EQ(image.Encode(), bytes);
   StorageImage parsed = StorageImage::Parse(bytes).value();
   EXPECT_EQ(parsed.Encode(), bytes);
-  ASSERT_TRUE(parsed.Apply(LastPiece(3, 1, 2, "done")).ok());
+  ASSERT_OK(parsed.Apply(LastPiece(3, 1, 2, "done")));
   EXPECT_EQ(*parsed.ReadSnapshot(3, 0).value(), "un");
 }
 
 TEST(StorageImageTest, CopyIsIndependentOfTheOriginal) {
   StorageImage image;
-  ASSERT_TRUE(image.Apply(Entering(1)).ok());
+  ASSERT_OK(image.Apply(Entering(1)));
   const StorageImage copy = image;
-  ASSERT_TRUE(image.Apply({.forget = true}).ok());
-  EXPECT_TRUE(copy.Read(1, 1, 0).ok());
+  ASSERT_OK(image.Apply({.forget = true}));
+  EXPECT_OK(copy.Read(1, 1, 0));
 }
 
 TEST(StorageImageTest, EntryEncodesAsProtobufDoes) {

@@ -10,6 +10,7 @@
 #include "gtest/gtest.h"
 #include "tenure/testing/world.h"
 #include "testing/disk_medium.h"
+#include "tests/support/status.h"
 
 namespace tenure::for_testing {
 namespace {
@@ -26,7 +27,7 @@ class VirtualDiskTest : public ::testing::Test {
   void Open() {
     storage_ = node_.NewStorage();
     const absl::StatusOr<Recovered> recovered = storage_->Open({"a", 1});
-    ASSERT_TRUE(recovered.ok());
+    ASSERT_OK(recovered);
     recovered_.clear();
     for (const raft::Entry& entry : recovered->entries) recovered_.push_back(entry.index);
   }
@@ -185,7 +186,7 @@ TEST(VirtualNonDurableDiskTest, NonDurableDiskCompletesWriteAtOnceAndLosesItOnKi
   VirtualNode& node = world.AddNode("a");
   std::unique_ptr<Storage> storage = node.NewStorage();
   EXPECT_FALSE(storage->durable());
-  ASSERT_TRUE(storage->Open({"a", 1}).ok());
+  ASSERT_OK(storage->Open({"a", 1}));
   raft::WriteBatch batch;
   batch.id = 1;
   batch.entered = ClusterId{1, 2};

@@ -8,6 +8,7 @@
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
 #include "tests/support/one_shot_event.h"
+#include "tests/support/status.h"
 
 namespace tenure {
 namespace {
@@ -74,8 +75,8 @@ class Endpoint final : public TransportSink {
 class InProcessTransportTest : public ::testing::Test {
  protected:
   InProcessTransportTest() {
-    EXPECT_TRUE(a_.Start().ok());
-    EXPECT_TRUE(b_.Start().ok());
+    EXPECT_OK(a_.Start());
+    EXPECT_OK(b_.Start());
     OnA([this] { a_.transport->SetPeers({{.name = "b", .address = "b:1"}}); });
   }
   void OnA(absl::AnyInvocable<void() &&> work) { RunOn(a_.transport->loop(), std::move(work)); }
@@ -163,7 +164,7 @@ TEST_F(InProcessTransportTest, StartOnAddressInUseFailsUntilTheOtherTransportSto
   EXPECT_THAT(std::string(taken.message()), ::testing::HasSubstr("b:1"));
   b_.transport->Stop();
   b_.transport->Stop();
-  EXPECT_TRUE(other.Start().ok());
+  EXPECT_OK(other.Start());
   OnA([&] { a_.SendTo("b", 1); });
   EXPECT_TRUE(other.arrived.Await());
   OnB([&] { EXPECT_THAT(b_.peers, IsEmpty()); });

@@ -9,6 +9,7 @@
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
 #include "tenure/testing/world.h"
+#include "tests/support/status.h"
 
 namespace tenure::for_testing {
 namespace {
@@ -21,7 +22,7 @@ class Members {
       nodes.push_back(&world.AddNode(name));
       absl::StatusOr<std::unique_ptr<tenure::Member>> member =
           nodes.back()->StartMember({.id = name, .cluster = kList, .assert_new = true});
-      EXPECT_TRUE(member.ok()) << member.status();
+      EXPECT_OK(member);
       members.push_back(*std::move(member));
     }
   }
@@ -44,12 +45,12 @@ TEST(SimulatedProcessTest, MemberStartedOnVirtualTransportAndStorageGrantsALock)
   absl::StatusOr<std::unique_ptr<tenure::Member>> member =
       tenure::Member::Start({.id = "n1", .cluster = "n1=n1:1", .assert_new = true},
                             node.NewTransport(), node.NewStorage());
-  ASSERT_TRUE(member.ok()) << member.status();
+  ASSERT_OK(member);
   Coordinator coordinator = (*member)->coordinator();
   const absl::StatusOr<LockGuard> guard = coordinator.mutex("a").Lock();
-  ASSERT_TRUE(guard.ok()) << guard.status();
+  ASSERT_OK(guard);
   EXPECT_TRUE(guard->Valid());
-  EXPECT_TRUE((*member)->HandOver().ok());
+  EXPECT_OK((*member)->HandOver());
 }
 
 // The client asks 20 times for a transfer of Raft leadership, and keeps acquiring a lock meanwhile.
@@ -59,13 +60,13 @@ TEST(SimulatedProcessTest, ClientKeepsGettingLocksDuringRepeatedRaftLeadershipTr
   Members cluster(world);
   VirtualNode& node = world.AddNode("a");
   absl::StatusOr<Coordinator> coordinator = node.Open(Members::kUri);
-  ASSERT_TRUE(coordinator.ok()) << coordinator.status();
+  ASSERT_OK(coordinator);
   int cycles = 0;
   bool over = false;
   node.Run([&] {
     while (!over) {
       const absl::StatusOr<LockGuard> guard = coordinator->mutex("a").Lock();
-      EXPECT_TRUE(guard.ok()) << guard.status();
+      EXPECT_OK(guard);
       if (!guard.ok()) return;
       ++cycles;
     }
@@ -76,7 +77,7 @@ TEST(SimulatedProcessTest, ClientKeepsGettingLocksDuringRepeatedRaftLeadershipTr
     world.RunFor(absl::Milliseconds(500));
     const std::size_t before = cluster.Leader();
     const absl::StatusOr<ClusterStatus> status = coordinator->TransferLeadership();
-    ASSERT_TRUE(status.ok()) << status.status();
+    ASSERT_OK(status);
     const int then = cycles;
     ASSERT_TRUE(world.RunUntil([&] { return cycles > then; }, absl::Seconds(1)));
     EXPECT_NE(cluster.Leader(), before);
@@ -89,9 +90,9 @@ TEST(SimulatedProcessTest, HeldLockStaysValidAndInspectSucceedsAfterRaftLeaderCr
   World world(2);
   Members cluster(world);
   absl::StatusOr<Coordinator> coordinator = world.AddNode("a").Open(Members::kUri);
-  ASSERT_TRUE(coordinator.ok()) << coordinator.status();
+  ASSERT_OK(coordinator);
   const absl::StatusOr<LockGuard> guard = coordinator->mutex("a").Lock();
-  ASSERT_TRUE(guard.ok()) << guard.status();
+  ASSERT_OK(guard);
 
   cluster.members[0]->leadership();  // the first call starts the tracking of leadership
   for (const auto& member : cluster.members) member->leadership();
@@ -100,7 +101,7 @@ TEST(SimulatedProcessTest, HeldLockStaysValidAndInspectSucceedsAfterRaftLeaderCr
   cluster.nodes[leader]->Kill();
   cluster.members[leader] = nullptr;
   const absl::StatusOr<LockDescription> seen = coordinator->mutex("a").Inspect();
-  ASSERT_TRUE(seen.ok()) << seen.status();
+  ASSERT_OK(seen);
   EXPECT_EQ(seen->holder.label, "a");
   EXPECT_TRUE(guard->Valid());
 }
@@ -152,10 +153,10 @@ TEST(SimulatedProcessTest, CallsOfKilledProcessFailWithCancelledAndItsLockIsFree
   absl::StatusOr<Coordinator> of_a = a.Open(Members::kUri);
   absl::StatusOr<Coordinator> of_b = b.Open(Members::kUri);
   absl::StatusOr<LockGuard> held = of_a->mutex("a").Lock();
-  ASSERT_TRUE(held.ok()) << held.status();
+  ASSERT_OK(held);
   // Process a is killed while it waits. Then its coordinator is destroyed, as a service would do.
   absl::StatusOr<LockGuard> other = of_b->mutex("b").Lock();
-  ASSERT_TRUE(other.ok()) << other.status();
+  ASSERT_OK(other);
   world.After(absl::Seconds(3), [&] { a.Kill(); });
   EXPECT_EQ(of_a->mutex("b").Lock().status().code(), absl::StatusCode::kCancelled);
   EXPECT_EQ(of_a->mutex("c").Lock().status().code(), absl::StatusCode::kCancelled);
@@ -163,7 +164,7 @@ TEST(SimulatedProcessTest, CallsOfKilledProcessFailWithCancelledAndItsLockIsFree
   of_a = absl::CancelledError("gone");
   // Process b gets a's lock when a's lease has expired.
   const absl::Duration killed = world.now();
-  EXPECT_TRUE(of_b->mutex("a").Lock().ok());
+  EXPECT_OK(of_b->mutex("a").Lock());
   EXPECT_GT(world.now() - killed, absl::Seconds(5));
 }
 
@@ -174,11 +175,11 @@ TEST(SimulatedProcessTest, DestroyingGuardAndCoordinatorFreesTheLockAtOnce) {
   {
     absl::StatusOr<Coordinator> of_a = world.AddNode("a").Open(Members::kUri);
     const absl::StatusOr<LockGuard> held = of_a->mutex("a").Lock();
-    ASSERT_TRUE(held.ok()) << held.status();
+    ASSERT_OK(held);
     EXPECT_EQ(of_b->mutex("a").TryLock().status().code(), absl::StatusCode::kAborted);
   }
   const absl::Duration ended = world.now();
-  EXPECT_TRUE(of_b->mutex("a").Lock().ok());
+  EXPECT_OK(of_b->mutex("a").Lock());
   EXPECT_LT(world.now() - ended, absl::Milliseconds(100));
 }
 
@@ -194,12 +195,12 @@ TEST(SimulatedProcessTest, MemberShutdownCancelsWaitsThenReleasesLocksWithinItsL
     absl::StatusOr<Coordinator> other = world.AddNode("b").Open(Members::kUri);
     const absl::StatusOr<LockGuard> busy = other->mutex("busy").Lock();
     const absl::StatusOr<LockGuard> held = own.mutex("held").Lock();
-    ASSERT_TRUE(busy.ok()) << busy.status();
-    ASSERT_TRUE(held.ok()) << held.status();
+    ASSERT_OK(busy);
+    ASSERT_OK(held);
     absl::Status waited;
     service.Run([&] { waited = own.mutex("busy").Lock().status(); });
     world.RunFor(absl::Seconds(1));
-    ASSERT_TRUE(waited.ok()) << "Lock returned instead of waiting: " << waited;
+    ASSERT_OK(waited) << "Lock returned instead of waiting: " << waited;
 
     absl::Duration finished;
     const absl::Status status = cluster.members[0]->Shutdown(std::chrono::seconds(10), [&] {
@@ -215,7 +216,7 @@ TEST(SimulatedProcessTest, MemberShutdownCancelsWaitsThenReleasesLocksWithinItsL
     EXPECT_LE(world.now() - finished, absl::Seconds(10));
     EXPECT_FALSE(held->Valid());
     if (!others_answer) continue;
-    EXPECT_TRUE(other->mutex("held").Lock().ok());
+    EXPECT_OK(other->mutex("held").Lock());
     EXPECT_LT(world.now() - finished, absl::Seconds(2))
         << "the lock was freed only by lease expiry";
   }
@@ -225,10 +226,10 @@ TEST(SimulatedProcessTest, HourLongLockWaitOnMemoryCoordinatorTimesOutInVirtualT
   World world(6);
   VirtualNode& node = world.AddNode("a");
   absl::StatusOr<Coordinator> one = node.Open("memory:");
-  ASSERT_TRUE(one.ok()) << one.status();
+  ASSERT_OK(one);
   Coordinator two(one->backend());
   const absl::StatusOr<LockGuard> guard = one->mutex("a").Lock();
-  ASSERT_TRUE(guard.ok()) << guard.status();
+  ASSERT_OK(guard);
   const absl::StatusOr<LockGuard> late = two.mutex("a").Lock({.wait = absl::Hours(1)});
   EXPECT_EQ(late.status().code(), absl::StatusCode::kAborted) << late.status();
   EXPECT_GE(world.now(), absl::Hours(1));

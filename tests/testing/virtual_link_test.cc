@@ -6,6 +6,7 @@
 
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
+#include "tests/support/status.h"
 
 namespace tenure::for_testing {
 namespace {
@@ -14,7 +15,7 @@ namespace {
 class Echo final : public TransportSink {
  public:
   explicit Echo(VirtualNode& node) : transport_(node.NewTransport()) {
-    EXPECT_TRUE(transport_->Start({.id = {"a", 1}, .address = "a:1"}, this).ok());
+    EXPECT_OK(transport_->Start({.id = {"a", 1}, .address = "a:1"}, this));
   }
   void OnPeer(Envelope) override {}
   void OnClientRequests(ConnectionId connection, std::vector<ClientRequest> requests) override {
@@ -71,7 +72,7 @@ TEST(VirtualLinkTest, CarriesRequestsRepliesAndCloseFromEitherEnd) {
   world.RunFor(absl::Seconds(1));
   client.loop().Post([&] { link = nullptr; });
   world.RunFor(absl::Seconds(1));
-  EXPECT_TRUE(sink.why.ok());
+  EXPECT_OK(sink.why);
   EXPECT_EQ(echo.closed, 2);
 }
 

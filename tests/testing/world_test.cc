@@ -7,6 +7,7 @@
 
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
+#include "tests/support/status.h"
 
 namespace tenure::for_testing {
 namespace {
@@ -53,7 +54,7 @@ struct Member {
   void Start() {
     transport = node.NewTransport();
     const Identity self = {.id = {node.name(), ++incarnation}, .address = node.name() + ":1"};
-    EXPECT_TRUE(transport->Start(self, &sink).ok());
+    EXPECT_OK(transport->Start(self, &sink));
   }
   void SendTo(const std::string& name, std::uint64_t term) {
     Envelope envelope;
@@ -349,7 +350,7 @@ TEST(WorldClientTest, RequestsOfOneTurnArriveAsOneBatchAndMemberSeesClientDiscon
   stream = nullptr;
   pair.world.RunFor(absl::Seconds(1));
   EXPECT_THAT(pair.a.sink.closed, ElementsAre(id));
-  EXPECT_TRUE(client.why.ok());
+  EXPECT_OK(client.why);
 }
 
 TEST(WorldClientTest, ConnectionToUnusedAddressOrKilledMemberClosesWithUnavailable) {

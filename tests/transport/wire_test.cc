@@ -13,6 +13,7 @@
 #include "codec/encoder.h"
 #include "tenure/v1/client.pb.h"
 #include "tenure/v1/peer.pb.h"
+#include "tests/support/status.h"
 
 namespace tenure::wire {
 namespace {
@@ -120,7 +121,7 @@ TEST(Wire, EveryKindOfEnvelopeRoundTrips) {
   for (const PeerBody& body : AllBodies()) {
     const std::string bytes = Encode(body);
     const auto frame = ParsePeerFrame(bytes);
-    ASSERT_TRUE(frame.ok()) << frame.status();
+    ASSERT_OK(frame);
     ASSERT_THAT(frame->envelopes, SizeIs(1));
     const Envelope& envelope = frame->envelopes[0];
     EXPECT_EQ(envelope.cluster, (ClusterId{1, 2}));
@@ -146,7 +147,7 @@ TEST(Wire, EnvelopeBytesMatchThoseOfTheGeneratedProtobufCode) {
 
 TEST(Wire, LogEntriesRoundTripWithPayloadTimestampAndConfiguration) {
   const auto frame = ParsePeerFrame(Encode(AllBodies()[2]));
-  ASSERT_TRUE(frame.ok());
+  ASSERT_OK(frame);
   const auto& append =
       std::get<raft::AppendRequest>(std::get<raft::Message>(frame->envelopes[0].body));
   ASSERT_THAT(append.entries, SizeIs(3));
@@ -188,7 +189,7 @@ TEST(Wire, ClientFramesRoundTrip) {
   ASSERT_TRUE(schema.ParseFromString(bytes));
   EXPECT_EQ(schema.SerializeAsString(), bytes);
   const auto frame = ParseClientFrame(bytes);
-  ASSERT_TRUE(frame.ok());
+  ASSERT_OK(frame);
   ASSERT_THAT(frame->requests, SizeIs(5));
   EXPECT_EQ(frame->requests[1].kind, RequestKind::kRead);
   EXPECT_TRUE(frame->requests[1].reserved);
@@ -208,7 +209,7 @@ TEST(Wire, ServerFramesRoundTrip) {
   ASSERT_TRUE(schema.ParseFromString(bytes));
   EXPECT_EQ(schema.SerializeAsString(), bytes);
   const auto frame = ParseServerFrame(bytes);
-  ASSERT_TRUE(frame.ok());
+  ASSERT_OK(frame);
   ASSERT_THAT(frame->message.replies, SizeIs(1));
   EXPECT_EQ(frame->message.replies[0].refusal, Refusal::kUncertain);
   EXPECT_EQ(frame->message.replies[0].reply, "r");
@@ -235,7 +236,7 @@ TEST(Wire, ElementsFromALaterVersionAreSkippedOrMarkedUnknown) {
   std::string bytes("\x12\x03\xe2\x03\x00", 5);
   bytes += Encode(Forward(ForwardClosed{1}));
   const auto frame = ParsePeerFrame(bytes);
-  ASSERT_TRUE(frame.ok());
+  ASSERT_OK(frame);
   EXPECT_THAT(frame->envelopes, SizeIs(1));
 
   v1::PeerFrame peer;

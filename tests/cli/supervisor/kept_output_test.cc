@@ -10,6 +10,7 @@
 #include <string>
 
 #include "absl/strings/string_view.h"
+#include "tests/support/status.h"
 
 namespace tenure::cli {
 namespace {
@@ -20,7 +21,7 @@ TEST(CapturedOutputTest, ExitStatusAndOutputSurviveEncodingAndDecoding) {
     for (const int status : {0, 1, 255}) {
       const CommandOutcome outcome{status, output.size(), output};
       const auto back = DecodeOutcome(EncodeOutcome(outcome));
-      ASSERT_TRUE(back.ok()) << back.status();
+      ASSERT_OK(back);
       EXPECT_EQ(*back, outcome);
     }
   }
@@ -60,10 +61,10 @@ TEST(CapturedOutputTest, DecodeRejectsTruncatedOrMalformedOutcome) {
 template <typename Body>
 CommandOutcome OutputOf(Body body) {
   auto kept = KeptOutput::Redirect();
-  EXPECT_TRUE(kept.ok()) << kept.status();
+  EXPECT_OK(kept);
   const pid_t child = fork();
   if (child == 0) _exit(body() ? 0 : 1);
-  EXPECT_TRUE(kept->Restore().ok());
+  EXPECT_OK(kept->Restore());
   int status = 1;
   while (waitpid(child, &status, WNOHANG) == 0) {
     pollfd ready = kept->awaited();

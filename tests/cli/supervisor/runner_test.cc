@@ -28,6 +28,7 @@
 #include "gtest/gtest.h"
 #include "tenure/loop.h"
 #include "tests/cli/supervisor/runner_fixture.h"
+#include "tests/support/status.h"
 #include "tests/support/watch.h"
 
 namespace tenure::cli {
@@ -278,7 +279,7 @@ TEST_F(RunnerTest, WatchdogIgnoresStartMessageWithWrongMagicAndSecondStartMessag
   ASSERT_EQ(send(watchdog->descriptor(), bytes.data(), bytes.size(), MSG_NOSIGNAL),
             static_cast<ssize_t>(bytes.size()));
   for (const char* who : {"WHO=first", "WHO=second"}) {
-    ASSERT_TRUE(watchdog->Start({who}, absl::Seconds(1), absl::Milliseconds(100), deadline).ok());
+    ASSERT_OK(watchdog->Start({who}, absl::Seconds(1), absl::Milliseconds(100), deadline));
   }
   EXPECT_TRUE(Eventually([&] { return Text("who").ends_with('\n'); }));
   EXPECT_EQ(Text("who"), "first\n");

@@ -20,6 +20,7 @@
 #include "tests/member/cluster.h"
 #include "tests/member/recording_host.h"
 #include "tests/support/scratch_directory.h"
+#include "tests/support/status.h"
 
 namespace tenure::member {
 namespace {
@@ -62,14 +63,14 @@ std::string ParseError(const std::string& file) {
 
 TEST(Permissions, EncodingLineEndsAndOrderDoNotChangeTheDigest) {
   const auto plain = Permissions::Parse(kRules);
-  ASSERT_TRUE(plain.ok()) << plain.status();
+  ASSERT_OK(plain);
   const std::string windows = WithLineEnds(kRules, "\r\n");
   for (const std::string& saved :
        {windows, WithLineEnds(kRules, "\r"), "\xef\xbb\xbf" + windows, Utf16(windows, false),
         Utf16(kRules, true), std::string(kRules, sizeof(kRules) - 2),
         std::string("certificate ops.prod operate *\ncertificate orders.prod use orders/")}) {
     const auto parsed = Permissions::Parse(saved);
-    ASSERT_TRUE(parsed.ok()) << parsed.status();
+    ASSERT_OK(parsed);
     EXPECT_EQ(parsed->digest(), plain->digest());
   }
   EXPECT_NE(Permissions::Parse("certificate ops.prod operate *")->digest(), plain->digest());
@@ -95,12 +96,12 @@ constexpr char kDigest[] = "1ec1c26b50d5d3c58d9583181af8076655fe00756bf7285940ba
 
 TEST(Permissions, TokenRuleMatchesByDigestAndErrorsNeverQuoteTheToken) {
   const auto rules = Permissions::Parse(absl::StrCat("token ", kDigest, " use orders/"));
-  ASSERT_TRUE(rules.ok()) << rules.status();
+  ASSERT_OK(rules);
   const auto may = [&](const ClientIdentity& who) {
     return rules->Check(who, AcquireLock{.name = "orders/1"});
   };
-  EXPECT_TRUE(may({.token_digest = kDigest}).ok());
-  EXPECT_TRUE(may({.names = {"b"}, .token_digest = kDigest}).ok());
+  EXPECT_OK(may({.token_digest = kDigest}));
+  EXPECT_OK(may({.names = {"b"}, .token_digest = kDigest}));
   EXPECT_FALSE(may({.names = {kDigest}}).ok());
   const std::string other(64, '7');
   EXPECT_THAT(std::string(may({.token_digest = other}).message()),
@@ -125,8 +126,8 @@ TEST(Permissions, TokenDigestThatIsNot64HexadecimalDigitsIsAParseError) {
 TEST(Permissions, HashSignInsideAWordIsNotAComment) {
   for (const char* const comment : {"", " # why", "\t# why"}) {
     const auto rules = Permissions::Parse(absl::StrCat("certificate a use room#1", comment));
-    ASSERT_TRUE(rules.ok()) << rules.status();
-    EXPECT_TRUE(rules->Check({.names = {"a"}}, AcquireLock{.name = "room#1"}).ok());
+    ASSERT_OK(rules);
+    EXPECT_OK(rules->Check({.names = {"a"}}, AcquireLock{.name = "room#1"}));
     EXPECT_FALSE(rules->Check({.names = {"a"}}, AcquireLock{.name = "room#2"}).ok());
   }
 }
@@ -148,7 +149,7 @@ void CheckEachCommand(std::index_sequence<kIndex...>) {
     SCOPED_TRACE(absl::StrCat(Describe(operation), " needs ", role));
     const ClientIdentity client = {.names = {"a"}};
     const auto rules = Permissions::Parse(absl::StrCat("certificate a ", role, " *"));
-    EXPECT_TRUE(rules->Check(client, operation).ok());
+    EXPECT_OK(rules->Check(client, operation));
     for (const std::string& other : roles) {
       const auto others = Permissions::Parse(absl::StrCat("certificate a ", other, " *"));
       EXPECT_EQ(others->Check(client, operation).ok(), other == role || role == "observe") << other;
@@ -168,7 +169,7 @@ TEST(Permissions, X3_EachCommandNeedsItsRole) {
 
 TEST(Permissions, PrefixMustCoverEveryNameOfACommand) {
   const auto rules = Permissions::Parse("certificate a use orders/\ncertificate a break orders/");
-  ASSERT_TRUE(rules.ok());
+  ASSERT_OK(rules);
   const auto may = [&](const Operation& operation) {
     return rules->Check({.names = {"x", "a"}}, operation).ok();
   };
@@ -194,7 +195,7 @@ class GateWithoutClusterTest : public ::testing::Test {
   void SetUp() override {
     host_.settings.permissions = directory_ / "rules";
     Write("certificate orders use orders/");
-    ASSERT_TRUE(gate_.Open().ok());
+    ASSERT_OK(gate_.Open());
     gate_.OnClientOpened(1, {.names = {"billing"}});
   }
   void Write(const std::string& rules) const { std::ofstream(host_.settings.permissions) << rules; }
@@ -208,7 +209,7 @@ class GateWithoutClusterTest : public ::testing::Test {
 
 TEST_F(GateWithoutClusterTest, RulesAreEnforcedWithoutAnAuditLog) {
   Gate unaudited(&host_, nullptr);
-  ASSERT_TRUE(unaudited.Open().ok());
+  ASSERT_OK(unaudited.Open());
   const Gate::Verdict verdict = unaudited.Check(1, status_);
   EXPECT_EQ(verdict.refusal, Refusal::kDenied);
   EXPECT_THAT(verdict.message, StartsWith("GetStatus needs the role observe"));

@@ -14,6 +14,7 @@
 #include "absl/strings/str_cat.h"
 #include "machine/codec.h"
 #include "tests/member/cluster.h"
+#include "tests/support/status.h"
 
 namespace tenure::member {
 namespace {
@@ -177,7 +178,7 @@ TEST_F(QuotasTest, OpenSessionEntryCarriesTheClientNameAndTheQuotasMachineVersio
     for (const raft::Entry& entry : append->entries) {
       if (entry.kind != raft::EntryKind::kCommands || entry.payload_bytes() == 0) continue;
       const auto keep = [&](const Command& command) { *logged = command; };
-      EXPECT_TRUE(machine::ForEachCommand(*entry.payload, kNewestMachineVersion, keep).ok());
+      EXPECT_OK(machine::ForEachCommand(*entry.payload, kNewestMachineVersion, keep));
     }
   };
   Begin();

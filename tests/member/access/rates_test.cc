@@ -9,6 +9,7 @@
 #include "machine/machine.h"
 #include "machine/quotas.h"
 #include "tests/member/cluster.h"
+#include "tests/support/status.h"
 
 namespace tenure::member {
 namespace {
@@ -16,7 +17,7 @@ namespace {
 class RatesTest : public ::testing::Test {
  protected:
   void Limit(const Quota& quota) {
-    ASSERT_TRUE(machine_.Start({.machine_version = machine::kQuotasVersion}, 0).ok());
+    ASSERT_OK(machine_.Start({.machine_version = machine::kQuotasVersion}, 0));
     session_.id = std::get<SessionOpened>(Apply(session_.Open(absl::Seconds(30))).result).session;
     ASSERT_EQ(Apply(CommandOf(SetQuota{quota})).code, ReplyCode::kOk);
   }

@@ -17,6 +17,7 @@
 #include "member/access/rule_file.h"
 #include "tests/member/recording_host.h"
 #include "tests/support/scratch_directory.h"
+#include "tests/support/status.h"
 
 namespace tenure::member {
 namespace {
@@ -49,7 +50,7 @@ TEST(RuleSyntax, WildcardsQuotesListsAndOddSpacesGrantTheIntendedPrefixWithoutWa
        }) {
     SCOPED_TRACE(line);
     const auto rules = Permissions::Parse(line);
-    ASSERT_TRUE(rules.ok()) << rules.status();
+    ASSERT_OK(rules);
     EXPECT_THAT(rules->warnings(), IsEmpty());
     EXPECT_TRUE(MayUse(*rules, "a.example", "orders/1"));
     EXPECT_TRUE(MayUse(*rules, "A.EXAMPLE", "orders/1"));
@@ -76,7 +77,7 @@ TEST(RuleSyntax, AmbiguousLineGetsAWarningAndIsReadLiterally) {
     const std::string file = absl::StrCat("# rules\ncertificate ", client, " use ", prefix);
     SCOPED_TRACE(file);
     const auto rules = Permissions::Parse(file);
-    ASSERT_TRUE(rules.ok()) << rules.status();
+    ASSERT_OK(rules);
     EXPECT_THAT(rules->warnings(), ElementsAre(StartsWith("line 2 ")));
     EXPECT_TRUE(MayUse(*rules, client, prefix + "1"));
     EXPECT_FALSE(MayUse(*rules, "a.example", "orders/1"));
@@ -86,7 +87,7 @@ TEST(RuleSyntax, AmbiguousLineGetsAWarningAndIsReadLiterally) {
 TEST(RuleSyntax, QuotesAndBackslashMakeAWordLiteral) {
   const auto rules = Permissions::Parse(
       "certificate \\*.example use \"cn=a,dc=b\"\ncertificate \"Jane Doe\" use o'neil/");
-  ASSERT_TRUE(rules.ok()) << rules.status();
+  ASSERT_OK(rules);
   EXPECT_THAT(rules->warnings(), IsEmpty());
   EXPECT_TRUE(MayUse(*rules, "*.example", "cn=a,dc=b"));
   EXPECT_FALSE(MayUse(*rules, "*.example", "cn=a"));
@@ -99,7 +100,7 @@ TEST(RuleSyntax, OnlyDnsNamesAndDigestsIgnoreCase) {
   const auto rules = Permissions::Parse(
       absl::StrCat("certificate spiffe://a.example/Orders use *\ncertificate Alice use *\ntoken ",
                    absl::AsciiStrToUpper(digest), " use *"));
-  ASSERT_TRUE(rules.ok()) << rules.status();
+  ASSERT_OK(rules);
   EXPECT_TRUE(MayUse(*rules, "spiffe://a.example/Orders", "x"));
   EXPECT_FALSE(MayUse(*rules, "spiffe://a.example/orders", "x"));
   EXPECT_FALSE(MayUse(*rules, "alice", "x"));
@@ -120,7 +121,7 @@ class RuleFileTest : public ::testing::Test {
   void Open(const std::string& rules) {
     host_.settings.permissions = path_;
     Write(rules);
-    ASSERT_TRUE(file_.Open().ok());
+    ASSERT_OK(file_.Open());
   }
   void Write(const std::string& rules) const { std::ofstream(path_) << rules; }
   bool RefreshLater() {

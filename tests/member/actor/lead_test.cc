@@ -11,6 +11,7 @@
 
 #include "member/lead_board.h"
 #include "tests/member/cluster.h"
+#include "tests/support/status.h"
 
 namespace tenure::member {
 namespace {
@@ -133,7 +134,7 @@ TEST_F(LeadTest, T13_HandOverEndsLeadershipBeforeTheSuccessorLeads) {
       EXPECT_EQ(Leads(leader), 0u);
       EXPECT_EQ(WhoLeads(), -1) << "the successor leads before lost() has fired";
     });
-    cluster_.node(leader).HandOver([](const absl::Status& status) { EXPECT_TRUE(status.ok()); });
+    cluster_.node(leader).HandOver([](const absl::Status& status) { EXPECT_OK(status); });
     ASSERT_TRUE(AwaitOther(leader));
     EXPECT_TRUE(notified);
   }

@@ -12,6 +12,7 @@
 #include "machine/machine.h"
 #include "raft/prng.h"
 #include "tenure/member_options.h"
+#include "tests/support/status.h"
 
 namespace tenure::member {
 namespace {
@@ -51,12 +52,12 @@ TEST(GenesisTest, ValidOptionsAlwaysGiveAGenesisThatAMachineCanApply) {
     MemberOptions options;
     const RandomGenesis first = MakeAny(prng, options);
     if (!first.valid) continue;
-    ASSERT_TRUE(first.genesis.ok()) << first.genesis.status();
+    ASSERT_OK(first.genesis);
     ++started;
     const auto read = machine::DecodeGenesis(machine::EncodeGenesis(*first.genesis));
-    ASSERT_TRUE(read.ok()) << read.status();
+    ASSERT_OK(read);
     machine::Machine machine;
-    ASSERT_TRUE(machine.Start(*read, 0).ok()) << options.revision_floor;
+    ASSERT_OK(machine.Start(*read, 0)) << options.revision_floor;
     ASSERT_GT(machine.revision(), options.revision_floor);
     MemberOptions later;
     for (int recoveries = 0; recoveries < 3; ++recoveries) {
@@ -64,7 +65,7 @@ TEST(GenesisTest, ValidOptionsAlwaysGiveAGenesisThatAMachineCanApply) {
       if (!next.valid) continue;
       const Revision before = machine.revision();
       const auto recovered = machine.StartRecovered(*next.genesis, 0);
-      ASSERT_TRUE(recovered.ok()) << before << ' ' << recovered.status();
+      ASSERT_OK(recovered) << before << ' ' << recovered.status();
       ASSERT_GT(machine.revision(), before);
       ASSERT_LT(machine.revision(), kTokensEnd);
     }
@@ -81,7 +82,7 @@ TEST(GenesisTest, RevisionFloorThatLeavesTooFewTokensIsRefused) {
     EXPECT_TRUE(absl::IsInvalidArgument(ValidateMemberOptions(options))) << floor;
   }
   options.revision_floor = kRevisionFloorMax;
-  EXPECT_TRUE(ValidateMemberOptions(options).ok());
+  EXPECT_OK(ValidateMemberOptions(options));
 }
 
 TEST(GenesisTest, WallClockBefore2026OrSoLateThatTokensPass2To53IsRefused) {
@@ -89,8 +90,8 @@ TEST(GenesisTest, WallClockBefore2026OrSoLateThatTokensPass2To53IsRefused) {
   const absl::Time end =
       absl::FromCivil(absl::CivilYear(2020), absl::UTCTimeZone()) + absl::Seconds(kTokensEnd >> 22);
   EXPECT_TRUE(absl::IsFailedPrecondition(MakeGenesis({}, first - absl::Seconds(1)).status()));
-  EXPECT_TRUE(MakeGenesis({}, first).ok());
-  EXPECT_TRUE(MakeGenesis({}, end - absl::Seconds(1)).ok());
+  EXPECT_OK(MakeGenesis({}, first));
+  EXPECT_OK(MakeGenesis({}, end - absl::Seconds(1)));
   EXPECT_TRUE(absl::IsFailedPrecondition(MakeGenesis({}, end).status()));
 }
 

@@ -16,6 +16,7 @@
 #include "machine/codec.h"
 #include "member/membership/recovery.h"
 #include "tests/member/bootstrap/one_bootstrap.h"
+#include "tests/support/status.h"
 
 namespace tenure::member {
 namespace {
@@ -351,7 +352,7 @@ TEST_F(RecoveryAgreementTest,
   leader_ = {};
   durable_ = false;
   recovery_->OnForeignCluster(LedByN2(kForeign));
-  EXPECT_TRUE(failure_.ok()) << failure_;
+  EXPECT_OK(failure_);
   EXPECT_THAT(log_, ElementsAre(HasSubstr("the data of another cluster")));
   durable_ = true;
   recovery_->OnForeignCluster(LedByN2(kForeign));
@@ -386,7 +387,7 @@ TEST_F(RecoveryAgreementTest, EmptyClusterStartsOverOnlyOnAnswersGivenSinceItsLa
   EXPECT_THAT(sent_.messages, IsEmpty());
   leader_ = {};
   recovery_->MaybeStartOver();
-  EXPECT_TRUE(failure_.ok()) << failure_;
+  EXPECT_OK(failure_);
   recovery_->AskWhoHolds();
   RoundTrip();
   recovery_->MaybeStartOver();

@@ -8,6 +8,7 @@
 #include "gtest/gtest.h"
 #include "machine/codec.h"
 #include "tests/member/cluster.h"
+#include "tests/support/status.h"
 
 namespace tenure::member {
 namespace {
@@ -111,7 +112,7 @@ TEST(Changes, RequestToReplaceAMemberByItselfLeavesItAVoter) {
   const std::uint64_t asked = Replace(*port, cluster, other, other);
   EXPECT_EQ(port->Await(asked).id, asked) << "not answered";
   EXPECT_EQ(VotersOf(cluster, leader).size(), 3u);
-  EXPECT_TRUE(cluster.stopped(other).ok()) << cluster.stopped(other);
+  EXPECT_OK(cluster.stopped(other));
 }
 
 TEST(Changes, LearnerIsPromotedAfterTheRequesterIsGone) {

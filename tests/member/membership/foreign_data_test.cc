@@ -8,6 +8,7 @@
 
 #include "absl/strings/match.h"
 #include "tests/member/cluster.h"
+#include "tests/support/status.h"
 
 namespace tenure::member {
 namespace {
@@ -116,7 +117,7 @@ TEST(ForeignMemory, MemberToBeAddedReportsItsForeignDataAndKeepsRunning) {
       },
       absl::Seconds(10)))
       << cluster.Status(fourth).message;
-  EXPECT_TRUE(cluster.stopped(fourth).ok())
+  EXPECT_OK(cluster.stopped(fourth))
       << "the member should keep running, because its cluster may need its data";
   cluster.options().change = nullptr;
   cluster.Restart(fourth);

@@ -9,6 +9,7 @@
 
 #include "tests/member/cluster.h"
 #include "tests/support/sanitized.h"
+#include "tests/support/status.h"
 
 namespace tenure::member {
 namespace {
@@ -64,7 +65,7 @@ class OldIncarnation final : public TransportSink {
  public:
   OldIncarnation(World& world, const MemberId& id)
       : transport_(world.AddNode("ghost").NewTransport()) {
-    EXPECT_TRUE(transport_->Start({.id = id, .address = "ghost:1"}, this).ok());
+    EXPECT_OK(transport_->Start({.id = id, .address = "ghost:1"}, this));
     id_ = id;
   }
   void SayHello(const Cluster& cluster, int to) {

@@ -12,6 +12,7 @@
 #include "absl/time/time.h"
 #include "machine/codec.h"
 #include "tests/member/cluster.h"
+#include "tests/support/status.h"
 
 namespace tenure::member {
 namespace {
@@ -232,7 +233,7 @@ TEST_F(MemberLeaveTest, HandOverSucceedsOnceTheStatusAllowsAMemberToStop) {
     cluster_->node(leader).HandOver([&](absl::Status status) { handed = std::move(status); });
   });
   ASSERT_TRUE(world_.RunUntil([&] { return handed.has_value(); }, absl::Milliseconds(100)));
-  EXPECT_TRUE(handed->ok()) << *handed;
+  EXPECT_OK(*handed);
 }
 
 }  // namespace

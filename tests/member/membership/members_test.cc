@@ -13,6 +13,7 @@
 #include "machine/codec.h"
 #include "tests/member/cluster.h"
 #include "tests/support/sanitized.h"
+#include "tests/support/status.h"
 
 namespace tenure::member {
 namespace {
@@ -488,7 +489,7 @@ TEST(Node, HandOverSkipsAFollowerThatMayNotCampaignYet) {
         cluster.node(leader).HandOver([&](absl::Status status) { handed = std::move(status); });
       });
       world.RunFor(absl::Seconds(1));
-      EXPECT_TRUE(handed.ok()) << handed;
+      EXPECT_OK(handed);
     }
   }
 }

@@ -7,6 +7,7 @@
 
 #include "absl/strings/match.h"
 #include "tests/member/cluster.h"
+#include "tests/support/status.h"
 
 namespace tenure::member {
 namespace {
@@ -29,7 +30,7 @@ TEST(Node, C27_RemovedMemberIsNotifiedAndStops) {
     EXPECT_EQ(VotersOf(cluster, leader).size(), 2u);
     if (away) {
       world.RunFor(absl::Seconds(5));
-      EXPECT_TRUE(cluster.stopped(removed).ok());
+      EXPECT_OK(cluster.stopped(removed));
       cluster.Isolate(removed, false);
     }
     // A reachable member is notified at once, without asking.
@@ -82,7 +83,7 @@ TEST(Node, RemovedMemberCanBeAddedAgainWithItsData) {
     for (int i = 0; i < 3; ++i) {
       if (i != removed) cluster.Start(i);
     }
-    EXPECT_TRUE(cluster.stopped(removed).ok()) << cluster.stopped(removed);
+    EXPECT_OK(cluster.stopped(removed));
     ASSERT_TRUE(cluster.AwaitConverged());
     cluster.Restart(removed);
     ASSERT_TRUE(cluster.AwaitConverged());
@@ -118,7 +119,7 @@ TEST(Node, LateRemovalNoticeDoesNotStopAMemberThatWasAddedAgain) {
     EXPECT_EQ(port->AwaitReply(added, absl::Seconds(30)).code, ReplyCode::kOk);
     world.RunFor(absl::Seconds(10));
     EXPECT_EQ(VotersOf(cluster, leader).size(), 3u);
-    ASSERT_TRUE(cluster.stopped(removed).ok()) << cluster.stopped(removed);
+    ASSERT_OK(cluster.stopped(removed));
   }
 }
 

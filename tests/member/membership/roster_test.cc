@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "tests/member/solo.h"
+#include "tests/support/status.h"
 
 namespace tenure::member {
 namespace {
@@ -85,7 +86,7 @@ TEST_F(RosterTest, HandshakesFromNonMembersNeitherStopTheMemberNorChangeItsClust
   BootstrapPropose summons = Summons({}, {8, 8});
   summons.first.configuration = successor;
   Hear(Id(9), summons, {8, 8});
-  EXPECT_TRUE(stopped_.ok()) << stopped_;
+  EXPECT_OK(stopped_);
   EXPECT_EQ(Status().cluster, kOurs);
 }
 

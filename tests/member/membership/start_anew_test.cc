@@ -9,6 +9,7 @@
 #include "absl/strings/match.h"
 #include "gtest/gtest.h"
 #include "tests/member/cluster.h"
+#include "tests/support/status.h"
 
 namespace tenure::member {
 namespace {
@@ -87,7 +88,7 @@ TEST(StartAnew, InvitedMemberWaitsForTheMemberThatHasTheLog) {
     world.RunFor(absl::Seconds(2));
     cluster.Start(leader);
     ASSERT_TRUE(cluster.AwaitConverged());
-    EXPECT_TRUE(cluster.stopped(let_in).ok()) << cluster.stopped(let_in);
+    EXPECT_OK(cluster.stopped(let_in));
     EXPECT_EQ(cluster.Status(let_in).cluster, first);
   }
 }
@@ -131,7 +132,7 @@ TEST_F(BothOfTwoMembersRestart, T17_ClusterWithCommandsAsksForAnOperatorIfBothLo
       [&] { return absl::StrContains(cluster_.Status(back_).message, "an operator must choose"); },
       absl::Seconds(30)))
       << cluster_.Status(back_).message;
-  EXPECT_TRUE(cluster_.stopped(back_).ok());
+  EXPECT_OK(cluster_.stopped(back_));
 }
 
 // Two members without a disk and a third that has one.
@@ -179,7 +180,7 @@ TEST_F(OneDiskAndTwoMemoryMembers, DiskMemberWithCommandsDoesNotStartOver) {
       [&] { return absl::StrContains(cluster_.Status(2).message, "an operator must choose"); },
       absl::Seconds(20)));
   world_.RunFor(absl::Seconds(30));
-  EXPECT_TRUE(cluster_.stopped(2).ok()) << cluster_.stopped(2);
+  EXPECT_OK(cluster_.stopped(2));
   EXPECT_EQ(cluster_.Status(2).cluster, first_);
 }
 
@@ -236,7 +237,7 @@ TEST_P(Lagging, T17_MemberThatMissedAnIncarnationExchangeDoesNotStartOverAndLock
   world_.RunFor(absl::Seconds(2));
   cluster_->Isolate(lags_, false);
   ASSERT_TRUE(cluster_->AwaitConverged(absl::Seconds(60)));
-  EXPECT_TRUE(cluster_->stopped(lags_).ok()) << cluster_->stopped(lags_);
+  EXPECT_OK(cluster_->stopped(lags_));
   auto port = Caller::Port(*cluster_, cluster_->Leader());
   const Reply held = port->AwaitReply(port->Read(GetLock{"x"}));
   ASSERT_NE(As<LockDescription>(held), nullptr);

@@ -10,6 +10,7 @@
 #include "member/membership/versions.h"
 #include "tests/member/membership/change_bench.h"
 #include "tests/support/scratch_directory.h"
+#include "tests/support/status.h"
 
 namespace tenure::member {
 namespace {
@@ -21,7 +22,7 @@ using ::testing::HasSubstr;
 class VersionRules : public ::testing::Test {
  protected:
   void StartWith(std::uint32_t version) {
-    ASSERT_TRUE(n1_.state_machine.Start({.machine_version = version}, 0).ok());
+    ASSERT_OK(n1_.state_machine.Start({.machine_version = version}, 0));
     versions_.Publish();
   }
   std::string AskedMembers() {
@@ -72,7 +73,7 @@ TEST_F(VersionRules, FollowerLogsANewMachineVersionOnceAndKeepsOlderProgramsOut)
   StartWith(1);
   const raft::Entry entry{.payload =
                               std::make_shared<const std::string>(machine::EncodeVersionRaise(2))};
-  for (int i = 0; i < 2; ++i) ASSERT_TRUE(versions_.Apply(entry, n1_.state_machine).ok());
+  for (int i = 0; i < 2; ++i) ASSERT_OK(versions_.Apply(entry, n1_.state_machine));
   EXPECT_THAT(n1_.log, ElementsAre(HasSubstr("machine version 2 is active")));
   EXPECT_FALSE(LetsTheOlderProgramIn());
 }
@@ -89,7 +90,7 @@ TEST_F(VersionRules, DifferentRuleFileIsReportedOnlyForMembersThatSentAHello) {
   const testing::ScratchDirectory directory;
   n1_.settings.permissions = directory / "permissions";
   std::ofstream(n1_.settings.permissions) << "certificate ops.prod operate *\n";
-  ASSERT_TRUE(gate_.Open().ok());
+  ASSERT_OK(gate_.Open());
   n1_.Hear("n2", {.in = true});
   EXPECT_THAT(versions_.WithOtherPermissions(), ElementsAre("n2"));
 }

@@ -14,6 +14,7 @@
 #include "machine/codec.h"
 #include "machine/machine.h"
 #include "tests/member/cluster.h"
+#include "tests/support/status.h"
 
 namespace tenure::member {
 namespace {
@@ -129,7 +130,7 @@ TEST_F(VersionsTest, LeaderRefusesNewerCommandsUntilItKnowsTheActiveVersion) {
     EXPECT_EQ(TryNewer().refusal, Refusal::kOverloaded)
         << "the refusal should be temporary, because the version may be active";
     ASSERT_TRUE(cluster_->AwaitConverged());
-    EXPECT_TRUE(cluster_->stopped(2).ok()) << cluster_->stopped(2);
+    EXPECT_OK(cluster_->stopped(2));
     EXPECT_EQ(TryNewer().refusal, Refusal::kVersion);
   }
 }
@@ -228,7 +229,7 @@ TEST_F(VersionsTest, MemberRestartedWithAnOlderProgramIsNotAdmitted) {
   ASSERT_TRUE(cluster_->AwaitLeader());
   world_->RunFor(absl::Seconds(10));
   EXPECT_TRUE(cluster_->Logged(2, "needs machine version"));
-  EXPECT_TRUE(cluster_->stopped(2).ok());
+  EXPECT_OK(cluster_->stopped(2));
   for (const MemberStatus& member : cluster_->Status(cluster_->Leader()).members)
     EXPECT_NE(member.id, cluster_->node(2).id());
   RestartWith(2, kNewer);
@@ -265,7 +266,7 @@ TEST_F(VersionsTest, RemovedMemberIsNotAddedAgainUntilItsProgramHasTheActiveVers
   cluster_->Start(3);
   world_->RunFor(absl::Seconds(20));
   EXPECT_FALSE(port->Has(added));
-  EXPECT_TRUE(cluster_->stopped(3).ok()) << cluster_->stopped(3);
+  EXPECT_OK(cluster_->stopped(3));
   EXPECT_TRUE(cluster_->Logged(3, "needs machine version"));
   EXPECT_EQ(cluster_->Status(cluster_->Leader()).members.size(), 3u);
   RestartWith(3, kNewer);
@@ -296,7 +297,7 @@ TEST_F(VersionsTest, OlderMemberInvitedBeforeTheUpgradeIsNotAddedAfterIt) {
   ASSERT_TRUE(world_->RunUntil([&] { return Active(leader) == kNewer; }, absl::Seconds(30)));
   cluster_->Isolate(3, false);
   world_->RunFor(absl::Seconds(20));
-  EXPECT_TRUE(cluster_->stopped(3).ok()) << cluster_->stopped(3);
+  EXPECT_OK(cluster_->stopped(3));
   for (const MemberStatus& member : cluster_->Status(leader).members)
     EXPECT_NE(member.id, cluster_->node(3).id()) << member.role;
 }
@@ -319,7 +320,7 @@ TEST_F(VersionsTest, IsolatedDowngradedMembersOldReportDoesNotActivateTheNewerVe
               HasSubstr("programs of " + cluster_->name(back) + " have version"));
   cluster_->Isolate(back, false);
   world_->RunFor(absl::Seconds(10));
-  EXPECT_TRUE(cluster_->stopped(back).ok()) << cluster_->stopped(back);
+  EXPECT_OK(cluster_->stopped(back));
   EXPECT_EQ(Active(cluster_->Leader()), kOlder);
   RestartWith(back, kNewer);
   EXPECT_TRUE(AwaitActive(kNewer));
@@ -344,7 +345,7 @@ TEST_F(VersionsTest, DowngradedMembersLateDuplicateReportDoesNotActivateTheNewer
   world_->RunFor(absl::Seconds(10));
   RestartWith(4, kNewer);
   world_->RunFor(absl::Seconds(30));
-  EXPECT_TRUE(cluster_->stopped(back).ok()) << cluster_->stopped(back);
+  EXPECT_OK(cluster_->stopped(back));
   EXPECT_EQ(Active(cluster_->Leader()), kOlder);
   RestartWith(back, kNewer);
   EXPECT_TRUE(AwaitActive(kNewer));

@@ -18,6 +18,7 @@
 #include "tenure/mutex.h"
 #include "tenure/session.h"
 #include "tests/member/cluster.h"
+#include "tests/support/status.h"
 
 namespace tenure::member {
 namespace {
@@ -82,7 +83,7 @@ class ForwardTest : public ::testing::Test {
     coordinator.OpenSession({.ttl = absl::Seconds(10)},
                             [&](absl::StatusOr<tenure::Session> s) { opened = std::move(s); });
     ASSERT_TRUE(world.RunUntil([&] { return opened.has_value(); }, absl::Seconds(5)));
-    ASSERT_TRUE(opened->ok()) << opened->status();
+    ASSERT_OK(*opened);
     session = **std::move(opened);
   }
   void TearDown() override {
@@ -176,7 +177,7 @@ TEST_F(ForwardTest, MembersCoordinatorSurvivesShortOutagesOfOneLink) {
   OpenCoordinator();
   Lock("mine");
   ASSERT_TRUE(world.RunUntil([&] { return guard.has_value(); }, absl::Seconds(5)));
-  ASSERT_TRUE(guard->ok());
+  ASSERT_OK(*guard);
 
   const auto inspect = [&](auto done) {
     coordinator.mutex("x").Inspect(absl::Seconds(2), std::move(done));
@@ -200,7 +201,7 @@ TEST_F(ForwardTest, MembersCoordinatorSurvivesShortOutagesOfOneLink) {
   std::optional<absl::StatusOr<LockDescription>> last;
   inspect([&](absl::StatusOr<LockDescription> d) { last = std::move(d); });
   ASSERT_TRUE(world.RunUntil([&] { return last.has_value(); }, absl::Seconds(5)));
-  EXPECT_TRUE(last->ok()) << last->status();
+  EXPECT_OK(*last);
 }
 
 // One message from a follower to the leader is lost: the one that subscribes to a session's events.
@@ -364,7 +365,7 @@ TEST_F(ForwardTest, LostSessionEventIsFetchedAgainWhenALaterOneArrives) {
   Occupy("y");
   OpenCoordinator();
   const absl::StatusOr<LockGuard> broken = session.mutex("x").Lock();
-  ASSERT_TRUE(broken.ok()) << broken.status();
+  ASSERT_OK(broken);
   Lock("y");
   world.RunFor(absl::Milliseconds(200));
   SetLink(leader, false);

@@ -14,6 +14,7 @@
 #include "tenure/mutex.h"
 #include "testing/virtual_link.h"
 #include "tests/member/cluster.h"
+#include "tests/support/status.h"
 
 namespace tenure::member {
 namespace {
@@ -37,7 +38,7 @@ class GreeterTest : public ::testing::Test {
     coordinator_.mutex("x").Lock({},
                                  [this](absl::StatusOr<LockGuard> g) { guard_ = std::move(g); });
     ASSERT_TRUE(world_.RunUntil([&] { return guard_.has_value(); }, absl::Seconds(9)));
-    ASSERT_TRUE(guard_->ok()) << guard_->status();
+    ASSERT_OK(*guard_);
   }
   // Retries, because a leader that is to be removed hands over instead of answering.
   void Change(MemberAction action, int member) {
@@ -52,7 +53,7 @@ class GreeterTest : public ::testing::Test {
     }
     ASSERT_EQ(reply.refusal, Refusal::kNone) << reply.message;
     const absl::StatusOr<Reply> answer = machine::DecodeReply(reply.reply);
-    ASSERT_TRUE(answer.ok()) << answer.status();
+    ASSERT_OK(answer);
     ASSERT_EQ(answer->code, ReplyCode::kOk) << answer->message;
   }
 

@@ -10,6 +10,7 @@
 #include "absl/strings/str_cat.h"
 #include "gmock/gmock.h"
 #include "tenure/testing/world.h"
+#include "tests/support/status.h"
 
 namespace tenure::member {
 namespace {
@@ -66,7 +67,7 @@ class HistoryReporterTest : public ::testing::Test {
     testing::VirtualNode& node = world_.AddNode(absl::StrCat("holder", ++holders_));
     const LockGuard guard = *Client(node).mutex(name).Lock();
     node.Kill();
-    ASSERT_TRUE(admin_.mutex(name).Lock().ok());
+    ASSERT_OK(admin_.mutex(name).Lock());
   }
 
   testing::World world_{3};
@@ -101,7 +102,7 @@ TEST_F(HistoryReporterTest, TimeIsRightAfterIdleMinutesAndOnlyTheLeaderLogsTheLo
 TEST_F(HistoryReporterTest, HistoryOutlivesARestartOfAllAndShowsWhyAHolderGaveUp) {
   Begin(/*durable=*/true);
   LoseLock("before");
-  for (int i = 0; i < 100; ++i) ASSERT_TRUE(admin_.mutex("fills the log").Lock().ok());
+  for (int i = 0; i < 100; ++i) ASSERT_OK(admin_.mutex("fills the log").Lock());
   const std::vector<HistoryRecord> before = Records();
   const LockGuard guard = *Client(world_.AddNode("alive")).mutex("during").Lock();
   for (int i = 0; i < 3; ++i) Kill(i);
@@ -125,7 +126,7 @@ TEST_F(HistoryReporterTest, HistoryOutlivesARestartOfAllAndShowsWhyAHolderGaveUp
 TEST_F(HistoryReporterTest, MemberThatReturnsEmptyGetsTheHistoryAndShowsItWithoutALeader) {
   Begin(/*durable=*/false);
   LoseLock("x");
-  for (int i = 0; i < 100; ++i) ASSERT_TRUE(admin_.mutex("fills the log").Lock().ok());
+  for (int i = 0; i < 100; ++i) ASSERT_OK(admin_.mutex("fills the log").Lock());
   const int old = Leader();
   Kill(old);
   Start(old);
@@ -183,7 +184,7 @@ TEST_F(HistoryReporterTest, CommandOvertakesACrowdOfLongReadsWhichAreAllAnswered
     });
   }
   ASSERT_TRUE(world_.RunUntil([&] { return answered > 0; }, absl::Seconds(5)));
-  EXPECT_TRUE(session.mutex("x").Lock().ok());
+  EXPECT_OK(session.mutex("x").Lock());
   EXPECT_LT(answered, 400);
   EXPECT_TRUE(world_.RunUntil([&] { return answered == 400; }, absl::Seconds(5)));
 }
@@ -207,8 +208,8 @@ TEST_F(HistoryReporterTest, FloodOfLossesIsLoggedInPartAndTheRestIsCounted) {
 TEST_F(HistoryReporterTest, ManualsLoopReadsAllPagesOfMemoryToo) {
   Coordinator coordinator = *world_.AddNode("alone").Open("memory:", {.session = {.label = "me"}});
   world_.RunFor(absl::Hours(1));
-  ASSERT_TRUE(coordinator.SetHistory({.prefixes = {"printer/"}}).ok());
-  for (int i = 0; i < 600; ++i) ASSERT_TRUE(coordinator.mutex("printer/3").Lock().ok());
+  ASSERT_OK(coordinator.SetHistory({.prefixes = {"printer/"}}));
+  for (int i = 0; i < 600; ++i) ASSERT_OK(coordinator.mutex("printer/3").Lock());
   std::vector<HistoryRecord> shown;
   const auto Show = [&shown](const HistoryRecord& record) { shown.push_back(record); };
   const absl::Status status = [&]() -> absl::Status {
@@ -221,7 +222,7 @@ TEST_F(HistoryReporterTest, ManualsLoopReadsAllPagesOfMemoryToo) {
     } while (query.after != 0);
     return absl::OkStatus();
   }();
-  ASSERT_TRUE(status.ok()) << status;
+  ASSERT_OK(status);
   ASSERT_EQ(shown.size(), 1200u);
   EXPECT_LE(std::abs(shown.back().time_unix_ms - NowMs()), 100);
 }

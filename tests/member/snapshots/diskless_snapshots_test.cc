@@ -11,6 +11,7 @@
 #include "tests/member/snapshots/stored_keys.h"
 #include "tests/member/solo.h"
 #include "tests/support/sanitized.h"
+#include "tests/support/status.h"
 
 namespace tenure::member {
 namespace {
@@ -87,7 +88,7 @@ TEST_F(DisklessMemberTest, LeaderThatAppliedNothingAfterAReceivedSnapshotStillSe
   const auto sent = LastTo<raft::SnapshotRequest>(3);
   ASSERT_EQ(sent.snapshot.index, 10u);
   machine::SnapshotDecoder decoder;
-  ASSERT_TRUE(decoder.Add(*sent.data).ok());
+  ASSERT_OK(decoder.Add(*sent.data));
   EXPECT_EQ(decoder.Finish().value().StateHash(), state.StateHash());
 }
 

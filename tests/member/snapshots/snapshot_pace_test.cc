@@ -11,6 +11,7 @@
 #include "member/snapshots/snapshots.h"
 #include "tests/member/snapshots/stored_keys.h"
 #include "tests/member/solo.h"
+#include "tests/support/status.h"
 
 namespace tenure::member {
 namespace {
@@ -105,7 +106,7 @@ TEST_F(SnapshotPaceTest, SnapshotWithoutADiskIsReadFromAnyOffsetUntilTheLogHasPa
   raft::SnapshotRequest request{.snapshot = follower_->snapshot()};
   for (const std::size_t offset : {std::size_t{0}, 300 * kKib, whole.size() - 1}) {
     request.offset = offset;
-    ASSERT_TRUE(snapshots.Fill(request).ok());
+    ASSERT_OK(snapshots.Fill(request));
     EXPECT_TRUE(*request.data == whole.substr(offset)) << offset;
   }
   Grow(Bytes(std::string(100 * kKib, 'x')));

@@ -12,6 +12,7 @@
 
 #include "machine/snapshot/snapshot.h"
 #include "tests/member/solo.h"
+#include "tests/support/status.h"
 
 namespace tenure::member {
 namespace {
@@ -25,7 +26,7 @@ class MemberSnapshotTest : public SoloTest {
   static constexpr std::int64_t kStampNs = 5000;
   static constexpr std::size_t kPlenty = 1 << 30;
 
-  MemberSnapshotTest() { EXPECT_TRUE(state_.Start(genesis_, 0).ok()); }
+  MemberSnapshotTest() { EXPECT_OK(state_.Start(genesis_, 0)); }
 
   // The member starts, and gets a snapshot from n2 before it has applied anything.
   void Install() {
@@ -154,7 +155,7 @@ TEST_F(MemberSnapshotTest, SnapshotRequestIsFilledWithStoredPiecesUpToOneMebibyt
   QueueALargeState();
   Pass(0);
   raft::SnapshotRequest request{.snapshot = core_->snapshot()};
-  ASSERT_TRUE(Snapshots(&disk_, {}).Fill(request).ok());
+  ASSERT_OK(Snapshots(&disk_, {}).Fill(request));
   EXPECT_EQ(request.data->size(), 1u << 20);
 }
 
@@ -165,10 +166,10 @@ TEST_F(MemberSnapshotTest, PieceOfMoreThanThreeMebibytesIsSentInTwoRequests) {
   disk_.Write({.chunk = raft::SnapshotChunk{1, 0, Bytes(bytes)}, .snapshot = request.snapshot},
               [](absl::Status) {});
   Snapshots snapshots(&disk_, {});
-  ASSERT_TRUE(snapshots.Fill(request).ok());
+  ASSERT_OK(snapshots.Fill(request));
   ASSERT_EQ(request.data->size(), 3u << 20);
   request.offset = request.data->size();
-  ASSERT_TRUE(snapshots.Fill(request).ok());
+  ASSERT_OK(snapshots.Fill(request));
   EXPECT_EQ(*request.data, "rest");
 }
 

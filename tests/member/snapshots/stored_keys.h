@@ -15,6 +15,7 @@
 #include "machine/machine.h"
 #include "machine/snapshot/snapshot.h"
 #include "tests/member/cluster.h"
+#include "tests/support/status.h"
 
 namespace tenure::member {
 
@@ -48,7 +49,7 @@ inline void StoreKeysThrough(Cluster& cluster, int member, int count, std::size_
 
 inline machine::Machine MachineWithKeys(int count, std::size_t response_bytes) {
   machine::Machine state;
-  EXPECT_TRUE(state.Start({.machine_version = kNewestMachineVersion}, 0).ok());
+  EXPECT_OK(state.Start({.machine_version = kNewestMachineVersion}, 0));
   StoreKeys([&](const Command& command) { return state.Apply(0, {command}).replies.at(0); }, count,
             response_bytes);
   return state;

@@ -13,6 +13,7 @@
 #include "storage/sqlite/connection.h"
 #include "tests/storage/sqlite/fixture.h"
 #include "tests/support/sanitized.h"
+#include "tests/support/status.h"
 
 namespace tenure::sqlite {
 namespace {
@@ -34,23 +35,23 @@ class SqliteDamageTest : public SqliteTest {
     batch.entries[0].kind = raft::EntryKind::kConfiguration;
     batch.entries[0].configuration = ConfigurationOf("n1");
     batch.entries[9].payload = std::make_shared<const std::string>(9000, 'p');
-    ASSERT_TRUE(WriteTo(*storage, std::move(batch)).ok());
-    ASSERT_TRUE(WriteTo(*storage, LastPiece(3, 1, 0, std::string(5000, 'a'))).ok());
-    ASSERT_TRUE(WriteTo(*storage, Piece(5, 0, std::string(5000, 'b'))).ok());
+    ASSERT_OK(WriteTo(*storage, std::move(batch)));
+    ASSERT_OK(WriteTo(*storage, LastPiece(3, 1, 0, std::string(5000, 'a'))));
+    ASSERT_OK(WriteTo(*storage, Piece(5, 0, std::string(5000, 'b'))));
     batch = LastPiece(5, 1, 5000, "end");
     batch.trim_through = 4;
-    ASSERT_TRUE(WriteTo(*storage, std::move(batch)).ok());
-    ASSERT_TRUE(WriteTo(*storage, Piece(7, 0, std::string(2000, 'c'))).ok());
+    ASSERT_OK(WriteTo(*storage, std::move(batch)));
+    ASSERT_OK(WriteTo(*storage, Piece(7, 0, std::string(2000, 'c'))));
   }
   // Opens and closes the storage, which moves the write-ahead log's content into the database file.
-  void Settle() const { ASSERT_TRUE(Reopened().ok()); }
+  void Settle() const { ASSERT_OK(Reopened()); }
 
   // Changes rows by SQL, without updating their digests.
   void Change(const std::string& sql) const {
     absl::StatusOr<Connection> other = Connection::Open(directory_ + kDatabase, false);
-    ASSERT_TRUE(other.ok());
+    ASSERT_OK(other);
     const absl::Status changed = other->Run(sql.c_str());
-    ASSERT_TRUE(changed.ok()) << changed;
+    ASSERT_OK(changed);
     ASSERT_EQ(*other->QueryText("PRAGMA wal_checkpoint(TRUNCATE)"), "0");
   }
   void ExpectLoss(const std::string& why) const {
@@ -66,10 +67,10 @@ class SqliteDamageTest : public SqliteTest {
 TEST_F(SqliteDamageTest, C23_CorruptCommittedEntryIsReportedNotTruncated) {
   {
     const std::unique_ptr<Storage> storage = Opened();
-    ASSERT_TRUE(WriteTo(*storage, Entering(0)).ok());
+    ASSERT_OK(WriteTo(*storage, Entering(0)));
     for (Index index = 1; index <= 5; ++index) {
       raft::WriteBatch batch = Append({EntryAt(index, 1, absl::StrCat("payload ", index))});
-      ASSERT_TRUE(WriteTo(*storage, std::move(batch)).ok());
+      ASSERT_OK(WriteTo(*storage, std::move(batch)));
     }
   }
   Settle();
@@ -93,10 +94,10 @@ TEST_F(SqliteDamageTest, C23_CorruptionInsideWriteAheadLogIsDataLossNotATornWrit
   std::vector<std::size_t> ends;
   {
     const std::unique_ptr<Storage> storage = Opened();
-    ASSERT_TRUE(WriteTo(*storage, Entering(0)).ok());
+    ASSERT_OK(WriteTo(*storage, Entering(0)));
     for (Index index = 1; index <= 6; ++index) {
       ends.push_back(BytesOf(directory_ + kLog).size());
-      ASSERT_TRUE(WriteTo(*storage, Append({EntryAt(index, 1)})).ok());
+      ASSERT_OK(WriteTo(*storage, Append({EntryAt(index, 1)})));
     }
   }
   const std::string intact = BytesOf(directory_ + kLog);
@@ -176,7 +177,7 @@ TEST_F(SqliteDamageTest, OutdatedMetadataRowIsReportedAsDataLoss) {
     absl::StatusOr<Connection> other = Connection::Open(directory_ + kDatabase, false);
     record = *other->QueryText("SELECT hex(record) FROM head");
   }
-  ASSERT_TRUE(WriteTo(*Opened(), Append({EntryAt(21, 2)})).ok());
+  ASSERT_OK(WriteTo(*Opened(), Append({EntryAt(21, 2)})));
   Change(absl::StrCat("UPDATE head SET record=x'", record, "'"));
   ExpectLoss("ends with entry 21, but should end with 20");
 }
@@ -260,12 +261,12 @@ TEST_F(SqliteDamageTest, FlippedWriteAheadLogByteIsReportedOrLosesAtMostLastTran
   Fill();
   Settle();
   const std::unique_ptr<Storage> storage = Opened();
-  ASSERT_TRUE(WriteTo(*storage, Append({EntryAt(21, 2), EntryAt(22, 2)})).ok());
-  ASSERT_TRUE(WriteTo(*storage, Append({EntryAt(23, 2)})).ok());
+  ASSERT_OK(WriteTo(*storage, Append({EntryAt(21, 2), EntryAt(22, 2)})));
+  ASSERT_OK(WriteTo(*storage, Append({EntryAt(23, 2)})));
   CopyDirectory(directory_, scratch_ / "copy");
   const std::string before = *ReadContent(scratch_ / "copy");
   const std::size_t last_begin = BytesOf(directory_ + kLog).size();
-  ASSERT_TRUE(WriteTo(*storage, Append({EntryAt(24, 2)})).ok());
+  ASSERT_OK(WriteTo(*storage, Append({EntryAt(24, 2)})));
   CopyDirectory(directory_, scratch_ / "copy");
   const std::string held = *ReadContent(scratch_ / "copy");
   const Outcome outcome =

@@ -14,6 +14,7 @@
 #include "storage/sqlite/database.h"
 #include "tenure/sqlite/storage.h"
 #include "tests/storage/fixture.h"
+#include "tests/support/status.h"
 
 namespace tenure::sqlite {
 
@@ -41,7 +42,7 @@ inline std::string Text(LogImage image) {
   head.transaction = 1;
   std::string text = EncodeHead(head);
   const absl::StatusOr<Recovered> recovered = image.Open(image.Held().self);
-  EXPECT_TRUE(recovered.ok());
+  EXPECT_OK(recovered);
   for (const raft::Entry& entry : recovered->entries) absl::StrAppend(&text, EncodeEntry(entry));
   return text;
 }
@@ -67,7 +68,7 @@ class SqliteTest : public ::testing::Test {
   std::unique_ptr<Storage> Opened(const std::string& directory) const {
     std::unique_ptr<Storage> storage = NewStorage({.directory = directory});
     const absl::StatusOr<Recovered> recovered = storage->Open({"n1", 7});
-    EXPECT_TRUE(recovered.ok()) << recovered.status();
+    EXPECT_OK(recovered);
     return storage;
   }
   std::unique_ptr<Storage> Opened() const { return Opened(directory_); }

@@ -11,6 +11,7 @@
 #include "google/protobuf/text_format.h"
 #include "tenure/v1/log.pb.h"
 #include "tenure/v1/storage.pb.h"
+#include "tests/support/status.h"
 
 namespace tenure::sqlite {
 namespace {
@@ -40,7 +41,7 @@ void ExpectEntryBytes(const raft::Entry& entry, const std::string& text) {
   const std::string bytes = ProtobufBytes<v1::Entry>(text);
   EXPECT_EQ(EncodeEntry(entry), bytes);
   const absl::StatusOr<raft::Entry> decoded = DecodeEntry(bytes);
-  ASSERT_TRUE(decoded.ok()) << decoded.status();
+  ASSERT_OK(decoded);
   EXPECT_EQ(EncodeEntry(*decoded), bytes);
 }
 
@@ -48,7 +49,7 @@ void ExpectHeadBytes(const Head& head, const std::string& text) {
   const std::string record = EncodeHead(head);
   EXPECT_EQ(record.substr(kSealBytes + sizeof(Digest)), ProtobufBytes<v1::StoredHead>(text));
   const absl::StatusOr<Head> decoded = DecodeHead(record);
-  ASSERT_TRUE(decoded.ok()) << decoded.status();
+  ASSERT_OK(decoded);
   EXPECT_EQ(EncodeHead(*decoded), record);
 }
 
@@ -116,7 +117,7 @@ TEST(SqliteFormatTest, ConfigurationTooLargeForNetworkMessageIsStillDecoded) {
   entry.configuration =
       std::make_shared<raft::Configuration>(raft::Configuration{.voters = {{{"n1", 1}, address}}});
   const absl::StatusOr<raft::Entry> decoded = DecodeEntry(EncodeEntry(entry));
-  ASSERT_TRUE(decoded.ok()) << decoded.status();
+  ASSERT_OK(decoded);
   EXPECT_EQ(decoded->configuration->voters.at(0).address, address);
 }
 

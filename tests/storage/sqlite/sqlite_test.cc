@@ -21,6 +21,7 @@
 #include "gtest/gtest.h"
 #include "storage/sqlite/connection.h"
 #include "tests/storage/sqlite/fixture.h"
+#include "tests/support/status.h"
 
 namespace tenure::sqlite {
 namespace {
@@ -34,18 +35,18 @@ TEST_F(SqliteTest, ReopenedDirectoryHasAllWritesIncludingOnePendingAtDestruction
   {
     const std::unique_ptr<Storage> storage = Opened();
     EXPECT_TRUE(storage->durable());
-    ASSERT_TRUE(WriteTo(*storage, Entering(5)).ok());
-    ASSERT_TRUE(WriteTo(*storage, LastPiece(3, 1, 0, "state")).ok());
+    ASSERT_OK(WriteTo(*storage, Entering(5)));
+    ASSERT_OK(WriteTo(*storage, LastPiece(3, 1, 0, "state")));
     raft::WriteBatch batch = Append({EntryAt(5, 4), EntryAt(6, 4)});
     batch.truncate_from = 5;
     batch.trim_through = 2;
     batch.hard_state = raft::HardState{.term = 4, .vote = {"n3", 1}};
     // The test does not wait, because the destructor completes pending writes.
-    storage->Write(std::move(batch), [](absl::Status status) { EXPECT_TRUE(status.ok()); });
+    storage->Write(std::move(batch), [](absl::Status status) { EXPECT_OK(status); });
   }
   const std::unique_ptr<Storage> storage = New();
   const absl::StatusOr<Recovered> recovered = storage->Open({"n1", 99});
-  ASSERT_TRUE(recovered.ok()) << recovered.status();
+  ASSERT_OK(recovered);
   EXPECT_EQ(recovered->cluster, (ClusterId{1, 2}));
   EXPECT_EQ(recovered->self, (MemberId{"n1", 7}));
   EXPECT_EQ(recovered->hard_state, (raft::HardState{.term = 4, .vote = {"n3", 1}}));
@@ -60,7 +61,7 @@ TEST_F(SqliteTest, ReopenedDirectoryHasAllWritesIncludingOnePendingAtDestruction
 // A member opens the data directory of another member. This happens if a disk was copied, or
 // mounted on the wrong machine.
 TEST_F(SqliteTest, AnotherMembersDirectoryIsRefused) {
-  ASSERT_TRUE(WriteTo(*Opened(), Entering(1)).ok());
+  ASSERT_OK(WriteTo(*Opened(), Entering(1)));
   const absl::Status status = New()->Open({"n2", 1}).status();
   EXPECT_EQ(status.code(), absl::StatusCode::kFailedPrecondition);
   EXPECT_THAT(std::string(status.message()), HasSubstr(directory_));
@@ -74,20 +75,20 @@ TEST_F(SqliteTest, DataOfMemberThatNeverJoinedAClusterIsDroppedOnOpen) {
     raft::WriteBatch batch = LastPiece(1, 1, 0, "state");
     batch.hard_state = raft::HardState{.term = 3};
     batch.entries = {EntryAt(2, 1)};
-    ASSERT_TRUE(WriteTo(*storage, std::move(batch)).ok());
+    ASSERT_OK(WriteTo(*storage, std::move(batch)));
   }
   const absl::StatusOr<Recovered> recovered = New()->Open({"n2", 8});
-  ASSERT_TRUE(recovered.ok()) << recovered.status();
+  ASSERT_OK(recovered);
   EXPECT_TRUE(recovered->cluster.empty());
   EXPECT_THAT(recovered->entries, IsEmpty());
   const std::unique_ptr<Storage> storage = Opened();
-  ASSERT_TRUE(WriteTo(*storage, Entering(3)).ok());
+  ASSERT_OK(WriteTo(*storage, Entering(3)));
   EXPECT_TRUE(absl::IsNotFound(storage->ReadSnapshot(1, 0).status()));
 }
 
 TEST_F(SqliteTest, DirectoryInUseCannotBeOpenedAgain) {
   const std::unique_ptr<Storage> storage = Opened();
-  ASSERT_TRUE(WriteTo(*storage, Entering(1)).ok());
+  ASSERT_OK(WriteTo(*storage, Entering(1)));
   const absl::Status second = Reopened().status();
   EXPECT_EQ(second.code(), absl::StatusCode::kFailedPrecondition);
   EXPECT_THAT(std::string(second.message()), HasSubstr("in use by another process"));
@@ -96,7 +97,7 @@ TEST_F(SqliteTest, DirectoryInUseCannotBeOpenedAgain) {
   int status = -1;
   ASSERT_EQ(waitpid(child, &status, 0), child);
   EXPECT_EQ(status, 0);
-  ASSERT_TRUE(WriteTo(*storage, Append({EntryAt(2, 1)})).ok());
+  ASSERT_OK(WriteTo(*storage, Append({EntryAt(2, 1)})));
 }
 
 TEST_F(SqliteTest, NewDirectoryIsAccessibleOnlyToItsOwner) {
@@ -118,10 +119,10 @@ TEST_F(SqliteTest, ErrorNamesDirectoryThatCannotBeCreated) {
 }
 
 TEST_F(SqliteTest, DatabaseInNewerFormatIsRefused) {
-  ASSERT_TRUE(WriteTo(*Opened(), Entering(1)).ok());
+  ASSERT_OK(WriteTo(*Opened(), Entering(1)));
   {
     absl::StatusOr<Connection> other = Connection::Open(directory_ + kDatabase, false);
-    ASSERT_TRUE(other->Run("PRAGMA user_version=2").ok());
+    ASSERT_OK(other->Run("PRAGMA user_version=2"));
   }
   const absl::Status status = Reopened().status();
   EXPECT_EQ(status.code(), absl::StatusCode::kFailedPrecondition) << status;
@@ -132,7 +133,7 @@ TEST_F(SqliteTest, DatabaseOfAnotherProgramIsRefusedAndLeftUnchanged) {
   ASSERT_EQ(mkdir(directory_.c_str(), 0700), 0);
   {
     absl::StatusOr<Connection> other = Connection::Open(directory_ + kDatabase, true);
-    ASSERT_TRUE(other->Run("CREATE TABLE theirs(x)").ok());
+    ASSERT_OK(other->Run("CREATE TABLE theirs(x)"));
   }
   const std::string bytes = BytesOf(directory_ + kDatabase);
   EXPECT_TRUE(absl::IsDataLoss(Reopened().status()));
@@ -166,7 +167,7 @@ class FileLimit {
 TEST_F(SqliteTest, C22_FailedWriteMakesAllLaterWritesFailUntilReopen) {
   {
     const std::unique_ptr<Storage> storage = Opened();
-    ASSERT_TRUE(WriteTo(*storage, Entering(1)).ok());
+    ASSERT_OK(WriteTo(*storage, Entering(1)));
     absl::Status failed;
     {
       const FileLimit limit(64 << 10);
@@ -180,11 +181,11 @@ TEST_F(SqliteTest, C22_FailedWriteMakesAllLaterWritesFailUntilReopen) {
   }
   const std::unique_ptr<Storage> storage = New();
   EXPECT_THAT(Indexes(storage->Open({"n1", 7})->entries), ElementsAre(1));
-  EXPECT_TRUE(WriteTo(*storage, Append({EntryAt(2, 1)})).ok());
+  EXPECT_OK(WriteTo(*storage, Append({EntryAt(2, 1)})));
 }
 
 TEST_F(SqliteTest, OpenFailsOnFullDiskAndLosesNothing) {
-  ASSERT_TRUE(WriteTo(*Opened(), Entering(1)).ok());
+  ASSERT_OK(WriteTo(*Opened(), Entering(1)));
   {
     const FileLimit limit(1);
     EXPECT_TRUE(absl::IsUnavailable(Reopened().status()));
@@ -195,8 +196,8 @@ TEST_F(SqliteTest, OpenFailsOnFullDiskAndLosesNothing) {
 TEST_F(SqliteTest, WriteBeyondQueueByteLimitFailsWithAllLaterOnesButEarlierOnesComplete) {
   const std::unique_ptr<Storage> storage =
       NewStorage({.directory = directory_, .queue_bytes_max = 100000});
-  ASSERT_TRUE(storage->Open({"n1", 7}).ok());
-  ASSERT_TRUE(WriteTo(*storage, Entering(0)).ok());
+  ASSERT_OK(storage->Open({"n1", 7}));
+  ASSERT_OK(WriteTo(*storage, Entering(0)));
   std::vector<absl::Status> done;
   const auto write = [&](raft::WriteBatch batch) {
     storage->Write(std::move(batch), [&](absl::Status status) { done.push_back(status); });
@@ -254,7 +255,7 @@ TEST_F(SqliteTest, SigkillLosesNothingThatWasAcknowledged) {
     ASSERT_EQ(waitpid(child, &status, 0), child);
     ASSERT_TRUE(WIFSIGNALED(status));
     const absl::StatusOr<Recovered> recovered = Reopened();
-    ASSERT_TRUE(recovered.ok()) << recovered.status();
+    ASSERT_OK(recovered);
     ASSERT_GE(recovered->entries.size(), acknowledged);
     for (Index i = 1; i <= recovered->entries.size(); ++i) {
       ASSERT_EQ(recovered->entries[i - 1].payload_bytes(), i % 5000);
@@ -269,17 +270,17 @@ TEST_F(SqliteTest, CopyTakenDuringWritesHasAllAcknowledgedEntries) {
   constexpr Index kEntries = 40;
   {
     const std::unique_ptr<Storage> storage = Opened();
-    ASSERT_TRUE(WriteTo(*storage, Entering(0)).ok());
+    ASSERT_OK(WriteTo(*storage, Entering(0)));
     for (Index index = 1; index <= kEntries; ++index) {
       storage->Write(Append({EntryAt(index, 1)}), [this, index](absl::Status status) {
-        ASSERT_TRUE(status.ok());
+        ASSERT_OK(status);
         CopyDirectory(directory_, scratch_ / absl::StrCat("copy", index));
       });
     }
   }
   for (Index index = 1; index <= kEntries; ++index) {
     const absl::StatusOr<Recovered> recovered = Reopened(scratch_ / absl::StrCat("copy", index));
-    ASSERT_TRUE(recovered.ok()) << recovered.status();
+    ASSERT_OK(recovered);
     EXPECT_GE(recovered->entries.size(), index);
   }
 }
@@ -290,10 +291,10 @@ TEST_F(SqliteTest, TornLastTransactionIsDropped) {
   std::vector<std::size_t> ends;
   std::vector<std::string> held;
   const std::unique_ptr<Storage> storage = Opened();
-  ASSERT_TRUE(WriteTo(*storage, Entering(0)).ok());
+  ASSERT_OK(WriteTo(*storage, Entering(0)));
   for (Index index = 1; index <= 4; ++index) {
     raft::WriteBatch batch = Append({EntryAt(index, 1, std::string(index * 3000, 'x'))});
-    ASSERT_TRUE(WriteTo(*storage, std::move(batch)).ok());
+    ASSERT_OK(WriteTo(*storage, std::move(batch)));
     ends.push_back(BytesOf(directory_ + kLog).size());
     CopyDirectory(directory_, scratch_ / "copy");
     held.push_back(*ReadContent(scratch_ / "copy"));
@@ -308,7 +309,7 @@ TEST_F(SqliteTest, TornLastTransactionIsDropped) {
       for (std::size_t at = end; at < std::min(end + 512, hole.size()); ++at) hole[at] = 0;
       PutBytes(scratch_ / "copy" + kLog, hole);
       const absl::StatusOr<std::string> found = ReadContent(scratch_ / "copy");
-      ASSERT_TRUE(found.ok()) << found.status();
+      ASSERT_OK(found);
       ASSERT_TRUE(*found == held[i] || *found == held[i + 1]) << end;
     }
   }
@@ -316,7 +317,7 @@ TEST_F(SqliteTest, TornLastTransactionIsDropped) {
   PutBytes(scratch_ / "copy" + kLog, log.substr(0, ends[2] + 5000));
   {
     const std::unique_ptr<Storage> cut = Opened(scratch_ / "copy");
-    ASSERT_TRUE(WriteTo(*cut, Append({EntryAt(4, 2)})).ok());
+    ASSERT_OK(WriteTo(*cut, Append({EntryAt(4, 2)})));
   }
   EXPECT_EQ(Reopened(scratch_ / "copy")->entries.back().term, 2u);
 }
@@ -330,25 +331,25 @@ std::string Count(const std::string& directory, const std::string& what) {
 
 TEST_F(SqliteTest, TrimmedAndReplacedRowsAreDeleted) {
   const std::unique_ptr<Storage> storage = Opened();
-  ASSERT_TRUE(WriteTo(*storage, Entering(10000)).ok());
-  ASSERT_TRUE(WriteTo(*storage, LastPiece(2, 1, 0, "two")).ok());
-  ASSERT_TRUE(WriteTo(*storage, Piece(9000, 0, "in the making, given up")).ok());
-  ASSERT_TRUE(WriteTo(*storage, Piece(9500, 0, "ninety")).ok());
+  ASSERT_OK(WriteTo(*storage, Entering(10000)));
+  ASSERT_OK(WriteTo(*storage, LastPiece(2, 1, 0, "two")));
+  ASSERT_OK(WriteTo(*storage, Piece(9000, 0, "in the making, given up")));
+  ASSERT_OK(WriteTo(*storage, Piece(9500, 0, "ninety")));
   raft::WriteBatch batch = LastPiece(9500, 1, 6, "-five");
   batch.trim_through = 9500;
-  ASSERT_TRUE(WriteTo(*storage, std::move(batch)).ok());
-  for (int i = 0; i < 3; ++i) ASSERT_TRUE(WriteTo(*storage, {}).ok());
+  ASSERT_OK(WriteTo(*storage, std::move(batch)));
+  for (int i = 0; i < 3; ++i) ASSERT_OK(WriteTo(*storage, {}));
   EXPECT_EQ(Count(directory_, "log"), "500");
   EXPECT_EQ(Count(directory_, "pieces"), "2");
   EXPECT_EQ(ReadWholeSnapshot(*storage, 9500), "ninety-five");
   // A snapshot whose term differs from the log's entry replaces the whole log.
   batch = LastPiece(9700, 8, 0, "foreign");
   batch.entries = {EntryAt(9701, 8)};
-  ASSERT_TRUE(WriteTo(*storage, std::move(batch)).ok());
+  ASSERT_OK(WriteTo(*storage, std::move(batch)));
   EXPECT_EQ(Count(directory_, "log"), "1");
   EXPECT_EQ(Count(directory_, "pieces"), "1");
   const absl::StatusOr<Recovered> recovered = storage->Open({"n1", 7});
-  ASSERT_TRUE(recovered.ok()) << recovered.status();
+  ASSERT_OK(recovered);
   EXPECT_EQ(recovered->trimmed_through, 9700u);
   EXPECT_THAT(Indexes(recovered->entries), ElementsAre(9701));
   EXPECT_EQ(ReadWholeSnapshot(*storage, 9700), "foreign");
@@ -362,13 +363,13 @@ constexpr std::size_t kPartBytes = 256 << 10;
 void WriteParts(Storage& storage, Index index, std::uint64_t parts) {
   const std::string part(kPartBytes, 'p');
   for (std::uint64_t i = 0; i < parts; ++i) {
-    ASSERT_TRUE(WriteTo(storage, Piece(index, i * kPartBytes, part)).ok());
+    ASSERT_OK(WriteTo(storage, Piece(index, i * kPartBytes, part)));
   }
 }
 
 void WriteSnapshot(Storage& storage, Index index, std::uint64_t parts) {
   WriteParts(storage, index, parts);
-  ASSERT_TRUE(WriteTo(storage, {.snapshot = Info(index, 1, parts * kPartBytes)}).ok());
+  ASSERT_OK(WriteTo(storage, {.snapshot = Info(index, 1, parts * kPartBytes)}));
 }
 
 // The rows of `table` now, and after each of `writes` empty writes.
@@ -376,7 +377,7 @@ std::vector<int> RowsAfterEachWrite(Storage& storage, const std::string& directo
                                     const std::string& table, int writes) {
   std::vector<int> rows = {std::stoi(Count(directory, table))};
   for (int i = 0; i < writes; ++i) {
-    EXPECT_TRUE(WriteTo(storage, {}).ok());
+    EXPECT_OK(WriteTo(storage, {}));
     rows.push_back(std::stoi(Count(directory, table)));
   }
   return rows;
@@ -384,7 +385,7 @@ std::vector<int> RowsAfterEachWrite(Storage& storage, const std::string& directo
 
 TEST_F(SqliteTest, LargeReplacedSnapshotIsDeletedAFewPartsAtATime) {
   const std::unique_ptr<Storage> storage = Opened();
-  ASSERT_TRUE(WriteTo(*storage, Entering(5)).ok());
+  ASSERT_OK(WriteTo(*storage, Entering(5)));
   WriteSnapshot(*storage, 2, 14);
   WriteSnapshot(*storage, 3, 1);
   EXPECT_THAT(RowsAfterEachWrite(*storage, directory_, "pieces", 4), ElementsAre(11, 7, 3, 1, 1));
@@ -393,13 +394,13 @@ TEST_F(SqliteTest, LargeReplacedSnapshotIsDeletedAFewPartsAtATime) {
 
 TEST_F(SqliteTest, LargeAbandonedSnapshotIsDeletedAFewPartsAtATimeAlsoAfterReopening) {
   const std::unique_ptr<Storage> storage = Opened();
-  ASSERT_TRUE(WriteTo(*storage, Entering(5)).ok());
+  ASSERT_OK(WriteTo(*storage, Entering(5)));
   WriteSnapshot(*storage, 2, 1);
   WriteParts(*storage, 3, 18);
   WriteParts(*storage, 4, 1);
   EXPECT_THAT(RowsAfterEachWrite(*storage, directory_, "pieces", 1), ElementsAre(15, 11));
   // Opening abandons snapshot 4 too.
-  ASSERT_TRUE(storage->Open({"n1", 7}).ok());
+  ASSERT_OK(storage->Open({"n1", 7}));
   EXPECT_THAT(RowsAfterEachWrite(*storage, directory_, "pieces", 4), ElementsAre(11, 7, 3, 1, 1));
   EXPECT_EQ(ReadWholeSnapshot(*storage, 2).size(), kPartBytes);
 }
@@ -409,15 +410,15 @@ TEST_F(SqliteTest, LargeTrimmedEntriesAreDeletedAFewAtATime) {
   raft::WriteBatch batch = Entering(0);
   for (Index i = 1; i <= 11; ++i)
     batch.entries.push_back(EntryAt(i, 1, std::string(kPartBytes, 'x')));
-  ASSERT_TRUE(WriteTo(*storage, std::move(batch)).ok());
-  ASSERT_TRUE(WriteTo(*storage, {.trim_through = 10}).ok());
+  ASSERT_OK(WriteTo(*storage, std::move(batch)));
+  ASSERT_OK(WriteTo(*storage, {.trim_through = 10}));
   EXPECT_THAT(RowsAfterEachWrite(*storage, directory_, "log", 3), ElementsAre(7, 3, 1, 1));
 }
 
 TEST_F(SqliteTest, LargeTransfersThatStartOverKeepTheFileNearTwoSnapshots) {
   constexpr std::uint64_t kParts = 16;
   const std::unique_ptr<Storage> storage = Opened();
-  ASSERT_TRUE(WriteTo(*storage, Entering(20)).ok());
+  ASSERT_OK(WriteTo(*storage, Entering(20)));
   for (Index index = 1; index <= 8; ++index) {
     if (index % 4 == 1) {
       WriteSnapshot(*storage, index, kParts);
@@ -425,14 +426,14 @@ TEST_F(SqliteTest, LargeTransfersThatStartOverKeepTheFileNearTwoSnapshots) {
       WriteParts(*storage, index, kParts);
     }
   }
-  ASSERT_TRUE(storage->Open({"n1", 7}).ok());  // moves the write-ahead log into the file
+  ASSERT_OK(storage->Open({"n1", 7}));  // moves the write-ahead log into the file
   EXPECT_LT(std::filesystem::file_size(directory_ + kDatabase), (2 * kParts + 2) * kPartBytes);
   EXPECT_EQ(ReadWholeSnapshot(*storage, 5).size(), kParts * kPartBytes);
 }
 
 TEST_F(SqliteTest, PrefetchedPartsAreReadOnAnotherThreadAndNeedTheDatabaseNoMore) {
   const std::unique_ptr<Storage> storage = Opened();
-  ASSERT_TRUE(WriteTo(*storage, Entering(5)).ok());
+  ASSERT_OK(WriteTo(*storage, Entering(5)));
   WriteSnapshot(*storage, 2, 4);
   const auto prefetch = [&](Index index, std::uint64_t offset, std::size_t bytes) {
     std::promise<std::thread::id> ready;
@@ -445,7 +446,8 @@ TEST_F(SqliteTest, PrefetchedPartsAreReadOnAnotherThreadAndNeedTheDatabaseNoMore
   EXPECT_EQ(prefetch(3, 0, 1), std::this_thread::get_id()) << "there is no such snapshot";
   EXPECT_NE(prefetch(2, kPartBytes + 1, kPartBytes), std::this_thread::get_id());
   absl::StatusOr<Connection> other = Connection::Open(directory_ + kDatabase, /*create=*/false);
-  ASSERT_TRUE(other.ok() && other->Run("DELETE FROM pieces").ok());
+  ASSERT_OK(other);
+  ASSERT_OK(other->Run("DELETE FROM pieces"));
   std::vector<bool> readable;
   for (std::uint64_t i = 0; i < 4; ++i) {
     readable.push_back(storage->ReadSnapshot(2, i * kPartBytes).ok());
@@ -459,7 +461,7 @@ std::vector<std::string> LinesOfOpening(Storage& storage) {
   std::vector<std::string> lines;
   const absl::StatusOr<Recovered> recovered = storage.OpenWithProgress(
       {"n1", 7}, [&lines](absl::string_view line) { lines.emplace_back(line); });
-  EXPECT_TRUE(recovered.ok()) << recovered.status();
+  EXPECT_OK(recovered);
   return lines;
 }
 
@@ -472,17 +474,17 @@ std::vector<std::string> EveryTenth(const std::string& what) {
 
 TEST_F(SqliteTest, LargeDataReportsEachTenthOfItsCheckAndOfItsDeletion) {
   const std::unique_ptr<Storage> storage = Opened();
-  ASSERT_TRUE(WriteTo(*storage, Entering(5)).ok());
+  ASSERT_OK(WriteTo(*storage, Entering(5)));
   WriteSnapshot(*storage, 2, 1);
   EXPECT_THAT(LinesOfOpening(*storage), IsEmpty());
 
   constexpr std::uint64_t kParts = 272;  // 68 MiB
   WriteSnapshot(*storage, 3, kParts);
-  ASSERT_TRUE(storage->Open({"n1", 7}).ok());  // moves the write-ahead log into the file
+  ASSERT_OK(storage->Open({"n1", 7}));  // moves the write-ahead log into the file
   EXPECT_EQ(LinesOfOpening(*storage), EveryTenth("checks its data"));
 
   // The transaction of `forget` leaves most parts to the next opening.
-  ASSERT_TRUE(WriteTo(*storage, {.forget = true}).ok());
+  ASSERT_OK(WriteTo(*storage, {.forget = true}));
   EXPECT_EQ(Count(directory_, "pieces"), absl::StrCat(kParts - 4));
   EXPECT_THAT(LinesOfOpening(*storage),
               ::testing::IsSupersetOf(EveryTenth("deletes its old data")));
@@ -492,11 +494,11 @@ TEST_F(SqliteTest, LargeDataReportsEachTenthOfItsCheckAndOfItsDeletion) {
 
 TEST_F(SqliteTest, FileSizesStayBoundedWhileLogIsTrimmed) {
   const std::unique_ptr<Storage> storage = Opened();
-  ASSERT_TRUE(WriteTo(*storage, Entering(0)).ok());
+  ASSERT_OK(WriteTo(*storage, Entering(0)));
   for (Index index = 1; index <= 100; ++index) {
     raft::WriteBatch batch = Append({EntryAt(index, 1, std::string(1 << 20, 'x'))});
     batch.trim_through = index < 2 ? 0 : index - 2;
-    ASSERT_TRUE(WriteTo(*storage, std::move(batch)).ok());
+    ASSERT_OK(WriteTo(*storage, std::move(batch)));
   }
   EXPECT_LT(BytesOf(directory_ + kLog).size(), 20u << 20);
   EXPECT_LT(BytesOf(directory_ + kDatabase).size(), 10u << 20);

@@ -11,6 +11,7 @@
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
 #include "tests/storage/sqlite/fixture.h"
+#include "tests/support/status.h"
 
 namespace tenure::sqlite {
 namespace {
@@ -129,10 +130,10 @@ class VirtualFilesTest : public ::testing::Test {
   }
   void Fill(std::uint64_t seed, Index last) {
     New(seed);
-    ASSERT_TRUE(Open().ok());
-    ASSERT_TRUE(Write(Entering(2)).ok());
-    ASSERT_TRUE(Write(LastPiece(1, 1, 0, std::string(6000, 's'))).ok());
-    for (Index i = 3; i <= last; ++i) ASSERT_TRUE(Write(Append({EntryAt(i, 1)})).ok());
+    ASSERT_OK(Open());
+    ASSERT_OK(Write(Entering(2)));
+    ASSERT_OK(Write(LastPiece(1, 1, 0, std::string(6000, 's'))));
+    for (Index i = 3; i <= last; ++i) ASSERT_OK(Write(Append({EntryAt(i, 1)})));
   }
 
   LogImage image_;
@@ -146,7 +147,7 @@ TEST_F(VirtualFilesTest, PowerLossLosesNothingThatWasSynced) {
     const std::string held = Text(image_);
     for (const bool power_lost : {true, false, true}) {
       Kill(power_lost);
-      ASSERT_TRUE(Open().ok());
+      ASSERT_OK(Open());
       ASSERT_EQ(Text(image_), held);
     }
     EXPECT_EQ(**database_->ReadPiece(0, 0), std::string(6000, 's'));
@@ -164,7 +165,7 @@ TEST_F(VirtualFilesTest, TransactionIsAtomicAtEveryPointOfPowerLoss) {
     const std::string next = Text(image_);
     Kill(true);
     const absl::Status opened = Open();
-    ASSERT_TRUE(opened.ok()) << steps << ": " << opened;
+    ASSERT_OK(opened) << steps << ": " << opened;
     const std::string found = Text(image_);
     ASSERT_TRUE(found == next || (found == held && !acknowledged)) << steps;
     before += found == held ? 1 : 0;
@@ -192,7 +193,7 @@ TEST_F(VirtualFilesTest, PowerLossAtEveryPointOfOpeningLosesNothing) {
       whole = Open().ok();
       Kill(true);
       const absl::Status opened = Open();
-      ASSERT_TRUE(opened.ok()) << steps << ": " << opened;
+      ASSERT_OK(opened) << steps << ": " << opened;
       if (used) {
         ASSERT_EQ(Text(image_), held) << steps;
       }
@@ -207,10 +208,10 @@ TEST_F(VirtualFilesTest, RandomCorruptionIsReportedOrLosesAtMostLastTransaction)
   for (std::uint64_t seed = 0; seed < 400; ++seed) {
     ASSERT_NO_FATAL_FAILURE(Fill(seed, 4));
     Kill(true);
-    ASSERT_TRUE(Open().ok());
-    ASSERT_TRUE(Write(Append({EntryAt(5, 2)})).ok());
+    ASSERT_OK(Open());
+    ASSERT_OK(Write(Append({EntryAt(5, 2)})));
     const std::string before = Text(image_);
-    ASSERT_TRUE(Write(Append({EntryAt(6, 2)})).ok());
+    ASSERT_OK(Write(Append({EntryAt(6, 2)})));
     const std::string held = Text(image_);
     Kill(true);
     const std::string damage = files_->Damage();
@@ -244,9 +245,9 @@ TEST_F(VirtualFilesTest, FullDiskFailsWriteAndOpenUntilThereIsRoom) {
   }
   Kill(true);
   files_->set_full(false);
-  ASSERT_TRUE(Open().ok());
+  ASSERT_OK(Open());
   EXPECT_EQ(Text(image_), held);
-  EXPECT_TRUE(Write(Append({EntryAt(6, 1)})).ok());
+  EXPECT_OK(Write(Append({EntryAt(6, 1)})));
 }
 
 // C22: after a failed sync, the data may be only in the page cache. The next process reads that
@@ -259,13 +260,13 @@ TEST_F(VirtualFilesTest, C22_DataOfFailedSyncIsRewrittenAtTheNextStart) {
     ASSERT_TRUE(absl::IsUnavailable(Write(Append({EntryAt(6, 2)}))));
     EXPECT_EQ(files_->last_fault(), "failed sync");
     Kill(false);
-    ASSERT_TRUE(Open().ok());
+    ASSERT_OK(Open());
     const std::string found = Text(image_);
     ASSERT_EQ(Indexes(*image_.Read(6, 6, 100)).size(), 1u) << "the page cache still has entry 6";
-    ASSERT_TRUE(Write(Append({EntryAt(7, 2)})).ok());
+    ASSERT_OK(Write(Append({EntryAt(7, 2)})));
     const std::string next = Text(image_);
     Kill(true);
-    ASSERT_TRUE(Open().ok());
+    ASSERT_OK(Open());
     EXPECT_EQ(Text(image_), next);
   }
 }
@@ -274,14 +275,14 @@ TEST_F(VirtualFilesTest, RestoringCopyOfSimulatedDiskBringsBackOlderContent) {
   ASSERT_NO_FATAL_FAILURE(Fill(1, 5));
   const std::string held = Text(image_);
   const VirtualFiles::Copied copied = files_->Copy();
-  ASSERT_TRUE(Write(Append({EntryAt(6, 1)})).ok());
+  ASSERT_OK(Write(Append({EntryAt(6, 1)})));
   Kill(true);
   files_->PutBack(copied);
-  ASSERT_TRUE(Open().ok());
+  ASSERT_OK(Open());
   EXPECT_EQ(Text(image_), held);
   Kill(true);
   files_->PutBack({});
-  ASSERT_TRUE(Open().ok());
+  ASSERT_OK(Open());
   EXPECT_TRUE(image_.Held().cluster.empty());
 }
 

@@ -6,6 +6,8 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "tests/support/status.h"
+
 namespace tenure::net {
 namespace {
 
@@ -19,7 +21,7 @@ absl::StatusCode InChild() {
 }
 
 TEST(GrpcForkTest, CheckForkFailsInChildOfAProcessThatUsesGrpc) {
-  EXPECT_TRUE(CheckFork().ok());
+  EXPECT_OK(CheckFork());
   EXPECT_EQ(InChild(), absl::StatusCode::kFailedPrecondition);
   setenv("GRPC_POLL_STRATEGY", "poll", 1);
   EXPECT_EQ(InChild(), absl::StatusCode::kFailedPrecondition);

@@ -19,6 +19,7 @@
 
 #include "base/descriptor.h"
 #include "tests/support/one_shot_event.h"
+#include "tests/support/status.h"
 
 namespace tenure::net {
 namespace {
@@ -42,7 +43,7 @@ class ThreadProbe {
 class WatchedEvent final : public EpollLoop::Watcher {
  public:
   explicit WatchedEvent(EpollLoop* loop) : loop_(loop) {
-    loop_->RunOnLoop([this] { EXPECT_TRUE(loop_->Watch(event_.get(), EPOLLIN, this).ok()); });
+    loop_->RunOnLoop([this] { EXPECT_OK(loop_->Watch(event_.get(), EPOLLIN, this)); });
   }
   void MakeReadable() { eventfd_write(event_.get(), 1); }
 

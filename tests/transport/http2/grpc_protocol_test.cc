@@ -7,6 +7,7 @@
 #include <string>
 #include <vector>
 
+#include "tests/support/status.h"
 #include "tests/transport/http2/frames.h"
 
 namespace tenure::net::frames {
@@ -91,7 +92,7 @@ TEST(GrpcMessageTest, InvalidEncodingIsKept) {
 }
 
 TEST(GrpcStatusTest, CodeOutsideOfGrpcsListIsUnknown) {
-  EXPECT_TRUE(StatusOfTrailers("0", "").ok());
+  EXPECT_OK(StatusOfTrailers("0", ""));
   EXPECT_TRUE(absl::IsUnauthenticated(StatusOfTrailers("16", "")));
   for (const char* const code : {"17", "-1", "x", "4294967296"})
     EXPECT_EQ(StatusOfTrailers(code, "why"), absl::UnknownError("why")) << code;

@@ -17,6 +17,7 @@
 
 #include "tenure/http2/transport.h"
 #include "tenure/wire.h"
+#include "tests/support/status.h"
 #include "tests/transport/http2/frames.h"
 #include "tests/transport/http2/socket.h"
 #include "transport/http2/grpc_protocol.h"
@@ -97,7 +98,7 @@ class Http2ServerTest : public ::testing::Test, private TransportSink {
     transport_ = http2::NewTransport({.client_queue_bytes = 1 << 20,
                                       .hello_timeout = absl::Hours(1),
                                       .silence_timeout = silence_timeout});
-    EXPECT_TRUE(transport_->Start({.id = {"n1", 1}, .address = "127.0.0.1:0"}, this).ok());
+    EXPECT_OK(transport_->Start({.id = {"n1", 1}, .address = "127.0.0.1:0"}, this));
     return transport_->bound_address();
   }
   void ExpectServes() {

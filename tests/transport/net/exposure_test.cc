@@ -14,6 +14,7 @@
 
 #include "tenure/wire.h"
 #include "tests/support/sanitized.h"
+#include "tests/support/status.h"
 #include "tests/transport/net/stranger.h"
 #include "tests/transport/streams/fixture.h"
 #include "transport/streams/client_stream.h"
@@ -44,7 +45,7 @@ class ExposedPortTest : public TransportPairTest {
       : member_(member_kind_, kN1,
                 {.hello_timeout = absl::Milliseconds(300),
                  .silence_timeout = absl::Milliseconds(1500)}) {
-    EXPECT_TRUE(member_.Start().ok());
+    EXPECT_OK(member_.Start());
   }
   // Checks that a well-behaved client is still served.
   void ExpectOthersServed() {
@@ -173,7 +174,7 @@ TEST_P(StrangerTest, ConnectionThatTricklesAMessageByteByByteIsClosedAsTooSlow) 
 
 TEST_P(ExposedPortTest, RequestAboveMaxFrameBytesClosesTheStreamWithResourceExhausted) {
   Member small(member_kind_, kN1, {.max_frame_bytes = 100'000});
-  ASSERT_TRUE(small.Start().ok());
+  ASSERT_OK(small.Start());
   Client client(other_kind_, small.address());
   client.Send({{.id = 1, .command = std::string(200'000, 'x')}});
   ASSERT_TRUE(client.log.Await([&] { return client.closed.size() == 1; }));
@@ -184,7 +185,7 @@ TEST_P(ExposedPortTest, RequestAboveMaxFrameBytesClosesTheStreamWithResourceExha
 // Connections that never send a hello cannot lock out clients.
 TEST_P(ExposedPortTest, MemberAtItsConnectionLimitEvictsOldestConnectionWithoutHello) {
   Member full(member_kind_, kN1, {.max_connections = 3, .hello_timeout = absl::Hours(1)});
-  ASSERT_TRUE(full.Start().ok());
+  ASSERT_OK(full.Start());
   Client client(other_kind_, full.address());
   ASSERT_TRUE(client.log.Await([&] { return client.connected; }));
   Stranger first(full.address());
@@ -203,7 +204,7 @@ TEST_P(ExposedPortTest, MemberAtItsConnectionLimitEvictsOldestConnectionWithoutH
 // there. Connections without a hello must be evicted instead of forcing a client into those slots.
 TEST_P(ExposedPortTest, SilentConnectionIsEvictedToServeNewClient) {
   Member full(member_kind_, kN1, {.max_connections = 16, .hello_timeout = absl::Hours(1)});
-  ASSERT_TRUE(full.Start().ok());
+  ASSERT_OK(full.Start());
   std::vector<std::unique_ptr<Stranger>> strangers;
   for (int i = 0; i < 15; ++i) strangers.push_back(std::make_unique<Stranger>(full.address()));
   Client client(other_kind_, full.address());
@@ -215,7 +216,7 @@ TEST_P(ExposedPortTest, SilentConnectionIsEvictedToServeNewClient) {
 // The last eighth of the connections is reserved for members, and for clients that have a session.
 TEST_P(ExposedPortTest, NearlyFullMemberRefusesNewWritersButAdmitsPeersSessionsAndStatusCalls) {
   Member full(member_kind_, kN1, {.max_connections = 32});
-  ASSERT_TRUE(full.Start().ok());
+  ASSERT_OK(full.Start());
   std::vector<std::unique_ptr<Client>> clients;
   const auto add = [&]() -> Client& {
     clients.push_back(std::make_unique<Client>(other_kind_, full.address()));
@@ -241,7 +242,7 @@ TEST_P(ExposedPortTest, NearlyFullMemberRefusesNewWritersButAdmitsPeersSessionsA
   clients.pop_back();
   EXPECT_TRUE(served(add(), {.id = 1, .kind = RequestKind::kListen, .session = 1}));
   Member n2(other_kind_, kN2);
-  ASSERT_TRUE(n2.Start().ok());
+  ASSERT_OK(n2.Start());
   n2.SetPeers({{"n1", full.address()}});
   n2.SendNumber(kN1, 7);
   EXPECT_TRUE(full.log.Await([&] { return full.received.size() == 1; }));
@@ -250,7 +251,7 @@ TEST_P(ExposedPortTest, NearlyFullMemberRefusesNewWritersButAdmitsPeersSessionsA
 // Refused clients that stay connected must not lock out a client with a session.
 TEST_P(ExposedPortTest, ClientRefusedForLackOfRoomFreesItsSlotForAClientWithASession) {
   Member full(member_kind_, kN1, {.max_connections = 8, .hello_timeout = absl::Hours(1)});
-  ASSERT_TRUE(full.Start().ok());
+  ASSERT_OK(full.Start());
   std::vector<std::unique_ptr<Client>> crowd;
   for (int i = 0; i < 8; ++i) {
     crowd.push_back(std::make_unique<Client>(other_kind_, full.address()));
@@ -281,7 +282,7 @@ TEST_P(ExposedPortTest, ClientThrottledAfterRepeatedRefusalsGetsEveryAnswerAndSt
         connection, {.replies = {{.id = asked.front().id,
                                   .refusal = refused ? Refusal::kOverloaded : Refusal::kNone}}});
   };
-  ASSERT_TRUE(member.Start().ok());
+  ASSERT_OK(member.Start());
   Client client(other_kind_, member.address());
   for (std::uint64_t id = 1; id <= 25; ++id) {
     client.Send({{.id = id}});
@@ -296,7 +297,7 @@ INSTANTIATE_TEST_SUITE_P(, IdleConnectionTest, EqualPairs(), PairName);
 
 TEST_P(IdleConnectionTest, IdleClientStaysConnectedForSevenSeconds) {
   Member member(member_kind_, kN1);
-  ASSERT_TRUE(member.Start().ok());
+  ASSERT_OK(member.Start());
   Client client(other_kind_, member.address());
   ASSERT_TRUE(client.log.Await([&] { return client.connected; }));
   std::promise<void> later;

@@ -16,6 +16,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "base/host_port.h"
+#include "tests/support/status.h"
 #include "tests/transport/net/silent_port.h"
 #include "tests/transport/streams/fixture.h"
 #include "transport/net/resolver.h"
@@ -28,8 +29,8 @@ using ::testing::HasSubstr;
 class PeerAddressTest : public TransportPairTest {
  protected:
   PeerAddressTest() {
-    EXPECT_TRUE(n1_.Start().ok());
-    EXPECT_TRUE(n2_.Start().ok());
+    EXPECT_OK(n1_.Start());
+    EXPECT_OK(n2_.Start());
   }
   void SetLookup(Resolver::Lookup lookup) {
     n1_.OnLoop([&] { n1_.transport().loop().resolver().SetLookup(std::move(lookup)); });
@@ -87,7 +88,7 @@ TEST_P(PeerAddressTest, FailedLookupIsReportedAndRetried) {
 TEST_P(PeerAddressTest, PeerIsReachedAtAnEarlierAddressIfItsNewestIsSilent) {
   const SilentPort silent;
   Member n3(other_kind_, {"n3", 33});
-  ASSERT_TRUE(n3.Start().ok());
+  ASSERT_OK(n3.Start());
   n1_.SetPeers({{"n2", silent.address(), {n3.address(), n2_.address()}}});
   ExpectReached();
 }
@@ -178,7 +179,7 @@ TEST(ListenAddress, IsWildcardIfOwnHostNameResolvesToLoopback) {
 
 TEST(LookUp, ResolvesLocalhost) {
   const Addresses here = LookUp("localhost:7400");
-  ASSERT_TRUE(here.ok()) << here.status();
+  ASSERT_OK(here);
   EXPECT_THAT(*here, ::testing::Contains(::testing::AnyOf("127.0.0.1:7400", "[::1]:7400")));
 }
 

@@ -19,6 +19,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_replace.h"
+#include "tests/support/status.h"
 #include "tests/transport/streams/fixture.h"
 
 namespace {
@@ -122,8 +123,8 @@ TEST_F(GrpcPeerNameFormatTest, ClientsAndPeersAreServedIfGrpcNamesConnectionsByR
   };
   Member n1(TransportKind::kGrpc, kN1);
   Member n2(TransportKind::kGrpc, kN2);
-  ASSERT_TRUE(n1.Start().ok());
-  ASSERT_TRUE(n2.Start().ok());
+  ASSERT_OK(n1.Start());
+  ASSERT_OK(n2.Start());
   n2.SetPeers({{"n1", n1.address()}});
   Client a(TransportKind::kGrpc, n1.address());
   Client b(TransportKind::kGrpc, n1.address());
@@ -140,7 +141,7 @@ TEST_F(GrpcPeerNameFormatTest, ClientsAndPeersAreServedIfGrpcNamesConnectionsByR
 TEST_F(GrpcPeerNameFormatTest, UnknownFormatClosesTheClientsStreamWithAnErrorThatQuotesTheName) {
   rename_peer = [](const char*) -> std::string { return "socket/12"; };
   Member n1(TransportKind::kGrpc, kN1);
-  ASSERT_TRUE(n1.Start().ok());
+  ASSERT_OK(n1.Start());
   Client client(TransportKind::kGrpc, n1.address());
   ASSERT_TRUE(client.log.Await([&] { return !client.closed.empty(); }));
   EXPECT_THAT(client.closed[0].message(), HasSubstr("socket/12"));

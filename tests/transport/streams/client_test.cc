@@ -2,6 +2,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include "tests/support/status.h"
 #include "tests/transport/net/silent_port.h"
 #include "tests/transport/streams/fixture.h"
 
@@ -23,7 +24,7 @@ INSTANTIATE_TEST_SUITE_P(, Http2ClientPingTest, ::testing::Values(kHttp2ToGrpc, 
 
 TEST_P(ClientLinkTest, RequestsSentInOneLoopTurnArriveAsOneBatchAndAreAnswered) {
   Member n1(member_kind_, kN1);
-  ASSERT_TRUE(n1.Start().ok());
+  ASSERT_OK(n1.Start());
   Client client(other_kind_, n1.address(), {}, /*queued=*/10);
   ASSERT_TRUE(client.log.Await([&] { return client.replies.size() == 10; }));
   EXPECT_TRUE(client.connected);
@@ -47,7 +48,7 @@ TEST_P(ClientLinkTest, HundredEventsSentInOneLoopTurnReachTheClientInAtMostTwoMe
       n1.transport().SendToClient(connection, std::move(message));
     }
   };
-  ASSERT_TRUE(n1.Start().ok());
+  ASSERT_OK(n1.Start());
   Client client(other_kind_, n1.address());
   client.SendEach(1);
   ASSERT_TRUE(client.log.Await([&] { return client.events.size() == 100; }));
@@ -57,7 +58,7 @@ TEST_P(ClientLinkTest, HundredEventsSentInOneLoopTurnReachTheClientInAtMostTwoMe
 
 TEST_P(ClientLinkTest, ClientConnectsByHostName) {
   Member n1(member_kind_, kN1);
-  ASSERT_TRUE(n1.Start().ok());
+  ASSERT_OK(n1.Start());
   const std::string port = n1.address().substr(n1.address().rfind(':'));
   Client client(other_kind_, "localhost" + port);  // may try [::1] first, where no member listens
   EXPECT_TRUE(client.log.Await([&] { return client.connected; }));
@@ -65,7 +66,7 @@ TEST_P(ClientLinkTest, ClientConnectsByHostName) {
 
 TEST_P(ClientLinkTest, RequestAndReplyOfTwoMegabytesArrive) {
   Member n1(member_kind_, kN1);
-  ASSERT_TRUE(n1.Start().ok());
+  ASSERT_OK(n1.Start());
   Client client(other_kind_, n1.address());
   const std::string large(2'000'000, 'x');
   client.Send({{.id = 1, .command = large}, {.id = 2, .command = "c"}});
@@ -75,7 +76,7 @@ TEST_P(ClientLinkTest, RequestAndReplyOfTwoMegabytesArrive) {
 
 TEST_P(ClientLinkTest, OversizedRequestAndUnknownRequestKindAreRefusedAsInvalid) {
   Member n1(member_kind_, kN1);
-  ASSERT_TRUE(n1.Start().ok());
+  ASSERT_OK(n1.Start());
   Client client(other_kind_, n1.address());
   client.Send(
       {{.id = 1, .command = std::string(4 << 20, 'x')}, {.id = 2, .kind = wire::kUnknownKind}});
@@ -87,7 +88,7 @@ TEST_P(ClientLinkTest, OversizedRequestAndUnknownRequestKindAreRefusedAsInvalid)
 TEST_P(ClientLinkTest, RequestsBeyondTheLimitOfUnansweredRequestsAreRefusedAsOverloaded) {
   Member n1(member_kind_, kN1, {.client_requests = 10});
   n1.answer = nullptr;
-  ASSERT_TRUE(n1.Start().ok());
+  ASSERT_OK(n1.Start());
   Client client(other_kind_, n1.address());
   client.SendEach(25);
   ASSERT_TRUE(client.log.Await([&] { return client.replies.size() == 15; }));
@@ -97,7 +98,7 @@ TEST_P(ClientLinkTest, RequestsBeyondTheLimitOfUnansweredRequestsAreRefusedAsOve
 
 TEST_P(ClientLinkTest, MemberIsNotifiedWhenClientCloses) {
   Member n1(member_kind_, kN1);
-  ASSERT_TRUE(n1.Start().ok());
+  ASSERT_OK(n1.Start());
   Client client(other_kind_, n1.address());
   client.SendEach(1);
   ASSERT_TRUE(client.log.Await([&] { return client.replies.size() == 1; }));
@@ -116,7 +117,7 @@ TEST_P(ClientLinkTest, ClientGetsTheErrorCodeWithWhichTheMemberClosesItsConnecti
       n1.transport().SendToClient(connection, std::move(message));
       n1.transport().CloseClient(connection, absl::InvalidArgumentError("a breach"));
     };
-    ASSERT_TRUE(n1.Start().ok());
+    ASSERT_OK(n1.Start());
     Client client(other_kind_, n1.address());
     client.SendEach(1);
     ASSERT_TRUE(client.log.Await([&] { return client.closed.size() == 1; }));
@@ -127,7 +128,7 @@ TEST_P(ClientLinkTest, ClientGetsTheErrorCodeWithWhichTheMemberClosesItsConnecti
 
 TEST_P(ClientLinkTest, ConnectedAndNewClientsGetOnClosedWhenMemberStops) {
   Member n1(member_kind_, kN1);
-  ASSERT_TRUE(n1.Start().ok());
+  ASSERT_OK(n1.Start());
   Client client(other_kind_, n1.address());
   ASSERT_TRUE(client.log.Await([&] { return client.connected; }));
   n1.Stop();
@@ -142,7 +143,7 @@ TEST_P(ClientLinkTest, ClientThatDoesNotReadIsDisconnectedWhenTheSendQueueIsFull
   Member n1(member_kind_, kN1, {.client_queue_bytes = 1 << 20});
   ConnectionId connection = 0;
   n1.answer = [&](ConnectionId c, const std::vector<ClientRequest>&) { connection = c; };
-  ASSERT_TRUE(n1.Start().ok());
+  ASSERT_OK(n1.Start());
   Client client(other_kind_, n1.address());
   client.SendEach(1);
   ASSERT_TRUE(n1.log.Await([&] { return n1.requests.size() == 1; }));
@@ -167,7 +168,7 @@ TEST_P(ClientLinkTest, LargeRepliesToClientThatDoesNotReadAreReplacedByUncertain
   Member n1(member_kind_, kN1, {.client_queue_bytes = 1 << 20});
   ConnectionId connection = 0;
   n1.answer = [&](ConnectionId c, const std::vector<ClientRequest>&) { connection = c; };
-  ASSERT_TRUE(n1.Start().ok());
+  ASSERT_OK(n1.Start());
   Client client(other_kind_, n1.address());
   constexpr std::size_t kAsked = 300;
   client.SendEach(kAsked);
@@ -197,7 +198,7 @@ TEST_P(ClientLinkTest, LargeRepliesToClientThatDoesNotReadAreReplacedByUncertain
 
 TEST_P(ClientLinkTest, ClientLoopCanBeStoppedWhileItsStreamsAreOpenOrConnecting) {
   Member n1(member_kind_, kN1);
-  ASSERT_TRUE(n1.Start().ok());
+  ASSERT_OK(n1.Start());
   const SilentPort silent_port;
   { const Client never_used(other_kind_, silent_port.address()); }
   { const Client open(other_kind_, n1.address()); }
@@ -216,7 +217,7 @@ TEST_P(ClientLinkTest, ClientLoopCanBeStoppedWhileItsStreamsAreOpenOrConnecting)
 // The member's kernel still acknowledges the client's bytes, so TCP reports nothing.
 TEST_P(Http2ClientPingTest, ClientClosesItsConnectionToAStuckMember) {
   Member n1(member_kind_, kN1);
-  ASSERT_TRUE(n1.Start().ok());
+  ASSERT_OK(n1.Start());
   Client client(other_kind_, n1.address(), {.dead_after = absl::Seconds(1)});
   ASSERT_TRUE(client.log.Await([&] { return client.connected; }));
   const BlockedLoop stuck(n1.transport().loop());

@@ -6,6 +6,7 @@
 #include <future>
 
 #include "tests/support/reserved_ports.h"
+#include "tests/support/status.h"
 #include "tests/transport/streams/fixture.h"
 
 namespace tenure::net {
@@ -31,17 +32,17 @@ class DurationsTest : public TransportPairTest {
   // again.
   void ExpectReachesALatePeer(const TransportOptions& options) {
     Member n1(member_kind_, kN1, options);
-    ASSERT_TRUE(n1.Start().ok());
+    ASSERT_OK(n1.Start());
     const for_testing::ReservedPorts port(1);
     const std::string& address = port.address(0);
     {
       Member earlier(other_kind_, kN2);
-      ASSERT_TRUE(earlier.Start(address).ok());
+      ASSERT_OK(earlier.Start(address));
       n1.SetPeers({{"n2", address}});
       SendUntilReceived(n1, earlier, kN1, kN2, 1);
     }
     Member n2(other_kind_, kN2, options);
-    ASSERT_TRUE(n2.Start(address).ok());
+    ASSERT_OK(n2.Start(address));
     SendUntilReceived(n1, n2, kN1, kN2, 2);
   }
 };
@@ -78,7 +79,7 @@ TEST_P(DurationsTest, MemberReconnectsToRestartedPeerWithNegativeTinyOrHugeRetry
 
 TEST_P(MemberDurationsTest, IdleClientStaysConnectedToMemberWithInfiniteTimeouts) {
   Member n1(member_kind_, kN1, WithTimeouts(absl::InfiniteDuration()));
-  ASSERT_TRUE(n1.Start().ok());
+  ASSERT_OK(n1.Start());
   Client client(other_kind_, n1.address(), {.dead_after = absl::Seconds(4)});
   std::promise<void> later;
   const TimerHandle timer =

@@ -8,6 +8,7 @@
 #include <memory>
 #include <numeric>
 
+#include "tests/support/status.h"
 #include "tests/transport/net/silent_port.h"
 #include "tests/transport/streams/fixture.h"
 
@@ -28,8 +29,8 @@ INSTANTIATE_TEST_SUITE_P(, StartStopTest, EqualPairs(), PairName);
 TEST_P(PeerTest, MessagesBetweenTwoMembersArriveInOrderAndInBothDirections) {
   Member n1(member_kind_, kN1);
   Member n2(other_kind_, kN2);
-  ASSERT_TRUE(n1.Start().ok());
-  ASSERT_TRUE(n2.Start().ok());
+  ASSERT_OK(n1.Start());
+  ASSERT_OK(n2.Start());
   n1.SetPeers({{"n2", n2.address()}, {"n1", n1.address()}});
   n2.SetPeers({{"n1", n1.address()}});
   for (std::uint64_t i = 0; i < 50; ++i) n1.SendNumber(kN2, i);
@@ -55,12 +56,12 @@ TEST_P(StartStopTest, LoopRunsPostedWorkEvenIfTheTransportIsNotStarted) {
 // T11: a message from an earlier incarnation is never attributed to a later incarnation.
 TEST_P(PeerTest, T11_MessagesOfRestartedPeerAreAttributedToItsNewIncarnation) {
   Member n1(member_kind_, kN1);
-  ASSERT_TRUE(n1.Start().ok());
+  ASSERT_OK(n1.Start());
   const MemberId again{"n2", 23};
   std::string address;
   {
     Member n2(other_kind_, kN2);
-    ASSERT_TRUE(n2.Start().ok());
+    ASSERT_OK(n2.Start());
     address = n2.address();
     n1.SetPeers({{"n2", address}});
     n2.SetPeers({{"n1", n1.address()}});
@@ -69,7 +70,7 @@ TEST_P(PeerTest, T11_MessagesOfRestartedPeerAreAttributedToItsNewIncarnation) {
     n2.SendNumber(kN1, 3);
   }
   Member n2(other_kind_, again);
-  ASSERT_TRUE(n2.Start(address).ok());
+  ASSERT_OK(n2.Start(address));
   n2.SetPeers({{"n1", n1.address()}});
   SendUntilReceived(n2, n1, again, kN1, 4);
   SendUntilReceived(n1, n2, kN1, again, 5);  // n1 has reconnected by itself
@@ -81,8 +82,8 @@ TEST_P(PeerTest, T11_MessagesOfRestartedPeerAreAttributedToItsNewIncarnation) {
 TEST_P(PeerTest, SendDropsMessageWhoseSenderIsNotThisMembersIncarnation) {
   Member n1(member_kind_, kN1);
   Member n2(other_kind_, kN2);
-  ASSERT_TRUE(n1.Start().ok());
-  ASSERT_TRUE(n2.Start().ok());
+  ASSERT_OK(n1.Start());
+  ASSERT_OK(n2.Start());
   n2.SetPeers({{"n1", n1.address()}});
   n2.OnLoop([&] {
     n2.transport().Send({.from = {"n2", 21}, .to = kN1, .body = Forward(ForwardClosed{1})});
@@ -96,7 +97,7 @@ TEST_P(PeerTest, SendDropsMessageWhoseSenderIsNotThisMembersIncarnation) {
 
 TEST_P(PeerTest, StreamIsClosedIfAMessageComesFromAnotherIncarnationThanItsHello) {
   Member n1(member_kind_, kN1);
-  ASSERT_TRUE(n1.Start().ok());
+  ASSERT_OK(n1.Start());
   const auto loop = NewStreamLoop(other_kind_);
   Log log;
   absl::Status closed;
@@ -141,7 +142,7 @@ absl::Status AnswerToHello(TransportKind kind, Member& n1, const wire::PeerHello
 
 TEST_P(PeerTest, HelloWithWrongOrMissingNameIsRefusedWithReason) {
   Member n1(member_kind_, kN1);
-  ASSERT_TRUE(n1.Start().ok());
+  ASSERT_OK(n1.Start());
   const absl::Status wrong_name =
       AnswerToHello(other_kind_, n1, {.from_name = "n2", .from_incarnation = 22, .to_name = "n3"});
   EXPECT_EQ(wrong_name.code(), absl::StatusCode::kFailedPrecondition);
@@ -158,8 +159,8 @@ TEST_P(PeerTest, HelloWithWrongOrMissingNameIsRefusedWithReason) {
 TEST_P(PeerTest, AnswersToAnUnlistedPeerAreDeliveredButOtherMessagesAreDropped) {
   Member n1(member_kind_, kN1);
   Member n2(other_kind_, kN2);
-  ASSERT_TRUE(n1.Start().ok());
-  ASSERT_TRUE(n2.Start().ok());
+  ASSERT_OK(n1.Start());
+  ASSERT_OK(n2.Start());
   n1.SetPeers({{"n2", n2.address()}});
   SendUntilReceived(n1, n2, kN1, kN2, 1);
   n2.OnLoop([&] {
@@ -177,11 +178,11 @@ TEST_P(PeerTest, AnswersToAnUnlistedPeerAreDeliveredButOtherMessagesAreDropped) 
 
 TEST_P(PeerTest, MessagesForAStoppedPeerAreDroppedSoThatItsQueueStaysSmall) {
   Member n1(member_kind_, kN1);
-  ASSERT_TRUE(n1.Start().ok());
+  ASSERT_OK(n1.Start());
   std::string address;
   {
     Member n2(other_kind_, kN2);
-    ASSERT_TRUE(n2.Start().ok());
+    ASSERT_OK(n2.Start());
     address = n2.address();
   }
   n1.SetPeers({{"n2", address}});
@@ -203,8 +204,8 @@ TEST_P(PeerTest, MessagesForAPeerThatDoesNotReadAreDroppedOnceItsQueueIsFull) {
   // n2's loop is blocked, so n2 reads nothing.
   Member n1(member_kind_, kN1, {.peer_queue_bytes = 1 << 20});
   Member n2(other_kind_, kN2);
-  ASSERT_TRUE(n1.Start().ok());
-  ASSERT_TRUE(n2.Start().ok());
+  ASSERT_OK(n1.Start());
+  ASSERT_OK(n2.Start());
   n1.SetPeers({{"n2", n2.address()}});
   SendUntilReceived(n1, n2, kN1, kN2, 1);
   BlockedLoop held(n2.transport().loop());
@@ -229,8 +230,8 @@ TEST_P(PeerTest, MessagesForAPeerThatDoesNotReadAreDroppedOnceItsQueueIsFull) {
 TEST_P(PeerTest, MemberWithFrameLimitBelow64KiBDropsOnlyMessagesThatDoNotFit) {
   Member n1(member_kind_, kN1, {.max_frame_bytes = 10'000});
   Member n2(other_kind_, kN2);  // would accept the long message
-  ASSERT_TRUE(n1.Start().ok());
-  ASSERT_TRUE(n2.Start().ok());
+  ASSERT_OK(n1.Start());
+  ASSERT_OK(n2.Start());
   n1.SetPeers({{"n2", n2.address()}});
   for (const std::size_t bytes : {20'000, 1'000}) {
     const auto payload = std::make_shared<const std::string>(bytes, 'x');
@@ -245,14 +246,14 @@ TEST_P(PeerTest, MemberWithFrameLimitBelow64KiBDropsOnlyMessagesThatDoNotFit) {
 
 TEST_P(StartStopTest, StartOnPortInUseFailsAndNamesTheAddress) {
   Member n1(member_kind_, kN1);
-  ASSERT_TRUE(n1.Start().ok());
+  ASSERT_OK(n1.Start());
   Member n2(other_kind_, kN2);
   const absl::Status status = n2.Start(n1.address());
   EXPECT_EQ(status.code(), absl::StatusCode::kUnavailable);
   EXPECT_THAT(std::string(status.message()), HasSubstr(n1.address()));
   EXPECT_THAT(std::string(status.message()), HasSubstr("taken"));
   EXPECT_EQ(n2.Start("nonsense").code(), absl::StatusCode::kInvalidArgument);
-  EXPECT_TRUE(n2.Start().ok());  // Start can be retried with another port
+  EXPECT_OK(n2.Start());  // Start can be retried with another port
 }
 
 TEST_P(PeerTest, StopIsPromptWithBlockedOrUnreachablePeers) {
@@ -264,13 +265,13 @@ TEST_P(PeerTest, StopIsPromptWithBlockedOrUnreachablePeers) {
     options.stall_timeout = absl::Milliseconds(500);
   }
   auto n1 = std::make_unique<Member>(member_kind_, kN1, options);
-  ASSERT_TRUE(n1->Start().ok());
+  ASSERT_OK(n1->Start());
   Member n2(other_kind_, kN2);
-  ASSERT_TRUE(n2.Start().ok());
+  ASSERT_OK(n2.Start());
   std::string dead;
   {
     Member n3(other_kind_, {"n3", 33});
-    ASSERT_TRUE(n3.Start().ok());
+    ASSERT_OK(n3.Start());
     dead = n3.address();
   }
   const SilentPort n4;

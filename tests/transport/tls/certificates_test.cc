@@ -12,6 +12,7 @@
 #include "absl/strings/ascii.h"
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
+#include "tests/support/status.h"
 #include "tests/transport/tls/fixture.h"
 #include "transport/tls/bearer_token.h"
 #include "transport/tls/pem.h"
@@ -143,7 +144,7 @@ TEST_P(TlsPairTest, BearerTokenIsAcceptedIfItsFileHasAByteOrderMarkOrIsUtf16) {
   for (const auto& [in_rule, in_file] : rules_and_files) {
     Member n1(member_kind_, kN1, Options(files));
     n1.known_token = DigestOf(in_rule);
-    ASSERT_TRUE(n1.Start().ok());
+    ASSERT_OK(n1.Start());
     ASSERT_EQ(Connect(n1.address(), {.ca = files.ca, .by_token = true}, in_file), absl::OkStatus());
     EXPECT_EQ(n1.Get(&Member::opened).back().token_digest, n1.known_token);
   }
@@ -154,7 +155,7 @@ TEST_P(TlsPairTest, BearerTokenIsAcceptedIfItsFileHasAByteOrderMarkOrIsUtf16) {
 TEST_P(TlsPairTest, MemberStillServesAfterTlsFileBecomesAPipe) {
   const TlsFiles files = Files("n1", authority_.Issue(kOfN1));
   Member n1(member_kind_, kN1, Options(files));
-  ASSERT_TRUE(n1.Start().ok());
+  ASSERT_OK(n1.Start());
   std::filesystem::remove(files.ca);
   ASSERT_EQ(mkfifo(files.ca.c_str(), 0600), 0);
   EXPECT_EQ(Connect(n1.address(), Files("client", authority_.Issue("DNS:billing"))),
@@ -165,9 +166,9 @@ TEST_P(TlsPairTest, MemberStillServesAfterTlsFileBecomesAPipe) {
 
 TEST_P(TlsPairTest, ClientCertificateWithoutDnsNameOrUriIsNamedByItsLastCommonName) {
   Member n1(member_kind_, kN1, Options(Files("n1", authority_.Issue(kOfN1))));
-  ASSERT_TRUE(n1.Start().ok());
+  ASSERT_OK(n1.Start());
   const Certificate alice = authority_.IssueWith("email:a@b", {.common_names = {"Users", "alice"}});
-  ASSERT_TRUE(Connect(n1.address(), Files("client", alice)).ok());
+  ASSERT_OK(Connect(n1.address(), Files("client", alice)));
   EXPECT_THAT(n1.Get(&Member::opened).back().names, ElementsAre("alice"));
 }
 
@@ -188,7 +189,7 @@ TEST_P(TlsPairTest, SeparateMemberCaCertifiesOnlyMembersAndTheOtherCaOnlyClients
   TlsFiles files = Files("n1", of_members.Issue(kOfN1));
   files.member_ca = Write("members.pem", of_members.pem());
   Member n1(member_kind_, kN1, Options(files));
-  ASSERT_TRUE(n1.Start().ok());
+  ASSERT_OK(n1.Start());
   const TlsFiles member = Files("n2", of_members.Issue(kOfN2), of_members.pem());
   const TlsFiles client = Files("client", authority_.Issue(kOfN2), of_members.pem());
   EXPECT_EQ(ConnectAsN2(n1.address(), member), absl::OkStatus());
@@ -201,8 +202,8 @@ TEST_P(TlsPairTest, SeparateMemberCaCertifiesOnlyMembersAndTheOtherCaOnlyClients
 TEST_P(TlsPairTest, MembersCertifiedForDifferentDomainsBothReportTheMismatch) {
   Member n1(member_kind_, kN1, Options(Files("n1", authority_.Issue(kOfN1))));
   Member n2(other_kind_, kN2, Options(Files("n2", authority_.Issue("DNS:n2.staging"))));
-  ASSERT_TRUE(n1.Start().ok());
-  ASSERT_TRUE(n2.Start().ok());
+  ASSERT_OK(n1.Start());
+  ASSERT_OK(n2.Start());
   const auto trouble = [](Member& from, const Peer& with) {
     from.SetPeers({with});
     absl::Status why;
@@ -252,7 +253,7 @@ TEST_F(TlsFilesTest, UnusableNewCertificateIsReportedWithItsCauseAndTheOldOneSta
 
 TEST_P(TlsMemberTest, RunningMemberKeepsItsCertificateAndWarnsIfTheNewOneIsUntrusted) {
   Member n1(member_kind_, kN1, Options(Files("n1", authority_.Issue(kOfN1))));
-  ASSERT_TRUE(n1.Start().ok());
+  ASSERT_OK(n1.Start());
   Files("n1", Authority("foreign").Issue(kOfN1));
   EXPECT_TRUE(AwaitNotice(n1, "issuer certificate; the earlier content stays in force"));
   EXPECT_THAT(WarningOf(n1), AllOf(HasSubstr("cannot use tls_cert"), HasSubstr("issuer")));
@@ -285,7 +286,7 @@ TEST_P(TlsPairTest, MemberAndClientEachRefuseARevokedCertificateOfTheOther) {
   files.crl = Write("crl", Authority("foreign").Revoke({fine.cert}) +
                                authority_.Revoke({of_n2.cert, middle.pem()}, -60));
   Member n1(member_kind_, kN1, Options(files));
-  ASSERT_TRUE(n1.Start().ok());
+  ASSERT_OK(n1.Start());
   TlsFiles client = Files("client", fine);
   EXPECT_EQ(Connect(n1.address(), client), absl::OkStatus());
   EXPECT_THAT(Connect(n1.address(), Files("n2", of_n2)), IsDenied("n2.prod is revoked"));
@@ -307,7 +308,7 @@ TEST_P(TlsPairTest, RevokedIntermediateCaBlocksClientEvenIfTheClientsOwnIssuerIs
     TlsFiles files = Files("n1", authority_.Issue(kOfN1), bundle);
     if (revoked) files.crl = Write("crl", authority_.Revoke({middle.pem()}));
     Member n1(member_kind_, kN1, Options(files));
-    ASSERT_TRUE(n1.Start().ok());
+    ASSERT_OK(n1.Start());
     const absl::Status connected = Connect(n1.address(), client);
     EXPECT_EQ(absl::StrContains(connected.message(), "middle is revoked"), revoked) << connected;
     EXPECT_EQ(connected.ok(), !revoked);
@@ -320,7 +321,7 @@ TEST_F(TlsFilesTest, VerifiedChainFailsTheRecheckOnceItsAuthorityIsNoLongerTrust
   trust.SetAuthorities(CertificatesIn(authority_.pem() + next.pem()).intact);
   const absl::StatusOr<Chain> chain =
       trust.Verify(CertificatesIn(authority_.Issue("DNS:orders").cert).intact, {});
-  ASSERT_TRUE(chain.ok()) << chain.status();
+  ASSERT_OK(chain);
   EXPECT_EQ(trust.CheckAuthority(*chain), absl::OkStatus());
   trust.SetAuthorities(CertificatesIn(next.pem()).intact);
   EXPECT_THAT(trust.CheckAuthority(*chain), IsDenied("not trusted any more"));
@@ -335,7 +336,7 @@ TEST_P(TlsMemberTest, OpenConnectionsEndWhenCertificateExpiresOrIsRevoked) {
   TlsFiles wary = Files("wary", lasting);
   wary.crl = Write("wary-crl", authority_.Revoke({}));
   Member n1(member_kind_, kN1, Options(files));
-  ASSERT_TRUE(n1.Start().ok());
+  ASSERT_OK(n1.Start());
   const auto open = [&](const TlsFiles& with) {
     auto client = std::make_unique<Client>(other_kind_, n1.address(),
                                            ClientLinkOptions{.tls = *Tls::Load(with)});

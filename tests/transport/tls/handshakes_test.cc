@@ -12,6 +12,7 @@
 #include <string>
 #include <vector>
 
+#include "tests/support/status.h"
 #include "tests/transport/net/stranger.h"
 #include "tests/transport/tls/client_hello.h"
 #include "tests/transport/tls/fixture.h"
@@ -35,7 +36,7 @@ class Handshakes {
               log_.Change([&] { sockets_.push_back(socket); });
             },
             [](const std::string& /*remote*/, const absl::Status& /*why*/) {})) {
-    EXPECT_TRUE(acceptor_->Start().ok());
+    EXPECT_OK(acceptor_->Start());
   }
   ~Handshakes() {
     acceptor_->Stop();
@@ -133,8 +134,8 @@ TEST(HandshakeQueueTest, TricklingHandshakeGetsExtraTimeButIsClosedInTheEnd) {
 TEST_F(TlsFilesTest, AcceptorAndTlsWatchReturnResourceExhaustedIfTheirThreadCannotStart) {
   const auto acceptor = Acceptor::Listen("127.0.0.1:0", {}, nullptr, nullptr);
   const auto tls = Tls::Load(Files("n1", authority_.Issue(kOfN1)));
-  ASSERT_TRUE(acceptor.ok());
-  ASSERT_TRUE(tls.ok());
+  ASSERT_OK(acceptor);
+  ASSERT_OK(tls);
   pthread_attr_t usual;
   // Asks for a stack larger than the address space, so that no thread can start.
   pthread_attr_t huge;
@@ -155,9 +156,9 @@ TEST_F(TlsFilesTest, AcceptorAndTlsWatchReturnResourceExhaustedIfTheirThreadCann
 // advance.
 TEST_P(TlsPairTest, BurstOfClientsPassesTheQueueOfHandshakes) {
   Member n1(member_kind_, kN1, Options(Files("n1", authority_.Issue(kOfN1))));
-  ASSERT_TRUE(n1.Start().ok());
+  ASSERT_OK(n1.Start());
   const auto tls = Tls::Load(Files("client", authority_.Issue("DNS:billing")));
-  ASSERT_TRUE(tls.ok());
+  ASSERT_OK(tls);
   const ClientLinkOptions patient = {
       .connect_timeout = absl::Seconds(30), .dead_after = absl::Seconds(30), .tls = *tls};
   std::list<Client> clients;
@@ -174,7 +175,7 @@ TEST_P(TlsPairTest, BurstOfClientsPassesTheQueueOfHandshakes) {
 
 TEST_P(TlsPairTest, TlsClientRefusesAPlainTextServer) {
   Member n1(member_kind_, kN1);
-  ASSERT_TRUE(n1.Start().ok());
+  ASSERT_OK(n1.Start());
   EXPECT_THAT(Connect(n1.address(), Files("client", authority_.Issue("DNS:billing"))).ToString(),
               AllOf(HasSubstr("PERMISSION_DENIED"), HasSubstr("speaks plain text, not TLS")));
 }
@@ -196,8 +197,8 @@ TEST_P(TlsPairTest, ClientRefusesAServerThatOffersOnlyTls12) {
         close(socket);
       },
       nullptr);
-  ASSERT_TRUE(server.ok());
-  ASSERT_TRUE((*server)->Start().ok());
+  ASSERT_OK(server);
+  ASSERT_OK((*server)->Start());
   EXPECT_THAT(Connect((*server)->bound_address(), files).ToString(),
               AllOf(HasSubstr("PERMISSION_DENIED"), HasSubstr("does not offer TLS 1.3")));
   EXPECT_FALSE(shook_hands);

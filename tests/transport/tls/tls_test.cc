@@ -9,6 +9,7 @@
 #include "tenure/wire.h"
 #include "tests/support/certificates.h"
 #include "tests/support/during_exit.h"
+#include "tests/support/status.h"
 #include "tests/transport/net/stranger.h"
 #include "tests/transport/streams/fixture.h"
 #include "tests/transport/tls/client_hello.h"
@@ -51,21 +52,21 @@ TEST_P(TlsPairTest, ClientCanConnectOverTlsWhileTheProcessExits) {
 TEST_P(TlsPairTest, PeersAndClientWithValidCertificatesConnectWithoutWarnings) {
   Member n1(member_kind_, kN1, Options(Files("n1", authority_.Issue(kOfN1))));
   Member n2(other_kind_, kN2, Options(Files("n2", authority_.Issue(kOfN2))));
-  ASSERT_TRUE(n1.Start().ok());
-  ASSERT_TRUE(n2.Start().ok());
+  ASSERT_OK(n1.Start());
+  ASSERT_OK(n2.Start());
   n1.SetPeers({{"n2", n2.address()}});
   n2.SetPeers({{"n1", n1.address()}});
   SendUntilReceived(n1, n2, kN1, kN2, 1);
   SendUntilReceived(n2, n1, kN2, kN1, 2);
-  EXPECT_TRUE(Connect(n1.address(), Files("client", authority_.Issue("DNS:billing.prod"))).ok());
+  EXPECT_OK(Connect(n1.address(), Files("client", authority_.Issue("DNS:billing.prod"))));
   EXPECT_THAT(n1.Get(&Member::notices), IsEmpty());
 }
 
 // Each wrong certificate is refused with its reason, and the member logs a refusal.
 TEST_P(TlsPairTest, X5_PeerIsRefusedUnlessItsCertificateIsValidForItsMemberName) {
   Member n1(member_kind_, kN1, Options(Files("n1", authority_.Issue(kOfN1))));
-  ASSERT_TRUE(n1.Start().ok());
-  ASSERT_TRUE(ConnectAsN2(n1.address(), Files("n2", authority_.Issue(kOfN2))).ok());
+  ASSERT_OK(n1.Start());
+  ASSERT_OK(ConnectAsN2(n1.address(), Files("n2", authority_.Issue(kOfN2))));
   const struct {
     const char* what;
     Certificate certificate;
@@ -96,22 +97,22 @@ TEST_P(TlsPairTest, X5_PeerOfAnotherClusterIsRefusedAlthoughItsShortDnsNamesMatc
                            ",DNS:", name, ".only-of-", name, ".example.com,IP:127.0.0.1")));
   };
   Member n1(member_kind_, kN1, Options(of("n1", "prod")));
-  ASSERT_TRUE(n1.Start().ok());
-  EXPECT_TRUE(ConnectAsN2(n1.address(), of("n2", "prod")).ok());
+  ASSERT_OK(n1.Start());
+  EXPECT_OK(ConnectAsN2(n1.address(), of("n2", "prod")));
   EXPECT_THAT(ConnectAsN2(n1.address(), of("n2", "staging")).message(),
               HasSubstr("not that of member n2.tenure.prod"));
 }
 
 TEST_P(TlsPairTest, ControlCharactersInACertificateNameAreEscapedInTheLog) {
   Member n1(member_kind_, kN1, Options(Files("n1", authority_.Issue(kOfN1))));
-  ASSERT_TRUE(n1.Start().ok());
+  ASSERT_OK(n1.Start());
   EXPECT_FALSE(ConnectAsN2(n1.address(), Files("other", SelfSigned("DNS:a\x1b[2K"))).ok());
   EXPECT_THAT(n1.Get(&Member::notices), ElementsAre(HasSubstr("a\\x1b[2K")));
 }
 
 TEST(TlsListener, GrpcVersionThatAbortsOnConnectionResetIsRefusedWithoutTheWorkaround) {
-  EXPECT_TRUE(CheckExternalAcceptor(51, "").ok());
-  EXPECT_TRUE(CheckExternalAcceptor(62, "other,-event_engine_listener").ok());
+  EXPECT_OK(CheckExternalAcceptor(51, ""));
+  EXPECT_OK(CheckExternalAcceptor(62, "other,-event_engine_listener"));
   for (const char* experiments : {"", "event_engine_listener"}) {
     EXPECT_THAT(CheckExternalAcceptor(62, experiments).ToString(),
                 HasSubstr("GRPC_EXPERIMENTS=-event_engine_listener"));
@@ -133,7 +134,7 @@ TEST(FirstBytes, Tls13OlderTlsAndPlainTextAreDetectedButAPartialClientHelloIsUnd
 
 TEST_P(TlsPairTest, ClientWithExpiredCertificateOrPlainTextIsRefused) {
   Member n1(member_kind_, kN1, Options(Files("n1", authority_.Issue(kOfN1))));
-  ASSERT_TRUE(n1.Start().ok());
+  ASSERT_OK(n1.Start());
   const absl::Status expired =
       Connect(n1.address(), Files("client", authority_.Issue("DNS:billing", -60)));
   EXPECT_THAT(std::string(expired.message()), HasSubstr("expired"));
@@ -149,9 +150,9 @@ TEST_P(TlsPairTest, ClientWithoutCertificateIsAcceptedOnlyWithAKnownBearerToken)
   const std::string digest = DigestOf("s3cret");
   EXPECT_EQ(digest, "1ec1c26b50d5d3c58d9583181af8076655fe00756bf7285940ba3670f99fcba0");
   n1.known_token = digest;
-  ASSERT_TRUE(n1.Start().ok());
+  ASSERT_OK(n1.Start());
   const TlsFiles client = {.ca = files.ca, .required = true, .by_token = true};
-  ASSERT_TRUE(Connect(n1.address(), client, "s3cret").ok());
+  ASSERT_OK(Connect(n1.address(), client, "s3cret"));
   EXPECT_EQ(n1.Get(&Member::opened).back().token_digest, digest);
   EXPECT_THAT(n1.Get(&Member::opened).back().names, IsEmpty());
 
@@ -175,12 +176,12 @@ TEST_F(TlsFilesTest, BearerTokenIsReadFromItsFileAndNeedsTlsExceptOnLoopback) {
     EXPECT_EQ(*BearerTokenFor("10.0.0.1:7400", saved, /*tls=*/true), "s3cret");
   }
   for (const char* const near : {"127.0.0.1:1", "127.9.9.9:1", "[::1]:1", "localhost:1"}) {
-    EXPECT_TRUE(BearerTokenFor(near, file, /*tls=*/false).ok()) << near;
+    EXPECT_OK(BearerTokenFor(near, file, /*tls=*/false)) << near;
   }
   for (const char* const far : {"10.0.0.1:1", "127.example.com:1", "[2001:db8::1]:1"}) {
     EXPECT_THAT(std::string(BearerTokenFor(far, file, /*tls=*/false).status().message()),
                 HasSubstr("give tls_ca"));
-    EXPECT_TRUE(BearerTokenFor(far, "", /*tls=*/false).ok());
+    EXPECT_OK(BearerTokenFor(far, "", /*tls=*/false));
   }
   for (const std::string& none :
        {Write("empty", ""), Write("long", std::string(5000, 's')), std::string("/none")}) {
@@ -192,9 +193,9 @@ TEST_F(TlsFilesTest, BearerTokenIsReadFromItsFileAndNeedsTlsExceptOnLoopback) {
 
 TEST_P(TlsPairTest, ClientNamesAreTheCertificatesDnsNamesAndUrisOrElseItsCommonName) {
   Member n1(member_kind_, kN1, Options(Files("n1", authority_.Issue(kOfN1)), /*required=*/false));
-  ASSERT_TRUE(n1.Start().ok());
+  ASSERT_OK(n1.Start());
   const auto names = [&](const TlsFiles& files) {
-    EXPECT_TRUE(Connect(n1.address(), files).ok());
+    EXPECT_OK(Connect(n1.address(), files));
     return n1.Get(&Member::opened).back().names;
   };
   const std::string both = "IP:127.0.0.1,URI:spiffe://prod/billing,DNS:billing.prod";
@@ -211,13 +212,13 @@ TEST_P(TlsMemberTest, X1_ConnectionWithUnfinishedTlsHandshakeIsClosedAndOthersAr
   TransportOptions options = Options(Files("n1", authority_.Issue(kOfN1)));
   options.hello_timeout = absl::Milliseconds(300);
   Member n1(member_kind_, kN1, options);
-  ASSERT_TRUE(n1.Start().ok());
+  ASSERT_OK(n1.Start());
   const TlsFiles client = Files("client", authority_.Issue("DNS:billing"));
   for (const std::string& begun :
        {std::string(), std::string("\x16"), std::string("\x16\x03\x01\x02\x00\x01", 6)}) {
     Stranger stranger(n1.address());
     stranger.Write(begun);
-    EXPECT_TRUE(Connect(n1.address(), client).ok());
+    EXPECT_OK(Connect(n1.address(), client));
     EXPECT_TRUE(stranger.Closed()) << begun.size() << " bytes";
   }
 }
@@ -232,7 +233,7 @@ TEST_P(TlsPairTest, X5_ClientRefusesMemberWithWrongCertificate) {
                {Authority("foreign").Issue(kOfN1), "issuer certificate"}};
   for (const auto& [certificate, reason] : cases) {
     Member n1(member_kind_, kN1, Options(Files("n1", certificate)));
-    ASSERT_TRUE(n1.Start().ok());
+    ASSERT_OK(n1.Start());
     const absl::Status refused = Connect(n1.address(), client);
     EXPECT_EQ(refused.code(), absl::StatusCode::kPermissionDenied) << refused;
     EXPECT_THAT(std::string(refused.message()), HasSubstr(reason));
@@ -243,7 +244,7 @@ TEST_P(TlsPairTest, X5_ClientRefusesMemberWithWrongCertificate) {
 // report the failure.
 TEST_P(TlsPairTest, MemberReportsFailedTlsHandshakesAsRefusedConnections) {
   Member n1(member_kind_, kN1, Options(Files("n1", authority_.Issue(kOfN1))));
-  ASSERT_TRUE(n1.Start().ok());
+  ASSERT_OK(n1.Start());
   const auto reported = [&](std::size_t times) {
     return n1.log.Await([&] { return n1.refused.size() == times; });
   };
@@ -261,14 +262,14 @@ TEST_P(TlsPairTest, MemberReportsFailedTlsHandshakesAsRefusedConnections) {
 TEST_P(TlsPairTest, MemberWithOptionalTlsStillTalksToPlainTextPeersAndClients) {
   Member n1(member_kind_, kN1, Options(Files("n1", authority_.Issue(kOfN1)), /*required=*/false));
   Member n2(other_kind_, kN2);
-  ASSERT_TRUE(n1.Start().ok());
-  ASSERT_TRUE(n2.Start().ok());
+  ASSERT_OK(n1.Start());
+  ASSERT_OK(n2.Start());
   n1.SetPeers({{"n2", n2.address()}});
   SendUntilReceived(n1, n2, kN1, kN2, 1);
   n1.SetPeers({});
   n2.SetPeers({{"n1", n1.address()}});
   SendUntilReceived(n2, n1, kN2, kN1, 2);
-  EXPECT_TRUE(Connect(n1.address(), {}).ok());
+  EXPECT_OK(Connect(n1.address(), {}));
 }
 
 TEST_P(TlsMemberTest, RunningMemberPicksUpANewCertificateAndCaFromItsFiles) {
@@ -276,7 +277,7 @@ TEST_P(TlsMemberTest, RunningMemberPicksUpANewCertificateAndCaFromItsFiles) {
   const std::string both = authority_.pem() + next.pem();
   const TlsFiles client = Files("client", next.Issue("DNS:billing"), next.pem());
   Member n1(member_kind_, kN1, Options(Files("n1", authority_.Issue(kOfN1))));
-  ASSERT_TRUE(n1.Start().ok());
+  ASSERT_OK(n1.Start());
   EXPECT_FALSE(Connect(n1.address(), client).ok());
   Files("n1", next.Issue(kOfN1), both);
   bool served = false;
@@ -288,9 +289,9 @@ TEST_P(TlsMemberTest, RunningMemberPicksUpANewCertificateAndCaFromItsFiles) {
 
 TEST_P(TlsPairTest, ClientConnectsWithItsEarlierKeyIfTheKeyFileNoLongerMatches) {
   Member n1(member_kind_, kN1, Options(Files("n1", authority_.Issue(kOfN1))));
-  ASSERT_TRUE(n1.Start().ok());
+  ASSERT_OK(n1.Start());
   const auto tls = Tls::Load(Files("client", authority_.Issue("DNS:billing")));
-  ASSERT_TRUE(tls.ok());
+  ASSERT_OK(tls);
   Write("client.key",
         authority_.Issue("DNS:billing").key);  // the key no longer matches the certificate
   Client client(other_kind_, n1.address(), {.label = "test", .tls = *tls});

@@ -13,6 +13,7 @@
 #include "cli/serve/health/service_manager.h"
 #include "gtest/gtest.h"
 #include "tests/cli/serve/health/notify_socket.h"
+#include "tests/support/status.h"
 #include "tests/support/watch.h"
 
 namespace tenure::cli {
@@ -73,7 +74,7 @@ TEST(HealthTest, MemberIsLiveWhileItLoadsAndNotWhileItsLoopIsStuck) {
                    reported_live = report.live;
                    ++reports;
                  }});
-  ASSERT_TRUE(health.Start().ok());
+  ASSERT_OK(health.Start());
   ASSERT_TRUE(Eventually([&] { return reports > 20; }));
   EXPECT_TRUE(health.Liveness().passes);
   EXPECT_EQ(AskOf(health, true).get().reason, "the member is starting");
@@ -95,7 +96,7 @@ TEST(HealthTest, MemberIsLiveWhileItLoadsAndNotWhileItsLoopIsStuck) {
 TEST(HealthTest, ConcurrentProbesShareOneQuestionAndStoppingAnswersThemAtOnce) {
   TurnedMember member;
   Health health({.interval = absl::Hours(1), .is_outside = [](const auto&) { return true; }});
-  ASSERT_TRUE(health.Start().ok());
+  ASSERT_OK(health.Start());
   health.SetMember(&member);
   health.SetPhase(Phase::kRunning);
   std::future<ProbeAnswer> strict = AskOf(health, false);

@@ -16,6 +16,7 @@
 #include "base/host_port.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
+#include "tests/support/status.h"
 #include "tests/support/watch.h"
 
 namespace tenure::cli {
@@ -76,7 +77,7 @@ class HttpServerTest : public ::testing::Test {
 
   void Start() {
     auto socket = net::ListeningSocket::Open("127.0.0.1:0", "--http");
-    ASSERT_TRUE(socket.ok()) << socket.status();
+    ASSERT_OK(socket);
     const auto handler = [this](const HttpRequest& request, HttpServer::Load load,
                                 HttpServer::Respond respond) {
       const std::lock_guard lock(mutex_);
@@ -86,7 +87,7 @@ class HttpServerTest : public ::testing::Test {
       std::move(respond)([text] { return TextResponse(200, text); });
     };
     auto server = HttpServer::Start(*std::move(socket), nullptr, limits_, handler);
-    ASSERT_TRUE(server.ok()) << server.status();
+    ASSERT_OK(server);
     server_ = *std::move(server);
   }
   RawClient Open(const std::string& first_bytes) { return {server_->address(), first_bytes}; }
