@@ -20,6 +20,7 @@ option(TENURE_PRECOMPILE_HEADERS
 set(TENURE_LIBRARY_OPTIONS "" CACHE STRING "Compiler options for the library, after all others")
 set(TENURE_TEST_OPTIONS "" CACHE STRING
   "Compiler options for tests and for programs around the library, after all others")
+set(TENURE_TEST_COMPILER "" CACHE STRING "In a build with GCC: a Clang that compiles the tests, if it is installed")
 set(TENURE_SANITIZE "" CACHE STRING "Sanitizers: empty, address (with undefined) or thread")
 set_property(CACHE TENURE_SANITIZE PROPERTY STRINGS "" address thread)
 
@@ -28,6 +29,10 @@ set_property(CACHE TENURE_SANITIZE PROPERTY STRINGS "" address thread)
 find_package(Threads REQUIRED)
 if(NOT TARGET absl::status)
   find_package(absl CONFIG REQUIRED)
+endif()
+# That version is the first with this target. An Abseil that the embedding project builds tells no version.
+if(NOT TARGET absl::any_invocable)
+  message(FATAL_ERROR "Tenure needs Abseil 20220623 or later. Set CMAKE_PREFIX_PATH to a newer one.")
 endif()
 if(NOT TARGET OpenSSL::Crypto OR NOT TARGET OpenSSL::SSL)
   find_package(OpenSSL REQUIRED)
@@ -71,6 +76,12 @@ elseif(TENURE_BUILD_HTTP2)
   message(FATAL_ERROR "TENURE_BUILD_HTTP2 needs nghttp2 (libnghttp2-dev)")
 elseif(TENURE_BUILD_GRPC)
   message(STATUS "No tenure::http2 (libnghttp2-dev): clients are slower, and fail in a child forked after gRPC was used")
+endif()
+if(OPENSSL_VERSION AND OPENSSL_VERSION VERSION_LESS 1.1.1)
+  message(FATAL_ERROR "Tenure needs OpenSSL 3.0 or later, not ${OPENSSL_VERSION}. Set OPENSSL_ROOT_DIR to a newer one.")
+elseif(OPENSSL_VERSION AND OPENSSL_VERSION VERSION_LESS 3.0 AND (TENURE_BUILD_GRPC OR TENURE_BUILD_HTTP2))
+  message(FATAL_ERROR "Tenure's transports need OpenSSL 3.0 or later, not ${OPENSSL_VERSION}. Set OPENSSL_ROOT_DIR to a "
+    "newer one, or turn off TENURE_BUILD_GRPC and TENURE_BUILD_HTTP2.")
 endif()
 if((TENURE_BUILD_GRPC OR TENURE_BUILD_TESTS) AND NOT TARGET protobuf::libprotobuf)
   # Since protobuf 22, only its own package configuration lists Abseil's libraries. CMake's module is for older

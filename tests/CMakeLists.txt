@@ -6,7 +6,8 @@ add_compile_options($<$<CXX_COMPILER_ID:GNU>:-Wno-maybe-uninitialized>)
 
 # Builds only the tests that the sanitizer builds run.
 add_custom_target(unit_tests)
-# The targets that take long to build. `tests/run.sh --all` builds them.
+# What `tests/run.sh` builds, and what `--all` adds to that and to the default target.
+add_custom_target(main_tests)
 add_custom_target(apart)
 
 file(GLOB areas CONFIGURE_DEPENDS RELATIVE ${CMAKE_CURRENT_SOURCE_DIR} */CMakeLists.txt)
@@ -22,3 +23,8 @@ foreach(area IN LISTS areas)
   add_custom_target(area_${area})
   add_subdirectory(${area})
 endforeach()
+
+# tests/run.sh names the programs that it leaves out.
+get_property(apart GLOBAL PROPERTY TENURE_TESTS_APART)
+list(JOIN apart " " apart)
+file(WRITE ${CMAKE_CURRENT_BINARY_DIR}/apart.txt "${apart}\n")

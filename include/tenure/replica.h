@@ -1,5 +1,6 @@
 // One copy of a service, where all copies have the same program and the same configuration
-// (docs/replicas.md). Includes tenure.h. Link tenure::all.
+// (docs/replicas.md). Includes tenure.h. Link tenure::all, or tenure::replica to do without gRPC
+// and etcd.
 //
 //   absl::StatusOr<tenure::Replica> replica = tenure::StartReplica();
 //   if (!replica.ok()) return replica.status();
@@ -55,8 +56,7 @@ struct Readiness {
   // - True while this replica's member waits for members that the platform starts only after this
   //   one is ready (ClusterStatus::waits_for_start).
   // - False while this replica's member belongs to the cluster, but is catching up or has failed.
-  // So
-  //   a rolling update does not stop the next member too early.
+  //   So a rolling update does not stop the next member too early.
   bool passes_probe = false;
   // What is missing, and what helps. Empty if all is well.
   std::string reason;

@@ -1,4 +1,5 @@
-// StartMember with the options of the transport and of the storage. Link tenure::all.
+// StartMember with the options of the transport and of the storage. Link tenure::all or
+// tenure::replica.
 #ifndef TENURE_START_MEMBER_H_
 #define TENURE_START_MEMBER_H_
 

@@ -44,11 +44,12 @@ namespace tenure {
 
 // Opens a coordinator by URI, as above. Returns at once, without waiting for a cluster. Starts one
 // thread. A client on gRPC's library also starts gRPC's threads (docs/transports.md). Link
-// tenure::all.
+// tenure::all, or tenure::replica to do without gRPC and etcd.
 //
 // "tenure://h1:7400,h2:7400?tls_cert=FILE&tls_key=FILE&tls_ca=FILE" uses TLS (docs/security.md).
 // The URI also takes tls_crl, require_tls, bearer_token_file, cluster_id, and transport=grpc or
-// transport=http2 (ConnectOptions in network_options.h). etcd/connect.h describes etcd's URI.
+// transport=http2 (ConnectOptions in network_options.h). A setting without a value is an error.
+// etcd/connect.h describes etcd's URI.
 //   kInvalidArgument     The URI is malformed, or names a file that cannot be used
 //   kUnimplemented       This build lacks the library that the URI needs
 //   kResourceExhausted   The process is at its limit of threads or of open files
@@ -57,10 +58,11 @@ absl::StatusOr<Coordinator> Open(TextArg uri, CoordinatorOptions options = {});
 
 // Starts a member on the transport that MemberOptions::transport names. The member keeps its state
 // in memory, or on disk if MemberOptions::data is set. start_member.h adds options for the
-// transport and the storage. Link tenure::all.
+// transport and the storage. Link tenure::all or tenure::replica.
 //
 // Starts two threads: one for the member and one that accepts connections. A disk adds one thread,
-// and TLS adds one. gRPC's library, which is the default, also starts threads of its own.
+// and TLS adds one. gRPC's library, which is the default in tenure::all, also starts threads of its
+// own.
 //
 // Errors are those of Member::Start and of sqlite/storage.h, and:
 //   kUnimplemented       This build lacks the transport, or lacks SQLite although `data` is set

@@ -12,12 +12,11 @@ add_library(tenure_cli STATIC
   flags/serve_options.cc flags/backup_subcommands.cc flags/history_subcommand.cc flags/moment.cc
   flags/subcommand.cc output/table.cc io/terminal.cc supervisor/watchdog.cc supervisor/watchdog_process.cc
   supervisor/watchdog_spawner.cc)
-set_target_properties(tenure_cli PROPERTIES CXX_EXTENSIONS OFF)
 target_link_libraries(tenure_cli
   PRIVATE tenure_build_flags tenure_member CLI11::CLI11 nlohmann_json::nlohmann_json
   PUBLIC tenure_base tenure_config tenure_loop tenure_machine)
 
-tenure_test_code(tenure_cli)
+tenure_program_code(tenure_cli)
 
 target_sources(tenure_cli PRIVATE io/log_format.cc)
 add_subdirectory(serve/page)
@@ -46,15 +45,11 @@ tenure_program(tenure
     commands/work.cc supervisor/partition_runner.cc
   DEPS tenure_cli tenure_http tenure::all gRPC::grpc++ OpenSSL::Crypto
   INSTALL)
-tenure_test_code(tenure_program)
+tenure_program_code(tenure_program)
 if(TENURE_BUILD_PROMETHEUS)
   target_link_libraries(tenure_program PRIVATE tenure::prometheus)
 endif()
-foreach(part IN ITEMS HTTP2 SQLITE PROMETHEUS)
-  if(TENURE_BUILD_${part})
-    target_compile_definitions(tenure_program PRIVATE TENURE_WITH_${part}=1)
-  endif()
-endforeach()
+tenure_define_parts(tenure_program SQLITE PROMETHEUS)
 
 if(NOT TENURE_INSTALL)
   return()

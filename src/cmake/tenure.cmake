@@ -1,9 +1,11 @@
-# Four functions define Tenure's targets:
+# These functions define Tenure's targets:
 #
 #   tenure_layer(<name> [SOURCES ...] [DEPS ...] [PART <part>])
 #       One layer of the library, as target tenure_<name>. DEPS are other layers and outside libraries.
 #       PART names the installed library that contains the layer: tenure (default), net, http2, grpc, etcd,
-#       sqlite, prometheus, testing or all. The layer is skipped if its part is not built.
+#       sqlite, prometheus, testing, replica or all. The layer is skipped if its part is not built.
+#   tenure_define_parts(<target> <PART>...)
+#       Defines the macro TENURE_WITH_<PART> in the target's sources, for each of these parts that is built.
 #   tenure_program(<name> [SOURCES ...] [DEPS ...] [INSTALL])
 #       An executable, bin/<name> in the build tree, as target <name>_program.
 #   tenure_test(<name> [SOURCES ...] [DEPS ...] [LABEL <label>] [TIMEOUT <seconds>] [RUN_SERIAL] [OPTIMISED]
@@ -13,11 +15,11 @@
 #       OPTIMISED   The test measures time. It is compiled like the library, and left out of sanitizer builds.
 #       USES_TREE   Defines TENURE_SOURCE_DIR and TENURE_BIN_DIR, to read files or start programs. Other tests lack
 #                   these paths, so that ccache can share their objects between clones.
-#       APART       The binary is left out of the default target and run (label `unit_apart` or `process_apart`).
+#       APART       The binary is not among the main tests (label `unit_apart` or `process_apart`).
 #                   `tests/run.sh --all` builds and runs it.
 #       SHARDS      Registers n processes that share the cases. Many cases take less time than starting a process.
 #       SLOW        GoogleTest patterns of cases that only `tests/run.sh --all` runs (label `<label>_slow`).
-#       PLAIN       Patterns of cases that count as SLOW only in a sanitizer build.
+#       PLAIN       Patterns of cases that count as SLOW only with a sanitizer, or with a library that is not optimised.
 #   tenure_parts()
 #       Called once, after all layers. Defines the installed libraries and their install rules.
 #
@@ -26,7 +28,7 @@
 
 include(CMakePackageConfigHelpers)
 
-set(TENURE_PARTS tenure net http2 grpc etcd sqlite prometheus all testing)
+set(TENURE_PARTS tenure net http2 grpc etcd sqlite prometheus replica all testing)
 
 # Sets <result> to whether this configuration builds the part.
 function(_tenure_part_built part result)
@@ -76,10 +78,37 @@ endif()
 
 include(${CMAKE_CURRENT_LIST_DIR}/precompiled.cmake)
 
-# For code whose speed does not matter, such as tests and tools. TENURE_TEST_OPTIONS overrides the preset's flags.
-function(tenure_test_code target)
+function(tenure_define_parts target)
+  foreach(part IN LISTS ARGN)
+    if(TENURE_BUILD_${part})
+      target_compile_definitions(${target} PRIVATE TENURE_WITH_${part}=1)
+    endif()
+  endforeach()
+endfunction()
+
+# For the code of the `tenure` program. TENURE_TEST_OPTIONS overrides the preset's flags.
+function(tenure_program_code target)
+  set_target_properties(${target} PROPERTIES CXX_EXTENSIONS OFF)
   target_compile_options(${target} PRIVATE ${TENURE_TEST_OPTIONS})
   tenure_use_precompiled(${target})
+endfunction()
+
+if(TENURE_TEST_COMPILER AND CMAKE_CXX_COMPILER_ID STREQUAL "GNU" AND NOT TENURE_SANITIZE)
+  find_program(TENURE_TEST_COMPILER_PATH ${TENURE_TEST_COMPILER})
+  if(TENURE_TEST_COMPILER_PATH)
+    set(tenure_test_launcher ${CMAKE_CURRENT_LIST_DIR}/with_clang.sh ${TENURE_TEST_COMPILER_PATH} env)
+    if(TENURE_CCACHE)
+      list(TRANSFORM tenure_test_launcher REPLACE "^env$" ${TENURE_CCACHE})
+    endif()
+  endif()
+endif()
+
+# For code that is not installed, such as tests and tools. It also gets TENURE_TEST_COMPILER.
+function(tenure_test_code target)
+  tenure_program_code(${target})
+  if(tenure_test_launcher)
+    set_target_properties(${target} PROPERTIES CXX_COMPILER_LAUNCHER "${tenure_test_launcher}")
+  endif()
 endfunction()
 
 function(tenure_layer name)
@@ -114,13 +143,11 @@ function(tenure_layer name)
     target_link_libraries(${target} PRIVATE tenure_build_flags)
     # Otherwise GCC inlines no exported function of position-independent code.
     target_compile_options(${target} PRIVATE -fno-semantic-interposition ${TENURE_LIBRARY_OPTIONS})
+    # These layers mostly wait, and instrumented code compiles twice as fast without optimisation.
+    if(TENURE_SANITIZE AND (NOT LAYER_PART MATCHES "^(tenure|testing)$" OR name MATCHES "backup|config|groups|contract"))
+      target_compile_options(${target} PRIVATE -O0)
+    endif()
     tenure_use_precompiled(${target})
-    if(TENURE_BUILD_GRPC)
-      target_compile_definitions(${target} PRIVATE TENURE_WITH_GRPC=1)
-    endif()
-    if(TENURE_BUILD_HTTP2 AND LAYER_PART MATCHES "^(grpc|all)$")
-      target_compile_definitions(${target} PRIVATE TENURE_WITH_HTTP2=1)
-    endif()
   else()
     add_library(${target} INTERFACE)
     set(scope INTERFACE)
@@ -195,7 +222,8 @@ function(_tenure_part part)
         set_property(TARGET ${target} APPEND PROPERTY INSTALL_RPATH $ORIGIN)
       endif()
     else()
-      target_link_options(${target} INTERFACE "LINKER:--exclude-libs,lib${file}.a")
+      # Not with CMake's prefix LINKER:, which Meson passes on to the compiler as it is.
+      target_link_options(${target} INTERFACE "-Wl,--exclude-libs,lib${file}.a")
     endif()
     set(scope PUBLIC)
     set(libs "-L\${libdir} -l${file}")
@@ -313,7 +341,9 @@ function(tenure_parts)
   _tenure_part(etcd ON grpc tenure DESCRIPTION "Tenure's backend over etcd")
   _tenure_part(sqlite ON tenure DESCRIPTION "Tenure's durable storage on SQLite")
   _tenure_part(prometheus ON tenure DESCRIPTION "Tenure's metrics in a registry of prometheus-cpp")
-  _tenure_part(all ON etcd grpc http2 sqlite tenure DESCRIPTION "All parts of Tenure that were built")
+  _tenure_part(replica ON http2 sqlite tenure DESCRIPTION "StartReplica, Open and StartMember, without gRPC and etcd")
+  # Both define the same functions. A program that links both gets those of `all`, which this puts first.
+  _tenure_part(all ON replica etcd grpc http2 sqlite tenure DESCRIPTION "All parts of Tenure that were built")
   _tenure_part(testing ON tenure DESCRIPTION "A simulated Tenure cluster for tests")
 
   if(NOT TENURE_INSTALL)
@@ -359,12 +389,7 @@ function(_tenure_executable target)
   if(EXE_TEST)
     tenure_test_code(${target})
   endif()
-  if(TENURE_BUILD_GRPC)
-    target_compile_definitions(${target} PRIVATE TENURE_WITH_GRPC=1)
-  endif()
-  if(TENURE_BUILD_HTTP2 AND EXE_TEST)
-    target_compile_definitions(${target} PRIVATE TENURE_WITH_HTTP2=1)
-  endif()
+  tenure_define_parts(${target} GRPC HTTP2)
   if(TENURE_SANITIZE AND EXISTS ${PROJECT_SOURCE_DIR}/tests/sanitizers.cc)
     target_sources(${target} PRIVATE ${PROJECT_SOURCE_DIR}/tests/sanitizers.cc)
   endif()
@@ -397,6 +422,8 @@ function(tenure_test name)
   endif()
   if(TENURE_SANITIZE)
     math(EXPR TEST_TIMEOUT "${TEST_TIMEOUT} * 4")
+  endif()
+  if(TENURE_SANITIZE OR "-O0" IN_LIST TENURE_LIBRARY_OPTIONS)
     list(APPEND TEST_SLOW ${TEST_PLAIN})
   endif()
   set(kind TEST)
@@ -417,6 +444,9 @@ function(tenure_test name)
     set_target_properties(${name} PROPERTIES EXCLUDE_FROM_ALL ON)
     add_dependencies(apart ${name})
     string(APPEND TEST_LABEL _apart)
+    set_property(GLOBAL APPEND PROPERTY TENURE_TESTS_APART ${name})
+  else()
+    add_dependencies(main_tests ${name})
   endif()
   if(TEST_RUN_SERIAL)
     set(serial RUN_SERIAL ON)

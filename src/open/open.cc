@@ -1,5 +1,5 @@
-// tenure::Open and tenure::StartMember. They use the optional parts (gRPC, http2, etcd, SQLite) if
-// those were built.
+// tenure::Open and tenure::StartMember. They use the optional parts (gRPC, http2, etcd, SQLite)
+// that were built. tenure::replica compiles this file without gRPC and etcd.
 #include <memory>
 #include <string>
 #include <utility>
@@ -32,11 +32,22 @@
 namespace tenure {
 namespace {
 
-[[maybe_unused]] absl::Status NotBuilt(TransportKind kind) {
-  const bool http2 = kind == TransportKind::kHttp2;
+// The error for gRPC or etcd, which only tenure::all can have.
+[[maybe_unused]] absl::Status NotInLibrary(absl::string_view part,
+                                           [[maybe_unused]] absl::string_view option) {
+#ifdef TENURE_REPLICA_LIBRARY
   return absl::UnimplementedError(
-      absl::StrCat("this build has no ", http2 ? "http2" : "gRPC", " part: build Tenure with ",
-                   http2 ? "TENURE_BUILD_HTTP2" : "TENURE_BUILD_GRPC", "=ON"));
+      absl::StrCat("tenure::replica has no ", part, " part: link tenure::all instead"));
+#else
+  return absl::UnimplementedError(
+      absl::StrCat("this build has no ", part, " part: build Tenure with ", option, "=ON"));
+#endif
+}
+
+[[maybe_unused]] absl::Status NotBuilt(TransportKind kind) {
+  if (kind == TransportKind::kGrpc) return NotInLibrary("gRPC", "TENURE_BUILD_GRPC");
+  return absl::UnimplementedError(
+      "this build has no http2 part: build Tenure with TENURE_BUILD_HTTP2=ON");
 }
 
 absl::StatusOr<std::unique_ptr<Transport>> TransportFor(
@@ -82,8 +93,7 @@ absl::StatusOr<Coordinator> ConnectToEtcd([[maybe_unused]] absl::string_view uri
                           .tls_ca = std::move(client.tls_ca),
                           .require_tls = client.require_tls});
 #else
-  return absl::UnimplementedError(
-      "this build has no etcd part: build Tenure with TENURE_BUILD_ETCD=ON");
+  return NotInLibrary("etcd", "TENURE_BUILD_ETCD");
 #endif
 }
 

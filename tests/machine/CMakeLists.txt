@@ -1,4 +1,4 @@
-tenure_test(machine_test APART
+tenure_test(machine_test
   SOURCES allocations.cc backlog_test.cc disaster_recovery_test.cc bounds_test.cc breaks_test.cc cleanup_test.cc
     codec_test.cc crowd_test.cc damage_test.cc deadlocks_test.cc elections_test.cc lock_model.cc
     lock_model_operations.cc lock_model_test.cc locked_operations_test.cc locks_test.cc model.cc model_operations.cc

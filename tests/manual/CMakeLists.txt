@@ -39,8 +39,8 @@ if(TARGET etcd_harness)
     string(REPLACE [["etcd://127.0.0.1:2379/shop"]] uri block "${CMAKE_MATCH_1}")
     file(CONFIGURE OUTPUT code_of_${name}.inc CONTENT "@block@" @ONLY)
   endforeach()
-  tenure_test(manual_etcd_test SOURCES etcd_test.cc DEPS etcd_harness tenure::all LABEL process USES_TREE APART)
-  target_include_directories(manual_etcd_test PRIVATE ${CMAKE_CURRENT_BINARY_DIR})
+  target_sources(manual_test PRIVATE etcd_test.cc)
+  target_link_libraries(manual_test PRIVATE etcd_harness tenure::all)
 endif()
 
 # Installs this build, and follows the tutorial. With TENURE_CI_FULL it builds Tenure once more, as the page says.

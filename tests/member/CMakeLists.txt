@@ -19,17 +19,15 @@ tenure_test(member_test
     membership/start_anew_test.cc tables_test.cc membership/version_rules_test.cc
     membership/versions_test.cc reports/limit_warnings_test.cc reports/history_reporter_test.cc
     snapshots/diskless_snapshots_test.cc snapshots/loading_test.cc snapshots/snapshot_pace_test.cc scaling_test.cc
-    usable_memory_test.cc
+    log_sinks_test.cc usable_memory_test.cc
   DEPS tenure_local tenure_member tenure_machine tenure_storage tenure_testing tenure_transport
   TIMEOUT 120 SHARDS 4
   SLOW Member/SoakTest.* SoakDeterminism.* MoreSeeds/* Bootstrap.RandomFaultsNeverGiveTwoViableClustersAndOneAlwaysForms
     AbandonedSnapshotTest.MemberWithAPartialSnapshotLaterLeadsAndLetsOthersCatchUp)
 
-tenure_test(log_sinks_test SOURCES log_sinks_test.cc cluster.cc
-  DEPS tenure_member tenure_machine tenure_storage tenure_testing SHARDS 1 APART)
 # Writes the class that docs/logs.md shows into a header.
 set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/docs/logs.md)
 file(READ ${PROJECT_SOURCE_DIR}/docs/logs.md logs_page)
 string(REGEX MATCH "class Problems [^`]*" problems "${logs_page}")
 file(CONFIGURE OUTPUT problems_of_the_page.h CONTENT "@problems@" @ONLY)
-target_include_directories(log_sinks_test PRIVATE ${CMAKE_CURRENT_BINARY_DIR})
+target_include_directories(member_test PRIVATE ${CMAKE_CURRENT_BINARY_DIR})

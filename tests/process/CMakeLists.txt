@@ -3,12 +3,10 @@ if(NOT TARGET tenure_program OR NOT TARGET count_under_lock_program)
   return()
 endif()
 add_library(process_harness STATIC cluster.cc ../support/process.cc ../support/relay.cc)
-set_target_properties(process_harness PROPERTIES CXX_EXTENSIONS OFF)
+tenure_test_code(process_harness)
 target_include_directories(process_harness PUBLIC ${PROJECT_SOURCE_DIR})
 target_compile_definitions(process_harness PRIVATE TENURE_BIN_DIR="${PROJECT_BINARY_DIR}/bin")
-if(TENURE_BUILD_HTTP2)
-  target_compile_definitions(process_harness PRIVATE TENURE_WITH_HTTP2=1)
-endif()
+tenure_define_parts(process_harness HTTP2)
 target_link_libraries(process_harness
   PRIVATE tenure_build_flags
   PUBLIC tenure_cli nlohmann_json::nlohmann_json GTest::gtest)
@@ -18,6 +16,7 @@ add_dependencies(process_harness tenure_program count_under_lock_program)
 tenure_program(journaling_client
   SOURCES journaling_client.cc
   DEPS tenure::all gRPC::grpc++ absl::synchronization)
+tenure_test_code(journaling_client_program)
 
 tenure_test(process_test
   SOURCES certificates_test.cc clients_test.cc cluster_test.cc crowd_test.cc data_test.cc edges_test.cc elect_test.cc
@@ -35,17 +34,11 @@ tenure_test(process_test
     TlsTest.NewMembersWithCertificatesOfDifferentDomainsBothReportMismatch* OnceTest.OutputIsPrintedAndStatusIs76IfClusterDiesWhileCommandRuns*)
 add_dependencies(process_test journaling_client_program)
 
-tenure_test(history_command_test SOURCES history_command_test.cc DEPS process_harness LABEL process TIMEOUT 120 APART)
-tenure_test(work_command_test SOURCES work_test.cc DEPS process_harness LABEL process TIMEOUT 120 APART)
-tenure_test(process_backup_test SOURCES backup_test.cc DEPS process_harness tenure::all
-  LABEL process TIMEOUT 120 USES_TREE APART)
-
-tenure_test(log_test SOURCES log_test.cc DEPS process_harness LABEL process TIMEOUT 120 APART)
-
+tenure_test(commands_test SOURCES backup_test.cc history_command_test.cc log_test.cc work_test.cc
+  DEPS process_harness tenure::all LABEL process TIMEOUT 120 USES_TREE APART)
 if(TARGET tenure_libevent AND TENURE_BUILD_HTTP2 AND TENURE_BUILD_SQLITE)
-  tenure_test(health_test SOURCES health_test.cc ${PROJECT_SOURCE_DIR}/tests/support/certificates.cc
-    DEPS process_harness tenure_http tenure::all gRPC::grpc++ absl::synchronization OpenSSL::Crypto
-    LABEL process TIMEOUT 120 USES_TREE APART)
+  target_sources(commands_test PRIVATE health_test.cc ../support/certificates.cc)
+  target_link_libraries(commands_test PRIVATE tenure_http gRPC::grpc++ absl::synchronization OpenSSL::Crypto)
 endif()
 
 if(TENURE_BUILD_HTTP2)

@@ -9,6 +9,11 @@ if(TENURE_BUILD_GRPC AND TENURE_BUILD_HTTP2)
     ../support/certificates.cc tls/certificates_test.cc tls/handshakes_test.cc tls/tls_test.cc)
   target_link_libraries(transport_test PRIVATE tenure_transport_grpc tenure_transport_http2 OpenSSL::Crypto)
 endif()
+if(TENURE_BUILD_HTTP2)
+  target_sources(transport_test PRIVATE http2/client_stream_test.cc http2/grpc_protocol_test.cc http2/server_test.cc
+    http2/session_test.cc)
+  target_link_libraries(transport_test PRIVATE tenure_transport_http2 nghttp2::nghttp2)
+endif()
 
 tenure_test(transport_contract_test APART USES_TREE SHARDS 1 TIMEOUT 180
   SOURCES contract/implementations_test.cc contract/planted_test.cc
@@ -18,6 +23,4 @@ if(TENURE_BUILD_GRPC AND TARGET transport_contract_test)
 endif()
 if(TENURE_BUILD_HTTP2 AND TARGET transport_contract_test)
   target_link_libraries(transport_contract_test PRIVATE tenure_transport_http2)
-  target_compile_definitions(transport_contract_test PRIVATE TENURE_WITH_HTTP2=1)
 endif()
-add_subdirectory(http2)

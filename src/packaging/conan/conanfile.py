@@ -138,6 +138,7 @@ class TenureRecipe(ConanFile):
             parts["etcd"] = ["grpc"]
         if sqlite:
             parts["sqlite"] = ["tenure", "sqlite3::sqlite3"]
+        parts["replica"] = [part for part in ("tenure", "http2", "sqlite") if part in parts]
         parts["all"] = list(parts)
         if self.options.with_prometheus:
             parts["prometheus"] = ["tenure", "prometheus-cpp::prometheus-cpp"]

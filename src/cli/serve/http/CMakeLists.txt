@@ -25,9 +25,8 @@ tenure_optional_library(TENURE_BUILD_SYSTEMD "Let `tenure serve` notify systemd"
   tenure_libsystemd systemd/sd-daemon.h systemd libsystemd-dev)
 
 add_library(tenure_http STATIC ../health/health.cc ../health/service_manager.cc)
-set_target_properties(tenure_http PROPERTIES CXX_EXTENSIONS OFF)
 target_link_libraries(tenure_http PRIVATE tenure_build_flags PUBLIC tenure_base tenure_page absl::function_ref)
-tenure_test_code(tenure_http)
+tenure_program_code(tenure_http)
 
 if(TARGET tenure_libsystemd)
   target_link_libraries(tenure_http PRIVATE tenure_libsystemd)

@@ -1,9 +1,8 @@
 # The status page. The program contains the files of web/ as strings.
 add_library(tenure_page STATIC group_reads.cc page_json.cc status_page.cc)
-set_target_properties(tenure_page PROPERTIES CXX_EXTENSIONS OFF)
 target_link_libraries(tenure_page PRIVATE tenure_build_flags tenure_groups
   PUBLIC tenure_base absl::any_invocable absl::statusor)
-tenure_test_code(tenure_page)
+tenure_program_code(tenure_page)
 
 set(web_files)
 foreach(name IN ITEMS api.js app.js dom.js group_views.js history_reader.js history_view.js icon.svg index.html
