@@ -77,8 +77,6 @@ trap 'exit 143' TERM
 if [ -z "$bin" ]; then
   # Runs in the foreground: sudo may ask for a password, and apt-get must not be killed halfway.
   tests/setup.sh --trial
-  # Without optimisation, Clang compiles Tenure faster than GCC.
-  ! command -v clang++-14 >/dev/null || export CXX=${CXX:-clang++-14}
   bin=$PWD/build/trial/bin
   set -m
   tests/build.sh trial local_cluster_programs </dev/null &

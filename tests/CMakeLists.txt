@@ -21,6 +21,8 @@ foreach(area IN LISTS areas)
     set(TENURE_TESTS_WITHOUT_THREADS ON)
   endif()
   add_custom_target(area_${area})
+  add_custom_target(unit_${area})
+  add_dependencies(unit_tests unit_${area})
   add_subdirectory(${area})
 endforeach()
 

@@ -13,6 +13,8 @@ trap 'rm -f "$log"' EXIT
 trap 'exit 130' INT
 trap 'exit 143' TERM
 
+# Without optimisation, Clang compiles Tenure faster than GCC.
+case $preset in trial|test) ! command -v clang++-14 >/dev/null || export CXX=${CXX:-clang++-14} ;; esac
 cmake --preset "$preset" >"$log" 2>&1 </dev/null || { cat "$log"; echo "Configuring failed"; exit 1; }
 
 # Turns Ninja's "[17/63] Building ..." into progress: one updating line on a terminal, otherwise a line every 10 %.

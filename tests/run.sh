@@ -1,11 +1,12 @@
 #!/bin/bash
 # Builds Tenure and runs its tests. On a bare Debian 12 it first installs what is missing.
 #
-#   tests/run.sh [--preset NAME] [--all | --unit | --area NAME...] [-- ctest arguments...]
-#     --preset NAME   release (default), quick, debug, asan or tsan
-#     --all           include the tests that are slow to run (label `*slow`) or to build (label `*apart`)
-#     --unit          only build and run the tests labelled `unit`
-#     --area NAME     only build and run the tests in tests/NAME (may be repeated); a later --all adds its slow ones
+#   tests/run.sh [--preset NAME] [--area NAME...] [--all | --unit] [-- ctest arguments...]
+#     without options the main tests, in the unoptimised build of examples/local_cluster.sh
+#     --all           also the tests that are slow to run (label `*slow`) or to build (label `*apart`)
+#     --unit          only the tests labelled `unit`
+#     --area NAME     only the tests in tests/NAME (may be repeated)
+#     --preset NAME   test, release, quick, debug, asan or tsan. With one of the options above, the default is release
 #
 # The last line is "N passed, N failed, N skipped". The exit status is 0 if some tests passed and none failed.
 set -uo pipefail
@@ -15,29 +16,38 @@ unset CTEST_PARALLEL_LEVEL CTEST_OUTPUT_ON_FAILURE
 cd "$(dirname "$0")/.." || exit 1
 root=$PWD
 
-preset=release
-targets=(all) areas=()
-chosen=(-LE '(slow|apart)$' -E '_NOT_BUILT$')
-# The number of parallel tests, chosen for two cores. Most tests mainly wait. Slow tests and sanitizer builds need more
-# processor time, so they get fewer jobs.
-jobs=12
+preset= kind=main areas=()
 while [ $# -gt 0 ]; do
   case $1 in
     --preset) preset=${2:?--preset needs a name}; shift ;;
-    --all) targets=(all apart); chosen=(); jobs=8 ;;
-    --unit) targets=(unit_tests); chosen=(-L '^unit' -LE 'slow$') ;;
+    --all) kind=all ;;
+    --unit) kind=unit ;;
     --area)
       [ -e "tests/${2:?--area needs a name}/CMakeLists.txt" ] || { echo "tests/run.sh: tests/$2 has no tests" >&2; exit 64; }
       areas+=("$2")
-      targets=("${areas[@]/#/area_}")
-      chosen=(-LE 'slow$')
       shift ;;
-    --help|-h) sed -n '2,10s/^# \{0,1\}//p' "$0"; exit 0 ;;
+    --help|-h) sed -n '2,11s/^# \{0,1\}//p' "$0"; exit 0 ;;
     --) shift; break ;;
     *) echo "tests/run.sh: unknown argument '$1'; put arguments for ctest after --, or see --help" >&2; exit 64 ;;
   esac
   shift
 done
+
+[ "$kind" != main ] || [ ${#areas[@]} = 0 ] || kind=area
+# The number of parallel tests, chosen for two cores. Most tests mainly wait. Slow tests and sanitizer builds need more
+# processor time, so they get fewer jobs.
+jobs=12
+case $kind in
+  main) targets=(main_tests) chosen=(-LE '(slow|apart)$' -E '_NOT_BUILT$') preset=${preset:-test} jobs=8 ;;
+  area) chosen=(-LE 'slow$') ;;
+  all) targets=(all apart) chosen=() jobs=8 ;;
+  unit) targets=(unit_tests) chosen=(-L '^unit' -LE 'slow$') ;;
+esac
+preset=${preset:-release}
+if [ ${#areas[@]} -gt 0 ]; then
+  if [ "$kind" = unit ]; then targets=("${areas[@]/#/unit_}"); else targets=("${areas[@]/#/area_}"); fi
+fi
+build=$root/build/${preset/#test/trial}
 
 junit=$(mktemp)
 # Every process that the tests start inherits this variable, so that leftover processes can be found and killed.
@@ -89,7 +99,7 @@ if [[ $preset = [at]san ]] && setarch "$(uname -m)" -R true 2>/dev/null; then
   launcher=(setarch "$(uname -m)" -R)
 fi
 
-tests=$root/build/$preset
+tests=$build
 if [ ${#areas[@]} -gt 0 ]; then
   mkdir -p "$tests/chosen"
   printf 'subdirs("../tests/%s")\n' "${areas[@]}" >"$tests/chosen/CTestTestfile.cmake"
@@ -122,9 +132,20 @@ if [ -n "$left" ]; then
   ps -o pid,ppid,stat,args -p "$(echo "$left" | paste -sd,)"
   failed=$((failed + 1))
 fi
+# Some areas have no unit tests, or none with threads.
+if [ "$kind" = unit ] && [ ${#areas[@]} -gt 0 ] &&
+    ctest --test-dir "$tests" -N "${chosen[@]}" 2>&1 | grep -x 'Total Tests: 0' >/dev/null; then
+  echo "These areas have no such tests: ${areas[*]}"
+  exit 0
+fi
 if [ $((passed + failed + skipped)) = 0 ] || { [ "$status" != 0 ] && [ "$failed" = 0 ]; }; then
   echo "tests/run.sh: ctest ended with status $status and reported no failing test"
   failed=$((failed + 1))
+fi
+if [ "$kind" = main ]; then
+  [ "$preset" != test ] || also=" all tests of etcd, the optimised library,"
+  echo "Left out: the slow cases,${also:-} and these test programs: $(cat "$build/tests/apart.txt")." \
+    "\`tests/run.sh --all\` runs them." | fold -s -w 120
 fi
 echo "$passed passed, $failed failed, $skipped skipped"
 [ "$failed" = 0 ] && [ "$passed" -gt 0 ]

@@ -4,7 +4,7 @@
 #
 #   tests/setup.sh [GROUP...]     installs the basic packages, and those of these groups:
 #     ci      Clang and its tools, for .ci/run and the presets asan and tsan; PostgreSQL, for the manual's SQL;
-#             haproxy and nginx, for the tests of proxies; mandoc, shells and systemd, for the tests of the packages;
+#             haproxy and nginx, for the tests of proxies; mandoc, shells, systemd and Meson, for the tests of the packages;
 #             Prometheus, for the tests of the metrics; Chromium and Python, for the test of the status page;
 #             Redis, for the test of the event consumer; etcd, for the tests of the backend over it
 #     tools   Kubernetes' servers and Conan, which Debian lacks. They come from conda-forge, into build/tools, if
@@ -15,13 +15,14 @@ set -eu
 
 packages="cmake ninja-build pkg-config mold libabsl-dev libssl-dev libprotobuf-dev protobuf-compiler libgrpc++-dev
   protobuf-compiler-grpc libcli11-dev nlohmann-json3-dev libnghttp2-dev libsqlite3-dev libevent-dev prometheus-cpp-dev"
-if [ "$*" != --trial ]; then
-  packages="$packages g++ git ccache patch procps openssl sqlite3
-    libasio-dev libgtest-dev libgmock-dev libbenchmark-dev libhiredis-dev libsystemd-dev"
-elif grep -qsx VERSION_CODENAME=bookworm /etc/os-release; then
+if grep -qsx VERSION_CODENAME=bookworm /etc/os-release; then
   packages="$packages clang-14"
 else
   packages="$packages g++"
+fi
+if [ "$*" != --trial ]; then
+  packages="$packages g++ git ccache patch procps openssl sqlite3
+    libasio-dev libgtest-dev libgmock-dev libbenchmark-dev libhiredis-dev libsystemd-dev"
 fi
 [ "$*" != --trial ] || shift
 
@@ -30,7 +31,7 @@ for group in "$@"; do
   case $group in
     ci) packages="$packages clang clang-format clang-tidy lld util-linux valgrind postgresql libpq-dev haproxy nginx
       mandoc zsh fish bash-completion systemd iproute2 tzdata prometheus curl chromium python3 redis-server
-      etcd-server etcd-client" ;;
+      etcd-server etcd-client meson" ;;
     tools) tools=$(cd "$(dirname "$0")/.." && pwd)/build/tools ;;
     bench) packages="$packages redis-server etcd-server zookeeper libzookeeper-mt-dev valgrind" ;;
     *) echo "tests/setup.sh: unknown group '$group'; use ci, tools or bench" >&2; exit 64 ;;

@@ -342,7 +342,7 @@ function(tenure_parts)
   _tenure_part(sqlite ON tenure DESCRIPTION "Tenure's durable storage on SQLite")
   _tenure_part(prometheus ON tenure DESCRIPTION "Tenure's metrics in a registry of prometheus-cpp")
   _tenure_part(replica ON http2 sqlite tenure DESCRIPTION "StartReplica, Open and StartMember, without gRPC and etcd")
-  # Both define the same functions. A program that links both gets those of `all`, which this puts first.
+  # Both define the same functions. This puts `all` first where a library of the program asks for `replica`.
   _tenure_part(all ON replica etcd grpc http2 sqlite tenure DESCRIPTION "All parts of Tenure that were built")
   _tenure_part(testing ON tenure DESCRIPTION "A simulated Tenure cluster for tests")
 
@@ -438,7 +438,7 @@ function(tenure_test name)
   cmake_path(GET CMAKE_CURRENT_SOURCE_DIR FILENAME area)
   add_dependencies(area_${area} ${name})
   if(TEST_LABEL STREQUAL "unit")
-    add_dependencies(unit_tests ${name})
+    add_dependencies(unit_${area} ${name})
   endif()
   if(TEST_APART)
     set_target_properties(${name} PROPERTIES EXCLUDE_FROM_ALL ON)

@@ -4,6 +4,7 @@
 #   tests/mutants/run.sh                 all mutants
 #   tests/mutants/run.sh NAME...         the mutants whose names contain NAME
 #   tests/mutants/run.sh --some N        the N mutants whose files were changed most recently
+#   tests/mutants/run.sh --of-files N    the same, but only among the mutants of the files named on standard input
 #   tests/mutants/run.sh --list          only prints the names of the chosen mutants
 #
 # A patch begins with lines that describe the bug and name the tests that must catch it:
@@ -16,12 +17,13 @@ set -uo pipefail
 cd "$(dirname "$0")/../.." || exit 1
 root=$PWD
 
-some= list= chosen=()
+some= of_files= list= chosen=()
 while [ $# -gt 0 ]; do
   case $1 in
     --some) some=${2:?--some needs a number}; shift ;;
+    --of-files) some=${2:?--of-files needs a number} of_files=1; shift ;;
     --list) list=1 ;;
-    --help|-h) sed -n '2,14s/^# \{0,1\}//p' "$0"; exit 0 ;;
+    --help|-h) sed -n '2,15s/^# \{0,1\}//p' "$0"; exit 0 ;;
     -*) echo "tests/mutants/run.sh: unknown option '$1'; see --help" >&2; exit 64 ;;
     *) chosen+=("$1") ;;
   esac
@@ -29,6 +31,11 @@ while [ $# -gt 0 ]; do
 done
 
 all=(tests/mutants/*.patch)
+if [ -n "$of_files" ]; then
+  files=$(cat)
+  mapfile -t all < <({ grep -lxFf <(sed 's|^|+++ b/|' <<<"$files") "${all[@]}"; printf '%s\n' "${all[@]}" | grep -xF "$files"; } | sort -u)
+  [ ${#all[@]} -gt 0 ] || exit 0
+fi
 # Prints all patches, first those whose files were changed most recently. A hash of the files breaks ties, so different
 # changes of one file get different patches, and the same commit always gets the same ones.
 most_affected() {
@@ -64,7 +71,7 @@ log=$work/log
 mkdir -p "$tree" && find "$tree" -mindepth 1 -maxdepth 1 ! -name build -exec rm -rf {} + &&
   tar --exclude=./build --exclude=./.git -cf - . | tar -C "$tree" -xf - || exit 1
 # An earlier run may have left objects of patched files, so these files are compiled again.
-sed -n 's|^+++ b/||p' "${all[@]}" | sort -u | (cd "$tree" && xargs touch -c)
+sed -n 's|^+++ b/||p' tests/mutants/*.patch | sort -u | (cd "$tree" && xargs touch -c)
 export CCACHE_BASEDIR=$tree CCACHE_NOHASHDIR=1
 
 head_of() { sed -n '/^diff /q;s/^# //p' "$1"; }

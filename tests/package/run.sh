@@ -42,12 +42,32 @@ consume core -DCONSUMER_PART=tenure -DCMAKE_DISABLE_FIND_PACKAGE_gRPC=ON \
   -DCMAKE_DISABLE_FIND_PACKAGE_Protobuf=ON -DCMAKE_DISABLE_FIND_PACKAGE_SQLite3=ON
 "$scratch/core/core"
 core_only "$scratch/core/core"
+"$scratch/core/local"
+member_code() { nm -C "$1" | grep -E ' tenure::(member|raft)::[A-Za-z]+::[A-Z][A-Za-z]*\(' | grep -E ' [Tt] '; }
+member_code "$scratch/core/core" >/dev/null || fail "a program with members seems to have none of their code"
+if member_code "$scratch/core/local"; then fail "a program that only calls OpenLocal carries the code above"; fi
 
 if [ "$http2" = ON ]; then
   echo "find_package, a member and a client on tenure::http2"
   consume http2 -DCONSUMER_PART=http2 -DCMAKE_DISABLE_FIND_PACKAGE_gRPC=ON -DCMAKE_DISABLE_FIND_PACKAGE_Protobuf=ON
   "$scratch/http2/http2"
   no_grpc "$scratch/http2/http2"
+fi
+
+if [ "$http2" = ON ] && [ "$sqlite" = ON ]; then
+  echo "find_package, tenure::replica"
+  consume replica -DCONSUMER_PART=replica -DCMAKE_DISABLE_FIND_PACKAGE_gRPC=ON -DCMAKE_DISABLE_FIND_PACKAGE_Protobuf=ON
+  replica=$scratch/replica/replica
+  if ldd "$replica" | grep -iE 'libgrpc|libgpr|protobuf'; then fail "tenure::replica links the libraries above"; fi
+  quietly env TENURE_CLUSTER=memory: "$replica"
+  for try in 1 2 3 4 5; do
+    env TENURE_ID=a TENURE_CLUSTER=a=127.0.0.1:$((10000 + RANDOM % 20000)) TENURE_NEW=true \
+      TENURE_DATA="$scratch/replica/data$try" "$replica" >"$scratch/log" 2>&1 && break
+    grep -q 'port is taken' "$scratch/log" && [ $try != 5 ] || { cat "$scratch/log"; fail "no member runs on tenure::replica"; }
+  done
+  for cluster in etcd://127.0.0.1:1 'tenure://127.0.0.1:1?transport=grpc'; do
+    grep -q 'UNIMPLEMENTED.*link tenure::all' <(TENURE_CLUSTER=$cluster "$replica") || fail "$cluster gives no advice"
+  done
 fi
 
 if [ "$sqlite" = ON ]; then
@@ -113,6 +133,17 @@ if [ "$grpc" = ON ]; then
     { cat "$scratch/log"; fail "the error does not name gRPC"; }
 fi
 
+if command -v meson >/dev/null; then
+  echo "Meson, by its CMake method"
+  # Meson splits a library's path at a space.
+  ln -s "$prefix" "$scratch/plain"
+  quietly env CXX="$launcher $compiler" meson setup "$scratch/meson" "$here/consumer" "-Dcmake_prefix_path=$scratch/plain"
+  quietly ninja -C "$scratch/meson"
+  "$scratch/meson/local"
+else
+  echo "skipped: meson is not installed"
+fi
+
 echo "pkg-config"
 export PKG_CONFIG_PATH=$libdir/pkgconfig
 compile() {  # package, source, program
@@ -131,6 +162,12 @@ if [ "$http2" = ON ]; then
     $(pkg-config --libs tenure-http2) -o '$scratch/pkg_http2'"
   "$scratch/pkg_http2"
   no_grpc "$scratch/pkg_http2"
+fi
+if [ "$http2" = ON ] && [ "$sqlite" = ON ]; then
+  quietly sh -c "'$compiler' -Wl,--no-as-needed '$scratch/replica/CMakeFiles/replica.dir/replica.cc.o' \
+    $(pkg-config --libs tenure-replica) -o '$scratch/pkg_replica'"
+  quietly env TENURE_CLUSTER=memory: "$scratch/pkg_replica"
+  if ldd "$scratch/pkg_replica" | grep -iE 'libgrpc|libgpr|protobuf'; then fail "tenure-replica links these"; fi
 fi
 if [ "$grpc" = ON ] && [ "$etcd" = ON ]; then
   compile tenure-etcd on_etcd.cc pkg_etcd

@@ -144,27 +144,6 @@ TEST_F(BackupTest, CommandsOfTheManualBackUpAndRestoreACluster) {
   EXPECT_EQ(Once(cluster.endpoints(), "after", "third"), "second\n");
 }
 
-TEST_F(BackupTest, BackupsOfAllReleasesAreRestored) {
-  int files = 0;
-  for (const auto& file : fs::directory_iterator(fs::path(kFirstBackup).parent_path())) {
-    if (file.path().extension() != ".backup") continue;
-    SCOPED_TRACE(file.path());
-    ++files;
-    fs::remove_all(Path("data"));
-    ASSERT_EQ(RunTenure(RestoreAlone(file.path())).status, 0);
-    const Process member = ServeAlone();
-    ASSERT_TRUE(Eventually([&] { return RunTenure({"status", "--ready"}, alone_).status == 0; }));
-    EXPECT_EQ(Once(alone_, "paid", "again"), "paid 42\n");
-    EXPECT_EQ(RunTenure({"once", "declined", "--", "true"}, alone_).status, 3);
-    EXPECT_EQ(Once(alone_, "running", "again"), "again\n");
-    EXPECT_EQ(RunTenure({"lock", "held", "--try", "--", "true"}, alone_).status, 0);
-    EXPECT_THAT(RunTenure({"limit"}, alone_).out, HasSubstr("4321"));
-    EXPECT_THAT(RunTenure({"quota"}, alone_).out, HasSubstr("orders/"));
-    EXPECT_THAT(RunTenure({"history", "led"}, alone_).out, HasSubstr("granted"));
-  }
-  EXPECT_GE(files, 1);
-}
-
 TEST_F(BackupTest, BadFileOrFullDiskLeavesNoDirectory) {
   const std::string good = ReadWhole(kFirstBackup);
   std::string flipped = good;

@@ -7,7 +7,7 @@
 set -euo pipefail
 cd "$(dirname "$0")/../.."
 case ${1:-} in --help|-h) sed -n '2,6s/^# \{0,1\}//p' "$0"; exit 0 ;; esac
-[ $# -gt 0 ] || set -- ff9c2bd e97468a
+[ $# -gt 0 ] || set -- ff9c2bd e97468a 16244d8e
 
 scratch=$(mktemp -d)
 trap 'rm -rf "$scratch"' EXIT
@@ -29,15 +29,12 @@ for commit in "$@"; do
   echo "== $commit"
   tree=$scratch/$commit
   mkdir "$tree"
-  git archive "$commit" | tar -x -C "$tree" ||
-    { echo "released.sh: the history of this clone does not reach $commit; run git fetch --unshallow" >&2; exit 1; }
-  quietly cmake -S "$tree" --preset release "-DCMAKE_CXX_COMPILER=$compiler" -DCMAKE_CXX_FLAGS_RELWITHDEBINFO=-DNDEBUG \
-    -DTENURE_WARNINGS_AS_ERRORS=OFF -DTENURE_BUILD_TESTS=OFF -DTENURE_BUILD_BENCH=OFF -DTENURE_BUILD_EXAMPLES=OFF
-  quietly cmake --build "$tree/build/release" --target tenure_program
+  released=$(tests/process/releases/build.sh "$commit")
+  git archive "$commit" examples tests/package | tar -x -C "$tree"
 
   for source in "$tree"/examples/{consumer,replica,scheduler,shard_worker,twenty_lines}.cc \
       "$tree"/tests/package/consumer/{core,disk,all}.cc; do
-    [ -e "$source" ] || continue  # only ff9c2bd has replica.cc
+    [ -e "$source" ] || continue  # not every release has each
     program=$tree/$(basename "$source" .cc)
     # shellcheck disable=SC2046
     (cd "$tree" && ccache "$compiler" -std=c++20 -I. -c "$source" -o "$program.o" $(pkg-config --cflags tenure-all))
@@ -51,7 +48,7 @@ for commit in "$@"; do
   "$tree/twenty_lines"
   for transport in grpc http2; do
     echo "== $commit, with current members on $transport"
-    TENURE_TEST_TRANSPORT=$transport TENURE_RELEASED=$tree/build/release/bin/tenure \
+    TENURE_TEST_TRANSPORT=$transport TENURE_RELEASED=$released \
       build/release/bin/process_test --gtest_filter='ReleasedTest.*' | tee "$scratch/log"
     grep -q '^\[  PASSED  \] [1-9]' "$scratch/log" || { echo "FAILED: no test ran"; exit 1; }
   done

@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "gmock/gmock.h"
+#include "tenure/version.h"
 #include "tests/process/cluster.h"
 #include "tests/support/matchers.h"
 #include "tests/support/watch.h"
@@ -72,7 +73,7 @@ TEST_F(ReleasedTest, RollingUpgradeKeepsHeldLockAndStoredOutcomeAndRaisesMachine
              {.environment = {}, .input = "ready\n", .input_stays_open = true}, released_);
   ASSERT_TRUE(holder.AwaitOut("ready")) << holder.err();
   const nlohmann::json held = cluster.Lock("held");
-  EXPECT_EQ(cluster.Status()["version"], "0.1.0");
+  EXPECT_NE(cluster.Status()["version"], TENURE_VERSION_STRING);
 
   for (int i = 0; i < 3; ++i) {
     ASSERT_TRUE(Eventually([&] { return cluster.Status()["may_stop_one"] == true; }))

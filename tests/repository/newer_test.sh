@@ -1,5 +1,6 @@
 #!/bin/bash
-# Checks the build against newer versions of gRPC and protobuf, which the stubs in newer/ imitate.
+# Checks the build against newer versions of gRPC and protobuf, which the stubs in newer/ imitate. Also checks that
+# it refuses an Abseil and an OpenSSL that are too old.
 set -euo pipefail
 root=$(cd "$(dirname "$0")/../.." && pwd)
 newer=$root/tests/repository/newer
@@ -16,3 +17,18 @@ for part in GRPC SQLITE BENCH EXAMPLES PROGRAM; do off+=("-DTENURE_BUILD_$part=O
 cmake -S "$root" -B "$build" "${off[@]}" "-DProtobuf_DIR=$newer/protobuf" >"$build/log" ||
   { cat "$build/log"; exit 1; }
 grep "protobuf's own configuration was used" "$build/log"
+
+refused() {  # MESSAGE ARGUMENT...
+  if cmake -S "$root" -B "$build/refused" -DTENURE_BUILD_TESTS=OFF "${off[@]}" "${@:2}" >"$build/log" 2>&1; then
+    echo "the build accepts ${*:2}"
+    exit 1
+  fi
+  grep "$1" "$build/log" || { cat "$build/log"; exit 1; }
+  rm -r "$build/refused"
+}
+echo "Configuring with an old Abseil, and with an old OpenSSL"
+mkdir -p "$build/old/openssl"
+echo 'add_library(absl::status INTERFACE IMPORTED)' >"$build/old/abslConfig.cmake"
+refused "needs Abseil 20220623" "-Dabsl_DIR=$build/old"
+echo '# define OPENSSL_VERSION_NUMBER  0x1010117fL' >"$build/old/openssl/opensslv.h"
+refused "need OpenSSL 3.0" "-DOPENSSL_INCLUDE_DIR=$build/old"

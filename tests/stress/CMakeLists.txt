@@ -29,7 +29,7 @@ endif()
 set_target_properties(tenure_stress PROPERTIES EXCLUDE_FROM_ALL ON)
 add_dependencies(apart tenure_stress)
 add_dependencies(area_stress tenure_stress)
-add_dependencies(unit_tests tenure_stress)
+add_dependencies(unit_stress tenure_stress)
 
 foreach(target IN LISTS targets)
   add_test(NAME tenure_stress.${target} COMMAND tenure_stress --target=${target} --seed=1 --seconds=3)

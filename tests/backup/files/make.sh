@@ -1,6 +1,6 @@
 #!/bin/bash
-# Made the backups in this folder. Never replace one: each shows that later releases restore it. Add one when the format
-# of backups or of snapshots changes. tests/process/backup_test.cc restores all of them.
+# Made the backups in this folder. Never replace one: each shows that later releases restore it. Add one for each
+# release. tests/process/released_data_test.cc restores all of them.
 #
 #   tests/backup/files/make.sh PROGRAM FREE_PORT FILE
 set -euo pipefail

@@ -30,7 +30,8 @@ int main() {
   if (Failed("StartMember", member.status())) return 1;
   tenure::Coordinator inside = (*member)->coordinator();
   if (!TakesALock(inside)) return 1;
-  absl::StatusOr<tenure::Coordinator> remote = tenure::Open("tenure://" + (*member)->address());
+  absl::StatusOr<tenure::Coordinator> remote =
+      tenure::Open("tenure://" + (*member)->address() + "?transport=grpc");
   if (Failed("Open(tenure://...)", remote.status()) || !TakesALock(*remote)) return 1;
   return 0;
 }

@@ -1,0 +1,13 @@
+// README's first example. It takes a lock wherever TENURE_CLUSTER says.
+#include "tenure/replica.h"
+
+#include <cstdio>
+
+int main() {
+  absl::StatusOr<tenure::Replica> replica = tenure::StartReplica();
+  absl::Status status = replica.status();
+  if (status.ok())
+    status = replica->coordinator().mutex("printer/3").Lock({.wait = absl::Seconds(30)}).status();
+  std::puts(status.ToString().c_str());
+  return status.ok() ? 0 : 1;
+}

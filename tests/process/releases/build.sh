@@ -1,0 +1,23 @@
+#!/bin/bash
+# Builds the `tenure` program of a released commit, unless it has done so before. Prints the program's path.
+#
+#   tests/process/releases/build.sh COMMIT
+set -euo pipefail
+cd "$(dirname "$0")/../../.."
+commit=${1:?a commit is missing}
+program=${XDG_CACHE_HOME:-$HOME/.cache}/tenure/releases/$commit/tenure
+# After an upgrade of the system's libraries, the program may no longer start.
+if ! "$program" --version >/dev/null 2>&1; then
+  tree=$(mktemp -d)
+  trap 'rm -rf "$tree"' EXIT
+  git archive "$commit" | tar -x -C "$tree" ||
+    { echo "The history of this clone does not reach $commit; run git fetch --unshallow" >&2; exit 1; }
+  # Clang without optimisation compiles fastest.
+  { cmake -S "$tree" --preset release "-DCMAKE_CXX_COMPILER=$(command -v clang++ || echo g++)" \
+      -DCMAKE_CXX_FLAGS_RELWITHDEBINFO=-DNDEBUG -DTENURE_PRECOMPILE_HEADERS=ON -DTENURE_CCACHE=OFF \
+      -DTENURE_LIBRARY_OPTIONS=-O0 -DTENURE_WARNINGS_AS_ERRORS=OFF -DTENURE_BUILD_{TESTS,BENCH,EXAMPLES,ETCD}=OFF &&
+    cmake --build "$tree/build/release" --target tenure_program; } >"$tree/log" 2>&1 ||
+    { tail -n 40 "$tree/log" >&2; exit 1; }
+  install -D "$tree/build/release/bin/tenure" "$program"
+fi
+echo "$program"
