@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "base/require_thread.h"
 #include "tenure/errors.h"
 
 namespace tenure::groups_internal {
@@ -61,12 +62,15 @@ GroupRun::GroupRun(const Coordinator& coordinator, GroupNames names, WorkOptions
       done_(std::move(done)) {}
 
 void GroupRun::Join() {
+  Require(membership_ == nullptr, "a run has one Membership at a time");
+  Require(!result_.has_value(), "a run that has ended does not join again");
   membership_ = std::make_shared<Membership>(coordinator_, names_, options_,
                                              static_cast<Membership::Host&>(*this));
   membership_->Join();
 }
 
 void GroupRun::End(absl::Status result) {
+  RequireOnLoop(loop());
   if (result_.has_value()) return;
   result_ = std::move(result);
   pause_timer_.Cancel();
@@ -84,6 +88,8 @@ void GroupRun::FinishIfLeft() {
 }
 
 void GroupRun::Work(Partition partition) {
+  RequireOnLoop(loop());
+  Require(!result_.has_value(), "a run that has ended starts no work");
   if (options_.cancel.stop_requested()) return;
   pause_ = absl::ZeroDuration();
   try {
@@ -117,13 +123,16 @@ void GroupRun::OnDrained() {
 }
 
 void GroupRun::OnLeft(const Membership& left) {
-  std::erase_if(leaving_, [&left](const auto& earlier) { return earlier.get() == &left; });
+  const std::size_t erased =
+      std::erase_if(leaving_, [&left](const auto& earlier) { return earlier.get() == &left; });
+  Require(erased == 1, "OnLeft follows OnLeaving once");
   FinishIfLeft();
 }
 
 // The next Membership does not wait for this one's work, so one run that hangs delays no other
 // partition.
 void GroupRun::OnLeaving(const absl::Status& why, bool transient) {
+  Require(membership_ != nullptr, "only the present Membership begins to leave");
   leaving_.push_back(std::exchange(membership_, nullptr));
   if (!transient && !result_.has_value()) result_ = why;
   if (result_.has_value()) return;

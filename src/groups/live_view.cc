@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "base/require_thread.h"
 #include "tenure/errors.h"
 
 namespace tenure::groups_internal {
@@ -16,6 +17,7 @@ LiveView::LiveView(const Coordinator& coordinator, const Session& session,
       on_update_(std::move(on_update)) {}
 
 void LiveView::Update() {
+  RequireOnLoop(loop());
   if (!std::exchange(updating_, true)) Fetch();
 }
 
@@ -25,6 +27,7 @@ void LiveView::Fetch() {
 }
 
 void LiveView::OnFetched(absl::StatusOr<GroupUpdate> update) {
+  Require(updating_, "a view has one fetch under way, as part of an update");
   if (cancel_.stop_requested()) return;
   // kAborted: nothing has changed.
   if (!update.ok() && !absl::IsAborted(update.status())) {

@@ -9,6 +9,7 @@
 #include <utility>
 
 #include "absl/time/time.h"
+#include "base/require_thread.h"
 #include "tenure/backend.h"
 #include "tenure/loop.h"
 
@@ -42,6 +43,7 @@ class LoopObject : public std::enable_shared_from_this<Self> {
   // Runs `handle()` on the Loop after `delay`, unless the result is destroyed first.
   template <typename Handle>
   [[nodiscard]] TimerHandle After(absl::Duration delay, Handle handle) {
+    RequireOnLoop(loop());
     return loop().At(loop().Now() + delay, [weak = this->weak_from_this(), handle] {
       if (const std::shared_ptr<Self> self = weak.lock()) handle();
     });

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "base/require_thread.h"
 #include "tenure/errors.h"
 
 namespace tenure::groups_internal {
@@ -32,6 +33,8 @@ Membership::Membership(const Coordinator& coordinator, const GroupNames& names,
 // ---- Joining
 
 void Membership::Join() {
+  RequireOnLoop(loop());
+  Require(session_.id() == 0 && !leaving_, "a Membership joins once");
   SessionOptions options = options_.session;
   options.cancel = waits_.get_token();
   coordinator_.OpenSession(std::move(options), OnLoop([this](absl::StatusOr<Session> session) {
@@ -80,6 +83,8 @@ void Membership::ExplainConflict(const absl::Status& conflict) {
 
 void Membership::OnJoined(absl::StatusOr<LockGuard> guard) {
   if (!Keep(std::move(guard))) return;
+  Require(guards_.size() == 2 && members_ == nullptr,
+          "a member agrees on the size, and then joins");
   const GroupView empty(names_, options_.partitions);
   members_ = std::make_shared<LiveView>(coordinator_, session_, names_.members(), empty,
                                         waits_.get_token(),
@@ -120,6 +125,7 @@ bool Membership::IsTransient(const absl::Status& why) const {
 // ---- Following the group
 
 void Membership::OnMembers(const absl::Status& status) {
+  Require(!leaving_, "a member that leaves does not follow the members");
   if (!Check(status)) return;
   const GroupView& view = members_->view();
   share_ = view.StandingOf(session_.id()).share;
@@ -129,6 +135,7 @@ void Membership::OnMembers(const absl::Status& status) {
 }
 
 void Membership::OnOwners(const absl::Status& status) {
+  Require(!leaving_, "a member that leaves does not follow the owners");
   if (!Check(status)) return;
   // In a group that is already at work, a free partition needs an owner at once.
   may_ask_ |= owners_->view().has_owners();
@@ -166,12 +173,16 @@ void Membership::RebalanceSoon() {
 }
 
 void Membership::Reconsider() {
+  RequireOnLoop(loop());
   candidates_stale_ = true;
   RebalanceSoon();
 }
 
 void Membership::Rebalance() {
+  RequireOnLoop(loop());
   if (leaving_ || owners_ == nullptr) return;
+  Require(working_.size() + asked_ <= slots_.size(),
+          "each partition at work or asked for has a slot");
   // The newest partitions go first. So those of a member that restarts return to it, and the others
   // stay.
   while (working_.size() > share_ && !first_join_.has_value()) Stop(working_.rbegin()->second);
@@ -208,6 +219,7 @@ void Membership::FindCandidates() {
 // ---- One partition
 
 void Membership::Ask(std::uint32_t number) {
+  Require(!leaving_ && may_ask_ && !backing_off_, "the member may ask for a partition");
   if (host_.IsDraining(number) || !slots_.try_emplace(number).second) return;
   ++asked_;
   session_.mutex(names_.partition(number))
@@ -218,6 +230,7 @@ void Membership::Ask(std::uint32_t number) {
 }
 
 void Membership::OnAnswer(std::uint32_t number, absl::StatusOr<LockGuard> guard) {
+  Require(asked_ > 0, "each request for a partition is counted");
   --asked_;
   if (leaving_) {
     guard = LockGuard();
@@ -244,6 +257,8 @@ void Membership::OnAnswer(std::uint32_t number, absl::StatusOr<LockGuard> guard)
 
 void Membership::Start(std::uint32_t number, LockGuard guard) {
   Slot& slot = slots_.at(number);
+  Require(!leaving_, "a member that leaves starts no work");
+  Require(slot.ownership == nullptr, "a slot has one run of the work");
   const Revision token = slot.token = guard.token();
   slot.ownership =
       std::make_shared<Ownership>(number, session_, std::move(guard),
@@ -256,6 +271,7 @@ void Membership::Start(std::uint32_t number, LockGuard guard) {
 
 void Membership::Stop(std::uint32_t number) {
   Slot& slot = slots_.at(number);
+  Require(slot.ownership != nullptr, "only an owned partition is stopped");
   if (working_.erase(slot.token) == 0) return;
   if (slot.idle) return Release(number);
   slot.timer = After(options_.drain_timeout, [this, number] { OnOverdue(number); });
@@ -283,6 +299,7 @@ void Membership::OnWorkEnded(std::uint32_t number, Revision token) {
 }
 
 void Membership::OnOverdue(std::uint32_t number) {
+  Require(!slots_.at(number).idle, "work that has ended is not overdue");
   const std::shared_ptr<Ownership> ownership = slots_.at(number).ownership;
   const absl::Status why = absl::AbortedError(
       absl::StrCat("partition ", number, " of '", names_.group(),
@@ -300,7 +317,8 @@ void Membership::Release(std::uint32_t number) {
 }
 
 void Membership::Forget(std::uint32_t number) {
-  slots_.erase(number);
+  const bool known = slots_.erase(number) == 1;
+  Require(known, "a slot is forgotten once");
   if (!leaving_) return Reconsider();
   host_.OnDrained();
   CloseIfDrained();
@@ -320,6 +338,7 @@ void Membership::OnSessionChanged() {
 }
 
 void Membership::Leave(const absl::Status& why, bool transient) {
+  RequireOnLoop(loop());
   if (std::exchange(leaving_, true)) return;
   waits_.request_stop();
   // The membership ends first. So the others take each partition as soon as its work has ended.
@@ -331,6 +350,7 @@ void Membership::Leave(const absl::Status& why, bool transient) {
 }
 
 void Membership::StopAll() {
+  Require(leaving_, "only a member that leaves stops all work");
   for (auto slot = slots_.begin(); slot != slots_.end();) {
     if (!session_.Valid()) slot->second.ownership->Lose(absl::OkStatus());
     Stop((slot++)->first);  // may erase the slot
@@ -339,7 +359,10 @@ void Membership::StopAll() {
 
 // Waits for the open requests too. A grant that the close ended would count as a loss.
 void Membership::CloseIfDrained() {
+  Require(leaving_, "only a member that leaves closes its session");
+  Require(!closing_ || (slots_.empty() && asked_ == 0), "a member that closes has no partition");
   if (!slots_.empty() || asked_ > 0 || std::exchange(closing_, true)) return;
+  Require(working_.empty(), "all work has ended before the session closes");
   guards_.clear();
   session_.Close(
       kCloseTimeout, OnLoop([this, was_valid = session_.Valid()](const absl::Status& closed) {

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "base/require.h"
 
 namespace tenure::groups_internal {
 
@@ -21,6 +22,7 @@ absl::Status PartitionThreads::Run(WorkGroup group, WorkOptions options) {
   std::exception_ptr thrown;
   for (bool left = false; !left || !threads_.empty();) {
     Mail mail = Receive();
+    Require(!left || mail.granted.empty(), "a member that has left gets no partition");
     for (const Threads::iterator thread : mail.ended) {
       thread->join();
       threads_.erase(thread);

@@ -15,6 +15,8 @@ plant() {  # breach|ok, file, text
   wanted+=("$1") planted+=("$file") texts+=("$3")
 }
 
+plant breach src/groups/a.cc '#include "base/on_loop.h"'
+plant ok src/groups/a.cc '#include "base/require.h"\n#include "base/require_thread.h"'
 plant breach src/raft/a.cc '#include "machine/machine.h"'
 plant breach src/raft/a.cc '#include "tenure/v1/log.pb.h"'
 plant breach src/raft/a.cc '#include "tenure/loop.h"'
