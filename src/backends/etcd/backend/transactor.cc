@@ -47,59 +47,87 @@ Task<absl::StatusOr<Reply>> Transactor::Run(const Job& job, RetryState& retry) {
 
 Task<absl::StatusOr<Reply>> Transactor::Decide(const Job& job, RetryState& retry) {
   std::optional<Snapshot> snapshot;
-  absl::Status full;  // set once etcd has refused a write for lack of space
-  for (int conflicts = 0; !session_.ended();) {
-    Decision decision = Apply(job, snapshot, conflicts);
-    const bool final = decision.kind == Decision::Kind::kFinal;
-    // An answer without an effect needs a receipt only to stop an earlier write that may still
-    // land.
-    const bool in_doubt =
-        job.sequence != 0 && (retry.unresolved > 0 || job.sequence <= doubtful_through_);
-    if (final && decision.txn.success.empty() && !in_doubt) {
+  Setbacks setbacks;
+  while (!session_.ended()) {
+    Decision decision = Apply(job, snapshot, setbacks.conflicts);
+    if (NeedsNoWrite(job, decision, retry)) {
       if (snapshot.has_value()) decision.reply.revision = snapshot->revision;
       co_return std::move(decision.reply);
     }
-    absl::StatusOr<TxnResponse> response;
-    if (decision.kind != Decision::Kind::kRead) {
-      // A full database still deletes. So a release works, but without its receipt.
-      if (!full.ok() && (decision.txn.success.empty() || !OnlyDeletes(decision.txn)))
-        co_return full;
-      response = co_await Write(job, decision, final && job.sequence != 0 && full.ok(), retry);
-      if (IsFull(response.status()) && full.ok()) {
-        full = response.status();
-      } else if (!response.ok() &&
-                 !absl::IsNotFound(response.status())) {  // else a new lease has expired
-        co_return response.status();
-      } else if (response.ok() && response->succeeded && final) {
-        co_return Stamped(std::move(decision.reply),
-                          session_.RevisionOf(response->header.revision));
-      } else if (response.ok() && !response->succeeded && ++conflicts > kConflictsAtOnce) {
-        co_await Sleep(session_.context.loop,
-                       session_.context.client.Backoff(conflicts, kConflictPauseMax));
-        response = absl::AbortedError("read again");
-      }
+    WriteResult written;
+    if (decision.kind != Decision::Kind::kRead)
+      written = co_await TryToWrite(job, decision, setbacks, retry);
+    if (written.answer.has_value()) co_return *std::move(written.answer);
+    if (!written.reads.has_value()) {
+      absl::StatusOr<TxnResponse> reads = co_await ReadFacts(job, written.may_be_applied, retry);
+      if (!reads.ok()) co_return reads.status();
+      written.reads = *std::move(reads);
     }
-    if (!response.ok() || response->succeeded) {
-      // Only this read shows whether a full database has applied the write that it refused.
-      const bool may_be_applied = IsFull(response.status());
-      retry.unresolved += may_be_applied;
-      const Txn read{.success = Reads(job)};
-      response = co_await session_.Run(read, retry);
-      if (!response.ok()) co_return response.status();
-      retry.unresolved -= may_be_applied;
-    }
-    snapshot = Learn(job, *response);
-    if (snapshot->receipt.has_value()) co_return *std::move(snapshot->receipt);
-    if (session_.ended()) break;
-    if (job.sequence != 0 && job.sequence <= session_.floor)
-      co_return Refusal(ReplyCode::kForgotten, "sequence ", job.sequence,
-                        " was acknowledged before");
+    snapshot = Learn(job, *written.reads);
+    std::optional<Reply> answer = AnswerWithoutRule(job, *snapshot);
+    if (answer.has_value()) co_return *std::move(answer);
     if (!snapshot->queues.empty() && clock_.MayHaveExpired(snapshot->queues.back())) {
       const absl::Status read = co_await clock_.Read(absl::Seconds(1), retry);
       read.IgnoreError();  // the record then counts as kept
     }
   }
   co_return session_.end();
+}
+
+// An answer without an effect needs a receipt only to stop an earlier write that may still land.
+bool Transactor::NeedsNoWrite(const Job& job, const Decision& decision,
+                              const RetryState& retry) const {
+  const bool in_doubt =
+      job.sequence != 0 && (retry.unresolved > 0 || job.sequence <= doubtful_through_);
+  return decision.kind == Decision::Kind::kFinal && decision.txn.success.empty() && !in_doubt;
+}
+
+Task<Transactor::WriteResult> Transactor::TryToWrite(const Job& job, Decision& decision,
+                                                     Setbacks& setbacks, RetryState& retry) {
+  WriteResult result;
+  // A full database still deletes. So a release works, but without its receipt.
+  if (!setbacks.full.ok() && (decision.txn.success.empty() || !OnlyDeletes(decision.txn))) {
+    result.answer = setbacks.full;
+    co_return result;
+  }
+  const bool final = decision.kind == Decision::Kind::kFinal;
+  const bool with_receipt = final && job.sequence != 0 && setbacks.full.ok();
+  absl::StatusOr<TxnResponse> response = co_await Write(job, decision, with_receipt, retry);
+  result.may_be_applied = IsFull(response.status());
+  if (result.may_be_applied && setbacks.full.ok()) {
+    setbacks.full = response.status();
+  } else if (!response.ok()) {
+    // kNotFound: a new lease has expired, and the next try gets another one.
+    if (!absl::IsNotFound(response.status())) result.answer = response.status();
+  } else if (response->succeeded) {
+    const Revision revision = session_.RevisionOf(response->header.revision);
+    if (final) result.answer = Stamped(std::move(decision.reply), revision);
+  } else if (++setbacks.conflicts > kConflictsAtOnce) {
+    // The reads in the response are out of date after this pause.
+    co_await Sleep(session_.context.loop,
+                   session_.context.client.Backoff(setbacks.conflicts, kConflictPauseMax));
+  } else {
+    result.reads = *std::move(response);
+  }
+  co_return result;
+}
+
+// Only this read shows whether a full database has applied the write that it refused.
+Task<absl::StatusOr<TxnResponse>> Transactor::ReadFacts(const Job& job, bool may_be_applied,
+                                                        RetryState& retry) {
+  retry.unresolved += may_be_applied;
+  const Txn read{.success = Reads(job)};
+  absl::StatusOr<TxnResponse> response = co_await session_.Run(read, retry);
+  if (response.ok()) retry.unresolved -= may_be_applied;
+  co_return response;
+}
+
+std::optional<Reply> Transactor::AnswerWithoutRule(const Job& job, const Snapshot& snapshot) const {
+  if (snapshot.receipt.has_value()) return snapshot.receipt;
+  if (session_.ended()) return session_.end();
+  if (job.sequence != 0 && job.sequence <= session_.floor)
+    return Refusal(ReplyCode::kForgotten, "sequence ", job.sequence, " was acknowledged before");
+  return std::nullopt;
 }
 
 Decision Transactor::Apply(const Job& job, const std::optional<Snapshot>& snapshot,

@@ -53,13 +53,33 @@ class Transactor {
     Revision revision = 0;
   };
 
+  // What the earlier writes of a job have met.
+  struct Setbacks {
+    int conflicts = 0;
+    absl::Status full;  // set once etcd has refused a write for lack of space
+  };
+  // Without `answer` and `reads`, the facts must be read again.
+  struct WriteResult {
+    std::optional<absl::StatusOr<Reply>> answer;  // ends the job
+    std::optional<TxnResponse> reads;             // the results of Reads(), after a conflict
+    bool may_be_applied = false;                  // although etcd has refused it
+  };
+
+  // Applies the rule, writes its decision, and learns the new facts, until there is an answer.
   Task<absl::StatusOr<Reply>> Decide(const Job& job, RetryState& retry);
   Decision Apply(const Job& job, const std::optional<Snapshot>& snapshot, int conflicts) const;
+  bool NeedsNoWrite(const Job& job, const Decision& decision, const RetryState& retry) const;
+  Task<WriteResult> TryToWrite(const Job& job, Decision& decision, Setbacks& setbacks,
+                               RetryState& retry);
   // If a compare fails, the response has the results of Reads().
   Task<absl::StatusOr<TxnResponse>> Write(const Job& job, Decision& decision, bool with_receipt,
                                           RetryState& retry);
+  Task<absl::StatusOr<TxnResponse>> ReadFacts(const Job& job, bool may_be_applied,
+                                              RetryState& retry);
   std::vector<Op> Reads(const Job& job) const;
   Snapshot Learn(const Job& job, const TxnResponse& response);
+  // The answer to a command that has run before, or whose session has ended.
+  std::optional<Reply> AnswerWithoutRule(const Job& job, const Snapshot& snapshot) const;
 
   SharedSession& session_;
   const Mirrors& mirrors_;
