@@ -18,6 +18,7 @@
 #include "backends/etcd/rpc/signal.h"
 #include "backends/etcd/rpc/tasks.h"
 #include "backends/etcd/rules/checks.h"
+#include "base/require_thread.h"
 
 namespace tenure::etcd {
 namespace {
@@ -132,12 +133,14 @@ Engine::Engine(Loop& loop, BackendOptions options)
 Engine::~Engine() = default;
 
 void Engine::Start(Command command, CallOptions options, Instant deadline, Backend::Done done) {
+  RequireOnLoop(loop_);
   if (parts_ == nullptr) return std::move(done)(absl::CancelledError("the backend was shut down"));
   parts_->Start(std::make_unique<Call>(parts_->context, parts_->calls, std::move(command),
                                        std::move(options), deadline, std::move(done)));
 }
 
 void Engine::Listen(SessionId session, Revision after, const std::shared_ptr<EventSink>& sink) {
+  RequireOnLoop(loop_);
   if (parts_ == nullptr) return sink->OnShutdown();
   const auto own = parts_->sessions.find(session);
   if (own != parts_->sessions.end())
@@ -146,6 +149,7 @@ void Engine::Listen(SessionId session, Revision after, const std::shared_ptr<Eve
 }
 
 void Engine::Unlisten(SessionId session) {
+  RequireOnLoop(loop_);
   if (parts_ == nullptr) return;
   const auto own = parts_->sessions.find(session);
   if (own != parts_->sessions.end()) own->second.runner->session().events.Unlisten();
@@ -156,11 +160,13 @@ absl::Status Engine::Trouble() const {
 }
 
 void Engine::Drain(absl::AnyInvocable<void() &&> then) {
+  RequireOnLoop(loop_);
   if (parts_ == nullptr) return std::move(then)();
   parts_->calls.Await(/*and_releases=*/true, std::move(then));
 }
 
 void Engine::Settle(absl::AnyInvocable<void() &&> then) {
+  RequireOnLoop(loop_);
   if (parts_ == nullptr || !Trouble().ok()) return std::move(then)();
   parts_->calls.Await(/*and_releases=*/false, std::move(then));
 }
@@ -177,6 +183,7 @@ void Engine::Stop() {
 }
 
 void Engine::StopWithin(absl::Duration limit) {
+  RequireOnLoop(loop_);
   stop_timer_ = loop_.At(loop_.Now() + limit, [self = shared_from_this()] { self->Stop(); });
   Drain([weak = weak_from_this(), &loop = loop_] {
     if (auto self = weak.lock()) loop.Post([self = std::move(self)] { self->Stop(); });

@@ -5,6 +5,7 @@
 
 #include "backends/etcd/rules/holds.h"
 #include "backends/etcd/schema/coding.h"
+#include "base/require.h"
 
 namespace tenure::etcd {
 
@@ -15,6 +16,7 @@ void Holdings::Expect(Request& request) {
         free_slots_.empty() ? ++last_slot_ : free_slots_.extract(free_slots_.begin()).value();
     claims.retirements = retirements_;
   }
+  Require(claims.slot != 0 && !free_slots_.contains(claims.slot), "a slot in use is not free");
   request.id.slot = claims.slot;
   for (Claim& claim : request.claims) claim.id = request.id;
   for (std::size_t i = 0; i < request.names.size(); ++i)

@@ -8,6 +8,7 @@
 #include "backends/etcd/rpc/watcher.h"
 #include "backends/etcd/rules/room.h"
 #include "backends/etcd/schema/txn.h"
+#include "base/require.h"
 
 namespace tenure::etcd {
 namespace {
@@ -30,6 +31,7 @@ class Mirrors::Mirror {
                 .on_events = [this](std::vector<Event>& events) { OnEvents(events); }}) {
     tasks_.Spawn(Load());
   }
+  ~Mirror() { Require(subscribers.empty(), "no subscription outlives its mirror"); }
 
   const std::optional<Queue>& queue() const { return queue_; }
   void Refresh() { due_.Set(); }

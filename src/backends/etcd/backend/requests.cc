@@ -6,6 +6,7 @@
 
 #include "backends/etcd/rpc/signal.h"
 #include "backends/etcd/rules/waits.h"
+#include "base/require.h"
 
 namespace tenure::etcd {
 namespace {
@@ -116,6 +117,7 @@ Task<> Requests::Advance(Sequence sequence) {
   RetryState retry;
   retry.wanted = [this] { return !session_.closing; };
   absl::Duration pause = absl::ZeroDuration();
+  Require(waits_.contains(sequence), "only a known request advances");
   const std::vector<Name> names = Find(sequence)->request.names;
   while (true) {
     // Leaves the callback that woke it, also without a pause.
@@ -133,6 +135,7 @@ Task<> Requests::Advance(Sequence sequence) {
     if (session_.ended()) co_return;
     pause = reply.ok() ? absl::ZeroDuration() : kAfterRefusal;
     if (!reply.ok()) continue;
+    Require(Find(sequence) == wait, "a Wait is erased only in the turn of its names");
     const auto* const stays = std::get_if<LockQueued>(&reply->result);
     if (stays == nullptr) {
       const Request request = End(sequence, *reply);
@@ -159,6 +162,7 @@ void Requests::WatchForeigners(Wait& wait) {
 }
 
 Request Requests::End(Sequence sequence, const Reply& reply) {
+  Require(waits_.contains(sequence), "a request ends once");
   Request request = std::move(waits_.extract(sequence).mapped().request);
   session_.holdings.Settle(sequence);
   if (const auto* const started = std::get_if<AttemptStarted>(&reply.result);

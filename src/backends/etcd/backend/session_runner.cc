@@ -9,6 +9,7 @@
 #include "backends/etcd/rpc/signal.h"
 #include "backends/etcd/rules/holds.h"
 #include "backends/etcd/rules/request.h"
+#include "base/require.h"
 
 namespace tenure::etcd {
 namespace {
@@ -60,6 +61,7 @@ SessionRunner::SessionRunner(Context& context, Mirrors& mirrors, Feeds& feeds,
 
 Task<> SessionRunner::Serve(std::unique_ptr<Call> call) {
   const Command& command = call->command();
+  Require(command.session == session_.caller.session, "a runner gets only its session's commands");
   session_.events.Acknowledge(command.events_seen_through);
   session_.acknowledged = std::max(session_.acknowledged, command.acknowledged_through);
   keeper_.DropReceipts(kReceiptsKept);
@@ -126,6 +128,7 @@ Task<absl::StatusOr<Reply>> SessionRunner::RunChange(Call& call, Name name) {
   const Operation& operation = call.command().operation;
   // The end of an attempt frees its lock too, so that lock's commands keep their order with it.
   const Queue* const held = session_.holdings.Find(name);
+  Require(held == nullptr || !held->holders().empty(), "Holdings keeps only names with a hold");
   const std::vector<Name> names = held == nullptr
                                       ? std::vector<Name>(1, name)
                                       : NamesOfHold(name, held->holders().begin()->second);

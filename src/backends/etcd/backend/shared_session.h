@@ -14,6 +14,7 @@
 #include "backends/etcd/backend/session_opener.h"
 #include "backends/etcd/rpc/keyed_mutex.h"
 #include "backends/etcd/rules/decision.h"
+#include "base/require.h"
 
 namespace tenure::etcd {
 
@@ -39,7 +40,10 @@ class SharedSession {
   void End(SessionEnd reason, absl::string_view why);
 
   bool ended() const { return end_.has_value(); }
-  const Reply& end() const { return *end_; }
+  const Reply& end() const {
+    Require(ended(), "the session has ended");
+    return *end_;
+  }
   Revision RevisionOf(EtcdRevision revision) const {
     return meta.base + static_cast<Revision>(revision);
   }

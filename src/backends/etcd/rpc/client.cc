@@ -7,6 +7,7 @@
 #include "backends/etcd/rpc/signal.h"
 #include "backends/etcd/schema/coding.h"
 #include "backends/etcd/schema/txn.h"
+#include "base/require_thread.h"
 
 namespace tenure::etcd {
 namespace {
@@ -134,6 +135,7 @@ Task<absl::StatusOr<std::string>> Client::Exchange(Method method, std::string re
         Distrust(access->token);
       continue;
     }
+    Require(!writes || retry.unresolved > 0, "each write is counted until its answer");
     retry.unresolved -= writes;
     if (error.ok()) {
       trouble_ = absl::OkStatus();
@@ -156,7 +158,8 @@ Task<absl::StatusOr<std::string>> Client::TryOnce(const Access& access, Method m
   std::optional<absl::Status> end;
   RpcHandlers handlers;
   handlers.on_response = [&response](absl::string_view bytes) { response.emplace(bytes); };
-  handlers.on_end = [&end, &over](const absl::Status& status) {
+  handlers.on_end = [this, &end, &over](const absl::Status& status) {
+    RequireOnLoop(loop_);
     end = status;
     over.Set();
   };

@@ -3,19 +3,28 @@
 #include <algorithm>
 #include <set>
 
+#include "base/require.h"
+
 namespace tenure::etcd {
 
+KeyedMutex::~KeyedMutex() { Require(queues_.empty(), "no turn outlives its KeyedMutex"); }
+
 KeyedMutex::Turn::~Turn() {
+  std::size_t behind = 0;
   for (const auto& [queue, place] : places_) {
     std::list<Turn*>& turns = queue->second;
     const bool was_first = place == turns.begin();
+    behind += was_first ? 0 : 1;
     turns.erase(place);
     if (turns.empty()) {
       mutex_.queues_.erase(queue);
-    } else if (was_first && --turns.front()->blocked_ == 0) {
-      turns.front()->begun_.Set();
+    } else if (was_first) {
+      Turn& next = *turns.front();
+      Require(next.blocked_ > 0, "a turn does not begin while another one has its key");
+      if (--next.blocked_ == 0) next.begun_.Set();
     }
   }
+  Require(behind == blocked_, "a turn counts the queues in which it is not first");
 }
 
 std::unique_ptr<KeyedMutex::Turn> KeyedMutex::Enter(const std::vector<std::string>& keys,

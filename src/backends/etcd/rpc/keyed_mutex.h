@@ -43,6 +43,7 @@ class KeyedMutex {
   };
 
   explicit KeyedMutex(Loop& loop) : loop_(loop) {}
+  ~KeyedMutex();
 
   // An `urgent` turn passes the ordinary turns that still wait.
   std::unique_ptr<Turn> Enter(const std::vector<std::string>& keys, bool urgent = false);

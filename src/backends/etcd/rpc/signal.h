@@ -8,6 +8,7 @@
 
 #include "absl/time/time.h"
 #include "backends/etcd/rpc/task.h"
+#include "base/require.h"
 #include "tenure/loop.h"
 
 namespace tenure::etcd {
@@ -33,7 +34,10 @@ class Signal {
     explicit Awaiter(Signal& signal) : signal_(signal) {}
     ~Awaiter() { *signal_.waiter_ = nullptr; }
     bool await_ready() const { return signal_.set_; }
-    void await_suspend(std::coroutine_handle<> waiter) { *signal_.waiter_ = waiter; }
+    void await_suspend(std::coroutine_handle<> waiter) {
+      Require(*signal_.waiter_ == nullptr, "one coroutine at a time awaits a Signal");
+      *signal_.waiter_ = waiter;
+    }
     void await_resume() { signal_.set_ = false; }
 
    private:

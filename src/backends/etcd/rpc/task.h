@@ -10,12 +10,17 @@
 #include <optional>
 #include <utility>
 
+#include "base/require.h"
+
 namespace tenure::etcd {
 
 template <typename T>
 struct TaskResult {
   void return_value(T result) { value.emplace(std::move(result)); }
-  T Take() { return *std::move(value); }
+  T Take() {
+    Require(value.has_value(), "a Task ends with its result");
+    return *std::move(value);
+  }
   std::optional<T> value;
 };
 template <>
@@ -48,6 +53,7 @@ class [[nodiscard]] Task {
 
   bool await_ready() const { return false; }
   Handle await_suspend(std::coroutine_handle<> caller) {
+    Require(handle_ && !handle_.promise().caller, "a Task is awaited once");
     handle_.promise().caller = caller;
     return handle_;
   }

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "backends/etcd/schema/coding.h"
+#include "base/require_thread.h"
 
 namespace tenure::etcd {
 namespace {
@@ -38,7 +39,10 @@ Watcher::Watcher(Loop& loop, Client& client) : loop_(loop), client_(client) {
   client_.OnSwitch([this] { Break(absl::OkStatus()); });
 }
 
-Watcher::~Watcher() { client_.OnSwitch(nullptr); }
+Watcher::~Watcher() {
+  Require(watches_.empty(), "no watch outlives its Watcher");
+  client_.OnSwitch(nullptr);
+}
 
 // A watch starts at `after`, not behind it. Otherwise etcd 3.4.23 would silently leave out a
 // deletion at the revision that was just compacted (https://github.com/etcd-io/etcd/issues/18089).
@@ -54,6 +58,7 @@ Task<> Watcher::Run() {
     if (failures > 0) co_await Sleep(loop_, client_.Backoff(failures, kPauseMax));
     const absl::StatusOr<Client::Access> access = co_await client_.Connect(retry);
     if (!access.ok() || watches_.empty()) continue;
+    Require(stream_ == nullptr, "all watches share one stream");
     RpcHandlers handlers;
     handlers.on_response = [this](absl::string_view bytes) { OnResponse(bytes); };
     handlers.on_end = [this](const absl::Status& status) {
@@ -84,6 +89,7 @@ void Watcher::Break(absl::Status why) {
 }
 
 void Watcher::OnResponse(absl::string_view bytes) {
+  RequireOnLoop(loop_);
   std::optional<WatchResponse> response = Parse<WatchResponse>(bytes);
   if (!response.has_value()) return Break(absl::UnavailableError("a watch's answer is malformed"));
   // A stream keeps its token, so it refuses new watches once that has expired (recvLoop in
