@@ -2,7 +2,7 @@
 if(NOT TARGET tenure_program OR NOT TARGET count_under_lock_program OR NOT TENURE_BUILD_HTTP2)
   return()
 endif()
-tenure_test(network_test SOURCES proxies_test.cc restarts_test.cc signals_test.cc slow_proxy.cc streams_test.cc
+tenure_test(network_test SOURCES proxies_test.cc restarts_test.cc signals_test.cc streams_test.cc
   DEPS process_harness tenure_transport_grpc tenure_transport_http2 tenure::all LABEL process TIMEOUT 240 USES_TREE APART
   SLOW SlowLinkTest.* PeerLinkTest.HangingNameLookup*)
 # A separate binary, because it replaces pthread_create.

@@ -13,7 +13,8 @@
 #include <string>
 #include <vector>
 
-#include "tests/network/slow_proxy.h"
+#include "base/host_port.h"
+#include "tests/support/relay.h"
 #include "tests/support/status.h"
 #include "tests/support/watch.h"
 #include "tests/transport/streams/fixture.h"
@@ -112,12 +113,15 @@ TEST_P(PeerLinkTest, HangingNameLookupIsReportedAndASecondLookupReachesThePeer) 
   SendUntilReceived(n1, n2, kN1, kN2, 7);
 }
 
+int PortOf(Member& member) { return HostPort(member.address()).PortNumber().value_or(0); }
+
 TEST_P(PeerLinkTest, ReachesPeerWhoseConnectionTakesLongerThanTheInitialConnectTimeout) {
   Member n1(member_kind_, kN1, {.connect_timeout = absl::Milliseconds(400)});
   Member n2(other_kind_, kN2);
   ASSERT_OK(n1.Start());
   ASSERT_OK(n2.Start());
-  const SlowProxy proxy(n2.address(), {.delay = absl::Milliseconds(700)});
+  // The first answer takes two round trips.
+  const process::Relay proxy({.port = PortOf(n2), .round_trip = absl::Milliseconds(350)});
   n1.SetPeers({{"n2", proxy.address()}});
   SendUntilReceived(n1, n2, kN1, kN2, 7);
 }
@@ -138,7 +142,7 @@ TEST_P(PeerLinkTest, ReportsTroubleWhilePeerAnswersButOpensNoConnectionBack) {
 TEST_P(SlowLinkTest, LargeRequestAndReplyArriveAlthoughEachTakesLongerThanTheTimeouts) {
   Member n1(member_kind_, kN1, {.silence_timeout = absl::Seconds(6)});
   ASSERT_OK(n1.Start());
-  const SlowProxy proxy(n1.address(), {.bytes_per_second = 40'000});
+  const process::Relay proxy({.port = PortOf(n1), .bytes_per_second = 40'000});
   Client client(other_kind_, proxy.address());
   ASSERT_TRUE(client.log.Await([&] { return client.connected; }));
   client.Send({{.id = 1, .command = std::string(400'000, 'x')}});

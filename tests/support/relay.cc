@@ -25,6 +25,15 @@ sockaddr_in Loopback(int port) {
           .sin_addr = {htonl(INADDR_LOOPBACK)}};
 }
 
+// On a link with a limited rate, a small receive buffer makes the sender wait.
+Descriptor NewSocket(const RelayOptions& options, int flags) {
+  Descriptor made(socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC | flags, 0));
+  const int bytes = 8 << 10;
+  if (options.bytes_per_second != 0)
+    setsockopt(made.get(), SOL_SOCKET, SO_RCVBUF, &bytes, sizeof(bytes));
+  return made;
+}
+
 // One direction of a relayed connection.
 class Direction {
  public:
@@ -34,11 +43,12 @@ class Direction {
   // sending fails.
   bool Move(int from, int to) {
     const Instant now = ReadMonotonicClocks();
-    while (packets_.empty() || !packets_.back().bytes.empty()) {
+    // Reads only while the link is free, so the sender has to wait.
+    while (now.Reached(free_) && (packets_.empty() || !packets_.back().bytes.empty())) {
       std::array<char, 1400> bytes;
       const ssize_t size = recv(from, bytes.data(), bytes.size(), MSG_DONTWAIT);
       if (size < 0 && errno == EAGAIN) break;
-      if (now.Reached(free_)) free_ = now;
+      free_ = now;
       if (size > 0 && options_.bytes_per_second != 0) {
         free_ = free_ + absl::Seconds(size) / static_cast<double>(options_.bytes_per_second);
       }
@@ -73,8 +83,7 @@ struct Relayed {
 }  // namespace
 
 Relay::Relay(RelayOptions options)
-    : options_(std::move(options)),
-      listening_(socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0)) {
+    : options_(std::move(options)), listening_(NewSocket(options_, SOCK_NONBLOCK)) {
   sockaddr_in own = Loopback(0);
   socklen_t size = sizeof(own);
   EXPECT_EQ(bind(listening_.get(), reinterpret_cast<sockaddr*>(&own), size), 0);
@@ -97,7 +106,7 @@ void Relay::Run() {
     Descriptor client(accept4(listening_.get(), nullptr, nullptr, SOCK_CLOEXEC));
     if (client.open()) {
       const sockaddr_in target = Loopback(options_.port);
-      Descriptor server(socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0));
+      Descriptor server = NewSocket(options_, 0);
       const int on = 1;
       for (const int each : {client.get(), server.get()}) {
         setsockopt(each, IPPROTO_TCP, TCP_NODELAY, &on, sizeof(on));
