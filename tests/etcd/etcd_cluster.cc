@@ -4,7 +4,6 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include <cstdlib>
 #include <filesystem>
 #include <utility>
 
@@ -14,22 +13,9 @@
 #include "tenure/loop.h"
 
 namespace tenure::etcd {
-namespace {
-
-// Empty if it is not in PATH.
-std::string FindInPath(const char* name) {
-  const char* const path = std::getenv("PATH");
-  for (const absl::string_view directory : absl::StrSplit(path == nullptr ? "" : path, ':')) {
-    std::string file = absl::StrCat(directory, "/", name);
-    if (access(file.c_str(), X_OK) == 0) return file;
-  }
-  return "";
-}
-
-}  // namespace
 
 bool EtcdCluster::IsInstalled() {
-  return !FindInPath("etcd").empty() && !FindInPath("etcdctl").empty();
+  return !process::FindProgram("etcd").empty() && !process::FindProgram("etcdctl").empty();
 }
 
 EtcdCluster::EtcdCluster(EtcdOptions options)
@@ -64,7 +50,7 @@ std::vector<std::string> EtcdCluster::IdentityFlags(int i) const {
 void EtcdCluster::Start(int i) {
   const std::int64_t election_ms = absl::ToInt64Milliseconds(options_.election_timeout);
   // The tests kill processes, not machines, so nothing is lost without fsync.
-  std::vector<std::string> command = {FindInPath("etcd"),
+  std::vector<std::string> command = {process::FindProgram("etcd"),
                                       "--unsafe-no-fsync",
                                       "--logger=zap",
                                       "--log-level=warn",
@@ -118,7 +104,7 @@ std::vector<std::string> EtcdCluster::CtlCommand(const std::vector<std::string>&
   for (int i = 0; i < size(); ++i) {
     if (serves_[i]) urls.push_back(Url(i));
   }
-  std::vector<std::string> command = {FindInPath("etcdctl"),
+  std::vector<std::string> command = {process::FindProgram("etcdctl"),
                                       "--endpoints=" + absl::StrJoin(urls, ",")};
   for (const auto& more : {options_.ctl_flags, arguments})
     command.insert(command.end(), more.begin(), more.end());

@@ -3,7 +3,6 @@
 #include <gtest/gtest.h>
 #include <netinet/in.h>
 #include <sys/socket.h>
-#include <unistd.h>
 
 #include <cstdint>
 #include <fstream>
@@ -39,14 +38,6 @@ enum Port {
   kPortsPerMember
 };
 
-// The path of a server's program. Empty if it is not installed.
-std::string Installed(const std::string& name) {
-  for (const char* const directory : {"/usr/sbin/", "/usr/local/sbin/", "/usr/bin/"}) {
-    if (access((directory + name).c_str(), X_OK) == 0) return directory + name;
-  }
-  return "";
-}
-
 // The manual's block of code in `language`.
 std::string Example(const std::string& language) {
   std::ostringstream text;
@@ -69,7 +60,7 @@ bool Accepts(int port) {
 class ProxiesTest : public ProcessTest, public ::testing::WithParamInterface<const char*> {
  protected:
   void SetUp() override {
-    if (Installed("haproxy").empty() || Installed("nginx").empty())
+    if (FindProgram("haproxy").empty() || FindProgram("nginx").empty())
       GTEST_SKIP() << "needs haproxy and nginx; `tests/setup.sh ci` installs them";
     // The proxies have their own authority. So a client that trusts it cannot bypass them.
     const std::string script = TENURE_SOURCE_DIR "/examples/certificates.sh";
@@ -173,8 +164,10 @@ class ProxiesTest : public ProcessTest, public ::testing::WithParamInterface<con
     for (const char* const use : {"client_body", "fastcgi", "proxy", "scgi", "uwsgi"})
       absl::StrAppend(&text, use, "_temp_path ", nginx, ".temp;");
     std::ofstream(nginx) << text << Configuration("nginx", member, kNginxPlain, kNginxTls) << "}";
-    return StartProxy({Installed("haproxy"), "-db", "-f", haproxy}, PortOf(member, kHaproxyTls)) &&
-           StartProxy({Installed("nginx"), "-e", "stderr", "-c", nginx}, PortOf(member, kNginxTls));
+    return StartProxy({FindProgram("haproxy"), "-db", "-f", haproxy},
+                      PortOf(member, kHaproxyTls)) &&
+           StartProxy({FindProgram("nginx"), "-e", "stderr", "-c", nginx},
+                      PortOf(member, kNginxTls));
   }
 
   void StartMember(int member, Port listed, const std::vector<std::string>& flags) {

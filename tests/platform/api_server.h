@@ -7,6 +7,7 @@
 
 #include "tests/platform/programs.h"
 #include "tests/support/process.h"
+#include "tests/support/scratch_directory.h"
 
 namespace tenure::platform {
 
@@ -28,7 +29,7 @@ class ApiServer {
  private:
   std::string Path(const std::string& name) const { return scratch_.path() + "/" + name; }
 
-  const Scratch scratch_;
+  const for_testing::ScratchDirectory scratch_;
   process::Process etcd_;
   process::Process server_;
   process::Process controllers_;

@@ -4,11 +4,12 @@
 #include <stdexcept>
 
 #include "tests/platform/programs.h"
+#include "tests/support/scratch_directory.h"
 
 namespace tenure::platform {
 
 Manifests::Manifests(const std::string& variant) {
-  const Scratch home;
+  const for_testing::ScratchDirectory home;
   // `kubectl kustomize` prints only YAML. This removes an annotation that no object has, and prints
   // one JSON value for each object.
   std::istringstream rendered(

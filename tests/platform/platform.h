@@ -15,6 +15,7 @@
 #include "tests/platform/manifests.h"
 #include "tests/platform/pod.h"
 #include "tests/platform/programs.h"
+#include "tests/support/scratch_directory.h"
 
 namespace tenure::platform {
 
@@ -60,7 +61,7 @@ class Platform {
   void WriteNames() const;  // with `mutex_`
 
   const absl::Duration name_delay_;
-  const Scratch scratch_;
+  const for_testing::ScratchDirectory scratch_;
   int secret_versions_ = 0;
 
   std::mutex mutex_;  // for changes of `pods_`, and for all below

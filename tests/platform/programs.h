@@ -22,20 +22,6 @@ std::string FindProgram(const std::string& name);
 std::string Output(const std::vector<std::string>& command,
                    const std::vector<std::string>& environment = {});
 
-// A temporary directory, which is removed with this object.
-class Scratch {
- public:
-  Scratch();
-  Scratch(const Scratch&) = delete;
-  Scratch& operator=(const Scratch&) = delete;
-  ~Scratch();
-
-  const std::string& path() const { return path_; }
-
- private:
-  std::string path_;
-};
-
 }  // namespace tenure::platform
 
 #endif  // TENURE_TESTS_PLATFORM_PROGRAMS_H_

@@ -10,11 +10,14 @@
 #include <unistd.h>
 
 #include <algorithm>
+#include <cstdlib>
 #include <cstring>
 #include <utility>
 
 #include "absl/strings/match.h"
 #include "absl/strings/numbers.h"
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_split.h"
 #include "absl/strings/strip.h"
 #include "gtest/gtest.h"
 #include "tests/support/transports.h"
@@ -73,6 +76,17 @@ std::vector<std::string> Environment(const std::vector<std::string>& added,
 }
 
 }  // namespace
+
+std::string FindProgram(const std::string& name, const std::string& first) {
+  const char* const path = std::getenv("PATH");
+  const std::string directories =
+      absl::StrCat(first, ":", path == nullptr ? "" : path, ":/usr/local/sbin:/usr/sbin:/sbin");
+  for (const absl::string_view directory : absl::StrSplit(directories, ':', absl::SkipEmpty())) {
+    std::string program = absl::StrCat(directory, "/", name);
+    if (access(program.c_str(), X_OK) == 0) return program;
+  }
+  return "";
+}
 
 Process::Process(const std::vector<std::string>& command, const ProcessOptions& options)
     : out_(MemoryFile()), err_(MemoryFile()) {

@@ -12,6 +12,9 @@
 
 namespace tenure::process {
 
+// The path of a program in `first`, in PATH, or in an sbin directory. Empty if it is missing.
+std::string FindProgram(const std::string& name, const std::string& first = "");
+
 struct Result {
   int status = -1;  // as in a shell: 128 + n if signal n ended the process
   std::string out;
