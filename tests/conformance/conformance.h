@@ -32,8 +32,11 @@
 #include <vector>
 
 #include "tenure/coordinator.h"
+#include "tests/support/awaited.h"
 
 namespace tenure::conformance {
+
+using for_testing::Awaited;
 
 // A timeout and a TTL that are long enough never to expire in a passing test.
 inline constexpr absl::Duration kLong = absl::Seconds(20);
@@ -161,43 +164,6 @@ class Conformance : public testing::TestWithParam<BackendCase> {
 class SteadyConformance : public Conformance {
  protected:
   SteadyConformance() : Conformance(Elections::kSlow) {}
-};
-
-// A future for the value that a callback receives. The callbacks keep the shared state alive.
-template <typename T>
-class Awaited {
- public:
-  // Returns a callback that stores its argument for Get(). The callback must be called at most
-  // once.
-  auto Callback() {
-    return [state = state_](T value) {
-      const std::lock_guard<std::mutex> lock(state->mutex);
-      state->value.emplace(std::move(value));
-      state->changed.notify_all();
-    };
-  }
-  bool IsReady() const {
-    const std::lock_guard<std::mutex> lock(state_->mutex);
-    return state_->value.has_value();
-  }
-  // Waits for the value and moves it out. Aborts the process after 100 s.
-  T Get() {
-    std::unique_lock<std::mutex> lock(state_->mutex);
-    if (!state_->changed.wait_for(lock, std::chrono::seconds(100),
-                                  [this] { return state_->value.has_value(); })) {
-      ADD_FAILURE() << "the callback did not run within 100 s";
-      std::abort();
-    }
-    return *std::move(state_->value);
-  }
-
- private:
-  struct State {
-    std::mutex mutex;
-    std::condition_variable changed;
-    std::optional<T> value;
-  };
-  std::shared_ptr<State> state_ = std::make_shared<State>();
 };
 
 // A fire-and-forget coroutine that starts at once.

@@ -42,17 +42,17 @@ class EtcdAccessTest : public EtcdTest {
     absl::StatusOr<LockGuard> a = holder.mutex("a").TryLock(), b = holder.mutex("b").TryLock();
     ASSERT_OK(a);
     ASSERT_OK(b);
-    Later<LockGuard> early, late;
-    waiter.mutex("a").Lock({}, early.callback());
+    Awaited<absl::StatusOr<LockGuard>> early, late;
+    waiter.mutex("a").Lock({}, early.Callback());
     ASSERT_TRUE(AwaitWaiting(holder.mutex("a"), 1));
     Observer of_a = onlooker.mutex("a").Observe(), of_b = onlooker.mutex("b").Observe();
     NextOf(of_a);
-    Later<News> news;
-    of_a.Next(kLongEnough, news.callback());
+    Awaited<absl::StatusOr<News>> news;
+    of_a.Next(kLongEnough, news.Callback());
     spoil();
 
     // These two need new watches.
-    waiter.mutex("b").Lock({}, late.callback());
+    waiter.mutex("b").Lock({}, late.Callback());
     NextOf(of_b);
     ASSERT_TRUE(AwaitWaiting(holder.mutex("b"), 1));
     ASSERT_OK(a->Unlock(kLongEnough));
@@ -158,10 +158,10 @@ TEST_F(EtcdAccessTest, ARevokedRoleEndsAWaiterAndAnObserver) {
   ASSERT_OK(guard);
   Observer observer = alice.mutex("a").Observe();
   NextOf(observer);
-  Later<News> news;
-  observer.Next(absl::InfiniteDuration(), news.callback());
-  Later<LockGuard> wait;
-  alice.mutex("a").Lock({}, wait.callback());
+  Awaited<absl::StatusOr<News>> news;
+  observer.Next(absl::InfiniteDuration(), news.Callback());
+  Awaited<absl::StatusOr<LockGuard>> wait;
+  alice.mutex("a").Lock({}, wait.Callback());
   ASSERT_TRUE(AwaitWaiting(root.mutex("a"), 1));
   Ctl({"user", "revoke-role", "alice", "app"});
   ASSERT_OK(guard->Unlock());

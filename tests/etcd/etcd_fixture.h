@@ -2,9 +2,7 @@
 #ifndef TENURE_TESTS_ETCD_ETCD_FIXTURE_H_
 #define TENURE_TESTS_ETCD_ETCD_FIXTURE_H_
 
-#include <chrono>
 #include <cstdint>
-#include <future>
 #include <memory>
 #include <optional>
 #include <string>
@@ -17,10 +15,13 @@
 #include "tenure/tenure.h"
 #include "tests/etcd/etcd_cluster.h"
 #include "tests/process/cluster.h"
+#include "tests/support/awaited.h"
+#include "tests/support/status.h"
 #include "tests/support/watch.h"
 
 namespace tenure::etcd {
 
+using for_testing::Awaited;
 using for_testing::StatusIn;
 using process::Eventually;
 using process::Process;
@@ -34,30 +35,6 @@ MATCHER_P2(FailsWith, code, text, "") {
   *result_listener << status;
   return status.code() == code && absl::StrContains(status.message(), text);
 }
-
-// The result of a call that was started with callback().
-template <typename T>
-class Later {
- public:
-  auto callback() {
-    return
-        [promise = promise_](absl::StatusOr<T> result) { promise->set_value(std::move(result)); };
-  }
-  bool ready() const { return IsReadyWithin(absl::ZeroDuration()); }
-  absl::StatusOr<T> Get() {
-    if (!IsReadyWithin(kLongEnough)) return absl::InternalError("the call is still under way");
-    return future_.get();
-  }
-
- private:
-  bool IsReadyWithin(absl::Duration limit) const {
-    return future_.wait_for(absl::ToChronoMilliseconds(limit)) == std::future_status::ready;
-  }
-
-  std::shared_ptr<std::promise<absl::StatusOr<T>>> promise_ =
-      std::make_shared<std::promise<absl::StatusOr<T>>>();
-  std::future<absl::StatusOr<T>> future_ = promise_->get_future();
-};
 
 // One member, which elects itself soon, and grants leases of one second.
 inline EtcdOptions OneMember(std::vector<std::string> flags = {}) {

@@ -39,10 +39,10 @@ TEST_F(EtcdctlElectTest, EachSideSeesTheOthersLeader) {
   EXPECT_THAT(Client().BreakLeadership("jobs/e", description->leader.token, "stuck"),
               FailsWith(absl::StatusCode::kUnimplemented, "etcdctl"));
 
-  Later<Leadership> campaign;
-  election.Campaign({.value = "from-tenure"}, campaign.callback());
+  Awaited<absl::StatusOr<Leadership>> campaign;
+  election.Campaign({.value = "from-tenure"}, campaign.Callback());
   ASSERT_TRUE(AwaitKeys("app/jobs/e/", 2));
-  EXPECT_FALSE(campaign.ready());
+  EXPECT_FALSE(campaign.IsReady());
   foreign.Signal(SIGINT);
   absl::StatusOr<Leadership> leadership = campaign.Get();
   ASSERT_OK(leadership);
@@ -68,11 +68,11 @@ TEST_F(EtcdctlElectTest, EachSideTakesOverAfterTheOtherIsKilled) {
   ASSERT_TRUE(foreign.AwaitOut("from-go"));
 
   const std::int64_t lease = Fields(Keys("app/jobs/e/").at(0))["lease"];
-  Later<Leadership> campaign;
-  election.Campaign({}, campaign.callback());
+  Awaited<absl::StatusOr<Leadership>> campaign;
+  election.Campaign({}, campaign.Callback());
   foreign.Kill();
   ASSERT_TRUE(AwaitWaiting(election, 1));
-  EXPECT_FALSE(campaign.ready());
+  EXPECT_FALSE(campaign.IsReady());
   // The lease of `etcdctl elect` always lasts a minute, so this ends it early.
   Ctl({"lease", "revoke", absl::StrCat(absl::Hex(lease))});
   EXPECT_OK(campaign.Get());
@@ -85,10 +85,10 @@ TEST_F(EtcdctlElectTest, EtcdctlSeesTheLeadersThatPrioritiesAndAHandOverChoose) 
   ASSERT_OK(first);
   Process listener = StartCtl({"elect", "-l", "app/jobs/e"});
   ASSERT_TRUE(listener.AwaitOut("first"));
-  Later<Leadership> passed, heir, urgent;
-  election.Campaign({.value = "passed"}, passed.callback());
-  election.Campaign({.value = "heir"}, heir.callback());
-  election.Campaign({.value = "urgent", .priority = 9}, urgent.callback());
+  Awaited<absl::StatusOr<Leadership>> passed, heir, urgent;
+  election.Campaign({.value = "passed"}, passed.Callback());
+  election.Campaign({.value = "heir"}, heir.Callback());
+  election.Campaign({.value = "urgent", .priority = 9}, urgent.Callback());
   ASSERT_TRUE(AwaitWaiting(election, 3));
 
   ASSERT_OK(first->Resign());
@@ -109,9 +109,9 @@ TEST_F(EtcdctlElectTest, AHandOverTakesEffectAfterACandidateOfEtcdctl) {
   Election election = Own();
   absl::StatusOr<Leadership> first = election.Campaign("first");
   ASSERT_OK(first);
-  Later<Leadership> urgent, heir;
-  election.Campaign({.value = "urgent", .priority = 9}, urgent.callback());
-  election.Campaign({.value = "heir"}, heir.callback());
+  Awaited<absl::StatusOr<Leadership>> urgent, heir;
+  election.Campaign({.value = "urgent", .priority = 9}, urgent.Callback());
+  election.Campaign({.value = "heir"}, heir.Callback());
   Process foreign = Foreign();
   ASSERT_TRUE(AwaitWaiting(election, 3));
   const Candidate last = election.Describe()->candidates.at(2);
@@ -120,11 +120,11 @@ TEST_F(EtcdctlElectTest, AHandOverTakesEffectAfterACandidateOfEtcdctl) {
   ASSERT_OK(first->HandOver(last));
   ASSERT_TRUE(foreign.AwaitOut("from-go"));
   EXPECT_EQ(election.Describe()->leader.value, "from-go");
-  EXPECT_FALSE(heir.ready());
+  EXPECT_FALSE(heir.IsReady());
   foreign.Signal(SIGINT);
   const absl::StatusOr<Leadership> second = heir.Get();
   EXPECT_OK(second);
-  EXPECT_FALSE(urgent.ready());
+  EXPECT_FALSE(urgent.IsReady());
 }
 
 }  // namespace

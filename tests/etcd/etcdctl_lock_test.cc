@@ -49,10 +49,10 @@ TEST_F(EtcdctlLockTest, EachSideWaitsForTheOtherWhateverTheName) {
     EXPECT_THAT(mutex.Lock({.wait = absl::Milliseconds(50)}),
                 FailsWith(absl::StatusCode::kAborted, "etcd"));
     EXPECT_TRUE(AwaitKeys("app/" + name + "/", 1)) << "a refused request left its ticket";
-    Later<LockGuard> next;
-    mutex.Lock({}, next.callback());
+    Awaited<absl::StatusOr<LockGuard>> next;
+    mutex.Lock({}, next.Callback());
     ASSERT_TRUE(AwaitWaiting(mutex, 1));
-    EXPECT_FALSE(next.ready());
+    EXPECT_FALSE(next.IsReady());
     Release(foreign);
     EXPECT_OK(next.Get());
   }
@@ -87,9 +87,9 @@ TEST_F(EtcdctlLockTest, EtcdctlWaitsForTheLastReaderAndLaterReadersWaitForIt) {
   ASSERT_OK(second);
   Process foreign = Foreign("a");
   ASSERT_TRUE(AwaitKeys("app/a/", 3));
-  Later<LockGuard> third, fourth;
-  mutex.LockShared({.owner = "third"}, third.callback());
-  mutex.LockShared({.owner = "fourth"}, fourth.callback());
+  Awaited<absl::StatusOr<LockGuard>> third, fourth;
+  mutex.LockShared({.owner = "third"}, third.Callback());
+  mutex.LockShared({.owner = "fourth"}, fourth.Callback());
   ASSERT_TRUE(AwaitWaiting(client.mutex("a"), 3));
 
   ASSERT_OK(first->Unlock());
@@ -97,7 +97,7 @@ TEST_F(EtcdctlLockTest, EtcdctlWaitsForTheLastReaderAndLaterReadersWaitForIt) {
   EXPECT_THAT(foreign.out(), IsEmpty());
   ASSERT_OK(second->Unlock());
   ASSERT_TRUE(foreign.AwaitOut("app/a/"));
-  EXPECT_FALSE(third.ready() || fourth.ready());
+  EXPECT_FALSE(third.IsReady() || fourth.IsReady());
   Release(foreign);
   const absl::StatusOr<LockGuard> one = third.Get(), other = fourth.Get();
   ASSERT_OK(one);
@@ -131,10 +131,10 @@ TEST_F(EtcdctlLockTest, ASetWaitsForEtcdctlOnAnyOfItsNames) {
   EXPECT_THAT(client.AcquireAll({{"a"}, {"b"}}, {.wait = absl::ZeroDuration()}),
               FailsWith(absl::StatusCode::kAborted, ""));
   EXPECT_THAT(Keys("app/a/"), IsEmpty());
-  Later<LockSetGuard> set;
-  client.AcquireAll({{"a"}, {"b"}}, {}, set.callback());
+  Awaited<absl::StatusOr<LockSetGuard>> set;
+  client.AcquireAll({{"a"}, {"b"}}, {}, set.Callback());
   ASSERT_TRUE(AwaitKeys("app/b/", 2));
-  EXPECT_FALSE(set.ready());
+  EXPECT_FALSE(set.IsReady());
   Release(foreign);
   EXPECT_OK(set.Get());
 }

@@ -24,7 +24,7 @@ TEST_F(EtcdFailoverTest, APauseOfTheLeaderBeyondTheTtlEndsNoSessionAndMovesNoLoc
   StartEtcd({});
   std::vector<Coordinator> clients;
   std::vector<LockGuard> guards;
-  std::vector<Later<LockGuard>> waits(kClients);
+  std::vector<Awaited<absl::StatusOr<LockGuard>>> waits(kClients);
   for (int i = 0; i < kClients; ++i) {
     clients.push_back(Client("app", {.ttl = kTtl}));
     absl::StatusOr<LockGuard> guard = clients[i].mutex(absl::StrCat(i)).TryLock();
@@ -33,7 +33,7 @@ TEST_F(EtcdFailoverTest, APauseOfTheLeaderBeyondTheTtlEndsNoSessionAndMovesNoLoc
   }
   for (int i = 0; i < kClients; ++i) {
     Mutex mutex = clients[(i + 1) % kClients].mutex(absl::StrCat(i));
-    mutex.Lock({}, waits[i].callback());
+    mutex.Lock({}, waits[i].Callback());
     ASSERT_TRUE(AwaitWaiting(mutex, 1));
   }
   const std::vector<std::string> keys = Keys("app/__tenure/lock/");
@@ -55,7 +55,7 @@ TEST_F(EtcdFailoverTest, APauseOfTheLeaderBeyondTheTtlEndsNoSessionAndMovesNoLoc
     for (std::size_t i = 1; i < leases.size(); ++i) etcd().Ctl({"lease", "revoke", leases[i]});
     for (int i = 0; i < kClients; ++i) {
       ASSERT_OK(guards[i].status());
-      ASSERT_FALSE(waits[i].ready());
+      ASSERT_FALSE(waits[i].IsReady());
     }
     ASSERT_EQ(Keys("app/__tenure/lock/"), keys);
   }
@@ -73,12 +73,12 @@ TEST_F(EtcdFailoverTest, AClientGetsPastEndpointsThatRefuseOrStaySilent) {
                                        refusing.address(1), ",", etcd().endpoint(0), "/app");
   // Each client begins with a random endpoint.
   std::vector<Coordinator> clients;
-  std::vector<Later<LockGuard>> locks(8);
-  for (Later<LockGuard>& lock : locks) {
+  std::vector<Awaited<absl::StatusOr<LockGuard>>> locks(8);
+  for (Awaited<absl::StatusOr<LockGuard>>& lock : locks) {
     clients.push_back(*tenure::Open(uri));
-    clients.back().mutex(absl::StrCat(clients.size())).Lock({}, lock.callback());
+    clients.back().mutex(absl::StrCat(clients.size())).Lock({}, lock.Callback());
   }
-  for (Later<LockGuard>& lock : locks) EXPECT_OK(lock.Get());
+  for (Awaited<absl::StatusOr<LockGuard>>& lock : locks) EXPECT_OK(lock.Get());
 }
 
 TEST_F(EtcdFailoverTest, AHolderAWaiterAndAnObserverOutliveEachMemberInTurn) {
@@ -90,9 +90,9 @@ TEST_F(EtcdFailoverTest, AHolderAWaiterAndAnObserverOutliveEachMemberInTurn) {
   ASSERT_OK(guard);
   EXPECT_EQ(NextOf(observer).holder.token, guard->token());
   for (int i = 0; i < etcd().size(); ++i) {
-    Later<LockGuard> next;
+    Awaited<absl::StatusOr<LockGuard>> next;
     Mutex waiter = Client().mutex("a");
-    waiter.Lock({}, next.callback());
+    waiter.Lock({}, next.Callback());
     ASSERT_TRUE(AwaitWaiting(mutex, 1));
     etcd().Kill(i);
     const Revision before = guard->token();

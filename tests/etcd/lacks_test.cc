@@ -32,8 +32,8 @@ TEST_F(EtcdLacksTest, EachCallThatEtcdCannotCarryIsUnimplemented) {
   EXPECT_THAT(client.RemoveMember("e0"), lacks("members"));
   EXPECT_THAT(client.TransferLeadership(), lacks("members"));
   EXPECT_THAT(client.RecoverMember("e0"), lacks("members"));
-  Later<Reply> attempts;
-  client.backend()->Call({.operation = ListAttempts{}}, {}, attempts.callback());
+  Awaited<absl::StatusOr<Reply>> attempts;
+  client.backend()->Call({.operation = ListAttempts{}}, {}, attempts.Callback());
   EXPECT_THAT(attempts.Get(), lacks("list of the attempts"));
   EXPECT_THAT(Keys("app/__tenure/lock/"), IsEmpty());
 }

@@ -79,8 +79,8 @@ TEST_F(EtcdRestoreTest, AClientAndItsObserverGoOnWithAnEmptyEtcd) {
   ASSERT_OK(lost);
   Observer observer = client.mutex("a").Observe();
   NextOf(observer);
-  Later<News> news;
-  observer.Next(kLongEnough, news.callback());
+  Awaited<absl::StatusOr<News>> news;
+  observer.Next(kLongEnough, news.Callback());
   etcd().StartAnew();
   ASSERT_TRUE(Eventually([&] { return !lost->Valid(); }));
   const absl::StatusOr<News> gap = news.Get();

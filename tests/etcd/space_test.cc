@@ -44,12 +44,12 @@ TEST_F(EtcdSpaceTest, AWaiterAndAnObserverGoOnThroughCompactions) {
   Observer observer = Client().mutex("a").Observe();
   EXPECT_EQ(NextOf(observer).holder.token, guard->token());
   for (const bool restart : {false, true}) {
-    Later<LockGuard> next;
+    Awaited<absl::StatusOr<LockGuard>> next;
     Mutex waiter = Client().mutex("a");
-    waiter.Lock({}, next.callback());
+    waiter.Lock({}, next.Callback());
     ASSERT_TRUE(AwaitWaiting(mutex, 1));
-    Later<News> news;
-    observer.Next(kLongEnough, news.callback());
+    Awaited<absl::StatusOr<News>> news;
+    observer.Next(kLongEnough, news.Callback());
     Ctl({"put", "other", "key"});
     Compact();
     if (restart) {  // the watches must then start again, at a revision that is gone
@@ -123,10 +123,10 @@ TEST_F(EtcdSpaceTest, AWaiterWhoseTurnComesInAFullDatabaseBlocksNobodyAfterwards
   Mutex mutex = Client().mutex("a"), other = Client().mutex("a");
   absl::StatusOr<LockGuard> guard = mutex.TryLock();
   ASSERT_OK(guard);
-  Later<LockGuard> patient, hasty;
-  other.Lock({}, patient.callback());
+  Awaited<absl::StatusOr<LockGuard>> patient, hasty;
+  other.Lock({}, patient.Callback());
   std::stop_source cancel;
-  other.Lock({.cancel = cancel.get_token()}, hasty.callback());
+  other.Lock({.cancel = cancel.get_token()}, hasty.Callback());
   ASSERT_TRUE(AwaitWaiting(mutex, 2));
   Fill();
   ASSERT_OK(guard->Unlock());
@@ -209,12 +209,12 @@ TEST_F(EtcdSpaceTest, WhileTheDatabaseFillsEachAnswerAgreesWithWhatEtcdHolds) {
     const std::string key = absl::StrCat(round);
     if (store.Execute(key, "f", [](Attempt& attempt) { return attempt.key(); }).ok())
       stored.push_back(key);
-    std::vector<Later<LockGuard>> tries(32);
+    std::vector<Awaited<absl::StatusOr<LockGuard>>> tries(32);
     for (std::size_t i = 0; i < tries.size(); ++i) {
       client.mutex(absl::StrCat("n", round, ".", i))
-          .Lock({.wait = absl::ZeroDuration(), .value = value}, tries[i].callback());
+          .Lock({.wait = absl::ZeroDuration(), .value = value}, tries[i].Callback());
     }
-    for (Later<LockGuard>& one : tries) {
+    for (Awaited<absl::StatusOr<LockGuard>>& one : tries) {
       absl::StatusOr<LockGuard> guard = one.Get();
       if (guard.ok()) {
         const std::string name = guard->name();
@@ -250,8 +250,8 @@ TEST_F(EtcdSpaceTest, TheLargestSetFitsTheDefaultLimitsOfEtcd) {
         .lock_delay = mode == LockMode::kShared ? absl::ZeroDuration() : absl::Hours(1)};
     absl::StatusOr<LockSetGuard> first = client.AcquireAll(locks, options);
     ASSERT_OK(first);
-    Later<LockSetGuard> next;
-    other.AcquireAll(locks, options, next.callback());
+    Awaited<absl::StatusOr<LockSetGuard>> next;
+    other.AcquireAll(locks, options, next.Callback());
     if (mode == LockMode::kShared) {
       ASSERT_TRUE(AwaitKeys(prefix + "/ ", 60));
     } else {
@@ -266,8 +266,8 @@ TEST_F(EtcdSpaceTest, TheLargestSetFitsTheDefaultLimitsOfEtcd) {
     // Behind another etcd client, the request takes one more step.
     Process foreign = StartCtl({"lock", absl::StrCat(prefix, "/", locks[0].name)});
     ASSERT_TRUE(foreign.AwaitOut(prefix));
-    Later<LockSetGuard> behind;
-    client.AcquireAll(locks, options, behind.callback());
+    Awaited<absl::StatusOr<LockSetGuard>> behind;
+    client.AcquireAll(locks, options, behind.Callback());
     ASSERT_TRUE(AwaitKeys(prefix + "/ ", 31));
     foreign.Signal(SIGINT);
     absl::StatusOr<LockSetGuard> third = behind.Get();
@@ -302,8 +302,8 @@ TEST_F(EtcdSpaceTest, ClosedSessionsLeaveOnlyRecordsBreaksDelaysTheMetaKeyAndThe
   ASSERT_OK(client.idempotency("s").Execute("done", "f", [](Attempt&) { return "result"; }));
   ASSERT_OK(other.BreakLock("broken", broken->token(), "stuck"));
   EXPECT_FALSE(other.mutex("held").TryLock().ok());
-  Later<LockGuard> waiter;
-  other.mutex("held").Lock({}, waiter.callback());
+  Awaited<absl::StatusOr<LockGuard>> waiter;
+  other.mutex("held").Lock({}, waiter.Callback());
   ASSERT_TRUE(AwaitWaiting(client.mutex("held"), 1));
   ASSERT_OK(other.Shutdown(kLongEnough));
   ASSERT_OK(client.Shutdown(kLongEnough));
