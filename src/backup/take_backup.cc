@@ -101,6 +101,8 @@ class Download {
     };
     if (absl::Status written = write(EncodeHeader(info)); !written.ok()) return written;
     for (std::uint64_t offset = 0;;) {
+      if (part.data.size() > bytes - offset)
+        return absl::InternalError("the leader sent a part of a wrong size");
       if (absl::Status written = write(part.data); !written.ok()) return written;
       offset += part.data.size();
       if (offset == bytes) break;
@@ -108,8 +110,7 @@ class Download {
           Next(offset, {Step::kReceiving, kHeaderBytes + offset, info.bytes});
       if (!next.ok()) return next.status();
       part = *std::move(next);
-      if (part.data.empty() || part.data.size() > bytes - offset)
-        return absl::InternalError("the leader sent a part of a wrong size");
+      if (part.data.empty()) return absl::InternalError("the leader sent an empty part");
     }
     if (absl::Status written = file_.Write(checksum.Finish()); !written.ok()) return written;
     if (absl::Status committed = file_.Commit(); !committed.ok()) return committed;

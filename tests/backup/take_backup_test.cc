@@ -10,6 +10,7 @@
 #include "absl/strings/match.h"
 #include "backup/backup_file.h"
 #include "machine/codec.h"
+#include "tenure/backend.h"
 #include "tests/backup/fixture.h"
 #include "tests/member/snapshots/stored_keys.h"
 #include "tests/support/status.h"
@@ -128,6 +129,39 @@ TEST_F(TakeBackupTest, LeaderKilledMidwayMakesTheClientStartOver) {
   }));
   EXPECT_EQ(info.keys, std::uint64_t{kLargeKeys - 25});
   EXPECT_EQ(ValueOf(CheckBackup(file_)), info);  // shorter than what the first try had written
+}
+
+// Gives each part of a backup two bytes, and makes it claim that the whole copy has one.
+class UnderstatingBackend final : public Backend {
+ public:
+  explicit UnderstatingBackend(Backend* below) : below_(*below) {}
+  void Call(Command command, CallOptions options, Done done) override {
+    below_.Call(std::move(command), std::move(options),
+                [done = std::move(done)](absl::StatusOr<Reply> reply) mutable {
+                  auto* const part = reply.ok() ? std::get_if<BackupPart>(&reply->result) : nullptr;
+                  if (part != nullptr && part->bytes != 0) {
+                    part->bytes = 1;
+                    part->data = "ab";
+                  }
+                  std::move(done)(std::move(reply));
+                });
+  }
+  void Listen(SessionId, Revision, std::shared_ptr<EventSink>) override {}
+  void Unlisten(SessionId) override {}
+  Loop& loop() override { return below_.loop(); }
+  void Shutdown() override {}
+
+ private:
+  Backend& below_;
+};
+
+TEST_F(TakeBackupTest, FirstPartThatIsLargerThanTheCopyEndsTheBackupAtOnce) {
+  StartLarge();
+  const Coordinator misled(std::make_shared<UnderstatingBackend>(client_.backend().get()));
+  const auto progress = [](const BackupProgress& now) { EXPECT_LE(now.done_bytes, kHeaderBytes); };
+  EXPECT_THAT(MessageOf(TakeBackup(misled, file_, {.progress = progress}).status()),
+              HasSubstr("wrong size"));
+  EXPECT_THAT(Files(), ElementsAre());
 }
 
 TEST_F(TakeBackupTest, FailedBackupLeavesTheEarlierFileAndNothingElse) {
