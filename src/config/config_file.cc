@@ -1,10 +1,6 @@
 #include "config/config_file.h"
 
-#include <fcntl.h>
-#include <unistd.h>
-
 #include <algorithm>
-#include <cerrno>
 #include <filesystem>
 #include <numeric>
 #include <optional>
@@ -21,7 +17,7 @@
 #include "absl/strings/str_replace.h"
 #include "absl/strings/str_split.h"
 #include "absl/strings/strip.h"
-#include "base/descriptor.h"
+#include "base/read_file.h"
 #include "base/text.h"
 #include "config/config_line.h"
 #include "config/units.h"
@@ -111,12 +107,6 @@ absl::Status AddLine(absl::string_view text, const std::string& source,
   return absl::OkStatus();
 }
 
-absl::Status CannotReadConfig(const std::string& path, int error) {
-  return absl::InvalidArgumentError(absl::StrCat("cannot read the configuration file '",
-                                                 absl::Utf8SafeCEscape(path),
-                                                 "': ", std::generic_category().message(error)));
-}
-
 absl::StatusOr<std::string> FormatLine(const Setting& setting, const Value& given) {
   std::string value = setting.field.print();
   if (value.empty()) return absl::StrCat("# ", setting.name, " is not set");
@@ -140,11 +130,6 @@ absl::StatusOr<std::string> FormatLine(const Setting& setting, const Value& give
 absl::StatusOr<Values> ParseConfigFile(absl::string_view bytes, const std::string& path,
                                        absl::Span<const Setting> settings) {
   const std::string shown = absl::Utf8SafeCEscape(path);
-  if (bytes.size() > kConfigFileBytesMax) {
-    return absl::InvalidArgumentError(absl::StrCat(shown, " has more than ",
-                                                   FormatSize(kConfigFileBytesMax),
-                                                   ", so it is not a configuration file"));
-  }
   const std::filesystem::path directory = DirectoryOfConfig(path);
   const std::string text = DecodeConfig(bytes);
   Values values;
@@ -159,17 +144,16 @@ absl::StatusOr<Values> ParseConfigFile(absl::string_view bytes, const std::strin
 }
 
 absl::StatusOr<Values> ReadConfigFile(const std::string& path, absl::Span<const Setting> settings) {
-  const Descriptor file(open(path.c_str(), O_RDONLY | O_CLOEXEC | O_NOCTTY));
-  if (!file.open()) return CannotReadConfig(path, errno);
-  std::string bytes;
-  while (bytes.size() <= kConfigFileBytesMax) {
-    char piece[4096];
-    const ssize_t count = read(file.get(), piece, sizeof(piece));
-    if (count == 0) break;
-    if (count < 0 && errno != EINTR) return CannotReadConfig(path, errno);
-    if (count > 0) bytes.append(piece, static_cast<std::size_t>(count));
+  const absl::StatusOr<std::string> bytes = ReadFile(path, kConfigFileBytesMax);
+  if (bytes.ok()) return ParseConfigFile(*bytes, path, settings);
+  const std::string shown = absl::Utf8SafeCEscape(path);
+  if (absl::IsOutOfRange(bytes.status())) {
+    return absl::InvalidArgumentError(absl::StrCat(shown, " has more than ",
+                                                   FormatSize(kConfigFileBytesMax),
+                                                   ", so it is not a configuration file"));
   }
-  return ParseConfigFile(bytes, path, settings);
+  return absl::InvalidArgumentError(
+      absl::StrCat("cannot read the configuration file '", shown, "': ", bytes.status().message()));
 }
 
 absl::StatusOr<std::string> FormatConfigFile(absl::Span<const Setting> settings,

@@ -1,34 +1,22 @@
 #include "member/usable_memory.h"
 
-#include <fcntl.h>
 #include <sys/resource.h>
 #include <unistd.h>
 
 #include <algorithm>
-#include <cstddef>
 #include <limits>
 
 #include "absl/algorithm/container.h"
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
-#include "base/descriptor.h"
+#include "base/read_file.h"
 
 namespace tenure::member {
 namespace {
 
 // Empty if the file cannot be read.
-std::string ReadKernelFile(const std::string& path) {
-  const Descriptor file(open(path.c_str(), O_RDONLY | O_CLOEXEC));
-  std::string text;
-  char buffer[4096];
-  while (file.open()) {
-    const ssize_t size = read(file.get(), buffer, sizeof(buffer));
-    if (size <= 0) break;
-    text.append(buffer, static_cast<std::size_t>(size));
-  }
-  return text;
-}
+std::string ReadKernelFile(const std::string& path) { return ReadFile(path, 1 << 20).value_or(""); }
 
 }  // namespace
 

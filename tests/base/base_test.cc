@@ -1,7 +1,9 @@
-// Tests of NumberedTable, AdaptiveMutex and BufferPool.
+// Tests of NumberedTable, AdaptiveMutex, BufferPool and ReadFile.
 #include <gtest/gtest.h>
+#include <sys/stat.h>
 
 #include <cstdint>
+#include <fstream>
 #include <map>
 #include <memory>
 #include <mutex>
@@ -12,7 +14,10 @@
 
 #include "base/adaptive_mutex.h"
 #include "base/numbered_table.h"
+#include "base/read_file.h"
 #include "tenure/buffer_pool.h"
+#include "tests/support/scratch_directory.h"
+#include "tests/support/status.h"
 
 namespace tenure {
 namespace {
@@ -87,6 +92,29 @@ TEST(BufferPool, ReturnedBuffersAreReusedClearedUpToCountAndSizeLimits) {
   };
   EXPECT_EQ(supplied(100), BufferPool::kCountMax);
   EXPECT_EQ(supplied(BufferPool::kBytesMax + 1), 0u);
+}
+
+TEST(ReadFile, ReadsUpToItsLimitAndNamesTheCauseOfAnError) {
+  const for_testing::ScratchDirectory directory;
+  const std::string content(40'000, '\0');
+  std::ofstream(directory / "file") << content;
+  EXPECT_EQ(ReadFile(directory / "file", 40'000).value_or(""), content);
+  EXPECT_EQ(ReadFile(directory / "file", 39'999).status(),
+            absl::OutOfRangeError("it has more than 39999 bytes"));
+  EXPECT_EQ(ReadFile("/dev/zero", 1 << 20).status(),
+            absl::OutOfRangeError("it has more than 1 MiB"));
+  EXPECT_EQ(ReadFile(directory / "none", 1).status(),
+            absl::UnavailableError("No such file or directory"));
+  EXPECT_EQ(ReadFile(directory.path(), 1).status(), absl::UnavailableError("Is a directory"));
+}
+
+TEST(ReadFile, WaitsForThePipesWriterOnlyIfAsked) {
+  const for_testing::ScratchDirectory directory;
+  const std::string pipe = directory / "pipe";
+  ASSERT_EQ(mkfifo(pipe.c_str(), 0600), 0);
+  EXPECT_EQ(ReadFile(pipe, 9, /*wait=*/false).value_or("error"), "");
+  const std::jthread writer([&pipe] { std::ofstream(pipe) << "text"; });
+  EXPECT_EQ(ReadFile(pipe, 9).value_or("error"), "text");
 }
 
 }  // namespace

@@ -4,9 +4,7 @@
 
 #include <cerrno>
 #include <filesystem>
-#include <fstream>
 #include <memory>
-#include <sstream>
 #include <string>
 #include <system_error>
 
@@ -21,6 +19,7 @@
 #include "cli/serve/http/http_service.h"
 #include "config/config_file.h"
 #include "member/access/permissions.h"
+#include "member/access/rule_file.h"
 #include "transport/tls/tls.h"
 
 namespace tenure::cli {
@@ -43,11 +42,9 @@ absl::Status CheckRuleFile(const MemberOptions& member) {
   if (!member.require_tls) {
     return absl::InvalidArgumentError("permissions need require_tls: give --require-tls");
   }
-  std::ostringstream bytes;
-  bytes << std::ifstream(member.permissions, std::ios::binary).rdbuf();
-  const absl::Status valid = bytes.view().empty()
-                                 ? absl::InvalidArgumentError("it cannot be read, or is empty")
-                                 : member::Permissions::Parse(bytes.str()).status();
+  const absl::StatusOr<std::string> rules = member::ReadRulesAtStart(member.permissions);
+  if (!rules.ok()) return rules.status();
+  const absl::Status valid = member::Permissions::Parse(*rules).status();
   if (valid.ok()) return absl::OkStatus();
   return absl::InvalidArgumentError(
       absl::StrCat("permissions: ", member.permissions, ", ", valid.message()));

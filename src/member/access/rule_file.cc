@@ -1,21 +1,17 @@
 #include "member/access/rule_file.h"
 
-#include <fcntl.h>
 #include <sys/stat.h>
-#include <unistd.h>
 
 #include <algorithm>
 #include <cstddef>
-#include <fstream>
-#include <sstream>
 #include <utility>
 #include <vector>
 
-#include "absl/cleanup/cleanup.h"
 #include "absl/status/statusor.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "absl/time/time.h"
+#include "base/read_file.h"
 
 namespace tenure::member {
 namespace {
@@ -24,6 +20,8 @@ constexpr absl::Duration kReadInterval = absl::Seconds(1);
 // The largest rule file that a running member reloads, about 80,000 rules. A larger file is read
 // only at the start.
 constexpr std::size_t kFileBytesMax = 4 << 20;
+// The largest one at the start. A larger file is probably the wrong one, and a device may not end.
+constexpr std::size_t kFileBytesMaxAtStart = 64 << 20;
 constexpr std::size_t kRulesPerTurn = 500;
 constexpr std::size_t kWarningsInStatus = 3;
 
@@ -42,20 +40,23 @@ absl::StatusOr<std::string> ReadRegularFile(const std::string& path) {
     return absl::FailedPreconditionError(absl::StrCat("it has more than ", kFileBytesMax >> 20,
                                                       " MiB, so it is read only at the start"));
   }
-  // O_NONBLOCK: a FIFO may have taken the file's place since stat(). See fifo(7).
-  const int file = open(path.c_str(), O_RDONLY | O_NONBLOCK | O_CLOEXEC | O_NOCTTY);
-  if (file < 0) return unreadable;
-  const absl::Cleanup closes = [file] { close(file); };
-  // Asks for one byte more than stat() reported, so that a file that has grown since is rejected.
-  // Otherwise its last rule could be cut to a shorter prefix, which covers more names than
-  // intended.
-  std::string content(size + 1, '\0');
-  if (size == 0 || read(file, content.data(), content.size()) != facts.st_size) return unreadable;
-  content.pop_back();
+  // A FIFO may have taken the file's place since stat(), so the read does not wait.
+  absl::StatusOr<std::string> content = ReadFile(path, size, /*wait=*/false);
+  // A file whose size has changed since stat() is being written. Its last rule could be cut to a
+  // shorter prefix, which covers more names than intended.
+  if (size == 0 || !content.ok() || content->size() != size) return unreadable;
   return content;
 }
 
 }  // namespace
+
+absl::StatusOr<std::string> ReadRulesAtStart(const std::string& path) {
+  absl::StatusOr<std::string> content = ReadFile(path, kFileBytesMaxAtStart);
+  if (content.ok() && !content->empty()) return content;
+  return absl::InvalidArgumentError(absl::StrCat(
+      "permissions: '", path,
+      "' cannot be read: ", content.ok() ? "it is empty" : content.status().message()));
+}
 
 std::string RuleFile::About(absl::string_view what) const {
   return absl::StrCat("permissions: ", path(), ", ", what);
@@ -63,14 +64,9 @@ std::string RuleFile::About(absl::string_view what) const {
 
 absl::Status RuleFile::Open() {
   if (path().empty()) return absl::OkStatus();
-  std::ostringstream bytes;
-  bytes
-      << std::ifstream(path(), std::ios::binary).rdbuf();  // an iterator would throw on a directory
-  content_ = bytes.str();
-  if (content_.empty()) {
-    return absl::InvalidArgumentError(
-        absl::StrCat("permissions: '", path(), "' cannot be read, or is empty"));
-  }
+  absl::StatusOr<std::string> content = ReadRulesAtStart(path());
+  if (!content.ok()) return content.status();
+  content_ = *std::move(content);
   absl::StatusOr<Permissions> parsed = Permissions::Parse(content_);
   if (!parsed.ok()) return absl::InvalidArgumentError(About(parsed.status().message()));
   permissions_ = *std::move(parsed);

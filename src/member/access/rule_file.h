@@ -7,10 +7,15 @@
 #include <string>
 
 #include "absl/status/status.h"
+#include "absl/status/statusor.h"
 #include "member/access/permissions.h"
 #include "member/host.h"
 
 namespace tenure::member {
+
+// The content of a rule file. Blocks if it is a pipe. kInvalidArgument if the file is unreadable,
+// empty or huge.
+absl::StatusOr<std::string> ReadRulesAtStart(const std::string& path);
 
 // Call Open() first, on any thread. Call all other methods only on the Loop's thread.
 class RuleFile : private Part {

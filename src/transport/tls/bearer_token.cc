@@ -3,12 +3,12 @@
 #include <openssl/sha.h>
 
 #include <cstddef>
-#include <fstream>
 
 #include "absl/status/status.h"
 #include "absl/strings/ascii.h"
 #include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
+#include "base/read_file.h"
 #include "transport/net/resolver.h"
 
 namespace tenure::net {
@@ -27,18 +27,14 @@ absl::StatusOr<std::string> BearerTokenFor(const std::string& address, const std
     return absl::InvalidArgumentError(absl::StrCat(
         "bearer_token_file: others could read the token on its way to ", address, ": give tls_ca"));
   }
-  std::string token(kMaxBytes + 1, '\0');
-  std::ifstream in(file, std::ios::binary);
-  in.read(token.data(), static_cast<std::streamsize>(token.size()));
-  token.resize(static_cast<std::size_t>(in.gcount()));
+  const absl::StatusOr<std::string> bytes = ReadFile(file, kMaxBytes);
   // Editors and environment variables add or drop a final newline, which must not change the token.
-  if (token.size() <= kMaxBytes) absl::StripTrailingAsciiWhitespace(&token);
-  if (token.empty() || token.size() > kMaxBytes) {
-    return absl::InvalidArgumentError(absl::StrCat(
-        "bearer_token_file: '", file,
-        token.empty() ? "' cannot be read, or is empty" : "' is too long for a token"));
-  }
-  return token;
+  std::string token(absl::StripTrailingAsciiWhitespace(bytes.value_or("")));
+  if (!token.empty()) return token;
+  return absl::InvalidArgumentError(absl::StrCat("bearer_token_file: '", file,
+                                                 absl::IsOutOfRange(bytes.status())
+                                                     ? "' is too long for a token"
+                                                     : "' cannot be read, or is empty"));
 }
 
 std::string DigestOf(absl::string_view token) {

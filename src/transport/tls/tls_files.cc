@@ -6,13 +6,11 @@
 #include <unistd.h>
 
 #include <algorithm>
-#include <array>
-#include <cerrno>
-#include <cstring>
 #include <vector>
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
+#include "base/read_file.h"
 #include "transport/tls/pem.h"
 
 namespace tenure::net {
@@ -37,24 +35,11 @@ absl::StatusOr<std::string> ReadTlsFile(const char* option, const std::string& f
 
 absl::StatusOr<std::string> ReadOptionFile(const char* option, const std::string& file,
                                            bool first) {
-  const auto failed = [&](const char* why) {
-    return absl::InvalidArgumentError(
-        absl::StrCat(option, ": cannot read '", file, "' (", why, ")"));
-  };
-  const int descriptor = open(file.c_str(), O_RDONLY | O_CLOEXEC | (first ? 0 : O_NONBLOCK));
-  if (descriptor < 0) return failed(std::strerror(errno));
-  std::string bytes;
-  std::array<char, 16 << 10> part;
-  ssize_t size = 0;
-  do {
-    size = read(descriptor, part.data(), part.size());
-    if (size > 0) bytes.append(part.data(), static_cast<std::size_t>(size));
-  } while (size > 0 ? bytes.size() <= kTlsFileBytesMax : size < 0 && errno == EINTR);
-  const int error = errno;
-  close(descriptor);
-  if (size != 0) return failed(size < 0 ? std::strerror(error) : "it has more than 16 MiB");
-  if (bytes.empty()) return failed("it is empty");
-  return bytes;
+  absl::StatusOr<std::string> bytes = ReadFile(file, kTlsFileBytesMax, /*wait=*/first);
+  if (bytes.ok() && !bytes->empty()) return bytes;
+  return absl::InvalidArgumentError(
+      absl::StrCat(option, ": cannot read '", file, "' (",
+                   bytes.ok() ? "it is empty" : bytes.status().message(), ")"));
 }
 
 CheckedFiles::~CheckedFiles() {

@@ -176,6 +176,12 @@ TEST_F(RuleFileTest, ReloadSkipsAndReportsAFileOverFourMebibytes) {
   EXPECT_EQ(file_.Trouble(), "");
 }
 
+TEST_F(RuleFileTest, StartReadsMoreThanAReloadButRefusesAHugeFile) {
+  Open("certificate a use *" + std::string(5 << 20, ' '));
+  std::filesystem::resize_file(path_, (64 << 20) + 1);
+  EXPECT_THAT(file_.Open().ToString(), HasSubstr("more than 64 MiB"));
+}
+
 TEST_F(RuleFileTest, LongFileIsParsedOverSeveralRefreshesAndAppliedAtomically) {
   Open("certificate a use *");
   std::string rules;
