@@ -125,7 +125,8 @@ TEST_F(EtcdAccessTest, APasswordFileMayComeFromAnyEditor) {
   using namespace std::string_literals;
   StartWithUsers();
   for (const std::string& saved :
-       {"secret"s, "secret\r\n"s, "\xef\xbb\xbfsecret\n"s, "\xff\xfes\0e\0c\0r\0e\0t\0\r\0\n\0"s}) {
+       {"secret"s, "secret\r\n"s, "secret\n\n"s, "secret\r\n \r\n"s, "\xef\xbb\xbfsecret\n"s,
+        "\xff\xfes\0e\0c\0r\0e\0t\0\r\0\n\0"s}) {
     Coordinator client = Client("app?user=alice&password_file=" + WriteFile("saved", saved));
     EXPECT_OK(client.ListLocks("", 1, kLongEnough));
   }
@@ -136,6 +137,10 @@ TEST_F(EtcdAccessTest, AWrongLoginOrRoleIsRefusedWithAdvice) {
   const std::pair<std::string, std::string> cases[] = {
       {"app", "give user and password_file"},
       {AsAlice("app", "wrong"), "check the user 'alice' and its password"},
+      {"app?user=alice&password_file=" + WriteFile("space", "secret \n"),
+       "a space at the start or end"},
+      {"app?user=alice&password_file=" + WriteFile("lines", "secret\n# old\n"),
+       "more than one line"},
       {AsAlice("other"), "needs a role with readwrite on the whole prefix"}};
   for (const auto& [rest, advice] : cases) {
     const auto denied = FailsWith(absl::StatusCode::kPermissionDenied, advice);

@@ -6,7 +6,6 @@
 #include "absl/status/statusor.h"
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
-#include "absl/strings/strip.h"
 #include "base/text.h"
 #include "transport/tls/pem.h"
 #include "transport/tls/tls_files.h"
@@ -103,7 +102,10 @@ absl::Status Credentials::LoadPassword(bool first) {
   const absl::StatusOr<std::string> bytes =
       net::ReadOptionFile("password_file", options_.password_file, first);
   if (!bytes.ok()) return bytes.status();
-  password_ = std::string(absl::StripSuffix(NormalizeText(*bytes), "\n"));
+  // Drops the line end and blank last lines. A space in the password's own line may belong to it.
+  const std::string text = NormalizeText(*bytes);
+  const std::size_t last = text.find_last_not_of(" \t\n");
+  password_ = text.substr(0, text.find('\n', last == text.npos ? 0 : last));
   return absl::OkStatus();
 }
 

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "absl/strings/ascii.h"
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "backends/etcd/rpc/signal.h"
@@ -199,9 +200,16 @@ absl::Status Client::Explain(const Link& link, const absl::Status& error) const 
   if (NeedsLogin(error) && options_.user.empty())
     return absl::PermissionDeniedError(said +
                                        "; give user and password_file, or a client certificate");
-  if (Says(error, "authentication failed"))
+  if (Says(error, "authentication failed")) {
+    const std::string password = options_.password ? options_.password() : "";
+    const char* const oddity =
+        absl::StrContains(password, '\n') ? ": password_file has more than one line"
+        : absl::StripAsciiWhitespace(password) != password
+            ? ": a space at the start or end of the line in password_file counts as part of it"
+            : "";
     return absl::PermissionDeniedError(
-        absl::StrCat(said, "; check the user '", options_.user, "' and its password"));
+        absl::StrCat(said, "; check the user '", options_.user, "' and its password", oddity));
+  }
   if (absl::IsPermissionDenied(error))
     return absl::PermissionDeniedError(
         said + "; the user needs a role with readwrite on the whole prefix");
