@@ -49,10 +49,10 @@ int main(int argc, char** argv) {
   tenure::cli::ReserveStandardStreams();
   const char* endpoints = std::getenv("TENURE_ENDPOINTS");
   tenure::cli::QuietLibraries();
-  tenure::cli::TlsFlags tls;
+  tenure::ConnectOptions client;
   const tenure::cli::Invocation invocation = tenure::cli::ParseArguments(
-      {argv + 1, argv + argc}, endpoints == nullptr ? "" : endpoints, &tls);
-  tenure::cli::SetTls(std::move(tls));
+      {argv + 1, argv + argc}, endpoints == nullptr ? "" : endpoints, &client);
+  tenure::cli::SetConnectOptions(std::move(client));
   const int status = std::visit(tenure::cli::Dispatch(), invocation);
   tenure::cli::FlushStandardError();
   return status;

@@ -31,7 +31,7 @@ Values EnvironmentValues(absl::Span<const Setting> settings) {
 
 absl::Status ReadEnvironment(ReplicaOptions& options) {
   std::vector<Setting> settings = MemberSettings(options);
-  for (Setting& setting : ClientSettings(options)) settings.push_back(std::move(setting));
+  for (Setting& setting : ReplicaSettings(options)) settings.push_back(std::move(setting));
   return Apply(EnvironmentValues(settings), settings);
 }
 

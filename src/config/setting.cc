@@ -12,6 +12,8 @@
 #include "absl/strings/ascii.h"
 #include "absl/strings/match.h"
 #include "absl/strings/numbers.h"
+#include "absl/strings/str_replace.h"
+#include "absl/strings/str_split.h"
 #include "base/text.h"
 #include "config/limit_values.h"
 #include "config/units.h"
@@ -23,8 +25,7 @@ absl::Status Refusal(absl::string_view text, absl::string_view why) {
   return absl::InvalidArgumentError(absl::StrCat("'", Shown(text), "' ", why));
 }
 
-// Accepts the words and numbers that CLI11 accepts for a flag (to_flag_value in CLI/TypeTools.hpp),
-// because the other subcommands read TENURE_REQUIRE_TLS through CLI11.
+// Accepts the words and numbers that CLI11 accepts for a flag (to_flag_value in CLI/TypeTools.hpp).
 std::optional<bool> ParseSwitch(absl::string_view text) {
   const auto is = [text](absl::string_view word) { return absl::EqualsIgnoreCase(text, word); };
   if (std::ranges::any_of(std::array{"true", "yes", "on", "enable", "t", "y", "+"}, is))
@@ -153,12 +154,12 @@ Field LimitsField(ClusterLimits& limits) {
 
 absl::StatusOr<std::uint64_t> ParseNumber(absl::string_view text, std::uint64_t min,
                                           std::uint64_t max) {
-  // Base 0 also reads 0x10, as CLI11 does for the flags of the other subcommands. strtoull(3) would
-  // turn a negative number into a large one.
+  // strtoull(3) would read 010 as octal with base 0, and turn a negative number into a large one.
+  const int base = text.find_first_of("xX") == text.npos ? 10 : 16;
   const std::string digits(text);
   char* end = nullptr;
   errno = 0;
-  const std::uint64_t number = std::strtoull(digits.c_str(), &end, 0);
+  const std::uint64_t number = std::strtoull(digits.c_str(), &end, base);
   if (errno != 0 || digits.empty() || end != digits.c_str() + digits.size() ||
       absl::StrContains(text, '-') || number < min || number > max) {
     return Refusal(text, absl::StrCat("is not a whole number from ", min, " to ", max));
@@ -183,6 +184,32 @@ absl::Status Apply(const Values& values, absl::Span<const Setting> settings) {
     if (!parsed.ok()) {
       return absl::InvalidArgumentError(absl::StrCat(value.source, ": ", parsed.message()));
     }
+  }
+  return absl::OkStatus();
+}
+
+absl::Status ApplyQuery(absl::string_view query, absl::Span<const Setting> settings) {
+  const auto key_of = [](const Setting& each) {
+    return absl::StrReplaceAll(each.name, {{"-", "_"}});
+  };
+  for (const absl::string_view part : absl::StrSplit(query, '&', absl::SkipEmpty())) {
+    const std::pair<std::string, std::string> given = absl::StrSplit(part, absl::MaxSplits('=', 1));
+    const auto& [key, text] = given;
+    const auto named = std::ranges::find(settings, key, key_of);
+    const bool known = named != settings.end();
+    // Apply's own error would repeat the value.
+    if (known && Apply({{named->name, {.text = text}}}, settings).ok()) continue;
+    std::string message =
+        known && absl::StripAsciiWhitespace(text).empty()
+            ? absl::StrCat("'", key, "' has no value: give it one, or leave it out. After ?, give ")
+            : absl::StrCat("'", key, text.empty() ? "" : "=...",
+                           "' is not a valid setting: after ?, give ");
+    for (const Setting& setting : settings) {
+      const bool is_switch = setting.field.kind == Field::Kind::kSwitch;
+      absl::StrAppend(&message, key_of(setting), "=",
+                      is_switch ? "true" : setting.field.placeholder, ", ");
+    }
+    return absl::InvalidArgumentError(message + "separated by &");
   }
   return absl::OkStatus();
 }

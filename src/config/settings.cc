@@ -1,8 +1,16 @@
 #include "config/settings.h"
 
+#include <algorithm>
 #include <functional>
 #include <string>
 #include <utility>
+
+#include "absl/strings/ascii.h"
+#include "absl/strings/match.h"
+#include "absl/strings/str_cat.h"
+#include "base/require.h"
+#include "base/text.h"
+#include "config/client_settings.h"
 
 namespace tenure::config {
 namespace {
@@ -15,6 +23,12 @@ Field Then(Field field, std::function<void()> then) {
     return status;
   };
   return field;
+}
+
+Setting Named(absl::string_view name, const std::vector<Setting>& settings) {
+  const auto found = std::ranges::find(settings, name, &Setting::name);
+  Require(found != settings.end(), "the table has this setting");
+  return *found;
 }
 
 void AddCommon(ReplicaOptions& options, std::vector<Setting>& settings) {
@@ -76,31 +90,21 @@ void AddTls(ReplicaOptions& options, std::vector<Setting>& settings) {
   MemberOptions& member = options.member;
   TransportOptions& transport = options.transport;
   ConnectOptions& client = options.client;
-  const auto add = [&settings](const char* name, Field field, std::function<void()> then,
-                               const char* help) {
-    settings.push_back({name, Then(std::move(field), std::move(then)), help, "TLS",
-                        /*ignores_empty_variable=*/true});
+  std::vector<Setting> table = ClientSettings(member);
+  table.push_back({"tls-member-ca", PathField(member.tls_member_ca),
+                   "The authorities to trust for members. Then --tls-ca applies only to clients",
+                   "TLS", /*ignores_empty_variable=*/true});
+  const auto add = [&](const char* name, std::function<void()> then) {
+    Field& field = settings.emplace_back(Named(name, table)).field;
+    field = Then(field, std::move(then));
   };
   // Empty options of the transport and the client stand for those of the member.
-  add(
-      "tls-cert", PathField(member.tls_cert), [&] { transport.tls_cert = client.tls_cert = ""; },
-      "This process's certificate, in PEM");
-  add(
-      "tls-key", PathField(member.tls_key), [&] { transport.tls_key = client.tls_key = ""; },
-      "Its private key");
-  add(
-      "tls-ca", PathField(member.tls_ca), [&] { transport.tls_ca = client.tls_ca = ""; },
-      "The authorities to trust");
-  add(
-      "tls-crl", PathField(member.tls_crl), [&] { transport.tls_crl = client.tls_crl = ""; },
-      "Lists of revoked certificates");
-  add(
-      "tls-member-ca", PathField(member.tls_member_ca), [&] { transport.tls_member_ca = ""; },
-      "The authorities to trust for members. Then --tls-ca applies only to clients");
-  add(
-      "require-tls", SwitchField(member.require_tls),
-      [&] { transport.require_tls = client.require_tls = member.require_tls; },
-      "Refuse connections without TLS");
+  add("tls-cert", [&] { transport.tls_cert = client.tls_cert = ""; });
+  add("tls-key", [&] { transport.tls_key = client.tls_key = ""; });
+  add("tls-ca", [&] { transport.tls_ca = client.tls_ca = ""; });
+  add("tls-crl", [&] { transport.tls_crl = client.tls_crl = ""; });
+  add("tls-member-ca", [&] { transport.tls_member_ca = ""; });
+  add("require-tls", [&] { transport.require_tls = client.require_tls = member.require_tls; });
   settings.push_back(
       {"permissions", PathField(member.permissions),
        "The rules of which client may do what, the same on every member. Needs --require-tls",
@@ -168,19 +172,39 @@ std::vector<Setting> MemberSettings(ReplicaOptions& options) {
   return settings;
 }
 
-std::vector<Setting> ClientSettings(ReplicaOptions& options) {
-  ConnectOptions& client = options.client;
+std::vector<Setting> ReplicaSettings(ReplicaOptions& options) {
+  const std::vector<Setting> table = ClientSettings(options.client);
   return {{.name = "session-ttl",
-           .field = DurationField(client.coordinator.session.ttl, absl::Seconds(1)),
+           .field = DurationField(options.client.coordinator.session.ttl, absl::Seconds(1)),
            .help = "The lease of the coordinator's implicit session"},
-          {.name = "cluster-id",
-           .field = TextField(client.cluster_id, "ID"),
-           .help = "Use only the cluster with this id, as `tenure status` shows it",
-           .ignores_empty_variable = true},
-          {.name = "bearer-token-file",
-           .field = PathField(client.bearer_token_file),
-           .help = "A bearer token from the cluster's rules, used instead of a certificate and key",
-           .ignores_empty_variable = true}};
+          Named("cluster-id", table),
+          Named("bearer-token-file", table)};
+}
+
+absl::Status ApplyClusterQuery(absl::string_view query, ConnectOptions& options) {
+  std::vector<Setting> settings = ClientSettings(options);
+  settings.push_back({.name = "transport", .field = TransportField(options.transport)});
+  settings.back().field.placeholder = "grpc or http2";
+  return ApplyQuery(query, settings);
+}
+
+std::string DataPathWarning(absl::string_view path) {
+  if (path.empty()) return "";
+  const char* oddity = nullptr;
+  if (absl::StrContains(path, " #") || absl::StrContains(path, "\t#")) {
+    oddity = "has a # comment";
+  } else if (absl::StripAsciiWhitespace(path) != path) {
+    oddity = "begins or ends with a space";
+  } else if (absl::StrContains("\"'", path.front())) {
+    oddity = "begins with a quote";
+  } else if (absl::StrContains("~$", path.front())) {
+    oddity = "begins with an unexpanded ~ or $";
+  } else {
+    return "";
+  }
+  return absl::StrCat("data: ", JsonString(path), " ", oddity,
+                      ", which counts as part of the directory's name. If that is a mistake, stop "
+                      "the member, move the directory, and correct the setting");
 }
 
 }  // namespace tenure::config

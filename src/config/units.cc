@@ -22,7 +22,9 @@ bool ParseWithDays(absl::string_view text, absl::Duration* value) {
   const std::size_t end = text.find('d');
   if (end == absl::string_view::npos) return absl::ParseDuration(text, value);
   double days = 0;
-  if (text.substr(0, end).find_first_not_of("0123456789.") != absl::string_view::npos ||
+  // absl::ParseDuration would take a sign after the days.
+  if (text.find_first_of("+-") != absl::string_view::npos ||
+      text.substr(0, end).find_first_not_of("0123456789.") != absl::string_view::npos ||
       !absl::SimpleAtod(text.substr(0, end), &days)) {
     return false;
   }

@@ -13,8 +13,8 @@
 
 namespace tenure::config {
 
-// Like absl::ParseDuration, but also accepts leading days: 7d, 1d12h. Refuses negative durations.
-// kInvalidArgument says what to write.
+// Like absl::ParseDuration, but also accepts leading days: 7d, 1d12h. Refuses negative durations,
+// and a sign after the days. kInvalidArgument says what to write.
 absl::StatusOr<absl::Duration> ParseDuration(absl::string_view text);
 
 // Returns nothing unless `text` is a decimal number of at most kNoLimit.

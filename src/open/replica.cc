@@ -19,6 +19,7 @@
 #include "client/waiting/blocking.h"
 #include "config/environment.h"
 #include "config/host_name.h"
+#include "config/settings.h"
 #include "member/bootstrap/cluster_list.h"
 #include "member/log_sinks.h"
 #include "open/connect.h"
@@ -106,6 +107,13 @@ absl::Status JoinList(ReplicaOptions options, Replica::Impl& replica) {
                                        absl::StrJoin(names, ", "));
   LogRole(options.member, replica, listed ? "member" : "client");
   if (!listed) return absl::OkStatus();
+  if (const std::string warning = config::DataPathWarning(options.member.data); !warning.empty()) {
+    member::LogToSinks(options.member,
+                       {member::LogLevel::kWarning,
+                        replica.name,
+                        warning,
+                        {{"event", "data_path_doubtful"}, {"path", options.member.data}}});
+  }
   options.member.wait_if_removed = true;
   absl::StatusOr<std::unique_ptr<KeptMember>> member =
       KeptMember::Start(std::move(options.member), std::move(options.transport));

@@ -7,8 +7,12 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
+#include "config/settings.h"
+#include "config/units.h"
+#include "gmock/gmock.h"
 #include "gtest/gtest.h"
 #include "tests/config/scoped_variable.h"
+#include "tests/support/status.h"
 
 namespace tenure::config {
 namespace {
@@ -164,6 +168,73 @@ TEST(Environment, WrongValueGivesVariableCauseAndFix) {
   for (const auto& row : rows) {
     EXPECT_EQ(ReadWith({{row[0], row[1]}}, options), absl::StrCat(row[0], ": ", row[2]));
   }
+}
+
+TEST(Environment, NumberWithLeadingZeroIsDecimal) {
+  ReplicaOptions options;
+  ASSERT_EQ(ReadWith({{"TENURE_REVISION_FLOOR", "0000722337203654"},
+                      {"TENURE_PRIORITY", "09"},
+                      {"TENURE_MAX_CONNECTIONS", "0X20"}},
+                     options),
+            "");
+  EXPECT_EQ(options.member.revision_floor, 722337203654u);
+  EXPECT_EQ(options.member.priority, 9u);
+  EXPECT_EQ(options.transport.max_connections, 32u);
+  for (const char* const wrong : {"0x", "1x", "ff", "00x1"})
+    EXPECT_NE(ReadWith({{"TENURE_PRIORITY", wrong}}, options), "") << wrong;
+}
+
+TEST(Units, SignInsideADurationIsRefused) {
+  for (const char* const text : {"1d-23h", "1d+1h", "1d-0", "1h-5m", "1d1h-5m"})
+    EXPECT_TRUE(absl::IsInvalidArgument(ParseDuration(text).status())) << text;
+  EXPECT_EQ(ParseDuration("01d010h").value_or(absl::ZeroDuration()), absl::Hours(34));
+}
+
+TEST(ClusterQuery, EachSettingSetsItsOwnOption) {
+  ConnectOptions got;
+  ASSERT_OK(
+      ApplyClusterQuery("tls_cert=c&tls_key=k&&tls_ca=a=b&tls_crl=r&bearer_token_file=t&cluster_id="
+                        "i&require_tls=true&transport=grpc",
+                        got));
+  EXPECT_EQ(absl::StrJoin({got.tls_cert, got.tls_key, got.tls_ca, got.tls_crl,
+                           got.bearer_token_file, got.cluster_id},
+                          " "),
+            "c k a=b r t i");
+  EXPECT_TRUE(got.require_tls);
+  EXPECT_EQ(got.transport, TransportKind::kGrpc);
+}
+
+TEST(ClusterQuery, EmptyOrWrongValueIsRefusedByNameAndNoValueIsRepeated) {
+  const auto refusal = [](const std::string& query) {
+    ConnectOptions options;
+    const absl::Status status = ApplyClusterQuery("tls_key=secret&" + query, options);
+    EXPECT_TRUE(absl::IsInvalidArgument(status)) << query;
+    EXPECT_THAT(status.ToString(), ::testing::Not(::testing::HasSubstr("secret")));
+    return std::string(status.message());
+  };
+  for (const std::string name : {"tls_cert", "tls_key", "tls_ca", "tls_crl", "bearer_token_file",
+                                 "cluster_id", "require_tls", "transport"}) {
+    for (const char* const blank : {"", "=", "= "})
+      EXPECT_THAT(refusal(name + blank), ::testing::StartsWith("'" + name + "' has no value"));
+  }
+  for (const std::string name : {"require_tls", "transport", "password"})
+    EXPECT_THAT(refusal(name + "=secret"), ::testing::StartsWith("'" + name + "=...' is not"));
+}
+
+TEST(DataPath, OddPathIsKeptAndItsWarningNamesTheCause) {
+  const char* const rows[][2] = {{"/data ", "space"},
+                                 {" /data", "space"},
+                                 {"/data # disk", "comment"},
+                                 {"\"/data\"", "quote"},
+                                 {"~/data", "unexpanded"}};
+  for (const auto& row : rows) {
+    ReplicaOptions options;
+    ASSERT_EQ(ReadWith({{"TENURE_DATA", row[0]}}, options), "");
+    EXPECT_EQ(options.member.data, row[0]);
+    EXPECT_THAT(DataPathWarning(row[0]), ::testing::HasSubstr(row[1]));
+  }
+  for (const char* const path : {"", "/member data", "/a#b", "it's"})
+    EXPECT_EQ(DataPathWarning(path), "");
 }
 
 }  // namespace

@@ -59,7 +59,8 @@ TEST(EtcdUriTest, AWrongShapeIsRefusedWithTheRightOne) {
 }
 
 TEST(EtcdUriTest, AWrongSettingIsNamedButNoSecretIsRepeated) {
-  for (const std::string setting : {"user", "user=", "tokens=tenure", "require_tls=1", "ttl=1"}) {
+  for (const std::string setting : {"user", "user=", "tokens=tenure", "require_tls=maybe",
+                                    "tls_ca=", "cluster_id=1", "ttl=1"}) {
     EXPECT_THAT(WhyInvalid(ParseEtcdUri("etcd://a:1/p?" + setting)),
                 HasSubstr("'" + setting.substr(0, setting.find('='))));
   }

@@ -306,6 +306,23 @@ TEST_F(ReplicaTest, EnvironmentChoosesMemoryAClusterElsewhereOrAMemberByTheHosts
   EXPECT_EQ(client->coordinator().mutex("a").TryLock().status().code(), absl::StatusCode::kAborted);
 }
 
+TEST_F(ReplicaTest, OddDataPathIsUsedWithAWarning) {
+  ReplicaOptions options = Options(0, 1);
+  options.member.data = directory_ / "data ";
+  Start(0, std::move(options));
+  EXPECT_TRUE(Logged("ends with a space"));
+  EXPECT_TRUE(std::filesystem::is_directory(directory_ / "data "));
+}
+
+TEST_F(ReplicaTest, UriWithEmptyTlsSettingsIsRefused) {
+  const std::string uri =
+      absl::StrCat("tenure://", ports_.address(0), "?tls_cert=&tls_key=&tls_ca=");
+  EXPECT_THAT(Open(uri).status().message(), HasSubstr("'tls_cert' has no value"));
+  EXPECT_THAT(
+      StartReplica({.member = {.cluster = uri}, .read_environment = false}).status().message(),
+      HasSubstr("'tls_cert' has no value"));
+}
+
 TEST_F(ReplicaTest, WrongOptionsAndEmptyObjectsGiveErrors) {
   for (const char* const cluster : {"a:1,b:2", "memory:x", "tenure://a:1?x=y", "ftp://a:1"}) {
     EXPECT_EQ(StartReplica({.member = {.cluster = cluster}}).status().code(),

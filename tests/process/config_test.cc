@@ -71,6 +71,26 @@ TEST_F(ConfigTest, MemberRunsFromFileAndVariableWhileShowConfigChecksThem) {
   FAIL() << "the member did not start";
 }
 
+TEST_F(ConfigTest, OddDataPathIsUsedWithAWarning) {
+  const std::string data = scratch_ / "d # the disk";
+  for (int attempt = 0; attempt < 5; ++attempt) {  // another process may take the port first
+    const ProcessOptions environment = {
+        .environment = {"TENURE_ID=a", "TENURE_NEW=1", "TENURE_DATA=" + data,
+                        absl::StrCat("TENURE_CLUSTER=a=127.0.0.1:", FreePorts(1)[0])}};
+    Process member = Tenure({"serve"}, "", environment);
+    if (!member.AwaitOut("a serves on ")) continue;
+    EXPECT_TRUE(member.AwaitErr("has a # comment"));
+    EXPECT_TRUE(std::filesystem::is_directory(data));
+    // The client finds the member by TENURE_CLUSTER.
+    EXPECT_EQ(Tenure({"lock", "x", "--", "true"}, "", environment).Wait().status, 0);
+    const Result shown = Tenure({"serve", "--show-config"}, "", environment).Wait();
+    EXPECT_EQ(shown.status, 0);
+    EXPECT_THAT(shown.err, HasSubstr("has a # comment"));
+    return;
+  }
+  FAIL() << "the member did not start";
+}
+
 TEST_F(ConfigTest, ShowConfigCreatesNothingAndItsOutputGivesTheSameSettingsElsewhere) {
   const Result first =
       Shell("tenure serve --show-config --data='a \"b' --audit-log=log --limits=keys=5");
@@ -118,7 +138,7 @@ TEST_F(ConfigTest, ExamplesOfTheManualPrintWhatItShows) {
 TEST_F(ConfigTest, TablesOfTheManualHaveExactlyTheSettingsAndTheirDefaults) {
   cli::ServeOptions options;
   std::vector<config::Setting> settings = cli::ServeSettings(options);
-  for (const config::Setting& setting : config::ClientSettings(options.replica))
+  for (const config::Setting& setting : config::ReplicaSettings(options.replica))
     settings.push_back(setting);
   std::vector<std::string> expected, found;
   for (const config::Setting& setting : settings) {

@@ -67,7 +67,7 @@ only transport proto loop
 only client
 only groups client
 only backup machine member client
-only backends machine raft loop transport client
+only backends machine raft loop transport client config
 only member raft machine client backends
 only testing machine raft loop storage transport member client backends
 only config machine
@@ -91,6 +91,7 @@ top_down cli/serve http page health
 top_down transport grpc http2 streams tls net
 top_down backends/etcd backend rpc rules schema
 files src/member/*/ | ban_include "only the class Member, at the top of src/member, is also a client" "client/|backends/"
+files src/backends | grep -v '^src/backends/etcd/uri\.cc$' | ban_include "only the parser of etcd's URI reads settings" "config/"
 files src/backends/local | ban_include "the local backend needs no other one" "raft/|transport/|backends/(remote|etcd)/"
 files src/backends/etcd |
   ban_include "the backend on etcd has no state machine" "(client|loop|machine|raft)/|backends/(local|remote)/"

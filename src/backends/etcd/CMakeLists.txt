@@ -10,7 +10,7 @@ tenure_layer(etcd_core PART etcd
     absl::time OpenSSL::Crypto)
 tenure_layer(etcd_grpc PART etcd
   SOURCES connect.cc credentials.cc grpc_channel.cc uri.cc
-  DEPS tenure_etcd_core tenure_transport_grpc gRPC::grpc++ absl::strings absl::time OpenSSL::Crypto)
+  DEPS tenure_config tenure_etcd_core tenure_transport_grpc gRPC::grpc++ absl::strings absl::time OpenSSL::Crypto)
 
 if(NOT TENURE_BUILD_ETCD)
   return()

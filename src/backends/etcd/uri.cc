@@ -1,7 +1,5 @@
 #include "backends/etcd/uri.h"
 
-#include <algorithm>
-#include <iterator>
 #include <utility>
 
 #include "absl/status/status.h"
@@ -10,38 +8,23 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
 #include "absl/strings/strip.h"
+#include "config/client_settings.h"
 
 namespace tenure::etcd {
 namespace {
 
 using Pair = std::pair<absl::string_view, absl::string_view>;
 
-constexpr std::pair<absl::string_view, std::string ConnectOptions::*> kTexts[] = {
-    {"tls_cert", &ConnectOptions::tls_cert},
-    {"tls_key", &ConnectOptions::tls_key},
-    {"tls_ca", &ConnectOptions::tls_ca},
-    {"user", &ConnectOptions::user},
-    {"password_file", &ConnectOptions::password_file},
-};
-
-absl::Status Apply(const Pair& setting, ConnectOptions& options) {
-  const auto [name, value] = setting;
-  const auto* const text =
-      std::find_if(std::begin(kTexts), std::end(kTexts),
-                   [&setting](const auto& each) { return each.first == setting.first; });
-  if (text != std::end(kTexts) && !value.empty()) {
-    options.*text->second = std::string(value);
-  } else if (name == "require_tls" && (value == "true" || value == "false")) {
-    options.require_tls = value == "true";
-  } else if (name == "tokens" && value == "etcd") {
-    options.etcd_tokens = true;
-  } else {
-    return absl::InvalidArgumentError(absl::StrCat(
-        "'", name, value.empty() ? "" : "=...",
-        "' is not a valid setting for etcd: after ?, give tls_cert=, tls_key=, tls_ca= or "
-        "password_file= with a file, user=NAME, require_tls=true or tokens=etcd, separated by &"));
-  }
-  return absl::OkStatus();
+std::vector<config::Setting> UriSettings(ConnectOptions& options) {
+  const auto parse_tokens = [&options](absl::string_view text) {
+    options.etcd_tokens = text == "etcd";
+    return options.etcd_tokens ? absl::OkStatus() : absl::InvalidArgumentError("write etcd");
+  };
+  std::vector<config::Setting> settings = config::ClientSettings(options);
+  settings.push_back({.name = "user", .field = config::TextField(options.user, "NAME")});
+  settings.push_back({.name = "password-file", .field = config::PathField(options.password_file)});
+  settings.push_back({.name = "tokens", .field = {.placeholder = "etcd", .parse = parse_tokens}});
+  return settings;
 }
 
 }  // namespace
@@ -60,12 +43,9 @@ absl::StatusOr<EtcdUri> ParseEtcdUri(absl::string_view uri, ConnectOptions defau
     return absl::InvalidArgumentError(
         "a password does not belong in the URI: give ?user=NAME&password_file=FILE");
   EtcdUri parsed{.options = std::move(defaults)};
-  for (const absl::string_view setting : absl::StrSplit(query.second, '&', absl::SkipEmpty())) {
-    if (absl::Status valid =
-            Apply(absl::StrSplit(setting, absl::MaxSplits('=', 1)), parsed.options);
-        !valid.ok())
-      return valid;
-  }
+  if (absl::Status valid = config::ApplyQuery(query.second, UriSettings(parsed.options));
+      !valid.ok())
+    return valid;
   for (const absl::string_view endpoint : absl::StrSplit(path.first, ',', absl::SkipWhitespace()))
     parsed.endpoints.emplace_back(absl::StripAsciiWhitespace(endpoint));
   if (!path.second.empty()) parsed.options.prefix = std::string(path.second);

@@ -15,14 +15,14 @@
 namespace tenure::cli {
 namespace {
 
-TlsFlags& Files() {
-  static TlsFlags* const files = new TlsFlags();
-  return *files;
+ConnectOptions& StoredConnectOptions() {
+  static ConnectOptions* const client = new ConnectOptions();
+  return *client;
 }
 
 }  // namespace
 
-void SetTls(TlsFlags tls) { Files() = std::move(tls); }
+void SetConnectOptions(ConnectOptions client) { StoredConnectOptions() = std::move(client); }
 
 void QuietLibraries() {
   grpc::SilenceGrpc();
@@ -30,15 +30,8 @@ void QuietLibraries() {
 }
 
 absl::StatusOr<Coordinator> ConnectTo(const std::string& endpoints, CoordinatorOptions options) {
-  const TlsFlags& files = Files();
-  ConnectOptions client{.coordinator = std::move(options),
-                        .tls_cert = files.cert,
-                        .tls_key = files.key,
-                        .tls_ca = files.ca,
-                        .require_tls = files.required,
-                        .bearer_token_file = files.bearer_token,
-                        .tls_crl = files.crl,
-                        .cluster_id = files.cluster_id};
+  ConnectOptions client = StoredConnectOptions();
+  client.coordinator = std::move(options);
   if (IsEtcd(endpoints)) return ConnectToEtcd(endpoints, std::move(client));
   return grpc::Connect(absl::StrSplit(endpoints, ','), std::move(client));
 }

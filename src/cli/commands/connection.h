@@ -16,9 +16,8 @@ namespace tenure::cli {
 // settings affect the whole process, so the program changes them and the library does not.
 void QuietLibraries();
 
-// Stores the TLS files and the expected cluster id for later calls of ConnectTo. Call once, before
-// any thread starts.
-void SetTls(TlsFlags tls);
+// Stores the options for later calls of ConnectTo. Call once, before any thread starts.
+void SetConnectOptions(ConnectOptions client);
 
 // Returns a client of the members at `endpoints`, which has the form "host:port,host:port".
 absl::StatusOr<Coordinator> ConnectTo(const std::string& endpoints,

@@ -33,7 +33,8 @@ class Watch final : public Subcommand {
         ->add_option("--after", flags_.after,
                      "Continue after the line with this revision. Without it, the first line is "
                      "the current state")
-        ->type_name("REVISION");
+        ->type_name("REVISION")
+        ->transform(WithoutLeadingZeros);
     AddDuration(watch, "--timeout", &flags_.timeout,
                 "How long to wait for the first answer. After that there is no limit");
     AddEndpoints(watch, endpoints);
@@ -83,6 +84,7 @@ class Break final : public Subcommand {
         ->add_option("--token", flags_.token,
                      "Act only on the grant or delay with this token (see `tenure inspect`)")
         ->type_name("TOKEN")
+        ->transform(WithoutLeadingZeros)
         ->check([](const std::string& text) {
           const bool number = text.find_first_not_of("0123456789") == std::string::npos;
           const bool zero = text.find_first_not_of('0') == std::string::npos;
@@ -164,8 +166,11 @@ class Status final : public Subcommand {
     AddEndpoints(status, endpoints);
     status->footer(
         "Asks all members in --endpoints and shows the leader's answer. To see what one member "
-        "sees, or whether it is ready, ask it alone.");
+        "sees, or whether it is ready, ask it alone. With only TENURE_CLUSTER, --ready, --probe "
+        "and "
+        "--may-stop-one ask the member on this host.");
   }
+  bool Probes() const override { return flags_.ready || flags_.probe || flags_.may_stop_one; }
   Invocation Finish(const std::string& endpoints, std::vector<std::string> /*command*/) override {
     flags_.endpoints = endpoints;
     return flags_;
@@ -380,10 +385,13 @@ class Quotas final : public Subcommand {
  private:
   static void AddLimit(CLI::App* what, const std::string& flag, std::uint64_t* limit,
                        const std::string& help) {
-    what->add_option(flag, *limit, help)->type_name("N")->check([](const std::string& text) {
-      const bool digits = text.find_first_not_of("0123456789") == std::string::npos;
-      return digits ? "" : "write a whole number without a unit, or 0 for no limit";
-    });
+    what->add_option(flag, *limit, help)
+        ->type_name("N")
+        ->transform(WithoutLeadingZeros)
+        ->check([](const std::string& text) {
+          const bool digits = text.find_first_not_of("0123456789") == std::string::npos;
+          return digits ? "" : "write a whole number without a unit, or 0 for no limit";
+        });
   }
 
   QuotaFlags flags_;

@@ -22,6 +22,7 @@
 #include "cli/flags/exit_status.h"
 #include "cli/flags/help_subcommands.h"
 #include "cli/flags/help_topic.h"
+#include "cli/flags/serve_options.h"
 #include "cli/flags/subcommand.h"
 #include "tenure/command.h"
 #include "tenure/version.h"
@@ -131,7 +132,6 @@ std::optional<Ending> Prepare(const KnownOptions& known, std::vector<std::string
 
 // Normalizes a list of endpoints: "tenure://a:1, b:2," becomes "a:1,b:2".
 std::string NormalizeEndpoints(absl::string_view text) {
-  if (std::string uri(absl::StripAsciiWhitespace(text)); IsEtcd(uri)) return uri;
   std::vector<absl::string_view> endpoints;
   for (absl::string_view endpoint : absl::StrSplit(text, ',')) {
     endpoint = absl::StripAsciiWhitespace(endpoint);
@@ -140,6 +140,23 @@ std::string NormalizeEndpoints(absl::string_view text) {
     if (!endpoint.empty()) endpoints.push_back(endpoint);
   }
   return absl::StrJoin(endpoints, ",");
+}
+
+// Completes and normalizes `endpoints`, and returns the settings of the connection.
+absl::StatusOr<ConnectOptions> ResolveConnection(const Subcommand& subcommand,
+                                                 std::string& endpoints) {
+  const absl::StatusOr<std::string> given =
+      endpoints.empty() ? EndpointsOfClusterVariable(subcommand.Probes()) : endpoints;
+  if (!given.ok()) return given.status();
+  const absl::string_view text = absl::StripAsciiWhitespace(*given);
+  endpoints = std::string(text);
+  if (IsEtcd(endpoints)) return subcommand.ClientOptions("");  // etcd::Open reads its settings
+  const std::pair<absl::string_view, absl::string_view> parts =
+      absl::StrSplit(text, absl::MaxSplits('?', 1));
+  endpoints = NormalizeEndpoints(parts.first);
+  if (!endpoints.empty()) return subcommand.ClientOptions(parts.second);
+  return absl::InvalidArgumentError(
+      "--endpoints, TENURE_ENDPOINTS or TENURE_CLUSTER has no address");
 }
 
 // Runs CLI11's parser. Returns the help, the version or a usage error, or nothing if the arguments
@@ -194,7 +211,7 @@ HelpTopic DescribeProgram(const CLI::App& app,
 }  // namespace
 
 Invocation ParseArguments(const std::vector<std::string>& arguments,
-                          const std::string& environment_endpoints, TlsFlags* tls) {
+                          const std::string& environment_endpoints, ConnectOptions* client) {
   // Everything after `--` belongs to COMMAND. CLI11 would split an argument such as `[a,b]`.
   const auto dashes = std::find(arguments.begin(), arguments.end(), "--");
   const bool has_command = dashes != arguments.end();
@@ -245,14 +262,12 @@ Invocation ParseArguments(const std::vector<std::string>& arguments,
     return Usage(given->get_name(), "takes no COMMAND: leave out what follows `--`");
   }
   if (help.Given()) return help.Finish(DescribeProgram(app, subcommands));
-  if (endpoints.empty()) endpoints = environment_endpoints;
-  if (endpoints.empty()) endpoints = kDefaultEndpoint;
-  endpoints = NormalizeEndpoints(endpoints);
-  if (endpoints.empty() && given->get_name() != "serve") {
-    return Usage(given->get_name(), "--endpoints or TENURE_ENDPOINTS has no address");
+  if ((*chosen)->Connects()) {
+    if (endpoints.empty()) endpoints = environment_endpoints;
+    absl::StatusOr<ConnectOptions> connection = ResolveConnection(**chosen, endpoints);
+    if (!connection.ok()) return Usage(given->get_name(), connection.status().message());
+    if (client != nullptr) *client = *std::move(connection);
   }
-
-  if (tls != nullptr) *tls = (*chosen)->tls();
   return (*chosen)->Finish(endpoints, std::move(command));
 }
 

@@ -14,6 +14,7 @@
 #include "cli/flags/exit_status.h"
 #include "config/setting.h"
 #include "tenure/limits.h"
+#include "tenure/network_options.h"
 #include "tenure/reply.h"
 
 namespace tenure::cli {
@@ -22,17 +23,6 @@ inline constexpr char kDefaultEndpoint[] = "127.0.0.1:7400";
 
 // True if `endpoints` is the URI of an etcd, and not a list of members.
 inline bool IsEtcd(const std::string& endpoints) { return endpoints.starts_with("etcd://"); }
-
-// A client's TLS settings. The strings are file paths, except `cluster_id`.
-struct TlsFlags {
-  std::string cert;
-  std::string key;
-  std::string ca;
-  bool required = false;
-  std::string bearer_token;  // the file that holds the bearer token
-  std::string crl;
-  std::string cluster_id;  // use only the cluster with this id
-};
 
 struct ServeFlags {
   // The settings from all sources. OptionsOf (serve_options.h) turns them into options.
@@ -232,10 +222,11 @@ using Invocation =
                  MemberFlags, QuotaFlags, LimitFlags, InitFlags, WorkFlags>;
 
 // `arguments` are those after the program's name. `environment_endpoints` is the value of
-// TENURE_ENDPOINTS. If `tls` is not null, it receives the TLS flags, which every subcommand
-// accepts.
+// TENURE_ENDPOINTS. If `client` is not null, it receives the settings of the connection, such as
+// the TLS files.
 Invocation ParseArguments(const std::vector<std::string>& arguments,
-                          const std::string& environment_endpoints, TlsFlags* tls = nullptr);
+                          const std::string& environment_endpoints,
+                          ConnectOptions* client = nullptr);
 
 }  // namespace tenure::cli
 

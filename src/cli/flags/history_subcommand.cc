@@ -37,6 +37,7 @@ class HistorySubcommand final : public Subcommand {
         history->add_flag("--losses", flags_.only_losses, "Only losses"),
         history->add_option("--last", flags_.last, "Only the newest N records")
             ->type_name("N")
+            ->transform(WithoutLeadingZeros)
             ->check(CLI::Range(1, 100'000'000))};
     history->add_flag("--json", flags_.json, "One JSON object");
     AddDuration(history, "--timeout", &flags_.timeout, "How long to wait for each answer");

@@ -176,6 +176,7 @@ class Once final : public Subcommand {
                      "Store only these exit statuses of COMMAND, as 0,3; after any other the next "
                      "caller runs it again")
         ->delimiter(',')
+        ->transform(WithoutLeadingZeros)
         ->check(CLI::Validator(
             [](const std::string& status) {
               return status.empty() ? "name at least one exit status, as 0,3" : std::string();
@@ -219,7 +220,8 @@ class Elect final : public Subcommand {
         ->add_option("--priority", flags_.priority,
                      "The candidate with the greatest priority is elected first. Up to 255. It "
                      "never deposes a leader")
-        ->type_name("N");
+        ->type_name("N")
+        ->transform(WithoutLeadingZeros);
     AddDuration(elect, "--wait", &flags_.wait, "How long to be a candidate; inf: for ever");
     AddLease(elect, &flags_);
     AddEndpoints(elect, endpoints);
@@ -249,10 +251,12 @@ class Work final : public Subcommand {
     work->add_option("--partitions", flags_.partitions,
                      "The number of partitions; the same for all members")
         ->type_name("N")
+        ->transform(WithoutLeadingZeros)
         ->required();
     work->add_option("--weight", flags_.weight,
                      "Members get partitions in proportion to their weights. 1 by default")
-        ->type_name("N");
+        ->type_name("N")
+        ->transform(WithoutLeadingZeros);
     work->add_option("--value", flags_.value,
                      "What observers see of this member, such as its address")
         ->type_name("TEXT");

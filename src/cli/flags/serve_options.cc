@@ -2,10 +2,12 @@
 
 #include <algorithm>
 #include <cstddef>
+#include <cstdlib>
 #include <optional>
 #include <utility>
 
 #include "absl/status/status.h"
+#include "absl/strings/ascii.h"
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
@@ -52,13 +54,17 @@ absl::Status AddLowerSources(absl::Span<const config::Setting> settings, config:
   return read.status();
 }
 
+// The address at which a process on the same host reaches a member that binds `listen`.
+std::string LocalAddress(const std::string& listen) {
+  if (!absl::StartsWith(listen, "0.0.0.0:") && !absl::StartsWith(listen, "[::]:")) return listen;
+  return absl::StrCat("127.0.0.1:", HostPort(listen).port);
+}
+
 // A member without a list forms a cluster by itself.
 void AddDevelopmentCluster(const MemberOptions& member, config::Values& values) {
   const std::string id = member.id.empty() ? "n1" : member.id;
-  std::string address = member.listen.empty() ? kDefaultEndpoint : member.listen;
-  if (absl::StartsWith(address, "0.0.0.0:") || absl::StartsWith(address, "[::]:")) {
-    address = absl::StrCat("127.0.0.1:", HostPort(member.listen).port);
-  }
+  const std::string address =
+      member.listen.empty() ? kDefaultEndpoint : LocalAddress(member.listen);
   const std::string source = "implied without --cluster, for development";
   values.insert({"id", {id, source}});
   values["cluster"] = {absl::StrCat(id, "=", address), source};
@@ -154,6 +160,32 @@ absl::StatusOr<ServeFlags> ResolveServeFlags(config::Values command_line) {
                      "which is not trusted anyway"));
   }
   return flags;
+}
+
+absl::StatusOr<std::string> EndpointsOfClusterVariable(bool probe) {
+  const auto variable = [](const char* name) {
+    const char* const text = std::getenv(name);
+    return std::string(absl::StripAsciiWhitespace(text == nullptr ? "" : text));
+  };
+  const std::string cluster = variable("TENURE_CLUSTER");
+  // A lock on memory: would exclude no other process.
+  if (cluster.empty() || cluster == "memory:") return kDefaultEndpoint;
+  if (IsEtcd(cluster) || absl::StartsWith(cluster, "tenure://"))
+    return probe ? kDefaultEndpoint : cluster;
+  const absl::StatusOr<std::vector<Peer>> members = member::ParseClusterList(cluster);
+  if (!members.ok()) {
+    return absl::InvalidArgumentError(absl::StrCat("TENURE_CLUSTER: ", members.status().message()));
+  }
+  if (!probe) {
+    return absl::StrJoin(*members, ",",
+                         [](std::string* list, const Peer& peer) { *list += peer.address; });
+  }
+  if (const std::string listen = variable("TENURE_LISTEN"); !listen.empty())
+    return LocalAddress(listen);
+  std::string id = variable("TENURE_ID");
+  if (id.empty()) id = config::DefaultName(cluster);
+  const auto own = std::ranges::find(*members, id, &Peer::name);
+  return own == members->end() ? kDefaultEndpoint : own->address;
 }
 
 ServeOptions OptionsOf(const ServeFlags& flags) {

@@ -38,6 +38,10 @@ absl::StatusOr<ServeFlags> ResolveServeFlags(config::Values command_line);
 // New options for each start of the member. `flags` must come from ResolveServeFlags.
 ServeOptions OptionsOf(const ServeFlags& flags);
 
+// The endpoints of a client that was given none: those of TENURE_CLUSTER, or else kDefaultEndpoint.
+// For a `probe`, only the address of the member on this host.
+absl::StatusOr<std::string> EndpointsOfClusterVariable(bool probe);
+
 }  // namespace tenure::cli
 
 #endif  // CLI_FLAGS_SERVE_OPTIONS_H_

@@ -1,5 +1,4 @@
 // The flags of `tenure serve`: one for each of its settings, and --config and --show-config.
-#include <cstddef>
 #include <deque>
 #include <memory>
 #include <string>
@@ -33,13 +32,6 @@ class Serve final : public Subcommand {
         "A flag such as --ttl-max is also the variable TENURE_TTL_MAX, and the key ttl-max in the\n"
         "file. A flag overrides a variable, and a variable overrides the file. --new=false turns\n"
         "--new off.");
-    // CLI11 would check the variables of the other subcommands too (App::_process_env), and report
-    // a wrong one by the name of their flag.
-    app()->preparse_callback([&program](std::size_t /*arguments*/) {
-      for (CLI::App* const other : program.get_subcommands([](CLI::App*) { return true; })) {
-        for (CLI::Option* const option : other->get_options()) option->envname("");
-      }
-    });
   }
 
   Invocation Finish(const std::string& /*endpoints*/,

@@ -1,49 +1,58 @@
 #include "cli/flags/subcommand.h"
 
+#include <algorithm>
+#include <cstddef>
+
 #include "CLI/CLI.hpp"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_replace.h"
 #include "absl/strings/strip.h"
 #include "cli/flags/exit_status.h"
+#include "config/client_settings.h"
 #include "config/environment.h"
+#include "config/settings.h"
 #include "config/units.h"
 
 namespace tenure::cli {
 
 Subcommand::Subcommand(CLI::App& program, const std::string& name, const std::string& description)
     : app_(program.add_subcommand(name, description)) {
-  if (name == "serve") return;    // its TLS flags are among the settings of a member
-  if (name == "restore") return;  // it connects to nothing
-  // A client reads a variable as a member does, because a probe runs in its member's environment.
-  const CLI::Validator trim(
-      [](std::string& text) {
-        text = std::string(config::WithoutLineEnd(text));
-        return std::string(text.empty() ? "has no value: give it one, or leave it out" : "");
-      },
-      "");
-  const auto add = [&](const char* flag, std::string* file, const char* variable,
-                       const char* what) {
-    app_->add_option(flag, *file, what)
-        ->envname(variable)
-        ->transform(trim)
-        ->type_name("FILE")
-        ->group("TLS");
-  };
-  add("--tls-cert", &tls_.cert, "TENURE_TLS_CERT", "This process's certificate, in PEM");
-  add("--tls-key", &tls_.key, "TENURE_TLS_KEY", "Its private key");
-  add("--tls-ca", &tls_.ca, "TENURE_TLS_CA", "The authorities to trust");
-  add("--tls-crl", &tls_.crl, "TENURE_TLS_CRL", "Lists of revoked certificates");
-  add("--bearer-token-file", &tls_.bearer_token, "TENURE_BEARER_TOKEN_FILE",
-      "A bearer token from the cluster's rules, used instead of a certificate and key");
-  app_->add_option("--cluster-id", tls_.cluster_id,
-                   "Use only the cluster with this id, as `tenure status` shows it")
-      ->envname("TENURE_CLUSTER_ID")
-      ->transform(trim)
-      ->type_name("ID");
-  app_->add_flag("--require-tls", tls_.required, "Refuse connections without TLS")
-      ->envname("TENURE_REQUIRE_TLS")
-      ->transform(trim)
-      ->group("TLS");
+  if (!Connects()) return;
+  ConnectOptions unused;
+  // CLI11 only collects the texts, and shows the variables in the help.
+  for (const config::Setting& setting : config::ClientSettings(unused)) {
+    const std::string flag = "--" + setting.name;
+    CLI::Option* const option =
+        setting.field.kind == config::Field::Kind::kSwitch
+            ? app_->add_flag(flag, setting.help)
+            : app_->add_option(flag, setting.help)->type_name(setting.field.placeholder);
+    option->envname(config::VariableOf(setting.name));
+    if (!setting.group.empty()) option->group(setting.group);
+  }
+}
+
+bool Subcommand::Connects() const {
+  return app_->get_name() != "serve" && app_->get_name() != "restore";
+}
+
+absl::StatusOr<ConnectOptions> Subcommand::ClientOptions(absl::string_view query) const {
+  ConnectOptions options;
+  const std::vector<config::Setting> settings = config::ClientSettings(options);
+  config::Values variables = config::EnvironmentValues(settings);
+  config::Values flags;
+  for (const config::Setting& setting : settings) {
+    const CLI::Option* const option = app_->get_option("--" + setting.name);
+    // Option::count would also count the variable.
+    if (std::ranges::count(app_->parse_order(), option) == 0) continue;
+    flags[setting.name] = {std::string(config::WithoutLineEnd(option->results().back())),
+                           "--" + setting.name};
+    variables.erase(setting.name);
+  }
+  absl::Status valid = config::Apply(variables, settings);
+  valid.Update(config::ApplyClusterQuery(query, options));
+  valid.Update(config::Apply(flags, settings));
+  if (!valid.ok()) return valid;
+  return options;
 }
 
 CLI::App* Subcommand::Chosen() const { return app_->get_subcommands().front(); }
@@ -69,9 +78,17 @@ void AddEndpoints(CLI::App* app, std::string* endpoints) {
   app->add_option(
          "--endpoints", *endpoints,
          absl::StrCat("Members to ask: host:port,host:port,... or etcd://host:port,.../PREFIX "
-                      "(or TENURE_ENDPOINTS; else ",
+                      "(or TENURE_ENDPOINTS, or TENURE_CLUSTER; else ",
                       kDefaultEndpoint, ")"))
       ->type_name("LIST");
+}
+
+std::string WithoutLeadingZeros(std::string number) {
+  const std::size_t first = number.find_first_not_of(" \t\n\v\f\r+-");
+  if (first == number.npos || number.find_first_not_of("0123456789", first) != number.npos)
+    return number;
+  number.erase(first, std::min(number.find_first_not_of('0', first), number.size() - 1) - first);
+  return number;
 }
 
 std::string OneLine(absl::string_view text) {

@@ -7,6 +7,7 @@
 #include <string>
 #include <vector>
 
+#include "absl/status/statusor.h"
 #include "absl/strings/string_view.h"
 #include "absl/time/time.h"
 #include "cli/flags/flags.h"
@@ -25,7 +26,13 @@ class Subcommand {
   virtual ~Subcommand() = default;
 
   CLI::App* app() const { return app_; }
-  const TlsFlags& tls() const { return tls_; }
+  // False if this subcommand is no client of a cluster.
+  bool Connects() const;
+  // True if the flags ask about the member on this host, and not about the whole cluster.
+  virtual bool Probes() const { return false; }
+  // The settings of the connection. Flags override the `query` of a tenure:// URI, and that
+  // overrides variables.
+  absl::StatusOr<ConnectOptions> ClientOptions(absl::string_view query) const;
   // True if this subcommand takes a COMMAND to run after `--`, as lock does.
   virtual bool RunsCommand() const { return false; }
   virtual Invocation Finish(const std::string& endpoints, std::vector<std::string> command) = 0;
@@ -38,7 +45,6 @@ class Subcommand {
 
  private:
   CLI::App* const app_;
-  TlsFlags tls_;
 };
 
 // Each function adds one subcommand to `program`. The parser stores the value of --endpoints in
@@ -65,6 +71,8 @@ std::unique_ptr<Subcommand> MakeRestore(CLI::App& program, std::string* endpoint
 CLI::Option* AddDuration(CLI::App* app, const std::string& flag, absl::Duration* value,
                          const std::string& help);
 void AddEndpoints(CLI::App* app, std::string* endpoints);
+// The transform of every numeric option. Without it, CLI11 reads 010 as octal.
+std::string WithoutLeadingZeros(std::string number);
 
 std::string OneLine(absl::string_view text);
 // Returns a one-line usage error, "tenure SUBCOMMAND: text", with the exit status kExitUsage.

@@ -44,12 +44,10 @@ absl::StatusOr<Monitoring> Monitoring::Start(const ServeOptions& options) {
   Monitoring monitoring = {.health = std::make_unique<Health>(*std::move(health)), .http = nullptr};
   if (options.http.empty() && !ServiceManager::Listens()) return monitoring;
   // IsOutside asks the other members as a client, with this member's certificate.
-  TlsFlags files;
-  files.cert = member.tls_cert;
-  files.key = member.tls_key;
-  files.ca = member.tls_member_ca.empty() ? member.tls_ca : member.tls_member_ca;
-  files.crl = member.tls_crl;
-  SetTls(std::move(files));
+  SetConnectOptions({.tls_cert = member.tls_cert,
+                     .tls_key = member.tls_key,
+                     .tls_ca = member.tls_member_ca.empty() ? member.tls_ca : member.tls_member_ca,
+                     .tls_crl = member.tls_crl});
   if (absl::Status started = monitoring.health->Start(); !started.ok()) return started;
   if (options.http.empty()) return monitoring;
 

@@ -24,6 +24,7 @@
 #include "cli/serve/audit_file.h"
 #include "cli/serve/monitoring.h"
 #include "cli/supervisor/outcome.h"
+#include "config/settings.h"
 #include "tenure/grpc/process.h"
 #include "tenure/start_member.h"
 #include "tenure/tenure.h"
@@ -69,6 +70,12 @@ int AwaitEnd(Signals& signals, Outputs& outputs, int descriptor, int other_descr
       if (outputs.audit != nullptr) outputs.audit->Reopen();
     }
     if (ready[1].revents != 0 || ready[2].revents != 0) return 0;
+  }
+}
+
+void WarnOfOddDataPath(const std::string& data) {
+  if (const std::string warning = config::DataPathWarning(data); !warning.empty()) {
+    WriteLogLine(LogLevel::kWarning, "data_path_doubtful", warning, {{"path", data}});
   }
 }
 
@@ -166,12 +173,15 @@ std::optional<int> ServeOnce(const ServeFlags& flags, Signals& signals, Outputs&
 }  // namespace
 
 int RunServe(const ServeFlags& flags) {
+  const ServeOptions first = OptionsOf(flags);
   // A person reads the errors of --show-config, unless JSON is asked for.
-  if (const ServeOptions options = OptionsOf(flags);
-      !flags.show_config || options.log_format == LogFormat::kJson) {
-    StartLog(options.replica.member.id, options.log_level, options.log_format);
+  if (!flags.show_config || first.log_format == LogFormat::kJson) {
+    StartLog(first.replica.member.id, first.log_level, first.log_format);
   }
-  if (flags.show_config) return RunShowConfig(flags);
+  if (flags.show_config) {
+    WarnOfOddDataPath(first.replica.member.data);
+    return RunShowConfig(flags);
+  }
   // Ignores SIGPIPE, because a member must keep running when the reader of its log pipe is gone.
   signal(SIGPIPE, SIG_IGN);
   // With SIGXFSZ ignored, a write beyond the file size limit fails as a storage error, and does not
@@ -180,12 +190,12 @@ int RunServe(const ServeFlags& flags) {
   // Raises the limit of open files, because a member needs two file descriptors for each client.
   grpc::RaiseFileLimit();
   Signals signals({SIGHUP, SIGINT, SIGTERM});
-  absl::StatusOr<Outputs> outputs = OpenOutputs(OptionsOf(flags));
+  absl::StatusOr<Outputs> outputs = OpenOutputs(first);
   if (!outputs.ok()) {
     WriteErrorLine(outputs.status().message());
     return ExitStatusFor(outputs.status());
   }
-  const ServeOptions first = OptionsOf(flags);
+  WarnOfOddDataPath(first.replica.member.data);
   const absl::StatusOr<Monitoring> monitoring = Monitoring::Start(first);
   if (!monitoring.ok()) {
     WriteErrorLine(monitoring.status().message());

@@ -445,5 +445,23 @@ TEST(Flags, WatchParsesLockOrElectionWithNameAndAfterFlag) {
   EXPECT_THAT(UsageError({"watch", "lock", "a", "--", "x"}), HasSubstr("no COMMAND"));
 }
 
+TEST(Flags, NumberWithLeadingZeroIsDecimal) {
+  EXPECT_EQ(std::get<BreakFlags>(Parse({"break", "lock", "a", "--token=010"})).token, 10u);
+  EXPECT_EQ(std::get<WatchFlags>(Parse({"watch", "lock", "a", "--after=09"})).after, 9u);
+  EXPECT_EQ(std::get<WatchFlags>(Parse({"watch", "lock", "a", "--after=00"})).after, 0u);
+  EXPECT_EQ(std::get<WatchFlags>(Parse({"watch", "lock", "a", "--after=0x10"})).after, 16u);
+  EXPECT_EQ(std::get<HistoryFlags>(Parse({"history", "--last=010"})).last, 10u);
+  EXPECT_EQ(std::get<QuotaFlags>(Parse({"quota", "client", "a", "--sessions=010"})).quota.sessions,
+            10u);
+  EXPECT_EQ(std::get<LockFlags>(Parse({"lock", "010", "--permits=1/010", "--", "x"})).total, 10u);
+  EXPECT_EQ(std::get<ElectFlags>(Parse({"elect", "a", "--priority=+010", "--", "x"})).priority,
+            10u);
+  EXPECT_THAT(std::get<OnceFlags>(Parse({"once", "a", "--outcomes=0,010", "--", "x"})).outcomes,
+              ElementsAre(0, 10));
+  const auto work =
+      std::get<WorkFlags>(Parse({"work", "010", "--partitions=010", "--weight=011", "--", "x"}));
+  EXPECT_EQ(absl::StrCat(work.name, " ", work.partitions, " ", work.weight), "010 10 11");
+}
+
 }  // namespace
 }  // namespace tenure::cli

@@ -1,4 +1,4 @@
-// Tests how `tenure serve` combines flags, variables and its file.
+// Tests how `tenure serve` and the clients combine flags, variables and the file.
 #include "cli/flags/serve_options.h"
 
 #include <fstream>
@@ -115,10 +115,67 @@ TEST_F(ServeOptionsTest, WrongListOrAddressInTheFileIsReportedWithItsLine) {
 
 TEST_F(ServeOptionsTest, ClientIgnoresTheLineEndOfAVariableAsAMemberDoes) {
   const ScopedVariable ca("TENURE_TLS_CA", "/ca\n"), required("TENURE_REQUIRE_TLS", "true\r\n");
-  TlsFlags tls;
-  EXPECT_TRUE(std::holds_alternative<StatusFlags>(ParseArguments({"status"}, "", &tls)));
-  EXPECT_EQ(tls.ca, "/ca");
-  EXPECT_TRUE(tls.required);
+  ConnectOptions client;
+  EXPECT_TRUE(std::holds_alternative<StatusFlags>(ParseArguments({"status"}, "", &client)));
+  EXPECT_EQ(client.tls_ca, "/ca");
+  EXPECT_TRUE(client.require_tls);
+}
+
+// The endpoints that `tenure status` asks, or its usage error.
+std::string AskedBy(std::vector<std::string> flags, const std::string& endpoints_variable = "") {
+  flags.insert(flags.begin(), "status");
+  const Invocation invocation = ParseArguments(flags, endpoints_variable);
+  const auto* const status = std::get_if<StatusFlags>(&invocation);
+  return status == nullptr ? std::get<Ending>(invocation).text : status->endpoints;
+}
+
+TEST(ClientVariables, ClusterVariableGivesTheEndpointsUnlessOthersAreGiven) {
+  const char* const rows[][2] = {{"a=h:1, b=h:2\n", "h:1,h:2"},
+                                 {"tenure://h:1,h:2/?transport=grpc", "h:1,h:2"},
+                                 {"etcd://h:1/p?user=u", "etcd://h:1/p?user=u"},
+                                 {"memory:", kDefaultEndpoint},
+                                 {"", kDefaultEndpoint}};
+  for (const auto& row : rows) {
+    const ScopedVariable cluster("TENURE_CLUSTER", row[0]);
+    EXPECT_EQ(AskedBy({}), row[1]);
+  }
+  const ScopedVariable cluster("TENURE_CLUSTER", "a=h");
+  EXPECT_THAT(AskedBy({}), HasSubstr("TENURE_CLUSTER: member a has the address"));
+  EXPECT_EQ(AskedBy({}, "v:1"), "v:1");
+  EXPECT_EQ(AskedBy({"--endpoints=f:1"}, "v:1"), "f:1");
+}
+
+TEST(ClientVariables, ProbeAsksOnlyTheLocalMember) {
+  for (const char* const probe : {"--probe", "--ready", "--may-stop-one"}) {
+    for (const char* const elsewhere : {"a=h:1,b=h:2", "tenure://h:1", "etcd://h:1"}) {
+      const ScopedVariable cluster("TENURE_CLUSTER", elsewhere), id("TENURE_ID", "c");
+      EXPECT_EQ(AskedBy({probe}), kDefaultEndpoint);
+    }
+    const ScopedVariable cluster("TENURE_CLUSTER",
+                                 "a-b=h:1,b-c=h:2," + config::DefaultName("") + "=h:3");
+    EXPECT_EQ(AskedBy({probe}), "h:3");
+    const ScopedVariable id("TENURE_ID", "b-c");
+    EXPECT_EQ(AskedBy({probe}), "h:2");
+    const ScopedVariable listen("TENURE_LISTEN", "0.0.0.0:9");
+    EXPECT_EQ(AskedBy({probe}), "127.0.0.1:9");
+    EXPECT_EQ(AskedBy({probe}, "v:1"), "v:1");
+  }
+}
+
+TEST(ClientVariables, FlagOverridesUriWhichOverridesVariable) {
+  const ScopedVariable cluster("TENURE_CLUSTER", "tenure://h:1?tls_cert=uri&tls_key=uri"),
+      key("TENURE_TLS_KEY", "variable"), ca("TENURE_TLS_CA", "variable"), crl("TENURE_TLS_CRL", ""),
+      id("TENURE_CLUSTER_ID", ""), required("TENURE_REQUIRE_TLS", "maybe");
+  EXPECT_THAT(AskedBy({}), HasSubstr("TENURE_REQUIRE_TLS: 'maybe' is neither true nor false"));
+  ConnectOptions got;
+  ParseArguments({"inspect", "locks", "--tls-cert=flag", "--require-tls"}, "", &got);
+  EXPECT_THAT((std::vector{got.tls_cert, got.tls_key, got.tls_ca, got.tls_crl}),
+              ::testing::ElementsAre("flag", "uri", "variable", ""));
+  EXPECT_TRUE(got.require_tls);
+  ParseArguments({"status", "--require-tls=false"}, "", &got);
+  EXPECT_FALSE(got.require_tls);
+  EXPECT_THAT(AskedBy({"--require-tls"}, "tenure://h:1?tls_ca="),
+              HasSubstr("'tls_ca' has no value"));
 }
 
 }  // namespace
