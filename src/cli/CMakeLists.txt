@@ -11,7 +11,7 @@ add_library(tenure_cli STATIC
   supervisor/runner.cc commands/seats.cc flags/serve_subcommand.cc io/standard_error.cc io/standard_streams.cc
   flags/serve_options.cc flags/backup_subcommands.cc flags/history_subcommand.cc flags/moment.cc
   flags/subcommand.cc output/table.cc io/terminal.cc supervisor/watchdog.cc supervisor/watchdog_process.cc
-  supervisor/watchdog_spawner.cc)
+  supervisor/watchdog_spawner.cc supervisor/forked_process.cc supervisor/supervisor.cc)
 target_link_libraries(tenure_cli
   PRIVATE tenure_build_flags tenure_member CLI11::CLI11 nlohmann_json::nlohmann_json
   PUBLIC tenure_base tenure_config tenure_loop tenure_machine)

@@ -1,15 +1,12 @@
 // tenure work: join a work group, and run COMMAND once for each partition that this member owns.
 #include <poll.h>
 #include <signal.h>
-#include <sys/eventfd.h>
 #include <sys/resource.h>
 #include <sys/wait.h>
 
 #include <algorithm>
-#include <deque>
 #include <list>
 #include <memory>
-#include <mutex>
 #include <optional>
 #include <stop_token>
 #include <utility>
@@ -18,13 +15,12 @@
 #include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_replace.h"
-#include "base/descriptor.h"
 #include "cli/commands/commands.h"
 #include "cli/commands/connection.h"
 #include "cli/flags/exit_status.h"
 #include "cli/io/signals.h"
 #include "cli/io/standard_error.h"
-#include "cli/supervisor/lease_timing.h"
+#include "cli/supervisor/inbox.h"
 #include "cli/supervisor/outcome.h"
 #include "cli/supervisor/partition_runner.h"
 #include "cli/supervisor/watchdog_spawner.h"
@@ -32,33 +28,6 @@
 
 namespace tenure::cli {
 namespace {
-
-// Passes partitions from the backend's Loop to the main thread, and wakes that thread.
-class Inbox {
- public:
-  int descriptor() const { return event_.get(); }
-  void Wake() const { eventfd_write(event_.get(), 1); }
-  void Push(Partition partition) {
-    const std::lock_guard<std::mutex> lock(mutex_);
-    partitions_.push_back(std::move(partition));
-    Wake();
-  }
-  // Takes one partition. The descriptor stays readable while there are more.
-  std::optional<Partition> Pop() {
-    const std::lock_guard<std::mutex> lock(mutex_);
-    eventfd_t count = 0;
-    if (partitions_.size() <= 1) eventfd_read(event_.get(), &count);
-    if (partitions_.empty()) return std::nullopt;
-    Partition first = std::move(partitions_.front());
-    partitions_.pop_front();
-    return first;
-  }
-
- private:
-  Descriptor event_{eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK)};
-  std::mutex mutex_;
-  std::deque<Partition> partitions_;
-};
 
 // A status message can quote text from other clients, such as the reason for a break. This program
 // opens its new sessions by itself.
@@ -94,6 +63,7 @@ class WorkRun {
             left_.callback());
     while (!left_.ready()) {
       const std::vector<pollfd> ready = Await();
+      inbox_->ClearWakeUp();
       if (ready[kSpawner].revents != 0)
         Abandon(absl::DataLossError("the watchdogs' parent is gone"));
       HandleSignals();
@@ -121,9 +91,9 @@ class WorkRun {
                                  {leave_.stop_requested() ? -1 : spawner_.descriptor(), POLLIN, 0}};
     for (const PartitionRunner& runner : runners_)
       ready.push_back({runner.descriptor(), POLLIN, 0});
-    const int timeout_ms = runners_.empty() ? -1
-                                            : static_cast<int>(absl::ToInt64Milliseconds(FeedPeriod(
-                                                  runners_.front().partition().session().ttl())));
+    const int timeout_ms =
+        runners_.empty() ? -1
+                         : static_cast<int>(absl::ToInt64Milliseconds(runners_.front().period()));
     poll(ready.data(), ready.size(), timeout_ms);
     return ready;
   }
@@ -187,9 +157,7 @@ class WorkRun {
   // be told apart from other processes.
   void Abandon(const absl::Status& why) {
     for (const PartitionRunner& runner : runners_) kill(-runner.group(), SIGKILL);
-    const bool all = KillDescendants(0, absl::Seconds(2));
-    Leave(all ? kExitLost : kExitOutlived,
-          absl::StrCat(why.message(), "; each COMMAND was killed"));
+    Leave(KillUnwatched().exit_status, absl::StrCat(why.message(), "; each COMMAND was killed"));
     runners_.clear();
   }
 
@@ -204,7 +172,7 @@ class WorkRun {
   const WorkFlags& flags_;
   WatchdogSpawner spawner_;
   Signals signals_{SIGHUP, SIGINT, SIGQUIT, SIGTERM, SIGUSR1, SIGUSR2, SIGCHLD};
-  const std::shared_ptr<Inbox> inbox_ = std::make_shared<Inbox>();
+  const std::shared_ptr<Inbox<Partition>> inbox_ = std::make_shared<Inbox<Partition>>();
   std::list<PartitionRunner> runners_;
   std::stop_source leave_;
   Outcome<absl::Status> left_;

@@ -3,7 +3,6 @@
 #include <signal.h>
 
 #include "absl/strings/str_cat.h"
-#include "cli/supervisor/lease_timing.h"
 #include "tenure/loop.h"
 
 namespace tenure::cli {
@@ -14,26 +13,22 @@ PartitionRunner::PartitionRunner(const WorkFlags& flags, Partition partition,
     : flags_(flags),
       partition_(std::move(partition)),
       watchdog_(std::move(watchdog)),
+      supervisor_(*watchdog_, partition_.session().ttl(), [this] { return Remaining(); }),
       on_stop_(partition_.stop(), wake),
       on_lost_(partition_.lost(), wake) {}
 
 absl::Status PartitionRunner::Start() {
-  const absl::Duration ttl = partition_.session().ttl();
-  return watchdog_->Start({absl::StrCat("TENURE_NAME=", flags_.name),
-                           absl::StrCat("TENURE_PARTITION=", partition_.number()),
-                           absl::StrCat("TENURE_PARTITIONS=", flags_.partitions),
-                           absl::StrCat("TENURE_FENCING_TOKEN=", partition_.token())},
-                          TermWindow(flags_.grace, ttl), KillMargin(ttl), Deadline(),
-                          /*until_idle=*/true);
+  return supervisor_.Start({absl::StrCat("TENURE_NAME=", flags_.name),
+                            absl::StrCat("TENURE_PARTITION=", partition_.number()),
+                            absl::StrCat("TENURE_PARTITIONS=", flags_.partitions),
+                            absl::StrCat("TENURE_FENCING_TOKEN=", partition_.token())},
+                           flags_.grace,
+                           /*until_idle=*/true);
 }
 
-// Reads the clocks before the remaining time, so the deadline is early rather than late. Once it
-// has passed, it stays fixed.
-Instant PartitionRunner::Deadline() {
-  const Instant now = ReadMonotonicClocks();
-  const bool over = !partition_.Valid() || now.Reached(kill_at_);
-  if (over && !expired_at_.has_value()) expired_at_ = now;
-  return expired_at_.value_or(now + partition_.session().remaining());
+absl::Duration PartitionRunner::Remaining() const {
+  const bool over = !partition_.Valid() || ReadMonotonicClocks().Reached(kill_at_);
+  return over ? absl::ZeroDuration() : partition_.session().remaining();
 }
 
 void PartitionRunner::Drain() {
@@ -48,32 +43,17 @@ absl::StatusOr<std::optional<RunResult>> PartitionRunner::Proceed(bool readable)
     moves_ = true;
     Drain();
   }
-  const Instant deadline = Deadline();
-  // Each message wakes the watchdog. Without this limit, n starts would cause n * n wake-ups.
-  if (const Instant now = ReadMonotonicClocks(); now.Reached(feed_at_) || now.Reached(deadline)) {
-    feed_at_ = now + FeedPeriod(partition_.session().ttl()) / 2;
-    if (absl::Status fed = watchdog_->Feed(deadline); !fed.ok()) return fed;
-  }
-  for (bool more = readable; more;) {
-    const absl::StatusOr<std::optional<Report>> report = watchdog_->Read();
+  if (absl::Status fed = supervisor_.Feed(); !fed.ok()) return fed;
+  while (true) {
+    const absl::StatusOr<std::optional<Report>> report = supervisor_.Read(readable);
     if (!report.ok()) return report.status();
-    more = report->has_value();
-    if (more && (*report)->kind == Report::Kind::kAwaitingDescendants) Drain();
-    if (!more || (*report)->kind != Report::Kind::kEnded) continue;
-    return RunResult{.exit_status = ExitStatusOf((*report)->value),
-                     .lost = (*report)->lost,
-                     .outlived = (*report)->outlived,
-                     .interrupted = moves_,
-                     .ran = !watchdog_->exec_failed()};
+    if (!report->has_value()) return std::nullopt;
+    if ((*report)->kind == Report::Kind::kAwaitingDescendants) Drain();
+    if ((*report)->kind != Report::Kind::kEnded) continue;
+    RunResult result = supervisor_.ResultOf(**report);
+    result.interrupted = moves_;
+    return result;
   }
-  // The watchdog normally kills COMMAND. But it may be stopped itself.
-  const Instant now = ReadMonotonicClocks();
-  if ((now + KillMargin(partition_.session().ttl()) / 2).Reached(deadline)) kill(-group(), SIGKILL);
-  // A report may have come since `readable` was found, for example while this process was stopped.
-  if (!readable && now.Reached(deadline + absl::Seconds(5))) return Proceed(/*readable=*/true);
-  if (now.Reached(deadline + absl::Seconds(5)))
-    return absl::DataLossError("the watchdog does not react");
-  return std::nullopt;
 }
 
 }  // namespace tenure::cli

@@ -13,7 +13,7 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "cli/flags/flags.h"
-#include "cli/supervisor/runner.h"
+#include "cli/supervisor/supervisor.h"
 #include "cli/supervisor/watchdog.h"
 #include "tenure/work_group.h"
 
@@ -28,7 +28,7 @@ class PartitionRunner {
 
   absl::Status Start();
   // `readable`: descriptor() is. Call it after `wake`, when descriptor() is readable, and once
-  // every FeedPeriod(). Returns the result when COMMAND has ended. After an error the watchdog is
+  // every period(). Returns the result when COMMAND has ended. After an error the watchdog is
   // gone, and COMMAND may still run.
   absl::StatusOr<std::optional<RunResult>> Proceed(bool readable);
   // The next Proceed() ends COMMAND without a further delay.
@@ -36,11 +36,13 @@ class PartitionRunner {
   void ForwardSignal(int signal) { watchdog_->ForwardSignal(signal); }
 
   const Partition& partition() const { return partition_; }
+  absl::Duration period() const { return supervisor_.period(); }
   int descriptor() const { return watchdog_->descriptor(); }
   pid_t group() const { return watchdog_->group(); }
 
  private:
-  Instant Deadline();
+  // How long COMMAND may still run.
+  absl::Duration Remaining() const;
   // Sends SIGTERM to COMMAND and all its descendants, once. SIGKILL follows after the drain
   // timeout.
   void Drain();
@@ -48,13 +50,11 @@ class PartitionRunner {
   const WorkFlags& flags_;
   const Partition partition_;
   const std::unique_ptr<Watchdog> watchdog_;
+  Supervisor supervisor_;
   const std::stop_callback<std::function<void()>> on_stop_, on_lost_;
   bool draining_ = false;
-  bool moves_ =
-      false;  // the drain began because the partition moves, and not because COMMAND exited
-  Instant feed_at_;
+  bool moves_ = false;  // the drain began because the partition moves, not because COMMAND exited
   Instant kill_at_ = Instant::InfiniteFuture();
-  std::optional<Instant> expired_at_;
 };
 
 }  // namespace tenure::cli

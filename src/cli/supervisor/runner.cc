@@ -2,20 +2,15 @@
 
 #include <poll.h>
 #include <signal.h>
-#include <sys/wait.h>
 #include <unistd.h>
 
-#include <algorithm>
 #include <optional>
 #include <string>
 
 #include "absl/status/statusor.h"
 #include "absl/strings/str_cat.h"
-#include "cli/flags/exit_status.h"
 #include "cli/io/standard_error.h"
 #include "cli/io/terminal.h"
-#include "cli/supervisor/lease_timing.h"
-#include "tenure/loop.h"
 
 namespace tenure::cli {
 namespace {
@@ -23,54 +18,34 @@ namespace {
 class Run {
  public:
   Run(Watchdog& watchdog, Signals& signals, const RunOptions& options)
-      : watchdog_(watchdog), signals_(signals), options_(options), terminal_(watchdog.group()) {}
+      : watchdog_(watchdog),
+        signals_(signals),
+        options_(options),
+        supervisor_(watchdog, options.ttl, options.remaining),
+        terminal_(watchdog.group()) {}
 
   RunResult RunUntilExit() {
-    const absl::Duration window = TermWindow(options_.grace, options_.ttl);
-    const absl::Duration margin = KillMargin(options_.ttl);
-    const Instant first = Deadline();
-    const absl::Duration period = FeedPeriod(options_.ttl);
-    if (!watchdog_.Start(options_.environment, window, margin, first, options_.until_idle).ok()) {
+    if (!supervisor_.Start(options_.environment, options_.grace, options_.until_idle).ok())
       return Abandon();
-    }
     while (true) {
       pollfd ready[] = {{watchdog_.descriptor(), POLLIN, 0},
                         {signals_.descriptor(), POLLIN, 0},
                         options_.output == nullptr ? pollfd{-1, 0, 0} : options_.output->awaited()};
-      poll(ready, 3, static_cast<int>(absl::ToInt64Milliseconds(period)));
+      poll(ready, 3, static_cast<int>(absl::ToInt64Milliseconds(supervisor_.period())));
       if (ready[2].revents != 0) options_.output->Proceed();
-      const Instant deadline = Deadline();
-      if (!watchdog_.Feed(deadline).ok()) return Abandon();
+      if (!supervisor_.Feed().ok()) return Abandon();
       ForwardSignals();
       while (true) {
-        absl::StatusOr<std::optional<Report>> report = watchdog_.Read();
+        absl::StatusOr<std::optional<Report>> report = supervisor_.Read();
         if (!report.ok()) return Abandon();
         if (!report->has_value()) break;
         if (const std::optional<RunResult> result = OnReport(**report)) return *result;
       }
-      // The watchdog normally kills COMMAND. As a backup, this process sends SIGKILL slightly
-      // later, because the watchdog itself may be stopped.
-      const Instant past_margin = ReadMonotonicClocks() + margin / 2;
-      if (past_margin.Reached(deadline)) kill(-watchdog_.group(), SIGKILL);
-      if (ReadMonotonicClocks().Reached(deadline + absl::Seconds(1))) return Abandon();
     }
   }
 
  private:
-  // Returns the time at which the lease ends. Reads the clocks first and the remaining time second,
-  // so a delay between the two makes the deadline early rather than late.
-  Instant Deadline() {
-    const Instant now = ReadMonotonicClocks();
-    const Instant deadline = now + std::max(options_.remaining(), absl::ZeroDuration());
-    // Once the lease has run out, the deadline stays fixed instead of moving with the clock.
-    if (deadline == now) {
-      if (!expired_at_.has_value()) expired_at_ = now;
-      return *expired_at_;
-    }
-    return deadline;
-  }
-
-  std::optional<RunResult> OnReport(const Report& report) {
+  std::optional<RunResult> OnReport(Report report) {
     switch (report.kind) {
       case Report::Kind::kStopped:
         OnStopped(report.value);
@@ -89,15 +64,10 @@ class Run {
         terminal_.TakeBack();
         // If the lease has run out by now, the run is reported as lost, even if COMMAND exited by
         // itself before the watchdog acted.
-        const bool lost = report.lost || options_.remaining() <= absl::ZeroDuration();
-        return RunResult{.exit_status = report.outlived ? kExitOutlived
-                                        : lost          ? kExitLost
-                                                        : ExitStatusOf(report.value),
-                         .lost = lost,
-                         .outlived = report.outlived,
-                         .signalled = WIFSIGNALED(report.value),
-                         .interrupted = interrupted_,
-                         .ran = !watchdog_.exec_failed()};
+        report.lost |= options_.remaining() <= absl::ZeroDuration();
+        RunResult result = supervisor_.ResultOf(report);
+        result.interrupted = interrupted_;
+        return result;
     }
     return std::nullopt;
   }
@@ -143,20 +113,18 @@ class Run {
   RunResult Abandon() {
     WriteErrorLine("tenure: the watchdog is gone; ending COMMAND");
     kill(-watchdog_.group(), SIGKILL);
-    // Kills all remaining descendants, including the watchdog. This process is the next subreaper,
-    // so it inherits the watchdog's orphans and can kill them too.
-    const bool all = KillDescendants(0, absl::Seconds(2));
+    const RunResult result = KillUnwatched();
     terminal_.TakeBack();
-    return {.exit_status = all ? kExitLost : kExitOutlived, .lost = true, .outlived = !all};
+    return result;
   }
 
   Watchdog& watchdog_;
   Signals& signals_;
   const RunOptions& options_;
+  Supervisor supervisor_;
   Terminal terminal_;
   bool command_exited_ = false;  // COMMAND has exited, but processes that it started still run
   bool interrupted_ = false;
-  std::optional<Instant> expired_at_;
 };
 
 }  // namespace

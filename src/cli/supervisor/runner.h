@@ -1,5 +1,5 @@
-// Runs COMMAND, the user's program, and ends it before the lease runs out. This is the part that
-// runs in the `tenure` process; watchdog.h describes the other.
+// Runs one COMMAND, the user's program, as a shell's job: with signals, job control and the
+// terminal. A Supervisor ends it before the lease runs out.
 #ifndef CLI_SUPERVISOR_RUNNER_H_
 #define CLI_SUPERVISOR_RUNNER_H_
 
@@ -10,6 +10,7 @@
 #include "absl/time/time.h"
 #include "cli/io/signals.h"
 #include "cli/supervisor/kept_output.h"
+#include "cli/supervisor/supervisor.h"
 #include "cli/supervisor/watchdog.h"
 
 namespace tenure::cli {
@@ -30,21 +31,6 @@ struct RunOptions {
   bool until_idle = false;
   // Collects COMMAND's output. Null if COMMAND writes to standard output itself.
   KeptOutput* output = nullptr;
-};
-
-struct RunResult {
-  int exit_status = 0;
-  // True if the grant was lost, or about to be, while COMMAND ran, or if the watchdog died. COMMAND
-  // has then been ended.
-  bool lost = false;
-  // True if, after a loss, a descendant of COMMAND could not be killed and may still be running.
-  bool outlived = false;
-  // True if a signal ended COMMAND.
-  bool signalled = false;
-  // True if `tenure` received a termination signal and forwarded it.
-  bool interrupted = false;
-  // False if COMMAND could not be run or was not found.
-  bool ran = true;
 };
 
 // Blocks and returns the signals that RunCommand handles: those that it forwards to COMMAND, and

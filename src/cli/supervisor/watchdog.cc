@@ -2,8 +2,6 @@
 
 #include <poll.h>
 #include <signal.h>
-#include <sys/mman.h>
-#include <sys/prctl.h>
 #include <sys/socket.h>
 #include <sys/syscall.h>
 #include <sys/wait.h>
@@ -47,59 +45,25 @@ bool KillDescendants(pid_t keep, absl::Duration limit) {
   }
 }
 
-bool ReceivePid(const Descriptor& socket, pid_t& pid) {
-  // With a timeout, recv fails with EINTR after the process was stopped and continued (signal(7)).
-  return TEMP_FAILURE_RETRY(recv(socket.get(), &pid, sizeof(pid), 0)) == sizeof(pid);
-}
-
 bool CanListChildren() { return Children().has_value(); }
 
 absl::StatusOr<std::unique_ptr<Watchdog>> Watchdog::Fork(const std::vector<std::string>& command) {
-  int control[2];
-  if (socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, control) != 0) {
-    return SystemError("make a socket pair");
-  }
-  Descriptor ours(control[0]);
-  Descriptor theirs(control[1]);
-  // Makes this process the subreaper of COMMAND's processes if the watchdog is killed.
-  prctl(PR_SET_CHILD_SUBREAPER, 1);
-  std::shared_ptr<volatile int> flag = NewFlag();
-  if (flag == nullptr) return SystemError("share memory");
-  sigset_t all;
-  sigset_t caller_mask;
-  sigfillset(&all);
-  sigprocmask(SIG_BLOCK, &all, &caller_mask);
-  const pid_t process = fork();
-  if (process == 0) {
-    ours.Close();
-    BecomeWatchdog(std::move(theirs), command, caller_mask, flag.get());
-  }
-  sigprocmask(SIG_SETMASK, &caller_mask, nullptr);
-  if (process < 0) return SystemError("fork the watchdog");
-  theirs.Close();
-  return Adopt(std::move(ours), process, std::move(flag));
+  absl::StatusOr<ForkedProcess> child = ForkedProcess::Fork(&BecomeWatchdog, command);
+  if (!child.ok()) return child.status();
+  return Adopt(*std::move(child));
 }
 
-absl::StatusOr<std::unique_ptr<Watchdog>> Watchdog::Adopt(
-    Descriptor control, pid_t process, std::shared_ptr<volatile int> exec_failed) {
+absl::StatusOr<std::unique_ptr<Watchdog>> Watchdog::Adopt(ForkedProcess child) {
   std::unique_ptr<Watchdog> watchdog(new Watchdog);
-  watchdog->control_ = std::move(control);
-  watchdog->exec_failed_ = std::move(exec_failed);
-  watchdog->process_ = process;
+  watchdog->control_ = std::move(child.connection);
+  watchdog->exec_failed_ = std::move(child.exec_failed);
+  watchdog->process_ = child.pid;
   // The watchdog first sends COMMAND's process id.
   if (!ReceivePid(watchdog->control_, watchdog->group_)) {
     watchdog->group_ = 0;
     return absl::InternalError("the watchdog could not fork COMMAND");
   }
   return watchdog;
-}
-
-std::shared_ptr<volatile int> Watchdog::NewFlag() {
-  void* const memory =
-      mmap(nullptr, sizeof(int), PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS, -1, 0);
-  if (memory == MAP_FAILED) return nullptr;
-  return {static_cast<volatile int*>(memory),
-          [memory](volatile int* /*same*/) { munmap(memory, sizeof(int)); }};
 }
 
 Watchdog::~Watchdog() {
@@ -160,6 +124,11 @@ void Watchdog::ForwardSignal(int signal) {
   if (until_idle_) targets = TargetsOutsideGroup(process_, group_);
   targets.insert(-group_);
   for (const pid_t target : targets) kill(target, signal);
+}
+
+void Watchdog::KillCommand() {
+  kill(-group_, SIGKILL);
+  for (const pid_t target : TargetsOutsideGroup(process_, group_)) kill(target, SIGKILL);
 }
 
 absl::StatusOr<std::optional<Report>> Watchdog::Read() {

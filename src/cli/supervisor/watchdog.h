@@ -34,6 +34,7 @@
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
 #include "base/descriptor.h"
+#include "cli/supervisor/forked_process.h"
 #include "tenure/types.h"
 
 namespace tenure::cli {
@@ -59,6 +60,8 @@ class Watchdog {
  public:
   // Call this before the process has threads. COMMAND is not looked up or run until Start().
   static absl::StatusOr<std::unique_ptr<Watchdog>> Fork(const std::vector<std::string>& command);
+  // Takes over `child`, which runs BecomeWatchdog.
+  static absl::StatusOr<std::unique_ptr<Watchdog>> Adopt(ForkedProcess child);
   // Closes the connection, and so ends COMMAND if it still runs. Waits a moment for the watchdog to
   // end.
   ~Watchdog();
@@ -75,6 +78,8 @@ class Watchdog {
   // After a termination signal, kEnded is reported only when the whole group has exited. The same
   // holds if such a signal reaches COMMAND directly, as ^C does while COMMAND has the terminal.
   void ForwardSignal(int signal);
+  // Sends SIGKILL to COMMAND and its descendants. Works also while the watchdog is stopped.
+  void KillCommand();
 
   // Readable when there is a report, or when the watchdog is gone.
   int descriptor() const { return control_.get(); }
@@ -90,14 +95,7 @@ class Watchdog {
   pid_t process() const { return process_; }
 
  private:
-  friend class WatchdogSpawner;
-
   Watchdog() = default;
-  // Returns memory that forked processes share. It is unmapped with the last copy. Null on failure.
-  static std::shared_ptr<volatile int> NewFlag();
-  // Takes over the connection to the new watchdog `process`.
-  static absl::StatusOr<std::unique_ptr<Watchdog>> Adopt(Descriptor control, pid_t process,
-                                                         std::shared_ptr<volatile int> exec_failed);
 
   Descriptor control_;
   std::shared_ptr<volatile int> exec_failed_;  // in memory that is shared with COMMAND's process
@@ -105,9 +103,6 @@ class Watchdog {
   pid_t group_ = 0;
   bool until_idle_ = false;
 };
-
-// Blocks until a process id arrives on `socket`. False if none does.
-bool ReceivePid(const Descriptor& socket, pid_t& pid);
 
 // Whether /proc lists child processes, which is needed to find COMMAND's descendants.
 bool CanListChildren();

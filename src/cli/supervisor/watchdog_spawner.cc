@@ -2,7 +2,6 @@
 
 #include <fcntl.h>
 #include <signal.h>
-#include <sys/prctl.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
@@ -55,36 +54,12 @@ struct SpawnRequest {
   }
 }
 
-// Makes a connection. A blocking read of `ours` fails after a few seconds.
-bool MakeConnection(Descriptor& ours, Descriptor& theirs) {
-  int ends[2];
-  if (socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, ends) != 0) return false;
-  ours = Descriptor(ends[0]);
-  theirs = Descriptor(ends[1]);
-  const timeval limit{.tv_sec = 10};
-  return setsockopt(ours.get(), SOL_SOCKET, SO_RCVTIMEO, &limit, sizeof(limit)) == 0;
-}
-
 }  // namespace
 
 absl::StatusOr<WatchdogSpawner> WatchdogSpawner::Fork(const std::vector<std::string>& command) {
-  Descriptor ours, theirs;
-  if (!MakeConnection(ours, theirs)) return SystemError("make a socket pair");
-  prctl(PR_SET_CHILD_SUBREAPER, 1);
-  std::shared_ptr<volatile int> flag = Watchdog::NewFlag();
-  if (flag == nullptr) return SystemError("share memory");
-  sigset_t all;
-  sigset_t caller_mask;
-  sigfillset(&all);
-  sigprocmask(SIG_BLOCK, &all, &caller_mask);
-  const pid_t process = fork();
-  if (process == 0) {
-    ours.Close();
-    BecomeSpawner(std::move(theirs), command, caller_mask, flag.get());
-  }
-  sigprocmask(SIG_SETMASK, &caller_mask, nullptr);
-  if (process < 0) return SystemError("fork the watchdogs' parent");
-  return WatchdogSpawner(std::move(ours), std::move(flag));
+  absl::StatusOr<ForkedProcess> child = ForkedProcess::Fork(&BecomeSpawner, command);
+  if (!child.ok()) return child.status();
+  return WatchdogSpawner(std::move(child->connection), std::move(child->exec_failed));
 }
 
 absl::StatusOr<std::unique_ptr<Watchdog>> WatchdogSpawner::Spawn() {
@@ -107,7 +82,7 @@ absl::StatusOr<std::unique_ptr<Watchdog>> WatchdogSpawner::Spawn() {
   }
   errno = -process;
   if (process < 0) return SystemError("fork a watchdog");
-  return Watchdog::Adopt(std::move(ours), process, exec_failed_);
+  return Watchdog::Adopt({std::move(ours), process, exec_failed_});
 }
 
 }  // namespace tenure::cli

@@ -222,6 +222,18 @@ TEST_F(RunnerTest, TenureKillsCommandOnLostLeaseIfWatchdogIsPaused) {
   EXPECT_FALSE(Alive(inner));
 }
 
+TEST_F(RunnerTest, TenureKillsDescendantOutsideGroupBeforeItGivesUpOnAPausedWatchdog) {
+  const pid_t pid =
+      Start("setsid sh -c 'echo $$ >pid; exec tail -f /dev/null' & wait", absl::Seconds(3), false);
+  const pid_t daemon = Pid("pid");
+  const pid_t watchdog = Pid("watchdog");
+  kill(watchdog, SIGSTOP);
+  EXPECT_TRUE(Eventually([&] { return !Alive(daemon); }));
+  EXPECT_TRUE(Alive(watchdog));
+  kill(watchdog, SIGCONT);
+  EXPECT_EQ(Wait(pid), kExitLost);
+}
+
 TEST_F(RunnerTest, LostLeaseEndsCommandThatIsPausedBySigstop) {
   const pid_t pid = Start("echo $$ >pid; kill -STOP $$; exit 0", absl::Seconds(2), false);
   Pid("pid");
