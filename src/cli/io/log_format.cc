@@ -7,6 +7,7 @@
 #include "absl/strings/str_format.h"
 #include "absl/strings/string_view.h"
 #include "base/text.h"
+#include "cli/io/escape.h"
 
 namespace tenure::cli {
 namespace {
@@ -17,15 +18,6 @@ constexpr std::size_t kLoggedBytesMax = 8000;
 
 std::string CutForLog(absl::string_view text) {
   return absl::StrCat(text.substr(0, kLoggedBytesMax), text.size() > kLoggedBytesMax ? "..." : "");
-}
-
-// `character` is one valid UTF-8 character.
-std::uint32_t CodePointOf(absl::string_view character) {
-  std::uint32_t code = static_cast<unsigned char>(character.front());
-  if (character.size() > 1) code &= 0x7fU >> character.size();
-  for (const char more : character.substr(1))
-    code = code << 6 | (static_cast<unsigned char>(more) & 0x3fU);
-  return code;
 }
 
 // The C0 and C1 controls, the separators of lines and paragraphs (U+2028, U+2029), and the

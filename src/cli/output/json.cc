@@ -10,23 +10,15 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
 #include "absl/strings/strip.h"
+#include "cli/output/json_writer.h"
 #include "cli/supervisor/kept_output.h"
-#include "machine/fields.h"
-#include "nlohmann/json.hpp"
 
 namespace tenure::cli {
 namespace {
 
-using Json = nlohmann::ordered_json;
 using cli::NameOf;
 
 double Seconds(std::int64_t ns) { return static_cast<double>(ns) / 1e9; }
-
-// Serializes to one line. Names and values can contain any bytes, so invalid UTF-8 is replaced by
-// U+FFFD instead of throwing.
-std::string Text(const Json& json) {
-  return json.dump(-1, ' ', false, Json::error_handler_t::replace);
-}
 
 const char* NameOf(LockMode mode) {
   switch (mode) {
@@ -87,9 +79,8 @@ Json ToJson(const T& value) {
   }
   if constexpr (codec::IsRecord<T>) {
     Json object;
-    codec::FieldNames names(codec::kFields<T>.text);
-    codec::WithFields(value, [&](const auto&... fields) {
-      (AddField(names.Next(), ToJson(fields), object), ...);
+    ForEachField(value, [&](absl::string_view name, const auto& field) {
+      AddField(name, ToJson(field), object);
     });
     if constexpr (std::is_same_v<T, Change>) {  // only a change under a prefix has these
       for (const char* key : {"lock", "permits", "seat", "owner"}) {
@@ -201,18 +192,18 @@ const char* NameOf(OperationState state) {
 }
 
 std::string StatusJson(const ClusterStatus& status) {
-  return Text(Object({{"leader", status.leader.name},
-                      {"cluster", status.cluster.empty() ? "" : status.cluster.ToString()}},
-                     status));
+  return JsonLine(Object({{"leader", status.leader.name},
+                          {"cluster", status.cluster.empty() ? "" : status.cluster.ToString()}},
+                         status));
 }
 
 std::string LocksJson(const std::vector<LockDescription>& locks) {
-  return Text({{"locks", List(locks, {"sharers", "waiters", "broken"})}});
+  return JsonLine({{"locks", List(locks, {"sharers", "waiters", "broken"})}});
 }
-std::string LockJson(const LockDescription& lock) { return Text(Object(lock)); }
+std::string LockJson(const LockDescription& lock) { return JsonLine(Object(lock)); }
 
 std::string KeysJson(const std::vector<OperationDescription>& keys) {
-  return Text({{"keys", List(keys, {"fingerprint", "recovery_point", "response", "broken"})}});
+  return JsonLine({{"keys", List(keys, {"fingerprint", "recovery_point", "response", "broken"})}});
 }
 std::string KeyJson(const OperationDescription& key) {
   Json object = Object(key);
@@ -221,22 +212,22 @@ std::string KeyJson(const OperationDescription& key) {
   object["exit_status"] = command.ok() ? Json(command->exit_status) : Json(nullptr);
   object["output"] = command.ok() ? Json(command->output) : Json(nullptr);
   object["output_bytes"] = command.ok() ? Json(command->written) : Json(nullptr);
-  return Text(object);
+  return JsonLine(object);
 }
 
 std::string ElectionsJson(const std::vector<ElectionDescription>& elections) {
-  return Text({{"elections", List(elections, {"candidates", "changes", "broken"})}});
+  return JsonLine({{"elections", List(elections, {"candidates", "changes", "broken"})}});
 }
-std::string ElectionJson(const ElectionDescription& election) { return Text(Object(election)); }
+std::string ElectionJson(const ElectionDescription& election) { return JsonLine(Object(election)); }
 
 std::string HoldersJson(const std::vector<ListedHolder>& holders) {
-  return Text({{"holders", ToJson(holders)}});
+  return JsonLine({{"holders", ToJson(holders)}});
 }
 
 std::string GroupsJson(const std::vector<GroupDescription>& groups) {
   Json list = Json::array();
   for (const GroupDescription& group : groups) list.push_back(Summary(group));
-  return Text({{"groups", std::move(list)}});
+  return JsonLine({{"groups", std::move(list)}});
 }
 
 std::string GroupJson(const GroupDescription& group) {
@@ -244,11 +235,12 @@ std::string GroupJson(const GroupDescription& group) {
   Json owners = Json::array();
   for (const PartitionOwner& owner : group.owners) owners.push_back(OwnerObject(owner));
   object["owners"] = std::move(owners);
-  return Text(object);
+  return JsonLine(object);
 }
 
 std::string RouteJson(absl::string_view key, std::uint32_t partition, const PartitionOwner& owner) {
-  return Text({{"key", std::string(key)}, {"partition", partition}, {"owner", OwnerObject(owner)}});
+  return JsonLine(
+      {{"key", std::string(key)}, {"partition", partition}, {"owner", OwnerObject(owner)}});
 }
 
 std::string NewsJson(absl::string_view kind, absl::string_view name, const News& news) {
@@ -257,7 +249,7 @@ std::string NewsJson(absl::string_view kind, absl::string_view name, const News&
         Object({{"kind", std::string(kind)}, {"name", std::string(name)}, {"event", ""}}, change);
     object["event"] = event;
     object["holder"] = std::move(holder);
-    return Text(object) + "\n";
+    return JsonLine(object) + "\n";
   };
   std::string lines;
   if (news.gap) lines = line("gap", Change(), nullptr);
@@ -287,10 +279,10 @@ std::string QuotasJson(const QuotaList& list) {
                       {"bytes_used", used.bytes},
                       {"commands_per_second", quota.commands_per_second}});
   }
-  return Text({{"quotas", std::move(quotas)}});
+  return JsonLine({{"quotas", std::move(quotas)}});
 }
 
-std::string LimitsJson(const LimitList& list) { return Text(ToJson(list)); }
+std::string LimitsJson(const LimitList& list) { return JsonLine(ToJson(list)); }
 
 std::string HistoryJson(const HistoryPage& page) {
   Json object = ToJson(page);
@@ -298,34 +290,37 @@ std::string HistoryJson(const HistoryPage& page) {
     const absl::Time time = absl::FromUnixMillis(record["time_unix_ms"].get<std::int64_t>());
     record["time"] = absl::FormatTime("%Y-%m-%dT%H:%M:%E3SZ", time, absl::UTCTimeZone());
   }
-  return Text(object);
+  return JsonLine(object);
 }
 
-std::string HistorySettingsJson(const HistorySettings& settings) { return Text(ToJson(settings)); }
+std::string HistorySettingsJson(const HistorySettings& settings) {
+  return JsonLine(ToJson(settings));
+}
 
 std::string SessionsJson(const std::vector<SessionDescription>& sessions) {
-  return Text({{"sessions", ToJson(sessions)}});
+  return JsonLine({{"sessions", ToJson(sessions)}});
 }
 
 std::string BreakJson(absl::string_view name, Revision token, absl::string_view label,
                       const LockDescription* after) {
   const bool known = after != nullptr;
-  return Text({{"name", std::string(name)},
-               {"token", token},
-               {"label", std::string(label)},
-               {"held_back_seconds", known ? Json(Seconds(after->delay_left_ns)) : Json(nullptr)},
-               {"delay_token", known ? Json(after->delay) : Json(nullptr)}});
+  return JsonLine(
+      {{"name", std::string(name)},
+       {"token", token},
+       {"label", std::string(label)},
+       {"held_back_seconds", known ? Json(Seconds(after->delay_left_ns)) : Json(nullptr)},
+       {"delay_token", known ? Json(after->delay) : Json(nullptr)}});
 }
 
 std::string DroppedLinesJson(absl::Time time, absl::string_view member, std::uint64_t lines) {
-  return Text({{"time", absl::FormatTime("%Y-%m-%dT%H:%M:%E3SZ", time, absl::UTCTimeZone())},
-               {"member", std::string(member)},
-               {"event", "dropped"},
-               {"who", ""},
-               {"from", ""},
-               {"what", ""},
-               {"why", "the file did not take lines in time"},
-               {"lines_dropped", lines}});
+  return JsonLine({{"time", absl::FormatTime("%Y-%m-%dT%H:%M:%E3SZ", time, absl::UTCTimeZone())},
+                   {"member", std::string(member)},
+                   {"event", "dropped"},
+                   {"who", ""},
+                   {"from", ""},
+                   {"what", ""},
+                   {"why", "the file did not take lines in time"},
+                   {"lines_dropped", lines}});
 }
 
 }  // namespace tenure::cli

@@ -1,35 +1,32 @@
 #include "cli/output/table.h"
 
+#include <locale.h>
+#include <wchar.h>
+
 #include <algorithm>
 #include <cstddef>
 
-#include "absl/strings/str_cat.h"
+#include "absl/strings/string_view.h"
+#include "base/text.h"
+#include "cli/io/escape.h"
 
 namespace tenure::cli {
-
 namespace {
 
-void AppendCode(unsigned char byte, std::string& plain) {
-  absl::StrAppend(&plain, "\\x", absl::Hex(byte, absl::kZeroPad2));
-}
-
-// Escapes control characters: those of ASCII, and those that UTF-8 encodes as C2 80 to C2 9F.
-std::string EscapeControlCharacters(const std::string& cell) {
-  std::string plain;
-  for (std::size_t i = 0; i < cell.size(); ++i) {
-    const auto byte = static_cast<unsigned char>(cell[i]);
-    const auto next = static_cast<unsigned char>(i + 1 < cell.size() ? cell[i + 1] : 0);
-    if (byte == 0xc2 && next >= 0x80 && next < 0xa0) {
-      AppendCode(byte, plain);
-      AppendCode(next, plain);
-      ++i;
-    } else if (byte < 0x20 || byte == 0x7f) {
-      AppendCode(byte, plain);
-    } else {
-      plain += cell[i];
-    }
+// The columns that valid UTF-8 takes on a terminal. A character that the C library does not know
+// takes one. Without the locale C.UTF-8, it knows only ASCII.
+std::size_t DisplayWidth(absl::string_view text) {
+  static const auto utf8 = newlocale(LC_CTYPE_MASK, "C.UTF-8", nullptr);
+  const auto previous = uselocale(utf8);  // null changes nothing
+  std::size_t width = 0;
+  while (!text.empty()) {
+    const std::size_t size = CharacterBytes(text);
+    const int columns = wcwidth(static_cast<wchar_t>(CodePointOf(text.substr(0, size))));
+    width += columns < 0 ? 1 : static_cast<std::size_t>(columns);
+    text.remove_prefix(size);
   }
-  return plain;
+  uselocale(previous);
+  return width;
 }
 
 }  // namespace
@@ -37,18 +34,18 @@ std::string EscapeControlCharacters(const std::string& cell) {
 std::string Table(const std::vector<std::vector<std::string>>& cells) {
   std::vector<std::vector<std::string>> rows = cells;
   for (std::vector<std::string>& row : rows) {
-    for (std::string& cell : row) cell = EscapeControlCharacters(cell);
+    for (std::string& cell : row) cell = Escaped(cell);
   }
   std::vector<size_t> widths;
   for (const std::vector<std::string>& row : rows) {
     widths.resize(std::max(widths.size(), row.size()));
-    for (size_t i = 0; i < row.size(); ++i) widths[i] = std::max(widths[i], row[i].size());
+    for (size_t i = 0; i < row.size(); ++i) widths[i] = std::max(widths[i], DisplayWidth(row[i]));
   }
   std::string text;
   for (const std::vector<std::string>& row : rows) {
     for (size_t i = 0; i < row.size(); ++i) {
       text += row[i];
-      if (i + 1 < row.size()) text.append(widths[i] - row[i].size() + 2, ' ');
+      if (i + 1 < row.size()) text.append(widths[i] - DisplayWidth(row[i]) + 2, ' ');
     }
     text += '\n';
   }

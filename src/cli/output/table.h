@@ -8,7 +8,7 @@
 namespace tenure::cli {
 
 // Formats rows of cells as aligned columns. The first row is the heading. Names and values can be
-// any text, so control characters are shown as \xHH.
+// any text, so each cell is shown as Escaped() returns it.
 std::string Table(const std::vector<std::vector<std::string>>& rows);
 
 }  // namespace tenure::cli

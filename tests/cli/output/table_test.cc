@@ -28,6 +28,20 @@ TEST(TableTest, EscapesTwoByteUtf8ControlCharacters) {
             "VALUE\na\\xc2\\x9b2J\xc2\xa0z\n");
 }
 
+TEST(TableTest, EscapesInvalidBytesBackslashesAndCharactersThatReorderText) {
+  EXPECT_EQ(Table({{"a\xff"}, {"b\\xff"}, {std::string{'c', '\xe2', '\x80', '\xae'}}}),
+            "a\\xff\nb\\\\xff\nc\\xe2\\x80\\xae\n");
+}
+
+// The names have characters of two bytes, of two columns, and of no column.
+TEST(TableTest, CountsDisplayColumnsInsteadOfBytes) {
+  EXPECT_EQ(Table({{"LOCK", "HOLDER"}, {"größe/ü", "a"}, {"日本", "b"}, {"e\u0301", "c"}}),
+            "LOCK     HOLDER\n"
+            "größe/ü  a\n"
+            "日本     b\n"
+            "e\u0301        c\n");
+}
+
 TEST(TableTest, NonLatinTextIsPrintedUnescaped) {
   EXPECT_EQ(Table({{"NAME"}, {"прин́тер"}}), "NAME\nприн́тер\n");
 }

@@ -1,6 +1,6 @@
 # The status page. The program contains the files of web/ as strings.
 add_library(tenure_page STATIC group_reads.cc page_json.cc status_page.cc)
-target_link_libraries(tenure_page PRIVATE tenure_build_flags tenure_groups
+target_link_libraries(tenure_page PRIVATE tenure_build_flags tenure_groups tenure_machine nlohmann_json::nlohmann_json
   PUBLIC tenure_base absl::any_invocable absl::statusor)
 tenure_program_code(tenure_page)
 

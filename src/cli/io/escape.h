@@ -1,0 +1,60 @@
+// Shows text that a client chose, and that can have any bytes.
+#ifndef TENURE_CLI_IO_ESCAPE_H_
+#define TENURE_CLI_IO_ESCAPE_H_
+
+#include <algorithm>
+#include <cstddef>
+#include <cstdint>
+#include <iterator>
+#include <string>
+#include <utility>
+
+#include "absl/strings/str_format.h"
+#include "absl/strings/string_view.h"
+#include "base/text.h"
+
+namespace tenure::cli {
+
+// `character` is one valid UTF-8 character.
+inline std::uint32_t CodePointOf(absl::string_view character) {
+  std::uint32_t code = static_cast<unsigned char>(character.front());
+  if (character.size() > 1) code &= 0x7fU >> character.size();
+  for (const char more : character.substr(1))
+    code = code << 6 | (static_cast<unsigned char>(more) & 0x3fU);
+  return code;
+}
+
+// False for controls, line separators, bidirectional controls
+// (https://www.unicode.org/reports/tr9/, 2), and characters without a width.
+inline bool IsPrintable(std::uint32_t code) {
+  static constexpr std::pair<std::uint32_t, std::uint32_t> kUnprintable[] = {
+      {0x0, 0x1f},      {0x7f, 0x9f},     {0xad, 0xad},     {0x61c, 0x61c},   {0x200b, 0x200f},
+      {0x2028, 0x202e}, {0x2060, 0x206f}, {0xfeff, 0xfeff}, {0xfff9, 0xfffb}, {0xe0000, 0xe007f}};
+  return std::none_of(std::begin(kUnprintable), std::end(kUnprintable), [code](const auto& range) {
+    return code >= range.first && code <= range.second;
+  });
+}
+
+// Returns printable UTF-8 from which every byte can be read back. A backslash becomes `\\`. The
+// bytes of invalid UTF-8 and of characters that are not printable become `\xNN`.
+inline std::string Escaped(absl::string_view bytes) {
+  std::string text;
+  while (!bytes.empty()) {
+    const std::size_t size = CharacterBytes(bytes);
+    const absl::string_view character = bytes.substr(0, std::max<std::size_t>(size, 1));
+    if (character == "\\") {
+      text += "\\\\";
+    } else if (size != 0 && IsPrintable(CodePointOf(character))) {
+      text.append(character.data(), size);
+    } else {
+      for (const char byte : character)
+        absl::StrAppendFormat(&text, "\\x%02x", static_cast<unsigned char>(byte));
+    }
+    bytes.remove_prefix(character.size());
+  }
+  return text;
+}
+
+}  // namespace tenure::cli
+
+#endif  // TENURE_CLI_IO_ESCAPE_H_
