@@ -7,7 +7,6 @@
 #include <string>
 
 #include "absl/status/statusor.h"
-#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "tenure/reply.h"
 
@@ -20,16 +19,18 @@ inline bool RunsWithout(const absl::StatusOr<ClusterStatus>& of_others, const st
          std::none_of(of_others->members.begin(), of_others->members.end(), named);
 }
 
-// Why such a member is not ready, from its `own` status. It may not know of its removal.
+// Why such a member is not ready, from its `own` status. Only a member that knows of its removal
+// can give the reason itself.
 inline std::string WhyOutside(const ClusterStatus& own) {
   const std::string& name = own.answered_by.name;
   std::string address = "ADDRESS";
   for (const MemberStatus& member : own.members) {
-    if (member.id.name == name) address = member.address;
+    if (member.id.name != name) continue;
+    if (member.role == "removed" && !own.not_ready.empty()) return own.not_ready;
+    address = member.address;
   }
-  const std::string command = absl::StrCat("`tenure member add ", name, "=", address, "`");
-  if (absl::StrContains(own.not_ready, command)) return own.not_ready;
-  return absl::StrCat("the cluster runs without ", name, ", until ", command, " lets it in");
+  return absl::StrCat("the cluster runs without ", name, ", until `tenure member add ", name, "=",
+                      address, "` lets it in");
 }
 
 }  // namespace tenure

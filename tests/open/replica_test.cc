@@ -18,6 +18,7 @@
 #include "absl/strings/str_cat.h"
 #include "config/host_name.h"
 #include "gmock/gmock.h"
+#include "open/outside_member.h"
 #include "tests/support/reserved_ports.h"
 #include "tests/support/scratch_directory.h"
 #include "tests/support/status.h"
@@ -27,9 +28,7 @@ namespace tenure {
 namespace {
 
 using process::Eventually;
-using ::testing::AllOf;
 using ::testing::HasSubstr;
-using ::testing::Not;
 
 constexpr absl::Duration kBrief = absl::Milliseconds(200);
 
@@ -160,12 +159,23 @@ TEST_F(ReplicaTest, ReplicaWithALongerListWorksAsAClientUntilItIsAdded) {
   StartThree();
   Replica& added = Start(3, Options(3, 4));
   const std::string command = absl::StrCat("`tenure member add r3=", ports_.address(3), "`");
-  EXPECT_THAT(AwaitReason(3, "r0, r1, r2 run, but do not answer r3").reason,
-              AllOf(HasSubstr(command), Not(HasSubstr("to start"))));
+  EXPECT_THAT(AwaitReason(3, "the cluster runs without r3").reason, HasSubstr(command));
+  EXPECT_TRUE(Eventually([&] { return Logged("r0, r1, r2 run, but do not answer r3"); }));
   EXPECT_TRUE(AwaitProbe(3));
   EXPECT_OK(added.coordinator().mutex("a").TryLock());
   ASSERT_OK(added.coordinator().AddMember("r3", ports_.address(3)));
   AwaitWell(3);
+}
+
+TEST(OutsideMemberTest, RoleAndNotWordingDecidesWhetherTheMembersOwnReasonIsShown) {
+  ClusterStatus own;
+  own.answered_by.name = "r2";
+  own.members.push_back({.id = own.answered_by, .address = "h:1", .role = "removed"});
+  own.not_ready = "any wording";
+  EXPECT_EQ(WhyOutside(own), "any wording");
+  own.members[0].role = "candidate";
+  EXPECT_EQ(WhyOutside(own),
+            "the cluster runs without r2, until `tenure member add r2=h:1` lets it in");
 }
 
 TEST_F(ReplicaTest, MemberThatARunningClusterDoesNotAnswerIsNotExcusedByALaterOneThatIsDown) {

@@ -12,12 +12,11 @@
 #include <utility>
 #include <vector>
 
-#include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
-#include "absl/strings/str_replace.h"
 #include "cli/commands/commands.h"
 #include "cli/commands/connection.h"
 #include "cli/flags/exit_status.h"
+#include "cli/io/escape.h"
 #include "cli/io/signals.h"
 #include "cli/io/standard_error.h"
 #include "cli/supervisor/inbox.h"
@@ -29,12 +28,8 @@
 namespace tenure::cli {
 namespace {
 
-// A status message can quote text from other clients, such as the reason for a break. This program
-// opens its new sessions by itself.
-void ComplainOfWork(absl::string_view text) {
-  Complain("work", absl::StrReplaceAll(absl::Utf8SafeCEscape(text),
-                                       {{"\\'", "'"}, {"; open a new session", ""}}));
-}
+// A status message can quote text from other clients, such as the reason for a break.
+void ComplainOfWork(absl::string_view text) { Complain("work", Escaped(text)); }
 
 class WorkRun {
  public:

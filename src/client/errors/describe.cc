@@ -142,7 +142,8 @@ absl::Status RefusalStatus(const Reply& reply) {
     case ReplyCode::kOk:
       return absl::InternalError("the cluster's reply has the wrong type for this command");
     case ReplyCode::kSessionEnded:
-      return absl::FailedPreconditionError(absl::StrCat(reply.message, "; open a new session"));
+      return absl::FailedPreconditionError(
+          absl::StrCat(reply.message, "; further calls need a new session"));
     case ReplyCode::kWrongKey:
       return absl::PermissionDeniedError(reply.message);
     case ReplyCode::kInvalid:

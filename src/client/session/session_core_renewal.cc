@@ -48,7 +48,7 @@ absl::Status SessionCore::WhyOver() const {
   return absl::FailedPreconditionError(
       absl::StrCat("session ", id(), " was lost: its lease expired before a renewal was answered",
                    renewal_refusal_.ok() ? "" : absl::StrCat(" (", renewal_refusal_.message(), ")"),
-                   "; open a new session"));
+                   "; further calls need a new session"));
 }
 
 void SessionCore::SendRenewal(std::unique_lock<AdaptiveMutex> lock) {

@@ -49,6 +49,13 @@ int ArgumentMs(absl::Duration time) {
   return arguments;
 }
 
+// gRPC gives a timeout of connecting, of a ping or of the kernel the same code as any broken
+// connection. Only its text differs.
+bool SaysTimeout(const std::string& message) {
+  return absl::StrContains(message, "Timeout") || absl::StrContains(message, "timeout") ||
+         absl::StrContains(message, "timed out");
+}
+
 // Shortens gRPC's error message to its cause.
 std::string CauseOf(const std::string& message) {
   const char* const what =
@@ -106,7 +113,7 @@ void GrpcClientStream::OnFinished() {
   stub_.reset();
   const ::grpc::Status status = std::exchange(status_, {});
   OnEnded({static_cast<absl::StatusCode>(status.error_code()), CauseOf(status.error_message())},
-          status.error_message());
+          status.error_message(), SaysTimeout(status.error_message()));
 }
 
 }  // namespace tenure::net

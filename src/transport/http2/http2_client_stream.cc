@@ -97,10 +97,12 @@ void Http2ClientStream::OnInput() {
   }
   const std::optional<absl::Status> end = call()->end;
   if (!end.has_value()) return;
+  const bool socket_timed_out = connection()->timed_out();
   connection()->Close(*end);
   Detach();
-  if (opened()) return OnEnded(*end, end->message());
-  OnEnded({end->code(), absl::StrCat("cannot connect: ", end->message())}, end->message());
+  if (opened()) return OnEnded(*end, end->message(), socket_timed_out);
+  OnEnded({end->code(), absl::StrCat("cannot connect: ", end->message())}, end->message(),
+          socket_timed_out);
 }
 
 }  // namespace tenure::net

@@ -61,6 +61,11 @@ void Http2Connection::SetUserTimeout(absl::Duration time) {
   if (socket_.open()) setsockopt(socket_.get(), IPPROTO_TCP, TCP_USER_TIMEOUT, &ms, sizeof(ms));
 }
 
+absl::Status Http2Connection::NoteSocketError() {
+  timed_out_ |= errno == ETIMEDOUT;
+  return absl::UnavailableError(std::strerror(errno));
+}
+
 // ---- Receiving
 
 void Http2Connection::OnReady(std::uint32_t events) {
@@ -78,8 +83,8 @@ void Http2Connection::Read() {
   const ssize_t size = recv(socket_.get(), buffer.data(), buffer.size(), 0);
   if (size < 0 && (errno == EAGAIN || errno == EINTR)) return;
   if (size <= 0) {
-    write_error_.Update(
-        absl::UnavailableError(size == 0 ? "closed the connection" : std::strerror(errno)));
+    write_error_.Update(size == 0 ? absl::UnavailableError("closed the connection")
+                                  : NoteSocketError());
     return Close(write_error_);
   }
   bytes_received_ += static_cast<std::uint64_t>(size);
@@ -167,7 +172,7 @@ bool Http2Connection::Write() {
     unsent_.erase(0, static_cast<std::size_t>(size));
     return unsent_.empty();
   }
-  if (errno != EAGAIN && errno != EINTR) StopWriting(absl::UnavailableError(std::strerror(errno)));
+  if (errno != EAGAIN && errno != EINTR) StopWriting(NoteSocketError());
   return false;
 }
 

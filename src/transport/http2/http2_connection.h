@@ -47,6 +47,8 @@ class Http2Connection final : private EpollLoop::Watcher,
   void DispatchSoon();
 
   bool has_unsent() const { return !unsent_.empty(); }
+  // Whether the kernel has ended the connection, because the other side did not answer.
+  bool timed_out() const { return timed_out_; }
   std::uint64_t bytes_received() const { return bytes_received_; }
   Chain presented() const { return tls_ == nullptr ? Chain() : tls_->presented(); }
 
@@ -59,6 +61,8 @@ class Http2Connection final : private EpollLoop::Watcher,
   void Collect();
   // False if the socket did not take all of `unsent_`.
   bool Write();
+  // Describes errno after a failed call on the socket, and notes a timeout.
+  absl::Status NoteSocketError();
   void StopWriting(const absl::Status& why);
   void Dispatch();
   bool AllCallsPaused() const;
@@ -76,6 +80,7 @@ class Http2Connection final : private EpollLoop::Watcher,
   // final status explains more.
   absl::Status write_error_;
   std::uint32_t events_ = 0;  // what the loop watches for
+  bool timed_out_ = false;
   bool reading_ = true;
   bool dispatch_pending_ = false;
   std::uint64_t bytes_received_ = 0;

@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <utility>
 
-#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 
 namespace tenure::net {
@@ -134,7 +133,8 @@ void ClientStream::Fail(absl::Status why) {
   AwaitEnd();
   Break();
   if (targets_.empty()) {  // the name is not resolved yet
-    return loop()->Post([self = self_] { self->OnEnded(absl::OkStatus(), ""); });
+    return loop()->Post(
+        [self = self_] { self->OnEnded(absl::OkStatus(), "", /*timed_out=*/false); });
   }
   // The stream failed while it was still connecting, so the next stream tries another IP address
   // first.
@@ -142,20 +142,18 @@ void ClientStream::Fail(absl::Status why) {
   Cancel();
 }
 
-void ClientStream::OnEnded(const absl::Status& why, absl::string_view library_error) {
+void ClientStream::OnEnded(const absl::Status& why, absl::string_view library_error,
+                           bool timed_out) {
   const std::string& address = settings_.address;
   watch_.Cancel();
-  // Recognizes timeouts by their error text: gRPC's for connecting and for a ping, and the kernel's
-  // for unacknowledged data.
-  for (const char* const words : {"Timeout", "timeout", "timed out"})
-    timed_out_ |= absl::StrContains(library_error, words);
+  timed_out_ |= timed_out;
   if (!opened_ && !closing_) {
-    if (dial_ != nullptr) refusal_.Update(dial_->Refusal(library_error));
+    if (dial_ != nullptr && refusal_.why.ok()) refusal_ = dial_->Refusal(library_error);
     loop()->resolver().Skip(address);
     if (++target_ < targets_.size()) return Attempt();
     if (timed_out_) why_ = absl::UnavailableError(absl::StrCat(address, ": no answer"));
-    if (!refusal_.ok())
-      why_ = absl::PermissionDeniedError(absl::StrCat(address, ": ", refusal_.message()));
+    if (!refusal_.why.ok())
+      why_ = absl::PermissionDeniedError(absl::StrCat(address, ": ", refusal_.why.message()));
   }
   why_.Update(ErrorOf(address, why));
   Break();

@@ -73,6 +73,8 @@ class ClientStream : public Stream {
   // Whether the stream ended because of a timeout. If so, the caller may retry with longer
   // timeouts.
   bool timed_out() const { return timed_out_; }
+  // Whether the stream ended before it opened, because the server has no TLS.
+  bool server_lacks_tls() const { return !opened_ && refusal_.plain_text; }
   // Like Fail, but also sets timed_out(). The error message is the address followed by `what`.
   void TimeOut(absl::string_view what);
   // The number of bytes received, including those of an incomplete frame. 0 if it is not known.
@@ -92,8 +94,8 @@ class ClientStream : public Stream {
   void OnOpened();
   void OnFrame(absl::string_view frame) final;
   // `why` is the server's final status, or the failure. `library_error` is the whole error text of
-  // gRPC, OpenSSL or the kernel.
-  void OnEnded(const absl::Status& why, absl::string_view library_error);
+  // gRPC, OpenSSL or the kernel. `timed_out` says that gRPC or the kernel has given up waiting.
+  void OnEnded(const absl::Status& why, absl::string_view library_error, bool timed_out);
   // Calls on_closed after a second, unless OnEnded comes first.
   void AwaitEnd();
 
@@ -119,7 +121,7 @@ class ClientStream : public Stream {
   std::shared_ptr<TlsDial> dial_;
   // The first TLS refusal at any of the IP addresses. If no attempt succeeds, on_closed gets this
   // error instead of that of a later attempt.
-  absl::Status refusal_;
+  TlsRefusal refusal_;
   absl::Status why_;
   bool timed_out_ = false;  // the attempt to connect, or the open stream, timed out
   bool opened_ = false;

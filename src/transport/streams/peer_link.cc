@@ -113,7 +113,7 @@ void PeerLink::OnClosed(const absl::Status& why) {
   if (address_ == peer_.address) trouble_ = why;
   // If the peer has no TLS, the next connection uses plain text. The connection after that tries
   // TLS again, because the peer may get a certificate during a rollout.
-  plain_text_ = SpeaksPlainText(why) && !options_.require_tls;
+  plain_text_ = stream_->server_lacks_tls() && !options_.require_tls;
   // The peer did not answer the hello at this address, so try its next address.
   if (remote_id_.empty()) address_ = NextAddress();
   failures_ = remote_id_.empty() ? failures_ + 1 : 0;

@@ -13,14 +13,12 @@ namespace {
 
 constexpr absl::Duration kBetweenRechecks = absl::Seconds(1);
 
-constexpr char kSpeaksPlainText[] = "speaks plain text, not TLS";
 constexpr char kNoTls13[] = "does not offer TLS 1.3";
 
 // Maps OpenSSL's error texts (crypto/err/openssl.txt), which gRPC repeats in its message, to
 // explanations for users. Members send no alert about a certificate, but a proxy in front of them
 // may.
 constexpr std::pair<const char*, const char*> kRefusals[] = {
-    {"wrong version number", kSpeaksPlainText},
     {"alert protocol version", kNoTls13},
     {"unsupported protocol", kNoTls13},
     {"alert handshake failure", "refuses the handshake; perhaps it does not offer TLS 1.3"},
@@ -59,17 +57,19 @@ absl::Status TlsDial::Verify(const Chain& presented) {
   return verdict_;
 }
 
-absl::Status TlsDial::Refusal(absl::string_view error) const {
+TlsRefusal TlsDial::Refusal(absl::string_view error) const {
   const std::lock_guard lock(mutex_);
-  if (!verdict_.ok()) return verdict_;
+  if (!verdict_.ok()) return {verdict_};
   // Normalizes the text, because BoringSSL writes "WRONG_VERSION_NUMBER" where OpenSSL writes
   // "wrong version number".
   std::string words = absl::AsciiStrToLower(error);
   std::replace(words.begin(), words.end(), '_', ' ');
+  if (absl::StrContains(words, "wrong version number"))
+    return {absl::PermissionDeniedError("speaks plain text, not TLS"), /*plain_text=*/true};
   for (const auto& [reason, cause] : kRefusals) {
-    if (absl::StrContains(words, reason)) return absl::PermissionDeniedError(cause);
+    if (absl::StrContains(words, reason)) return {absl::PermissionDeniedError(cause)};
   }
-  return absl::OkStatus();
+  return {};
 }
 
 absl::Status TlsDial::Recheck(Instant now) {
@@ -81,10 +81,6 @@ absl::Status TlsDial::Recheck(Instant now) {
   if (!tls_->is_member_ && !tls_->files_.crl.empty()) tls_->Refresh();
   const absl::Status current = tls_->Recheck(server);
   return current.ok() ? current : absl::UnavailableError(current.message());
-}
-
-bool SpeaksPlainText(const absl::Status& refusal) {
-  return absl::IsPermissionDenied(refusal) && absl::EndsWith(refusal.message(), kSpeaksPlainText);
 }
 
 }  // namespace tenure::net

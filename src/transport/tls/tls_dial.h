@@ -15,6 +15,12 @@
 
 namespace tenure::net {
 
+struct TlsRefusal {
+  absl::Status
+      why;  // kPermissionDenied with the cause, or OK if neither side's TLS refused the other
+  bool plain_text = false;  // the server has no TLS
+};
+
 // Thread-safe.
 class TlsDial {
  public:
@@ -27,10 +33,8 @@ class TlsDial {
   // error.
   absl::Status Verify(const Chain& presented);
 
-  // Call after a connection has failed, with OpenSSL's or gRPC's message in `error`. Returns
-  // kPermissionDenied with the cause if one side's TLS refused the other, and OK for any other
-  // failure.
-  absl::Status Refusal(absl::string_view error) const;
+  // Call after a connection has failed, with OpenSSL's or gRPC's message in `error`.
+  TlsRefusal Refusal(absl::string_view error) const;
 
   // Call regularly while the connection is open. Checks at most once a second. kUnavailable: the
   // server's certificate has expired, was revoked, or lost its trusted authority, so connect again.
@@ -46,10 +50,6 @@ class TlsDial {
   Chain server_;
   Instant recheck_at_;
 };
-
-// True if `refusal` is the error by which Refusal() says that the server has no TLS. It is still
-// recognized after a caller has put text, such as the address, before its message.
-bool SpeaksPlainText(const absl::Status& refusal);
 
 }  // namespace tenure::net
 
