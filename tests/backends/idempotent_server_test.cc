@@ -159,7 +159,7 @@ class IdempotentServerTest : public ::testing::TestWithParam<const char*> {
 TEST_P(IdempotentServerTest, RepeatedCallGetsStoredResponseOrFailureWithoutRunningHandler) {
   for (const bool again : {false, true}) {
     const Call call = Invoke("a");
-    EXPECT_OK(call.status) << call.status.error_message();
+    EXPECT_OK(call.status);
     EXPECT_EQ(call.response, "did a");
     EXPECT_EQ(call.replayed, again);
   }
@@ -234,7 +234,7 @@ class SlowToStore final : public Backend {
 TEST_P(IdempotentServerTest, CallSucceedsEvenIfStoringTheResponseTakesOverFiveSeconds) {
   store_ = Coordinator(std::make_shared<SlowToStore>(coordinator_.backend())).idempotency("Method");
   const Call call = Invoke("a");
-  EXPECT_OK(call.status) << call.status.error_message();
+  EXPECT_OK(call.status);
 }
 
 TEST_P(IdempotentServerTest, WaitForRunningDuplicateEndsWhenClientCancelsOrServiceStops) {

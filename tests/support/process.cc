@@ -57,8 +57,8 @@ int MemberIndexOf(const std::vector<std::string>& command) {
 }
 
 // Returns this process's environment plus `added`. Unless `added` sets them, clears
-// TENURE_ENDPOINTS, so that tests never use the developer's own cluster, and sets TENURE_TRANSPORT.
-// Released programs ignore that variable, but would reject the flag.
+// TENURE_ENDPOINTS and TENURE_CLUSTER, so that tests never use the developer's own cluster, and
+// sets TENURE_TRANSPORT. Released programs ignore that variable, but would reject the flag.
 std::vector<std::string> Environment(const std::vector<std::string>& added,
                                      TransportKind transport) {
   std::vector<std::string> all = added;
@@ -71,7 +71,9 @@ std::vector<std::string> Environment(const std::vector<std::string>& added,
   };
   add("TENURE_ENDPOINTS=");
   add("TENURE_TRANSPORT=" + for_testing::TransportName(transport));
-  for (char** variable = environ; *variable != nullptr; ++variable) add(*variable);
+  for (char** variable = environ; *variable != nullptr; ++variable) {
+    if (!absl::StartsWith(*variable, "TENURE_CLUSTER=")) add(*variable);
+  }
   return all;
 }
 

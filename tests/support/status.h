@@ -10,7 +10,11 @@ namespace tenure::for_testing {
 inline absl::Status StatusIn(const absl::Status& status) { return status; }
 template <typename Result>
 absl::Status StatusIn(const Result& result) {
-  return result.status();
+  if constexpr (requires { result.error_code(); }) {  // gRPC's Status, which has the same codes
+    return {static_cast<absl::StatusCode>(result.error_code()), result.error_message()};
+  } else {
+    return result.status();
+  }
 }
 
 inline ::testing::AssertionResult IsOkStatus(const char* expression, const absl::Status& status) {

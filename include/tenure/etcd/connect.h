@@ -27,8 +27,8 @@ struct ConnectOptions {
   bool require_tls = false;
 
   // An etcd user, and the path of a file with its password. The file is read again for each login.
-  // A line break at its end is not part of the password. Without TLS, the password is sent as it
-  // is.
+  // Its line end and blank last lines are not part of the password. Without TLS, the password is
+  // sent as it is.
   std::string user = {};
   std::string password_file = {};
 
@@ -50,7 +50,8 @@ absl::StatusOr<Coordinator> Connect(std::vector<std::string> endpoints,
 
 // Connects by a URI, as tenure::Open does: "etcd://h1:2379,h2:2379/PREFIX?user=U&password_file=F".
 // It takes tls_cert, tls_key, tls_ca, require_tls, user, password_file, and tokens=etcd. They
-// override those of `defaults`. The errors are those of Connect.
+// override those of `defaults`. A setting without a value is an error. The errors are those of
+// Connect.
 absl::StatusOr<Coordinator> Open(TextArg uri, ConnectOptions defaults = {});
 
 }  // namespace tenure::etcd

@@ -9,11 +9,14 @@ tenure=$("$here/build.sh" "$1")
 export TENURE_ENDPOINTS=127.0.0.1:$2
 scratch=$(mktemp -d)
 cd "$scratch"
-"$tenure" serve --id=n1 --cluster="n1=$TENURE_ENDPOINTS" --new --data=data --snapshot-log-bytes=4096 &
+# The program of 0.1.0 lacks this flag, so its directories have no snapshot.
+snapshots=()
+[[ $("$tenure" serve --help) != *--snapshot-log-bytes* ]] || snapshots=(--snapshot-log-bytes=4096)
+"$tenure" serve --id=n1 --cluster="n1=$TENURE_ENDPOINTS" --new --data=data "${snapshots[@]}" &
 member=$!
 trap 'kill -KILL $member 2>/dev/null || true; rm -rf "$scratch"' EXIT
 
-# The first outcome ends up in a snapshot, and the last one only in the log.
+# With snapshots, the first outcome ends up in one, and the last one only in the log.
 "$tenure" once paid -- echo "paid 42"
 for i in {1..20}; do "$tenure" once "filler-$i" -- printf '%0300d' 0 >/dev/null; done
 "$tenure" once declined -- sh -c 'echo declined; exit 3' || true
