@@ -84,8 +84,7 @@ using Values = std::map<std::string, Value>;
 absl::Status Apply(const Values& values, absl::Span<const Setting> settings);
 
 // Like Apply, for the text after a URI's '?': "tls_ca=FILE&require_tls=true". Its names have '_'
-// for
-// '-'. kInvalidArgument names the setting, but never repeats a value, which may be a secret.
+// for '-'. kInvalidArgument names the setting. It never repeats a value, which may be a secret.
 absl::Status ApplyQuery(absl::string_view query, absl::Span<const Setting> settings);
 
 }  // namespace tenure::config

@@ -167,8 +167,7 @@ class Status final : public Subcommand {
     status->footer(
         "Asks all members in --endpoints and shows the leader's answer. To see what one member "
         "sees, or whether it is ready, ask it alone. With only TENURE_CLUSTER, --ready, --probe "
-        "and "
-        "--may-stop-one ask the member on this host.");
+        "and --may-stop-one ask the member on this host.");
   }
   bool Probes() const override { return flags_.ready || flags_.probe || flags_.may_stop_one; }
   Invocation Finish(const std::string& endpoints, std::vector<std::string> /*command*/) override {

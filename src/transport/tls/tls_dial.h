@@ -16,8 +16,8 @@
 namespace tenure::net {
 
 struct TlsRefusal {
-  absl::Status
-      why;  // kPermissionDenied with the cause, or OK if neither side's TLS refused the other
+  // kPermissionDenied with the cause, or OK if neither side's TLS refused the other.
+  absl::Status why;
   bool plain_text = false;  // the server has no TLS
 };
 
