@@ -79,8 +79,10 @@ absl::StatusOr<Coordinator> ConnectTo(ClusterUri cluster) {
 #endif
 }
 
+// NOLINTBEGIN(performance-unnecessary-value-param): only a build with etcd moves from `client`
 absl::StatusOr<Coordinator> ConnectToEtcd([[maybe_unused]] absl::string_view uri,
                                           ConnectOptions client) {
+  // NOLINTEND(performance-unnecessary-value-param)
   if (!client.bearer_token_file.empty() || !client.tls_crl.empty() || !client.cluster_id.empty()) {
     return absl::UnimplementedError(
         "on etcd, Tenure has no bearer-token-file, tls-crl or cluster-id: leave these settings "

@@ -45,7 +45,7 @@ core_only "$scratch/core/core"
 "$scratch/core/local"
 member_code() { nm -C "$1" | grep -E ' tenure::(member|raft)::[A-Za-z]+::[A-Z][A-Za-z]*\(' | grep -E ' [Tt] '; }
 member_code "$scratch/core/core" >/dev/null || fail "a program with members seems to have none of their code"
-if member_code "$scratch/core/local"; then fail "a program that only calls OpenLocal carries the code above"; fi
+if member_code "$scratch/core/local" >/dev/null; then fail "a program that only calls OpenLocal carries a member's code"; fi
 
 if [ "$http2" = ON ]; then
   echo "find_package, a member and a client on tenure::http2"

@@ -45,7 +45,7 @@ for commit in "$@"; do
   "$tree/core"
   "$tree/disk" "$tree/data"
   "$tree/all"
-  "$tree/twenty_lines"
+  TENURE_CLUSTER=memory: "$tree/twenty_lines"
   for transport in grpc http2; do
     echo "== $commit, with current members on $transport"
     TENURE_TEST_TRANSPORT=$transport TENURE_RELEASED=$released \
