@@ -16,9 +16,9 @@ set -eu
 packages="cmake ninja-build pkg-config mold libabsl-dev libssl-dev libprotobuf-dev protobuf-compiler libgrpc++-dev
   protobuf-compiler-grpc libcli11-dev nlohmann-json3-dev libnghttp2-dev libsqlite3-dev libevent-dev prometheus-cpp-dev"
 if grep -qsx VERSION_CODENAME=bookworm /etc/os-release; then
-  packages="$packages clang-14"
+  packages="$packages clang-14" clang_tidy=clang-tidy-22
 else
-  packages="$packages g++"
+  packages="$packages g++" clang_tidy=clang-tidy
 fi
 if [ "$*" != --trial ]; then
   packages="$packages g++ git ccache patch procps openssl sqlite3
@@ -29,7 +29,7 @@ fi
 tools=
 for group in "$@"; do
   case $group in
-    ci) packages="$packages clang clang-format clang-tidy lld util-linux valgrind postgresql libpq-dev haproxy nginx
+    ci) packages="$packages clang clang-format clang-tools $clang_tidy lld util-linux valgrind postgresql libpq-dev haproxy nginx
       mandoc zsh fish bash-completion systemd iproute2 tzdata prometheus curl chromium python3 redis-server
       etcd-server etcd-client meson" ;;
     tools) tools=$(cd "$(dirname "$0")/.." && pwd)/build/tools ;;

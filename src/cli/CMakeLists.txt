@@ -1,29 +1,31 @@
-# The `tenure` program. Most of its helpers are in a library, so that tests can link them. That library is not
-# installed.
+# The `tenure` program. Most of its helpers are in two libraries, so that tests can link them. Those are not installed.
 if(NOT TARGET CLI11::CLI11 OR NOT TARGET nlohmann_json::nlohmann_json)
   message(FATAL_ERROR "The program needs CLI11 and nlohmann-json (libcli11-dev, "
     "nlohmann-json3-dev); or set TENURE_BUILD_PROGRAM=OFF")
 endif()
 
 add_library(tenure_cli STATIC
-  serve/audit_file.cc flags/cluster_subcommands.cc supervisor/child.cc flags/flags.cc output/json.cc
-  supervisor/kept_output.cc flags/lease_subcommands.cc io/line_queue.cc io/print.cc supervisor/process_tree.cc
-  supervisor/runner.cc commands/seats.cc flags/serve_subcommand.cc io/standard_error.cc io/standard_streams.cc
-  flags/serve_options.cc flags/backup_subcommands.cc flags/history_subcommand.cc flags/moment.cc
-  flags/subcommand.cc output/table.cc io/terminal.cc supervisor/watchdog.cc supervisor/watchdog_process.cc
-  supervisor/watchdog_spawner.cc supervisor/forked_process.cc supervisor/supervisor.cc)
+  commands/seats.cc serve/audit_file.cc
+  io/line_queue.cc io/log_format.cc io/print.cc io/standard_error.cc io/standard_streams.cc io/terminal.cc
+  output/json.cc output/table.cc
+  supervisor/child.cc supervisor/forked_process.cc supervisor/kept_output.cc supervisor/process_tree.cc
+  supervisor/runner.cc supervisor/supervisor.cc supervisor/watchdog.cc supervisor/watchdog_process.cc
+  supervisor/watchdog_spawner.cc)
 target_link_libraries(tenure_cli
-  PRIVATE tenure_build_flags tenure_member CLI11::CLI11 nlohmann_json::nlohmann_json
+  PRIVATE tenure_build_flags tenure_groups nlohmann_json::nlohmann_json
   PUBLIC tenure_base tenure_config tenure_loop tenure_machine)
-
 tenure_program_code(tenure_cli)
-
-target_sources(tenure_cli PRIVATE io/log_format.cc)
+# These add their sources to tenure_cli.
 add_subdirectory(serve/page)
-target_link_libraries(tenure_cli PUBLIC tenure_page)
 add_subdirectory(serve/http)
 
-target_sources(tenure_cli PRIVATE flags/completion.cc flags/help_subcommands.cc flags/help_topic.cc flags/man_page.cc)
+# The command line. It is a library of its own, because CLI11 takes long to compile.
+add_library(tenure_cli_flags STATIC
+  flags/backup_subcommands.cc flags/cluster_subcommands.cc flags/completion.cc flags/flags.cc flags/help_subcommands.cc
+  flags/help_topic.cc flags/history_subcommand.cc flags/lease_subcommands.cc flags/man_page.cc flags/moment.cc
+  flags/serve_options.cc flags/serve_subcommand.cc flags/subcommand.cc)
+target_link_libraries(tenure_cli_flags PRIVATE tenure_build_flags tenure_member CLI11::CLI11 PUBLIC tenure_cli)
+tenure_program_code(tenure_cli_flags)
 # `tenure completion` prints the same scripts that are installed.
 set(scripts ${PROJECT_SOURCE_DIR}/src/packaging/completions)
 foreach(shell IN ITEMS bash zsh fish)
@@ -31,7 +33,7 @@ foreach(shell IN ITEMS bash zsh fish)
   file(READ ${scripts}/tenure.${shell} script)
   file(CONFIGURE OUTPUT generated/completions/${shell}.inc CONTENT [[R"script(@script@)script"]] @ONLY)
 endforeach()
-target_include_directories(tenure_cli PRIVATE ${CMAKE_CURRENT_BINARY_DIR}/generated)
+target_include_directories(tenure_cli_flags PRIVATE ${CMAKE_CURRENT_BINARY_DIR}/generated)
 
 if(NOT TARGET tenure_part_all)
   return()
@@ -43,7 +45,7 @@ tenure_program(tenure
     commands/lock.cc main.cc commands/member.cc commands/once.cc commands/quota.cc serve/serve.cc commands/status.cc
     commands/history.cc commands/watch.cc commands/limit.cc commands/init.cc commands/inspect_groups.cc
     commands/work.cc supervisor/partition_runner.cc
-  DEPS tenure_cli tenure_http tenure::all gRPC::grpc++ OpenSSL::Crypto
+  DEPS tenure_cli_flags tenure::all gRPC::grpc++ OpenSSL::Crypto
   INSTALL)
 tenure_program_code(tenure_program)
 if(TENURE_BUILD_PROMETHEUS)

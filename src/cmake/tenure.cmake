@@ -64,6 +64,10 @@ endif()
 if(TENURE_SANITIZE STREQUAL "address")
   target_compile_options(tenure_build_flags INTERFACE
     -fsanitize=address,undefined -fno-sanitize-recover=all
+    # With this check, Clang 14 cannot compile an inline coroutine.
+    $<$<CXX_COMPILER_ID:Clang>:-fno-sanitize=function>
+    # In unoptimised tests, these checks double the code. The address sanitizer finds most of their faults too.
+    $<$<BOOL:$<TARGET_PROPERTY:TENURE_TEST_CODE>>:-fno-sanitize=alignment,null,object-size,pointer-overflow,vptr>
     # Instrumented code confuses GCC's flow analysis.
     $<$<CXX_COMPILER_ID:GNU>:-Wno-maybe-uninitialized>)
   target_link_options(tenure_build_flags INTERFACE -fsanitize=address,undefined)
@@ -106,6 +110,7 @@ endif()
 # For code that is not installed, such as tests and tools. It also gets TENURE_TEST_COMPILER.
 function(tenure_test_code target)
   tenure_program_code(${target})
+  set_target_properties(${target} PROPERTIES TENURE_TEST_CODE ON)
   if(tenure_test_launcher)
     set_target_properties(${target} PROPERTIES CXX_COMPILER_LAUNCHER "${tenure_test_launcher}")
   endif()

@@ -4,17 +4,14 @@ if(NOT TARGET tenure_cli)
 endif()
 tenure_test(cli_test APART SOURCES flags/flags_test.cc flags/help_test.cc output/json_test.cc supervisor/kept_output_test.cc
   output/table_test.cc flags/serve_options_test.cc flags/moment_test.cc supervisor/inbox_test.cc io/log_format_test.cc
-  DEPS tenure_cli nlohmann_json::nlohmann_json SHARDS 1)
+  DEPS tenure_cli_flags nlohmann_json::nlohmann_json SHARDS 1)
 tenure_test(cli_runner_test SOURCES supervisor/runner_test.cc supervisor/terminal_test.cc DEPS tenure_cli LABEL process
   SLOW GracefulTerminationTest.LostLeaseKillsChildOfCommandThatIsStillCleaningUpAfterSigterm* GracefulTerminationTest.LostLeaseSendsSigtermToDescendantOutsideProcessGroup*)
 
-# This test compiles line_queue.cc itself, so that the thread sanitizer's build can skip the rest of the program.
 set(TENURE_TESTS_WITHOUT_THREADS OFF)
-tenure_test(cli_threads_test SOURCES io/line_queue_test.cc ${PROJECT_SOURCE_DIR}/src/cli/io/line_queue.cc
-  DEPS tenure_loop SHARDS 1 APART)
+tenure_test(cli_threads_test SOURCES io/line_queue_test.cc DEPS tenure_cli tenure::tenure SHARDS 1 APART)
 if(TARGET tenure_libevent)
   target_sources(cli_threads_test PRIVATE serve/health/health_test.cc serve/http/http_server_test.cc)
-  target_link_libraries(cli_threads_test PRIVATE tenure_http tenure::tenure)
 endif()
 
 if(TARGET tenure_program AND NOT TENURE_SANITIZE)

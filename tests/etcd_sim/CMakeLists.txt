@@ -9,11 +9,6 @@ tenure_test(etcd_sim_test APART TIMEOUT 120
   DEPS tenure_etcd_core tenure_client tenure_groups tenure_testing)
 # In a unity build, GCC takes each source for a header, and objects to a coroutine that has a lambda.
 target_compile_options(etcd_sim_test PRIVATE $<$<CXX_COMPILER_ID:GNU>:-Wno-subobject-linkage>)
-if(TENURE_SANITIZE STREQUAL "address" AND CMAKE_CXX_COMPILER_ID STREQUAL "Clang")
-  # With -fsanitize=function, Clang 14 cannot compile an inline coroutine. This option must follow -fsanitize.
-  get_target_property(options tenure_build_flags INTERFACE_COMPILE_OPTIONS)
-  target_compile_options(etcd_sim_test PRIVATE ${options} -fno-sanitize=function)
-endif()
 
 if(TARGET etcd_harness)
   tenure_test(etcd_fake_store_test APART LABEL process TIMEOUT 120

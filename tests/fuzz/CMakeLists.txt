@@ -5,16 +5,13 @@ if(NOT CMAKE_CXX_COMPILER_ID MATCHES "Clang"
   return()
 endif()
 # libFuzzer measures coverage in these targets and files.
-set(parsers tenure_cli tenure_config tenure_machine tenure_member tenure_storage tenure_storage_sqlite tenure_transport
-  tenure_transport_grpc tenure_transport_http2 tenure_transport_streams tenure_http)
-set(more_parsers answers.cc ${PROJECT_SOURCE_DIR}/src/open/uri.cc ${PROJECT_SOURCE_DIR}/src/client/errors/stored_failure.cc
-  ${PROJECT_SOURCE_DIR}/src/member/usable_memory.cc ${PROJECT_SOURCE_DIR}/src/backup/backup_file.cc
-  ${PROJECT_SOURCE_DIR}/src/groups/group_names.cc ${PROJECT_SOURCE_DIR}/src/groups/group_view.cc
-  ${PROJECT_SOURCE_DIR}/src/groups/shares.cc)
+set(parsers tenure_backup tenure_cli tenure_cli_flags tenure_client tenure_config tenure_groups tenure_machine
+  tenure_member tenure_storage tenure_storage_sqlite tenure_transport tenure_transport_grpc tenure_transport_http2
+  tenure_transport_streams)
+set(more_parsers answers.cc ${PROJECT_SOURCE_DIR}/src/open/uri.cc)
 if(TENURE_BUILD_ETCD)
   list(APPEND parsers tenure_etcd_core)
-  list(APPEND more_parsers etcd_schema.cc ${PROJECT_SOURCE_DIR}/src/backends/etcd/uri.cc
-    ${PROJECT_SOURCE_DIR}/src/machine/reply_bytes.cc)
+  list(APPEND more_parsers etcd_schema.cc ${PROJECT_SOURCE_DIR}/src/backends/etcd/uri.cc)
 endif()
 if(TENURE_SANITIZE STREQUAL "address")
   set(counts -fsanitize-coverage=inline-8bit-counters,pc-table)

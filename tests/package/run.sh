@@ -139,7 +139,7 @@ if command -v meson >/dev/null; then
   ln -s "$prefix" "$scratch/plain"
   quietly env CXX="$launcher $compiler" meson setup "$scratch/meson" "$here/consumer" "-Dcmake_prefix_path=$scratch/plain"
   quietly ninja -C "$scratch/meson"
-  "$scratch/meson/local"
+  for program in local on_replica on_all; do quietly env TENURE_CLUSTER=memory: "$scratch/meson/$program"; done
 else
   echo "skipped: meson is not installed"
 fi

@@ -38,7 +38,7 @@ tenure_test(commands_test SOURCES backup_test.cc history_command_test.cc log_tes
   DEPS process_harness tenure::all LABEL process TIMEOUT 120 USES_TREE APART)
 if(TARGET tenure_libevent AND TENURE_BUILD_HTTP2 AND TENURE_BUILD_SQLITE)
   target_sources(commands_test PRIVATE health_test.cc ../support/certificates.cc)
-  target_link_libraries(commands_test PRIVATE tenure_http gRPC::grpc++ absl::synchronization OpenSSL::Crypto)
+  target_link_libraries(commands_test PRIVATE tenure_cli gRPC::grpc++ absl::synchronization OpenSSL::Crypto)
 endif()
 
 if(TENURE_BUILD_HTTP2)

@@ -11,14 +11,6 @@ _tenure_executable(tenure_stress TEST
     main.cc members_target.cc memory_target.cc operation_actions.cc processes_target.cc round.cc
   DEPS process_harness tenure::all tenure_groups absl::failure_signal_handler absl::flags absl::flags_parse
     absl::symbolize)
-if(TENURE_SANITIZE STREQUAL "address" AND CMAKE_CXX_COMPILER_ID STREQUAL "Clang")
-  # With -fsanitize=function, Clang 14 cannot compile an inline coroutine: "Cannot represent a difference across
-  # sections". The option below must follow -fsanitize. So it is set on a library, whose options come after the target's
-  # own.
-  add_library(tenure_stress_options INTERFACE)
-  target_compile_options(tenure_stress_options INTERFACE -fno-sanitize=function)
-  target_link_libraries(tenure_stress PRIVATE tenure_stress_options)
-endif()
 set(targets memory members processes)
 if(TARGET etcd_harness)
   target_sources(tenure_stress PRIVATE etcd_target.cc)

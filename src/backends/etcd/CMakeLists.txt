@@ -17,10 +17,3 @@ if(NOT TENURE_BUILD_ETCD)
 endif()
 # In a unity build, GCC takes each source for a header, and objects to a coroutine that has a lambda.
 target_compile_options(tenure_etcd_core PRIVATE $<$<CXX_COMPILER_ID:GNU>:-Wno-subobject-linkage>)
-if(TENURE_SANITIZE STREQUAL "address" AND CMAKE_CXX_COMPILER_ID STREQUAL "Clang")
-  # With -fsanitize=function, Clang 14 cannot compile an inline coroutine. The option below must follow -fsanitize. So it
-  # is set on a library, whose options come after the target's own.
-  add_library(tenure_etcd_options INTERFACE)
-  target_compile_options(tenure_etcd_options INTERFACE -fno-sanitize=function)
-  target_link_libraries(tenure_etcd_core PRIVATE tenure_etcd_options)
-endif()

@@ -1,8 +1,5 @@
 # The status page. The program contains the files of web/ as strings.
-add_library(tenure_page STATIC group_reads.cc page_json.cc status_page.cc)
-target_link_libraries(tenure_page PRIVATE tenure_build_flags tenure_groups tenure_machine nlohmann_json::nlohmann_json
-  PUBLIC tenure_base absl::any_invocable absl::statusor)
-tenure_program_code(tenure_page)
+target_sources(tenure_cli PRIVATE group_reads.cc page_json.cc status_page.cc)
 
 set(web_files)
 foreach(name IN ITEMS api.js app.js dom.js group_views.js history_reader.js history_view.js icon.svg index.html
@@ -12,4 +9,4 @@ foreach(name IN ITEMS api.js app.js dom.js group_views.js history_reader.js hist
   string(APPEND web_files "{\"${name}\", R\"web_file(${content})web_file\"},\n")
 endforeach()
 file(CONFIGURE OUTPUT generated/web_files.inc CONTENT @web_files@ @ONLY)
-target_include_directories(tenure_page PRIVATE ${CMAKE_CURRENT_BINARY_DIR}/generated)
+target_include_directories(tenure_cli PRIVATE ${CMAKE_CURRENT_BINARY_DIR}/generated)
