@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <array>
 #include <cerrno>
+#include <cmath>
 #include <charconv>
 #include <cstdlib>
 #include <iterator>
@@ -32,8 +33,8 @@ std::optional<bool> ParseSwitch(absl::string_view text) {
     return true;
   if (std::ranges::any_of(std::array{"false", "no", "off", "disable", "f", "n", "-"}, is))
     return false;
-  std::int64_t number = 0;
-  if (absl::SimpleAtoi(text, &number)) return number > 0;
+  double number = 0;
+  if (absl::SimpleAtod(text, &number) && std::isfinite(number)) return number >= 1;
   return std::nullopt;
 }
 

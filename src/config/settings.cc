@@ -189,16 +189,21 @@ absl::Status ApplyClusterQuery(absl::string_view query, ConnectOptions& options)
 }
 
 std::string DataPathWarning(absl::string_view path) {
-  if (path.empty()) return "";
+  // A relative path from a file of settings follows that file's directory.
+  const auto has_name_that_begins_with = [path](absl::string_view characters) {
+    return std::ranges::any_of(characters, [path](char first) {
+      return absl::StrContains(absl::StrCat("/", path), std::string{'/', first});
+    });
+  };
   const char* oddity = nullptr;
   if (absl::StrContains(path, " #") || absl::StrContains(path, "\t#")) {
     oddity = "has a # comment";
   } else if (absl::StripAsciiWhitespace(path) != path) {
     oddity = "begins or ends with a space";
-  } else if (absl::StrContains("\"'", path.front())) {
-    oddity = "begins with a quote";
-  } else if (absl::StrContains("~$", path.front())) {
-    oddity = "begins with an unexpanded ~ or $";
+  } else if (has_name_that_begins_with("\"'")) {
+    oddity = "has a quote";
+  } else if (has_name_that_begins_with("~$")) {
+    oddity = "has an unexpanded ~ or $";
   } else {
     return "";
   }

@@ -25,6 +25,7 @@
 #include "transport/grpc/fork.h"
 #endif
 #ifdef TENURE_WITH_HTTP2
+#include "config/address.h"
 #include "tenure/http2/connect.h"
 #include "tenure/http2/transport.h"
 #endif
@@ -102,6 +103,7 @@ absl::StatusOr<Coordinator> ConnectToEtcd([[maybe_unused]] absl::string_view uri
 absl::StatusOr<Coordinator> Open(TextArg uri, CoordinatorOptions options) {
   if (uri == "memory:") return OpenLocal(std::move(options));
   absl::string_view rest = uri;
+  if (absl::Status plain = config::RefusePassword(rest); !plain.ok()) return plain;
   if (absl::ConsumePrefix(&rest, "tenure://")) {
     absl::StatusOr<ClusterUri> cluster = ParseClusterUri(rest);
     if (!cluster.ok()) return cluster.status();

@@ -222,11 +222,9 @@ TEST(ClusterQuery, EmptyOrWrongValueIsRefusedByNameAndNoValueIsRepeated) {
 }
 
 TEST(DataPath, OddPathIsKeptAndItsWarningNamesTheCause) {
-  const char* const rows[][2] = {{"/data ", "space"},
-                                 {" /data", "space"},
-                                 {"/data # disk", "comment"},
-                                 {"\"/data\"", "quote"},
-                                 {"~/data", "unexpanded"}};
+  const char* const rows[][2] = {{"/data ", "space"},         {" /data", "space"},
+                                 {"/data # disk", "comment"}, {"\"/data\"", "quote"},
+                                 {"~/data", "unexpanded"},    {"/etc/$STATE", "unexpanded"}};
   for (const auto& row : rows) {
     ReplicaOptions options;
     ASSERT_EQ(ReadWith({{"TENURE_DATA", row[0]}}, options), "");

@@ -111,6 +111,8 @@ void FakeEtcd::Receive(const std::shared_ptr<FakeCall>& call, const Sent& sent) 
       });
     case Fate::kFullButApplied:
       return Serve(member, sent, [send](const Answer& /*answer*/) { send(NoSpace()); });
+    case Fate::kAnswerEmpty:
+      return send(TxnResponse());
     case Fate::kRepeated:
       Serve(member, sent, ignore);
       [[fallthrough]];

@@ -46,6 +46,7 @@ struct Fate {
     kAnswerDelayed,   // the answer has the Raft term of the delay's end
     kAnswerLost,      // it is served, and the call fails
     kFullButApplied,  // it is served, and the answer is NOSPACE
+    kAnswerEmpty,     // it has no effect, and the answer has no field
   };
   Kind kind = kServed;
   absl::Duration delay = absl::InfiniteDuration();  // infinite: until FakeEtcd::Release

@@ -14,6 +14,11 @@ class Promise : public FaultTest {
   Coordinator b_ = Connect("b");
 };
 
+TEST_F(Promise, EmptyAnswerToAReadIsAnError) {
+  Always("a", Calling(Method::kTxn), {Fate::kAnswerEmpty});
+  EXPECT_THAT(a_.mutex("x").Inspect().status().message(), ::testing::HasSubstr("incomplete"));
+}
+
 TEST_F(Promise, BreakOfALostHolderLeavesItsDelay) {
   Later<LockGuard> held = Lock(a_, "x", {.lock_delay = absl::Minutes(10)});
   const Revision token = held->token();

@@ -154,13 +154,9 @@ TEST_F(ThreadLimitTest, ClientThatCannotStartThreadsReconnectsByHostNameAfterMem
               kill(cluster.member(0).pid(), SIGKILL);
               EXPECT_TRUE(Eventually([&] { return !Alive(cluster.member(0).pid()); }));
               EXPECT_FALSE(coordinator.Status().ok());
-              // Retries, because another test's connection may occupy the port for a while.
-              Process again;
-              EXPECT_TRUE(Eventually([&] {
-                again = Tenure({"serve", "--id=n1", "--data=" + cluster.data(0),
-                                "--cluster=n1=" + cluster.address(0)});
-                return again.AwaitOut("serves on");
-              })) << again.err();
+              Process again = Tenure({"serve", "--id=n1", "--data=" + cluster.data(0),
+                                      "--cluster=n1=" + cluster.address(0)});
+              EXPECT_TRUE(again.AwaitOut("serves on")) << again.err();
               EXPECT_TRUE(Eventually([&] { return coordinator.Status().ok(); }))
                   << coordinator.Status().status() << again.err();
               EXPECT_GT(threads_refused, 0);

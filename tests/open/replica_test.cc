@@ -333,6 +333,20 @@ TEST_F(ReplicaTest, UriWithEmptyTlsSettingsIsRefused) {
       HasSubstr("'tls_cert' has no value"));
 }
 
+TEST_F(ReplicaTest, UriMayHaveSpacesAndALastCommaAsOnTheCommandLine) {
+  EXPECT_OK(Open(absl::StrCat("tenure://", ports_.address(0), ", ", ports_.address(1), ",")));
+}
+
+TEST_F(ReplicaTest, NoErrorRepeatsAPasswordFromAUri) {
+  for (const std::string scheme : {"tenure://", "etcd://", "etcds://"}) {
+    for (const char* const password : {"secret", "a?secret", "secret,a"}) {
+      const absl::Status status = Open(scheme + "u:" + password + "@127.0.0.1:1").status();
+      EXPECT_FALSE(status.ok());
+      EXPECT_THAT(status.message(), ::testing::Not(HasSubstr("secret")));
+    }
+  }
+}
+
 TEST_F(ReplicaTest, WrongOptionsAndEmptyObjectsGiveErrors) {
   for (const char* const cluster : {"a:1,b:2", "memory:x", "tenure://a:1?x=y", "ftp://a:1"}) {
     EXPECT_EQ(StartReplica({.member = {.cluster = cluster}}).status().code(),

@@ -87,6 +87,13 @@ TEST_F(HistoryCommandTest, HolderThatEndsItsCommandBeforeTheClusterEndsTheLeaseI
   EXPECT_THAT(Run({"history", "x", "--losses"}).out, ContainsRegex("lock x +(lapsed|expired)"));
 }
 
+TEST_F(HistoryCommandTest, DeathOfTheWatchdogIsNotBlamedOnTheCluster) {
+  const Result holder =
+      Run({"lock", "x", "--", "sh", "-c", "kill -KILL $PPID; exec tail -f $0", "/dev/null"});
+  EXPECT_EQ(holder.status, 76);
+  EXPECT_THAT(Run({"history", "x", "--losses"}).out, Not(HasSubstr("lapsed")));
+}
+
 TEST_F(HistoryCommandTest, SettingsChooseWhatIsRecordedAndNamesStayText) {
   EXPECT_EQ(Run({"history", "--record=printer/", "--record=billing/"}).out,
             "bytes   16MiB\nrecord  billing/*\nrecord  printer/*\n");

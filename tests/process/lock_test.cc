@@ -202,6 +202,36 @@ TEST_F(LockTest, InterruptedWaiterLeavesQueue) {
 
 // COMMAND starts a daemon with setsid, outside its process group. The daemon becomes the watchdog's
 // child only after COMMAND has exited.
+TEST_F(LockTest, ResizedWindowDoesNotEndTheWaitForTheLock) {
+  Process holder = Hold();
+  Process waiter = Start("exit 3");
+  ASSERT_TRUE(Eventually([&] { return cluster_.Lock("a")["waiting"] == 1; }));
+  kill(waiter.pid(), SIGWINCH);
+  kill(holder.pid(), SIGTERM);
+  EXPECT_EQ(waiter.Wait().status, 3);
+}
+
+TEST_F(LockTest, NamesAndReasonsReachTheTerminalAsText) {
+  const std::string odd = "e\x1b[31m\u202e";
+  Process holder = Tenure({"lock", odd, "--", "cat"}, cluster_.endpoints(),
+                          {.input = "ready\n", .input_stays_open = true});
+  ASSERT_TRUE(holder.AwaitOut("ready")) << holder.err();
+  for (const Result& result :
+       {RunTenure({"lock", odd, "--try", "--", "true"}, cluster_.endpoints()),
+        RunTenure({"break", "lock", odd, "--reason=" + odd + "\xff"}, cluster_.endpoints()),
+        RunTenure({"inspect", "lock", odd}, cluster_.endpoints()), holder.Wait()}) {
+    EXPECT_THAT(result.out + result.err, AllOf(HasSubstr("[31m"), Not(HasSubstr("\x1b")),
+                                               Not(HasSubstr("\u202e")), Not(HasSubstr("\xff"))));
+  }
+}
+
+TEST_F(LockTest, BearerTokenInAPipeIsRefusedAtOnce) {
+  ASSERT_EQ(mkfifo(Path("token").c_str(), 0600), 0);
+  const Result result = Run("true", {"--bearer-token-file=" + Path("token")});
+  EXPECT_EQ(result.status, 64);
+  EXPECT_THAT(result.err, HasSubstr("is a pipe"));
+}
+
 TEST_F(LockTest, BreakingLockAlsoEndsDaemonThatLeftProcessGroupOfCommand) {
   Process holder =
       Start(absl::StrCat("trap '' TERM; setsid sh -c 'trap \"\" TERM; echo $$ >", Path("daemon"),

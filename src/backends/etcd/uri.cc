@@ -8,6 +8,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
 #include "absl/strings/strip.h"
+#include "config/address.h"
 #include "config/client_settings.h"
 
 namespace tenure::etcd {
@@ -39,15 +40,12 @@ absl::StatusOr<EtcdUri> ParseEtcdUri(absl::string_view uri, ConnectOptions defau
   if (absl::StrContains(query.first, "://") || absl::StrContains(path.second, ','))
     return absl::InvalidArgumentError(absl::StrCat(
         "give the endpoints without http:// or https://, and the prefix once: ", kShape));
-  if (absl::StrContains(query.first, '@'))
-    return absl::InvalidArgumentError(
-        "a password does not belong in the URI: give ?user=NAME&password_file=FILE");
+  if (absl::Status plain = config::RefusePassword(uri); !plain.ok()) return plain;
   EtcdUri parsed{.options = std::move(defaults)};
   if (absl::Status valid = config::ApplyQuery(query.second, UriSettings(parsed.options));
       !valid.ok())
     return valid;
-  for (const absl::string_view endpoint : absl::StrSplit(path.first, ',', absl::SkipWhitespace()))
-    parsed.endpoints.emplace_back(absl::StripAsciiWhitespace(endpoint));
+  parsed.endpoints = config::SplitEndpoints(path.first);
   if (!path.second.empty()) parsed.options.prefix = std::string(path.second);
   return parsed;
 }

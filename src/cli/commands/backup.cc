@@ -13,6 +13,7 @@
 #include "cli/io/print.h"
 #include "cli/io/standard_error.h"
 #include "cli/output/progress_meter.h"
+#include "config/settings.h"
 #include "storage/sqlite/restore_directory.h"
 
 namespace tenure::cli {
@@ -84,6 +85,8 @@ int RunBackup(const BackupFlags& flags) {
 
 int RunRestore(const RestoreFlags& flags) {
   IgnoreSignalsOfWrites();
+  if (const std::string warning = config::DataPathWarning(flags.data); !warning.empty())
+    Complain("restore", warning);
   ProgressMeter meter("restore");
   const absl::StatusOr<BackupInfo> info = CheckOrRestore(flags, meter);
   meter.Clear();

@@ -13,6 +13,7 @@
 #include "cli/commands/commands.h"
 #include "cli/commands/connection.h"
 #include "cli/flags/exit_status.h"
+#include "cli/io/escape.h"
 #include "cli/io/print.h"
 #include "cli/output/json.h"
 #include "tenure/coordinator.h"
@@ -178,7 +179,7 @@ int RunBreak(const BreakFlags& flags) {
   if (!coordinator.ok()) return Fail(coordinator.status());
   const absl::StatusOr<std::string> text = Breaker(*std::move(coordinator), flags).Run();
   if (!text.ok()) return Fail(text.status());
-  return ExitStatusFor(Print("break", *text + "\n"));
+  return ExitStatusFor(Print("break", (flags.json ? *text : Printable(*text)) + "\n"));
 }
 
 }  // namespace tenure::cli

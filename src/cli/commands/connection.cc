@@ -7,6 +7,7 @@
 #include "absl/strings/str_split.h"
 #include "absl/synchronization/mutex.h"  // absl-mutex: only to turn its deadlock detection off
 #include "cli/flags/exit_status.h"
+#include "cli/io/escape.h"
 #include "cli/io/standard_error.h"
 #include "open/connect.h"
 #include "tenure/grpc/connect.h"
@@ -55,8 +56,8 @@ int ExitStatusFor(const absl::Status& status) {
 }
 
 void Complain(absl::string_view subcommand, absl::string_view text) {
-  WriteErrorLine(
-      absl::StrCat("tenure ", subcommand, ": ", absl::StrReplaceAll(text, {{"\n", " "}})));
+  WriteErrorLine(absl::StrCat("tenure ", subcommand, ": ",
+                              Printable(absl::StrReplaceAll(text, {{"\n", " "}}))));
 }
 
 }  // namespace tenure::cli

@@ -16,6 +16,7 @@
 #include "cli/commands/history.h"
 #include "cli/commands/inspect_groups.h"
 #include "cli/flags/exit_status.h"
+#include "cli/io/escape.h"
 #include "cli/io/print.h"
 #include "cli/output/json.h"
 #include "cli/output/table.h"
@@ -56,6 +57,9 @@ std::string LockTable(const std::vector<LockDescription>& locks) {
   return Table(rows);
 }
 
+// Escapes a client's text as in a C string, and whatever else a terminal would act on.
+std::string OnOneLine(absl::string_view text) { return Printable(absl::Utf8SafeCEscape(text)); }
+
 std::string WantedBy(const LockWaiter& waiter) {
   if (waiter.mode == LockMode::kPermits) return absl::StrCat(waiter.permits, " permits");
   return waiter.mode == LockMode::kShared ? "a share" : "all of it";
@@ -67,11 +71,10 @@ std::string BreakText(const BreakRecord& broken) {
   if (broken.revision == 0) return "";
   if (broken.session == 0) {
     return absl::StrCat("\nDELAY ENDED     ", Seconds(broken.ago_ns),
-                        " ago: ", absl::Utf8SafeCEscape(broken.by), "\n");
+                        " ago: ", OnOneLine(broken.by), "\n");
   }
-  return absl::StrCat("\nTAKEN FROM      ", absl::Utf8SafeCEscape(broken.label), ", token ",
-                      broken.token, ", ", Seconds(broken.ago_ns),
-                      " ago: ", absl::Utf8SafeCEscape(broken.by), "\n");
+  return absl::StrCat("\nTAKEN FROM      ", OnOneLine(broken.label), ", token ", broken.token, ", ",
+                      Seconds(broken.ago_ns), " ago: ", OnOneLine(broken.by), "\n");
 }
 
 // Says for how long and why the lock is not granted: a lock delay, or the initial delay of a new
@@ -86,8 +89,7 @@ std::string DelayText(const LockDescription& lock) {
         ", as this cluster is new and waits for the leases of an earlier cluster to expire\n");
   }
   return absl::StrCat(text, ", as its holder was lost (token ", lock.delay,
-                      "): `tenure break lock ", absl::Utf8SafeCEscape(lock.name),
-                      " --delay` ends that\n");
+                      "): `tenure break lock ", OnOneLine(lock.name), " --delay` ends that\n");
 }
 
 std::string WaiterTable(const LockDescription& lock) {
@@ -153,24 +155,24 @@ std::string KeyText(const OperationDescription& key) {
   std::string text = KeyTable({key});
   if (key.finished_unix_ms != 0) {
     absl::StrAppend(&text, "\nFINISHED        ", LocalTimeText(key.finished_unix_ms), " by ",
-                    absl::Utf8SafeCEscape(key.finished_by), "\n");
+                    OnOneLine(key.finished_by), "\n");
   }
   if (!key.lock.empty()) {
-    absl::StrAppend(&text, "\nWITH LOCK       ", absl::Utf8SafeCEscape(key.lock), "\n");
+    absl::StrAppend(&text, "\nWITH LOCK       ", OnOneLine(key.lock), "\n");
   }
   if (!key.fingerprint.empty()) {
-    absl::StrAppend(&text, "\nFINGERPRINT     ", absl::Utf8SafeCEscape(key.fingerprint), "\n");
+    absl::StrAppend(&text, "\nFINGERPRINT     ", OnOneLine(key.fingerprint), "\n");
   }
   if (!key.point.empty()) {
-    absl::StrAppend(&text, "\nRECOVERY POINT  ", absl::Utf8SafeCEscape(key.point), "\n");
+    absl::StrAppend(&text, "\nRECOVERY POINT  ", OnOneLine(key.point), "\n");
   }
   // Decoding succeeds only if `tenure once` stored this outcome.
   if (const auto command = DecodeOutcome(key.response); command.ok()) {
     absl::StrAppend(&text, "\nEXIT STATUS     ", command->exit_status, "\nOUTPUT          ",
                     command->written, " bytes", command->output.empty() ? "" : ": ",
-                    absl::Utf8SafeCEscape(command->output), "\n");
+                    OnOneLine(command->output), "\n");
   } else if (!key.response.empty()) {
-    absl::StrAppend(&text, "\nRESPONSE        ", absl::Utf8SafeCEscape(key.response), "\n");
+    absl::StrAppend(&text, "\nRESPONSE        ", OnOneLine(key.response), "\n");
   }
   return text + BreakText(key.broken);
 }

@@ -3,9 +3,9 @@
 #include <algorithm>
 
 #include "absl/status/statusor.h"
-#include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
 #include "cli/flags/exit_status.h"
+#include "cli/io/escape.h"
 #include "cli/io/standard_error.h"
 #include "cli/io/terminal.h"
 #include "client/session/session_group.h"
@@ -18,12 +18,6 @@ constexpr absl::Duration kTryTimeout = absl::Seconds(5);
 // The timeout for closing the session after a failure to acquire. It is short, because the session
 // expires by itself anyway.
 constexpr absl::Duration kCloseAfterFailureTimeout = absl::Milliseconds(300);
-
-// Returns the status message with control characters escaped, because it can quote text from other
-// clients, such as the reason for a break.
-std::string EscapedMessage(const absl::Status& status) {
-  return absl::Utf8SafeCEscape(status.message());
-}
 
 }  // namespace
 
@@ -76,12 +70,13 @@ RunResult LeasedRun::RunUnderLease(std::vector<std::string> environment,
        // time is zero once `held` fails.
        .remaining = [this,
                      &held] { return held().ok() ? session_.remaining() : absl::ZeroDuration(); },
-       .why_lost = [&held] { return EscapedMessage(held()); },
+       .why_lost = [&held] { return Printable(held().message()); },
        .until_idle = flags_.until_idle,
        .output = output});
   watchdog_.reset();
   // The watchdog ends COMMAND before the lease ends, so the session may still be valid.
-  if (result.lost && !absl::IsAborted(held())) coordinator_.sessions()->ReportLapses();
+  if (result.lost && !result.unwatched && !absl::IsAborted(held()))
+    coordinator_.sessions()->ReportLapses();
   return result;
 }
 
@@ -89,7 +84,7 @@ void LeasedRun::PrintLoss(absl::string_view what, const RunResult& result,
                           const absl::Status& status) const {
   PrintError(absl::StrCat("lost ", what, ", while COMMAND was running; COMMAND was ended",
                           result.outlived ? ", but what it had started may run on" : "",
-                          status.ok() ? "" : absl::StrCat(": ", EscapedMessage(status))));
+                          status.ok() ? "" : absl::StrCat(": ", status.message())));
 }
 
 absl::Duration LeasedRun::TimeLeft() const {
@@ -123,7 +118,7 @@ bool LeasedRun::PollOnce(int descriptor) {
   while (const int signal = signals_.Next()) {
     if (IsJobStopSignal(signal)) {
       StopBy(signal);
-    } else if (signal != SIGCONT) {
+    } else if (signal != SIGCONT && signal != SIGWINCH) {
       signal_ = signal;
       return false;
     }

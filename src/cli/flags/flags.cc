@@ -24,6 +24,7 @@
 #include "cli/flags/help_topic.h"
 #include "cli/flags/serve_options.h"
 #include "cli/flags/subcommand.h"
+#include "config/address.h"
 #include "tenure/command.h"
 #include "tenure/version.h"
 
@@ -94,12 +95,14 @@ std::optional<Ending> Prepare(const KnownOptions& known, std::vector<std::string
                        argument.find('=') + 1 == argument.size();
     // An option with an empty value usually comes from an unset shell variable, as in
     // `--data="$DIR"`, `--data "$DIR"` or `--data=$DIR`. That is an error for the flags of `serve`
-    // and `restore`, and for connection flags.
+    // and `restore`, for connection flags, and for switches.
     const std::string& without = argument.empty() ? option : argument;
     const bool needs_value =
         absl::StartsWith(without, "--endpoints") || absl::StartsWith(without, "--tls-") ||
         absl::StartsWith(without, "--cluster-id") || absl::StartsWith(without, "--bearer-") ||
-        subcommand == "serve" || subcommand == "restore";
+        subcommand == "serve" || subcommand == "restore" ||
+        (empty && argument != "--help=" &&
+         known.without.contains(argument.substr(0, argument.size() - 1)));
     if ((empty || (argument.empty() && !option.empty())) && needs_value) {
       return Usage(subcommand,
                    absl::StrCat(without, " has no value: give it one, or leave it out"));
@@ -130,18 +133,6 @@ std::optional<Ending> Prepare(const KnownOptions& known, std::vector<std::string
   return std::nullopt;
 }
 
-// Normalizes a list of endpoints: "tenure://a:1, b:2," becomes "a:1,b:2".
-std::string NormalizeEndpoints(absl::string_view text) {
-  std::vector<absl::string_view> endpoints;
-  for (absl::string_view endpoint : absl::StrSplit(text, ',')) {
-    endpoint = absl::StripAsciiWhitespace(endpoint);
-    absl::ConsumePrefix(&endpoint, "tenure://");
-    absl::ConsumeSuffix(&endpoint, "/");
-    if (!endpoint.empty()) endpoints.push_back(endpoint);
-  }
-  return absl::StrJoin(endpoints, ",");
-}
-
 // Completes and normalizes `endpoints`, and returns the settings of the connection.
 absl::StatusOr<ConnectOptions> ResolveConnection(const Subcommand& subcommand,
                                                  std::string& endpoints) {
@@ -149,11 +140,12 @@ absl::StatusOr<ConnectOptions> ResolveConnection(const Subcommand& subcommand,
       endpoints.empty() ? EndpointsOfClusterVariable(subcommand.Probes()) : endpoints;
   if (!given.ok()) return given.status();
   const absl::string_view text = absl::StripAsciiWhitespace(*given);
+  if (absl::Status plain = config::RefusePassword(text); !plain.ok()) return plain;
   endpoints = std::string(text);
   if (IsEtcd(endpoints)) return subcommand.ClientOptions("");  // etcd::Open reads its settings
   const std::pair<absl::string_view, absl::string_view> parts =
       absl::StrSplit(text, absl::MaxSplits('?', 1));
-  endpoints = NormalizeEndpoints(parts.first);
+  endpoints = absl::StrJoin(config::SplitEndpoints(parts.first), ",");
   if (!endpoints.empty()) return subcommand.ClientOptions(parts.second);
   return absl::InvalidArgumentError(
       "--endpoints, TENURE_ENDPOINTS or TENURE_CLUSTER has no address");

@@ -163,29 +163,17 @@ absl::StatusOr<ServeFlags> ResolveServeFlags(config::Values command_line) {
 }
 
 absl::StatusOr<std::string> EndpointsOfClusterVariable(bool probe) {
-  const auto variable = [](const char* name) {
-    const char* const text = std::getenv(name);
-    return std::string(absl::StripAsciiWhitespace(text == nullptr ? "" : text));
-  };
-  const std::string cluster = variable("TENURE_CLUSTER");
+  const char* const variable = std::getenv("TENURE_CLUSTER");
+  const std::string cluster(absl::StripAsciiWhitespace(variable == nullptr ? "" : variable));
   // A lock on memory: would exclude no other process.
-  if (cluster.empty() || cluster == "memory:") return kDefaultEndpoint;
-  if (IsEtcd(cluster) || absl::StartsWith(cluster, "tenure://"))
-    return probe ? kDefaultEndpoint : cluster;
+  if (probe || cluster.empty() || cluster == "memory:") return kDefaultEndpoint;
+  if (IsEtcd(cluster) || absl::StartsWith(cluster, "tenure://")) return cluster;
   const absl::StatusOr<std::vector<Peer>> members = member::ParseClusterList(cluster);
   if (!members.ok()) {
     return absl::InvalidArgumentError(absl::StrCat("TENURE_CLUSTER: ", members.status().message()));
   }
-  if (!probe) {
-    return absl::StrJoin(*members, ",",
-                         [](std::string* list, const Peer& peer) { *list += peer.address; });
-  }
-  if (const std::string listen = variable("TENURE_LISTEN"); !listen.empty())
-    return LocalAddress(listen);
-  std::string id = variable("TENURE_ID");
-  if (id.empty()) id = config::DefaultName(cluster);
-  const auto own = std::ranges::find(*members, id, &Peer::name);
-  return own == members->end() ? kDefaultEndpoint : own->address;
+  return absl::StrJoin(*members, ",",
+                       [](std::string* list, const Peer& peer) { *list += peer.address; });
 }
 
 ServeOptions OptionsOf(const ServeFlags& flags) {

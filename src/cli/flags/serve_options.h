@@ -39,7 +39,8 @@ absl::StatusOr<ServeFlags> ResolveServeFlags(config::Values command_line);
 ServeOptions OptionsOf(const ServeFlags& flags);
 
 // The endpoints of a client that was given none: those of TENURE_CLUSTER, or else kDefaultEndpoint.
-// For a `probe`, only the address of the member on this host.
+// A `probe` always gets kDefaultEndpoint: a flag or a file may give the local member another name
+// or address than the variables do, and no other member may answer for it.
 absl::StatusOr<std::string> EndpointsOfClusterVariable(bool probe);
 
 }  // namespace tenure::cli

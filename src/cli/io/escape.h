@@ -10,6 +10,7 @@
 #include <utility>
 
 #include "absl/strings/str_format.h"
+#include "absl/strings/str_replace.h"
 #include "absl/strings/string_view.h"
 #include "base/text.h"
 
@@ -35,16 +36,14 @@ inline bool IsPrintable(std::uint32_t code) {
   });
 }
 
-// Returns printable UTF-8 from which every byte can be read back. A backslash becomes `\\`. The
-// bytes of invalid UTF-8 and of characters that are not printable become `\xNN`.
-inline std::string Escaped(absl::string_view bytes) {
+// Returns printable UTF-8. The bytes of invalid UTF-8 and of characters that are not printable
+// become `\xNN`. A backslash stays, so a message may already contain escaped text.
+inline std::string Printable(absl::string_view bytes) {
   std::string text;
   while (!bytes.empty()) {
     const std::size_t size = CharacterBytes(bytes);
     const absl::string_view character = bytes.substr(0, std::max<std::size_t>(size, 1));
-    if (character == "\\") {
-      text += "\\\\";
-    } else if (size != 0 && IsPrintable(CodePointOf(character))) {
+    if (size != 0 && IsPrintable(CodePointOf(character))) {
       text.append(character.data(), size);
     } else {
       for (const char byte : character)
@@ -53,6 +52,11 @@ inline std::string Escaped(absl::string_view bytes) {
     bytes.remove_prefix(character.size());
   }
   return text;
+}
+
+// Like Printable, but a backslash becomes `\\`, so that every byte can be read back.
+inline std::string Escaped(absl::string_view bytes) {
+  return Printable(absl::StrReplaceAll(bytes, {{"\\", "\\\\"}}));
 }
 
 }  // namespace tenure::cli

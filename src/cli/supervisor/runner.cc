@@ -130,8 +130,8 @@ class Run {
 }  // namespace
 
 Signals CommandSignals() {
-  return Signals(
-      {SIGHUP, SIGINT, SIGQUIT, SIGTERM, SIGUSR1, SIGUSR2, SIGTSTP, SIGTTIN, SIGTTOU, SIGCONT});
+  return Signals({SIGHUP, SIGINT, SIGQUIT, SIGTERM, SIGUSR1, SIGUSR2, SIGTSTP, SIGTTIN, SIGTTOU,
+                  SIGCONT, SIGWINCH});
 }
 
 RunResult RunCommand(Watchdog& watchdog, Signals& signals, const RunOptions& options) {

@@ -31,6 +31,12 @@ absl::Duration Supervisor::kill_margin() const {
   return std::clamp(ttl_ / 20, absl::Milliseconds(50), absl::Milliseconds(250));
 }
 
+// A stopped watchdog would never report COMMAND's end. It must also run before its socket is full,
+// or it would wake to stale deadlines. Linux's default buffer takes 278 of them.
+absl::Duration Supervisor::continue_period() const {
+  return std::min(100 * period(), absl::Seconds(5));
+}
+
 // Reads the clocks before the remaining time, so a delay between the two makes the deadline early
 // rather than late. Once the lease has run out, the deadline stays fixed.
 Instant Supervisor::UpdateDeadline() {
@@ -43,7 +49,7 @@ Instant Supervisor::UpdateDeadline() {
 
 absl::Status Supervisor::Start(const std::vector<std::string>& environment, absl::Duration grace,
                                bool until_idle) {
-  UpdateDeadline();
+  continue_at_ = UpdateDeadline() + continue_period();
   return watchdog_.Start(environment, std::min(grace, ttl_ / 4), kill_margin(), deadline_,
                          until_idle);
 }
@@ -53,6 +59,10 @@ absl::Status Supervisor::Feed() {
   // Each message wakes the watchdog. Without this limit, n starts would cause n * n wake-ups.
   if (!expired_ && !now.Reached(feed_at_)) return absl::OkStatus();
   feed_at_ = now + period() / 2;
+  if (!expired_ && now.Reached(continue_at_)) {
+    continue_at_ = now + continue_period();
+    watchdog_.Continue();
+  }
   return watchdog_.Feed(deadline_);
 }
 
@@ -83,7 +93,10 @@ RunResult Supervisor::ResultOf(const Report& ended) const {
 
 RunResult KillUnwatched() {
   const bool all = KillDescendants(0, absl::Seconds(2));
-  return {.exit_status = all ? kExitLost : kExitOutlived, .lost = true, .outlived = !all};
+  return {.exit_status = all ? kExitLost : kExitOutlived,
+          .lost = true,
+          .outlived = !all,
+          .unwatched = true};
 }
 
 }  // namespace tenure::cli

@@ -24,6 +24,8 @@ struct RunResult {
   bool lost = false;
   // True if, after a loss, a descendant of COMMAND could not be killed and may still be running.
   bool outlived = false;
+  // True if the loss was due to the watchdog, which died or did not react.
+  bool unwatched = false;
   // True if a signal ended COMMAND.
   bool signalled = false;
   // True if `tenure` received a termination signal and forwarded it.
@@ -48,7 +50,7 @@ class Supervisor {
   // Call Feed() and then Read() at least this often, and when the watchdog's descriptor is
   // readable.
   absl::Duration period() const;
-  // Gives the watchdog the present deadline.
+  // Gives the watchdog the present deadline. Now and then, also continues it if it is stopped.
   absl::Status Feed();
   // Returns the watchdog's next report, or nullopt if none is waiting. Kills COMMAND if the
   // watchdog is late. A caller that has polled the descriptor saves a system call with `readable`.
@@ -61,6 +63,7 @@ class Supervisor {
   // Returns the present time.
   Instant UpdateDeadline();
   absl::Duration kill_margin() const;
+  absl::Duration continue_period() const;
 
   Watchdog& watchdog_;
   const absl::Duration ttl_;
@@ -68,6 +71,7 @@ class Supervisor {
   Instant deadline_;
   bool expired_ = false;
   Instant feed_at_;
+  Instant continue_at_;
 };
 
 // Kills all descendants of this process, including the watchdogs. This process is the next

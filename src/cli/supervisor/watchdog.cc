@@ -131,6 +131,8 @@ void Watchdog::KillCommand() {
   for (const pid_t target : TargetsOutsideGroup(process_, group_)) kill(target, SIGKILL);
 }
 
+void Watchdog::Continue() { kill(process_, SIGCONT); }
+
 absl::StatusOr<std::optional<Report>> Watchdog::Read() {
   Report report;
   const ssize_t size = recv(control_.get(), &report, sizeof(report), MSG_DONTWAIT);

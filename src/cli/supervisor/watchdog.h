@@ -80,6 +80,8 @@ class Watchdog {
   void ForwardSignal(int signal);
   // Sends SIGKILL to COMMAND and its descendants. Works also while the watchdog is stopped.
   void KillCommand();
+  // Sends the watchdog SIGCONT.
+  void Continue();
 
   // Readable when there is a report, or when the watchdog is gone.
   int descriptor() const { return control_.get(); }

@@ -1,6 +1,7 @@
 #include "transport/tls/bearer_token.h"
 
 #include <openssl/sha.h>
+#include <sys/stat.h>
 
 #include <cstddef>
 
@@ -27,7 +28,12 @@ absl::StatusOr<std::string> BearerTokenFor(const std::string& address, const std
     return absl::InvalidArgumentError(absl::StrCat(
         "bearer_token_file: others could read the token on its way to ", address, ": give tls_ca"));
   }
-  const absl::StatusOr<std::string> bytes = ReadFile(file, kMaxBytes);
+  if (struct stat facts = {}; stat(file.c_str(), &facts) == 0 && S_ISFIFO(facts.st_mode)) {
+    return absl::InvalidArgumentError(
+        absl::StrCat("bearer_token_file: '", file,
+                     "' is a pipe, but each connection reads the token anew: give a regular file"));
+  }
+  const absl::StatusOr<std::string> bytes = ReadFile(file, kMaxBytes, /*wait=*/false);
   // Editors and environment variables add or drop a final newline, which must not change the token.
   std::string token(absl::StripTrailingAsciiWhitespace(bytes.value_or("")));
   if (!token.empty()) return token;

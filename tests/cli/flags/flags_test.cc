@@ -98,6 +98,7 @@ TEST(Flags, MissingOrEmptyOptionValueIsRejected) {
     EXPECT_THAT(UsageError({"serve", flag, "", "--new"}),
                 HasSubstr(absl::StrCat(flag, " has no value")));
   }
+  EXPECT_THAT(UsageError({"status", "--require-tls="}), HasSubstr("--require-tls= has no value"));
   EXPECT_THAT(UsageError({"status", "--endpoints", ""}), HasSubstr("--endpoints has no value"));
   for (const char* const none : {",", " ", "tenure://,"}) {
     EXPECT_THAT(UsageError({"status", absl::StrCat("--endpoints=", none)}),

@@ -147,17 +147,11 @@ TEST(ClientVariables, ClusterVariableGivesTheEndpointsUnlessOthersAreGiven) {
 
 TEST(ClientVariables, ProbeAsksOnlyTheLocalMember) {
   for (const char* const probe : {"--probe", "--ready", "--may-stop-one"}) {
-    for (const char* const elsewhere : {"a=h:1,b=h:2", "tenure://h:1", "etcd://h:1"}) {
-      const ScopedVariable cluster("TENURE_CLUSTER", elsewhere), id("TENURE_ID", "c");
+    const ScopedVariable id("TENURE_ID", "b"), listen("TENURE_LISTEN", ":7400");
+    for (const char* const elsewhere : {"a=h:1,b=h:2", "tenure://h:1", "etcd://h:1", "wrong"}) {
+      const ScopedVariable cluster("TENURE_CLUSTER", elsewhere);
       EXPECT_EQ(AskedBy({probe}), kDefaultEndpoint);
     }
-    const ScopedVariable cluster("TENURE_CLUSTER",
-                                 "a-b=h:1,b-c=h:2," + config::DefaultName("") + "=h:3");
-    EXPECT_EQ(AskedBy({probe}), "h:3");
-    const ScopedVariable id("TENURE_ID", "b-c");
-    EXPECT_EQ(AskedBy({probe}), "h:2");
-    const ScopedVariable listen("TENURE_LISTEN", "0.0.0.0:9");
-    EXPECT_EQ(AskedBy({probe}), "127.0.0.1:9");
     EXPECT_EQ(AskedBy({probe}, "v:1"), "v:1");
   }
 }

@@ -234,6 +234,21 @@ TEST_F(RunnerTest, TenureKillsDescendantOutsideGroupBeforeItGivesUpOnAPausedWatc
   EXPECT_EQ(Wait(pid), kExitLost);
 }
 
+TEST_F(RunnerTest, PausedWatchdogIsContinuedWhileTheLeaseLasts) {
+  const pid_t pid = Start("echo $$ >pid; until [ -e go ]; do sleep 0.1; done; exit 3");
+  Pid("pid");
+  kill(Pid("watchdog"), SIGSTOP);
+  std::ofstream(Path("go")).put('\n');
+  EXPECT_EQ(Wait(pid), 3);
+}
+
+TEST_F(RunnerTest, CommandLearnsThatTheWindowWasResized) {
+  const pid_t pid = Start("trap 'exit 9' WINCH; echo $$ >pid; while :; do sleep 0.1; done");
+  Pid("pid");
+  kill(pid, SIGWINCH);
+  EXPECT_EQ(Wait(pid), 9);
+}
+
 TEST_F(RunnerTest, LostLeaseEndsCommandThatIsPausedBySigstop) {
   const pid_t pid = Start("echo $$ >pid; kill -STOP $$; exit 0", absl::Seconds(2), false);
   Pid("pid");

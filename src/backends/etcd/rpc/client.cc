@@ -70,7 +70,9 @@ Task<absl::StatusOr<TxnResponse>> Client::Run(const Txn& txn, RetryState& retry)
   absl::StatusOr<TxnResponse> response =
       co_await Ask<TxnResponse>(Method::kTxn, Encode(txn), Writes(txn), retry);
   if (!response.ok()) co_return response;
-  if (response->responses.size() != (response->succeeded ? txn.success : txn.failure).size()) {
+  // A Txn without compares always succeeds (TxnRequest in etcd's api/etcdserverpb/rpc.proto).
+  if ((txn.compare.empty() && !response->succeeded) ||
+      response->responses.size() != (response->succeeded ? txn.success : txn.failure).size()) {
     retry.unresolved += Writes(txn);
     co_return absl::UnimplementedError(
         "the server's answer is incomplete: check that it is etcd 3.4 or later");

@@ -1,0 +1,21 @@
+// Reads the part of a client's address that comes before its settings.
+#ifndef TENURE_CONFIG_ADDRESS_H_
+#define TENURE_CONFIG_ADDRESS_H_
+
+#include <string>
+#include <vector>
+
+#include "absl/status/status.h"
+#include "absl/strings/string_view.h"
+
+namespace tenure::config {
+
+// Returns kInvalidArgument if `uri` has "user:password@". Call it before an error can quote `uri`.
+absl::Status RefusePassword(absl::string_view uri);
+
+// "tenure://a:1/, b:2," gives "a:1" and "b:2".
+std::vector<std::string> SplitEndpoints(absl::string_view list);
+
+}  // namespace tenure::config
+
+#endif  // TENURE_CONFIG_ADDRESS_H_
