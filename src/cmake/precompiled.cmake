@@ -29,11 +29,13 @@ set_target_properties(tenure_precompiled PROPERTIES CXX_EXTENSIONS OFF)
 target_include_directories(tenure_precompiled PRIVATE ${PROJECT_SOURCE_DIR}/include)
 target_link_libraries(tenure_precompiled PRIVATE tenure_build_flags absl::statusor)
 target_compile_options(tenure_precompiled PRIVATE -fPIC -pthread -fno-semantic-interposition ${TENURE_LIBRARY_OPTIONS})
-# Of Tenure's headers, only those of the lowest layer belong here.
+# Of Tenure's headers, only public ones belong here.
 target_precompile_headers(tenure_precompiled PRIVATE
   <algorithm> <atomic> <condition_variable> <deque> <functional> <map> <memory> <mutex> <optional> <set> <stop_token>
   <string> <thread> <variant> <vector>
-  <absl/container/flat_hash_map.h> <absl/functional/any_invocable.h> <absl/functional/function_ref.h>
-  <absl/status/statusor.h> <absl/strings/str_cat.h> <absl/strings/str_format.h> <absl/strings/str_join.h>
-  <absl/strings/str_split.h> <absl/time/time.h>
-  <tenure/command.h>)
+  <absl/container/btree_map.h> <absl/container/btree_set.h> <absl/container/flat_hash_map.h>
+  <absl/container/flat_hash_set.h> <absl/container/inlined_vector.h> <absl/functional/any_invocable.h>
+  <absl/functional/function_ref.h> <absl/status/statusor.h> <absl/strings/escaping.h> <absl/strings/str_cat.h>
+  <absl/strings/str_format.h> <absl/strings/str_join.h> <absl/strings/str_replace.h> <absl/strings/str_split.h>
+  <absl/time/time.h>
+  <tenure/member.h> <tenure/storage.h> <tenure/tenure.h> <tenure/transport.h> <tenure/wire.h>)

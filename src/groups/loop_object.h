@@ -28,7 +28,7 @@ class LoopObject : public std::enable_shared_from_this<Self> {
   // then. So `handle` may capture `this`. The callback does nothing in a forked child, where the
   // Loop is the parent's.
   template <typename Handle>
-  auto OnLoop(Handle handle) {
+  auto OnLoop(const Handle& handle) {
     return [weak = this->weak_from_this(), backend = std::weak_ptr(backend_), process = process_,
             handle](auto... arguments) {
       if (getpid() != process) return;

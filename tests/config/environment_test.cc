@@ -112,7 +112,7 @@ TEST(Environment, EachSwitchTurnsItsOptionOnAndOff) {
     ReplicaOptions options;
     bool on = false;
     for (const char* const word :
-         {"true", "FALSE", "Yes", "no", "on", "Off", "1", "0", "y", "disable"}) {
+         {"true", "FALSE", "Yes", "no", "on", "Off", "1", "0", "y", "disable", "1.0", "0x0"}) {
       ASSERT_EQ(ReadWith({{variable, word}}, options), "");
       on = !on;
       EXPECT_EQ(options.member.*option, on) << variable << "=" << word;

@@ -91,7 +91,7 @@ TEST_P(SteadyConformance, CancellingBlockingOpenSessionClosesTheSessionOpenedMea
   NEEDS(Capability::kSessions);
   std::thread blocked;
   CancelLate(one(), [&](Coordinator& client, SessionOptions options, auto done) {
-    blocked = std::thread([client, options = std::move(options), done]() mutable {
+    blocked = std::thread([client, options = std::move(options), done = std::move(done)]() mutable {
       done(client.OpenSession(std::move(options)));
     });
   });

@@ -36,7 +36,7 @@ class Filler {
     using google::protobuf::FieldDescriptor;
     const google::protobuf::Reflection* const by = to->GetReflection();
     const bool many = field->is_repeated();
-    const auto put = [&](auto add, auto set, auto value) {
+    const auto put = [&](auto add, auto set, const auto& value) {
       many ? (by->*add)(to, field, value) : (by->*set)(to, field, value);
     };
     using R = google::protobuf::Reflection;

@@ -7,9 +7,10 @@ tenure_test(machine_test
     history_test.cc key_expiry_test.cc packed_keys_test.cc packed_snapshots_test.cc
     list_holders_test.cc prefixes_test.cc
   DEPS tenure_machine tenure_schema
-  TIMEOUT 120 SHARDS 4 SLOW MoreSeeds/*
-  # These cases only add more random logs of the kind that other cases cover.
+  TIMEOUT 240 SHARDS 4 SLOW MoreSeeds/*
+  # These cases only add more random logs, or larger states, of the kind that other cases cover.
   PLAIN Seeds/*/1 Seeds/*/2 RulesTest.RandomLogsMatchRecordedHashes SnapshotCoverageTest.*
+    Seeds/RandomSnapshotTest.* RandomDeadlockTest.* SnapshotTest.StartingSnapshotAndEncodingChunkCost*
     QuotasTest.IncrementalUsageMatchesRecountFromSnapshot)
 # This test compares running times, so it must run alone.
 tenure_test(machine_cost_test SOURCES cost_test.cc DEPS tenure_machine RUN_SERIAL OPTIMISED APART)

@@ -81,35 +81,36 @@ TEST_F(SetLimitsTest, EachLimitRefusesBeyondItsValueNamesItselfAndAdmitsOnceRais
       {"keys", {3, 3, store}},
       {"outcome_bytes", {10, 2, store}},
       {"sessions", {3, 2, open}},
-      {"locks", {2, 2, [&](auto name) { return Acquire(a, name); }}},
-      {"elections", {2, 2, [&](auto name) { return run(Campaign{.name = name}); }}},
+      {"locks", {2, 2, [&](const auto& name) { return Acquire(a, name); }}},
+      {"elections", {2, 2, [&](const auto& name) { return run(Campaign{.name = name}); }}},
       {"waiters_per_lock",
-       {2, 3, [&](auto) { return by_another(AcquireLock{.name = "x", .wait_ns = kSecond}); }}},
-      {"observers_per_name", {2, 2, [&](auto) { return by_another(next_change); }}},
+       {2, 3,
+        [&](const auto&) { return by_another(AcquireLock{.name = "x", .wait_ns = kSecond}); }}},
+      {"observers_per_name", {2, 2, [&](const auto&) { return by_another(next_change); }}},
       {"waits_per_session",
        {2, 2,
-        [&](auto name) {
+        [&](const auto& name) {
           by_another(AcquireLock{.name = name});
           return Acquire(a, name, kSecond);
         }}},
-      {"locks_per_session", {2, 2, [&](auto name) { return Acquire(a, name); }}},
+      {"locks_per_session", {2, 2, [&](const auto& name) { return Acquire(a, name); }}},
       {"locks_at_once",
        {1, 0,
-        [&](auto) {
+        [&](const auto&) {
           return run(AcquireAll{.locks = {{"x"}, {"y"}}});
         }}},
       {"permits",
        {4, 0,
-        [&](auto name) {
+        [&](const auto& name) {
           return run(
               AcquireLock{.name = name, .mode = LockMode::kPermits, .permits = 1, .total = 5});
         }}},
-      {"name_bytes", {600, 0, [&](auto) { return Acquire(a, std::string(601, 'n')); }}},
-      {"value_bytes", {4, 0, [&](auto name) { return Acquire(a, name, 0, "12345"); }}},
-      {"label_bytes", {300, 0, [&](auto) { return open(std::string(301, 'l')); }}},
+      {"name_bytes", {600, 0, [&](const auto&) { return Acquire(a, std::string(601, 'n')); }}},
+      {"value_bytes", {4, 0, [&](const auto& name) { return Acquire(a, name, 0, "12345"); }}},
+      {"label_bytes", {300, 0, [&](const auto&) { return open(std::string(301, 'l')); }}},
       {"response_bytes",
        {256, 0,
-        [&](auto key) {
+        [&](const auto& key) {
           return Complete(a, key, Attempt(BeginKey(a, key)), std::string(257, 'r'));
         }}},
   };

@@ -150,6 +150,7 @@ bool LockModel::SettleLock(const std::string& name) {
                                       [&](const Part& part) { return part.name == name; });
     if (!it->waiting || !wants_it) continue;
     if (!Ready(*it)) return false;
+    // NOLINTNEXTLINE(performance-unnecessary-copy-initialization): Grant changes the original
     const Request request = *it;
     if (!request.begin) {
       Grant(*it);

@@ -309,7 +309,6 @@ TEST_F(SnapshotTest, CommandsExecutedAfterSnapshotBeganAreNotInSnapshot) {
 }
 
 TEST_F(SnapshotTest, X2_HugeLengthFieldAllocatesLittleMemory) {
-  const std::string header = Snapshot(machine).substr(0, 2);
   for (const std::string& head :
        {std::string("\x0a\xff\xff\xff\x1f", 5), std::string("\x0a\xff\xff\xff\xff\x0f", 6),
         std::string("\x0a\xff\xff\xff\xff\xff\xff\x7f", 8)}) {

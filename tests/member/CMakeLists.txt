@@ -21,9 +21,12 @@ tenure_test(member_test
     snapshots/diskless_snapshots_test.cc snapshots/loading_test.cc snapshots/snapshot_pace_test.cc scaling_test.cc
     log_sinks_test.cc usable_memory_test.cc
   DEPS tenure_local tenure_member tenure_machine tenure_storage tenure_testing tenure_transport
-  TIMEOUT 120 SHARDS 4
+  TIMEOUT 240 SHARDS 8
   SLOW Member/SoakTest.* SoakDeterminism.* MoreSeeds/* Bootstrap.RandomFaultsNeverGiveTwoViableClustersAndOneAlwaysForms
-    AbandonedSnapshotTest.MemberWithAPartialSnapshotLaterLeadsAndLetsOthersCatchUp)
+    AbandonedSnapshotTest.MemberWithAPartialSnapshotLaterLeadsAndLetsOthersCatchUp
+  # These cases run for hours of virtual time, try many seeds, or move much data.
+  PLAIN Node.LateMessagesOfALostIncarnation* Seeds/CarelessOperatorTest.* Node.T1_IdleHour* Node.C18_OnlyWellConnected*
+    Lead.T13_WithdrawnHandOver* VersionsTest.UpgradeCompletesAlthoughTheLeaderDies* RuleFileTest.StartReadsMore*)
 
 # Writes the class that docs/logs.md shows into a header.
 set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/docs/logs.md)

@@ -154,7 +154,7 @@ absl::StatusOr<std::string> LenientName(const Item& item) {
 absl::StatusOr<std::string> LenientPrefix(const Item& item) {
   if (item.text == "*" && !item.listed) return "";
   // Only a lone `*` may become the empty prefix, which covers all names.
-  const std::string prefix = item.text.substr(0, item.text.find_last_not_of('*') + 1);
+  std::string prefix = item.text.substr(0, item.text.find_last_not_of('*') + 1);
   if (prefix.empty()) return Ambiguous("a prefix is empty: write a lone * for all names");
   const bool starred = prefix.size() < item.text.size();
   const bool expression = starred && (prefix == "." || absl::EndsWith(prefix, "/."));

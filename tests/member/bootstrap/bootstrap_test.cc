@@ -66,9 +66,8 @@ TEST(Bootstrap, PeersReportedMachineVersionIsKnownPerIncarnationAndExpires) {
   EXPECT_EQ(first.MachineVersionOf(second, group.Now()), 7u);
   EXPECT_EQ(first.MachineVersionOf({second.name, second.incarnation + 1}, group.Now()), 0u);
   EXPECT_EQ(first.MachineVersionOf({"n9", 1}, group.Now()), 0u);
-  const MemberId again = second;
   group.Pass(60'000);
-  EXPECT_EQ(first.MachineVersionOf(again, group.Now()), 0u) << "an old answer should expire";
+  EXPECT_EQ(first.MachineVersionOf(second, group.Now()), 0u) << "an old answer should expire";
 }
 
 TEST(Bootstrap, MemberWithADifferentListPreventsTheClusterAndIsReported) {

@@ -255,13 +255,11 @@ TEST_F(VirtualFilesTest, FullDiskFailsWriteAndOpenUntilThereIsRoom) {
 TEST_F(VirtualFilesTest, C22_DataOfFailedSyncIsRewrittenAtTheNextStart) {
   for (std::uint64_t seed = 0; seed < kSeeds; ++seed) {
     ASSERT_NO_FATAL_FAILURE(Fill(seed, 5));
-    const std::string held = Text(image_);
     files_->FailNextSync();
     ASSERT_TRUE(absl::IsUnavailable(Write(Append({EntryAt(6, 2)}))));
     EXPECT_EQ(files_->last_fault(), "failed sync");
     Kill(false);
     ASSERT_OK(Open());
-    const std::string found = Text(image_);
     ASSERT_EQ(Indexes(*image_.Read(6, 6, 100)).size(), 1u) << "the page cache still has entry 6";
     ASSERT_OK(Write(Append({EntryAt(7, 2)})));
     const std::string next = Text(image_);
