@@ -458,7 +458,7 @@ function(tenure_test name)
   elseif(TEST_LABEL MATCHES "^process")
     # These tests start several processes and depend on timing. PROCESSORS limits them to two at once, beside two other
     # tests. COST starts them first: at the end, two of them would leave half the machine idle.
-    set(serial PROCESSORS 3 COST 20)
+    set(serial PROCESSORS 3 COST 40)
   endif()
   list(JOIN TEST_SLOW ":" slow)
   if(TEST_SHARDS)
@@ -486,7 +486,7 @@ function(_tenure_shards name filter label)
     add_test(NAME ${name}.${shard} COMMAND ${name} --gtest_filter=${filter}
       WORKING_DIRECTORY ${PROJECT_SOURCE_DIR})
     set_tests_properties(${name}.${shard} PROPERTIES LABELS ${label} TIMEOUT ${TEST_TIMEOUT}
-      COST 30  # ctest starts these long tests first
+      COST 30  # ctest starts these long tests early
       ENVIRONMENT "GTEST_TOTAL_SHARDS=${TEST_SHARDS};GTEST_SHARD_INDEX=${shard}")
   endforeach()
 endfunction()

@@ -35,5 +35,5 @@ if(TARGET tenure_program AND TENURE_BUILD_HTTP2 AND TENURE_PYTHON AND NOT TENURE
   add_test(NAME cli.status_page
     COMMAND ${TENURE_PYTHON} ${CMAKE_CURRENT_SOURCE_DIR}/serve/page/page_test.py ${PROJECT_BINARY_DIR}/bin)
   set_tests_properties(cli.status_page PROPERTIES LABELS process_apart TIMEOUT 300 SKIP_RETURN_CODE 77
-    PROCESSORS 3 COST 20)
+    PROCESSORS 3 COST 40)
 endif()

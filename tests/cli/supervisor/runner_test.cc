@@ -235,7 +235,7 @@ TEST_F(RunnerTest, TenureKillsDescendantOutsideGroupBeforeItGivesUpOnAPausedWatc
 }
 
 TEST_F(RunnerTest, PausedWatchdogIsContinuedWhileTheLeaseLasts) {
-  const pid_t pid = Start("echo $$ >pid; until [ -e go ]; do sleep 0.1; done; exit 3");
+  const pid_t pid = Start("echo $$ >pid; until [ -e go ]; do :; done; exit 3");
   Pid("pid");
   kill(Pid("watchdog"), SIGSTOP);
   std::ofstream(Path("go")).put('\n');
@@ -243,7 +243,7 @@ TEST_F(RunnerTest, PausedWatchdogIsContinuedWhileTheLeaseLasts) {
 }
 
 TEST_F(RunnerTest, CommandLearnsThatTheWindowWasResized) {
-  const pid_t pid = Start("trap 'exit 9' WINCH; echo $$ >pid; while :; do sleep 0.1; done");
+  const pid_t pid = Start("trap 'exit 9' WINCH; echo $$ >pid; while :; do :; done");
   Pid("pid");
   kill(pid, SIGWINCH);
   EXPECT_EQ(Wait(pid), 9);
