@@ -10,6 +10,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/string_view.h"
 #include "absl/strings/strip.h"
+#include "config/address.h"
 #include "open/connect.h"
 #include "open/uri.h"
 #include "tenure/sqlite/storage.h"
@@ -25,7 +26,6 @@
 #include "transport/grpc/fork.h"
 #endif
 #ifdef TENURE_WITH_HTTP2
-#include "config/address.h"
 #include "tenure/http2/connect.h"
 #include "tenure/http2/transport.h"
 #endif
