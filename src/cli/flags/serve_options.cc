@@ -164,7 +164,7 @@ absl::StatusOr<ServeFlags> ResolveServeFlags(config::Values command_line) {
 
 absl::StatusOr<std::string> EndpointsOfClusterVariable(bool probe) {
   const char* const variable = std::getenv("TENURE_CLUSTER");
-  const std::string cluster(absl::StripAsciiWhitespace(variable == nullptr ? "" : variable));
+  std::string cluster(absl::StripAsciiWhitespace(variable == nullptr ? "" : variable));
   // A lock on memory: would exclude no other process.
   if (probe || cluster.empty() || cluster == "memory:") return kDefaultEndpoint;
   if (IsEtcd(cluster) || absl::StartsWith(cluster, "tenure://")) return cluster;
