@@ -200,8 +200,6 @@ TEST_F(LockTest, InterruptedWaiterLeavesQueue) {
   ExpectNothingLeft();
 }
 
-// COMMAND starts a daemon with setsid, outside its process group. The daemon becomes the watchdog's
-// child only after COMMAND has exited.
 TEST_F(LockTest, ResizedWindowDoesNotEndTheWaitForTheLock) {
   Process holder = Hold();
   Process waiter = Start("exit 3");
@@ -232,6 +230,8 @@ TEST_F(LockTest, BearerTokenInAPipeIsRefusedAtOnce) {
   EXPECT_THAT(result.err, HasSubstr("is a pipe"));
 }
 
+// COMMAND starts a daemon with setsid, outside its process group. The daemon becomes the watchdog's
+// child only after COMMAND has exited.
 TEST_F(LockTest, BreakingLockAlsoEndsDaemonThatLeftProcessGroupOfCommand) {
   Process holder =
       Start(absl::StrCat("trap '' TERM; setsid sh -c 'trap \"\" TERM; echo $$ >", Path("daemon"),
