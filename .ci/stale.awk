@@ -1,6 +1,6 @@
 # The first input lists the changed files. Each line of the second has a size, a translation unit and the files in it, the
 # smallest unit first. Prints the size, the unit, and 1 if the unit is stale or else 0.
-FILENAME == ARGV[1] { changed[$0]; next }
+FILENAME == ARGV[1] { changed[$0]; if (all != "" && $0 ~ all) every = 1; next }
 { units[count++] = $0 }
 
 END {
@@ -8,7 +8,7 @@ END {
   choose("")
   for (unit = 0; unit < count; ++unit) {
     split(units[unit], files, " ")
-    print files[1], files[2], (unit in stale) || (all != "" && all in changed)
+    print files[1], files[2], (unit in stale) || every
   }
 }
 
