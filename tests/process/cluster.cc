@@ -117,11 +117,13 @@ Process Cluster::Serve(int member) const {
 
 void Cluster::Restart(int member) {
   members_[member].Kill();
-  // Retries, because a short-lived outgoing connection may occupy the port.
-  EXPECT_TRUE(Eventually([&] {
-    members_[member] = Serve(member);
-    return members_[member].AwaitOut("serves on");
-  })) << members_[member].err();
+  Process& process = members_[member];
+  // A test that runs beside this one may have drawn the port while it was free.
+  const auto got_the_port = [&] {
+    process = Serve(member);
+    return process.AwaitOut("serves on") || !absl::StrContains(process.err(), "the port is taken");
+  };
+  EXPECT_TRUE(Eventually(got_the_port) && process.AwaitOut("serves on")) << process.err();
 }
 
 std::int64_t TokenOf(const Cluster& cluster, const std::string& lock, const std::string& program) {

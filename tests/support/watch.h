@@ -36,9 +36,16 @@ inline char StateOf(pid_t pid) {
   return name_end == std::string::npos || name_end + 2 >= line.size() ? '\0' : line[name_end + 2];
 }
 
+// A killed process shows as a zombie once its first thread has ended. Its ports and file locks stay
+// taken until the last thread has ended too, and that thread may be waiting for a slow disk.
 inline bool Alive(pid_t pid) {
   const char state = StateOf(pid);
-  return state != 0 && state != 'Z' && state != 'X';
+  if (state != 'Z') return state != 0 && state != 'X';
+  std::ifstream status(absl::StrCat("/proc/", pid, "/status"));
+  for (std::string line; std::getline(status, line);) {
+    if (line.starts_with("Threads:")) return line != "Threads:\t1";
+  }
+  return false;
 }
 
 }  // namespace tenure::process
