@@ -48,13 +48,17 @@ struct BackupOptions {
   absl::Duration timeout = absl::Seconds(30);
   std::stop_token cancel = {};  // takes effect at the next answer
   BackupProgressCallback progress = {};
+  // Gets the new path of an earlier file that was kept: see TakeBackup. May be empty.
+  std::function<void(const std::string& path)> on_kept = {};
 };
 
 // Writes a consistent copy of the cluster's state to the file `path`, which only its owner may
 // read. The copy has every change that was acknowledged before the call. The cluster keeps serving.
 // If the leader changes, the call starts over. Needs the role `operate`, and a few MiB of memory.
 //
-// The file appears, or replaces an earlier one, only when it is complete and synced.
+// The file appears, or replaces an earlier one, only when it is complete and synced. After an error
+// the earlier file is still there. An earlier backup of another cluster is kept as `path`.ID, with
+// the id of that cluster, because the present one may have lost its data.
 //   kFailedPrecondition  The file cannot be written, for example because the disk is full
 //   kUnavailable         No leader answers, or the call cannot start over: it has done so
 //                        ten times, it has written to standard output, or another cluster
@@ -82,6 +86,8 @@ struct RestoreOptions {
   // The time of day. Set it only in simulations. By default it is this machine's wall clock.
   absl::Time now = absl::InfinitePast();
   BackupProgressCallback progress = {};
+  // Decides the ids of the member and of the new cluster. Set it only in simulations. 0: random.
+  std::uint64_t seed = 0;
 };
 
 // Stores the backup as the data of one member of a new cluster. `storage` must be durable and

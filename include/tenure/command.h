@@ -23,7 +23,7 @@ namespace tenure {
 inline constexpr std::uint32_t kMachineVersion = 1;
 // The newest machine version that this program supports. docs/changing.md (Machine versions) lists
 // what each version adds.
-inline constexpr std::uint32_t kNewestMachineVersion = 3;
+inline constexpr std::uint32_t kNewestMachineVersion = 4;
 
 // ---- Commands
 
@@ -194,7 +194,7 @@ struct HandOver {
 // if there are any, or if `after` is 0. Otherwise it is Observing, and exactly one ChangedEvent
 // follows, unless a CancelWait or the session's end comes first. To miss nothing, an observer sets
 // `after` to the last revision that it got. The last 32 changes are kept. A lock's changes are
-// recorded only once it has been observed.
+// recorded only once it has been observed. An `after` of an earlier cluster gives a gap.
 struct Observe {
   ObjectKind kind = ObjectKind::kElection;
   std::string name;

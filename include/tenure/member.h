@@ -45,9 +45,10 @@ class GroupLeadership {
 
   // Whether this member leads now. Costs two clock readings. False at the beginning of a term,
   // until the leader has its lease, and from the moment at which it starts to hand leadership over.
+  // Also false while a restored cluster waits.
   bool IsLeader() const { return term() != 0; }
   // The Raft term while this member leads, otherwise 0. It is higher than the term of every earlier
-  // leader.
+  // leader, also of an earlier cluster (docs/guarantees.md, Fencing). It is below 2^53.
   Term term() const;
   // Fires when the current leadership has ended permanently. Has already fired if this member does
   // not lead. Its callbacks run on the member's Loop, so they must not block. While the followers

@@ -265,6 +265,9 @@ struct WriteBatch {
   std::optional<std::vector<Attested>> attested;
   // Deletes all data, including the member's identity. The batch must contain nothing else.
   bool forget = false;
+  // The data format that a program needs to use this batch (kDataFormatVersion). A storage may
+  // record the highest one, so that it can turn an older program away.
+  std::uint32_t data_format = 1;
 };
 
 }  // namespace tenure::raft

@@ -374,8 +374,8 @@ struct ClusterStatus {
   // 0.1.0. WhyNotReady() covers both.
   std::string not_ready = {};
   // `answered_by` is not ready, and members that come after it in its list, sorted by name, do not
-  // run. All other members run, and lack a leader too. So a platform that starts them in order must
-  // go on.
+  // run. All other members run and lack a leader too, or the cluster was restored and waits. So a
+  // platform that starts them in order must go on.
   bool waits_for_start = false;
 };
 

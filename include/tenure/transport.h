@@ -165,6 +165,8 @@ struct ClusterView {
   std::vector<raft::Ancestor> ancestors = {};  // the clusters from which this one was recovered
   std::vector<raft::Server> members = {};      // voters and learners
   Index members_index = 0;                     // the index of the log entry that lists `members`
+  // The cluster was restored, and does not serve yet. It may never begin.
+  bool restored_and_waiting = false;
 
   bool leads() const { return !leader.empty() && leader == member; }
   friend bool operator==(const ClusterView&, const ClusterView&) = default;

@@ -21,8 +21,9 @@ namespace tenure {
 // The version of the messages between members, and between a client and a member.
 inline constexpr std::uint32_t kWireProtocolVersion = 1;
 
-// The version of the files in a data directory. It rises when older programs cannot read them.
-inline constexpr std::uint32_t kDataFormatVersion = 1;
+// The newest format of a data directory that this program reads. A directory gets a newer format
+// with the first write that older programs cannot use (docs/storage.md).
+inline constexpr std::uint32_t kDataFormatVersion = 2;
 
 // The machine version is kNewestMachineVersion in command.h.
 

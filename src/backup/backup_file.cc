@@ -60,6 +60,12 @@ std::string EncodeHeader(const BackupInfo& info) {
   return header;
 }
 
+std::optional<ClusterId> ClusterInHeader(absl::string_view bytes) {
+  if (bytes.size() < kHeaderBytes || !absl::StartsWith(bytes, kMagic)) return std::nullopt;
+  bytes.remove_prefix(kMagic.size());
+  return PopNumber(&bytes) == kFormat ? ParseInfo(bytes).cluster : ClusterId();
+}
+
 // https://docs.openssl.org/3.0/man3/EVP_DigestInit/
 Checksum::Checksum() : context_(nullptr, EVP_MD_CTX_free) {
   KeepOpenSsl();

@@ -25,6 +25,10 @@ inline constexpr std::size_t kChecksumBytes = 32;
 
 std::string EncodeHeader(const BackupInfo& info);
 
+// The cluster in the header that `bytes` begin with. Absent if they begin no backup. Empty for a
+// backup of an unknown format.
+std::optional<ClusterId> ClusterInHeader(absl::string_view bytes);
+
 // SHA-256.
 class Checksum {
  public:

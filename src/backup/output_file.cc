@@ -19,15 +19,18 @@ namespace tenure::backup {
 namespace {
 
 std::string TemporaryName(const std::string& path) {
-  constexpr std::size_t kNameBytesMax = NAME_MAX - sizeof(".partial-12345678");
-  const std::size_t name_begins = path.rfind('/') + 1;  // 0 without a slash
-  return absl::StrCat(path.substr(0, name_begins + kNameBytesMax), ".partial-",
-                      absl::Hex(std::random_device()(), absl::kZeroPad8));
+  return WithSuffix(path,
+                    absl::StrCat(".partial-", absl::Hex(std::random_device()(), absl::kZeroPad8)));
 }
 
 std::string LinkTo(const Descriptor& file) { return absl::StrCat("/proc/self/fd/", file.get()); }
 
 }  // namespace
+
+std::string WithSuffix(const std::string& path, absl::string_view suffix) {
+  const std::size_t name_begins = path.rfind('/') + 1;  // 0 without a slash
+  return absl::StrCat(path.substr(0, name_begins + NAME_MAX - suffix.size()), suffix);
+}
 
 absl::Status FileError(absl::string_view what, absl::string_view path) {
   const char* const why = std::strerror(errno);
@@ -109,7 +112,7 @@ absl::Status OutputFile::Rewind() {
   return absl::OkStatus();
 }
 
-absl::Status OutputFile::Commit() {
+absl::Status OutputFile::Commit(const std::string& keep_as) {
   // Standard output may be a file too. A pipe cannot be synced (fsync(2), EINVAL and EROFS).
   if (fsync(file_.get()) != 0 && !(is_stream_ && (errno == EINVAL || errno == EROFS)))
     return FileError("write to", path_);
@@ -122,11 +125,34 @@ absl::Status OutputFile::Commit() {
     temporary_ = name;
     if (fsync(file_.get()) != 0) return FileError("write to", path_);  // its count of links
   }
+  // The earlier file gets a second name, from which it returns after an error. Some file systems
+  // have no links, so a file that must be kept moves there.
+  std::string earlier = TemporaryName(path_);
+  bool saved = link(path_.c_str(), earlier.c_str()) == 0;
+  if (!keep_as.empty()) {
+    if (std::rename((saved ? earlier : path_).c_str(), keep_as.c_str()) != 0) {
+      const absl::Status error = FileError("keep the earlier backup as", keep_as);
+      if (saved) unlink(earlier.c_str());
+      return error;
+    }
+    // A rename between two links of one file leaves both (rename(2)).
+    if (saved) unlink(earlier.c_str());
+    earlier = keep_as;
+    saved = true;
+  }
+  absl::Status replaced = Replace();
+  if (saved && !replaced.ok()) std::rename(earlier.c_str(), path_.c_str());
+  if (saved && keep_as.empty()) unlink(earlier.c_str());
+  return replaced;
+}
+
+absl::Status OutputFile::Replace() {
   if (std::rename(temporary_.c_str(), path_.c_str()) != 0) return FileError("create", path_);
   temporary_.clear();
+  // A directory that may only be written cannot be opened. Its file system is synced instead.
   const Descriptor directory(open(directory_.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC));
-  if (!directory.open() || fsync(directory.get()) != 0) return FileError("sync", directory_);
-  return absl::OkStatus();
+  const int synced = directory.open() ? fsync(directory.get()) : syncfs(file_.get());
+  return synced == 0 ? absl::OkStatus() : FileError("sync", directory_);
 }
 
 }  // namespace tenure::backup

@@ -10,6 +10,9 @@
 
 namespace tenure::backup {
 
+// `path` with `suffix`. The file's name is cut if the suffix would not fit.
+std::string WithSuffix(const std::string& path, absl::string_view suffix);
+
 // kFailedPrecondition, with the reason in errno: "cannot write to FILE: No space left on device".
 absl::Status FileError(absl::string_view what, absl::string_view path);
 
@@ -29,10 +32,16 @@ class OutputFile {
   bool CanRewind() const { return !(is_stream_ && written_); }
   // Discards what was written. Needs CanRewind().
   absl::Status Rewind();
-  absl::Status Commit();
+  // Replaces an earlier file, unless it fails. If `keep_as` is not empty, the earlier file gets
+  // that path, which must be in the same directory.
+  absl::Status Commit(const std::string& keep_as = "");
+
+  // The path that Commit() replaces. Empty for standard output.
+  std::string path() const { return is_stream_ ? "" : path_; }
 
  private:
   absl::Status CreateTemporary();
+  absl::Status Replace();
 
   bool is_stream_ = false;
   bool written_ = false;

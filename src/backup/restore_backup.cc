@@ -20,6 +20,8 @@
 #include "member/bootstrap/cluster_list.h"
 #include "member/bootstrap/genesis.h"
 #include "member/membership/restored_start.h"
+#include "member/snapshots/data_format.h"
+#include "raft/prng.h"
 #include "tenure/backup.h"
 #include "tenure/storage.h"
 
@@ -38,9 +40,9 @@ std::string InUtc(absl::Time time) {
   return absl::FormatTime("%Y-%m-%dT%H:%M:%SZ", time, absl::UTCTimeZone());
 }
 
-std::uint64_t DrawId() {
+std::uint64_t DrawId(raft::Prng* seeded) {
   std::random_device device;
-  return (std::uint64_t{device()} << 31 ^ device()) | 1;
+  return (seeded != nullptr ? seeded->Next() >> 1 : std::uint64_t{device()} << 31 ^ device()) | 1;
 }
 
 absl::StatusOr<LoadedBackup> Load(const std::string& path, const BackupProgressCallback& progress) {
@@ -87,6 +89,7 @@ absl::StatusOr<Revision> FirstRevision(const BackupInfo& info, Revision floor, a
 }
 
 absl::Status WriteDurably(Storage& storage, raft::WriteBatch batch) {
+  batch.data_format = member::DataFormatOf(batch);
   const auto done = std::make_shared<std::promise<absl::Status>>();
   std::future<absl::Status> written = done->get_future();
   storage.Write(std::move(batch),
@@ -95,8 +98,8 @@ absl::Status WriteDurably(Storage& storage, raft::WriteBatch batch) {
 }
 
 // Only the last batch enters the cluster. Until then the storage counts as empty (storage.h, S4).
-absl::Status Store(LoadedBackup& loaded, raft::Configuration configuration, Storage& storage,
-                   const BackupProgressCallback& progress) {
+absl::Status Store(LoadedBackup& loaded, raft::Configuration configuration, ClusterId cluster,
+                   Storage& storage, const BackupProgressCallback& progress) {
   raft::SnapshotInfo snapshot = {
       .index = 1,
       .term = 1,
@@ -114,9 +117,9 @@ absl::Status Store(LoadedBackup& loaded, raft::Configuration configuration, Stor
     if (absl::Status written = WriteDurably(storage, {.chunk = part}); !written.ok())
       return written;
   }
-  absl::Status entered = WriteDurably(storage, {.hard_state = raft::HardState{snapshot.term, {}},
-                                                .snapshot = snapshot,
-                                                .entered = ClusterId{DrawId(), DrawId()}});
+  absl::Status entered = WriteDurably(
+      storage,
+      {.hard_state = raft::HardState{snapshot.term, {}}, .snapshot = snapshot, .entered = cluster});
   if (entered.ok() && progress)
     progress({BackupProgress::Step::kStoring, snapshot.bytes, snapshot.bytes});
   return entered;
@@ -135,7 +138,9 @@ absl::StatusOr<BackupInfo> RestoreBackup(TextArg path, Storage& storage,
                                          const RestoreOptions& options) {
   const absl::StatusOr<std::vector<Peer>> members = member::ParseClusterList(options.cluster);
   if (!members.ok()) return members.status();
-  const MemberId self = {options.id, backup::DrawId()};
+  raft::Prng prng(options.seed);
+  const auto draw_id = [&] { return backup::DrawId(options.seed != 0 ? &prng : nullptr); };
+  const MemberId self = {options.id, draw_id()};
   raft::Configuration configuration = member::RestoredConfiguration(self, *members);
   if (configuration.voters.empty()) {
     return absl::InvalidArgumentError(
@@ -164,8 +169,8 @@ absl::StatusOr<BackupInfo> RestoreBackup(TextArg path, Storage& storage,
     return absl::InvalidArgumentError(absl::StrCat(
         "the storage has the data of cluster ", held->cluster.ToString(), ": give an empty one"));
   }
-  const absl::Status stored =
-      backup::Store(*loaded, std::move(configuration), storage, options.progress);
+  const absl::Status stored = backup::Store(*loaded, std::move(configuration),
+                                            {draw_id(), draw_id()}, storage, options.progress);
   if (!stored.ok()) return stored;
   return info;
 }

@@ -1,5 +1,10 @@
 // The client's side of a backup. src/member/snapshots/backups.h has the protocol.
+#include <fcntl.h>
+#include <unistd.h>
+
+#include <cerrno>
 #include <memory>
+#include <optional>
 #include <string>
 #include <utility>
 #include <variant>
@@ -18,6 +23,22 @@ namespace backup {
 namespace {
 
 constexpr int kRestartsMax = 10;
+
+// The cluster whose backup is at `path`. Absent: there is no backup. Empty: there may be one.
+std::optional<ClusterId> ClusterOfFile(const std::string& path) {
+  const Descriptor file(open(path.c_str(), O_RDONLY | O_NONBLOCK | O_CLOEXEC));
+  if (!file.open() && errno == ENOENT) return std::nullopt;
+  char header[kHeaderBytes];
+  const ssize_t size = file.open() ? pread(file.get(), header, sizeof header, 0) : -1;
+  return size < 0 ? ClusterId() : ClusterInHeader({header, static_cast<std::size_t>(size)});
+}
+
+// Where the file at `path` goes before a backup of `cluster` replaces it. Empty: nowhere.
+std::string PlaceForEarlierBackup(const std::string& path, const ClusterId& cluster) {
+  const std::optional<ClusterId> earlier = path.empty() ? std::nullopt : ClusterOfFile(path);
+  if (!earlier.has_value() || *earlier == cluster) return "";
+  return WithSuffix(path, "." + (earlier->empty() ? "earlier" : earlier->ToString()));
+}
 
 class Download {
  public:
@@ -113,7 +134,9 @@ class Download {
       if (part.data.empty()) return absl::InternalError("the leader sent an empty part");
     }
     if (absl::Status written = file_.Write(checksum.Finish()); !written.ok()) return written;
-    if (absl::Status committed = file_.Commit(); !committed.ok()) return committed;
+    const std::string kept = PlaceForEarlierBackup(file_.path(), info.cluster);
+    if (absl::Status committed = file_.Commit(kept); !committed.ok()) return committed;
+    if (!kept.empty() && options_.on_kept) options_.on_kept(kept);
     if (options_.progress) options_.progress({Step::kReceiving, info.bytes, info.bytes});
     return info;
   }

@@ -69,6 +69,10 @@ inline constexpr std::int64_t kRetentionMaxNs = 36'525 * std::int64_t{86'400'000
 // a budget of their own. So a million of them delay no hand-over and no end of a wait.
 inline constexpr std::uint32_t kExpiryLastVersion = 3;
 
+// From this machine version on, an observer of a lock or an election gets a gap if its revision is
+// of an earlier cluster.
+inline constexpr std::uint32_t kGapAfterSuccessionVersion = 4;
+
 // The value of Core::grants_from_ns while Machine::awaits_start().
 inline constexpr std::int64_t kGrantsAwaitStart = std::numeric_limits<std::int64_t>::max() - 1;
 

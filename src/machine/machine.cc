@@ -259,6 +259,10 @@ absl::Status CheckGenesis(const Genesis& genesis) {
   return CheckLimits(genesis.limits);
 }
 
+void Machine::Impl::ForgetEarlierChanges() {
+  locks.ForgetChanges(/*only_prefixes=*/core.version < kGapAfterSuccessionVersion);
+}
+
 absl::Status Machine::Start(const Genesis& genesis, std::int64_t stamp_ns) {
   Core& core = impl_->core;
   if (core.version != 0)
@@ -275,6 +279,7 @@ absl::Status Machine::Start(const Genesis& genesis, std::int64_t stamp_ns) {
   core.hash.AddSigned(core.grants_from_ns);
   core.hash.AddSigned(core.now_ns);
   impl_->HashLimits();
+  impl_->ForgetEarlierChanges();
   RecordEvent(HistoryEvent::kStarted, "a new cluster, without data");
   return absl::OkStatus();
 }
@@ -320,8 +325,7 @@ absl::StatusOr<Applied> Machine::StartRecovered(const Genesis& genesis, std::int
   } else {
     RecordEvent(HistoryEvent::kRecovered, "a new cluster, with the data of an earlier one");
   }
-  // Their observers may have seen changes that this log lacks, and would keep them for ever.
-  impl_->locks.ForgetChangesOfPrefixes();
+  impl_->ForgetEarlierChanges();
   impl_->sessions.EndAll();
   // The earlier cluster may never have committed this log's last entries, and may have granted the
   // same locks to other sessions. So retries must not get the kept replies.

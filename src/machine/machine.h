@@ -52,9 +52,8 @@ struct Applied {
 class SnapshotEncoder;
 
 // Not thread-safe. Apply costs O(commands + sessions due + clean-up allowed), whatever the state's
-// size. Only a SetQuota that adds or removes a quota counts all sessions, holds, waits and scopes
-// again, and so does RaiseVersion() while there are quotas. A new quota whose prefix ends inside
-// the names of keys also counts those keys.
+// size. Only a SetQuota that adds or removes a quota counts all sessions, holds and waits
+// again, and so does RaiseVersion() while there are quotas.
 class Machine {
  public:
   Machine();

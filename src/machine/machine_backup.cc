@@ -22,16 +22,8 @@ absl::Status Machine::PrepareRestored(Revision first_revision, std::int64_t unix
   core.recorder.log().SetWallClock(unix_ns, core.now_ns);
   RecordEvent(HistoryEvent::kRecovered, std::move(reason));
 
-  // Observers of the earlier cluster may have seen changes that the backup lacks. They get a gap.
-  core.forgotten_through = core.revision;
-  const LockTable& table = impl_->locks.table();
-  for (Lock* lock = table.NextAfter({ObjectKind::kLock, ""}); lock != nullptr;
-       lock = table.NextAfter({lock->kind, lock->name})) {
-    if (lock->history == nullptr || lock->kind == ObjectKind::kOperation) continue;
-    lock->history->changes.clear();
-    lock->history->bytes = 0;
-    lock->history->dropped_through = core.revision;
-  }
+  // At version 3, StartRecovered() does this for prefixes alone.
+  impl_->locks.ForgetChanges(/*only_prefixes=*/false);
 
   // The sessions lack their keys. If they stayed, their clients would get kWrongKey, and not
   // kSessionEnded.

@@ -30,6 +30,10 @@ class Machine::Impl {
   // prefixes in `known` are taken from there.
   void RecountUsage(absl::Span<const QuotaUse> known = {});
 
+  // Call when a cluster begins. Observers may have seen changes of an earlier cluster that this
+  // state lacks, and would show them for ever. So they get a gap.
+  void ForgetEarlierChanges();
+
   std::vector<LimitUse> ListLimits() const;
   void HashLimits();
   void Read(const ReadHistory& read, Reply& reply) const;

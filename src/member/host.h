@@ -40,6 +40,14 @@ class Host {
   // The state machine, and the last entry that it has applied.
   virtual const machine::Machine& state() const = 0;
   virtual Index applied() const = 0;
+  // Whether this member's cluster was restored, and its log lacks the entry that begins it. A
+  // member that still loads its state knows that by the index of the restore's snapshot.
+  bool RestoredAndWaiting() const {
+    if (core() == nullptr) return false;
+    const bool restored =
+        state().version() == 0 ? core()->snapshot().index == 1 : state().awaits_start();
+    return restored && !core()->HoldsBeginning();
+  }
   // The running cluster time on a leader. On other members, the last applied entry's stamp.
   virtual std::int64_t ClusterTimeNs() const = 0;
   virtual const MemberId& leader() const = 0;  // empty: none is known

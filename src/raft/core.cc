@@ -269,6 +269,7 @@ void Core::Impl::BecomeFollower(Term term, MemberId leader) {
     ResetElectionTimer();
   }
   role_ = Role::kFollower;
+  election_open_ = false;
   leader_ = std::move(leader);
 }
 
@@ -359,6 +360,14 @@ bool Core::HoldsCommands() const {
   const Log& log = impl_->log();
   for (Index i = log.trimmed_through() + 1; i <= log.last_index(); ++i) {
     if (log.At(i).kind == EntryKind::kCommands && log.At(i).payload_bytes() > 0) return true;
+  }
+  return false;
+}
+bool Core::HoldsBeginning() const {
+  const Log& log = impl_->log();
+  const Index first = std::max(log.trimmed_through(), snapshot().index) + 1;
+  for (Index i = first; i <= log.last_index(); ++i) {
+    if (log.At(i).BeginsCluster()) return true;
   }
   return false;
 }

@@ -57,8 +57,8 @@ struct Options {
   // Whether the caller can read a snapshot that it has received, to send it on as a leader.
   bool keeps_received_snapshots = true;
   // A leader keeps up to this many bytes of log for a member that answers but lags, if that is less
-  // than the snapshot that the member would need instead. It always keeps `append_bytes_max`.
-  std::size_t catch_up_bytes_max = 0;
+  // than `append_bytes_max`, or than the snapshot that the member would need instead.
+  std::size_t catch_up_bytes_max = 1 << 20;
   // The commit index advances only while fewer bytes than this are committed and not reported as
   // Applied. Timer events commit the rest. So applying a long log does not block the caller.
   std::size_t apply_bytes_max = std::numeric_limits<std::size_t>::max();
@@ -169,6 +169,11 @@ struct Recover {
   std::string address;         // this member's address
   Payload payload;             // for the state machine, in the new cluster's first entry
   std::vector<Ancestor> line;  // the new cluster's ancestors
+  Term term = 0;               // the least term of that entry
+};
+// Makes a leader of a lower term step down, and campaign in `term` at once. Others ignore it.
+struct RaiseTerm {
+  Term term = 0;
 };
 // A disaster recovery on another member has continued this member's cluster as `cluster`, whose
 // ancestors are `line`. This member then follows the new cluster. It keeps its log until that
@@ -198,7 +203,7 @@ struct Loading {
 
 using Event = std::variant<Received, WriteDurable, WriteFailed, Propose, Read, Applied, Timer,
                            Configure, AttestLost, PeerRestarted, AllowVotes, Transfer, Recover,
-                           Follow, SnapshotPiece, Loading>;
+                           Follow, RaiseTerm, SnapshotPiece, Loading>;
 
 // ---- Output ----
 
@@ -336,6 +341,8 @@ class Core {
   Index trimmed_through() const;
   // True if some entry of the log has a non-empty payload of commands. O(entries).
   bool HoldsCommands() const;
+  // True if an entry after the snapshot begins a cluster. O(entries before that one).
+  bool HoldsBeginning() const;
   // The size of the log: payloads, and a fixed charge for each entry.
   std::size_t log_bytes() const;
   // The part of log_bytes() for the entries that the stored snapshot does not cover.

@@ -124,6 +124,7 @@ class Core::Impl {
   void StartElection(bool transfer = false);
   void AskForVotes(Term term, bool pre_vote, bool transfer = false);
   void CountVotes();
+  void On(const RaiseTerm& raise);
 
   // ---- timeouts.cc
 
@@ -276,6 +277,7 @@ class Core::Impl {
   Role role_ = Role::kFollower;
   Term term_ = 0;
   MemberId vote_;
+  bool election_open_ = false;  // this member campaigned in `term_`, and may still win it
   MemberId leader_;
   SnapshotInfo snapshot_;  // the stored snapshot, which is durable and complete
   Index commit_ = 0;

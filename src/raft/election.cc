@@ -107,7 +107,7 @@ void Core::Impl::On(const MemberId& from, const VoteResponse& response) {
   if (peer == nullptr || peer->self) return;
   const bool current = response.pre_vote
                            ? role_ == Role::kPreCandidate && response.request_term == term_ + 1
-                           : role_ == Role::kCandidate && response.request_term == term_;
+                           : election_open_ && response.request_term == term_;
   // A granted pre-vote counts even if the voter has already reached the requested term.
   const bool granted = response.granted && response.term <= response.request_term;
   if (response.term > term_ && !(granted && current)) {
@@ -122,7 +122,7 @@ void Core::Impl::On(const MemberId& from, const VoteResponse& response) {
   // there if it wins. If that time reached a quorum, at least one voter that elects this member
   // knows it.
   OnLeaderTime(response.time_term, response.time_ns);
-  peer->ballot = granted ? Ballot::kYes : Ballot::kNo;
+  (response.pre_vote ? peer->pre_ballot : peer->ballot) = granted ? Ballot::kYes : Ballot::kNo;
   CountVotes();
 }
 
@@ -130,14 +130,15 @@ void Core::Impl::StartPreVote() {
   role_ = Role::kPreCandidate;
   leader_ = {};
   ResetElectionTimer();
-  peers_.BeginVote();
-  if (Peer* self = peers_.self()) self->ballot = Ballot::kYes;
+  peers_.BeginVote(&Peer::pre_ballot);
+  if (Peer* self = peers_.self()) self->pre_ballot = Ballot::kYes;
   AskForVotes(term_ + 1, true);
   CountVotes();
 }
 
 void Core::Impl::StartElection(bool transfer) {
   role_ = Role::kCandidate;
+  election_open_ = true;
   asked_to_lead_ = transfer;
   ++term_;
   vote_ = options_.self;
@@ -145,7 +146,7 @@ void Core::Impl::StartElection(bool transfer) {
   leader_transfer_number_ = 0;
   SaveHardState();
   ResetElectionTimer();
-  peers_.BeginVote();
+  peers_.BeginVote(&Peer::ballot);
   // The member's own vote counts when it is durable. The requests wait for that too, because the
   // log that they describe must not shrink in a crash.
   AskForVotes(term_, false, transfer);
@@ -159,16 +160,22 @@ void Core::Impl::AskForVotes(Term term, bool pre_vote, bool transfer) {
   }
 }
 
+// The votes of an election that has timed out still count during the next pre-vote. A voter whose
+// disk is slower than this member's may need many timeouts to store its vote.
 void Core::Impl::CountVotes() {
-  const VoteResult result = peers_.Votes();
-  if (result == VoteResult::kPending) return;
-  if (result == VoteResult::kLost) {
-    BecomeFollower(term_, {});
-  } else if (role_ == Role::kPreCandidate) {
-    StartElection();
-  } else {
-    BecomeLeader();
-  }
+  const VoteResult votes = election_open_ ? peers_.Votes(&Peer::ballot) : VoteResult::kLost;
+  if (votes == VoteResult::kWon) return BecomeLeader();
+  const bool pre_vote = role_ == Role::kPreCandidate;
+  const VoteResult result = pre_vote ? peers_.Votes(&Peer::pre_ballot) : votes;
+  if (result == VoteResult::kLost) BecomeFollower(term_, {});
+  if (result == VoteResult::kWon) StartElection();
+}
+
+// The leader gives up its lease by stepping down. So the voters need not keep their promise to it.
+void Core::Impl::On(const RaiseTerm& raise) {
+  if (role_ != Role::kLeader || !peers_.SelfVotes() || term_ >= raise.term) return;
+  BecomeFollower(raise.term - 1, {});
+  StartElection(/*transfer=*/true);
 }
 
 }  // namespace tenure::raft

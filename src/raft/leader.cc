@@ -14,6 +14,7 @@ namespace tenure::raft {
 void Core::Impl::BecomeLeader() {
   Require(log_.last_term() < term_, "a term has one leader");
   role_ = Role::kLeader;
+  election_open_ = false;
   leader_ = options_.self;
   term_start_ = log_.last_index() + 1;
   rounds_ = Rounds(BaseTimeoutMaxNs());
@@ -296,9 +297,11 @@ Index Core::Impl::SnapshotTrim() const {
     const Index match = peer.progress.match();
     if (match >= through) continue;
     const std::size_t lag_bytes = log_.BytesThrough(through) - log_.BytesThrough(match);
-    const bool catches_up = !BehindLog(match + 1) && lag_bytes <= snapshot_.bytes &&
-                            log_.bytes() - log_.BytesThrough(match) <= options_.catch_up_bytes_max;
-    if (lag_bytes <= options_.append_bytes_max || catches_up) through = match;
+    const bool cheaper = lag_bytes <= options_.append_bytes_max ||
+                         (!BehindLog(match + 1) && lag_bytes <= snapshot_.bytes);
+    // A member with a hung disk still answers. It must not fill the log.
+    if (cheaper && log_.bytes() - log_.BytesThrough(match) <= options_.catch_up_bytes_max)
+      through = match;
   }
   return through;
 }

@@ -59,7 +59,7 @@ void Core::Impl::On(Recover& recover) {
     return;
   }
   // The lost members may have committed any entry of this log, so all entries are kept.
-  BecomeFollower(term_ + 1, {});
+  BecomeFollower(std::max(term_ + 1, recover.term), {});
   votes_withheld_ = false;  // the only voter must vote for itself, even if its storage lost writes
   pending_follow_.reset();
   incoming_ = {};

@@ -24,6 +24,7 @@ Peer& Peers::Add(const Server& server, std::vector<Peer>& previous, const Progre
   for (Peer& old : previous) {
     if (old.id != server.id) continue;
     peer.ballot = old.ballot;
+    peer.pre_ballot = old.pre_ballot;
     peer.round_trip_ns = old.round_trip_ns;
     peer.progress = std::move(old.progress);
   }
@@ -50,9 +51,9 @@ bool Peers::SelfAlone() const {
          SelfVotes();
 }
 
-void Peers::BeginVote() {
+void Peers::BeginVote(Ballot Peer::*ballot) {
   for (Peer& peer : peers_) {
-    peer.ballot = Ballot::kNone;
+    peer.*ballot = Ballot::kNone;
     peer.round_trip_ns = 0;
   }
 }
@@ -81,20 +82,20 @@ bool Peers::ShortHanded() const {
   return half(&Peer::incoming) || half(&Peer::outgoing);
 }
 
-VoteResult Peers::HalfVotes(bool Peer::*half) const {
+VoteResult Peers::HalfVotes(bool Peer::*half, Ballot Peer::*ballot) const {
   absl::InlinedVector<Ballot, 8> all;
   absl::InlinedVector<Ballot, 8> left;
   for (const Peer& peer : peers_) {
     if (!(peer.*half)) continue;
-    all.push_back(peer.ballot);
-    if (!peer.lost) left.push_back(peer.ballot);
+    all.push_back(peer.*ballot);
+    if (!peer.lost) left.push_back(peer.*ballot);
   }
   return CountVotes(all, left);
 }
 
-VoteResult Peers::Votes() const {
-  const VoteResult incoming = HalfVotes(&Peer::incoming);
-  return configuration_->joint() ? Both(incoming, HalfVotes(&Peer::outgoing)) : incoming;
+VoteResult Peers::Votes(Ballot Peer::*ballot) const {
+  const VoteResult incoming = HalfVotes(&Peer::incoming, ballot);
+  return configuration_->joint() ? Both(incoming, HalfVotes(&Peer::outgoing, ballot)) : incoming;
 }
 
 }  // namespace tenure::raft

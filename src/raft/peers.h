@@ -20,10 +20,11 @@ namespace tenure::raft {
 struct Peer {
   MemberId id;
   bool self = false;
-  bool incoming = false;  // a voter; in a joint configuration, a voter of C_new
-  bool outgoing = false;  // a voter of C_old in a joint configuration
-  bool lost = false;      // a newer incarnation reported it as lost
-  Ballot ballot = Ballot::kNone;
+  bool incoming = false;              // a voter; in a joint configuration, a voter of C_new
+  bool outgoing = false;              // a voter of C_old in a joint configuration
+  bool lost = false;                  // a newer incarnation reported it as lost
+  Ballot ballot = Ballot::kNone;      // in this member's last election
+  Ballot pre_ballot = Ballot::kNone;  // in its last pre-vote
   // The term in which the peer last restarted (PeerRestarted). Only its later votes count.
   Term votes_after = 0;
   // The smoothed round trip to the peer; 0: not measured yet.
@@ -68,10 +69,10 @@ class Peers {
   std::vector<Peer>::const_iterator begin() const { return peers_.begin(); }
   std::vector<Peer>::const_iterator end() const { return peers_.end(); }
 
-  // Prepares an election or pre-vote: clears all ballots, and the measured round trips, which may
+  // Prepares an election or pre-vote: clears its ballots, and the measured round trips, which may
   // be out of date.
-  void BeginVote();
-  VoteResult Votes() const;
+  void BeginVote(Ballot Peer::*ballot);
+  VoteResult Votes(Ballot Peer::*ballot) const;
 
   // The greatest x for which a quorum of the voters has `value(peer)` >= x. A joint configuration
   // needs a quorum of both its old and its new voters.
@@ -97,7 +98,7 @@ class Peers {
     if (lost_.empty()) return QuorumValue(absl::MakeSpan(all));
     return HalfValue(absl::MakeSpan(all), absl::MakeSpan(left));
   }
-  VoteResult HalfVotes(bool Peer::*half) const;
+  VoteResult HalfVotes(bool Peer::*half, Ballot Peer::*ballot) const;
   Peer& Add(const Server& server, std::vector<Peer>& previous, const Progress& fresh);
 
   MemberId self_;

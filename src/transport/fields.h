@@ -93,7 +93,8 @@ struct KnownEnvelopes {
 // ---- Clients
 
 TENURE_FIELDS(ClusterView, 0, r.member, r.leader, r.leader_address, Fixed(r.cluster.high),
-              Fixed(r.cluster.low), r.ancestors, r.members, r.members_index);
+              Fixed(r.cluster.low), r.ancestors, r.members, r.members_index,
+              r.restored_and_waiting);
 TENURE_FIELDS(ClientRequest, 0, r.id, OpenEnum(r.kind, kLastRequestKind, wire::kUnknownKind),
               r.reserved, r.command, r.session, r.after, r.forward, Fixed(r.key.high),
               Fixed(r.key.low), r.client);

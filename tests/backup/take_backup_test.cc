@@ -1,4 +1,7 @@
 // Taking a backup: the client's side and the leader's.
+#include <sys/stat.h>
+#include <unistd.h>
+
 #include <algorithm>
 #include <filesystem>
 #include <functional>
@@ -180,6 +183,48 @@ TEST_F(TakeBackupTest, FailedBackupLeavesTheEarlierFileAndNothingElse) {
   Execute(0, kLargeKeys, kLargeBytes);
   EXPECT_EQ(TakeWith([this] { WipeAll(); }).status().code(), absl::StatusCode::kUnavailable);
   EXPECT_EQ(ValueOf(CheckBackup(file_)), good);
+  EXPECT_THAT(Files(), ElementsAre("backup"));
+}
+
+TEST_F(TakeBackupTest, BackupOfAnotherClusterIsKeptUnderASecondName) {
+  Start();
+  Execute(0, 1);
+  std::vector<std::string> kept;
+  const BackupOptions options = {.on_kept = [&](const std::string& path) { kept.push_back(path); }};
+  ValueOf(TakeBackup(client_, file_, options));
+  const BackupInfo good = ValueOf(TakeBackup(client_, file_, options));
+  WipeAll();
+  Start();
+  const std::string second = file_ + "." + good.cluster.ToString();
+  // If the earlier file cannot be kept, it stays where it is.
+  std::filesystem::create_directory(second);
+  EXPECT_THAT(MessageOf(TakeBackup(client_, file_, options).status()), HasSubstr(second));
+  EXPECT_EQ(ValueOf(CheckBackup(file_)), good);
+  std::filesystem::remove(second);
+
+  for (int night = 0; night < 2; ++night) {
+    const BackupInfo empty = ValueOf(TakeBackup(client_, file_, options));
+    EXPECT_EQ(ValueOf(CheckBackup(file_)), empty);
+    EXPECT_EQ(ValueOf(CheckBackup(second)), good);
+  }
+  EXPECT_THAT(kept, ElementsAre(second));
+  EXPECT_EQ(Files().size(), 2u);
+}
+
+TEST_F(TakeBackupTest, DirectoryThatCannotBeReadTakesABackup) {
+  Start();
+  ASSERT_EQ(chmod(directory_.path().c_str(), 0333), 0);
+  const uid_t user = geteuid();
+  constexpr uid_t kNobody = 65534;
+  if (user == 0 && seteuid(kNobody) != 0) GTEST_SKIP() << "root cannot give up its rights here";
+  const bool reachable = eaccess(directory_.path().c_str(), W_OK) == 0;
+  const absl::Status first = TakeBackup(client_, file_).status();
+  const absl::StatusOr<BackupInfo> second = TakeBackup(client_, file_);
+  ASSERT_EQ(seteuid(user), 0);
+  ASSERT_EQ(chmod(directory_.path().c_str(), 0700), 0);
+  if (!reachable) GTEST_SKIP() << "other users cannot reach the temporary directory";
+  EXPECT_OK(first);
+  EXPECT_EQ(ValueOf(second), ValueOf(CheckBackup(file_)));
   EXPECT_THAT(Files(), ElementsAre("backup"));
 }
 

@@ -6,6 +6,8 @@
 
 #include <cstdint>
 #include <limits>
+#include <random>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -339,6 +341,49 @@ TEST_F(QuotasTest, BytesOfAPrefixStayRightWhenOtherQuotasComeAndGoAndAfterAResto
   machine = Restore(Snapshot(machine)).value();
   EXPECT_THAT(bytes(), ::testing::ElementsAre(3 * one, one));
   EXPECT_EQ(List().at(0).used.bytes, 4 * one);
+}
+
+// The sums of ranges split and vanish as keys come and go, in random order and in ascending order.
+TEST_F(QuotasTest, NewQuotaCountsManyKeysRightWhereverItsPrefixEnds) {
+  machine.RaiseVersion(kNewestMachineVersion);
+  const std::string outcome(16'000, 'o');
+  const std::vector<std::string> scopes = {"", "a", "a/1", "ab"};
+  std::set<std::pair<std::string, std::string>> stored;
+  std::mt19937 random(1);  // NOLINT(cert-msc*,bugprone-random-generator-seed): repeatable
+  const auto toggle = [&](const std::string& scope, const std::string& key) {
+    admin_ = Open(60, "admin");
+    if (stored.erase({scope, key}) != 0) {
+      ASSERT_EQ(Execute(admin_.Next(Forget{scope, key})).code, ReplyCode::kOk);
+    } else {
+      stored.emplace(scope, key);
+      const Revision token = Attempt(Execute(admin_.Next(Begin{.scope = scope, .key = key})));
+      Execute(admin_.Next(FinishAttempt{scope, key, token, Outcome::kCompleted, outcome}));
+    }
+  };
+  const auto check = [&] {
+    for (const std::string prefix :
+         {"", "a", "a/", "a/1", "a/1/", "a/1/2", "a/12", "a/9", "ab/1", "1", "1/", "z", "ab/z1"}) {
+      std::uint64_t bytes = 0;
+      for (const auto& [scope, key] : stored) {
+        if (NameOfKey(scope, key).starts_with(prefix))
+          bytes += kRecordBytes + scope.size() + key.size() + outcome.size();
+      }
+      Set({.of_names = true, .whose = prefix, .bytes = 1 << 30});
+      EXPECT_EQ(List().at(0).used.bytes, bytes) << prefix;
+      Set({.of_names = true, .whose = prefix});
+    }
+  };
+  for (int round = 0; round < 3; ++round) {
+    for (int i = 0; i < 400; ++i) {
+      const std::string& scope = scopes[random() % scopes.size()];
+      const std::string slash = random() % 2 == 0 ? "1/" : "";
+      toggle(scope, slash + std::to_string(random() % 200));
+    }
+    for (int i = 100; i < 250; ++i) toggle("ab", "z" + std::to_string(i));
+    check();
+    machine = Restore(Snapshot(machine)).value();
+    check();
+  }
 }
 
 }  // namespace

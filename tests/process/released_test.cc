@@ -5,10 +5,12 @@
 
 #include <cstdint>
 #include <cstdlib>
+#include <filesystem>
 #include <string>
 #include <vector>
 
 #include "gmock/gmock.h"
+#include "tenure/command.h"
 #include "tenure/version.h"
 #include "tests/process/cluster.h"
 #include "tests/support/matchers.h"
@@ -102,6 +104,65 @@ TEST_F(ReleasedTest, RollingUpgradeKeepsHeldLockAndStoredOutcomeAndRaisesMachine
   EXPECT_TRUE(holder.running());
   holder.CloseInput();
   EXPECT_EQ(holder.Wait().status, 0);
+}
+
+TEST_F(ReleasedTest, OperatorCanGoBackUntilTheMachineVersionRises) {
+  Cluster cluster({.data = Path("."), .programs = {released_, released_, released_}});
+  EXPECT_EQ(Once(cluster, released_, "k", "charged"), "charged\n");
+  for (const std::string& program : {std::string(kProgram), released_}) {
+    cluster.SetProgram(0, program);
+    cluster.Restart(0);
+    ASSERT_TRUE(Eventually([&] {
+      return RunTenure({"member", "transfer", "n1"}, cluster.endpoints()).status == 0;
+    })) << cluster.member(0).err();
+    EXPECT_EQ(Once(cluster, kProgram, "k", "twice"), "charged\n");
+  }
+}
+
+TEST_F(ReleasedTest, OldReleaseAsksForANewerOneOnTodaysDataAndBackups) {
+  Cluster upgraded({.members = 1, .data = Path("."), .programs = {released_}});
+  EXPECT_EQ(Once(upgraded, released_, "k", "charged"), "charged\n");
+  const auto expect_refusal = [&](const std::string& data) {
+    const Result old =
+        RunTenure({"serve", "--id=n1", "--cluster=n1=" + upgraded.address(0), "--data=" + data}, "",
+                  released_);
+    EXPECT_NE(old.status, 0) << data;
+    EXPECT_THAT(old.err, ::testing::HasSubstr("written by a newer version of Tenure")) << data;
+  };
+  upgraded.SetProgram(0, kProgram);
+  upgraded.Restart(0);
+  ASSERT_TRUE(
+      Eventually([&] { return upgraded.Status()["machine_version"] == kNewestMachineVersion; }));
+  ASSERT_EQ(RunTenure({"backup", Path("backup")}, upgraded.endpoints()).status, 0);
+  upgraded.member(0).Kill();
+  expect_refusal(upgraded.data(0));
+  upgraded.Restart(0);
+  EXPECT_EQ(Once(upgraded, kProgram, "k", "twice"), "charged\n");
+  upgraded.member(0).Kill();
+
+  const Result restored = RunTenure(
+      {"restore", Path("backup"), "--data=" + Path("restored"), "--id=n1", "--cluster=n1=h:1"});
+  ASSERT_EQ(restored.status, 0) << restored.err;
+  expect_refusal(Path("restored"));
+  std::filesystem::create_directory(Path("new"));
+  const std::string begun = Cluster({.members = 1, .data = Path("new")}).data(0);
+  expect_refusal(begun);
+  // 0.1.0 has no backups.
+  if (RunTenure({"--help"}, "", released_).out.find("  restore") == std::string::npos) return;
+  EXPECT_THAT(RunTenure({"restore", "--check", Path("backup")}, "", released_).err,
+              ::testing::HasSubstr("needs a later release"));
+}
+
+TEST_F(ReleasedTest, TermsOfANewClusterRiseAlsoUnderALeaderOfTheOldRelease) {
+  const std::uint64_t earlier = Cluster({.members = 1}).Status()["term"];
+  const Cluster cluster({.programs = {released_, released_, kProgram}});
+  for (const char* const name : {"n3", "n1"}) {
+    ASSERT_TRUE(Eventually([&] {
+      return RunTenure({"member", "transfer", name}, cluster.endpoints()).status == 0;
+    }));
+  }
+  ASSERT_EQ(cluster.AwaitLeader(), 0);
+  EXPECT_GT(cluster.Status()["term"], earlier);
 }
 
 }  // namespace

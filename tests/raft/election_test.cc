@@ -39,6 +39,34 @@ TEST_F(VotingTest, CandidateStartsFreshElectionTimeoutAfterSlowPreVote) {
   EXPECT_FALSE(now_.PlusNs(300 * kMs).Reached(out.deadline));
 }
 
+TEST_F(VotingTest, LateVoteWinsDuringTheNextPreVoteUnlessALeaderWasHeard) {
+  for (const bool leader_heard : {false, true}) {
+    Start();
+    TimeOut();
+    From(kB, VoteResponse{1, 2, true, true});
+    ASSERT_EQ(core_->role(), Role::kCandidate);
+    if (leader_heard) From(kC, Append(2, 1, 1, {}));
+    TimeOut();
+    ASSERT_EQ(core_->role(), Role::kPreCandidate);
+    From(kB, VoteResponse{2, 2, false, true});
+    EXPECT_EQ(core_->role(), leader_heard ? Role::kPreCandidate : Role::kLeader);
+    EXPECT_EQ(core_->term(), 2u);
+  }
+}
+
+TEST_F(VotingTest, OnlyALeaderRaisesItsTermAndItLosesItsLeaseFirst) {
+  Step(RaiseTerm{1000});
+  EXPECT_EQ(core_->term(), 1u);
+  Lead();
+  ASSERT_TRUE(core_->HasLease(now_));
+  Step(RaiseTerm{1000});
+  EXPECT_FALSE(core_->HasLease(now_));
+  EXPECT_TRUE(Sent<VoteRequest>(kB).at(0).transfer);
+  From(kB, VoteResponse{1000, 1000, false, true});
+  EXPECT_EQ(core_->role(), Role::kLeader);
+  EXPECT_EQ(core_->term(), 1000u);
+}
+
 using VotingDeathTest = OneCoreTest;
 
 TEST_F(VotingDeathTest, WinningElectionForTermThatAlreadyHasLogEntriesAbortsProcess) {

@@ -5,6 +5,7 @@
 #include <memory>
 #include <mutex>
 #include <string>
+#include <tuple>
 #include <utility>
 #include <vector>
 
@@ -61,6 +62,8 @@ class MembersTarget final : public Target {
         {"Member::Shutdown", 1, [this](Actor& actor) { Restart(actor, &MembersTarget::ShutDown); }},
         {"Member::Stop", 1, [this](Actor& actor) { Restart(actor, &MembersTarget::Stop); }},
         {"Member::HandOver", 1, [this](Actor& actor) { HandOver(actor); }},
+        {"RemoveMember and AddMember", 1, [this](Actor& actor) { RemoveAndAdd(actor); }},
+        {"ReplaceMember", 1, [this](Actor& actor) { AddReplaceAndRemove(actor); }},
     };
   }
   // Any call may get these codes when its member stops (see Member::Stop).
@@ -80,26 +83,30 @@ class MembersTarget final : public Target {
             .label = whole};
   }
 
-  void Start(std::size_t i, bool is_new) {
-    const std::string id = absl::StrCat("n", i + 1);
+  std::unique_ptr<Member> NewMember(const std::string& id, const std::string& list, bool is_new) {
     absl::StatusOr<std::unique_ptr<Member>> member;
-    // Retries, because the system may have given the port to an outgoing connection for a moment.
+    // Retries, because a test that runs beside this one may have drawn the port while it was free.
     const bool started = process::Eventually([&] {
-      member = StartMember({.id = id,
-                            .cluster = list_,
-                            .data = on_disk_ ? directory_ / id : "",
-                            .assert_new = is_new,
-                            .on_stopped =
-                                [this](const absl::Status& why) {
-                                  verdict_.Violated("a member stopped by itself", why.ToString());
-                                },
-                            // So a restart may change the member's transport.
-                            .transport = for_testing::TransportOf(starts_)});
+      MemberOptions options = {.id = id, .cluster = list, .data = on_disk_ ? directory_ / id : ""};
+      options.assert_new = is_new;
+      options.wait_if_removed = true;
+      options.on_stopped = [this](const absl::Status& why) {
+        verdict_.Violated("a member stopped by itself", why.ToString());
+      };
+      // So a restart may change the member's transport.
+      options.transport = for_testing::TransportOf(starts_);
+      member = StartMember(std::move(options));
       return member.ok();
     });
     if (!started) verdict_.Violated("a member does not start", member.status().ToString());
+    ++starts_;
+    return std::move(member).value();
+  }
+
+  void Start(std::size_t i, bool is_new) {
+    std::unique_ptr<Member> member = NewMember(absl::StrCat("n", i + 1), list_, is_new);
     const std::lock_guard lock(mutex_);
-    places_[i] = {std::move(member).value(), absl::StrCat("start", ++starts_, "/")};
+    places_[i] = {std::move(member), absl::StrCat("start", starts_, "/")};
   }
 
   // Waits until all members are voters again. Only then is it safe to restart another member, which
@@ -166,6 +173,42 @@ class MembersTarget final : public Target {
       Calls::Call(actor.round().stage.calls, actor.name(), place.label, {Code::kUnavailable})
           .Answer(place.member->HandOver());
     }
+  }
+
+  // Each change must succeed, because all members run. The other threads act meanwhile.
+  void Changed(Actor& actor, const absl::StatusOr<ClusterStatus>& change) {
+    if (!change.ok()) verdict_.Violated("a change of members fails", change.status().ToString());
+    actor.BlockOnly();
+    for (int step = 0; step < 10; ++step) actor.round().agenda.RunNext();
+    actor.Succeeded();
+  }
+
+  // The member may be the leader, and has clients of its own.
+  void RemoveAndAdd(Actor& actor) {
+    const Member& member = *places_[actor.Below(kMembers)].member;
+    Changed(actor, inspector_.RemoveMember(member.id().name));
+    Changed(actor, inspector_.AddMember(member.id().name, member.address()));
+    AwaitAllVote();
+  }
+
+  // A fourth member joins and leads. A fifth takes its place, leads, and is removed.
+  void AddReplaceAndRemove(Actor& actor) {
+    std::vector<std::unique_ptr<Member>> guests;
+    for (const int port : process::FreePorts(2)) {
+      const std::string name = absl::StrCat("guest", starts_);
+      const std::string address = absl::StrCat("127.0.0.1:", port);
+      guests.push_back(NewMember(name, absl::StrCat(list_, ",", name, "=", address), false));
+      Changed(actor, guests.size() == 1
+                         ? inspector_.AddMember(name, address)
+                         : inspector_.ReplaceMember(guests[0]->id().name, name, address));
+      // A member that has just joined may not lead yet.
+      absl::StatusOr<ClusterStatus> led;
+      std::ignore =
+          process::Eventually([&] { return (led = inspector_.TransferLeadership(name)).ok(); });
+      Changed(actor, led);
+    }
+    Changed(actor, inspector_.RemoveMember(guests[1]->id().name));
+    AwaitAllVote();
   }
 
   void AskLead(Actor& actor) {

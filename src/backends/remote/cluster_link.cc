@@ -65,6 +65,7 @@ void ClusterLink::Stop() {
 absl::Status ClusterLink::last_error() const {
   if (!stopped_) RequireOnLoop(*loop_);
   if (!client_limit_error_.ok()) return client_limit_error_;
+  if (!restore_error_.ok()) return restore_error_;
   // While disconnected, reports a member's refusal of this client in preference to last_error_,
   // because a refusal is more informative than a timeout.
   const absl::Status refusal = connected() ? absl::OkStatus() : cluster_.AnyRefusal();
@@ -96,12 +97,12 @@ void ClusterLink::SearchAfter(absl::Duration wait, std::string address) {
 
 void ClusterLink::Search(std::string address) {
   const Instant now = loop_->Now();
-  if (!tries_members_) tries_members_ = user_.needs() == User::Needs::kLeader;
+  if (!needed_leader_) needed_leader_ = user_.needs() == User::Needs::kLeader;
   // Skips the member address that has just failed (address_), unless no other is due. It could be
   // next in the list, if the client got there by a leader hint.
   if (address.empty()) {
     address = cluster_.NextAddress([&](const std::string& each) {
-      if (!tries_members_ && !cluster_.IsEndpoint(each)) return false;
+      if (!needed_leader_ && !met_other_cluster_ && !cluster_.IsEndpoint(each)) return false;
       return (each != address_ || cluster_.IsIndirect(each)) && IsDue(each, now);
     });
   }
@@ -164,18 +165,30 @@ ClusterLink::ConnectionPtr ClusterLink::ExtractAttempt(const MemberConnection& a
   return taken;
 }
 
+absl::Status ClusterLink::Admit(const std::string& address, const ClusterView& view) {
+  absl::Status own = cluster_.Admit(address, view, loop_->Now());
+  if (view.restored_and_waiting ? !own.ok() : !view.leader.empty())
+    restore_error_ = view.restored_and_waiting ? own : absl::OkStatus();
+  return own;
+}
+
 void ClusterLink::OnGreeted(MemberConnection& connection) {
   RequireOnLoop(*loop_);
   const Instant now = loop_->Now();
   if (!now.Reached(connection.started() + kSlowAttempt)) timeout_factor_ = 1;
   if (const ClusterView* const view = connection.view()) {
-    const absl::Status own = cluster_.Admit(connection.address(), *view, now);
-    tries_members_ |= !own.ok();
+    const absl::Status own = Admit(connection.address(), *view);
+    met_other_cluster_ = !own.ok();
     if (!own.ok()) return OnAttemptFailed(connection, own);
   } else if (!options_.cluster.empty()) {
     return OnClosed(connection,
                     absl::PermissionDeniedError(absl::StrCat(
                         connection.address(), ": the member does not report its cluster id")));
+  }
+  if (!needed_leader_) needed_leader_ = user_.needs() == User::Needs::kLeader;
+  if (!needed_leader_ && !cluster_.IsEndpoint(connection.address())) {
+    ExtractAttempt(connection).reset();
+    return SearchAfter(NextBackoff());
   }
   if (!connected()) return Use(ExtractAttempt(connection));
   if (silent_) return ReplaceSilent(connection);
@@ -274,7 +287,7 @@ void ClusterLink::OnMessage(MemberConnection& connection, ServerMessage message,
   RequireOnLoop(*loop_);
   const ClusterView* const view = connection.view();
   if (view_changed && view != nullptr) {
-    const absl::Status own = cluster_.Admit(connection.address(), *view, loop_->Now());
+    const absl::Status own = Admit(connection.address(), *view);
     if (!own.ok()) return OnClosed(connection, own);
     if (!view->leader_address.empty()) SetLeader(view->leader_address);
   }
@@ -337,7 +350,8 @@ void ClusterLink::AdjustSilenceLimit(absl::Duration silence) {
 
 void ClusterLink::OnServed() {
   RequireOnLoop(*loop_);
-  tries_members_ = true;
+  needed_leader_ = true;
+  restore_error_ = absl::OkStatus();
   backoff_ = absl::ZeroDuration();
   client_limit_error_ = absl::OkStatus();
   if (!forward_) attempts_.clear();
@@ -365,6 +379,8 @@ bool ClusterLink::AllEndpointsTried() const {
 void ClusterLink::OnNotLeader(const std::string& hint) {
   RequireOnLoop(*loop_);
   const std::string from = address_;
+  const ClusterView* const view = current().view();
+  if (view != nullptr && view->restored_and_waiting && view->leads()) restore_error_ = last_error_;
   const bool first_failure = backoff_ == absl::ZeroDuration();
   // A leader that hands over names itself at first, and then nobody until its successor is elected.
   const bool steps_down = first_failure && from == leader_ && (hint.empty() || hint == from);

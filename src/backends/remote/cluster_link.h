@@ -106,6 +106,8 @@ class ClusterLink final : private MemberConnection::Owner {
   void StartAttempt(const std::string& address);
   MemberConnection* AttemptTo(const std::string& address) const;
   ConnectionPtr ExtractAttempt(const MemberConnection& attempt);
+  // KnownCluster::Admit(), which also updates restore_error_.
+  absl::Status Admit(const std::string& address, const ClusterView& view);
   void OnAttemptFailed(const MemberConnection& attempt, const absl::Status& why);
   absl::Duration NextBackoff();
 
@@ -142,10 +144,11 @@ class ClusterLink final : private MemberConnection::Owner {
   absl::Duration backoff_;
   raft::Prng jitter_;
   int timeout_factor_ = 1;
-  // Whether addresses from the cluster's member list are tried too. False while the client only
-  // asks members about themselves, such as for their status: it then uses only the given endpoints.
-  // True once it has needed a leader, or has met another cluster.
-  bool tries_members_ = false;
+  // False while the client has only asked members about themselves, such as for their status. It
+  // then uses only the given endpoints.
+  bool needed_leader_ = false;
+  // Such a client tries the members' addresses only to find out whether its cluster was replaced.
+  bool met_other_cluster_ = false;
 
   ConnectionPtr current_;
   bool silent_ = false;  // current_ has been silent for silence_max
@@ -166,6 +169,8 @@ class ClusterLink final : private MemberConnection::Owner {
   absl::Status last_error_;
   // The error from a member at its client limit; reset once a leader answers a request.
   absl::Status client_limit_error_;
+  // Why a restored cluster waits. It says more than the errors of its members that are down.
+  absl::Status restore_error_;
 };
 
 }  // namespace tenure::backends

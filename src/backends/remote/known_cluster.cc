@@ -73,6 +73,15 @@ KnownCluster::Answer* KnownCluster::AnswerAt(const std::string& address) {
 // ---- Identity
 
 absl::Status KnownCluster::Admit(const std::string& address, const ClusterView& view, Instant now) {
+  // The earlier cluster may still serve. Only a client without a cluster talks to such a member, so
+  // that an operator can remove members there.
+  if (view.restored_and_waiting && !Continues(view)) {
+    if (Answer* const answer = AnswerAt(address)) *answer = {};
+    if (!identified()) return absl::OkStatus();
+    return absl::UnavailableError(
+        absl::StrCat(address, ": member ", view.member,
+                     " is of a restored cluster that does not serve yet; its status says why"));
+  }
   // Also accepts a member that has no cluster yet. That is harmless: it refuses all commands and
   // gives the reason.
   if (view.cluster.empty() || !identified() || Continues(view)) {

@@ -37,8 +37,14 @@ absl::StatusOr<BackupInfo> ConnectAndTake(const BackupFlags& flags, ProgressMete
     return absl::InvalidArgumentError("standard output is a terminal: give a file's name");
   const absl::StatusOr<Coordinator> coordinator = ConnectTo(flags.endpoints);
   if (!coordinator.ok()) return coordinator.status();
+  const auto warn = [&](const std::string& kept) {
+    meter.Clear();
+    Complain("backup", absl::StrCat("warning: ", flags.file,
+                                    " was not a backup of this cluster, and is kept as ", kept,
+                                    ". Check that this cluster has your data"));
+  };
   return TakeBackup(*coordinator, flags.file,
-                    {.timeout = flags.timeout, .progress = meter.callback()});
+                    {.timeout = flags.timeout, .progress = meter.callback(), .on_kept = warn});
 }
 
 absl::StatusOr<BackupInfo> CheckOrRestore(const RestoreFlags& flags, ProgressMeter& meter) {

@@ -202,12 +202,19 @@ void LockTable::EraseIdle(Lock& lock) {
   Erase(lock);
 }
 
-void LockTable::ForgetChangesOfPrefixes() {
-  for (const auto& [name, prefix] : prefixes_) {
-    core_->Touch(*prefix);
-    prefix->history->changes.clear();
-    prefix->history->bytes = 0;
-    prefix->history->dropped_through = core_->revision;
+void LockTable::ForgetChanges(bool only_prefixes) {
+  const auto forget = [this](Lock& lock) {
+    core_->Touch(lock);
+    lock.history->changes.clear();
+    lock.history->bytes = 0;
+    lock.history->dropped_through = core_->revision;
+  };
+  for (const auto& [name, prefix] : prefixes_) forget(*prefix);
+  if (only_prefixes) return;
+  core_->forgotten_through = core_->revision;
+  Sort();
+  for (const std::unique_ptr<Lock>& lock : sorted_) {
+    if (lock->history != nullptr && lock->kind != ObjectKind::kOperation) forget(*lock);
   }
 }
 

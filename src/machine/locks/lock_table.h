@@ -72,8 +72,8 @@ class LockTable {
   }
   // Deletes a lock that is on the idle list.
   void EraseIdle(Lock& lock);
-  // Drops the changes of all observed prefixes, so that each of their observers gets a gap.
-  void ForgetChangesOfPrefixes();
+  // Drops the changes of all locks, elections and prefixes, so that each observer gets a gap.
+  void ForgetChanges(bool only_prefixes);
   // Deletes an unpacked key that nobody uses. The caller must have called Core::Touch() on it.
   void EraseKey(Lock& key);
   // Adds a lock from a snapshot. Null if its name or its position in the idle list is taken.

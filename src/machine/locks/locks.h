@@ -50,7 +50,7 @@ class Locks {
   void PackKeys() {
     if (table_.has_keys_to_pack()) PackUnusedKeys();
   }
-  void ForgetChangesOfPrefixes() { table_.ForgetChangesOfPrefixes(); }
+  void ForgetChanges(bool only_prefixes) { table_.ForgetChanges(only_prefixes); }
   // See PackedKeys::Dismantle().
   bool Dismantle(std::size_t keys) { return table_.Dismantle(keys); }
   // Continues the grants that DeferGrant() deferred, oldest first, within Core::budget.
@@ -120,9 +120,6 @@ class Locks {
   void DropClaim(Claim& claim);
   // Adds (`sign` 1) or subtracts (-1) an idempotency key's bytes, for the limits and the quotas.
   void CountKey(const Lock& key, std::int64_t sign);
-  // What the keys count whose names begin with `prefix`. Visits single keys only if the prefix
-  // ends inside their names, and not in their scope.
-  std::int64_t QuotaBytesUnder(absl::string_view prefix) const;
   // Replaces a text of the key's record, and updates the byte counts for limits and
   // quotas.
   void Store(Lock& key, std::string KeyRecord::*field, const std::string& bytes);
@@ -250,7 +247,7 @@ class Locks {
   Timers<Timed> timers_;    // wait deadlines, attempt deadlines and lock delays
   Timers<Lock*> expiries_;  // of unpacked keys
   NamedWaits named_;
-  KeyUsage key_usage_;
+  KeyUsage key_usage_{&table_};
   std::uint64_t waiters_[3] = {};  // in all queues, by ObjectKind; without observers
   absl::btree_map<std::uint64_t, Lock*> pending_;  // locks with deferred grants, oldest first
   std::vector<Lock*> changed_;  // locks whose waiters may now be granted; empty between commands

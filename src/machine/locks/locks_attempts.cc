@@ -159,29 +159,9 @@ void Locks::RecountKeysInQuotas(absl::Span<const QuotaUse> known) {
       return use.quota.of_names && use.quota.whose == quota.whose;
     });
     quotas.CountFor(quota, &Quota::bytes,
-                    same == known.end() ? QuotaBytesUnder(quota.whose)
+                    same == known.end() ? key_usage_.Under(quota.whose).QuotaBytes(core_->version)
                                         : static_cast<std::int64_t>(same->used.bytes));
   }
-}
-
-std::int64_t Locks::QuotaBytesUnder(absl::string_view prefix) const {
-  std::int64_t bytes = 0;
-  for (const auto& [scope, sum] : key_usage_.by_scope()) {
-    const std::string head = NameOfKey(scope, "");  // how the names of the scope's keys begin
-    if (absl::StartsWith(head, prefix)) {
-      bytes += sum.QuotaBytes(core_->version);
-    } else if (absl::StartsWith(prefix, head)) {
-      const std::string first = KeyName(scope, prefix.substr(head.size()));
-      const auto add = [&](const Lock& key) {
-        if (!absl::StartsWith(key.name, first)) return false;
-        bytes += KeyUsage::Of(key).QuotaBytes(core_->version);
-        return true;
-      };
-      if (const Lock* const key = table_.ViewKey(first)) add(*key);
-      table_.ForEachAfter({ObjectKind::kOperation, first}, add);
-    }
-  }
-  return bytes;
 }
 
 void Locks::Store(Lock& key, std::string KeyRecord::*field, const std::string& bytes) {

@@ -72,8 +72,9 @@ bool Locks::RestorePacked(const Lock& key, const Locks* similar) {
   const PackedKey* const twin =
       similar == nullptr ? nullptr : similar->table_.packed().Find(key.name);
   if (twin != nullptr && twin->SameContent(packed)) packed = *twin;
+  if (!table_.Restore(std::move(packed))) return false;
   CountKey(key, 1);
-  return table_.Restore(std::move(packed));
+  return true;
 }
 
 bool Locks::RestoreHolder(Lock& lock, Session& session) {

@@ -12,6 +12,7 @@
 #include "base/require.h"
 #include "machine/codec.h"
 #include "member/actor/actor.h"
+#include "member/snapshots/data_format.h"
 
 namespace tenure::member {
 namespace {
@@ -69,7 +70,7 @@ void Actor::Execute(raft::Output&& output) {
 
 void Actor::PublishLead() {
   const raft::Core::Lease lease = core_.has_value() ? core_->lease(now_) : raft::Core::Lease();
-  if (lease.ns > 0 && !core_->transferring()) {
+  if (lease.ns > 0 && !core_->transferring() && !machine_.awaits_start()) {
     lead_->Publish(core_->term(), lease.since, lease.ns);
   } else if (!leading() || core_->transferring() || ShortHanded()) {
     lead_->Withdraw();
@@ -101,6 +102,7 @@ void Actor::Write(raft::WriteBatch batch) {
   const raft::WriteId id = last_write_ = batch.id;
   if (storage_->durable()) {
     batch.attested = restart_check_.records().PopChanged();
+    batch.data_format = DataFormatOf(batch);
     if (metrics_ != nullptr) metrics_->OnWriteBegun();
   } else {
     Snapshots::RemoveBytes(batch);

@@ -11,8 +11,11 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
+#include "base/require.h"
 #include "machine/codec.h"
 #include "member/actor/actor.h"
+#include "member/bootstrap/genesis.h"
+#include "member/snapshots/data_format.h"
 
 namespace tenure::member {
 namespace {
@@ -40,6 +43,14 @@ constexpr absl::Duration kBacklogPause = absl::Milliseconds(10);
 
 // The inbox for other members' messages keeps room for at most this many between turns.
 constexpr std::size_t kPeerInboxKept = 64;
+
+// Entry 1 has term 1, which all releases demand. A member without it gets the term from its leader.
+raft::HardState HardStateAtEntry(const raft::Entry& first, std::uint32_t newest_version) {
+  if (first.index == 0) return {1, {}};
+  const auto genesis = machine::DecodeGenesis(*first.payload, newest_version);
+  Require(genesis.ok(), "a member enters only a cluster whose genesis it has checked");
+  return {std::max<Term>(FirstTerm(genesis->first_revision), 1), {}};
+}
 
 }  // namespace
 
@@ -213,6 +224,7 @@ void Actor::HandleTimers() {
   if (core_.has_value()) restart_check_.Advance();
   OnHeartbeat();
   recovery_.Advance();
+  restored_start_.MaybeAsk();
   if (now_.Reached(bootstrap_deadline_)) ExecuteBootstrap(bootstrap_.Timer(now_));
   roster_.Advance();
   reporter_.LogTrouble();
@@ -387,9 +399,10 @@ void Actor::ExecuteBootstrap(Bootstrap::Output output) {
   // members.
   Bootstrap::Entering& entering = *output.entering;
   raft::WriteBatch batch;
-  batch.hard_state = raft::HardState{1, {}};
+  batch.hard_state = HardStateAtEntry(entering.first, newest_version_);
   if (entering.first.index != 0) batch.entries = {entering.first};
   batch.entered = entering.cluster;
+  batch.data_format = DataFormatOf(batch);
   storage_->Write(std::move(batch),
                   [anchor = anchor_, entering = std::move(entering)](absl::Status status) mutable {
                     EnterFromAnywhere(anchor, [entering = std::move(entering),
@@ -404,7 +417,7 @@ void Actor::OnEntered(Bootstrap::Entering entering, absl::Status status) {
   now_ = loop_.Now();
   cluster_ = entering.cluster;
   raft::Initial initial;
-  initial.hard_state = {1, {}};
+  initial.hard_state = HardStateAtEntry(entering.first, newest_version_);
   if (entering.first.index != 0) initial.entries = {std::move(entering.first)};
   // An invited member does not vote for an election timeout, because the cluster is already running
   // and its leader may hold a lease. A founding member may vote at once, because no leader has

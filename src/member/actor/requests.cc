@@ -142,7 +142,8 @@ void Requests::AdmitWrite(RequesterRef ref, ClientRequest& request) {
     return Refuse(asked, Refusal::kInvalid, "a read was sent as a write");
   if (core().short_handed())
     return Refuse(asked, Refusal::kOverloaded, "a lost member is being replaced");
-  if (state().awaits_start()) return Refuse(asked, Refusal::kOverloaded, WhyRestoredWaits(host_));
+  // The client must look for a cluster that serves.
+  if (state().awaits_start()) return Refuse(asked, Refusal::kNotLeader, WhyRestoredWaits(host_));
   // A member with an older program would stop at an entry that needs a newer machine version than
   // the active one. A leader knows the active version once it has applied all entries from before
   // its term. At least the first version is active.
@@ -257,7 +258,7 @@ void Requests::AdmitRead(RequesterRef ref, ClientRequest& request) {
   }
   if (core().short_handed())
     return Refuse(asked, Refusal::kOverloaded, "a lost member is being replaced");
-  if (state().awaits_start()) return Refuse(asked, Refusal::kOverloaded, WhyRestoredWaits(host_));
+  if (state().awaits_start()) return Refuse(asked, Refusal::kNotLeader, WhyRestoredWaits(host_));
   ++in_flight_;
   new_reads_.push_back(std::move(read));
 }

@@ -115,8 +115,9 @@ class Bootstrap {
       ClusterId cluster;
       MemberId from;
       std::shared_ptr<const raft::Configuration> configuration;
-      bool includes_this_member =
-          false;  // this member is in that cluster, not just about to be added
+      // This member is in that cluster, not just about to be added.
+      bool includes_this_member = false;
+      bool restored_and_waiting = false;
     };
     // A cluster to follow: it was recovered from this member's cluster, or it summons this member
     // while this member has no configuration yet.
@@ -202,6 +203,8 @@ class Bootstrap {
     bool led = false;
   };
   void SetLogEnd(const LogEnd& end) { log_end_ = end; }
+  // Sets Host::RestoredAndWaiting(), which this member's summonses show.
+  void SetRestoredAndWaiting(bool waiting) { restored_and_waiting_ = waiting; }
   // Sets whether an operator has asked to recover from this member's data. If so, this member
   // objects to another member's recovery from an older log.
   void SetRecovers(bool recovers) { recovers_ = recovers; }
@@ -219,6 +222,8 @@ class Bootstrap {
   };
   std::optional<Answer> AnswerOf(const std::string& name, Instant now,
                                  std::uint64_t since = 0) const;
+  // A recent answer of a member that is in another cluster, and knows a leader of it.
+  std::optional<Answer> AnswerOfLivingCluster(Instant now) const;
   // AskToAgree asks these incarnations to agree to a recovery from this member's log. AgreementOf
   // returns one incarnation's answer to the question with that number.
   Output AskToAgree(Instant now, std::uint64_t number, const std::vector<MemberId>& all);
@@ -377,6 +382,7 @@ class Bootstrap {
   bool holds_commands_ = false;
   LogEnd log_end_;
   bool recovers_ = false;
+  bool restored_and_waiting_ = false;
   std::uint64_t permissions_digest_ = 0;
   std::uint64_t agreement_ = 0;  // the question number of the last AskToAgree()
 

@@ -52,7 +52,7 @@ void Bootstrap::Summon(const Peer& who) {
   }
   // A restored cluster that does not serve yet claims no member that has not joined. Otherwise
   // the members of a working cluster would stop, as if they had the wrong data.
-  if (all->voters.size() <= all->learners.size()) {
+  if (restored_and_waiting_) {
     for (raft::Server& learner : all->learners) {
       if (learner.id.incarnation == kNotJoined) learner.id.incarnation = 0;
     }
@@ -118,8 +118,12 @@ bool Bootstrap::HandleSummons(const ClusterId& cluster, const MemberId& from,
     if (successor || has_no_configuration) {
       out_.successor = Output::OtherCluster{cluster, from, summons->first.configuration};
     } else if (led) {
+      // One such learner is the receiver. Only a restored cluster that waits lists more.
+      const auto unclaimed =
+          std::count_if(others.learners.begin(), others.learners.end(),
+                        [](const raft::Server& learner) { return learner.id.incarnation == 0; });
       out_.foreign_cluster =
-          Output::OtherCluster{cluster, from, summons->first.configuration, counted};
+          Output::OtherCluster{cluster, from, summons->first.configuration, counted, unclaimed > 1};
     }
     return true;
   }

@@ -97,6 +97,15 @@ std::optional<Bootstrap::Answer> Bootstrap::AnswerOf(const std::string& name, In
   return Answer{{name, known.incarnation}, known.answered_cluster, known.answer};
 }
 
+std::optional<Bootstrap::Answer> Bootstrap::AnswerOfLivingCluster(Instant now) const {
+  for (const auto& [name, known] : known_) {
+    std::optional<Answer> answer = AnswerOf(name, now);
+    if (answer.has_value() && answer->says.in && answer->says.led && answer->cluster != cluster_)
+      return answer;
+  }
+  return std::nullopt;
+}
+
 // ---- Agreement to a recovery
 
 Bootstrap::Output Bootstrap::AskToAgree(Instant now, std::uint64_t number,

@@ -72,4 +72,19 @@ absl::StatusOr<machine::Genesis> MakeGenesis(const GenesisOptions& options, absl
   return genesis;
 }
 
+absl::StatusOr<machine::Genesis> GenesisOfSuccessor(const MemberOptions& options, bool all_new,
+                                                    absl::Time wall_clock) {
+  return MakeGenesis({options.ttl_max, options.clock_drift_max, all_new, options.revision_floor},
+                     wall_clock);
+}
+
+Term FirstTerm(Revision first_revision, Term known) {
+  // 1,024 terms for each second of the wall clock. A revision floor leaves room for 2^20 terms.
+  const Term by_clock = first_revision >> 12;
+  // A clock that is not clearly ahead of `known` is behind, and says nothing about unseen terms.
+  constexpr Term kLeadMin = 16;
+  constexpr Term kUnseenTerms = 1 << 16;
+  return known == 0 || by_clock >= known + kLeadMin ? by_clock : known + kUnseenTerms;
+}
+
 }  // namespace tenure::member

@@ -1,5 +1,15 @@
-// Makes the genesis: the initial revision, limits and grant delay of a new cluster's state machine.
-// The member that proposes the cluster writes it into log entry 1.
+// Makes the genesis: the first revision, the limits and the wait of a cluster. Every cluster begins
+// with one: after a new start, a recovery and a restore. Each of them may follow an earlier
+// cluster, and owes these things to those who outlive that one (docs/guarantees.md):
+//
+//   Holders      It grants nothing until their leases have ended: HoldBackNs().
+//   Receivers    Its tokens and Raft terms are above the earlier ones: MakeGenesis(), FirstTerm().
+//   Observers    They get a gap: Machine::Impl::ForgetEarlierChanges().
+//   Old members  It does not begin while a listed member answers for a cluster with a leader. A new
+//                start needs all members free (bootstrap.h), a recovery needs their agreement
+//                (recovery.h), and a restore asks them (restored_start.h).
+//   Clients      Until it begins, it has no leadership() and takes no client from another cluster.
+//   Probes       While it waits for a later member, it passes them: PeerLiveness.
 #ifndef TENURE_MEMBER_BOOTSTRAP_GENESIS_H_
 #define TENURE_MEMBER_BOOTSTRAP_GENESIS_H_
 
@@ -9,6 +19,7 @@
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
 #include "machine/machine.h"
+#include "tenure/member_options.h"
 
 namespace tenure::member {
 
@@ -46,6 +57,14 @@ std::int64_t HoldBackNs(absl::Duration ttl_max, double clock_drift_max);
 // revision (docs/guarantees.md, Fencing). A time before 2026 is refused, because fencing tokens
 // could then fall below an earlier cluster's.
 absl::StatusOr<machine::Genesis> MakeGenesis(const GenesisOptions& options, absl::Time wall_clock);
+// The same for a recovery or a restore, whose state has its own limits and version.
+absl::StatusOr<machine::Genesis> GenesisOfSuccessor(const MemberOptions& options, bool all_new,
+                                                    absl::Time wall_clock);
+
+// The Raft term from which a cluster counts, if its revisions count from `first_revision`. So the
+// wall clock and the revision floor protect terms as they protect tokens. `known`: a term of the
+// earlier cluster, which may have gone on without this member.
+Term FirstTerm(Revision first_revision, Term known = 0);
 
 }  // namespace tenure::member
 

@@ -134,13 +134,12 @@ absl::Status Recovery::Recover(std::vector<raft::Ancestor> ancestors, bool asser
   // The machine adds its own limits and revision when it applies this entry. A member that has just
   // started has not applied its log yet.
   absl::StatusOr<machine::Genesis> genesis =
-      MakeGenesis({host_.options().ttl_max, host_.options().clock_drift_max, assert_new,
-                   host_.options().revision_floor},
-                  host_.WallClock());
+      GenesisOfSuccessor(host_.options(), assert_new, host_.WallClock());
   if (!genesis.ok()) return genesis.status();
 
   raft::Recover recover;
   recover.line = std::move(ancestors);
+  recover.term = FirstTerm(genesis->first_revision, core().term());
   recover.cluster = host_.bootstrap().StartRecoveredCluster();
   recover.payload = std::make_shared<const std::string>(machine::EncodeGenesis(*genesis));
   const raft::Server* const known = core().configuration().Find(self());

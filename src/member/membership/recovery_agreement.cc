@@ -13,7 +13,6 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "member/membership/recovery.h"
-#include "member/membership/restored_start.h"
 
 namespace tenure::member {
 namespace {
@@ -38,6 +37,7 @@ void Recovery::UpdateBootstrap() {
   host_.bootstrap().SetHoldsCommands(host_.HoldsCommands());
   host_.bootstrap().SetLogEnd(LogEnd());
   host_.bootstrap().SetRecovers(asking_.has_value());
+  host_.bootstrap().SetRestoredAndWaiting(host_.RestoredAndWaiting());
 }
 
 bool Recovery::CameFrom(const ClusterId& cluster) const {
@@ -300,10 +300,17 @@ void Recovery::OnForeignCluster(const Bootstrap::Output::OtherCluster& another) 
         "of them, and start them without their data: then they join the other"));
   }
   // The operator has just chosen the restored data, so this member keeps it and waits.
-  if (IsRestoredAndAlone(core().configuration())) {
+  if (host_.RestoredAndWaiting()) {
     return ReportConflict(absl::StrCat(
         "it was restored from a backup, but the members of its list belong to ", theirs,
         ". To use the backup, stop them, and start them with empty directories"));
+  }
+  if (another.restored_and_waiting) {
+    const std::string& name = another.from.name;
+    return ReportConflict(absl::StrCat(
+        name,
+        " waits in a cluster that was restored from a backup, and serves nobody. To keep the ",
+        "present data, stop ", name, ", and start it with an empty directory"));
   }
   std::string what =
       absl::StrCat("it holds the data of another cluster, ", host_.cluster().ToString(),

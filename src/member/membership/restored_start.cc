@@ -14,12 +14,16 @@
 namespace tenure::member {
 namespace {
 
+constexpr int kHeartbeatsPerQuestion = 5;
+// A member that answers none of this many questions counts as down. That takes 3 s by default.
+constexpr int kQuietQuestions = 7;
+constexpr char kAboutToServe[] = "the restored cluster is about to serve";
+
 bool MajorityVotes(const raft::Configuration& configuration) {
   return configuration.voters.size() > configuration.learners.size();
 }
 
 absl::StatusOr<machine::Genesis> GenesisOfRestored(Host& host) {
-  const MemberOptions& options = host.options();
   // A leader that has just started may have no Hello of another voter yet.
   const std::vector<raft::Server>& voters = host.core()->configuration().voters;
   const bool all_new =
@@ -27,8 +31,7 @@ absl::StatusOr<machine::Genesis> GenesisOfRestored(Host& host) {
       std::all_of(voters.begin(), voters.end(), [&host](const raft::Server& voter) {
         return voter.id == host.self() || host.bootstrap().HeardIncarnation(voter.id.name) != 0;
       });
-  return MakeGenesis({options.ttl_max, options.clock_drift_max, all_new, options.revision_floor},
-                     host.WallClock());
+  return GenesisOfSuccessor(host.options(), all_new, host.WallClock());
 }
 
 }  // namespace
@@ -46,17 +49,17 @@ raft::Configuration RestoredConfiguration(const MemberId& self, absl::Span<const
   return configuration;
 }
 
-bool IsRestoredAndAlone(const raft::Configuration& configuration) {
-  return configuration.voters.size() == 1 &&
-         std::any_of(configuration.learners.begin(), configuration.learners.end(),
-                     [](const raft::Server& each) { return each.id.incarnation == kNotJoined; });
-}
-
 std::string WhyRestoredWaits(Host& host) {
+  if (const auto other = host.bootstrap().AnswerOfLivingCluster(host.Now())) {
+    return absl::StrCat("the restored cluster waits, because ", other->who.name,
+                        " belongs to cluster ", other->cluster.ToString(),
+                        ", which has a leader: to use the backup, stop that cluster's members, and "
+                        "start them without data");
+  }
   const raft::Configuration& configuration = host.core()->configuration();
   if (MajorityVotes(configuration)) {
     const absl::Status can_begin = GenesisOfRestored(host).status();
-    return can_begin.ok() ? "the restored cluster is about to serve"
+    return can_begin.ok() ? kAboutToServe
                           : absl::StrCat("the restored cluster waits: ", can_begin.message());
   }
   std::vector<std::string> absent;
@@ -69,22 +72,58 @@ std::string WhyRestoredWaits(Host& host) {
                      : absl::StrCat(": start ", absl::StrJoin(absent, " and "), " without data"));
 }
 
+// Questions are counted, not seconds, because this process may have been paused.
+void RestoredStart::Ask() {
+  ask_at_ = Now() + kHeartbeatsPerQuestion * heartbeat();
+  if (!host_.RestoredAndWaiting()) return;
+  const bool another_lives = host_.bootstrap().AnswerOfLivingCluster(Now()).has_value();
+  quiet_questions_ = another_lives ? 0 : std::min(quiet_questions_ + 1, kQuietQuestions);
+  host_.ExecuteBootstrap(
+      host_.bootstrap().AskWhoHolds(Now(), host_.NewQuestion(), members_.NamesInLog()));
+}
+
+bool RestoredStart::NoOtherClusterLives() const {
+  if (host_.bootstrap().AnswerOfLivingCluster(Now()).has_value()) return false;
+  const auto accounted_for = [this](const Peer& peer) {
+    const raft::Server* const voter = FindName(core().configuration().voters, peer.name);
+    if (voter != nullptr && members_.Answers(voter->id)) return true;
+    const auto answer = host_.bootstrap().AnswerOf(peer.name, Now());
+    return answer.has_value() && (!answer->says.in || answer->cluster == host_.cluster());
+  };
+  return quiet_questions_ == kQuietQuestions ||
+         std::all_of(members_.listed().begin(), members_.listed().end(), accounted_for);
+}
+
 void RestoredStart::ProposeIfReady(std::int64_t stamp_ns) {
   // MayConfigure() is false from this proposal until its entry is applied.
   if (!members_.MayConfigure()) return;
+  const raft::Configuration& configuration = core().configuration();
   const absl::StatusOr<machine::Genesis> genesis = GenesisOfRestored(host_);
-  if (genesis.ok() && MajorityVotes(core().configuration())) {
-    Log(LogLevel::kInfo, "begins the restored cluster", {{"event", "restore_begun"}});
-    host_.Step(raft::Propose{std::make_shared<const std::string>(machine::EncodeGenesis(*genesis)),
-                             stamp_ns, raft::EntryKind::kConfiguration});
+  if (!genesis.ok() || !MajorityVotes(configuration) || !NoOtherClusterLives()) {
+    first_term_ = 0;
+    // The message about a wrong clock changes all the time, so it is logged without that time.
+    const std::string why = genesis.ok()
+                                ? WhyRestoredWaits(host_)
+                                : "the restored cluster waits: set this machine's wall clock";
+    if (why != kAboutToServe && std::exchange(logged_, why) != why)
+      Log(LogLevel::kWarning, why, {{"event", "restore_waits"}});
     return;
   }
-  // The message about a wrong clock changes all the time, so it is logged without that time.
-  const std::string why = MajorityVotes(core().configuration())
-                              ? "the restored cluster waits: set this machine's wall clock"
-                              : WhyRestoredWaits(host_);
-  if (std::exchange(logged_, why) != why)
-    Log(LogLevel::kWarning, why, {{"event", "restore_waits"}});
+  if (core().term() != first_term_) {
+    // A member that has just joined may not vote yet.
+    const auto may_vote =
+        std::count_if(configuration.voters.begin(), configuration.voters.end(),
+                      [this](const raft::Server& voter) { return members_.MayTakeOver(voter.id); });
+    if (2 * static_cast<std::size_t>(may_vote) <= configuration.voters.size()) return;
+    first_term_ = FirstTerm(std::max(genesis->first_revision, state().revision()));
+    if (core().term() < first_term_) {
+      host_.Step(raft::RaiseTerm{first_term_});
+      return;
+    }
+  }
+  Log(LogLevel::kInfo, "begins the restored cluster", {{"event", "restore_begun"}});
+  host_.Step(raft::Propose{std::make_shared<const std::string>(machine::EncodeGenesis(*genesis)),
+                           stamp_ns, raft::EntryKind::kConfiguration});
 }
 
 }  // namespace tenure::member

@@ -1,10 +1,14 @@
 // Starts a cluster that was restored from a backup (docs/backup.md).
 //
-// The restored member is the only voter, and the others join it as learners. The cluster serves no
-// client until a majority of its members vote. So it never serves beside the earlier cluster at the
-// same addresses, or beside another member that was restored too. The leader then appends an entry
-// that begins the cluster. The first token and the wait for earlier holders count from that moment,
-// because the earlier cluster may have granted locks until then.
+// The restored member is the only voter, and the others join it as learners. The cluster waits:
+//
+// - until a majority of its members vote. So two members that were both restored never both serve.
+// - while a listed member answers for another cluster that has a leader. The earlier cluster needs
+//   no majority of the list, because members that stop may become learners.
+//
+// The leader then raises its term, and appends an entry that begins the cluster. The first token,
+// the first term and the wait for earlier holders count from that moment, because the earlier
+// cluster may have served until then.
 #ifndef TENURE_MEMBER_MEMBERSHIP_RESTORED_START_H_
 #define TENURE_MEMBER_MEMBERSHIP_RESTORED_START_H_
 
@@ -20,8 +24,6 @@ namespace tenure::member {
 
 // The configuration that a restore stores for `self`, which must be named in `members`.
 raft::Configuration RestoredConfiguration(const MemberId& self, absl::Span<const Peer> members);
-// Whether the restored member is the only voter, and another member has never joined.
-bool IsRestoredAndAlone(const raft::Configuration& configuration);
 // What the cluster waits for while Machine::awaits_start(), as a message for users.
 std::string WhyRestoredWaits(Host& host);
 
@@ -29,16 +31,27 @@ class RestoredStart final : private Part {
  public:
   RestoredStart(Host* host, const Members* members) : Part(host), members_(*members) {}
 
+  // While the cluster waits, asks the listed members from time to time which cluster they are in.
+  void MaybeAsk() {
+    if (state().awaits_start() && Now().Reached(ask_at_)) Ask();
+  }
   // Appends the entry that begins the cluster, if it is due. `stamp_ns`: the leader's cluster time.
   void MaybePropose(std::int64_t stamp_ns) {
     if (state().awaits_start()) ProposeIfReady(stamp_ns);
   }
 
  private:
+  void Ask();
+  // Whether each listed member is known to be in this cluster or in none, or has had its time to
+  // answer for another one.
+  bool NoOtherClusterLives() const;
   void ProposeIfReady(std::int64_t stamp_ns);
 
   const Members& members_;
-  std::string logged_;  // the last reason to wait
+  Instant ask_at_;
+  int quiet_questions_ = 0;  // asked since a member last answered for a living cluster
+  Term first_term_ = 0;      // the term that this member has campaigned in to begin; 0: none
+  std::string logged_;       // the last reason to wait
 };
 
 }  // namespace tenure::member

@@ -32,7 +32,7 @@ void Greeter::SendView(const RequestRef& asked) {
   if (requester == nullptr) return;
   UpdateView();
   const bool current = requester->view_number == view_number_;
-  if (requester->view_number == 0) requester->greeted_cluster = host_.cluster();
+  if (requester->view_number == 0) requester->greeted_cluster = BegunCluster();
   requester->view_number = view_number_;
   requester->greeting = asked.id;
   std::shared_ptr<const ClusterView> view = current ? nullptr : view_;
@@ -54,7 +54,7 @@ void Greeter::AnnounceChanges() {
 bool Greeter::ExpectsAnotherCluster(RequesterRef ref) {
   const Requester* const requester = responder_.requesters().Find(ref);
   return requester != nullptr && requester->kind == Requester::Kind::kConnection &&
-         requester->view_number != 0 && requester->greeted_cluster != host_.cluster();
+         requester->view_number != 0 && requester->greeted_cluster != BegunCluster();
 }
 
 void Greeter::UpdateView() {
@@ -62,7 +62,8 @@ void Greeter::UpdateView() {
                    .leader = leader().name,
                    .leader_address = host_.LeaderAddress(),
                    .cluster = host_.cluster(),
-                   .members_index = MembersIndex()};
+                   .members_index = MembersIndex(),
+                   .restored_and_waiting = host_.RestoredAndWaiting()};
   if (has_core()) {
     const raft::Configuration& configuration = core().configuration();
     view.ancestors = configuration.line;

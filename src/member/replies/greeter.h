@@ -31,6 +31,10 @@ class Greeter : private Part {
  private:
   void SendView(const RequestRef& asked);
   void UpdateView();
+  // The cluster that a client takes for this member's. Empty: none.
+  ClusterId BegunCluster() const {
+    return host_.RestoredAndWaiting() ? ClusterId() : host_.cluster();
+  }
   Index MembersIndex() const { return has_core() ? core().configuration_index() : 0; }
 
   Responder& responder_;

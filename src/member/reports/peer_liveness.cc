@@ -25,9 +25,9 @@ bool PeerLiveness::IsDown(const std::string& name) const {
   if (name == self().name || Runs(name) || !loop_.Now().Reached(started_ + kFirstContactTime))
     return false;
   const absl::Status trouble = transport_.Trouble(name);
-  // A transport need not report trouble. Members of no cluster say hello, so silence is enough
-  // then.
-  if (trouble.ok()) return !has_core();
+  // A transport need not report trouble. Members that wait for a cluster to begin say hello, so
+  // silence is enough then.
+  if (trouble.ok()) return !has_core() || host_.RestoredAndWaiting();
   // kFailedPrecondition: the name leads to another member, as a stale name of a pod can.
   return absl::IsUnavailable(trouble) || absl::IsNotFound(trouble) ||
          absl::IsFailedPrecondition(trouble);
@@ -68,7 +68,8 @@ bool PeerLiveness::AwaitsLaterMember() const {
     if (peer.name == self().name) continue;
     if (peer.name > self().name && IsDown(peer.name)) {
       later_is_down = true;
-    } else if (!leading() && !host_.bootstrap().LacksLeader(peer.name, loop_.Now())) {
+    } else if (!leading() && !host_.RestoredAndWaiting() &&
+               !host_.bootstrap().LacksLeader(peer.name, loop_.Now())) {
       return false;
     }
   }

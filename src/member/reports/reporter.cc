@@ -103,7 +103,9 @@ void Reporter::Explain(ClusterStatus& status) const {
     status.not_ready = absl::StrCat(
         self().name, has_core() ? " still applies its log" : " is not in a cluster yet");
   }
-  const bool lacks_members = leader().empty() || (leading() && core().short_handed());
+  const bool lacks_members =
+      leader().empty() || (leading() && core().short_handed()) ||
+      (host_.RestoredAndWaiting() && !host_.bootstrap().AnswerOfLivingCluster(loop_.Now()));
   status.waits_for_start = lacks_members && !host_.failed() && !members_.IsOutside() &&
                            peer_liveness_.AwaitsLaterMember();
 }

@@ -46,7 +46,13 @@ absl::Status Database::Apply(const Change& change) {
   const raft::WriteBatch& batch = change.batch;
   if (batch.forget) return DropAll();
   absl::Status done;
-  if (batch.chunk) done = PutPiece(*batch.chunk, change.effect.piece);
+  if (batch.data_format > format_) {
+    format_ = batch.data_format;
+    // It is in the file's first page, so the transaction covers it
+    // (https://sqlite.org/fileformat2.html#user_version_number).
+    done = writer_.Run(absl::StrCat("PRAGMA user_version=", format_).c_str());
+  }
+  if (done.ok() && batch.chunk) done = PutPiece(*batch.chunk, change.effect.piece);
   if (batch.snapshot) {
     // The new snapshot is complete, so the parts of earlier ones can be deleted.
     replaced_.beyond = abandoned_.beyond;

@@ -105,6 +105,7 @@ class Database {
   Connection reader_;      // reads parts of snapshots without waiting for a transaction
   Statement read_piece_;
 
+  std::uint32_t format_ = 1;  // the highest WriteBatch::data_format so far
   Nonce nonce_ = {};
   std::uint64_t transaction_ = 0;  // the number of the last transaction
   // The last trimmed entry, its digest, and the digests of all entries after it.

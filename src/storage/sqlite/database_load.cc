@@ -99,7 +99,8 @@ absl::StatusOr<bool> Database::IsNew(std::uint64_t bytes) {
         directory_->database(), " was written by a newer version of Tenure, in format ", version,
         " (this one reads up to ", kDataFormatVersion, "): start the member with that version")));
   }
-  if (version != kDataFormatVersion) return Damage("its format version is invalid");
+  if (version < 1) return Damage("its format version is invalid");
+  format_ = static_cast<std::uint32_t>(version);
   return false;
 }
 
@@ -107,11 +108,10 @@ absl::Status Database::Create() {
   const absl::StatusOr<Nonce> nonce = directory_->NewNonce();
   if (!nonce.ok()) return nonce.status();
   nonce_ = *nonce;
-  const std::string begin =
-      absl::StrCat("PRAGMA page_size=", kPageBytes,
-                   ";PRAGMA journal_mode=WAL;PRAGMA synchronous=FULL;"
-                   "BEGIN IMMEDIATE;PRAGMA application_id=",
-                   kApplicationId, ";PRAGMA user_version=", kDataFormatVersion);
+  const std::string begin = absl::StrCat("PRAGMA page_size=", kPageBytes,
+                                         ";PRAGMA journal_mode=WAL;PRAGMA synchronous=FULL;"
+                                         "BEGIN IMMEDIATE;PRAGMA application_id=",
+                                         kApplicationId, ";PRAGMA user_version=", format_);
   absl::Status done = writer_.Run(begin.c_str());
   for (const char* const table : kTables) {
     if (done.ok()) done = writer_.Run(table);

@@ -15,7 +15,7 @@
 namespace tenure::sqlite {
 
 // Marks the file as a Tenure database: the ASCII of "Tnur", stored in PRAGMA application_id. PRAGMA
-// user_version holds kDataFormatVersion.
+// user_version holds the data format.
 inline constexpr std::int64_t kApplicationId = 0x546e7572;
 
 // The first half of a SHA-256. It protects against damage and misdirected writes, not against

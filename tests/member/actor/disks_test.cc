@@ -63,6 +63,45 @@ TEST(Node, DurableClusterKeepsItsLockAfterAllMembersAreKilledAndRestarted) {
   cluster.CheckHashes();
 }
 
+TEST(Node, HungDiskOfAFollowerDoesNotFillASmallLog) {
+  for (const std::size_t log_bytes_max : {64 << 10, 1 << 20}) {
+    World world(23);
+    Cluster cluster(world, {.durable = true, .change = [=](MemberOptions& options) {
+                              options.log_bytes_max = log_bytes_max;
+                            }});
+    cluster.StartAll();
+    ASSERT_TRUE(cluster.AwaitConverged());
+    auto port = Caller::Port(cluster, cluster.Leader());
+    const Session session = OpenSessionOn(*port, absl::Seconds(60), 1);
+    cluster.machine(Other(cluster, cluster.Leader())).disk().Stall();
+    for (std::uint64_t attempt = 1; attempt < log_bytes_max / 50; ++attempt) {
+      ASSERT_EQ(port->Await(port->Write(session.Renew(attempt))).refusal, Refusal::kNone)
+          << attempt << " of " << log_bytes_max;
+    }
+    EXPECT_EQ(cluster.Status(cluster.Leader()).not_ready, "");
+  }
+}
+
+TEST(Node, MemberInMemoryBesideVerySlowDisksPreventsNoElection) {
+  for (std::uint64_t seed = 1; seed <= 10; ++seed) {
+    World world(seed);
+    Cluster cluster(world, {.durable = true, .storage = [](int i, std::unique_ptr<Storage> disk) {
+                              return i == 2 ? NewMemoryStorage() : std::move(disk);
+                            }});
+    cluster.StartAll();
+    ASSERT_TRUE(cluster.AwaitConverged());
+    auto port = Caller::Port(cluster, cluster.Leader());
+    world.RunFor(absl::Seconds(1));
+    port->AwaitReply(port->Change(MemberAction::kTransfer, "n1"));
+    port.reset();
+    world.RunFor(absl::Seconds(1));
+    ASSERT_EQ(cluster.Leader(), 0);
+    cluster.machine(1).disk().SetLatency(absl::Seconds(5), absl::Seconds(5));
+    cluster.Kill(0);
+    EXPECT_TRUE(world.RunUntil([&] { return cluster.Leader() >= 0; }, absl::Seconds(20))) << seed;
+  }
+}
+
 // After a failed sync, a member stops rather than guess what reached the disk.
 TEST(Node, C22_FailedWriteStopsTheMemberAndAnotherLeads) {
   World world(22);

@@ -20,6 +20,7 @@
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
 #include "storage/sqlite/connection.h"
+#include "tenure/version.h"
 #include "tests/storage/sqlite/fixture.h"
 #include "tests/support/status.h"
 
@@ -122,11 +123,20 @@ TEST_F(SqliteTest, DatabaseInNewerFormatIsRefused) {
   ASSERT_OK(WriteTo(*Opened(), Entering(1)));
   {
     absl::StatusOr<Connection> other = Connection::Open(directory_ + kDatabase, false);
-    ASSERT_OK(other->Run("PRAGMA user_version=2"));
+    ASSERT_OK(other->Run(absl::StrCat("PRAGMA user_version=", kDataFormatVersion + 1).c_str()));
   }
   const absl::Status status = Reopened().status();
   EXPECT_EQ(status.code(), absl::StatusCode::kFailedPrecondition) << status;
   EXPECT_THAT(std::string(status.message()), HasSubstr("start the member with that version"));
+}
+
+TEST_F(SqliteTest, FormatRisesWithTheFirstWriteThatNeedsItAndNeverFalls) {
+  ASSERT_OK(WriteTo(*Opened(), Entering(1)));
+  for (const auto& [written, stored] : {std::pair(1u, "1"), {2u, "2"}, {1u, "2"}}) {
+    ASSERT_OK(WriteTo(*Opened(), {.hard_state = raft::HardState{9, {}}, .data_format = written}));
+    absl::StatusOr<Connection> other = Connection::Open(directory_ + kDatabase, false);
+    EXPECT_EQ(other->QueryText("PRAGMA user_version").value(), stored);
+  }
 }
 
 TEST_F(SqliteTest, DatabaseOfAnotherProgramIsRefusedAndLeftUnchanged) {
