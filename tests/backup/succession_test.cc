@@ -35,7 +35,8 @@ class SuccessionFixture : public BackupFixture {
     return LeadingTerms().at(0);
   }
   Coordinator ConnectTo(const std::string& endpoints) {
-    return ValueOf(world_.AddNode(absl::StrCat("client", ++clients_)).Open("tenure://" + endpoints));
+    return ValueOf(
+        world_.AddNode(absl::StrCat("client", ++clients_)).Open("tenure://" + endpoints));
   }
   void RestoreFirst() {
     Wipe(0);
@@ -110,7 +111,8 @@ TEST_P(SuccessionTest, ObserversStopShowingADeadHolder) {
   Coordinator holder = Connect();
   std::vector<std::pair<LockGuard, Leadership>> holds;
   for (const char* const name : {"known", "unknown"})
-    holds.emplace_back(ValueOf(holder.mutex(name).Lock()), ValueOf(holder.election(name).Campaign()));
+    holds.emplace_back(ValueOf(holder.mutex(name).Lock()),
+                       ValueOf(holder.election(name).Campaign()));
   for (Observer& observer : observers) ASSERT_NE(ValueOf(observer.Next()).holder.session, 0u);
   Succeed();
   for (Observer& observer : observers) {
@@ -127,11 +129,14 @@ TEST_P(SuccessionTest, ObserverThatIsAheadOfTheClusterGetsAGap) {
   client_ = Connect();
   const Revision ahead = NextToken() + (Revision{1} << 40);
   EXPECT_TRUE(ValueOf(client_.election("e").Observe(ahead).Next(absl::Seconds(5))).gap);
+  Observer from_now_on = client_.election("e").Observe(~Revision{0});
+  EXPECT_EQ(from_now_on.Next(absl::Seconds(1)).status().code(), absl::StatusCode::kAborted);
 }
 
 TEST_P(SuccessionTest, ClientThatAsksOneMemberGetsThatMembersStatus) {
   std::vector<Coordinator> askers;
-  for (int i = 0; i < 3; ++i) ASSERT_OK(askers.emplace_back(ConnectTo(cluster_.address(i))).Status());
+  for (int i = 0; i < 3; ++i)
+    ASSERT_OK(askers.emplace_back(ConnectTo(cluster_.address(i))).Status());
   LeaveFirstBehind();
   Succeed();
   AwaitTerm();
@@ -168,8 +173,9 @@ TEST_F(RestoredWaitTest, RestoredMajorityWaitsWhileTheLastOldVoterServes) {
 
   const Term old_term = AwaitTerm();
   const Revision old_token = NextToken();
-  Stop(2);
+  Wipe(2);
   EXPECT_GT(AwaitTerm(), old_term);
+  cluster_.Start(2);  // the client has known only this member since the removals
   EXPECT_GT(NextToken(), old_token);
 }
 
@@ -180,7 +186,8 @@ TEST_F(RestoredWaitTest, WaitingMemberNeitherLeadsNorTakesNewClientsNorAlarmsThe
   EXPECT_FALSE(cluster_.Status(0).waits_for_start);
   EXPECT_OK(Connect().mutex("x").TryLock());
   for (const int member : {1, 2}) {
-    EXPECT_THAT(cluster_.Status(member).message, HasSubstr("n1 waits in a cluster that was restored"));
+    EXPECT_THAT(cluster_.Status(member).message,
+                HasSubstr("n1 waits in a cluster that was restored"));
     EXPECT_FALSE(cluster_.Logged(member, "If this member's is wrong"));
   }
 }

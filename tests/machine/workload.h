@@ -228,7 +228,7 @@ class Workload {
   }
   Revision DrawAfter() {
     if (grants_->empty() || Chance(10)) return 0;
-    if (Chance(50)) return 1'000'000'000;  // a future revision: observes only new changes
+    if (Chance(50)) return ~Revision{0};  // observes only new changes
     auto it = grants_->end();
     for (std::uint64_t n = 1 + Below(9); n > 0 && it != grants_->begin(); --n) --it;
     return it->first;

@@ -51,7 +51,10 @@ class RecordingHost final : public Host, public Transport {
   const ClusterId& cluster() const override { std::abort(); }
   const absl::Status& failure() const override { std::abort(); }
   const raft::Core* core() const override { std::abort(); }
-  const machine::Machine& state() const override { std::abort(); }
+  const machine::Machine& state() const override {
+    static const machine::Machine kEmpty;
+    return kEmpty;
+  }
   Index applied() const override { std::abort(); }
   std::int64_t ClusterTimeNs() const override { std::abort(); }
   bool durable() const override { std::abort(); }

@@ -272,9 +272,10 @@ void LockCommand::Run(const Observe& observe) {
   core_->Touch(*lock);
   lock->StartHistory(core_->revision);
   if (observe.by_prefix) lock->history->observed_at = core_->revision;
-  // Only an observer of another cluster can have seen a future revision.
-  const bool foreign =
-      observe.after > core_->revision && core_->version >= kGapAfterSuccessionVersion;
+  // Only an observer of another cluster can have seen a future revision. A number that no cluster
+  // reaches means "from now on".
+  const bool foreign = observe.after > core_->revision && observe.after < kRevisionMax &&
+                       core_->version >= kGapAfterSuccessionVersion;
   const Revision after = std::min(observe.after, core_->revision);
   if (after == 0 || foreign || lock->history->last_change() > after) {
     Observed& observed = reply_.result.emplace<Observed>();

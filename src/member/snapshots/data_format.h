@@ -16,11 +16,13 @@ inline std::uint32_t DataFormatOf(const raft::WriteBatch& batch) {
   static_assert(raft::kLastEntryKind == raft::EntryKind::kWallClock,
                 "older programs take a new kind of entry for damage, so it needs a new format");
   constexpr std::uint32_t kLastOfFormat1 = 3;
-  bool newer = batch.chunk.has_value() && batch.chunk->offset == 0 &&
-               absl::IsUnimplemented(machine::SnapshotDecoder(kLastOfFormat1).Add(*batch.chunk->data));
+  bool newer =
+      batch.chunk.has_value() && batch.chunk->offset == 0 &&
+      absl::IsUnimplemented(machine::SnapshotDecoder(kLastOfFormat1).Add(*batch.chunk->data));
   for (const raft::Entry& entry : batch.entries) {
     if (entry.BeginsCluster()) {
-      newer |= absl::IsUnimplemented(machine::DecodeGenesis(*entry.payload, kLastOfFormat1).status());
+      newer |=
+          absl::IsUnimplemented(machine::DecodeGenesis(*entry.payload, kLastOfFormat1).status());
     } else if (entry.kind == raft::EntryKind::kVersion && entry.payload != nullptr) {
       newer |= absl::IsUnimplemented(
           machine::DecodeVersionRaise(*entry.payload, kLastOfFormat1).status());

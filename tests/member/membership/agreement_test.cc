@@ -135,7 +135,10 @@ class RecoveryAgreementTest : public OneBootstrap, public Host {
   bool closed() const override { return false; }
   const absl::Status& failure() const override { return failure_; }
   const raft::Core* core() const override { return &*core_; }
-  const machine::Machine& state() const override { std::abort(); }
+  const machine::Machine& state() const override {
+    static const machine::Machine kEmpty;
+    return kEmpty;
+  }
   Index applied() const override { return 0; }
   std::int64_t ClusterTimeNs() const override { return 0; }
   const MemberId& leader() const override { return leader_; }
