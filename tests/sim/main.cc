@@ -14,6 +14,7 @@
 #include "absl/strings/str_format.h"
 #include "absl/time/time.h"
 #include "tests/sim/run.h"
+#include "tests/sim/succession/run.h"
 
 namespace tenure::sim {
 namespace {
@@ -25,6 +26,16 @@ double CpuSeconds() {
     return static_cast<double>(t.tv_sec) + static_cast<double>(t.tv_usec) / 1e6;
   };
   return seconds(usage.ru_utime) + seconds(usage.ru_stime);
+}
+
+void PrintMarks(const Marks& marks) {
+  std::printf("visited:");
+  const char* comma = "";
+  for (const auto& [path, times] : marks.visits()) {
+    std::printf("%s %s %llu", comma, path.c_str(), static_cast<unsigned long long>(times));
+    comma = ",";
+  }
+  std::printf("\n");
 }
 
 // The sums over many runs.
@@ -93,13 +104,7 @@ struct Total {
         static_cast<unsigned long long>(counts.gate_writes),
         static_cast<unsigned long long>(counts.gate_refusals),
         static_cast<unsigned long long>(calls), static_cast<unsigned long long>(searches));
-    std::printf("visited:");
-    const char* comma = "";
-    for (const auto& [path, times] : marks.visits()) {
-      std::printf("%s %s %llu", comma, path.c_str(), static_cast<unsigned long long>(times));
-      comma = ",";
-    }
-    std::printf("\n");
+    PrintMarks(marks);
   }
 };
 
@@ -160,6 +165,33 @@ int Replay(std::uint64_t seed, const std::string& program, bool verbose) {
   return 1;
 }
 
+// Runs seeds of the second scenario. With `keep_going`, a violation costs only one line.
+int RunSuccessions(std::uint64_t first, std::uint64_t count, const std::string& program,
+                   const succession::Options& options, bool keep_going) {
+  const std::string command =
+      program + " --succession" + (options.check.empty() ? "" : " --check=" + options.check);
+  Marks marks;
+  std::uint64_t seeds = 0, violated = 0;
+  while (seeds < count && (violated == 0 || keep_going)) {
+    const std::uint64_t seed = first + seeds++;
+    SetReplayCommand(command, seed);
+    const succession::Outcome outcome = succession::Run(seed, options);
+    marks.Add(outcome.marks);
+    if (count == 1) absl::PrintF("trace hash %016x\n", outcome.trace_hash);
+    if (outcome.violation.empty()) continue;
+    ++violated;
+    if (!keep_going && !options.verbose) {
+      for (const std::string& line : outcome.time_line) std::puts(line.c_str());
+    }
+    absl::PrintF("seed %d VIOLATED at %s\n", seed, outcome.violation);
+  }
+  absl::PrintF("%d seeds, %d with a violation, %.3f s of CPU a seed\n", seeds, violated,
+               CpuSeconds() / static_cast<double>(seeds));
+  PrintMarks(marks);
+  if (violated > 0 && !keep_going) std::printf("%s", replay.c_str());
+  return violated == 0 ? 0 : 1;
+}
+
 int Main(int argc, char** argv) {
   CLI::App app(
       "Simulates whole clusters and their clients on virtual time, one run for each seed, and "
@@ -182,6 +214,16 @@ int Main(int argc, char** argv) {
                                  ->excludes(how_many)
                                  ->check(CLI::PositiveNumber);
   app.add_flag("--verbose", verbose, "Print the time line of each run");
+  CLI::Option* const successions =
+      app.add_flag("--succession", "Run the scenario of new starts, recoveries and restores")
+          ->excludes(fresh);
+  std::string check;
+  app.add_option("--check", check, "Report only the violations of this check")
+      ->needs(successions)
+      ->check(CLI::IsMember(succession::kChecks));
+  bool keep_going = false;
+  app.add_flag("--keep-going", keep_going, "Run the other seeds after a violation")
+      ->needs(successions);
   try {
     app.parse(argc, argv);
   } catch (const CLI::ParseError& error) {
@@ -195,6 +237,10 @@ int Main(int argc, char** argv) {
   const std::string program = argv[0];
   absl::InitializeSymbolizer(argv[0]);
   absl::InstallFailureSignalHandler({.writerfn = PrintReplay});
+  if (successions->count() > 0) {
+    return RunSuccessions(one->count() > 0 ? seed : first, count == 0 ? 1 : count, program,
+                          {.verbose = verbose, .check = check}, keep_going);
+  }
   if (one->count() > 0) return Replay(seed, program, verbose);
   Total total;
   if (fresh->count() == 0) {

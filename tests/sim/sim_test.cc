@@ -11,6 +11,7 @@
 #include "absl/strings/str_join.h"
 #include "tests/sim/byte_disk.h"
 #include "tests/sim/run.h"
+#include "tests/sim/succession/run.h"
 #include "tests/support/sanitized.h"
 
 namespace tenure::sim {
@@ -113,6 +114,29 @@ INSTANTIATE_TEST_SUITE_P(Sim, SeedTest,
                          // takes a minute.
                          ::testing::Range(std::uint64_t{testing::kSanitized ? 106 : 100},
                                           std::uint64_t{testing::kSanitized ? 107 : 112}),
+                         [](const auto& param) { return absl::StrCat("Seed", param.param); });
+
+TEST(SuccessionTest, SameSeedRepeatsTheRun) {
+  if (testing::kSanitized) GTEST_SKIP() << "takes long under a sanitizer";
+  const succession::Outcome first = succession::Run(1);
+  const succession::Outcome second = succession::Run(1);
+  EXPECT_TRUE(first.marks.visits().contains("restored member"));
+  EXPECT_EQ(first.trace_hash, second.trace_hash);
+  EXPECT_EQ(first.time_line, second.time_line);
+}
+
+class SuccessionSeedTest : public ::testing::TestWithParam<std::uint64_t> {};
+
+TEST_P(SuccessionSeedTest, SuccessorsKeepEveryPromise) {
+  const succession::Outcome outcome = succession::Run(GetParam());
+  EXPECT_EQ(outcome.violation, "")
+      << "build/release/bin/tenure_sim --succession --seed=" << GetParam();
+  EXPECT_TRUE(outcome.marks.visits().contains("grant"));
+}
+
+INSTANTIATE_TEST_SUITE_P(Sim, SuccessionSeedTest,
+                         ::testing::Range(std::uint64_t{1},
+                                          std::uint64_t{testing::kSanitized ? 2 : 13}),
                          [](const auto& param) { return absl::StrCat("Seed", param.param); });
 
 }  // namespace
