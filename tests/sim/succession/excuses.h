@@ -30,11 +30,12 @@ class Excuses {
   // This excuses two holders, but no token, term or leadership().
   void InitBesideHolder() { hasty_rounds_.insert(round_); }
 
-  // "A recovery left two clusters."
+  // "A recovery left two clusters." "A recovery believes `--lost`."
   // `--lost` named a member of `cluster` that had its data, and could not answer.
   void NamedLost(const ClusterId& cluster) { named_lost_.insert(cluster); }
 
-  // "A cluster was restored while it could not see the old one."
+  // "A restored cluster cannot see every old one. It misses old voters that are cut off, paused,
+  // stopped with their data, or without a leader for that time."
   // A restored cluster asks for 3 s, and an election may take half of that. So the old cluster
   // counts as hidden once no leader of it has been in sight for 1.5 s, if a member with its data is
   // cut off, paused or stopped. That ends when its data is gone, or after 3 s without such a

@@ -144,6 +144,14 @@ void Operator::Recover(bool sloppy) {
   const std::size_t losses =
       servers.size() - 1 - scene_.world.RandomBelow((servers.size() + 1) / 2) / 2;
   const bool cut = sloppy && scene_.Chance(0.5);
+  if (!cut && scene_.Chance(0.3)) {
+    scene_.Mark("survivor misses terms", kept->name());
+    site_.Cut({kept}, absl::Seconds(4));
+    for (int terms = 0; terms < 3; ++terms) {
+      site_.Pass(absl::Seconds(0.8));
+      Connect(servers[0]->address()).TransferLeadership("", absl::Seconds(0.5)).IgnoreError();
+    }
+  }
   std::set<Server*> side;
   std::vector<Server*> lost;
   for (std::size_t i = 0; i < losses; ++i) {
