@@ -28,6 +28,8 @@ Outcome Run(std::uint64_t seed, const Options& options) {
     } else {
       admin.Restore(sloppy);
     }
+    // Old clients stay with an old cluster that serves. Only a new one meets the successor then.
+    if (scene.Chance(0.8)) site.RestartClient();
     site.Disturb(scene.Chance(0.5) ? 0 : 4);
     site.Pass(scene.Seconds(0, 14));
     site.Heal();

@@ -79,13 +79,17 @@ void Site::Fault() {
   } else if (kind == 4) {
     Pause(scene_.OneOf(clients_)->node(), time);
   } else {
-    // The first client lives as long as the run.
-    std::unique_ptr<Client>& client = clients_[1 + scene_.world.RandomBelow(clients_.size() - 1)];
-    testing::VirtualNode& node = client->node();
-    scene_.Mark("client restarted", node.name());
-    client = nullptr;
-    client = std::make_unique<Client>(scene_, judge_, node);
+    RestartClient();
   }
+}
+
+void Site::RestartClient() {
+  // The first client lives as long as the run.
+  std::unique_ptr<Client>& client = clients_[1 + scene_.world.RandomBelow(clients_.size() - 1)];
+  testing::VirtualNode& node = client->node();
+  scene_.Mark("client restarted", node.name());
+  client = nullptr;
+  client = std::make_unique<Client>(scene_, judge_, node);
 }
 
 void Site::Pause(testing::VirtualNode& node, absl::Duration time) {

@@ -29,6 +29,7 @@ class Site {
 
   // Lets time pass, with up to `most` faults.
   void Disturb(int most);
+  void RestartClient();
   void Pause(testing::VirtualNode& node, absl::Duration time);
   // Cuts `side` off from the other members. Each client reaches one side or both.
   void Cut(const std::set<Server*>& side, absl::Duration time);
