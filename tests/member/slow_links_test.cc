@@ -4,6 +4,7 @@
 #include <memory>
 #include <tuple>
 
+#include "member/bootstrap/genesis.h"
 #include "member/lead_board.h"
 #include "tests/member/cluster.h"
 
@@ -36,7 +37,7 @@ class SlowLinks : public ::testing::TestWithParam<std::tuple<int, bool>> {
 TEST_P(SlowLinks, LeaderIsElectedGrantsLocksAndKeepsItsRaftTerm) {
   ASSERT_TRUE(cluster_.AwaitConverged(absl::Seconds(10)));
   const Term term = TermNow();
-  EXPECT_LE(term, 6u);
+  EXPECT_LE(term - FirstTerm(cluster_.Status(cluster_.Leader()).revision), 5u);
   auto port = Caller::Port(cluster_, cluster_.Leader());
   Session session = OpenSessionOn(*port, absl::Seconds(30), 1);
   const absl::Duration asked = world_.now();

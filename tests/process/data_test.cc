@@ -103,7 +103,7 @@ TEST_F(DataDirectoryTest, MemberWithDamagedDatabaseExitsWithAdviceAndRejoinsWith
   TokenOf(cluster, "a");
   cluster.member(damaged).Kill();
   const std::string file = cluster.data(damaged) + "/tenure.db";
-  std::fstream(file, std::ios::in | std::ios::out | std::ios::binary).seekp(0) << "rot";
+  std::filesystem::resize_file(file, 0);
 
   const std::string address = cluster.address(damaged);
   const std::string name = Cluster::Name(damaged);

@@ -66,7 +66,7 @@ only storage
 only transport proto loop
 only client
 only groups client
-only backup machine member client
+only backup raft machine member client
 only backends machine raft loop transport client config
 only member raft machine client backends
 only testing machine raft loop storage transport member client backends

@@ -2,7 +2,7 @@
 //
 // An excuse follows from what the operator or the network did, and covers one pair of clusters.
 // The members only say which cluster they are in, and when that cluster first has a leader.
-// Nothing is excused within one cluster, for an observer, or for a new client.
+// Nothing is excused within one cluster, or for an observer.
 #ifndef TENURE_TESTS_SIM_SUCCESSION_EXCUSES_H_
 #define TENURE_TESTS_SIM_SUCCESSION_EXCUSES_H_
 
@@ -84,6 +84,15 @@ class Excuses {
     return hasty_rounds_.contains(std::max(began_.at(earlier), began_.at(later)))
                ? "init beside a holder"
                : nullptr;
+  }
+
+  // "A new client can stay with an old member that you left running."
+  // A restored member that waits beside an older cluster is no such excuse.
+  bool ForNewClient(const ClusterId& serving, const std::set<ClusterId>& running) const {
+    const auto is_old = [&](const ClusterId& each) {
+      return began_.contains(each) && began_.at(each) < began_.at(serving);
+    };
+    return std::any_of(running.begin(), running.end(), is_old);
   }
 
  private:

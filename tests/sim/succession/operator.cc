@@ -210,8 +210,11 @@ void Operator::CheckNewClient() {
   scene_.Mark(clusters.size() > 1 ? "new client among several clusters" : "new client");
   // The client may choose a second cluster, which still waits for earlier holders.
   const absl::Status status = TakeLock(scene_.endpoints, 2 * kTtlMax);
-  if (!status.ok() && AnyLeaderGrants())
-    scene_.Violate("new-client", "a cluster serves, but " + status.ToString(), scene_.now());
+  if (status.ok() || !AnyLeaderGrants()) return;
+  const std::vector<Server*> leaders = site_.Leaders();
+  if (!leaders.empty() && judge_.excuses.ForNewClient(leaders[0]->cluster(), clusters))
+    return scene_.Mark("excused new-client (old member left running)");
+  scene_.Violate("new-client", "a cluster serves, but " + status.ToString(), scene_.now());
 }
 
 bool Operator::Whole() {
