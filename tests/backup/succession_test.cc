@@ -168,6 +168,8 @@ TEST_F(RestoredWaitTest, RestoredMajorityWaitsWhileTheLastOldVoterServes) {
   EXPECT_THAT(LeadingTerms(), ::testing::ElementsAre(cluster_.Status(2).term));
   for (const int member : {0, 1})
     EXPECT_THAT(cluster_.Status(member).not_ready, HasSubstr("n3 belongs to cluster"));
+  EXPECT_THAT(cluster_.Status(0).message, ::testing::Not(HasSubstr("member add")));
+  EXPECT_EQ(cluster_.Status(0).members.back().role, "learner");
   EXPECT_EQ(Connect().mutex("x").TryLock().status().code(), absl::StatusCode::kAborted);
   EXPECT_TRUE(held.Valid());
 

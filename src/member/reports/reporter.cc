@@ -15,6 +15,7 @@
 #include "absl/time/time.h"
 #include "machine/codec.h"
 #include "member/bootstrap/cluster_list.h"
+#include "member/bootstrap/servers.h"
 #include "member/membership/restored_start.h"
 
 namespace tenure::member {
@@ -254,7 +255,7 @@ void Reporter::LogOutOfReach() {
 
 bool Reporter::HeardAnother(const MemberId& id) const {
   const std::uint64_t heard = host_.bootstrap().HeardIncarnation(id.name);
-  return id != self() && heard != 0 && heard != id.incarnation;
+  return id != self() && id.incarnation != kNotJoined && heard != 0 && heard != id.incarnation;
 }
 
 MemberStatus Reporter::StatusOf(const raft::Server& server) const {
@@ -307,6 +308,8 @@ std::string Reporter::HeldBack() const {
 std::string Reporter::AdviceOn(const MemberStatus& member) const {
   const std::string& name = member.id.name;
   const ClusterId other = host_.bootstrap().OtherClusterOf(name, loop_.Now());
+  if (!other.empty() && host_.RestoredAndWaiting())
+    return absl::StrCat(name, " still has other data: start it with an empty directory");
   if (!other.empty()) {
     return absl::StrCat(name, " has the data of another cluster, ", other.ToString(),
                         ": correct the directory of whichever member has the wrong one. If ",
