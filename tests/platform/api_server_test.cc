@@ -71,6 +71,15 @@ class ApiServerTest : public ::testing::Test {
                                       "conditions": [{"type": "Ready", "status": "True"}]}}')"));
   }
 
+  // Without a kubelet, an evicted pod is replaced at once. A controller that misses that moment
+  // counts the new pod as evicted for two minutes (buildDisruptedPodMap in Kubernetes'
+  // pkg/controller/disruption/disruption.go). So this clears its list.
+  void BringBack(int ordinal) {
+    MakeReady(ordinal);
+    Await(R"(kubectl patch -n shop pdb replica --subresource=status --type=merge \
+                 -p '{"status": {"disruptedPods": null}}')");
+  }
+
   void AwaitBudget(int ready_members, int evictions) {
     Await(absl::StrCat("test \"$(kubectl get -n shop pdb replica -o ",
                        "jsonpath='{.status.currentHealthy} {.status.disruptionsAllowed}')\" = '",
@@ -148,11 +157,11 @@ TEST_F(ApiServerTest, AcceptsAllVariantsRunsInitOnceAndEvictsOneMemberAtATime) {
   EXPECT_THAT(Evict(2).err, HasSubstr("disruption budget"));
   EXPECT_EQ(Evict(3).status, 0);
   EXPECT_EQ(Evict(11).status, 0);
-  MakeReady(1);
+  BringBack(1);
   AwaitBudget(3, 1);
   EXPECT_EQ(Evict(0).status, 0);
   // The more usual form of a budget would block every drain.
-  MakeReady(0);
+  BringBack(0);
   AwaitBudget(3, 1);
   server_->Must(R"(kubectl patch -n shop pdb replica -p '{"spec": {"minAvailable": null,
                                                                    "maxUnavailable": 1}}')");

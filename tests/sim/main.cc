@@ -215,7 +215,8 @@ int Main(int argc, char** argv) {
                                  ->check(CLI::PositiveNumber);
   app.add_flag("--verbose", verbose, "Print the time line of each run");
   CLI::Option* const successions =
-      app.add_flag("--succession", "Run the scenario of new starts, recoveries and restores")
+      app.add_flag("--succession")
+          ->description("Run the scenario of new starts, recoveries and restores")
           ->excludes(fresh);
   std::string check;
   app.add_option("--check", check, "Report only the violations of this check")

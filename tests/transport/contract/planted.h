@@ -92,9 +92,9 @@ class PlantedTransport final : public Transport, private TransportSink {
       bytes[1 << 20] ^= 1;
       append->entries[0].payload = std::make_shared<const std::string>(std::move(bytes));
     }
-    // The suite's own AppendResponse has a far higher term than a new cluster.
+    // The suite's own AppendResponse has a term above 2^63, which no cluster reaches.
     const auto* const response = std::get_if<raft::AppendResponse>(message);
-    if (Has(Fault::kDropsRealAppendResponses) && response != nullptr && response->term < 1000)
+    if (Has(Fault::kDropsRealAppendResponses) && response != nullptr && response->term >> 63 == 0)
       return;
     real_->Send(std::move(envelope));
   }
