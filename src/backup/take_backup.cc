@@ -1,5 +1,6 @@
 // The client's side of a backup. src/member/snapshots/backups.h has the protocol.
 #include <fcntl.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include <cerrno>
@@ -37,7 +38,12 @@ std::optional<ClusterId> ClusterOfFile(const std::string& path) {
 std::string PlaceForEarlierBackup(const std::string& path, const ClusterId& cluster) {
   const std::optional<ClusterId> earlier = path.empty() ? std::nullopt : ClusterOfFile(path);
   if (!earlier.has_value() || *earlier == cluster) return "";
-  return WithSuffix(path, "." + (earlier->empty() ? "earlier" : earlier->ToString()));
+  const std::string suffix = "." + (earlier->empty() ? "earlier" : earlier->ToString());
+  std::string place = WithSuffix(path, suffix);
+  struct stat taken;
+  for (int number = 2; lstat(place.c_str(), &taken) == 0; ++number)
+    place = WithSuffix(path, absl::StrCat(suffix, ".", number));
+  return place;
 }
 
 class Download {

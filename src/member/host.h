@@ -57,6 +57,9 @@ class Host {
   // While the member loads a snapshot or applies a long log: how far it is, as a message for users.
   // Its state machine is empty until the snapshot is loaded.
   virtual std::string Loading() const { return ""; }
+  // A listed member at whose address a process answers that is not that member, or whose
+  // certificate does not fit: its name, and the transport's error.
+  virtual std::optional<std::pair<std::string, absl::Status>> StrangerInList() const { return {}; }
   virtual bool durable() const = 0;  // whether the storage survives a restart
   // Whether the log or the state has a client's command.
   virtual bool HoldsCommands() const = 0;

@@ -264,6 +264,7 @@ struct Output {
   // kInvalidArgument: the request can never succeed.
   absl::Status refused;
   bool transfer_failed = false;  // the hand-over failed, and this member still leads
+  bool disk_stalls = false;      // a hand-over has begun, because this leader's disk stalls
   Instant deadline = Instant::InfiniteFuture();  // step a Timer event at this time, at the latest
 };
 

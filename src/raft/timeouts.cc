@@ -19,6 +19,9 @@ constexpr std::int64_t kTimeoutFactorMax = 10;
 // A leader's disk counts as stalled only if a write takes at least this many times as long as on
 // the fastest other voter.
 constexpr std::int64_t kSlowDiskFactor = 3;
+// If every majority needs this leader's disk, so does its successor. The leader then waits this
+// many times as long. It still makes way, because the others may reach a voter that it does not.
+constexpr std::int64_t kNeededDiskFactor = 10;
 // A candidate extends its election timeout by at most this, to let voters sync their votes. The cap
 // is needed because it estimates their sync time from its own write, which may have stalled.
 constexpr std::int64_t kVotersDisksMaxNs = 10'000'000'000;
@@ -72,8 +75,12 @@ void Core::Impl::MeasureWrite(const Peer& peer) {
 // three syncs.
 std::int64_t Core::Impl::DiskTimeoutNs() const {
   const std::int64_t under_way_ns = timed_.has_value() ? now_.LeaderElapsedNs(timed_->since) : 0;
-  return std::max(absl::ToInt64Nanoseconds(options_.election_timeout_max),
-                  kSlowDiskFactor * std::max(peer_write_ns_, under_way_ns));
+  const bool needed = peers_.QuorumOf([this](const Peer& peer) {
+    return !peer.self && now_.HolderElapsedNs(peer.progress.contact()) < peer_timeout_ns_ ? 1 : 0;
+  }) == 0;
+  return std::max(
+      (needed ? kNeededDiskFactor : 1) * absl::ToInt64Nanoseconds(options_.election_timeout_max),
+      kSlowDiskFactor * std::max(peer_write_ns_, under_way_ns));
 }
 
 // A candidate's vote requests are sent only once its own vote is durable, so its election timeout

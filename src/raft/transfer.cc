@@ -119,6 +119,7 @@ void Core::Impl::MaybeTransfer() {
   // (hashicorp/raft#503).
   if (DiskStalls()) {
     if (const Peer* successor = BestSuccessor()) BeginTransfer(successor->id);
+    out_.disk_stalls = transfer_.has_value();
     return;
   }
   if (log_.configuration()->joint() || !AnotherCanBeElected()) return;

@@ -131,6 +131,23 @@ TEST_P(SuccessionTest, ObserverThatIsAheadOfTheClusterGetsAGap) {
   EXPECT_TRUE(ValueOf(client_.election("e").Observe(ahead).Next(absl::Seconds(5))).gap);
   Observer from_now_on = client_.election("e").Observe(~Revision{0});
   EXPECT_EQ(from_now_on.Next(absl::Seconds(1)).status().code(), absl::StatusCode::kAborted);
+  const Leadership lead = ValueOf(client_.election("e").Campaign());
+  const News news = ValueOf(from_now_on.Next(absl::Seconds(1)));
+  EXPECT_FALSE(news.gap);
+  EXPECT_EQ(news.holder.token, lead.term());
+
+  // A client of 0.1.0 would repeat its command without end if that were answered at once.
+  machine::Machine machine;
+  ASSERT_OK(machine.Start({.machine_version = kNewestMachineVersion, .limits = {}}, 0));
+  const InstanceKey key = {1, 2};
+  const Reply opened =
+      machine.Apply(0, {{.key = key, .operation = OpenSession{.ttl_ns = 10'000'000'000}}})
+          .replies[0];
+  const Command observe = {.session = std::get<SessionOpened>(opened.result).session,
+                           .key = key,
+                           .sequence = 1,
+                           .operation = Observe{.name = "e", .after = ahead}};
+  EXPECT_TRUE(std::holds_alternative<Observing>(machine.Apply(0, {observe}).replies[0].result));
 }
 
 TEST_P(SuccessionTest, ClientThatAsksOneMemberGetsThatMembersStatus) {
@@ -190,8 +207,34 @@ TEST_F(RestoredWaitTest, WaitingMemberNeitherLeadsNorTakesNewClientsNorAlarmsThe
   for (const int member : {1, 2}) {
     EXPECT_THAT(cluster_.Status(member).message,
                 HasSubstr("n1 waits in a cluster that was restored"));
+    EXPECT_THAT(cluster_.Status(member).message, HasSubstr("To use the backup"));
     EXPECT_FALSE(cluster_.Logged(member, "If this member's is wrong"));
   }
+  // A change of members goes to the cluster that serves, too.
+  EXPECT_EQ(ValueOf(Connect().RemoveMember("n1")).cluster, cluster_.Status(1).cluster);
+}
+
+TEST_F(RestoredWaitTest, LeaderSaysSoIfAnOldClusterWakesUpBesideIt) {
+  for (const char* const name : {"n1", "n2"}) ASSERT_OK(client_.RemoveMember(name));
+  Wipe(1);
+  cluster_.machine(2).Pause();
+  RestoreFirst();
+  cluster_.Start(1);
+  ASSERT_TRUE(world_.RunUntil([&] { return cluster_.Logged(0, "begins the restored cluster"); },
+                              absl::Seconds(30)));
+  world_.RunFor(absl::Seconds(10));
+  cluster_.machine(2).Resume();
+  world_.RunFor(absl::Seconds(10));
+  EXPECT_THAT(cluster_.Status(0).message, HasSubstr("both may grant the same locks"));
+}
+
+TEST_F(RestoredWaitTest, LeaderNamesAMemberWhoseProgramIsTooOld) {
+  WipeAll();
+  RestoreFirst();
+  cluster_.options().machine_versions[1] = kNewestMachineVersion - 1;
+  cluster_.Start(1);
+  world_.RunFor(absl::Seconds(10));
+  EXPECT_THAT(cluster_.Status(0).message, HasSubstr("n2 runs a program that is too old"));
 }
 
 TEST_F(RestoredWaitTest, ClientsErrorSaysWhatTheClusterWaitsFor) {

@@ -196,12 +196,6 @@ TEST_F(TakeBackupTest, BackupOfAnotherClusterIsKeptUnderASecondName) {
   WipeAll();
   Start();
   const std::string second = file_ + "." + good.cluster.ToString();
-  // If the earlier file cannot be kept, it stays where it is.
-  std::filesystem::create_directory(second);
-  EXPECT_THAT(MessageOf(TakeBackup(client_, file_, options).status()), HasSubstr(second));
-  EXPECT_EQ(ValueOf(CheckBackup(file_)), good);
-  std::filesystem::remove(second);
-
   for (int night = 0; night < 2; ++night) {
     const BackupInfo empty = ValueOf(TakeBackup(client_, file_, options));
     EXPECT_EQ(ValueOf(CheckBackup(file_)), empty);
@@ -209,6 +203,13 @@ TEST_F(TakeBackupTest, BackupOfAnotherClusterIsKeptUnderASecondName) {
   }
   EXPECT_THAT(kept, ElementsAre(second));
   EXPECT_EQ(Files().size(), 2u);
+
+  // A kept file is never replaced, such as by a copy that was cut.
+  std::filesystem::copy_file(second, file_, std::filesystem::copy_options::overwrite_existing);
+  std::filesystem::resize_file(file_, 100);
+  ValueOf(TakeBackup(client_, file_, options));
+  EXPECT_EQ(ValueOf(CheckBackup(second)), good);
+  EXPECT_THAT(kept, ElementsAre(second, second + ".2"));
 }
 
 TEST_F(TakeBackupTest, DirectoryThatCannotBeReadTakesABackup) {

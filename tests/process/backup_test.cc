@@ -12,6 +12,7 @@
 #include <string>
 #include <vector>
 
+#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_replace.h"
@@ -142,6 +143,28 @@ TEST_F(BackupTest, CommandsOfTheManualBackUpAndRestoreACluster) {
       {"serve", "--id=n3", "--cluster=" + ListOf(cluster), "--data=" + cluster.data(2) + ".old"});
   EXPECT_EQ(old.status, 78) << old.err;
   EXPECT_EQ(Once(cluster.endpoints(), "after", "third"), "second\n");
+}
+
+TEST_F(BackupTest, RestoreUnderOtherNamesWaitsWhileAnOldMemberAnswersAtOneOfItsAddresses) {
+  Cluster old;
+  AwaitHealthy(old);
+  ASSERT_EQ(RunTenure({"backup", Path("backup")}, old.endpoints()).status, 0);
+  for (const int i : {0, 1}) old.member(i).Kill();
+  const std::string list = "--cluster=" + absl::StrReplaceAll(ListOf(old), {{"n", "m"}});
+  ASSERT_EQ(RunTenure({"restore", Path("backup"), "--data=" + Path("m1"), "--id=m1", list}).status,
+            0);
+  const Process m1 = Tenure({"serve", "--id=m1", "--data=" + Path("m1"), list, "--new"});
+  const Process m2 = Tenure({"serve", "--id=m2", list, "--new"});
+  ASSERT_TRUE(Eventually([&] {
+    return absl::StrContains(m1.err(), "makes a voter of m2") &&
+           absl::StrContains(m1.err(), "another process answers for m3");
+  })) << m1.err();
+  // This outlasts the time for which a silent member is asked.
+  const Result refused = RunTenure({"inspect", "locks", "--timeout=5s"}, old.address(0));
+  EXPECT_THAT(refused.err, HasSubstr("this is member n3, not m3"));
+  EXPECT_THAT(RunTenure({"status"}, old.address(0)).out, Not(HasSubstr("member remove")));
+  old.member(2).Kill();
+  EXPECT_EQ(RunTenure({"lock", "x", "--", "true"}, old.address(0)).status, 0);
 }
 
 TEST_F(BackupTest, BadFileOrFullDiskLeavesNoDirectory) {

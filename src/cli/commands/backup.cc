@@ -40,8 +40,8 @@ absl::StatusOr<BackupInfo> ConnectAndTake(const BackupFlags& flags, ProgressMete
   const auto warn = [&](const std::string& kept) {
     meter.Clear();
     Complain("backup", absl::StrCat("warning: ", flags.file,
-                                    " was not a backup of this cluster, and is kept as ", kept,
-                                    ". Check that this cluster has your data"));
+                                    " was no readable backup of this cluster, and is kept as ",
+                                    kept, ". Check that this cluster has your data"));
   };
   return TakeBackup(*coordinator, flags.file,
                     {.timeout = flags.timeout, .progress = meter.callback(), .on_kept = warn});

@@ -46,6 +46,11 @@ absl::StatusOr<ClusterStatus> Recover(const MemberFlags& flags) {
       if (member.id.name == flags.name) address = member.address;
       names.push_back(member.id.name);
     }
+    if (address.empty() && status->answered_by.name == flags.name) {
+      return absl::InvalidArgumentError(absl::StrCat(
+          flags.name, " was removed. To recover from its data, start ", absl::StrJoin(names, ", "),
+          " without data, and run this command again without --lost"));
+    }
     if (address.empty()) {
       return absl::InvalidArgumentError(absl::StrCat(
           "no member is named ", flags.name, "; the members are ", absl::StrJoin(names, ", ")));

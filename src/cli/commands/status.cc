@@ -58,7 +58,7 @@ class Survey {
         if (!answer->ok()) last_error = answer->status();
         continue;
       }
-      if (status->leader == status->answered_by && !status->leader.empty()) return *status;
+      if (Rank(*status) == kBestRank) return *status;
       if (!best.has_value() || Rank(*best) < Rank(*status)) best = std::move(*status);
       if (!several) break;
       // Waits only briefly for better answers. Also asks the leader that this answer names, because
@@ -120,9 +120,13 @@ class Survey {
     absl::StrAppend(&status.message, ": start ", unresponsive.size() == 1 ? "it" : "them");
   }
 
-  // Ranks an answer; higher is better. 2: the member knows a leader. 1: it knows none, but kept its
+  // Ranks an answer; higher is better. 4: a leader that grants. 3: another leader, such as that of
+  // a restored cluster that waits. 2: the member knows a leader. 1: it knows none, but kept its
   // data. 0: any other member, such as one that restarted without data.
+  static constexpr int kBestRank = 4;
   static int Rank(const ClusterStatus& status) {
+    if (!status.leader.empty() && status.leader == status.answered_by)
+      return status.not_ready.empty() ? kBestRank : 3;
     if (!status.leader.empty()) return 2;
     for (const MemberStatus& member : status.members) {
       if (member.id == status.answered_by)

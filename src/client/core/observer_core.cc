@@ -64,7 +64,7 @@ void ObserverCore::Ask(absl::Duration wait, Request request) {
   observe.by_prefix = by_prefix_;
   {
     const std::lock_guard<std::mutex> lock(mutex_);
-    observe.after = needs_initial_ ? 0 : after_;
+    observe.after = needs_initial_ || was_ahead_ ? 0 : after_;
   }
   const std::stop_token stop = request.ends.token();
   handle_->Start(NewWait(std::move(observe), wait,
@@ -98,6 +98,10 @@ void ObserverCore::OnAnswer(const Call& call, absl::StatusOr<Reply>& answer, Req
       const absl::Duration left = TimeLeft(request);
       return Ask(left, std::move(request));
     }
+    if (NoteIfAhead(answer->revision)) {
+      const absl::Duration left = TimeLeft(request);
+      return Ask(left, std::move(request));
+    }
     why = absl::AbortedError(absl::StrCat(handle_->name(), " did not change within ",
                                           absl::FormatDuration(call.timeout())));
   }
@@ -115,6 +119,15 @@ void ObserverCore::OnAnswer(const Call& call, absl::StatusOr<Reply>& answer, Req
     busy_ = false;
   }
   std::move(request.done)(std::move(why));
+}
+
+bool ObserverCore::NoteIfAhead(Revision present) {
+  constexpr Revision kNeverReached = Revision{1} << 53;
+  const std::lock_guard<std::mutex> lock(mutex_);
+  if (after_ <= present) return false;
+  was_ahead_ = after_ < kNeverReached;
+  after_ = present;
+  return true;
 }
 
 std::optional<News> ObserverCore::Pop(const std::unique_lock<std::mutex>& lock) {
@@ -142,6 +155,10 @@ void ObserverCore::Enqueue(const std::unique_lock<std::mutex>& lock, Revision re
     fetched_.back().initial = true;
     after_ = revision;
     return;
+  }
+  if (std::exchange(was_ahead_, false)) {
+    observed.gap = true;
+    observed.changes.clear();
   }
   const bool had_gap = observed.gap && revision != 0;
   for (Change& change : observed.changes) {

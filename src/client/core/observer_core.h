@@ -51,6 +51,9 @@ class ObserverCore : public std::enable_shared_from_this<ObserverCore> {
   void Ask(absl::Duration wait, Request request);
   absl::Duration TimeLeft(const Request& request) const;
   void OnAnswer(const Call& call, absl::StatusOr<Reply>& answer, Request request);
+  // Goes back to the cluster's `present` revision if after_ is above it. Such a revision is of
+  // another cluster, so a gap follows. Only one that no cluster reaches means "from now on".
+  bool NoteIfAhead(Revision present);
   // Pop() removes and returns the oldest change in fetched_. Enqueue() appends the changes of a
   // reply to fetched_. For both, `lock` must hold mutex_.
   std::optional<News> Pop(const std::unique_lock<std::mutex>& lock);
@@ -63,8 +66,9 @@ class ObserverCore : public std::enable_shared_from_this<ObserverCore> {
 
   mutable std::mutex mutex_;
   bool busy_ = false;
-  bool needs_initial_;  // the next News is the initial one, with the current state
-  Revision after_;      // changes up to this revision have been fetched
+  bool needs_initial_;      // the next News is the initial one, with the current state
+  Revision after_;          // changes up to this revision have been fetched
+  bool was_ahead_ = false;  // the next News is a gap, with the current state
   Revision returned_revision_ = 0;
   std::deque<News> fetched_;
 };

@@ -128,6 +128,11 @@ bool Call::IsQueuedReply(const Reply& reply) const {
          (std::holds_alternative<AttemptInProgress>(reply.result) && !is_try());
 }
 
+bool Call::ObservesAhead(const Reply& queued) const {
+  const auto* const observe = std::get_if<Observe>(&operation());
+  return observe != nullptr && observe->after > queued.revision;
+}
+
 bool Call::MayBlockOthers(bool cancelled) const {
   if (std::holds_alternative<Observe>(operation())) return false;
   return cancelled || queued_ != nullptr || (!is_try() && timeout_ < kCancelTimeout);

@@ -120,6 +120,8 @@ class Call {
   // True if `reply` only says that the request is queued. The final answer then follows as an
   // event.
   bool IsQueuedReply(const Reply& reply) const;
+  // True if this is an Observe after a revision that the cluster of `queued` has not reached.
+  bool ObservesAhead(const Reply& queued) const;
   // Whether the caller of an abandoned wait must wait until the cluster confirms the cancel,
   // because the wait may block other requests until then. False for an Observe, which blocks
   // nothing. Also false if the call timed out without any reply, and was a try or had a timeout of

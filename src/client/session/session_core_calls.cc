@@ -217,13 +217,14 @@ void SessionCore::OnAnswer(const SessionPtr& self, const CallPtr& call,
   if (call->is_wait_ && call->caller_notified_) return;
   if (answer.ok() && call->IsQueuedReply(*answer)) {
     sequences_.Finish(call->sequence());
+    const bool ahead = call->ObservesAhead(*answer);
     call->queued_ = std::make_unique<const Reply>(*std::move(answer));
     SetTimer(call);
     lock.unlock();
     SendHeldBack();
     // The call is queued, and an event will answer it. Only an Observe with a wait of zero is both
-    // queued and a try. It times out now.
-    if (call->is_try()) StopWaiting(call, /*cancelled=*/false);
+    // queued and a try. It times out now. So does one that must start anew.
+    if (call->is_try() || ahead) StopWaiting(call, /*cancelled=*/false);
     return;
   }
   const bool caller_notified = !call->ClaimCaller();

@@ -272,12 +272,9 @@ void LockCommand::Run(const Observe& observe) {
   core_->Touch(*lock);
   lock->StartHistory(core_->revision);
   if (observe.by_prefix) lock->history->observed_at = core_->revision;
-  // Only an observer of another cluster can have seen a future revision. A number that no cluster
-  // reaches means "from now on".
-  const bool foreign = observe.after > core_->revision && observe.after < kRevisionMax &&
-                       core_->version >= kGapAfterSuccessionVersion;
+  // Clamps `after`, because the observer cannot have seen a future revision.
   const Revision after = std::min(observe.after, core_->revision);
-  if (after == 0 || foreign || lock->history->last_change() > after) {
+  if (after == 0 || lock->history->last_change() > after) {
     Observed& observed = reply_.result.emplace<Observed>();
     observed.holder = reads_.DescribeHolder(*lock);
     // The observer of a prefix lists the holders at first and after a gap, so it needs no changes
@@ -287,7 +284,6 @@ void LockCommand::Run(const Observe& observe) {
     } else {
       observed.gap = Reads::CopyChanges(*lock->history, after, observed.changes);
     }
-    observed.gap |= foreign;
     return table_.RetireIfIdle(lock);
   }
   auto wait = locks_.NewWait(*lock, session_, sequence_, core_->Raise());

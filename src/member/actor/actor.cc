@@ -200,6 +200,15 @@ void Actor::Close() {
   if (metrics_ != nullptr) metrics_->Close();
 }
 
+std::optional<std::pair<std::string, absl::Status>> Actor::StrangerInList() const {
+  for (const Peer& peer : members_.listed()) {
+    absl::Status trouble = transport_->Trouble(peer.name);
+    if (!trouble.ok() && !absl::IsUnavailable(trouble) && !absl::IsNotFound(trouble))
+      return std::pair(peer.name, std::move(trouble));
+  }
+  return std::nullopt;
+}
+
 void Actor::FailAndStop(absl::Status why) {
   if (!failed_.ok() || closed_) return;
   Retire(std::move(why));

@@ -120,6 +120,7 @@ class Actor final : public Node, public TransportSink, private Host {
   std::string LeaderAddress() const override;
   std::string NotLeaderMessage() const override;
   std::string Loading() const override;
+  std::optional<std::pair<std::string, absl::Status>> StrangerInList() const override;
   bool durable() const override { return storage_->durable(); }
   bool HoldsCommands() const override {
     return held_commands_ || (core_.has_value() && core_->HoldsCommands());

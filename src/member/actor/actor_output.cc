@@ -64,6 +64,8 @@ void Actor::Execute(raft::Output&& output) {
   }
   requests_.RefuseReads(output.reads_refused);
   if (output.role_change.has_value()) OnRoleChange(*output.role_change);
+  if (output.disk_stalls)
+    Log(LogLevel::kWarning, "hands over, because its disk stalls", {{"event", "disk_stalls"}});
   if (output.transfer_failed) changes_.OnTransferEnded(/*still_leads=*/leading());
   requests_.ServeReads(output.reads_ready);
 }

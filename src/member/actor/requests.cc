@@ -252,6 +252,9 @@ void Requests::AdmitRead(RequesterRef ref, ClientRequest& request) {
     if (!WithinRate(ref, request, *command)) return;
     if (std::holds_alternative<GetStatus>(command->operation)) return AnswerLeadersStatus(asked);
     if (ChangeMembers* change = std::get_if<ChangeMembers>(&command->operation)) {
+      // An operator who gives all addresses means the cluster that serves.
+      if (state().awaits_start() && host_.bootstrap().AnswerOfLivingCluster(Now()).has_value())
+        return Refuse(asked, Refusal::kNotLeader, WhyRestoredWaits(host_));
       return changes_.Admit(asked, std::move(*change));
     }
     read.operation = std::move(command->operation);

@@ -224,6 +224,8 @@ class Bootstrap {
                                  std::uint64_t since = 0) const;
   // A recent answer of a member that is in another cluster, and knows a leader of it.
   std::optional<Answer> AnswerOfLivingCluster(Instant now) const;
+  // Whether a process of that name has lately shown a machine version below the cluster's.
+  bool IsTooOld(const std::string& name, Instant now) const;
   // AskToAgree asks these incarnations to agree to a recovery from this member's log. AgreementOf
   // returns one incarnation's answer to the question with that number.
   Output AskToAgree(Instant now, std::uint64_t number, const std::vector<MemberId>& all);

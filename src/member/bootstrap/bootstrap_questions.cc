@@ -100,10 +100,17 @@ std::optional<Bootstrap::Answer> Bootstrap::AnswerOf(const std::string& name, In
 std::optional<Bootstrap::Answer> Bootstrap::AnswerOfLivingCluster(Instant now) const {
   for (const auto& [name, known] : known_) {
     std::optional<Answer> answer = AnswerOf(name, now);
-    if (answer.has_value() && answer->says.in && answer->says.led && answer->cluster != cluster_)
-      return answer;
+    if (!answer.has_value() || !answer->says.in || answer->cluster == cluster_) continue;
+    // The first release does not say whether it has a leader.
+    if (answer->says.led || known.machine_version == 1) return answer;
   }
   return std::nullopt;
+}
+
+bool Bootstrap::IsTooOld(const std::string& name, Instant now) const {
+  const auto it = known_.find(name);
+  return it != known_.end() && Fresh(it->second, now) && it->second.machine_version != 0 &&
+         it->second.machine_version < required_version_;
 }
 
 // ---- Agreement to a recovery

@@ -310,7 +310,9 @@ void Recovery::OnForeignCluster(const Bootstrap::Output::OtherCluster& another) 
     return ReportConflict(absl::StrCat(
         name,
         " waits in a cluster that was restored from a backup, and serves nobody. To keep the ",
-        "present data, stop ", name, ", and start it with an empty directory"));
+        "present data, stop ", name,
+        ", and start it with an empty directory. To use the backup, "
+        "do that with all other members instead"));
   }
   std::string what =
       absl::StrCat("it holds the data of another cluster, ", host_.cluster().ToString(),

@@ -23,6 +23,11 @@ bool MajorityVotes(const raft::Configuration& configuration) {
   return configuration.voters.size() > configuration.learners.size();
 }
 
+bool AnotherMayLive(const Host& host) {
+  return host.bootstrap().AnswerOfLivingCluster(host.Now()).has_value() ||
+         host.StrangerInList().has_value();
+}
+
 absl::StatusOr<machine::Genesis> GenesisOfRestored(Host& host) {
   // A leader that has just started may have no Hello of another voter yet.
   const std::vector<raft::Server>& voters = host.core()->configuration().voters;
@@ -53,8 +58,13 @@ std::string WhyRestoredWaits(Host& host) {
   if (const auto other = host.bootstrap().AnswerOfLivingCluster(host.Now())) {
     return absl::StrCat("the restored cluster waits, because ", other->who.name,
                         " belongs to cluster ", other->cluster.ToString(),
-                        ", which has a leader: to use the backup, stop that cluster's members, and "
-                        "start them without data");
+                        ", which has a leader: to use the backup, stop all of that cluster's "
+                        "members, and only then start them without data");
+  }
+  if (const auto stranger = host.StrangerInList()) {
+    return absl::StrCat("the restored cluster waits, because another process answers for ",
+                        stranger->first, " (", stranger->second.message(),
+                        "): stop it, as it may be of an old cluster that still serves");
   }
   const raft::Configuration& configuration = host.core()->configuration();
   if (MajorityVotes(configuration)) {
@@ -75,15 +85,21 @@ std::string WhyRestoredWaits(Host& host) {
 // Questions are counted, not seconds, because this process may have been paused.
 void RestoredStart::Ask() {
   ask_at_ = Now() + kHeartbeatsPerQuestion * heartbeat();
-  if (!host_.RestoredAndWaiting()) return;
-  const bool another_lives = host_.bootstrap().AnswerOfLivingCluster(Now()).has_value();
-  quiet_questions_ = another_lives ? 0 : std::min(quiet_questions_ + 1, kQuietQuestions);
+  // A member that has not joined may still wake up in the old cluster. The status then says so.
+  const auto not_joined = [](const raft::Server& each) {
+    return each.id.incarnation == kNotJoined;
+  };
+  if (!host_.RestoredAndWaiting() &&
+      !(leading() && std::ranges::any_of(core().configuration().learners, not_joined))) {
+    return;
+  }
+  quiet_questions_ = AnotherMayLive(host_) ? 0 : std::min(quiet_questions_ + 1, kQuietQuestions);
   host_.ExecuteBootstrap(
       host_.bootstrap().AskWhoHolds(Now(), host_.NewQuestion(), members_.NamesInLog()));
 }
 
 bool RestoredStart::NoOtherClusterLives() const {
-  if (host_.bootstrap().AnswerOfLivingCluster(Now()).has_value()) return false;
+  if (AnotherMayLive(host_)) return false;
   const auto accounted_for = [this](const Peer& peer) {
     const raft::Server* const voter = FindName(core().configuration().voters, peer.name);
     if (voter != nullptr && members_.Answers(voter->id)) return true;

@@ -5,6 +5,8 @@
 // - until a majority of its members vote. So two members that were both restored never both serve.
 // - while a listed member answers for another cluster that has a leader. The earlier cluster needs
 //   no majority of the list, because members that stop may become learners.
+// - while a process with another name or certificate answers at a listed address. It cannot be
+//   asked.
 //
 // The leader then raises its term, and appends an entry that begins the cluster. The first token,
 // the first term and the wait for earlier holders count from that moment, because the earlier
@@ -31,9 +33,9 @@ class RestoredStart final : private Part {
  public:
   RestoredStart(Host* host, const Members* members) : Part(host), members_(*members) {}
 
-  // While the cluster waits, asks the listed members from time to time which cluster they are in.
+  // Asks the listed members from time to time which cluster they are in, until all have joined.
   void MaybeAsk() {
-    if (state().awaits_start() && Now().Reached(ask_at_)) Ask();
+    if (Now().Reached(ask_at_)) Ask();
   }
   // Appends the entry that begins the cluster, if it is due. `stamp_ns`: the leader's cluster time.
   void MaybePropose(std::int64_t stamp_ns) {

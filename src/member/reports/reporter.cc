@@ -308,8 +308,22 @@ std::string Reporter::HeldBack() const {
 std::string Reporter::AdviceOn(const MemberStatus& member) const {
   const std::string& name = member.id.name;
   const ClusterId other = host_.bootstrap().OtherClusterOf(name, loop_.Now());
-  if (!other.empty() && host_.RestoredAndWaiting())
-    return absl::StrCat(name, " still has other data: start it with an empty directory");
+  const auto living = host_.bootstrap().AnswerOfLivingCluster(loop_.Now());
+  if (other.empty() && !member.reachable && host_.bootstrap().IsTooOld(name, loop_.Now())) {
+    return absl::StrCat(name, " runs a program that is too old for machine version ",
+                        state().version(), ": start the newer one");
+  }
+  // WhyRestoredWaits() has the advice on all other members that have not joined.
+  if (host_.RestoredAndWaiting() && member.id.incarnation == kNotJoined) {
+    return other.empty() || living.has_value()
+               ? ""
+               : absl::StrCat(name, " still has other data: start it with an empty directory");
+  }
+  if (leading() && living.has_value() && living->who.name == name) {
+    return absl::StrCat(name, " belongs to cluster ", living->cluster.ToString(),
+                        ", which has a leader too, so both may grant the same locks: stop the "
+                        "members of one of them, and start them without their data");
+  }
   if (!other.empty()) {
     return absl::StrCat(name, " has the data of another cluster, ", other.ToString(),
                         ": correct the directory of whichever member has the wrong one. If ",

@@ -54,6 +54,18 @@ TEST_F(QuestionsTest, PeersLastAnswerToARepeatedQuestionDecidesWhetherItIsInThis
   }
 }
 
+TEST_F(QuestionsTest, OtherClusterLivesIfItHasALeaderOrCannotSay) {
+  const auto lives = [&](std::uint32_t machine_version, bool led) {
+    boot_->Greet(now_, "n2", 1);
+    Hear(n2_, Hello{.in = true, .machine_version = machine_version, .number = 1, .led = led},
+         kForeign);
+    return boot_->AnswerOfLivingCluster(now_).has_value();
+  };
+  EXPECT_TRUE(lives(2, true));
+  EXPECT_FALSE(lives(2, false));
+  EXPECT_TRUE(lives(1, false));
+}
+
 TEST_F(QuestionsTest, RecoveryAgreementFromAnotherIncarnationThanTheAskedOneIsIgnored) {
   boot_->AskToAgree(now_, 1, {n2_, n3_});
   Hear(young_n2_, Hello{.number = 1});

@@ -91,6 +91,35 @@ TEST(Node, C21_LeaderWhoseDiskStallsHandsOver) {
   cluster.CheckHashes();
 }
 
+// Members that have replayed a long log write snapshots, so each disk pauses now and then.
+TEST(Node, LeaderWhoseDiskEveryMajorityNeedsKeepsTheLeadThroughAPause) {
+  World world(38);
+  Cluster cluster(world, {.size = 3, .durable = true});
+  cluster.StartAll();
+  ASSERT_TRUE(cluster.AwaitConverged());
+  const int leader = cluster.Leader();
+  const int third = (leader + 1) % 3;
+  auto port = Caller::Port(cluster, leader);
+  const Session session = OpenSessionOn(*port, absl::Seconds(60), 1);
+  cluster.Kill(third);
+  world.RunFor(absl::Seconds(2));
+  const Term term = cluster.Status(leader).term;
+  cluster.machine(leader).disk().Stall();
+  const auto renewal = port->Write(session.Renew(1));
+  world.RunFor(absl::Seconds(3));
+  cluster.machine(leader).disk().Resume();
+  EXPECT_EQ(port->Await(renewal).refusal, Refusal::kNone);
+  world.RunFor(absl::Seconds(3));
+  ASSERT_EQ(cluster.Status(leader).term, term);
+
+  // In the end it makes way, because it cannot know whom the others reach.
+  cluster.machine(leader).disk().Stall();
+  port->Write(session.Renew(2));
+  world.RunFor(absl::Seconds(10));
+  EXPECT_NE(cluster.Leader(), leader);
+  EXPECT_TRUE(cluster.Logged(leader, "its disk stalls"));
+}
+
 // With --strict-restart, restarted members do not vote while another member is down. The leader
 // must not step down for a higher priority then, because no other member could be elected.
 TEST(Node, LeaderDoesNotYieldToAHigherPriorityMemberThatCannotBeElected) {

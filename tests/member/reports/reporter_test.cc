@@ -65,7 +65,7 @@ TEST_F(MemberStatusTest, ShowsWhatAFollowerACandidateAndALeaderKnowOfEachMember)
 
 TEST_F(MemberStatusTest, MemberIsShownAsLostOnceOnlyAnotherIncarnationOfItAnswers) {
   Lead();
-  Hear(Id(3, 2), Hello{}, ClusterId());
+  Hear(Id(3, 2), Hello{.machine_version = kNewestMachineVersion}, ClusterId());
   EXPECT_EQ(Status().members.at(2).role, "follower");
   EXPECT_THAT(Status().message, StartsWith("another process says that it is n3"));
   silent_ = {"n3"};
