@@ -323,6 +323,10 @@ struct InitCluster {
 // is not allowed. The command needs no session.
 struct SetHistory {
   HistorySettings settings;
+  // From machine version 4 on: keep the present prefixes too, except those in `removed`.
+  bool keeps_prefixes = false;
+  std::vector<std::string> removed = {};
+  bool keeps_bytes = false;  // ignore settings.bytes_max
 };
 
 // Reads. They are not written to the log. The machine answers them after Raft's ReadIndex check.
@@ -461,6 +465,9 @@ inline bool IsWrite(const Operation& operation) {
 }
 // The lowest machine version that can execute `operation`.
 inline std::uint32_t VersionFor(const Operation& operation) {
+  if (const auto* const set = std::get_if<SetHistory>(&operation);
+      set && (set->keeps_prefixes || set->keeps_bytes || !set->removed.empty()))
+    return 4;
   if (const auto* const cancel = std::get_if<CancelWait>(&operation); cancel && cancel->denied)
     return 3;
   if (const auto* const close = std::get_if<CloseSession>(&operation); close && close->lapsed)

@@ -265,6 +265,12 @@ class Coordinator {
                                              DurationArg timeout = absl::Seconds(5));
   void SetHistory(HistorySettings settings, DurationArg timeout,
                   absl::AnyInvocable<void(absl::StatusOr<HistorySettings>) &&> done);
+  // Like SetHistory, but changes only what `change` names. So callers that act at the same time do
+  // not undo each other's changes. It needs machine version 4.
+  absl::StatusOr<HistorySettings> ChangeHistory(HistoryChange change,
+                                                DurationArg timeout = absl::Seconds(5));
+  void ChangeHistory(HistoryChange change, DurationArg timeout,
+                     absl::AnyInvocable<void(absl::StatusOr<HistorySettings>) &&> done);
 
   // The backend, to send commands that have no handle. Null if this coordinator is empty.
   std::shared_ptr<Backend> backend() const;

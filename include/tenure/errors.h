@@ -39,6 +39,12 @@ bool RestartHelps(const absl::Status& status);
 // `status`, marked so that RestartHelps returns false.
 absl::Status WithoutRestart(absl::Status status);
 
+// Whether a member stopped with `status` because its disk was full. A Replica then starts its
+// member again when there is room.
+bool IsDiskFull(const absl::Status& status);
+// `status`, marked so that IsDiskFull returns true.
+absl::Status WithDiskFull(absl::Status status);
+
 // The deadlock that caused a wait to be refused (LockOptions::detect_deadlock). The first owner is
 // the caller. Each owner is blocked by the next one, and the last owner by the first. Empty if
 // `status` is any other error.

@@ -4,6 +4,7 @@
 #define TENURE_HISTORY_H_
 
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -81,6 +82,13 @@ struct HistorySettings {
   std::uint64_t bytes_max = 16 << 20;
 
   friend bool operator==(const HistorySettings&, const HistorySettings&) = default;
+};
+
+// Changes some settings of the history, and leaves the others as they are.
+struct HistoryChange {
+  std::vector<std::string> record = {};          // prefixes to add
+  std::vector<std::string> stop_recording = {};  // prefixes to remove, before those are added
+  std::optional<std::uint64_t> bytes_max = {};
 };
 
 // Selects records. A record must meet all conditions.

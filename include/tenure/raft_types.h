@@ -63,8 +63,9 @@ enum class EntryKind : std::uint8_t {
   kConfiguration = 2,  // a configuration; if it has a payload (the genesis), it begins a cluster
   kVersion = 3,        // raises the machine version to the one in the payload
   kWallClock = 4,      // the leader's wall clock, for the history; from machine version 3 on
+  kKeyRoom = 5,        // the room for keys on the members' disks; from machine version 4 on
 };
-inline constexpr EntryKind kLastEntryKind = EntryKind::kWallClock;
+inline constexpr EntryKind kLastEntryKind = EntryKind::kKeyRoom;
 
 // An entry's bytes. Log, storage, transport and state machine share them without copying or
 // changing them. Null means empty.

@@ -283,6 +283,10 @@ struct OperationList {
   std::vector<OperationDescription> operations;  // of one scope, sorted by key
   bool more = false;
 };
+struct HeldName {
+  HistorySubject subject = HistorySubject::kLock;  // kLock, kElection or kOperation
+  std::string name;                                // of an operation: "scope/key"
+};
 struct SessionDescription {
   SessionId session = 0;
   std::string label;
@@ -290,6 +294,8 @@ struct SessionDescription {
   std::int64_t expires_in_ns = 0;
   std::uint64_t locks = 0;  // held locks, elections led and attempts in progress
   std::uint64_t waits = 0;
+  // Up to five of `locks`, the oldest first. Empty on etcd, and from members before 0.3.0.
+  std::vector<HeldName> held = {};
 };
 struct SessionList {
   std::vector<SessionDescription> sessions;  // sorted by id
@@ -335,6 +341,17 @@ struct BackupPart {
   std::uint64_t keys = 0;  // the number of idempotency keys
 };
 
+// Where a member keeps its data (docs/storage.md, Room). The figures can be two seconds old.
+struct StorageStatus {
+  std::string medium = {};  // "disk" or "memory". Empty: unknown, as for programs before 0.3.0
+  // The other fields are 0 unless the storage measures its disk.
+  std::uint64_t disk_bytes = 0;
+  std::uint64_t disk_free_bytes = 0;
+  // The most idempotency keys that fit on the disk, counted as for the limit key_memory_bytes.
+  std::uint64_t key_room_bytes = 0;
+
+  friend bool operator==(const StorageStatus&, const StorageStatus&) = default;
+};
 struct MemberStatus {
   MemberId id;
   std::string address;
@@ -342,6 +359,7 @@ struct MemberStatus {
   std::string role;
   bool reachable = false;
   Index applied = 0;
+  StorageStatus storage = {};
 };
 struct ClusterStatus {
   ClusterId cluster;  // empty: the member is in no cluster yet
@@ -377,6 +395,9 @@ struct ClusterStatus {
   // run. All other members run and lack a leader too, or the cluster was restored and waits. So a
   // platform that starts them in order must go on.
   bool waits_for_start = false;
+  // When the cluster began without data. A recovery or a restore keeps this time. 0: the history
+  // no longer has it.
+  std::int64_t data_since_unix_ms = 0;
 };
 
 // Why the member that gave `status` could not get a lock granted then. Empty if it could.

@@ -7,6 +7,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <memory>
+#include <optional>
 #include <utility>
 #include <vector>
 
@@ -38,6 +39,13 @@ struct Recovered {
   raft::SnapshotInfo snapshot;
   // What the other members had reported to this member: the last raft::WriteBatch::attested.
   std::vector<raft::Attested> attested;
+};
+
+// The disk that a storage lies on.
+struct DiskSpace {
+  std::uint64_t total_bytes = 0;
+  std::uint64_t free_bytes = 0;  // that this storage may still take
+  std::uint64_t own_bytes = 0;   // that it has taken, with the parts that it can use again
 };
 
 // A member calls Open once, in Member::Start. It calls the other functions on its Loop. So a
@@ -146,6 +154,11 @@ class Storage {
                                 absl::AnyInvocable<void() &&> ready) {
     std::move(ready)();
   }
+
+  // Override it to have the member warn of a disk that fills, and refuse new keys in time
+  // (docs/storage.md, Room). The member calls it about once a second. It must not wait for the
+  // disk, so it may return what was measured after the last call. Absent: unknown.
+  virtual std::optional<DiskSpace> Space() { return std::nullopt; }
 };
 
 // A storage that keeps everything in memory. Give each member a new one.

@@ -55,6 +55,7 @@ struct Hello {
   std::string address;  // the sender's address in its own list; empty: unknown
   // A digest of the sender's rules (MemberOptions::permissions). 0: the sender has none.
   std::uint64_t permissions_digest = 0;
+  StorageStatus storage = {};
 };
 // Proposes a new cluster to the receiver, or invites it to an existing one. `proposal` is the
 // cluster's id. In a proposal, `first` is log entry 1, which names every voter's incarnation. An

@@ -16,6 +16,8 @@ namespace {
 constexpr absl::string_view kRetryAfterUrl = "tenure/retry-after-ns";
 // The type URL of an empty status payload, whose presence makes RestartHelps() false.
 constexpr absl::string_view kWithoutRestartUrl = "tenure/without-restart";
+// The same for IsDiskFull(), which it makes true.
+constexpr absl::string_view kDiskFullUrl = "tenure/disk-full";
 // The type URL of the status payload that lists the owners in a deadlock. Each entry starts with
 // three decimal numbers, each followed by a blank: the session, the owner's length and the lock
 // name's length. The owner and the lock name follow.
@@ -80,6 +82,13 @@ bool RestartHelps(const absl::Status& status) {
 
 absl::Status WithoutRestart(absl::Status status) {
   status.SetPayload(kWithoutRestartUrl, absl::Cord());
+  return status;
+}
+
+bool IsDiskFull(const absl::Status& status) { return status.GetPayload(kDiskFullUrl).has_value(); }
+
+absl::Status WithDiskFull(absl::Status status) {
+  status.SetPayload(kDiskFullUrl, absl::Cord());
   return status;
 }
 

@@ -7,7 +7,7 @@ endif()
 add_library(tenure_cli STATIC
   commands/seats.cc serve/audit_file.cc
   io/line_queue.cc io/log_format.cc io/print.cc io/standard_error.cc io/standard_streams.cc io/terminal.cc
-  output/json.cc output/table.cc
+  output/json.cc output/list_printer.cc output/table.cc
   supervisor/child.cc supervisor/forked_process.cc supervisor/kept_output.cc supervisor/process_tree.cc
   supervisor/runner.cc supervisor/supervisor.cc supervisor/watchdog.cc supervisor/watchdog_process.cc
   supervisor/watchdog_spawner.cc)
@@ -43,7 +43,7 @@ tenure_program(tenure
     commands/backup.cc output/progress_meter.cc
     commands/break.cc commands/connection.cc commands/elect.cc commands/inspect.cc commands/leased_run.cc
     commands/lock.cc main.cc commands/member.cc commands/once.cc commands/quota.cc serve/serve.cc commands/status.cc
-    commands/history.cc commands/watch.cc commands/limit.cc commands/init.cc commands/inspect_groups.cc
+    commands/history.cc commands/history_cursor.cc commands/watch.cc commands/limit.cc commands/init.cc commands/inspect_groups.cc
     commands/work.cc supervisor/partition_runner.cc
   DEPS tenure_cli_flags tenure::all gRPC::grpc++ OpenSSL::Crypto
   INSTALL)

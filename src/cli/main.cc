@@ -10,6 +10,8 @@
 #include "cli/commands/connection.h"
 #include "cli/flags/exit_status.h"
 #include "cli/flags/flags.h"
+#include "cli/flags/serve_options.h"
+#include "cli/io/escape.h"
 #include "cli/io/standard_error.h"
 #include "cli/io/standard_streams.h"
 
@@ -19,7 +21,8 @@ namespace {
 struct Dispatch {
   int operator()(const Ending& ending) const {
     std::FILE* out = ending.status == kExitOk ? stdout : stderr;
-    std::fputs(ending.text.c_str(), out);
+    // An error is one line, and can quote an argument.
+    std::fputs((out == stdout ? ending.text : Printable(ending.text)).c_str(), out);
     if (ending.text.empty() || ending.text.back() != '\n') std::fputc('\n', out);
     return ending.status;
   }
@@ -53,6 +56,11 @@ int main(int argc, char** argv) {
   const tenure::cli::Invocation invocation = tenure::cli::ParseArguments(
       {argv + 1, argv + argc}, endpoints == nullptr ? "" : endpoints, &client);
   tenure::cli::SetConnectOptions(std::move(client));
+  // `serve` logs them instead.
+  if (!std::holds_alternative<tenure::cli::ServeFlags>(invocation)) {
+    for (const std::string& warning : tenure::cli::WarningsOfProgramVariables())
+      tenure::cli::WriteErrorLine("tenure: " + warning);
+  }
   const int status = std::visit(tenure::cli::Dispatch(), invocation);
   tenure::cli::FlushStandardError();
   return status;

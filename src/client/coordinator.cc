@@ -119,6 +119,13 @@ absl::Status Break(const std::shared_ptr<CoordinatorCore>& core, BreakLock broke
   });
 }
 
+SetHistory CommandFor(HistoryChange change) {
+  return {.settings = {std::move(change.record), change.bytes_max.value_or(0)},
+          .keeps_prefixes = true,
+          .removed = std::move(change.stop_recording),
+          .keeps_bytes = !change.bytes_max.has_value()};
+}
+
 }  // namespace
 
 Coordinator::Coordinator(std::shared_ptr<Backend> backend, CoordinatorOptions options)
@@ -380,6 +387,15 @@ absl::StatusOr<HistorySettings> Coordinator::SetHistory(HistorySettings settings
 void Coordinator::SetHistory(HistorySettings settings, DurationArg timeout,
                              ReadDone<HistorySettings> done) {
   Read<HistorySettings>(core_, tenure::SetHistory{std::move(settings)}, timeout, std::move(done));
+}
+
+absl::StatusOr<HistorySettings> Coordinator::ChangeHistory(HistoryChange change,
+                                                           DurationArg timeout) {
+  return BlockingRead<HistorySettings>(core_, CommandFor(std::move(change)), timeout);
+}
+void Coordinator::ChangeHistory(HistoryChange change, DurationArg timeout,
+                                ReadDone<HistorySettings> done) {
+  Read<HistorySettings>(core_, CommandFor(std::move(change)), timeout, std::move(done));
 }
 
 std::shared_ptr<Backend> Coordinator::backend() const {

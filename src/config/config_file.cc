@@ -2,7 +2,6 @@
 
 #include <algorithm>
 #include <filesystem>
-#include <numeric>
 #include <optional>
 #include <system_error>
 #include <utility>
@@ -20,6 +19,7 @@
 #include "base/read_file.h"
 #include "base/text.h"
 #include "config/config_line.h"
+#include "config/edit_distance.h"
 #include "config/units.h"
 
 namespace tenure::config {
@@ -32,20 +32,6 @@ std::string DecodeConfig(absl::string_view bytes) {
     return NormalizeText(FromUtf16(bytes, /*big_endian=*/bytes[0] == '\0'));
   }
   return NormalizeText(bytes);
-}
-
-// The Levenshtein distance.
-std::size_t EditDistance(absl::string_view a, absl::string_view b) {
-  std::vector<std::size_t> row(b.size() + 1);
-  std::iota(row.begin(), row.end(), 0);
-  for (const char letter : a) {
-    std::size_t diagonal = row[0]++;
-    for (std::size_t i = 1; i < row.size(); ++i) {
-      const std::size_t replaced = diagonal + (letter == b[i - 1] ? 0 : 1);
-      diagonal = std::exchange(row[i], std::min({replaced, row[i] + 1, row[i - 1] + 1}));
-    }
-  }
-  return row.back();
 }
 
 std::string AdviceOnKey(absl::string_view name, absl::Span<const Setting> settings) {

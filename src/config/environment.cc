@@ -1,14 +1,46 @@
 #include "config/environment.h"
 
+#include <unistd.h>
+
+#include <algorithm>
 #include <cstdlib>
 #include <utility>
 #include <vector>
 
 #include "absl/strings/ascii.h"
+#include "absl/strings/match.h"
+#include "absl/strings/str_cat.h"
 #include "absl/strings/str_replace.h"
+#include "absl/strings/strip.h"
+#include "base/text.h"
+#include "config/edit_distance.h"
 #include "config/settings.h"
 
 namespace tenure::config {
+namespace {
+
+// What a name has in common with those of etcd and Consul: "data" for "data-dir".
+std::string StemOf(absl::string_view name) {
+  const std::string letters = absl::StrReplaceAll(name, {{"-", ""}, {"ssl", "tls"}});
+  absl::string_view stem = letters;
+  for (const char* const prefix : {"initial", "tls", "trusted"}) absl::ConsumePrefix(&stem, prefix);
+  for (const char* const suffix :
+       {"dir", "directory", "path", "file", "addr", "address", "url", "urls"})
+    absl::ConsumeSuffix(&stem, suffix);
+  return std::string(stem == "cacert" ? "ca" : stem);
+}
+
+// Both are names as in a file, such as "data-dir" and "data".
+bool NearlyNames(absl::string_view given, absl::string_view setting) {
+  constexpr std::size_t kComparedBytesMax = 64;
+  if (given.size() > kComparedBytesMax) return false;
+  return StemOf(given) == StemOf(setting) ||
+         EditDistance(given, setting) <= (setting.size() < 4   ? 0
+                                          : setting.size() < 7 ? 1
+                                                               : 2);
+}
+
+}  // namespace
 
 std::string VariableOf(absl::string_view name) {
   return "TENURE_" + absl::StrReplaceAll(absl::AsciiStrToUpper(name), {{"-", "_"}});
@@ -27,6 +59,33 @@ Values EnvironmentValues(absl::Span<const Setting> settings) {
     values[setting.name] = {std::string(WithoutLineEnd(given)), std::move(variable)};
   }
   return values;
+}
+
+std::vector<std::string> WarningsOfVariables(std::vector<std::string> more) {
+  ReplicaOptions unused;
+  for (const auto& settings : {MemberSettings(unused), ReplicaSettings(unused)}) {
+    for (const Setting& setting : settings) more.push_back(setting.name);
+  }
+  constexpr absl::string_view kPrefix = "TENURE_";
+  std::vector<std::string> warnings;
+  for (char** entry = environ; entry != nullptr && *entry != nullptr; ++entry) {
+    absl::string_view variable = *entry;
+    variable = variable.substr(0, variable.find('='));
+    const auto is_read = [variable](const std::string& name) {
+      return VariableOf(name) == variable;
+    };
+    if (!absl::StartsWithIgnoreCase(variable, kPrefix) || std::ranges::any_of(more, is_read))
+      continue;
+    const std::string given =
+        absl::StrReplaceAll(absl::AsciiStrToLower(variable.substr(kPrefix.size())), {{"_", "-"}});
+    std::vector<std::string> near = more;
+    std::erase_if(near, [&](const std::string& name) { return !NearlyNames(given, name); });
+    if (near.empty()) continue;
+    const auto distance = [&](const std::string& name) { return EditDistance(given, name); };
+    warnings.push_back(absl::StrCat("ignores the variable ", Shown(variable), ": did you mean ",
+                                    VariableOf(std::ranges::min(near, {}, distance)), "?"));
+  }
+  return warnings;
 }
 
 absl::Status ReadEnvironment(ReplicaOptions& options) {

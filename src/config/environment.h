@@ -3,6 +3,7 @@
 #define TENURE_CONFIG_ENVIRONMENT_H_
 
 #include <string>
+#include <vector>
 
 #include "absl/status/status.h"
 #include "absl/strings/string_view.h"
@@ -21,6 +22,10 @@ absl::string_view WithoutLineEnd(absl::string_view text);
 // The values of the variables of `settings`, without line ends at their end. Other variables are
 // ignored, because platforms set some: Kubernetes sets TENURE_PORT for a service named tenure.
 Values EnvironmentValues(absl::Span<const Setting> settings);
+
+// A warning for each variable that is ignored, but is nearly that of a setting. `more`: the names
+// of the caller's settings besides those of a replica.
+std::vector<std::string> WarningsOfVariables(std::vector<std::string> more = {});
 
 // Overrides `options` with the variables that are set. kInvalidArgument names the variable, and
 // says what to write.

@@ -153,4 +153,10 @@ absl::StatusOr<WallClockReading> DecodeWallClockReading(absl::string_view bytes,
   return Decode<WallClockReading>("reading of the wall clock", bytes, newest);
 }
 
+std::string EncodeKeyRoom(const KeyRoom& room) { return codec::Encode(room); }
+
+absl::StatusOr<KeyRoom> DecodeKeyRoom(absl::string_view bytes, std::uint32_t newest) {
+  return Decode<KeyRoom>("room for keys", bytes, newest);
+}
+
 }  // namespace tenure::machine

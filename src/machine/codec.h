@@ -55,6 +55,10 @@ std::string EncodeWallClockReading(const WallClockReading& reading);
 absl::StatusOr<WallClockReading> DecodeWallClockReading(
     absl::string_view bytes, std::uint32_t newest = kNewestMachineVersion);
 
+std::string EncodeKeyRoom(const KeyRoom& room);
+absl::StatusOr<KeyRoom> DecodeKeyRoom(absl::string_view bytes,
+                                      std::uint32_t newest = kNewestMachineVersion);
+
 }  // namespace tenure::machine
 
 #endif  // TENURE_MACHINE_CODEC_H_

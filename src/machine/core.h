@@ -103,6 +103,7 @@ struct Core {
   // observer that last saw an earlier revision may have missed changes.
   Revision forgotten_through = 0;
   Quotas quotas;
+  std::uint64_t key_room_bytes = 0;  // see KeyRoom
   Recorder recorder{this};
 
   // The session events that the log entry being applied has produced so far.

@@ -233,7 +233,8 @@ TENURE_COMMAND(SetLimits, 25, kOperate, r.limits.key_memory_bytes, r.limits.keys
                r.limits.label_bytes, r.limits.response_bytes, r.limits.ttl_min_ns,
                r.limits.ttl_max_ns);
 TENURE_COMMAND(InitCluster, 26, kOperate, Fixed(r.cluster.high), Fixed(r.cluster.low));
-TENURE_COMMAND(SetHistory, 28, kOperate, r.settings.prefixes, r.settings.bytes_max);
+TENURE_COMMAND(SetHistory, 28, kOperate, r.settings.prefixes, r.settings.bytes_max,
+               r.keeps_prefixes, r.removed, r.keeps_bytes);
 TENURE_COMMAND(SetQuota, 40, kOperate, r.quota.of_names, r.quota.whose, r.quota.sessions,
                r.quota.locks, r.quota.bytes, r.quota.commands_per_second);
 TENURE_COMMAND(Campaign, 41, kUse, r.name, r.wait_ns, r.value, r.priority);
@@ -282,11 +283,13 @@ TENURE_FIELDS(Change, 0, r.revision, r.kind, r.token, r.session, r.label, r.valu
 TENURE_FIELDS(ListedHolder, 0, r.lock, r.holder, r.seat);
 TENURE_FIELDS(Candidate, 0, r.session, r.campaign, r.label, r.value, r.priority, r.waited_ns);
 TENURE_FIELDS(LockWaiter, 0, r.session, r.label, r.waited_ns, r.mode, r.permits, r.owner);
+TENURE_FIELDS(HeldName, 0, r.subject, r.name);
 TENURE_FIELDS(SessionDescription, 0, r.session, r.label, r.ttl_ns, r.expires_in_ns, r.locks,
-              r.waits);
+              r.waits, r.held);
 TENURE_FIELDS(LimitUse, 0, r.name, r.limit, r.counted, r.used);
+TENURE_FIELDS(StorageStatus, 0, r.medium, r.disk_bytes, r.disk_free_bytes, r.key_room_bytes);
 TENURE_FIELDS(MemberStatus, 0, r.id.name, Fixed(r.id.incarnation), r.address, r.role, r.reachable,
-              r.applied);
+              r.applied, r.storage);
 
 // ---- Replies
 
@@ -319,7 +322,7 @@ TENURE_FIELDS(ClusterStatus, 67, Fixed(r.cluster.high), Fixed(r.cluster.low), r.
               r.revision, r.commit, r.applied, r.log_bytes, r.cluster_time_ns, r.held_back_ns,
               r.sessions, r.locks, Fixed(r.state_hash), r.may_stop_one, r.message, r.members,
               r.machine_version, r.newest_machine_version, r.version, r.wire_protocol,
-              r.data_format, r.limits, r.not_ready, r.waits_for_start);
+              r.data_format, r.limits, r.not_ready, r.waits_for_start, r.data_since_unix_ms);
 TENURE_FIELDS(ElectionDescription, 68, r.name, r.leader, r.waiting, r.candidates, r.changes, r.gap,
               IfRecorded(r.broken));
 TENURE_FIELDS(ElectionList, 69, r.elections, r.more);
@@ -359,6 +362,7 @@ TENURE_FIELDS(SessionEvent, 0, r.session, r.revision, r.body);
 TENURE_FIELDS(machine::VersionRaise, 0, r.machine_version);
 TENURE_FIELDS(machine::WallClockReading, 0, r.machine_version, r.unix_ns, r.leader, r.term,
               r.stalled_ns);
+TENURE_FIELDS(machine::KeyRoom, 0, r.machine_version, r.bytes);
 TENURE_FIELDS(machine::Limits, 0, r.ttl_min_ns, r.ttl_max_ns, r.sessions_max, r.locks_max,
               r.waiters_per_lock_max, r.waits_per_session_max, r.locks_per_session_max, r.window,
               r.name_bytes_max, r.value_bytes_max, r.label_bytes_max, r.cleanup_per_entry,
@@ -373,7 +377,7 @@ TENURE_FIELDS(machine::Genesis, 0, r.machine_version, r.first_revision, r.grants
 TENURE_FIELDS(machine::StoredHeader, 1, r.core.version, r.core.limits, r.core.now_ns,
               r.core.grants_from_ns, r.core.revision, Fixed(r.state_hash), r.core.last_pending,
               r.core.last_idle, r.core.forgotten_through, r.core.last_untold, r.core.seat,
-              r.core.quotas.all);
+              r.core.quotas.all, r.core.key_room_bytes);
 TENURE_FIELDS(machine::StoredSession, 2, r.state.id, Fixed(r.state.key.high),
               Fixed(r.state.key.low), r.state.ttl_ns, r.state.due_ns, r.state.timer_ns,
               r.state.label, r.state.ended, ClosedEnum(r.state.end, SessionEnd::kClosed),

@@ -62,6 +62,10 @@ std::uint64_t ValueOf(const LimitRule& rule, const Limits& limits) {
   return static_cast<std::uint64_t>(min ? limits.ttl_min_ns : limits.ttl_max_ns);
 }
 
+std::string LimitText(std::uint64_t value) {
+  return value == kNoLimit ? "none" : absl::StrCat(value);
+}
+
 absl::Status CheckLimits(const Limits& limits) {
   const auto bad = [](absl::string_view what) {
     return absl::InvalidArgumentError(absl::StrCat("genesis: ", what));

@@ -66,6 +66,9 @@ struct LimitRule {
 absl::Span<const LimitRule> LimitRules();
 std::uint64_t ValueOf(const LimitRule& rule, const Limits& limits);
 
+// The number, or "none" for kNoLimit.
+std::string LimitText(std::uint64_t value);
+
 // kInvalidArgument, with the reason, if a machine cannot run with these limits.
 absl::Status CheckLimits(const Limits& limits);
 

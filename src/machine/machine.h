@@ -43,6 +43,15 @@ struct WallClockReading {
   std::int64_t stalled_ns = 0;  // the leader has just committed nothing for this long
 };
 
+// The first machine version that has KeyRoom.
+inline constexpr std::uint32_t kKeyRoomVersion = 4;
+// The payload of a log entry that says how many keys fit on the disks of a majority. The machine
+// refuses new keys while Machine::key_bytes_due() is that high.
+struct KeyRoom {
+  std::uint32_t machine_version = kKeyRoomVersion;
+  std::uint64_t bytes = 0;  // 0: the disks set no bound; 1: no key fits
+};
+
 // The result of applying one entry.
 struct Applied {
   std::vector<Reply> replies;        // one for each command, in order
@@ -86,6 +95,16 @@ class Machine {
   // Raises the active machine version, so that commands that need `version` are accepted from now
   // on. Does nothing if the active version is already that high.
   void RaiseVersion(std::uint32_t version);
+
+  // Does nothing before kKeyRoomVersion.
+  void SetKeyRoom(const KeyRoom& room);
+  std::uint64_t key_room_bytes() const;  // of the last KeyRoom
+  // The memory of all keys, and the greatest outcome for each key that is attempted or waited for.
+  std::uint64_t key_bytes_due() const;
+  bool LacksRoomForKeys() const;
+  // About the size of a snapshot: of its keys, and of the rest.
+  std::uint64_t key_bytes() const;
+  std::uint64_t bytes_besides_keys() const;
 
   // Applies one entry. First sets the time to `stamp_ns`, which must not decrease, and ends every
   // expired session. Then runs other timers by (due, id), hand-overs and clean-up, within one

@@ -28,7 +28,13 @@ void Machine::Impl::Run(const Command& command, const SetHistory& set, Reply& re
     return Refuse(reply, ReplyCode::kInvalid,
                   "setting the history takes neither a session nor a sequence");
   }
+  const HistorySettings& present = core.recorder.log().settings();
   HistorySettings settings = set.settings;
+  if (set.keeps_bytes) settings.bytes_max = present.bytes_max;
+  for (const std::string& prefix : present.prefixes) {
+    if (set.keeps_prefixes && std::ranges::find(set.removed, prefix) == set.removed.end())
+      settings.prefixes.push_back(prefix);
+  }
   std::sort(settings.prefixes.begin(), settings.prefixes.end());
   settings.prefixes.erase(std::unique(settings.prefixes.begin(), settings.prefixes.end()),
                           settings.prefixes.end());
@@ -37,7 +43,7 @@ void Machine::Impl::Run(const Command& command, const SetHistory& set, Reply& re
     return Refuse(reply, ReplyCode::kInvalid, valid.message());
   }
   reply.result = settings;
-  if (settings == core.recorder.log().settings()) return;
+  if (settings == present) return;
   core.Raise();
   core.hash.Add(settings.bytes_max);
   for (const std::string& prefix : settings.prefixes) core.hash.AddBytes(prefix);

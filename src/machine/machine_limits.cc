@@ -44,9 +44,13 @@ void Machine::Impl::Run(const Command& command, const SetLimits& set, Reply& rep
   for (const LimitRule& rule : LimitRules()) {
     const std::uint64_t before = ValueOf(rule, core.limits), after = ValueOf(rule, limits);
     if (before == after) continue;
+    // Members of all releases must store the same record.
+    const auto text = [this](std::uint64_t value) {
+      return core.version >= 4 ? LimitText(value) : absl::StrCat(value);
+    };
     core.recorder.OnClusterEvent(
         HistoryEvent::kSettingChanged,
-        absl::StrCat("the limit ", rule.name, " is ", after, ", and was ", before));
+        absl::StrCat("the limit ", rule.name, " is ", text(after), ", and was ", text(before)));
   }
   core.limits = limits;
   HashLimits();
@@ -72,6 +76,25 @@ std::vector<LimitUse> Machine::Impl::ListLimits() const {
         {std::string(rule.name), ValueOf(rule, core.limits), used.has_value(), used.value_or(0)});
   }
   return list;
+}
+
+void Machine::SetKeyRoom(const KeyRoom& room) {
+  Core& core = impl_->core;
+  if (core.version < kKeyRoomVersion) return;
+  core.key_room_bytes = room.bytes;
+  core.hash.Add(room.bytes);
+}
+
+std::uint64_t Machine::key_room_bytes() const { return impl_->core.key_room_bytes; }
+std::uint64_t Machine::key_bytes_due() const { return impl_->locks.KeyBytesDue(); }
+bool Machine::LacksRoomForKeys() const { return impl_->locks.LacksRoomForKeys(); }
+std::uint64_t Machine::key_bytes() const { return impl_->locks.key_usage().total().memory_bytes(); }
+
+std::uint64_t Machine::bytes_besides_keys() const {
+  constexpr std::uint64_t kObjectBytes = 128;
+  const HistoryLog& history = impl_->core.recorder.log();
+  return history.ring(false).bytes() + history.ring(true).bytes() +
+         kObjectBytes * (session_count() + lock_count() + election_count());
 }
 
 void Machine::Impl::Run(const SetQuota& set, Reply& reply) {

@@ -5,6 +5,7 @@
 #include <variant>
 
 #include "base/require.h"
+#include "machine/locks/lock.h"
 
 namespace tenure::machine {
 namespace {
@@ -14,6 +15,19 @@ namespace {
 // machine version 1.
 constexpr std::size_t kBuriedMax = 1024;
 constexpr std::size_t kBuriedRepliesMax = 16'384;
+
+// Looks only at the oldest claims, because a session may have 100,000 waits.
+std::vector<HeldName> FirstHolds(const Session& session) {
+  constexpr std::size_t kListedMax = 5;
+  int visits = 32;
+  std::vector<HeldName> held;
+  for (const Claim* const claim : session.claims) {
+    if (held.size() == kListedMax || visits-- == 0) break;
+    if (claim->token != 0)
+      held.push_back({static_cast<HistorySubject>(claim->lock->kind), claim->lock->full_name()});
+  }
+  return held;
+}
 
 }  // namespace
 
@@ -200,16 +214,19 @@ std::vector<SessionEvent> Sessions::EventsAfter(SessionId id, Revision after) co
 void Sessions::List(const ListSessions& list, Reply& reply) const {
   const std::size_t limit = std::clamp<std::uint32_t>(list.limit, 1, kPageMax);
   SessionList& page = reply.result.emplace<SessionList>();
+  std::size_t name_bytes = 0;
   for (auto it = by_id_.upper_bound(list.after); it != by_id_.end(); ++it) {
     const Session& session = *it->second;
     if (session.dead) continue;
-    if (page.sessions.size() == limit) {
+    if (page.sessions.size() == limit || name_bytes >= kPageBytesMax) {
       page.more = true;
       return;
     }
     page.sessions.push_back({session.id, session.label, session.ttl_ns,
                              std::max<std::int64_t>(0, session.due_ns - core_->ReadTimeNs()),
-                             session.claims.size() - session.waits, session.waits});
+                             session.claims.size() - session.waits, session.waits,
+                             FirstHolds(session)});
+    for (const HeldName& held : page.sessions.back().held) name_bytes += held.name.size();
   }
 }
 

@@ -9,7 +9,7 @@ tenure_layer(member
     actor/actor_turn.cc actor/actor_snapshots.cc snapshots/shared_snapshot.cc snapshots/snapshot_loader.cc
     snapshots/backups.cc membership/restored_start.cc
     membership/versions.cc access/wait_review.cc
-    reports/limit_warnings.cc reports/peer_liveness.cc reports/history_reporter.cc
+    reports/disks.cc reports/limit_warnings.cc reports/peer_liveness.cc reports/history_reporter.cc
     metrics/cluster_meter.cc metrics/gauge_set.cc metrics/member_metrics.cc
     applied_options.cc majority.cc member.cc usable_memory.cc
   DEPS tenure_base tenure_machine tenure_raft tenure_remote absl::any_invocable absl::flat_hash_map

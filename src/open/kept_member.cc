@@ -1,15 +1,20 @@
 #include "open/kept_member.h"
 
+#include <algorithm>
+#include <chrono>
 #include <utility>
 
 #include "absl/functional/any_invocable.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/string_view.h"
 #include "base/start_thread.h"
+#include "tenure/errors.h"
 #include "tenure/start_member.h"
 
 namespace tenure {
 namespace {
+
+constexpr std::chrono::seconds kPauseMax(16);
 
 template <typename Line>
 absl::AnyInvocable<void(Line)> ReferenceTo(absl::AnyInvocable<void(Line)>& sink,
@@ -96,6 +101,7 @@ absl::Status KeptMember::State::StartMember() {
   if (!started.ok()) return started.status();
   const std::lock_guard lock(mutex);
   member = *std::move(started);
+  failure = absl::OkStatus();
   return absl::OkStatus();
 }
 
@@ -111,16 +117,38 @@ void KeptMember::State::Keep() {
       why = *std::exchange(stopped, std::nullopt);
     }
     ended.reset();  // frees the port and the data directory
+    if (IsDiskFull(why)) {
+      ReportStop(why);
+      why = StartWhenThereIsRoom(why);
+      if (IsDiskFull(why)) return;
+      continue;
+    }
     if (!absl::IsAborted(why)) break;
     // A member with a disk has just deleted its data, but clients may still hold earlier locks.
     if (!options.data.empty()) options.assert_new = false;
     why = StartMember();
   }
+  ReportStop(why);
+}
+
+void KeptMember::State::ReportStop(const absl::Status& why) {
   {
     const std::lock_guard lock(mutex);
-    stopped = why;
+    failure = why;
   }
   if (options.on_stopped) options.on_stopped(why);
+}
+
+absl::Status KeptMember::State::StartWhenThereIsRoom(absl::Status why) {
+  // Each try reads all data, so the pauses grow.
+  for (std::chrono::seconds pause(1); IsDiskFull(why); pause = std::min(2 * pause, kPauseMax)) {
+    {
+      std::unique_lock lock(mutex);
+      if (changed.wait_for(lock, pause, [this] { return closing; })) break;
+    }
+    why = StartMember();
+  }
+  return why;
 }
 
 void KeptMember::EndKeeper() {
@@ -144,10 +172,8 @@ absl::StatusOr<ClusterStatus> KeptMember::Status(absl::Duration timeout) const {
   Coordinator own;
   {
     const std::lock_guard lock(state_->mutex);
-    if (state_->stopped.has_value()) {
-      return absl::UnavailableError(
-          absl::StrCat("its member has stopped: ", state_->stopped->message()));
-    }
+    if (const absl::Status why = state_->stopped.value_or(state_->failure); !why.ok())
+      return absl::UnavailableError(absl::StrCat("its member has stopped: ", why.message()));
     if (state_->member == nullptr) return absl::UnavailableError("its member does not run");
     own = state_->member->coordinator();
   }

@@ -1,4 +1,4 @@
-// A member that starts again when it stops with kAborted.
+// A member that starts again when it stops with kAborted, or because its disk is full.
 #ifndef TENURE_OPEN_KEPT_MEMBER_H_
 #define TENURE_OPEN_KEPT_MEMBER_H_
 
@@ -37,6 +37,9 @@ class KeptMember {
   struct State : std::enable_shared_from_this<State> {
     absl::Status StartMember();
     void Keep();
+    // Tries until the disk has room, or `closing` is set. Returns the last error.
+    absl::Status StartWhenThereIsRoom(absl::Status why);
+    void ReportStop(const absl::Status& why);
 
     // Only the keeping thread changes these, and only while no member runs.
     MemberOptions options;
@@ -45,7 +48,8 @@ class KeptMember {
     std::mutex mutex;
     std::condition_variable changed;
     std::unique_ptr<Member> member;       // null between two starts, and after the last
-    std::optional<absl::Status> stopped;  // why the last member has stopped by itself
+    std::optional<absl::Status> stopped;  // why `member` has stopped by itself
+    absl::Status failure;                 // why there is none, once `on_stopped` was told
     bool closing = false;
   };
 

@@ -160,6 +160,14 @@ absl::StatusOr<Replica> StartReplica(ReplicaOptions options) {
   std::shared_ptr<MetricSink>& client_metrics = options.client.coordinator.metrics;
   if (client_metrics == nullptr) client_metrics = options.member.metrics;
   if (options.member.metrics == nullptr) options.member.metrics = client_metrics;
+  if (options.read_environment) {
+    for (std::string& warning : config::WarningsOfVariables()) {
+      member::LogToSinks(options.member, {member::LogLevel::kWarning,
+                                          options.member.id,
+                                          std::move(warning),
+                                          {{"event", "variable_ignored"}}});
+    }
+  }
   auto replica = std::make_unique<Replica::Impl>();
   replica->name = options.member.id;
   const bool is_uri = absl::StartsWith(cluster, "memory:") ||

@@ -165,6 +165,8 @@ constexpr Row kRows[] = {
    [](Scene& s) { return Answered(s.c.ReplaceMember("n2", "n1", "n1:1", s.Edge())); }},
   {"Coordinator::ReadHistory(timeout)", kTimeout,
    [](Scene& s) { return s.c.ReadHistory({}, s.Edge()).status(); }},
+  {"Coordinator::ChangeHistory(timeout)", kTimeout,
+   [](Scene& s) { return s.c.ChangeHistory({}, s.Edge()).status(); }},
   {"Coordinator::SetHistory(timeout)", kTimeout,
    [](Scene& s) { return s.c.SetHistory({}, s.Edge()).status(); }},
   {"Coordinator::SetLimits(timeout)", kTimeout,

@@ -25,6 +25,25 @@ std::string ReadWith(std::initializer_list<std::pair<const char*, const char*>> 
   return std::string(ReadEnvironment(options).message());
 }
 
+TEST(Environment, WarnsOnlyOfAVariableThatIsNearlyOneOfOurs) {
+  const auto warnings = [](const char* variable) {
+    const for_testing::ScopedVariable set(variable, "x");
+    return absl::StrJoin(WarningsOfVariables(), "\n");
+  };
+  for (const char* const near : {"TENURE_DATA_DIR", "TENURE_DATADIR", "TENURE_DAT", "tenure_data"})
+    EXPECT_THAT(warnings(near), ::testing::EndsWith("did you mean TENURE_DATA?"));
+  EXPECT_THAT(warnings("TENURE_INITIAL_CLUSTER"), ::testing::EndsWith("TENURE_CLUSTER?"));
+  EXPECT_THAT(warnings("TENURE_TRUSTED_CA_FILE"), ::testing::EndsWith("TENURE_TLS_CA?"));
+  EXPECT_THAT(warnings("TENURE_TLS_CERT_FILE"), ::testing::EndsWith("TENURE_TLS_CERT?"));
+  // Kubernetes sets some of these, and `tenure lock` others.
+  for (const char* const other :
+       {"TENURE_DATA", "TENURE_PORT", "TENURE_SERVICE_HOST", "TENURE_CLIENT_PORT", "TENURE_NAME",
+        "TENURE_FENCING_TOKEN", "TENURE_ATTEMPT", "TENURE_SEATS", "TENURE_PARTITION",
+        "TENURE_PARTITIONS"}) {
+    EXPECT_EQ(warnings(other), "");
+  }
+}
+
 TEST(Environment, EachVariableSetsItsOwnOption) {
   ReplicaOptions options;
   ASSERT_EQ(ReadWith({{"TENURE_ID", "a"},

@@ -26,6 +26,7 @@ TEST_F(EtcdLacksTest, EachCallThatEtcdCannotCarryIsUnimplemented) {
   EXPECT_THAT(client.SetLimits({.sessions = 5}), lacks("limits"));
   EXPECT_THAT(client.InitCluster(), lacks("init"));
   EXPECT_THAT(client.SetHistory({}), lacks("history"));
+  EXPECT_THAT(client.ChangeHistory({}), lacks("history"));
   EXPECT_THAT(client.ReadHistory(), lacks("history"));
   EXPECT_THAT(TakeBackup(client, Path("backup")), lacks("backups"));
   EXPECT_THAT(client.AddMember("n2", etcd().endpoint(0)), lacks("members"));

@@ -95,12 +95,14 @@ std::vector<std::string> EntrySeeds() {
   AddSeeds<v1::Genesis>(20, &seeds);
   AddSeeds<v1::VersionRaise>(3, &seeds);
   AddSeeds<v1::WallClockReading>(3, &seeds);
+  AddSeeds<v1::KeyRoom>(3, &seeds);
   return seeds;
 }
 
 // The machine must be able to apply any payload that decodes.
 void ReadEntry(absl::string_view bytes) {
   (void)machine::DecodeVersionRaise(bytes);
+  (void)machine::DecodeKeyRoom(bytes);
   if (const auto reading = machine::DecodeWallClockReading(bytes); reading.ok()) {
     Machine machine;
     Require(machine.Start({.machine_version = kNewestMachineVersion}, 0).ok(), "a machine starts");

@@ -4,7 +4,7 @@ tenure_test(machine_test
     lock_model_operations.cc lock_model_test.cc locked_operations_test.cc locks_test.cc model.cc model_operations.cc
     model_test.cc operations_test.cc quotas_test.cc rules_test.cc sessions_test.cc sets_test.cc shares_test.cc
     limits_test.cc snapshot_test.cc wire_test.cc
-    history_test.cc key_expiry_test.cc packed_keys_test.cc packed_snapshots_test.cc
+    history_test.cc key_expiry_test.cc key_room_test.cc packed_keys_test.cc packed_snapshots_test.cc
     list_holders_test.cc prefixes_test.cc
   DEPS tenure_machine tenure_schema
   TIMEOUT 240 SHARDS 4 SLOW MoreSeeds/*

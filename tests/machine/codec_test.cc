@@ -66,6 +66,7 @@ std::vector<Command> AllCommands() {
       CloseSession{true},
       ListLocks{"b", 5, "prefix"},
       SetHistory{{{"", "a/"}, 0}},
+      SetHistory{{}, true, {"b/"}, true},
       ListAttempts{"s", "k", 3},
       ReadHistory{{"name", true, "text", 1, 2, true, 3, 4}},
       ReadBackup{1, 2},
@@ -113,7 +114,8 @@ ClusterStatus FullStatus() {
   status.message = "all is well";
   status.not_ready = "but not yet";
   status.waits_for_start = true;
-  status.members = {{{"n1", 3}, "127.0.0.1:7401", "leader", true, 8}};
+  status.members = {{{"n1", 3}, "127.0.0.1:7401", "leader", true, 8, {"disk", 1, 2, 3}}};
+  status.data_since_unix_ms = 21;
   return status;
 }
 

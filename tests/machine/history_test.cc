@@ -57,6 +57,21 @@ class HistoryTest : public MachineTest {
   }
 };
 
+TEST_F(HistoryTest, ChangeOfSomeSettingsKeepsTheOthersFromVersion4On) {
+  const Command change = {.machine_version = 4,
+                          .operation = SetHistory{{{"c/"}, 0}, true, {"a/"}, true}};
+  EXPECT_EQ(Execute(change).code, ReplyCode::kVersion);
+  Start({.machine_version = 4});
+  Set({{"a/", "b/"}, 1 << 20});
+  Execute(change);
+  EXPECT_EQ(Page({}).settings, (HistorySettings{{"b/", "c/"}, 1 << 20}));
+}
+
+TEST_F(HistoryTest, Version3RecordsNoLimitAsEarlierReleasesDo) {
+  Execute({.machine_version = kHistoryVersion, .operation = SetLimits{{.keys = 5}}});
+  EXPECT_EQ(Records().back().reason, "the limit keys is 5, and was 9007199254740991");
+}
+
 TEST_F(HistoryTest, ExpiredHolderIsRecordedWithTimeTokenReasonAndSuccessor) {
   Client a = Open(10, "a"), b = Open(60, "b");
   const Revision token = Token(Acquire(a, "printer"));

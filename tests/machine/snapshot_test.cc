@@ -83,6 +83,7 @@ TEST_P(RandomSnapshotTest, RestoredMachineEqualsOriginalAfterEveryEntry) {
     absl::StatusOr<Machine> restored = Restore(bytes, 1 + random() % 3000);
     ASSERT_OK(restored) << restored.status() << " entry " << i;
     ASSERT_EQ(restored->StateHash(), hashes[i]);
+    ASSERT_EQ(restored->key_bytes_due(), original.key_bytes_due()) << "entry " << i;
     ASSERT_TRUE(Snapshot(*restored) == expected) << "entry " << i;
     const std::size_t last = i % 100 == 0 ? log.size() : std::min(log.size(), i + 5);
     for (std::size_t k = i + 1; k < last; ++k) {

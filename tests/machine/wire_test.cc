@@ -198,10 +198,14 @@ TEST(Wire, PayloadsOfEntriesEncodeToSameBytesAsProtobuf) {
     WallClockReading reading;
     WithFields(reading, Filler(seed));
     ASSERT_NO_FATAL_FAILURE((ExpectMatchesSchema<v1::WallClockReading>(reading, &seen)));
+    KeyRoom room;
+    WithFields(room, Filler(seed));
+    ASSERT_NO_FATAL_FAILURE((ExpectMatchesSchema<v1::KeyRoom>(room, &seen)));
   }
   ExpectAll<v1::Genesis>(seen);
   ExpectAll<v1::VersionRaise>(seen);
   ExpectAll<v1::WallClockReading>(seen);
+  ExpectAll<v1::KeyRoom>(seen);
 }
 
 // Each of these structs holds one snapshot record (`stored`), and the object that the record refers

@@ -108,7 +108,7 @@ TEST_F(ReplicaTest, LogRecordAloneGetsTheRoleAndTheMembersLines) {
   using Fields = std::vector<LogRecord::Field>;
   ASSERT_GE(records.size(), 3u);
   EXPECT_EQ(records[0].fields, (Fields{{"event", "replica_started"}, {"role", "member"}}));
-  EXPECT_THAT(records[1].message, HasSubstr("starts as a new incarnation"));
+  EXPECT_THAT(records[2].message, HasSubstr("starts as a new incarnation"));
   EXPECT_EQ(records.back().member, "r1");
   EXPECT_EQ(records.back().fields, (Fields{{"event", "replica_started"}, {"role", "client"}}));
 }

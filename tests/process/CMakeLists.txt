@@ -34,8 +34,11 @@ tenure_test(process_test
     TlsTest.NewMembersWithCertificatesOfDifferentDomainsBothReportMismatch* OnceTest.OutputIsPrintedAndStatusIs76IfClusterDiesWhileCommandRuns*)
 add_dependencies(process_test journaling_client_program)
 
-tenure_test(commands_test SOURCES backup_test.cc history_command_test.cc log_test.cc work_test.cc
+tenure_test(commands_test SOURCES backup_test.cc history_command_test.cc lists_test.cc log_test.cc work_test.cc
   DEPS process_harness tenure::all LABEL process TIMEOUT 120 USES_TREE APART)
+if(TENURE_BUILD_SQLITE)
+  target_sources(commands_test PRIVATE full_disks_test.cc)
+endif()
 if(TARGET tenure_libevent AND TENURE_BUILD_HTTP2 AND TENURE_BUILD_SQLITE)
   target_sources(commands_test PRIVATE health_test.cc ../support/certificates.cc)
   target_link_libraries(commands_test PRIVATE tenure_cli gRPC::grpc++ absl::synchronization OpenSSL::Crypto)

@@ -1,5 +1,7 @@
 // Tests `tenure history`, and the history in `tenure inspect`, with the commands of
 // docs/history.md.
+#include <signal.h>
+
 #include <string>
 #include <utility>
 #include <vector>
@@ -109,6 +111,37 @@ TEST_F(HistoryCommandTest, SettingsChooseWhatIsRecordedAndNamesStayText) {
   ASSERT_EQ(Run({"history", "--bytes=0"}).status, 0);
   EXPECT_THAT(Run({"history"}).out,
               AllOf(HasSubstr("has dropped 2 ordinary records"), HasSubstr("switched off")));
+}
+
+TEST_F(HistoryCommandTest, ChangesAtTheSameTimeAllCount) {
+  std::vector<Process> changes;
+  changes.reserve(8);
+  cluster_.member(0).Pause();
+  for (int i = 0; i < 8; ++i)
+    changes.push_back(Tenure({"history", absl::StrCat("--record=", i, "/"), "--timeout=60s"},
+                             cluster_.endpoints()));
+  cluster_.member(0).Resume();
+  for (Process& change : changes) EXPECT_EQ(change.Wait().status, 0);
+  EXPECT_EQ(nlohmann::json::parse(Run({"history", "--settings", "--json"}).out)["prefixes"].size(),
+            8u);
+}
+
+TEST_F(HistoryCommandTest, NameOfAGroupFindsItsRecordsInAPosixZoneAndNoLimitIsAWord) {
+  Process worker = Tenure(
+      {"work", "orders", "--partitions=1", "--", "sh", "-c", "echo owns; exec tail -f /dev/null"},
+      cluster_.endpoints());
+  ASSERT_TRUE(worker.AwaitOut("owns"));
+  const std::string since = absl::FormatTime("--since=%Y-%m-%d %H:%M", absl::Now() - absl::Hours(1),
+                                             absl::FixedTimeZone(9 * 3600));
+  EXPECT_THAT(
+      Tenure({"history", "orders", since}, cluster_.endpoints(), {.environment = {"TZ=JST-9"}})
+          .Wait()
+          .out,
+      HasSubstr("+09:00  lock groups/orders:0"));
+  ASSERT_EQ(Run({"limit", "keys=5"}).status, 0);
+  EXPECT_THAT(Run({"history"}).out, HasSubstr("the limit keys is 5, and was none"));
+  worker.Signal(SIGTERM);
+  EXPECT_EQ(worker.Wait().status, 0);
 }
 
 TEST_F(HistoryCommandTest, InspectShowsTheLeadersOfAnElectionAndWhoStoredAnOutcome) {

@@ -62,10 +62,15 @@ TEST_F(StatusTest, StatusJsonHasAllFieldsWithAndWithoutLeader) {
     const nlohmann::json status = cluster.Status(i);
     ExpectComplete(status);
     EXPECT_EQ(status["answered_by"], Cluster::Name(i));
+    for (const nlohmann::json& member : status["members"]) {
+      EXPECT_EQ(member["reachable"], true) << status;
+      EXPECT_EQ(member["storage"]["medium"], "memory") << status;
+    }
   }
   const Result text = RunTenure({"status"}, cluster.endpoints());
   EXPECT_THAT(text.out, HasSubstr(absl::StrCat("leader    ", Cluster::Name(leader), "\n")));
   EXPECT_THAT(text.out, HasSubstr("One member may be stopped."));
+  EXPECT_THAT(text.out, HasSubstr("since the cluster began empty"));
   EXPECT_THAT(text.out, HasSubstr("version   " TENURE_VERSION_STRING
                                   ", wire protocol 1, data format 2, machine version 4"));
   EXPECT_EQ(cluster.Status()["version"], TENURE_VERSION_STRING);
@@ -87,6 +92,21 @@ TEST_F(StatusTest, StatusJsonHasAllFieldsWithAndWithoutLeader) {
   const Result inspected = RunTenure({"inspect", "locks", "--timeout=1s"}, cluster.endpoints());
   EXPECT_EQ(inspected.status, 69);
   EXPECT_THAT(inspected.err, IsOneLine());
+}
+
+TEST_F(StatusTest, OutageIsToldAsStateCauseAndOneStep) {
+  Cluster cluster({.data = Path("."), .flags = {kSmallBudget}});
+  for (const int i : {1, 2}) cluster.member(i).Kill();
+  std::string text;
+  ASSERT_TRUE(Eventually([&] {
+    text = RunTenure({"status"}, cluster.endpoints()).out;
+    return text.find("cannot reach") != std::string::npos;
+  }));
+  EXPECT_THAT(
+      text,
+      HasSubstr(
+          "\nno leader is known\na leader needs 2 of 3 voters, and n1 cannot reach n2, n3: start "
+          "them, or if they are gone for good, see `tenure member recover --help`\n\nMEMBER"));
 }
 
 // An orchestrator probes each member separately, leader and followers alike.
@@ -179,12 +199,15 @@ TEST_F(StatusTest, InspectLocksCountsSharedHoldersAndSemaphorePermits) {
   }
 }
 
-// A follower knows only its own state and which member leads. It shows "-" for the rest.
-TEST_F(StatusTest, StatusTableFromFollowerShowsDashesForStateOfOtherFollower) {
+TEST_F(StatusTest, StatusTableFromFollowerShowsWhatTheLeaderKnowsOfTheOtherFollower) {
   Cluster cluster;
   const int leader = cluster.AwaitLeader();
   const std::vector<int> others = cluster.AllBut(leader);
-  const std::string table = RunTenure({"status"}, cluster.address(others[0])).out;
+  std::string table;
+  ASSERT_TRUE(Eventually([&] {
+    table = RunTenure({"status"}, cluster.address(others[0])).out;
+    return table.find("One member may be stopped") != std::string::npos;
+  }));
   const auto row = [](const std::string& name, const std::string& address,
                       const std::string& rest) {
     return absl::StrCat(name, "      ", address, "  ", rest);
@@ -193,7 +216,7 @@ TEST_F(StatusTest, StatusTableFromFollowerShowsDashesForStateOfOtherFollower) {
   EXPECT_THAT(table, HasSubstr(row(Cluster::Name(others[0]), cluster.address(others[0]),
                                    "follower  yes        ")));
   EXPECT_THAT(table, HasSubstr(row(Cluster::Name(others[1]), cluster.address(others[1]),
-                                   "-         -          -")));
+                                   "follower  yes        ")));
 }
 
 TEST_F(StatusTest, UnresponsiveEndpointGivesOneLineErrorInTime) {

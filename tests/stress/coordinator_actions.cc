@@ -185,6 +185,14 @@ void SetHistory(Actor& actor) {
   });
 }
 
+void ChangeHistory(Actor& actor) {
+  const HistoryChange change{.record = std::vector<std::string>(actor.Below(2)),
+                             .stop_recording = std::vector<std::string>(actor.Below(2))};
+  AskCoordinator(actor, [&](Coordinator& coordinator, absl::Duration timeout, auto... done) {
+    return coordinator.ChangeHistory(change, timeout, std::move(done)...);
+  });
+}
+
 void CheckReady(Actor& actor) {
   AskCoordinator(actor, [](Coordinator& coordinator, absl::Duration timeout, auto... done) {
     return coordinator.CheckReady(timeout, std::move(done)...);
@@ -225,6 +233,7 @@ std::vector<Action> NativeActions() {
       {"Coordinator::SetLimits", 1, SetLimits},
       {"Coordinator::ReadHistory", 1, ReadHistory},
       {"Coordinator::SetHistory", 1, SetHistory},
+      {"Coordinator::ChangeHistory", 1, ChangeHistory},
       {"Coordinator::InitCluster", 1, InitCluster},
   };
 }

@@ -40,7 +40,7 @@ absl::StatusOr<BackupInfo> ConnectAndTake(const BackupFlags& flags, ProgressMete
   const auto warn = [&](const std::string& kept) {
     meter.Clear();
     Complain("backup", absl::StrCat("warning: ", flags.file,
-                                    " was no readable backup of this cluster, and is kept as ",
+                                    " is of another cluster, or cannot be read. It is kept as ",
                                     kept, ". Check that this cluster has your data"));
   };
   return TakeBackup(*coordinator, flags.file,

@@ -3,7 +3,6 @@
 
 #include <algorithm>
 #include <cstddef>
-#include <iterator>
 #include <utility>
 #include <vector>
 
@@ -13,11 +12,15 @@
 #include "absl/time/clock.h"
 #include "cli/commands/commands.h"
 #include "cli/commands/connection.h"
+#include "cli/commands/history_cursor.h"
 #include "cli/flags/moment.h"
+#include "cli/io/local_zone.h"
 #include "cli/io/print.h"
 #include "cli/output/json.h"
+#include "cli/output/list_printer.h"
 #include "cli/output/table.h"
 #include "config/units.h"
+#include "groups/group_names.h"
 #include "tenure/loop.h"
 
 namespace tenure::cli {
@@ -40,20 +43,19 @@ std::string SubjectText(const HistoryRecord& record) {
   return record.name.empty() ? subject : absl::StrCat(subject, " ", record.name);
 }
 
-std::string RecordTable(const std::vector<HistoryRecord>& records) {
-  std::vector<std::vector<std::string>> rows = {
-      {"TIME", "WHAT", "EVENT", "HOLDER", "TOKEN", "HELD", "REASON"}};
+std::vector<Row> RecordRows(const std::vector<HistoryRecord>& records) {
+  std::vector<Row> rows = {{"TIME", "WHAT", "EVENT", "HOLDER", "TOKEN", "HELD", "REASON"}};
   for (const HistoryRecord& record : records) {
     rows.push_back({LocalTimeText(record.time_unix_ms), SubjectText(record),
                     HistoryName(record.event), record.session == 0 ? "-" : record.label,
                     record.token == 0 ? "-" : absl::StrCat(record.token), HeldText(record),
                     record.reason.empty() ? "-" : record.reason});
   }
-  return Table(rows);
+  return rows;
 }
 
 // Says why records that the reader may expect are missing.
-std::string NotesOn(const HistoryPage& found, const HistoryQuery& query) {
+std::string NotesOn(const HistoryPage& found, const HistoryQuery& query, bool none) {
   std::string notes;
   for (const auto& [what, dropped] :
        {std::pair("", found.dropped), {" ordinary", found.dropped_ordinary}}) {
@@ -62,7 +64,7 @@ std::string NotesOn(const HistoryPage& found, const HistoryQuery& query) {
                     ", up to ", LocalTimeText(dropped.through_unix_ms),
                     ". `tenure history --bytes=SIZE` keeps more.\n");
   }
-  if (found.records.empty() && query.until_unix_ms != 0) {
+  if (none && query.until_unix_ms != 0) {
     notes +=
         "The cluster records a loss when it learns of it, which can be after an outage. Try a "
         "later --until.\n";
@@ -86,7 +88,8 @@ absl::StatusOr<HistoryQuery> QueryOf(const HistoryFlags& flags) {
   const absl::Time now = absl::Now();  // wall-clock: the history has wall-clock times
   const auto ms_of = [](const std::string& text, absl::Time latest,
                         absl::Time Moment::*end) -> std::int64_t {
-    const absl::StatusOr<Moment> moment = ParseMoment(text, latest, absl::LocalTimeZone());
+    absl::StatusOr<Moment> moment = ParseMoment(text, latest, LocalZoneAt(latest));
+    if (moment.ok()) moment = ParseMoment(text, latest, LocalZoneAt(moment->first));
     return moment.ok() ? std::max<std::int64_t>(absl::ToUnixMillis(*moment.*end), 1) : 0;
   };
   query.since_unix_ms = ms_of(flags.since, now, &Moment::first);
@@ -102,82 +105,103 @@ absl::StatusOr<HistoryQuery> QueryOf(const HistoryFlags& flags) {
       LocalTimeText(query.until_unix_ms), ": give both with their dates"));
 }
 
-// Joins all pages, with the oldest record first. Ends with the newest record that exists at the
-// start, so that a busy cluster cannot keep it going.
-absl::StatusOr<HistoryPage> ReadAllPages(Coordinator& coordinator, HistoryQuery query,
-                                         const HistoryFlags& flags) {
-  query.newest_first = true;
-  std::vector<HistoryRecord> records;
-  while (true) {
-    if (flags.last != 0) query.limit = flags.last - static_cast<std::uint32_t>(records.size());
-    absl::StatusOr<HistoryPage> page = coordinator.ReadHistory(query, flags.timeout);
-    if (!page.ok()) return page;
-    std::move(page->records.begin(), page->records.end(), std::back_inserter(records));
-    query.after = page->next;
-    if (page->next != 0 && (flags.last == 0 || records.size() < flags.last)) continue;
-    std::reverse(records.begin(), records.end());
-    page->records = std::move(records);
-    return page;
+// A name without records may be that of a work group. That is asked second, because a denial is a
+// line in the audit log.
+absl::StatusOr<HistoryCursor> CursorFor(Coordinator& coordinator, HistoryQuery query,
+                                        const HistoryFlags& flags) {
+  HistoryCursor own(&coordinator, flags.timeout);
+  const absl::Status begun = own.Begin(query, flags.last);
+  const groups_internal::GroupNames group(query.name);
+  if ((begun.ok() ? own.done() : absl::IsPermissionDenied(begun)) && !query.by_prefix &&
+      !query.name.empty() && group.Check().ok()) {
+    query.name = group.prefix();
+    query.by_prefix = true;
+    HistoryCursor of_group(&coordinator, flags.timeout);
+    const absl::Status found = of_group.Begin(query, flags.last);
+    if (found.ok()) return of_group;
+    if (!absl::IsPermissionDenied(found)) return found;
   }
+  if (!begun.ok()) return begun;
+  return own;
 }
 
-absl::StatusOr<std::string> ShowRecords(Coordinator& coordinator, const HistoryFlags& flags) {
+absl::StatusOr<int> ShowRecords(Coordinator& coordinator, const HistoryFlags& flags) {
   const absl::StatusOr<HistoryQuery> query = QueryOf(flags);
   if (!query.ok()) return query.status();
-  const absl::StatusOr<HistoryPage> found = ReadAllPages(coordinator, *query, flags);
-  if (!found.ok()) return found.status();
-  if (flags.json) return HistoryJson(*found) + "\n";
-  return (found->records.empty() ? "No record matches.\n" : RecordTable(found->records)) +
-         NotesOn(*found, *query);
+  absl::StatusOr<HistoryCursor> cursor = CursorFor(coordinator, *query, flags);
+  if (!cursor.ok()) return cursor.status();
+  ListPrinter printer("history");
+  const bool none = cursor->done();
+  if (flags.json) printer.AddJson(RecordsJson({}));
+  while (!cursor->done() && printer.open()) {
+    const absl::StatusOr<std::vector<HistoryRecord>> records = cursor->Next();
+    if (!records.ok()) return records.status();
+    if (flags.json) {
+      printer.AddJson(RecordsJson(*records));
+    } else {
+      printer.AddRows(RecordRows(*records));
+    }
+  }
+  if (flags.json) return printer.Finish(HistoryJsonFields(cursor->summary()));
+  return printer.Finish((none ? "No record matches.\n" : "") +
+                        NotesOn(cursor->summary(), *query, none));
 }
 
 absl::StatusOr<HistorySettings> ChangeSettings(Coordinator& coordinator,
                                                const HistoryFlags& flags) {
+  const bool changes =
+      !flags.record.empty() || !flags.stop_recording.empty() || flags.bytes_max.has_value();
+  if (changes) {
+    absl::StatusOr<HistorySettings> changed = coordinator.ChangeHistory(
+        {flags.record, flags.stop_recording, flags.bytes_max}, flags.timeout);
+    if (!absl::IsUnimplemented(changed.status())) return changed;
+  }
   const absl::StatusOr<HistoryPage> page = coordinator.ReadHistory({.limit = 1}, flags.timeout);
   if (!page.ok()) return page.status();
   HistorySettings settings = page->settings;
-  if (flags.record.empty() && flags.stop_recording.empty() && !flags.bytes_max.has_value())
-    return settings;
+  if (!changes) return settings;
+  // Machine version 3 can only replace all settings.
   for (const std::string& prefix : flags.stop_recording) std::erase(settings.prefixes, prefix);
   settings.prefixes.insert(settings.prefixes.end(), flags.record.begin(), flags.record.end());
   settings.bytes_max = flags.bytes_max.value_or(settings.bytes_max);
   return coordinator.SetHistory(std::move(settings), flags.timeout);
 }
 
-absl::StatusOr<std::string> ShowSettings(Coordinator& coordinator, const HistoryFlags& flags) {
+absl::StatusOr<int> ShowSettings(Coordinator& coordinator, const HistoryFlags& flags) {
   const absl::StatusOr<HistorySettings> settings = ChangeSettings(coordinator, flags);
   if (!settings.ok()) return settings.status();
-  if (flags.json) return HistorySettingsJson(*settings) + "\n";
-  std::vector<std::vector<std::string>> rows = {
-      {"bytes", settings->bytes_max == 0 ? "0: nothing is recorded"
+  if (flags.json) return ExitStatusFor(Print("history", HistorySettingsJson(*settings) + "\n"));
+  std::vector<Row> rows = {{"bytes", settings->bytes_max == 0
+                                         ? "0: nothing is recorded"
                                          : config::FormatSize(settings->bytes_max)}};
   for (const std::string& prefix : settings->prefixes) rows.push_back({"record", prefix + "*"});
-  return Table(rows);
+  return ExitStatusFor(Print("history", Table(rows)));
 }
 
-absl::StatusOr<std::string> HistoryText(const HistoryFlags& flags) {
+// Returns the exit status.
+absl::StatusOr<int> ShowHistory(const HistoryFlags& flags) {
   absl::StatusOr<Coordinator> coordinator = ConnectTo(flags.endpoints);
   if (!coordinator.ok()) return coordinator.status();
-  absl::StatusOr<std::string> text =
+  absl::StatusOr<int> shown =
       flags.settings ? ShowSettings(*coordinator, flags) : ShowRecords(*coordinator, flags);
-  if (absl::IsUnavailable(text.status()) && !flags.settings) {
+  if (absl::IsUnavailable(shown.status()) && !flags.settings) {
     return absl::UnavailableError(absl::StrCat(
-        text.status().message(), "; without a leader, a member's status page shows the history"));
+        shown.status().message(), "; without a leader, a member's status page shows the history"));
   }
-  if (absl::IsPermissionDenied(text.status()) && flags.settings) {
-    return absl::PermissionDeniedError(
-        absl::StrCat(text.status().message(), "; a change of the settings needs the role operate"));
+  if (absl::IsPermissionDenied(shown.status()) && flags.settings) {
+    return absl::PermissionDeniedError(absl::StrCat(
+        shown.status().message(), "; a change of the settings needs the role operate"));
   }
-  if (!absl::IsUnimplemented(text.status()) || IsEtcd(flags.endpoints)) return text;
+  if (!absl::IsUnimplemented(shown.status()) || IsEtcd(flags.endpoints)) return shown;
   return absl::UnimplementedError(
-      absl::StrCat("upgrade every member first; the leader says: ", text.status().message()));
+      absl::StrCat("upgrade every member first; the leader says: ", shown.status().message()));
 }
 
 }  // namespace
 
 std::string LocalTimeText(std::int64_t unix_ms) {
-  return absl::FormatTime("%Y-%m-%d %H:%M:%E3S %Ez", absl::FromUnixMillis(unix_ms),
-                          absl::LocalTimeZone());
+  const absl::Time time = absl::FromUnixMillis(unix_ms);
+  return absl::FormatTime("%Y-%m-%d %H:%M:%E3S %Ez", time, LocalZoneAt(time));
 }
 
 std::string RecentHistory(Coordinator& coordinator, HistorySubject subject, const std::string& name,
@@ -197,14 +221,14 @@ std::string RecentHistory(Coordinator& coordinator, HistorySubject subject, cons
     if (page->next == 0) break;
   }
   std::reverse(records.begin(), records.end());
-  return records.empty() ? "" : "\n" + RecordTable(records);
+  return records.empty() ? "" : "\n" + Table(RecordRows(records));
 }
 
 int RunHistory(const HistoryFlags& flags) {
-  const absl::StatusOr<std::string> text = HistoryText(flags);
-  if (text.ok()) return ExitStatusFor(Print("history", *text));
-  Complain("history", text.status().message());
-  return ExitStatusFor(text.status());
+  const absl::StatusOr<int> shown = ShowHistory(flags);
+  if (shown.ok()) return *shown;
+  Complain("history", shown.status().message());
+  return ExitStatusFor(shown.status());
 }
 
 }  // namespace tenure::cli

@@ -1,8 +1,6 @@
 // `tenure inspect`: prints locks, elections, groups, sessions and idempotency keys as tables or
 // JSON.
-#include <algorithm>
 #include <cstdint>
-#include <iterator>
 #include <string>
 #include <utility>
 #include <vector>
@@ -19,12 +17,12 @@
 #include "cli/io/escape.h"
 #include "cli/io/print.h"
 #include "cli/output/json.h"
+#include "cli/output/list_printer.h"
 #include "cli/output/table.h"
 #include "cli/supervisor/kept_output.h"
 #include "tenure/coordinator.h"
 #include "tenure/election.h"
 #include "tenure/idempotency.h"
-#include "tenure/loop.h"
 #include "tenure/mutex.h"
 
 namespace tenure::cli {
@@ -44,9 +42,8 @@ std::string HeldBy(const LockDescription& lock) {
   return text;
 }
 
-std::string LockTable(const std::vector<LockDescription>& locks) {
-  std::vector<std::vector<std::string>> rows = {
-      {"LOCK", "HELD BY", "SESSION", "TOKEN", "FOR", "WAITING", "VALUE"}};
+std::vector<Row> LockRows(const std::vector<LockDescription>& locks) {
+  std::vector<Row> rows = {{"LOCK", "HELD BY", "SESSION", "TOKEN", "FOR", "WAITING", "VALUE"}};
   for (const LockDescription& lock : locks) {
     const bool held = lock.holder.session != 0;
     rows.push_back({lock.name, HeldBy(lock), held ? absl::StrCat(lock.holder.session) : "-",
@@ -54,7 +51,7 @@ std::string LockTable(const std::vector<LockDescription>& locks) {
                     held ? Seconds(lock.holder.held_ns) : "-", absl::StrCat(lock.waiting),
                     lock.holder.value});
   }
-  return Table(rows);
+  return rows;
 }
 
 // Escapes a client's text as in a C string, and whatever else a terminal would act on.
@@ -93,7 +90,7 @@ std::string DelayText(const LockDescription& lock) {
 }
 
 std::string WaiterTable(const LockDescription& lock) {
-  std::vector<std::vector<std::string>> rows = {{"WAITING", "SESSION", "FOR", "WANTS", "OWNER"}};
+  std::vector<Row> rows = {{"WAITING", "SESSION", "FOR", "WANTS", "OWNER"}};
   for (const LockWaiter& waiter : lock.waiters) {
     rows.push_back({waiter.label, absl::StrCat(waiter.session), Seconds(waiter.waited_ns),
                     WantedBy(waiter), waiter.owner.empty() ? "-" : waiter.owner});
@@ -106,7 +103,7 @@ std::string WaiterTable(const LockDescription& lock) {
 }
 
 std::string SharerTable(const LockDescription& lock) {
-  std::vector<std::vector<std::string>> rows = {
+  std::vector<Row> rows = {
       {"SHARED BY", "SESSION", "TOKEN", "FOR", lock.total > 0 ? "PERMITS" : "OWNER", "VALUE"}};
   for (const LockHolder& sharer : lock.sharers) {
     const std::string owner = sharer.owner.empty() ? "-" : sharer.owner;
@@ -122,19 +119,18 @@ std::string SharerTable(const LockDescription& lock) {
   return text;
 }
 
-std::string HolderTable(const std::vector<ListedHolder>& holders) {
-  std::vector<std::vector<std::string>> rows = {
-      {"LOCK", "HELD BY", "SESSION", "TOKEN", "FOR", "PERMITS", "VALUE"}};
+std::vector<Row> HolderRows(const std::vector<ListedHolder>& holders) {
+  std::vector<Row> rows = {{"LOCK", "HELD BY", "SESSION", "TOKEN", "FOR", "PERMITS", "VALUE"}};
   for (const auto& [lock, holder, seat] : holders) {
     rows.push_back({lock, holder.label, absl::StrCat(holder.session), absl::StrCat(holder.token),
                     Seconds(holder.held_ns),
                     holder.permits == 0 ? "-" : absl::StrCat(holder.permits), holder.value});
   }
-  return Table(rows);
+  return rows;
 }
 
-std::string KeyTable(const std::vector<OperationDescription>& keys) {
-  std::vector<std::vector<std::string>> rows = {
+std::vector<Row> KeyRows(const std::vector<OperationDescription>& keys) {
+  std::vector<Row> rows = {
       {"KEY", "STATE", "ATTEMPTS", "BY", "ATTEMPT", "FOR", "EXPIRES IN", "WAITING"}};
   for (const OperationDescription& key : keys) {
     const bool attempted = key.holder.session != 0;
@@ -147,12 +143,12 @@ std::string KeyTable(const std::vector<OperationDescription>& keys) {
                     key.expires_in_ns == kWaitForever ? "-" : Seconds(key.expires_in_ns),
                     absl::StrCat(key.waiting)});
   }
-  return Table(rows);
+  return rows;
 }
 
 // Describes the key and its stored outcome. Escapes unprintable bytes.
 std::string KeyText(const OperationDescription& key) {
-  std::string text = KeyTable({key});
+  std::string text = Table(KeyRows({key}));
   if (key.finished_unix_ms != 0) {
     absl::StrAppend(&text, "\nFINISHED        ", LocalTimeText(key.finished_unix_ms), " by ",
                     OnOneLine(key.finished_by), "\n");
@@ -177,9 +173,8 @@ std::string KeyText(const OperationDescription& key) {
   return text + BreakText(key.broken);
 }
 
-std::string ElectionTable(const std::vector<ElectionDescription>& elections) {
-  std::vector<std::vector<std::string>> rows = {
-      {"ELECTION", "LED BY", "SESSION", "TERM", "FOR", "CANDIDATES", "VALUE"}};
+std::vector<Row> ElectionRows(const std::vector<ElectionDescription>& elections) {
+  std::vector<Row> rows = {{"ELECTION", "LED BY", "SESSION", "TERM", "FOR", "CANDIDATES", "VALUE"}};
   for (const ElectionDescription& election : elections) {
     const bool led = election.leader.session != 0;
     rows.push_back({election.name, led ? election.leader.label : "nobody",
@@ -188,12 +183,11 @@ std::string ElectionTable(const std::vector<ElectionDescription>& elections) {
                     led ? Seconds(election.leader.held_ns) : "-", absl::StrCat(election.waiting),
                     election.leader.value});
   }
-  return Table(rows);
+  return rows;
 }
 
 std::string CandidateTable(const ElectionDescription& election) {
-  std::vector<std::vector<std::string>> rows = {
-      {"CANDIDATE", "SESSION", "PRIORITY", "FOR", "VALUE"}};
+  std::vector<Row> rows = {{"CANDIDATE", "SESSION", "PRIORITY", "FOR", "VALUE"}};
   for (const Candidate& candidate : election.candidates) {
     rows.push_back({candidate.label, absl::StrCat(candidate.session),
                     absl::StrCat(candidate.priority), Seconds(candidate.waited_ns),
@@ -208,7 +202,7 @@ std::string CandidateTable(const ElectionDescription& election) {
 
 // The changes that the election itself keeps. They have no wall-clock time.
 std::string ChangeTable(const ElectionDescription& election) {
-  std::vector<std::vector<std::string>> rows = {{"REVISION", "EVENT", "HOLDER", "TERM", "VALUE"}};
+  std::vector<Row> rows = {{"REVISION", "EVENT", "HOLDER", "TERM", "VALUE"}};
   for (const Change& change : election.changes) {
     rows.push_back({absl::StrCat(change.revision), NameOf(change.kind), change.label,
                     absl::StrCat(change.token), change.value});
@@ -216,165 +210,155 @@ std::string ChangeTable(const ElectionDescription& election) {
   return election.changes.empty() ? "" : absl::StrCat("\n", Table(rows));
 }
 
-std::string SessionTable(const std::vector<SessionDescription>& sessions) {
-  std::vector<std::vector<std::string>> rows = {
-      {"SESSION", "OWNER", "TTL", "EXPIRES IN", "LOCKS", "WAITS"}};
+std::vector<Row> SessionRows(const std::vector<SessionDescription>& sessions) {
+  std::vector<Row> rows = {{"SESSION", "OWNER", "TTL", "EXPIRES IN", "LOCKS", "WAITS"}};
   for (const SessionDescription& session : sessions) {
     rows.push_back({absl::StrCat(session.session), session.label, Seconds(session.ttl_ns),
                     Seconds(session.expires_in_ns), absl::StrCat(session.locks),
                     absl::StrCat(session.waits)});
   }
-  return Table(rows);
+  return rows;
 }
 
+// Each request gets the whole --timeout.
 class Inspection {
  public:
   Inspection(Coordinator coordinator, const InspectFlags& flags)
       : coordinator_(std::move(coordinator)), flags_(flags) {}
 
-  absl::StatusOr<std::string> Text() {
+  // Returns the exit status.
+  absl::StatusOr<int> Run() {
     switch (flags_.what) {
-      case InspectFlags::What::kLocks: {
-        absl::StatusOr<std::vector<LockDescription>> locks = Locks();
-        if (!locks.ok()) return locks.status();
-        return flags_.json ? LocksJson(*locks) + "\n" : LockTable(*locks);
-      }
-      case InspectFlags::What::kLock: {
-        absl::StatusOr<LockDescription> lock = Lock();
-        if (!lock.ok()) return lock.status();
-        lock->name = flags_.name;
-        if (flags_.json) return LockJson(*lock) + "\n";
-        return LockTable({*lock}) + (lock->shares > 0 ? SharerTable(*lock) : "") +
-               (lock->waiting > 0 ? WaiterTable(*lock) : "") + DelayText(*lock) +
-               BreakText(lock->broken) +
-               RecentHistory(coordinator_, HistorySubject::kLock, flags_.name, TimeLeft());
-      }
-      case InspectFlags::What::kKeys: {
-        absl::StatusOr<std::vector<OperationDescription>> keys = Keys();
-        if (!keys.ok()) return keys.status();
-        return flags_.json ? KeysJson(*keys) + "\n" : KeyTable(*keys);
-      }
-      case InspectFlags::What::kKey: {
-        const absl::StatusOr<OperationDescription> key =
-            coordinator_.idempotency(flags_.scope).Get(flags_.name, TimeLeft());
-        if (!key.ok()) return key.status();
-        return flags_.json ? KeyJson(*key) + "\n" : KeyText(*key);
-      }
-      case InspectFlags::What::kElections: {
-        absl::StatusOr<std::vector<ElectionDescription>> elections = Elections();
-        if (!elections.ok()) return elections.status();
-        return flags_.json ? ElectionsJson(*elections) + "\n" : ElectionTable(*elections);
-      }
-      case InspectFlags::What::kElection: {
-        absl::StatusOr<ElectionDescription> election =
-            coordinator_.election(flags_.name).Describe(TimeLeft());
-        if (!election.ok()) return election.status();
-        election->name = flags_.name;
-        if (flags_.json) return ElectionJson(*election) + "\n";
-        return ElectionTable({*election}) +
-               (election->waiting > 0 ? CandidateTable(*election) : "") +
-               BreakText(election->broken) + HistoryOf(*election);
-      }
+      case InspectFlags::What::kLocks:
+        return Locks();
+      case InspectFlags::What::kKeys:
+        return Keys();
+      case InspectFlags::What::kElections:
+        return Elections();
+      case InspectFlags::What::kHolders:
+        return Holders();
+      case InspectFlags::What::kSessions:
+        return Sessions();
       case InspectFlags::What::kGroups:
-        return GroupsText(coordinator_, flags_);
+        return PrintGroups(coordinator_, flags_);
+      case InspectFlags::What::kLock:
+        return Show(Lock());
+      case InspectFlags::What::kKey:
+        return Show(Key());
+      case InspectFlags::What::kElection:
+        return Show(Election());
       case InspectFlags::What::kGroup:
-        return GroupText(coordinator_, flags_);
-      case InspectFlags::What::kHolders: {
-        absl::StatusOr<std::vector<ListedHolder>> holders = Holders();
-        if (!holders.ok()) return holders.status();
-        return flags_.json ? HoldersJson(*holders) + "\n" : HolderTable(*holders);
-      }
-      case InspectFlags::What::kSessions: {
-        absl::StatusOr<std::vector<SessionDescription>> sessions = Sessions();
-        if (!sessions.ok()) return sessions.status();
-        return flags_.json ? SessionsJson(*sessions) + "\n" : SessionTable(*sessions);
-      }
+        return Show(GroupText(coordinator_, flags_));
     }
     return absl::InternalError("no such thing to inspect");
   }
 
  private:
-  // Returns the rest of --timeout. A long list needs several requests, and the timeout covers them
-  // all together.
-  absl::Duration TimeLeft() const {
-    const absl::Duration elapsed =
-        absl::Nanoseconds(ReadMonotonicClocks().HolderElapsedNs(started_));
-    return std::max(flags_.timeout - elapsed, absl::Milliseconds(1));
+  static absl::StatusOr<int> Show(const absl::StatusOr<std::string>& text) {
+    if (!text.ok()) return text.status();
+    return ExitStatusFor(Print("inspect", *text));
   }
 
-  std::string HistoryOf(const ElectionDescription& election) {
+  absl::StatusOr<std::string> Lock() {
+    absl::StatusOr<LockDescription> lock = coordinator_.mutex(flags_.name).Inspect(flags_.timeout);
+    if (!lock.ok()) return lock.status();
+    lock->name = flags_.name;
+    if (flags_.json) return LockJson(*lock) + "\n";
+    return Table(LockRows({*lock})) + (lock->shares > 0 ? SharerTable(*lock) : "") +
+           (lock->waiting > 0 ? WaiterTable(*lock) : "") + DelayText(*lock) +
+           BreakText(lock->broken) +
+           RecentHistory(coordinator_, HistorySubject::kLock, flags_.name, flags_.timeout);
+  }
+
+  absl::StatusOr<std::string> Key() {
+    const absl::StatusOr<OperationDescription> key =
+        coordinator_.idempotency(flags_.scope).Get(flags_.name, flags_.timeout);
+    if (!key.ok()) return key.status();
+    return flags_.json ? KeyJson(*key) + "\n" : KeyText(*key);
+  }
+
+  absl::StatusOr<std::string> Election() {
+    absl::StatusOr<ElectionDescription> election =
+        coordinator_.election(flags_.name).Describe(flags_.timeout);
+    if (!election.ok()) return election.status();
+    election->name = flags_.name;
+    if (flags_.json) return ElectionJson(*election) + "\n";
     const std::string recent =
-        RecentHistory(coordinator_, HistorySubject::kElection, flags_.name, TimeLeft());
-    return recent.empty() ? ChangeTable(election) : recent;
+        RecentHistory(coordinator_, HistorySubject::kElection, flags_.name, flags_.timeout);
+    return Table(ElectionRows({*election})) +
+           (election->waiting > 0 ? CandidateTable(*election) : "") + BreakText(election->broken) +
+           (recent.empty() ? ChangeTable(*election) : recent);
   }
 
-  absl::StatusOr<std::vector<LockDescription>> Locks() {
-    std::vector<LockDescription> all;
-    while (true) {
-      absl::StatusOr<LockList> page =
-          coordinator_.ListLocks(all.empty() ? "" : all.back().name, 1000, TimeLeft());
+  // `read` gets the last item so far, which is empty at first, and returns the next page.
+  template <typename Page, typename Item, typename Read>
+  absl::StatusOr<int> List(std::vector<Item> Page::*items, Read read,
+                           std::vector<Row> (*rows)(const std::vector<Item>&),
+                           std::string (*json)(const std::vector<Item>&)) {
+    ListPrinter printer("inspect");
+    Item last;
+    for (bool more = true; more && printer.open();) {
+      absl::StatusOr<Page> page = read(last);
       if (!page.ok()) return page.status();
-      std::move(page->locks.begin(), page->locks.end(), std::back_inserter(all));
-      if (!page->more) return all;
-    }
-  }
-
-  absl::StatusOr<std::vector<ListedHolder>> Holders() {
-    std::vector<ListedHolder> all;
-    HolderQuery query{.name = flags_.prefix, .by_prefix = true};
-    while (true) {
-      absl::StatusOr<HolderList> page = coordinator_.ListHolders(query, TimeLeft());
-      if (!page.ok()) return page.status();
-      for (ListedHolder& listed : page->holders) {
-        query.after_lock = listed.lock;
-        query.after_token = listed.holder.token;
-        if (listed.holder.session != 0) all.push_back(std::move(listed));
+      const std::vector<Item>& found = *page.*items;
+      if (flags_.json) {
+        printer.AddJson(json(found));
+      } else {
+        printer.AddRows(rows(found));
       }
-      if (!page->more) return all;
+      if (!found.empty()) last = found.back();
+      more = page->more;
     }
+    return printer.Finish();
   }
 
-  absl::StatusOr<LockDescription> Lock() {
-    return coordinator_.mutex(flags_.name).Inspect(TimeLeft());
+  absl::StatusOr<int> Locks() {
+    const auto read = [this](const LockDescription& last) {
+      return coordinator_.ListLocks(last.name, kPageItems, flags_.timeout);
+    };
+    return List(&LockList::locks, read, LockRows, LocksJson);
   }
 
-  absl::StatusOr<std::vector<OperationDescription>> Keys() {
-    std::vector<OperationDescription> all;
-    while (true) {
-      absl::StatusOr<OperationList> page =
-          coordinator_.idempotency(flags_.scope)
-              .List(all.empty() ? "" : all.back().key, 1000, TimeLeft());
-      if (!page.ok()) return page.status();
-      std::move(page->operations.begin(), page->operations.end(), std::back_inserter(all));
-      if (!page->more) return all;
-    }
+  absl::StatusOr<int> Holders() {
+    HolderQuery query{.name = flags_.prefix, .by_prefix = true};
+    // An entry without a holder only says where the next page begins.
+    const auto read = [&](const ListedHolder& /*last*/) {
+      absl::StatusOr<HolderList> page = coordinator_.ListHolders(query, flags_.timeout);
+      if (!page.ok() || page->holders.empty()) return page;
+      query.after_lock = page->holders.back().lock;
+      query.after_token = page->holders.back().holder.token;
+      std::erase_if(page->holders,
+                    [](const ListedHolder& each) { return each.holder.session == 0; });
+      return page;
+    };
+    return List(&HolderList::holders, read, HolderRows, HoldersJson);
   }
 
-  absl::StatusOr<std::vector<ElectionDescription>> Elections() {
-    std::vector<ElectionDescription> all;
-    while (true) {
-      absl::StatusOr<ElectionList> page =
-          coordinator_.ListElections(all.empty() ? "" : all.back().name, 1000, TimeLeft());
-      if (!page.ok()) return page.status();
-      std::move(page->elections.begin(), page->elections.end(), std::back_inserter(all));
-      if (!page->more) return all;
-    }
+  absl::StatusOr<int> Keys() {
+    const auto read = [this](const OperationDescription& last) {
+      return coordinator_.idempotency(flags_.scope).List(last.key, kPageItems, flags_.timeout);
+    };
+    return List(&OperationList::operations, read, KeyRows, KeysJson);
   }
 
-  absl::StatusOr<std::vector<SessionDescription>> Sessions() {
-    std::vector<SessionDescription> all;
-    while (true) {
-      absl::StatusOr<SessionList> page =
-          coordinator_.ListSessions(all.empty() ? 0 : all.back().session, 1000, TimeLeft());
-      if (!page.ok()) return page.status();
-      std::move(page->sessions.begin(), page->sessions.end(), std::back_inserter(all));
-      if (!page->more) return all;
-    }
+  absl::StatusOr<int> Elections() {
+    const auto read = [this](const ElectionDescription& last) {
+      return coordinator_.ListElections(last.name, kPageItems, flags_.timeout);
+    };
+    return List(&ElectionList::elections, read, ElectionRows, ElectionsJson);
   }
+
+  absl::StatusOr<int> Sessions() {
+    const auto read = [this](const SessionDescription& last) {
+      return coordinator_.ListSessions(last.session, kPageItems, flags_.timeout);
+    };
+    return List(&SessionList::sessions, read, SessionRows, SessionsJson);
+  }
+
+  static constexpr std::uint32_t kPageItems = 1000;
 
   Coordinator coordinator_;
   const InspectFlags& flags_;
-  Instant started_ = ReadMonotonicClocks();
 };
 
 }  // namespace
@@ -385,14 +369,12 @@ int RunInspect(const InspectFlags& flags) {
     Complain("inspect", coordinator.status().message());
     return ExitStatusFor(coordinator.status());
   }
-  const absl::StatusOr<std::string> text = Inspection(*std::move(coordinator), flags).Text();
-  if (!text.ok()) {
-    Complain("inspect", text.status().message());
-    const bool usage =
-        absl::IsInvalidArgument(text.status()) || absl::IsPermissionDenied(text.status());
-    return usage ? kExitUsage : kExitUnavailable;
-  }
-  return ExitStatusFor(Print("inspect", *text));
+  const absl::StatusOr<int> shown = Inspection(*std::move(coordinator), flags).Run();
+  if (shown.ok()) return *shown;
+  Complain("inspect", shown.status().message());
+  const bool usage =
+      absl::IsInvalidArgument(shown.status()) || absl::IsPermissionDenied(shown.status());
+  return usage ? kExitUsage : kExitUnavailable;
 }
 
 }  // namespace tenure::cli

@@ -10,6 +10,7 @@
 #include "absl/strings/str_cat.h"
 #include "cli/commands/history.h"
 #include "cli/output/json.h"
+#include "cli/output/list_printer.h"
 #include "cli/output/table.h"
 #include "groups/group_names.h"
 #include "tenure/work_group.h"
@@ -19,16 +20,15 @@ namespace {
 
 using groups_internal::GroupNames;
 
-std::string GroupTable(const std::vector<GroupDescription>& groups) {
-  std::vector<std::vector<std::string>> rows = {
-      {"GROUP", "PARTITIONS", "WITHOUT OWNER", "MEMBERS"}};
+std::vector<Row> GroupRows(const std::vector<GroupDescription>& groups) {
+  std::vector<Row> rows = {{"GROUP", "PARTITIONS", "WITHOUT OWNER", "MEMBERS"}};
   for (const GroupDescription& group : groups) {
     rows.push_back(
         {group.name, absl::StrCat(group.owners.size()),
          absl::StrCat(std::count(group.owners.begin(), group.owners.end(), PartitionOwner())),
          absl::StrCat(group.members.size())});
   }
-  return Table(rows);
+  return rows;
 }
 
 // One row for each member, for each owner that is no member, and for the partitions without an
@@ -45,8 +45,7 @@ std::string OwnerTable(const GroupDescription& group) {
     absl::StrAppend(&text, text.empty() ? "" : ",", first,
                     last > first ? absl::StrCat("-", last) : "");
   }
-  std::vector<std::vector<std::string>> rows = {
-      {"MEMBER", "SESSION", "WEIGHT", "SHARE", "OWNS", "VALUE", "PARTITIONS"}};
+  std::vector<Row> rows = {{"MEMBER", "SESSION", "WEIGHT", "SHARE", "OWNS", "VALUE", "PARTITIONS"}};
   for (const GroupMember& member : group.members) {
     rows.push_back({member.label, absl::StrCat(member.session), absl::StrCat(member.weight),
                     absl::StrCat(member.share), absl::StrCat(member.owned), member.value,
@@ -81,10 +80,14 @@ absl::StatusOr<std::string> RouteText(const GroupDescription& group, const std::
 
 }  // namespace
 
-absl::StatusOr<std::string> GroupsText(Coordinator& coordinator, const InspectFlags& flags) {
-  std::vector<GroupDescription> groups;
+absl::StatusOr<int> PrintGroups(Coordinator& coordinator, const InspectFlags& flags) {
+  ListPrinter printer("inspect");
+  const auto print = [&](const std::vector<GroupDescription>& groups) {
+    if (flags.json) return printer.AddJson(GroupsJson(groups));
+    printer.AddRows(GroupRows(groups));
+  };
   HolderQuery next{.name = kGroupPrefix + flags.prefix, .by_prefix = true, .limit = 1};
-  while (true) {
+  while (printer.open()) {
     const absl::StatusOr<HolderList> first = coordinator.ListHolders(next, flags.timeout);
     if (!first.ok()) return first.status();
     if (first->holders.empty()) break;
@@ -95,9 +98,10 @@ absl::StatusOr<std::string> GroupsText(Coordinator& coordinator, const InspectFl
     absl::StatusOr<GroupDescription> group =
         WorkGroup(coordinator, names.group()).Describe(flags.timeout);
     if (!group.ok()) return group.status();
-    if (!group->owners.empty()) groups.push_back(*std::move(group));
+    if (!group->owners.empty()) print({*std::move(group)});
   }
-  return flags.json ? GroupsJson(groups) + "\n" : GroupTable(groups);
+  print({});
+  return printer.Finish();
 }
 
 absl::StatusOr<std::string> GroupText(Coordinator& coordinator, const InspectFlags& flags) {
@@ -106,7 +110,7 @@ absl::StatusOr<std::string> GroupText(Coordinator& coordinator, const InspectFla
   if (!group.ok()) return group.status();
   if (flags.key.has_value()) return RouteText(*group, *flags.key, flags.json);
   if (flags.json) return GroupJson(*group) + "\n";
-  return GroupTable({*group}) + OwnerTable(*group) +
+  return Table(GroupRows({*group})) + OwnerTable(*group) +
          RecentHistory(coordinator, HistorySubject::kLock, GroupNames(flags.name).prefix(),
                        flags.timeout, /*by_prefix=*/true);
 }

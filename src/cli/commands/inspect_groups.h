@@ -11,7 +11,7 @@
 namespace tenure::cli {
 
 // Both need several reads. `flags.timeout` applies to each.
-absl::StatusOr<std::string> GroupsText(Coordinator& coordinator, const InspectFlags& flags);
+absl::StatusOr<int> PrintGroups(Coordinator& coordinator, const InspectFlags& flags);
 absl::StatusOr<std::string> GroupText(Coordinator& coordinator, const InspectFlags& flags);
 
 }  // namespace tenure::cli

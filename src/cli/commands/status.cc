@@ -11,17 +11,22 @@
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
+#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_split.h"
+#include "absl/time/clock.h"
 #include "cli/commands/commands.h"
 #include "cli/commands/connection.h"
+#include "cli/commands/history.h"
 #include "cli/flags/exit_status.h"
+#include "cli/io/escape.h"
 #include "cli/io/print.h"
 #include "cli/output/json.h"
 #include "cli/output/table.h"
 #include "cli/supervisor/outcome.h"
 #include "config/limit_values.h"
+#include "config/units.h"
 #include "open/outside_member.h"
 #include "tenure/backend.h"
 #include "tenure/command.h"
@@ -79,7 +84,7 @@ class Survey {
     Coordinator coordinator;
     Outcome<absl::StatusOr<Reply>> answer;
     bool heard = false;
-    bool answered = false;  // true after a reply; `heard` is true after a reply or an error
+    bool answered = false;  // the member runs; `heard` is also true after any error
   };
 
   absl::Status Ask(const std::string& endpoint) {
@@ -101,15 +106,16 @@ class Survey {
   void AppendUnresponsiveVoters(ClusterStatus& status) const {
     std::vector<std::string> unresponsive;
     std::size_t voters = 0;
-    for (const MemberStatus& member : status.members) {
+    for (MemberStatus& member : status.members) {
+      const auto asked = std::ranges::find(asked_, member.address, &Asked::endpoint);
+      const bool silent = asked != asked_.end() && !asked->answered;
+      if (silent) member.reachable = false;
       if (member.role == "learner") continue;
       ++voters;
-      for (const Asked& asked : asked_) {
-        if (asked.endpoint == member.address && !asked.answered)
-          unresponsive.push_back(member.id.name);
-      }
+      if (silent) unresponsive.push_back(member.id.name);
     }
-    if (unresponsive.empty()) return;
+    // The member may have named them already.
+    if (unresponsive.empty() || absl::StrContains(status.message, "a leader needs")) return;
     const std::size_t quorum = voters / 2 + 1;
     absl::StrAppend(&status.message, status.message.empty() ? "" : "; ",
                     absl::StrJoin(unresponsive, " and "),
@@ -144,7 +150,7 @@ class Survey {
         if (asked.heard) continue;
         if (std::optional<absl::StatusOr<Reply>> answer = asked.answer.Pop(0)) {
           asked.heard = true;
-          asked.answered = answer->ok();
+          asked.answered = answer->ok() || absl::IsPermissionDenied(answer->status());
           return answer;
         }
         ready.push_back({asked.answer.descriptor(), POLLIN, 0});
@@ -215,6 +221,33 @@ std::string LimitLines(const ClusterStatus& status) {
   return status.limits.empty() ? "" : absl::StrCat(text, line, "\n");
 }
 
+// A recent time shows that all data was lost.
+std::string DataLine(const ClusterStatus& status) {
+  if (status.data_since_unix_ms == 0) return "";
+  const absl::Duration age =
+      absl::Now() - absl::FromUnixMillis(status.data_since_unix_ms);  // wall-clock: as the history
+  return absl::StrCat(
+      "data      since the cluster began empty, ",
+      absl::FormatDuration(absl::Trunc(std::max(age, absl::Seconds(1)), absl::Seconds(1))),
+      " ago, at ", LocalTimeText(status.data_since_unix_ms), "\n");
+}
+
+// A line for each part of the message. A part in parentheses stays whole.
+std::string AdviceLines(absl::string_view message) {
+  std::string text = Printable(message);
+  int depth = 0;
+  for (std::size_t i = 0; i < text.size(); ++i) {
+    depth += (text[i] == '(') - (text[i] == ')');
+    if (depth == 0 && text.compare(i, 2, "; ") == 0) text.replace(i, 2, "\n");
+  }
+  return text.empty() ? "" : text + "\n";
+}
+
+std::string StorageText(const StorageStatus& storage) {
+  if (storage.disk_bytes == 0) return storage.medium.empty() ? "-" : storage.medium;
+  return absl::StrCat("disk, ", config::FormatRoundedSize(storage.disk_free_bytes), " free");
+}
+
 // What etcd does not report is left out.
 std::string EtcdStatusText(const ClusterStatus& status) {
   return absl::StrCat("leader    ", status.leader.name, "\nterm      ", status.term, "\nrevision  ",
@@ -231,8 +264,8 @@ std::string StatusText(const ClusterStatus& status) {
       status.applied, "\nsessions  ", status.sessions, "\nlocks     ", status.locks, "\nlog       ",
       status.log_bytes, " bytes\ncluster   ",
       status.cluster.empty() ? "not begun" : status.cluster.ToString(), "\n");
-  absl::StrAppend(&text, Versions(status), LimitLines(status), MayStopOneText(status));
-  if (!status.message.empty()) absl::StrAppend(&text, status.message, "\n");
+  absl::StrAppend(&text, DataLine(status), Versions(status), LimitLines(status),
+                  MayStopOneText(status), AdviceLines(status.message));
   return absl::StrCat(text, "\n", MemberTable(status), "as ", status.answered_by.name,
                       " sees it\n");
 }
@@ -240,23 +273,18 @@ std::string StatusText(const ClusterStatus& status) {
 }  // namespace
 
 std::string MemberTable(const ClusterStatus& status) {
-  std::vector<std::vector<std::string>> rows = {
-      {"MEMBER", "ADDRESS", "ROLE", "REACHABLE", "APPLIED"}};
-  const bool leads = !status.leader.empty() && status.leader == status.answered_by;
+  std::vector<Row> rows = {{"MEMBER", "ADDRESS", "ROLE", "REACHABLE", "APPLIED", "STORAGE"}};
   for (const MemberStatus& member : status.members) {
     // Only a leader knows the other members' state. Before the cluster is formed, members know only
     // which peers are reachable.
     const bool known = member.role != "unknown";
-    const bool seen = known || status.cluster.empty();
-    // The applied index is known for the answering member. A leader also knows it for each member
-    // that it has heard from.
-    const bool counted =
-        (leads && (member.reachable || member.applied > 0)) || member.id == status.answered_by;
+    const bool seen = known || member.reachable || status.cluster.empty();
+    const bool counted = member.applied > 0 || member.id == status.answered_by;
     rows.push_back({member.id.name, member.address, known ? member.role : "-",
                     !seen              ? "-"
                     : member.reachable ? "yes"
                                        : "no",
-                    counted ? absl::StrCat(member.applied) : "-"});
+                    counted ? absl::StrCat(member.applied) : "-", StorageText(member.storage)});
   }
   return Table(rows);
 }

@@ -176,6 +176,13 @@ absl::StatusOr<std::string> EndpointsOfClusterVariable(bool probe) {
                        [](std::string* list, const Peer& peer) { *list += peer.address; });
 }
 
+std::vector<std::string> WarningsOfProgramVariables() {
+  std::vector<std::string> names = {"config", "endpoints"};
+  ServeOptions unused;
+  for (const config::Setting& setting : ServeSettings(unused)) names.push_back(setting.name);
+  return config::WarningsOfVariables(std::move(names));
+}
+
 ServeOptions OptionsOf(const ServeFlags& flags) {
   ServeOptions options;
   Require(config::Apply(flags.values, ServeSettings(options)).ok(), "the flags were checked");

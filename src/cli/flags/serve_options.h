@@ -43,6 +43,9 @@ ServeOptions OptionsOf(const ServeFlags& flags);
 // or address than the variables do, and no other member may answer for it.
 absl::StatusOr<std::string> EndpointsOfClusterVariable(bool probe);
 
+// config::WarningsOfVariables() for all variables that the program reads.
+std::vector<std::string> WarningsOfProgramVariables();
+
 }  // namespace tenure::cli
 
 #endif  // CLI_FLAGS_SERVE_OPTIONS_H_

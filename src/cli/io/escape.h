@@ -59,6 +59,33 @@ inline std::string Escaped(absl::string_view bytes) {
   return Printable(absl::StrReplaceAll(bytes, {{"\\", "\\\\"}}));
 }
 
+// The C0 and C1 controls, the separators of lines and paragraphs (U+2028, U+2029), and the
+// characters that reverse the direction of the text that follows.
+inline bool ControlsDisplay(std::uint32_t code) {
+  return code < 0x20 || (code >= 0x7f && code <= 0x9f) || (code >= 0x2028 && code <= 0x202e) ||
+         (code >= 0x2066 && code <= 0x2069);
+}
+
+// Writes those characters as `\uNNNN`, and invalid bytes as `\xNN`. JSON stays valid: it has no
+// invalid bytes, and such characters only inside strings.
+inline std::string WithControlsEscaped(absl::string_view text) {
+  std::string out;
+  out.reserve(text.size());
+  while (!text.empty()) {
+    const std::size_t size = CharacterBytes(text);
+    if (size == 0) {
+      absl::StrAppendFormat(&out, "\\x%02x", static_cast<unsigned char>(text.front()));
+    } else if (const std::uint32_t code = CodePointOf(text.substr(0, size));
+               ControlsDisplay(code)) {
+      absl::StrAppendFormat(&out, "\\u%04x", code);
+    } else {
+      out.append(text.data(), size);
+    }
+    text.remove_prefix(size == 0 ? 1 : size);
+  }
+  return out;
+}
+
 }  // namespace tenure::cli
 
 #endif  // TENURE_CLI_IO_ESCAPE_H_

@@ -1,10 +1,8 @@
 #include "cli/io/log_format.h"
 
 #include <cstddef>
-#include <cstdint>
 
 #include "absl/strings/str_cat.h"
-#include "absl/strings/str_format.h"
 #include "absl/strings/string_view.h"
 #include "base/text.h"
 #include "cli/io/escape.h"
@@ -18,32 +16,6 @@ constexpr std::size_t kLoggedBytesMax = 8000;
 
 std::string CutForLog(absl::string_view text) {
   return absl::StrCat(text.substr(0, kLoggedBytesMax), text.size() > kLoggedBytesMax ? "..." : "");
-}
-
-// The C0 and C1 controls, the separators of lines and paragraphs (U+2028, U+2029), and the
-// characters that reverse the direction of the text that follows.
-bool ControlsDisplay(std::uint32_t code) {
-  return code < 0x20 || (code >= 0x7f && code <= 0x9f) || (code >= 0x2028 && code <= 0x202e) ||
-         (code >= 0x2066 && code <= 0x2069);
-}
-
-// JSON stays valid: it has no invalid bytes, and such characters only inside strings.
-std::string WithControlsEscaped(absl::string_view text) {
-  std::string out;
-  out.reserve(text.size());
-  while (!text.empty()) {
-    const std::size_t size = CharacterBytes(text);
-    if (size == 0) {
-      absl::StrAppendFormat(&out, "\\x%02x", static_cast<unsigned char>(text.front()));
-    } else if (const std::uint32_t code = CodePointOf(text.substr(0, size));
-               ControlsDisplay(code)) {
-      absl::StrAppendFormat(&out, "\\u%04x", code);
-    } else {
-      out.append(text.data(), size);
-    }
-    text.remove_prefix(size == 0 ? 1 : size);
-  }
-  return out;
 }
 
 }  // namespace

@@ -13,6 +13,7 @@
 #include "base/assertion_writer.h"
 #include "base/require.h"
 #include "cli/io/line_queue.h"
+#include "cli/io/local_zone.h"
 
 namespace tenure::cli {
 namespace {
@@ -32,7 +33,6 @@ struct LogSettings {
   std::string member = "tenure";
   LogLevel level_min = LogLevel::kInfo;
   LogFormat format = LogFormat::kText;
-  absl::TimeZone zone = absl::LocalTimeZone();  // reads a file, which the Loop must not do
 };
 
 // Never destroyed, like the queue.
@@ -49,7 +49,7 @@ LogRecord OwnRecord(LogLevel level, const char* event, absl::string_view message
 
 std::string LineOfNow(const LogRecord& record) {
   const absl::Time now = absl::Now();  // wall-clock: for the people who read the log
-  return FormatLogLine(TheLog().format, now, TheLog().zone, record);
+  return FormatLogLine(TheLog().format, now, LocalZoneAt(now), record);
 }
 
 // Ignores the lowest level, because the dropped lines may have been errors.
@@ -66,6 +66,7 @@ void StartLog(std::string member, LogLevel level_min, LogFormat format) {
   Require(error_queue == nullptr, "StartLog must be called before QueueStandardError");
   TheLog() = {
       .started = true, .member = std::move(member), .level_min = level_min, .format = format};
+  LocalZoneAt(absl::UnixEpoch());  // reads a file, which the Loop must not do
   SetAssertionWriter([](const char* message) {
     WriteErrorNow(LineOfNow(OwnRecord(LogLevel::kError, "assertion_failed", message)));
   });

@@ -284,8 +284,15 @@ std::string QuotasJson(const QuotaList& list) {
 
 std::string LimitsJson(const LimitList& list) { return JsonLine(ToJson(list)); }
 
-std::string HistoryJson(const HistoryPage& page) {
+std::string HistoryJsonFields(const HistoryPage& page) {
   Json object = ToJson(page);
+  object.erase("records");
+  const std::string line = JsonLine(object);
+  return line.substr(1, line.size() - 2);
+}
+
+std::string RecordsJson(const std::vector<HistoryRecord>& records) {
+  Json object = {{"records", ToJson(records)}};
   for (Json& record : object["records"]) {
     const absl::Time time = absl::FromUnixMillis(record["time_unix_ms"].get<std::int64_t>());
     record["time"] = absl::FormatTime("%Y-%m-%dT%H:%M:%E3SZ", time, absl::UTCTimeZone());

@@ -39,7 +39,9 @@ std::string NewsJson(absl::string_view kind, absl::string_view name, const News&
 std::string QuotasJson(const QuotaList& list);
 std::string LimitsJson(const LimitList& list);
 // `time` is each record's time in UTC, as RFC 3339.
-std::string HistoryJson(const HistoryPage& page);
+std::string RecordsJson(const std::vector<HistoryRecord>& records);
+// The fields of `page` besides its records, without braces around them.
+std::string HistoryJsonFields(const HistoryPage& page);
 std::string HistorySettingsJson(const HistorySettings& settings);
 std::string SessionsJson(const std::vector<SessionDescription>& sessions);
 // Describes the grant that `tenure break` revoked. `label` names its holder, and is empty if the

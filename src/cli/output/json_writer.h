@@ -4,6 +4,7 @@
 
 #include <string>
 
+#include "cli/io/escape.h"
 #include "machine/fields.h"
 #include "nlohmann/json.hpp"
 
@@ -12,9 +13,9 @@ namespace tenure::cli {
 using Json = nlohmann::ordered_json;
 
 // Serializes to one line. Names and values can contain any bytes, so invalid UTF-8 is replaced by
-// U+FFFD instead of throwing.
+// U+FFFD instead of throwing. The line may reach a terminal.
 inline std::string JsonLine(const Json& json) {
-  return json.dump(-1, ' ', false, Json::error_handler_t::replace);
+  return WithControlsEscaped(json.dump(-1, ' ', false, Json::error_handler_t::replace));
 }
 
 // Calls `visit(name, value)` for each field that machine/fields.h lists for the record.

@@ -31,21 +31,27 @@ std::size_t DisplayWidth(absl::string_view text) {
 
 }  // namespace
 
-std::string Table(const std::vector<std::vector<std::string>>& cells) {
-  std::vector<std::vector<std::string>> rows = cells;
-  for (std::vector<std::string>& row : rows) {
-    for (std::string& cell : row) cell = Escaped(cell);
-  }
-  std::vector<size_t> widths;
-  for (const std::vector<std::string>& row : rows) {
+std::string Table(const std::vector<Row>& rows) {
+  std::vector<std::size_t> widths;
+  return TablePart(rows, widths);
+}
+
+std::string TablePart(std::vector<Row> rows, std::vector<std::size_t>& widths) {
+  constexpr std::size_t kWidthMax = 48;
+  for (Row& row : rows) {
     widths.resize(std::max(widths.size(), row.size()));
-    for (size_t i = 0; i < row.size(); ++i) widths[i] = std::max(widths[i], DisplayWidth(row[i]));
+    for (std::size_t i = 0; i < row.size(); ++i) {
+      row[i] = Escaped(row[i]);
+      const std::size_t width = DisplayWidth(row[i]);
+      if (width <= kWidthMax) widths[i] = std::max(widths[i], width);
+    }
   }
   std::string text;
-  for (const std::vector<std::string>& row : rows) {
-    for (size_t i = 0; i < row.size(); ++i) {
+  for (const Row& row : rows) {
+    for (std::size_t i = 0; i < row.size(); ++i) {
       text += row[i];
-      if (i + 1 < row.size()) text.append(widths[i] - DisplayWidth(row[i]) + 2, ' ');
+      if (i + 1 < row.size())
+        text.append(widths[i] - std::min(widths[i], DisplayWidth(row[i])) + 2, ' ');
     }
     text += '\n';
   }

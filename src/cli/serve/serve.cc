@@ -73,7 +73,9 @@ int AwaitEnd(Signals& signals, Outputs& outputs, int descriptor, int other_descr
   }
 }
 
-void WarnOfOddDataPath(const std::string& data) {
+void WarnOfOddSettings(const std::string& data) {
+  for (const std::string& warning : WarningsOfProgramVariables())
+    WriteLogLine(LogLevel::kWarning, "variable_ignored", warning);
   if (const std::string warning = config::DataPathWarning(data); !warning.empty()) {
     WriteLogLine(LogLevel::kWarning, "data_path_doubtful", warning, {{"path", data}});
   }
@@ -179,7 +181,7 @@ int RunServe(const ServeFlags& flags) {
     StartLog(first.replica.member.id, first.log_level, first.log_format);
   }
   if (flags.show_config) {
-    WarnOfOddDataPath(first.replica.member.data);
+    WarnOfOddSettings(first.replica.member.data);
     return RunShowConfig(flags);
   }
   // Ignores SIGPIPE, because a member must keep running when the reader of its log pipe is gone.
@@ -195,7 +197,7 @@ int RunServe(const ServeFlags& flags) {
     WriteErrorLine(outputs.status().message());
     return ExitStatusFor(outputs.status());
   }
-  WarnOfOddDataPath(first.replica.member.data);
+  WarnOfOddSettings(first.replica.member.data);
   const absl::StatusOr<Monitoring> monitoring = Monitoring::Start(first);
   if (!monitoring.ok()) {
     WriteErrorLine(monitoring.status().message());

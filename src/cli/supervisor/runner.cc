@@ -9,6 +9,7 @@
 
 #include "absl/status/statusor.h"
 #include "absl/strings/str_cat.h"
+#include "cli/io/escape.h"
 #include "cli/io/standard_error.h"
 #include "cli/io/terminal.h"
 
@@ -56,8 +57,9 @@ class Run {
         return std::nullopt;
       case Report::Kind::kEnding: {
         const std::string why = options_.why_lost ? options_.why_lost() : "";
-        WriteErrorLine(absl::StrCat("tenure: ", why.empty() ? "the lease is being lost" : why,
-                                    "; ending COMMAND"));
+        WriteErrorLine(
+            absl::StrCat("tenure: ", why.empty() ? "the lease is being lost" : Printable(why),
+                         "; ending COMMAND"));
         return std::nullopt;
       }
       case Report::Kind::kEnded:

@@ -25,6 +25,7 @@ class HistoryRing {
   void Append(const HistoryRecord& record);
   // Drops the oldest blocks, until at most `bytes_max` are left.
   void Trim(std::uint64_t bytes_max);
+  std::uint64_t bytes() const { return bytes_; }
   const DroppedHistory& dropped() const { return dropped_; }
 
   // All blocks, oldest first, for a snapshot. Copies only the last one.

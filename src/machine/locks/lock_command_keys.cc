@@ -182,6 +182,11 @@ bool LockCommand::CheckFingerprint(const Begin& begin, const Lock* key) const {
 bool LockCommand::HasRoomToBegin(const Begin& begin, const Lock* key) const {
   if (core_->quotas.any() && !WithinQuota(begin, key == nullptr)) return false;
   if (key != nullptr) return true;
+  if (locks_.LacksRoomForKeys()) {
+    return Fail(ReplyCode::kLimit,
+                "the members' disks have no room for new keys; wait until some expire, or make "
+                "room on the disks that `tenure status` names");
+  }
   const std::uint64_t keys = table_.count(ObjectKind::kOperation);
   if (keys >= core_->limits.keys_max) {
     return Fail(ReplyCode::kLimit, "the cluster has ", keys, " keys",

@@ -12,6 +12,7 @@
 #include <vector>
 
 #include "absl/container/btree_map.h"
+#include "absl/container/flat_hash_map.h"
 #include "absl/strings/string_view.h"
 #include "absl/types/span.h"
 #include "machine/core.h"
@@ -76,6 +77,14 @@ class Locks {
   }
   const Reads& reads() const { return reads_; }
   const KeyUsage& key_usage() const { return key_usage_; }
+  // See the functions of Machine.
+  std::uint64_t KeyBytesDue() const {
+    return key_usage_.total().memory_bytes() +
+           key_claims_.size() * core_->limits.response_bytes_max;
+  }
+  bool LacksRoomForKeys() const {
+    return core_->key_room_bytes != 0 && KeyBytesDue() + 1 >= core_->key_room_bytes;
+  }
   bool has_pending() const { return !pending_.empty(); }
   bool has_notifications() const { return !to_notify_.empty(); }
   // When the next timer is due; kWaitForever: never.
@@ -91,7 +100,7 @@ class Locks {
   // `similar`, which may be null. UnpackKey() makes it a Lock again; null: there is no such key.
   bool RestorePacked(const Lock& key, const Locks* similar);
   Lock* UnpackKey(absl::string_view name);
-  static bool RestoreHolder(Lock& lock, Session& session);
+  bool RestoreHolder(Lock& lock, Session& session);
   static bool RestoreAttemptWith(Lock& key, Lock& lock);
   // `parts`: the number of locks of a waiting AcquireAll; otherwise 0.
   bool RestoreWait(std::unique_ptr<Wait> wait, std::uint32_t parts);
@@ -248,6 +257,8 @@ class Locks {
   Timers<Lock*> expiries_;  // of unpacked keys
   NamedWaits named_;
   KeyUsage key_usage_{&table_};
+  // The keys that are attempted or waited for, with their numbers of claims. Never iterated.
+  absl::flat_hash_map<const Lock*, std::uint64_t> key_claims_;
   std::uint64_t waiters_[3] = {};  // in all queues, by ObjectKind; without observers
   absl::btree_map<std::uint64_t, Lock*> pending_;  // locks with deferred grants, oldest first
   std::vector<Lock*> changed_;  // locks whose waiters may now be granted; empty between commands

@@ -115,6 +115,7 @@ void Locks::EndWaits(Wait* wait, std::uint64_t& steps) {
 
 void Locks::AddClaim(Claim& claim) {
   claim.session->claims.insert(claim.session->claims.end(), &claim);
+  if (claim.lock->kind == ObjectKind::kOperation) ++key_claims_[claim.lock];
   Count(claim, 1);
 }
 
@@ -125,6 +126,11 @@ void Locks::Count(const Claim& claim, std::int64_t change) {
 }
 
 void Locks::DropClaim(Claim& claim) {
+  if (claim.lock->kind == ObjectKind::kOperation) {
+    const auto counted = key_claims_.find(claim.lock);
+    Require(counted != key_claims_.end(), "each claim of a key is counted");
+    if (--counted->second == 0) key_claims_.erase(counted);
+  }
   Count(claim, -1);
   auto& claims = claim.session->claims;
   // Fast path: the dropped claim is usually the oldest.

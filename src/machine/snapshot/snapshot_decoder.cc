@@ -290,7 +290,7 @@ class SnapshotDecoder::Impl {
     }
     for (const auto& [lock, holder] : holders_) {
       Session* const session = sessions().Find(holder);
-      if (session == nullptr || !Locks::RestoreHolder(*lock, *session)) {
+      if (session == nullptr || !locks().RestoreHolder(*lock, *session)) {
         return Damaged("a lock's holder is an unknown session, or appears twice");
       }
     }

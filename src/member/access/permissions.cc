@@ -106,13 +106,16 @@ std::string Describe(const SetLimits& set) {
   std::string text = "SetLimits:";
   for (const machine::LimitRule& rule : machine::LimitRules()) {
     const std::uint64_t value = set.limits.*rule.setting;
-    if (value != 0) absl::StrAppend(&text, " ", rule.name, "=", value);
+    if (value != 0) absl::StrAppend(&text, " ", rule.name, "=", machine::LimitText(value));
   }
   return text;
 }
 
 std::string Describe(const SetHistory& set) {
-  std::string text = absl::StrCat("SetHistory: bytes=", set.settings.bytes_max);
+  std::string text = "SetHistory:";
+  if (!set.keeps_bytes) absl::StrAppend(&text, " bytes=", set.settings.bytes_max);
+  for (const std::string& prefix : set.removed)
+    absl::StrAppend(&text, " stop-recording=", prefix, "*");
   for (const std::string& prefix : set.settings.prefixes)
     absl::StrAppend(&text, " record=", prefix, "*");
   return text;

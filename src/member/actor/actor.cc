@@ -141,7 +141,7 @@ Actor::Actor(StartState start, Transport* transport, Storage* storage)
       roster_(this, &members_, &gate_, RequiresTls(options_, *transport)),
       recovery_(this, &members_, &changes_, &responder_),
       versions_(this, &gate_, newest_version_),
-      reporter_(this, this, transport, &members_, &recovery_, &versions_, &gate_, &roster_,
+      reporter_(this, this, transport, &members_, &recovery_, &versions_, &gate_, &roster_, &disks_,
                 environment_.memory_bytes),
       requests_(this, &gate_, &responder_, &changes_, &recovery_, &reporter_, &backups_,
                 newest_version_),

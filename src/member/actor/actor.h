@@ -35,6 +35,7 @@
 #include "member/metrics/member_metrics.h"
 #include "member/node.h"
 #include "member/replies/responder.h"
+#include "member/reports/disks.h"
 #include "member/reports/history_reporter.h"
 #include "member/reports/reporter.h"
 #include "member/snapshots/backups.h"
@@ -305,6 +306,7 @@ class Actor final : public Node, public TransportSink, private Host {
   Roster roster_;
   Recovery recovery_;
   Versions versions_;
+  Disks disks_{this, storage_};
   Reporter reporter_;
   HistoryReporter history_reporter_{this};
   RestoredStart restored_start_{this, &members_};

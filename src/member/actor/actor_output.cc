@@ -13,6 +13,7 @@
 #include "machine/codec.h"
 #include "member/actor/actor.h"
 #include "member/snapshots/data_format.h"
+#include "tenure/errors.h"
 
 namespace tenure::member {
 namespace {
@@ -120,8 +121,8 @@ void Actor::OnWritten(raft::WriteId id, absl::Status status) {
   if (status.ok()) {
     if (write_status_.ok()) written_ = std::max(written_, id);
   } else {
-    write_status_.Update(
-        absl::Status(status.code(), absl::StrCat("its storage failed: ", status.message())));
+    absl::Status why(status.code(), absl::StrCat("its storage failed: ", status.message()));
+    write_status_.Update(IsDiskFull(status) ? WithDiskFull(std::move(why)) : std::move(why));
   }
   if (metrics_ != nullptr && storage_->durable()) metrics_->OnWriteEnded();
   Schedule();
@@ -232,6 +233,11 @@ absl::Status Actor::ApplyEntry(const raft::Entry& entry, ClusterMeter* meter) {
   if (machine_.HasHistoryNews()) history_reporter_.LogNews(machine_.PopHistoryNews());
   if (entry.kind == raft::EntryKind::kVersion) {
     if (absl::Status status = versions_.Apply(entry, machine_); !status.ok()) return status;
+  } else if (entry.kind == raft::EntryKind::kKeyRoom) {
+    if (entry.payload == nullptr) return absl::DataLossError("it gives no room for keys");
+    const auto room = machine::DecodeKeyRoom(*entry.payload, newest_version_);
+    if (!room.ok()) return room.status();
+    machine_.SetKeyRoom(*room);
   }
   if (environment_.observer != nullptr)
     environment_.observer->OnApplied(cluster_, entry, commands, applied, machine_);

@@ -34,6 +34,9 @@ bool Actor::HasSnapshotWork() const {
 void Actor::AdvanceSnapshot() {
   if (closed_ || !core_.has_value() || !failed_.ok()) return;
   if (loader_.receiving() && !core_->receiving_snapshot()) loader_.DiscardDecoder();
+  snapshots_.SetDiskBytes(disks_.usable_bytes());
+  // The member would stop, and again after each start. A growing log lasts much longer.
+  if (!snapshots_.taking() && !disks_.SnapshotFits()) return;
   std::optional<raft::SnapshotPiece> piece = snapshots_.Next(*core_, machine_, applied_, durable_);
   if (!piece.has_value()) return;
   if (piece->offset == 0) taking_since_ = now_;

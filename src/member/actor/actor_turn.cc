@@ -83,8 +83,11 @@ void Actor::Turn() {
   responder_.Flush();
   in_turn_ = false;
   if (closed_) return;  // a port's sink may have stopped the member
-  if (metrics_ != nullptr && metrics_->UpdateIsDue())
-    metrics_->Update({gate_.client_count(), requests_.pending_count()});
+  if (metrics_ != nullptr && metrics_->UpdateIsDue()) {
+    const StorageStatus storage = disks_.Of(self_);
+    metrics_->Update(
+        {gate_.client_count(), requests_.pending_count(), storage, IsLow(storage, machine_)});
+  }
   Arm();
   // Remaining work waits for the next turn, so that the Loop serves its sockets first.
   if ((requests_.has_queued() || HasSnapshotWork() || gate_.busy()) &&
@@ -100,6 +103,7 @@ void Actor::Turn() {
 void Actor::Begin() {
   begun_ = true;
   members_.UpdatePeers();
+  disks_.Begin();
 
   if (recovered_.cluster.empty()) {
     Log(LogLevel::kInfo, absl::StrCat("starts as a new incarnation, ", self_.ToString()),
@@ -225,6 +229,7 @@ void Actor::HandleTimers() {
   OnHeartbeat();
   recovery_.Advance();
   restored_start_.MaybeAsk();
+  disks_.Advance();
   if (now_.Reached(bootstrap_deadline_)) ExecuteBootstrap(bootstrap_.Timer(now_));
   roster_.Advance();
   reporter_.LogTrouble();

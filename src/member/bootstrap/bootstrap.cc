@@ -168,6 +168,7 @@ void Bootstrap::On(const MemberId& from, const ClusterId& cluster, const Hello& 
   known.led = hello.led;
   known.machine_version = std::max(hello.machine_version, std::uint32_t{1});
   known.permissions_digest = hello.permissions_digest;
+  known.storage = hello.storage;
   known.address = hello.address;
   known.same_list = hello.config_digest == options_.config_digest;
   if (hello.answer_wanted) {

@@ -212,6 +212,12 @@ class Bootstrap {
   // PermissionsDigestOf() returns the digest in another member's last Hello. 0: no rule file.
   void SetPermissionsDigest(std::uint64_t digest) { permissions_digest_ = digest; }
   std::uint64_t PermissionsDigestOf(const std::string& name) const;
+  // The same for the storage. StorageOf() is empty if this incarnation has sent no Hello, or if
+  // the figures of its disk are old.
+  void SetStorage(StorageStatus storage) { storage_ = std::move(storage); }
+  StorageStatus StorageOf(const MemberId& id, Instant now) const;
+  // Sends a Hello that needs no answer.
+  Output Tell(Instant now, const MemberId& to);
 
   // A member's answer to a numbered question. AnswerOf returns the newest answer, if its question
   // is recent and has at least the number `since`.
@@ -262,6 +268,7 @@ class Bootstrap {
     bool led = false;
     std::uint32_t machine_version = 0;
     std::uint64_t permissions_digest = 0;
+    StorageStatus storage;
     std::string address;         // from its Hello
     std::uint64_t answered = 0;  // the newest question number that it answered
     Instant asked;               // when that question was first asked
@@ -386,6 +393,7 @@ class Bootstrap {
   bool recovers_ = false;
   bool restored_and_waiting_ = false;
   std::uint64_t permissions_digest_ = 0;
+  StorageStatus storage_;
   std::uint64_t agreement_ = 0;  // the question number of the last AskToAgree()
 
   Instant now_;

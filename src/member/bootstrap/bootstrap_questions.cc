@@ -40,6 +40,7 @@ void Bootstrap::SendHello(MemberId to, bool answer_wanted, std::uint64_t number,
   hello.recovers = answer_wanted ? recovers : recovers_;
   hello.address = address_;
   hello.permissions_digest = permissions_digest_;
+  hello.storage = storage_;
   Send(std::move(to), hello);
 }
 
@@ -47,6 +48,12 @@ Bootstrap::Output Bootstrap::Greet(Instant now, const std::string& name, std::ui
   now_ = now;
   Ask(number);
   if (state_ == State::kIn) SendHello({name, 0}, /*answer_wanted=*/true, number);
+  return Finish();
+}
+
+Bootstrap::Output Bootstrap::Tell(Instant now, const MemberId& to) {
+  now_ = now;
+  SendHello(to, /*answer_wanted=*/false);
   return Finish();
 }
 
@@ -179,6 +186,13 @@ bool Bootstrap::IsElsewhere(const std::string& name, Instant now) const {
 std::uint64_t Bootstrap::PermissionsDigestOf(const std::string& name) const {
   const auto it = known_.find(name);
   return it == known_.end() ? 0 : it->second.permissions_digest;
+}
+
+StorageStatus Bootstrap::StorageOf(const MemberId& id, Instant now) const {
+  const auto it = known_.find(id.name);
+  if (it == known_.end() || it->second.incarnation != id.incarnation) return {};
+  const StorageStatus& storage = it->second.storage;
+  return storage.disk_bytes == 0 || Fresh(it->second, now) ? storage : StorageStatus();
 }
 
 std::uint32_t Bootstrap::MachineVersionOf(const MemberId& id, Instant now) const {

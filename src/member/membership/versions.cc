@@ -43,11 +43,14 @@ absl::Status Versions::Apply(const raft::Entry& entry, machine::Machine& machine
 // new number. A Hello that answers no recent question may come from an earlier program.
 void Versions::Ask() {
   const bool rules = gate_.digest() != 0 || !WithOtherPermissions().empty();
-  if (!leading() || (active() >= newest_ && !rules)) return;
+  if (!leading()) return;
   std::vector<std::string> names;
   ForEachServer(core().configuration(), [&](const MemberId& id) {
-    if (id != self()) names.push_back(id.name);
+    // One Hello of each incarnation tells whether it has a disk.
+    const bool unheard = host_.bootstrap().HeardIncarnation(id.name) == 0;
+    if (id != self() && (active() < newest_ || rules || unheard)) names.push_back(id.name);
   });
+  if (names.empty()) return;
   const std::uint64_t question = host_.NewQuestion();
   for (const std::string& name : names)
     host_.ExecuteBootstrap(host_.bootstrap().Greet(Now(), name, question));

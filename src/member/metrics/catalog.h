@@ -99,6 +99,20 @@ inline constexpr MetricInfo kSyncsPending = {kGauge, "tenure_syncs_pending",
 inline constexpr MetricInfo kSyncAge = {
     kGauge, "tenure_sync_pending_seconds",
     "The age of the oldest write that the disk has not finished."};
+inline constexpr MetricInfo kDurable = {
+    kGauge, "tenure_durable", "1 if the member keeps its data on a disk, 0 if only in memory."};
+inline constexpr MetricInfo kDiskBytes = {kGauge, "tenure_disk_bytes",
+                                          "The size of the member's disk."};
+inline constexpr MetricInfo kDiskFree = {kGauge, "tenure_disk_free_bytes",
+                                         "The free space on the member's disk."};
+inline constexpr MetricInfo kDiskKeyRoom = {
+    kGauge, "tenure_disk_key_room_bytes",
+    "The most idempotency keys that fit on the member's disk."};
+inline constexpr MetricInfo kDiskLow = {kGauge, "tenure_disk_low",
+                                        "1 if the member's disk is nearly full."};
+inline constexpr MetricInfo kNoRoom = {
+    kGauge, "tenure_no_room_for_keys",
+    "1 if the cluster refuses new idempotency keys, because its disks have no room."};
 inline constexpr MetricInfo kConnections = {kGauge, "tenure_connections",
                                             "The clients that are connected to the member."};
 inline constexpr MetricInfo kRequestsPending = {
@@ -131,7 +145,9 @@ inline constexpr const MetricInfo* kQuickGauges[] = {
     &kCommitIndex,     &kAppliedIndex,       &kLogBytes,       &kLogMaxBytes,
     &kSnapshotBytes,   &kSyncsPending,       &kSyncAge,        &kConnections,
     &kRequestsPending, &kRequestsPendingMax, &kSessions,       &kObjects,
-    &kWaiters,         &kLimitUsed,          &kLimitMax};
+    &kWaiters,         &kLimitUsed,          &kLimitMax,       &kDurable,
+    &kDiskBytes,       &kDiskFree,           &kDiskKeyRoom,    &kDiskLow,
+    &kNoRoom};
 inline constexpr const MetricInfo* kSlowGauges[] = {&kQuotaUsed, &kQuotaMax, &kCertificateExpiry};
 
 }  // namespace tenure::member::metric

@@ -142,7 +142,14 @@ void MemberMetrics::SetGaugesOfMember(const ClusterStatus& status, const Load& l
   gauges_.Set(metric::kConnections, load.connections);
   gauges_.Set(metric::kRequestsPending, load.requests_pending);
   gauges_.Set(metric::kRequestsPendingMax, host_.options().commands_pending_max);
+  gauges_.Set(metric::kDurable, host_.durable());
   if (!host_.durable()) return;
+  if (load.storage.disk_bytes != 0) {
+    gauges_.Set(metric::kDiskBytes, load.storage.disk_bytes);
+    gauges_.Set(metric::kDiskFree, load.storage.disk_free_bytes);
+    gauges_.Set(metric::kDiskKeyRoom, load.storage.key_room_bytes);
+    gauges_.Set(metric::kDiskLow, load.disk_low);
+  }
   const std::int64_t age_ns = writes_.empty() ? 0 : loop_.Now().LeaderElapsedNs(writes_.front());
   gauges_.Set(metric::kSyncsPending, writes_.size());
   gauges_.Set(metric::kSyncAge, static_cast<double>(age_ns) / 1e9);
@@ -172,6 +179,7 @@ void MemberMetrics::SetGaugesOfConsensus(const ClusterStatus& status) {
 
 void MemberMetrics::SetGaugesOfState(const ClusterStatus& status) {
   gauges_.Set(metric::kMachineVersion, status.machine_version);
+  gauges_.Set(metric::kNoRoom, state().LacksRoomForKeys());
   gauges_.Set(metric::kSessions, status.sessions);
   const std::uint64_t objects[] = {status.locks, state().election_count(), state().key_count()};
   for (std::size_t i = 0; i < std::size(kKindLabels); ++i) {

@@ -25,6 +25,8 @@ class MemberMetrics final : private Part {
   struct Load {
     std::size_t connections = 0;
     std::size_t requests_pending = 0;
+    StorageStatus storage = {};
+    bool disk_low = false;
   };
 
   // Opens all counters and histograms. Must not run on the Loop (MetricSink::Describe).

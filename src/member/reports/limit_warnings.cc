@@ -108,8 +108,7 @@ std::string LimitWarnings::OfOptions() const {
     const std::uint64_t own = host_.options().limits.*rule.setting;
     const std::uint64_t value = machine::ValueOf(rule, state().limits());
     if (own == 0 || own == value) continue;
-    absl::StrAppend(&in_force, " ", rule.name, "=",
-                    value == kNoLimit ? "none" : absl::StrCat(value));
+    absl::StrAppend(&in_force, " ", rule.name, "=", machine::LimitText(value));
   }
   if (in_force.empty()) return "";
   // It offers no command with this member's values, because that could undo an operator's change.

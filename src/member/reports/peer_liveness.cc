@@ -56,8 +56,7 @@ std::string PeerLiveness::WhyNoMajority() const {
   return absl::StrCat(
       "a leader needs ", majority, " of ", voters.size(), " voters, and ", self().name,
       " cannot reach ", absl::StrJoin(down, ", "),
-      ": start them. To shrink the cluster, then run `tenure member remove` for each "
-      "before it stops. If they are gone for good, see `tenure member recover --help`");
+      ": start them, or if they are gone for good, see `tenure member recover --help`");
 }
 
 // The cluster may run without this member, for example while the others still have its old address.

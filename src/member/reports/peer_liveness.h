@@ -27,13 +27,12 @@ class PeerLiveness final : private Part {
   // Whether a member with a later name is down, and the other members lack a leader too. See
   // ClusterStatus::waits_for_start.
   bool AwaitsLaterMember() const;
-
- private:
   // Both are false while that is not known yet, and if the member fails in another way, such as by
   // its certificate.
   bool Runs(const std::string& name) const;
   bool IsDown(const std::string& name) const;
 
+ private:
   const Transport& transport_;
   Loop& loop_;
   const Members& members_;

@@ -33,7 +33,7 @@ constexpr absl::Duration kTroubleLogDelay = absl::Seconds(2);
 
 }  // namespace
 
-ClusterStatus Reporter::Status() const {
+ClusterStatus Reporter::Status(absl::Span<const MemberStatus> of_leader) const {
   ClusterStatus status;
   status.cluster = host_.cluster();
   status.answered_by = self();
@@ -51,7 +51,8 @@ ClusterStatus Reporter::Status() const {
            .address = peer.address,
            .role = own ? "free" : "unknown",
            .reachable = own ? !host_.failed() : host_.bootstrap().Present(peer.name, loop_.Now()),
-           .applied = 0});
+           .applied = 0,
+           .storage = disks_.Of({peer.name, heard})});
     }
     Explain(status);
     return status;
@@ -70,6 +71,7 @@ ClusterStatus Reporter::Status() const {
   status.state_hash = state().StateHash();
   status.machine_version = state().version();
   status.limits = state().ListLimits();
+  status.data_since_unix_ms = DataSinceUnixMs();
 
   const raft::Configuration& configuration = core().configuration();
   std::size_t ready = 0;
@@ -81,6 +83,10 @@ ClusterStatus Reporter::Status() const {
     status.members.push_back(StatusOf(server));
     if (status.members.back().role != "lost") status.members.back().role = "learner";
   }
+  for (MemberStatus& member : status.members) {
+    const auto told = std::ranges::find(of_leader, member.id, &MemberStatus::id);
+    if (told != of_leader.end() && member.id != self()) member = *told;
+  }
   const std::size_t quorum = configuration.voters.size() / 2 + 1;
   // A member may be stopped if the remaining voters are a majority that can elect a leader at once,
   // even if the stopped one is the leader. Never during a change of members, which also needs a
@@ -88,7 +94,8 @@ ClusterStatus Reporter::Status() const {
   status.may_stop_one = members_.MayConfigure() && ready > quorum && !commits_.stalled();
   if (members_.IsOutside()) {
     std::erase_if(status.members, [this](const auto& each) { return each.id == self(); });
-    status.members.push_back({self(), host_.address(), "removed", true, host_.applied()});
+    status.members.push_back(
+        {self(), host_.address(), "removed", true, host_.applied(), disks_.Of(self())});
   }
   Explain(status);
   return status;
@@ -156,6 +163,7 @@ void Reporter::OnMessage(ServerMessage message) {
     const auto* theirs = reply.ok() ? std::get_if<ClusterStatus>(&reply->result) : nullptr;
     leader_lets_stop_one_ = theirs != nullptr && theirs->may_stop_one;
     leader_not_ready_ = theirs != nullptr ? WhyNotReady(*theirs) : "";
+    leader_members_ = theirs != nullptr ? theirs->members : std::vector<MemberStatus>();
   }
   // The answer may arrive after this turn's AnswerDue(), so another turn is requested.
   host_.ScheduleNext();
@@ -185,8 +193,9 @@ void Reporter::AnswerDue() {
   while (!statuses_.empty() && IsOver(statuses_.front())) {
     PendingStatus asked = std::move(statuses_.front());
     statuses_.pop_front();
-    ClusterStatus status = Status();
-    if (!leading() && asked.question != 0 && asked.question <= leader_answered_) {
+    const bool answered = !leading() && asked.question != 0 && asked.question <= leader_answered_;
+    ClusterStatus status = answered ? Status(leader_members_) : Status();
+    if (answered) {
       status.may_stop_one = leader_lets_stop_one_;
       if (status.not_ready.empty()) status.not_ready = leader_not_ready_;
     }
@@ -262,6 +271,7 @@ MemberStatus Reporter::StatusOf(const raft::Server& server) const {
   MemberStatus member;
   member.id = server.id;
   member.address = server.address;
+  member.storage = disks_.Of(server.id);
   if (server.id == self()) {
     member.reachable = !host_.failed();
     member.applied = host_.applied();
@@ -283,8 +293,19 @@ MemberStatus Reporter::StatusOf(const raft::Server& server) const {
     return member;
   }
   member.role = server.id == leader() ? "leader" : "unknown";
-  member.reachable = server.id == leader();
+  member.reachable = server.id == leader() || (peer_liveness_.Runs(server.id.name) &&
+                                               transport_.Trouble(server.id.name).ok());
   return member;
+}
+
+std::int64_t Reporter::DataSinceUnixMs() const {
+  if (data_since_.first == host_.cluster()) return data_since_.second;
+  const Reply reply = state().Query(ReadHistory{{.limit = 1}});
+  const auto* const page = std::get_if<HistoryPage>(&reply.result);
+  if (page == nullptr || page->records.empty()) return 0;
+  const HistoryRecord& first = page->records.front();
+  data_since_ = {host_.cluster(), first.event == HistoryEvent::kStarted ? first.time_unix_ms : 0};
+  return data_since_.second;
 }
 
 std::int64_t Reporter::HeldBackNs() const {
@@ -340,9 +361,13 @@ std::string Reporter::AdviceOn(const MemberStatus& member) const {
   if (!leading()) return leader().empty() ? "" : LongOutOfReach(name);
   if (!member.reachable) {
     const absl::Status trouble = transport_.Trouble(name);
+    if (absl::IsPermissionDenied(trouble))
+      return absl::StrCat(name, " does not answer (", trouble.message(),
+                          "): correct the certificates");
     return absl::StrCat(
         name, " does not answer", trouble.ok() ? "" : absl::StrCat(" (", trouble.message(), ")"),
-        ": start it, or replace it if it is gone for good (`tenure member remove ", name, "`)");
+        ": start it, or if it is gone for good, run `tenure member add NAME=ADDRESS --replace=",
+        name, "`");
   }
   if (HeardAnother(member.id) && host_.bootstrap().Present(name, loop_.Now())) {
     return absl::StrCat(
@@ -373,8 +398,11 @@ std::string Reporter::Advice(const ClusterStatus& status) const {
   if (std::string loading = host_.Loading(); !loading.empty()) advice.push_back(std::move(loading));
   if (leader().empty() && !host_.failed()) {
     advice.push_back("no leader is known");
-    if (std::string why = WhyNoLeader(); !why.empty()) advice.push_back(std::move(why));
+    const std::string cause = WhyNoLeader();
+    if (!cause.empty()) advice.push_back(cause);
     for (const std::string& name : members_.NamesInLog()) {
+      // The cause names the members that are simply down.
+      if (!cause.empty() && absl::IsUnavailable(transport_.Trouble(name))) continue;
       if (std::string why = OutOfReach(name); !why.empty()) advice.push_back(std::move(why));
     }
   }
@@ -403,6 +431,7 @@ std::string Reporter::Advice(const ClusterStatus& status) const {
                                   " are not those of ", self().name,
                                   ": give every member the same file"));
   }
+  for (std::string& warning : disks_.Warnings(status.members)) advice.push_back(std::move(warning));
   for (std::string& warning : limit_warnings_.Current()) advice.push_back(std::move(warning));
   return absl::StrJoin(advice, "; ");
 }

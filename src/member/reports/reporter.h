@@ -7,7 +7,9 @@
 #include <map>
 #include <string>
 #include <utility>
+#include <vector>
 
+#include "absl/types/span.h"
 #include "member/access/gate.h"
 #include "member/host.h"
 #include "member/membership/members.h"
@@ -16,6 +18,7 @@
 #include "member/membership/versions.h"
 #include "member/node.h"
 #include "member/reports/commit_watch.h"
+#include "member/reports/disks.h"
 #include "member/reports/limit_warnings.h"
 #include "member/reports/peer_liveness.h"
 
@@ -25,7 +28,7 @@ class Reporter final : private Part, private PortSink {
  public:
   Reporter(Host* host, Node* node, Transport* transport, const Members* members,
            const Recovery* recovery, const Versions* versions, const Gate* gate,
-           const Roster* roster, std::uint64_t memory_bytes)
+           const Roster* roster, const Disks* disks, std::uint64_t memory_bytes)
       : Part(host),
         node_(*node),
         transport_(*transport),
@@ -35,11 +38,12 @@ class Reporter final : private Part, private PortSink {
         versions_(*versions),
         gate_(*gate),
         roster_(*roster),
+        disks_(*disks),
         peer_liveness_(host, transport, members),
         limit_warnings_(host, memory_bytes) {}
 
-  // The status, from what this member knows now.
-  ClusterStatus Status() const;
+  // The status, from what this member knows now, and what the leader has said of the others.
+  ClusterStatus Status(absl::Span<const MemberStatus> of_leader = {}) const;
   // Like Status(), but fresher. A leader first waits for a round of heartbeats. A follower first
   // asks the leader whether a member may be stopped, and whether it could grant a lock.
   void Ask(Node::StatusCallback done);
@@ -89,6 +93,7 @@ class Reporter final : private Part, private PortSink {
   MemberStatus StatusOf(const raft::Server& server) const;
   std::string Advice(const ClusterStatus& status) const;
   std::string AdviceOn(const MemberStatus& member) const;
+  std::int64_t DataSinceUnixMs() const;
   std::int64_t HeldBackNs() const;
   // Why a cluster with a leader grants no lock now. Empty if it does. WhyGrantsWait() has only the
   // reasons that last long enough to concern an operator.
@@ -105,6 +110,7 @@ class Reporter final : private Part, private PortSink {
   const Versions& versions_;
   const Gate& gate_;
   const Roster& roster_;
+  const Disks& disks_;
   const PeerLiveness peer_liveness_;
   LimitWarnings limit_warnings_;
   CommitWatch commits_{&host_};
@@ -116,6 +122,9 @@ class Reporter final : private Part, private PortSink {
   std::uint64_t leader_answered_ = 0;
   bool leader_lets_stop_one_ = false;
   std::string leader_not_ready_;
+  std::vector<MemberStatus> leader_members_;
+  // The answer of DataSinceUnixMs(), and the cluster that it is for.
+  mutable std::pair<ClusterId, std::int64_t> data_since_;
 
   std::string trouble_logged_;
   Instant trouble_due_;

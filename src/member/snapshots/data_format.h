@@ -11,9 +11,9 @@
 namespace tenure::member {
 
 // Format 2 begins with the entry or the snapshot that brings machine version 4. Until then the
-// operator may go back to a program that reads only format 1.
+// operator may go back to a program that reads only format 1. No KeyRoom comes before that.
 inline std::uint32_t DataFormatOf(const raft::WriteBatch& batch) {
-  static_assert(raft::kLastEntryKind == raft::EntryKind::kWallClock,
+  static_assert(raft::kLastEntryKind == raft::EntryKind::kKeyRoom,
                 "older programs take a new kind of entry for damage, so it needs a new format");
   constexpr std::uint32_t kLastOfFormat1 = 3;
   bool newer =

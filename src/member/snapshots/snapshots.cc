@@ -6,6 +6,8 @@
 #include <string>
 #include <utility>
 
+#include "member/snapshot_due.h"
+
 namespace tenure::member {
 namespace {
 
@@ -18,16 +20,6 @@ constexpr std::size_t kPiecePerLog = 32;
 // The greatest snapshot message to another member. The transport's limit is 4 MiB.
 constexpr std::size_t kSentBytesMax = 3 << 20;
 
-// A snapshot is due when the log is this many times the last snapshot's size, and at least
-// kLogAtLeast. Snapshots then add a quarter to the disk's writes. The limits in Options can make a
-// snapshot due earlier.
-constexpr std::size_t kLogPerSnapshot = 4;
-constexpr std::size_t kLogAtLeast = 8 << 20;
-// A snapshot of at least kLargeBytes waits for this fraction of its size in the log. Otherwise a
-// large state would be written again and again for a little log.
-constexpr std::uint64_t kLargeBytes = 256 << 20;
-constexpr std::uint64_t kLargePerLog = 8;
-
 }  // namespace
 
 // ---- Taking
@@ -39,13 +31,11 @@ bool Snapshots::Due(const raft::Core& core, Index applied) const {
   if (Damaged(core)) return true;
   const std::size_t bytes = core.log_bytes_after_snapshot();
   // A new snapshot would make a follower that is receiving the last one start over. So the leader
-  // waits, until the log is half full.
-  if (core.sending_snapshot()) return bytes >= options_.log_bytes_max / 2;
-  const std::uint64_t last = core.snapshot().bytes;
-  const std::size_t worth = std::max(kLogAtLeast, kLogPerSnapshot * last);
-  const std::size_t least = last < kLargeBytes ? 0 : last / kLargePerLog;
-  return bytes >= std::min({worth, std::max(options_.snapshot_log_bytes, least),
-                            options_.log_bytes_max / 2});
+  // waits, until the log is half full, or as long as its disk allows.
+  if (core.sending_snapshot())
+    return bytes >= std::min<std::uint64_t>(options_.log_bytes_max / 2, LogRoomOn(disk_bytes_));
+  return bytes >= SnapshotDueAt(core.snapshot().bytes, disk_bytes_, options_.snapshot_log_bytes,
+                                options_.log_bytes_max);
 }
 
 std::optional<raft::SnapshotPiece> Snapshots::Next(const raft::Core& core,

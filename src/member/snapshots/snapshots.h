@@ -31,6 +31,9 @@ class Snapshots {
 
   // ---- Taking
 
+  // How much of its disk the member may use. On a small disk, snapshots are due earlier.
+  void SetDiskBytes(std::uint64_t bytes) { disk_bytes_ = bytes; }
+  bool taking() const { return encoder_ != nullptr; }
   // Returns the next piece of the snapshot in progress, or begins a snapshot if one is due. Returns
   // nothing until the previous piece is durable. `applied`: the machine's last applied index.
   // `durable`: the id of the last durable write.
@@ -74,6 +77,7 @@ class Snapshots {
 
   Storage* const storage_;
   const Options options_;
+  std::uint64_t disk_bytes_ = kNoLimit;
 
   std::unique_ptr<machine::SnapshotEncoder> encoder_;
   Index through_ = 0;             // the applied index of the state being encoded

@@ -2,10 +2,12 @@
 
 #include <sys/stat.h>
 
+#include <cerrno>
 #include <cstring>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "tenure/errors.h"
 
 namespace tenure::sqlite {
 namespace {
@@ -17,6 +19,10 @@ constexpr int kBusyTimeoutMs = 10000;
 int NotePages(void* noted, sqlite3* /*connection*/, const char* /*database*/, int pages) {
   *static_cast<int*>(noted) = pages;
   return SQLITE_OK;
+}
+
+absl::Status DiskFull(absl::string_view what) {
+  return WithDiskFull(absl::UnavailableError(absl::StrCat(what, "; make room, and start again")));
 }
 
 }  // namespace
@@ -125,10 +131,8 @@ absl::Status Connection::Error(int code) const {
   const char* const reason =
       connection_ == nullptr ? sqlite3_errstr(code) : sqlite3_errmsg(connection_.get());
   std::string what = absl::StrCat(file_, ": ", reason);
-  if (connection_ != nullptr) {
-    const int error = sqlite3_system_errno(connection_.get());
-    if (error != 0) absl::StrAppend(&what, " (", std::strerror(error), ")");
-  }
+  const int error = connection_ == nullptr ? 0 : sqlite3_system_errno(connection_.get());
+  if (error != 0) absl::StrAppend(&what, " (", std::strerror(error), ")");
   switch (code & 0xff) {
     case SQLITE_CORRUPT:
     case SQLITE_NOTADB:
@@ -137,8 +141,9 @@ absl::Status Connection::Error(int code) const {
     case SQLITE_MISMATCH:
       return Damaged(file_, reason);
     case SQLITE_FULL:
-      return absl::UnavailableError(absl::StrCat(what, "; make room, and start the member again"));
+      return DiskFull(what);
     case SQLITE_IOERR:
+      if (error == ENOSPC || error == EDQUOT) return DiskFull(what);
       return absl::UnavailableError(
           absl::StrCat(what, "; check the disk, and start the member again"));
     case SQLITE_BUSY:
@@ -150,7 +155,9 @@ absl::Status Connection::Error(int code) const {
     case SQLITE_READONLY:
     case SQLITE_AUTH:
       return absl::FailedPreconditionError(
-          absl::StrCat(what, "; let this user read and write the directory and its files"));
+          absl::StrCat(what,
+                       "; let this user read and write the directory and its files, on a disk with "
+                       "free inodes"));
     default:
       return absl::UnavailableError(what);
   }

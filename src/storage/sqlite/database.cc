@@ -21,6 +21,10 @@ constexpr std::uint64_t kClearBytes = 16 << 20;
 constexpr std::uint64_t kRowBytesMin = 256;
 // The write-ahead log is copied into the database when it has this many pages: 16 MiB.
 constexpr int kLogPages = 4096;
+// The same on a disk that is nearly full, or that leaves this storage little room at all.
+constexpr int kShortLogPages = 256;
+constexpr std::uint64_t kFreeBytesMin = 32 << 20;
+constexpr std::uint64_t kUsableBytesMin = 256 << 20;
 
 }  // namespace
 
@@ -37,8 +41,16 @@ absl::Status Database::Transact(absl::Span<const Change* const> changes, Head af
   if (absl::Status dropped = DropStale(drop_bytes); !dropped.ok()) return dropped;
   if (absl::Status put = PutHead(&after); !put.ok()) return put;
   if (absl::Status done = writer_.Finish(statements_.commit); !done.ok()) return done;
-  if (writer_.log_pages() < kLogPages) return absl::OkStatus();
+  if (writer_.log_pages() < (short_of_room_ ? kShortLogPages : kLogPages)) return absl::OkStatus();
   return writer_.QueryText("PRAGMA wal_checkpoint(PASSIVE)").status();
+}
+
+std::optional<DiskSpace> Database::Measure() {
+  directory_->KeepReserve();
+  const std::optional<DiskSpace> disk = directory_->Measure();
+  short_of_room_ = disk.has_value() && (disk->free_bytes < kFreeBytesMin ||
+                                        disk->free_bytes + disk->own_bytes < kUsableBytesMin);
+  return disk;
 }
 
 // Writes one batch to the tables, with its steps in the same order as LogImage::Apply.

@@ -5,6 +5,7 @@
 #include <cstdint>
 #include <deque>
 #include <memory>
+#include <optional>
 #include <string>
 #include <utility>
 #include <vector>
@@ -47,6 +48,9 @@ class Database {
   // Writes all changes or nothing, in one synced transaction. `after` is HeadOf the image once all
   // these changes are applied. After an error the database cannot be used any more.
   absl::Status Commit(absl::Span<const Change* const> changes, Head after);
+
+  // Measures the disk, and renews the reserve. Call it on the thread of Commit.
+  std::optional<DiskSpace> Measure();
 
   // Reads a committed part of a snapshot. May run on another thread than Commit.
   absl::StatusOr<raft::Payload> ReadPiece(std::uint64_t number, std::uint64_t begin);
@@ -106,6 +110,7 @@ class Database {
   Statement read_piece_;
 
   std::uint32_t format_ = 1;  // the highest WriteBatch::data_format so far
+  bool short_of_room_ = false;
   Nonce nonce_ = {};
   std::uint64_t transaction_ = 0;  // the number of the last transaction
   // The last trimmed entry, its digest, and the digests of all entries after it.

@@ -33,6 +33,7 @@ Head HeadOf(const LogImage& image) {
 
 absl::StatusOr<std::unique_ptr<Database>> Database::Open(std::unique_ptr<Directory> directory,
                                                          LogImage* image, Report report) {
+  directory->UseReserve();
   std::unique_ptr<Database> database(new Database(std::move(directory)));
   if (absl::Status loaded = database->Load(image, report); !loaded.ok()) return loaded;
   return database;

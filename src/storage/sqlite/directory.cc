@@ -3,6 +3,7 @@
 #include <fcntl.h>
 #include <sys/file.h>
 #include <sys/stat.h>
+#include <sys/statvfs.h>
 #include <unistd.h>
 
 #include <algorithm>
@@ -24,7 +25,8 @@ absl::Status Errno(absl::string_view what, const std::string& path) {
   const std::string message = absl::StrCat("cannot ", what, " ", path, ": ", std::strerror(error));
   // Disk errors are kUnavailable. All others are kFailedPrecondition, because the user must correct
   // the path or its permissions.
-  if (error == EIO || error == ENOSPC || error == EDQUOT) return absl::UnavailableError(message);
+  if (error == ENOSPC || error == EDQUOT) return WithDiskFull(absl::UnavailableError(message));
+  if (error == EIO) return absl::UnavailableError(message);
   return absl::FailedPreconditionError(message);
 }
 
@@ -53,11 +55,52 @@ class SystemDirectory final : public Directory {
                     absl::FunctionRef<void(absl::string_view)> consume) const override;
   absl::Status Sync() const override { return SyncDirectory(path_); }
   absl::StatusOr<Nonce> NewNonce() override { return DrawNonce(); }
+  std::optional<DiskSpace> Measure() const override;
+  void UseReserve() override;
+  void KeepReserve() override;
 
  private:
   const std::string path_;
   const int lock_;
+  bool reserve_tried_ = false;
 };
+
+// Enough to copy a whole write-ahead log into the database, and to go on for a while.
+std::uint64_t ReserveBytes(const DiskSpace& disk) {
+  return std::min(std::uint64_t{32} << 20, disk.total_bytes / 8);
+}
+
+std::optional<DiskSpace> SystemDirectory::Measure() const {
+  struct statvfs disk;
+  if (fstatvfs(lock_, &disk) != 0 || disk.f_blocks == 0) return std::nullopt;
+  // The reserve counts, so that its creation takes no room from the keys. Its blocks have 512
+  // bytes.
+  struct stat reserve = {};
+  if (stat((path_ + kReserveFile).c_str(), &reserve) != 0) reserve.st_blocks = 0;
+  // f_bavail leaves out the blocks that only root may take (statvfs(3)).
+  return DiskSpace{.total_bytes = std::uint64_t{disk.f_blocks} * disk.f_frsize,
+                   .free_bytes = std::uint64_t{disk.f_bavail} * disk.f_frsize,
+                   .own_bytes = FileBytes(database()).value_or(0) + FileBytes(log()).value_or(0) +
+                                static_cast<std::uint64_t>(reserve.st_blocks) * 512};
+}
+
+void SystemDirectory::UseReserve() {
+  const std::optional<DiskSpace> disk = Measure();
+  if (disk.has_value() && disk->free_bytes < ReserveBytes(*disk))
+    unlink((path_ + kReserveFile).c_str());
+}
+
+void SystemDirectory::KeepReserve() {
+  const std::optional<DiskSpace> disk = reserve_tried_ ? std::nullopt : Measure();
+  if (!disk.has_value() || disk->free_bytes < 3 * ReserveBytes(*disk)) return;
+  reserve_tried_ = true;
+  const auto bytes = static_cast<off_t>(ReserveBytes(*disk));
+  const Descriptor file(open((path_ + kReserveFile).c_str(), O_WRONLY | O_CREAT | O_CLOEXEC, 0600));
+  // Without FALLOC_FL_KEEP_SIZE, a limit on the size of files would raise SIGXFSZ. A file system
+  // that lacks the call, such as ZFS, gets no reserve (fallocate(2)).
+  if (file.open() && fallocate(file.get(), FALLOC_FL_KEEP_SIZE, 0, bytes) != 0)
+    unlink((path_ + kReserveFile).c_str());
+}
 
 absl::StatusOr<std::uint64_t> SystemDirectory::FileBytes(const std::string& file) const {
   struct stat found;

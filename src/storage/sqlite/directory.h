@@ -4,6 +4,7 @@
 
 #include <cstdint>
 #include <memory>
+#include <optional>
 #include <string>
 
 #include "absl/functional/function_ref.h"
@@ -11,6 +12,7 @@
 #include "absl/status/statusor.h"
 #include "absl/strings/string_view.h"
 #include "storage/sqlite/format.h"
+#include "tenure/storage.h"
 
 namespace tenure::sqlite {
 
@@ -35,10 +37,19 @@ class Directory {
   virtual absl::Status Sync() const = 0;
   // A random number for a new database.
   virtual absl::StatusOr<Nonce> NewNonce() = 0;
+
+  // Measures the disk, and may wait for it. Absent: that has failed.
+  virtual std::optional<DiskSpace> Measure() const { return std::nullopt; }
+  // The reserve is a file that only takes space. So a member can start on a disk that is full:
+  // UseReserve() deletes the file then. KeepReserve() creates it if there is ample room.
+  virtual void UseReserve() {}
+  virtual void KeepReserve() {}
 };
 
 // A data directory has a subdirectory of this name until a restore into it is complete.
 inline constexpr char kUnfinishedRestore[] = "unfinished-restore";
+
+inline constexpr char kReserveFile[] = "/reserve";
 
 // A directory of the file system. Creates it if it is missing, makes that survive a loss of power,
 // and locks it against other processes. Only a restore gets one that has kUnfinishedRestore.

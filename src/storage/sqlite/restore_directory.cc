@@ -32,7 +32,8 @@ absl::Status CheckEmpty(const std::string& path, const std::string& inner) {
   while (const dirent* const entry = readdir(listing)) {
     const absl::string_view name = entry->d_name;
     bool harmless = name == kUnfinishedRestore;
-    for (const char* const each : {".", "..", "lock", "lost+found"}) harmless |= name == each;
+    for (const char* const each : {".", "..", "lock", "lost+found", kReserveFile + 1})
+      harmless |= name == each;
     for (const char* const file : kDataFiles) harmless |= interrupted && name == file + 1;
     if (!harmless) found = std::string(name);
   }
@@ -48,7 +49,7 @@ void RemoveData(const std::string& directory) {
 
 bool RemoveInner(const std::string& inner) {
   RemoveData(inner);
-  unlink((inner + "/lock").c_str());
+  for (const char* const file : {"/lock", kReserveFile}) unlink((inner + file).c_str());
   return rmdir(inner.c_str()) == 0;
 }
 

@@ -50,6 +50,12 @@ class SqliteStorage final : public Storage {
   void PrefetchSnapshot(Index index, std::uint64_t offset, std::size_t bytes,
                         absl::AnyInvocable<void() &&> ready) override;
   bool durable() const override { return true; }
+  std::optional<DiskSpace> Space() override {
+    const std::lock_guard lock(mutex_);
+    space_wanted_ = space_.has_value();
+    if (space_wanted_) wake_.notify_one();
+    return space_;
+  }
 
  private:
   struct Waiting {
@@ -79,6 +85,8 @@ class SqliteStorage final : public Storage {
   // The memory of all writes that are not durable: waiting_, and those being committed.
   std::size_t waiting_bytes_ = 0;
   bool stopping_ = false;
+  std::optional<DiskSpace> space_;  // absent for good if the disk cannot be measured
+  bool space_wanted_ = false;
 };
 
 // ---- Opening
@@ -103,6 +111,7 @@ absl::StatusOr<Recovered> SqliteStorage::OpenWithProgress(const MemberId& self, 
   if (absl::Status begun = (*database)->Begin(image, progress); !begun.ok()) return begun;
   image_ = std::move(image);
   database_ = *std::move(database);
+  space_ = database_->Measure();
   if (absl::Status writes = StartWriting(); !writes.ok()) {
     database_.reset();
     return writes;
@@ -170,8 +179,15 @@ void SqliteStorage::WriteAll() {
     Head after;
     {
       std::unique_lock lock(mutex_);
-      wake_.wait(lock, [this] { return stopping_ || !waiting_.empty(); });
-      if (waiting_.empty()) return;
+      wake_.wait(lock, [this] { return stopping_ || space_wanted_ || !waiting_.empty(); });
+      if (std::exchange(space_wanted_, false)) {
+        lock.unlock();
+        const std::optional<DiskSpace> space = database_->Measure();
+        lock.lock();
+        if (space.has_value()) space_ = space;
+      }
+      if (waiting_.empty() && stopping_) return;
+      if (waiting_.empty()) continue;
       group.swap(waiting_);
       // Under the mutex, image_ contains exactly the writes up to the end of this group. So its
       // metadata describes the database after this commit.

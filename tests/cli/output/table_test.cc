@@ -42,6 +42,12 @@ TEST(TableTest, CountsDisplayColumnsInsteadOfBytes) {
             "e\u0301        c\n");
 }
 
+TEST(TableTest, VeryLongCellShiftsOnlyItsRow) {
+  const std::string name(500, 'x');
+  EXPECT_EQ(Table({{"LOCK", "HOLDER"}, {name, "a"}, {"y", "b"}}),
+            "LOCK  HOLDER\n" + name + "  a\ny     b\n");
+}
+
 TEST(TableTest, NonLatinTextIsPrintedUnescaped) {
   EXPECT_EQ(Table({{"NAME"}, {"прин́тер"}}), "NAME\nприн́тер\n");
 }

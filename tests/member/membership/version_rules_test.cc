@@ -78,9 +78,12 @@ TEST_F(VersionRules, FollowerLogsANewMachineVersionOnceAndKeepsOlderProgramsOut)
   EXPECT_FALSE(LetsTheOlderProgramIn());
 }
 
-TEST_F(VersionRules, LeaderAtTheNewestVersionPollsMembersOnlyIfOneHasARuleFile) {
+TEST_F(VersionRules, LeaderAtTheNewestVersionPollsMembersOnlyIfOneHasARuleFileOrNeverSaidHello) {
   StartWith(2);
   n1_.Lead();
+  n1_.Hear("n2", {.in = true});
+  EXPECT_EQ(AskedMembers(), "n3");
+  n1_.Hear("n3", {.in = true});
   EXPECT_EQ(AskedMembers(), "");
   n1_.Hear("n2", {.in = true, .permissions_digest = 5});
   EXPECT_EQ(AskedMembers(), "n2 n3");

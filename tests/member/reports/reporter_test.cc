@@ -159,7 +159,8 @@ TEST_F(MemberLogLinesTest, HasOneLineForTheStartAndForEachChangeOfLeader) {
   silent_ = {"n2", "n3"};
   Pass(2000);
   EXPECT_THAT(log_,
-              ElementsAre("n1: resumes as " + Id(1).ToString() + " in cluster " + kOurs.ToString(),
+              ElementsAre("n1: keeps its data on disk",
+                          "n1: resumes as " + Id(1).ToString() + " in cluster " + kOurs.ToString(),
                           "n1: follows n2 in term 2", "n1: leads in term 3",
                           StartsWith("n1: no longer leads")));
 }
@@ -167,7 +168,8 @@ TEST_F(MemberLogLinesTest, HasOneLineForTheStartAndForEachChangeOfLeader) {
 TEST_F(MemberLogLinesTest, MemberWithoutAClusterLogsMissingMembersOnceAfterTwoSeconds) {
   Start();
   Pass(1999);
-  EXPECT_THAT(log_, ElementsAre("n1: starts as a new incarnation, " + Id(1).ToString()));
+  EXPECT_THAT(log_, ElementsAre("n1: keeps its data on disk",
+                                "n1: starts as a new incarnation, " + Id(1).ToString()));
   Pass(10'000);
   EXPECT_EQ(Logged("waiting for n2, n3 to start"), 1);
 }

@@ -47,12 +47,18 @@ Json AllFields(const Record& record) {
   return object;
 }
 
+Json Of(const LimitUse& use) {
+  return {{"name", Of(use.name)},
+          {"limit", use.limit == kNoLimit ? Json() : Of(use.limit)},
+          {"used", use.counted ? Of(use.used) : Json()}};
+}
+
+Json Of(const HeldName& held) { return AllFields(held); }
+
 Json Of(const MemberStatus& member) {
-  return {{"name", Of(member.id.name)},
-          {"address", Of(member.address)},
-          {"role", Of(member.role)},
-          {"reachable", Of(member.reachable)},
-          {"applied", Of(member.applied)}};
+  return {{"name", Of(member.id.name)},    {"address", Of(member.address)},
+          {"role", Of(member.role)},       {"reachable", Of(member.reachable)},
+          {"applied", Of(member.applied)}, {"storage", AllFields(member.storage)}};
 }
 
 Json Of(const ClusterStatus& status) {
@@ -67,6 +73,8 @@ Json Of(const ClusterStatus& status) {
           {"message", Of(status.message)},
           {"not_ready", Of(WhyNotReady(status))},
           {"version", Of(status.version)},
+          {"data_since_unix_ms", Of(status.data_since_unix_ms)},
+          {"limits", Of(status.limits)},
           {"members", Of(status.members)}};
 }
 

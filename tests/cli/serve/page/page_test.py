@@ -165,6 +165,15 @@ class StatusPageTest(unittest.TestCase):
         self.assert_shows_loss()
         self.assertEqual(tab.run('document.forms[0].q.value'), 'invoice')
 
+    def test_overview_shows_storage_and_limits_and_a_session_its_locks_and_an_expiry_takes_one_row(self):
+        self.open('')
+        self.assertEqual([row[4] for row in self.rows('Members') if 'serves' in row[0]], ['memory'])
+        self.assertIn(['key_memory_bytes', '0\xa0B', '4\xa0GiB', '0\xa0%'], self.rows('Limits'))
+        self.assertTrue(tab.follow('Sessions'))
+        self.assertIn(['orders-1:77', 'orders/1\norders/2'], [[row[0], row[2]] for row in self.rows()])
+        self.open(f'#history?q={KILLED[:-1]}')
+        self.assertEqual(sum(KILLED in ''.join(row) for row in self.rows()), 1)
+
     def test_search_for_a_holder_passes_empty_pages_and_finds_the_next_holder(self):
         first = cluster.read('history', contains=KILLED, newest_first=1)
         self.assertEqual(first['records'], [])
@@ -322,6 +331,12 @@ class StatusPageTest(unittest.TestCase):
         tab.until(lambda: members() == [(f'value {MARKUP}', '3', '4', '4')], 'the takeover')
         tab.until_text('[data-key=History] tr.loss', 'groups/orders:members')
 
+    def test_list_of_locks_leaves_out_those_of_groups(self):
+        cluster.hold('after-groups:1', ['guard'])
+        await_applied()
+        self.open('#locks?prefix=g')
+        self.assertEqual(tab.texts('td.title'), ['guard'])
+
     def test_lock_of_a_group_leads_to_the_group_from_each_view(self):
         for place in 'history?prefix=groups/', 'locks?prefix=groups/', 'lock?name=groups/orders:2':
             self.open(f'#{place}')
@@ -477,6 +492,8 @@ class StatusPageTest(unittest.TestCase):
         for name in leader, other:
             processes.kill(cluster.members[name])
         tab.until_text('#alert', f'{follower} knows no leader, so what you see may be old')
+        tab.until_text('#alert code', 'tenure member recover')
+        self.assertNotIn('`', tab.texts('#alert')[0])
         self.assertTrue(tab.follow('Locks'))
         cluster.members[follower].send_signal(signal.SIGSTOP)
         tab.until_text('#alert', f'{follower} does not answer')

@@ -15,7 +15,7 @@ function eventOf({subject, event, loss}) {
   return marked(tone, words[0].toUpperCase() + words.slice(1));
 }
 
-function nameOf({subject, name}) {
+export function nameOf({subject, name}) {
   if (name === '') return subject !== 'session' && muted(subject);
   const view = subject === 'lock' || subject === 'election' ? subject : 'history';
   return [subject !== 'lock' && muted(`${subject} `), link({view, name, prefix: currentPlace().prefix}, short(name)),
@@ -59,7 +59,11 @@ export function timeLine(reader, at) {
     fewer.at(-1).colSpan = 2;
     return fewer;
   };
-  const recordRows = (records) => records.map((record) => [
+  // The loss of a name already says that its session has ended.
+  const losers = new Set([...reader.newer, ...reader.older].filter(({loss, name}) => loss && name)
+      .map(({session, event}) => `${session} ${event}`));
+  const isRepeat = ({subject, session, event}) => subject === 'session' && losers.has(`${session} ${event}`);
+  const recordRows = (records) => records.filter((record) => !isRepeat(record)).map((record) => [
     dayRow(record.time_unix_ms),
     el(record.loss && record.name ? 'tr.loss' : 'tr', {'data-key': record.number}, cellsOf(record)),
   ]);

@@ -7,6 +7,10 @@ export const GROUP_PREFIX = 'groups/';
 const SHORT_CHARACTERS = 80;
 
 export const count = (number) => number.toLocaleString('en');
+export function size(bytes) {
+  const power = Math.min(Math.floor(Math.log2(Math.max(bytes, 1)) / 10), 4);
+  return `${count(Number((bytes / 1024 ** power).toFixed(1)))}\u00a0${['B', 'KiB', 'MiB', 'GiB', 'TiB'][power]}`;
+}
 export const link = (place, ...content) => el('a', {href: urlOf(place)}, content);
 export const muted = (...content) => el('span.muted', content);
 export const below = (...content) => el('div.below', content);
@@ -27,9 +31,12 @@ export function short(text) {
   return el('bdi', characters.slice(0, half).join(''), muted('…'), characters.slice(-half).join(''));
 }
 
+// The name of the work group that `lock` belongs to, if any.
+export const groupOf = (lock) => lock.startsWith(GROUP_PREFIX) && lock.slice(GROUP_PREFIX.length).match(/^([^:]+):/)?.[1];
+
 // A link to the work group that `lock` belongs to. Null if there is none, or if the page shows that group.
 export function groupLink(lock) {
-  const name = lock.startsWith(GROUP_PREFIX) && lock.slice(GROUP_PREFIX.length).match(/^([^:]+):/)?.[1];
+  const name = groupOf(lock);
   const {view, prefix} = currentPlace();
   return name && view !== 'group' ? link({view: 'group', name, prefix}, 'group ', short(name)) : null;
 }
@@ -37,8 +44,13 @@ export function groupLink(lock) {
 // `tone` is 'good', 'warn', 'bad' or 'plain'. The mark's shape differs too, for colour-blind viewers.
 export const marked = (tone, ...content) => el(`span.marked.${tone}`, content);
 
+// A member's message has commands in backticks.
+const withCode = (text) => typeof text !== 'string' ? text :
+  text.split(/`([^`]+)`/).map((part, i) => i % 2 ? el('code', part) : part);
+
 export function notice(tone, headline, ...paragraphs) {
-  return el(`div.notice.${tone}`, el('strong', headline), paragraphs.filter(Boolean).map((each) => el('p', each)));
+  return el(`div.notice.${tone}`, el('strong', withCode(headline)),
+      paragraphs.filter(Boolean).map((each) => el('p', withCode(each))));
 }
 
 // Explains a ReadError. `advice` says what a viewer can do about a denial.

@@ -2,14 +2,15 @@
 import {read} from './api.js';
 import {el} from './dom.js';
 import {HistoryReader} from './history_reader.js';
-import {gaps, timeLine} from './history_view.js';
-import {PAGE_ROWS, below, count, empty, facts, failure, groupLink, link, marked, muted, note, pager, section,
-  sessionLink, short, table, whole} from './parts.js';
+import {gaps, nameOf, timeLine} from './history_view.js';
+import {GROUP_PREFIX, PAGE_ROWS, below, count, empty, facts, failure, groupLink, groupOf, link, marked, muted, note,
+  pager, section, sessionLink, short, size, table, whole} from './parts.js';
 import {urlOf} from './place.js';
-import {duration} from './time.js';
+import {ago, duration} from './time.js';
 
 const LATEST_LOSSES = 5;
 const RECORDS_OF_NAME = 20;
+const READS_PER_PAGE = 20;
 const NEEDS_ALL_NAMES = 'This list has the clients of all names, so it needs a rule with the prefix *.';
 
 const unlessZero = (number) => number > 0 && count(number);
@@ -17,6 +18,29 @@ const seconds = (ms) => ms < 1000 ? '<\u00a01\u00a0s' : duration(ms);
 const client = ({label, owner}) => [short(label), owner && below('owner ', short(owner))];
 
 // ---- Overview
+
+// Shows `used` as a part of `all`. From 80 % on, a member warns.
+function share(used, all) {
+  const percent = `${all > 0 ? Math.floor(100 * used / all) : 100}\u00a0%`;
+  return used >= all ? marked('bad', percent) : used >= 0.8 * all ? marked('warn', percent) : percent;
+}
+
+function storageOf({medium, disk_bytes: all, disk_free_bytes: free, key_room_bytes: room}, {limits}) {
+  if (all === 0) return medium || muted('unknown');
+  const keys = limits.find(({name}) => name === 'key_memory_bytes')?.used ?? 0;
+  return [`disk, ${size(free)} of ${size(all)} free`, below('keys take ', share(keys, room), ' of their room')];
+}
+
+function limitsOf({limits}) {
+  const amount = (name, number) => name.endsWith('_bytes') ? size(number) : count(number);
+  const counted = limits.filter(({used}) => used !== null);
+  return counted.length > 0 && section('Limits', table([
+    ['Limit', 'title', ({name}) => name],
+    ['In use', 'number', ({name, used}) => amount(name, used)],
+    ['At most', 'number', ({name, limit}) => limit === null ? muted('none') : amount(name, limit)],
+    ['Share', 'number', ({used, limit}) => limit !== null && share(used, limit)],
+  ], counted, ({name}) => name));
+}
 
 function membersOf(status) {
   const leads = status.leader === status.answered_by;
@@ -28,9 +52,10 @@ function membersOf(status) {
   return [table([
     ['Member', 'title', (member) => [el('strong', member.name), isSelf(member) && muted(' serves this page')]],
     ['Role', 'text', (member) => isKnown(member) ? member.role : unknown()],
-    ['Reachable', 'text', (member) => !isKnown(member) && status.cluster ? unknown() :
+    ['Reachable', 'text', (member) => !isKnown(member) && !member.reachable && status.cluster ? unknown() :
       member.reachable ? marked('good', 'yes') : marked('bad', 'no')],
     ['Address', 'text', (member) => whole(member.address)],
+    ['Storage', 'text', (member) => storageOf(member.storage, status)],
     ['Applied', 'number', (member) => isCounted(member) ? count(member.applied) : unknown()],
     ['Lag', 'number', (member) => isCounted(member) ? lag(status.commit - member.applied) : unknown()],
   ], status.members, (member) => member.name),
@@ -65,10 +90,11 @@ export function overview({prefix}) {
         facts([['Leader', status.leader || marked('bad', 'none')], ['Term', count(status.term)],
           ['Committed entries', count(status.commit)], ['Sessions', count(status.sessions)],
           ['Locks', count(status.locks)], ['Version', status.version],
-          ['Cluster', whole(status.cluster || 'not begun')]]),
+          ['Cluster', whole(status.cluster || 'not begun')],
+          ['Began without data', status.data_since_unix_ms && ago(status.data_since_unix_ms)]]),
         section('Members', membersOf(status))];
-      preview([present(), section('Latest losses', empty('Searching…'))]);
-      return [present(), section('Latest losses', await losses(isWanted))];
+      preview([present(), section('Latest losses', empty('Searching…')), limitsOf(status)]);
+      return [present(), section('Latest losses', await losses(isWanted)), limitsOf(status)];
     },
   };
 }
@@ -108,7 +134,8 @@ export const sessions = (place) => listView(place, {
   columns: [
     ['Client', 'title', ({label}) => link({view: 'history', q: label}, short(label || '(no label)'))],
     ['Session', 'id', ({session}) => whole(String(session))],
-    ['Holds', 'number', ({locks}) => unlessZero(locks)],
+    ['Holds', 'text', ({locks, held}) => [held.map((each) => el('div', nameOf(each))),
+      locks > held.length && muted(held.length > 0 && 'and ', count(locks - held.length), held.length > 0 && ' more')]],
     ['Waits for', 'number', ({waits}) => unlessZero(waits)],
     ['TTL', 'number', ({ttl_ms: ttl}) => duration(ttl)],
     // A healthy client renews long before a third is left.
@@ -130,8 +157,24 @@ const LOCK = {view: 'lock', list: 'Locks', holder: 'Holder', held: 'Held for', q
 const ELECTION = {view: 'election', list: 'Elections', holder: 'Leader', held: 'Leads for', queue: 'Candidates',
   token: 'Term', nothing: 'No election has a leader or a candidate'};
 
+// Leaves out the locks of work groups, unless the prefix asks for them.
+async function readLocks(query) {
+  if (query.prefix?.startsWith(GROUP_PREFIX)) return read('locks', query);
+  const rows = [];
+  let [after, more] = [query.after, true];
+  for (let reads = 0; more && rows.length < query.limit && reads < READS_PER_PAGE; ++reads) {
+    const page = await read('locks', {...query, after, limit: query.limit - rows.length});
+    rows.push(...page.rows.filter(({name}) => !groupOf(name)));
+    const last = page.rows.at(-1)?.name ?? after;
+    // A semicolon sorts after the colon, and so after all locks of the group.
+    [after, more] = [last && groupOf(last) ? `${GROUP_PREFIX}${groupOf(last)};` : last, page.more];
+  }
+  return {rows, more, after};
+}
+
 const namesView = (words) => (place) => listView(place, {
   title: words.list,
+  readRows: words === LOCK && readLocks,
   filters: ['prefix'],
   asksForPrefix: true,
   nothing: [words.nothing, place.prefix && [' under ', short(place.prefix)], '.'],
