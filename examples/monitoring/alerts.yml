@@ -1,38 +1,69 @@
 # Alert rules for Tenure (docs/metrics.md). They take each job for one cluster.
+# In each runbook_url, replace `docs/` with the address at which you keep the manual.
 # After a change, run: promtool test rules alerts_test.yml
 groups:
   - name: tenure
     rules:
+      # The first part covers targets that vanish with their pods. The second covers a longer outage of fixed targets.
+      - alert: TenureClusterDown
+        expr: >-
+          count by (job) (last_over_time(tenure_has_leader[1d])) unless count by (job) (tenure_has_leader)
+          or max by (job) (up) == 0 and count by (job) (last_over_time(tenure_has_leader[7d]))
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "No member of {{ $labels.job }} answers"
+          description: "Nothing is granted, and leases run out. Start the members."
+          runbook_url: docs/runbook.md#all-members-are-down
+
+      # A cluster id that is less than an hour old has replaced another one.
+      - alert: TenureDataLost
+        expr: >-
+          count by (job, cluster_id) (tenure_cluster_info)
+          unless count by (job, cluster_id) (last_over_time(tenure_cluster_info[7d] offset 1h))
+          and on (job) count by (job) (count by (job, cluster_id) (last_over_time(tenure_cluster_info[7d]))) > 1
+          unless on (job) count by (job) (count by (job, cluster_id) (tenure_cluster_info)) > 1
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.job }} is a new cluster, so finished operations may run again"
+          description: "Unless you have recovered or restored it, all members have lost their data."
+          runbook_url: docs/runbook.md#all-data-is-lost
+
       - alert: TenureScrapeFails
-        expr: up{job=~".*tenure.*"} == 0
+        expr: up{job=~".*tenure.*"} == 0 unless on (job) ALERTS{alertname="TenureClusterDown"}
         for: 2m
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} does not answer scrapes"
           description: "Check that the member runs, and that it has --http."
+          runbook_url: docs/runbook.md#a-member-is-down
 
       - alert: TenureNoLeader
-        expr: tenure_has_leader == 0
+        expr: max by (job) (tenure_has_leader) == 0
         for: 30s
         labels: {severity: critical}
         annotations:
-          summary: "{{ $labels.member }} has no leader"
-          description: "If all members report this, nothing is granted and leases run out. `tenure status` says what is missing."
+          summary: "{{ $labels.job }} has no leader"
+          description: "Nothing is granted, and leases run out. `tenure status` says what is missing."
+          runbook_url: docs/runbook.md#there-is-no-leader
 
       - alert: TenureNotReady
-        expr: tenure_ready == 0 and tenure_has_leader == 1
+        expr: max by (job) (tenure_ready) == 0 and max by (job) (tenure_has_leader) == 1
         for: 2m
         labels: {severity: critical}
         annotations:
-          summary: "{{ $labels.member }} has a leader, but no lock can be granted"
+          summary: "{{ $labels.job }} has a leader, but no lock can be granted"
           description: "`tenure status` gives the reason."
+          runbook_url: docs/runbook.md#the-leader-grants-nothing
 
+      # `tenure serve` exits when it fails. Its supervisor then starts it again, which resets the counter.
       - alert: TenureMemberFailed
-        expr: tenure_failed == 1
+        expr: tenure_failed == 1 or resets(tenure_updates_total[15m]) >= 3
         labels: {severity: critical}
         annotations:
-          summary: "{{ $labels.member }} has stopped by itself"
+          summary: "{{ $labels.member }} has stopped by itself, or keeps restarting"
           description: "Its log gives the reason."
+          runbook_url: docs/runbook.md#a-member-fails-or-hangs
 
       - alert: TenureMemberHangs
         expr: rate(tenure_updates_total[2m]) == 0 and tenure_failed == 0
@@ -40,6 +71,7 @@ groups:
         annotations:
           summary: "{{ $labels.member }} hangs, and its other metrics are stale"
           description: "A callback may block the member's Loop. Take a stack trace, and restart the process."
+          runbook_url: docs/runbook.md#a-member-fails-or-hangs
 
       - alert: TenurePeerDown
         expr: max by (job, peer) (tenure_peer_up) == 0
@@ -48,6 +80,7 @@ groups:
         annotations:
           summary: "{{ $labels.peer }} does not answer the leader"
           description: "Start or replace it. Stop no other member while tenure_may_stop_one is 0."
+          runbook_url: docs/runbook.md#a-member-is-down
 
       - alert: TenurePeerLags
         expr: tenure_peer_lag_entries > 10000 and tenure_peer_up == 1
@@ -56,6 +89,7 @@ groups:
         annotations:
           summary: "{{ $labels.peer }} does not keep up with the log"
           description: "Check its disk, its processor and its network."
+          runbook_url: docs/runbook.md#the-cluster-is-slow
 
       - alert: TenureSeveralClusters
         expr: count by (job) (count by (job, cluster_id) (tenure_cluster_info)) > 1
@@ -64,6 +98,7 @@ groups:
         annotations:
           summary: "The members of {{ $labels.job }} belong to different clusters"
           description: "Two clusters can grant the same lock. Compare `tenure status` of each member."
+          runbook_url: docs/runbook.md#two-clusters-serve
 
       - alert: TenureLeaderChangesOften
         expr: max by (job) (increase(tenure_leader_changes_total[15m])) > 4
@@ -71,6 +106,7 @@ groups:
         annotations:
           summary: "The leader of {{ $labels.job }} keeps changing"
           description: "Look for pauses, a slow disk or a slow network. `tenure history` lists the changes."
+          runbook_url: docs/runbook.md#the-cluster-is-slow
 
       - alert: TenureGrantsLost
         expr: sum by (job, kind, reason) (increase(tenure_grants_lost_total{reason!="broken"}[5m])) > 0
@@ -78,6 +114,7 @@ groups:
         annotations:
           summary: "A holder lost its {{ $labels.kind }}: {{ $labels.reason }}"
           description: "`tenure history --since=10m` says who lost what."
+          runbook_url: docs/runbook.md#a-holder-lost-its-lock
 
       - alert: TenureLeasesRunLow
         expr: sum by (job) (increase(tenure_lease_left_ratio_bucket{le="0.25"}[5m])) > 0
@@ -85,6 +122,7 @@ groups:
         annotations:
           summary: "A renewal reached {{ $labels.job }} with at most a quarter of its lease left"
           description: "A holder nearly lost its locks. Find the pause, or raise the TTL."
+          runbook_url: docs/runbook.md#a-holder-lost-its-lock
 
       - alert: TenureCommitsSlow
         expr: histogram_quantile(0.99, sum by (job, le) (rate(tenure_commit_seconds_bucket[5m]))) > 0.25
@@ -93,6 +131,7 @@ groups:
         annotations:
           summary: "Commits of {{ $labels.job }} take more than 250 ms"
           description: "Check the disks and the network of the members."
+          runbook_url: docs/runbook.md#the-cluster-is-slow
 
       - alert: TenureDiskSlow
         expr: histogram_quantile(0.99, rate(tenure_sync_seconds_bucket[5m])) > 0.1
@@ -101,6 +140,7 @@ groups:
         annotations:
           summary: "Writes to the disk of {{ $labels.member }} take more than 100 ms"
           description: "Give the member a faster disk, or one of its own."
+          runbook_url: docs/runbook.md#the-cluster-is-slow
 
       - alert: TenureDiskStalls
         expr: tenure_sync_pending_seconds > 5
@@ -108,6 +148,23 @@ groups:
         annotations:
           summary: "The disk of {{ $labels.member }} has not finished a write for 5 s"
           description: "Check the disk and the kernel's log."
+          runbook_url: docs/runbook.md#the-cluster-is-slow
+
+      - alert: TenureDiskNearlyFull
+        expr: max_over_time(tenure_disk_low[5m]) == 1
+        labels: {severity: warning}
+        annotations:
+          summary: "The disk of {{ $labels.member }} is nearly full"
+          description: "Delete other files on it, or enlarge it. Otherwise the cluster will refuse new keys."
+          runbook_url: docs/runbook.md#a-disk-is-nearly-full
+
+      - alert: TenureNoRoomForKeys
+        expr: max by (job) (max_over_time(tenure_no_room_for_keys[2m])) == 1
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.job }} refuses new idempotency keys, because its disks have no room"
+          description: "Make room on the disks that `tenure status` names."
+          runbook_url: docs/runbook.md#a-disk-is-nearly-full
 
       - alert: TenureLogNearlyFull
         expr: tenure_log_bytes / tenure_log_max_bytes > 0.8
@@ -116,6 +173,7 @@ groups:
         annotations:
           summary: "The log of {{ $labels.member }} is more than 80 % full"
           description: "At 90 % new commands are refused. Lower the load, or raise --log-bytes-max."
+          runbook_url: docs/runbook.md#requests-are-refused
 
       - alert: TenureOverloaded
         expr: sum by (job) (rate(tenure_requests_refused_total{reason="overloaded"}[2m])) > 0
@@ -124,6 +182,7 @@ groups:
         annotations:
           summary: "{{ $labels.job }} keeps refusing requests"
           description: "A queue or the log is full, or a client exceeds its quota of commands."
+          runbook_url: docs/runbook.md#requests-are-refused
 
       - alert: TenureLimitNearlyReached
         expr: max by (job, limit) (tenure_limit_used / tenure_limit_max) > 0.8
@@ -132,6 +191,7 @@ groups:
         annotations:
           summary: "More than 80 % of the limit {{ $labels.limit }} is in use"
           description: "Raise it with `tenure limit`."
+          runbook_url: docs/runbook.md#requests-are-refused
 
       - alert: TenureQuotaNearlyReached
         expr: max by (job, of, quota, resource) (tenure_quota_used / tenure_quota_max) > 0.8
@@ -140,6 +200,7 @@ groups:
         annotations:
           summary: "More than 80 % of the {{ $labels.resource }} of the quota {{ $labels.quota }} are in use"
           description: "Raise it with `tenure quota`."
+          runbook_url: docs/runbook.md#requests-are-refused
 
       - alert: TenureCertificateExpiresSoon
         expr: tenure_certificate_expiry_timestamp_seconds - time() < 7 * 86400
@@ -147,6 +208,7 @@ groups:
         annotations:
           summary: "A certificate in {{ $labels.file }} of {{ $labels.member }} expires within a week"
           description: "Replace the file. The member reads it again without a restart."
+          runbook_url: docs/runbook.md#a-certificate-expires
 
       - alert: TenureClientLostSession
         expr: sum by (job, instance, reason) (increase(tenure_client_sessions_lost_total[5m])) > 0
@@ -154,6 +216,7 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} lost a session and all that it held: {{ $labels.reason }}"
           description: "The process was paused, or it could not reach a leader."
+          runbook_url: docs/runbook.md#a-holder-lost-its-lock
 
       - alert: TenureClientLeasesRunLow
         expr: sum by (job, instance) (increase(tenure_client_lease_left_ratio_bucket{le="0.25"}[5m])) > 0
@@ -161,3 +224,4 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} renewed a session with at most a quarter of its lease left"
           description: "The process nearly lost its locks. Find the pause, or raise the TTL."
+          runbook_url: docs/runbook.md#a-holder-lost-its-lock

@@ -7,6 +7,62 @@ evaluation_interval: 1m
 tests:
   - interval: 1m
     input_series:
+      - {series: 'up{job="tenure-backup",instance="a"}', values: '0x4'}
+      - {series: 'tenure_has_leader{job="orders",instance="b",member="n1"}', values: '1 1 stale'}
+      - {series: 'tenure_has_leader{job="orders",instance="c",member="n2"}', values: '1 stale'}
+    alert_rule_test:
+      - {alertname: TenureClusterDown, eval_time: 0m}
+      - alertname: TenureClusterDown
+        eval_time: 3m
+        exp_alerts:
+          - exp_labels: {severity: critical, job: orders}
+            exp_annotations:
+              summary: "No member of orders answers"
+              description: "Nothing is granted, and leases run out. Start the members."
+              runbook_url: docs/runbook.md#all-members-are-down
+
+  - interval: 1m
+    input_series:
+      - {series: 'tenure_cluster_info{job="tenure",instance="a",member="n1",cluster_id="x"}', values: '1x9 stale'}
+      - {series: 'tenure_cluster_info{job="tenure",instance="a",member="n1",cluster_id="y"}', values: '_x100 1x70'}
+    alert_rule_test:
+      - {alertname: TenureDataLost, eval_time: 9m}
+      - alertname: TenureDataLost
+        eval_time: 101m
+        exp_alerts:
+          - exp_labels: {severity: critical, job: tenure, cluster_id: y}
+            exp_annotations:
+              summary: "tenure is a new cluster, so finished operations may run again"
+              description: "Unless you have recovered or restored it, all members have lost their data."
+              runbook_url: docs/runbook.md#all-data-is-lost
+      - {alertname: TenureDataLost, eval_time: 165m}
+
+  - interval: 1m
+    input_series:
+      - {series: 'tenure_disk_low{job="tenure",instance="a",member="n1"}', values: '0 0 1 0'}
+      - {series: 'tenure_no_room_for_keys{job="tenure",instance="a",member="n1"}', values: '0 0 1 0'}
+    alert_rule_test:
+      - {alertname: TenureDiskNearlyFull, eval_time: 1m}
+      - alertname: TenureDiskNearlyFull
+        eval_time: 2m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: tenure, instance: a, member: n1}
+            exp_annotations:
+              summary: "The disk of n1 is nearly full"
+              description: "Delete other files on it, or enlarge it. Otherwise the cluster will refuse new keys."
+              runbook_url: docs/runbook.md#a-disk-is-nearly-full
+      - {alertname: TenureNoRoomForKeys, eval_time: 1m}
+      - alertname: TenureNoRoomForKeys
+        eval_time: 3m
+        exp_alerts:
+          - exp_labels: {severity: critical, job: tenure}
+            exp_annotations:
+              summary: "tenure refuses new idempotency keys, because its disks have no room"
+              description: "Make room on the disks that `tenure status` names."
+              runbook_url: docs/runbook.md#a-disk-is-nearly-full
+
+  - interval: 1m
+    input_series:
       - {series: 'up{job="tenure",instance="a"}', values: '1 1 0 1 1 0 0 0 0'}
       - {series: 'up{job="orders",instance="b"}', values: '0x8'}
     alert_rule_test:
@@ -18,6 +74,7 @@ tests:
             exp_annotations:
               summary: "a does not answer scrapes"
               description: "Check that the member runs, and that it has --http."
+              runbook_url: docs/runbook.md#a-member-is-down
 
   - interval: 1m
     input_series:
@@ -27,10 +84,11 @@ tests:
       - alertname: TenureNoLeader
         eval_time: 4m
         exp_alerts:
-          - exp_labels: {severity: critical, job: tenure, instance: a, member: n1}
+          - exp_labels: {severity: critical, job: tenure}
             exp_annotations:
-              summary: "n1 has no leader"
-              description: "If all members report this, nothing is granted and leases run out. `tenure status` says what is missing."
+              summary: "tenure has no leader"
+              description: "Nothing is granted, and leases run out. `tenure status` says what is missing."
+              runbook_url: docs/runbook.md#there-is-no-leader
 
   - interval: 1m
     input_series:
@@ -41,10 +99,11 @@ tests:
       - alertname: TenureNotReady
         eval_time: 6m
         exp_alerts:
-          - exp_labels: {severity: critical, job: tenure, instance: a, member: n1}
+          - exp_labels: {severity: critical, job: tenure}
             exp_annotations:
-              summary: "n1 has a leader, but no lock can be granted"
+              summary: "tenure has a leader, but no lock can be granted"
               description: "`tenure status` gives the reason."
+              runbook_url: docs/runbook.md#the-leader-grants-nothing
 
   - interval: 1m
     input_series:
@@ -56,8 +115,9 @@ tests:
         exp_alerts:
           - exp_labels: {severity: critical, job: tenure, instance: a, member: n1}
             exp_annotations:
-              summary: "n1 has stopped by itself"
+              summary: "n1 has stopped by itself, or keeps restarting"
               description: "Its log gives the reason."
+              runbook_url: docs/runbook.md#a-member-fails-or-hangs
 
   - interval: 1m
     input_series:
@@ -73,6 +133,7 @@ tests:
             exp_annotations:
               summary: "n1 hangs, and its other metrics are stale"
               description: "A callback may block the member's Loop. Take a stack trace, and restart the process."
+              runbook_url: docs/runbook.md#a-member-fails-or-hangs
 
   - interval: 1m
     input_series:
@@ -86,6 +147,7 @@ tests:
             exp_annotations:
               summary: "n2 does not answer the leader"
               description: "Start or replace it. Stop no other member while tenure_may_stop_one is 0."
+              runbook_url: docs/runbook.md#a-member-is-down
 
   - interval: 1m
     input_series:
@@ -100,6 +162,7 @@ tests:
             exp_annotations:
               summary: "n2 does not keep up with the log"
               description: "Check its disk, its processor and its network."
+              runbook_url: docs/runbook.md#the-cluster-is-slow
 
   - interval: 1m
     input_series:
@@ -115,6 +178,7 @@ tests:
             exp_annotations:
               summary: "The members of tenure belong to different clusters"
               description: "Two clusters can grant the same lock. Compare `tenure status` of each member."
+              runbook_url: docs/runbook.md#two-clusters-serve
 
   - interval: 1m
     input_series:
@@ -128,6 +192,7 @@ tests:
             exp_annotations:
               summary: "The leader of tenure keeps changing"
               description: "Look for pauses, a slow disk or a slow network. `tenure history` lists the changes."
+              runbook_url: docs/runbook.md#the-cluster-is-slow
 
   - interval: 1m
     input_series:
@@ -142,6 +207,7 @@ tests:
             exp_annotations:
               summary: "A holder lost its lock: expired"
               description: "`tenure history --since=10m` says who lost what."
+              runbook_url: docs/runbook.md#a-holder-lost-its-lock
 
   - interval: 1m
     input_series:
@@ -156,6 +222,7 @@ tests:
             exp_annotations:
               summary: "A renewal reached tenure with at most a quarter of its lease left"
               description: "A holder nearly lost its locks. Find the pause, or raise the TTL."
+              runbook_url: docs/runbook.md#a-holder-lost-its-lock
 
   - interval: 1m
     input_series:
@@ -171,6 +238,7 @@ tests:
             exp_annotations:
               summary: "Commits of tenure take more than 250 ms"
               description: "Check the disks and the network of the members."
+              runbook_url: docs/runbook.md#the-cluster-is-slow
 
   - interval: 1m
     input_series:
@@ -186,6 +254,7 @@ tests:
             exp_annotations:
               summary: "Writes to the disk of n1 take more than 100 ms"
               description: "Give the member a faster disk, or one of its own."
+              runbook_url: docs/runbook.md#the-cluster-is-slow
 
   - interval: 1m
     input_series:
@@ -199,6 +268,7 @@ tests:
             exp_annotations:
               summary: "The disk of n1 has not finished a write for 5 s"
               description: "Check the disk and the kernel's log."
+              runbook_url: docs/runbook.md#the-cluster-is-slow
 
   - interval: 1m
     input_series:
@@ -213,6 +283,7 @@ tests:
             exp_annotations:
               summary: "The log of n1 is more than 80 % full"
               description: "At 90 % new commands are refused. Lower the load, or raise --log-bytes-max."
+              runbook_url: docs/runbook.md#requests-are-refused
 
   - interval: 1m
     input_series:
@@ -227,6 +298,7 @@ tests:
             exp_annotations:
               summary: "tenure keeps refusing requests"
               description: "A queue or the log is full, or a client exceeds its quota of commands."
+              runbook_url: docs/runbook.md#requests-are-refused
 
   - interval: 1m
     input_series:
@@ -243,6 +315,7 @@ tests:
             exp_annotations:
               summary: "More than 80 % of the limit sessions is in use"
               description: "Raise it with `tenure limit`."
+              runbook_url: docs/runbook.md#requests-are-refused
 
   - interval: 1m
     input_series:
@@ -257,6 +330,7 @@ tests:
             exp_annotations:
               summary: "More than 80 % of the locks of the quota jobs/ are in use"
               description: "Raise it with `tenure quota`."
+              runbook_url: docs/runbook.md#requests-are-refused
 
   - interval: 1m
     input_series:
@@ -270,6 +344,7 @@ tests:
             exp_annotations:
               summary: "A certificate in tls_cert of n1 expires within a week"
               description: "Replace the file. The member reads it again without a restart."
+              runbook_url: docs/runbook.md#a-certificate-expires
 
   - interval: 1m
     input_series:
@@ -283,6 +358,7 @@ tests:
             exp_annotations:
               summary: "b lost a session and all that it held: lapsed"
               description: "The process was paused, or it could not reach a leader."
+              runbook_url: docs/runbook.md#a-holder-lost-its-lock
 
   - interval: 1m
     input_series:
@@ -296,3 +372,4 @@ tests:
             exp_annotations:
               summary: "b renewed a session with at most a quarter of its lease left"
               description: "The process nearly lost its locks. Find the pause, or raise the TTL."
+              runbook_url: docs/runbook.md#a-holder-lost-its-lock

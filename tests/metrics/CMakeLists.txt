@@ -8,7 +8,7 @@ tenure_test(metrics_test SOURCES sink_test.cc values_test.cc
 
 # examples/monitoring and docs/metrics.md, with a real Prometheus and real members.
 if(TARGET tenure_program AND TARGET monitored_program AND TENURE_BUILD_SQLITE)
-  tenure_test(monitoring_test SOURCES monitoring_test.cc
+  tenure_test(monitoring_test SOURCES incidents_test.cc monitoring_test.cc scrape_record.cc
     DEPS process_harness LABEL process TIMEOUT 180 USES_TREE APART)
   add_dependencies(monitoring_test monitored_program)
 endif()

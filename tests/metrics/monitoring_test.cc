@@ -4,6 +4,7 @@
 
 #include <cstddef>
 #include <fstream>
+#include <map>
 #include <set>
 #include <sstream>
 #include <string>
@@ -28,6 +29,7 @@ using Words = std::set<std::string>;
 constexpr char kExamples[] = TENURE_SOURCE_DIR "/examples/monitoring/";
 constexpr char kEnv[] = "/usr/bin/env";  // finds a program in PATH
 constexpr char kCertificates[] = TENURE_SOURCE_DIR "/examples/certificates.sh";
+constexpr char kRunbook[] = TENURE_SOURCE_DIR "/docs/runbook.md";
 constexpr char kPage[] = TENURE_SOURCE_DIR "/docs/metrics.md";
 
 std::string TextOf(const std::string& path) {
@@ -231,6 +233,23 @@ TEST(MetricsPageTest, CodeIsThatOfTheExample) {
     EXPECT_TRUE(absl::StrContains(example, line + "\n")) << line;
 }
 
+TEST(MetricsPageTest, EachAlertLinksToASectionThatNamesIt) {
+  std::map<std::string, std::string> sections;
+  for (const absl::string_view text : absl::StrSplit(TextOf(kRunbook), "\n## ")) {
+    const std::string heading = absl::AsciiStrToLower(text.substr(0, text.find('\n')));
+    sections[absl::StrReplaceAll(heading, {{" ", "-"}})] = std::string(text);
+  }
+  const std::vector<std::string> rules =
+      absl::StrSplit(TextOf(absl::StrCat(kExamples, "alerts.yml")), "- alert: ");
+  ASSERT_GT(rules.size(), 1u);
+  for (std::size_t i = 1; i < rules.size(); ++i) {
+    const std::string name = rules[i].substr(0, rules[i].find('\n'));
+    EXPECT_TRUE(
+        WordsOf(sections[Between(rules[i], "runbook_url: docs/runbook.md#", "\n")]).contains(name))
+        << name;
+  }
+}
+
 TEST(MetricsPageTest, EachAlertIsListedAndHasAUnitTest) {
   const auto alerts = [](const std::string& path) {
     Words names = WordsOf(TextOf(path), "Tenure");
@@ -239,7 +258,7 @@ TEST(MetricsPageTest, EachAlertIsListedAndHasAUnitTest) {
   };
   const Words rules = alerts(absl::StrCat(kExamples, "alerts.yml"));
   ASSERT_FALSE(rules.empty());
-  EXPECT_EQ(alerts(kPage), rules);
+  EXPECT_EQ(alerts(kRunbook), rules);
   EXPECT_EQ(alerts(absl::StrCat(kExamples, "alerts_test.yml")), rules);
 }
 
