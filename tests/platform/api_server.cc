@@ -12,8 +12,8 @@
 namespace tenure::platform {
 
 std::string ApiServer::MissingProgram() {
-  for (const char* name :
-       {"etcd", "kube-apiserver", "kube-controller-manager", "kubectl", "openssl"}) {
+  for (const char* name : {"etcd", "kube-apiserver", "kube-controller-manager", "kube-scheduler",
+                           "kubectl", "openssl"}) {
     if (FindProgram(name).empty()) return name;
   }
   return "";
@@ -61,7 +61,10 @@ users: [{name: admin, user: {client-certificate: admin.pem, client-key: admin.ke
   controllers_ = process::Process(
       {FindProgram("kube-controller-manager"), "--kubeconfig=" + Path("kubeconfig"),
        "--secure-port=0", "--leader-elect=false", "--kube-api-qps=500",
-       "--controllers=statefulset,disruption,serviceaccount,job,cronjob"});
+       "--controllers=statefulset,disruption,serviceaccount,job,cronjob,pvc-protection"});
+  scheduler_ =
+      process::Process({FindProgram("kube-scheduler"), "--kubeconfig=" + Path("kubeconfig"),
+                        "--secure-port=0", "--leader-elect=false"});
 }
 
 process::Result ApiServer::Run(const std::string& script, const std::string& input) const {

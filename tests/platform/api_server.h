@@ -1,4 +1,5 @@
-// A real control plane of Kubernetes on loopback: etcd, the API server and some controllers.
+// A real control plane of Kubernetes on loopback: etcd, the API server, the scheduler and some
+// controllers.
 #ifndef TENURE_TESTS_PLATFORM_API_SERVER_H_
 #define TENURE_TESTS_PLATFORM_API_SERVER_H_
 
@@ -11,7 +12,7 @@
 
 namespace tenure::platform {
 
-// There is no node and no scheduler. So pods stay pending until a test writes their status.
+// There is no kubelet. So pods stay pending until a test writes their status. A test may add nodes.
 class ApiServer {
  public:
   // The name of a program that is missing, or an empty string.
@@ -33,6 +34,7 @@ class ApiServer {
   process::Process etcd_;
   process::Process server_;
   process::Process controllers_;
+  process::Process scheduler_;
 };
 
 }  // namespace tenure::platform

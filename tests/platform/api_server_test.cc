@@ -9,6 +9,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
+#include "absl/strings/str_split.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
 #include "tests/platform/manifests.h"
@@ -19,16 +20,16 @@ namespace {
 
 using ::testing::HasSubstr;
 
-// The first block of code after a heading of docs/kubernetes.md.
-std::string CommandsUnder(const std::string& heading) {
+// A block of code after a heading of docs/kubernetes.md.
+std::string CommandsUnder(const std::string& heading, int block = 0) {
   std::ifstream file(TENURE_SOURCE_DIR "/docs/kubernetes.md");
   const std::string page(std::istreambuf_iterator<char>(file), {});
-  const std::string section = page.substr(page.find("## " + heading + "\n"));
-  const std::size_t begin = section.find("```\n") + 4;
-  return section.substr(begin, section.find("```", begin) - begin);
+  const std::vector<std::string> parts =
+      absl::StrSplit(page.substr(page.find("## " + heading + "\n")), "```\n");
+  return parts.at(1 + 2 * block);
 }
 
-// The steps are one test, because the server takes long to start.
+// The tests have many steps, because the server takes long to start.
 class ApiServerTest : public ::testing::Test {
  protected:
   void SetUp() override {
@@ -147,7 +148,7 @@ TEST_F(ApiServerTest, AcceptsAllVariantsRunsInitOnceAndEvictsOneMemberAtATime) {
   server_->Must(CommandsUnder("Scale"));
   for (int ordinal = 0; ordinal < 12; ++ordinal) ASSERT_NO_FATAL_FAILURE(MakeReady(ordinal));
   ExpectServicesSelect("shop", 12);
-  ExpectServicesSelect("other", 1);
+  ExpectServicesSelect("other", 3);
 
   // A member may go if the two others are ready. Ready replicas that are no members do not count.
   AwaitBudget(3, 1);
@@ -171,9 +172,65 @@ TEST_F(ApiServerTest, AcceptsAllVariantsRunsInitOnceAndEvictsOneMemberAtATime) {
   server_->Must(R"(
       kubectl delete -n shop job/tenure-init pdb/replica
       kubectl apply -n shop -k examples/kubernetes/embedded)");
-  EXPECT_EQ(server_->Must("kubectl get jobs --all-namespaces -o name"), "");
+  EXPECT_EQ(server_->Must("kubectl get jobs -n shop -o name"), "");
   server_->Must(CommandsUnder("Update"));
   server_->Must(CommandsUnder("Certificates"));
+  server_->Must("kubectl create namespace sales; kubectl create namespace monitoring");
+  server_->Must(CommandsUnder("Admit a client"));
+  server_->Must(CommandsUnder("Scrape"));
+
+  // No garbage collector runs, and no kubelet reports the end of the Job.
+  server_->Must(R"(
+      kubectl delete -n shop statefulset replica
+      kubectl delete -n shop pods -l app.kubernetes.io/component=replica
+      kubectl apply -n shop -k examples/kubernetes/embedded-disks)");
+  Await("kubectl get -n shop pvc data-replica-0 data-replica-1 data-replica-2");
+  const std::string restore = CommandsUnder("Restore");
+  const std::size_t last = restore.rfind("kubectl wait");
+  server_->Must(restore.substr(0, last));
+  Await(
+      R"sh(kubectl patch -n shop "$(kubectl get -n shop pods -l job-name=tenure-restore -o name)" \
+                 --subresource=status -p '{"status": {"phase": "Succeeded"}}')sh");
+  server_->Must(restore.substr(last));
+  server_->Must(CommandsUnder("Restore", 1));
+  Await("kubectl get -n shop pod replica-2");
+}
+
+TEST_F(ApiServerTest, MembersStayApartThroughADrainAndAreReplacedWhileTheFirstIsUnready) {
+  for (const char* const name : {"a", "b", "c"}) {
+    const Json node = {
+        {"apiVersion", "v1"},
+        {"kind", "Node"},
+        {"metadata", {{"name", name}, {"labels", {{"kubernetes.io/hostname", name}}}}},
+        {"status", {{"allocatable", {{"cpu", "8"}, {"memory", "32Gi"}, {"pods", "100"}}}}}};
+    ASSERT_EQ(server_->Run("kubectl create -f -", node.dump()).status, 0);
+  }
+  server_->Must(R"(
+      kubectl taint nodes --all node.kubernetes.io/not-ready-
+      kubectl create namespace shop
+      kubectl apply -n shop -k examples/kubernetes/embedded)");
+  const auto await_members_apart = [&] {
+    Await(R"sh(test "$(kubectl get -n shop pods replica-{0,1,2} \
+                   -o jsonpath='{range .items[*]}{.spec.nodeName}{"\n"}{end}' | sort | xargs)" = 'a b c')sh");
+  };
+  await_members_apart();
+
+  // A kubelet would finish each deletion.
+  const std::string node =
+      server_->Must("kubectl get -n shop pod replica-1 -o jsonpath={.spec.nodeName}");
+  server_->Must("kubectl cordon " + node + "; kubectl delete -n shop pod replica-1 --force");
+  Await(
+      "kubectl get -n shop pod replica-1 -o jsonpath={.status.conditions} | grep 'topology "
+      "spread'");
+  // The replicas that are no members still find nodes.
+  server_->Must(CommandsUnder("Scale"));
+  Await("kubectl get -n shop pod replica-11 -o jsonpath={.spec.nodeName} | grep .");
+  server_->Must("kubectl uncordon " + node);
+  await_members_apart();
+
+  // No pod has ever been ready.
+  server_->Must("kubectl delete -n shop pod replica-2 --force");
+  await_members_apart();
 }
 
 }  // namespace

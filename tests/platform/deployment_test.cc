@@ -2,6 +2,7 @@
 #include <signal.h>
 
 #include <cstdlib>
+#include <filesystem>
 #include <functional>
 #include <iostream>
 #include <optional>
@@ -23,6 +24,8 @@
 namespace tenure::platform {
 namespace {
 
+using ::testing::HasSubstr;
+
 constexpr int kMembers = 3;
 constexpr int kMostReplicas = 12;
 
@@ -34,6 +37,8 @@ std::string ListOf(int members) {
   }
   return list;
 }
+
+Json& ContainerOf(Json& pod_template) { return pod_template.at("/spec/containers/0"_json_pointer); }
 
 class DeploymentTest : public ::testing::Test {
  protected:
@@ -49,32 +54,33 @@ class DeploymentTest : public ::testing::Test {
 
   // The first start. The Job is created together with the StatefulSet.
   void Deploy(const std::string& variant) {
-    members_.emplace(*platform_, Manifests(variant), "first");
-    Pod& init = members_->StartJob("init");
+    members_.emplace(*platform_, Manifests(variant), "shop");
+    platform_->AddRule("shop", "certificate replica-0.replica.second.svc.cluster.local use job");
+    Json job = members_->JobTemplate("tenure-init");
+    Pod& init = members_->StartJob("init", job);
     ScaleUp(*members_, kMembers);
     ASSERT_EQ(init.process().Wait().status, 0);
     if (absl::StartsWith(variant, "serve")) {
-      const std::string domain = ".tenure.first.svc.cluster.local:7400";
+      const std::string domain = ".tenure.shop.svc.cluster.local:7400";
       clients_.emplace(*platform_, Manifests("embedded"), "second");
       clients_->SetVariable("TENURE_CLUSTER", absl::StrCat("tenure://tenure-0", domain, ",tenure-1",
                                                            domain, ",tenure-2", domain));
       ScaleUp(*clients_, kMembers);
     }
-    watch_ = &members_->StartJob("watch", {"tenure", "watch", "election", "job"});
+    ContainerOf(job)["command"] = {"tenure", "watch", "election", "job"};
+    watch_ = &members_->StartJob("watch", job);
     AwaitJob();
   }
 
   static void ScaleUp(StatefulSet& set, int size) {
-    while (set.size() < size) set.Grow();
+    set.Scale(size);
     set.AwaitReady();
   }
 
   // The exit status 0 means that the cluster has confirmed the end of the replica's session.
   static void ScaleDown(StatefulSet& set, int size) {
-    while (set.size() > size) {
-      EXPECT_EQ(set.Shrink(), 0) << set.name() << "-" << set.size();
-      set.AwaitReady();
-    }
+    EXPECT_THAT(set.Scale(size), ::testing::Each(0)) << set.name();
+    set.AwaitReady();
   }
 
   static void Update(StatefulSet& set) {
@@ -136,7 +142,7 @@ class DeploymentTest : public ::testing::Test {
 
   // Waits until each member presents the new certificate, without a restart.
   void RenewCertificate() {
-    const std::string certificate = platform_->IssueCertificate("first", members_->name());
+    const std::string certificate = platform_->IssueCertificate("shop", members_->name());
     for (int ordinal = 0; ordinal < kMembers; ++ordinal) {
       EXPECT_TRUE(Poll([&] {
         const process::Result shown = members_->pod(ordinal).Exec(
@@ -177,15 +183,16 @@ class DeploymentTest : public ::testing::Test {
     KillEach();
   }
 
+  std::string Once(const std::string& key, const std::string& text) {
+    return members_->pod(0).Exec({"tenure", "once", key, "--", "echo", text}).out;
+  }
+
   // As `kubectl scale` to 0 and back. Nobody runs `tenure init` again.
-  void StopAllAndStartInOrder() {
-    const auto once = [&](const std::string& text) {
-      return members_->pod(0).Exec({"tenure", "once", "key", "--", "echo", text}).out;
-    };
-    EXPECT_EQ(once("before"), "before\n");
+  void StopAndStartAll() {
+    EXPECT_EQ(Once("key", "before"), "before\n");
     if (clients_.has_value()) ScaleDown(*clients_, 0);
     const std::int64_t begin_us = JobJournal::NowUs();
-    while (members_->size() > 0) members_->Shrink();
+    members_->Scale(0);
     const std::int64_t stopped_us = JobJournal::NowUs();
     ScaleUp(*members_, kMembers);
     if (clients_.has_value()) ScaleUp(*clients_, kMembers);
@@ -193,9 +200,73 @@ class DeploymentTest : public ::testing::Test {
     std::cout << absl::StrFormat("stopping all took %.1f s; the job ran %.1f s later\n",
                                  static_cast<double>(stopped_us - begin_us) / 1e6,
                                  static_cast<double>(JobJournal::NowUs() - stopped_us) / 1e6);
-    EXPECT_EQ(once("after"), "before\n");
+    EXPECT_EQ(Once("key", "after"), "before\n");
     EXPECT_EQ(Journal().Overlaps(), 0);
     EXPECT_EQ(Journal().WrongTerms(), 0);
+  }
+
+  // "Back up" and "Restore" in docs/kubernetes.md.
+  void BackUpAndRestore() {
+    EXPECT_EQ(Once("saved", "first"), "first\n");
+    const process::Result backup =
+        members_->StartJob("backup", members_->JobTemplate("tenure-backup")).process().Wait();
+    ASSERT_EQ(backup.status, 0) << backup.err;
+    EXPECT_EQ(Once("later", "first"), "first\n");
+    const auto restore = [&](const std::string& file) {
+      Json job = members_->JobTemplate("tenure-restore");
+      ContainerOf(job)["env"].push_back({{"name", "BACKUP"}, {"value", file}});
+      return members_->StartJob("restore", job).process().Wait();
+    };
+    const std::string file =
+        backup.out.substr(backup.out.find("hour-"), sizeof("hour-03.backup") - 1);
+    EXPECT_THAT(restore(file).out, HasSubstr("stop all pods first"));
+    if (clients_.has_value()) ScaleDown(*clients_, 0);
+    members_->Scale(0);
+    const process::Result unnamed = restore("");
+    EXPECT_NE(unnamed.status, 0);
+    EXPECT_THAT(unnamed.out, HasSubstr(file));
+    const process::Result restored = restore(file);
+    ASSERT_EQ(restored.status, 0) << restored.err;
+    for (const int ordinal : {1, 2})
+      std::filesystem::remove_all(
+          platform_->Volume("shop", absl::StrCat("data-", members_->name(), "-", ordinal)));
+    members_->Scale(kMembers);
+    // This spares the test the 60 s.
+    EXPECT_EQ(
+        members_->StartJob("init", members_->JobTemplate("tenure-init")).process().Wait().status,
+        0);
+    members_->AwaitReady();
+    EXPECT_EQ(Once("saved", "second"), "first\n");
+    EXPECT_EQ(Once("later", "second"), "second\n");
+  }
+
+  // The certificate `monitor` gets the metrics, and may change nothing.
+  void Monitor() {
+    Json job = members_->JobTemplate("tenure-init");
+    job["spec"]["volumes"][0]["secret"]["secretName"] = "tenure-monitor";
+    ContainerOf(job)["command"] = {"tenure", "member", "remove", "tenure-2"};
+    EXPECT_THAT(members_->StartJob("remove", job).process().Wait().err,
+                HasSubstr("needs the role operate"));
+    if (FindProgram("prometheus").empty()) {
+      std::cout << "Skipped the scrapes: prometheus is missing; `tests/setup.sh ci` installs it\n";
+      return;
+    }
+    const std::string volume = platform_->Volume("shop", "prometheus");
+    std::filesystem::create_directories(volume);
+    std::filesystem::copy(TENURE_SOURCE_DIR "/examples/kubernetes/serve/prometheus.yml", volume);
+    job["spec"]["volumes"].push_back(
+        {{"name", "own"}, {"persistentVolumeClaim", {{"claimName", "prometheus"}}}});
+    ContainerOf(job)["volumeMounts"].push_back({{"name", "own"}, {"mountPath", "/own"}});
+    ContainerOf(job)["command"] = {"prometheus", "--config.file=/own/prometheus.yml",
+                                   "--storage.tsdb.path=/own/data"};
+    Pod& prometheus = members_->StartJob("prometheus", job);
+    EXPECT_TRUE(Poll([&] {
+      return absl::StrContains(
+          prometheus.Exec({"curl", "-qs", "localhost:9090/api/v1/query?query=sum(tenure_durable)"})
+              .out,
+          R"("3"])");
+    }));
+    platform_->Remove(prometheus);
   }
 
   int Voters() {
@@ -259,15 +330,17 @@ TEST_F(DeploymentTest, EmbeddedInMemoryRunsJobOnceWhileScaledUpdatedAndKilled) {
   ScaleUpdateAndKill();
 }
 
-TEST_F(DeploymentTest, ServeWithDisksKeepsItsDataWhenUpdatedAndWhenAllStop) {
+TEST_F(DeploymentTest, ServeWithDisksIsScrapedAndKeepsItsDataWhenUpdatedStoppedAndRestored) {
   ASSERT_NO_FATAL_FAILURE(Deploy("serve-disks"));
   Step("update the members", [&] { Update(*members_); });
-  StopAllAndStartInOrder();
+  Monitor();
+  StopAndStartAll();
+  BackUpAndRestore();
 }
 
 // With `memory:`, each replica wins an election of its own.
 TEST_F(DeploymentTest, JournalShowsJobTwiceAtOnceWithoutCommonElection) {
-  StatefulSet set(*platform_, Manifests("embedded"), "first");
+  StatefulSet set(*platform_, Manifests("embedded"), "shop");
   set.SetVariable("TENURE_CLUSTER", "memory:");
   ScaleUp(set, 2);
   EXPECT_TRUE(Poll([&] { return Journal().Overlaps() > 0 && Journal().WrongTerms() > 0; }));
@@ -276,7 +349,8 @@ TEST_F(DeploymentTest, JournalShowsJobTwiceAtOnceWithoutCommonElection) {
 TEST_F(FullDeploymentTest, EmbeddedWithDisksRunsJobOnceWhileScaledUpdatedKilledAndAllStop) {
   ASSERT_NO_FATAL_FAILURE(Deploy("embedded-disks"));
   ScaleUpdateAndKill();
-  StopAllAndStartInOrder();
+  StopAndStartAll();
+  BackUpAndRestore();
 }
 
 TEST_F(FullDeploymentTest, ServeInMemoryRunsJobOnceWhileScaledUpdatedAndKilled) {

@@ -19,11 +19,12 @@ Manifests::Manifests(const std::string& variant) {
   while (!(rendered >> std::ws).eof()) rendered >> objects_.emplace_back();
 }
 
-Json& Manifests::Of(const std::string& kind) {
+Json& Manifests::Of(const std::string& kind, const std::string& name) {
   for (Json& object : objects_) {
-    if (object.at("kind") == kind) return object;
+    if (object.at("kind") == kind && (name.empty() || object.at("metadata").at("name") == name))
+      return object;
   }
-  throw std::runtime_error("the manifests have no " + kind);
+  throw std::runtime_error("the manifests have no " + kind + " " + name);
 }
 
 Json& Manifests::HeadlessService() {

@@ -16,8 +16,8 @@ class Manifests {
   // Renders the folder examples/kubernetes/`variant` with kubectl, which needs no server for that.
   explicit Manifests(const std::string& variant);
 
-  // The first object of this kind. Throws if there is none.
-  Json& Of(const std::string& kind);
+  // The first object of this kind, and with this name if one is given. Throws if there is none.
+  Json& Of(const std::string& kind, const std::string& name = "");
   // The Service that governs the StatefulSet. Throws if there is none.
   Json& HeadlessService();
 

@@ -106,7 +106,12 @@ std::string Platform::IssueCertificate(const std::string& name_space, const std:
   fs::remove_all(issued);
   fs::create_directories(issued.parent_path());
   fs::rename(directory / "authority/secret", issued);
-  const fs::path volume = directory / "volumes" / name_space / "tenure-tls";
+  if (const fs::path rules = Volume(name_space, "tenure-rules"); fs::create_directories(rules)) {
+    fs::copy_file(directory / "authority/rules", rules / "rules");
+    fs::rename(directory / "authority/monitor", issued.parent_path() / "tenure-monitor");
+  }
+  fs::remove(directory / "authority/rules");
+  const fs::path volume = Volume(name_space, "tenure-tls");
   if (struct stat mounted = {}; stat((volume / "tls.key").c_str(), &mounted) == 0) {
     WriteSecret(issued, volume, absl::StrCat("..", ++secret_versions_), mounted.st_gid,
                 mounted.st_mode & ACCESSPERMS);
@@ -115,12 +120,20 @@ std::string Platform::IssueCertificate(const std::string& name_space, const std:
   return {std::istreambuf_iterator<char>(certificate), {}};
 }
 
+void Platform::AddRule(const std::string& name_space, const std::string& rule) {
+  std::ofstream(Volume(name_space, "tenure-rules") + "/rules", std::ios::app) << rule << '\n';
+}
+
+std::string Platform::Volume(const std::string& name_space, const std::string& name) const {
+  return absl::StrCat(scratch_.path(), "/volumes/", name_space, "/", name);
+}
+
 // The pods of a namespace share the volume.
 std::string Platform::MountSecret(const Json& pod_template, const std::string& name_space,
                                   const Json& secret) {
   const fs::path directory = scratch_.path();
   const std::string name = secret.at("secretName");
-  const fs::path volume = directory / "volumes" / name_space / name;
+  const fs::path volume = Volume(name_space, name);
   if (!fs::exists(volume)) {
     WriteSecret(
         directory / "secrets" / name_space / name, volume, absl::StrCat("..", ++secret_versions_),
@@ -145,17 +158,21 @@ Pod& Platform::Start(const Json& pod_template, const std::string& name_space,
       .root = absl::StrCat(scratch_.path(), "/roots/", number),
       .volumes = {}};
   const Json& spec = pod_template.at("spec");
-  for (const Json& volume : spec.at("volumes")) {
-    placement.volumes[volume.at("name")] =
-        MountSecret(pod_template, name_space, volume.at("secret"));
-  }
-  for (const std::string& claim : claims) {
-    const std::string disk =
-        absl::StrCat(scratch_.path(), "/volumes/", name_space, "/", claim, "-", name);
+  const auto claimed = [&](const std::string& claim) {
+    std::string disk = Volume(name_space, claim);
     fs::create_directories(disk + "/lost+found");
     GiveToGroup(disk, spec.at("securityContext").at("fsGroup"), 02775);
-    placement.volumes[claim] = disk;
+    return disk;
+  };
+  for (const Json& volume : spec.at("volumes")) {
+    placement.volumes[volume.at("name")] =
+        volume.contains("secret") ? MountSecret(pod_template, name_space, volume.at("secret"))
+        : volume.contains("configMap")
+            ? Volume(name_space, volume.at("configMap").at("name"))
+            : claimed(volume.at("persistentVolumeClaim").at("claimName"));
   }
+  for (const std::string& claim : claims)
+    placement.volumes[claim] = claimed(absl::StrCat(claim, "-", name));
   const std::lock_guard<std::mutex> lock(mutex_);
   Pod& pod = pods_.emplace_back(pod_template, std::move(placement));
   connected_.push_back(&pod);

@@ -33,8 +33,13 @@ class Platform {
   ~Platform();
 
   // Creates or renews the secret tenure-tls of a namespace, for the StatefulSet `name`. All secrets
-  // have the same authority. Returns the certificate in PEM.
+  // have the same authority. Returns the certificate in PEM. The first call also creates
+  // the secret tenure-monitor, and the ConfigMap tenure-rules.
   std::string IssueCertificate(const std::string& name_space, const std::string& name);
+  // Appends a line to the ConfigMap tenure-rules.
+  void AddRule(const std::string& name_space, const std::string& rule);
+  // The directory of a ConfigMap or a claim, which need not exist.
+  std::string Volume(const std::string& name_space, const std::string& name) const;
 
   // Starts a pod. `service` is its headless Service, or empty. `claims` names the volumes that
   // outlast the pod. The pod object lives as long as this platform.

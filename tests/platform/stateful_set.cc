@@ -35,7 +35,8 @@ StatefulSet::StatefulSet(Platform& platform, Manifests manifests, std::string na
       name_space_(std::move(name_space)),
       name_(manifests_.Of("StatefulSet").at("metadata").at("name")) {
   const Json& spec = manifests_.Of("StatefulSet").at("spec");
-  EXPECT_FALSE(spec.contains("podManagementPolicy") || spec.contains("updateStrategy"));
+  EXPECT_EQ(spec.at("podManagementPolicy"), "Parallel");
+  EXPECT_FALSE(spec.contains("updateStrategy"));
   EXPECT_TRUE(manifests_.HeadlessService().at("spec").value("publishNotReadyAddresses", false));
   platform_.IssueCertificate(name_space_, name_);
 }
@@ -53,9 +54,12 @@ Pod& StatefulSet::Start(int ordinal) {
   return pod;
 }
 
-int StatefulSet::Stop(Pod& pod, int signal) {
+void StatefulSet::BeginStop(Pod& pod, int signal) {
   if (!pod.process().running()) GiveUpOn(pod, "has exited");
   pod.process().Signal(signal);
+}
+
+int StatefulSet::AwaitStop(Pod& pod, int signal) {
   const int grace_s = pod.spec().at("terminationGracePeriodSeconds");
   const int status = pod.process().Wait(absl::Seconds(grace_s)).status;
   if (signal != SIGKILL && status == 128 + SIGKILL) GiveUpOn(pod, "outlasts its grace period");
@@ -70,19 +74,17 @@ void StatefulSet::SetVariable(const std::string& name, const std::string& value)
   }
 }
 
-void StatefulSet::Grow() {
-  AwaitReady();
-  pods_.push_back(&Start(size()));
-}
-
-int StatefulSet::Shrink() {
-  Pod& last = *pods_.back();
-  pods_.pop_back();
-  return Stop(last, SIGTERM);
+std::vector<int> StatefulSet::Scale(int replicas) {
+  while (size() < replicas) pods_.push_back(&Start(size()));
+  for (int ordinal = replicas; ordinal < size(); ++ordinal) BeginStop(pod(ordinal), SIGTERM);
+  std::vector<int> statuses;
+  for (; size() > replicas; pods_.pop_back()) statuses.push_back(AwaitStop(*pods_.back(), SIGTERM));
+  return statuses;
 }
 
 int StatefulSet::Replace(int ordinal, int signal) {
-  const int status = Stop(pod(ordinal), signal);
+  BeginStop(pod(ordinal), signal);
+  const int status = AwaitStop(pod(ordinal), signal);
   pods_.at(ordinal) = &Start(ordinal);
   return status;
 }
@@ -95,9 +97,11 @@ void StatefulSet::AwaitReady() {
   }
 }
 
-Pod& StatefulSet::StartJob(const std::string& name, const std::vector<std::string>& command) {
-  Json pod_template = manifests_.Of("CronJob").at("/spec/jobTemplate/spec/template"_json_pointer);
-  if (!command.empty()) pod_template.at("/spec/containers/0/command"_json_pointer) = command;
+Json StatefulSet::JobTemplate(const std::string& cron_job) {
+  return manifests_.Of("CronJob", cron_job).at("/spec/jobTemplate/spec/template"_json_pointer);
+}
+
+Pod& StatefulSet::StartJob(const std::string& name, const Json& pod_template) {
   return platform_.Start(pod_template, name_space_, name);
 }
 

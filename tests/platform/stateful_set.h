@@ -1,4 +1,4 @@
-// Plays the controller of a StatefulSet with the default policies, OrderedReady and RollingUpdate.
+// Plays the controller of a StatefulSet with the policies Parallel and RollingUpdate.
 #ifndef TENURE_TESTS_PLATFORM_STATEFUL_SET_H_
 #define TENURE_TESTS_PLATFORM_STATEFUL_SET_H_
 
@@ -28,21 +28,22 @@ class StatefulSet {
 
   // Changes a variable of the pods' template, for the pods that start from now on.
   void SetVariable(const std::string& name, const std::string& value);
-  // Adds a pod when all others are ready, and waits for its startup probe.
-  void Grow();
-  // Stops the last pod with SIGTERM. Returns its exit status.
-  int Shrink();
+  // Starts pods without waiting until others are ready, or stops the last ones together with
+  // SIGTERM. Returns the exit statuses of those.
+  std::vector<int> Scale(int replicas);
   // Stops a pod with `signal`, and starts its successor. Returns the exit status.
   int Replace(int ordinal, int signal);
   // Waits until all pods are ready.
   void AwaitReady();
 
-  // Starts a pod from the template of the Job for `tenure init`, or with another `command`.
-  Pod& StartJob(const std::string& name, const std::vector<std::string>& command = {});
+  // The template of the pods of a CronJob, such as "tenure-init".
+  Json JobTemplate(const std::string& cron_job);
+  Pod& StartJob(const std::string& name, const Json& pod_template);
 
  private:
   Pod& Start(int ordinal);
-  int Stop(Pod& pod, int signal);
+  static void BeginStop(Pod& pod, int signal);
+  int AwaitStop(Pod& pod, int signal);
 
   Platform& platform_;
   Manifests manifests_;

@@ -5,4 +5,5 @@ resources:
   - statefulset.yaml
   - headless-service.yaml
   - disruption-budget.yaml
+  - network-policy.yaml
   - init.yaml

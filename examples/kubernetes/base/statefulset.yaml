@@ -6,6 +6,8 @@ metadata:
 spec:
   replicas: 3  # at least the number of members
   serviceName: tenure
+  # Otherwise no deleted pod is replaced while an earlier one is unready.
+  podManagementPolicy: Parallel
   selector:
     matchLabels:
       app.kubernetes.io/component: replica
@@ -31,6 +33,8 @@ spec:
       topologySpreadConstraints:
         - topologyKey: kubernetes.io/hostname
           maxSkew: 1
+          # A drained member waits for a node without a member. Otherwise it would stay beside another one for good.
+          minDomains: 3
           whenUnsatisfiable: DoNotSchedule
           nodeTaintsPolicy: Honor
           labelSelector:
@@ -69,11 +73,15 @@ spec:
             - {name: TENURE_TLS_KEY, value: /etc/tenure/tls.key}
             - {name: TENURE_TLS_CA, value: /etc/tenure/ca.crt}
             - {name: TENURE_REQUIRE_TLS, value: "true"}
+            - {name: TENURE_PERMISSIONS, value: /etc/tenure-rules/rules}
+            # This counts only at the first start. Later, use `tenure limit`.
+            - {name: TENURE_LIMITS, value: key_memory_bytes=256MiB}
           ports:
             - {name: tenure, containerPort: 7400}
           resources:
-            # For a large state, see docs/sizing.md.
-            requests: {cpu: 100m, memory: 128Mi}
+            # A member needs the memory of the keys, 512 MiB of log, and 100 MiB (docs/sizing.md).
+            requests: {cpu: 100m, memory: 256Mi}
+            limits: {memory: 1Gi}
           securityContext:
             allowPrivilegeEscalation: false
             readOnlyRootFilesystem: true
@@ -82,7 +90,10 @@ spec:
           volumeMounts:
             # Without `subPath`, because such a mount never gets a renewed certificate.
             - {name: tls, mountPath: /etc/tenure, readOnly: true}
+            - {name: rules, mountPath: /etc/tenure-rules, readOnly: true}
       volumes:
+        - name: rules
+          configMap: {name: tenure-rules}
         - name: tls
           secret:
             secretName: tenure-tls

@@ -1,6 +1,9 @@
-# Adds a disk to each pod. Only members write to theirs.
+# Adds a disk to each pod, and Jobs for backups. Only members write to their disks.
 apiVersion: kustomize.config.k8s.io/v1alpha1
 kind: Component
+resources:
+  - backup.yaml
+  - restore.yaml
 patches:
   - target: {kind: StatefulSet}
     patch: |
@@ -11,6 +14,7 @@ patches:
             spec:
               accessModes: [ReadWriteOnce]
               resources:
+                # Has room for more than twice the keys that TENURE_LIMITS allows (docs/storage.md).
                 requests: {storage: 2Gi}
       - op: add
         path: /spec/template/spec/containers/0/volumeMounts/-
@@ -19,3 +23,69 @@ patches:
       - op: add
         path: /spec/template/spec/containers/0/env/-
         value: {name: TENURE_DATA, value: /var/lib/tenure/data}
+# The Jobs take these fields from the other objects.
+replacements:
+  - source:
+      kind: StatefulSet
+      fieldPath: metadata.name
+    targets:
+      - select: {kind: CronJob}
+        fieldPaths:
+          - spec.jobTemplate.spec.template.metadata.labels.[app.kubernetes.io/name]
+        options: {create: true}
+  - source:
+      kind: StatefulSet
+      fieldPath: metadata.name
+    targets:
+      - select: {kind: CronJob, name: tenure-restore}
+        fieldPaths:
+          - spec.jobTemplate.spec.template.spec.volumes.1.persistentVolumeClaim.claimName
+        options: {delimiter: "-", index: 1}
+  - source:
+      kind: StatefulSet
+      fieldPath: spec.template.spec.securityContext
+    targets:
+      - select: {kind: CronJob}
+        fieldPaths:
+          - spec.jobTemplate.spec.template.spec.securityContext
+        options: {create: true}
+  - source:
+      kind: StatefulSet
+      fieldPath: spec.template.spec.containers.0.securityContext
+    targets:
+      - select: {kind: CronJob}
+        fieldPaths:
+          - spec.jobTemplate.spec.template.spec.containers.0.securityContext
+        options: {create: true}
+  - source:
+      kind: StatefulSet
+      fieldPath: spec.template.spec.containers.0.image
+    targets:
+      - select: {kind: CronJob}
+        fieldPaths:
+          - spec.jobTemplate.spec.template.spec.containers.0.image
+        options: {create: true}
+  - source:
+      kind: StatefulSet
+      fieldPath: spec.template.spec.containers.0.env
+    targets:
+      - select: {kind: CronJob, name: tenure-restore}
+        fieldPaths:
+          - spec.jobTemplate.spec.template.spec.containers.0.env
+        options: {create: true}
+  - source:
+      kind: StatefulSet
+      fieldPath: spec.template.spec.containers.0.resources
+    targets:
+      - select: {kind: CronJob, name: tenure-restore}
+        fieldPaths:
+          - spec.jobTemplate.spec.template.spec.containers.0.resources
+        options: {create: true}
+  - source:
+      name: tenure-init
+      fieldPath: spec.jobTemplate.spec.template.spec.containers.0.env
+    targets:
+      - select: {kind: CronJob, name: tenure-backup}
+        fieldPaths:
+          - spec.jobTemplate.spec.template.spec.containers.0.env
+        options: {create: true}

@@ -12,6 +12,12 @@ labels:
     includeSelectors: true
 patches:
   - path: container.yaml
+  # The service's own port stays open to everybody.
+  - target: {kind: NetworkPolicy}
+    patch: |
+      - op: add
+        path: /spec/ingress/-
+        value: {ports: [{port: grpc}]}
   - target: {name: tenure}
     options: {allowNameChange: true}
     patch: |
