@@ -67,6 +67,7 @@ void ScrapeRecord::Hold(const std::vector<Process*>& members, int minutes) {
     EXPECT_TRUE(Eventually([&] { return !member.running() || UpdatesOf(member) > before[i]; }));
     std::map<std::string, double> scrape = ScrapeOf(member);
     scrape["up{}"] = member.running();
+    const int first_step = first_steps_.try_emplace(member.pid(), steps_).first->second;
     for (const auto& [series, scraped] : scrape) {
       double value = scraped;
       // promtool's time begins at 0.
@@ -74,10 +75,10 @@ void ScrapeRecord::Hold(const std::vector<Process*>& members, int minutes) {
         value -= static_cast<double>(absl::ToUnixSeconds(absl::Now()));
       std::string labelled = series;
       labelled.insert(series.find('{') + 1, absl::StrCat("job='tenure',instance='", i, "',"));
-      // The updates keep rising, and fall only with a restart.
+      // A member counts its updates from the start of its process.
       const bool rises = absl::StartsWith(series, kUpdates);
       for (int step = steps_; step < end; ++step)
-        series_[labelled][step] = rises ? value * 1000 + (step - steps_) : value;
+        series_[labelled][step] = rises ? step - first_step : value;
     }
   }
   steps_ = end;

@@ -24,6 +24,7 @@ class ScrapeRecord {
 
  private:
   int steps_ = 0;
+  std::map<pid_t, int> first_steps_;
   std::map<std::string, std::map<int, double>> series_;  // the values at each step
 };
 
