@@ -62,6 +62,12 @@ std::uint64_t KeyRoomIn(const DiskSpace& disk, std::uint64_t other_bytes,
   return fits - std::min(fits, other_bytes);
 }
 
+std::uint64_t SnapshotBytesOf(const machine::Machine& state) {
+  // Beside its data, a key counts 128 bytes in memory, and 80 in a snapshot.
+  constexpr std::uint64_t kSavedBytesPerKey = 128 - 80;
+  return state.key_bytes() - kSavedBytesPerKey * state.key_count() + state.bytes_besides_keys();
+}
+
 bool IsLow(const StorageStatus& storage, const machine::Machine& state) {
   return storage.disk_bytes != 0 &&
          (state.key_bytes_due() >= storage.key_room_bytes / 5 * 4 ||
@@ -106,9 +112,7 @@ StorageStatus Disks::Of(const MemberId& id) const {
 }
 
 bool Disks::SnapshotFits() const {
-  return core().snapshot().bytes + core().log_bytes() + state().key_bytes() +
-             state().bytes_besides_keys() <
-         usable_bytes_;
+  return core().snapshot().bytes + core().log_bytes() + SnapshotBytesOf(state()) < usable_bytes_;
 }
 
 std::vector<std::string> Disks::Warnings(absl::Span<const MemberStatus> members) const {

@@ -156,6 +156,15 @@ TEST_F(RoomOnDisksTest, StatusAndLogSayWhichMembersHaveADisk) {
   EXPECT_TRUE(cluster_.Logged(1, "keeps its data only in memory"));
 }
 
+// With a higher estimate, a member would put off snapshots that fit, until its log is full.
+TEST(SnapshotBytesOfTest, CountsEightyBytesForAKeyBesideItsData) {
+  constexpr std::uint64_t kKeys = 2000;
+  machine::Machine state = MachineWithKeys(kKeys, 10);
+  const std::uint64_t data_bytes = state.key_bytes() - 128 * kKeys;
+  EXPECT_LE(SnapshotBytesOf(state), data_bytes + 80 * kKeys + 1000);
+  EXPECT_GE(SnapshotBytesOf(state), WholeSnapshotOf(state).size());
+}
+
 // The table of docs/storage.md.
 TEST(KeyRoomInTest, GivesTheFiguresOfTheManual) {
   const auto room_mib = [](std::uint64_t disk_mib) {
