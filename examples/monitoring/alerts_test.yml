@@ -23,6 +23,20 @@ tests:
 
   - interval: 1m
     input_series:
+      - {series: 'up{job="orders",instance="b"}', values: '1 0x1500'}
+      - {series: 'tenure_has_leader{job="orders",instance="b",member="n1"}', values: '1 stale'}
+    alert_rule_test:
+      - alertname: TenureClusterDown
+        eval_time: 25h
+        exp_alerts:
+          - exp_labels: {severity: critical, job: orders}
+            exp_annotations:
+              summary: "No member of orders answers"
+              description: "Nothing is granted, and leases run out. Start the members."
+              runbook_url: docs/runbook.md#all-members-are-down
+
+  - interval: 1m
+    input_series:
       - {series: 'tenure_cluster_info{job="tenure",instance="a",member="n1",cluster_id="x"}', values: '1x9 stale'}
       - {series: 'tenure_cluster_info{job="tenure",instance="a",member="n1",cluster_id="y"}', values: '_x100 1x70'}
     alert_rule_test:

@@ -172,7 +172,7 @@ TEST_F(ApiServerTest, AcceptsAllVariantsRunsInitOnceAndEvictsOneMemberAtATime) {
   server_->Must(R"(
       kubectl delete -n shop job/tenure-init pdb/replica
       kubectl apply -n shop -k examples/kubernetes/embedded)");
-  EXPECT_EQ(server_->Must("kubectl get jobs -n shop -o name"), "");
+  EXPECT_EQ(server_->Must("kubectl get jobs -A -o name | sed /tenure-backup/d"), "");
   server_->Must(CommandsUnder("Update"));
   server_->Must(CommandsUnder("Certificates"));
   server_->Must("kubectl create namespace sales; kubectl create namespace monitoring");

@@ -162,7 +162,7 @@ TEST_F(BackupTest, RestoreUnderOtherNamesWaitsWhileAnOldMemberAnswersAtOneOfItsA
   // This outlasts the time for which a silent member is asked.
   const Result refused = RunTenure({"inspect", "locks", "--timeout=5s"}, old.address(0));
   EXPECT_THAT(refused.err, HasSubstr("this is member n3, not m3"));
-  EXPECT_THAT(RunTenure({"status"}, old.address(0)).out, Not(HasSubstr("member remove")));
+  EXPECT_THAT(RunTenure({"status"}, old.address(0)).out, Not(HasSubstr("gone for good")));
   old.member(2).Kill();
   EXPECT_EQ(RunTenure({"lock", "x", "--", "true"}, old.address(0)).status, 0);
 }
