@@ -4,8 +4,10 @@
 #include <netinet/in.h>
 #include <sys/socket.h>
 
+#include <csignal>
 #include <cstdint>
 #include <fstream>
+#include <list>
 #include <sstream>
 #include <string>
 #include <vector>
@@ -15,6 +17,7 @@
 #include "absl/strings/str_replace.h"
 #include "tenure/tenure.h"
 #include "tests/process/cluster.h"
+#include "tests/support/relay.h"
 #include "tests/support/status.h"
 #include "tests/support/watch.h"
 #include "transport/tls/bearer_token.h"
@@ -70,13 +73,25 @@ class ProxiesTest : public ProcessTest, public ::testing::WithParamInterface<con
     std::ofstream(Path("proxy.pem")) << Text("proxies/proxy.pem") << Text("proxies/proxy.key");
   }
 
+  // nginx's workers would outlive a killed master.
+  void TearDown() override {
+    for (Process& proxy : proxies_) {
+      if (proxy.running()) proxy.Signal(SIGTERM);
+      proxy.Wait();
+    }
+  }
+
   // Starts the proxies, and members that reach each other at the ports `listed`.
   void Start(Port listed, const std::vector<std::string>& flags = {}) {
     // Another process may take a port first.
     for (int attempt = 0; attempt < 5; ++attempt) {
       ports_ = FreePorts(kMembers * kPortsPerMember);
       members_.clear();
+      TearDown();
       proxies_.clear();
+      firewalls_.clear();
+      for (int member = 0; has_firewalls_ && member < kMembers; ++member)
+        firewalls_.emplace_back(RelayOptions{.port = PortOf(member, kOwn)});
       for (int member = 0; member < kMembers; ++member) StartMember(member, listed, flags);
       bool started = true;
       for (int member = 0; started && member < kMembers; ++member)
@@ -99,7 +114,8 @@ class ProxiesTest : public ProcessTest, public ::testing::WithParamInterface<con
       const std::string name = absl::StrCat(transport, "-", port);
       SCOPED_TRACE(name);
       const absl::StatusOr<Coordinator> client =
-          Open(absl::StrCat("tenure://", Endpoints(port), "?transport=", transport, settings));
+          Open(absl::StrCat("tenure://", Endpoints(port), "?transport=", transport, settings),
+               {.session = {.ttl = absl::Seconds(20)}});
       ASSERT_OK(client);
       absl::StatusOr<LockGuard> lock = client->mutex(name).Lock({.wait = absl::Seconds(30)});
       ASSERT_OK(lock) << lock.status() << Logs();
@@ -133,6 +149,34 @@ class ProxiesTest : public ProcessTest, public ::testing::WithParamInterface<con
     }
   }
 
+  // Each client takes a new lock, and still holds its first one.
+  void ExpectClientsGoOn() {
+    for (std::size_t i = 0; i < locks_.size(); ++i) {
+      EXPECT_OK(clients_[i].mutex("next").Lock({.wait = absl::Seconds(30)})) << Logs();
+      EXPECT_TRUE(locks_[i].Valid()) << locks_[i].status();
+    }
+  }
+
+  void DropFlows() {
+    for (Relay& firewall : firewalls_) firewall.DropFlows();
+  }
+
+  // Reloads all proxies, and waits until their old workers have closed their connections.
+  void Reload() {
+    for (int member = 0; member < kMembers; ++member) {
+      Process old = std::move(proxies_[2 * member]);
+      proxies_[2 * member] =
+          Process({FindProgram("haproxy"), "-db", "-f", Path(absl::StrCat("haproxy", member)),
+                   "-sf", absl::StrCat(old.pid())});
+      Process& nginx = proxies_[2 * member + 1];
+      nginx.Signal(SIGHUP);
+      old.Wait();
+      ASSERT_TRUE(nginx.AwaitErr("exited with code 0")) << Logs();
+    }
+  }
+
+  bool has_firewalls_ = false;  // between each member and its proxies
+
  private:
   int PortOf(int member, Port port) const { return ports_[member * kPortsPerMember + port]; }
   std::string Address(int member, Port port) const {
@@ -140,8 +184,11 @@ class ProxiesTest : public ProcessTest, public ::testing::WithParamInterface<con
   }
 
   std::string Configuration(const std::string& language, int member, Port plain, Port tls) const {
-    return absl::StrReplaceAll(Example(language), {{"10.0.0.1:7400", Address(member, plain)},
-                                                   {"127.0.0.1:7401", Address(member, kOwn)},
+    const std::string own =
+        has_firewalls_ ? std::next(firewalls_.begin(), member)->address() : Address(member, kOwn);
+    return absl::StrReplaceAll(Example(language), {{"hard-stop-after 30s", "hard-stop-after 300ms"},
+                                                   {"10.0.0.1:7400", Address(member, plain)},
+                                                   {"127.0.0.1:7401", own},
                                                    {"10.0.0.1:7402", Address(member, kPassThrough)},
                                                    {"10.0.0.1:7443", Address(member, tls)},
                                                    {"/etc/tenure/proxy.pem", Path("proxy.pem")},
@@ -153,14 +200,15 @@ class ProxiesTest : public ProcessTest, public ::testing::WithParamInterface<con
     return Eventually([&] { return !proxy.running() || Accepts(last_port); }) && proxy.running();
   }
 
-  // Each proxy is one process in the foreground, and uses only the test's directory.
+  // Each proxy runs in the foreground, and uses only the test's directory.
   bool StartProxies(int member) {
     const std::string haproxy = Path(absl::StrCat("haproxy", member));
     std::ofstream(haproxy) << "global\n  nbthread 1\n  maxconn 100\n  noreuseport\n"
                            << Configuration("haproxy", member, kHaproxyPlain, kHaproxyTls);
     const std::string nginx = Path(absl::StrCat("nginx", member));
-    std::string text = absl::StrCat("daemon off; master_process off; pid ", nginx,
-                                    ".pid; error_log stderr; events {} http { access_log off;");
+    std::string text =
+        absl::StrCat("daemon off; worker_shutdown_timeout 300ms; pid ", nginx,
+                     ".pid; error_log stderr notice; events {} http { access_log off;");
     for (const char* const use : {"client_body", "fastcgi", "proxy", "scgi", "uwsgi"})
       absl::StrAppend(&text, use, "_temp_path ", nginx, ".temp;");
     std::ofstream(nginx) << text << Configuration("nginx", member, kNginxPlain, kNginxTls) << "}";
@@ -208,7 +256,8 @@ class ProxiesTest : public ProcessTest, public ::testing::WithParamInterface<con
   }
 
   std::vector<int> ports_;
-  std::vector<Process> proxies_;
+  std::list<Relay> firewalls_;
+  std::vector<Process> proxies_;  // for each member its haproxy, then its nginx
   std::vector<Process> members_;
   std::vector<Coordinator> clients_;
   std::vector<LockGuard> locks_;  // one for each client
@@ -224,6 +273,23 @@ TEST_P(ProxiesTest, ClusterWorksThroughNginxInPlainText) {
   ASSERT_NO_FATAL_FAILURE(Start(kNginxPlain));
   AddClients(kNginxPlain);
   ExpectLocksSurviveTheLeader(kNginxPlain);
+}
+
+// The members reach each other through haproxy, which answers their pings itself. The locks' TTL
+// bounds the time without a leader.
+TEST_P(ProxiesTest, HoldersOutlastAReloadAndDroppedFlows) {
+  has_firewalls_ = true;
+  ASSERT_NO_FATAL_FAILURE(Start(kHaproxyPlain));
+  AddClients(kHaproxyPlain);
+  AddClients(kNginxPlain);
+  ASSERT_NO_FATAL_FAILURE(Reload());
+  ExpectClientsGoOn();
+  const Instant dropped = ReadMonotonicClocks();
+  DropFlows();
+  ExpectClientsGoOn();
+  RecordProperty("outage_ms",
+                 static_cast<int>(ReadMonotonicClocks().LeaderElapsedNs(dropped) / 1'000'000));
+  ExpectLocksSurviveTheLeader(kHaproxyPlain);
 }
 
 TEST_P(ProxiesTest, CertificatesPassThroughAndTokensWorkWhereTheProxyEndsTls) {

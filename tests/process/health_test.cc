@@ -25,6 +25,7 @@
 #include "tests/support/certificates.h"
 #include "tests/support/status.h"
 #include "tests/support/watch.h"
+#include "tests/transport/net/stranger.h"
 #include "transport/tls/bearer_token.h"
 
 namespace tenure::process {
@@ -376,6 +377,40 @@ TEST_F(HttpsTest, MemberThatMovesToTlsServesBothOnOnePortAndPresentsRenewedCerti
   EXPECT_EQ(Fetch("https://new.test" + port + "/livez", renamed), "000 ");
   Issue("n1", "DNS:n1.test,DNS:new.test");
   EXPECT_TRUE(Becomes("https://new.test" + port + "/livez", "200 ok\n", renamed));
+}
+
+TEST_F(HttpsTest, ConnectionEndsWithCloseNotify) {
+  Process member = ServeTls(1, {});
+  const std::string url = UrlOf(member);
+  const Result result = Process({FindProgram("openssl"), "s_client", "-quiet", "-msg", "-connect",
+                                 url.substr(url.rfind('/') + 1)},
+                                {.input = "GET /livez HTTP/1.0\r\n\r\n"})
+                            .Wait();
+  EXPECT_THAT(result.out, HasSubstr("<<< TLS 1.3, Alert [length 0002], warning close_notify"))
+      << result.err;
+}
+
+// OpenSSL keeps no issuers in a session ticket.
+TEST_F(HttpsTest, ClientOfAnIntermediateAuthorityMayResumeItsSession) {
+  const for_testing::Authority issuer("issuer", &authority_);
+  Save("far", issuer.Issue("DNS:far"));
+  Write("issuer.pem", issuer.pem());
+  Process member = ServeTls(1, {"--require-tls"});
+  ASSERT_TRUE(Becomes(UrlOf(member) + "/livez", "200 ", With({})));
+  std::string hello = net::Opening("/tenure.v1.Tenure/Client");
+  hello += net::Data(net::ClientHelloMessage());
+  for (const char* const session : {"-sess_out", "-sess_in"}) {
+    // A member on http2 issues no tickets.
+    if (session == std::string("-sess_in") && !std::filesystem::exists(Path("session"))) break;
+    Process client({FindProgram("openssl"), "s_client", "-quiet", "-alpn", "h2", "-connect",
+                    Address(0), "-cert", Path("far.pem"), "-key", Path("far.key"), "-cert_chain",
+                    Path("issuer.pem"), session, Path("session")},
+                   {.input = hello});
+    // The member's hello has its name.
+    EXPECT_TRUE(Eventually(
+        [&] { return absl::StrContains(client.out(), "\x12\x02n1") || !client.running(); }));
+    EXPECT_THAT(client.out(), HasSubstr("\x12\x02n1")) << session << member.err();
+  }
 }
 
 TEST_F(HttpsTest, RequiredTlsNeedsValidCertificateExceptForProbesWhichRevealNoNames) {

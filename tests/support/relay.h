@@ -25,6 +25,9 @@ class Relay {
   ~Relay();
 
   const std::string& address() const { return address_; }
+  // Stops forwarding on the present connections without closing them, like a firewall that has lost
+  // its state. New connections work.
+  void DropFlows() { drops_ = true; }
 
  private:
   void Run();
@@ -33,6 +36,7 @@ class Relay {
   Descriptor listening_;
   std::string address_;
   std::atomic<bool> ending_ = false;
+  std::atomic<bool> drops_ = false;
   std::thread thread_;
 };
 

@@ -8,6 +8,7 @@
 #include "absl/status/status.h"
 #include "absl/strings/ascii.h"
 #include "absl/strings/escaping.h"
+#include "absl/strings/match.h"
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/string_view.h"
@@ -19,8 +20,9 @@ namespace {
 
 absl::Status CheckEndpoint(const std::string& endpoint) {
   if (!HostPort(endpoint).IsAddress()) {
-    return absl::InvalidArgumentError(
-        absl::StrCat("'", endpoint, "' is not host:port; give members as 10.0.0.1:7400"));
+    return absl::InvalidArgumentError(absl::StrCat(
+        "'", endpoint, "' is not host:port; give members as 10.0.0.1:7400",
+        absl::StrContains(endpoint, '/') ? ", or an etcd as etcd://10.0.0.1:2379/PREFIX" : ""));
   }
   return absl::OkStatus();
 }

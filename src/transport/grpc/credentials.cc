@@ -33,7 +33,7 @@ std::string Presented(const ::grpc::AuthContext& other) {
 }  // namespace
 
 std::shared_ptr<::grpc::ServerCredentials> ServerCredentialsOf(
-    const std::shared_ptr<const Tls>& tls) {
+    const std::shared_ptr<const Tls>& tls, const std::shared_ptr<KnownIssuers>& issuers) {
   // No channel may share this provider. When a channel starts to watch the authorities, gRPC stops
   // passing on new certificates (WatchTlsCertificates in grpc_tls_certificate_distributor.cc).
   const std::string copy = tls->PathOfOwn();
@@ -50,7 +50,10 @@ std::shared_ptr<::grpc::ServerCredentials> ServerCredentialsOf(
   // in-memory file `copy` open for as long as gRPC may read it.
   options.set_certificate_verifier(
       ::grpc::experimental::ExternalCertificateVerifier::Create<TlsVerifier>(
-          [tls](const std::string& /*pem*/) { return absl::OkStatus(); }));
+          [tls, issuers](const std::string& pem) {
+            if (!pem.empty()) issuers->Learn(CertificatesIn(pem).intact, *tls);
+            return absl::OkStatus();
+          }));
   return ::grpc::experimental::TlsServerCredentials(options);
 }
 
@@ -77,9 +80,13 @@ std::shared_ptr<::grpc::ChannelCredentials> ChannelCredentialsOf(
   return ::grpc::experimental::TlsCredentials(options);
 }
 
-Chain PresentedIn(const ::grpc::AuthContext& other) {
+Chain PresentedIn(const ::grpc::AuthContext& other, const KnownIssuers& issuers) {
   const std::string pem = Presented(other);
-  return pem.empty() ? Chain() : CertificatesIn(pem).intact;
+  Chain chain = pem.empty() ? Chain() : CertificatesIn(pem).intact;
+  const std::vector<::grpc::string_ref> resumed =
+      other.FindPropertyValues(GRPC_SSL_SESSION_REUSED_PROPERTY);
+  if (!chain.empty() && !resumed.empty() && resumed.front() == "true") issuers.AppendTo(chain);
+  return chain;
 }
 
 }  // namespace tenure::net

@@ -9,7 +9,9 @@
 
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
+#include "base/host_port.h"
 #include "transport/grpc/credentials.h"
+#include "transport/net/resolver.h"
 
 namespace tenure::net {
 namespace {
@@ -20,10 +22,16 @@ int ArgumentMs(absl::Duration time) {
   return static_cast<int>(absl::ToInt64Milliseconds(std::min(time, absl::Hours(24 * 24))));
 }
 
-::grpc::ChannelArguments Arguments(const ClientStream::Options& options) {
+::grpc::ChannelArguments Arguments(const std::string& address,
+                                   const ClientStream::Options& options) {
   const int dead_ms = ArgumentMs(options.dead_after);
   const int connect_ms = ArgumentMs(options.connect_timeout);
   ::grpc::ChannelArguments arguments;
+  // The channel's target is an IP address, but a proxy may route by the host's name. gRPC sends
+  // this as :authority, and its host as TLS's server name (Chttp2SecureClientChannelFactory in
+  // chttp2_connector.cc).
+  if (const HostPort parts(address); !IsIpAddress(std::string(parts.host)) && !parts.bracketed)
+    arguments.SetString(GRPC_ARG_DEFAULT_AUTHORITY, address);
   // Turns off bandwidth probes, because they send pings. Uses a large HTTP/2 flow-control window,
   // because it needs fewer window updates.
   arguments.SetInt("grpc.http2.bdp_probe", 0);
@@ -56,6 +64,14 @@ bool SaysTimeout(const std::string& message) {
          absl::StrContains(message, "timed out");
 }
 
+// A proxy answers with 404 until it has loaded its routes. gRPC reports that as if the server
+// lacked the method (CheckServerMetadata in http_client_filter.cc).
+absl::StatusCode CodeOf(const ::grpc::Status& status) {
+  return absl::StrContains(status.error_message(), "header with status: 404")
+             ? absl::StatusCode::kUnavailable
+             : static_cast<absl::StatusCode>(status.error_code());
+}
+
 // Shortens gRPC's error message to its cause.
 std::string CauseOf(const std::string& message) {
   const char* const what =
@@ -76,7 +92,7 @@ void GrpcClientStream::Dial(const std::string& target) {
   stub_ = std::make_unique<::grpc::GenericStub>(::grpc::CreateCustomChannel(
       target,
       dial() == nullptr ? ::grpc::InsecureChannelCredentials() : ChannelCredentialsOf(dial()),
-      Arguments(settings().options)));
+      Arguments(settings().address, settings().options)));
   call_ = stub_->PrepareCall(context_.get(), settings().method, grpc_loop()->queue());
   call_->StartCall(&started_);
 }
@@ -112,8 +128,8 @@ void GrpcClientStream::OnFinished() {
   context_.reset();
   stub_.reset();
   const ::grpc::Status status = std::exchange(status_, {});
-  OnEnded({static_cast<absl::StatusCode>(status.error_code()), CauseOf(status.error_message())},
-          status.error_message(), SaysTimeout(status.error_message()));
+  OnEnded({CodeOf(status), CauseOf(status.error_message())}, status.error_message(),
+          SaysTimeout(status.error_message()));
 }
 
 }  // namespace tenure::net

@@ -30,7 +30,7 @@ class GrpcServer final : public StreamServer {
     builder.AddChannelArgument("grpc.http2.max_ping_strikes", 0);
     builder.AddChannelArgument(GRPC_ARG_TCP_MIN_READ_CHUNK_SIZE, kReadChunkBytes);
     builder.RegisterAsyncGenericService(&service_);
-    if (tls != nullptr) tls_listener_.emplace(builder, ServerCredentialsOf(tls));
+    if (tls != nullptr) tls_listener_.emplace(builder, ServerCredentialsOf(tls, issuers_));
     auto queue = builder.AddCompletionQueue();
     server_ = builder.BuildAndStart();  // no listening port: the acceptor listens
     loop_ = std::make_unique<GrpcLoop>(Pacing::RulesFor(options.spin), std::move(queue));
@@ -44,7 +44,7 @@ class GrpcServer final : public StreamServer {
   }
 
   void Serve(Acceptor* acceptor, ServerStream::Owner* owner) override {
-    GrpcServerStream::Accept({loop_.get(), &service_, acceptor, owner});
+    GrpcServerStream::Accept({loop_.get(), &service_, acceptor, issuers_.get(), owner});
   }
 
   void HandOver(int socket, std::shared_ptr<Connection> connection) override {
@@ -58,6 +58,7 @@ class GrpcServer final : public StreamServer {
   }
 
  private:
+  const std::shared_ptr<KnownIssuers> issuers_ = std::make_shared<KnownIssuers>();
   ::grpc::AsyncGenericService service_;
   std::unique_ptr<::grpc::Server> server_;
   std::optional<TlsListener> tls_listener_;  // refers to server_, so it must be destroyed first

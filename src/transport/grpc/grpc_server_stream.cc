@@ -28,7 +28,9 @@ void GrpcServerStream::OnAccepted(bool ok) {
       absl::StrCat("cannot find the connection that gRPC calls '", context_.peer(), "'")));
 }
 
-Chain GrpcServerStream::presented() const { return PresentedIn(*context_.auth_context()); }
+Chain GrpcServerStream::presented() const {
+  return PresentedIn(*context_.auth_context(), *source_.issuers);
+}
 
 void GrpcServerStream::Abandon() {
   // If no call has arrived yet, gRPC ends the pending RequestCall when the server shuts down.

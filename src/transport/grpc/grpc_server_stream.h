@@ -6,6 +6,7 @@
 
 #include <string>
 
+#include "transport/grpc/known_issuers.h"
 #include "transport/grpc/rpc_stream.h"
 #include "transport/net/acceptor.h"
 #include "transport/streams/server_stream.h"
@@ -20,6 +21,7 @@ class GrpcServerStream final
     GrpcLoop* loop;
     ::grpc::AsyncGenericService* service;
     Acceptor* acceptor;
+    const KnownIssuers* issuers;
     Owner* owner;
   };
 

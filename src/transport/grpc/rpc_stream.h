@@ -80,6 +80,7 @@ class RpcStream : public Base {
 
   void OnRead(bool ok) {
     reading_ = false;
+    if (!ok && !this->broken() && this->OnInputEnded()) return;
     if (!ok || this->broken()) return OnFailure();
     const ReceivedFrame frame(&incoming_);
     if (!frame.ok()) return OnFailure();
@@ -117,7 +118,7 @@ class RpcStream : public Base {
     writing_ = false;
     if (this->broken()) OnLastWritten();
     if (!ok || this->broken()) return OnFailure();
-    if (!this->outgoing().empty()) this->FlushSoon();
+    this->outgoing().empty() ? this->OnWrittenAll() : this->FlushSoon();
   }
 
   void OnFailure() {

@@ -22,8 +22,7 @@ constexpr std::size_t kStatusMessageBytesMax = 2 << 10;
 absl::StatusOr<std::optional<absl::string_view>> FrameReader::Next(std::size_t max_bytes) {
   const absl::string_view left = absl::string_view(bytes_).substr(taken_);
   if (left.size() >= kMessagePrefixBytes) {
-    if (left.front() != 0)
-      return absl::UnimplementedError("Tenure does not accept compressed messages");
+    if (left.front() != 0) return FrameIsCompressed();
     std::size_t size = 0;
     for (const char byte : left.substr(1, 4)) size = size << 8 | static_cast<std::uint8_t>(byte);
     if (size > max_bytes) return FrameTooLarge(size, max_bytes);
@@ -99,12 +98,13 @@ absl::Status StatusOfTrailers(absl::string_view code, absl::string_view encoded_
   return {known ? static_cast<absl::StatusCode>(number) : absl::StatusCode::kUnknown, message};
 }
 
-// The codes of https://github.com/grpc/grpc/blob/master/doc/http-grpc-status-mapping.md.
+// The codes of https://github.com/grpc/grpc/blob/master/doc/http-grpc-status-mapping.md. But 404
+// is no lasting error here: a proxy answers with it until it has loaded its routes.
 absl::Status StatusOfHttp(absl::string_view http_status) {
   using Code = absl::StatusCode;
   constexpr std::pair<const char*, Code> kCodes[] = {
       {"400", Code::kInternal},         {"401", Code::kUnauthenticated},
-      {"403", Code::kPermissionDenied}, {"404", Code::kUnimplemented},
+      {"403", Code::kPermissionDenied}, {"404", Code::kUnavailable},
       {"429", Code::kUnavailable},      {"502", Code::kUnavailable},
       {"503", Code::kUnavailable},      {"504", Code::kUnavailable}};
   Code code = Code::kUnknown;

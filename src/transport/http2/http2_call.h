@@ -30,10 +30,11 @@ struct Http2Call {
   FrameQueue* outgoing = nullptr;  // null: no further frame is sent
 
   // ---- The session sets these, and the stream reads them
-  std::string method;  // on a server; empty if the request is not gRPC's
+  std::string method;  // on a server
   FrameReader reader;
-  bool is_new =
-      false;  // on a server: the request's headers are complete, and no stream has the call yet
+  std::uint64_t received_bytes = 0;  // all that `reader` has got
+  // On a server: the request's headers are complete, and no stream has the call yet.
+  bool is_new = false;
   bool sending = false;  // frames wait for HTTP/2's flow control or for the socket
   // Set once the other side sends no more: a server's final status, or why the call broke.
   std::optional<absl::Status> end;
@@ -47,6 +48,7 @@ struct Http2Call {
   bool responded = false;
   std::optional<absl::Status> final_status;  // on a server: to be sent after the current frame
   // The values of these headers.
+  std::string http_method;
   std::string http_status;
   std::string content_type;
   std::string grpc_status;

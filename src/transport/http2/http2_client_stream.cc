@@ -67,20 +67,21 @@ void Http2ClientStream::Cancel() {
   if (connection() != nullptr) connection()->Close(absl::CancelledError("closed"));
 }
 
-// Detects a host that has vanished, or a process that is stopped. Members send keep-alives, but
-// those of 0.1.0 and some proxies only answer pings. The times are those that gRPC's library gets.
+// Detects a host that has vanished, or a process that is stopped. Members of 0.1.0 send no
+// keep-alives, and only answer pings. The times are those that gRPC's library gets.
 void Http2ClientStream::OnWatch(absl::Duration interval) {
   if (!open()) return;
-  if (std::exchange(bytes_seen_, bytes_received()) != bytes_received() || paused()) {
-    silent_for_ = absl::ZeroDuration();
+  const std::uint64_t bytes = connection()->bytes_received();
+  if (std::exchange(bytes_seen_, bytes) != bytes || paused()) {
+    idle_for_ = absl::ZeroDuration();
     pinged_ = false;
     return;
   }
-  silent_for_ += interval;
+  idle_for_ += interval;
   const absl::Duration dead_after = settings().options.dead_after;
-  if (silent_for_ < (pinged_ ? dead_after : dead_after * 0.7)) return;
+  if (idle_for_ < (pinged_ ? dead_after : dead_after * 0.7)) return;
   if (std::exchange(pinged_, true)) return TimeOut("does not answer a ping");
-  silent_for_ = absl::ZeroDuration();
+  idle_for_ = absl::ZeroDuration();
   connection()->session().Ping();
   connection()->Flush();
 }

@@ -20,7 +20,7 @@ class Http2ClientStream final : public Http2Stream<ClientStream> {
       : Http2Stream(loop, std::move(settings)), epoll_loop_(loop) {}
 
   std::uint64_t bytes_received() const override {
-    return connection() == nullptr ? 0 : connection()->bytes_received();
+    return call() == nullptr ? 0 : call()->received_bytes;
   }
 
  private:
@@ -31,8 +31,8 @@ class Http2ClientStream final : public Http2Stream<ClientStream> {
   void OnInput() override;
 
   EpollLoop* const epoll_loop_;
-  std::uint64_t bytes_seen_ = 0;  // bytes_received() at the previous OnWatch
-  absl::Duration silent_for_;
+  std::uint64_t bytes_seen_ = 0;  // the connection's received bytes at the previous OnWatch
+  absl::Duration idle_for_;
   bool pinged_ = false;  // a ping was sent during this silence
 };
 

@@ -48,6 +48,10 @@ void Http2Connection::Close(const absl::Status& why) {
   DispatchSoon();
   if (self_ == nullptr) return;
   loop_->Unwatch(socket_.get(), this);
+  if (tls_ != nullptr && unsent_.empty()) {
+    tls_->SayGoodbye(&unsent_);
+    Write();
+  }
   // Ends the connection even if the acceptor or a forked child has a duplicate of the socket.
   shutdown(socket_.get(), SHUT_RDWR);
   socket_.Close();

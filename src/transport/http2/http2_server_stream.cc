@@ -25,8 +25,7 @@ void Http2ServerStream::OnInput() {
     Detach();
     return OnEnded();
   }
-  if (awaits_answer()) return;
-  if (const std::optional<absl::Status>& end = call()->end; end.has_value()) Close(*end);
+  if (call()->end.has_value() && open() && !paused()) OnInputEnded();
 }
 
 void Http2ServerStream::Finish() {

@@ -217,10 +217,18 @@ std::shared_ptr<Http2Call> Http2Session::Request(absl::string_view method,
 
 void Http2Session::Respond(Http2Call& call) {
   if (call.closed || std::exchange(call.responded, true)) return;
-  const std::array<nghttp2_nv, 2> headers = {Field(":status", "200"),
-                                             Field("content-type", "application/grpc")};
+  const std::array<nghttp2_nv, 3> headers = {Field(":status", "200"),
+                                             Field("content-type", "application/grpc"),
+                                             Field("grpc-accept-encoding", "identity")};
   const nghttp2_data_provider data = Callbacks::Data();
   nghttp2_submit_response(session_.get(), call.id, headers.data(), headers.size(), &data);
+}
+
+// With gRPC's usual status 200, a load balancer's check would pass on any member.
+void Http2Session::RefusePage(Http2Call& call, absl::string_view http_status) {
+  call.discards = true;
+  const std::array<nghttp2_nv, 2> headers = {Field(":status", http_status), Field("allow", "POST")};
+  nghttp2_submit_response(session_.get(), call.id, headers.data(), headers.size(), nullptr);
 }
 
 void Http2Session::Finish(Http2Call& call, absl::Status status) {
@@ -268,6 +276,7 @@ bool Http2Session::OnHeader(std::int32_t id, absl::string_view name, absl::strin
   Http2Call* const call = Find(id);
   if (call == nullptr) return true;
   std::string* const field = name == ":path"          ? &call->method
+                             : name == ":method"      ? &call->http_method
                              : name == ":status"      ? &call->http_status
                              : name == "content-type" ? &call->content_type
                              : name == "grpc-status"  ? &call->grpc_status
@@ -283,6 +292,7 @@ void Http2Session::OnData(std::int32_t id, absl::string_view data) {
   Http2Call* const call = Find(id);
   if (call == nullptr || call->discards) return;
   call->reader.Append(data);
+  call->received_bytes += data.size();
   call->unconsumed_bytes += data.size();
 }
 
@@ -306,7 +316,8 @@ void Http2Session::OnFrameReceived(const nghttp2_frame& frame) {
   }
   if (headers && frame.headers.cat == NGHTTP2_HCAT_REQUEST) {
     // A web page can make a browser send a POST, but not with this content type.
-    if (!IsGrpc(call->content_type)) call->method.clear();
+    if (!IsGrpc(call->content_type)) return RefusePage(*call, "415");
+    if (call->http_method != "POST") return RefusePage(*call, "405");
     call->is_new = true;
   }
   if (ends) call->end = absl::UnavailableError("the other side closed the connection");

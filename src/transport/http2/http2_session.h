@@ -93,6 +93,8 @@ class Http2Session {
   void OnFrameSent(const nghttp2_frame& frame);
   void OnStreamClosed(std::int32_t id, std::uint32_t error);
   ssize_t OnRoomForData(std::int32_t id, char* to, std::size_t room, std::uint32_t* flags);
+  // Answers a request that is not gRPC's. No stream gets the call.
+  void RefusePage(Http2Call& call, absl::string_view http_status);
   // Adds the reason that the other side gave for ending the connection, if it gave one.
   absl::Status WithGoAway(const absl::Status& why) const;
   // Records why the connection ends, and queues a GOAWAY. Returns false.

@@ -20,6 +20,7 @@
 #include "absl/strings/str_cat.h"
 #include "base/close_on_fork.h"
 #include "base/descriptor.h"
+#include "base/require.h"
 #include "base/start_thread.h"
 #include "tenure/loop.h"
 #include "transport/net/first_bytes.h"
@@ -30,6 +31,9 @@ namespace {
 
 constexpr unsigned kDeadAfterMs = 10'000;
 constexpr std::uint64_t kHurryBytes = 256 << 10;
+constexpr std::uint64_t kWaitingBytesMax = 6 << 20;
+// More than what gRPC, HTTP/2 and TLS add to a short frame, with the answers to the reply.
+constexpr std::int64_t kFrameOverheadBytes = 128;
 // How often a connection's first bytes may be peeked at before it is closed. Each peek parses all
 // bytes again. Even the longest ClientHello arrives in fewer TCP segments.
 constexpr int kPeeksMax = 64;
@@ -43,8 +47,11 @@ constexpr std::size_t kReserveShare = 8;
 // for connections, so that the process can still open its own files.
 constexpr rlim_t kLeastReserve = 48;
 constexpr rlim_t kLeastOwn = 16;
+// The last connections are for health checks alone, so that a platform does not restart a member
+// for being full. They take at most half of the reserve.
+constexpr std::size_t kProbesMax = 4;
 // How long a connection in the reserved capacity stays open once it has sent a frame but has no
-// admitted stream, as after a refusal. This is short, because the client only has to read the
+// stream, as after a refusal. This is short, because the client only has to read the
 // reason.
 constexpr absl::Duration kRefusedTimeout = absl::Milliseconds(100);
 
@@ -110,7 +117,7 @@ std::shared_ptr<Connection> Acceptor::Find(absl::string_view name) {
   for (const auto& [fd, connection] : connections_) {
     if (remote.empty() || connection->remote_ != remote) continue;
     found = connection;
-    if (found->streams_.load(std::memory_order_relaxed) == 0) break;
+    if (found->greeted_.load(std::memory_order_relaxed) == 0) break;
   }
   return found;
 }
@@ -161,21 +168,31 @@ bool Acceptor::AcceptAll() {
   return true;
 }
 
-// Whether the new connection `fd` fits into the normal capacity, only into the reserve, or not at
-// all. `fd` serves as the number of open files, because the kernel always assigns the lowest free
-// descriptor (open(2)).
-Acceptor::Room Acceptor::RoomFor(int fd) const {
+// The room for the new connection `fd`. `fd` serves as the number of open files, because the kernel
+// always assigns the lowest free descriptor (open(2)).
+Room Acceptor::RoomFor(int fd) const {
   rlimit files = {};
   getrlimit(RLIMIT_NOFILE, &files);
   const auto used = static_cast<rlim_t>(fd);
   const rlim_t reserve = std::max(files.rlim_cur / kReserveShare, kLeastReserve);
   const std::size_t connections = connections_.size();
   if (used + kLeastOwn >= files.rlim_cur || connections >= limits_.connections) return Room::kNone;
+  const std::size_t probes = std::min(kProbesMax, limits_.connections / kReserveShare / 2);
+  // Each connection has two descriptors.
+  if (used + kLeastOwn + 2 * kProbesMax >= files.rlim_cur ||
+      connections + probes >= limits_.connections) {
+    return Room::kProbes;
+  }
   if (used + reserve >= files.rlim_cur ||
       connections >= limits_.connections - limits_.connections / kReserveShare) {
     return Room::kReserve;
   }
   return Room::kForAll;
+}
+
+Room Acceptor::RoomNow() const {
+  const Descriptor lowest(fcntl(wake_, F_DUPFD_CLOEXEC, STDERR_FILENO + 1));
+  return lowest.open() ? RoomFor(lowest.get()) : Room::kNone;
 }
 
 void Acceptor::Accepted(int fd) {
@@ -188,10 +205,10 @@ void Acceptor::Accepted(int fd) {
   // If the normal capacity is used up, evicts connections that have not sent a hello: up to two for
   // each new connection, so that their number falls. The bound of two is needed because the server
   // closes an evicted socket only later, and RoomFor may not improve until then.
-  for (int ended = 0; ended < 2 && room != Room::kForAll && EvictStranger(); ++ended) {
+  for (int ended = 0; ended < 2 && room != Room::kForAll && EvictStranger(room); ++ended) {
     room = RoomFor(fd);
   }
-  connection->from_reserve_ = room == Room::kReserve;
+  connection->room_ = room;
   connection->duplicate_ = room == Room::kNone ? -1 : fcntl(fd, F_DUPFD_CLOEXEC, STDERR_FILENO + 1);
   if (connection->duplicate_ < 0) {
     close(fd);
@@ -287,8 +304,14 @@ void Acceptor::Watch(Instant now) {
   std::uint64_t unfinished = 0;
   hurry_ = false;
   peers_only_ = true;
+  std::optional<Room> room;
   for (auto at = connections_.begin(); at != connections_.end();) {
     const std::shared_ptr<Connection> connection = (at++)->second;
+    // A proxy keeps its connection for later clients.
+    if (connection->room() != Room::kForAll) {
+      if (!room.has_value()) room = RoomNow();
+      connection->room_ = std::min(connection->room(), *room);
+    }
     if (!Inspect(*connection, now)) {
       End(connection);
       continue;
@@ -309,14 +332,11 @@ bool Acceptor::Inspect(Connection& connection, Instant now) {
   if (getsockopt(connection.duplicate_, IPPROTO_TCP, TCP_INFO, &info, &size) != 0) return false;
   if (info.tcpi_state != 1 /* TCP_ESTABLISHED */) return false;
 
-  connection.bytes_received_.store(info.tcpi_bytes_received, std::memory_order_relaxed);
+  CountBytes(connection, info.tcpi_bytes_received);
   const std::uint64_t frames = connection.frames_.load(std::memory_order_relaxed);
-  if (frames != connection.frames_seen_) {
-    connection.frames_seen_ = frames;
-    connection.bytes_seen_ = info.tcpi_bytes_received;
-  }
-  connection.unfinished_ = info.tcpi_bytes_received - connection.bytes_seen_;
-  const bool has_hello = connection.streams_.load(std::memory_order_relaxed) > 0;
+  const int streams = connection.streams_.load(std::memory_order_relaxed);
+
+  const bool has_hello = connection.greeted_.load(std::memory_order_relaxed) > 0;
   if (has_hello || connection.had_hello_) connection.no_hello_since_ = now;
   connection.had_hello_ = has_hello;
 
@@ -327,13 +347,32 @@ bool Acceptor::Inspect(Connection& connection, Instant now) {
   const auto over = [now](Instant since, absl::Duration timeout) {
     return now.LeaderElapsedNs(since) > absl::ToInt64Nanoseconds(timeout);
   };
-  const bool refused = connection.from_reserve_ && frames > 0;
+  const bool refused = connection.room() != Room::kForAll && frames > 0 && streams == 0;
   const absl::Duration timeout = refused ? kRefusedTimeout : limits_.handshake_timeout;
   const bool makes_progress =
       in_handshake && (connection.queued_ || !over(connection.moved_at_, timeout));
   const bool too_late =
       over(connection.no_hello_since_, makes_progress ? kHandshakeStepsMax * timeout : timeout);
-  return !too_late && connection.unfinished_ <= limits_.unfinished_bytes;
+  // Divides, because the limit may be the largest number.
+  const std::uint64_t beyond =
+      std::max(connection.unfinished_, kWaitingBytesMax) - kWaitingBytesMax;
+  return !too_late &&
+         beyond / static_cast<std::uint64_t>(std::max(streams, 1)) <= limits_.frame_bytes;
+}
+
+// `received` is the kernel's count for the connection.
+void Acceptor::CountBytes(Connection& connection, std::uint64_t received) {
+  const auto undelivered =
+      static_cast<std::int64_t>(received - connection.delivered_.load(std::memory_order_relaxed));
+  const Connection::Round round = connection.rounds_.load(std::memory_order_relaxed);
+  if (std::exchange(connection.round_seen_, round) != round ||
+      undelivered < connection.undelivered_before_) {
+    connection.undelivered_before_ = undelivered;
+  }
+  connection.unfinished_ = static_cast<std::uint64_t>(undelivered - connection.undelivered_before_);
+  const auto frames = static_cast<std::int64_t>(connection.frames_.load(std::memory_order_relaxed));
+  connection.progress_bytes_.store(undelivered - frames * kFrameOverheadBytes,
+                                   std::memory_order_relaxed);
 }
 
 void Acceptor::EndLargest() {
@@ -344,12 +383,15 @@ void Acceptor::EndLargest() {
 }
 
 // Evicts a connection without a valid hello, so that such connections cannot lock out members and
-// clients. Prefers the oldest connection whose protocol is still unknown, and otherwise evicts the
-// oldest. Returns false if all connections have sent a hello.
-bool Acceptor::EvictStranger() {
-  const auto awaits_hello = [](const auto& connection) { return connection->AwaitsHello(); };
-  const auto undetected = [](const auto& connection) {
-    return connection->AwaitsHello() && connection->undetected_;
+// clients. It must have more room than the new connection's `room`, or two health checks would
+// evict each other. Prefers the oldest connection whose protocol is still unknown, and otherwise
+// evicts the oldest. Returns false if there is none.
+bool Acceptor::EvictStranger(Room room) {
+  const auto awaits_hello = [room](const auto& connection) {
+    return connection->AwaitsHello() && connection->room() < room;
+  };
+  const auto undetected = [&](const auto& connection) {
+    return awaits_hello(connection) && connection->undetected_;
   };
   auto chosen = std::find_if(strangers_.begin(), strangers_.end(), undetected);
   if (chosen == strangers_.end()) {

@@ -21,72 +21,12 @@
 #include "absl/status/statusor.h"
 #include "absl/strings/string_view.h"
 #include "absl/time/time.h"
-#include "base/require.h"
 #include "tenure/types.h"
+#include "transport/net/connection.h"
 #include "transport/net/handshake_queue.h"
 #include "transport/net/listening_socket.h"
 
 namespace tenure::net {
-
-// An accepted connection. Its streams report their frames and hellos to this object, from the
-// loop's thread.
-class Connection {
- public:
-  // Records that a whole frame has arrived, which restarts the count of unfinished bytes.
-  void NoteFrame() { frames_.fetch_add(1, std::memory_order_relaxed); }
-  // A stream has sent a valid hello (+1), or such a stream has ended (-1).
-  void AddStream(int change) {
-    const int before = streams_.fetch_add(change, std::memory_order_relaxed);
-    Require(before + change >= 0, "each stream of a connection is counted");
-  }
-  // Records that the other side is a member, not a client. Call after its hello.
-  void NotePeer() { peer_.store(true, std::memory_order_relaxed); }
-  // The total bytes that the kernel has received on this connection, as of the acceptor's last
-  // scan.
-  std::uint64_t bytes_received() const { return bytes_received_.load(std::memory_order_relaxed); }
-  // True if the other side speaks TLS.
-  bool tls() const { return tls_.load(std::memory_order_relaxed); }
-  // The remote IP address and port, separated by a space.
-  const std::string& remote() const { return remote_; }
-  // True if the member was nearly full when it accepted this connection. The connection then uses
-  // the capacity that is reserved for members and for clients with a session.
-  bool from_reserve() const { return from_reserve_; }
-
- private:
-  friend class Acceptor;
-
-  std::atomic<std::uint64_t> frames_{0};
-  std::atomic<std::uint64_t> bytes_received_{0};
-  std::atomic<int> streams_{0};
-  std::atomic<bool> peer_{false};
-  std::atomic<bool> tls_{false};
-  std::string remote_;  // from RemoteOf() in peer_name.h
-  bool from_reserve_ = false;
-
-  // ---- Used by the acceptor's thread only
-
-  // True for a "stranger": an open connection that has no stream with a valid hello.
-  bool AwaitsHello() const {
-    return duplicate_ >= 0 && streams_.load(std::memory_order_relaxed) == 0;
-  }
-
-  int socket_ =
-      -1;  // Owned by the server, but by the acceptor while `undetected_` or `queued_` is true.
-  // The member has TLS, and the first bytes have not shown yet whether the client uses it.
-  bool undetected_ = false;
-  bool queued_ = false;  // the connection is in the HandshakeQueue
-  int peeks_ = 0;        // how often the first bytes were peeked at
-  int duplicate_ = -1;   // the acceptor's duplicate of `socket_`; -1 once it is closed
-  // The start of the timeout for a hello; moves forward while a stream with a valid hello is open.
-  Instant no_hello_since_;
-  bool had_hello_ = false;
-  Instant moved_at_;               // when its TLS handshake last made progress
-  std::uint64_t bytes_moved_ = 0;  // total bytes received and acknowledged at `moved_at_`
-  std::uint64_t frames_seen_ = 0;
-  std::uint64_t bytes_seen_ = 0;  // total bytes received when frames_seen_ last changed
-  // Bytes received beyond `bytes_seen_`: an estimate of the size of the incomplete frame.
-  std::uint64_t unfinished_ = 0;
-};
 
 class Acceptor {
  public:
@@ -95,9 +35,11 @@ class Acceptor {
     // A connection is closed after this time without a stream that has sent a valid hello. A TLS
     // handshake gets up to four times as long, provided that it never stalls for this time.
     absl::Duration handshake_timeout = absl::Seconds(5);
-    // Limits for received bytes of incomplete frames: per connection, and for all connections
-    // together. If the total is exceeded, the connection with the most such bytes is closed.
-    std::uint64_t unfinished_bytes = 10 << 20;
+    // A connection may have incomplete frames of this size for each of its streams, and 6 MiB more
+    // for what HTTP/2's flow control lets wait.
+    std::uint64_t frame_bytes = 4 << 20;
+    // The limit for the incomplete frames of all connections. Beyond it, the connection with the
+    // most such bytes is closed.
     std::uint64_t all_unfinished_bytes = 64 << 20;
     // If true, OnAccepted gets a socket only after its first bytes show whether it uses TLS.
     bool expects_tls = false;
@@ -137,16 +79,17 @@ class Acceptor {
   absl::Status OpenEvents();
   void Run();
   bool AcceptAll();
-  enum class Room { kForAll, kReserve, kNone };
   Room RoomFor(int fd) const;
+  Room RoomNow() const;
   void Accepted(int fd);
   void OnFirstBytesReady();
   void PeekFirstBytes(int fd);
   void BeginHandshakes();
   void Watch(Instant now);
   bool Inspect(Connection& connection, Instant now);
+  static void CountBytes(Connection& connection, std::uint64_t received);
   void EndLargest();
-  bool EvictStranger();
+  bool EvictStranger(Room room);
   void End(const std::shared_ptr<Connection>& connection);
   // Closes the descriptors that the acceptor owns for this connection. Calls OnRefused if the
   // connection began a TLS handshake but never delivered a frame.

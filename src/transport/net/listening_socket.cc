@@ -7,7 +7,9 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <utility>
+#include <vector>
 
 #include "absl/strings/str_cat.h"
 #include "base/close_on_fork.h"
@@ -17,13 +19,17 @@
 namespace tenure::net {
 namespace {
 
-int BindOne(const addrinfo& info) {
+int BindOne(const addrinfo& info, bool any_host) {
   const int fd = AboveStandardStreams(
       socket(info.ai_family, info.ai_socktype | SOCK_CLOEXEC | SOCK_NONBLOCK, 0));
   if (fd < 0) return -1;
   const int on = 1;
   // Lets a restarted member use the port at once, although old connections may linger.
   setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &on, sizeof(on));
+  // Takes IPv4 connections too, whatever the system's default (ipv6(7)).
+  const int off = 0;
+  if (any_host && info.ai_family == AF_INET6)
+    setsockopt(fd, IPPROTO_IPV6, IPV6_V6ONLY, &off, sizeof(off));
   if (bind(fd, info.ai_addr, info.ai_addrlen) == 0 && listen(fd, ListeningSocket::kBacklog) == 0)
     return fd;
   const int error = errno;
@@ -61,7 +67,7 @@ absl::StatusOr<ListeningSocket> ListeningSocket::Open(const std::string& address
     return absl::InvalidArgumentError(
         absl::StrCat("'", address, "' is not an address to listen on; write host:port"));
   }
-  const std::string host(parts.host);  // empty: listen on all IPv4 addresses
+  const std::string host(parts.host);  // empty: listen on all addresses
   const std::string port = absl::StrCat(*parts.PortNumber());
   addrinfo hints = {};
   hints.ai_flags = AI_PASSIVE | AI_NUMERICSERV;
@@ -75,9 +81,15 @@ absl::StatusOr<ListeningSocket> ListeningSocket::Open(const std::string& address
                      "; listen on an address of this host (`", flag, "`)"));
   }
   ListeningSocket listening;
-  for (const addrinfo* info = found; info != nullptr && listening.descriptor_ < 0;
-       info = info->ai_next) {
-    listening.descriptor_ = OpenCloseOnFork([info] { return BindOne(*info); });
+  std::vector<const addrinfo*> choices;
+  for (const addrinfo* info = found; info != nullptr; info = info->ai_next) choices.push_back(info);
+  // One socket of IPv6 serves both families. IPv4 alone is for a machine without IPv6.
+  std::stable_partition(choices.begin(), choices.end(), [&host](const addrinfo* info) {
+    return host.empty() && info->ai_family == AF_INET6;
+  });
+  for (const addrinfo* info : choices) {
+    listening.descriptor_ = OpenCloseOnFork([&] { return BindOne(*info, host.empty()); });
+    if (listening.descriptor_ >= 0) break;
   }
   const int bind_error = errno;
   freeaddrinfo(found);

@@ -30,13 +30,11 @@ constexpr absl::Duration kErrorTtl = absl::Seconds(1);
 // parallel, and the first answer is used. The time doubles for each lookup that is under way.
 constexpr absl::Duration kLookupTimeout = absl::Seconds(10);
 
-// True for a host name. False for IP addresses and gRPC's own forms ("unix:...", "dns:///...").
+// True for a host name. False for IP addresses and gRPC's own forms ("unix:/...", "dns:///...").
 bool IsName(const std::string& address) {
   const HostPort parts(address);
-  if (parts.host.empty() || parts.host == address || absl::StartsWith(address, "unix") ||
-      absl::StrContains(address, "/")) {
+  if (parts.host.empty() || !parts.PortNumber().has_value() || absl::StrContains(address, "/"))
     return false;
-  }
   return !absl::StrContains(parts.host, ":") && !IsIpAddress(std::string(parts.host));
 }
 

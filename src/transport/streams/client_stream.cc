@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 
 namespace tenure::net {
@@ -15,8 +16,14 @@ constexpr absl::Duration kEndTimeout = absl::Seconds(1);
 // The error for on_closed, from the status with which a call to `address` has ended.
 absl::Status ErrorOf(const std::string& address, const absl::Status& end) {
   if (end.ok()) return absl::UnavailableError(absl::StrCat(address, ": closed the connection"));
+  // A server of grpc-go says this (handleStream in its server.go).
+  const bool other =
+      absl::IsUnimplemented(end) && absl::StartsWith(end.message(), "unknown service");
   return {absl::IsCancelled(end) ? absl::StatusCode::kUnavailable : end.code(),
-          absl::StrCat(address, ": ", end.message())};
+          absl::StrCat(address, ": ", end.message(),
+                       other ? "; this is no Tenure member. For an etcd, write "
+                               "etcd://host:port,host:port/PREFIX"
+                             : "")};
 }
 
 }  // namespace
@@ -73,7 +80,7 @@ void ClientStream::OnOpened() {
 }
 
 // Runs at intervals while the stream is open. Rechecks the server's certificate, ends a stream
-// whose write is stalled, and sends keep-alives.
+// whose write is stalled or whose member is silent, and sends keep-alives.
 void ClientStream::Watch() {
   // The stream is broken: a Read or a Write has failed, and the other operation has not returned
   // yet.
@@ -94,6 +101,9 @@ void ClientStream::Watch() {
   // if no bytes reach it (ServerStream::Watch).
   stalled_for_ = writing() && !wrote && !read ? stalled_for_ + interval : absl::ZeroDuration();
   if (stalled_for_ > options.dead_after) return TimeOut("does not read the data sent to it");
+  const bool arrives = std::exchange(bytes_received_seen_, bytes_received()) != bytes_received();
+  silent_for_ = read || arrives ? absl::ZeroDuration() : silent_for_ + interval;
+  if (silent_for_ > silence_limit_) return TimeOut("has stopped sending");
   quiet_for_ = wrote ? absl::ZeroDuration() : quiet_for_ + interval;
   if (quiet_for_ >= options.keep_alive) KeepAlive();
   OnWatch(interval);

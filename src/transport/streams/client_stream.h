@@ -77,7 +77,11 @@ class ClientStream : public Stream {
   bool server_lacks_tls() const { return !opened_ && refusal_.plain_text; }
   // Like Fail, but also sets timed_out(). The error message is the address followed by `what`.
   void TimeOut(absl::string_view what);
-  // The number of bytes received, including those of an incomplete frame. 0 if it is not known.
+  // From now on, the stream times out if the member sends nothing for `limit`. The answers to pings
+  // do not count, because a proxy gives those itself.
+  void LimitSilence(absl::Duration limit) { silence_limit_ = limit; }
+  // The number of bytes that the member has sent, including those of an incomplete frame. 0 if it
+  // is not known.
   virtual std::uint64_t bytes_received() const { return 0; }
 
  protected:
@@ -130,6 +134,9 @@ class ClientStream : public Stream {
   TimerHandle watch_;
   std::uint64_t frames_written_seen_ = 0;  // outgoing().popped() at the previous call of Watch()
   bool read_since_watch_ = false;
+  std::uint64_t bytes_received_seen_ = 0;  // bytes_received() at the previous call of Watch()
+  absl::Duration silence_limit_ = absl::InfiniteDuration();
+  absl::Duration silent_for_;
   absl::Duration stalled_for_;
   absl::Duration quiet_for_;
 };

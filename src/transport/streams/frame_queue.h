@@ -37,8 +37,8 @@ class FrameQueue {
     return size;
   }
 
-  // Appends an empty frame, which shows that the sender is alive. The queue must be empty.
-  void AppendKeepAlive() { frames_.emplace_back(); }
+  // Appends an empty frame, which shows that the sender is alive.
+  void AppendKeepAlive() { frames_.push_back({.ended = true}); }
 
   // Makes the next element begin a new frame. The queue must not be empty.
   void EndFrame() { frames_.back().ended = true; }
@@ -59,7 +59,7 @@ class FrameQueue {
 
  private:
   struct Frame {
-    std::string bytes;
+    std::string bytes = {};
     std::size_t elements = 0;
     bool ended = false;
   };

@@ -55,16 +55,16 @@ std::optional<absl::string_view> HealthServiceIn(absl::string_view request) {
   return service;
 }
 
-void HealthService::Check(ServerStream* stream, absl::string_view request, TransportSink& sink) {
+absl::Status HealthService::Check(ServerStream* stream, absl::string_view request,
+                                  TransportSink& sink) {
   const std::optional<absl::string_view> service = HealthServiceIn(request);
   if (!service.has_value())
-    return stream->Close(absl::InvalidArgumentError("the request is no HealthCheckRequest"));
+    return absl::InvalidArgumentError("the request is no HealthCheckRequest");
   const bool liveness = *service == "liveness";
   if (!liveness && !service->empty() && *service != "readiness") {
-    return stream->Close(
-        absl::NotFoundError("ask for the service 'liveness', 'readiness' or the empty name"));
+    return absl::NotFoundError("ask for the service 'liveness', 'readiness' or the empty name");
   }
-  stream->AwaitAnswer();
+  stream->PauseReading();  // the call stays open, although the other side has sent all
   waiting_[stream] = liveness           ? Question::kLiveness
                      : service->empty() ? Question::kGrants
                                         : Question::kReadiness;
@@ -76,6 +76,7 @@ void HealthService::Check(ServerStream* stream, absl::string_view request, Trans
   // A failed member gives its status at once. Any other may wait for the leader, and liveness must
   // not.
   if (liveness && waiting_.erase(stream) != 0) AnswerCheck(stream, true);
+  return absl::OkStatus();
 }
 
 void HealthService::OnStatus(const ClusterStatus& status) {

@@ -10,6 +10,7 @@
 #include <optional>
 #include <unordered_map>
 
+#include "absl/status/status.h"
 #include "absl/strings/string_view.h"
 #include "tenure/transport.h"
 #include "transport/streams/server_stream.h"
@@ -25,8 +26,9 @@ std::optional<absl::string_view> HealthServiceIn(absl::string_view request);
 // Create it with std::make_shared. Used on the transport's loop only.
 class HealthService : public std::enable_shared_from_this<HealthService> {
  public:
-  // Answers `request` on `stream`, now or when `sink` has given the member's status.
-  void Check(ServerStream* stream, absl::string_view request, TransportSink& sink);
+  // Answers `request` on `stream`, now or when `sink` has given the member's status. The caller
+  // closes the stream with an error.
+  absl::Status Check(ServerStream* stream, absl::string_view request, TransportSink& sink);
   // Call when a stream has ended.
   void Forget(ServerStream* stream) { waiting_.erase(stream); }
 

@@ -13,6 +13,11 @@ namespace {
 // multiple of the configured values. Longer attempts to connect would delay reconnecting after a
 // partition, because TCP retransmits its SYN with exponential back-off.
 constexpr int kTimeoutFactorMax = 4;
+// A stream that has lasted this long shows that the configured timeouts are enough.
+constexpr absl::Duration kLastedAfter = absl::Minutes(1);
+// An idle member sends a keep-alive at least every 2.5 s, whatever its options (WatchStreams in
+// stream_transport.cc).
+constexpr absl::Duration kSilenceLimitMin = absl::Seconds(4);
 
 }  // namespace
 
@@ -40,6 +45,7 @@ void PeerLink::Connect() {
   sent_index_ = 0;
   sent_round_ = 0;
   forwards_ = false;
+  keeps_alive_ = false;
   ClientStream::Options stream = options_.stream;
   stream.connect_timeout *= timeout_factor_;
   stream.dead_after *= timeout_factor_;
@@ -67,7 +73,16 @@ void PeerLink::Connect() {
   disconnected_queue_.Clear();
 }
 
+// gRPC's library shows only whole frames, and a forwarded reply can be long. So a stream with such
+// replies gets more time after each timeout.
+void PeerLink::LimitSilence() {
+  if (!keeps_alive_ || stream_ == nullptr) return;
+  const int factor = forwards_ && stream_->bytes_received() == 0 ? timeout_factor_ : 1;
+  stream_->LimitSilence(factor * std::max(options_.stream.dead_after, kSilenceLimitMin));
+}
+
 void PeerLink::OnFrame(absl::string_view bytes) {
+  if (bytes.empty() && !std::exchange(keeps_alive_, true)) LimitSilence();
   if (absl::Status status = HandleFrame(bytes); !status.ok()) stream_->Fail(std::move(status));
 }
 
@@ -82,6 +97,10 @@ absl::Status PeerLink::HandleFrame(absl::string_view bytes) {
     }
     remote_id_ = {frame->hello->from_name, frame->hello->from_incarnation};
     hello_timeout_.Cancel();
+    lasted_ = loop_->At(loop_->Now() + kLastedAfter, [this] {
+      timeout_factor_ = 1;
+      LimitSilence();
+    });
   }
   if (frame->envelopes.empty()) return absl::OkStatus();
   for (const Envelope& envelope : frame->envelopes) {
@@ -120,6 +139,7 @@ void PeerLink::OnClosed(const absl::Status& why) {
   timeout_factor_ = stream_->timed_out() ? std::min(2 * timeout_factor_, kTimeoutFactorMax)
                                          : std::max(timeout_factor_ / 2, 1);
   hello_timeout_.Cancel();
+  lasted_.Cancel();
   remote_id_ = {};
   connected_ = false;
   stream_ = nullptr;
@@ -138,7 +158,8 @@ void PeerLink::NoteSent(const Envelope& envelope) {
   const auto* message = std::get_if<raft::Message>(&envelope.body);
   const auto* append = message == nullptr ? nullptr : std::get_if<raft::AppendRequest>(message);
   if (append == nullptr) {
-    forwards_ = forwards_ || std::holds_alternative<Forward>(envelope.body);
+    if (std::holds_alternative<Forward>(envelope.body) && !std::exchange(forwards_, true))
+      LimitSilence();
     if (stream_ != nullptr) stream_->set_answer_expected(Stream::AnswerExpected::kMaybe);
     return;
   }

@@ -69,6 +69,7 @@ class PeerLink {
   void OnFrame(absl::string_view bytes);
   absl::Status HandleFrame(absl::string_view bytes);
   void OnClosed(const absl::Status& why);
+  void LimitSilence();
   bool MakeRoom();
   // These two track whether the peer still owes an answer on this stream. If it does not, the
   // stream can postpone its next Read for longer.
@@ -92,13 +93,17 @@ class PeerLink {
   std::uint64_t sent_round_ = 0;
   // A Forward was sent on this stream, so replies and events may arrive at any time.
   bool forwards_ = false;
+  // The peer has sent a keep-alive on this stream. Members of 0.1.0 send none.
+  bool keeps_alive_ = false;
   int failures_ = 0;
   // Multiplies the stream's connect_timeout and dead_after. Doubles when a stream ends by a
-  // timeout, up to kTimeoutFactorMax, and halves when a stream ends for another reason.
+  // timeout, up to kTimeoutFactorMax, and halves when a stream ends for another reason. It is 1
+  // again once a stream has lasted.
   int timeout_factor_ = 1;
   std::uint64_t dropped_ = 0;
   TimerHandle retry_;
   TimerHandle hello_timeout_;
+  TimerHandle lasted_;
   std::minstd_rand jitter_;
 };
 

@@ -1,5 +1,6 @@
 #include "transport/streams/server_stream.h"
 
+#include <algorithm>
 #include <utility>
 
 namespace tenure::net {
@@ -24,6 +25,8 @@ void ServerStream::Retain() {
 
 void ServerStream::Announce(std::shared_ptr<Connection> connection) {
   connection_ = std::move(connection);
+  round_ = connection_->AddStream();
+  progress_seen_ = connection_->progress_bytes();
   last_heard_ = loop()->Now();
   owner_->OnAccepted(self_);
 }
@@ -32,18 +35,35 @@ void ServerStream::NoteHello(bool as_peer) {
   if (has_hello_) return;
   if (as_peer) connection_->NotePeer();
   has_hello_ = true;
-  connection_->AddStream(1);
+  connection_->AddGreeted(1);
 }
 
 void ServerStream::OnFrame(absl::string_view frame) {
   last_heard_ = loop()->Now();
-  connection_->NoteFrame();
+  connection_->NoteFrame(frame.size(), round_);
   owner_->OnFrame(this, frame);
 }
 
+bool ServerStream::OnInputEnded() {
+  if (!std::exchange(input_ended_, true)) owner_->OnInputEnded(this);
+  return !closing_;
+}
+
+void ServerStream::CloseWhenWritten() {
+  closes_when_written_ = true;
+  Flush();
+  OnWrittenAll();
+}
+
+void ServerStream::OnWrittenAll() {
+  if (closes_when_written_ && outgoing().empty() && !writing()) Close(absl::OkStatus());
+}
+
 void ServerStream::Watch(Instant now) {
-  const std::uint64_t bytes = connection_->bytes_received();
-  const auto arrived = static_cast<std::int64_t>(bytes - std::exchange(bytes_seen_, bytes));
+  OnWrittenAll();  // only gRPC's library reports that
+  const std::int64_t progress = connection_->progress_bytes();
+  const std::int64_t arrived =
+      std::max<std::int64_t>(progress - std::exchange(progress_seen_, progress), 0);
   last_heard_ = Instant::Earlier(now, last_heard_ + absl::Seconds(arrived) / kBytesPerSecondMin);
   if (std::exchange(frames_written_seen_, outgoing().popped()) != outgoing().popped()) {
     keep_alive_at_ = now + kKeepAliveAfter;
@@ -88,7 +108,8 @@ void ServerStream::OnEnded() {
 
 void ServerStream::NotifyClosed() {
   if (std::exchange(close_notified_, true)) return;
-  if (has_hello_) connection_->AddStream(-1);
+  if (connection_ != nullptr) connection_->RemoveStream(round_);
+  if (has_hello_) connection_->AddGreeted(-1);
   owner_->OnClosed(this);
 }
 

@@ -8,7 +8,7 @@
 
 #include "absl/status/status.h"
 #include "absl/strings/string_view.h"
-#include "transport/net/acceptor.h"
+#include "transport/net/connection.h"
 #include "transport/streams/stream.h"
 #include "transport/tls/certificate.h"
 
@@ -24,6 +24,9 @@ class ServerStream : public Stream {
     // refuse it. Called only while serving().
     virtual void OnAccepted(const std::shared_ptr<ServerStream>& stream) = 0;
     virtual void OnFrame(ServerStream* stream, absl::string_view frame) = 0;
+    // The other side sends no more frames, but may still read. The owner must close the stream, now
+    // or later.
+    virtual void OnInputEnded(ServerStream* stream) = 0;
     // The stream has ended; this is the last call. It is also made after Close, but never from
     // inside Close.
     virtual void OnClosed(ServerStream* stream) = 0;
@@ -39,7 +42,7 @@ class ServerStream : public Stream {
   // The certificate that the other side has presented, and its issuers. Empty: none.
   virtual Chain presented() const = 0;
 
-  bool from_reserve() const { return connection_->from_reserve(); }
+  Room room() const { return connection_->room(); }
   bool tls() const { return connection_->tls(); }
   const std::string& remote() const { return connection_->remote(); }
   // Records that the other side has sent a valid hello, so that the acceptor keeps the connection
@@ -51,16 +54,13 @@ class ServerStream : public Stream {
   // Ends the stream at once, without waiting until the other side has received the reason.
   void Abandon() override;
 
-  // For a call with one request and one answer: reads no further, and keeps the call open although
-  // the other side has sent all. Call from OnFrame.
-  void AwaitAnswer() {
-    awaits_answer_ = true;
-    PauseReading();
-  }
-  // Sends the only frame of such a call, and ends it with the status OK.
+  // Ends the stream with the status OK once its queued frames are written.
+  void CloseWhenWritten();
+  // Sends the only frame of a call with one request and one answer, and ends it with the status OK.
   void Answer(absl::string_view frame);
 
   bool closing() const { return closing_; }
+  bool input_ended() const { return input_ended_; }
   // The time from which the silence timeout counts. It is the arrival of the last whole frame,
   // moved forward in proportion to the bytes that have arrived since. So a long frame on a slow
   // link does not count as silence.
@@ -82,10 +82,11 @@ class ServerStream : public Stream {
   // Gives the stream, which runs on `connection`, to the owner.
   void Announce(std::shared_ptr<Connection> connection);
   void OnFrame(absl::string_view frame) final;
+  bool OnInputEnded() final;
+  void OnWrittenAll() final;
   // The subclass calls this when the call has ended. It may destroy the stream.
   void OnEnded();
 
-  bool awaits_answer() const { return awaits_answer_; }
   Owner* owner() const { return owner_; }
   const absl::Status& why() const { return why_; }
 
@@ -97,11 +98,13 @@ class ServerStream : public Stream {
   std::shared_ptr<Connection> connection_;
   absl::Status why_;
   Instant last_heard_;
-  std::uint64_t bytes_seen_ = 0;  // the connection's received bytes at the previous Watch()
+  Connection::Round round_ = 0;
+  std::int64_t progress_seen_ = 0;         // Connection::progress_bytes() at the previous Watch()
   std::uint64_t frames_written_seen_ = 0;  // outgoing().popped() at the previous Watch()
   Instant keep_alive_at_;
   bool has_hello_ = false;
-  bool awaits_answer_ = false;
+  bool input_ended_ = false;
+  bool closes_when_written_ = false;
   bool closing_ = false;
   // Cancels a closing call if sending its last frame or its final status takes too long.
   TimerHandle end_;

@@ -27,6 +27,10 @@ inline absl::Status FrameTooLarge(std::size_t bytes, std::size_t max_bytes) {
       absl::StrCat("a frame of ", bytes, " bytes; at most ", max_bytes));
 }
 
+inline absl::Status FrameIsCompressed() {
+  return absl::UnimplementedError("Tenure does not accept compressed messages");
+}
+
 // A stream keeps itself alive until its call has ended.
 class Stream : public LoopUser, public std::enable_shared_from_this<Stream> {
  public:
@@ -85,6 +89,10 @@ class Stream : public LoopUser, public std::enable_shared_from_this<Stream> {
   virtual void ReadOn() = 0;
   // Gets each received frame. The bytes are valid during the call.
   virtual void OnFrame(absl::string_view frame) = 0;
+  // The last frame was received. Returns true if the stream still has something to write.
+  virtual bool OnInputEnded() { return false; }
+  // All queued frames are written.
+  virtual void OnWrittenAll() {}
 
   void MarkOpen() { open_ = true; }
   // Marks the stream as broken, and drops the queued frames. No further frame is read or written.

@@ -7,6 +7,7 @@
 #include <set>
 #include <utility>
 
+#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "base/require.h"
 #include "tenure/wire.h"
@@ -33,6 +34,12 @@ std::string HostName() {
 }
 
 constexpr absl::Duration kBetweenReports = absl::Seconds(10);
+
+// Whether `frame` begins like the output of gzip (RFC 1952) or deflate (RFC 1950). gRPC's library
+// passes a compressed message on as it is, because its filter for those is off.
+bool IsCompressed(absl::string_view frame) {
+  return absl::StartsWith(frame, "\x1f\x8b") || absl::StartsWith(frame, "\x78");
+}
 
 // The error message for a client that is refused because the member has too many connections.
 std::string NoRoomMessage(std::size_t max_connections) {
@@ -78,7 +85,7 @@ absl::Status StreamTransport::Start(const Identity& self, TransportSink* sink) {
       listen,
       {.connections = options_.max_connections,
        .handshake_timeout = options_.hello_timeout,
-       .unfinished_bytes = options_.max_frame_bytes + (6 << 20),
+       .frame_bytes = options_.max_frame_bytes,
        .expects_tls = *tls_ != nullptr},
       [this](int socket, std::shared_ptr<Connection> connection) {
         server_->HandOver(socket, std::move(connection));
@@ -190,14 +197,29 @@ void StreamTransport::OnFrame(ServerStream* stream, absl::string_view frame) {
   absl::Status status;
   if (frame.size() > options_.max_frame_bytes) {
     status = FrameTooLarge(frame.size(), options_.max_frame_bytes);
+  } else if (incoming.kind == StreamKind::kHealth) {
+    status = health_->Check(stream, frame, *sink_);
+  } else if (stream->room() == Room::kProbes) {
+    ++refused_clients_;
+    status = absl::UnavailableError(NoRoomMessage(options_.max_connections));
   } else if (incoming.kind == StreamKind::kPeer) {
     status = OnPeerFrame(incoming, frame);
-  } else if (incoming.kind == StreamKind::kHealth) {
-    health_->Check(stream, frame, *sink_);
   } else {
     status = OnClientFrame(incoming, frame);
   }
+  if (absl::IsInvalidArgument(status) && IsCompressed(frame)) status = FrameIsCompressed();
   if (!status.ok()) stream->Close(status);
+}
+
+// A client may end its side after its last request, as grpcurl does. It still gets its replies.
+void StreamTransport::OnInputEnded(ServerStream* stream) {
+  const auto found = incoming_.find(stream);
+  const auto client = clients_.find(found == incoming_.end() ? 0 : found->second.client);
+  if (client == clients_.end())
+    return stream->Close(absl::UnavailableError("the other side closed the connection"));
+  if (client->second.in_flight == 0) return stream->CloseWhenWritten();
+  // gRPC's library reports a broken call in the same way. A write shows which of the two it is.
+  stream->KeepAlive();
 }
 
 void StreamTransport::OnClosed(ServerStream* stream) {
@@ -307,6 +329,8 @@ absl::Status StreamTransport::OnPeerHello(Incoming& incoming, const wire::PeerHe
                                       .to_name = hello.from_name},
                       frame);
   });
+  // Tells the peer that this member sends keep-alives. A busy stream would never show that.
+  incoming.stream->outgoing().AppendKeepAlive();
   incoming.stream->FlushSoon();
   return_paths_[hello.from_name] = {incoming.peer, incoming.stream};
   // Closes earlier streams of the same peer incarnation, because the peer no longer uses them.
@@ -476,7 +500,7 @@ absl::Status StreamTransport::OnClientFrame(Incoming& incoming, absl::string_vie
 // capacity, because such a client soon disconnects.
 absl::Status StreamTransport::CheckRoom(Client& client,
                                         const std::vector<ClientRequest>& requests) {
-  if (client.has_session || !client.stream->from_reserve()) return absl::OkStatus();
+  if (client.has_session || client.stream->room() == Room::kForAll) return absl::OkStatus();
   bool writes = false;
   for (const ClientRequest& request : requests) {
     client.has_session |= request.kind == RequestKind::kListen || request.reserved;
@@ -550,6 +574,7 @@ void StreamTransport::SendToClient(ConnectionId connection, ServerMessage messag
   }
   client.stream->FlushSoon();
   CheckQueue(client);
+  if (client.in_flight == 0 && client.stream->input_ended()) client.stream->CloseWhenWritten();
 }
 
 void StreamTransport::ReadSlowClientsSoon() {

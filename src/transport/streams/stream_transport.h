@@ -78,6 +78,7 @@ class StreamTransport final : public Transport, private ServerStream::Owner {
   bool serving() const override { return sink_ != nullptr; }
   void OnAccepted(const std::shared_ptr<ServerStream>& stream) override;
   void OnFrame(ServerStream* stream, absl::string_view frame) override;
+  void OnInputEnded(ServerStream* stream) override;
   void OnClosed(ServerStream* stream) override;
   absl::Status OnPeerFrame(Incoming& incoming, absl::string_view frame);
   void DeliverEnvelopes(const MemberId& from, std::vector<Envelope> envelopes);

@@ -163,7 +163,10 @@ absl::Status TlsChannel::Decrypt(absl::string_view received, absl::Span<char> sc
     const int read = SSL_read_ex(ssl_.get(), scratch.data(), scratch.size(), &size);
     established_ = established_ || SSL_is_init_finished(ssl_.get()) != 0;
     if (read != 1) {
-      if (SSL_get_error(ssl_.get(), read) != SSL_ERROR_WANT_READ) status = TakeSslError();
+      const int error = SSL_get_error(ssl_.get(), read);
+      if (error == SSL_ERROR_WANT_READ) break;
+      ended_ |= error != SSL_ERROR_ZERO_RETURN;
+      status = TakeSslError();
       break;
     }
     status = on_plain({scratch.data(), size});
@@ -177,8 +180,15 @@ absl::Status TlsChannel::Encrypt(absl::string_view plain, std::string* to_send) 
   output_ = to_send;
   std::size_t written = 0;
   // The BIO takes everything, so a write is never partial.
-  return SSL_write_ex(ssl_.get(), plain.data(), plain.size(), &written) == 1 ? absl::OkStatus()
-                                                                             : TakeSslError();
+  if (SSL_write_ex(ssl_.get(), plain.data(), plain.size(), &written) == 1) return absl::OkStatus();
+  ended_ = true;
+  return TakeSslError();
+}
+
+void TlsChannel::SayGoodbye(std::string* to_send) {
+  if (!established_ || std::exchange(ended_, true)) return;
+  output_ = to_send;
+  if (SSL_shutdown(ssl_.get()) < 0) ERR_clear_error();
 }
 
 Chain TlsChannel::presented() const {

@@ -43,6 +43,9 @@ class TlsChannel {
                        std::string* to_send);
   // Appends `plain`, encrypted, to `to_send`. Call only once established().
   absl::Status Encrypt(absl::string_view plain, std::string* to_send);
+  // Appends the alert close_notify, which shows that no data was cut off (RFC 8446, 6.1). Appends
+  // nothing before the handshake's end, after an error, and the second time.
+  void SayGoodbye(std::string* to_send);
 
   bool established() const { return established_; }
   // On a server: the client's certificate and its issuers. Empty if it has presented none.
@@ -57,6 +60,7 @@ class TlsChannel {
   std::shared_ptr<TlsDial> dial_;  // OpenSSL's callback refers to it; null on a server
   Owned<SSL, SSL_free> ssl_;
   bool established_ = false;
+  bool ended_ = false;  // by SayGoodbye, or by an error after which SSL_shutdown(3) is forbidden
   // Valid during Decrypt and Encrypt.
   absl::string_view input_;
   std::string* output_ = nullptr;

@@ -55,7 +55,8 @@ inline std::string Headers(int stream, const std::string& fields, int flags = kE
 inline std::string RequestFields(const std::string& method = "/a/b",
                                  const std::string& content_type = "application/grpc") {
   return Header(":method", "POST") + Header(":scheme", "http") + Header(":path", method) +
-         Header(":authority", "x") + Header("content-type", content_type);
+         Header(":authority", "x") + Header("content-type", content_type) +
+         Header("te", "trailers");
 }
 inline std::string Request(int stream) { return Headers(stream, RequestFields()); }
 // The headers and the trailers of the response on stream 1.

@@ -102,7 +102,7 @@ TEST(GrpcStatusTest, HttpStatusMapsAsInGrpc) {
   EXPECT_TRUE(absl::IsInternal(StatusOfHttp("400")));
   EXPECT_TRUE(absl::IsUnauthenticated(StatusOfHttp("401")));
   EXPECT_TRUE(absl::IsPermissionDenied(StatusOfHttp("403")));
-  EXPECT_TRUE(absl::IsUnimplemented(StatusOfHttp("404")));
+  EXPECT_TRUE(absl::IsUnavailable(StatusOfHttp("404")));
   for (const char* const status : {"429", "502", "503", "504"})
     EXPECT_TRUE(absl::IsUnavailable(StatusOfHttp(status))) << status;
   EXPECT_TRUE(absl::IsUnknown(StatusOfHttp("500")));

@@ -6,8 +6,6 @@
 #include <chrono>
 #include <condition_variable>
 #include <cstddef>
-#include <functional>
-#include <map>
 #include <memory>
 #include <mutex>
 #include <set>
@@ -15,77 +13,16 @@
 #include <utility>
 #include <vector>
 
+#include "absl/strings/match.h"
 #include "tenure/http2/transport.h"
 #include "tenure/wire.h"
 #include "tests/support/status.h"
-#include "tests/transport/http2/frames.h"
-#include "tests/transport/http2/socket.h"
-#include "transport/http2/grpc_protocol.h"
-#include "transport/streams/stream.h"
+#include "tests/transport/http2/raw_client.h"
 
 namespace tenure::net::frames {
 namespace {
 
 constexpr std::size_t kEventBytes = 64 << 10;
-
-// The frames that open `stream` as a client's call.
-std::string Hello(int stream) {
-  return Headers(stream, RequestFields(kClientMethod)) + DataOn(stream, ClientHelloMessage());
-}
-
-std::string Ask(int stream, const std::string& command) {
-  std::string frame;
-  wire::AppendRequest({.id = 1, .command = command}, &frame);
-  return DataOn(stream, Message(frame));
-}
-
-// A connection that records what the server sends on each stream.
-class RawClient {
- public:
-  explicit RawClient(const std::string& address) : socket_(Socket::Connect(address)) {
-    Write(Http2Preface() + InitialWindow(1 << 30) + WindowUpdate(0, 1 << 30));
-  }
-
-  bool Write(const std::string& bytes) { return socket_.Write(bytes); }
-  // Reads until `done` holds. False if the server closes the connection first.
-  bool ReadUntil(const std::function<bool()>& done) {
-    const Instant until = ReadMonotonicClocks() + absl::Seconds(30);
-    while (!done()) {
-      if (ReadMonotonicClocks().Reached(until)) {
-        ADD_FAILURE() << "the server sends other things than the awaited one";
-        return false;
-      }
-      const std::string bytes = socket_.Read();
-      if (bytes.empty()) return false;
-      unparsed_ += bytes;
-      for (const Frame& frame : TakeFrames(&unparsed_)) OnFrame(frame);
-    }
-    return true;
-  }
-  bool AwaitReplies(int stream, std::size_t count) {
-    return ReadUntil([&] { return replies[stream] >= count; });
-  }
-
-  std::map<int, std::size_t> replies;  // their number, by stream
-  std::set<int> finished;              // the streams that got trailers
-  std::set<int> reset;
-
- private:
-  void OnFrame(const Frame& frame) {
-    if (frame.type == NGHTTP2_RST_STREAM) reset.insert(frame.stream);
-    if (frame.type == NGHTTP2_HEADERS && (frame.flags & kEndStream) != 0)
-      finished.insert(frame.stream);
-    if (frame.type != NGHTTP2_DATA) return;
-    FrameReader& reader = readers_[frame.stream];
-    reader.Append(frame.payload);
-    while (const auto bytes = reader.Next(SIZE_MAX).value())
-      replies[frame.stream] += wire::ParseServerFrame(*bytes).value().message.replies.size();
-  }
-
-  const Socket socket_;
-  std::string unparsed_;
-  std::map<int, FrameReader> readers_;
-};
 
 // The member answers each request. It refuses the command "refuse", and adds an event of
 // kEventBytes for the command "event".
@@ -227,6 +164,16 @@ TEST_F(Http2ServerTest, UnfinishedHttp2FrameEndsItsCallAfterTheSilenceTimeout) {
   RawClient client(Start(absl::Milliseconds(100)));
   client.Write(Hello(1) + Ask(1, "abc").substr(0, 12));
   EXPECT_TRUE(client.ReadUntil([&] { return client.finished.contains(1); }));
+}
+
+TEST_F(Http2ServerTest, RequestForAPageGetsAnErrorOfHttp) {
+  RawClient client(Start());
+  const std::string get = Header(":method", "GET") + Header(":scheme", "http") +
+                          Header(":path", "/readyz") + Header(":authority", "x");
+  client.Write(Headers(1, get, kEndHeaders | kEndStream) + Hello(3) + Ask(3, "a"));
+  ASSERT_TRUE(client.ReadUntil([&] { return client.finished.contains(1); }));
+  EXPECT_TRUE(absl::StrContains(client.headers[1], "415"));
+  EXPECT_TRUE(client.AwaitReplies(3, 1));
 }
 
 }  // namespace

@@ -109,11 +109,11 @@ TEST_F(SessionTest, StreamBeyondTheAcknowledgedLimitEndsTheConnection) {
   EXPECT_THAT(failure(), HasSubstr("breaks the rules"));
 }
 
-TEST_F(SessionTest, RequestWithAnotherContentTypeHasNoMethod) {
+TEST_F(SessionTest, RequestWithAnotherContentTypeIsNoCall) {
   Exchange(Headers(1, RequestFields("/a/b", "text/plain")) +
            Headers(3, RequestFields("/a/b", "application/grpc+proto")));
-  EXPECT_EQ(session_.calls().at(0)->method, "");
-  EXPECT_EQ(session_.calls().at(1)->method, "/a/b");
+  ASSERT_EQ(session_.calls().size(), 1U);
+  EXPECT_EQ(session_.calls().at(0)->id, 3);
 }
 
 TEST_F(SessionTest, FinishCompletesTheCurrentFrameThenSendsTrailersAndAReset) {

@@ -161,6 +161,17 @@ TEST_P(ResolverTest, IpAddressesAndGrpcUrisNeedNoLookup) {
   });
 }
 
+TEST_P(ResolverTest, HostWhoseNameBeginsWithUnixIsLookedUp) {
+  const auto loop = NewStreamLoop(other_kind_);
+  std::promise<Addresses> found;
+  loop->RunOnLoop([&] {
+    loop->resolver().SetLookup(
+        [](const std::string&) -> Addresses { return std::vector<std::string>{"127.0.0.1:1"}; });
+    loop->resolver().Resolve("unix:7400", [&found](const Addresses& all) { found.set_value(all); });
+  });
+  EXPECT_EQ(found.get_future().get().value().front(), "127.0.0.1:1");
+}
+
 TEST(ListenAddress, IsWildcardIfOwnHostNameResolvesToLoopback) {
   const auto known_as = [](std::vector<std::string> found) {
     return [found = std::move(found)](const std::string&) -> Addresses { return found; };

@@ -85,7 +85,10 @@ bufferevent_filter_result HttpConnection::FilterInput(evbuffer* from_socket, evb
                        ? absl::UnimplementedError("no TLS")
                        : net::TlsChannel::ForServer(shared_->tls_context.get(), *shared_->tls);
     status = channel.status();
-    if (channel.ok()) tls_ = *std::move(channel);
+    if (channel.ok()) {
+      tls_ = *std::move(channel);
+      EndTlsWithEvhttp();
+    }
   }
   const auto to_parser = [to_evhttp](absl::string_view plain) {
     AppendBytes(plain, to_evhttp);
@@ -158,7 +161,28 @@ void HttpConnection::Respond(const PageResponse& response) {
   bufferevent_disable(filter_, EV_READ);
 }
 
+// evhttp's connection is the argument of the filter's callbacks. It calls this one before it shuts
+// the socket down.
+void HttpConnection::EndTlsWithEvhttp() {
+  void* connection = nullptr;
+  bufferevent_getcb(filter_, nullptr, nullptr, nullptr, &connection);
+  if (connection == nullptr) return;
+  evhttp_connection_set_closecb(
+      static_cast<evhttp_connection*>(connection),
+      [](evhttp_connection*, void* self) { ConnectionAt(self).EndTls(); }, this);
+}
+
+void HttpConnection::EndTls() {
+  const bool cut_off =
+      unsent_bytes() != 0 || evbuffer_get_length(bufferevent_get_output(socket_)) != 0;
+  if (tls_ == nullptr || closed_ || cut_off) return;
+  std::string alert;
+  tls_->SayGoodbye(&alert);
+  send(bufferevent_getfd(socket_), alert.data(), alert.size(), MSG_NOSIGNAL);
+}
+
 void HttpConnection::Close() {
+  EndTls();
   closed_ = true;
   const int socket = bufferevent_getfd(socket_);
   // Makes the kernel drop its part of a response too (socket(7)).

@@ -1,5 +1,6 @@
 #include "cli/serve/http/http_server.h"
 
+#include <event2/keyvalq_struct.h>
 #include <netinet/in.h>
 #include <netinet/tcp.h>
 #include <sys/eventfd.h>
@@ -10,6 +11,8 @@
 #include <optional>
 #include <utility>
 
+#include "absl/strings/ascii.h"
+#include "absl/strings/match.h"
 #include "base/descriptor.h"
 #include "base/require.h"
 #include "cli/io/thread.h"
@@ -31,6 +34,21 @@ void PauseAccepting(evconnlistener* listener, void* /*http*/) {
 HttpServer& ServerAt(void* self) { return *static_cast<HttpServer*>(self); }
 
 const char* OrEmpty(const char* text) { return text == nullptr ? "" : text; }
+
+// evhttp does not read the body of a HEAD, nor one whose headers it takes for none. It would parse
+// those bytes as the next request.
+bool MayHaveBody(evhttp_request* request) {
+  for (const evkeyval* header = evhttp_request_get_input_headers(request)->tqh_first;
+       header != nullptr; header = header->next.tqe_next) {
+    const absl::string_view name = absl::StripAsciiWhitespace(header->key);
+    if (absl::EqualsIgnoreCase(name, "Transfer-Encoding") ||
+        (absl::EqualsIgnoreCase(name, "Content-Length") &&
+         absl::StripAsciiWhitespace(header->value) != "0")) {
+      return true;
+    }
+  }
+  return false;
+}
 
 HttpRequest RequestOf(evhttp_request* request, const HttpConnection& connection) {
   const evhttp_uri* const uri = evhttp_request_get_evhttp_uri(request);
@@ -202,6 +220,11 @@ void HttpServer::OnRequest(evhttp_request* request) {
       *connections_.at(evhttp_connection_get_bufferevent(evhttp_request_get_connection(request)));
   connection.Hold(request);
   if (connection.closed()) return;
+  if (MayHaveBody(request)) {
+    PageResponse refusal = TextResponse(HTTP_ENTITYTOOLARGE, "send no body");
+    refusal.headers.emplace_back("Connection", "close");
+    return connection.Respond(refusal);
+  }
   if (const evhttp_cmd_type method = evhttp_request_get_command(request);
       method != EVHTTP_REQ_GET && method != EVHTTP_REQ_HEAD) {
     PageResponse refusal = TextResponse(HTTP_BADMETHOD, "use GET or HEAD");

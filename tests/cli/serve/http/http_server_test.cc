@@ -137,6 +137,17 @@ TEST_F(HttpServerTest, OtherMethodsBodiesLongHeadersAndGarbageAreRefused) {
   EXPECT_THAT(Get("/still"), EndsWith("/still\n"));
 }
 
+TEST_F(HttpServerTest, BodyIsNeverServedAsARequest) {
+  Start();
+  for (const char* const head :
+       {"HEAD / HTTP/1.1\r\nContent-Length: 41", "HEAD / HTTP/1.1\r\nTransfer-Encoding: chunked",
+        "GET / HTTP/1.1\r\nContent-Length: 0\r\nContent-Length: 41"}) {
+    const std::string all = Open(absl::StrCat(head, "\r\n\r\n", RequestFor("/body"))).ReadAll();
+    EXPECT_THAT(all, StartsWith("HTTP/1.1 413")) << head;
+    EXPECT_FALSE(absl::StrContains(all, "/body")) << head;
+  }
+}
+
 TEST_F(HttpServerTest, TricklingRequestIsClosedAtItsDeadline) {
   limits_.request_timeout = absl::Milliseconds(100);
   Start();
