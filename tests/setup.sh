@@ -8,7 +8,8 @@
 #             Prometheus, for the tests of the metrics; Chromium and Python, for the test of the status page;
 #             Redis, for the test of the event consumer; etcd, for the tests of the backend over it
 #     tools   Kubernetes' servers and Conan, which Debian lacks. They come from conda-forge, into build/tools, if
-#             micromamba is installed. Without them, their tests are skipped
+#             micromamba is installed. Without them, their tests are skipped. Also the etcd of Debian's suite forky,
+#             which is only unpacked there. Without it, its tests use the installed etcd
 #     bench   Redis, etcd and ZooKeeper, which the benchmarks measure against
 #   tests/setup.sh --trial        installs only what examples/local_cluster.sh needs
 set -eu
@@ -46,6 +47,26 @@ fi
 if ! command -v dpkg-query >/dev/null 2>&1; then
   echo "tests/setup.sh: this is not Debian; assuming that these packages are installed:" $packages >&2
   exit 0
+fi
+
+# Uses this machine's mirror and keys, but lists of its own. So the machine's packages stay as they are.
+unpack_newest_etcd() (
+  scratch=$(mktemp -d)
+  trap 'rm -rf "$scratch"' EXIT
+  cd "$scratch" && mkdir -p lists/partial || exit
+  # shellcheck disable=SC2016  # apt's own syntax
+  mirror=$(apt-get indextargets --no-release-info --format '$(REPO_URI)' | grep -m 1 '/debian/$') || exit
+  echo "deb [signed-by=/usr/share/keyrings/debian-archive-keyring.gpg] $mirror forky main" >sources.list
+  for step in update "download etcd-server"; do
+    # shellcheck disable=SC2086
+    apt-get -qq -o Dir::Etc::SourceList="$scratch/sources.list" -o Dir::Etc::SourceParts=- -o Dir::State::Lists="$scratch/lists" \
+      -o Dir::Cache="$scratch" -o Acquire::Languages=none $step || exit
+  done
+  dpkg -x etcd-server_*.deb unpacked && unpacked/usr/bin/etcd --version && mkdir -p "$tools" && mv unpacked "$tools/etcd"
+)
+if [ -n "$tools" ] && [ ! -x "$tools/etcd/usr/bin/etcd" ]; then
+  unpack_newest_etcd >/dev/null 2>&1 </dev/null ||
+    echo "tests/setup.sh: could not get a newer etcd, so all tests of etcd use the installed one" >&2
 fi
 
 # Lists all installed packages with one query. Provided names count too: on newer Debians, pkgconf provides pkg-config.

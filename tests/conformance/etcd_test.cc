@@ -1,4 +1,5 @@
 // The backend over etcd, on real etcd processes.
+#include <fstream>
 #include <memory>
 #include <string>
 #include <utility>
@@ -15,11 +16,12 @@ namespace {
 class EtcdFixture : public BackendFixture {
  public:
   // A lone member cannot lose an election, and etcd grants a TTL of 1 s only with a short timeout.
-  EtcdFixture(int members, Elections elections)
+  EtcdFixture(int members, Elections elections, bool newest = false)
       : cluster_({.members = members,
                   .election_timeout = absl::Milliseconds(members == 1                    ? 100
                                                          : elections == Elections::kSlow ? 1300
-                                                                                         : 400)}) {}
+                                                                                         : 400),
+                  .newest = newest}) {}
 
   Coordinator Connect(CoordinatorOptions options) override {
     return Open(cluster_.Uri(), std::move(options)).value();
@@ -47,6 +49,29 @@ class EtcdFixture : public BackendFixture {
   etcd::EtcdCluster cluster_;
 };
 
+// One member of the newest etcd, and a user who has only a role for the prefix.
+class RoleFixture final : public EtcdFixture {
+ public:
+  explicit RoleFixture(Elections elections) : EtcdFixture(1, elections, /*newest=*/true) {
+    std::ofstream(directory_ / "password") << "secret";
+    cluster_.AddUsers();
+  }
+
+  Coordinator Connect(CoordinatorOptions options) override {
+    return Open(cluster_.Uri("app?user=alice&password_file=" + directory_ / "password"),
+                std::move(options))
+        .value();
+  }
+  bool Restart() override {
+    cluster_.StartAnew();
+    cluster_.AddUsers();
+    return true;
+  }
+
+ private:
+  const for_testing::ScratchDirectory directory_;
+};
+
 // Kills or pauses the leader while the third command of each test is in flight.
 class LeaderFailsFixture final : public EtcdFixture {
  public:
@@ -69,9 +94,12 @@ class LeaderFailsFixture final : public EtcdFixture {
   Tripwire tripwire_{3, [this] { Fail(); }};
 };
 
-template <int kMembers>
-std::unique_ptr<BackendFixture> NewEtcd(Elections elections) {
-  return std::make_unique<EtcdFixture>(kMembers, elections);
+std::unique_ptr<BackendFixture> OneWithRole(Elections elections) {
+  return std::make_unique<RoleFixture>(elections);
+}
+
+std::unique_ptr<BackendFixture> ThreeMembers(Elections elections) {
+  return std::make_unique<EtcdFixture>(3, elections);
 }
 template <bool kPauses>
 std::unique_ptr<BackendFixture> LeaderFails(Elections elections) {
@@ -91,8 +119,8 @@ const std::vector<Capability> kNeedASoundCluster = {Capability::kLeaderKill, Cap
                                                     Capability::kOutage, Capability::kRestart,
                                                     Capability::kSteady};
 const BackendCase kOne =
-    EtcdCase("one", &NewEtcd<1>, {Capability::kLeaderKill, Capability::kLeaderCut});
-const BackendCase kThree = EtcdCase("three", &NewEtcd<3>, {});
+    EtcdCase("one", &OneWithRole, {Capability::kLeaderKill, Capability::kLeaderCut});
+const BackendCase kThree = EtcdCase("three", &ThreeMembers, {});
 
 INSTANTIATE_TEST_SUITE_P(
     Etcd, Conformance,

@@ -4,11 +4,12 @@ if(NOT TENURE_BUILD_ETCD OR NOT TARGET tenure_program OR NOT TARGET count_under_
 endif()
 add_library(etcd_harness STATIC EXCLUDE_FROM_ALL etcd_cluster.cc)
 target_link_libraries(etcd_harness PRIVATE tenure_build_flags PUBLIC process_harness)
+target_compile_definitions(etcd_harness PRIVATE TENURE_NEWEST_ETCD_DIR="${PROJECT_SOURCE_DIR}/build/tools/etcd/usr/bin")
 tenure_test_code(etcd_harness)
 
 set(certificates ${PROJECT_SOURCE_DIR}/tests/support/certificates.cc)
 tenure_test(etcd_connect_test SOURCES connect_test.cc ${certificates} DEPS tenure::all OpenSSL::Crypto APART)
 tenure_test(etcd_process_test
   SOURCES access_test.cc etcd_fixture.cc etcdctl_elect_test.cc etcdctl_lock_test.cc failover_test.cc lacks_test.cc
-    program_test.cc restore_test.cc space_test.cc ${certificates}
+    program_test.cc released_test.cc restore_test.cc space_test.cc ${certificates}
   DEPS etcd_harness tenure::all OpenSSL::Crypto LABEL process TIMEOUT 120 APART)

@@ -20,16 +20,8 @@ class EtcdAccessTest : public EtcdTest {
  protected:
   // The user "alice" may use the keys under "app/".
   void StartWithUsers(EtcdOptions options = OneMember()) {
-    options.flags.emplace_back("--bcrypt-cost=4");
     StartEtcd(std::move(options));
-    Ctl({"user", "add", "root:root-secret"});
-    Ctl({"user", "grant-role", "root", "root"});
-    Ctl({"user", "add", "alice:secret"});
-    Ctl({"role", "add", "app"});
-    Ctl({"role", "grant-permission", "app", "--prefix", "readwrite", "app/"});
-    Ctl({"user", "grant-role", "alice", "app"});
-    Ctl({"auth", "enable"});
-    etcd().options().ctl_flags.emplace_back("--user=root:root-secret");
+    etcd().AddUsers();
   }
   std::string AsAlice(const std::string& prefix = "app", const std::string& password = "secret") {
     return absl::StrCat(prefix, "?user=alice&password_file=", WriteFile(password, password + "\n"));
@@ -119,6 +111,37 @@ TEST_F(EtcdAccessTest, ARoleForThePrefixSufficesForEverything) {
   EXPECT_OK(client.CheckReady());
   EXPECT_OK(client.Shutdown(kLongEnough));
   EXPECT_EQ(StartTenure({"lock", "b", "--", "true"}, AsAlice()).Wait().status, 0);
+}
+
+// On one lease, etcd would need minutes for these.
+TEST_F(EtcdAccessTest, AUserKeepsThousandsOfLocksThroughARestart) {
+  constexpr std::size_t kLocks = 2000;
+  EtcdOptions options = OneMember();
+  options.newest = true;
+  StartWithUsers(options);
+  Coordinator client = Client(AsAlice(), {.ttl = absl::Seconds(15)});
+  std::vector<Awaited<absl::StatusOr<LockGuard>>> asked(kLocks);
+  for (std::size_t i = 0; i < kLocks; ++i)
+    client.mutex(absl::StrCat(i)).Lock({}, asked[i].Callback());
+  std::vector<LockGuard> guards;
+  for (Awaited<absl::StatusOr<LockGuard>>& each : asked) {
+    absl::StatusOr<LockGuard> guard = each.Get();
+    ASSERT_OK(guard);
+    guards.push_back(*std::move(guard));
+  }
+  const absl::StatusOr<SessionList> sessions = client.ListSessions();
+  ASSERT_OK(sessions);
+  EXPECT_EQ(sessions->sessions.at(0).locks, kLocks);
+
+  const std::string last = Keys(absl::StrCat("app/", kLocks - 1, "/")).at(0);
+  const nlohmann::json before = Fields(last)["lease"];
+  etcd().Kill(0);
+  etcd().Start(0);
+  etcd().Leader();
+  ASSERT_TRUE(Eventually([&] { return Fields(last)["lease"] != before; }));
+  EXPECT_OK(guards.back().status());
+  EXPECT_OK(client.Shutdown(kLongEnough));
+  EXPECT_THAT(Keys("app/__tenure/lock/"), ::testing::IsEmpty());
 }
 
 TEST_F(EtcdAccessTest, APasswordFileMayComeFromAnyEditor) {

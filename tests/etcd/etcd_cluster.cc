@@ -4,6 +4,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include <cstdlib>
 #include <filesystem>
 #include <utility>
 
@@ -14,8 +15,20 @@
 
 namespace tenure::etcd {
 
+namespace {
+
+constexpr char kAsRoot[] = "--user=root:root-secret";
+
+// `tests/setup.sh tools` unpacks the newest one.
+std::string EtcdProgram(bool newest) {
+  if (const char* const named = std::getenv("ETCD")) return named;
+  return process::FindProgram("etcd", newest ? TENURE_NEWEST_ETCD_DIR : "");
+}
+
+}  // namespace
+
 bool EtcdCluster::IsInstalled() {
-  return !process::FindProgram("etcd").empty() && !process::FindProgram("etcdctl").empty();
+  return !EtcdProgram(/*newest=*/false).empty() && !process::FindProgram("etcdctl").empty();
 }
 
 EtcdCluster::EtcdCluster(EtcdOptions options)
@@ -50,7 +63,8 @@ std::vector<std::string> EtcdCluster::IdentityFlags(int i) const {
 void EtcdCluster::Start(int i) {
   const std::int64_t election_ms = absl::ToInt64Milliseconds(options_.election_timeout);
   // The tests kill processes, not machines, so nothing is lost without fsync.
-  std::vector<std::string> command = {process::FindProgram("etcd"),
+  std::vector<std::string> command = {EtcdProgram(options_.newest),
+                                      "--bcrypt-cost=4",
                                       "--unsafe-no-fsync",
                                       "--logger=zap",
                                       "--log-level=warn",
@@ -71,8 +85,20 @@ void EtcdCluster::StartAnew() {
     member(i).Kill();
     std::filesystem::remove_all(data(i));
   }
+  std::erase(options_.ctl_flags, kAsRoot);
   for (int i = 0; i < size(); ++i) Start(i);
   Leader();
+}
+
+void EtcdCluster::AddUsers() {
+  for (const char* const command :
+       {"user add root:root-secret", "user grant-role root root", "user add alice:secret",
+        "role add app", "role grant-permission app --prefix readwrite app/",
+        "user grant-role alice app", "auth enable"}) {
+    const process::Result result = Ctl(absl::StrSplit(command, ' '));
+    EXPECT_EQ(result.status, 0) << command << ": " << result.err;
+  }
+  options_.ctl_flags.emplace_back(kAsRoot);
 }
 
 void EtcdCluster::SetServes(int i, bool serves) {

@@ -24,6 +24,7 @@ struct EtcdOptions {
   // etcd grants no TTL below 1.5 times this, rounded up to seconds.
   absl::Duration election_timeout = absl::Milliseconds(600);
   std::vector<std::string> flags = {};      // for each member
+  bool newest = false;                      // use the newest etcd that is installed
   bool tls = false;                         // clients use https; `flags` name the files
   std::vector<std::string> ctl_flags = {};  // for etcdctl, such as its certificate
 };
@@ -31,7 +32,7 @@ struct EtcdOptions {
 // Only Leader, Kill, Pause, Resume and the addresses may be used from other threads.
 class EtcdCluster {
  public:
-  // True if `etcd` and `etcdctl` are in PATH.
+  // True if `etcd` and `etcdctl` are in PATH. The variable ETCD can name another etcd.
   static bool IsInstalled();
 
   // Returns when there is a leader.
@@ -57,6 +58,10 @@ class EtcdCluster {
   void Start(int i);
   // Kills all members, and starts an empty cluster at the same addresses.
   void StartAnew();
+
+  // Enables users. "alice" has the password "secret", and may use only the keys under "app/".
+  // etcdctl acts as root from then on.
+  void AddUsers();
 
   // The command line of etcdctl for the members that run, and its result.
   std::vector<std::string> CtlCommand(const std::vector<std::string>& arguments) const;

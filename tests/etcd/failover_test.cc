@@ -130,5 +130,33 @@ TEST_F(EtcdFailoverTest, AGrpcProxyIsRefused) {
   EXPECT_THAT(status, FailsWith(absl::StatusCode::kUnimplemented, "gRPC proxy"));
 }
 
+TEST_F(EtcdFailoverTest, EndpointsOfTwoClustersAreRefused) {
+  StartEtcd();
+  const EtcdCluster other(OneMember());
+  const Coordinator client =
+      *tenure::Open(absl::StrCat("etcd://", etcd().endpoint(0), ",", other.endpoint(0), "/app"));
+  EXPECT_THAT(client.mutex("a").Lock({.wait = kLongEnough}),
+              FailsWith(absl::StatusCode::kFailedPrecondition, "different etcd clusters"));
+}
+
+TEST_F(EtcdFailoverTest, ACandidateSaysWhyItWaitsWhileEtcdIsDown) {
+  StartEtcd();
+  etcd().Kill(0);
+  Process candidate = StartTenure({"elect", "e", "--", "true"});
+  EXPECT_TRUE(candidate.AwaitErr("keeps trying: etcd at " + etcd().endpoint(0)));
+  etcd().Start(0);
+  EXPECT_EQ(candidate.Wait().status, 0);
+}
+
+TEST_F(EtcdFailoverTest, AnAddressWithoutItsSchemeGetsAHint) {
+  StartEtcd();
+  for (const char* const prefix : {"", "/app"}) {
+    const process::Result result =
+        process::RunTenure({"lock", "a", "--", "true"}, etcd().endpoint(0) + prefix);
+    EXPECT_EQ(result.status, 64);
+    EXPECT_THAT(result.err, ::testing::HasSubstr("etcd://"));
+  }
+}
+
 }  // namespace
 }  // namespace tenure::etcd

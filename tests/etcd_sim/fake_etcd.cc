@@ -58,12 +58,13 @@ class FakeEtcd::FakeChannel final : public Channel {
   std::unique_ptr<Rpc> Start(Method method, const std::string& /*token*/, std::string request,
                              RpcHandlers handlers) override {
     const auto call = std::make_shared<FakeCall>(etcd_.world_, loop_, member_, std::move(handlers));
-    auto rpc = std::make_unique<FakeRpc>(call, [&etcd = etcd_, weak = std::weak_ptr(call),
-                                                client = client_, method](std::string bytes) {
-      Sent sent{client, method, std::move(bytes)};
-      if (method == Method::kTxn) sent.txn = Parse<Txn>(sent.bytes).value();
-      etcd.Receive(weak.lock(), sent);
-    });
+    auto rpc = std::make_unique<FakeRpc>(
+        call, [&etcd = etcd_, weak = std::weak_ptr(call), client = client_, method,
+               member = member_](std::string bytes) {
+          Sent sent{client, method, std::move(bytes), {}, member};
+          if (method == Method::kTxn) sent.txn = Parse<Txn>(sent.bytes).value();
+          etcd.Receive(weak.lock(), sent);
+        });
     rpc->Write(std::move(request));
     return rpc;
   }
@@ -207,7 +208,15 @@ LeaseResponse FakeEtcd::AskLessor(const Sent& sent, Deadlines& deadlines) {
     return {.id = lease, .ttl_s = renews ? 0 : -1};
   if (renews) deadline->second = world_.now() + absl::Seconds(granted->second);
   if (renews && &deadlines == &deadlines_) ExpireAt(lease, deadline->second);
-  return {.id = lease, .ttl_s = absl::ToInt64Seconds(deadline->second - world_.now())};
+  return {.id = lease,
+          .ttl_s = absl::ToInt64Seconds(deadline->second - world_.now()),
+          .granted_ttl_s = renews ? 0 : granted->second};
+}
+
+void FakeEtcd::StepWallClock(absl::Duration step) {
+  for (const auto& [lease, ttl_s] : store_.leases()) {
+    if (ttl_s > 4'000'000'000) deadlines_.at(lease) -= step;
+  }
 }
 
 void FakeEtcd::ExpireAt(LeaseId lease, absl::Duration deadline) {

@@ -29,6 +29,7 @@ struct Sent {
   Method method = Method::kTxn;
   std::string bytes;
   Txn txn = {};  // for kTxn
+  int member = 0;
 
   // True if the Txn may put, or delete, a key that contains `part`.
   bool Puts(absl::string_view part) const;
@@ -80,6 +81,8 @@ class FakeEtcd {
   void PauseLeader(absl::Duration length);
   // The leader is replaced without knowing it, and goes on answering for leases.
   void CutOffLeader(absl::Duration length);
+  // Steps the wall clock of the leader. Go times only a lease of centuries by that clock.
+  void StepWallClock(absl::Duration step);
   // While the database is full, puts and new leases are refused.
   void SetFull(bool full) { full_ = full; }
   // Ends the infinite delays that have begun.

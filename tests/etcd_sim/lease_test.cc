@@ -102,5 +102,48 @@ TEST_F(Lease, IgnoresAMoveThatArrivesAfterTheNextOne) {
   EXPECT_TRUE(guard->Valid());
 }
 
+// All members refuse for a while. Then one is silent, as while it starts, and the others work.
+TEST_F(Lease, OutlastsRefusalsThatEndInOneSilentMember) {
+  const Coordinator client = Connect("b", {.ttl = absl::Seconds(10)});
+  Later<LockGuard> guard = Lock(client, "x");
+  for (int round = 0; round < 12; ++round) {
+    const auto at_silent = [round](const Sent& sent) { return sent.member == round % 3; };
+    const auto any = [](const Sent& /*sent*/) { return true; };
+    const auto renews = std::make_shared<bool>(false);
+    Once("b",
+         [renews](const Sent& sent) { return *renews = sent.method == Method::kLeaseKeepAlive; },
+         {Fate::kLost});
+    ASSERT_TRUE(world.RunUntil([&] { return *renews; }, absl::Seconds(10)));
+    Always("b", any, {Fate::kLost});
+    world.RunFor(absl::Milliseconds(1500));
+    EndAlways();
+    Always("b", at_silent, {.kind = Fate::kLost, .silent = true});
+    Always("b", any, {Fate::kLost});
+    world.RunFor(absl::Seconds(1));
+    EndAlways();
+    Always("b", at_silent, {.kind = Fate::kLost, .silent = true});
+    world.RunFor(absl::Seconds(5));
+    ASSERT_TRUE(guard->Valid()) << round;
+    EndAlways();
+  }
+}
+
+TEST_F(Lease, CallThatHasWaitedLongFollowsOthersToAMemberThatAnswers) {
+  const auto silence = Fate{.kind = Fate::kLost, .silent = true};
+  int last_asked = 0;
+  Always(
+      "a", [&](const Sent& sent) { return (last_asked = sent.member, true); }, silence);
+  Later<LockDescription> early, late;
+  a_.mutex("x").Inspect(absl::InfiniteDuration(), early.Callback());
+  world.RunFor(absl::Seconds(47));  // a try of 16 s has just begun
+  EndAlways();
+  Always(
+      "a", [last_asked](const Sent& sent) { return sent.member == last_asked; }, silence);
+  a_.mutex("x").Inspect(absl::InfiniteDuration(), late.Callback());
+  world.RunFor(absl::Seconds(4));
+  EXPECT_OK(late);
+  EXPECT_OK(early);
+}
+
 }  // namespace
 }  // namespace tenure::etcd

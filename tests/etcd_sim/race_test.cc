@@ -133,5 +133,98 @@ TEST_F(Race, TokensExceedThoseOfAnEarlierTenureCluster) {
   EXPECT_GT(Lock(a_, "x")->token(), earlier);
 }
 
+// Lets a longer name under "jobs/" be taken just before each grant that the client `a` tries.
+class BusyFolder : public Race {
+ protected:
+  BusyFolder() {
+    Always("a",
+           [this](const Sent& sent) {
+             if (sent.Puts("jobs!h/"))
+               longer_.emplace_back(scene_, absl::StrCat("jobs/", longer_.size()));
+             return false;
+           },
+           {});
+  }
+  Scene& scene_ = *this;
+  std::list<GoMutex> longer_;
+};
+
+TEST_F(BusyFolder, TryGetsAFreeLock) { EXPECT_OK(a_.mutex("jobs").TryLock()); }
+
+TEST_F(BusyFolder, TryThatIsChosenBehindAGoClientLeaves) {
+  std::optional<GoMutex> go;
+  Once("a",
+       [&](const Sent& sent) { return sent.Puts("!c/") && (go.emplace(scene_, "jobs"), true); },
+       {Fate::kLate});
+  EXPECT_TRUE(absl::IsAborted(a_.mutex("jobs").TryLock().status()));
+  go->Unlock();
+  Land();
+  EXPECT_THAT(Claims(), IsEmpty());
+}
+
+TEST_F(BusyFolder, TryThatTimesOutWhileItIsChosenLeaves) {
+  Always("a",
+         [this](const Sent& sent) {
+           return !KeysWith("!c/").empty() && sent.method == Method::kTxn && !Writes(sent.txn) &&
+                  absl::StrContains(sent.bytes, "jobs!");
+         },
+         {Fate::kLost});
+  EXPECT_FALSE(a_.mutex("jobs").TryLock().ok());
+  EndAlways();
+  world.RunFor(absl::Seconds(2));
+  EXPECT_THAT(Claims(), IsEmpty());
+}
+
+TEST_F(Race, CandidatesBehindAGoLeaderKeepTheirPrioritiesAndTheirOrder) {
+  GoMutex go(*this, "e");
+  Later<Leadership> first, second, high;
+  a_.election("e").Campaign({}, first.Callback());
+  Settle();
+  b_.election("e").Campaign({}, second.Callback());
+  Settle();
+  c_.election("e").Campaign({.priority = 1}, high.Callback());
+  world.RunFor(absl::Seconds(1));
+  go.Unlock();
+  for (Later<Leadership>* next : {&high, &first, &second}) {
+    Settle();
+    ASSERT_OK(*next);
+    EXPECT_OK((*next)->Resign());
+  }
+}
+
+TEST_F(Race, ObservedTermsRiseBesideGoCandidates) {
+  Observer observer = c_.election("e").Observe();
+  ASSERT_OK(observer.Next());
+  GoMutex before(*this, "e");
+  Later<Leadership> between;
+  a_.election("e").Campaign({}, between.Callback());
+  Settle();
+  GoMutex after(*this, "e");
+  before.Unlock();
+  Settle();
+  ASSERT_OK(between->Resign());
+  after.Unlock();
+  Revision last = 0;
+  for (int term = 0; term < 3; ++term) {
+    const Revision granted = observer.Next()->change.token;
+    EXPECT_GT(granted, std::exchange(last, granted));
+    EXPECT_EQ(observer.Next()->change.token, granted);
+  }
+}
+
+TEST_F(Race, WaiterGetsTheOutcomeAlthoughItsLeavingIsUnanswered) {
+  Later<Begun> first = BeginAt(a_, "k"), second = BeginAt(b_, "k", {.wait = absl::Minutes(10)});
+  // The repeated write fails, because the session has moved meanwhile.
+  Once("b", Deleting("!w/"), {Fate::kAnswerLost});
+  Always("b", Deleting("!w/"), {Fate::kLost});
+  ASSERT_OK(first->attempt.Complete("paid"));
+  etcd.ChangeLeader();
+  world.RunFor(absl::Seconds(12));
+  EndAlways();
+  world.RunFor(absl::Seconds(2));
+  ASSERT_OK(second);
+  EXPECT_EQ(second->state, Begun::State::kDone);
+}
+
 }  // namespace
 }  // namespace tenure::etcd

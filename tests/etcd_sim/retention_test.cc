@@ -1,5 +1,7 @@
 // An outcome stays for its retention, and goes some time afterwards. The auditor checks the first.
 #include "absl/strings/str_cat.h"
+#include "backends/etcd/schema/coding.h"
+#include "backends/etcd/schema/txn.h"
 #include "tests/etcd_sim/fault_test.h"
 #include "tests/support/status.h"
 
@@ -115,6 +117,31 @@ TEST_F(Retention, IgnoresTheCountdownOfADeposedLeader) {
   // The client turns to the deposed leader for this one request.
   Once("a", Calling(Method::kLeaseTimeToLive), {Fate::kLost});
   ExpectOutcome(Connect("a", {.endpoints = {"0", "1"}}));
+}
+
+TEST_F(Retention, IgnoresStepsOfTheWallClockOfEtcd) {
+  Finish(Connect("a"), "k", kRetained);
+  for (const int hours : {25, -50}) {
+    etcd.StepWallClock(absl::Hours(hours));
+    ExpectOutcome(Connect(absl::StrCat("after ", hours)));
+  }
+}
+
+// 0.2.0 creates such a lease whenever it finds none.
+TEST_F(Retention, ReplacesALeaseThatFollowsTheWallClock) {
+  LeaveTheClockAlone();
+  Finish(Connect("a"), "k", kRetained);
+  auto clock = ValueOf<ClockState>(etcd.store().keys().at(keys.clock()));
+  etcd.store().Revoke(clock.clock_lease);
+  clock.remaining_s = 9'000'000'000;
+  const LeaseId endless = clock.clock_lease = etcd.Grant(clock.remaining_s);
+  ASSERT_OK(etcd.store().Run({.success = {Write(keys.clock(), Encode(clock))}}));
+  etcd.StepWallClock(absl::Hours(25));
+  const Coordinator b = Connect("b");
+  ExpectOutcome(b);
+  EXPECT_FALSE(etcd.store().leases().contains(endless));
+  EXPECT_EQ(ValueOf<ClockState>(etcd.store().keys().at(keys.clock())).time_s, clock.time_s);
+  EXPECT_TRUE(world.RunUntil([&] { return !IsStored(); }, absl::Minutes(3)));
 }
 
 }  // namespace

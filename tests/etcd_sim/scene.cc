@@ -38,7 +38,7 @@ Scene::~Scene() {
 
 Coordinator Scene::Connect(for_testing::VirtualNode& node, const ClientSetup& setup) {
   const auto seed = [this] { return 1 + world.RandomBelow(std::uint64_t{1} << 62); };
-  BackendOptions backend{.prefix = keys.prefix()};
+  BackendOptions backend{.prefix = keys.prefix(), .claims_per_lease = setup.claims_per_lease};
   backend.client = {.endpoints = setup.endpoints,
                     .dialer = etcd.DialerFor(node.name(), node.loop()),
                     .seed = seed()};

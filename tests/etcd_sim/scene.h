@@ -8,6 +8,7 @@
 
 #include "absl/strings/string_view.h"
 #include "absl/time/time.h"
+#include "backends/etcd/backend/context.h"
 #include "backends/etcd/schema/key_space.h"
 #include "tenure/coordinator.h"
 #include "tenure/testing/world.h"
@@ -20,6 +21,7 @@ struct ClientSetup {
   absl::Duration ttl = absl::Seconds(30);
   std::vector<std::string> endpoints = {"0", "1", "2"};
   absl::Duration wall_clock_error = absl::ZeroDuration();
+  std::size_t claims_per_lease = BackendOptions().claims_per_lease;
 };
 
 // With TENURE_ETCD_SIM_TRACE in the environment, it prints each fault and each changed key.

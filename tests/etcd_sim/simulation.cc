@@ -39,7 +39,8 @@ enum class Blow : std::uint8_t {
 
 class Simulation {
  public:
-  explicit Simulation(std::uint64_t seed) : scene_(seed) {}
+  explicit Simulation(std::uint64_t seed)
+      : scene_(seed), claims_per_lease_(seed % 2 == 0 ? 1 : 32) {}
 
   Simulated Run() {
     Plan();
@@ -105,7 +106,9 @@ class Simulation {
   void Start(Process& process) {
     Loop& loop = process.node.loop();
     const absl::Duration error = absl::Hours(OneOf<int>({0, 0, -24 * 365, 24 * 365}));
-    process.coordinator = scene_.Connect(process.node, {.ttl = ttl_, .wall_clock_error = error});
+    process.coordinator = scene_.Connect(
+        process.node,
+        {.ttl = ttl_, .wall_clock_error = error, .claims_per_lease = claims_per_lease_});
     process.tasks = std::make_unique<Tasks>();
     for (int i = 0; i < kWorkersEach; ++i) {
       process.tasks->Spawn(
@@ -231,6 +234,7 @@ class Simulation {
   for_testing::World& world_ = scene_.world;
   FakeEtcd& etcd_ = scene_.etcd;
   Auditor& auditor_ = scene_.auditor;
+  const std::size_t claims_per_lease_;
   std::vector<Blow> blows_;
   absl::Duration ttl_;
   std::list<Process> processes_;

@@ -16,7 +16,7 @@ trap 'exit 143' TERM
 quietly() { "$@" >"$scratch/log" 2>&1 || { tail -n 40 "$scratch/log"; echo "FAILED: $*"; exit 1; }; }
 
 tests/setup.sh
-tests/build.sh release all
+tests/build.sh release all etcd_process_test
 quietly cmake --install build/release --prefix "$scratch/today"
 PKG_CONFIG_PATH=$(dirname "$(find "$scratch/today" -name tenure-all.pc)")
 export PKG_CONFIG_PATH
@@ -52,4 +52,8 @@ for commit in "$@"; do
       build/release/bin/process_test --gtest_filter='ReleasedTest.*' | tee "$scratch/log"
     grep -q '^\[  PASSED  \] [1-9]' "$scratch/log" || { echo "FAILED: no test ran"; exit 1; }
   done
+  if git cat-file -e "$commit:src/backends/etcd" 2>/dev/null; then
+    echo "== $commit, with current clients on one etcd"
+    TENURE_RELEASED=$released build/release/bin/etcd_process_test --gtest_filter='EtcdReleasedTest.*'
+  fi
 done

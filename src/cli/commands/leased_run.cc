@@ -1,6 +1,7 @@
 #include "cli/commands/leased_run.h"
 
 #include <algorithm>
+#include <memory>
 
 #include "absl/status/statusor.h"
 #include "absl/strings/str_cat.h"
@@ -9,6 +10,7 @@
 #include "cli/io/standard_error.h"
 #include "cli/io/terminal.h"
 #include "client/session/session_group.h"
+#include "tenure/backend.h"
 
 namespace tenure::cli {
 namespace {
@@ -18,6 +20,8 @@ constexpr absl::Duration kTryTimeout = absl::Seconds(5);
 // The timeout for closing the session after a failure to acquire. It is short, because the session
 // expires by itself anyway.
 constexpr absl::Duration kCloseAfterFailureTimeout = absl::Milliseconds(300);
+// A longer wait than twice this says after this time why it has no session yet.
+constexpr absl::Duration kComplainAfter = absl::Seconds(5);
 
 }  // namespace
 
@@ -98,7 +102,20 @@ absl::Duration LeasedRun::TimeLeft() const {
 absl::Status LeasedRun::OpenAndAcquire() {
   Outcome<absl::StatusOr<Session>> opened;
   coordinator_.OpenSession({.ttl = flags_.ttl, .open_timeout = TimeLeft()}, opened.callback());
+  const std::shared_ptr<Backend> backend = coordinator_.backend();
+  TimerHandle complaint;
+  if (TimeLeft() > 2 * kComplainAfter) {
+    complaint = backend->loop().At(
+        backend->loop().Now() + kComplainAfter,
+        [subcommand = subcommand_, weak = std::weak_ptr(backend)] {
+          const std::shared_ptr<Backend> alive = weak.lock();
+          const absl::Status why = alive == nullptr ? absl::OkStatus() : alive->Trouble();
+          Complain(subcommand, absl::StrCat("has no session yet, and keeps trying",
+                                            why.ok() ? "" : ": ", why.message()));
+        });
+  }
   std::optional<absl::StatusOr<Session>> session = Await(opened);
+  complaint.Cancel();
   if (!session.has_value()) return absl::CancelledError("interrupted");
   if (!session->ok()) return session->status();
   session_ = **std::move(session);

@@ -5,7 +5,9 @@
 set -euo pipefail
 cd "$(dirname "$0")/../../.."
 commit=${1:?a commit is missing}
-program=${XDG_CACHE_HOME:-$HOME/.cache}/tenure/releases/$commit/tenure
+parts=
+! git cat-file -e "$commit:src/backends/etcd" 2>/dev/null || parts=-etcd
+program=${XDG_CACHE_HOME:-$HOME/.cache}/tenure/releases/$commit$parts/tenure
 # After an upgrade of the system's libraries, the program may no longer start.
 if ! "$program" --version >/dev/null 2>&1; then
   tree=$(mktemp -d)
@@ -15,7 +17,7 @@ if ! "$program" --version >/dev/null 2>&1; then
   # Clang without optimisation compiles fastest.
   { cmake -S "$tree" --preset release "-DCMAKE_CXX_COMPILER=$(command -v clang++ || echo g++)" \
       -DCMAKE_CXX_FLAGS_RELWITHDEBINFO=-DNDEBUG -DTENURE_PRECOMPILE_HEADERS=ON -DTENURE_CCACHE=OFF \
-      -DTENURE_LIBRARY_OPTIONS=-O0 -DTENURE_WARNINGS_AS_ERRORS=OFF -DTENURE_BUILD_{TESTS,BENCH,EXAMPLES,ETCD}=OFF &&
+      -DTENURE_LIBRARY_OPTIONS=-O0 -DTENURE_WARNINGS_AS_ERRORS=OFF -DTENURE_BUILD_{TESTS,BENCH,EXAMPLES}=OFF &&
     cmake --build "$tree/build/release" --target tenure_program; } >"$tree/log" 2>&1 ||
     { tail -n 40 "$tree/log" >&2; exit 1; }
   install -D "$tree/build/release/bin/tenure" "$program"

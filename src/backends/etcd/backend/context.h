@@ -2,6 +2,7 @@
 #ifndef TENURE_BACKENDS_ETCD_BACKEND_CONTEXT_H_
 #define TENURE_BACKENDS_ETCD_BACKEND_CONTEXT_H_
 
+#include <cstddef>
 #include <cstdint>
 #include <functional>
 #include <string>
@@ -20,6 +21,8 @@ struct BackendOptions {
   std::string prefix;        // of all keys
   bool etcd_tokens = false;  // as in ConnectOptions
   std::function<absl::Time()> wall_clock;
+  // The most holds and waits on one lease. With their tickets, they move in one Txn.
+  std::size_t claims_per_lease = 32;
 };
 
 struct Context {
@@ -28,6 +31,7 @@ struct Context {
         keys(std::move(options.prefix)),
         etcd_tokens(options.etcd_tokens),
         wall_clock(std::move(options.wall_clock)),
+        claims_per_lease(options.claims_per_lease),
         client(loop, std::move(options.client)) {}
 
   std::int64_t UnixMs() const { return absl::ToUnixMillis(wall_clock()); }
@@ -36,6 +40,7 @@ struct Context {
   const KeySpace keys;
   const bool etcd_tokens;
   const std::function<absl::Time()> wall_clock;
+  const std::size_t claims_per_lease;
   Client client;
   Watcher watcher{loop, client};
 };

@@ -59,6 +59,7 @@ class Feeds::Feed {
     has_gap_ = has_gap;
     changes_.clear();
     pending_.clear();
+    foreign_terms_ = {};
     ++starts_;
     watch_.emplace(
         context_.watcher,
@@ -91,7 +92,10 @@ class Feeds::Feed {
         SkipTo(std::max(last, context_.client.revision()));
         continue;
       }
-      for (Change& change : finder.Find(*results, scales_)) changes_.push_back(std::move(change));
+      for (Change& change : finder.Find(*results, scales_)) {
+        foreign_terms_.Correct(change);
+        changes_.push_back(std::move(change));
+      }
       for (; changes_.size() > kChangesKept; changes_.pop_front()) {
         since_ = changes_.front().revision;
         has_gap_ = true;
@@ -133,6 +137,7 @@ class Feeds::Feed {
   bool has_gap_ = false;  // the changes up to `since_` were dropped, or compacted
   std::deque<Change> changes_;
   std::vector<Event> pending_;
+  ForeignTerms foreign_terms_;
   std::uint64_t starts_ = 0;
   std::optional<Watcher::Watch> watch_;
   Tasks tasks_;

@@ -9,18 +9,31 @@
 
 namespace tenure::etcd {
 
+std::uint64_t Holdings::NewSlot(std::size_t claims) {
+  Shard shard = 0;  // the first one that is empty, or has room
+  for (const auto& [used, load] : loads_) {
+    if (used != shard || load + claims <= claims_per_shard_) break;
+    ++shard;
+  }
+  const auto free = free_slots_.lower_bound(shard << kSlotBits);
+  if (free != free_slots_.end() && *free >> kSlotBits == shard)
+    return free_slots_.extract(free).value();
+  return (shard << kSlotBits) + ++last_slot_;
+}
+
 void Holdings::Expect(Request& request) {
   Claims& claims = claims_[request.id.sequence];
   if (claims.slot == 0) {
-    claims.slot =
-        free_slots_.empty() ? ++last_slot_ : free_slots_.extract(free_slots_.begin()).value();
+    claims.slot = NewSlot(request.names.size());
     claims.retirements = retirements_;
   }
   Require(claims.slot != 0 && !free_slots_.contains(claims.slot), "a slot in use is not free");
   request.id.slot = claims.slot;
   for (Claim& claim : request.claims) claim.id = request.id;
-  for (std::size_t i = 0; i < request.names.size(); ++i)
-    claims.parts[request.names[i]] = i < request.claims.size() ? request.claims[i].part : 0;
+  for (std::size_t i = 0; i < request.names.size(); ++i) {
+    const std::uint32_t part = i < request.claims.size() ? request.claims[i].part : 0;
+    loads_[ShardOf(request.id)] += claims.parts.emplace(request.names[i], part).second;
+  }
 }
 
 void Holdings::Settle(Sequence sequence) {
@@ -91,7 +104,8 @@ void Holdings::Erase(const Name& name, Sequence sequence, bool lost) {
   }
   Claims& claims = place->second;
   claims.lost |= lost;
-  claims.parts.erase(name);
+  const Shard shard = ShardOf(IdOf(sequence));
+  if (claims.parts.erase(name) != 0 && --loads_.at(shard) == 0) loads_.erase(shard);
   if (!claims.parts.empty()) return;
   if (!claims.lost && claims.retirements == retirements_) free_slots_.insert(claims.slot);
   claims_.erase(place);
@@ -120,13 +134,13 @@ std::vector<Name> Holdings::NamesOf(Sequence sequence) const {
   return names;
 }
 
-std::vector<std::vector<std::string>> Holdings::KeyGroups() const {
-  std::vector<std::vector<std::string>> groups;
+std::vector<Holdings::KeyGroup> Holdings::KeyGroups() const {
+  std::vector<KeyGroup> groups;
   for (const auto& [sequence, claims] : claims_) {
     const ClaimId id{instance_, sequence, claims.slot};
     for (const auto& [name, part] : claims.parts) {
       const NameKeys keys = keys_.Of(name);
-      std::vector<std::string>& group = groups.emplace_back();
+      std::vector<std::string>& group = groups.emplace_back(KeyGroup{ShardOf(id), {}}).keys;
       group = {keys.Holder(id), keys_.NoticeOf(id, part)};
       if (keys.has_tickets()) group.push_back(keys.Ticket(id));
       if (!Holds(name, sequence)) group.insert(group.end(), {keys.Waiter(id), keys.Chosen(id)});

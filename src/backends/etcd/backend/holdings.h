@@ -2,6 +2,7 @@
 #ifndef TENURE_BACKENDS_ETCD_BACKEND_HOLDINGS_H_
 #define TENURE_BACKENDS_ETCD_BACKEND_HOLDINGS_H_
 
+#include <cstddef>
 #include <cstdint>
 #include <map>
 #include <set>
@@ -16,10 +17,17 @@
 
 namespace tenure::etcd {
 
+// Numbers a session's leases (further_leases.h). 0 is the lease of the session's key.
+using Shard = std::uint64_t;
+
+// A slot always belongs to the same shard, so a late write cannot put a key on another one.
+inline constexpr int kSlotBits = 40;
+inline Shard ShardOf(const ClaimId& id) { return id.slot >> kSlotBits; }
+
 class Holdings {
  public:
-  Holdings(const KeySpace& keys, std::string instance)
-      : keys_(keys), instance_(std::move(instance)) {}
+  Holdings(const KeySpace& keys, std::string instance, std::size_t claims_per_shard)
+      : keys_(keys), instance_(std::move(instance)), claims_per_shard_(claims_per_shard) {}
 
   // Gives the request its slot. Call it before the request's first write.
   void Expect(Request& request);
@@ -41,9 +49,15 @@ class Holdings {
   ClaimId IdOf(Sequence sequence) const;
   // The names at which the request may have keys.
   std::vector<Name> NamesOf(Sequence sequence) const;
+  struct KeyGroup {
+    Shard shard = 0;
+    std::vector<std::string> keys;
+  };
   // All keys that may be on one of the session's leases, except the session's own and receipts.
   // Those of one group must move in one Txn, because a break turns a holder key into a notice.
-  std::vector<std::vector<std::string>> KeyGroups() const;
+  std::vector<KeyGroup> KeyGroups() const;
+  // The number of shards that have a claim.
+  std::size_t shards_in_use() const { return loads_.size(); }
 
  private:
   struct Claims {
@@ -53,13 +67,16 @@ class Holdings {
     std::map<Name, std::uint32_t> parts = {};  // with Claim::part
   };
 
+  std::uint64_t NewSlot(std::size_t claims);
   void Set(const Name& name, const Claim& hold);
   void Erase(const Name& name, Sequence sequence, bool lost);
   bool Holds(const Name& name, Sequence sequence) const;
 
   const KeySpace& keys_;
   const std::string instance_;
+  const std::size_t claims_per_shard_;
   std::map<Sequence, Claims> claims_;
+  std::map<Shard, std::size_t> loads_;  // the number of `parts` in each shard that has any
   std::map<Name, Queue> holds_;
   std::set<std::uint64_t> free_slots_;
   std::uint64_t last_slot_ = 0;

@@ -4,6 +4,7 @@
 #include <memory>
 #include <utility>
 
+#include "backends/etcd/rpc/in_parallel.h"
 #include "backends/etcd/schema/coding.h"
 #include "backends/etcd/schema/txn.h"
 
@@ -14,13 +15,16 @@ namespace {
 constexpr std::size_t kNestedMax = 100;
 // Txns that are under way together share a write to etcd's disks.
 constexpr int kTxnsAtOnce = 8;
-// A renewal has two thirds of the TTL, and must get past a paused member in that time.
-constexpr int kAttemptsPerTtl = 8;
+
+Op MoveTo(LeaseId lease, const std::string& key) {
+  return {Put{.key = key, .lease = lease, .ignore_value = true}};
+}
 
 }  // namespace
 
-LeaseKeeper::LeaseKeeper(SharedSession& session, std::uint64_t term)
+LeaseKeeper::LeaseKeeper(SharedSession& session, FurtherLeases& further, std::uint64_t term)
     : session_(session),
+      further_(further),
       settled_lease_(session.caller.lease),
       settled_term_(term),
       leases_{settled_lease_},
@@ -41,7 +45,10 @@ void LeaseKeeper::OnEvents(const std::vector<Event>& events) {
 }
 
 Task<absl::StatusOr<std::uint64_t>> LeaseKeeper::Check(RetryState& retry) {
-  const Txn read{.success = {Read(session_.OwnKeys()), Read({session_.context.keys.meta()})}};
+  const KeySpace& keys = session_.context.keys;
+  Txn read{.success = {Read(session_.OwnKeys()), Read({keys.meta()})}};
+  const std::vector<LeaseId> further = further_.all();
+  if (!further.empty()) read.success.push_back(ReadKeys(keys.LeaseKeys(session_.caller.instance)));
   const absl::StatusOr<TxnResponse> response = co_await session_.Run(read, retry);
   if (!response.ok()) co_return response.status();
   const absl::StatusOr<Meta> meta = MetaOf(FirstKey(*response, 1));
@@ -49,6 +56,7 @@ Task<absl::StatusOr<std::uint64_t>> LeaseKeeper::Check(RetryState& retry) {
     session_.End(SessionEnd::kUnknown,
                  "has ended, because etcd was restored or its data was deleted");
   session_.OnOwnKeys(response->responses[0].range.kvs);
+  if (!further.empty()) further_.OnLeaseKeys(further, response->responses[2].range.kvs);
   co_return response->header.raft_term;
 }
 
@@ -60,12 +68,12 @@ Task<> LeaseKeeper::CheckInBackground() {
 
 // The client counts the lease from its call, so repeating a request here cannot lengthen it.
 Task<absl::StatusOr<Reply>> LeaseKeeper::Renew(std::uint64_t attempt, RetryState& retry) {
-  retry.urgent = true;
-  retry.attempt_timeout =
-      std::min(retry.attempt_timeout, absl::Seconds(session_.ttl_s) / kAttemptsPerTtl);
-  const std::unique_ptr<KeyedMutex::Turn> turn = session_.mutex.Enter({"lease"});
+  session_.Hurry(retry);
+  const std::unique_ptr<KeyedMutex::Turn> turn = session_.EnterLeases();
   co_await turn->Begin();
   const LeaseId lease = session_.caller.lease;
+  const absl::Status further = co_await further_.KeepAlive(lease, retry);
+  if (!further.ok() && !absl::IsNotFound(further)) co_return further;
   const absl::StatusOr<LeaseResponse> kept =
       co_await session_.context.client.AskLease(Method::kLeaseKeepAlive, lease, retry);
   if (!kept.ok()) co_return kept.status();
@@ -74,10 +82,14 @@ Task<absl::StatusOr<Reply>> LeaseKeeper::Renew(std::uint64_t attempt, RetryState
   if (!term.ok()) co_return term.status();
   if (session_.ended()) co_return session_.end();
   if (kept->ttl_s <= 0) co_return absl::UnavailableError("etcd did not renew the session's lease");
-  if (*term != settled_term_ || lease != settled_lease_ || session_.caller.lease != lease) {
+  if (!further.ok()) co_return further;
+  const bool must_move =
+      *term != settled_term_ || lease != settled_lease_ || session_.caller.lease != lease;
+  if (must_move || further_.AreMostlyUnused()) {
     const absl::Status moved = co_await Move(*term, retry);
     if (session_.ended()) co_return session_.end();
-    if (!moved.ok()) co_return moved;
+    // A full etcd grants no lease. If no other was granted, the renewal counts all the same.
+    if (!moved.ok() && (must_move || leases_.size() > 1)) co_return moved;
   }
   DropReceipts(1);
   Reply reply;
@@ -91,41 +103,66 @@ Task<absl::Status> LeaseKeeper::Move(std::uint64_t term, RetryState& retry) {
       co_await session_.context.client.GrantLease(session_.ttl_s, retry);
   if (!lease.ok()) co_return lease.status();
   leases_.insert(lease->id);
-  const auto move = [&lease](const std::string& key) {
-    return Op{Put{.key = key, .lease = lease->id, .ignore_value = true}};
-  };
   // The session's key goes first. From then on, no write of the session uses a former lease.
   Txn first{.compare = {session_.IsAlive()}};
   first.failure = {Read(session_.OwnKeys()),
                    ReadKeys(keys.Receipts(session_.caller.instance, session_.floor, ~Sequence{0}))};
   first.success = first.failure;
-  first.success.insert(first.success.begin(), move(keys.Session(session_.caller.instance)));
+  first.success.insert(first.success.begin(),
+                       MoveTo(lease->id, keys.Session(session_.caller.instance)));
   const absl::StatusOr<TxnResponse> response = co_await session_.Run(first, retry);
   if (!response.ok()) co_return response.status();
   session_.OnOwnKeys(response->responses[response->responses.size() - 2].range.kvs);
   if (session_.caller.lease != lease->id)
     co_return absl::UnavailableError("the session's lease has changed");
 
-  std::vector<std::vector<Op>> groups;
-  for (const KeyValue& receipt : response->responses.back().range.kvs)
-    groups.push_back({If(Exists(receipt.key), move(receipt.key))});
-  for (const std::vector<std::string>& group : session_.holdings.KeyGroups()) {
-    std::vector<Op>& moves = groups.emplace_back();
-    for (const std::string& key : group) moves.push_back(If(Exists(key), move(key)));
-  }
-  const absl::Status moved = co_await RunGroups(groups, retry);
+  const absl::Status moved =
+      co_await MoveKeys(lease->id, response->responses.back().range.kvs, retry);
   if (!moved.ok()) co_return moved;
+  // The move skips keys that are gone, so it has not noticed if a further lease was revoked.
+  if (!further_.all().empty()) {
+    const absl::StatusOr<std::uint64_t> checked = co_await Check(retry);
+    if (!checked.ok()) co_return checked.status();
+  }
   settled_lease_ = lease->id;
   settled_term_ = term;
   leases_ = {lease->id};
+  further_.KeepOnly(lease->id);
   co_return absl::OkStatus();
 }
 
-Task<absl::Status> LeaseKeeper::RunGroups(const std::vector<std::vector<Op>>& groups,
+Task<absl::Status> LeaseKeeper::MoveKeys(LeaseId lease, const std::vector<KeyValue>& receipts,
+                                         RetryState& retry) {
+  std::vector<Holdings::KeyGroup> all = session_.holdings.KeyGroups();
+  for (const KeyValue& receipt : receipts) {
+    const Sequence sequence = session_.context.keys.ReceiptSequenceOf(receipt.key);
+    all.push_back({further_.ShardOfReceipt(sequence), {receipt.key}});
+  }
+  // etcd checks a Txn's Puts against the keys that their leases had before it.
+  std::stable_sort(all.begin(), all.end(),
+                   [](const auto& a, const auto& b) { return a.shard < b.shard; });
+  std::vector<Shard> shards;
+  for (const Holdings::KeyGroup& group : all) {
+    if (shards.empty() || shards.back() != group.shard) shards.push_back(group.shard);
+  }
+  const absl::Status provided = co_await further_.Provide(lease, shards, retry);
+  if (!provided.ok()) co_return provided;
+  std::vector<std::vector<Op>> groups;
+  for (const Holdings::KeyGroup& group : all) {
+    std::vector<Op>& moves = groups.emplace_back();
+    for (const std::string& key : group.keys)
+      moves.push_back(If(Exists(key), MoveTo(further_.Find(lease, group.shard), key)));
+  }
+  co_return co_await RunGroups(lease, groups, retry);
+}
+
+Task<absl::Status> LeaseKeeper::RunGroups(LeaseId lease, const std::vector<std::vector<Op>>& groups,
                                           RetryState& retry) {
-  Batch batch{{}, Signal(session_.context.loop)};
+  const Compare is_current =
+      OnLease(session_.context.keys.Session(session_.caller.instance), lease);
+  std::vector<Txn> txns;
   for (auto group = groups.begin(); group != groups.end();) {
-    Txn& txn = batch.txns.emplace_back(Txn{.compare = {session_.IsAlive()}});
+    Txn& txn = txns.emplace_back(Txn{.compare = {is_current}});
     // etcd refuses a Txn that may put a key twice. The two names of an attempt share their notice.
     std::set<std::string> named;
     for (; group != groups.end() && txn.success.size() + group->size() <= kNestedMax; ++group) {
@@ -135,27 +172,23 @@ Task<absl::Status> LeaseKeeper::RunGroups(const std::vector<std::vector<Op>>& gr
       }
     }
   }
-  Tasks senders;
-  for (int i = 0; i < kTxnsAtOnce; ++i) senders.Spawn(Send(batch, retry));
-  while (!senders.empty()) co_await batch.progress.Next();
-  co_return batch.status;
+  InParallel sending(session_.context.loop, txns.size(),
+                     [&](std::size_t i) { return Send(txns[i], retry); });
+  co_return co_await sending.Run(kTxnsAtOnce);
 }
 
-Task<> LeaseKeeper::Send(Batch& batch, RetryState& retry) {
-  while (batch.next < batch.txns.size() && batch.status.ok()) {
-    const absl::StatusOr<TxnResponse> response =
-        co_await session_.Run(batch.txns[batch.next++], retry);
-    batch.status.Update(response.status());
-    if (response.ok() && !response->succeeded)
-      batch.status.Update(absl::UnavailableError("the session's lease has changed"));
-  }
-  batch.progress.Set();
+Task<absl::Status> LeaseKeeper::Send(const Txn& txn, RetryState& retry) {
+  const absl::StatusOr<TxnResponse> response = co_await session_.Run(txn, retry);
+  if (!response.ok() || response->succeeded) co_return response.status();
+  co_return absl::UnavailableError("the session's lease has changed");
 }
 
 Task<absl::StatusOr<Reply>> LeaseKeeper::Close(RetryState& retry) {
   session_.closing = true;
   const std::unique_ptr<KeyedMutex::Turn> turn = session_.mutex.EnterAll();
   co_await turn->Begin();
+  const std::unique_ptr<KeyedMutex::Turn> leases_turn = session_.EnterLeases();
+  co_await leases_turn->Begin();
   retry.urgent = true;
   // Only a lost holder leaves a delay behind.
   std::vector<std::vector<Op>> delays;
@@ -165,9 +198,21 @@ Task<absl::StatusOr<Reply>> LeaseKeeper::Close(RetryState& retry) {
     if (hold.delay_ns > 0)
       delays.push_back({If(Exists(keys.Holder(hold.id)), Erase(keys.delay()))});
   }
-  const absl::Status erased = co_await RunGroups(delays, retry);
+  const absl::Status erased = co_await RunGroups(session_.caller.lease, delays, retry);
   if (absl::IsCancelled(erased)) co_return erased;
+  session_.revoking = !further_.all().empty();
+  const absl::StatusOr<Reply> reply = co_await Revoke(retry);
+  const bool may_have_missed_end = std::exchange(session_.revoking, false);
+  if (reply.ok()) {
+    session_.End(SessionEnd::kClosed, "was closed");
+  } else if (may_have_missed_end) {
+    tasks_.Spawn(CheckInBackground());
+  }
+  co_return reply;
+}
 
+// The session's key goes first, so that observers take all holds for lost.
+Task<absl::StatusOr<Reply>> LeaseKeeper::Revoke(RetryState& retry) {
   Reply reply =
       Refusal(ReplyCode::kSessionEnded, "session ", session_.caller.session, " has expired");
   const std::set<LeaseId> leases = leases_;
@@ -177,7 +222,8 @@ Task<absl::StatusOr<Reply>> LeaseKeeper::Close(RetryState& retry) {
     if (!revoked.ok() && !absl::IsNotFound(revoked.status())) co_return revoked.status();
     if (revoked.ok() || retry.unresolved > 0) reply = {.result = SessionClosed{}};
   }
-  session_.End(SessionEnd::kClosed, "was closed");
+  const absl::Status revoked = co_await further_.RevokeAll(retry);
+  if (!revoked.ok()) co_return revoked;
   co_return reply;
 }
 

@@ -1,4 +1,4 @@
-// Renews and ends a session's lease.
+// Renews and ends a session's leases.
 //
 // A lease is renewed only in the Raft term that granted it. An etcd leader that was stalled wakes
 // up with the deadlines that it knew, and can revoke leases that its successor has renewed
@@ -14,8 +14,8 @@
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
+#include "backends/etcd/backend/further_leases.h"
 #include "backends/etcd/backend/shared_session.h"
-#include "backends/etcd/rpc/signal.h"
 #include "backends/etcd/rpc/task.h"
 #include "backends/etcd/rpc/tasks.h"
 #include "backends/etcd/rpc/watcher.h"
@@ -26,7 +26,7 @@ namespace tenure::etcd {
 class LeaseKeeper {
  public:
   // `term` is that of the session's lease.
-  LeaseKeeper(SharedSession& session, std::uint64_t term);
+  LeaseKeeper(SharedSession& session, FurtherLeases& further, std::uint64_t term);
 
   Task<absl::StatusOr<Reply>> Renew(std::uint64_t attempt, RetryState& retry);
   // Waits for the session's earlier commands.
@@ -40,28 +40,28 @@ class LeaseKeeper {
   void DropNotice(const std::string& key);
 
  private:
-  struct Batch {
-    std::vector<Txn> txns;
-    Signal progress;
-    std::size_t next = 0;
-    absl::Status status = {};
-  };
-
   Task<absl::Status> Move(std::uint64_t term, RetryState& retry);
+  // Moves all keys but the session's own to `lease`, or to the further leases beside it.
+  Task<absl::Status> MoveKeys(LeaseId lease, const std::vector<KeyValue>& receipts,
+                              RetryState& retry);
   // Runs each operation, in few Txns. Those of a group share a Txn. kUnavailable if the session's
-  // lease changes meanwhile.
-  Task<absl::Status> RunGroups(const std::vector<std::vector<Op>>& groups, RetryState& retry);
-  Task<> Send(Batch& batch, RetryState& retry);
+  // key is not on `lease` any more.
+  Task<absl::Status> RunGroups(LeaseId lease, const std::vector<std::vector<Op>>& groups,
+                               RetryState& retry);
+  Task<absl::Status> Send(const Txn& txn, RetryState& retry);
+  Task<absl::StatusOr<Reply>> Revoke(RetryState& retry);
   Task<> RaiseFloor();
   Task<> CheckInBackground();
   Task<> RunInBackground(Txn txn);
   void OnEvents(const std::vector<Event>& events);
 
   SharedSession& session_;
-  // All keys of the session are on this lease, which was granted no earlier than in this term.
+  FurtherLeases& further_;
+  // All keys of the session are on this lease or beside it. None of those was granted before this
+  // term.
   LeaseId settled_lease_;
   std::uint64_t settled_term_;
-  std::set<LeaseId> leases_;  // all that may have a key
+  std::set<LeaseId> leases_;  // all but the further ones that may have a key
   const Watcher::Watch watch_;
   Tasks floors_;  // at most one
   Tasks tasks_;

@@ -16,7 +16,8 @@ Task<absl::StatusOr<Reply>> RunForOtherSession(Context& context, Call& call) {
   const Command& command = call.command();
   const ClaimId id{InstanceOf(command.key), command.sequence};
   const Txn read{.success = {Read({context.keys.meta()}), ReadKeys(context.keys.sessions()),
-                             Read({context.keys.Receipt(id)})}};
+                             Read({context.keys.Receipt(id)}),
+                             ReadKeys(context.keys.LeaseKeys(id.instance))}};
   const absl::StatusOr<TxnResponse> response = co_await context.client.Run(read, call.retry());
   if (!response.ok()) co_return response.status();
   const absl::StatusOr<Meta> meta = MetaOf(FirstKey(*response, 0));
@@ -35,9 +36,13 @@ Task<absl::StatusOr<Reply>> RunForOtherSession(Context& context, Call& call) {
                       " belongs to another instance");
 
   if (std::holds_alternative<CloseSession>(command.operation)) {
-    const absl::StatusOr<LeaseResponse> revoked =
-        co_await context.client.AskLease(Method::kLeaseRevoke, session->lease, call.retry());
-    if (!revoked.ok() && !absl::IsNotFound(revoked.status())) co_return revoked.status();
+    std::vector<KeyValue> leased = response->responses[3].range.kvs;
+    leased.insert(leased.begin(), *session);
+    for (const KeyValue& kv : leased) {
+      const absl::StatusOr<LeaseResponse> revoked =
+          co_await context.client.AskLease(Method::kLeaseRevoke, kv.lease, call.retry());
+      if (!revoked.ok() && !absl::IsNotFound(revoked.status())) co_return revoked.status();
+    }
     Reply reply;
     reply.result = SessionClosed{};
     co_return reply;

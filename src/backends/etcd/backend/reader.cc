@@ -31,6 +31,16 @@ bool AddTo(std::vector<T>& page, bool& more, std::uint32_t limit, T entry) {
   return !more;
 }
 
+void CountClaims(const KeySpace& keys, const std::vector<std::string>& leased,
+                 SessionDescription& session) {
+  for (const std::string& key : leased) {
+    const std::optional<Name> name = keys.NameOf(key);
+    const std::optional<ClaimId> id = ClaimIdOf(key);
+    if (name.has_value() && id.has_value())
+      ++(key == keys.Of(*name).Holder(*id) ? session.locks : session.waits);
+  }
+}
+
 bool InUse(const Queue& queue) { return queue.AnyClaim() != nullptr || queue.delay().has_value(); }
 
 }  // namespace
@@ -184,9 +194,9 @@ Task<absl::Status> Reader::List(const HolderQuery& query) {
   co_return scanned;
 }
 
-// Only the list is of one revision. Each session's lease is asked for the rest.
+// Only the list is of one revision. Each session's leases are asked for the rest.
 Task<absl::Status> Reader::List(const ListSessions& list) {
-  std::vector<Op> reads = {Read(context_.keys.sessions())};
+  std::vector<Op> reads = {Read(context_.keys.sessions()), ReadKeys(context_.keys.lease_keys())};
   absl::StatusOr<TxnResponse> response = co_await ReadNow(std::move(reads));
   if (!response.ok()) co_return response.status();
   std::vector<KeyValue>& sessions = response->responses[0].range.kvs;
@@ -201,19 +211,22 @@ Task<absl::Status> Reader::List(const ListSessions& list) {
   if (page.more) sessions.resize(PageSize(list.limit));
   for (const KeyValue& kv : sessions) {
     const SessionInfo info = SessionInfoOf(kv.value);
-    const absl::StatusOr<LeaseResponse> lease = co_await context_.client.AskLease(
-        Method::kLeaseTimeToLive, kv.lease, retry_, /*with_keys=*/true);
-    if (!lease.ok() && !absl::IsNotFound(lease.status())) co_return lease.status();
     const std::int64_t ttl_s = std::clamp<std::int64_t>(info.ttl_s, 0, kClockLeaseS);
     SessionDescription& session = page.sessions.emplace_back(
         SessionDescription{scales_.RevisionOf(kv.create_revision), info.label, ttl_s * kSecondNs});
-    if (!lease.ok()) continue;
-    session.expires_in_ns = std::clamp<std::int64_t>(lease->ttl_s, 0, ttl_s) * kSecondNs;
-    for (const std::string& key : lease->keys) {
-      const std::optional<Name> name = context_.keys.NameOf(key);
-      const std::optional<ClaimId> id = ClaimIdOf(key);
-      if (name.has_value() && id.has_value())
-        ++(key == context_.keys.Of(*name).Holder(*id) ? session.locks : session.waits);
+    std::vector<LeaseId> leases = {kv.lease};
+    const KeyRange further = context_.keys.LeaseKeys(context_.keys.InstanceOfSession(kv.key));
+    for (const KeyValue& marker : response->responses[1].range.kvs) {
+      if (marker.key.starts_with(further.key)) leases.push_back(marker.lease);
+    }
+    for (const LeaseId id : leases) {
+      const absl::StatusOr<LeaseResponse> lease = co_await context_.client.AskLease(
+          Method::kLeaseTimeToLive, id, retry_, /*with_keys=*/true);
+      if (absl::IsNotFound(lease.status())) continue;
+      if (!lease.ok()) co_return lease.status();
+      if (id == kv.lease)
+        session.expires_in_ns = std::clamp<std::int64_t>(lease->ttl_s, 0, ttl_s) * kSecondNs;
+      CountClaims(context_.keys, lease->keys, session);
     }
   }
   co_return absl::OkStatus();

@@ -6,6 +6,7 @@
 
 #include "backends/etcd/rpc/signal.h"
 #include "backends/etcd/rules/waits.h"
+#include "backends/etcd/schema/txn.h"
 #include "base/require.h"
 
 namespace tenure::etcd {
@@ -54,8 +55,20 @@ Task<absl::StatusOr<Reply>> Requests::Arrive(Request request, RetryState& retry)
                                   !MeetsOwnHold(*own, request.claims[i], request.reentrant));
   }
   Job job{request.names, guesses ? Job::Guess::kMirrors : Job::Guess::kNone, nullptr, sequence};
-  job.rule = [&request](const Facts& facts) { return etcd::Arrive(request, facts); };
+  // A try that is chosen has keys in etcd before its answer. Without one, it must be cancelled.
+  bool has_keys = false;
+  job.rule = [&](const Facts& facts) {
+    Decision decision = etcd::Arrive(request, facts);
+    if (decision.leaves_keys && !std::exchange(has_keys, true)) ++retry.unresolved;
+    // A late copy of that step may land between the read and the receipt.
+    const Queue& first = *facts.queues[0];
+    if (has_keys && decision.kind == Decision::Kind::kFinal &&
+        first.FindChosen(request.id) == nullptr)
+      decision.txn.compare.push_back(Absent(first.keys().Chosen(request.id)));
+    return decision;
+  };
   absl::StatusOr<Reply> reply = co_await transactor_.Run(job, retry);
+  if (reply.ok()) retry.unresolved -= has_keys;
   if (reply.ok() && IsQueued(request, *reply)) {
     BeginToWait(wait);
   } else if (!wait.queued && (reply.ok() || retry.unresolved == 0)) {

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <memory>
+#include <utility>
 
 #include "backends/etcd/rpc/signal.h"
 #include "backends/etcd/rules/retention.h"
@@ -56,7 +57,9 @@ Task<absl::StatusOr<bool>> RetentionClock::TryToRead(RetryState& retry) {
   if (state.clock_lease != 0)
     lease = co_await client.AskLease(Method::kLeaseTimeToLive, state.clock_lease, retry);
   if (!lease.ok() && !absl::IsNotFound(lease.status())) co_return lease.status();
-  if (!lease.ok() || lease->ttl_s < 0) {  // at first, and after an operator revoked the lease
+  // There is no lease at first, and after an operator revoked it. 0.2.0 creates one that is too
+  // long.
+  if (!lease.ok() || lease->ttl_s < 0 || lease->granted_ttl_s > kClockLeaseS) {
     const absl::Status started = co_await Start(state, retry);
     if (!started.ok()) co_return started;
     co_return false;
@@ -96,11 +99,22 @@ Task<absl::Status> RetentionClock::Start(ClockState state, RetryState& retry) {
   const absl::StatusOr<LeaseResponse> lease =
       co_await context_.client.GrantLease(kClockLeaseS, retry);
   if (!lease.ok()) co_return lease.status();
-  state.clock_lease = lease->id;
+  const LeaseId former = std::exchange(state.clock_lease, lease->id);
   state.remaining_s = 0;  // the first answer adds no time
   state.term = 0;
   const Txn store = Storing(state);
   const absl::StatusOr<TxnResponse> written = co_await context_.client.Run(store, retry);
+  // Neither lease would ever expire. A write that is still under way can set neither of them.
+  const KeyValue* const other =
+      written.ok() && !written->succeeded ? FirstKey(*written, 0) : nullptr;
+  const bool stored = other != nullptr ? ValueOf<ClockState>(*other).clock_lease == lease->id
+                                       : written.ok() && written->succeeded;
+  const LeaseId unused = stored ? former : lease->id;
+  if (unused != 0 && (written.ok() || retry.unresolved == 0)) {
+    const absl::StatusOr<LeaseResponse> revoked =
+        co_await context_.client.AskLease(Method::kLeaseRevoke, unused, retry);
+    revoked.IgnoreError();  // it has no keys
+  }
   co_return written.status();
 }
 

@@ -48,8 +48,8 @@ SessionRunner::SessionRunner(Context& context, Mirrors& mirrors, Feeds& feeds,
                              std::function<void()> on_end)
     : feeds_(feeds),
       session_(context, opened),
-      keeper_(session_, opened.term),
-      transactor_(session_, mirrors, clock),
+      keeper_(session_, further_, opened.term),
+      transactor_(session_, further_, mirrors, clock),
       requests_(session_, mirrors, transactor_, deadlines_) {
   session_.on_end = std::move(on_end);
   session_.on_lost = [this](const std::string& key, const Notice& notice) {

@@ -10,6 +10,7 @@
 #include "backends/etcd/backend/call.h"
 #include "backends/etcd/backend/deadlines.h"
 #include "backends/etcd/backend/feeds.h"
+#include "backends/etcd/backend/further_leases.h"
 #include "backends/etcd/backend/lease_keeper.h"
 #include "backends/etcd/backend/mirrors.h"
 #include "backends/etcd/backend/requests.h"
@@ -37,6 +38,7 @@ class SessionRunner {
 
   Feeds& feeds_;
   SharedSession session_;
+  FurtherLeases further_{session_};
   LeaseKeeper keeper_;
   Transactor transactor_;
   Deadlines deadlines_{session_, transactor_};

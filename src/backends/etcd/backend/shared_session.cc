@@ -25,6 +25,13 @@ std::unique_ptr<KeyedMutex::Turn> SharedSession::Enter(const std::vector<Name>& 
   return mutex.Enter(paths, urgent);
 }
 
+void SharedSession::Hurry(RetryState& retry) const {
+  // A renewal has two thirds of the TTL, and must get past a paused member in that time.
+  constexpr int kAttemptsPerTtl = 8;
+  retry.urgent = true;
+  retry.attempt_timeout = std::min(retry.attempt_timeout, absl::Seconds(ttl_s) / kAttemptsPerTtl);
+}
+
 // No other session ever has this lease.
 Compare SharedSession::IsAlive() const {
   return OnLease(context.keys.Session(caller.instance), caller.lease);
@@ -64,7 +71,7 @@ void SharedSession::OnPut(const KeyValue& kv) {
 }
 
 void SharedSession::End(SessionEnd reason, absl::string_view why) {
-  if (ended()) return;
+  if (ended() || revoking) return;
   end_ = Refusal(ReplyCode::kSessionEnded, "session ", caller.session, " ", why);
   events.Emit(RevisionOf(seen_), SessionEndedEvent{closing ? SessionEnd::kClosed : reason});
   on_end();

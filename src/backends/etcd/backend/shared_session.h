@@ -27,6 +27,11 @@ class SharedSession {
   // of a session run one at a time for each name.
   // What changes or grants a hold is `urgent`: it passes new requests, of which there can be many.
   std::unique_ptr<KeyedMutex::Turn> Enter(const std::vector<Name>& names, bool urgent);
+  // A turn for renewing, granting or revoking leases. Do not wait for another turn during it.
+  std::unique_ptr<KeyedMutex::Turn> EnterLeases() { return leases_mutex_.Enter({"leases"}); }
+  // Gives `retry` the haste of a renewal.
+  void Hurry(RetryState& retry) const;
+
   // The compare that each write of the session has.
   Compare IsAlive() const;
   KeyRange OwnKeys() const { return context.keys.SessionAndNotices(caller.instance); }
@@ -52,19 +57,21 @@ class SharedSession {
   Caller caller;  // its lease is that of the session's key, as far as is known
   const Meta meta;
   const std::int64_t ttl_s;
-  Holdings holdings{context.keys, caller.instance};
+  Holdings holdings{context.keys, caller.instance, context.claims_per_lease};
   EventOutbox events{caller.session};
   KeyedMutex mutex{context.loop};
   Sequence floor = 0;
   Sequence acknowledged = 0;  // the floor can rise to this
   Sequence last_receipt = 0;  // the highest sequence number that may have a receipt
   bool closing = false;
+  bool revoking = false;  // End does nothing, because the close still has leases to revoke
 
   std::function<void(const std::string& key, const Notice& notice)>
       on_lost;  // after the LockLostEvent
   std::function<void()> on_end;
 
  private:
+  KeyedMutex leases_mutex_{context.loop};
   EtcdRevision seen_;  // the highest revision in an answer
   EtcdRevision key_modified_ = 0;
   std::optional<Reply> end_;

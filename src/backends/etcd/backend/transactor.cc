@@ -157,7 +157,7 @@ Task<absl::StatusOr<TxnResponse>> Transactor::Write(const Job& job, Decision& de
   Txn& txn = decision.txn;
   // The rule has used this lease, so take it before anything is awaited.
   std::vector<Compare> guards = {session_.IsAlive()};
-  if (job.sequence != 0 && decision.kind == Decision::Kind::kFinal) {
+  if (job.sequence != 0 && (decision.kind == Decision::Kind::kFinal || decision.leaves_keys)) {
     const std::string receipt =
         session_.context.keys.Receipt({session_.caller.instance, job.sequence});
     guards.push_back(ValueBelow(guards[0].keys.key, FloorBytes(job.sequence)));
@@ -169,6 +169,8 @@ Task<absl::StatusOr<TxnResponse>> Transactor::Write(const Job& job, Decision& de
   }
   txn.compare.insert(txn.compare.begin(), guards.begin(), guards.end());
   txn.failure = Reads(job);
+  const absl::Status spread = co_await further_.Spread(guards[0].lease, txn, retry);
+  if (!spread.ok()) co_return spread;
   if (decision.new_lease_s > 0) {
     const absl::StatusOr<LeaseResponse> lease =
         co_await session_.context.client.GrantLease(decision.new_lease_s, retry);

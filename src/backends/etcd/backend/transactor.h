@@ -13,6 +13,7 @@
 
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
+#include "backends/etcd/backend/further_leases.h"
 #include "backends/etcd/backend/mirrors.h"
 #include "backends/etcd/backend/retention_clock.h"
 #include "backends/etcd/backend/shared_session.h"
@@ -38,8 +39,9 @@ struct Job {
 
 class Transactor {
  public:
-  Transactor(SharedSession& session, const Mirrors& mirrors, RetentionClock& clock)
-      : session_(session), mirrors_(mirrors), clock_(clock) {}
+  Transactor(SharedSession& session, FurtherLeases& further, const Mirrors& mirrors,
+             RetentionClock& clock)
+      : session_(session), further_(further), mirrors_(mirrors), clock_(clock) {}
 
   // The caller must have the turn for the job's names. Errors are those of Client.
   Task<absl::StatusOr<Reply>> Run(const Job& job, RetryState& retry);
@@ -82,6 +84,7 @@ class Transactor {
   std::optional<Reply> AnswerWithoutRule(const Job& job, const Snapshot& snapshot) const;
 
   SharedSession& session_;
+  FurtherLeases& further_;
   const Mirrors& mirrors_;
   RetentionClock& clock_;
   // Commands up to this one may have a write under way that was never answered.

@@ -16,8 +16,10 @@ namespace {
 constexpr std::size_t kInFlightMax = 128;
 constexpr absl::Duration kFirstAttemptTimeout = absl::Milliseconds(250);
 constexpr absl::Duration kAttemptTimeoutMax = absl::Seconds(16);
-// A login computes a bcrypt hash, and may begin with a TLS handshake.
-constexpr absl::Duration kLoginTimeoutMin = absl::Seconds(2);
+// One endpoint can stand for several members, so a round has at least this many tries.
+constexpr std::size_t kRoundMin = 3;
+// How often a long try looks whether another member answers meanwhile.
+constexpr absl::Duration kLookAroundEvery = absl::Seconds(1);
 
 // etcd's errors share few codes, so its own client tells them apart by their texts too
 // (api/v3rpc/rpctypes/error.go).
@@ -35,6 +37,10 @@ bool IsFinal(const absl::Status& status) {
   return absl::IsPermissionDenied(status) || absl::IsOutOfRange(status) ||
          absl::IsNotFound(status) || absl::IsInvalidArgument(status) || IsFull(status) ||
          Says(status, "larger than max");
+}
+
+bool IsWorthAnotherTry(const absl::Status& connecting) {
+  return absl::IsUnavailable(connecting) || absl::IsDeadlineExceeded(connecting);
 }
 
 bool IsWanted(const RetryState& retry) { return retry.wanted == nullptr || retry.wanted(); }
@@ -118,9 +124,10 @@ Task<absl::StatusOr<std::string>> Client::Exchange(Method method, std::string re
           retry.urgent ? Backoff(failures) : Backoff(failures, absl::Seconds(1));
       co_await Sleep(loop_, pause);
     }
-    const absl::Duration attempt_timeout = AttemptTimeout(retry, failures);
+    const absl::Duration attempt_timeout = AttemptTimeout(retry, silences);
     const absl::StatusOr<Access> access = co_await TryToConnect(attempt_timeout);
-    if (absl::IsUnavailable(access.status())) continue;
+    silences += absl::IsDeadlineExceeded(access.status());
+    if (IsWorthAnotherTry(access.status())) continue;
     if (!access.ok()) co_return access.status();
     if (!IsWanted(retry)) break;
     retry.unresolved += writes;
@@ -168,21 +175,29 @@ Task<absl::StatusOr<std::string>> Client::TryOnce(const Access& access, Method m
   };
   const std::unique_ptr<Rpc> rpc =
       access.link->channel->Start(method, access.token, request, std::move(handlers));
-  const TimerHandle timer = loop_.At(loop_.Now() + attempt_timeout, [&over] { over.Set(); });
-  co_await over.Next();
+  const Instant limit = loop_.Now() + attempt_timeout;
+  bool passed = false;  // by a member that answers
+  do {
+    const TimerHandle timer =
+        loop_.At(Instant::Earlier(limit, loop_.Now() + kLookAroundEvery), [&over] { over.Set(); });
+    co_await over.Next();
+    passed = link_ != access.link && link_ != nullptr && link_->answered;
+  } while (!end.has_value() && !passed && !loop_.Now().Reached(limit));
+  has_ended_a_try_ = true;
   if (!end.has_value())
     co_return absl::DeadlineExceededError("no answer within " +
                                           absl::FormatDuration(attempt_timeout));
   if (!end->ok()) co_return *end;
   if (!response.has_value()) co_return absl::UnavailableError("the call ended without an answer");
+  access.link->answered = true;
   co_return *std::move(response);
 }
 
-absl::Duration Client::AttemptTimeout(const RetryState& retry, int failures) const {
+// Only silence lengthens it. A refusal says nothing about how long an answer takes.
+absl::Duration Client::AttemptTimeout(const RetryState& retry, std::size_t silences) const {
   // The first member is chosen blindly, and a short command should not lose a second to that.
-  if (revision_ == 0 && options_.endpoints.size() > 1)
-    return std::min(kFirstAttemptTimeout * (1 << std::min(failures, 8)), kAttemptTimeoutMax);
-  const auto rounds = static_cast<std::size_t>(failures) / options_.endpoints.size();
+  if (!has_ended_a_try_ && options_.endpoints.size() > 1) return kFirstAttemptTimeout;
+  const std::size_t rounds = silences / std::max(options_.endpoints.size(), kRoundMin);
   return std::min(retry.attempt_timeout * (1 << std::min<std::size_t>(rounds, 8)),
                   kAttemptTimeoutMax);
 }
@@ -229,10 +244,12 @@ absl::Status Client::Explain(const Link& link, const absl::Status& error) const 
 // ---- The connection
 
 Task<absl::StatusOr<Client::Access>> Client::Connect(RetryState& retry) {
+  std::size_t silences = 0;
   for (int failures = 0; IsWanted(retry); ++failures) {
     if (failures > 0) co_await Sleep(loop_, Backoff(failures));
-    absl::StatusOr<Access> access = co_await TryToConnect(AttemptTimeout(retry, failures));
-    if (!absl::IsUnavailable(access.status())) co_return access;
+    absl::StatusOr<Access> access = co_await TryToConnect(AttemptTimeout(retry, silences));
+    if (!IsWorthAnotherTry(access.status())) co_return access;
+    silences += absl::IsDeadlineExceeded(access.status());
   }
   co_return NotWanted();
 }
@@ -252,9 +269,8 @@ Task<absl::StatusOr<Client::Access>> Client::TryToConnect(absl::Duration attempt
   if (options_.user.empty() || token_.has_value()) co_return access;
 
   const std::string request = Encode(Authenticate{options_.user, options_.password()});
-  const absl::Duration longer = std::max(attempt_timeout, kLoginTimeoutMin);
   const absl::StatusOr<std::string> answer =
-      co_await TryOnce(access, Method::kAuthenticate, request, longer);
+      co_await TryOnce(access, Method::kAuthenticate, request, attempt_timeout);
   if (answer.ok() || Says(answer.status(), "authentication is not enabled")) {
     if (answer.ok())
       access.token = Parse<AuthenticateResponse>(*answer).value_or(AuthenticateResponse()).token;
@@ -264,6 +280,7 @@ Task<absl::StatusOr<Client::Access>> Client::TryToConnect(absl::Duration attempt
   }
   if (IsFinal(answer.status())) co_return trouble_ = Explain(*access.link, answer.status());
   GiveUp(*access.link, answer.status());
+  if (absl::IsDeadlineExceeded(answer.status())) co_return answer.status();
   co_return absl::UnavailableError(answer.status().message());
 }
 

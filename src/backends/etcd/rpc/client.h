@@ -29,7 +29,7 @@ struct RetryState {
   // The client gives up with kCancelled once this returns false. Null: never.
   std::function<bool()> wanted = nullptr;
   // How long to wait for a member, which may be paused, before asking the next one. It doubles
-  // after each round through the members.
+  // after each round in which the members were silent, because etcd may just be slow.
   absl::Duration attempt_timeout = absl::Seconds(1);
   bool urgent = false;  // overtakes requests that wait for their turn
   // Counted by the client: the writes that were sent, and that may take effect without an answer.
@@ -71,12 +71,15 @@ class Client {
   Task<absl::StatusOr<MemberListResponse>> ListMembers(RetryState& retry);
   Task<absl::StatusOr<StatusResponse>> AskStatus(RetryState& retry);
 
+  const ClientOptions& options() const { return options_; }
+
   // ---- For the stream of watches
 
   // The connection to the member that is in use.
   struct Link {
     std::string endpoint;
     std::unique_ptr<Channel> channel;
+    bool answered = false;
   };
   struct Access {
     std::shared_ptr<Link> link;
@@ -109,9 +112,9 @@ class Client {
   Task<absl::StatusOr<std::string>> TryOnce(const Access& access, Method method,
                                             const std::string& request,
                                             absl::Duration attempt_timeout);
-  // kUnavailable: try again.
+  // kUnavailable, or kDeadlineExceeded after a silence: try again.
   Task<absl::StatusOr<Access>> TryToConnect(absl::Duration attempt_timeout);
-  absl::Duration AttemptTimeout(const RetryState& retry, int failures) const;
+  absl::Duration AttemptTimeout(const RetryState& retry, std::size_t silences) const;
   absl::Status Explain(const Link& link, const absl::Status& error) const;
 
   Loop& loop_;
@@ -121,6 +124,7 @@ class Client {
   std::mt19937_64 random_;
   std::size_t next_endpoint_;
   std::shared_ptr<Link> link_;
+  bool has_ended_a_try_ = false;
   std::optional<std::string> token_;  // not set: a login is due
   KeyedMutex logins_{loop_};
   KeyedMutex slots_{loop_};  // each request in flight has one

@@ -49,6 +49,16 @@ KeyRange WatchedKeys(const KeySpace& keys, const Subject& subject) {
              : KeyRange{start, std::string(kLongerThanNames, '\xff')};
 }
 
+void ForeignTerms::Correct(Change& change) {
+  // Only for such a holder is the session the token (DescribeHold).
+  if (change.session != change.token) return;
+  if (change.kind == ChangeKind::kGranted) {
+    session_ = change.session;
+    token_ = change.revision;
+  }
+  if (change.session == session_) change.token = token_;
+}
+
 ChangeFinder::ChangeFinder(const KeySpace& keys, const Subject& subject,
                            const std::vector<Event>& events)
     : keys_(keys), by_prefix_(subject.by_prefix) {

@@ -30,6 +30,18 @@ struct Subject {
 // The keys to watch for `subject`.
 KeyRange WatchedKeys(const KeySpace& keys, const Subject& subject);
 
+// Another etcd client's key is as old as its request, so it can be older than a grant that came
+// before its own. This class gives such a holder the revision of its grant as its token.
+class ForeignTerms {
+ public:
+  // Call it for each change of one name, in their order.
+  void Correct(Change& change);
+
+ private:
+  SessionId session_ = 0;  // of the last such holder
+  Revision token_ = 0;
+};
+
 class ChangeFinder {
  public:
   ChangeFinder(const KeySpace& keys, const Subject& subject, const std::vector<Event>& events);

@@ -68,6 +68,7 @@ struct Decision {
   // A grant with token 0 gets the revision of `txn`.
   Reply reply = {};
   std::int64_t new_lease_s = 0;
+  bool leaves_keys = false;  // a step writes keys of the request, which a later decision removes
 };
 
 inline Decision Step(Txn txn) { return {Decision::Kind::kStep, std::move(txn)}; }

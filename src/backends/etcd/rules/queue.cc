@@ -47,7 +47,8 @@ void Queue::Set(const KeyValue& kv) {
   } else if (id.has_value() && absl::StartsWith(rest, "w/")) {
     EraseWaiter(*id);
     Claim waiter = claim();
-    const Rank rank{-std::int64_t{waiter.priority}, waiter.created, *id};
+    const Rank rank{-std::int64_t{waiter.priority},
+                    waiter.queued != 0 ? waiter.queued : waiter.created, *id};
     ranks_.emplace(*id, rank);
     waiters_.emplace(rank, std::move(waiter));
   } else {

@@ -14,6 +14,7 @@ namespace {
 constexpr std::int64_t kRefillExtraS = 60;
 // Each of two readings of the clock is rounded to whole seconds.
 constexpr std::int64_t kRoundingS = 2;
+constexpr std::int64_t kRetentionMaxS = 9'000'000'000;
 
 void RequireSameRecord(const Queue& queue, Txn& txn) {
   const EtcdRevision modified = queue.record().has_value() ? queue.record()->modified : 0;
@@ -40,7 +41,7 @@ const Record* LiveRecord(const Queue& queue, const Scales& scales) {
 void WriteRecord(const KeySpace& keys, const Scales& scales, const Queue& queue, Record record,
                  Txn& txn) {
   RequireSameRecord(queue, txn);
-  record.expires_s = scales.clock_max_s + std::min(record.retention_s, kClockLeaseS) + kRoundingS;
+  record.expires_s = scales.clock_max_s + std::min(record.retention_s, kRetentionMaxS) + kRoundingS;
   txn.success.push_back(Write(queue.keys().record(), Encode(record)));
   const std::optional<Record>& earlier = queue.record();
   if (earlier.has_value() && earlier->expires_s == record.expires_s) return;

@@ -16,8 +16,9 @@
 
 namespace tenure::etcd {
 
-// etcd's longest lease (MaxLeaseTTL in lease/lessor.go).
-inline constexpr std::int64_t kClockLeaseS = 9'000'000'000;
+// 31 years. Go drops the monotonic reading of a time after the year 2157 (addSec in its
+// time/time.go), so a much longer lease would follow the wall clock of etcd's leader.
+inline constexpr std::int64_t kClockLeaseS = 1'000'000'000;
 
 // The clock's state after its lease was found to have `remaining_s` left. Empty if that answer
 // cannot come from a leader: a member that has just stepped down reports "for ever".

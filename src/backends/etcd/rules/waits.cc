@@ -17,7 +17,7 @@
 namespace tenure::etcd {
 namespace {
 
-// After so many conflicts, a request that may wait joins the queue instead of racing again.
+// After so many conflicts, a request takes a place in a queue instead of racing again.
 constexpr int kConflictsMax = 3;
 
 // The outcome or the refusal, if the operation's record allows no attempt by `begin`.
@@ -174,22 +174,33 @@ Txn Leaving(const ClaimId& id, const Facts& facts) {
   return txn;
 }
 
+bool HasKeysInForeignRange(const Facts& facts) {
+  return std::any_of(facts.queues.begin(), facts.queues.end(),
+                     [](const Queue* queue) { return queue->foreign_created() != 0; });
+}
+
+// Adds to `txn`: put the request into etcd's own queue, if nobody else was chosen or granted.
+void Choose(const Queue& queue, const Claim& claim, const Facts& facts, Txn& txn) {
+  const NameKeys& keys = queue.keys();
+  txn.compare.push_back(NoneModifiedAfter(keys.held(), queue.HeldModified()));
+  txn.success.push_back(Write(keys.Chosen(claim.id), Encode(claim), facts.caller.lease));
+  txn.success.push_back(Write(keys.Ticket(claim.id), claim.value, facts.caller.lease));
+}
+
 // The waiter's turn has come. It becomes a holder, or chosen if other etcd clients may be ahead.
 Decision TakeTurn(const Request& request, const Facts& facts) {
   if (std::optional<Decision> step = Prepare(request, facts)) return *std::move(step);
-  const bool alone = std::all_of(facts.queues.begin(), facts.queues.end(),
-                                 [](const Queue* queue) { return queue->foreign_created() == 0; });
+  const bool alone = !HasKeysInForeignRange(facts);
   Txn txn;
   for (std::size_t i = 0; i < request.claims.size(); ++i) {
     const Queue& queue = *facts.queues[i];
     const NameKeys& keys = queue.keys();
-    const Claim& waiter = *queue.FindWaiter(request.id);
     txn.compare.push_back(Exists(keys.Waiter(request.id)));
     txn.success.push_back(Erase(keys.Waiter(request.id)));
     if (!alone) {
-      txn.compare.push_back(NoneModifiedAfter(keys.held(), queue.HeldModified()));
-      txn.success.push_back(Write(keys.Chosen(request.id), Encode(waiter), facts.caller.lease));
-      txn.success.push_back(Write(keys.Ticket(request.id), waiter.value, facts.caller.lease));
+      Claim waiter = *queue.FindWaiter(request.id);
+      if (waiter.queued == 0) waiter.queued = waiter.created;
+      Choose(queue, waiter, facts, txn);
     } else if (keys.has_tickets()) {
       txn.compare.push_back(NoneCreatedAfter(keys.foreign(), 0));
     }
@@ -197,21 +208,73 @@ Decision TakeTurn(const Request& request, const Facts& facts) {
   return alone ? Grant(request, facts, std::move(txn)) : Step(std::move(txn));
 }
 
-// Grants a chosen request once no other etcd client is older than its tickets. That cannot become
-// false again, so it needs no compare.
-Decision Confirm(const Request& request, const Facts& facts) {
-  if (!facts.fresh) return {};
-  Txn txn;
+// The first queue in which another etcd client is older than the ticket of the chosen request.
+const Queue* BehindForeigner(const Request& request, const Facts& facts) {
   for (std::size_t i = 0; i < request.claims.size(); ++i) {
     const Queue& queue = *facts.queues[i];
     const EtcdRevision ticket = queue.FindChosen(request.id)->created;
-    if (!queue.foreigners().empty() && queue.foreigners().begin()->first < ticket)
-      return Stay(/*chosen=*/true);
+    if (!queue.foreigners().empty() && queue.foreigners().begin()->first < ticket) return &queue;
+  }
+  return nullptr;
+}
+
+// Makes a chosen candidate a waiter again, in its former place, if one with a higher priority
+// waits.
+std::optional<Decision> StepBack(const Request& request, const Facts& facts) {
+  const Queue& queue = *facts.queues[0];
+  const Claim& chosen = *queue.FindChosen(request.id);
+  if (queue.waiters().empty() || queue.waiters().begin()->second.priority <= chosen.priority)
+    return std::nullopt;
+  const NameKeys& keys = queue.keys();
+  return Step({{CreatedAt(keys.Chosen(request.id), chosen.created)},
+               {Erase(keys.Chosen(request.id)), Erase(keys.Ticket(request.id)),
+                Write(keys.Waiter(request.id), Encode(chosen), facts.caller.lease)}});
+}
+
+// Grants a chosen request once no other etcd client is older than its tickets. That cannot become
+// false again while the held range is unchanged, so it needs no compare.
+Decision Confirm(const Request& request, const Facts& facts) {
+  if (!facts.fresh) return {};
+  if (BehindForeigner(request, facts) != nullptr) return Stay(/*chosen=*/true);
+  Txn txn;
+  for (std::size_t i = 0; i < request.claims.size(); ++i) {
+    const Queue& queue = *facts.queues[i];
     txn.compare.push_back(Exists(queue.keys().Chosen(request.id)));
     txn.success.push_back(Erase(queue.keys().Chosen(request.id)));
   }
   if (std::optional<Decision> step = Prepare(request, facts)) return *std::move(step);
   return Grant(request, facts, std::move(txn));
+}
+
+// ---- Tries beside longer names
+//
+// The foreign range of "jobs" has the tickets of "jobs/1" too. While such names are being taken,
+// Take's compare of that range may never hold. So the try is chosen, which needs no such compare.
+
+Decision ChooseTry(const Request& request, const Facts& facts) {
+  if (std::optional<Decision> step = Prepare(request, facts)) return *std::move(step);
+  Txn txn;
+  for (std::size_t i = 0; i < request.claims.size(); ++i) {
+    Choose(*facts.queues[i], request.claims[i], facts, txn);
+    txn.compare.push_back(NoneCreatedAfter(facts.queues[i]->keys().waiters(), 0));
+  }
+  return {.kind = Decision::Kind::kStep, .txn = std::move(txn), .leaves_keys = true};
+}
+
+// Grants a try that is chosen, or takes it out again.
+Decision EndChosenTry(const Request& request, const Facts& facts) {
+  if (!facts.fresh) return {};
+  std::optional<Reply> refusal;
+  if (request.begin.has_value()) refusal = WhyNoAttempt(*request.begin, facts);
+  // Some of its keys are gone if its lease has ended.
+  const Queue* blocking = nullptr;
+  for (std::size_t i = 0; i < request.claims.size(); ++i) {
+    if (facts.queues[i]->FindChosen(request.id) == nullptr) blocking = facts.queues[i];
+  }
+  if (blocking == nullptr) blocking = BehindForeigner(request, facts);
+  if (!refusal.has_value() && blocking == nullptr) return Confirm(request, facts);
+  if (!refusal.has_value()) refusal = Reply{.result = Obstacle(request, *blocking, facts.scales)};
+  return {Decision::Kind::kFinal, Leaving(request.id, facts), *std::move(refusal)};
 }
 
 Decision AdvanceToOutcome(bool expired, const Facts& facts) {
@@ -224,6 +287,8 @@ Decision AdvanceToOutcome(bool expired, const Facts& facts) {
 
 Decision Arrive(const Request& request, const Facts& facts) {
   if (request.claims.empty()) return ArriveToAwait(facts);
+  if (request.wait_ns == 0 && facts.queues[0]->FindChosen(request.id) != nullptr)
+    return EndChosenTry(request, facts);
   if (request.begin.has_value()) {
     if (std::optional<Reply> why = WhyNoAttempt(*request.begin, facts))
       return Answer(facts, *std::move(why));
@@ -241,8 +306,9 @@ Decision Arrive(const Request& request, const Facts& facts) {
                       queue.foreigners().empty() && Room(queue).Admits(asked);
     if (!free && blocking == nullptr) blocking = &queue;
   }
-  if (blocking == nullptr && (request.wait_ns == 0 || facts.conflicts < kConflictsMax))
-    return Take(request, facts);
+  if (blocking == nullptr && facts.conflicts < kConflictsMax) return Take(request, facts);
+  if (blocking == nullptr && request.wait_ns == 0)
+    return HasKeysInForeignRange(facts) ? ChooseTry(request, facts) : Take(request, facts);
   if (request.wait_ns == 0) return Answer(facts, Obstacle(request, *blocking, facts.scales));
   return Enqueue(request, blocking == nullptr ? *facts.queues[0] : *blocking, facts);
 }
@@ -276,6 +342,9 @@ Decision Advance(const Request& request, bool expired, const std::vector<Notice>
   const std::size_t all = request.claims.size();
   const bool whole = waits == all || chosen == all;
   if (!whole && !facts.fresh) return {};
+  // A Begin leaves when it sees an outcome, and the answer to that write can be lost.
+  if (!whole && !expired && request.begin.has_value())
+    return Commit(Leaving(request.id, facts), OperationDone{});
   if (!whole || expired) return Commit(Leaving(request.id, facts), WaitCancelled{});
   const bool its_turn = admitted == all || chosen == all;
   // A Begin that waits for a lock looks at its operation only when its turn has come.
@@ -285,7 +354,9 @@ Decision Advance(const Request& request, bool expired, const std::vector<Notice>
     return Commit(Leaving(request.id, facts), OperationDone{});
   }
   if (!its_turn) return Stay();
-  return chosen == all ? Confirm(request, facts) : TakeTurn(request, facts);
+  if (chosen != all) return TakeTurn(request, facts);
+  if (std::optional<Decision> step = StepBack(request, facts)) return *std::move(step);
+  return Confirm(request, facts);
 }
 
 Decision Cancel(const ClaimId& id, bool queued, const Facts& facts) {

@@ -118,6 +118,7 @@ struct LeaseResponse {
   LeaseId id = 0;
   std::int64_t ttl_s = 0;  // 0 from a keep-alive, and -1 from LeaseTimeToLive: no such lease
   std::vector<std::string> keys;
+  std::int64_t granted_ttl_s = 0;  // from LeaseTimeToLive
 };
 
 // ---- Watches

@@ -64,7 +64,7 @@ TENURE_FIELDS(etcd::OpResponse, 0, r.range);
 TENURE_FIELDS(etcd::TxnResponse, 0, r.header, r.succeeded, r.responses);
 TENURE_FIELDS(etcd::LeaseGrant, 0, r.ttl_s);
 TENURE_FIELDS(etcd::LeaseRequest, 0, r.id, r.keys);
-TENURE_FIELDS(etcd::LeaseResponse, 0, r.header, r.id, r.ttl_s, Reserved(), r.keys);
+TENURE_FIELDS(etcd::LeaseResponse, 0, r.header, r.id, r.ttl_s, r.granted_ttl_s, r.keys);
 TENURE_FIELDS(etcd::WatchCreate, 1, r.keys.key, r.keys.end, r.start_revision,
               Numbered(7, r.watch_id));
 TENURE_FIELDS(etcd::WatchCancel, 2, r.watch_id);
@@ -87,7 +87,8 @@ TENURE_FIELDS(etcd::SessionInfo, 0, r.label, r.ttl_s);
 TENURE_FIELDS(etcd::Claim, 0, r.id.instance, r.id.sequence, r.session, r.label, r.owner, r.value,
               ClosedEnum(r.mode, LockMode::kPermits), r.permits, r.total, r.priority, r.delay_ns,
               r.part, r.parts, r.since_unix_ms, r.fence, SeatPairs(r.seats), r.more_holds,
-              r.proclaims, r.operation, r.lock, r.attempt_ns, r.ends_unix_ms, r.overdue, r.id.slot);
+              r.proclaims, r.operation, r.lock, r.attempt_ns, r.ends_unix_ms, r.overdue, r.id.slot,
+              r.queued);
 TENURE_FIELDS(etcd::Delay, 0, r.delay_ns, r.ends_unix_ms);
 TENURE_FIELDS(etcd::LastBreak, 0, r.token, r.session, r.label, r.by, r.at_unix_ms);
 TENURE_FIELDS(etcd::Notice, 0, r.name, r.hold, r.token, r.by, r.broken);

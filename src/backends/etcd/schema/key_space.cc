@@ -136,6 +136,27 @@ std::string KeySpace::Receipt(const ClaimId& id) const {
   return absl::StrCat(own_, "receipt/", id.instance, "/", absl::Hex(id.sequence, absl::kZeroPad16));
 }
 
+Sequence KeySpace::ReceiptSequenceOf(absl::string_view key) const {
+  Sequence sequence = 0;
+  const bool is_one = absl::ConsumePrefix(&key, own_) && absl::StartsWith(key, "receipt/") &&
+                      absl::SimpleHexAtoi(key.substr(key.rfind('/') + 1), &sequence);
+  return is_one ? sequence : 0;
+}
+
+std::string KeySpace::LeaseKey(absl::string_view instance, LeaseId lease) const {
+  return absl::StrCat(LeaseKeys(instance).key, absl::Hex(lease));
+}
+
+KeyRange KeySpace::LeaseKeys(absl::string_view instance) const {
+  return Under(absl::StrCat(lease_keys().key, instance, "/"));
+}
+
+KeyRange KeySpace::lease_keys() const { return Under(own_ + "lease/"); }
+
+std::string KeySpace::InstanceOfSession(absl::string_view key) const {
+  return std::string(absl::StripPrefix(key, sessions().key));
+}
+
 KeyRange KeySpace::Receipts(absl::string_view instance, Sequence first, Sequence last) const {
   return {Receipt({std::string(instance), first}), Receipt({std::string(instance), last}) + '\0'};
 }

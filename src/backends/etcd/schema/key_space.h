@@ -77,7 +77,16 @@ class KeySpace {
   KeyRange SessionAndNotices(absl::string_view instance) const;
   std::string NoticeOf(const ClaimId& id, std::uint32_t part) const;
   std::string Receipt(const ClaimId& id) const;
+  // The inverse of Receipt. 0 for another key.
+  Sequence ReceiptSequenceOf(absl::string_view key) const;
   KeyRange Receipts(absl::string_view instance, Sequence first, Sequence last) const;
+
+  // Each further lease of a session has one key, which shows that the lease has not ended.
+  std::string LeaseKey(absl::string_view instance, LeaseId lease) const;
+  KeyRange LeaseKeys(absl::string_view instance) const;
+  KeyRange lease_keys() const;  // of all sessions
+  // The instance in a key of Session.
+  std::string InstanceOfSession(absl::string_view key) const;
 
   // ---- Names. The keys of a kind are sorted like their names.
 

@@ -95,6 +95,9 @@ struct Claim : Stored {
   std::int64_t attempt_ns = 0;
   std::int64_t ends_unix_ms = 0;  // 0: no deadline
   bool overdue = false;           // another session may take over
+
+  // When it became a waiter, if it was chosen since. 0: when its key was created.
+  EtcdRevision queued = 0;
 };
 
 // A lock's delay. The grant writes it without a lease. Once the holder is lost, it gets a lease of
