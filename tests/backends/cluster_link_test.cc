@@ -155,6 +155,20 @@ TEST_F(ClusterLinkTest,
   ExpectServedOn(next);
 }
 
+TEST_F(ClusterLinkTest, ClientReplacesEachOfManyDeadConnectionsAfterASecond) {
+  MakeBackend({.endpoints = {"a:1"}});
+  Acquire(&outcome_);
+  FakeLink* link = GreetAs("a:1", "a", "a");
+  for (int drop = 0; drop < 5; ++drop) {
+    ASSERT_TRUE(world_.RunUntil([&] { return LinkTo("a:1") != link; }, absl::Seconds(2)));
+    link = LinkTo("a:1");
+    Greet(link, ViewOf("a", "a"));
+    ASSERT_NO_FATAL_FAILURE(ExpectServedOn(link)) << drop;
+    outcome_.reset();
+    Acquire(&outcome_);
+  }
+}
+
 TEST_F(ClusterLinkTest, MemberWithoutLeaderDoesNotReplaceSlowConnectionBeforeTheSilenceLimit) {
   FakeLink* const link = Renew();
   world_.RunFor(absl::Seconds(4));

@@ -300,7 +300,14 @@ void ClusterLink::OnMessage(MemberConnection& connection, ServerMessage message,
     });
   }
   if (user_.AwaitsAnswer()) AdjustSilenceLimit(connection.last_silence());
-  if (!message.empty()) user_.OnMessage(std::move(message));
+  if (message.empty()) return;
+  user_.OnMessage(std::move(message));
+  // If the new connection has answered it all quickly, the earlier one was dead and not slow.
+  if (silence_since_replaced_.has_value() && connected() && !user_.AwaitsAnswer()) {
+    const absl::Duration longest = *std::exchange(silence_since_replaced_, std::nullopt);
+    if (2 * longest <= options_.silence_max)
+      silence_limit_ = std::max(silence_limit_ / 2, options_.silence_max);
+  }
 }
 
 void ClusterLink::Tick(Instant now) {
@@ -334,12 +341,15 @@ void ClusterLink::ReplaceSilent(MemberConnection& attempt) {
   if (left > absl::ZeroDuration()) return SearchAfter(std::min(left, options_.silence_max));
   silence_limit_ = std::min(2 * silence_limit_, kSilenceLimitMax);
   silence_limit_set_ = now;
+  silence_since_replaced_ = absl::ZeroDuration();
   Use(std::move(found));
 }
 
 // Adapts silence_limit_, after which a silent connection is replaced, to twice the longest recent
 // silence that ended with an answer.
 void ClusterLink::AdjustSilenceLimit(absl::Duration silence) {
+  if (silence_since_replaced_.has_value())
+    silence_since_replaced_ = std::max(*silence_since_replaced_, silence);
   if (silence_limit_ == options_.silence_max && 2 * silence <= silence_limit_) return;
   const Instant now = loop_->Now();
   if (2 * silence < silence_limit_ && !now.Reached(silence_limit_set_ + kSilenceLimitLasts)) return;

@@ -155,6 +155,8 @@ class ClusterLink final : private MemberConnection::Owner {
   // After this much silence, current_ is replaced even by a connection that names the same leader.
   absl::Duration silence_limit_;
   Instant silence_limit_set_;
+  // The longest silence since a silent connection was replaced. Empty once all has been answered.
+  std::optional<absl::Duration> silence_since_replaced_;
 
   std::string leader_;  // the leader's address, as members name it
   // Since when the client has tried leader_ without an answer; empty while no problem is known.
