@@ -133,10 +133,11 @@ TEST_F(EtcdFailoverTest, AGrpcProxyIsRefused) {
 TEST_F(EtcdFailoverTest, EndpointsOfTwoClustersAreRefused) {
   StartEtcd();
   const EtcdCluster other(OneMember());
-  const Coordinator client =
+  Coordinator client =
       *tenure::Open(absl::StrCat("etcd://", etcd().endpoint(0), ",", other.endpoint(0), "/app"));
   EXPECT_THAT(client.mutex("a").Lock({.wait = kLongEnough}),
               FailsWith(absl::StatusCode::kFailedPrecondition, "different etcd clusters"));
+  EXPECT_THAT(client.Status(), FailsWith(absl::StatusCode::kFailedPrecondition, other.endpoint(0)));
 }
 
 TEST_F(EtcdFailoverTest, ACandidateSaysWhyItWaitsWhileEtcdIsDown) {

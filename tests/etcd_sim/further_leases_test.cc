@@ -130,5 +130,33 @@ TEST_F(ManyLocks, GiveUpTheirLeasesOnceTheyAreReleased) {
   EXPECT_THAT(etcd.store().leases(), SizeIs(1));
 }
 
+// The late write would put the session on a lease that no renewal has covered.
+TEST_F(ManyLocks, FinishAMoveThatIsInDoubtAlthoughTheyNeedNoneAnyMore) {
+  Take(500);
+  const Matches moves = [](const Sent& sent) {
+    const auto* const put =
+        sent.Puts("/session/") ? std::get_if<Put>(&sent.txn.success[0].request) : nullptr;
+    return put != nullptr && put->ignore_value;
+  };
+  bool failed = false;
+  Once("a", moves, {Fate::kLate});
+  Once("a", [&](const Sent& sent) { return failed = moves(sent); }, {Fate::kAnswerEmpty});
+  guards_.clear();
+  ASSERT_TRUE(world.RunUntil([&] { return failed; }, kTtl));
+  Take(500);
+  world.RunFor(kTtl / 2);
+  const auto lease = [this] { return etcd.store().keys().at(KeysWith("/session/").at(0)).lease; };
+  const LeaseId before = lease();
+  Land();
+  EXPECT_EQ(lease(), before);
+}
+
+TEST_F(ManyLocks, AreGrantedOverASlowLinkWithoutDelayingRenewals) {
+  Always("a", [](const Sent& /*sent*/) { return true; },
+         {Fate::kAnswerDelayed, absl::Milliseconds(200)});
+  Take(1000);
+  EXPECT_TRUE(guards_.front()->Valid());
+}
+
 }  // namespace
 }  // namespace tenure::etcd

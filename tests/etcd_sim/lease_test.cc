@@ -140,9 +140,18 @@ TEST_F(Lease, CallThatHasWaitedLongFollowsOthersToAMemberThatAnswers) {
   Always(
       "a", [last_asked](const Sent& sent) { return sent.member == last_asked; }, silence);
   a_.mutex("x").Inspect(absl::InfiniteDuration(), late.Callback());
-  world.RunFor(absl::Seconds(4));
+  world.RunFor(absl::Seconds(6));
   EXPECT_OK(late);
   EXPECT_OK(early);
+}
+
+TEST_F(Lease, OutlastsAnswersThatTakeLongerThanTheFirstTimeLimit) {
+  const Coordinator client = Connect("b", {.ttl = absl::Seconds(20), .endpoints = {"0"}});
+  Later<LockGuard> guard = Lock(client, "x");
+  Always("b", [](const Sent& /*sent*/) { return true; },
+         {Fate::kAnswerDelayed, absl::Milliseconds(1100)});
+  world.RunFor(absl::Minutes(1));
+  EXPECT_TRUE(guard->Valid());
 }
 
 }  // namespace

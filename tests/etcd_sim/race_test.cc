@@ -151,6 +151,20 @@ class BusyFolder : public Race {
 
 TEST_F(BusyFolder, TryGetsAFreeLock) { EXPECT_OK(a_.mutex("jobs").TryLock()); }
 
+TEST_F(BusyFolder, ReaderJoinsATryThatIsChosen) {
+  Always("a", [this](const Sent& sent) { return sent.Puts("!h/") && !KeysWith("!c/").empty(); },
+         {Fate::kDelayed});
+  Later<LockGuard> chosen;
+  a_.shared_mutex("jobs").LockShared({.wait = absl::ZeroDuration()}, chosen.Callback());
+  ASSERT_TRUE(world.RunUntil([this] { return !KeysWith("!c/").empty(); }, absl::Seconds(1)));
+  const absl::StatusOr<LockGuard> second = b_.shared_mutex("jobs").TryLockShared();
+  EXPECT_OK(second);
+  EndAlways();
+  Land();
+  world.RunFor(absl::Seconds(1));
+  EXPECT_OK(chosen);
+}
+
 TEST_F(BusyFolder, TryThatIsChosenBehindAGoClientLeaves) {
   std::optional<GoMutex> go;
   Once("a",

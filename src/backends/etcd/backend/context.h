@@ -10,6 +10,7 @@
 
 #include "absl/time/time.h"
 #include "backends/etcd/rpc/client.h"
+#include "backends/etcd/rpc/one_cluster.h"
 #include "backends/etcd/rpc/watcher.h"
 #include "backends/etcd/schema/key_space.h"
 #include "tenure/loop.h"
@@ -43,6 +44,7 @@ struct Context {
   const std::size_t claims_per_lease;
   Client client;
   Watcher watcher{loop, client};
+  OneCluster one_cluster{loop, client, keys.meta()};
 };
 
 }  // namespace tenure::etcd

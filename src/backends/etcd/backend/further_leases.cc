@@ -20,7 +20,7 @@ constexpr Sequence kOwnReceiptsMax = 256;
 constexpr Sequence kReceiptsInARow = 128;
 constexpr Shard kReceiptShards = 64;
 constexpr std::size_t kUnusedKept = 8;
-constexpr int kLeasesAtOnce = 32;
+constexpr int kLeasesAtOnce = 128;
 
 }  // namespace
 
@@ -43,19 +43,30 @@ Task<absl::Status> FurtherLeases::Spread(LeaseId own, Txn& txn, RetryState& retr
     if (put == nullptr || put->lease != own) continue;
     const Shard shard = ShardOfKey(put->key);
     if (Find(own, shard) == 0) {
-      const std::unique_ptr<KeyedMutex::Turn> turn = session_.EnterLeases();
-      co_await turn->Begin();
+      const absl::Status awaited = co_await Await(own, shard, retry);
+      if (!awaited.ok()) co_return awaited;
       // The session has moved, so the Txn will fail its compare.
-      if (session_.caller.lease != own) break;
-      // Renewals wait for this. An unused lease leaves the caller's own command in no doubt.
-      RetryState hurried{retry.wanted};
-      session_.Hurry(hurried);
-      const absl::Status granted = co_await Grant(own, shard, hurried);
-      if (!granted.ok()) co_return granted;
+      if (Find(own, shard) == 0) break;
     }
     put->lease = Find(own, shard);
   }
   co_return absl::OkStatus();
+}
+
+// One turn also serves the requests that wait behind it.
+Task<absl::Status> FurtherLeases::Await(LeaseId own, Shard shard, const RetryState& retry) {
+  awaited_.insert(shard);
+  const std::unique_ptr<KeyedMutex::Turn> turn = session_.EnterLeases(/*urgent=*/false);
+  co_await turn->Begin();
+  awaited_.erase(shard);
+  if (session_.caller.lease != own || Find(own, shard) != 0) co_return absl::OkStatus();
+  std::vector<Shard> shards = {shard};
+  while (!awaited_.empty() && shards.size() < kLeasesAtOnce)
+    shards.push_back(awaited_.extract(awaited_.begin()).value());
+  // Renewals wait for this. An unused lease leaves the caller's own command in no doubt.
+  RetryState hurried{retry.wanted};
+  session_.Hurry(hurried);
+  co_return co_await Provide(own, std::move(shards), hurried);
 }
 
 LeaseId FurtherLeases::Find(LeaseId own, Shard shard) const {

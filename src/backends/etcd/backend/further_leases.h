@@ -11,6 +11,7 @@
 
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
 #include <utility>
 #include <vector>
@@ -55,12 +56,15 @@ class FurtherLeases {
 
  private:
   Shard ShardOfKey(const std::string& key) const;
+  // Provides the lease, unless the session moves first.
+  Task<absl::Status> Await(LeaseId own, Shard shard, const RetryState& retry);
   Task<absl::Status> Grant(LeaseId own, Shard shard, RetryState& retry);
   Task<absl::Status> Ask(Method method, LeaseId lease, RetryState& retry);
   void OnGone(const std::string& lease_key);
 
   SharedSession& session_;
   std::map<std::pair<LeaseId, Shard>, LeaseId> leases_;  // by the session's lease and the shard
+  std::set<Shard> awaited_;
   std::optional<Watcher::Watch> watch_;
 };
 

@@ -25,9 +25,8 @@ Op MoveTo(LeaseId lease, const std::string& key) {
 LeaseKeeper::LeaseKeeper(SharedSession& session, FurtherLeases& further, std::uint64_t term)
     : session_(session),
       further_(further),
-      settled_lease_(session.caller.lease),
       settled_term_(term),
-      leases_{settled_lease_},
+      leases_{session.caller.lease},
       watch_(session.context.watcher,
              {.keys = session.OwnKeys(),
               .on_start = [this] { tasks_.Spawn(CheckInBackground()); },
@@ -69,8 +68,11 @@ Task<> LeaseKeeper::CheckInBackground() {
 // The client counts the lease from its call, so repeating a request here cannot lengthen it.
 Task<absl::StatusOr<Reply>> LeaseKeeper::Renew(std::uint64_t attempt, RetryState& retry) {
   session_.Hurry(retry);
-  const std::unique_ptr<KeyedMutex::Turn> turn = session_.EnterLeases();
+  const std::uint64_t number = ++renewals_;
+  const std::unique_ptr<KeyedMutex::Turn> turn = session_.EnterLeases(/*urgent=*/true);
   co_await turn->Begin();
+  // On a slow etcd, renewals would otherwise queue up, and each would be older than the last.
+  if (number != renewals_) co_return absl::UnavailableError("a later renewal has taken its place");
   const LeaseId lease = session_.caller.lease;
   const absl::Status further = co_await further_.KeepAlive(lease, retry);
   if (!further.ok() && !absl::IsNotFound(further)) co_return further;
@@ -83,12 +85,12 @@ Task<absl::StatusOr<Reply>> LeaseKeeper::Renew(std::uint64_t attempt, RetryState
   if (session_.ended()) co_return session_.end();
   if (kept->ttl_s <= 0) co_return absl::UnavailableError("etcd did not renew the session's lease");
   if (!further.ok()) co_return further;
-  const bool must_move =
-      *term != settled_term_ || lease != settled_lease_ || session_.caller.lease != lease;
+  // A move that has a lease must end, because its first write may still arrive.
+  const bool must_move = *term != settled_term_ || leases_.size() > 1;
   if (must_move || further_.AreMostlyUnused()) {
     const absl::Status moved = co_await Move(*term, retry);
     if (session_.ended()) co_return session_.end();
-    // A full etcd grants no lease. If no other was granted, the renewal counts all the same.
+    // Only tidying up may fail, as on a full etcd, and only before it has a lease.
     if (!moved.ok() && (must_move || leases_.size() > 1)) co_return moved;
   }
   DropReceipts(1);
@@ -124,7 +126,6 @@ Task<absl::Status> LeaseKeeper::Move(std::uint64_t term, RetryState& retry) {
     const absl::StatusOr<std::uint64_t> checked = co_await Check(retry);
     if (!checked.ok()) co_return checked.status();
   }
-  settled_lease_ = lease->id;
   settled_term_ = term;
   leases_ = {lease->id};
   further_.KeepOnly(lease->id);
@@ -187,7 +188,7 @@ Task<absl::StatusOr<Reply>> LeaseKeeper::Close(RetryState& retry) {
   session_.closing = true;
   const std::unique_ptr<KeyedMutex::Turn> turn = session_.mutex.EnterAll();
   co_await turn->Begin();
-  const std::unique_ptr<KeyedMutex::Turn> leases_turn = session_.EnterLeases();
+  const std::unique_ptr<KeyedMutex::Turn> leases_turn = session_.EnterLeases(/*urgent=*/true);
   co_await leases_turn->Begin();
   retry.urgent = true;
   // Only a lost holder leaves a delay behind.

@@ -57,11 +57,10 @@ class LeaseKeeper {
 
   SharedSession& session_;
   FurtherLeases& further_;
-  // All keys of the session are on this lease or beside it. None of those was granted before this
-  // term.
-  LeaseId settled_lease_;
-  std::uint64_t settled_term_;
-  std::set<LeaseId> leases_;  // all but the further ones that may have a key
+  std::uint64_t settled_term_;  // no lease with a key of the session is older than this term
+  // All but the further leases that may have a key. More than one while a move is not finished.
+  std::set<LeaseId> leases_;
+  std::uint64_t renewals_ = 0;  // how many were asked for
   const Watcher::Watch watch_;
   Tasks floors_;  // at most one
   Tasks tasks_;

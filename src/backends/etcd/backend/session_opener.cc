@@ -4,7 +4,6 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "backends/etcd/rpc/one_cluster.h"
 #include "backends/etcd/rules/checks.h"
 #include "backends/etcd/schema/coding.h"
 #include "backends/etcd/schema/txn.h"
@@ -26,13 +25,8 @@ Task<absl::StatusOr<TxnResponse>> SessionOpener::ReadMeta(RetryState& retry) {
   const Txn read{.success = {Read({key})}};
   absl::StatusOr<TxnResponse> response = co_await context_.client.Run(read, retry);
   if (!response.ok()) co_return response;
-  // A restore gives the same endpoints a new id.
-  if (const std::uint64_t id = response->header.cluster_id; id != checked_cluster_id_) {
-    const absl::Status one =
-        co_await CheckOneCluster(context_.loop, context_.client.options(), key, id);
-    if (!one.ok()) co_return one;
-    checked_cluster_id_ = id;
-  }
+  const absl::Status one = co_await context_.one_cluster.Check(response->header.cluster_id);
+  if (!one.ok()) co_return one;
   if (FirstKey(*response, 0) != nullptr) co_return response;
   Meta meta{.format = kFormat};
   if (!context_.etcd_tokens) {

@@ -43,7 +43,6 @@ class SessionOpener {
 
   Context& context_;
   Meta meta_;  // of the last session
-  std::uint64_t checked_cluster_id_ = 0;
 };
 
 }  // namespace tenure::etcd

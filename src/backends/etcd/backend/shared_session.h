@@ -28,7 +28,10 @@ class SharedSession {
   // What changes or grants a hold is `urgent`: it passes new requests, of which there can be many.
   std::unique_ptr<KeyedMutex::Turn> Enter(const std::vector<Name>& names, bool urgent);
   // A turn for renewing, granting or revoking leases. Do not wait for another turn during it.
-  std::unique_ptr<KeyedMutex::Turn> EnterLeases() { return leases_mutex_.Enter({"leases"}); }
+  // Renewals are `urgent`, because thousands of requests may wait for their leases.
+  std::unique_ptr<KeyedMutex::Turn> EnterLeases(bool urgent) {
+    return leases_mutex_.Enter({"leases"}, urgent);
+  }
   // Gives `retry` the haste of a renewal.
   void Hurry(RetryState& retry) const;
 

@@ -16,10 +16,11 @@ namespace {
 constexpr std::size_t kInFlightMax = 128;
 constexpr absl::Duration kFirstAttemptTimeout = absl::Milliseconds(250);
 constexpr absl::Duration kAttemptTimeoutMax = absl::Seconds(16);
-// One endpoint can stand for several members, so a round has at least this many tries.
-constexpr std::size_t kRoundMin = 3;
-// How often a long try looks whether another member answers meanwhile.
-constexpr absl::Duration kLookAroundEvery = absl::Seconds(1);
+// A login computes a bcrypt hash. etcd goes on with that if the client gives up.
+constexpr absl::Duration kLoginTimeoutMin = absl::Seconds(2);
+// How often a long try looks whether another member answers meanwhile. A shorter try may only be
+// slow.
+constexpr absl::Duration kLookAroundEvery = absl::Seconds(4);
 
 // etcd's errors share few codes, so its own client tells them apart by their texts too
 // (api/v3rpc/rpctypes/error.go).
@@ -56,6 +57,12 @@ Client::Client(Loop& loop, ClientOptions options)
       options_(std::move(options)),
       random_(options_.seed),
       next_endpoint_(random_() % options_.endpoints.size()) {}
+
+ClientOptions Client::OptionsWithToken() const {
+  ClientOptions options = options_;
+  options.token = token_;
+  return options;
+}
 
 // ---- Requests
 
@@ -197,7 +204,7 @@ Task<absl::StatusOr<std::string>> Client::TryOnce(const Access& access, Method m
 absl::Duration Client::AttemptTimeout(const RetryState& retry, std::size_t silences) const {
   // The first member is chosen blindly, and a short command should not lose a second to that.
   if (!has_ended_a_try_ && options_.endpoints.size() > 1) return kFirstAttemptTimeout;
-  const std::size_t rounds = silences / std::max(options_.endpoints.size(), kRoundMin);
+  const std::size_t rounds = silences / options_.endpoints.size();
   return std::min(retry.attempt_timeout * (1 << std::min<std::size_t>(rounds, 8)),
                   kAttemptTimeoutMax);
 }
@@ -269,8 +276,9 @@ Task<absl::StatusOr<Client::Access>> Client::TryToConnect(absl::Duration attempt
   if (options_.user.empty() || token_.has_value()) co_return access;
 
   const std::string request = Encode(Authenticate{options_.user, options_.password()});
+  const absl::Duration longer = std::max(attempt_timeout, kLoginTimeoutMin);
   const absl::StatusOr<std::string> answer =
-      co_await TryOnce(access, Method::kAuthenticate, request, attempt_timeout);
+      co_await TryOnce(access, Method::kAuthenticate, request, longer);
   if (answer.ok() || Says(answer.status(), "authentication is not enabled")) {
     if (answer.ok())
       access.token = Parse<AuthenticateResponse>(*answer).value_or(AuthenticateResponse()).token;

@@ -44,6 +44,7 @@ struct ClientOptions {
   std::uint64_t seed = 0;  // chooses the first endpoint, and the jitter
   // What to check after a Channel has failed with this message, or nothing. May be null.
   std::function<std::string(absl::string_view failure)> advice = nullptr;
+  std::optional<std::string> token = {};  // of an earlier login
 };
 
 // True if etcd has refused a write because its database is full. The write may still have taken
@@ -71,7 +72,8 @@ class Client {
   Task<absl::StatusOr<MemberListResponse>> ListMembers(RetryState& retry);
   Task<absl::StatusOr<StatusResponse>> AskStatus(RetryState& retry);
 
-  const ClientOptions& options() const { return options_; }
+  // For another client, which then needs no login of its own.
+  ClientOptions OptionsWithToken() const;
 
   // ---- For the stream of watches
 
@@ -125,7 +127,7 @@ class Client {
   std::size_t next_endpoint_;
   std::shared_ptr<Link> link_;
   bool has_ended_a_try_ = false;
-  std::optional<std::string> token_;  // not set: a login is due
+  std::optional<std::string> token_ = options_.token;  // not set: a login is due
   KeyedMutex logins_{loop_};
   KeyedMutex slots_{loop_};  // each request in flight has one
   std::size_t next_slot_ = 0;

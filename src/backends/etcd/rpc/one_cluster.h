@@ -4,19 +4,35 @@
 
 #include <cstdint>
 #include <string>
+#include <utility>
 
 #include "absl/status/status.h"
 #include "backends/etcd/rpc/client.h"
+#include "backends/etcd/rpc/keyed_mutex.h"
 #include "backends/etcd/rpc/task.h"
 #include "tenure/loop.h"
 
 namespace tenure::etcd {
 
-// Reads `key` at each endpoint, and returns when most of them have answered for `cluster_id`. An
-// endpoint that fails, or is silent for a second, does not count. kFailedPrecondition if one
-// answers for another cluster before that.
-Task<absl::Status> CheckOneCluster(Loop& loop, const ClientOptions& options, std::string key,
-                                   std::uint64_t cluster_id);
+// For the Loop only.
+class OneCluster {
+ public:
+  // `key` is any that the user may read.
+  OneCluster(Loop& loop, const Client& client, std::string key)
+      : loop_(loop), client_(client), key_(std::move(key)) {}
+
+  // Call it with the cluster id in an answer. For a new id, as after a restore, it asks each
+  // endpoint. One that fails or is silent does not count. kFailedPrecondition if one answers for
+  // another cluster.
+  Task<absl::Status> Check(std::uint64_t cluster_id);
+
+ private:
+  Loop& loop_;
+  const Client& client_;
+  const std::string key_;
+  KeyedMutex checks_{loop_};
+  std::uint64_t checked_id_ = 0;
+};
 
 }  // namespace tenure::etcd
 

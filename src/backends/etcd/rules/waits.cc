@@ -302,8 +302,8 @@ Decision Arrive(const Request& request, const Facts& facts) {
     const Claim* const own = request.reentrant ? HoldOfOwner(queue, asked) : nullptr;
     if (own != nullptr && own->mode == LockMode::kExclusive) return HoldAgain(queue, *own, facts);
     if (std::optional<Decision> step = StartDelay(queue, facts)) return *std::move(step);
-    const bool free = queue.waiters().empty() && queue.chosen().empty() &&
-                      queue.foreigners().empty() && Room(queue).Admits(asked);
+    const bool free =
+        queue.waiters().empty() && queue.foreigners().empty() && Room(queue).Admits(asked);
     if (!free && blocking == nullptr) blocking = &queue;
   }
   if (blocking == nullptr && facts.conflicts < kConflictsMax) return Take(request, facts);
