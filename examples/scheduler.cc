@@ -11,14 +11,13 @@
 #include <unistd.h>
 
 #include <cinttypes>
-#include <condition_variable>
 #include <cstdint>
 #include <cstdio>
 #include <cstdlib>
-#include <mutex>
 #include <stop_token>
 #include <string>
 #include <thread>
+#include <utility>
 
 #include "tenure/tenure.h"
 
@@ -65,36 +64,22 @@ class Ledger {
   const std::string path_;
 };
 
-// Waits for the duration, or until a stop is requested.
-void Pause(std::chrono::milliseconds duration, const std::stop_token& stop) {
-  std::mutex mutex;
-  std::condition_variable_any woken;
-  std::unique_lock<std::mutex> lock(mutex);
-  woken.wait_for(lock, stop, duration, [] { return false; });
-}
-
 absl::Status Schedule(const tenure::Coordinator& coordinator, const std::string& election,
                       const Ledger& ledger, const std::string& who, std::stop_token stop) {
   const auto lead = [&](tenure::Leadership& leadership) {
     std::printf("%s leads in term %" PRIu64 "\n", who.c_str(), leadership.term());
     std::fflush(stdout);
-    // Interrupts the pause between two rounds if leadership is lost or a stop is requested.
-    std::stop_source over;
-    const auto end = [&over] { over.request_stop(); };
-    const std::stop_callback on_lost(leadership.lost(), end);
-    const std::stop_callback on_stop(stop, end);
-    while (leadership.Valid() && !stop.stop_requested()) {
+    do {
       const absl::StatusOr<std::int64_t> round = ledger.NextRound(leadership.term(), who);
       if (!round.ok()) {
         std::fprintf(stderr, "%s: %s\n", who.c_str(), round.status().ToString().c_str());
         break;
       }
-      Pause(std::chrono::milliseconds(50), over.get_token());
-    }
+    } while (!leadership.AwaitStop(absl::Milliseconds(50)));
     std::printf("%s leads no more\n", who.c_str());
     std::fflush(stdout);
   };  // when `lead` returns, Run resigns the leadership
-  return coordinator.election(election).Run({.value = who, .cancel = stop}, lead);
+  return coordinator.election(election).Run({.value = who, .cancel = std::move(stop)}, lead);
 }
 
 }  // namespace

@@ -5,6 +5,7 @@
 #include <cstdint>
 #include <memory>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "absl/functional/any_invocable.h"
@@ -276,6 +277,185 @@ class Coordinator {
   std::shared_ptr<Backend> backend() const;
   // Internal, for Member: the sessions that Shutdown ends. Null if this coordinator is empty.
   std::shared_ptr<client_internal::SessionGroup> sessions() const;
+
+  // The same calls on a const handle (docs/headers.md, Const handles).
+  absl::StatusOr<LockSetGuard> AcquireAll(std::vector<LockInSet> locks,
+                                          AcquireAllOptions options = {}) const {
+    return Coordinator(*this).AcquireAll(std::move(locks), std::move(options));
+  }
+  void AcquireAll(std::vector<LockInSet> locks, AcquireAllOptions options,
+                  LockSetCallback done) const {
+    Coordinator(*this).AcquireAll(std::move(locks), std::move(options), std::move(done));
+  }
+  absl::StatusOr<Session> OpenSession(SessionOptions options = {}) const {
+    return Coordinator(*this).OpenSession(std::move(options));
+  }
+  void OpenSession(SessionOptions options,
+                   absl::AnyInvocable<void(absl::StatusOr<Session>) &&> done) const {
+    Coordinator(*this).OpenSession(std::move(options), std::move(done));
+  }
+  absl::StatusOr<ClusterStatus> Status(DurationArg timeout = absl::Seconds(5)) const {
+    return Coordinator(*this).Status(timeout);
+  }
+  void Status(DurationArg timeout, StatusCallback done) const {
+    Coordinator(*this).Status(timeout, std::move(done));
+  }
+  absl::Status CheckReady(DurationArg timeout = absl::Seconds(5)) const {
+    return Coordinator(*this).CheckReady(timeout);
+  }
+  void CheckReady(DurationArg timeout, absl::AnyInvocable<void(absl::Status) &&> done) const {
+    Coordinator(*this).CheckReady(timeout, std::move(done));
+  }
+  absl::Status InitCluster(DurationArg timeout = absl::Seconds(30)) const {
+    return Coordinator(*this).InitCluster(timeout);
+  }
+  void InitCluster(DurationArg timeout, absl::AnyInvocable<void(absl::Status) &&> done) const {
+    Coordinator(*this).InitCluster(timeout, std::move(done));
+  }
+  absl::StatusOr<ClusterStatus> AddMember(TextArg name, TextArg address,
+                                          DurationArg timeout = absl::Seconds(30)) const {
+    return Coordinator(*this).AddMember(name, address, timeout);
+  }
+  void AddMember(TextArg name, TextArg address, DurationArg timeout, StatusCallback done) const {
+    Coordinator(*this).AddMember(name, address, timeout, std::move(done));
+  }
+  absl::StatusOr<ClusterStatus> ReplaceMember(TextArg replaced, TextArg name, TextArg address,
+                                              DurationArg timeout = absl::Seconds(30)) const {
+    return Coordinator(*this).ReplaceMember(replaced, name, address, timeout);
+  }
+  void ReplaceMember(TextArg replaced, TextArg name, TextArg address, DurationArg timeout,
+                     StatusCallback done) const {
+    Coordinator(*this).ReplaceMember(replaced, name, address, timeout, std::move(done));
+  }
+  absl::StatusOr<ClusterStatus> RemoveMember(TextArg name,
+                                             DurationArg timeout = absl::Seconds(30)) const {
+    return Coordinator(*this).RemoveMember(name, timeout);
+  }
+  void RemoveMember(TextArg name, DurationArg timeout, StatusCallback done) const {
+    Coordinator(*this).RemoveMember(name, timeout, std::move(done));
+  }
+  absl::StatusOr<ClusterStatus> PromoteMember(TextArg name,
+                                              DurationArg timeout = absl::Seconds(30)) const {
+    return Coordinator(*this).PromoteMember(name, timeout);
+  }
+  void PromoteMember(TextArg name, DurationArg timeout, StatusCallback done) const {
+    Coordinator(*this).PromoteMember(name, timeout, std::move(done));
+  }
+  absl::StatusOr<ClusterStatus> TransferLeadership(TextArg name = "",
+                                                   DurationArg timeout = absl::Seconds(30)) const {
+    return Coordinator(*this).TransferLeadership(name, timeout);
+  }
+  void TransferLeadership(TextArg name, DurationArg timeout, StatusCallback done) const {
+    Coordinator(*this).TransferLeadership(name, timeout, std::move(done));
+  }
+  absl::StatusOr<ClusterStatus> RecoverMember(TextArg name, RecoverOptions options = {}) const {
+    return Coordinator(*this).RecoverMember(name, std::move(options));
+  }
+  void RecoverMember(TextArg name, RecoverOptions options, StatusCallback done) const {
+    Coordinator(*this).RecoverMember(name, std::move(options), std::move(done));
+  }
+  absl::Status BreakLock(TextArg name, Revision token, TextArg reason,
+                         DurationArg timeout = absl::Seconds(5)) const {
+    return Coordinator(*this).BreakLock(name, token, reason, timeout);
+  }
+  void BreakLock(TextArg name, Revision token, TextArg reason, DurationArg timeout,
+                 absl::AnyInvocable<void(absl::Status) &&> done) const {
+    Coordinator(*this).BreakLock(name, token, reason, timeout, std::move(done));
+  }
+  absl::Status BreakLeadership(TextArg name, Revision term, TextArg reason,
+                               DurationArg timeout = absl::Seconds(5)) const {
+    return Coordinator(*this).BreakLeadership(name, term, reason, timeout);
+  }
+  void BreakLeadership(TextArg name, Revision term, TextArg reason, DurationArg timeout,
+                       absl::AnyInvocable<void(absl::Status) &&> done) const {
+    Coordinator(*this).BreakLeadership(name, term, reason, timeout, std::move(done));
+  }
+  absl::Status BreakAttempt(TextArg scope, TextArg key, Revision token, TextArg reason,
+                            DurationArg timeout = absl::Seconds(5)) const {
+    return Coordinator(*this).BreakAttempt(scope, key, token, reason, timeout);
+  }
+  void BreakAttempt(TextArg scope, TextArg key, Revision token, TextArg reason, DurationArg timeout,
+                    absl::AnyInvocable<void(absl::Status) &&> done) const {
+    Coordinator(*this).BreakAttempt(scope, key, token, reason, timeout, std::move(done));
+  }
+  absl::Status SetQuota(Quota quota, DurationArg timeout = absl::Seconds(5)) const {
+    return Coordinator(*this).SetQuota(std::move(quota), timeout);
+  }
+  void SetQuota(Quota quota, DurationArg timeout,
+                absl::AnyInvocable<void(absl::Status) &&> done) const {
+    Coordinator(*this).SetQuota(std::move(quota), timeout, std::move(done));
+  }
+  absl::StatusOr<QuotaList> ListQuotas(DurationArg timeout = absl::Seconds(5)) const {
+    return Coordinator(*this).ListQuotas(timeout);
+  }
+  void ListQuotas(DurationArg timeout,
+                  absl::AnyInvocable<void(absl::StatusOr<QuotaList>) &&> done) const {
+    Coordinator(*this).ListQuotas(timeout, std::move(done));
+  }
+  absl::StatusOr<LimitList> SetLimits(ClusterLimits limits,
+                                      DurationArg timeout = absl::Seconds(5)) const {
+    return Coordinator(*this).SetLimits(limits, timeout);
+  }
+  void SetLimits(ClusterLimits limits, DurationArg timeout,
+                 absl::AnyInvocable<void(absl::StatusOr<LimitList>) &&> done) const {
+    Coordinator(*this).SetLimits(limits, timeout, std::move(done));
+  }
+  absl::StatusOr<LockList> ListLocks(TextArg after = "", std::uint32_t limit = 1000,
+                                     DurationArg timeout = absl::Seconds(5)) const {
+    return Coordinator(*this).ListLocks(after, limit, timeout);
+  }
+  void ListLocks(TextArg after, std::uint32_t limit, DurationArg timeout,
+                 absl::AnyInvocable<void(absl::StatusOr<LockList>) &&> done) const {
+    Coordinator(*this).ListLocks(after, limit, timeout, std::move(done));
+  }
+  absl::StatusOr<HolderList> ListHolders(HolderQuery query,
+                                         DurationArg timeout = absl::Seconds(5)) const {
+    return Coordinator(*this).ListHolders(std::move(query), timeout);
+  }
+  void ListHolders(HolderQuery query, DurationArg timeout,
+                   absl::AnyInvocable<void(absl::StatusOr<HolderList>) &&> done) const {
+    Coordinator(*this).ListHolders(std::move(query), timeout, std::move(done));
+  }
+  absl::StatusOr<ElectionList> ListElections(TextArg after = "", std::uint32_t limit = 1000,
+                                             DurationArg timeout = absl::Seconds(5)) const {
+    return Coordinator(*this).ListElections(after, limit, timeout);
+  }
+  void ListElections(TextArg after, std::uint32_t limit, DurationArg timeout,
+                     absl::AnyInvocable<void(absl::StatusOr<ElectionList>) &&> done) const {
+    Coordinator(*this).ListElections(after, limit, timeout, std::move(done));
+  }
+  absl::StatusOr<SessionList> ListSessions(SessionId after = 0, std::uint32_t limit = 1000,
+                                           DurationArg timeout = absl::Seconds(5)) const {
+    return Coordinator(*this).ListSessions(after, limit, timeout);
+  }
+  void ListSessions(SessionId after, std::uint32_t limit, DurationArg timeout,
+                    absl::AnyInvocable<void(absl::StatusOr<SessionList>) &&> done) const {
+    Coordinator(*this).ListSessions(after, limit, timeout, std::move(done));
+  }
+  absl::StatusOr<HistoryPage> ReadHistory(HistoryQuery query = {},
+                                          DurationArg timeout = absl::Seconds(5)) const {
+    return Coordinator(*this).ReadHistory(std::move(query), timeout);
+  }
+  void ReadHistory(HistoryQuery query, DurationArg timeout,
+                   absl::AnyInvocable<void(absl::StatusOr<HistoryPage>) &&> done) const {
+    Coordinator(*this).ReadHistory(std::move(query), timeout, std::move(done));
+  }
+  absl::StatusOr<HistorySettings> SetHistory(HistorySettings settings,
+                                             DurationArg timeout = absl::Seconds(5)) const {
+    return Coordinator(*this).SetHistory(std::move(settings), timeout);
+  }
+  void SetHistory(HistorySettings settings, DurationArg timeout,
+                  absl::AnyInvocable<void(absl::StatusOr<HistorySettings>) &&> done) const {
+    Coordinator(*this).SetHistory(std::move(settings), timeout, std::move(done));
+  }
+  absl::StatusOr<HistorySettings> ChangeHistory(HistoryChange change,
+                                                DurationArg timeout = absl::Seconds(5)) const {
+    return Coordinator(*this).ChangeHistory(std::move(change), timeout);
+  }
+  void ChangeHistory(HistoryChange change, DurationArg timeout,
+                     absl::AnyInvocable<void(absl::StatusOr<HistorySettings>) &&> done) const {
+    Coordinator(*this).ChangeHistory(std::move(change), timeout, std::move(done));
+  }
 
  private:
   std::shared_ptr<client_internal::CoordinatorCore> core_;

@@ -16,7 +16,9 @@
 
 #include <concepts>
 #include <cstdint>
+#include <functional>
 #include <memory>
+#include <optional>
 #include <stop_token>
 #include <string>
 #include <utility>
@@ -37,7 +39,8 @@ namespace tenure {
 namespace client_internal {
 class Grant;       // src/client/session/grant.h
 class HandleCore;  // src/client/core/handle_core.h
-class LeadState;   // src/client/election.cc
+class LeadState;   // src/client/core/lead_state.h
+class Term;        // src/client/core/term.h
 }  // namespace client_internal
 
 // Represents the leadership of an election, from Campaign until Resign, loss or destruction.
@@ -60,11 +63,22 @@ class Leadership {
   // True while this process certainly leads. Compares this machine's clocks with the lease, and
   // does not use the network. Once false, it stays false, except after a HandOver that fails.
   bool Valid() const;
-  // Fires once when the leadership is lost, because the session ended or an administrator broke the
-  // leadership. Does not fire after Resign, HandOver or Session::Close.
+  // How long Valid() stays true without another renewal of the session. Zero if it is false.
+  absl::Duration remaining() const;
+  // Fires when the leader's work should end: the leadership is over, the coordinator shuts down, or
+  // the `cancel` of Election::Run is stopped. While Valid() is true, the work can still finish its
+  // last write. The token's callbacks must not block.
+  std::stop_token stop() const;
+  // Blocks until stop() fires, but at most for `timeout`. Returns true if it has fired, or Valid()
+  // is false. Use it to sleep between rounds of work; it also works in the test kit. It does not
+  // wait in a callback.
+  bool AwaitStop(DurationArg timeout = absl::InfiniteDuration()) const;
+  // Fires once when the leadership is lost: the session ended, an administrator broke the
+  // leadership, or CampaignOptions::drain_timeout has passed. Does not fire after Resign, HandOver
+  // or Session::Close.
   std::stop_token lost() const;
   // OK while Valid() is true. Otherwise it says why not:
-  //   kAborted             An administrator broke the leadership. The message says who and why
+  //   kAborted             An administrator broke the leadership, or the drain timeout has passed
   //   kFailedPrecondition  The session has ended, HandOver was called, or this object is empty
   absl::Status status() const;
 
@@ -99,6 +113,7 @@ class Leadership {
 
  private:
   friend class Election;
+  friend class client_internal::Term;
 
   // The grant of this leadership, or null if this object is empty.
   client_internal::Grant* held() const;
@@ -118,6 +133,29 @@ struct CampaignOptions {
   std::uint32_t priority = 0;
   // A stop request on this token ends the campaign with kCancelled.
   std::stop_token cancel = {};
+
+  // ---- For Election::Run only
+
+  // How long `lead` may go on after `cancel` is stopped or the coordinator's shutdown has begun.
+  // Then Valid() turns false, and lost() fires. Run still resigns only when `lead` has returned.
+  // With InfiniteDuration(), the leadership stays valid until then.
+  absl::Duration drain_timeout = absl::Seconds(10);
+  // Run campaigns again no sooner than this after its last term began. So a `lead` that fails at
+  // once does not flood the cluster.
+  absl::Duration restart_delay = absl::Seconds(1);
+  // Gets each error that does not end Run: a failed campaign, a lost leadership, and once in each
+  // outage the reason why the cluster does not answer. It runs on any thread, but only once at a
+  // time, and not after Run has ended. It must not block or throw. May be null.
+  std::function<void(const absl::Status&)> on_error = nullptr;
+};
+
+struct ElectedLeader {
+  std::string value;  // CampaignOptions::value, or that of the last Proclaim
+  Revision term = 0;
+  SessionId session = 0;
+  std::string label;  // the label of `session`
+
+  friend bool operator==(const ElectedLeader&, const ElectedLeader&) = default;
 };
 
 // A handle for the election of one name. Cheap to copy, thread-safe. Errors are those of
@@ -145,8 +183,9 @@ class Election {
   // Campaigns, calls `lead` each time this process is elected, and campaigns again when `lead`
   // returns. Returns OK when options.cancel is stopped.
   //
-  // `lead` runs on the calling thread. It should return when leadership.Valid() is false or lost()
-  // fires. Returning resigns. If `lead` throws, Run resigns and rethrows.
+  // `lead` runs on the calling thread. It should return soon after leadership.stop() has fired.
+  // Returning resigns. If `lead` throws, Run resigns and rethrows. An Elector (elector.h) makes
+  // this call on a thread of its own.
   //
   // Run retries after transient errors, such as an unreachable cluster or a lost implicit session.
   // It returns all other errors, including the end of options.wait.
@@ -165,6 +204,11 @@ class Election {
   void Run(CampaignOptions options, absl::AnyInvocable<void(Leadership, Again again)> lead,
            absl::AnyInvocable<void(absl::Status) &&> done);
 
+  // Who leads, or std::nullopt if nobody does: a linearizable read, with the errors of Describe.
+  absl::StatusOr<std::optional<ElectedLeader>> Leader(DurationArg timeout = absl::Seconds(5));
+  void Leader(DurationArg timeout,
+              absl::AnyInvocable<void(absl::StatusOr<std::optional<ElectedLeader>>) &&> done);
+
   // The leader, the candidates in the order in which they will lead, and the last changes: a
   // linearizable read.
   absl::StatusOr<ElectionDescription> Describe(DurationArg timeout = absl::Seconds(5));
@@ -174,6 +218,42 @@ class Election {
   // Reports the current leader, and then every change. If `after` is not 0, reports every change
   // after that revision instead. Costs nothing until the first Next.
   Observer Observe(Revision after = 0);
+
+  // The same calls on a const handle (docs/headers.md, Const handles).
+  absl::StatusOr<Leadership> Campaign(CampaignOptions options = {}) const {
+    return Election(*this).Campaign(std::move(options));
+  }
+  void Campaign(CampaignOptions options, CampaignCallback done) const {
+    Election(*this).Campaign(std::move(options), std::move(done));
+  }
+  absl::Status Run(const CampaignOptions& options,
+                   absl::FunctionRef<void(Leadership&)> lead) const {
+    return Election(*this).Run(options, lead);
+  }
+  void Run(CampaignOptions options, absl::AnyInvocable<void(Leadership, Again again)> lead,
+           absl::AnyInvocable<void(absl::Status) &&> done) const {
+    Election(*this).Run(std::move(options), std::move(lead), std::move(done));
+  }
+  absl::StatusOr<std::optional<ElectedLeader>> Leader(
+      DurationArg timeout = absl::Seconds(5)) const {
+    return Election(*this).Leader(timeout);
+  }
+  void Leader(
+      DurationArg timeout,
+      absl::AnyInvocable<void(absl::StatusOr<std::optional<ElectedLeader>>) &&> done) const {
+    Election(*this).Leader(timeout, std::move(done));
+  }
+  absl::StatusOr<ElectionDescription> Describe(DurationArg timeout = absl::Seconds(5)) const {
+    return Election(*this).Describe(timeout);
+  }
+  void Describe(DurationArg timeout,
+                absl::AnyInvocable<void(absl::StatusOr<ElectionDescription>) &&> done) const {
+    Election(*this).Describe(timeout, std::move(done));
+  }
+  template <typename Text>
+  requires std::convertible_to<const Text&, TextArg> absl::StatusOr<Leadership> Campaign(
+      const Text& value)
+  const { return Election(*this).Campaign(value); }
 
  private:
   std::shared_ptr<client_internal::HandleCore> core_;

@@ -16,6 +16,7 @@
 #include <vector>
 
 #include "absl/status/status.h"
+#include "absl/strings/cord.h"
 #include "absl/strings/string_view.h"
 #include "absl/time/time.h"
 #include "tenure/types.h"
@@ -32,6 +33,22 @@ ErrorKind KindOf(const absl::Status& status);
 absl::Duration RetryAfter(const absl::Status& status);
 // Returns `status` with the delay `after` attached, for RetryAfter to read.
 absl::Status WithRetryAfter(absl::Status status, absl::Duration after);
+
+// The type URL of an empty payload, which makes IsOwnershipLost true.
+inline constexpr char kOwnershipLostUrl[] = "tenure/ownership-lost";
+// Whether `status` says that its caller has lost a session, lock, lead, partition or attempt, or
+// that a gate has refused its token. Another owner may succeed, so such a failure is not stored as
+// an operation's outcome (IsLastingFailure). A status that you rebuild from its code and its
+// message lacks the mark.
+inline bool IsOwnershipLost(const absl::Status& status) {
+  return status.GetPayload(kOwnershipLostUrl).has_value();
+}
+// `status`, marked so that IsOwnershipLost returns true. Use it when your own storage refuses a
+// token. An OK status stays unmarked.
+inline absl::Status WithOwnershipLost(absl::Status status) {
+  status.SetPayload(kOwnershipLostUrl, absl::Cord());
+  return status;
+}
 
 // Whether a plain restart can help a member that stopped with `status`. If false, the status's
 // message says what to do first.

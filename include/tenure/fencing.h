@@ -25,6 +25,7 @@
 
 #include "absl/status/status.h"
 #include "absl/strings/str_cat.h"
+#include "tenure/errors.h"
 #include "tenure/types.h"
 
 namespace tenure {
@@ -44,18 +45,21 @@ class FencingGate {
 
   // Returns OK unless a higher token was admitted before. So a holder can use its token any number
   // of times. Returns kFailedPrecondition for a stale token, and for token 0, which no grant has.
+  // IsOwnershipLost is true for both.
   absl::Status Admit(Revision token) {
-    if (token == 0)
-      return absl::FailedPreconditionError("token 0 fences nothing: pass a guard's token()");
+    if (token == 0) {
+      return WithOwnershipLost(
+          absl::FailedPreconditionError("token 0 fences nothing: pass a guard's token()"));
+    }
     Revision seen = seen_.load(std::memory_order_acquire);
     while (token > seen) {
       if (seen_.compare_exchange_weak(seen, token, std::memory_order_acq_rel))
         return absl::OkStatus();
     }
     if (token == seen) return absl::OkStatus();
-    return absl::FailedPreconditionError(
+    return WithOwnershipLost(absl::FailedPreconditionError(
         absl::StrCat("token ", token, " is stale: token ", seen,
-                     " was seen; this holder lost its lock, stop writing"));
+                     " was seen; this holder lost its lock, stop writing")));
   }
 
   // The highest token admitted so far, or 0. If the resource outlives this process, store this

@@ -47,9 +47,8 @@ class HandleCore;   // src/client/core/handle_core.h
 // kNotFound, kAlreadyExists, kPermissionDenied, kFailedPrecondition, kOutOfRange, kUnimplemented.
 // False for transient failures, such as kUnavailable, kAborted and kUnauthenticated.
 //
-// A Tenure call inside your operation can return kFailedPrecondition because its session has ended.
-// That failure must not become the operation's outcome. So return another error, or set
-// ExecuteOptions::stores.
+// Also false if IsOwnershipLost(failure). So your operation may return the status of a lost guard
+// or of a FencingGate as it is. A status that you rebuild from that code and message is stored.
 bool IsLastingFailure(const absl::Status& failure);
 
 // The outcome of an operation.
@@ -274,6 +273,56 @@ class IdempotencyStore {
 
   // The backend that this store uses, as in Coordinator::backend.
   std::shared_ptr<Backend> backend() const;
+
+  // The same calls on a const handle (docs/headers.md, Const handles).
+  absl::StatusOr<Begun> Begin(TextArg key, TextArg fingerprint, BeginOptions options = {}) const {
+    return IdempotencyStore(*this).Begin(key, fingerprint, std::move(options));
+  }
+  void Begin(TextArg key, TextArg fingerprint, BeginOptions options,
+             absl::AnyInvocable<void(absl::StatusOr<Begun>) &&> done) const {
+    IdempotencyStore(*this).Begin(key, fingerprint, std::move(options), std::move(done));
+  }
+  absl::StatusOr<std::string> Execute(TextArg key, TextArg fingerprint,
+                                      absl::FunctionRef<absl::StatusOr<std::string>(Attempt&)> fn,
+                                      ExecuteOptions options = {}) const {
+    return IdempotencyStore(*this).Execute(key, fingerprint, fn, std::move(options));
+  }
+  void Execute(TextArg key, TextArg fingerprint,
+               absl::AnyInvocable<void(Attempt&, ResultCallback finish) &&> fn,
+               ExecuteOptions options, ResultCallback done) const {
+    IdempotencyStore(*this).Execute(key, fingerprint, std::move(fn), std::move(options),
+                                    std::move(done));
+  }
+  absl::StatusOr<StoredOutcome> Wait(TextArg key, WaitOptions options = {}) const {
+    return IdempotencyStore(*this).Wait(key, std::move(options));
+  }
+  void Wait(TextArg key, WaitOptions options,
+            absl::AnyInvocable<void(absl::StatusOr<StoredOutcome>) &&> done) const {
+    IdempotencyStore(*this).Wait(key, std::move(options), std::move(done));
+  }
+  absl::StatusOr<OperationDescription> Get(TextArg key,
+                                           DurationArg timeout = absl::Seconds(5)) const {
+    return IdempotencyStore(*this).Get(key, timeout);
+  }
+  void Get(TextArg key, DurationArg timeout,
+           absl::AnyInvocable<void(absl::StatusOr<OperationDescription>) &&> done) const {
+    IdempotencyStore(*this).Get(key, timeout, std::move(done));
+  }
+  absl::Status Forget(TextArg key, DurationArg timeout = absl::Seconds(5)) const {
+    return IdempotencyStore(*this).Forget(key, timeout);
+  }
+  void Forget(TextArg key, DurationArg timeout,
+              absl::AnyInvocable<void(absl::Status) &&> done) const {
+    IdempotencyStore(*this).Forget(key, timeout, std::move(done));
+  }
+  absl::StatusOr<OperationList> List(TextArg after = "", std::uint32_t limit = 1000,
+                                     DurationArg timeout = absl::Seconds(5)) const {
+    return IdempotencyStore(*this).List(after, limit, timeout);
+  }
+  void List(TextArg after, std::uint32_t limit, DurationArg timeout,
+            absl::AnyInvocable<void(absl::StatusOr<OperationList>) &&> done) const {
+    IdempotencyStore(*this).List(after, limit, timeout, std::move(done));
+  }
 
  private:
   std::shared_ptr<client_internal::HandleCore> core_;

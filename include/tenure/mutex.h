@@ -172,6 +172,23 @@ class Mutex {
   // so earlier changes count as a gap.
   Observer Observe(Revision after = 0);
 
+  // The same calls on a const handle (docs/headers.md, Const handles).
+  absl::StatusOr<LockGuard> Lock(LockOptions options = {}) const {
+    return Mutex(*this).Lock(std::move(options));
+  }
+  void Lock(LockOptions options, LockCallback done) const {
+    Mutex(*this).Lock(std::move(options), std::move(done));
+  }
+  absl::StatusOr<LockGuard> TryLock() const { return Mutex(*this).TryLock(); }
+  void TryLock(LockCallback done) const { Mutex(*this).TryLock(std::move(done)); }
+  absl::StatusOr<LockDescription> Inspect(DurationArg timeout = absl::Seconds(5)) const {
+    return Mutex(*this).Inspect(timeout);
+  }
+  void Inspect(DurationArg timeout,
+               absl::AnyInvocable<void(absl::StatusOr<LockDescription>) &&> done) const {
+    Mutex(*this).Inspect(timeout, std::move(done));
+  }
+
  private:
   std::shared_ptr<client_internal::HandleCore> core_;
 };
@@ -222,6 +239,38 @@ class SharedMutex {
   void Inspect(DurationArg timeout,
                absl::AnyInvocable<void(absl::StatusOr<LockDescription>) &&> done);
   Observer Observe(Revision after = 0);
+
+  // The same calls on a const handle (docs/headers.md, Const handles).
+  absl::StatusOr<LockGuard> Lock(LockOptions options = {}) const {
+    return SharedMutex(*this).Lock(std::move(options));
+  }
+  void Lock(LockOptions options, LockCallback done) const {
+    SharedMutex(*this).Lock(std::move(options), std::move(done));
+  }
+  absl::StatusOr<LockGuard> LockShared(LockOptions options = {}) const {
+    return SharedMutex(*this).LockShared(std::move(options));
+  }
+  void LockShared(LockOptions options, LockCallback done) const {
+    SharedMutex(*this).LockShared(std::move(options), std::move(done));
+  }
+  absl::StatusOr<LockGuard> TryLock() const { return SharedMutex(*this).TryLock(); }
+  void TryLock(LockCallback done) const { SharedMutex(*this).TryLock(std::move(done)); }
+  absl::StatusOr<LockGuard> TryLockShared() const { return SharedMutex(*this).TryLockShared(); }
+  void TryLockShared(LockCallback done) const { SharedMutex(*this).TryLockShared(std::move(done)); }
+  absl::Status Downgrade(LockGuard& guard, DurationArg timeout = absl::Seconds(5)) const {
+    return SharedMutex(*this).Downgrade(guard, timeout);
+  }
+  void Downgrade(LockGuard& guard, DurationArg timeout,
+                 absl::AnyInvocable<void(absl::Status) &&> done) const {
+    SharedMutex(*this).Downgrade(guard, timeout, std::move(done));
+  }
+  absl::StatusOr<LockDescription> Inspect(DurationArg timeout = absl::Seconds(5)) const {
+    return SharedMutex(*this).Inspect(timeout);
+  }
+  void Inspect(DurationArg timeout,
+               absl::AnyInvocable<void(absl::StatusOr<LockDescription>) &&> done) const {
+    SharedMutex(*this).Inspect(timeout, std::move(done));
+  }
 
  private:
   std::shared_ptr<client_internal::HandleCore> core_;

@@ -62,6 +62,27 @@ class Semaphore {
   // As Mutex::Observe.
   Observer Observe(Revision after = 0);
 
+  // The same calls on a const handle (docs/headers.md, Const handles).
+  absl::StatusOr<LockGuard> Acquire(AcquireOptions options = {}) const {
+    return Semaphore(*this).Acquire(std::move(options));
+  }
+  void Acquire(AcquireOptions options, Mutex::LockCallback done) const {
+    Semaphore(*this).Acquire(std::move(options), std::move(done));
+  }
+  absl::StatusOr<LockGuard> TryAcquire(std::uint64_t permits = 1) const {
+    return Semaphore(*this).TryAcquire(permits);
+  }
+  void TryAcquire(std::uint64_t permits, Mutex::LockCallback done) const {
+    Semaphore(*this).TryAcquire(permits, std::move(done));
+  }
+  absl::StatusOr<LockDescription> Inspect(DurationArg timeout = absl::Seconds(5)) const {
+    return Semaphore(*this).Inspect(timeout);
+  }
+  void Inspect(DurationArg timeout,
+               absl::AnyInvocable<void(absl::StatusOr<LockDescription>) &&> done) const {
+    Semaphore(*this).Inspect(timeout, std::move(done));
+  }
+
  private:
   std::shared_ptr<client_internal::HandleCore> core_;
   std::uint64_t total_ = 0;

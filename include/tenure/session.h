@@ -11,6 +11,7 @@
 #include <memory>
 #include <stop_token>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "absl/functional/any_invocable.h"
@@ -119,6 +120,18 @@ class Session {
   // A second call returns OK once the cluster has confirmed the end.
   absl::Status Close(DurationArg timeout = absl::Seconds(5));
   void Close(DurationArg timeout, absl::AnyInvocable<void(absl::Status) &&> done);
+
+  // The same calls on a const handle (docs/headers.md, Const handles).
+  absl::StatusOr<LockSetGuard> AcquireAll(std::vector<LockInSet> locks,
+                                          AcquireAllOptions options) const;
+  void AcquireAll(std::vector<LockInSet> locks, AcquireAllOptions options,
+                  absl::AnyInvocable<void(absl::StatusOr<LockSetGuard>) &&> done) const;
+  absl::Status Close(DurationArg timeout = absl::Seconds(5)) const {
+    return Session(*this).Close(timeout);
+  }
+  void Close(DurationArg timeout, absl::AnyInvocable<void(absl::Status) &&> done) const {
+    Session(*this).Close(timeout, std::move(done));
+  }
 
  private:
   std::shared_ptr<client_internal::SessionCore> core_;

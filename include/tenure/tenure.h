@@ -12,7 +12,8 @@
 // A Coordinator provides locks (mutex.h, semaphore.h), elections (election.h) and operations that
 // take effect once (idempotency.h). They all belong to sessions (session.h). The receivers of
 // writes should check fencing tokens (fencing.h). Errors are absl::Status values of three kinds
-// (errors.h). Include work_group.h to share partitions among the copies of a service.
+// (errors.h). Include elector.h to let one copy of a service lead, and work_group.h to share
+// partitions among the copies.
 //
 // The library does not throw, print or install signal handlers. It has two effects on the whole
 // process: it registers handlers for fork(), and it turns off OpenSSL's clean-up at exit(). The

@@ -67,6 +67,16 @@ class Partition {
   // the partition is lost. While Valid() is true, the work can still finish its last write. The
   // token's callbacks run on the backend's Loop, and must not block.
   std::stop_token stop() const;
+  // Blocks until stop() fires, but at most for `timeout`. Returns true if it has fired, or Valid()
+  // is false. Use it to sleep between rounds of work; it also works in the test kit. It does not
+  // wait in a callback.
+  bool AwaitStop(DurationArg timeout = absl::InfiniteDuration()) const;
+  // Says that this run of the work has failed. Call it before the work ends. It has no effect if
+  // `why` is OK, or stop() fires before that end. The member then takes fewer partitions for a
+  // while, so that another member tries (docs/groups.md, A member that cannot work):
+  //   kResourceExhausted  At once. The member has no room for more than those that it runs
+  //   others              After three failures in a row, if another member can take the partition
+  void Fail(absl::Status why) const;
   // Fires when the partition is lost: the session ended, an administrator broke the lock, or
   // WorkOptions::drain_timeout has passed.
   std::stop_token lost() const;
@@ -109,10 +119,18 @@ struct WorkOptions {
   absl::Duration restart_delay = absl::Seconds(1);
   // A stop request on this token makes the member leave the group.
   std::stop_token cancel = {};
-  // Gets each error that does not end the call, such as a lost session, an unreachable cluster, or
-  // work that outlasts its drain timeout. Runs on the backend's Loop, and must not block or throw.
-  // May be null.
+  // Gets each error that does not end the call, such as a lost session, an unreachable cluster,
+  // work that outlasts its drain timeout, a partition that the member gives up, or a newer member
+  // with the same id. Runs on the backend's Loop, and must not block or throw. May be null.
   std::function<void(const absl::Status&)> on_error = nullptr;
+  // The most partitions that this member takes. The others share the rest. If all members are at
+  // their limits, the rest has no owner. It does not apply while the group has a member of 0.2.0.
+  std::uint32_t partitions_max = kPartitionsMax;
+  // If two members have an equal claim to a partition, its present owner keeps it until the newer
+  // member has been in the group for this long. So a process that crashes again and again wins no
+  // tie. Afterwards, each group prefers other members, so that small groups spread over the hosts.
+  // With InfiniteDuration(), the earlier member always wins.
+  absl::Duration tie_delay = absl::Minutes(1);
 };
 
 struct GroupMember {
@@ -123,6 +141,8 @@ struct GroupMember {
   std::uint32_t share = 0;  // the number of partitions that it should own
   std::uint32_t owned = 0;  // the number that it owns now
   std::string id = {};      // WorkOptions::id
+  // WorkOptions::partitions_max, or less while the member has no room.
+  std::uint32_t partitions_max = kPartitionsMax;
 
   friend bool operator==(const GroupMember&, const GroupMember&) = default;
 };
@@ -143,6 +163,8 @@ struct GroupDescription {
   std::vector<GroupMember> members;
   // One entry for each partition, by number. Empty if no process is in the group.
   std::vector<PartitionOwner> owners;
+  // Why some partitions have no owner, as text for people. Empty if each has one.
+  std::string why_unowned = {};
 
   // The owner of the partition of `key`. Null if there is none. The partition may have moved
   // meanwhile, so the receiver of a request must check that it still owns it.
@@ -188,19 +210,20 @@ class WorkGroup {
   const std::string& name() const { return name_; }
 
   // Joins the group, and calls `work` for each partition that this member gets, each time on a new
-  // thread. `work` should return soon after Partition::stop() has fired.
+  // thread. `work` should return soon after Partition::stop() has fired. If no thread can be
+  // started, that counts as Partition::Fail with kResourceExhausted.
   //
   // When options.cancel is stopped, the member leaves, and the result is OK. If `work` throws, the
   // member leaves and Run rethrows. After a lost session or a transient error, the member joins
   // again. All other errors make it leave. In each case, Run returns only when every `work` has
   // returned.
   //   kFailedPrecondition  The group has another number of partitions; the message has both. Or
-  //                        the call is made on a Loop, or in the test kit, which has no threads
+  //                        the call is made on a Loop
   //   kInvalidArgument     The name or an option is not allowed, such as a negative duration
   //   kPermissionDenied    No rule allows the call, or a rule that it needs was removed
   //   kCancelled           The coordinator was shut down
-  //   kResourceExhausted   No thread could be started, or more than 64 runs of `work`, and more
-  //                        than there are partitions, still go on after their drain timeout
+  //   kResourceExhausted   More than 64 runs of `work`, and more than there are partitions, still
+  //                        go on after their drain timeout
   //   kUnimplemented       A member of the cluster still runs a program without machine version 3
   absl::Status Run(WorkOptions options, absl::FunctionRef<void(const Partition&)> work);
 
@@ -224,6 +247,21 @@ class WorkGroup {
   // Reports the current state, and then every change. Its waits belong to the coordinator's
   // implicit session. Costs nothing until the first Next.
   GroupObserver Observe() const;
+
+  // The same calls on a const handle (docs/headers.md, Const handles).
+  absl::Status Run(WorkOptions options, absl::FunctionRef<void(const Partition&)> work) const {
+    return WorkGroup(*this).Run(std::move(options), work);
+  }
+  void Run(WorkOptions options, absl::AnyInvocable<void(Partition)> work,
+           absl::AnyInvocable<void(absl::Status) &&> done) const {
+    WorkGroup(*this).Run(std::move(options), std::move(work), std::move(done));
+  }
+  absl::StatusOr<GroupDescription> Describe(DurationArg timeout = absl::Seconds(5)) const {
+    return WorkGroup(*this).Describe(timeout);
+  }
+  void Describe(DurationArg timeout, GroupObserver::Callback done) const {
+    WorkGroup(*this).Describe(timeout, std::move(done));
+  }
 
  private:
   Coordinator coordinator_;

@@ -13,6 +13,12 @@ namespace tenure {
 class ThreadlessLoop : public Loop {
  public:
   bool has_thread() const final { return false; }
+
+  // These two belong to the calling thread's simulated process. For the test's own thread, that is
+  // the process of this Loop.
+  virtual void StartThread(absl::AnyInvocable<void() &&> main) = 0;
+  // Lets time pass until `done` returns true. False if the process is killed first.
+  virtual bool Wait(absl::FunctionRef<bool()> done) = 0;
 };
 
 // False for a ThreadlessLoop. A dynamic_cast would crash on a user's Loop compiled with -fno-rtti.

@@ -44,7 +44,7 @@ tenure_program(tenure
     commands/break.cc commands/connection.cc commands/elect.cc commands/inspect.cc commands/leased_run.cc
     commands/lock.cc main.cc commands/member.cc commands/once.cc commands/quota.cc serve/serve.cc commands/status.cc
     commands/history.cc commands/history_cursor.cc commands/watch.cc commands/limit.cc commands/init.cc commands/inspect_groups.cc
-    commands/work.cc supervisor/partition_runner.cc
+    commands/wait_notice.cc commands/work.cc supervisor/partition_runner.cc
   DEPS tenure_cli_flags tenure::all gRPC::grpc++ OpenSSL::Crypto
   INSTALL)
 tenure_program_code(tenure_program)

@@ -3,6 +3,7 @@ tenure_layer(client
   SOURCES session/call.cc core/campaigning.cc coordinator.cc core/coordinator_core.cc errors/describe.cc errors/durations.cc
     election.cc errors/fork_check.cc session/grant.cc core/handle_core.cc idempotency.cc session/lease.cc lock_set.cc mutex.cc
     core/observer_core.cc session.cc session/session_core_calls.cc session/session_closer.cc session/session_core.cc session/session_group.cc
-    session/session_core_renewal.cc errors/stored_failure.cc session/client_metrics.cc
+    session/session_core_renewal.cc errors/stored_failure.cc session/client_metrics.cc core/campaign_rules.cc
+    core/term.cc elector.cc
   DEPS tenure_base absl::any_invocable absl::btree absl::cord absl::flat_hash_map absl::function_ref
     absl::status absl::statusor absl::strings absl::time OpenSSL::Crypto Threads::Threads)

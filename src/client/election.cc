@@ -1,21 +1,20 @@
 #include "tenure/election.h"
 
 #include <atomic>
-#include <condition_variable>
 #include <memory>
-#include <mutex>
 #include <optional>
 #include <string>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
 #include "absl/time/time.h"
+#include "base/user_threads.h"
+#include "client/core/campaign_rules.h"
 #include "client/core/campaigning.h"
 #include "client/core/handle_core.h"
+#include "client/core/lead_state.h"
 #include "client/core/observer_core.h"
-#include "client/core/ownership.h"
 #include "client/session/grant.h"
-#include "client/waiting/stop_hook.h"
 #include "tenure/errors.h"
 
 namespace tenure {
@@ -23,48 +22,9 @@ namespace tenure {
 using client_internal::HandleCore;
 using client_internal::RunCallback;
 
-// State shared by a Leadership and its commands in flight. Thread-safe.
-//
-// A leader that hands over stops acting at once: its successor may lead before the answer arrives.
-// If the hand-over is refused, the Leadership becomes valid again. If the Leadership was destroyed
-// meanwhile, the answer's handler resigns.
-class client_internal::LeadState {
- public:
-  client_internal::Ownership lead;
-  // Only one Proclaim may be in flight, so that a delayed Proclaim cannot overwrite a newer value.
-  std::atomic<bool> proclaiming{false};
-
-  std::string value() const {
-    const std::lock_guard<std::mutex> lock(mutex_);
-    return value_;
-  }
-  void set_value(std::string value) {
-    const std::lock_guard<std::mutex> lock(mutex_);
-    value_ = std::move(value);
-  }
-
- private:
-  mutable std::mutex mutex_;
-  std::string value_;
-};
-
 namespace {
 
 using Done = client_internal::StatusDone;
-
-// Sleeps for `duration`, or until `cancel` is stopped.
-void Pause(Loop& loop, absl::Duration duration, const std::stop_token& cancel) {
-  if (!HasThread(loop)) {
-    bool over = false;
-    const TimerHandle end = loop.At(loop.Now() + duration, [&over] { over = true; });
-    loop.Drive([] {}, [&] { return over || cancel.stop_requested(); });
-    return;
-  }
-  std::mutex mutex;
-  std::condition_variable_any stopped;
-  std::unique_lock<std::mutex> lock(mutex);
-  stopped.wait_for(lock, cancel, absl::ToChronoNanoseconds(duration), [] { return false; });
-}
 
 }  // namespace
 
@@ -84,8 +44,10 @@ Leadership& Leadership::operator=(Leadership&& other) noexcept {
 }
 
 Leadership::~Leadership() {
+  if (grant_ == nullptr) return;
+  if (!grant_->core()->InForkedChild()) state_->Stop();
   // Do not resign during or after a hand-over. GiveUp() returns false then.
-  if (grant_ != nullptr && state_->lead.GiveUp() && grant_->MarkReleased()) grant_->Release();
+  if (state_->lead.GiveUp() && grant_->MarkReleased()) grant_->Release();
 }
 
 client_internal::Grant* Leadership::held() const {
@@ -102,6 +64,21 @@ std::string Leadership::value() const {
 bool Leadership::Valid() const {
   return held() != nullptr && state_->lead.owned() && grant_->Valid();
 }
+absl::Duration Leadership::remaining() const {
+  return Valid() ? grant_->core()->remaining() : absl::ZeroDuration();
+}
+std::stop_token Leadership::stop() const {
+  if (held() != nullptr && !grant_->core()->InForkedChild()) return state_->StopOf(*grant_);
+  std::stop_source stopped;  // so that a loop over an empty Leadership ends
+  stopped.request_stop();
+  return stopped.get_token();
+}
+bool Leadership::AwaitStop(DurationArg timeout) const {
+  if (!Valid()) return true;
+  Loop& loop = grant_->core()->loop();
+  if (!loop.OnLoop()) SleepUnlessStopped(loop, timeout, stop());
+  return stop().stop_requested() || !Valid();
+}
 std::stop_token Leadership::lost() const {
   return held() == nullptr ? std::stop_token() : grant_->lost();
 }
@@ -109,8 +86,8 @@ absl::Status Leadership::status() const {
   if (held() == nullptr) return client_internal::EmptyStatus();
   absl::Status status = grant_->status();
   if (!status.ok() || state_->lead.owned()) return status;
-  return absl::FailedPreconditionError(
-      absl::StrCat("the lead of ", grant_->name(), " is being handed over to a successor"));
+  return WithOwnershipLost(absl::FailedPreconditionError(
+      absl::StrCat("the lead of ", grant_->name(), " is being handed over to a successor")));
 }
 
 absl::Status Leadership::Proclaim(TextArg value, DurationArg timeout) {
@@ -143,7 +120,10 @@ absl::Status Leadership::Resign(DurationArg timeout) {
 void Leadership::Resign(DurationArg timeout, Done done) {
   if (Refuses(GroupOf(held()), done)) return;
   if (!grant_->MarkReleased()) return RunCallback(done, client_internal::EmptyStatus());
-  grant_->Release(timeout, std::move(done));
+  // Copies, because a callback on stop() may destroy this object.
+  const auto [grant, state] = std::pair(grant_, state_);
+  state->Stop();
+  grant->Release(timeout, std::move(done));
 }
 
 absl::Status Leadership::HandOver(const Candidate& candidate, DurationArg timeout) {
@@ -166,12 +146,13 @@ void Leadership::HandOver(const Candidate& candidate, DurationArg timeout, Done 
                   name = grant_->name(),
                   term = grant_->token()](const client_internal::SessionPtr& session,
                                           const absl::StatusOr<Reply>& answer) {
-    if (KindOf(answer.status()) == ErrorKind::kUncertain) return;
+    if (KindOf(answer.status()) == ErrorKind::kUncertain) return state->Stop();
     const ReplyCode code = answer.ok() ? answer->code : ReplyCode::kInvalid;
     const std::shared_ptr<client_internal::Grant> given = grant.lock();
     if (code == ReplyCode::kOk && given != nullptr) given->MarkReleased();
     if (code == ReplyCode::kOk || code == ReplyCode::kNotHeld) {
       state->lead.GiveUp();
+      state->Stop();
     } else if (!state->lead.TakeBack() && session != nullptr) {
       session->Start(client_internal::NewChange(tenure::Resign{name, term}));
     }
@@ -206,32 +187,54 @@ void Election::Campaign(CampaignOptions options, CampaignCallback done) {
 absl::Status Election::Run(const CampaignOptions& options,
                            absl::FunctionRef<void(Leadership&)> lead) {
   const std::shared_ptr<HandleCore> core = HandleCore::Of(core_);
-  if (absl::Status refusal = core->Refusal(); !refusal.ok()) return refusal;
-  client_internal::CampaignBackoff backoff(*core);
+  if (absl::Status refusal = client_internal::CampaignRules::Check(*core, options); !refusal.ok())
+    return refusal;
+  if (options.cancel.stop_requested()) return absl::OkStatus();
+  if (absl::Status refusal = client_internal::MayBlock(core->loop()); !refusal.ok()) return refusal;
+  client_internal::CampaignRules rules(*core, options);
   while (!options.cancel.stop_requested()) {
     absl::StatusOr<Leadership> leadership = Campaign(options);
     if (leadership.ok()) {
-      backoff.Reset();
-      lead(*leadership);
-      continue;  // the destructor of `leadership` resigns
+      {
+        Leadership own = *std::move(leadership);  // its destructor resigns
+        const std::shared_ptr<client_internal::Term> term = rules.BeginTerm(own);
+        lead(own);
+        term->ReportLoss();
+      }
+      if (absl::Status refusal = core->Refusal(); !refusal.ok())
+        return options.cancel.stop_requested() ? absl::OkStatus() : refusal;
+      SleepUnlessStopped(core->loop(), rules.PauseAfterTerm(), rules.stop());
+      continue;
     }
     if (leadership.status().code() == absl::StatusCode::kCancelled) {
       return options.cancel.stop_requested() ? absl::OkStatus() : leadership.status();
     }
-    // On the Loop's thread, every blocking Campaign() fails, so return the error instead of
-    // retrying.
-    const std::optional<absl::Duration> pause = backoff.PauseAfter(leadership.status());
-    if (!pause.has_value() || core->loop().OnLoop()) return leadership.status();
-    const client_internal::EitherStop stop(options.cancel, core->group()->ending());
-    Pause(core->loop(), *pause, stop.token());
+    const std::optional<absl::Duration> pause = rules.PauseAfter(leadership.status());
+    if (!pause.has_value()) return leadership.status();
+    SleepUnlessStopped(core->loop(), *pause, rules.stop());
   }
   return absl::OkStatus();
 }
 void Election::Run(CampaignOptions options, absl::AnyInvocable<void(Leadership, Again again)> lead,
                    Done done) {
   const std::shared_ptr<HandleCore>& core = HandleCore::Of(core_);
-  if (core->Refuses(done)) return;
+  if (absl::Status refusal = client_internal::CampaignRules::Check(*core, options); !refusal.ok())
+    return RunCallback(done, std::move(refusal));
   client_internal::Campaigning::Start(core, std::move(options), std::move(lead), std::move(done));
+}
+
+absl::StatusOr<std::optional<ElectedLeader>> Election::Leader(DurationArg timeout) {
+  return client_internal::Await<std::optional<ElectedLeader>>(
+      core_, [&](auto done) { Leader(timeout, std::move(done)); });
+}
+void Election::Leader(
+    DurationArg timeout,
+    absl::AnyInvocable<void(absl::StatusOr<std::optional<ElectedLeader>>) &&> done) {
+  Describe(timeout,
+           [done = std::move(done)](const absl::StatusOr<ElectionDescription>& election) mutable {
+             if (!election.ok()) return std::move(done)(election.status());
+             std::move(done)(client_internal::LeaderOf(election->leader));
+           });
 }
 
 absl::StatusOr<ElectionDescription> Election::Describe(DurationArg timeout) {

@@ -82,6 +82,7 @@ const client_internal::SessionGroup* GroupOf(const client_internal::AttemptCore*
 }  // namespace
 
 bool IsLastingFailure(const absl::Status& failure) {
+  if (IsOwnershipLost(failure)) return false;
   switch (failure.code()) {
     case absl::StatusCode::kInvalidArgument:
     case absl::StatusCode::kNotFound:

@@ -163,5 +163,13 @@ void Session::AcquireAll(std::vector<LockInSet> locks, AcquireAllOptions options
                          LockSetCallback done) {
   Ask({"", core_}, std::move(locks), std::move(options), std::move(done));
 }
+absl::StatusOr<LockSetGuard> Session::AcquireAll(std::vector<LockInSet> locks,
+                                                 AcquireAllOptions options) const {
+  return Session(*this).AcquireAll(std::move(locks), std::move(options));
+}
+void Session::AcquireAll(std::vector<LockInSet> locks, AcquireAllOptions options,
+                         LockSetCallback done) const {
+  Session(*this).AcquireAll(std::move(locks), std::move(options), std::move(done));
+}
 
 }  // namespace tenure

@@ -24,10 +24,10 @@ absl::Status CheckOptions(const WorkOptions& options) {
     return absl::InvalidArgumentError(
         absl::StrCat("a member's weight is from 1 to ", kWeightMax, ", not ", options.weight));
   }
-  if (std::min({options.drain_timeout, options.join_delay, options.restart_delay}) <
-      absl::ZeroDuration()) {
+  if (std::min({options.drain_timeout, options.join_delay, options.restart_delay,
+                options.tie_delay}) < absl::ZeroDuration()) {
     return absl::InvalidArgumentError(
-        "drain_timeout, join_delay and restart_delay must not be negative");
+        "drain_timeout, join_delay, restart_delay and tie_delay must not be negative");
   }
   if (options.join_delay > absl::Hours(1))
     return absl::InvalidArgumentError("join_delay is an hour at most");

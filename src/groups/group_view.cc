@@ -5,6 +5,7 @@
 #include <optional>
 
 #include "absl/strings/numbers.h"
+#include "absl/strings/str_cat.h"
 #include "groups/shares.h"
 
 namespace tenure::groups_internal {
@@ -30,6 +31,7 @@ void GroupView::Apply(GroupUpdate update) {
   if (update.whole) {
     sizes_.clear();
     members_.clear();
+    notes_.clear();
     owners_.clear();
     owned_.clear();
   }
@@ -48,15 +50,19 @@ void GroupView::Apply(Change& change) {
     if (!granted) {
       members_.erase({change.seat, change.token});
     } else if (change.permits >= 1 && change.permits <= kWeightMax) {
-      members_[{change.seat, change.token}] = {change.session,
-                                               std::move(change.label),
-                                               std::move(change.value),
-                                               static_cast<std::uint32_t>(change.permits),
-                                               0,
-                                               0,
-                                               std::move(change.owner)};
+      members_[{change.seat, change.token}] = {
+          .member = {.session = change.session,
+                     .label = std::move(change.label),
+                     .value = std::move(change.value),
+                     .weight = static_cast<std::uint32_t>(change.permits),
+                     .id = std::move(change.owner)},
+          .tie_rank = PartitionOf(absl::StrCat(names_.prefix(), change.seat), UINT32_MAX)};
       last_join_ = std::max(last_join_, change.token);
     }
+  } else if (change.lock == names_.notes()) {
+    shares_stale_ = true;
+    notes_.erase(change.token);
+    if (granted) notes_[change.token] = {change.session, MemberNote::Parse(change.value)};
   } else if (change.lock == names_.size()) {
     const std::uint32_t before = partitions();
     std::uint32_t size = 0;
@@ -81,20 +87,42 @@ void GroupView::ApplyToPartition(std::uint32_t number, Change& change) {
   ++owned_[owner.session];
 }
 
+// A member of 0.2.0 has no note, and reads none. It gives ties to the lowest seat. While one is
+// present, all must do the same, or each could leave a partition to the other.
 void GroupView::UpdateShares() {
+  absl::flat_hash_map<SessionId, MemberNote> latest;
+  for (const auto& [token, note] : notes_) latest[note.first] = note.second;
   absl::flat_hash_map<absl::string_view, Revision> newest;  // by id
-  for (const auto& [place, member] : members_)
-    newest[member.id] = std::max(newest[member.id], place.second);
-  std::vector<GroupMember*> sharing;
-  std::vector<std::uint32_t> weights;
-  for (auto& [place, member] : members_) {
-    member.share = 0;
-    if (!member.id.empty() && newest[member.id] != place.second) continue;
-    sharing.push_back(&member);
-    weights.push_back(member.weight);
+  bool by_notes = true;
+  for (auto& [place, entry] : members_) {
+    newest[entry.member.id] = std::max(newest[entry.member.id], place.second);
+    if (const auto note = latest.find(entry.member.session); note != latest.end())
+      entry.note = note->second;
+    by_notes &= entry.note.has_value();
   }
-  const std::vector<std::uint32_t> shares = Shares(partitions(), weights);
-  for (std::size_t i = 0; i < shares.size(); ++i) sharing[i]->share = shares[i];
+  // Ties go to the steady members by their ranks, and then to the others in the order of their
+  // joins.
+  std::vector<std::pair<std::pair<bool, std::uint64_t>, Entry*>> sharing;
+  for (auto& [place, entry] : members_) {
+    const MemberNote note = by_notes ? entry.note.value_or(MemberNote()) : MemberNote();
+    entry.member.share = 0;
+    entry.member.partitions_max = note.limit;
+    entry.superseded = !entry.member.id.empty() && newest[entry.member.id] != place.second;
+    if (entry.superseded) continue;
+    sharing.push_back({{!note.steady, note.steady ? entry.tie_rank : place.second}, &entry});
+  }
+  if (by_notes) {
+    std::stable_sort(sharing.begin(), sharing.end(),
+                     [](const auto& a, const auto& b) { return a.first < b.first; });
+  }
+  std::vector<std::uint32_t> weights;
+  std::vector<MemberNote> notes;
+  for (const auto& [order, entry] : sharing) {
+    weights.push_back(entry->member.weight);
+    if (by_notes) notes.push_back(entry->note.value_or(MemberNote()));
+  }
+  const std::vector<std::uint32_t> shares = Shares(partitions(), weights, notes);
+  for (std::size_t i = 0; i < shares.size(); ++i) sharing[i].second->member.share = shares[i];
 }
 
 std::uint32_t GroupView::OwnedBy(SessionId session) const {
@@ -104,8 +132,9 @@ std::uint32_t GroupView::OwnedBy(SessionId session) const {
 
 GroupView::Standing GroupView::StandingOf(SessionId session) const {
   std::uint32_t missing = 0;
-  for (const auto& [place, member] : members_) {
-    if (member.session == session) return {member.share, missing};
+  for (const auto& [place, entry] : members_) {
+    const GroupMember& member = entry.member;
+    if (member.session == session) return {member.share, missing, entry.superseded};
     missing += member.share - std::min(member.share, OwnedBy(member.session));
   }
   return {};
@@ -114,11 +143,33 @@ GroupView::Standing GroupView::StandingOf(SessionId session) const {
 GroupDescription GroupView::Describe() const {
   GroupDescription description{names_.group(), revision_, {}, owners_};
   description.owners.resize(partitions());
-  for (const auto& [place, member] : members_) {
-    description.members.push_back(member);
-    description.members.back().owned = OwnedBy(member.session);
+  for (const auto& [place, entry] : members_) {
+    description.members.push_back(entry.member);
+    description.members.back().owned = OwnedBy(entry.member.session);
   }
+  description.why_unowned = WhyUnowned(description);
   return description;
+}
+
+std::string GroupView::WhyUnowned(const GroupDescription& group) {
+  if (std::find(group.owners.begin(), group.owners.end(), PartitionOwner()) == group.owners.end())
+    return "";
+  if (group.members.empty()) return "the group has no member";
+  std::size_t shared_out = 0;
+  for (const GroupMember& member : group.members) shared_out += member.share;
+  if (shared_out < group.owners.size()) {
+    return absl::StrCat("the members take at most ", shared_out, " of the ", group.owners.size(),
+                        " partitions, because each has a limit or no room for more: add a member, "
+                        "or raise a limit");
+  }
+  const auto lacking =
+      std::find_if(group.members.begin(), group.members.end(),
+                   [](const GroupMember& each) { return each.owned < each.share; });
+  if (lacking == group.members.end()) return "they are moving";
+  return absl::StrCat(
+      lacking->label, " owns ", lacking->owned, " of its share of ", lacking->share,
+      ": it is about to take the rest, or it is dead and its lease has not ended, or "
+      "the cluster refuses it");
 }
 
 }  // namespace tenure::groups_internal

@@ -4,11 +4,14 @@
 
 #include <cstdint>
 #include <map>
+#include <optional>
+#include <string>
 #include <utility>
 #include <vector>
 
 #include "absl/container/flat_hash_map.h"
 #include "groups/group_names.h"
+#include "groups/member_note.h"
 #include "tenure/reply.h"
 #include "tenure/work_group.h"
 
@@ -43,15 +46,26 @@ class GroupView {
   struct Standing {
     std::uint32_t share = 0;
     std::uint32_t missing_before = 0;
+    bool superseded = false;  // a newer member has the same id
   };
   // The share is 0 if `session` is no member. Takes O(members).
   Standing StandingOf(SessionId session) const;
   GroupDescription Describe() const;
 
  private:
+  struct Entry {
+    GroupMember member;  // without `owned`
+    std::uint32_t tie_rank = 0;
+    bool superseded = false;
+    // The latest one that this view has seen. It stays, because the end of a session can release
+    // the note a moment before the membership.
+    std::optional<MemberNote> note = {};
+  };
+
   void Apply(Change& change);
   void ApplyToPartition(std::uint32_t number, Change& change);
   void UpdateShares();
+  static std::string WhyUnowned(const GroupDescription& group);
   std::uint32_t partitions() const {
     return sizes_.empty() ? default_partitions_ : sizes_.rbegin()->second;
   }
@@ -62,9 +76,10 @@ class GroupView {
   Revision revision_ = 0;
   Revision last_join_ = 0;
   std::map<Revision, std::uint32_t> sizes_;  // the number of partitions, by the token that says so
-  // By seat and token. A new member gets the lowest free seat, and so the place and the share of a
-  // member that has just left. Its `owned` is not kept here.
-  std::map<std::pair<std::uint64_t, Revision>, GroupMember> members_;
+  // By seat and token. A new member gets the lowest free seat, and so the rank of a member that has
+  // just left.
+  std::map<std::pair<std::uint64_t, Revision>, Entry> members_;
+  std::map<Revision, std::pair<SessionId, MemberNote>> notes_;  // by token
   bool shares_stale_ = false;
   std::vector<PartitionOwner> owners_;  // grows to the highest partition that has had an owner
   absl::flat_hash_map<SessionId, std::uint32_t> owned_;

@@ -28,7 +28,9 @@ Membership::Membership(const Coordinator& coordinator, const GroupNames& names,
       coordinator_(coordinator),
       names_(names),
       options_(options),
-      host_(host) {}
+      host_(host),
+      note_{.limit = std::min(options.partitions_max, kPartitionsMax),
+            .steady = options.tie_delay == absl::ZeroDuration()} {}
 
 // ---- Joining
 
@@ -55,7 +57,34 @@ void Membership::OnOpened(absl::StatusOr<Session> session) {
 void Membership::OnSizeAgreed(absl::StatusOr<LockGuard> guard) {
   if (absl::IsFailedPrecondition(guard.status()) && session_.Valid())
     return ExplainConflict(guard.status());
-  if (!Keep(std::move(guard))) return;
+  if (Keep(std::move(guard))) PublishNote();
+}
+
+// The new note is held before the old one is released, so the member is never without one.
+void Membership::PublishNote() {
+  if (leaving_ || published_ == note_ || std::exchange(publishing_, true)) return;
+  session_.semaphore(names_.notes(), kWeightsTotal)
+      .Acquire({.value = note_.ToString(), .cancel = waits_.get_token()},
+               OnLoop([this, note = note_](absl::StatusOr<LockGuard> guard) {
+                 OnPublished(note, std::move(guard));
+               }));
+}
+
+void Membership::OnPublished(const MemberNote& note, absl::StatusOr<LockGuard> guard) {
+  publishing_ = false;
+  if (leaving_) return;
+  const bool joins = !published_.has_value();
+  if (!guard.ok()) {
+    if (joins) return void(Keep(std::move(guard)));
+    publish_timer_ = After(kBackoff, [this] { PublishNote(); });
+    return void(Check(guard.status()));
+  }
+  published_ = note;
+  on_note_lost_.emplace(guard->lost(), OnLoop([this] {
+                          if (!note_guard_.Valid()) Leave(note_guard_.status(), /*transient=*/true);
+                        }));
+  note_guard_ = *std::move(guard);
+  if (!joins) return PublishNote();
   session_.semaphore(names_.members(), kWeightsTotal)
       .Acquire({.permits = options_.weight,
                 .value = options_.value,
@@ -85,6 +114,10 @@ void Membership::OnJoined(absl::StatusOr<LockGuard> guard) {
   if (!Keep(std::move(guard))) return;
   Require(guards_.size() == 2 && members_ == nullptr,
           "a member agrees on the size, and then joins");
+  steady_timer_ = After(options_.tie_delay, [this] {
+    note_.steady = true;
+    PublishNote();
+  });
   const GroupView empty(names_, options_.partitions);
   members_ = std::make_shared<LiveView>(coordinator_, session_, names_.members(), empty,
                                         waits_.get_token(),
@@ -128,7 +161,20 @@ void Membership::OnMembers(const absl::Status& status) {
   Require(!leaving_, "a member that leaves does not follow the members");
   if (!Check(status)) return;
   const GroupView& view = members_->view();
-  share_ = view.StandingOf(session_.id()).share;
+  const GroupView::Standing standing = view.StandingOf(session_.id());
+  if (standing.superseded && !superseded_) {
+    Report(absl::AlreadyExistsError(absl::StrCat(
+        "a newer member of '", names_.group(), "' has the id '", options_.id,
+        "' too, so this member gets no partitions until that one leaves: give each its own id")));
+  }
+  if (standing.share > options_.partitions_max && share_ <= options_.partitions_max) {
+    Report(absl::FailedPreconditionError(
+        absl::StrCat("this member takes ", standing.share, " partitions of '", names_.group(),
+                     "', despite its limit of ", options_.partitions_max,
+                     ", because a member of 0.2.0 knows no limits: upgrade that member")));
+  }
+  superseded_ = standing.superseded;
+  share_ = standing.share;
   if (std::exchange(last_join_, view.last_join()) != view.last_join()) AwaitFurtherJoins();
   members_->Update();
   Rebalance();
@@ -146,10 +192,14 @@ void Membership::OnOwners(const absl::Status& status) {
 bool Membership::Check(const absl::Status& status) {
   if (KindOf(status) == ErrorKind::kRefused) {
     Fail(status);
-  } else if (!status.ok() && options_.on_error) {
-    options_.on_error(status);
+  } else if (!status.ok()) {
+    Report(status);
   }
   return status.ok();
+}
+
+void Membership::Report(const absl::Status& error) const {
+  if (options_.on_error) options_.on_error(error);
 }
 
 void Membership::AwaitFurtherJoins() {
@@ -183,7 +233,14 @@ void Membership::Rebalance() {
   if (leaving_ || owners_ == nullptr) return;
   Require(working_.size() + asked_ <= slots_.size(),
           "each partition at work or asked for has a slot");
-  // The newest partitions go first. So those of a member that restarts return to it, and the others
+  if (std::exchange(setbacks_changed_, false)) NoteSetbacks();
+  for (auto number = setbacks_.given_up().begin();
+       number != setbacks_.given_up().end() && working_.size() > share_; ++number) {
+    if (const auto slot = slots_.find(*number);
+        slot != slots_.end() && slot->second.ownership != nullptr)
+      Stop(*number);
+  }
+  // The newest partitions go next. So those of a member that restarts return to it, and the others
   // stay.
   while (working_.size() > share_ && !first_join_.has_value()) Stop(working_.rbegin()->second);
 
@@ -214,6 +271,9 @@ void Membership::FindCandidates() {
   std::rotate(candidates_.begin(), candidates_.begin() + static_cast<std::ptrdiff_t>(first),
               candidates_.end());
   std::reverse(candidates_.begin(), candidates_.end());
+  std::stable_partition(candidates_.begin(), candidates_.end(), [this](std::uint32_t number) {
+    return setbacks_.given_up().contains(number);
+  });
 }
 
 // ---- One partition
@@ -260,8 +320,9 @@ void Membership::Start(std::uint32_t number, LockGuard guard) {
   Require(!leaving_, "a member that leaves starts no work");
   Require(slot.ownership == nullptr, "a slot has one run of the work");
   const Revision token = slot.token = guard.token();
+  slot.since = loop().Now();
   slot.ownership =
-      std::make_shared<Ownership>(number, session_, std::move(guard),
+      std::make_shared<Ownership>(number, coordinator_.backend(), session_, std::move(guard),
                                   OnLoop([this, number, token] { OnWorkEnded(number, token); }));
   slot.on_lost.emplace(slot.ownership->lock_lost(),
                        OnLoop([this, number, token] { OnLost(number, token); }));
@@ -296,17 +357,47 @@ void Membership::OnWorkEnded(std::uint32_t number, Revision token) {
   // The member keeps the lock meanwhile. Otherwise another member would start the work at once.
   slot->idle = true;
   slot->timer = After(options_.restart_delay, [this, number] { Stop(number); });
+  const absl::Status result = slot->ownership->failure();
+  const absl::Duration lasted = absl::Nanoseconds(loop().Now().HolderElapsedNs(slot->since));
+  if (setbacks_.OnRunEnded(number, result, lasted)) GiveUp(number, result);
+}
+
+// The member asks for a smaller share. It releases the partition when all see that share.
+void Membership::GiveUp(std::uint32_t number, const absl::Status& why) {
+  setbacks_changed_ = true;
+  RebalanceSoon();
+  const std::optional<absl::Duration> respite = setbacks_.BeginRespite(loop().Now());
+  if (!respite.has_value()) return;
+  Report({why.code(),
+          absl::StrCat("this member cannot run partition ", number, " of '", names_.group(),
+                       "', and leaves what it cannot run to the others for ",
+                       absl::FormatDuration(*respite), ": ", why.message())});
+  respite_timer_ = After(*respite, [this] {
+    setbacks_.EndRespite();
+    note_ = {.limit = std::min(options_.partitions_max, kPartitionsMax), .steady = note_.steady};
+    PublishNote();
+  });
+}
+
+void Membership::NoteSetbacks() {
+  if (setbacks_.given_up().empty()) return;
+  const auto running = static_cast<std::uint32_t>(std::count_if(
+      working_.begin(), working_.end(),
+      [this](const auto& work) { return !setbacks_.given_up().contains(work.second); }));
+  note_.wish = std::min(note_.wish, running);
+  if (setbacks_.lacks_room()) note_.limit = std::min(note_.limit, running);
+  PublishNote();
 }
 
 void Membership::OnOverdue(std::uint32_t number) {
   Require(!slots_.at(number).idle, "work that has ended is not overdue");
   const std::shared_ptr<Ownership> ownership = slots_.at(number).ownership;
-  const absl::Status why = absl::AbortedError(
+  const absl::Status why = WithOwnershipLost(absl::AbortedError(
       absl::StrCat("partition ", number, " of '", names_.group(),
                    "' was released, because its work went on for ",
-                   absl::FormatDuration(options_.drain_timeout), " after it was told to stop"));
+                   absl::FormatDuration(options_.drain_timeout), " after it was told to stop")));
   ownership->Lose(why);
-  if (options_.on_error) options_.on_error(why);
+  Report(why);
   Forget(number);
   host_.OnOverdue(ownership);
 }
@@ -363,6 +454,7 @@ void Membership::CloseIfDrained() {
   Require(!closing_ || (slots_.empty() && asked_ == 0), "a member that closes has no partition");
   if (!slots_.empty() || asked_ > 0 || std::exchange(closing_, true)) return;
   Require(working_.empty(), "all work has ended before the session closes");
+  note_guard_ = LockGuard();
   guards_.clear();
   session_.Close(
       kCloseTimeout, OnLoop([this, was_valid = session_.Valid()](const absl::Status& closed) {

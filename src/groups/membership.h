@@ -23,7 +23,9 @@
 #include "groups/group_names.h"
 #include "groups/live_view.h"
 #include "groups/loop_object.h"
+#include "groups/member_note.h"
 #include "groups/ownership.h"
+#include "groups/setbacks.h"
 #include "tenure/coordinator.h"
 #include "tenure/work_group.h"
 
@@ -72,6 +74,7 @@ class Membership : public LoopObject<Membership> {
   struct Slot {
     std::shared_ptr<Ownership> ownership;
     Revision token = 0;
+    Instant since;
     bool idle = false;  // the work has ended by itself
     std::optional<StopCallback> on_lost;
     TimerHandle timer;  // the drain timeout, the restart delay, or the end of the rest
@@ -81,6 +84,9 @@ class Membership : public LoopObject<Membership> {
   void OnOpened(absl::StatusOr<Session> session);
   void OnSizeAgreed(absl::StatusOr<LockGuard> guard);
   void ExplainConflict(const absl::Status& conflict);
+  // Makes the others see `note_`. The first note comes before the join.
+  void PublishNote();
+  void OnPublished(const MemberNote& note, absl::StatusOr<LockGuard> guard);
   void OnJoined(absl::StatusOr<LockGuard> guard);
   // Keeps a guard of the membership itself. False, and leaves, if there is none.
   bool Keep(absl::StatusOr<LockGuard> guard);
@@ -92,6 +98,7 @@ class Membership : public LoopObject<Membership> {
   void OnOwners(const absl::Status& status);
   // Reports an error, or leaves if no retry can help. True if there is no error.
   bool Check(const absl::Status& status);
+  void Report(const absl::Status& error) const;
   void AwaitFurtherJoins();
   // Runs Rebalance() once, after the work that is already posted.
   void RebalanceSoon();
@@ -106,6 +113,9 @@ class Membership : public LoopObject<Membership> {
   void Stop(std::uint32_t number);
   void OnLost(std::uint32_t number, Revision token);
   void OnWorkEnded(std::uint32_t number, Revision token);
+  void GiveUp(std::uint32_t number, const absl::Status& why);
+  // Lowers the note to the number of partitions that this member can run.
+  void NoteSetbacks();
   void OnOverdue(std::uint32_t number);
   void Release(std::uint32_t number);
   void Forget(std::uint32_t number);
@@ -125,9 +135,22 @@ class Membership : public LoopObject<Membership> {
   std::vector<LockGuard> guards_;  // of `size`, and then of `members`
   std::vector<std::unique_ptr<StopCallback>> on_guard_lost_;
 
+  MemberNote note_;
+  std::optional<MemberNote> published_;
+  LockGuard note_guard_;
+  std::optional<StopCallback> on_note_lost_;
+  bool publishing_ = false;
+  TimerHandle publish_timer_;
+  TimerHandle steady_timer_;
+
+  Setbacks setbacks_;
+  bool setbacks_changed_ = false;
+  TimerHandle respite_timer_;
+
   std::shared_ptr<LiveView> members_;
   std::shared_ptr<LiveView> owners_;
   std::uint32_t share_ = 0;
+  bool superseded_ = false;
   Revision last_join_ = 0;
   std::vector<std::uint32_t> candidates_;  // free partitions to ask for, the best one last
   bool candidates_stale_ = true;

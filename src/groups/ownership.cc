@@ -52,6 +52,12 @@ std::stop_token Partition::stop() const {
   return stopped.get_token();
 }
 
+void Partition::Fail(absl::Status why) const {
+  if (!Valid()) return;
+  const std::lock_guard<std::mutex> lock(ownership_->mutex_);
+  ownership_->failure_.Update(std::move(why));
+}
+
 std::stop_token Partition::lost() const {
   return ownership_ == nullptr ? std::stop_token() : ownership_->lost_.get_token();
 }

@@ -3,6 +3,7 @@
 #define TENURE_GROUPS_OWNERSHIP_H_
 
 #include <cstdint>
+#include <memory>
 #include <mutex>
 #include <stop_token>
 #include <utility>
@@ -19,10 +20,11 @@ namespace tenure::groups_internal {
 class Ownership {
  public:
   // `on_work_ended` runs in the destructor of the user's Partition.
-  Ownership(std::uint32_t number, Session session, LockGuard guard,
-            absl::AnyInvocable<void()> on_work_ended)
+  Ownership(std::uint32_t number, std::shared_ptr<Backend> backend, Session session,
+            LockGuard guard, absl::AnyInvocable<void()> on_work_ended)
       : number_(number),
         token_(guard.token()),
+        backend_(std::move(backend)),
         session_(std::move(session)),
         guard_(std::move(guard)),
         on_work_ended_(std::move(on_work_ended)) {}
@@ -34,12 +36,18 @@ class Ownership {
   void Release();
   // Releases the lock under the running work, and fires both stop tokens.
   void Lose(absl::Status why);
+  // What the work has passed to Partition::Fail, or OK.
+  absl::Status failure() const {
+    const std::lock_guard<std::mutex> lock(mutex_);
+    return failure_;
+  }
 
  private:
   friend class tenure::Partition;
 
   const std::uint32_t number_;
   const Revision token_;
+  const std::shared_ptr<Backend> backend_;
   const Session session_;
   LockGuard guard_;
   absl::AnyInvocable<void()> on_work_ended_;
@@ -47,6 +55,7 @@ class Ownership {
   std::stop_source lost_;
   mutable std::mutex mutex_;
   absl::Status why_lost_;  // guarded by mutex_
+  absl::Status failure_;   // guarded by mutex_
 };
 
 }  // namespace tenure::groups_internal

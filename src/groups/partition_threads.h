@@ -3,31 +3,29 @@
 #ifndef TENURE_GROUPS_PARTITION_THREADS_H_
 #define TENURE_GROUPS_PARTITION_THREADS_H_
 
-#include <condition_variable>
 #include <exception>
 #include <list>
-#include <memory>
-#include <mutex>
 #include <optional>
 #include <stop_token>
-#include <thread>
 #include <vector>
 
 #include "absl/functional/function_ref.h"
 #include "absl/status/status.h"
+#include "base/user_threads.h"
 #include "tenure/work_group.h"
 
 namespace tenure::groups_internal {
 
 class PartitionThreads {
  public:
-  explicit PartitionThreads(absl::FunctionRef<void(const Partition&)> work) : work_(work) {}
+  PartitionThreads(Loop& loop, absl::FunctionRef<void(const Partition&)> work)
+      : loop_(loop), work_(work), monitor_(loop) {}
 
   // Call it once. Rethrows the first exception of `work`.
   absl::Status Run(WorkGroup group, WorkOptions options);
 
  private:
-  using Threads = std::list<std::thread>;
+  using Threads = std::list<UserThread>;
 
   // What other threads pass to the thread of Run().
   struct Mail {
@@ -37,16 +35,15 @@ class PartitionThreads {
     std::optional<absl::Status> left;
   };
   void Send(absl::FunctionRef<void(Mail&)> write);
-  Mail Receive();
-  absl::Status StartThread(Partition partition);
+  void StartWork(Partition partition);
 
+  Loop& loop_;
   const absl::FunctionRef<void(const Partition&)> work_;
   std::stop_source leave_;
   Threads threads_;
 
-  std::mutex mutex_;
-  std::condition_variable arrived_;
-  std::optional<Mail> mail_;  // guarded by mutex_
+  Monitor monitor_;
+  std::optional<Mail> mail_;  // guarded by monitor_
 };
 
 }  // namespace tenure::groups_internal

@@ -6,6 +6,7 @@
 #include <optional>
 
 #include "absl/strings/numbers.h"
+#include "base/user_threads.h"
 #include "client/session/session_group.h"
 #include "client/waiting/blocking.h"
 #include "client/waiting/stop_hook.h"
@@ -14,6 +15,7 @@
 #include "groups/group_names.h"
 #include "groups/group_run.h"
 #include "groups/group_view.h"
+#include "groups/ownership.h"
 #include "groups/partition_threads.h"
 #include "tenure/idempotency.h"
 
@@ -73,6 +75,13 @@ void groups_internal::AwaitStop(const std::stop_token& stop, const std::stop_tok
       }};
 }
 
+bool Partition::AwaitStop(DurationArg timeout) const {
+  if (!Valid()) return true;
+  Loop& loop = ownership_->backend_->loop();
+  if (!loop.OnLoop()) SleepUnlessStopped(loop, timeout, stop());
+  return stop().stop_requested() || !Valid();
+}
+
 // ---- GroupObserver
 
 GroupObserver::GroupObserver() noexcept = default;
@@ -103,13 +112,9 @@ void GroupObserver::Next(DurationArg wait, const std::stop_token& cancel, Callba
 
 absl::Status WorkGroup::Run(WorkOptions options, absl::FunctionRef<void(const Partition&)> work) {
   if (absl::Status refusal = RefusalOf(coordinator_); !refusal.ok()) return refusal;
-  const Loop& loop = coordinator_.backend()->loop();
-  if (absl::Status status = client_internal::MayBlock(loop); !status.ok()) return status;
-  if (!loop.has_thread()) {
-    return absl::FailedPreconditionError(
-        "a simulated process has no threads for partitions: use the callback form of Run");
-  }
-  return groups_internal::PartitionThreads(work).Run(*this, std::move(options));
+  const std::shared_ptr<Backend> backend = coordinator_.backend();
+  if (absl::Status status = client_internal::MayBlock(backend->loop()); !status.ok()) return status;
+  return groups_internal::PartitionThreads(backend->loop(), work).Run(*this, std::move(options));
 }
 void WorkGroup::Run(WorkOptions options, absl::AnyInvocable<void(Partition)> work,
                     absl::AnyInvocable<void(absl::Status) &&> done) {

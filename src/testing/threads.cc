@@ -62,7 +62,11 @@ struct Threads::Thread {
 
 thread_local Threads::Thread* Threads::current_ = nullptr;
 
-void Threads::Start(VirtualLoop& loop, absl::AnyInvocable<void() &&> main) {
+const VirtualLoop& Threads::ProcessOr(const VirtualLoop& loop) {
+  return current_ == nullptr ? loop : current_->process;
+}
+
+void Threads::Start(const VirtualLoop& loop, absl::AnyInvocable<void() &&> main) {
   const auto thread = std::make_shared<Thread>(loop);
   // Detached, because the thread of a killed process stays blocked for ever.
   std::thread([thread, main = std::move(main)]() mutable {

@@ -22,7 +22,9 @@ class Threads {
   explicit Threads(EventQueue& events) : events_(events) {}
 
   // Runs `main` on a thread of the process that `loop` belongs to.
-  void Start(VirtualLoop& loop, absl::AnyInvocable<void() &&> main);
+  void Start(const VirtualLoop& loop, absl::AnyInvocable<void() &&> main);
+  // The process of the calling thread. `loop` for the test's own thread.
+  static const VirtualLoop& ProcessOr(const VirtualLoop& loop);
 
   // Runs a thread whose wait is over, until it waits again. If there is none, runs the next event
   // that is not after `limit_ns`. False if there is none either.

@@ -3,6 +3,7 @@
 #define TENURE_TESTING_VIRTUAL_LOOP_H_
 
 #include <cstdint>
+#include <utility>
 
 #include "base/threadless_loop.h"
 #include "loop/work_queue.h"
@@ -30,6 +31,12 @@ class VirtualLoop final : public ThreadlessLoop {
   bool OnLoop() const override { return running_; }
   // Posts `begin`, and runs the whole simulation until `done` returns true.
   bool Drive(absl::FunctionRef<void()> begin, absl::FunctionRef<bool()> done) override;
+  void StartThread(Work main) override {
+    threads_.Start(Threads::ProcessOr(*this), std::move(main));
+  }
+  bool Wait(absl::FunctionRef<bool()> done) override {
+    return threads_.Wait(Threads::ProcessOr(*this), done);
+  }
 
   // Pause and Kill take effect between two pieces of work.
   void Pause();

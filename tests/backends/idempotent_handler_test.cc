@@ -13,6 +13,7 @@
 
 #include "absl/strings/numbers.h"
 #include "gmock/gmock.h"
+#include "tenure/fencing.h"
 #include "tenure/local.h"
 #include "tests/support/status.h"
 
@@ -217,6 +218,16 @@ TEST_F(IdempotentHandlerTest, MetadataThatGrpcCannotSendIsNotReplayed) {
   EXPECT_THAT(
       Invoke("k", "a").trailing,
       ::testing::ElementsAre(::testing::Key(kIdempotencyReplayed), ::testing::Key("x-line-bin")));
+}
+
+TEST_F(IdempotentHandlerTest, StaleTokenIsNotStored) {
+  const absl::Status stale = FencingGate(100).Admit(99);
+  const ::grpc::Status answer = Invoke("k", "a", ToGrpcStatus(stale)).status;
+  EXPECT_EQ(answer.error_code(), ::grpc::StatusCode::FAILED_PRECONDITION);
+  EXPECT_EQ(FromGrpcStatus(answer), stale);
+  EXPECT_OK(Invoke("k", "a").status);
+  Invoke("j", "a", ToGrpcStatus(absl::FailedPreconditionError("the account is closed")));
+  EXPECT_EQ(Invoke("j", "a").status.error_message(), "the account is closed");
 }
 
 }  // namespace

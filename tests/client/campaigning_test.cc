@@ -2,6 +2,7 @@
 #include <gmock/gmock.h>
 
 #include <memory>
+#include <optional>
 #include <stop_token>
 #include <vector>
 
@@ -51,7 +52,7 @@ TEST_F(CampaigningTest, BackoffGrowsToOneSecondAndResetsAfterAWonCampaign) {
     EXPECT_GT(pauses[0], absl::ZeroDuration());
     EXPECT_GT(pauses[1], pauses[0]);
     EXPECT_EQ(pauses[8], absl::Seconds(1));
-    EXPECT_EQ(pauses[9], absl::ZeroDuration());
+    EXPECT_EQ(pauses[9], CampaignOptions().restart_delay);
     EXPECT_EQ(pauses[10], pauses[0]);
   }
 }
@@ -109,6 +110,83 @@ TEST_F(CampaigningTest, ShutdownEndsRunWithCancelled) {
   EXPECT_EQ(client_.Shutdown(), absl::OkStatus());
   ASSERT_TRUE(ran.ready());
   EXPECT_EQ(ran->code(), absl::StatusCode::kCancelled);
+}
+
+// The function follows only Valid(), as one that knows no stop() does.
+TEST_F(CampaigningTest, ALeadThatIgnoresStopLosesItsValidityButResignsOnlyWhenItReturns) {
+  std::stop_source stop;
+  std::vector<absl::Status> errors;
+  const CampaignOptions options{
+      .cancel = stop.get_token(),
+      .drain_timeout = absl::Seconds(3),
+      .on_error = [&](const absl::Status& why) { errors.push_back(why); }};
+  EXPECT_OK(client_.election("e").Run(options, [&](Leadership& leadership) {
+    const absl::Duration began = world_.now();
+    stop.request_stop();
+    EXPECT_TRUE(leadership.stop().stop_requested());
+    EXPECT_GT(leadership.remaining(), absl::ZeroDuration());
+    world_.RunUntil([&] { return !leadership.Valid(); }, absl::Minutes(1));
+    EXPECT_EQ(world_.now() - began, absl::Seconds(3));
+    EXPECT_TRUE(leadership.lost().stop_requested());
+    EXPECT_EQ(leadership.remaining(), absl::ZeroDuration());
+    world_.RunFor(absl::Minutes(1));
+    EXPECT_EQ(rival_.election("e").Leader()->value().term, leadership.term());
+  }));
+  world_.RunFor(absl::Seconds(1));
+  EXPECT_EQ(*rival_.election("e").Leader(), std::nullopt);
+  ASSERT_EQ(errors.size(), 1U);
+  EXPECT_THAT(errors[0].ToString(), ::testing::ContainsRegex("ABORTED.*went on for 3s"));
+}
+
+TEST_F(CampaigningTest, AShutdownStopsTheCallbackFormAndAnEndlessDrainKeepsItValid) {
+  Leadership kept;
+  Election::Again next;
+  Captured<absl::Status> ran;
+  client_.election("e").Run(
+      {.drain_timeout = absl::InfiniteDuration()},
+      [&](Leadership leadership, Election::Again again) {
+        kept = std::move(leadership);
+        next = std::move(again);
+      },
+      ran.Callback());
+  world_.RunFor(absl::Seconds(1));
+  EXPECT_OK(client_.Shutdown(absl::Seconds(5), [&] {
+    EXPECT_TRUE(kept.stop().stop_requested());
+    world_.RunFor(absl::Minutes(5));
+    EXPECT_TRUE(kept.Valid());
+    kept = Leadership();
+    next = nullptr;
+    EXPECT_TRUE(world_.RunUntil([&] { return ran.ready(); }, absl::Seconds(1)));
+  }));
+}
+
+TEST_F(CampaigningTest, StopFiresAtEachEndOfALeadership) {
+  for (int end = 0; end < 4; ++end) {
+    Session session = Open();
+    Leadership leadership = *session.election("e").Campaign();
+    const std::stop_token stop = leadership.stop();
+    EXPECT_FALSE(leadership.AwaitStop(absl::Seconds(-1)) || leadership.AwaitStop(absl::Minutes(1)));
+    if (end == 0) {
+      EXPECT_OK(leadership.Resign());
+    }
+    if (end == 1) {
+      EXPECT_OK(session.Close());
+    }
+    if (end == 2) {
+      EXPECT_OK(rival_.BreakLeadership("e", leadership.term(), "stuck"));
+    }
+    if (end == 3) leadership = Leadership();
+    EXPECT_TRUE(leadership.AwaitStop()) << end;
+    EXPECT_TRUE(stop.stop_requested()) << end;
+  }
+}
+
+TEST_F(CampaigningTest, NegativeTimesAreRefused) {
+  const absl::Duration negative = absl::Nanoseconds(-1);
+  for (const CampaignOptions& options :
+       {CampaignOptions{.drain_timeout = negative}, CampaignOptions{.restart_delay = negative}}) {
+    EXPECT_TRUE(absl::IsInvalidArgument(client_.election("e").Run(options, [](Leadership&) {})));
+  }
 }
 
 }  // namespace

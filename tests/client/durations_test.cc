@@ -564,6 +564,13 @@ constexpr const char* kElsewhere[] = {
     "GroupObserver::Next(wait)", "WorkGroup::Describe(timeout)",
     // In tests/groups
     "WorkOptions::drain_timeout", "WorkOptions::join_delay", "WorkOptions::restart_delay",
+    "WorkOptions::tie_delay", "Partition::AwaitStop(timeout)",
+    // In campaigning_test.cc and elector_test.cc
+    "CampaignOptions::drain_timeout", "CampaignOptions::restart_delay",
+    "ElectorOptions::drain_timeout", "ElectorOptions::restart_delay", "Elector::StepDown(stay_out)",
+    "Leadership::AwaitStop(timeout)",
+    // Only passed on to Election::Describe
+    "Election::Leader(timeout)",
     // Only sent on to gRPC clients, as a hint
     "IdempotentOptions::retry_after",
     // In tests/transport/streams/durations_test.cc, because they need sockets

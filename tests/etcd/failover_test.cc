@@ -144,7 +144,8 @@ TEST_F(EtcdFailoverTest, ACandidateSaysWhyItWaitsWhileEtcdIsDown) {
   StartEtcd();
   etcd().Kill(0);
   Process candidate = StartTenure({"elect", "e", "--", "true"});
-  EXPECT_TRUE(candidate.AwaitErr("keeps trying: etcd at " + etcd().endpoint(0)));
+  EXPECT_TRUE(candidate.AwaitErr("waits for its turn at 'e': ") &&
+              candidate.AwaitErr(etcd().endpoint(0)));
   etcd().Start(0);
   EXPECT_EQ(candidate.Wait().status, 0);
 }

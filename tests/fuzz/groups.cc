@@ -46,6 +46,9 @@ std::vector<std::string> GroupChangeSeeds() {
   return {
       "@@AAA@size=4\n@@BAA@members=x\nA@CA@@0=x\n@@DBCAmembers\nA@EB@@3\nABCA@@0\nADBAA@members",
       "A@AAA@size=65536\nA@BAA@members\nA@CA@@65535\nC@DBA@size=1\nAEDBA@size",
+      "A@AAA@size=9\nA@BAA@members-notes=limit=4 wish=2 "
+      "steady=1\nA@CAA@members\nA@DBA@members-notes=x\n"
+      "A@EBAAmembers",
       "A@AAA@size=x\nA@BA@@members\nA@C@@@1\nE@DBAAmembers\nA@EA@@07"};
 }
 
@@ -53,19 +56,22 @@ void CheckGroupView(const GroupView& view) {
   const GroupDescription group = view.Describe();
   Require(group.owners.size() <= kPartitionsMax, "the number of partitions is in range");
   std::size_t shared_out = 0;
+  bool has_room = false;
   for (const GroupMember& member : group.members) {
     Require(member.weight >= 1 && member.weight <= kWeightMax, "a weight is in range");
     Require(view.StandingOf(member.session).missing_before <= group.owners.size(),
             "members lack no more partitions than there are");
+    Require(member.share <= member.partitions_max, "a share is within its limit");
     shared_out += member.share;
+    has_room |= member.share < member.partitions_max;
     std::uint32_t owned = 0;
     for (const PartitionOwner& owner : group.owners)
       owned += owner.session != 0 && owner.session == member.session ? 1 : 0;
     // A member can also hold locks whose numbers are beyond the group's size.
     Require(owned <= member.owned, "a member's count includes each of its partitions");
   }
-  Require(group.members.empty() || shared_out == group.owners.size(),
-          "the shares add up to the number of partitions");
+  Require(has_room ? shared_out == group.owners.size() : shared_out <= group.owners.size(),
+          "the shares add up to the number of partitions, as far as the limits allow");
   for (std::uint32_t number = 0; number < group.owners.size(); ++number) {
     Require(view.IsFree(number) == (group.owners[number].session == 0),
             "a partition is free if it has no owner");

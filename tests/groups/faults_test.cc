@@ -23,7 +23,7 @@ class Faults {
   void Join() {
     const bool stubborn = world_.Chance(0.15);
     Worker& worker = scene_.Join(
-        {.drain_timeout = kDrainTimeout},
+        {.drain_timeout = kDrainTimeout, .tie_delay = absl::Seconds(2 * world_.RandomBelow(3))},
         stubborn ? absl::Seconds(6)
                  : world_.RandomDuration(absl::ZeroDuration(), absl::Milliseconds(300)));
     worker.node->SetClockDrift(for_testing::Clock::kBoottime, world_.Chance(0.5) ? 0.009 : -0.009);

@@ -49,6 +49,8 @@ struct Worker {
   VirtualNode* node = nullptr;
   Coordinator coordinator;
   absl::Duration drain;  // how long its work goes on after the stop token has fired
+  // If set, the work on a partition ends at once when this returns an error.
+  std::function<absl::Status(std::uint32_t number)> fails;
   std::stop_source leave;
   std::list<Job> jobs;
   std::vector<absl::Status> errors;
@@ -164,6 +166,8 @@ class GroupScene {
         }
       }
     }
+    if (const absl::Status why = worker.fails ? worker.fails(number) : absl::OkStatus(); !why.ok())
+      return partition.Fail(why);
     const auto job = worker.jobs.emplace(worker.jobs.end());
     job->partition = std::move(partition);
     job->on_stop.emplace(job->partition.stop(), [&worker, job] {

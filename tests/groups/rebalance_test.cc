@@ -62,9 +62,13 @@ TEST(RebalanceTest, ARollingRestartMovesEachPartitionAtMostTwice) {
   for (const auto& [partitions, members] : {std::pair{64, 5}, {61, 5}, {7, 3}, {3, 4}, {100, 7}}) {
     for (const bool start_first : {false, true}) {
       GroupScene scene(partitions);
-      for (Worker* old : JoinAndSettle(scene, members)) {
+      const std::vector<Worker*> first = JoinAndSettle(scene, members);
+      scene.world.RunFor(WorkOptions().tie_delay);
+      scene.TakeGrants();
+      for (Worker* old : first) {
         for (const bool starts : {start_first, !start_first}) {
           starts ? void(scene.Join()) : void(old->leave.request_stop());
+          if (starts) scene.world.RunFor(WorkOptions().tie_delay);
           scene.Settle();
           EXPECT_TRUE(scene.Balanced());
         }

@@ -159,7 +159,7 @@ TEST(WorkTest, APartitionThatSomebodyElseHasLockedIsTakenWhenItIsFree) {
 
 TEST(WorkTest, AtALimitTheMemberSaysSoAndTakesTheRestOnceTheLimitIsRaised) {
   GroupScene scene(8);
-  ASSERT_OK(scene.admin().SetLimits({.locks = 5}));
+  ASSERT_OK(scene.admin().SetLimits({.locks = 6}));
   const Worker& worker = scene.Join();
   EXPECT_EQ(scene.Settle(), 3U);
   ASSERT_FALSE(worker.errors.empty());
@@ -226,7 +226,8 @@ TEST(WorkTest, BadArgumentsAreRefusedAndEndlessDurationsAreNot) {
                                 {.partitions = 1, .drain_timeout = negative},
                                 {.partitions = 1, .join_delay = negative},
                                 {.partitions = 1, .join_delay = endless},
-                                {.partitions = 1, .restart_delay = negative}}) {
+                                {.partitions = 1, .restart_delay = negative},
+                                {.partitions = 1, .tie_delay = negative}}) {
     EXPECT_THAT(run("g", bad), ContainsRegex("^INVALID_ARGUMENT"));
   }
   for (const char* name : {"", "a:b"}) {
@@ -236,8 +237,21 @@ TEST(WorkTest, BadArgumentsAreRefusedAndEndlessDurationsAreNot) {
   }
   EXPECT_THAT(run("g", {.partitions = 3, .drain_timeout = endless, .restart_delay = endless}),
               ContainsRegex("^UNKNOWN.*oops"));
-  EXPECT_TRUE(
-      absl::IsFailedPrecondition(scene.group().Run({.partitions = 1}, [](const Partition&) {})));
+}
+
+TEST(WorkTest, TheBlockingFormRunsInTheTestKit) {
+  GroupScene scene(4);
+  std::stop_source leave;
+  scene.world.After(absl::Seconds(10), [&] { leave.request_stop(); });
+  int rounds = 0;
+  EXPECT_OK(scene.group().Run({.partitions = 4, .cancel = leave.get_token()},
+                              [&](const Partition& partition) {
+                                do {
+                                  ++rounds;
+                                } while (!partition.AwaitStop(absl::Seconds(1)));
+                                EXPECT_TRUE(partition.Valid());
+                              }));
+  EXPECT_EQ(rounds, 40);
 }
 
 TEST(WorkTest, TheHistoryHasEachJoinAndMoveAndWhoLostAPartition) {

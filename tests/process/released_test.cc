@@ -165,5 +165,42 @@ TEST_F(ReleasedTest, TermsOfANewClusterRiseAlsoUnderALeaderOfTheOldRelease) {
   EXPECT_GT(cluster.Status()["term"], earlier);
 }
 
+// Seven partitions, so that ties decide. The new members would decide those differently.
+TEST_F(ReleasedTest, AGroupOfOldAndNewMembersGivesEachPartitionOneOwner) {
+  if (RunTenure({"work", "--help"}, "", released_).out.find("--partitions") == std::string::npos)
+    GTEST_SKIP() << "that release has no work groups";
+  const Cluster cluster({.members = 1});
+  const auto join = [&](const std::string& program) {
+    std::vector<std::string> words = {"work", "g", "--partitions=7", "--ttl=2s"};
+    if (program == kProgram) words.insert(words.end(), {"--tie-delay=0", "--partitions-max=4"});
+    words.insert(
+        words.end(),
+        {"--", "sh", "-c",
+         R"(exec 9>"$DIR/$TENURE_PARTITION"; flock -n 9 || echo two; exec tail -f /dev/null)"});
+    return Tenure(words, cluster.endpoints(), {.environment = {"DIR=" + Path("")}}, program);
+  };
+  std::vector<Process> members;
+  const auto settles = [&](std::size_t count) {
+    return Eventually([&] {
+      const nlohmann::json group = nlohmann::json::parse(
+          RunTenure({"inspect", "group", "g", "--json"}, cluster.endpoints()).out);
+      int owned = 0;
+      for (const nlohmann::json& member : group["members"])
+        owned += member["owned"] == member["share"] ? member["owned"].get<int>() : 100;
+      return group["members"].size() == count && owned == 7;
+    });
+  };
+  for (const bool old : {true, false, false, true, false}) {
+    members.push_back(join(old ? released_ : kProgram));
+    ASSERT_TRUE(settles(members.size()));
+  }
+  std::size_t left = members.size();
+  for (const int leaving : {0, 1, 3}) {
+    members[leaving].Signal(SIGTERM);
+    ASSERT_TRUE(settles(--left));
+  }
+  for (Process& member : members) EXPECT_EQ(member.out(), "");
+}
+
 }  // namespace
 }  // namespace tenure::process

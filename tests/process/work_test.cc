@@ -86,7 +86,8 @@ TEST_F(WorkCommandTest, ACommandThatIgnoresSigtermIsKilledAfterTheDrainTimeoutOr
   second.Signal(SIGTERM);
   ASSERT_TRUE(AwaitShares({1}));
   EXPECT_THAT(Run({"inspect", "group", "orders"}).out, HasSubstr("(no member)"));
-  second.Signal(SIGTERM);
+  // A signal that follows the first one too closely does not count.
+  EXPECT_TRUE(Eventually([&] { return !second.running() || (second.Signal(SIGTERM), false); }));
   EXPECT_EQ(second.Wait().status, 0);
   ASSERT_TRUE(AwaitShares({2}));
   EXPECT_THAT(first.out() + second.out(), Not(HasSubstr("two")));
@@ -160,15 +161,44 @@ TEST_F(WorkCommandTest, InspectWatchAndTheHistoryShowTheGroup) {
       nlohmann::json::parse(Run({"inspect", "groups", "orders/", "--json"}).out)["groups"].size(),
       1U);
   EXPECT_THAT(Run({"inspect", "group", "orders"}).out,
-              AllOf(ContainsRegex("1 +64 +64 +10.0.0.1:80 +0-63"), HasSubstr("granted")));
+              AllOf(ContainsRegex("1 +- +64 +64 +10.0.0.1:80 +0-63"), HasSubstr("granted")));
   EXPECT_THAT(Run({"inspect", "group", "orders", "--key=customer-42"}).out,
               ContainsRegex("customer-42 +53 .*10.0.0.1:80"));
   EXPECT_EQ(
       nlohmann::json::parse(Run({"inspect", "holders", "groups/orders:", "--json"}).out)["holders"]
           .size(),
-      66U);
+      67U);
   EXPECT_THAT(Run({"history", "groups/orders:", "--prefix"}).out,
               ContainsRegex("groups/orders:members +granted"));
+}
+
+// Both signals are pending when the member continues, however slow this machine is.
+TEST_F(WorkCommandTest, TwoSignalsAtOnceDoNotCutTheDrain) {
+  Process worker =
+      Work({"--partitions=1"},
+           "trap 'sleep 0.2; echo drained; exit' TERM; echo runs; tail -f /dev/null & wait");
+  ASSERT_TRUE(worker.AwaitOut("runs"));
+  for (const int signal : {SIGSTOP, SIGTERM, SIGHUP, SIGCONT}) worker.Signal(signal);
+  EXPECT_THAT(worker.Wait().out, HasSubstr("drained"));
+}
+
+TEST_F(WorkCommandTest, ACommandThatKeepsFailingMovesAndALimitIsShown) {
+  Process broken = Work({"--partitions=3", "--restart-delay=10ms", "--partitions-max=1"}, "exit 3");
+  ASSERT_TRUE(broken.AwaitErr("cannot run partition"));
+  EXPECT_THAT(Run({"inspect", "group", "orders"}).out, HasSubstr("at most 1 of the 3"));
+  Process healthy = Work({"--partitions=3", "--id=host-2"}, kGuarded);
+  EXPECT_TRUE(AwaitShares({0, 3}));
+  EXPECT_THAT(Run({"inspect", "group", "orders"}).out, HasSubstr("host-2"));
+}
+
+TEST_F(WorkCommandTest, AStandbyAndAWaiterSayWhatTheyWaitFor) {
+  Process active = Work({"--partitions=1"}, kGuarded);
+  ASSERT_TRUE(active.AwaitOut("runs"));
+  Process standby = Work({"--partitions=1"}, kGuarded);
+  Process waiter = Tenure({"lock", "groups/orders:0", "--", "true"}, cluster_.endpoints());
+  EXPECT_TRUE(standby.AwaitErr("waits for a partition of 'orders'"));
+  EXPECT_TRUE(waiter.AwaitErr("waits for its turn at 'groups/orders:0'"));
+  EXPECT_EQ(active.err(), "");
 }
 
 }  // namespace

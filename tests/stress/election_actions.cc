@@ -1,11 +1,14 @@
 // Actions of election.h and observer.h.
 #include <atomic>
 #include <memory>
+#include <optional>
 #include <stdexcept>
 #include <string>
 #include <utility>
 #include <vector>
 
+#include "absl/time/clock.h"
+#include "tenure/elector.h"
 #include "tests/stress/action.h"
 #include "tests/stress/ask.h"
 
@@ -21,7 +24,11 @@ Election AnyElection(Actor& actor) { return ElectionOf(actor, actor.Name("electi
 
 CampaignOptions AnyCampaignOptions(Actor& actor) {
   const auto [wait, cancel] = actor.Wait();
-  return {.value = "here", .wait = wait, .priority = actor.OneOf({0U, 1U}), .cancel = cancel};
+  return {.value = "here",
+          .wait = wait,
+          .priority = actor.OneOf({0U, 1U}),
+          .cancel = cancel,
+          .restart_delay = actor.Within(2)};
 }
 
 std::shared_ptr<Held<Leadership>> Lead(Actor& actor, Leadership leadership,
@@ -91,6 +98,44 @@ void RunWithCallbacks(Actor& actor) {
       },
       Answer<absl::Status>(end, throws ? kLockCodes | Codes{Code::kUnknown} : kLockCodes,
                            [over](Actor& /*after*/, absl::Status& /*status*/) { *over = true; }));
+}
+
+void RunElector(Actor& actor) {
+  const std::string name = actor.Name("election", 2);
+  std::atomic<bool> over = false;
+  Actor leading = actor.Fork(actor.name());
+  Calls::Call call(actor.round().stage.calls, "the end of " + actor.name(), actor.Detail(), {});
+  {
+    Elector elector(
+        actor.client().coordinator, name,
+        {.value = "here",
+         .drain_timeout = actor.OneOf({absl::ZeroDuration(), absl::Seconds(10)}),
+         .restart_delay = actor.Within(2),
+         .on_leader =
+             [&, last = Revision{0}](const std::optional<ElectedLeader>& leader) mutable {
+               actor.Expect(!over, "on_leader runs after the destructor");
+               if (leader.has_value())
+                 actor.Expect(leader->term >= std::exchange(last, leader->term), "terms fall");
+             },
+         .on_error =
+             [&](const absl::Status&) {
+               actor.Expect(!over, "on_error runs after the destructor");
+             }},
+        [&](Leadership& lead) {
+          const Claim claim{name, lead.term(), [&] { return lead.Valid(); }};
+          leading.round().holders.Granted(claim);
+          leading.Succeeded();
+          if (leading.OneIn(8)) throw std::runtime_error("thrown by lead");
+          lead.AwaitStop(leading.Within(16));
+          leading.round().holders.Check(claim);
+        });
+    for (int i = 0; i < 3; ++i) {
+      absl::SleepFor(actor.Within(8));
+      if (elector.IsLeader() || actor.OneIn(3)) elector.StepDown(actor.Within(2));
+    }
+  }
+  over = true;
+  call.Answer(absl::OkStatus());
 }
 
 void Proclaim(Actor& actor) {
@@ -190,6 +235,7 @@ std::vector<Action> ElectionActions() {
       {"Election::Campaign", 10, Campaign},
       {"Election::Run, blocking", 3, RunBlocking, /*blocks=*/true},
       {"Election::Run, with callbacks", 3, RunWithCallbacks},
+      {"Elector", 2, RunElector, /*blocks=*/true},
       {"Election::Describe", 1, [](Actor& actor) { Describe(actor, AnyElection(actor), {}); }},
       {"Leadership::Proclaim", 4, Proclaim},
       {"Leadership::Resign", 4, Resign},

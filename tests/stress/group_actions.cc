@@ -42,7 +42,8 @@ WorkOptions AnyWorkOptions(Actor& actor) {
                       .drain_timeout = actor.OneOf({absl::ZeroDuration(), actor.Within(2),
                                                     absl::Seconds(10), absl::InfiniteDuration()}),
                       .join_delay = actor.OneOf({absl::ZeroDuration(), actor.Within(2)}),
-                      .restart_delay = actor.OneOf({actor.Within(8), absl::Seconds(1)})};
+                      .restart_delay = actor.OneOf({actor.Within(8), absl::Seconds(1)}),
+                      .tie_delay = actor.Within(16)};
   // Joining takes about ten commands. So most members stay for longer than Actor::Cancel allows.
   if (actor.OneIn(4)) {
     options.cancel = actor.Cancel();
@@ -69,6 +70,7 @@ void WorkOnThread(Actor& actor, const std::string& group, const Partition& parti
                     [&] { return partition.Valid(); }};
   actor.round().holders.Granted(claim);
   if (actor.OneIn(20)) throw WorkFailure();
+  if (actor.OneIn(20)) return partition.Fail(absl::ResourceExhaustedError("no room"));
   if (actor.OneIn(4)) return;
   std::mutex mutex;
   std::unique_lock lock(mutex);

@@ -36,6 +36,7 @@
 #include "absl/functional/any_invocable.h"
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
+#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/time/time.h"
 #include "tenure/arguments.h"
@@ -78,14 +79,41 @@ struct IdempotentOptions {
 
 namespace internal {
 
-inline ::grpc::Status ToGrpc(const absl::Status& status, const std::string& details = "") {
+inline ::grpc::Status WithDetails(const absl::Status& status, const std::string& details) {
   // Abseil and gRPC use the same numbers for the codes.
   return ::grpc::Status(static_cast<::grpc::StatusCode>(status.code()),
                         std::string(status.message()), details);
 }
-inline absl::Status ToAbsl(const ::grpc::Status& status) {
-  return absl::Status(static_cast<absl::StatusCode>(status.error_code()), status.error_message());
+
+// The field `details` of a google.rpc.Status, with one google.protobuf.Any that has only a type
+// URL.
+inline std::string OwnershipLostDetail() {
+  std::string any, field;
+  AppendField(1, kOwnershipLostUrl, &any);
+  AppendField(3, any, &field);
+  return field;
 }
+
+}  // namespace internal
+
+// Converts the code and the message, and keeps the mark of IsOwnershipLost. Use it for the status
+// of a guard or a FencingGate that your handler returns. The mark is in the error details, which
+// are a google.rpc.Status. So it also reaches the RPC's client.
+inline ::grpc::Status ToGrpcStatus(const absl::Status& status) {
+  if (!IsOwnershipLost(status)) return internal::WithDetails(status, "");
+  std::string details = {'\x08', static_cast<char>(status.code())};  // field 1, a varint
+  internal::AppendField(2, std::string(status.message()), &details);
+  return internal::WithDetails(status, details + internal::OwnershipLostDetail());
+}
+// The reverse of ToGrpcStatus.
+inline absl::Status FromGrpcStatus(const ::grpc::Status& status) {
+  const absl::Status plain(static_cast<absl::StatusCode>(status.error_code()),
+                           status.error_message());
+  const bool marked = absl::EndsWith(status.error_details(), internal::OwnershipLostDetail());
+  return marked ? WithOwnershipLost(plain) : plain;
+}
+
+namespace internal {
 
 // Translates a failed Begin. The handler did not run. So a timeout, a cancellation or an ended
 // session becomes UNAVAILABLE, which tells the client that a retry is safe.
@@ -95,7 +123,7 @@ inline ::grpc::Status NotBegun(const absl::Status& why) {
     return ::grpc::Status(::grpc::StatusCode::UNAVAILABLE,
                           absl::StrCat("nothing was done: ", why.message()));
   }
-  return ToGrpc(why);
+  return WithDetails(why, "");
 }
 
 // Serialises equal messages to equal bytes, even if they contain maps. That holds within one build
@@ -165,7 +193,7 @@ class IdempotentCall {
   // Whether to store the handler's status. If not, the caller abandons the attempt.
   bool Stores(const ::grpc::Status& status) const {
     if (status.ok()) return true;
-    const absl::Status failure = ToAbsl(status);
+    const absl::Status failure = FromGrpcStatus(status);
     return options_.stores ? options_.stores(failure) : IsLastingFailure(failure);
   }
   // Stores the handler's answer. Blocks, unless the callback form passes `done`.
@@ -179,7 +207,8 @@ class IdempotentCall {
                               std::move(done)...);
     }
     trailers.details = status.error_details();
-    return attempt.Fail(WithTrailers(ToAbsl(status), trailers), timeout, std::move(done)...);
+    return attempt.Fail(WithTrailers(FromGrpcStatus(status), trailers), timeout,
+                        std::move(done)...);
   }
   // The answer for the client, given the handler's `status` and the result of Store.
   ::grpc::Status AnswerOf(const ::grpc::Status& status, const absl::Status& stored) {
@@ -188,7 +217,7 @@ class IdempotentCall {
       return RetryLater(std::string(stored.message()));
     if (stored.code() == absl::StatusCode::kInvalidArgument)
       return ::grpc::Status(::grpc::StatusCode::INTERNAL, std::string(stored.message()));
-    return ToGrpc(stored);
+    return WithDetails(stored, "");
   }
 
  private:
@@ -203,7 +232,7 @@ class IdempotentCall {
                                          " is no answer of this method"));
     }
     for (const auto& [key, value] : trailers.metadata) context_->AddTrailingMetadata(key, value);
-    return ToGrpc(stored.status(), trailers.details);
+    return WithDetails(stored.status(), trailers.details);
   }
 
   ::grpc::Status RetryLater(const std::string& message) {
@@ -230,7 +259,7 @@ class IdempotentCall {
 //   UNAVAILABLE                 The cluster did not answer, and `handler` did not run
 //   RESOURCE_EXHAUSTED          The cluster is full or overloaded, and `handler` did not run
 //   DEADLINE_EXCEEDED, UNKNOWN  `handler` ran, but its result may not be stored: ask again
-//   what `handler` returned     Stored if it is OK or a lasting failure
+//   what `handler` returned     Stored if it is OK or a lasting failure. See ToGrpcStatus
 //
 // A retry gets the reply, or the failure's code, message and details. It also gets the trailing
 // metadata that `handler` added to `context`, but not the initial metadata. Details and metadata

@@ -3,6 +3,7 @@
 #include "absl/status/statusor.h"
 #include "cli/commands/commands.h"
 #include "cli/commands/connection.h"
+#include "cli/commands/wait_notice.h"
 #include "cli/io/print.h"
 #include "tenure/coordinator.h"
 
@@ -12,6 +13,7 @@ namespace {
 absl::Status Initialize(const InitFlags& flags) {
   absl::StatusOr<Coordinator> coordinator = ConnectTo(flags.endpoints);
   if (!coordinator.ok()) return coordinator.status();
+  const WaitNotice notice(*coordinator, "init", "the cluster to form", flags.timeout);
   return coordinator->InitCluster(flags.timeout);
 }
 

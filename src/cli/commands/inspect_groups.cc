@@ -9,6 +9,7 @@
 #include "absl/container/flat_hash_map.h"
 #include "absl/strings/str_cat.h"
 #include "cli/commands/history.h"
+#include "cli/io/escape.h"
 #include "cli/output/json.h"
 #include "cli/output/list_printer.h"
 #include "cli/output/table.h"
@@ -45,19 +46,23 @@ std::string OwnerTable(const GroupDescription& group) {
     absl::StrAppend(&text, text.empty() ? "" : ",", first,
                     last > first ? absl::StrCat("-", last) : "");
   }
-  std::vector<Row> rows = {{"MEMBER", "SESSION", "WEIGHT", "SHARE", "OWNS", "VALUE", "PARTITIONS"}};
+  std::vector<Row> rows = {
+      {"MEMBER", "ID", "SESSION", "WEIGHT", "LIMIT", "SHARE", "OWNS", "VALUE", "PARTITIONS"}};
   for (const GroupMember& member : group.members) {
-    rows.push_back({member.label, absl::StrCat(member.session), absl::StrCat(member.weight),
-                    absl::StrCat(member.share), absl::StrCat(member.owned), member.value,
-                    ranges[member.session]});
+    rows.push_back(
+        {member.label, member.id.empty() ? "-" : member.id, absl::StrCat(member.session),
+         absl::StrCat(member.weight),
+         member.partitions_max < kPartitionsMax ? absl::StrCat(member.partitions_max) : "-",
+         absl::StrCat(member.share), absl::StrCat(member.owned), member.value,
+         ranges[member.session]});
     ranges.erase(member.session);
   }
   for (const PartitionOwner* owner : owners) {
     const auto owned = ranges.find(owner->session);
     if (owned == ranges.end()) continue;
     const bool nobody = owner->session == 0;
-    rows.push_back({nobody ? "nobody" : owner->label + " (no member)",
-                    nobody ? "-" : absl::StrCat(owner->session), "-", "-", "-", owner->value,
+    rows.push_back({nobody ? "nobody" : owner->label + " (no member)", "-",
+                    nobody ? "-" : absl::StrCat(owner->session), "-", "-", "-", "-", owner->value,
                     owned->second});
   }
   return rows.size() == 1 ? "" : "\n" + Table(rows);
@@ -111,6 +116,9 @@ absl::StatusOr<std::string> GroupText(Coordinator& coordinator, const InspectFla
   if (flags.key.has_value()) return RouteText(*group, *flags.key, flags.json);
   if (flags.json) return GroupJson(*group) + "\n";
   return Table(GroupRows({*group})) + OwnerTable(*group) +
+         (group->why_unowned.empty()
+              ? ""
+              : "\nWithout an owner: " + Escaped(group->why_unowned) + "\n") +
          RecentHistory(coordinator, HistorySubject::kLock, GroupNames(flags.name).prefix(),
                        flags.timeout, /*by_prefix=*/true);
 }

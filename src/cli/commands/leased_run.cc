@@ -2,15 +2,16 @@
 
 #include <algorithm>
 #include <memory>
+#include <optional>
 
 #include "absl/status/statusor.h"
 #include "absl/strings/str_cat.h"
+#include "cli/commands/wait_notice.h"
 #include "cli/flags/exit_status.h"
 #include "cli/io/escape.h"
 #include "cli/io/standard_error.h"
 #include "cli/io/terminal.h"
 #include "client/session/session_group.h"
-#include "tenure/backend.h"
 
 namespace tenure::cli {
 namespace {
@@ -20,8 +21,6 @@ constexpr absl::Duration kTryTimeout = absl::Seconds(5);
 // The timeout for closing the session after a failure to acquire. It is short, because the session
 // expires by itself anyway.
 constexpr absl::Duration kCloseAfterFailureTimeout = absl::Milliseconds(300);
-// A longer wait than twice this says after this time why it has no session yet.
-constexpr absl::Duration kComplainAfter = absl::Seconds(5);
 
 }  // namespace
 
@@ -44,6 +43,8 @@ int LeasedRun::Run() {
   absl::StatusOr<Coordinator> coordinator = ConnectTo(flags_.endpoints);
   if (!coordinator.ok()) return Fail(coordinator.status());
   coordinator_ = *std::move(coordinator);
+  std::optional<WaitNotice> notice(std::in_place, coordinator_, subcommand_,
+                                   absl::StrCat("its turn at '", flags_.name, "'"), TimeLeft());
   while (true) {
     const absl::Status status = OpenAndAcquire();
     if (status.ok()) break;
@@ -59,6 +60,7 @@ int LeasedRun::Run() {
     if (!again || TimeLeft() <= absl::ZeroDuration()) return Fail(status);
     session_ = Session();
   }
+  notice.reset();
   return Hold();
 }
 
@@ -102,20 +104,7 @@ absl::Duration LeasedRun::TimeLeft() const {
 absl::Status LeasedRun::OpenAndAcquire() {
   Outcome<absl::StatusOr<Session>> opened;
   coordinator_.OpenSession({.ttl = flags_.ttl, .open_timeout = TimeLeft()}, opened.callback());
-  const std::shared_ptr<Backend> backend = coordinator_.backend();
-  TimerHandle complaint;
-  if (TimeLeft() > 2 * kComplainAfter) {
-    complaint = backend->loop().At(
-        backend->loop().Now() + kComplainAfter,
-        [subcommand = subcommand_, weak = std::weak_ptr(backend)] {
-          const std::shared_ptr<Backend> alive = weak.lock();
-          const absl::Status why = alive == nullptr ? absl::OkStatus() : alive->Trouble();
-          Complain(subcommand, absl::StrCat("has no session yet, and keeps trying",
-                                            why.ok() ? "" : ": ", why.message()));
-        });
-  }
   std::optional<absl::StatusOr<Session>> session = Await(opened);
-  complaint.Cancel();
   if (!session.has_value()) return absl::CancelledError("interrupted");
   if (!session->ok()) return session->status();
   session_ = **std::move(session);

@@ -1,7 +1,9 @@
 // `tenure member`: lists, adds, removes, promotes and recovers members, and transfers Raft
 // leadership.
 #include <algorithm>
+#include <optional>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "absl/status/statusor.h"
@@ -10,6 +12,7 @@
 #include "cli/commands/commands.h"
 #include "cli/commands/connection.h"
 #include "cli/commands/status.h"
+#include "cli/commands/wait_notice.h"
 #include "cli/flags/exit_status.h"
 #include "cli/io/print.h"
 #include "cli/output/json.h"
@@ -109,7 +112,12 @@ int RunMember(const MemberFlags& flags) {
     Complain("member", coordinator.status().message());
     return ExitStatusFor(coordinator.status());
   }
+  std::optional<WaitNotice> notice(
+      std::in_place, *coordinator, "member",
+      flags.what == MemberFlags::What::kAdd ? flags.name + " to catch up" : "the cluster's answer",
+      flags.timeout);
   const absl::StatusOr<ClusterStatus> status = Execute(*coordinator, flags);
+  notice.reset();
   if (!status.ok()) {
     const bool usage =
         absl::IsInvalidArgument(status.status()) || absl::IsPermissionDenied(status.status());

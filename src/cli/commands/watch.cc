@@ -11,6 +11,7 @@
 #include "absl/time/time.h"
 #include "cli/commands/commands.h"
 #include "cli/commands/connection.h"
+#include "cli/commands/wait_notice.h"
 #include "cli/flags/exit_status.h"
 #include "cli/io/print.h"
 #include "cli/io/signals.h"
@@ -55,7 +56,8 @@ class WatchRun {
     lost_ = false;
     Outcome<absl::StatusOr<Session>> opened;
     coordinator_.OpenSession({.open_timeout = timeout_}, opened.callback());
-    if (!Await(opened)) return absl::OkStatus();
+    if (const WaitNotice notice(coordinator_, "watch", "a session", timeout_); !Await(opened))
+      return absl::OkStatus();
     absl::StatusOr<Session> session = *opened.Pop(0);
     if (!session.ok()) return session.status();
     session_ = *std::move(session);

@@ -15,6 +15,7 @@
 #include "absl/strings/str_cat.h"
 #include "cli/commands/commands.h"
 #include "cli/commands/connection.h"
+#include "cli/commands/wait_notice.h"
 #include "cli/flags/exit_status.h"
 #include "cli/io/escape.h"
 #include "cli/io/signals.h"
@@ -41,6 +42,7 @@ class WorkRun {
       return ExitStatusAfter(queued);
     absl::StatusOr<Coordinator> coordinator = ConnectTo(flags_.endpoints);
     if (!coordinator.ok()) return ExitStatusAfter(coordinator.status());
+    notice_.emplace(*coordinator, "work", absl::StrCat("a partition of '", flags_.name, "'"));
     WorkGroup(*coordinator, flags_.name)
         .Run(
             {.partitions = flags_.partitions,
@@ -53,7 +55,9 @@ class WorkRun {
              .drain_timeout = absl::InfiniteDuration(),
              .restart_delay = flags_.restart_delay,
              .cancel = leave_.get_token(),
-             .on_error = [](const absl::Status& why) { ComplainOfWork(why.message()); }},
+             .on_error = [](const absl::Status& why) { ComplainOfWork(why.message()); },
+             .partitions_max = flags_.partitions_max,
+             .tie_delay = flags_.tie_delay},
             [inbox = inbox_](Partition partition) { inbox->Push(std::move(partition)); },
             left_.callback());
     while (!left_.ready()) {
@@ -99,15 +103,31 @@ class WorkRun {
         while (waitpid(-1, nullptr, WNOHANG) > 0) continue;  // the orphans of COMMAND
       } else if (!IsTerminationSignal(signal)) {
         for (PartitionRunner& runner : runners_) runner.ForwardSignal(signal);
-      } else if (!leave_.request_stop()) {
-        for (PartitionRunner& runner : runners_) runner.Kill();
+      } else {
+        OnTermination();
       }
+    }
+  }
+
+  // `timeout` sends its signal twice: to this process, and to its process group. Signals that come
+  // so closely together count as one.
+  void OnTermination() {
+    constexpr absl::Duration kMergedWithin = absl::Milliseconds(100);
+    const Instant now = ReadMonotonicClocks();
+    if (leave_.request_stop()) {
+      kills_from_ = ReadMonotonicClocks() + kMergedWithin;
+    } else if (now.Reached(kills_from_)) {
+      for (PartitionRunner& runner : runners_) runner.Kill();
     }
   }
 
   void Start(Partition partition) {
     if (leave_.stop_requested() || partition.stop().stop_requested() || !partition.Valid()) return;
+    notice_.reset();
     absl::StatusOr<std::unique_ptr<Watchdog>> watchdog = spawner_.Spawn();
+    // This machine is at its limit of processes or of open files.
+    if (!watchdog.ok() && spawner_.descriptor() >= 0)
+      return partition.Fail(absl::ResourceExhaustedError(watchdog.status().message()));
     if (!watchdog.ok()) return Leave(kExitUnavailable, watchdog.status().message());
     PartitionRunner& runner = runners_.emplace_back(
         flags_, std::move(partition), *std::move(watchdog), [inbox = inbox_] { inbox->Wake(); });
@@ -142,8 +162,9 @@ class WorkRun {
                                   : "COMMAND's processes were killed, because the lease was about "
                                     "to end or they outlived COMMAND"));
     } else if (!result.interrupted && !leave_.stop_requested()) {
-      ComplainOfWork(absl::StrCat(which, "COMMAND ended with status ", result.exit_status,
-                                  "; it runs again in ",
+      const std::string ended = absl::StrCat("COMMAND ended with status ", result.exit_status);
+      if (result.exit_status != 0) partition.Fail(absl::UnknownError(ended));
+      ComplainOfWork(absl::StrCat(which, ended, "; it runs again in ",
                                   absl::FormatDuration(flags_.restart_delay)));
     }
   }
@@ -169,7 +190,9 @@ class WorkRun {
   Signals signals_{SIGHUP, SIGINT, SIGQUIT, SIGTERM, SIGUSR1, SIGUSR2, SIGCHLD};
   const std::shared_ptr<Inbox<Partition>> inbox_ = std::make_shared<Inbox<Partition>>();
   std::list<PartitionRunner> runners_;
+  std::optional<WaitNotice> notice_;  // until the first partition
   std::stop_source leave_;
+  Instant kills_from_;  // from then on, another signal kills
   Outcome<absl::Status> left_;
   int exit_status_ = kExitOk;
 };

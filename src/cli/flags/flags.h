@@ -109,6 +109,8 @@ struct WorkFlags : LeaseFlags {  // `wait` and `until_idle` are not used
   std::string id;
   std::uint32_t partitions = 0;
   std::uint32_t weight = 1;
+  std::uint32_t partitions_max = UINT32_MAX;
+  absl::Duration tie_delay = absl::Minutes(1);
   absl::Duration drain_timeout = absl::Seconds(10);
   absl::Duration restart_delay = absl::Seconds(1);
 };

@@ -257,6 +257,12 @@ class Work final : public Subcommand {
                      "Members get partitions in proportion to their weights. 1 by default")
         ->type_name("N")
         ->transform(WithoutLeadingZeros);
+    work->add_option("--partitions-max", flags_.partitions_max,
+                     "The most partitions that this member takes. No limit by default")
+        ->type_name("N")
+        ->transform(WithoutLeadingZeros);
+    AddDuration(work, "--tie-delay", &flags_.tie_delay,
+                "For this long, a new member loses each tie with a present owner; inf: for ever");
     work->add_option("--value", flags_.value,
                      "What observers see of this member, such as its address")
         ->type_name("TEXT");

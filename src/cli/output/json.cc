@@ -138,7 +138,8 @@ Json Summary(const GroupDescription& group) {
                        {"value", member.value},
                        {"weight", member.weight},
                        {"share", member.share},
-                       {"owned", member.owned}});
+                       {"owned", member.owned},
+                       {"partitions_max", member.partitions_max}});
   }
   return {{"name", group.name},
           {"revision", group.revision},
@@ -235,6 +236,7 @@ std::string GroupJson(const GroupDescription& group) {
   Json owners = Json::array();
   for (const PartitionOwner& owner : group.owners) owners.push_back(OwnerObject(owner));
   object["owners"] = std::move(owners);
+  object["why_unowned"] = group.why_unowned;
   return JsonLine(object);
 }
 

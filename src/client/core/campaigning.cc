@@ -1,56 +1,53 @@
 #include "client/core/campaigning.h"
 
-#include <algorithm>
+#include <optional>
 #include <utility>
 
 #include "base/require.h"
 #include "client/waiting/user_code.h"
-#include "tenure/errors.h"
 
 namespace tenure::client_internal {
-
-std::optional<absl::Duration> CampaignBackoff::PauseAfter(const absl::Status& why) {
-  // A lost implicit session is reopened, so a retry can succeed. A lost explicit session is final.
-  const bool over = why.code() == absl::StatusCode::kFailedPrecondition && !core_.HasOwnSession() &&
-                    core_.Refusal().ok();
-  if (KindOf(why) == ErrorKind::kRefused && !over) return std::nullopt;
-  pause_ = std::clamp(2 * pause_, absl::Milliseconds(20), absl::Seconds(1));
-  // The backend's retry-after hint can be infinite, so cap the pause at one minute.
-  return std::clamp(RetryAfter(why), pause_, absl::Minutes(1));
-}
 
 void Campaigning::Start(std::shared_ptr<HandleCore> core, CampaignOptions options, Lead lead,
                         StatusDone done) {
   const std::shared_ptr<Campaigning> self(
       new Campaigning(std::move(core), std::move(options), std::move(lead), std::move(done)));
-  self->on_stop_ = StopHook(self->stop_.token(), [weak = self->weak_from_this()] {
+  self->on_stop_ = StopHook(self->rules_.stop(), [weak = self->weak_from_this()] {
     // On a stop request, this hook only has to end the pause between campaigns. A running campaign
-    // watches the stop token itself, and the user's `lead` function ends a leadership.
+    // watches the stop token itself, and so does a Term.
     const std::shared_ptr<Campaigning> stopped = weak.lock();
     if (stopped != nullptr && stopped->core_->Refusal().ok())
       stopped->core_->loop().Post([stopped] { stopped->EndPause(); });
   });
-  self->PostCampaign();
+  self->PostCampaign(/*after_term=*/false);
 }
 
 Campaigning::Campaigning(std::shared_ptr<HandleCore> core, CampaignOptions options, Lead lead,
                          StatusDone done)
     : core_(std::move(core)),
       options_(std::move(options)),
-      backoff_(*core_),
+      rules_(*core_, options_),
       lead_(std::move(lead)),
-      done_(std::move(done)),
-      stop_(options_.cancel, core_->group()->ending()) {}
+      done_(std::move(done)) {}
 
-void Campaigning::PostCampaign() {
+void Campaigning::PostCampaign(bool after_term) {
   if (!core_->Refusal().ok()) return;
-  core_->loop().Post([self = shared_from_this()] { self->Campaign(); });
+  core_->loop().Post([self = shared_from_this(), after_term] {
+    const absl::Duration pause =
+        after_term && self->thrown_.ok() ? self->rules_.PauseAfterTerm() : absl::ZeroDuration();
+    pause > absl::ZeroDuration() ? self->PauseFor(pause) : self->Campaign();
+  });
+}
+
+void Campaigning::Finish(absl::Status result) {
+  rules_.EndReports();
+  RunCallback(done_, std::move(result));
 }
 
 void Campaigning::Campaign() {
   Require(core_->loop().OnLoop(), "campaigns start on the Loop");
-  if (!thrown_.ok()) return RunCallback(done_, thrown_);
-  if (options_.cancel.stop_requested()) return RunCallback(done_, absl::OkStatus());
+  if (!thrown_.ok()) return Finish(thrown_);
+  if (options_.cancel.stop_requested()) return Finish(absl::OkStatus());
   Election(core_).Campaign(options_,
                            [self = shared_from_this()](absl::StatusOr<Leadership> answer) {
                              self->OnAnswer(std::move(answer));
@@ -59,20 +56,22 @@ void Campaigning::Campaign() {
 
 void Campaigning::OnAnswer(absl::StatusOr<Leadership> answer) {
   if (answer.ok()) {
-    backoff_.Reset();
     // The next campaign starts when `lead_` has returned, and `again` was called or dropped.
-    const std::shared_ptr<void> term(nullptr,
-                                     [self = shared_from_this()](void*) { self->PostCampaign(); });
+    const std::shared_ptr<void> term(
+        nullptr, [self = shared_from_this(), watch = rules_.BeginTerm(*answer)](void*) {
+          watch->ReportLoss();
+          self->PostCampaign(/*after_term=*/true);
+        });
     thrown_ = RunCatching("the leader's function", [&] {
       lead_(*std::move(answer), [again = term]() mutable { again.reset(); });
     });
     return;
   }
   const bool cancelled = answer.status().code() == absl::StatusCode::kCancelled;
-  if (cancelled && options_.cancel.stop_requested()) return RunCallback(done_, absl::OkStatus());
+  if (cancelled && options_.cancel.stop_requested()) return Finish(absl::OkStatus());
   const std::optional<absl::Duration> pause =
-      cancelled ? std::nullopt : backoff_.PauseAfter(answer.status());
-  if (!pause.has_value()) return RunCallback(done_, answer.status());
+      cancelled ? std::nullopt : rules_.PauseAfter(answer.status());
+  if (!pause.has_value()) return Finish(answer.status());
   PauseFor(*pause);
 }
 
@@ -84,7 +83,7 @@ void Campaigning::PauseFor(absl::Duration pause) {
     pause_ = loop.At(loop.Now() + pause, [self = shared_from_this()] { self->EndPause(); });
   }
   // If the stop request came before paused_ was set, its hook found no pause to end. End it here.
-  if (stop_.token().stop_requested()) loop.Post([self = shared_from_this()] { self->EndPause(); });
+  if (rules_.stop().stop_requested()) loop.Post([self = shared_from_this()] { self->EndPause(); });
 }
 
 // Starts the next campaign. Runs when the backoff timer fires, or earlier on a stop request.

@@ -44,10 +44,10 @@ template <typename T>
 constexpr bool kIsAttemptCommand = kIsOneOf<T, FinishAttempt, Checkpoint, Extend>;
 
 absl::Status NotCurrent(absl::string_view key, Revision token, absl::string_view why) {
-  return absl::AbortedError(absl::StrCat(
+  return WithOwnershipLost(absl::AbortedError(absl::StrCat(
       "attempt ", token, " at '", key,
       "' is no longer current (taken over, broken or finished), so this call stored nothing (", why,
-      ")"));
+      ")")));
 }
 
 // Describes an operation for error messages: "the release of invoices/42".
@@ -104,6 +104,7 @@ absl::Status RefusalStatus(const Operation& operation, const Reply& reply) {
   return std::visit(
       [&reply]<typename T>(const T& one) {
         if constexpr (kIsAttemptCommand<T>) return NotCurrent(one.key, one.token, reply.message);
+        if constexpr (kIsHolderCommand<T>) return WithOwnershipLost(RefusalStatus(reply));
         return RefusalStatus(reply);
       },
       operation);
@@ -114,8 +115,8 @@ absl::Status NotDoneStatus(const Operation& operation, const absl::Status& why) 
       [&why]<typename T>(const T& one) {
         if constexpr (kIsAttemptCommand<T>) return NotCurrent(one.key, one.token, why.message());
         if constexpr (kIsHolderCommand<T>) {
-          return absl::NotFoundError(
-              absl::StrCat(one.name, " was not held any more: ", why.message()));
+          return WithOwnershipLost(absl::NotFoundError(
+              absl::StrCat(one.name, " was not held any more: ", why.message())));
         }
         return why;
       },
@@ -142,8 +143,8 @@ absl::Status RefusalStatus(const Reply& reply) {
     case ReplyCode::kOk:
       return absl::InternalError("the cluster's reply has the wrong type for this command");
     case ReplyCode::kSessionEnded:
-      return absl::FailedPreconditionError(
-          absl::StrCat(reply.message, "; further calls need a new session"));
+      return WithOwnershipLost(absl::FailedPreconditionError(
+          absl::StrCat(reply.message, "; further calls need a new session")));
     case ReplyCode::kWrongKey:
       return absl::PermissionDeniedError(reply.message);
     case ReplyCode::kInvalid:
@@ -231,8 +232,8 @@ std::string DescribeAttempt(const AttemptInProgress& progress) {
 
 absl::Status BrokenStatus(absl::string_view what, absl::string_view name, absl::string_view by) {
   by = absl::StripSuffix(by, ": ");  // `by` ends in ": " if the break had no reason
-  return absl::AbortedError(
-      absl::StrCat(what, name, " was ", by.empty() ? "broken by an administrator" : by));
+  return WithOwnershipLost(absl::AbortedError(
+      absl::StrCat(what, name, " was ", by.empty() ? "broken by an administrator" : by)));
 }
 
 absl::Status ShutDownStatus() { return absl::CancelledError("this coordinator was shut down"); }

@@ -87,6 +87,18 @@ absl::Status Grant::status() const {
   return BrokenStatus("", name_, by);
 }
 
+void Grant::Disown(std::string how) {
+  if (!Valid()) return;
+  std::optional<std::stop_source> to_fire;
+  core_->WithGrants([&](GrantList&) {
+    if (released() || broken_.load(std::memory_order_acquire)) return;
+    broken_by_ = std::make_unique<const std::string>(std::move(how));
+    broken_.store(true, std::memory_order_release);
+    to_fire = lost_;
+  });
+  if (to_fire.has_value()) to_fire->request_stop();
+}
+
 absl::Status WhyNotGranted(const Call& call, const absl::StatusOr<Reply>& answer) {
   if (!answer.ok()) return answer.status();
   if (std::holds_alternative<LockGranted>(answer->result)) return absl::OkStatus();

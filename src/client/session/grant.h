@@ -50,6 +50,9 @@ class Grant {
   std::stop_token lost();
   // OK while Valid(). Otherwise kAborted if the grant was revoked, or else the session's status.
   absl::Status status() const;
+  // Makes a valid grant count as revoked in this process, although the cluster still holds it.
+  // `how` follows "NAME was " in status().
+  void Disown(std::string how);
 
   // Marks the grant as released or handed over. The handle is then empty, and the session's loss no
   // longer fires lost(). Returns false if the grant was already marked.

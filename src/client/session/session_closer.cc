@@ -131,8 +131,8 @@ void SessionCloser::Call(Backend& backend, absl::Duration timeout, StatusDone do
                  if (std::holds_alternative<SessionClosed>(answer->result)) {
                    return std::move(done)(absl::OkStatus());
                  }
-                 std::move(done)(absl::NotFoundError(absl::StrCat(
-                     "the session had ended before it was closed: ", answer->message)));
+                 std::move(done)(WithOwnershipLost(absl::NotFoundError(absl::StrCat(
+                     "the session had ended before it was closed: ", answer->message))));
                });
 }
 

@@ -155,8 +155,9 @@ void SessionCore::Close(absl::Duration timeout, StatusDone done) {
     End(Cause::kExpired, status());
   }
   if (state_.load() == SessionState::kExpired) {
-    return callbacks_->Refuse(std::move(done),
-                              absl::NotFoundError("the session was lost before it was closed"));
+    return callbacks_->Refuse(
+        std::move(done),
+        WithOwnershipLost(absl::NotFoundError("the session was lost before it was closed")));
   }
   EndOrConfirm(Cause::kClosed, timeout, std::move(done));
 }
@@ -170,7 +171,7 @@ void SessionCore::EndOrConfirm(Cause cause, absl::Duration timeout, StatusDone d
   if (done != nullptr) closer_->Confirm(backend_, timeout, std::move(done));
 }
 
-void SessionCore::End(Cause cause, const absl::Status& why, absl::Duration timeout,
+void SessionCore::End(Cause cause, const absl::Status& reason, absl::Duration timeout,
                       StatusDone* done) {
   const bool lost = cause == Cause::kExpired || cause == Cause::kEndedByCluster;
   std::vector<Ended> calls;
@@ -179,9 +180,12 @@ void SessionCore::End(Cause cause, const absl::Status& why, absl::Duration timeo
   // This copy keeps their destructors from running under the mutex.
   std::vector<std::shared_ptr<Watcher>> watchers;
   bool close = false;
+  absl::Status why = WithOwnershipLost(reason);
   {
     const std::lock_guard lock(mutex_);
     if (!usable()) return;
+    if (cause == Cause::kEndedByCluster)
+      why = WithOwnershipLost({why.code(), absl::StrCat(why.message(), DescribeStall())});
     if (id() == 0 || cause == Cause::kEndedByCluster) {
       closer_->Skip();
     } else if (MustExpireForLockDelay()) {
@@ -208,6 +212,7 @@ void SessionCore::End(Cause cause, const absl::Status& why, absl::Duration timeo
   // their locks.
   if (cause != Cause::kClosed) lost_.request_stop();
   for (std::stop_source& holder : holders) holder.request_stop();
+  if (!InForkedChild()) ended_.request_stop();
   if (id() != 0) backend_->Unlisten(id());
   if (close) {
     // Keep the unanswered outcomes and releases alive, so that the backend resends them before the

@@ -10,6 +10,7 @@
 #include <memory>
 #include <mutex>
 #include <stop_token>
+#include <string>
 #include <utility>
 #include <vector>
 
@@ -70,6 +71,8 @@ class SessionCore : public std::enable_shared_from_this<SessionCore> {
   absl::Duration remaining() const;
   absl::Duration ttl() const;
   std::stop_token lost() const { return lost_.get_token(); }
+  // Fires after lost(), and also after Close.
+  std::stop_token ended() const { return ended_.get_token(); }
   // Returns `limit` plus twice the round-trip time of the last renewal or of the opening. Used for
   // the timeouts that callers cannot choose, so that calls to a slow or distant cluster still
   // succeed.
@@ -136,7 +139,7 @@ class SessionCore : public std::enable_shared_from_this<SessionCore> {
   // The only function that ends a session: stops renewals, fails the pending calls, and sends a
   // close if one is needed. Does nothing if the session has already ended. If End() sends a close,
   // it moves `*done` out and passes it to SessionCloser::Send.
-  void End(Cause cause, const absl::Status& why, absl::Duration timeout = {},
+  void End(Cause cause, const absl::Status& reason, absl::Duration timeout = {},
            StatusDone* done = nullptr);
   // True if the lease has expired and some request of the session had a lock_delay. The client then
   // sends no release or close, because either would free the lock without the delay. Under mutex_.
@@ -149,6 +152,8 @@ class SessionCore : public std::enable_shared_from_this<SessionCore> {
   void ArmTimer();  // under mutex_
   void OnTimer();
   absl::Status WhyOver() const;  // under mutex_; OK while the lease lasts
+  // The end of a message, if a renewal is long overdue because the Loop did not run. Else empty.
+  std::string DescribeStall() const;  // under mutex_
   void SendRenewal(std::unique_lock<AdaptiveMutex> lock);
   void OnRenewalAnswer(std::uint64_t attempt, const std::vector<Sequence>& sent_acks,
                        absl::StatusOr<Reply> answer);
@@ -192,6 +197,7 @@ class SessionCore : public std::enable_shared_from_this<SessionCore> {
   std::atomic<SessionState> state_{SessionState::kSafe};
   std::atomic<std::int64_t> round_trip_ns_{0};  // of the last renewal or the opening
   std::stop_source lost_;
+  std::stop_source ended_;
 
   mutable AdaptiveMutex mutex_;
   std::vector<std::shared_ptr<Watcher>> watchers_;

@@ -45,10 +45,20 @@ absl::Status SessionCore::WhyOver() const {
   mutex_.RequireHeld();
   if (!usable()) return end_status_;
   if (!lease_.Over(loop().Now())) return absl::OkStatus();
-  return absl::FailedPreconditionError(
+  return WithOwnershipLost(absl::FailedPreconditionError(
       absl::StrCat("session ", id(), " was lost: its lease expired before a renewal was answered",
                    renewal_refusal_.ok() ? "" : absl::StrCat(" (", renewal_refusal_.message(), ")"),
-                   "; further calls need a new session"));
+                   "; further calls need a new session", DescribeStall())));
+}
+
+std::string SessionCore::DescribeStall() const {
+  mutex_.RequireHeld();
+  const Instant now = loop().Now();
+  if (id() == 0 || !now.Reached(lease_.next_attempt().PlusNs(lease_.ttl_ns() / 4))) return "";
+  const absl::Duration late = absl::Nanoseconds(now.HolderElapsedNs(lease_.next_attempt()));
+  return absl::StrCat(". The client's event loop did not run for at least ",
+                      absl::FormatDuration(absl::Floor(late, absl::Milliseconds(100))),
+                      ": a callback has blocked it, or the process was paused");
 }
 
 void SessionCore::SendRenewal(std::unique_lock<AdaptiveMutex> lock) {

@@ -20,7 +20,7 @@ using groups_internal::GroupNames;
 // Enough for kPartitionsMax partitions with values of 4 KiB.
 constexpr std::uint32_t kReadsPerGroup = 400;
 // Enough for 15,000 members with short values.
-constexpr std::uint32_t kReadsOfMembers = 16;
+constexpr std::uint32_t kReadsOfMembers = 32;
 // A list begins no further group after this many reads, or after this many holders.
 constexpr std::uint32_t kReadsPerList = 300;
 constexpr std::size_t kHoldersPerList = 10'000;
@@ -106,7 +106,7 @@ class Reader : public std::enable_shared_from_this<Reader> {
     }
     group().partitions = partitions;
     if (WantsOwners()) Take(std::move(page));
-    query_ = {.name = names_.members()};
+    query_ = {.name = names_.members(), .by_prefix = true};  // with their notes
     Ask(query_, &Reader::OnMembers);
   }
 

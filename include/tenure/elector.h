@@ -1,0 +1,97 @@
+// An Elector campaigns for as long as it lives, and runs a function while this process leads
+// (docs/elections.md).
+//
+//   tenure::Elector elector(coordinator, "scheduler", {.value = "host-7:9000"},
+//                           [](tenure::Leadership& leadership) {
+//                             do RunOneRound(leadership.term());
+//                             while (!leadership.AwaitStop(absl::Seconds(1)));
+//                           });
+#ifndef TENURE_ELECTOR_H_
+#define TENURE_ELECTOR_H_
+
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <optional>
+#include <string>
+
+#include "absl/functional/any_invocable.h"
+#include "absl/status/status.h"
+#include "absl/time/time.h"
+#include "tenure/arguments.h"
+#include "tenure/coordinator.h"
+#include "tenure/election.h"
+
+namespace tenure {
+
+struct ElectorOptions {
+  // These four fields mean the same as in CampaignOptions.
+  std::string value = {};
+  std::uint32_t priority = 0;
+  absl::Duration drain_timeout = absl::Seconds(10);
+  absl::Duration restart_delay = absl::Seconds(1);
+  // Gets each new leader, also this process, and each new value. It gets std::nullopt when the
+  // election loses its leader. It runs on a thread of the Elector, and may block. If it falls far
+  // behind, it misses some leaders. May be null.
+  std::function<void(const std::optional<ElectedLeader>&)> on_leader = nullptr;
+  // Gets each error: those of CampaignOptions::on_error, an exception of your functions as
+  // kUnknown, and the error of status(). It runs on any thread, but only once at a time. It must
+  // not block or throw. May be null.
+  std::function<void(const absl::Status&)> on_error = nullptr;
+};
+
+// Thread-safe. Has two threads, and uses the coordinator's implicit session.
+class Elector {
+ public:
+  // Returns at once. Do not call it in a callback.
+  //
+  // `lead` runs once for each term, on a thread of the Elector, and may block. It should return
+  // soon after Leadership::stop() has fired. It must not move the Leadership. When it returns or
+  // throws, the Elector resigns and campaigns again. Without `lead`, each term lasts until stop()
+  // fires.
+  //
+  // `lead` may begin before the constructor returns. So declare an Elector after all members that
+  // your functions use.
+  Elector(Coordinator coordinator, TextArg name, ElectorOptions options = {},
+          absl::AnyInvocable<void(Leadership&)> lead = nullptr);
+  Elector(const Elector&) = delete;
+  Elector& operator=(const Elector&) = delete;
+  // Fires Leadership::stop(), waits for `lead` and `on_leader` to return, and resigns. The
+  // leadership stays valid meanwhile, for up to `drain_timeout`. Waits up to 2 s for each answer of
+  // the cluster. None of your functions runs afterwards.
+  //
+  // Inside one of your functions, or in another callback, it cannot wait. `lead` and `on_leader`
+  // then end in the background.
+  ~Elector();
+
+  // True while this process certainly leads; see Leadership::Valid. Does not use the network.
+  bool IsLeader() const { return term() != 0; }
+  // The fencing token of this process's term. 0 unless IsLeader().
+  Revision term() const;
+  // The leader that the Elector has last heard of. It can be out of date, for example in an outage.
+  // So use it to redirect clients, and IsLeader() to decide whether to act.
+  std::optional<ElectedLeader> leader() const;
+
+  // Ends this process's term or campaign as the destructor does, but returns at once. The Elector
+  // campaigns again `stay_out` after it has resigned. A later call replaces that time, so
+  // StepDown() ends an infinite one. A negative time counts as zero.
+  void StepDown(DurationArg stay_out = absl::ZeroDuration());
+
+  // OK while the Elector campaigns, leads or stays out, also in an outage. Otherwise it has ended:
+  //   kCancelled           The coordinator was shut down
+  //   kInvalidArgument     The name or an option is not allowed
+  //   kFailedPrecondition  The coordinator is empty, the Elector was made in a callback, or this is
+  //                        a child of fork()
+  //   kResourceExhausted   No thread could be started
+  // After other errors, such as kPermissionDenied, the Elector tries again every 5 s.
+  absl::Status status() const;
+
+ private:
+  class Core;  // src/client/elector.cc
+
+  std::shared_ptr<Core> core_;
+};
+
+}  // namespace tenure
+
+#endif  // TENURE_ELECTOR_H_

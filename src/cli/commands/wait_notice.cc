@@ -1,0 +1,29 @@
+#include "cli/commands/wait_notice.h"
+
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "cli/commands/connection.h"
+#include "cli/io/escape.h"
+#include "tenure/backend.h"
+
+namespace tenure::cli {
+
+WaitNotice::WaitNotice(Coordinator coordinator, const char* subcommand, std::string what,
+                       absl::Duration limit)
+    : coordinator_(std::move(coordinator)) {
+  constexpr absl::Duration kNoticeAfter = absl::Seconds(4);
+  constexpr absl::Duration kShortLimit = absl::Seconds(10);
+  if (limit <= kShortLimit) return;
+  auto say = [subcommand, what = std::move(what), waits = waits_](const absl::Status& ready) {
+    if (!*waits) return;
+    Complain(subcommand,
+             Escaped(absl::StrCat("waits for ", what, ready.ok() ? "" : ": ", ready.message())));
+  };
+  Loop& loop = coordinator_.backend()->loop();
+  timer_ = loop.At(loop.Now() + kNoticeAfter, [asked = coordinator_, say = std::move(say)] {
+    asked.CheckReady(absl::Seconds(1), say);
+  });
+}
+
+}  // namespace tenure::cli

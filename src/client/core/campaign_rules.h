@@ -1,0 +1,54 @@
+// What both forms of Election::Run share: when to stop, how long to pause, and what to report.
+#ifndef TENURE_CLIENT_CORE_CAMPAIGN_RULES_H_
+#define TENURE_CLIENT_CORE_CAMPAIGN_RULES_H_
+
+#include <memory>
+#include <optional>
+#include <stop_token>
+
+#include "absl/status/status.h"
+#include "absl/time/time.h"
+#include "client/core/handle_core.h"
+#include "client/core/term.h"
+#include "client/waiting/error_reporter.h"
+#include "client/waiting/stop_hook.h"
+#include "tenure/election.h"
+
+namespace tenure::client_internal {
+
+// One thread at a time may call it.
+class CampaignRules {
+ public:
+  // OK, or why Run refuses the handle or the options.
+  static absl::Status Check(const HandleCore& core, const CampaignOptions& options);
+
+  // `core` and `options` must outlive this object.
+  CampaignRules(const HandleCore& core, const CampaignOptions& options);
+  ~CampaignRules() { EndReports(); }
+
+  // Fires on options.cancel, and on the coordinator's shutdown.
+  std::stop_token stop() const { return stop_.token(); }
+  std::shared_ptr<Term> BeginTerm(const Leadership& leadership);
+  // The pause after the last term has ended.
+  absl::Duration PauseAfterTerm() const;
+  // The pause after a campaign that failed with `why`, or nullopt if a retry cannot help. Reports
+  // an error that gets a pause.
+  std::optional<absl::Duration> PauseAfter(const absl::Status& why);
+  // `on_error` does not run after this.
+  void EndReports();
+
+ private:
+  class TroubleWatch;
+
+  const HandleCore& core_;
+  const CampaignOptions& options_;
+  const EitherStop stop_;
+  const std::shared_ptr<ErrorReporter> reporter_;
+  std::shared_ptr<TroubleWatch> trouble_watch_;
+  absl::Duration backoff_;
+  Instant term_began_;
+};
+
+}  // namespace tenure::client_internal
+
+#endif  // TENURE_CLIENT_CORE_CAMPAIGN_RULES_H_

@@ -1,0 +1,66 @@
+// The state that a Leadership shares with its commands in flight.
+#ifndef TENURE_CLIENT_CORE_LEAD_STATE_H_
+#define TENURE_CLIENT_CORE_LEAD_STATE_H_
+
+#include <atomic>
+#include <mutex>
+#include <optional>
+#include <stop_token>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "client/core/ownership.h"
+#include "client/session/grant.h"
+#include "client/waiting/stop_hook.h"
+#include "tenure/election.h"
+
+namespace tenure::client_internal {
+
+inline std::optional<ElectedLeader> LeaderOf(const LockHolder& holder) {
+  if (holder.session == 0) return std::nullopt;
+  return ElectedLeader{holder.value, holder.token, holder.session, holder.label};
+}
+
+// Thread-safe.
+//
+// A leader that hands over stops acting at once: its successor may lead before the answer arrives.
+// If the hand-over is refused, the Leadership becomes valid again. If the Leadership was destroyed
+// meanwhile, the answer's handler resigns.
+class LeadState {
+ public:
+  Ownership lead;
+  // Only one Proclaim may be in flight, so that a delayed Proclaim cannot overwrite a newer value.
+  std::atomic<bool> proclaiming{false};
+
+  std::string value() const {
+    const std::lock_guard<std::mutex> lock(mutex_);
+    return value_;
+  }
+  void set_value(std::string value) {
+    const std::lock_guard<std::mutex> lock(mutex_);
+    value_ = std::move(value);
+  }
+
+  // Leadership::stop(). The first call links it to its causes, because many leaders never ask.
+  std::stop_token StopOf(Grant& grant) {
+    if (!linked_.exchange(true)) {
+      for (const std::stop_token& cause :
+           {grant.lost(), grant.core()->ended(), grant.core()->group()->ending()})
+        links_.push_back(StopHook::Forward(cause, stop_));
+    }
+    return stop_.get_token();
+  }
+  void Stop() { stop_.request_stop(); }
+
+ private:
+  mutable std::mutex mutex_;
+  std::string value_;
+  std::stop_source stop_;
+  std::atomic<bool> linked_{false};
+  std::vector<StopHook> links_;
+};
+
+}  // namespace tenure::client_internal
+
+#endif  // TENURE_CLIENT_CORE_LEAD_STATE_H_

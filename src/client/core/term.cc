@@ -1,0 +1,46 @@
+#include "client/core/term.h"
+
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "client/core/lead_state.h"
+#include "client/session/grant.h"
+
+namespace tenure::client_internal {
+
+std::shared_ptr<Term> Term::Watch(const Leadership& leadership, const std::stop_token& stop,
+                                  absl::Duration drain_timeout,
+                                  std::shared_ptr<ErrorReporter> reporter) {
+  std::shared_ptr<Term> term(new Term());
+  term->grant_ = leadership.grant_;
+  term->state_ = leadership.state_;
+  term->reporter_ = std::move(reporter);
+  term->on_lost_ = {leadership.lost(), [weak = term->weak_from_this()] {
+                      if (const auto self = weak.lock()) self->ReportLoss();
+                    }};
+  term->on_stop_ = {stop, [weak = term->weak_from_this(), drain_timeout] {
+                      if (const auto self = weak.lock()) self->BeginDrain(drain_timeout);
+                    }};
+  return term;
+}
+
+void Term::ReportLoss() {
+  if (grant_->core()->InForkedChild()) return;
+  const absl::Status status = grant_->status();
+  if (!status.ok() && !reported_.exchange(true)) reporter_->Report(status);
+}
+
+void Term::BeginDrain(absl::Duration timeout) {
+  if (grant_->core()->InForkedChild()) return;
+  Loop& loop = grant_->core()->loop();
+  drained_ = loop.At(loop.Now() + timeout, [weak = weak_from_this(), timeout] {
+    if (const auto self = weak.lock()) {
+      self->grant_->Disown(absl::StrCat("given up, because its work went on for ",
+                                        absl::FormatDuration(timeout),
+                                        " after it was told to stop"));
+    }
+  });
+  state_->Stop();
+}
+
+}  // namespace tenure::client_internal

@@ -1,0 +1,44 @@
+// Watches one leadership of Election::Run. It passes the run's stop request on, limits the drain,
+// and reports a loss.
+#ifndef TENURE_CLIENT_CORE_TERM_H_
+#define TENURE_CLIENT_CORE_TERM_H_
+
+#include <atomic>
+#include <memory>
+#include <stop_token>
+
+#include "absl/time/time.h"
+#include "client/waiting/error_reporter.h"
+#include "client/waiting/stop_hook.h"
+#include "tenure/election.h"
+#include "tenure/loop.h"
+
+namespace tenure::client_internal {
+
+// Thread-safe.
+class Term : public std::enable_shared_from_this<Term> {
+ public:
+  // Keep the result until the user's function has ended.
+  static std::shared_ptr<Term> Watch(const Leadership& leadership, const std::stop_token& stop,
+                                     absl::Duration drain_timeout,
+                                     std::shared_ptr<ErrorReporter> reporter);
+  // Reports once that the leadership was lost, if it was. The clocks can show that before lost()
+  // fires.
+  void ReportLoss();
+
+ private:
+  Term() = default;
+  void BeginDrain(absl::Duration timeout);
+
+  std::shared_ptr<Grant> grant_;  // first, because it keeps the timer's Loop alive
+  std::shared_ptr<LeadState> state_;
+  std::shared_ptr<ErrorReporter> reporter_;
+  std::atomic<bool> reported_{false};
+  TimerHandle drained_;
+  StopHook on_lost_;
+  StopHook on_stop_;
+};
+
+}  // namespace tenure::client_internal
+
+#endif  // TENURE_CLIENT_CORE_TERM_H_

@@ -1,0 +1,212 @@
+// One thread calls Election::Run, and the other one Observer::Next.
+#include "tenure/elector.h"
+
+#include <mutex>
+#include <stop_token>
+#include <utility>
+
+#include "base/user_threads.h"
+#include "client/core/lead_state.h"
+#include "client/session/session_group.h"
+#include "client/waiting/blocking.h"
+#include "client/waiting/error_reporter.h"
+#include "client/waiting/stop_hook.h"
+#include "client/waiting/user_code.h"
+#include "tenure/errors.h"
+
+namespace tenure {
+
+// The threads share this object with the Elector, because they may outlive it.
+class Elector::Core : public std::enable_shared_from_this<Core> {
+ public:
+  Core(Coordinator coordinator, TextArg name, ElectorOptions options,
+       absl::AnyInvocable<void(Leadership&)> lead)
+      : coordinator_(std::move(coordinator)),
+        election_(coordinator_.election(name)),
+        options_(std::move(options)),
+        lead_(std::move(lead)),
+        reporter_(options_.on_error) {}
+
+  void Start() {
+    absl::Status status = Refusal();
+    if (status.ok()) status = client_internal::MayBlock(loop());
+    if (status.ok()) status = StartOwnThread(observing_, &Core::Observe);
+    if (status.ok()) status = StartOwnThread(campaigning_, &Core::Campaign);
+    if (!status.ok()) Fail(status);
+  }
+
+  void End() {
+    if (!Refusal().ok()) return;
+    const bool may_wait = calling_ != this && !loop().OnLoop();
+    ending_.request_stop();
+    if (may_wait) {
+      campaigning_.Join();
+      observing_.Join();
+    }
+    reporter_.Close();
+  }
+
+  // An empty handle or a forked child. No thread runs then, and the mutex may be locked for ever.
+  absl::Status Refusal() const {
+    return client_internal::HandleRefusal(coordinator_.sessions().get());
+  }
+
+  Revision term() const {
+    const std::lock_guard<std::mutex> lock(mutex_);
+    return leadership_ != nullptr && leadership_->Valid() ? leadership_->term() : 0;
+  }
+  std::optional<ElectedLeader> leader() const {
+    const std::lock_guard<std::mutex> lock(mutex_);
+    return leader_;
+  }
+  absl::Status status() const {
+    const std::lock_guard<std::mutex> lock(mutex_);
+    return status_;
+  }
+
+  void StepDown(absl::Duration stay_out) {
+    std::unique_lock<std::mutex> lock(mutex_);
+    stay_out_ = stay_out;
+    std::stop_source round = std::exchange(round_, std::stop_source());
+    lock.unlock();
+    round.request_stop();
+  }
+
+ private:
+  static constexpr absl::Duration kPauseAfterRefusal = absl::Seconds(5);
+  static constexpr absl::Duration kResignTimeout = absl::Seconds(2);
+
+  Loop& loop() const { return coordinator_.backend()->loop(); }
+
+  absl::Status StartOwnThread(UserThread& thread, void (Core::*main)()) {
+    return thread.Start(loop(), [self = shared_from_this(), main] {
+      calling_ = self.get();
+      ((*self).*main)();
+    });
+  }
+
+  void Report(const absl::Status& error) {
+    const Core* const outer = std::exchange(calling_, this);
+    reporter_.Report(error);
+    calling_ = outer;
+  }
+
+  void Fail(const absl::Status& why) {
+    {
+      const std::lock_guard<std::mutex> lock(mutex_);
+      status_ = why;
+    }
+    ending_.request_stop();
+    Report(why);
+  }
+
+  void Campaign() {
+    while (!ending_.stop_requested()) {
+      std::unique_lock<std::mutex> lock(mutex_);
+      const absl::Duration stay_out = std::exchange(stay_out_, absl::ZeroDuration());
+      const client_internal::EitherStop round(round_.get_token(), ending_.get_token());
+      lock.unlock();
+      Sleep(stay_out, round.token());
+      const absl::Status ended =
+          election_.Run({.value = options_.value,
+                         .priority = options_.priority,
+                         .cancel = round.token(),
+                         .drain_timeout = options_.drain_timeout,
+                         .restart_delay = options_.restart_delay,
+                         .on_error = [this](const absl::Status& error) { Report(error); }},
+                        [this](Leadership& leadership) { Lead(leadership); });
+      if (absl::IsCancelled(ended) || absl::IsInvalidArgument(ended)) return Fail(ended);
+      Report(ended);
+      if (!ended.ok()) Sleep(kPauseAfterRefusal, round.token());
+    }
+  }
+
+  void Sleep(absl::Duration duration, const std::stop_token& stop) const {
+    const client_internal::EitherStop either(stop, coordinator_.sessions()->ending());
+    SleepUnlessStopped(loop(), duration, either.token());
+  }
+
+  void Lead(Leadership& leadership) {
+    if (!leadership.stop().stop_requested()) {
+      SetLeadership(&leadership);
+      Report(client_internal::RunCatching("the leader's function", [&] {
+        lead_ == nullptr ? void(leadership.AwaitStop()) : lead_(leadership);
+      }));
+      SetLeadership(nullptr);
+    }
+    // Run would resign in the background, but the process may be about to exit.
+    const absl::Status resigned = leadership.Resign(kResignTimeout);
+    if (KindOf(resigned) != ErrorKind::kRefused) Report(resigned);
+  }
+
+  void SetLeadership(const Leadership* leadership) {
+    const std::lock_guard<std::mutex> lock(mutex_);
+    leadership_ = leadership;
+  }
+
+  // The campaign meets the same errors, and reports them.
+  void Observe() {
+    Observer observer = election_.Observe();
+    while (!ending_.stop_requested()) {
+      const absl::StatusOr<News> news =
+          observer.Next(absl::InfiniteDuration(), ending_.get_token());
+      if (absl::IsCancelled(news.status())) return;
+      news.ok() ? OnLeader(client_internal::LeaderOf(news->holder))
+                : Sleep(absl::Seconds(1), ending_.get_token());
+    }
+  }
+
+  void OnLeader(const std::optional<ElectedLeader>& leader) {
+    {
+      const std::lock_guard<std::mutex> lock(mutex_);
+      if (std::exchange(leader_, leader) == leader) return;
+    }
+    if (options_.on_leader)
+      Report(client_internal::RunCatching("on_leader", [&] { options_.on_leader(leader); }));
+  }
+
+  // The Elector whose thread or whose `on_error` this thread is in.
+  static inline thread_local const Core* calling_ = nullptr;
+
+  const Coordinator coordinator_;
+  Election election_;
+  const ElectorOptions options_;
+  absl::AnyInvocable<void(Leadership&)> lead_;
+  client_internal::ErrorReporter reporter_;
+  std::stop_source ending_;
+  UserThread campaigning_;
+  UserThread observing_;
+
+  mutable std::mutex mutex_;  // guards the rest
+  absl::Status status_;
+  const Leadership* leadership_ = nullptr;
+  std::optional<ElectedLeader> leader_;
+  std::stop_source round_;  // stopped and replaced by StepDown
+  absl::Duration stay_out_;
+};
+
+Elector::Elector(Coordinator coordinator, TextArg name, ElectorOptions options,
+                 absl::AnyInvocable<void(Leadership&)> lead)
+    : core_(std::make_shared<Core>(std::move(coordinator), name, std::move(options),
+                                   std::move(lead))) {
+  core_->Start();
+}
+
+Elector::~Elector() { core_->End(); }
+
+Revision Elector::term() const { return core_->Refusal().ok() ? core_->term() : 0; }
+
+std::optional<ElectedLeader> Elector::leader() const {
+  return core_->Refusal().ok() ? core_->leader() : std::nullopt;
+}
+
+void Elector::StepDown(DurationArg stay_out) {
+  if (core_->Refusal().ok()) core_->StepDown(stay_out);
+}
+
+absl::Status Elector::status() const {
+  const absl::Status refusal = core_->Refusal();
+  return refusal.ok() ? core_->status() : refusal;
+}
+
+}  // namespace tenure

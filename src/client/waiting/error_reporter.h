@@ -1,0 +1,38 @@
+// Passes errors from any thread to a user's `on_error`, one at a time.
+#ifndef TENURE_CLIENT_WAITING_ERROR_REPORTER_H_
+#define TENURE_CLIENT_WAITING_ERROR_REPORTER_H_
+
+#include <functional>
+#include <mutex>
+#include <utility>
+
+#include "absl/status/status.h"
+
+namespace tenure::client_internal {
+
+class ErrorReporter {
+ public:
+  explicit ErrorReporter(std::function<void(const absl::Status&)> on_error)
+      : on_error_(std::move(on_error)) {}
+
+  // Ignores OK.
+  void Report(const absl::Status& error) noexcept {
+    if (error.ok() || !on_error_) return;
+    const std::lock_guard<std::recursive_mutex> lock(mutex_);
+    if (!closed_) on_error_(error);
+  }
+  // Waits for a report on another thread, and drops all later ones.
+  void Close() {
+    const std::lock_guard<std::recursive_mutex> lock(mutex_);
+    closed_ = true;
+  }
+
+ private:
+  const std::function<void(const absl::Status&)> on_error_;
+  std::recursive_mutex mutex_;  // `on_error` may end the run, which closes this object
+  bool closed_ = false;
+};
+
+}  // namespace tenure::client_internal
+
+#endif  // TENURE_CLIENT_WAITING_ERROR_REPORTER_H_

@@ -1,0 +1,185 @@
+// Tests Elector, with the code of docs/elections.md: in the test kit, and on real threads.
+#include "tenure/elector.h"
+
+#include <gmock/gmock.h>
+
+#include <algorithm>
+#include <future>
+#include <memory>
+#include <optional>
+#include <stdexcept>
+#include <string>
+#include <vector>
+
+#include "tenure/local.h"
+#include "tenure/member.h"
+#include "tenure/testing/world.h"
+#include "tests/support/status.h"
+
+namespace tenure::elector_test {
+namespace {
+
+using ::testing::ContainsRegex;
+using ::testing::ElementsAre;
+using ::testing::SizeIs;
+
+// ---- What the page's code calls
+
+std::vector<Revision> rounds;
+std::vector<std::string> logged;
+
+void RunDueJobs(Revision term) { rounds.push_back(term); }
+void LogError(const absl::Status& error) { logged.push_back(error.ToString()); }
+
+#include "scheduler_of_the_page.h"
+
+class ElectorTest : public ::testing::Test {
+ protected:
+  ElectorTest() {
+    rounds.clear();
+    logged.clear();
+    EXPECT_OK(a_.CheckReady(absl::Minutes(1)));
+  }
+  void Run(int seconds) { world_.RunFor(absl::Seconds(seconds)); }
+  std::string Leader(const char* name = "e") const {
+    return b_.election(name).Leader()->value_or(ElectedLeader()).value;
+  }
+
+  for_testing::World world_{1};
+  const std::unique_ptr<Member> member_ =
+      *world_.AddNode("n1").StartMember({.id = "n1", .cluster = "n1=n1:1", .assert_new = true});
+  for_testing::VirtualNode& node_ = world_.AddNode("a");
+  const Coordinator a_ = *node_.Open("tenure://n1:1");
+  const Coordinator b_ = *world_.AddNode("b").Open("tenure://n1:1");
+};
+
+TEST_F(ElectorTest, TheJobOfThePageRunsOnOneCopyThroughAPauseAndAnExit) {
+  const Scheduler first(a_, "first");
+  Run(1);
+  std::optional<Scheduler> second(std::in_place, b_, "second");
+  Run(9);
+  EXPECT_THAT(rounds, ::testing::AllOf(SizeIs(10), ::testing::Each(rounds.at(0))));
+  node_.Pause();
+  Run(15);
+  node_.Resume();
+  Run(5);
+  EXPECT_EQ(Leader("scheduler"), "second");
+  EXPECT_THAT(logged,
+              ElementsAre(ContainsRegex("event loop did not run.*a callback has blocked it")));
+  second.reset();
+  EXPECT_EQ(Leader("scheduler"), "first");
+  EXPECT_TRUE(std::is_sorted(rounds.begin(), rounds.end()));
+}
+
+TEST_F(ElectorTest, ReportsEachLeaderAndStaysOutAfterSteppingDown) {
+  std::vector<std::string> seen;
+  Elector a(a_, "e", {.value = "a", .on_leader = [&](const std::optional<ElectedLeader>& leader) {
+                        if (leader.has_value()) seen.push_back(leader->value);
+                      }});
+  Run(1);
+  Elector b(b_, "e", {.value = "b"});
+  Run(1);
+  EXPECT_TRUE(a.IsLeader() && !b.IsLeader());
+  EXPECT_EQ(b.leader().value_or(ElectedLeader()).term, a.term());
+  a.StepDown(absl::Minutes(1));
+  Run(1);
+  EXPECT_TRUE(b.IsLeader() && !a.IsLeader());
+  b.StepDown(absl::InfiniteDuration());
+  Run(58);
+  EXPECT_EQ(a.leader(), std::nullopt);
+  Run(2);
+  EXPECT_THAT(seen, ElementsAre("a", "b", "a"));
+  b.StepDown(absl::Seconds(-1));
+  Run(1);
+  a.StepDown();
+  Run(1);
+  EXPECT_TRUE(b.IsLeader());
+}
+
+TEST_F(ElectorTest, IsLeaderFollowsTheClocksWhileNoThreadRuns) {
+  const Elector elector(a_, "e");
+  Run(1);
+  node_.Pause();
+  EXPECT_TRUE(elector.IsLeader());
+  Run(10);
+  EXPECT_FALSE(elector.IsLeader());
+  node_.Resume();
+}
+
+TEST_F(ElectorTest, TheDestructorWaitsForTheLastWriteAndThenResigns) {
+  bool wrote = false;
+  std::optional<Elector> elector(std::in_place, a_, "e", ElectorOptions{.value = "a"},
+                                 [&](Leadership& leadership) {
+                                   leadership.AwaitStop();
+                                   node_.SleepFor(absl::Seconds(9));
+                                   wrote = leadership.Valid() && Leader() == "a";
+                                 });
+  Run(1);
+  elector.reset();
+  EXPECT_TRUE(wrote);
+  EXPECT_EQ(Leader(), "");
+}
+
+TEST_F(ElectorTest, AFunctionThatThrowsLeadsOnceInASecond) {
+  const Elector elector(a_, "e", {.on_error = LogError},
+                        [](Leadership&) { throw std::runtime_error("oops"); });
+  Run(10);
+  EXPECT_THAT(logged,
+              ::testing::AllOf(SizeIs(10), ::testing::Each(ContainsRegex("UNKNOWN.*oops"))));
+  EXPECT_OK(elector.status());
+}
+
+TEST_F(ElectorTest, AWrongAddressIsReported) {
+  const Elector elector(*node_.Open("tenure://nowhere:1"), "e", {.on_error = LogError});
+  Run(10);
+  EXPECT_THAT(logged, ::testing::Contains(ContainsRegex("UNAVAILABLE.*nowhere:1")));
+  EXPECT_OK(elector.status());
+}
+
+TEST_F(ElectorTest, EndsOnlyWhenNoRetryCanHelp) {
+  const Elector empty(Coordinator(), "e", {.on_error = LogError}), unnamed(a_, ""),
+      negative(a_, "e", {.drain_timeout = absl::Seconds(-1)});
+  Elector out(b_, "e");
+  out.StepDown(absl::InfiniteDuration());
+  Run(1);
+  EXPECT_OK(Coordinator(b_).Shutdown());
+  Run(1);
+  EXPECT_THAT(logged, ElementsAre(ContainsRegex("^FAILED_PRECONDITION")));
+  EXPECT_TRUE(absl::IsFailedPrecondition(empty.status()));
+  EXPECT_TRUE(absl::IsInvalidArgument(unnamed.status()));
+  EXPECT_TRUE(absl::IsInvalidArgument(negative.status()));
+  EXPECT_TRUE(absl::IsCancelled(out.status()));
+}
+
+TEST_F(ElectorTest, OfAKilledProcessCanBeDestroyed) {
+  const Elector b(b_, "e", {.value = "b"});
+  {
+    const Elector a(a_, "other");
+    Run(1);
+    node_.Kill();
+  }
+  Run(15);
+  EXPECT_EQ(*b_.election("other").Leader(), std::nullopt);
+  EXPECT_TRUE(b.IsLeader());
+}
+
+TEST(ElectorThreadsTest, ItsOwnFunctionMayDestroyIt) {
+  const Coordinator coordinator = *OpenLocal();
+  std::promise<void> made;
+  std::optional<Elector> elector;
+  const auto destroyed = std::make_shared<std::promise<void>>();
+  std::future<void> over = destroyed->get_future();
+  elector.emplace(coordinator, "e", ElectorOptions(),
+                  [&elector, ready = made.get_future(), destroyed](Leadership& leadership) {
+                    ready.wait();
+                    elector.reset();
+                    EXPECT_TRUE(leadership.AwaitStop());
+                    destroyed->set_value();
+                  });
+  made.set_value();
+  over.wait();
+  EXPECT_OK(coordinator.election("e").Campaign({.wait = absl::Minutes(1)}));
+}
+
+}  // namespace
+}  // namespace tenure::elector_test
