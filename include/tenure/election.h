@@ -144,8 +144,9 @@ struct CampaignOptions {
   // once does not flood the cluster.
   absl::Duration restart_delay = absl::Seconds(1);
   // Gets each error that does not end Run: a failed campaign, a lost leadership, and once in each
-  // outage the reason why the cluster does not answer. It runs on any thread, but only once at a
-  // time, and not after Run has ended. It must not block or throw. May be null.
+  // outage the reason why the cluster does not answer. It also hears if a new cluster grants
+  // nothing yet. It runs on any thread, but only once at a time, and not after Run has ended. It
+  // must not block or throw. May be null.
   std::function<void(const absl::Status&)> on_error = nullptr;
 };
 

@@ -30,9 +30,9 @@ struct ElectorOptions {
   std::uint32_t priority = 0;
   absl::Duration drain_timeout = absl::Seconds(10);
   absl::Duration restart_delay = absl::Seconds(1);
-  // Gets each new leader, also this process, and each new value. It gets std::nullopt when the
-  // election loses its leader. It runs on a thread of the Elector, and may block. If it falls far
-  // behind, it misses some leaders. May be null.
+  // Gets each new leader, also this process, and each new value. It gets std::nullopt when a term
+  // ends, even if the next one begins at once. It runs on a thread of the Elector, and may block.
+  // If it falls far behind, it misses some leaders. May be null.
   std::function<void(const std::optional<ElectedLeader>&)> on_leader = nullptr;
   // Gets each error: those of CampaignOptions::on_error, an exception of your functions as
   // kUnknown, and the error of status(). It runs on any thread, but only once at a time. It must
@@ -69,16 +69,18 @@ class Elector {
   // The fencing token of this process's term. 0 unless IsLeader().
   Revision term() const;
   // The leader that the Elector has last heard of. It can be out of date, for example in an outage.
-  // So use it to redirect clients, and IsLeader() to decide whether to act.
+  // It may even name this process while IsLeader() is false. So use it to redirect clients, and
+  // IsLeader() to decide whether to act.
   std::optional<ElectedLeader> leader() const;
 
   // Ends this process's term or campaign as the destructor does, but returns at once. The Elector
-  // campaigns again `stay_out` after it has resigned. A later call replaces that time, so
-  // StepDown() ends an infinite one. A negative time counts as zero.
+  // campaigns again `stay_out` after it has resigned, but no sooner than `restart_delay` allows. A
+  // later call replaces that time, so StepDown() ends an infinite one. A negative time counts as
+  // zero.
   void StepDown(DurationArg stay_out = absl::ZeroDuration());
 
   // OK while the Elector campaigns, leads or stays out, also in an outage. Otherwise it has ended:
-  //   kCancelled           The coordinator was shut down
+  //   kCancelled           The coordinator was shut down, or its member was stopped
   //   kInvalidArgument     The name or an option is not allowed
   //   kFailedPrecondition  The coordinator is empty, the Elector was made in a callback, or this is
   //                        a child of fork()

@@ -129,7 +129,7 @@ struct WorkOptions {
   // If two members have an equal claim to a partition, its present owner keeps it until the newer
   // member has been in the group for this long. So a process that crashes again and again wins no
   // tie. Afterwards, each group prefers other members, so that small groups spread over the hosts.
-  // With InfiniteDuration(), the earlier member always wins.
+  // If all members give InfiniteDuration(), the earlier member always wins.
   absl::Duration tie_delay = absl::Minutes(1);
 };
 
@@ -143,6 +143,7 @@ struct GroupMember {
   std::string id = {};      // WorkOptions::id
   // WorkOptions::partitions_max, or less while the member has no room.
   std::uint32_t partitions_max = kPartitionsMax;
+  bool failing = false;  // it takes fewer partitions for now, after Partition::Fail
 
   friend bool operator==(const GroupMember&, const GroupMember&) = default;
 };

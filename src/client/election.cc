@@ -83,7 +83,7 @@ std::stop_token Leadership::lost() const {
   return held() == nullptr ? std::stop_token() : grant_->lost();
 }
 absl::Status Leadership::status() const {
-  if (held() == nullptr) return client_internal::EmptyStatus();
+  if (held() == nullptr) return WithOwnershipLost(client_internal::EmptyStatus());
   absl::Status status = grant_->status();
   if (!status.ok() || state_->lead.owned()) return status;
   return WithOwnershipLost(absl::FailedPreconditionError(

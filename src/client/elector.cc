@@ -1,6 +1,7 @@
 // One thread calls Election::Run, and the other one Observer::Next.
 #include "tenure/elector.h"
 
+#include <algorithm>
 #include <mutex>
 #include <stop_token>
 #include <utility>
@@ -94,6 +95,7 @@ class Elector::Core : public std::enable_shared_from_this<Core> {
   void Fail(const absl::Status& why) {
     {
       const std::lock_guard<std::mutex> lock(mutex_);
+      if (!status_.ok()) return;
       status_ = why;
     }
     ending_.request_stop();
@@ -106,7 +108,7 @@ class Elector::Core : public std::enable_shared_from_this<Core> {
       const absl::Duration stay_out = std::exchange(stay_out_, absl::ZeroDuration());
       const client_internal::EitherStop round(round_.get_token(), ending_.get_token());
       lock.unlock();
-      Sleep(stay_out, round.token());
+      Sleep(std::max(stay_out, PauseAfterTerm()), round.token());
       const absl::Status ended =
           election_.Run({.value = options_.value,
                          .priority = options_.priority,
@@ -121,12 +123,19 @@ class Elector::Core : public std::enable_shared_from_this<Core> {
     }
   }
 
+  // Each StepDown begins a new Run, which knows nothing of the last term.
+  absl::Duration PauseAfterTerm() const {
+    if (!term_began_.has_value()) return absl::ZeroDuration();
+    return options_.restart_delay - absl::Nanoseconds(loop().Now().HolderElapsedNs(*term_began_));
+  }
+
   void Sleep(absl::Duration duration, const std::stop_token& stop) const {
     const client_internal::EitherStop either(stop, coordinator_.sessions()->ending());
     SleepUnlessStopped(loop(), duration, either.token());
   }
 
   void Lead(Leadership& leadership) {
+    term_began_ = loop().Now();
     if (!leadership.stop().stop_requested()) {
       SetLeadership(&leadership);
       Report(client_internal::RunCatching("the leader's function", [&] {
@@ -144,15 +153,23 @@ class Elector::Core : public std::enable_shared_from_this<Core> {
     leadership_ = leadership;
   }
 
-  // The campaign meets the same errors, and reports them.
   void Observe() {
     Observer observer = election_.Observe();
+    absl::StatusCode last = absl::StatusCode::kOk;
     while (!ending_.stop_requested()) {
       const absl::StatusOr<News> news =
           observer.Next(absl::InfiniteDuration(), ending_.get_token());
-      if (absl::IsCancelled(news.status())) return;
-      news.ok() ? OnLeader(client_internal::LeaderOf(news->holder))
-                : Sleep(absl::Seconds(1), ending_.get_token());
+      const bool repeats = std::exchange(last, news.status().code()) == news.status().code();
+      if (news.ok()) {
+        OnLeader(client_internal::LeaderOf(news->holder));
+      } else if (absl::IsCancelled(news.status())) {
+        // A member that has stopped cancels this wait, but wakes no thread that sleeps.
+        if (!ending_.stop_requested()) Fail(news.status());
+      } else {
+        // The campaign meets the other errors too, and reports them.
+        if (absl::IsResourceExhausted(news.status()) && !repeats) Report(news.status());
+        Sleep(absl::Seconds(1), ending_.get_token());
+      }
     }
   }
 
@@ -175,6 +192,7 @@ class Elector::Core : public std::enable_shared_from_this<Core> {
   client_internal::ErrorReporter reporter_;
   std::stop_source ending_;
   UserThread campaigning_;
+  std::optional<Instant> term_began_;  // for that thread alone
   UserThread observing_;
 
   mutable std::mutex mutex_;  // guards the rest

@@ -9,6 +9,7 @@
 #include "client/core/handle_core.h"
 #include "client/core/observer_core.h"
 #include "client/session/grant.h"
+#include "tenure/errors.h"
 #include "tenure/semaphore.h"
 
 namespace tenure {
@@ -68,7 +69,7 @@ std::stop_token LockGuard::lost() const {
   return held() == nullptr ? std::stop_token() : grant_->lost();
 }
 absl::Status LockGuard::status() const {
-  return held() == nullptr ? client_internal::EmptyStatus() : grant_->status();
+  return held() == nullptr ? WithOwnershipLost(client_internal::EmptyStatus()) : grant_->status();
 }
 
 absl::Status LockGuard::Unlock(DurationArg timeout) {

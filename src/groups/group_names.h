@@ -37,9 +37,11 @@ class GroupNames {
   std::string end() const { return absl::StrCat(kGroupPrefix, group_, ";"); }
   // Each member holds as many permits as its weight. It releases them first when it leaves.
   std::string members() const { return prefix_ + "members"; }
-  // Each member holds one permit, whose value is a MemberNote. The name begins with members(), so
-  // that one observer sees both in their order.
-  std::string notes() const { return prefix_ + "members-notes"; }
+  // Each member holds one permit, whose value is a MemberNote. The name is no longer than
+  // members(), so it fits wherever that does.
+  std::string notes() const { return prefix_ + "memos"; }
+  // The prefix of members() and notes(). One observer sees both in their order.
+  std::string members_and_notes() const { return prefix_ + "mem"; }
   // Each process holds one permit for as long as it may own a partition. Its value is the number of
   // partitions.
   std::string size() const { return prefix_ + "size"; }

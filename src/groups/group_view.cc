@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <cstddef>
 #include <optional>
+#include <tuple>
 
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
@@ -101,15 +102,17 @@ void GroupView::UpdateShares() {
     by_notes &= entry.note.has_value();
   }
   // Ties go to the steady members by their ranks, and then to the others in the order of their
-  // joins.
-  std::vector<std::pair<std::pair<bool, std::uint64_t>, Entry*>> sharing;
+  // joins. Members that have failed come last.
+  std::vector<std::pair<std::tuple<bool, bool, std::uint64_t>, Entry*>> sharing;
   for (auto& [place, entry] : members_) {
     const MemberNote note = by_notes ? entry.note.value_or(MemberNote()) : MemberNote();
     entry.member.share = 0;
     entry.member.partitions_max = note.limit;
+    entry.member.failing = note.wish < kPartitionsMax;
     entry.superseded = !entry.member.id.empty() && newest[entry.member.id] != place.second;
     if (entry.superseded) continue;
-    sharing.push_back({{!note.steady, note.steady ? entry.tie_rank : place.second}, &entry});
+    sharing.push_back(
+        {{note.failed, !note.steady, note.steady ? entry.tie_rank : place.second}, &entry});
   }
   if (by_notes) {
     std::stable_sort(sharing.begin(), sharing.end(),

@@ -20,9 +20,11 @@ struct MemberNote {
   std::uint32_t limit = kPartitionsMax;  // it takes no more partitions
   std::uint32_t wish = kPartitionsMax;   // it takes more only if no other member can
   bool steady = false;                   // it has been a member for its tie_delay
+  bool failed = false;                   // it has given a partition up, so it loses each tie
 
   std::string ToString() const {
-    return absl::StrCat("limit=", limit, " wish=", wish, " steady=", steady ? 1 : 0);
+    return absl::StrCat("limit=", limit, " wish=", wish, " steady=", steady ? 1 : 0,
+                        " failed=", failed ? 1 : 0);
   }
   // Ignores the words that it does not understand.
   static MemberNote Parse(absl::string_view text) {
@@ -34,6 +36,7 @@ struct MemberNote {
       if (parts.first == "limit") note.limit = std::min(number, kPartitionsMax);
       if (parts.first == "wish") note.wish = std::min(number, kPartitionsMax);
       if (parts.first == "steady") note.steady = number != 0;
+      if (parts.first == "failed") note.failed = number != 0;
     }
     return note;
   }

@@ -16,6 +16,9 @@ constexpr absl::Duration kCloseTimeout = absl::Seconds(2);
 constexpr absl::Duration kBackoff = absl::Seconds(1);
 // After a refusal, the view gets this long to show who was faster.
 constexpr absl::Duration kRestAfterRefusal = absl::Milliseconds(250);
+constexpr absl::Duration kSlowJoin = absl::Seconds(3);
+// After this time, a member without room tries the partitions again that no other member takes.
+constexpr absl::Duration kRoomRetry = absl::Seconds(30);
 constexpr int kJoinDelaysMax = 10;
 // The most requests for partitions in flight. A larger burst could outlast their timeout.
 constexpr std::uint32_t kAskedMax = 1024;
@@ -48,10 +51,21 @@ void Membership::OnOpened(absl::StatusOr<Session> session) {
   if (leaving_) return;
   if (!session.ok()) return Fail(session.status());
   session_ = *std::move(session);
+  slow_join_timer_ = After(kSlowJoin, [this] { ExplainSlowJoin(); });
   session_.Watch(OnLoop([this](SessionState /*state*/) { OnSessionChanged(); }));
   session_.semaphore(names_.size(), kSizeBase + options_.partitions)
       .Acquire({.value = absl::StrCat(options_.partitions), .cancel = waits_.get_token()},
                OnLoop([this](absl::StatusOr<LockGuard> guard) { OnSizeAgreed(std::move(guard)); }));
+}
+
+// A new cluster opens sessions, but grants nothing yet.
+void Membership::ExplainSlowJoin() {
+  if (leaving_ || !guards_.empty() || !options_.on_error) return;
+  coordinator_.CheckReady(kCallTimeout, OnLoop([this](const absl::Status& ready) {
+                            if (leaving_ || !guards_.empty() || !absl::IsUnavailable(ready)) return;
+                            Report(absl::UnavailableError(absl::StrCat(
+                                "waits to join '", names_.group(), "': ", ready.message())));
+                          }));
 }
 
 void Membership::OnSizeAgreed(absl::StatusOr<LockGuard> guard) {
@@ -71,14 +85,17 @@ void Membership::PublishNote() {
 }
 
 void Membership::OnPublished(const MemberNote& note, absl::StatusOr<LockGuard> guard) {
-  publishing_ = false;
   if (leaving_) return;
   const bool joins = !published_.has_value();
   if (!guard.ok()) {
     if (joins) return void(Keep(std::move(guard)));
-    publish_timer_ = After(kBackoff, [this] { PublishNote(); });
+    publish_timer_ = After(kBackoff, [this] {
+      publishing_ = false;
+      PublishNote();
+    });
     return void(Check(guard.status()));
   }
+  publishing_ = false;
   published_ = note;
   on_note_lost_.emplace(guard->lost(), OnLoop([this] {
                           if (!note_guard_.Valid()) Leave(note_guard_.status(), /*transient=*/true);
@@ -119,7 +136,7 @@ void Membership::OnJoined(absl::StatusOr<LockGuard> guard) {
     PublishNote();
   });
   const GroupView empty(names_, options_.partitions);
-  members_ = std::make_shared<LiveView>(coordinator_, session_, names_.members(), empty,
+  members_ = std::make_shared<LiveView>(coordinator_, session_, names_.members_and_notes(), empty,
                                         waits_.get_token(),
                                         [this](const absl::Status& status) { OnMembers(status); });
   owners_ =
@@ -233,7 +250,6 @@ void Membership::Rebalance() {
   if (leaving_ || owners_ == nullptr) return;
   Require(working_.size() + asked_ <= slots_.size(),
           "each partition at work or asked for has a slot");
-  if (std::exchange(setbacks_changed_, false)) NoteSetbacks();
   for (auto number = setbacks_.given_up().begin();
        number != setbacks_.given_up().end() && working_.size() > share_; ++number) {
     if (const auto slot = slots_.find(*number);
@@ -243,6 +259,7 @@ void Membership::Rebalance() {
   // The newest partitions go next. So those of a member that restarts return to it, and the others
   // stay.
   while (working_.size() > share_ && !first_join_.has_value()) Stop(working_.rbegin()->second);
+  if (std::exchange(setbacks_changed_, false)) NoteSetbacks();
 
   const bool asks = may_ask_ && !backing_off_;
   if (asks && Lacks() && owners_->current()) {
@@ -271,9 +288,8 @@ void Membership::FindCandidates() {
   std::rotate(candidates_.begin(), candidates_.begin() + static_cast<std::ptrdiff_t>(first),
               candidates_.end());
   std::reverse(candidates_.begin(), candidates_.end());
-  std::stable_partition(candidates_.begin(), candidates_.end(), [this](std::uint32_t number) {
-    return setbacks_.given_up().contains(number);
-  });
+  std::stable_partition(candidates_.begin(), candidates_.end(),
+                        [this](std::uint32_t number) { return setbacks_.HasFailed(number); });
 }
 
 // ---- One partition
@@ -356,7 +372,10 @@ void Membership::OnWorkEnded(std::uint32_t number, Revision token) {
   if (!working_.contains(token)) return Release(number);
   // The member keeps the lock meanwhile. Otherwise another member would start the work at once.
   slot->idle = true;
-  slot->timer = After(options_.restart_delay, [this, number] { Stop(number); });
+  slot->timer = After(options_.restart_delay, [this, number] {
+    if (std::exchange(setbacks_changed_, false)) NoteSetbacks();  // it counts the idle slots
+    Stop(number);
+  });
   const absl::Status result = slot->ownership->failure();
   const absl::Duration lasted = absl::Nanoseconds(loop().Now().HolderElapsedNs(slot->since));
   if (setbacks_.OnRunEnded(number, result, lasted)) GiveUp(number, result);
@@ -366,6 +385,13 @@ void Membership::OnWorkEnded(std::uint32_t number, Revision token) {
 void Membership::GiveUp(std::uint32_t number, const absl::Status& why) {
   setbacks_changed_ = true;
   RebalanceSoon();
+  if (absl::IsResourceExhausted(why) && !std::exchange(lacks_room_, true)) {
+    room_timer_ = After(kRoomRetry, [this] {
+      lacks_room_ = false;
+      note_.limit = std::min(options_.partitions_max, kPartitionsMax);
+      PublishNote();
+    });
+  }
   const std::optional<absl::Duration> respite = setbacks_.BeginRespite(loop().Now());
   if (!respite.has_value()) return;
   Report({why.code(),
@@ -374,18 +400,23 @@ void Membership::GiveUp(std::uint32_t number, const absl::Status& why) {
                        absl::FormatDuration(*respite), ": ", why.message())});
   respite_timer_ = After(*respite, [this] {
     setbacks_.EndRespite();
-    note_ = {.limit = std::min(options_.partitions_max, kPartitionsMax), .steady = note_.steady};
+    note_.wish = kPartitionsMax;
     PublishNote();
   });
 }
 
+// Counts down from the share, because a sound partition may be between two runs just now.
 void Membership::NoteSetbacks() {
   if (setbacks_.given_up().empty()) return;
-  const auto running = static_cast<std::uint32_t>(std::count_if(
-      working_.begin(), working_.end(),
-      [this](const auto& work) { return !setbacks_.given_up().contains(work.second); }));
-  note_.wish = std::min(note_.wish, running);
-  if (setbacks_.lacks_room()) note_.limit = std::min(note_.limit, running);
+  const auto failed = static_cast<std::uint32_t>(
+      std::count_if(working_.begin(), working_.end(), [this](const auto& work) {
+        return slots_.at(work.second).idle && setbacks_.given_up().contains(work.second);
+      }));
+  if (failed == 0) return;
+  const std::uint32_t sound = share_ - std::min(share_, failed);
+  note_.failed = true;
+  note_.wish = std::min(note_.wish, sound);
+  if (lacks_room_) note_.limit = std::min(note_.limit, sound);
   PublishNote();
 }
 

@@ -82,6 +82,7 @@ class Membership : public LoopObject<Membership> {
 
   // ---- Joining
   void OnOpened(absl::StatusOr<Session> session);
+  void ExplainSlowJoin();
   void OnSizeAgreed(absl::StatusOr<LockGuard> guard);
   void ExplainConflict(const absl::Status& conflict);
   // Makes the others see `note_`. The first note comes before the join.
@@ -142,10 +143,13 @@ class Membership : public LoopObject<Membership> {
   bool publishing_ = false;
   TimerHandle publish_timer_;
   TimerHandle steady_timer_;
+  TimerHandle slow_join_timer_;
 
   Setbacks setbacks_;
   bool setbacks_changed_ = false;
   TimerHandle respite_timer_;
+  bool lacks_room_ = false;
+  TimerHandle room_timer_;
 
   std::shared_ptr<LiveView> members_;
   std::shared_ptr<LiveView> owners_;

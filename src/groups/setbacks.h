@@ -25,12 +25,11 @@ class Setbacks {
     int& failures = failures_[number];
     failures = std::min(failures + 1, kFailuresMax);
     if (failures < kFailuresMax && !absl::IsResourceExhausted(result)) return false;
-    lacks_room_ |= absl::IsResourceExhausted(result);
     given_up_.insert(number);
     return true;
   }
   const std::set<std::uint32_t>& given_up() const { return given_up_; }
-  bool lacks_room() const { return lacks_room_; }
+  bool HasFailed(std::uint32_t number) const { return failures_.contains(number); }
 
   // During a respite, the member takes fewer partitions. Returns its length, or nullopt if one is
   // under way. The length doubles while respites follow each other closely.
@@ -43,7 +42,7 @@ class Setbacks {
     return respite_;
   }
   void EndRespite() {
-    in_respite_ = lacks_room_ = false;
+    in_respite_ = false;
     given_up_.clear();
   }
 
@@ -55,7 +54,6 @@ class Setbacks {
 
   std::map<std::uint32_t, int> failures_;  // in a row, by partition
   std::set<std::uint32_t> given_up_;
-  bool lacks_room_ = false;
   bool in_respite_ = false;
   absl::Duration respite_;
   Instant forgiven_at_ = Instant::InfiniteFuture();

@@ -129,6 +129,29 @@ TEST_F(ElectorTest, AFunctionThatThrowsLeadsOnceInASecond) {
   EXPECT_OK(elector.status());
 }
 
+TEST_F(ElectorTest, AFunctionThatStepsDownLeadsOnceInASecond) {
+  std::optional<Elector> elector;
+  elector.emplace(a_, "e", ElectorOptions(), [&elector](Leadership& leadership) {
+    RunDueJobs(leadership.term());
+    elector->StepDown();
+  });
+  Run(10);
+  EXPECT_THAT(rounds, SizeIs(10));
+}
+
+TEST_F(ElectorTest, ANewClusterThatWaitsAndAMemberThatStopsAreReported) {
+  const std::unique_ptr<Member> fresh =
+      *world_.AddNode("m").StartMember({.id = "m", .cluster = "m=m:1"});
+  Elector elector(fresh->coordinator(), "e", {.on_error = LogError});
+  Run(10);
+  EXPECT_THAT(logged, ::testing::Contains(ContainsRegex("tenure init")));
+  elector.StepDown(absl::InfiniteDuration());
+  Run(1);
+  fresh->Stop();
+  Run(1);
+  EXPECT_TRUE(absl::IsCancelled(elector.status())) << elector.status();
+}
+
 TEST_F(ElectorTest, AWrongAddressIsReported) {
   const Elector elector(*node_.Open("tenure://nowhere:1"), "e", {.on_error = LogError});
   Run(10);

@@ -34,6 +34,7 @@ class OwnershipLostTest : public ClientTest {
     std::vector<absl::Status> heard = {guard->status(), leadership.status(),
                                        leadership.Proclaim("v"), leadership.Resign(),
                                        guard->Unlock()};
+    heard.insert(heard.end(), {guard->status(), leadership.status()});
     if (session.Valid()) return heard;
     heard.insert(heard.end(), {session.status(), session.mutex("y").Lock().status()});
     if (session.state() == SessionState::kExpired) heard.push_back(session.Close());

@@ -46,8 +46,8 @@ std::vector<std::string> GroupChangeSeeds() {
   return {
       "@@AAA@size=4\n@@BAA@members=x\nA@CA@@0=x\n@@DBCAmembers\nA@EB@@3\nABCA@@0\nADBAA@members",
       "A@AAA@size=65536\nA@BAA@members\nA@CA@@65535\nC@DBA@size=1\nAEDBA@size",
-      "A@AAA@size=9\nA@BAA@members-notes=limit=4 wish=2 "
-      "steady=1\nA@CAA@members\nA@DBA@members-notes=x\n"
+      "A@AAA@size=9\nA@BAA@memos=limit=4 wish=2 "
+      "steady=1\nA@CAA@members\nA@DBA@memos=x\n"
       "A@EBAAmembers",
       "A@AAA@size=x\nA@BA@@members\nA@C@@@1\nE@DBAAmembers\nA@EA@@07"};
 }

@@ -140,13 +140,12 @@ TEST(SetbacksTest, TheOnlyPartitionLeavesAMemberOnWhichItAlwaysFails) {
   broken.fails = [](std::uint32_t) { return absl::DataLossError("bad disk"); };
   scene.world.RunFor(absl::Milliseconds(500));
   const Worker& healthy = scene.Join({.tie_delay = absl::InfiniteDuration()});
-  int idle_s = 0;
-  for (int second = 0; second < 600; ++second) {
-    scene.world.RunFor(absl::Seconds(1));
-    idle_s += healthy.Owned().empty();
-  }
-  EXPECT_LE(idle_s, 10);
-  EXPECT_THAT(broken.errors, ::testing::AllOf(SizeIs(5), ::testing::Each(Says("bad disk"))));
+  scene.world.RunFor(absl::Seconds(5));
+  EXPECT_THAT(healthy.Owned(), SizeIs(1));
+  scene.TakeGrants();
+  scene.world.RunFor(absl::Minutes(10));
+  EXPECT_THAT(scene.TakeGrants(), ElementsAre(0));
+  EXPECT_THAT(broken.errors, ElementsAre(Says("bad disk")));
 }
 
 TEST(SetbacksTest, TheOlderOfTwoMembersWithOneIdSaysWhyItIsIdle) {
@@ -173,6 +172,46 @@ TEST(SetbacksTest, LimitsDoNotApplyBesideAMemberWithoutANote) {
   EXPECT_OK(old->Unlock());
   scene.Settle();
   EXPECT_THAT(limited.Owned(), SizeIs(2));
+}
+
+// The other partitions end by themselves too, so some are always between two runs.
+TEST(SetbacksTest, OneFailingPartitionCostsAMemberNoOther) {
+  for (const int delay_ms : {0, 1, 1000}) {
+    GroupScene scene(16);
+    Worker& worker = scene.Join({.restart_delay = absl::Milliseconds(delay_ms)});
+    scene.Join();
+    scene.Settle();
+    worker.fails = [bad = worker.Owned().at(3)](std::uint32_t number) {
+      return number == bad ? absl::DataLossError("bad disk") : absl::OkStatus();
+    };
+    for (int round = 0; round < 100; ++round) {
+      worker.jobs.clear();
+      scene.world.RunFor(absl::Milliseconds(delay_ms == 1000 ? 50 : 1));
+    }
+    scene.Settle();
+    EXPECT_THAT(worker.Owned(), SizeIs(7)) << delay_ms;
+    EXPECT_THAT(scene.group().Describe()->members,
+                ::testing::Contains(::testing::Field(&GroupMember::failing, true)).Times(1));
+  }
+}
+
+TEST(SetbacksTest, APartitionForWhichNobodyHasRoomDelaysAFailoverOnlyBriefly) {
+  GroupScene scene(6);
+  for (int i = 0; i < 3; ++i) {
+    scene.Join().fails = [](std::uint32_t number) {
+      return number == 0 ? absl::ResourceExhaustedError("too large") : absl::OkStatus();
+    };
+  }
+  scene.world.RunFor(absl::Seconds(1000));
+  scene.workers().back().leave.request_stop();
+  int idle_s = 0;
+  for (int second = 0; second < 1000; ++second) {
+    scene.world.RunFor(absl::Seconds(1));
+    std::size_t owned = 0;
+    for (const Worker& worker : scene.workers()) owned += worker.Owned().size();
+    idle_s += owned < 5;
+  }
+  EXPECT_LE(idle_s, 35);
 }
 
 }  // namespace

@@ -239,6 +239,21 @@ TEST(WorkTest, BadArgumentsAreRefusedAndEndlessDurationsAreNot) {
               ContainsRegex("^UNKNOWN.*oops"));
 }
 
+TEST(WorkTest, AMemberSaysOnceThatANewClusterWaits) {
+  for_testing::World world(1);
+  const auto fresh = world.AddNode("n1").StartMember({.id = "n1", .cluster = "n1=n1:1"});
+  std::stop_source leave;
+  world.After(absl::Seconds(20), [&] { leave.request_stop(); });
+  std::vector<std::string> errors;
+  EXPECT_OK(
+      WorkGroup(*world.AddNode("a").Open("tenure://n1:1"), "g")
+          .Run({.partitions = 1,
+                .cancel = leave.get_token(),
+                .on_error = [&](const absl::Status& why) { errors.push_back(why.ToString()); }},
+               [](const Partition&) {}));
+  EXPECT_THAT(errors, ::testing::ElementsAre(ContainsRegex("waits to join 'g'.*tenure init")));
+}
+
 TEST(WorkTest, TheBlockingFormRunsInTheTestKit) {
   GroupScene scene(4);
   std::stop_source leave;

@@ -130,7 +130,7 @@ void RunElector(Actor& actor) {
           leading.round().holders.Check(claim);
         });
     for (int i = 0; i < 3; ++i) {
-      absl::SleepFor(actor.Within(8));
+      absl::SleepFor(actor.Within(8));  // sleep: picks a random moment, and awaits nothing
       if (elector.IsLeader() || actor.OneIn(3)) elector.StepDown(actor.Within(2));
     }
   }

@@ -50,8 +50,8 @@ std::string OwnerTable(const GroupDescription& group) {
       {"MEMBER", "ID", "SESSION", "WEIGHT", "LIMIT", "SHARE", "OWNS", "VALUE", "PARTITIONS"}};
   for (const GroupMember& member : group.members) {
     rows.push_back(
-        {member.label, member.id.empty() ? "-" : member.id, absl::StrCat(member.session),
-         absl::StrCat(member.weight),
+        {member.label + (member.failing ? " (failing)" : ""), member.id.empty() ? "-" : member.id,
+         absl::StrCat(member.session), absl::StrCat(member.weight),
          member.partitions_max < kPartitionsMax ? absl::StrCat(member.partitions_max) : "-",
          absl::StrCat(member.share), absl::StrCat(member.owned), member.value,
          ranges[member.session]});

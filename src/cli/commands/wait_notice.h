@@ -21,7 +21,10 @@ class WaitNotice {
   WaitNotice(Coordinator coordinator, const char* subcommand, std::string what,
              absl::Duration limit = absl::InfiniteDuration());
   WaitNotice(const WaitNotice&) = delete;
-  ~WaitNotice() { *waits_ = false; }
+  ~WaitNotice() { Dismiss(); }
+
+  // The line is not needed any more. Thread-safe.
+  void Dismiss() const { *waits_ = false; }
 
  private:
   const Coordinator coordinator_;  // keeps the timer's Loop alive

@@ -42,7 +42,8 @@ class WorkRun {
       return ExitStatusAfter(queued);
     absl::StatusOr<Coordinator> coordinator = ConnectTo(flags_.endpoints);
     if (!coordinator.ok()) return ExitStatusAfter(coordinator.status());
-    notice_.emplace(*coordinator, "work", absl::StrCat("a partition of '", flags_.name, "'"));
+    notice_ = std::make_shared<WaitNotice>(*coordinator, "work",
+                                           absl::StrCat("a partition of '", flags_.name, "'"));
     WorkGroup(*coordinator, flags_.name)
         .Run(
             {.partitions = flags_.partitions,
@@ -55,7 +56,11 @@ class WorkRun {
              .drain_timeout = absl::InfiniteDuration(),
              .restart_delay = flags_.restart_delay,
              .cancel = leave_.get_token(),
-             .on_error = [](const absl::Status& why) { ComplainOfWork(why.message()); },
+             .on_error =
+                 [notice = notice_](const absl::Status& why) {
+                   notice->Dismiss();
+                   ComplainOfWork(why.message());
+                 },
              .partitions_max = flags_.partitions_max,
              .tie_delay = flags_.tie_delay},
             [inbox = inbox_](Partition partition) { inbox->Push(std::move(partition)); },
@@ -123,7 +128,7 @@ class WorkRun {
 
   void Start(Partition partition) {
     if (leave_.stop_requested() || partition.stop().stop_requested() || !partition.Valid()) return;
-    notice_.reset();
+    notice_->Dismiss();
     absl::StatusOr<std::unique_ptr<Watchdog>> watchdog = spawner_.Spawn();
     // This machine is at its limit of processes or of open files.
     if (!watchdog.ok() && spawner_.descriptor() >= 0)
@@ -165,7 +170,8 @@ class WorkRun {
       const std::string ended = absl::StrCat("COMMAND ended with status ", result.exit_status);
       if (result.exit_status != 0) partition.Fail(absl::UnknownError(ended));
       ComplainOfWork(absl::StrCat(which, ended, "; it runs again in ",
-                                  absl::FormatDuration(flags_.restart_delay)));
+                                  absl::FormatDuration(flags_.restart_delay),
+                                  result.exit_status == 0 ? "" : ", here or on another member"));
     }
   }
 
@@ -190,7 +196,7 @@ class WorkRun {
   Signals signals_{SIGHUP, SIGINT, SIGQUIT, SIGTERM, SIGUSR1, SIGUSR2, SIGCHLD};
   const std::shared_ptr<Inbox<Partition>> inbox_ = std::make_shared<Inbox<Partition>>();
   std::list<PartitionRunner> runners_;
-  std::optional<WaitNotice> notice_;  // until the first partition
+  std::shared_ptr<WaitNotice> notice_;  // until the first partition, or the first error
   std::stop_source leave_;
   Instant kills_from_;  // from then on, another signal kills
   Outcome<absl::Status> left_;

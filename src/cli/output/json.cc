@@ -139,7 +139,8 @@ Json Summary(const GroupDescription& group) {
                        {"weight", member.weight},
                        {"share", member.share},
                        {"owned", member.owned},
-                       {"partitions_max", member.partitions_max}});
+                       {"partitions_max", member.partitions_max},
+                       {"failing", member.failing}});
   }
   return {{"name", group.name},
           {"revision", group.revision},

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "tenure/coordinator.h"
 #include "tenure/errors.h"
 
 namespace tenure::client_internal {
@@ -23,6 +24,7 @@ class CampaignRules::TroubleWatch : public std::enable_shared_from_this<TroubleW
       reporter_->Report(absl::UnavailableError(absl::StrCat(
           "the cluster does not answer, and the candidate keeps trying: ", trouble.message())));
     }
+    if (looks_ < 3 && ++looks_ == 3 && trouble.ok()) AskWhetherItGrants();
     Loop& loop = backend_->loop();
     timer_ = loop.At(loop.Now() + absl::Seconds(2), [weak = weak_from_this()] {
       if (const auto self = weak.lock()) self->Look();
@@ -30,8 +32,17 @@ class CampaignRules::TroubleWatch : public std::enable_shared_from_this<TroubleW
   }
 
  private:
+  // A new cluster answers, but elects nobody yet.
+  void AskWhetherItGrants() {
+    const Coordinator asked(backend_);
+    asked.CheckReady(absl::Seconds(1), [asked, reporter = reporter_](const absl::Status& ready) {
+      if (absl::IsUnavailable(ready)) reporter->Report(ready);
+    });
+  }
+
   const std::shared_ptr<Backend> backend_;
   const std::shared_ptr<ErrorReporter> reporter_;
+  int looks_ = 0;
   int looks_in_trouble_ = 0;
   TimerHandle timer_;
 };

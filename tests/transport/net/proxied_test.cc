@@ -2,19 +2,26 @@
 // connection, a half-close, compression, and answers in a member's place.
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
+#include <net/if.h>
+#include <sched.h>
+#include <sys/ioctl.h>
+#include <sys/socket.h>
 
 #include <memory>
 #include <set>
 #include <string>
+#include <thread>
 #include <vector>
 
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
+#include "base/descriptor.h"
 #include "base/host_port.h"
 #include "tests/support/status.h"
 #include "tests/support/watch.h"
 #include "tests/transport/http2/raw_client.h"
 #include "tests/transport/streams/fixture.h"
+#include "transport/net/listening_socket.h"
 #include "transport/streams/health_service.h"
 
 namespace tenure::net::frames {
@@ -194,16 +201,23 @@ TEST_P(ProxiedTest, ProxyGetsTheNameOfTheHostAndIts404IsNoRefusal) {
   EXPECT_TRUE(absl::IsUnavailable(client.closed[0])) << client.closed[0];
 }
 
-TEST_P(ProxiedTest, MemberWithoutAHostListensOnBothFamilies) {
-  if (!ListeningSocket::Open("[::1]:0", "").ok()) GTEST_SKIP() << "this machine has no IPv6";
-  Member member(member_kind_, kN1);
-  ASSERT_OK(member.Start(":0"));
-  for (const char* const host : {"127.0.0.1", "[::1]"}) {
-    Client client(other_kind_, host + member.address(), {}, 1);
-    ASSERT_TRUE(
-        client.log.Await([&] { return !client.replies.empty() || !client.closed.empty(); }));
-    EXPECT_EQ(client.replies.size(), 1U) << host;
-  }
+// The socket listens on all addresses, inside a network namespace that has only loopback.
+TEST(ListeningSocketTest, WithoutAHostItListensOnBothFamilies) {
+  bool tried = false;
+  std::thread([&tried] {
+    if (unshare(CLONE_NEWNET) != 0) return;
+    const Descriptor control(socket(AF_INET, SOCK_DGRAM | SOCK_CLOEXEC, 0));
+    ifreq loopback = {.ifr_ifrn = {"lo"}};
+    loopback.ifr_flags = IFF_UP;
+    tried = ioctl(control.get(), SIOCSIFFLAGS, &loopback) == 0 &&
+            ListeningSocket::Open("[::1]:0", "").ok();
+    if (!tried) return;
+    const absl::StatusOr<ListeningSocket> both = ListeningSocket::Open(":7400", "");
+    ASSERT_OK(both);
+    for (const char* const taken : {"127.0.0.1:7400", "[::1]:7400"})
+      EXPECT_FALSE(ListeningSocket::Open(taken, "").ok()) << taken;
+  }).join();
+  if (!tried) GTEST_SKIP() << "needs a network namespace with IPv6";
 }
 
 }  // namespace

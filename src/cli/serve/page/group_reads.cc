@@ -106,7 +106,7 @@ class Reader : public std::enable_shared_from_this<Reader> {
     }
     group().partitions = partitions;
     if (WantsOwners()) Take(std::move(page));
-    query_ = {.name = names_.members(), .by_prefix = true};  // with their notes
+    query_ = {.name = names_.members_and_notes(), .by_prefix = true};
     Ask(query_, &Reader::OnMembers);
   }
 
