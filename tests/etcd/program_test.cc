@@ -177,7 +177,7 @@ TEST_F(EtcdProgramTest, AWorkGroupRebalancesOnAJoinADeathAndALeave) {
   Process third = work("--weight=4");
   ASSERT_TRUE(await_shares({1, 1, 4}));
   EXPECT_THAT(Out({"inspect", "groups"}), ContainsRegex("orders +6 +0 +3"));
-  EXPECT_THAT(Out({"inspect", "group", "orders"}), ContainsRegex("4 +4 +4"));
+  EXPECT_THAT(Out({"inspect", "group", "orders"}), ContainsRegex("4 +- +4 +4"));
   third.Signal(SIGTERM);
   EXPECT_EQ(third.Wait().status, 0);
   ASSERT_TRUE(await_shares({3, 3}));

@@ -1,6 +1,9 @@
 // Promises of the public headers that the keys in etcd keep only with special care.
+#include <cstdlib>
 #include <stop_token>
+#include <string>
 
+#include "backends/etcd/schema/key_space.h"
 #include "tenure/observer.h"
 #include "tests/etcd_sim/fault_test.h"
 #include "tests/support/status.h"
@@ -60,6 +63,19 @@ TEST_F(Promise, CancelThatWaitsForRoomHoldsUpNoRelease) {
   Settle();
   EXPECT_OK(held->Unlock());
   EXPECT_THAT(Claims(), IsEmpty());
+}
+
+// The Loop's thread may still name a session while the process exits. A handler that is registered
+// first runs last, after that of OpenSSL if there is one.
+TEST(PromiseDeathTest, OpenSslStillWorksDuringExit) {
+  GTEST_FLAG_SET(death_test_style, "threadsafe");  // a new process, which has not used OpenSSL
+  const auto run = [] {
+    static const std::string* before = nullptr;
+    std::atexit([] { std::_Exit(InstanceOf({1, 2}) == *before ? 0 : 1); });
+    before = new std::string(InstanceOf({1, 2}));
+    std::exit(2);  // NOLINT(concurrency-mt-unsafe)
+  };
+  EXPECT_EXIT(run(), ::testing::ExitedWithCode(0), "");
 }
 
 }  // namespace

@@ -1,4 +1,5 @@
 // Actions of work_group.h, and the lists and observers by prefix that groups are built on.
+#include <algorithm>
 #include <atomic>
 #include <condition_variable>
 #include <cstddef>
@@ -180,9 +181,12 @@ void CloseMembersSession(Actor& actor) {
 void CheckGroupDescription(const Actor& actor, const GroupDescription& group) {
   actor.Expect(group.owners.empty() || group.owners.size() == kGroupSize,
                "a group has another size than its members gave");
-  std::size_t shares = 0;
-  for (const GroupMember& member : group.members) shares += member.share;
-  actor.Expect(group.members.empty() || shares == group.owners.size(),
+  std::size_t shares = 0, room = 0;
+  for (const GroupMember& member : group.members) {
+    shares += member.share;
+    room += member.partitions_max;
+  }
+  actor.Expect(shares == std::min(room, group.owners.size()),
                "the shares do not add up to the partitions");
   for (const PartitionOwner& owner : group.owners) {
     actor.Expect(owner.session == 0 || (owner.value == "here" && owner.token <= group.revision),

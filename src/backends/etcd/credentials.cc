@@ -6,6 +6,7 @@
 #include "absl/status/statusor.h"
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
+#include "base/keep_openssl.h"
 #include "base/text.h"
 #include "transport/tls/pem.h"
 #include "transport/tls/tls_files.h"
@@ -76,6 +77,7 @@ std::string Credentials::Advice(absl::string_view failure) const {
 // saying which file is wrong.
 absl::Status Credentials::LoadTls(bool first) {
   if (options_.tls_ca.empty()) return absl::OkStatus();
+  KeepOpenSsl();
   const absl::StatusOr<net::Chain> authorities = ReadCertificates("tls_ca", options_.tls_ca, first);
   if (!authorities.ok()) return authorities.status();
   ::grpc::SslCredentialsOptions tls{.pem_root_certs = net::ToPem(*authorities)};

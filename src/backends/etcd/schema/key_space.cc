@@ -13,6 +13,7 @@
 #include "absl/strings/str_format.h"
 #include "absl/strings/strip.h"
 #include "backends/etcd/schema/txn.h"
+#include "base/keep_openssl.h"
 
 namespace tenure::etcd {
 namespace {
@@ -77,6 +78,7 @@ std::string InstanceOf(const InstanceKey& key) {
   constexpr std::size_t kBytesKept = 12;
   const std::string text = absl::StrCat(key.high, ".", key.low);
   std::array<unsigned char, SHA256_DIGEST_LENGTH> digest = {};
+  KeepOpenSsl();
   SHA256(reinterpret_cast<const unsigned char*>(text.data()), text.size(), digest.data());
   return absl::BytesToHexString({reinterpret_cast<const char*>(digest.data()), kBytesKept});
 }
