@@ -52,7 +52,7 @@ for commit in "$@"; do
       build/release/bin/process_test --gtest_filter='ReleasedTest.*' | tee "$scratch/log"
     grep -q '^\[  PASSED  \] [1-9]' "$scratch/log" || { echo "FAILED: no test ran"; exit 1; }
   done
-  if git cat-file -e "$commit:src/backends/etcd" 2>/dev/null; then
+  if git cat-file -e "$commit:include/tenure/etcd" 2>/dev/null; then
     echo "== $commit, with current clients on one etcd"
     TENURE_RELEASED=$released build/release/bin/etcd_process_test --gtest_filter='EtcdReleasedTest.*'
   fi
