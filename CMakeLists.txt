@@ -91,6 +91,13 @@ if((TENURE_BUILD_GRPC OR TENURE_BUILD_TESTS) AND NOT TARGET protobuf::libprotobu
     find_package(Protobuf MODULE REQUIRED)
   endif()
 endif()
+# The backend on Kubernetes needs only the headers of libcurl, which it loads at run time.
+find_path(TENURE_CURL_INCLUDE_DIR curl/curl.h)
+if(TENURE_CURL_INCLUDE_DIR OR TENURE_BUILD_K8S)
+  find_path(TENURE_CURL_INCLUDE_DIR curl/curl.h REQUIRED)
+  tenure_optional_part(TENURE_BUILD_K8S "Build the backend over Kubernetes' Leases (needs libcurl and nlohmann-json)"
+    nlohmann_json::nlohmann_json nlohmann_json CONFIG)
+endif()
 # Without SQLite, members keep their state in memory.
 tenure_optional_part(TENURE_BUILD_SQLITE "Build the storage on disk" SQLite::SQLite3 SQLite3)
 # Without prometheus-cpp, metrics need a MetricSink of the user's own.

@@ -13,7 +13,7 @@ add_custom_target(apart)
 file(GLOB areas CONFIGURE_DEPENDS RELATIVE ${CMAKE_CURRENT_SOURCE_DIR} */CMakeLists.txt)
 # These areas start no threads, so the thread sanitizer's run skips them. That saves a quarter of its build time. An
 # area can override this for single tests by setting TENURE_TESTS_WITHOUT_THREADS.
-set(areas_without_threads checker cli config etcd_sim machine raft sim)
+set(areas_without_threads checker cli config etcd_sim k8s_sim machine raft sim)
 foreach(area IN LISTS areas)
   get_filename_component(area ${area} DIRECTORY)
   set(TENURE_TESTS_WITHOUT_THREADS OFF)

@@ -24,7 +24,7 @@ else
 fi
 if [ "$*" != --trial ]; then
   packages="$packages g++ git ccache patch procps openssl sqlite3
-    libasio-dev libgtest-dev libgmock-dev libbenchmark-dev libhiredis-dev libsystemd-dev"
+    libasio-dev libgtest-dev libgmock-dev libbenchmark-dev libhiredis-dev libsystemd-dev libcurl4-openssl-dev"
 fi
 [ "$*" != --trial ] || shift
 

@@ -66,6 +66,26 @@ class EventSink {
   virtual void OnHint(Revision /*token*/) {}
 };
 
+// What a backend can do besides exclusive locks, elections and the observers of both. It refuses
+// each call and each option that needs a missing feature with kUnimplemented.
+struct BackendFeatures {
+  static constexpr BackendFeatures None() {
+    return {false, false, false, false, false, false, false, false, false, false};
+  }
+
+  bool shared_locks = true;  // also semaphores, downgrades, and several locks at once
+  bool lock_options = true;  // lock_delay and reentrant
+  bool deadlock_detection = true;
+  bool priorities = true;  // also HandOver
+  bool idempotency = true;
+  bool lists = true;  // also observers of prefixes, and so work groups
+  bool breaks = true;
+  bool members = true;  // also limits, quotas, the history and backups
+  // These two are guarantees, so no call is refused without them.
+  bool fair_queues = true;    // waiters are served in the order in which they came
+  bool global_tokens = true;  // a token is also above those of all other names
+};
+
 // Thread-safe. `done` runs exactly once, on the Loop's thread, or inside Call if the state machine
 // is in this process. No method blocks.
 class Backend {
@@ -113,6 +133,9 @@ class Backend {
 
   // Null except for the backend of `memory:`, which has a faster path. Do not override it.
   virtual client_internal::InlineBackend* inline_backend() { return nullptr; }
+
+  // The answer never changes.
+  virtual BackendFeatures features() const { return {}; }
 };
 
 }  // namespace tenure

@@ -8,7 +8,13 @@ tenure_layer(remote
     remote/replicated.cc remote/replicated_engine.cc
   DEPS tenure_client tenure_base tenure_loop tenure_machine absl::any_invocable absl::btree absl::flat_hash_map
     absl::status absl::statusor absl::strings absl::time Threads::Threads)
+# What a backend over another store builds on.
+tenure_layer(engine_backend SOURCES engine/engine_backend.cc
+  DEPS tenure_base tenure_loop absl::any_invocable absl::status absl::statusor absl::time Threads::Threads)
 
+if(TENURE_BUILD_K8S)
+  add_subdirectory(k8s)
+endif()
 if(TENURE_BUILD_HTTP2)
   add_subdirectory(http2)
 endif()

@@ -12,7 +12,7 @@ endif()
 
 set(objects)
 set(libraries)
-foreach(part IN ITEMS c replica sqlite http2 net tenure)
+foreach(part IN ITEMS c replica k8s sqlite http2 net tenure)
   _tenure_collect(${part} its_objects its_libraries)
   list(APPEND objects ${its_objects})
   list(APPEND libraries ${its_libraries})

@@ -2,7 +2,7 @@
 #
 #   tenure_layer(<name> [SOURCES ...] [DEPS ...] [PART <part>])
 #       One layer of the library, as target tenure_<name>. DEPS are other layers and outside libraries.
-#       PART names the installed library that contains the layer: tenure (default), net, http2, grpc, etcd,
+#       PART names the installed library that contains the layer: tenure (default), net, http2, grpc, etcd, k8s,
 #       sqlite, prometheus, testing, replica, all or c. The layer is skipped if its part is not built.
 #   tenure_define_parts(<target> <PART>...)
 #       Defines the macro TENURE_WITH_<PART> in the target's sources, for each of these parts that is built.
@@ -28,7 +28,7 @@
 
 include(CMakePackageConfigHelpers)
 
-set(TENURE_PARTS tenure net http2 grpc etcd sqlite prometheus replica all testing)
+set(TENURE_PARTS tenure net http2 grpc etcd k8s sqlite prometheus replica all testing)
 
 # Sets <result> to whether this configuration builds the part.
 function(_tenure_part_built part result)
@@ -38,6 +38,8 @@ function(_tenure_part_built part result)
   elseif(part STREQUAL "http2" AND NOT TENURE_BUILD_HTTP2)
     set(${result} FALSE PARENT_SCOPE)
   elseif(part STREQUAL "etcd" AND NOT TENURE_BUILD_ETCD)
+    set(${result} FALSE PARENT_SCOPE)
+  elseif(part STREQUAL "k8s" AND NOT TENURE_BUILD_K8S)
     set(${result} FALSE PARENT_SCOPE)
   elseif(part STREQUAL "sqlite" AND NOT TENURE_BUILD_SQLITE)
     set(${result} FALSE PARENT_SCOPE)
@@ -345,11 +347,12 @@ function(tenure_parts)
   _tenure_part(http2 ON net tenure DESCRIPTION "Tenure's transport and remote backend on nghttp2")
   _tenure_part(grpc ON http2 net tenure DESCRIPTION "Tenure's gRPC transport and remote backend")
   _tenure_part(etcd ON grpc tenure DESCRIPTION "Tenure's backend over etcd")
+  _tenure_part(k8s ON tenure DESCRIPTION "Tenure's backend over the Leases of Kubernetes")
   _tenure_part(sqlite ON tenure DESCRIPTION "Tenure's durable storage on SQLite")
   _tenure_part(prometheus ON tenure DESCRIPTION "Tenure's metrics in a registry of prometheus-cpp")
-  _tenure_part(replica ON http2 sqlite tenure DESCRIPTION "StartReplica, Open and StartMember, without gRPC and etcd")
+  _tenure_part(replica ON http2 k8s sqlite tenure DESCRIPTION "StartReplica, Open and StartMember, without gRPC and etcd")
   # Both define the same functions. This puts `all` first where a library of the program asks for `replica`.
-  _tenure_part(all ON replica etcd grpc http2 sqlite tenure DESCRIPTION "All parts of Tenure that were built")
+  _tenure_part(all ON replica etcd grpc http2 k8s sqlite tenure DESCRIPTION "All parts of Tenure that were built")
   _tenure_part(testing ON tenure DESCRIPTION "A simulated Tenure cluster for tests")
 
   if(NOT TENURE_INSTALL)
@@ -358,7 +361,7 @@ function(tenure_parts)
 
   # The headers of an optional part are installed only if the part is built.
   set(exclude PATTERN c.h EXCLUDE PATTERN cxx17.h EXCLUDE)  # src/c installs these
-  foreach(part IN ITEMS grpc http2 etcd sqlite prometheus testing)
+  foreach(part IN ITEMS grpc http2 etcd k8s sqlite prometheus testing)
     if(NOT TARGET tenure_part_${part})
       list(APPEND exclude PATTERN "tenure/${part}" EXCLUDE)
     endif()

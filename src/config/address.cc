@@ -11,8 +11,13 @@ absl::Status RefusePassword(absl::string_view uri) {
   // A password may contain a ?, and only the value of a setting may contain an @.
   if (!absl::StrContains(uri.substr(0, uri.find('=', uri.find('?'))), '@')) return absl::OkStatus();
   return absl::InvalidArgumentError(
-      "a password does not belong in the URI: give ?user=NAME&password_file=FILE for etcd://, or "
-      "?bearer_token_file=FILE for tenure://");
+      "a password does not belong in the URI: give ?user=NAME&password_file=FILE for etcd://, "
+      "?token_file=FILE for k8s://, or ?bearer_token_file=FILE for tenure://");
+}
+
+bool HasScheme(absl::string_view address) {
+  const std::size_t end = address.find_first_not_of("abcdefghijklmnopqrstuvwxyz0123456789");
+  return end != 0 && end != address.npos && absl::StartsWith(address.substr(end), "://");
 }
 
 std::vector<std::string> SplitEndpoints(absl::string_view list) {

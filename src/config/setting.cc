@@ -18,6 +18,7 @@
 #include "base/text.h"
 #include "config/limit_values.h"
 #include "config/units.h"
+#include "tenure/own_backend.h"
 
 namespace tenure::config {
 namespace {
@@ -216,3 +217,11 @@ absl::Status ApplyQuery(absl::string_view query, absl::Span<const Setting> setti
 }
 
 }  // namespace tenure::config
+
+absl::Status tenure::ReadUriSettings(absl::string_view query,
+                                     const std::vector<UriSetting>& settings) {
+  std::vector<config::Setting> table;
+  for (const UriSetting& each : settings)
+    table.push_back({.name = each.name, .field = config::TextField(*each.value, each.placeholder)});
+  return config::ApplyQuery(query, table);
+}

@@ -12,14 +12,13 @@
 #include "absl/strings/strip.h"
 #include "config/address.h"
 #include "open/connect.h"
+#include "open/schemes.h"
 #include "open/uri.h"
+#include "tenure/own_backend.h"
 #include "tenure/sqlite/storage.h"
 #include "tenure/start_member.h"
 #include "tenure/storage.h"
 #include "tenure/tenure.h"
-#ifdef TENURE_WITH_ETCD
-#include "tenure/etcd/connect.h"
-#endif
 #ifdef TENURE_WITH_GRPC
 #include "tenure/grpc/connect.h"
 #include "tenure/grpc/transport.h"
@@ -32,18 +31,6 @@
 
 namespace tenure {
 namespace {
-
-// The error for gRPC or etcd, which only tenure::all can have.
-[[maybe_unused]] absl::Status NotInLibrary(absl::string_view part,
-                                           [[maybe_unused]] absl::string_view option) {
-#ifdef TENURE_REPLICA_LIBRARY
-  return absl::UnimplementedError(absl::StrCat("tenure::replica and the C library have no ", part,
-                                               " part: in C++20, link tenure::all instead"));
-#else
-  return absl::UnimplementedError(
-      absl::StrCat("this build has no ", part, " part: build Tenure with ", option, "=ON"));
-#endif
-}
 
 [[maybe_unused]] absl::Status NotBuilt(TransportKind kind) {
   if (kind == TransportKind::kGrpc) return NotInLibrary("gRPC", "TENURE_BUILD_GRPC");
@@ -80,26 +67,6 @@ absl::StatusOr<Coordinator> ConnectTo(ClusterUri cluster) {
 #endif
 }
 
-// NOLINTBEGIN(performance-unnecessary-value-param): only a build with etcd moves from `client`
-absl::StatusOr<Coordinator> ConnectToEtcd([[maybe_unused]] absl::string_view uri,
-                                          ConnectOptions client) {
-  // NOLINTEND(performance-unnecessary-value-param)
-  if (!client.bearer_token_file.empty() || !client.tls_crl.empty() || !client.cluster_id.empty()) {
-    return absl::UnimplementedError(
-        "on etcd, Tenure has no bearer-token-file, tls-crl or cluster-id: leave these settings "
-        "out");
-  }
-#ifdef TENURE_WITH_ETCD
-  return etcd::Open(uri, {.coordinator = std::move(client.coordinator),
-                          .tls_cert = std::move(client.tls_cert),
-                          .tls_key = std::move(client.tls_key),
-                          .tls_ca = std::move(client.tls_ca),
-                          .require_tls = client.require_tls});
-#else
-  return NotInLibrary("etcd", "TENURE_BUILD_ETCD");
-#endif
-}
-
 absl::StatusOr<Coordinator> Open(TextArg uri, CoordinatorOptions options) {
   if (uri == "memory:") return OpenLocal(std::move(options));
   absl::string_view rest = uri;
@@ -110,12 +77,11 @@ absl::StatusOr<Coordinator> Open(TextArg uri, CoordinatorOptions options) {
     cluster->options.coordinator = std::move(options);
     return ConnectTo(*std::move(cluster));
   }
-  if (absl::StartsWith(rest, "etcd://"))
-    return ConnectToEtcd(rest, {.coordinator = std::move(options)});
-  return absl::InvalidArgumentError(
-      absl::StrCat("'", rest.substr(0, rest.find('?')),
-                   "' is not a coordinator: use memory:, tenure://host:port,host:port,... "
-                   "or etcd://host:port,host:port,.../PREFIX"));
+  if (const Scheme* const scheme = SchemeOf(rest))
+    return scheme->open(rest, {.coordinator = std::move(options)});
+  return absl::InvalidArgumentError(absl::StrCat(
+      "'", rest.substr(0, rest.find('?')),
+      "' is not a coordinator: use memory:, tenure://host:port,host:port,...", FormsOfSchemes()));
 }
 
 namespace {

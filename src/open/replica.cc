@@ -26,6 +26,7 @@
 #include "open/kept_member.h"
 #include "open/outside_member.h"
 #include "open/uri.h"
+#include "tenure/own_backend.h"
 #include "tenure/tenure.h"
 
 namespace tenure {
@@ -67,9 +68,10 @@ ConnectOptions ClientOptionsOf(const ReplicaOptions& options) {
   return client;
 }
 
-// Opens a coordinator that has no list of members: "memory:", a cluster elsewhere, or etcd.
+// Opens a coordinator that has no list of members: "memory:", a cluster elsewhere, or another
+// store.
 absl::StatusOr<Coordinator> OpenByUri(absl::string_view uri, ConnectOptions client) {
-  if (absl::StartsWith(uri, "etcd://")) return ConnectToEtcd(uri, std::move(client));
+  if (const Scheme* const scheme = SchemeOf(uri)) return scheme->open(uri, std::move(client));
   if (!absl::ConsumePrefix(&uri, "tenure://")) return Open(uri, std::move(client.coordinator));
   absl::StatusOr<ClusterUri> cluster = ParseClusterUri(uri, std::move(client));
   if (!cluster.ok()) return cluster.status();

@@ -10,6 +10,9 @@ if(TARGET tenure_testing)
 endif()
 add_subdirectory(transport_contract)
 
+tenure_layer(backend_contract PART testing SOURCES backend_contract.cc
+  DEPS tenure_client absl::status absl::statusor absl::strings absl::time)
+
 # The contract suite for storages.
 tenure_layer(storage_contract PART testing
   SOURCES storage/checks.cc storage/checks_crashes.cc storage/child.cc storage/difference.cc storage/storage_contract.cc

@@ -74,7 +74,8 @@ int RunBackup(const BackupFlags& flags) {
   const absl::StatusOr<BackupInfo> info = ConnectAndTake(flags, meter);
   meter.Clear();
   if (!info.ok()) {
-    Complain("backup", absl::StrCat(absl::IsUnimplemented(info.status()) && !IsEtcd(flags.endpoints)
+    Complain("backup", absl::StrCat(absl::IsUnimplemented(info.status()) &&
+                                            SchemeOf(flags.endpoints) == nullptr
                                         ? "upgrade the members first; the leader says: "
                                         : "",
                                     info.status().message()));

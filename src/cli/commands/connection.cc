@@ -9,7 +9,6 @@
 #include "cli/flags/exit_status.h"
 #include "cli/io/escape.h"
 #include "cli/io/standard_error.h"
-#include "open/connect.h"
 #include "tenure/grpc/connect.h"
 #include "tenure/grpc/process.h"
 
@@ -33,8 +32,16 @@ void QuietLibraries() {
 absl::StatusOr<Coordinator> ConnectTo(const std::string& endpoints, CoordinatorOptions options) {
   ConnectOptions client = StoredConnectOptions();
   client.coordinator = std::move(options);
-  if (IsEtcd(endpoints)) return ConnectToEtcd(endpoints, std::move(client));
+  if (const Scheme* const scheme = SchemeOf(endpoints))
+    return scheme->open(endpoints, std::move(client));
   return grpc::Connect(absl::StrSplit(endpoints, ','), std::move(client));
+}
+
+absl::Status CheckHasMembers(const std::string& endpoints, absl::string_view lacks) {
+  const Scheme* const scheme = SchemeOf(endpoints);
+  if (scheme == nullptr) return absl::OkStatus();
+  return absl::UnimplementedError(absl::StrCat("on ", scheme->store, ", Tenure has no ", lacks,
+                                               ": use the tools of ", scheme->store));
 }
 
 int ExitStatusFor(const absl::Status& status) {

@@ -9,6 +9,7 @@
 #include "absl/strings/string_view.h"
 #include "cli/flags/flags.h"
 #include "tenure/coordinator.h"
+#include "tenure/own_backend.h"
 
 namespace tenure::cli {
 
@@ -28,6 +29,9 @@ int ExitStatusFor(const absl::Status& status);
 
 // Prints one line to standard error: "tenure SUBCOMMAND: what is wrong".
 void Complain(absl::string_view subcommand, absl::string_view text);
+
+// kUnimplemented if `endpoints` is the URI of another store. `lacks` completes "Tenure has no ...".
+absl::Status CheckHasMembers(const std::string& endpoints, absl::string_view lacks);
 
 }  // namespace tenure::cli
 

@@ -192,7 +192,7 @@ absl::StatusOr<int> ShowHistory(const HistoryFlags& flags) {
     return absl::PermissionDeniedError(absl::StrCat(
         shown.status().message(), "; a change of the settings needs the role operate"));
   }
-  if (!absl::IsUnimplemented(shown.status()) || IsEtcd(flags.endpoints)) return shown;
+  if (!absl::IsUnimplemented(shown.status()) || SchemeOf(flags.endpoints) != nullptr) return shown;
   return absl::UnimplementedError(
       absl::StrCat("upgrade every member first; the leader says: ", shown.status().message()));
 }

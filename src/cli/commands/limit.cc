@@ -28,10 +28,8 @@ std::string LimitTable(const LimitList& list) {
 }
 
 absl::StatusOr<LimitList> SetOrListLimits(const LimitFlags& flags) {
-  if (IsEtcd(flags.endpoints)) {
-    return absl::UnimplementedError(
-        "on etcd, Tenure has no limits to list or change: docs/etcd.md lists the fixed ones");
-  }
+  if (absl::Status has = CheckHasMembers(flags.endpoints, "limits to list or change"); !has.ok())
+    return has;
   if (flags.limits != ClusterLimits()) {
     absl::StatusOr<Coordinator> coordinator = ConnectTo(flags.endpoints);
     if (!coordinator.ok()) return coordinator.status();

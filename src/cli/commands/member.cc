@@ -103,8 +103,8 @@ absl::StatusOr<ClusterStatus> Execute(Coordinator& coordinator, const MemberFlag
 }  // namespace
 
 int RunMember(const MemberFlags& flags) {
-  if (IsEtcd(flags.endpoints)) {
-    Complain("member", "on etcd, Tenure has no members: use `etcdctl member`");
+  if (const absl::Status has = CheckHasMembers(flags.endpoints, "members"); !has.ok()) {
+    Complain("member", has.message());
     return kExitUsage;
   }
   absl::StatusOr<Coordinator> coordinator = ConnectTo(flags.endpoints);

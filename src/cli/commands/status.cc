@@ -49,7 +49,7 @@ class Survey {
 
   absl::StatusOr<ClusterStatus> Result() {
     std::vector<std::string> endpoints = {endpoints_};
-    if (!IsEtcd(endpoints_)) endpoints = absl::StrSplit(endpoints_, ',');
+    if (SchemeOf(endpoints_) == nullptr) endpoints = absl::StrSplit(endpoints_, ',');
     for (const std::string& endpoint : endpoints) {
       if (absl::Status status = Ask(endpoint); !status.ok()) return status;
     }
@@ -248,8 +248,8 @@ std::string StorageText(const StorageStatus& storage) {
   return absl::StrCat("disk, ", config::FormatRoundedSize(storage.disk_free_bytes), " free");
 }
 
-// What etcd does not report is left out.
-std::string EtcdStatusText(const ClusterStatus& status) {
+// What another store, such as etcd, does not report is left out.
+std::string StoreStatusText(const ClusterStatus& status) {
   return absl::StrCat("leader    ", status.leader.name, "\nterm      ", status.term, "\nrevision  ",
                       status.revision, "\nsessions  ", status.sessions, "\nlocks     ",
                       status.locks, "\nversion   ", status.version, "\n", status.message,
@@ -311,15 +311,15 @@ bool IsOutside(const ClusterStatus& status, absl::Duration timeout) {
 }
 
 int RunStatus(const StatusFlags& flags) {
-  if (IsEtcd(flags.endpoints) && (flags.probe || flags.may_stop_one)) {
-    Complain("status",
-             "on etcd, Tenure has no members to probe or stop: use `etcdctl endpoint health`");
+  const absl::Status members = CheckHasMembers(flags.endpoints, "members to probe or stop");
+  if (!members.ok() && (flags.probe || flags.may_stop_one)) {
+    Complain("status", members.message());
     return kExitUsage;
   }
   const absl::StatusOr<ClusterStatus> status = AskStatus(flags.endpoints, flags.timeout);
   if (!status.ok()) {
     if (absl::IsInvalidArgument(status.status()) || absl::IsPermissionDenied(status.status()) ||
-        (IsEtcd(flags.endpoints) && absl::IsUnimplemented(status.status()))) {
+        (!members.ok() && absl::IsUnimplemented(status.status()))) {
       Complain("status", status.status().message());
       return kExitUsage;
     }
@@ -330,9 +330,9 @@ int RunStatus(const StatusFlags& flags) {
   }
   const bool probe = flags.ready || flags.probe || flags.may_stop_one;
   if (flags.json || !probe) {
-    const std::string text = flags.json                ? StatusJson(*status) + "\n"
-                             : IsEtcd(flags.endpoints) ? EtcdStatusText(*status)
-                                                       : StatusText(*status);
+    const std::string text = flags.json      ? StatusJson(*status) + "\n"
+                             : !members.ok() ? StoreStatusText(*status)
+                                             : StatusText(*status);
     const int printed = ExitStatusFor(Print("status", text));
     if (printed != kExitOk || !probe) return printed;
   }

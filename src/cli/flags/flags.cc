@@ -142,7 +142,9 @@ absl::StatusOr<ConnectOptions> ResolveConnection(const Subcommand& subcommand,
   const absl::string_view text = absl::StripAsciiWhitespace(*given);
   if (absl::Status plain = config::RefusePassword(text); !plain.ok()) return plain;
   endpoints = std::string(text);
-  if (IsEtcd(endpoints)) return subcommand.ClientOptions("");  // etcd::Open reads its settings
+  // Another store reads the settings of its URI itself.
+  if (config::HasScheme(text) && !absl::StartsWith(text, "tenure://"))
+    return subcommand.ClientOptions("");
   const std::pair<absl::string_view, absl::string_view> parts =
       absl::StrSplit(text, absl::MaxSplits('?', 1));
   endpoints = absl::StrJoin(config::SplitEndpoints(parts.first), ",");

@@ -21,9 +21,6 @@ namespace tenure::cli {
 
 inline constexpr char kDefaultEndpoint[] = "127.0.0.1:7400";
 
-// True if `endpoints` is the URI of an etcd, and not a list of members.
-inline bool IsEtcd(const std::string& endpoints) { return endpoints.starts_with("etcd://"); }
-
 struct ServeFlags {
   // The settings from all sources. OptionsOf (serve_options.h) turns them into options.
   config::Values values;

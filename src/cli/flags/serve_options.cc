@@ -14,6 +14,7 @@
 #include "base/host_port.h"
 #include "base/require.h"
 #include "base/text.h"
+#include "config/address.h"
 #include "config/config_file.h"
 #include "config/environment.h"
 #include "config/host_name.h"
@@ -167,7 +168,7 @@ absl::StatusOr<std::string> EndpointsOfClusterVariable(bool probe) {
   std::string cluster(absl::StripAsciiWhitespace(variable == nullptr ? "" : variable));
   // A lock on memory: would exclude no other process.
   if (probe || cluster.empty() || cluster == "memory:") return kDefaultEndpoint;
-  if (IsEtcd(cluster) || absl::StartsWith(cluster, "tenure://")) return cluster;
+  if (config::HasScheme(cluster)) return cluster;
   const absl::StatusOr<std::vector<Peer>> members = member::ParseClusterList(cluster);
   if (!members.ok()) {
     return absl::InvalidArgumentError(absl::StrCat("TENURE_CLUSTER: ", members.status().message()));

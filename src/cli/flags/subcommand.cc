@@ -77,8 +77,8 @@ CLI::Option* AddDuration(CLI::App* app, const std::string& flag, absl::Duration*
 void AddEndpoints(CLI::App* app, std::string* endpoints) {
   app->add_option(
          "--endpoints", *endpoints,
-         absl::StrCat("Members to ask: host:port,host:port,... or etcd://host:port,.../PREFIX "
-                      "(or TENURE_ENDPOINTS, or TENURE_CLUSTER; else ",
+         absl::StrCat("Members to ask: host:port,host:port,... or etcd://host:port,.../PREFIX or "
+                      "k8s://NAMESPACE/PREFIX (or TENURE_ENDPOINTS, or TENURE_CLUSTER; else ",
                       kDefaultEndpoint, ")"))
       ->type_name("LIST");
 }

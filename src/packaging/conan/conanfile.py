@@ -100,6 +100,7 @@ class TenureRecipe(ConanFile):
             "TENURE_BUILD_PROMETHEUS": bool(self.options.with_prometheus),
             "TENURE_BUILD_PROGRAM": bool(self.options.with_program),
             "TENURE_BUILD_C": False,
+            "TENURE_BUILD_K8S": False,
             "TENURE_BUILD_TESTS": False,
             "TENURE_BUILD_BENCH": False,
             "TENURE_BUILD_EXAMPLES": False,

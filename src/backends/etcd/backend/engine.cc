@@ -7,6 +7,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "backends/etcd/backend/call.h"
+#include "backends/etcd/backend/etcd_backend.h"
 #include "backends/etcd/backend/feeds.h"
 #include "backends/etcd/backend/mirrors.h"
 #include "backends/etcd/backend/other_session.h"
@@ -172,7 +173,6 @@ void Engine::Settle(absl::AnyInvocable<void() &&> then) {
 }
 
 void Engine::Stop() {
-  stop_timer_.Cancel();
   const std::unique_ptr<Parts> parts = std::move(parts_);
   if (parts == nullptr) return;
   parts->calls.CancelAll();
@@ -182,12 +182,10 @@ void Engine::Stop() {
   }
 }
 
-void Engine::StopWithin(absl::Duration limit) {
-  RequireOnLoop(loop_);
-  stop_timer_ = loop_.At(loop_.Now() + limit, [self = shared_from_this()] { self->Stop(); });
-  Drain([weak = weak_from_this(), &loop = loop_] {
-    if (auto self = weak.lock()) loop.Post([self = std::move(self)] { self->Stop(); });
-  });
+std::shared_ptr<Backend> NewEtcdBackend(std::shared_ptr<Loop> loop, BackendOptions options) {
+  auto engine = std::make_unique<Engine>(*loop, std::move(options));
+  return NewEngineBackend(std::move(loop), std::move(engine),
+                          {.deadlock_detection = false, .members = false});
 }
 
 }  // namespace tenure::etcd

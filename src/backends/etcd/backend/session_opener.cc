@@ -7,7 +7,7 @@
 #include "backends/etcd/rules/checks.h"
 #include "backends/etcd/schema/coding.h"
 #include "backends/etcd/schema/txn.h"
-#include "base/first_revision.h"
+#include "tenure/own_backend.h"
 
 namespace tenure::etcd {
 
@@ -31,7 +31,7 @@ Task<absl::StatusOr<TxnResponse>> SessionOpener::ReadMeta(RetryState& retry) {
   Meta meta{.format = kFormat};
   if (!context_.etcd_tokens) {
     // Tokens go on from the wall clock, as those of a new Tenure cluster do.
-    const absl::StatusOr<Revision> first = FirstRevisionAt(context_.wall_clock());
+    const absl::StatusOr<Revision> first = FirstTokenAt(context_.wall_clock());
     if (!first.ok()) co_return first.status();
     meta.base = *first - std::min(*first - 1, static_cast<Revision>(response->header.revision));
   }

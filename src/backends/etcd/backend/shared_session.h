@@ -9,12 +9,12 @@
 #include <vector>
 
 #include "backends/etcd/backend/context.h"
-#include "backends/etcd/backend/event_outbox.h"
 #include "backends/etcd/backend/holdings.h"
 #include "backends/etcd/backend/session_opener.h"
 #include "backends/etcd/rpc/keyed_mutex.h"
 #include "backends/etcd/rules/decision.h"
 #include "base/require.h"
+#include "tenure/own_backend.h"
 
 namespace tenure::etcd {
 

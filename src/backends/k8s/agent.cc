@@ -1,0 +1,335 @@
+#include "backends/k8s/agent.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+
+namespace tenure::k8s {
+namespace {
+
+constexpr absl::Duration kRequestTimeout = absl::Seconds(4);
+
+}  // namespace
+
+Agent::Agent(Context& context, ObjectKind kind, std::string name, std::function<void()> on_news)
+    : context_(context),
+      kind_(kind),
+      name_(std::move(name)),
+      on_news_(std::move(on_news)),
+      mirror_(context, LeaseName(context.options.prefix, kind, name_), *this) {}
+
+// ---- What is wanted
+
+void Agent::Add(Wait wait) {
+  wait.tick = context_.NextTick();
+  const auto added = waits_.insert(waits_.end(), std::move(wait));
+  if (added->wait_ns == 0 || added->wait_ns == kWaitForever) return;
+  added->deadline = context_.loop.At(context_.loop.Now().PlusNs(added->wait_ns), [this, added] {
+    if (added->call->answered()) {
+      const Wait over = Take(added);
+      over.session->events.Emit(context_.NextRevision(), WaitEndedEvent{over.sequence, name_});
+    } else {
+      added->wait_ns = 0;
+    }
+    on_news_();
+  });
+}
+
+void Agent::Describe(CallPtr call, Revision after) {
+  reads_.push_back({std::move(call), after, context_.NextTick()});
+}
+
+bool Agent::Holds(const ClientSession& session, Revision token) const {
+  return hold_ && hold_->session.get() == &session && hold_->state == Hold::State::kGranted &&
+         hold_->tenancy.holder.token == token;
+}
+
+void Agent::Release(const ClientSession& session, Revision token, CallPtr call) {
+  if (!Holds(session, token))
+    return call->Refuse(ReplyCode::kNotHeld, name_, " is not held with the token ", token);
+  hold_->releases.push_back(std::move(call));
+  Leave();
+}
+
+void Agent::Proclaim(const ClientSession& session, Revision token, std::string value,
+                     CallPtr call) {
+  if (!Holds(session, token))
+    return call->Refuse(ReplyCode::kNotHeld, name_, " is not led with the term ", token);
+  hold_->tenancy.holder.value = std::move(value);
+  hold_->value_tick = context_.NextTick();
+  hold_->proclaims.push_back(std::move(call));
+}
+
+std::list<Wait>::iterator Agent::Find(const ClientSession& session, Sequence sequence) {
+  return std::ranges::find_if(waits_, [&](const Wait& wait) {
+    return wait.session.get() == &session && wait.sequence == sequence;
+  });
+}
+
+bool Agent::Cancel(const ClientSession& session, Sequence sequence, const CallPtr& call) {
+  const bool claims = hold_ && hold_->session.get() == &session && hold_->sequence == sequence;
+  if (claims && hold_->state == Hold::State::kGranted) {
+    call->Answer(LockGranted{hold_->tenancy.holder.token});
+    return true;
+  }
+  const auto wait = Find(session, sequence);
+  if (wait == waits_.end()) return false;
+  Take(wait).call->Answer(WaitCancelled{});
+  const auto gone = std::make_shared<Ending>(call, WaitCancelled{});
+  if (claims) hold_->until_gone.push_back(gone);
+  return true;
+}
+
+void Agent::Close(const ClientSession& session, const std::shared_ptr<Ending>& closed) {
+  for (auto wait = waits_.begin(); wait != waits_.end();) {
+    if (const auto own = wait++; own->session.get() == &session)
+      Take(own).call->Refuse(ReplyCode::kSessionEnded, "session ", session.id, " was closed");
+  }
+  if (!hold_ || hold_->session.get() != &session) return;
+  hold_->until_gone.push_back(closed);
+  Leave();
+}
+
+Wait Agent::Take(std::list<Wait>::iterator wait) {
+  Wait taken = std::move(*wait);
+  taken.deadline.Cancel();
+  waits_.erase(wait);
+  if (hold_ && hold_->state == Hold::State::kClaiming && hold_->session == taken.session &&
+      hold_->sequence == taken.sequence)
+    Leave();
+  return taken;
+}
+
+// A release that has not got through for a TTL is worth nothing, because the Lease has run out.
+void Agent::Leave() {
+  if (std::exchange(hold_->state, Hold::State::kLeaving) == Hold::State::kLeaving) return;
+  hold_->gives_up =
+      context_.loop.At(context_.loop.Now() + absl::Seconds(hold_->tenancy.ttl_s), [this] {
+        const absl::Status why = absl::UnknownError(
+            absl::StrCat("the release of ", name_, " was given up: ", context_.trouble.message()));
+        for (const CallPtr& call : hold_->releases) call->Fail(why);
+        for (const auto& ending : hold_->until_gone) ending->call->Fail(why);
+        EndHold("has not been released");
+        on_news_();
+      });
+}
+
+void Agent::EndHold(absl::string_view why) {
+  const Hold ended = *std::exchange(hold_, std::nullopt);
+  for (const auto& calls : {ended.releases, ended.proclaims}) {
+    for (const CallPtr& call : calls) call->Refuse(ReplyCode::kNotHeld, name_, " ", why);
+  }
+}
+
+bool Agent::AllowsRenewal(const ClientSession& session, std::uint64_t renewal) const {
+  if (!hold_ || hold_->session.get() != &session || hold_->state == Hold::State::kLeaving)
+    return true;
+  // A claim that a renewal has overtaken writes again. No further renewal may overtake that write.
+  if (hold_->state == Hold::State::kClaiming) return !mirror_.lease().IsHeldBy(hold_->tenancy.id);
+  return hold_->written_tick > renewal;
+}
+
+bool Agent::IsWantedBy(const ClientSession& session) const {
+  return (hold_ && hold_->session.get() == &session && hold_->state != Hold::State::kLeaving) ||
+         std::ranges::any_of(waits_, [&](const Wait& wait) {
+           return wait.session.get() == &session && !wait.after.has_value();
+         });
+}
+
+// ---- What the server says
+
+void Agent::OnWritten(std::uint64_t tick) {
+  if (hold_ && tick > hold_->began_tick) hold_->written_tick = tick;
+}
+
+void Agent::OnRefused(Mirror::Verb verb, const absl::Status& why) {
+  const bool writes = verb == Mirror::Verb::kUpdate || verb == Mirror::Verb::kCreate;
+  FailRequests(why, /*and_observers=*/!writes);
+  if (verb == Mirror::Verb::kWatch) return;
+  if (!writes) {
+    for (const Read& read : std::exchange(reads_, {})) read.call->Fail(why);
+  }
+  if (!hold_ || hold_->state != Hold::State::kGranted) return;
+  for (const auto& renewal : std::exchange(hold_->session->renewals, {})) renewal.call->Fail(why);
+}
+
+void Agent::FailRequests(const absl::Status& why, bool and_observers) {
+  for (auto next = waits_.begin(); next != waits_.end();) {
+    const auto wait = next++;
+    if (wait->after.has_value() && !and_observers) continue;
+    const Wait failed = Take(wait);
+    if (!failed.call->answered()) {
+      failed.call->Fail(why);
+    } else {
+      failed.session->events.Emit(context_.NextRevision(),
+                                  WaitEndedEvent{failed.sequence, name_, WaitEnd::kDenied});
+    }
+  }
+}
+
+// ---- What is due
+
+void Agent::Advance() {
+  SettleHold();
+  AnswerReads();
+  AnswerWaits();
+  if (mirror_.is_idle()) SendNext();
+}
+
+void Agent::SettleHold() {
+  if (!hold_.has_value()) return;
+  Hold& hold = *hold_;
+  const Lease& lease = mirror_.lease();
+  if (!lease.IsHeldBy(hold.tenancy.id)) {
+    if (hold.state == Hold::State::kGranted) {
+      const Revision token = hold.tenancy.holder.token;
+      const std::string by = !lease.exists() ? "lost, because its Lease was deleted"
+                                             : "lost, because another client wrote its Lease";
+      hold.session->events.Emit(context_.NextRevision(token),
+                                LockLostEvent{hold.sequence, name_, token, by});
+      return EndHold(absl::StrCat("was ", by));
+    }
+    // The claim cannot land once the Lease has another version. Until then, it may be on its way.
+    if (lease.version == hold.claimed_version &&
+        (mirror_.is_writing() || mirror_.has_stray_write()))
+      return;
+    if (hold.release_sent) {
+      for (const CallPtr& call : hold.releases) call->Answer(LockReleased{});
+    }
+    return EndHold("was not held any more");
+  }
+  if (hold.written_tick > hold.value_tick) {
+    for (const CallPtr& call : std::exchange(hold.proclaims, {})) call->Answer(Proclaimed{});
+  }
+  // Rule 6: otherwise the session's deadline could pass that of the Lease.
+  if (hold.state != Hold::State::kClaiming || hold.written_tick <= hold.session->renewed_tick)
+    return;
+  hold.state = Hold::State::kGranted;
+  const Wait granted = Take(Find(*hold.session, hold.sequence));
+  const Revision token = hold.tenancy.holder.token;
+  if (!granted.call->answered()) return granted.call->Answer(LockGranted{token});
+  hold.session->events.Emit(context_.NextRevision(), LockGrantedEvent{hold.sequence, name_, token});
+}
+
+void Agent::AnswerReads() {
+  std::erase_if(reads_, [this](const Read& read) {
+    if (mirror_.fresh_tick() < read.tick) return read.call->answered();
+    Observed observed = mirror_.ChangesAfter(read.after);
+    if (kind_ == ObjectKind::kLock) {
+      read.call->Answer(LockDescription{.name = name_, .holder = observed.holder});
+    } else {
+      read.call->Answer(ElectionDescription{.name = name_,
+                                            .leader = observed.holder,
+                                            .changes = std::move(observed.changes),
+                                            .gap = observed.gap});
+    }
+    return true;
+  });
+}
+
+void Agent::AnswerWaits() {
+  if (mirror_.lease().assigned && !mirror_.is_doubtful() && IsFreshForAll()) {
+    FailRequests(absl::InvalidArgumentError(absl::StrCat(
+                     "a controller assigns the Lease ", mirror_.name(),
+                     " (spec.strategy), so Tenure must not take it: choose another name")),
+                 /*and_observers=*/false);
+  }
+  for (auto next = waits_.begin(); next != waits_.end();) {
+    const auto wait = next++;
+    const bool fresh = mirror_.fresh_tick() > wait->tick;
+    if (wait->after.has_value()) {
+      if (fresh || mirror_.is_watching() || wait->call->answered()) {
+        if (AnswerObserver(*wait)) Take(wait);
+      }
+      continue;
+    }
+    const bool claims =
+        hold_ && hold_->session == wait->session && hold_->sequence == wait->sequence;
+    if (wait->call->answered()) mirror_.Follow(absl::Seconds(wait->session->ttl_s));
+    if (claims || !fresh || mirror_.tenant() == nullptr ||
+        (hold_ && hold_->state != Hold::State::kGranted))
+      continue;
+    if (wait->wait_ns == 0) {
+      Take(wait).call->Answer(LockHeld{.holder = mirror_.holder()});
+      continue;
+    }
+    // The answer waits for the watch, so that it can name a missing right.
+    mirror_.Follow(absl::Seconds(wait->session->ttl_s));
+    if (mirror_.is_watching()) wait->call->Answer(LockQueued{.holder = mirror_.holder()});
+  }
+}
+
+// Returns whether the wait is over.
+bool Agent::AnswerObserver(Wait& wait) {
+  mirror_.Follow(absl::Seconds(wait.session->ttl_s));
+  Observed observed = mirror_.ChangesAfter(*wait.after);
+  if (*wait.after != 0 && observed.changes.empty() && !observed.gap) {
+    if (mirror_.is_watching()) wait.call->Answer(Observing{});
+    return false;
+  }
+  if (wait.call->answered()) {
+    // An event without a change makes the client ask again.
+    wait.session->events.Emit(context_.NextRevision(), ChangedEvent{wait.sequence, name_});
+  }
+  wait.call->Answer(std::move(observed));
+  return true;
+}
+
+bool Agent::IsFreshForAll() const {
+  return (reads_.empty() || reads_.back().tick < mirror_.fresh_tick()) &&
+         std::ranges::all_of(waits_, [this](const Wait& wait) {
+           return wait.tick < mirror_.fresh_tick() || wait.call->answered() ||
+                  (wait.after.has_value() && mirror_.is_watching());
+         });
+}
+
+void Agent::SendNext() {
+  if (is_unused()) return;
+  const Lease& lease = mirror_.lease();
+  const absl::Time now = context_.options.wall_clock();
+  // A renewal has two thirds of the TTL, and must get past a dead connection in that time.
+  const absl::Duration timeout =
+      hold_ && hold_->state == Hold::State::kGranted
+          ? std::min(kRequestTimeout, absl::Seconds(hold_->tenancy.ttl_s) / 4)
+          : kRequestTimeout;
+  if (mirror_.is_doubtful()) return mirror_.Read(timeout);
+  if (hold_.has_value()) {
+    const auto& renewals = hold_->session->renewals;
+    const bool landed = lease.IsHeldBy(hold_->tenancy.id);
+    if (landed && hold_->state == Hold::State::kLeaving) {
+      hold_->release_sent = true;
+      return mirror_.Write(lease.Released(now), timeout);
+    }
+    // A claim that is not wanted any more is written too, because only another version stops a
+    // stray copy of it. It is released at once.
+    if (hold_->state != Hold::State::kGranted || !hold_->proclaims.empty() ||
+        (!renewals.empty() && renewals.back().tick > hold_->written_tick))
+      return mirror_.Write(lease.Held(hold_->tenancy, now), timeout);
+  }
+  if (!IsFreshForAll()) return mirror_.Read(timeout);
+  const auto first = std::ranges::find_if(waits_, [](const Wait& wait) { return !wait.after; });
+  if (hold_ || first == waits_.end() || mirror_.tenant() != nullptr || lease.assigned) return;
+  // Rule 2. A late copy of a creation that has a holder could follow a deletion.
+  if (!lease.exists()) return mirror_.Write(Lease::Empty(mirror_.name()), timeout);
+  Claim(*first, timeout);
+}
+
+void Agent::Claim(const Wait& wait, absl::Duration timeout) {
+  const absl::Time now = context_.options.wall_clock();
+  const absl::StatusOr<Revision> floor = FirstTokenAt(now);
+  if (!floor.ok() && mirror_.highest_token() == 0)
+    return FailRequests(absl::InvalidArgumentError(floor.status().message()),
+                        /*and_observers=*/false);
+  hold_ = Hold{.session = wait.session,
+               .sequence = wait.sequence,
+               .tenancy = {absl::StrCat(absl::Hex(context_.random(), absl::kZeroPad16),
+                                        absl::Hex(context_.random(), absl::kZeroPad16)),
+                           wait.holder, wait.session->ttl_s},
+               .claimed_version = mirror_.lease().version,
+               .began_tick = context_.NextTick()};
+  hold_->tenancy.holder.token = std::max(mirror_.highest_token() + 1, floor.value_or(0));
+  mirror_.Write(mirror_.lease().Held(hold_->tenancy, now), timeout);
+}
+
+}  // namespace tenure::k8s

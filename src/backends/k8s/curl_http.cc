@@ -1,0 +1,259 @@
+#include "backends/k8s/curl_http.h"
+
+#include <sys/socket.h>
+
+#include <algorithm>
+#include <atomic>
+#include <fstream>
+#include <list>
+#include <mutex>
+#include <system_error>
+#include <thread>
+#include <utility>
+
+#include "absl/strings/ascii.h"
+#include "absl/strings/str_cat.h"
+#include "backends/k8s/curl_library.h"
+#include "tenure/version.h"
+
+namespace tenure::k8s {
+namespace {
+
+// Above the API server's limit for an object, which is 1.5 MiB.
+constexpr std::size_t kBodyBytesMax = 4 << 20;
+// A watch ends if the Loop falls this far behind.
+constexpr int kLinesWaitingMax = 1000;
+
+// What the Loop and the thread share of one request.
+struct Exchange {
+  HttpRequest request;  // its callbacks belong to the Loop
+  const bool streams = request.on_line != nullptr;
+  std::atomic<bool> ended = false;
+  std::atomic<int> lines_waiting = 0;
+};
+
+// One request, on the thread.
+class Transfer {
+ public:
+  Transfer(const CurlLibrary& curl, Loop& loop, std::shared_ptr<Exchange> exchange)
+      : curl_(curl), loop_(loop), exchange_(std::move(exchange)) {}
+  ~Transfer() {
+    curl_.easy_cleanup(easy_);
+    curl_.slist_free_all(headers_);
+  }
+
+  CURL* easy() const { return easy_; }
+  bool is_abandoned() const { return exchange_->ended; }
+
+  absl::Status Prepare(const ConnectOptions& options, bool new_connection) {
+    const absl::StatusOr<std::string> token = ReadWord(options.token_file);
+    if (!token.ok()) return absl::UnavailableError(token.status().message());
+    for (const std::string& header :
+         {"Authorization: Bearer " + *token, std::string("Content-Type: application/json"),
+          std::string("Accept: application/json"), std::string("Expect:")})
+      headers_ = curl_.slist_append(headers_, header.c_str());
+    const HttpRequest& request = exchange_->request;
+    bool ok = easy_ != nullptr && headers_ != nullptr;
+    const auto set = [&](CURLoption option, auto value) {
+      ok = ok && curl_.easy_setopt(easy_, option, value) == CURLE_OK;
+    };
+    // libcurl follows no redirect by default.
+    set(CURLOPT_URL, (options.server + request.path).c_str());
+    set(CURLOPT_PROXY, "");
+    set(CURLOPT_USERAGENT, "tenure/" TENURE_VERSION_STRING);
+    set(CURLOPT_HTTPHEADER, headers_);
+    if (!options.tls_ca.empty()) {
+      set(CURLOPT_CAINFO, options.tls_ca.c_str());
+      curl_.easy_setopt(easy_, CURLOPT_CAPATH, nullptr);  // else the system's count too
+    }
+    // Each request has a connection to itself, so none waits for another. libcurl closes that
+    // connection after a timeout (multi_done in lib/multi.c).
+    set(CURLOPT_HTTP_VERSION, long{CURL_HTTP_VERSION_1_1});
+    set(CURLOPT_FRESH_CONNECT, long{new_connection});
+    set(CURLOPT_TIMEOUT_MS, static_cast<long>(absl::ToInt64Milliseconds(request.timeout)));
+    set(CURLOPT_CONNECTTIMEOUT_MS, 4000L);
+    set(CURLOPT_NOSIGNAL, 1L);
+    set(
+        CURLOPT_OPENSOCKETFUNCTION, +[](void*, curlsocktype, curl_sockaddr* address) {
+          return socket(address->family, address->socktype | SOCK_CLOEXEC, address->protocol);
+        });
+    if (!request.body.empty()) {
+      set(CURLOPT_CUSTOMREQUEST, "PUT");
+      set(CURLOPT_POSTFIELDS, request.body.c_str());
+    }
+    set(CURLOPT_ERRORBUFFER, error_);
+    set(CURLOPT_HEADERDATA, this);
+    set(
+        CURLOPT_HEADERFUNCTION, +[](char*, std::size_t, std::size_t size, void* self) {
+          static_cast<Transfer*>(self)->OnHeader();
+          return size;
+        });
+    set(CURLOPT_WRITEDATA, this);
+    set(
+        CURLOPT_WRITEFUNCTION, +[](char* bytes, std::size_t, std::size_t size, void* self) {
+          return static_cast<Transfer*>(self)->OnBytes({bytes, size}) ? size : 0;
+        });
+    return ok ? absl::OkStatus() : absl::UnavailableError("libcurl cannot make the request");
+  }
+
+  void Finish(CURLcode result) {
+    if (result != CURLE_OK)
+      return End(absl::UnavailableError(error_[0] != 0 ? error_ : curl_.easy_strerror(result)));
+    curl_off_t retry_after_s = 0;
+    curl_.easy_getinfo(easy_, CURLINFO_RETRY_AFTER, &retry_after_s);
+    End(HttpResponse{code(), std::move(body_), absl::Seconds(retry_after_s)});
+  }
+
+  void End(absl::StatusOr<HttpResponse> answer) {
+    loop_.Post([exchange = exchange_, answer = std::move(answer)] {
+      if (!exchange->ended.exchange(true)) exchange->request.on_end(answer);
+    });
+  }
+
+ private:
+  int code() const {
+    long code = 0;
+    curl_.easy_getinfo(easy_, CURLINFO_RESPONSE_CODE, &code);
+    return static_cast<int>(code);
+  }
+
+  void OnHeader() {
+    if (exchange_->streams && code() == 200 && !std::exchange(streaming_, true)) Pass("");
+  }
+
+  bool OnBytes(absl::string_view bytes) {
+    body_.append(bytes.data(), bytes.size());
+    for (std::size_t end = 0; streaming_ && (end = body_.find('\n')) != body_.npos;) {
+      Pass(body_.substr(0, end));
+      body_.erase(0, end + 1);
+    }
+    return body_.size() <= kBodyBytesMax && exchange_->lines_waiting <= kLinesWaitingMax;
+  }
+
+  void Pass(std::string line) {
+    ++exchange_->lines_waiting;
+    loop_.Post([exchange = exchange_, line = std::move(line)] {
+      --exchange->lines_waiting;
+      if (!exchange->ended) exchange->request.on_line(line);
+    });
+  }
+
+  const CurlLibrary& curl_;
+  Loop& loop_;
+  const std::shared_ptr<Exchange> exchange_;
+  CURL* const easy_ = curl_.easy_init();
+  curl_slist* headers_ = nullptr;
+  char error_[CURL_ERROR_SIZE] = {};
+  bool streaming_ = false;
+  std::string body_;
+};
+
+class CurlHttp final : public Http {
+ public:
+  CurlHttp(const CurlLibrary& curl, Loop& loop, const ConnectOptions& options)
+      : curl_(curl),
+        loop_(loop),
+        options_{
+            .server = options.server, .tls_ca = options.tls_ca, .token_file = options.token_file} {}
+  ~CurlHttp() override {
+    stops_ = true;
+    if (thread_.joinable()) {
+      curl_.multi_wakeup(multi_);
+      thread_.join();
+    }
+    curl_.multi_cleanup(multi_);
+  }
+
+  absl::Status Start() try {
+    if (multi_ == nullptr)
+      return absl::ResourceExhaustedError("libcurl cannot start: raise ulimit -n");
+    thread_ = std::thread([this] { Run(); });
+    return absl::OkStatus();
+  } catch (const std::system_error& error) {
+    return absl::ResourceExhaustedError(absl::StrCat("cannot start a thread: ", error.what()));
+  }
+
+  TimerHandle Send(HttpRequest request) override {
+    const std::shared_ptr<Exchange> exchange(new Exchange{std::move(request)});
+    {
+      const std::lock_guard lock(mutex_);
+      new_.push_back(exchange);
+    }
+    curl_.multi_wakeup(multi_);
+    return TimerHandle([this, exchange] {
+      if (!exchange->ended.exchange(true)) curl_.multi_wakeup(multi_);
+    });
+  }
+
+ private:
+  void Run() {
+    std::list<Transfer> transfers;
+    const auto remove = [&](const auto& is_over) {
+      transfers.remove_if([&](const Transfer& transfer) {
+        if (!is_over(transfer)) return false;
+        curl_.multi_remove_handle(multi_, transfer.easy());
+        return true;
+      });
+    };
+    // After a timeout, the idle connections may be dead too. libcurl drops those that stay unused
+    // for two minutes (CURLOPT_MAXAGE_CONN).
+    bool distrusts_connections = false;
+    while (!stops_) {
+      std::unique_lock lock(mutex_);
+      const std::list<std::shared_ptr<Exchange>> added = std::exchange(new_, {});
+      lock.unlock();
+      for (const auto& exchange : added) {
+        Transfer& transfer = transfers.emplace_back(curl_, loop_, exchange);
+        absl::Status status = transfer.Prepare(options_, distrusts_connections);
+        if (status.ok() && curl_.multi_add_handle(multi_, transfer.easy()) == CURLM_OK) continue;
+        transfer.End(status.ok() ? absl::UnavailableError("libcurl is out of memory") : status);
+        transfers.pop_back();
+      }
+      remove([](const Transfer& transfer) { return transfer.is_abandoned(); });
+      int count = 0;
+      curl_.multi_perform(multi_, &count);
+      while (const CURLMsg* const message = curl_.multi_info_read(multi_, &count)) {
+        const auto done = std::ranges::find(transfers, message->easy_handle, &Transfer::easy);
+        distrusts_connections = message->data.result != CURLE_OK;
+        done->Finish(message->data.result);
+        remove([&](const Transfer& transfer) { return &transfer == &*done; });
+      }
+      curl_.multi_poll(multi_, nullptr, 0, 60'000, nullptr);
+    }
+    remove([](const Transfer& /*each*/) { return true; });
+  }
+
+  const CurlLibrary& curl_;
+  Loop& loop_;
+  const ConnectOptions options_;
+  CURLM* const multi_ = curl_.multi_init();
+  std::atomic<bool> stops_ = false;
+  std::mutex mutex_;
+  std::list<std::shared_ptr<Exchange>> new_;  // guarded by mutex_
+  std::thread thread_;
+};
+
+}  // namespace
+
+absl::StatusOr<std::string> ReadWord(const std::string& path) {
+  std::string text(64 << 10, '\0');
+  std::ifstream file(path, std::ios::binary);
+  text.resize(file.read(text.data(), static_cast<std::streamsize>(text.size())).gcount());
+  absl::StripAsciiWhitespace(&text);
+  if (!text.empty() && std::ranges::all_of(text, absl::ascii_isgraph)) return text;
+  return absl::InvalidArgumentError(absl::StrCat(
+      "the file ", path, file.is_open() ? " must have one word" : " cannot be opened"));
+}
+
+absl::StatusOr<std::unique_ptr<Http>> NewCurlHttp(Loop& loop, const ConnectOptions& options) {
+  const CurlLibrary* const curl = CurlLibrary::Get();
+  if (curl == nullptr) {
+    return absl::FailedPreconditionError(
+        "k8s:// needs libcurl 7.68 or later: install it, on Debian as libcurl3-gnutls");
+  }
+  auto http = std::make_unique<CurlHttp>(*curl, loop, options);
+  if (absl::Status started = http->Start(); !started.ok()) return started;
+  return http;
+}
+
+}  // namespace tenure::k8s

@@ -1,0 +1,119 @@
+// RegisterScheme and SchemeOf, with the schemes that Tenure has. tenure::replica compiles this file
+// without etcd.
+#include "open/schemes.h"
+
+#include <algorithm>
+#include <list>
+#include <mutex>
+#include <utility>
+
+#include "absl/strings/ascii.h"
+#include "absl/strings/match.h"
+#include "absl/strings/str_cat.h"
+#include "tenure/own_backend.h"
+#ifdef TENURE_WITH_ETCD
+#include "tenure/etcd/connect.h"
+#endif
+#ifdef TENURE_WITH_K8S
+#include "tenure/k8s/connect.h"
+#endif
+
+namespace tenure {
+namespace {
+
+// NOLINTBEGIN(performance-unnecessary-value-param): only a build with the part moves from `client`
+absl::StatusOr<Coordinator> OpenEtcd([[maybe_unused]] absl::string_view uri,
+                                     ConnectOptions client) {
+  if (!client.bearer_token_file.empty() || !client.tls_crl.empty() || !client.cluster_id.empty()) {
+    return absl::UnimplementedError(
+        "on etcd, Tenure has no bearer-token-file, tls-crl or cluster-id: leave these settings "
+        "out");
+  }
+#ifdef TENURE_WITH_ETCD
+  return etcd::Open(uri, {.coordinator = std::move(client.coordinator),
+                          .tls_cert = std::move(client.tls_cert),
+                          .tls_key = std::move(client.tls_key),
+                          .tls_ca = std::move(client.tls_ca),
+                          .require_tls = client.require_tls});
+#else
+  return NotInLibrary("etcd", "TENURE_BUILD_ETCD");
+#endif
+}
+
+absl::StatusOr<Coordinator> OpenK8s([[maybe_unused]] absl::string_view uri, ConnectOptions client) {
+  if (!client.tls_cert.empty() || !client.tls_key.empty() || !client.tls_crl.empty() ||
+      !client.cluster_id.empty()) {
+    return absl::UnimplementedError(
+        "on Kubernetes, Tenure has no tls-cert, tls-key, tls-crl or cluster-id: leave these "
+        "settings out");
+  }
+#ifdef TENURE_WITH_K8S
+  return k8s::Open(uri, {.coordinator = std::move(client.coordinator),
+                         .tls_ca = std::move(client.tls_ca),
+                         .token_file = std::move(client.bearer_token_file)});
+#else
+  return absl::UnimplementedError(
+      "this build has no k8s part: build Tenure with TENURE_BUILD_K8S=ON");
+#endif
+}
+// NOLINTEND(performance-unnecessary-value-param)
+
+struct Schemes {
+  // Never destroyed, because a static object's destructor may still open a coordinator.
+  static Schemes& OfProcess() {
+    static Schemes* const schemes = new Schemes();
+    return *schemes;
+  }
+
+  std::mutex mutex;
+  std::list<Scheme> all = {{"etcd", "etcd", "etcd://host:port,host:port,.../PREFIX", OpenEtcd},
+                           {"k8s", "Kubernetes", "k8s://NAMESPACE/PREFIX", OpenK8s}};
+};
+
+}  // namespace
+
+absl::Status NotInLibrary(absl::string_view part, [[maybe_unused]] absl::string_view option) {
+#ifdef TENURE_REPLICA_LIBRARY
+  return absl::UnimplementedError(absl::StrCat("tenure::replica and the C library have no ", part,
+                                               " part: in C++20, link tenure::all instead"));
+#else
+  return absl::UnimplementedError(
+      absl::StrCat("this build has no ", part, " part: build Tenure with ", option, "=ON"));
+#endif
+}
+
+absl::Status RegisterScheme(Scheme scheme) {
+  const auto is_plain = [](char each) {
+    return absl::ascii_islower(each) || absl::ascii_isdigit(each);
+  };
+  if (scheme.name.empty() || !std::ranges::all_of(scheme.name, is_plain) || !scheme.open) {
+    return absl::InvalidArgumentError(
+        "a scheme needs a name of lower-case letters and digits, and a function to open it");
+  }
+  Schemes& schemes = Schemes::OfProcess();
+  const std::lock_guard lock(schemes.mutex);
+  if (scheme.name == "tenure" || scheme.name == "memory" ||
+      std::ranges::count(schemes.all, scheme.name, &Scheme::name) > 0)
+    return absl::AlreadyExistsError(absl::StrCat("the scheme ", scheme.name, " is taken"));
+  schemes.all.push_back(std::move(scheme));
+  return absl::OkStatus();
+}
+
+const Scheme* SchemeOf(absl::string_view uri) {
+  Schemes& schemes = Schemes::OfProcess();
+  const std::lock_guard lock(schemes.mutex);
+  for (const Scheme& scheme : schemes.all) {
+    if (absl::StartsWith(uri, scheme.name + "://")) return &scheme;
+  }
+  return nullptr;
+}
+
+std::string FormsOfSchemes() {
+  Schemes& schemes = Schemes::OfProcess();
+  const std::lock_guard lock(schemes.mutex);
+  std::string forms;
+  for (const Scheme& scheme : schemes.all) absl::StrAppend(&forms, " or ", scheme.form);
+  return forms;
+}
+
+}  // namespace tenure

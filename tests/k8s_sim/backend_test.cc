@@ -1,0 +1,217 @@
+// What the backend sends, and what it makes of each answer.
+#include <algorithm>
+#include <optional>
+
+#include "gmock/gmock.h"
+#include "gtest/gtest.h"
+#include "tenure/testing/backend_contract.h"
+#include "tenure/work_group.h"
+#include "tests/k8s_sim/fake_server.h"
+#include "tests/k8s_sim/go_candidate.h"
+#include "tests/support/status.h"
+
+namespace tenure::k8s {
+namespace {
+
+using absl::Milliseconds;
+using absl::Seconds;
+using ::testing::ElementsAre;
+using ::testing::HasSubstr;
+using ::testing::IsEmpty;
+
+class K8sBackend : public ::testing::Test {
+ protected:
+  // The result arrives later.
+  std::shared_ptr<absl::StatusOr<Leadership>> Campaign(const Coordinator& client,
+                                                       CampaignOptions options = {}) {
+    const auto result = std::make_shared<absl::StatusOr<Leadership>>();
+    client.election("e").Campaign(std::move(options),
+                                  [result](auto won) { *result = std::move(won); });
+    world_.RunFor(Milliseconds(100));
+    return result;
+  }
+  // "a put", ... since the last call.
+  std::vector<std::string> Requests(const std::string& client = "") {
+    std::vector<std::string> requests;
+    for (const Sent& sent : std::exchange(server_.log, {})) {
+      if (client.empty() || sent.client == client)
+        requests.push_back(sent.client + " " + sent.verb);
+    }
+    return requests;
+  }
+  void Let(const std::string& client, const std::string& verb, Fate fate) {
+    server_.script = [=](const Sent& sent) {
+      return sent.client == client && (verb.empty() || sent.verb == verb) ? fate : Fate();
+    };
+  }
+  Coordinator Connect(const char* name) { return server_.Connect(world_.AddNode(name)); }
+
+  static constexpr Fate kLost{.there = absl::InfiniteDuration()};
+  for_testing::World world_{1};
+  FakeServer server_{world_};
+  Coordinator a_ = Connect("a"), b_ = Connect("b");
+};
+
+TEST_F(K8sBackend, KeepsTheContract) {
+  int clients = 0;
+  EXPECT_OK(for_testing::Summary(for_testing::CheckBackend({.connect = [&] {
+    return server_.Connect(world_.AddNode(absl::StrCat("c", ++clients))).backend();
+  }})));
+}
+
+TEST_F(K8sBackend, FollowerIsSilentAndTakesOverWithOneWrite) {
+  const auto first = Campaign(a_), second = Campaign(b_);
+  Requests();
+  world_.RunFor(absl::Minutes(5) + Milliseconds(500));
+  EXPECT_THAT(Requests("b"), IsEmpty());
+  *first = Leadership();
+  world_.RunFor(Milliseconds(20));
+  EXPECT_OK(*second);
+  EXPECT_THAT(Requests(), ElementsAre("a put", "b put"));
+}
+
+TEST_F(K8sBackend, ObserverOfAFreeLeaseReadsOnceInATtl) {
+  Observer observer = a_.election("e").Observe();
+  ASSERT_OK(observer.Next());
+  Requests();
+  EXPECT_TRUE(absl::IsAborted(observer.Next(Seconds(59)).status()));
+  EXPECT_LE(Requests().size(), 10u);
+}
+
+TEST_F(K8sBackend, SilenceOfAHolderIsRememberedBetweenTries) {
+  const absl::StatusOr<LockGuard> held = a_.mutex("x").Lock();
+  Let("a", "", kLost);
+  EXPECT_TRUE(absl::IsAborted(b_.mutex("x").TryLock().status()));
+  world_.RunFor(Seconds(7));
+  EXPECT_EQ(b_.mutex("x").Inspect()->holder.session, 0u);
+  EXPECT_GT(b_.mutex("x").TryLock()->token(), held->token());
+}
+
+TEST_F(K8sBackend, WatchThatDiesInSilenceCostsOneTtl) {
+  const auto first = Campaign(a_), second = Campaign(b_);
+  server_.SilenceWatches();
+  world_.RunFor(Seconds(7));
+  *first = Leadership();
+  world_.RunFor(Milliseconds(20));
+  EXPECT_OK(*second);
+}
+
+TEST_F(K8sBackend, ObserverThatMissedATermHearsOfAGap) {
+  ASSERT_OK(a_.election("e").Campaign()->Resign());
+  Observer observer = b_.election("e").Observe();
+  ASSERT_OK(observer.Next());
+  world_.RunFor(Milliseconds(100));
+  server_.SilenceWatches();
+  ASSERT_OK(a_.election("e").Campaign()->Resign());
+  EXPECT_TRUE(observer.Next(Seconds(7))->gap);
+}
+
+TEST_F(K8sBackend, DeletionEndsTheHoldAtTheNextRenewal) {
+  const auto term = Campaign(a_);
+  server_.Delete("e");
+  world_.RunFor(Milliseconds(2100));
+  EXPECT_THAT((*term)->status().message(), HasSubstr("its Lease was deleted"));
+  EXPECT_TRUE(server_.Get("e").is_null());
+  EXPECT_GT(b_.election("e").Campaign()->term(), (*term)->term());
+}
+
+TEST_F(K8sBackend, ClaimThatLandsAfterItsWaitHoldsNothing) {
+  ASSERT_OK(a_.election("e").Campaign()->Resign());
+  Let("a", "put", {.there = Seconds(9)});
+  const auto late = Campaign(a_, {.wait = Seconds(1)});
+  server_.script = nullptr;
+  world_.RunFor(Seconds(10));
+  EXPECT_FALSE(late->ok());
+  EXPECT_OK(b_.election("e").Campaign({.wait = Seconds(0)}));
+}
+
+TEST_F(K8sBackend, LostAnswersCostNoTerm) {
+  int writes = 0;
+  server_.script = [&](const Sent& sent) {
+    return sent.verb == "put" && ++writes % 3 == 2 ? Fate{.back = absl::InfiniteDuration()}
+                                                   : Fate();
+  };
+  const absl::StatusOr<Leadership> term = a_.election("e").Campaign();
+  world_.RunFor(absl::Minutes(1));
+  EXPECT_OK(term->status());
+  EXPECT_EQ(server_.Get("e")["spec"]["leaseTransitions"], 1);
+}
+
+TEST_F(K8sBackend, SlowServerStillGrants) {
+  Let("a", "", {.there = Milliseconds(2500)});
+  EXPECT_OK(a_.election("e").Campaign({.wait = Seconds(30)}));
+}
+
+TEST_F(K8sBackend, RetryAfterIsHonoured) {
+  Let("a", "", {.refusal = 429, .retry_after = Seconds(3)});
+  const auto term = Campaign(a_);
+  server_.script = nullptr;
+  world_.RunFor(Milliseconds(2800));
+  EXPECT_THAT(Requests(), ElementsAre("a get"));
+  world_.RunFor(Milliseconds(300));
+  EXPECT_OK(*term);
+}
+
+TEST_F(K8sBackend, MissingRightIsNamed) {
+  const auto refusal = [&](const char* verb) {
+    Let("b", verb, {.refusal = 403});
+    const absl::Status status = b_.election("e").Campaign().status();
+    EXPECT_TRUE(absl::IsPermissionDenied(status)) << status;
+    return std::string(status.message());
+  };
+  EXPECT_THAT(refusal("get"), HasSubstr("`get`"));
+  EXPECT_THAT(refusal("put"), HasSubstr("`create`"));
+  auto held = Campaign(a_);
+  EXPECT_THAT(refusal("watch"), HasSubstr("`watch`"));
+  held = nullptr;
+  world_.RunFor(Seconds(1));
+  EXPECT_THAT(refusal("put"), HasSubstr("`update`"));
+}
+
+TEST_F(K8sBackend, WrongTokenIsNamedWhenTheWaitIsOver) {
+  Let("a", "", {.refusal = 401});
+  const absl::Status status = a_.mutex("x").Lock({.wait = Seconds(3)}).status();
+  EXPECT_TRUE(absl::IsUnavailable(status)) << status;
+  EXPECT_THAT(status.message(), HasSubstr("401"));
+  EXPECT_THAT(a_.CheckReady().message(), HasSubstr("401"));
+  server_.script = nullptr;
+  EXPECT_OK(a_.CheckReady());
+}
+
+TEST_F(K8sBackend, LeaseOfAControllerIsRefused) {
+  server_.Put("e",
+              {{"metadata", Json::object()}, {"spec", {{"strategy", "OldestEmulationVersion"}}}});
+  EXPECT_THAT(a_.election("e").Campaign().status().message(), HasSubstr("spec.strategy"));
+}
+
+TEST_F(K8sBackend, SessionHoldsSixteenNames) {
+  std::vector<LockGuard> guards;
+  for (int i = 0; i < 16; ++i) guards.push_back(a_.mutex(absl::StrCat(i)).Lock().value());
+  EXPECT_TRUE(absl::IsResourceExhausted(a_.mutex("more").Lock().status()));
+  ASSERT_OK(a_.Shutdown());
+  for (int i = 0; i < 300; ++i) EXPECT_OK(b_.mutex(absl::StrCat(i)).TryLock());
+}
+
+TEST_F(K8sBackend, WorkGroupIsRefused) {
+  const absl::Status status =
+      WorkGroup(a_, "g").Run({.partitions = 1}, [](const Partition& /*none*/) {});
+  EXPECT_TRUE(absl::IsUnimplemented(status)) << status;
+}
+
+TEST_F(K8sBackend, GoAndTenureTakeOverFromEachOther) {
+  GoCandidate go(server_, world_.AddNode("go"), "e");
+  world_.RunFor(Seconds(1));
+  const auto term = Campaign(a_);
+  world_.RunFor(Seconds(30));
+  EXPECT_TRUE(go.leads() && !term->ok());
+  EXPECT_EQ(b_.election("e").Leader()->value().value, "go");
+  go.GiveUp();
+  world_.RunFor(Seconds(70));
+  EXPECT_TRUE(!go.leads() && term->value().Valid());
+  *term = Leadership();
+  world_.RunFor(Seconds(1));
+  EXPECT_TRUE(go.leads());
+}
+
+}  // namespace
+}  // namespace tenure::k8s
