@@ -31,6 +31,7 @@ struct ReplicaOptions {
   //   "a=host:7400,b=..."       The members. A replica with one of these names runs that member
   //   "tenure://host:7400,..."  A cluster that runs elsewhere, as for Open (tenure.h)
   //   "etcd://host:2379,..."    An etcd, as for etcd::Open (etcd/connect.h)
+  //   "k8s://namespace/app-"    Kubernetes' Leases, as for k8s::Open (k8s/connect.h)
   //   "memory:"                 No cluster: this process alone, for development
   //
   // The TLS options apply to every replica, and so do `log` and `log_record`. These two may run on

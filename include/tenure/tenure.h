@@ -1,12 +1,13 @@
 // Tenure: locks, leader election and idempotent operations for the replicas of a service, without a
 // separate server. docs/headers.md lists all headers.
 //
-// Start here. A Coordinator comes from one of five places:
+// Start here. A Coordinator comes from one of six places:
 //
 //   tenure::StartReplica()                  one copy of a service: include replica.h
 //   tenure::Open("memory:")                 everything in this process: for tests and tools
 //   tenure::Open("tenure://h1:7400,...")    a cluster: `tenure serve`, or services with members
 //   tenure::Open("etcd://h1:2379,.../app")  an etcd that already runs: see docs/etcd.md
+//   tenure::Open("k8s://namespace/app-")    Kubernetes' Leases: see docs/k8s_leases.md
 //   tenure::StartMember({...})              this process is a member: (*member)->coordinator()
 //
 // A Coordinator provides locks (mutex.h, semaphore.h), elections (election.h) and operations that

@@ -22,6 +22,9 @@ set(CPACK_DEBIAN_PROGRAM_PACKAGE_SECTION admin)
 set(CPACK_DEBIAN_PROGRAM_PACKAGE_SHLIBDEPS ON)
 # systemd provides systemd-sysusers. The standalone package comes first, so that a container does not get all of systemd.
 set(CPACK_DEBIAN_PROGRAM_PACKAGE_DEPENDS "systemd-standalone-sysusers | systemd-sysusers")
+if(TENURE_BUILD_K8S)
+  set(CPACK_DEBIAN_PACKAGE_SUGGESTS libcurl3-gnutls)
+endif()
 set(CPACK_DEBIAN_PROGRAM_PACKAGE_CONTROL_EXTRA ${debian}/conffiles ${debian}/postinst ${debian}/prerm ${debian}/postrm)
 set(CPACK_DEBIAN_PROGRAM_PACKAGE_CONTROL_STRICT_PERMISSION ON)
 set(CPACK_DEBIAN_PROGRAM_DESCRIPTION "The tenure program runs a member of a cluster, and runs commands under locks.

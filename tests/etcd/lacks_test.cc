@@ -2,6 +2,7 @@
 #include <string>
 
 #include "tenure/backup.h"
+#include "tenure/testing/backend_contract.h"
 #include "tests/etcd/etcd_fixture.h"
 
 namespace tenure::etcd {
@@ -37,6 +38,12 @@ TEST_F(EtcdLacksTest, EachCallThatEtcdCannotCarryIsUnimplemented) {
   client.backend()->Call({.operation = ListAttempts{}}, {}, attempts.Callback());
   EXPECT_THAT(attempts.Get(), lacks("list of the attempts"));
   EXPECT_THAT(Keys("app/__tenure/lock/"), IsEmpty());
+}
+
+TEST_F(EtcdLacksTest, KeepsTheContractOfBackends) {
+  StartEtcd();
+  EXPECT_OK(for_testing::Summary(
+      for_testing::CheckBackend({.connect = [this] { return Client().backend(); }})));
 }
 
 }  // namespace

@@ -25,6 +25,9 @@ void Choose() {
       &kSnapshots,      &kRows,     &kClusterLists, &kUris,       &kRules,         &kCommandLines,
       &kOutputs,        &kCgroups,  &kConfigFiles,  &kAnswers,    &kStorageImages, &kServerSessions,
       &kClientSessions, &kProbes,   &kBackups,      &kGroupLocks, &kGroupChanges};
+#ifdef TENURE_WITH_K8S
+  all.push_back(&kLeases);
+#endif
 #ifdef TENURE_FUZZ_ETCD
   all.insert(all.end(), {&kEtcdUris, &kEtcdKeys, &kEtcdMessages, &kEtcdRules});
 #endif

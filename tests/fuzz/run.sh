@@ -32,7 +32,7 @@ for target in "${targets[@]}"; do
     case $target in
       command_lines|etcd_rules) runs=100 ;;
       snapshots|calls) runs=400 ;;
-      entries|config_files|group_changes|etcd_keys|etcd_messages) runs=1000 ;;
+      entries|config_files|group_changes|etcd_keys|etcd_messages|leases) runs=1000 ;;
       *_sessions) runs=3000 ;;
       *) runs=10000 ;;
     esac

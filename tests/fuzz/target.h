@@ -26,6 +26,7 @@ extern const Target kClusterLists, kUris, kRules, kCommandLines, kOutputs, kCgro
 extern const Target kStorageImages, kServerSessions, kClientSessions, kConfigFiles, kProbes;
 // Defined only in builds with TENURE_BUILD_ETCD.
 extern const Target kEtcdUris, kEtcdKeys, kEtcdMessages, kEtcdRules;
+extern const Target kLeases;  // only with TENURE_BUILD_K8S
 
 inline void Require(bool holds, const char* what) {
   if (holds) return;

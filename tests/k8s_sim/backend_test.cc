@@ -82,7 +82,9 @@ TEST_F(K8sBackend, SilenceOfAHolderIsRememberedBetweenTries) {
   const absl::StatusOr<LockGuard> held = a_.mutex("x").Lock();
   Let("a", "", kLost);
   EXPECT_TRUE(absl::IsAborted(b_.mutex("x").TryLock().status()));
-  world_.RunFor(Seconds(7));
+  world_.RunFor(Seconds(4));
+  EXPECT_TRUE(absl::IsAborted(b_.mutex("x").TryLock().status()));
+  world_.RunFor(Seconds(3));
   EXPECT_EQ(b_.mutex("x").Inspect()->holder.session, 0u);
   EXPECT_GT(b_.mutex("x").TryLock()->token(), held->token());
 }

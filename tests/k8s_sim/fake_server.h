@@ -1,5 +1,5 @@
-// The part of Kubernetes' API server that serves Leases, on virtual time. tests/k8s checks the same
-// answers on a real one.
+// The part of Kubernetes' API server that serves Leases, on virtual time.
+// tests/platform/leases_test.cc runs on a real one.
 #ifndef TENURE_TESTS_K8S_SIM_FAKE_SERVER_H_
 #define TENURE_TESTS_K8S_SIM_FAKE_SERVER_H_
 

@@ -6,6 +6,11 @@ tenure_test(platform_test
   SOURCES api_server.cc api_server_test.cc deployment_test.cc job_journal.cc manifests.cc platform.cc pod.cc
     programs.cc replica_test.cc stateful_set.cc
   DEPS process_harness gRPC::grpc++ absl::synchronization LABEL process TIMEOUT 400 USES_TREE APART)
+if(TARGET tenure_k8s_curl)
+  tenure_test(leases_test SOURCES api_server.cc leases_test.cc programs.cc
+    DEPS process_harness tenure::replica tenure_backend_contract LABEL process TIMEOUT 600 USES_TREE APART SHARDS 1)
+  add_dependencies(leases_test replica_program)
+endif()
 if(TARGET platform_test)
   add_dependencies(platform_test replica_program)
   add_test(NAME platform.containerfile

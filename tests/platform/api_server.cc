@@ -19,7 +19,7 @@ std::string ApiServer::MissingProgram() {
   return "";
 }
 
-ApiServer::ApiServer() {
+ApiServer::ApiServer(bool with_controllers) {
   const std::vector<int> ports = process::FreePorts(3);
   const std::string etcd = absl::StrCat("http://127.0.0.1:", ports[0]);
   const std::string peer = absl::StrCat("http://127.0.0.1:", ports[1]);
@@ -41,9 +41,24 @@ users: [{name: admin, user: {client-certificate: admin.pem, client-key: admin.ke
                             "--listen-client-urls=" + etcd, "--advertise-client-urls=" + etcd,
                             "--listen-peer-urls=" + peer, "--initial-advertise-peer-urls=" + peer,
                             "--initial-cluster=default=" + peer});
+  port_ = ports[2];
+  etcd_url_ = etcd;
+  Restart();
+  if (!with_controllers) return;
+  controllers_ = process::Process(
+      {FindProgram("kube-controller-manager"), "--kubeconfig=" + Path("kubeconfig"),
+       "--secure-port=0", "--leader-elect=false", "--kube-api-qps=500",
+       "--controllers=statefulset,disruption,serviceaccount,job,cronjob,pvc-protection"});
+  scheduler_ =
+      process::Process({FindProgram("kube-scheduler"), "--kubeconfig=" + Path("kubeconfig"),
+                        "--secure-port=0", "--leader-elect=false"});
+}
+
+void ApiServer::Restart() {
+  server_ = {};
   server_ = process::Process(
-      {FindProgram("kube-apiserver"), "--etcd-servers=" + etcd, "--bind-address=127.0.0.1",
-       absl::StrCat("--secure-port=", ports[2]),
+      {FindProgram("kube-apiserver"), "--etcd-servers=" + etcd_url_, "--bind-address=127.0.0.1",
+       absl::StrCat("--secure-port=", port_),
        // The server may advertise a loopback address only if it keeps no endpoints of its own.
        "--advertise-address=127.0.0.1", "--endpoint-reconciler-type=none",
        "--service-cluster-ip-range=10.96.0.0/24", "--tls-cert-file=" + Path("server.pem"),
@@ -58,13 +73,6 @@ users: [{name: admin, user: {client-certificate: admin.pem, client-key: admin.ke
   if (!Poll(ready, absl::Minutes(2)) || !server_.running()) {
     throw std::runtime_error("the API server does not start:\n" + etcd_.err() + server_.err());
   }
-  controllers_ = process::Process(
-      {FindProgram("kube-controller-manager"), "--kubeconfig=" + Path("kubeconfig"),
-       "--secure-port=0", "--leader-elect=false", "--kube-api-qps=500",
-       "--controllers=statefulset,disruption,serviceaccount,job,cronjob,pvc-protection"});
-  scheduler_ =
-      process::Process({FindProgram("kube-scheduler"), "--kubeconfig=" + Path("kubeconfig"),
-                        "--secure-port=0", "--leader-elect=false"});
 }
 
 process::Result ApiServer::Run(const std::string& script, const std::string& input) const {

@@ -19,7 +19,13 @@ class ApiServer {
   static std::string MissingProgram();
 
   // Returns when the API server is ready. Throws if it does not start.
-  ApiServer();
+  explicit ApiServer(bool with_controllers = true);
+  // Kills the API server, and returns when a new one is ready.
+  void Restart();
+
+  int port() const { return port_; }
+  // Of a file in the scratch directory, which has ca.pem and kubeconfig.
+  std::string Path(const std::string& name) const { return scratch_.path() + "/" + name; }
 
   // Runs a script with `bash -e`, in a scratch directory that has a link to examples. There,
   // kubectl talks to this server only.
@@ -28,9 +34,9 @@ class ApiServer {
   std::string Must(const std::string& script) const;
 
  private:
-  std::string Path(const std::string& name) const { return scratch_.path() + "/" + name; }
-
   const for_testing::ScratchDirectory scratch_;
+  int port_ = 0;
+  std::string etcd_url_;
   process::Process etcd_;
   process::Process server_;
   process::Process controllers_;

@@ -99,13 +99,15 @@ files src/backends/etcd |
 files src/backends/etcd/backend src/backends/etcd/rpc src/backends/etcd/rules src/backends/etcd/schema |
   ban_include "the folders of src/backends/etcd need no gRPC, and reach the rest of Tenure through public headers" \
     "grpc|transport/|tenure/(grpc|internal)/"
+files src/backends/k8s | xargs -r grep -Hn '^#include "' | grep -vE '"(absl/|tenure/[a-z_0-9]*[./]|backends/k8s/|base/require\.h)' |
+  sed -E 's/^([^:]*:[0-9]+):.*/\1: the backend on Kubernetes uses only what a backend of a user can/' >>"$found"
 files src/backends/etcd/rules src/backends/etcd/schema | ban_include "etcd's rules are pure" "tenure/(backend|loop)\.h|absl/time/clock|random>"
 files src/transport/grpc | ban_include "the two network transports share only src/transport/streams" "transport/http2/"
 files src/transport/http2 src/transport/streams src/transport/tls src/transport/net src/backends/http2 |
   ban_include "tenure::http2 needs no gRPC, and reaches the rest of Tenure through public headers" \
     "grpc|tenure/(grpc|internal)/|codec/|transport/fields|(backends|client|machine|member|raft)/"
 
-optional='tenure/(grpc|http2|etcd|sqlite|prometheus|testing)/|prometheus/'
+optional='tenure/(grpc|http2|etcd|k8s|sqlite|prometheus|testing)/|prometheus/'
 handles='tenure/(tenure|coordinator|session|mutex|semaphore|election|idempotency|local|member)\.h'
 seams='tenure/(backend|loop|transport|storage)\.h'
 files src/raft src/machine | ban_include "raft and machine use only types and Abseil" \
@@ -124,7 +126,7 @@ files include/tenure | grep -v '^include/tenure/grpc/' |
 files include/tenure | grep -E '/(c|cxx17)\.h$' |
   ban_include "the headers of the C library need only the standard library" "absl|tenure/([^c]|c[^.])"
 files include/tenure/grpc | ban_include "the schema is internal" "tenure/v1/"
-files include/tenure | grep -vE '^include/tenure/(grpc|http2|etcd|sqlite|prometheus|testing)/' |
+files include/tenure | grep -vE '^include/tenure/(grpc|http2|etcd|k8s|sqlite|prometheus|testing)/' |
   ban_include "a core header must not include an optional part" "$optional"
 # shellcheck disable=SC2086
 files include/tenure | ban_include "a public header may include only installed headers" \

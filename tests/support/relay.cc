@@ -101,7 +101,7 @@ Relay::~Relay() {
 void Relay::Run() {
   std::list<Relayed> all, dropped;
   while (!ending_) {
-    if (drops_.exchange(false)) dropped.splice(dropped.end(), all);
+    if (drops_.exchange(false) || cut_off_) dropped.splice(dropped.end(), all);
     pollfd waiting = {listening_.get(), POLLIN, 0};
     poll(&waiting, 1, 2);
     Descriptor client(accept4(listening_.get(), nullptr, nullptr, SOCK_CLOEXEC));

@@ -28,6 +28,8 @@ class Relay {
   // Stops forwarding on the present connections without closing them, like a firewall that has lost
   // its state. New connections work.
   void DropFlows() { drops_ = true; }
+  // While it is on, new connections do not work either.
+  void CutOff(bool on) { cut_off_ = on; }
 
  private:
   void Run();
@@ -37,6 +39,7 @@ class Relay {
   std::string address_;
   std::atomic<bool> ending_ = false;
   std::atomic<bool> drops_ = false;
+  std::atomic<bool> cut_off_ = false;
   std::thread thread_;
 };
 

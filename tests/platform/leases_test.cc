@@ -1,0 +1,225 @@
+// The backend over Leases, on a real API server. TENURE_CHAOS_S sets how long the faults last.
+#include <signal.h>
+
+#include <cstdlib>
+#include <fstream>
+#include <iostream>
+#include <memory>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "absl/strings/match.h"
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_split.h"
+#include "gmock/gmock.h"
+#include "gtest/gtest.h"
+#include "tenure/elector.h"
+#include "tenure/tenure.h"
+#include "tenure/testing/backend_contract.h"
+#include "tests/platform/api_server.h"
+#include "tests/support/relay.h"
+#include "tests/support/status.h"
+#include "tests/support/watch.h"
+
+namespace tenure::platform {
+namespace {
+
+using process::Eventually;
+using process::Process;
+using ::testing::HasSubstr;
+
+// The accounts `replica`, with the Role of the example, and `wide`, which may use all Leases.
+class Leases : public ::testing::Test {
+ protected:
+  static void TearDownTestSuite() { server_.reset(); }
+  void SetUp() override {
+    if (const std::string missing = ApiServer::MissingProgram(); !missing.empty())
+      GTEST_SKIP() << missing << " is missing: run tests/setup.sh tools";
+    if (server_.has_value()) return;
+    server_.emplace(/*with_controllers=*/false);
+    server_->Must(R"(
+        kubectl create namespace shop
+        kubectl apply -n shop -k examples/kubernetes/leases --validate=strict
+        kubectl create -n shop serviceaccount wide
+        kubectl create -n shop role wide --resource=leases --verb=get,watch,create,update
+        kubectl create -n shop rolebinding wide --role=wide --serviceaccount=shop:wide
+        for account in replica wide; do kubectl create -n shop token $account >$account; done)");
+  }
+
+  static std::string Uri(const std::string& prefix, const std::string& token = "wide",
+                         std::string address = "") {
+    if (address.empty()) address = absl::StrCat("127.0.0.1:", server_->port());
+    return absl::StrCat("k8s://shop/", prefix, "?server=https://", address,
+                        "&tls_ca=", server_->Path("ca.pem"), "&token_file=", server_->Path(token));
+  }
+  static Coordinator Connect(const std::string& uri, absl::Duration ttl = absl::Seconds(10)) {
+    return Open(uri, {.session = {.ttl = ttl}}).value();
+  }
+  static std::string Holder(const std::string& lease) {
+    return server_
+        ->Run("kubectl get -n shop lease " + lease + " -o jsonpath={.spec.holderIdentity}")
+        .out;
+  }
+
+  static inline std::optional<ApiServer> server_;
+};
+
+TEST_F(Leases, KeepsTheContract) {
+  EXPECT_OK(for_testing::Summary(
+      for_testing::CheckBackend({.connect = [] { return Connect(Uri("")).backend(); }})));
+}
+
+TEST_F(Leases, RoleOfTheExampleAdmitsItsElectionAlone) {
+  const std::string uri = Uri("replica-", "replica");
+  Process replica({TENURE_BIN_DIR "/replica", "127.0.0.1:0"},
+                  {.environment = {"TENURE_CLUSTER=" + uri, "TENURE_ID=pod-1"}});
+  ASSERT_TRUE(replica.AwaitOut("round of term")) << replica.err();
+  EXPECT_TRUE(replica.AwaitErr("answers probes"));
+  EXPECT_EQ(Holder("replica-job"), "pod-1");
+  const Coordinator other = Connect(uri);
+  EXPECT_OK(other.CheckReady());
+  EXPECT_THAT(other.election("another").Campaign(),
+              FailsWith(absl::StatusCode::kPermissionDenied, "`get`"));
+  const Elector elector(other, "job");
+  replica.Signal(SIGTERM);
+  EXPECT_EQ(replica.Wait().status, 0) << replica.err();
+  EXPECT_TRUE(Eventually([&] { return elector.IsLeader(); }));
+}
+
+TEST_F(Leases, ProgramLocksWatchesAndInspects) {
+  const auto tenure = [](std::vector<std::string> arguments) {
+    arguments.insert(arguments.begin(), TENURE_BIN_DIR "/tenure");
+    return Process(arguments, {.environment = {"TENURE_CLUSTER=" + Uri("cli-")}});
+  };
+  Process watch = tenure({"watch", "election", "Report/1"});
+  Process elect =
+      tenure({"elect", "Report/1", "--value=host-7", "--", "sh", "-c", "echo leads; exec cat"});
+  EXPECT_EQ(elect.Wait().out, "leads\n");
+  const absl::StatusOr<Leadership> term =
+      Connect(Uri("cli-")).election("Report/1").Campaign("host-8");
+  EXPECT_TRUE(watch.AwaitOut("host-8")) << watch.out() << watch.err();
+  const absl::StatusOr<LockGuard> held =
+      Connect(Uri("cli-")).mutex("printer/3").Lock({.value = "mine"});
+  EXPECT_THAT(tenure({"inspect", "lock", "printer/3"}).Wait().out,
+              HasSubstr(absl::StrCat(held->token())));
+  EXPECT_EQ(tenure({"lock", "printer/3", "--try", "--", "true"}).Wait().status, 75);
+  EXPECT_EQ(tenure({"lock", "printer/4", "--", "true"}).Wait().status, 0);
+  for (const std::vector<std::string>& lacking :
+       std::vector<std::vector<std::string>>{{"once", "key", "--", "true"},
+                                             {"work", "g", "--partitions=1", "--", "true"},
+                                             {"status"},
+                                             {"lock", "x", "--shared", "--", "true"},
+                                             {"member", "list"},
+                                             {"history"}}) {
+    const process::Result result = tenure(lacking).Wait();
+    EXPECT_EQ(result.status, 64) << lacking[0];
+    EXPECT_THAT(result.err, HasSubstr("on Kubernetes, Tenure has no")) << lacking[0];
+  }
+}
+
+TEST_F(Leases, DeletionEndsTheHoldAndTheLeaseStaysDeleted) {
+  const absl::StatusOr<Leadership> term =
+      Connect(Uri(""), absl::Seconds(5)).election("deleted").Campaign();
+  server_->Must("kubectl delete -n shop lease deleted");
+  ASSERT_TRUE(term->AwaitStop(absl::Seconds(30)));
+  EXPECT_THAT(term->status().message(), HasSubstr("its Lease was deleted"));
+  EXPECT_NE(server_->Run("kubectl get -n shop lease deleted").status, 0);
+}
+
+TEST_F(Leases, TokenFileIsReadAgainAndTheServerIsVerified) {
+  std::ofstream(server_->Path("replaced")) << "expired\n";
+  const Coordinator client = Connect(Uri("", "replaced"));
+  EXPECT_THAT(client.mutex("token").Lock({.wait = absl::Seconds(2)}),
+              FailsWith(absl::StatusCode::kUnavailable, "401"));
+  server_->Must("cp wide replaced");
+  EXPECT_OK(client.mutex("token").Lock({.wait = absl::Seconds(30)}));
+  EXPECT_THAT(
+      Connect(Uri("") + "&tls_ca=" + server_->Path("admin.pem")).CheckReady(absl::Seconds(2)),
+      FailsWith(absl::StatusCode::kUnavailable, "certificate"));
+}
+
+TEST_F(Leases, HoldAndWaitOutlastARestartAndDeadConnections) {
+  process::Relay relay({.port = server_->port()});
+  const std::string uri = Uri("", "wide", relay.address());
+  absl::StatusOr<Leadership> term = Connect(uri, absl::Seconds(60)).election("restart").Campaign();
+  const Elector next(Connect(uri), "restart");
+  ASSERT_TRUE(Eventually([&] { return next.leader().has_value(); }));
+  server_->Restart();
+  EXPECT_OK(term->Proclaim("restarted", absl::Seconds(30)));
+  ASSERT_TRUE(
+      Eventually([&] { return next.leader().value_or(ElectedLeader()).value == "restarted"; }));
+  relay.DropFlows();
+  EXPECT_OK(term->Resign(absl::Seconds(30)));
+  EXPECT_TRUE(Eventually([&] { return next.IsLeader(); }, absl::Seconds(90)));
+}
+
+TEST_F(Leases, SchedulerAndTenureTakeOverFromEachOther) {
+  const auto scheduler = [] {
+    return Process({FindProgram("kube-scheduler"), "--kubeconfig=" + server_->Path("kubeconfig"),
+                    "--secure-port=0", "--leader-elect-resource-namespace=shop",
+                    "--leader-elect-resource-name=shared", "--leader-elect-lease-duration=5s",
+                    "--leader-elect-renew-deadline=4s", "--leader-elect-retry-period=500ms"});
+  };
+  Process go = scheduler();
+  ASSERT_TRUE(go.AwaitErr("uccessfully acquired lease")) << go.err();
+  Election election = Connect(Uri(""), absl::Seconds(5)).election("shared");
+  EXPECT_EQ(election.Leader()->value().value, Holder("shared"));
+  EXPECT_TRUE(absl::IsAborted(election.Campaign({.wait = absl::Seconds(7)}).status()));
+  go.Kill();
+  absl::StatusOr<Leadership> term =
+      election.Campaign({.value = "tenure", .wait = absl::Seconds(30)});
+  ASSERT_OK(term);
+  go = scheduler();
+  ASSERT_TRUE(go.AwaitErr("ttempting to acquire leader lease")) << go.err();
+  EXPECT_FALSE(term->AwaitStop(absl::Seconds(7))) << term->status();
+  ASSERT_OK(term->Resign());
+  EXPECT_TRUE(go.AwaitErr("uccessfully acquired lease")) << go.err();
+}
+
+// The job holds a lock of the kernel while it runs, so a second one would notice.
+TEST_F(Leases, JobNeverRunsTwiceWhileCandidatesAreKilledPausedAndCutOff) {
+  const char* const length_s = std::getenv("TENURE_CHAOS_S");
+  const Instant end = ReadMonotonicClocks() + absl::Seconds(length_s ? std::atoi(length_s) : 15);
+  const std::string journal = server_->Path("journal");
+  std::vector<std::unique_ptr<process::Relay>> relays;
+  std::vector<Process> candidates(3);
+  const auto start = [&](std::size_t i) {
+    candidates[i] = Process(
+        {TENURE_BIN_DIR "/tenure", "elect", "chaos", "--ttl=5s",
+         "--endpoints=" + Uri("", "wide", relays[i]->address()), "--", "sh", "-c",
+         R"(exec 9>>"$0"; flock -n 9 || echo twice >&9; echo "$TENURE_FENCING_TOKEN $1" >&9; exec tail -f /dev/null)",
+         journal, absl::StrCat(i)});
+  };
+  const auto lines = [&] {
+    std::vector<std::string> read;
+    std::ifstream file(journal);
+    for (std::string line; std::getline(file, line);) read.push_back(line);
+    return read;
+  };
+  for (std::size_t i = 0; i < candidates.size(); ++i) {
+    relays.push_back(std::make_unique<process::Relay>(process::RelayOptions{server_->port()}));
+    start(i);
+  }
+  ASSERT_TRUE(Eventually([&] { return !lines().empty(); }));
+  for (int round = 0; round < 3 || !ReadMonotonicClocks().Reached(end); ++round) {
+    const std::vector<std::string> before = lines();
+    const std::size_t leader = before.back().back() - '0';
+    if (round % 3 == 0) candidates[leader].Kill();
+    if (round % 3 == 1) candidates[leader].Pause();
+    if (round % 3 == 2) relays[leader]->CutOff(true);
+    ASSERT_TRUE(Eventually([&] { return lines().size() > before.size(); })) << round;
+    relays[leader]->CutOff(false);
+    if (round % 3 == 1) candidates[leader].Resume();
+    if (round % 3 != 0) {
+      EXPECT_EQ(candidates[leader].Wait().status, 76);
+    }
+    start(leader);
+    ASSERT_THAT(lines(), ::testing::Not(::testing::Contains("twice")));
+    EXPECT_GT(std::stoull(lines().back()), std::stoull(before.back()));
+  }
+  std::cout << lines().size() << " terms\n";
+}
+
+}  // namespace
+}  // namespace tenure::platform
