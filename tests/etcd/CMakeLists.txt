@@ -12,4 +12,4 @@ tenure_test(etcd_connect_test SOURCES connect_test.cc ${certificates} DEPS tenur
 tenure_test(etcd_process_test
   SOURCES access_test.cc etcd_fixture.cc etcdctl_elect_test.cc etcdctl_lock_test.cc failover_test.cc lacks_test.cc
     program_test.cc released_test.cc restore_test.cc space_test.cc ${certificates}
-  DEPS etcd_harness tenure::all OpenSSL::Crypto LABEL process TIMEOUT 120 APART)
+  DEPS etcd_harness tenure::all tenure_backend_contract OpenSSL::Crypto LABEL process TIMEOUT 120 APART)

@@ -16,6 +16,7 @@
 #include "tests/etcd/etcd_cluster.h"
 #include "tests/process/cluster.h"
 #include "tests/support/awaited.h"
+#include "tests/support/matchers.h"
 #include "tests/support/status.h"
 #include "tests/support/watch.h"
 
@@ -29,12 +30,7 @@ using process::Process;
 // Longer than anything takes on a loaded machine. Only a failing test waits for so long.
 inline constexpr absl::Duration kLongEnough = absl::Seconds(30);
 
-// Matches a Status or StatusOr with this code, whose message contains `text`.
-MATCHER_P2(FailsWith, code, text, "") {
-  const absl::Status status = StatusIn(arg);
-  *result_listener << status;
-  return status.code() == code && absl::StrContains(status.message(), text);
-}
+using for_testing::FailsWith;
 
 // One member, which elects itself soon, and grants leases of one second.
 inline EtcdOptions OneMember(std::vector<std::string> flags = {}) {

@@ -18,6 +18,7 @@
 #include "tenure/tenure.h"
 #include "tenure/testing/backend_contract.h"
 #include "tests/platform/api_server.h"
+#include "tests/support/matchers.h"
 #include "tests/support/relay.h"
 #include "tests/support/status.h"
 #include "tests/support/watch.h"
@@ -25,6 +26,7 @@
 namespace tenure::platform {
 namespace {
 
+using for_testing::FailsWith;
 using process::Eventually;
 using process::Process;
 using ::testing::HasSubstr;
@@ -142,7 +144,7 @@ TEST_F(Leases, TokenFileIsReadAgainAndTheServerIsVerified) {
 TEST_F(Leases, HoldAndWaitOutlastARestartAndDeadConnections) {
   process::Relay relay({.port = server_->port()});
   const std::string uri = Uri("", "wide", relay.address());
-  absl::StatusOr<Leadership> term = Connect(uri, absl::Seconds(60)).election("restart").Campaign();
+  absl::StatusOr<Leadership> term = Connect(uri, absl::Seconds(30)).election("restart").Campaign();
   const Elector next(Connect(uri), "restart");
   ASSERT_TRUE(Eventually([&] { return next.leader().has_value(); }));
   server_->Restart();

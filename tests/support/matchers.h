@@ -1,8 +1,21 @@
-// Matchers for the program's output.
+// Matchers for statuses, and for the program's output.
 #ifndef TENURE_TESTS_SUPPORT_MATCHERS_H_
 #define TENURE_TESTS_SUPPORT_MATCHERS_H_
 
+#include "absl/strings/match.h"
 #include "gmock/gmock.h"
+#include "tests/support/status.h"
+
+namespace tenure::for_testing {
+
+// Matches a Status or StatusOr with this code, whose message contains `text`.
+MATCHER_P2(FailsWith, code, text, "") {
+  const absl::Status status = StatusIn(arg);
+  *result_listener << status;
+  return status.code() == code && absl::StrContains(status.message(), text);
+}
+
+}  // namespace tenure::for_testing
 
 namespace tenure::process {
 

@@ -7,6 +7,7 @@
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
 #include "tenure/testing/world.h"
+#include "tests/support/matchers.h"
 #include "tests/support/status.h"
 
 namespace tenure::for_testing {
