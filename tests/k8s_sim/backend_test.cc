@@ -8,13 +8,17 @@
 #include "tenure/work_group.h"
 #include "tests/k8s_sim/fake_server.h"
 #include "tests/k8s_sim/go_candidate.h"
+#include "tests/support/matchers.h"
 #include "tests/support/status.h"
 
 namespace tenure::k8s {
 namespace {
 
+constexpr absl::StatusCode kDenied = absl::StatusCode::kPermissionDenied;
+
 using absl::Milliseconds;
 using absl::Seconds;
+using for_testing::FailsWith;
 using ::testing::ElementsAre;
 using ::testing::HasSubstr;
 using ::testing::IsEmpty;
@@ -154,20 +158,94 @@ TEST_F(K8sBackend, RetryAfterIsHonoured) {
   EXPECT_OK(*term);
 }
 
-TEST_F(K8sBackend, MissingRightIsNamed) {
-  const auto refusal = [&](const char* verb) {
-    Let("b", verb, {.refusal = 403});
-    const absl::Status status = b_.election("e").Campaign().status();
-    EXPECT_TRUE(absl::IsPermissionDenied(status)) << status;
-    return std::string(status.message());
-  };
-  EXPECT_THAT(refusal("get"), HasSubstr("`get`"));
-  EXPECT_THAT(refusal("put"), HasSubstr("`create`"));
-  auto held = Campaign(a_);
-  EXPECT_THAT(refusal("watch"), HasSubstr("`watch`"));
-  held = nullptr;
-  world_.RunFor(Seconds(1));
-  EXPECT_THAT(refusal("put"), HasSubstr("`update`"));
+TEST_F(K8sBackend, MissingRightIsTheOneThatTheServerNames) {
+  Let("b", "put", {.refusal = 403, .body = R"({"message": "User cannot update resource"})"});
+  EXPECT_THAT(b_.election("e").Campaign(), FailsWith(kDenied, "add the verb `update`"));
+  const auto held = Campaign(a_);
+  Let("b", "watch", {.refusal = 403, .body = R"({"message": "User cannot watch resource"})"});
+  EXPECT_THAT(b_.election("e").Campaign(), FailsWith(kDenied, "add the verb `watch`"));
+  Let("b", "get", {.refusal = 403, .body = R"({"message": "exceeded quota"})"});
+  EXPECT_THAT(b_.election("e").Leader().status().message(), ::testing::StartsWith("cannot get"));
+}
+
+TEST_F(K8sBackend, WaitOutlastsABriefRefusalAndNamesALastingOne) {
+  const auto first = Campaign(a_), second = Campaign(b_);
+  Let("b", "", {.refusal = 403});
+  server_.ExpireWatches();
+  world_.RunFor(Seconds(5));
+  EXPECT_TRUE(absl::IsUnknown(second->status())) << second->status();
+  world_.RunFor(Seconds(10));
+  EXPECT_THAT(*second, FailsWith(kDenied, "the Lease test/e"));
+}
+
+TEST_F(K8sBackend, PolicyThatAnswersLikeAConflictIsNotFlooded) {
+  Let("a", "put", {.refusal = 422, .body = R"({"message": "Leases need a label"})"});
+  EXPECT_THAT(a_.election("e").Campaign(), FailsWith(kDenied, "need a label"));
+  Let("a", "put", {.refusal = 409});
+  EXPECT_FALSE(a_.election("e").Campaign({.wait = Seconds(10)}).ok());
+  EXPECT_LT(Requests().size(), 50u);
+}
+
+TEST_F(K8sBackend, WebhookThatDropsTheAnnotationIsNamed) {
+  server_.admit = [](Json& lease) { lease["metadata"].erase("annotations"); };
+  EXPECT_THAT(a_.election("e").Campaign(), FailsWith(kDenied, "drops its annotation"));
+}
+
+TEST_F(K8sBackend, HolderOutlastsSlowWritesALongRetryAfterAndAProxys404) {
+  const auto term = Campaign(a_);
+  for (const Fate& fate : {Fate{.refusal = 429, .retry_after = Seconds(20)},
+                           Fate{.refusal = 404, .body = "no route"}}) {
+    Requests();
+    Let("a", "", fate);
+    ASSERT_TRUE(world_.RunUntil(
+        [&] { return server_.log.size() >= (fate.refusal == 404 ? 2u : 1u); }, Seconds(3)));
+    server_.script = nullptr;
+    world_.RunFor(Seconds(10));
+  }
+  Let("a", "put", {.there = Milliseconds(2200)});
+  world_.RunFor(absl::Minutes(1));
+  EXPECT_OK((*term)->status());
+}
+
+TEST_F(K8sBackend, LabelsDoNotKeepADeadHolder) {
+  const auto first = Campaign(a_), second = Campaign(b_);
+  Let("a", "", kLost);
+  for (int i = 0; i < 4; ++i) {
+    Json lease = server_.Get("e");
+    lease["metadata"]["labels"]["i"] = absl::StrCat(i);
+    server_.Put("e", lease);
+    world_.RunFor(Seconds(2));
+  }
+  EXPECT_OK(*second);
+}
+
+TEST_F(K8sBackend, LeaseThatIsReplacedByAnEmptyOneIsWaitedOut) {
+  const auto first = Campaign(a_), second = Campaign(b_);
+  server_.Put(
+      "e", {{"metadata", {{"resourceVersion", server_.Get("e")["metadata"]["resourceVersion"]}}}});
+  ASSERT_TRUE(world_.RunUntil([&] { return second->ok(); }, Seconds(7)));
+  EXPECT_FALSE((*first)->Valid());
+  EXPECT_GT((*second)->term(), (*first)->term());
+}
+
+TEST_F(K8sBackend, WatchThatNeverOpensIsReplaced) {
+  const auto first = Campaign(a_);
+  Let("b", "watch", kLost);
+  const auto second = Campaign(b_);
+  server_.script = nullptr;
+  world_.RunFor(Seconds(10));
+  *first = Leadership();
+  world_.RunFor(Milliseconds(20));
+  EXPECT_OK(*second);
+}
+
+TEST_F(K8sBackend, LeaseThatCameAndWentUnwatchedGivesAGap) {
+  Observer observer = b_.election("e").Observe();
+  ASSERT_OK(observer.Next());
+  world_.RunFor(Seconds(30));
+  ASSERT_OK(a_.election("e").Campaign()->Resign());
+  server_.Delete("e");
+  EXPECT_TRUE(observer.Next(Seconds(1))->gap);
 }
 
 TEST_F(K8sBackend, WrongTokenIsNamedWhenTheWaitIsOver) {

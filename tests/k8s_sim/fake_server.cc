@@ -81,9 +81,10 @@ void FakeServer::Reply(const std::shared_ptr<Exchange>& exchange,
 void FakeServer::Serve(const std::shared_ptr<Exchange>& exchange) {
   const Sent& sent = exchange->sent;
   const Json lease = Get(sent.name);
-  HttpResponse response{lease.is_null() && sent.name != "v1" ? 404 : 200, lease.dump()};
+  HttpResponse response{200, lease.dump()};
+  if (lease.is_null() && sent.name != "readyz") response = {404, R"({"message": "not found"})"};
   if (exchange->fate.refusal != 0) {
-    response = {exchange->fate.refusal, R"({"message": "refused"})", exchange->fate.retry_after};
+    response = {exchange->fate.refusal, exchange->fate.body, exchange->fate.retry_after};
   } else if (sent.verb == "put") {
     response = Put(sent.name, Json::parse(sent.body));
   } else if (sent.verb == "watch") {
@@ -103,6 +104,7 @@ Json FakeServer::Get(const std::string& name) const {
 }
 
 HttpResponse FakeServer::Put(const std::string& name, Json lease) {
+  if (admit) admit(lease);
   Json& metadata = lease["metadata"];
   const Json present = Get(name);
   if (present.is_null()) {

@@ -33,6 +33,7 @@ struct Fate {
   absl::Duration back = absl::Milliseconds(2);  // for a watch, also of each event
   int refusal = 0;                              // an HTTP code instead of an effect
   absl::Duration retry_after = absl::ZeroDuration();
+  const char* body = R"({"message": "refused"})";
 };
 
 class FakeServer {
@@ -53,6 +54,7 @@ class FakeServer {
   void ExpireWatches();
 
   std::function<Fate(const Sent&)> script;  // null: the default fate
+  std::function<void(Json& lease)> admit;   // like a webhook
   std::function<void(const Json& lease)> on_write;
   std::vector<Sent> log;
 

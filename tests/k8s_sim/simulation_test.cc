@@ -1,5 +1,6 @@
 // Candidates of Tenure and of client-go share one Lease, under random faults. Each seed gives the
 // same run. TENURE_K8S_SEEDS=FIRST,COUNT tries others.
+#include <array>
 #include <cstdlib>
 #include <list>
 #include <optional>
@@ -152,7 +153,7 @@ class Simulation {
         fate.refusal = 429, fate.retry_after = Seconds(1);
         break;
       default:
-        fate.refusal = world_.Chance(0.5) ? 500 : 401;
+        fate.refusal = std::array{401, 403, 409, 500}[world_.RandomBelow(4)];
     }
     return fate;
   }

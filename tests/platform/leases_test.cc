@@ -7,11 +7,13 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
+#include "absl/time/clock.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
 #include "tenure/elector.h"
@@ -62,6 +64,15 @@ class Leases : public ::testing::Test {
     return server_
         ->Run("kubectl get -n shop lease " + lease + " -o jsonpath={.spec.holderIdentity}")
         .out;
+  }
+
+  // A candidate of client-go.
+  static Process Scheduler(const std::string& lease, std::vector<std::string> flags = {}) {
+    flags.insert(flags.begin(),
+                 {FindProgram("kube-scheduler"), "--kubeconfig=" + server_->Path("kubeconfig"),
+                  "--secure-port=0", "--leader-elect-resource-namespace=shop",
+                  "--leader-elect-resource-name=" + lease});
+    return Process(flags);
   }
 
   static inline std::optional<ApiServer> server_;
@@ -158,10 +169,9 @@ TEST_F(Leases, HoldAndWaitOutlastARestartAndDeadConnections) {
 
 TEST_F(Leases, SchedulerAndTenureTakeOverFromEachOther) {
   const auto scheduler = [] {
-    return Process({FindProgram("kube-scheduler"), "--kubeconfig=" + server_->Path("kubeconfig"),
-                    "--secure-port=0", "--leader-elect-resource-namespace=shop",
-                    "--leader-elect-resource-name=shared", "--leader-elect-lease-duration=5s",
-                    "--leader-elect-renew-deadline=4s", "--leader-elect-retry-period=500ms"});
+    return Scheduler("shared",
+                     {"--leader-elect-lease-duration=5s", "--leader-elect-renew-deadline=4s",
+                      "--leader-elect-retry-period=500ms"});
   };
   Process go = scheduler();
   ASSERT_TRUE(go.AwaitErr("uccessfully acquired lease")) << go.err();
@@ -221,6 +231,50 @@ TEST_F(Leases, JobNeverRunsTwiceWhileCandidatesAreKilledPausedAndCutOff) {
     EXPECT_GT(std::stoull(lines().back()), std::stoull(before.back()));
   }
   std::cout << lines().size() << " terms\n";
+}
+
+// Prints the figures of docs/performance.md. Both kinds of candidate have a TTL of 15 s.
+TEST_F(Leases, DISABLED_MeasureBesideClientGo) {
+  const auto reads = [] {
+    return std::stoi(server_->Must(R"(kubectl get --raw=/metrics |
+        awk '/^apiserver_request_total.*resource="leases".*verb="(GET|WATCH)"/ { n += $NF } END {
+      print n + 0 }')"));
+  };
+  for (const std::string kind : {"tenure", "client-go"}) {
+    const auto candidate = [&kind] {
+      Process started = kind != "tenure"
+                            ? Scheduler(kind)
+                            : Process({TENURE_BIN_DIR "/tenure", "elect", kind, "--ttl=15s",
+                                       "--endpoints=" + Uri(""), "--", "tail", "-f", "/dev/null"});
+      EXPECT_TRUE(kind == "tenure" || started.AwaitErr("ttempting to acquire"));
+      return started;
+    };
+    const auto reads_in_a_minute = [&] {
+      const int before = reads();
+      absl::SleepFor(absl::Minutes(1));  // sleep: the time that is measured
+      return reads() - before;
+    };
+    Process leader = candidate();
+    ASSERT_TRUE(Poll([&] { return !Holder(kind).empty(); }));
+    const int alone = reads_in_a_minute();
+    Process follower = candidate();
+    absl::SleepFor(absl::Seconds(3));  // sleep: leaves its start out
+    std::cout << kind << ": a follower reads " << reads_in_a_minute() - alone
+              << " times in a minute; hand-overs:";
+    Observer observer = Connect(Uri("")).election(kind).Observe();
+    ASSERT_OK(observer.Next());
+    for (int i = 0; i < 9; ++i) {
+      absl::SleepFor(
+          absl::Milliseconds(3000 + 230 * i));  // sleep: spreads over the follower's period
+      leader.Signal(SIGTERM);
+      ASSERT_EQ(observer.Next().value().change.kind, ChangeKind::kReleased);
+      const Instant released = ReadMonotonicClocks();
+      ASSERT_EQ(observer.Next().value().change.kind, ChangeKind::kGranted);
+      std::cout << " " << ReadMonotonicClocks().HolderElapsedNs(released) / 1'000'000 << " ms";
+      leader = std::exchange(follower, candidate());
+    }
+    std::cout << "\n";
+  }
 }
 
 }  // namespace

@@ -6,11 +6,6 @@
 #include "absl/strings/str_cat.h"
 
 namespace tenure::k8s {
-namespace {
-
-constexpr absl::Duration kRequestTimeout = absl::Seconds(4);
-
-}  // namespace
 
 Agent::Agent(Context& context, ObjectKind kind, std::string name, std::function<void()> on_news)
     : context_(context),
@@ -143,25 +138,29 @@ void Agent::OnWritten(std::uint64_t tick) {
   if (hold_ && tick > hold_->began_tick) hold_->written_tick = tick;
 }
 
-void Agent::OnRefused(Mirror::Verb verb, const absl::Status& why) {
+void Agent::OnRefused(Mirror::Verb verb, const absl::Status& why, bool lasting) {
   const bool writes = verb == Mirror::Verb::kUpdate || verb == Mirror::Verb::kCreate;
-  FailRequests(why, /*and_observers=*/!writes);
+  FailRequests(why, /*and_observers=*/!writes, lasting);
   if (verb == Mirror::Verb::kWatch) return;
   if (!writes) {
     for (const Read& read : std::exchange(reads_, {})) read.call->Fail(why);
   }
-  if (!hold_ || hold_->state != Hold::State::kGranted) return;
+  if (!hold_.has_value()) return;
+  for (const CallPtr& call : hold_->releases) call->Fail(why);  // the release goes on
+  if (hold_->state != Hold::State::kGranted) return;
   for (const auto& renewal : std::exchange(hold_->session->renewals, {})) renewal.call->Fail(why);
 }
 
-void Agent::FailRequests(const absl::Status& why, bool and_observers) {
+void Agent::FailRequests(const absl::Status& why, bool and_observers, bool lasting) {
   for (auto next = waits_.begin(); next != waits_.end();) {
     const auto wait = next++;
-    if (wait->after.has_value() && !and_observers) continue;
+    if ((wait->after.has_value() && !and_observers) || (wait->call->answered() && !lasting))
+      continue;
     const Wait failed = Take(wait);
     if (!failed.call->answered()) {
       failed.call->Fail(why);
     } else {
+      context_.trouble = absl::UnavailableError(why.message());  // the client adds it to the event
       failed.session->events.Emit(context_.NextRevision(),
                                   WaitEndedEvent{failed.sequence, name_, WaitEnd::kDenied});
     }
@@ -288,38 +287,36 @@ void Agent::SendNext() {
   if (is_unused()) return;
   const Lease& lease = mirror_.lease();
   const absl::Time now = context_.options.wall_clock();
-  // A renewal has two thirds of the TTL, and must get past a dead connection in that time.
-  const absl::Duration timeout =
-      hold_ && hold_->state == Hold::State::kGranted
-          ? std::min(kRequestTimeout, absl::Seconds(hold_->tenancy.ttl_s) / 4)
-          : kRequestTimeout;
-  if (mirror_.is_doubtful()) return mirror_.Read(timeout);
+  const absl::Duration held_ttl = hold_ && hold_->state == Hold::State::kGranted
+                                      ? absl::Seconds(hold_->tenancy.ttl_s)
+                                      : absl::InfiniteDuration();
+  if (mirror_.is_doubtful()) return mirror_.Read(held_ttl);
   if (hold_.has_value()) {
     const auto& renewals = hold_->session->renewals;
     const bool landed = lease.IsHeldBy(hold_->tenancy.id);
     if (landed && hold_->state == Hold::State::kLeaving) {
       hold_->release_sent = true;
-      return mirror_.Write(lease.Released(now), timeout);
+      return mirror_.Write(lease.Released(now), held_ttl);
     }
     // A claim that is not wanted any more is written too, because only another version stops a
     // stray copy of it. It is released at once.
     if (hold_->state != Hold::State::kGranted || !hold_->proclaims.empty() ||
         (!renewals.empty() && renewals.back().tick > hold_->written_tick))
-      return mirror_.Write(lease.Held(hold_->tenancy, now), timeout);
+      return mirror_.Write(lease.Held(hold_->tenancy, now), held_ttl);
   }
-  if (!IsFreshForAll()) return mirror_.Read(timeout);
+  if (!IsFreshForAll()) return mirror_.Read(held_ttl);
   const auto first = std::ranges::find_if(waits_, [](const Wait& wait) { return !wait.after; });
   if (hold_ || first == waits_.end() || mirror_.tenant() != nullptr || lease.assigned) return;
   // Rule 2. A late copy of a creation that has a holder could follow a deletion.
-  if (!lease.exists()) return mirror_.Write(Lease::Empty(mirror_.name()), timeout);
-  Claim(*first, timeout);
+  if (!lease.exists()) return mirror_.Write(Lease::Empty(mirror_.name()), held_ttl);
+  Claim(*first);
 }
 
-void Agent::Claim(const Wait& wait, absl::Duration timeout) {
+void Agent::Claim(const Wait& wait) {
   const absl::Time now = context_.options.wall_clock();
   const absl::StatusOr<Revision> floor = FirstTokenAt(now);
   if (!floor.ok() && mirror_.highest_token() == 0)
-    return FailRequests(absl::InvalidArgumentError(floor.status().message()),
+    return FailRequests(absl::PermissionDeniedError(floor.status().message()),
                         /*and_observers=*/false);
   hold_ = Hold{.session = wait.session,
                .sequence = wait.sequence,
@@ -329,7 +326,7 @@ void Agent::Claim(const Wait& wait, absl::Duration timeout) {
                .claimed_version = mirror_.lease().version,
                .began_tick = context_.NextTick()};
   hold_->tenancy.holder.token = std::max(mirror_.highest_token() + 1, floor.value_or(0));
-  mirror_.Write(mirror_.lease().Held(hold_->tenancy, now), timeout);
+  mirror_.Write(mirror_.lease().Held(hold_->tenancy, now), absl::InfiniteDuration());
 }
 
 }  // namespace tenure::k8s

@@ -81,7 +81,7 @@ class Agent final : private Mirror::Owner {
 
   void OnNews() override { on_news_(); }
   void OnWritten(std::uint64_t tick) override;
-  void OnRefused(Mirror::Verb verb, const absl::Status& why) override;
+  void OnRefused(Mirror::Verb verb, const absl::Status& why, bool lasting) override;
 
   bool Holds(const ClientSession& session, Revision token) const;
   std::list<Wait>::iterator Find(const ClientSession& session, Sequence sequence);
@@ -90,7 +90,8 @@ class Agent final : private Mirror::Owner {
   void Leave();
   // `why` completes the refusal of its open calls: "NAME ...".
   void EndHold(absl::string_view why);
-  void FailRequests(const absl::Status& why, bool and_observers);
+  // A wait that was queued ends only if the failure is `lasting`.
+  void FailRequests(const absl::Status& why, bool and_observers, bool lasting = true);
 
   // The steps of Advance.
   void SettleHold();
@@ -100,7 +101,7 @@ class Agent final : private Mirror::Owner {
   // Whether each call has got a version that is no older than the call.
   bool IsFreshForAll() const;
   void SendNext();
-  void Claim(const Wait& wait, absl::Duration timeout);
+  void Claim(const Wait& wait);
 
   Context& context_;
   const ObjectKind kind_;

@@ -15,7 +15,7 @@ constexpr bool kIsOneOf = (std::is_same_v<T, Others> || ...);
 template <typename T>
 const char* Lack(const T& one, const CallOptions& options) {
   if constexpr (std::is_same_v<T, AcquireLock>) {
-    if (one.mode != LockMode::kExclusive) return "shared locks and semaphores";
+    if (one.mode != LockMode::kExclusive) return "shared locks, semaphores or work groups";
     if (one.delay_ns != 0) return "lock_delay";
     if (one.reentrant) return "reentrant locks";
     return one.detect_deadlock ? "detection of deadlocks" : nullptr;

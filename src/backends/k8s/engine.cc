@@ -116,7 +116,8 @@ class Running {
     }
   }
 
-  // Each client with a valid token may read the list of an API group (the role system:discovery).
+  // Each client may ask this (the role system:public-info-viewer). It fails without etcd, and with
+  // a wrong token (https://kubernetes.io/docs/reference/using-api/health-checks/).
   void SendProbe(Probe& probe) {
     const auto on_end = [this, &probe](const absl::StatusOr<HttpResponse>& answer) {
       if (answer.ok() && answer->code == 200) {
@@ -134,7 +135,7 @@ class Running {
           context_.loop.At(context_.loop.Now() + pause, [this, &probe] { SendProbe(probe); });
     };
     probe.request = context_.options.http->Send(
-        {.path = "/apis/coordination.k8s.io/v1", .timeout = absl::Seconds(4), .on_end = on_end});
+        {.path = "/readyz", .timeout = absl::Seconds(4), .on_end = on_end});
   }
 
   void RunInSession(const Command& command, const CallPtr& call) {

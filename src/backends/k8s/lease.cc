@@ -93,6 +93,9 @@ absl::StatusOr<Lease> LeaseOf(const Json& json) {
   if (lease.uid.empty() || !absl::SimpleAtoi(Text(metadata, "resourceVersion"), &lease.version))
     return absl::DataLossError("the answer is no Lease: is this Kubernetes' API server?");
   lease.object = json.dump();
+  lease.record =
+      absl::StrCat(lease.uid, spec.dump(), Text(Field(metadata, "annotations"), kAnnotation));
+  absl::ParseTime(absl::RFC3339_full, Text(spec, "acquireTime"), &lease.acquired, nullptr);
   lease.assigned = !Text(spec, "strategy").empty();
   lease.transitions = std::min<std::int64_t>(Number(spec, "leaseTransitions"), INT32_MAX);
 
@@ -127,7 +130,7 @@ std::string MicroTime(absl::Time time) {
   return absl::FormatTime("%Y-%m-%dT%H:%M:%E6SZ", time, absl::UTCTimeZone());
 }
 
-// Rule 7: client-go compares records to the second, and would overlook a write within the same one
+// Rule 7: client-go compares records to the second, and would overlook a renewal in the same one
 // (LeaseSpecToLeaderElectionRecord in client-go's leaselock.go).
 void RaiseRenewTime(Json& spec, absl::Time now) {
   absl::Time last;
@@ -153,15 +156,17 @@ std::string Lease::Held(const Tenancy& tenancy, absl::Time now) const {
   Json json = ObjectOf(object);
   Json& spec = ObjectIn(json, "spec");
   std::int64_t count = transitions;
-  if (!IsHeldBy(tenancy.id)) {
+  if (IsHeldBy(tenancy.id)) {
+    RaiseRenewTime(spec, now);
+  } else {
     count = count == INT32_MAX ? 0 : count + 1;
     spec["acquireTime"] = MicroTime(now);
+    spec["renewTime"] = MicroTime(now);
   }
   const LockHolder& holder = tenancy.holder;
   spec["holderIdentity"] = IdentityOf(holder);
   spec["leaseDurationSeconds"] = tenancy.ttl_s;
   spec["leaseTransitions"] = count;
-  RaiseRenewTime(spec, now);
   const Json note = {{"format", kFormat},
                      {"id", tenancy.id},
                      {"token", holder.token},
@@ -180,7 +185,7 @@ std::string Lease::Released(absl::Time now) const {
   Json json = ObjectOf(object);
   Json& spec = ObjectIn(json, "spec");
   spec["holderIdentity"] = "";
-  RaiseRenewTime(spec, now);
+  spec["renewTime"] = MicroTime(now);
   ObjectIn(json["metadata"], "annotations")[kAnnotation] =
       Json{{"format", kFormat}, {"token", token}, {"released", true}}.dump();
   return json.dump();
@@ -197,7 +202,10 @@ absl::StatusOr<WatchEvent> WatchEvent::Parse(absl::string_view line) {
 }
 
 std::string MessageOf(absl::string_view json) {
-  return absl::Utf8SafeCHexEscape(Text(ObjectOf(json), "message").substr(0, 500));
+  std::string message = Text(ObjectOf(json), "message").substr(0, 500);
+  std::ranges::replace_if(
+      message, [](char each) { return !absl::ascii_isprint(each); }, '?');
+  return message;
 }
 
 // https://kubernetes.io/docs/concepts/overview/working-with-objects/names/#dns-subdomain-names

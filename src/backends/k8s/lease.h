@@ -40,13 +40,15 @@ struct Lease {
 
   std::string object;  // as it was read
   std::string uid;
+  std::string record;  // the parts that each claim, renewal and release changes
   std::uint64_t version = 0;
-  // Who may rely on the Lease, until this version is as old as that TTL.
+  // Who may rely on the Lease, until this record is as old as that TTL.
   std::optional<Tenancy> tenant;
   bool intact = false;    // `tenant` is of Tenure, and no other client has changed its record
   bool assigned = false;  // a controller chooses the holder (spec.strategy)
   Revision token = 0;     // that of Tenure's last grant
   std::int64_t transitions = 0;
+  absl::Time acquired = absl::InfiniteFuture();  // by the holder's wall clock, so only for people
 };
 
 // One line of a watch.

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "base/require.h"
 
@@ -11,6 +12,8 @@ namespace {
 
 constexpr std::size_t kChangesKept = 32;
 constexpr int kWatchS = 3600;
+constexpr absl::Duration kRequestTimeout = absl::Seconds(4);
+constexpr absl::Duration kRefusalLasts = absl::Seconds(10);
 constexpr const char* kVerbs[] = {"get", "watch", "update", "create"};
 
 std::string LeasesPath(const Context& context) {
@@ -23,11 +26,12 @@ std::string LeasesPath(const Context& context) {
 LockHolder Mirror::holder() const {
   if (tenant() == nullptr) return {};
   LockHolder holder = tenant()->holder;
-  holder.held_ns = context_.loop.Now().LeaderElapsedNs(granted_);
+  holder.held_ns = absl::ToInt64Nanoseconds(
+      std::max(context_.options.wall_clock() - lease_.acquired, absl::ZeroDuration()));
   return holder;
 }
 
-// Rule 3: only this machine's clocks count, from the arrival of the version.
+// Rule 3: only this machine's clocks count, from the arrival of the record.
 bool Mirror::HasRunOut() const {
   return lease_.tenant.has_value() &&
          absl::Nanoseconds(context_.loop.Now().LeaderElapsedNs(seen_)) >=
@@ -36,87 +40,126 @@ bool Mirror::HasRunOut() const {
 
 // ---- Reads and writes
 
-void Mirror::Read(absl::Duration timeout) { Send(Verb::kGet, "", timeout); }
+void Mirror::Read(absl::Duration held_ttl) { Send(Verb::kGet, "", held_ttl); }
 
-void Mirror::Write(std::string body, absl::Duration timeout) {
+void Mirror::Write(std::string body, absl::Duration held_ttl) {
   Require(!doubtful_, "a write follows a read");
-  Send(lease_.exists() ? Verb::kUpdate : Verb::kCreate, std::move(body), timeout);
+  Send(lease_.exists() ? Verb::kUpdate : Verb::kCreate, std::move(body), held_ttl);
 }
 
-void Mirror::Send(Verb verb, std::string body, absl::Duration timeout) {
+void Mirror::Send(Verb verb, std::string body, absl::Duration held_ttl) {
   Require(!std::exchange(busy_, true), "a Lease has one request at a time");
   writing_ = verb != Verb::kGet;
-  sent_ = {context_.NextTick(), lease_.version, HasRunOut()};
+  sent_ = {context_.NextTick(),
+           lease_.version,
+           HasRunOut(),
+           context_.loop.Now(),
+           held_ttl,
+           verb == Verb::kUpdate ? Lease::Parse(body).value_or(Lease()).token : 0};
+  // A renewal has two thirds of the TTL. That must do for a dead connection and a second try.
+  const absl::Duration timeout =
+      held_ttl == absl::InfiniteDuration() ? kRequestTimeout : 0.4 * held_ttl;
   request_ = context_.options.http->Send(
       {.path = absl::StrCat(LeasesPath(context_), "/", name_),
        .body = std::move(body),
-       .timeout = timeout,
+       .timeout = std::max(timeout, std::min(1.5 * write_took_, 0.6 * held_ttl)),
        .on_end = [this, verb](const auto& answer) { OnAnswer(verb, answer); }});
 }
 
 void Mirror::OnAnswer(Verb verb, const absl::StatusOr<HttpResponse>& answer) {
   const int code = answer.ok() ? answer->code : 0;
-  const bool reads = verb == Verb::kGet;
+  const bool read = verb == Verb::kGet;
   absl::StatusOr<Lease> lease = absl::UnknownError("");
   if (code == 200 || code == 201) lease = Lease::Parse(answer->body);
-  if (code == 404 && reads) lease = Lease();
+  // A proxy's 404 has no Status object.
+  if (code == 404 && read && !MessageOf(answer->body).empty()) lease = Lease();
   doubtful_ = !lease.ok();
   writing_ = false;
-  // Rule 8. Of a Lease that exists, a creation lacks the version, and so gets 422.
-  const bool overtaken = !reads && (code == 409 || (code == 422 && verb == Verb::kCreate));
+  std::optional<absl::Duration> pause;
   if (lease.ok()) {
-    failures_ = 0;
-    context_.trouble = absl::OkStatus();
-    fresh_tick_ = sent_.tick;
-    const bool same = known_ && lease->version == lease_.version && lease->uid == lease_.uid;
-    // The watch may be ahead. Otherwise the answer counts, even after a restore of the server.
-    if (lease_.version == sent_.version || lease->version > lease_.version) {
-      if (!same && reads && is_watching()) watch_ = Watch::kNone;  // it may have died in silence
-      Adopt(*std::move(lease), /*in_turn=*/!reads);
-    }
-    if (same && reads && sent_.run_out && lease_.version == sent_.version && !expired_) {
-      expired_ = true;
-      Record(ChangeKind::kLost, lease_.tenant->holder);
-    }
-    heard_ = context_.loop.Now();
-    if (!reads) owner_.OnWritten(sent_.tick);
-  }
-  if (lease.ok() || overtaken) {
-    busy_ = false;
+    const bool stripped = verb == Verb::kUpdate && lease->token != sent_.token;
+    const bool unchanged =
+        lease->version == sent_.version || (!lease->exists() && !lease_.exists());
+    const auto conflict = std::exchange(conflict_, std::nullopt);
+    if (!stripped) failures_[static_cast<int>(verb)] = {};
+    OnLease(*std::move(lease), read);
+    if (conflict && unchanged) pause = OnFailure(conflict->first, conflict->second);
+    if (stripped) pause = OnFailure(verb, *answer);
+  } else if (!read && (code == 409 || (code == 422 && verb == Verb::kCreate))) {
+    // Rule 8. Of a Lease that exists, a creation lacks the version, and so gets 422. An admission
+    // policy refuses with the same code. The next read tells which it was.
+    conflict_.emplace(verb, *answer);
   } else {
     stray_write_ |=
         verb == Verb::kUpdate && lease_.version == sent_.version && (code < 400 || code >= 500);
-    const absl::Duration pause = OnFailure(verb, answer, failures_);
-    request_ = context_.loop.At(context_.loop.Now() + pause, [this] {
-      busy_ = false;
-      owner_.OnNews();
-    });
+    pause = OnFailure(verb, answer);
+  }
+  busy_ = pause.has_value();
+  if (pause.has_value()) {
+    // A holder tries once more before its deadline, whatever Retry-After says.
+    request_ =
+        context_.loop.At(context_.loop.Now() + std::min(*pause, 0.4 * sent_.held_ttl), [this] {
+          busy_ = false;
+          owner_.OnNews();
+        });
   }
   OnTimer();
 }
 
-absl::Duration Mirror::OnFailure(Verb verb, const absl::StatusOr<HttpResponse>& answer,
-                                 int& failures) {
+void Mirror::OnLease(Lease lease, bool read) {
+  const Instant now = context_.loop.Now();
+  if (!read) write_took_ = absl::Nanoseconds(now.HolderElapsedNs(sent_.at));
+  context_.trouble = absl::OkStatus();
+  fresh_tick_ = sent_.tick;
+  const bool same_record = known_ && lease.record == lease_.record;
+  // The watch may be ahead. Otherwise the answer counts, even after a restore of the server.
+  if (lease_.version == sent_.version || lease.version > lease_.version) {
+    // Without a watch, a missing Lease may have come and gone.
+    if (same_record && !lease.exists() && watch_ == Watch::kNone) MarkGap();
+    if (!same_record && read && is_watching())
+      watch_ = Watch::kNone;  // it may have died in silence
+    Adopt(std::move(lease), /*in_turn=*/!read);
+  }
+  if (read && sent_.run_out && HasRunOut() && !std::exchange(expired_, true))
+    Record(ChangeKind::kLost, lease_.tenant->holder);
+  heard_ = now;
+  if (!read) owner_.OnWritten(sent_.tick);
+}
+
+absl::Duration Mirror::OnFailure(Verb verb, const absl::StatusOr<HttpResponse>& answer) {
+  const Instant now = context_.loop.Now();
   const int code = answer.ok() ? answer->code : 0;
-  const std::string what = absl::StrCat(kVerbs[static_cast<int>(verb)], " the Lease ",
-                                        context_.options.name_space, "/", name_);
-  const std::string why =
+  const std::string said = answer.ok() ? MessageOf(answer->body) : "";
+  const bool changed = code == 200 && verb == Verb::kUpdate && Lease::Parse(answer->body).ok();
+  std::string why = absl::StrCat(
+      "cannot ", kVerbs[static_cast<int>(verb)], " the Lease ", context_.options.name_space, "/",
+      name_, ": ",
       !answer.ok() ? std::string(answer.status().message())
+      : changed    ? "the server drops its annotation tenure/hold: exempt it from your webhooks"
       : code < 300 ? "the answer is no Lease"
-                   : absl::StrCat("the API server answers ", code, ": ", MessageOf(answer->body));
-  context_.trouble = absl::UnavailableError(absl::StrCat("cannot ", what, ": ", why));
+                   : absl::StrCat("the API server answers ", code, ": ", said));
+  // A creation by PUT needs two verbs, so the server's words decide (forbiddenMessage in
+  // k8s.io/apiserver). A quota or a namespace that ends gives a 403 too.
+  for (const char* const right : kVerbs) {
+    if (code == 403 && absl::StrContains(said, absl::StrCat("cannot ", right, " resource")))
+      why = absl::StrCat("add the verb `", right, "` to the Role; ", why);
+  }
+  context_.trouble = absl::UnavailableError(why);
+  Failures& failures = failures_[static_cast<int>(verb)];
   // A 401 passes, because the kubelet replaces the token.
-  if (code == 403) {
-    owner_.OnRefused(verb, absl::PermissionDeniedError(
-                               absl::StrCat("add the verb `", kVerbs[static_cast<int>(verb)],
-                                            "` to the Role; ", context_.trouble.message())));
-  } else if (code >= 300 && code < 500 && code != 401 && code != 408 && code != 410 &&
-             code != 429) {
-    owner_.OnRefused(verb, absl::InvalidArgumentError(context_.trouble.message()));
+  constexpr int kPassing[] = {401, 408, 409, 410, 429};
+  if (changed ||
+      (code >= 300 && code < 500 && std::ranges::count(kPassing, code) == 0 && !said.empty())) {
+    // An earlier row of refusals is over if nobody has tried since.
+    if (!failures.refused_since || now.Reached(failures.refused_last + 2 * kRefusalLasts))
+      failures.refused_since = now;
+    failures.refused_last = now;
+    owner_.OnRefused(verb, absl::PermissionDeniedError(why),
+                     changed || now.Reached(*failures.refused_since + kRefusalLasts));
   }
   // From 0.1 to 1 s, so that a holder has several tries within a TTL.
-  const absl::Duration backoff = absl::Milliseconds(100) * std::min(1 << failures, 10);
-  failures = std::min(failures + 1, 4);
+  const absl::Duration backoff = absl::Milliseconds(100) * std::min(1 << failures.count, 10);
+  failures.count = std::min(failures.count + 1, 4);
   const absl::Duration asked =
       answer.ok() ? std::min(answer->retry_after, absl::Seconds(kTtlMaxS)) : absl::ZeroDuration();
   return std::max(asked, backoff / 2) + backoff * (context_.random() % 100) / 200;
@@ -136,6 +179,10 @@ void Mirror::Follow(absl::Duration ttl) {
 void Mirror::StartWatch() {
   watch_ = Watch::kOpening;
   in_turn_ = false;
+  opening_ = context_.loop.At(context_.loop.Now() + 2 * kRequestTimeout, [this] {
+    if (watch_ == Watch::kOpening)
+      EndWatch(absl::UnavailableError("the API server does not answer"));
+  });
   stream_ = context_.options.http->Send(
       {.path = absl::StrCat(LeasesPath(context_), "?watch=1&fieldSelector=metadata.name%3D", name_,
                             "&timeoutSeconds=", kWatchS),
@@ -146,11 +193,11 @@ void Mirror::StartWatch() {
 
 void Mirror::OnLine(const std::string& line) {
   watch_ = Watch::kOpen;
+  failures_[static_cast<int>(Verb::kWatch)] = {};
   if (!line.empty()) {
     absl::StatusOr<WatchEvent> event = WatchEvent::Parse(line);
     if (!event.ok()) return EndWatch(HttpResponse{200});
     const bool in_turn = std::exchange(in_turn_, true) || !lease_.exists();
-    if (in_turn) watch_failures_ = 0;
     if (event->lease.version > lease_.version) Adopt(std::move(event->lease), in_turn);
   }
   OnTimer();
@@ -158,9 +205,8 @@ void Mirror::OnLine(const std::string& line) {
 
 void Mirror::EndWatch(const absl::StatusOr<HttpResponse>& answer) {
   watch_ = Watch::kPaused;
-  const absl::Duration pause = answer.ok() && answer->code == 200
-                                   ? absl::Seconds(1)
-                                   : OnFailure(Verb::kWatch, answer, watch_failures_);
+  const absl::Duration pause =
+      answer.ok() && answer->code == 200 ? absl::Seconds(1) : OnFailure(Verb::kWatch, answer);
   stream_ = context_.loop.At(context_.loop.Now() + pause, [this] {
     watch_ = Watch::kNone;
     doubtful_ = true;  // a new watch would not show a deletion
@@ -195,24 +241,31 @@ void Mirror::OnTimer() {
 void Mirror::Adopt(Lease next, bool in_turn) {
   const Instant now = heard_ = context_.loop.Now();
   const bool first = !std::exchange(known_, true);
-  if (!first && next.version == lease_.version && next.uid == lease_.uid) return;
   const std::optional<Tenancy> before =
       tenant() == nullptr ? std::nullopt : std::optional(*tenant());
   const bool same_object = next.uid == lease_.uid;
+  // Like rule 10, for a tool that has replaced the whole Lease by an empty one.
+  if (same_object && before && !next.tenant && next.token < before->holder.token)
+    next.tenant = before;
   const std::int64_t grants = next.transitions - (same_object ? lease_.transitions : 0);
   const bool deleted = !same_object && lease_.exists();
+  const bool went_back = next.exists() && next.version < lease_.version;
+  stray_write_ &= next.version == lease_.version;
+  const bool same_record = !first && next.record == lease_.record;
   lease_ = std::move(next);
+  if (same_record) return;
   seen_ = now;
-  expired_ = stray_write_ = false;
+  expired_ = false;
   highest_token_ = std::max(highest_token_, lease_.token);
 
   const Tenancy* const after = tenant();
   const bool stays = before && after && before->id == after->id;
   const bool begins = after != nullptr && !stays;
-  if (first || (!in_turn && (grants > begins || (deleted && lease_.exists())))) {
-    changes_.clear();
-    known_from_ = context_.NextRevision();
-  } else if (stays && before->holder.value != after->holder.value) {
+  const bool new_value = stays && before->holder.value != after->holder.value;
+  if (first || went_back ||
+      (!in_turn && (grants != begins || deleted || new_value || (before && begins)))) {
+    MarkGap();
+  } else if (new_value) {
     Record(ChangeKind::kValue, after->holder);
   } else if (!stays) {
     if (before) {
@@ -223,7 +276,11 @@ void Mirror::Adopt(Lease next, bool in_turn) {
     }
     if (after) Record(ChangeKind::kGranted, after->holder);
   }
-  if (begins) granted_ = now;
+}
+
+void Mirror::MarkGap() {
+  changes_.clear();
+  known_from_ = context_.NextRevision();
 }
 
 void Mirror::Record(ChangeKind kind, const LockHolder& holder) {

@@ -6,6 +6,7 @@
 #include <deque>
 #include <optional>
 #include <string>
+#include <utility>
 
 #include "backends/k8s/context.h"
 #include "backends/k8s/lease.h"
@@ -24,8 +25,9 @@ class Mirror {
     virtual void OnNews() = 0;
     // The write that was sent at `tick` has taken effect. OnNews follows.
     virtual void OnWritten(std::uint64_t tick) = 0;
-    // The server refuses the verb, until somebody changes something. OnNews follows.
-    virtual void OnRefused(Verb verb, const absl::Status& why) = 0;
+    // The server refuses the verb. It is `lasting` after some seconds, because a server that starts
+    // refuses all for a moment. OnNews follows.
+    virtual void OnRefused(Verb verb, const absl::Status& why, bool lasting) = 0;
 
    protected:
     ~Owner() = default;
@@ -54,8 +56,9 @@ class Mirror {
   std::uint64_t fresh_tick() const { return fresh_tick_; }
   bool is_watching() const { return watch_ == Watch::kOpen; }
 
-  void Read(absl::Duration timeout);
-  void Write(std::string body, absl::Duration timeout);
+  // `held_ttl` is that of a hold that depends on the request, or else infinite.
+  void Read(absl::Duration held_ttl);
+  void Write(std::string body, absl::Duration held_ttl);
   // Watches the Lease for the next `ttl`, and reads it whenever it has been silent that long.
   void Follow(absl::Duration ttl);
 
@@ -65,15 +68,24 @@ class Mirror {
  private:
   enum class Watch : std::uint8_t { kNone, kOpening, kOpen, kPaused };
 
-  void Send(Verb verb, std::string body, absl::Duration timeout);
+  // A row of failed requests.
+  struct Failures {
+    int count = 0;
+    std::optional<Instant> refused_since = {};
+    Instant refused_last = {};
+  };
+
+  void Send(Verb verb, std::string body, absl::Duration held_ttl);
   void OnAnswer(Verb verb, const absl::StatusOr<HttpResponse>& answer);
+  void OnLease(Lease lease, bool read);
   // Reports a failure, and returns how long to pause.
-  absl::Duration OnFailure(Verb verb, const absl::StatusOr<HttpResponse>& answer, int& failures);
+  absl::Duration OnFailure(Verb verb, const absl::StatusOr<HttpResponse>& answer);
   void StartWatch();
   void OnLine(const std::string& line);
   void EndWatch(const absl::StatusOr<HttpResponse>& answer);
   // `in_turn`: no version can lie between the last one and `next`.
   void Adopt(Lease next, bool in_turn);
+  void MarkGap();
   void Record(ChangeKind kind, const LockHolder& holder);
   bool HasRunOut() const;
   void OnTimer();
@@ -84,8 +96,7 @@ class Mirror {
 
   Lease lease_;
   bool known_ = false;
-  Instant seen_;          // when this version arrived
-  Instant granted_;       // when its tenant was first seen
+  Instant seen_;          // when this record arrived
   Instant heard_;         // when any version arrived last
   bool expired_ = false;  // rule 3 lets others take it
   Revision highest_token_ = 0;
@@ -98,17 +109,23 @@ class Mirror {
     std::uint64_t tick = 0;
     std::uint64_t version = 0;
     bool run_out = false;
+    Instant at = {};
+    absl::Duration held_ttl = {};
+    Revision token = 0;  // in the body of a write
   } sent_;
+  absl::Duration write_took_;
+  // The answer to the last write, if that may mean that another write came first.
+  std::optional<std::pair<Verb, HttpResponse>> conflict_;
   std::uint64_t fresh_tick_ = 0;
-  int failures_ = 0;
-  TimerHandle request_;  // or the pause after it
+  Failures failures_[4];  // by verb
+  TimerHandle request_;   // or the pause after it
 
   Watch watch_ = Watch::kNone;
   bool in_turn_ = false;  // the watch has delivered a version
-  int watch_failures_ = 0;
   absl::Duration poll_;
   Instant followed_until_;
   TimerHandle stream_;  // or the pause after it
+  TimerHandle opening_;
   TimerHandle timer_;
 
   std::deque<Change> changes_;

@@ -224,7 +224,7 @@ def start_replica(settings: Mapping[str, Text] = {}, *, read_environment: bool =
         return _c.make(lib.tenure_coordinator_free, lib.tenure_start_replica, ctypes.byref(options))
 
     cluster = (os.environ.get("TENURE_CLUSTER", "") if read_environment else "") or settings.get("cluster", "")
-    return Coordinator(start(), start if _c.slice_of(cluster).read().startswith(b"tenure://") else None)
+    return Coordinator(start(), start if b"://" in _c.slice_of(cluster).read().partition(b"=")[0] else None)
 
 
 def _log(context: None, level: int, line: _c.Slice) -> None:
