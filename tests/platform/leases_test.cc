@@ -236,9 +236,9 @@ TEST_F(Leases, JobNeverRunsTwiceWhileCandidatesAreKilledPausedAndCutOff) {
 // Prints the figures of docs/performance.md. Both kinds of candidate have a TTL of 15 s.
 TEST_F(Leases, DISABLED_MeasureBesideClientGo) {
   const auto reads = [] {
-    return std::stoi(server_->Must(R"(kubectl get --raw=/metrics |
-        awk '/^apiserver_request_total.*resource="leases".*verb="(GET|WATCH)"/ { n += $NF } END {
-      print n + 0 }')"));
+    return std::stoi(server_->Must(R"sh(kubectl get --raw=/metrics |
+        awk '/^apiserver_request_total.*resource="leases".*verb="(GET|WATCH)"/ { n += $NF }
+            END { print n + 0 }')sh"));
   };
   for (const std::string kind : {"tenure", "client-go"}) {
     const auto candidate = [&kind] {
@@ -264,8 +264,8 @@ TEST_F(Leases, DISABLED_MeasureBesideClientGo) {
     Observer observer = Connect(Uri("")).election(kind).Observe();
     ASSERT_OK(observer.Next());
     for (int i = 0; i < 9; ++i) {
-      absl::SleepFor(
-          absl::Milliseconds(3000 + 230 * i));  // sleep: spreads over the follower's period
+      // sleep: spreads the hand-overs over the follower's period
+      absl::SleepFor(absl::Milliseconds(3000 + 230 * i));
       leader.Signal(SIGTERM);
       ASSERT_EQ(observer.Next().value().change.kind, ChangeKind::kReleased);
       const Instant released = ReadMonotonicClocks();
