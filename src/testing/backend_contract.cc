@@ -238,7 +238,7 @@ class BackendTrial {
         TimerHandle pause;
         client_internal::Block<absl::Status>(loop, [&](auto done) {
           pause = loop.At(loop.Now() + absl::Milliseconds(10),
-                          [done]() mutable { done(absl::OkStatus()); });
+                          [done = std::move(done)]() mutable { done(absl::OkStatus()); });
         }).IgnoreError();
       }
       trial_.Expect(false, absl::StrCat(what, " does not come"));
@@ -308,6 +308,11 @@ std::vector<RuleResult> CheckBackend(const BackendContractOptions& options) {
                            &Trial::StaleRelease, &Trial::Close, &Trial::Expiry, &Trial::Renewal,
                            &Trial::Observing, &Trial::Features, &Trial::Order, &Trial::Shutdown}) {
     const std::string number = absl::StrCat(results.size() + 1);
+    if (!options.connect || options.timeout <= absl::ZeroDuration()) {
+      results.push_back(
+          {"B" + number, absl::InvalidArgumentError("give `connect`, and a timeout above 0")});
+      continue;
+    }
     Trial trial(options, "b" + number);
     (trial.*check)();
     results.push_back({"B" + number, trial.result()});

@@ -582,9 +582,10 @@ constexpr const char* kElsewhere[] = {
     "TransportOptions::stall_timeout",
     // In tests/open, for the same reason
     "Replica::readiness(timeout)", "Replica::Shutdown(limit)",
-    // In the tests of the contract suites, in tests/storage and tests/transport/contract
+    // In the tests of the contract suites, in tests/storage, tests/testing and
+    // tests/transport/contract
     "StorageContractOptions::timeout", "TransportContractOptions::quiet_time",
-    "TransportContractOptions::timeout",
+    "TransportContractOptions::timeout", "BackendContractOptions::timeout",
     // Building blocks that the rows above use, and one output field
     "DurationArg::DurationArg(duration)", "Instant::operator+(d)", "StoredOutcome::expires_in"};
 

@@ -33,6 +33,8 @@ using process::Eventually;
 using process::Process;
 using ::testing::HasSubstr;
 
+constexpr char kProgram[] = TENURE_BIN_DIR "/tenure";
+
 // The accounts `replica`, with the Role of the example, and `wide`, which may use all Leases.
 class Leases : public ::testing::Test {
  protected:
@@ -102,7 +104,7 @@ TEST_F(Leases, RoleOfTheExampleAdmitsItsElectionAlone) {
 
 TEST_F(Leases, ProgramLocksWatchesAndInspects) {
   const auto tenure = [](std::vector<std::string> arguments) {
-    arguments.insert(arguments.begin(), TENURE_BIN_DIR "/tenure");
+    arguments.insert(arguments.begin(), kProgram);
     return Process(arguments, {.environment = {"TENURE_CLUSTER=" + Uri("cli-")}});
   };
   Process watch = tenure({"watch", "election", "Report/1"});
@@ -198,7 +200,7 @@ TEST_F(Leases, JobNeverRunsTwiceWhileCandidatesAreKilledPausedAndCutOff) {
   std::vector<Process> candidates(3);
   const auto start = [&](std::size_t i) {
     candidates[i] = Process(
-        {TENURE_BIN_DIR "/tenure", "elect", "chaos", "--ttl=5s",
+        {kProgram, "elect", "chaos", "--ttl=5s",
          "--endpoints=" + Uri("", "wide", relays[i]->address()), "--", "sh", "-c",
          R"(exec 9>>"$0"; flock -n 9 || echo twice >&9; echo "$TENURE_FENCING_TOKEN $1" >&9; exec tail -f /dev/null)",
          journal, absl::StrCat(i)});
@@ -244,7 +246,7 @@ TEST_F(Leases, DISABLED_MeasureBesideClientGo) {
     const auto candidate = [&kind] {
       Process started = kind != "tenure"
                             ? Scheduler(kind)
-                            : Process({TENURE_BIN_DIR "/tenure", "elect", kind, "--ttl=15s",
+                            : Process({kProgram, "elect", kind, "--ttl=15s",
                                        "--endpoints=" + Uri(""), "--", "tail", "-f", "/dev/null"});
       EXPECT_TRUE(kind == "tenure" || started.AwaitErr("ttempting to acquire"));
       return started;

@@ -71,5 +71,12 @@ TEST(BackendContract, NamesTheBrokenRule) {
   EXPECT_THAT(CheckWith<Proclaim>([](Proclaim& one) { one.value = "a"; }), breaks("B9"));
 }
 
+TEST(BackendContract, RefusesATimeoutOfZeroOrLess) {
+  for (const absl::Duration timeout : {absl::ZeroDuration(), -absl::InfiniteDuration()}) {
+    EXPECT_THAT(Summary(CheckBackend({.connect = [] { return nullptr; }, .timeout = timeout})),
+                FailsWith(absl::StatusCode::kFailedPrecondition, "a timeout above 0"));
+  }
+}
+
 }  // namespace
 }  // namespace tenure::for_testing
