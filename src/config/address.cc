@@ -15,9 +15,11 @@ absl::Status RefusePassword(absl::string_view uri) {
       "?token_file=FILE for k8s://, or ?bearer_token_file=FILE for tenure://");
 }
 
-bool HasScheme(absl::string_view address) {
+bool IsOtherStore(absl::string_view address) {
   const std::size_t end = address.find_first_not_of("abcdefghijklmnopqrstuvwxyz0123456789");
-  return end != 0 && end != address.npos && absl::StartsWith(address.substr(end), "://");
+  const absl::string_view scheme = address.substr(0, end);
+  return !scheme.empty() && absl::StartsWith(address.substr(scheme.size()), "://") &&
+         scheme != "tenure" && scheme != "dns" && scheme != "unix";
 }
 
 std::vector<std::string> SplitEndpoints(absl::string_view list) {

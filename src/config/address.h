@@ -13,8 +13,9 @@ namespace tenure::config {
 // Returns kInvalidArgument if `uri` has "user:password@". Call it before an error can quote `uri`.
 absl::Status RefusePassword(absl::string_view uri);
 
-// Whether `address` begins like a URI, such as "etcd://".
-bool HasScheme(absl::string_view address);
+// Whether `address` is a URI of another store, such as "etcd://...". False for the addresses of
+// members, which include gRPC's forms "dns:///..." and "unix:///...".
+bool IsOtherStore(absl::string_view address);
 
 // "tenure://a:1/, b:2," gives "a:1" and "b:2".
 std::vector<std::string> SplitEndpoints(absl::string_view list);

@@ -3,6 +3,7 @@
 #include <array>
 #include <cstdlib>
 #include <list>
+#include <map>
 #include <optional>
 #include <set>
 #include <vector>
@@ -202,7 +203,7 @@ class Simulation {
         return;
       case 10:
         if (!deletes_) return;
-        deleted_.try_emplace(written_token_, world_.now());
+        deleted_.insert(written_token_);
         return server_.Delete("e");
       case 11:  // an administrator adds a label
         if (Json lease = server_.Get("e"); !lease.is_null()) {
@@ -237,8 +238,8 @@ class Simulation {
       leaders += !lease.is_null() && lease["metadata"]["uid"] == go_->written_uid();
     }
     for (const Player& player : players_) {
-      leaders += player.term.Valid() &&
-                 (deleted_.empty() || player.term.term() > deleted_.rbegin()->first);
+      leaders +=
+          player.term.Valid() && (deleted_.empty() || player.term.term() > *deleted_.rbegin());
     }
     if (leaders > 1) Violate("two leaders are valid");
     return violation_.empty();
@@ -251,7 +252,7 @@ class Simulation {
   std::list<Player> players_;
   std::optional<GoCandidate> go_;
   std::map<std::string, Spell> spells_;
-  std::map<Revision, absl::Duration> deleted_;  // the last token at each deletion
+  std::set<Revision> deleted_;  // the last token at each deletion
   std::string written_id_;
   Revision written_token_ = 0;
   bool calm_ = false;

@@ -126,11 +126,27 @@ TEST_F(Leases, ProgramLocksWatchesAndInspects) {
                                              {"status"},
                                              {"lock", "x", "--shared", "--", "true"},
                                              {"member", "list"},
+                                             {"inspect", "locks"},
                                              {"history"}}) {
     const process::Result result = tenure(lacking).Wait();
     EXPECT_EQ(result.status, 64) << lacking[0];
     EXPECT_THAT(result.err, HasSubstr("on Kubernetes, Tenure has no")) << lacking[0];
   }
+}
+
+TEST_F(Leases, ProgramNamesItsTtlAndTheRightThatItLost) {
+  server_->Must(R"(
+      kubectl create -n shop serviceaccount brief
+      kubectl create -n shop rolebinding brief --role=wide --serviceaccount=shop:brief
+      kubectl create -n shop token brief >brief)");
+  Process elect({kProgram, "elect", "brief", "--ttl=2s", "--endpoints=" + Uri("", "brief"), "--",
+                 "sh", "-c", "echo leads; exec tail -f /dev/null"});
+  ASSERT_TRUE(elect.AwaitOut("leads")) << elect.err();
+  server_->Must("kubectl delete -n shop rolebinding brief");
+  const process::Result result = elect.Wait();
+  EXPECT_EQ(result.status, 76);
+  EXPECT_THAT(result.err, HasSubstr("leases of 5s; using that instead of --ttl"));
+  EXPECT_THAT(result.err, HasSubstr("to the Role"));
 }
 
 TEST_F(Leases, DeletionEndsTheHoldAndTheLeaseStaysDeleted) {

@@ -14,7 +14,7 @@ namespace tenure::k8s {
 // Uses the server, tls_ca and token_file of `options`. `loop` must outlive the result.
 absl::StatusOr<std::unique_ptr<Http>> NewCurlHttp(Loop& loop, const ConnectOptions& options);
 
-// The first line of a small file. kInvalidArgument if it cannot be read, or is not one word.
+// The one word in a small file. kInvalidArgument if it cannot be read, or has anything else.
 absl::StatusOr<std::string> ReadWord(const std::string& path);
 
 }  // namespace tenure::k8s

@@ -1,11 +1,12 @@
 #include "backends/k8s/mirror.h"
 
 #include <algorithm>
+#include <cstdio>
+#include <cstdlib>
 #include <utility>
 
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
-#include "base/require.h"
 
 namespace tenure::k8s {
 namespace {
@@ -15,6 +16,13 @@ constexpr int kWatchS = 3600;
 constexpr absl::Duration kRequestTimeout = absl::Seconds(4);
 constexpr absl::Duration kRefusalLasts = absl::Seconds(10);
 constexpr const char* kVerbs[] = {"get", "watch", "update", "create"};
+
+// Also in release builds: a write that breaks an invariant could give a Lease two holders.
+void Require(bool holds, const char* what) {
+  if (holds) return;
+  std::fprintf(stderr, "tenure: a bug has broken this rule: %s\n", what);
+  std::abort();
+}
 
 std::string LeasesPath(const Context& context) {
   return absl::StrCat("/apis/coordination.k8s.io/v1/namespaces/", context.options.name_space,

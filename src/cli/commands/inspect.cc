@@ -369,11 +369,13 @@ int RunInspect(const InspectFlags& flags) {
     Complain("inspect", coordinator.status().message());
     return ExitStatusFor(coordinator.status());
   }
+  const bool has_lists = coordinator->backend()->features().lists;
   const absl::StatusOr<int> shown = Inspection(*std::move(coordinator), flags).Run();
   if (shown.ok()) return *shown;
   Complain("inspect", shown.status().message());
-  const bool usage =
-      absl::IsInvalidArgument(shown.status()) || absl::IsPermissionDenied(shown.status());
+  const bool usage = absl::IsInvalidArgument(shown.status()) ||
+                     absl::IsPermissionDenied(shown.status()) ||
+                     (absl::IsUnimplemented(shown.status()) && !has_lists);
   return usage ? kExitUsage : kExitUnavailable;
 }
 

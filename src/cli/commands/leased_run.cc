@@ -88,9 +88,15 @@ RunResult LeasedRun::RunUnderLease(std::vector<std::string> environment,
 
 void LeasedRun::PrintLoss(absl::string_view what, const RunResult& result,
                           const absl::Status& status) const {
+  // A lease that runs out does not say why its renewals failed. The backend may know.
+  Outcome<absl::Status> asked;
+  coordinator_.backend()->loop().Post([backend = coordinator_.backend(),
+                                       answer = asked.callback()] { answer(backend->Trouble()); });
+  const absl::Status trouble = asked.Pop(100).value_or(absl::OkStatus());
   PrintError(absl::StrCat("lost ", what, ", while COMMAND was running; COMMAND was ended",
                           result.outlived ? ", but what it had started may run on" : "",
-                          status.ok() ? "" : absl::StrCat(": ", status.message())));
+                          status.ok() ? "" : absl::StrCat(": ", status.message()),
+                          trouble.ok() ? "" : absl::StrCat(" (", trouble.message(), ")")));
 }
 
 absl::Duration LeasedRun::TimeLeft() const {
@@ -109,9 +115,9 @@ absl::Status LeasedRun::OpenAndAcquire() {
   if (!session->ok()) return session->status();
   session_ = **std::move(session);
   ttl_ = session_.ttl();
-  if (ttl_ < flags_.ttl) {
+  if (ttl_ != flags_.ttl) {
     PrintError(absl::StrCat("the cluster grants leases of ", absl::FormatDuration(ttl_),
-                            " at most; using that instead of --ttl"));
+                            ttl_ < flags_.ttl ? " at most" : "", "; using that instead of --ttl"));
   }
   return Acquire();
 }

@@ -143,8 +143,7 @@ absl::StatusOr<ConnectOptions> ResolveConnection(const Subcommand& subcommand,
   if (absl::Status plain = config::RefusePassword(text); !plain.ok()) return plain;
   endpoints = std::string(text);
   // Another store reads the settings of its URI itself.
-  if (config::HasScheme(text) && !absl::StartsWith(text, "tenure://"))
-    return subcommand.ClientOptions("");
+  if (config::IsOtherStore(text)) return subcommand.ClientOptions("");
   const std::pair<absl::string_view, absl::string_view> parts =
       absl::StrSplit(text, absl::MaxSplits('?', 1));
   endpoints = absl::StrJoin(config::SplitEndpoints(parts.first), ",");

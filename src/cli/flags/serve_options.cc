@@ -168,7 +168,7 @@ absl::StatusOr<std::string> EndpointsOfClusterVariable(bool probe) {
   std::string cluster(absl::StripAsciiWhitespace(variable == nullptr ? "" : variable));
   // A lock on memory: would exclude no other process.
   if (probe || cluster.empty() || cluster == "memory:") return kDefaultEndpoint;
-  if (config::HasScheme(cluster)) return cluster;
+  if (config::IsOtherStore(cluster) || absl::StartsWith(cluster, "tenure://")) return cluster;
   const absl::StatusOr<std::vector<Peer>> members = member::ParseClusterList(cluster);
   if (!members.ok()) {
     return absl::InvalidArgumentError(absl::StrCat("TENURE_CLUSTER: ", members.status().message()));

@@ -143,6 +143,7 @@ TEST(ClientVariables, ClusterVariableGivesTheEndpointsUnlessOthersAreGiven) {
   EXPECT_THAT(AskedBy({}), HasSubstr("TENURE_CLUSTER: member a has the address"));
   EXPECT_EQ(AskedBy({}, "v:1"), "v:1");
   EXPECT_EQ(AskedBy({"--endpoints=f:1"}, "v:1"), "f:1");
+  EXPECT_EQ(AskedBy({"--endpoints=dns:///f:1, dns:///f:2,"}), "dns:///f:1,dns:///f:2");
 }
 
 TEST(ClientVariables, ProbeAsksOnlyTheLocalMember) {
