@@ -153,7 +153,7 @@ endif()
 # ---- The library -----------------------------------------------------------------------------------
 include(src/cmake/tenure.cmake)
 
-# The layers, from the bottom up: see docs/architecture.md.
+# The layers, from the bottom up: see docs/internals/architecture.md.
 foreach(layer IN ITEMS base machine raft loop storage transport client groups backends member backup config open prometheus
     testing)
   add_subdirectory(src/${layer})

@@ -8,6 +8,7 @@ endif()
 
 add_compile_options(${TENURE_TEST_OPTIONS})
 
+tenure_program(first_lock SOURCES first_lock.cc DEPS tenure::replica)
 tenure_program(twenty_lines SOURCES twenty_lines.cc DEPS tenure::all)
 tenure_program(scheduler SOURCES scheduler.cc DEPS tenure::all)
 tenure_program(consumer SOURCES consumer.cc DEPS tenure::all)

@@ -19,7 +19,7 @@ namespace {
 
 // Processes a message in two steps: reserve, then ship. The recovery point after the first one lets
 // the next attempt skip it. A step still runs twice if the process dies right after it. So a real
-// warehouse has to recognise the message's id in each step (docs/idempotency.md).
+// warehouse has to recognise the message's id in each step (docs/use/idempotency.md).
 absl::StatusOr<std::string> Work(const std::string& name, const std::string& id,
                                  const std::string& body, tenure::Attempt& attempt) {
   if (attempt.recovery_point().empty()) {

@@ -39,7 +39,7 @@ volatile std::sig_atomic_t stop = 0;
 // Reads the counter, waits, and writes it. Two processes at once would lose an increment. Returns
 // false if the lock was lost before the write. The counter checks no fencing token, so that it
 // tests the lock alone. A real resource needs that check, because a holder can pause just before it
-// writes (docs/fencing.md).
+// writes (docs/use/fencing.md).
 bool CountOnce(const Options& options, std::uint64_t token, const std::function<bool()>& valid) {
   examples::Section section{.begin_us = NowUs(), .token = token};
   section.end_us = section.begin_us;

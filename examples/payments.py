@@ -1,4 +1,4 @@
-"""A web handler that charges once for each key, however often its client retries (docs/python.md).
+"""A web handler that charges once for each key, however often its client retries (docs/use/python.md).
 
     tenure serve &
     TENURE_CLUSTER=tenure://127.0.0.1:7400 LEDGER=/tmp/ledger.db gunicorn --chdir examples --workers 4 payments:app

@@ -5,7 +5,7 @@
 //   TENURE_CLUSTER=a=a:7400,b=b:7400,c=c:7400 replica       (on a, b, c, and any other host)
 //
 // gRPC's health service answers on ADDRESS, by default on port 8080. It knows the names "liveness"
-// and "readiness". docs/kubernetes.md deploys this program.
+// and "readiness". docs/operate/kubernetes.md deploys this program.
 #include "tenure/replica.h"
 
 #include <grpcpp/generic/async_generic_service.h>
@@ -47,7 +47,7 @@ std::int64_t MonotonicUs() {
 void RunJob(const tenure::Leadership& leadership, const std::stop_token& stop) {
   while (leadership.Valid() && !stop.stop_requested()) {
     const std::int64_t begin_us = MonotonicUs();
-    // Your work goes here. Send the term with each write (docs/fencing.md).
+    // Your work goes here. Send the term with each write (docs/use/fencing.md).
     Pause(std::chrono::milliseconds(200), stop);
     absl::PrintF("round of term %d from %d to %d\n", leadership.term(), begin_us, MonotonicUs());
     std::fflush(stdout);

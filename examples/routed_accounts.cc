@@ -33,7 +33,7 @@
 namespace {
 
 // Reads an account's file, and first sets the balance if one is given. Both raise the file's fence,
-// and refuse a lower token (docs/fencing.md).
+// and refuse a lower token (docs/use/fencing.md).
 absl::StatusOr<std::int64_t> Access(const std::string& path, tenure::Revision token,
                                     std::optional<std::int64_t> new_balance = std::nullopt) {
   const int file = open(path.c_str(), O_RDWR | O_CREAT | O_CLOEXEC, 0644);

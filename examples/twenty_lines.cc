@@ -1,5 +1,5 @@
 // A short tour of the API: prints a page under a lock, leads an election, and charges an order
-// once. README.md quotes the lines that connect and take the lock.
+// once.
 //
 //   TENURE_CLUSTER=memory: twenty_lines
 //   TENURE_CLUSTER=tenure://127.0.0.1:7401,127.0.0.1:7402,127.0.0.1:7403 twenty_lines
@@ -24,7 +24,7 @@ bool ScheduleOneRound(tenure::Revision /*term*/) {
 }
 
 // This runs again if the process dies before the outcome is stored. So real code passes `order` to
-// the payment provider as an idempotency key (docs/idempotency.md).
+// the payment provider as an idempotency key (docs/use/idempotency.md).
 absl::StatusOr<std::string> Charge(absl::string_view order) {
   std::printf("charged %s\n", std::string(order).c_str());
   return "receipt for " + std::string(order);

@@ -1,4 +1,4 @@
-// Takes a lock from Go, through cgo and the C library (docs/c.md).
+// Takes a lock from Go, through cgo and the C library (docs/use/c.md).
 //
 //	go run examples/go/main.go tenure://127.0.0.1:7400
 package main

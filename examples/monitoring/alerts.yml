@@ -1,4 +1,4 @@
-# Alert rules for Tenure (docs/metrics.md). They take each job for one cluster.
+# Alert rules for Tenure (docs/operate/metrics.md). They take each job for one cluster.
 # In each runbook_url, replace `docs/` with the address at which you keep the manual.
 # After a change, run: promtool test rules alerts_test.yml
 groups:
@@ -14,7 +14,7 @@ groups:
         annotations:
           summary: "No member of {{ $labels.job }} answers"
           description: "Nothing is granted, and leases run out. Start the members."
-          runbook_url: docs/runbook.md#all-members-are-down
+          runbook_url: docs/operate/runbook.md#all-members-are-down
 
       # A cluster id that is less than an hour old has replaced another one.
       - alert: TenureDataLost
@@ -27,7 +27,7 @@ groups:
         annotations:
           summary: "{{ $labels.job }} is a new cluster, so finished operations may run again"
           description: "Unless you have recovered or restored it, all members have lost their data."
-          runbook_url: docs/runbook.md#all-data-is-lost
+          runbook_url: docs/operate/runbook.md#all-data-is-lost
 
       - alert: TenureScrapeFails
         expr: up{job=~".*tenure.*"} == 0 unless on (job) ALERTS{alertname="TenureClusterDown"}
@@ -36,7 +36,7 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} does not answer scrapes"
           description: "Check that the member runs, and that it has --http."
-          runbook_url: docs/runbook.md#a-member-is-down
+          runbook_url: docs/operate/runbook.md#a-member-is-down
 
       - alert: TenureNoLeader
         expr: max by (job) (tenure_has_leader) == 0
@@ -45,7 +45,7 @@ groups:
         annotations:
           summary: "{{ $labels.job }} has no leader"
           description: "Nothing is granted, and leases run out. `tenure status` says what is missing."
-          runbook_url: docs/runbook.md#there-is-no-leader
+          runbook_url: docs/operate/runbook.md#there-is-no-leader
 
       - alert: TenureNotReady
         expr: max by (job) (tenure_ready) == 0 and max by (job) (tenure_has_leader) == 1
@@ -54,7 +54,7 @@ groups:
         annotations:
           summary: "{{ $labels.job }} has a leader, but no lock can be granted"
           description: "`tenure status` gives the reason."
-          runbook_url: docs/runbook.md#the-leader-grants-nothing
+          runbook_url: docs/operate/runbook.md#the-leader-grants-nothing
 
       # `tenure serve` exits when it fails. Its supervisor then starts it again, which resets the counter.
       - alert: TenureMemberFailed
@@ -63,7 +63,7 @@ groups:
         annotations:
           summary: "{{ $labels.member }} has stopped by itself, or keeps restarting"
           description: "Its log gives the reason."
-          runbook_url: docs/runbook.md#a-member-fails-or-hangs
+          runbook_url: docs/operate/runbook.md#a-member-fails-or-hangs
 
       - alert: TenureMemberHangs
         expr: rate(tenure_updates_total[2m]) == 0 and tenure_failed == 0
@@ -71,7 +71,7 @@ groups:
         annotations:
           summary: "{{ $labels.member }} hangs, and its other metrics are stale"
           description: "A callback may block the member's Loop. Take a stack trace, and restart the process."
-          runbook_url: docs/runbook.md#a-member-fails-or-hangs
+          runbook_url: docs/operate/runbook.md#a-member-fails-or-hangs
 
       - alert: TenurePeerDown
         expr: max by (job, peer) (tenure_peer_up) == 0
@@ -80,7 +80,7 @@ groups:
         annotations:
           summary: "{{ $labels.peer }} does not answer the leader"
           description: "Start or replace it. Stop no other member while tenure_may_stop_one is 0."
-          runbook_url: docs/runbook.md#a-member-is-down
+          runbook_url: docs/operate/runbook.md#a-member-is-down
 
       - alert: TenurePeerLags
         expr: tenure_peer_lag_entries > 10000 and tenure_peer_up == 1
@@ -89,7 +89,7 @@ groups:
         annotations:
           summary: "{{ $labels.peer }} does not keep up with the log"
           description: "Check its disk, its processor and its network."
-          runbook_url: docs/runbook.md#the-cluster-is-slow
+          runbook_url: docs/operate/runbook.md#the-cluster-is-slow
 
       - alert: TenureSeveralClusters
         expr: count by (job) (count by (job, cluster_id) (tenure_cluster_info)) > 1
@@ -98,7 +98,7 @@ groups:
         annotations:
           summary: "The members of {{ $labels.job }} belong to different clusters"
           description: "Two clusters can grant the same lock. Compare `tenure status` of each member."
-          runbook_url: docs/runbook.md#two-clusters-serve
+          runbook_url: docs/operate/runbook.md#two-clusters-serve
 
       - alert: TenureLeaderChangesOften
         expr: max by (job) (increase(tenure_leader_changes_total[15m])) > 4
@@ -106,7 +106,7 @@ groups:
         annotations:
           summary: "The leader of {{ $labels.job }} keeps changing"
           description: "Look for pauses, a slow disk or a slow network. `tenure history` lists the changes."
-          runbook_url: docs/runbook.md#the-cluster-is-slow
+          runbook_url: docs/operate/runbook.md#the-cluster-is-slow
 
       - alert: TenureGrantsLost
         expr: sum by (job, kind, reason) (increase(tenure_grants_lost_total{reason!="broken"}[5m])) > 0
@@ -114,7 +114,7 @@ groups:
         annotations:
           summary: "A holder lost its {{ $labels.kind }}: {{ $labels.reason }}"
           description: "`tenure history --since=10m` says who lost what."
-          runbook_url: docs/runbook.md#a-holder-lost-its-lock
+          runbook_url: docs/operate/runbook.md#a-holder-lost-its-lock
 
       - alert: TenureLeasesRunLow
         expr: sum by (job) (increase(tenure_lease_left_ratio_bucket{le="0.25"}[5m])) > 0
@@ -122,7 +122,7 @@ groups:
         annotations:
           summary: "A renewal reached {{ $labels.job }} with at most a quarter of its lease left"
           description: "A holder nearly lost its locks. Find the pause, or raise the TTL."
-          runbook_url: docs/runbook.md#a-holder-lost-its-lock
+          runbook_url: docs/operate/runbook.md#a-holder-lost-its-lock
 
       - alert: TenureCommitsSlow
         expr: histogram_quantile(0.99, sum by (job, le) (rate(tenure_commit_seconds_bucket[5m]))) > 0.25
@@ -131,7 +131,7 @@ groups:
         annotations:
           summary: "Commits of {{ $labels.job }} take more than 250 ms"
           description: "Check the disks and the network of the members."
-          runbook_url: docs/runbook.md#the-cluster-is-slow
+          runbook_url: docs/operate/runbook.md#the-cluster-is-slow
 
       - alert: TenureDiskSlow
         expr: histogram_quantile(0.99, rate(tenure_sync_seconds_bucket[5m])) > 0.1
@@ -140,7 +140,7 @@ groups:
         annotations:
           summary: "Writes to the disk of {{ $labels.member }} take more than 100 ms"
           description: "Give the member a faster disk, or one of its own."
-          runbook_url: docs/runbook.md#the-cluster-is-slow
+          runbook_url: docs/operate/runbook.md#the-cluster-is-slow
 
       - alert: TenureDiskStalls
         expr: tenure_sync_pending_seconds > 5
@@ -148,7 +148,7 @@ groups:
         annotations:
           summary: "The disk of {{ $labels.member }} has not finished a write for 5 s"
           description: "Check the disk and the kernel's log."
-          runbook_url: docs/runbook.md#the-cluster-is-slow
+          runbook_url: docs/operate/runbook.md#the-cluster-is-slow
 
       - alert: TenureDiskNearlyFull
         expr: max_over_time(tenure_disk_low[5m]) == 1
@@ -156,7 +156,7 @@ groups:
         annotations:
           summary: "The disk of {{ $labels.member }} is nearly full"
           description: "Delete other files on it, or enlarge it. Otherwise the cluster will refuse new keys."
-          runbook_url: docs/runbook.md#a-disk-is-nearly-full
+          runbook_url: docs/operate/runbook.md#a-disk-is-nearly-full
 
       - alert: TenureNoRoomForKeys
         expr: max by (job) (max_over_time(tenure_no_room_for_keys[2m])) == 1
@@ -164,7 +164,7 @@ groups:
         annotations:
           summary: "{{ $labels.job }} refuses new idempotency keys, because its disks have no room"
           description: "Make room on the disks that `tenure status` names."
-          runbook_url: docs/runbook.md#a-disk-is-nearly-full
+          runbook_url: docs/operate/runbook.md#a-disk-is-nearly-full
 
       - alert: TenureLogNearlyFull
         expr: tenure_log_bytes / tenure_log_max_bytes > 0.8
@@ -173,7 +173,7 @@ groups:
         annotations:
           summary: "The log of {{ $labels.member }} is more than 80 % full"
           description: "At 90 % new commands are refused. Lower the load, or raise --log-bytes-max."
-          runbook_url: docs/runbook.md#requests-are-refused
+          runbook_url: docs/operate/runbook.md#requests-are-refused
 
       - alert: TenureOverloaded
         expr: sum by (job) (rate(tenure_requests_refused_total{reason="overloaded"}[2m])) > 0
@@ -182,7 +182,7 @@ groups:
         annotations:
           summary: "{{ $labels.job }} keeps refusing requests"
           description: "A queue or the log is full, or a client exceeds its quota of commands."
-          runbook_url: docs/runbook.md#requests-are-refused
+          runbook_url: docs/operate/runbook.md#requests-are-refused
 
       - alert: TenureLimitNearlyReached
         expr: max by (job, limit) (tenure_limit_used / tenure_limit_max) > 0.8
@@ -191,7 +191,7 @@ groups:
         annotations:
           summary: "More than 80 % of the limit {{ $labels.limit }} is in use"
           description: "Raise it with `tenure limit`."
-          runbook_url: docs/runbook.md#requests-are-refused
+          runbook_url: docs/operate/runbook.md#requests-are-refused
 
       - alert: TenureQuotaNearlyReached
         expr: max by (job, of, quota, resource) (tenure_quota_used / tenure_quota_max) > 0.8
@@ -200,7 +200,7 @@ groups:
         annotations:
           summary: "More than 80 % of the {{ $labels.resource }} of the quota {{ $labels.quota }} are in use"
           description: "Raise it with `tenure quota`."
-          runbook_url: docs/runbook.md#requests-are-refused
+          runbook_url: docs/operate/runbook.md#requests-are-refused
 
       - alert: TenureCertificateExpiresSoon
         expr: tenure_certificate_expiry_timestamp_seconds - time() < 7 * 86400
@@ -208,7 +208,7 @@ groups:
         annotations:
           summary: "A certificate in {{ $labels.file }} of {{ $labels.member }} expires within a week"
           description: "Replace the file. The member reads it again without a restart."
-          runbook_url: docs/runbook.md#a-certificate-expires
+          runbook_url: docs/operate/runbook.md#a-certificate-expires
 
       - alert: TenureClientLostSession
         expr: sum by (job, instance, reason) (increase(tenure_client_sessions_lost_total[5m])) > 0
@@ -216,7 +216,7 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} lost a session and all that it held: {{ $labels.reason }}"
           description: "The process was paused, or it could not reach a leader."
-          runbook_url: docs/runbook.md#a-holder-lost-its-lock
+          runbook_url: docs/operate/runbook.md#a-holder-lost-its-lock
 
       - alert: TenureClientLeasesRunLow
         expr: sum by (job, instance) (increase(tenure_client_lease_left_ratio_bucket{le="0.25"}[5m])) > 0
@@ -224,4 +224,4 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} renewed a session with at most a quarter of its lease left"
           description: "The process nearly lost its locks. Find the pause, or raise the TTL."
-          runbook_url: docs/runbook.md#a-holder-lost-its-lock
+          runbook_url: docs/operate/runbook.md#a-holder-lost-its-lock

@@ -19,7 +19,7 @@ tests:
             exp_annotations:
               summary: "No member of orders answers"
               description: "Nothing is granted, and leases run out. Start the members."
-              runbook_url: docs/runbook.md#all-members-are-down
+              runbook_url: docs/operate/runbook.md#all-members-are-down
 
   - interval: 1m
     input_series:
@@ -33,7 +33,7 @@ tests:
             exp_annotations:
               summary: "No member of orders answers"
               description: "Nothing is granted, and leases run out. Start the members."
-              runbook_url: docs/runbook.md#all-members-are-down
+              runbook_url: docs/operate/runbook.md#all-members-are-down
 
   - interval: 1m
     input_series:
@@ -48,7 +48,7 @@ tests:
             exp_annotations:
               summary: "tenure is a new cluster, so finished operations may run again"
               description: "Unless you have recovered or restored it, all members have lost their data."
-              runbook_url: docs/runbook.md#all-data-is-lost
+              runbook_url: docs/operate/runbook.md#all-data-is-lost
       - {alertname: TenureDataLost, eval_time: 165m}
 
   - interval: 1m
@@ -64,7 +64,7 @@ tests:
             exp_annotations:
               summary: "The disk of n1 is nearly full"
               description: "Delete other files on it, or enlarge it. Otherwise the cluster will refuse new keys."
-              runbook_url: docs/runbook.md#a-disk-is-nearly-full
+              runbook_url: docs/operate/runbook.md#a-disk-is-nearly-full
       - {alertname: TenureNoRoomForKeys, eval_time: 1m}
       - alertname: TenureNoRoomForKeys
         eval_time: 3m
@@ -73,7 +73,7 @@ tests:
             exp_annotations:
               summary: "tenure refuses new idempotency keys, because its disks have no room"
               description: "Make room on the disks that `tenure status` names."
-              runbook_url: docs/runbook.md#a-disk-is-nearly-full
+              runbook_url: docs/operate/runbook.md#a-disk-is-nearly-full
 
   - interval: 1m
     input_series:
@@ -88,7 +88,7 @@ tests:
             exp_annotations:
               summary: "a does not answer scrapes"
               description: "Check that the member runs, and that it has --http."
-              runbook_url: docs/runbook.md#a-member-is-down
+              runbook_url: docs/operate/runbook.md#a-member-is-down
 
   - interval: 1m
     input_series:
@@ -102,7 +102,7 @@ tests:
             exp_annotations:
               summary: "tenure has no leader"
               description: "Nothing is granted, and leases run out. `tenure status` says what is missing."
-              runbook_url: docs/runbook.md#there-is-no-leader
+              runbook_url: docs/operate/runbook.md#there-is-no-leader
 
   - interval: 1m
     input_series:
@@ -117,7 +117,7 @@ tests:
             exp_annotations:
               summary: "tenure has a leader, but no lock can be granted"
               description: "`tenure status` gives the reason."
-              runbook_url: docs/runbook.md#the-leader-grants-nothing
+              runbook_url: docs/operate/runbook.md#the-leader-grants-nothing
 
   - interval: 1m
     input_series:
@@ -131,7 +131,7 @@ tests:
             exp_annotations:
               summary: "n1 has stopped by itself, or keeps restarting"
               description: "Its log gives the reason."
-              runbook_url: docs/runbook.md#a-member-fails-or-hangs
+              runbook_url: docs/operate/runbook.md#a-member-fails-or-hangs
 
   - interval: 1m
     input_series:
@@ -147,7 +147,7 @@ tests:
             exp_annotations:
               summary: "n1 hangs, and its other metrics are stale"
               description: "A callback may block the member's Loop. Take a stack trace, and restart the process."
-              runbook_url: docs/runbook.md#a-member-fails-or-hangs
+              runbook_url: docs/operate/runbook.md#a-member-fails-or-hangs
 
   - interval: 1m
     input_series:
@@ -161,7 +161,7 @@ tests:
             exp_annotations:
               summary: "n2 does not answer the leader"
               description: "Start or replace it. Stop no other member while tenure_may_stop_one is 0."
-              runbook_url: docs/runbook.md#a-member-is-down
+              runbook_url: docs/operate/runbook.md#a-member-is-down
 
   - interval: 1m
     input_series:
@@ -176,7 +176,7 @@ tests:
             exp_annotations:
               summary: "n2 does not keep up with the log"
               description: "Check its disk, its processor and its network."
-              runbook_url: docs/runbook.md#the-cluster-is-slow
+              runbook_url: docs/operate/runbook.md#the-cluster-is-slow
 
   - interval: 1m
     input_series:
@@ -192,7 +192,7 @@ tests:
             exp_annotations:
               summary: "The members of tenure belong to different clusters"
               description: "Two clusters can grant the same lock. Compare `tenure status` of each member."
-              runbook_url: docs/runbook.md#two-clusters-serve
+              runbook_url: docs/operate/runbook.md#two-clusters-serve
 
   - interval: 1m
     input_series:
@@ -206,7 +206,7 @@ tests:
             exp_annotations:
               summary: "The leader of tenure keeps changing"
               description: "Look for pauses, a slow disk or a slow network. `tenure history` lists the changes."
-              runbook_url: docs/runbook.md#the-cluster-is-slow
+              runbook_url: docs/operate/runbook.md#the-cluster-is-slow
 
   - interval: 1m
     input_series:
@@ -221,7 +221,7 @@ tests:
             exp_annotations:
               summary: "A holder lost its lock: expired"
               description: "`tenure history --since=10m` says who lost what."
-              runbook_url: docs/runbook.md#a-holder-lost-its-lock
+              runbook_url: docs/operate/runbook.md#a-holder-lost-its-lock
 
   - interval: 1m
     input_series:
@@ -236,7 +236,7 @@ tests:
             exp_annotations:
               summary: "A renewal reached tenure with at most a quarter of its lease left"
               description: "A holder nearly lost its locks. Find the pause, or raise the TTL."
-              runbook_url: docs/runbook.md#a-holder-lost-its-lock
+              runbook_url: docs/operate/runbook.md#a-holder-lost-its-lock
 
   - interval: 1m
     input_series:
@@ -252,7 +252,7 @@ tests:
             exp_annotations:
               summary: "Commits of tenure take more than 250 ms"
               description: "Check the disks and the network of the members."
-              runbook_url: docs/runbook.md#the-cluster-is-slow
+              runbook_url: docs/operate/runbook.md#the-cluster-is-slow
 
   - interval: 1m
     input_series:
@@ -268,7 +268,7 @@ tests:
             exp_annotations:
               summary: "Writes to the disk of n1 take more than 100 ms"
               description: "Give the member a faster disk, or one of its own."
-              runbook_url: docs/runbook.md#the-cluster-is-slow
+              runbook_url: docs/operate/runbook.md#the-cluster-is-slow
 
   - interval: 1m
     input_series:
@@ -282,7 +282,7 @@ tests:
             exp_annotations:
               summary: "The disk of n1 has not finished a write for 5 s"
               description: "Check the disk and the kernel's log."
-              runbook_url: docs/runbook.md#the-cluster-is-slow
+              runbook_url: docs/operate/runbook.md#the-cluster-is-slow
 
   - interval: 1m
     input_series:
@@ -297,7 +297,7 @@ tests:
             exp_annotations:
               summary: "The log of n1 is more than 80 % full"
               description: "At 90 % new commands are refused. Lower the load, or raise --log-bytes-max."
-              runbook_url: docs/runbook.md#requests-are-refused
+              runbook_url: docs/operate/runbook.md#requests-are-refused
 
   - interval: 1m
     input_series:
@@ -312,7 +312,7 @@ tests:
             exp_annotations:
               summary: "tenure keeps refusing requests"
               description: "A queue or the log is full, or a client exceeds its quota of commands."
-              runbook_url: docs/runbook.md#requests-are-refused
+              runbook_url: docs/operate/runbook.md#requests-are-refused
 
   - interval: 1m
     input_series:
@@ -329,7 +329,7 @@ tests:
             exp_annotations:
               summary: "More than 80 % of the limit sessions is in use"
               description: "Raise it with `tenure limit`."
-              runbook_url: docs/runbook.md#requests-are-refused
+              runbook_url: docs/operate/runbook.md#requests-are-refused
 
   - interval: 1m
     input_series:
@@ -344,7 +344,7 @@ tests:
             exp_annotations:
               summary: "More than 80 % of the locks of the quota jobs/ are in use"
               description: "Raise it with `tenure quota`."
-              runbook_url: docs/runbook.md#requests-are-refused
+              runbook_url: docs/operate/runbook.md#requests-are-refused
 
   - interval: 1m
     input_series:
@@ -358,7 +358,7 @@ tests:
             exp_annotations:
               summary: "A certificate in tls_cert of n1 expires within a week"
               description: "Replace the file. The member reads it again without a restart."
-              runbook_url: docs/runbook.md#a-certificate-expires
+              runbook_url: docs/operate/runbook.md#a-certificate-expires
 
   - interval: 1m
     input_series:
@@ -372,7 +372,7 @@ tests:
             exp_annotations:
               summary: "b lost a session and all that it held: lapsed"
               description: "The process was paused, or it could not reach a leader."
-              runbook_url: docs/runbook.md#a-holder-lost-its-lock
+              runbook_url: docs/operate/runbook.md#a-holder-lost-its-lock
 
   - interval: 1m
     input_series:
@@ -386,4 +386,4 @@ tests:
             exp_annotations:
               summary: "b renewed a session with at most a quarter of its lease left"
               description: "The process nearly lost its locks. Find the pause, or raise the TTL."
-              runbook_url: docs/runbook.md#a-holder-lost-its-lock
+              runbook_url: docs/operate/runbook.md#a-holder-lost-its-lock

@@ -1,5 +1,6 @@
-// Takes, checks and restores backups (docs/backup.md). The functions block, so do not call them in
-// a callback. They are thread-safe. A `path` of "-" means standard output or standard input.
+// Takes, checks and restores backups (docs/operate/backup.md). The functions block, so do not call
+// them in a callback. They are thread-safe. A `path` of "-" means standard output or standard
+// input.
 #ifndef TENURE_BACKUP_H_
 #define TENURE_BACKUP_H_
 

@@ -1,5 +1,5 @@
-// Tenure for C99, and for each language that can call C (docs/c.md). Link libtenure_c: pkg-config
-// tenure-c, or tenure::c in CMake. Later releases keep this binary interface.
+// Tenure for C99, and for each language that can call C (docs/use/c.md). Link libtenure_c:
+// pkg-config tenure-c, or tenure::c in CMake. Later releases keep this binary interface.
 //
 //   tenure_guard* guard;
 //   tenure_error* error;
@@ -154,7 +154,7 @@ void tenure_open_options_init(tenure_open_options* options, size_t size);
 tenure_code tenure_open(tenure_slice uri, const tenure_open_options* options,
                         tenure_coordinator** coordinator, tenure_error** error);
 
-// A setting of docs/configuration.md, such as "ttl-max" with "30s".
+// A setting of docs/reference/configuration.md, such as "ttl-max" with "30s".
 typedef struct tenure_setting {
   tenure_slice name;
   tenure_slice value;
@@ -202,7 +202,7 @@ void tenure_coordinator_free(tenure_coordinator* coordinator);
 // this section uses the network.
 typedef struct tenure_guard tenure_guard;
 // The fencing token, which is higher than that of each earlier holder, and below 2^53. Send it with
-// every read and write, and let the receiver refuse lower ones (docs/fencing.md).
+// every read and write, and let the receiver refuse lower ones (docs/use/fencing.md).
 uint64_t tenure_guard_token(const tenure_guard* guard);
 // The number to send instead of the token under a shared lock: all present readers have the same.
 // For other guards it is the token.
@@ -343,7 +343,7 @@ typedef struct tenure_attempt tenure_attempt;
 // - `*attempt`: carry the operation out, and call tenure_finish.
 //
 // The operation runs again if its process dies before tenure_finish. So record the key with your
-// write (docs/idempotency.md). A stored failure comes as this call's error. Other errors:
+// write (docs/use/idempotency.md). A stored failure comes as this call's error. Other errors:
 //   TENURE_ALREADY_EXISTS  The key was begun with another fingerprint
 //   TENURE_ABORTED         The wait is over, and another caller still runs the operation
 tenure_code tenure_begin(tenure_coordinator* coordinator, tenure_slice scope, tenure_slice key,

@@ -2,8 +2,8 @@
 // make commands, backends carry them, and the state machine (src/machine) answers them. Their
 // encoded form is the schema in src/proto.
 //
-// All durations and moments here are nanoseconds of *cluster time* (docs/architecture.md, Time),
-// which is no machine's clock.
+// All durations and moments here are nanoseconds of *cluster time* (docs/internals/architecture.md,
+// Time), which is no machine's clock.
 #ifndef TENURE_COMMAND_H_
 #define TENURE_COMMAND_H_
 
@@ -21,8 +21,8 @@ namespace tenure {
 // The machine version that a command needs by default. The machine version names the rules of the
 // state machine. A leader refuses a command that needs a newer version than the one in force.
 inline constexpr std::uint32_t kMachineVersion = 1;
-// The newest machine version that this program supports. docs/changing.md (Machine versions) lists
-// what each version adds.
+// The newest machine version that this program supports. docs/reference/compatibility.md (Machine
+// versions) lists what each version adds.
 inline constexpr std::uint32_t kNewestMachineVersion = 4;
 
 // ---- Commands
@@ -391,7 +391,7 @@ enum class MemberAction : std::uint8_t {
   kPromote = 2,   // the learner `name` becomes a voter, once it has caught up
   kTransfer = 3,  // leadership goes to `name`, or, if that is empty, to the voter that lags least
   // Sent to `name` itself, after a majority lost its data. That member starts a new cluster from
-  // its own data (docs/recovering.md, A majority is lost).
+  // its own data (docs/operate/recovering.md, A majority is lost).
   kRecover = 4,
   // Sent by a member in memory that is about to stop. The member becomes a learner once the others
   // have all its data. So no majority depends on it.

@@ -41,8 +41,8 @@ struct CoordinatorOptions {
   // The seed for the sessions' random keys. 0 takes random numbers from the system. Set it only in
   // simulations: two coordinators with the same seed would share their sessions.
   std::uint64_t seed = 0;
-  // Receives the metrics of this coordinator and its sessions (docs/metrics.md). Null: it measures
-  // nothing.
+  // Receives the metrics of this coordinator and its sessions (docs/operate/metrics.md). Null: it
+  // measures nothing.
   std::shared_ptr<MetricSink> metrics = {};
 };
 
@@ -67,10 +67,10 @@ struct RecoverOptions {
 // Callbacks run on the backend's event loop (Loop). That is the Loop's own thread, or a thread that
 // waits in a blocking call of the same connection. So a callback must not block. Do not hold a
 // mutex during a blocking call if a callback locks the same mutex. A callback that throws ends the
-// process (std::terminate), unless the call's comment says otherwise. See docs/callbacks.md.
+// process (std::terminate), unless the call's comment says otherwise. See docs/use/callbacks.md.
 //
 // A negative `timeout` or `limit` counts as zero: the call returns without waiting for its answer.
-// A negative `wait` is refused. See docs/durations.md.
+// A negative `wait` is refused. See docs/reference/durations.md.
 //
 // Reads (Status, Inspect, Describe, Get, the lists), Forget and the calls for administrators have
 // these errors, besides their own:
@@ -159,8 +159,8 @@ class Coordinator {
   //   kUnimplemented    A member still runs a program without machine version 3
   absl::Status InitCluster(DurationArg timeout = absl::Seconds(30));
   void InitCluster(DurationArg timeout, absl::AnyInvocable<void(absl::Status) &&> done);
-  // The next calls change the members (docs/changing.md). Each returns when the change is done, and
-  // is safe to repeat. After kDeadlineExceeded the change may still happen.
+  // The next calls change the members (docs/operate/changing.md). Each returns when the change is
+  // done, and is safe to repeat. After kDeadlineExceeded the change may still happen.
   //
   // Adds a member, which votes when it has caught up. First start that member with a list that
   // contains it.
@@ -182,9 +182,9 @@ class Coordinator {
   absl::StatusOr<ClusterStatus> TransferLeadership(TextArg name = "",
                                                    DurationArg timeout = absl::Seconds(30));
   void TransferLeadership(TextArg name, DurationArg timeout, StatusCallback done);
-  // The last resort after a majority of the voters lost its data (docs/recovering.md). The member
-  // `name` starts a new cluster from its own data. The other members join that cluster when they
-  // start. Outcomes of operations are kept, and all sessions end. Safe to repeat.
+  // The last resort after a majority of the voters lost its data (docs/operate/recovering.md). The
+  // member `name` starts a new cluster from its own data. The other members join that cluster when
+  // they start. Outcomes of operations are kept, and all sessions end. Safe to repeat.
   //
   // This coordinator's only endpoint must be that member. kInvalidArgument: the recovery is
   // refused, for example because a majority may still exist. The message says why.
@@ -213,16 +213,16 @@ class Coordinator {
                             DurationArg timeout = absl::Seconds(5));
   void BreakAttempt(TextArg scope, TextArg key, Revision token, TextArg reason, DurationArg timeout,
                     absl::AnyInvocable<void(absl::Status) &&> done);
-  // Sets the quota of a client or of a prefix of names (docs/permissions.md). A quota without any
-  // limit removes that quota. Clients keep what they already hold. kUnimplemented: the coordinator
-  // is `memory:`, or the cluster is still at machine version 1.
+  // Sets the quota of a client or of a prefix of names (docs/operate/permissions.md). A quota
+  // without any limit removes that quota. Clients keep what they already hold. kUnimplemented: the
+  // coordinator is `memory:`, or the cluster is still at machine version 1.
   absl::Status SetQuota(Quota quota, DurationArg timeout = absl::Seconds(5));
   void SetQuota(Quota quota, DurationArg timeout, absl::AnyInvocable<void(absl::Status) &&> done);
   // All quotas, and how much of them is used.
   absl::StatusOr<QuotaList> ListQuotas(DurationArg timeout = absl::Seconds(5));
   void ListQuotas(DurationArg timeout, absl::AnyInvocable<void(absl::StatusOr<QuotaList>) &&> done);
-  // Changes the cluster's limits (docs/limits.md), all or none, and returns all limits with their
-  // use. Status shows them too. Needs no session, and is safe to repeat.
+  // Changes the cluster's limits (docs/reference/limits.md), all or none, and returns all limits
+  // with their use. Status shows them too. Needs no session, and is safe to repeat.
   //   kInvalidArgument  A value is not allowed; the message says why
   //   kUnimplemented    A member still runs a program without machine version 3
   // A `ttl_max_ns` above the leader's MemberOptions::ttl_max is not allowed.
@@ -278,7 +278,7 @@ class Coordinator {
   // Internal, for Member: the sessions that Shutdown ends. Null if this coordinator is empty.
   std::shared_ptr<client_internal::SessionGroup> sessions() const;
 
-  // The same calls on a const handle (docs/headers.md, Const handles).
+  // The same calls on a const handle (docs/reference/headers.md, Const handles).
   absl::StatusOr<LockSetGuard> AcquireAll(std::vector<LockInSet> locks,
                                           AcquireAllOptions options = {}) const {
     return Coordinator(*this).AcquireAll(std::move(locks), std::move(options));

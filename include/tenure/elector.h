@@ -1,5 +1,5 @@
 // An Elector campaigns for as long as it lives, and runs a function while this process leads
-// (docs/elections.md).
+// (docs/use/elections.md).
 //
 //   tenure::Elector elector(coordinator, "scheduler", {.value = "host-7:9000"},
 //                           [](tenure::Leadership& leadership) {

@@ -14,7 +14,7 @@
 //   UPDATE accounts SET fence = :token WHERE id = :id AND fence <= :token RETURNING balance;
 //   UPDATE accounts SET balance = :balance, fence = :token WHERE id = :id AND fence <= :token;
 //
-// If no row changed, stop: a later holder has used the row, or it is missing (docs/fencing.md).
+// If no row changed, stop: a later holder has used the row, or it is missing (docs/use/fencing.md).
 #ifndef TENURE_FENCING_H_
 #define TENURE_FENCING_H_
 

@@ -12,8 +12,9 @@
 //
 // Your function can still run twice, because its process can die after its write and before the
 // outcome is stored. So record attempt.key() in the same transaction as the write, and skip the
-// write if the key is already there (docs/idempotency.md). If you call another service, pass it the
-// key as its own idempotency key. Neither the token nor a recovery point prevents a second write.
+// write if the key is already there (docs/use/idempotency.md). If you call another service, pass it
+// the key as its own idempotency key. Neither the token nor a recovery point prevents a second
+// write.
 #ifndef TENURE_IDEMPOTENCY_H_
 #define TENURE_IDEMPOTENCY_H_
 
@@ -152,8 +153,8 @@ struct BeginOptions {
   // process, and only you know how long a live one may take.
   absl::Duration deadline = absl::InfiniteDuration();
   // How long the cluster keeps the outcome, or a recovery point without an outcome. At most 100
-  // years, or 30 days at machine version 1 (docs/changing.md, Upgrade). The caller that runs the
-  // attempt sets the retention. A caller that waits can only lengthen it.
+  // years, or 30 days at machine version 1 (docs/reference/compatibility.md, Machine versions). The
+  // caller that runs the attempt sets the retention. A caller that waits can only lengthen it.
   absl::Duration retention = absl::Hours(24);
   // The name of a lock to take together with the attempt, in one command. Empty: no lock.
   //
@@ -274,7 +275,7 @@ class IdempotencyStore {
   // The backend that this store uses, as in Coordinator::backend.
   std::shared_ptr<Backend> backend() const;
 
-  // The same calls on a const handle (docs/headers.md, Const handles).
+  // The same calls on a const handle (docs/reference/headers.md, Const handles).
   absl::StatusOr<Begun> Begin(TextArg key, TextArg fingerprint, BeginOptions options = {}) const {
     return IdempotencyStore(*this).Begin(key, fingerprint, std::move(options));
   }

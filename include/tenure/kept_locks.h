@@ -1,5 +1,5 @@
 // Locks that stay with this process between two uses, so that most calls need no network
-// (docs/kept_locks.md).
+// (docs/use/kept_locks.md).
 //
 //   tenure::KeptLocks accounts(coordinator, {.keep = absl::Seconds(1)});
 //   absl::StatusOr<tenure::LockGuard> guard = accounts.Lock("accounts/7");
@@ -57,7 +57,7 @@ class KeptLocks {
   // Ends a use of the lock, and keeps the lock for the next Lock of its name. Returns at once.
   //
   // Call it only when each write under the guard has been answered. The next user has the same
-  // token, so no receiver would refuse a write that is still under way (docs/fencing.md).
+  // token, so no receiver would refuse a write that is still under way (docs/use/fencing.md).
   //
   // It releases the lock instead, as the guard's destructor does, if
   //  - the grant had to wait, or somebody wants the lock;

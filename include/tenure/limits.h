@@ -1,4 +1,4 @@
-// The limits of a cluster, which its operator sets (docs/limits.md).
+// The limits of a cluster, which its operator sets (docs/reference/limits.md).
 #ifndef TENURE_LIMITS_H_
 #define TENURE_LIMITS_H_
 

@@ -1,6 +1,6 @@
 // The client's end of a transport: a Link is a connection from a client to one member.
-// OpenRemote (remote.h) makes a Coordinator that uses such links. docs/own_transport.md has an
-// example.
+// OpenRemote (remote.h) makes a Coordinator that uses such links. docs/internals/own_transport.md
+// has an example.
 //
 // A Link only carries messages. It does not reconnect, resend or look for the leader, because the
 // Coordinator does that. The member's Transport passes the requests to its sink, and SendToClient

@@ -32,7 +32,7 @@ class LeadBoard;  // src/member/lead_board.h
 //
 // IsLeader() compares the leader's lease with this machine's clocks. So no two members lead at the
 // same time, provided that clock speeds stay within MemberOptions::clock_drift_max. The clocks of a
-// paused virtual machine can stop, which breaks that assumption (docs/guarantees.md).
+// paused virtual machine can stop, which breaks that assumption (docs/reference/guarantees.md).
 //
 // A write that is sent while IsLeader() is true may arrive later. So send term() with each read and
 // write, and let the receiver reject lower terms (fencing.h). Do not compare terms with the tokens
@@ -48,7 +48,7 @@ class GroupLeadership {
   // Also false while a restored cluster waits.
   bool IsLeader() const { return term() != 0; }
   // The Raft term while this member leads, otherwise 0. It is higher than the term of every earlier
-  // leader, also of an earlier cluster (docs/guarantees.md, Fencing). It is below 2^53.
+  // leader, also of an earlier cluster (docs/reference/guarantees.md, Fencing). It is below 2^53.
   Term term() const;
   // Fires when the current leadership has ended permanently. Has already fired if this member does
   // not lead. Its callbacks run on the member's Loop, so they must not block. While the followers

@@ -21,7 +21,7 @@ namespace tenure {
 class MetricSink;  // metrics.h
 
 // The two implementations of Tenure's protocol, which is gRPC over HTTP/2. Members and clients of
-// both kinds work together (docs/transports.md).
+// both kinds work together (docs/operate/transports.md).
 enum class TransportKind : std::uint8_t {
   kDefault,
   kGrpc,   // gRPC's library: tenure::grpc
@@ -37,8 +37,9 @@ struct MemberOptions {
   std::string cluster = {};
   // The address to bind, if it is not this member's address in `cluster`: "0.0.0.0:7400".
   std::string listen = {};
-  // The directory for this member's data (docs/storage.md). Each member needs its own. Empty keeps
-  // the data in memory. Used by StartMember only, because Member::Start takes a Storage.
+  // The directory for this member's data (docs/operate/storage.md). Each member needs its own.
+  // Empty keeps the data in memory. Used by StartMember only, because Member::Start takes a
+  // Storage.
   std::string data = {};
   // Asserts that no process still holds a lock of an earlier cluster. Unless every member sets this
   // option, a new cluster grants nothing for `ttl_max`. Set it at the first start only, or
@@ -49,13 +50,14 @@ struct MemberOptions {
   // The highest fencing token that an earlier cluster is known to have granted. The new cluster's
   // tokens start far above it. Set it only if all data of that cluster is lost or restored from a
   // backup, and the wall clock may be behind, and then on every member. 0 relies on the wall clock
-  // (docs/recovering.md, Clocks).
+  // (docs/operate/recovering.md, Clocks).
   Revision revision_floor = 0;
 
   // For members with a disk. After a restart, a member asks the other voters what it had reported
   // to them, to detect that its data is outdated. With this option, the member does not vote until
   // every voter that kept its data has answered. So it may wait for a voter that is down. Without
-  // this option, it waits for one election_timeout_max (docs/storage.md, How older data is found).
+  // this option, it waits for one election_timeout_max (docs/operate/storage.md, How older data is
+  // found).
   bool strict_restart = false;
 
   // The leader sends a heartbeat at this interval. A follower that hears no leader starts an
@@ -83,8 +85,8 @@ struct MemberOptions {
   // something.
   std::size_t commands_pending_max = 65536;
 
-  // Paths of the files for mutual TLS (docs/security.md). The files are read again when they
-  // change. If all three are empty, the process uses plain text.
+  // Paths of the files for mutual TLS (docs/operate/security.md). The files are read again when
+  // they change. If all three are empty, the process uses plain text.
   //   tls_cert  This process's certificate, and any intermediate certificates
   //   tls_key   The private key of that certificate
   //   tls_ca    The certificate authorities (CAs) to trust
@@ -95,9 +97,9 @@ struct MemberOptions {
   // Rejects members and clients that use plain text. Leave it off while a cluster moves to TLS.
   bool require_tls = false;
 
-  // The path of the file that says what each client may do (docs/permissions.md, Rules). Other
-  // requests fail with kPermissionDenied. The file is read again when it changes, and must be the
-  // same on every member. Empty: every client may do everything. The rules do not apply to this
+  // The path of the file that says what each client may do (docs/operate/permissions.md, Rules).
+  // Other requests fail with kPermissionDenied. The file is read again when it changes, and must be
+  // the same on every member. Empty: every client may do everything. The rules do not apply to this
   // member's own coordinators. Needs `require_tls`, unless the transport is in-process.
   std::string permissions = {};
 
@@ -122,7 +124,7 @@ struct MemberOptions {
   // standard error, even on the Loop, unless you call SilenceGrpc (grpc/process.h).
   absl::AnyInvocable<void(absl::string_view line)> log = {};
   // Called on the member's Loop with each line for the audit log, a JSON object without a newline
-  // (docs/permissions.md, Audit log). It must not block.
+  // (docs/operate/permissions.md, Audit log). It must not block.
   absl::AnyInvocable<void(absl::string_view line)> audit = {};
   // Called once, on the Loop, if the member stops by itself. RestartHelps (errors.h) tells whether
   // to start it again, and the code says what to do:
@@ -149,18 +151,18 @@ struct MemberOptions {
   // where it is built. Member::Start ignores this option, because it takes a Transport.
   TransportKind transport = TransportKind::kDefault;
 
-  // The limits of a new cluster (docs/limits.md). They count at its first start only, and should be
-  // the same on every member. Later, Coordinator::SetLimits changes them.
+  // The limits of a new cluster (docs/reference/limits.md). They count at its first start only, and
+  // should be the same on every member. Later, Coordinator::SetLimits changes them.
   ClusterLimits limits = {};
 
   // A member that the cluster has removed keeps running, and does not call `on_stopped`. It serves
-  // nobody until an operator adds it again (docs/changing.md).
+  // nobody until an operator adds it again (docs/operate/changing.md).
   bool wait_if_removed = false;
 
-  // Like `log`, but each line comes with its level and fields (docs/logs.md). Set either or both.
-  // Only this one gets the lines of LogRecord::Level::kDebug. It must not block.
+  // Like `log`, but each line comes with its level and fields (docs/reference/logs.md). Set either
+  // or both. Only this one gets the lines of LogRecord::Level::kDebug. It must not block.
   absl::AnyInvocable<void(const LogRecord& record)> log_record = {};
-  // Receives the member's metrics (docs/metrics.md). Null: the member measures nothing.
+  // Receives the member's metrics (docs/operate/metrics.md). Null: the member measures nothing.
   std::shared_ptr<MetricSink> metrics = {};
 };
 

@@ -1,4 +1,4 @@
-// The interface through which members and clients report their metrics (docs/metrics.md).
+// The interface through which members and clients report their metrics (docs/operate/metrics.md).
 // tenure/prometheus/metrics.h implements it for Prometheus. Implement it for another system.
 #ifndef TENURE_METRICS_H_
 #define TENURE_METRICS_H_

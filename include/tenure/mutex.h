@@ -63,8 +63,8 @@ class LockGuard {
   // work can then make room. It stays fired if that waiter gives up. Its callbacks run like those
   // of lost(), and must not block.
   //
-  // It is only a hint, and never fires on etcd or under a leader of 0.2.0 (docs/locks.md, Making
-  // room for a waiter). The first call in a session costs one request in the background.
+  // It is only a hint, and never fires on etcd or under a leader of 0.2.0 (docs/use/locks.md,
+  // Making room for a waiter). The first call in a session costs one request in the background.
   std::stop_token contended() const;
   // OK while Valid() is true. Otherwise it says why not, and costs as little as Valid():
   //   kAborted             An administrator broke the lock. The message says who and why:
@@ -181,7 +181,7 @@ class Mutex {
   // so earlier changes count as a gap.
   Observer Observe(Revision after = 0);
 
-  // The same calls on a const handle (docs/headers.md, Const handles).
+  // The same calls on a const handle (docs/reference/headers.md, Const handles).
   absl::StatusOr<LockGuard> Lock(LockOptions options = {}) const {
     return Mutex(*this).Lock(std::move(options));
   }
@@ -249,7 +249,7 @@ class SharedMutex {
                absl::AnyInvocable<void(absl::StatusOr<LockDescription>) &&> done);
   Observer Observe(Revision after = 0);
 
-  // The same calls on a const handle (docs/headers.md, Const handles).
+  // The same calls on a const handle (docs/reference/headers.md, Const handles).
   absl::StatusOr<LockGuard> Lock(LockOptions options = {}) const {
     return SharedMutex(*this).Lock(std::move(options));
   }

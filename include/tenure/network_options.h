@@ -84,8 +84,8 @@ struct ConnectOptions {
   // Makes Connect fail if the TLS files are not set.
   bool require_tls = false;
   // The path of a file with a secret that identifies this client to the cluster's rules
-  // (docs/permissions.md, Bearer tokens). Such a client needs no certificate, only `tls_ca`. The
-  // file is read again for each connection.
+  // (docs/operate/permissions.md, Bearer tokens). Such a client needs no certificate, only
+  // `tls_ca`. The file is read again for each connection.
   std::string bearer_token_file = {};
   // The path of a file with certificate revocation lists. The client rejects a member whose
   // certificate is revoked, and closes an open connection to it.
@@ -94,7 +94,7 @@ struct ConnectOptions {
   // Pins the cluster. The id has 32 hexadecimal digits, as `tenure status` shows it. The client
   // then uses only that cluster, and clusters that are recovered from it. Calls fail with
   // kPermissionDenied if the endpoints lead to another cluster. Empty: the client keeps to the
-  // first cluster that answers (docs/clients.md).
+  // first cluster that answers (docs/operate/clients.md).
   std::string cluster_id = {};
 
   // The implementation of the protocol. By default, a client uses tenure::http2 where it is built.

@@ -75,8 +75,8 @@ struct Entry {
   Index index = 0;
   Term term = 0;
   EntryKind kind = EntryKind::kNoOp;
-  // Cluster time in nanoseconds (docs/architecture.md, Time). It never decreases along a log. The
-  // Raft core itself stamps a no-op, with the newest time that the new leader knows of.
+  // Cluster time in nanoseconds (docs/internals/architecture.md, Time). It never decreases along a
+  // log. The Raft core itself stamps a no-op, with the newest time that the new leader knows of.
   std::int64_t stamp_ns = 0;
   Payload payload;
   std::shared_ptr<const Configuration> configuration;  // for kConfiguration only

@@ -1,4 +1,4 @@
-// A client of a cluster, over a transport of your own (docs/own_transport.md).
+// A client of a cluster, over a transport of your own (docs/internals/own_transport.md).
 #ifndef TENURE_REMOTE_H_
 #define TENURE_REMOTE_H_
 

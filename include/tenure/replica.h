@@ -1,6 +1,6 @@
 // One copy of a service, where all copies have the same program and the same configuration
-// (docs/replicas.md). Includes tenure.h. Link tenure::all, or tenure::replica to do without gRPC
-// and etcd.
+// (docs/use/replicas.md). Includes tenure.h. Link tenure::all, or tenure::replica to do without
+// gRPC and etcd.
 //
 //   absl::StatusOr<tenure::Replica> replica = tenure::StartReplica();
 //   if (!replica.ok()) return replica.status();
@@ -47,7 +47,8 @@ struct ReplicaOptions {
   // `member`.
   ConnectOptions client = {};
   // Whether environment variables, such as TENURE_CLUSTER, override the options above
-  // (docs/configuration.md). No other thread may change the environment during StartReplica.
+  // (docs/reference/configuration.md). No other thread may change the environment during
+  // StartReplica.
   bool read_environment = true;
 };
 

@@ -308,7 +308,8 @@ struct Quota {
   // True: the quota limits all clients together, on names that begin with `whose`. False: it limits
   // the client `whose`.
   bool of_names = false;
-  // The prefix if `of_names` is true. Otherwise the client's name (docs/permissions.md, Rules), or
+  // The prefix if `of_names` is true. Otherwise the client's name (docs/operate/permissions.md,
+  // Rules), or
   // "*" for each client without a quota of its own.
   std::string whose;
   std::uint64_t sessions = 0;  // only in the quota of a client
@@ -341,7 +342,8 @@ struct BackupPart {
   std::uint64_t keys = 0;  // the number of idempotency keys
 };
 
-// Where a member keeps its data (docs/storage.md, Room). The figures can be two seconds old.
+// Where a member keeps its data (docs/operate/storage.md, Room). The figures can be two seconds
+// old.
 struct StorageStatus {
   std::string medium = {};  // "disk" or "memory". Empty: unknown, as for programs before 0.3.0
   // The other fields are 0 unless the storage measures its disk.

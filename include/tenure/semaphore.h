@@ -62,7 +62,7 @@ class Semaphore {
   // As Mutex::Observe.
   Observer Observe(Revision after = 0);
 
-  // The same calls on a const handle (docs/headers.md, Const handles).
+  // The same calls on a const handle (docs/reference/headers.md, Const handles).
   absl::StatusOr<LockGuard> Acquire(AcquireOptions options = {}) const {
     return Semaphore(*this).Acquire(std::move(options));
   }

@@ -3,7 +3,7 @@
 // The cluster ends a session when its renewals stop for the TTL. The client's own deadline is
 // earlier, so the holder learns of the loss first. That deadline counts from the moment when the
 // client *sent* the last acknowledged renewal. It lasts TTL*(1-r)/(1+r), where r is
-// SessionOptions::clock_drift_max (docs/sessions.md, Two deadlines).
+// SessionOptions::clock_drift_max (docs/use/sessions.md, Two deadlines).
 #ifndef TENURE_SESSION_H_
 #define TENURE_SESSION_H_
 
@@ -80,7 +80,7 @@ class Session {
   //
   // One exception: the clocks of a virtual machine can stop while its hypervisor pauses it. After
   // such a pause, Valid() can be wrong until the next message from the cluster arrives
-  // (docs/guarantees.md, Paused virtual machines).
+  // (docs/reference/guarantees.md, Paused virtual machines).
   bool Valid() const;
   // OK while Valid() is true. Otherwise kFailedPrecondition, with a message that says why the
   // session is over.
@@ -121,7 +121,7 @@ class Session {
   absl::Status Close(DurationArg timeout = absl::Seconds(5));
   void Close(DurationArg timeout, absl::AnyInvocable<void(absl::Status) &&> done);
 
-  // The same calls on a const handle (docs/headers.md, Const handles).
+  // The same calls on a const handle (docs/reference/headers.md, Const handles).
   absl::StatusOr<LockSetGuard> AcquireAll(std::vector<LockInSet> locks,
                                           AcquireAllOptions options) const;
   void AcquireAll(std::vector<LockInSet> locks, AcquireAllOptions options,

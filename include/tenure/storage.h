@@ -1,5 +1,5 @@
 // The Storage interface: it keeps a member's log, vote and snapshot. To write your own, see
-// docs/own_storage.md. tenure/storage_image.h does most of S2 to S13 for you.
+// docs/internals/own_storage.md. tenure/storage_image.h does most of S2 to S13 for you.
 // tenure/testing/storage_contract.h checks the rules S1 to S19 below.
 #ifndef TENURE_STORAGE_H_
 #define TENURE_STORAGE_H_
@@ -156,8 +156,8 @@ class Storage {
   }
 
   // Override it to have the member warn of a disk that fills, and refuse new keys in time
-  // (docs/storage.md, Room). The member calls it about once a second. It must not wait for the
-  // disk, so it may return what was measured after the last call. Absent: unknown.
+  // (docs/operate/storage.md, Room). The member calls it about once a second. It must not wait for
+  // the disk, so it may return what was measured after the last call. Absent: unknown.
   virtual std::optional<DiskSpace> Space() { return std::nullopt; }
 };
 

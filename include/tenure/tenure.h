@@ -1,14 +1,13 @@
 // Tenure: locks, leader election and idempotent operations for the replicas of a service, without a
-// separate server. docs/headers.md lists all headers.
+// separate server. docs/reference/headers.md lists all headers.
 //
-// Start here. A Coordinator comes from one of six places:
+// Start here. One of three calls gives you a Coordinator:
 //
-//   tenure::StartReplica()                  one copy of a service: include replica.h
-//   tenure::Open("memory:")                 everything in this process: for tests and tools
-//   tenure::Open("tenure://h1:7400,...")    a cluster: `tenure serve`, or services with members
-//   tenure::Open("etcd://h1:2379,.../app")  an etcd that already runs: see docs/etcd.md
-//   tenure::Open("k8s://namespace/app-")    Kubernetes' Leases: see docs/k8s_leases.md
-//   tenure::StartMember({...})              this process is a member: (*member)->coordinator()
+//   tenure::StartReplica()      one copy of a service, set up by its environment: include replica.h
+//   tenure::Open(uri)           "memory:", "tenure://...", "etcd://..." or "k8s://..."
+//   tenure::StartMember({...})  this process is a member: (*member)->coordinator()
+//
+// docs/start/choosing.md compares the places where the state can live.
 //
 // A Coordinator provides locks (mutex.h, semaphore.h), elections (election.h) and operations that
 // take effect once (idempotency.h). They all belong to sessions (session.h). The receivers of
@@ -45,13 +44,13 @@
 namespace tenure {
 
 // Opens a coordinator by URI, as above. Returns at once, without waiting for a cluster. Starts one
-// thread. A client on gRPC's library also starts gRPC's threads (docs/transports.md). Link
+// thread. A client on gRPC's library also starts gRPC's threads (docs/operate/transports.md). Link
 // tenure::all, or tenure::replica to do without gRPC and etcd.
 //
-// "tenure://h1:7400,h2:7400?tls_cert=FILE&tls_key=FILE&tls_ca=FILE" uses TLS (docs/security.md).
-// The URI also takes tls_crl, require_tls, bearer_token_file, cluster_id, and transport=grpc or
-// transport=http2 (ConnectOptions in network_options.h). A setting without a value is an error.
-// etcd/connect.h describes etcd's URI.
+// "tenure://h1:7400,h2:7400?tls_cert=FILE&tls_key=FILE&tls_ca=FILE" uses TLS
+// (docs/operate/security.md). The URI also takes tls_crl, require_tls, bearer_token_file,
+// cluster_id, and transport=grpc or transport=http2 (ConnectOptions in network_options.h). A
+// setting without a value is an error. etcd/connect.h describes etcd's URI.
 //   kInvalidArgument     The URI is malformed, or names a file that cannot be used
 //   kUnimplemented       This build lacks the library that the URI needs
 //   kResourceExhausted   The process is at its limit of threads or of open files

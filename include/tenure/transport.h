@@ -1,8 +1,8 @@
 // The Transport interface: it carries messages between members, and between clients and a member.
 //
-// To write your own, read the rules above `Transport` below, and docs/own_transport.md. A transport
-// need not look into the messages, because wire.h encodes them. Clients in other processes also
-// need a Link (link.h).
+// To write your own, read the rules above `Transport` below, and docs/internals/own_transport.md. A
+// transport need not look into the messages, because wire.h encodes them. Clients in other
+// processes also need a Link (link.h).
 #ifndef TENURE_TRANSPORT_H_
 #define TENURE_TRANSPORT_H_
 
@@ -84,7 +84,7 @@ struct Lost {
   MemberId who;
 };
 // After a restart from disk, a member sends AttestationQuery to ask what it had reported before.
-// Attestation is the answer (docs/storage.md, How older data is found).
+// Attestation is the answer (docs/operate/storage.md, How older data is found).
 struct AttestationQuery {
   std::uint64_t process = 0;  // identifies the asking process within its incarnation
 };
@@ -295,8 +295,8 @@ class TransportSink {
   virtual void OnRefused(std::string /*address*/, absl::Status /*why*/) {}  // NOLINT
   // A line for the member's log, for operators.
   virtual void OnNotice(std::string /*line*/) {}  // NOLINT(performance-unnecessary-value-param)
-  // Like OnNotice, with a level and fields (docs/logs.md). The member sets `record.member`.
-  // OnNotice logs a warning with the event "transport".
+  // Like OnNotice, with a level and fields (docs/reference/logs.md). The member sets
+  // `record.member`. OnNotice logs a warning with the event "transport".
   virtual void OnLog(LogRecord record) { OnNotice(std::move(record.message)); }
   // The member's status, for a health check. WhyNotReady (reply.h) evaluates it. `done` runs on the
   // Loop, inside this call or within one election timeout.

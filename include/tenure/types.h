@@ -113,7 +113,7 @@ struct InstanceKey {
 // - CLOCK_MONOTONIC_RAW has a constant speed, but stops while the machine is suspended.
 //
 // The holder of a lease must use the larger of the two elapsed times. The leader that ends leases
-// must use the smaller (docs/architecture.md, Time).
+// must use the smaller (docs/internals/architecture.md, Time).
 class Instant {
  public:
   constexpr Instant() = default;

@@ -1,5 +1,5 @@
 // The version of these headers, and of the formats that this version reads and writes.
-// docs/compatibility.md says which versions work together.
+// docs/reference/compatibility.md says which versions work together.
 #ifndef TENURE_VERSION_H_
 #define TENURE_VERSION_H_
 
@@ -22,7 +22,7 @@ namespace tenure {
 inline constexpr std::uint32_t kWireProtocolVersion = 1;
 
 // The newest format of a data directory that this program reads. A directory gets a newer format
-// with the first write that older programs cannot use (docs/storage.md).
+// with the first write that older programs cannot use (docs/operate/storage.md).
 inline constexpr std::uint32_t kDataFormatVersion = 2;
 
 // The machine version is kNewestMachineVersion in command.h.

@@ -1,6 +1,6 @@
 // Encodes and decodes the messages of transport.h, for a Transport or a Link that leaves the
-// process (docs/own_transport.md). The encoding is protobuf's, and later versions of Tenure read
-// it.
+// process (docs/internals/own_transport.md). The encoding is protobuf's, and later versions of
+// Tenure read it.
 //
 // A *frame* is a string with any number of elements: append them one after another. An empty frame
 // is valid. A frame does not contain its own length, so the transport must keep frames apart.

@@ -1,5 +1,5 @@
 // A work group shares numbered partitions, such as shards or the parts of an event stream, among
-// the processes that have joined it. Each partition has at most one owner (docs/groups.md).
+// the processes that have joined it. Each partition has at most one owner (docs/use/groups.md).
 //
 //   tenure::WorkGroup group(coordinator, "orders");
 //   absl::Status status = group.Run({.partitions = 64}, [](const tenure::Partition& partition) {
@@ -73,7 +73,7 @@ class Partition {
   bool AwaitStop(DurationArg timeout = absl::InfiniteDuration()) const;
   // Says that this run of the work has failed. Call it before the work ends. It has no effect if
   // `why` is OK, or stop() fires before that end. The member then takes fewer partitions for a
-  // while, so that another member tries (docs/groups.md, A member that cannot work):
+  // while, so that another member tries (docs/use/groups.md, A member that cannot work):
   //   kResourceExhausted  At once. The member has no room for more than those that it runs
   //   others              After three failures in a row, if another member can take the partition
   void Fail(absl::Status why) const;
@@ -249,7 +249,7 @@ class WorkGroup {
   // implicit session. Costs nothing until the first Next.
   GroupObserver Observe() const;
 
-  // The same calls on a const handle (docs/headers.md, Const handles).
+  // The same calls on a const handle (docs/reference/headers.md, Const handles).
   absl::Status Run(WorkOptions options, absl::FunctionRef<void(const Partition&)> work) const {
     return WorkGroup(*this).Run(std::move(options), work);
   }

@@ -1,4 +1,4 @@
-// The format of a backup file, which docs/backup.md describes: a header, a snapshot, and a
+// The format of a backup file, which docs/operate/backup.md describes: a header, a snapshot, and a
 // checksum.
 #ifndef TENURE_BACKUP_BACKUP_FILE_H_
 #define TENURE_BACKUP_BACKUP_FILE_H_

@@ -1,4 +1,4 @@
-// When a member that is not ready still passes a platform's readiness probe (docs/replicas.md).
+// When a member that is not ready still passes a platform's readiness probe (docs/use/replicas.md).
 #ifndef TENURE_BASE_READINESS_H_
 #define TENURE_BASE_READINESS_H_
 

@@ -62,7 +62,7 @@ endif()
 add_library(tenure_part_c SHARED ${objects})
 add_library(tenure::c ALIAS tenure_part_c)
 set(exported ${CMAKE_CURRENT_SOURCE_DIR}/exported.map)
-# The soname stays for as long as the binary interface does: docs/compatibility.md.
+# The soname stays for as long as the binary interface does: docs/reference/compatibility.md.
 set_target_properties(tenure_part_c PROPERTIES LINKER_LANGUAGE CXX OUTPUT_NAME tenure_c EXPORT_NAME c
   SOVERSION 1 VERSION 1.${PROJECT_VERSION_MAJOR}.${PROJECT_VERSION_MINOR} LIBRARY_OUTPUT_DIRECTORY ${PROJECT_BINARY_DIR}/lib LINK_DEPENDS ${exported})
 target_include_directories(tenure_part_c INTERFACE

@@ -35,7 +35,7 @@ absl::Status ApplySettings(const tenure_replica_options& given, ReplicaOptions& 
     const std::string value(arguments.Text(given.settings[i].value, "value"));
     if (std::ranges::find(table, name, &config::Setting::name) == table.end()) {
       arguments.Refuse(Shown(name).c_str(),
-                       "is no setting of a replica: see docs/configuration.md");
+                       "is no setting of a replica: see docs/reference/configuration.md");
     } else if (!values.try_emplace(name, config::Value{value, name}).second) {
       arguments.Refuse(name.c_str(), "is set twice");
     }

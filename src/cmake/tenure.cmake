@@ -378,7 +378,7 @@ function(tenure_parts)
     ${PROJECT_BINARY_DIR}/package/tenureConfig.cmake
     INSTALL_DESTINATION ${CMAKE_INSTALL_LIBDIR}/cmake/tenure
     NO_SET_AND_CHECK_MACRO)
-  # A project that asks for an earlier version gets this one: docs/compatibility.md.
+  # A project that asks for an earlier version gets this one: docs/reference/compatibility.md.
   write_basic_package_version_file(${PROJECT_BINARY_DIR}/package/tenureConfigVersion.cmake
     COMPATIBILITY SameMajorVersion)
   install(FILES ${PROJECT_BINARY_DIR}/package/tenureConfig.cmake

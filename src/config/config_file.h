@@ -1,4 +1,4 @@
-// Reads and writes a file of `key = value` lines (docs/configuration.md, The file).
+// Reads and writes a file of `key = value` lines (docs/reference/configuration.md, The file).
 #ifndef TENURE_CONFIG_CONFIG_FILE_H_
 #define TENURE_CONFIG_CONFIG_FILE_H_
 

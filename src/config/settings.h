@@ -1,4 +1,5 @@
-// The table of settings, which StartReplica and `tenure serve` share (docs/configuration.md).
+// The table of settings, which StartReplica and `tenure serve` share
+// (docs/reference/configuration.md).
 #ifndef TENURE_CONFIG_SETTINGS_H_
 #define TENURE_CONFIG_SETTINGS_H_
 

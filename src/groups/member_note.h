@@ -1,5 +1,5 @@
 // What a member tells the others beyond its weight. The text is a format: members of different
-// releases read it (docs/groups.md, The locks of a group).
+// releases read it (docs/use/groups.md, The locks of a group).
 #ifndef TENURE_GROUPS_MEMBER_NOTE_H_
 #define TENURE_GROUPS_MEMBER_NOTE_H_
 

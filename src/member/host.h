@@ -67,7 +67,7 @@ class Host {
   // log.
   virtual absl::Time WallClock() = 0;
 
-  // `fields` must have an "event" that docs/logs.md lists.
+  // `fields` must have an "event" that docs/reference/logs.md lists.
   virtual void Log(LogRecord::Level level, absl::string_view line,
                    std::vector<LogRecord::Field> fields) const = 0;
   // Both request a turn. During a turn, Schedule() does nothing and ScheduleNext() requests the

@@ -1,5 +1,5 @@
-// Passes a line to the two log sinks of MemberOptions. docs/logs.md lists the events and their
-// fields.
+// Passes a line to the two log sinks of MemberOptions. docs/reference/logs.md lists the events and
+// their fields.
 #ifndef TENURE_MEMBER_LOG_SINKS_H_
 #define TENURE_MEMBER_LOG_SINKS_H_
 

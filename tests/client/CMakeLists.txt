@@ -7,8 +7,8 @@ tenure_test(client_test
 target_include_directories(client_test PRIVATE ${PROJECT_SOURCE_DIR}/tests ${CMAKE_CURRENT_BINARY_DIR})
 # Writes the code that a page shows, from `start` on, into a header.
 function(write_code_of_page page start header)
-  set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/docs/${page})
-  file(READ ${PROJECT_SOURCE_DIR}/docs/${page} text)
+  set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/docs/use/${page})
+  file(READ ${PROJECT_SOURCE_DIR}/docs/use/${page} text)
   string(REGEX MATCH "${start}[^`]*" code "${text}")
   file(CONFIGURE OUTPUT ${header} CONTENT "@code@" @ONLY)
 endfunction()

@@ -1,21 +1,13 @@
 // Tenure's calls as asynchronous operations of Asio.
 // clang-format off
-#include <utility>  // Asio 1.22's awaitable.hpp needs it
+#include "tests/support/asio_coroutines.h"
 // clang-format on
 
-#include <asio/awaitable.hpp>
 #include <asio/bind_allocator.hpp>
 #include <asio/bind_cancellation_slot.hpp>
 #include <asio/bind_executor.hpp>
-#include <asio/co_spawn.hpp>
 #include <asio/detached.hpp>
-#include <asio/io_context.hpp>
-#include <asio/steady_timer.hpp>
 #include <asio/strand.hpp>
-#include <asio/use_awaitable.hpp>
-#ifdef ASIO_HAS_CO_AWAIT
-#include <asio/experimental/awaitable_operators.hpp>
-#endif
 #include <chrono>
 #include <functional>
 #include <latch>
@@ -305,12 +297,6 @@ TEST(AsioTest, ContextCanBeDestroyedWhileAnotherThreadGrantsOrCancels) {
   EXPECT_OK(coordinator.mutex("a").Lock({.wait = absl::Seconds(30)}));
 }
 
-#ifndef ASIO_HAS_CO_AWAIT
-TEST(AsioTest, CoroutineWaitsForALockAndResumesOnItsExecutor) {
-  GTEST_SKIP() << "Asio has no coroutines with this compiler";
-}
-#else
-
 asio::awaitable<void> LockOrTimer(Mutex mutex, asio::steady_timer* timer, int* winner) {
   using asio::experimental::awaitable_operators::operator||;
   const auto first = co_await (co::Lock(mutex).With(asio::use_awaitable) ||
@@ -381,8 +367,6 @@ TEST(AsioTest, CoroutineWaitsForALockAndResumesOnItsExecutor) {
   EXPECT_GT(token, first);
   EXPECT_EQ(threads, std::vector(2, std::this_thread::get_id()));
 }
-
-#endif
 
 }  // namespace
 }  // namespace tenure

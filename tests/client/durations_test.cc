@@ -1,6 +1,6 @@
-// Checks the table of docs/durations.md: passes each edge value (negative, zero, huge ...) to each
-// duration parameter of the API, on virtual time. The last test fails if a public header has a
-// duration that this file does not name.
+// Checks the table of docs/reference/durations.md: passes each edge value (negative, zero, huge
+// ...) to each duration parameter of the API, on virtual time. The last test fails if a public
+// header has a duration that this file does not name.
 #include <algorithm>
 #include <cstdint>
 #include <iterator>
@@ -596,7 +596,8 @@ TEST(DurationListTest, EveryDurationInThePublicHeadersIsListedInTheEdgeValueTest
     for (const absl::string_view name : absl::StrSplit(row.names, ' ')) rows.emplace(name);
   }
   for (const std::string& name : PublicDurations(TENURE_SOURCE_DIR "/include/tenure")) {
-    EXPECT_EQ(rows.erase(name), 1u) << name << " needs a row here and in docs/durations.md";
+    EXPECT_EQ(rows.erase(name), 1u)
+        << name << " needs a row here and in docs/reference/durations.md";
   }
   EXPECT_THAT(rows, ::testing::IsEmpty()) << "these rows name durations that no public header has";
 }

@@ -1,4 +1,4 @@
-// Tests Elector, with the code of docs/elections.md: in the test kit, and on real threads.
+// Tests Elector, with the code of docs/use/elections.md: in the test kit, and on real threads.
 #include "tenure/elector.h"
 
 #include <gmock/gmock.h>

@@ -1,4 +1,5 @@
-// What keeps a call, a session, a backend and a Loop alive (docs/architecture.md, Lifetimes).
+// What keeps a call, a session, a backend and a Loop alive (docs/internals/architecture.md,
+// Lifetimes).
 #include <gtest/gtest.h>
 #include <unistd.h>
 

@@ -43,7 +43,8 @@ class PartitionFile {
   explicit PartitionFile(const std::string& path) {
     sqlite3_open(path.c_str(), &database_);
     Run("PRAGMA synchronous = OFF; PRAGMA journal_mode = WAL");
-    for (const std::string& sql : manual::SqlAfter("docs/event_streams.md", "The table `progress`"))
+    for (const std::string& sql :
+         manual::SqlAfter("docs/use/event_streams.md", "The table `progress`"))
       Run(sql);
     Run(R"(CREATE TABLE effects (event TEXT, fence INTEGER);
       CREATE TRIGGER inserted AFTER INSERT ON sums BEGIN
@@ -380,7 +381,7 @@ TEST_F(EventConsumerTest, OwnerStoresNothingOnceTheFenceIsHigherThanItsToken) {
 }
 
 TEST_F(EventConsumerTest, CommandsOfTheManualPrintTheSums) {
-  const Rows blocks = absl::StrSplit(manual::TextOf("docs/event_streams.md"), "```sh\n");
+  const Rows blocks = absl::StrSplit(manual::TextOf("docs/use/event_streams.md"), "```sh\n");
   ASSERT_EQ(blocks.size(), 3u);
   const auto run = [&](const std::string& block, int addresses) {
     std::string script = block.substr(0, block.find("```"));

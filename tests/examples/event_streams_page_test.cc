@@ -1,4 +1,5 @@
-// Runs the SQL of docs/event_streams.md, and checks that the page's code is that of its example.
+// Runs the SQL of docs/use/event_streams.md, and checks that the page's code is that of its
+// example.
 #include <cstddef>
 #include <memory>
 #include <string>
@@ -15,7 +16,7 @@ namespace {
 using ::testing::ElementsAre;
 using ::testing::IsEmpty;
 
-constexpr char kStreamsPage[] = "docs/event_streams.md";
+constexpr char kStreamsPage[] = "docs/use/event_streams.md";
 constexpr char kTables[] = "The table `progress`";
 constexpr char kClaim[] = "**Claim the partition**";
 constexpr char kStoreBatch[] = "**Store each batch**";

@@ -53,7 +53,7 @@ TEST(Readme, EveryCppCodeBlockHereAndInThePageOnReplicasIsQuotedFromAnExample) {
     if (entry.path().extension() == ".cc") examples.push_back(Lines(Read(entry.path())));
   }
   const std::vector<std::string> parts = absl::StrSplit(
-      Read(TENURE_SOURCE_DIR "/README.md") + Read(TENURE_SOURCE_DIR "/docs/replicas.md"),
+      Read(TENURE_SOURCE_DIR "/README.md") + Read(TENURE_SOURCE_DIR "/docs/use/replicas.md"),
       "```cpp\n");
   ASSERT_GE(parts.size(), 3) << "README has too few C++ code blocks";
   for (size_t i = 1; i < parts.size(); ++i) {
@@ -78,7 +78,7 @@ TEST(OwnStoragePage, EveryCppCodeBlockIsQuotedFromItsExample) {
       Lines(Read(TENURE_SOURCE_DIR "/examples/own_storage/file_storage.h") +
             Read(TENURE_SOURCE_DIR "/examples/own_storage/check_file_storage.cc"));
   const std::vector<std::string> parts =
-      absl::StrSplit(Read(TENURE_SOURCE_DIR "/docs/own_storage.md"), "```cpp\n");
+      absl::StrSplit(Read(TENURE_SOURCE_DIR "/docs/internals/own_storage.md"), "```cpp\n");
   ASSERT_GE(parts.size(), 2) << "the page has no C++ code block";
   for (size_t i = 1; i < parts.size(); ++i) {
     const std::string code = parts[i].substr(0, parts[i].find("```"));

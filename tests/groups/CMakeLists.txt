@@ -1,5 +1,5 @@
-# Writes the C++ of docs/groups.md into a header.
-set(page ${PROJECT_SOURCE_DIR}/docs/groups.md)
+# Writes the C++ of docs/use/groups.md into a header.
+set(page ${PROJECT_SOURCE_DIR}/docs/use/groups.md)
 set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${page})
 file(READ ${page} text)
 set(code "")

@@ -1,4 +1,4 @@
-// Tests the forms of WorkGroup::Run on real threads, with the code of docs/groups.md.
+// Tests the forms of WorkGroup::Run on real threads, with the code of docs/use/groups.md.
 #include <sys/wait.h>
 #include <unistd.h>
 

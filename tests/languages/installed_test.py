@@ -157,7 +157,7 @@ class Installed(unittest.TestCase):
         self.assertEqual(store.count, store.writes.total())
 
     def test_programs_of_the_manual(self):
-        pages = (ROOT / 'docs/c.md').read_text() + (ROOT / 'docs/python.md').read_text()
+        pages = (ROOT / 'docs/use/c.md').read_text() + (ROOT / 'docs/use/python.md').read_text()
         blocks = re.findall(r'^```(c|cpp|python)\n(.*?)^```', pages, re.M | re.S)
         self.assertEqual(len(blocks), 8)
         compilers = {'c': ['cc -std=c99'], 'cpp': ['c++ -std=c++17'], 'python': [None]}

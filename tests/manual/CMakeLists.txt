@@ -1,16 +1,25 @@
-# Tests the code in docs/fencing.md, docs/idempotency.md, docs/tutorial.md and the pages about etcd. The code is
-# extracted from those pages.
+# Runs the code of the manual, which is extracted from its pages. blocks.txt says where each block is tested.
 if(NOT TARGET SQLite::SQLite3)
   message(STATUS "No SQLite (libsqlite3-dev): the manual's SQL is not tested")
   return()
 endif()
 
-# Writes the class under "In memory" into a header.
-set(page ${PROJECT_SOURCE_DIR}/docs/fencing.md)
-set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${page})
-file(READ ${page} text)
-string(REGEX MATCH "class Account [^`]*" account "${text}")
-file(CONFIGURE OUTPUT account_of_the_page.h CONTENT "@account@" @ONLY)
+# Writes the Nth block of C++ on each page into PAGE_N.inc.
+function(write_blocks_of_pages)
+  foreach(name IN LISTS ARGN)
+    set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/docs/${name}.md)
+    file(READ ${PROJECT_SOURCE_DIR}/docs/${name}.md text)
+    set(number 0)
+    while(text MATCHES "```cpp\n([^`]*)```(.*)")
+      math(EXPR number "${number} + 1")
+      set(text "${CMAKE_MATCH_2}")
+      string(REPLACE [["etcd://127.0.0.1:2379/shop"]] uri block "${CMAKE_MATCH_1}")
+      file(CONFIGURE OUTPUT ${name}_${number}.inc CONTENT "@block@" @ONLY)
+    endwhile()
+  endforeach()
+endfunction()
+write_blocks_of_pages(operate/history operate/operating reference/durations start/choosing use/etcd use/fencing
+  use/idempotency use/locks use/sessions)
 
 # One process, so that PostgreSQL starts once.
 tenure_test(manual_test
@@ -30,15 +39,12 @@ else()
   target_sources(manual_test PRIVATE no_postgres.cc)
 endif()
 
+if(TARGET payments_schema)
+  tenure_test(fragments_test SOURCES fragments_test.cc DEPS payments_schema tenure::all APART)
+  target_include_directories(fragments_test PRIVATE ${CMAKE_CURRENT_BINARY_DIR})
+endif()
+
 if(TARGET etcd_harness)
-  # Writes the C++ block of each page into a file.
-  foreach(name IN ITEMS etcd choosing)
-    set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/docs/${name}.md)
-    file(READ ${PROJECT_SOURCE_DIR}/docs/${name}.md text)
-    string(REGEX MATCH "```cpp([^`]*)" block "${text}")
-    string(REPLACE [["etcd://127.0.0.1:2379/shop"]] uri block "${CMAKE_MATCH_1}")
-    file(CONFIGURE OUTPUT code_of_${name}.inc CONTENT "@block@" @ONLY)
-  endforeach()
   target_sources(manual_test PRIVATE etcd_test.cc)
   target_link_libraries(manual_test PRIVATE etcd_harness tenure::all)
 endif()
@@ -47,4 +53,10 @@ endif()
 if(TARGET tenure_program AND TENURE_INSTALL AND NOT TENURE_SANITIZE)
   add_test(NAME manual.tutorial COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/tutorial.sh ${PROJECT_BINARY_DIR})
   set_tests_properties(manual.tutorial PROPERTIES LABELS process_slow TIMEOUT 1200 COST 100 SKIP_RETURN_CODE 77)
+endif()
+
+find_program(TENURE_PYTHON python3)
+if(TARGET tenure_program AND TENURE_PYTHON AND NOT TENURE_SANITIZE)
+  add_test(NAME manual.commands COMMAND ${TENURE_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/commands_test.py ${PROJECT_BINARY_DIR}/bin)
+  set_tests_properties(manual.commands PROPERTIES LABELS process_slow TIMEOUT 600 COST 100 SKIP_RETURN_CODE 77)
 endif()

@@ -1,4 +1,5 @@
-// Runs the code of docs/etcd.md, docs/etcd_operating.md and docs/choosing.md on a real etcd.
+// Runs the code of docs/use/etcd.md, docs/operate/etcd_operating.md and docs/start/choosing.md on a
+// real etcd.
 #include <fstream>
 #include <sstream>
 #include <string>
@@ -41,14 +42,14 @@ std::string Shell(const etcd::EtcdCluster& cluster, const std::string& script) {
 }
 
 absl::Status CodeOfEtcdPage(const std::string& uri, const etcd::EtcdCluster& cluster) {
-#include "code_of_etcd.inc"
+#include "use/etcd_1.inc"
   EXPECT_THAT(cluster.Ctl({"get", "--prefix", "--keys-only", "shop/report/"}).out,
               HasSubstr("tenure.lock."));
   return absl::OkStatus();
 }
 
 absl::Status CodeOfChoosingPage(const Coordinator& old_place, const Coordinator& new_place) {
-#include "code_of_choosing.inc"
+#include "start/choosing_1.inc"
   EXPECT_GT(new_guard->token(), old_guard->token());
   EXPECT_TRUE(absl::IsAborted(old_place.mutex("report").TryLock().status()));
   EXPECT_TRUE(absl::IsAborted(new_place.mutex("report").TryLock().status()));
@@ -66,7 +67,7 @@ TEST(EtcdPages, TheCodeTakesItsLocks) {
 TEST(EtcdPages, TheProgramRunsOnceAndExcludesEtcdctl) {
   NEEDS_ETCD();
   const etcd::EtcdCluster cluster({.members = 1});
-  const std::vector<std::string> blocks = ShellBlocks("etcd.md");
+  const std::vector<std::string> blocks = ShellBlocks("use/etcd.md");
   ASSERT_EQ(blocks.size(), 2u);
   const std::vector<std::string> lines =
       absl::StrSplit(Shell(cluster, blocks[0] + blocks[1]), '\n', absl::SkipEmpty());
@@ -80,7 +81,7 @@ TEST(EtcdPages, TheProgramRunsOnceAndExcludesEtcdctl) {
 TEST(EtcdPages, TheOperatorsCommandsWork) {
   NEEDS_ETCD();
   const etcd::EtcdCluster cluster({.members = 1});
-  const std::vector<std::string> blocks = ShellBlocks("etcd_operating.md");
+  const std::vector<std::string> blocks = ShellBlocks("operate/etcd_operating.md");
   ASSERT_EQ(blocks.size(), 3u);
   ASSERT_OK(Open(cluster.Uri("shop"))->mutex("a").Lock());
   EXPECT_THAT(Shell(cluster, blocks[1]), HasSubstr("compacted revision"));

@@ -1,4 +1,4 @@
-// Runs the SQL and C++ recipes of docs/fencing.md, with a lock holder that pauses and loses its
+// Runs the SQL and C++ recipes of docs/use/fencing.md, with a lock holder that pauses and loses its
 // lock.
 #include "tenure/fencing.h"
 
@@ -22,9 +22,9 @@
 namespace tenure::manual {
 namespace {
 
-#include "account_of_the_page.h"
+#include "use/fencing_1.inc"
 
-constexpr char kFencingPage[] = "docs/fencing.md";
+constexpr char kFencingPage[] = "docs/use/fencing.md";
 
 class SqlFenceTest : public SqlTest {
  protected:

@@ -1,4 +1,4 @@
-// Runs the SQL recipe of docs/idempotency.md. The executor, which is the client that runs an
+// Runs the SQL recipe of docs/use/idempotency.md. The executor, which is the client that runs an
 // attempt, is killed or paused after each SQL statement in turn.
 #include "tenure/idempotency.h"
 
@@ -22,7 +22,7 @@
 namespace tenure::manual {
 namespace {
 
-constexpr char kIdempotencyPage[] = "docs/idempotency.md";
+constexpr char kIdempotencyPage[] = "docs/use/idempotency.md";
 
 class SqlKeyTest : public SqlTest {
  protected:
@@ -122,15 +122,15 @@ TEST_P(SqlKeyTest, ExecutorThatRepeatsItsTransactionPaysOnce) {
   EXPECT_EQ(Balance(), "1100");
 }
 
-// docs/idempotency.md warns that a fencing token alone does not prevent a second payment: the retry
-// has a higher token, so the database accepts it too.
+// docs/use/idempotency.md warns that a fencing token alone does not prevent a second payment: the
+// retry has a higher token, so the database accepts it too.
 TEST_P(SqlKeyTest, RetryWithFencingTokenButNoIdempotencyKeyInDatabasePaysTwice) {
   for (int run = 0; run < 2; ++run) {
     const Attempt attempt = Begin("order");
     Values values = {{":id", "alice"}, {":token", absl::StrCat(attempt.token())}};
-    const Answer read = Execute(SqlAfter("docs/fencing.md", "**Read**"), values);
+    const Answer read = Execute(SqlAfter("docs/use/fencing.md", "**Read**"), values);
     values[":balance"] = absl::StrCat(std::stoi(read.rows.at(0)) + 1000);
-    Execute(SqlAfter("docs/fencing.md", "**Write**"), values);
+    Execute(SqlAfter("docs/use/fencing.md", "**Write**"), values);
     Lose(attempt);
   }
   EXPECT_EQ(Balance(), "2100");

@@ -41,7 +41,7 @@ void SqlTest::SetUp() {
   coordinator_ = *OpenLocal();
   Execute({"CREATE TABLE accounts (id TEXT PRIMARY KEY, balance BIGINT NOT NULL)",
            "INSERT INTO accounts VALUES ('alice', 100)"});
-  Execute(SqlAfter("docs/fencing.md", "Store the token beside the row"));
+  Execute(SqlAfter("docs/use/fencing.md", "Store the token beside the row"));
 }
 
 Answer SqlTest::Execute(const std::vector<std::string>& statements, const Values& values) {

@@ -1,5 +1,5 @@
 #!/bin/bash
-# Follows docs/tutorial.md: pastes all its `bash` blocks at once into an interactive bash on a terminal. Every command
+# Follows docs/start/tutorial.md: pastes all its `bash` blocks at once into an interactive bash on a terminal. Every command
 # must succeed, and a block's standard output must match the `text` block after it.
 #
 #   tests/manual/tutorial.sh BUILD_DIR [PAGE]
@@ -12,7 +12,7 @@
 set -euo pipefail
 root=$(cd "$(dirname "$0")/../.." && pwd)
 build=$(cd "${1:?the build directory is missing}" && pwd)
-page=$(<"${2:-$root/docs/tutorial.md}")
+page=$(<"${2:-$root/docs/start/tutorial.md}")
 for program in script sqlite3 ninja; do
   command -v $program >/dev/null || { echo "skipped: there is no $program"; exit 77; }
 done

@@ -1,4 +1,4 @@
-// Tests the levels and fields of a member's log, and the sink that docs/logs.md shows.
+// Tests the levels and fields of a member's log, and the sink that docs/reference/logs.md shows.
 #include "member/log_sinks.h"
 
 #include <gmock/gmock.h>

@@ -1,5 +1,5 @@
 // A hypervisor pauses a client's virtual machine, and the machine's clocks stop too
-// (docs/guarantees.md).
+// (docs/reference/guarantees.md).
 #include <gtest/gtest.h>
 
 #include <memory>
@@ -63,7 +63,7 @@ TEST(PausedMachine, HolderLearnsOfItsLostLockFromTheCluster) {
     }
     machine.Resume();
     EXPECT_TRUE((*guard)->Valid())
-        << "the guard noticed the loss without the cluster: update docs/guarantees.md";
+        << "the guard noticed the loss without the cluster: update docs/reference/guarantees.md";
     const absl::Duration soon =
         connection_breaks ? absl::Milliseconds(500) : absl::Milliseconds(10);
     EXPECT_TRUE(world.RunUntil([&] { return !(*guard)->Valid(); }, soon));

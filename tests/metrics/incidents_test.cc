@@ -1,5 +1,5 @@
-// Stages incidents on real members. Checks which alerts fire, and that the steps of docs/runbook.md
-// end them.
+// Stages incidents on real members. Checks which alerts fire, and that the steps of
+// docs/operate/runbook.md end them.
 #include <deque>
 #include <optional>
 #include <string>

@@ -1,5 +1,5 @@
-// Checks examples/monitoring and docs/metrics.md with a real Prometheus, which scrapes three real
-// members and a service.
+// Checks examples/monitoring and docs/operate/metrics.md with a real Prometheus, which scrapes
+// three real members and a service.
 #include <signal.h>
 
 #include <cstddef>
@@ -29,8 +29,8 @@ using Words = std::set<std::string>;
 constexpr char kExamples[] = TENURE_SOURCE_DIR "/examples/monitoring/";
 constexpr char kEnv[] = "/usr/bin/env";  // finds a program in PATH
 constexpr char kCertificates[] = TENURE_SOURCE_DIR "/examples/certificates.sh";
-constexpr char kRunbook[] = TENURE_SOURCE_DIR "/docs/runbook.md";
-constexpr char kPage[] = TENURE_SOURCE_DIR "/docs/metrics.md";
+constexpr char kRunbook[] = TENURE_SOURCE_DIR "/docs/operate/runbook.md";
+constexpr char kPage[] = TENURE_SOURCE_DIR "/docs/operate/metrics.md";
 
 std::string TextOf(const std::string& path) {
   std::ostringstream text;
@@ -244,8 +244,8 @@ TEST(MetricsPageTest, EachAlertLinksToASectionThatNamesIt) {
   ASSERT_GT(rules.size(), 1u);
   for (std::size_t i = 1; i < rules.size(); ++i) {
     const std::string name = rules[i].substr(0, rules[i].find('\n'));
-    EXPECT_TRUE(
-        WordsOf(sections[Between(rules[i], "runbook_url: docs/runbook.md#", "\n")]).contains(name))
+    EXPECT_TRUE(WordsOf(sections[Between(rules[i], "runbook_url: docs/operate/runbook.md#", "\n")])
+                    .contains(name))
         << name;
   }
 }

@@ -1,4 +1,4 @@
-// Runs clusters behind haproxy and nginx, with the configurations of docs/proxies.md.
+// Runs clusters behind haproxy and nginx, with the configurations of docs/operate/proxies.md.
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 #include <netinet/in.h>
@@ -44,7 +44,7 @@ enum Port {
 // The manual's block of code in `language`.
 std::string Example(const std::string& language) {
   std::ostringstream text;
-  text << std::ifstream(TENURE_SOURCE_DIR "/docs/proxies.md").rdbuf();
+  text << std::ifstream(TENURE_SOURCE_DIR "/docs/operate/proxies.md").rdbuf();
   const std::string page = text.str();
   const std::size_t begin = page.find('\n', page.find("```" + language));
   return page.substr(begin, page.find("```", begin) - begin);

@@ -85,27 +85,27 @@ if [ "$prometheus" = ON ]; then
   "$scratch/metrics/metrics"
 fi
 
-echo "find_package, the test kit: the program in docs/testing.md finds its bug, and passes with the fix shown there"
+echo "find_package, the test kit: the program in docs/use/testing.md finds its bug, and passes with the fix shown there"
 mkdir "$scratch/page"
-code() { awk -v fence="\`\`\`$1" '$0 == fence { on = 1; next } /^```/ { on = 0 } on' "$here/../../docs/testing.md"; }
+code() { awk -v fence="\`\`\`$1" '$0 == fence { on = 1; next } /^```/ { on = 0 } on' "$here/../../docs/use/testing.md"; }
 code cpp >"$scratch/page/page.cc"
 consume testing -DCONSUMER_PART=testing "-DCONSUMER_PAGE=$scratch/page/page.cc"
-if "$scratch/testing/page" >"$scratch/log"; then fail "the bug in docs/testing.md is not found"; fi
+if "$scratch/testing/page" >"$scratch/log"; then fail "the bug in docs/use/testing.md is not found"; fi
 grep -q 'was charged 2 times' "$scratch/log" ||
-  { cat "$scratch/log"; fail "the program in docs/testing.md fails for another reason"; }
+  { cat "$scratch/log"; fail "the program in docs/use/testing.md fails for another reason"; }
 { printf -- '--- a\n+++ b\n@@ -1,3 +1,4 @@\n'; code diff; } >"$scratch/page/mend"
 quietly patch "$scratch/page/page.cc" "$scratch/page/mend"
 quietly cmake --build "$scratch/testing"
 quietly "$scratch/testing/page"
 
-echo "find_package, the transport of docs/own_transport.md"
+echo "find_package, the transport of docs/internals/own_transport.md"
 example=$here/../../examples/own_transport
 consume own_transport -S "$example"
 quietly "$scratch/own_transport/check_contract"
 quietly "$scratch/own_transport/three_members"
-if awk '/^```/ { on = $0 == "```cpp"; next } on { $1 = $1; print }' "$here/../../docs/own_transport.md" |
+if awk '/^```/ { on = $0 == "```cpp"; next } on { $1 = $1; print }' "$here/../../docs/internals/own_transport.md" |
     grep -vxFf <(awk '{ $1 = $1; print }' "$example"/*.cc); then
-  fail "docs/own_transport.md has the lines above, which its example lacks"
+  fail "docs/internals/own_transport.md has the lines above, which its example lacks"
 fi
 
 echo "find_package, examples/own_storage"
@@ -168,6 +168,13 @@ if [ "$http2" = ON ] && [ "$sqlite" = ON ]; then
     $(pkg-config --libs tenure-replica) -o '$scratch/pkg_replica'"
   quietly env TENURE_CLUSTER=memory: "$scratch/pkg_replica"
   if ldd "$scratch/pkg_replica" | grep -iE 'libgrpc|libgpr|protobuf'; then fail "tenure-replica links these"; fi
+fi
+if [ "$http2" = ON ] && [ "$sqlite" = ON ]; then
+  # README's line. It has no quotes for the space in the prefix.
+  mkdir -p "$scratch/readme/build"
+  ln -s "$prefix" "$here/../../examples" "$scratch/readme"
+  (cd "$scratch/readme" && export PKG_CONFIG_PATH=$PWD/tenure${PKG_CONFIG_PATH#"$prefix"} &&
+    quietly sh -c "$(grep '^c++ ' "$here/../../README.md")" && TENURE_CLUSTER=memory: build/first_lock)
 fi
 if [ "$grpc" = ON ] && [ "$etcd" = ON ]; then
   compile tenure-etcd on_etcd.cc pkg_etcd

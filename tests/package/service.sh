@@ -1,5 +1,5 @@
 #!/bin/bash
-# Installs, configures, upgrades and purges the package `tenure` as docs/installing.md says. It does so in namespaces of
+# Installs, configures, upgrades and purges the package `tenure` as docs/start/installing.md says. It does so in namespaces of
 # its own, on an overlay of the root file system, so the machine stays as it is.
 #
 # No systemd runs there. The test runs the unit's command itself, and records what the package asks of systemctl.
@@ -20,7 +20,7 @@ case $1 in
     mount -t tmpfs none "$root/run"
     mkdir -p "$root"/run/{systemd/system,test/bin}
     cp "$3" "$root/run/test/tenure.deb"
-    cp --parents -t "$root/run/test" "$tree"/{docs/installing.md,examples/certificates.sh,tests/package/service.sh}
+    cp --parents -t "$root/run/test" "$tree"/{docs/start/installing.md,examples/certificates.sh,tests/package/service.sh}
     exec chroot "$root" env -i PATH=/run/test/bin:/usr/sbin:/usr/bin:/sbin:/bin \
       "/run/test$tree/tests/package/service.sh" --inside
     ;;
@@ -53,7 +53,7 @@ rm -f /usr/sbin/policy-rc.d /etc/dpkg/dpkg.cfg.d/*
 
 package() { : >systemctl.log; dpkg --no-triggers --force-unsafe-io "$@" >dpkg.log 2>&1 || fail "dpkg $*"; }
 left_alone() { if grep -vE '^(daemon-reload|--quiet is-active .*)$' systemctl.log; then fail "$1 did the above"; fi; }
-from_manual() { sed -n "s/^ *\($1\)/\1/p" "$tree/docs/installing.md" | grep . || fail "the manual has no '$1'" >&2; }
+from_manual() { sed -n "s/^ *\($1\)/\1/p" "$tree/docs/start/installing.md" | grep . || fail "the manual has no '$1'" >&2; }
 from_unit() { sed -n "s/^$1=//p" $unit; }
 
 echo "A new installation is off, and refuses to start without a cluster"

@@ -20,13 +20,13 @@ namespace {
 
 using ::testing::HasSubstr;
 
-// A block of code after a heading of docs/kubernetes.md.
+// A block of code after a heading of docs/operate/kubernetes.md.
 std::string CommandsUnder(const std::string& heading, int block = 0) {
-  std::ifstream file(TENURE_SOURCE_DIR "/docs/kubernetes.md");
+  std::ifstream file(TENURE_SOURCE_DIR "/docs/operate/kubernetes.md");
   const std::string page(std::istreambuf_iterator<char>(file), {});
   const std::vector<std::string> parts =
-      absl::StrSplit(page.substr(page.find("## " + heading + "\n")), "```\n");
-  return parts.at(1 + 2 * block);
+      absl::StrSplit(page.substr(page.find("## " + heading + "\n")), "```sh\n");
+  return parts.at(1 + block).substr(0, parts.at(1 + block).find("```"));
 }
 
 // The tests have many steps, because the server takes long to start.

@@ -91,7 +91,9 @@ TEST_F(Leases, RoleOfTheExampleAdmitsItsElectionAlone) {
                   {.environment = {"TENURE_CLUSTER=" + uri, "TENURE_ID=pod-1"}});
   ASSERT_TRUE(replica.AwaitOut("round of term")) << replica.err();
   EXPECT_TRUE(replica.AwaitErr("answers probes"));
-  EXPECT_EQ(Holder("replica-job"), "pod-1");
+  EXPECT_THAT(server_->Must("sed -n '/^kubectl /p' '" TENURE_SOURCE_DIR
+                            "/docs/use/k8s_leases.md' | bash -e"),
+              HasSubstr("pod-1"));
   const Coordinator other = Connect(uri);
   EXPECT_OK(other.CheckReady());
   EXPECT_THAT(other.election("another").Campaign(),
@@ -251,7 +253,7 @@ TEST_F(Leases, JobNeverRunsTwiceWhileCandidatesAreKilledPausedAndCutOff) {
   std::cout << lines().size() << " terms\n";
 }
 
-// Prints the figures of docs/performance.md. Both kinds of candidate have a TTL of 15 s.
+// Prints the figures of docs/reference/performance.md. Both kinds of candidate have a TTL of 15 s.
 TEST_F(Leases, DISABLED_MeasureBesideClientGo) {
   const auto reads = [] {
     return std::stoi(server_->Must(R"sh(kubectl get --raw=/metrics |

@@ -1,5 +1,5 @@
 // `tenure backup` and `tenure restore`, with real members, files and the commands of
-// docs/backup.md.
+// docs/operate/backup.md.
 #include "tenure/backup.h"
 
 #include <signal.h>
@@ -91,17 +91,18 @@ class BackupTest : public ProcessTest {
 
 TEST_F(BackupTest, CommandsOfTheManualBackUpAndRestoreACluster) {
   const std::vector<std::string> parts =
-      absl::StrSplit(ReadWhole(TENURE_SOURCE_DIR "/docs/backup.md"), "```");
-  ASSERT_EQ(parts.size(), 13u) << "this test runs six blocks";
+      absl::StrSplit(ReadWhole(TENURE_SOURCE_DIR "/docs/operate/backup.md"), "```sh\n");
+  ASSERT_EQ(parts.size(), 7u) << "this test runs six blocks";
   Cluster cluster({.assert_new = false, .data = Path("")});
   const auto run = [&](std::size_t block) {
     Result result =
         Shell(absl::StrReplaceAll(
-                  parts[2 * block + 1],
+                  parts[block + 1].substr(0, parts[block + 1].find("```")),
+
                   {{"/var/lib/tenure", cluster.data(0)},
                    {"n1=10.0.0.1:7400,n2=10.0.0.2:7400,n3=10.0.0.3:7400", ListOf(cluster)}}),
               cluster.endpoints());
-    EXPECT_EQ(result.status, 0) << parts[2 * block + 1] << result.err;
+    EXPECT_EQ(result.status, 0) << parts[block + 1] << result.err;
     return result;
   };
   run(4);

@@ -1,4 +1,4 @@
-// Tests `tenure serve --config` and --show-config, and docs/configuration.md.
+// Tests `tenure serve --config` and --show-config, and docs/reference/configuration.md.
 #include <filesystem>
 #include <fstream>
 #include <sstream>
@@ -26,7 +26,7 @@ class ConfigTest : public ::testing::Test {
  protected:
   static std::string Page() {
     std::ostringstream page;
-    page << std::ifstream(TENURE_SOURCE_DIR "/docs/configuration.md").rdbuf();
+    page << std::ifstream(TENURE_SOURCE_DIR "/docs/reference/configuration.md").rdbuf();
     return page.str();
   }
   // The page's code blocks in `language`.

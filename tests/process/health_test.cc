@@ -307,7 +307,7 @@ TEST_F(HealthTest, WrongOrTakenAddressAndPipedKeyEndTheStartWithAdvice) {
 
 TEST_F(HealthTest, CommandsOfManualWork) {
   std::ostringstream page;
-  page << std::ifstream(TENURE_SOURCE_DIR "/docs/health.md").rdbuf();
+  page << std::ifstream(TENURE_SOURCE_DIR "/docs/operate/health.md").rdbuf();
   const std::size_t begin = page.str().find("```sh\n") + 6;
   const std::string block = page.str().substr(begin, page.str().find("```", begin) - begin);
   Process member =

@@ -1,5 +1,5 @@
 // Tests `tenure history`, and the history in `tenure inspect`, with the commands of
-// docs/history.md.
+// docs/operate/history.md.
 #include <signal.h>
 
 #include <string>

@@ -1,5 +1,5 @@
 #!/bin/bash
-# Checks this tree against the released commits (docs/compatibility.md). For each commit, it builds that commit's
+# Checks this tree against the released commits (docs/reference/compatibility.md). For each commit, it builds that commit's
 # example programs with the current library, and runs some of them. Then it tests that commit's members, clients and
 # data together with the current ones, on each transport, and raises a limit of a cluster that the commit began.
 #

@@ -1,5 +1,5 @@
 // Tests `tenure work`, and the groups in `inspect` and `watch`, with the commands of
-// docs/groups.md.
+// docs/use/groups.md.
 #include <signal.h>
 
 #include <string>

@@ -1,5 +1,5 @@
 #!/bin/bash
-# Checks that docs/logs.md lists exactly the events that the code logs.
+# Checks that docs/reference/logs.md lists exactly the events that the code logs.
 #
 #   tests/repository/check_log_events.sh [ROOT]
 set -euo pipefail
@@ -11,9 +11,9 @@ logged() {
   grep -rhoPz '(WriteLogLine|OwnRecord)\(\s*LogLevel::k\w+,\s*\K"\w+"' src/cli | tr '\0' '\n'
   echo '"stalled"'  # the only event of the history that has a row
 }
-listed() { grep -oP '^\| `\K\w+(?=` \| (debug|info|warning|error)\b)' docs/logs.md; }
+listed() { grep -oP '^\| `\K\w+(?=` \| (debug|info|warning|error)\b)' docs/reference/logs.md; }
 
 if ! diff <(logged | grep -oP '"\w+"' | tr -d '"' | sort -u) <(listed | sort); then
-  echo "docs/logs.md lacks the events with '<', and has too many with '>'"
+  echo "docs/reference/logs.md lacks the events with '<', and has too many with '>'"
   exit 1
 fi

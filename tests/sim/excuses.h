@@ -1,5 +1,5 @@
-// The guarantees that a disaster recovery weakens (docs/recovering.md). The invariants make no
-// other exceptions for recoveries.
+// The guarantees that a disaster recovery weakens (docs/operate/recovering.md). The invariants make
+// no other exceptions for recoveries.
 //
 // If the operator named only lost members as lost, one cluster serves at a time. The new cluster
 // has the surviving member's data. All sessions end, and entries that this member lacked are lost.

@@ -43,7 +43,7 @@ class Holders {
   void Use(const std::string& name, Revision token, const std::function<void()>& use);
 
   // Exempts a holder from the check. Call this before a break, or before an attempt gets a
-  // deadline, because the holder then learns of its loss late (docs/guarantees.md).
+  // deadline, because the holder then learns of its loss late (docs/reference/guarantees.md).
   void Excuse(Revision token);
   // Treats the holder as a reader from now on. Call this before a downgrade.
   void Share(Revision token);

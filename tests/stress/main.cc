@@ -1,5 +1,5 @@
-// tenure_stress: many threads use the whole public API at random. docs/testing.md says how to run
-// it.
+// tenure_stress: many threads use the whole public API at random. docs/internals/how_tested.md says
+// how to run it.
 #include <algorithm>
 #include <condition_variable>
 #include <cstdint>

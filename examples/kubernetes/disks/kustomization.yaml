@@ -14,7 +14,7 @@ patches:
             spec:
               accessModes: [ReadWriteOnce]
               resources:
-                # Has room for more than twice the keys that TENURE_LIMITS allows (docs/storage.md).
+                # Has room for more than twice the keys that TENURE_LIMITS allows (docs/operate/storage.md).
                 requests: {storage: 2Gi}
       - op: add
         path: /spec/template/spec/containers/0/volumeMounts/-

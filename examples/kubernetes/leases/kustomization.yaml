@@ -1,4 +1,4 @@
-# A Deployment whose pods elect a leader through a Lease. It needs no members: see docs/k8s_leases.md.
+# A Deployment whose pods elect a leader through a Lease. It needs no members: see docs/use/k8s_leases.md.
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
 resources:

@@ -1,4 +1,4 @@
-// A coordinator on an etcd that already runs (docs/etcd.md). Part of tenure::etcd.
+// A coordinator on an etcd that already runs (docs/use/etcd.md). Part of tenure::etcd.
 #ifndef TENURE_ETCD_CONNECT_H_
 #define TENURE_ETCD_CONNECT_H_
 

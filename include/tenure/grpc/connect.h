@@ -1,4 +1,5 @@
-// A client of a remote cluster, over either transport (docs/transports.md). Part of tenure::grpc.
+// A client of a remote cluster, over either transport (docs/operate/transports.md). Part of
+// tenure::grpc.
 #ifndef TENURE_GRPC_CONNECT_H_
 #define TENURE_GRPC_CONNECT_H_
 

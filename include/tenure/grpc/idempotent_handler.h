@@ -263,8 +263,8 @@ class IdempotentCall {
 //
 // A retry gets the reply, or the failure's code, message and details. It also gets the trailing
 // metadata that `handler` added to `context`, but not the initial metadata. Details and metadata
-// are left out if the record has no room for them (docs/idempotency.md). A reply above the limit
-// (limits.h) is not stored, and the call ends with INTERNAL.
+// are left out if the record has no room for them (docs/use/idempotency.md). A reply above the
+// limit (limits.h) is not stored, and the call ends with INTERNAL.
 //
 // The call waits for its result to be stored until the call's deadline, but at least 5 s. If the
 // cluster is unreachable, the end of the session's lease ends that wait.

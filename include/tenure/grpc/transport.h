@@ -1,11 +1,11 @@
 // A member's transport on gRPC's library. It works with members and clients of both transports
-// (docs/transports.md). Part of tenure::grpc.
+// (docs/operate/transports.md). Part of tenure::grpc.
 //
 // Without TLS, anyone who reaches the port can read and change everything. In that case, bind the
 // port to a private network.
 //
-// grpc/process.h has settings for the whole process that a program may want. docs/operating.md
-// (Libraries) has more.
+// grpc/process.h has settings for the whole process that a program may want. docs/start/building.md
+// (At run time) has more.
 #ifndef TENURE_GRPC_TRANSPORT_H_
 #define TENURE_GRPC_TRANSPORT_H_
 

@@ -1,5 +1,5 @@
-// A coordinator on the Lease objects of Kubernetes (docs/k8s_leases.md). It has elections, their
-// observers, and a few exclusive locks. Part of tenure::k8s.
+// A coordinator on the Lease objects of Kubernetes (docs/use/k8s_leases.md). It has elections,
+// their observers, and a few exclusive locks. Part of tenure::k8s.
 #ifndef TENURE_K8S_CONNECT_H_
 #define TENURE_K8S_CONNECT_H_
 

@@ -1,4 +1,4 @@
-// Puts Tenure's metrics into a registry of prometheus-cpp (docs/metrics.md). Link
+// Puts Tenure's metrics into a registry of prometheus-cpp (docs/operate/metrics.md). Link
 // tenure::prometheus, which tenure::all does not include.
 #ifndef TENURE_PROMETHEUS_METRICS_H_
 #define TENURE_PROMETHEUS_METRICS_H_

@@ -1,5 +1,5 @@
-// A storage on disk, with SQLite. Target tenure::sqlite. docs/storage.md describes its guarantees,
-// its cost and what to do with damaged data.
+// A storage on disk, with SQLite. Target tenure::sqlite. docs/operate/storage.md describes its
+// guarantees, its cost and what to do with damaged data.
 #ifndef TENURE_SQLITE_STORAGE_H_
 #define TENURE_SQLITE_STORAGE_H_
 

@@ -1,4 +1,4 @@
-// Checks your own Backend against the rules B1 to B12 of docs/own_backend.md. Target
+// Checks your own Backend against the rules B1 to B12 of docs/internals/own_backend.md. Target
 // tenure::testing. It works in any test framework, on a real store or in a World:
 //
 //   const absl::Status status = tenure::testing::Summary(tenure::testing::CheckBackend(

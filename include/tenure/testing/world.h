@@ -12,7 +12,7 @@
 //   a.Resume();
 //   EXPECT_FALSE(leadership->Valid());
 //
-// docs/testing.md shows the test of a service.
+// docs/use/testing.md shows the test of a service.
 //
 // Virtual time passes in Step, RunFor and RunUntil, and in blocking calls. The seed decides the
 // order of events, so a run can be repeated. Equal values of trace_hash() confirm that two runs

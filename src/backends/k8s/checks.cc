@@ -57,7 +57,7 @@ absl::Status CheckOperation(const Operation& operation, const CallOptions& optio
         if (const char* const lack = Lack(one, options)) {
           return absl::UnimplementedError(
               absl::StrCat("on Kubernetes, Tenure has no ", lack,
-                           ": use a cluster of Tenure (docs/choosing.md)"));
+                           ": use a cluster of Tenure (docs/start/choosing.md)"));
         }
         absl::Status status;
         if constexpr (requires { one.name; }) {

@@ -27,8 +27,8 @@ namespace tenure::backends {
 // Each command is applied at once as one entry of the state machine, on its caller's thread under
 // one mutex.
 //
-// Cluster time follows docs/architecture.md, with a single writer that commits at once. Each entry
-// advances it by the elapsed time (the smaller of the host's two clocks), but by at most
+// Cluster time follows docs/internals/architecture.md, with a single writer that commits at once.
+// Each entry advances it by the elapsed time (the smaller of the host's two clocks), but by at most
 // kTurnMaxNs. While a deadline is pending, an empty entry follows every kTickNs, so a running
 // process loses no time. If the process or host is suspended for an hour, cluster time advances by
 // only kTurnMaxNs. So sessions can renew afterwards instead of all expiring.

@@ -1,4 +1,4 @@
-// Turns a log record into a line of text or JSON (docs/logs.md).
+// Turns a log record into a line of text or JSON (docs/reference/logs.md).
 #ifndef CLI_IO_LOG_FORMAT_H_
 #define CLI_IO_LOG_FORMAT_H_
 

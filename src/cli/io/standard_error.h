@@ -28,7 +28,8 @@ absl::Status QueueStandardError();
 void WriteErrorLine(absl::string_view line);
 // Logs `record` with the present time.
 void WriteLogRecord(const LogRecord& record);
-// Logs a line of the program itself, under the member's name. docs/logs.md must list `event`.
+// Logs a line of the program itself, under the member's name. docs/reference/logs.md must list
+// `event`.
 void WriteLogLine(LogLevel level, const char* event, absl::string_view message,
                   std::vector<LogRecord::Field> fields = {});
 

@@ -48,7 +48,8 @@ inline constexpr absl::Duration kCancelTimeout = absl::Seconds(2);
 //  - Any other operation (a "change") continues in the background until the cluster answers or the
 //    session ends.
 //
-// docs/architecture.md (Lifetimes) says what keeps a call alive, and what a call keeps alive.
+// docs/internals/architecture.md (Lifetimes) says what keeps a call alive, and what a call keeps
+// alive.
 class Call {
  public:
   // Runs once when the call ends, with the machine's reply or an error. Runs before the caller is

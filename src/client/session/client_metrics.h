@@ -1,5 +1,5 @@
 // Measures a coordinator and its sessions, and passes the figures to CoordinatorOptions::metrics
-// (docs/metrics.md). A coordinator has this object only if that option is set.
+// (docs/operate/metrics.md). A coordinator has this object only if that option is set.
 #ifndef TENURE_CLIENT_SESSION_CLIENT_METRICS_H_
 #define TENURE_CLIENT_SESSION_CLIENT_METRICS_H_
 

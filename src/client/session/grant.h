@@ -39,7 +39,7 @@ class Grant {
   void Release(absl::Duration timeout = absl::InfiniteDuration(), StatusDone&& done = nullptr);
   Revision token() const { return granted_.token; }
   // The fencing number, which the protected resource compares to reject former holders
-  // (docs/fencing.md). It equals the token unless the cluster sent a separate fence.
+  // (docs/use/fencing.md). It equals the token unless the cluster sent a separate fence.
   Revision fence() const { return granted_.fence != 0 ? granted_.fence : granted_.token; }
   std::vector<SeatRange> seats() const {
     return granted_.seats.empty() ? std::vector<SeatRange>{{granted_.seat, 1}} : granted_.seats;

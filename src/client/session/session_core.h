@@ -37,7 +37,8 @@
 namespace tenure::client_internal {
 
 // Thread-safe. Callbacks run outside its mutex. Timers and backend callbacks hold weak references,
-// so the session closes when its last handle is destroyed (docs/architecture.md, Lifetimes).
+// so the session closes when its last handle is destroyed (docs/internals/architecture.md,
+// Lifetimes).
 class SessionCore : public std::enable_shared_from_this<SessionCore> {
  public:
   using OpenDone = absl::AnyInvocable<void(absl::StatusOr<SessionPtr>) &&>;

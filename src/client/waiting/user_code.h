@@ -1,4 +1,4 @@
-// Runs users' code, so that no exception passes through the client (docs/callbacks.md).
+// Runs users' code, so that no exception passes through the client (docs/use/callbacks.md).
 #ifndef TENURE_CLIENT_WAITING_USER_CODE_H_
 #define TENURE_CLIENT_WAITING_USER_CODE_H_
 

@@ -1,6 +1,6 @@
-// The cluster's history (docs/history.md): dates the records, keeps them, and answers queries.
-// Recorder decides what is recorded. No command's outcome depends on the records, so the state hash
-// leaves them out.
+// The cluster's history (docs/operate/history.md): dates the records, keeps them, and answers
+// queries. Recorder decides what is recorded. No command's outcome depends on the records, so the
+// state hash leaves them out.
 #ifndef TENURE_MACHINE_HISTORY_HISTORY_LOG_H_
 #define TENURE_MACHINE_HISTORY_HISTORY_LOG_H_
 

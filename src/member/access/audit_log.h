@@ -1,5 +1,5 @@
-// Writes the audit log (docs/permissions.md, Audit log). Rate-limits the lines that clients can
-// cause at will.
+// Writes the audit log (docs/operate/permissions.md, Audit log). Rate-limits the lines that clients
+// can cause at will.
 #ifndef TENURE_MEMBER_ACCESS_AUDIT_LOG_H_
 #define TENURE_MEMBER_ACCESS_AUDIT_LOG_H_
 

@@ -1,4 +1,4 @@
-// Cluster time, as its leader counts it (docs/architecture.md, Time).
+// Cluster time, as its leader counts it (docs/internals/architecture.md, Time).
 #ifndef TENURE_MEMBER_ACTOR_CLUSTER_CLOCK_H_
 #define TENURE_MEMBER_ACTOR_CLUSTER_CLOCK_H_
 

@@ -1,6 +1,6 @@
 // Makes the genesis: the first revision, the limits and the wait of a cluster. Every cluster begins
 // with one: after a new start, a recovery and a restore. Each of them may follow an earlier
-// cluster, and owes these things to those who outlive that one (docs/guarantees.md):
+// cluster, and owes these things to those who outlive that one (docs/reference/guarantees.md):
 //
 //   Holders      It grants nothing until their leases have ended: HoldBackNs().
 //   Receivers    Its tokens and Raft terms are above the earlier ones: MakeGenesis(), FirstTerm().
@@ -54,8 +54,8 @@ absl::Status CheckRevisionFloor(Revision floor);
 std::int64_t HoldBackNs(absl::Duration ttl_max, double clock_drift_max);
 
 // Returns only a genesis that the state machine accepts. `wall_clock` decides only the first
-// revision (docs/guarantees.md, Fencing). A time before 2026 is refused, because fencing tokens
-// could then fall below an earlier cluster's.
+// revision (docs/reference/guarantees.md, Fencing). A time before 2026 is refused, because fencing
+// tokens could then fall below an earlier cluster's.
 absl::StatusOr<machine::Genesis> MakeGenesis(const GenesisOptions& options, absl::Time wall_clock);
 // The same for a recovery or a restore, whose state has its own limits and version.
 absl::StatusOr<machine::Genesis> GenesisOfSuccessor(const MemberOptions& options, bool all_new,

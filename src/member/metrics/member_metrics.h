@@ -1,5 +1,5 @@
 // Measures a member, and passes the figures to MemberOptions::metrics about once a second
-// (docs/metrics.md). The actor has this part only if that option is set.
+// (docs/operate/metrics.md). The actor has this part only if that option is set.
 #ifndef TENURE_MEMBER_METRICS_MEMBER_METRICS_H_
 #define TENURE_MEMBER_METRICS_MEMBER_METRICS_H_
 

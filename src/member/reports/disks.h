@@ -1,4 +1,4 @@
-// Keeps the members' disks from filling up (docs/storage.md, Room).
+// Keeps the members' disks from filling up (docs/operate/storage.md, Room).
 //
 // Each member works out how many idempotency keys fit on its disk, and tells the leader. The leader
 // puts the figure of a majority into the log, and the state machine refuses keys beyond it. The
@@ -21,7 +21,7 @@ namespace tenure::member {
 std::uint64_t KeyRoomIn(const DiskSpace& disk, std::uint64_t other_bytes,
                         const MemberOptions& options);
 
-// About the size of a snapshot of that state (docs/sizing.md).
+// About the size of a snapshot of that state (docs/operate/sizing.md).
 std::uint64_t SnapshotBytesOf(const machine::Machine& state);
 
 // Whether an operator should make room on that disk.

@@ -1,4 +1,4 @@
-// Tells which data format a write needs (docs/storage.md).
+// Tells which data format a write needs (docs/operate/storage.md).
 #ifndef TENURE_MEMBER_SNAPSHOTS_DATA_FORMAT_H_
 #define TENURE_MEMBER_SNAPSHOTS_DATA_FORMAT_H_
 

@@ -1,4 +1,4 @@
-"""The Conan 2 recipe of Tenure. It packages the source tree that it is in: see docs/installing.md."""
+"""The Conan 2 recipe of Tenure. It packages the source tree that it is in: see docs/start/installing.md."""
 
 import os
 import re

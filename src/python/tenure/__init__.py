@@ -1,4 +1,4 @@
-"""Locks, leader election, work groups and idempotent functions, over libtenure_c (docs/python.md).
+"""Locks, leader election, work groups and idempotent functions, over libtenure_c (docs/use/python.md).
 
     with tenure.open("tenure://10.0.0.1:7400") as coordinator, coordinator.lock("printer/3") as guard:
         print_page(guard.token)

@@ -212,8 +212,8 @@ def open(uri: Text, *, ttl: Duration = 10, label: Text = "") -> Coordinator:
 def start_replica(settings: Mapping[str, Text] = {}, *, read_environment: bool = True) -> Coordinator:
     """Starts one copy of a service. If its name is in the setting "cluster", this process also runs that member.
 
-    The settings are those of docs/configuration.md, and variables such as TENURE_CLUSTER override them. The member's
-    log goes to the logger "tenure".
+    The settings are those of docs/reference/configuration.md, and variables such as TENURE_CLUSTER override them.
+    The member's log goes to the logger "tenure".
     """
     pairs = [_c.Setting(_c.slice_of(name), _c.slice_of(value)) for name, value in settings.items()]
     given = (_c.Setting * len(pairs))(*pairs)

@@ -1,4 +1,4 @@
-"""One exception for each code of docs/errors.md."""
+"""One exception for each code of docs/reference/errors.md."""
 from __future__ import annotations
 
 

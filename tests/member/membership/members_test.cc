@@ -240,8 +240,9 @@ TEST(Node, RollingRestartOfMembersWithoutADiskKeepsAllLocks) {
   EXPECT_EQ(cluster.Status(cluster.Leader()).locks, 200u);
 }
 
-// Follows docs/operating.md: restart the next member only when `tenure status` says that another
-// member may be stopped. The status must not say so while the previous process is still starting.
+// Follows docs/operate/operating.md: restart the next member only when `tenure status` says that
+// another member may be stopped. The status must not say so while the previous process is still
+// starting.
 TEST(Node, RollingRestartGuidedByTheStatusLosesNothing) {
   World world(20);
   Cluster cluster(world);
@@ -468,7 +469,7 @@ TEST_F(InterruptedAddition, NextLeaderAddsAMemberThatOnlyItsOwnLogNames) {
 }
 
 // Members are restarted one after the other, each as soon as `status` allows it
-// (docs/operating.md). The follower that restarted last may not campaign yet, but the other
+// (docs/operate/operating.md). The follower that restarted last may not campaign yet, but the other
 // follower may.
 TEST(Node, HandOverSkipsAFollowerThatMayNotCampaignYet) {
   for (const bool durable : {true, false}) {

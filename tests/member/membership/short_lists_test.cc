@@ -1,5 +1,5 @@
-// Each member keeps the static list that it was started with (docs/operating.md). That list lacks
-// members that were added later, but the member must still find them.
+// Each member keeps the static list that it was started with (docs/operate/operating.md). That list
+// lacks members that were added later, but the member must still find them.
 #include <cstdint>
 #include <optional>
 #include <string>

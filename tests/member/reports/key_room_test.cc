@@ -165,7 +165,7 @@ TEST(SnapshotBytesOfTest, CountsEightyBytesForAKeyBesideItsData) {
   EXPECT_GE(SnapshotBytesOf(state), WholeSnapshotOf(state).size());
 }
 
-// The table of docs/storage.md.
+// The table of docs/operate/storage.md.
 TEST(KeyRoomInTest, GivesTheFiguresOfTheManual) {
   const auto room_mib = [](std::uint64_t disk_mib) {
     return KeyRoomIn({.total_bytes = disk_mib << 20, .free_bytes = disk_mib << 20}, 0, {}) >> 20;

@@ -1,4 +1,4 @@
-// README's first example. It takes a lock wherever TENURE_CLUSTER says.
+// Takes a lock wherever TENURE_CLUSTER says.
 #include "tenure/replica.h"
 
 #include <cstdio>

@@ -1,4 +1,4 @@
-// The exceptions of docs/guarantees.md that this scenario can meet. It makes no others.
+// The exceptions of docs/reference/guarantees.md that this scenario can meet. It makes no others.
 //
 // An excuse follows from what the operator or the network did, and covers one pair of clusters.
 // The members only say which cluster they are in, and when that cluster first has a leader.

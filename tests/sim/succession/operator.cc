@@ -227,7 +227,7 @@ bool Operator::Whole() {
          });
 }
 
-// One step of docs/recovering.md. All members were started some time ago.
+// One step of docs/operate/recovering.md. All members were started some time ago.
 void Operator::RepairOnce() {
   const std::vector<Server*> leaders = site_.Leaders();
   std::vector<Server*> with_data = site_.Servers();

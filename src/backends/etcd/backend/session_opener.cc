@@ -55,7 +55,7 @@ absl::Status SessionOpener::Admit(const Meta& meta, EtcdRevision revision, Revis
         "etcd has gone back from revision ", seen, " to ", now, ", so tokens would repeat: ",
         meta.base == 0 ? "with tokens=etcd, a restore must raise etcd's revision"
                        : "after a restore, delete the key " + context_.keys.meta(),
-        " (docs/etcd_operating.md)"));
+        " (docs/operate/etcd_operating.md)"));
   }
   if (!IsSameMeta(std::exchange(meta_, meta), meta)) context_.client.ResetRevision(revision);
   return absl::OkStatus();

@@ -1,5 +1,5 @@
-// Whether the member of `tenure serve` is live and ready (docs/health.md). The object outlives the
-// member, so it also answers while the member starts and stops.
+// Whether the member of `tenure serve` is live and ready (docs/operate/health.md). The object
+// outlives the member, so it also answers while the member starts and stops.
 #ifndef TENURE_CLI_SERVE_HEALTH_HEALTH_H_
 #define TENURE_CLI_SERVE_HEALTH_HEALTH_H_
 

@@ -1,4 +1,4 @@
-// The paths of `tenure serve --http`, and who may read them (docs/health.md).
+// The paths of `tenure serve --http`, and who may read them (docs/operate/health.md).
 #ifndef TENURE_CLI_SERVE_HTTP_ROUTES_H_
 #define TENURE_CLI_SERVE_HTTP_ROUTES_H_
 

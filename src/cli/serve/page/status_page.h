@@ -1,5 +1,5 @@
 // The status page of `tenure serve --http`: its files, and the JSON that they read
-// (docs/status_page.md).
+// (docs/operate/status_page.md).
 #ifndef TENURE_CLI_SERVE_PAGE_STATUS_PAGE_H_
 #define TENURE_CLI_SERVE_PAGE_STATUS_PAGE_H_
 

@@ -1,4 +1,4 @@
-// Reads the member's JSON (docs/status_page.md).
+// Reads the member's JSON (docs/operate/status_page.md).
 
 const TIMEOUT_MS = 4000;
 

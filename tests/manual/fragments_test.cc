@@ -1,0 +1,179 @@
+// Runs the short blocks of C++ in the manual. The build writes the Nth block of a page into
+// PAGE_N.inc, and each test supplies the names that its block takes for granted.
+#include <grpcpp/grpcpp.h>
+
+#include <algorithm>
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "absl/time/clock.h"
+#include "examples/payments.grpc.pb.h"
+#include "gmock/gmock.h"
+#include "gtest/gtest.h"
+#include "tenure/tenure.h"
+#include "tests/support/awaited.h"
+#include "tests/support/status.h"
+#if __has_include(<asio.hpp>)
+#include "tenure/awaitable.h"
+#include "tests/support/asio_coroutines.h"
+#endif
+
+namespace {
+
+std::vector<std::string> charged_keys;
+
+grpc::Status ChargeCard(const payments::ChargeRequest& /*request*/, const std::string& key,
+                        payments::ChargeReply* reply) {
+  charged_keys.push_back(key);
+  reply->set_receipt("receipt 1");
+  return grpc::Status::OK;
+}
+
+}  // namespace
+
+#include "use/idempotency_2.inc"
+
+namespace tenure::manual {
+namespace {
+
+TEST(ManualFragment, LockIsHeldDuringTheUpdateAndFreeAfterwards) {
+  const absl::StatusOr<Coordinator> coordinator = Open("memory:");
+  const int database = 0;
+  Revision used = 0;
+  const auto UpdateInvoice = [&](int /*database*/, int /*id*/, Revision token) {
+    EXPECT_EQ(coordinator->mutex("invoices/42").Inspect()->holder.token, used = token);
+  };
+  const auto run = [&]() -> absl::Status {
+#include "use/locks_1.inc"
+  };
+  EXPECT_OK(run());
+  EXPECT_NE(used, 0u);
+  EXPECT_OK(coordinator->mutex("invoices/42").TryLock());
+}
+
+#if __has_include(<asio.hpp>)
+// Whether the lock came before the timer.
+asio::awaitable<bool> RaceTimer(Mutex mutex, std::chrono::milliseconds limit) {
+  asio::steady_timer timer(co_await asio::this_coro::executor, limit);
+#include "use/locks_2.inc"
+  co_return first.index() == 0;
+}
+
+TEST(ManualFragment, TimerOfAsioEndsOnlyTheWaitForAHeldLock) {
+  const Coordinator coordinator = OpenLocal().value();
+  const absl::StatusOr<LockGuard> held = coordinator.mutex("held").Lock();
+  asio::io_context context;
+  std::vector<bool> locked;
+  const auto note = [&locked](const std::exception_ptr& /*none*/, bool got) {
+    locked.push_back(got);
+  };
+  asio::co_spawn(context, RaceTimer(coordinator.mutex("free"), std::chrono::hours(1)), note);
+  context.run();
+  asio::co_spawn(context, RaceTimer(coordinator.mutex("held"), {}), note);
+  context.restart();
+  context.run();
+  EXPECT_THAT(locked, ::testing::ElementsAre(true, false));
+}
+#endif
+
+TEST(ManualFragment, FreeLockIsTakenAfterTheDeadline) {
+  const Mutex mutex = OpenLocal().value().mutex("a");
+  const absl::Time deadline = absl::UnixEpoch();
+  Revision used = 0;
+  const auto Work = [&used](Revision token) { used = token; };
+  const auto run = [&]() -> absl::Status {
+#include "reference/durations_1.inc"
+  };
+  EXPECT_OK(run());
+  EXPECT_NE(used, 0u);
+}
+
+TEST(ManualFragment, SessionHasItsOwnTtlAndLocks) {
+  const Coordinator coordinator = OpenLocal().value();
+  for_testing::Awaited<SessionState> told;
+  const auto Report = [tell = told.Callback()](SessionState state) {
+    if (state == SessionState::kClosed) tell(state);
+  };
+  const auto run = [&]() -> absl::Status {
+#include "use/sessions_1.inc"
+    EXPECT_EQ(session->ttl(), absl::Seconds(5));
+    const absl::StatusOr<LockGuard> guard = mutex.Lock();
+    EXPECT_EQ(mutex.Inspect()->holder.session, session->id());
+    return session->Close();
+  };
+  EXPECT_OK(run());
+  EXPECT_EQ(told.Get(), SessionState::kClosed);
+}
+
+TEST(ManualFragment, SeatGatesAdmitAPermit) {
+  const LockGuard guard = OpenLocal().value().semaphore("printers", 4).Acquire().value();
+  const auto run = [&]() -> absl::Status {
+#include "use/fencing_2.inc"
+    return gates.Admit(guard.seats(), guard.fence() - 1).ok() ? absl::UnknownError("not fenced")
+                                                              : absl::OkStatus();
+  };
+  EXPECT_OK(run());
+}
+
+TEST(ManualFragment, HistoryIsReadToItsEnd) {
+  Coordinator coordinator = OpenLocal().value();
+  const absl::StatusOr<LockGuard> guard = coordinator.mutex("printer/3").Lock();
+  ASSERT_OK(coordinator.BreakLock("printer/3", guard->token(), "stuck"));
+  std::vector<Revision> shown;
+  const auto Show = [&shown](const HistoryRecord& record) { shown.push_back(record.token); };
+  const auto run = [&]() -> absl::Status {
+#include "operate/history_1.inc"
+    return absl::OkStatus();
+  };
+  EXPECT_OK(run());
+  EXPECT_THAT(shown, ::testing::ElementsAre(guard->token()));
+}
+
+TEST(ManualFragment, ExecuteChargesOnce) {
+  const absl::StatusOr<Coordinator> coordinator = Open("memory:");
+  const struct {
+    static std::string key() { return "order-1"; }
+    static std::string body() { return "500 cents"; }
+  } request;
+  int charges = 0;
+  const auto Charge = [&charges](const auto& /*request*/, const std::string& key) {
+    ++charges;
+    return absl::StatusOr<std::string>("for " + key);
+  };
+  for (int call = 0; call < 2; ++call) {
+#include "use/idempotency_1.inc"
+    EXPECT_EQ(receipt.value_or(""), "for order-1");
+  }
+  EXPECT_EQ(charges, 1);
+}
+
+TEST(ManualFragment, PaymentEndpointChargesOnceAndStopsWithItsMember) {
+  const std::unique_ptr<InProcessNetwork> network = NewInProcessNetwork();
+  const std::unique_ptr<Member> member =
+      Member::Start({.id = "n1", .cluster = "n1=a:1", .assert_new = true}, network->NewTransport(),
+                    NewMemoryStorage())
+          .value();
+  PaymentService service(member->coordinator());
+  const std::unique_ptr<::grpc::Server> server =
+      ::grpc::ServerBuilder().RegisterService(&service).BuildAndStart();
+  const auto stub = payments::Payments::NewStub(server->InProcessChannel({}));
+  const std::string order_id = "order-1";
+  const auto pay = [&] {
+    ::grpc::ClientContext context;
+#include "use/idempotency_3.inc"
+    payments::ChargeReply reply;
+    return stub->Charge(&context, {}, &reply).ok() ? reply.receipt() : "refused";
+  };
+  EXPECT_EQ(pay(), "receipt 1");
+  EXPECT_EQ(pay(), "receipt 1");
+  EXPECT_THAT(charged_keys, ::testing::ElementsAre(order_id));
+  const Mutex mutex = member->coordinator().mutex("a");
+#include "operate/operating_1.inc"
+  stopped.IgnoreError();  // a sole member in memory reports that its state is gone
+  server->Wait();
+  EXPECT_FALSE(mutex.TryLock().ok());
+}
+
+}  // namespace
+}  // namespace tenure::manual
