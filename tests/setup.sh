@@ -11,6 +11,7 @@
 #     tools   Kubernetes' servers, Conan and a current Abseil, which Debian lacks. They come from conda-forge, into build/tools,
 #             if micromamba is installed. Without them, their tests are skipped. Also the etcd of Debian's suite forky,
 #             which is only unpacked there. Without it, its tests use the installed etcd
+#     site    MkDocs and Doxygen, which build the site of the manual. `ci` includes it
 #     bench   Redis, etcd and ZooKeeper, which the benchmarks measure against
 #   tests/setup.sh --trial        installs only what examples/local_cluster.sh needs
 set -eu
@@ -28,16 +29,18 @@ if [ "$*" != --trial ]; then
 fi
 [ "$*" != --trial ] || shift
 
+site="mkdocs mkdocs-material python3-pymdownx python3-pygments doxygen"
 tools=
 for group in "$@"; do
   case $group in
     ci) packages="$packages clang clang-format clang-tools $clang_tidy lld util-linux valgrind postgresql libpq-dev haproxy nginx
       mandoc zsh fish bash-completion systemd iproute2 tzdata prometheus curl chromium python3 redis-server
       etcd-server etcd-client meson flake8 mypy python3-pip python3-setuptools python3-wheel python3-venv gunicorn golang-go
-      python3-gevent libc++-dev libc++abi-dev android-libboringssl-dev" ;;
+      python3-gevent libc++-dev libc++abi-dev android-libboringssl-dev jq $site" ;;
+    site) packages="$packages $site" ;;
     tools) tools=$(cd "$(dirname "$0")/.." && pwd)/build/tools ;;
     bench) packages="$packages redis-server etcd-server zookeeper libzookeeper-mt-dev valgrind" ;;
-    *) echo "tests/setup.sh: unknown group '$group'; use ci, tools or bench" >&2; exit 64 ;;
+    *) echo "tests/setup.sh: unknown group '$group'; use ci, tools, site or bench" >&2; exit 64 ;;
   esac
 done
 
