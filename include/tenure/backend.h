@@ -86,6 +86,8 @@ struct BackendFeatures {
   bool global_tokens = true;  // a token is also above those of all other names
 };
 
+// Runs the handles' commands, wherever the state lives.
+//
 // Thread-safe. `done` runs exactly once, on the Loop's thread, or inside Call if the state machine
 // is in this process. No method blocks.
 class Backend {

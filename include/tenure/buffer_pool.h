@@ -12,6 +12,8 @@
 
 namespace tenure {
 
+// Saves allocations in the parsers of wire.h.
+//
 // The pool keeps at most kCountMax buffers, about a megabyte in total. Not thread-safe.
 class BufferPool {
  public:

@@ -61,29 +61,29 @@ void tenure_bytes_free(tenure_bytes* bytes);
 
 // ---- Errors (errors.h)
 
-// The numbers are those of gRPC and Abseil.
+// The result of a call. The numbers are those of gRPC and Abseil. There are three kinds of error:
+//   refused     Nothing happened, and the same call fails until something changes
+//   retry-safe  Nothing happened, so try again
+//   uncertain   The call may have taken effect
 typedef int tenure_code;
 enum {
   TENURE_OK = 0,
-  // Refused: nothing happened, and the same call fails until something changes.
-  TENURE_CANCELLED = 1,
-  TENURE_INVALID_ARGUMENT = 3,
-  TENURE_NOT_FOUND = 5,
-  TENURE_ALREADY_EXISTS = 6,
-  TENURE_PERMISSION_DENIED = 7,
-  TENURE_FAILED_PRECONDITION = 9,
-  TENURE_ABORTED = 10,
-  TENURE_OUT_OF_RANGE = 11,
-  TENURE_UNIMPLEMENTED = 12,
-  TENURE_UNAUTHENTICATED = 16,
-  // Retry-safe: nothing happened, so try again.
-  TENURE_RESOURCE_EXHAUSTED = 8,
-  TENURE_UNAVAILABLE = 14,
-  // Uncertain: the call may have taken effect.
-  TENURE_UNKNOWN = 2,
-  TENURE_DEADLINE_EXCEEDED = 4,
-  TENURE_INTERNAL = 13,
-  TENURE_DATA_LOSS = 15
+  TENURE_CANCELLED = 1,            // refused
+  TENURE_INVALID_ARGUMENT = 3,     // refused
+  TENURE_NOT_FOUND = 5,            // refused
+  TENURE_ALREADY_EXISTS = 6,       // refused
+  TENURE_PERMISSION_DENIED = 7,    // refused
+  TENURE_FAILED_PRECONDITION = 9,  // refused
+  TENURE_ABORTED = 10,             // refused
+  TENURE_OUT_OF_RANGE = 11,        // refused
+  TENURE_UNIMPLEMENTED = 12,       // refused
+  TENURE_UNAUTHENTICATED = 16,     // refused
+  TENURE_RESOURCE_EXHAUSTED = 8,   // retry-safe
+  TENURE_UNAVAILABLE = 14,         // retry-safe
+  TENURE_UNKNOWN = 2,              // uncertain
+  TENURE_DEADLINE_EXCEEDED = 4,    // uncertain
+  TENURE_INTERNAL = 13,            // uncertain
+  TENURE_DATA_LOSS = 15            // uncertain
 };
 
 typedef struct tenure_error tenure_error;
@@ -149,8 +149,8 @@ typedef struct tenure_open_options {
 } tenure_open_options;
 void tenure_open_options_init(tenure_open_options* options, size_t size);
 
-// Opens "tenure://host:7400,...?tls_ca=FILE&..." or "memory:". Returns at once, without waiting for
-// a cluster. Starts one thread. "etcd://" gives TENURE_UNIMPLEMENTED.
+// Opens "tenure://host:7400,...?tls_ca=FILE&...", "k8s://..." or "memory:". Returns at once,
+// without waiting for a cluster. Starts one thread. "etcd://" gives TENURE_UNIMPLEMENTED.
 tenure_code tenure_open(tenure_slice uri, const tenure_open_options* options,
                         tenure_coordinator** coordinator, tenure_error** error);
 
@@ -415,6 +415,7 @@ tenure_code tenure_partition_of(tenure_slice key, uint32_t partitions, uint32_t*
 // Each function with `_start` begins the call of that name, and returns at once. It needs no
 // thread. When the call's signal has fired, check the call, and take its result.
 
+// A call that is under way, or its result.
 typedef struct tenure_call tenure_call;
 tenure_code tenure_lock_start(tenure_coordinator* coordinator, tenure_slice name,
                               const tenure_lock_options* options, tenure_call** call,

@@ -56,6 +56,8 @@ struct RecoverOptions {
   absl::Duration timeout = absl::Seconds(30);
 };
 
+// Gives you locks, elections and idempotency keys, and administers the cluster.
+//
 // Cheap to copy; all copies are one coordinator. Thread-safe.
 //
 // Handles can be destroyed in any order and on any thread, because each handle keeps alive what it
@@ -81,6 +83,12 @@ struct RecoverOptions {
 //
 // In a child of fork() all calls fail with kFailedPrecondition, and destructors release nothing.
 // The child can open a coordinator of its own.
+//
+// Most calls have two forms. The one with `done` runs it once, on the backend's Loop or inside the
+// call. `done` must not block. The blocking form fails on a Loop's thread.
+//
+// The calls that change the members (docs/operate/changing.md) return when the change is done, and
+// are safe to repeat. After kDeadlineExceeded the change may still happen.
 class Coordinator {
  public:
   Coordinator() = default;  // creates an empty handle, whose calls fail with kFailedPrecondition
@@ -89,8 +97,9 @@ class Coordinator {
 
   // Returns a handle for the lock `name`, in the implicit session (CoordinatorOptions::session).
   Mutex mutex(TextArg name) const;
-  // A lock that can be shared, and a semaphore with `total` permits, in the implicit session.
+  // A lock that can be shared, in the implicit session.
   SharedMutex shared_mutex(TextArg name) const;
+  // A semaphore with `total` permits, in the implicit session.
   Semaphore semaphore(TextArg name, std::uint64_t total) const;
   // Takes several locks in the implicit session, all or none, without deadlock (lock_set.h). Costs
   // one round trip if all are free. Errors are those of Mutex and SharedMutex, for any of the
@@ -136,9 +145,6 @@ class Coordinator {
 
   using StatusCallback = absl::AnyInvocable<void(absl::StatusOr<ClusterStatus>) &&>;
   // The cluster's members and state, as the answering member sees them. Works without a leader.
-  //
-  // For this call and all below: `done` runs once, on the backend's Loop or inside the call, and
-  // must not block. The blocking form fails on a Loop's thread.
   absl::StatusOr<ClusterStatus> Status(DurationArg timeout = absl::Seconds(5));
   void Status(DurationArg timeout, StatusCallback done);
   // OK if the cluster could grant a lock to this coordinator now. Otherwise kUnavailable, or
@@ -159,22 +165,21 @@ class Coordinator {
   //   kUnimplemented    A member still runs a program without machine version 3
   absl::Status InitCluster(DurationArg timeout = absl::Seconds(30));
   void InitCluster(DurationArg timeout, absl::AnyInvocable<void(absl::Status) &&> done);
-  // The next calls change the members (docs/operate/changing.md). Each returns when the change is
-  // done, and is safe to repeat. After kDeadlineExceeded the change may still happen.
-  //
   // Adds a member, which votes when it has caught up. First start that member with a list that
   // contains it.
   absl::StatusOr<ClusterStatus> AddMember(TextArg name, TextArg address,
                                           DurationArg timeout = absl::Seconds(30));
   void AddMember(TextArg name, TextArg address, DurationArg timeout, StatusCallback done);
   // Adds a member in place of `replaced`, which can be down. `replaced` stays a member until the
-  // new member has caught up. RemoveMember also works for a member that is down.
+  // new member has caught up.
   absl::StatusOr<ClusterStatus> ReplaceMember(TextArg replaced, TextArg name, TextArg address,
                                               DurationArg timeout = absl::Seconds(30));
   void ReplaceMember(TextArg replaced, TextArg name, TextArg address, DurationArg timeout,
                      StatusCallback done);
+  // Removes a member, which can be down.
   absl::StatusOr<ClusterStatus> RemoveMember(TextArg name, DurationArg timeout = absl::Seconds(30));
   void RemoveMember(TextArg name, DurationArg timeout, StatusCallback done);
+  // Returns when the member votes.
   absl::StatusOr<ClusterStatus> PromoteMember(TextArg name,
                                               DurationArg timeout = absl::Seconds(30));
   void PromoteMember(TextArg name, DurationArg timeout, StatusCallback done);
@@ -204,11 +209,12 @@ class Coordinator {
                          DurationArg timeout = absl::Seconds(5));
   void BreakLock(TextArg name, Revision token, TextArg reason, DurationArg timeout,
                  absl::AnyInvocable<void(absl::Status) &&> done);
-  // Like BreakLock, for the leader of an election (by its term) and for an attempt.
+  // Like BreakLock, for the leader of an election with the term `term`.
   absl::Status BreakLeadership(TextArg name, Revision term, TextArg reason,
                                DurationArg timeout = absl::Seconds(5));
   void BreakLeadership(TextArg name, Revision term, TextArg reason, DurationArg timeout,
                        absl::AnyInvocable<void(absl::Status) &&> done);
+  // Like BreakLock, for an attempt.
   absl::Status BreakAttempt(TextArg scope, TextArg key, Revision token, TextArg reason,
                             DurationArg timeout = absl::Seconds(5));
   void BreakAttempt(TextArg scope, TextArg key, Revision token, TextArg reason, DurationArg timeout,

@@ -277,6 +277,7 @@ class LockGuard : public Guard {
   internal::Owned<tenure_guard, tenure_guard_free> owned_;
 };
 
+// The right to carry out an idempotent operation.
 class Attempt : public Guard {
  public:
   explicit Attempt(tenure_attempt* owned) : Guard(tenure_attempt_guard(owned)), owned_(owned) {}
@@ -384,6 +385,8 @@ struct ReplicaOptions {
   std::function<void(int level, std::string_view line)> log = nullptr;
 };
 
+// Gives you locks, elections, idempotency keys and work groups.
+//
 // Cheap to copy; all copies are one coordinator. A replica's member stops with the last copy.
 class Coordinator {
  public:
@@ -549,7 +552,8 @@ class Coordinator {
   std::shared_ptr<tenure_coordinator> handle_;
 };
 
-// Opens "tenure://host:7400,..." or "memory:". Returns at once, without waiting for a cluster.
+// Opens "tenure://host:7400,...", "k8s://..." or "memory:". Returns at once, without waiting for a
+// cluster.
 inline Result<Coordinator> Open(std::string_view uri, const OpenOptions& options = {}) {
   tenure_open_options given;
   tenure_open_options_init(&given, sizeof(given));

@@ -40,6 +40,8 @@ struct ElectorOptions {
   std::function<void(const absl::Status&)> on_error = nullptr;
 };
 
+// Campaigns for as long as it lives, and runs your function in each of its terms.
+//
 // Thread-safe. Has two threads, and uses the coordinator's implicit session.
 class Elector {
  public:

@@ -197,7 +197,8 @@ struct Begun {
   StoredOutcome outcome;
 };
 
-// The records of one scope. Cheap to copy, thread-safe. Errors, besides those named at the calls:
+// The idempotent operations of one scope. Cheap to copy, thread-safe. Errors, besides those named
+// at the calls:
 //   kAlreadyExists       The key was begun with another fingerprint, so it belongs to another
 //                        operation
 //   kCancelled           `cancel` was stopped, or the backend was shut down

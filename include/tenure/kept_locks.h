@@ -36,6 +36,8 @@ struct KeptLockCounts {
   std::size_t idle = 0;       // kept locks that no caller has now; some may have been lost
 };
 
+// Keeps locks between their uses, so that the next use needs no network.
+//
 // A kept lock is an ordinary lock of the coordinator's implicit session, whose guard waits here.
 // Cheap to copy, thread-safe. The destructor of the last copy releases the kept locks in the
 // background. Guards may outlive it.

@@ -53,6 +53,8 @@ class LinkSink {
   virtual int timeout_factor() const { return 1; }
 };
 
+// A client's connection to one member.
+//
 // Created, used and destroyed on its Loop. No method may block.
 class Link {
  public:

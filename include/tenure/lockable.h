@@ -35,6 +35,8 @@ class LockError : public std::runtime_error {
   absl::Status status_;
 };
 
+// A Mutex for std::unique_lock and std::scoped_lock.
+//
 // Meets the standard's Lockable requirements. An object stores the guard of one holder. So it is
 // not thread-safe, except for lost(): give each thread its own object. It cannot be copied or
 // moved, like std::mutex.

@@ -40,6 +40,8 @@ class TimerHandle {
   absl::AnyInvocable<void() &&> cancel_;
 };
 
+// An event loop, which runs posted work and timers on one thread.
+//
 // Work runs on the Loop's thread in *turns*. A turn has four steps:
 //   1. It runs what is ready: sockets, due timers, and work posted by other threads.
 //   2. It runs the work posted meanwhile.

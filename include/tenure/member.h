@@ -60,6 +60,8 @@ class GroupLeadership {
   std::shared_ptr<LeadBoard> board_;
 };
 
+// One member of a cluster, which runs in this process.
+//
 // A member runs on its transport's Loop. With the http2 transport, a thread that blocks in a call
 // of a member's coordinator may run that Loop, and so all of the member's callbacks. Thread-safe.
 //

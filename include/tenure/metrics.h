@@ -27,6 +27,8 @@ struct MetricInfo {
 // locks or keys.
 using MetricLabels = std::map<std::string, std::string>;
 
+// Receives the metrics of members and clients, for a monitoring system.
+//
 // Tenure opens each series once, and then reports to it about once a second. It calls a sink from
 // several threads at once, and each series from one thread at a time. It destroys a series before
 // it releases the sink. No method may throw or call Tenure. All except Describe may run on a Loop,

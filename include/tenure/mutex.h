@@ -63,7 +63,7 @@ class LockGuard {
   // work can then make room. It stays fired if that waiter gives up. Its callbacks run like those
   // of lost(), and must not block.
   //
-  // It is only a hint, and never fires on etcd or under a leader of 0.2.0 (docs/use/locks.md,
+  // It is only a hint, and never fires on etcd or on Leases (docs/use/locks.md,
   // Making room for a waiter). The first call in a session costs one request in the background.
   std::stop_token contended() const;
   // OK while Valid() is true. Otherwise it says why not, and costs as little as Valid():

@@ -65,6 +65,8 @@ struct Readiness {
   std::string reason;
 };
 
+// One copy of a service, with its coordinator and perhaps a member.
+//
 // Every replica is a client of the listed members. A replica whose name is in the list also runs
 // that member. So calls and permissions work alike in all replicas, and a replica keeps its locks
 // if its own member fails or is removed.

@@ -64,8 +64,9 @@ struct SessionOptions {
   std::stop_token cancel = {};
 };
 
-// A handle. All copies are the same session. Cheap to copy, thread-safe. The session ends with
-// Close, or when the last handle, mutex or guard that uses it is destroyed.
+// A handle for a lease that the client renews. All copies are the same session. Cheap to copy,
+// thread-safe. The session ends with Close, or when the last handle, mutex or guard that uses it is
+// destroyed.
 class Session {
  public:
   Session() = default;  // creates an empty handle, whose calls fail with kFailedPrecondition

@@ -48,6 +48,8 @@ struct DiskSpace {
   std::uint64_t own_bytes = 0;   // that it has taken, with the parts that it can use again
 };
 
+// Keeps a member's log, vote and snapshot.
+//
 // A member calls Open once, in Member::Start. It calls the other functions on its Loop. So a
 // storage has one caller at a time, but that may be another thread each time. Read and ReadSnapshot
 // block the Loop, so they must be quick: see PrefetchSnapshot. No function may throw.

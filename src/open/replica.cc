@@ -155,7 +155,8 @@ absl::StatusOr<Replica> StartReplica(ReplicaOptions options) {
   if (cluster.empty()) {
     return absl::InvalidArgumentError(
         "no cluster is set: set TENURE_CLUSTER to the members, as in "
-        "a=host:7400,b=host:7400,c=host:7400, or to memory: for this process alone");
+        "a=host:7400,b=host:7400,c=host:7400, to a URI such as tenure://host:7400 or "
+        "k8s://NAMESPACE/PREFIX, or to memory: for this process alone");
   }
   if (options.member.id.empty()) options.member.id = config::DefaultName(cluster);
   // A sink that is set once serves both the member and the client.

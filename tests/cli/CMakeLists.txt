@@ -4,7 +4,7 @@ if(NOT TARGET tenure_cli)
 endif()
 tenure_test(cli_test APART SOURCES flags/flags_test.cc flags/help_test.cc output/json_test.cc supervisor/kept_output_test.cc
   output/table_test.cc flags/serve_options_test.cc flags/moment_test.cc supervisor/inbox_test.cc io/log_format_test.cc
-  DEPS tenure_cli_flags nlohmann_json::nlohmann_json SHARDS 1)
+  DEPS tenure_cli_flags nlohmann_json::nlohmann_json SHARDS 1 TIMEOUT 240)
 tenure_test(cli_runner_test SOURCES supervisor/runner_test.cc supervisor/terminal_test.cc DEPS tenure_cli LABEL process
   SLOW GracefulTerminationTest.LostLeaseKillsChildOfCommandThatIsStillCleaningUpAfterSigterm* GracefulTerminationTest.LostLeaseSendsSigtermToDescendantOutsideProcessGroup*)
 

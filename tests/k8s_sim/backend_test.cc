@@ -160,10 +160,10 @@ TEST_F(K8sBackend, RetryAfterIsHonoured) {
 
 TEST_F(K8sBackend, MissingRightIsTheOneThatTheServerNames) {
   Let("b", "put", {.refusal = 403, .body = R"({"message": "User cannot update resource"})"});
-  EXPECT_THAT(b_.election("e").Campaign(), FailsWith(kDenied, "add the verb `update`"));
+  EXPECT_THAT(b_.election("e").Campaign(), FailsWith(kDenied, "allow `update`"));
   const auto held = Campaign(a_);
   Let("b", "watch", {.refusal = 403, .body = R"({"message": "User cannot watch resource"})"});
-  EXPECT_THAT(b_.election("e").Campaign(), FailsWith(kDenied, "add the verb `watch`"));
+  EXPECT_THAT(b_.election("e").Campaign(), FailsWith(kDenied, "allow `watch`"));
   Let("b", "get", {.refusal = 403, .body = R"({"message": "exceeded quota"})"});
   EXPECT_THAT(b_.election("e").Leader().status().message(), ::testing::StartsWith("cannot get"));
 }

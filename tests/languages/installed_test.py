@@ -37,6 +37,10 @@ def run(command, **options):
     return done.stdout
 
 
+def commands_of(page):
+    return (ROOT / f'docs/use/{page}.md').read_text().partition('```sh\n')[2].partition('```')[0]
+
+
 def setUpModule():
     global scratch, python
     scratch = unittest.enterModuleContext(tempfile.TemporaryDirectory())
@@ -49,9 +53,9 @@ def setUpModule():
                       PATH=f'{scratch}/prefix/bin:{os.environ["PATH"]}')
     # Debian's Python has pip, setuptools and gunicorn, so no index is needed.
     python = f'{scratch}/venv/bin/python'
-    shutil.copytree(ROOT / 'src/python', 'package')
+    shutil.copytree(ROOT / 'src/python', 'src/python')
     run(f'/usr/bin/python3 -m venv --system-site-packages --without-pip venv && '
-        f'{python} -m pip install --no-index --no-build-isolation ./package')
+        f'{python} -m {commands_of("python").strip()} --no-index --no-build-isolation')
 
 
 class Counter:
@@ -160,18 +164,19 @@ class Installed(unittest.TestCase):
         pages = (ROOT / 'docs/use/c.md').read_text() + (ROOT / 'docs/use/python.md').read_text()
         blocks = re.findall(r'^```(c|cpp|python)\n(.*?)^```', pages, re.M | re.S)
         self.assertEqual(len(blocks), 8)
-        compilers = {'c': ['cc -std=c99'], 'cpp': ['c++ -std=c++17'], 'python': [None]}
+        in_c, in_cxx = commands_of('c').splitlines()
+        compilers = {'c': [in_c], 'cpp': [in_cxx], 'python': [None]}
         if os.path.exists('/usr/include/c++/v1/string'):
-            compilers['cpp'].append('clang++ -std=c++17 -stdlib=libc++ -fno-exceptions')
+            compilers['cpp'].append(in_cxx.replace('c++', 'clang++ -stdlib=libc++ -fno-exceptions', 1))
         else:
             print('skipped: libc++ is not installed')
         for language, code in blocks:
             for compiler in compilers[language]:
                 with self.subTest(compiler=compiler, code=code[:300]):
-                    source = pathlib.Path(f'page.{language}')
+                    source = pathlib.Path(f'app.{language}'.replace('cpp', 'cc'))
                     source.write_text(code.replace('tenure://127.0.0.1:7400', self.cluster.uri))
                     if compiler:
-                        run(f'{compiler} {STRICT} {source} $(pkg-config --cflags --libs tenure-c) -o page')
+                        run(f'{compiler} {STRICT} -o page')
                     program = self.start(['./page'] if compiler else [python, source], stdout=subprocess.PIPE,
                                          text=True, env={**os.environ, 'TENURE_CLUSTER': self.cluster.uri})
                     if 'SIGTERM' in code:

@@ -108,7 +108,7 @@ TEST_F(ScalingTest, InitThatIsResentDoesNotEndTheWaitOfTheNextCluster) {
   for (int i = 0; i < 3; ++i) Kill(i);
   for (int i = 0; i < 3; ++i) Start(i);
   ASSERT_TRUE(world_.RunUntil([&] { return init.has_value(); }, absl::Minutes(1)));
-  EXPECT_THAT(init->ToString(), Says("which is gone"));
+  EXPECT_THAT(init->ToString(), Says("this member is of another one"));
   EXPECT_THAT(StatusOf(0).not_ready, Says("grants nothing"));
 }
 

@@ -11,7 +11,9 @@ trap 'rm -rf "$scratch"' EXIT
 . "$here/common.sh"
 
 command -v dpkg-deb >/dev/null || { echo "skipped: dpkg-deb is not installed"; exit 0; }
-(cd "$scratch" && quietly cpack -G DEB --config "$build/CPackConfig.cmake" -B "$scratch/packages")
+ln -s "$build" "$scratch/built"
+command=$(sed -n '/^cpack /{s|build/package|built|;s|-B build|-B packages|p}' "$here/../../docs/start/installing.md")
+(cd "$scratch" && quietly sh -c "${command:?the manual has no such command}")
 for package in "$scratch"/packages/*.deb; do
   echo "$(dpkg-deb -W --showformat='${Package} ${Version}, needs ${Depends}' "$package")"
   dpkg-deb -x "$package" "$scratch/root"

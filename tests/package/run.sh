@@ -98,19 +98,25 @@ quietly patch "$scratch/page/page.cc" "$scratch/page/mend"
 quietly cmake --build "$scratch/testing"
 quietly "$scratch/testing/page"
 
+mkdir -p "$scratch/clone/build"
+ln -s "$here/../../examples" "$scratch/clone"
+run_commands_of() (  # a page in docs/internals
+  cd "$scratch/clone"
+  commands=$(sed -n '/^```sh/,/^```$/p' "$here/../../docs/internals/$1.md" | grep -v '^`')
+  quietly env TMPDIR="$scratch" CMAKE_PREFIX_PATH="$prefix" CMAKE_GENERATOR=Ninja CXX="$compiler" \
+    CMAKE_CXX_COMPILER_LAUNCHER="$launcher" LDFLAGS="$fast_link" sh -ec "$commands"
+)
+
 echo "find_package, the transport of docs/internals/own_transport.md"
 example=$here/../../examples/own_transport
-consume own_transport -S "$example"
-quietly "$scratch/own_transport/check_contract"
-quietly "$scratch/own_transport/three_members"
+run_commands_of own_transport
 if awk '/^```/ { on = $0 == "```cpp"; next } on { $1 = $1; print }' "$here/../../docs/internals/own_transport.md" |
     grep -vxFf <(awk '{ $1 = $1; print }' "$example"/*.cc); then
   fail "docs/internals/own_transport.md has the lines above, which its example lacks"
 fi
 
 echo "find_package, examples/own_storage"
-consume own_storage -S "$here/../../examples/own_storage"
-quietly "$scratch/own_storage/check_file_storage" "$scratch/own_storage/data"
+run_commands_of own_storage
 
 if [ "$grpc" = ON ]; then
   echo "find_package, all parts"
@@ -171,9 +177,8 @@ if [ "$http2" = ON ] && [ "$sqlite" = ON ]; then
 fi
 if [ "$http2" = ON ] && [ "$sqlite" = ON ]; then
   # README's line. It has no quotes for the space in the prefix.
-  mkdir -p "$scratch/readme/build"
-  ln -s "$prefix" "$here/../../examples" "$scratch/readme"
-  (cd "$scratch/readme" && export PKG_CONFIG_PATH=$PWD/tenure${PKG_CONFIG_PATH#"$prefix"} &&
+  ln -s "$prefix" "$scratch/clone"
+  (cd "$scratch/clone" && export PKG_CONFIG_PATH=$PWD/tenure${PKG_CONFIG_PATH#"$prefix"} &&
     quietly sh -c "$(grep '^c++ ' "$here/../../README.md")" && TENURE_CLUSTER=memory: build/first_lock)
 fi
 if [ "$grpc" = ON ] && [ "$etcd" = ON ]; then

@@ -148,7 +148,7 @@ TEST_F(Leases, ProgramNamesItsTtlAndTheRightThatItLost) {
   const process::Result result = elect.Wait();
   EXPECT_EQ(result.status, 76);
   EXPECT_THAT(result.err, HasSubstr("leases of 5s; using that instead of --ttl"));
-  EXPECT_THAT(result.err, HasSubstr("to the Role"));
+  EXPECT_THAT(result.err, HasSubstr("its RoleBinding"));
 }
 
 TEST_F(Leases, DeletionEndsTheHoldAndTheLeaseStaysDeleted) {

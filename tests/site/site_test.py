@@ -94,13 +94,19 @@ class BrowserTest(unittest.TestCase):
         for folder in PICTURES:
             self.tab.screenshot(f'{folder}/{name}.png')
 
-    def test_search_finds_the_section_of_an_alert(self):
+    def search(self, word, target):
         self.open('index.html')
         self.until('!document.querySelector(".md-search-result__meta").textContent.includes("Initial")')
         self.tab.run('document.querySelector(".md-search__input").focus()')
-        self.tab.press(*'TenureDiskNearlyFull')
-        self.until('document.querySelector(".md-search-result a[href$=nearly-full]") != null')
-        self.photograph('search')
+        self.tab.press(*word)
+        self.until(f'document.querySelector(".md-search-result a[href*={target}]") != null')
+        self.photograph(word)
+
+    def test_search_finds_the_section_of_an_alert(self):
+        self.search('TenureDiskNearlyFull', 'nearly-full')
+
+    def test_search_finds_the_class_of_a_method(self):
+        self.search('BreakAttempt', '_1Coordinator')
 
     def test_no_page_is_wider_than_the_screen(self):
         for size in browser.DESKTOP, browser.PHONE:

@@ -27,8 +27,6 @@ spec:
           env:
             # Without a namespace, it is that of the pod.
             - {name: TENURE_CLUSTER, value: "k8s:///replica-"}
-          livenessProbe:
-            grpc: {port: 8080, service: liveness}
           resources:
             requests: {cpu: 10m, memory: 32Mi}
             limits: {memory: 128Mi}

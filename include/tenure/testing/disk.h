@@ -26,6 +26,8 @@ struct DiskOptions {
   absl::Duration latency_max = absl::ZeroDuration();
 };
 
+// A simulated disk.
+//
 // Each node has one disk. Writes complete in order, and writes that are due together complete
 // together. `done` runs on the node's loop, or inside Write if there is no latency. The disk of a
 // paused node keeps working, and the process gets the results when it resumes.

@@ -57,6 +57,8 @@ class ClientStream {
   virtual void Send(std::vector<ClientRequest> requests) = 0;
 };
 
+// A simulated network.
+//
 // An address is any string. A member's address is the one that was passed to Transport::Start. A
 // client's address is the name of its node.
 //

@@ -133,6 +133,7 @@ class VirtualNode {
   std::unique_ptr<NodeImpl> impl_;
 };
 
+// Simulated machines with their network, on virtual time.
 class World {
  public:
   explicit World(std::uint64_t seed);

@@ -150,7 +150,9 @@ absl::Duration Mirror::OnFailure(Verb verb, const absl::StatusOr<HttpResponse>& 
   // k8s.io/apiserver). A quota or a namespace that ends gives a 403 too.
   for (const char* const right : kVerbs) {
     if (code == 403 && absl::StrContains(said, absl::StrCat("cannot ", right, " resource")))
-      why = absl::StrCat("add the verb `", right, "` to the Role; ", why);
+      why = absl::StrCat(
+          "allow `", right,
+          "` on this Lease: check the Role's verbs and resourceNames, and its RoleBinding; ", why);
   }
   context_.trouble = absl::UnavailableError(why);
   Failures& failures = failures_[static_cast<int>(verb)];

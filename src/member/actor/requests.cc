@@ -194,8 +194,10 @@ void Requests::AdmitWrite(RequesterRef ref, ClientRequest& request) {
 bool Requests::AdmitInit(const RequestRef& asked, const InitCluster& init) {
   if (init.cluster != host_.cluster()) {
     Refuse(asked, Refusal::kInvalid,
-           absl::StrCat("this init was for cluster ", init.cluster.ToString(),
-                        ", which is gone. Its holders may still run, so let the new cluster wait"));
+           absl::StrCat(
+               "this init was for cluster ", init.cluster.ToString(),
+               ", but this member is of another one. If the first is gone, its holders may still "
+               "run, so let the new cluster wait. Otherwise give the endpoints of one cluster"));
     return false;
   }
   if (host_.applied() < core().term_start_index()) {

@@ -11,21 +11,35 @@ import subprocess
 import sys
 import tempfile
 from pathlib import Path
+from xml.etree import ElementTree
 
 HERE = Path(__file__).resolve().parent
 ROOT = HERE.parents[2]
 FENCE_OR_LINK = re.compile(r'^ *```.*?^ *```|(?<=\]\()([^)#:\s]+)(?=[#)])', re.M | re.S)
 
 
-def doxygen_pages(site: Path) -> dict[Path, Path]:
-    """Writes the reference, and returns the page of each header."""
+def write_reference(site: Path) -> ElementTree.Element:
+    """Returns Doxygen's list of the headers and classes, with their members."""
     with tempfile.TemporaryDirectory() as scratch:
         tags = Path(scratch, 'tags')
         settings = (HERE / 'Doxyfile').read_text() + f'OUTPUT_DIRECTORY = "{site}"\nGENERATE_TAGFILE = "{tags}"\n'
         subprocess.run(['doxygen', '-'], input=settings, text=True, cwd=ROOT, check=True)
-        files = re.findall(r'"file">\s*<name>(.*)</name>\s*<path>(.*)</path>\s*<filename>(.*)</filename>',
-                           tags.read_text())
-    return {ROOT / folder / name: ROOT / 'api' / Path(page).with_suffix('.html') for name, folder, page in files}
+        return ElementTree.parse(tags).getroot()
+
+
+def page_of(entry: ElementTree.Element) -> Path:
+    return 'api' / Path(entry.findtext('filename', '')).with_suffix('.html')
+
+
+def add_to_search(site: Path, reference: ElementTree.Element) -> None:
+    """Lets the search of the manual find each page of the reference, by its name and those of its members."""
+    file = site / 'search/search_index.json'
+    index = json.loads(file.read_text())
+    for entry in reference.iterfind('compound[member]'):
+        names = dict.fromkeys(name.text or '' for name in entry.iterfind('member/name'))
+        index['docs'].append({'location': str(page_of(entry)), 'text': ' '.join(names),
+                              'title': f'{entry.get("kind")} {entry.findtext("name", "").removeprefix("tenure::")}'})
+    file.write_text(json.dumps(index))
 
 
 class Stage:
@@ -91,11 +105,15 @@ def build(site: Path) -> None:
         folder = Path(scratch, 'pages')
         folder.mkdir()
         shutil.copy(HERE / 'manual.css', folder)
-        Stage(folder, doxygen_pages(folder)).add(ROOT / 'README.md')
+        reference = write_reference(folder)
+        headers = {ROOT / each.findtext('path', '') / each.findtext('name', ''): ROOT / page_of(each)
+                   for each in reference.iterfind('compound[@kind="file"]')}
+        Stage(folder, headers).add(ROOT / 'README.md')
         settings = Path(scratch, 'mkdocs.yml')
         settings.write_text(f'{(HERE / "mkdocs.yml").read_text()}docs_dir: pages\nnav: {json.dumps(menu())}\n')
         subprocess.run([sys.executable, '-m', 'mkdocs', 'build', '--quiet', '--strict', '-f', settings, '-d', site],
                        check=True)
+    add_to_search(site, reference)
     print(f'The site is in {site}')
 
 
