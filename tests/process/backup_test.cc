@@ -101,7 +101,7 @@ TEST_F(BackupTest, CommandsOfTheManualBackUpAndRestoreACluster) {
 
                   {{"/var/lib/tenure", cluster.data(0)},
                    {"n1=10.0.0.1:7400,n2=10.0.0.2:7400,n3=10.0.0.3:7400", ListOf(cluster)},
-                   {"--endpoints=10.0.0.1:7400", "--endpoints=" + cluster.endpoint(0)}}),
+                   {"--endpoints=10.0.0.1:7400", "--endpoints=" + cluster.address(0)}}),
               cluster.endpoints());
     EXPECT_EQ(result.status, 0) << parts[block + 1] << result.err;
     return result;
