@@ -3,6 +3,7 @@
 #include <grpcpp/grpcpp.h>
 
 #include <algorithm>
+#include <atomic>
 #include <memory>
 #include <string>
 #include <vector>
@@ -21,12 +22,12 @@
 
 namespace {
 
-std::vector<std::string> charged_keys;
+std::atomic<int> cards_charged = 0;
 
 grpc::Status ChargeCard(const payments::ChargeRequest& /*request*/, const std::string& key,
                         payments::ChargeReply* reply) {
-  charged_keys.push_back(key);
-  reply->set_receipt("receipt 1");
+  ++cards_charged;
+  reply->set_receipt("for " + key);
   return grpc::Status::OK;
 }
 
@@ -154,6 +155,7 @@ TEST(ManualFragment, PaymentEndpointChargesOnceAndStopsWithItsMember) {
       Member::Start({.id = "n1", .cluster = "n1=a:1", .assert_new = true}, network->NewTransport(),
                     NewMemoryStorage())
           .value();
+  cards_charged = 0;
   PaymentService service(member->coordinator());
   const std::unique_ptr<::grpc::Server> server =
       ::grpc::ServerBuilder().RegisterService(&service).BuildAndStart();
@@ -165,9 +167,9 @@ TEST(ManualFragment, PaymentEndpointChargesOnceAndStopsWithItsMember) {
     payments::ChargeReply reply;
     return stub->Charge(&context, {}, &reply).ok() ? reply.receipt() : "refused";
   };
-  EXPECT_EQ(pay(), "receipt 1");
-  EXPECT_EQ(pay(), "receipt 1");
-  EXPECT_THAT(charged_keys, ::testing::ElementsAre(order_id));
+  EXPECT_EQ(pay(), "for order-1");
+  EXPECT_EQ(pay(), "for order-1");
+  EXPECT_EQ(cards_charged, 1);
   const Mutex mutex = member->coordinator().mutex("a");
 #include "operate/operating_1.inc"
   stopped.IgnoreError();  // a sole member in memory reports that its state is gone
