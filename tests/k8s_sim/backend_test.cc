@@ -131,6 +131,17 @@ TEST_F(K8sBackend, ClaimThatLandsAfterItsWaitHoldsNothing) {
   EXPECT_OK(b_.election("e").Campaign({.wait = Seconds(0)}));
 }
 
+TEST_F(K8sBackend, CreationThatLandsAfterADeletionHoldsNothing) {
+  Let("a", "put", {.there = Seconds(9)});
+  const auto first = Campaign(a_);
+  server_.script = nullptr;
+  ASSERT_TRUE(world_.RunUntil([&] { return first->ok(); }, Seconds(8)));
+  ASSERT_OK((*first)->Resign());
+  server_.Delete("e");
+  ASSERT_TRUE(world_.RunUntil([&] { return !server_.Get("e").is_null(); }, Seconds(9)));
+  EXPECT_OK(b_.election("e").Campaign({.wait = Seconds(0)}));
+}
+
 TEST_F(K8sBackend, LostAnswersCostNoTerm) {
   int writes = 0;
   server_.script = [&](const Sent& sent) {
