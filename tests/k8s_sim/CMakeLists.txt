@@ -2,8 +2,6 @@
 if(NOT TARGET tenure_k8s_core OR NOT TARGET tenure_testing)
   return()
 endif()
-# With the address sanitizer, the simulation takes ten minutes. It then also reports a leak of the test kit, which
-# docs/internals/how_tested.md describes.
-tenure_test(k8s_sim_test APART SHARDS 2 TIMEOUT 240 PLAIN K8sSimulation.*
+tenure_test(k8s_sim_test APART SHARDS 2 TIMEOUT 240
   SOURCES backend_test.cc fake_server.cc go_candidate.cc lease_test.cc simulation_test.cc
   DEPS tenure_k8s_core tenure_backend_contract tenure_groups tenure_testing nlohmann_json::nlohmann_json)

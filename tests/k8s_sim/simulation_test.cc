@@ -13,6 +13,7 @@
 #include "gtest/gtest.h"
 #include "tests/k8s_sim/fake_server.h"
 #include "tests/k8s_sim/go_candidate.h"
+#include "tests/support/sanitized.h"
 
 namespace tenure::k8s {
 namespace {
@@ -261,7 +262,7 @@ class Simulation {
 };
 
 TEST(K8sSimulation, FindsNoTwoLeadersAndNoFallingTerm) {
-  int first = 1, count = 60, terms = 0;
+  int first = 1, count = testing::kSanitized ? 4 : 60, terms = 0;
   if (const char* const seeds = std::getenv("TENURE_K8S_SEEDS")) {
     ASSERT_EQ(std::sscanf(seeds, "%d,%d", &first, &count), 2);
   }

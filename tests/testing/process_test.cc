@@ -168,6 +168,36 @@ TEST(SimulatedProcessTest, CallsOfKilledProcessFailWithCancelledAndItsLockIsFree
   EXPECT_GT(world.now() - killed, absl::Seconds(5));
 }
 
+TEST(SimulatedProcessTest, ChangeWithoutAnswerKeepsNothingOfAKilledProcess) {
+  for (const bool killed_first : {false, true}) {
+    for (const bool is_release : {false, true}) {
+      SCOPED_TRACE(absl::StrCat("killed first: ", killed_first, ", release: ", is_release));
+      World world(4);
+      const Members cluster(world);
+      VirtualNode& node = world.AddNode("a");
+      std::weak_ptr<int> of_callback;
+      {
+        absl::StatusOr<Coordinator> coordinator = node.Open(Members::kUri);
+        absl::StatusOr<LockGuard> held = coordinator->mutex("a").Lock();
+        absl::StatusOr<Begun> begun = coordinator->idempotency("s").Begin("key", "");
+        ASSERT_OK(held);
+        ASSERT_OK(begun);
+        auto owned = std::make_shared<int>();
+        of_callback = owned;
+        const auto done = [owned = std::move(owned)](const absl::Status& /*any*/) {};
+        if (killed_first) node.Kill();
+        if (is_release) {
+          held->Unlock(absl::Seconds(5), done);
+        } else {
+          begun->attempt.Complete("outcome", absl::Seconds(5), done);
+        }
+        node.Kill();
+      }
+      EXPECT_TRUE(of_callback.expired());
+    }
+  }
+}
+
 TEST(SimulatedProcessTest, DestroyingGuardAndCoordinatorFreesTheLockAtOnce) {
   World world(5);
   const Members cluster(world);

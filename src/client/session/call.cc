@@ -96,12 +96,9 @@ absl::Duration Call::PrepareToWait(absl::Duration try_timeout) {
 }
 
 void Call::End(const SessionPtr& session, absl::StatusOr<Reply>& answer, bool caller_notified) {
-  SessionPtr kept =
-      caller_notified ? nullptr : std::move(kept_session_);  // else a PendingCancel may need it
-  if (keeps_ == Keeps::kUntilAnswered) {
-    kept = session_.lock();
-    keeping_timer_.Cancel();
-  }
+  // After the timeout of a redundant change, its PendingCancel lets the session go.
+  const bool ends_keeping = keeps_ == Keeps::kUntilAnswered || !caller_notified;
+  const SessionPtr kept = ends_keeping ? std::move(kept_session_) : nullptr;
   if (outcome_) std::exchange(outcome_, nullptr)(session, answer);
   if (caller_notified) return;
   if (answer.ok() && answer->code != ReplyCode::kOk) answer = RefusalStatus(operation(), *answer);
@@ -200,7 +197,8 @@ void PendingCancel::Limit(const std::shared_ptr<PendingCancel>& pending_cancel,
 
 void PendingCancel::NotifyCaller() {
   if (caller_notified_.exchange(true)) return;
-  const SessionPtr kept = std::move(call_->kept_session_);
+  const SessionPtr kept =
+      call_->keeps_ == Call::Keeps::kUntilNotified ? std::move(call_->kept_session_) : nullptr;
   call_->CountAnswer(answer_);
   call_->NotifyCaller(nullptr, answer_);
 }

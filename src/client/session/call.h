@@ -112,6 +112,12 @@ class Call {
   };
   static Keeps KeepsFor(const Operation& operation, bool has_caller);
 
+  // Whether a call that is still in its session keeps it alive. Requires the session's mutex.
+  bool KeepsSession() const {
+    return keeps_ == Keeps::kUntilAnswered ||
+           (keeps_ == Keeps::kUntilNotified && !caller_notified_);
+  }
+
   void CountAnswer(const absl::StatusOr<Reply>& answer);
 
   Sequence sequence() const { return command_.sequence; }
@@ -169,8 +175,9 @@ class Call {
   std::weak_ptr<PendingCancel> pending_cancel_;  // set after a timeout or a cancel
 
   std::atomic<bool> late_grant_released_{false};
-  SessionPtr kept_session_;    // keeps the session alive, for Keeps::kUntilNotified
-  TimerHandle keeping_timer_;  // for kUntilAnswered; never fires, but its callback owns the session
+  // Keeps the session alive, as keeps_ says. The session's mutex guards it for as long as the call
+  // keeps the session. It then belongs to the thread that has removed or claimed the call.
+  SessionPtr kept_session_;
   Outcome outcome_;
   StopHook on_stop_;  // watches the cancel token; only SessionCore::Start and ~Call touch it
 };

@@ -69,6 +69,7 @@ SessionCore::~SessionCore() { End(Cause::kClosed, ClosedStatus()); }
 
 void SessionCore::Open(OpenDone done) {
   if (absl::Status valid = CheckDurations(options_); !valid.ok()) return std::move(done)(valid);
+  WatchLoop();
   const absl::Duration timeout = options_.open_timeout;
   {
     const std::lock_guard lock(mutex_);

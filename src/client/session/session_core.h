@@ -173,6 +173,8 @@ class SessionCore : public std::enable_shared_from_this<SessionCore> {
   void WatchDeadline(Instant deadline);     // under mutex_
   void SetTimer(const CallPtr& call);       // under mutex_
   void SetTimers();
+  void WatchLoop();
+  void OnLoopStopped();  // from now on, no call keeps the session alive
   static void StopWaitingIfAlive(const std::weak_ptr<Call>& weak, bool cancelled);
   // Gives the call the next sequence number, releases `lock`, and passes the call to the backend.
   void Send(const SessionPtr& self, const CallPtr& call, std::unique_lock<AdaptiveMutex>& lock);
@@ -203,6 +205,7 @@ class SessionCore : public std::enable_shared_from_this<SessionCore> {
   std::atomic<std::int64_t> round_trip_ns_{0};  // of the last renewal or the opening
   std::stop_source lost_;
   std::stop_source ended_;
+  TimerHandle loop_watch_;  // never fires: see WatchLoop()
 
   mutable AdaptiveMutex mutex_;
   std::vector<std::shared_ptr<Watcher>> watchers_;
@@ -226,6 +229,7 @@ class SessionCore : public std::enable_shared_from_this<SessionCore> {
   std::array<std::deque<CallPtr>, 2> held_back_;
   std::atomic<bool> holds_back_{false};
   bool sends_held_back_ = false;
+  bool loop_stopped_ = false;
   bool asked_for_delay_ = false;  // some request of this session had a lock_delay
   GrantList grants_;
 

@@ -4,6 +4,7 @@
 #include <utility>
 #include <variant>
 
+#include "absl/cleanup/cleanup.h"
 #include "absl/strings/str_cat.h"
 #include "base/require.h"
 #include "client/errors/describe.h"
@@ -56,15 +57,12 @@ void SessionCore::Start(const CallPtr& call, std::stop_token cancel) {
   }
   Require(!std::exchange(call->started_, true), "a call is started once");
   call->session_ = self;
-  if (call->keeps_ == Call::Keeps::kUntilNotified) call->kept_session_ = self;
-  if (call->keeps_ == Call::Keeps::kUntilAnswered) {
-    call->keeping_timer_ = loop().At(Instant::InfiniteFuture(), [self] {});
-  }
   const absl::Duration timeout = call->caller_notified_
                                      ? absl::InfiniteDuration()
                                      : call->PrepareToWait(PlusRoundTrips(kTryTimeout));
   if (timeout != absl::InfiniteDuration()) call->deadline_ = loop().Now() + timeout;
   std::unique_lock<AdaptiveMutex> lock(mutex_);
+  if (call->KeepsSession() && !loop_stopped_) call->kept_session_ = self;
   std::deque<CallPtr>& before = held_back_[call->is_reserved_ ? 1 : 0];
   absl::Status refused;
   if (!usable() || MustExpireForLockDelay()) {
@@ -91,6 +89,26 @@ void SessionCore::Start(const CallPtr& call, std::stop_token cancel) {
   if (!cancel.stop_possible()) return;
   call->on_stop_ = StopHook(std::move(cancel), [weak = std::weak_ptr<Call>(call)] {
     StopWaitingIfAlive(weak, /*cancelled=*/true);
+  });
+}
+
+// A Loop that stops destroys the work of its timers. It then answers no call, so a call that kept
+// its session would do so forever.
+void SessionCore::WatchLoop() {
+  absl::Cleanup on_destruction = [weak = weak_from_this()] {
+    if (const SessionPtr self = weak.lock()) self->OnLoopStopped();
+  };
+  loop_watch_ = loop().At(Instant::InfiniteFuture(), [kept = std::move(on_destruction)] {});
+}
+
+void SessionCore::OnLoopStopped() {
+  const auto let_go = [](const CallPtr& call) {
+    if (call->KeepsSession()) call->kept_session_ = nullptr;  // the caller has another reference
+  };
+  Locked([&] {
+    loop_stopped_ = true;
+    calls_.ForEach(let_go);
+    for (const std::deque<CallPtr>& queue : held_back_) std::ranges::for_each(queue, let_go);
   });
 }
 
