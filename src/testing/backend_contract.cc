@@ -168,6 +168,7 @@ class BackendTrial {
     has(features_.lists, one_.ListLocks().status(), "ListLocks");
     has(features_.lists, one_.ObservePrefix(name_).Next(timeout_).status(), "ObservePrefix");
     has(features_.breaks, one_.BreakLock(name_ + "-b", 1, "test"), "BreakLock");
+    has(features_.members, one_.ListQuotas(timeout_).status(), "ListQuotas");
   }
 
   void Order() {

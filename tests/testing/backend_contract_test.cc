@@ -16,8 +16,9 @@ namespace {
 // Changes each command on its way to a sound backend.
 class Faulty final : public Backend {
  public:
-  Faulty(std::shared_ptr<Backend> sound, std::function<void(Command&)> spoil)
-      : sound_(std::move(sound)), spoil_(std::move(spoil)) {}
+  Faulty(std::shared_ptr<Backend> sound, std::function<void(Command&)> spoil,
+         BackendFeatures stated)
+      : sound_(std::move(sound)), spoil_(std::move(spoil)), stated_(stated) {}
 
   void Call(Command command, CallOptions options, Done done) override {
     spoil_(command);
@@ -29,23 +30,27 @@ class Faulty final : public Backend {
   void Unlisten(SessionId session) override { sound_->Unlisten(session); }
   Loop& loop() override { return sound_->loop(); }
   void Shutdown() override { sound_->Shutdown(); }
+  BackendFeatures features() const override { return stated_; }
 
  private:
   const std::shared_ptr<Backend> sound_;
   const std::function<void(Command&)> spoil_;
+  const BackendFeatures stated_;
 };
 
 template <typename Spoiled>
-absl::Status CheckWith(void (*spoil)(Spoiled&)) {
+absl::Status CheckWith(void (*spoil)(Spoiled&), BackendFeatures stated = {}) {
   World world(1);
   const auto member =
       world.AddNode("n1").StartMember({.id = "n1", .cluster = "n1=n1:1", .assert_new = true});
   VirtualNode& clients = world.AddNode("clients");
   const auto connect = [&] {
     return std::make_shared<Faulty>(
-        clients.Open("tenure://n1:1")->backend(), [spoil](Command& command) {
+        clients.Open("tenure://n1:1")->backend(),
+        [spoil](Command& command) {
           if (auto* const operation = std::get_if<Spoiled>(&command.operation)) spoil(*operation);
-        });
+        },
+        stated);
   };
   return Summary(CheckBackend({.connect = connect}));
 }
@@ -69,6 +74,7 @@ TEST(BackendContract, NamesTheBrokenRule) {
               breaks("B4"));
   EXPECT_THAT(CheckWith<RenewSession>([](RenewSession& one) { one.attempt = 0; }), breaks("B8"));
   EXPECT_THAT(CheckWith<Proclaim>([](Proclaim& one) { one.value = "a"; }), breaks("B9"));
+  EXPECT_THAT(CheckWith<Proclaim>([](Proclaim&) {}, {.members = false}), breaks("B10"));
 }
 
 TEST(BackendContract, RefusesATimeoutOfZeroOrLess) {
