@@ -21,6 +21,18 @@
 namespace tenure {
 namespace {
 
+// An error suggests only the stores that this library can open.
+#ifdef TENURE_WITH_ETCD
+constexpr char kEtcdForm[] = "etcd://host:port,host:port,.../PREFIX";
+#else
+constexpr char kEtcdForm[] = "";
+#endif
+#ifdef TENURE_WITH_K8S
+constexpr char kK8sForm[] = "k8s://NAMESPACE/PREFIX";
+#else
+constexpr char kK8sForm[] = "";
+#endif
+
 // NOLINTBEGIN(performance-unnecessary-value-param): only a build with the part moves from `client`
 absl::StatusOr<Coordinator> OpenEtcd([[maybe_unused]] absl::string_view uri,
                                      ConnectOptions client) {
@@ -66,8 +78,8 @@ struct Schemes {
   }
 
   std::mutex mutex;
-  std::list<Scheme> all = {{"etcd", "etcd", "etcd://host:port,host:port,.../PREFIX", OpenEtcd},
-                           {"k8s", "Kubernetes", "k8s://NAMESPACE/PREFIX", OpenK8s}};
+  std::list<Scheme> all = {{"etcd", "etcd", kEtcdForm, OpenEtcd},
+                           {"k8s", "Kubernetes", kK8sForm, OpenK8s}};
 };
 
 }  // namespace
@@ -112,7 +124,9 @@ std::string FormsOfSchemes() {
   Schemes& schemes = Schemes::OfProcess();
   const std::lock_guard lock(schemes.mutex);
   std::string forms;
-  for (const Scheme& scheme : schemes.all) absl::StrAppend(&forms, " or ", scheme.form);
+  for (const Scheme& scheme : schemes.all) {
+    if (!scheme.form.empty()) absl::StrAppend(&forms, " or ", scheme.form);
+  }
   return forms;
 }
 

@@ -98,7 +98,7 @@ class Locks(OnMemory):
         self.assertRaises(tenure.InvalidArgument, self.c.lock, 'x', wait=float('nan'))
         self.assertRaises(tenure.InvalidArgument, self.c.lock('x', wait=-0.0001).acquire)
         self.assertRaises(tenure.InvalidArgument, self.c.elector, 'x', priority=2**32)
-        self.assertRaises(tenure.InvalidArgument, tenure.open, 'redis://x')
+        self.assertRaisesRegex(tenure.InvalidArgument, '^(?!.*etcd).*tenure://', tenure.open, 'redis://x')
         self.assertRaisesRegex(tenure.Unimplemented, 'C library', tenure.open, 'etcd://127.0.0.1:1')
         self.assertRaisesRegex(tenure.InvalidArgument, 'no setting', tenure.start_replica, {'clutser': 'memory:'})
 
