@@ -22,7 +22,7 @@ class CampaignRules::TroubleWatch : public std::enable_shared_from_this<TroubleW
     looks_in_trouble_ = trouble.ok() ? 0 : std::min(looks_in_trouble_ + 1, 3);
     if (looks_in_trouble_ == 2) {
       reporter_->Report(absl::UnavailableError(absl::StrCat(
-          "a request has failed, and the candidate keeps trying:  ", trouble.message())));
+          "a request has failed, and the candidate keeps trying: ", trouble.message())));
     }
     if (looks_ < 3 && ++looks_ == 3 && trouble.ok()) AskWhetherItGrants();
     Loop& loop = backend_->loop();

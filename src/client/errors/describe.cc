@@ -143,8 +143,8 @@ absl::Status RefusalStatus(const Reply& reply) {
     case ReplyCode::kOk:
       return absl::InternalError("the cluster's reply has the wrong type for this command");
     case ReplyCode::kSessionEnded:
-      return WithOwnershipLost(absl::FailedPreconditionError(
-          absl::StrCat(reply.message, "; further calls need a new session")));
+      return WithOwnershipLost(
+          absl::FailedPreconditionError(absl::StrCat(reply.message, kNeedsNewSession)));
     case ReplyCode::kWrongKey:
       return absl::PermissionDeniedError(reply.message);
     case ReplyCode::kInvalid:

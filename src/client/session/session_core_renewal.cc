@@ -48,7 +48,7 @@ absl::Status SessionCore::WhyOver() const {
   return WithOwnershipLost(absl::FailedPreconditionError(
       absl::StrCat("session ", id(), " was lost: its lease expired before a renewal was answered",
                    renewal_refusal_.ok() ? "" : absl::StrCat(" (", renewal_refusal_.message(), ")"),
-                   "; further calls need a new session", DescribeStall())));
+                   kNeedsNewSession, DescribeStall())));
 }
 
 std::string SessionCore::DescribeStall() const {
