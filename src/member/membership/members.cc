@@ -177,9 +177,13 @@ void Members::OnMoved(const raft::Server& member) {
   if (known == nullptr) {
     // The configuration lacks this incarnation, for example because the member restarted without
     // data. Followers answer its Hellos too, so they keep its address as a fallback.
-    if (MayMove(book_.Of(member.id.name).address, member.address) &&
-        book_.AddLast(member.id.name, member.address))
-      UpdatePeers();
+    if (!MayMove(book_.Of(member.id.name).address, member.address)) return;
+    if (book_.AddLast(member.id.name, member.address)) UpdatePeers();
+    // No transport tries a fallback while another cluster's member of that name has the first
+    // address. Only the leader can tell that from a duplicate process, and it may be missing from
+    // the sender's list. A summons gives it the address.
+    if (!leading() && !leader().empty() && HasName(member.id.name))
+      host_.ExecuteBootstrap(host_.bootstrap().Summon(Now(), book_.Of(leader().name)));
     return;
   }
   if (core().lost(member.id) || !MayMove(known->address, member.address)) return;
@@ -203,6 +207,12 @@ void Members::OnMoved(const raft::Server& member) {
 void Members::OnHint(const Peer& peer) {
   if (MayMove(book_.Of(peer.name).address, peer.address) && book_.AddLast(peer.name, peer.address))
     UpdatePeers();
+  if (!leading()) return;
+  const raft::Server* newest = FindName(core().configuration().learners, peer.name);
+  if (newest == nullptr) newest = FindName(core().configuration().voters, peer.name);
+  if (newest == nullptr || Answers(newest->id) || !MayMove(newest->address, peer.address)) return;
+  if (book_.AddFirst(peer.name, peer.address)) UpdatePeers();
+  host_.ExecuteBootstrap(host_.bootstrap().Summon(Now(), peer));
 }
 
 void Members::OnLost(const MemberId& who) {

@@ -65,7 +65,8 @@ class Members final : private Part {
   // Call when a member's Hello gives its own address. A leader writes a changed address into the
   // configuration.
   void OnMoved(const raft::Server& member);
-  // Call when a third member reports the address of `peer`. It is kept as a fallback.
+  // Call when a third member reports the address of `peer`. It is kept as a fallback. A leader
+  // summons a silent member at that address.
   void OnHint(const Peer& peer);
   // Call when a configuration is committed.
   void OnConfiguration(std::shared_ptr<const raft::Configuration> configuration);

@@ -70,6 +70,24 @@ TEST_P(ShortLists, MemberRestartedWithoutDataFindsAnUnlistedLeader) {
   EXPECT_EQ(cluster_->Leader(), fourth_);
 }
 
+// The listed members answer to the old address, because a member of the right name is there.
+TEST_P(ShortLists, MovedMemberFindsAnUnlistedLeaderAlthoughANamesakeHasItsOldAddress) {
+  ASSERT_NO_FATAL_FAILURE(TransferTo(fourth_));
+  cluster_->Kill(0);
+  cluster_->machine(0).disk().Wipe();
+  const auto namesake = world_.AddNode("namesake")
+                            .StartMember({.id = "n1", .cluster = "n1=n1:1", .assert_new = true});
+  ASSERT_TRUE(namesake.ok()) << namesake.status();
+  cluster_->Move(0);
+  cluster_->options().change = [](MemberOptions& member) {
+    member.cluster = "n1=n1:2,n2=n2:1,n3=n3:1";
+  };
+  cluster_->Start(0);
+  EXPECT_TRUE(world_.RunUntil([&] { return IsVoter(0); }, absl::Seconds(20)))
+      << cluster_->Status(0).message;
+  EXPECT_EQ(cluster_->Leader(), fourth_);
+}
+
 // The member is removed, and added again without data and with its old list.
 TEST_P(ShortLists, MemberThatIsAddedAgainFindsAnUnlistedLeader) {
   ASSERT_NO_FATAL_FAILURE(TransferTo(fourth_));
