@@ -30,6 +30,7 @@ Member::Member(Scene& scene, Members& all, int number)
     : program_(scene.plan.program),
       scene_(scene),
       all_(all),
+      number_(number),
       name_(all.name(number)),
       has_disk_(scene.plan.HasDisk(number)) {
   testing::NodeOptions options;
@@ -129,12 +130,7 @@ class Member::ObservedStorage final : public Storage {
     return under_->Read(first, last, max_bytes);
   }
   absl::StatusOr<raft::Payload> ReadSnapshot(Index index, std::uint64_t offset) override {
-    // Injects the planned damage, unless this process is about to end. In that case damage could
-    // make both this member and the receiver of its snapshot lose their data.
-    if (member_.rots_when_read_ && !member_.kill_pending_ && !member_.full_) {
-      member_.rots_when_read_ = false;
-      member_.unreadable_ = index;
-    }
+    if (member_.rots_when_read_) member_.RotIfSurvivable(index);
     if (member_.unreadable_ != 0 && index == member_.unreadable_) {
       member_.scene_.marks.Visit("damaged snapshot read");
       return absl::DataLossError("its snapshot is damaged");
@@ -453,6 +449,16 @@ void Member::Kill() {
   machine_->Resume();
   machine_->Kill();
   Destroy();
+}
+
+void Member::RotIfSurvivable(Index snapshot) {
+  // If this process is about to end, both it and the receiver of its snapshot could lose their
+  // data.
+  if (kill_pending_ || full_) return;
+  const Index before = std::exchange(unreadable_, snapshot);
+  // A leader takes another snapshot. A follower stops, and loses its data.
+  rots_when_read_ = (facts_ == nullptr || !facts_->leads) && !all_.MayKill(number_);
+  if (rots_when_read_) unreadable_ = before;
 }
 
 void Member::KillWithinTurn() {

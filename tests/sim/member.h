@@ -108,6 +108,8 @@ class Member final : public member::NodeObserver {
   // Kills the process in the middle of its loop's turn. The process's objects are destroyed after
   // the turn.
   void KillWithinTurn();
+  // Injects the damage that rots_when_read_ plans, unless the cluster could lose its majority.
+  void RotIfSurvivable(Index snapshot);
   absl::StatusOr<std::unique_ptr<member::Node>> Run();
   // Repairs a failed start as an operator would. Reports a violation if no fault explains it.
   void OnStartFailed(const absl::Status& why);
@@ -118,6 +120,7 @@ class Member final : public member::NodeObserver {
 
   Scene& scene_;
   Members& all_;
+  const int number_;
   const std::string name_;
   const bool has_disk_;
   bool upgrade_required_ = false;
