@@ -13,8 +13,8 @@ namespace tenure::groups_test {
 namespace {
 
 constexpr absl::Duration kDrainTimeout = absl::Seconds(2);
-// The bound of docs/use/groups.md, once the cluster has a leader: the TTL, the drain timeout and 3
-// s.
+// The bound of docs/use/groups.md, once the cluster has a leader: the TTL, the drain timeout and
+// 3 s.
 const absl::Duration kBound = kTtl + kDrainTimeout + absl::Seconds(3);
 
 class Faults {

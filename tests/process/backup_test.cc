@@ -98,7 +98,6 @@ TEST_F(BackupTest, CommandsOfTheManualBackUpAndRestoreACluster) {
     Result result =
         Shell(absl::StrReplaceAll(
                   parts[block + 1].substr(0, parts[block + 1].find("```")),
-
                   {{"/var/lib/tenure", cluster.data(0)},
                    {"n1=10.0.0.1:7400,n2=10.0.0.2:7400,n3=10.0.0.3:7400", ListOf(cluster)},
                    {"--endpoints=10.0.0.1:7400", "--endpoints=" + cluster.address(0)}}),
