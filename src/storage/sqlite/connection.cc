@@ -136,8 +136,9 @@ sqlite3_file* Connection::file() const {
 }
 
 absl::Status Connection::Error(int code) const {
-  const char* const reason =
-      connection_ == nullptr ? sqlite3_errstr(code) : sqlite3_errmsg(connection_.get());
+  // The connection does not know of an error in a direct call on a file.
+  const bool known = connection_ != nullptr && sqlite3_errcode(connection_.get()) == code;
+  const char* const reason = known ? sqlite3_errmsg(connection_.get()) : sqlite3_errstr(code);
   std::string what = absl::StrCat(file_, ": ", reason);
   const int error = connection_ == nullptr ? 0 : sqlite3_system_errno(connection_.get());
   if (error != 0) absl::StrAppend(&what, " (", std::strerror(error), ")");

@@ -84,6 +84,7 @@ class Database {
   absl::Status PrepareHead();
   absl::Status Prepare();
   absl::Status Clear(const Head& empty, Report report);
+  absl::Status RewriteLog();
   absl::Status FillLog();  // the write-ahead log must be empty
 
   // Commit, which deletes about `drop_bytes` more of each table's stale rows than it writes.

@@ -1,6 +1,8 @@
 // Opens or creates a database, checks that it still has every acknowledged write, and prepares it
 // for writing.
 #include <algorithm>
+#include <iterator>
+#include <string>
 #include <utility>
 
 #include "absl/strings/numbers.h"
@@ -18,6 +20,9 @@ constexpr const char* kTables[] = {
     "CREATE TABLE pieces(number INTEGER PRIMARY KEY,digest BLOB NOT NULL,content BLOB NOT NULL)"};
 
 constexpr std::uint64_t kPageBytes = 4096;
+// RewriteLog's unit: several frames, and less than the 128 KiB that SQLite writes at once
+// (seekAndWriteFd in its os_unix.c).
+constexpr sqlite3_int64 kRewriteBytes = 64 << 10;
 
 }  // namespace
 
@@ -269,6 +274,29 @@ absl::Status Database::Prepare() {
   return absl::OkStatus();
 }
 
+// A checkpoint relies on a durable write-ahead log, which repairs the database after a power
+// failure (https://sqlite.org/wal.html#checkpointing). After a failed sync, Linux takes the log's
+// pages for clean, so another sync alone does not store them
+// (https://wiki.postgresql.org/wiki/Fsync_Errors).
+absl::Status Database::RewriteLog() {
+  sqlite3_file* const log = writer_.log_file();
+  // There is none yet if somebody had changed the journal mode.
+  if (log == nullptr || log->pMethods == nullptr) return absl::OkStatus();
+  sqlite3_int64 size = 0;
+  int code = log->pMethods->xFileSize(log, &size);
+  std::string part;
+  for (sqlite3_int64 at = 0; at < size && code == SQLITE_OK; at += std::ssize(part)) {
+    const auto bytes = static_cast<int>(std::min(size - at, kRewriteBytes));
+    part.resize(static_cast<std::size_t>(bytes));
+    code = log->pMethods->xRead(log, part.data(), bytes, at);
+    if (code == SQLITE_OK) code = log->pMethods->xWrite(log, part.data(), bytes, at);
+    // Each frame has a header that is not zero, so only the zeros of FillLog follow.
+    if (part.find_first_not_of('\0') == std::string::npos) break;
+  }
+  if (code == SQLITE_OK && size > 0) code = log->pMethods->xSync(log, SQLITE_SYNC_NORMAL);
+  return code == SQLITE_OK ? absl::OkStatus() : writer_.Error(code);
+}
+
 absl::Status Database::Begin(const LogImage& image, Report report, bool fill_log) {
   // Makes SQLite sync each transaction. Turns secure_delete off, because Debian's SQLite would
   // otherwise spend writes on overwriting all deleted data with zeros.
@@ -286,8 +314,9 @@ absl::Status Database::Begin(const LogImage& image, Report report, bool fill_log
   }
   if (done.ok()) done = Prepare();
   // An earlier process may have written data that it could not sync. That data looks intact, but
-  // may be only in the page cache. So a checkpoint rewrites the write-ahead log's content into the
-  // database file and syncs it, before any new write builds on it.
+  // may be only in the page cache. So the write-ahead log is written again, and a checkpoint copies
+  // it into the database file, before any new write builds on it.
+  if (done.ok()) done = RewriteLog();
   const auto sync = [this] {
     const absl::StatusOr<std::string> busy = writer_.QueryText("PRAGMA wal_checkpoint(TRUNCATE)");
     if (!busy.ok()) return busy.status();
