@@ -247,17 +247,19 @@ bool Run::RollingRestart() {
   const ClusterId before = scene_.facts.beginnings.rbegin()->second;
   for (int i = members_.size() - 1; i >= 0; --i) {
     bool left = false;
-    bool asking = false;
+    std::weak_ptr<bool> asking;  // expires with the answer, or with the member's process
     const auto leave = [&] {
-      if (left || asking) return left;
-      asking = true;
+      if (left || !asking.expired()) return left;
+      auto question = std::make_shared<bool>();
+      asking = question;
       const bool keeps = scene_.plan.HasDisk(i);
       ChangeMembers change{.action = keeps ? MemberAction::kPause : MemberAction::kLeave,
                            .name = members_.name(i)};
-      members_.Ask(i, std::move(change), [&](const std::string& why) {
-        asking = false;
-        left = why.empty();
-      });
+      members_.Ask(i, std::move(change),
+                   [&left, question = std::move(question)](const std::string& why) mutable {
+                     question = nullptr;
+                     left = why.empty();
+                   });
       return false;
     };
     if (!Await(leave, absl::Seconds(20), "a member may stop")) return false;
