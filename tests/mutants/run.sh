@@ -65,8 +65,6 @@ fi
 
 work=$root/build/mutants
 tree=$work/tree
-# The path and the options are those of the release build, so ccache has most objects already.
-build=$tree/build/release
 log=$work/log
 mkdir -p "$tree" && find "$tree" -mindepth 1 -maxdepth 1 ! -name build -exec rm -rf {} + &&
   tar --exclude=./build --exclude=./.git -cf - . | tar -C "$tree" -xf - || exit 1
@@ -81,6 +79,9 @@ targets_of() {
   tests_of "$1" | cut -d' ' -f1
   [ -z "$(seeds_of "$1")" ] || echo tenure_sim
 }
+# ccache has most objects of `release` already, and the simulator needs its speed. But `quick` compiles a patched layer
+# several times faster, which pays for another build if there are many patches.
+preset_of() { [ ${#patches[@]} -gt 20 ] && [ -z "$(seeds_of "$1")" ] && echo quick || echo release; }
 make() { cmake --build "$build" --target "$@" >"$log" 2>&1; }
 TIMEFORMAT='%U %S'
 # Runs a command with its output in $log. Sets $status to its exit status and $cpu to its CPU seconds.
@@ -90,25 +91,28 @@ measure() {
   cpu=$(awk 'END {printf "%.1f", $1 + $2}' "$work/time")
 }
 
-(cd "$tree" && cmake --preset release) >"$log" 2>&1 ||
-  { cat "$log"; echo "0 passed, 1 failed, 0 skipped"; exit 1; }
-
 # Without any patch, the named tests must pass.
-targets=$(for patch in "${patches[@]}"; do targets_of "$patch"; done | sort -u)
-make $targets || { tail -n 40 "$log"; echo "0 passed, 1 failed, 0 skipped"; exit 1; }
-[ ! -x "$build/bin/tenure_sim" ] || cp "$build/bin/tenure_sim" "$work/sim_without"
 passed=0 failed=0
-while read -r binary filter; do
-  [ -n "$binary" ] || continue
-  measure "$build/bin/$binary" --gtest_filter="$filter"
-  if [ "$status" != 0 ] || ! grep -q '^\[  PASSED  \] [1-9]' "$log"; then
-    echo "without any patch, $binary --gtest_filter=$filter does not pass"
-    failed=$((failed + 1))
-  fi
-done < <(for patch in "${patches[@]}"; do tests_of "$patch"; done | sort -u)
+for preset in quick release; do
+  build=$tree/build/$preset these=()
+  for patch in "${patches[@]}"; do [ "$(preset_of "$patch")" != $preset ] || these+=("$patch"); done
+  [ ${#these[@]} -gt 0 ] || continue
+  targets=$(for patch in "${these[@]}"; do targets_of "$patch"; done | sort -u)
+  (cd "$tree" && cmake --preset $preset) >"$log" 2>&1 && make $targets ||
+    { tail -n 40 "$log"; echo "0 passed, 1 failed, 0 skipped"; exit 1; }
+  [ ! -x "$build/bin/tenure_sim" ] || cp "$build/bin/tenure_sim" "$work/sim_without"
+  while read -r binary filter; do
+    [ -n "$binary" ] || continue
+    measure "$build/bin/$binary" --gtest_filter="$filter"
+    if [ "$status" != 0 ] || ! grep -q '^\[  PASSED  \] [1-9]' "$log"; then
+      echo "without any patch, $binary --gtest_filter=$filter does not pass"
+      failed=$((failed + 1))
+    fi
+  done < <(for patch in "${these[@]}"; do tests_of "$patch"; done | sort -u)
+done
 
 for patch in "${patches[@]}"; do
-  name=$(basename "$patch" .patch)
+  name=$(basename "$patch" .patch) build=$tree/build/$(preset_of "$patch")
   by=() seeds= seconds= problem=
   if ! (cd "$tree" && patch -p1 --fuzz=0 --no-backup-if-mismatch -s <"$root/$patch") >"$log" 2>&1; then
     problem="does not apply"
