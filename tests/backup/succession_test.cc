@@ -4,6 +4,7 @@
 #include <utility>
 #include <vector>
 
+#include "machine/machine.h"
 #include "member/lead_board.h"
 #include "tests/backup/fixture.h"
 #include "tests/support/status.h"
