@@ -114,6 +114,8 @@ void FakeEtcd::Receive(const std::shared_ptr<FakeCall>& call, const Sent& sent) 
       return Serve(member, sent, [send](const Answer& /*answer*/) { send(NoSpace()); });
     case Fate::kAnswerEmpty:
       return send(TxnResponse());
+    case Fate::kDenied:
+      return send(absl::PermissionDeniedError("etcdserver: permission denied"));
     case Fate::kRepeated:
       Serve(member, sent, ignore);
       [[fallthrough]];

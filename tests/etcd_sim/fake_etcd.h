@@ -48,6 +48,7 @@ struct Fate {
     kAnswerLost,      // it is served, and the call fails
     kFullButApplied,  // it is served, and the answer is NOSPACE
     kAnswerEmpty,     // it has no effect, and the answer has no field
+    kDenied,          // it has no effect, and the answer is that the user lacks the permission
   };
   Kind kind = kServed;
   absl::Duration delay = absl::InfiniteDuration();  // infinite: until FakeEtcd::Release

@@ -189,6 +189,19 @@ TEST_F(BusyFolder, TryThatTimesOutWhileItIsChosenLeaves) {
   EXPECT_THAT(Claims(), IsEmpty());
 }
 
+// The call fails before its timeout. So the client cancels only if the backend reports a doubt.
+TEST_F(BusyFolder, TryThatIsDeniedWhileItIsChosenLeaves) {
+  Once("a",
+       [this](const Sent& sent) {
+         return !KeysWith("!c/").empty() && sent.method == Method::kTxn &&
+                absl::StrContains(sent.bytes, "jobs!");
+       },
+       {Fate::kDenied});
+  EXPECT_FALSE(a_.mutex("jobs").TryLock().ok());
+  world.RunFor(absl::Seconds(2));
+  EXPECT_THAT(Claims(), IsEmpty());
+}
+
 TEST_F(Race, CandidatesBehindAGoLeaderKeepTheirPrioritiesAndTheirOrder) {
   GoMutex go(*this, "e");
   Later<Leadership> first, second, high;
