@@ -11,6 +11,7 @@
 #include "absl/strings/match.h"
 #include "gtest/gtest.h"
 #include "machine/codec.h"
+#include "machine/core.h"
 #include "tests/member/cluster.h"
 
 namespace tenure::member {
@@ -305,8 +306,10 @@ TEST_F(Recover, ClustersRecoveredOnBothSidesOfAPartitionIssueDistinctTokensAndWa
   }
   EXPECT_EQ(clusters.size(), 2u);
   EXPECT_EQ(tokens.size(), 100u);
-  EXPECT_LT(*tokens.rbegin() - *tokens.begin(), Revision{60} << 22)
-      << "the two clusters' tokens are too far apart to test for collisions";
+  // The two began at different times. But their tokens stay distinct when one catches up.
+  std::set<Revision> remainders;
+  for (const Revision token : tokens) remainders.insert(token % machine::kRevisionStride);
+  EXPECT_EQ(remainders.size(), 2u);
 
   // Once the partition heals, both clusters report the conflict, and both keep running.
   for (int i = 0; i < 3; ++i) cluster_->Isolate(i, false);
