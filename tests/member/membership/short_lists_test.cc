@@ -8,6 +8,7 @@
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
 #include "tests/member/cluster.h"
+#include "tests/support/status.h"
 
 namespace tenure::member {
 namespace {
@@ -77,7 +78,7 @@ TEST_P(ShortLists, MovedMemberFindsAnUnlistedLeaderAlthoughANamesakeHasItsOldAdd
   cluster_->machine(0).disk().Wipe();
   const auto namesake = world_.AddNode("namesake")
                             .StartMember({.id = "n1", .cluster = "n1=n1:1", .assert_new = true});
-  ASSERT_TRUE(namesake.ok()) << namesake.status();
+  ASSERT_OK(namesake);
   cluster_->Move(0);
   cluster_->options().change = [](MemberOptions& member) {
     member.cluster = "n1=n1:2,n2=n2:1,n3=n3:1";
