@@ -272,23 +272,28 @@ TEST_F(VirtualFilesTest, C22_DataOfFailedSyncIsRewrittenAtTheNextStart) {
 // C22: the next start copies that data into the database. If the power fails during the copy, only
 // the write-ahead log can complete it.
 TEST_F(VirtualFilesTest, C22_PowerLossAtEveryPointOfTheStartAfterAFailedSyncDamagesNothing) {
-  bool whole = false;
-  for (std::uint64_t steps = 0; !whole; ++steps) {
-    ASSERT_LT(steps, 1000u);
-    ASSERT_NO_FATAL_FAILURE(Fill(steps, 5));
-    Kill(true);
-    ASSERT_OK(Open());
-    ASSERT_OK(Write({}));  // syncs the header of the write-ahead log, and leaves the entries alone
-    const std::string held = Text(image_);
-    files_->FailNextSync();
-    ASSERT_TRUE(absl::IsUnavailable(Write(Append({EntryAt(6, 2, std::string(5000, 'x'))}))));
-    const std::string next = Text(image_);
-    Kill(false);
-    files_->StopAfter(steps);
-    whole = Open().ok();
-    Kill(true);
-    ASSERT_OK(Open()) << steps;
-    ASSERT_THAT(Text(image_), AnyOf(held, next)) << steps;
+  // The start writes the log again in parts of 64 KiB.
+  for (const std::size_t bytes : {5000u, 140000u}) {
+    SCOPED_TRACE(bytes);
+    bool whole = false;
+    for (std::uint64_t steps = 0; !whole; ++steps) {
+      ASSERT_LT(steps, 1000u);
+      ASSERT_NO_FATAL_FAILURE(Fill(steps, 5));
+      Kill(true);
+      ASSERT_OK(Open());
+      ASSERT_OK(
+          Write({}));  // syncs the header of the write-ahead log, and leaves the entries alone
+      const std::string held = Text(image_);
+      files_->FailNextSync();
+      ASSERT_TRUE(absl::IsUnavailable(Write(Append({EntryAt(6, 2, std::string(bytes, 'x'))}))));
+      const std::string next = Text(image_);
+      Kill(false);
+      files_->StopAfter(steps);
+      whole = Open().ok();
+      Kill(true);
+      ASSERT_OK(Open()) << steps;
+      ASSERT_THAT(Text(image_), AnyOf(held, next)) << steps;
+    }
   }
 }
 
