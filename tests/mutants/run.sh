@@ -84,9 +84,10 @@ targets_of() {
 preset_of() { [ ${#patches[@]} -gt 20 ] && [ -z "$(seeds_of "$1")" ] && echo quick || echo release; }
 make() { cmake --build "$build" --target "$@" >"$log" 2>&1; }
 TIMEFORMAT='%U %S'
-# Runs a command with its output in $log. Sets $status to its exit status and $cpu to its CPU seconds.
+# Runs a command with its output in $log. Sets $status to its exit status and $cpu to its CPU seconds. The command may
+# take five minutes, and one more second for each seed of $budget.
 measure() {
-  { time timeout 300 "$@" >"$log" 2>&1 </dev/null; } 2>"$work/time"
+  { time timeout $((300 + ${budget:-0})) "$@" >"$log" 2>&1 </dev/null; } 2>"$work/time"
   status=$?
   cpu=$(awk 'END {printf "%.1f", $1 + $2}' "$work/time")
 }
@@ -113,7 +114,7 @@ done
 
 for patch in "${patches[@]}"; do
   name=$(basename "$patch" .patch) build=$tree/build/$(preset_of "$patch")
-  by=() seeds= seconds= problem=
+  by=() budget= seeds= seconds= problem=
   if ! (cd "$tree" && patch -p1 --fuzz=0 --no-backup-if-mismatch -s <"$root/$patch") >"$log" 2>&1; then
     problem="does not apply"
   elif ! make $(targets_of "$patch" | sort -u); then

@@ -22,6 +22,9 @@ namespace {
 
 // The virtual time between two checks of a condition that the run waits for.
 constexpr absl::Duration kSlice = absl::Milliseconds(20);
+// A Loop whose work never ends takes about 80,000 turns in a slice. Such a run would need hours to
+// reach any of its limits of virtual time.
+constexpr std::uint64_t kSliceEventsMax = 50'000;
 
 class Run {
  public:
@@ -61,7 +64,12 @@ class Run {
       faults_.ReviveMembers();
       if (scene_.plan.split_brain || scene_.plan.On(Fault::kRecovery))
         recoveries_.FollowStatusAdvice();
+      const std::uint64_t before = scene_.world.events();
       scene_.world.RunFor(kSlice);
+      if (const std::uint64_t events = scene_.world.events() - before; events > kSliceEventsMax) {
+        return Fail("busy loop", absl::StrCat(events, " events in ", absl::FormatDuration(kSlice),
+                                              " (", Describe(), ")"));
+      }
     }
     return scene_.ok();
   }
