@@ -49,6 +49,18 @@ class Run {
   }
 
  private:
+  // Lets `time` pass. A busy loop is a violation, and ends that early.
+  void Advance(absl::Duration time) {
+    for (; time > absl::ZeroDuration(); time -= kSlice) {
+      const std::uint64_t before = scene_.world.events();
+      scene_.world.RunFor(std::min(time, kSlice));
+      const std::uint64_t events = scene_.world.events() - before;
+      if (events <= kSliceEventsMax) continue;
+      Fail("busy loop", absl::StrCat(events, " events within ", absl::FormatDuration(kSlice), " (",
+                                     Describe(), ")"));
+      return;
+    }
+  }
   // Runs until `done` is true or a violation occurs. Exceeding `limit` is a violation.
   template <typename Done>
   bool Await(Done done, absl::Duration limit, absl::string_view what) {
@@ -64,12 +76,7 @@ class Run {
       faults_.ReviveMembers();
       if (scene_.plan.split_brain || scene_.plan.On(Fault::kRecovery))
         recoveries_.FollowStatusAdvice();
-      const std::uint64_t before = scene_.world.events();
-      scene_.world.RunFor(kSlice);
-      if (const std::uint64_t events = scene_.world.events() - before; events > kSliceEventsMax) {
-        return Fail("busy loop", absl::StrCat(events, " events in ", absl::FormatDuration(kSlice),
-                                              " (", Describe(), ")"));
-      }
+      Advance(kSlice);
     }
     return scene_.ok();
   }
@@ -133,7 +140,7 @@ bool Run::Begin() {
   faults_.Prepare();
   if (scene_.plan.rough_start) {
     rough_start_.Begin();
-    scene_.world.RunFor(RoughStart::kDuration);
+    Advance(RoughStart::kDuration);
     rough_start_.End();
     faults_.ReviveMembers();
   } else {
@@ -161,7 +168,7 @@ bool Run::Chaos() {
       next = scene_.world.now() +
              scene_.world.RandomDuration(absl::Milliseconds(5), scene_.plan.fault_gap_max);
     }
-    scene_.world.RunFor(std::min(kSlice, end - scene_.world.now()));
+    Advance(std::min(kSlice, end - scene_.world.now()));
   }
   return scene_.ok();
 }
@@ -273,7 +280,7 @@ bool Run::RollingRestart() {
     if (!Await(leave, absl::Seconds(20), "a member may stop")) return false;
     scene_.timeline.Log(absl::StrCat(members_.name(i), " is restarted"));
     members_.Start(i);
-    scene_.world.RunFor(absl::Milliseconds(200));
+    Advance(absl::Milliseconds(200));
   }
   scene_.marks.Visit("rolling restart");
   if (!AwaitAll()) return false;
@@ -339,7 +346,7 @@ int Run::PauseLeadersUntilEnded(SessionId session, absl::Duration ttl,
       3 * scene_.plan.disk_latency_max + 20 * scene_.plan.member_turn_cost;
   while (scene_.ok() && !scene_.facts.ended.contains(session)) {
     ask();
-    scene_.world.RunFor(kSlice);
+    Advance(kSlice);
     const int leader = members_.Leader();
     const absl::Duration now = scene_.world.now();
     if (leader < 0) leaderless += kSlice;
@@ -385,7 +392,7 @@ bool Run::ChurnLeaders() {
     });
   };
   ask();
-  scene_.world.RunFor(ttl);
+  Advance(ttl);
   SessionId session = 0;
   for (const Hold* hold : clients_.Holds())
     session = hold->client == holder ? hold->session : session;
@@ -401,7 +408,7 @@ bool Run::ChurnLeaders() {
     return false;
   if (!scene_.ok()) return false;
   scene_.marks.Visit("take-over under restless leaders", static_cast<std::uint64_t>(paused));
-  scene_.world.RunFor(4 * scene_.plan.election_max);
+  Advance(4 * scene_.plan.election_max);
   clients_.Start(holder);
   clients_.Resume();
   return true;
@@ -487,7 +494,7 @@ bool Run::Quiesce() {
   };
   const absl::Duration limit = 2 * scene_.plan.ttl_max + absl::Seconds(15);
   const absl::Duration until = scene_.world.now() + limit;
-  while (scene_.ok() && !empty() && scene_.world.now() < until) scene_.world.RunFor(kSlice);
+  while (scene_.ok() && !empty() && scene_.world.now() < until) Advance(kSlice);
   if (scene_.ok() && !free) {
     std::string locks;
     for (const LockDescription& lock : last.locks) {
