@@ -118,7 +118,7 @@ TEST_F(FloodTest, X4_HoldersKeepLocksAndNewClientsAcquireDuringConnectionAndRequ
   ASSERT_OK(coordinator);
   Probe probe(coordinator->mutex("orders/probe"));
   ASSERT_TRUE(Eventually([&] { return probe.cycles() > 0; }));
-  const int term = cluster.Status()["term"];
+  const Term term = cluster.Status()["term"];
   const Process silent = Flood("silent", kSilentConnections, cluster);
   const Process asking = Flood("asking", AskingConnections(), cluster);
   // Members close a silent connection only after about 5 s, which is also the holders' TTL. So
