@@ -281,8 +281,8 @@ TEST_F(VirtualFilesTest, C22_PowerLossAtEveryPointOfTheStartAfterAFailedSyncDama
       ASSERT_NO_FATAL_FAILURE(Fill(steps, 5));
       Kill(true);
       ASSERT_OK(Open());
-      ASSERT_OK(
-          Write({}));  // syncs the header of the write-ahead log, and leaves the entries alone
+      // Syncs the header of the write-ahead log, and leaves the entries alone.
+      ASSERT_OK(Write({}));
       const std::string held = Text(image_);
       files_->FailNextSync();
       ASSERT_TRUE(absl::IsUnavailable(Write(Append({EntryAt(6, 2, std::string(bytes, 'x'))}))));
