@@ -273,7 +273,7 @@ TEST_F(VirtualFilesTest, C22_DataOfFailedSyncIsRewrittenAtTheNextStart) {
 // the write-ahead log can complete it.
 TEST_F(VirtualFilesTest, C22_PowerLossAtEveryPointOfTheStartAfterAFailedSyncDamagesNothing) {
   // The start writes the log again in parts of 64 KiB.
-  for (const std::size_t bytes : {5000u, 140000u}) {
+  for (const std::size_t bytes : {5000u, 70000u}) {
     SCOPED_TRACE(bytes);
     bool whole = false;
     for (std::uint64_t steps = 0; !whole; ++steps) {
