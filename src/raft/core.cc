@@ -18,8 +18,11 @@ namespace {
 // many bytes.
 constexpr Index kTrimEntries = 256;
 constexpr std::size_t kTrimBytes = 64 << 10;
-// One step trims at most this many entries, because freeing a long log would block the caller.
-constexpr Index kTrimEntriesMax = 32'768;
+// Freeing a long log at once would keep a leader from its heartbeats. So one step trims at most
+// this much, and a pause follows. Without the pause, the steps of one turn would add up.
+constexpr Index kTrimEntriesMax = 4096;
+constexpr std::size_t kTrimBytesMax = 8 << 20;
+constexpr absl::Duration kTrimPause = absl::Milliseconds(10);
 // A member that has more steps than this left to apply is still catching up.
 constexpr std::size_t kCatchingUpSteps = 16;
 
@@ -149,6 +152,7 @@ void Core::Impl::On(const Timer& timer) {
     if (role_ == Role::kLeader) ServeReads();
   }
   if (role_ == Role::kLeader) {
+    if (trim_resumes_at_.has_value()) MaybeTrim();
     OnHeartbeatTimer(timer);
   } else if (UntilElection() == 0) {
     if (MayCampaign()) {
@@ -232,7 +236,9 @@ bool Core::Impl::catching_up() const {
 }
 
 void Core::Impl::TrimLog(Index through) {
-  through = std::min({through, applied_, commit_, log_.trimmed_through() + kTrimEntriesMax});
+  if (trim_resumes_at_.has_value() && !now_.Reached(*trim_resumes_at_)) return;
+  trim_resumes_at_.reset();
+  through = std::min({through, applied_, commit_});
   if (!options_.trim_without_snapshot) through = std::min(through, snapshot_.index);
   // Keeps the entries after the snapshot that is being written. Otherwise entries would be missing
   // between that snapshot and the log.
@@ -241,8 +247,11 @@ void Core::Impl::TrimLog(Index through) {
   if (through - log_.trimmed_through() < kTrimEntries && log_.BytesThrough(through) < kTrimBytes) {
     return;
   }
-  Batch().trim_through = through;
-  log_.TrimThrough(through);
+  Index part = std::min(through, log_.trimmed_through() + kTrimEntriesMax);
+  while (part > log_.trimmed_through() + 1 && log_.BytesThrough(part) > kTrimBytesMax) --part;
+  if (part < through) trim_resumes_at_ = now_ + kTrimPause;
+  Batch().trim_through = part;
+  log_.TrimThrough(part);
 }
 
 void Core::Impl::Send(const MemberId& to, Message message, WriteId after) {

@@ -87,7 +87,8 @@ class Core::Impl {
   void CommitThrough(Index index);
   bool CommitLags() const { return commit_ < commit_known_ && !loading_; }
   // Drops log entries up to `through`, but none that is unapplied or still needed for a restart.
-  // Does nothing if that would free too little to be worth a disk write.
+  // Does nothing if that would free too little to be worth a disk write. Of a long log it drops
+  // only a part, and sets trim_resumes_at_.
   void TrimLog(Index through);
   // Sends the message once term and vote are durable, and also the write `after` unless that is 0.
   // A member must not mention a term that a crash could make it forget (Ongaro's dissertation,
@@ -286,6 +287,8 @@ class Core::Impl {
   bool loading_ = false;
   WriteId last_write_ = 0;
   WriteId hard_state_write_ = 0;  // the last write that contained term and vote
+  // Set while a long log is trimmed in parts: the earliest time for the next part.
+  std::optional<Instant> trim_resumes_at_;
 
   Instant hard_state_since_;  // when the write hard_state_write_ began
   Instant disk_progress_at_;  // when a write last became durable, or the first pending one began

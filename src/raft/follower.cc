@@ -39,7 +39,8 @@ void Core::Impl::On(const MemberId& from, AppendRequest& request) {
 
   const Index match = std::max(last_sent, commit_);
   CommitThrough(std::max(commit_, std::min(request.commit, match)));
-  TrimLog(request.trim_through);
+  // An unfinished trim may have begun at this member's own snapshot.
+  TrimLog(std::max(request.trim_through, trim_resumes_at_.has_value() ? snapshot_.index : 0));
 
   AppendResponse response = Answer(request.round);
   response.accepted = true;

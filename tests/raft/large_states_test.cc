@@ -21,6 +21,13 @@ class LargeStatesTest : public OneCoreTest {
     for (Index i = first; i <= last; ++i) entries.push_back(Command(i, term, 0));
     return entries;
   }
+  // A log of term 1 up to index `last`, which the state machine has applied.
+  static Initial AppliedLog(const std::vector<MemberId>& voters, Index last) {
+    Initial initial = Fresh(Voters(voters));
+    for (Entry& entry : Commands(2, last, 1)) initial.entries.push_back(std::move(entry));
+    initial.applied = last;
+    return initial;
+  }
   // Restarts the core, so that each step commits one entry.
   void CommitOneAtATime(Initial initial = Fresh(Voters({kA, kB, kC}))) {
     options_.apply_bytes_max = 1;
@@ -248,16 +255,57 @@ TEST_F(LargeStatesTest, LeaderKeepsTheLogForALaggingMemberIfThatIsCheaperThanThe
   EXPECT_FALSE(keeps(110'000, 110'000, false));
 }
 
-TEST_F(LargeStatesTest, LongLogIsTrimmedInSeveralSteps) {
-  constexpr Index kLast = 40'000;
-  Initial initial = Fresh(Voters({kA, kB, kC}));
-  for (Entry& entry : Commands(2, kLast, 1)) initial.entries.push_back(std::move(entry));
-  initial.applied = kLast;
+TEST_F(LargeStatesTest, LongLogIsTrimmedInStepsWithAPauseBetweenThem) {
+  constexpr Index kLast = 10'000;
+  Start(AppliedLog({kA, kB, kC}, kLast));
+  AppendRequest heartbeat = Append(2, kLast, 1, {}, kLast);
+  heartbeat.trim_through = kLast;
+  for (const Index trimmed : {Index{4096}, Index{8192}, kLast}) {
+    EXPECT_EQ(From(kB, heartbeat).write.value().trim_through, trimmed);
+    // One turn of a member can have many messages.
+    From(kB, heartbeat);
+    EXPECT_EQ(core_->trimmed_through(), trimmed);
+    Pass(10);
+  }
+}
+
+TEST_F(LargeStatesTest, StepTrimsFewerEntriesIfTheyAreLargeButAtLeastOne) {
+  constexpr Index kLast = 6;
+  Initial initial = AppliedLog({kA, kB, kC}, kLast);
+  const Payload large = Bytes(std::string(3 << 20, 'x'));
+  for (std::size_t i = 1; i < kLast; ++i) initial.entries[i].payload = large;
+  initial.entries[3].payload = Bytes(std::string(9 << 20, 'x'));
   Start(std::move(initial));
   AppendRequest heartbeat = Append(2, kLast, 1, {}, kLast);
   heartbeat.trim_through = kLast;
-  EXPECT_EQ(From(kB, heartbeat).write.value().trim_through, 32'768u);
-  EXPECT_EQ(From(kB, heartbeat).write.value().trim_through, kLast);
+  for (const Index trimmed : {Index{3}, Index{4}, kLast}) {
+    EXPECT_EQ(From(kB, heartbeat).write.value().trim_through, trimmed);
+    Pass(10);
+  }
+}
+
+// Without a disk, each write is durable at once. That must not start the next step.
+TEST_F(LargeStatesTest, IdleLeaderTrimsTheRestOfALongLogOnItsTimer) {
+  Start(AppliedLog({kA}, 10'000));
+  Step(Timer{});
+  ASSERT_EQ(core_->role(), Role::kLeader);
+  for (const Index trimmed : {4096, 8192, 10'000}) {
+    EXPECT_EQ(core_->trimmed_through(), trimmed);
+    Beat();
+  }
+}
+
+// A follower with a small disk takes its snapshots before the leader does.
+TEST_F(LargeStatesTest, FollowerTrimsAllThatItsSnapshotCoversThoughTheLeaderKeepsIt) {
+  constexpr Index kLast = 40'000;
+  options_.trim_without_snapshot = false;
+  Start(AppliedLog({kA, kB, kC}, kLast));
+  ASSERT_TRUE(TakesSnapshot());
+  ASSERT_LT(core_->trimmed_through(), kLast);
+  for (int i = 0; i < 10; ++i) {
+    Pass(100);
+    From(kB, Append(2, kLast, 1, {}, kLast));
+  }
   EXPECT_EQ(core_->trimmed_through(), kLast);
 }
 
