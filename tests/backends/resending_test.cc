@@ -93,6 +93,45 @@ TEST_F(ReplicatedTest, CallWithInsistOptionIsResentOnOverloadUntilItsDeadline) {
   EXPECT_OK(*insists);
 }
 
+TEST_F(ReplicatedTest, RefusalIsNotGivenAsTheReasonOfATimeoutAfterTheLeaderServesAgain) {
+  for (const Refusal refusal : {Refusal::kOverloaded, Refusal::kDenied, Refusal::kInvalid}) {
+    std::optional<absl::StatusOr<Reply>> refused, served, late;
+    Call(AcquireLock{.name = "x"}, &refused);
+    FakeLink* const link = AwaitConnected("a:1");
+    Refuse(link, link->sent.back(), refusal);
+    Call(AcquireLock{.name = "y"}, &served);
+    Answer(link, link->sent.back(), 1);
+    OnLoop([&] { EXPECT_OK(backend_->Trouble()); });
+    Call(GetLock{.name = "z"}, &late, {.timeout = absl::Milliseconds(100)});
+    ASSERT_TRUE(world_.RunUntil([&] { return late.has_value(); }, absl::Seconds(1)));
+    EXPECT_EQ(late->status().code(), absl::StatusCode::kUnavailable) << late->status();
+    EXPECT_THAT(std::string(late->status().message()), HasSubstr("it does not answer"));
+  }
+}
+
+// An overloaded leader still serves renewals and releases.
+TEST_F(ReplicatedTest, RefusalRemainsTheReasonUntilEveryRefusedCallIsServed) {
+  std::optional<absl::StatusOr<Reply>> first, second, release;
+  Call(AcquireLock{.name = "x"}, &first, {.timeout = absl::Seconds(60), .insist = true});
+  Call(AcquireLock{.name = "y"}, &second, {.timeout = absl::Seconds(60), .insist = true});
+  Call(ReleaseLock{.name = "z", .token = 1}, &release);
+  FakeLink* const link = AwaitConnected("a:1");
+  const auto trouble = [this] {
+    absl::StatusCode code = absl::StatusCode::kUnknown;
+    OnLoop([&] { code = backend_->Trouble().code(); });
+    return code;
+  };
+  Refuse(link, link->sent[0], Refusal::kOverloaded);
+  Refuse(link, link->sent[1], Refusal::kOverloaded);
+  Answer(link, link->sent[2], 1);
+  EXPECT_EQ(trouble(), absl::StatusCode::kResourceExhausted);
+  ASSERT_TRUE(world_.RunUntil([&] { return link->sent.size() == 5; }, absl::Seconds(1)));
+  Answer(link, link->sent[3], 2);
+  EXPECT_EQ(trouble(), absl::StatusCode::kResourceExhausted);
+  Answer(link, link->sent[4], 3);
+  EXPECT_EQ(trouble(), absl::StatusCode::kOk);
+}
+
 // `owner` stands for the object that CallOptions::wanted points to. In real use, that object is
 // destroyed when the call's session ends, or when opening the session is abandoned.
 TEST_F(ReplicatedTest, CallThatIsNoLongerWantedIsCancelledInsteadOfResent) {

@@ -22,6 +22,7 @@ struct CallState {
   bool queued = false;      // waits because too many calls are in flight
   bool in_flight = false;   // sent on the present link, not answered
   bool unresolved = false;  // an earlier send got no answer and may have taken effect
+  bool refused = false;     // a member has refused an earlier send
   bool has_owner = false;
   int resend_in_ticks = 0;  // after an overload refusal: the engine's ticks until it is sent again
   std::weak_ptr<const void> owner;

@@ -228,7 +228,11 @@ void ReplicatedEngine::OnReply(const ClientReply& reply, TurnBudget& budget) {
   PendingCall& call = *found;
   ClearInFlight(call);
   if (reply.refusal != Refusal::kNone) return OnRefusal(call, reply);
-  if (IsForLeader(call.request.kind)) cluster_.OnServed();
+  if (IsForLeader(call.request.kind)) {
+    cluster_.OnServed();
+    // A refusal explains a timeout only while a refused call waits.
+    if (refused_ == (call.refused ? 1u : 0u)) cluster_.set_last_error(absl::OkStatus());
+  }
   PendingPtr finished = calls_.Extract(reply.id);
   if (call.renews || MayCallBack(budget)) {
     std::move(call.done)(AnswerTo(call, reply));
@@ -241,6 +245,7 @@ void ReplicatedEngine::OnReply(const ClientReply& reply, TurnBudget& budget) {
 }
 
 void ReplicatedEngine::OnRefusal(PendingCall& call, const ClientReply& reply) {
+  if (!std::exchange(call.refused, true)) ++refused_;
   const std::string last_error = absl::StrCat(cluster_.address(), ": ", reply.message);
   cluster_.set_last_error(
       reply.refusal == Refusal::kOverloaded
@@ -323,6 +328,10 @@ void ReplicatedEngine::Finish(const PendingCall& call, absl::Status why) {
 }
 
 void ReplicatedEngine::OnFinished(PendingPtr call) {
+  if (call->refused) {
+    Require(refused_ > 0, "each refused call is counted");
+    --refused_;
+  }
   if (call->settles) {
     Require(settling_ > 0, "each call that Settle() waits for is counted");
     if (--settling_ == 0 && !settled_.empty()) {

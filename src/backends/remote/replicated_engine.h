@@ -143,6 +143,7 @@ class ReplicatedEngine final : private ClusterLink::User,
   bool tick_armed_ = false;
 
   std::size_t settling_ = 0;  // the number of pending calls with CallOptions::settles
+  std::size_t refused_ = 0;   // the number of pending calls that a member has refused
   std::vector<absl::AnyInvocable<void() &&>> settled_;
 
   bool stopped_ = false;
