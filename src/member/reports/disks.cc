@@ -63,8 +63,8 @@ std::uint64_t KeyRoomIn(const DiskSpace& disk, std::uint64_t other_bytes,
 }
 
 std::uint64_t SnapshotBytesOf(const machine::Machine& state) {
-  // Beside its data, a key counts 128 bytes in memory, and 80 in a snapshot.
-  constexpr std::uint64_t kSavedBytesPerKey = 128 - 80;
+  // Beside its data, a key counts 128 bytes in memory, and up to 100 in a snapshot.
+  constexpr std::uint64_t kSavedBytesPerKey = 128 - 100;
   return state.key_bytes() - kSavedBytesPerKey * state.key_count() + state.bytes_besides_keys();
 }
 

@@ -11,6 +11,8 @@
 
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
+#include "absl/time/time.h"
+#include "base/first_revision.h"
 #include "member/reports/disks.h"
 #include "tests/member/cluster.h"
 #include "tests/member/passing_storage.h"
@@ -157,12 +159,21 @@ TEST_F(RoomOnDisksTest, StatusAndLogSayWhichMembersHaveADisk) {
 }
 
 // With a higher estimate, a member would put off snapshots that fit, until its log is full.
-TEST(SnapshotBytesOfTest, CountsEightyBytesForAKeyBesideItsData) {
+TEST(SnapshotBytesOfTest, IsALittleMoreThanTheSnapshotOfAClusterThatHasRunForAYear) {
   constexpr std::uint64_t kKeys = 2000;
-  machine::Machine state = MachineWithKeys(kKeys, 10);
-  const std::uint64_t data_bytes = state.key_bytes() - 128 * kKeys;
-  EXPECT_LE(SnapshotBytesOf(state), data_bytes + 80 * kKeys + 1000);
-  EXPECT_GE(SnapshotBytesOf(state), WholeSnapshotOf(state).size());
+  // Large revisions and times take more bytes.
+  const absl::Time now = absl::FromCivil(absl::CivilYear(2030), absl::UTCTimeZone());
+  const std::int64_t year_ns = absl::ToInt64Nanoseconds(absl::Hours(365 * 24));
+  machine::Machine state;
+  ASSERT_OK(state.Start(
+      {.machine_version = kNewestMachineVersion, .first_revision = FirstRevisionAt(now).value()},
+      year_ns));
+  state.SetWallClock({.unix_ns = absl::ToUnixNanos(now)});
+  StoreKeys([&](const Command& command) { return state.Apply(year_ns, {command}).replies.at(0); },
+            kKeys, 200);
+  const std::uint64_t snapshot_bytes = WholeSnapshotOf(state).size();
+  EXPECT_GE(SnapshotBytesOf(state), snapshot_bytes);
+  EXPECT_LE(SnapshotBytesOf(state), snapshot_bytes + 16 * kKeys);
 }
 
 // The table of docs/operate/storage.md.
