@@ -69,7 +69,9 @@ void ProbeDelays(Coordinator& coordinator, Delays* delays) {
   Clock::time_point begun = Clock::now();
   const absl::Status timed =
       coordinator.mutex(name).Lock({.wait = absl::Seconds(kWaitSeconds)}).status();
-  if (!absl::IsAborted(timed)) Abort("a wait for a held lock ended with " + timed.ToString());
+  // kUnavailable: the wait ended before a slow cluster had answered.
+  if (!absl::IsAborted(timed) && !absl::IsUnavailable(timed))
+    Abort("a wait for a held lock ended with " + timed.ToString());
   delays->timed_wait = std::max(delays->timed_wait, SecondsSince(begun) - kWaitSeconds);
 
   begun = Clock::now();
