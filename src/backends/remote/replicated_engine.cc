@@ -230,7 +230,7 @@ void ReplicatedEngine::OnReply(const ClientReply& reply, TurnBudget& budget) {
   if (reply.refusal != Refusal::kNone) return OnRefusal(call, reply);
   if (IsForLeader(call.request.kind)) {
     cluster_.OnServed();
-    // A refusal explains a timeout only while a refused call waits.
+    // An earlier refusal no longer explains a timeout, unless another refused call still waits.
     if (refused_ == (call.refused ? 1u : 0u)) cluster_.set_last_error(absl::OkStatus());
   }
   PendingPtr finished = calls_.Extract(reply.id);
