@@ -103,7 +103,8 @@ void Phases::Measure(const std::string& name, absl::FunctionRef<std::string()> b
 
   const Prober::Tally probes = prober_.Collect();
   const Term before = std::exchange(term_, cluster_.Status().term);
-  const Term elections = term_ - std::min(before, term_);  // a restored cluster counts from 1
+  // Only a calm phase counts elections, because a restore raises the term by the wall clock.
+  const std::string elections = calm ? absl::StrCat(term_ - before) : "-";
   const bool lost = !prober_.lease_valid();
   if (lost || !calm) prober_.NewLease();
   const double p50_ms = probes.latencies.Quantile(0.5) / 1000;
@@ -112,7 +113,7 @@ void Phases::Measure(const std::string& name, absl::FunctionRef<std::string()> b
   absl::PrintF("  %.1f s%s%s\n", seconds, remark.empty() ? "" : "; ", remark);
   absl::PrintF("  %d probes, %d failed: p50 %.1f ms, p99 %.1f ms, max %.1f ms\n",
                probes.latencies.total(), probes.failed, p50_ms, p99_ms, max_ms);
-  absl::PrintF("  elections: %d, lost leases: %d%s\n", elections, lost,
+  absl::PrintF("  elections: %s, lost leases: %d%s\n", elections, lost,
                calm ? "" : " (both are expected)");
 
   const auto beyond = [this](std::uint64_t bytes) {
@@ -132,10 +133,10 @@ void Phases::Measure(const std::string& name, absl::FunctionRef<std::string()> b
   }
   const std::string log = ChildErrorsSoFar();
   PrintSnapshotLines(log);
-  const bool failed = calm && (elections != 0 || lost);
+  const bool failed = calm && (term_ != before || lost);
   if (failed) absl::PrintF("  FAILED. The members' log:\n%s", log);
   passed_ = passed_ && !failed;
-  absl::StrAppendFormat(&table_, "%-22s %7.1f %7.1f %7.1f %7.1f %9d %6d %8.0f %9.0f %8.0f%s\n",
+  absl::StrAppendFormat(&table_, "%-22s %7.1f %7.1f %7.1f %7.1f %9s %6d %8.0f %9.0f %8.0f%s\n",
                         name, seconds, p50_ms, p99_ms, max_ms, elections, lost, Mebibytes(peak_max),
                         beyond(peak_max), Mebibytes(disk_max), failed ? "  FAILED" : "");
 }
