@@ -130,7 +130,7 @@ void Core::Impl::StartPreVote() {
   role_ = Role::kPreCandidate;
   leader_ = {};
   ResetElectionTimer();
-  peers_.BeginVote(&Peer::pre_ballot);
+  peers_.BeginPreVote();
   if (Peer* self = peers_.self()) self->pre_ballot = Ballot::kYes;
   AskForVotes(term_ + 1, true);
   CountVotes();
@@ -146,7 +146,7 @@ void Core::Impl::StartElection(bool transfer) {
   leader_transfer_number_ = 0;
   SaveHardState();
   ResetElectionTimer();
-  peers_.BeginVote(&Peer::ballot);
+  peers_.BeginElection();
   // The member's own vote counts when it is durable. The requests wait for that too, because the
   // log that they describe must not shrink in a crash.
   AskForVotes(term_, false, transfer);

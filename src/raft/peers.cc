@@ -23,6 +23,7 @@ Peer& Peers::Add(const Server& server, std::vector<Peer>& previous, const Progre
   peer.progress = fresh;
   for (Peer& old : previous) {
     if (old.id != server.id) continue;
+    peer.lost_before_election = old.lost_before_election;
     peer.ballot = old.ballot;
     peer.pre_ballot = old.pre_ballot;
     peer.round_trip_ns = old.round_trip_ns;
@@ -51,11 +52,25 @@ bool Peers::SelfAlone() const {
          SelfVotes();
 }
 
-void Peers::BeginVote(Ballot Peer::*ballot) {
+void Peers::BeginPreVote() {
   for (Peer& peer : peers_) {
-    peer.*ballot = Ballot::kNone;
+    peer.pre_ballot = Ballot::kNone;
     peer.round_trip_ns = 0;
   }
+}
+
+void Peers::BeginElection() {
+  for (Peer& peer : peers_) {
+    peer.ballot = Ballot::kNone;
+    peer.round_trip_ns = 0;
+    peer.lost_before_election = peer.lost;
+  }
+}
+
+bool Peers::Excused(const Peer& peer, bool Peer::*half) const {
+  if (!peer.lost) return false;
+  const Peer* const self = Find(self_);
+  return peer.lost_before_election || (self != nullptr && self->*half);
 }
 
 void Peers::AttestLost(const MemberId& id) {
@@ -88,7 +103,9 @@ VoteResult Peers::HalfVotes(bool Peer::*half, Ballot Peer::*ballot) const {
   for (const Peer& peer : peers_) {
     if (!(peer.*half)) continue;
     all.push_back(peer.*ballot);
-    if (!peer.lost) left.push_back(peer.*ballot);
+    // A pre-vote decides nothing, and the election after it begins with all reports.
+    const bool excused = ballot == &Peer::pre_ballot ? peer.lost : Excused(peer, half);
+    if (!excused) left.push_back(peer.*ballot);
   }
   return CountVotes(all, left);
 }

@@ -23,6 +23,7 @@ struct Peer {
   bool incoming = false;              // a voter; in a joint configuration, a voter of C_new
   bool outgoing = false;              // a voter of C_old in a joint configuration
   bool lost = false;                  // a newer incarnation reported it as lost
+  bool lost_before_election = false;  // it was `lost` when this member's last election began
   Ballot ballot = Ballot::kNone;      // in this member's last election
   Ballot pre_ballot = Ballot::kNone;  // in its last pre-vote
   // The term in which the peer last restarted (PeerRestarted). Only its later votes count.
@@ -69,9 +70,9 @@ class Peers {
   std::vector<Peer>::const_iterator begin() const { return peers_.begin(); }
   std::vector<Peer>::const_iterator end() const { return peers_.end(); }
 
-  // Prepares an election or pre-vote: clears its ballots, and the measured round trips, which may
-  // be out of date.
-  void BeginVote(Ballot Peer::*ballot);
+  // Both clear their ballots, and the measured round trips, which may be out of date.
+  void BeginPreVote();
+  void BeginElection();
   VoteResult Votes(Ballot Peer::*ballot) const;
 
   // The greatest x for which a quorum of the voters has `value(peer)` >= x. A joint configuration
@@ -84,6 +85,12 @@ class Peers {
   }
 
  private:
+  // Whether the other voters of `half` may decide without `peer` (RestIsQuorum). That needs one of
+  // them to have outlived it. This member has. But if this member is none of them, it knows that
+  // only of those that answered after the report, as all do in an election that began later
+  // (docs/internals/raft.md, Half of the voters).
+  bool Excused(const Peer& peer, bool Peer::*half) const;
+
   template <typename F>
   auto HalfOf(bool Peer::*half, F& value) const {
     using T = decltype(value(peers_.front()));
@@ -93,7 +100,7 @@ class Peers {
       if (!(peer.*half)) continue;
       const T v = value(peer);
       all.push_back(v);
-      if (!lost_.empty() && !peer.lost) left.push_back(v);
+      if (!lost_.empty() && !Excused(peer, half)) left.push_back(v);
     }
     if (lost_.empty()) return QuorumValue(absl::MakeSpan(all));
     return HalfValue(absl::MakeSpan(all), absl::MakeSpan(left));

@@ -74,6 +74,32 @@ TEST_F(MembershipTest, RemainingTwoOfFourVotersCommitAndServeReadOnceOtherTwoAre
   EXPECT_EQ(out.reads_ready.size(), 1u);
 }
 
+// b may be gone too. Then c has outlived it, and may have won this term alone.
+TEST_F(MembershipTest, CandidateOutsideASetCountsNoVoteFromBeforeALoss) {
+  Start(Fresh(std::make_shared<const Configuration>(
+      Configuration{Servers({kA, kB, kC}), Servers({kB, kC})})));
+  TimeOut();
+  for (const MemberId& voter : {kB, kC}) From(voter, VoteResponse{1, 2, true, true});
+  From(kB, VoteResponse{2, 2, false, true});
+  Step(AttestLost{kC});
+  ASSERT_EQ(core_->role(), Role::kCandidate);
+
+  TimeOut();
+  From(kB, VoteResponse{2, 3, true, true});
+  From(kB, VoteResponse{3, 3, false, true});
+  EXPECT_EQ(core_->role(), Role::kLeader) << "b has voted after the loss";
+}
+
+TEST_F(MembershipTest, LeaderOutsideASetCountsNoAnswerFromBeforeALoss) {
+  Lead();
+  Step(Configure{Servers({kB, kC})});
+  Step(Read{7});
+  From(kB, Ack());
+  const Output out = Step(AttestLost{kC});
+  EXPECT_TRUE(out.committed.empty());
+  EXPECT_TRUE(out.reads_ready.empty());
+}
+
 class DisasterRecoveryTest : public OneCoreTest {
  protected:
   // The first entry of the new cluster after a disaster recovery on b.

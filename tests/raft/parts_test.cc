@@ -272,7 +272,7 @@ TEST(PeersTest, MeasuredRoundTripSurvivesConfigurationChangeButNotElection) {
   peers.Find(kB)->round_trip_ns = kMs;
   peers.Follow(Voters({kA, kB, kC}), {});
   EXPECT_EQ(peers.Find(kB)->round_trip_ns, kMs);
-  peers.BeginVote(&Peer::ballot);
+  peers.BeginElection();
   EXPECT_EQ(peers.Find(kB)->round_trip_ns, 0);
 }
 
