@@ -7,7 +7,7 @@
 #             haproxy and nginx, for the tests of proxies; mandoc, shells, systemd and Meson, for the tests of the packages;
 #             Prometheus, for the tests of the metrics; Chromium and Python, for the test of the status page;
 #             Redis, for the test of the event consumer; etcd, for the tests of the backend over it;
-#             Python's tools, gunicorn, Go, libc++ and BoringSSL, for the tests of the C library
+#             Python's tools, gunicorn, Go, libc++ and BoringSSL, for the tests of the C library; Spin, for the models
 #     tools   Kubernetes' servers, Conan and a current Abseil, which Debian lacks. They come from conda-forge, into build/tools,
 #             if micromamba is installed. Without them, their tests are skipped. Also the etcd of Debian's suite forky,
 #             which is only unpacked there. Without it, its tests use the installed etcd
@@ -36,7 +36,7 @@ for group in "$@"; do
     ci) packages="$packages clang clang-format clang-tools $clang_tidy lld util-linux valgrind postgresql libpq-dev haproxy nginx
       mandoc zsh fish bash-completion systemd iproute2 tzdata prometheus curl chromium python3 redis-server
       etcd-server etcd-client meson flake8 mypy python3-pip python3-setuptools python3-wheel python3-venv gunicorn golang-go
-      python3-gevent libc++-dev libc++abi-dev android-libboringssl-dev jq $site" ;;
+      python3-gevent libc++-dev libc++abi-dev android-libboringssl-dev jq spin $site" ;;
     site) packages="$packages $site" ;;
     tools) tools=$(cd "$(dirname "$0")/.." && pwd)/build/tools ;;
     bench) packages="$packages redis-server etcd-server zookeeper libzookeeper-mt-dev valgrind" ;;

@@ -23,7 +23,7 @@ namespace tenure {
 inline constexpr std::uint32_t kMachineVersion = 1;
 // The newest machine version that this program supports. docs/reference/compatibility.md (Machine
 // versions) lists what each version adds.
-inline constexpr std::uint32_t kNewestMachineVersion = 4;
+inline constexpr std::uint32_t kNewestMachineVersion = 5;
 
 // ---- Commands
 

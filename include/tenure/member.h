@@ -52,7 +52,7 @@ class GroupLeadership {
   Term term() const;
   // Fires when the current leadership has ended permanently. Has already fired if this member does
   // not lead. Its callbacks run on the member's Loop, so they must not block. While the followers
-  // are silent, IsLeader() can be false for a time although lost() has not fired.
+  // are silent or the voters change, IsLeader() can be false although lost() has not fired.
   std::stop_token lost() const;
 
  private:

@@ -68,9 +68,11 @@ struct MemberOptions {
   absl::Duration election_timeout_max = absl::Milliseconds(600);
 
   // The longest lease that a new cluster grants, and the most that ClusterLimits::ttl_max_ns may
-  // be.
+  // be. A new cluster waits this long for earlier holders. So lower that limit before you lower
+  // this option (docs/operate/changing.md).
   absl::Duration ttl_max = absl::Seconds(60);
-  // The largest relative error of any member's clock speed: 0.01 is 1 %. From 0 to 0.2.
+  // The largest relative error of any member's clock speed: 0.01 is 1 %. From 0 to 0.2. Give every
+  // member the same. Sessions inherit a value above the default.
   double clock_drift_max = 0.01;
 
   // The member takes a snapshot, and drops the log before it, when the log has grown by this many

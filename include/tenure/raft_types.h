@@ -19,8 +19,12 @@ namespace tenure::raft {
 // One server of a configuration. `id` names one incarnation, so a member that lost its data is
 // another Server.
 struct Server {
+  // Where an incarnation keeps its data. One with a disk can return after it was reported lost.
+  enum class Medium : std::uint8_t { kUnknown = 0, kMemory = 1, kDisk = 2 };
+
   MemberId id;
-  std::string address;  // host:port; both members and clients connect to it
+  std::string address;               // host:port; both members and clients connect to it
+  Medium medium = Medium::kUnknown;  // recorded from machine version 5 on
 
   friend bool operator==(const Server&, const Server&) = default;
 };
@@ -91,6 +95,9 @@ struct Entry {
 struct HardState {
   Term term = 0;
   MemberId vote;  // the candidate that the member voted for in `term`; empty: none
+  // No promise of the member that may still run is longer (AppendResponse::promise_ns). After a
+  // restart, the member gives no vote for this long. 0: not recorded.
+  std::int64_t promise_max_ns = 0;
 
   friend bool operator==(const HardState&, const HardState&) = default;
 };

@@ -46,10 +46,14 @@ struct LockHolder {
 struct SessionOpened {
   SessionId session = 0;
   std::int64_t ttl_ns = 0;
+  // The leader's MemberOptions::clock_drift_max, in parts per million. The holder must allow for at
+  // least that. 0: it is not above the default.
+  std::uint32_t clock_drift_ppm = 0;
 };
 struct SessionRenewed {
   std::uint64_t attempt = 0;
   std::int64_t ttl_ns = 0;
+  std::uint32_t clock_drift_ppm = 0;  // as in SessionOpened
 };
 struct SessionClosed {};
 struct LockGranted {

@@ -54,7 +54,8 @@ struct SessionOptions {
   // Empty: "host:pid".
   std::string label = {};
   // The largest relative error of a clock's speed, on this machine and on the members. The default
-  // of 1 % is a hundred times the error of an ordinary quartz.
+  // of 1 % is a hundred times the error of an ordinary quartz. If the coordinator's options or the
+  // cluster's leader have a value above the default, the session uses at least that.
   double clock_drift_max = 0.01;
   // How long to wait for the cluster to open the session.
   absl::Duration open_timeout = absl::Seconds(10);

@@ -63,7 +63,9 @@ struct DiskSpace {
 // Opening
 // S2   Open returns what earlier batches have written, with every field. A new storage returns an
 //      empty Recovered, and remembers `self`. Later calls return that first `self`, although the
-//      caller passes a new incarnation.
+//      caller passes a new incarnation. Only raft::Server::medium and
+//      raft::HardState::promise_max_ns may be dropped, which weakens two guarantees
+//      (docs/internals/own_storage.md).
 // S3   If the data belongs to a member with another name, Open fails with kFailedPrecondition and
 //      changes nothing. The message names that member.
 // S4   If no batch has set `entered`, Open discards all data, and acts as on a new storage.

@@ -56,6 +56,9 @@ struct Hello {
   // A digest of the sender's rules (MemberOptions::permissions). 0: the sender has none.
   std::uint64_t permissions_digest = 0;
   StorageStatus storage = {};
+  // The hash of the sender's state after the entry `state_index`. Index 0: not reported.
+  Index state_index = 0;
+  std::uint64_t state_hash = 0;
 };
 // Proposes a new cluster to the receiver, or invites it to an existing one. `proposal` is the
 // cluster's id. In a proposal, `first` is log entry 1, which names every voter's incarnation. An
@@ -91,6 +94,10 @@ struct AttestationQuery {
 struct Attestation {
   raft::Attested what;        // what the asking member, `what.who`, had reported
   std::uint64_t process = 0;  // repeats AttestationQuery::process
+  // The newest configuration in the sender's log, and that log's last entry. Null: not reported.
+  std::shared_ptr<const raft::Configuration> configuration = nullptr;
+  Term last_term = 0;
+  Index last_index = 0;
 };
 // Tells a sender that the cluster does not know its incarnation, and why.
 struct NotAMember {

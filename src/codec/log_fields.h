@@ -44,7 +44,7 @@ struct SharedPart {
 
 }  // namespace codec
 
-TENURE_FIELDS(raft::Server, 0, r.id.name, Fixed(r.id.incarnation), r.address);
+TENURE_FIELDS(raft::Server, 0, r.id.name, Fixed(r.id.incarnation), r.address, r.medium);
 TENURE_FIELDS(raft::Ancestor, 0, Fixed(r.cluster.high), Fixed(r.cluster.low), r.term, r.index);
 TENURE_FIELDS(raft::Configuration, 0, r.voters, r.voters_outgoing, r.learners, r.line);
 TENURE_FIELDS(raft::Entry, 0, r.index, r.term, r.kind, r.stamp_ns, SharedPart(r.payload),

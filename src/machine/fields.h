@@ -293,8 +293,8 @@ TENURE_FIELDS(MemberStatus, 0, r.id.name, Fixed(r.id.incarnation), r.address, r.
 
 // ---- Replies
 
-TENURE_FIELDS(SessionOpened, 16, r.session, r.ttl_ns);
-TENURE_FIELDS(SessionRenewed, 17, r.attempt, r.ttl_ns);
+TENURE_FIELDS(SessionOpened, 16, r.session, r.ttl_ns, r.clock_drift_ppm);
+TENURE_FIELDS(SessionRenewed, 17, r.attempt, r.ttl_ns, r.clock_drift_ppm);
 TENURE_FIELDS(SessionClosed, 18);
 TENURE_FIELDS(LockGranted, 19, r.token, r.fence, r.seat, OneByDefault(r.holds), r.fences,
               Ranges(r.seats));
