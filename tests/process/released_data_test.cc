@@ -56,7 +56,8 @@ TEST_P(ReleasedDataTest, OutcomesAreReplayedAndTokensRise) {
   EXPECT_GT(std::strtoll(lock.out.c_str(), nullptr, 10), earlier);
 }
 INSTANTIATE_TEST_SUITE_P(Releases, ReleasedDataTest,
-                         ::testing::Values("ff9c2bd", "e97468a", "16244d8e"), NameOfFile);
+                         ::testing::Values("ff9c2bd", "e97468a", "16244d8e", "0df26f51"),
+                         NameOfFile);
 
 using ReleasedBackupTest = ReleasedFileTest;
 
@@ -74,8 +75,8 @@ TEST_P(ReleasedBackupTest, RestoreKeepsOutcomesLimitsQuotasAndHistory) {
   EXPECT_THAT(RunTenure({"quota"}, address_).out, ::testing::HasSubstr("orders/"));
   EXPECT_THAT(RunTenure({"history", "led"}, address_).out, ::testing::HasSubstr("granted"));
 }
-INSTANTIATE_TEST_SUITE_P(Releases, ReleasedBackupTest, ::testing::Values("format_1", "16244d8e"),
-                         NameOfFile);
+INSTANTIATE_TEST_SUITE_P(Releases, ReleasedBackupTest,
+                         ::testing::Values("format_1", "16244d8e", "0df26f51"), NameOfFile);
 
 }  // namespace
 }  // namespace tenure::process
