@@ -10,6 +10,7 @@
 #include "base/renew.h"
 #include "base/require.h"
 #include "raft/core_impl.h"
+#include "raft/validate.h"
 
 namespace tenure::raft {
 namespace {
@@ -54,10 +55,14 @@ Core::Impl::Impl(Options options, Initial initial, Instant now)
       commit_known_(commit_),
       applied_(commit_),
       timeout_min_ns_(absl::ToInt64Nanoseconds(options_.election_timeout_min)),
+      timeout_max_ns_(absl::ToInt64Nanoseconds(options_.election_timeout_max)),
       base_timeout_ns_(timeout_min_ns_),
       peer_timeout_ns_(timeout_min_ns_),
       promised_until_(now),
-      may_vote_from_(initial.may_vote_from),
+      promise_max_ns_(initial.hard_state.promise_max_ns),
+      may_vote_from_(promise_max_ns_ > timeout_max_ns_
+                         ? Later(initial.may_vote_from, now.PlusNs(promise_max_ns_))
+                         : initial.may_vote_from),
       votes_withheld_(initial.votes_withheld),
       lease_ns_(LeaseNs(timeout_min_ns_)),
       rounds_(BaseTimeoutMaxNs()) {
@@ -80,7 +85,11 @@ Output Core::Impl::Step(Instant now, Event& event) {
 }
 
 void Core::Impl::On(Received& received) {
-  std::visit([&](auto& message) { On(received.from, message); }, received.message);
+  std::visit(
+      [&](auto& message) {
+        if (message.term <= kCounterMax) On(received.from, message);
+      },
+      received.message);
 }
 
 void Core::Impl::On(const WriteDurable& durable) {
@@ -189,12 +198,14 @@ WriteBatch& Core::Impl::Batch() {
 
 void Core::Impl::SaveHardState() {
   WriteBatch& batch = Batch();
-  batch.hard_state = HardState{term_, vote_};
+  promise_max_ns_ = PromiseMaxNs();
+  batch.hard_state = HardState{term_, vote_, promise_max_ns_};
   hard_state_write_ = batch.id;
   hard_state_since_ = now_;
 }
 
 void Core::Impl::AppendToLog(Entry entry) {
+  Require(entry.term <= term_, "no entry is of a later term than its member");
   WriteBatch& batch = Batch();
   batch.entries.push_back(entry);
   log_.Append(std::move(entry));
@@ -205,6 +216,7 @@ void Core::Impl::AppendToLog(Entry entry) {
 
 void Core::Impl::TruncateLog(Index from) {
   Require(from > commit_, "no committed entry is truncated");
+  Require(role_ == Role::kFollower, "a leader only appends to its log");
   commit_known_ = std::min(commit_known_, from - 1);
   Batch().truncate_from = from;
   log_.TruncateFrom(from);
@@ -283,6 +295,9 @@ void Core::Impl::BecomeFollower(Term term, MemberId leader) {
 }
 
 void Core::Impl::Finish() {
+  Require(log_.trimmed_through() <= applied_, "only applied entries are trimmed");
+  Require(applied_ <= commit_ && commit_ <= commit_known_, "only committed entries are applied");
+  Require(role_ == Role::kLeader || !transfer_.has_value(), "only a leader hands over");
   if (role_ != reported_role_.role || term_ != reported_role_.term ||
       leader_ != reported_role_.leader) {
     reported_role_ = {role_, term_, leader_};
@@ -353,6 +368,16 @@ Index Core::configuration_index() const { return impl_->log().configuration_inde
 bool Core::short_handed() const { return impl_->short_handed(); }
 bool Core::awaits_cluster() const { return impl_->awaits_cluster(); }
 bool Core::lost(const MemberId& id) const { return impl_->lost(id); }
+bool Core::RestCanDecide(const std::vector<Server>& voters) const {
+  std::size_t left = voters.size();
+  bool may_return = false;
+  for (const Server& voter : voters) {
+    if (!lost(voter.id)) continue;
+    --left;
+    may_return |= voter.medium == Server::Medium::kDisk;
+  }
+  return left >= QuorumSize(voters.size()) || (!may_return && RestIsQuorum(voters.size(), left));
+}
 bool Core::transferring() const { return impl_->transferring(); }
 bool Core::HasLease(Instant now) const { return impl_->HasLease(now); }
 std::int64_t Core::base_timeout_ns() const { return impl_->base_timeout_ns(); }

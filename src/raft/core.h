@@ -86,7 +86,8 @@ struct Initial {
   SnapshotInfo snapshot;       // the stored snapshot, durable and complete
   // The first moment at which this member may vote or pre-vote. It is one maximum election timeout
   // after a restart, because the member may have promised a leader to elect no other for that long.
-  // Instant{} (no delay) in the first election of a cluster.
+  // Instant{} (no delay) in the first election of a cluster. The core also waits for
+  // HardState::promise_max_ns, if that is longer than election_timeout_max.
   Instant may_vote_from;
   // Do not vote or campaign until AllowVotes, because the storage may have lost recent writes.
   bool votes_withheld = false;
@@ -153,6 +154,11 @@ struct PeerRestarted {
 };
 // Lets a member that started with Initial::votes_withheld vote and campaign again.
 struct AllowVotes {};
+// Reports whether this member's state machine differs from those of a majority. Meanwhile the
+// member votes and stores entries, but does not lead.
+struct Diverged {
+  bool diverged = false;
+};
 // Hands leadership over to `target`, or to the voter that lags least if `target` is empty (section
 // 3.10). The hand-over ends within one minimum election timeout (longer on slow links), with
 // another leader or with Output::transfer_failed. If it cannot start, Output::refused says why.
@@ -203,7 +209,7 @@ struct Loading {
 
 using Event = std::variant<Received, WriteDurable, WriteFailed, Propose, Read, Applied, Timer,
                            Configure, AttestLost, PeerRestarted, AllowVotes, Transfer, Recover,
-                           Follow, RaiseTerm, SnapshotPiece, Loading>;
+                           Follow, RaiseTerm, SnapshotPiece, Loading, Diverged>;
 
 // ---- Output ----
 
@@ -265,6 +271,8 @@ struct Output {
   absl::Status refused;
   bool transfer_failed = false;  // the hand-over failed, and this member still leads
   bool disk_stalls = false;      // a hand-over has begun, because this leader's disk stalls
+  // The message was dropped, because it contradicts the committed entry with this index. 0: no.
+  Index contradicted = 0;
   Instant deadline = Instant::InfiniteFuture();  // step a Timer event at this time, at the latest
 };
 
@@ -306,12 +314,14 @@ class Core {
   bool awaits_cluster() const;
   // True if a newer incarnation has reported `id` as lost.
   bool lost(const MemberId& id) const;
+  // True if those of `voters` that are not lost can be a quorum of them.
+  bool RestCanDecide(const std::vector<Server>& voters) const;
   // True while this leader hands leadership over. It refuses proposals then.
   bool transferring() const;
   // True while no other member can lead, according to a quorum's answers and the clocks' drift
   // (section 6.4.1). With each answer, a member promises to elect no other leader for some time.
   // False from when a TimeoutNow is sent until the end of the term, unless its receiver
-  // acknowledges that the hand-over was cancelled.
+  // acknowledges that the hand-over was cancelled. Without that, the leader soon begins a new term.
   bool HasLease(Instant now) const;
   // The shortest election timeout in force: election_timeout_min, or more on slow links.
   std::int64_t base_timeout_ns() const;

@@ -11,6 +11,7 @@
 #ifndef TENURE_RAFT_CORE_IMPL_H_
 #define TENURE_RAFT_CORE_IMPL_H_
 
+#include <algorithm>
 #include <cstdint>
 #include <memory>
 #include <optional>
@@ -115,6 +116,7 @@ class Core::Impl {
   bool MayCampaign() const;
   bool HeardFromLeader() const;
   void On(const AllowVotes& allow);
+  void On(const Diverged& diverged);
   bool MayVote() const {
     return !votes_withheld_ && !pending_follow_.has_value() &&
            now_.LeaderElapsedNs(may_vote_from_) >= 0;
@@ -146,6 +148,13 @@ class Core::Impl {
   std::int64_t DiskTimeoutNs() const;
   // Restarts the election timeout, because term and vote have just become durable.
   void OnVoteDurable();
+  // What HardState::promise_max_ns should be now. An earlier process may have had longer timeouts.
+  std::int64_t PromiseMaxNs() const;
+  // The later reading of each clock.
+  static Instant Later(Instant a, Instant b) {
+    return Instant::FromReadings(std::max(a.boottime_ns(), b.boottime_ns()),
+                                 std::max(a.monotonic_raw_ns(), b.monotonic_raw_ns()));
+  }
   // Promises the leader to vote for no other member during `base_timeout_ns`, but at most during
   // election_timeout_max. Also adopts the leader's `base_timeout_ns` as the shortest election
   // timeout.
@@ -158,8 +167,9 @@ class Core::Impl {
   void On(const MemberId& from, AppendRequest& request);
   void OnLeaderContact(Term term, const MemberId& leader, std::int64_t base_timeout_ns);
   // True if the request's term for some index differs from that of the entry committed here. A
-  // correct leader never sends such a request.
-  bool ContradictsCommitted(const AppendRequest& request) const;
+  // correct leader never sends such a request. Sets Output::contradicted.
+  bool ContradictsCommitted(const AppendRequest& request);
+  bool ContradictsCommitted(Index index, Term term);
   // Appends the entries from position `first` on. The entries before `first` must agree with the
   // log. Replaces conflicting entries, which must be uncommitted.
   void AppendEntries(std::vector<Entry>& entries, std::size_t first);
@@ -254,13 +264,16 @@ class Core::Impl {
   // and may campaign.
   void AdvanceTransfer();
   void AbortTransfer();
+  // True if a target has long failed to confirm that it ignores its TimeoutNow. It may have obeyed,
+  // so only another election gives this leader a lease again.
+  bool NeedsNewTerm() const;
   // True if this leader's write takes too long, and another voter has stored more of the log.
   bool DiskStalls() const;
   // The leadership priority that this member reports to its leader. 0 while it is not a voter or
   // cannot take over.
   std::uint32_t Priority() const { return peers_.SelfVotes() && MayLead() ? options_.priority : 0; }
   std::uint64_t Candidacy() const { return MayLead() ? options_.process : 0; }
-  bool MayLead() const { return MayVote() && !catching_up(); }
+  bool MayLead() const { return MayVote() && !diverged_ && !catching_up(); }
   // True if a quorum of the voters, counting this leader, answers and may vote. A hand-over needs
   // that.
   bool AnotherCanBeElected() const;
@@ -307,12 +320,15 @@ class Core::Impl {
   Term incoming_term_ = 0;  // the term of the leader that sends incoming_
 
   const std::int64_t timeout_min_ns_;
+  const std::int64_t timeout_max_ns_;
   std::int64_t base_timeout_ns_;  // the shortest election timeout in force, see timeouts.cc
   std::int64_t peer_timeout_ns_;  // the leader treats a peer that is silent for longer as down
   std::int64_t promise_ns_ = 0;   // how long this member last promised its leader to elect no other
   Instant promised_until_;
+  std::int64_t promise_max_ns_;  // as last written: see HardState
   const Instant may_vote_from_;
   bool votes_withheld_;
+  bool diverged_ = false;
   std::optional<Follow> pending_follow_;
   const std::int64_t lease_ns_;
   Instant election_since_;
@@ -335,6 +351,7 @@ class Core::Impl {
   struct SentTimeoutNow {
     MemberId target;
     std::uint64_t number = 0;
+    Instant at;
   };
   std::vector<SentTimeoutNow> open_timeout_nows_;
   // Back-off for hand-overs by priority: when this member last began one or was handed leadership,

@@ -4,6 +4,7 @@
 #include <optional>
 #include <utility>
 
+#include "base/require.h"
 #include "raft/core_impl.h"
 
 namespace tenure::raft {
@@ -48,12 +49,17 @@ std::optional<std::int64_t> Core::Impl::UntilElection() const {
 // A member that the newest configuration removes may campaign until that configuration is
 // committed. It may be the only member whose log is new enough to win the election (section 4.2.2).
 bool Core::Impl::MayCampaign() const {
-  return !votes_withheld_ && !catching_up() && !pending_follow_.has_value() &&
+  return !votes_withheld_ && !diverged_ && !catching_up() && !pending_follow_.has_value() &&
          (peers_.SelfVotes() || log_.NamesVoterSince(commit_, options_.self));
 }
 
 void Core::Impl::On(const AllowVotes&) {
   if (std::exchange(votes_withheld_, false)) ResetElectionTimer();
+}
+
+void Core::Impl::On(const Diverged& diverged) {
+  diverged_ = diverged.diverged;
+  if (diverged_ && role_ != Role::kFollower) BecomeFollower(term_, {});
 }
 
 bool Core::Impl::HeardFromLeader() const {
@@ -137,6 +143,7 @@ void Core::Impl::StartPreVote() {
 }
 
 void Core::Impl::StartElection(bool transfer) {
+  Require(role_ != Role::kLeader, "a leader gives up its lease before it campaigns");
   role_ = Role::kCandidate;
   election_open_ = true;
   asked_to_lead_ = transfer;

@@ -72,14 +72,17 @@ void Core::Impl::OnLeaderContact(Term term, const MemberId& leader, std::int64_t
   ResetElectionTimer();
 }
 
-bool Core::Impl::ContradictsCommitted(const AppendRequest& request) const {
-  const auto differs = [this](Index index, Term term) {
-    return index <= commit_ && log_.TermAt(index).value_or(term) != term;
-  };
-  if (differs(request.prev_index, request.prev_term)) return true;
+bool Core::Impl::ContradictsCommitted(Index index, Term term) {
+  if (index > commit_ || log_.TermAt(index).value_or(term) == term) return false;
+  out_.contradicted = index;
+  return true;
+}
+
+bool Core::Impl::ContradictsCommitted(const AppendRequest& request) {
+  if (ContradictsCommitted(request.prev_index, request.prev_term)) return true;
   for (const Entry& entry : request.entries) {
     if (entry.index > commit_) break;
-    if (differs(entry.index, entry.term)) return true;
+    if (ContradictsCommitted(entry.index, entry.term)) return true;
   }
   return false;
 }

@@ -13,6 +13,7 @@ namespace tenure::raft {
 
 void Core::Impl::BecomeLeader() {
   Require(log_.last_term() < term_, "a term has one leader");
+  Require(vote_ == options_.self, "a leader has voted for itself");
   role_ = Role::kLeader;
   election_open_ = false;
   leader_ = options_.self;
@@ -60,6 +61,7 @@ void Core::Impl::OnHeartbeatTimer(const Timer& timer) {
   }
   if (now_.Reached(delayed_due_)) SendAtOnce();
   if (!now_.Reached(heartbeat_due_)) return;
+  if (NeedsNewTerm()) return On(RaiseTerm{term_ + 1});
   ChooseSpares();
   MaybeTransfer();
   heartbeat_due_ = now_ + options_.heartbeat_interval;
@@ -94,8 +96,8 @@ Core::Lease Core::Impl::lease(Instant now) const {
   // promise.
   const Instant since = QuorumInstant([&](const Peer& p) {
     if (p.self) return now;
-    if (p.progress.answered_round() == 0) return shifted(now, -2 * timeout_min_ns_);
-    return shifted(p.progress.contact(), LeaseNs(p.progress.promise_ns()) - lease_ns_);
+    if (p.progress.promise_ns() == 0) return shifted(now, -2 * timeout_min_ns_);
+    return shifted(p.progress.promised_at(), LeaseNs(p.progress.promise_ns()) - lease_ns_);
   });
   return {since, now.HolderElapsedNs(since) < lease_ns_ ? lease_ns_ : 0};
 }
@@ -160,6 +162,7 @@ void Core::Impl::SendAppend(Peer& peer, std::vector<Entry> entries) {
 }
 
 void Core::Impl::SendAppendAfter(Peer& peer, Index prev_index, std::vector<Entry> entries) {
+  Require(role_ == Role::kLeader, "only a leader sends entries");
   AppendRequest request;
   request.term = term_;
   request.prev_index = prev_index;
@@ -251,6 +254,7 @@ void Core::Impl::OnRefused(Peer& peer, const AppendResponse& response) {
 }
 
 void Core::Impl::MaybeCommit() {
+  Require(role_ == Role::kLeader, "only a leader counts copies");
   const Index reached = peers_.QuorumOf(
       [this](const Peer& peer) { return peer.self ? durable_.index() : peer.progress.match(); });
   // An entry of an earlier term is committed only through one of this term (section 3.6.2, figure

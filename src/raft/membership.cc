@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "absl/status/status.h"
+#include "base/require.h"
 #include "raft/core_impl.h"
 #include "raft/validate.h"
 
@@ -109,6 +110,8 @@ void Core::Impl::MaybeEnterCluster() {
 }
 
 void Core::Impl::AppendConfiguration(Configuration configuration, Payload payload) {
+  Require(payload != nullptr || log_.configuration_index() <= commit_,
+          "a change of members waits until the previous one is committed");
   Entry entry;
   entry.index = log_.last_index() + 1;
   entry.term = term_;
@@ -151,10 +154,6 @@ void Core::Impl::On(const PeerRestarted& restarted) {
 
 void Core::Impl::On(const AttestLost& attest) {
   peers_.AttestLost(attest.who);
-  // The lost member can no longer obey a TimeoutNow, so the ones sent to it stop blocking the
-  // lease.
-  std::erase_if(open_timeout_nows_,
-                [&](const SentTimeoutNow& sent) { return sent.target == attest.who; });
   if (role_ == Role::kLeader) {
     if (peers_.ShortHanded()) short_handed_ = true;
     MaybeCommit();

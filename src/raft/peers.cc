@@ -20,6 +20,7 @@ Peer& Peers::Add(const Server& server, std::vector<Peer>& previous, const Progre
   peer.id = server.id;
   peer.self = server.id == self_;
   peer.lost = Lost(server.id);
+  peer.has_disk = server.medium == Server::Medium::kDisk;
   peer.progress = fresh;
   for (Peer& old : previous) {
     if (old.id != server.id) continue;
@@ -68,7 +69,7 @@ void Peers::BeginElection() {
 }
 
 bool Peers::Excused(const Peer& peer, bool Peer::*half) const {
-  if (!peer.lost) return false;
+  if (!peer.never_returns()) return false;
   const Peer* const self = Find(self_);
   return peer.lost_before_election || (self != nullptr && self->*half);
 }
@@ -104,7 +105,7 @@ VoteResult Peers::HalfVotes(bool Peer::*half, Ballot Peer::*ballot) const {
     if (!(peer.*half)) continue;
     all.push_back(peer.*ballot);
     // A pre-vote decides nothing, and the election after it begins with all reports.
-    const bool excused = ballot == &Peer::pre_ballot ? peer.lost : Excused(peer, half);
+    const bool excused = ballot == &Peer::pre_ballot ? peer.never_returns() : Excused(peer, half);
     if (!excused) left.push_back(peer.*ballot);
   }
   return CountVotes(all, left);

@@ -24,6 +24,7 @@ struct Peer {
   bool outgoing = false;              // a voter of C_old in a joint configuration
   bool lost = false;                  // a newer incarnation reported it as lost
   bool lost_before_election = false;  // it was `lost` when this member's last election began
+  bool has_disk = false;              // as far as the configuration records
   Ballot ballot = Ballot::kNone;      // in this member's last election
   Ballot pre_ballot = Ballot::kNone;  // in its last pre-vote
   // The term in which the peer last restarted (PeerRestarted). Only its later votes count.
@@ -34,6 +35,8 @@ struct Peer {
   Progress progress;   // the state of replication to the peer; used only while this member leads
 
   bool voter() const { return incoming || outgoing; }
+  // A disk that was missing at one start can be there at the next.
+  bool never_returns() const { return lost && !has_disk; }
 };
 
 // All members of the configuration, including this one. Sorted by id, so that every member
@@ -56,7 +59,7 @@ class Peers {
   bool SelfVotes() const;
   bool SelfAlone() const;
 
-  // Records that an incarnation is lost permanently. It still counts in the size of the quorum,
+  // Records that an incarnation was reported lost. It still counts in the size of the quorum,
   // because its last vote or acknowledgement is unknown and may have been counted. If too few
   // others are left for a majority, RestIsQuorum (quorum.h) says whether they may still decide.
   void AttestLost(const MemberId& id);

@@ -5,10 +5,14 @@
 namespace tenure::raft {
 
 bool Progress::Answered(std::uint64_t round, Instant began, std::int64_t promise_ns) {
+  if (promise_ns > 0 && round > promised_round_) {
+    promised_round_ = round;
+    promised_at_ = began;
+    promise_ns_ = promise_ns;
+  }
   if (round <= answered_round_) return false;
   answered_round_ = round;
   contact_ = began;
-  promise_ns_ = promise_ns;
   return true;
 }
 

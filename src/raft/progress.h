@@ -31,6 +31,8 @@ class Progress {
   // When the newest round of heartbeats that the member answered began. Before its first answer,
   // when the leader began to track it.
   Instant contact() const { return contact_; }
+  // The member elects no other leader for promise_ns() from promised_at() on. 0: no promise yet.
+  Instant promised_at() const { return promised_at_; }
   std::int64_t promise_ns() const { return promise_ns_; }
   bool probe_sent() const { return probe_sent_; }
   // The highest hand-over number that the member has confirmed, and the leadership priority that it
@@ -45,7 +47,8 @@ class Progress {
   }
 
   // The member answered `round`, which began at `began` or later. It promised to elect no other
-  // leader for `promise_ns`. True if the round is newer than all that it answered before.
+  // leader for `promise_ns`, unless that is 0. True if the round is newer than all that it answered
+  // before.
   bool Answered(std::uint64_t round, Instant began, std::int64_t promise_ns);
   // The member has stored this leader's log up to `index`. True if match() has grown.
   bool Matched(Index index);
@@ -100,6 +103,8 @@ class Progress {
   std::uint64_t answered_round_ = 0;
   std::uint64_t log_known_after_ = 0;
   Instant contact_;
+  std::uint64_t promised_round_ = 0;
+  Instant promised_at_;
   std::int64_t promise_ns_ = 0;
   Index snapshot_ = 0;
   std::uint64_t snapshot_offset_ = 0;

@@ -3,7 +3,9 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/require.h"
 #include "raft/core_impl.h"
+#include "raft/validate.h"
 
 namespace tenure::raft {
 
@@ -99,7 +101,7 @@ void Core::Impl::On(const MemberId& from, const SnapshotResponse& response) {
   }
   if (role_ != Role::kLeader || response.term < term_ || response.round > rounds_.current()) return;
   raft::Progress& progress = peer->progress;
-  Answered(*peer, response.round, timeout_min_ns_);
+  Answered(*peer, response.round, /*promise_ns=*/0);
   ServeReads();
   if (progress.state() != raft::Progress::State::kSnapshot || response.index != snapshot_.index ||
       progress.snapshot() != response.index || response.offset >= snapshot_.bytes) {
@@ -125,14 +127,11 @@ void Core::Impl::On(const MemberId& from, SnapshotRequest& request) {
     Send(from, std::move(refusal));
     return;
   }
-  if (snapshot.empty() || snapshot.term == 0 || snapshot.term > request.term ||
-      snapshot.configuration == nullptr || request.data == nullptr || request.data->empty() ||
-      request.offset > snapshot.bytes || request.data->size() > snapshot.bytes - request.offset) {
-    return;
-  }
+  if (!WellFormed(request)) return;
   if (request.term == term_) {
     if (role_ == Role::kLeader || (!leader_.empty() && leader_ != from)) return;
   }
+  if (ContradictsCommitted(snapshot.index, snapshot.term)) return;
   OnLeaderContact(request.term, from, base_timeout_ns_);
   if (snapshot.index <= commit_) {  // this member has committed all that the snapshot covers
     incoming_ = {};
@@ -166,6 +165,7 @@ void Core::Impl::On(const MemberId& from, SnapshotRequest& request) {
 
 void Core::Impl::Install(const MemberId& from, const SnapshotRequest& request) {
   const SnapshotInfo snapshot = std::exchange(incoming_, {});
+  Require(snapshot.index > commit_, "a snapshot takes no state back");
   incoming_bytes_ = 0;
   making_ = {};
   snapshot_write_ = 0;

@@ -98,16 +98,20 @@ std::int64_t Core::Impl::LeaseNs(std::int64_t promise_ns) const {
   return static_cast<std::int64_t>(static_cast<double>(promise_ns) * (1 - drift) / (1 + drift));
 }
 
+std::int64_t Core::Impl::PromiseMaxNs() const {
+  const bool earlier_may_run =
+      promise_max_ns_ > timeout_max_ns_ && now_.LeaderElapsedNs(may_vote_from_) < 0;
+  return earlier_may_run ? promise_max_ns_ : timeout_max_ns_;
+}
+
 void Core::Impl::Promise(std::int64_t base_timeout_ns) {
   base_timeout_ns_ = std::clamp(base_timeout_ns, timeout_min_ns_, BaseTimeoutMaxNs());
-  // The promise to elect no other leader lasts at most election_timeout_max. After a restart a
-  // member has forgotten its promise, and refuses votes for only that long.
-  promise_ns_ = std::min(base_timeout_ns_, absl::ToInt64Nanoseconds(options_.election_timeout_max));
-  const Instant until = now_.PlusNs(promise_ns_);
+  // After a restart a member has forgotten its promise, and knows only the stored bound. Send()
+  // holds the promise back until that bound is durable.
+  promise_ns_ = std::min(base_timeout_ns_, timeout_max_ns_);
+  if (promise_max_ns_ != PromiseMaxNs()) SaveHardState();
   // A shorter promise does not shorten an earlier one.
-  promised_until_ =
-      Instant::FromReadings(std::max(promised_until_.boottime_ns(), until.boottime_ns()),
-                            std::max(promised_until_.monotonic_raw_ns(), until.monotonic_raw_ns()));
+  promised_until_ = Later(promised_until_, now_.PlusNs(promise_ns_));
 }
 
 }  // namespace tenure::raft

@@ -17,6 +17,8 @@ namespace {
 // interrupt the leader again and again.
 constexpr std::int64_t kPreferredRetryTimeouts = 10;
 constexpr int kDoublingsMax = 10;
+// For how many of its timeouts a leader waits until a TimeoutNow is obeyed or known to be void.
+constexpr std::int64_t kTimeoutNowTimeouts = 3;
 
 }  // namespace
 
@@ -89,7 +91,7 @@ void Core::Impl::AdvanceTransfer() {
   transfer_->sent = true;
   // The leader gives up its lease here, because voters grant the target's election at once, despite
   // their promises (etcd#12704).
-  open_timeout_nows_.push_back({target->id, transfer_number_});
+  open_timeout_nows_.push_back({target->id, transfer_number_, now_});
   Send(target->id, TimeoutNow{term_, transfer_number_, target->progress.candidacy()});
   // A leader that was removed from the voters steps down at once.
   if (!peers_.SelfVotes()) BecomeFollower(term_, {});
@@ -103,6 +105,12 @@ void Core::Impl::AbortTransfer() {
   if (!peers_.SelfVotes() || DiskStalls()) return BecomeFollower(term_, {});
   StartRound(/*with_learners=*/true);
   SendAtOnce();
+}
+
+bool Core::Impl::NeedsNewTerm() const {
+  if (open_timeout_nows_.empty() || transfer_.has_value() || !peers_.SelfVotes()) return false;
+  const Instant sent = open_timeout_nows_.front().at;
+  return now_.Reached(sent.PlusNs(kTimeoutNowTimeouts * peer_timeout_ns_)) && AnotherCanBeElected();
 }
 
 bool Core::Impl::DiskStalls() const {

@@ -28,6 +28,14 @@ bool WellFormed(const AppendRequest& request) {
   return true;
 }
 
+bool WellFormed(const SnapshotRequest& request) {
+  const SnapshotInfo& snapshot = request.snapshot;
+  return !snapshot.empty() && snapshot.index <= kCounterMax && snapshot.term != 0 &&
+         snapshot.term <= request.term && snapshot.configuration != nullptr &&
+         request.data != nullptr && !request.data->empty() && request.offset <= snapshot.bytes &&
+         request.data->size() <= snapshot.bytes - request.offset;
+}
+
 absl::Status CheckConfiguration(const Configuration& configuration) {
   if (configuration.voters.empty()) {
     return absl::InvalidArgumentError("a cluster needs a voter");

@@ -71,7 +71,7 @@ TEST_F(AppendingTest, RefusalOfEarlierTermsAppendConfirmsNoReadAndNoLease) {
   TimeOut();
   Lead();
   Initial initial = Fresh(Voters({kA, kB, kC}));
-  initial.hard_state = {3, kA};
+  initial.hard_state = {3, kA, /*promise_max_ns=*/600 * kMs};
   Core b({.self = kB}, initial, now_);
   b.Step(now_, Received{kA, Append(3, 1, 1, {})});
   const Message refusal = b.Step(now_, Received{kA, late}).messages.at(0).message;

@@ -1,0 +1,92 @@
+// The leader's lease after a failed hand-over, and with timeouts that differ or change.
+#include <gtest/gtest.h>
+
+#include "raft/core.h"
+#include "tests/raft/one_core.h"
+
+namespace tenure::raft {
+namespace {
+
+class LeaderLeaseTest : public OneCoreTest {
+ protected:
+  void SendTimeoutNowToB() {
+    Lead();
+    Step(Transfer{kB});
+    AppendResponse ack = Ack();
+    ack.transfer = 1;
+    From(kB, ack);
+    ASSERT_EQ(Sent<TimeoutNow>(kB).size(), 1u);
+  }
+  // Only c answers, for up to two seconds or until the term ends. The lease must not return.
+  void BeatWithC(std::uint64_t candidacy) {
+    for (int i = 0; i < 20 && core_->role() == Role::kLeader; ++i) {
+      AppendResponse ack = Ack();
+      ack.candidacy = candidacy;
+      From(kC, ack);
+      EXPECT_FALSE(core_->HasLease(now_));
+      Beat();
+    }
+  }
+  void RestartAfterPromising(std::int64_t promise_max_ms) {
+    Initial initial = Fresh(Voters({kA, kB, kC}));
+    initial.hard_state.promise_max_ns = promise_max_ms * kMs;
+    Start(initial);
+  }
+  bool GrantsPreVote() {
+    From(kC, VoteRequest{9, true, 9, 9});
+    return Sent<VoteResponse>(kC).at(0).granted;
+  }
+};
+
+TEST_F(LeaderLeaseTest, SilentOrLostTargetOfAHandOverCostsANewTerm) {
+  for (const bool lost : {false, true}) {
+    Start();
+    SendTimeoutNowToB();
+    if (lost) Step(AttestLost{kB});
+    BeatWithC(/*candidacy=*/1);
+    From(kC, VoteResponse{3, 3, false, true});
+    From(kC, Ack());
+    EXPECT_EQ(core_->term(), 3u);
+    EXPECT_TRUE(core_->HasLease(now_));
+  }
+}
+
+TEST_F(LeaderLeaseTest, LeaderKeepsItsTermWhileNobodyCouldElectItAgain) {
+  SendTimeoutNowToB();
+  BeatWithC(/*candidacy=*/0);
+  EXPECT_EQ(core_->role(), Role::kLeader);
+}
+
+TEST_F(LeaderLeaseTest, AnswerToASnapshotNeitherRenewsNorEndsTheLease) {
+  Lead();
+  for (const bool holds : {true, true, false}) {
+    Beat();
+    From(kB, SnapshotResponse{2, 1, 0, round_});
+    EXPECT_EQ(core_->HasLease(now_), holds);
+  }
+  From(kB, Ack());
+  EXPECT_TRUE(core_->HasLease(now_)) << "the same round's promise counts";
+}
+
+TEST_F(LeaderLeaseTest, RestartWithShorterTimeoutsWaitsOutTheStoredPromise) {
+  RestartAfterPromising(5000);
+  EXPECT_EQ(From(kB, Append(2, 1, 1, {})).write.value().hard_state.value().promise_max_ns,
+            5000 * kMs);
+  Pass(4999);
+  EXPECT_FALSE(GrantsPreVote());
+  Pass(1);
+  EXPECT_TRUE(GrantsPreVote());
+  EXPECT_EQ(From(kB, Append(2, 1, 1, {})).write.value().hard_state.value().promise_max_ns,
+            600 * kMs);
+}
+
+TEST_F(LeaderLeaseTest, LongerPromiseIsSentOnlyOnceItsBoundIsDurable) {
+  RestartAfterPromising(100);
+  const Output out = From(kB, Append(1, 1, 1, {}));
+  EXPECT_EQ(out.write.value().hard_state.value().promise_max_ns, 600 * kMs);
+  EXPECT_TRUE(out.messages.empty());
+  EXPECT_EQ(out.after_write.size(), 1u);
+}
+
+}  // namespace
+}  // namespace tenure::raft
