@@ -73,6 +73,9 @@ inline constexpr std::uint32_t kExpiryLastVersion = 3;
 // of an earlier cluster.
 inline constexpr std::uint32_t kGapAfterSuccessionVersion = 4;
 
+// From this machine version on, a lock delay begins when the wait of a recovered or restored
+// cluster ends, because the lost holder's lease can last until then.
+inline constexpr std::uint32_t kDelayAfterWaitVersion = 5;
 // The value of Core::grants_from_ns while Machine::awaits_start().
 inline constexpr std::int64_t kGrantsAwaitStart = std::numeric_limits<std::int64_t>::max() - 1;
 
@@ -143,7 +146,7 @@ struct Core {
   std::int64_t HeldBackNs() const { return std::max<std::int64_t>(0, grants_from_ns - now_ns); }
 };
 
-void AddReply(const Reply& reply, StateHash& hash);
+void AddReply(const Reply& reply, bool with_message, StateHash& hash);
 void AddEvent(const SessionEvent& event, StateHash& hash);
 void AddSeats(const std::vector<SeatRange>& seats, StateHash& hash);
 

@@ -82,7 +82,7 @@ void Machine::Impl::Run(const Command& command, Reply& reply) {
   if (locks.has_notifications()) locks.NotifyObservers(steps);
   locks.PackKeys();
   if (reply.revision == 0) reply.revision = core.revision;  // a replayed reply has one already
-  AddReply(reply, core.hash);
+  AddReply(reply, /*with_message=*/core.version < kComparableHashVersion, core.hash);
 }
 
 void Machine::Impl::Run(const Command& command, const InitCluster& /*init*/, Reply& reply) {
@@ -321,6 +321,7 @@ absl::StatusOr<Applied> Machine::StartRecovered(const Genesis& genesis, std::int
   }
   ForgetWallClock();
   if (restored) {
+    impl_->locks.BeginPostponedDelays(std::max(stamp_ns, core.grants_from_ns));
     RecordEvent(HistoryEvent::kStarted, "a new cluster, with the restored data");
   } else {
     RecordEvent(HistoryEvent::kRecovered, "a new cluster, with the data of an earlier one");
@@ -336,6 +337,12 @@ absl::StatusOr<Applied> Machine::StartRecovered(const Genesis& genesis, std::int
 void Machine::RaiseVersion(std::uint32_t version) {
   Core& core = impl_->core;
   if (version <= core.version) return;
+  if (core.version < kComparableHashVersion && version >= kComparableHashVersion) {
+    // These figures show most differences that the states have already.
+    core.hash = {};
+    for (const std::uint64_t figure : {core.revision, session_count(), key_count()})
+      core.hash.Add(figure);
+  }
   core.version = version;
   core.hash.Add(version);
   if (version >= kLimitsVersion) AdoptMemoryBudget(core.limits);

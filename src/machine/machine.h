@@ -53,6 +53,10 @@ struct KeyRoom {
   std::uint64_t bytes = 0;  // 0: the disks set no bound; 1: no key fits
 };
 
+// From this machine version on, Machine::StateHash() is equal in all releases. It starts anew with
+// this version, and leaves out the texts of refusals.
+inline constexpr std::uint32_t kComparableHashVersion = 5;
+
 // The result of applying one entry.
 struct Applied {
   std::vector<Reply> replies;        // one for each command, in order

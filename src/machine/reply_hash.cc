@@ -102,10 +102,10 @@ struct BodyHasher {
 
 void AddSeats(const std::vector<SeatRange>& seats, StateHash& hash) { Hasher{hash}(seats); }
 
-void AddReply(const Reply& reply, StateHash& hash) {
+void AddReply(const Reply& reply, bool with_message, StateHash& hash) {
   hash.Add(static_cast<std::uint64_t>(reply.code) << 32 | reply.result.index());
   hash.Add(reply.revision);
-  if (!reply.message.empty()) hash.AddBytes(reply.message);
+  if (with_message && !reply.message.empty()) hash.AddBytes(reply.message);
   std::visit(ResultHasher{Hasher(hash)}, reply.result);
 }
 

@@ -6,6 +6,7 @@
 #include <limits>
 #include <optional>
 #include <utility>
+#include <vector>
 
 #include "absl/container/btree_set.h"
 #include "tenure/command.h"
@@ -42,6 +43,10 @@ class Timers {
     return entries_.empty() ? kNoTimer : TimerOrder{entries_.begin()->due_ns, entries_.begin()->id};
   }
   const Entry& first_entry() const { return *entries_.begin(); }  // there must be one
+  // A copy of the entries that are due at `due_ns` or later.
+  std::vector<Entry> From(std::int64_t due_ns) const {
+    return {entries_.lower_bound(Entry{due_ns}), entries_.end()};
+  }
   // Removes and returns the first entry that is due at `now_ns`.
   std::optional<Entry> PopDue(std::int64_t now_ns) {
     if (next_due_ns() > now_ns || entries_.empty()) return std::nullopt;

@@ -207,5 +207,26 @@ TEST_F(DisasterRecoveryTest, DisasterRecoveryUsesGenesisRevisionOnlyIfFarEnoughA
   }
 }
 
+// The holder's lease may last until the wait of 80 s ends.
+TEST_F(DisasterRecoveryTest, LockDelayBeginsWhenTheWaitEndsFromVersion5On) {
+  for (const std::uint32_t version : {4, 5}) {
+    for (const bool restored : {false, true}) {
+      Start({.machine_version = version});
+      Client holder = Open(60);
+      Token(Execute(holder.Next(AcquireLock{.name = "door", .delay_ns = 60 * kSecond})));
+      if (restored) {
+        ASSERT_OK(machine.PrepareRestored(0, 0, "restored"));
+        Advance(100);
+      }
+      Recover(Next());
+      Advance(139);
+      Client next = Open(60);
+      EXPECT_EQ(Is<LockQueued>(Acquire(next, "door", kWaitForever)), version == 5) << restored;
+      Advance(1);
+      EXPECT_EQ(GetLockState("door").holder.session, next.session);
+    }
+  }
+}
+
 }  // namespace
 }  // namespace tenure::machine

@@ -115,6 +115,34 @@ TEST(RulesTest, RandomLogsMatchRecordedHashes) {
   for (const auto& [seed, outcome] : expected) EXPECT_EQ(OutcomeOf(seed), outcome) << seed;
 }
 
+// Members of different releases compare these hashes. A change would raise a false alarm.
+TEST(RulesTest, ComparedHashesMatchRecordedOnes) {
+  StateHash all;
+  for (int seed = 0; seed < 4; ++seed) {
+    Genesis genesis = GenesisOf(seed);
+    genesis.machine_version = kComparableHashVersion;
+    std::vector<Applied> applied;
+    std::vector<std::uint64_t> hashes;
+    RandomLog(seed, genesis, 500, &applied, &hashes);
+    all.Add(hashes.back());
+  }
+  EXPECT_EQ(all.value(), 0u);
+}
+
+TEST(RulesTest, Version5StartsTheHashAnewAndLeavesTextsOut) {
+  Machine machines[2];
+  // The two refusals differ only in their texts, as those of two releases can.
+  const auto agree_after_refusals = [&machines] {
+    for (const SessionId i : {0, 1})
+      machines[i].Apply(1, {{.session = 7 + i, .operation = RenewSession{}}});
+    return machines[0].StateHash() == machines[1].StateHash();
+  };
+  for (Machine& machine : machines) ASSERT_OK(machine.Start({.machine_version = 4}, 0));
+  EXPECT_FALSE(agree_after_refusals());
+  for (Machine& machine : machines) machine.RaiseVersion(5);
+  EXPECT_TRUE(agree_after_refusals());
+}
+
 // Covers what the random logs lack: disaster recovery, raising the version, and quotas.
 TEST(RulesTest, DisasterRecoveryVersionRaiseAndQuotaMatchRecordedHashes) {
   Machine machine;

@@ -44,6 +44,8 @@ class Locks {
   // the budget run in a later log entry. A wait whose timer is late is still never granted after
   // its deadline.
   void RunTimers();
+  // Lets the lock delays of a restored state begin at `from_ns`.
+  void BeginPostponedDelays(std::int64_t from_ns);
   // Removes expired keys, within Core::budget.
   void ExpireKeys();
   // Packs the keys that the last command or the last timers have left unused. That deletes their

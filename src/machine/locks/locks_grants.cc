@@ -473,13 +473,31 @@ bool Locks::CleanUp(Session& dead) {
 
 // ---- Lock delays, which block grants for a while after a hold expired or was broken
 
+// A restored state does not know yet when its wait ends. Until then, its delays count from this
+// time.
+constexpr std::int64_t kPostponedNs = std::int64_t{1} << 62;
+
 void Locks::StartDelay(Lock& lock, std::int64_t delay_ns) {
   if (delay_ns == 0) return;
   Shares& shares = *lock.shares;
-  shares.delayed_until_ns = SaturatingAdd(core_->now_ns, delay_ns);
+  std::int64_t from_ns = core_->now_ns;
+  if (core_->version >= kDelayAfterWaitVersion)
+    from_ns = std::max(from_ns, std::min(core_->grants_from_ns, kPostponedNs));
+  shares.delayed_until_ns = SaturatingAdd(from_ns, delay_ns);
   shares.delay = core_->Raise();
   timers_.Add(shares.delayed_until_ns, shares.delay, {nullptr, &lock});
   core_->hash.AddSigned(shares.delayed_until_ns);
+}
+
+void Locks::BeginPostponedDelays(std::int64_t from_ns) {
+  for (const auto& timer : timers_.From(kPostponedNs)) {
+    const auto [wait, lock] = timer.what;
+    if (wait != nullptr || timer.id != lock->delay()) continue;
+    core_->Touch(*lock);
+    timers_.Remove(timer.due_ns, timer.id);
+    lock->shares->delayed_until_ns = SaturatingAdd(from_ns, timer.due_ns - kPostponedNs);
+    timers_.Add(lock->shares->delayed_until_ns, timer.id, timer.what);
+  }
 }
 
 void Locks::EndDelay(Lock& lock, std::uint64_t& steps) {
