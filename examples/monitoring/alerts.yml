@@ -29,6 +29,14 @@ groups:
           description: "Unless you have recovered or restored it, all members have lost their data."
           runbook_url: docs/operate/runbook.md#all-data-is-lost
 
+      - alert: TenureStatesDiffer
+        expr: max by (job) (max_over_time(tenure_state_mismatches[2m])) > 0
+        labels: {severity: critical}
+        annotations:
+          summary: "The members of {{ $labels.job }} hold different states"
+          description: "A lock may be granted twice. `tenure status` names the members."
+          runbook_url: docs/operate/runbook.md#states-differ
+
       - alert: TenureScrapeFails
         expr: up{job=~".*tenure.*"} == 0 unless on (job) ALERTS{alertname="TenureClusterDown"}
         for: 2m

@@ -53,6 +53,22 @@ tests:
 
   - interval: 1m
     input_series:
+      - {series: 'tenure_state_mismatches{job="tenure",instance="a",member="n1"}', values: '0 0 1 0x5'}
+      - {series: 'tenure_state_mismatches{job="tenure",instance="c",member="n3"}', values: '0 0 2 0x5'}
+    alert_rule_test:
+      - {alertname: TenureStatesDiffer, eval_time: 1m}
+      - alertname: TenureStatesDiffer
+        eval_time: 2m
+        exp_alerts:
+          - exp_labels: {severity: critical, job: tenure}
+            exp_annotations:
+              summary: "The members of tenure hold different states"
+              description: "A lock may be granted twice. `tenure status` names the members."
+              runbook_url: docs/operate/runbook.md#states-differ
+      - {alertname: TenureStatesDiffer, eval_time: 6m}
+
+  - interval: 1m
+    input_series:
       - {series: 'tenure_disk_low{job="tenure",instance="a",member="n1"}', values: '0 0 1 0'}
       - {series: 'tenure_no_room_for_keys{job="tenure",instance="a",member="n1"}', values: '0 0 1 0'}
     alert_rule_test:

@@ -23,7 +23,7 @@ inline constexpr std::uint32_t kWireProtocolVersion = 1;
 
 // The newest format of a data directory that this program reads. A directory gets a newer format
 // with the first write that older programs cannot use (docs/operate/storage.md).
-inline constexpr std::uint32_t kDataFormatVersion = 2;
+inline constexpr std::uint32_t kDataFormatVersion = 3;
 
 // The machine version is kNewestMachineVersion in command.h.
 

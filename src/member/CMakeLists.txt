@@ -10,7 +10,7 @@ tenure_layer(member
     snapshots/backups.cc membership/restored_start.cc
     membership/versions.cc access/wait_review.cc
     reports/disks.cc reports/limit_warnings.cc reports/peer_liveness.cc reports/history_reporter.cc
-    metrics/cluster_meter.cc metrics/gauge_set.cc metrics/member_metrics.cc
+    reports/state_check.cc metrics/cluster_meter.cc metrics/gauge_set.cc metrics/member_metrics.cc
     applied_options.cc majority.cc member.cc usable_memory.cc
   DEPS tenure_base tenure_machine tenure_raft tenure_remote absl::any_invocable absl::flat_hash_map
     absl::function_ref absl::inlined_vector absl::span absl::status absl::statusor absl::strings

@@ -34,6 +34,11 @@ class LeadBoard {
     since_ = since;
     lease_ns_ = lease_ns;
   }
+  // Records that the member has no lease now, but may get one again in this term.
+  void Lapse() {
+    const std::lock_guard<std::mutex> lock(mutex_);
+    lease_ns_ = 0;
+  }
   // Records that the member no longer leads, or is transferring leadership. Stops the token of
   // lost().
   void Withdraw() {
@@ -54,7 +59,7 @@ class LeadBoard {
   Term Leads() const {
     const std::lock_guard<std::mutex> lock(mutex_);
     // The clock is read under the lock, so the time is never older than the published lease.
-    if (term_ == 0 || loop_->Now().HolderElapsedNs(since_) >= lease_ns_) return 0;
+    if (term_ == 0 || lease_ns_ == 0 || loop_->Now().HolderElapsedNs(since_) >= lease_ns_) return 0;
     return term_;
   }
   // A token that is stopped when the current leadership is withdrawn. It is already stopped if the

@@ -19,7 +19,8 @@ tenure_test(member_test
     membership/start_anew_test.cc tables_test.cc membership/version_rules_test.cc
     membership/versions_test.cc reports/limit_warnings_test.cc reports/history_reporter_test.cc
     snapshots/diskless_snapshots_test.cc snapshots/loading_test.cc snapshots/snapshot_pace_test.cc scaling_test.cc
-    log_sinks_test.cc reports/key_room_test.cc usable_memory_test.cc
+    log_sinks_test.cc reports/key_room_test.cc usable_memory_test.cc membership/media_test.cc
+    reports/state_check_test.cc
   DEPS tenure_local tenure_member tenure_machine tenure_storage tenure_testing tenure_transport
   TIMEOUT 240 SHARDS 8
   SLOW Member/SoakTest.* SoakDeterminism.* MoreSeeds/* Bootstrap.RandomFaultsNeverGiveTwoViableClustersAndOneAlwaysForms

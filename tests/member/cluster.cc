@@ -48,7 +48,7 @@ Cluster::Cluster(testing::World& world, ClusterOptions options)
       members_(static_cast<std::size_t>(options_.size)) {
   for (int i = 0; i < size(); ++i) {
     testing::NodeOptions node;
-    node.disk.durable = options_.durable;
+    node.disk.durable = options_.durable && !options_.in_memory.contains(i);
     node.disk.latency_max = options_.disk_latency_max;
     members_[i].machine = &world_.AddNode(name(i), node);
   }

@@ -137,7 +137,8 @@ class SoloTest : public ::testing::Test, private NodeObserver {
   }
   static std::shared_ptr<raft::Configuration> Voters(const std::vector<int>& voters) {
     auto configuration = std::make_shared<raft::Configuration>();
-    for (const int i : voters) configuration->voters.push_back({Id(i), Id(i).name + ":1"});
+    for (const int i : voters)
+      configuration->voters.push_back({Id(i), Id(i).name + ":1", raft::Server::Medium::kMemory});
     return configuration;
   }
   // Entry 1 of a cluster with these voters.

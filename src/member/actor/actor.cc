@@ -142,10 +142,10 @@ Actor::Actor(StartState start, Transport* transport, Storage* storage)
       recovery_(this, &members_, &changes_, &responder_),
       versions_(this, &gate_, newest_version_),
       reporter_(this, this, transport, &members_, &recovery_, &versions_, &gate_, &roster_, &disks_,
-                environment_.memory_bytes),
+                &state_check_, environment_.memory_bytes),
       requests_(this, &gate_, &responder_, &changes_, &recovery_, &reporter_, &backups_,
                 newest_version_),
-      restart_check_(this, process_),
+      restart_check_(this, &members_, process_),
       snapshots_(storage, {options_.log_bytes_max, options_.snapshot_log_bytes}),
       loader_(storage, newest_version_, environment_.turn_bytes) {
   if (options_.metrics != nullptr)

@@ -38,6 +38,7 @@
 #include "member/reports/disks.h"
 #include "member/reports/history_reporter.h"
 #include "member/reports/reporter.h"
+#include "member/reports/state_check.h"
 #include "member/snapshots/backups.h"
 #include "member/snapshots/snapshot_loader.h"
 #include "member/snapshots/snapshots.h"
@@ -309,6 +310,7 @@ class Actor final : public Node, public TransportSink, private Host {
   Recovery recovery_;
   Versions versions_;
   Disks disks_{this, storage_};
+  StateCheck state_check_{this};
   Reporter reporter_;
   HistoryReporter history_reporter_{this};
   RestoredStart restored_start_{this, &members_};

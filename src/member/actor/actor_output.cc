@@ -77,7 +77,9 @@ void Actor::PublishLead() {
     lead_->Publish(core_->term(), lease.since, lease.ns);
   } else if (!leading() || core_->transferring() || ShortHanded()) {
     lead_->Withdraw();
-  }  // else the member leads without a lease, and readers see that the published one has expired
+  } else {
+    lead_->Lapse();  // the published lease may rest on voters that are no quorum any more
+  }
 }
 
 void Actor::WatchLead() {
@@ -158,6 +160,7 @@ bool Actor::Apply(std::vector<raft::Entry>& entries) {
       return false;
     }
     applied_ = entry.index;
+    state_check_.OnApplied(applied_, machine_);
   }
   if (metrics_ != nullptr) metrics_->EndApplying();
   return true;
@@ -337,6 +340,7 @@ std::string Actor::OnConfiguration(std::shared_ptr<const raft::Configuration> co
 void Actor::ChangeCluster(const ClusterId& cluster, bool begins) {
   cluster_ = cluster;
   gated_.clear();  // these messages were for the old cluster
+  state_check_.Reset();
   if (metrics_ != nullptr) metrics_->OnClusterChanged();
   if (!begins) return;
   restart_check_.End();

@@ -181,6 +181,7 @@ void Actor::ReplaceMachine(machine::Machine machine, Index applied) {
   backups_.DropAll();
   loader_.Discard(std::exchange(machine_, std::move(machine)));
   applied_ = applied_reported_ = applied;
+  state_check_.Reset();
 }
 
 void Actor::LogProgress(absl::string_view what, const raft::SnapshotInfo& snapshot,

@@ -85,8 +85,8 @@ void Actor::Turn() {
   if (closed_) return;  // a port's sink may have stopped the member
   if (metrics_ != nullptr && metrics_->UpdateIsDue()) {
     const StorageStatus storage = disks_.Of(self_);
-    metrics_->Update(
-        {gate_.client_count(), requests_.pending_count(), storage, IsLow(storage, machine_)});
+    metrics_->Update({gate_.client_count(), requests_.pending_count(), storage,
+                      IsLow(storage, machine_), state_check_.Differing().size()});
   }
   Arm();
   // Remaining work waits for the next turn, so that the Loop serves its sockets first.
@@ -190,6 +190,7 @@ void Actor::HandlePeerMessage(Envelope& envelope) {
     // A removed member does not speak for its cluster, or it could keep a new one from forming.
     if (envelope.cluster.empty() && members_.IsOutside()) return;
     if (!roster_.Admit(envelope) || restart_check_.Handle(envelope, *handshake)) return;
+    if (state_check_.Handle(envelope, *handshake)) return;
     recovery_.UpdateBootstrap();
     ExecuteBootstrap(bootstrap_.Received(now_, envelope.cluster, envelope.from, *handshake));
     return;
@@ -207,7 +208,9 @@ void Actor::HandlePeerMessage(Envelope& envelope) {
   } else {
     raft::Message& message = std::get<raft::Message>(envelope.body);
     restart_check_.Record(envelope.from, message);
-    Step(raft::Received{envelope.from, std::move(message)});
+    raft::Output output = core_->Step(now_, raft::Received{envelope.from, std::move(message)});
+    if (output.contradicted != 0) state_check_.LogContradiction(envelope.from, output.contradicted);
+    Execute(std::move(output));
   }
 }
 
@@ -246,6 +249,7 @@ void Actor::OnHeartbeat() {
   history_reporter_.LogOmitted();
   members_.ForgetRemovalIfLed();
   if (members_.IsOutside()) return;
+  state_check_.Advance();
   if ((leading() || leader_.empty()) && now_.Reached(ask_at_)) {
     ask_at_ = now_ + kAskEveryHeartbeats * options_.heartbeat_interval;
     recovery_.UpdateBootstrap();
@@ -263,6 +267,7 @@ void Actor::OnHeartbeat() {
   if (!members_.MayConfigure()) return;
   versions_.MaybePropose();
   members_.OnMoved({self_, address_});
+  members_.RecordMedia();
   members_.PromoteLearners([this](const MemberId& id) { return changes_.Leaves(id); });
 }
 
@@ -354,7 +359,8 @@ void Actor::Arm() {
     const Instant tick = NextEmptyEntryAt();
     if (!now_.Reached(tick)) due = Instant::Earlier(due, tick);
   }
-  const bool waits = core_.has_value() && failed_.ok() && core_->awaits_cluster();
+  const bool waits =
+      core_.has_value() && failed_.ok() && (core_->awaits_cluster() || state_check_.diverged());
   if (waits || members_.IsLeaderlessLearner()) due = Instant::Earlier(due, heartbeat_at_);
   if (failed_.ok()) {
     due = Instant::Earlier(due, recovery_.ask_at());

@@ -330,6 +330,8 @@ void Bootstrap::Propose() {
     const bool self = peer.name == options_.self.name;
     configuration->voters.push_back(
         {self ? options_.self : MemberId{peer.name, known_[peer.name].incarnation}, peer.address});
+    raft::Server& voter = configuration->voters.back();
+    if (version >= kMediumVersion) voter.medium = MediumOf(voter.id);
   }
   Proposing proposing;
   proposing.proposal = NewClusterId();

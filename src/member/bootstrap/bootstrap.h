@@ -155,6 +155,8 @@ class Bootstrap {
   // The members that this member learned of from a summons, and that its static list lacks or has
   // at another address.
   const std::vector<Peer>& introduced() const { return introduced_; }
+  // Adds a member that another member's log names to introduced().
+  Output Introduce(Instant now, const Peer& peer);
   // Accepts handshakes from this name even if it is not listed, as when an operator adds it.
   void Welcome(const std::string& name) { welcome_.insert(name); }
   void SetConfiguration(std::shared_ptr<const raft::Configuration> configuration);
@@ -216,6 +218,10 @@ class Bootstrap {
   // the figures of its disk are old.
   void SetStorage(StorageStatus storage) { storage_ = std::move(storage); }
   StorageStatus StorageOf(const MemberId& id, Instant now) const;
+  // Where that incarnation keeps its data, by its Hello. It may be this member.
+  raft::Server::Medium MediumOf(const MemberId& id) const;
+  // What this member says of itself.
+  Hello OwnHello() const;
   // Sends a Hello that needs no answer.
   Output Tell(Instant now, const MemberId& to);
 
@@ -327,6 +333,7 @@ class Bootstrap {
   bool Known(const std::string& name) const;
   void AskForLoss(const MemberId& from);
   void Summon(const Peer& who);
+  void Introduce(const Peer& peer);
   void SayHello();
   void Ask(std::uint64_t number);
   bool IsRecent(Instant then, Instant now) const;

@@ -132,14 +132,21 @@ bool Bootstrap::HandleSummons(const ClusterId& cluster, const MemberId& from,
     proposing_.reset();
     if (accepted_.has_value() && !accepted_->invitation) accepted_.reset();
   }
-  if (!introduced.empty()) {
-    introduced_.insert(introduced_.end(), introduced.begin(), introduced.end());
-    if (introduced_.size() > kIntroducedKept)
-      introduced_.erase(introduced_.begin(), introduced_.end() - kIntroducedKept);
-    out_.introduced = true;
-    hello_at_ = Instant::Earlier(hello_at_, After(0, 1));
-  }
+  for (const Peer& peer : introduced) Introduce(peer);
+  if (!introduced.empty()) hello_at_ = Instant::Earlier(hello_at_, After(0, 1));
   return true;
+}
+
+Bootstrap::Output Bootstrap::Introduce(Instant now, const Peer& peer) {
+  now_ = now;
+  if (std::ranges::find(introduced_, peer) == introduced_.end()) Introduce(peer);
+  return Finish();
+}
+
+void Bootstrap::Introduce(const Peer& peer) {
+  introduced_.push_back(peer);
+  if (introduced_.size() > kIntroducedKept) introduced_.erase(introduced_.begin());
+  out_.introduced = true;
 }
 
 void Bootstrap::NoteSummoner(const MemberId& from) {

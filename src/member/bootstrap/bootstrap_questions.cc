@@ -23,24 +23,29 @@ bool Bootstrap::IsRecent(Instant then, Instant now) const {
 }
 bool Bootstrap::Fresh(const Heard& known, Instant now) const { return IsRecent(known.heard, now); }
 
-void Bootstrap::SendHello(MemberId to, bool answer_wanted, std::uint64_t number, bool recovers) {
+Hello Bootstrap::OwnHello() const {
   Hello hello;
   hello.in = state_ == State::kIn;
   hello.asserts_new = options_.assert_new;
-  hello.answer_wanted = answer_wanted;
   hello.accepted_number = accepted_number();
   hello.config_digest = options_.config_digest;
   hello.machine_version = options_.machine_version;
   hello.has_log = hello.in && configuration_ != nullptr && !configuration_->voters.empty();
-  hello.number = number;
   hello.holds_commands = holds_commands_;
   hello.led = log_end_.led;
   hello.last_term = log_end_.term;
   hello.last_index = log_end_.index;
-  hello.recovers = answer_wanted ? recovers : recovers_;
   hello.address = address_;
   hello.permissions_digest = permissions_digest_;
   hello.storage = storage_;
+  return hello;
+}
+
+void Bootstrap::SendHello(MemberId to, bool answer_wanted, std::uint64_t number, bool recovers) {
+  Hello hello = OwnHello();
+  hello.answer_wanted = answer_wanted;
+  hello.number = number;
+  hello.recovers = answer_wanted ? recovers : recovers_;
   Send(std::move(to), hello);
 }
 
@@ -193,6 +198,16 @@ StorageStatus Bootstrap::StorageOf(const MemberId& id, Instant now) const {
   if (it == known_.end() || it->second.incarnation != id.incarnation) return {};
   const StorageStatus& storage = it->second.storage;
   return storage.disk_bytes == 0 || Fresh(it->second, now) ? storage : StorageStatus();
+}
+
+raft::Server::Medium Bootstrap::MediumOf(const MemberId& id) const {
+  using Medium = raft::Server::Medium;
+  const bool own = id == options_.self;
+  const auto it = known_.find(id.name);
+  if (!own && (it == known_.end() || it->second.incarnation != id.incarnation))
+    return Medium::kUnknown;
+  const std::string& medium = (own ? storage_ : it->second.storage).medium;
+  return medium == "disk" ? Medium::kDisk : medium == "memory" ? Medium::kMemory : Medium::kUnknown;
 }
 
 std::uint32_t Bootstrap::MachineVersionOf(const MemberId& id, Instant now) const {

@@ -14,6 +14,9 @@ namespace tenure::member {
 // The incarnation of a learner that a restore has listed, and that has not joined yet.
 inline constexpr std::uint64_t kNotJoined = std::numeric_limits<std::uint64_t>::max();
 
+// From this machine version on, configurations record raft::Server::medium. Older programs drop it.
+inline constexpr std::uint32_t kMediumVersion = 5;
+
 // Null if no server has that name.
 inline const raft::Server* FindName(const std::vector<raft::Server>& servers,
                                     const std::string& name) {

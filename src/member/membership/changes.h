@@ -79,6 +79,9 @@ class Changes final : private Part {
   MemberId LeavingMember(const PendingChange& change);
   void NoteLeaving(const MemberId& who);
   bool AdvanceLeave(const PendingChange& change);
+  // Whether a voter that is not ready may become a learner, so that another member can leave.
+  bool MayDemote(const raft::Server& voter) const;
+  void Demote(const raft::Server& voter, raft::Configuration& next) const;
   bool AdvancePause(const PendingChange& change);
   // Whether that voter could serve after the member that asks in `pause` has stopped.
   bool StaysReady(const raft::Server& voter, const PendingChange& pause) const;

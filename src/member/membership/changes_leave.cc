@@ -48,6 +48,25 @@ void Changes::NoteLeaving(const MemberId& who) {
   if (members_.InConfiguration(who)) leaving_.try_emplace(who, Now());
 }
 
+// A member with a disk stays a voter. Otherwise the members in memory would acknowledge commands
+// that no disk has. A voter of unknown medium counts as one with a disk if any voter has a disk.
+bool Changes::MayDemote(const raft::Server& voter) const {
+  using Medium = raft::Server::Medium;
+  return members_.MediumOf(voter) == Medium::kMemory ||
+         std::ranges::none_of(core().configuration().voters, [this](const raft::Server& each) {
+           return members_.MediumOf(each) == Medium::kDisk;
+         });
+}
+
+// A name has one learner at most. If there is one already, it is the voter's next incarnation,
+// unless the voter still runs.
+void Changes::Demote(const raft::Server& voter, raft::Configuration& next) const {
+  const std::string& name = voter.id.name;
+  EraseName(next.voters, name);
+  if (members_.Answers(voter.id) && !core().lost(voter.id)) EraseName(next.learners, name);
+  if (FindName(next.learners, name) == nullptr) next.learners.push_back(voter);
+}
+
 bool Changes::AdvanceLeave(const PendingChange& change) {
   const MemberId who = LeavingMember(change);
   NoteLeaving(who);
@@ -64,7 +83,7 @@ bool Changes::AdvanceLeave(const PendingChange& change) {
     return Done(change);
   }
   raft::Configuration next = now;
-  next.voters.clear();
+  std::size_t ready = 0;
   for (const raft::Server& server : now.voters) {
     const bool stays = server.id != who && members_.MayTakeOver(server.id);
     // Waits until each remaining voter has answered since the request to leave, because a voter
@@ -74,18 +93,23 @@ bool Changes::AdvanceLeave(const PendingChange& change) {
         core().progress(server.id)->contact.LeaderElapsedNs(leaving_.at(who)) < 0) {
       return false;
     }
-    (stays ? next.voters : next.learners).push_back(server);
+    if (stays) {
+      ++ready;
+    } else if (server.id == who || MayDemote(server)) {
+      Demote(server, next);
+    }
   }
-  if (!now.learners.empty() || next.voters.size() + 1 < now.voters.size()) {
+  if (!now.learners.empty() || ready + 1 < now.voters.size()) {
     const absl::Duration timeout = kLeaveWaitHeartbeats * heartbeat();
     // Counts from the first request, because the leaving member retries when it gets no answer.
     if (!Now().Reached(leaving_.at(who) + timeout)) return false;
-    if (next.voters.empty()) {
+    if (ready == 0) {
       if (AnotherIsRunning(who)) return false;
       leaving_.erase(who);  // if the member stays, a later request starts a new wait
       return Fail(change, "no other member is there", ReplyCode::kLimit);
     }
   }
+  if (ready <= next.voters.size() / 2) return false;  // waits for a member with a disk
   if (who == self()) {  // the leader hands over, and the next leader makes it a learner
     (void)host_.BeginTransfer({});
     return false;

@@ -86,6 +86,20 @@ bool Members::Configure(raft::Configuration configuration) {
   return result.proposed.has_value();
 }
 
+raft::Server::Medium Members::MediumOf(const raft::Server& server) const {
+  const bool recorded = server.medium != raft::Server::Medium::kUnknown;
+  return recorded ? server.medium : host_.bootstrap().MediumOf(server.id);
+}
+
+void Members::RecordMedia() {
+  if (state().version() < kMediumVersion || host_.RestoredAndWaiting() || !MayConfigure()) return;
+  raft::Configuration next = core().configuration();
+  for (auto* servers : {&next.voters, &next.learners}) {
+    for (raft::Server& server : *servers) server.medium = MediumOf(server);
+  }
+  if (next != core().configuration()) Configure(std::move(next));
+}
+
 bool Members::Promote(const raft::Server& learner) {
   raft::Configuration next = core().configuration();
   EraseName(next.voters, learner.id.name);
@@ -163,6 +177,8 @@ void Members::OnStranger(const Bootstrap::Output::Stranger& stranger) {
   raft::Configuration next = now;
   EraseName(next.learners, stranger.id.name);
   next.learners.push_back({stranger.id, std::move(address)});
+  if (state().version() >= kMediumVersion)
+    next.learners.back().medium = MediumOf(next.learners.back());
   Log(LogLevel::kInfo,
       absl::StrCat(stranger.id.ToString(), " joins as a learner",
                    earlier == nullptr || earlier->id.incarnation == kNotJoined

@@ -46,6 +46,8 @@ class Members final : private Part {
   bool MayTakeOver(const MemberId& id) const;
   bool Answers(const MemberId& id) const;
   bool MajorityAnswers(const std::vector<raft::Server>& voters) const;
+  // By the configuration, or else by that member's Hello.
+  raft::Server::Medium MediumOf(const raft::Server& server) const;
   const AddressBook& book() const { return book_; }
   const std::vector<Peer>& listed() const { return listed_; }
 
@@ -57,6 +59,8 @@ class Members final : private Part {
   // Samples the last log index for CaughtUp(). Called once a heartbeat.
   void NoteLogEnd() { ended_before_ = std::exchange(ended_, core().last_index()); }
   void BeginLog() { ended_ = ended_before_ = core().last_index(); }
+  // Proposes a configuration with the media that this leader knows and the log lacks.
+  void RecordMedia();
   // Promotes a learner that has caught up, unless `leaves` says that it is about to stop.
   void PromoteLearners(absl::FunctionRef<bool(const MemberId&)> leaves);
 

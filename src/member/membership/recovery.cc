@@ -42,9 +42,7 @@ std::vector<std::string> Recovery::MayStillDecide(const std::vector<std::string>
       if (std::find(lost.begin(), lost.end(), server.id.name) == lost.end()) ++left;
     }
     const std::size_t quorum = half->size() / 2 + 1;
-    // The remaining voters can commit without a quorum if every possible quorum includes one of
-    // them.
-    const bool together = !here && left == kept && kept >= half->size() - quorum + 1;
+    const bool together = !here && left == kept && core().RestCanDecide(*half);
     if (half->empty() || left >= quorum || together) continue;
     return {};  // too few remain; a joint configuration needs both its old and new voters
   }

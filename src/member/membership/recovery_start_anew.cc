@@ -17,10 +17,12 @@ std::string Recovery::MajorityLost() const {
     const std::size_t all = half->size();
     const auto left = static_cast<std::size_t>(std::count_if(
         half->begin(), half->end(), [this](const raft::Server& s) { return !core().lost(s.id); }));
-    if (all == 0 || left >= all - (all / 2 + 1) + 1) continue;
+    if (all == 0 || core().RestCanDecide(*half)) continue;
     return absl::StrCat("only ", left, " of ", all, " voters kept what they held, as far as ",
                         self().name,
-                        " knows, so what was acknowledged may be gone: ", RecoveryAdvice());
+                        2 * left == all ? " knows, and a lost disk may return with other data: "
+                                        : " knows, so what was acknowledged may be gone: ",
+                        RecoveryAdvice());
   }
   return "";
 }

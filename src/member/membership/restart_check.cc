@@ -29,6 +29,7 @@ void RestartCheck::Record(const MemberId& from, const raft::Message& message) {
 void RestartCheck::Begin(const Recovered& recovered) {
   records_ = Attestations(recovered.attested);
   asking_.emplace(recovered);
+  asking_->ask_all_until = Now() + host_.options().election_timeout_max;
 }
 
 // A new Raft message would overwrite the peer's record of this member. That record may be the only
@@ -39,26 +40,43 @@ bool RestartCheck::MaySpeakTo(const MemberId& to) {
   return false;
 }
 
-std::vector<std::string> RestartCheck::NotYetAnswered() const {
-  std::vector<std::string> missing;
-  const raft::Configuration& now = core().configuration();
-  for (const auto* servers : {&now.voters, &now.voters_outgoing}) {
-    for (const raft::Server& server : *servers) {
-      if (server.id.name == self().name) continue;
-      // Members are asked by name, because the current incarnation may have records even if this
-      // member's old log names an earlier one. A member that is in no cluster or in another one has
-      // no records, and is not waited for.
-      if (!asking_->answered.contains(server.id.name) &&
-          !host_.bootstrap().IsElsewhere(server.id.name, Now()))
-        missing.push_back(server.id.name);
-    }
+std::pair<Term, Index> RestartCheck::LogEnd() const {
+  return {core().TermAt(core().last_index()), core().last_index()};
+}
+
+std::vector<Peer> RestartCheck::NotYetAnswered() const {
+  std::vector<Peer> missing;
+  const raft::Configuration& now =
+      asking_->newest_end > LogEnd() ? *asking_->newest : core().configuration();
+  const auto add = [&missing](const std::vector<raft::Server>& servers) {
+    for (const raft::Server& server : servers) missing.push_back({server.id.name, server.address});
+  };
+  add(now.voters);
+  add(now.voters_outgoing);
+  // The other members may have become voters since. But they may be gone, so they are waited for
+  // only while this member gives no vote anyway.
+  if (!Now().Reached(asking_->ask_all_until)) {
+    add(now.learners);
+    missing.insert(missing.end(), members_.listed().begin(), members_.listed().end());
   }
+  // Members are asked by name, because the current incarnation may have records even if this
+  // member's old log names an earlier one. A member that is in no cluster or in another one has no
+  // records, and is not waited for.
+  std::erase_if(missing, [this](const Peer& peer) {
+    return peer.name == self().name || asking_->answered.contains(peer.name) ||
+           host_.bootstrap().IsElsewhere(peer.name, Now());
+  });
   return missing;
 }
 
 void RestartCheck::Advance() {
   if (!asking_.has_value() || !Now().Reached(asking_->ask_at)) return;
-  const std::vector<std::string> missing = NotYetAnswered();
+  std::set<std::string> missing;
+  for (const Peer& peer : NotYetAnswered()) {
+    missing.insert(peer.name);
+    if (asking_->newest_end > LogEnd())
+      host_.ExecuteBootstrap(host_.bootstrap().Introduce(Now(), peer));
+  }
   if (missing.empty()) {
     asking_.reset();
     if (host_.options().strict_restart)
@@ -95,7 +113,10 @@ bool RestartCheck::Handle(const Envelope& envelope, const Handshake& handshake) 
     // its query.
     if (std::exchange(asked_by_[from.name], process) != process)
       host_.Step(raft::PeerRestarted{from});
-    host_.Send(from, Handshake(Attestation{records_.Of(from), process}));
+    const auto [term, index] = LogEnd();
+    auto configuration = std::make_shared<const raft::Configuration>(core().configuration());
+    host_.Send(from, Handshake(Attestation{records_.Of(from), process, std::move(configuration),
+                                           term, index}));
   } else {
     OnAnswer(from, *answer);
   }
@@ -116,6 +137,11 @@ void RestartCheck::OnAnswer(const MemberId& from, const Attestation& attestation
                                            "never restore an older copy of a member's data"));
   }
   asking_->answered.insert(from.name);
+  const std::pair end(attestation.last_term, attestation.last_index);
+  if (attestation.configuration != nullptr && end > asking_->newest_end) {
+    asking_->newest_end = end;
+    asking_->newest = attestation.configuration;
+  }
   if (NotYetAnswered().empty()) asking_->ask_at = Now();
 }
 

@@ -7,13 +7,16 @@
 
 #include <cstdint>
 #include <map>
+#include <memory>
 #include <optional>
 #include <set>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "member/host.h"
 #include "member/membership/attestations.h"
+#include "member/membership/members.h"
 #include "tenure/storage.h"
 #include "tenure/transport.h"
 
@@ -23,7 +26,8 @@ class RestartCheck final : private Part {
  public:
   // `process`: an id of this process, which differs after each restart. Answers echo it, so that
   // answers to an earlier process are ignored.
-  RestartCheck(Host* host, std::uint64_t process) : Part(host), process_(process) {}
+  RestartCheck(Host* host, const Members* members, std::uint64_t process)
+      : Part(host), members_(*members), process_(process) {}
 
   // Records what a peer's message says of the peer's own term, vote and log.
   void Record(const MemberId& from, const raft::Message& message);
@@ -48,9 +52,13 @@ class RestartCheck final : private Part {
 
  private:
   void OnAnswer(const MemberId& from, const Attestation& attestation);
-  // The names of voters that have not yet returned their record of this member.
-  std::vector<std::string> NotYetAnswered() const;
+  // The last entry of this member's log: its term and its index.
+  std::pair<Term, Index> LogEnd() const;
+  // The members that have not yet returned their record of this member. The voters are those of the
+  // most up-to-date log, because this member's own may be the one that was rolled back.
+  std::vector<Peer> NotYetAnswered() const;
 
+  const Members& members_;
   const std::uint64_t process_;
   Attestations records_;
   // By member name: the id of its process that last sent an AttestationQuery. A new id means that
@@ -61,6 +69,10 @@ class RestartCheck final : private Part {
     StoredState found;
     // The names of the members whose record of this member has arrived and matched the storage.
     std::set<std::string> answered;
+    // The end of the most up-to-date log among the answers, and its newest configuration.
+    std::pair<Term, Index> newest_end;
+    std::shared_ptr<const raft::Configuration> newest;
+    Instant ask_all_until;
     Instant ask_at;
     int asked = 0;
   };

@@ -47,7 +47,7 @@ void Versions::Ask() {
   std::vector<std::string> names;
   ForEachServer(core().configuration(), [&](const MemberId& id) {
     // One Hello of each incarnation tells whether it has a disk.
-    const bool unheard = host_.bootstrap().HeardIncarnation(id.name) == 0;
+    const bool unheard = host_.bootstrap().HeardIncarnation(id.name) != id.incarnation;
     if (id != self() && (active() < newest_ || rules || unheard)) names.push_back(id.name);
   });
   if (names.empty()) return;

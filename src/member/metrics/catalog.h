@@ -79,6 +79,9 @@ inline constexpr MetricInfo kMembers = {kGauge, "tenure_members",
 inline constexpr MetricInfo kMayStopOne = {
     kGauge, "tenure_may_stop_one",
     "1 if the cluster keeps its majority when one more member stops."};
+inline constexpr MetricInfo kStateMismatches = {
+    kGauge, "tenure_state_mismatches",
+    "Members whose state differs from this one's after the same entry."};
 inline constexpr MetricInfo kPeerUp = {kGauge, "tenure_peer_up",
                                        "1 if another member answers this leader."};
 inline constexpr MetricInfo kPeerLag = {
@@ -147,7 +150,7 @@ inline constexpr const MetricInfo* kQuickGauges[] = {
     &kRequestsPending, &kRequestsPendingMax, &kSessions,       &kObjects,
     &kWaiters,         &kLimitUsed,          &kLimitMax,       &kDurable,
     &kDiskBytes,       &kDiskFree,           &kDiskKeyRoom,    &kDiskLow,
-    &kNoRoom};
+    &kNoRoom,          &kStateMismatches};
 inline constexpr const MetricInfo* kSlowGauges[] = {&kQuotaUsed, &kQuotaMax, &kCertificateExpiry};
 
 }  // namespace tenure::member::metric

@@ -107,6 +107,7 @@ void MemberMetrics::Update(const Load& load) {
   // The log and the state of a failed member no longer describe the cluster.
   if (has_core() && !host_.failed()) {
     SetGaugesOfConsensus(status);
+    gauges_.Set(metric::kStateMismatches, load.state_mismatches);
     if (state().version() != 0) SetGaugesOfState(status);
   }
   gauges_.EndRound();

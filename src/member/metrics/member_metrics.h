@@ -27,6 +27,7 @@ class MemberMetrics final : private Part {
     std::size_t requests_pending = 0;
     StorageStatus storage = {};
     bool disk_low = false;
+    std::size_t state_mismatches = 0;
   };
 
   // Opens all counters and histograms. Must not run on the Loop (MetricSink::Describe).

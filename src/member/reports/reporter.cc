@@ -395,6 +395,7 @@ std::string Reporter::Advice(const ClusterStatus& status) const {
     }
     return absl::StrJoin(advice, "; ");
   }
+  if (std::string why = state_check_.Advice(); !why.empty()) advice.push_back(std::move(why));
   if (std::string loading = host_.Loading(); !loading.empty()) advice.push_back(std::move(loading));
   if (leader().empty() && !host_.failed()) {
     advice.push_back("no leader is known");

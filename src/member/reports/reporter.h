@@ -21,6 +21,7 @@
 #include "member/reports/disks.h"
 #include "member/reports/limit_warnings.h"
 #include "member/reports/peer_liveness.h"
+#include "member/reports/state_check.h"
 
 namespace tenure::member {
 
@@ -28,7 +29,8 @@ class Reporter final : private Part, private PortSink {
  public:
   Reporter(Host* host, Node* node, Transport* transport, const Members* members,
            const Recovery* recovery, const Versions* versions, const Gate* gate,
-           const Roster* roster, const Disks* disks, std::uint64_t memory_bytes)
+           const Roster* roster, const Disks* disks, const StateCheck* state_check,
+           std::uint64_t memory_bytes)
       : Part(host),
         node_(*node),
         transport_(*transport),
@@ -39,6 +41,7 @@ class Reporter final : private Part, private PortSink {
         gate_(*gate),
         roster_(*roster),
         disks_(*disks),
+        state_check_(*state_check),
         peer_liveness_(host, transport, members),
         limit_warnings_(host, memory_bytes) {}
 
@@ -111,6 +114,7 @@ class Reporter final : private Part, private PortSink {
   const Gate& gate_;
   const Roster& roster_;
   const Disks& disks_;
+  const StateCheck& state_check_;
   const PeerLiveness peer_liveness_;
   LimitWarnings limit_warnings_;
   CommitWatch commits_{&host_};

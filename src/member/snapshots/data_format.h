@@ -10,25 +10,28 @@
 
 namespace tenure::member {
 
-// Format 2 begins with the entry or the snapshot that brings machine version 4. Until then the
-// operator may go back to a program that reads only format 1. No KeyRoom comes before that.
+// Whether the batch has an entry or a snapshot that brings a later machine version than `version`.
+inline bool BringsVersionAbove(std::uint32_t version, const raft::WriteBatch& batch) {
+  bool newer = batch.chunk.has_value() && batch.chunk->offset == 0 &&
+               absl::IsUnimplemented(machine::SnapshotDecoder(version).Add(*batch.chunk->data));
+  for (const raft::Entry& entry : batch.entries) {
+    if (entry.BeginsCluster()) {
+      newer |= absl::IsUnimplemented(machine::DecodeGenesis(*entry.payload, version).status());
+    } else if (entry.kind == raft::EntryKind::kVersion && entry.payload != nullptr) {
+      newer |= absl::IsUnimplemented(machine::DecodeVersionRaise(*entry.payload, version).status());
+    }
+  }
+  return newer;
+}
+
+// Format 2 begins with machine version 4, and no KeyRoom comes before that. Format 3 begins with
+// version 5, and no voter's medium comes before that. Until then the operator may go back to a
+// program that reads only the earlier format.
 inline std::uint32_t DataFormatOf(const raft::WriteBatch& batch) {
   static_assert(raft::kLastEntryKind == raft::EntryKind::kKeyRoom,
                 "older programs take a new kind of entry for damage, so it needs a new format");
-  constexpr std::uint32_t kLastOfFormat1 = 3;
-  bool newer =
-      batch.chunk.has_value() && batch.chunk->offset == 0 &&
-      absl::IsUnimplemented(machine::SnapshotDecoder(kLastOfFormat1).Add(*batch.chunk->data));
-  for (const raft::Entry& entry : batch.entries) {
-    if (entry.BeginsCluster()) {
-      newer |=
-          absl::IsUnimplemented(machine::DecodeGenesis(*entry.payload, kLastOfFormat1).status());
-    } else if (entry.kind == raft::EntryKind::kVersion && entry.payload != nullptr) {
-      newer |= absl::IsUnimplemented(
-          machine::DecodeVersionRaise(*entry.payload, kLastOfFormat1).status());
-    }
-  }
-  return newer ? 2 : 1;
+  if (!BringsVersionAbove(3, batch)) return 1;
+  return BringsVersionAbove(4, batch) ? 3 : 2;
 }
 
 }  // namespace tenure::member

@@ -11,6 +11,7 @@
 
 #include "member/lead_board.h"
 #include "tests/member/cluster.h"
+#include "tests/member/solo.h"
 #include "tests/support/status.h"
 
 namespace tenure::member {
@@ -235,6 +236,41 @@ TEST(Node, LeaderAnswersStatusWithoutWaitingForAHeartbeat) {
     world.RunFor(absl::Milliseconds(1));
     EXPECT_EQ(answers, asked);
   }
+}
+
+TEST_F(LeadTest, SomebodyLeadsAgainAfterAHandOverToAMemberWithAHungDisk) {
+  const int target = Other(cluster_, cluster_.Leader());
+  world_.RunFor(absl::Seconds(1));
+  cluster_.machine(target).disk().Stall();
+  auto port = Caller::Port(cluster_, cluster_.Leader());
+  port->Change(MemberAction::kTransfer, cluster_.name(target));
+  ASSERT_TRUE(Await([&] { return WhoLeads() == -1; }));
+  EXPECT_TRUE(AwaitOther(target));
+}
+
+using PublishedLeaseTest = SoloTest;
+
+// n3 answers, but promises nearly nothing. So the lease rests on n2, which is then removed.
+TEST_F(PublishedLeaseTest, LeaseThatAChangeOfVotersEndsLapsesWithoutFiringLost) {
+  silent_ = {"n3"};
+  Lead();
+  node_->WatchLead();
+  const std::stop_token lost = node_->lead()->lost();
+  const auto n3_promises = [this](std::int64_t ns) {
+    Pass(100);
+    Hear(Id(3), raft::AppendResponse{.term = 2,
+                                     .accepted = true,
+                                     .round = LastTo<raft::AppendRequest>(2).round,
+                                     .promise_ns = ns});
+  };
+  n3_promises(1);
+  ASSERT_EQ(node_->lead()->Leads(), 2u);
+  Ask({.operation = ChangeMembers{MemberAction::kRemove, "n2"}});
+  ASSERT_TRUE(core_->configuration().joint());
+  EXPECT_EQ(node_->lead()->Leads(), 0u);
+  n3_promises(300'000'000);
+  EXPECT_EQ(node_->lead()->Leads(), 2u);
+  EXPECT_FALSE(lost.stop_requested());
 }
 
 }  // namespace

@@ -92,7 +92,10 @@ TEST(Node, LeaderRemovesAnEarlierIncarnationOfItself) {
   for (std::uint64_t seed = 1; seed <= 20; ++seed) {
     SCOPED_TRACE(seed);
     World world(seed);
-    Cluster cluster(world, {.size = 2, .durable = true, .disk_latency_max = absl::Milliseconds(8)});
+    Cluster cluster(world, {.size = 2,
+                            .durable = true,
+                            .disk_latency_max = absl::Milliseconds(8),
+                            .machine_versions = kUnrecordedMedia});
     cluster.StartAll();
     ASSERT_TRUE(cluster.AwaitConverged());
     const int first = cluster.Leader();

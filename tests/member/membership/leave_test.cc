@@ -236,5 +236,35 @@ TEST_F(MemberLeaveTest, HandOverSucceedsOnceTheStatusAllowsAMemberToStop) {
   EXPECT_OK(*handed);
 }
 
+TEST_F(MemberLeaveTest, LeaveSucceedsBesideAMemberThatCrashedAgainAsALearner) {
+  for (const bool leader_leaves : {false, true}) {
+    Begin();
+    const int leader = cluster_->Leader();
+    const int looping = Other(*cluster_, leader);
+    const int leaving = leader_leaves ? leader : 3 - leader - looping;
+    cluster_->Restart(looping);
+    ASSERT_TRUE(world_.RunUntil([&] { return cluster_->Logged(leader, "joins as a learner"); },
+                                absl::Seconds(5)));
+    cluster_->Kill(looping);
+    ASSERT_TRUE(Leave(leaving));
+    for (const int i : {looping, leaving}) cluster_->Restart(i);
+    world_.RunFor(absl::Seconds(5));
+    ASSERT_NO_FATAL_FAILURE(ExpectHeld());
+    EXPECT_TRUE(cluster_->Status(cluster_->Leader()).may_stop_one);
+  }
+}
+
+TEST_F(MemberLeaveTest, LeaveNeverDemotesAMemberWithADisk) {
+  for (const std::uint32_t version : {4, 5}) {
+    Begin({.durable = true, .machine_versions = {{0, version}}, .in_memory = {1, 2}});
+    cluster_->Kill(0);
+    EXPECT_FALSE(Leave(2)) << "one member in memory would acknowledge commands alone";
+    EXPECT_EQ(VotersOf(*cluster_, 1).size(), 3u);
+    cluster_->Start(0);
+    EXPECT_TRUE(Leave(2));
+    ASSERT_NO_FATAL_FAILURE(ExpectHeld());
+  }
+}
+
 }  // namespace
 }  // namespace tenure::member

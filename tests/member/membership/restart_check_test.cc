@@ -366,5 +366,66 @@ TEST_F(RestartCheckTest, StrictRestartDetectsADiskCopyFromBeforeTheOthersWereRep
   TryACopyFromBeforeTheOthersWereExchanged(/*strict=*/true);
 }
 
+// The copy is from before two members were added. Only those two know what it lacks.
+TEST_F(RestartCheckTest, StrictRestartWaitsForVotersThatItsOwnLogLacks) {
+  ASSERT_NO_FATAL_FAILURE(Begin(/*strict=*/true));
+  world_->RunFor(absl::Seconds(1));
+  const std::string old_list = cluster_->list();
+  cluster_->Kill(rolled_back_);
+  cluster_->machine(rolled_back_).disk().Copy();
+  for (const int added : {3, 4}) {
+    cluster_->Start(cluster_->AddMachine());
+    Change(MemberAction::kAdd, added);
+  }
+  world_->RunFor(absl::Seconds(2));
+  Change(MemberAction::kTransfer, 3);
+  cluster_->Start(rolled_back_);
+  world_->RunFor(absl::Seconds(2));
+  for (const int i : {leader_, third_}) cluster_->Isolate(i, true);
+  OpenASession();
+  world_->RunFor(absl::Seconds(1));
+  for (const int i : {rolled_back_, 3, 4}) cluster_->Kill(i);
+  world_->network().MendAll();
+
+  cluster_->machine(rolled_back_).disk().GoBack();
+  cluster_->options().change = [&](MemberOptions& member) {
+    member.strict_restart = true;
+    if (member.id != "n4") member.cluster = old_list;
+  };
+  cluster_->Start(rolled_back_);
+  EXPECT_FALSE(cluster_->AwaitLeader()) << "the acknowledged session is lost";
+  EXPECT_TRUE(cluster_->Logged(rolled_back_, "does not vote until n4, n5"));
+  cluster_->Start(3);
+  EXPECT_TRUE(RunUntilStopped(rolled_back_));
+}
+
+TEST_F(RestartCheckTest, StrictRestartDoesNotWaitForAMemberThatWasRemovedMeanwhile) {
+  ASSERT_NO_FATAL_FAILURE(Begin(/*strict=*/true));
+  const int four = cluster_->AddMachine();
+  cluster_->Start(four);
+  Change(MemberAction::kAdd, four);
+  cluster_->Kill(third_);
+  Change(MemberAction::kRemove, four);
+  for (const int i : {leader_, rolled_back_, four}) cluster_->Kill(i);
+  // These two answer each other, and then only third_ can give a second vote.
+  for (const int i : {leader_, rolled_back_, third_}) cluster_->Start(i);
+  world_->RunFor(absl::Milliseconds(400));
+  cluster_->Kill(rolled_back_);
+  EXPECT_TRUE(cluster_->AwaitLeader());
+}
+
+TEST_F(RestartCheckTest, CopyFromWhenTheMemberWasAloneIsDetectedThroughItsList) {
+  options_.size = 1;
+  ASSERT_NO_FATAL_FAILURE(Begin(/*strict=*/true));
+  cluster_->machine(0).disk().Copy();
+  cluster_->Start(cluster_->AddMachine());
+  Change(MemberAction::kAdd, 1);
+  OpenASession();
+  cluster_->Kill(0);
+  cluster_->machine(0).disk().GoBack();
+  cluster_->Start(0);
+  EXPECT_TRUE(RunUntilStopped(0));
+}
+
 }  // namespace
 }  // namespace tenure::member

@@ -32,7 +32,7 @@ class RestartRules : public ::testing::Test {
   }
 
   ChangeBench n1_{"n1 n2 n3"};
-  RestartCheck check_{&n1_, kProcess};
+  RestartCheck check_{&n1_, &n1_.members, kProcess};
 };
 
 // An acknowledgement from an earlier term may refer to another entry than the leader now has at

@@ -74,7 +74,7 @@ TEST(StartAnew, InvitedMemberWaitsForTheMemberThatHasTheLog) {
   for (std::uint64_t seed = 1; seed <= 20; ++seed) {
     SCOPED_TRACE(seed);
     World world(seed);
-    Cluster cluster(world, {.size = 2, .durable = true});
+    Cluster cluster(world, {.size = 2, .durable = true, .machine_versions = kUnrecordedMedia});
     cluster.StartAll();
     ASSERT_TRUE(cluster.AwaitConverged());
     const ClusterId first = cluster.Status(0).cluster;

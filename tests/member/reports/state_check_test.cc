@@ -1,0 +1,133 @@
+// One member applies an entry differently, and the members find that out.
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+#include <optional>
+#include <utility>
+
+#include "machine/machine.h"
+#include "tests/member/cluster.h"
+#include "tests/member/solo.h"
+
+namespace tenure::member {
+namespace {
+
+using ::testing::HasSubstr;
+
+class StateCheckTest : public ::testing::Test, private NodeObserver {
+ protected:
+  void Begin(ClusterOptions options = {}) {
+    options.observer = this;
+    cluster_.emplace(world_, std::move(options));
+    cluster_->StartAll();
+    ASSERT_TRUE(cluster_->AwaitConverged());
+    leader_ = cluster_->Leader();
+    follower_ = Other(*cluster_, leader_);
+  }
+  // Member `i` opens a second session in the next entry. Then five seconds pass.
+  void Spoil(int i) {
+    spoiled_ = i;
+    OpenSessionOn(*Caller::Port(*cluster_, leader_), absl::Seconds(1), 1);
+    world_.RunFor(absl::Seconds(5));
+    ASSERT_EQ(spoiled_, -1);
+  }
+  bool TakesOver(int i) {
+    auto port = Caller::Port(*cluster_, cluster_->Leader());
+    port->Change(MemberAction::kTransfer, cluster_->name(i));
+    return world_.RunUntil([&] { return cluster_->Leader() == i; }, absl::Seconds(3));
+  }
+
+  testing::World world_{84};
+  std::optional<Cluster> cluster_;
+  int leader_ = -1;
+  int follower_ = -1;
+
+ private:
+  void OnStep(const ClusterId&, const raft::Core&, const raft::Output&) override {}
+  void OnApplied(const ClusterId&, const raft::Entry& entry, absl::Span<const Command>,
+                 const machine::Applied&, const machine::Machine& machine) override {
+    if (spoiled_ < 0 || !cluster_->machine(spoiled_).loop().OnLoop()) return;
+    spoiled_ = -1;
+    const_cast<machine::Machine&>(machine).Apply(entry.stamp_ns,
+                                                 {Session{.key = {9, 9}}.Open(absl::Seconds(1))});
+  }
+
+  int spoiled_ = -1;
+};
+
+TEST_F(StateCheckTest, FollowerThatDiffersIsNamedAndDoesNotLeadUntilItAgrees) {
+  Begin({.durable = true});
+  Spoil(follower_);
+  const std::string name = cluster_->name(follower_);
+  for (const int i : {leader_, 3 - leader_ - follower_}) {
+    EXPECT_TRUE(cluster_->Logged(i, "its state differs from that of " + name));
+    EXPECT_THAT(cluster_->Status(i).message, HasSubstr("the state of " + name + " differs"));
+  }
+  EXPECT_THAT(cluster_->Status(follower_).message, HasSubstr("does not lead"));
+  EXPECT_FALSE(TakesOver(follower_));
+  EXPECT_EQ(cluster_->Leader(), leader_);
+
+  const MemberId before = cluster_->id(follower_);
+  cluster_->Restart(follower_);  // it applies its log again, this time correctly
+  EXPECT_EQ(cluster_->id(follower_), before) << "its data was erased";
+  world_.RunFor(absl::Seconds(5));
+  for (int i = 0; i < 3; ++i) EXPECT_EQ(cluster_->Status(i).message, "");
+  EXPECT_TRUE(TakesOver(follower_));
+}
+
+TEST_F(StateCheckTest, LeaderThatDiffersStepsDownAndStaysDownWhenAnotherMemberLeaves) {
+  Begin();
+  Spoil(leader_);
+  const int next = cluster_->Leader();
+  ASSERT_THAT(next, ::testing::AllOf(::testing::Ge(0), ::testing::Ne(leader_)));
+  auto port = Caller::Port(*cluster_, next);
+  port->AwaitReply(port->Change(MemberAction::kRemove, cluster_->name(3 - leader_ - next)));
+  world_.RunFor(absl::Seconds(5));
+  EXPECT_FALSE(TakesOver(leader_));
+}
+
+TEST_F(StateCheckTest, TwoMembersReportTheDifferenceAndKeepTheirLeader) {
+  Begin({.size = 2});
+  Spoil(follower_);
+  for (const int i : {0, 1}) EXPECT_THAT(cluster_->Status(i).message, HasSubstr("differs"));
+  EXPECT_EQ(cluster_->Leader(), leader_);
+}
+
+TEST_F(StateCheckTest, HashesOfEarlierMachineVersionsAreNotCompared) {
+  Begin({.machine_versions = {{0, 4}}});
+  Spoil(follower_);
+  for (int i = 0; i < 3; ++i) EXPECT_FALSE(cluster_->Logged(i, "differs"));
+}
+
+using StateReportTest = SoloTest;
+
+TEST_F(StateReportTest, ReportOfALaterEntryWaitsForThatEntry) {
+  Follow();
+  for (const Index index : {3, 9}) Hear(Id(3), Hello{.state_index = index, .state_hash = 1});
+  EXPECT_EQ(Logged("differs"), 0);
+  Append({});
+  Pass(1000);
+  EXPECT_EQ(Logged("differs from that of n3 after entry 3"), 1);
+}
+
+TEST_F(StateReportTest, OnlyAKeptHashOfTheSameEntryAndClusterIsCompared) {
+  Follow();
+  const Hello report{.state_index = Status().applied, .state_hash = Status().state_hash};
+  Hear(Id(3), Hello{.state_index = report.state_index, .state_hash = 1}, {8, 8});
+  Hear(Id(3, 2), Hello{.state_index = report.state_index, .state_hash = 1});
+  for (int i = 0; i < 4100; ++i) {
+    Append({});
+    Hear(Id(3), report);
+  }
+  EXPECT_EQ(Logged("differs"), 0);
+}
+
+TEST_F(StateReportTest, LeaderThatContradictsACommittedEntryIsLoggedOnce) {
+  Follow();
+  for (int i = 0; i < 3; ++i)
+    Hear(Id(3), raft::AppendRequest{.term = 3, .prev_index = 2, .prev_term = 3});
+  EXPECT_EQ(Logged("leader n3, whose log contradicts committed entry 2"), 1);
+}
+
+}  // namespace
+}  // namespace tenure::member
