@@ -284,6 +284,23 @@ bool Faults::ChangeProgram(int i) {
   return true;
 }
 
+bool Faults::HandOver(int target) {
+  const int leader = members_.Leader();
+  if (leader < 0) return false;
+  if (target == leader) target = (leader + 1) % members_.size();
+  scene_.timeline.Log(absl::StrCat(members_.name(target), " is asked to lead"));
+  members_.Ask(leader, {.action = MemberAction::kTransfer, .name = members_.name(target)},
+               [](const std::string&) {});
+  const int victim = scene_.world.Chance(0.7) ? target : leader;
+  Later(scene_.world.RandomDuration(absl::ZeroDuration(), 3 * scene_.plan.link.latency_max),
+        [this, victim] {
+          constexpr Fault kStrikes[] = {Fault::kKill, Fault::kPause, Fault::kDiskStall};
+          const Fault strike = kStrikes[scene_.world.RandomBelow(std::size(kStrikes))];
+          if (!TryMember(strike, victim)) TryDisk(strike, victim);
+        });
+  return true;
+}
+
 bool Faults::KillOne(Fault fault, int i) {
   if (!members_.running(i) || !members_.MayKill(i)) return false;
   if (fault == Fault::kKill) {
@@ -334,6 +351,8 @@ bool Faults::TryMember(Fault fault, int i) {
       return operator_.Replace(i, UpTo(absl::Seconds(10)));
     case Fault::kUpgrade:
       return ChangeProgram(i);
+    case Fault::kHandOver:
+      return HandOver(i);
     case Fault::kSlow:
       machine.SetTurnCost(
           scene_.world.RandomDuration(absl::Milliseconds(1), absl::Milliseconds(60)));

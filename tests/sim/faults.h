@@ -46,6 +46,7 @@ class Faults {
   bool Damage(int i);
   bool MixUpDirectories(int i);
   bool ChangeProgram(int i);
+  bool HandOver(int target);
   bool TryClient(Fault fault, int i);
   void Partition();
   bool KillOne(Fault fault, int i);  // kills member `i` at once, or at one of its next writes

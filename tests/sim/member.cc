@@ -387,8 +387,9 @@ absl::StatusOr<std::unique_ptr<member::Node>> Member::Run() {
   options.cluster = list_ = all_.list(listed());
   options.assert_new = all_.assert_new_;
   options.heartbeat_interval = plan.heartbeat;
-  options.election_timeout_min = plan.election_min;
-  options.election_timeout_max = plan.election_max;
+  const int divisor = 1 + static_cast<int>(scene_.world.RandomBelow(plan.election_divisor_max));
+  options.election_timeout_min = plan.election_min / divisor;
+  options.election_timeout_max = plan.election_max / divisor;
   options.ttl_max = plan.ttl_max;
   options.snapshot_log_bytes = plan.snapshot_log_bytes;
   options.clock_drift_max = plan.drift_max;
@@ -416,6 +417,7 @@ void Member::OnLog(absl::string_view text) {
   }
   upgrade_required_ |= absl::StrContains(text, "needs machine version");
   scene_.timeline.Log(text);
+  if (absl::StrContains(text, "States differ")) scene_.Violated("equal states", text);
 }
 
 void Member::OnStopped(absl::Status why) {

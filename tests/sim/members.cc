@@ -231,8 +231,8 @@ bool Members::AllIn() const {
 // Whether the cluster survives if the members in `ending` are killed together. A member that loses
 // its data counts as lost until its next incarnation has replaced it in a committed configuration.
 // The voters that remain must intersect every majority of each half of the configuration. With an
-// even number of voters, exactly half is enough. But then no other membership change may be in
-// progress, because it could need one of the lost voters.
+// even number of voters, exactly half is enough if no disk is lost. But then no other membership
+// change may be in progress, because it could need one of the lost voters.
 bool Members::MayKillTogether(absl::Span<const int> ending) const {
   if (rollback_pending()) return false;
   std::set<MemberId> forgotten;
@@ -245,11 +245,18 @@ bool Members::MayKillTogether(absl::Span<const int> ending) const {
   for (const auto* half : {&now->voters, &now->voters_outgoing}) {
     if (half->empty()) continue;
     std::size_t lost = 0;
-    for (const raft::Server& voter : *half)
-      lost += forgotten.contains(voter.id) || !HasItsData(voter.id) || !KnowsAllMembers(voter.id);
+    bool disk_lost = false;
+    for (const raft::Server& voter : *half) {
+      if (!forgotten.contains(voter.id) && HasItsData(voter.id) && KnowsAllMembers(voter.id))
+        continue;
+      ++lost;
+      for (const auto& member : members_)
+        disk_lost |= member->name() == voter.id.name && member->has_disk();
+    }
     const bool even = half->size() % 2 == 0;
     if (even && (now->joint() || !now->learners.empty())) return false;
-    if (lost > (even ? half->size() / 2 : half->size() - (half->size() / 2 + 1))) return false;
+    if (lost > (even && !disk_lost ? half->size() / 2 : half->size() - (half->size() / 2 + 1)))
+      return false;
     if (lost > 1) scene_.marks.Visit("several lost at once");
   }
   return true;
@@ -370,7 +377,7 @@ bool Members::AllVotersUp(int i) const {
   const raft::Configuration* const now = changing_ || recovering_ ? nullptr : Committed();
   if (now == nullptr || now->joint() || !now->learners.empty() || now->voters.size() == 1)
     return false;
-  if (!running(i)) return false;
+  if (!running(i) || (now->voters.size() == 2 && members_[i]->has_disk())) return false;
   return std::all_of(now->voters.begin(), now->voters.end(),
                      [this](const raft::Server& voter) { return IsUp(voter.id); });
 }

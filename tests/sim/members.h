@@ -72,7 +72,8 @@ class Members {
   // Whether the cluster survives if all members are killed at once.
   bool MayKillAll() const;
   // Member `i` runs, no membership change is in progress, and all voters run without a pending
-  // fault that would end them or destroy their data.
+  // fault that would end them or destroy their data. The others could replace `i` if it lost its
+  // data.
   bool AllVotersUp(int i) const;
 
   // Restarts the member from the saved copy of its disk. The member stops itself if the others tell

@@ -144,6 +144,8 @@ const char* NameOf(Fault fault) {
       return "wrong directory";
     case Fault::kMove:
       return "moves";
+    case Fault::kHandOver:
+      return "hand-over";
     case Fault::kCount:
       break;
   }
@@ -223,6 +225,13 @@ Plan DrawPlan(std::uint64_t seed) {
   plan.split_brain = plan.members > 1 && plan.program >= kNewestMachineVersion && chance(0.15);
   plan.stranger = plan.members >= 3 && chance(0.2);
   if (chance(0.2)) DrawSlowness(random, plan);
+  plan.enabled[static_cast<int>(Fault::kHandOver)] = plan.members > 1 && chance(density);
+  plan.bursts = chance(0.3);
+  if (!plan.slowness.any() && !plan.leader_churn && chance(0.25)) {
+    plan.election_divisor_max = 4;
+    plan.election_min *= plan.election_divisor_max;
+    plan.election_max *= plan.election_divisor_max;
+  }
   return plan;
 }
 
@@ -249,7 +258,8 @@ std::string Plan::Describe() const {
                         : absl::StrCat(with, " of them with disks"),
       bytes > 0 ? absl::StrCat(", ", bytes, " in bytes") : "", ", heartbeat ",
       absl::FormatDuration(heartbeat), ", election ", absl::FormatDuration(election_min), " to ",
-      absl::FormatDuration(election_max), ", greatest TTL ", absl::FormatDuration(ttl_max),
+      absl::FormatDuration(election_max), election_divisor_max > 1 ? " or less" : "",
+      ", greatest TTL ", absl::FormatDuration(ttl_max),
       snapshot_log_bytes < (std::size_t{1} << 20)
           ? absl::StrCat(", snapshots every ", snapshot_log_bytes, " bytes")
           : "",
@@ -257,7 +267,7 @@ std::string Plan::Describe() const {
       initial_members < members ? ", one added later" : "", wild_clocks ? ", wild clocks" : "",
       priorities ? ", priorities" : "", lease_reads ? ", reads by lease" : "", "), ", clients,
       " clients with ", sessions, " sessions on ", locks, " locks",
-      varied ? " and all else, " : ", ", absl::FormatDuration(chaos),
+      varied ? " and all else, " : ", ", absl::FormatDuration(chaos), bursts ? " of bursts" : "",
       " of: ", faults.empty() ? "no faults" : absl::StrJoin(faults, ", "),
       rolling ? "; then a rolling restart" : "",
       split_brain ? "; then recoveries on both sides of a partition" : "",

@@ -48,6 +48,7 @@ enum class Fault : std::uint8_t {
   kRecovery,    // a majority loses its data, or an operator runs `recover` needlessly
   kDirectory,   // a member is started on the data of another cluster or another member
   kMove,        // members restart at other addresses
+  kHandOver,    // the leader hands over, and a fault strikes one of the two meanwhile
   kCount,
 };
 inline constexpr int kFaults = static_cast<int>(Fault::kCount);
@@ -73,6 +74,8 @@ struct Plan {
   absl::Duration heartbeat = absl::Milliseconds(100);
   absl::Duration election_min = absl::Milliseconds(300);
   absl::Duration election_max = absl::Milliseconds(600);
+  // Each start of a member divides both timeouts by a random number up to this.
+  int election_divisor_max = 1;
   absl::Duration ttl_max = absl::Seconds(10);
   double drift_max = 0.01;  // clock_drift_max of members and clients
   bool assert_new = true;   // MemberOptions::assert_new at the first start; false at later starts
@@ -106,6 +109,7 @@ struct Plan {
   // The faults.
   absl::Duration chaos = absl::Seconds(30);
   absl::Duration fault_gap_max = absl::Seconds(2);
+  bool bursts = false;  // a fault often follows another within milliseconds
   bool enabled[kFaults] = {};
   // If true, a phase after the faults kills a lock's holder while the Raft leader keeps changing.
   bool leader_churn = false;

@@ -7,6 +7,7 @@
 
 #include "absl/functional/function_ref.h"
 #include "absl/strings/str_cat.h"
+#include "member/lead_board.h"
 #include "tests/checker/lock_history.h"
 #include "tests/sim/clients.h"
 #include "tests/sim/excuses.h"
@@ -165,8 +166,10 @@ bool Run::Chaos() {
   while (scene_.ok() && scene_.world.now() < end) {
     if (scene_.world.now() >= next) {
       faults_.Next();
+      const bool burst = scene_.plan.bursts && scene_.world.Chance(0.4);
       next = scene_.world.now() +
-             scene_.world.RandomDuration(absl::Milliseconds(5), scene_.plan.fault_gap_max);
+             scene_.world.RandomDuration(absl::Milliseconds(5),
+                                         burst ? 2 * kSlice : scene_.plan.fault_gap_max);
     }
     Advance(std::min(kSlice, end - scene_.world.now()));
   }
@@ -185,10 +188,11 @@ bool Run::AwaitAll(absl::Duration more) {
   const absl::Duration recovery = recoveries_.idle() ? absl::ZeroDuration() : absl::Seconds(20);
   return Await(
       [this] {
-        return recoveries_.idle() && operator_.Done() && members_.Converged() && members_.AllIn();
+        return recoveries_.idle() && operator_.Done() && members_.Converged() && members_.AllIn() &&
+               scene_.leads[members_.name(members_.Leader())]->Leads() != 0;
       },
       absl::Seconds(20) + 10 * scene_.plan.election_max + recovery + more,
-      "all members are in, and agree");
+      "all members are in and agree, and one has the lease");
 }
 
 // Upgrades one member after another, or leaves the upgrade unfinished. In the end, the active

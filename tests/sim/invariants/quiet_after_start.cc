@@ -26,7 +26,9 @@ class QuietAfterStart final : public Invariant {
     // Uses only the raw clock: CLOCK_BOOTTIME may have jumped back after the quiet time ended.
     const std::int64_t quiet =
         actor.now.monotonic_raw_ns() - actor.facts->started_by_own_clock.monotonic_raw_ns();
-    if (quiet >= absl::ToInt64Nanoseconds(scene_.plan.election_max)) return;
+    if (quiet >=
+        absl::ToInt64Nanoseconds(scene_.plan.election_max / scene_.plan.election_divisor_max))
+      return;
     Fail(absl::StrCat(actor.facts->id.ToString(), " takes part in an election ",
                       absl::FormatDuration(absl::Nanoseconds(quiet)), " after its start"));
   }
