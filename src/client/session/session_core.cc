@@ -52,7 +52,7 @@ SessionCore::SessionCore(std::shared_ptr<Backend> backend,
                          std::shared_ptr<CallbackRunner> callbacks,
                          std::shared_ptr<SessionGroup> group,
                          std::shared_ptr<ClientMetrics> metrics, SessionOptions options,
-                         InstanceKey key)
+                         InstanceKey key, std::size_t window)
     : backend_(std::move(backend)),
       inline_backend_(backend_->inline_backend()),
       callbacks_(std::move(callbacks)),
@@ -60,6 +60,7 @@ SessionCore::SessionCore(std::shared_ptr<Backend> backend,
       metrics_(std::move(metrics)),
       options_(WithDefaults(std::move(options))),
       key_(key),
+      window_(window),
       closer_(std::make_shared<SessionCloser>(backend_, key)),
       lease_(options_.clock_drift_max) {}
 

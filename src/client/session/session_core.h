@@ -5,6 +5,7 @@
 
 #include <array>
 #include <atomic>
+#include <cstddef>
 #include <cstdint>
 #include <deque>
 #include <memory>
@@ -43,9 +44,13 @@ class SessionCore : public std::enable_shared_from_this<SessionCore> {
  public:
   using OpenDone = absl::AnyInvocable<void(absl::StatusOr<SessionPtr>) &&>;
 
+  // The machine's limit on a session's unacknowledged commands (machine::Limits::window).
+  static constexpr std::size_t kWindow = 8192;
+
+  // Tests pass a smaller `window`, of at least 2.
   SessionCore(std::shared_ptr<Backend> backend, std::shared_ptr<CallbackRunner> callbacks,
               std::shared_ptr<SessionGroup> group, std::shared_ptr<ClientMetrics> metrics,
-              SessionOptions options, InstanceKey key);
+              SessionOptions options, InstanceKey key, std::size_t window = kWindow);
   // Closes the session in the background, and fails all pending calls.
   ~SessionCore();
 
@@ -199,6 +204,7 @@ class SessionCore : public std::enable_shared_from_this<SessionCore> {
   const std::shared_ptr<ClientMetrics> metrics_;
   const SessionOptions options_;
   const InstanceKey key_;
+  const std::size_t window_;
   const std::shared_ptr<SessionCloser> closer_;
   std::atomic<SessionId> id_{0};
   std::atomic<SessionState> state_{SessionState::kSafe};

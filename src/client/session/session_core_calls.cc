@@ -14,10 +14,6 @@
 namespace tenure::client_internal {
 namespace {
 
-// The machine's limit on a session's unacknowledged commands (machine::Limits::window). Ordinary
-// calls may use half, so that reserved calls, such as releases, find room.
-constexpr std::size_t kWindow = 8192;
-constexpr std::size_t kOrdinaryWindow = kWindow / 2;
 // At most this many ordinary calls may wait for room in the window. Reserved calls, such as
 // releases and cancels, need no limit, because each belongs to an earlier grant or command.
 constexpr std::size_t kHeldBackMax = 100'000;
@@ -145,7 +141,7 @@ void SessionCore::SetTimer(const CallPtr& call) {
 
 bool SessionCore::HasRoomFor(const Call& call) const {
   mutex_.RequireHeld();
-  return sequences_.ahead() < (call.is_reserved_ ? kWindow : kOrdinaryWindow);
+  return sequences_.ahead() < (call.is_reserved_ ? window_ : window_ / 2);
 }
 
 void SessionCore::Remove(Sequence sequence) {
