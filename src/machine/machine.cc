@@ -23,6 +23,8 @@ constexpr Revision kUnseenChanges = Revision{1} << 32;
 // (kWallClockLeadMinV1).
 constexpr Revision kWallClockLeadMin = Revision{1} << 16;
 constexpr Revision kWallClockLeadMinV1 = Revision{1} << 26;
+// From this version on, a copy of a command that got an outcome starts no attempt and no wait.
+constexpr std::uint32_t kOutcomeOnceVersion = 5;
 
 }  // namespace
 
@@ -144,7 +146,9 @@ void Machine::Impl::RunOnce(Session& session, const Command& command, Reply& rep
   switch (session.window.StateOf(sequence, core.limits.window)) {
     case SequenceWindow::State::kKept:
       reply = session.window.KeptReply(sequence);
-      return;
+      if (reply.code != ReplyCode::kForgotten || !HasOutcome(command.operation)) return;
+      reply = Reply();
+      return Execute(session, command, reply);
     case SequenceWindow::State::kForgotten:
       return Refuse(reply, ReplyCode::kForgotten, "sequence ", sequence,
                     " was acknowledged before");
@@ -158,10 +162,25 @@ void Machine::Impl::RunOnce(Session& session, const Command& command, Reply& rep
   }
   Execute(session, command, reply);
   reply.revision = core.revision;
-  // An OperationDone reply is not kept for retries: it may be large, and a retry can safely read
-  // the outcome from the key again.
-  if (std::holds_alternative<OperationDone>(reply.result)) return;
-  session.window.Keep(sequence, reply);
+  if (!std::holds_alternative<OperationDone>(reply.result))
+    return session.window.Keep(sequence, reply);
+  // An outcome may be large, so a retry reads it from the key again. What is kept is the answer for
+  // a retry that finds none.
+  if (core.version < kOutcomeOnceVersion) return;
+  Reply gone{.revision = core.revision};
+  Refuse(gone, ReplyCode::kForgotten, "the reply with the key's outcome was lost; try again");
+  session.window.Keep(sequence, gone);
+}
+
+// Whether `operation` asks for the outcome of a key that has one.
+bool Machine::Impl::HasOutcome(const Operation& operation) const {
+  const auto is_done = [this](const auto* asked) {
+    if (asked == nullptr) return false;
+    const Lock* const key = locks.table().ViewKey(KeyName(asked->scope, asked->key));
+    return key != nullptr && key->key()->done && !locks.reads().Expired(*key->key());
+  };
+  return is_done(std::get_if<Begin>(&operation)) ||
+         is_done(std::get_if<AwaitOperation>(&operation));
 }
 
 // Dispatches the command to its handler. A new command type without a handler does not compile.

@@ -45,6 +45,7 @@ class Machine::Impl {
  private:
   TENURE_INLINE inline void RunInSession(const Command& command, Reply& reply);
   TENURE_INLINE inline void RunOnce(Session& session, const Command& command, Reply& reply);
+  bool HasOutcome(const Operation& operation) const;
   void Execute(Session& session, const Command& command, Reply& reply);
   void Run(Session& session, Sequence sequence, const CancelWait& cancel, Reply& reply);
   void Run(const SetQuota& set, Reply& reply);

@@ -234,12 +234,21 @@ void Model::Acknowledge(Session& session, const Command& command) {
 std::string Model::RunOnce(Session& session, const Command& command) {
   const Sequence sequence = command.sequence;
   const auto kept = session.replies.find(sequence);
-  if (kept != session.replies.end()) return kept->second;
+  if (kept != session.replies.end()) {
+    const auto has_outcome = [this](const auto* asked) {
+      const auto it = asked == nullptr ? operations.end() : operations.find(asked->key);
+      return it != operations.end() && it->second.done && it->second.expires > now_;
+    };
+    const bool reads_again = kept->second == "forgotten" &&
+                             (has_outcome(std::get_if<Begin>(&command.operation)) ||
+                              has_outcome(std::get_if<AwaitOperation>(&command.operation)));
+    return reads_again ? Execute(session, command) : kept->second;
+  }
   if (sequence <= session.floor || session.acknowledged.count(sequence) != 0) return "forgotten";
   if (sequence > session.floor + window_) return "limit";
   std::string reply = Execute(session, command);
-  if (reply.rfind("done", 0) == 0) return reply;  // an outcome is not kept for retries
-  session.replies[sequence] = reply;
+  const bool outcome = reply.starts_with("done");  // it is not kept for retries
+  if (!outcome || outcome_once_) session.replies[sequence] = outcome ? "forgotten" : reply;
   return reply;
 }
 

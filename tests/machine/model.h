@@ -69,9 +69,11 @@ class Model {
     std::map<Sequence, std::string> replies;
   };
 
-  // `expiry_last`: keys expire after all other timers and clean-up, as from machine version 3 on.
-  Model(std::int64_t grants_from, std::uint64_t window, bool expiry_last)
-      : grants_from_(grants_from), window_(window), expiry_last_(expiry_last) {}
+  Model(std::int64_t grants_from, std::uint64_t window, std::uint32_t version)
+      : grants_from_(grants_from),
+        window_(window),
+        expiry_last_(version >= 3),
+        outcome_once_(version >= 5) {}
 
   void PassTime(std::int64_t now);
   // Returns the expected reply, in the format of Show(). `opened` is the id that the real machine
@@ -130,7 +132,8 @@ class Model {
   std::int64_t now_ = 0;
   std::int64_t grants_from_;
   std::uint64_t window_;
-  bool expiry_last_;
+  bool expiry_last_;   // keys expire after all other timers and clean-up
+  bool outcome_once_;  // the retry of a command that got an outcome can only get an outcome
   std::uint64_t order_ = 0;
   std::vector<std::string> to_notify_;  // elections and keys with waits to notify
   std::vector<std::string> held_back_;  // locks waited for during the initial pause, in order

@@ -166,7 +166,7 @@ TEST_P(ModelTest, RandomCommandsGiveSameResultsAsReferenceModel) {
   const Genesis genesis = MakeGenesis(GetParam());
   Machine machine;
   ASSERT_OK(machine.Start(genesis, 0));
-  Model model(genesis.grants_from_ns, genesis.limits.window, genesis.machine_version >= 3);
+  Model model(genesis.grants_from_ns, genesis.limits.window, genesis.machine_version);
   Workload workload(static_cast<std::uint32_t>(GetParam()), &model.grants);
   Entry entry;
   for (int i = 0; i < 6000; ++i) {

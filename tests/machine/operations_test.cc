@@ -262,15 +262,21 @@ TEST_F(IdempotencyKeysTest, RetriedBeginReturnsSameAttemptToken) {
   EXPECT_EQ(Attempt(Execute(begin)), token) << "a retry gets the kept reply";
 }
 
-// Outcomes can be large, so the machine does not keep a reply with an outcome for retries. The
-// retried Begin runs again. Here the key was forgotten meanwhile, so it starts a new attempt.
-TEST_F(IdempotencyKeysTest, RetriedBeginIsExecutedAgainIfItsFirstReplyWasStoredOutcome) {
-  Client a = Open(60);
-  Finish(a, Attempt(Try(a)), "r");
-  const Command begin = a.Next(Ask("k"));
-  EXPECT_TRUE(Is<OperationDone>(Execute(begin)));
-  EXPECT_TRUE(Is<OperationForgotten>(Execute(a.Next(Forget{"pay", "k"}))));
-  EXPECT_TRUE(Is<AttemptStarted>(Execute(begin)));
+// Outcomes can be large, so the machine does not keep a reply with an outcome for retries.
+TEST_F(IdempotencyKeysTest, CopyOfACommandThatGotAnOutcomeStartsNothingFromVersion5) {
+  for (const std::uint32_t version : {4, 5}) {
+    Start({.machine_version = version});
+    Client a = Open(60);
+    Finish(a, Attempt(Try(a)), "r");
+    const Command begin = a.Next(Ask("k"));
+    const Command await = a.Next(AwaitOperation{"pay", "k"});
+    for (const Command& copy : {begin, await, begin, await})
+      EXPECT_TRUE(Is<OperationDone>(Execute(copy)));
+    EXPECT_TRUE(Is<OperationForgotten>(Execute(a.Next(Forget{"pay", "k"}))));
+    EXPECT_EQ(Is<AttemptStarted>(Execute(begin)), version == 4);
+    Try(a);
+    EXPECT_EQ(Execute(await).code, version == 4 ? ReplyCode::kOk : ReplyCode::kForgotten);
+  }
 }
 
 TEST_F(IdempotencyKeysTest, CancelEndsQueuedBeginOrReportsAttemptThatAlreadyStarted) {
