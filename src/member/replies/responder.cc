@@ -1,5 +1,6 @@
 #include "member/replies/responder.h"
 
+#include <cmath>
 #include <cstddef>
 #include <memory>
 #include <string>
@@ -9,6 +10,7 @@
 
 #include "base/renew.h"
 #include "machine/codec.h"
+#include "tenure/session.h"
 
 namespace tenure::member {
 namespace {
@@ -31,6 +33,12 @@ void LimitLongReplies(Requester& requester) {
   Renew(newest.reply);
   newest.refusal = Refusal::kUncertain;
   newest.message = "too many long answers at once";
+}
+
+// See SessionOpened::clock_drift_ppm. Members may differ, so the state machine cannot give it.
+std::uint32_t DriftPpm(const MemberOptions& options) {
+  if (options.clock_drift_max <= SessionOptions().clock_drift_max) return 0;
+  return static_cast<std::uint32_t>(std::ceil(options.clock_drift_max * 1e6));
 }
 
 }  // namespace
@@ -92,6 +100,11 @@ void Responder::Answer(const RequestRef& request, Reply&& reply) {
   Requester* const requester = requesters_.Find(request.requester);
   if (requester == nullptr) return;
   ClientReply& answer = AddReply(request, *requester);
+  if (auto* const opened = std::get_if<SessionOpened>(&reply.result)) {
+    opened->clock_drift_ppm = DriftPpm(host_.options());
+  } else if (auto* const renewed = std::get_if<SessionRenewed>(&reply.result)) {
+    renewed->clock_drift_ppm = DriftPpm(host_.options());
+  }
   if (requester->kind == Requester::Kind::kPort) {
     answer.answer = std::make_shared<Reply>(std::move(reply));
     return;
