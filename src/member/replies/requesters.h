@@ -49,6 +49,11 @@ struct Requester {
   // The sequence number of ForwardedReplies messages, by which the follower detects a lost one. For
   // kForwarded (on the leader): the last number sent. Otherwise: the last number received.
   std::uint64_t answers = 0;
+  // The highest number of a ForwardedRequests message that was sent, or for kForwarded received.
+  std::uint64_t last_forward = 0;
+  // The number of the message that the next one follows. 0: it begins a new chain. For kForwarded,
+  // the last one that was accepted.
+  std::uint64_t chain_end = 0;
   Instant asked_at;  // kForwarded: the time of its last request
   // The remaining fields are set once the requester has sent a greeting (greeter.h).
   std::uint64_t view_number = 0;  // the number of the last ClusterView that it got; 0: none

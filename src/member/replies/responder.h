@@ -12,6 +12,7 @@
 #include <utility>
 #include <vector>
 
+#include "absl/types/span.h"
 #include "machine/machine.h"
 #include "member/host.h"
 #include "member/node.h"
@@ -93,7 +94,7 @@ class Responder {
   void OnLeadershipLost() { requesters_.RemoveAllForwarded(); }
   // Call for requests that another member forwards. Returns the requester under which the caller
   // must queue them. If this member does not lead or serves too many ports, refuses them all and
-  // returns nullopt.
+  // returns nullopt. Also returns nullopt for a message that is not the next of its chain.
   std::optional<RequesterRef> HandleRequests(const MemberId& from, const ForwardedRequests& forward,
                                              bool leading);
   void HandleReplies(const MemberId& from, ForwardedReplies& forward);
@@ -107,6 +108,7 @@ class Responder {
   bool LeaderIsAnother() const { return !host_.leader().empty() && host_.leader() != host_.self(); }
   void FlushForwards(Requester& requester);
   bool MayServe(const MemberId& from, std::uint64_t origin);
+  bool ContinuesChain(RequesterRef ref, absl::Span<const ClientRequest> requests);
   void SendInParts(Requester& to, ServerMessage message);
   // Tells the leader to forget a closed requester whose requests were forwarded.
   void EndForwards(const Requester& requester);

@@ -32,6 +32,16 @@ constexpr absl::Duration kLostCheckInterval = absl::Seconds(1);
 constexpr absl::Duration kIdle = absl::Minutes(1);
 constexpr absl::Duration kIdleCheckInterval = absl::Seconds(10);
 
+// The last request of each ForwardedRequests has the message's number, and that of its predecessor
+// (docs/internals/commands.md, Resending). It is an Unlisten of no session, so every transport
+// carries it, and a leader of an earlier release ignores it.
+ClientRequest Trailer(std::uint64_t number, std::uint64_t predecessor) {
+  return {.id = number, .kind = RequestKind::kUnlisten, .after = predecessor};
+}
+bool IsTrailer(const ClientRequest& request) {
+  return request.kind == RequestKind::kUnlisten && request.session == 0 && !request.forward;
+}
+
 }  // namespace
 
 // A client that does not ask for forwarding is redirected to the leader, which saves a hop.
@@ -64,6 +74,8 @@ void Responder::FlushForwards(Requester& requester) {
       bytes += all[begin].command.size() + 64;
       part.requests.push_back(std::move(all[begin]));
     }
+    const std::uint64_t number = ++requester.last_forward;
+    part.requests.push_back(Trailer(number, std::exchange(requester.chain_end, number)));
     host_.Send(host_.leader(), std::move(part));
   }
 }
@@ -128,7 +140,27 @@ std::optional<RequesterRef> Responder::HandleRequests(const MemberId& from,
   Requester& requester = *requesters_.Find(ref);
   requester.asked_at = host_.Now();
   for (const ClientRequest& request : forward.requests) requester.client |= request.forward;
+  if (!ContinuesChain(ref, forward.requests)) return std::nullopt;
   return ref;
+}
+
+// Drops a copy or a late message. After a gap, refuses all until the follower begins a new chain.
+// The client then reconnects, and repeats its unanswered requests in order.
+bool Responder::ContinuesChain(RequesterRef ref, absl::Span<const ClientRequest> requests) {
+  if (requests.empty() || !IsTrailer(requests.back())) return true;
+  const ClientRequest& trailer = requests.back();
+  Requester& requester = *requesters_.Find(ref);
+  if (trailer.id <= requester.last_forward) return false;
+  requester.last_forward = trailer.id;
+  if (trailer.after == 0 || trailer.after == requester.chain_end) {
+    requester.chain_end = trailer.id;
+    return true;
+  }
+  for (const ClientRequest& request : requests) {
+    if (request.kind != RequestKind::kUnlisten)
+      Refuse({ref, request.id}, Refusal::kNotLeader, "an earlier request to the leader was lost");
+  }
+  return false;
 }
 
 void Responder::HandleReplies(const MemberId& from, ForwardedReplies& forward) {
@@ -142,6 +174,8 @@ void Responder::HandleReplies(const MemberId& from, ForwardedReplies& forward) {
     // that the subscription to events has ended.
     const bool notice = reply.id == 0 && std::exchange(port->listened, false);
     if (!notice && port->forwarded.erase(reply.id) == 0) continue;
+    // The leader has accepted nothing of that message, so the next one cannot follow it.
+    if (reply.refusal == Refusal::kNotLeader || forward.number == 0) port->chain_end = 0;
     requesters_.Out(ref, *port).replies.push_back(std::move(reply));
   }
   if (from != host_.leader()) return;
@@ -170,6 +204,7 @@ void Responder::FailTimedOut() {
       requester.forwarded.erase(id);
       Refuse({ref, id}, Refusal::kUncertain, "no answer from the leader");
     }
+    if (!lost.empty()) requester.chain_end = 0;
   });
 }
 
@@ -181,6 +216,7 @@ void Responder::OnLeaderChanged() {
     for (const auto& [id, forwarded] : requester.forwarded) lost.emplace_back(id, forwarded.kind);
     requester.forwarded.clear();
     requester.answers = 0;
+    requester.chain_end = 0;
     std::sort(lost.begin(), lost.end());
     for (const auto& [id, kind] : lost) {
       if (kind == RequestKind::kWrite) {

@@ -221,7 +221,7 @@ TEST_F(ResponderTest, ReservedRequestsMayExceedTheForwardLimitByATenth) {
   ForwardToLeader(Client(1), {.id = 25, .kind = RequestKind::kUnlisten});  // never gets an answer
   EXPECT_THAT(RepliesTo(1),
               ElementsAre(Outcome(21, Refusal::kOverloaded), Outcome(24, Refusal::kOverloaded)));
-  EXPECT_THAT(SentTo<ForwardedRequests>(second_).at(0).requests, SizeIs(22));
+  EXPECT_THAT(SentTo<ForwardedRequests>(second_).at(0).requests, SizeIs(23)) << "with the trailer";
 }
 
 TEST_F(ResponderTest, LongRequestsAreForwardedInParts) {
@@ -302,6 +302,24 @@ TEST_F(ResponderTest, ReplyNumbersRestartAtOneWithEachLeader) {
 }
 
 // ---- Another member forwards requests to this member
+
+TEST_F(ResponderTest, LeaderDropsCopiesAndRefusesAllAfterAGapUntilANewChainBegins) {
+  const auto forward = [this](std::uint64_t id) {
+    ForwardToLeader(Client(1), {.id = id});
+    return SentTo<ForwardedRequests>(second_).at(0);
+  };
+  const auto accepts = [this](const ForwardedRequests& message) {
+    return responder_.HandleRequests(third_, message, /*leading=*/true).has_value();
+  };
+  const std::vector sent = {forward(1), forward(2), forward(3), forward(4)};
+  EXPECT_TRUE(accepts(sent[0]));
+  for (const int i : {0, 2, 1, 2, 3}) EXPECT_FALSE(accepts(sent[i])) << i;
+  ForwardedReplies refusals = SentTo<ForwardedReplies>(third_).at(0);
+  responder_.HandleReplies(second_, refusals);
+  EXPECT_THAT(RepliesTo(1),
+              ElementsAre(Outcome(3, Refusal::kNotLeader), Outcome(4, Refusal::kNotLeader)));
+  EXPECT_TRUE(accepts(forward(2)));
+}
 
 TEST_F(ResponderTest, FollowerRedirectsAnotherMemberToTheLeader) {
   EXPECT_FALSE(responder_.HandleRequests(third_, {1, {{.id = 5}}}, /*leading=*/false).has_value());
