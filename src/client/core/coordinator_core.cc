@@ -1,5 +1,6 @@
 #include "client/core/coordinator_core.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
@@ -42,6 +43,9 @@ InstanceKey CoordinatorCore::NewKey() {
 }
 
 SessionPtr CoordinatorCore::NewSession(SessionOptions options) {
+  if (const double drift = options_.session.clock_drift_max;
+      drift > SessionOptions().clock_drift_max)
+    options.clock_drift_max = std::max(options.clock_drift_max, drift);
   auto session = MakeForThisProcess<SessionCore>(backend_, callbacks_, group_, metrics_,
                                                  std::move(options), NewKey());
   group_->Add(session);

@@ -11,6 +11,20 @@
 #include "tenure/errors.h"
 
 namespace tenure::client_internal {
+namespace {
+
+// docs/internals/commands.md (Order) says why later commands may overtake these changes.
+bool MayBeOvertaken(const Operation& change) {
+  return std::holds_alternative<ReleaseLock>(change) ||
+         std::holds_alternative<CancelWait>(change) || std::holds_alternative<Proclaim>(change);
+}
+
+bool ReadsOutcome(const Operation& operation) {
+  return std::holds_alternative<Begin>(operation) ||
+         std::holds_alternative<AwaitOperation>(operation);
+}
+
+}  // namespace
 
 bool IsWait(const Operation& operation) {
   return std::visit(
@@ -41,6 +55,7 @@ Call::Call(Operation&& operation, absl::Duration timeout, Outcome&& outcome, boo
       is_reserved_(IsReserved(command_.operation)),
       keeps_(KeepsFor(command_.operation, /*has_caller=*/!caller_notified)),
       caller_notified_(caller_notified),
+      blocks_name_(!is_wait_ && !MayBeOvertaken(command_.operation)),
       outcome_(std::move(outcome)) {}
 
 Call::Keeps Call::KeepsFor(const Operation& operation, bool has_caller) {
@@ -101,7 +116,13 @@ void Call::End(const SessionPtr& session, absl::StatusOr<Reply>& answer, bool ca
   const SessionPtr kept = ends_keeping ? std::move(kept_session_) : nullptr;
   if (outcome_) std::exchange(outcome_, nullptr)(session, answer);
   if (caller_notified) return;
-  if (answer.ok() && answer->code != ReplyCode::kOk) answer = RefusalStatus(operation(), *answer);
+  if (answer.ok() && answer->code != ReplyCode::kOk) {
+    if (answer->code == ReplyCode::kForgotten && ReadsOutcome(operation())) {
+      answer = Reply();  // the lost reply's outcome is gone, so ask anew
+    } else {
+      answer = RefusalStatus(operation(), *answer);
+    }
+  }
   if (is_wait_) CountAnswer(answer);
   NotifyCaller(session, answer);
 }

@@ -100,6 +100,7 @@ class Call {
   virtual void NotifyCaller(const SessionPtr& session, absl::StatusOr<Reply>& answer) noexcept = 0;
 
  private:
+  friend class NameOrder;
   friend class PendingCancel;
   friend class SessionCore;
 
@@ -168,8 +169,12 @@ class Call {
   std::weak_ptr<SessionCore> session_;
   Instant deadline_ = Instant::InfiniteFuture();
 
-  // The session's mutex guards the next four fields.
+  // The session's mutex guards the next eight fields.
   bool caller_notified_;                         // also true if there is no caller
+  bool blocks_name_;                             // later calls on its name wait for its answer
+  bool in_line_ = false;                         // it waits in NameOrder
+  std::uint8_t failures_ = 0;                    // how many of a wait and its cancel ended in doubt
+  std::uint32_t names_passed_ = 0;               // how many of its names NameOrder has checked
   std::unique_ptr<const Reply> queued_;          // the reply that said the request is queued
   TimerHandle timer_;                            // the timeout; ClaimCaller() cancels it
   std::weak_ptr<PendingCancel> pending_cancel_;  // set after a timeout or a cancel

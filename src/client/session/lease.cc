@@ -10,10 +10,15 @@ constexpr std::int64_t kNextRenewalDivisor = 8;
 
 }  // namespace
 
+std::int64_t Lease::LengthNs(std::int64_t ttl_ns) const {
+  const double drift = std::clamp(drift_max_, 0.0, 0.5);  // more would leave almost no lease
+  return static_cast<std::int64_t>(static_cast<double>(ttl_ns) * ((1 - drift) / (1 + drift)));
+}
+
 void Lease::Begin(Instant sent, std::int64_t ttl_ns) {
   basis_ = sent;
   ttl_ns_ = ttl_ns;
-  length_ns_ = static_cast<std::int64_t>(static_cast<double>(ttl_ns) * factor_);
+  length_ns_ = LengthNs(ttl_ns);
   next_attempt_ = sent.PlusNs(ttl_ns / kFirstRenewalDivisor);
 }
 
@@ -30,7 +35,7 @@ void Lease::Renewed(std::uint64_t attempt, std::int64_t ttl_ns, Instant now) {
   if (it == unanswered_.end()) return;  // a later attempt was already answered
   basis_ = it->sent;
   ttl_ns_ = ttl_ns;
-  length_ns_ = static_cast<std::int64_t>(static_cast<double>(ttl_ns) * factor_);
+  length_ns_ = LengthNs(ttl_ns);
   unanswered_.erase(unanswered_.begin(), it + 1);
   in_jeopardy_ = false;
   // If the answer was so slow that the next renewal is already due, keep the faster pace of TTL/8.

@@ -3,6 +3,7 @@
 #ifndef TENURE_CLIENT_SESSION_LEASE_H_
 #define TENURE_CLIENT_SESSION_LEASE_H_
 
+#include <algorithm>
 #include <cstdint>
 #include <deque>
 
@@ -18,7 +19,10 @@ namespace tenure::client_internal {
 // is a separate attempt, and an answer counts only for its own attempt.
 class Lease {
  public:
-  explicit Lease(double drift_max) : factor_((1 - drift_max) / (1 + drift_max)) {}
+  explicit Lease(double drift_max) : drift_max_(drift_max) {}
+
+  // Raises `drift_max` to a leader's, from the next Begin() or Renewed() on.
+  void AllowFor(std::uint32_t drift_ppm) { drift_max_ = std::max(drift_max_, drift_ppm / 1e6); }
 
   // Starts the lease of a newly opened session. `sent` is when OpenSession was first sent.
   void Begin(Instant sent, std::int64_t ttl_ns);
@@ -49,7 +53,9 @@ class Lease {
     Instant sent;
   };
 
-  const double factor_;
+  std::int64_t LengthNs(std::int64_t ttl_ns) const;
+
+  double drift_max_;
   Instant basis_;
   std::int64_t ttl_ns_ = 0;
   std::int64_t length_ns_ = 0;  // 0 before Begin(), so Over() is true

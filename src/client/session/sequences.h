@@ -6,6 +6,7 @@
 #include <algorithm>
 #include <cstddef>
 #include <deque>
+#include <iterator>
 #include <utility>
 #include <vector>
 
@@ -38,21 +39,29 @@ class Sequences {
     }
   }
 
+  // For a finished command that may still be on its way. Every later command acknowledges it, so it
+  // runs before them or never.
+  void Revoke(Sequence sequence) { revoked_.push_back(sequence); }
+
   // Writes acknowledgements into `command`. Every command acknowledges all sequences up to
   // through(). A finished sequence above through() goes into one command only, so pass
   // command.acknowledged to ResendAcks() if that command gets no reply.
   void Acknowledge(Command& command) {
     command.acknowledged_through = through_;
-    if (unsent_acks_.empty()) return;
+    if (unsent_acks_.empty() && revoked_.empty()) return;
     std::erase_if(unsent_acks_, [this](Sequence sequence) { return sequence <= through_; });
     const std::size_t count = std::min(unsent_acks_.size(), kAcksPerCommandMax);
     command.acknowledged.assign(unsent_acks_.begin(),
                                 unsent_acks_.begin() + static_cast<std::ptrdiff_t>(count));
     unsent_acks_.erase(unsent_acks_.begin(),
                        unsent_acks_.begin() + static_cast<std::ptrdiff_t>(count));
+    std::erase_if(revoked_, [this](Sequence sequence) { return sequence <= through_; });
+    command.acknowledged.insert(command.acknowledged.end(), revoked_.begin(), revoked_.end());
   }
   void ResendAcks(const std::vector<Sequence>& acks) {
-    unsent_acks_.insert(unsent_acks_.end(), acks.begin(), acks.end());
+    // Any further ones are in revoked_.
+    std::copy_n(acks.begin(), std::min(acks.size(), kAcksPerCommandMax),
+                std::back_inserter(unsent_acks_));
   }
 
   // All sequences up to this one are finished.
@@ -69,6 +78,7 @@ class Sequences {
   Sequence through_ = 0;
   std::deque<bool> finished_;          // index 0 is sequence through_ + 1
   std::vector<Sequence> unsent_acks_;  // finished out of order, and not acknowledged yet
+  std::vector<Sequence> revoked_;
 };
 
 }  // namespace tenure::client_internal

@@ -15,8 +15,6 @@ namespace {
 
 SessionOptions WithDefaults(SessionOptions options) {
   if (options.label.empty()) options.label = DefaultLabel();
-  // Cap the drift at 0.5, because a higher value would leave almost no lease.
-  options.clock_drift_max = std::clamp(options.clock_drift_max, 0.0, 0.5);
   options.open_timeout = std::max(options.open_timeout, absl::Milliseconds(1));
   return options;
 }
@@ -119,6 +117,7 @@ bool SessionCore::OnOpened(const SessionOpened& opened) {
   std::unique_lock<AdaptiveMutex> lock(mutex_);
   if (id() != 0) return true;
   if (!usable()) return false;
+  lease_.AllowFor(opened.clock_drift_ppm);
   lease_.Begin(open_sent_, opened.ttl_ns);
   round_trip_ns_.store(loop().Now().HolderElapsedNs(open_sent_), std::memory_order_relaxed);
   id_.store(opened.session, std::memory_order_release);
@@ -232,7 +231,14 @@ void SessionCore::End(Cause cause, const absl::Status& reason, absl::Duration ti
     // close. The outcomes are then stored, and observers see a release instead of a lost session.
     std::vector<CallPtr> earlier;
     for (const auto& [call, caller_notified] : calls) {
-      if (call->is_reserved_ && !lost) earlier.push_back(call);
+      if (!call->is_reserved_ || lost) continue;
+      earlier.push_back(call);
+      // One that still waited for its turn is sent now or never.
+      std::unique_lock lock(mutex_);
+      if (call->sequence() != 0 || !HasRoomFor(*call)) continue;
+      Number(*call);
+      lock.unlock();
+      PassToBackend(call);
     }
     closer_->Send(*backend_, std::move(earlier), timeout,
                   done == nullptr ? nullptr : std::exchange(*done, nullptr));

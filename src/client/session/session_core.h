@@ -27,6 +27,7 @@
 #include "client/session/grant_list.h"
 #include "client/session/inline_backend.h"
 #include "client/session/lease.h"
+#include "client/session/name_order.h"
 #include "client/session/sequences.h"
 #include "client/session/session_closer.h"
 #include "client/session/session_group.h"
@@ -102,8 +103,9 @@ class SessionCore : public std::enable_shared_from_this<SessionCore> {
   // ---- for the handles that use the session
 
   // Gives the call a sequence number and sends it, as soon as the session's window of
-  // unacknowledged commands has room. Fails the call at once if the session has ended, or with
-  // kResourceExhausted if too many calls wait for room. `cancel` ends a wait with kCancelled.
+  // unacknowledged commands has room, and no earlier change blocks its name. Fails the call at once
+  // if the session has ended, or with kResourceExhausted if too many calls wait for room. `cancel`
+  // ends a wait with kCancelled.
   void Start(const CallPtr& call, std::stop_token cancel = {});
   // Handles a call's timeout or cancellation, and notifies the caller if that has not happened yet.
   // A wait is cancelled in the cluster. Any other command continues in the background.
@@ -183,11 +185,20 @@ class SessionCore : public std::enable_shared_from_this<SessionCore> {
   static void StopWaitingIfAlive(const std::weak_ptr<Call>& weak, bool cancelled);
   // Gives the call the next sequence number, releases `lock`, and passes the call to the backend.
   void Send(const SessionPtr& self, const CallPtr& call, std::unique_lock<AdaptiveMutex>& lock);
+  void Number(Call& call);  // under mutex_
+  void PassToBackend(const CallPtr& call);
   // Runs a numbered call on inline_backend_, and finishes its sequence before it releases `lock`.
   void RunInline(const SessionPtr& self, const CallPtr& call,
                  std::unique_lock<AdaptiveMutex>& lock);
   void SendHeldBack();
-  void Remove(Sequence sequence);  // finishes the sequence, and drops its call; under mutex_
+  // The next six functions require mutex_.
+  void HoldBack(const CallPtr& call);
+  CallPtr PopSendable();                           // null if no call of held_back_ has room
+  void ForEachCall(NameOrder::Visit visit) const;  // sent ones first
+  void Unblock(const Call& change);  // moves the calls that waited for it to held_back_
+  void Remove(const Call& call);     // finishes its sequence, frees its name, and drops it
+  // The backend has given up `wait` or its cancel. After both, no answer will finish the wait.
+  void CountFailure(Call& wait);
   void OnAnswer(const SessionPtr& self, const CallPtr& call, absl::StatusOr<Reply>& answer);
   // Sends a CancelWait for the wait `abandoned`, and releases a grant that came first. Keeps
   // `pending_cancel` (may be null) alive until the CancelWait is answered, which delays the
@@ -233,7 +244,8 @@ class SessionCore : public std::enable_shared_from_this<SessionCore> {
   // Calls that are not sent yet, because the window of unacknowledged commands is full. [0] holds
   // ordinary calls, [1] those that may use the reserved share (Call::is_reserved_).
   std::array<std::deque<CallPtr>, 2> held_back_;
-  std::atomic<bool> holds_back_{false};
+  NameOrder order_;                      // a call passes it before it asks for room
+  std::atomic<bool> holds_back_{false};  // held_back_ has calls, or they are being sent
   bool sends_held_back_ = false;
   bool loop_stopped_ = false;
   bool asked_for_delay_ = false;  // some request of this session had a lock_delay

@@ -14,7 +14,7 @@
 namespace tenure::client_internal {
 namespace {
 
-// At most this many ordinary calls may wait for room in the window. Reserved calls, such as
+// At most this many ordinary calls may wait to be sent. Reserved calls, such as
 // releases and cancels, need no limit, because each belongs to an earlier grant or command.
 constexpr std::size_t kHeldBackMax = 100'000;
 
@@ -59,25 +59,28 @@ void SessionCore::Start(const CallPtr& call, std::stop_token cancel) {
   if (timeout != absl::InfiniteDuration()) call->deadline_ = loop().Now() + timeout;
   std::unique_lock<AdaptiveMutex> lock(mutex_);
   if (call->KeepsSession() && !loop_stopped_) call->kept_session_ = self;
-  std::deque<CallPtr>& before = held_back_[call->is_reserved_ ? 1 : 0];
+  const bool holds_back = holds_back_.load(std::memory_order_relaxed);
   absl::Status refused;
   if (!usable() || MustExpireForLockDelay()) {
     refused = NotDoneStatus(call->operation(), WhyOver());
   } else if (call->is_wait_ && group_->is_ending()) {
     refused = ShutDownStatus();
-  } else if (!sends_held_back_ && before.empty() && HasRoomFor(*call)) {
+  } else if (!call->is_reserved_ &&
+             order_.size() + (holds_back ? held_back_[0].size() : 0) >= kHeldBackMax) {
+    refused = absl::ResourceExhaustedError(absl::StrCat(
+        kHeldBackMax,
+        " calls of this session are waiting to be sent; try again when some are answered"));
+  } else if (!order_.Admit(call)) {
+    SetTimer(call);
+  } else if ((!holds_back || (call->is_reserved_ && !sends_held_back_ && held_back_[1].empty())) &&
+             HasRoomFor(*call)) {
     // Send at once only if no held-back call is queued or being sent. Callers rely on calls being
     // sent in the order in which they were made.
     WatchDeadline(call->deadline_);
     Send(self, call, lock);
-  } else if (call->is_reserved_ || before.size() < kHeldBackMax) {
-    before.push_back(call);
-    SetTimer(call);
-    holds_back_.store(true, std::memory_order_relaxed);
   } else {
-    refused = absl::ResourceExhaustedError(absl::StrCat(
-        kHeldBackMax,
-        " calls of this session are waiting to be sent; try again when some are answered"));
+    HoldBack(call);
+    SetTimer(call);
   }
   if (lock.owns_lock()) lock.unlock();
   if (!refused.ok())
@@ -103,8 +106,7 @@ void SessionCore::OnLoopStopped() {
   };
   Locked([&] {
     loop_stopped_ = true;
-    calls_.ForEach(let_go);
-    for (const std::deque<CallPtr>& queue : held_back_) std::ranges::for_each(queue, let_go);
+    ForEachCall(let_go);
   });
 }
 
@@ -141,25 +143,78 @@ void SessionCore::SetTimer(const CallPtr& call) {
 
 bool SessionCore::HasRoomFor(const Call& call) const {
   mutex_.RequireHeld();
-  return sequences_.ahead() < (call.is_reserved_ ? window_ : window_ / 2);
+  // Ordinary calls leave half for reserved ones, which leave the last place to PopSendable().
+  return sequences_.ahead() < (call.is_reserved_ ? window_ - 1 : window_ / 2);
 }
 
-void SessionCore::Remove(Sequence sequence) {
+void SessionCore::HoldBack(const CallPtr& call) {
   mutex_.RequireHeld();
-  sequences_.Finish(sequence);
-  calls_.Extract(sequence);
+  held_back_[call->is_reserved_ ? 1 : 0].push_back(call);
+  holds_back_.store(true, std::memory_order_relaxed);
+}
+
+CallPtr SessionCore::PopSendable() {
+  mutex_.RequireHeld();
+  const auto pop = [](std::deque<CallPtr>& queue, const auto& place) {
+    CallPtr call = std::move(*place);
+    queue.erase(place);
+    return call;
+  };
+  auto& [ordinary, reserved] = held_back_;
+  for (std::deque<CallPtr>* queue : {&reserved, &ordinary}) {
+    if (!queue->empty() && HasRoomFor(*queue->front())) return pop(*queue, queue->begin());
+  }
+  // If the backend has given up the oldest command, only the answer to its cancel makes room.
+  const CallPtr& oldest = calls_.Find(sequences_.through() + 1);
+  if (oldest == nullptr || oldest->failures_ == 0) return nullptr;
+  const auto place = std::ranges::find_if(reserved, [&oldest](const CallPtr& call) {
+    const auto* cancel = std::get_if<CancelWait>(&call->operation());
+    return cancel != nullptr && cancel->acquire == oldest->sequence();
+  });
+  return place == reserved.end() ? nullptr : pop(reserved, place);
+}
+
+void SessionCore::ForEachCall(NameOrder::Visit visit) const {
+  mutex_.RequireHeld();
+  calls_.ForEach(visit);
+  for (const std::deque<CallPtr>& queue : held_back_) std::ranges::for_each(queue, visit);
+  order_.ForEach(visit);
+}
+
+void SessionCore::Unblock(const Call& change) {
+  order_.Finish(change, [this](const CallPtr& next) { HoldBack(next); });
+}
+
+void SessionCore::Remove(const Call& call) {
+  mutex_.RequireHeld();
+  sequences_.Finish(call.sequence());
+  if (call.blocks_name_) Unblock(call);
+  calls_.Extract(call.sequence());
+}
+
+void SessionCore::CountFailure(Call& wait) {
+  mutex_.RequireHeld();
+  if (++wait.failures_ == 2) sequences_.Finish(wait.sequence());
+}
+
+void SessionCore::Number(Call& call) {
+  call.command_.sequence = sequences_.Next();
+  FillHeader(call.command_);
 }
 
 void SessionCore::Send(const SessionPtr& self, const CallPtr& call,
                        std::unique_lock<AdaptiveMutex>& lock) {
-  call->command_.sequence = sequences_.Next();
-  FillHeader(call->command_);
+  Number(*call);
   asked_for_delay_ |= AsksForDelay(call->operation());
   if (inline_backend_ != nullptr && inline_backend_->MayAnswerInline()) {
     return RunInline(self, call, lock);
   }
   calls_.Add(call->sequence(), call);
   lock.unlock();
+  PassToBackend(call);
+}
+
+void SessionCore::PassToBackend(const CallPtr& call) {
   // Give the backend no timeout, because the session's own timers enforce the call's deadline.
   backend_->CallByReference(call->command_,
                             {.timeout = absl::InfiniteDuration(),
@@ -186,6 +241,7 @@ void SessionCore::RunInline(const SessionPtr& self, const CallPtr& call,
     return inline_backend_->AnswerInline(has_events, [&] { OnAnswer(self, call, answer); });
   }
   const bool caller_notified = !call->ClaimCaller();
+  if (call->blocks_name_) Unblock(*call);  // others can wait for it only within SendHeldBack()
   // The events' callbacks run before the caller gets its grant. They may revoke that grant.
   const bool delays_grant = has_events && call->is_wait_;
   if (delays_grant) grants_.BeginDelayedGrant();
@@ -199,14 +255,7 @@ void SessionCore::SendHeldBack() {
   const SessionPtr self = shared_from_this();
   std::unique_lock<AdaptiveMutex> lock(mutex_);
   if (std::exchange(sends_held_back_, true)) return;  // an active SendHeldBack() will send them
-  while (true) {
-    CallPtr next;
-    for (std::deque<CallPtr>& queue : held_back_) {
-      if (next != nullptr || queue.empty() || !HasRoomFor(*queue.front())) continue;
-      next = std::move(queue.front());
-      queue.pop_front();
-    }
-    if (next == nullptr) break;
+  while (const CallPtr next = PopSendable()) {
     if (next->is_wait_ && next->caller_notified_) continue;  // its caller gave up: never send it
     Send(self, next, lock);
     lock.lock();
@@ -228,8 +277,16 @@ void SessionCore::OnAnswer(const SessionPtr& self, const CallPtr& call,
     return;
   }
   if (calls_.Find(call->sequence()) == nullptr) return;  // an event has already answered the call
-  // The caller gave up this wait. The reply to its CancelWait handles any grant.
-  if (call->is_wait_ && call->caller_notified_) return;
+  const bool in_doubt = !answer.ok() && KindOf(answer.status()) == ErrorKind::kUncertain;
+  if (in_doubt) call->is_wait_ ? CountFailure(*call) : sequences_.Revoke(call->sequence());
+  if (call->is_wait_ && call->caller_notified_) {
+    // The caller gave up. The wait leaves the window now, because its cancel may need that room.
+    // The cluster then forgets this reply, so the cancel's answer may not report its grant.
+    if (!in_doubt) sequences_.Finish(call->sequence());
+    lock.unlock();
+    if (answer.ok()) ReleaseLateGrant(*call, *answer);
+    return SendHeldBack();
+  }
   if (answer.ok() && call->IsQueuedReply(*answer)) {
     sequences_.Finish(call->sequence());
     const bool ahead = call->ObservesAhead(*answer);
@@ -243,11 +300,11 @@ void SessionCore::OnAnswer(const SessionPtr& self, const CallPtr& call,
     return;
   }
   const bool caller_notified = !call->ClaimCaller();
-  if (call->is_wait_ && KindOf(answer.status()) == ErrorKind::kUncertain) {
+  if (call->is_wait_ && in_doubt) {
     lock.unlock();
     Cancel(call, nullptr);
   } else {
-    Remove(call->sequence());
+    Remove(*call);
     lock.unlock();
     SendHeldBack();
   }
@@ -270,6 +327,7 @@ void SessionCore::StopWaiting(const CallPtr& call, bool cancelled) {
   {
     const std::lock_guard lock(mutex_);
     if (!call->ClaimCaller()) return;
+    if (std::holds_alternative<ReleaseLock>(call->operation())) order_.Block(*call);
     pending_cancel = std::make_shared<PendingCancel>(call);
     sent = call->is_wait_ && call->sequence() != 0;
     awaited = sent && !silent && call->MayBlockOthers(cancelled);
@@ -290,10 +348,7 @@ void SessionCore::EndWaits() {
   const auto note = [&waits](const CallPtr& call) {
     if (call->is_wait_) waits.push_back(call);
   };
-  Locked([&] {
-    calls_.ForEach(note);
-    std::for_each(held_back_[0].begin(), held_back_[0].end(), note);
-  });
+  Locked([&] { ForEachCall(note); });
   for (const CallPtr& call : waits) StopWaiting(call, /*cancelled=*/true);
 }
 
@@ -306,19 +361,22 @@ void SessionCore::Cancel(const CallPtr& abandoned, std::shared_ptr<PendingCancel
   Start(NewChange(CancelWait{abandoned->sequence()}, absl::InfiniteDuration(), nullptr,
                   [abandoned, pending_cancel = std::move(pending_cancel)](
                       const SessionPtr& self, const absl::StatusOr<Reply>& answer) {
-                    if (self == nullptr || !answer.ok()) return;
-                    self->Locked([&] { self->Remove(abandoned->sequence()); });
+                    if (self == nullptr) return;
+                    self->Locked([&] {
+                      answer.ok() ? self->Remove(*abandoned) : self->CountFailure(*abandoned);
+                    });
                     self->SendHeldBack();
-                    self->ReleaseLateGrant(*abandoned, *answer);
+                    if (answer.ok()) self->ReleaseLateGrant(*abandoned, *answer);
                   }));
+  SendHeldBack();  // the cancel may get the window's last place
 }
 
 void SessionCore::ReleaseLateGrant(Call& abandoned, const Reply& granted) {
   const auto* lock = std::get_if<LockGranted>(&granted.result);
   const auto* attempt = std::get_if<AttemptStarted>(&granted.result);
   if (lock == nullptr && attempt == nullptr) return;
-  // Both the grant's event and the reply to CancelWait may report the grant. Release only once: a
-  // second release could drop a hold that the same owner has acquired since.
+  // The wait's reply, its event and the reply to CancelWait may report the grant. Release only
+  // once: a second release could drop a hold that the same owner has acquired since.
   if (abandoned.late_grant_released_.exchange(true)) return;
   const Revision token = lock != nullptr ? lock->token : attempt->token;
   const auto release = [this,
@@ -347,9 +405,10 @@ std::vector<SessionCore::Ended> SessionCore::DrainCalls() {
   const auto take = [&taken](const CallPtr& call) {
     taken.emplace_back(call, !call->ClaimCaller());
   };
-  std::exchange(calls_, {}).ForEach(take);
-  for (const auto& queue : std::exchange(held_back_, {}))
-    std::for_each(queue.begin(), queue.end(), take);
+  ForEachCall(take);
+  calls_ = {};
+  held_back_ = {};
+  order_ = {};
   return taken;
 }
 
@@ -384,7 +443,7 @@ void SessionCore::OnEvent(SessionEvent event) {
       caller_notified = !call->ClaimCaller();
       // The event answers the command, even if its reply has not arrived. A call whose caller gave
       // up stays in calls_ until its CancelWait is answered.
-      if (!caller_notified) Remove(call->sequence());
+      if (!caller_notified) Remove(*call);
     }
   }
   if (std::holds_alternative<SessionEndedEvent>(event.body)) {

@@ -107,6 +107,7 @@ void SessionCore::OnRenewalAnswer(std::uint64_t attempt, const std::vector<Seque
     if (renewed->attempt != attempt) return;
     if (metrics_ != nullptr && !opening)
       metrics_->OnRenewed(lease_.RemainingNs(now), lease_.ttl_ns());
+    lease_.AllowFor(renewed->clock_drift_ppm);
     lease_.Renewed(attempt, renewed->ttl_ns, now);
     SetState(SessionState::kSafe);
     round_trip_ns_.store(now.HolderElapsedNs(lease_.basis()), std::memory_order_relaxed);

@@ -1,0 +1,88 @@
+#include "client/session/name_order.h"
+
+#include <functional>
+#include <optional>
+#include <string_view>
+#include <type_traits>
+#include <utility>
+#include <variant>
+
+#include "base/require.h"
+
+namespace tenure::client_internal {
+namespace {
+
+std::size_t HashName(ObjectKind kind, std::string_view name, std::string_view scope = {}) {
+  const std::hash<std::string_view> hash;
+  return hash(name) + 31 * hash(scope) + static_cast<std::size_t>(kind);
+}
+
+// The hash of the operation's name number `index`, if it has that many. A cancel has no name, and
+// each other change has one.
+std::optional<std::size_t> NameAt(const Operation& operation, std::size_t index) {
+  if (const auto* all = std::get_if<AcquireAll>(&operation); all && index < all->locks.size())
+    return HashName(ObjectKind::kLock, all->locks[index].name);
+  if (const auto* begin = std::get_if<Begin>(&operation); begin && index == 1)
+    return HashName(ObjectKind::kLock, begin->lock);
+  if (index > 0) return std::nullopt;
+  return std::visit(
+      []<typename T>(const T& one) -> std::optional<std::size_t> {
+        if constexpr (std::is_same_v<T, CancelWait>) {
+          return std::nullopt;
+        } else if constexpr (std::is_same_v<T, BreakLock>) {
+          return HashName(one.kind, one.name, one.scope);
+        } else if constexpr (std::is_same_v<T, Observe>) {
+          return HashName(one.kind, one.name);
+        } else if constexpr (requires { one.key; }) {
+          return HashName(ObjectKind::kOperation, one.key, one.scope);
+        } else if constexpr (std::is_same_v<T, Campaign> || requires { one.term; }) {
+          return HashName(ObjectKind::kElection, one.name);
+        } else if constexpr (requires { one.name; }) {
+          return HashName(ObjectKind::kLock, one.name);
+        } else {
+          return 0;  // all settings, such as quotas, share one line
+        }
+      },
+      operation);
+}
+
+}  // namespace
+
+bool NameOrder::Advance(const CallPtr& call) {
+  while (const auto name = NameAt(call->operation(), call->names_passed_++)) {
+    const auto line = lines_.find(*name);
+    if (line == lines_.end() || line->second.blockers == 0) continue;
+    line->second.waiting.push_back(call);
+    call->in_line_ = true;
+    ++size_;
+    return false;
+  }
+  if (call->blocks_name_) ++lines_[*NameAt(call->operation(), 0)].blockers;
+  return true;
+}
+
+void NameOrder::Block(Call& change) {
+  if (std::exchange(change.blocks_name_, true) || change.in_line_) return;
+  ++lines_[*NameAt(change.operation(), 0)].blockers;
+}
+
+void NameOrder::Finish(const Call& change, Visit admit) {
+  const auto found = lines_.find(*NameAt(change.operation(), 0));
+  Require(found != lines_.end(), "a change blocks its name until it ends");
+  Line& line = found->second;
+  for (--line.blockers; line.blockers == 0 && !line.waiting.empty(); line.waiting.pop_front()) {
+    const CallPtr& next = line.waiting.front();
+    next->in_line_ = false;
+    --size_;
+    if (Advance(next)) admit(next);
+  }
+  if (line.blockers == 0) lines_.erase(found);
+}
+
+void NameOrder::ForEach(Visit visit) const {
+  for (const auto& [name, line] : lines_) {
+    for (const CallPtr& call : line.waiting) visit(call);
+  }
+}
+
+}  // namespace tenure::client_internal

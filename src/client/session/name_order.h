@@ -1,0 +1,48 @@
+// Keeps a session's commands behind its unanswered changes of the same name
+// (docs/internals/commands.md, Order). The session's mutex guards it.
+#ifndef TENURE_CLIENT_SESSION_NAME_ORDER_H_
+#define TENURE_CLIENT_SESSION_NAME_ORDER_H_
+
+#include <cstddef>
+#include <list>
+#include <map>
+
+#include "absl/functional/function_ref.h"
+#include "client/session/call.h"
+
+namespace tenure::client_internal {
+
+class NameOrder {
+ public:
+  using Visit = absl::FunctionRef<void(const CallPtr&)>;
+
+  // True if the new call may be sent. Otherwise keeps it, until Finish() passes it on.
+  bool Admit(const CallPtr& call) {
+    return (lines_.empty() && !call->blocks_name_) || Advance(call);
+  }
+  // Makes later calls wait for a change that has been given to Admit(), and has not ended.
+  void Block(Call& change);
+  // Ends a call that blocks its name. `admit` gets the calls that may now be sent, oldest first.
+  void Finish(const Call& change, Visit admit);
+
+  // The calls that wait here.
+  std::size_t size() const { return size_; }
+  void ForEach(Visit visit) const;
+
+ private:
+  struct Line {
+    std::size_t blockers = 0;  // admitted and unanswered
+    std::list<CallPtr> waiting;
+  };
+
+  // Passes the call's remaining names, and queues it at the first that is blocked. True if none is.
+  bool Advance(const CallPtr& call);
+
+  // By the hash of the name. A collision only orders more calls than necessary.
+  std::map<std::size_t, Line> lines_;
+  std::size_t size_ = 0;
+};
+
+}  // namespace tenure::client_internal
+
+#endif  // TENURE_CLIENT_SESSION_NAME_ORDER_H_
