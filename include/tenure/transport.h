@@ -207,6 +207,10 @@ struct ServerMessage {
 struct ForwardedRequests {
   std::uint64_t origin = 0;
   std::vector<ClientRequest> requests;
+  // Numbers the messages of this `origin`, from 1, so that the leader notices a lost one. 0: not
+  // numbered. The leader must have accepted the message `follows`, unless that is 0.
+  std::uint64_t number = 0;
+  std::uint64_t follows = 0;
 };
 struct ForwardedReplies {
   std::uint64_t origin = 0;

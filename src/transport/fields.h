@@ -138,7 +138,7 @@ TENURE_FIELDS(Attestation, 40, r.what, r.process, SharedPart(r.configuration), r
 
 // ---- Forwarded requests
 
-TENURE_FIELDS(ForwardedRequests, 48, r.origin, r.requests);
+TENURE_FIELDS(ForwardedRequests, 48, r.origin, r.requests, r.number, r.follows);
 TENURE_FIELDS(ForwardedReplies, 49, r.origin, r.message, r.number);
 TENURE_FIELDS(ForwardClosed, 50, r.origin);
 

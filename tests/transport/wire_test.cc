@@ -101,7 +101,7 @@ std::vector<PeerBody> AllBodies() {
       Handshake(NotAMember{"gone", true, true, 7}),
       Handshake(AttestationQuery{8}),
       Handshake(Attestation{{{"n1", 7}, 3, {"n2", 9}, 12, 2, 11}, 8}),
-      Forward(ForwardedRequests{42, {request, request}}),
+      Forward(ForwardedRequests{42, {request, request}, 7, 6}),
       Forward(ForwardedReplies{43, {{reply, reply}, {"event", ""}}, 12}),
       Forward(ForwardClosed{44}),
   };

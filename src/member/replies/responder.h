@@ -12,7 +12,6 @@
 #include <utility>
 #include <vector>
 
-#include "absl/types/span.h"
 #include "machine/machine.h"
 #include "member/host.h"
 #include "member/node.h"
@@ -108,7 +107,7 @@ class Responder {
   bool LeaderIsAnother() const { return !host_.leader().empty() && host_.leader() != host_.self(); }
   void FlushForwards(Requester& requester);
   bool MayServe(const MemberId& from, std::uint64_t origin);
-  bool ContinuesChain(RequesterRef ref, absl::Span<const ClientRequest> requests);
+  bool ContinuesChain(RequesterRef ref, const ForwardedRequests& forward);
   void SendInParts(Requester& to, ServerMessage message);
   // Tells the leader to forget a closed requester whose requests were forwarded.
   void EndForwards(const Requester& requester);

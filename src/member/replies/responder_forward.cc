@@ -32,16 +32,6 @@ constexpr absl::Duration kLostCheckInterval = absl::Seconds(1);
 constexpr absl::Duration kIdle = absl::Minutes(1);
 constexpr absl::Duration kIdleCheckInterval = absl::Seconds(10);
 
-// The last request of each ForwardedRequests has the message's number, and that of its predecessor
-// (docs/internals/commands.md, Resending). It is an Unlisten of no session, so every transport
-// carries it, and a leader of an earlier release ignores it.
-ClientRequest Trailer(std::uint64_t number, std::uint64_t predecessor) {
-  return {.id = number, .kind = RequestKind::kUnlisten, .after = predecessor};
-}
-bool IsTrailer(const ClientRequest& request) {
-  return request.kind == RequestKind::kUnlisten && request.session == 0 && !request.forward;
-}
-
 }  // namespace
 
 // A client that does not ask for forwarding is redirected to the leader, which saves a hop.
@@ -74,8 +64,8 @@ void Responder::FlushForwards(Requester& requester) {
       bytes += all[begin].command.size() + 64;
       part.requests.push_back(std::move(all[begin]));
     }
-    const std::uint64_t number = ++requester.last_forward;
-    part.requests.push_back(Trailer(number, std::exchange(requester.chain_end, number)));
+    part.number = ++requester.last_forward;
+    part.follows = std::exchange(requester.chain_end, part.number);
     host_.Send(host_.leader(), std::move(part));
   }
 }
@@ -140,23 +130,22 @@ std::optional<RequesterRef> Responder::HandleRequests(const MemberId& from,
   Requester& requester = *requesters_.Find(ref);
   requester.asked_at = host_.Now();
   for (const ClientRequest& request : forward.requests) requester.client |= request.forward;
-  if (!ContinuesChain(ref, forward.requests)) return std::nullopt;
+  if (!ContinuesChain(ref, forward)) return std::nullopt;
   return ref;
 }
 
 // Drops a copy or a late message. After a gap, refuses all until the follower begins a new chain.
 // The client then reconnects, and repeats its unanswered requests in order.
-bool Responder::ContinuesChain(RequesterRef ref, absl::Span<const ClientRequest> requests) {
-  if (requests.empty() || !IsTrailer(requests.back())) return true;
-  const ClientRequest& trailer = requests.back();
+bool Responder::ContinuesChain(RequesterRef ref, const ForwardedRequests& forward) {
+  if (forward.number == 0) return true;
   Requester& requester = *requesters_.Find(ref);
-  if (trailer.id <= requester.last_forward) return false;
-  requester.last_forward = trailer.id;
-  if (trailer.after == 0 || trailer.after == requester.chain_end) {
-    requester.chain_end = trailer.id;
+  if (forward.number <= requester.last_forward) return false;
+  requester.last_forward = forward.number;
+  if (forward.follows == 0 || forward.follows == requester.chain_end) {
+    requester.chain_end = forward.number;
     return true;
   }
-  for (const ClientRequest& request : requests) {
+  for (const ClientRequest& request : forward.requests) {
     if (request.kind != RequestKind::kUnlisten)
       Refuse({ref, request.id}, Refusal::kNotLeader, "an earlier request to the leader was lost");
   }

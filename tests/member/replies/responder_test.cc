@@ -221,7 +221,7 @@ TEST_F(ResponderTest, ReservedRequestsMayExceedTheForwardLimitByATenth) {
   ForwardToLeader(Client(1), {.id = 25, .kind = RequestKind::kUnlisten});  // never gets an answer
   EXPECT_THAT(RepliesTo(1),
               ElementsAre(Outcome(21, Refusal::kOverloaded), Outcome(24, Refusal::kOverloaded)));
-  EXPECT_THAT(SentTo<ForwardedRequests>(second_).at(0).requests, SizeIs(23)) << "with the trailer";
+  EXPECT_THAT(SentTo<ForwardedRequests>(second_).at(0).requests, SizeIs(22));
 }
 
 TEST_F(ResponderTest, LongRequestsAreForwardedInParts) {
