@@ -30,7 +30,8 @@ raft::Entry CommandsEntry(Index index, std::string payload) {
 
 raft::Entry ConfigurationEntry() {
   const raft::Configuration configuration = {
-      .voters = {{{"n1", 11}, "127.0.0.1:1"}, {{"n2", 0xffffffffffffffff}, "[::1]:2"}},
+      .voters = {{{"n1", 11}, "127.0.0.1:1", raft::Server::Medium::kDisk},
+                 {{"n2", 0xffffffffffffffff}, "[::1]:2"}},
       .voters_outgoing = {{{"n0", 9}, ""}},
       .learners = {{{"n4", 4}, "h:4"}}};
   return {.index = 1,
@@ -91,8 +92,24 @@ std::vector<PeerBody> AllBodies() {
       raft::Message(raft::TimeoutNow{7, 4, 6}),
       raft::Message(ChunkOfASnapshot()),
       raft::Message(raft::SnapshotResponse{7, 6, 5'000'000'005, 3}),
-      Handshake(
-          Hello{true, true, true, 12, 0xabcdef, true, 2, 13, true, true, 14, 15, true, "h:1", 16}),
+      Handshake(Hello{true,
+                      true,
+                      true,
+                      12,
+                      0xabcdef,
+                      true,
+                      2,
+                      13,
+                      true,
+                      true,
+                      14,
+                      15,
+                      true,
+                      "h:1",
+                      16,
+                      {},
+                      17,
+                      18}),
       Handshake(BootstrapPropose{id, ConfigurationEntry(), true}),
       Handshake(BootstrapAccept{id, 3}),
       Handshake(BootstrapStart{id, 4}),
@@ -100,7 +117,8 @@ std::vector<PeerBody> AllBodies() {
       Handshake(Lost{{"n2", 78}}),
       Handshake(NotAMember{"gone", true, true, 7}),
       Handshake(AttestationQuery{8}),
-      Handshake(Attestation{{{"n1", 7}, 3, {"n2", 9}, 12, 2, 11}, 8}),
+      Handshake(Attestation{
+          {{"n1", 7}, 3, {"n2", 9}, 12, 2, 11}, 8, ConfigurationEntry().configuration, 4, 5}),
       Forward(ForwardedRequests{42, {request, request}, 7, 6}),
       Forward(ForwardedReplies{43, {{reply, reply}, {"event", ""}}, 12}),
       Forward(ForwardClosed{44}),
