@@ -195,10 +195,9 @@ TEST_P(CommandSearchTest, NothingIsLostOrHeldForNobodyAndTheSessionGoesOn) {
   holds_.clear();
 
   const absl::Duration wait = absl::Seconds(15);
-  ASSERT_TRUE(session_.mutex("unused").Lock({.wait = wait}).ok()) << "the session is jammed";
+  ASSERT_OK(session_.mutex("unused").Lock({.wait = wait})) << "the session is jammed";
   for (int i = 0; i < kNames; ++i) {
-    EXPECT_TRUE(rival_.mutex(absl::StrCat(i)).Lock({.wait = wait}).ok())
-        << "a lock is held for nobody";
+    EXPECT_OK(rival_.mutex(absl::StrCat(i)).Lock({.wait = wait})) << "a lock is held for nobody";
   }
   for (std::size_t i = 0; i < keys_.size(); ++i) {
     const auto begun = rival_.idempotency("s").Begin(absl::StrCat(i), "", {.wait = wait});
