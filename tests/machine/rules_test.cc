@@ -126,7 +126,7 @@ TEST(RulesTest, ComparedHashesMatchRecordedOnes) {
     RandomLog(seed, genesis, 500, &applied, &hashes);
     all.Add(hashes.back());
   }
-  EXPECT_EQ(all.value(), 0u);
+  EXPECT_EQ(all.value(), 0x2b36cb91e38a885bu);
 }
 
 TEST(RulesTest, Version5StartsTheHashAnewAndLeavesTextsOut) {
