@@ -61,6 +61,17 @@ TEST(LostForward, WritesAndReadsAreResentBeforeTheNextCommandRuns) {
   EXPECT_LT(three.world.now() - start, absl::Milliseconds(200));
 }
 
+TEST(LostForward, RepeatedLossesDoNotLengthenTheWaitForAnAnswer) {
+  ThreeMembers three(1);
+  Mutex mutex = three.At(three.follower).mutex("a");
+  three.world.network().SetDefaults({.loss = 0.06});
+  for (int i = 0; i < 400; ++i) {
+    const absl::Duration start = three.world.now();
+    ASSERT_OK(mutex.Lock());
+    ASSERT_LT(three.world.now() - start, absl::Seconds(9)) << i;
+  }
+}
+
 // With a drift of 0.2, a holder believes in two thirds of its TTL.
 TEST(InheritedDrift, SessionsAllowForTheLeadersDriftFromTheStartAndAfterRenewals) {
   ThreeMembers three(1, {.clock_drift_max = 0.2});

@@ -299,7 +299,14 @@ void ClusterLink::OnMessage(MemberConnection& connection, ServerMessage message,
       return !forward_ || attempt->address() != leader_;
     });
   }
-  if (user_.AwaitsAnswer()) AdjustSilenceLimit(connection.last_silence());
+  if (std::any_of(message.replies.begin(), message.replies.end(),
+                  [](const ClientReply& reply) { return reply.refusal == Refusal::kNotLeader; })) {
+    // A lost message or a new leader explains the silence, so the connection is not a slow one.
+    silence_limit_ = options_.silence_max;
+    silence_since_replaced_.reset();
+  } else if (user_.AwaitsAnswer()) {
+    AdjustSilenceLimit(connection.last_silence());
+  }
   if (message.empty()) return;
   user_.OnMessage(std::move(message));
   // If the new connection has answered it all quickly, the earlier one was dead and not slow.

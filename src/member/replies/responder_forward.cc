@@ -193,7 +193,8 @@ void Responder::FailTimedOut() {
       requester.forwarded.erase(id);
       Refuse({ref, id}, Refusal::kUncertain, "no answer from the leader");
     }
-    if (!lost.empty()) requester.chain_end = 0;
+    // A new chain would hide the loss of requests that still wait.
+    if (!lost.empty() && requester.forwarded.empty()) requester.chain_end = 0;
   });
 }
 

@@ -163,7 +163,7 @@ TEST_F(ForwardTest, InProcessRequestsSucceedAgainAfterManyForwardedOnesWereLost)
     world.RunFor(absl::Milliseconds(500));
   }
   ASSERT_EQ(cluster->Leader(), leader);
-  world.RunFor(absl::Seconds(20));
+  world.RunFor(absl::Seconds(21));  // until the last one has timed out
   const ClientReply reply = near->Await(near->Read(GetLock{"x"}), absl::Seconds(30));
   EXPECT_EQ(reply.refusal, Refusal::kNone) << reply.message;
   world.RunFor(absl::Seconds(20));

@@ -249,6 +249,16 @@ TEST_F(ResponderTest, UnansweredForwardedListenWriteAndReadTimeOutAfter2And10And
   EXPECT_EQ(given_up, 3);
 }
 
+TEST_F(ResponderTest, TimeoutOfOneRequestDoesNotHideTheLossOfAnother) {
+  ForwardToLeader(Client(1), {.id = 1, .kind = RequestKind::kListen});
+  ForwardToLeader(Client(1), {.id = 2, .kind = RequestKind::kWrite});
+  const ForwardedRequests lost = SentTo<ForwardedRequests>(second_).at(0);
+  host_.Pass(absl::Seconds(2));
+  responder_.FailTimedOut();
+  ForwardToLeader(Client(1), {.id = 3});
+  EXPECT_EQ(SentTo<ForwardedRequests>(second_).at(0).follows, lost.number);
+}
+
 TEST_F(ResponderTest, LeaderIsToldOfAClosedPortOnlyIfItsRequestsWereForwarded) {
   enum Stage { kSilent, kAsked, kAnswered };
   for (const Stage stage : {kSilent, kAsked, kAnswered}) {
