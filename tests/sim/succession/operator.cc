@@ -281,7 +281,8 @@ void Operator::Repair() {
   scene_.Say("one cluster serves");
   const std::vector<Server*> servers = site_.Servers();
   for (Server* server : servers) {
-    if (servers.size() > 1 && Whole()) server->ReturnToMemory();
+    // One of two would need another recovery.
+    if (servers.size() > 2 && Whole()) server->ReturnToMemory();
   }
 }
 
