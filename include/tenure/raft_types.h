@@ -98,6 +98,8 @@ struct HardState {
   // No promise of the member that may still run is longer (AppendResponse::promise_ns). After a
   // restart, the member gives no vote for this long. 0: not recorded.
   std::int64_t promise_max_ns = 0;
+  // A majority has contradicted the member's state machine, so the member does not lead.
+  bool diverged = false;
 
   friend bool operator==(const HardState&, const HardState&) = default;
 };
@@ -195,6 +197,7 @@ struct AppendResponse {
   // The responder promises to vote for no other candidate for this long after the request arrived.
   // 0: its configured election_timeout_min.
   std::int64_t promise_ns = 0;
+  bool only_votes = false;  // `candidacy` is 0, but the responder can vote
 };
 
 // The leader asks a follower to campaign at once (section 3.10).

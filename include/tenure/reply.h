@@ -420,7 +420,7 @@ enum class ReplyCode : std::uint8_t {
   kInvalid = 3,       // malformed, or beyond a limit that no retry changes
   kLimit = 4,         // a limit or quota is reached: safe to retry later
   kNotHeld = 5,       // the token is not (or no longer) the holder's
-  kForgotten = 6,     // the sequence number was already acknowledged
+  kForgotten = 6,     // the command ran before, and its reply is no longer known
   kVersion = 7,       // the command needs a newer machine version
   kAbsent = 8,        // the object that the command names does not exist
   kMismatch = 9,      // the key was begun with another fingerprint

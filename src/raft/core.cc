@@ -64,6 +64,7 @@ Core::Impl::Impl(Options options, Initial initial, Instant now)
                          ? Later(initial.may_vote_from, now.PlusNs(promise_max_ns_))
                          : initial.may_vote_from),
       votes_withheld_(initial.votes_withheld),
+      diverged_(initial.hard_state.diverged),
       lease_ns_(LeaseNs(timeout_min_ns_)),
       rounds_(BaseTimeoutMaxNs()) {
   peers_.Follow(log_.configuration(), {});
@@ -119,6 +120,9 @@ void Core::Impl::On(const WriteFailed&) {
 
 void Core::Impl::On(Propose& propose) {
   if (role_ != Role::kLeader || transfer_.has_value()) return;
+  // Only this leader would know who has acknowledged the entry. After its removal, no member that
+  // checks its disk waits for it (docs/internals/raft.md, Disks that went back).
+  if (const Peer* self = peers_.self(); self == nullptr || !self->incoming) return;
   Entry entry;
   entry.index = log_.last_index() + 1;
   entry.term = term_;
@@ -198,8 +202,10 @@ WriteBatch& Core::Impl::Batch() {
 
 void Core::Impl::SaveHardState() {
   WriteBatch& batch = Batch();
-  promise_max_ns_ = PromiseMaxNs();
-  batch.hard_state = HardState{term_, vote_, promise_max_ns_};
+  // Storing the bound with a new term saves a write at the first promise. A sole voter gives none.
+  const bool promises = !peers_.SelfAlone() || !leader_.empty();
+  promise_max_ns_ = promises ? PromiseMaxNs() : std::min(promise_max_ns_, PromiseMaxNs());
+  batch.hard_state = HardState{term_, vote_, promise_max_ns_, diverged_};
   hard_state_write_ = batch.id;
   hard_state_since_ = now_;
 }
@@ -366,6 +372,7 @@ Index Core::term_start_index() const { return impl_->term_start(); }
 const Configuration& Core::configuration() const { return *impl_->log().configuration(); }
 Index Core::configuration_index() const { return impl_->log().configuration_index(); }
 bool Core::short_handed() const { return impl_->short_handed(); }
+bool Core::diverged() const { return impl_->diverged(); }
 bool Core::awaits_cluster() const { return impl_->awaits_cluster(); }
 bool Core::lost(const MemberId& id) const { return impl_->lost(id); }
 bool Core::RestCanDecide(const std::vector<Server>& voters) const {

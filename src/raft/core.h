@@ -111,8 +111,8 @@ struct WriteDurable {
 struct WriteFailed {
   WriteId id = 0;
 };
-// Appends one entry of commands if this member leads and is not handing over. `stamp_ns` is the
-// entry's cluster time. A value below last_stamp_ns() is raised to that.
+// Appends one entry of commands if this member leads, is not handing over, and is not being
+// removed. `stamp_ns` is the entry's cluster time. A value below last_stamp_ns() is raised to that.
 struct Propose {
   Payload payload;
   std::int64_t stamp_ns = 0;
@@ -257,8 +257,8 @@ struct Output {
   std::vector<ReadReady> reads_ready;
   std::vector<ReadId> reads_refused;      // retry-safe: not the leader, or too many reads
   std::optional<RoleChange> role_change;  // set whenever role, term or known leader changed
-  // For Propose and Configure: the index and term of the entry. Absent if this member does not lead
-  // or is handing over. The entry is committed only if `committed` later contains this index *with
+  // For Propose and Configure: the index and term of the entry. Absent if nothing was appended.
+  // The entry is committed only if `committed` later contains this index *with
   // this term*.
   struct Proposed {
     Index index = 0;
@@ -312,6 +312,8 @@ class Core {
   bool short_handed() const;
   // True from a Follow event until the recovered cluster's first entry or snapshot has arrived.
   bool awaits_cluster() const;
+  // The last Diverged event, also of an earlier process.
+  bool diverged() const;
   // True if a newer incarnation has reported `id` as lost.
   bool lost(const MemberId& id) const;
   // True if those of `voters` that are not lost can be a quorum of them.

@@ -43,6 +43,7 @@ class Core::Impl {
   Index term_start() const { return role_ == Role::kLeader ? term_start_ : 0; }
   std::optional<Core::Progress> progress(const MemberId& id) const;
   bool short_handed() const { return short_handed_; }
+  bool diverged() const { return diverged_; }
   bool awaits_cluster() const { return pending_follow_.has_value(); }
   bool lost(const MemberId& id) const { return peers_.Lost(id); }
   bool transferring() const { return transfer_.has_value(); }
@@ -328,7 +329,7 @@ class Core::Impl {
   std::int64_t promise_max_ns_;  // as last written: see HardState
   const Instant may_vote_from_;
   bool votes_withheld_;
-  bool diverged_ = false;
+  bool diverged_;
   std::optional<Follow> pending_follow_;
   const std::int64_t lease_ns_;
   Instant election_since_;

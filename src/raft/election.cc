@@ -59,6 +59,7 @@ void Core::Impl::On(const AllowVotes&) {
 
 void Core::Impl::On(const Diverged& diverged) {
   diverged_ = diverged.diverged;
+  SaveHardState();
   if (diverged_ && role_ != Role::kFollower) BecomeFollower(term_, {});
 }
 

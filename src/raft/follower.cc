@@ -59,6 +59,7 @@ AppendResponse Core::Impl::Answer(std::uint64_t round) const {
   response.transfer = leader_transfer_number_;
   response.priority = Priority();
   response.candidacy = Candidacy();
+  response.only_votes = response.candidacy == 0 && MayVote();
   response.promise_ns = promise_ns_;
   // Caps the applied index at the durable one, because a crash may lose the entries after that.
   response.applied = std::min(applied_, durable_.index());

@@ -208,7 +208,7 @@ void Core::Impl::On(const MemberId& from, const AppendResponse& response) {
     // lease.
     Answered(*peer, response.round, timeout_min_ns_);
   }
-  progress.OnReport(response.transfer, response.priority, response.candidacy);
+  progress.OnReport(response.transfer, response.priority, response.candidacy, response.only_votes);
   std::erase_if(open_timeout_nows_, [&](const SentTimeoutNow& sent) {
     return sent.target == from && response.transfer > sent.number;
   });

@@ -27,6 +27,7 @@ Peer& Peers::Add(const Server& server, std::vector<Peer>& previous, const Progre
     peer.lost_before_election = old.lost_before_election;
     peer.ballot = old.ballot;
     peer.pre_ballot = old.pre_ballot;
+    peer.votes_after = old.votes_after;
     peer.round_trip_ns = old.round_trip_ns;
     peer.progress = std::move(old.progress);
   }

@@ -39,9 +39,9 @@ class Progress {
   // last reported.
   std::uint64_t transfer() const { return transfer_; }
   std::uint32_t priority() const { return priority_; }
-  // The process number (Options::process) in the member's last answer. 0 if it may neither vote nor
-  // campaign.
+  // The process number (Options::process) in the member's last answer. 0 if it may not campaign.
   std::uint64_t candidacy() const { return candidacy_; }
+  bool may_vote() const { return candidacy_ != 0 || only_votes_; }
   bool HasRoom(std::size_t max_appends, std::size_t max_bytes) const {
     return under_way_.size() < std::min(max_appends, window_) && bytes_under_way_ < max_bytes;
   }
@@ -53,7 +53,9 @@ class Progress {
   // The member has stored this leader's log up to `index`. True if match() has grown.
   bool Matched(Index index);
   void Applied(Index index) { applied_ = index > applied_ ? index : applied_; }
-  void OnReport(std::uint64_t transfer, std::uint32_t priority, std::uint64_t candidacy) {
+  void OnReport(std::uint64_t transfer, std::uint32_t priority, std::uint64_t candidacy,
+                bool only_votes = false) {
+    only_votes_ = only_votes;
     transfer_ = std::max(transfer_, transfer);
     priority_ = priority;
     candidacy_ = candidacy;
@@ -97,6 +99,7 @@ class Progress {
 
   State state_ = State::kProbe;
   bool probe_sent_ = false;
+  bool only_votes_ = false;
   Index match_ = 0;
   Index next_ = 1;
   Index applied_ = 0;

@@ -61,7 +61,7 @@ const Peer* Core::Impl::BestSuccessor() const {
 
 bool Core::Impl::AnotherCanBeElected() const {
   return peers_.QuorumOf([this](const Peer& peer) {
-    const bool may = peer.progress.candidacy() != 0 &&
+    const bool may = peer.progress.may_vote() &&
                      now_.HolderElapsedNs(peer.progress.contact()) < peer_timeout_ns_;
     return peer.self || may ? 1 : 0;
   }) != 0;

@@ -1,5 +1,5 @@
 /* --strict-restart after changes of voters (docs/internals/raft.md, Disks that went back).
- * Checked: if node 0 passes the check, each committed entry is still with a majority. And the check
+ * Checked: if node 0 passes the check, a committed command is still with a majority. And the check
  * can pass without a node whose removal a majority has stored.
  *
  * There is one log: entry 1 adds nodes 3 and 4 to the voters 0, 1 and 2, and entry 2 is a command.
@@ -11,6 +11,7 @@
  * fails: OWN_LOG
  * fails: OWN_LOG REMOVES
  * fails: MAJORITY_ANSWERS
+ * fails: REMOVED_PROPOSES REMOVES
  */
 #define HAS(s, i) (((s) >> (i)) & 1)
 #define SIZE(s) (HAS(s,0) + HAS(s,1) + HAS(s,2) + HAS(s,3) + HAS(s,4))
@@ -34,12 +35,17 @@ hidden byte counted;
 active proctype RolledBack() {
   atomic { do :: last[0] > 0 -> last[0]-- :: break od; restarted = true; newest = last[0] };
   do
-  :: d_step { PASSES -> counted = HOLDERS(committed); assert(MOST(counted, committed)) }
+  :: d_step { PASSES && committed == 2 -> counted = HOLDERS(committed); assert(MOST(counted, committed)) }
   :: d_step { committed > 0 && answered == VOTERS(1) -> assert(PASSES) }
   od
 }
 
-#define LEADS (!restarted && HAS(VOTERS(committed) & VOTERS(1), _pid) && last[_pid] > committed)
+#ifdef REMOVED_PROPOSES
+#define LEADERS VOTERS(0)
+#else
+#define LEADERS VOTERS(committed)
+#endif
+#define LEADS (!restarted && HAS(LEADERS, _pid) && last[_pid] > committed)
 active [4] proctype Other() {
   do
   :: d_step { !restarted && last[_pid] <= committed && last[_pid] < 2 -> last[_pid]++ }

@@ -88,5 +88,12 @@ TEST_F(LeaderLeaseTest, LongerPromiseIsSentOnlyOnceItsBoundIsDurable) {
   EXPECT_EQ(out.after_write.size(), 1u);
 }
 
+TEST_F(LeaderLeaseTest, SoleVoterStoresNoBoundUntilItFollowsAnotherMember) {
+  Start(Fresh(Voters({kA})));
+  EXPECT_EQ(TimeOut().write.value().hard_state.value().promise_max_ns, 0);
+  EXPECT_EQ(From(kB, Append(3, 1, 1, {})).write.value().hard_state.value().promise_max_ns,
+            600 * kMs);
+}
+
 }  // namespace
 }  // namespace tenure::raft

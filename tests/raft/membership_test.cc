@@ -100,6 +100,16 @@ TEST_F(MembershipTest, LeaderOutsideASetCountsNoAnswerFromBeforeALoss) {
   EXPECT_TRUE(out.reads_ready.empty());
 }
 
+TEST_F(MembershipTest, LeaderThatIsBeingRemovedProposesNoCommand) {
+  Lead();
+  Step(Configure{Servers({kB, kC})});
+  for (const bool joint : {true, false}) {
+    ASSERT_EQ(core_->configuration().joint(), joint);
+    EXPECT_FALSE(Step(Propose{Bytes("x")}).proposed.has_value());
+    BothAck();
+  }
+}
+
 class DisasterRecoveryTest : public OneCoreTest {
  protected:
   // The first entry of the new cluster after a disaster recovery on b.

@@ -195,15 +195,6 @@ TEST_F(SpareVotersTest, AllVotersGetEntriesAtOnceInJointConfiguration) {
   EXPECT_EQ(Receivers(), "bcd");
 }
 
-TEST_F(SpareVotersTest, AllVotersGetEntriesAtOnceIfLeaderIsNoLongerAVoter) {
-  AnswerAfter(1, 4);
-  Step(Configure{Servers({kB, kC})});
-  BothAck();
-  ASSERT_FALSE(core_->configuration().joint());
-  Beat();
-  EXPECT_EQ(Receivers(), "bc");
-}
-
 TEST_F(SpareVotersTest, SlowVoterGetsEntriesAtOnceWhileFastVoterRefusesThem) {
   Pass(1);
   From(kB, Refusal(1, 0));

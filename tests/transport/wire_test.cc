@@ -88,7 +88,7 @@ std::vector<PeerBody> AllBodies() {
           .durable = 10,
           .patience_ns = 600'000'000,
           .time_ns = 700'000'000}),
-      raft::Message(raft::AppendResponse{7, true, 10, 6, 8, 9, 1'000'000, 4, 5, 6, 7}),
+      raft::Message(raft::AppendResponse{7, true, 10, 6, 8, 9, 1'000'000, 4, 5, 6, 7, true}),
       raft::Message(raft::TimeoutNow{7, 4, 6}),
       raft::Message(ChunkOfASnapshot()),
       raft::Message(raft::SnapshotResponse{7, 6, 5'000'000'005, 3}),

@@ -92,6 +92,7 @@ void Actor::WatchLead() {
 void Actor::SendRaft(raft::Outgoing&& outgoing) {
   if (!restart_check_.MaySpeakTo(outgoing.to)) return;
   if (std::holds_alternative<raft::SnapshotRequest>(outgoing.message)) {
+    if (state_check_.disputed()) return;
     return PrefetchAndSend({cluster_, self_, std::move(outgoing.to), std::move(outgoing.message)});
   }
   SendToPeer({cluster_, self_, std::move(outgoing.to), std::move(outgoing.message)});

@@ -135,6 +135,13 @@ void Actor::Begin() {
     if (!failed_.ok()) return;
     initial.applied = recovered_.snapshot.index;
   }
+  if (const absl::Duration promised = absl::Nanoseconds(initial.hard_state.promise_max_ns);
+      promised > options_.election_timeout_max) {
+    Log(LogLevel::kWarning,
+        absl::StrCat("gives no vote for ", absl::FormatDuration(promised),
+                     ", because it had a longer election timeout before this start"),
+        {{"event", "votes_delayed"}});
+  }
   // Shortly before the restart, the member may have promised a leader not to vote. So it waits
   // until that promise has expired.
   initial.may_vote_from = now_ + options_.election_timeout_max;
@@ -360,7 +367,7 @@ void Actor::Arm() {
     if (!now_.Reached(tick)) due = Instant::Earlier(due, tick);
   }
   const bool waits =
-      core_.has_value() && failed_.ok() && (core_->awaits_cluster() || state_check_.diverged());
+      core_.has_value() && failed_.ok() && (core_->awaits_cluster() || core_->diverged());
   if (waits || members_.IsLeaderlessLearner()) due = Instant::Earlier(due, heartbeat_at_);
   if (failed_.ok()) {
     due = Instant::Earlier(due, recovery_.ask_at());

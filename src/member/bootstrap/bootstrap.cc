@@ -259,7 +259,8 @@ void Bootstrap::HelloWhileIn(const MemberId& from, Heard& known, const Hello& he
     reason = absl::StrCat(
         from.name, " restarted without its memory: cluster ", cluster_.ToString(),
         " counts its incarnation ", absl::Hex(earlier->id.incarnation, absl::kZeroPad16),
-        " as lost; the new incarnation votes once it has caught up and replaced it");
+        " as lost; the new incarnation votes once it has caught up and replaced it. That "
+        "takes a leader: if there is none, ask the other members for their status");
   }
   if (!can_follow) reason = needed();
   if (!std::exchange(known.warned, true)) {

@@ -263,8 +263,8 @@ void Changes::OnTransferEnded(bool still_leads) {
     const bool survives_leader_change = transfer || change.change.action == MemberAction::kRecover;
     if (transfer && still_leads) {
       Fail(change,
-           "leadership was not taken in time: the target does not answer, lags, or has started "
-           "only now; try again",
+           "leadership was not taken in time: the target does not answer, lags, has started "
+           "only now, or has a state that differs; see `tenure status`, and try again",
            ReplyCode::kLimit);
     } else if (still_leads || survives_leader_change) {
       changes_.push_back(std::move(change));  // Advance() or OnLeader() completes it

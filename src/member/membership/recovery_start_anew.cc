@@ -18,11 +18,12 @@ std::string Recovery::MajorityLost() const {
     const auto left = static_cast<std::size_t>(std::count_if(
         half->begin(), half->end(), [this](const raft::Server& s) { return !core().lost(s.id); }));
     if (all == 0 || core().RestCanDecide(*half)) continue;
-    return absl::StrCat("only ", left, " of ", all, " voters kept what they held, as far as ",
-                        self().name,
-                        2 * left == all ? " knows, and a lost disk may return with other data: "
-                                        : " knows, so what was acknowledged may be gone: ",
-                        RecoveryAdvice());
+    return absl::StrCat(
+        "only ", left, " of ", all, " voters kept what they held, as far as ", self().name,
+        2 * left == all
+            ? " knows. If their disks still exist, restart all members with them. Otherwise "
+            : " knows, so what was acknowledged may be gone: ",
+        RecoveryAdvice());
   }
   return "";
 }

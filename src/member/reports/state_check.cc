@@ -1,5 +1,6 @@
 #include "member/reports/state_check.h"
 
+#include <algorithm>
 #include <utility>
 #include <variant>
 
@@ -41,7 +42,7 @@ bool StateCheck::Handle(const Envelope& envelope, const Handshake& handshake) {
 
 void StateCheck::Advance() {
   std::erase_if(peers_, [this](const auto& each) {
-    return core().configuration().Find(each.first) == nullptr;
+    return core().configuration().Find(each.first) == nullptr || core().lost(each.first);
   });
   for (auto& [peer, comparison] : peers_) Compare(peer, comparison);
   Judge();
@@ -53,8 +54,10 @@ void StateCheck::Compare(const MemberId& peer, Comparison& comparison) {
   const Index index = std::exchange(comparison.reported, 0);
   if (first_ == 0 || index < first_ || host_.applied() - index >= kHashesKept) return;
   comparison.compared = index;
-  const bool differs = hashes_[index % kHashesKept] != comparison.hash;
-  if (std::exchange(comparison.differs, differs) || !differs) return;
+  const bool agrees = hashes_[index % kHashesKept] == comparison.hash;
+  if (agrees) comparison.differs_since = 0;
+  if (agrees || comparison.differs_since != 0) return;
+  comparison.differs_since = index;
   Log(LogLevel::kError,
       absl::StrCat("its state differs from that of ", peer.name, " after entry ", index, " ",
                    kStatesRunbook),
@@ -63,17 +66,27 @@ void StateCheck::Compare(const MemberId& peer, Comparison& comparison) {
 
 void StateCheck::Judge() {
   const std::vector<raft::Server>& voters = core().configuration().voters;
+  // An agreement from before a difference confirms nothing.
+  Index confirms_from = 1;
+  for (const auto& [peer, comparison] : peers_)
+    confirms_from = std::max(confirms_from, comparison.differs_since);
   std::size_t agree = 0;
   std::size_t differ = 0;
   for (const raft::Server& voter : voters) {
     const auto it = peers_.find(voter.id);
     if (voter.id == self()) ++agree;
-    if (it != peers_.end() && it->second.compared != 0) ++(it->second.differs ? differ : agree);
+    if (it == peers_.end()) continue;
+    if (it->second.differs_since != 0) {
+      ++differ;
+    } else if (it->second.compared >= confirms_from) {
+      ++agree;
+    }
   }
-  // The verdict stays if one of the majority leaves, as in a rolling restart.
   const std::size_t half = voters.size() / 2;
-  const bool diverged = differ > half || (diverged_ && differ > 0 && agree <= half);
-  if (std::exchange(diverged_, diverged) == diverged) return;
+  disputed_ = differ > 0 && agree <= half;
+  // Only a majority lifts the verdict. So it stays when members leave or restart.
+  const bool diverged = core().diverged() ? agree <= half : differ > half;
+  if (diverged == core().diverged()) return;
   if (diverged) {
     Log(LogLevel::kError,
         absl::StrCat("does not lead, because its state differs from that of a majority ",
@@ -107,16 +120,21 @@ void StateCheck::LogContradiction(const MemberId& sender, Index index) {
 std::vector<std::string> StateCheck::Differing() const {
   std::vector<std::string> names;
   for (const auto& [peer, comparison] : peers_) {
-    if (comparison.differs) names.push_back(peer.name);
+    if (comparison.differs_since != 0) names.push_back(peer.name);
   }
   return names;
 }
 
 std::string StateCheck::Advice() const {
   const std::vector<std::string> names = Differing();
-  if (names.empty()) return "";
+  if (names.empty()) {
+    return core().diverged()
+               ? absl::StrCat(self().name, " does not lead until a majority confirms its state ",
+                              kStatesRunbook)
+               : "";
+  }
   return absl::StrCat("the state of ", absl::StrJoin(names, " and "), " differs from that of ",
-                      self().name, diverged_ ? ", which therefore does not lead" : "",
+                      self().name, core().diverged() ? ", which therefore does not lead" : "",
                       ": ask each member for its status, to find the minority ", kStatesRunbook);
 }
 

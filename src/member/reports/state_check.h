@@ -37,8 +37,9 @@ class StateCheck final : private Part {
   // Logs that the log of `sender` contradicts the entry that this member has committed at `index`.
   void LogContradiction(const MemberId& sender, Index index);
 
-  // Whether a majority contradicts this member. It then has no election timer.
-  bool diverged() const { return diverged_; }
+  // Whether a voter contradicts this member, and no majority confirms it. A copy of its state
+  // would then pass for a confirmation.
+  bool disputed() const { return disputed_; }
   // The names of the members whose states differ from this one's.
   std::vector<std::string> Differing() const;
   // For the status. Empty if no state differs.
@@ -51,8 +52,8 @@ class StateCheck final : private Part {
   struct Comparison {
     Index reported = 0;  // the entry of a report that is not compared yet; 0: none
     std::uint64_t hash = 0;
-    Index compared = 0;  // the entry of the last comparison; 0: none
-    bool differs = false;
+    Index compared = 0;       // the entry of the last comparison; 0: none
+    Index differs_since = 0;  // the entry at which a difference first showed; 0: the states agree
   };
 
   void Compare(const MemberId& peer, Comparison& comparison);
@@ -62,7 +63,7 @@ class StateCheck final : private Part {
   std::array<std::uint64_t, kHashesKept> hashes_ = {};  // by index, modulo the size
   Index first_ = 0;                       // the first entry whose hash can be compared; 0: none yet
   std::map<MemberId, Comparison> peers_;  // only members of the configuration
-  bool diverged_ = false;
+  bool disputed_ = false;
   Instant report_at_;
   Instant log_contradiction_at_;
 };

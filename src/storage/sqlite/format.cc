@@ -47,7 +47,8 @@ TENURE_FIELDS(StoredHead, 0, Fixed(r.held.cluster.high), Fixed(r.held.cluster.lo
               r.held.trimmed_through, r.held.trimmed_term, r.held.trimmed_stamp_ns,
               SharedPart(r.held.trimmed_configuration), r.trimmed_digest_bytes, r.last_index,
               r.last_digest_bytes, UnlessEmpty(r.held.snapshot), r.first_piece, r.piece_count,
-              r.next_piece, r.held.attested, r.held.hard_state.promise_max_ns);
+              r.next_piece, r.held.attested, r.held.hard_state.promise_max_ns,
+              r.held.hard_state.diverged);
 
 }  // namespace tenure
 

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "machine/machine.h"
+#include "member/lead_board.h"
 #include "tests/member/cluster.h"
 #include "tests/member/solo.h"
 
@@ -41,6 +42,7 @@ class StateCheckTest : public ::testing::Test, private NodeObserver {
   std::optional<Cluster> cluster_;
   int leader_ = -1;
   int follower_ = -1;
+  int spoiled_ = -1;
 
  private:
   void OnStep(const ClusterId&, const raft::Core&, const raft::Output&) override {}
@@ -51,8 +53,6 @@ class StateCheckTest : public ::testing::Test, private NodeObserver {
     const_cast<machine::Machine&>(machine).Apply(entry.stamp_ns,
                                                  {Session{.key = {9, 9}}.Open(absl::Seconds(1))});
   }
-
-  int spoiled_ = -1;
 };
 
 TEST_F(StateCheckTest, FollowerThatDiffersIsNamedAndDoesNotLeadUntilItAgrees) {
@@ -86,11 +86,50 @@ TEST_F(StateCheckTest, LeaderThatDiffersStepsDownAndStaysDownWhenAnotherMemberLe
   EXPECT_FALSE(TakesOver(leader_));
 }
 
+TEST_F(StateCheckTest, VerdictOutlastsARestart) {
+  Begin({.durable = true});
+  Spoil(follower_);
+  cluster_->Kill(leader_);
+  spoiled_ = follower_;
+  cluster_->Restart(follower_);
+  ASSERT_TRUE(cluster_->AwaitLeader());
+  world_.RunFor(absl::Seconds(5));
+  EXPECT_FALSE(TakesOver(follower_));
+  EXPECT_THAT(cluster_->Status(follower_).message, HasSubstr("does not lead"));
+}
+
+TEST_F(StateCheckTest, DisputedStateIsNotCopiedToANewMember) {
+  Begin();
+  // Enough entries for a trim, so that a new member needs a snapshot.
+  auto port = Caller::Port(*cluster_, leader_);
+  for (std::uint64_t key = 2; key < 300; ++key) OpenSessionOn(*port, absl::Seconds(1), key);
+  const int third = 3 - leader_ - follower_;
+  cluster_->Kill(third);
+  Spoil(leader_);
+  cluster_->Start(third);
+  world_.RunFor(absl::Seconds(10));
+  EXPECT_FALSE(cluster_->Logged(follower_, "does not lead")) << "the right member is blamed";
+  EXPECT_EQ(cluster_->Status(third).applied, 0u);
+}
+
+TEST_F(StateCheckTest, MemberThatDiffersStillElectsALeaderAfterAFailedHandOver) {
+  Begin();
+  Spoil(follower_);
+  const int third = 3 - leader_ - follower_;
+  cluster_->node(leader_).WatchLead();
+  cluster_->machine(third).disk().Stall();
+  EXPECT_FALSE(TakesOver(third));
+  EXPECT_NE(cluster_->node(leader_).lead()->Leads(), 0u);
+}
+
 TEST_F(StateCheckTest, TwoMembersReportTheDifferenceAndKeepTheirLeader) {
   Begin({.size = 2});
   Spoil(follower_);
   for (const int i : {0, 1}) EXPECT_THAT(cluster_->Status(i).message, HasSubstr("differs"));
   EXPECT_EQ(cluster_->Leader(), leader_);
+  cluster_->Restart(follower_);
+  EXPECT_TRUE(world_.RunUntil([&] { return IsHealthyVoter(*cluster_, leader_, follower_); },
+                              absl::Seconds(10)));
 }
 
 TEST_F(StateCheckTest, HashesOfEarlierMachineVersionsAreNotCompared) {

@@ -41,7 +41,8 @@ TEST_F(SqliteTest, ReopenedDirectoryHasAllWritesIncludingOnePendingAtDestruction
     raft::WriteBatch batch = Append({EntryAt(5, 4), EntryAt(6, 4)});
     batch.truncate_from = 5;
     batch.trim_through = 2;
-    batch.hard_state = raft::HardState{.term = 4, .vote = {"n3", 1}, .promise_max_ns = 9};
+    batch.hard_state =
+        raft::HardState{.term = 4, .vote = {"n3", 1}, .promise_max_ns = 9, .diverged = true};
     // The test does not wait, because the destructor completes pending writes.
     storage->Write(std::move(batch), [](absl::Status status) { EXPECT_OK(status); });
   }
@@ -51,7 +52,7 @@ TEST_F(SqliteTest, ReopenedDirectoryHasAllWritesIncludingOnePendingAtDestruction
   EXPECT_EQ(recovered->cluster, (ClusterId{1, 2}));
   EXPECT_EQ(recovered->self, (MemberId{"n1", 7}));
   EXPECT_EQ(recovered->hard_state,
-            (raft::HardState{.term = 4, .vote = {"n3", 1}, .promise_max_ns = 9}));
+            (raft::HardState{.term = 4, .vote = {"n3", 1}, .promise_max_ns = 9, .diverged = true}));
   EXPECT_EQ(recovered->trimmed_through, 2u);
   EXPECT_THAT(Indexes(recovered->entries), ElementsAre(3, 4, 5, 6));
   EXPECT_EQ(recovered->entries[2].term, 4u);
