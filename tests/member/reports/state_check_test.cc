@@ -2,11 +2,14 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include <cstdint>
+#include <memory>
 #include <optional>
 #include <utility>
 
 #include "machine/machine.h"
 #include "member/lead_board.h"
+#include "tenure/metrics.h"
 #include "tests/member/cluster.h"
 #include "tests/member/solo.h"
 
@@ -84,6 +87,37 @@ TEST_F(StateCheckTest, LeaderThatDiffersStepsDownAndStaysDownWhenAnotherMemberLe
   port->AwaitReply(port->Change(MemberAction::kRemove, cluster_->name(3 - leader_ - next)));
   world_.RunFor(absl::Seconds(5));
   EXPECT_FALSE(TakesOver(leader_));
+}
+
+// Keeps the value of one gauge, and drops all else.
+struct MismatchSink final : MetricSink {
+  struct Series final : Gauge {
+    explicit Series(double& to) : kept(to) {}
+    void Set(double value) override { kept = value; }
+    double& kept;
+  };
+  std::unique_ptr<Counter> OpenCounter(const MetricInfo&, const MetricLabels&) override {
+    return nullptr;
+  }
+  std::unique_ptr<Histogram> OpenHistogram(const MetricInfo&, const MetricLabels&) override {
+    return nullptr;
+  }
+  std::unique_ptr<Gauge> OpenGauge(const MetricInfo& metric, const MetricLabels&) override {
+    if (metric.name != absl::string_view("tenure_state_mismatches")) return nullptr;
+    return std::make_unique<Series>(mismatches);
+  }
+  double mismatches = -1;
+};
+
+TEST_F(StateCheckTest, MetricCountsTheMembersThatDiffer) {
+  const auto sink = std::make_shared<MismatchSink>();
+  Begin({.change = [sink](MemberOptions& options) {
+    if (options.id == "n1") options.metrics = sink;
+  }});
+  world_.RunFor(absl::Seconds(5));
+  EXPECT_EQ(sink->mismatches, 0);
+  Spoil(0);
+  EXPECT_EQ(sink->mismatches, 2);
 }
 
 TEST_F(StateCheckTest, VerdictOutlastsARestart) {
