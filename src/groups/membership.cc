@@ -16,6 +16,9 @@ constexpr absl::Duration kCloseTimeout = absl::Seconds(2);
 constexpr absl::Duration kBackoff = absl::Seconds(1);
 // After a refusal, the view gets this long to show who was faster.
 constexpr absl::Duration kRestAfterRefusal = absl::Milliseconds(250);
+// The others get this long to take a partition that was given up. Meanwhile the member restarts no
+// work, because they could take a sound partition instead while it is free.
+constexpr absl::Duration kHandOver = absl::Milliseconds(250);
 constexpr absl::Duration kSlowJoin = absl::Seconds(3);
 // After this time, a member without room tries the partitions again that no other member takes.
 constexpr absl::Duration kRoomRetry = absl::Seconds(30);
@@ -236,8 +239,10 @@ void Membership::Rebalance() {
   if (leaving_ || owners_ == nullptr) return;
   Require(working_.size() + asked_ <= slots_.size(),
           "each partition at work or asked for has a slot");
+  // A sound partition may be between two runs, so a granted wish counts although none is too many.
+  const bool granted = share_ <= note_.wish && !loop().Now().Reached(restarts_from_);
   for (auto number = setbacks_.given_up().begin();
-       number != setbacks_.given_up().end() && working_.size() > share_; ++number) {
+       number != setbacks_.given_up().end() && (granted || working_.size() > share_); ++number) {
     if (const auto slot = slots_.find(*number);
         slot != slots_.end() && slot->second.ownership != nullptr)
       Stop(*number);
@@ -358,13 +363,16 @@ void Membership::OnWorkEnded(std::uint32_t number, Revision token) {
   if (!working_.contains(token)) return Release(number);
   // The member keeps the lock meanwhile. Otherwise another member would start the work at once.
   slot->idle = true;
-  slot->timer = After(options_.restart_delay, [this, number] {
-    if (std::exchange(setbacks_changed_, false)) NoteSetbacks();  // it counts the idle slots
-    Stop(number);
-  });
+  slot->timer = After(options_.restart_delay, [this, number] { Restart(number); });
   const absl::Status result = slot->ownership->failure();
   const absl::Duration lasted = absl::Nanoseconds(loop().Now().HolderElapsedNs(slot->since));
   if (setbacks_.OnRunEnded(number, result, lasted)) GiveUp(number, result);
+}
+
+void Membership::Restart(std::uint32_t number) {
+  if (std::exchange(setbacks_changed_, false)) NoteSetbacks();  // it counts the idle slots
+  if (loop().Now().Reached(restarts_from_)) return Stop(number);
+  slots_.at(number).timer = After(kHandOver, [this, number] { Restart(number); });
 }
 
 // The member asks for a smaller share. It releases the partition when all see that share.
@@ -401,7 +409,10 @@ void Membership::NoteSetbacks() {
   if (failed == 0) return;
   const std::uint32_t sound = share_ - std::min(share_, failed);
   note_.failed = true;
-  note_.wish = std::min(note_.wish, sound);
+  if (sound < note_.wish) {
+    note_.wish = sound;
+    restarts_from_ = loop().Now() + kHandOver;
+  }
   if (lacks_room_) note_.limit = std::min(note_.limit, sound);
   PublishNote();
 }

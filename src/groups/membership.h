@@ -115,6 +115,7 @@ class Membership : public LoopObject<Membership> {
   void Stop(std::uint32_t number);
   void OnLost(std::uint32_t number, Revision token);
   void OnWorkEnded(std::uint32_t number, Revision token);
+  void Restart(std::uint32_t number);
   void GiveUp(std::uint32_t number, const absl::Status& why);
   // Lowers the note to the number of partitions that this member can run.
   void NoteSetbacks();
@@ -144,6 +145,7 @@ class Membership : public LoopObject<Membership> {
 
   Setbacks setbacks_;
   bool setbacks_changed_ = false;
+  Instant restarts_from_;
   TimerHandle respite_timer_;
   bool lacks_room_ = false;
   TimerHandle room_timer_;

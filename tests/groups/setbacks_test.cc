@@ -176,8 +176,9 @@ TEST(SetbacksTest, LimitsDoNotApplyBesideAMemberWithoutANote) {
 
 // The other partitions end by themselves too, so some are always between two runs.
 TEST(SetbacksTest, OneFailingPartitionCostsAMemberNoOther) {
-  for (const int delay_ms : {0, 1, 1000}) {
-    GroupScene scene(16);
+  for (std::uint64_t seed = 1; seed <= 18; ++seed) {
+    const int delay_ms = std::vector{0, 1, 1000}[seed % 3];
+    GroupScene scene(16, seed);
     Worker& worker = scene.Join({.restart_delay = absl::Milliseconds(delay_ms)});
     scene.Join();
     scene.Settle();
@@ -189,7 +190,7 @@ TEST(SetbacksTest, OneFailingPartitionCostsAMemberNoOther) {
       scene.world.RunFor(absl::Milliseconds(delay_ms == 1000 ? 50 : 1));
     }
     scene.Settle();
-    EXPECT_THAT(worker.Owned(), SizeIs(7)) << delay_ms;
+    EXPECT_THAT(worker.Owned(), SizeIs(7)) << "seed " << seed;
     EXPECT_THAT(scene.group().Describe()->members,
                 ::testing::Contains(::testing::Field(&GroupMember::failing, true)).Times(1));
   }
