@@ -43,7 +43,10 @@ class EtcdReleasedTest : public EtcdTest {
 TEST_F(EtcdReleasedTest, OutcomesOutlastTheReplacementOfTheClocksLease) {
   const auto has_long_lease = ::testing::HasSubstr("TTL(9000000000s)");
   EXPECT_EQ(Once(released_, "old", "first"), "first\n");
-  ASSERT_THAT(Leases(), has_long_lease);
+  // Later releases grant no such lease.
+  if (absl::StartsWith(process::RunTenure({"--version"}, "", released_).out, "tenure 0.2.")) {
+    ASSERT_THAT(Leases(), has_long_lease);
+  }
   EXPECT_EQ(Once(process::kProgram, "old", "second"), "first\n");
   EXPECT_EQ(Once(process::kProgram, "new", "first"), "first\n");
   for (const char* const key : {"old", "new"}) EXPECT_EQ(Once(released_, key, "second"), "first\n");
