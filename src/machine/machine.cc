@@ -353,15 +353,28 @@ absl::StatusOr<Applied> Machine::StartRecovered(const Genesis& genesis, std::int
   return Apply(stamp_ns, {});
 }
 
+void Machine::Impl::RestartHash() {
+  machine::StateHash hash;
+  const KeyUsage::Sum& keys = locks.key_usage().total();
+  for (const std::uint64_t figure : {core.revision, keys.keys, keys.name_bytes, keys.outcome_bytes})
+    hash.Add(figure);
+  for (const Session* session = sessions.NextAfter(0); session != nullptr;
+       session = sessions.NextAfter(session->id)) {
+    if (session->dead) continue;
+    hash.Add(session->id);
+    for (const Claim* claim : session->claims) {
+      hash.AddBytes(claim->lock->name);
+      hash.Add(claim->token);
+    }
+  }
+  core.hash = hash;
+}
+
 void Machine::RaiseVersion(std::uint32_t version) {
   Core& core = impl_->core;
   if (version <= core.version) return;
-  if (core.version < kComparableHashVersion && version >= kComparableHashVersion) {
-    // These figures show most differences that the states have already.
-    core.hash = {};
-    for (const std::uint64_t figure : {core.revision, session_count(), key_count()})
-      core.hash.Add(figure);
-  }
+  if (core.version < kComparableHashVersion && version >= kComparableHashVersion)
+    impl_->RestartHash();
   core.version = version;
   core.hash.Add(version);
   if (version >= kLimitsVersion) AdoptMemoryBudget(core.limits);

@@ -34,6 +34,11 @@ class Machine::Impl {
   // state lacks, and would show them for ever. So they get a gap.
   void ForgetEarlierChanges();
 
+  // Starts the hash from the present state, so that it shows differences that arose earlier. Linear
+  // in the number of sessions, holds and waits. Keys count only by their sums, because a visit to
+  // each would block the member for seconds.
+  void RestartHash();
+
   std::vector<LimitUse> ListLimits() const;
   void HashLimits();
   void Read(const ReadHistory& read, Reply& reply) const;

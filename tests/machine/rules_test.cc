@@ -143,6 +143,24 @@ TEST(RulesTest, Version5StartsTheHashAnewAndLeavesTextsOut) {
   EXPECT_TRUE(agree_after_refusals());
 }
 
+TEST(RulesTest, Version5ShowsAtOnceThatAnotherLockIsHeld) {
+  const auto hash_with = [](const std::string& lock) {
+    Machine machine;
+    EXPECT_OK(machine.Start({.machine_version = 4}, 0));
+    Command command{.key = {1, 2}, .operation = OpenSession{1}};
+    command.session =
+        std::get<SessionOpened>(machine.Apply(1, {command}).replies[0].result).session;
+    command.sequence = 1;
+    command.operation = AcquireLock{lock};
+    EXPECT_EQ(machine.Apply(2, {command}).replies[0].code, ReplyCode::kOk);
+    machine.RaiseVersion(5);
+    return machine.StateHash();
+  };
+  EXPECT_NE(hash_with("a"), hash_with("b"));
+  EXPECT_EQ(hash_with("a"), 0x51fc753bd0218380u)
+      << "members of different releases compare this value";
+}
+
 // Covers what the random logs lack: disaster recovery, raising the version, and quotas.
 TEST(RulesTest, DisasterRecoveryVersionRaiseAndQuotaMatchRecordedHashes) {
   Machine machine;
