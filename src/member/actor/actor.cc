@@ -269,6 +269,7 @@ std::string Actor::NotLeaderMessage() const {
     if (why.empty()) why = reporter_.WhyNoLeader();
     return absl::StrCat("no leader is known", why.empty() ? "" : "; ", why);
   }
+  if (leader_ == self_) return absl::StrCat(self_.name, " is giving up its leadership");
   return NotLeaderText(leader_.name, self_.name);
 }
 

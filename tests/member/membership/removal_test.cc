@@ -7,12 +7,25 @@
 
 #include "absl/strings/match.h"
 #include "tests/member/cluster.h"
+#include "tests/member/solo.h"
 #include "tests/support/status.h"
 
 namespace tenure::member {
 namespace {
 
 using testing::World;
+
+using RemovedLeaderTest = SoloTest;
+
+TEST_F(RemovedLeaderTest, RefusesCommandsAndSaysWhy) {
+  Lead();
+  silent_ = {"n2", "n3"};
+  Ask({.operation = ChangeMembers{MemberAction::kRemove, "n1"}});
+  Ask({.key = {1, 2}, .operation = OpenSession{1}});
+  ASSERT_FALSE(wire_.replies.empty());
+  EXPECT_EQ(wire_.replies.back().refusal, Refusal::kNotLeader);
+  EXPECT_EQ(wire_.replies.back().message, "n1 is giving up its leadership");
+}
 
 TEST(Node, C27_RemovedMemberIsNotifiedAndStops) {
   for (const bool away : {false, true}) {
