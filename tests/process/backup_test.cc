@@ -6,6 +6,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <filesystem>
 #include <fstream>
 #include <sstream>
@@ -276,8 +277,13 @@ TEST_F(BackupTest, StreamFailsIfTheLeaderDiesMidway) {
   EXPECT_THAT(RunTenure({"backup", Path("whole")}, cluster.endpoints()).out, HasSubstr("30 keys"));
 }
 
-TEST_F(BackupTest, EmbeddedMembersInMemoryAreRestoredThroughOneDirectory) {
-  const std::vector<int> ports = FreePorts(3);
+// The parameter is the number of members.
+class RestoreInMemoryTest : public BackupTest, public ::testing::WithParamInterface<int> {};
+INSTANTIATE_TEST_SUITE_P(Members, RestoreInMemoryTest, ::testing::Values(2, 3));
+
+TEST_P(RestoreInMemoryTest, EmbeddedMembersAreRestoredThroughOneDirectory) {
+  const int size = GetParam();
+  const std::vector<int> ports = FreePorts(size);
   std::vector<std::string> list, endpoints;
   for (const int port : ports) {
     endpoints.push_back(absl::StrCat("127.0.0.1:", port));
@@ -297,13 +303,27 @@ TEST_F(BackupTest, EmbeddedMembersInMemoryAreRestoredThroughOneDirectory) {
     EXPECT_OK(member);
     return member.ok() ? *std::move(member) : nullptr;
   };
-  const auto healthy = [&] { return RunTenure({"status", "--may-stop-one"}, all).status == 0; };
-  std::unique_ptr<Member> members[] = {start("n1", Path("data")), start("n2", ""), start("n3", "")};
-  ASSERT_TRUE(Eventually(healthy));
+  const auto all_vote = [&] {
+    if (size > 2) return RunTenure({"status", "--may-stop-one"}, all).status == 0;
+    const absl::StatusOr<ClusterStatus> status = Open("tenure://" + all)->Status();
+    return status.ok() && status->members.size() == 2 &&
+           std::ranges::all_of(status->members, [&](const MemberStatus& member) {
+             return (member.role == "leader" || member.role == "follower") &&
+                    member.applied == status->commit;
+           });
+  };
+  std::vector<std::unique_ptr<Member>> members;
+  for (int i = 0; i < size; ++i) members.push_back(start(Cluster::Name(i), i ? "" : Path("data")));
+  ASSERT_TRUE(Eventually(all_vote));
   members[0].reset();
   fs::remove_all(Path("data"));
   members[0] = start("n1", "");
-  ASSERT_TRUE(Eventually(healthy));
+  if (size == 2) {
+    ASSERT_TRUE(Eventually([&] {
+      return RunTenure({"member", "recover", "n2"}, all).status == 0;
+    }));
+  }
+  ASSERT_TRUE(Eventually(all_vote));
   EXPECT_EQ(Once(endpoints[0], "paid", "again"), "paid 42\n");
 }
 
