@@ -12,7 +12,7 @@
 #include "absl/time/time.h"
 #include "base/text.h"
 #include "config/units.h"
-#include "machine/limits.h"
+#include "machine/limit_rules.h"
 
 namespace tenure::config {
 namespace {

@@ -1,7 +1,7 @@
 tenure_layer(machine PART tenure
   SOURCES
     locks/locks_attempts.cc codec.cc locks/deadlocks.cc locks/free_seats.cc locks/locks_grants.cc locks/locks_history.cc locks/lock_command_keys.cc
-    limits.cc locks/lock_command.cc locks/lock_table.cc machine.cc machine_limits.cc keys/key_usage.cc quotas.cc locks/reads.cc reply_bytes.cc reply_hash.cc snapshot/restore.cc sessions.cc
+    limit_rules.cc locks/lock_command.cc locks/lock_table.cc machine.cc machine_limits.cc keys/key_usage.cc quotas.cc locks/reads.cc reply_bytes.cc reply_hash.cc snapshot/restore.cc sessions.cc
     locks/lock_command_sets.cc keys/packed_key.cc keys/packed_keys.cc snapshot/shared_chunk.cc
     history/history_log.cc history/history_ring.cc machine_history.cc history/recorder.cc
     machine_backup.cc machine_hints.cc snapshot/snapshot_decoder.cc snapshot/snapshot_encoder.cc sequence_window.cc

@@ -17,7 +17,7 @@
 #include "absl/strings/string_view.h"
 #include "absl/types/span.h"
 #include "machine/history/history_log.h"
-#include "machine/limits.h"
+#include "machine/limit_rules.h"
 #include "machine/meter.h"
 #include "tenure/command.h"
 #include "tenure/types.h"

@@ -14,7 +14,7 @@
 #include "cli/supervisor/kept_output.h"
 #include "config/config_file.h"
 #include "config/limit_values.h"
-#include "machine/limits.h"
+#include "machine/limit_rules.h"
 #include "member/access/permissions.h"
 #include "member/bootstrap/cluster_list.h"
 #include "member/usable_memory.h"

@@ -1,6 +1,4 @@
 // Tests the limits that an operator sets: their changes, their refusals, and a full store.
-#include "machine/limits.h"
-
 #include <gmock/gmock.h>
 
 #include <cstdint>
@@ -13,6 +11,7 @@
 #include "absl/strings/str_cat.h"
 #include "fixture.h"
 #include "machine/codec.h"
+#include "machine/limit_rules.h"
 #include "snapshots.h"
 #include "tests/support/status.h"
 

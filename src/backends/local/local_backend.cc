@@ -10,7 +10,7 @@
 #include "base/on_loop.h"
 #include "base/threadless_loop.h"
 #include "loop/turn_budget.h"
-#include "machine/limits.h"
+#include "machine/limit_rules.h"
 #include "tenure/local.h"
 
 namespace tenure::backends {

@@ -14,7 +14,7 @@
 #include "base/digest.h"
 #include "base/require.h"
 #include "base/text.h"
-#include "machine/limits.h"
+#include "machine/limit_rules.h"
 #include "machine/quotas.h"
 #include "member/access/rule.h"
 

@@ -9,7 +9,7 @@
 #include "absl/algorithm/container.h"
 #include "absl/strings/str_cat.h"
 #include "absl/time/time.h"
-#include "machine/limits.h"
+#include "machine/limit_rules.h"
 
 namespace tenure::member {
 namespace {

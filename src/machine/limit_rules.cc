@@ -1,4 +1,4 @@
-#include "machine/limits.h"
+#include "machine/limit_rules.h"
 
 #include <algorithm>
 #include <iterator>

@@ -1,6 +1,6 @@
 // The limits of a state machine, and the rules by which an operator changes them.
-#ifndef TENURE_MACHINE_LIMITS_H_
-#define TENURE_MACHINE_LIMITS_H_
+#ifndef TENURE_MACHINE_LIMIT_RULES_H_
+#define TENURE_MACHINE_LIMIT_RULES_H_
 
 #include <cstdint>
 #include <string>
@@ -93,4 +93,4 @@ std::vector<std::string> WarningsOfUse(absl::Span<const LimitUse> limits);
 
 }  // namespace tenure::machine
 
-#endif  // TENURE_MACHINE_LIMITS_H_
+#endif  // TENURE_MACHINE_LIMIT_RULES_H_
