@@ -3,11 +3,12 @@
 #include <grpc/grpc_security_constants.h>
 #include <grpcpp/security/tls_certificate_provider.h>
 #include <grpcpp/security/tls_credentials_options.h>
+#include <grpcpp/version_info.h>
 
 #include <string>
+#include <utility>
 #include <vector>
 
-#include "transport/grpc/tls13_only.h"
 #include "transport/grpc/tls_verifier.h"
 #include "transport/tls/pem.h"
 
@@ -30,6 +31,54 @@ std::string Presented(const ::grpc::AuthContext& other) {
   return pem;
 }
 
+using ::grpc::experimental::TlsChannelCredentialsOptions;
+using ::grpc::experimental::TlsServerCredentialsOptions;
+using CertificateProvider = std::shared_ptr<::grpc::experimental::CertificateProviderInterface>;
+
+// gRPC 1.83 deprecates the older forms of these calls (grpcpp/security/tls_credentials_options.h).
+#if GRPC_CPP_VERSION_MAJOR > 1 || GRPC_CPP_VERSION_MINOR >= 83
+
+TlsServerCredentialsOptions ServerOptionsWith(CertificateProvider identity) {
+  return TlsServerCredentialsOptions::Create(std::move(identity)).value();
+}
+
+void SetCertificates(const TlsContent& content, TlsChannelCredentialsOptions& options) {
+  const auto provider = std::make_shared<::grpc::experimental::InMemoryCertificateProvider>();
+  // gRPC reports an unusable certificate again when the handshake fails.
+  provider->UpdateRoot(content.first_authority).IgnoreError();
+  options.set_root_certificate_provider(provider);
+  if (content.own.pem.empty()) return;
+  const ::grpc::experimental::IdentityKeyOrSignerCertPair own{content.own.pem, content.own.pem};
+  provider->UpdateIdentityKeyCertPair(std::vector{own}).IgnoreError();
+  options.set_identity_certificate_provider(provider);
+}
+
+#else
+
+TlsServerCredentialsOptions ServerOptionsWith(CertificateProvider identity) {
+  TlsServerCredentialsOptions options(std::move(identity));
+  options.watch_identity_key_cert_pairs();
+  return options;
+}
+
+void SetCertificates(const TlsContent& content, TlsChannelCredentialsOptions& options) {
+  std::vector<::grpc::experimental::IdentityKeyCertPair> identity;
+  if (const std::string& own = content.own.pem; !own.empty()) identity.push_back({own, own});
+  options.set_certificate_provider(
+      std::make_shared<::grpc::experimental::StaticDataCertificateProvider>(content.first_authority,
+                                                                            identity));
+  if (!identity.empty()) options.watch_identity_key_cert_pairs();
+  options.watch_root_certs();
+}
+
+#endif
+
+// gRPC 1.51 has no such setting, so its channels offer TLS 1.2 as well. No member accepts that.
+void OfferOnlyTls13(auto& options) {
+  if constexpr (requires { options.set_min_tls_version(TLS1_3); })
+    options.set_min_tls_version(TLS1_3);
+}
+
 }  // namespace
 
 std::shared_ptr<::grpc::ServerCredentials> ServerCredentialsOf(
@@ -37,11 +86,10 @@ std::shared_ptr<::grpc::ServerCredentials> ServerCredentialsOf(
   // No channel may share this provider. When a channel starts to watch the authorities, gRPC stops
   // passing on new certificates (WatchTlsCertificates in grpc_tls_certificate_distributor.cc).
   const std::string copy = tls->PathOfOwn();
-  ::grpc::experimental::TlsServerCredentialsOptions options(
-      std::make_shared<::grpc::experimental::FileWatcherCertificateProvider>(
+  TlsServerCredentialsOptions options =
+      ServerOptionsWith(std::make_shared<::grpc::experimental::FileWatcherCertificateProvider>(
           copy.empty() ? tls->files().key : copy, copy.empty() ? tls->files().cert : copy,
           kRefreshSeconds));
-  options.watch_identity_key_cert_pairs();
   // gRPC accepts any certificate. CheckClient and CheckMember verify it after the handshake, so
   // that the other side can be told the reason for a refusal. TLS still proves possession of the
   // key.
@@ -59,17 +107,11 @@ std::shared_ptr<::grpc::ServerCredentials> ServerCredentialsOf(
 
 std::shared_ptr<::grpc::ChannelCredentials> ChannelCredentialsOf(
     const std::shared_ptr<TlsDial>& dial) {
-  const std::shared_ptr<const TlsContent> content = dial->tls().content();
-  ::grpc::experimental::TlsChannelCredentialsOptions options;
+  TlsChannelCredentialsOptions options;
   // Gives gRPC a fixed copy of the certificates. Each channel connects only once, so it need not
   // watch the files for changes.
-  std::vector<::grpc::experimental::IdentityKeyCertPair> identity;
-  if (const std::string& own = content->own.pem; !own.empty()) identity.push_back({own, own});
-  options.set_certificate_provider(
-      std::make_shared<::grpc::experimental::StaticDataCertificateProvider>(
-          content->first_authority + DemandTls13(options), identity));
-  if (!identity.empty()) options.watch_identity_key_cert_pairs();
-  options.watch_root_certs();
+  SetCertificates(*dial->tls().content(), options);
+  OfferOnlyTls13(options);
   // Turns off gRPC's checks of the server's certificate. TlsDial::Verify does them instead, and
   // keeps the reason for a refusal.
   options.set_verify_server_certs(false);
