@@ -275,7 +275,9 @@ class Members final : public Subcommand {
                                 "Add a member, which votes when it has caught up. First start it "
                                 "with a --cluster list that contains it")
                ->fallthrough();
-    add_->add_option("ID=HOST:PORT,--name", added_, "Its name and its address")->required();
+    add_->add_option("MEMBER,--name", added_, "Its name and its address")
+        ->type_name("ID=HOST:PORT")
+        ->required();
     add_->add_option("--replace", flags_.replaced, "Remove this member in the same change")
         ->type_name("ID");
     remove_ =

@@ -49,7 +49,7 @@ std::string DescribeParseError(const CLI::ParseError& error, const CLI::App& app
     // Rebuilds the list, because CLI11's message has the arguments in reverse order.
     wrong = absl::StrCat("not expected: ", absl::StrJoin(app.remaining(true), " "));
     if (misses_dashes) wrong += "; put COMMAND after `--`";
-  } else if (absl::StrContains(wrong, "At Most 1 required")) {
+  } else if (absl::StrContains(absl::AsciiStrToLower(wrong), "at most 1 required")) {
     wrong = absl::StrCat(wrong.substr(0, wrong.find(':')), " is given more than once");
   } else if (absl::StartsWith(wrong, "Could not convert: ")) {
     wrong = absl::StrCat(wrong.substr(wrong.find(": ") + 2), " is not a valid value");

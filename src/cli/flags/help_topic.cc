@@ -42,9 +42,14 @@ HelpTopic DescribeHelp(const CLI::App& app, const std::set<const CLI::App*>& run
                      .footer = app.get_footer(),
                      .inherits_flags = app.get_fallthrough(),
                      .runs_command = running_commands.contains(&app)};
+  // With CLI11 2.7, get_options() also returns those that the subcommand inherits.
+  std::vector<const CLI::Option*> options = app.get_options();
+  if (const CLI::App* const parent = app.get_parent()) {
+    for (const CLI::Option* inherited : parent->get_options()) std::erase(options, inherited);
+  }
   // CLI11 hides the options and subcommands whose group has no name.
   for (const std::string& group : app.get_groups()) {
-    for (const CLI::Option* option : app.get_options()) {
+    for (const CLI::Option* option : options) {
       if (group.empty() || option->get_group() != group) continue;
       topic.options.push_back(DescribeHelpOption(*option));
     }

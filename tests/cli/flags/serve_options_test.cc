@@ -45,12 +45,13 @@ class ServeOptionsTest : public ::testing::Test {
 };
 
 TEST_F(ServeOptionsTest, EveryFlagInTheHelpHasAVariableAndAKey) {
-  const std::string help = std::get<Ending>(ParseArguments({"serve", "--help"}, "")).text;
+  // The completion lists the same flags, in a layout that does not depend on CLI11's version.
+  const std::string help = std::get<Ending>(ParseArguments({"__complete", "serve", "--"}, "")).text;
   int flags = 0;
   for (absl::string_view line : absl::StrSplit(help, '\n')) {
-    if (!absl::ConsumePrefix(&line, "  --")) continue;
-    const std::string name(line.substr(0, line.find(' ')));
-    if (name == "config" || name == "show-config") continue;
+    if (!absl::ConsumePrefix(&line, "--")) continue;
+    const std::string name(line.substr(0, line.find_first_of("=\t")));
+    if (name == "help" || name == "config" || name == "show-config") continue;
     ++flags;
     // Each source refuses a blank value of a setting that it knows.
     EXPECT_THAT(Refusal({Write(name + " =\n")}), HasSubstr(":1: " + name + " has no value"));
