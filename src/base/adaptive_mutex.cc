@@ -11,6 +11,8 @@ void AdaptiveMutex::Wait() {
   for (int tries = 0; tries < kTries; ++tries) {
 #if defined(__x86_64__) || defined(__i386__)
     __builtin_ia32_pause();
+#elif defined(__aarch64__)
+    asm volatile("yield");
 #endif
     if (state_.load(std::memory_order_relaxed) == kFree && TryLock()) return;
   }

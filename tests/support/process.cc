@@ -5,7 +5,6 @@
 #include <signal.h>
 #include <sys/mman.h>
 #include <sys/prctl.h>
-#include <sys/syscall.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -19,6 +18,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
 #include "absl/strings/strip.h"
+#include "cli/supervisor/system_calls.h"
 #include "gtest/gtest.h"
 #include "tests/support/transports.h"
 #include "tests/support/watch.h"
@@ -118,7 +118,7 @@ Process::Process(const std::vector<std::string>& command, const ProcessOptions& 
   EXPECT_EQ(write(input_.get(), options.input.data(), options.input.size()),
             static_cast<ssize_t>(options.input.size()));
   if (!options.input_stays_open) input_.Close();
-  handle_ = Descriptor(static_cast<int>(syscall(SYS_pidfd_open, pid_, 0)));
+  handle_ = cli::OpenProcess(pid_);
   EXPECT_TRUE(handle_.open());
 }
 

@@ -19,6 +19,7 @@
 #include "absl/strings/str_split.h"
 #include "absl/strings/string_view.h"
 #include "cli/flags/exit_status.h"
+#include "cli/supervisor/system_calls.h"
 #include "cli/supervisor/watchdog_process.h"
 
 namespace tenure::cli {
@@ -41,8 +42,8 @@ void CloseInheritedDescriptors(Descriptor& control, Descriptor& go) {
   dup3(high_go.get(), 4, O_CLOEXEC);
   control = Descriptor(3);
   go = Descriptor(4);
-  close_range(5, ~0U, 0);
-  // close_range has closed both duplicates. A second close could hit a reused descriptor number.
+  CloseFrom(5);
+  // That has closed both duplicates. A second close could hit a reused descriptor number.
   static_cast<void>(high_control.Release());
   static_cast<void>(high_go.Release());
 }

@@ -57,7 +57,10 @@ bool MakeConnection(Descriptor& ours, Descriptor& theirs) {
 
 bool ReceivePid(const Descriptor& socket, pid_t& pid) {
   // With a timeout, recv fails with EINTR after the process was stopped and continued (signal(7)).
-  return TEMP_FAILURE_RETRY(recv(socket.get(), &pid, sizeof(pid), 0)) == sizeof(pid);
+  while (true) {
+    const ssize_t bytes = recv(socket.get(), &pid, sizeof(pid), 0);
+    if (bytes >= 0 || errno != EINTR) return bytes == sizeof(pid);
+  }
 }
 
 }  // namespace tenure::cli

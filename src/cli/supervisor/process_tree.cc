@@ -1,7 +1,6 @@
 #include "cli/supervisor/process_tree.h"
 
 #include <poll.h>
-#include <sys/syscall.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -14,6 +13,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "base/descriptor.h"
+#include "cli/supervisor/system_calls.h"
 
 namespace tenure::cli {
 namespace {
@@ -45,10 +45,9 @@ std::set<pid_t> Descendants(pid_t root) {
   return found;
 }
 
-// True if `process` exists and is no zombie. A pidfd becomes readable once its process has exited
-// (pidfd_open(2)).
+// True if `process` exists and is no zombie.
 bool StillRuns(pid_t process) {
-  const Descriptor handle(static_cast<int>(syscall(SYS_pidfd_open, process, 0)));
+  const Descriptor handle = OpenProcess(process);
   pollfd exited = {handle.get(), POLLIN, 0};
   return handle.open() && poll(&exited, 1, 0) == 0;
 }

@@ -3,7 +3,6 @@
 #include <poll.h>
 #include <signal.h>
 #include <sys/socket.h>
-#include <sys/syscall.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -19,6 +18,7 @@
 #include "cli/io/system_error.h"
 #include "cli/supervisor/child.h"
 #include "cli/supervisor/process_tree.h"
+#include "cli/supervisor/system_calls.h"
 #include "cli/supervisor/watchdog_process.h"
 #include "tenure/loop.h"
 
@@ -71,7 +71,7 @@ Watchdog::~Watchdog() {
   if (process_ <= 0) return;
   // Waits for the watchdog to reap COMMAND and exit, but for one second at most, because the
   // watchdog may be stopped.
-  const Descriptor handle(static_cast<int>(syscall(SYS_pidfd_open, process_, 0)));
+  const Descriptor handle = OpenProcess(process_);
   pollfd gone = {handle.get(), POLLIN, 0};
   if (handle.open()) poll(&gone, 1, 1000);
   waitpid(process_, nullptr, WNOHANG);

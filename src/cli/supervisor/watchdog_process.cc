@@ -25,7 +25,8 @@ namespace tenure::cli {
 namespace {
 
 int WaitStatusOf(const siginfo_t& how) {
-  return how.si_code == CLD_EXITED ? W_EXITCODE(how.si_status, 0) : how.si_status;
+  static_assert(WIFEXITED(7 << 8) && WEXITSTATUS(7 << 8) == 7);
+  return how.si_code == CLD_EXITED ? how.si_status << 8 : how.si_status;
 }
 
 }  // namespace

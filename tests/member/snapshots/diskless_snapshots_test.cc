@@ -1,6 +1,5 @@
 // A member without a disk keeps its snapshot in the memory of its state machine's keys.
 #include <gtest/gtest.h>
-#include <malloc.h>
 
 #include <cstddef>
 #include <cstdint>
@@ -10,6 +9,7 @@
 
 #include "tests/member/snapshots/stored_keys.h"
 #include "tests/member/solo.h"
+#include "tests/support/heap_bytes.h"
 #include "tests/support/sanitized.h"
 #include "tests/support/status.h"
 
@@ -93,23 +93,22 @@ TEST_F(DisklessMemberTest, LeaderThatAppliedNothingAfterAReceivedSnapshotStillSe
 }
 
 TEST_F(DisklessMemberTest, HalfOfASnapshotIsFreedWhenTheLogBringsItsEntries) {
-  if (testing::kSanitized) GTEST_SKIP() << "mallinfo2 does not see a sanitizer's heap";
-  const auto heap_bytes = [] { return static_cast<std::int64_t>(mallinfo2().uordblks); };
+  if (testing::kSanitized) GTEST_SKIP() << "HeapBytes does not see a sanitizer's heap";
   disk_.claims_durable = false;
   Follow();
   machine::Machine state = MachineWithKeys(100, 40'000);
   const std::string bytes = WholeSnapshotOf(state);
-  const std::int64_t before = heap_bytes();
+  const std::int64_t before = for_testing::HeapBytes();
   Hear(Id(2), raft::SnapshotRequest{.term = 2,
                                     .snapshot = {4, 2, 0, Voters(voters_), bytes.size()},
                                     .data = Bytes(bytes.substr(0, bytes.size() / 2)),
                                     .round = 1});
   Append({});
-  const std::int64_t holding = heap_bytes();
+  const std::int64_t holding = for_testing::HeapBytes();
   EXPECT_GT(holding - before, 1'900'000);
   Append({});
   ASSERT_EQ(Status().applied, 4u);
-  EXPECT_GT(holding - heap_bytes(), 1'900'000);
+  EXPECT_GT(holding - for_testing::HeapBytes(), 1'900'000);
 }
 
 }  // namespace

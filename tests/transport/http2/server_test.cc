@@ -1,6 +1,5 @@
 // Tests a real transport on loopback against clients that send hand-made HTTP/2 frames.
 #include <gtest/gtest.h>
-#include <malloc.h>
 
 #include <algorithm>
 #include <chrono>
@@ -16,6 +15,7 @@
 #include "absl/strings/match.h"
 #include "tenure/http2/transport.h"
 #include "tenure/wire.h"
+#include "tests/support/heap_bytes.h"
 #include "tests/support/status.h"
 #include "tests/transport/http2/raw_client.h"
 
@@ -61,10 +61,7 @@ class Http2ServerTest : public ::testing::Test, private TransportSink {
 
  private:
   // Does not count a sanitizer's heap.
-  static std::size_t HeapBytes() {
-    const struct mallinfo2 heap = mallinfo2();
-    return heap.uordblks + heap.hblkhd;
-  }
+  static std::size_t HeapBytes() { return for_testing::HeapBytes(); }
 
   void OnPeer(Envelope /*envelope*/) override {}
   void OnClientRequests(ConnectionId client, std::vector<ClientRequest> requests) override {
