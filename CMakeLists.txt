@@ -100,6 +100,11 @@ if(TENURE_CURL_INCLUDE_DIR OR TENURE_BUILD_K8S)
 endif()
 # Without SQLite, members keep their state in memory.
 tenure_optional_part(TENURE_BUILD_SQLITE "Build the storage on disk" SQLite::SQLite3 SQLite3)
+# Newer versions of CMake deprecate the first name (https://cmake.org/cmake/help/latest/module/FindSQLite3.html).
+set(tenure_sqlite_target SQLite::SQLite3)
+if(TARGET SQLite3::SQLite3)
+  set(tenure_sqlite_target SQLite3::SQLite3)
+endif()
 # Without prometheus-cpp, metrics need a MetricSink of the user's own.
 tenure_optional_part(TENURE_BUILD_PROMETHEUS "Build the sink for Prometheus' metrics"
   prometheus-cpp::core prometheus-cpp CONFIG)
@@ -111,7 +116,7 @@ option(TENURE_C_OWN_OPENSSL "Give libtenure_c a private copy of OpenSSL, so that
 # An installed Tenure finds its dependencies as packages. So installing is off if this build compiles one of them.
 set(tenure_install_default ON)
 foreach(target IN ITEMS absl::status protobuf::libprotobuf OpenSSL::Crypto gRPC::grpc++ nghttp2::nghttp2
-  SQLite::SQLite3 prometheus-cpp::core)
+  ${tenure_sqlite_target} prometheus-cpp::core)
   if(TARGET ${target})
     get_target_property(imported ${target} IMPORTED)
     if(NOT imported)

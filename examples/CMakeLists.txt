@@ -21,7 +21,7 @@ endif()
 find_path(TENURE_HIREDIS_HEADERS hiredis/hiredis.h)
 find_library(TENURE_HIREDIS hiredis)
 if(TENURE_HIREDIS_HEADERS AND TENURE_HIREDIS AND TENURE_BUILD_SQLITE)
-  tenure_program(event_consumer SOURCES event_consumer.cc DEPS tenure::all SQLite::SQLite3 ${TENURE_HIREDIS})
+  tenure_program(event_consumer SOURCES event_consumer.cc DEPS tenure::all ${tenure_sqlite_target} ${TENURE_HIREDIS})
   target_include_directories(event_consumer_program SYSTEM PRIVATE ${TENURE_HIREDIS_HEADERS})
 endif()
 
@@ -44,7 +44,7 @@ target_compile_features(payments_schema PUBLIC cxx_std_20)
 target_compile_options(payments_schema PRIVATE -w)
 target_link_libraries(payments_schema PUBLIC gRPC::grpc++ protobuf::libprotobuf)
 if(TENURE_BUILD_SQLITE)
-  tenure_program(payments SOURCES payments.cc DEPS payments_schema tenure::all SQLite::SQLite3)
+  tenure_program(payments SOURCES payments.cc DEPS payments_schema tenure::all ${tenure_sqlite_target})
 endif()
 
 # The programs that local_cluster.sh runs besides `tenure`.

@@ -302,7 +302,7 @@ function(_tenure_part part)
         list(APPEND requires libcrypto)
       elseif(library STREQUAL "OpenSSL::SSL")
         list(APPEND requires libssl)
-      elseif(library STREQUAL "SQLite::SQLite3")
+      elseif(library STREQUAL "${tenure_sqlite_target}")
         list(APPEND requires sqlite3)
       else()
         message(FATAL_ERROR

@@ -215,7 +215,7 @@ class Decoder {
 
   template <typename... Fields>
   TENURE_INLINE void operator()(Fields&&... fields) {
-    int number = 0;
+    [[maybe_unused]] int number = 0;
     (Read(++number, fields), ...);
   }
 

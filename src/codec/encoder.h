@@ -31,7 +31,7 @@ class Encoder {
 
   template <typename... Fields>
   TENURE_INLINE void operator()(const Fields&... fields) {
-    int number = 0;
+    [[maybe_unused]] int number = 0;
     (Write(++number, fields), ...);
   }
 

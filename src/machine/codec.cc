@@ -6,6 +6,7 @@
 #include <type_traits>
 
 #include "absl/strings/str_cat.h"
+#include "base/in_place.h"
 #include "codec/decoder.h"
 #include "codec/encoder.h"
 #include "machine/fields.h"
@@ -40,7 +41,7 @@ inline absl::Status Decode(absl::string_view what, absl::string_view bytes, std:
 }
 template <typename R>
 absl::StatusOr<R> Decode(absl::string_view what, absl::string_view bytes, std::uint32_t newest) {
-  absl::StatusOr<R> record(absl::in_place);
+  absl::StatusOr<R> record(kInPlace);
   if (absl::Status status = Decode(what, bytes, newest, *record); !status.ok()) record = status;
   return record;  // a single return statement lets the compiler elide the move
 }
@@ -86,7 +87,7 @@ absl::StatusOr<Command> DecodeCommand(absl::string_view bytes, std::uint32_t new
 }
 
 absl::StatusOr<Reply> DecodeReply(absl::string_view bytes) {
-  absl::StatusOr<Reply> reply(absl::in_place, NewReply());
+  absl::StatusOr<Reply> reply(kInPlace, NewReply());
   // A client may ignore unknown fields, as long as it understands the code and the result.
   const codec::Decoded decoded = codec::Decode(bytes, *reply);
   if (!decoded.well_formed || reply->code == codec::kUnknown<ReplyCode>) {
@@ -98,7 +99,7 @@ absl::StatusOr<Reply> DecodeReply(absl::string_view bytes) {
 }
 
 absl::StatusOr<SessionEvent> DecodeEvent(absl::string_view bytes) {
-  absl::StatusOr<SessionEvent> event(absl::in_place);
+  absl::StatusOr<SessionEvent> event(kInPlace);
   const codec::Decoded decoded = codec::Decode(bytes, *event);
   if (!decoded.well_formed || !decoded.has_alternative) {
     event = absl::InvalidArgumentError("the event is malformed, or unknown to this version");

@@ -6,6 +6,7 @@
 
 #include "absl/status/status.h"
 #include "absl/types/span.h"
+#include "base/in_place.h"
 #include "codec/decoder.h"
 #include "codec/encoder.h"
 #include "transport/fields.h"
@@ -21,7 +22,7 @@ constexpr int kEvent = 3;
 template <typename Frame>
 absl::StatusOr<Frame> Parse(absl::string_view bytes, absl::string_view error,
                             BufferPool* buffers = nullptr) {
-  absl::StatusOr<Frame> frame(absl::in_place);
+  absl::StatusOr<Frame> frame(kInPlace);
   if (!codec::Decode(bytes, *frame, kMaxElements, buffers).well_formed)
     frame = absl::InvalidArgumentError(error);
   return frame;

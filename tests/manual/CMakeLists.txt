@@ -1,5 +1,5 @@
 # Runs the code of the manual, which is extracted from its pages. blocks.txt says where each block is tested.
-if(NOT TARGET SQLite::SQLite3)
+if(NOT TARGET ${tenure_sqlite_target})
   message(STATUS "No SQLite (libsqlite3-dev): the manual's SQL is not tested")
   return()
 endif()
@@ -24,7 +24,7 @@ write_blocks_of_pages(operate/history operate/operating reference/durations star
 # One process, so that PostgreSQL starts once.
 tenure_test(manual_test
   SOURCES fencing_test.cc idempotency_test.cc page.cc sqlite.cc
-  DEPS tenure_local tenure_member SQLite::SQLite3 LABEL process TIMEOUT 180 SHARDS 1 USES_TREE APART)
+  DEPS tenure_local tenure_member ${tenure_sqlite_target} LABEL process TIMEOUT 180 SHARDS 1 USES_TREE APART)
 target_include_directories(manual_test PRIVATE ${CMAKE_CURRENT_BINARY_DIR})
 
 # libpq may be installed later: CMake repeats the search until it succeeds, and tests/build.sh always configures. The

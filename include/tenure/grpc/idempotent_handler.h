@@ -135,7 +135,8 @@ inline std::string DeterministicBytes(const google::protobuf::MessageLite& messa
     google::protobuf::io::StringOutputStream stream(&bytes);
     google::protobuf::io::CodedOutputStream coded(&stream);
     coded.SetSerializationDeterministic(true);
-    message.SerializeToCodedStream(&coded);
+    // It fails only for a message above 2 GiB, which gRPC cannot have received.
+    [[maybe_unused]] const bool written = message.SerializeToCodedStream(&coded);
   }
   return bytes;
 }
