@@ -90,13 +90,13 @@ case $mode in
   peers)
     tests/setup.sh bench || echo "Going on with the peers that are installed." >&2
     command+=(--svg=build/release/bench.svg)
-    short+=(--systems=grpc,http2,redis) ;;
+    short+=("--systems=grpc,http2,redis") ;;
   tls)
     examples/certificates.sh "$TMPDIR/certificates" n1 n2 n3 --client=client >/dev/null
-    command+=(--certificates="$TMPDIR/certificates" --systems="${transport:-grpc}" --shapes=processes,one,threads,callbacks) ;;
+    command+=(--certificates="$TMPDIR/certificates" --systems="${transport:-grpc}" "--shapes=processes,one,threads,callbacks") ;;
   instructions)
     tests/setup.sh bench
-    command+=(--instructions --systems="${transport:-grpc}" --shapes=one,callbacks --seconds=30)
+    command+=(--instructions --systems="${transport:-grpc}" "--shapes=one,callbacks" --seconds=30)
     short=(--seconds=10) ;;
   takeover)
     targets=(tenure_takeover_program tenure_program)

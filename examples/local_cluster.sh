@@ -1,7 +1,7 @@
 #!/bin/bash
 # Three `tenure serve` processes on loopback, eight client processes that contend for one lock and count in
 # a file under it, and a leader that is killed with SIGKILL halfway. Ends with a report, and exits with 0
-# if the lock held. On a bare Debian 12 it first installs what is missing, and builds.
+# if the lock held. On Debian it first installs what is missing, and builds.
 #
 #   examples/local_cluster.sh [--seconds=S] [--without-lock] [--bin=DIR]
 #     --seconds=S       how long the clients count; 10 by default, at least 6

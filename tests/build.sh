@@ -1,11 +1,13 @@
 #!/bin/bash
 # Configures a preset and builds targets of it. Prints the progress, and the build's output if it fails.
 #
-#   tests/build.sh PRESET TARGET...
+#   tests/build.sh PRESET [-DNAME=VALUE...] TARGET...
 set -uo pipefail
 cd "$(dirname "$0")/.." || exit 1
 preset=${1:?a preset is missing}
 shift
+settings=()
+while [[ ${1:-} = -* ]]; do settings+=("$1"); shift; done
 [ $# -gt 0 ] || { echo "tests/build.sh: a target is missing" >&2; exit 64; }
 
 log=$(mktemp)
@@ -14,8 +16,8 @@ trap 'exit 130' INT
 trap 'exit 143' TERM
 
 # Without optimisation, Clang compiles Tenure faster than GCC.
-case $preset in trial|test) ! command -v clang++-14 >/dev/null || export CXX=${CXX:-clang++-14} ;; esac
-cmake --preset "$preset" >"$log" 2>&1 </dev/null || { cat "$log"; echo "Configuring failed"; exit 1; }
+if [ "$preset" = trial ] && command -v clang++ >/dev/null; then export CXX=${CXX:-clang++}; fi
+cmake --preset "$preset" "${settings[@]}" >"$log" 2>&1 </dev/null || { cat "$log"; echo "Configuring failed"; exit 1; }
 
 # Turns Ninja's "[17/63] Building ..." into progress: one updating line on a terminal, otherwise a line every 10 %.
 show_progress() {

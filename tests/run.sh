@@ -1,53 +1,44 @@
 #!/bin/bash
-# Builds Tenure and runs its tests. On a bare Debian 12 it first installs what is missing.
+# Builds Tenure and runs its tests. On Debian it first installs what is missing.
 #
-#   tests/run.sh [--preset NAME] [--area NAME...] [--all | --unit] [-- ctest arguments...]
+#   tests/run.sh [--preset NAME] [--slow | --all] [-DNAME=VALUE...] [TARGET...] [-- ctest arguments...]
 #     without options the main tests, in the unoptimised build of examples/local_cluster.sh
-#     --all           also the tests that are slow to run (label `*slow`) or to build (label `*apart`)
-#     --unit          only the tests labelled `unit`
-#     --area NAME     only the tests in tests/NAME (may be repeated)
-#     --preset NAME   test, release, quick, debug, asan or tsan. With one of the options above, the default is release
+#     --preset NAME   release: the optimised library and the program as they are installed, with all tests but the slow
+#                     ones. The other presets are quick, debug, asan and tsan
+#     --slow, --all   only the tests with the label `slow`, or those too
+#     -DNAME=VALUE    a setting for CMake
+#     TARGET          only the tests whose names begin with it, such as member_test
 #
+# If the variable CI is set, a test that lacks a program fails. Otherwise it is skipped.
 # The last line is "N passed, N failed, N skipped". The exit status is 0 if some tests passed and none failed.
 set -uo pipefail
 # These variables would affect ctest.
 unset CTEST_PARALLEL_LEVEL CTEST_OUTPUT_ON_FAILURE
 
 cd "$(dirname "$0")/.." || exit 1
-root=$PWD
 
-preset= kind=main areas=()
+# A program that is not built shows as one test of this name, without a label.
+preset=trial targets=(quick_tests) chosen=(-LE slow -E '_NOT_BUILT$') named=() settings=(-DTENURE_BUILD_TESTS=ON)
+hint=
+[ $# -gt 0 ] || hint='These were the main tests. `tests/run.sh --preset release` runs more, on the optimised library.'
 while [ $# -gt 0 ]; do
   case $1 in
     --preset) preset=${2:?--preset needs a name}; shift ;;
-    --all) kind=all ;;
-    --unit) kind=unit ;;
-    --area)
-      [ -e "tests/${2:?--area needs a name}/CMakeLists.txt" ] || { echo "tests/run.sh: tests/$2 has no tests" >&2; exit 64; }
-      areas+=("$2")
-      shift ;;
-    --help|-h) sed -n '2,11s/^# \{0,1\}//p' "$0"; exit 0 ;;
+    --slow) targets=(slow_tests) chosen=(-L slow) ;;
+    --all) targets=(quick_tests slow_tests) chosen=() ;;
+    -D*|-W*) settings+=("$1") ;;
+    --help|-h) sed -n '2,13s/^# \{0,1\}//p' "$0"; exit 0 ;;
     --) shift; break ;;
-    *) echo "tests/run.sh: unknown argument '$1'; put arguments for ctest after --, or see --help" >&2; exit 64 ;;
+    -*) echo "tests/run.sh: unknown option '$1'; put arguments for ctest after --, or see --help" >&2; exit 64 ;;
+    *) named+=("$1") ;;
   esac
   shift
 done
-
-[ "$kind" != main ] || [ ${#areas[@]} = 0 ] || kind=area
-# The number of parallel tests, chosen for two cores. Most tests mainly wait. Slow tests and sanitizer builds need more
-# processor time, so they get fewer jobs.
-jobs=12
-case $kind in
-  main) targets=(main_tests) chosen=(-LE '(slow|apart)$' -E '_NOT_BUILT$') preset=${preset:-test} jobs=8 ;;
-  area) chosen=(-LE 'slow$') ;;
-  all) targets=(all apart) chosen=() jobs=8 ;;
-  unit) targets=(unit_tests) chosen=(-L '^unit' -LE 'slow$') ;;
-esac
-preset=${preset:-release}
-if [ ${#areas[@]} -gt 0 ]; then
-  if [ "$kind" = unit ]; then targets=("${areas[@]/#/unit_}"); else targets=("${areas[@]/#/area_}"); fi
+if [ ${#named[@]} -gt 0 ]; then
+  targets=("${named[@]}") chosen+=(-R "^($(IFS='|'; echo "${named[*]}"))[.]")
+elif [ "$preset" = release ] && [ "${targets[0]}" = quick_tests ]; then
+  targets+=(all)  # also the examples that no test runs
 fi
-build=$root/build/${preset/#test/trial}
 
 junit=$(mktemp)
 # Every process that the tests start inherits this variable, so that leftover processes can be found and killed.
@@ -63,11 +54,9 @@ leftovers() {
 }
 build_pid= ctest_pid=
 clean_up() {
-  local pids
   [ -z "$build_pid" ] || kill -- "-$build_pid" 2>/dev/null
   [ -z "$ctest_pid" ] || kill "$ctest_pid" 2>/dev/null
-  pids=$(leftovers)
-  [ -z "$pids" ] || kill -KILL $pids 2>/dev/null
+  leftovers | xargs -r kill -KILL 2>/dev/null
   rm -f "$junit"
 }
 trap clean_up EXIT
@@ -80,14 +69,12 @@ fail() {  # for failures before any test ran
   exit 1
 }
 
-groups=()
-case $preset in quick|asan|tsan) groups=(ci) ;; esac
-tests/setup.sh ${groups[@]+"${groups[@]}"} || fail "set-up failed"
+if [ "$preset" = trial ]; then tests/setup.sh; else tests/setup.sh ci; fi || fail "set-up failed"
 
 # The build and ctest run in the background, so that this script handles signals at once. The build gets its own process
 # group, so that all its processes can be killed together.
 set -m
-tests/build.sh "$preset" "${targets[@]}" </dev/null &
+tests/build.sh "$preset" "${settings[@]}" "${targets[@]}" </dev/null &
 build_pid=$!
 set +m
 wait "$build_pid" || { build_pid=; fail "the build failed, so no test ran"; }
@@ -99,18 +86,11 @@ if [[ $preset = [at]san ]] && setarch "$(uname -m)" -R true 2>/dev/null; then
   launcher=(setarch "$(uname -m)" -R)
 fi
 
-tests=$build
-if [ ${#areas[@]} -gt 0 ]; then
-  mkdir -p "$tests/chosen"
-  printf 'subdirs("../tests/%s")\n' "${areas[@]}" >"$tests/chosen/CTestTestfile.cmake"
-  tests=$tests/chosen
-fi
-
-: >"$junit"
-[[ $preset = [at]san ]] && jobs=4
-env "$mark" ${launcher[@]+"${launcher[@]}"} ctest --test-dir "$tests" \
-  --parallel "${TENURE_TEST_JOBS:-$jobs}" --timeout 120 --output-on-failure --progress \
-  --no-tests=error --output-junit "$junit" --test-output-size-passed 1000000 ${chosen[@]+"${chosen[@]}"} "$@" </dev/null &
+# The number of parallel tests, chosen for two cores. Most tests mainly wait, but less so with a sanitizer.
+if [[ $preset = [at]san ]]; then jobs=4; else jobs=8; fi
+env "$mark" "${launcher[@]}" ctest --test-dir "build/$preset" \
+  --parallel "${TENURE_TEST_JOBS:-$jobs}" --output-on-failure --progress \
+  --no-tests=error --output-junit "$junit" --test-output-size-passed 1000000 "${chosen[@]}" "$@" </dev/null &
 ctest_pid=$!
 wait "$ctest_pid"
 status=$?
@@ -132,20 +112,10 @@ if [ -n "$left" ]; then
   ps -o pid,ppid,stat,args -p "$(echo "$left" | paste -sd,)"
   failed=$((failed + 1))
 fi
-# Some areas have no unit tests, or none with threads.
-if [ "$kind" = unit ] && [ ${#areas[@]} -gt 0 ] &&
-    ctest --test-dir "$tests" -N "${chosen[@]}" 2>&1 | grep -x 'Total Tests: 0' >/dev/null; then
-  echo "These areas have no such tests: ${areas[*]}"
-  exit 0
-fi
 if [ $((passed + failed + skipped)) = 0 ] || { [ "$status" != 0 ] && [ "$failed" = 0 ]; }; then
   echo "tests/run.sh: ctest ended with status $status and reported no failing test"
   failed=$((failed + 1))
 fi
-if [ "$kind" = main ]; then
-  [ "$preset" != test ] || also=" all tests of etcd, the optimised library,"
-  echo "Left out: the slow cases,${also:-} and these test programs: $(cat "$build/tests/apart.txt")." \
-    "\`tests/run.sh --all\` runs them." | fold -s -w 120
-fi
+[ -z "$hint" ] || echo "$hint"
 echo "$passed passed, $failed failed, $skipped skipped"
 [ "$failed" = 0 ] && [ "$passed" -gt 0 ]

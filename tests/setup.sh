@@ -1,5 +1,5 @@
 #!/bin/sh
-# Installs the packages that a bare Debian 12 needs to build and run Tenure. If none is missing, it prints nothing and
+# Installs the packages that a bare Debian 12 or 13 needs to build and run Tenure. If none is missing, it prints nothing and
 # does not use the network.
 #
 #   tests/setup.sh [GROUP...]     installs the basic packages, and those of these groups:
@@ -8,21 +8,17 @@
 #             Prometheus, for the tests of the metrics; Chromium and Python, for the test of the status page;
 #             Redis, for the test of the event consumer; etcd, for the tests of the backend over it;
 #             Python's tools, gunicorn, Go, libc++ and BoringSSL, for the tests of the C library; Spin, for the models
-#     tools   Kubernetes' servers, Conan and a current Abseil, which Debian lacks. They come from conda-forge, into build/tools,
-#             if micromamba is installed. Without them, their tests are skipped. Also the etcd of Debian's suite forky,
-#             which is only unpacked there. Without it, its tests use the installed etcd
+#     tools   Kubernetes' servers, Conan, actionlint and a current Abseil, which Debian lacks. micromamba installs them from
+#             conda-forge into build/tools. Also the etcd of Debian's suite forky, which is only unpacked there
 #     site    MkDocs and Doxygen, which build the site of the manual. `ci` includes it
 #     bench   Redis, etcd and ZooKeeper, which the benchmarks measure against
 #   tests/setup.sh --trial        installs only what examples/local_cluster.sh needs
 set -eu
 
-packages="cmake ninja-build pkg-config mold libabsl-dev libssl-dev libprotobuf-dev protobuf-compiler libgrpc++-dev
+packages="clang cmake ninja-build pkg-config mold libabsl-dev libssl-dev libprotobuf-dev protobuf-compiler libgrpc++-dev
   protobuf-compiler-grpc libcli11-dev nlohmann-json3-dev libnghttp2-dev libsqlite3-dev libevent-dev prometheus-cpp-dev"
-if grep -qsx VERSION_CODENAME=bookworm /etc/os-release; then
-  packages="$packages clang-14" clang_tidy=clang-tidy-22
-else
-  packages="$packages g++" clang_tidy=clang-tidy
-fi
+clang_tidy=clang-tidy
+! grep -qsx VERSION_CODENAME=bookworm /etc/os-release || clang_tidy=clang-tidy-22
 if [ "$*" != --trial ]; then
   packages="$packages g++ git ccache patch procps openssl sqlite3
     libasio-dev libgtest-dev libgmock-dev libbenchmark-dev libhiredis-dev libsystemd-dev libcurl4-openssl-dev"
@@ -33,10 +29,10 @@ site="mkdocs mkdocs-material python3-pymdownx python3-pygments doxygen"
 tools=
 for group in "$@"; do
   case $group in
-    ci) packages="$packages clang clang-format clang-tools $clang_tidy lld util-linux valgrind postgresql libpq-dev haproxy nginx
+    ci) packages="$packages clang-format libclang-rt-dev $clang_tidy lld util-linux valgrind postgresql libpq-dev haproxy nginx
       mandoc zsh fish bash-completion systemd iproute2 tzdata prometheus curl chromium python3 redis-server
       etcd-server etcd-client meson flake8 mypy python3-pip python3-setuptools python3-wheel python3-venv gunicorn golang-go
-      python3-gevent libc++-dev libc++abi-dev android-libboringssl-dev jq spin $site" ;;
+      python3-gevent libc++-dev libc++abi-dev android-libboringssl-dev jq spin shellcheck mmdebstrap $site" ;;
     site) packages="$packages $site" ;;
     tools) tools=$(cd "$(dirname "$0")/.." && pwd)/build/tools ;;
     bench) packages="$packages redis-server etcd-server zookeeper libzookeeper-mt-dev valgrind" ;;
@@ -44,17 +40,17 @@ for group in "$@"; do
   esac
 done
 
-if [ -n "$tools" ] && [ ! -x "$tools/bin/kube-apiserver" ]; then
-  micromamba create -y -q -p "$tools" -c conda-forge kubernetes-server kubernetes-client etcd conan >/dev/null 2>&1 ||
-    echo "tests/setup.sh: micromamba is missing or has failed, so tests that need Kubernetes or Conan are skipped" >&2
-fi
-if [ -n "$tools" ] && [ ! -e "$tools/abseil/include/absl" ]; then
-  micromamba create -y -q -p "$tools/abseil" -c conda-forge libabseil >/dev/null 2>&1 ||
-    echo "tests/setup.sh: micromamba is missing or has failed, so no test has a second Abseil" >&2
+from_conda_forge() {  # DIRECTORY PACKAGE...
+  command -v micromamba >/dev/null || { echo "tests/setup.sh: install micromamba, which the group \`tools\` needs" >&2; exit 69; }
+  micromamba create -y -q -c conda-forge -p "$@" >/dev/null
+}
+if [ -n "$tools" ]; then
+  [ -x "$tools/bin/actionlint" ] || from_conda_forge "$tools" kubernetes-server kubernetes-client etcd conan actionlint
+  [ -e "$tools/abseil/include/absl" ] || from_conda_forge "$tools/abseil" libabseil
 fi
 
 if ! command -v dpkg-query >/dev/null 2>&1; then
-  echo "tests/setup.sh: this is not Debian; assuming that these packages are installed:" $packages >&2
+  echo "tests/setup.sh: this is not Debian; assuming that these packages are installed: $packages" >&2
   exit 0
 fi
 
@@ -63,7 +59,6 @@ unpack_newest_etcd() (
   scratch=$(mktemp -d)
   trap 'rm -rf "$scratch"' EXIT
   cd "$scratch" && mkdir -p lists/partial || exit
-  # shellcheck disable=SC2016  # apt's own syntax
   mirror=$(apt-get indextargets --no-release-info --format '$(REPO_URI)' | grep -m 1 '/debian/$') || exit
   echo "deb [signed-by=/usr/share/keyrings/debian-archive-keyring.gpg] $mirror forky main" >sources.list
   for step in update "download etcd-server"; do
@@ -74,8 +69,7 @@ unpack_newest_etcd() (
   dpkg -x etcd-server_*.deb unpacked && unpacked/usr/bin/etcd --version && mkdir -p "$tools" && mv unpacked "$tools/etcd"
 )
 if [ -n "$tools" ] && [ ! -x "$tools/etcd/usr/bin/etcd" ]; then
-  unpack_newest_etcd >/dev/null 2>&1 </dev/null ||
-    echo "tests/setup.sh: could not get a newer etcd, so all tests of etcd use the installed one" >&2
+  unpack_newest_etcd >/dev/null </dev/null || { echo "tests/setup.sh: could not get a newer etcd" >&2; exit 69; }
 fi
 
 # Lists all installed packages with one query. Provided names count too: on newer Debians, pkgconf provides pkg-config.

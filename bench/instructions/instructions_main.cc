@@ -166,6 +166,8 @@ const std::map<std::string, std::function<void(int, const Background&)>>& Cases(
       *new std::map<std::string, std::function<void(int, const Background&)>>{
           {"codec", [](int cycles, const Background&) { Codec(cycles); }},
           {"machine", [](int cycles, const Background&) { StateMachine(cycles); }},
+          {"crowd100", [](int cycles, const Background&) { Crowd(cycles, 100); }},
+          {"crowd10000", [](int cycles, const Background&) { Crowd(cycles, 10'000); }},
           {"core", [](int cycles, const Background&) { Consensus(cycles); }},
           {"client", [](int cycles, const Background&) { Client(cycles); }},
           {"cluster",

@@ -62,6 +62,39 @@ class ThreeCores {
   std::deque<std::pair<std::size_t, raft::Event>> events_;
 };
 
+// A state machine, and one session that acknowledges each reply and each event.
+class OneSession {
+ public:
+  OneSession() {
+    Require(machine_.Start({}, 0));
+    command_.session =
+        std::get<SessionOpened>(Apply(OpenSession{.ttl_ns = 10'000'000'000})).session;
+  }
+
+  // Applies `operation` in a log entry of its own.
+  decltype(Reply::result) Apply(Operation operation) {
+    command_.operation = std::move(operation);
+    machine_.BeginEntry(0);
+    Reply reply = machine_.Run(command_);
+    for (const SessionEvent& event : machine_.EndEntry()) {
+      command_.events_seen_through = event.revision;
+      if (const auto* granted = std::get_if<LockGrantedEvent>(&event.body))
+        granted_ = granted->token;
+    }
+    if (reply.code != ReplyCode::kOk) Require(absl::InternalError(reply.message));
+    command_.acknowledged_through = command_.sequence++;
+    return reply.result;
+  }
+  machine::Machine& machine() { return machine_; }
+  Sequence last_sequence() const { return command_.acknowledged_through; }
+  Revision last_granted_wait() const { return granted_; }
+
+ private:
+  machine::Machine machine_;
+  Command command_{.key = {.low = 1}};
+  Revision granted_ = 0;
+};
+
 }  // namespace
 
 void Require(const absl::Status& status) {
@@ -92,22 +125,42 @@ void Codec(int cycles) {
 }
 
 void StateMachine(int cycles) {
-  machine::Machine machine;
-  Require(machine.Start({}, 0));
-  Command command{.key = {.low = 1}};
-  const auto apply = [&](Operation operation) {
-    command.operation = std::move(operation);
-    machine.BeginEntry(0);
-    Reply reply = machine.Run(command);
-    machine.EndEntry();
-    if (reply.code != ReplyCode::kOk) Require(absl::InternalError(reply.message));
-    command.acknowledged_through = command.sequence++;
-    return reply.result;
-  };
-  command.session = std::get<SessionOpened>(apply(OpenSession{.ttl_ns = 10'000'000'000})).session;
+  OneSession session;
   for (int i = 0; i < cycles; ++i) {
-    const auto granted = std::get<LockGranted>(apply(AcquireLock{.name = "tenants/7/invoices"}));
-    apply(ReleaseLock{"tenants/7/invoices", granted.token});
+    const auto granted =
+        std::get<LockGranted>(session.Apply(AcquireLock{.name = "tenants/7/invoices"}));
+    session.Apply(ReleaseLock{"tenants/7/invoices", granted.token});
+  }
+}
+
+void Crowd(int cycles, int size) {
+  OneSession session;
+  const Operation waits[] = {AcquireLock{"x", kWaitForever},
+                             AcquireAll{{{"y"}, {"z"}}, kWaitForever}};
+  Revision of_one = std::get<LockGranted>(session.Apply(waits[0])).token;
+  Revision of_set = std::get<LockGranted>(session.Apply(waits[1])).token;
+  Command other{.operation = OpenSession{.ttl_ns = 10'000'000'000}};
+  Reply opened;
+  for (int i = 0; i < size; ++i) {
+    for (const Operation& wait : waits) session.Apply(wait);
+    session.Apply(AcquireLock{"held/" + std::to_string(i)});
+    ++other.key.high;
+    opened = session.machine().Apply(0, {other}).replies.at(0);
+  }
+  other.session = std::get<SessionOpened>(opened.result).session;
+  other.operation = RenewSession{1};
+  for (int i = 0; i < cycles; ++i) {
+    for (const Operation& wait : waits) {
+      session.Apply(wait);
+      session.Apply(CancelWait{session.last_sequence()});
+      session.Apply(wait);
+    }
+    session.Apply(ReleaseLock{"x", of_one});
+    of_one = session.last_granted_wait();
+    for (const char* name : {"y", "z"}) session.Apply(ReleaseLock{name, of_set});
+    of_set = session.last_granted_wait();
+    session.machine().Apply(0, {other});
+    session.machine().Query(ListLocks{"held/5", 10});
   }
 }
 

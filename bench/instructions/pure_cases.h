@@ -14,6 +14,9 @@ void Require(const absl::Status& status);
 void Codec(int cycles);
 // Applies an acquire and a release to the state machine, each in a log entry of its own.
 void StateMachine(int cycles);
+// Beside `size` sessions, held locks and waiters: cancels a wait, passes a lock on, does the same
+// with a set of two locks, renews a session, and lists ten locks.
+void Crowd(int cycles, int size);
 // Commits two entries among three consensus cores.
 void Consensus(int cycles);
 

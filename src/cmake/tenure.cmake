@@ -8,18 +8,6 @@
 #       Defines the macro TENURE_WITH_<PART> in the target's sources, for each of these parts that is built.
 #   tenure_program(<name> [SOURCES ...] [DEPS ...] [INSTALL])
 #       An executable, bin/<name> in the build tree, as target <name>_program.
-#   tenure_test(<name> [SOURCES ...] [DEPS ...] [LABEL <label>] [TIMEOUT <seconds>] [RUN_SERIAL] [OPTIMISED]
-#               [USES_TREE] [APART] [SHARDS <n>] [SLOW <case> ...] [PLAIN <case> ...])
-#       A GoogleTest binary. Each of its cases is registered with ctest.
-#       LABEL       `unit` (the default) or `process`.
-#       OPTIMISED   The test measures time. It is compiled like the library, and left out of sanitizer builds.
-#       USES_TREE   Defines TENURE_SOURCE_DIR and TENURE_BIN_DIR, to read files or start programs. Other tests lack
-#                   these paths, so that ccache can share their objects between clones.
-#       APART       The binary is not among the main tests (label `unit_apart` or `process_apart`).
-#                   `tests/run.sh --all` builds and runs it.
-#       SHARDS      Registers n processes that share the cases. Many cases take less time than starting a process.
-#       SLOW        GoogleTest patterns of cases that only `tests/run.sh --all` runs (label `<label>_slow`).
-#       PLAIN       Patterns of cases that count as SLOW only with a sanitizer, or with a library that is not optimised.
 #   tenure_parts()
 #       Called once, after all layers. Defines the installed libraries and their install rules.
 #
@@ -92,10 +80,10 @@ function(tenure_define_parts target)
   endforeach()
 endfunction()
 
-# For the code of the `tenure` program. TENURE_TEST_OPTIONS overrides the preset's flags.
+# For the code of the `tenure` program. It has the library's options, so that tests run the program as it is installed.
 function(tenure_program_code target)
   set_target_properties(${target} PROPERTIES CXX_EXTENSIONS OFF)
-  target_compile_options(${target} PRIVATE ${TENURE_TEST_OPTIONS})
+  target_compile_options(${target} PRIVATE ${TENURE_LIBRARY_OPTIONS} $<$<BOOL:${TENURE_SANITIZE}>:-O0>)
   tenure_use_precompiled(${target})
 endfunction()
 
@@ -109,10 +97,11 @@ if(TENURE_TEST_COMPILER AND CMAKE_CXX_COMPILER_ID STREQUAL "GNU" AND NOT TENURE_
   endif()
 endif()
 
-# For code that is not installed, such as tests and tools. It also gets TENURE_TEST_COMPILER.
+# For code that is not installed, such as tests and tools. It gets TENURE_TEST_OPTIONS and TENURE_TEST_COMPILER.
 function(tenure_test_code target)
-  tenure_program_code(${target})
-  set_target_properties(${target} PROPERTIES TENURE_TEST_CODE ON)
+  set_target_properties(${target} PROPERTIES CXX_EXTENSIONS OFF TENURE_TEST_CODE ON)
+  target_compile_options(${target} PRIVATE ${TENURE_TEST_OPTIONS})
+  tenure_use_precompiled(${target})
   if(tenure_test_launcher)
     set_target_properties(${target} PROPERTIES CXX_COMPILER_LAUNCHER "${tenure_test_launcher}")
   endif()
@@ -414,85 +403,4 @@ function(tenure_program name)
   if(PROGRAM_INSTALL AND TENURE_INSTALL)
     install(TARGETS ${target} RUNTIME DESTINATION ${CMAKE_INSTALL_BINDIR} COMPONENT program)
   endif()
-endfunction()
-
-function(tenure_test name)
-  cmake_parse_arguments(PARSE_ARGV 1 TEST "RUN_SERIAL;OPTIMISED;USES_TREE;APART" "TIMEOUT;LABEL;SHARDS"
-    "SOURCES;DEPS;SLOW;PLAIN")
-  if(NOT TENURE_BUILD_TESTS OR (TEST_OPTIMISED AND TENURE_SANITIZE))
-    return()
-  endif()
-  if(NOT TEST_LABEL)
-    set(TEST_LABEL unit)
-  endif()
-  if(TENURE_SANITIZE STREQUAL "thread" AND TENURE_TESTS_WITHOUT_THREADS)
-    set(TEST_LABEL no_threads)
-  endif()
-  if(NOT TEST_TIMEOUT)
-    set(TEST_TIMEOUT 60)
-  endif()
-  if(TENURE_SANITIZE)
-    math(EXPR TEST_TIMEOUT "${TEST_TIMEOUT} * 4")
-  endif()
-  if(TENURE_SANITIZE OR "-O0" IN_LIST TENURE_LIBRARY_OPTIONS)
-    list(APPEND TEST_SLOW ${TEST_PLAIN})
-  endif()
-  set(kind TEST)
-  if(TEST_OPTIMISED)
-    set(kind)
-  endif()
-  _tenure_executable(${name} ${kind} SOURCES ${TEST_SOURCES} DEPS ${TEST_DEPS} GTest::gmock_main)
-  if(TEST_USES_TREE)
-    target_compile_definitions(${name} PRIVATE
-      TENURE_SOURCE_DIR="${PROJECT_SOURCE_DIR}" TENURE_BIN_DIR="${PROJECT_BINARY_DIR}/bin")
-  endif()
-  cmake_path(GET CMAKE_CURRENT_SOURCE_DIR FILENAME area)
-  add_dependencies(area_${area} ${name})
-  if(TEST_LABEL STREQUAL "unit")
-    add_dependencies(unit_${area} ${name})
-  endif()
-  if(TEST_APART)
-    set_target_properties(${name} PROPERTIES EXCLUDE_FROM_ALL ON)
-    add_dependencies(apart ${name})
-    string(APPEND TEST_LABEL _apart)
-    set_property(GLOBAL APPEND PROPERTY TENURE_TESTS_APART ${name})
-  else()
-    add_dependencies(main_tests ${name})
-  endif()
-  if(TEST_RUN_SERIAL)
-    set(serial RUN_SERIAL ON)
-  elseif(TEST_LABEL MATCHES "^process")
-    # These tests start several processes and depend on timing. PROCESSORS limits them to two at once, beside two other
-    # tests. COST starts them first: at the end, two of them would leave half the machine idle.
-    set(serial PROCESSORS 3 COST 40)
-  endif()
-  list(JOIN TEST_SLOW ":" slow)
-  if(TEST_SHARDS)
-    _tenure_shards(${name} "-${slow}" ${TEST_LABEL})
-  else()
-    _tenure_cases(${name} "-${slow}" ${TEST_LABEL})
-  endif()
-  if(TEST_SLOW)
-    _tenure_cases(${name} "${slow}" ${TEST_LABEL}_slow)
-  endif()
-endfunction()
-
-# Registers the cases that match `filter` with ctest. Reads `serial` and TEST_TIMEOUT from the caller's scope.
-function(_tenure_cases name filter label)
-  # The prefix keeps ctest's names unique: two binaries may have cases with the same name.
-  gtest_discover_tests(${name} TEST_PREFIX ${name}. TEST_FILTER "${filter}"
-    DISCOVERY_MODE PRE_TEST DISCOVERY_TIMEOUT 60 WORKING_DIRECTORY ${PROJECT_SOURCE_DIR}
-    PROPERTIES LABELS ${label} TIMEOUT ${TEST_TIMEOUT} ${serial})
-endfunction()
-
-# Registers the cases that match `filter` as TEST_SHARDS tests, each a process that runs a share of them.
-function(_tenure_shards name filter label)
-  math(EXPR last "${TEST_SHARDS} - 1")
-  foreach(shard RANGE ${last})
-    add_test(NAME ${name}.${shard} COMMAND ${name} --gtest_filter=${filter}
-      WORKING_DIRECTORY ${PROJECT_SOURCE_DIR})
-    set_tests_properties(${name}.${shard} PROPERTIES LABELS ${label} TIMEOUT ${TEST_TIMEOUT}
-      COST 30  # ctest starts these long tests early
-      ENVIRONMENT "GTEST_TOTAL_SHARDS=${TEST_SHARDS};GTEST_SHARD_INDEX=${shard}")
-  endforeach()
 endfunction()

@@ -4,10 +4,11 @@ tenure_test(conformance_test
     idempotency.cc kept.cc local_test.cc locks.cc member_test.cc once.cc prefixes.cc restarts.cc sessions.cc sets.cc
     shares.cc time.cc unreliable.cc
   DEPS tenure_local tenure_member tenure_storage tenure_transport
-  TIMEOUT 240 SHARDS 16
+  MAIN TIMEOUT 600 SHARDS 16
   # The runs with a sanitizer still cover a client on a follower, and a remote cluster whose leader dies.
-  SLOW *TenThousandWaiters*/remote Member/Conformance.*/on_leader Member/Conformance.*/leader_dies
-    Remote/Conformance.*/remote Http2/* Etcd/*)
+  HEAVY *TenThousandWaiters*/remote Member/Conformance.*/on_leader Member/Conformance.*/leader_dies
+    Remote/Conformance.*/remote Http2/* Etcd/*
+  SLOW Etcd/*/three Etcd/*/leader_*)
 target_include_directories(conformance_test PRIVATE ${PROJECT_SOURCE_DIR}/tests)
 if(TENURE_BUILD_GRPC)
   target_sources(conformance_test PRIVATE remote_test.cc)

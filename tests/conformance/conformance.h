@@ -33,6 +33,7 @@
 
 #include "tenure/coordinator.h"
 #include "tests/support/awaited.h"
+#include "tests/support/missing.h"
 
 namespace tenure::conformance {
 
@@ -143,7 +144,7 @@ class Conformance : public testing::TestWithParam<BackendCase> {
   explicit Conformance(Elections elections = Elections::kQuick) : elections_(elections) {}
 
   void SetUp() override {
-    if (!GetParam().missing.empty()) GTEST_SKIP() << GetParam().missing;
+    if (!GetParam().missing.empty()) SKIP_OUTSIDE_CI(GetParam().missing);
     fixture_ = GetParam().make(elections_);
     one_ = fixture_->Connect();
     two_ = fixture_->Connect();

@@ -1,5 +1,6 @@
 // The backend over etcd, on real etcd processes.
 #include <fstream>
+#include <map>
 #include <memory>
 #include <string>
 #include <utility>
@@ -13,18 +14,29 @@
 namespace tenure::conformance {
 namespace {
 
+// Starting etcd takes longer than most tests. So a test leaves its cluster to the next one, unless
+// it has killed a member. Each test has a prefix of its own.
+class SpareEtcds final : public ::testing::Environment {
+ public:
+  void TearDown() override { by_options.clear(); }
+
+  std::map<std::pair<int, Elections>, std::unique_ptr<etcd::EtcdCluster>> by_options;
+  int prefixes = 0;
+};
+SpareEtcds* const spare_etcds =
+    static_cast<SpareEtcds*>(::testing::AddGlobalTestEnvironment(new SpareEtcds));
+
 class EtcdFixture : public BackendFixture {
  public:
-  // A lone member cannot lose an election, and etcd grants a TTL of 1 s only with a short timeout.
-  EtcdFixture(int members, Elections elections, bool newest = false)
-      : cluster_({.members = members,
-                  .election_timeout = absl::Milliseconds(members == 1                    ? 100
-                                                         : elections == Elections::kSlow ? 1300
-                                                                                         : 400),
-                  .newest = newest}) {}
+  EtcdFixture(int members, Elections elections)
+      : spare_(spare_etcds->by_options[{members, elections}]),
+        cluster_(SpareOrNew(members, elections)) {}
+  ~EtcdFixture() override {
+    if (!cluster_.AllServe() || ::testing::Test::HasFailure()) spare_.reset();
+  }
 
   Coordinator Connect(CoordinatorOptions options) override {
-    return Open(cluster_.Uri(), std::move(options)).value();
+    return Open(cluster_.Uri(prefix_), std::move(options)).value();
   }
   void KillLeader() override { cluster_.Kill(cluster_.Leader()); }
   // A paused leader is worse than one that is cut off: it wakes up with its old deadlines.
@@ -45,20 +57,35 @@ class EtcdFixture : public BackendFixture {
   int ThreadSlack() const override { return 4; }
   bool IsSlow() const override { return true; }
 
+ private:
+  etcd::EtcdCluster& SpareOrNew(int members, Elections elections) {
+    if (spare_ != nullptr) return *spare_;
+    const bool alone = members == 1;
+    // A lone member cannot lose an election, and etcd grants a TTL of 1 s only with a short
+    // timeout.
+    const int timeout_ms = alone ? 100 : elections == Elections::kSlow ? 1300 : 400;
+    spare_ = std::make_unique<etcd::EtcdCluster>(etcd::EtcdOptions{
+        .members = members, .election_timeout = absl::Milliseconds(timeout_ms), .newest = alone});
+    if (alone) spare_->AddUsers();
+    return *spare_;
+  }
+
+  std::unique_ptr<etcd::EtcdCluster>& spare_;
+
  protected:
-  etcd::EtcdCluster cluster_;
+  etcd::EtcdCluster& cluster_;
+  const std::string prefix_ = "app/" + std::to_string(++spare_etcds->prefixes);
 };
 
 // One member of the newest etcd, and a user who has only a role for the prefix.
 class RoleFixture final : public EtcdFixture {
  public:
-  explicit RoleFixture(Elections elections) : EtcdFixture(1, elections, /*newest=*/true) {
+  explicit RoleFixture(Elections elections) : EtcdFixture(1, elections) {
     std::ofstream(directory_ / "password") << "secret";
-    cluster_.AddUsers();
   }
 
   Coordinator Connect(CoordinatorOptions options) override {
-    return Open(cluster_.Uri("app?user=alice&password_file=" + directory_ / "password"),
+    return Open(cluster_.Uri(prefix_ + "?user=alice&password_file=" + directory_ / "password"),
                 std::move(options))
         .value();
   }

@@ -8,8 +8,8 @@ target_compile_definitions(etcd_harness PRIVATE TENURE_NEWEST_ETCD_DIR="${PROJEC
 tenure_test_code(etcd_harness)
 
 set(certificates ${PROJECT_SOURCE_DIR}/tests/support/certificates.cc)
-tenure_test(etcd_connect_test SOURCES connect_test.cc ${certificates} DEPS tenure::all OpenSSL::Crypto APART)
+tenure_add_to_test(api_test SOURCES connect_test.cc ${certificates} DEPS OpenSSL::Crypto)
 tenure_test(etcd_process_test
   SOURCES access_test.cc etcd_fixture.cc etcdctl_elect_test.cc etcdctl_lock_test.cc failover_test.cc lacks_test.cc
     program_test.cc released_test.cc restore_test.cc space_test.cc ${certificates}
-  DEPS etcd_harness tenure::all tenure_backend_contract OpenSSL::Crypto LABEL process TIMEOUT 120 APART)
+  DEPS etcd_harness tenure::all tenure_backend_contract OpenSSL::Crypto PROCESS)

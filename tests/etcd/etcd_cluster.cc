@@ -4,6 +4,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <cstdlib>
 #include <filesystem>
 #include <utility>
@@ -104,6 +105,11 @@ void EtcdCluster::AddUsers() {
 void EtcdCluster::SetServes(int i, bool serves) {
   const std::lock_guard<std::mutex> lock(mutex_);
   serves_[i] = serves;
+}
+
+bool EtcdCluster::AllServe() const {
+  const std::lock_guard<std::mutex> lock(mutex_);
+  return std::find(serves_.begin(), serves_.end(), false) == serves_.end();
 }
 
 void EtcdCluster::Kill(int i) {

@@ -8,6 +8,7 @@
 
 #include "absl/time/time.h"
 #include "gtest/gtest.h"
+#include "tests/support/missing.h"
 #include "tests/support/process.h"
 #include "tests/support/reserved_ports.h"
 #include "tests/support/scratch_directory.h"
@@ -17,7 +18,7 @@ namespace tenure::etcd {
 // Skips the test if etcd is missing. Put it at the start of the test.
 #define NEEDS_ETCD()                               \
   if (!::tenure::etcd::EtcdCluster::IsInstalled()) \
-  GTEST_SKIP() << "etcd is missing: install etcd-server and etcd-client"
+  SKIP_OUTSIDE_CI("etcd is missing: install etcd-server and etcd-client")
 
 struct EtcdOptions {
   int members = 3;
@@ -51,6 +52,8 @@ class EtcdCluster {
 
   // Waits until a member that was neither killed nor paused leads, and serves reads.
   int Leader();
+  // True if no member is killed or paused.
+  bool AllServe() const;
   void Kill(int i);
   void Pause(int i);
   void Resume(int i);

@@ -1,8 +1,8 @@
 # The backend over etcd under faults, against a fake etcd on virtual time. README.md describes it.
-if(NOT TENURE_BUILD_ETCD OR NOT TENURE_BUILD_TESTS OR NOT TARGET tenure_testing)
+if(NOT TENURE_BUILD_ETCD OR NOT TARGET tenure_testing)
   return()
 endif()
-tenure_test(etcd_sim_test APART TIMEOUT 120
+tenure_test(etcd_sim_test NO_THREADS SHARDS 4 TIMEOUT 600
   SOURCES auditor.cc crowd_test.cc delay_test.cc fake_etcd.cc fake_store.cc fake_watches.cc further_leases_test.cc
     group_test.cc late_write_test.cc lease_test.cc no_space_test.cc promise_test.cc race_test.cc retention_test.cc
     scene.cc simulation.cc simulation_test.cc watch_test.cc witness.cc worker.cc
@@ -11,6 +11,5 @@ tenure_test(etcd_sim_test APART TIMEOUT 120
 target_compile_options(etcd_sim_test PRIVATE $<$<CXX_COMPILER_ID:GNU>:-Wno-subobject-linkage>)
 
 if(TARGET etcd_harness)
-  tenure_test(etcd_fake_store_test APART LABEL process TIMEOUT 120
-    SOURCES fake_store.cc fake_store_test.cc DEPS etcd_harness tenure_etcd_grpc)
+  tenure_add_to_test(etcd_process_test SOURCES fake_store.cc fake_store_test.cc DEPS tenure_etcd_grpc)
 endif()

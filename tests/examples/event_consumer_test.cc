@@ -20,6 +20,7 @@
 #include "tenure/work_group.h"
 #include "tests/manual/page.h"
 #include "tests/process/cluster.h"
+#include "tests/support/missing.h"
 #include "tests/support/watch.h"
 
 namespace tenure::process {
@@ -108,7 +109,7 @@ class EventConsumerTest : public ProcessTest {
  protected:
   void SetUp() override {
     if (Process({"/bin/sh", "-c", "command -v redis-server"}).Wait().status != 0)
-      GTEST_SKIP() << "redis-server is not installed; run tests/setup.sh ci";
+      SKIP_OUTSIDE_CI("redis-server is not installed; run tests/setup.sh ci");
     int tries = 0;
     do {
       port_ = absl::StrCat(FreePorts(1)[0]);

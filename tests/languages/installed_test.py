@@ -120,7 +120,7 @@ class Installed(unittest.TestCase):
         return process
 
     def test_all_languages_count_exactly(self):
-        own_libraries = OWN_ABSEIL.exists() and os.path.exists('/usr/include/android/openssl')
+        own_libraries = 'CI' in os.environ or (OWN_ABSEIL.exists() and os.path.exists('/usr/include/android/openssl'))
         if not own_libraries:
             print('skipped: C++17 beside its own Abseil and BoringSSL, which `tests/setup.sh ci tools` installs')
         run(f'cmake -S "{ROOT}/tests/languages/counters" -B counters -G Ninja -DOWN_LIBRARIES={own_libraries} '
@@ -166,7 +166,7 @@ class Installed(unittest.TestCase):
         self.assertEqual(len(blocks), 9)
         in_c, in_cxx = commands_of('c').splitlines()
         compilers = {'c': [in_c], 'cpp': [in_cxx], 'python': [None]}
-        if os.path.exists('/usr/include/c++/v1/string'):
+        if 'CI' in os.environ or os.path.exists('/usr/include/c++/v1/string'):
             compilers['cpp'].append(in_cxx.replace('c++', 'clang++ -stdlib=libc++ -fno-exceptions', 1))
         else:
             print('skipped: libc++ is not installed')
@@ -187,12 +187,12 @@ class Installed(unittest.TestCase):
                     if 'printing' in code or 'held to the end' in code:
                         self.assertRegex(output, r'printing with token \d+|held to the end')
 
-    @unittest.skipUnless(shutil.which('go'), 'Go is not installed')
+    @unittest.skipUnless('CI' in os.environ or shutil.which('go'), 'Go is not installed')
     def test_go(self):
         self.assertRegex(run(f'go run "{ROOT}/examples/go/main.go" "{self.cluster.uri}"',
                              env={**os.environ, 'GOCACHE': f'{scratch}/go'}), r'^printing with token \d+\n$')
 
-    @unittest.skipUnless(shutil.which('gunicorn'), 'gunicorn is not installed')
+    @unittest.skipUnless('CI' in os.environ or shutil.which('gunicorn'), 'gunicorn is not installed')
     def test_web_handler_charges_once_through_a_killed_worker(self):
         """The first worker that writes dies at once. The parent has used its coordinator before it forks."""
         pathlib.Path('dying.py').write_text('''if True:

@@ -1,2 +1,1 @@
-tenure_test(loop_test APART SOURCES loop_test.cc timer_queue_test.cc
-  DEPS tenure_loop tenure_testing)
+tenure_add_to_test(parts_test SOURCES loop_test.cc timer_queue_test.cc DEPS tenure_loop tenure_testing)

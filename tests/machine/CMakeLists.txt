@@ -5,18 +5,14 @@ tenure_test(machine_test
     model_test.cc operations_test.cc quotas_test.cc rules_test.cc sessions_test.cc sets_test.cc shares_test.cc
     limits_test.cc snapshot_test.cc wire_test.cc
     history_test.cc key_expiry_test.cc key_room_test.cc packed_keys_test.cc packed_snapshots_test.cc
-    list_holders_test.cc prefixes_test.cc
+    list_holders_test.cc prefixes_test.cc cost_test.cc
   DEPS tenure_machine tenure_schema
-  TIMEOUT 240 SHARDS 4 SLOW MoreSeeds/*
+  MAIN NO_THREADS TIMEOUT 300 SHARDS 4
   # These cases only add more random logs, or larger states, of the kind that other cases cover.
-  PLAIN Seeds/*/1 Seeds/*/2 RulesTest.RandomLogsMatchRecordedHashes SnapshotCoverageTest.*
+  HEAVY MoreSeeds/* CostTest.* Seeds/*/1 Seeds/*/2 RulesTest.RandomLogsMatchRecordedHashes SnapshotCoverageTest.*
     Seeds/RandomSnapshotTest.* RandomDeadlockTest.* SnapshotTest.StartingSnapshotAndEncodingChunkCost*
     QuotasTest.IncrementalUsageMatchesRecountFromSnapshot)
-# This test compares running times, so it must run alone.
-tenure_test(machine_cost_test SOURCES cost_test.cc DEPS tenure_machine RUN_SERIAL OPTIMISED APART)
 # Each of these tests compiles the state machine again.
 foreach(what IN ITEMS attribute command)
-  add_test(NAME machine.growth_${what}
-    COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/growth/run.sh ${what} ${CMAKE_CXX_COMPILER})
-  set_tests_properties(machine.growth_${what} PROPERTIES LABELS "repository;slow" TIMEOUT 600)
+  tenure_script_test(machine_scripts.growth_${what} COMMAND bash growth/run.sh ${what} ${CMAKE_CXX_COMPILER} SLOW TIMEOUT 600)
 endforeach()

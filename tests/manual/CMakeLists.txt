@@ -24,7 +24,7 @@ write_blocks_of_pages(operate/history operate/operating reference/durations star
 # One process, so that PostgreSQL starts once.
 tenure_test(manual_test
   SOURCES fencing_test.cc idempotency_test.cc page.cc sqlite.cc
-  DEPS tenure_local tenure_member ${tenure_sqlite_target} LABEL process TIMEOUT 180 SHARDS 1 USES_TREE APART)
+  DEPS tenure_local tenure_member ${tenure_sqlite_target} PROCESS TIMEOUT 180 SHARDS 1 USES_TREE)
 target_include_directories(manual_test PRIVATE ${CMAKE_CURRENT_BINARY_DIR})
 
 # libpq may be installed later: CMake repeats the search until it succeeds, and tests/build.sh always configures. The
@@ -40,8 +40,8 @@ else()
 endif()
 
 if(TARGET payments_schema)
-  tenure_test(fragments_test SOURCES fragments_test.cc DEPS payments_schema tenure::all APART)
-  target_include_directories(fragments_test PRIVATE ${CMAKE_CURRENT_BINARY_DIR})
+  tenure_add_to_test(api_test SOURCES fragments_test.cc DEPS payments_schema tenure::all)
+  target_include_directories(api_test PRIVATE ${CMAKE_CURRENT_BINARY_DIR})
 endif()
 
 if(TARGET etcd_harness)
@@ -49,14 +49,9 @@ if(TARGET etcd_harness)
   target_link_libraries(manual_test PRIVATE etcd_harness tenure::all)
 endif()
 
-# Installs this build, and follows the tutorial. With TENURE_CI_FULL it builds Tenure once more, as the page says.
 if(TARGET tenure_program AND TENURE_INSTALL AND NOT TENURE_SANITIZE)
-  add_test(NAME manual.tutorial COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/tutorial.sh ${PROJECT_BINARY_DIR})
-  set_tests_properties(manual.tutorial PROPERTIES LABELS process_slow TIMEOUT 1200 COST 100 SKIP_RETURN_CODE 77)
-endif()
-
-find_program(TENURE_PYTHON python3)
-if(TARGET tenure_program AND TENURE_PYTHON AND NOT TENURE_SANITIZE)
-  add_test(NAME manual.commands COMMAND ${TENURE_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/commands_test.py ${PROJECT_BINARY_DIR}/bin)
-  set_tests_properties(manual.commands PROPERTIES LABELS process_slow TIMEOUT 600 COST 100 SKIP_RETURN_CODE 77)
+  tenure_script_test(manual_scripts.tutorial COMMAND bash tutorial.sh ${PROJECT_BINARY_DIR}
+    DEPS installed_targets SLOW TIMEOUT 1200)
+  tenure_script_test(manual_scripts.commands COMMAND python3 -B commands_test.py ${PROJECT_BINARY_DIR}/bin
+    DEPS installed_targets SLOW TIMEOUT 600)
 endif()

@@ -132,7 +132,7 @@ class CommandsTest(unittest.TestCase):
             else:
                 self.assertRegex(self.run_script(look), '10.0.0.1:80|orders')
 
-    @unittest.skipUnless(shutil.which('jq'), 'jq is missing')
+    @unittest.skipUnless('CI' in os.environ or shutil.which('jq'), 'jq is missing')
     def test_filter_of_the_log_finds_a_lost_lock(self):
         serve, select = blocks('reference/logs')
         self.start(f'exec 2>member.log; {serve}')

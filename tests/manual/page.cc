@@ -7,6 +7,7 @@
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_split.h"
 #include "tenure/local.h"
+#include "tests/support/missing.h"
 #include "tests/support/status.h"
 
 namespace tenure::manual {
@@ -35,7 +36,7 @@ std::vector<std::string> SqlAfter(const std::string& page, const std::string& wo
 void SqlTest::SetUp() {
   absl::StatusOr<std::unique_ptr<Database>> database =
       GetParam() == std::string("SQLite") ? NewSqlite() : NewPostgres();
-  if (absl::IsNotFound(database.status())) GTEST_SKIP() << database.status().message();
+  if (absl::IsNotFound(database.status())) SKIP_OUTSIDE_CI(database.status().message());
   ASSERT_OK(database);
   database_ = *std::move(database);
   coordinator_ = *OpenLocal();

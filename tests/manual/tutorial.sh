@@ -2,16 +2,17 @@
 # Follows docs/start/tutorial.md: pastes all its `bash` blocks at once into an interactive bash on a terminal. Every command
 # must succeed, and a block's standard output must match the `text` block after it.
 #
-#   tests/manual/tutorial.sh BUILD_DIR [PAGE]
+#   tests/manual/tutorial.sh BUILD_DIR|--build [PAGE]
 #
-# The page's ports are replaced by free ones. The block that builds Tenure is replaced by installing BUILD_DIR, unless
-# TENURE_CI_FULL is set.
+# The page's ports are replaced by free ones. The block that builds Tenure is replaced by installing BUILD_DIR. With
+# --build it runs as it is written.
 #
 # In a `text` block, `...` matches any text, also several lines. `<name>` matches a word, and the same word wherever
 # that name appears. A run of spaces matches any run of spaces.
 set -euo pipefail
 root=$(cd "$(dirname "$0")/../.." && pwd)
-build=$(cd "${1:?the build directory is missing}" && pwd)
+build=${1:?the build directory is missing}
+[ "$build" = --build ] || build=$(cd "$build" && pwd)
 page=$(<"${2:-$root/docs/start/tutorial.md}")
 for program in script sqlite3 ninja; do
   command -v $program >/dev/null || { echo "skipped: there is no $program"; exit 77; }
@@ -22,7 +23,7 @@ terminal=
 # The page's shell leads a session, which contains all that it starts.
 survivors() { [ ! -s "$scratch/session" ] || ps -o pid=,stat= -s "$(<"$scratch/session")" | awk '$2 !~ /Z/ { print $1 }'; }
 clean_up() {
-  # shellcheck disable=SC2046
+  # shellcheck disable=SC2046,SC2086
   kill -KILL $(survivors) $terminal 2>/dev/null || true
   rm -rf "$scratch"
 }
@@ -61,7 +62,7 @@ done <<<"$page"
 builds=()
 for i in "${!commands[@]}"; do [[ ${commands[i]} != *'--preset trial'* ]] || builds+=("$i"); done
 [ ${#builds[@]} = 1 ] || fail "${#builds[@]} blocks build Tenure, not one"
-if [ -z "${TENURE_CI_FULL:-}" ]; then
+if [ "$build" != --build ]; then
   printf -v 'commands[builds[0]]' 'cmake --install %q --prefix tenure\n' "$build"
   CXX=$(sed -n 's/^CMAKE_CXX_COMPILER:[A-Z]*=//p' "$build/CMakeCache.txt")
   export CXX

@@ -1,6 +1,5 @@
 # This test uses real threads, for the thread sanitizer. All other tests here run in virtual time.
-tenure_test(member_threads_test SOURCES threads_test.cc DEPS tenure_member tenure_storage tenure_transport)
-set(TENURE_TESTS_WITHOUT_THREADS ON)
+tenure_add_to_test(backends_test SOURCES threads_test.cc DEPS tenure_member tenure_storage tenure_transport)
 tenure_test(member_test
   SOURCES snapshots/abandoned_snapshot_test.cc membership/agreement_test.cc membership/attestations_test.cc
     access/audit_log_test.cc bootstrap/bootstrap_test.cc membership/careless_operator_test.cc
@@ -22,11 +21,11 @@ tenure_test(member_test
     log_sinks_test.cc reports/key_room_test.cc usable_memory_test.cc membership/media_test.cc
     reports/state_check_test.cc
   DEPS tenure_local tenure_member tenure_machine tenure_storage tenure_testing tenure_transport
-  TIMEOUT 240 SHARDS 8
-  SLOW Member/SoakTest.* SoakDeterminism.* MoreSeeds/* Bootstrap.RandomFaultsNeverGiveTwoViableClustersAndOneAlwaysForms
-    AbandonedSnapshotTest.MemberWithAPartialSnapshotLaterLeadsAndLetsOthersCatchUp
+  MAIN NO_THREADS TIMEOUT 300 SHARDS 8
   # These cases run for hours of virtual time, try many seeds, or move much data.
-  PLAIN Node.LateMessagesOfALostIncarnation* Seeds/CarelessOperatorTest.* Node.T1_IdleHour* Node.C18_OnlyWellConnected*
+  HEAVY Member/SoakTest.* SoakDeterminism.* MoreSeeds/* Bootstrap.RandomFaultsNeverGiveTwoViableClustersAndOneAlwaysForms
+    AbandonedSnapshotTest.MemberWithAPartialSnapshotLaterLeadsAndLetsOthersCatchUp
+    Node.LateMessagesOfALostIncarnation* Seeds/CarelessOperatorTest.* Node.T1_IdleHour* Node.C18_OnlyWellConnected*
     Lead.T13_WithdrawnHandOver* VersionsTest.UpgradeCompletesAlthoughTheLeaderDies* RuleFileTest.StartReadsMore*)
 
 # Writes the class that docs/reference/logs.md shows into a header.

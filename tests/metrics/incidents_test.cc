@@ -10,6 +10,7 @@
 #include "gmock/gmock.h"
 #include "tests/metrics/scrape_record.h"
 #include "tests/process/cluster.h"
+#include "tests/support/missing.h"
 #include "tests/support/small_disk.h"
 #include "tests/support/watch.h"
 
@@ -23,7 +24,7 @@ class IncidentTest : public ProcessTest {
 
   void SetUp() override {
     if (FindProgram("promtool").empty() || FindProgram("curl").empty())
-      GTEST_SKIP() << "needs prometheus and curl: run tests/setup.sh ci";
+      SKIP_OUTSIDE_CI("needs prometheus and curl: run tests/setup.sh ci");
   }
 
   void Start(ClusterOptions options) {

@@ -18,6 +18,7 @@
 #include "absl/strings/str_split.h"
 #include "gtest/gtest.h"
 #include "tests/process/cluster.h"
+#include "tests/support/missing.h"
 #include "tests/support/watch.h"
 
 namespace tenure::process {
@@ -122,7 +123,7 @@ class MonitoringTest : public ProcessTest {
   void SetUp() override {
     const char* const check = "command -v prometheus && command -v promtool && command -v curl";
     if (Process({"/bin/sh", "-c", check}).Wait().status != 0)
-      GTEST_SKIP() << "needs prometheus and curl: run tests/setup.sh ci";
+      SKIP_OUTSIDE_CI("needs prometheus and curl: run tests/setup.sh ci");
   }
 
   static void Promtool(std::vector<std::string> arguments) {

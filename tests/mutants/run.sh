@@ -3,8 +3,7 @@
 #
 #   tests/mutants/run.sh                 all mutants
 #   tests/mutants/run.sh NAME...         the mutants whose names contain NAME
-#   tests/mutants/run.sh --some N        the N mutants whose files were changed most recently
-#   tests/mutants/run.sh --of-files N    the same, but only among the mutants of the files named on standard input
+#   tests/mutants/run.sh --part K/N      every Nth mutant, from the Kth on
 #   tests/mutants/run.sh --list          only prints the names of the chosen mutants
 #
 # A patch begins with lines that describe the bug and name the tests that must catch it:
@@ -17,13 +16,12 @@ set -uo pipefail
 cd "$(dirname "$0")/../.." || exit 1
 root=$PWD
 
-some= of_files= list= chosen=()
+part=1/1 list= chosen=()
 while [ $# -gt 0 ]; do
   case $1 in
-    --some) some=${2:?--some needs a number}; shift ;;
-    --of-files) some=${2:?--of-files needs a number} of_files=1; shift ;;
+    --part) part=${2:-}; shift ;;
     --list) list=1 ;;
-    --help|-h) sed -n '2,15s/^# \{0,1\}//p' "$0"; exit 0 ;;
+    --help|-h) sed -n '2,14s/^# \{0,1\}//p' "$0"; exit 0 ;;
     -*) echo "tests/mutants/run.sh: unknown option '$1'; see --help" >&2; exit 64 ;;
     *) chosen+=("$1") ;;
   esac
@@ -31,34 +29,14 @@ while [ $# -gt 0 ]; do
 done
 
 all=(tests/mutants/*.patch)
-if [ -n "$of_files" ]; then
-  files=$(cat)
-  mapfile -t all < <({ grep -lxFf <(sed 's|^|+++ b/|' <<<"$files") "${all[@]}"; printf '%s\n' "${all[@]}" | grep -xF "$files"; } | sort -u)
-  [ ${#all[@]} -gt 0 ] || exit 0
-fi
-# Prints all patches, first those whose files were changed most recently. A hash of the files breaks ties, so different
-# changes of one file get different patches, and the same commit always gets the same ones.
-most_affected() {
-  local age=0 file patch newest
-  local -A age_of
-  while read -r file; do
-    if [ "$file" = - ]; then age=$((age + 1)); elif [ -n "$file" ]; then : "${age_of[$file]:=$age}"; fi
-  done < <(git diff --name-only HEAD; git log --no-merges --topo-order --format=tformat:- --name-only -n 200)
-  for patch in "${all[@]}"; do
-    mapfile -t files < <(sed -n 's|^+++ b/||p' "$patch")
-    newest=$(for file in "${files[@]}"; do echo "${age_of[$file]:-999}"; done | sort -n | head -n 1)
-    echo "$newest $(cat "$patch" "${files[@]}" | cksum) $patch"
-  done | sort -k1,1n -k2,2n | sed 's/.* //'
-}
+[[ $part =~ ^[1-9][0-9]*/[1-9][0-9]*$ ]] || { echo "tests/mutants/run.sh: give --part as K/N, such as 1/12" >&2; exit 64; }
 patches=()
-if [ -n "$some" ]; then
-  mapfile -t patches < <(most_affected | sed -n "1,${some}p")
-elif [ ${#chosen[@]} -gt 0 ]; then
+if [ ${#chosen[@]} -gt 0 ]; then
   for name in "${chosen[@]}"; do
     for patch in "${all[@]}"; do [[ $patch != *"$name"* ]] || patches+=("$patch"); done
   done
 else
-  patches=("${all[@]}")
+  for ((i = ${part%/*} - 1; i < ${#all[@]}; i += ${part#*/})); do patches+=("${all[i]}"); done
 fi
 [ ${#patches[@]} -gt 0 ] || { echo "tests/mutants/run.sh: no such mutant; see --list" >&2; exit 64; }
 [ -z "$list" ] || { basename -s .patch "${patches[@]}"; exit 0; }
@@ -81,8 +59,8 @@ targets_of() {
 }
 # ccache has most objects of `release` already, and the simulator needs its speed. But `quick` compiles a patched layer
 # several times faster, which pays for another build if there are many patches.
-preset_of() { [ ${#patches[@]} -gt 20 ] && [ -z "$(seeds_of "$1")" ] && echo quick || echo release; }
-make() { cmake --build "$build" --target "$@" >"$log" 2>&1; }
+preset_of() { [ ${#patches[@]} -gt 8 ] && [ -z "$(seeds_of "$1")" ] && echo quick || echo release; }
+make() { sort -u | xargs cmake --build "$build" --target >"$log" 2>&1; }
 TIMEFORMAT='%U %S'
 # Runs a command with its output in $log. Sets $status to its exit status and $cpu to its CPU seconds. The command may
 # take five minutes, and one more second for each seed of $budget.
@@ -99,7 +77,7 @@ for preset in quick release; do
   for patch in "${patches[@]}"; do [ "$(preset_of "$patch")" != $preset ] || these+=("$patch"); done
   [ ${#these[@]} -gt 0 ] || continue
   targets=$(for patch in "${these[@]}"; do targets_of "$patch"; done | sort -u)
-  (cd "$tree" && cmake --preset $preset) >"$log" 2>&1 && make $targets ||
+  (cd "$tree" && cmake --preset $preset) >"$log" 2>&1 && make <<<"$targets" ||
     { tail -n 40 "$log"; echo "0 passed, 1 failed, 0 skipped"; exit 1; }
   [ ! -x "$build/bin/tenure_sim" ] || cp "$build/bin/tenure_sim" "$work/sim_without"
   while read -r binary filter; do
@@ -117,7 +95,7 @@ for patch in "${patches[@]}"; do
   by=() budget= seeds= seconds= problem=
   if ! (cd "$tree" && patch -p1 --fuzz=0 --no-backup-if-mismatch -s <"$root/$patch") >"$log" 2>&1; then
     problem="does not apply"
-  elif ! make $(targets_of "$patch" | sort -u); then
+  elif ! targets_of "$patch" | make; then
     problem="does not build"
   fi
   if [ -z "$problem" ]; then

@@ -2,9 +2,8 @@
 if(NOT TARGET tenure_program OR NOT TARGET count_under_lock_program OR NOT TENURE_BUILD_HTTP2)
   return()
 endif()
-tenure_test(network_test SOURCES proxies_test.cc restarts_test.cc signals_test.cc streams_test.cc
-  DEPS process_harness tenure_transport_grpc tenure_transport_http2 tenure::all LABEL process TIMEOUT 240 USES_TREE APART
-  SLOW SlowLinkTest.* PeerLinkTest.HangingNameLookup*)
+tenure_add_to_test(commands_test SOURCES proxies_test.cc restarts_test.cc signals_test.cc streams_test.cc
+  DEPS tenure_transport_grpc tenure_transport_http2)
 # A separate binary, because it replaces pthread_create.
 tenure_test(thread_limit_test SOURCES thread_limit_test.cc
-  DEPS process_harness tenure::all ${CMAKE_DL_LIBS} LABEL process TIMEOUT 240 APART)
+  DEPS process_harness tenure::all ${CMAKE_DL_LIBS} PROCESS TIMEOUT 240)

@@ -17,6 +17,7 @@
 #include "absl/strings/str_replace.h"
 #include "tenure/tenure.h"
 #include "tests/process/cluster.h"
+#include "tests/support/missing.h"
 #include "tests/support/relay.h"
 #include "tests/support/status.h"
 #include "tests/support/watch.h"
@@ -64,7 +65,7 @@ class ProxiesTest : public ProcessTest, public ::testing::WithParamInterface<con
  protected:
   void SetUp() override {
     if (FindProgram("haproxy").empty() || FindProgram("nginx").empty())
-      GTEST_SKIP() << "needs haproxy and nginx; `tests/setup.sh ci` installs them";
+      SKIP_OUTSIDE_CI("needs haproxy and nginx; `tests/setup.sh ci` installs them");
     // The proxies have their own authority. So a client that trusts it cannot bypass them.
     const std::string script = TENURE_SOURCE_DIR "/examples/certificates.sh";
     ASSERT_EQ(Process({script, Path("members"), "n1", "n2", "n3", "--client=ops"}).Wait().status,

@@ -1,3 +1,4 @@
+# shellcheck shell=bash disable=SC2034,SC2154
 # Helpers for the package tests. Set `build` and `scratch` before sourcing this file.
 fail() { echo "FAILED: $*"; exit 1; }
 quietly() {

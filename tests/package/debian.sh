@@ -10,12 +10,11 @@ scratch=$(mktemp -d)
 trap 'rm -rf "$scratch"' EXIT
 . "$here/common.sh"
 
-command -v dpkg-deb >/dev/null || { echo "skipped: dpkg-deb is not installed"; exit 0; }
-ln -s "$build" "$scratch/built"
+ln -s "$(realpath "$build")" "$scratch/built"
 command=$(sed -n '/^cpack /{s|build/package|built|;s|-B build|-B packages|p}' "$here/../../docs/start/installing.md")
 (cd "$scratch" && quietly sh -c "${command:?the manual has no such command}")
 for package in "$scratch"/packages/*.deb; do
-  echo "$(dpkg-deb -W --showformat='${Package} ${Version}, needs ${Depends}' "$package")"
+  dpkg-deb -W --showformat='${Package} ${Version}, needs ${Depends}\n' "$package"
   dpkg-deb -x "$package" "$scratch/root"
 done
 quietly cmake -S "$here/consumer" -B "$scratch/core" -G Ninja "-DCMAKE_PREFIX_PATH=$scratch/root/usr" \
@@ -24,10 +23,12 @@ quietly cmake -S "$here/consumer" -B "$scratch/core" -G Ninja "-DCMAKE_PREFIX_PA
 quietly cmake --build "$scratch/core"
 "$scratch/core/core"
 if [ "$grpc" = ON ]; then
+  dpkg-deb --field "$scratch"/packages/libtenure-dev_*.deb Depends | grep protobuf-compiler-grpc >/dev/null ||
+    fail "find_package(gRPC) needs a package that libtenure-dev does not depend on"
   quietly "$scratch/root/usr/bin/tenure" --version
   "$here/service.sh" "$scratch"/packages/tenure_*.deb
 fi
-if [ -e "$scratch/root/usr/lib/python3" ] && [ -x /usr/bin/python3 ]; then
+if [ -e "$scratch/root/usr/lib/python3" ]; then
   LD_LIBRARY_PATH=$(dirname "$(find "$scratch/root" -name libtenure_c.so.1)") PYTHONPATH=$scratch/root/usr/lib/python3/dist-packages \
     quietly /usr/bin/python3 -Bc 'import tenure; tenure.open("memory:").lock("x").acquire().unlock()'
 fi

@@ -68,6 +68,15 @@ quietly cmake -DTENURE_INSTALL=OFF "$scratch/build"
 quietly cmake --install "$scratch/build" --prefix "$scratch/prefix"
 if find "$scratch/prefix" -type f 2>/dev/null | grep .; then fail "TENURE_INSTALL=OFF installs the files above"; fi
 
+echo "The manual's example of FetchContent"
+mkdir "$scratch/app"
+ln -s "$here/../.." "$scratch/app/tenure"
+cp "$here/../../examples/first_lock.cc" "$scratch/app/main.cc"
+sed -n '/^cmake_minimum_required/,/^```/{/^```/!p}' "$here/../../docs/start/installing.md" >"$scratch/app/CMakeLists.txt"
+quietly cmake -S "$scratch/app" -B "$scratch/app/build" -G Ninja "-DCMAKE_CXX_COMPILER=$compiler"
+quietly ninja -C "$scratch/app/build"
+TENURE_CLUSTER=memory: "$scratch/app/build/app"
+
 echo "Shared libraries, in a project that hides its symbols"
 configure shared -DBUILD_SHARED_LIBS=ON -DCMAKE_CXX_VISIBILITY_PRESET=hidden -DCMAKE_VISIBILITY_INLINES_HIDDEN=ON
 quietly ninja -C "$scratch/shared" core

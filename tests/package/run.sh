@@ -115,7 +115,7 @@ if awk '/^```/ { on = $0 == "```cpp"; next } on { $1 = $1; print }' "$here/../..
   fail "docs/internals/own_transport.md has the lines above, which its example lacks"
 fi
 
-echo "find_package, examples/own_storage"
+echo "find_package, the storage of docs/internals/own_storage.md"
 run_commands_of own_storage
 
 if [ "$grpc" = ON ]; then
@@ -139,16 +139,12 @@ if [ "$grpc" = ON ]; then
     { cat "$scratch/log"; fail "the error does not name gRPC"; }
 fi
 
-if command -v meson >/dev/null; then
-  echo "Meson, by its CMake method"
-  # Meson splits a library's path at a space.
-  ln -s "$prefix" "$scratch/plain"
-  quietly env CXX="$launcher $compiler" meson setup "$scratch/meson" "$here/consumer" "-Dcmake_prefix_path=$scratch/plain"
-  quietly ninja -C "$scratch/meson"
-  for program in local on_replica on_all; do quietly env TENURE_CLUSTER=memory: "$scratch/meson/$program"; done
-else
-  echo "skipped: meson is not installed"
-fi
+echo "Meson, by its CMake method"
+# Meson splits a library's path at a space.
+ln -s "$prefix" "$scratch/plain"
+quietly env CXX="$launcher $compiler" meson setup "$scratch/meson" "$here/consumer" "-Dcmake_prefix_path=$scratch/plain"
+quietly ninja -C "$scratch/meson"
+for program in local on_replica on_all; do quietly env TENURE_CLUSTER=memory: "$scratch/meson/$program"; done
 
 echo "pkg-config"
 export PKG_CONFIG_PATH=$libdir/pkgconfig

@@ -8,13 +8,12 @@
 set -euo pipefail
 tree=$(cd "$(dirname "$0")/../.." && pwd)
 fail() { echo "FAILED: $*"; exit 1; }
-skip() { echo "skipped the test of the service: $*"; exit 0; }
 
 case $1 in
   --mount)
     root=$2/root
     { mount -t tmpfs none "$2" && mkdir "$2"/{upper,work,root} &&
-      mount -t overlay none -o "lowerdir=/,upperdir=$2/upper,workdir=$2/work" "$root"; } || skip "no overlay can be mounted"
+      mount -t overlay none -o "lowerdir=/,upperdir=$2/upper,workdir=$2/work" "$root"; } || fail "no overlay can be mounted"
     mount -t proc none "$root/proc"
     mount --rbind /dev "$root/dev"
     mount -t tmpfs none "$root/run"
@@ -27,11 +26,11 @@ case $1 in
   --inside) ;;
   *)
     for needed in systemd-analyze systemd-sysusers ip setpriv curl; do
-      command -v $needed >/dev/null || skip "$needed is not installed"
+      command -v $needed >/dev/null || fail "$needed is not installed"
     done
-    if dpkg -s tenure >/dev/null 2>&1 || [ -e /var/lib/tenure ]; then skip "this machine has its own Tenure"; fi
+    if dpkg -s tenure >/dev/null 2>&1 || [ -e /var/lib/tenure ]; then fail "this machine has its own Tenure"; fi
     isolated=(unshare --mount --net --uts --pid --fork --kill-child)
-    "${isolated[@]}" true 2>/dev/null || skip "it needs root, for namespaces"
+    "${isolated[@]}" true 2>/dev/null || fail "it needs root, for namespaces"
     scratch=$(mktemp -d)
     trap 'rmdir "$scratch"' EXIT
     timeout --signal=KILL 200 "${isolated[@]}" "$0" --mount "$scratch" "$1"

@@ -11,7 +11,6 @@ trap 'rm -rf "$scratch"' EXIT
 } >"$scratch/all.cc"
 failed=0
 for compiler in g++ clang++; do
-  command -v "$compiler" >/dev/null || { echo "skipped: $compiler is not installed"; continue; }
   for standard in c++20 c++2b; do
     "$compiler" -std=$standard -fsyntax-only -Wall -Wextra -Wpedantic -Wconversion -Wshadow -Werror -Iinclude \
       "$scratch/all.cc" || failed=1

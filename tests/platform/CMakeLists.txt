@@ -5,15 +5,12 @@ endif()
 tenure_test(platform_test
   SOURCES api_server.cc api_server_test.cc deployment_test.cc job_journal.cc manifests.cc platform.cc pod.cc
     programs.cc replica_test.cc stateful_set.cc
-  DEPS process_harness gRPC::grpc++ absl::synchronization LABEL process TIMEOUT 400 USES_TREE APART)
+  DEPS process_harness gRPC::grpc++ absl::synchronization PROCESS TIMEOUT 400 USES_TREE SLOW *)
+add_dependencies(platform_test replica_program)
 if(TARGET tenure_k8s_curl)
   tenure_test(leases_test SOURCES api_server.cc leases_test.cc programs.cc
-    DEPS process_harness tenure::replica tenure_backend_contract LABEL process TIMEOUT 600 USES_TREE APART SHARDS 1)
+    DEPS process_harness tenure::replica tenure_backend_contract PROCESS TIMEOUT 600 USES_TREE SHARDS 1 SLOW *)
   add_dependencies(leases_test replica_program)
 endif()
-if(TARGET platform_test)
-  add_dependencies(platform_test replica_program)
-  add_test(NAME platform.containerfile
-    COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/containerfile_test.sh ${PROJECT_SOURCE_DIR} ${PROJECT_BINARY_DIR}/bin)
-  set_tests_properties(platform.containerfile PROPERTIES LABELS process_apart TIMEOUT 120 SKIP_RETURN_CODE 77)
-endif()
+tenure_script_test(platform_scripts.containerfile
+  COMMAND bash containerfile_test.sh ${PROJECT_SOURCE_DIR} ${PROJECT_BINARY_DIR}/bin DEPS tenure_program replica_program SLOW)

@@ -14,6 +14,7 @@
 #include "gtest/gtest.h"
 #include "tests/platform/manifests.h"
 #include "tests/platform/programs.h"
+#include "tests/support/missing.h"
 
 namespace tenure::platform {
 namespace {
@@ -34,7 +35,7 @@ class ApiServerTest : public ::testing::Test {
  protected:
   void SetUp() override {
     if (const std::string name = ApiServer::MissingProgram(); !name.empty()) {
-      GTEST_SKIP() << name << " is missing; `tests/setup.sh ci tools` installs it";
+      SKIP_OUTSIDE_CI(name + " is missing; `tests/setup.sh ci tools` installs it");
     }
     server_.emplace();
   }

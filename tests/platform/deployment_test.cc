@@ -20,6 +20,7 @@
 #include "tests/platform/platform.h"
 #include "tests/platform/programs.h"
 #include "tests/platform/stateful_set.h"
+#include "tests/support/missing.h"
 
 namespace tenure::platform {
 namespace {
@@ -44,7 +45,7 @@ class DeploymentTest : public ::testing::Test {
  protected:
   void SetUp() override {
     if (const std::string obstacle = Platform::Prepare(); !obstacle.empty()) {
-      GTEST_SKIP() << obstacle;
+      SKIP_OUTSIDE_CI(obstacle);
     }
     platform_.emplace(/*name_delay=*/absl::Seconds(1));
   }
@@ -316,15 +317,6 @@ class DeploymentTest : public ::testing::Test {
   Pod* watch_ = nullptr;
 };
 
-// `.ci/run --full` sets the variable.
-class FullDeploymentTest : public DeploymentTest {
- protected:
-  void SetUp() override {
-    if (std::getenv("TENURE_CI_FULL") == nullptr) GTEST_SKIP() << "set TENURE_CI_FULL=1 to run it";
-    DeploymentTest::SetUp();
-  }
-};
-
 TEST_F(DeploymentTest, EmbeddedInMemoryRunsJobOnceWhileScaledUpdatedAndKilled) {
   ASSERT_NO_FATAL_FAILURE(Deploy("embedded"));
   ScaleUpdateAndKill();
@@ -346,36 +338,36 @@ TEST_F(DeploymentTest, JournalShowsJobTwiceAtOnceWithoutCommonElection) {
   EXPECT_TRUE(Poll([&] { return Journal().Overlaps() > 0 && Journal().WrongTerms() > 0; }));
 }
 
-TEST_F(FullDeploymentTest, EmbeddedWithDisksRunsJobOnceWhileScaledUpdatedKilledAndAllStop) {
+TEST_F(DeploymentTest, EmbeddedWithDisksRunsJobOnceWhileScaledUpdatedKilledAndAllStop) {
   ASSERT_NO_FATAL_FAILURE(Deploy("embedded-disks"));
   ScaleUpdateAndKill();
   StopAndStartAll();
   BackUpAndRestore();
 }
 
-TEST_F(FullDeploymentTest, ServeInMemoryRunsJobOnceWhileScaledUpdatedAndKilled) {
+TEST_F(DeploymentTest, ServeInMemoryRunsJobOnceWhileScaledUpdatedAndKilled) {
   ASSERT_NO_FATAL_FAILURE(Deploy("serve"));
   ScaleUpdateAndKill();
 }
 
-TEST_F(FullDeploymentTest, ServeWithDisksRunsJobOnceWhileScaledUpdatedAndKilled) {
+TEST_F(DeploymentTest, ServeWithDisksRunsJobOnceWhileScaledUpdatedAndKilled) {
   ASSERT_NO_FATAL_FAILURE(Deploy("serve-disks"));
   ScaleUpdateAndKill();
 }
 
 // Names stay stale for longer than a lease.
-TEST_F(FullDeploymentTest, EmbeddedInMemoryLosesNoLeaseInUpdateWhenNamesResolveVeryLate) {
+TEST_F(DeploymentTest, EmbeddedInMemoryLosesNoLeaseInUpdateWhenNamesResolveVeryLate) {
   platform_.emplace(/*name_delay=*/absl::Seconds(12));
   ASSERT_NO_FATAL_FAILURE(Deploy("embedded"));
   Step("update all replicas", [&] { Update(replicas()); });
 }
 
-TEST_F(FullDeploymentTest, EmbeddedInMemoryGoesToFiveMembersAndBack) {
+TEST_F(DeploymentTest, EmbeddedInMemoryGoesToFiveMembersAndBack) {
   ASSERT_NO_FATAL_FAILURE(Deploy("embedded"));
   GoToFiveMembersAndBack();
 }
 
-TEST_F(FullDeploymentTest, ServeWithDisksGoesToFiveMembersAndBack) {
+TEST_F(DeploymentTest, ServeWithDisksGoesToFiveMembersAndBack) {
   ASSERT_NO_FATAL_FAILURE(Deploy("serve-disks"));
   GoToFiveMembersAndBack();
 }

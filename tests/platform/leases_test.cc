@@ -21,6 +21,7 @@
 #include "tenure/testing/backend_contract.h"
 #include "tests/platform/api_server.h"
 #include "tests/support/matchers.h"
+#include "tests/support/missing.h"
 #include "tests/support/relay.h"
 #include "tests/support/status.h"
 #include "tests/support/watch.h"
@@ -41,7 +42,7 @@ class Leases : public ::testing::Test {
   static void TearDownTestSuite() { server_.reset(); }
   void SetUp() override {
     if (const std::string missing = ApiServer::MissingProgram(); !missing.empty())
-      GTEST_SKIP() << missing << " is missing: run tests/setup.sh tools";
+      SKIP_OUTSIDE_CI(missing + " is missing: run tests/setup.sh tools");
     if (server_.has_value()) return;
     server_.emplace(/*with_controllers=*/false);
     server_->Must(R"(

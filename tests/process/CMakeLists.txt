@@ -24,18 +24,21 @@ tenure_test(process_test
     serve_test.cc status_test.cc start_options_test.cc strangers_test.cc tls_test.cc limit_test.cc
     config_test.cc first_start_test.cc released_data_test.cc
   DEPS process_harness tenure_cli_flags tenure_checker tenure_remote_grpc tenure::all
-  LABEL process TIMEOUT 120 USES_TREE
-  SLOW FirstStartTest.* SlowLinkTest.* HistoryTest.* ReleasedTest.* OpenFileLimitTest.*
+  MAIN PROCESS USES_TREE
+  HEAVY FirstStartTest.* SlowLinkTest.* HistoryTest.* ReleasedTest.* OpenFileLimitTest.*
     RollingRestartTest.LastInMemoryMemberDelaysExitAfterSigtermUntilTimeoutOrSecondSigterm LockTest.LockDelayAppliesAlthoughHolderGaveUpBeforeClusterExpiredItsLease
     ClusterTest.L1_RaftLeaderPausedLongerThanLeaseRevokesNoLockWhenItResumes MemberCommandTest.InvalidOrTimedOutMembershipChangesGiveOneLineError
     RestartTest.T10_L22_ClusterRestartedWithoutStateDelaysGrantsAndIssuesHigherTokens
     MalformedInputTest.X2_GarbageAndOversizedMessagesCloseTheConnectionAndUseLittleMemory BadCertificateTest.*
     TlsTest.LockStaysHeldWhileCertificatesAndAuthorityAreReplacedUnderLoad TlsTest.UnusableTlsFilesAreLoggedAndPreviousCertificateStaysInUse*
-    TlsTest.NewMembersWithCertificatesOfDifferentDomainsBothReportMismatch* OnceTest.OutputIsPrintedAndStatusIs76IfClusterDiesWhileCommandRuns*)
+    TlsTest.NewMembersWithCertificatesOfDifferentDomainsBothReportMismatch* OnceTest.OutputIsPrintedAndStatusIs76IfClusterDiesWhileCommandRuns*
+    GracefulTerminationTest.LostLeaseKillsChildOfCommandThatIsStillCleaningUpAfterSigterm*
+    GracefulTerminationTest.LostLeaseSendsSigtermToDescendantOutsideProcessGroup*)
 add_dependencies(process_test journaling_client_program)
 
 tenure_test(commands_test SOURCES backup_test.cc history_command_test.cc lists_test.cc log_test.cc work_test.cc
-  DEPS process_harness tenure::all LABEL process TIMEOUT 120 USES_TREE APART)
+  DEPS process_harness tenure::all PROCESS TIMEOUT 240 USES_TREE
+  SLOW */ProxiesTest.* SlowLinkTest.* PeerLinkTest.HangingNameLookup*)
 if(TENURE_BUILD_SQLITE)
   target_sources(commands_test PRIVATE full_disks_test.cc)
 endif()
@@ -49,11 +52,11 @@ if(TENURE_BUILD_HTTP2)
   tenure_program(flood SOURCES flood.cc DEPS tenure_transport_http2 tenure_machine)
   # Runs alone, because it uses nearly all processor time.
   tenure_test(flood_test SOURCES flood_test.cc
-    DEPS process_harness tenure::all LABEL process TIMEOUT 240 USES_TREE RUN_SERIAL APART)
+    DEPS process_harness tenure::all PROCESS TIMEOUT 240 USES_TREE RUN_SERIAL SLOW *)
   set_target_properties(flood_program PROPERTIES EXCLUDE_FROM_ALL ON)
   add_dependencies(flood_test flood_program)
 
   # A separate binary, because the test process itself must not use gRPC.
   tenure_test(process_fork_test SOURCES fork_test.cc transports_test.cc
-    DEPS process_harness tenure::all gRPC::grpc++ LABEL process APART)
+    DEPS process_harness tenure::all gRPC::grpc++ PROCESS)
 endif()

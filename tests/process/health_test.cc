@@ -23,6 +23,7 @@
 #include "tests/cli/serve/health/notify_socket.h"
 #include "tests/process/cluster.h"
 #include "tests/support/certificates.h"
+#include "tests/support/missing.h"
 #include "tests/support/status.h"
 #include "tests/support/watch.h"
 #include "tests/transport/net/stranger.h"
@@ -92,7 +93,7 @@ std::string CheckHealth(const std::string& address, const std::string& service) 
 class HealthTest : public ProcessTest {
  protected:
   void SetUp() override {
-    if (access(kCurl, X_OK) != 0) GTEST_SKIP() << "curl is not installed";
+    if (access(kCurl, X_OK) != 0) SKIP_OUTSIDE_CI("curl is not installed");
   }
 
   std::string Address(int i) const { return absl::StrCat("127.0.0.1:", ports_[i]); }

@@ -21,6 +21,7 @@
 #include "gmock/gmock.h"
 #include "tests/process/cluster.h"
 #include "tests/support/matchers.h"
+#include "tests/support/missing.h"
 #include "tests/support/watch.h"
 
 namespace tenure::process {
@@ -126,7 +127,7 @@ class LogTest : public ProcessTest {
 
 TEST_F(LogTest, TextLinesHaveLocalTimeWithOffsetAndNoDebugLevelByDefault) {
   absl::TimeZone zone;
-  if (!absl::LoadTimeZone("Asia/Kolkata", &zone)) GTEST_SKIP() << "tzdata is not installed";
+  if (!absl::LoadTimeZone("Asia/Kolkata", &zone)) SKIP_OUTSIDE_CI("tzdata is not installed");
   Process member = StartServing("", "TZ=Asia/Kolkata");
   EXPECT_EQ(TerminateAndWait(member), 0);
   const std::vector<std::string> lines = LogLines(member.err());

@@ -16,7 +16,7 @@ trap 'exit 143' TERM
 quietly() { "$@" >"$scratch/log" 2>&1 || { tail -n 40 "$scratch/log"; echo "FAILED: $*"; exit 1; }; }
 
 tests/setup.sh
-tests/build.sh release all etcd_process_test
+tests/build.sh release installed_targets process_test etcd_process_test
 quietly cmake --install build/release --prefix "$scratch/today"
 PKG_CONFIG_PATH=$(dirname "$(find "$scratch/today" -name tenure-all.pc)")
 export PKG_CONFIG_PATH

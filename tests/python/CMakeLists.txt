@@ -1,11 +1,8 @@
-find_program(TENURE_PYTHON python3)
-if(NOT TARGET tenure::c OR NOT TARGET tenure_program OR NOT TENURE_PYTHON)
+if(NOT TARGET tenure::c OR NOT TARGET tenure_program)
   return()
 endif()
-add_dependencies(area_python tenure_part_c tenure_program)
 foreach(name IN ITEMS interface memory process)
-  add_test(NAME python.${name} COMMAND ${TENURE_PYTHON} -B -X dev ${CMAKE_CURRENT_SOURCE_DIR}/${name}_test.py)
-  set_tests_properties(python.${name} PROPERTIES LABELS process_apart TIMEOUT 240)
-  set_property(TEST python.${name} PROPERTY ENVIRONMENT LD_LIBRARY_PATH=${PROJECT_BINARY_DIR}/lib
-    PYTHONPATH=${PROJECT_SOURCE_DIR}/src/python:${PROJECT_SOURCE_DIR}/tests/cli/serve/page PROGRAMS=${PROJECT_BINARY_DIR}/bin)
+  tenure_script_test(python_scripts.${name} COMMAND python3 -B -X dev ${name}_test.py DEPS tenure_part_c tenure_program TIMEOUT 240
+    ENVIRONMENT LD_LIBRARY_PATH=${PROJECT_BINARY_DIR}/lib PROGRAMS=${PROJECT_BINARY_DIR}/bin
+      PYTHONPATH=${PROJECT_SOURCE_DIR}/src/python:${PROJECT_SOURCE_DIR}/tests/cli/serve/page)
 endforeach()

@@ -141,7 +141,8 @@ class Process(unittest.TestCase):
             c.elector('stubborn', lead, drain_timeout=0)
             leads.wait()''')))
 
-    @unittest.skipUnless(os.path.isdir('/usr/lib/python3/dist-packages/gevent'), 'python3-gevent is not installed')
+    @unittest.skipUnless('CI' in os.environ or os.path.isdir('/usr/lib/python3/dist-packages/gevent'),
+                         'python3-gevent is not installed')
     def test_greenlets_contend(self):
         self.assertEqual(self.finish(self.start('''
             import gevent.monkey

@@ -43,6 +43,14 @@ def check_links(file):
         yield from check_target(file, Path(path), anchor or anchor_of(heading))
 
 
+def reads(test, page):
+    """Whether the test's code names the page, or includes a file that the build writes from it."""
+    code = re.sub(r'^ *(//|# ).*', '', test.read_text(), flags=re.M)
+    if re.search(rf'\b{page.stem}(\.md|_\d+\.inc)|\b{page.parent.name}/{page.stem}\b', code):
+        return True
+    return '_of_the_page.h"' in code and page.name in (test.parent / 'CMakeLists.txt').read_text()
+
+
 def check_pages():
     index = Path('docs/README.md').read_text()
     listed = collections.Counter()
@@ -52,6 +60,8 @@ def check_pages():
             listed[page, language] += int(count)
             if not Path(test).exists():
                 yield f'tests/manual/blocks.txt: there is no {test}'
+            elif not reads(Path(test), Path(page)):
+                yield f'tests/manual/blocks.txt: {test} does not read {page}'
     found = collections.Counter()
     for page in [Path('README.md'), *Path('docs').rglob('*.md')]:
         if page.name != 'README.md' and not re.search(rf'^- \[.*\]\({page.relative_to("docs")}\)', index, re.M):

@@ -5,8 +5,11 @@
   bad = /status="fail"/
   skips = /status="(notrun|disabled|skipped)"/
   quoted = follow = lines = cases = 0
-  if (bad) print "FAILED: " attribute("name") " (" attribute("time") " s)"
+  name = attribute("name")
+  if (bad) print "FAILED: " name " (" attribute("time") " s)"
 }
+# A script skips itself if it lacks a program. In CI, that is a failure.
+/<skipped message="SKIP_RETURN_CODE/ && "CI" in ENVIRON { bad = 1; print "FAILED: " name " (skipped)" }
 { sub(/^[\t ]*<system-out>/, "") }
 /^\[==========\] [0-9]+ tests? from .* ran\./ { cases = 1; failures = 0 }
 cases && /^\[  PASSED  \] [0-9]+ test/ { passed += $4 }

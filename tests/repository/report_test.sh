@@ -42,11 +42,11 @@ e.cc:7: Failure
 </system-out>
 	</testcase>
 	<testcase name="f" classname="f" time="0" status="notrun">
-		<skipped message=""/>
+		<skipped message="SKIP_RETURN_CODE=77"/>
 	</testcase>
 </testsuite>
 XML
-said=$(awk -f report.awk "$report")
+said=$(env -u CI awk -f report.awk "$report")
 expect() { grep -qF -- "$1" <<<"$said" || { echo "missing: $1"; echo "$said"; exit 1; }; }
 expect 'FAILED: b.Fails/x  # GetParam() = "x" (0.1 s)'
 expect '    b.cc:7: Failure'
@@ -59,3 +59,6 @@ expect '    [  FAILED  ] Suite.Fails (0 ms)'
 for not in a.Passes a.cc noise; do
   if grep -qF "$not" <<<"$said"; then echo "unexpected: $not"; echo "$said"; exit 1; fi
 done
+said=$(CI=true awk -f report.awk "$report")
+expect 'FAILED: f (skipped)'
+expect '21 5 2'

@@ -1,5 +1,4 @@
-# The cluster simulator: a library, the program tenure_sim, and a few seeds as tests. It takes long to build, so
-# `tests/run.sh` builds it only with --all or --area sim.
+# The cluster simulator: a library, the program tenure_sim, and a few seeds as tests.
 file(GLOB invariants CONFIGURE_DEPENDS invariants/*.cc)
 # The byte-level disk needs SQLite. Without SQLite, no seed uses that disk.
 if(TENURE_BUILD_SQLITE)
@@ -36,19 +35,8 @@ tenure_test_code(tenure_sim_scenarios)
 if(TARGET CLI11::CLI11)
   _tenure_executable(tenure_sim TEST SOURCES main.cc DEPS tenure_sim_kit tenure_sim_scenarios CLI11::CLI11
     absl::failure_signal_handler absl::symbolize)
-  if(TENURE_BUILD_TESTS)
-    add_test(NAME tenure_sim.asks_which_seeds
-      COMMAND sh -c "\"$1\" 2>/dev/null; test $? = 64" sh $<TARGET_FILE:tenure_sim>)
-    # sim_test repeats seeds within one process, where the process id and the addresses stay the same.
-    add_test(NAME tenure_sim.has_same_trace_in_another_process COMMAND sh -c [[
-      hashes() { for seed in 1 2 6 8; do "$1" --seed=$seed | grep '^trace hash' || exit; done; }
-      first=$(hashes "$1") && test "$first" = "$(hashes "$1")"]] sh $<TARGET_FILE:tenure_sim>)
-    set_tests_properties(tenure_sim.asks_which_seeds tenure_sim.has_same_trace_in_another_process PROPERTIES
-      LABELS apart)
-  endif()
   set_target_properties(tenure_sim PROPERTIES EXCLUDE_FROM_ALL ON)
-  add_dependencies(apart tenure_sim)
-  add_dependencies(area_sim tenure_sim)
+  tenure_script_test(tenure_sim.program COMMAND bash program_test.sh $<TARGET_FILE:tenure_sim> DEPS tenure_sim PROCESS)
 endif()
-tenure_test(sim_test SOURCES sim_test.cc DEPS tenure_sim_kit tenure_sim_scenarios TIMEOUT 120 APART)
+tenure_test(sim_test SOURCES sim_test.cc DEPS tenure_sim_kit tenure_sim_scenarios NO_THREADS)
 set_target_properties(tenure_sim_kit PROPERTIES EXCLUDE_FROM_ALL ON)

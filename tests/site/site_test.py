@@ -6,6 +6,7 @@
 import functools
 import html
 import http.server
+import os
 import re
 import sys
 import tempfile
@@ -67,7 +68,7 @@ class QuietHandler(http.server.SimpleHTTPRequestHandler):
         pass
 
 
-@unittest.skipUnless(browser.CHROMIUM, 'chromium is missing')
+@unittest.skipUnless('CI' in os.environ or browser.CHROMIUM, 'chromium is missing')
 class BrowserTest(unittest.TestCase):
     def setUp(self):
         server = http.server.ThreadingHTTPServer(('127.0.0.1', 0), functools.partial(QuietHandler, directory=SITE))

@@ -1,5 +1,6 @@
-tenure_test(transport_test APART SOURCES wire_test.cc DEPS tenure_transport tenure_schema
-  SLOW TlsMemberTest.OpenConnections* HandshakeQueueTest.Trickling* MemberDurationsTest.Idle* IdleConnectionTest.*
+tenure_test(transport_test SOURCES wire_test.cc contract/implementations_test.cc contract/planted_test.cc
+  DEPS tenure_transport tenure_transport_contract tenure_schema tenure_testing USES_TREE
+  HEAVY TlsMemberTest.OpenConnections* HandshakeQueueTest.Trickling* MemberDurationsTest.Idle* IdleConnectionTest.*
     Http2ClientPingTest.*)
 if(TENURE_BUILD_GRPC AND TENURE_BUILD_HTTP2)
   target_sources(transport_test PRIVATE grpc/fork_test.cc grpc/grpc_loop_test.cc
@@ -14,13 +15,6 @@ if(TENURE_BUILD_HTTP2)
     http2/session_test.cc)
   target_link_libraries(transport_test PRIVATE tenure_transport_http2 nghttp2::nghttp2)
 endif()
-
-tenure_test(transport_contract_test APART USES_TREE SHARDS 1 TIMEOUT 180
-  SOURCES contract/implementations_test.cc contract/planted_test.cc
-  DEPS tenure_transport_contract tenure_testing)
-if(TENURE_BUILD_GRPC AND TARGET transport_contract_test)
-  target_link_libraries(transport_contract_test PRIVATE tenure_transport_grpc)
-endif()
-if(TENURE_BUILD_HTTP2 AND TARGET transport_contract_test)
-  target_link_libraries(transport_contract_test PRIVATE tenure_transport_http2)
+if(TENURE_BUILD_GRPC)
+  target_link_libraries(transport_test PRIVATE tenure_transport_grpc)
 endif()

@@ -5,9 +5,7 @@
 set -euo pipefail
 cd "$(dirname "$0")/../../.."
 commit=${1:?a commit is missing}
-parts=
-! git cat-file -e "$commit:include/tenure/etcd" 2>/dev/null || parts=-etcd
-program=${XDG_CACHE_HOME:-$HOME/.cache}/tenure/releases/$commit$parts/tenure
+program=$PWD/build/releases/$commit/tenure
 # After an upgrade of the system's libraries, the program may no longer start.
 if ! "$program" --version >/dev/null 2>&1; then
   tree=$(mktemp -d)

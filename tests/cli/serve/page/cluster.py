@@ -58,7 +58,9 @@ class Cluster:
                      '--require-tls', f'--tls-ca={self.ca_file}', f'--tls-cert={self.directory}/{name}.pem',
                      f'--tls-key={self.directory}/{name}.key',
                      f'--permissions={self.directory}/rules', '--limits=name_bytes=4KiB'], stdout=log, stderr=log)
-        ended = lambda: any(member.poll() is not None for member in self.members.values())
+
+        def ended():
+            return any(member.poll() is not None for member in self.members.values())
         processes.until(lambda: ended() or all(map(self._is_ready, NAMES)), lambda: 'ready members')
         return not ended()
 

@@ -11,7 +11,6 @@ import sys
 import tempfile
 import time
 
-sys.dont_write_bytecode = True
 from browser import Browser, Tab
 from cluster import ADMIN, Cluster
 
@@ -27,7 +26,8 @@ def median_ms(action, before=lambda: None):
 
 
 def main(programs, locks='1000000'):
-    name = lambda i: f'orders/{i:08}'
+    def name(i):
+        return f'orders/{i:08}'
     middle = name(int(locks) // 2)
     with tempfile.TemporaryDirectory(ignore_cleanup_errors=True) as directory, \
             contextlib.closing(Cluster(programs, directory)) as cluster:

@@ -18,7 +18,6 @@ import threading
 import unittest
 import urllib.error
 
-sys.dont_write_bytecode = True
 import processes
 from browser import CHROMIUM, DESKTOP, PHONE, Browser, Tab
 from cluster import ADMIN, GROUP_VIEWER, NAMES, ORDERS_VIEWER, TEAM_VIEWER, Cluster
@@ -65,8 +64,8 @@ def await_applied():
     """Waits until all members have applied what the leader has committed."""
     commit = cluster.read('status', cluster.leader())['commit']
     for name in NAMES:
-        applied = lambda: next(each['applied'] for each in cluster.read('status',
-                                                                        name)['members'] if each['name'] == name)
+        def applied():
+            return next(each['applied'] for each in cluster.read('status', name)['members'] if each['name'] == name)
         processes.until(lambda: applied() >= commit, lambda: f'{name} to catch up')
 
 
@@ -129,7 +128,8 @@ class StatusPageTest(unittest.TestCase):
         tab.open(cluster.pages[member] + place)
 
     def await_updates(self, updates, viewer):
-        polls = lambda: viewer.run('true') and sum(url.endswith('api/status') for url in viewer.requests)
+        def polls():
+            return viewer.run('true') and sum(url.endswith('api/status') for url in viewer.requests)
         before = polls()
         viewer.until(lambda: polls() >= before + updates, f'{updates} updates')
 
@@ -183,7 +183,9 @@ class StatusPageTest(unittest.TestCase):
 
     def test_times_are_read_in_each_documented_form_and_nonsense_is_refused(self):
         self.open('#history')
-        parse = lambda text: tab.run(f'import("./time.js").then((time) => time.parseTime({json.dumps(text)}) || null)')
+
+        def parse(text):
+            return tab.run(f'import("./time.js").then((time) => time.parseTime({json.dumps(text)}) || null)')
         instant = int(datetime.datetime(2026, 3, 1, 3, 12, 40, tzinfo=OFFSET).timestamp() * 1000)
         for text in '2026-03-01 03:12:40', '2026-02-28T21:42:40Z', '2026-02-28 22:42:40+01:00':
             self.assertEqual(parse(text), instant, text)
@@ -200,7 +202,9 @@ class StatusPageTest(unittest.TestCase):
 
     def test_history_pages_show_each_record_once_in_both_directions(self):
         self.open('#history?prefix=bulk/')
-        numbers = lambda: [int(name.split('/')[1]) for name in tab.texts('td.name')]
+
+        def numbers():
+            return [int(name.split('/')[1]) for name in tab.texts('td.name')]
         pages = [numbers()]
         while tab.follow('Older'):
             pages.append(numbers())
@@ -314,14 +318,17 @@ class StatusPageTest(unittest.TestCase):
             self.assertNotIn('secret', json.dumps(cluster.read(path)))
 
     def test_keyboard_leads_to_a_group_with_its_shares_and_owners_and_a_dead_member_leaves(self):
-        work = lambda *flags: cluster.start_tenure('work', 'orders', '--partitions=4', *flags, '--', 'sleep', '600')
+        def work(*flags):
+            return cluster.start_tenure('work', 'orders', '--partitions=4', *flags, '--', 'sleep', '600')
         work('--weight=3', f'--value={MARKUP}', '--ttl=60s')
         light = work('--value=b:80', '--ttl=2s')
         self.open('')
         tab.navigate(lambda: tab.press('7'))
         tab.until(lambda: self.rows() == [['orders', '4', '2', '0']], 'the group')
         tab.navigate(lambda: tab.press('Tab', 'Tab', 'Tab', 'Enter'))
-        members = lambda: sorted((row[0].split('\n')[-1], *row[2:]) for row in self.rows('Members'))
+
+        def members():
+            return sorted((row[0].split('\n')[-1], *row[2:]) for row in self.rows('Members'))
         tab.until(lambda: members() == [(f'value {MARKUP}', '3', '3', '3'), ('value b:80', '1', '1', '1')], 'shares')
         self.assertEqual(tab.run('document.querySelectorAll("img").length'), 0)
         holders = [cluster.read('lock', name=f'groups/orders:{number}')['holder'] for number in range(4)]
@@ -387,7 +394,9 @@ class StatusPageTest(unittest.TestCase):
         self.assertTrue(tab.follow('team-a/large'))
         self.assertEqual(tab.texts('.facts dd'), ['1,100', '1', '110'])
         self.assertEqual(self.rows('Members')[0][2:], ['1', '1,100', '990'])
-        numbers = lambda: [int(row[0]) for row in self.rows('Partitions')]
+
+        def numbers():
+            return [int(row[0]) for row in self.rows('Partitions')]
         self.assertEqual(numbers(), list(range(50)))
         self.assertEqual(tab.texts('tr.unowned td:first-child'), ['7', '17', '27', '37', '47'])
         self.assertTrue(tab.follow('Next'))
@@ -509,6 +518,8 @@ if __name__ == '__main__':
         sys.exit(77)
     PROGRAMS = sys.argv.pop(1)
     loader = unittest.TestLoader()
-    line_of = lambda name: getattr(StatusPageTest, name).__code__.co_firstlineno
+
+    def line_of(name):
+        return getattr(StatusPageTest, name).__code__.co_firstlineno
     loader.sortTestMethodsUsing = lambda a, b: line_of(a) - line_of(b)
     unittest.main(testLoader=loader, verbosity=2)

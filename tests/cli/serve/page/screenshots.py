@@ -10,7 +10,6 @@ import sys
 import tempfile
 import time
 
-sys.dont_write_bytecode = True
 import processes
 from browser import DESKTOP, PHONE, Browser, Tab
 from cluster import ADMIN, NAMES, Cluster

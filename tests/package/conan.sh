@@ -2,14 +2,12 @@
 # Runs `conan create` on the recipe, with Debian's libraries and without a remote. It compiles with the options of a
 # finished build, so that ccache has the objects.
 #
-#   .ci/conan [BUILD_DIR [ARGUMENT...]]     default: build/package, which `.ci/package --build` makes.
-#                                           The arguments go to `conan create`.
+#   tests/package/conan.sh [BUILD_DIR [ARGUMENT...]]     default: build/package. The arguments go to `conan create`.
 set -euo pipefail
-cd "$(dirname "$0")/.."
+cd "$(dirname "$0")/../.."
 PATH=$PWD/build/tools/bin:$PATH
-command -v conan >/dev/null || { echo "skipped: conan is not installed"; echo "0 passed, 0 failed, 1 skipped"; exit 0; }
 build=${1:-build/package}
-[ -f "$build/CMakeCache.txt" ] || { echo ".ci/conan: $build is no build; run .ci/package --build" >&2; exit 64; }
+[ -f "$build/CMakeCache.txt" ] || { echo "conan.sh: $build is no build; build the preset \`package\`" >&2; exit 64; }
 scratch=$(mktemp -d)
 trap 'rm -rf "$scratch"' EXIT
 . tests/package/common.sh

@@ -1,1 +1,0 @@
-#error "a current gRPC declares nothing here that a program may call"

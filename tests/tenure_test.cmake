@@ -1,0 +1,118 @@
+# These functions define the tests. A test's name begins with the target that builds it, as in `raft_test.0`.
+#
+#   tenure_test(<program> [SOURCES ...] [DEPS ...] [<option>...])
+#       A GoogleTest program.
+#       SHARDS <n>         n processes share the cases. Without it, each case has a process of its own.
+#       SLOW <pattern>...  These cases get the label `slow`. With `*`, the program is built only for the slow tests.
+#       HEAVY <pattern>... These cases are slow, unless the library is optimised and has no sanitizer.
+#       USES_TREE          Defines TENURE_SOURCE_DIR and TENURE_BIN_DIR. Other programs lack these paths, so that ccache can
+#                          share their objects between clones.
+#       NO_THREADS         The program is slow with the thread sanitizer, which could find nothing.
+#   tenure_add_to_test(<program> SOURCES ... [DEPS ...])
+#       Adds to a program that several folders share. Most of a small program's build time goes to the common headers.
+#   tenure_script_test(<target>.<name> COMMAND ... [DEPS <target>...] [ENVIRONMENT ...] [SLOW] [<option>...])
+#       Any other command. The exit status 77 skips it.
+#
+# Both kinds take these options:
+#       MAIN               It runs in the preset `trial`, where all other tests are slow.
+#       PROCESS            It starts several processes, and depends on their timing. It is slow with a sanitizer.
+#       RUN_SERIAL         It runs alone.
+#       TIMEOUT <seconds>  For each process. The default is 120.
+include(GoogleTest)
+
+# These build what the tests without and with the label `slow` need.
+add_custom_target(quick_tests)
+add_custom_target(slow_tests)
+
+# Reads the options of both kinds from TEST_*. Sets `properties`, and `all_slow` to whether this build makes the test slow.
+macro(_tenure_read_test_options)
+  set(all_slow FALSE)
+  if((TENURE_ONLY_MAIN_TESTS AND NOT TEST_MAIN) OR (TENURE_SANITIZE AND TEST_PROCESS) OR
+      (TENURE_SANITIZE STREQUAL "thread" AND TEST_NO_THREADS))
+    set(all_slow TRUE)
+  endif()
+  if(NOT TEST_TIMEOUT)
+    set(TEST_TIMEOUT 120)
+  endif()
+  if(TENURE_SANITIZE OR CMAKE_CROSSCOMPILING)
+    math(EXPR TEST_TIMEOUT "${TEST_TIMEOUT} * 4")
+  endif()
+  set(properties TIMEOUT ${TEST_TIMEOUT})
+  if(TEST_RUN_SERIAL)
+    list(APPEND properties RUN_SERIAL ON)
+  elseif(TEST_PROCESS)
+    # Two of them run at once, beside two other tests. They start first: at the end, they would leave the machine idle.
+    list(APPEND properties PROCESSORS 3 COST 40)
+  elseif(TEST_SHARDS)
+    list(APPEND properties COST 30)
+  endif()
+endmacro()
+
+function(tenure_test name)
+  cmake_parse_arguments(PARSE_ARGV 1 TEST "MAIN;PROCESS;RUN_SERIAL;USES_TREE;NO_THREADS" "TIMEOUT;SHARDS"
+    "SOURCES;DEPS;SLOW;HEAVY")
+  _tenure_read_test_options()
+  _tenure_executable(${name} TEST SOURCES ${TEST_SOURCES} DEPS ${TEST_DEPS} GTest::gmock_main)
+  if(TEST_USES_TREE)
+    target_compile_definitions(${name} PRIVATE
+      TENURE_SOURCE_DIR="${PROJECT_SOURCE_DIR}" TENURE_BIN_DIR="${PROJECT_BINARY_DIR}/bin")
+  endif()
+  if(TENURE_SANITIZE OR CMAKE_BUILD_TYPE STREQUAL "Debug" OR "-O0" IN_LIST TENURE_LIBRARY_OPTIONS)
+    list(APPEND TEST_SLOW ${TEST_HEAVY})
+  endif()
+  list(JOIN TEST_SLOW ":" slow)
+  if(all_slow OR "*" IN_LIST TEST_SLOW)
+    set(slow "*")
+    set_target_properties(${name} PROPERTIES EXCLUDE_FROM_ALL ON)
+  else()
+    add_dependencies(quick_tests ${name})
+    _tenure_add_cases(${name} "-${slow}" "" ${properties})
+  endif()
+  if(slow)
+    add_dependencies(slow_tests ${name})
+    _tenure_add_cases(${name} "${slow}" slow ${properties} LABELS slow)
+  endif()
+endfunction()
+
+# Registers the cases that match `filter`, with the properties in the further arguments.
+function(_tenure_add_cases name filter shard_prefix)
+  if(NOT TEST_SHARDS)
+    gtest_discover_tests(${name} TEST_PREFIX ${name}. TEST_FILTER "${filter}"
+      DISCOVERY_MODE PRE_TEST DISCOVERY_TIMEOUT 60 WORKING_DIRECTORY ${PROJECT_SOURCE_DIR} PROPERTIES ${ARGN})
+    return()
+  endif()
+  math(EXPR last "${TEST_SHARDS} - 1")
+  foreach(shard RANGE ${last})
+    set(test ${name}.${shard_prefix}${shard})
+    add_test(NAME ${test} COMMAND ${name} --gtest_filter=${filter} WORKING_DIRECTORY ${PROJECT_SOURCE_DIR})
+    set_tests_properties(${test} PROPERTIES ${ARGN} ENVIRONMENT "GTEST_TOTAL_SHARDS=${TEST_SHARDS};GTEST_SHARD_INDEX=${shard}")
+  endforeach()
+endfunction()
+
+function(tenure_add_to_test name)
+  cmake_parse_arguments(PARSE_ARGV 1 TEST "" "" "SOURCES;DEPS")
+  target_sources(${name} PRIVATE ${TEST_SOURCES})
+  target_link_libraries(${name} PRIVATE ${TEST_DEPS})
+endfunction()
+
+function(tenure_script_test name)
+  cmake_parse_arguments(PARSE_ARGV 1 TEST "MAIN;PROCESS;RUN_SERIAL;SLOW" "TIMEOUT" "COMMAND;DEPS;ENVIRONMENT")
+  _tenure_read_test_options()
+  string(REGEX MATCH "^[^.]+" target ${name})
+  if(NOT TARGET ${target})
+    add_custom_target(${target})
+  endif()
+  set(kind quick_tests)
+  if(all_slow OR TEST_SLOW)
+    set(kind slow_tests)
+    list(APPEND properties LABELS slow)
+  endif()
+  foreach(needed IN LISTS TEST_DEPS)
+    add_dependencies(${kind} ${needed})
+    if(NOT needed STREQUAL target)
+      add_dependencies(${target} ${needed})
+    endif()
+  endforeach()
+  add_test(NAME ${name} COMMAND ${TEST_COMMAND} WORKING_DIRECTORY ${CMAKE_CURRENT_SOURCE_DIR})
+  set_tests_properties(${name} PROPERTIES ${properties} SKIP_RETURN_CODE 77 ENVIRONMENT "${TEST_ENVIRONMENT}")
+endfunction()
