@@ -18,14 +18,8 @@ using Fate = Unreliable::Fate;
 using Guard = absl::StatusOr<LockGuard>;
 using Lead = absl::StatusOr<Leadership>;
 
-// The session TTL for these tests. It is short, so that renewals come soon, but long enough to
-// survive a fail-over if the backend can have one.
-absl::Duration Ttl(const BackendCase& backend) {
-  return backend.Has(Capability::kSteady) ? absl::Seconds(2) : absl::Seconds(3);
-}
-
 absl::StatusOr<Session> Open(Coordinator& client, const BackendCase& backend) {
-  return client.OpenSession({.ttl = Ttl(backend), .open_timeout = kLong});
+  return client.OpenSession({.ttl = backend.ShortTtl(), .open_timeout = kLong});
 }
 
 // A client that holds a lock, behind a network whose faults the test controls.
@@ -67,13 +61,13 @@ TEST_P(Conformance, L6_LeaseCountsFromWhenTheRenewalWasSent) {
   });
   const Instant sent = network.AwaitHeldRenewal();
   // Hold the answer until half of the TTL is over.
-  while (session->remaining() > Ttl(GetParam()) / 2) std::this_thread::yield();
+  while (session->remaining() > GetParam().ShortTtl() / 2) std::this_thread::yield();
   const absl::Duration before = session->remaining();
   const Instant answered = one().backend()->loop().Now();
   network.Release();
   const absl::Duration after = session->remaining();
   EXPECT_GT(after, before) << "the renewal extends the lease";
-  EXPECT_LT(after, Ttl(GetParam()) - absl::Nanoseconds(answered.LeaderElapsedNs(sent)));
+  EXPECT_LT(after, GetParam().ShortTtl() - absl::Nanoseconds(answered.LeaderElapsedNs(sent)));
 }
 
 TEST_P(Conformance, L7_SessionSurvivesOneFailedRenewal) {

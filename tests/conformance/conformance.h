@@ -128,6 +128,9 @@ struct BackendCase {
   bool Has(Capability capability) const {
     return std::find(lacks.begin(), lacks.end(), capability) == lacks.end();
   }
+  // A TTL whose renewals come soon. It outlasts a fail-over, if the backend has one. On a busy host
+  // the members raise their election timeouts, and a fail-over then takes seconds.
+  absl::Duration ShortTtl() const { return absl::Seconds(Has(Capability::kSteady) ? 3 : 8); }
   static std::string Name(const testing::TestParamInfo<BackendCase>& info) {
     return info.param.name;
   }

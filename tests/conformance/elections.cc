@@ -480,7 +480,7 @@ TEST_P(Conformance, ForkedChildCannotUseOrResignTheParentsLeadership) {
 TEST_P(Conformance, E3_LeadershipEndsAtItsOwnDeadlineDuringAnOutage) {
   NEEDS(Capability::kOutage);
   Coordinator third = fixture().Connect();
-  absl::StatusOr<Session> session = third.OpenSession({.ttl = absl::Seconds(1)});
+  absl::StatusOr<Session> session = third.OpenSession({.ttl = GetParam().ShortTtl()});
   ASSERT_OK(session);
   const Lead leader = session->election("e").Campaign({.wait = kLong});
   ASSERT_OK(leader);

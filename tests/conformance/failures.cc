@@ -145,9 +145,7 @@ TEST_P(Conformance, L2_NextRaftLeaderExpiresTheSessionOfACrashedHolder) {
 // The session goes from safe to jeopardy to expired, by the holder's own clock alone.
 TEST_P(Conformance, SessionExpiresByTheClientsClockDuringAnOutage) {
   NEEDS(Capability::kOutage);
-  // The TTL is long enough to survive the fail-over of the "leader_dies" backends on a slow
-  // machine.
-  absl::StatusOr<Session> session = one().OpenSession({.ttl = absl::Seconds(3)});
+  absl::StatusOr<Session> session = one().OpenSession({.ttl = GetParam().ShortTtl()});
   ASSERT_OK(session);
   Guard held = session->mutex("a").Lock();
   ASSERT_OK(held);

@@ -173,7 +173,8 @@ TEST_P(Conformance, MutexAndGuardStillWorkAfterTheirCoordinatorIsDestroyed) {
 // A crashed client's lock goes to the next waiter only when its lease has expired.
 TEST_P(Conformance, UnrenewedSessionExpiresAndItsLockGoesToTheWaiter) {
   RawClient dead(two(), {1, 2});
-  const SessionId session = dead.Get<SessionOpened>(OpenSession{1'000'000'000, "dead"}).session;
+  const std::int64_t ttl_ns = absl::ToInt64Nanoseconds(GetParam().ShortTtl());
+  const SessionId session = dead.Get<SessionOpened>(OpenSession{ttl_ns, "dead"}).session;
   const Revision token = dead.Get<LockGranted>(AcquireLock{"a", 0, ""}, session, 1).token;
   EXPECT_FALSE(one().mutex("a").TryLock().ok());
   const Guard next = one().mutex("a").Lock({.wait = absl::Seconds(30)});

@@ -18,10 +18,10 @@ using Guard = absl::StatusOr<LockGuard>;
 
 // The wall clock jumps forward and back by more than any TTL.
 TEST_P(Conformance, L4_WallClockJumpsNeitherEndNorExtendALease) {
-  constexpr absl::Duration kTtl = absl::Seconds(3);
+  const absl::Duration ttl = GetParam().ShortTtl();
   Unreliable network(one());
   Coordinator client = network.Connect();
-  absl::StatusOr<Session> session = client.OpenSession({.ttl = kTtl, .open_timeout = kLong});
+  absl::StatusOr<Session> session = client.OpenSession({.ttl = ttl, .open_timeout = kLong});
   ASSERT_OK(session);
   const Guard held = session->mutex("a").Lock({.wait = kLong});
   ASSERT_OK(held);
@@ -35,7 +35,7 @@ TEST_P(Conformance, L4_WallClockJumpsNeitherEndNorExtendALease) {
   RawClient dead(two(), {4, 4});
   const Instant opened = two().backend()->loop().Now();
   const SessionId left =
-      dead.Get<SessionOpened>(OpenSession{absl::ToInt64Nanoseconds(kTtl), "dead"}).session;
+      dead.Get<SessionOpened>(OpenSession{absl::ToInt64Nanoseconds(ttl), "dead"}).session;
   const Revision token = dead.Get<LockGranted>(AcquireLock{"b", 0, ""}, left, 1).token;
 
   WallClock wall_clock;
@@ -49,7 +49,7 @@ TEST_P(Conformance, L4_WallClockJumpsNeitherEndNorExtendALease) {
   ASSERT_OK(next);
   EXPECT_GT(next->token(), token);
   EXPECT_GT(two().backend()->loop().Now().HolderElapsedNs(opened),
-            absl::ToInt64Nanoseconds(kTtl) * 98 / 100)
+            absl::ToInt64Nanoseconds(ttl) * 98 / 100)
       << "the crashed client's lease ended early";
   EXPECT_TRUE(held->Valid());
   EXPECT_FALSE(waited.IsReady());
