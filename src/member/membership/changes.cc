@@ -20,6 +20,11 @@ namespace {
 constexpr std::size_t kChangesMax = 64;
 // The leader fails an operator's change of members or leadership that is not done after this time.
 constexpr absl::Duration kChangeLimit = absl::Minutes(2);
+// Clients wait during a hand-over, so their leases would end during a long series.
+constexpr int kHandOversMax = 3;
+constexpr char kNotTakenOver[] =
+    "leadership was not taken in time: the target does not answer, lags, has started "
+    "only now, or has a state that differs; see `tenure status`, and try again";
 
 }  // namespace
 
@@ -227,6 +232,8 @@ bool Changes::LeaveOut(const PendingChange& change, const std::string& name,
 // A leader does not remove itself. It hands over, and the client repeats its request at the next
 // leader.
 bool Changes::HandOverToBeLeftOut(const PendingChange& change) {
+  if (change.failed_hand_overs >= kHandOversMax)
+    return Fail(change, kNotTakenOver, ReplyCode::kLimit);
   const absl::Status status = host_.BeginTransfer({});
   return !status.ok() &&
          Fail(change, absl::StrCat("cannot hand over before it is removed: ", status.message()));
@@ -262,11 +269,9 @@ void Changes::OnTransferEnded(bool still_leads) {
     const bool transfer = change.change.action == MemberAction::kTransfer;
     const bool survives_leader_change = transfer || change.change.action == MemberAction::kRecover;
     if (transfer && still_leads) {
-      Fail(change,
-           "leadership was not taken in time: the target does not answer, lags, has started "
-           "only now, or has a state that differs; see `tenure status`, and try again",
-           ReplyCode::kLimit);
+      Fail(change, kNotTakenOver, ReplyCode::kLimit);
     } else if (still_leads || survives_leader_change) {
+      ++change.failed_hand_overs;
       changes_.push_back(std::move(change));  // Advance() or OnLeader() completes it
     } else {
       responder_.Refuse(change.asked, Refusal::kNotLeader, host_.NotLeaderMessage());

@@ -21,6 +21,7 @@ struct PendingChange {
   RequestRef asked;
   ChangeMembers change;
   Instant since;
+  int failed_hand_overs = 0;
 };
 
 class Changes final : private Part {
