@@ -98,8 +98,9 @@ struct HardState {
   // No promise of the member that may still run is longer (AppendResponse::promise_ns). After a
   // restart, the member gives no vote for this long. 0: not recorded.
   std::int64_t promise_max_ns = 0;
-  // A majority has contradicted the member's state machine, so the member does not lead.
-  bool diverged = false;
+  // A majority has contradicted the member's state after this entry, so the member does not lead.
+  // 0: none has.
+  Index diverged_at = 0;
 
   friend bool operator==(const HardState&, const HardState&) = default;
 };

@@ -64,7 +64,7 @@ struct DiskSpace {
 // S2   Open returns what earlier batches have written, with every field. A new storage returns an
 //      empty Recovered, and remembers `self`. Later calls return that first `self`, although the
 //      caller passes a new incarnation. Only raft::Server::medium, and `promise_max_ns` and
-//      `diverged` of raft::HardState, may be dropped. That weakens some guarantees
+//      `diverged_at` of raft::HardState, may be dropped. That weakens some guarantees
 //      (docs/internals/own_storage.md).
 // S3   If the data belongs to a member with another name, Open fails with kFailedPrecondition and
 //      changes nothing. The message names that member.

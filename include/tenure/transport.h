@@ -59,6 +59,7 @@ struct Hello {
   // The hash of the sender's state after the entry `state_index`. Index 0: not reported.
   Index state_index = 0;
   std::uint64_t state_hash = 0;
+  bool state_diverged = false;  // a majority has contradicted the sender's state
 };
 // Proposes a new cluster to the receiver, or invites it to an existing one. `proposal` is the
 // cluster's id. In a proposal, `first` is log entry 1, which names every voter's incarnation. An

@@ -64,7 +64,7 @@ Core::Impl::Impl(Options options, Initial initial, Instant now)
                          ? Later(initial.may_vote_from, now.PlusNs(promise_max_ns_))
                          : initial.may_vote_from),
       votes_withheld_(initial.votes_withheld),
-      diverged_(initial.hard_state.diverged),
+      diverged_at_(initial.hard_state.diverged_at),
       lease_ns_(LeaseNs(timeout_min_ns_)),
       rounds_(BaseTimeoutMaxNs()) {
   peers_.Follow(log_.configuration(), {});
@@ -205,7 +205,7 @@ void Core::Impl::SaveHardState() {
   // Storing the bound with a new term saves a write at the first promise. A sole voter gives none.
   const bool promises = !peers_.SelfAlone() || !leader_.empty();
   promise_max_ns_ = promises ? PromiseMaxNs() : std::min(promise_max_ns_, PromiseMaxNs());
-  batch.hard_state = HardState{term_, vote_, promise_max_ns_, diverged_};
+  batch.hard_state = HardState{term_, vote_, promise_max_ns_, diverged_at_};
   hard_state_write_ = batch.id;
   hard_state_since_ = now_;
 }
@@ -372,7 +372,7 @@ Index Core::term_start_index() const { return impl_->term_start(); }
 const Configuration& Core::configuration() const { return *impl_->log().configuration(); }
 Index Core::configuration_index() const { return impl_->log().configuration_index(); }
 bool Core::short_handed() const { return impl_->short_handed(); }
-bool Core::diverged() const { return impl_->diverged(); }
+Index Core::diverged_at() const { return impl_->diverged_at(); }
 bool Core::awaits_cluster() const { return impl_->awaits_cluster(); }
 bool Core::lost(const MemberId& id) const { return impl_->lost(id); }
 bool Core::RestCanDecide(const std::vector<Server>& voters) const {

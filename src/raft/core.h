@@ -157,7 +157,7 @@ struct AllowVotes {};
 // Reports whether this member's state machine differs from those of a majority. Meanwhile the
 // member votes and stores entries, but does not lead.
 struct Diverged {
-  bool diverged = false;
+  Index at = 0;  // the entry after which it differs; 0: it agrees again
 };
 // Hands leadership over to `target`, or to the voter that lags least if `target` is empty (section
 // 3.10). The hand-over ends within one minimum election timeout (longer on slow links), with
@@ -313,7 +313,7 @@ class Core {
   // True from a Follow event until the recovered cluster's first entry or snapshot has arrived.
   bool awaits_cluster() const;
   // The last Diverged event, also of an earlier process.
-  bool diverged() const;
+  Index diverged_at() const;
   // True if a newer incarnation has reported `id` as lost.
   bool lost(const MemberId& id) const;
   // True if those of `voters` that are not lost can be a quorum of them.

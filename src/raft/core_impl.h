@@ -43,7 +43,7 @@ class Core::Impl {
   Index term_start() const { return role_ == Role::kLeader ? term_start_ : 0; }
   std::optional<Core::Progress> progress(const MemberId& id) const;
   bool short_handed() const { return short_handed_; }
-  bool diverged() const { return diverged_; }
+  Index diverged_at() const { return diverged_at_; }
   bool awaits_cluster() const { return pending_follow_.has_value(); }
   bool lost(const MemberId& id) const { return peers_.Lost(id); }
   bool transferring() const { return transfer_.has_value(); }
@@ -274,7 +274,7 @@ class Core::Impl {
   // cannot take over.
   std::uint32_t Priority() const { return peers_.SelfVotes() && MayLead() ? options_.priority : 0; }
   std::uint64_t Candidacy() const { return MayLead() ? options_.process : 0; }
-  bool MayLead() const { return MayVote() && !diverged_ && !catching_up(); }
+  bool MayLead() const { return MayVote() && diverged_at_ == 0 && !catching_up(); }
   // True if a quorum of the voters, counting this leader, answers and may vote. A hand-over needs
   // that.
   bool AnotherCanBeElected() const;
@@ -329,7 +329,7 @@ class Core::Impl {
   std::int64_t promise_max_ns_;  // as last written: see HardState
   const Instant may_vote_from_;
   bool votes_withheld_;
-  bool diverged_;
+  Index diverged_at_;
   std::optional<Follow> pending_follow_;
   const std::int64_t lease_ns_;
   Instant election_since_;

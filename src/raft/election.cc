@@ -49,7 +49,7 @@ std::optional<std::int64_t> Core::Impl::UntilElection() const {
 // A member that the newest configuration removes may campaign until that configuration is
 // committed. It may be the only member whose log is new enough to win the election (section 4.2.2).
 bool Core::Impl::MayCampaign() const {
-  return !votes_withheld_ && !diverged_ && !catching_up() && !pending_follow_.has_value() &&
+  return !votes_withheld_ && diverged_at_ == 0 && !catching_up() && !pending_follow_.has_value() &&
          (peers_.SelfVotes() || log_.NamesVoterSince(commit_, options_.self));
 }
 
@@ -58,9 +58,9 @@ void Core::Impl::On(const AllowVotes&) {
 }
 
 void Core::Impl::On(const Diverged& diverged) {
-  diverged_ = diverged.diverged;
+  diverged_at_ = diverged.at;
   SaveHardState();
-  if (diverged_ && role_ != Role::kFollower) BecomeFollower(term_, {});
+  if (diverged_at_ != 0 && role_ != Role::kFollower) BecomeFollower(term_, {});
 }
 
 bool Core::Impl::HeardFromLeader() const {

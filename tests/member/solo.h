@@ -323,6 +323,9 @@ class SoloTest : public ::testing::Test, private NodeObserver {
     if (const auto* query = BodyOf<AttestationQuery>(sent))
       answer(Attestation{{.who = Id(1)}, query->process});
     if (!following_) return;
+    if (const auto* report = BodyOf<Hello>(sent);
+        report && report->state_index && report->answer_wanted)
+      answer(Hello{.state_index = report->state_index, .state_hash = report->state_hash});
     if (const auto* vote = BodyOf<raft::VoteRequest>(sent))
       answer(raft::VoteResponse{vote->term - (vote->pre_vote ? 1 : 0), vote->term, vote->pre_vote,
                                 true});

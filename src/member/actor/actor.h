@@ -311,10 +311,12 @@ class Actor final : public Node, public TransportSink, private Host {
   Versions versions_;
   Disks disks_{this, storage_};
   StateCheck state_check_{this};
+  std::vector<raft::Outgoing>
+      unconfirmed_;  // for each member, a snapshot that waits for that check
   Reporter reporter_;
   HistoryReporter history_reporter_{this};
   RestoredStart restored_start_{this, &members_};
-  Backups backups_{this, &responder_};
+  Backups backups_{this, &responder_, &state_check_};
   Requests requests_;
   RestartCheck restart_check_;
   Snapshots snapshots_;

@@ -91,8 +91,11 @@ void Actor::WatchLead() {
 
 void Actor::SendRaft(raft::Outgoing&& outgoing) {
   if (!restart_check_.MaySpeakTo(outgoing.to)) return;
-  if (std::holds_alternative<raft::SnapshotRequest>(outgoing.message)) {
-    if (state_check_.disputed()) return;
+  if (const auto* const request = std::get_if<raft::SnapshotRequest>(&outgoing.message)) {
+    std::erase_if(unconfirmed_,
+                  [&](const raft::Outgoing& old) { return old.to.name == outgoing.to.name; });
+    if (!state_check_.MaySendSnapshot(request->snapshot.index, outgoing.to))
+      return unconfirmed_.push_back(std::move(outgoing));
     return PrefetchAndSend({cluster_, self_, std::move(outgoing.to), std::move(outgoing.message)});
   }
   SendToPeer({cluster_, self_, std::move(outgoing.to), std::move(outgoing.message)});
@@ -320,6 +323,7 @@ void Actor::OnLeadershipLost() {
   versions_.OnLeadershipLost();
   requests_.OnLeadershipLost();
   backups_.DropAll();
+  unconfirmed_.clear();
   // Only a leader sends session events, so the listeners are dropped below. They must subscribe
   // again at the next leader.
   changes_.OnTransferEnded(/*still_leads=*/false);
@@ -341,6 +345,7 @@ std::string Actor::OnConfiguration(std::shared_ptr<const raft::Configuration> co
 void Actor::ChangeCluster(const ClusterId& cluster, bool begins) {
   cluster_ = cluster;
   gated_.clear();  // these messages were for the old cluster
+  unconfirmed_.clear();
   state_check_.Reset();
   if (metrics_ != nullptr) metrics_->OnClusterChanged();
   if (!begins) return;

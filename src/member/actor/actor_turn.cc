@@ -197,7 +197,10 @@ void Actor::HandlePeerMessage(Envelope& envelope) {
     // A removed member does not speak for its cluster, or it could keep a new one from forming.
     if (envelope.cluster.empty() && members_.IsOutside()) return;
     if (!roster_.Admit(envelope) || restart_check_.Handle(envelope, *handshake)) return;
-    if (state_check_.Handle(envelope, *handshake)) return;
+    if (state_check_.Handle(envelope, *handshake)) {
+      for (raft::Outgoing& request : std::exchange(unconfirmed_, {})) SendRaft(std::move(request));
+      return;
+    }
     recovery_.UpdateBootstrap();
     ExecuteBootstrap(bootstrap_.Received(now_, envelope.cluster, envelope.from, *handshake));
     return;
@@ -367,7 +370,7 @@ void Actor::Arm() {
     if (!now_.Reached(tick)) due = Instant::Earlier(due, tick);
   }
   const bool waits =
-      core_.has_value() && failed_.ok() && (core_->awaits_cluster() || core_->diverged());
+      core_.has_value() && failed_.ok() && (core_->awaits_cluster() || core_->diverged_at() != 0);
   if (waits || members_.IsLeaderlessLearner()) due = Instant::Earlier(due, heartbeat_at_);
   if (failed_.ok()) {
     due = Instant::Earlier(due, recovery_.ask_at());

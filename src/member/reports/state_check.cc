@@ -30,9 +30,14 @@ bool StateCheck::Handle(const Envelope& envelope, const Handshake& handshake) {
       core().configuration().Find(envelope.from) == nullptr) {
     return true;
   }
-  // A report that waits is not replaced. Otherwise a member that lags would never reach one.
   Comparison& comparison = peers_[envelope.from];
-  if (comparison.reported == 0 && hello->state_index >= comparison.compared) {
+  comparison.diverged = hello->state_diverged;
+  // Only a question replaces a report that waits. Otherwise a member that lags would never reach
+  // one.
+  if (hello->answer_wanted ||
+      (comparison.reported == 0 && hello->state_index >= comparison.compared)) {
+    comparison.answer_wanted = hello->answer_wanted;
+    if (hello->answer_wanted) answer_after_ = hello->state_index;
     comparison.reported = hello->state_index;
     comparison.hash = hello->state_hash;
     Compare(envelope.from, comparison);
@@ -44,15 +49,28 @@ void StateCheck::Advance() {
   std::erase_if(peers_, [this](const auto& each) {
     return core().configuration().Find(each.first) == nullptr || core().lost(each.first);
   });
-  for (auto& [peer, comparison] : peers_) Compare(peer, comparison);
+  CompareAll();
   Judge();
-  if (first_ != 0 && Now().Reached(report_at_)) Report();
+  if (first_ == 0 || !Now().Reached(report_at_)) return;
+  report_at_ = Now() + kStateReportEvery;
+  for (const auto* servers : {&core().configuration().voters, &core().configuration().learners}) {
+    for (const raft::Server& server : *servers) {
+      if (server.id.name != self().name) ReportTo(server.id);
+    }
+  }
+}
+
+void StateCheck::CompareAll() {
+  for (auto& [peer, comparison] : peers_) Compare(peer, comparison);
 }
 
 void StateCheck::Compare(const MemberId& peer, Comparison& comparison) {
   if (comparison.reported > host_.applied()) return;
+  if (std::exchange(comparison.answer_wanted, false) && first_ != 0) ReportTo(peer);
   const Index index = std::exchange(comparison.reported, 0);
-  if (first_ == 0 || index < first_ || host_.applied() - index >= kHashesKept) return;
+  if (first_ == 0 || index < std::max(first_, comparison.compared) ||
+      host_.applied() - index >= kHashesKept)
+    return;
   comparison.compared = index;
   const bool agrees = hashes_[index % kHashesKept] == comparison.hash;
   if (agrees) comparison.differs_since = 0;
@@ -64,12 +82,11 @@ void StateCheck::Compare(const MemberId& peer, Comparison& comparison) {
       {{"event", "state_differs"}, {"peer", peer.name}, {"index", absl::StrCat(index)}});
 }
 
-void StateCheck::Judge() {
+StateCheck::Tally StateCheck::CountVoters() const {
   const std::vector<raft::Server>& voters = core().configuration().voters;
-  // An agreement from before a difference confirms nothing.
-  Index confirms_from = 1;
+  Tally tally{.from = std::max<Index>(1, core().diverged_at())};
   for (const auto& [peer, comparison] : peers_)
-    confirms_from = std::max(confirms_from, comparison.differs_since);
+    tally.from = std::max(tally.from, comparison.differs_since);
   std::size_t agree = 0;
   std::size_t differ = 0;
   for (const raft::Server& voter : voters) {
@@ -78,34 +95,64 @@ void StateCheck::Judge() {
     if (it == peers_.end()) continue;
     if (it->second.differs_since != 0) {
       ++differ;
-    } else if (it->second.compared >= confirms_from) {
+      tally.opposed |= !it->second.diverged;
+    } else if (it->second.compared >= tally.from) {
       ++agree;
     }
   }
-  const std::size_t half = voters.size() / 2;
-  disputed_ = differ > 0 && agree <= half;
-  // Only a majority lifts the verdict. So it stays when members leave or restart.
-  const bool diverged = core().diverged() ? agree <= half : differ > half;
-  if (diverged == core().diverged()) return;
-  if (diverged) {
+  tally.confirmed = agree > voters.size() / 2;
+  tally.refuted = differ > voters.size() / 2;
+  return tally;
+}
+
+void StateCheck::Judge() {
+  const Tally tally = CountVoters();
+  if (core().diverged_at() != 0) {
+    // Only a majority lifts the verdict. So it stays when members leave or restart.
+    if (tally.confirmed) host_.Step(raft::Diverged{});
+  } else if (tally.refuted) {
     Log(LogLevel::kError,
         absl::StrCat("does not lead, because its state differs from that of a majority ",
                      kStatesRunbook),
         {{"event", "state_diverged"}});
+    host_.Step(raft::Diverged{tally.from});
   }
-  host_.Step(raft::Diverged{diverged});
 }
 
-void StateCheck::Report() {
-  report_at_ = Now() + kStateReportEvery;
+bool StateCheck::Disputed() const {
+  const Tally tally = CountVoters();
+  return tally.opposed && !tally.confirmed;
+}
+
+bool StateCheck::MaySendSnapshot(Index index, const MemberId& to) {
+  if (first_ == 0) return true;
+  if (Disputed()) return false;
+  bool waits = false;
+  for (const raft::Server& voter : core().configuration().voters) {
+    if (voter.id == self() || voter.id.name == to.name || core().lost(voter.id)) continue;
+    Comparison& comparison = peers_[voter.id];
+    if (comparison.compared >= index) {
+      if (comparison.differs_since == 0) return true;
+      continue;
+    }
+    if (comparison.compared >= comparison.asked) {
+      comparison.asked = index;
+      // The receiver may be needed for a majority, so a silent voter holds it up only once.
+      comparison.answer_due = Now() + host_.options().election_timeout_max;
+      ReportTo(voter.id, /*answer_wanted=*/true);
+    }
+    waits |= !Now().Reached(comparison.answer_due);
+  }
+  return !waits;
+}
+
+void StateCheck::ReportTo(const MemberId& peer, bool answer_wanted) {
   Hello hello = host_.bootstrap().OwnHello();
+  hello.answer_wanted = answer_wanted;
   hello.state_index = host_.applied();
   hello.state_hash = state().StateHash();
-  for (const auto* servers : {&core().configuration().voters, &core().configuration().learners}) {
-    for (const raft::Server& server : *servers) {
-      if (server.id.name != self().name) host_.Send(server.id, Handshake(hello));
-    }
-  }
+  hello.state_diverged = core().diverged_at() != 0;
+  host_.Send(peer, Handshake(std::move(hello)));
 }
 
 void StateCheck::LogContradiction(const MemberId& sender, Index index) {
@@ -127,15 +174,19 @@ std::vector<std::string> StateCheck::Differing() const {
 
 std::string StateCheck::Advice() const {
   const std::vector<std::string> names = Differing();
+  const bool diverged = core().diverged_at() != 0;
   if (names.empty()) {
-    return core().diverged()
+    return diverged
                ? absl::StrCat(self().name, " does not lead until a majority confirms its state ",
                               kStatesRunbook)
                : "";
   }
+  const char* effect = "";
+  if (leading() && Disputed())
+    effect = ", which sends no snapshot or backup while no majority agrees";
+  if (diverged) effect = ", which therefore does not lead";
   return absl::StrCat("the state of ", absl::StrJoin(names, " and "), " differs from that of ",
-                      self().name, core().diverged() ? ", which therefore does not lead" : "",
-                      ": ask each member for its status, to find the minority ", kStatesRunbook);
+                      self().name, effect, ": ask each member for its status ", kStatesRunbook);
 }
 
 }  // namespace tenure::member

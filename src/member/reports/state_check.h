@@ -27,6 +27,7 @@ class StateCheck final : private Part {
   void OnApplied(Index index, const machine::Machine& machine) {
     if (first_ == 0 && machine.version() >= machine::kComparableHashVersion) first_ = index;
     hashes_[index % kHashesKept] = machine.StateHash();
+    if (index == answer_after_) CompareAll();
   }
   // Forgets all comparisons. Call it when the state or the cluster is replaced.
   void Reset();
@@ -37,9 +38,12 @@ class StateCheck final : private Part {
   // Logs that the log of `sender` contradicts the entry that this member has committed at `index`.
   void LogContradiction(const MemberId& sender, Index index);
 
-  // Whether a voter contradicts this member, and no majority confirms it. A copy of its state
-  // would then pass for a confirmation.
-  bool disputed() const { return disputed_; }
+  // Whether a voter contradicts this member, and no majority has judged either of the two.
+  bool Disputed() const;
+  // Whether the leader may send its snapshot of entry `index` now. A copy of a wrong state would
+  // pass for a confirmation, so it first asks the other voters to compare. If the result is false,
+  // call it again after the next report.
+  bool MaySendSnapshot(Index index, const MemberId& to);
   // The names of the members whose states differ from this one's.
   std::vector<std::string> Differing() const;
   // For the status. Empty if no state differs.
@@ -54,16 +58,29 @@ class StateCheck final : private Part {
     std::uint64_t hash = 0;
     Index compared = 0;       // the entry of the last comparison; 0: none
     Index differs_since = 0;  // the entry at which a difference first showed; 0: the states agree
+    bool diverged = false;    // as Hello::state_diverged
+    bool answer_wanted = false;  // it waits for this member's report
+    Index asked = 0;             // this member has asked it to compare this entry, or a later one
+    Instant answer_due;
+  };
+  // How the voters' states compare with this member's.
+  struct Tally {
+    Index from = 0;          // an agreement before this entry confirms nothing
+    bool confirmed = false;  // by a majority
+    bool refuted = false;    // by a majority
+    bool opposed = false;    // by a voter that no majority has contradicted
   };
 
   void Compare(const MemberId& peer, Comparison& comparison);
+  void CompareAll();
+  Tally CountVoters() const;
   void Judge();
-  void Report();
+  void ReportTo(const MemberId& peer, bool answer_wanted = false);
 
   std::array<std::uint64_t, kHashesKept> hashes_ = {};  // by index, modulo the size
   Index first_ = 0;                       // the first entry whose hash can be compared; 0: none yet
   std::map<MemberId, Comparison> peers_;  // only members of the configuration
-  bool disputed_ = false;
+  Index answer_after_ = 0;                // the entry of a report that waits for an answer
   Instant report_at_;
   Instant log_contradiction_at_;
 };

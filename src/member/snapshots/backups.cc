@@ -36,6 +36,8 @@ Reply CopyIsGone() {
 
 void Backups::Serve(const RequestRef& asked, const ReadBackup& read) {
   if (!leading()) return responder_.Refuse(asked, Refusal::kNotLeader, host_.NotLeaderMessage());
+  if (state_check_.Disputed())
+    return responder_.Answer(asked, {.code = ReplyCode::kLimit, .message = state_check_.Advice()});
   host_.Schedule();
   if (read.backup == 0) return Begin(asked);
   const auto copy = std::find_if(copies_.begin(), copies_.end(), [&read](const Copy& each) {

@@ -17,6 +17,7 @@
 #include "machine/snapshot/snapshot.h"
 #include "member/host.h"
 #include "member/replies/responder.h"
+#include "member/reports/state_check.h"
 #include "member/snapshots/shared_snapshot.h"
 #include "tenure/command.h"
 
@@ -24,7 +25,8 @@ namespace tenure::member {
 
 class Backups final : private Part {
  public:
-  Backups(Host* host, Responder* responder) : Part(host), responder_(*responder) {}
+  Backups(Host* host, Responder* responder, const StateCheck* state_check)
+      : Part(host), responder_(*responder), state_check_(*state_check) {}
 
   // Call after the ReadIndex check.
   void Serve(const RequestRef& asked, const ReadBackup& read);
@@ -56,6 +58,7 @@ class Backups final : private Part {
   void Drop(Copies::iterator copy);
 
   Responder& responder_;
+  const StateCheck& state_check_;
   Copies copies_;   // oldest first
   Copies dropped_;  // their chunks are freed in steps
   int parts_in_turn_ = 0;

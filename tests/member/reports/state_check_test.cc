@@ -7,6 +7,7 @@
 #include <optional>
 #include <utility>
 
+#include "machine/codec.h"
 #include "machine/machine.h"
 #include "member/lead_board.h"
 #include "tenure/metrics.h"
@@ -28,13 +29,23 @@ class StateCheckTest : public ::testing::Test, private NodeObserver {
     leader_ = cluster_->Leader();
     follower_ = Other(*cluster_, leader_);
   }
-  // Member `i` opens a second session in the next entry. Then five seconds pass.
-  void Spoil(int i) {
+  // Member `i` opens a second session in the next entry. Then `time` passes.
+  void Spoil(int i, absl::Duration time = absl::Seconds(5)) {
     spoiled_ = i;
     OpenSessionOn(*Caller::Port(*cluster_, leader_), absl::Seconds(1), 1);
-    world_.RunFor(absl::Seconds(5));
+    world_.RunFor(time);
     ASSERT_EQ(spoiled_, -1);
   }
+  // Writes enough entries for a trim, so that a member that lacks them needs a snapshot.
+  void Fill() {
+    auto port = Caller::Port(*cluster_, leader_);
+    for (std::uint64_t key = 2; key < 400; ++key) OpenSessionOn(*port, absl::Seconds(1), key);
+  }
+  void BeginWithSnapshots() {
+    Begin({.durable = true,
+           .change = [](MemberOptions& options) { options.snapshot_log_bytes = 16 << 10; }});
+  }
+  int third() const { return 3 - leader_ - follower_; }
   bool TakesOver(int i) {
     auto port = Caller::Port(*cluster_, cluster_->Leader());
     port->Change(MemberAction::kTransfer, cluster_->name(i));
@@ -62,7 +73,7 @@ TEST_F(StateCheckTest, FollowerThatDiffersIsNamedAndDoesNotLeadUntilItAgrees) {
   Begin({.durable = true});
   Spoil(follower_);
   const std::string name = cluster_->name(follower_);
-  for (const int i : {leader_, 3 - leader_ - follower_}) {
+  for (const int i : {leader_, third()}) {
     EXPECT_TRUE(cluster_->Logged(i, "its state differs from that of " + name));
     EXPECT_THAT(cluster_->Status(i).message, HasSubstr("the state of " + name + " differs"));
   }
@@ -132,27 +143,52 @@ TEST_F(StateCheckTest, VerdictOutlastsARestart) {
   EXPECT_THAT(cluster_->Status(follower_).message, HasSubstr("does not lead"));
 }
 
-TEST_F(StateCheckTest, DisputedStateIsNotCopiedToANewMember) {
+TEST_F(StateCheckTest, DisputedStateIsCopiedNeitherToAMemberNorToABackup) {
   Begin();
-  // Enough entries for a trim, so that a new member needs a snapshot.
-  auto port = Caller::Port(*cluster_, leader_);
-  for (std::uint64_t key = 2; key < 300; ++key) OpenSessionOn(*port, absl::Seconds(1), key);
-  const int third = 3 - leader_ - follower_;
-  cluster_->Kill(third);
-  Spoil(leader_);
-  cluster_->Start(third);
+  Fill();
+  cluster_->Kill(third());
+  Spoil(leader_, absl::ZeroDuration());
+  cluster_->Start(third());
   world_.RunFor(absl::Seconds(10));
   EXPECT_FALSE(cluster_->Logged(follower_, "does not lead")) << "the right member is blamed";
-  EXPECT_EQ(cluster_->Status(third).applied, 0u);
+  EXPECT_EQ(cluster_->Status(third()).applied, 0u);
+  EXPECT_THAT(cluster_->Status(leader_).message, HasSubstr("sends no snapshot"));
+  auto port = Caller::Port(*cluster_, leader_);
+  const std::uint64_t backup =
+      port->Send({.kind = RequestKind::kRead,
+                  .command = machine::EncodeCommand(
+                      {.machine_version = kNewestMachineVersion, .operation = ReadBackup{}})});
+  EXPECT_THAT(port->AwaitReply(backup).message, HasSubstr("no snapshot or backup"));
+}
+
+TEST_F(StateCheckTest, MemberThatAMajorityHasContradictedHoldsUpNoSnapshot) {
+  BeginWithSnapshots();
+  Spoil(follower_);
+  cluster_->Kill(third());
+  Fill();
+  cluster_->Restart(leader_);
+  world_.RunFor(absl::Seconds(10));
+  cluster_->Start(third());
+  world_.RunFor(absl::Seconds(5));
+  EXPECT_EQ(cluster_->Status(third()).applied, cluster_->Status(leader_).applied);
+}
+
+TEST_F(StateCheckTest, RemovalOfTheLeaderFailsSoonIfNoOtherMemberMayLead) {
+  Begin();
+  Spoil(follower_);
+  auto port = Caller::Port(*cluster_, leader_);
+  port->AwaitReply(port->Change(MemberAction::kRemove, cluster_->name(third())));
+  const Reply reply = port->AwaitReply(port->Change(MemberAction::kRemove, cluster_->name(leader_)),
+                                       absl::Seconds(2));
+  EXPECT_THAT(reply.message, HasSubstr("has a state that differs"));
 }
 
 TEST_F(StateCheckTest, MemberThatDiffersStillElectsALeaderAfterAFailedHandOver) {
   Begin();
   Spoil(follower_);
-  const int third = 3 - leader_ - follower_;
   cluster_->node(leader_).WatchLead();
-  cluster_->machine(third).disk().Stall();
-  EXPECT_FALSE(TakesOver(third));
+  cluster_->machine(third()).disk().Stall();
+  EXPECT_FALSE(TakesOver(third()));
   EXPECT_NE(cluster_->node(leader_).lead()->Leads(), 0u);
 }
 
@@ -193,6 +229,21 @@ TEST_F(StateReportTest, OnlyAKeptHashOfTheSameEntryAndClusterIsCompared) {
     Hear(Id(3), report);
   }
   EXPECT_EQ(Logged("differs"), 0);
+}
+
+TEST_F(StateReportTest, AgreementOnAnEarlierEntryDoesNotLiftTheVerdictAfterARestart) {
+  Follow();
+  const Hello earlier{.state_index = Status().applied, .state_hash = Status().state_hash};
+  Append({});
+  for (const int i : {2, 3}) Hear(Id(i), Hello{.state_index = Status().applied, .state_hash = 1});
+  Pass(1000);
+  ASSERT_EQ(core_->diverged_at(), 3u);
+  Start();
+  Hear(Id(2), raft::AppendRequest{.term = 2, .prev_index = 2, .prev_term = 2, .commit = 2});
+  ASSERT_EQ(Status().applied, earlier.state_index);
+  Hear(Id(3), earlier);
+  Pass(1000);
+  EXPECT_EQ(core_->diverged_at(), 3u);
 }
 
 TEST_F(StateReportTest, LeaderThatContradictsACommittedEntryIsLoggedOnce) {

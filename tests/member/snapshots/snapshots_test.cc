@@ -47,6 +47,7 @@ class MemberSnapshotTest : public SoloTest {
     Elect();
     Hear(Id(3),
          raft::AppendResponse{.term = 3, .rejected_prev = kThrough, .round = 1, .promise_ns = 1});
+    Pass(1);  // n2 confirms the state
   }
   // The member leads alone. Its next turn acquires 300 locks of 4 kB each, and then a snapshot is
   // due.

@@ -42,7 +42,7 @@ TEST_F(SqliteTest, ReopenedDirectoryHasAllWritesIncludingOnePendingAtDestruction
     batch.truncate_from = 5;
     batch.trim_through = 2;
     batch.hard_state =
-        raft::HardState{.term = 4, .vote = {"n3", 1}, .promise_max_ns = 9, .diverged = true};
+        raft::HardState{.term = 4, .vote = {"n3", 1}, .promise_max_ns = 9, .diverged_at = 3};
     // The test does not wait, because the destructor completes pending writes.
     storage->Write(std::move(batch), [](absl::Status status) { EXPECT_OK(status); });
   }
@@ -52,7 +52,7 @@ TEST_F(SqliteTest, ReopenedDirectoryHasAllWritesIncludingOnePendingAtDestruction
   EXPECT_EQ(recovered->cluster, (ClusterId{1, 2}));
   EXPECT_EQ(recovered->self, (MemberId{"n1", 7}));
   EXPECT_EQ(recovered->hard_state,
-            (raft::HardState{.term = 4, .vote = {"n3", 1}, .promise_max_ns = 9, .diverged = true}));
+            (raft::HardState{.term = 4, .vote = {"n3", 1}, .promise_max_ns = 9, .diverged_at = 3}));
   EXPECT_EQ(recovered->trimmed_through, 2u);
   EXPECT_THAT(Indexes(recovered->entries), ElementsAre(3, 4, 5, 6));
   EXPECT_EQ(recovered->entries[2].term, 4u);
