@@ -64,11 +64,13 @@ TEST(LostForward, WritesAndReadsAreResentBeforeTheNextCommandRuns) {
 TEST(LostForward, RepeatedLossesDoNotLengthenTheWaitForAnAnswer) {
   ThreeMembers three(1);
   Mutex mutex = three.At(three.follower).mutex("a");
-  three.world.network().SetDefaults({.loss = 0.06});
-  for (int i = 0; i < 400; ++i) {
+  ASSERT_OK(mutex.TryLock());
+  for (int i = 0; i < 30; ++i) {
+    three.world.RunFor(absl::Milliseconds(130));
+    three.Cut(three.Address(three.follower), three.Address(three.leader), absl::Milliseconds(20));
     const absl::Duration start = three.world.now();
     ASSERT_OK(mutex.Lock());
-    ASSERT_LT(three.world.now() - start, absl::Seconds(9)) << i;
+    EXPECT_LT(three.world.now() - start, absl::Milliseconds(1500)) << i;
   }
 }
 
