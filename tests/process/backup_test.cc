@@ -307,6 +307,7 @@ TEST_P(RestoreInMemoryTest, EmbeddedMembersAreRestoredThroughOneDirectory) {
     if (size > 2) return RunTenure({"status", "--may-stop-one"}, all).status == 0;
     const absl::StatusOr<ClusterStatus> status = Open("tenure://" + all)->Status();
     return status.ok() && status->members.size() == 2 &&
+           status->machine_version == kNewestMachineVersion &&
            std::ranges::all_of(status->members, [&](const MemberStatus& member) {
              return (member.role == "leader" || member.role == "follower") &&
                     member.applied == status->commit;
@@ -315,13 +316,19 @@ TEST_P(RestoreInMemoryTest, EmbeddedMembersAreRestoredThroughOneDirectory) {
   std::vector<std::unique_ptr<Member>> members;
   for (int i = 0; i < size; ++i) members.push_back(start(Cluster::Name(i), i ? "" : Path("data")));
   ASSERT_TRUE(Eventually(all_vote));
+  EXPECT_EQ(RunTenure({"lock", "a", "--wait=1s", "--", "true"}, all).status, 75)
+      << "a restored cluster waits for earlier holders";
   members[0].reset();
   fs::remove_all(Path("data"));
   members[0] = start("n1", "");
   if (size == 2) {
+    // Until the log has recorded n1's disk, n2 goes on by itself, and refuses the recovery.
+    Result recovery;
     ASSERT_TRUE(Eventually([&] {
-      return RunTenure({"member", "recover", "n2"}, all).status == 0;
-    }));
+      recovery = RunTenure({"member", "recover", "n2"}, all);
+      return recovery.status == 0 || absl::StrContains(recovery.err, "nothing has to be recovered");
+    })) << recovery.err;
+    RecordProperty("recovered", recovery.status == 0);
   }
   ASSERT_TRUE(Eventually(all_vote));
   EXPECT_EQ(Once(endpoints[0], "paid", "again"), "paid 42\n");
