@@ -4,7 +4,7 @@
 #       A GoogleTest program.
 #       SHARDS <n>         n processes share the cases. Without it, each case has a process of its own.
 #       SLOW <pattern>...  These cases get the label `slow`. With `*`, the program is built only for the slow tests.
-#       HEAVY <pattern>... These cases are slow, unless the library is optimised and has no sanitizer.
+#       HEAVY <pattern>... These cases are slow, unless the library is optimised and has no sanitizer or emulator.
 #       USES_TREE          Defines TENURE_SOURCE_DIR and TENURE_BIN_DIR. Other programs lack these paths, so that ccache can
 #                          share their objects between clones.
 #       NO_THREADS         The program is slow with the thread sanitizer, which could find nothing.
@@ -57,7 +57,7 @@ function(tenure_test name)
     target_compile_definitions(${name} PRIVATE
       TENURE_SOURCE_DIR="${PROJECT_SOURCE_DIR}" TENURE_BIN_DIR="${PROJECT_BINARY_DIR}/bin")
   endif()
-  if(TENURE_SANITIZE OR CMAKE_BUILD_TYPE STREQUAL "Debug" OR "-O0" IN_LIST TENURE_LIBRARY_OPTIONS)
+  if(TENURE_SANITIZE OR CMAKE_CROSSCOMPILING OR CMAKE_BUILD_TYPE STREQUAL "Debug" OR "-O0" IN_LIST TENURE_LIBRARY_OPTIONS)
     list(APPEND TEST_SLOW ${TEST_HEAVY})
   endif()
   list(JOIN TEST_SLOW ":" slow)
