@@ -63,7 +63,10 @@ absl::Duration RetryAfter(const absl::Status& status) {
 }
 
 absl::Status WithRetryAfter(absl::Status status, absl::Duration after) {
-  status.SetPayload(kRetryAfterUrl, absl::Cord(absl::StrCat(absl::ToInt64Nanoseconds(after))));
+  // A copy, because Clang 18 and later cannot link Cord(std::string&&) of an Abseil that GCC built.
+  // The two compilers mangle its name differently.
+  const std::string after_ns = absl::StrCat(absl::ToInt64Nanoseconds(after));
+  status.SetPayload(kRetryAfterUrl, absl::Cord(after_ns));
   return status;
 }
 

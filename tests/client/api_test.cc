@@ -79,7 +79,7 @@ TEST(ErrorsTest, StatusCarriesADeadlockCycle) {
   absl::Status status = WithDeadlock(plain, cycle);
   const std::string whole(*status.GetPayload(url));
   for (std::size_t cut = 1; cut < whole.size(); ++cut) {
-    status.SetPayload(url, absl::Cord(whole.substr(0, cut)));
+    status.SetPayload(url, absl::Cord(absl::string_view(whole).substr(0, cut)));
     EXPECT_LT(DeadlockOf(status).size(), cycle.size());
   }
   status.SetPayload(url, absl::Cord("1 18446744073709551615 2 ab"));

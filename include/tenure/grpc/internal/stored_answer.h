@@ -126,7 +126,9 @@ inline std::string WithTrailers(const std::string& response, const Trailers& tra
 
 // Attaches the trailers to a failure, for Attempt::Fail.
 inline absl::Status WithTrailers(absl::Status failure, const Trailers& trailers) {
-  failure.SetPayload(client_internal::kStoredPayloadUrl, absl::Cord(EncodeTrailers(trailers)));
+  // A copy, because Clang 18 and later cannot link Cord(std::string&&) of an Abseil that GCC built.
+  const std::string payload = EncodeTrailers(trailers);
+  failure.SetPayload(client_internal::kStoredPayloadUrl, absl::Cord(payload));
   return failure;
 }
 inline Trailers TrailersOf(const absl::Status& failure) {
