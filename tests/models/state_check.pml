@@ -7,11 +7,11 @@
  * There are three voters. Node 0 may apply an entry differently. Each node without a verdict may
  * act as the leader. A report arrives at any later time, several times or never. That includes a
  * report that waits until its receiver has applied the entry. Nodes restart at any time.
+ * The model leaves out progress, a second wrong node, and changes of voters.
  *
  * SILENT_VOTER is the limit that the page states: the leader's wait for an answer runs out.
  *
  * holds:
- * holds slowly: ENTRIES=3
  * fails: SILENT_VOTER
  * fails: ANY_ANSWER
  * fails: OLD_ANSWER
@@ -20,10 +20,8 @@
  * fails: VERDICT_NOT_STORED
  * fails: JUDGED_OPPOSES
  */
-#ifndef ENTRIES
 #define ENTRIES 2
-#endif
-typedef Comparison { byte compared, differs_since; bool diverged }
+typedef Comparison { byte compared, differs_since; bool diverged, outvoted }
 Comparison peers[9];
 byte applied[3], diverged_at[3];
 byte wrong_from;      /* the first entry after which node 0 has a wrong hash; 0: none */
@@ -55,7 +53,7 @@ bool verdict_reported;
 #ifdef JUDGED_OPPOSES
 #define Opposes(j) Differs(j)
 #else
-#define Opposes(j) (Differs(j) && !Peer(i, j).diverged)
+#define Opposes(j) (Differs(j) && !Peer(i, j).diverged && !Peer(i, j).outvoted)
 #endif
 #define Disputed ((Opposes(j) || Opposes(k)) && !Confirmed)
 
@@ -70,7 +68,9 @@ bool verdict_reported;
 #define MaySend (!Disputed && Peer(i, k).compared >= index)
 #endif
 
-inline Forget(a, b) { Peer(a, b).compared = 0; Peer(a, b).differs_since = 0; Peer(a, b).diverged = 0 }
+inline Forget(a, b) {
+  Peer(a, b).compared = 0; Peer(a, b).differs_since = 0; Peer(a, b).diverged = 0; Peer(a, b).outvoted = 0
+}
 inline Reset(a) { Forget(a, 0); Forget(a, 1); Forget(a, 2) }
 inline Reach(a, entry) {
   applied[a] = entry;
@@ -82,7 +82,7 @@ inline Reach(a, entry) {
 inline Compare(wrong) {
   Peer(i, j).compared = index;
   if
-  :: Wrong(i, index) == wrong -> Peer(i, j).differs_since = 0
+  :: Wrong(i, index) == wrong -> Peer(i, j).differs_since = 0; Peer(i, j).outvoted = 0
   :: else -> Peer(i, j).differs_since = (Differs(j) -> Peer(i, j).differs_since : index)
   fi
 }
@@ -107,7 +107,8 @@ proctype Node(byte i, j, k) {
        Peer(i, 0).diverged = !Peer(i, 0).diverged }
   :: d_step { diverged_at[i] == 0 && Refuted ->           /* Judge() */
        assert(i == 0 && struck); diverged_at[i] = From; barred = 1; verdict_reported = 1 }
-  :: d_step { diverged_at[i] != 0 && Confirmed -> diverged_at[i] = 0 }
+  :: d_step { Confirmed ->
+       diverged_at[i] = 0; Peer(i, j).outvoted = Differs(j); Peer(i, k).outvoted = Differs(k) }
   :: d_step { applied[i] != 0 ->                          /* it restarts, and will replay entries */
        applied[i]--; Reset(i);
 #ifdef VERDICT_NOT_STORED

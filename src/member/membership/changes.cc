@@ -22,6 +22,9 @@ constexpr std::size_t kChangesMax = 64;
 constexpr absl::Duration kChangeLimit = absl::Minutes(2);
 // Clients wait during a hand-over, so their leases would end during a long series.
 constexpr int kHandOversMax = 3;
+constexpr char kNoSuccessor[] =
+    "the leader was not removed, because no other member took over; `tenure status` shows which "
+    "of them is down, lags, or has a state that differs";
 constexpr char kNotTakenOver[] =
     "leadership was not taken in time: the target does not answer, lags, has started "
     "only now, or has a state that differs; see `tenure status`, and try again";
@@ -233,7 +236,7 @@ bool Changes::LeaveOut(const PendingChange& change, const std::string& name,
 // leader.
 bool Changes::HandOverToBeLeftOut(const PendingChange& change) {
   if (change.failed_hand_overs >= kHandOversMax)
-    return Fail(change, kNotTakenOver, ReplyCode::kLimit);
+    return Fail(change, kNoSuccessor, ReplyCode::kLimit);
   const absl::Status status = host_.BeginTransfer({});
   return !status.ok() &&
          Fail(change, absl::StrCat("cannot hand over before it is removed: ", status.message()));

@@ -32,9 +32,9 @@ bool StateCheck::Handle(const Envelope& envelope, const Handshake& handshake) {
   }
   Comparison& comparison = peers_[envelope.from];
   comparison.diverged = hello->state_diverged;
-  // Only a question replaces a report that waits. Otherwise a member that lags would never reach
-  // one.
-  if (hello->answer_wanted ||
+  // Only a first question replaces a report that waits. Otherwise a member that lags would never
+  // reach one.
+  if ((hello->answer_wanted && !comparison.answer_wanted) ||
       (comparison.reported == 0 && hello->state_index >= comparison.compared)) {
     comparison.answer_wanted = hello->answer_wanted;
     if (hello->answer_wanted) answer_after_ = hello->state_index;
@@ -51,6 +51,10 @@ void StateCheck::Advance() {
   });
   CompareAll();
   Judge();
+  for (const auto& [peer, comparison] : peers_) {
+    if (comparison.compared < comparison.asked && !Now().Reached(comparison.answer_due))
+      ReportTo(peer, /*answer_wanted=*/true);
+  }
   if (first_ == 0 || !Now().Reached(report_at_)) return;
   report_at_ = Now() + kStateReportEvery;
   for (const auto* servers : {&core().configuration().voters, &core().configuration().learners}) {
@@ -76,6 +80,7 @@ void StateCheck::Compare(const MemberId& peer, Comparison& comparison) {
   if (agrees) comparison.differs_since = 0;
   if (agrees || comparison.differs_since != 0) return;
   comparison.differs_since = index;
+  comparison.outvoted = false;
   Log(LogLevel::kError,
       absl::StrCat("its state differs from that of ", peer.name, " after entry ", index, " ",
                    kStatesRunbook),
@@ -95,7 +100,7 @@ StateCheck::Tally StateCheck::CountVoters() const {
     if (it == peers_.end()) continue;
     if (it->second.differs_since != 0) {
       ++differ;
-      tally.opposed |= !it->second.diverged;
+      tally.opposed |= !it->second.diverged && !it->second.outvoted;
     } else if (it->second.compared >= tally.from) {
       ++agree;
     }
@@ -107,6 +112,7 @@ StateCheck::Tally StateCheck::CountVoters() const {
 
 void StateCheck::Judge() {
   const Tally tally = CountVoters();
+  for (auto& [peer, comparison] : peers_) comparison.outvoted |= tally.confirmed;
   if (core().diverged_at() != 0) {
     // Only a majority lifts the verdict. So it stays when members leave or restart.
     if (tally.confirmed) host_.Step(raft::Diverged{});

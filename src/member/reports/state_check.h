@@ -40,9 +40,9 @@ class StateCheck final : private Part {
 
   // Whether a voter contradicts this member, and no majority has judged either of the two.
   bool Disputed() const;
-  // Whether the leader may send its snapshot of entry `index` now. A copy of a wrong state would
-  // pass for a confirmation, so it first asks the other voters to compare. If the result is false,
-  // call it again after the next report.
+  // Whether the leader may send its snapshot of entry `index` now. For a backup, `to` is empty. A
+  // copy of a wrong state would pass for a confirmation, so it first asks the other voters to
+  // compare. If the result is false, call it again after the next report.
   bool MaySendSnapshot(Index index, const MemberId& to);
   // The names of the members whose states differ from this one's.
   std::vector<std::string> Differing() const;
@@ -59,6 +59,7 @@ class StateCheck final : private Part {
     Index compared = 0;       // the entry of the last comparison; 0: none
     Index differs_since = 0;  // the entry at which a difference first showed; 0: the states agree
     bool diverged = false;    // as Hello::state_diverged
+    bool outvoted = false;    // since the difference showed, a majority has confirmed this member
     bool answer_wanted = false;  // it waits for this member's report
     Index asked = 0;             // this member has asked it to compare this entry, or a later one
     Instant answer_due;

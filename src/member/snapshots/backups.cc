@@ -96,21 +96,23 @@ void Backups::Work(machine::Machine& machine) {
   Encode(machine);
   for (auto next = copies_.begin(); next != copies_.end();) {
     const auto copy = next++;
+    if (copy->encoded && !copy->complete() && state_check_.MaySendSnapshot(copy->index, {}))
+      copy->about.bytes = copy->encoded_bytes;
     if (copy->complete() || Now().Reached(copy->asked_at + heartbeat())) AnswerWaiting(*copy);
     if (Now().Reached(copy->asked_at + kCopyKept)) Drop(copy);
   }
 }
 
-// The call that completes a copy begins no other one, so that Raft's snapshot comes next.
+// The call that finishes a copy begins no other one, so that Raft's snapshot comes next.
 void Backups::Encode(machine::Machine& machine) {
   if (encoder_ == nullptr) {
     const auto copy = std::find_if(copies_.begin(), copies_.end(),
-                                   [](const Copy& each) { return !each.complete(); });
+                                   [](const Copy& each) { return !each.encoded; });
     if (copy == copies_.end()) return;
     encoder_ = machine.FreezeForBackup();
     if (encoder_ == nullptr) return;  // Raft's snapshot is under way
     encoding_ = &*copy;
-    encoded_bytes_ = 0;
+    copy->index = host_.applied();
     log_bytes_ = core().log_bytes();
     copy->about.revision = machine.revision();
     copy->about.time_unix_ms = absl::ToUnixMillis(host_.WallClock());
@@ -124,20 +126,20 @@ void Backups::Encode(machine::Machine& machine) {
        left > 0; --left) {
     machine::SharedChunk chunk;
     if (encoder_->NextShared(kCopyChunkBytes, &bytes, &chunk)) {
-      encoding_->chunks.Add(encoded_bytes_, std::move(chunk));
-      encoded_bytes_ += bytes.size();
+      encoding_->chunks.Add(encoding_->encoded_bytes, std::move(chunk));
+      encoding_->encoded_bytes += bytes.size();
       continue;
     }
     Require(encoder_->status().ok(), "the copies are dropped before their machine");
     encoder_.reset();
     Copy& copy = *std::exchange(encoding_, nullptr);
     copy.chunks.Complete(copy.about.backup);
-    copy.about.bytes = encoded_bytes_;
+    copy.encoded = true;
     host_.ScheduleNext();
     return Log(LogLevel::kInfo,
-               absl::StrCat("copied ", encoded_bytes_, " bytes for a backup, at revision ",
+               absl::StrCat("copied ", copy.encoded_bytes, " bytes for a backup, at revision ",
                             copy.about.revision),
-               {{"event", "backup_copied"}, {"bytes", absl::StrCat(encoded_bytes_)}});
+               {{"event", "backup_copied"}, {"bytes", absl::StrCat(copy.encoded_bytes)}});
   }
 }
 

@@ -25,7 +25,7 @@ namespace tenure::member {
 
 class Backups final : private Part {
  public:
-  Backups(Host* host, Responder* responder, const StateCheck* state_check)
+  Backups(Host* host, Responder* responder, StateCheck* state_check)
       : Part(host), responder_(*responder), state_check_(*state_check) {}
 
   // Call after the ReadIndex check.
@@ -45,27 +45,30 @@ class Backups final : private Part {
     SharedSnapshot chunks;
     Instant asked_at;
     std::optional<RequestRef> waiting;  // a request that waits for the copy to be complete
+    Index index = 0;                    // the last entry in its state
+    std::uint64_t encoded_bytes = 0;
+    bool encoded = false;
 
+    // It is encoded, and the comparison of states allows it.
     bool complete() const { return about.bytes != 0; }
   };
   using Copies = std::list<Copy>;
 
   void Begin(const RequestRef& asked);
   void Work(machine::Machine& machine);
-  // Continues the oldest copy that is not complete.
+  // Continues the oldest copy that is not encoded.
   void Encode(machine::Machine& machine);
   void AnswerWaiting(Copy& copy);
   void Drop(Copies::iterator copy);
 
   Responder& responder_;
-  const StateCheck& state_check_;
+  StateCheck& state_check_;
   Copies copies_;   // oldest first
   Copies dropped_;  // their chunks are freed in steps
   int parts_in_turn_ = 0;
   // The copy that is being encoded.
   Copy* encoding_ = nullptr;
   std::unique_ptr<machine::SnapshotEncoder> encoder_;
-  std::uint64_t encoded_bytes_ = 0;
   std::size_t log_bytes_ = 0;  // the log's size at the last step
 };
 

@@ -2,10 +2,12 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include <algorithm>
 #include <cstdint>
 #include <memory>
 #include <optional>
 #include <utility>
+#include <variant>
 
 #include "machine/codec.h"
 #include "machine/machine.h"
@@ -46,6 +48,19 @@ class StateCheckTest : public ::testing::Test, private NodeObserver {
            .change = [](MemberOptions& options) { options.snapshot_log_bytes = 16 << 10; }});
   }
   int third() const { return 3 - leader_ - follower_; }
+  // Asks the leader for a backup, until its copy is complete or refused.
+  Reply BeginBackup() {
+    auto port = Caller::Port(*cluster_, leader_);
+    for (ReadBackup read;;) {
+      Reply reply = port->AwaitReply(
+          port->Send({.kind = RequestKind::kRead,
+                      .command = machine::EncodeCommand(
+                          {.machine_version = kNewestMachineVersion, .operation = read})}));
+      const auto* const part = std::get_if<BackupPart>(&reply.result);
+      if (part == nullptr || part->bytes != 0) return reply;
+      read.backup = part->backup;
+    }
+  }
   bool TakesOver(int i) {
     auto port = Caller::Port(*cluster_, cluster_->Leader());
     port->Change(MemberAction::kTransfer, cluster_->name(i));
@@ -153,12 +168,14 @@ TEST_F(StateCheckTest, DisputedStateIsCopiedNeitherToAMemberNorToABackup) {
   EXPECT_FALSE(cluster_->Logged(follower_, "does not lead")) << "the right member is blamed";
   EXPECT_EQ(cluster_->Status(third()).applied, 0u);
   EXPECT_THAT(cluster_->Status(leader_).message, HasSubstr("sends no snapshot"));
-  auto port = Caller::Port(*cluster_, leader_);
-  const std::uint64_t backup =
-      port->Send({.kind = RequestKind::kRead,
-                  .command = machine::EncodeCommand(
-                      {.machine_version = kNewestMachineVersion, .operation = ReadBackup{}})});
-  EXPECT_THAT(port->AwaitReply(backup).message, HasSubstr("no snapshot or backup"));
+  EXPECT_THAT(BeginBackup().message, HasSubstr("no snapshot or backup"));
+}
+
+TEST_F(StateCheckTest, BackupIsCompleteOnlyAfterAComparison) {
+  Begin();
+  EXPECT_EQ(BeginBackup().code, ReplyCode::kOk);
+  Spoil(leader_, absl::ZeroDuration());
+  EXPECT_NE(BeginBackup().code, ReplyCode::kOk);
 }
 
 TEST_F(StateCheckTest, MemberThatAMajorityHasContradictedHoldsUpNoSnapshot) {
@@ -180,7 +197,7 @@ TEST_F(StateCheckTest, RemovalOfTheLeaderFailsSoonIfNoOtherMemberMayLead) {
   port->AwaitReply(port->Change(MemberAction::kRemove, cluster_->name(third())));
   const Reply reply = port->AwaitReply(port->Change(MemberAction::kRemove, cluster_->name(leader_)),
                                        absl::Seconds(2));
-  EXPECT_THAT(reply.message, HasSubstr("has a state that differs"));
+  EXPECT_THAT(reply.message, HasSubstr("was not removed"));
 }
 
 TEST_F(StateCheckTest, MemberThatDiffersStillElectsALeaderAfterAFailedHandOver) {
@@ -244,6 +261,35 @@ TEST_F(StateReportTest, AgreementOnAnEarlierEntryDoesNotLiftTheVerdictAfterARest
   Hear(Id(3), earlier);
   Pass(1000);
   EXPECT_EQ(core_->diverged_at(), 3u);
+}
+
+TEST_F(StateReportTest, OutvotedMemberDoesNotDisputeOnceTheConfirmingMemberIsLost) {
+  Lead();
+  Hear(Id(2), Hello{.state_index = Status().applied, .state_hash = 1});
+  Hear(Id(3), Hello{.state_index = Status().applied, .state_hash = Status().state_hash});
+  Pass(1000);
+  Hear(Id(3, 2), Lost{Id(3)});
+  Pass(1000);
+  EXPECT_THAT(Status().message, HasSubstr("the state of n2 differs from that of n1:"));
+}
+
+TEST_F(StateReportTest, LeaderRepeatsAnUnansweredQuestion) {
+  Lead();
+  silent_ = {"n2"};
+  Ask({.machine_version = kNewestMachineVersion, .operation = ReadBackup{}});
+  Pass(250);
+  EXPECT_GT(std::ranges::count_if(
+                SentTo<Hello>(2),
+                [](const Hello& hello) { return hello.answer_wanted && hello.state_index != 0; }),
+            1);
+}
+
+TEST_F(StateReportTest, RepeatedQuestionDoesNotPutOffTheAnswer) {
+  Follow();
+  for (const Index index : {3, 9})
+    Hear(Id(2), Hello{.answer_wanted = true, .state_index = index, .state_hash = 1});
+  Append({});
+  EXPECT_EQ(LastTo<Hello>(2).state_index, 3u);
 }
 
 TEST_F(StateReportTest, LeaderThatContradictsACommittedEntryIsLoggedOnce) {
