@@ -201,6 +201,20 @@ TEST_F(TlsTest, MemberThatAcceptsPlainTextBeyondLoopbackWarnsInLogAndStatus) {
   if (!has_network) GTEST_SKIP() << "this process may not create a network namespace";
 }
 
+// gRPC's server would fall back to TLS 1.2.
+TEST_F(TlsTest, MemberDoesNotStartIfOpenSslsSettingsRuleOutTls13) {
+  std::ofstream(Path("openssl.cnf")) << "openssl_conf=a\n[a]\nssl_conf=b\n[b]\nsystem_default=c\n"
+                                        "[c]\nProtocol=-TLSv1.3\n";
+  Process member = Tenure(
+      {"serve", "--id=n1", absl::StrCat("--cluster=n1=127.0.0.1:", FreePorts(1)[0]),
+       "--tls-cert=" + Path("certificates/n1.pem"), "--tls-key=" + Path("certificates/n1.key")},
+      "", {.environment = {"OPENSSL_CONF=" + Path("openssl.cnf")}});
+  ASSERT_FALSE(member.AwaitOut("serves on"));
+  const Result result = member.Wait();
+  EXPECT_EQ(result.status, 64);
+  EXPECT_THAT(result.err, AllOf(HasSubstr("TLS 1.3"), HasSubstr("openssl.cnf")));
+}
+
 TEST_F(TlsTest, ServeRejectsPermissionsFlagWithoutRequireTlsFlag) {
   std::ofstream(Path("rules")) << "certificate a use *\n";
   const Result started = RunTenure({"serve", "--permissions=" + Path("rules")});

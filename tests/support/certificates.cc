@@ -28,9 +28,10 @@ void SetName(X509_NAME* to, const std::string& name) {
                              reinterpret_cast<const unsigned char*>(name.c_str()), -1, -1, 0);
 }
 
-std::shared_ptr<EVP_PKEY> NewKey(int rsa_bits = 0) {
+std::shared_ptr<EVP_PKEY> NewKey(const Profile& profile = {}) {
   KeepOpenSsl();  // must come before the test's first use of OpenSSL
-  return {rsa_bits == 0 ? EVP_EC_gen("P-256") : EVP_RSA_gen(rsa_bits), EVP_PKEY_free};
+  return {profile.rsa_bits == 0 ? EVP_EC_gen(profile.curve) : EVP_RSA_gen(profile.rsa_bits),
+          EVP_PKEY_free};
 }
 
 void AddExtension(X509* certificate, int extension, const char* value) {
@@ -73,8 +74,7 @@ Authority::Authority(const std::string& name, const Authority* parent)
                 "critical,CA:TRUE")) {}
 
 Certificate Authority::IssueWith(const std::string& names, const Profile& profile) const {
-  return Make(profile, NewKey(profile.rsa_bits).get(), name_, key_.get(), NID_subject_alt_name,
-              names);
+  return Make(profile, NewKey(profile).get(), name_, key_.get(), NID_subject_alt_name, names);
 }
 
 std::string Authority::Revoke(const std::vector<std::string>& certificates, int due_seconds) const {

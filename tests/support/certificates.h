@@ -25,7 +25,8 @@ struct Profile {
   std::vector<std::string> common_names = {"somebody"};
   const char* use = nullptr;  // the extended key usage, such as "clientAuth"; null: any
   const char* digest = "SHA256";
-  int rsa_bits = 0;  // 0: a key on P-256
+  int rsa_bits = 0;  // 0: a key on `curve`
+  const char* curve = "P-256";
 };
 
 class Authority {

@@ -90,6 +90,7 @@ std::shared_ptr<::grpc::ServerCredentials> ServerCredentialsOf(
       ServerOptionsWith(std::make_shared<::grpc::experimental::FileWatcherCertificateProvider>(
           copy.empty() ? tls->files().key : copy, copy.empty() ? tls->files().cert : copy,
           kRefreshSeconds));
+  OfferOnlyTls13(options);
   // gRPC accepts any certificate. CheckClient and CheckMember verify it after the handshake, so
   // that the other side can be told the reason for a refusal. TLS still proves possession of the
   // key.

@@ -30,7 +30,7 @@ inline constexpr absl::string_view kVersionAlert("\x15\x03\x03\x00\x02\x02\x46",
 //
 // This also enforces TLS 1.3. gRPC 1.51 accepts TLS 1.2, and its C++ options cannot change that.
 // But gRPC chooses the newest version that a client offers. So a member gives its server only the
-// TLS connections that offer TLS 1.3.
+// TLS connections that offer TLS 1.3, and checks that it can speak that (tls/trial_handshake.h).
 Protocol DetectProtocol(absl::string_view first_bytes);
 
 }  // namespace tenure::net

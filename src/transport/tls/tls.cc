@@ -7,6 +7,7 @@
 #include "absl/strings/str_join.h"
 #include "absl/time/clock.h"
 #include "base/keep_openssl.h"
+#include "transport/tls/trial_handshake.h"
 
 namespace tenure::net {
 
@@ -23,7 +24,8 @@ absl::StatusOr<std::shared_ptr<Tls>> Tls::Load(const TlsFiles& files) {
 }
 
 absl::Status Tls::BeginAs(const std::string& member) {
-  const Chain own = checked_.content()->own.chain;
+  const std::shared_ptr<const TlsContent> content = checked_.content();
+  const Chain& own = content->own.chain;
   // Finds this member's longest DNS name. Certificates often list n1, n1.tenure and
   // n1.tenure.prod.svc, and only the longest name tells clusters apart.
   std::string full = member;
@@ -39,7 +41,9 @@ absl::Status Tls::BeginAs(const std::string& member) {
         "tls_cert: '", files_.cert, "' is not the certificate of member ", member,
         ": it needs the DNS name ", member, ".DOMAIN, with one DOMAIN for the cluster"));
   }
-  if (const absl::Status usable = CheckUseByMember(own.front().get()); !usable.ok()) {
+  absl::Status usable = CheckUseByMember(own.front().get());
+  if (usable.ok()) usable = TryTls13Handshake(own.front().get(), content->own.key.get());
+  if (!usable.ok()) {
     return absl::InvalidArgumentError(
         absl::StrCat("tls_cert: in '", files_.cert, "' ", usable.message()));
   }

@@ -28,6 +28,7 @@ TlsChannel::Context NewContext(const SSL_METHOD* method) {
   TlsChannel::Context context(SSL_CTX_new(method));
   if (context == nullptr) return nullptr;
   SSL_CTX_set_min_proto_version(context.get(), TLS1_3_VERSION);
+  SSL_CTX_set_max_proto_version(context.get(), TLS1_3_VERSION);
   // A client's hello has a key share for the first group. P-256 saves a round trip with gRPC's
   // servers (net/first_bytes.h).
   SSL_CTX_set1_groups_list(context.get(), "P-256:X25519:P-384");

@@ -21,6 +21,7 @@ constexpr char kNoTls13[] = "does not offer TLS 1.3";
 constexpr std::pair<const char*, const char*> kRefusals[] = {
     {"alert protocol version", kNoTls13},
     {"unsupported protocol", kNoTls13},
+    {"no protocols available", "needs TLS 1.3, which this machine's openssl.cnf turns off"},
     {"alert handshake failure", "refuses the handshake; perhaps it does not offer TLS 1.3"},
     {"alert certificate required", "asks for a certificate: give tls_cert and tls_key"},
     {"alert unknown ca", "does not trust the authority of tls_cert"},

@@ -12,6 +12,7 @@
 #include "absl/strings/str_join.h"
 #include "base/read_file.h"
 #include "transport/tls/pem.h"
+#include "transport/tls/trial_handshake.h"
 
 namespace tenure::net {
 namespace {
@@ -59,6 +60,11 @@ std::set<std::string> CheckedFiles::DrainReplaced() {
 void CheckedFiles::RenewAs(std::string member) {
   const std::lock_guard lock(mutex_);
   member_ = std::move(member);
+}
+
+std::string CheckedFiles::member() const {
+  const std::lock_guard lock(mutex_);
+  return member_;
 }
 
 absl::Status CheckedFiles::Refresh() {
@@ -141,7 +147,7 @@ absl::Status CheckedFiles::LoadOwn(const MutexLock& refreshing, TlsContent* next
   if (!pending_.has_value()) return seen.fault;
   // A rejected new certificate is checked again on each refresh, because its start date may arrive,
   // or its authority may be added.
-  if (const absl::Status good = CheckRenewal(*next, pending_->chain); !good.ok()) {
+  if (const absl::Status good = CheckRenewal(*next, *pending_); !good.ok()) {
     return absl::InvalidArgumentError(
         absl::StrCat("tls_cert: in '", files_.cert, "' ", good.message()));
   }
@@ -175,9 +181,14 @@ absl::StatusOr<KeyPair> CheckedFiles::Pair(Chain chain, const std::string& key_b
 
 // Refuses a new certificate only if it fails a check that the current certificate passes. So a
 // current certificate that peers already reject never blocks its own replacement.
-absl::Status CheckedFiles::CheckRenewal(const TlsContent& content, const Chain& renewed) const {
+absl::Status CheckedFiles::CheckRenewal(const TlsContent& content, const KeyPair& pair) const {
+  const Chain& renewed = pair.chain;
   const Chain& earlier = content.own.chain;
   if (earlier.empty()) return absl::OkStatus();
+  if (!member().empty()) {
+    absl::Status serves = TryTls13Handshake(renewed.front().get(), pair.key.get());
+    if (!serves.ok()) return serves;
+  }
   // Checks only the leaf, because a file may hold an expired issuer that no verifier needs.
   absl::Status current = content.trust.Recheck({renewed.front()});
   if (!current.ok() && content.trust.Recheck({earlier.front()}).ok()) return current;
@@ -186,14 +197,12 @@ absl::Status CheckedFiles::CheckRenewal(const TlsContent& content, const Chain& 
 }
 
 absl::StatusOr<Chain> CheckedFiles::VerifyOwn(const Trust& trust, const Chain& own) const {
-  std::unique_lock lock(mutex_);
-  const std::string member = member_;
-  lock.unlock();
+  const std::string name = member();
   // A client skips the check: its tls_ca need not include the authority that issued its own
   // certificate.
-  if (member.empty()) return own;
+  if (name.empty()) return own;
   if (absl::Status usable = CheckUseByMember(own.front().get()); !usable.ok()) return usable;
-  return trust.Verify(own, {.member = member});
+  return trust.Verify(own, {.member = name});
 }
 
 std::string CheckedFiles::PathOfOwn() {

@@ -100,7 +100,8 @@ class CheckedFiles {
                     Decoder decode, Apply apply);
   absl::Status LoadOwn(const MutexLock& refreshing, TlsContent* next);
   absl::StatusOr<KeyPair> Pair(Chain chain, const std::string& key_bytes) const;
-  absl::Status CheckRenewal(const TlsContent& content, const Chain& renewed) const;
+  absl::Status CheckRenewal(const TlsContent& content, const KeyPair& pair) const;
+  std::string member() const;
   bool WriteCopy(const MutexLock& refreshing, const std::string& pem);
 
   const TlsFiles files_;

@@ -184,6 +184,17 @@ TEST_F(TlsFilesTest, Sha1AndRsa1024CertificatesAreRefusedOnLoadAndOnVerify) {
   }
 }
 
+TEST_F(TlsFilesTest, MemberRefusesAKeyThatOnlyTls12CanUseAtItsStartAndAtARenewal) {
+  const std::shared_ptr<Tls> running = Tls::Load(Files("own", authority_.Issue(kOfN1))).value();
+  ASSERT_OK(running->BeginAs("n1"));
+  const std::string before = running->content()->own.pem;
+  const TlsFiles files = Files("own", authority_.IssueWith(kOfN1, {.curve = "secp256k1"}));
+  EXPECT_THAT(Tls::Load(files).value()->BeginAs("n1").ToString(), HasSubstr("TLS 1.3"));
+  running->Refresh();
+  EXPECT_THAT(running->content()->fault.ToString(), HasSubstr("TLS 1.3"));
+  EXPECT_TRUE(running->content()->own.pem == before);
+}
+
 TEST_P(TlsPairTest, SeparateMemberCaCertifiesOnlyMembersAndTheOtherCaOnlyClients) {
   const Authority of_members("members");
   TlsFiles files = Files("n1", of_members.Issue(kOfN1));
