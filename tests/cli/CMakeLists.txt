@@ -5,6 +5,7 @@ endif()
 tenure_test(cli_test
   SOURCES flags/flags_test.cc flags/help_test.cc flags/moment_test.cc flags/serve_options_test.cc io/line_queue_test.cc
     io/log_format_test.cc output/json_test.cc output/table_test.cc supervisor/inbox_test.cc supervisor/kept_output_test.cc
+    supervisor/system_calls_test.cc
   DEPS tenure_cli_flags tenure::tenure nlohmann_json::nlohmann_json SHARDS 1 TIMEOUT 240)
 if(TARGET tenure_libevent)
   target_sources(cli_test PRIVATE serve/health/health_test.cc serve/http/http_server_test.cc)

@@ -2,10 +2,12 @@
 #ifndef TENURE_CLI_SUPERVISOR_SYSTEM_CALLS_H_
 #define TENURE_CLI_SUPERVISOR_SYSTEM_CALLS_H_
 
+#include <dirent.h>
 #include <sys/syscall.h>
 #include <sys/types.h>
 #include <unistd.h>
 
+#include "absl/strings/numbers.h"
 #include "base/descriptor.h"
 
 // Newer calls have one number on nearly all processors (Linux, include/uapi/asm-generic/unistd.h).
@@ -29,7 +31,15 @@ inline Descriptor OpenProcess(pid_t process) {
 // Closes all descriptors from `first` on.
 inline void CloseFrom(int first) {
   if (syscall(SYS_close_range, first, ~0U, 0) == 0) return;
-  // close_range(2) needs Linux 5.9.
+  // close_range(2) needs Linux 5.9. In a container, the limit on open files can be a billion.
+  if (DIR* const list = opendir("/proc/self/fd")) {
+    while (const dirent* const entry = readdir(list)) {
+      int fd = 0;
+      if (absl::SimpleAtoi(entry->d_name, &fd) && fd >= first && fd != dirfd(list)) close(fd);
+    }
+    closedir(list);
+    return;
+  }
   const auto end = static_cast<int>(sysconf(_SC_OPEN_MAX));
   for (int fd = first; fd < end; ++fd) close(fd);
 }
