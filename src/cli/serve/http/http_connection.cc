@@ -85,10 +85,7 @@ bufferevent_filter_result HttpConnection::FilterInput(evbuffer* from_socket, evb
                        ? absl::UnimplementedError("no TLS")
                        : net::TlsChannel::ForServer(shared_->tls_context.get(), *shared_->tls);
     status = channel.status();
-    if (channel.ok()) {
-      tls_ = *std::move(channel);
-      EndTlsWithEvhttp();
-    }
+    if (channel.ok()) tls_ = *std::move(channel);
   }
   const auto to_parser = [to_evhttp](absl::string_view plain) {
     AppendBytes(plain, to_evhttp);
@@ -139,6 +136,10 @@ bufferevent_filter_result HttpConnection::FilterOutput(evbuffer* from_evhttp, ev
 void HttpConnection::Hold(evhttp_request* request) {
   Require(held_ == nullptr, "evhttp passes on one request of a connection at a time");
   held_ = request;
+  // evhttp calls this before it shuts the socket down.
+  evhttp_connection_set_closecb(
+      evhttp_request_get_connection(request),
+      [](evhttp_connection*, void* self) { ConnectionAt(self).EndTls(); }, this);
   BeginStep(shared_->limits.answer_timeout);
   if (closed_) Close();
 }
@@ -159,17 +160,6 @@ void HttpConnection::Respond(const PageResponse& response) {
   evhttp_send_reply(request, response.status, nullptr, nullptr);
   // Further requests wait in the kernel until this response is sent. evhttp then reads again.
   bufferevent_disable(filter_, EV_READ);
-}
-
-// evhttp's connection is the argument of the filter's callbacks. It calls this one before it shuts
-// the socket down.
-void HttpConnection::EndTlsWithEvhttp() {
-  void* connection = nullptr;
-  bufferevent_getcb(filter_, nullptr, nullptr, nullptr, &connection);
-  if (connection == nullptr) return;
-  evhttp_connection_set_closecb(
-      static_cast<evhttp_connection*>(connection),
-      [](evhttp_connection*, void* self) { ConnectionAt(self).EndTls(); }, this);
 }
 
 void HttpConnection::EndTls() {

@@ -75,7 +75,6 @@ class HttpConnection {
  private:
   bufferevent_filter_result FilterInput(evbuffer* from_socket, evbuffer* to_evhttp);
   bufferevent_filter_result FilterOutput(evbuffer* from_evhttp, evbuffer* to_socket);
-  void EndTlsWithEvhttp();
   void EndTls();
   void BeginStep(absl::Duration timeout);
   void OnTimeout();
