@@ -25,7 +25,24 @@ if(TENURE_HIREDIS_HEADERS AND TENURE_HIREDIS AND TENURE_BUILD_SQLITE)
   target_include_directories(event_consumer_program SYSTEM PRIVATE ${TENURE_HIREDIS_HEADERS})
 endif()
 
-# The payments service has its own protobuf schema.
+# The programs that local_cluster.sh runs besides `tenure`.
+tenure_program(count_under_lock
+  SOURCES count_under_lock.cc
+  DEPS tenure::all CLI11::CLI11 gRPC::grpc++ absl::synchronization)
+tenure_use_precompiled(count_under_lock_program)
+tenure_program(account SOURCES account.cc)
+
+add_custom_target(local_cluster_programs)
+add_dependencies(local_cluster_programs count_under_lock_program account_program)
+if(TARGET tenure_program)
+  add_dependencies(local_cluster_programs tenure_program)
+endif()
+
+# The payments service has its own protobuf schema. A cross build's gRPC may come without the generators.
+if(NOT TARGET protobuf::protoc OR NOT TARGET gRPC::grpc_cpp_plugin)
+  message(STATUS "No example `payments`: it needs protoc and grpc_cpp_plugin")
+  return()
+endif()
 set(payments_generated ${CMAKE_CURRENT_BINARY_DIR}/generated)
 file(MAKE_DIRECTORY ${payments_generated})
 add_custom_command(
@@ -45,17 +62,4 @@ target_compile_options(payments_schema PRIVATE -w)
 target_link_libraries(payments_schema PUBLIC gRPC::grpc++ protobuf::libprotobuf)
 if(TENURE_BUILD_SQLITE)
   tenure_program(payments SOURCES payments.cc DEPS payments_schema tenure::all ${tenure_sqlite_target})
-endif()
-
-# The programs that local_cluster.sh runs besides `tenure`.
-tenure_program(count_under_lock
-  SOURCES count_under_lock.cc
-  DEPS tenure::all CLI11::CLI11 gRPC::grpc++ absl::synchronization)
-tenure_use_precompiled(count_under_lock_program)
-tenure_program(account SOURCES account.cc)
-
-add_custom_target(local_cluster_programs)
-add_dependencies(local_cluster_programs count_under_lock_program account_program)
-if(TARGET tenure_program)
-  add_dependencies(local_cluster_programs tenure_program)
 endif()

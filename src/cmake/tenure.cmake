@@ -181,8 +181,17 @@ endfunction()
 # Writes and installs the file of a package for pkg-config.
 function(tenure_install_pc TENURE_PC_NAME TENURE_PC_DESCRIPTION requires TENURE_PC_LIBS component)
   list(JOIN requires " " TENURE_PC_REQUIRES)
-  # The relative path from <libdir>/pkgconfig to the prefix, so that an installed tree can be moved.
-  file(RELATIVE_PATH TENURE_PC_PREFIX /p/${CMAKE_INSTALL_LIBDIR}/pkgconfig /p)
+  if(IS_ABSOLUTE "${CMAKE_INSTALL_LIBDIR}")
+    set(TENURE_PC_PREFIX ${CMAKE_INSTALL_PREFIX})
+  else()
+    # The relative path from <libdir>/pkgconfig to the prefix, so that an installed tree can be moved.
+    file(RELATIVE_PATH up /p/${CMAKE_INSTALL_LIBDIR}/pkgconfig /p)
+    set(TENURE_PC_PREFIX "\${pcfiledir}/${up}")
+  endif()
+  foreach(directory IN ITEMS LIBDIR INCLUDEDIR)
+    # An absolute directory replaces the prefix.
+    cmake_path(APPEND TENURE_PC_${directory} [[${prefix}]] "${CMAKE_INSTALL_${directory}}")
+  endforeach()
   set(file ${PROJECT_BINARY_DIR}/package/${TENURE_PC_NAME}.pc)
   configure_file(${PROJECT_SOURCE_DIR}/src/cmake/tenure.pc.in ${file} @ONLY)
   install(FILES ${file} DESTINATION ${CMAKE_INSTALL_LIBDIR}/pkgconfig COMPONENT ${component})

@@ -63,6 +63,11 @@ installed=$(find "$scratch/installed" -name '*.a' -printf '%f\n')
 [ "$installed" = libtenure.a ] || fail "these libraries were installed: $installed"
 quietly cmake -S "$here/consumer" -B "$scratch/consumer" -G Ninja "-DCMAKE_PREFIX_PATH=$scratch/installed"
 
+echo "pkg-config gets absolute directories as they are"
+configure absolute -DCMAKE_INSTALL_{LIB,INCLUDE}DIR=/opt/elsewhere
+[ "$(grep -cxE '(lib|include)dir=/opt/elsewhere' "$scratch/absolute/_deps/tenure-build/package/tenure.pc")" = 2 ] ||
+  fail "tenure.pc has other directories"
+
 echo "TENURE_INSTALL=OFF installs nothing"
 quietly cmake -DTENURE_INSTALL=OFF "$scratch/build"
 quietly cmake --install "$scratch/build" --prefix "$scratch/prefix"
