@@ -12,8 +12,8 @@
 # If the variable CI is set, a test that lacks a program fails. Otherwise it is skipped.
 # The last line is "N passed, N failed, N skipped". The exit status is 0 if some tests passed and none failed.
 set -uo pipefail
-# These variables would affect ctest.
-unset CTEST_PARALLEL_LEVEL CTEST_OUTPUT_ON_FAILURE
+# These variables would affect ctest and GoogleTest.
+unset CTEST_PARALLEL_LEVEL CTEST_OUTPUT_ON_FAILURE "${!GTEST_@}"
 
 cd "$(dirname "$0")/.." || exit 1
 

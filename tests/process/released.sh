@@ -14,6 +14,10 @@ trap 'rm -rf "$scratch"' EXIT
 trap 'exit 130' INT
 trap 'exit 143' TERM
 quietly() { "$@" >"$scratch/log" 2>&1 || { tail -n 40 "$scratch/log"; echo "FAILED: $*"; exit 1; }; }
+with_release() {  # PROGRAM SUITE
+  TENURE_RELEASED=$released "build/release/bin/$1" --gtest_filter="$2.*" | tee "$scratch/log"
+  grep -q '^\[  PASSED  \] [1-9]' "$scratch/log" || { echo "FAILED: no test ran"; exit 1; }
+}
 
 tests/setup.sh
 tests/build.sh release installed_targets process_test etcd_process_test
@@ -48,12 +52,10 @@ for commit in "$@"; do
   TENURE_CLUSTER=memory: "$tree/twenty_lines"
   for transport in grpc http2; do
     echo "== $commit, with current members on $transport"
-    TENURE_TEST_TRANSPORT=$transport TENURE_RELEASED=$released \
-      build/release/bin/process_test --gtest_filter='ReleasedTest.*' | tee "$scratch/log"
-    grep -q '^\[  PASSED  \] [1-9]' "$scratch/log" || { echo "FAILED: no test ran"; exit 1; }
+    TENURE_TEST_TRANSPORT=$transport with_release process_test ReleasedTest
   done
   if git cat-file -e "$commit:include/tenure/etcd" 2>/dev/null; then
     echo "== $commit, with current clients on one etcd"
-    TENURE_RELEASED=$released build/release/bin/etcd_process_test --gtest_filter='EtcdReleasedTest.*'
+    with_release etcd_process_test EtcdReleasedTest
   fi
 done

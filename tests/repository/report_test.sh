@@ -33,6 +33,8 @@ says at its end
 		<system-out>[ RUN      ] Suite.Fails
 e.cc:7: Failure
 [  FAILED  ] Suite.Fails (0 ms)
+e.cc:9: Skipped
+this machine has no IPv6
 [==========] 23 tests from 2 test suites ran. (20 ms total)
 [  PASSED  ] 20 tests.
 [  SKIPPED ] 2 tests, listed below:
@@ -44,6 +46,11 @@ e.cc:7: Failure
 	<testcase name="f" classname="f" time="0" status="notrun">
 		<skipped message="SKIP_RETURN_CODE=77"/>
 	</testcase>
+	<testcase name="g.0" classname="g.0" time="0.1" status="run">
+		<system-out>[==========] Running 3 tests from 1 test suite.
+[ RUN      ] Suite.CallsExit
+</system-out>
+	</testcase>
 </testsuite>
 XML
 said=$(env -u CI awk -f report.awk "$report")
@@ -52,13 +59,15 @@ expect 'FAILED: b.Fails/x  # GetParam() = "x" (0.1 s)'
 expect '    b.cc:7: Failure'
 expect '    Expected: 1 < 0'
 expect 'FAILED: c.Hangs (120.1 s)'
+expect 'FAILED: g.0 (it exited'
 expect '    what a script'
 expect '    says at its end'
 expect '    [  FAILED  ] Suite.Fails (0 ms)'
-[ "$(tail -n 1 <<<"$said")" = "21 4 3" ] || { echo "counted: $(tail -n 1 <<<"$said")"; exit 1; }
+[ "$(tail -n 1 <<<"$said")" = "21 5 3" ] || { echo "counted: $(tail -n 1 <<<"$said")"; exit 1; }
 for not in a.Passes a.cc noise; do
   if grep -qF "$not" <<<"$said"; then echo "unexpected: $not"; echo "$said"; exit 1; fi
 done
 said=$(CI=true awk -f report.awk "$report")
 expect 'FAILED: f (skipped)'
-expect '21 5 2'
+expect 'Skipped 1: this machine has no IPv6'
+expect '21 6 2'
