@@ -121,7 +121,7 @@ void Collect(const Message& message, std::set<std::string>* seen) {
   std::vector<const FieldDescriptor*> fields;
   reflection->ListFields(message, &fields);
   for (const FieldDescriptor* field : fields) {
-    seen->insert(field->full_name());
+    seen->emplace(field->full_name());
     if (field->cpp_type() != FieldDescriptor::CPPTYPE_MESSAGE) continue;
     if (!field->is_repeated()) {
       Collect(reflection->GetMessage(message, field), seen);
@@ -135,7 +135,7 @@ void Collect(const Message& message, std::set<std::string>* seen) {
 void Expect(const google::protobuf::Descriptor* descriptor, std::set<std::string>* fields) {
   for (int i = 0; i < descriptor->field_count(); ++i) {
     const FieldDescriptor* field = descriptor->field(i);
-    if (!fields->insert(field->full_name()).second || field->message_type() == nullptr) continue;
+    if (!fields->emplace(field->full_name()).second || field->message_type() == nullptr) continue;
     Expect(field->message_type(), fields);
   }
 }
