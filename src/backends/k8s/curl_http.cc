@@ -19,6 +19,13 @@
 namespace tenure::k8s {
 namespace {
 
+// The fields of ConnectOptions that a request needs.
+struct ServerOptions {
+  std::string server;
+  std::string tls_ca;
+  std::string token_file;
+};
+
 // Above the API server's limit for an object, which is 1.5 MiB.
 constexpr std::size_t kBodyBytesMax = 4 << 20;
 // A watch ends if the Loop falls this far behind.
@@ -45,7 +52,7 @@ class Transfer {
   CURL* easy() const { return easy_; }
   bool is_abandoned() const { return exchange_->ended; }
 
-  absl::Status Prepare(const ConnectOptions& options, bool new_connection) {
+  absl::Status Prepare(const ServerOptions& options, bool new_connection) {
     const absl::StatusOr<std::string> token = ReadWord(options.token_file);
     if (!token.ok()) return absl::UnavailableError(token.status().message());
     for (const std::string& header :
@@ -225,7 +232,7 @@ class CurlHttp final : public Http {
 
   const CurlLibrary& curl_;
   Loop& loop_;
-  const ConnectOptions options_;
+  const ServerOptions options_;
   CURLM* const multi_ = curl_.multi_init();
   std::atomic<bool> stops_ = false;
   std::mutex mutex_;

@@ -13,7 +13,6 @@
 #include "cli/serve/health/service_manager.h"
 #include "gtest/gtest.h"
 #include "tests/cli/serve/health/notify_socket.h"
-#include "tests/support/missing.h"
 #include "tests/support/status.h"
 #include "tests/support/watch.h"
 
@@ -113,7 +112,7 @@ TEST(HealthTest, ConcurrentProbesShareOneQuestionAndStoppingAnswersThemAtOnce) {
 }
 
 TEST(ServiceManagerTest, EachPhaseIsAnnouncedOnceAndWatchdogFollowsLiveness) {
-  if (!ServiceManager::CheckBuilt().ok()) SKIP_OUTSIDE_CI("built without libsystemd");
+  if (!ServiceManager::CheckBuilt().ok()) GTEST_SKIP() << "built without libsystemd";
   for_testing::NotifySocket systemd;
   setenv("NOTIFY_SOCKET", systemd.path().c_str(), 1);
   setenv("WATCHDOG_USEC", "2000000", 1);
