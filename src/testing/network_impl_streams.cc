@@ -221,8 +221,8 @@ void NetworkImpl::Unlisten(Endpoint& endpoint) {
   for (const auto& [id, stream] : streams) {
     if (stream->server.get() != &endpoint) continue;
     stream->server = nullptr;
-    Push(stream, /*up=*/false, [this, stream = stream] {
-      BreakClient(stream, absl::UnavailableError("the connection was reset"));
+    Push(stream, /*up=*/false, [this, broken = stream] {
+      BreakClient(broken, absl::UnavailableError("the connection was reset"));
     });
   }
 }

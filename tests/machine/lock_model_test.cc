@@ -181,9 +181,9 @@ class LockModelTest : public ::testing::TestWithParam<int> {
       ASSERT_EQ(seen.permits, model_.Taken(name));
       if (exclusive == nullptr) continue;
       ASSERT_EQ(seen.holder.token, exclusive->token);
-      const auto part =
-          std::find_if(exclusive->parts.begin(), exclusive->parts.end(),
-                       [&name = name](const LockModel::Part& each) { return each.name == name; });
+      const auto part = std::find_if(
+          exclusive->parts.begin(), exclusive->parts.end(),
+          [&wanted = name](const LockModel::Part& each) { return each.name == wanted; });
       ASSERT_EQ(std::max<std::uint64_t>(1, seen.holds), part->holds);
     }
     CompareRecords();
