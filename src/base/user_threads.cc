@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/start_thread.h"
+#include "base/steady_condition.h"
 #include "base/threadless_loop.h"
 
 namespace tenure {
@@ -58,13 +59,7 @@ void SleepUnlessStopped(Loop& loop, absl::Duration duration, const std::stop_tok
     Simulated(loop).Wait([&] { return over || stop.stop_requested(); });
     return;
   }
-  // A much longer time would overflow the deadline of wait_for.
-  constexpr absl::Duration kCentury = absl::Hours(100 * 365 * 24);
-  std::mutex mutex;
-  std::condition_variable_any stopped;
-  std::unique_lock<std::mutex> lock(mutex);
-  stopped.wait_for(lock, stop, absl::ToChronoNanoseconds(std::min(duration, kCentury)),
-                   [] { return false; });
+  AwaitStop(stop, duration);
 }
 
 }  // namespace tenure

@@ -3,9 +3,7 @@
 #include <sys/eventfd.h>
 #include <unistd.h>
 
-#include <algorithm>
-#include <condition_variable>
-
+#include "base/steady_condition.h"
 #include "c/arguments.h"
 #include "c/boundary.h"
 
@@ -25,13 +23,7 @@ void tenure_signal::EndCallback() const {
 
 bool tenure_signal::Wait(absl::Duration timeout) const {
   if (token_.stop_requested() || timeout <= absl::ZeroDuration()) return token_.stop_requested();
-  std::mutex mutex;
-  std::unique_lock lock(mutex);
-  std::condition_variable_any fired;
-  // A century, so that the deadline does not overflow.
-  timeout = std::min(timeout, absl::Hours(24 * 365 * 100));
-  return fired.wait_for(lock, token_, absl::ToChronoNanoseconds(timeout),
-                        [this] { return token_.stop_requested(); });
+  return tenure::AwaitStop(token_, timeout);
 }
 
 absl::Status tenure_signal::GetDescriptor(int* fd) const {

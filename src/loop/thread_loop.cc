@@ -1,13 +1,12 @@
 // A Loop with a thread of its own.
 #include <algorithm>
-#include <chrono>
-#include <condition_variable>
 #include <cstdint>
 #include <memory>
 #include <thread>
 #include <utility>
 
 #include "base/start_thread.h"
+#include "base/steady_condition.h"
 #include "loop/work_queue.h"
 #include "tenure/loop.h"
 
@@ -42,7 +41,7 @@ class ThreadLoop final : public Loop {
   static thread_local const ThreadLoop* current_;
 
   // The mutex of `work_` guards wake_ and asleep_.
-  std::condition_variable wake_;
+  SteadyCondition wake_;
   bool asleep_ = false;  // the thread sleeps and has not been notified yet
   WorkQueue work_{this};
 
@@ -112,7 +111,7 @@ bool ThreadLoop::AwaitTurn() {
     } else {
       // The time until the first of the two clocks reaches `until`.
       const std::int64_t left = until.LeaderElapsedNs(now);
-      wake_.wait_for(lock, std::chrono::nanoseconds(std::min(left, kLongestSleepNs)));
+      wake_.wait_for(lock, absl::Nanoseconds(std::min(left, kLongestSleepNs)));
     }
     asleep_ = false;
   }

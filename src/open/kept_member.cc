@@ -1,7 +1,6 @@
 #include "open/kept_member.h"
 
 #include <algorithm>
-#include <chrono>
 #include <utility>
 
 #include "absl/functional/any_invocable.h"
@@ -14,7 +13,7 @@
 namespace tenure {
 namespace {
 
-constexpr std::chrono::seconds kPauseMax(16);
+constexpr absl::Duration kPauseMax = absl::Seconds(16);
 
 template <typename Line>
 absl::AnyInvocable<void(Line)> ReferenceTo(absl::AnyInvocable<void(Line)>& sink,
@@ -141,7 +140,8 @@ void KeptMember::State::ReportStop(const absl::Status& why) {
 
 absl::Status KeptMember::State::StartWhenThereIsRoom(absl::Status why) {
   // Each try reads all data, so the pauses grow.
-  for (std::chrono::seconds pause(1); IsDiskFull(why); pause = std::min(2 * pause, kPauseMax)) {
+  for (absl::Duration pause = absl::Seconds(1); IsDiskFull(why);
+       pause = std::min(2 * pause, kPauseMax)) {
     {
       std::unique_lock lock(mutex);
       if (changed.wait_for(lock, pause, [this] { return closing; })) break;

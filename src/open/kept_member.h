@@ -2,7 +2,6 @@
 #ifndef TENURE_OPEN_KEPT_MEMBER_H_
 #define TENURE_OPEN_KEPT_MEMBER_H_
 
-#include <condition_variable>
 #include <memory>
 #include <mutex>
 #include <optional>
@@ -11,6 +10,7 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
+#include "base/steady_condition.h"
 #include "tenure/member.h"
 #include "tenure/member_options.h"
 #include "tenure/network_options.h"
@@ -46,7 +46,7 @@ class KeptMember {
     TransportOptions transport;
 
     std::mutex mutex;
-    std::condition_variable changed;
+    SteadyCondition changed;
     std::unique_ptr<Member> member;       // null between two starts, and after the last
     std::optional<absl::Status> stopped;  // why `member` has stopped by itself
     absl::Status failure;                 // why there is none, once `on_stopped` was told

@@ -4,11 +4,11 @@
 #include <unistd.h>
 
 #include <cerrno>
-#include <condition_variable>
 #include <deque>
 #include <mutex>
 #include <utility>
 
+#include "base/steady_condition.h"
 #include "cli/io/thread.h"
 
 namespace tenure::cli {
@@ -41,7 +41,7 @@ struct LineQueue::State {
 
   LineQueueOptions options;
   std::mutex mutex;
-  std::condition_variable changed;
+  SteadyCondition changed;
   std::deque<Entry> waiting;
   std::size_t bytes = 0;   // the memory that the entries in `waiting` use
   std::uint64_t left = 0;  // lines that were added, and neither written nor reported as dropped
@@ -91,9 +91,8 @@ void LineQueue::Add(std::string line) {
 std::uint64_t LineQueue::Flush() {
   std::unique_lock lock(state_->mutex);
   if (!state_->stalled) {
-    state_->stalled =
-        !state_->changed.wait_for(lock, absl::ToChronoMilliseconds(state_->options.flush_timeout),
-                                  [this] { return state_->left == 0; });
+    state_->stalled = !state_->changed.wait_for(lock, state_->options.flush_timeout,
+                                                [this] { return state_->left == 0; });
   }
   return state_->left;
 }

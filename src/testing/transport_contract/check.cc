@@ -18,12 +18,6 @@
 #include "base/threadless_loop.h"
 
 namespace tenure::for_testing::transport_contract {
-namespace {
-
-// Waits are cut into parts of at most this length, so that an infinite timeout cannot overflow.
-constexpr absl::Duration kLongestWait = absl::Seconds(1);
-
-}  // namespace
 
 absl::Status Check::Run(const TransportContractOptions& options, void (*rule)(Check&)) {
   const auto check = std::make_shared<Check>(options);
@@ -62,7 +56,7 @@ bool Check::AwaitEnd() {
       return false;
     }
     const absl::Duration left = absl::Nanoseconds(step_deadline_.LeaderElapsedNs(now));
-    changed_.wait_for(lock, absl::ToChronoNanoseconds(std::min(left, kLongestWait)));
+    changed_.wait_for(lock, left);
   }
   return true;
 }
@@ -91,10 +85,7 @@ void Check::Locked(absl::FunctionRef<void()> access) {
 void Check::Block(absl::FunctionRef<bool()> done, absl::Duration limit) {
   const auto over = [&] { return !result_.ok() || done(); };
   std::unique_lock lock(mutex_);
-  for (; limit > absl::ZeroDuration(); limit -= kLongestWait) {
-    if (changed_.wait_for(lock, absl::ToChronoNanoseconds(std::min(limit, kLongestWait)), over))
-      return;
-  }
+  changed_.wait_for(lock, limit, over);
 }
 
 void Check::Step(absl::string_view what, absl::Duration extra) {

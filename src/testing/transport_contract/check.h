@@ -2,7 +2,6 @@
 #ifndef TENURE_TESTING_TRANSPORT_CONTRACT_CHECK_H_
 #define TENURE_TESTING_TRANSPORT_CONTRACT_CHECK_H_
 
-#include <condition_variable>
 #include <mutex>
 #include <string>
 #include <utility>
@@ -12,6 +11,7 @@
 #include "absl/status/status.h"
 #include "absl/strings/string_view.h"
 #include "absl/time/time.h"
+#include "base/steady_condition.h"
 #include "tenure/testing/transport_contract.h"
 
 namespace tenure::for_testing::transport_contract {
@@ -72,7 +72,7 @@ class Check {
   std::vector<int> reserved_sockets_;
 
   std::mutex mutex_;  // guards the following fields
-  std::condition_variable changed_;
+  SteadyCondition changed_;
   absl::Status result_;
   std::string step_;
   Instant step_deadline_;

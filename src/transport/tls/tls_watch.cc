@@ -1,12 +1,11 @@
 #include "transport/tls/tls_watch.h"
 
-#include <chrono>
-#include <condition_variable>
 #include <mutex>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
 #include "base/start_thread.h"
+#include "base/steady_condition.h"
 
 namespace tenure::net {
 
@@ -16,7 +15,7 @@ class TlsWatch::State {
 
   void Run() {
     std::unique_lock lock(mutex_);
-    while (!changed_.wait_for(lock, std::chrono::milliseconds(500), [this] { return stopping_; })) {
+    while (!changed_.wait_for(lock, absl::Milliseconds(500), [this] { return stopping_; })) {
       lock.unlock();
       tls_->Refresh();
       CheckFiles(/*starting=*/false);
@@ -31,7 +30,7 @@ class TlsWatch::State {
     std::unique_lock lock(mutex_);
     stopping_ = true;
     changed_.notify_all();
-    return changed_.wait_for(lock, std::chrono::seconds(1), [this] { return stopped_; });
+    return changed_.wait_for(lock, absl::Seconds(1), [this] { return stopped_; });
   }
 
   std::vector<LogRecord> DrainNotices() {
@@ -77,7 +76,7 @@ class TlsWatch::State {
 
   const std::shared_ptr<Tls> tls_;
   mutable std::mutex mutex_;
-  std::condition_variable changed_;
+  SteadyCondition changed_;
   bool stopping_ = false;
   bool stopped_ = false;
   absl::Status fault_;

@@ -150,8 +150,8 @@ void Health::Run() {
   Clock::time_point next = Clock::now();
   for (bool ending = false; !ending;) {
     std::unique_lock lock(mutex_);
-    changed_.wait_until(lock, next,
-                        [this] { return ending_ || report_due_ || status_.has_value(); });
+    changed_.wait_for(lock, absl::FromChrono(next - Clock::now()),
+                      [this] { return ending_ || report_due_ || status_.has_value(); });
     ending = ending_;
     const bool interval_over = Clock::now() >= next;
     const bool reports = std::exchange(report_due_, false) || interval_over;

@@ -3,7 +3,6 @@
 #ifndef TENURE_CLI_SERVE_HEALTH_HEALTH_H_
 #define TENURE_CLI_SERVE_HEALTH_HEALTH_H_
 
-#include <condition_variable>
 #include <cstdint>
 #include <functional>
 #include <memory>
@@ -17,6 +16,7 @@
 #include "absl/functional/function_ref.h"
 #include "absl/status/status.h"
 #include "absl/time/time.h"
+#include "base/steady_condition.h"
 #include "tenure/member.h"
 
 namespace tenure::cli {
@@ -90,7 +90,7 @@ class Health {
   Member* member_ = nullptr;
 
   mutable std::mutex mutex_;
-  std::condition_variable changed_;
+  SteadyCondition changed_;
   Phase phase_ = Phase::kStarting;
   bool report_due_ = false;
   bool ending_ = false;
