@@ -71,7 +71,10 @@ class NaiveLocks final : public Invariant {
     if (!applied.first) return;
     state_ = &states_[applied.cluster];
     now_ns_ = applied.entry.stamp_ns;
-    if (applied.entry.BeginsCluster()) state_->began = applied.machine.revision();
+    if (applied.entry.BeginsCluster()) {
+      state_->began = applied.machine.revision();
+      if (applied.entry.index > 1) state_->inherited_delay_ns = longest_delay_ns_;
+    }
     order_before_ = state_->order;
     granted_.clear();
     attempted_.clear();
@@ -106,6 +109,8 @@ class NaiveLocks final : public Invariant {
     std::list<Holder> holders;
     // By lock name: the cluster time at which its lock delay ends.
     std::map<std::string, std::int64_t> delays;
+    // By lock name: how long a holder of the cluster before a recovery can delay the first grant.
+    std::map<std::string, std::int64_t> inherited_delay_ns;
     std::set<Claim> seen;
     std::uint64_t order = 0;
     Revision began = 0;
@@ -148,6 +153,8 @@ class NaiveLocks final : public Invariant {
     }
     wait.claim = {command.session, command.sequence};
     wait.order = ++state_->order;
+    for (const Part& part : wait.parts)
+      longest_delay_ns_[part.name] = std::max(longest_delay_ns_[part.name], wait.delay_ns);
     const bool first = state_->seen.insert(wait.claim).second;
     if (const auto* granted = std::get_if<LockGranted>(&reply.result)) {
       if (granted->holds > 1) {
@@ -409,8 +416,9 @@ class NaiveLocks final : public Invariant {
       }
     }
   }
-  bool MayBeServed(const Wait& wait) const {
+  bool MayBeServed(const Wait& wait, std::int64_t grants_from_ns) const {
     for (const Part& part : wait.parts) {
+      if (now_ns_ - state_->inherited_delay_ns[part.name] < grants_from_ns) return false;
       if (state_->delays.contains(part.name)) return false;
       for (const Wait& other : state_->waits) {
         if (&other != &wait && Wants(other, part.name) && Before(other, wait)) return false;
@@ -427,7 +435,7 @@ class NaiveLocks final : public Invariant {
   }
   void CheckNoWaiterStarves(std::int64_t grants_from_ns) {
     for (Wait& wait : state_->waits) {
-      wait.served_late = now_ns_ >= grants_from_ns && MayBeServed(wait) ? wait.served_late + 1 : 0;
+      wait.served_late = MayBeServed(wait, grants_from_ns) ? wait.served_late + 1 : 0;
       if (wait.served_late < kGrantDelayMaxEntries) continue;
       return Fail(absl::StrCat(Show(wait.claim), " waits for ", wait.parts[0].name,
                                ", and nothing keeps it out for ", kGrantDelayMaxEntries,
@@ -438,6 +446,7 @@ class NaiveLocks final : public Invariant {
   std::map<ClusterId, State> states_;  // each cluster has locks of its own
   State* state_ = nullptr;             // the state of the cluster whose entry is being checked
   std::int64_t now_ns_ = 0;
+  std::map<std::string, std::int64_t> longest_delay_ns_;        // by lock name, in all clusters
   std::uint64_t order_before_ = 0;                              // State::order before this entry
   std::vector<Grant> granted_;                                  // the grants of this entry
   std::vector<std::pair<Wait, LockGranted>> reentrant_grants_;  // reentrant grants in this entry
