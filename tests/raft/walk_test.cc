@@ -287,15 +287,14 @@ class Walk {
 // The parameter multiplies the number of walks. --gtest_random_seed=N gives another search.
 class RandomWalk : public ::testing::TestWithParam<int> {
  protected:
-  static void Search(const Terrain& terrain, int walks) {
+  void Search(const Terrain& terrain, int walks) {
     using Path = std::vector<std::uint64_t>;  // the seed of the start, and those of the steps
-    Prng prng(static_cast<std::uint64_t>(GTEST_FLAG_GET(random_seed)));
     std::map<std::multiset<std::uint64_t>, Path> shortest;
     std::multimap<int, const Path*> by_tries;
     for (int i = 0; i < (tenure::testing::kSanitized ? 30 : walks * GetParam()) && !HasFailure();
          ++i) {
       SCOPED_TRACE(absl::StrCat("walk ", i));
-      Path path = {prng.Next()};
+      Path path = {prng_.Next()};
       if (i % 10 != 0) {
         auto least = by_tries.extract(by_tries.begin());
         path = *least.mapped();
@@ -305,7 +304,7 @@ class RandomWalk : public ::testing::TestWithParam<int> {
       Walk walk(terrain, path.front());
       for (std::size_t step = 1; step < path.size(); ++step) walk.Step(path[step]);
       for (int step = 0; step < 5 && !HasFailure(); ++step) {
-        walk.Step(path.emplace_back(prng.Next()));
+        walk.Step(path.emplace_back(prng_.Next()));
         const auto [known, is_new] = shortest.try_emplace(walk.Kind(), path);
         if (is_new) by_tries.emplace(0, &known->second);
         if (path.size() <= known->second.size()) known->second = path;
@@ -315,6 +314,9 @@ class RandomWalk : public ::testing::TestWithParam<int> {
     }
     EXPECT_GT(shortest.size(), 10u);
   }
+
+ private:
+  Prng prng_{static_cast<std::uint64_t>(GTEST_FLAG_GET(random_seed))};
 };
 
 TEST_P(RandomWalk, VotersChangeAndAreLost) {
@@ -340,7 +342,9 @@ TEST_P(RandomWalk, TimeoutsDifferAndChange) {
 
 TEST_P(RandomWalk, SnapshotsTravelBetweenDifferentTimeouts) {
   using enum Move;
-  Search({.timeouts_differ = true, .moves = {kWakeOne, kCut, kTrim}}, 300);
+  // Here a search finds a fault early or never, so several short ones find more.
+  for (int i = 0; i < 8 && !HasFailure(); ++i)
+    Search({.timeouts_differ = true, .moves = {kWakeOne, kCut, kTrim}}, 60);
 }
 
 TEST_P(RandomWalk, AllStepsInAMixedCluster) {
