@@ -64,7 +64,7 @@ installed=$(find "$scratch/installed" -name '*.a' -printf '%f\n')
 quietly cmake -S "$here/consumer" -B "$scratch/consumer" -G Ninja "-DCMAKE_PREFIX_PATH=$scratch/installed"
 
 echo "pkg-config gets absolute directories as they are"
-configure absolute -DCMAKE_INSTALL_{LIB,INCLUDE}DIR=/opt/elsewhere
+configure absolute -DEMBEDDING_MAKES_GRPC=OFF -DCMAKE_INSTALL_{LIB,INCLUDE}DIR=/opt/elsewhere
 [ "$(grep -cxE '(lib|include)dir=/opt/elsewhere' "$scratch/absolute/_deps/tenure-build/package/tenure.pc")" = 2 ] ||
   fail "tenure.pc has other directories"
 
