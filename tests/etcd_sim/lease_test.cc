@@ -27,6 +27,17 @@ class Lease : public FaultTest {
   Coordinator a_ = Connect("a", {.ttl = kShortTtl});
 };
 
+TEST_F(Lease, ShutdownCancelsAWaitWhoseRequestIsInFlight) {
+  const Later<LockGuard> first = Lock(a_, "first");
+  etcd.PauseLeader(kShortTtl);
+  const auto ended = std::make_shared<absl::Status>();
+  a_.mutex("x").Lock({}, [ended](const auto& guard) { *ended = guard.status(); });
+  world.RunFor(absl::Milliseconds(100));
+  a_.backend()->Shutdown();
+  world.RunFor(absl::Seconds(1));
+  EXPECT_EQ(ended->code(), absl::StatusCode::kCancelled);
+}
+
 TEST_F(Lease, SurvivesPausedLeaders) {
   Later<LockGuard> guard = Lock(a_, "x"), waiter = Lock(a_, "x");
   const Auditor::Scope held(auditor, BeliefIn(guard));

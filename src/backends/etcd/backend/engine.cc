@@ -175,11 +175,12 @@ void Engine::Settle(absl::AnyInvocable<void() &&> then) {
 void Engine::Stop() {
   const std::unique_ptr<Parts> parts = std::move(parts_);
   if (parts == nullptr) return;
-  parts->calls.CancelAll();
+  // The sinks come first, so that a wait whose request is in flight ends as cancelled.
   for (const auto& [id, own] : parts->sessions) {
     if (const std::shared_ptr<EventSink> sink = own.runner->session().events.Unlisten())
       sink->OnShutdown();
   }
+  parts->calls.CancelAll();
 }
 
 std::shared_ptr<Backend> NewEtcdBackend(std::shared_ptr<Loop> loop, BackendOptions options) {
