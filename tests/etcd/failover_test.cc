@@ -140,6 +140,23 @@ TEST_F(EtcdFailoverTest, EndpointsOfTwoClustersAreRefused) {
   EXPECT_THAT(client.Status(), FailsWith(absl::StatusCode::kFailedPrecondition, other.endpoint(0)));
 }
 
+TEST_F(EtcdFailoverTest, TwoClustersWithOneIdAndOneRevisionAreRefused) {
+  const for_testing::ReservedPorts port(1);
+  EtcdOptions options = OneMember();
+  options.flags = {"--name=same", "--initial-cluster-token=same",
+                   "--initial-advertise-peer-urls=http://" + port.address(0),
+                   "--initial-cluster=same=http://" + port.address(0)};
+  const EtcdCluster one(options), other(options);
+  const std::string both = absl::StrCat("etcd://", one.endpoint(0), ",", other.endpoint(0), "/app");
+  const auto refused = FailsWith(absl::StatusCode::kFailedPrecondition, "different etcd clusters");
+  EXPECT_THAT(tenure::Open(both)->mutex("a").Lock({.wait = kLongEnough}), refused);
+  EXPECT_THAT(tenure::Open(both)->Status(), refused);
+  const std::string twice = absl::StrCat("etcd://", one.endpoint(0), ",localhost",
+                                         one.endpoint(0).substr(one.endpoint(0).find(':')), "/app");
+  EXPECT_OK(tenure::Open(twice)->mutex("a").Lock({.wait = kLongEnough}));
+  EXPECT_OK(tenure::Open(twice)->Status());
+}
+
 TEST_F(EtcdFailoverTest, ACandidateSaysWhyItWaitsWhileEtcdIsDown) {
   StartEtcd();
   etcd().Kill(0);

@@ -44,7 +44,8 @@ struct Context {
   const std::size_t claims_per_lease;
   Client client;
   Watcher watcher{loop, client};
-  OneCluster one_cluster{loop, client, keys.meta()};
+  // For reads. SessionOpener has another, which compares a key of its own.
+  OneCluster one_cluster{loop, client};
 };
 
 }  // namespace tenure::etcd

@@ -76,10 +76,11 @@ Task<absl::StatusOr<TxnResponse>> Reader::ReadNow(std::vector<Op> reads) {
   txn.success.push_back(Read({context_.keys.meta()}));
   absl::StatusOr<TxnResponse> response = co_await context_.client.Run(txn, retry_);
   if (!response.ok()) co_return response;
-  const absl::Status one = co_await context_.one_cluster.Check(response->header.cluster_id);
-  if (!one.ok()) co_return one;
   const absl::StatusOr<Meta> meta = MetaOf(FirstKey(*response, txn.success.size() - 1));
   if (!meta.ok()) co_return meta.status();
+  const OneCluster::Seen seen{response->header, context_.keys.meta(), meta->created};
+  const absl::Status one = co_await context_.one_cluster.Check(seen, /*epoch=*/0, retry_);
+  if (!one.ok()) co_return one;
   response->responses.pop_back();
   scales_ = {meta->base, context_.UnixMs()};
   clock_.Fill(scales_);

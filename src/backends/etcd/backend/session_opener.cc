@@ -24,10 +24,11 @@ Task<absl::StatusOr<TxnResponse>> SessionOpener::ReadMeta(RetryState& retry) {
   const std::string key = context_.keys.meta();
   const Txn read{.success = {Read({key})}};
   absl::StatusOr<TxnResponse> response = co_await context_.client.Run(read, retry);
-  if (!response.ok()) co_return response;
-  const absl::Status one = co_await context_.one_cluster.Check(response->header.cluster_id);
+  if (!response.ok() || FirstKey(*response, 0) != nullptr) co_return response;
+  // This key stays for good, so it must not get into a stranger's etcd.
+  const OneCluster::Seen seen{response->header, key};
+  const absl::Status one = co_await context_.one_cluster.Check(seen, /*epoch=*/0, retry);
   if (!one.ok()) co_return one;
-  if (FirstKey(*response, 0) != nullptr) co_return response;
   Meta meta{.format = kFormat};
   if (!context_.etcd_tokens) {
     // Tokens go on from the wall clock, as those of a new Tenure cluster do.
@@ -89,6 +90,11 @@ Task<absl::StatusOr<OpenedSession>> SessionOpener::Open(const InstanceKey& key,
   if (stored == nullptr)
     co_return absl::UnavailableError(
         "etcd's data changed, or the new lease expired, while the session was opened");
+  // After an error, the key ends with its lease.
+  const OneCluster::Seen written{created->header, own, stored->create_revision};
+  const absl::Status one = co_await one_cluster_.Check(
+      written, meta->base + static_cast<Revision>(meta->created), retry);
+  if (!one.ok()) co_return one;
 
   OpenedSession opened{{meta->base + static_cast<Revision>(stored->create_revision), instance,
                         open.label, stored->lease},

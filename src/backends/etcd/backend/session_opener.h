@@ -42,6 +42,7 @@ class SessionOpener {
   absl::Status Admit(const Meta& meta, EtcdRevision revision, Revision seen);
 
   Context& context_;
+  OneCluster one_cluster_{context_.loop, context_.client};
   Meta meta_;  // of the last session
 };
 

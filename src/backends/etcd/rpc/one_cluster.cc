@@ -1,5 +1,6 @@
 #include "backends/etcd/rpc/one_cluster.h"
 
+#include <map>
 #include <memory>
 #include <utility>
 #include <vector>
@@ -14,17 +15,30 @@ namespace tenure::etcd {
 namespace {
 
 constexpr absl::Duration kSurveyTimeout = absl::Seconds(1);
-// Once most endpoints agree, the others get this long. So a paused member delays a start little.
+// Once most endpoints have answered, the others get this long. So a paused member delays a start
+// little.
 constexpr absl::Duration kAfterMajority = absl::Milliseconds(250);
 
 struct Survey {
   Loop& loop;
   const Txn read;
-  const std::uint64_t cluster_id;
-  std::vector<std::string> agreeing = {};
-  std::vector<std::string> others = {};  // the endpoints of other clusters
+  std::map<std::string, OneCluster::Seen> answers = {};  // by endpoint
   Signal progress{loop};
 };
+
+OneCluster::Seen SeenIn(const TxnResponse& response) {
+  const KeyValue* const found = FirstKey(response, 0);
+  return {response.header, "", found == nullptr ? 0 : found->create_revision};
+}
+
+// Whether one cluster can have given the three answers in this order.
+bool LiesBetween(const OneCluster::Seen& before, const OneCluster::Seen& answer,
+                 const OneCluster::Seen& after) {
+  return answer.header.cluster_id == before.header.cluster_id &&
+         before.header.revision <= answer.header.revision &&
+         answer.header.revision <= after.header.revision &&
+         (answer.created == before.created || after.created != before.created);
+}
 
 Task<> AskOneEndpoint(Survey& survey, ClientOptions options) {
   Client client(survey.loop, options);
@@ -32,22 +46,20 @@ Task<> AskOneEndpoint(Survey& survey, ClientOptions options) {
   RetryState retry;
   retry.wanted = [asked = 0]() mutable { return ++asked <= 4; };
   const absl::StatusOr<TxnResponse> response = co_await client.Run(survey.read, retry);
-  if (response.ok()) {
-    (response->header.cluster_id == survey.cluster_id ? survey.agreeing : survey.others)
-        .push_back(options.endpoints.front());
-  }
+  if (response.ok()) survey.answers[options.endpoints.front()] = SeenIn(*response);
   survey.progress.Set();
 }
 
 }  // namespace
 
-Task<absl::Status> OneCluster::Check(std::uint64_t cluster_id) {
-  if (cluster_id == checked_id_) co_return absl::OkStatus();
+Task<absl::Status> OneCluster::Check(const Seen& seen, std::uint64_t epoch, RetryState& retry) {
+  const std::pair subject(seen.header.cluster_id, epoch);
+  if (subject == checked_) co_return absl::OkStatus();
   const std::unique_ptr<KeyedMutex::Turn> turn = checks_.Enter({"check"});
   co_await turn->Begin();
   const ClientOptions options = client_.OptionsWithToken();
-  if (cluster_id == checked_id_ || options.endpoints.size() < 2) co_return absl::OkStatus();
-  Survey survey{loop_, {.success = {ReadKeys({key_})}}, cluster_id};
+  if (subject == checked_ || options.endpoints.size() < 2) co_return absl::OkStatus();
+  Survey survey{loop_, {.success = {ReadKeys({seen.key})}}};
   Tasks asking;
   for (const std::string& endpoint : options.endpoints) {
     ClientOptions one = options;
@@ -58,18 +70,25 @@ Task<absl::Status> OneCluster::Check(std::uint64_t cluster_id) {
        !asking.empty() && !loop_.Now().Reached(limit);) {
     const TimerHandle timer = loop_.At(limit, [&survey] { survey.progress.Set(); });
     co_await survey.progress.Next();
-    if (2 * survey.agreeing.size() > options.endpoints.size())
+    if (2 * survey.answers.size() > options.endpoints.size())
       limit = Instant::Earlier(limit, loop_.Now() + kAfterMajority);
   }
-  if (!survey.others.empty()) {
+  // A copy, because later answers would not come before the next read.
+  const std::map<std::string, Seen> answers = survey.answers;
+  const absl::StatusOr<TxnResponse> again = co_await client_.Run(survey.read, retry);
+  if (!again.ok()) co_return again.status();
+  const Seen after = SeenIn(*again);
+  std::vector<std::string> agreeing, others;
+  for (const auto& [endpoint, answer] : answers)
+    (LiesBetween(seen, answer, after) ? agreeing : others).push_back(endpoint);
+  if (!others.empty()) {
     co_return absl::FailedPreconditionError(absl::StrCat(
         "the endpoints lead to different etcd clusters, which would each grant every lock: the "
         "cluster at ",
-        survey.agreeing.empty() ? "the endpoint in use" : absl::StrJoin(survey.agreeing, ","),
-        " is not that at ", absl::StrJoin(survey.others, ","),
-        "; list the members of one cluster"));
+        agreeing.empty() ? "the endpoint in use" : absl::StrJoin(agreeing, ","), " is not that at ",
+        absl::StrJoin(others, ","), "; list the members of one cluster"));
   }
-  checked_id_ = cluster_id;
+  if (after.created == seen.created) checked_ = subject;
   co_return absl::OkStatus();
 }
 

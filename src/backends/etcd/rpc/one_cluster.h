@@ -14,24 +14,30 @@
 
 namespace tenure::etcd {
 
-// For the Loop only.
+// The cluster id does not tell two etcds apart, because it is a hash of the first peer URLs and of
+// a token that has a default (genID in etcdserver/api/membership/cluster.go). So this also compares
+// linearizable reads. For the Loop only.
 class OneCluster {
  public:
-  // `key` is any that the user may read.
-  OneCluster(Loop& loop, const Client& client, std::string key)
-      : loop_(loop), client_(client), key_(std::move(key)) {}
+  OneCluster(Loop& loop, Client& client) : loop_(loop), client_(client) {}
 
-  // Call it with the cluster id in an answer. For a new id, as after a restore, it asks each
-  // endpoint. One that fails or is silent does not count. kFailedPrecondition if one answers for
-  // another cluster.
-  Task<absl::Status> Check(std::uint64_t cluster_id);
+  // What the endpoint in use has answered about a key.
+  struct Seen {
+    Header header;
+    std::string key;
+    EtcdRevision created = 0;  // 0: the key is absent
+  };
+  // Asks each endpoint for that key, unless an earlier call had the same cluster id and `epoch`.
+  // One that fails or is silent does not count. kFailedPrecondition if one answers for another
+  // cluster. Only a key with a random name tells two etcds apart that have the same id and
+  // revision.
+  Task<absl::Status> Check(const Seen& seen, std::uint64_t epoch, RetryState& retry);
 
  private:
   Loop& loop_;
-  const Client& client_;
-  const std::string key_;
+  Client& client_;
   KeyedMutex checks_{loop_};
-  std::uint64_t checked_id_ = 0;
+  std::pair<std::uint64_t, std::uint64_t> checked_;
 };
 
 }  // namespace tenure::etcd
