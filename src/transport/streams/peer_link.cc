@@ -96,6 +96,7 @@ absl::Status PeerLink::HandleFrame(absl::string_view bytes) {
           absl::StrCat("the member at ", address_, " is not ", peer_.name));
     }
     remote_id_ = {frame->hello->from_name, frame->hello->from_incarnation};
+    if (absl::Status same = CheckNamesake(); !same.ok()) return same;
     hello_timeout_.Cancel();
     lasted_ = loop_->At(loop_->Now() + kLastedAfter, [this] {
       timeout_factor_ = 1;
@@ -149,9 +150,22 @@ void PeerLink::OnClosed(const absl::Status& why) {
   retry_ = loop_->At(loop_->Now() + wait, [this] { Connect(); });
 }
 
-void PeerLink::ConnectNow() {
+void PeerLink::ConnectNow(const MemberId& caller) {
   loop_->RequireOnLoop();
-  if (stream_ == nullptr) Connect();
+  caller_ = caller;
+  if (stream_ == nullptr) return Connect();
+  if (absl::Status same = CheckNamesake(); !same.ok()) stream_->Fail(std::move(same));
+}
+
+// Another cluster's member of that name may have taken the peer's earlier address. Each call of the
+// peer causes one more try of the newest address.
+absl::Status PeerLink::CheckNamesake() {
+  if (remote_id_.empty()) return absl::OkStatus();
+  const MemberId caller = std::exchange(caller_, {});
+  if (caller.empty() || caller == remote_id_ || address_ == peer_.address) return absl::OkStatus();
+  address_ = peer_.address;
+  return absl::UnavailableError(
+      absl::StrCat("another ", peer_.name, " answers at its earlier address"));
 }
 
 void PeerLink::NoteSent(const Envelope& envelope) {

@@ -49,8 +49,9 @@ class PeerLink {
   void SetEarlier(std::vector<std::string> addresses) { peer_.earlier = std::move(addresses); }
   void Send(const Envelope& envelope);
   // Connects now if the link is waiting for its retry timer. Call when the peer has just opened a
-  // stream to this member, which shows that the peer is up.
-  void ConnectNow();
+  // stream to this member, which shows that the peer is up. If another incarnation than that one
+  // answers at an earlier address, the link leaves it for the newest address.
+  void ConnectNow(const MemberId& caller);
 
   bool connected() const { return connected_; }
   // True once the peer's hello has arrived on the current stream.
@@ -63,6 +64,7 @@ class PeerLink {
 
  private:
   void Connect();
+  absl::Status CheckNamesake();
   // The address to try after `address_` has failed. Goes from the peer's newest address through its
   // earlier ones, and then starts over.
   std::string NextAddress() const;
@@ -83,7 +85,8 @@ class PeerLink {
   const Options options_;
   const OnEnvelopes on_envelopes_;
   absl::Status trouble_;
-  MemberId remote_id_;                    // the peer on this stream; empty before its hello
+  MemberId remote_id_;  // the peer on this stream; empty before its hello
+  MemberId caller_;     // of the last ConnectNow(), until CheckNamesake() has compared it
   std::shared_ptr<ClientStream> stream_;  // null while waiting to try again
   FrameQueue disconnected_queue_;         // messages queued while `stream_` is null
   bool connected_ = false;

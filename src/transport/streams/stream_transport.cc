@@ -340,7 +340,7 @@ absl::Status StreamTransport::OnPeerHello(Incoming& incoming, const wire::PeerHe
     }
   }
   const auto link = peers_.find(hello.from_name);
-  if (link != peers_.end()) link->second->ConnectNow();
+  if (link != peers_.end()) link->second->ConnectNow(incoming.peer);
   return absl::OkStatus();
 }
 
