@@ -34,6 +34,7 @@ struct OpenSession {
   // The client whose quota the session uses. The leader sets this field, and ignores the sender's
   // value. Empty: no client's quota.
   std::string client = {};
+  bool from_reserve = false;  // see SessionOptions::may_use_reserve
 };
 // Renews the lease. The client numbers its renewals in `attempt`, and the answer repeats that
 // number. Each renewal is a separate command, and never gets the stored answer of an earlier one.
@@ -465,6 +466,8 @@ inline bool IsWrite(const Operation& operation) {
 }
 // The lowest machine version that can execute `operation`.
 inline std::uint32_t VersionFor(const Operation& operation) {
+  const auto* const open = std::get_if<OpenSession>(&operation);
+  if (open != nullptr && open->from_reserve) return 5;
   if (const auto* const set = std::get_if<SetHistory>(&operation);
       set && (set->keeps_prefixes || set->keeps_bytes || !set->removed.empty()))
     return 4;
@@ -488,7 +491,6 @@ inline std::uint32_t VersionFor(const Operation& operation) {
       std::holds_alternative<ReadBackup>(operation)) {
     return 3;
   }
-  const auto* const open = std::get_if<OpenSession>(&operation);
   const bool quotas =
       std::holds_alternative<SetQuota>(operation) || (open != nullptr && !open->client.empty());
   return quotas ? 2 : kMachineVersion;

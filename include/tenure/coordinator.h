@@ -3,6 +3,7 @@
 #define TENURE_COORDINATOR_H_
 
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <string>
 #include <utility>
@@ -21,6 +22,7 @@
 #include "tenure/history.h"
 #include "tenure/idempotency.h"
 #include "tenure/lock_set.h"
+#include "tenure/log_record.h"
 #include "tenure/mutex.h"
 #include "tenure/semaphore.h"
 #include "tenure/session.h"
@@ -44,6 +46,9 @@ struct CoordinatorOptions {
   // Receives the metrics of this coordinator and its sessions (docs/operate/metrics.md). Null: it
   // measures nothing.
   std::shared_ptr<MetricSink> metrics = {};
+  // Receives the warnings of a remote client (docs/operate/clients.md, Endpoints of two clusters).
+  // It runs on the Loop, so it must neither block nor throw.
+  std::function<void(const LogRecord& record)> log_record = {};
 };
 
 struct RecoverOptions {

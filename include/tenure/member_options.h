@@ -47,10 +47,10 @@ struct MemberOptions {
   // Coordinator::InitCluster does the same for a running cluster, and needs no option.
   bool assert_new = false;
 
-  // The highest fencing token that an earlier cluster is known to have granted. The new cluster's
-  // tokens start far above it. Set it only if all data of that cluster is lost or restored from a
-  // backup, and the wall clock may be behind, and then on every member. 0 relies on the wall clock
-  // (docs/operate/recovering.md, Clocks).
+  // The highest fencing token that another cluster is known to have granted. This cluster's tokens
+  // and terms go on far above it. For a new cluster, set it on every member. For an existing one,
+  // one member is enough. It may stay set. 0 relies on the wall clock (docs/operate/recovering.md,
+  // Clocks).
   Revision revision_floor = 0;
 
   // For members with a disk. After a restart, a member asks the other voters what it had reported
@@ -133,8 +133,8 @@ struct MemberOptions {
   //   kAborted           Start the member again, as a new incarnation. The cluster lost its
   //                      majority before it stored anything, or this member's data was outdated
   //                      and was deleted
-  //   kPermissionDenied  The cluster removed this member, or another process has its name. A
-  //                      restart changes nothing
+  //   kPermissionDenied  The cluster removed this member, or another process has run under its
+  //                      name. A restart changes nothing
   //   kDataLoss          The data is damaged. A restart changes nothing, and the message says what
   //                      to do
   //   kAlreadyExists     The data belongs to another cluster: correct `data`
@@ -166,6 +166,10 @@ struct MemberOptions {
   absl::AnyInvocable<void(const LogRecord& record)> log_record = {};
   // Receives the member's metrics (docs/operate/metrics.md). Null: the member measures nothing.
   std::shared_ptr<MetricSink> metrics = {};
+
+  // Without data, the member only joins a cluster that exists, and never forms a new one. Set it
+  // after the first start. Then members whose volumes are missing wait, and grant nothing.
+  bool existing_cluster = false;
 };
 
 // Checks `id`, `cluster` and `limits` without starting anything. kInvalidArgument says what to

@@ -101,6 +101,8 @@ struct HardState {
   // A majority has contradicted the member's state after this entry, so the member does not lead.
   // 0: none has.
   Index diverged_at = 0;
+  // The member knows of a recovery that lacks some of its log, so it neither votes nor campaigns.
+  bool abstains = false;
 
   friend bool operator==(const HardState&, const HardState&) = default;
 };

@@ -355,6 +355,8 @@ struct StorageStatus {
   std::uint64_t disk_free_bytes = 0;
   // The most idempotency keys that fit on the disk, counted as for the limit key_memory_bytes.
   std::uint64_t key_room_bytes = 0;
+  bool files_missing = false;  // its files were deleted or moved while the member ran
+  bool hangs = false;          // a write has waited for 2 s or more; known for every storage
 
   friend bool operator==(const StorageStatus&, const StorageStatus&) = default;
 };
@@ -404,6 +406,9 @@ struct ClusterStatus {
   // When the cluster began without data. A recovery or a restore keeps this time. 0: the history
   // no longer has it.
   std::int64_t data_since_unix_ms = 0;
+  // When the data was last recovered, and last restored. 0: never, or before machine version 5.
+  std::int64_t recovered_unix_ms = 0;
+  std::int64_t restored_unix_ms = 0;
 };
 
 // Why the member that gave `status` could not get a lock granted then. Empty if it could.

@@ -63,6 +63,9 @@ struct SessionOptions {
   // session, the client closes it as soon as the answer arrives. Has no effect once the call has
   // returned.
   std::stop_token cancel = {};
+  // For administrators' tools. At the cluster's limit of sessions, the session is one of 16 beyond
+  // it. That needs the role `break` or `operate`, and machine version 5.
+  bool may_use_reserve = false;
 };
 
 // A handle for a lease that the client renews. All copies are the same session. Cheap to copy,

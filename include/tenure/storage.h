@@ -46,6 +46,12 @@ struct DiskSpace {
   std::uint64_t total_bytes = 0;
   std::uint64_t free_bytes = 0;  // that this storage may still take
   std::uint64_t own_bytes = 0;   // that it has taken, with the parts that it can use again
+  // Two parts of `own_bytes`, or 0 if unknown: what holds data now, and what never can, such as a
+  // journal.
+  std::uint64_t used_bytes = 0;
+  std::uint64_t overhead_bytes = 0;
+  // The storage still works on open files, but the next Open would not find them.
+  bool files_missing = false;
 };
 
 // Keeps a member's log, vote and snapshot.
@@ -63,8 +69,8 @@ struct DiskSpace {
 // Opening
 // S2   Open returns what earlier batches have written, with every field. A new storage returns an
 //      empty Recovered, and remembers `self`. Later calls return that first `self`, although the
-//      caller passes a new incarnation. Only raft::Server::medium, and `promise_max_ns` and
-//      `diverged_at` of raft::HardState, may be dropped. That weakens some guarantees
+//      caller passes a new incarnation. Only raft::Server::medium, and the fields of
+//      raft::HardState after `vote`, may be dropped. That weakens some guarantees
 //      (docs/internals/own_storage.md).
 // S3   If the data belongs to a member with another name, Open fails with kFailedPrecondition and
 //      changes nothing. The message names that member.
@@ -160,8 +166,9 @@ class Storage {
   }
 
   // Override it to have the member warn of a disk that fills, and refuse new keys in time
-  // (docs/operate/storage.md, Room). The member calls it about once a second. It must not wait for
-  // the disk, so it may return what was measured after the last call. Absent: unknown.
+  // (docs/operate/storage.md, Room). The member calls it about once a second, and for each part of
+  // a snapshot. It must not wait for the disk, so it may return what was measured after the last
+  // call. Absent: unknown.
   virtual std::optional<DiskSpace> Space() { return std::nullopt; }
 };
 

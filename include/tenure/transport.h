@@ -60,6 +60,11 @@ struct Hello {
   Index state_index = 0;
   std::uint64_t state_hash = 0;
   bool state_diverged = false;  // a majority has contradicted the sender's state
+  bool abstains = false;        // raft::HardState::abstains
+  // The first term of a cluster that began now: by the sender's wall clock, and by its
+  // MemberOptions::revision_floor. 0: none.
+  Term clock_term = 0;
+  Term floor_term = 0;
 };
 // Proposes a new cluster to the receiver, or invites it to an existing one. `proposal` is the
 // cluster's id. In a proposal, `first` is log entry 1, which names every voter's incarnation. An
@@ -103,10 +108,11 @@ struct Attestation {
 // Tells a sender that the cluster does not know its incarnation, and why.
 struct NotAMember {
   std::string reason;
-  // The cluster has replaced this incarnation, so it must stop.
+  // The cluster counts this incarnation as lost, so it must stop.
   bool lost = false;
   // The member was removed. It stops only if this message answers its own Hello. An unsolicited
-  // message may be outdated, because the member may have been added again.
+  // message may be outdated, because the member may have been added again. A receiver without a
+  // cluster forms no new one.
   bool removed = false;
   std::uint64_t number = 0;  // the Hello::number of the Hello that this message answers
 };

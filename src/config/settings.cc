@@ -51,6 +51,9 @@ void AddCommon(ReplicaOptions& options, std::vector<Setting>& settings) {
   add("strict-restart", SwitchField(member.strict_restart),
       "With --data: after a start, do not vote until all other members have reported what they "
       "know of this member. This detects outdated data before it is used");
+  add("existing-cluster", SwitchField(member.existing_cluster),
+      "Without data, only join a cluster that exists, and never form a new one. Set it after the "
+      "first start");
   add("wait-if-removed", SwitchField(member.wait_if_removed),
       "If the cluster has removed this member, keep running until `tenure member add`");
   add("election-timeout",
@@ -73,8 +76,8 @@ void AddCommon(ReplicaOptions& options, std::vector<Setting>& settings) {
   add("log-bytes-max", SizeField(member.log_bytes_max, 64 << 10),
       "The largest size of the log. Beyond it, new commands are refused");
   add("revision-floor", NumberField(member.revision_floor, "TOKEN"),
-      "The highest known token, if all data is lost and wall clocks may have gone back. The same "
-      "on every member");
+      "The highest token that another cluster has granted. Tokens and terms go on far above it. "
+      "For a new cluster, the same on every member");
   add("max-connections", NumberField(options.transport.max_connections, "COUNT", 16, 1 << 24),
       "The most connections of clients and members. Each needs two open files");
   add("transport",

@@ -76,6 +76,10 @@ inline constexpr std::uint32_t kGapAfterSuccessionVersion = 4;
 // From this machine version on, a lock delay begins when the wait of a recovered or restored
 // cluster ends, because the lost holder's lease can last until then.
 inline constexpr std::uint32_t kDelayAfterWaitVersion = 5;
+// From this machine version on, the state has the times of the last recovery and restore.
+inline constexpr std::uint32_t kSuccessionTimesVersion = 5;
+// The value of Core::recovered_unix_ms until the next reading of the wall clock.
+inline constexpr std::int64_t kAwaitsWallClock = -1;
 // The value of Core::grants_from_ns while Machine::awaits_start().
 inline constexpr std::int64_t kGrantsAwaitStart = std::numeric_limits<std::int64_t>::max() - 1;
 
@@ -105,8 +109,19 @@ struct Core {
   // The highest revision in the histories that LockTable evicted together with their idle locks. An
   // observer that last saw an earlier revision may have missed changes.
   Revision forgotten_through = 0;
+  // The revisions before and after each of the last long leaps of Machine::BeginTerm(). One in
+  // between is of another cluster, so its observer gets a gap.
+  std::vector<Revision> leaps;
+  bool LeaptOver(Revision seen) const {
+    for (std::size_t i = 0; i + 1 < leaps.size(); i += 2) {
+      if (leaps[i] < seen && seen < leaps[i + 1]) return true;
+    }
+    return false;
+  }
   Quotas quotas;
-  std::uint64_t key_room_bytes = 0;  // see KeyRoom
+  std::uint64_t key_room_bytes = 0;    // see KeyRoom
+  std::int64_t recovered_unix_ms = 0;  // both as in ClusterStatus
+  std::int64_t restored_unix_ms = 0;
   Recorder recorder{this};
 
   // The session events that the log entry being applied has produced so far.

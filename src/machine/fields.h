@@ -212,7 +212,7 @@ namespace tenure {
   };                                                                                       \
   TENURE_FIELDS(record, number __VA_OPT__(, ) __VA_ARGS__)
 
-TENURE_COMMAND(OpenSession, 16, kObserve, r.ttl_ns, r.label, r.client);
+TENURE_COMMAND(OpenSession, 16, kObserve, r.ttl_ns, r.label, r.client, r.from_reserve);
 TENURE_COMMAND(RenewSession, 17, kObserve, r.attempt);
 TENURE_COMMAND(CloseSession, 18, kObserve, r.lapsed);
 TENURE_COMMAND(AcquireLock, 19, kUse, r.name, r.wait_ns, r.value,
@@ -287,7 +287,8 @@ TENURE_FIELDS(HeldName, 0, r.subject, r.name);
 TENURE_FIELDS(SessionDescription, 0, r.session, r.label, r.ttl_ns, r.expires_in_ns, r.locks,
               r.waits, r.held);
 TENURE_FIELDS(LimitUse, 0, r.name, r.limit, r.counted, r.used);
-TENURE_FIELDS(StorageStatus, 0, r.medium, r.disk_bytes, r.disk_free_bytes, r.key_room_bytes);
+TENURE_FIELDS(StorageStatus, 0, r.medium, r.disk_bytes, r.disk_free_bytes, r.key_room_bytes,
+              r.files_missing, r.hangs);
 TENURE_FIELDS(MemberStatus, 0, r.id.name, Fixed(r.id.incarnation), r.address, r.role, r.reachable,
               r.applied, r.storage);
 
@@ -322,7 +323,8 @@ TENURE_FIELDS(ClusterStatus, 67, Fixed(r.cluster.high), Fixed(r.cluster.low), r.
               r.revision, r.commit, r.applied, r.log_bytes, r.cluster_time_ns, r.held_back_ns,
               r.sessions, r.locks, Fixed(r.state_hash), r.may_stop_one, r.message, r.members,
               r.machine_version, r.newest_machine_version, r.version, r.wire_protocol,
-              r.data_format, r.limits, r.not_ready, r.waits_for_start, r.data_since_unix_ms);
+              r.data_format, r.limits, r.not_ready, r.waits_for_start, r.data_since_unix_ms,
+              r.recovered_unix_ms, r.restored_unix_ms);
 TENURE_FIELDS(ElectionDescription, 68, r.name, r.leader, r.waiting, r.candidates, r.changes, r.gap,
               IfRecorded(r.broken));
 TENURE_FIELDS(ElectionList, 69, r.elections, r.more);
@@ -378,7 +380,8 @@ TENURE_FIELDS(machine::Genesis, 0, r.machine_version, r.first_revision, r.grants
 TENURE_FIELDS(machine::StoredHeader, 1, r.core.version, r.core.limits, r.core.now_ns,
               r.core.grants_from_ns, r.core.revision, Fixed(r.state_hash), r.core.last_pending,
               r.core.last_idle, r.core.forgotten_through, r.core.last_untold, r.core.seat,
-              r.core.quotas.all, r.core.key_room_bytes);
+              r.core.quotas.all, r.core.key_room_bytes, r.core.recovered_unix_ms,
+              r.core.restored_unix_ms, r.core.leaps);
 TENURE_FIELDS(machine::StoredSession, 2, r.state.id, Fixed(r.state.key.high),
               Fixed(r.state.key.low), r.state.ttl_ns, r.state.due_ns, r.state.timer_ns,
               r.state.label, r.state.ended, ClosedEnum(r.state.end, SessionEnd::kClosed),

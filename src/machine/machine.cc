@@ -344,6 +344,7 @@ absl::StatusOr<Applied> Machine::StartRecovered(const Genesis& genesis, std::int
     RecordEvent(HistoryEvent::kStarted, "a new cluster, with the restored data");
   } else {
     RecordEvent(HistoryEvent::kRecovered, "a new cluster, with the data of an earlier one");
+    if (core.version >= kSuccessionTimesVersion) core.recovered_unix_ms = kAwaitsWallClock;
   }
   impl_->ForgetEarlierChanges();
   impl_->sessions.EndAll();
@@ -382,6 +383,26 @@ void Machine::RaiseVersion(std::uint32_t version) {
   impl_->RecountUsage();  // machine versions count quota usage differently
   RecordEvent(HistoryEvent::kSettingChanged,
               absl::StrCat("machine version ", version, " is active"));
+}
+
+void Machine::BeginTerm(Term term) {
+  Core& core = impl_->core;
+  // No clock and no floor gives a higher term, and it would leave too few tokens.
+  constexpr Term kTermMax = kRevisionMax / 8 * 7 / kRevisionsPerTerm;
+  // StartRecovered() chooses the revision of a restored cluster.
+  if (core.version < kTermRevisionVersion || awaits_start() || term > kTermMax) return;
+  const Revision first = term * kRevisionsPerTerm;
+  if (first <= core.revision) return;
+  // No other cluster begins within a shorter leap, which is a quarter of a second on the clock.
+  constexpr Revision kLongLeap = Revision{1} << 20;
+  constexpr std::size_t kLeapsKept = 16;
+  if (first - core.revision >= kLongLeap) {
+    if (core.leaps.size() >= 2 * kLeapsKept)
+      core.leaps.erase(core.leaps.begin(), core.leaps.begin() + 2);
+    core.leaps.insert(core.leaps.end(), {core.revision, first});
+  }
+  core.revision = first;
+  core.hash.Add(core.revision);
 }
 
 void Machine::BeginEntry(std::int64_t stamp_ns) { impl_->PassTime(stamp_ns); }

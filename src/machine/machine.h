@@ -57,6 +57,11 @@ struct KeyRoom {
 // this version, and leaves out the texts of refusals.
 inline constexpr std::uint32_t kComparableHashVersion = 5;
 
+// From this machine version on, the revisions of a Raft term begin at that term times
+// kRevisionsPerTerm, or above. So whoever raises the term also raises the tokens.
+inline constexpr std::uint32_t kTermRevisionVersion = 5;
+inline constexpr Revision kRevisionsPerTerm = 4096;
+
 // The result of applying one entry.
 struct Applied {
   std::vector<Reply> replies;        // one for each command, in order
@@ -116,6 +121,9 @@ class Machine {
   // Raises the active machine version, so that commands that need `version` are accepted from now
   // on. Does nothing if the active version is already that high.
   void RaiseVersion(std::uint32_t version);
+
+  // Call it for a term's first entry, and after RaiseVersion(): see kTermRevisionVersion.
+  void BeginTerm(Term term);
 
   // Does nothing before kKeyRoomVersion.
   void SetKeyRoom(const KeyRoom& room);
@@ -202,6 +210,8 @@ class Machine {
   // The keys that are attempted, waited for or were broken. Each needs about 1 KB more.
   std::uint64_t unpacked_key_count() const;
   std::int64_t grants_from_ns() const;
+  std::int64_t recovered_unix_ms() const;  // both as in ClusterStatus
+  std::int64_t restored_unix_ms() const;
   const Limits& limits() const;
   // The limits that an operator can set, with their use. Empty until the machine is started.
   std::vector<LimitUse> ListLimits() const;

@@ -21,6 +21,7 @@ absl::Status Machine::PrepareRestored(Revision first_revision, std::int64_t unix
   RaiseVersion(kHistoryVersion);
   core.recorder.log().SetWallClock(unix_ns, core.now_ns);
   RecordEvent(HistoryEvent::kRecovered, std::move(reason));
+  if (core.version >= kSuccessionTimesVersion) core.restored_unix_ms = unix_ns / 1'000'000;
 
   // At version 3, StartRecovered() does this for prefixes alone.
   impl_->locks.ForgetChanges(/*only_prefixes=*/false);

@@ -65,6 +65,7 @@ void Machine::SetWallClock(const WallClockReading& reading) {
   HistoryLog& log = core.recorder.log();
   const std::int64_t expected_ms = log.UnixMs(core.now_ns);
   log.SetWallClock(reading.unix_ns, core.now_ns);
+  if (core.recovered_unix_ms == kAwaitsWallClock) core.recovered_unix_ms = log.UnixMs(core.now_ns);
   // Without sessions, cluster time also stops in a cluster that works. A new leader may have ended
   // the last session already.
   const bool counts = expected_ms != 0 && (session_count() > 0 || log.HasUndatedLapse());
@@ -81,6 +82,11 @@ void Machine::SetWallClock(const WallClockReading& reading) {
   RecordEvent(HistoryEvent::kLeaderElected,
               absl::StrCat(reading.leader, " leads the cluster in term ", reading.term));
 }
+
+std::int64_t Machine::recovered_unix_ms() const {
+  return std::max<std::int64_t>(impl_->core.recovered_unix_ms, 0);
+}
+std::int64_t Machine::restored_unix_ms() const { return impl_->core.restored_unix_ms; }
 
 void Machine::ForgetWallClock() { impl_->core.recorder.log().ForgetWallClock(); }
 

@@ -69,7 +69,8 @@ void Sessions::Open(const Command& command, const OpenSession& open, Reply& repl
     reply.result = SessionOpened{it->second->id, it->second->ttl_ns};
     return;
   }
-  if (counted() >= limits.sessions_max) {
+  constexpr std::uint64_t kReservedSessions = 16;
+  if (counted() >= limits.sessions_max + (open.from_reserve ? kReservedSessions : 0)) {
     return Refuse(reply, ReplyCode::kLimit, "the cluster has ",
                   core_->version < kLimitsVersion ? limits.sessions_max : counted(), " sessions",
                   core_->ItsLimit(&Limits::sessions_max), "; close some, or wait until some expire",

@@ -29,7 +29,7 @@ MemberOptions CopyOf(const std::shared_ptr<MemberOptions>& options) {
          election_timeout_min, election_timeout_max, ttl_max, clock_drift_max, snapshot_log_bytes,
          log_bytes_max, commands_pending_max, tls_cert, tls_key, tls_ca, require_tls, permissions,
          priority, lease_reads, seed, incarnation, log, audit, on_stopped, tls_member_ca, tls_crl,
-         transport, limits, wait_if_removed, log_record, metrics] = *options;
+         transport, limits, wait_if_removed, log_record, metrics, existing_cluster] = *options;
   return {id,
           cluster,
           listen,
@@ -63,7 +63,8 @@ MemberOptions CopyOf(const std::shared_ptr<MemberOptions>& options) {
           limits,
           wait_if_removed,
           ReferenceTo(log_record, options),
-          metrics};
+          metrics,
+          existing_cluster};
 }
 
 }  // namespace

@@ -65,6 +65,7 @@ Core::Impl::Impl(Options options, Initial initial, Instant now)
                          : initial.may_vote_from),
       votes_withheld_(initial.votes_withheld),
       diverged_at_(initial.hard_state.diverged_at),
+      abstains_(initial.hard_state.abstains),
       lease_ns_(LeaseNs(timeout_min_ns_)),
       rounds_(BaseTimeoutMaxNs()) {
   peers_.Follow(log_.configuration(), {});
@@ -205,7 +206,7 @@ void Core::Impl::SaveHardState() {
   // Storing the bound with a new term saves a write at the first promise. A sole voter gives none.
   const bool promises = !peers_.SelfAlone() || !leader_.empty();
   promise_max_ns_ = promises ? PromiseMaxNs() : std::min(promise_max_ns_, PromiseMaxNs());
-  batch.hard_state = HardState{term_, vote_, promise_max_ns_, diverged_at_};
+  batch.hard_state = HardState{term_, vote_, promise_max_ns_, diverged_at_, abstains_};
   hard_state_write_ = batch.id;
   hard_state_since_ = now_;
 }
@@ -373,6 +374,8 @@ const Configuration& Core::configuration() const { return *impl_->log().configur
 Index Core::configuration_index() const { return impl_->log().configuration_index(); }
 bool Core::short_handed() const { return impl_->short_handed(); }
 Index Core::diverged_at() const { return impl_->diverged_at(); }
+bool Core::abstains() const { return impl_->abstains(); }
+std::int64_t Core::DiskWaitNs(Instant now) const { return impl_->DiskWaitNs(now); }
 bool Core::awaits_cluster() const { return impl_->awaits_cluster(); }
 bool Core::lost(const MemberId& id) const { return impl_->lost(id); }
 bool Core::RestCanDecide(const std::vector<Server>& voters) const {

@@ -146,6 +146,11 @@ struct Configure {
 struct AttestLost {
   MemberId who;
 };
+// `who` was reported lost, but has sent a message. If the configuration records a disk for it, no
+// quorum has relied on the report, so the report is withdrawn.
+struct HeardLost {
+  MemberId who;
+};
 // `who` has restarted from its storage, and asks this member what it acknowledged before
 // (member/membership/attestations.h). Late votes and acknowledgements of its earlier process are
 // ignored from now on, because the storage may have lost what they confirm.
@@ -154,6 +159,10 @@ struct PeerRestarted {
 };
 // Lets a member that started with Initial::votes_withheld vote and campaign again.
 struct AllowVotes {};
+// Sets HardState::abstains. A leader ignores it. The member's next cluster clears it.
+struct Abstain {
+  bool abstains = true;
+};
 // Reports whether this member's state machine differs from those of a majority. Meanwhile the
 // member votes and stores entries, but does not lead.
 struct Diverged {
@@ -177,7 +186,8 @@ struct Recover {
   std::vector<Ancestor> line;  // the new cluster's ancestors
   Term term = 0;               // the least term of that entry
 };
-// Makes a leader of a lower term step down, and campaign in `term` at once. Others ignore it.
+// Makes a leader of a lower term step down, and campaign in `term` at once. Any other member
+// campaigns in at least that term, unless it hears a leader first.
 struct RaiseTerm {
   Term term = 0;
 };
@@ -193,7 +203,7 @@ struct Follow {
 // A part of a snapshot of this member's own state machine at log index `through`. The parts must
 // come in order from offset 0. When the last part is durable, the snapshot may be sent and the log
 // before it dropped. The core ignores parts of a snapshot that it does not need any more: see
-// making_snapshot().
+// making_snapshot(). A part without `data` abandons the snapshot.
 struct SnapshotPiece {
   Index through = 0;
   std::uint64_t offset = 0;
@@ -209,7 +219,7 @@ struct Loading {
 
 using Event = std::variant<Received, WriteDurable, WriteFailed, Propose, Read, Applied, Timer,
                            Configure, AttestLost, PeerRestarted, AllowVotes, Transfer, Recover,
-                           Follow, RaiseTerm, SnapshotPiece, Loading, Diverged>;
+                           Follow, RaiseTerm, SnapshotPiece, Loading, Diverged, HeardLost, Abstain>;
 
 // ---- Output ----
 
@@ -314,6 +324,9 @@ class Core {
   bool awaits_cluster() const;
   // The last Diverged event, also of an earlier process.
   Index diverged_at() const;
+  bool abstains() const;  // see HardState
+  // For how long the storage has finished no write although one waits.
+  std::int64_t DiskWaitNs(Instant now) const;
   // True if a newer incarnation has reported `id` as lost.
   bool lost(const MemberId& id) const;
   // True if those of `voters` that are not lost can be a quorum of them.

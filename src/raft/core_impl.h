@@ -44,6 +44,10 @@ class Core::Impl {
   std::optional<Core::Progress> progress(const MemberId& id) const;
   bool short_handed() const { return short_handed_; }
   Index diverged_at() const { return diverged_at_; }
+  bool abstains() const { return abstains_; }
+  std::int64_t DiskWaitNs(Instant now) const {
+    return durable_.waiting() ? now.LeaderElapsedNs(disk_progress_at_) : 0;
+  }
   bool awaits_cluster() const { return pending_follow_.has_value(); }
   bool lost(const MemberId& id) const { return peers_.Lost(id); }
   bool transferring() const { return transfer_.has_value(); }
@@ -118,8 +122,9 @@ class Core::Impl {
   bool HeardFromLeader() const;
   void On(const AllowVotes& allow);
   void On(const Diverged& diverged);
+  void On(const Abstain& abstain);
   bool MayVote() const {
-    return !votes_withheld_ && !pending_follow_.has_value() &&
+    return !votes_withheld_ && !abstains_ && !pending_follow_.has_value() &&
            now_.LeaderElapsedNs(may_vote_from_) >= 0;
   }
   bool UpToDate(Index last_index, Term last_term) const;
@@ -241,6 +246,7 @@ class Core::Impl {
   // ---- membership.cc
   void On(Configure& configure);
   void On(const AttestLost& attest);
+  void On(const HeardLost& heard);
   void On(const PeerRestarted& restarted);
   // OK if the leader may propose another configuration now.
   absl::Status MayConfigure() const;
@@ -330,6 +336,8 @@ class Core::Impl {
   const Instant may_vote_from_;
   bool votes_withheld_;
   Index diverged_at_;
+  bool abstains_;
+  Term campaign_term_min_ = 0;  // see RaiseTerm
   std::optional<Follow> pending_follow_;
   const std::int64_t lease_ns_;
   Instant election_since_;

@@ -49,7 +49,8 @@ std::optional<std::int64_t> Core::Impl::UntilElection() const {
 // A member that the newest configuration removes may campaign until that configuration is
 // committed. It may be the only member whose log is new enough to win the election (section 4.2.2).
 bool Core::Impl::MayCampaign() const {
-  return !votes_withheld_ && diverged_at_ == 0 && !catching_up() && !pending_follow_.has_value() &&
+  return !votes_withheld_ && !abstains_ && diverged_at_ == 0 && !catching_up() &&
+         !pending_follow_.has_value() &&
          (peers_.SelfVotes() || log_.NamesVoterSince(commit_, options_.self));
 }
 
@@ -61,6 +62,13 @@ void Core::Impl::On(const Diverged& diverged) {
   diverged_at_ = diverged.at;
   SaveHardState();
   if (diverged_at_ != 0 && role_ != Role::kFollower) BecomeFollower(term_, {});
+}
+
+void Core::Impl::On(const Abstain& abstain) {
+  if (role_ == Role::kLeader || std::exchange(abstains_, abstain.abstains) == abstain.abstains)
+    return;
+  SaveHardState();
+  if (role_ != Role::kFollower) BecomeFollower(term_, {});
 }
 
 bool Core::Impl::HeardFromLeader() const {
@@ -148,7 +156,7 @@ void Core::Impl::StartElection(bool transfer) {
   role_ = Role::kCandidate;
   election_open_ = true;
   asked_to_lead_ = transfer;
-  ++term_;
+  term_ = std::max(term_ + 1, campaign_term_min_);
   vote_ = options_.self;
   leader_ = {};
   leader_transfer_number_ = 0;
@@ -181,6 +189,7 @@ void Core::Impl::CountVotes() {
 
 // The leader gives up its lease by stepping down. So the voters need not keep their promise to it.
 void Core::Impl::On(const RaiseTerm& raise) {
+  campaign_term_min_ = raise.term;
   if (role_ != Role::kLeader || !peers_.SelfVotes() || term_ >= raise.term) return;
   BecomeFollower(raise.term - 1, {});
   StartElection(/*transfer=*/true);

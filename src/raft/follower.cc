@@ -68,6 +68,7 @@ AppendResponse Core::Impl::Answer(std::uint64_t round) const {
 
 void Core::Impl::OnLeaderContact(Term term, const MemberId& leader, std::int64_t base_timeout_ns) {
   BecomeFollower(term, leader);
+  campaign_term_min_ = 0;
   if (leader == preferred_) preferred_ = {};
   Promise(base_timeout_ns);
   ResetElectionTimer();

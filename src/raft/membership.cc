@@ -62,6 +62,7 @@ void Core::Impl::On(Recover& recover) {
   // The lost members may have committed any entry of this log, so all entries are kept.
   BecomeFollower(std::max(term_ + 1, recover.term), {});
   votes_withheld_ = false;  // the only voter must vote for itself, even if its storage lost writes
+  On(Abstain{false});
   pending_follow_.reset();
   incoming_ = {};
   time_ns_ = 0;
@@ -107,6 +108,7 @@ void Core::Impl::MaybeEnterCluster() {
   if (!begins || log_.configuration()->line != pending_follow_->line) return;
   out_.write->entered = pending_follow_->cluster;
   pending_follow_.reset();
+  On(Abstain{false});
 }
 
 void Core::Impl::AppendConfiguration(Configuration configuration, Payload payload) {
@@ -161,6 +163,10 @@ void Core::Impl::On(const AttestLost& attest) {
   } else if (role_ == Role::kPreCandidate || role_ == Role::kCandidate) {
     CountVotes();
   }
+}
+
+void Core::Impl::On(const HeardLost& heard) {
+  if (peers_.WithdrawLoss(heard.who) && role_ == Role::kLeader) OnCommitted();
 }
 
 }  // namespace tenure::raft

@@ -81,6 +81,14 @@ void Peers::AttestLost(const MemberId& id) {
   if (Peer* peer = Find(id)) peer->lost = true;
 }
 
+bool Peers::WithdrawLoss(const MemberId& id) {
+  Peer* const peer = Find(id);
+  if (peer == nullptr || !peer->has_disk) return false;
+  std::erase(lost_, id);
+  peer->lost = peer->lost_before_election = false;
+  return true;
+}
+
 bool Peers::Lost(const MemberId& id) const {
   return std::find(lost_.begin(), lost_.end(), id) != lost_.end();
 }

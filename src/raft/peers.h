@@ -63,6 +63,8 @@ class Peers {
   // because its last vote or acknowledgement is unknown and may have been counted. If too few
   // others are left for a majority, RestIsQuorum (quorum.h) says whether they may still decide.
   void AttestLost(const MemberId& id);
+  // Takes that back if the configuration records a disk for `id`, and returns whether it does.
+  bool WithdrawLoss(const MemberId& id);
   bool Lost(const MemberId& id) const;
   // True if fewer than a majority of the voters are left after losses. In a joint configuration,
   // true if that holds for C_old or for C_new.

@@ -12,7 +12,10 @@ namespace tenure::raft {
 // ---- Writing
 
 void Core::Impl::On(SnapshotPiece& piece) {
-  if (piece.data == nullptr) return;
+  if (piece.data == nullptr) {
+    if (snapshot_write_ == 0) making_ = {};
+    return;
+  }
   if (piece.offset == 0) {
     // A snapshot covers only applied entries, so its configuration is committed
     // (canonical/raft#250).

@@ -65,7 +65,7 @@ struct StoredBatches {
 
 // The messages of storage.proto.
 TENURE_FIELDS(raft::HardState, 0, r.term, r.vote.name, Fixed(r.vote.incarnation), r.promise_max_ns,
-              r.diverged_at);
+              r.diverged_at, r.abstains);
 TENURE_FIELDS(raft::SnapshotChunk, 0, r.index, r.offset, ChunkData(r.data));
 TENURE_FIELDS(ClusterId, 0, Fixed(r.high), Fixed(r.low));
 TENURE_FIELDS(StoredAttestations, 0, r.attested);

@@ -124,7 +124,8 @@ TENURE_FIELDS(Hello, 32, r.in, r.asserts_new, r.answer_wanted, r.accepted_number
               Fixed(r.config_digest), r.has_log, r.machine_version, r.number, r.holds_commands,
               r.led, r.last_term, r.last_index, r.recovers, r.address, Fixed(r.permissions_digest),
               r.storage.medium, r.storage.disk_bytes, r.storage.disk_free_bytes,
-              r.storage.key_room_bytes, r.state_index, Fixed(r.state_hash), r.state_diverged);
+              r.storage.key_room_bytes, r.state_index, Fixed(r.state_hash), r.state_diverged,
+              r.abstains, r.clock_term, r.floor_term, r.storage.files_missing, r.storage.hangs);
 TENURE_FIELDS(BootstrapPropose, 33, Fixed(r.proposal.high), Fixed(r.proposal.low), r.first,
               r.invitation, r.led);
 TENURE_FIELDS(BootstrapAccept, 34, Fixed(r.proposal.high), Fixed(r.proposal.low), r.number);

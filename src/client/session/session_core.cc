@@ -77,18 +77,25 @@ void SessionCore::Open(OpenDone done) {
     open_sent_ = loop().Now();
     open_deadline_ = open_sent_ + timeout;
   }
+  SendOpen(timeout, absl::OkStatus());
+}
+
+void SessionCore::SendOpen(absl::Duration timeout, absl::Status at_limit) {
   Command command;
   command.key = key_;
-  command.operation = OpenSession{absl::ToInt64Nanoseconds(options_.ttl), options_.label};
+  command.operation = OpenSession{.ttl_ns = absl::ToInt64Nanoseconds(options_.ttl),
+                                  .label = options_.label,
+                                  .from_reserve = !at_limit.ok()};
+  command.machine_version = VersionFor(command.operation);
   backend_->Call(std::move(command),
                  {.timeout = timeout, .insist = true, .wanted = weak_from_this()},
-                 [weak = weak_from_this(), backend = std::weak_ptr<Backend>(backend_),
-                  key = key_](const absl::StatusOr<Reply>& answer) {
+                 [weak = weak_from_this(), backend = std::weak_ptr<Backend>(backend_), key = key_,
+                  at_limit](const absl::StatusOr<Reply>& answer) {
                    const SessionPtr self = weak.lock();
                    const SessionOpened* opened =
                        answer.ok() ? std::get_if<SessionOpened>(&answer->result) : nullptr;
                    if (opened == nullptr) {
-                     if (self != nullptr) self->OnOpenFailed(answer);
+                     if (self != nullptr) self->OnOpenFailed(answer, at_limit);
                      return;
                    }
                    if (self != nullptr && self->OnOpened(*opened)) return;
@@ -102,7 +109,14 @@ void SessionCore::Open(OpenDone done) {
                  });
 }
 
-void SessionCore::OnOpenFailed(const absl::StatusOr<Reply>& answer) {
+void SessionCore::OnOpenFailed(const absl::StatusOr<Reply>& answer, const absl::Status& at_limit) {
+  if (!at_limit.ok()) return FinishOpening(at_limit);
+  // The reserve is asked second, because earlier machine versions refuse that request.
+  if (answer.ok() && answer->code == ReplyCode::kLimit && options_.may_use_reserve) {
+    const Instant sent = Locked([this] { return open_sent_; });
+    return SendOpen(options_.open_timeout - absl::Nanoseconds(loop().Now().HolderElapsedNs(sent)),
+                    RefusalStatus(*answer));
+  }
   if (answer.ok()) return FinishOpening(RefusalStatus(*answer));
   const absl::Status& why = answer.status();
   if (KindOf(why) == ErrorKind::kRefused) return FinishOpening(why);

@@ -140,7 +140,10 @@ class SessionCore : public std::enable_shared_from_this<SessionCore> {
   }
 
   // ---- opening (session_core.cc)
-  void OnOpenFailed(const absl::StatusOr<Reply>& answer);
+  // `at_limit`: the refusal after which this request asks for the reserve. OK for the first
+  // request.
+  void SendOpen(absl::Duration timeout, absl::Status at_limit);
+  void OnOpenFailed(const absl::StatusOr<Reply>& answer, const absl::Status& at_limit);
   bool OnOpened(const SessionOpened& opened);  // false if the session has already ended
   void FinishOpening(absl::Status status);
 

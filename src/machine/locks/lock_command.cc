@@ -274,12 +274,13 @@ void LockCommand::Run(const Observe& observe) {
   if (observe.by_prefix) lock->history->observed_at = core_->revision;
   // Clamps `after`, because the observer cannot have seen a future revision.
   const Revision after = std::min(observe.after, core_->revision);
-  if (after == 0 || lock->history->last_change() > after) {
+  const bool foreign = core_->LeaptOver(after);
+  if (after == 0 || foreign || lock->history->last_change() > after) {
     Observed& observed = reply_.result.emplace<Observed>();
     observed.holder = reads_.DescribeHolder(*lock);
     // The observer of a prefix lists the holders at first and after a gap, so it needs no changes
     // then.
-    if (observe.by_prefix && (after == 0 || lock->history->dropped_through > after)) {
+    if (foreign || (observe.by_prefix && (after == 0 || lock->history->dropped_through > after))) {
       observed.gap = after != 0;
     } else {
       observed.gap = Reads::CopyChanges(*lock->history, after, observed.changes);

@@ -223,11 +223,13 @@ void Reads::Read(const GetElection& get, Reply& reply) const {
   const Lock* const lock = table_->Find({ObjectKind::kElection, get.name});
   if (lock == nullptr) {
     description.name = get.name;
-    description.gap = get.after != 0 && core_->forgotten_through > get.after;
+    description.gap =
+        (get.after != 0 && core_->forgotten_through > get.after) || core_->LeaptOver(get.after);
     return;
   }
   description = DescribeElection(*lock);
-  description.gap = CopyChanges(*lock->history, get.after, description.changes);
+  description.gap =
+      CopyChanges(*lock->history, get.after, description.changes) || core_->LeaptOver(get.after);
   description.broken = LastBreak(*lock);
   DescribeWaiters(*lock, description.candidates, [this](const Wait& wait) {
     return Candidate{wait.session->id, wait.acquire,  wait.session->label,

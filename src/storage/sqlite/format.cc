@@ -48,7 +48,7 @@ TENURE_FIELDS(StoredHead, 0, Fixed(r.held.cluster.high), Fixed(r.held.cluster.lo
               SharedPart(r.held.trimmed_configuration), r.trimmed_digest_bytes, r.last_index,
               r.last_digest_bytes, UnlessEmpty(r.held.snapshot), r.first_piece, r.piece_count,
               r.next_piece, r.held.attested, r.held.hard_state.promise_max_ns,
-              r.held.hard_state.diverged_at);
+              r.held.hard_state.diverged_at, r.held.hard_state.abstains, r.log_follows);
 
 }  // namespace tenure
 

@@ -52,6 +52,7 @@ struct Head {
   std::uint64_t first_piece = 0;
   std::uint64_t piece_count = 0;
   std::uint64_t next_piece = 0;
+  bool log_follows = false;  // see Database::Checkpoint
 };
 
 std::string EncodeHead(const Head& head);
