@@ -70,7 +70,7 @@ class RecordFile {
     }
     if (!damaged) return bodies;
     return absl::DataLossError(absl::StrCat(path_, " is damaged at byte ", at,
-                                            "; start the member with an empty directory"));
+                                            "; move the file aside, and start the member"));
   }
 
   // Adds a record, and returns when it is on disk. `body` must not be empty.

@@ -30,8 +30,9 @@ absl::Status DiskFull(absl::string_view what) {
 absl::Status Damaged(absl::string_view file, absl::string_view why) {
   return absl::DataLossError(absl::StrCat(
       file, " is damaged: ", why,
-      "; nothing in it was changed. Move all files of its directory away, and start the member "
-      "again: it comes back as a new incarnation, and the others replace the one that was lost"));
+      "; nothing in it was changed. Move all files of its directory aside, and start the member "
+      "again: it comes back as a new incarnation, and the others replace the one that was lost. If "
+      "no other member has the data, restore a backup instead"));
 }
 
 // ---- Statement

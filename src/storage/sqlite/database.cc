@@ -15,8 +15,9 @@ namespace {
 
 // To delete a row, SQLite reads all its pages, because each overflow page names the next one
 // (https://sqlite.org/fileformat2.html#ovflpgs). So a transaction deletes only as many stale bytes
-// of a table as it writes to that table, plus kDropBytes. No write then waits for a large deletion,
-// and a table does not grow while it has stale rows.
+// of a table as it writes to that table, plus kDropBytes of the log. No write then waits for a
+// large deletion, and a table does not grow while it has stale rows. An old snapshot is seldom in
+// the system's cache, so its rest waits for Tidy, unless room is short.
 constexpr std::uint64_t kDropBytes = 1 << 20;
 // The same for Clear, for which no write waits.
 constexpr std::uint64_t kClearBytes = 16 << 20;
@@ -32,8 +33,10 @@ constexpr std::uint64_t kUsableBytesMin = 256 << 20;
 }  // namespace
 
 absl::Status Database::Commit(absl::Span<const Change* const> changes, Head after) {
-  return Transact(changes, std::move(after), kDropBytes);
+  return Transact(changes, std::move(after), short_of_room_ ? kDropBytes : 0);
 }
+
+absl::Status Database::Tidy(Head head) { return Transact({}, std::move(head), kDropBytes); }
 
 absl::Status Database::Transact(absl::Span<const Change* const> changes, Head after,
                                 std::uint64_t drop_bytes) {
@@ -45,7 +48,19 @@ absl::Status Database::Transact(absl::Span<const Change* const> changes, Head af
   if (absl::Status put = PutHead(&after); !put.ok()) return put;
   if (absl::Status done = writer_.Finish(statements_.commit); !done.ok()) return done;
   if (writer_.log_pages() < (short_of_room_ ? kShortLogPages : kLogPages)) return absl::OkStatus();
-  return writer_.QueryText("PRAGMA wal_checkpoint(PASSIVE)").status();
+  return Checkpoint(std::move(after));
+}
+
+// Without its write-ahead log, the main file is a valid but old database. So the head that gets
+// into it says that a log follows, and only the next head, in the log, takes that back. A tool such
+// as sqlite3 copies that one too before it deletes the log
+// (https://sqlite.org/wal.html#the_wal_file).
+absl::Status Database::Checkpoint(Head head) {
+  head.log_follows = true;
+  absl::Status done = PutHead(&head);
+  if (done.ok()) done = writer_.QueryText("PRAGMA wal_checkpoint(PASSIVE)").status();
+  head.log_follows = false;
+  return done.ok() ? PutHead(&head) : done;
 }
 
 // A sync after an append must also write the file's size and blocks, which takes about twice as
@@ -68,7 +83,11 @@ absl::Status Database::FillLog() {
 
 std::optional<DiskSpace> Database::Measure() {
   directory_->KeepReserve();
-  const std::optional<DiskSpace> disk = directory_->Measure();
+  std::optional<DiskSpace> disk = directory_->Measure();
+  if (disk.has_value()) {
+    disk->used_bytes = UsedBytes().value_or(0);
+    disk->files_missing = directory_->FilesMissing();
+  }
   short_of_room_ = disk.has_value() && (disk->free_bytes < kFreeBytesMin ||
                                         disk->free_bytes + disk->own_bytes < kUsableBytesMin);
   return disk;
@@ -144,7 +163,7 @@ absl::Status Database::Drop(Table& table, Rows rows) {
 
 absl::Status Database::DropStale(std::uint64_t drop_bytes) {
   trimmed_.beyond = trimmed_through_ + 1;
-  std::uint64_t budget_bytes = drop_bytes + std::exchange(log_.written_bytes, 0);
+  std::uint64_t budget_bytes = kDropBytes + std::exchange(log_.written_bytes, 0);
   absl::Status done = DropSome(log_, &trimmed_, &budget_bytes);
   budget_bytes = drop_bytes + std::exchange(pieces_.written_bytes, 0);
   if (done.ok()) done = DropSome(pieces_, &replaced_, &budget_bytes);

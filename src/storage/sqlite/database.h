@@ -49,6 +49,10 @@ class Database {
   // these changes are applied. After an error the database cannot be used any more.
   absl::Status Commit(absl::Span<const Change* const> changes, Head after);
 
+  // Whether parts of old snapshots are left. Tidy deletes some, in a transaction like Commit's.
+  bool untidy() const { return !replaced_.empty() || !abandoned_.empty(); }
+  absl::Status Tidy(Head head);
+
   // Measures the disk, and renews the reserve. Call it on the thread of Commit.
   std::optional<DiskSpace> Measure();
 
@@ -87,9 +91,10 @@ class Database {
   absl::Status RewriteLog();
   absl::Status FillLog();  // the write-ahead log must be empty
 
-  // Commit, which deletes about `drop_bytes` more of each table's stale rows than it writes.
+  // Commit, which deletes about `drop_bytes` more of the snapshots' stale parts than it writes.
   absl::Status Transact(absl::Span<const Change* const> changes, Head after,
                         std::uint64_t drop_bytes);
+  absl::Status Checkpoint(Head head);
   absl::Status Apply(const Change& change);
   absl::Status Append(const raft::Entry& entry);
   absl::Status PutPiece(const raft::SnapshotChunk& chunk, std::uint64_t number);
@@ -111,7 +116,8 @@ class Database {
   Connection reader_;      // reads parts of snapshots without waiting for a transaction
   Statement read_piece_;
 
-  std::uint32_t format_ = 1;  // the highest WriteBatch::data_format so far
+  std::uint32_t format_ = 1;   // the highest WriteBatch::data_format so far
+  bool log_followed_ = false;  // Head::log_follows at Open: a Checkpoint was interrupted
   bool short_of_room_ = false;
   Nonce nonce_ = {};
   std::uint64_t transaction_ = 0;  // the number of the last transaction

@@ -69,6 +69,13 @@ absl::Status Database::Load(LogImage* image, Report report) {
   if (absl::Status whole = CheckStructure(); !whole.ok()) return whole;
   absl::StatusOr<Head> head = LoadHead();
   if (!head.ok()) return head.status();
+  log_followed_ = head->log_follows;
+  if (log_followed_ && *log_bytes == 0) {
+    return absl::DataLossError(absl::StrCat(
+        directory_->log(),
+        " is missing or empty, and has the latest writes: bring it back. If it "
+        "is gone for good, the data is damaged (docs/operate/recovering.md, Damaged data)"));
+  }
   std::vector<std::uint64_t> begins;
   if (absl::Status loaded = LoadLog(*head, &head->held.entries); !loaded.ok()) return loaded;
   if (absl::Status loaded = LoadPieces(*head, &begins); !loaded.ok()) return loaded;
@@ -318,7 +325,10 @@ absl::Status Database::Begin(const LogImage& image, Report report, bool fill_log
   // it into the database file, before any new write builds on it.
   if (done.ok()) done = RewriteLog();
   const auto sync = [this] {
-    const absl::StatusOr<std::string> busy = writer_.QueryText("PRAGMA wal_checkpoint(TRUNCATE)");
+    // A head that demands the log must never be left with an empty one.
+    const absl::StatusOr<std::string> busy =
+        writer_.QueryText(std::exchange(log_followed_, false) ? "PRAGMA wal_checkpoint(RESTART)"
+                                                              : "PRAGMA wal_checkpoint(TRUNCATE)");
     if (!busy.ok()) return busy.status();
     return *busy == "0" ? absl::OkStatus() : writer_.Error(SQLITE_BUSY);
   };
@@ -333,7 +343,8 @@ absl::Status Database::Begin(const LogImage& image, Report report, bool fill_log
   if (done.ok()) done = writer_.Run("COMMIT");
   if (done.ok() && empty) done = Clear(head, report);
   if (done.ok()) done = sync();
-  return done.ok() && fill_log ? FillLog() : done;
+  if (done.ok() && fill_log) done = FillLog();
+  return done.ok() ? Checkpoint(std::move(head)) : done;
 }
 
 }  // namespace tenure::sqlite

@@ -11,6 +11,8 @@
 #include <cerrno>
 #include <cstddef>
 #include <cstring>
+#include <filesystem>
+#include <map>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
@@ -58,6 +60,7 @@ class SystemDirectory final : public Directory {
   absl::StatusOr<Nonce> NewNonce() override { return DrawNonce(); }
   std::optional<DiskSpace> Measure() const override;
   std::uint64_t RoomForLog(std::uint64_t bytes) const override;
+  bool FilesMissing() override;
   void UseReserve() override;
   void KeepReserve() override;
 
@@ -65,6 +68,8 @@ class SystemDirectory final : public Directory {
   const std::string path_;
   const int lock_;
   bool reserve_tried_ = false;
+  // By absolute path, because the host program may change its working directory.
+  std::map<std::string, std::pair<dev_t, ino_t>> files_;
 };
 
 // Enough to copy a whole write-ahead log into the database, and to go on for a while.
@@ -79,11 +84,29 @@ std::optional<DiskSpace> SystemDirectory::Measure() const {
   // bytes.
   struct stat reserve = {};
   if (stat((path_ + kReserveFile).c_str(), &reserve) != 0) reserve.st_blocks = 0;
+  const std::uint64_t overhead_bytes =
+      FileBytes(log()).value_or(0) + static_cast<std::uint64_t>(reserve.st_blocks) * 512;
   // f_bavail leaves out the blocks that only root may take (statvfs(3)).
   return DiskSpace{.total_bytes = std::uint64_t{disk.f_blocks} * disk.f_frsize,
                    .free_bytes = std::uint64_t{disk.f_bavail} * disk.f_frsize,
-                   .own_bytes = FileBytes(database()).value_or(0) + FileBytes(log()).value_or(0) +
-                                static_cast<std::uint64_t>(reserve.st_blocks) * 512};
+                   .own_bytes = FileBytes(database()).value_or(0) + overhead_bytes,
+                   .overhead_bytes = overhead_bytes};
+}
+
+bool SystemDirectory::FilesMissing() {
+  struct stat found = {};
+  if (files_.empty()) {
+    for (const std::string& file : {database(), log()}) {
+      std::error_code ignored;
+      if (const std::string path = std::filesystem::absolute(file, ignored);
+          stat(path.c_str(), &found) == 0)
+        files_[path] = {found.st_dev, found.st_ino};
+    }
+  }
+  return std::ranges::any_of(files_, [&found](const auto& file) {
+    if (stat(file.first.c_str(), &found) != 0) return errno == ENOENT || errno == ENOTDIR;
+    return file.second != std::pair(found.st_dev, found.st_ino);
+  });
 }
 
 // A write beyond the limit on the size of files would raise SIGXFSZ (getrlimit(2)).
@@ -163,8 +186,9 @@ absl::StatusOr<std::unique_ptr<Directory>> LockDirectory(const std::string& path
   auto directory = std::make_unique<SystemDirectory>(path, lock);
   // Otherwise the member would start without data, and could form an empty cluster.
   if (!for_restore && access(absl::StrCat(path, "/", kUnfinishedRestore).c_str(), F_OK) == 0) {
-    return WithoutRestart(absl::FailedPreconditionError(absl::StrCat(
-        "a restore into ", path, " was interrupted: run `tenure restore` again, or empty ", path)));
+    return WithoutRestart(absl::FailedPreconditionError(
+        absl::StrCat("a restore into ", path,
+                     " was interrupted: run `tenure restore` again, or move its files aside")));
   }
   return directory;
 }

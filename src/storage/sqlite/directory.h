@@ -40,6 +40,8 @@ class Directory {
 
   // Measures the disk, and may wait for it. Absent: that has failed.
   virtual std::optional<DiskSpace> Measure() const { return std::nullopt; }
+  // Whether the database or its log is no longer the file that its name led to at the first call.
+  virtual bool FilesMissing() { return false; }
   // How long a write-ahead log this directory has ample room for, up to `bytes`. May be 0.
   virtual std::uint64_t RoomForLog(std::uint64_t /*bytes*/) const { return 0; }
   // The reserve is a file that only takes space. So a member can start on a disk that is full:

@@ -40,7 +40,7 @@ absl::Status CheckEmpty(const std::string& path, const std::string& inner) {
   closedir(listing);
   if (found.empty()) return absl::OkStatus();
   return absl::InvalidArgumentError(absl::StrCat(path, " is not empty: it has ", found,
-                                                 ". Stop its member, and move its files away"));
+                                                 ". Stop its member, and move its files aside"));
 }
 
 void RemoveData(const std::string& directory) {

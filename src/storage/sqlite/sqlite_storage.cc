@@ -1,6 +1,5 @@
 // The Storage on SQLite. A copy in memory (LogImage) answers reads, except for snapshot parts that
 // are already on disk. A writer thread makes writes durable.
-#include <condition_variable>
 #include <cstddef>
 #include <cstdint>
 #include <memory>
@@ -14,6 +13,7 @@
 #include "absl/strings/str_cat.h"
 #include "base/require_thread.h"
 #include "base/start_thread.h"
+#include "base/steady_condition.h"
 #include "storage/log_image.h"
 #include "storage/sqlite/database.h"
 #include "storage/sqlite/piece_reader.h"
@@ -22,6 +22,9 @@
 
 namespace tenure::sqlite {
 namespace {
+
+// The writer deletes parts of old snapshots when no write has come for this long.
+constexpr absl::Duration kIdleAfter = absl::Milliseconds(20);
 
 // The memory that a batch needs until it is durable.
 std::size_t BytesOf(const raft::WriteBatch& batch) {
@@ -78,7 +81,7 @@ class SqliteStorage final : public Storage {
   std::thread writer_;
 
   std::mutex mutex_;
-  std::condition_variable wake_;
+  SteadyCondition wake_;
   LogImage image_;       // includes the writes that are not durable yet
   absl::Status failed_;  // the first error; all later writes fail with it
   std::vector<Waiting> waiting_;
@@ -180,7 +183,15 @@ void SqliteStorage::WriteAll() {
     Head after;
     {
       std::unique_lock lock(mutex_);
-      wake_.wait(lock, [this] { return stopping_ || space_wanted_ || !waiting_.empty(); });
+      const auto has_work = [this] { return stopping_ || space_wanted_ || !waiting_.empty(); };
+      if (failed_.ok() && database_->untidy() && !wake_.wait_for(lock, kIdleAfter, has_work)) {
+        after = HeadOf(image_);
+        lock.unlock();
+        committed = database_->Tidy(std::move(after));
+        FinishWrites({}, committed);
+        continue;
+      }
+      wake_.wait(lock, has_work);
       if (std::exchange(space_wanted_, false)) {
         lock.unlock();
         const std::optional<DiskSpace> space = database_->Measure();

@@ -41,8 +41,8 @@ TEST_F(SqliteTest, ReopenedDirectoryHasAllWritesIncludingOnePendingAtDestruction
     raft::WriteBatch batch = Append({EntryAt(5, 4), EntryAt(6, 4)});
     batch.truncate_from = 5;
     batch.trim_through = 2;
-    batch.hard_state =
-        raft::HardState{.term = 4, .vote = {"n3", 1}, .promise_max_ns = 9, .diverged_at = 3};
+    batch.hard_state = raft::HardState{
+        .term = 4, .vote = {"n3", 1}, .promise_max_ns = 9, .diverged_at = 3, .abstains = true};
     // The test does not wait, because the destructor completes pending writes.
     storage->Write(std::move(batch), [](absl::Status status) { EXPECT_OK(status); });
   }
@@ -51,8 +51,10 @@ TEST_F(SqliteTest, ReopenedDirectoryHasAllWritesIncludingOnePendingAtDestruction
   ASSERT_OK(recovered);
   EXPECT_EQ(recovered->cluster, (ClusterId{1, 2}));
   EXPECT_EQ(recovered->self, (MemberId{"n1", 7}));
-  EXPECT_EQ(recovered->hard_state,
-            (raft::HardState{.term = 4, .vote = {"n3", 1}, .promise_max_ns = 9, .diverged_at = 3}));
+  EXPECT_EQ(
+      recovered->hard_state,
+      (raft::HardState{
+          .term = 4, .vote = {"n3", 1}, .promise_max_ns = 9, .diverged_at = 3, .abstains = true}));
   EXPECT_EQ(recovered->trimmed_through, 2u);
   EXPECT_THAT(Indexes(recovered->entries), ElementsAre(3, 4, 5, 6));
   EXPECT_EQ(recovered->entries[2].term, 4u);
@@ -515,6 +517,36 @@ TEST_F(SqliteTest, FileSizesStayBoundedWhileLogIsTrimmed) {
   EXPECT_LT(BytesOf(directory_ + kLog).size(), 20u << 20);
   EXPECT_LT(BytesOf(directory_ + kDatabase).size(), 10u << 20);
   EXPECT_THAT(Indexes(storage->Open({"n1", 7})->entries), ElementsAre(99, 100));
+}
+
+TEST_F(SqliteTest, DatabaseWithoutItsLogIsRefusedUntilTheLogIsBack) {
+  ASSERT_OK(WriteTo(*Opened(), Entering(5)));
+  ASSERT_OK(WriteTo(*Opened(), Append({EntryAt(6, 4)})));
+  const std::string log = BytesOf(directory_ + kLog);
+  std::filesystem::remove(directory_ + kLog);
+  // The first refusal leaves an empty log.
+  for (int start = 0; start < 2; ++start)
+    EXPECT_THAT(Reopened().status().ToString(), HasSubstr("tenure.db-wal is missing"));
+  PutBytes(directory_ + kLog, log);
+  EXPECT_EQ(Reopened().value().entries.size(), 6U);
+}
+
+TEST_F(SqliteTest, DatabaseOpensAfterAToolHasMergedAndDeletedItsLog) {
+  ASSERT_OK(WriteTo(*Opened(), Entering(5)));
+  sqlite3* tool = nullptr;
+  ASSERT_EQ(sqlite3_open((directory_ + kDatabase).c_str(), &tool), SQLITE_OK);
+  EXPECT_EQ(sqlite3_exec(tool, "SELECT * FROM log", nullptr, nullptr, nullptr), SQLITE_OK);
+  sqlite3_close(tool);
+  ASSERT_FALSE(std::filesystem::exists(directory_ + kLog));
+  EXPECT_EQ(Reopened().value().entries.size(), 5U);
+}
+
+TEST_F(SqliteTest, StorageReportsDeletedFilesAndKeepsWorking) {
+  const std::unique_ptr<Storage> storage = Opened();
+  std::filesystem::remove_all(directory_);
+  EXPECT_FALSE(storage->Space().value().files_missing);  // measured before
+  ASSERT_OK(WriteTo(*storage, Entering(5)));
+  EXPECT_TRUE(storage->Space().value().files_missing);
 }
 
 }  // namespace
