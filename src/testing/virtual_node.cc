@@ -59,6 +59,7 @@ absl::StatusOr<Coordinator> VirtualNode::Open(TextArg uri, CoordinatorOptions op
   }
   backends::ReplicatedOptions backend;
   backend.endpoints = absl::StrSplit(members, ',');
+  backend.log_record = options.log_record;
   backend.seed = 0;
   FillSeed(&backend.seed, world.random);
   // A shared_ptr that does not own the loop, because the node does.

@@ -58,6 +58,7 @@ ClusterLink::ClusterLink(Loop* loop, LinkFactory factory, const ReplicatedOption
 void ClusterLink::Stop() {
   stopped_ = true;
   search_timer_.Cancel();
+  endpoint_check_.Stop();
   attempts_.clear();
   current_.reset();
 }
@@ -169,6 +170,11 @@ absl::Status ClusterLink::Admit(const std::string& address, const ClusterView& v
   absl::Status own = cluster_.Admit(address, view, loop_->Now());
   if (view.restored_and_waiting ? !own.ok() : !view.leader.empty())
     restore_error_ = view.restored_and_waiting ? own : absl::OkStatus();
+  if (own.ok()) {
+    endpoint_check_.OnOwnView(loop_, factory_, address, view);
+  } else {
+    endpoint_check_.OnOtherView(address, view);
+  }
   return own;
 }
 
@@ -368,6 +374,7 @@ void ClusterLink::AdjustSilenceLimit(absl::Duration silence) {
 void ClusterLink::OnServed() {
   RequireOnLoop(*loop_);
   needed_leader_ = true;
+  cluster_.Settle();
   restore_error_ = absl::OkStatus();
   backoff_ = absl::ZeroDuration();
   client_limit_error_ = absl::OkStatus();

@@ -21,6 +21,7 @@
 
 #include "absl/status/status.h"
 #include "absl/time/time.h"
+#include "backends/remote/endpoint_check.h"
 #include "backends/remote/known_cluster.h"
 #include "backends/remote/member_connection.h"
 #include "backends/remote/replicated.h"
@@ -106,7 +107,7 @@ class ClusterLink final : private MemberConnection::Owner {
   void StartAttempt(const std::string& address);
   MemberConnection* AttemptTo(const std::string& address) const;
   ConnectionPtr ExtractAttempt(const MemberConnection& attempt);
-  // KnownCluster::Admit(), which also updates restore_error_.
+  // KnownCluster::Admit(), which also updates restore_error_ and endpoint_check_.
   absl::Status Admit(const std::string& address, const ClusterView& view);
   void OnAttemptFailed(const MemberConnection& attempt, const absl::Status& why);
   absl::Duration NextBackoff();
@@ -133,6 +134,7 @@ class ClusterLink final : private MemberConnection::Owner {
   const ReplicatedOptions options_;
   User& user_;
   KnownCluster cluster_;
+  EndpointCheck endpoint_check_{&cluster_, options_.log_record};
   BufferPool buffers_;
   bool stopped_ = false;
 

@@ -103,7 +103,8 @@ absl::Status KnownCluster::Admit(const std::string& address, const ClusterView& 
   Answer* const answer = AnswerAt(address);
   if (answer != nullptr && answer->foreign != view.cluster) *answer = {view.cluster, now};
   if (answer != nullptr) answer->member = view.member;
-  if (!IsRestartedCluster(view, now)) {
+  const bool chooses_again = !settled_ && !view.leader.empty() && IsEndpoint(address);
+  if (!chooses_again && !IsRestartedCluster(view, now)) {
     return absl::UnavailableError(
         absl::StrCat(address, ": ", foreign,
                      ", which this client uses; if that cluster is gone, restart this client"));
@@ -169,6 +170,7 @@ bool KnownCluster::IsRestartedCluster(const ClusterView& view, Instant now) cons
 
 void KnownCluster::Learn(const ClusterView& view) {
   if (view.cluster.empty() || view.members.empty()) return;
+  settled_ |= !view.leader.empty();
   const bool same_cluster = view.cluster == id_;
   if (!same_cluster || !view.leader.empty()) answers_.clear();
   // Ignores an older member list from a follower, which may lag. A leader's list counts even if it

@@ -22,11 +22,15 @@ namespace tenure::backends {
 class KnownCluster {
  public:
   // `endpoints`: the user's list, not empty. `pinned`: the only cluster to accept, besides those
-  // that are recovered from it. If it is empty, the first cluster that answers is the client's own.
+  // that are recovered from it. If it is empty, the client takes the first cluster that has a
+  // leader.
   KnownCluster(std::vector<std::string> endpoints, ClusterId pinned);
 
   // True if the cluster's id is known: the user pinned it, or a member has reported it.
   bool identified() const { return !id_.empty(); }
+  const ClusterId& id() const { return id_; }
+  // The cluster has had a leader, so the client may have a session there, and keeps to it.
+  void Settle() { settled_ = true; }
   const std::vector<std::string>& endpoints() const { return endpoints_; }
   bool IsEndpoint(const std::string& address) const;
   bool IsMemberAddress(const std::string& address) const;
@@ -83,6 +87,7 @@ class KnownCluster {
   const std::vector<std::string> endpoints_;
   const ClusterId pinned_;
   ClusterId id_;
+  bool settled_ = false;
   std::vector<raft::Server> members_;
   Index members_index_ = 0;
   std::vector<std::string> addresses_;  // the endpoints, then the other addresses of members

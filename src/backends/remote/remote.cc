@@ -61,7 +61,8 @@ absl::StatusOr<Coordinator> OpenRemote(std::shared_ptr<Loop> loop, LinkFactory l
   // The seed is only for jitter, so that clients do not all reconnect at once after a fail-over.
   const backends::ReplicatedOptions replicated = {.endpoints = std::move(options.endpoints),
                                                   .cluster = *cluster,
-                                                  .seed = std::random_device()()};
+                                                  .seed = std::random_device()(),
+                                                  .log_record = options.coordinator.log_record};
   return Coordinator(backends::NewReplicatedBackend(std::move(loop), std::move(links), replicated),
                      std::move(options.coordinator));
 }

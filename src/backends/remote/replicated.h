@@ -7,6 +7,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <string>
 #include <vector>
@@ -14,6 +15,7 @@
 #include "absl/time/time.h"
 #include "tenure/backend.h"
 #include "tenure/link.h"
+#include "tenure/log_record.h"
 #include "tenure/loop.h"
 
 namespace tenure::backends {
@@ -38,7 +40,8 @@ struct ReplicatedOptions {
   // How long the backend's destructor waits for answers to closes and unlocks that were sent
   // already, if a member is connected. Tests on simulated time set it to zero.
   absl::Duration linger = absl::Milliseconds(300);
-  std::uint64_t seed = 1;  // seeds the random jitter of the backoff
+  std::uint64_t seed = 1;                                 // seeds the random jitter of the backoff
+  std::function<void(const LogRecord&)> log_record = {};  // as in CoordinatorOptions
 };
 
 // The backend does its work on `loop`. When it is destroyed, it drops its reference to `loop`:

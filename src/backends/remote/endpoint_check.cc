@@ -1,0 +1,52 @@
+#include "backends/remote/endpoint_check.h"
+
+#include "absl/strings/str_cat.h"
+
+namespace tenure::backends {
+
+void EndpointCheck::OnOwnView(Loop* loop, const LinkFactory& factory, const std::string& address,
+                              const ClusterView& view) {
+  if (!log_ || view.leader.empty() || view.cluster != cluster_.id() || view.cluster == led_) return;
+  if (const ClusterId before = std::exchange(led_, view.cluster); !before.empty()) {
+    return log_(
+        {.level = LogRecord::Level::kWarning,
+         .message = absl::StrCat("cluster ", before.ToString(), " has been replaced by ",
+                                 led_.ToString(), ", which may lack some or all of its data"),
+         .fields = {{"event", "cluster_changed"}, {"cluster", led_.ToString()}}});
+  }
+  MemberConnection::Owner* const owner = this;
+  for (const std::string& endpoint : cluster_.endpoints()) {
+    if (endpoint == address || cluster_.IsMemberAddress(endpoint)) continue;
+    asking_[endpoint] = std::make_unique<MemberConnection>(
+        loop, factory, endpoint, owner, MemberConnection::Options{.needs_view = true});
+  }
+}
+
+void EndpointCheck::OnOtherView(const std::string& address, const ClusterView& view) {
+  // Without a leader, a cluster grants nothing. At a member's address, it may be a new start.
+  if (!log_ || !cluster_.IsIndirect(address) || view.leader.empty() || view.restored_and_waiting ||
+      view.cluster == cluster_.id() ||
+      std::exchange(warned_[address], view.cluster) == view.cluster) {
+    return;
+  }
+  log_({.level = LogRecord::Level::kWarning,
+        .message = ForeignEndpointText(address, view.cluster, cluster_.id()),
+        .fields = {{"event", "endpoint_foreign"},
+                   {"address", address},
+                   {"cluster", view.cluster.ToString()}}});
+}
+
+void EndpointCheck::OnGreeted(MemberConnection& connection) {
+  const auto asked = asking_.extract(connection.address());
+  if (connection.view() != nullptr) OnOtherView(connection.address(), *connection.view());
+}
+
+std::string ForeignEndpointText(const std::string& endpoint, const ClusterId& foreign,
+                                const ClusterId& own) {
+  return absl::StrCat(
+      "the endpoint ", endpoint, " is skipped, because it leads to cluster ", foreign.ToString(),
+      " and not to ", own.ToString(),
+      ". Other clients may get the same locks there: list the members of one cluster");
+}
+
+}  // namespace tenure::backends
