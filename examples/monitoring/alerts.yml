@@ -158,6 +158,14 @@ groups:
           description: "Check the disk and the kernel's log."
           runbook_url: docs/operate/runbook.md#the-cluster-is-slow
 
+      - alert: TenureFilesMissing
+        expr: tenure_files_missing == 1
+        labels: {severity: critical}
+        annotations:
+          summary: "The data files of {{ $labels.member }} were deleted or moved"
+          description: "Take a backup before you stop the member."
+          runbook_url: docs/operate/runbook.md#files-are-missing
+
       - alert: TenureDiskNearlyFull
         expr: max_over_time(tenure_disk_low[5m]) == 1
         labels: {severity: warning}

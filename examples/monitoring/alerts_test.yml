@@ -403,3 +403,19 @@ tests:
               summary: "b renewed a session with at most a quarter of its lease left"
               description: "The process nearly lost its locks. Find the pause, or raise the TTL."
               runbook_url: docs/operate/runbook.md#a-holder-lost-its-lock
+
+  - name: the files of a running member are deleted
+    interval: 1m
+    input_series:
+      - series: tenure_files_missing{job="tenure", instance="a", member="n1"}
+        values: 0 0 1
+    alert_rule_test:
+      - {alertname: TenureFilesMissing, eval_time: 1m}
+      - alertname: TenureFilesMissing
+        eval_time: 2m
+        exp_alerts:
+          - exp_labels: {severity: critical, job: tenure, instance: a, member: n1}
+            exp_annotations:
+              summary: "The data files of n1 were deleted or moved"
+              description: "Take a backup before you stop the member."
+              runbook_url: docs/operate/runbook.md#files-are-missing

@@ -7,7 +7,7 @@ tenure_layer(member
     reports/reporter.cc replies/requesters.cc actor/requests.cc replies/responder.cc membership/restart_check.cc
     membership/roster.cc access/rule.cc access/rule_file.cc snapshots/snapshots.cc membership/recovery_start_anew.cc
     actor/actor_turn.cc actor/actor_snapshots.cc snapshots/shared_snapshot.cc snapshots/snapshot_loader.cc
-    snapshots/backups.cc membership/restored_start.cc
+    snapshots/backups.cc membership/restored_start.cc membership/term_floor.cc membership/recovery_following.cc
     membership/versions.cc access/wait_review.cc
     reports/disks.cc reports/limit_warnings.cc reports/peer_liveness.cc reports/history_reporter.cc
     reports/state_check.cc metrics/cluster_meter.cc metrics/gauge_set.cc metrics/member_metrics.cc

@@ -60,10 +60,13 @@ class Host {
   // A listed member at whose address a process answers that is not that member, or whose
   // certificate does not fit: its name, and the transport's error.
   virtual std::optional<std::pair<std::string, absl::Status>> StrangerInList() const { return {}; }
+  // Senders that claim to be of this cluster, and that this member does not trust (Roster).
+  virtual std::vector<std::string> IgnoredCallers() const { return {}; }
   virtual bool durable() const = 0;  // whether the storage survives a restart
-  // Whether the log or the state has a client's command.
+  // Whether the log or the state has a client's command. On a disk, a leader's entry counts as one,
+  // because a user of Member::leadership() may have relied on its term.
   virtual bool HoldsCommands() const = 0;
-  // The calendar time. Used only for the first revision of a cluster, the history and the audit
+  // The calendar time. Used only for revisions and terms after a start, the history and the audit
   // log.
   virtual absl::Time WallClock() = 0;
 

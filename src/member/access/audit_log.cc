@@ -7,6 +7,7 @@
 #include "absl/time/time.h"
 #include "base/digest.h"
 #include "base/text.h"
+#include "machine/codec.h"
 
 namespace tenure::member {
 namespace {
@@ -19,15 +20,17 @@ constexpr std::size_t kClientsMax = 1000;
 // Unauthenticated clients on one host share that host's limit. So that one client cannot hide
 // another, the first line for each of this many distinct reasons is exempt from the limit.
 constexpr std::size_t kReasonsPerHost = 16;
+constexpr std::size_t kUnansweredMax = 1024;
 
-// Returns `text` as a JSON string. Cuts out the middle of a long text, because a client can choose
-// parts of it, such as a lock's name.
-std::string Field(absl::string_view text) {
+// Cuts out the middle of a long text, because a client can choose parts of it, such as a lock's
+// name.
+std::string Shortened(absl::string_view text) {
   constexpr std::size_t kHalfBytes = 1024;
-  if (text.size() <= 2 * kHalfBytes) return JsonString(text);
-  return JsonString(
-      absl::StrCat(text.substr(0, kHalfBytes), "...", text.substr(text.size() - kHalfBytes)));
+  if (text.size() <= 2 * kHalfBytes) return std::string(text);
+  return absl::StrCat(text.substr(0, kHalfBytes), "...", text.substr(text.size() - kHalfBytes));
 }
+
+std::string Field(absl::string_view text) { return JsonString(Shortened(text)); }
 
 // The host part of a client's address, which a transport gives as "HOST PORT" or "HOST:PORT". The
 // port is dropped, because it differs for each connection.
@@ -36,6 +39,50 @@ absl::string_view HostOf(absl::string_view address) {
 }
 
 }  // namespace
+
+void AuditLog::WriteRequest(Source source, std::uint64_t id, const Line& line) {
+  Write(line);
+  if (unanswered_.size() == kUnansweredMax)
+    WriteResult(unanswered_.begin(), "unknown", "too many requests are unanswered");
+  unanswered_[{source, id}] = {std::string(line.who), std::string(line.from), Shortened(line.what)};
+}
+
+void AuditLog::OnReplies(Source source, absl::Span<const ClientReply> replies) {
+  if (unanswered_.empty()) return;
+  for (const ClientReply& answer : replies) {
+    const auto request = unanswered_.find({source, answer.id});
+    if (request == unanswered_.end()) continue;
+    if (answer.refusal != Refusal::kNone) {
+      WriteResult(request, answer.refusal == Refusal::kUncertain ? "unknown" : "failed",
+                  answer.message);
+    } else if (const absl::StatusOr<Reply> reply =
+                   answer.answer != nullptr ? *answer.answer : machine::DecodeReply(answer.reply);
+               reply.ok()) {
+      WriteResult(request, reply->code == ReplyCode::kOk ? "ok" : "failed", reply->message);
+    } else {
+      WriteResult(request, "unknown", reply.status().message());
+    }
+  }
+}
+
+void AuditLog::OnClosed(Source source) {
+  auto request = unanswered_.lower_bound({source, 0});
+  while (request != unanswered_.end() && request->first.first == source)
+    request = WriteResult(request, "unknown", "the client left before the answer");
+}
+
+void AuditLog::Flush() {
+  while (!unanswered_.empty()) WriteResult(unanswered_.begin(), "unknown", "the member stopped");
+  WriteCounts();
+}
+
+AuditLog::Requests::iterator AuditLog::WriteResult(Requests::iterator request,
+                                                   absl::string_view result,
+                                                   absl::string_view why) {
+  const auto& [who, from, what] = request->second;
+  Write({"result", who, from, what, why, result});
+  return unanswered_.erase(request);
+}
 
 void AuditLog::WriteRefusal(const Line& line, bool proved) {
   if (!enabled()) return;
@@ -94,6 +141,7 @@ void AuditLog::Write(const Line& line, std::uint64_t left_out) {
                    "\",\"member\":", JsonString(self().name), ",\"event\":", JsonString(line.event),
                    ",\"who\":", Field(line.who), ",\"from\":", JsonString(line.from),
                    ",\"what\":", Field(line.what), ",\"why\":", Field(line.why));
+  if (!line.result.empty()) absl::StrAppend(&json, ",\"result\":", JsonString(line.result));
   if (left_out > 0) absl::StrAppend(&json, ",\"refusals_left_out\":", left_out);
   sink_(absl::StrCat(json, "}"));
 }

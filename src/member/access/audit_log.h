@@ -11,7 +11,9 @@
 
 #include "absl/functional/any_invocable.h"
 #include "absl/strings/string_view.h"
+#include "absl/types/span.h"
 #include "member/host.h"
+#include "member/replies/requesters.h"
 
 namespace tenure::member {
 
@@ -30,8 +32,20 @@ class AuditLog : private Part {
     absl::string_view from;
     absl::string_view what;
     absl::string_view why;
+    absl::string_view result = {};  // only for the event "result"
   };
   void Write(const Line& line) { Write(line, 0); }
+
+  // A client's connection, or a port of the member's own process.
+  using Source = std::pair<Requester::Kind, std::uint64_t>;
+  // Writes the line of a request. A second one follows with its result, at the latest when its
+  // source closes.
+  void WriteRequest(Source source, std::uint64_t id, const Line& line);
+  void OnReplies(Source source, absl::Span<const ClientReply> replies);
+  void OnClosed(Source source);
+  // Writes all that is still owed, because the member stops.
+  void Flush();
+
   // Writes the line, or only counts it if there were too many such refusals in this second. The
   // limit is per client. `proved`: the client is authenticated. Unauthenticated clients on one host
   // count as one client.
@@ -40,9 +54,6 @@ class AuditLog : private Part {
   // The time to call WriteCountsIfDue(). The infinite future if no line was left out.
   Instant due() const { return left_out_ ? until_ : Instant::InfiniteFuture(); }
   void WriteCountsIfDue();
-  // For each client whose refusals were only counted, writes one line with their number. Then
-  // resets all counts.
-  void WriteCounts();
 
  private:
   struct Client {
@@ -60,6 +71,16 @@ class AuditLog : private Part {
     std::uint64_t others = 0;  // refusals of clients that `clients` had no room for; only counted
   };
 
+  struct Request {
+    std::string who, from, what;
+  };
+  using Requests = std::map<std::pair<Source, std::uint64_t>, Request>;
+
+  Requests::iterator WriteResult(Requests::iterator request, absl::string_view result,
+                                 absl::string_view why);
+  // For each client whose refusals were only counted, writes one line with their number. Then
+  // resets all counts.
+  void WriteCounts();
   bool Admit(Event& event, const Line& line, bool proved);
   void Write(const Line& line, std::uint64_t left_out);
 
@@ -67,6 +88,7 @@ class AuditLog : private Part {
   Instant until_;  // the end of the second that `events_` counts
   std::map<std::string, Event> events_;
   bool left_out_ = false;
+  Requests unanswered_;
 };
 
 }  // namespace tenure::member

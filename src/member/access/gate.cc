@@ -7,6 +7,7 @@
 
 #include "absl/status/statusor.h"
 #include "absl/strings/str_cat.h"
+#include "absl/strings/strip.h"
 #include "machine/codec.h"
 #include "machine/quotas.h"
 
@@ -41,6 +42,18 @@ std::string DescribeRequest(RequestKind kind, const Command& command) {
 bool KeepsOrReleases(const Operation& operation) {
   return IsReserved(operation) && !std::holds_alternative<BreakLock>(operation) &&
          !std::holds_alternative<SetLimits>(operation);
+}
+
+// `tenure history NAME` asks for NAME, and for the work group of that name. It is permitted if one
+// of the two is. This returns the other one.
+std::optional<ReadHistory> TwinOf(const Operation& operation) {
+  const auto* const read = std::get_if<ReadHistory>(&operation);
+  if (read == nullptr || read->query.name.empty()) return std::nullopt;
+  absl::string_view name = read->query.name;
+  if (!read->query.by_prefix) return ReadHistory{{.name = absl::StrCat(kGroupPrefix, name, ":")}};
+  if (!absl::ConsumePrefix(&name, kGroupPrefix) || !absl::ConsumeSuffix(&name, ":"))
+    return std::nullopt;
+  return ReadHistory{{.name = std::string(name)}};
 }
 
 }  // namespace
@@ -120,7 +133,9 @@ Gate::Verdict Gate::Check(ConnectionId connection, const ClientRequest& request)
     if (verdict.refusal != Refusal::kNone) return verdict;
     if (command->session != 0) review_.Track(command->session, command->key, connection);
   }
-  if (audit_.enabled()) Audit(NameOf(who), who.address, command->operation);
+  if (audit_.enabled())
+    Audit({Requester::Kind::kConnection, connection}, request.id, NameOf(who), who.address,
+          command->operation);
   return {};
 }
 
@@ -139,7 +154,9 @@ Gate::Verdict Gate::Permit(const ClientIdentity& who, RequestKind kind, const Co
         return {Refusal::kOverloaded, "it does not know all sessions yet"};
     }
   }
-  AuditRefusal("denied", who, DescribeRequest(kind, command), allowed.message());
+  const std::optional<ReadHistory> twin = TwinOf(command.operation);
+  if (!twin.has_value() || !permissions()->Check(who, *twin).ok())
+    AuditRefusal("denied", who, DescribeRequest(kind, command), allowed.message());
   return {Refusal::kDenied, std::string(allowed.message())};
 }
 
@@ -152,10 +169,12 @@ absl::Status Gate::CheckRead(const ClientIdentity& who, const Operation& read) {
 
 // ---- For the audit log
 
-void Gate::AuditOwn(const ClientRequest& request) {
+void Gate::AuditOwn(PortId port, const ClientRequest& request) {
   if (!audit_.enabled() || request.command.empty()) return;
   const absl::StatusOr<Command> command = machine::DecodeCommand(request.command);
-  if (command.ok()) Audit(absl::StrCat("member ", self().name), "", command->operation);
+  if (command.ok())
+    Audit({Requester::Kind::kPort, port}, request.id, absl::StrCat("member ", self().name), "",
+          command->operation);
 }
 
 void Gate::AuditForwarded(const MemberId& by, const ClientRequest& request) {
@@ -172,13 +191,15 @@ void Gate::OnRefused(absl::string_view address, const absl::Status& why) {
   audit_.WriteRefusal({event, "unknown", address, "connect", why.message()}, /*proved=*/false);
 }
 
-void Gate::Audit(const std::string& who, absl::string_view address, const Operation& operation) {
+void Gate::Audit(AuditLog::Source source, std::uint64_t id, const std::string& who,
+                 absl::string_view address, const Operation& operation) {
   const auto* const backup = std::get_if<ReadBackup>(&operation);
   if (backup != nullptr && backup->backup != 0) return;  // only its first request is logged
   const machine::Role role = RoleFor(operation);
   if (role == machine::Role::kBreak) {
     const auto* const broken = std::get_if<BreakLock>(&operation);
-    audit_.Write(
+    audit_.WriteRequest(
+        source, id,
         {"break", who, address, Describe(operation), broken == nullptr ? "" : broken->reason});
   } else if (role == machine::Role::kOperate) {
     const char* const event = std::holds_alternative<SetQuota>(operation)      ? "quota"
@@ -188,7 +209,7 @@ void Gate::Audit(const std::string& who, absl::string_view address, const Operat
                               : std::holds_alternative<InitCluster>(operation) ? "init"
                               : IsForMember(operation)                         ? "recovery"
                                                                                : "members";
-    audit_.Write({event, who, address, Describe(operation), ""});
+    audit_.WriteRequest(source, id, {event, who, address, Describe(operation), ""});
   }
 }
 

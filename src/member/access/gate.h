@@ -44,15 +44,19 @@ class Gate final : private Part, private PortSink {
   // busy(): whether Refresh() is in the middle of parsing a changed rule file.
   Instant due() const { return audit_.due(); }
   bool busy() const { return rules_.parsing(); }
-  // Writes the audit log's counts of omitted lines. Call it when the member stops.
-  void Flush() { audit_.WriteCounts(); }
+  // Writes the lines that the audit log still owes. Call it when the member stops.
+  void Flush() { audit_.Flush(); }
+  AuditLog& audit_log() { return audit_; }
 
   bool KnowsToken(absl::string_view digest) const {
     return permissions() != nullptr && permissions()->KnowsToken(digest);
   }
   std::size_t client_count() const { return clients_.size(); }
   void OnClientOpened(ConnectionId connection, ClientIdentity who);
-  void OnClientClosed(ConnectionId connection) { clients_.erase(connection); }
+  void OnClientClosed(ConnectionId connection) {
+    clients_.erase(connection);
+    audit_.OnClosed({Requester::Kind::kConnection, connection});
+  }
 
   // The client's name for quotas. Empty if the client is not authenticated.
   std::string ClientBehind(ConnectionId connection) const;
@@ -66,7 +70,7 @@ class Gate final : private Part, private PortSink {
   absl::Status CheckRead(const ClientIdentity& who, const Operation& read);
   // Writes a request of the member's own process to the audit log, if it needs the role `break` or
   // `operate`. Such requests are never checked against the rules.
-  void AuditOwn(const ClientRequest& request);
+  void AuditOwn(PortId port, const ClientRequest& request);
   // Writes a client's request that the member `by` has forwarded to the audit log, if it uses a
   // session without that session's key. `by` may have missed this, because it had not applied the
   // session's opening yet.
@@ -86,7 +90,8 @@ class Gate final : private Part, private PortSink {
   const ClientIdentity& IdentityOf(ConnectionId connection) const;
   Verdict Permit(const ClientIdentity& who, RequestKind kind, const Command& command);
   // Writes the operation to the audit log if it needs the role `break` or `operate`.
-  void Audit(const std::string& who, absl::string_view address, const Operation& operation);
+  void Audit(AuditLog::Source source, std::uint64_t id, const std::string& who,
+             absl::string_view address, const Operation& operation);
   void AuditRefusal(absl::string_view event, const ClientIdentity& who, const std::string& what,
                     absl::string_view why);
   // Writes the command to the audit log if it names an existing session but lacks that session's

@@ -241,6 +241,11 @@ absl::Status Permissions::CheckWait(const ClientIdentity& who, const std::string
 }
 
 absl::Status Permissions::Check(const ClientIdentity& who, const Operation& operation) const {
+  if (const auto* const open = std::get_if<OpenSession>(&operation);
+      open != nullptr && open->from_reserve && !Allows(who, Role::kBreak, nullptr) &&
+      !Allows(who, Role::kOperate, nullptr)) {
+    return Denied("OpenSession from the reserve", nullptr, Role::kBreak, who);
+  }
   return std::visit(
       [&]<typename T>(const T& one) {
         using Traits = machine::CommandTraits<T>;

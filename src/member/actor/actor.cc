@@ -55,6 +55,7 @@ BootstrapOptions BootstrapOptionsOf(const StartState& start, const MemberOptions
   options.members = start.members;
   options.config_digest = ClusterListDigest(start.members);
   options.assert_new = of_member.assert_new;
+  options.existing_cluster = of_member.existing_cluster;
   options.seed = MixSeed(start.seed, start.self);
   options.step = of_member.heartbeat_interval;
   return options;
@@ -150,6 +151,11 @@ Actor::Actor(StartState start, Transport* transport, Storage* storage)
       loader_(storage, newest_version_, environment_.turn_bytes) {
   if (options_.metrics != nullptr)
     metrics_ = std::make_unique<MemberMetrics>(static_cast<Host*>(this), transport, &responder_);
+  if (gate_.audit_log().enabled()) {
+    responder_.Watch([this](const Requester& to, const ServerMessage& message) {
+      gate_.audit_log().OnReplies({to.kind, to.id}, message.replies);
+    });
+  }
   anchor_->actor = this;
   anchor_->loop = &loop_;
 }
@@ -157,7 +163,7 @@ Actor::Actor(StartState start, Transport* transport, Storage* storage)
 Actor::~Actor() { Stop(); }
 
 absl::Time Actor::WallClock() {
-  // wall-clock: for the first revision of a new cluster, the history and the audit log
+  // wall-clock: for revisions and terms after a start, the history and the audit log
   const auto now = [] { return absl::Now(); };
   return environment_.wall_clock ? environment_.wall_clock() : now();
 }
@@ -392,13 +398,15 @@ PortId Actor::OpenPort(PortSink* sink) { return responder_.OpenPort(sink); }
 void Actor::SendOnPort(PortId port, std::vector<ClientRequest> requests) {
   const std::optional<RequesterRef> ref = responder_.Port(port);
   if (closed_ || !ref.has_value()) return;
-  for (const ClientRequest& request : requests) gate_.AuditOwn(request);
+  for (const ClientRequest& request : requests) gate_.AuditOwn(port, request);
   requests_.Enqueue(*ref, std::move(requests));
   Schedule();
 }
 
 void Actor::ClosePort(PortId port) {
-  if (!closed_) responder_.ClosePort(port);
+  if (closed_) return;
+  gate_.audit_log().OnClosed({Requester::Kind::kPort, port});
+  responder_.ClosePort(port);
 }
 
 }  // namespace tenure::member

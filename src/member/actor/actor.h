@@ -31,6 +31,7 @@
 #include "member/membership/restart_check.h"
 #include "member/membership/restored_start.h"
 #include "member/membership/roster.h"
+#include "member/membership/term_floor.h"
 #include "member/membership/versions.h"
 #include "member/metrics/member_metrics.h"
 #include "member/node.h"
@@ -123,9 +124,11 @@ class Actor final : public Node, public TransportSink, private Host {
   std::string NotLeaderMessage() const override;
   std::string Loading() const override;
   std::optional<std::pair<std::string, absl::Status>> StrangerInList() const override;
+  std::vector<std::string> IgnoredCallers() const override { return roster_.IgnoredCallers(); }
   bool durable() const override { return storage_->durable(); }
   bool HoldsCommands() const override {
-    return held_commands_ || (core_.has_value() && core_->HoldsCommands());
+    return held_commands_ ||
+           (core_.has_value() && (durable() ? core_->last_index() > 1 : core_->HoldsCommands()));
   }
   absl::Time WallClock() override;
   // Check this before a line of LogLevel::kDebug is put together.
@@ -316,6 +319,7 @@ class Actor final : public Node, public TransportSink, private Host {
   Reporter reporter_;
   HistoryReporter history_reporter_{this};
   RestoredStart restored_start_{this, &members_};
+  TermFloor term_floor_{this, &members_};
   Backups backups_{this, &responder_, &state_check_};
   Requests requests_;
   RestartCheck restart_check_;

@@ -214,6 +214,7 @@ absl::Status Actor::ApplyEntry(const raft::Entry& entry, ClusterMeter* meter) {
   machine::Applied applied;
   // Filled only if there is a NodeObserver. So is `applied.replies`.
   std::vector<Command> commands;
+  if (entry.kind == raft::EntryKind::kNoOp) machine_.BeginTerm(entry.term);
   machine_.BeginEntry(entry.stamp_ns);
   if (entry.kind == raft::EntryKind::kCommands && entry.payload_bytes() > 0) {
     held_commands_ = true;
@@ -242,6 +243,7 @@ absl::Status Actor::ApplyEntry(const raft::Entry& entry, ClusterMeter* meter) {
   if (machine_.HasHistoryNews()) history_reporter_.LogNews(machine_.PopHistoryNews());
   if (entry.kind == raft::EntryKind::kVersion) {
     if (absl::Status status = versions_.Apply(entry, machine_); !status.ok()) return status;
+    machine_.BeginTerm(entry.term);
   } else if (entry.kind == raft::EntryKind::kKeyRoom) {
     if (entry.payload == nullptr) return absl::DataLossError("it gives no room for keys");
     const auto room = machine::DecodeKeyRoom(*entry.payload, newest_version_);

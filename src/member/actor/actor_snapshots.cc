@@ -34,9 +34,14 @@ bool Actor::HasSnapshotWork() const {
 void Actor::AdvanceSnapshot() {
   if (closed_ || !core_.has_value() || !failed_.ok()) return;
   if (loader_.receiving() && !core_->receiving_snapshot()) loader_.DiscardDecoder();
+  // Another program may fill the disk at this moment.
+  if (durable() && snapshots_.HasNext(durable_)) disks_.Measure();
   snapshots_.SetDiskBytes(disks_.usable_bytes());
   // The member would stop, and again after each start. A growing log lasts much longer.
-  if (!snapshots_.taking() && !disks_.SnapshotFits()) return;
+  if (!disks_.SnapshotFits()) {
+    if (snapshots_.taking()) Step(raft::SnapshotPiece{});
+    return snapshots_.Abandon();
+  }
   std::optional<raft::SnapshotPiece> piece = snapshots_.Next(*core_, machine_, applied_, durable_);
   if (!piece.has_value()) return;
   if (piece->offset == 0) taking_since_ = now_;

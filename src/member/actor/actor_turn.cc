@@ -121,6 +121,8 @@ void Actor::Begin() {
     first = recovered_.entries.front();
   bootstrap_.Resume(cluster_, first);
   restart_check_.Begin(recovered_);
+  recovery_.OnResumed();
+  term_floor_.OnResumed();
   raft::Initial initial;
   initial.hard_state = recovered_.hard_state;
   initial.trimmed_through = recovered_.trimmed_through;
@@ -208,7 +210,8 @@ void Actor::HandlePeerMessage(Envelope& envelope) {
   // A member that belongs to no cluster yet ignores vote requests, appends and heartbeats. Every
   // member ignores those of another cluster.
   if (!core_.has_value() || envelope.cluster != cluster_) return;
-  if (core_->lost(envelope.from)) return members_.SendLost(envelope.from);
+  if (core_->lost(envelope.from) && !members_.TakeBack(envelope.from))
+    return members_.SendLost(envelope.from);
   if (IsVoteRequestOfRemovedMember(envelope)) {
     members_.SendRemoved(envelope.from);
   }
@@ -236,6 +239,7 @@ bool Actor::IsVoteRequestOfRemovedMember(const Envelope& envelope) const {
 
 void Actor::HandleTimers() {
   if (!failed_.ok()) return;
+  term_floor_.Advance();
   if (core_.has_value() && now_.Reached(core_deadline_))
     Step(raft::Timer{leading() && machine_.HasDeadline() ? AdvanceClusterTime() : 0});
   if (core_.has_value()) restart_check_.Advance();
@@ -260,6 +264,8 @@ void Actor::OnHeartbeat() {
   members_.ForgetRemovalIfLed();
   if (members_.IsOutside()) return;
   state_check_.Advance();
+  members_.TellDeparted();
+  recovery_.MaybeVoteAgain();
   if ((leading() || leader_.empty()) && now_.Reached(ask_at_)) {
     ask_at_ = now_ + kAskEveryHeartbeats * options_.heartbeat_interval;
     recovery_.UpdateBootstrap();
@@ -369,8 +375,8 @@ void Actor::Arm() {
     const Instant tick = NextEmptyEntryAt();
     if (!now_.Reached(tick)) due = Instant::Earlier(due, tick);
   }
-  const bool waits =
-      core_.has_value() && failed_.ok() && (core_->awaits_cluster() || core_->diverged_at() != 0);
+  const bool waits = core_.has_value() && failed_.ok() &&
+                     (core_->awaits_cluster() || core_->abstains() || core_->diverged_at() != 0);
   if (waits || members_.IsLeaderlessLearner()) due = Instant::Earlier(due, heartbeat_at_);
   if (failed_.ok()) {
     due = Instant::Earlier(due, recovery_.ask_at());
@@ -413,7 +419,8 @@ void Actor::ExecuteBootstrap(Bootstrap::Output output) {
   if (output.removed && options_.wait_if_removed) {
     members_.OnToldRemoved();
   } else if (!output.stop_reason.empty()) {
-    return FailAndStop(absl::PermissionDeniedError(output.removed ? kRemoved : output.stop_reason));
+    // Not the sender's text, because earlier releases advise to discard the data.
+    return FailAndStop(absl::PermissionDeniedError(output.removed ? kRemoved : kReportedLost));
   }
   if (!output.entering.has_value()) return;
   // The member enters the cluster only once this write is durable. OnEntered() then tells the other

@@ -92,6 +92,15 @@ Bootstrap::Output Bootstrap::Received(Instant now, ClusterId cluster, const Memb
                                       const Handshake& body) {
   now_ = now;
   if (HandleSummons(cluster, from, body)) return Finish();
+  if (const auto* const notice = std::get_if<NotAMember>(&body);
+      notice != nullptr && notice->removed && state_ == State::kFree) {
+    // A listed sender prevents a new cluster anyway, for as long as it is in its own.
+    if (Listed(from.name) || options_.assert_new) return Finish();
+    removed_from_ = cluster;
+    proposing_.reset();
+    if (accepted_.has_value() && !accepted_->invitation) accepted_.reset();
+    return Finish();
+  }
   const bool listed = Known(from.name);
   // Messages under an unknown name or this member's own, or without an incarnation, are ignored.
   if (listed && from.name != options_.self.name && from.incarnation != 0) {
@@ -166,9 +175,11 @@ void Bootstrap::On(const MemberId& from, const ClusterId& cluster, const Hello& 
   known.asserts_new = hello.asserts_new;
   known.has_log = hello.has_log;
   known.led = hello.led;
+  known.abstains = hello.abstains;
   known.machine_version = std::max(hello.machine_version, std::uint32_t{1});
   known.permissions_digest = hello.permissions_digest;
   known.storage = hello.storage;
+  known.first_terms = {hello.clock_term, hello.floor_term};
   known.address = hello.address;
   known.same_list = hello.config_digest == options_.config_digest;
   if (hello.answer_wanted) {
@@ -230,9 +241,9 @@ void Bootstrap::HelloWhileIn(const MemberId& from, Heard& known, const Hello& he
   // to one (membership/changes_leave.cc).
   if (earlier == nullptr) earlier = FindName(configuration_->learners, from.name);
   // Sends a summons, which carries all members' addresses, because the sender may not know the
-  // leader's present address, nor the leader the sender's.
-  if (earlier != nullptr && (!known.in || CameFrom(known.cluster)))
-    Summon({from.name, hello.address});
+  // leader's present address, nor the leader the sender's. A member of an ancestor gets one even
+  // after its removal, or it could help that ancestor to a majority.
+  if (known.in ? CameFrom(known.cluster) : earlier != nullptr) Summon({from.name, hello.address});
   if (known.in) {
     // The sender is in an ancestor of this cluster, and will switch over when it gets a summons.
     if (CameFrom(known.cluster)) return;
@@ -281,8 +292,21 @@ void Bootstrap::AskForLoss(const MemberId& from) {
 
 // ---- Proposing (rules 2, 3 and 5)
 
+std::string Bootstrap::WhyOnlyJoins() const {
+  const std::string& name = options_.self.name;
+  if (!removed_from_.empty()) {
+    return absl::StrCat(name, " was removed from cluster ", removed_from_.ToString(),
+                        ", and forms no other: stop it, or run `", AddCommand(name, address_),
+                        "` at that cluster. For a separate cluster, start it with --new");
+  }
+  if (!options_.existing_cluster) return "";
+  return absl::StrCat(name,
+                      " has no data, and forms no new cluster (--existing-cluster): if no member "
+                      "has a cluster, check their volumes, or restore a backup");
+}
+
 bool Bootstrap::EverybodyPresentAndFree() const {
-  if (Summoned()) return false;
+  if (Summoned() || !WhyOnlyJoins().empty()) return false;
   for (const Peer& peer : options_.members) {
     if (peer.name == options_.self.name) continue;
     const auto it = known_.find(peer.name);
@@ -416,6 +440,8 @@ void Bootstrap::On(const MemberId& from, const ClusterId& cluster,
   if (state_ != State::kFree) return;  // a member that is in a cluster stays in it
   if (propose.invitation ? cluster != propose.proposal : Summoned()) return;
   if (std::find(own_.begin(), own_.end(), propose.proposal) != own_.end()) return;
+  if (std::string why = WhyOnlyJoins(); !why.empty() && !propose.invitation)
+    return Send(from, NotAMember{std::move(why)});
   if (std::string wrong = CheckProposal(propose); !wrong.empty()) {
     wrong = absl::StrCat(from.name, "'s proposal ", wrong);
     if (refused_ != wrong)
@@ -471,6 +497,7 @@ std::string Bootstrap::Trouble(Instant now,
   }
   if (state_ == State::kFree) {
     if (!refused_.empty()) troubles.push_back(refused_);
+    if (std::string why = WhyOnlyJoins(); !why.empty()) troubles.push_back(std::move(why));
     if (summoned_.has_value()) {
       troubles.push_back(absl::StrCat(
           summoned_->from.name, " says that ", options_.self.name, " is a member of cluster ",

@@ -21,6 +21,8 @@
 // 8. Only a younger incarnation of the same name can report an incarnation as lost, and only when
 //    asked about that incarnation.
 // 9. Every message names the incarnations of sender and receiver, and the cluster.
+// 10. A member neither makes nor accepts a proposal if it may only join an existing cluster, or if
+//    an unlisted sender has told it of its removal. It still accepts invitations.
 //
 // An exhaustive search found that looser rules lose data or split the cluster.
 #ifndef TENURE_MEMBER_BOOTSTRAP_BOOTSTRAP_H_
@@ -53,6 +55,7 @@ struct BootstrapOptions {
   std::vector<Peer> members;  // the static list, including this member, sorted by name
   std::uint64_t config_digest = 0;
   bool assert_new = false;
+  bool existing_cluster = false;
   std::uint64_t seed = 0;
   // The unit of all retry delays and timeouts here. It should cover a few round trips.
   absl::Duration step = absl::Milliseconds(100);
@@ -104,7 +107,7 @@ class Bootstrap {
     // Incarnations that a younger incarnation of the same name has reported as lost (rule 8).
     std::vector<MemberId> lost;
     // If not empty, the cluster no longer counts this member, because it was removed (`removed`) or
-    // reported as lost.
+    // reported as lost. The text is the sender's.
     std::string stop_reason;
     bool removed = false;
     // The name of a member that reported this member's removal. The report may be stale, so the
@@ -189,6 +192,8 @@ class Bootstrap {
   bool Present(const std::string& name, Instant now) const;
   // Whether that member said in a recent Hello that it knows no leader.
   bool LacksLeader(const std::string& name, Instant now) const;
+  // The same for Hello::abstains.
+  bool Abstains(const std::string& name, Instant now) const;
   // The foreign cluster to which the member `name` belongs, by its recent Hello. Empty if there is
   // no such Hello, or the member is free, in this cluster, or in an ancestor of it.
   ClusterId OtherClusterOf(const std::string& name, Instant now) const;
@@ -205,6 +210,14 @@ class Bootstrap {
     bool led = false;
   };
   void SetLogEnd(const LogEnd& end) { log_end_ = end; }
+  void SetAbstains(bool abstains) { abstains_ = abstains; }
+  // Hello::clock_term and Hello::floor_term: of this member, and of that incarnation's last Hello.
+  struct FirstTerms {
+    Term by_clock = 0;
+    Term by_floor = 0;
+  };
+  void SetFirstTerms(FirstTerms terms) { first_terms_ = terms; }
+  FirstTerms FirstTermsOf(const MemberId& id) const;
   // Sets Host::RestoredAndWaiting(), which this member's summonses show.
   void SetRestoredAndWaiting(bool waiting) { restored_and_waiting_ = waiting; }
   // Sets whether an operator has asked to recover from this member's data. If so, this member
@@ -252,6 +265,8 @@ class Bootstrap {
     kALog,      // a log with a cluster's configuration
   };
   bool NobodyHolds(What what, std::uint64_t number, const std::set<std::string>& names) const;
+  // `names` plus the listed and introduced members, without this member.
+  std::set<std::string> OthersAnd(std::set<std::string> names) const;
   // The incarnation that sent the last Hello under `name`. 0: no Hello has arrived.
   std::uint64_t HeardIncarnation(const std::string& name) const;
   // The newest machine version that the program of `id` supports, according to its recent answer to
@@ -272,9 +287,11 @@ class Bootstrap {
     bool same_list = true;
     bool has_log = false;
     bool led = false;
+    bool abstains = false;
     std::uint32_t machine_version = 0;
     std::uint64_t permissions_digest = 0;
     StorageStatus storage;
+    FirstTerms first_terms;
     std::string address;         // from its Hello
     std::uint64_t answered = 0;  // the newest question number that it answered
     Instant asked;               // when that question was first asked
@@ -315,6 +332,8 @@ class Bootstrap {
   bool HandleSummons(const ClusterId& cluster, const MemberId& from, const Handshake& body);
   // Whether a summons from an unlisted member keeps this member from forming a cluster (rule 7).
   bool Summoned() const { return summoned_.has_value(); }
+  // Why rule 10 keeps this member from forming a cluster. Empty if it does not.
+  std::string WhyOnlyJoins() const;
   void NoteSummoner(const MemberId& from);
   bool Listed(const std::string& name) const;
   // Whether the configuration names this incarnation, and needs no update to the address in this
@@ -344,8 +363,6 @@ class Bootstrap {
   // Whether this member's cluster was recovered from `cluster`, directly or through several
   // disaster recoveries.
   bool CameFrom(const ClusterId& cluster) const;
-  // `names` plus the listed and introduced members, without this member.
-  std::set<std::string> OthersAnd(std::set<std::string> names) const;
   void Send(MemberId to, Handshake body);
   Instant After(int least_steps, int most_steps);
   ClusterId NewClusterId();
@@ -377,6 +394,7 @@ class Bootstrap {
   };
   std::optional<Summons> summoned_;  // the last summons
   std::vector<Peer> introduced_;     // see introduced(); cleared once there is a configuration
+  ClusterId removed_from_;           // the cluster that has told this member so (rule 10)
   // The reason in each member's last NotAMember, by the sender's name.
   std::map<std::string, std::string> not_a_member_;
   std::string last_not_a_member_;  // the reason in the latest NotAMember from any member
@@ -397,6 +415,8 @@ class Bootstrap {
   std::uint32_t required_version_ = 0;
   bool holds_commands_ = false;
   LogEnd log_end_;
+  bool abstains_ = false;
+  FirstTerms first_terms_;
   bool recovers_ = false;
   bool restored_and_waiting_ = false;
   std::uint64_t permissions_digest_ = 0;

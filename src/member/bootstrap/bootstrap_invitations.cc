@@ -83,6 +83,9 @@ bool Bootstrap::HandleSummons(const ClusterId& cluster, const MemberId& from,
       for (const raft::Server& server : *servers) {
         if (server.id.name != options_.self.name)
           out_.hints.push_back({server.id.name, server.address});
+        // The sender was added while this member was down. A recovery must ask it too.
+        if (server.id == from && !log_end_.led && !Known(from.name))
+          Introduce({from.name, server.address});
       }
     }
     return true;

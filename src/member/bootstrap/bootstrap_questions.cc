@@ -38,6 +38,9 @@ Hello Bootstrap::OwnHello() const {
   hello.address = address_;
   hello.permissions_digest = permissions_digest_;
   hello.storage = storage_;
+  hello.abstains = abstains_;
+  hello.clock_term = first_terms_.by_clock;
+  hello.floor_term = first_terms_.by_floor;
   return hello;
 }
 
@@ -176,6 +179,10 @@ bool Bootstrap::LacksLeader(const std::string& name, Instant now) const {
   return Present(name, now) && !known_.at(name).led;
 }
 
+bool Bootstrap::Abstains(const std::string& name, Instant now) const {
+  return Present(name, now) && known_.at(name).abstains;
+}
+
 ClusterId Bootstrap::OtherClusterOf(const std::string& name, Instant now) const {
   const auto it = known_.find(name);
   const bool elsewhere = it != known_.end() && Fresh(it->second, now) && it->second.in &&
@@ -193,11 +200,18 @@ std::uint64_t Bootstrap::PermissionsDigestOf(const std::string& name) const {
   return it == known_.end() ? 0 : it->second.permissions_digest;
 }
 
+Bootstrap::FirstTerms Bootstrap::FirstTermsOf(const MemberId& id) const {
+  const auto it = known_.find(id.name);
+  const bool heard = it != known_.end() && it->second.incarnation == id.incarnation;
+  return heard ? it->second.first_terms : FirstTerms();
+}
+
 StorageStatus Bootstrap::StorageOf(const MemberId& id, Instant now) const {
   const auto it = known_.find(id.name);
   if (it == known_.end() || it->second.incarnation != id.incarnation) return {};
   const StorageStatus& storage = it->second.storage;
-  return storage.disk_bytes == 0 || Fresh(it->second, now) ? storage : StorageStatus();
+  if (Fresh(it->second, now)) return storage;
+  return {.medium = storage.disk_bytes == 0 ? storage.medium : ""};
 }
 
 raft::Server::Medium Bootstrap::MediumOf(const MemberId& id) const {

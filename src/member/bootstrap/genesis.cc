@@ -11,6 +11,12 @@
 #include "base/first_revision.h"
 
 namespace tenure::member {
+namespace {
+
+// The other cluster may have given more tokens than anybody saw.
+constexpr Revision kAboveFloor = Revision{1} << 32;
+
+}  // namespace
 
 absl::Status CheckRevisionFloor(Revision floor) {
   if (floor <= kRevisionFloorMax) return absl::OkStatus();
@@ -59,8 +65,7 @@ absl::StatusOr<machine::Genesis> MakeGenesis(const GenesisOptions& options, absl
   machine::Genesis genesis;
   genesis.first_revision = *first;
   if (options.revision_floor != 0) {
-    genesis.first_revision =
-        std::max(genesis.first_revision, options.revision_floor + (Revision{1} << 32));
+    genesis.first_revision = std::max(genesis.first_revision, options.revision_floor + kAboveFloor);
   }
   genesis.grants_from_ns =
       options.all_new ? 0 : HoldBackNs(options.ttl_max, options.clock_drift_max);
@@ -80,11 +85,13 @@ absl::StatusOr<machine::Genesis> GenesisOfSuccessor(const MemberOptions& options
 
 Term FirstTerm(Revision first_revision, Term known) {
   // 1,024 terms for each second of the wall clock. A revision floor leaves room for 2^20 terms.
-  const Term by_clock = first_revision >> 12;
+  const Term by_clock = first_revision / machine::kRevisionsPerTerm;
   // A clock that is not clearly ahead of `known` is behind, and says nothing about unseen terms.
   constexpr Term kLeadMin = 16;
   constexpr Term kUnseenTerms = 1 << 16;
   return known == 0 || by_clock >= known + kLeadMin ? by_clock : known + kUnseenTerms;
 }
+
+Term TermAboveFloor(Revision floor) { return floor == 0 ? 0 : FirstTerm(floor + kAboveFloor); }
 
 }  // namespace tenure::member

@@ -65,6 +65,8 @@ absl::StatusOr<machine::Genesis> GenesisOfSuccessor(const MemberOptions& options
 // wall clock and the revision floor protect terms as they protect tokens. `known`: a term of the
 // earlier cluster, which may have gone on without this member.
 Term FirstTerm(Revision first_revision, Term known = 0);
+// The first term of a cluster whose tokens begin far above `floor`. 0 without a floor.
+Term TermAboveFloor(Revision floor);
 
 }  // namespace tenure::member
 

@@ -61,9 +61,10 @@ void Changes::Admit(const RequestRef& request, ChangeMembers change) {
       return;
     }
     if (pending.change.replaced == name) {
-      Fail(pending, absl::StrCat(name,
-                                 " cannot replace itself: start it again, also without its data, "
-                                 "and it takes its own place"));
+      Fail(pending,
+           absl::StrCat(name,
+                        " cannot replace itself: start it again, and it takes its own place, "
+                        "also if its data is gone"));
       return;
     }
     const std::string& address = pending.change.address;
@@ -80,6 +81,7 @@ void Changes::Admit(const RequestRef& request, ChangeMembers change) {
            {&core().configuration().voters, &core().configuration().learners}) {
         for (const raft::Server& server : *servers) {
           if (server.id.name == name || server.address != address) continue;
+          if (server.id.name == pending.change.replaced && !members_.Answers(server.id)) continue;
           Fail(pending, absl::StrCat(server.id.name, " is the member at ", address));
           return;
         }
@@ -254,6 +256,11 @@ bool Changes::AdvanceTransfer(const PendingChange& change) {
     if (voter == nullptr)
       return Fail(change, absl::StrCat(name, " is not a voter of this cluster"));
     target = voter->id;
+    // Clients wait during a hand-over, so none begins that the target cannot complete.
+    if (!members_.Answers(target) || !core().progress(target)->may_lead) {
+      return Now().Reached(change.since + host_.options().election_timeout_min) &&
+             Fail(change, kNotTakenOver, ReplyCode::kLimit);
+    }
   }
   if (absl::Status status = host_.BeginTransfer(target); !status.ok()) {
     return Fail(change, std::string(status.message()), ReplyCode::kLimit);

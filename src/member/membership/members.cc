@@ -20,6 +20,9 @@ namespace {
 // It then keeps pace, and lags only by disk and network latency (Ongaro's dissertation, section
 // 4.2.1).
 constexpr Index kCaughtUpEntries = 64;
+// How often, and for how long, a member tells a removed one of its removal.
+constexpr int kTellEveryHeartbeats = 5;
+constexpr absl::Duration kTellDepartedFor = absl::Hours(7 * 24);
 
 }  // namespace
 
@@ -60,7 +63,14 @@ bool Members::CaughtUp(const MemberId& id) const {
 
 bool Members::MayTakeOver(const MemberId& id) const {
   const auto progress = core().progress(id);
-  return id == self() || (CaughtUp(id) && progress->may_lead);
+  return id == self() ||
+         (CaughtUp(id) && progress->may_lead && !host_.bootstrap().StorageOf(id, Now()).hangs);
+}
+
+bool Members::MajorityMayVote() const {
+  const std::vector<raft::Server>& voters = core().configuration().voters;
+  const auto may_vote = [this](const raft::Server& voter) { return MayTakeOver(voter.id); };
+  return 2 * std::ranges::count_if(voters, may_vote) > std::ssize(voters);
 }
 
 bool Members::Answers(const MemberId& id) const {
@@ -239,6 +249,14 @@ void Members::OnLost(const MemberId& who) {
   host_.Step(raft::AttestLost{who});
 }
 
+bool Members::TakeBack(const MemberId& who) {
+  host_.Step(raft::HeardLost{who});
+  if (core().lost(who)) return false;
+  Log(LogLevel::kInfo, absl::StrCat(who.ToString(), " is back with its data"),
+      {{"event", "peer_returned"}, {"peer", who.name}});
+  return true;
+}
+
 void Members::AskForLosses() {
   // A copy, because OnLost() may change the core's configuration.
   const raft::Configuration now = core().configuration();
@@ -318,14 +336,31 @@ void Members::OnConfiguration(std::shared_ptr<const raft::Configuration> configu
     for (const raft::Server& server : *servers) {
       if (server.id != self() && committed_->Find(server.id) == nullptr &&
           newest.Find(server.id) == nullptr) {
-        std::erase_if(departed_, [&](const Peer& peer) { return peer.name == server.id.name; });
+        std::erase_if(departed_,
+                      [&](const Departed& each) { return each.peer.name == server.id.name; });
         if (departed_.size() == kMembersMax) departed_.erase(departed_.begin());
         // Stays a peer, because this member may lead later and must then report the removal.
-        departed_.push_back({server.id.name, server.address});
+        departed_.push_back({{server.id.name, server.address}, Now() + kTellDepartedFor});
         UpdatePeers();
         if (leading()) SendRemoved(server.id);
       }
     }
+  }
+}
+
+bool Members::IsSucceeded(const Peer& peer) const {
+  if (!has_core() || HasName(peer.name)) return false;
+  const std::vector<raft::Server>& voters = core().configuration().voters;
+  return std::ranges::find(voters, peer.address, &raft::Server::address) != voters.end();
+}
+
+// Followers tell them too, because a leader that joined later may not know of the removal.
+void Members::TellDeparted() {
+  if (leader().empty() || !Now().Reached(tell_at_)) return;
+  tell_at_ = Now() + kTellEveryHeartbeats * heartbeat();
+  for (const auto& [peer, tell_until] : departed_) {
+    if (!Now().Reached(tell_until) && !HasName(peer.name) && !IsToBeAdded(peer.name))
+      SendRemoved({peer.name, 0});
   }
 }
 
@@ -354,12 +389,7 @@ void Members::Follow(std::shared_ptr<const raft::Configuration> configuration) {
 }
 
 void Members::SendLost(const MemberId& id) {
-  host_.Send(
-      id,
-      Handshake(NotAMember{
-          .reason =
-              "a younger incarnation reported this incarnation as lost: start it without its data",
-          .lost = true}));
+  host_.Send(id, Handshake(NotAMember{.reason = kReportedLost, .lost = true}));
 }
 
 void Members::SendRemoved(const MemberId& id, std::uint64_t number) {
@@ -392,10 +422,12 @@ void Members::UpdatePeers() {
       for (const raft::Server& server : *servers) hint(server.id.name, server.address);
     }
   }
-  for (const std::vector<Peer>* some : std::initializer_list<const std::vector<Peer>*>{
-           &departed_, &listed_, &host_.bootstrap().introduced()}) {
-    for (const Peer& peer : *some) hint(peer.name, peer.address);
-  }
+  const auto hint_other = [&](const Peer& peer) {
+    if (!IsSucceeded(peer)) hint(peer.name, peer.address);
+  };
+  for (const Departed& departed : departed_) hint_other(departed.peer);
+  for (const Peer& peer : listed_) hint_other(peer);
+  for (const Peer& peer : host_.bootstrap().introduced()) hint(peer.name, peer.address);
   for (const Peer& added : host_.ToBeAdded()) {
     names.insert(added.name);
     book_.AddFirst(added.name, added.address);

@@ -25,6 +25,12 @@ inline constexpr char kRemoved[] =
     "it was removed from the cluster. To let it return, start it with --wait-if-removed "
     "(MemberOptions::wait_if_removed), and run `tenure member add`";
 
+// A leader has every committed entry. Without one, this member's data may be needed.
+inline constexpr char kReportedLost[] =
+    "another process has run under its name, and reported this incarnation as lost. Stop that "
+    "process if it runs. If `tenure status` shows a leader, move this member's data aside, and "
+    "start it. Otherwise keep the data, and restart each member that has a disk on its own data";
+
 class Members final : private Part {
  public:
   // `listed`: the static list of members (--cluster).
@@ -44,6 +50,8 @@ class Members final : private Part {
   bool CaughtUp(const MemberId& id) const;
   // Whether that member could lead at once if this leader stopped.
   bool MayTakeOver(const MemberId& id) const;
+  // Whether a majority of the voters could. A member that has just started gives no vote.
+  bool MajorityMayVote() const;
   bool Answers(const MemberId& id) const;
   bool MajorityAnswers(const std::vector<raft::Server>& voters) const;
   // By the configuration, or else by that member's Hello.
@@ -66,6 +74,8 @@ class Members final : private Part {
 
   void OnStranger(const Bootstrap::Output::Stranger& stranger);
   void OnLost(const MemberId& who);
+  // Call when a lost incarnation sends a message. True if it counts again, because it has a disk.
+  bool TakeBack(const MemberId& who);
   // Call when a member's Hello gives its own address. A leader writes a changed address into the
   // configuration.
   void OnMoved(const raft::Server& member);
@@ -97,6 +107,8 @@ class Members final : private Part {
 
   void AskForLosses();
   void GreetTheAdded();
+  // Tells removed members so again, because they forget it if they restart without data.
+  void TellDeparted();
   // True for a learner without a leader. A learner does not campaign, so it has to ask whether it
   // was removed.
   bool IsLeaderlessLearner() const;
@@ -114,6 +126,8 @@ class Members final : private Part {
   // Proposes a configuration in which the learner is a voter, in place of a voter of the same name
   // if there is one.
   bool Promote(const raft::Server& learner);
+  // Whether `peer` is no member, and a member has its address now.
+  bool IsSucceeded(const Peer& peer) const;
 
   Transport& transport_;
   const std::vector<Peer> listed_;
@@ -125,7 +139,12 @@ class Members final : private Part {
   std::optional<Instant> told_removed_;  // the time of the last OnToldRemoved()
   // Recently removed members. They stay peers of the transport, so that they can be told of their
   // removal.
-  std::vector<Peer> departed_;
+  struct Departed {
+    Peer peer;
+    Instant tell_until;
+  };
+  std::vector<Departed> departed_;
+  Instant tell_at_;
   // The log index of the configuration that UpdatePeers() last gave to the transport.
   Index peers_since_ = 0;
   Index ended_ = 0;         // the last log index at the latest heartbeat

@@ -27,19 +27,26 @@ constexpr std::size_t kRecoveriesMax = 64;
 
 }  // namespace
 
+bool Recovery::Abstains(const MemberId& id) const {
+  if (id == self()) return core().abstains();
+  const auto answer = host_.bootstrap().AnswerOf(id.name, Now());
+  return answer.has_value() && answer->who == id && answer->cluster == host_.cluster() &&
+         answer->says.abstains;
+}
+
 // Returns the other voters that are not known to be lost, if the remaining voters may still be able
 // to commit. Returns nothing if too few remain for that.
 std::vector<std::string> Recovery::MayStillDecide(const std::vector<std::string>& lost) const {
   const raft::Configuration& now = core().configuration();
   for (const auto* half : {&now.voters, &now.voters_outgoing}) {
     std::size_t kept = 0;  // voters that no newer incarnation has reported lost
-    std::size_t left = 0;  // those of `kept` that --lost does not name
+    std::size_t left = 0;  // those of `kept` that vote, and that --lost does not name
     bool here = false;
     for (const raft::Server& server : *half) {
       if (core().lost(server.id)) continue;
       ++kept;
       here |= server.id == self();
-      if (std::find(lost.begin(), lost.end(), server.id.name) == lost.end()) ++left;
+      if (std::ranges::find(lost, server.id.name) == lost.end() && !Abstains(server.id)) ++left;
     }
     const std::size_t quorum = half->size() / 2 + 1;
     const bool together = !here && left == kept && core().RestCanDecide(*half);
@@ -48,7 +55,8 @@ std::vector<std::string> Recovery::MayStillDecide(const std::vector<std::string>
   }
   std::vector<std::string> others;
   for (const raft::Server& server : now.voters) {
-    if (server.id.name != self().name && !core().lost(server.id)) others.push_back(server.id.name);
+    if (server.id.name != self().name && !core().lost(server.id) && !Abstains(server.id))
+      others.push_back(server.id.name);
   }
   return others;
 }
@@ -62,7 +70,7 @@ std::string Recovery::WhyNotRecover(const ChangeMembers& change) const {
   if (!leader().empty()) {
     return absl::StrCat(leader().name,
                         " leads, so nothing has to be recovered: a member that lost its data "
-                        "returns when it is started without any, and `tenure member add "
+                        "returns when it is started, and `tenure member add "
                         "--replace` takes another one for a member that is gone");
   }
   if (std::find(change.lost.begin(), change.lost.end(), self().name) != change.lost.end()) {
@@ -117,6 +125,8 @@ void Recovery::Admit(const RequestRef& request, ChangeMembers change) {
   asking_->changes.push_back(std::move(pending));
   asking_->since = asking_->ask_at =
       Now() + (RecoveredRecently() ? kLeaderWaitHeartbeats : 0) * heartbeat();
+  if (!asking_->since.Reached(CallersHeardAt()))
+    asking_->since = asking_->ask_at = CallersHeardAt();
   Advance();
 }
 
@@ -150,7 +160,6 @@ absl::Status Recovery::Recover(std::vector<raft::Ancestor> ancestors, bool asser
   host_.ChangeCluster(recover.cluster, /*begins=*/true);
   members_.LeaveCluster();
   left_.clear();
-  why_not_following_.clear();
   host_.Step(std::move(recover));
   // Sets the configuration before its commit, because summoned members learn the ancestors from it.
   host_.bootstrap().SetConfiguration(

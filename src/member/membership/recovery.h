@@ -1,11 +1,13 @@
 // Recovers from the loss of a majority. An operator chooses one of the remaining members. That
-// member's state begins a new cluster (recovery.cc), if the others agree (recovery_agreement.cc). A
-// cluster that is still empty starts over by itself (recovery_start_anew.cc).
+// member's state begins a new cluster (recovery.cc), if the others agree (recovery_agreement.cc).
+// The others follow it (recovery_following.cc). A cluster that is still empty starts over by itself
+// (recovery_start_anew.cc).
 #ifndef TENURE_MEMBER_MEMBERSHIP_RECOVERY_H_
 #define TENURE_MEMBER_MEMBERSHIP_RECOVERY_H_
 
 #include <cstdint>
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -20,11 +22,19 @@
 
 namespace tenure::member {
 
+// The end of each message about two clusters that serve.
+inline constexpr char kTwoClusters[] =
+    "both may grant the same locks. Choose one. Note the revision in the status of the other, stop "
+    "its members, move their data aside, and start them with --revision-floor=REVISION "
+    "(docs/operate/runbook.md, Two clusters serve)";
+
 class Recovery final : private Part {
  public:
   Recovery(Host* host, Members* members, Changes* changes, Responder* responder)
       : Part(host), members_(*members), changes_(*changes), responder_(*responder) {}
 
+  // Call it when the member starts from its disk, whose log may lack the newest members.
+  void OnResumed() { resumed_at_ = Now(); }
   // Accepts an operator's request to recover from this member's state, and asks the other members.
   void Admit(const RequestRef& request, ChangeMembers change);
   void Advance();
@@ -38,6 +48,8 @@ class Recovery final : private Part {
   // Bootstrap::Output.
   void OnSuccessor(const Bootstrap::Output::OtherCluster& successor);
   void OnForeignCluster(const Bootstrap::Output::OtherCluster& another);
+  // Ends an abstention once the cluster has a leader and no rival. Call it once a heartbeat.
+  void MaybeVoteAgain();
 
   // Gives the Bootstrap the values that this member's Hellos report: its log end, whether it holds
   // commands, and whether it is being recovered.
@@ -52,11 +64,14 @@ class Recovery final : private Part {
   // Advice for the operator if too many voters are lost for any quorum.
   std::string MajorityLost() const;
   // Why this member does not join the cluster that was recovered from its own.
-  const std::string& why_not_following() const { return why_not_following_; }
+  std::string WhyAbstains() const;
   // Describes a recently noticed conflict with another cluster.
   std::string Conflict(Instant now) const;
 
  private:
+  static constexpr std::size_t kAncestorsMax = 16;
+
+  bool Abstains(const MemberId& id) const;
   // The reason to refuse a request to recover from this member's data. Empty if there is none.
   std::string WhyNotRecover(const ChangeMembers& change) const;
   // The names of the other voters, if the cluster might still commit without the members in `lost`
@@ -80,15 +95,27 @@ class Recovery final : private Part {
   // Why another member's answer forbids recovering from this member, such as a newer log there.
   // Empty if it does not.
   std::string WhyNotAgreed(const Bootstrap::Answer& answer) const;
+  // The same for members that this member's log does not name.
+  std::string WhyLogIsStale() const;
+  Instant CallersHeardAt() const;
+  // The other members in the log and in the list, and those that have called.
+  std::set<std::string> OtherNames() const {
+    return host_.bootstrap().OthersAnd(members_.NamesInLog());
+  }
   bool CameFrom(const ClusterId& cluster) const;
   std::vector<raft::Ancestor> NextAncestors() const;
-  raft::Ancestor InheritedAncestor(const std::vector<raft::Ancestor>& ancestors) const;
-  void ReportConflict(std::string what);
-  // Advice that tells the operator which member to recover: the one with the newest log, and among
+  // The member to recover: the one with the newest log, and among
   // equals the smallest name. So all members name the same one.
+  Bootstrap::Answer Newest() const;
+  std::string RecoverCommand(const Bootstrap::Answer& chosen) const;
   std::string RecoveryAdvice() const;
 
+  // ---- recovery_following.cc
+  raft::Ancestor InheritedAncestor(const std::vector<raft::Ancestor>& ancestors) const;
+  void ReportConflict(std::string what);
+
   // ---- recovery_start_anew.cc
+  bool LostVoterHadDisk() const;
   bool MayStartOver() const;
 
   Members& members_;
@@ -114,7 +141,8 @@ class Recovery final : private Part {
   // The clusters that this member left in OnSuccessor(). Its log may not list them as ancestors
   // yet.
   std::vector<ClusterId> left_;
-  std::string why_not_following_;
+  std::optional<Instant> resumed_at_;
+  std::optional<Instant> leaderless_at_;  // when this member last abstained without a leader
   std::string conflict_;
   Instant conflict_at_;
   // The number of AskWhoHolds()'s last question. 0: its answers must not be used to start over.

@@ -1,6 +1,6 @@
-// Decides whether a member may be recovered, and whether the others follow it. The member first
-// asks which incarnations are running, and then each of them must agree. So two members are never
-// recovered at once, and the recovered member has the newest log of all running members.
+// Decides whether a member may be recovered. The member first asks which incarnations are running,
+// and then each of them must agree. So two members are never recovered at once, and the recovered
+// member has the newest log of all running members.
 #include <algorithm>
 #include <cstddef>
 #include <limits>
@@ -12,6 +12,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
+#include "base/text.h"
 #include "member/membership/recovery.h"
 
 namespace tenure::member {
@@ -22,9 +23,12 @@ namespace {
 // kRecoveryTimeoutHeartbeats: after how many a recovery fails if a member stays silent.
 constexpr int kAnswerTimeoutHeartbeats = 10;
 constexpr int kRecoveryTimeoutHeartbeats = 50;
-constexpr std::size_t kAncestorsMax = 16;
-// For how many heartbeat intervals the status shows a conflict with another cluster.
-constexpr std::int64_t kConflictShownHeartbeats = 40;
+// Members that this one does not know need this long after its start to connect and to call.
+constexpr int kCallersHeartbeats = 25;
+
+bool HoldsMore(const Hello& says, const Bootstrap::LogEnd& than) {
+  return std::tie(says.last_term, says.last_index) > std::tie(than.term, than.index);
+}
 
 }  // namespace
 
@@ -36,6 +40,7 @@ Bootstrap::LogEnd Recovery::LogEnd() const {
 void Recovery::UpdateBootstrap() {
   host_.bootstrap().SetHoldsCommands(host_.HoldsCommands());
   host_.bootstrap().SetLogEnd(LogEnd());
+  host_.bootstrap().SetAbstains(has_core() && core().abstains());
   host_.bootstrap().SetRecovers(asking_.has_value());
   host_.bootstrap().SetRestoredAndWaiting(host_.RestoredAndWaiting());
 }
@@ -46,8 +51,6 @@ bool Recovery::CameFrom(const ClusterId& cluster) const {
          std::any_of(ancestors.begin(), ancestors.end(),
                      [&](const raft::Ancestor& each) { return each.cluster == cluster; });
 }
-
-// ---- The member that is being recovered
 
 // Each question has a new number, so that earlier answers do not count.
 void Recovery::AskWhoRuns() {
@@ -80,9 +83,9 @@ std::vector<std::string> Recovery::NotHeardYet() const {
   }
   const std::vector<std::string>& lost = asking_->changes.front().change.lost;
   const bool waited = Now().Reached(asking_->since + kAnswerTimeoutHeartbeats * heartbeat());
-  for (const std::string& name : members_.NamesInLog()) {
+  for (const std::string& name : OtherNames()) {
     const bool named = std::find(lost.begin(), lost.end(), name) != lost.end();
-    if (name == self().name || (named && waited)) continue;
+    if ((named || !members_.HasName(name)) && waited) continue;
     if (!host_.bootstrap().AnswerOf(name, Now(), asking_->question).has_value())
       silent.push_back(name);
   }
@@ -106,12 +109,36 @@ std::string Recovery::WhyNotAgreed(const Bootstrap::Answer& answer) const {
     return absl::StrCat(name, " is being recovered at this moment: ", self().name,
                         " joins it by itself");
   }
-  const Bootstrap::LogEnd end = LogEnd();
-  if (ours && std::tie(says.last_term, says.last_index) > std::tie(end.term, end.index)) {
-    return absl::StrCat(name, " holds more than ", self().name,
-                        ": recover that member (tenure member recover ", name, ")");
+  if (ours && HoldsMore(says, LogEnd())) {
+    return absl::StrCat(name, " holds more than ", self().name, ": recover that member (",
+                        RecoverCommand(answer), ")");
   }
   return "";
+}
+
+// Members that this log lacks need not agree. Their logs differ from this one, so at most one of
+// two recoveries passes this check.
+std::string Recovery::WhyLogIsStale() const {
+  for (const std::string& name : OtherNames()) {
+    const auto answer = host_.bootstrap().AnswerOf(name, Now(), asking_->question);
+    if (members_.HasName(name) || !answer.has_value() || answer->cluster != host_.cluster() ||
+        !HoldsMore(answer->says, LogEnd())) {
+      continue;
+    }
+    return answer->says.led ? WhySilent({name}) : WhyNotAgreed(*answer);
+  }
+  const std::vector<std::string>& lost = asking_->changes.front().change.lost;
+  for (const std::string& name : host_.IgnoredCallers()) {
+    if (std::ranges::find(lost, name) != lost.end()) continue;
+    return absl::StrCat(JsonString(name), " speaks as a member that ", self().name,
+                        " does not know, and may hold more: ask it for its status. If it is no "
+                        "member, name it in --lost");
+  }
+  return "";
+}
+
+Instant Recovery::CallersHeardAt() const {
+  return resumed_at_.has_value() ? *resumed_at_ + kCallersHeartbeats * heartbeat() : Now();
 }
 
 void Recovery::EndRecovery(const std::string& why) {
@@ -144,6 +171,7 @@ void Recovery::Advance() {
     return EndRecovery(why);
   if (!Now().Reached(asking.since)) return;
   if (asking.question == 0) AskWhoRuns();
+  if (std::string why = WhyLogIsStale(); !why.empty()) return EndRecovery(why);
   if (!asking.all.has_value() && NotHeardYet().empty()) AskToAgree();
   const std::vector<std::string> silent = NotHeardYet();
   if (asking.all.has_value()) {
@@ -181,19 +209,17 @@ void Recovery::Advance() {
           : host_.bootstrap().AskWhoHolds(Now(), asking.question, members_.NamesInLog()));
 }
 
-// ---- The other members
-
 // The ancestors of the cluster that a recovery would begin. Each has the log position up to which
 // the new cluster inherits it. A member with a longer log does not join. The position is this
 // member's log end, also for a cluster that it follows but has no entry of yet. It is unlimited if
 // all members answered and can commit nothing without this member, because further entries of an
-// old leader then stay uncommitted.
+// old leader then stay uncommitted. But a lost disk may return with committed entries.
 std::vector<raft::Ancestor> Recovery::NextAncestors() const {
   std::vector<raft::Ancestor> ancestors = core().configuration().line;
   Bootstrap::LogEnd end = LogEnd();
   const std::set<std::string> names = members_.NamesInLog();
   const std::size_t others = names.size() - names.count(self().name);
-  if (asking_->all->size() == others && MayStillDecide({}).empty()) {
+  if (asking_->all->size() == others && MayStillDecide({}).empty() && !LostVoterHadDisk()) {
     end.term = std::numeric_limits<Term>::max();
     end.index = std::numeric_limits<Index>::max();
   }
@@ -206,157 +232,56 @@ std::vector<raft::Ancestor> Recovery::NextAncestors() const {
   return ancestors;
 }
 
-// Finds in `ancestors` the cluster that wrote this member's last entry. That may not be its current
-// cluster: the member may have followed a recovery and crashed before it had the first entry.
-raft::Ancestor Recovery::InheritedAncestor(const std::vector<raft::Ancestor>& ancestors) const {
-  const auto find = [&ancestors](const ClusterId& cluster) {
-    return std::find_if(ancestors.begin(), ancestors.end(),
-                        [&](const raft::Ancestor& each) { return each.cluster == cluster; });
-  };
-  const std::vector<raft::Ancestor>& own = core().configuration().line;
-  auto at = own.empty() ? ancestors.end() : find(own.back().cluster);
-  at = at == ancestors.end() ? find(host_.cluster()) : std::next(at);
-  return at == ancestors.end() ? raft::Ancestor() : *at;
+Bootstrap::Answer Recovery::Newest() const {
+  Bootstrap::LogEnd most = LogEnd();
+  Bootstrap::Answer best{self(), host_.cluster(), {}};
+  for (const std::string& name : OtherNames()) {
+    const auto answer = host_.bootstrap().AnswerOf(name, Now());
+    if (!answer.has_value() || !answer->says.has_log || answer->cluster != host_.cluster())
+      continue;
+    const Hello& says = answer->says;
+    // With an equal log, a name that this log lacks was removed.
+    const bool tie = says.last_term == most.term && says.last_index == most.index &&
+                     members_.HasName(name) && name < best.who.name;
+    if (!tie && !HoldsMore(says, most)) continue;
+    most = {says.last_term, says.last_index};
+    best = *answer;
+  }
+  return best;
 }
 
-// A log that is at least as up-to-date as this member's has all its committed entries (Ongaro's
-// dissertation, section 3.6.1). So the member can follow a cluster recovered from such a log.
-void Recovery::OnSuccessor(const Bootstrap::Output::OtherCluster& successor) {
-  if (!has_core() || host_.failed()) return;
-  if (!leader().empty()) {
-    return ReportConflict(absl::StrCat(
-        "cluster ", successor.cluster.ToString(), ", of ", successor.from.name,
-        ", was recovered from cluster ", host_.cluster().ToString(),
-        ", which still has a leader: both may grant the same locks. "
-        "Stop the members of one of them, and start them without their data: then they join the "
-        "other"));
-  }
-  const Bootstrap::LogEnd end = LogEnd();
-  const raft::Ancestor from = InheritedAncestor(successor.configuration->line);
-  if (std::tie(end.term, end.index) > std::tie(from.term, from.index)) {
-    std::string why = absl::StrCat(
-        "cluster ", successor.cluster.ToString(), " was recovered from cluster ",
-        host_.cluster().ToString(), " without what ", self().name, " still holds: ", self().name,
-        " does not join. Start it without its data, or, to keep that, stop the members of the "
-        "other cluster first");
-    if (why_not_following_ != why)
-      Log(LogLevel::kError, why,
-          {{"event", "recovery_refused"}, {"cluster", successor.cluster.ToString()}});
-    why_not_following_ = std::move(why);
-    return;
-  }
-  Log(LogLevel::kWarning,
-      absl::StrCat("cluster ", successor.cluster.ToString(), " was recovered from cluster ",
-                   host_.cluster().ToString(), ": follows it"),
-      {{"event", "recovered"}, {"cluster", successor.cluster.ToString()}});
-  if (asking_.has_value())
-    EndRecovery(absl::StrCat("another member was recovered: ", self().name, " joins it by itself"));
-  if (!core().awaits_cluster()) left_.clear();
-  left_.push_back(host_.cluster());
-  if (left_.size() > kAncestorsMax) left_.erase(left_.begin());
-  host_.ChangeCluster(successor.cluster, /*begins=*/false);
-  why_not_following_.clear();
-  members_.Follow(successor.configuration);
-  host_.bootstrap().Follow(host_.cluster());
-  host_.bootstrap().SetConfiguration(successor.configuration);
-  host_.Step(raft::Follow{host_.cluster(), successor.configuration->line});
-  members_.UpdatePeers();
-  host_.ExecuteBootstrap(host_.bootstrap().Timer(Now()));
-}
-
-void Recovery::YieldTo(const std::string& name) {
-  if (!asking_.has_value()) return;
-  EndRecovery(absl::StrCat(name, " is being recovered at this moment: ", self().name,
-                           " joins it by itself"));
-}
-
-std::string Recovery::Conflict(Instant now) const {
-  const std::int64_t shown_ns = kConflictShownHeartbeats * absl::ToInt64Nanoseconds(heartbeat());
-  return now.HolderElapsedNs(conflict_at_) < shown_ns ? conflict_ : "";
-}
-
-void Recovery::ReportConflict(std::string what) {
-  if (conflict_ != what) Log(LogLevel::kError, what, {{"event", "clusters_conflict"}});
-  conflict_ = std::move(what);
-  conflict_at_ = Now();
-}
-
-// Either two clusters share an ancestor, because an operator wrongly declared members lost, or this
-// member was started on another cluster's data. In the second case this member trusts the members
-// of its static list, and may have to stop. It keeps running if it has a leader of its own.
-void Recovery::OnForeignCluster(const Bootstrap::Output::OtherCluster& another) {
-  if (!has_core() || host_.failed()) return;
-  // A member without a log has nothing to lose. It may have followed a cluster that has no leader.
-  if (core().last_index() == 0 && leader().empty()) return OnSuccessor(another);
-  const std::vector<raft::Ancestor>& ancestors = another.configuration->line;
-  const std::string theirs =
-      absl::StrCat("cluster ", another.cluster.ToString(), ", which ", another.from.name, " leads");
-  if (CameFrom(another.cluster) ||
-      std::any_of(ancestors.begin(), ancestors.end(),
-                  [this](const raft::Ancestor& each) { return CameFrom(each.cluster); })) {
-    return ReportConflict(absl::StrCat(
-        theirs, ", runs at the same time as cluster ", host_.cluster().ToString(),
-        ", and both have the same origin: both may grant the same locks. Stop the members of one "
-        "of them, and start them without their data: then they join the other"));
-  }
-  // The operator has just chosen the restored data, so this member keeps it and waits.
-  if (host_.RestoredAndWaiting()) {
-    return ReportConflict(absl::StrCat(
-        "it was restored from a backup, but the members of its list belong to ", theirs,
-        ". To use the backup, stop them, and start them with empty directories"));
-  }
-  if (another.restored_and_waiting) {
-    const std::string& name = another.from.name;
-    return ReportConflict(absl::StrCat(
-        name,
-        " waits in a cluster that was restored from a backup, and serves nobody. To keep the ",
-        "present data, stop ", name,
-        ", and start it with an empty directory. To use the backup, "
-        "do that with all other members instead"));
-  }
-  std::string what =
-      absl::StrCat("it holds the data of another cluster, ", host_.cluster().ToString(),
-                   ": the members of its list belong to ", theirs,
-                   ". Check the data directory of every member. If this member's is wrong, give it "
-                   "its own data, or start it without any");
-  if (!leader().empty() || !host_.durable() || !another.includes_this_member)
-    return ReportConflict(std::move(what));
-  host_.FailAndStop(absl::AlreadyExistsError(what));
+std::string Recovery::RecoverCommand(const Bootstrap::Answer& chosen) const {
+  const std::string& name = chosen.who.name;
+  // The command looks the address up in a status, and this member's lacks the others.
+  const bool in_status = name == self().name || members_.HasName(name);
+  std::vector<std::string> lost;
+  if (asking_.has_value()) lost = asking_->changes.front().change.lost;
+  std::erase(lost, name);
+  return absl::StrCat("tenure member recover ", name,
+                      in_status ? "" : " --endpoints=" + members_.book().Of(name).address,
+                      lost.empty() ? "" : " --lost=", absl::StrJoin(lost, ","));
 }
 
 std::string Recovery::RecoveryAdvice() const {
-  Bootstrap::LogEnd most = LogEnd();
-  std::string best = self().name;
   std::vector<std::string> silent;
   for (const std::string& name : members_.NamesInLog()) {
     if (name == self().name) continue;
     const auto answer = host_.bootstrap().AnswerOf(name, Now());
     if (!answer.has_value()) {
       silent.push_back(name);
-      continue;
-    }
-    const Hello& says = answer->says;
-    if (!says.in || !says.has_log) continue;
-    if (answer->cluster != host_.cluster()) {
-      if (CameFrom(answer->cluster)) continue;
+    } else if (answer->says.has_log && answer->cluster != host_.cluster() &&
+               !CameFrom(answer->cluster)) {
       return absl::StrCat(name, " belongs to cluster ", answer->cluster.ToString(),
                           ": if that cluster was recovered from this one, ", self().name,
                           " joins it by itself");
     }
-    const auto theirs = std::tie(says.last_term, says.last_index);
-    const auto greatest = std::tie(most.term, most.index);
-    if (theirs < greatest || (theirs == greatest && best < name)) continue;
-    most = {says.last_term, says.last_index, says.led};
-    best = name;
   }
-  // The member with the newest log still reports a leader. It would refuse the recovery until it
-  // notices that the leader is gone.
-  if (best != self().name && most.led) {
-    return absl::StrCat(best, " holds most, and may still hear a leader: wait a moment");
-  }
+  const Bootstrap::Answer best = Newest();
+  // That member would refuse the recovery until it notices that the leader is gone.
+  if (best.says.led)
+    return absl::StrCat(best.who.name, " holds most, and may still hear a leader: wait a moment");
   return absl::StrCat(
-      "an operator must choose whose state goes on (tenure member recover ", best,
-      "), or stop all members and start a new cluster",
+      "an operator must choose whose state goes on (", RecoverCommand(best), ")",
       silent.empty()
           ? std::string()
           : absl::StrCat("; ", absl::StrJoin(silent, " and "), silent.size() == 1 ? " does" : " do",

@@ -11,6 +11,17 @@
 
 namespace tenure::member {
 
+bool Recovery::LostVoterHadDisk() const {
+  const auto had_disk = [this](const raft::Server& voter) {
+    // Before machine version 5, this member's own medium is the best guess.
+    return core().lost(voter.id) && (voter.medium == raft::Server::Medium::kUnknown
+                                         ? host_.durable()
+                                         : voter.medium == raft::Server::Medium::kDisk);
+  };
+  return std::ranges::any_of(core().configuration().voters, had_disk) ||
+         std::ranges::any_of(core().configuration().voters_outgoing, had_disk);
+}
+
 std::string Recovery::MajorityLost() const {
   const raft::Configuration& now = core().configuration();
   for (const auto* half : {&now.voters, &now.voters_outgoing}) {
@@ -20,8 +31,9 @@ std::string Recovery::MajorityLost() const {
     if (all == 0 || core().RestCanDecide(*half)) continue;
     return absl::StrCat(
         "only ", left, " of ", all, " voters kept what they held, as far as ", self().name,
-        2 * left == all
-            ? " knows. If their disks still exist, restart all members with them. Otherwise "
+        LostVoterHadDisk()
+            ? " knows. If the data of the others still exists, restart them with it. Otherwise "
+              "what was acknowledged may be gone: "
             : " knows, so what was acknowledged may be gone: ",
         RecoveryAdvice());
   }
@@ -31,8 +43,9 @@ std::string Recovery::MajorityLost() const {
 // This member may start over if it holds no client's command and knows no leader. Also, its cluster
 // must be unable to elect a leader, or must never have sent it a configuration.
 bool Recovery::MayStartOver() const {
-  return leader().empty() && (core().configuration().voters.empty() || !MajorityLost().empty()) &&
-         !host_.HoldsCommands();
+  if (!leader().empty() || host_.HoldsCommands()) return false;
+  return core().configuration().voters.empty() ||
+         (!host_.options().existing_cluster && !MajorityLost().empty());
 }
 
 // Each question has a new number, so that old answers do not count.

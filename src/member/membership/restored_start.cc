@@ -59,7 +59,7 @@ std::string WhyRestoredWaits(Host& host) {
     return absl::StrCat("the restored cluster waits, because ", other->who.name,
                         " belongs to cluster ", other->cluster.ToString(),
                         ", which has a leader: to use the backup, stop all of that cluster's "
-                        "members, and only then start them without data");
+                        "members, and only then start them with their data moved aside");
   }
   if (const auto stranger = host.StrangerInList()) {
     return absl::StrCat("the restored cluster waits, because another process answers for ",
@@ -76,10 +76,10 @@ std::string WhyRestoredWaits(Host& host) {
   for (const raft::Server& learner : configuration.learners) {
     if (learner.id.incarnation == kNotJoined) absent.push_back(learner.id.name);
   }
-  return absl::StrCat(
-      "the restored cluster serves when a majority of its members has the data",
-      absent.empty() ? ""
-                     : absl::StrCat(": start ", absl::StrJoin(absent, " and "), " without data"));
+  return absl::StrCat("the restored cluster serves when a majority of its members has the data",
+                      absent.empty() ? ""
+                                     : absl::StrCat(": start ", absl::StrJoin(absent, " and "),
+                                                    " with any old data moved aside"));
 }
 
 // Questions are counted, not seconds, because this process may have been paused.
@@ -126,11 +126,7 @@ void RestoredStart::ProposeIfReady(std::int64_t stamp_ns) {
     return;
   }
   if (core().term() != first_term_) {
-    // A member that has just joined may not vote yet.
-    const auto may_vote =
-        std::count_if(configuration.voters.begin(), configuration.voters.end(),
-                      [this](const raft::Server& voter) { return members_.MayTakeOver(voter.id); });
-    if (2 * static_cast<std::size_t>(may_vote) <= configuration.voters.size()) return;
+    if (!members_.MajorityMayVote()) return;
     first_term_ = FirstTerm(std::max(genesis->first_revision, state().revision()));
     if (core().term() < first_term_) {
       host_.Step(raft::RaiseTerm{first_term_});

@@ -86,7 +86,12 @@ bool Roster::Admit(Envelope& envelope) {
     return true;
   }
   if (IsHarmless(envelope)) return true;
+  // Like the summons below, this only keeps a free member from forming a second cluster.
+  const auto* const notice = std::get_if<NotAMember>(std::get_if<Handshake>(&envelope.body));
+  if (notice != nullptr && notice->removed) return !has_core();
   NoteStranger(from.name);
+  if (const auto noted = strangers_.find(from.name); noted != strangers_.end())
+    noted->second.same_cluster = envelope.cluster == host_.cluster();
   if (summons == nullptr || has_core()) return false;
   // An untrusted sender summons this free member, and may really be a member. Then this member must
   // not form a second cluster (rule 7 of bootstrap.h). So the summons is admitted, but with only
@@ -189,6 +194,15 @@ void Roster::Report(const std::string& who) {
   const std::string why = absl::StrCat(who, " speaks as a member, but is not known as one");
   Log(LogLevel::kWarning, absl::StrCat("ignores a sender: ", why), {{"event", "sender_ignored"}});
   gate_.OnRefused("", absl::PermissionDeniedError(why));
+}
+
+std::vector<std::string> Roster::IgnoredCallers() const {
+  std::vector<std::string> names;
+  for (const auto& [name, stranger] : strangers_) {
+    if (stranger.same_cluster && !Now().Reached(stranger.heard + kVouchHeartbeats * heartbeat()))
+      names.push_back(name.substr(0, kNameBytesShown));
+  }
+  return names;
 }
 
 std::string Roster::Advice(Instant now) const {

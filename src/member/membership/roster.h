@@ -42,12 +42,15 @@ class Roster final : private Part {
   // A message for the status that names the ignored senders. Empty if this member knows a leader,
   // or no stranger was reported lately.
   std::string Advice(Instant now) const;
+  // The strangers that have lately spoken as members of this member's cluster.
+  std::vector<std::string> IgnoredCallers() const;
 
  private:
   struct Stranger {
     Instant heard;
     Instant report_at;
     bool reported = false;
+    bool same_cluster = false;
   };
 
   bool Trusts(const std::string& name) const;

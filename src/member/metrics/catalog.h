@@ -113,6 +113,9 @@ inline constexpr MetricInfo kDiskKeyRoom = {
     "The most idempotency keys that fit on the member's disk."};
 inline constexpr MetricInfo kDiskLow = {kGauge, "tenure_disk_low",
                                         "1 if the member's disk is nearly full."};
+inline constexpr MetricInfo kFilesMissing = {
+    kGauge, "tenure_files_missing",
+    "1 if the member's data files were deleted or moved while it ran."};
 inline constexpr MetricInfo kNoRoom = {
     kGauge, "tenure_no_room_for_keys",
     "1 if the cluster refuses new idempotency keys, because its disks have no room."};
@@ -150,7 +153,7 @@ inline constexpr const MetricInfo* kQuickGauges[] = {
     &kRequestsPending, &kRequestsPendingMax, &kSessions,       &kObjects,
     &kWaiters,         &kLimitUsed,          &kLimitMax,       &kDurable,
     &kDiskBytes,       &kDiskFree,           &kDiskKeyRoom,    &kDiskLow,
-    &kNoRoom,          &kStateMismatches};
+    &kNoRoom,          &kStateMismatches,    &kFilesMissing};
 inline constexpr const MetricInfo* kSlowGauges[] = {&kQuotaUsed, &kQuotaMax, &kCertificateExpiry};
 
 }  // namespace tenure::member::metric

@@ -150,6 +150,7 @@ void MemberMetrics::SetGaugesOfMember(const ClusterStatus& status, const Load& l
     gauges_.Set(metric::kDiskFree, load.storage.disk_free_bytes);
     gauges_.Set(metric::kDiskKeyRoom, load.storage.key_room_bytes);
     gauges_.Set(metric::kDiskLow, load.disk_low);
+    gauges_.Set(metric::kFilesMissing, load.storage.files_missing);
   }
   const std::int64_t age_ns = writes_.empty() ? 0 : loop_.Now().LeaderElapsedNs(writes_.front());
   gauges_.Set(metric::kSyncsPending, writes_.size());

@@ -216,6 +216,7 @@ void Responder::Flush() {
     ServerMessage message = std::exchange(requester->out, {});
     requester->out_bytes = 0;
     requester->last_replies = message.replies.size();
+    if (watcher_) watcher_(*requester, message);
     switch (requester->kind) {
       case Requester::Kind::kConnection:
         transport_.SendToClient(requester->id, std::move(message));

@@ -78,6 +78,9 @@ class Responder {
   void Recycle(std::string& command) { buffers_.Keep(command); }
   // Sends the queued answers, events and forwarded requests.
   void Flush();
+  // `watcher` sees each message that Flush() sends.
+  using Watcher = absl::AnyInvocable<void(const Requester& to, const ServerMessage& message)>;
+  void Watch(Watcher watcher) { watcher_ = std::move(watcher); }
 
   // ---- Forwarding (responder_forward.cc)
 
@@ -117,6 +120,7 @@ class Responder {
   const std::size_t pending_max_;
   Requesters requesters_;
   Listeners listeners_;
+  Watcher watcher_;
   BufferPool buffers_;
   std::array<std::uint64_t, kRefusalKinds> refusal_counts_ = {};
   Instant lost_check_at_;  // when FailTimedOut() next looks for timed-out requests

@@ -19,6 +19,12 @@ constexpr std::uint64_t kGiB = 1 << 30;
 constexpr int kHeartbeatsPerMeasure = 10;
 // A disk is logged again only after it has been better for this long.
 constexpr absl::Duration kDiskQuietTime = absl::Minutes(1);
+constexpr absl::Duration kHangsAfter = absl::Seconds(2);
+constexpr char kFilesMissing[] =
+    "data files were deleted or moved, so they would be missing at its next start: before you stop "
+    "it, run `tenure backup FILE` (docs/operate/runbook.md, Files are missing)";
+constexpr char kDiskHangs[] =
+    "disk has finished no write for 2 s or more, although the member runs: check that disk";
 
 // The most that a storage takes for a state of that size: the last snapshot, the next one, and the
 // log. The log also grows during a snapshot, and is kept for members that lag. Its entries may fill
@@ -89,9 +95,11 @@ void Disks::AdvanceNow() {
   advance_at_ = Now() + heartbeat();
   if (Now().Reached(measure_at_)) Measure();
   if (!has_core()) return;
+  WatchWrites();
   if (host_.Loading().empty()) LogNew();
   if (leading()) return MaybePropose();
-  if (own_.disk_bytes != 0 && !leader().empty() && std::exchange(told_, leader()) != leader())
+  if ((own_.disk_bytes != 0 || own_.hangs) && !leader().empty() &&
+      std::exchange(told_, leader()) != leader())
     host_.ExecuteBootstrap(host_.bootstrap().Tell(Now(), leader()));
 }
 
@@ -102,8 +110,21 @@ void Disks::Measure() {
     own_.disk_bytes = disk->total_bytes;
     own_.disk_free_bytes = disk->free_bytes;
     own_.key_room_bytes = KeyRoomIn(*disk, state().bytes_besides_keys(), host_.options());
-    told_ = {};
+    if (disk->files_missing && !own_.files_missing)
+      Log(LogLevel::kError, absl::StrCat("its ", kFilesMissing), {{"event", "files_missing"}});
+    own_.files_missing = disk->files_missing;
+    space_ = *disk;
   }
+  told_ = {};
+  host_.bootstrap().SetStorage(own_);
+}
+
+// The leader cannot see this, because a follower answers heartbeats without its disk.
+void Disks::WatchWrites() {
+  const bool hangs = core().DiskWaitNs(Now()) >= absl::ToInt64Nanoseconds(kHangsAfter);
+  if (std::exchange(own_.hangs, hangs) == hangs) return;
+  if (hangs) Log(LogLevel::kWarning, absl::StrCat("its ", kDiskHangs), {{"event", "disk_hangs"}});
+  told_ = {};
   host_.bootstrap().SetStorage(own_);
 }
 
@@ -112,7 +133,17 @@ StorageStatus Disks::Of(const MemberId& id) const {
 }
 
 bool Disks::SnapshotFits() const {
-  return core().snapshot().bytes + core().log_bytes() + SnapshotBytesOf(state()) < usable_bytes_;
+  if (usable_bytes_ == kNoLimit) return true;
+  // Entries fill between half and all of their pages. The measured use also has a snapshot in
+  // progress, and stale data.
+  const std::uint64_t packed = core().snapshot().bytes + core().log_bytes();
+  const std::uint64_t taken =
+      core().making_snapshot() != 0
+          ? packed
+          : std::clamp(space_.used_bytes, packed, packed + core().log_bytes());
+  // The journal grows with the snapshot's transactions.
+  const std::uint64_t overhead = space_.overhead_bytes + std::min(4 * kMiB, usable_bytes_ / 32);
+  return taken + SnapshotBytesOf(state()) + overhead < usable_bytes_;
 }
 
 std::vector<std::string> Disks::Warnings(absl::Span<const MemberStatus> members) const {
@@ -123,6 +154,9 @@ std::vector<std::string> Disks::Warnings(absl::Span<const MemberStatus> members)
   for (const MemberStatus& member : members) {
     if (IsLow(member.storage, state()))
       warnings.push_back(absl::StrCat(member.id.name, "'s ", DiskWarning(member.storage, state())));
+    if (member.storage.hangs) warnings.push_back(absl::StrCat(member.id.name, "'s ", kDiskHangs));
+    if (member.storage.files_missing)
+      warnings.push_back(absl::StrCat(member.id.name, "'s ", kFilesMissing));
   }
   return warnings;
 }

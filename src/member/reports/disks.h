@@ -38,6 +38,9 @@ class Disks final : private Part {
     if (Now().Reached(advance_at_)) AdvanceNow();
   }
 
+  // Asks the storage for its space now. Advance() does so once a second.
+  void Measure();
+
   // What is known of that member's storage.
   StorageStatus Of(const MemberId& id) const;
   // What the storage has taken, and what is free. kNoLimit: unknown.
@@ -49,7 +52,7 @@ class Disks final : private Part {
 
  private:
   void AdvanceNow();
-  void Measure();
+  void WatchWrites();
   void LogNew();
   void MaybePropose();
   // The room of a majority of the voters; kNoLimit if it has no bound. Absent: not known yet.
@@ -59,6 +62,7 @@ class Disks final : private Part {
   Instant advance_at_;
   Instant measure_at_;
   std::uint64_t usable_bytes_ = kNoLimit;
+  DiskSpace space_;
   StorageStatus own_;
   MemberId told_;  // the leader that has got `own_`
   Index proposed_ = 0;

@@ -17,6 +17,7 @@
 #include "member/bootstrap/cluster_list.h"
 #include "member/bootstrap/servers.h"
 #include "member/membership/restored_start.h"
+#include "member/membership/term_floor.h"
 
 namespace tenure::member {
 namespace {
@@ -72,12 +73,14 @@ ClusterStatus Reporter::Status(absl::Span<const MemberStatus> of_leader) const {
   status.machine_version = state().version();
   status.limits = state().ListLimits();
   status.data_since_unix_ms = DataSinceUnixMs();
+  status.recovered_unix_ms = state().recovered_unix_ms();
+  status.restored_unix_ms = state().restored_unix_ms();
 
   const raft::Configuration& configuration = core().configuration();
   std::size_t ready = 0;
   for (const raft::Server& server : configuration.voters) {
     status.members.push_back(StatusOf(server));
-    if (members_.MayTakeOver(server.id)) ++ready;
+    if (members_.MayTakeOver(server.id) && !status.members.back().storage.hangs) ++ready;
   }
   for (const raft::Server& server : configuration.learners) {
     status.members.push_back(StatusOf(server));
@@ -219,6 +222,7 @@ void Reporter::OnFirstStart() { trouble_due_ = Now() + kTroubleLogDelay; }
 
 std::string Reporter::WhyNoLeader() const {
   if (!has_core()) return peer_liveness_.WhyNoCluster();
+  if (std::string why = recovery_.WhyAbstains(); !why.empty()) return why;
   if (!members_.IsOutside()) return peer_liveness_.WhyNoMajority();
   return absl::StrCat(self().name, " was removed from the cluster, and waits until `",
                       AddCommand(self().name, host_.address()), "` lets it return");
@@ -338,12 +342,13 @@ std::string Reporter::AdviceOn(const MemberStatus& member) const {
   if (host_.RestoredAndWaiting() && member.id.incarnation == kNotJoined) {
     return other.empty() || living.has_value()
                ? ""
-               : absl::StrCat(name, " still has other data: start it with an empty directory");
+               : absl::StrCat(name,
+                              " still has other data: to use the backup, start it with that data "
+                              "moved aside");
   }
   if (leading() && living.has_value() && living->who.name == name) {
     return absl::StrCat(name, " belongs to cluster ", living->cluster.ToString(),
-                        ", which has a leader too, so both may grant the same locks: stop the "
-                        "members of one of them, and start them without their data");
+                        ", which has a leader too, so ", kTwoClusters);
   }
   if (!other.empty()) {
     return absl::StrCat(name, " has the data of another cluster, ", other.ToString(),
@@ -359,6 +364,13 @@ std::string Reporter::AdviceOn(const MemberStatus& member) const {
   // Even a follower reports another member that it has long been unable to reach. That outage is
   // harmless now, but may prevent an election when the leader fails.
   if (!leading()) return leader().empty() ? "" : LongOutOfReach(name);
+  if (member.storage.hangs) return "";  // Disks::Warnings() has the advice
+  if (!member.reachable && host_.bootstrap().Abstains(name, loop_.Now())) {
+    return absl::StrCat(
+        name,
+        " runs with data that the recovery lacks, and does not join: `tenure status --endpoints=",
+        member.address, "` shows your choices");
+  }
   if (!member.reachable) {
     const absl::Status trouble = transport_.Trouble(name);
     if (absl::IsPermissionDenied(trouble))
@@ -407,19 +419,17 @@ std::string Reporter::Advice(const ClusterStatus& status) const {
       if (std::string why = OutOfReach(name); !why.empty()) advice.push_back(std::move(why));
     }
   }
-  if (leader().empty() && !recovery_.why_not_following().empty())
-    advice.push_back(recovery_.why_not_following());
   // A conflict with another cluster is the cause of the single members' problems. So it is reported
   // instead of the advice on each member.
   if (std::string conflict = recovery_.Conflict(loop_.Now()); !conflict.empty()) {
     advice.push_back(std::move(conflict));
-  } else {
+  } else if (!core().abstains()) {
     for (const MemberStatus& member : status.members) {
       if (std::string why = AdviceOn(member); !why.empty()) advice.push_back(std::move(why));
     }
   }
   if (std::string lost = recovery_.MajorityLost();
-      !lost.empty() && leader().empty() && recovery_.why_not_following().empty())
+      !lost.empty() && leader().empty() && !core().abstains())
     advice.push_back(std::move(lost));
   if (leading() &&
       (core().configuration().joint() || core().configuration_index() > core().commit_index())) {
@@ -427,6 +437,11 @@ std::string Reporter::Advice(const ClusterStatus& status) const {
   }
   if (std::string why = WhyGrantsWait(); !why.empty()) advice.push_back(std::move(why));
   if (std::string why = versions_.HeldBack(); !why.empty()) advice.push_back(std::move(why));
+  if (leading() && state().version() < machine::kTermRevisionVersion &&
+      state().revision() / machine::kRevisionsPerTerm < TermOfFloors(host_)) {
+    advice.push_back(
+        "the revision floor raises tokens only from machine version 5 on: upgrade all members");
+  }
   if (const auto others = versions_.WithOtherPermissions(); leading() && !others.empty()) {
     advice.push_back(absl::StrCat("the permissions of ", absl::StrJoin(others, " and "),
                                   " are not those of ", self().name,

@@ -83,16 +83,19 @@ bool Snapshots::ReadAhead(std::size_t bytes) {
 void Snapshots::OnPieceWritten(const raft::Core& core, raft::WriteId write) {
   written_by_ = write;
   if (core.making_snapshot() != through_) {
-    encoder_.reset();
-    shared_.DropUnfinished();
+    Abandon();
   } else if (shares_ && encoder_ == nullptr) {
     shared_.Complete(through_);
   }
 }
 
-void Snapshots::OnNewMachine() {
+void Snapshots::Abandon() {
   encoder_.reset();
   shared_.DropUnfinished();
+}
+
+void Snapshots::OnNewMachine() {
+  Abandon();
   shared_.DropComplete();
 }
 

@@ -67,6 +67,8 @@ class Snapshots {
 
   // Call when the state machine is replaced. Drops all snapshots of the old one that are kept here.
   void OnNewMachine();
+  // Gives up the snapshot in progress, if there is one.
+  void Abandon();
 
  private:
   bool Due(const raft::Core& core, Index applied) const;

@@ -52,7 +52,7 @@ TEST_F(AuditLogTest, RefusalLinesOfUnnamedClientsAreLimitedPerHostAndReason) {
   refuse("10.0.0.2 1", "no certificate");
   refuse("10.0.0.1 1", "expired");
   EXPECT_EQ(lines_.size(), 102u);
-  log_.WriteCounts();
+  log_.Flush();
   EXPECT_THAT(lines_.back(), HasSubstr(R"("from":"10.0.0.1",)"));
   EXPECT_EQ(Accounted(), 152);
 }
@@ -64,6 +64,25 @@ TEST_F(AuditLogTest, RefusalsOfTooManyDistinctClientsAreCountedTogetherAsOthers)
   EXPECT_THAT(lines_.back(), HasSubstr(R"("who":"others")"));
   EXPECT_EQ(Accounted(), 4500);
   EXPECT_EQ(log_.due(), Instant::InfiniteFuture());
+}
+
+TEST_F(AuditLogTest, EachRequestGetsOneResult) {
+  const AuditLog::Source first{Requester::Kind::kConnection, 1}, second{Requester::Kind::kPort, 1};
+  for (const std::uint64_t id : {1, 2, 3, 4})
+    log_.WriteRequest(first, id, {"break", "a", "", "", ""});
+  log_.WriteRequest(second, 1, {"break", "b", "", "", ""});
+  lines_.clear();
+  log_.OnReplies(first,
+                 {{.id = 1, .answer = std::make_shared<Reply>()},
+                  {.id = 2, .answer = std::make_shared<Reply>(Reply{.code = ReplyCode::kInvalid})},
+                  {.id = 3, .refusal = Refusal::kUncertain},
+                  {.id = 9}});
+  log_.OnClosed(first);
+  log_.Flush();
+  EXPECT_THAT(lines_, ::testing::ElementsAre(
+                          HasSubstr(R"("result":"ok")"), HasSubstr(R"("result":"failed")"),
+                          HasSubstr(R"("result":"unknown")"), HasSubstr("the client left"),
+                          HasSubstr("the member stopped")));
 }
 
 }  // namespace

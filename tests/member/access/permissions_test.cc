@@ -215,6 +215,28 @@ TEST_F(GateWithoutClusterTest, RulesAreEnforcedWithoutAnAuditLog) {
   EXPECT_THAT(verdict.message, StartsWith("GetStatus needs the role observe"));
 }
 
+TEST(Permissions, OnlyAdministratorsGetASessionFromTheReserve) {
+  const auto rules =
+      Permissions::Parse("certificate a use *\ncertificate b break x\ncertificate c operate *");
+  ASSERT_OK(rules);
+  const OpenSession open{.from_reserve = true};
+  EXPECT_FALSE(rules->Check({.names = {"a"}}, open).ok());
+  EXPECT_OK(rules->Check({.names = {"b"}}, open));
+  EXPECT_OK(rules->Check({.names = {"c"}}, open));
+}
+
+TEST_F(GateWithoutClusterTest, HistoryOfAPermittedNameLogsNoDenialForItsGroup) {
+  gate_.OnClientOpened(2, {.names = {"orders"}});
+  for (const char* const prefix : {"groups/orders/1:", "groups/billing:"}) {
+    const Command read{.machine_version = 3,
+                       .operation = ReadHistory{{.name = prefix, .by_prefix = true}}};
+    EXPECT_EQ(gate_.Check(2, {.kind = RequestKind::kRead, .command = machine::EncodeCommand(read)})
+                  .refusal,
+              Refusal::kDenied);
+  }
+  EXPECT_THAT(audit_, ElementsAre(HasSubstr("groups/billing:")));
+}
+
 TEST_F(GateWithoutClusterTest, UnsubscribingFromSessionEventsNeedsNoRule) {
   EXPECT_EQ(gate_.Check(1, {.kind = RequestKind::kUnlisten, .session = 5}).refusal, Refusal::kNone);
 }
@@ -260,7 +282,8 @@ class GateTest : public ::testing::Test {
     cluster_.options().change = [this](MemberOptions& options) {
       options.permissions = FileOf(options.id);
       options.audit = [this, id = options.id](absl::string_view line) {
-        audit_.push_back(absl::StrCat(id, " ", line));
+        (absl::StrContains(line, R"("event":"result")") ? results_ : audit_)
+            .push_back(absl::StrCat(id, " ", line));
       };
     };
     for (const char* const id : {"n1", "n2", "n3"}) Write(id, "certificate orders use orders/\n");
@@ -282,6 +305,7 @@ class GateTest : public ::testing::Test {
   World world_{7};
   Cluster cluster_{world_};
   const testing::ScratchDirectory directory_;
+  std::vector<std::string> results_;  // these lines are not in audit_
   std::vector<std::string> audit_;
   int leader_ = -1;
 };
@@ -402,6 +426,8 @@ TEST_F(GateTest, AuditLogRecordsBreaksDenialsAndOperatorChanges) {
                   line(R"("what":"SetQuota of the client orders: sessions=0 locks=1 bytes=0 )")));
   EXPECT_THAT(audit_[0], HasSubstr(R"("what":"BreakLock of 'a\"b'","why":"stuck"})"));
   EXPECT_THAT(audit_[2], HasSubstr(R"("what":"ChangeMembers: remove n9")"));
+  EXPECT_THAT(results_, ElementsAre(HasSubstr("BreakLock"), HasSubstr(R"("who":"member n3")"),
+                                    HasSubstr(R"("result":"ok")")));
 }
 
 TEST_F(GateTest, InitNeedsTheRoleOperateAndIsAudited) {
@@ -483,7 +509,8 @@ TEST_F(GateTest, AuditLogWithoutRuleFileRecordsButCausesNoRefusal) {
   EXPECT_EQ(client->Await(client->Send({.command = "\x12\xff newer"})).refusal,
             Refusal::kNotLeader);
   client->Await(client->Change(MemberAction::kRemove, "n9"));
-  EXPECT_THAT(audit_, ElementsAre(HasSubstr(R"("event":"members","who":"a")")));
+  EXPECT_THAT(audit_, ElementsAre(HasSubstr(R"("event":"members","who":"a")"),
+                                  HasSubstr(R"("result":"failed")")));
 }
 
 TEST_F(GateTest, DeletedRuleFileIsLogged) {

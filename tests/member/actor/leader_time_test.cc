@@ -82,9 +82,10 @@ TEST_F(LeaderTimingTest, WithLeaseReadsTheLeaderAnswersWithoutARoundTrip) {
 TEST_F(LeaderTimingTest, SoleVoterStillLeadsAfterAPause) {
   voters_ = {1};
   Lead();
+  const Term term = Status().term;
   Hang(1000);
   node_->WatchLead();
-  EXPECT_EQ(node_->lead()->Leads(), 2u);
+  EXPECT_EQ(node_->lead()->Leads(), term);
 }
 
 TEST_F(LeaderTimingTest, HeartbeatsCarryClusterTimeOnlyWhileASessionCanExpire) {

@@ -98,6 +98,7 @@ class DisasterRecoveryTest : public SoloTest {
 
 TEST_F(DisasterRecoveryTest, SurvivorRepeatsItsHelloToSilentMembersOncePerHeartbeat) {
   Resume();
+  Pass(2500);  // it waits this long for callers
   AskForRecovery();
   wire_.sent.clear();
   Pass(950);

@@ -287,6 +287,7 @@ TEST_F(RecoveryAgreementTest, RecoveryIsRefusedIfAnotherMemberIsRecoveringFromAN
 }
 
 TEST_F(RecoveryAgreementTest, RecoveryRecordsTheOldLogsEndAsALimitUnlessAllMembersAnswered) {
+  durable_ = false;
   AskToRecover();
   ASSERT_EQ(Decision(), "recovered");
   EXPECT_EQ(
@@ -315,10 +316,10 @@ TEST_F(RecoveryAgreementTest, MemberWithANewerLogDoesNotJoinASuccessorClusterAnd
     recovery_->OnSuccessor(Successor(kForeign, 4));
     EXPECT_THAT(log_, ElementsAre(HasSubstr("n1 does not join")));
   }
-  EXPECT_THAT(recovery_->why_not_following(), HasSubstr("n1 does not join"));
+  EXPECT_THAT(recovery_->WhyAbstains(), HasSubstr("n1 does not join"));
   EXPECT_EQ(cluster_, kOurs);
   recovery_->OnSuccessor(Successor({4, 4}));
-  EXPECT_EQ(recovery_->why_not_following(), "");
+  EXPECT_EQ(recovery_->WhyAbstains(), "");
 }
 
 TEST_F(RecoveryAgreementTest,

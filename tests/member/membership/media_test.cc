@@ -55,16 +55,16 @@ TEST_F(MediaTest, OneOfTwoDisksWaitsForARecoveryEachTime) {
   }
 }
 
-TEST_F(MediaTest, RestartOfAllMembersTakesAReturnedDiskBack) {
+TEST_F(MediaTest, ReturnedDiskIsTakenBack) {
   Begin({});
   world_.RunFor(absl::Minutes(1));
   const ClusterId before = cluster_->Status(0).cluster;
   cluster_->machine(1).disk().Copy();
   ASSERT_FALSE(HealsAfterLosing(1));
-  EXPECT_THAT(cluster_->Status(0).message, ::testing::HasSubstr("restart all members"));
+  EXPECT_THAT(cluster_->Status(0).message, ::testing::HasSubstr("restart them with it"));
   cluster_->Kill(1);
   cluster_->machine(1).disk().GoBack();
-  for (const int i : {0, 1}) cluster_->Restart(i);
+  cluster_->Start(1);
   EXPECT_TRUE(BecomesVoter(1));
   EXPECT_EQ(cluster_->Status(0).cluster, before);
 }

@@ -97,9 +97,9 @@ TEST_F(DisasterRecoveryRules, RecoveryClearsTheMessageAboutNotJoiningASuccessorC
   const auto successor = BenchMembers("n2", "n1 n3");
   successor->line = {{n1.cluster(), 0, 0}};
   n1.recovery.OnSuccessor({{2, 2}, BenchId("n2"), successor});
-  ASSERT_THAT(n1.recovery.why_not_following(), HasSubstr("n1 does not join"));
+  ASSERT_THAT(n1.recovery.WhyAbstains(), HasSubstr("n1 does not join"));
   BeginAlone(n1);
-  EXPECT_EQ(n1.recovery.why_not_following(), "");
+  EXPECT_EQ(n1.recovery.WhyAbstains(), "");
 }
 
 TEST_F(DisasterRecoveryRules, ClusterLeftBeforeItSentAConfigurationIsLaterReportedAsForeign) {

@@ -150,11 +150,17 @@ class OneDiskAndTwoMemoryMembers : public ::testing::Test {
   ClusterId first_;
 };
 
-TEST_F(OneDiskAndTwoMemoryMembers, T17_EmptyClusterStartsOverWhenBothMemoryMembersRestart) {
-  cluster_.Restart(0);
-  cluster_.Restart(1);
-  AwaitStartOver(cluster_, 2);
-  EXPECT_NE(cluster_.Status(2).cluster, first_);
+TEST(StartAnew, T17_MemberWithADiskStartsOverIfItsClusterNeverHadALeader) {
+  World world(22);
+  Cluster cluster(world, {.durable = true, .in_memory = {0, 1}});
+  cluster.StartAll();
+  ASSERT_TRUE(
+      world.RunUntil([&] { return !cluster.Status(2).cluster.empty(); }, absl::Seconds(10)));
+  const ClusterId first = cluster.Status(2).cluster;
+  cluster.Restart(0);
+  cluster.Restart(1);
+  AwaitStartOver(cluster, 2);
+  EXPECT_NE(cluster.Status(2).cluster, first);
 }
 
 TEST_F(OneDiskAndTwoMemoryMembers, T17_DiskMemberInvitedByAVanishedClusterStartsOver) {

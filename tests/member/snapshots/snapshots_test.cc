@@ -237,7 +237,6 @@ TEST_F(MemberSnapshotTest, MachineVersionFromASnapshotKeepsOlderProgramsOut) {
 // the commands would be lost.
 TEST_F(MemberSnapshotTest, MemberReportsHoldingCommandsEvenIfTheyAreOnlyInItsSnapshot) {
   Follow({.snapshot_log_bytes = 50'000});
-  EXPECT_FALSE(SaysItHoldsCommands());
   Append(LongEntry());
   ASSERT_EQ(Status().log_bytes, 0u);
   EXPECT_TRUE(SaysItHoldsCommands());

@@ -1,0 +1,365 @@
+// Operators' mistakes: volumes that are missing and return, a recovery from a member that lags, and
+// removed members that start again.
+#include <initializer_list>
+#include <string>
+#include <vector>
+
+#include "absl/strings/str_cat.h"
+#include "gmock/gmock.h"
+#include "gtest/gtest.h"
+#include "tenure/coordinator.h"
+#include "tests/member/cluster.h"
+#include "tests/support/status.h"
+
+namespace tenure::member {
+namespace {
+
+using ::testing::HasSubstr;
+using ::testing::Not;
+
+class Mistakes : public ::testing::Test {
+ protected:
+  using Some = std::initializer_list<int>;
+
+  ~Mistakes() override { user_.Kill(); }
+
+  void Form() {
+    cluster_.StartAll();
+    ASSERT_TRUE(cluster_.AwaitConverged());
+    first_ = cluster_.Status(0).cluster;
+    Pass(1);
+  }
+  void Pass(int seconds) { world_.RunFor(absl::Seconds(seconds)); }
+  void Kill(Some members) {
+    for (const int i : members) cluster_.Kill(i);
+  }
+  void Restart(Some members) {
+    for (const int i : members) cluster_.Restart(i);
+  }
+  void StartWithoutVolumes(Some members) {
+    Kill(members);
+    for (const int i : members) {
+      cluster_.machine(i).disk().Copy();
+      cluster_.machine(i).disk().Wipe();
+    }
+    Restart(members);
+  }
+  void StartWithVolumes(Some members) {
+    Kill(members);
+    for (const int i : members) cluster_.machine(i).disk().GoBack();
+    Restart(members);
+  }
+  Coordinator At(int i) { return *user_.Open("tenure://" + cluster_.address(i)); }
+  // 0 if the member's cluster grants nothing.
+  Revision Token(int i) {
+    const auto guard = At(i).mutex(absl::StrCat(++locks_)).Lock({.wait = absl::Seconds(70)});
+    return guard.ok() ? guard->token() : 0;
+  }
+  std::string Pay(int i, const std::string& receipt) {
+    const auto pay = [&](Attempt&) -> absl::StatusOr<std::string> { return receipt; };
+    return At(i)
+        .idempotency("")
+        .Execute("key", "", pay, {.wait = absl::Seconds(70)})
+        .value_or("none");
+  }
+  absl::Status RecoverAt(int i, std::vector<std::string> lost = {}) {
+    return At(i).RecoverMember(cluster_.name(i), {.lost = std::move(lost)}).status();
+  }
+  std::string Message(int i) const { return cluster_.Status(i).message; }
+  bool FirstClusterElects() {
+    return world_.RunUntil(
+        [this] {
+          return cluster_.Status(0).cluster == first_ && !cluster_.Status(0).leader.empty();
+        },
+        absl::Seconds(20));
+  }
+  // Only n1 and n3 get the outcome. n2 is recovered while they are down.
+  void RecoverLaggard() {
+    Form();
+    Kill({1});
+    ASSERT_EQ(Pay(0, "first"), "first");
+    Pass(1);
+    Kill({0, 2});
+    Restart({1});
+    ASSERT_OK(RecoverAt(1, {"n1", "n3"}));
+  }
+
+  testing::World world_{5};
+  Cluster cluster_{world_, {.durable = true}};
+  testing::VirtualNode& user_ = world_.AddNode("user");
+  ClusterId first_;
+  int locks_ = 0;
+};
+
+TEST_F(Mistakes, MajorityThatMissedItsVolumesOnceComesBackWithItsOutcomes) {
+  Form();
+  Kill({1});
+  ASSERT_EQ(Pay(0, "first"), "first");
+  StartWithoutVolumes({0, 2});
+  Restart({1});
+  Pass(5);
+  EXPECT_THAT(Message(1),
+              HasSubstr("If the data of the others still exists, restart them with it"));
+  StartWithVolumes({0, 2});
+  EXPECT_EQ(Pay(1, "second"), "first");
+  Pass(5);
+  EXPECT_TRUE(cluster_.Status(cluster_.Leader()).may_stop_one);
+}
+
+TEST_F(Mistakes, BeforeMediaAreRecordedTheAdviceBringsThatMajorityBack) {
+  cluster_.options().machine_versions = kUnrecordedMedia;
+  Form();
+  Kill({1});
+  ASSERT_EQ(Pay(0, "first"), "first");
+  StartWithoutVolumes({0, 2});
+  Restart({1});
+  Pass(5);
+  StartWithVolumes({0, 2});
+  Pass(5);
+  EXPECT_THAT(cluster_.stopped(0).ToString() + cluster_.stopped(2).ToString(),
+              HasSubstr("keep the data, and restart each member"));
+  Restart({0, 1, 2});
+  EXPECT_EQ(Pay(1, "second"), "first");
+}
+
+TEST_F(Mistakes, VolumesThatReturnAfterARecoveryKeepTheirNewerData) {
+  Form();
+  Kill({1});
+  ASSERT_EQ(Pay(0, "first"), "first");
+  StartWithoutVolumes({0, 2});
+  Restart({1});
+  Pass(5);
+  ASSERT_OK(RecoverAt(1));
+  StartWithVolumes({0, 2});
+  Pass(5);
+  EXPECT_EQ(cluster_.Status(0).cluster, first_);
+  EXPECT_THAT(Message(0), HasSubstr("gives no vote"));
+}
+
+TEST_F(Mistakes, MembersThatRefuseARecoveryElectNobodyEvenAfterARestart) {
+  RecoverLaggard();
+  Restart({0, 2});
+  EXPECT_FALSE(FirstClusterElects());
+  EXPECT_THAT(Message(1), HasSubstr("`tenure status --endpoints=n1:1`"));
+  Kill({1});
+  Restart({0, 2});
+  EXPECT_FALSE(FirstClusterElects());
+}
+
+TEST_F(Mistakes, RemovedMembersThatReturnElectNobodyBesideTheRecovery) {
+  RecoverLaggard();
+  ASSERT_OK(At(1).RemoveMember("n1"));
+  ASSERT_OK(At(1).RemoveMember("n3"));
+  Restart({0, 2});
+  EXPECT_FALSE(FirstClusterElects());
+}
+
+TEST_F(Mistakes, AdvisedRecoveryKeepsTheOldDataWithHigherTokens) {
+  RecoverLaggard();
+  const Revision seen = Token(1);
+  Restart({0, 2});
+  Pass(3);
+  EXPECT_THAT(Message(2), HasSubstr("`tenure member recover n1`"));
+  EXPECT_FALSE(RecoverAt(0).ok()) << "the recovered cluster still serves";
+  StartWithoutVolumes({1});
+  ASSERT_OK(RecoverAt(0));
+  EXPECT_GT(Token(0), seen);
+  EXPECT_EQ(Pay(0, "second"), "first");
+  Kill({0});
+  Restart({2});
+  EXPECT_GT(Token(2), seen) << "n3 votes again";
+  EXPECT_GT(cluster_.Status(2).recovered_unix_ms, cluster_.Status(2).data_since_unix_ms);
+}
+
+TEST_F(Mistakes, NewClientLeavesAnOldMemberForTheClusterThatServes) {
+  Form();
+  ASSERT_NE(Token(0), 0U);
+  StartWithoutVolumes({0, 1, 2});
+  ASSERT_NE(Token(0), 0U);
+  cluster_.Move(0);
+  cluster_.Isolate(0, true);
+  StartWithVolumes({0});
+  world_.network().SetLinks("user", cluster_.address(0), true);
+  EXPECT_OK(user_.Open("tenure://n1:2,n2:1")->mutex("a").Lock({.wait = absl::Seconds(4)}));
+}
+
+TEST_F(Mistakes, ReturningVolumesRaiseTokensAndTermsAndGiveObserversAGap) {
+  Form();
+  const Revision old = Token(0);
+  StartWithoutVolumes({0, 1, 2});
+  const Revision seen = Token(0);
+  const Term term = cluster_.Status(0).term;
+  ASSERT_GT(seen, old);
+  StartWithVolumes({0, 1, 2});
+  EXPECT_GT(Token(0), seen);
+  EXPECT_GT(cluster_.Status(0).term, term);
+  const auto news = At(0).election("e").Observe(seen).Next(absl::Seconds(1));
+  ASSERT_OK(news);
+  EXPECT_TRUE(news->gap);
+  EXPECT_TRUE(absl::IsAborted(At(0).election("e").Observe(old).Next(absl::Seconds(1)).status()));
+}
+
+TEST_F(Mistakes, WrongClocksAtARestartDoNotUseTheTokensUp) {
+  constexpr absl::Duration kYear = absl::Hours(365 * 24);
+  constexpr Revision kHour = Revision{3600} << 22;
+  Form();
+  const Revision before = Token(0);
+  for (const int wrong : {0, 1, 2}) {
+    cluster_.options().clock_errors = {{wrong, 10 * kYear}};
+    Restart({0, 1, 2});
+    EXPECT_LT(Token(0) - before, kHour) << wrong;
+  }
+  cluster_.options().wall_clock += 50 * kYear;
+  Restart({0, 1, 2});
+  EXPECT_LT(Token(0) - before, kHour);
+}
+
+TEST_F(Mistakes, RevisionFloorOfOneFollowerRaisesAnExistingClusterOnce) {
+  Form();
+  const Revision floor = Token(0) + (Revision{1} << 40);
+  cluster_.options().change = [floor](MemberOptions& options) { options.revision_floor = floor; };
+  Restart({Other(cluster_, cluster_.Leader())});
+  Pass(3);
+  const Revision raised = Token(0);
+  EXPECT_GT(raised, floor);
+  EXPECT_GT(cluster_.Status(0).term, floor / 4096);
+  Restart({0, 1, 2});
+  EXPECT_LT(Token(0) - raised, 100'000U);
+}
+
+TEST_F(Mistakes, RevisionFloorWaitsForMachineVersion5AndSaysSo) {
+  cluster_.options().machine_versions = {{2, 4}};
+  Form();
+  const Revision floor = Token(0) + (Revision{1} << 40);
+  cluster_.options().change = [floor](MemberOptions& options) { options.revision_floor = floor; };
+  Restart({0, 1});
+  EXPECT_LT(Token(0), floor);
+  Pass(3);
+  EXPECT_THAT(Message(cluster_.Leader()), HasSubstr("only from machine version 5 on"));
+  cluster_.options().machine_versions.clear();
+  Restart({2});
+  Pass(5);
+  EXPECT_GT(Token(0), floor);
+}
+
+TEST_F(Mistakes, ExistingClusterLetsAMemberJoinButFormsNoNewOne) {
+  Form();
+  cluster_.options().change = [](MemberOptions& options) {
+    options.existing_cluster = options.id == "n2";
+  };
+  StartWithoutVolumes({1});
+  Pass(5);
+  EXPECT_TRUE(IsHealthyVoter(cluster_, cluster_.Leader(), 1));
+  StartWithoutVolumes({0, 1, 2});
+  Pass(20);
+  for (const int i : {0, 1, 2}) {
+    EXPECT_TRUE(cluster_.Status(i).cluster.empty());
+    EXPECT_THAT(Message(i), HasSubstr("--existing-cluster"));
+  }
+}
+
+TEST_F(Mistakes, MemberWithADiskKeepsItsDataAlthoughNoClientHasUsedIt) {
+  Form();
+  StartWithoutVolumes({0, 1});
+  Pass(20);
+  EXPECT_OK(cluster_.stopped(2));
+  EXPECT_THAT(Message(2), HasSubstr("tenure member recover n3"));
+}
+
+class StaleLog : public Mistakes, public ::testing::WithParamInterface<bool> {};
+INSTANTIATE_TEST_SUITE_P(Listed, StaleLog, ::testing::Bool());
+
+TEST_P(StaleLog, RecoveryHearsAMemberThatWasAddedSince) {
+  Form();
+  const std::string old_list = cluster_.list();
+  Kill({2});
+  cluster_.Start(cluster_.AddMachine());
+  ASSERT_OK(At(0).AddMember("n4", "n4:1"));
+  ASSERT_EQ(Pay(0, "first"), "first");
+  Kill({0, 1});
+  if (!GetParam())
+    cluster_.options().change = [=](MemberOptions& options) { options.cluster = old_list; };
+  Restart({2});
+  EXPECT_THAT(RecoverAt(2, {"n1", "n2"}).ToString(),
+              HasSubstr("(tenure member recover n4 --endpoints=n4:1 --lost=n1,n2)"));
+  ASSERT_OK(RecoverAt(3, {"n1", "n2"}));
+  EXPECT_EQ(Pay(3, "second"), "first");
+  EXPECT_EQ(cluster_.Status(2).cluster, cluster_.Status(3).cluster);
+}
+
+TEST_F(Mistakes, SilentListedNameThatIsNoMemberBlocksNoRecovery) {
+  Form();
+  Kill({0, 1});
+  cluster_.AddMachine();
+  Restart({2});
+  EXPECT_OK(RecoverAt(2, {"n1", "n2"}));
+}
+
+TEST_F(Mistakes, ReplacedMembersThatRestartEmptyFormNoClusterButCanBeAddedAgain) {
+  Form();
+  const std::string old_list = cluster_.list();
+  for (const int old : {0, 1, 2}) {
+    const int added = cluster_.AddMachine();
+    cluster_.Start(added);
+    ASSERT_OK(At(old + 1).ReplaceMember(cluster_.name(old), cluster_.name(added),
+                                        cluster_.address(added)));
+  }
+  cluster_.options().assert_new = false;
+  cluster_.options().change = [=](MemberOptions& options) { options.cluster = old_list; };
+  Pass(60);
+  StartWithoutVolumes({0, 1, 2});
+  Pass(30);
+  for (const int i : {0, 1, 2}) EXPECT_TRUE(cluster_.Status(i).cluster.empty());
+  EXPECT_THAT(Message(0), HasSubstr("n1 was removed from cluster " + first_.ToString()));
+  ASSERT_OK(At(3).AddMember("n1", "n1:1"));
+  ASSERT_OK(At(3).RemoveMember("n1"));
+
+  // With --new, their addresses serve a separate cluster.
+  cluster_.options().assert_new = true;
+  StartWithoutVolumes({0, 1, 2});
+  EXPECT_NE(Token(0), 0U);
+  std::vector<std::string> warnings;
+  Coordinator both = *user_.Open("tenure://n4:1,n1:1", {.log_record = [&](const LogRecord& record) {
+                                   warnings.push_back(record.message);
+                                 }});
+  EXPECT_OK(both.mutex("a").TryLock());
+  Pass(10);
+  EXPECT_THAT(warnings, ::testing::ElementsAre(HasSubstr("the endpoint n1:1 is skipped")));
+  EXPECT_EQ(Message(0), "");
+}
+
+TEST_F(Mistakes, NoMemberMayBeStoppedBesideAHungDisk) {
+  Form();
+  const int hung = Other(cluster_, cluster_.Leader());
+  const int third = Other(cluster_, hung);
+  cluster_.machine(hung).disk().Stall();
+  ASSERT_NE(Token(0), 0U);
+  Pass(3);
+  EXPECT_FALSE(cluster_.Status(cluster_.Leader()).may_stop_one);
+  // It cannot store the new term, so it answers no append any more.
+  ASSERT_OK(At(third).TransferLeadership(cluster_.name(third)));
+  Pass(10);
+  EXPECT_THAT(Message(third), HasSubstr(cluster_.name(hung) + "'s disk has finished no write"));
+  EXPECT_THAT(Message(third), Not(HasSubstr("start it")));
+  cluster_.machine(hung).disk().Resume();
+  Pass(5);
+  EXPECT_TRUE(cluster_.Status(third).may_stop_one);
+}
+
+TEST_F(Mistakes, AdministratorBreaksALockAtTheLimitOfSessions) {
+  Form();
+  ASSERT_OK(At(0).SetLimits({.sessions = 1}));
+  const auto guard = At(0).mutex("a").TryLock();
+  ASSERT_OK(guard);
+  EXPECT_TRUE(absl::IsResourceExhausted(At(0).BreakLock("a", guard->token(), "")));
+  Coordinator admin = *user_.Open("tenure://n1:1", {.session = {.may_use_reserve = true}});
+  EXPECT_OK(admin.BreakLock("a", guard->token(), ""));
+  std::vector<absl::StatusOr<tenure::Session>> more;
+  do {
+    more.push_back(admin.OpenSession({.may_use_reserve = true}));
+  } while (more.back().ok() && more.size() < 100);
+  EXPECT_EQ(more.size(), 16U);
+}
+
+}  // namespace
+}  // namespace tenure::member
