@@ -23,7 +23,7 @@ add_subdirectory(serve/http)
 add_library(tenure_cli_flags STATIC
   flags/backup_subcommands.cc flags/cluster_subcommands.cc flags/completion.cc flags/flags.cc flags/help_subcommands.cc
   flags/help_topic.cc flags/history_subcommand.cc flags/lease_subcommands.cc flags/man_page.cc flags/moment.cc
-  flags/serve_options.cc flags/serve_subcommand.cc flags/subcommand.cc)
+  flags/local_member.cc flags/serve_options.cc flags/serve_subcommand.cc flags/subcommand.cc)
 target_link_libraries(tenure_cli_flags PRIVATE tenure_build_flags tenure_member CLI11::CLI11 PUBLIC tenure_cli)
 tenure_program_code(tenure_cli_flags)
 # `tenure completion` prints the same scripts that are installed.

@@ -103,10 +103,11 @@ int RunRestore(const RestoreFlags& flags) {
     return absl::IsInvalidArgument(why) ? kExitUsage : kExitNotPrinted;
   }
   return ExitStatusFor(Print(
-      "restore", flags.check
-                     ? absl::StrCat("The backup is intact: ", SummaryOf(*info), ".\n")
-                     : absl::StrCat("Restored ", flags.data, ": ", SummaryOf(*info), ".\nStart ",
-                                    flags.id, " on it. Start all other members without data.\n")));
+      "restore",
+      flags.check
+          ? absl::StrCat("The backup is intact: ", SummaryOf(*info), ".\n")
+          : absl::StrCat("Restored ", flags.data, ": ", SummaryOf(*info), ".\nStart ", flags.id,
+                         " on it. Start all other members with their data moved aside.\n")));
 }
 
 }  // namespace tenure::cli

@@ -163,7 +163,8 @@ class Breaker {
 }  // namespace
 
 int RunForget(const ForgetFlags& flags) {
-  absl::StatusOr<Coordinator> coordinator = ConnectTo(flags.endpoints);
+  absl::StatusOr<Coordinator> coordinator =
+      ConnectTo(flags.endpoints, {.session = {.may_use_reserve = true}});
   const absl::Status forgotten =
       coordinator.ok() ? coordinator->idempotency(flags.scope).Forget(flags.key, flags.timeout)
                        : coordinator.status();
@@ -175,6 +176,7 @@ int RunForget(const ForgetFlags& flags) {
 int RunBreak(const BreakFlags& flags) {
   CoordinatorOptions options;
   options.session.label = UserAtHost();  // the cluster records this as who did the break
+  options.session.may_use_reserve = true;
   absl::StatusOr<Coordinator> coordinator = ConnectTo(flags.endpoints, std::move(options));
   if (!coordinator.ok()) return Fail(coordinator.status());
   const absl::StatusOr<std::string> text = Breaker(*std::move(coordinator), flags).Run();

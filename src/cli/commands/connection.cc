@@ -1,5 +1,7 @@
 #include "cli/commands/connection.h"
 
+#include <algorithm>
+#include <atomic>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
@@ -20,7 +22,26 @@ ConnectOptions& StoredConnectOptions() {
   return *client;
 }
 
+std::atomic<bool> cluster_changed = false;
+
+void WriteWarning(const LogRecord& record) {
+  const LogRecord::Field changed = {"event", "cluster_changed"};
+  if (std::ranges::find(record.fields, changed) != record.fields.end()) {
+    cluster_changed = true;
+  } else {
+    WriteErrorLine("tenure: " + Printable(record.message));
+  }
+}
+
 }  // namespace
+
+int ExitStatusOfList(absl::string_view subcommand, int exit_status) {
+  if (!cluster_changed) return exit_status;
+  Complain(subcommand,
+           "the cluster was replaced meanwhile, so this output may be incomplete: run the command "
+           "again");
+  return kExitUnavailable;
+}
 
 void SetConnectOptions(ConnectOptions client) { StoredConnectOptions() = std::move(client); }
 
@@ -32,6 +53,7 @@ void QuietLibraries() {
 absl::StatusOr<Coordinator> ConnectTo(const std::string& endpoints, CoordinatorOptions options) {
   ConnectOptions client = StoredConnectOptions();
   client.coordinator = std::move(options);
+  client.coordinator.log_record = WriteWarning;
   if (const Scheme* const scheme = SchemeOf(endpoints))
     return scheme->open(endpoints, std::move(client));
   return grpc::Connect(absl::StrSplit(endpoints, ','), std::move(client));

@@ -24,6 +24,9 @@ void SetConnectOptions(ConnectOptions client);
 absl::StatusOr<Coordinator> ConnectTo(const std::string& endpoints,
                                       CoordinatorOptions options = {});
 
+// For a list of several pages. Returns `exit_status`, unless the cluster has changed meanwhile.
+int ExitStatusOfList(absl::string_view subcommand, int exit_status);
+
 // Maps a status code to an exit status of exit_status.h.
 int ExitStatusFor(const absl::Status& status);
 

@@ -105,8 +105,7 @@ absl::StatusOr<HistoryQuery> QueryOf(const HistoryFlags& flags) {
       LocalTimeText(query.until_unix_ms), ": give both with their dates"));
 }
 
-// A name without records may be that of a work group. That is asked second, because a denial is a
-// line in the audit log.
+// A name without records may be that of a work group.
 absl::StatusOr<HistoryCursor> CursorFor(Coordinator& coordinator, HistoryQuery query,
                                         const HistoryFlags& flags) {
   HistoryCursor own(&coordinator, flags.timeout);
@@ -226,7 +225,7 @@ std::string RecentHistory(Coordinator& coordinator, HistorySubject subject, cons
 
 int RunHistory(const HistoryFlags& flags) {
   const absl::StatusOr<int> shown = ShowHistory(flags);
-  if (shown.ok()) return *shown;
+  if (shown.ok()) return ExitStatusOfList("history", *shown);
   Complain("history", shown.status().message());
   return ExitStatusFor(shown.status());
 }

@@ -371,7 +371,7 @@ int RunInspect(const InspectFlags& flags) {
   }
   const bool has_lists = coordinator->backend()->features().lists;
   const absl::StatusOr<int> shown = Inspection(*std::move(coordinator), flags).Run();
-  if (shown.ok()) return *shown;
+  if (shown.ok()) return ExitStatusOfList("inspect", *shown);
   Complain("inspect", shown.status().message());
   const bool usage = absl::IsInvalidArgument(shown.status()) ||
                      absl::IsPermissionDenied(shown.status()) ||

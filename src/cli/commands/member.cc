@@ -9,6 +9,7 @@
 #include "absl/status/statusor.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
+#include "absl/time/clock.h"
 #include "cli/commands/commands.h"
 #include "cli/commands/connection.h"
 #include "cli/commands/status.h"
@@ -50,9 +51,10 @@ absl::StatusOr<ClusterStatus> Recover(const MemberFlags& flags) {
       names.push_back(member.id.name);
     }
     if (address.empty() && status->answered_by.name == flags.name) {
-      return absl::InvalidArgumentError(absl::StrCat(
-          flags.name, " was removed. To recover from its data, start ", absl::StrJoin(names, ", "),
-          " without data, and run this command again without --lost"));
+      return absl::InvalidArgumentError(absl::StrCat(flags.name, " was removed, so recover one of ",
+                                                     absl::StrJoin(names, ", "),
+                                                     ". Only if none of them has data: start them, "
+                                                     "and run this command again without --lost"));
     }
     if (address.empty()) {
       return absl::InvalidArgumentError(absl::StrCat(
@@ -78,6 +80,23 @@ std::string WhyNotAdded(const MemberFlags& flags, const absl::Status& status) {
                       start);
 }
 
+// The leader gives a hand-over up after an election timeout, because clients wait meanwhile. So the
+// pauses between the tries grow.
+absl::StatusOr<ClusterStatus> Transfer(Coordinator& coordinator, const MemberFlags& flags) {
+  const Instant start = ReadMonotonicClocks();
+  const auto left = [&] {
+    return flags.timeout - absl::Nanoseconds(ReadMonotonicClocks().HolderElapsedNs(start));
+  };
+  absl::StatusOr<ClusterStatus> status = coordinator.TransferLeadership(flags.name, flags.timeout);
+  for (absl::Duration pause = absl::Milliseconds(250);
+       absl::IsResourceExhausted(status.status()) && left() > pause + absl::Seconds(1);
+       pause = std::min(2 * pause, absl::Seconds(2))) {
+    absl::SleepFor(pause);
+    status = coordinator.TransferLeadership(flags.name, left());
+  }
+  return status;
+}
+
 absl::StatusOr<ClusterStatus> Execute(Coordinator& coordinator, const MemberFlags& flags) {
   switch (flags.what) {
     case MemberFlags::What::kList:
@@ -93,7 +112,7 @@ absl::StatusOr<ClusterStatus> Execute(Coordinator& coordinator, const MemberFlag
     case MemberFlags::What::kPromote:
       return coordinator.PromoteMember(flags.name, flags.timeout);
     case MemberFlags::What::kTransfer:
-      return coordinator.TransferLeadership(flags.name, flags.timeout);
+      return Transfer(coordinator, flags);
     case MemberFlags::What::kRecover:
       return Recover(flags);
   }

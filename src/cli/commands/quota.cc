@@ -54,7 +54,8 @@ absl::StatusOr<Quota> NormalizeName(Quota quota, Coordinator& coordinator, absl:
 }
 
 absl::StatusOr<std::string> Execute(const QuotaFlags& flags) {
-  absl::StatusOr<Coordinator> coordinator = ConnectTo(flags.endpoints);
+  absl::StatusOr<Coordinator> coordinator =
+      ConnectTo(flags.endpoints, {.session = {.may_use_reserve = true}});
   if (!coordinator.ok()) return coordinator.status();
   if (!flags.list) {
     const absl::StatusOr<Quota> quota = NormalizeName(flags.quota, *coordinator, flags.timeout);

@@ -15,7 +15,9 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_split.h"
+#include "absl/strings/strip.h"
 #include "absl/time/clock.h"
+#include "backends/remote/endpoint_check.h"
 #include "cli/commands/commands.h"
 #include "cli/commands/connection.h"
 #include "cli/commands/history.h"
@@ -63,18 +65,23 @@ class Survey {
         if (!answer->ok()) last_error = answer->status();
         continue;
       }
-      if (Rank(*status) == kBestRank) return *status;
       if (!best.has_value() || Rank(*best) < Rank(*status)) best = std::move(*status);
-      if (!several) break;
+      if (!several || (Rank(*best) == kBestRank && OnlyMembersAreUnheard(*best))) break;
       // Waits only briefly for better answers. Also asks the leader that this answer names, because
       // it may be missing from the endpoints.
       until_ = Instant::Earlier(until_, ReadMonotonicClocks() + kOtherAnswersTimeout);
       for (const MemberStatus& member : best->members) {
-        if (member.id == best->leader) Ask(member.address).IgnoreError();
+        if (member.id == best->leader && member.id != best->answered_by)
+          Ask(member.address).IgnoreError();
       }
     }
     if (!best.has_value()) return last_error;
     if (several && best->leader.empty()) AppendUnresponsiveVoters(*best);
+    for (const Asked& asked : asked_) {
+      if (asked.serving.empty() || asked.serving == best->cluster) continue;
+      absl::StrAppend(&best->message, best->message.empty() ? "" : "; ",
+                      backends::ForeignEndpointText(asked.endpoint, asked.serving, best->cluster));
+    }
     return *best;
   }
 
@@ -84,8 +91,17 @@ class Survey {
     Coordinator coordinator;
     Outcome<absl::StatusOr<Reply>> answer;
     bool heard = false;
-    bool answered = false;  // the member runs; `heard` is also true after any error
+    bool answered = false;   // the member runs; `heard` is also true after any error
+    ClusterId serving = {};  // its cluster, if that grants
   };
+
+  // Any other endpoint may lead to a second cluster.
+  bool OnlyMembersAreUnheard(const ClusterStatus& status) const {
+    return std::ranges::all_of(asked_, [&status](const Asked& asked) {
+      return asked.heard ||
+             std::ranges::count(status.members, asked.endpoint, &MemberStatus::address) > 0;
+    });
+  }
 
   absl::Status Ask(const std::string& endpoint) {
     for (const Asked& asked : asked_) {
@@ -151,6 +167,9 @@ class Survey {
         if (std::optional<absl::StatusOr<Reply>> answer = asked.answer.Pop(0)) {
           asked.heard = true;
           asked.answered = answer->ok() || absl::IsPermissionDenied(answer->status());
+          const auto* const status =
+              answer->ok() ? std::get_if<ClusterStatus>(&(*answer)->result) : nullptr;
+          if (status != nullptr && WhyNotReady(*status).empty()) asked.serving = status->cluster;
           return answer;
         }
         ready.push_back({asked.answer.descriptor(), POLLIN, 0});
@@ -221,26 +240,27 @@ std::string LimitLines(const ClusterStatus& status) {
   return status.limits.empty() ? "" : absl::StrCat(text, line, "\n");
 }
 
-// A recent time shows that all data was lost.
-std::string DataLine(const ClusterStatus& status) {
-  if (status.data_since_unix_ms == 0) return "";
-  const absl::Duration age =
-      absl::Now() - absl::FromUnixMillis(status.data_since_unix_ms);  // wall-clock: as the history
-  return absl::StrCat(
-      "data      since the cluster began empty, ",
-      absl::FormatDuration(absl::Trunc(std::max(age, absl::Seconds(1)), absl::Seconds(1))),
-      " ago, at ", LocalTimeText(status.data_since_unix_ms), "\n");
+// A recent time shows that data may be lost.
+std::string DataLines(const ClusterStatus& status) {
+  std::string text;
+  for (const auto& [what, unix_ms] :
+       {std::pair("since the cluster began empty", status.data_since_unix_ms),
+        std::pair("restored from a backup", status.restored_unix_ms),
+        std::pair("recovered from one member", status.recovered_unix_ms)}) {
+    if (unix_ms == 0) continue;
+    const absl::Time now = absl::Now();  // wall-clock: as the history
+    const absl::Duration age = std::max(now - absl::FromUnixMillis(unix_ms), absl::Seconds(1));
+    absl::StrAppend(&text, "data      ", what, ", ",
+                    absl::FormatDuration(absl::Trunc(age, absl::Seconds(1))), " ago, at ",
+                    LocalTimeText(unix_ms), "\n");
+  }
+  return text;
 }
 
-// A line for each part of the message. A part in parentheses stays whole.
 std::string AdviceLines(absl::string_view message) {
-  std::string text = Printable(message);
-  int depth = 0;
-  for (std::size_t i = 0; i < text.size(); ++i) {
-    depth += (text[i] == '(') - (text[i] == ')');
-    if (depth == 0 && text.compare(i, 2, "; ") == 0) text.replace(i, 2, "\n");
-  }
-  return text.empty() ? "" : text + "\n";
+  std::string text;
+  for (const std::string& warning : WarningsIn(message)) text += Printable(warning) + "\n";
+  return text;
 }
 
 std::string StorageText(const StorageStatus& storage) {
@@ -264,13 +284,27 @@ std::string StatusText(const ClusterStatus& status) {
       status.applied, "\nsessions  ", status.sessions, "\nlocks     ", status.locks, "\nlog       ",
       status.log_bytes, " bytes\ncluster   ",
       status.cluster.empty() ? "not begun" : status.cluster.ToString(), "\n");
-  absl::StrAppend(&text, DataLine(status), Versions(status), LimitLines(status),
+  absl::StrAppend(&text, DataLines(status), Versions(status), LimitLines(status),
                   MayStopOneText(status), AdviceLines(status.message));
   return absl::StrCat(text, "\n", MemberTable(status), "as ", status.answered_by.name,
                       " sees it\n");
 }
 
 }  // namespace
+
+std::vector<std::string> WarningsIn(absl::string_view message) {
+  std::vector<std::string> warnings(message.empty() ? 0 : 1);
+  for (int depth = 0; !message.empty();) {
+    if (depth == 0 && absl::ConsumePrefix(&message, "; ")) {
+      warnings.emplace_back();
+      continue;
+    }
+    depth += (message.front() == '(') - (message.front() == ')');
+    warnings.back() += message.front();
+    message.remove_prefix(1);
+  }
+  return warnings;
+}
 
 std::string MemberTable(const ClusterStatus& status) {
   std::vector<Row> rows = {{"MEMBER", "ADDRESS", "ROLE", "REACHABLE", "APPLIED", "STORAGE"}};

@@ -53,7 +53,8 @@ class Restore final : public Subcommand {
     Add("revision-floor", "TOKEN", "The highest known token, if the wall clock may be behind");
     Add("config", "FILE", "Take these settings from the file of `tenure serve`");
     app()->footer(
-        "Stop all members first. Restore ONE member, and start it. Start the others without data.\n"
+        "Stop all members first. Restore ONE member, and start it. Start the others with their\n"
+        "data moved aside.\n"
         "Grants then wait for the longest TTL, or until `tenure init`.\n"
         "The variables of `tenure serve`, such as TENURE_DATA, apply too.\n"
         "Exit status: 65 if FILE is damaged or needs a later release, 74 if reading or writing "

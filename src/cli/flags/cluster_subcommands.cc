@@ -166,8 +166,9 @@ class Status final : public Subcommand {
     AddEndpoints(status, endpoints);
     status->footer(
         "Asks all members in --endpoints and shows the leader's answer. To see what one member "
-        "sees, or whether it is ready, ask it alone. --ready, --probe and --may-stop-one ignore "
-        "TENURE_CLUSTER: without --endpoints or TENURE_ENDPOINTS, they ask 127.0.0.1:7400.");
+        "sees, or whether it is ready, ask it alone. --ready, --probe and --may-stop-one ask "
+        "only this host's member of TENURE_CLUSTER, unless you give --endpoints or "
+        "TENURE_ENDPOINTS.");
   }
   bool Probes() const override { return flags_.ready || flags_.probe || flags_.may_stop_one; }
   Invocation Finish(const std::string& endpoints, std::vector<std::string> /*command*/) override {

@@ -14,6 +14,7 @@
 #include "base/host_port.h"
 #include "base/require.h"
 #include "base/text.h"
+#include "cli/flags/local_member.h"
 #include "config/address.h"
 #include "config/config_file.h"
 #include "config/environment.h"
@@ -59,6 +60,34 @@ absl::Status AddLowerSources(absl::Span<const config::Setting> settings, config:
 std::string LocalAddress(const std::string& listen) {
   if (!absl::StartsWith(listen, "0.0.0.0:") && !absl::StartsWith(listen, "[::]:")) return listen;
   return absl::StrCat("127.0.0.1:", HostPort(listen).port);
+}
+
+std::string TrimmedVariable(const char* name) {
+  const char* const value = std::getenv(name);
+  return std::string(absl::StripAsciiWhitespace(value == nullptr ? "" : value));
+}
+
+// A flag or a file may give the local member another name than the variables do. So the name only
+// chooses among this host's addresses.
+absl::StatusOr<std::string> EndpointOfProbe(const std::string& cluster) {
+  const std::string id = TrimmedVariable("TENURE_ID");
+  const std::string listen = TrimmedVariable("TENURE_LISTEN");
+  const std::string bound = LocalAddress(listen.starts_with(':') ? "0.0.0.0" + listen : listen);
+  if (!listen.empty() && bound == listen) return bound;
+  std::vector<std::string> local =
+      LocalAddresses(member::ParseClusterList(cluster).value_or(std::vector<Peer>()),
+                     id.empty() ? config::DefaultName(cluster) : id);
+  if (!listen.empty()) {
+    std::erase_if(local, [&](const std::string& each) {
+      return HostPort(each).port != HostPort(bound).port;
+    });
+    // The member's certificate has the listed address.
+    return local.size() == 1 ? local.front() : bound;
+  }
+  if (local.size() == 1) return local.front();
+  if (local.empty() || std::ranges::count(local, kDefaultEndpoint) > 0) return kDefaultEndpoint;
+  return absl::InvalidArgumentError(
+      "TENURE_CLUSTER has several members on this host: choose one with TENURE_ID or --endpoints");
 }
 
 // A member without a list forms a cluster by itself.
@@ -164,10 +193,10 @@ absl::StatusOr<ServeFlags> ResolveServeFlags(config::Values command_line) {
 }
 
 absl::StatusOr<std::string> EndpointsOfClusterVariable(bool probe) {
-  const char* const variable = std::getenv("TENURE_CLUSTER");
-  std::string cluster(absl::StripAsciiWhitespace(variable == nullptr ? "" : variable));
+  std::string cluster = TrimmedVariable("TENURE_CLUSTER");
+  if (probe) return EndpointOfProbe(cluster);
   // A lock on memory: would exclude no other process.
-  if (probe || cluster.empty() || cluster == "memory:") return kDefaultEndpoint;
+  if (cluster.empty() || cluster == "memory:") return kDefaultEndpoint;
   if (config::IsOtherStore(cluster) || absl::StartsWith(cluster, "tenure://")) return cluster;
   const absl::StatusOr<std::vector<Peer>> members = member::ParseClusterList(cluster);
   if (!members.ok()) {

@@ -39,8 +39,7 @@ absl::StatusOr<ServeFlags> ResolveServeFlags(config::Values command_line);
 ServeOptions OptionsOf(const ServeFlags& flags);
 
 // The endpoints of a client that was given none: those of TENURE_CLUSTER, or else kDefaultEndpoint.
-// A `probe` always gets kDefaultEndpoint: a flag or a file may give the local member another name
-// or address than the variables do, and no other member may answer for it.
+// A `probe` gets only an address of this host (docs/reference/configuration.md).
 absl::StatusOr<std::string> EndpointsOfClusterVariable(bool probe);
 
 // config::WarningsOfVariables() for all variables that the program reads.

@@ -115,6 +115,32 @@ void LeaveAndStop(Member& member, int signal, absl::Duration limit, Signals& sig
   if (leaving.ok()) leaving->join();
 }
 
+void LogStop(int signal) {
+  const char* const name = signal == SIGTERM ? "SIGTERM" : "SIGINT";
+  WriteLogLine(LogLevel::kInfo, "stopping", absl::StrCat("stops: ", name), {{"signal", name}});
+}
+
+// The check of the data can take minutes, and a disk can hang. The storage survives a kill at any
+// moment, so a signal ends the process at once.
+absl::StatusOr<std::unique_ptr<Member>> StartUnlessSignalled(ServeOptions& serve, Signals& signals,
+                                                             Outputs& outputs) {
+  const auto start = [&serve] {
+    return StartMember(std::move(serve.replica.member), serve.replica.transport);
+  };
+  if (serve.replica.member.data.empty()) return start();
+  Outcome<absl::StatusOr<std::unique_ptr<Member>>> started;
+  absl::StatusOr<std::thread> starting =
+      StartThreadFor("checking the data", [&start, done = started.callback()] { done(start()); });
+  if (!starting.ok()) return starting.status();
+  if (const int signal = AwaitEnd(signals, outputs, started.descriptor())) {
+    LogStop(signal);
+    FlushStandardError();
+    _exit(kExitOk);
+  }
+  starting->join();
+  return *started.Pop(0);
+}
+
 // Runs the member until it stops. Returns the exit status, or nothing if the member should restart.
 std::optional<int> ServeOnce(const ServeFlags& flags, Signals& signals, Outputs& outputs,
                              const Monitoring& monitoring) {
@@ -131,8 +157,7 @@ std::optional<int> ServeOnce(const ServeFlags& flags, Signals& signals, Outputs&
     options.audit = [audit](absl::string_view line) { audit->Append(line); };
   }
   if (monitoring.http != nullptr) options.metrics = monitoring.http->metrics();
-  absl::StatusOr<std::unique_ptr<Member>> member =
-      StartMember(std::move(options), serve.replica.transport);
+  absl::StatusOr<std::unique_ptr<Member>> member = StartUnlessSignalled(serve, signals, outputs);
   if (!member.ok()) {
     WriteErrorLine(member.status().message());
     const bool usage = ExitStatusFor(member.status()) == kExitUsage;
@@ -158,8 +183,7 @@ std::optional<int> ServeOnce(const ServeFlags& flags, Signals& signals, Outputs&
 
   if (const int signal = AwaitEnd(signals, outputs, stopped.descriptor())) {
     health.SetPhase(Phase::kStopping);
-    const char* const name = signal == SIGTERM ? "SIGTERM" : "SIGINT";
-    WriteLogLine(LogLevel::kInfo, "stopping", absl::StrCat("stops: ", name), {{"signal", name}});
+    LogStop(signal);
     LeaveAndStop(**member, signal, serve.leave_timeout, signals, outputs, stopped);
     return kExitOk;
   }

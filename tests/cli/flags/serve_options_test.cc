@@ -148,13 +148,27 @@ TEST(ClientVariables, ClusterVariableGivesTheEndpointsUnlessOthersAreGiven) {
 }
 
 TEST(ClientVariables, ProbeAsksOnlyTheLocalMember) {
-  for (const char* const probe : {"--probe", "--ready", "--may-stop-one"}) {
-    const ScopedVariable id("TENURE_ID", "b"), listen("TENURE_LISTEN", ":7400");
-    for (const char* const elsewhere : {"a=h:1,b=h:2", "tenure://h:1", "etcd://h:1", "wrong"}) {
-      const ScopedVariable cluster("TENURE_CLUSTER", elsewhere);
-      EXPECT_EQ(AskedBy({probe}), kDefaultEndpoint);
+  const struct {
+    const char *cluster, *id, *listen, *asked;
+  } cases[] = {{"a=127.0.0.1:7400,b=127.0.0.1:2", "b", "", "127.0.0.1:2"},
+               {"a=127.0.0.1:1,b=192.0.2.77:2", "", "", "127.0.0.1:1"},
+               {"a=127.0.0.1:1,b=192.0.2.77:2", "b", "", "127.0.0.1:1"},  // a flag has renamed it
+               {"a=127.0.0.1:1,b=127.0.0.2:2", "", "0.0.0.0:2", "127.0.0.2:2"},
+               {"a=127.0.0.1:1,b=127.0.0.1:2", "", "", "several members on this host"},
+               {"a=127.0.0.1:7400,b=127.0.0.1:2", "", "", kDefaultEndpoint},
+               {"b=192.0.2.77:2", "b", ":3", "127.0.0.1:3"},
+               {"b=192.0.2.77:2", "b", "127.0.0.5:3", "127.0.0.5:3"},
+               {"b=192.0.2.77:2", "b", "", kDefaultEndpoint},
+               {"tenure://h:1", "b", "", kDefaultEndpoint},
+               {"etcd://h:1", "b", "", kDefaultEndpoint},
+               {"wrong", "b", "", kDefaultEndpoint}};
+  for (const auto& each : cases) {
+    const ScopedVariable cluster("TENURE_CLUSTER", each.cluster), id("TENURE_ID", each.id),
+        listen("TENURE_LISTEN", each.listen);
+    for (const char* const probe : {"--probe", "--ready", "--may-stop-one"}) {
+      EXPECT_THAT(AskedBy({probe}), HasSubstr(each.asked)) << each.cluster;
+      EXPECT_EQ(AskedBy({probe}, "v:1"), "v:1");
     }
-    EXPECT_EQ(AskedBy({probe}, "v:1"), "v:1");
   }
 }
 

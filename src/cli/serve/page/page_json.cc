@@ -13,6 +13,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/strip.h"
 #include "base/require.h"
+#include "cli/commands/status.h"
 #include "cli/io/escape.h"
 #include "cli/output/json_writer.h"
 
@@ -62,20 +63,24 @@ Json Of(const MemberStatus& member) {
 }
 
 Json Of(const ClusterStatus& status) {
-  return {{"cluster", Of(status.cluster.empty() ? "" : status.cluster.ToString())},
-          {"answered_by", Of(status.answered_by.name)},
-          {"leader", Of(status.leader.name)},
-          {"term", Of(status.term)},
-          {"commit", Of(status.commit)},
-          {"sessions", Of(status.sessions)},
-          {"locks", Of(status.locks)},
-          {"may_stop_one", Of(status.may_stop_one)},
-          {"message", Of(status.message)},
-          {"not_ready", Of(WhyNotReady(status))},
-          {"version", Of(status.version)},
-          {"data_since_unix_ms", Of(status.data_since_unix_ms)},
-          {"limits", Of(status.limits)},
-          {"members", Of(status.members)}};
+  return {
+      {"cluster", Of(status.cluster.empty() ? "" : status.cluster.ToString())},
+      {"answered_by", Of(status.answered_by.name)},
+      {"leader", Of(status.leader.name)},
+      {"term", Of(status.term)},
+      {"commit", Of(status.commit)},
+      {"sessions", Of(status.sessions)},
+      {"locks", Of(status.locks)},
+      {"may_stop_one", Of(status.may_stop_one)},
+      {"message", Of(status.message)},
+      {"warnings", Of(WarningsIn(status.message.empty() ? WhyNotReady(status) : status.message))},
+      {"not_ready", Of(WhyNotReady(status))},
+      {"version", Of(status.version)},
+      {"data_since_unix_ms", Of(status.data_since_unix_ms)},
+      {"restored_unix_ms", Of(status.restored_unix_ms)},
+      {"recovered_unix_ms", Of(status.recovered_unix_ms)},
+      {"limits", Of(status.limits)},
+      {"members", Of(status.members)}};
 }
 
 Json Of(const SessionDescription& session) { return AllFields(session); }

@@ -503,6 +503,8 @@ class StatusPageTest(unittest.TestCase):
         tab.until_text('#alert', f'{follower} knows no leader, so what you see may be old')
         tab.until_text('#alert code', 'tenure member recover')
         self.assertNotIn('`', tab.texts('#alert')[0])
+        self.assertEqual(tab.texts('#alert p')[0], 'no leader is known')
+        tab.until_text('table .bad', 'no')
         self.assertTrue(tab.follow('Locks'))
         cluster.members[follower].send_signal(signal.SIGSTOP)
         tab.until_text('#alert', f'{follower} does not answer')

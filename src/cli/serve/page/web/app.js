@@ -48,10 +48,10 @@ function alertOf() {
           'This page keeps trying. Every other member has the same page.']);
   }
   if (!status || error) return null;
-  if (!status.leader) return notice('bad', `${member} knows no leader, so what you see may be old.`, status.not_ready);
-  const message = status.message || status.not_ready;
-  return message &&
-      notice('warn', status.not_ready ? 'The cluster grants nothing now.' : 'The cluster needs attention.', message);
+  const {leader, not_ready: notReady, warnings} = status;
+  if (!leader) return notice('bad', `${member} knows no leader, so what you see may be old.`, ...warnings);
+  if (notReady) return notice('bad', 'The cluster grants nothing now.', ...warnings);
+  return warnings.length > 0 && notice('warn', 'The cluster needs attention.', ...warnings);
 }
 
 function showFrame() {

@@ -52,8 +52,7 @@ function membersOf(status) {
   return [table([
     ['Member', 'title', (member) => [el('strong', member.name), isSelf(member) && muted(' serves this page')]],
     ['Role', 'text', (member) => isKnown(member) ? member.role : unknown()],
-    ['Reachable', 'text', (member) => !isKnown(member) && !member.reachable && status.cluster ? unknown() :
-      member.reachable ? marked('good', 'yes') : marked('bad', 'no')],
+    ['Reachable', 'text', (member) => member.reachable ? marked('good', 'yes') : marked('bad', 'no')],
     ['Address', 'text', (member) => whole(member.address)],
     ['Storage', 'text', (member) => storageOf(member.storage, status)],
     ['Applied', 'number', (member) => isCounted(member) ? count(member.applied) : unknown()],
@@ -91,7 +90,9 @@ export function overview({prefix}) {
           ['Committed entries', count(status.commit)], ['Sessions', count(status.sessions)],
           ['Locks', count(status.locks)], ['Version', status.version],
           ['Cluster', whole(status.cluster || 'not begun')],
-          ['Began without data', status.data_since_unix_ms && ago(status.data_since_unix_ms)]]),
+          ['Began without data', status.data_since_unix_ms && ago(status.data_since_unix_ms)],
+          ['Restored', status.restored_unix_ms && ago(status.restored_unix_ms)],
+          ['Recovered', status.recovered_unix_ms && ago(status.recovered_unix_ms)]]),
         section('Members', membersOf(status))];
       preview([present(), section('Latest losses', empty('Searching…')), limitsOf(status)]);
       return [present(), section('Latest losses', await losses(isWanted)), limitsOf(status)];

@@ -1,0 +1,61 @@
+#include "cli/flags/local_member.h"
+
+#include <netdb.h>
+#include <sys/socket.h>
+
+#include <algorithm>
+
+#include "base/descriptor.h"
+#include "base/host_port.h"
+
+namespace tenure::cli {
+namespace {
+
+std::string NumericHost(const sockaddr* address, socklen_t bytes) {
+  char host[NI_MAXHOST] = {};
+  getnameinfo(address, bytes, host, sizeof(host), nullptr, 0, NI_NUMERICHOST);
+  return host;
+}
+
+// Connecting a UDP socket sends nothing (udp(7)). It chooses the source, which is the destination
+// itself if that is this host's (RFC 6724, section 5, rule 1). bind(2) would take any address under
+// ip_nonlocal_bind.
+bool IsOfThisHost(const addrinfo& to) {
+  const std::string host = NumericHost(to.ai_addr, to.ai_addrlen);
+  if (host.starts_with("127.")) return true;
+  const Descriptor probe(socket(to.ai_family, SOCK_DGRAM | SOCK_CLOEXEC, 0));
+  sockaddr_storage storage = {};
+  auto* const from = reinterpret_cast<sockaddr*>(&storage);
+  socklen_t bytes = sizeof(storage);
+  return connect(probe.get(), to.ai_addr, to.ai_addrlen) == 0 &&
+         getsockname(probe.get(), from, &bytes) == 0 && NumericHost(from, bytes) == host;
+}
+
+bool IsOfThisHost(const Peer& member) {
+  const HostPort parts(member.address);
+  addrinfo hints = {};
+  hints.ai_socktype = SOCK_DGRAM;
+  addrinfo* found = nullptr;
+  if (getaddrinfo(std::string(parts.host).c_str(), std::string(parts.port).c_str(), &hints,
+                  &found) != 0)
+    return false;
+  bool local = false;
+  for (const addrinfo* each = found; each != nullptr; each = each->ai_next)
+    local |= IsOfThisHost(*each);
+  freeaddrinfo(found);
+  return local;
+}
+
+}  // namespace
+
+std::vector<std::string> LocalAddresses(const std::vector<Peer>& members, const std::string& name) {
+  const auto named = std::ranges::find(members, name, &Peer::name);
+  if (named != members.end() && IsOfThisHost(*named)) return {named->address};
+  std::vector<std::string> addresses;
+  for (const Peer& member : members) {
+    if (member.name != name && IsOfThisHost(member)) addresses.push_back(member.address);
+  }
+  return addresses;
+}
+
+}  // namespace tenure::cli
