@@ -30,6 +30,12 @@ class Excuses {
   // This excuses two holders, but no token, term or leadership().
   void InitBesideHolder() { hasty_rounds_.insert(round_); }
 
+  // "All members started without their volumes, and then with them."
+  // This excuses two holders of these clusters, but no token, term or leadership().
+  void VolumesReturn(const ClusterId& bare, const ClusterId& old) {
+    returns_.insert(std::minmax(bare, old));
+  }
+
   // "A recovery left two clusters." "A recovery believes `--lost`."
   // `--lost` named a member of `cluster` that had its data, and could not answer.
   void NamedLost(const ClusterId& cluster) { named_lost_.insert(cluster); }
@@ -81,23 +87,16 @@ class Excuses {
   const char* ForHolders(const ClusterId& earlier, const ClusterId& later) const {
     if (const char* excuse = ForClusters(earlier, later)) return excuse;
     if (earlier == later) return nullptr;
+    if (returns_.contains(std::minmax(earlier, later))) return "volumes return";
     return hasty_rounds_.contains(std::max(began_.at(earlier), began_.at(later)))
                ? "init beside a holder"
                : nullptr;
   }
 
-  // "A new client can stay with an old member that you left running."
-  // A restored member that waits beside an older cluster is no such excuse.
-  bool ForNewClient(const ClusterId& serving, const std::set<ClusterId>& running) const {
-    const auto is_old = [&](const ClusterId& each) {
-      return began_.contains(each) && began_.at(each) < began_.at(serving);
-    };
-    return std::any_of(running.begin(), running.end(), is_old);
-  }
-
  private:
   int round_ = 0;
   std::set<int> hasty_rounds_;
+  std::set<std::pair<ClusterId, ClusterId>> returns_;
   std::set<ClusterId> hidden_, named_lost_, restored_;
   std::map<ClusterId, absl::Duration> led_in_sight_;
   absl::Duration last_hidden_;

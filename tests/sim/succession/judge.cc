@@ -78,14 +78,15 @@ bool Judge::AnyHolder() const {
                      [this](std::size_t held) { return grants_[held].valid(); });
 }
 
-// Clusters begin 500,000 revisions apart for each second, and make a few thousand changes.
+// Clusters begin and restart 500,000 revisions apart for each second, and make a few thousand
+// changes.
 ClusterId Judge::ClusterOf(Revision token) const {
   const auto distance = [token](const auto& entry) {
-    return std::max(entry.second, token) - std::min(entry.second, token);
+    return std::max(entry.first, token) - std::min(entry.first, token);
   };
   return std::min_element(revisions_.begin(), revisions_.end(),
                           [&](const auto& a, const auto& b) { return distance(a) < distance(b); })
-      ->first;
+      ->second;
 }
 
 void Judge::Report(const char* check, const char* excuse, const std::string& text,

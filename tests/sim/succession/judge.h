@@ -40,7 +40,7 @@ class Judge {
   // The members whose leadership().IsLeader() is true now.
   void Leading(const std::vector<Lead>& leads);
   // The revision of a leader. It tells which cluster gave a token.
-  void Reached(const ClusterId& cluster, Revision revision) { revisions_[cluster] = revision; }
+  void Reached(const ClusterId& cluster, Revision revision) { revisions_[revision] = cluster; }
   // Judges the grants that conflict. Call it when all clusters so far have reported a revision.
   void Decide();
 
@@ -65,7 +65,7 @@ class Judge {
   std::vector<std::size_t> held_;  // the grants that may be valid
   Revision highest_ = 0;
   std::vector<Conflict> conflicts_;
-  std::map<ClusterId, Revision> revisions_;
+  std::map<Revision, ClusterId> revisions_;
   std::map<ClusterId, Lead> latest_;
   absl::Duration last_led_;
   std::set<std::string> excused_;

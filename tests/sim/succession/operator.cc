@@ -211,9 +211,6 @@ void Operator::CheckNewClient() {
   // The client may choose a second cluster, which still waits for earlier holders.
   const absl::Status status = TakeLock(scene_.endpoints, 2 * kTtlMax);
   if (status.ok() || !AnyLeaderGrants()) return;
-  const std::vector<Server*> leaders = site_.Leaders();
-  if (!leaders.empty() && judge_.excuses.ForNewClient(leaders[0]->cluster(), clusters))
-    return scene_.Mark("excused new-client (old member left running)");
   scene_.Violate("new-client", "a cluster serves, but " + status.ToString(), scene_.now());
 }
 
@@ -265,6 +262,7 @@ void Operator::RepairOnce() {
 
 void Operator::Repair() {
   for (int steps = 0;; ++steps) {
+    ObeyLastWords();
     for (Server* server : site_.Servers()) server->Start();
     if (site_.Await([this] { return Whole(); }, absl::Seconds(9))) break;
     if (steps < 6) {

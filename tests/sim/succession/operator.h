@@ -23,6 +23,11 @@ class Operator {
   void Restore(bool sloppy);
   void Recover(bool sloppy);
 
+  // Two mistakes with disks, after which the operator obeys the members' messages. Each ends with
+  // one cluster, and demands its outcomes. Both need a whole cluster with disks, or do nothing.
+  void MissMounts();
+  void RecoverLaggard();
+
   // Demands that a new client gets a lock, if any cluster serves.
   void CheckNewClient();
   // Follows the manual, and demands that one cluster of all members then serves.
@@ -43,6 +48,13 @@ class Operator {
   void Init();
 
   bool Whole();
+  bool WholeWithDisks();
+  // Runs the operation of that key unless it has an outcome, and returns the outcome.
+  absl::StatusOr<std::string> Pay(const std::string& key, const std::string& receipt);
+  // Stores an outcome under a new key, and returns the key. Empty if that has failed.
+  std::string StoreOutcome();
+  void DemandOutcome(const std::string& key);
+  void ObeyLastWords();
   void RepairOnce();
 
   Scene& scene_;

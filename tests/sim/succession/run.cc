@@ -16,6 +16,8 @@ ScenarioOutcome Run(std::uint64_t seed, const Options& options) {
   admin.Backup();
   for (auto rounds = 2 + scene.world.RandomBelow(2); rounds > 0 && !scene.violated(); --rounds) {
     judge.excuses.NextRound();
+    if (scene.Chance(0.5)) admin.MissMounts();
+    if (scene.Chance(0.3)) admin.RecoverLaggard();
     while (scene.Chance(0.25)) admin.Remove(site.Servers()[0]->name());
     site.Disturb(3);
     if (scene.Chance(0.4)) admin.Backup();

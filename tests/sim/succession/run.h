@@ -12,7 +12,7 @@
 namespace tenure::sim::succession {
 
 inline const std::vector<std::string> kChecks = {"holders",   "tokens",     "leaders", "terms",
-                                                 "observers", "new-client", "repair"};
+                                                 "observers", "new-client", "repair",  "outcomes"};
 
 struct Options {
   bool verbose = false;    // prints the time line, and the members' logs

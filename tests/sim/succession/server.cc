@@ -20,6 +20,7 @@ void Server::Start(bool assert_new) {
   scene_.Say(absl::StrCat(name_, " starts", on_disk_ ? "" : " in memory",
                           assert_new ? " --new" : "", wait_if_removed ? " --wait-if-removed" : ""));
   restart_at = absl::InfiniteDuration();
+  last_words_.clear();
   node().Restart();
   disk_.disk().SetLatency(absl::ZeroDuration(), scene_.Seconds(0, 0.01));
   MemberOptions options = {.id = name_,
@@ -64,6 +65,18 @@ void Server::Wipe() {
   restored_ = false;
 }
 
+void Server::Unmount() {
+  Stop(/*gracefully=*/false);
+  disk_.disk().Copy();
+  Wipe();
+}
+
+void Server::Mount() {
+  Wipe();
+  scene_.Say(name_ + " has its volume again");
+  disk_.disk().GoBack();
+}
+
 void Server::Restore(const std::string& file) {
   Wipe();
   scene_.Mark("restored member", name_);
@@ -91,6 +104,7 @@ void Server::Supervise() {
     const absl::Status why = stopped_;
     scene_.Mark("exit with " + absl::StatusCodeToString(why.code()),
                 name_ + ": " + std::string(why.message()));
+    last_words_ = std::string(why.message());
     Kill();
     if (absl::IsAborted(why)) restart_at = scene_.now();
   }

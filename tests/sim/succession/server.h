@@ -20,6 +20,9 @@ class Server {
   void Stop(bool gracefully);
   // Kills the process, and empties its directory.
   void Wipe();
+  // Both kill the process. Between them, its directory is another one, which begins empty.
+  void Unmount();
+  void Mount();
   // Like Wipe, and then restores `file`. A member in memory gets a directory for that.
   void Restore(const std::string& file);
   // Restarts such a member without its directory.
@@ -35,6 +38,9 @@ class Server {
   const std::string& name() const { return name_; }
   std::string address() const { return name_ + ":1"; }
   testing::VirtualNode& node() { return on_disk_ ? disk_ : memory_; }
+  bool has_disk() const { return has_disk_; }
+  // What the member said when it last exited. Empty since its next start.
+  const std::string& last_words() const { return last_words_; }
   bool running() const { return member_ != nullptr; }
   bool answers() { return running() && stopped_.ok() && !node().paused(); }
   // The last status. It outlasts the process if the data does.
@@ -59,6 +65,7 @@ class Server {
   std::unique_ptr<Member> member_;
   GroupLeadership leadership_;
   absl::Status stopped_;
+  std::string last_words_;
   ClusterStatus status_;
   Term polled_term_ = 0;
 };
