@@ -1,7 +1,7 @@
 #!/bin/bash
 # Feeds random input to every parser, under the address sanitizer.
 #
-#   tests/fuzz/run.sh                  uses a fixed seed; takes less than a minute
+#   tests/fuzz/run.sh                  uses a fixed seed
 #   tests/fuzz/run.sh --minutes=60     tries new input for this long, starting from the corpus of earlier runs
 set -uo pipefail
 cd "$(dirname "$0")/../.." || exit 1
