@@ -15,7 +15,6 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_split.h"
-#include "absl/strings/strip.h"
 #include "absl/time/clock.h"
 #include "backends/remote/endpoint_check.h"
 #include "cli/commands/commands.h"
@@ -26,6 +25,7 @@
 #include "cli/io/print.h"
 #include "cli/output/json.h"
 #include "cli/output/table.h"
+#include "cli/output/warnings.h"
 #include "cli/supervisor/outcome.h"
 #include "config/limit_values.h"
 #include "config/units.h"
@@ -291,20 +291,6 @@ std::string StatusText(const ClusterStatus& status) {
 }
 
 }  // namespace
-
-std::vector<std::string> WarningsIn(absl::string_view message) {
-  std::vector<std::string> warnings(message.empty() ? 0 : 1);
-  for (int depth = 0; !message.empty();) {
-    if (depth == 0 && absl::ConsumePrefix(&message, "; ")) {
-      warnings.emplace_back();
-      continue;
-    }
-    depth += (message.front() == '(') - (message.front() == ')');
-    warnings.back() += message.front();
-    message.remove_prefix(1);
-  }
-  return warnings;
-}
 
 std::string MemberTable(const ClusterStatus& status) {
   std::vector<Row> rows = {{"MEMBER", "ADDRESS", "ROLE", "REACHABLE", "APPLIED", "STORAGE"}};

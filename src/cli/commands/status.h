@@ -3,7 +3,6 @@
 #define CLI_COMMANDS_STATUS_H_
 
 #include <string>
-#include <vector>
 
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
@@ -22,9 +21,6 @@ absl::StatusOr<ClusterStatus> AskStatus(const std::string& endpoints, absl::Dura
 // Whether the cluster runs without the member that gave `status`. May ask the other members, for at
 // most `timeout` and at most half a second.
 bool IsOutside(const ClusterStatus& status, absl::Duration timeout = absl::InfiniteDuration());
-
-// The parts of ClusterStatus::message. A part in parentheses stays whole.
-std::vector<std::string> WarningsIn(absl::string_view message);
 
 }  // namespace tenure::cli
 

@@ -13,9 +13,9 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/strip.h"
 #include "base/require.h"
-#include "cli/commands/status.h"
 #include "cli/io/escape.h"
 #include "cli/output/json_writer.h"
+#include "cli/output/warnings.h"
 
 namespace tenure::cli::page {
 namespace {
