@@ -55,3 +55,10 @@ if(TARGET tenure_program AND TENURE_INSTALL AND NOT TENURE_SANITIZE)
   tenure_script_test(manual_scripts.commands COMMAND python3 -B commands_test.py ${PROJECT_BINARY_DIR}/bin
     DEPS installed_targets SLOW TIMEOUT 600)
 endif()
+
+if(TARGET tenure_program AND NOT TENURE_SANITIZE)
+  foreach(page backup recovering runbook)
+    tenure_script_test(manual_scripts.${page} COMMAND python3 -B procedures/${page}_test.py ${PROJECT_BINARY_DIR}/bin
+      DEPS tenure_program SLOW TIMEOUT 1200)
+  endforeach()
+endif()
