@@ -198,6 +198,21 @@ TEST_F(EtcdAccessTest, ARevokedRoleEndsAWaiterAndAnObserver) {
   EXPECT_NE(TokenFrom(root, "a"), 0U);
 }
 
+TEST_F(EtcdAccessTest, ASecondClusterIsFoundAlthoughItStallsOnTheTokenOfTheFirst) {
+  StartWithUsers();
+  EtcdCluster other(OneMember());
+  other.AddUsers();
+  const Coordinator busy = Client(AsAlice());
+  for (int i = 0; i < 50; ++i) ASSERT_OK(busy.mutex(absl::StrCat(i)).TryLock());
+  // Each client begins with a random endpoint.
+  const std::string both =
+      absl::StrCat("etcd://", etcd().endpoint(0), ",", other.endpoint(0), "/", AsAlice());
+  for (int i = 0; i < 6; ++i) {
+    EXPECT_THAT(tenure::Open(both)->mutex("a").Lock({.wait = kLongEnough}),
+                FailsWith(absl::StatusCode::kFailedPrecondition, "different etcd clusters"));
+  }
+}
+
 TEST_F(EtcdAccessTest, AUserIsHarmlessUntilAuthenticationIsEnabled) {
   StartWithUsers();
   Ctl({"auth", "disable"});

@@ -18,6 +18,11 @@ constexpr absl::Duration kSurveyTimeout = absl::Seconds(1);
 // Once most endpoints have answered, the others get this long. So a paused member delays a start
 // little.
 constexpr absl::Duration kAfterMajority = absl::Milliseconds(250);
+// A simple token names a Raft index, and an etcd waits until it has reached that
+// (isValidSimpleToken in auth/simple_token.go). So another cluster can be silent until the client
+// logs in there.
+constexpr absl::Duration kTokenTimeout = absl::Milliseconds(100);
+constexpr absl::Duration kLoginTime = absl::Milliseconds(500);
 
 struct Survey {
   Loop& loop;
@@ -50,6 +55,25 @@ Task<> AskOneEndpoint(Survey& survey, ClientOptions options) {
   survey.progress.Set();
 }
 
+Task<> AskSilentEndpoints(Survey& survey, Tasks& asking, const ClientOptions& options,
+                          absl::Duration timeout, absl::Duration after_majority) {
+  for (const std::string& endpoint : options.endpoints) {
+    if (survey.answers.contains(endpoint)) continue;
+    ClientOptions one = options;
+    one.endpoints = {endpoint};
+    asking.Spawn(AskOneEndpoint(survey, std::move(one)));
+  }
+  Loop& loop = survey.loop;
+  const std::size_t all = options.endpoints.size();
+  for (Instant limit = loop.Now() + timeout;
+       !asking.empty() && survey.answers.size() < all && !loop.Now().Reached(limit);) {
+    if (2 * survey.answers.size() > all)
+      limit = Instant::Earlier(limit, loop.Now() + after_majority);
+    const TimerHandle timer = loop.At(limit, [&survey] { survey.progress.Set(); });
+    co_await survey.progress.Next();
+  }
+}
+
 }  // namespace
 
 Task<absl::Status> OneCluster::Check(const Seen& seen, std::uint64_t epoch, RetryState& retry) {
@@ -57,21 +81,17 @@ Task<absl::Status> OneCluster::Check(const Seen& seen, std::uint64_t epoch, Retr
   if (subject == checked_) co_return absl::OkStatus();
   const std::unique_ptr<KeyedMutex::Turn> turn = checks_.Enter({"check"});
   co_await turn->Begin();
-  const ClientOptions options = client_.OptionsWithToken();
+  ClientOptions options = client_.OptionsWithToken();
   if (subject == checked_ || options.endpoints.size() < 2) co_return absl::OkStatus();
   Survey survey{loop_, {.success = {ReadKeys({seen.key})}}};
   Tasks asking;
-  for (const std::string& endpoint : options.endpoints) {
-    ClientOptions one = options;
-    one.endpoints = {endpoint};
-    asking.Spawn(AskOneEndpoint(survey, std::move(one)));
-  }
-  for (Instant limit = loop_.Now() + kSurveyTimeout;
-       !asking.empty() && !loop_.Now().Reached(limit);) {
-    const TimerHandle timer = loop_.At(limit, [&survey] { survey.progress.Set(); });
-    co_await survey.progress.Next();
-    if (2 * survey.answers.size() > options.endpoints.size())
-      limit = Instant::Earlier(limit, loop_.Now() + kAfterMajority);
+  co_await AskSilentEndpoints(survey, asking, options,
+                              options.token.has_value() ? kTokenTimeout : kSurveyTimeout,
+                              kAfterMajority);
+  if (options.token.has_value() && survey.answers.size() < options.endpoints.size()) {
+    options.token.reset();
+    co_await AskSilentEndpoints(survey, asking, options, kSurveyTimeout,
+                                kAfterMajority + kLoginTime);
   }
   // A copy, because later answers would not come before the next read.
   const std::map<std::string, Seen> answers = survey.answers;
