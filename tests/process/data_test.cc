@@ -113,7 +113,7 @@ TEST_F(DataDirectoryTest, MemberWithDamagedDatabaseExitsWithAdviceAndRejoinsWith
   EXPECT_EQ(refused.status, 69);
   EXPECT_EQ(refused.out, "");
   EXPECT_THAT(refused.err, AllOf(IsOneLine(), HasSubstr(file + " is damaged"),
-                                 HasSubstr("Move all files of its directory away")));
+                                 HasSubstr("Move all files of its directory aside")));
   serve.emplace_back("--final-status=65");
   EXPECT_EQ(RunTenure(serve).status, 65);
 

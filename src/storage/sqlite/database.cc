@@ -9,6 +9,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "base/require.h"
+#include "tenure/errors.h"
 
 namespace tenure::sqlite {
 namespace {
@@ -32,8 +33,8 @@ constexpr std::uint64_t kUsableBytesMin = 256 << 20;
 
 }  // namespace
 
-absl::Status Database::Commit(absl::Span<const Change* const> changes, Head after) {
-  return Transact(changes, std::move(after), short_of_room_ ? kDropBytes : 0);
+absl::Status Database::Commit(absl::Span<const Change* const> changes, Head after, bool will_tidy) {
+  return Transact(changes, std::move(after), will_tidy && !short_of_room_ ? 0 : kDropBytes);
 }
 
 absl::Status Database::Tidy(Head head) { return Transact({}, std::move(head), kDropBytes); }
@@ -57,10 +58,12 @@ absl::Status Database::Transact(absl::Span<const Change* const> changes, Head af
 // (https://sqlite.org/wal.html#the_wal_file).
 absl::Status Database::Checkpoint(Head head) {
   head.log_follows = true;
-  absl::Status done = PutHead(&head);
-  if (done.ok()) done = writer_.QueryText("PRAGMA wal_checkpoint(PASSIVE)").status();
+  if (absl::Status marked = PutHead(&head); !marked.ok()) return marked;
+  absl::Status done = writer_.QueryText("PRAGMA wal_checkpoint(PASSIVE)").status();
   head.log_follows = false;
-  return done.ok() ? PutHead(&head) : done;
+  // The log may still have room when the main file cannot grow.
+  if (done.ok() || IsDiskFull(done)) done.Update(PutHead(&head));
+  return done;
 }
 
 // A sync after an append must also write the file's size and blocks, which takes about twice as

@@ -37,7 +37,12 @@ std::size_t BytesOf(const raft::WriteBatch& batch) {
 class SqliteStorage final : public Storage {
  public:
   explicit SqliteStorage(StorageOptions options) : options_(std::move(options)) {}
-  ~SqliteStorage() override { StopWriting(); }
+  ~SqliteStorage() override {
+    StopWriting();
+    reader_.reset();
+    // After an error the log stays, and the next Open merges it.
+    if (options_.tidy && database_ != nullptr && failed_.ok()) database_->MergeLog().IgnoreError();
+  }
 
   absl::StatusOr<Recovered> Open(const MemberId& self) override {
     return OpenWithProgress(self, ReportNothing);
@@ -184,7 +189,8 @@ void SqliteStorage::WriteAll() {
     {
       std::unique_lock lock(mutex_);
       const auto has_work = [this] { return stopping_ || space_wanted_ || !waiting_.empty(); };
-      if (failed_.ok() && database_->untidy() && !wake_.wait_for(lock, kIdleAfter, has_work)) {
+      if (options_.tidy && failed_.ok() && database_->untidy() &&
+          !wake_.wait_for(lock, kIdleAfter, has_work)) {
         after = HeadOf(image_);
         lock.unlock();
         committed = database_->Tidy(std::move(after));
@@ -220,7 +226,7 @@ absl::Status SqliteStorage::Commit(const std::vector<Waiting>& group, Head after
   }
   // All writes of the group were refused.
   if (changes.empty()) return absl::OkStatus();
-  return database_->Commit(changes, std::move(after));
+  return database_->Commit(changes, std::move(after), options_.tidy);
 }
 
 void SqliteStorage::FinishWrites(const std::vector<Waiting>& group, const absl::Status& committed) {

@@ -59,7 +59,7 @@ class SqliteDamageTest : public SqliteTest {
     EXPECT_EQ(status.code(), absl::StatusCode::kDataLoss) << status;
     EXPECT_THAT(std::string(status.message()),
                 AllOf(HasSubstr(directory_), HasSubstr(why),
-                      HasSubstr("Move all files of its directory away")));
+                      HasSubstr("Move all files of its directory aside")));
   }
 };
 
@@ -129,7 +129,7 @@ TEST_F(SqliteDamageTest, C23_CorruptionInsideWriteAheadLogIsDataLossNotATornWrit
 
 TEST_F(SqliteDamageTest, ZerosHideNoCorruptionInsideWriteAheadLog) {
   {
-    const std::unique_ptr<Storage> storage = NewStorage({.directory = directory_});
+    const std::unique_ptr<Storage> storage = NewStorage({.directory = directory_, .tidy = false});
     ASSERT_OK(storage->Open({"n1", 7}));
     ASSERT_OK(WriteTo(*storage, Entering(0)));
     for (Index index = 1; index <= 3; ++index)

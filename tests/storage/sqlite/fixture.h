@@ -66,7 +66,7 @@ class SqliteTest : public ::testing::Test {
 
   // Without the zeros, the size of the write-ahead log shows where a transaction ends.
   static std::unique_ptr<Storage> New(const std::string& directory) {
-    return NewStorage({.directory = directory, .fill_log = false});
+    return NewStorage({.directory = directory, .fill_log = false, .tidy = false});
   }
   std::unique_ptr<Storage> New() const { return New(directory_); }
   std::unique_ptr<Storage> Opened(const std::string& directory) const {

@@ -23,6 +23,7 @@
 #include "tenure/version.h"
 #include "tests/storage/sqlite/fixture.h"
 #include "tests/support/status.h"
+#include "tests/support/watch.h"
 
 namespace tenure::sqlite {
 namespace {
@@ -529,6 +530,18 @@ TEST_F(SqliteTest, DatabaseWithoutItsLogIsRefusedUntilTheLogIsBack) {
     EXPECT_THAT(Reopened().status().ToString(), HasSubstr("tenure.db-wal is missing"));
   PutBytes(directory_ + kLog, log);
   EXPECT_EQ(Reopened().value().entries.size(), 6U);
+}
+
+TEST_F(SqliteTest, IdleStorageDeletesOldSnapshotsAndACleanStopNeedsNoLog) {
+  std::unique_ptr<Storage> storage = NewStorage({.directory = directory_});
+  ASSERT_OK(storage->Open({"n1", 7}));
+  ASSERT_OK(WriteTo(*storage, Entering(5)));
+  WriteSnapshot(*storage, 2, 14);
+  WriteSnapshot(*storage, 3, 1);
+  EXPECT_TRUE(process::Eventually([this] { return Count(directory_, "pieces") == "1"; }));
+  storage.reset();
+  std::filesystem::remove(directory_ + kLog);
+  EXPECT_EQ(Reopened().value().snapshot.index, 3U);
 }
 
 TEST_F(SqliteTest, DatabaseOpensAfterAToolHasMergedAndDeletedItsLog) {
