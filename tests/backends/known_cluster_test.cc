@@ -35,6 +35,19 @@ class KnownClusterTest : public ::testing::Test {
   Instant now_;
 };
 
+TEST_F(KnownClusterTest, ClientThatHasSeenNoLeaderGoesToASuccessorButNotToAStranger) {
+  KnownCluster cluster({"a:1", "b:1", "c:1", "x:1"}, {});
+  ClusterView stranger = ViewOf("x", "x", kOtherCluster);
+  stranger.members = {{{"x", 1}, "x:1"}};
+  const ClusterView successor = ViewOf("b", "b", kOtherCluster);
+  ASSERT_OK(cluster.Admit("a:1", ViewOf("a", ""), now_));
+  EXPECT_FALSE(cluster.Admit("x:1", stranger, now_).ok());
+  EXPECT_FALSE(cluster.Admit("b:1", successor, now_).ok()) << "it may be an election";
+  now_ = now_ + absl::Seconds(3);
+  EXPECT_FALSE(cluster.Admit("x:1", stranger, now_).ok());
+  EXPECT_OK(cluster.Admit("b:1", successor, now_));
+}
+
 TEST_F(KnownClusterTest, ForeignClusterAtOneAddressIsRefusedWhileOthersAreDown) {
   ASSERT_TRUE(Admits("a:1", ViewOf("a", "a")));
   Fail("a:1");

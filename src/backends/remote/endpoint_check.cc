@@ -23,9 +23,9 @@ void EndpointCheck::OnOwnView(Loop* loop, const LinkFactory& factory, const std:
 }
 
 void EndpointCheck::OnOtherView(const std::string& address, const ClusterView& view) {
-  // Without a leader, a cluster grants nothing. At a member's address, it may be a new start.
-  if (!log_ || !cluster_.IsIndirect(address) || view.leader.empty() || view.restored_and_waiting ||
-      view.cluster == cluster_.id() ||
+  // At a member's address, it may be a new start. Without a leader, the client may choose again.
+  if (!log_ || led_.empty() || !cluster_.IsIndirect(address) || view.cluster.empty() ||
+      view.restored_and_waiting || view.cluster == cluster_.id() ||
       std::exchange(warned_[address], view.cluster) == view.cluster) {
     return;
   }

@@ -19,6 +19,8 @@ constexpr absl::Duration kIndirectConfirmTime = absl::Seconds(5);
 // Behind a possible load balancer, the client reports a refusal (such as of its certificate) only
 // after this many in a row. Fewer could all come from one misconfigured server.
 constexpr int kIndirectRefusals = 6;
+// Longer than an election.
+constexpr absl::Duration kLeaderlessTime = absl::Seconds(2);
 
 bool IsMajority(std::ptrdiff_t count, std::size_t of) {
   return 2 * static_cast<std::size_t>(count) > of;
@@ -103,7 +105,8 @@ absl::Status KnownCluster::Admit(const std::string& address, const ClusterView& 
   Answer* const answer = AnswerAt(address);
   if (answer != nullptr && answer->foreign != view.cluster) *answer = {view.cluster, now};
   if (answer != nullptr) answer->member = view.member;
-  const bool chooses_again = !settled_ && !view.leader.empty() && IsEndpoint(address);
+  const bool chooses_again =
+      IsEndpoint(address) && IsBetterChoice(view, now.Reached(answer->since + kLeaderlessTime));
   if (!chooses_again && !IsRestartedCluster(view, now)) {
     return absl::UnavailableError(
         absl::StrCat(address, ": ", foreign,
@@ -111,6 +114,18 @@ absl::Status KnownCluster::Admit(const std::string& address, const ClusterView& 
   }
   Learn(view);
   return absl::OkStatus();
+}
+
+// The first cluster that answered may be an old member that was left running. But it may also be in
+// an election, and the one in `view` may be a stranger at a single endpoint.
+bool KnownCluster::IsBetterChoice(const ClusterView& view, bool waited) const {
+  if (settled_ || view.leader.empty()) return false;
+  const auto is_endpoint = [this](const raft::Server& each) { return IsEndpoint(each.address); };
+  const auto more_endpoints = std::ranges::count_if(view.members, is_endpoint) -
+                              std::ranges::count_if(members_, is_endpoint);
+  const bool succeeds = std::ranges::any_of(
+      view.members, [this](const raft::Server& each) { return IsMemberAddress(each.address); });
+  return more_endpoints > 0 || (waited && (more_endpoints == 0 || succeeds));
 }
 
 bool KnownCluster::Continues(const ClusterView& view) const {

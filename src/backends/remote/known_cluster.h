@@ -22,8 +22,8 @@ namespace tenure::backends {
 class KnownCluster {
  public:
   // `endpoints`: the user's list, not empty. `pinned`: the only cluster to accept, besides those
-  // that are recovered from it. If it is empty, the client takes the first cluster that has a
-  // leader.
+  // that are recovered from it. If it is empty, the client takes the first cluster that answers. It
+  // may choose again until that one has had a leader.
   KnownCluster(std::vector<std::string> endpoints, ClusterId pinned);
 
   // True if the cluster's id is known: the user pinned it, or a member has reported it.
@@ -71,6 +71,7 @@ class KnownCluster {
     bool own = false;         // a member of the client's cluster answered there, but knew no leader
   };
 
+  bool IsBetterChoice(const ClusterView& view, bool waited) const;
   bool Continues(const ClusterView& view) const;
   bool IsRestartedCluster(const ClusterView& view, Instant now) const;
   void Learn(const ClusterView& view);
