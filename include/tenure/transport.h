@@ -61,9 +61,7 @@ struct Hello {
   std::uint64_t state_hash = 0;
   bool state_diverged = false;  // a majority has contradicted the sender's state
   bool abstains = false;        // raft::HardState::abstains
-  // The first term of a cluster that began now: by the sender's wall clock, and by its
-  // MemberOptions::revision_floor. 0: none.
-  Term clock_term = 0;
+  // The least term that the sender's MemberOptions::revision_floor asks for.
   Term floor_term = 0;
 };
 // Proposes a new cluster to the receiver, or invites it to an existing one. `proposal` is the
@@ -96,6 +94,9 @@ struct Lost {
 // Attestation is the answer (docs/operate/storage.md, How older data is found).
 struct AttestationQuery {
   std::uint64_t process = 0;  // identifies the asking process within its incarnation
+  // The first term of a cluster that began now, by the sender's wall clock. 0 if the sender has
+  // known a leader since its start from disk.
+  Term clock_term = 0;
 };
 struct Attestation {
   raft::Attested what;        // what the asking member, `what.who`, had reported
@@ -104,6 +105,7 @@ struct Attestation {
   std::shared_ptr<const raft::Configuration> configuration = nullptr;
   Term last_term = 0;
   Index last_index = 0;
+  Term clock_term = 0;  // as in AttestationQuery
 };
 // Tells a sender that the cluster does not know its incarnation, and why.
 struct NotAMember {

@@ -69,6 +69,7 @@ class Host {
   // The calendar time. Used only for revisions and terms after a start, the history and the audit
   // log.
   virtual absl::Time WallClock() = 0;
+  virtual Term ClockTerm() { return 0; }  // for AttestationQuery::clock_term
 
   // `fields` must have an "event" that docs/reference/logs.md lists.
   virtual void Log(LogRecord::Level level, absl::string_view line,

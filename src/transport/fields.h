@@ -125,7 +125,7 @@ TENURE_FIELDS(Hello, 32, r.in, r.asserts_new, r.answer_wanted, r.accepted_number
               r.led, r.last_term, r.last_index, r.recovers, r.address, Fixed(r.permissions_digest),
               r.storage.medium, r.storage.disk_bytes, r.storage.disk_free_bytes,
               r.storage.key_room_bytes, r.state_index, Fixed(r.state_hash), r.state_diverged,
-              r.abstains, r.clock_term, r.floor_term, r.storage.files_missing, r.storage.hangs);
+              r.abstains, r.floor_term, r.storage.files_missing, r.storage.hangs);
 TENURE_FIELDS(BootstrapPropose, 33, Fixed(r.proposal.high), Fixed(r.proposal.low), r.first,
               r.invitation, r.led);
 TENURE_FIELDS(BootstrapAccept, 34, Fixed(r.proposal.high), Fixed(r.proposal.low), r.number);
@@ -133,9 +133,9 @@ TENURE_FIELDS(BootstrapStart, 35, Fixed(r.proposal.high), Fixed(r.proposal.low),
 TENURE_FIELDS(LostQuery, 36, r.who.name, Fixed(r.who.incarnation));
 TENURE_FIELDS(Lost, 37, r.who.name, Fixed(r.who.incarnation));
 TENURE_FIELDS(NotAMember, 38, r.reason, r.removed, r.lost, r.number);
-TENURE_FIELDS(AttestationQuery, 39, r.process);
+TENURE_FIELDS(AttestationQuery, 39, r.process, r.clock_term);
 TENURE_FIELDS(Attestation, 40, r.what, r.process, SharedPart(r.configuration), r.last_term,
-              r.last_index);
+              r.last_index, r.clock_term);
 
 // ---- Forwarded requests
 

@@ -182,7 +182,8 @@ TEST_F(RestoreBackupTest, GrantsWaitForTheLongestTtlFromWhenAMajorityHasJoined) 
   cluster_.Start(0);
   world_.RunFor(absl::Seconds(101));
   EXPECT_FALSE(Serves(0));
-  EXPECT_THAT(cluster_.Status(0).not_ready, HasSubstr("start n2 and n3 without data"));
+  EXPECT_THAT(cluster_.Status(0).not_ready,
+              HasSubstr("start n2 and n3 with any old data moved aside"));
   cluster_.Start(1);
   const absl::Duration joined = world_.now();
   world_.RunFor(absl::Seconds(5));
@@ -248,7 +249,7 @@ TEST_F(RestoreBackupTest, RestoreOnEveryMemberGivesNoClusterThatServes) {
   world_.RunFor(absl::Seconds(10));
   for (int i = 0; i < 3; ++i) {
     EXPECT_FALSE(Serves(i));
-    EXPECT_THAT(cluster_.Status(i).message, HasSubstr("start them with empty directories"));
+    EXPECT_THAT(cluster_.Status(i).message, HasSubstr("start them with their data moved aside"));
   }
   for (const int member : {1, 2}) Wipe(member);
   for (const int member : {1, 2}) cluster_.Start(member);

@@ -241,7 +241,8 @@ TEST_F(RestoredWaitTest, LeaderNamesAMemberWhoseProgramIsTooOld) {
 TEST_F(RestoredWaitTest, ClientsErrorSaysWhatTheClusterWaitsFor) {
   WipeAll();
   RestoreFirst();
-  EXPECT_THAT(MessageOf(Connect().CheckReady()), HasSubstr("start n2 and n3 without data"));
+  EXPECT_THAT(MessageOf(Connect().CheckReady()),
+              HasSubstr("start n2 and n3 with any old data moved aside"));
   EXPECT_THAT(MessageOf(client_.CheckReady()), HasSubstr("restored cluster that does not serve"));
 }
 

@@ -5,13 +5,13 @@
  * Three voters start from their disks. Clocks and revisions are in units of terms. Logs are left
  * out, so any voter can win.
  *
- * Assumed, and not ensured by the code: a candidate has a Hello of the voter that grants its
- * pre-vote, and no clock is behind. NO_HELLO and SLOW_CLOCK drop these assumptions.
+ * A voter's clock arrives before its pre-vote, in the check after a restart. SLOW_CLOCK is the
+ * exception that the guarantees name.
  *
  * holds:
  * fails: HIGHEST_CLOCK
  * fails: LEAP_IN_ENTRY
- * fails: NO_HELLO
+ * fails: VOTE_BEFORE_CLOCK
  * fails: SLOW_CLOCK
  */
 #define CAMPAIGNS 2
@@ -31,7 +31,7 @@
 #else
 #define CHOSEN MAX(MIN(says[0], says[1]), MIN(CLOCK(_pid), MAX(says[0], says[1])))
 #endif
-#ifdef NO_HELLO
+#ifdef VOTE_BEFORE_CLOCK
 #define HEARD(k) true
 #else
 #define HEARD(k) heard[k]
@@ -44,7 +44,7 @@ byte first[3];
 bool leads[3];
 
 inline Follow(i, t) { term[i] = t; first[i] = 0; leads[i] = false }
-inline Hello(k) { heard[k] = true; says[k] = (knew_leader[PEER(k)] -> 0 : CLOCK(PEER(k))) }
+inline Attest(k) { heard[k] = true; says[k] = (knew_leader[PEER(k)] -> 0 : CLOCK(PEER(k))) }
 inline Vote(k) {
   first[_pid] != 0 && term[PEER(k)] < term[_pid] ->
   Follow(PEER(k), term[_pid]); leads[_pid] = true; knew_leader[_pid] = true
@@ -58,10 +58,10 @@ inline Append(k) {
 
 active [3] proctype Voter() {
   bool heard[2];
-  byte says[2];  /* Hello::clock_term */
+  byte says[2];  /* Attestation::clock_term */
   do
-  :: d_step { Hello(0) }
-  :: d_step { Hello(1) }
+  :: d_step { Attest(0) }
+  :: d_step { Attest(1) }
   :: d_step { campaigns < CAMPAIGNS && (PRE_VOTE(0) || PRE_VOTE(1)) ->
        campaigns++; leads[_pid] = false;
        first[_pid] = MAX(term[_pid] + 1, (knew_leader[_pid] -> 0 : CHOSEN));

@@ -57,6 +57,7 @@ TEST_F(VotingTest, LateVoteWinsDuringTheNextPreVoteUnlessALeaderWasHeard) {
 TEST_F(VotingTest, OnlyALeaderRaisesItsTermAndItLosesItsLeaseFirst) {
   Step(RaiseTerm{1000});
   EXPECT_EQ(core_->term(), 1u);
+  Step(RaiseTerm{0});  // or it would campaign in that term
   Lead();
   ASSERT_TRUE(core_->HasLease(now_));
   Step(RaiseTerm{1000});

@@ -78,9 +78,12 @@ class Survey {
     if (!best.has_value()) return last_error;
     if (several && best->leader.empty()) AppendUnresponsiveVoters(*best);
     for (const Asked& asked : asked_) {
-      if (asked.serving.empty() || asked.serving == best->cluster) continue;
+      // The members report a namesake at one of their own addresses, unless it does not know them.
+      if (asked.cluster.empty() || best->cluster.empty() || asked.cluster == best->cluster ||
+          (!asked.grants && IsOfMember(asked, *best)))
+        continue;
       absl::StrAppend(&best->message, best->message.empty() ? "" : "; ",
-                      backends::ForeignEndpointText(asked.endpoint, asked.serving, best->cluster));
+                      backends::ForeignEndpointText(asked.endpoint, asked.cluster, best->cluster));
     }
     return *best;
   }
@@ -91,16 +94,18 @@ class Survey {
     Coordinator coordinator;
     Outcome<absl::StatusOr<Reply>> answer;
     bool heard = false;
-    bool answered = false;   // the member runs; `heard` is also true after any error
-    ClusterId serving = {};  // its cluster, if that grants
+    bool answered = false;  // the member runs; `heard` is also true after any error
+    ClusterId cluster = {};
+    bool grants = false;
   };
 
+  static bool IsOfMember(const Asked& asked, const ClusterStatus& status) {
+    return std::ranges::count(status.members, asked.endpoint, &MemberStatus::address) > 0;
+  }
   // Any other endpoint may lead to a second cluster.
   bool OnlyMembersAreUnheard(const ClusterStatus& status) const {
-    return std::ranges::all_of(asked_, [&status](const Asked& asked) {
-      return asked.heard ||
-             std::ranges::count(status.members, asked.endpoint, &MemberStatus::address) > 0;
-    });
+    return std::ranges::all_of(
+        asked_, [&](const Asked& asked) { return asked.heard || IsOfMember(asked, status); });
   }
 
   absl::Status Ask(const std::string& endpoint) {
@@ -169,7 +174,8 @@ class Survey {
           asked.answered = answer->ok() || absl::IsPermissionDenied(answer->status());
           const auto* const status =
               answer->ok() ? std::get_if<ClusterStatus>(&(*answer)->result) : nullptr;
-          if (status != nullptr && WhyNotReady(*status).empty()) asked.serving = status->cluster;
+          if (status != nullptr) asked.cluster = status->cluster;
+          asked.grants = status != nullptr && WhyNotReady(*status).empty();
           return answer;
         }
         ready.push_back({asked.answer.descriptor(), POLLIN, 0});
@@ -206,7 +212,8 @@ int ProbeExitStatus(const StatusFlags& flags, const ClusterStatus& status) {
     return outside || (lenient && status.waits_for_start) ? kExitOk : kExitUnavailable;
   }
   if (flags.may_stop_one && !status.may_stop_one) {
-    Complain("status", "no member may be stopped now");
+    Complain("status", absl::StrCat("no member may be stopped now",
+                                    status.message.empty() ? "" : ": ", status.message));
     return kExitNotAcquired;
   }
   return kExitOk;

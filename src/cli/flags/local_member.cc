@@ -48,14 +48,12 @@ bool IsOfThisHost(const Peer& member) {
 
 }  // namespace
 
-std::vector<std::string> LocalAddresses(const std::vector<Peer>& members, const std::string& name) {
+std::vector<Peer> LocalMembers(std::vector<Peer> members, const std::string& name) {
   const auto named = std::ranges::find(members, name, &Peer::name);
-  if (named != members.end() && IsOfThisHost(*named)) return {named->address};
-  std::vector<std::string> addresses;
-  for (const Peer& member : members) {
-    if (member.name != name && IsOfThisHost(member)) addresses.push_back(member.address);
-  }
-  return addresses;
+  if (named != members.end() && IsOfThisHost(*named)) return {*named};
+  std::erase_if(members,
+                [&name](const Peer& each) { return each.name == name || !IsOfThisHost(each); });
+  return members;
 }
 
 }  // namespace tenure::cli

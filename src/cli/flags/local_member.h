@@ -9,9 +9,9 @@
 
 namespace tenure::cli {
 
-// The addresses in `members` that are this host's. Only that of the member `name`, if it is one of
-// them. May wait for DNS.
-std::vector<std::string> LocalAddresses(const std::vector<Peer>& members, const std::string& name);
+// Those of `members` whose address is this host's. Only the member `name`, if it is one of them.
+// May wait for DNS.
+std::vector<Peer> LocalMembers(std::vector<Peer> members, const std::string& name);
 
 }  // namespace tenure::cli
 

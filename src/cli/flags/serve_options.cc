@@ -74,20 +74,22 @@ absl::StatusOr<std::string> EndpointOfProbe(const std::string& cluster) {
   const std::string listen = TrimmedVariable("TENURE_LISTEN");
   const std::string bound = LocalAddress(listen.starts_with(':') ? "0.0.0.0" + listen : listen);
   if (!listen.empty() && bound == listen) return bound;
-  std::vector<std::string> local =
-      LocalAddresses(member::ParseClusterList(cluster).value_or(std::vector<Peer>()),
-                     id.empty() ? config::DefaultName(cluster) : id);
+  std::vector<Peer> local =
+      LocalMembers(member::ParseClusterList(cluster).value_or(std::vector<Peer>()),
+                   id.empty() ? config::DefaultName(cluster) : id);
   if (!listen.empty()) {
-    std::erase_if(local, [&](const std::string& each) {
-      return HostPort(each).port != HostPort(bound).port;
+    std::erase_if(local, [&](const Peer& each) {
+      return HostPort(each.address).port != HostPort(bound).port;
     });
     // The member's certificate has the listed address.
-    return local.size() == 1 ? local.front() : bound;
+    return local.size() == 1 ? local.front().address : bound;
   }
-  if (local.size() == 1) return local.front();
-  if (local.empty() || std::ranges::count(local, kDefaultEndpoint) > 0) return kDefaultEndpoint;
+  if (local.size() == 1 && (id.empty() || local.front().name == id)) return local.front().address;
+  if (local.empty() ||
+      (id.empty() && std::ranges::count(local, kDefaultEndpoint, &Peer::address) > 0))
+    return kDefaultEndpoint;
   return absl::InvalidArgumentError(
-      "TENURE_CLUSTER has several members on this host: choose one with TENURE_ID or --endpoints");
+      "TENURE_ID names none of this host's members in TENURE_CLUSTER: set it, or give --endpoints");
 }
 
 // A member without a list forms a cluster by itself.

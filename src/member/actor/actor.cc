@@ -56,6 +56,7 @@ BootstrapOptions BootstrapOptionsOf(const StartState& start, const MemberOptions
   options.config_digest = ClusterListDigest(start.members);
   options.assert_new = of_member.assert_new;
   options.existing_cluster = of_member.existing_cluster;
+  options.floor_term = TermAboveFloor(of_member.revision_floor);
   options.seed = MixSeed(start.seed, start.self);
   options.step = of_member.heartbeat_interval;
   return options;

@@ -198,7 +198,9 @@ void Actor::HandlePeerMessage(Envelope& envelope) {
   if (Handshake* handshake = std::get_if<Handshake>(&envelope.body)) {
     // A removed member does not speak for its cluster, or it could keep a new one from forming.
     if (envelope.cluster.empty() && members_.IsOutside()) return;
-    if (!roster_.Admit(envelope) || restart_check_.Handle(envelope, *handshake)) return;
+    if (!roster_.Admit(envelope)) return;
+    if (restart_check_.Handle(envelope, *handshake))
+      return term_floor_.NoteClock(envelope.from, *handshake);
     if (state_check_.Handle(envelope, *handshake)) {
       for (raft::Outgoing& request : std::exchange(unconfirmed_, {})) SendRaft(std::move(request));
       return;
@@ -419,8 +421,9 @@ void Actor::ExecuteBootstrap(Bootstrap::Output output) {
   if (output.removed && options_.wait_if_removed) {
     members_.OnToldRemoved();
   } else if (!output.stop_reason.empty()) {
-    // Not the sender's text, because earlier releases advise to discard the data.
-    return FailAndStop(absl::PermissionDeniedError(output.removed ? kRemoved : kReportedLost));
+    // Not just the sender's text, because earlier releases advise to discard the data.
+    const char* const lost = output.stop_reason == kReplaced ? kReplaced : kReportedLost;
+    return FailAndStop(absl::PermissionDeniedError(output.removed ? kRemoved : lost));
   }
   if (!output.entering.has_value()) return;
   // The member enters the cluster only once this write is durable. OnEntered() then tells the other

@@ -179,7 +179,7 @@ void Bootstrap::On(const MemberId& from, const ClusterId& cluster, const Hello& 
   known.machine_version = std::max(hello.machine_version, std::uint32_t{1});
   known.permissions_digest = hello.permissions_digest;
   known.storage = hello.storage;
-  known.first_terms = {hello.clock_term, hello.floor_term};
+  known.floor_term = hello.floor_term;
   known.address = hello.address;
   known.same_list = hello.config_digest == options_.config_digest;
   if (hello.answer_wanted) {
@@ -296,8 +296,10 @@ std::string Bootstrap::WhyOnlyJoins() const {
   const std::string& name = options_.self.name;
   if (!removed_from_.empty()) {
     return absl::StrCat(name, " was removed from cluster ", removed_from_.ToString(),
-                        ", and forms no other: stop it, or run `", AddCommand(name, address_),
-                        "` at that cluster. For a separate cluster, start it with --new");
+                        ", and forms no other: stop it. To let it return, start it with a "
+                        "--cluster list of that cluster's members, and run `",
+                        AddCommand(name, address_),
+                        "` there. For a separate cluster, start it with --new");
   }
   if (!options_.existing_cluster) return "";
   return absl::StrCat(name,

@@ -56,6 +56,7 @@ struct BootstrapOptions {
   std::uint64_t config_digest = 0;
   bool assert_new = false;
   bool existing_cluster = false;
+  Term floor_term = 0;  // for Hello
   std::uint64_t seed = 0;
   // The unit of all retry delays and timeouts here. It should cover a few round trips.
   absl::Duration step = absl::Milliseconds(100);
@@ -211,13 +212,8 @@ class Bootstrap {
   };
   void SetLogEnd(const LogEnd& end) { log_end_ = end; }
   void SetAbstains(bool abstains) { abstains_ = abstains; }
-  // Hello::clock_term and Hello::floor_term: of this member, and of that incarnation's last Hello.
-  struct FirstTerms {
-    Term by_clock = 0;
-    Term by_floor = 0;
-  };
-  void SetFirstTerms(FirstTerms terms) { first_terms_ = terms; }
-  FirstTerms FirstTermsOf(const MemberId& id) const;
+  // The floor_term in that incarnation's last Hello.
+  Term FloorTermOf(const MemberId& id) const;
   // Sets Host::RestoredAndWaiting(), which this member's summonses show.
   void SetRestoredAndWaiting(bool waiting) { restored_and_waiting_ = waiting; }
   // Sets whether an operator has asked to recover from this member's data. If so, this member
@@ -291,7 +287,7 @@ class Bootstrap {
     std::uint32_t machine_version = 0;
     std::uint64_t permissions_digest = 0;
     StorageStatus storage;
-    FirstTerms first_terms;
+    Term floor_term = 0;
     std::string address;         // from its Hello
     std::uint64_t answered = 0;  // the newest question number that it answered
     Instant asked;               // when that question was first asked
@@ -416,7 +412,6 @@ class Bootstrap {
   bool holds_commands_ = false;
   LogEnd log_end_;
   bool abstains_ = false;
-  FirstTerms first_terms_;
   bool recovers_ = false;
   bool restored_and_waiting_ = false;
   std::uint64_t permissions_digest_ = 0;

@@ -39,8 +39,7 @@ Hello Bootstrap::OwnHello() const {
   hello.permissions_digest = permissions_digest_;
   hello.storage = storage_;
   hello.abstains = abstains_;
-  hello.clock_term = first_terms_.by_clock;
-  hello.floor_term = first_terms_.by_floor;
+  hello.floor_term = options_.floor_term;
   return hello;
 }
 
@@ -200,10 +199,10 @@ std::uint64_t Bootstrap::PermissionsDigestOf(const std::string& name) const {
   return it == known_.end() ? 0 : it->second.permissions_digest;
 }
 
-Bootstrap::FirstTerms Bootstrap::FirstTermsOf(const MemberId& id) const {
+Term Bootstrap::FloorTermOf(const MemberId& id) const {
   const auto it = known_.find(id.name);
   const bool heard = it != known_.end() && it->second.incarnation == id.incarnation;
-  return heard ? it->second.first_terms : FirstTerms();
+  return heard ? it->second.floor_term : 0;
 }
 
 StorageStatus Bootstrap::StorageOf(const MemberId& id, Instant now) const {

@@ -82,7 +82,8 @@ void Changes::Admit(const RequestRef& request, ChangeMembers change) {
         for (const raft::Server& server : *servers) {
           if (server.id.name == name || server.address != address) continue;
           if (server.id.name == pending.change.replaced && !members_.Answers(server.id)) continue;
-          Fail(pending, absl::StrCat(server.id.name, " is the member at ", address));
+          Fail(pending, absl::StrCat(server.id.name, " is the member at ", address,
+                                     ": if it is gone for good, add --replace=", server.id.name));
           return;
         }
       }

@@ -389,7 +389,8 @@ void Members::Follow(std::shared_ptr<const raft::Configuration> configuration) {
 }
 
 void Members::SendLost(const MemberId& id) {
-  host_.Send(id, Handshake(NotAMember{.reason = kReportedLost, .lost = true}));
+  host_.Send(id, Handshake(NotAMember{.reason = InConfiguration(id) ? kReportedLost : kReplaced,
+                                      .lost = true}));
 }
 
 void Members::SendRemoved(const MemberId& id, std::uint64_t number) {

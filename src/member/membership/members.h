@@ -31,6 +31,12 @@ inline constexpr char kReportedLost[] =
     "process if it runs. If `tenure status` shows a leader, move this member's data aside, and "
     "start it. Otherwise keep the data, and restart each member that has a disk on its own data";
 
+inline constexpr char kReplaced[] =
+    "another process has run under its name with other data, and has taken its place. If `tenure "
+    "status` shows a leader, move this member's data aside, and start it. Otherwise start it on "
+    "that "
+    "other data, which may lie beneath a mount (docs/operate/recovering.md)";
+
 class Members final : private Part {
  public:
   // `listed`: the static list of members (--cluster).

@@ -29,9 +29,8 @@ constexpr std::size_t kRecoveriesMax = 64;
 
 bool Recovery::Abstains(const MemberId& id) const {
   if (id == self()) return core().abstains();
-  const auto answer = host_.bootstrap().AnswerOf(id.name, Now());
-  return answer.has_value() && answer->who == id && answer->cluster == host_.cluster() &&
-         answer->says.abstains;
+  return host_.bootstrap().HeardIncarnation(id.name) == id.incarnation &&
+         host_.bootstrap().Abstains(id.name, Now());
 }
 
 // Returns the other voters that are not known to be lost, if the remaining voters may still be able

@@ -99,6 +99,11 @@ std::string Recovery::WhyNotAgreed(const Bootstrap::Answer& answer) const {
   const bool ours = answer.cluster == host_.cluster();
   // The member still reports a leader, which may have just died. So it is asked again.
   if (ours && says.led) return "";
+  if (!ours && core().abstains() && !CameFrom(answer.cluster)) {
+    return absl::StrCat(
+        name, " still runs in cluster ", answer.cluster.ToString(), ": to keep what ", self().name,
+        " holds, first start all members of that cluster with their data moved aside");
+  }
   if (says.led || (!ours && !CameFrom(answer.cluster))) {
     return absl::StrCat(
         name, " belongs to cluster ", answer.cluster.ToString(),
@@ -153,10 +158,16 @@ std::string Recovery::WhySilent(const std::vector<std::string>& silent) const {
     return absl::StrCat(name, " hears a leader of cluster ", answer->cluster.ToString(), ", and ",
                         self().name, " does not: nothing has to be recovered");
   }
+  const std::vector<std::string>& named = asking_->changes.front().change.lost;
+  std::set<std::string> lost(named.begin(), named.end());
+  lost.insert(silent.begin(), silent.end());
   return absl::StrCat(absl::StrJoin(silent, " and "), silent.size() == 1 ? " does" : " do",
                       " not answer, and may hold more: start every member that you can, and name "
                       "those that are gone for good (--lost=",
-                      absl::StrJoin(silent, ","), ")");
+                      absl::StrJoin(lost, ","), ")",
+                      core().abstains()
+                          ? ". First move aside the data of each member of the recovered cluster"
+                          : "");
 }
 
 void Recovery::Advance() {

@@ -274,7 +274,10 @@ bool Reporter::HeardAnother(const MemberId& id) const {
 MemberStatus Reporter::StatusOf(const raft::Server& server) const {
   MemberStatus member;
   member.id = server.id;
-  member.address = server.address;
+  // Only a leader records a move, and `tenure member recover` must find a member without one.
+  const std::string listed =
+      server.id == self() ? host_.address() : members_.book().Of(server.id.name).address;
+  member.address = leader().empty() && MayMove(server.address, listed) ? listed : server.address;
   member.storage = disks_.Of(server.id);
   if (server.id == self()) {
     member.reachable = !host_.failed();
@@ -376,6 +379,11 @@ std::string Reporter::AdviceOn(const MemberStatus& member) const {
     if (absl::IsPermissionDenied(trouble))
       return absl::StrCat(name, " does not answer (", trouble.message(),
                           "): correct the certificates");
+    if (!trouble.ok() && transport_.Reaches(name)) {
+      return absl::StrCat(
+          name, " does not answer (", trouble.message(),
+          "): it may be in another cluster, see `tenure status --endpoints=", member.address, "`");
+    }
     return absl::StrCat(
         name, " does not answer", trouble.ok() ? "" : absl::StrCat(" (", trouble.message(), ")"),
         ": start it, or if it is gone for good, run `tenure member add NAME=ADDRESS --replace=",

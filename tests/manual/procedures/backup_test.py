@@ -84,8 +84,11 @@ class BackupTest(Procedures):
         cluster.stop()
         cluster.data = {'n1': self.new_folder()}
         cluster.run(f'tenure restore monday.backup {cluster.settings("n1")}')
+        self.assert_outage_ends_lease()
+        cluster.ttl_max = '10m'
         cluster.start()
-        self.assert_lock_lost()
+        cluster.obey(cluster.says('grants nothing', ['n1']), 'tenure init', ['n1'])
+        self.next_holder()
         cluster.await_whole()
         cluster.stop('n1', how=signal.SIGTERM)
         cluster.data = {}

@@ -5,7 +5,7 @@
 import select
 import subprocess
 
-from harness import PATIENCE, Cluster, Procedures, follows, main, processes
+from harness import PATIENCE, Cluster, Procedures, follows, free_address, main, processes
 
 
 class RecoveringTest(Procedures):
@@ -34,6 +34,24 @@ class RecoveringTest(Procedures):
         cluster.start('n1', 'n3')
         cluster.await_whole()
         self.next_holder()
+        cluster.replays('late')
+
+    @follows('Volumes that were not mounted')
+    def test_volumes_that_were_missed_one_after_another_return_so(self):
+        cluster, volumes = self.begin(), {}
+        for name in cluster.addresses:
+            volumes.update(cluster.move_aside(name))
+            cluster.start(name)
+            cluster.await_whole()
+        cluster.runs('late')
+        cluster.run('tenure backup before.backup')
+        for name, volume in volumes.items():
+            cluster.stop(name)
+            cluster.data[name] = volume
+            cluster.move_aside(name)
+            cluster.start(name)
+            cluster.await_whole()
+        self.assert_nothing_lost()
         cluster.replays('late')
 
     @follows('Volumes that were not mounted')
@@ -78,6 +96,21 @@ class RecoveringTest(Procedures):
         self.assertNotRegex(cluster.says(r'n3 +\S+ +follower'), r'(?m)^n1 ')
         self.assert_nothing_lost()
 
+    @follows('After the recovery', 'If `recover` is refused')
+    def test_refusal_names_a_member_that_was_added_since(self):
+        cluster = self.begin()
+        cluster.stop('n3')
+        cluster.addresses['n4'], cluster.data['n4'] = free_address(), self.new_folder()
+        cluster.start('n4')
+        cluster.obey(cluster.says('tenure member add', ['n4']), 'tenure member add')
+        cluster.runs('late')
+        cluster.stop('n1', 'n2')
+        cluster.start('n3')
+        self.assert_outage_ends_lease()
+        cluster.obey(cluster.run('tenure member recover n3 --lost=n1,n2 --new', status=64), 'tenure member recover')
+        self.next_holder()
+        cluster.replays('late')
+
     def begin_with_choice(self):
         """n2 is recovered, and has the outcome `new`. n1 and n3 are back, and have `late`."""
         cluster = self.begin_with_lagging_survivor()
@@ -108,6 +141,7 @@ class RecoveringTest(Procedures):
     @follows('A member returns with newer data')
     def test_operator_keeps_the_old_data(self):
         cluster, advice = self.begin_with_choice()
+        self.assertIn('data moved aside', cluster.run('tenure member recover n1', status=64))
         cluster.move_aside('n2')
         cluster.start('n2')
         cluster.obey(advice, 'tenure member recover')

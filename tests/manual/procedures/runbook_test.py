@@ -146,9 +146,28 @@ class RunbookTest(Procedures):
         self.assert_nothing_lost()
 
     @follows('A member fails or hangs')
+    def test_removed_member_returns_by_the_command_that_it_names(self):
+        cluster = self.begin()
+        cluster.run('tenure member remove n3')
+        cluster.members['n3'].wait(PATIENCE)
+        self.assertIn('--wait-if-removed', cluster.log('n3'))
+        cluster.start('n3', flags='--wait-if-removed')
+        cluster.obey(cluster.says('was removed', ['n3']), 'tenure member add')
+        cluster.await_whole()
+        self.assert_nothing_lost()
+
+    @follows('A disk is nearly full')
+    def test_member_moves_to_a_larger_disk_with_its_files(self):
+        cluster = self.begin()
+        cluster.data.update(cluster.move_aside('n3'))
+        cluster.start('n3')
+        cluster.await_whole()
+        self.assertIn('resumes as', cluster.log('n3'))
+        self.assert_nothing_lost()
+
+    @follows('A member fails or hangs')
     def test_member_starts_only_when_its_write_ahead_log_is_back(self):
         cluster = self.begin(Cluster(self, 1))
-        cluster.stop(how=signal.SIGTERM)
         aside = cluster.move_aside()['n1']
         shutil.move(aside / 'tenure.db', cluster.data['n1'])
         self.assertIn('tenure.db-wal is missing', cluster.is_refused('n1', 69))
@@ -177,6 +196,7 @@ class RunbookTest(Procedures):
     @follows('A disk is nearly full')
     def test_members_outlast_a_file_that_leaves_no_room_for_a_snapshot(self):
         if 'TENURE_IN_NAMESPACE' not in os.environ:
+            self.assertNotIn('CI', os.environ, 'this needs a mount namespace')
             self.skipTest('this needs a mount namespace')
         cluster = Cluster(self)
         for disk in cluster.data.values():
@@ -201,6 +221,10 @@ class RunbookTest(Procedures):
     @follows('Files are missing')
     def test_members_whose_files_were_deleted_give_a_backup_and_are_repaired(self):
         cluster = self.begin()
+        cluster.data['n1'].rename(self.folder / 'moved')
+        cluster.says("n1's data files were deleted or moved")
+        (self.folder / 'moved').rename(cluster.data['n1'])
+        cluster.says(r'(?s)\A(?!.*deleted or moved).*One member may')
         for folder in cluster.data.values():
             for file in list(folder.iterdir()):
                 file.unlink()

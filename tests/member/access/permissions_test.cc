@@ -427,7 +427,7 @@ TEST_F(GateTest, AuditLogRecordsBreaksDenialsAndOperatorChanges) {
   EXPECT_THAT(audit_[0], HasSubstr(R"("what":"BreakLock of 'a\"b'","why":"stuck"})"));
   EXPECT_THAT(audit_[2], HasSubstr(R"("what":"ChangeMembers: remove n9")"));
   EXPECT_THAT(results_, ElementsAre(HasSubstr("BreakLock"), HasSubstr(R"("who":"member n3")"),
-                                    HasSubstr(R"("result":"ok")")));
+                                    HasSubstr("SetQuota")));
 }
 
 TEST_F(GateTest, InitNeedsTheRoleOperateAndIsAudited) {

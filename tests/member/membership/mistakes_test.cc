@@ -199,6 +199,46 @@ TEST_F(Mistakes, ReturningVolumesRaiseTokensAndTermsAndGiveObserversAGap) {
   EXPECT_TRUE(absl::IsAborted(At(0).election("e").Observe(old).Next(absl::Seconds(1)).status()));
 }
 
+TEST_F(Mistakes, OneDiskBesideAMemberInMemoryRaisesTokensByItsOwnClock) {
+  Form();
+  ASSERT_OK(At(0).RemoveMember("n3"));
+  cluster_.options().durable = false;
+  cluster_.Start(cluster_.AddMachine());
+  ASSERT_OK(At(0).ReplaceMember("n2", "n4", "n4:1"));
+  const Revision before = Token(0);
+  Pass(60);
+  Restart({0, 3});
+  EXPECT_GT(Token(0), before + (Revision{60} << 22));
+}
+
+TEST_F(Mistakes, MemberAtANewAddressShowsItAlsoWithoutALeader) {
+  Form();
+  Kill({0, 1, 2});
+  cluster_.Move(0);
+  Restart({0});
+  Pass(1);
+  EXPECT_EQ(cluster_.Status(0).members.at(0).address, "n1:2");
+}
+
+TEST_F(Mistakes, MemberVotesAgainOnceOthersLeadAndTheRecoveryIsGone) {
+  cluster_.AddMachine();
+  cluster_.AddMachine();
+  Form();
+  Kill({1});
+  ASSERT_EQ(Pay(0, "first"), "first");
+  Pass(1);
+  Kill({0, 2, 3, 4});
+  Restart({1});
+  ASSERT_OK(RecoverAt(1, {"n1", "n3", "n4", "n5"}));
+  Restart({0});
+  Pass(3);
+  ASSERT_THAT(Message(0), HasSubstr("gives no vote"));
+  Kill({1});
+  Restart({2, 3, 4});
+  Pass(10);
+  EXPECT_OK(At(2).TransferLeadership("n1"));
+}
+
 TEST_F(Mistakes, WrongClocksAtARestartDoNotUseTheTokensUp) {
   constexpr absl::Duration kYear = absl::Hours(365 * 24);
   constexpr Revision kHour = Revision{3600} << 22;
