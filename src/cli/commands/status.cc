@@ -65,7 +65,7 @@ class Survey {
         if (!answer->ok()) last_error = answer->status();
         continue;
       }
-      if (!best.has_value() || Rank(*best) < Rank(*status)) best = std::move(*status);
+      if (!best.has_value() || IsBetter(*status, *best)) best = std::move(*status);
       if (!several || (Rank(*best) == kBestRank && OnlyMembersAreUnheard(*best))) break;
       // Waits only briefly for better answers. Also asks the leader that this answer names, because
       // it may be missing from the endpoints.
@@ -160,6 +160,17 @@ class Survey {
         return member.role == "follower" || member.role == "candidate" ? 1 : 0;
     }
     return 0;
+  }
+
+  // Of two unrelated clusters, the one with more of the endpoints is meant, even without a leader.
+  bool IsBetter(const ClusterStatus& status, const ClusterStatus& than) const {
+    int more_endpoints = 0;
+    bool related = status.cluster == than.cluster;
+    for (const Asked& asked : asked_) {
+      more_endpoints += IsOfMember(asked, status) - IsOfMember(asked, than);
+      related |= IsOfMember(asked, status) && IsOfMember(asked, than);
+    }
+    return related || more_endpoints == 0 ? Rank(status) > Rank(than) : more_endpoints > 0;
   }
 
   // Waits for the next member's answer or error. Returns nullopt when all asked members have

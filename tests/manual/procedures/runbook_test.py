@@ -115,6 +115,13 @@ class RunbookTest(Procedures):
         processes.until(lambda: 'is skipped' in cluster.log('client'), lambda: "the client's warning")
         self.assert_nothing_lost()
 
+    @follows('There is no leader')
+    def test_status_shows_the_outage_although_one_endpoint_has_another_leader(self):
+        cluster, other = self.begin(), Cluster(self, 1).form()
+        cluster.stop('n2', 'n3')
+        cluster.says('a leader needs 2 of 3')
+        cluster.run(f'tenure status --ready --endpoints={other.endpoints()},{cluster.endpoints()}', status=69)
+
     @follows('States differ')
     def test_chosen_state_is_passed_on(self):
         """Nothing outside a member can make its state differ, so these members are healthy."""
