@@ -11,6 +11,7 @@
 #include <random>
 #include <string>
 
+#include "absl/strings/match.h"
 #include "tenure/grpc/process.h"
 #include "tenure/tenure.h"
 #include "tests/process/lock_journal.h"
@@ -76,7 +77,9 @@ class Client {
     if (unlocked.ok()) return Note("unlocked", lock, 1);
     if (absl::IsNotFound(unlocked)) {
       Note("may-end", lock, token, 0, valid_ns);
-      Note("unlocked", lock, 0);
+      // With this text, the client has sent nothing, and the cluster may still have the hold.
+      if (!absl::StrContains(unlocked.message(), "was not held any more"))
+        Note("unlocked", lock, 0);
     }
   }
 

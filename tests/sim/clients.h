@@ -11,6 +11,7 @@
 
 #include "absl/functional/any_invocable.h"
 #include "absl/status/statusor.h"
+#include "absl/strings/match.h"
 #include "tenure/coordinator.h"
 #include "tests/checker/lock_history.h"
 #include "tests/sim/members.h"
@@ -89,6 +90,12 @@ class Clients {
   std::uint64_t newest_key_ = 0;
   bool quiescent_ = false;
 };
+
+// The client itself gives kNotFound if its lease ends before the command is sent. The cluster may
+// then still have the hold.
+inline bool ClusterSaysNotHeld(const absl::Status& status) {
+  return absl::IsNotFound(status) && !absl::StrContains(status.message(), "was not held any more");
+}
 
 }  // namespace tenure::sim
 

@@ -58,6 +58,9 @@ class Member final : public member::NodeObserver {
   bool loses_data_on_kill() const {
     return !has_disk_ || rotten() || facts_ == nullptr || !facts_->kept || emptied_;
   }
+  bool HasLeadersEntryOnDisk() const {
+    return has_disk_ && facts_ != nullptr && facts_->written.last_index() > 1;
+  }
   // The machine version that the cluster has told it to upgrade to; 0 if its program is new enough.
   std::uint32_t needed_program() const;
 

@@ -176,6 +176,7 @@ bool Members::Active(std::uint32_t machine_version) const {
 bool Members::running(int i) const {
   return members_[i]->node() != nullptr && members_[i]->machine().alive();
 }
+bool Members::HasLeadersEntryOnDisk(int i) const { return members_[i]->HasLeadersEntryOnDisk(); }
 bool Members::healthy(int i) const {
   return running(i) && !members_[i]->machine().paused() && members_[i]->stopped_.ok();
 }

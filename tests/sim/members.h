@@ -51,6 +51,7 @@ class Members {
   void FailNextSync(int i);
   void SetFull(int i, bool full);
   bool running(int i) const;
+  bool HasLeadersEntryOnDisk(int i) const;
   // The member runs, is not paused, and has not stopped itself.
   bool healthy(int i) const;
   // Why the member stopped itself, such as a storage failure or being declared lost. Otherwise OK.

@@ -352,7 +352,7 @@ void Others::DowngradeLock(std::uint64_t id) {
           scene_.marks.Visit("journaled lock downgraded");
           history_.Downgraded(downgrade, true, now());
         }
-        if (journaled && absl::IsNotFound(status)) history_.Downgraded(downgrade, false, now());
+        if (journaled && ClusterSaysNotHeld(status)) history_.Downgraded(downgrade, false, now());
         const auto still = kept_.find(id);
         if (still == kept_.end()) return;
         still->second.under_way = false;
@@ -394,7 +394,7 @@ absl::AnyInvocable<void(const absl::Status&)> Others::UnlockCallback(
     checker::LockHistory::Id unlock) {
   return TrackCall([this, unlock](const absl::Status& status) {
     if (status.ok()) history_.Unlocked(unlock, true, now());
-    if (absl::IsNotFound(status)) history_.Unlocked(unlock, false, now());
+    if (ClusterSaysNotHeld(status)) history_.Unlocked(unlock, false, now());
   });
 }
 

@@ -238,7 +238,7 @@ void Process::Release(std::uint64_t id) {
                         ++scene_.counts.unlocks;
                         progressed_ = true;
                         all_.history_.Unlocked(unlock, true, now());
-                      } else if (absl::IsNotFound(status)) {
+                      } else if (ClusterSaysNotHeld(status)) {
                         scene_.marks.Visit("unlock found nothing held");
                         all_.history_.Unlocked(unlock, false, now());
                       } else {

@@ -148,6 +148,15 @@ void Recoveries::WipeAllOutside(const ClusterId& kept) {
   }
 }
 
+void Recoveries::RecoverIfADiskHasHadALeader() {
+  if (scene_.world.now() < next_start_advice_at_) return;
+  next_start_advice_at_ = scene_.world.now() + absl::Seconds(5);
+  const int advised = AdvisedMember();
+  for (int i = 0; advised >= 0 && i < members_.size(); ++i) {
+    if (members_.HasLeadersEntryOnDisk(i)) return Recover(advised, {});
+  }
+}
+
 void Recoveries::FollowStatusAdvice() {
   if (scene_.world.now() < next_advice_at_) return;
   next_advice_at_ = scene_.world.now() + absl::Milliseconds(500);
@@ -184,7 +193,8 @@ void Recoveries::FollowStatusAdvice() {
   }
   for (int i = 0; i < members_.size(); ++i) {
     if (!members_.healthy(i)) continue;
-    if (!absl::StrContains(members_.Status(i).message, "does not join")) continue;
+    if (!absl::StrContains(members_.Status(i).message, "does not join, and gives no vote"))
+      continue;
     if (!scene_.facts.split_brain) {
       return scene_.Violated("recovery",
                              absl::StrCat(members_.name(i), " holds more than was kept"));

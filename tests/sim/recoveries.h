@@ -35,6 +35,9 @@ class Recoveries {
   // Runs the disaster recovery that the members' `status` advises, as an operator would. Acts at
   // most twice a second, so it can be called often.
   void FollowStatusAdvice();
+  // For a rough start. Only such a cluster does not start over by itself when it loses its
+  // majority.
+  void RecoverIfADiskHasHadALeader();
   // No recovery is pending.
   bool idle() const { return lost_.empty() && !joining_; }
 
@@ -58,6 +61,7 @@ class Recoveries {
   std::vector<bool> sides_;  // each member's side during the partition
   bool joining_ = false;     // the partition has ended, and one cluster must be wiped
   absl::Duration next_advice_at_;
+  absl::Duration next_start_advice_at_;
 };
 
 }  // namespace tenure::sim

@@ -150,10 +150,11 @@ bool Run::Begin() {
   // Message loss can delay the last member's joining for long. So this waits for all members only
   // after a rough start, whose end also turns the loss off.
   const bool all = scene_.plan.rough_start;
-  if (!Await([&] { return members_.Converged() && (!all || members_.AllIn()); }, absl::Seconds(120),
-             "a first leader")) {
-    return false;
-  }
+  const auto formed = [&] {
+    if (all) recoveries_.RecoverIfADiskHasHadALeader();
+    return members_.Converged() && (!all || members_.AllIn());
+  };
+  if (!Await(formed, absl::Seconds(120), "a first leader")) return false;
   members_.set_assert_new(false);
   faults_.SetClocks();
   for (int i = 0; i < clients_.size(); ++i) clients_.Start(i);

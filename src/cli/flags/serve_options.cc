@@ -72,7 +72,7 @@ std::string TrimmedVariable(const char* name) {
 absl::StatusOr<std::string> EndpointOfProbe(const std::string& cluster) {
   const std::string id = TrimmedVariable("TENURE_ID");
   const std::string listen = TrimmedVariable("TENURE_LISTEN");
-  const std::string bound = LocalAddress(listen.starts_with(':') ? "0.0.0.0" + listen : listen);
+  std::string bound = LocalAddress(listen.starts_with(':') ? "0.0.0.0" + listen : listen);
   if (!listen.empty() && bound == listen) return bound;
   std::vector<Peer> local =
       LocalMembers(member::ParseClusterList(cluster).value_or(std::vector<Peer>()),
