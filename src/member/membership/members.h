@@ -34,8 +34,7 @@ inline constexpr char kReportedLost[] =
 inline constexpr char kReplaced[] =
     "another process has run under its name with other data, and has taken its place. If `tenure "
     "status` shows a leader, move this member's data aside, and start it. Otherwise start it on "
-    "that "
-    "other data, which may lie beneath a mount (docs/operate/recovering.md)";
+    "that other data, which may lie beneath a mount (docs/operate/recovering.md)";
 
 class Members final : private Part {
  public:

@@ -104,8 +104,8 @@ class Recovery final : private Part {
   }
   bool CameFrom(const ClusterId& cluster) const;
   std::vector<raft::Ancestor> NextAncestors() const;
-  // The member to recover: the one with the newest log, and among
-  // equals the smallest name. So all members name the same one.
+  // The member to recover: the one with the newest log, and among equals the smallest name. So all
+  // members name the same one.
   Bootstrap::Answer Newest() const;
   std::string RecoverCommand(const Bootstrap::Answer& chosen) const;
   std::string RecoveryAdvice() const;

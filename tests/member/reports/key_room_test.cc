@@ -25,14 +25,19 @@ using ::testing::HasSubstr;
 
 class MeasuredStorage final : public PassingStorage {
  public:
-  MeasuredStorage(std::unique_ptr<Storage> below, const std::uint64_t* free_mib)
-      : PassingStorage(std::move(below)), free_mib_(*free_mib) {}
+  MeasuredStorage(std::unique_ptr<Storage> below, const std::uint64_t* free_mib,
+                  std::uint64_t reserve_mib)
+      : PassingStorage(std::move(below)), free_mib_(*free_mib), reserve_mib_(reserve_mib) {}
   std::optional<DiskSpace> Space() override {
-    return DiskSpace{.total_bytes = std::uint64_t{20'000} << 20, .free_bytes = free_mib_ << 20};
+    return DiskSpace{.total_bytes = std::uint64_t{20'000} << 20,
+                     .free_bytes = free_mib_ << 20,
+                     .own_bytes = reserve_mib_ << 20,
+                     .overhead_bytes = reserve_mib_ << 20};
   }
 
  private:
   const std::uint64_t& free_mib_;
+  const std::uint64_t reserve_mib_;
 };
 
 class RoomOnDisksTest : public ::testing::Test {
@@ -40,9 +45,9 @@ class RoomOnDisksTest : public ::testing::Test {
   static constexpr std::uint64_t kAmpleMib = 15'000;
   static constexpr std::uint64_t kFullMib = 30;
 
-  void Begin() {
-    cluster_.options().storage = [this](int i, std::unique_ptr<Storage> below) {
-      return std::make_unique<MeasuredStorage>(std::move(below), &free_mib_[i]);
+  void Begin(std::uint64_t reserve_mib = 0) {
+    cluster_.options().storage = [this, reserve_mib](int i, std::unique_ptr<Storage> below) {
+      return std::make_unique<MeasuredStorage>(std::move(below), &free_mib_[i], reserve_mib);
     };
     cluster_.StartAll();
     ASSERT_TRUE(cluster_.AwaitConverged());
@@ -134,7 +139,7 @@ TEST_F(RoomOnDisksTest, ClusterWithAnOlderMemberOnlyWarns) {
 }
 
 TEST_F(RoomOnDisksTest, SnapshotThatWouldNotFitWaitsForRoom) {
-  Begin();
+  Begin(/*reserve_mib=*/16);
   const int leader = cluster_.Leader();
   const int follower = Other(cluster_, leader);
   SetFree(follower, 1);
