@@ -142,6 +142,7 @@ TEST_F(Mistakes, MembersThatRefuseARecoveryElectNobodyEvenAfterARestart) {
   EXPECT_FALSE(FirstClusterElects());
   EXPECT_THAT(Message(1), HasSubstr("`tenure status --endpoints=n1:1`"));
   Kill({1});
+  Pass(5);  // so that no summons is under way
   Restart({0, 2});
   EXPECT_FALSE(FirstClusterElects());
 }
