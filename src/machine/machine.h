@@ -58,7 +58,7 @@ struct KeyRoom {
 inline constexpr std::uint32_t kComparableHashVersion = 5;
 
 // From this machine version on, the revisions of a Raft term begin at that term times
-// kRevisionsPerTerm, or above. So whoever raises the term also raises the tokens.
+// kRevisionsPerTerm, or above. So a leap of the term also raises the tokens.
 inline constexpr std::uint32_t kTermRevisionVersion = 5;
 inline constexpr Revision kRevisionsPerTerm = 4096;
 
