@@ -105,7 +105,7 @@ TEST_F(RestartTest, SecondProcessWithIdOfRunningMemberIsReportedAndIgnored) {
                              "another process says that it is " + name);
   }));
   EXPECT_EQ(MemberOf(cluster.Status(leader), name)["role"], "follower");
-  EXPECT_EQ(cluster.Status(leader)["may_stop_one"], true);
+  EXPECT_TRUE(Eventually([&] { return cluster.Status(leader)["may_stop_one"] == true; }));
   second.Kill();
   EXPECT_TRUE(
       Eventually([&] { return cluster.Status(leader)["message"].get<std::string>().empty(); }));

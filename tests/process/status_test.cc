@@ -44,14 +44,18 @@ TEST_F(StatusTest, StatusJsonHasAllFieldsWithAndWithoutLeader) {
   const int leader = cluster.AwaitLeader();
   // `status` shows the leader's answer, whichever endpoint comes first.
   for (int first = 0; first < cluster.size(); ++first) {
-    const Result asked = RunTenure({"status", "--json"},
-                                   absl::StrCat(cluster.address(first), ",", cluster.endpoints()));
-    EXPECT_EQ(asked.status, 0) << asked.err;
-    const nlohmann::json status = nlohmann::json::parse(asked.out);
+    nlohmann::json status;
+    // A follower names its leader before that one knows that it could take over.
+    ASSERT_TRUE(Eventually([&] {
+      const Result asked = RunTenure(
+          {"status", "--json"}, absl::StrCat(cluster.address(first), ",", cluster.endpoints()));
+      EXPECT_EQ(asked.status, 0) << asked.err;
+      status = nlohmann::json::parse(asked.out);
+      return status["may_stop_one"] == true;
+    })) << status;
     ExpectComplete(status);
     EXPECT_EQ(status["leader"], Cluster::Name(leader));
     EXPECT_EQ(status["answered_by"], Cluster::Name(leader));
-    EXPECT_EQ(status["may_stop_one"], true);
     for (const nlohmann::json& member : status["members"]) {
       EXPECT_EQ(member["reachable"], true) << status;
       EXPECT_EQ(member["role"], member["id"] == status["leader"] ? "leader" : "follower");
@@ -121,7 +125,7 @@ TEST_F(StatusTest, ReadyAndMayStopOneProbesPassOnEveryMemberAndFailAsMembersAreP
     EXPECT_TRUE(Eventually([&] {
       return RunTenure({"status", "--may-stop-one"}, cluster.address(i)).status == 0;
     }));
-    EXPECT_EQ(cluster.Status(i)["may_stop_one"], true);
+    EXPECT_TRUE(Eventually([&] { return cluster.Status(i)["may_stop_one"] == true; }));
   }
   const std::vector<int> others = cluster.AllBut(leader);
   cluster.member(others[0]).Pause();
