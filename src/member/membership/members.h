@@ -58,6 +58,7 @@ class Members final : private Part {
   // Whether a majority of the voters could. A member that has just started gives no vote.
   bool MajorityMayVote() const;
   bool Answers(const MemberId& id) const;
+  bool Reaches(const std::string& name) const { return transport_.Reaches(name); }
   bool MajorityAnswers(const std::vector<raft::Server>& voters) const;
   // By the configuration, or else by that member's Hello.
   raft::Server::Medium MediumOf(const raft::Server& server) const;

@@ -97,6 +97,8 @@ class Recovery final : private Part {
   std::string WhyNotAgreed(const Bootstrap::Answer& answer) const;
   // The same for members that this member's log does not name.
   std::string WhyLogIsStale() const;
+  bool IsNamedLost(const std::string& name) const;
+  std::string AdviceToLookAt(const std::string& name) const;
   Instant CallersHeardAt() const;
   // The other members in the log and in the list, and those that have called.
   std::set<std::string> OtherNames() const {

@@ -71,6 +71,15 @@ void Recovery::AskToAgree() {
   asking_->asked_since = asking_->ask_at = Now();
 }
 
+bool Recovery::IsNamedLost(const std::string& name) const {
+  return std::ranges::count(asking_->changes.front().change.lost, name) > 0;
+}
+
+std::string Recovery::AdviceToLookAt(const std::string& name) const {
+  return absl::StrCat(": see `tenure status --endpoints=", members_.book().Of(name).address,
+                      "`. If that cluster never had this one's data, add ", name, " to --lost");
+}
+
 std::vector<std::string> Recovery::NotHeardYet() const {
   std::vector<std::string> silent;
   if (asking_->all.has_value()) {
@@ -81,11 +90,10 @@ std::vector<std::string> Recovery::NotHeardYet() const {
     }
     return silent;
   }
-  const std::vector<std::string>& lost = asking_->changes.front().change.lost;
   const bool waited = Now().Reached(asking_->since + kAnswerTimeoutHeartbeats * heartbeat());
   for (const std::string& name : OtherNames()) {
-    const bool named = std::find(lost.begin(), lost.end(), name) != lost.end();
-    if ((named || !members_.HasName(name)) && waited) continue;
+    const bool needed = !IsNamedLost(name) && (members_.HasName(name) || members_.Reaches(name));
+    if (!needed && waited) continue;
     if (!host_.bootstrap().AnswerOf(name, Now(), asking_->question).has_value())
       silent.push_back(name);
   }
@@ -121,20 +129,21 @@ std::string Recovery::WhyNotAgreed(const Bootstrap::Answer& answer) const {
   return "";
 }
 
-// Members that this log lacks need not agree. Their logs differ from this one, so at most one of
-// two recoveries passes this check.
+// Members that this log lacks need not agree (docs/internals/raft.md, Recovery and restore).
 std::string Recovery::WhyLogIsStale() const {
   for (const std::string& name : OtherNames()) {
     const auto answer = host_.bootstrap().AnswerOf(name, Now(), asking_->question);
-    if (members_.HasName(name) || !answer.has_value() || answer->cluster != host_.cluster() ||
-        !HoldsMore(answer->says, LogEnd())) {
-      continue;
+    if (members_.HasName(name) || !answer.has_value() || !answer->says.has_log) continue;
+    if (answer->cluster == host_.cluster()) {
+      if (HoldsMore(answer->says, LogEnd()))
+        return answer->says.led ? WhySilent({name}) : WhyNotAgreed(*answer);
+    } else if (!CameFrom(answer->cluster) && !IsNamedLost(name)) {
+      return absl::StrCat(name, " belongs to cluster ", answer->cluster.ToString(),
+                          ", which may have been recovered from this one", AdviceToLookAt(name));
     }
-    return answer->says.led ? WhySilent({name}) : WhyNotAgreed(*answer);
   }
-  const std::vector<std::string>& lost = asking_->changes.front().change.lost;
   for (const std::string& name : host_.IgnoredCallers()) {
-    if (std::ranges::find(lost, name) != lost.end()) continue;
+    if (IsNamedLost(name)) continue;
     return absl::StrCat(JsonString(name), " speaks as a member that ", self().name,
                         " does not know, and may hold more: ask it for its status. If it is no "
                         "member, name it in --lost");
@@ -154,9 +163,15 @@ void Recovery::EndRecovery(const std::string& why) {
 std::string Recovery::WhySilent(const std::vector<std::string>& silent) const {
   for (const std::string& name : silent) {
     const auto answer = host_.bootstrap().AnswerOf(name, Now());
-    if (!answer.has_value() || !answer->says.led) continue;
-    return absl::StrCat(name, " hears a leader of cluster ", answer->cluster.ToString(), ", and ",
-                        self().name, " does not: nothing has to be recovered");
+    if (answer.has_value() && answer->says.led) {
+      return absl::StrCat(name, " hears a leader of cluster ", answer->cluster.ToString(), ", and ",
+                          self().name, " does not: nothing has to be recovered");
+    }
+    if (!members_.Reaches(name)) continue;
+    return absl::StrCat(name, " runs, but ignores ", self().name,
+                        members_.HasName(name)
+                            ? ": restart it with a --cluster list that has both"
+                            : ", which may have been removed" + AdviceToLookAt(name));
   }
   const std::vector<std::string>& named = asking_->changes.front().change.lost;
   std::set<std::string> lost(named.begin(), named.end());

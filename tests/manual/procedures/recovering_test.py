@@ -111,6 +111,25 @@ class RecoveringTest(Procedures):
         self.next_holder()
         cluster.replays('late')
 
+    def test_listed_member_that_runs_in_another_cluster_must_be_named(self):
+        """n3 cannot tell that cluster from one that has removed and forgotten it."""
+        cluster = self.begin()
+        cluster.stop()
+        cluster.addresses['n4'], cluster.data['n4'] = free_address(), self.new_folder()
+        everybody, cluster.addresses = cluster.addresses, {'n4': cluster.addresses['n4']}
+        cluster.start('n4', flags='--new')
+        cluster.runs('other')
+        cluster.addresses = everybody
+        cluster.start('n3')
+        for reason in 'n4 runs, but ignores n3', 'n4 belongs to cluster':
+            refusal = cluster.run('tenure member recover n3 --lost=n1,n2', ['n3'], status=64)
+            self.assertIn(reason, refusal)
+            self.assertRegex(cluster.obey(refusal, 'tenure status'), 'leader +n4')
+            cluster.stop('n4')
+            cluster.start('n4')  # its list now has n3
+            cluster.says('leader +n4', ['n4'])
+        cluster.run('tenure member recover n3 --lost=n1,n2,n4', ['n3'])
+
     def begin_with_choice(self):
         """n2 is recovered, and has the outcome `new`. n1 and n3 are back, and have `late`."""
         cluster = self.begin_with_lagging_survivor()

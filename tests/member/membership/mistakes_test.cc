@@ -73,6 +73,15 @@ class Mistakes : public ::testing::Test {
         },
         absl::Seconds(20));
   }
+  // Only the volumes of n1 and n3 have the outcome.
+  void StartMajorityWithoutVolumes() {
+    Form();
+    Kill({1});
+    ASSERT_EQ(Pay(0, "first"), "first");
+    StartWithoutVolumes({0, 2});
+    Restart({1});
+    Pass(5);
+  }
   // Only n1 and n3 get the outcome. n2 is recovered while they are down.
   void RecoverLaggard() {
     Form();
@@ -92,12 +101,7 @@ class Mistakes : public ::testing::Test {
 };
 
 TEST_F(Mistakes, MajorityThatMissedItsVolumesOnceComesBackWithItsOutcomes) {
-  Form();
-  Kill({1});
-  ASSERT_EQ(Pay(0, "first"), "first");
-  StartWithoutVolumes({0, 2});
-  Restart({1});
-  Pass(5);
+  StartMajorityWithoutVolumes();
   EXPECT_THAT(Message(1),
               HasSubstr("If the data of the others still exists, restart them with it"));
   StartWithVolumes({0, 2});
@@ -108,12 +112,7 @@ TEST_F(Mistakes, MajorityThatMissedItsVolumesOnceComesBackWithItsOutcomes) {
 
 TEST_F(Mistakes, BeforeMediaAreRecordedTheAdviceBringsThatMajorityBack) {
   cluster_.options().machine_versions = kUnrecordedMedia;
-  Form();
-  Kill({1});
-  ASSERT_EQ(Pay(0, "first"), "first");
-  StartWithoutVolumes({0, 2});
-  Restart({1});
-  Pass(5);
+  StartMajorityWithoutVolumes();
   StartWithVolumes({0, 2});
   Pass(5);
   EXPECT_THAT(cluster_.stopped(0).ToString() + cluster_.stopped(2).ToString(),
@@ -123,12 +122,7 @@ TEST_F(Mistakes, BeforeMediaAreRecordedTheAdviceBringsThatMajorityBack) {
 }
 
 TEST_F(Mistakes, VolumesThatReturnAfterARecoveryKeepTheirNewerData) {
-  Form();
-  Kill({1});
-  ASSERT_EQ(Pay(0, "first"), "first");
-  StartWithoutVolumes({0, 2});
-  Restart({1});
-  Pass(5);
+  StartMajorityWithoutVolumes();
   ASSERT_OK(RecoverAt(1));
   StartWithVolumes({0, 2});
   Pass(5);
