@@ -135,11 +135,21 @@ class Attempt {
 
  private:
   friend class IdempotencyStore;
+  friend class client_internal::AttemptCore;
   void Finish(Outcome outcome, std::string response, DurationArg timeout,
               absl::AnyInvocable<void(absl::Status) &&> done);
 
   std::shared_ptr<client_internal::AttemptCore> core_;
 };
+
+namespace client_internal {
+// Complete or Fail, as Execute does it: a result that is too long gives a stored kInternal.
+// `attempt` must live until `done` runs.
+absl::Status StoreResult(Attempt& attempt, const absl::StatusOr<std::string>& result,
+                         absl::Duration timeout);
+void StoreResult(Attempt& attempt, const absl::StatusOr<std::string>& result,
+                 absl::Duration timeout, absl::AnyInvocable<void(absl::Status) &&> done);
+}  // namespace client_internal
 
 struct BeginOptions {
   // How long to wait for another process's attempt. Zero does not wait.
@@ -228,13 +238,14 @@ class IdempotencyStore {
   //
   //   kAborted                     The wait is over, and another process still runs the operation
   //   kDeadlineExceeded, kUnknown  `fn` ran, but its result may not be stored: another process took
-  //                                over, no answer arrived, or the result is too long.
-  //                                Call again to get the outcome
+  //                                over, or no answer arrived. Call again to get the outcome
+  //   kInternal                    `fn` ran, but its result is too long
   //   what `fn` returned           A failure is stored if IsLastingFailure or `stores` says so,
   //                                with its code and message but without payloads
   //
-  // A result above ClusterLimits::response_bytes (64 KiB) is never stored, so the next call runs
-  // `fn` again. Return a reference to such a result instead, such as its id in your database.
+  // A result above ClusterLimits::response_bytes (64 KiB) cannot be stored. That kInternal is
+  // stored in its place, so `fn` does not run again. Return a reference to such a result instead,
+  // such as its id in your database.
   absl::StatusOr<std::string> Execute(TextArg key, TextArg fingerprint,
                                       absl::FunctionRef<absl::StatusOr<std::string>(Attempt&)> fn,
                                       ExecuteOptions options = {});

@@ -27,6 +27,18 @@ namespace tenure {
 using client_internal::HandleCore;
 using client_internal::RunCallback;
 
+namespace {
+
+// It fits the lowest limit of `response_bytes`.
+absl::Status TooLongStatus() {
+  return absl::InternalError(
+      "the operation ran, but its result is too long to store (the limit response_bytes, by "
+      "default 64 KiB). "
+      "It does not run again for this key. Let it return a reference, such as an id");
+}
+
+}  // namespace
+
 // The state behind an Attempt.
 class client_internal::AttemptCore {
  public:
@@ -45,7 +57,20 @@ class client_internal::AttemptCore {
     // Only one Checkpoint or Extend may be in flight, so that a delayed command cannot undo a newer
     // command.
     std::atomic<bool> stepping{false};
+    std::atomic<bool> has_run{false};   // StoreResult() was called
+    std::atomic<bool> too_long{false};  // and the cluster has refused that result
+
+    // The command for an attempt that its caller has left, perhaps after a timeout.
+    CallPtr EndOf(FinishAttempt abandon) const {
+      if (too_long) {
+        abandon.outcome = Outcome::kFailed;
+        abandon.response = EncodeFailure(TooLongStatus());
+      }
+      return NewChange(std::move(abandon));
+    }
   };
+
+  static const std::shared_ptr<AttemptCore>& Of(const Attempt& attempt) { return attempt.core_; }
 
   // How long Execute() waits at most for the cluster to store the outcome.
   absl::Duration StoreTimeout() const { return grant.core()->PlusRoundTrips(absl::Seconds(5)); }
@@ -55,7 +80,7 @@ class client_internal::AttemptCore {
   void Drop() const {
     if (!progress->attempt.GiveUp()) return;
     grant.core()->Start(
-        NewChange(FinishAttempt{scope, grant.name(), grant.token(), Outcome::kAbandoned, ""}));
+        progress->EndOf({scope, grant.name(), grant.token(), Outcome::kAbandoned, ""}));
   }
 
   Grant grant;
@@ -248,12 +273,34 @@ void Attempt::Finish(Outcome outcome, std::string response, DurationArg timeout,
     }
     const bool refused = answer.ok() ? answer->code == ReplyCode::kInvalid
                                      : KindOf(answer.status()) != ErrorKind::kUncertain;
+    if (refused && progress->has_run && (answer.ok() || absl::IsInvalidArgument(answer.status())))
+      progress->too_long = true;
     if (!refused || progress->attempt.TakeBack() || session == nullptr) return;
-    session->Start(client_internal::NewChange(Operation(abandon)));
+    session->Start(progress->EndOf(abandon));
   };
   core_->grant.core()->Start(client_internal::NewChange(
       FinishAttempt{scope(), key(), token(), outcome, std::move(response)}, timeout,
       std::move(done), std::move(settled)));
+}
+
+void client_internal::StoreResult(Attempt& attempt, const absl::StatusOr<std::string>& result,
+                                  absl::Duration timeout, Done done) {
+  if (const auto& core = AttemptCore::Of(attempt)) core->progress->has_run = true;
+  auto then = [&attempt, timeout, done = std::move(done)](absl::Status stored) mutable {
+    if (!absl::IsInvalidArgument(stored)) return std::move(done)(std::move(stored));
+    attempt.Fail(TooLongStatus(), timeout, [done = std::move(done)](absl::Status failed) mutable {
+      std::move(done)(failed.ok() ? TooLongStatus() : std::move(failed));
+    });
+  };
+  if (result.ok()) return attempt.Complete(*result, timeout, std::move(then));
+  attempt.Fail(result.status(), timeout, std::move(then));
+}
+
+absl::Status client_internal::StoreResult(Attempt& attempt,
+                                          const absl::StatusOr<std::string>& result,
+                                          absl::Duration timeout) {
+  return tenure::Block(AttemptCore::Of(attempt),
+                       [&](auto done) { StoreResult(attempt, result, timeout, std::move(done)); });
 }
 
 // ---- IdempotencyStore
@@ -393,11 +440,7 @@ class Execution : public std::enable_shared_from_this<Execution> {
     auto then = [self = shared_from_this(), result](const absl::Status& status) mutable {
       self->Return(status.ok() ? std::move(result) : RanAndNotStored(status));
     };
-    if (result.ok()) {
-      attempt_.Complete(*result, core_->StoreTimeout(), std::move(then));
-    } else {
-      attempt_.Fail(result.status(), core_->StoreTimeout(), std::move(then));
-    }
+    client_internal::StoreResult(attempt_, result, core_->StoreTimeout(), std::move(then));
   }
 
   void Return(absl::StatusOr<std::string> result) {
@@ -439,8 +482,7 @@ absl::StatusOr<std::string> IdempotencyStore::Execute(
   const absl::Duration store_timeout = begun->attempt.core_->StoreTimeout();
   absl::StatusOr<std::string> result = fn(begun->attempt);
   if (!result.ok() && !Stores(options, result.status())) return result;  // abandons the attempt
-  const absl::Status stored = result.ok() ? begun->attempt.Complete(*result, store_timeout)
-                                          : begun->attempt.Fail(result.status(), store_timeout);
+  const absl::Status stored = client_internal::StoreResult(begun->attempt, result, store_timeout);
   if (!stored.ok()) return RanAndNotStored(stored);
   return result;
 }

@@ -144,10 +144,11 @@ TEST_F(IdempotentHandlerTest, I5_PermanentFailuresAreStoredAndTransientOnesAreNo
   EXPECT_EQ(runs_, 4);
 }
 
-TEST_F(IdempotentHandlerTest, OversizedResponseIsInternalErrorAndNotStored) {
+TEST_F(IdempotentHandlerTest, OversizedResponseIsInternalErrorThatARetryGetsToo) {
   const std::string large(70'000, 'x');
   EXPECT_EQ(Invoke("k", large).status.error_code(), ::grpc::StatusCode::INTERNAL);
-  EXPECT_EQ(coordinator_.idempotency("Method").Get("k")->state, OperationState::kClaimable);
+  EXPECT_EQ(Invoke("k", large).status.error_code(), ::grpc::StatusCode::INTERNAL);
+  EXPECT_EQ(runs_, 1);
 }
 
 TEST_F(IdempotentHandlerTest, UnparsableStoredResponseIsInternalError) {

@@ -65,14 +65,14 @@ TEST_F(AttemptEndTest, SessionLossAfterTheOutcomeDoesNotFireLost) {
   EXPECT_FALSE(lost.stop_requested());
 }
 
-TEST_F(AttemptEndTest, ExecuteFreesTheKeyAfterAnOversizedResultEvenIfItsFinishCallbackIsKept) {
+TEST_F(AttemptEndTest, ExecuteEndsTheAttemptAfterAnOversizedResultEvenIfItsFinishCallbackIsKept) {
   IdempotencyStore::ResultCallback kept;
   Captured<absl::StatusOr<std::string>> result;
   client_.idempotency("s").Execute(
       "k", "f", [&](Attempt&, auto finish) { kept = std::move(finish); }, {}, result.Callback());
   std::move(kept)(too_long_);
-  EXPECT_EQ(result->status().code(), StatusCode::kUnknown);
-  EXPECT_EQ(rival_.idempotency("s").Begin("k", "f")->state, Begun::State::kStarted);
+  EXPECT_EQ(result->status().code(), StatusCode::kInternal);
+  EXPECT_EQ(rival_.idempotency("s").Begin("k", "f")->state, Begun::State::kDone);
 }
 
 }  // namespace

@@ -213,6 +213,17 @@ TEST_F(AttemptTest, AttemptDestroyedWhileCompletingIsAbandonedIfTheCompletionIsR
   EXPECT_EQ(State(), OperationState::kClaimable);
 }
 
+TEST_F(AttemptTest, ResultThatIsRefusedAsTooLongAfterItsCallerHasLeftStillEndsTheOperation) {
+  SetFateOfFirst<FinishAttempt>(1, Fate::kHold);
+  const auto large = [](Attempt&) -> absl::StatusOr<std::string> {
+    return std::string(70'000, 'x');
+  };
+  EXPECT_TRUE(absl::IsDeadlineExceeded(client_.idempotency("s").Execute("k", "f", large).status()));
+  net_->Release();
+  world_.RunFor(absl::Milliseconds(1));
+  EXPECT_EQ(rival_.idempotency("s").Get("k")->state, OperationState::kFailed);
+}
+
 // The client sends a refused abandon only once. A backend that was shut down refuses everything, so
 // retries would never end.
 TEST_F(AttemptTest, RefusedAbandonIsNotRetried) {

@@ -221,12 +221,12 @@ TEST_P(Conformance, CallbackExecuteRunsTheOperationOnce) {
   EXPECT_EQ(answered("j", with(busy)).status(), busy);
   EXPECT_EQ(answered("j", [](Attempt&, const Finish&) {}).status().code(),
             absl::StatusCode::kUnknown);
-  EXPECT_EQ(answered("j", [](Attempt&, Finish end) { std::move(end)(std::string(100'000, 'x')); })
-                .status()
-                .code(),
-            absl::StatusCode::kUnknown);
+  const Text large =
+      answered("l", [](Attempt&, Finish end) { std::move(end)(std::string(100'000, 'x')); });
+  EXPECT_EQ(large.status().code(), absl::StatusCode::kInternal);
+  EXPECT_EQ(answered("l", never), large);
   EXPECT_EQ(answered("j", with(broke)).status(), broke);
-  EXPECT_EQ(two().idempotency("s").Get("j")->attempts, 4u)
+  EXPECT_EQ(two().idempotency("s").Get("j")->attempts, 3u)
       << "all attempts but the last were abandoned";
   EXPECT_EQ(answered("j", never).status(), broke);
 }
@@ -239,9 +239,20 @@ TEST_P(Conformance, OperationThatRanButWasNotStoredReportsUncertain) {
     return "charged";
   });
   EXPECT_EQ(KindOf(late.status()), ErrorKind::kUncertain) << late.status();
-  const Text long_one = one().idempotency("s").Execute(
-      "k", "f", [](Attempt&) -> Text { return std::string(100'000, 'x'); });
-  EXPECT_EQ(KindOf(long_one.status()), ErrorKind::kUncertain) << long_one.status();
+}
+
+TEST_P(Conformance, OperationWhoseResultIsTooLongRunsOnce) {
+  int keys = 0, runs = 0;
+  for (const Text& result : {Text(std::string(70'000, 'x')), Text(std::string(5 << 20, 'x')),
+                             Text(absl::NotFoundError(std::string(70'000, 'x')))}) {
+    const auto run = [&](Attempt&) { return ++runs, result; };
+    const std::string key = absl::StrCat(++keys);
+    const absl::Status first = one().idempotency("s").Execute(key, "f", run).status();
+    EXPECT_EQ(KindOf(first), ErrorKind::kUncertain) << first;
+    EXPECT_THAT(two().idempotency("s").Execute(key, "f", run).status().ToString(),
+                ::testing::HasSubstr("INTERNAL: the operation ran"));
+  }
+  EXPECT_EQ(runs, keys);
 }
 
 TEST_P(Conformance, I6_NextAttemptGetsTheLastCheckpoint) {

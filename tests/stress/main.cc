@@ -130,6 +130,7 @@ int Main(const std::string& program) {
 }  // namespace tenure::stress
 
 int main(int argc, char** argv) {
+  setenv("TENURE_LOG_LEVEL", "off", /*overwrite=*/0);  // the errors of groups are expected
   absl::SetProgramUsageMessage("Uses Tenure's whole API at random, and checks its promises.");
   if (absl::ParseCommandLine(argc, argv).size() > 1) {
     std::fputs("tenure_stress takes only flags: see --helpfull\n", stderr);

@@ -24,8 +24,8 @@ constexpr Codes kAttemptCodes = kHolderCodes | Codes{Code::kAborted, Code::kInva
 constexpr Code kPermanentError = Code::kOutOfRange;
 constexpr Code kTransientError = Code::kUnauthenticated;
 constexpr Codes kExecuteCodes =
-    kStoreCodes | Codes{Code::kAborted, Code::kDeadlineExceeded, Code::kUnknown, kPermanentError,
-                        kTransientError};
+    kStoreCodes | Codes{Code::kAborted,  Code::kDeadlineExceeded, Code::kUnknown,
+                        Code::kInternal, kPermanentError,         kTransientError};
 
 struct Operation {
   IdempotencyStore store;
@@ -58,7 +58,7 @@ std::string TooLong() { return std::string(70'000, 'x'); }
 // Reports `result` to the Outcomes check, if it is a stored outcome.
 void NoteResult(Actor& actor, const std::string& key, const Result& result) {
   if (result.ok()) actor.round().outcomes.Stored(key, *result);
-  if (result.status().code() == kPermanentError)
+  if (result.status().code() == kPermanentError || absl::IsInternal(result.status()))
     actor.round().outcomes.Stored(key, result.status().message());
 }
 

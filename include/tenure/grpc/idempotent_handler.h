@@ -204,20 +204,19 @@ class IdempotentCall {
     // Waits until the call's deadline, but at least 5 s. The end of the lease also ends the wait.
     const absl::Duration timeout = std::max(TimeLeft(*context_), absl::Seconds(5));
     if (status.ok()) {
-      return attempt.Complete(WithTrailers(response_->SerializeAsString(), trailers), timeout,
-                              std::move(done)...);
+      return client_internal::StoreResult(attempt,
+                                          WithTrailers(response_->SerializeAsString(), trailers),
+                                          timeout, std::move(done)...);
     }
     trailers.details = status.error_details();
-    return attempt.Fail(WithTrailers(FromGrpcStatus(status), trailers), timeout,
-                        std::move(done)...);
+    return client_internal::StoreResult(attempt, WithTrailers(FromGrpcStatus(status), trailers),
+                                        timeout, std::move(done)...);
   }
   // The answer for the client, given the handler's `status` and the result of Store.
   ::grpc::Status AnswerOf(const ::grpc::Status& status, const absl::Status& stored) {
     if (stored.ok()) return status;
     if (stored.code() == absl::StatusCode::kAborted)
       return RetryLater(std::string(stored.message()));
-    if (stored.code() == absl::StatusCode::kInvalidArgument)
-      return ::grpc::Status(::grpc::StatusCode::INTERNAL, std::string(stored.message()));
     return WithDetails(stored, "");
   }
 
@@ -265,7 +264,7 @@ class IdempotentCall {
 // A retry gets the reply, or the failure's code, message and details. It also gets the trailing
 // metadata that `handler` added to `context`, but not the initial metadata. Details and metadata
 // are left out if the record has no room for them (docs/use/idempotency.md). A reply above the
-// limit (limits.h) is not stored, and the call ends with INTERNAL.
+// limit (limits.h) ends the call with INTERNAL. A retry gets that too, and runs nothing.
 //
 // The call waits for its result to be stored until the call's deadline, but at least 5 s. If the
 // cluster is unreachable, the end of the session's lease ends that wait.
@@ -388,8 +387,6 @@ class IdempotentReactor final : public ::grpc::ServerUnaryReactor {
       return Finish(*status);
     }
     call_.Store(attempt_, *status, [this, answer = *status](const absl::Status& stored) {
-      // The reply is too long to store. Abandon the attempt before the client can retry.
-      if (stored.code() == absl::StatusCode::kInvalidArgument) Abandon();
       Finish(call_.AnswerOf(answer, stored));
     });
   }
