@@ -402,12 +402,20 @@ class Coordinator {
   }
 
   // Starts an elector. `lead` runs for each term, on a thread of the elector, and may begin before
-  // this call returns. It should return soon after the term's stop(). An exception of it goes to
-  // `on_error`. Without `lead`, a term lasts until its stop().
+  // this call returns. It should return soon after the term's stop(). It may return a Status.
+  // That error, or an exception, goes to `on_error`. Without `lead`, a term lasts until its stop().
   Result<Elector> Elect(std::string_view election, ElectorOptions options = {},
                         std::function<void(const Guard& term)> lead = nullptr) const {
+    std::function<Status(const Guard&)> with_status;
+    if (lead)
+      with_status = [lead = std::move(lead)](const Guard& term) { return lead(term), Status(); };
+    return Elect(election, std::move(options), std::move(with_status));
+  }
+  template <typename Lead,
+            typename = std::enable_if_t<std::is_invocable_r_v<Status, Lead&, const Guard&>>>
+  Result<Elector> Elect(std::string_view election, ElectorOptions options, Lead lead) const {
     struct Context : ElectorOptions {
-      std::function<void(const Guard&)> lead;
+      std::function<Status(const Guard&)> lead;
     };
     auto context = std::make_unique<Context>(Context{std::move(options), std::move(lead)});
     tenure_elector_options given;
@@ -427,7 +435,7 @@ class Coordinator {
     if (context->lead) {
       given.lead = [](void* own, const tenure_guard* term, tenure_error** error) {
         const auto& function = static_cast<Context*>(own)->lead;
-        return internal::RunCatching([&] { return function(Guard(term)), Status(); }, error);
+        return internal::RunCatching([&] { return function(Guard(term)); }, error);
       };
     }
     tenure_elector* elector = nullptr;
@@ -524,8 +532,8 @@ class Coordinator {
                        .message();
     return ready;
   }
-  // Cancels all waits, releases all that is held, and lets a replica's member leave. First destroy
-  // the electors, and leave the groups.
+  // Cancels all waits, releases all that is held, and lets a replica's member leave. First drain
+  // your requests, destroy the electors, and leave the groups.
   Status Shutdown(Duration limit = std::chrono::seconds(10)) const {
     return internal::Call(tenure_shutdown, get(), limit.ms());
   }

@@ -99,6 +99,14 @@ TEST_F(Cxx17, ElectorLeadsStepsDownAndIsObserved) {
   EXPECT_EQ(elector.status().message(), "");
 }
 
+TEST_F(Cxx17, ErrorThatLeadReturnsGoesToOnError) {
+  std::atomic<bool> heard = false;
+  const auto elector = c_.Elect(
+      "e", {.on_error = [&](const auto& e) { heard = e.code() == TENURE_DATA_LOSS; }},
+      [](const tc::Guard& /*term*/) { return tc::Status(TENURE_DATA_LOSS, "no database"); });
+  EXPECT_TRUE(process::Eventually([&] { return heard.load(); }));
+}
+
 TEST_F(Cxx17, ExceptionOfLeadGoesToOnError) {
   std::promise<std::string> heard;
   const auto elector = c_.Elect(
