@@ -1,5 +1,7 @@
 #include "base/start_thread.h"
 
+#include <signal.h>
+
 #include <mutex>
 #include <system_error>
 #include <utility>
@@ -26,6 +28,19 @@ absl::Status StartDetachedThread(absl::AnyInvocable<void() &&> main) {
   absl::Status started = StartThread(&thread, std::move(main));
   if (started.ok()) thread.detach();
   return started;
+}
+
+absl::StatusOr<std::thread> StartThreadFor(absl::string_view purpose,
+                                           absl::AnyInvocable<void() &&> main) {
+  sigset_t all;
+  sigset_t before;
+  sigfillset(&all);
+  pthread_sigmask(SIG_BLOCK, &all, &before);
+  std::thread thread;
+  const absl::Status started = StartThread(&thread, std::move(main));
+  pthread_sigmask(SIG_SETMASK, &before, nullptr);
+  if (!started.ok()) return absl::UnavailableError(absl::StrCat(purpose, ": ", started.message()));
+  return thread;
 }
 
 absl::Status CheckRoomForThreads(int count) {

@@ -6,6 +6,8 @@
 
 #include "absl/functional/any_invocable.h"
 #include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "absl/strings/string_view.h"
 
 namespace tenure {
 
@@ -15,6 +17,12 @@ absl::Status StartThread(std::thread* thread, absl::AnyInvocable<void() &&> main
 
 // Like StartThread, but detaches the thread.
 absl::Status StartDetachedThread(absl::AnyInvocable<void() &&> main);
+
+// Starts a thread that blocks all signals. So a write of it raises no SIGPIPE, and it takes no
+// signal that another thread awaits. kUnavailable if the system allows no more threads. `purpose`,
+// such as "the log", is part of that error's message.
+absl::StatusOr<std::thread> StartThreadFor(absl::string_view purpose,
+                                           absl::AnyInvocable<void() &&> main);
 
 // Tests whether the system allows `count` more threads now, by starting that many at once and
 // joining them again. kResourceExhausted if it does not.

@@ -6,7 +6,7 @@ endif()
 
 add_library(tenure_cli STATIC
   commands/seats.cc serve/audit_file.cc
-  io/line_queue.cc io/log_format.cc io/print.cc io/standard_error.cc io/standard_streams.cc io/terminal.cc
+  io/print.cc io/standard_error.cc io/standard_streams.cc io/terminal.cc
   output/json.cc output/list_printer.cc output/table.cc
   supervisor/child.cc supervisor/forked_process.cc supervisor/kept_output.cc supervisor/process_tree.cc
   supervisor/runner.cc supervisor/supervisor.cc supervisor/watchdog.cc supervisor/watchdog_process.cc

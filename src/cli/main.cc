@@ -1,4 +1,6 @@
 // The `tenure` program.
+#include <signal.h>
+
 #include <cstdio>
 #include <cstdlib>
 #include <string>
@@ -6,12 +8,12 @@
 #include <variant>
 #include <vector>
 
+#include "base/escape.h"
 #include "cli/commands/commands.h"
 #include "cli/commands/connection.h"
 #include "cli/flags/exit_status.h"
 #include "cli/flags/flags.h"
 #include "cli/flags/serve_options.h"
-#include "cli/io/escape.h"
 #include "cli/io/standard_error.h"
 #include "cli/io/standard_streams.h"
 
@@ -45,6 +47,18 @@ struct Dispatch {
   int operator()(const RestoreFlags& flags) const { return RunRestore(flags); }
 };
 
+// Bash ends a loop after ^C only if its child has died of the signal (bash(1), SIGNALS). Returns
+// where the signal is ignored, as in a container's first process.
+int EndBySigint() {
+  std::fflush(stdout);
+  sigset_t interrupt;
+  sigemptyset(&interrupt);
+  sigaddset(&interrupt, SIGINT);
+  raise(SIGINT);
+  pthread_sigmask(SIG_UNBLOCK, &interrupt, nullptr);
+  return kExitSignalBase + SIGINT;
+}
+
 }  // namespace
 }  // namespace tenure::cli
 
@@ -63,5 +77,5 @@ int main(int argc, char** argv) {
   }
   const int status = std::visit(tenure::cli::Dispatch(), invocation);
   tenure::cli::FlushStandardError();
-  return status;
+  return status == tenure::cli::kEndBySigint ? tenure::cli::EndBySigint() : status;
 }

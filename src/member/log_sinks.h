@@ -4,12 +4,10 @@
 #define TENURE_MEMBER_LOG_SINKS_H_
 
 #include "absl/strings/str_cat.h"
-#include "tenure/log_record.h"
+#include "base/log_format.h"
 #include "tenure/member_options.h"
 
 namespace tenure::member {
-
-using LogLevel = LogRecord::Level;
 
 inline void LogToSinks(MemberOptions& options, const LogRecord& record) {
   if (options.log && record.level != LogLevel::kDebug)

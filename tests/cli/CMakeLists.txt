@@ -3,7 +3,7 @@ if(NOT TARGET tenure_cli)
   return()
 endif()
 tenure_test(cli_test
-  SOURCES flags/flags_test.cc flags/help_test.cc flags/moment_test.cc flags/serve_options_test.cc io/line_queue_test.cc
+  SOURCES flags/flags_test.cc flags/help_test.cc flags/moment_test.cc flags/serve_options_test.cc
     io/log_format_test.cc output/json_test.cc output/table_test.cc supervisor/inbox_test.cc supervisor/kept_output_test.cc
     supervisor/system_calls_test.cc
   DEPS tenure_cli_flags tenure::tenure nlohmann_json::nlohmann_json SHARDS 1 TIMEOUT 240)
@@ -14,6 +14,8 @@ if(NOT TARGET process_test)
   return()
 endif()
 tenure_add_to_test(process_test SOURCES supervisor/runner_test.cc supervisor/terminal_test.cc)
+tenure_script_test(cli_scripts.interrupt COMMAND python3 -B supervisor/interrupt_test.py $<TARGET_FILE:tenure_program>
+  DEPS tenure_program PROCESS)
 
 foreach(tool IN ITEMS mandoc bash zsh fish)
   tenure_script_test(cli_scripts.help_in_${tool} COMMAND bash flags/help_tools.sh $<TARGET_FILE:tenure_program> ${tool}

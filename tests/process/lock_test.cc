@@ -97,6 +97,20 @@ TEST_F(LockTest, LockDelayAfterBreakIsShownAndIsEndedByBreakWithDelayFlag) {
   EXPECT_EQ(tenure({"lock", "a", "--try", "--", "true"}).status, 0);
 }
 
+TEST_F(LockTest, AdvisedBreakRunsAsPrintedWhateverTheNameHas) {
+  const std::string name = "--name=-a b'; `false` $(false)\\\n\xff";
+  Process holder = Tenure({"lock", name, "--lock-delay=1h", "--", "cat"}, cluster_.endpoints(),
+                          {.input = "ready\n", .input_stays_open = true});
+  ASSERT_TRUE(holder.AwaitOut("ready")) << holder.err();
+  ASSERT_EQ(RunTenure({"break", "lock", name}, cluster_.endpoints()).status, 0);
+  std::string advice = RunTenure({"inspect", "lock", name}, cluster_.endpoints()).out;
+  advice = advice.substr(0, advice.find("` ends that")).substr(advice.find("break lock "));
+  const Result ended = Process({"/bin/bash", "-c", "\"$0\" " + advice, kProgram},
+                               {.environment = {"TENURE_ENDPOINTS=" + cluster_.endpoints()}})
+                           .Wait();
+  EXPECT_EQ(ended.status, 0) << advice << ended.err;
+}
+
 TEST_F(LockTest, TtlAboveMaximumPrintsNoteAndCommandStillRuns) {
   const Result longer = Run("exit 3", {"--ttl=10m"});
   EXPECT_EQ(longer.status, 3);

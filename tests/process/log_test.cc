@@ -211,7 +211,7 @@ TEST_F(LogTest, DroppedLinesAreReportedAsJsonAtEveryLevel) {
   const pid_t child = fork();
   if (child == 0) {
     dup2(open(Path("pipe").c_str(), O_WRONLY), STDERR_FILENO);
-    cli::StartLog("n1", cli::LogLevel::kError, cli::LogFormat::kJson);
+    cli::StartLog("n1", LogLevel::kError, LogFormat::kJson);
     if (!cli::QueueStandardError().ok()) _exit(1);
     for (int line = 0; line < 200; ++line) cli::WriteErrorLine(std::string(8000, '.'));
     std::ofstream(Path("queued")) << "1\n" << std::flush;

@@ -8,8 +8,8 @@
 #include "absl/strings/str_replace.h"
 #include "absl/strings/str_split.h"
 #include "absl/synchronization/mutex.h"  // absl-mutex: only to turn its deadlock detection off
+#include "base/escape.h"
 #include "cli/flags/exit_status.h"
-#include "cli/io/escape.h"
 #include "cli/io/standard_error.h"
 #include "tenure/grpc/connect.h"
 #include "tenure/grpc/process.h"

@@ -1,20 +1,24 @@
 // `tenure inspect`: prints locks, elections, groups, sessions and idempotency keys as tables or
 // JSON.
+#include <algorithm>
 #include <cstdint>
 #include <string>
 #include <utility>
 #include <vector>
 
 #include "absl/status/statusor.h"
+#include "absl/strings/ascii.h"
 #include "absl/strings/escaping.h"
+#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
+#include "absl/strings/str_replace.h"
+#include "base/escape.h"
 #include "cli/commands/commands.h"
 #include "cli/commands/connection.h"
 #include "cli/commands/history.h"
 #include "cli/commands/inspect_groups.h"
 #include "cli/flags/exit_status.h"
-#include "cli/io/escape.h"
 #include "cli/io/print.h"
 #include "cli/output/json.h"
 #include "cli/output/list_printer.h"
@@ -57,6 +61,18 @@ std::vector<Row> LockRows(const std::vector<LockDescription>& locks) {
 // Escapes a client's text as in a C string, and whatever else a terminal would act on.
 std::string OnOneLine(absl::string_view text) { return Printable(absl::Utf8SafeCEscape(text)); }
 
+// A client chose the name, and an operator may paste it. $'...' takes C's escapes (POSIX.1-2024).
+std::string NameForShell(const std::string& name) {
+  const bool plain = !name.starts_with('-') && std::ranges::all_of(name, [](char each) {
+    return absl::ascii_isalnum(each) || absl::StrContains("/._:-", each);
+  });
+  if (plain) return name;
+  // A shell without $'...' would end the word at \'.
+  return absl::StrCat("--name=$'",
+                      absl::StrReplaceAll(absl::CEscape(name), {{"\\'", "\\047"}, {"`", "\\140"}}),
+                      "'");
+}
+
 std::string WantedBy(const LockWaiter& waiter) {
   if (waiter.mode == LockMode::kPermits) return absl::StrCat(waiter.permits, " permits");
   return waiter.mode == LockMode::kShared ? "a share" : "all of it";
@@ -86,7 +102,7 @@ std::string DelayText(const LockDescription& lock) {
         ", as this cluster is new and waits for the leases of an earlier cluster to expire\n");
   }
   return absl::StrCat(text, ", as its holder was lost (token ", lock.delay,
-                      "): `tenure break lock ", OnOneLine(lock.name), " --delay` ends that\n");
+                      "): `tenure break lock ", NameForShell(lock.name), " --delay` ends that\n");
 }
 
 std::string WaiterTable(const LockDescription& lock) {

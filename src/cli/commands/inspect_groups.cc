@@ -8,8 +8,8 @@
 
 #include "absl/container/flat_hash_map.h"
 #include "absl/strings/str_cat.h"
+#include "base/escape.h"
 #include "cli/commands/history.h"
-#include "cli/io/escape.h"
 #include "cli/output/json.h"
 #include "cli/output/list_printer.h"
 #include "cli/output/table.h"

@@ -6,9 +6,9 @@
 
 #include "absl/status/statusor.h"
 #include "absl/strings/str_cat.h"
+#include "base/escape.h"
 #include "cli/commands/wait_notice.h"
 #include "cli/flags/exit_status.h"
-#include "cli/io/escape.h"
 #include "cli/io/standard_error.h"
 #include "cli/io/terminal.h"
 #include "client/session/session_group.h"
@@ -50,7 +50,7 @@ int LeasedRun::Run() {
     if (status.ok()) break;
     if (signal_ != 0) {
       Close().IgnoreError();
-      return kExitSignalBase + signal_;
+      return signal_ == SIGINT ? kEndBySigint : kExitSignalBase + signal_;
     }
     // If the session ended during the wait, its place in the queue is lost. Retry with a new
     // session.
@@ -61,7 +61,12 @@ int LeasedRun::Run() {
     session_ = Session();
   }
   notice.reset();
-  return Hold();
+  const int exit_status = Hold();
+  if (exit_status != kExitSignalBase + SIGINT || !result_.signalled) return exit_status;
+  if (result_.interrupted) return kEndBySigint;
+  if (!result_.had_terminal) return exit_status;
+  kill(0, SIGINT);  // the terminal would have sent it to the calling script too
+  return kEndBySigint;
 }
 
 RunResult LeasedRun::RunUnderLease(std::vector<std::string> environment,
@@ -83,7 +88,7 @@ RunResult LeasedRun::RunUnderLease(std::vector<std::string> environment,
   // The watchdog ends COMMAND before the lease ends, so the session may still be valid.
   if (result.lost && !result.unwatched && !absl::IsAborted(held()))
     coordinator_.sessions()->ReportLapses();
-  return result;
+  return result_ = result;
 }
 
 void LeasedRun::PrintLoss(absl::string_view what, const RunResult& result,

@@ -103,6 +103,7 @@ class LeasedRun {
   Signals signals_;
   Instant started_;
   int signal_ = 0;
+  RunResult result_;
   Coordinator coordinator_;
   absl::Duration ttl_;
   Session session_;

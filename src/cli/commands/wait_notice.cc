@@ -3,8 +3,8 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "base/escape.h"
 #include "cli/commands/connection.h"
-#include "cli/io/escape.h"
 #include "tenure/backend.h"
 
 namespace tenure::cli {

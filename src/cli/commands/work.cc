@@ -13,11 +13,11 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
+#include "base/escape.h"
 #include "cli/commands/commands.h"
 #include "cli/commands/connection.h"
 #include "cli/commands/wait_notice.h"
 #include "cli/flags/exit_status.h"
-#include "cli/io/escape.h"
 #include "cli/io/signals.h"
 #include "cli/io/standard_error.h"
 #include "cli/supervisor/inbox.h"

@@ -19,6 +19,8 @@ inline constexpr int kExitNotFound = 127;    // COMMAND was not found
 // If signal n ends COMMAND, or interrupts `tenure` while it waits for the grant, the exit status is
 // kExitSignalBase + n, as in a shell.
 inline constexpr int kExitSignalBase = 128;
+// No exit status: main() ends the process by SIGINT, which a shell shows as 130.
+inline constexpr int kEndBySigint = -1;
 
 }  // namespace tenure::cli
 

@@ -128,7 +128,7 @@ std::vector<config::Setting> ServeSettings(ServeOptions& options) {
   settings.insert(
       std::ranges::find_if(settings, grouped),
       {{"log-level", ChoiceField(options.log_level, "LEVEL", kLogLevelNames),
-        "The lowest level that is logged: debug, info, warning or error"},
+        "The lowest level that is logged: debug, info, warning, error or off"},
        {"log-format", ChoiceField(options.log_format, "FORMAT", kLogFormatNames),
         "The format of the log on standard error: text, or json for one object a line"},
        {"leave-timeout", config::DurationField(options.leave_timeout),

@@ -7,9 +7,9 @@
 
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
+#include "base/log_format.h"
 #include "cli/flags/exit_status.h"
 #include "cli/flags/flags.h"
-#include "cli/flags/log_choices.h"
 #include "config/setting.h"
 #include "tenure/replica.h"
 

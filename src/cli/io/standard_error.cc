@@ -9,11 +9,10 @@
 
 #include "absl/status/statusor.h"
 #include "absl/strings/str_cat.h"
-#include "absl/time/clock.h"
 #include "base/assertion_writer.h"
+#include "base/line_queue.h"
+#include "base/local_zone.h"
 #include "base/require.h"
-#include "cli/io/line_queue.h"
-#include "cli/io/local_zone.h"
 
 namespace tenure::cli {
 namespace {
@@ -47,17 +46,11 @@ LogRecord OwnRecord(LogLevel level, const char* event, absl::string_view message
   return {level, TheLog().member, std::string(message), std::move(fields)};
 }
 
-std::string LineOfNow(const LogRecord& record) {
-  const absl::Time now = absl::Now();  // wall-clock: for the people who read the log
-  return FormatLogLine(TheLog().format, now, LocalZoneAt(now), record);
-}
+std::string LineOfNow(const LogRecord& record) { return FormatLogLineNow(TheLog().format, record); }
 
 // Ignores the lowest level, because the dropped lines may have been errors.
 void ReportDroppedLines(std::uint64_t lines) {
-  WriteErrorNow(LineOfNow(OwnRecord(
-      LogLevel::kWarning, "lines_dropped",
-      absl::StrCat("dropped ", lines, " lines here, because standard error was not read in time"),
-      {{"count", absl::StrCat(lines)}})));
+  WriteErrorNow(LineOfNow(RecordOfDroppedLines(TheLog().member, lines)));
 }
 
 }  // namespace

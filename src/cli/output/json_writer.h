@@ -4,7 +4,7 @@
 
 #include <string>
 
-#include "cli/io/escape.h"
+#include "base/escape.h"
 #include "machine/fields.h"
 #include "nlohmann/json.hpp"
 

@@ -7,8 +7,8 @@
 #include <cstddef>
 
 #include "absl/strings/string_view.h"
+#include "base/escape.h"
 #include "base/text.h"
-#include "cli/io/escape.h"
 
 namespace tenure::cli {
 namespace {

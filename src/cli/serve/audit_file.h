@@ -7,7 +7,7 @@
 
 #include "absl/status/statusor.h"
 #include "absl/strings/string_view.h"
-#include "cli/io/line_queue.h"
+#include "base/line_queue.h"
 
 namespace tenure::cli {
 

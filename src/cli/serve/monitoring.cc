@@ -4,9 +4,9 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "base/line_queue.h"
 #include "cli/commands/connection.h"
 #include "cli/commands/status.h"
-#include "cli/io/line_queue.h"
 #include "cli/io/standard_error.h"
 #include "cli/serve/health/service_manager.h"
 

@@ -9,7 +9,7 @@
 
 #include "absl/status/statusor.h"
 #include "absl/strings/str_cat.h"
-#include "cli/io/escape.h"
+#include "base/escape.h"
 #include "cli/io/standard_error.h"
 #include "cli/io/terminal.h"
 
@@ -52,6 +52,7 @@ class Run {
         OnStopped(report.value);
         return std::nullopt;
       case Report::Kind::kAwaitingDescendants:
+        had_terminal_ |= terminal_.lent();
         terminal_.TakeBack();
         command_exited_ = true;
         return std::nullopt;
@@ -63,12 +64,14 @@ class Run {
         return std::nullopt;
       }
       case Report::Kind::kEnded:
+        had_terminal_ |= terminal_.lent();
         terminal_.TakeBack();
         // If the lease has run out by now, the run is reported as lost, even if COMMAND exited by
         // itself before the watchdog acted.
         report.lost |= options_.remaining() <= absl::ZeroDuration();
         RunResult result = supervisor_.ResultOf(report);
         result.interrupted = interrupted_;
+        result.had_terminal = had_terminal_;
         return result;
     }
     return std::nullopt;
@@ -127,6 +130,7 @@ class Run {
   Terminal terminal_;
   bool command_exited_ = false;  // COMMAND has exited, but processes that it started still run
   bool interrupted_ = false;
+  bool had_terminal_ = false;
 };
 
 }  // namespace

@@ -30,6 +30,8 @@ struct RunResult {
   bool signalled = false;
   // True if `tenure` received a termination signal and forwarded it.
   bool interrupted = false;
+  // True if COMMAND had the terminal at its end, so that ^C reached no other process.
+  bool had_terminal = false;
   // False if COMMAND could not be run or was not found.
   bool ran = true;
 };

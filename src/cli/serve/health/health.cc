@@ -8,7 +8,7 @@
 #include "absl/status/statusor.h"
 #include "absl/strings/str_cat.h"
 #include "base/readiness.h"
-#include "cli/io/thread.h"
+#include "base/start_thread.h"
 
 namespace tenure::cli {
 namespace {

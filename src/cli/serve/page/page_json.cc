@@ -12,8 +12,8 @@
 #include "absl/functional/function_ref.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/strip.h"
+#include "base/escape.h"
 #include "base/require.h"
-#include "cli/io/escape.h"
 #include "cli/output/json_writer.h"
 #include "cli/output/warnings.h"
 

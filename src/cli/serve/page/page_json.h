@@ -1,7 +1,7 @@
 // The JSON that the status page reads. It differs from the program's `--json` in two ways:
 // - It has only the fields that the page shows, so no stored outcome and no fingerprint.
 // - Its strings keep every byte, so the page can ask for any name that it was given. Escaped() in
-//   cli/io/escape.h describes the notation.
+//   base/escape.h describes the notation.
 #ifndef TENURE_CLI_SERVE_PAGE_PAGE_JSON_H_
 #define TENURE_CLI_SERVE_PAGE_PAGE_JSON_H_
 

@@ -1,13 +1,16 @@
-#include "cli/io/log_format.h"
+#include "base/log_format.h"
 
 #include <cstddef>
+#include <utility>
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/string_view.h"
+#include "absl/time/clock.h"
+#include "base/escape.h"
+#include "base/local_zone.h"
 #include "base/text.h"
-#include "cli/io/escape.h"
 
-namespace tenure::cli {
+namespace tenure {
 namespace {
 
 // The journal splits a line after 48 KiB (LineMax in journald.conf(5)), and the rest would look
@@ -34,4 +37,17 @@ std::string FormatLogLine(LogFormat format, absl::Time time, absl::TimeZone zone
   return WithControlsEscaped(json + "}");
 }
 
-}  // namespace tenure::cli
+std::string FormatLogLineNow(LogFormat format, const LogRecord& record) {
+  const absl::Time now = absl::Now();  // wall-clock: for the people who read the log
+  return FormatLogLine(format, now, LocalZoneAt(now), record);
+}
+
+LogRecord RecordOfDroppedLines(std::string member, std::uint64_t lines) {
+  return {
+      LogLevel::kWarning,
+      std::move(member),
+      absl::StrCat("dropped ", lines, " lines here, because standard error was not read in time"),
+      {{"event", "lines_dropped"}, {"count", absl::StrCat(lines)}}};
+}
+
+}  // namespace tenure

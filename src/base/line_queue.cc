@@ -1,4 +1,4 @@
-#include "cli/io/line_queue.h"
+#include "base/line_queue.h"
 
 #include <poll.h>
 #include <unistd.h>
@@ -8,10 +8,10 @@
 #include <mutex>
 #include <utility>
 
+#include "base/start_thread.h"
 #include "base/steady_condition.h"
-#include "cli/io/thread.h"
 
-namespace tenure::cli {
+namespace tenure {
 
 struct LineQueue::State {
   struct Entry {
@@ -25,7 +25,7 @@ struct LineQueue::State {
     std::unique_lock lock(mutex);
     while (true) {
       changed.wait(lock, [this] { return closed || !waiting.empty(); });
-      if (closed) return;
+      if (closed && (waiting.empty() || !options.drains_alone)) return;
       const Entry entry = std::move(waiting.front());
       waiting.pop_front();
       bytes -= BytesOf(entry.line);
@@ -62,10 +62,12 @@ LineQueue::LineQueue(std::shared_ptr<State> state, std::thread thread)
     : state_(std::move(state)), thread_(std::move(thread)) {}
 
 LineQueue::~LineQueue() {
-  const bool idle = Flush() == 0;
+  if (!state_->options.drains_alone) Flush();
+  bool idle = false;
   {
     const std::lock_guard lock(state_->mutex);
     state_->closed = true;
+    idle = state_->left == 0;
   }
   state_->changed.notify_all();
   if (idle) {
@@ -112,4 +114,4 @@ bool WriteAll(int descriptor, absl::string_view text) {
   return true;
 }
 
-}  // namespace tenure::cli
+}  // namespace tenure

@@ -1,12 +1,12 @@
 // The time zone in which the program prints and reads times.
-#ifndef TENURE_CLI_IO_LOCAL_ZONE_H_
-#define TENURE_CLI_IO_LOCAL_ZONE_H_
+#ifndef TENURE_BASE_LOCAL_ZONE_H_
+#define TENURE_BASE_LOCAL_ZONE_H_
 
 #include <ctime>
 
 #include "absl/time/time.h"
 
-namespace tenure::cli {
+namespace tenure {
 
 // The local zone, at least for times around `time`. Only the first call reads a file.
 inline absl::TimeZone LocalZoneAt(absl::Time time) {
@@ -23,6 +23,6 @@ inline absl::TimeZone LocalZoneAt(absl::Time time) {
              : absl::FixedTimeZone(static_cast<int>(local.tm_gmtoff));
 }
 
-}  // namespace tenure::cli
+}  // namespace tenure
 
-#endif  // TENURE_CLI_IO_LOCAL_ZONE_H_
+#endif  // TENURE_BASE_LOCAL_ZONE_H_

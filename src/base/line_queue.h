@@ -1,7 +1,7 @@
 // A bounded queue of lines that a separate thread writes. So a stalled reader or a hanging disk
 // blocks only that thread.
-#ifndef CLI_IO_LINE_QUEUE_H_
-#define CLI_IO_LINE_QUEUE_H_
+#ifndef TENURE_BASE_LINE_QUEUE_H_
+#define TENURE_BASE_LINE_QUEUE_H_
 
 #include <cstddef>
 #include <cstdint>
@@ -14,7 +14,7 @@
 #include "absl/strings/string_view.h"
 #include "absl/time/time.h"
 
-namespace tenure::cli {
+namespace tenure {
 
 struct LineQueueOptions {
   // Names the queue, for example "the audit log", in the error if its thread cannot start.
@@ -29,6 +29,8 @@ struct LineQueueOptions {
   std::size_t bytes_max = std::size_t{1} << 20;
   // How long Flush and the destructor wait at most for the queued lines to be written.
   absl::Duration flush_timeout = absl::Seconds(2);
+  // The destructor does not wait, and the thread writes the remaining lines by itself.
+  bool drains_alone = false;
 };
 
 // Thread-safe.
@@ -61,6 +63,6 @@ class LineQueue {
 // processes can share a file. On an error, returns false and leaves errno set.
 bool WriteAll(int descriptor, absl::string_view text);
 
-}  // namespace tenure::cli
+}  // namespace tenure
 
-#endif  // CLI_IO_LINE_QUEUE_H_
+#endif  // TENURE_BASE_LINE_QUEUE_H_

@@ -1,5 +1,5 @@
 // Tests LineQueue, which keeps a stalled reader of the program's log from blocking the program.
-#include "cli/io/line_queue.h"
+#include "base/line_queue.h"
 
 #include <future>
 #include <memory>
@@ -10,7 +10,7 @@
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
 
-namespace tenure::cli {
+namespace tenure {
 namespace {
 
 using ::testing::ElementsAre;
@@ -97,4 +97,4 @@ TEST_F(LineQueueTest, FlushTimesOutAndDestructorDropsQueuedLinesIfWriteIsStalled
 }
 
 }  // namespace
-}  // namespace tenure::cli
+}  // namespace tenure

@@ -1,6 +1,6 @@
 // Shows text that a client chose, and that can have any bytes.
-#ifndef TENURE_CLI_IO_ESCAPE_H_
-#define TENURE_CLI_IO_ESCAPE_H_
+#ifndef TENURE_BASE_ESCAPE_H_
+#define TENURE_BASE_ESCAPE_H_
 
 #include <algorithm>
 #include <cstddef>
@@ -14,7 +14,7 @@
 #include "absl/strings/string_view.h"
 #include "base/text.h"
 
-namespace tenure::cli {
+namespace tenure {
 
 // `character` is one valid UTF-8 character.
 inline std::uint32_t CodePointOf(absl::string_view character) {
@@ -86,6 +86,6 @@ inline std::string WithControlsEscaped(absl::string_view text) {
   return out;
 }
 
-}  // namespace tenure::cli
+}  // namespace tenure
 
-#endif  // TENURE_CLI_IO_ESCAPE_H_
+#endif  // TENURE_BASE_ESCAPE_H_
