@@ -168,7 +168,8 @@ typedef struct tenure_replica_options {
   size_t settings_count;
   bool read_environment;  // variables such as TENURE_CLUSTER override `settings`; true
   // Gets each line of the log, on a thread of its own, and may block. Lines are dropped while 1,024
-  // wait. It does not run after tenure_shutdown or tenure_coordinator_free.
+  // wait. It does not run after tenure_shutdown or tenure_coordinator_free. If it is NULL,
+  // warnings and errors go to standard error (docs/reference/logs.md).
   void (*log)(void* context, int level, tenure_slice line);
   void* context;
 } tenure_replica_options;
@@ -186,9 +187,9 @@ tenure_code tenure_check_ready(tenure_coordinator* coordinator, int64_t timeout_
                                bool* passes_probe, tenure_error** error);
 
 // Cancels all waits, releases all that is held, and lets a replica's member leave. So first end the
-// work that needs its locks: free the electors, and leave the groups. Blocks for up to `limit_ms`.
-// After an error, others may have to wait until the leases end. Later locks, campaigns and
-// operations end with TENURE_CANCELLED.
+// work that needs its locks: drain your requests, free the electors, and leave the groups. Blocks
+// for up to `limit_ms`. After an error, others may have to wait until the leases end. Later locks,
+// campaigns and operations end with TENURE_CANCELLED.
 tenure_code tenure_shutdown(tenure_coordinator* coordinator, int64_t limit_ms,
                             tenure_error** error);
 // Stops a replica's member at once, and waits for its `log`. So do not free a replica in the
@@ -286,9 +287,10 @@ typedef struct tenure_elector_options {
   // resigns, and campaigns again. An error goes to `on_error`. Without `lead`, a term lasts until
   // its stop signal.
   tenure_code (*lead)(void* context, const tenure_guard* term, tenure_error** error);
-  // Gets each new leader, and NULL when a term ends.
+  // Gets each new leader, and NULL when a term ends. It gets this elector only while that leads.
   void (*on_leader)(void* context, const tenure_leader* leader);
-  // Gets each error, such as an unreachable cluster. Errors are dropped while 1,024 wait.
+  // Gets each error, such as an unreachable cluster. Errors are dropped while 1,024 wait. If it is
+  // NULL, they go to the log (docs/reference/logs.md).
   void (*on_error)(void* context, const tenure_error* error);
   void* context;
   // Runs once, after the last of the callbacks above, if tenure_elector_new has succeeded.
@@ -365,7 +367,9 @@ tenure_code tenure_checkpoint(tenure_attempt* attempt, tenure_slice point, int64
 // PERMISSION_DENIED, FAILED_PRECONDITION, OUT_OF_RANGE, UNIMPLEMENTED. After any other failure, the
 // next caller may try.
 //   TENURE_DEADLINE_EXCEEDED, TENURE_UNKNOWN  The outcome may not be stored. Begin again to learn
-//                                             it. A response above 64 KiB is never stored
+//                                             it
+//   TENURE_INTERNAL                           The outcome is above 64 KiB. This failure is stored
+//                                             in its place, so the operation does not run again
 tenure_code tenure_finish(tenure_attempt* attempt, tenure_slice response,
                           const tenure_error* failure, tenure_error** error);
 // Abandons the attempt in the background, unless it is finished.

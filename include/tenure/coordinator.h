@@ -46,8 +46,9 @@ struct CoordinatorOptions {
   // Receives the metrics of this coordinator and its sessions (docs/operate/metrics.md). Null: it
   // measures nothing.
   std::shared_ptr<MetricSink> metrics = {};
-  // Receives the warnings of a remote client (docs/operate/clients.md, Endpoints of two clusters).
-  // It runs on the Loop, so it must neither block nor throw.
+  // Receives the warnings of a remote client (docs/operate/clients.md, Endpoints of two clusters),
+  // and the errors of electors and work groups that have no `on_error`. It may run on several
+  // threads at once, and must neither block nor throw.
   std::function<void(const LogRecord& record)> log_record = {};
 };
 
@@ -133,8 +134,9 @@ class Coordinator {
   // Shuts this coordinator down gracefully, for a service that stops. Ends all its sessions,
   // including those from OpenSession. A service with a member calls Member::Shutdown instead.
   //   1. All waits and campaigns end with kCancelled. New ones fail with kCancelled too.
-  //   2. `finish` runs on the calling thread, while all locks are still held. Use it to drain
-  //      requests (grpc::Server::Shutdown) and to join threads that lead elections.
+  //      So first drain your requests (grpc::Server::Shutdown), and then make this call.
+  //   2. `finish` runs on the calling thread, while all locks are still held. Use it to join
+  //      threads that wait for locks or lead elections.
   //   3. All remaining locks, leaderships and attempts are released. Their guards stop being
   //      Valid(), and lost() fires. This step is skipped if `finish` throws.
   //

@@ -30,13 +30,14 @@ struct ElectorOptions {
   std::uint32_t priority = 0;
   absl::Duration drain_timeout = absl::Seconds(10);
   absl::Duration restart_delay = absl::Seconds(1);
-  // Gets each new leader, also this process, and each new value. It gets std::nullopt when a term
-  // ends, even if the next one begins at once. It runs on a thread of the Elector, and may block.
-  // If it falls far behind, it misses some leaders. May be null.
+  // Gets each change of leader(): each new leader, and each new value. It gets std::nullopt when a
+  // term ends, even if the next one begins at once. So a call follows each change of IsLeader(),
+  // also in an outage, but not in the destructor. It runs on a thread of the Elector, and may
+  // block. If it falls behind, it misses some leaders. May be null.
   std::function<void(const std::optional<ElectedLeader>&)> on_leader = nullptr;
   // Gets each error: those of CampaignOptions::on_error, an exception of your functions as
   // kUnknown, and the error of status(). It runs on any thread, but only once at a time. It must
-  // not block or throw. May be null.
+  // not block or throw. If it is null, the errors go to the default log (docs/reference/logs.md).
   std::function<void(const absl::Status&)> on_error = nullptr;
 };
 
@@ -70,9 +71,9 @@ class Elector {
   bool IsLeader() const { return term() != 0; }
   // The fencing token of this process's term. 0 unless IsLeader().
   Revision term() const;
-  // The leader that the Elector has last heard of. It can be out of date, for example in an outage.
-  // It may even name this process while IsLeader() is false. So use it to redirect clients, and
-  // IsLeader() to decide whether to act.
+  // This Elector exactly while IsLeader(). Otherwise the other leader that it has last heard of,
+  // which can be out of date. That can be an earlier process with this one's `value`. So use it to
+  // redirect clients, and IsLeader() to decide whether to act.
   std::optional<ElectedLeader> leader() const;
 
   // Ends this process's term or campaign as the destructor does, but returns at once. The Elector

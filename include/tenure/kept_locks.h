@@ -39,6 +39,8 @@ struct KeptLockCounts {
 // Keeps locks between their uses, so that the next use needs no network.
 //
 // A kept lock is an ordinary lock of the coordinator's implicit session, whose guard waits here.
+// Any other request of that coordinator for the lock releases it first.
+//
 // Cheap to copy, thread-safe. The destructor of the last copy releases the kept locks in the
 // background. Guards may outlive it.
 class KeptLocks {
@@ -63,7 +65,7 @@ class KeptLocks {
   //
   // It releases the lock instead, as the guard's destructor does, if
   //  - the grant had to wait, or somebody wants the lock;
-  //  - others have lately taken this name more often than it was reused;
+  //  - others have lately tried this name, or taken it more often than it was reused;
   //  - `keep` has passed, or the guard is not an exclusive one from this object's Lock.
   void Keep(LockGuard guard) const;
 

@@ -2,6 +2,7 @@
 #include "tenure/elector.h"
 
 #include <atomic>
+#include <functional>
 #include <memory>
 #include <mutex>
 #include <optional>
@@ -16,6 +17,7 @@
 #include "c/guard.h"
 #include "c/leader.h"
 #include "c/relay.h"
+#include "client/core/error_log.h"
 #include "client/session/session_group.h"
 
 namespace tenure::c {
@@ -32,8 +34,9 @@ tenure_elector_options ElectorDefaults() {
 // The user's callbacks.
 class ElectorCallbacks : public std::enable_shared_from_this<ElectorCallbacks> {
  public:
-  ElectorCallbacks(const tenure_elector_options& given, Relay::Post post)
-      : given_(given), post_(std::move(post)) {}
+  ElectorCallbacks(const tenure_elector_options& given, Relay::Post post,
+                   std::function<void(const absl::Status&)> log)
+      : given_(given), post_(std::move(post)), log_(std::move(log)) {}
   ~ElectorCallbacks() {
     if (owns_context_ && given_.free_context != nullptr) given_.free_context(given_.context);
   }
@@ -52,6 +55,7 @@ class ElectorCallbacks : public std::enable_shared_from_this<ElectorCallbacks> {
   }
   void Report(const absl::Status& status) {
     if (status.ok()) return;
+    if (log_) return log_(status);
     post_([self = shared_from_this(), error = tenure_error(status)] {
       RunUsers(self.get(), [&] { self->given_.on_error(self->given_.context, &error); });
     });
@@ -60,6 +64,7 @@ class ElectorCallbacks : public std::enable_shared_from_this<ElectorCallbacks> {
  private:
   const tenure_elector_options given_;
   const Relay::Post post_;
+  const std::function<void(const absl::Status&)> log_;  // in place of `on_error`
   std::atomic<bool> owns_context_ = false;
 };
 
@@ -84,7 +89,11 @@ struct tenure_elector {
     if (given.on_error != nullptr) {
       if (absl::Status started = errors_.Start(); !started.ok()) return started;
     }
-    const auto callbacks = std::make_shared<c::ElectorCallbacks>(given, errors_.poster());
+    const auto callbacks = std::make_shared<c::ElectorCallbacks>(
+        given, errors_.poster(),
+        given.on_error != nullptr
+            ? nullptr
+            : tenure::client_internal::ErrorLogOf(coordinator_, "election", name));
     callbacks_ = callbacks.get();
     elector_ = std::make_unique<tenure::Elector>(
         coordinator_, name,

@@ -1,4 +1,5 @@
 // The C functions of work groups.
+#include <functional>
 #include <string>
 #include <utility>
 
@@ -7,6 +8,7 @@
 #include "c/coordinator.h"
 #include "c/guard.h"
 #include "c/relay.h"
+#include "client/core/error_log.h"
 #include "tenure/work_group.h"
 
 namespace tenure::c {
@@ -52,11 +54,14 @@ tenure_code tenure_group_run(tenure_coordinator* coordinator, tenure_slice group
     if (given.on_error != nullptr) {
       if (absl::Status started = errors.Start(); !started.ok()) return started;
     }
-    const auto report = [post = errors.poster(), given](const absl::Status& status) {
+    std::function<void(const absl::Status&)> report = [post = errors.poster(),
+                                                       given](const absl::Status& status) {
       post([given, made = tenure_error(status)] {
         c::RunUsers(nullptr, [&] { given.on_error(given.context, &made); });
       });
     };
+    if (given.on_error == nullptr)
+      report = tenure::client_internal::ErrorLogOf(coordinator->coordinator, "group", name);
     work.on_error = report;
     return tenure::WorkGroup(coordinator->coordinator, name)
         .Run(std::move(work), [&](const tenure::Partition& partition) {
@@ -65,7 +70,7 @@ tenure_code tenure_group_run(tenure_coordinator* coordinator, tenure_slice group
             return given.work(given.context, partition.number(), &guard, failure);
           });
           partition.Fail(worked);
-          if (!worked.ok()) report(worked);
+          if (!worked.ok() && report) report(worked);
         });
   });
 }

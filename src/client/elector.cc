@@ -1,13 +1,16 @@
-// One thread calls Election::Run, and the other one Observer::Next.
+// One thread calls Election::Run, and the other one Observer::Next and `on_leader`.
 #include "tenure/elector.h"
 
 #include <algorithm>
+#include <atomic>
 #include <mutex>
 #include <stop_token>
 #include <utility>
 
 #include "base/user_threads.h"
+#include "client/core/error_log.h"
 #include "client/core/lead_state.h"
+#include "client/core/term.h"
 #include "client/session/session_group.h"
 #include "client/waiting/blocking.h"
 #include "client/waiting/error_reporter.h"
@@ -26,11 +29,14 @@ class Elector::Core : public std::enable_shared_from_this<Core> {
         election_(coordinator_.election(name)),
         options_(std::move(options)),
         lead_(std::move(lead)),
-        reporter_(options_.on_error) {}
+        reporter_(options_.on_error ? options_.on_error
+                                    : client_internal::ErrorLogOf(coordinator_, "election", name)) {
+  }
 
   void Start() {
     absl::Status status = Refusal();
     if (status.ok()) status = client_internal::MayBlock(loop());
+    if (status.ok()) inbox_ = std::make_shared<Inbox>(loop());
     if (status.ok()) status = StartOwnThread(observing_, &Core::Observe);
     if (status.ok()) status = StartOwnThread(campaigning_, &Core::Campaign);
     if (!status.ok()) Fail(status);
@@ -39,6 +45,7 @@ class Elector::Core : public std::enable_shared_from_this<Core> {
   void End() {
     if (!Refusal().ok()) return;
     const bool may_wait = calling_ != this && !loop().OnLoop();
+    destroyed_ = true;
     ending_.request_stop();
     if (may_wait) {
       campaigning_.Join();
@@ -58,7 +65,10 @@ class Elector::Core : public std::enable_shared_from_this<Core> {
   }
   std::optional<ElectedLeader> leader() const {
     const std::lock_guard<std::mutex> lock(mutex_);
-    return leader_;
+    const bool leads = leadership_ != nullptr && leadership_->Valid();
+    const Revision heard_term = heard_.has_value() ? heard_->term : 0;
+    if (leads) return heard_term == own_.term ? heard_ : own_;
+    return heard_own_ || heard_term <= own_.term ? std::nullopt : heard_;
   }
   absl::Status status() const {
     const std::lock_guard<std::mutex> lock(mutex_);
@@ -76,6 +86,18 @@ class Elector::Core : public std::enable_shared_from_this<Core> {
  private:
   static constexpr absl::Duration kPauseAfterRefusal = absl::Seconds(5);
   static constexpr absl::Duration kResignTimeout = absl::Seconds(2);
+
+  // What the observing thread waits for. Callbacks on the Loop hold this, and never the Core.
+  struct Inbox {
+    explicit Inbox(Loop& loop) : monitor(loop) {}
+    void Wake() {
+      monitor.Change([this] { woken = true; });
+    }
+
+    Monitor monitor;
+    bool woken = false;
+    std::optional<absl::StatusOr<News>> news;
+  };
 
   Loop& loop() const { return coordinator_.backend()->loop(); }
 
@@ -138,6 +160,7 @@ class Elector::Core : public std::enable_shared_from_this<Core> {
     term_began_ = loop().Now();
     if (!leadership.stop().stop_requested()) {
       SetLeadership(&leadership);
+      const client_internal::StopHook on_lost(leadership.lost(), Waker());
       Report(client_internal::RunCatching("the leader's function", [&] {
         lead_ == nullptr ? void(leadership.AwaitStop()) : lead_(leadership);
       }));
@@ -149,37 +172,79 @@ class Elector::Core : public std::enable_shared_from_this<Core> {
   }
 
   void SetLeadership(const Leadership* leadership) {
-    const std::lock_guard<std::mutex> lock(mutex_);
-    leadership_ = leadership;
+    {
+      const std::lock_guard<std::mutex> lock(mutex_);
+      leadership_ = leadership;
+      if (leadership != nullptr) own_ = client_internal::Term::Describe(*leadership);
+    }
+    inbox_->Wake();
+  }
+
+  absl::AnyInvocable<void()> Waker() const {
+    return [inbox = inbox_] { inbox->Wake(); };
   }
 
   void Observe() {
     Observer observer = election_.Observe();
+    const client_internal::StopHook on_ending(ending_.get_token(), Waker());
     absl::StatusCode last = absl::StatusCode::kOk;
-    while (!ending_.stop_requested()) {
-      const absl::StatusOr<News> news =
-          observer.Next(absl::InfiniteDuration(), ending_.get_token());
-      const bool repeats = std::exchange(last, news.status().code()) == news.status().code();
-      if (news.ok()) {
-        OnLeader(client_internal::LeaderOf(news->holder));
-      } else if (absl::IsCancelled(news.status())) {
-        // A member that has stopped cancels this wait, but wakes no thread that sleeps.
-        if (!ending_.stop_requested()) Fail(news.status());
-      } else {
-        // The campaign meets the other errors too, and reports them.
-        if (absl::IsResourceExhausted(news.status()) && !repeats) Report(news.status());
-        Sleep(absl::Seconds(1), ending_.get_token());
+    bool asks = false;
+    Instant ask_at = loop().Now();
+    TimerHandle pause;
+    // After a shutdown, `on_leader` still gets the end of this Elector's term.
+    while (!ending_.stop_requested() || asks || (!destroyed_ && ToldOwnTerm())) {
+      if (!ending_.stop_requested() && loop().Now().Reached(ask_at) && !std::exchange(asks, true)) {
+        observer.Next(absl::InfiniteDuration(), ending_.get_token(),
+                      [inbox = inbox_](absl::StatusOr<News> answer) {
+                        inbox->monitor.Change([&] { inbox->news = std::move(answer); });
+                      });
       }
+      std::optional<absl::StatusOr<News>> news;
+      const bool alive = inbox_->monitor.Await([&] {
+        news = std::exchange(inbox_->news, std::nullopt);
+        return std::exchange(inbox_->woken, false) || news.has_value();
+      });
+      if (!alive) return Fail(absl::CancelledError("this process was killed"));
+      if (news.has_value()) {
+        asks = false;
+        OnNews(*news,
+               /*repeats=*/std::exchange(last, news->status().code()) == news->status().code());
+        if (!news->ok()) pause = loop().At(ask_at = loop().Now() + absl::Seconds(1), Waker());
+      }
+      TellLeader();
     }
   }
 
-  void OnLeader(const std::optional<ElectedLeader>& leader) {
-    {
+  void OnNews(const absl::StatusOr<News>& news, bool repeats) {
+    if (news.ok()) {
+      const LockHolder& holder = news->holder;
+      const bool own =
+          holder.value == options_.value && coordinator_.sessions()->Has(holder.session);
       const std::lock_guard<std::mutex> lock(mutex_);
-      if (std::exchange(leader_, leader) == leader) return;
+      heard_ = client_internal::LeaderOf(holder);
+      heard_own_ = own;
+      // A store that has lost its data can have lower terms.
+      if (news->gap && leadership_ == nullptr && holder.token < own_.term) own_ = {};
+    } else if (absl::IsCancelled(news.status())) {
+      // A member that has stopped cancels this wait, but wakes no thread that sleeps.
+      if (!ending_.stop_requested()) Fail(news.status());
+    } else if (absl::IsResourceExhausted(news.status()) && !repeats) {
+      Report(news.status());  // the campaign meets the other errors too, and reports them
     }
-    if (options_.on_leader)
-      Report(client_internal::RunCatching("on_leader", [&] { options_.on_leader(leader); }));
+  }
+
+  bool ToldOwnTerm() const {
+    const std::lock_guard<std::mutex> lock(mutex_);
+    return told_.has_value() && told_->term == own_.term;
+  }
+
+  void TellLeader() {
+    while (options_.on_leader && !destroyed_) {
+      std::optional<ElectedLeader> next = leader();
+      if (next.has_value() && told_.has_value() && next->term != told_->term) next.reset();
+      if (std::exchange(told_, next) == next) return;
+      Report(client_internal::RunCatching("on_leader", [&] { options_.on_leader(next); }));
+    }
   }
 
   // The Elector whose thread or whose `on_error` this thread is in.
@@ -194,11 +259,16 @@ class Elector::Core : public std::enable_shared_from_this<Core> {
   UserThread campaigning_;
   std::optional<Instant> term_began_;  // for that thread alone
   UserThread observing_;
+  std::optional<ElectedLeader> told_;  // to `on_leader`, on that thread
+  std::shared_ptr<Inbox> inbox_;
+  std::atomic<bool> destroyed_ = false;
 
   mutable std::mutex mutex_;  // guards the rest
   absl::Status status_;
   const Leadership* leadership_ = nullptr;
-  std::optional<ElectedLeader> leader_;
+  ElectedLeader own_;  // this Elector's latest term
+  std::optional<ElectedLeader> heard_;
+  bool heard_own_ = false;  // the observer can hear of a term before the campaign does
   std::stop_source round_;  // stopped and replaced by StepDown
   absl::Duration stay_out_;
 };

@@ -21,7 +21,9 @@ class KeptLocks::Core : public std::enable_shared_from_this<Core> {
         backend_(coordinator_.backend()),
         group_(coordinator_.sessions()),
         options_(options),
-        shelf_(client_internal::MakeForThisProcess<Shelf>(backend_, group_, options)) {}
+        shelf_(client_internal::MakeForThisProcess<Shelf>(backend_, group_, options)) {
+    if (!group_->InForkedChild()) group_->keepers().Add(shelf_);
+  }
 
   // Other threads can fill the room again before a retry arrives.
   static constexpr int kRetries = 3;
@@ -36,6 +38,17 @@ class KeptLocks::Core : public std::enable_shared_from_this<Core> {
   // Null in a forked child.
   Shelf* shelf() const { return group_->InForkedChild() ? nullptr : shelf_.get(); }
   Loop& loop() const { return backend_->loop(); }
+
+  // Simulated time passes only while all threads wait, so a loop of reuses would stop it.
+  absl::Status LetSimulatedTimePass() {
+    constexpr int kCallsPerMillisecond = 32;
+    if (std::exchange(called_at_, loop().Now()) != loop().Now()) calls_ = 0;
+    if (++calls_ < kCallsPerMillisecond) return absl::OkStatus();
+    TimerHandle timer;
+    return client_internal::Block<absl::Status>(loop(), [&](auto done) {
+      timer = loop().At(loop().Now() + absl::Milliseconds(1), [done] { done(absl::OkStatus()); });
+    });
+  }
 
   // The kept guard, or an empty one.
   LockGuard Reuse(absl::string_view name, const LockOptions& options) const {
@@ -80,6 +93,8 @@ class KeptLocks::Core : public std::enable_shared_from_this<Core> {
   const std::shared_ptr<const client_internal::SessionGroup> group_;
   const KeptLocksOptions options_;
   const std::shared_ptr<Shelf> shelf_;
+  Instant called_at_;  // these two only in the test kit
+  int calls_ = 0;
 };
 
 KeptLocks::KeptLocks(Coordinator coordinator, KeptLocksOptions options) {
@@ -92,6 +107,9 @@ absl::StatusOr<LockGuard> KeptLocks::Lock(TextArg name, LockOptions options) con
   // Also for a kept lock, so that a call in a callback does not fail only now and then.
   if (absl::Status refusal = client_internal::MayBlock(core_->loop()); !refusal.ok())
     return refusal;
+  if (!HasThread(core_->loop())) {
+    if (absl::Status killed = core_->LetSimulatedTimePass(); !killed.ok()) return killed;
+  }
   if (LockGuard kept = core_->Reuse(name, options); kept.token() != 0) return kept;
   return client_internal::Block<absl::StatusOr<LockGuard>>(core_->loop(), [&](auto done) {
     core_->Ask(std::string(name), std::move(options), std::move(done));

@@ -14,6 +14,7 @@
 #include "tenure/local.h"
 #include "tenure/member.h"
 #include "tenure/testing/world.h"
+#include "tests/client/fixture.h"
 #include "tests/support/status.h"
 
 namespace tenure::elector_test {
@@ -94,6 +95,50 @@ TEST_F(ElectorTest, ReportsEachLeaderAndStaysOutAfterSteppingDown) {
   a.StepDown();
   Run(1);
   EXPECT_TRUE(b.IsLeader());
+}
+
+TEST_F(ElectorTest, OnLeaderFollowsIsLeaderThroughAnOutageAndAShutdown) {
+  std::vector<bool> leads;
+  Elector a(a_, "e", {.value = "a", .on_leader = [&](const std::optional<ElectedLeader>& leader) {
+                        EXPECT_EQ(leader.has_value(), a.IsLeader());
+                        leads.push_back(a.IsLeader());
+                      }});
+  Run(1);
+  world_.network().SetLinks("a", "n1:1", false);
+  Run(10);
+  EXPECT_THAT(leads, ElementsAre(true, false));
+  EXPECT_EQ(a.leader(), std::nullopt);
+  world_.network().SetLinks("a", "n1:1", true);
+  Run(30);
+  EXPECT_OK(Coordinator(a_).Shutdown());
+  Run(1);
+  EXPECT_THAT(leads, ElementsAre(true, false, true, false));
+}
+
+using LateGrantTest = client_internal::ClientTest;
+
+TEST_F(LateGrantTest, OnLeaderNamesThisElectorOnlyOnceItLeads) {
+  SetFateOfFirst<Campaign>(1, client_internal::Fate::kHoldReply);
+  std::vector<bool> leads;
+  Elector elector(client_, "e",
+                  {.on_leader = [&](const auto&) { leads.push_back(elector.IsLeader()); }});
+  world_.RunFor(absl::Milliseconds(100));
+  ASSERT_TRUE(rival_.election("e").Leader()->has_value());
+  net_->Release();
+  world_.RunFor(absl::Milliseconds(100));
+  EXPECT_THAT(leads, ElementsAre(true));
+}
+
+TEST_F(ElectorTest, WithoutOnErrorALastingErrorIsLoggedOnceAMinuteAndAShutdownNever) {
+  Coordinator logs = *node_.Open("tenure://n1:1", {.log_record = [](const LogRecord& record) {
+                                   logged.push_back(record.message);
+                                 }});
+  const Elector elector(logs, "e", {}, [](Leadership&) { throw std::runtime_error("oops"); });
+  Run(90);
+  EXPECT_OK(logs.Shutdown());
+  Run(1);
+  EXPECT_THAT(logged,
+              ::testing::AllOf(SizeIs(2), ::testing::Each(ContainsRegex("^election 'e': .*oops"))));
 }
 
 TEST_F(ElectorTest, IsLeaderFollowsTheClocksWhileNoThreadRuns) {

@@ -78,6 +78,59 @@ TEST_F(KeptLocksTest, ATryFailsOnceAndFreesTheLock) {
   EXPECT_TRUE(IsFree(rival_, "a"));
 }
 
+TEST_F(KeptLocksTest, NoTryOfTheSameCoordinatorIsRefused) {
+  net_->loses_hints = true;
+  for (const char* const name : {"a", "b", "c", "d", "e"}) Use(locks_, name);
+  ASSERT_EQ(locks_.counts().idle, 5U);
+  EXPECT_OK(client_.mutex("a").TryLock());
+  EXPECT_EQ(client_.idempotency("s").Begin("k", "f", {.lock = "b"})->state, Begun::State::kStarted);
+  EXPECT_OK(client_.AcquireAll({{"c"}, {"free"}}, {.wait = absl::ZeroDuration()}));
+  EXPECT_OK(KeptLocks(client_).Lock("d", {.wait = absl::ZeroDuration()}));
+  EXPECT_OK(Open().mutex("e").TryLock());
+}
+
+TEST_F(KeptLocksTest, ATryDoesNotOvertakeTheReleaseAtTheEndOfKeep) {
+  const KeptLocks locks(client_);
+  for (const char* const name : {"a", "b"}) Use(locks, name);
+  Captured<Guard> tried;
+  // Both have left the shelf when the first release is sent.
+  net_->fate = [&, first = true](const Command& command) mutable {
+    if (client_internal::Is<ReleaseLock>(command) && std::exchange(first, false))
+      locks.Lock("b", {.wait = absl::ZeroDuration()}, tried.Callback());
+    return client_internal::Fate::kPass;
+  };
+  world_.RunFor(absl::Seconds(2));
+  Heal();
+  ASSERT_TRUE(tried.ready());
+  EXPECT_OK(*tried);
+  EXPECT_TRUE(IsHeld("b")) << "the second release must not end the new grant";
+}
+
+TEST_F(KeptLocksTest, RepeatedTriesGetThroughAgainstABusyKeeperAndWaitersDoNotEndKeeping) {
+  for (const int gap_s : {1, 60}) {
+    const std::string name = absl::StrCat(gap_s);
+    int refused = 0;
+    for (int round = 0; round < 20; ++round) {
+      for (int use = 0; use < 20; ++use) {
+        world_.RunFor(absl::Seconds(gap_s) / 20);
+        Use(locks_, name);
+      }
+      refused += !IsFree(rival_, name);
+    }
+    EXPECT_LE(refused, 5) << gap_s;
+  }
+  world_.RunFor(absl::Minutes(10));
+  for (int use = 0; use < 20; ++use) Use(locks_, "60");
+  EXPECT_OK(rival_.mutex("60").Lock());
+  EXPECT_EQ(Use(locks_, "60"), Use(locks_, "60"));
+}
+
+TEST_F(KeptLocksTest, ALoopOfReusesLetsSimulatedTimePass) {
+  const absl::Duration before = world_.now();
+  for (int use = 0; use < 1000; ++use) Use(locks_, "a");
+  EXPECT_GT(world_.now() - before, absl::Milliseconds(10));
+}
+
 TEST_F(KeptLocksTest, WithoutHintsNoWantedLockOfThisProcessIsKept) {
   net_->loses_hints = true;
   Guard first = locks_.Lock("a");

@@ -20,7 +20,7 @@ std::uint64_t Seed(std::uint64_t wanted) {
 CoordinatorCore::CoordinatorCore(std::shared_ptr<Backend> backend, CoordinatorOptions options)
     : backend_(std::move(backend)),
       callbacks_(std::make_shared<CallbackRunner>(backend_)),
-      group_(std::make_shared<SessionGroup>()),
+      group_(std::make_shared<SessionGroup>(options.log_record)),
       options_(std::move(options)),
       metrics_(options_.metrics == nullptr
                    ? nullptr

@@ -21,6 +21,7 @@ void HandleCore::Start(const CallPtr& call, std::stop_token cancel) const {
   if (!refusal.ok()) {
     return Call::Fail(callbacks(), call, nullptr, std::move(refusal), /*caller_notified=*/false);
   }
+  if (!cancel.stop_requested()) group()->keepers().YieldTo(call->operation());
   if (session_ != nullptr) return session_->Start(call, std::move(cancel));
   if (const SessionPtr session = coordinator_->UsableSession()) {
     return session->Start(call, std::move(cancel));

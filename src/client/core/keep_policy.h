@@ -5,10 +5,13 @@
 #include <algorithm>
 #include <cstddef>
 #include <cstdint>
+#include <string>
 
 #include "absl/container/flat_hash_map.h"
 #include "absl/hash/hash.h"
 #include "absl/strings/string_view.h"
+#include "absl/time/time.h"
+#include "tenure/types.h"
 
 namespace tenure::client_internal {
 
@@ -26,7 +29,10 @@ class KeepPolicy {
   explicit KeepPolicy(std::size_t names_max) : names_max_(names_max) {}
 
   // Call it once for each grant that could be kept.
-  bool ShouldKeep(absl::string_view name) {
+  bool ShouldKeep(absl::string_view name, Instant now) {
+    if (const auto pause = pauses_.find(name);
+        pause != pauses_.end() && !now.Reached(pause->second.until))
+      return false;
     Record& record = RecordOf(name);
     if (record.balance >= 0) return true;
     ++record.balance;
@@ -45,7 +51,19 @@ class KeepPolicy {
     record.tried = true;
   }
 
+  // Somebody has tried the kept lock, and does not wait. The name is not kept for twice the time
+  // since the last such try, so that the next tries succeed.
+  void OnTried(absl::string_view name, Instant now) {
+    if (pauses_.size() > names_max_) pauses_.clear();
+    Pause& pause = pauses_.try_emplace(name, Pause{now, now}).first->second;
+    const absl::Duration gap = absl::Nanoseconds(now.HolderElapsedNs(pause.since));
+    pause = {now,
+             now + (gap > 2 * kPauseMax ? kPauseMin : std::clamp(2 * gap, kPauseMin, kPauseMax))};
+  }
+
  private:
+  static constexpr absl::Duration kPauseMin = absl::Seconds(3);
+  static constexpr absl::Duration kPauseMax = absl::Minutes(10);
   // The unit is one grant that is not kept.
   static constexpr int kReuse = 16;
   static constexpr int kWanted = 32;
@@ -54,6 +72,10 @@ class KeepPolicy {
   struct Record {
     int balance = 0;
     bool tried = false;
+  };
+
+  struct Pause {
+    Instant since, until;
   };
 
   static int Bounded(int balance) { return std::clamp(balance, -kBalanceMax, kBalanceMax); }
@@ -66,6 +88,7 @@ class KeepPolicy {
 
   const std::size_t names_max_;
   absl::flat_hash_map<std::size_t, Record> records_;  // by the hash of the name
+  absl::flat_hash_map<std::string, Pause> pauses_;
   int first_grants_ = 0;
 };
 

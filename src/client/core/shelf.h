@@ -25,7 +25,7 @@ namespace tenure::client_internal {
 //
 // Thread-safe. Guards are destroyed outside the mutex, because a release can run callbacks. Do not
 // call it in a forked child.
-class Shelf : public std::enable_shared_from_this<Shelf> {
+class Shelf final : public Keeper, public std::enable_shared_from_this<Shelf> {
  public:
   Shelf(std::shared_ptr<Backend> backend, std::shared_ptr<const SessionGroup> group,
         const KeptLocksOptions& options);
@@ -40,6 +40,7 @@ class Shelf : public std::enable_shared_from_this<Shelf> {
   void OnAsked(absl::string_view name);
   // Gives the new grant a place, if keeping it is likely to pay. `guard` is null after an error.
   void OnAnswered(absl::string_view name, const LockGuard* guard, bool keepable);
+  void Yield(absl::string_view name) override;
   // Drops all places. True if this call or another has released a lock since `asked_at`.
   bool MakeRoom(Instant asked_at);
   KeptLockCounts counts() const;
@@ -53,18 +54,29 @@ class Shelf : public std::enable_shared_from_this<Shelf> {
   struct Place {
     std::string name;
     const Grant* grant = nullptr;  // only for comparison, because the caller may have destroyed it
+    std::weak_ptr<SessionCore> session;
+    Revision token = 0;
     Instant ends;
     std::uint64_t reuses = 0;
     LockGuard idle = {};
     StopHook on_contended = {};
   };
   using Places = std::list<Place>;
+  // Releases the guards of dropped places. Destroy it after mutex_ is released.
+  struct Dropped {
+    ~Dropped();
+
+    Shelf& shelf;
+    Places places = {};
+  };
 
   void Admit(Grant& grant);
   void OnContended(absl::string_view name, const Grant* grant);
+  void AskWhetherItWasATry(const Place& place);
+  void OnTried(absl::string_view name);
   void OnTimer();
-  // The caller holds mutex_, and destroys `dropped` after it has released that.
-  void Drop(Places::iterator place, Places& dropped, bool wanted = false);
+  // The caller holds mutex_.
+  void Drop(Places::iterator place, Dropped& dropped, bool wanted = false);
   void ArmTimer();
 
   const std::shared_ptr<Backend> backend_;  // keeps the timer's Loop alive
@@ -74,6 +86,7 @@ class Shelf : public std::enable_shared_from_this<Shelf> {
   mutable AdaptiveMutex mutex_;  // guards the rest
   Places places_;                // the oldest grant first
   absl::flat_hash_map<absl::string_view, Places::iterator> by_name_;
+  absl::flat_hash_map<absl::string_view, const Place*> releasing_;  // the idle ones of all Dropped
   absl::flat_hash_map<std::string, int> asked_;  // the unanswered requests for each name
   KeepPolicy policy_;
   KeptLockCounts counts_;

@@ -24,6 +24,11 @@ std::shared_ptr<Term> Term::Watch(const Leadership& leadership, const std::stop_
   return term;
 }
 
+ElectedLeader Term::Describe(const Leadership& leadership) {
+  const SessionCore& session = *leadership.grant_->core();
+  return {leadership.value(), leadership.term(), session.id(), session.label()};
+}
+
 void Term::ReportLoss() {
   if (grant_->core()->InForkedChild()) return;
   const absl::Status status = grant_->status();

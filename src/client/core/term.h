@@ -22,6 +22,8 @@ class Term : public std::enable_shared_from_this<Term> {
   static std::shared_ptr<Term> Watch(const Leadership& leadership, const std::stop_token& stop,
                                      absl::Duration drain_timeout,
                                      std::shared_ptr<ErrorReporter> reporter);
+  // What observers see of that leadership.
+  static ElectedLeader Describe(const Leadership& leadership);
   // Reports once that the leadership was lost, if it was. The clocks can show that before lost()
   // fires.
   void ReportLoss();

@@ -60,6 +60,7 @@ class SessionCore : public std::enable_shared_from_this<SessionCore> {
   void Open(OpenDone done);
 
   SessionId id() const { return id_.load(std::memory_order_acquire); }
+  const std::string& label() const { return options_.label; }
   Backend& backend() const { return *backend_; }
   const std::shared_ptr<Backend>& shared_backend() const { return backend_; }
   Loop& loop() const { return backend_->loop(); }

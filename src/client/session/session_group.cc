@@ -36,6 +36,13 @@ std::vector<SessionGroup::Entry> SessionGroup::Entries() {
   return entries_;
 }
 
+bool SessionGroup::Has(SessionId id) {
+  return std::ranges::any_of(Entries(), [id](const Entry& entry) {
+    const SessionPtr session = entry.session.lock();
+    return session != nullptr && session->id() == id;
+  });
+}
+
 void SessionGroup::EndWaits() {
   ending_.request_stop();
   for (const Entry& entry : Entries()) {

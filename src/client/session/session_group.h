@@ -4,9 +4,11 @@
 #define TENURE_CLIENT_SESSION_SESSION_GROUP_H_
 
 #include <cstddef>
+#include <functional>
 #include <memory>
 #include <mutex>
 #include <stop_token>
+#include <utility>
 #include <vector>
 
 #include "absl/status/status.h"
@@ -14,10 +16,12 @@
 #include "client/errors/describe.h"
 #include "client/errors/fork_check.h"
 #include "client/session/call.h"
+#include "client/session/keepers.h"
 #include "client/session/session_closer.h"
 #include "client/waiting/stop_hook.h"
 #include "client/waiting/user_code.h"
 #include "tenure/backend.h"
+#include "tenure/log_record.h"
 
 namespace tenure::client_internal {
 
@@ -25,6 +29,14 @@ namespace tenure::client_internal {
 // references to the sessions. Lives as long as the coordinator or one of its sessions. Thread-safe.
 class SessionGroup {
  public:
+  using Log = std::function<void(const LogRecord&)>;
+
+  explicit SessionGroup(Log log = nullptr) : log_(std::move(log)) {}
+
+  const Log& log() const { return log_; }  // CoordinatorOptions::log_record
+  bool is_of_member() const { return parent_ != nullptr; }
+  Keepers& keepers() const { return keepers_; }
+
   // Makes this group a part of `parent`: shutting down `parent` then also ends this group's
   // sessions, and InForkedChild() compares with the process that created `parent`. Call it before
   // this group is used.
@@ -32,6 +44,8 @@ class SessionGroup {
 
   bool InForkedChild() const { return fork_check_->InChild(); }
   void Add(const SessionPtr& session);
+  // Whether a session of this group, which may have ended, has that id. Takes O(sessions).
+  bool Has(SessionId id);
 
   // Ends all current and future waits and session openings with kCancelled.
   void EndWaits();
@@ -55,6 +69,8 @@ class SessionGroup {
 
   std::vector<Entry> Entries();
 
+  const Log log_;
+  mutable Keepers keepers_;
   std::shared_ptr<const ForkCheck> fork_check_ = std::make_shared<const ForkCheck>();
   std::shared_ptr<SessionGroup> parent_;  // null unless Join() was called
   std::stop_source ending_;

@@ -1,0 +1,71 @@
+#include "client/core/error_log.h"
+
+#include <memory>
+#include <mutex>
+#include <optional>
+
+#include "absl/strings/str_cat.h"
+#include "base/repeat_filter.h"
+#include "base/standard_error_log.h"
+#include "base/threadless_loop.h"
+#include "client/session/session_group.h"
+
+namespace tenure::client_internal {
+namespace {
+
+class ErrorLog {
+ public:
+  ErrorLog(const Coordinator& coordinator, const char* subject, absl::string_view name)
+      : backend_(coordinator.backend()),
+        group_(coordinator.sessions()),
+        subject_(subject),
+        name_(name) {
+    if (!group_->log()) standard_error_.emplace("tenure", /*read_environment=*/true);
+  }
+  ~ErrorLog() {
+    if (standard_error_.has_value() && !backend_->loop().OnLoop()) standard_error_->Flush();
+  }
+
+  bool InForkedChild() const { return group_->InForkedChild(); }
+
+  void Report(const absl::Status& error) {
+    // A shutdown ends campaigns and sessions on purpose.
+    if (group_->is_ending() || !Admit(error)) return;
+    const LogRecord record = {
+        .level = LogLevel::kWarning,
+        .message = absl::StrCat(subject_, " '", name_, "': ", error.message()),
+        .fields = {{"event", "unhandled_error"},
+                   {"subject", subject_},
+                   {"name", name_},
+                   {"code", absl::StatusCodeToString(error.code())}}};
+    standard_error_.has_value() ? standard_error_->Write(record) : group_->log()(record);
+  }
+
+ private:
+  bool Admit(const absl::Status& error) {
+    const std::lock_guard lock(mutex_);
+    return repeats_.Admit(std::string(error.message()), backend_->loop().Now());
+  }
+
+  const std::shared_ptr<Backend> backend_;
+  const std::shared_ptr<const SessionGroup> group_;
+  const char* const subject_;
+  const std::string name_;
+  std::optional<StandardErrorLog> standard_error_;
+  std::mutex mutex_;
+  RepeatFilter repeats_;
+};
+
+}  // namespace
+
+std::function<void(const absl::Status&)> ErrorLogOf(const Coordinator& coordinator,
+                                                    const char* subject, absl::string_view name) {
+  const std::shared_ptr<SessionGroup> group = coordinator.sessions();
+  if (!HandleRefusal(group.get()).ok()) return nullptr;
+  if (!group->log() && (group->is_of_member() || !HasThread(coordinator.backend()->loop())))
+    return nullptr;
+  return std::bind_front(&ErrorLog::Report,
+                         MakeForThisProcess<ErrorLog>(coordinator, subject, name));
+}
+
+}  // namespace tenure::client_internal
