@@ -75,7 +75,7 @@ class Partition {
   // `why` is OK, or stop() fires before that end. The member then takes fewer partitions for a
   // while, so that another member tries (docs/use/groups.md, A member that cannot work):
   //   kResourceExhausted  At once. The member has no room for more than those that it runs
-  //   others              After three failures in a row, if another member can take the partition
+  //   others              After three failures in a row, if the work does better on another member
   void Fail(absl::Status why) const;
   // Fires when the partition is lost: the session ended, an administrator broke the lock, or
   // WorkOptions::drain_timeout has passed.
@@ -121,7 +121,8 @@ struct WorkOptions {
   std::stop_token cancel = {};
   // Gets each error that does not end the call, such as a lost session, an unreachable cluster,
   // work that outlasts its drain timeout, a partition that the member gives up, or a newer member
-  // with the same id. Runs on the backend's Loop, and must not block or throw. May be null.
+  // with the same id. Runs on the backend's Loop, and must not block or throw. If it is null, the
+  // errors go to the default log (docs/reference/logs.md).
   std::function<void(const absl::Status&)> on_error = nullptr;
   // The most partitions that this member takes. The others share the rest. If all members are at
   // their limits, the rest has no owner. It does not apply while the group has a member of 0.2.0.
@@ -143,7 +144,7 @@ struct GroupMember {
   std::string id = {};      // WorkOptions::id
   // WorkOptions::partitions_max, or less while the member has no room.
   std::uint32_t partitions_max = kPartitionsMax;
-  bool failing = false;  // it takes fewer partitions for now, after Partition::Fail
+  bool failing = false;  // it has lately given a partition up, after Partition::Fail
 
   friend bool operator==(const GroupMember&, const GroupMember&) = default;
 };

@@ -137,10 +137,21 @@ GroupView::Standing GroupView::StandingOf(SessionId session) const {
   std::uint32_t missing = 0;
   for (const auto& [place, entry] : members_) {
     const GroupMember& member = entry.member;
-    if (member.session == session) return {member.share, missing, entry.superseded};
+    if (member.session == session)
+      return {member.share, missing, entry.superseded, entry.note.value_or(MemberNote())};
     missing += member.share - std::min(member.share, OwnedBy(member.session));
   }
   return {};
+}
+
+std::vector<OtherMember> GroupView::OthersOf(SessionId session) const {
+  std::vector<OtherMember> others;
+  for (const auto& [place, entry] : members_) {
+    if (entry.member.session != session && !entry.superseded)
+      others.push_back(
+          {entry.member.weight, entry.member.share, entry.note.value_or(MemberNote())});
+  }
+  return others;
 }
 
 GroupDescription GroupView::Describe() const {
@@ -149,6 +160,10 @@ GroupDescription GroupView::Describe() const {
   for (const auto& [place, entry] : members_) {
     description.members.push_back(entry.member);
     description.members.back().owned = OwnedBy(entry.member.session);
+    // Without a witness, a failing member has no wish. A standby's `failed` can be old.
+    const MemberNote note = entry.note.value_or(MemberNote());
+    description.members.back().failing |=
+        note.failed && note.sound_s.has_value() && (entry.member.share > 0 || note.limit == 0);
   }
   description.why_unowned = WhyUnowned(description);
   return description;

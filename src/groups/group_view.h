@@ -47,9 +47,12 @@ class GroupView {
     std::uint32_t share = 0;
     std::uint32_t missing_before = 0;
     bool superseded = false;  // a newer member has the same id
+    MemberNote note = {};
   };
   // The share is 0 if `session` is no member. Takes O(members).
   Standing StandingOf(SessionId session) const;
+  // All other members but the superseded ones. Takes O(members).
+  std::vector<OtherMember> OthersOf(SessionId session) const;
   GroupDescription Describe() const;
 
  private:

@@ -1,10 +1,11 @@
 // What a member tells the others beyond its weight. The text is a format: members of different
-// releases read it (docs/use/groups.md, The locks of a group).
+// releases read it (docs/internals/groups_design.md).
 #ifndef TENURE_GROUPS_MEMBER_NOTE_H_
 #define TENURE_GROUPS_MEMBER_NOTE_H_
 
 #include <algorithm>
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <utility>
 
@@ -21,10 +22,14 @@ struct MemberNote {
   std::uint32_t wish = kPartitionsMax;   // it takes more only if no other member can
   bool steady = false;                   // it has been a member for its tie_delay
   bool failed = false;                   // it has given a partition up, so it loses each tie
+  // For so many seconds, at most half of its share has failed. 0.3.0 does not say it, and shares do
+  // not depend on it.
+  std::optional<std::uint32_t> sound_s = {};
 
   std::string ToString() const {
     return absl::StrCat("limit=", limit, " wish=", wish, " steady=", steady ? 1 : 0,
-                        " failed=", failed ? 1 : 0);
+                        " failed=", failed ? 1 : 0,
+                        sound_s.has_value() ? absl::StrCat(" sound=", *sound_s) : "");
   }
   // Ignores the words that it does not understand.
   static MemberNote Parse(absl::string_view text) {
@@ -37,11 +42,18 @@ struct MemberNote {
       if (parts.first == "wish") note.wish = std::min(number, kPartitionsMax);
       if (parts.first == "steady") note.steady = number != 0;
       if (parts.first == "failed") note.failed = number != 0;
+      if (parts.first == "sound") note.sound_s = number;
     }
     return note;
   }
 
   friend bool operator==(const MemberNote&, const MemberNote&) = default;
+};
+
+struct OtherMember {
+  std::uint32_t weight = 1;
+  std::uint32_t share = 0;
+  MemberNote note;
 };
 
 }  // namespace tenure::groups_internal

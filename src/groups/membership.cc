@@ -16,15 +16,16 @@ constexpr absl::Duration kCloseTimeout = absl::Seconds(2);
 constexpr absl::Duration kBackoff = absl::Seconds(1);
 // After a refusal, the view gets this long to show who was faster.
 constexpr absl::Duration kRestAfterRefusal = absl::Milliseconds(250);
-// The others get this long to take a partition that was given up. Meanwhile the member restarts no
-// work, because they could take a sound partition instead while it is free.
+// The others get this long, plus some round trips, to take a partition that was given up. Meanwhile
+// the member restarts no work, because they could take a sound partition instead while it is free.
 constexpr absl::Duration kHandOver = absl::Milliseconds(250);
+constexpr int kHandOverRoundTrips = 4;
 constexpr absl::Duration kSlowJoin = absl::Seconds(3);
-// After this time, a member without room tries the partitions again that no other member takes.
-constexpr absl::Duration kRoomRetry = absl::Seconds(30);
 constexpr int kJoinDelaysMax = 10;
 // The most requests for partitions in flight. A larger burst could outlast their timeout.
 constexpr std::uint32_t kAskedMax = 1024;
+
+std::uint32_t MostWanted(const MemberNote& note) { return std::min(note.wish, note.limit); }
 
 }  // namespace
 
@@ -35,8 +36,7 @@ Membership::Membership(const Coordinator& coordinator, const GroupNames& names,
       names_(names),
       options_(options),
       host_(host),
-      note_{.limit = std::min(options.partitions_max, kPartitionsMax),
-            .steady = options.tie_delay == absl::ZeroDuration()} {}
+      rules_(options) {}
 
 // ---- Joining
 
@@ -81,11 +81,7 @@ void Membership::OnSizeAgreed(absl::StatusOr<LockGuard> guard) {
           .on_first = OnLoop([this](const absl::Status& status) { OnNotePublished(status); }),
           .on_error = OnLoop([this](const absl::Status& why) { void(leaving_ || Check(why)); }),
           .on_lost = OnLoop([this](const absl::Status& why) { Leave(why, /*transient=*/true); })});
-  PublishNote();
-}
-
-void Membership::PublishNote() {
-  if (!leaving_) publisher_->Publish(note_);
+  publisher_->Publish(rules_.note());  // the first note comes before the join
 }
 
 void Membership::OnNotePublished(const absl::Status& status) {
@@ -120,10 +116,7 @@ void Membership::OnJoined(absl::StatusOr<LockGuard> guard) {
   if (!Keep(std::move(guard))) return;
   Require(guards_.size() == 2 && members_ == nullptr,
           "a member agrees on the size, and then joins");
-  steady_timer_ = After(options_.tie_delay, [this] {
-    note_.steady = true;
-    PublishNote();
-  });
+  joined_ = loop().Now();
   const GroupView empty(names_, options_.partitions);
   members_ = std::make_shared<LiveView>(coordinator_, session_, names_.members_and_notes(), empty,
                                         waits_.get_token(),
@@ -181,6 +174,13 @@ void Membership::OnMembers(const absl::Status& status) {
   }
   superseded_ = standing.superseded;
   share_ = standing.share;
+  rules_.OnGroup(Since(joined_), share_, view.OthersOf(session_.id()));
+  note_stale_ = true;
+  if (lowered_at_.has_value() && MostWanted(standing.note) <= MostWanted(rules_.note())) {
+    restarts_from_ = loop().Now() +
+                     std::min(kHandOver + kHandOverRoundTrips * Since(*lowered_at_), kCallTimeout);
+    lowered_at_.reset();
+  }
   if (std::exchange(last_join_, view.last_join()) != view.last_join()) AwaitFurtherJoins();
   members_->Update();
   Rebalance();
@@ -240,17 +240,20 @@ void Membership::Rebalance() {
   Require(working_.size() + asked_ <= slots_.size(),
           "each partition at work or asked for has a slot");
   // A sound partition may be between two runs, so a granted wish counts although none is too many.
-  const bool granted = share_ <= note_.wish && !loop().Now().Reached(restarts_from_);
-  for (auto number = setbacks_.given_up().begin();
-       number != setbacks_.given_up().end() && (granted || working_.size() > share_); ++number) {
-    if (const auto slot = slots_.find(*number);
-        slot != slots_.end() && slot->second.ownership != nullptr)
-      Stop(*number);
+  const bool granted = share_ <= MostWanted(rules_.note()) && !loop().Now().Reached(restarts_from_);
+  // Idle ones go first. A new run of the others would put their next failure off.
+  for (const bool idle : {true, false}) {
+    for (const std::uint32_t number : rules_.given_up()) {
+      if (working_.size() <= share_ && !(idle && granted)) break;
+      const auto slot = slots_.find(number);
+      if (slot != slots_.end() && slot->second.ownership != nullptr && slot->second.idle == idle)
+        Stop(number);
+    }
   }
   // The newest partitions go next. So those of a member that restarts return to it, and the others
   // stay.
   while (working_.size() > share_ && !first_join_.has_value()) Stop(working_.rbegin()->second);
-  if (std::exchange(setbacks_changed_, false)) NoteSetbacks();
+  if (note_stale_) UpdateNote();
 
   const bool asks = may_ask_ && !backing_off_;
   if (asks && Lacks() && owners_->current()) {
@@ -280,7 +283,7 @@ void Membership::FindCandidates() {
               candidates_.end());
   std::reverse(candidates_.begin(), candidates_.end());
   std::stable_partition(candidates_.begin(), candidates_.end(),
-                        [this](std::uint32_t number) { return setbacks_.HasFailed(number); });
+                        [this](std::uint32_t number) { return rules_.HasFailed(number); });
 }
 
 // ---- One partition
@@ -365,56 +368,38 @@ void Membership::OnWorkEnded(std::uint32_t number, Revision token) {
   slot->idle = true;
   slot->timer = After(options_.restart_delay, [this, number] { Restart(number); });
   const absl::Status result = slot->ownership->failure();
-  const absl::Duration lasted = absl::Nanoseconds(loop().Now().HolderElapsedNs(slot->since));
-  if (setbacks_.OnRunEnded(number, result, lasted)) GiveUp(number, result);
+  if (rules_.OnRunEnded(Since(joined_), number, result.code(), Since(slot->since))) {
+    Report({result.code(),
+            absl::StrCat("this member cannot run partition ", number, " of '", names_.group(),
+                         "', which moves if another member does better: ", result.message())});
+  }
+  if (result.ok()) return;
+  note_stale_ = true;
+  RebalanceSoon();
 }
 
 void Membership::Restart(std::uint32_t number) {
-  if (std::exchange(setbacks_changed_, false)) NoteSetbacks();  // it counts the idle slots
+  if (note_stale_) UpdateNote();  // it counts the idle slots
   if (loop().Now().Reached(restarts_from_)) return Stop(number);
   slots_.at(number).timer = After(kHandOver, [this, number] { Restart(number); });
 }
 
-// The member asks for a smaller share. It releases the partition when all see that share.
-void Membership::GiveUp(std::uint32_t number, const absl::Status& why) {
-  setbacks_changed_ = true;
-  RebalanceSoon();
-  if (absl::IsResourceExhausted(why) && !std::exchange(lacks_room_, true)) {
-    room_timer_ = After(kRoomRetry, [this] {
-      lacks_room_ = false;
-      note_.limit = std::min(options_.partitions_max, kPartitionsMax);
-      PublishNote();
-    });
-  }
-  const std::optional<absl::Duration> respite = setbacks_.BeginRespite(loop().Now());
-  if (!respite.has_value()) return;
-  Report({why.code(),
-          absl::StrCat("this member cannot run partition ", number, " of '", names_.group(),
-                       "', and leaves what it cannot run to the others for ",
-                       absl::FormatDuration(*respite), ": ", why.message())});
-  respite_timer_ = After(*respite, [this] {
-    setbacks_.EndRespite();
-    note_.wish = kPartitionsMax;
-    PublishNote();
+// A member that asks for a smaller share releases its partitions when all see that share.
+void Membership::UpdateNote() {
+  if (leaving_) return;
+  note_stale_ = false;
+  const std::uint32_t before = MostWanted(rules_.note());
+  const absl::Duration now = Since(joined_);
+  const absl::Duration next = rules_.Update(now, [this](std::uint32_t number) {
+    const auto slot = slots_.find(number);
+    return slot != slots_.end() && slot->second.idle;
   });
-}
-
-// Counts down from the share, because a sound partition may be between two runs just now.
-void Membership::NoteSetbacks() {
-  if (setbacks_.given_up().empty()) return;
-  const auto failed = static_cast<std::uint32_t>(
-      std::count_if(working_.begin(), working_.end(), [this](const auto& work) {
-        return slots_.at(work.second).idle && setbacks_.given_up().contains(work.second);
-      }));
-  if (failed == 0) return;
-  const std::uint32_t sound = share_ - std::min(share_, failed);
-  note_.failed = true;
-  if (sound < note_.wish) {
-    note_.wish = sound;
-    restarts_from_ = loop().Now() + kHandOver;
+  note_timer_ = After(next - now, [this] { UpdateNote(); });
+  if (MostWanted(rules_.note()) < before) {
+    lowered_at_ = loop().Now();
+    restarts_from_ = loop().Now() + kCallTimeout;
   }
-  if (lacks_room_) note_.limit = std::min(note_.limit, sound);
-  PublishNote();
+  publisher_->Publish(rules_.note());
 }
 
 void Membership::OnOverdue(std::uint32_t number) {

@@ -20,13 +20,13 @@
 #include "absl/functional/any_invocable.h"
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
+#include "groups/failure_rules.h"
 #include "groups/group_names.h"
 #include "groups/live_view.h"
 #include "groups/loop_object.h"
 #include "groups/member_note.h"
 #include "groups/note_publisher.h"
 #include "groups/ownership.h"
-#include "groups/setbacks.h"
 #include "tenure/coordinator.h"
 #include "tenure/work_group.h"
 
@@ -86,8 +86,6 @@ class Membership : public LoopObject<Membership> {
   void ExplainSlowJoin();
   void OnSizeAgreed(absl::StatusOr<LockGuard> guard);
   void ExplainConflict(const absl::Status& conflict);
-  // Makes the others see `note_`. The first note comes before the join.
-  void PublishNote();
   void OnNotePublished(const absl::Status& status);
   void OnJoined(absl::StatusOr<LockGuard> guard);
   // Keeps a guard of the membership itself. False, and leaves, if there is none.
@@ -116,9 +114,11 @@ class Membership : public LoopObject<Membership> {
   void OnLost(std::uint32_t number, Revision token);
   void OnWorkEnded(std::uint32_t number, Revision token);
   void Restart(std::uint32_t number);
-  void GiveUp(std::uint32_t number, const absl::Status& why);
-  // Lowers the note to the number of partitions that this member can run.
-  void NoteSetbacks();
+  // Lets the others see what the rules say now.
+  void UpdateNote();
+  absl::Duration Since(Instant then) const {
+    return absl::Nanoseconds(loop().Now().HolderElapsedNs(then));
+  }
   void OnOverdue(std::uint32_t number);
   void Release(std::uint32_t number);
   void Forget(std::uint32_t number);
@@ -138,17 +138,15 @@ class Membership : public LoopObject<Membership> {
   std::vector<LockGuard> guards_;  // of `size`, and then of `members`
   std::vector<std::unique_ptr<StopCallback>> on_guard_lost_;
 
-  MemberNote note_;
   std::shared_ptr<NotePublisher> publisher_;
-  TimerHandle steady_timer_;
   TimerHandle slow_join_timer_;
 
-  Setbacks setbacks_;
-  bool setbacks_changed_ = false;
+  Instant joined_;
+  FailureRules rules_;
+  bool note_stale_ = false;
+  TimerHandle note_timer_;
+  std::optional<Instant> lowered_at_;  // set until this member sees its own lower note
   Instant restarts_from_;
-  TimerHandle respite_timer_;
-  bool lacks_room_ = false;
-  TimerHandle room_timer_;
 
   std::shared_ptr<LiveView> members_;
   std::shared_ptr<LiveView> owners_;

@@ -7,6 +7,7 @@
 
 #include "absl/strings/numbers.h"
 #include "base/user_threads.h"
+#include "client/core/error_log.h"
 #include "client/session/session_group.h"
 #include "client/waiting/blocking.h"
 #include "client/waiting/stop_hook.h"
@@ -119,6 +120,8 @@ absl::Status WorkGroup::Run(WorkOptions options, absl::FunctionRef<void(const Pa
 void WorkGroup::Run(WorkOptions options, absl::AnyInvocable<void(Partition)> work,
                     absl::AnyInvocable<void(absl::Status) &&> done) {
   if (client_internal::Refuses(coordinator_.sessions().get(), done)) return;
+  if (!options.on_error)
+    options.on_error = client_internal::ErrorLogOf(coordinator_, "group", name_);
   groups_internal::GroupRun::Start(coordinator_, GroupNames(name_), std::move(options),
                                    std::move(work),
                                    [done = std::move(done)](absl::Status status) mutable {

@@ -1,4 +1,4 @@
-// A simulated cluster of three members, and the workers of one group. It checks at each grant that
+// A simulated cluster, and the workers of one group. It checks at each grant that
 // no other worker validly owns the partition, and that the token has risen.
 #ifndef TENURE_TESTS_GROUPS_GROUP_SCENE_H_
 #define TENURE_TESTS_GROUPS_GROUP_SCENE_H_
@@ -33,6 +33,7 @@ struct Worker {
     Partition partition;
     std::optional<std::stop_callback<std::function<void()>>> on_stop;
     TimerHandle drained;
+    std::optional<absl::Duration> fails_at;  // for the test's own use
   };
 
   bool in_group() const { return node->alive() && !leave.stop_requested() && !result.has_value(); }
@@ -62,10 +63,13 @@ class GroupScene {
   for_testing::World world;  // first, so that it is destroyed last
   const std::uint32_t partitions;
 
-  explicit GroupScene(std::uint32_t count, std::uint64_t seed = 1)
+  explicit GroupScene(std::uint32_t count, std::uint64_t seed = 1, int members = 3)
       : world(seed), partitions(count), grants_(count), tokens_(count) {
-    for (const char* name : {"n1", "n2", "n3"})
-      nodes_.push_back(&world.AddNode(name, {.disk = {.durable = true}}));
+    for (int i = 1; i <= members; ++i) {
+      nodes_.push_back(&world.AddNode(absl::StrCat("n", i), {.disk = {.durable = members > 1}}));
+      absl::StrAppend(&list_, i > 1 ? ",n" : "n", i, "=n", i, ":1");
+      absl::StrAppend(&uri_, i > 1 ? ",n" : "tenure://n", i, ":1");
+    }
     members_.resize(nodes_.size());
     for (std::size_t i = 0; i < nodes_.size(); ++i) StartMember(i, /*is_new=*/true);
     admin_ = Connect(world.AddNode("admin"));
@@ -145,11 +149,11 @@ class GroupScene {
 
  private:
   void StartMember(std::size_t i, bool is_new) {
-    members_[i] = *nodes_[i]->StartMember(
-        {.id = nodes_[i]->name(), .cluster = "n1=n1:1,n2=n2:1,n3=n3:1", .assert_new = is_new});
+    members_[i] =
+        *nodes_[i]->StartMember({.id = nodes_[i]->name(), .cluster = list_, .assert_new = is_new});
   }
   Coordinator Connect(VirtualNode& node) {
-    return *node.Open("tenure://n1:1,n2:1,n3:1", {.seed = 1 + world.RandomBelow(1ULL << 60)});
+    return *node.Open(uri_, {.seed = 1 + world.RandomBelow(1ULL << 60)});
   }
 
   void Work(Worker& worker, Partition partition) {
@@ -176,6 +180,7 @@ class GroupScene {
     });
   }
 
+  std::string list_, uri_;
   std::vector<VirtualNode*> nodes_;
   std::vector<std::unique_ptr<Member>> members_;
   Coordinator admin_;

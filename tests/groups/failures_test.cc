@@ -24,9 +24,9 @@ auto Says(const char* text) {
 }
 
 // The sick member has the lowest seat, and crashes or leaves cleanly again and again.
-TEST(SetbacksTest, AHealthyMemberKeepsItsShareBesideCrashLoopsAndLimits) {
+TEST(FailuresTest, AHealthyMemberKeepsItsShareBesideCrashLoopsAndLimits) {
   for (std::uint64_t seed = 1; seed <= 12; ++seed) {
-    GroupScene scene(std::vector<std::uint32_t>{1, 1, 3, 7}[seed % 4], seed);
+    GroupScene scene(std::vector<std::uint32_t>{1, 1, 3, 7}[seed % 4], seed, /*members=*/1);
     for_testing::World& world = scene.world;
     Worker* sick = &scene.Join({.id = "sick"});
     scene.Settle();
@@ -53,8 +53,8 @@ TEST(SetbacksTest, AHealthyMemberKeepsItsShareBesideCrashLoopsAndLimits) {
   }
 }
 
-TEST(SetbacksTest, GroupsOfOnePartitionSpreadOnceTheirMembersAreSteady) {
-  GroupScene scene(1);
+TEST(FailuresTest, GroupsOfOnePartitionSpreadOnceTheirMembersAreSteady) {
+  GroupScene scene(1, /*seed=*/1, /*members=*/1);
   std::stop_source leave;
   std::vector<Partition> owned;
   for (const char* const host : {"a", "b", "c"}) {
@@ -85,8 +85,8 @@ TEST(SetbacksTest, GroupsOfOnePartitionSpreadOnceTheirMembersAreSteady) {
   scene.world.RunFor(absl::Seconds(1));
 }
 
-TEST(SetbacksTest, WhatExceedsAllLimitsHasNoOwnerAndTheDescriptionSaysWhy) {
-  GroupScene scene(24);
+TEST(FailuresTest, WhatExceedsAllLimitsHasNoOwnerAndTheDescriptionSaysWhy) {
+  GroupScene scene(24, /*seed=*/1, /*members=*/1);
   const Worker &a = scene.Join({.partitions_max = 5}), &b = scene.Join({.partitions_max = 10});
   scene.Settle();
   EXPECT_THAT(a.Owned(), SizeIs(5));
@@ -98,8 +98,8 @@ TEST(SetbacksTest, WhatExceedsAllLimitsHasNoOwnerAndTheDescriptionSaysWhy) {
   EXPECT_EQ(scene.group().Describe()->why_unowned, "");
 }
 
-TEST(SetbacksTest, AMemberWithoutRoomKeepsWhatItRunsAndTriesAgainLater) {
-  GroupScene scene(24);
+TEST(FailuresTest, AMemberWithoutRoomKeepsWhatItRunsAndTriesAgainLater) {
+  GroupScene scene(24, /*seed=*/1, /*members=*/1);
   Worker &full = scene.Join(), &leaving = scene.Join();
   full.fails = [&](std::uint32_t) {
     return full.jobs.size() < 14 ? absl::OkStatus() : absl::ResourceExhaustedError("cannot fork");
@@ -116,8 +116,8 @@ TEST(SetbacksTest, AMemberWithoutRoomKeepsWhatItRunsAndTriesAgainLater) {
   EXPECT_THAT(full.Owned(), SizeIs(24));
 }
 
-TEST(SetbacksTest, WorkThatFailsOnOneMemberMovesAndRarelyReturns) {
-  GroupScene scene(6);
+TEST(FailuresTest, WorkThatFailsOnOneMemberMovesAndRarelyReturns) {
+  GroupScene scene(6, /*seed=*/1, /*members=*/1);
   Worker& broken = scene.Join();
   broken.fails = [](std::uint32_t number) {
     return number == 1 ? absl::DataLossError("bad disk") : absl::OkStatus();
@@ -134,8 +134,8 @@ TEST(SetbacksTest, WorkThatFailsOnOneMemberMovesAndRarelyReturns) {
   EXPECT_THAT(broken.Owned(), ::testing::Not(IsEmpty()));
 }
 
-TEST(SetbacksTest, TheOnlyPartitionLeavesAMemberOnWhichItAlwaysFails) {
-  GroupScene scene(1);
+TEST(FailuresTest, TheOnlyPartitionLeavesAMemberOnWhichItAlwaysFails) {
+  GroupScene scene(1, /*seed=*/1, /*members=*/1);
   Worker& broken = scene.Join();
   broken.fails = [](std::uint32_t) { return absl::DataLossError("bad disk"); };
   scene.world.RunFor(absl::Milliseconds(500));
@@ -148,8 +148,8 @@ TEST(SetbacksTest, TheOnlyPartitionLeavesAMemberOnWhichItAlwaysFails) {
   EXPECT_THAT(broken.errors, ElementsAre(Says("bad disk")));
 }
 
-TEST(SetbacksTest, TheOlderOfTwoMembersWithOneIdSaysWhyItIsIdle) {
-  GroupScene scene(4);
+TEST(FailuresTest, TheOlderOfTwoMembersWithOneIdSaysWhyItIsIdle) {
+  GroupScene scene(4, /*seed=*/1, /*members=*/1);
   const Worker& older = scene.Join({.id = "twin"});
   scene.Settle();
   const Worker& newer = scene.Join({.id = "twin"});
@@ -160,8 +160,8 @@ TEST(SetbacksTest, TheOlderOfTwoMembersWithOneIdSaysWhyItIsIdle) {
 }
 
 // A member of 0.2.0 holds a permit of `members`, and no note.
-TEST(SetbacksTest, LimitsDoNotApplyBesideAMemberWithoutANote) {
-  GroupScene scene(9);
+TEST(FailuresTest, LimitsDoNotApplyBesideAMemberWithoutANote) {
+  GroupScene scene(9, /*seed=*/1, /*members=*/1);
   const Worker& limited = scene.Join({.partitions_max = 2});
   scene.Settle();
   absl::StatusOr<LockGuard> old =
@@ -175,7 +175,7 @@ TEST(SetbacksTest, LimitsDoNotApplyBesideAMemberWithoutANote) {
 }
 
 // The other partitions end by themselves too, so some are always between two runs.
-TEST(SetbacksTest, OneFailingPartitionCostsAMemberNoOther) {
+TEST(FailuresTest, OneFailingPartitionCostsAMemberNoOther) {
   for (std::uint64_t seed = 1; seed <= 18; ++seed) {
     const int delay_ms = std::vector{0, 1, 1000}[seed % 3];
     GroupScene scene(16, seed);
@@ -196,8 +196,29 @@ TEST(SetbacksTest, OneFailingPartitionCostsAMemberNoOther) {
   }
 }
 
-TEST(SetbacksTest, APartitionForWhichNobodyHasRoomDelaysAFailoverOnlyBriefly) {
-  GroupScene scene(6);
+TEST(FailuresTest, OnASlowNetworkTooItIsTheFailingPartitionThatMoves) {
+  for (std::uint64_t seed = 1; seed <= 6; ++seed) {
+    GroupScene scene(16, seed, /*members=*/1);
+    Worker& worker = scene.Join({.restart_delay = absl::ZeroDuration()});
+    const Worker& other = scene.Join();
+    scene.Settle();
+    scene.world.network().SetDefaults(
+        {.latency_min = absl::Milliseconds(90), .latency_max = absl::Milliseconds(110)});
+    const std::uint32_t bad = worker.Owned().at(3);
+    worker.fails = [bad](std::uint32_t number) {
+      return number == bad ? absl::DataLossError("bad disk") : absl::OkStatus();
+    };
+    for (int round = 0; round < 200; ++round) {
+      worker.jobs.clear();
+      scene.world.RunFor(absl::Milliseconds(50));
+    }
+    EXPECT_THAT(other.Owned(), ::testing::AllOf(SizeIs(9), ::testing::Contains(bad)))
+        << "seed " << seed;
+  }
+}
+
+TEST(FailuresTest, APartitionForWhichNobodyHasRoomDelaysAFailoverOnlyBriefly) {
+  GroupScene scene(6, /*seed=*/1, /*members=*/1);
   for (int i = 0; i < 3; ++i) {
     scene.Join().fails = [](std::uint32_t number) {
       return number == 0 ? absl::ResourceExhaustedError("too large") : absl::OkStatus();
