@@ -17,6 +17,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/time/time.h"
 #include "backends/remote/replicated.h"
+#include "base/log_format.h"
 #include "base/on_loop.h"
 #include "base/require.h"
 #include "base/threadless_loop.h"
@@ -211,9 +212,7 @@ class MemberImpl final : public Member {
     const absl::StatusOr<Reply> reply = AskToLeave(MemberAction::kLeave, limit);
     if (reply.ok() && reply->code == ReplyCode::kOk) {
       const auto* const after = std::get_if<ClusterStatus>(&reply->result);
-      if (after != nullptr && member::CountVoters(*after) > 1 && member::IsVoter(*after, id()))
-        Warn("all voters stop together: the cluster ends, and its state in memory is lost",
-             {{"event", "cluster_ends"}});
+      if (after != nullptr && member::IsVoter(*after, id())) LogEndOfCluster(*after);
       return absl::OkStatus();
     }
     // kInvalid means that the leader's version does not know kLeave.
@@ -292,9 +291,20 @@ class MemberImpl final : public Member {
     return backend;
   }
 
-  void Warn(absl::string_view line, const std::vector<LogRecord::Field>& fields) {
+  void LogEndOfCluster(const ClusterStatus& last) {
+    const auto keys = std::ranges::find(last.limits, "keys", &LimitUse::name);
+    const bool has_keys = keys == last.limits.end() || keys->used > 0;  // 0.1.0 does not say
+    Log(has_keys ? LogLevel::kWarning : LogLevel::kInfo,
+        absl::StrCat("all voters stop together: the cluster ends, and its state in memory is lost",
+                     has_keys ? ", so finished operations can run again. A data directory (--data, "
+                                "TENURE_DATA) keeps their keys"
+                              : ""),
+        {{"event", "cluster_ends"}});
+  }
+
+  void Log(LogLevel level, absl::string_view line, const std::vector<LogRecord::Field>& fields) {
     RunOnLoop(loop(), [&] {
-      if (shared_->node != nullptr) shared_->node->Log(LogRecord::Level::kWarning, line, fields);
+      if (shared_->node != nullptr) shared_->node->Log(level, line, fields);
     });
   }
 
@@ -322,8 +332,9 @@ class MemberImpl final : public Member {
     if (agreed.ok()) {
       const auto* const status = std::get_if<ClusterStatus>(&agreed->result);
       if (status != nullptr && member::CountVoters(*status) == 2 && member::IsVoter(*status, id()))
-        Warn("a leader needs both of two voters: the cluster grants nothing while one is stopped",
-             {{"event", "cluster_pauses"}});
+        Log(LogLevel::kWarning,
+            "a leader needs both of two voters: the cluster grants nothing while one is stopped",
+            {{"event", "cluster_pauses"}});
       return absl::OkStatus();
     }
     const absl::StatusOr<Reply> reply =

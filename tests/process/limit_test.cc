@@ -94,8 +94,9 @@ TEST_F(LimitCommandTest, GreatestSizesReachEveryWaiterOfACluster) {
 TEST_F(LimitCommandTest, MemberWithTooLittleMemorySaysSoAndIsReady) {
   Cluster cluster({.members = 1, .data = "", .flags = {"--limits=key_memory_bytes=4096TiB"}});
   EXPECT_THAT(cluster.Status()["message"].get<std::string>(), HasSubstr("n1 may use"));
-  EXPECT_TRUE(
-      Eventually([&] { return cluster.member(0).err().find("too little") != std::string::npos; }));
+  EXPECT_TRUE(cluster.member(0).AwaitErr("info n1: may use"));
+  EXPECT_EQ(RunTenure({"once", "k", "--", "true"}, cluster.endpoints()).status, 0);
+  EXPECT_TRUE(cluster.member(0).AwaitErr("warning n1: may use"));
   EXPECT_EQ(RunTenure({"status", "--ready"}, cluster.endpoints()).status, 0);
 }
 

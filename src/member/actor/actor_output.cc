@@ -361,7 +361,10 @@ void Actor::OnShortHanded() {
     return Log(LogLevel::kInfo, "has a majority again, and answers clients",
                {{"event", "majority_restored"}});
   Log(LogLevel::kWarning,
-      "too few members are left for a majority: clients wait until the lost members are replaced",
+      absl::StrCat("too few members are left for a majority",
+                   recovery_.MajorityLost().empty()
+                       ? ": clients wait until the lost members are replaced"
+                       : ""),
       {{"event", "majority_lost"}});
   responder_.DropListeners("a lost member is being replaced");
 }

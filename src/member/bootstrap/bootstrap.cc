@@ -192,7 +192,7 @@ void Bootstrap::On(const MemberId& from, const ClusterId& cluster, const Hello& 
     Log(LogLevel::kError,
         absl::StrCat(from.name,
                      " was started with another list of members than this one: give "
-                     "every member the same --cluster"),
+                     "every member the same --cluster (TENURE_CLUSTER)"),
         {{"event", "lists_differ"}, {"peer", from.name}});
   }
   if (state_ == State::kFree) {
@@ -266,7 +266,10 @@ void Bootstrap::HelloWhileIn(const MemberId& from, Heard& known, const Hello& he
   if (can_follow && earlier != nullptr && earlier->id.incarnation == kNotJoined) return;
   std::string reason = absl::StrCat(from.name, " is not a member of cluster ", cluster_.ToString(),
                                     ": add it with `", AddCommand(from.name, hello.address), "`");
-  if (earlier != nullptr) {
+  if (earlier != nullptr && !why_recovery_is_needed_.empty()) {
+    reason =
+        absl::StrCat(from.name, " restarted without its memory, and ", why_recovery_is_needed_);
+  } else if (earlier != nullptr) {
     reason = absl::StrCat(
         from.name, " restarted without its memory: cluster ", cluster_.ToString(),
         " counts its incarnation ", absl::Hex(earlier->id.incarnation, absl::kZeroPad16),
@@ -275,7 +278,9 @@ void Bootstrap::HelloWhileIn(const MemberId& from, Heard& known, const Hello& he
   }
   if (!can_follow) reason = needed();
   if (!std::exchange(known.warned, true)) {
-    Log(LogLevel::kWarning, absl::StrCat(from.ToString(), " is not counted: ", reason),
+    // A restart is routine. If it was a crash, the event peer_lost warns.
+    Log(can_follow && earlier != nullptr ? LogLevel::kInfo : LogLevel::kWarning,
+        absl::StrCat(from.ToString(), " is not counted: ", reason),
         {{"event", "peer_not_counted"}, {"peer", from.name}});
   }
   Send(from, NotAMember{std::move(reason)});

@@ -212,6 +212,7 @@ class Bootstrap {
   };
   void SetLogEnd(const LogEnd& end) { log_end_ = end; }
   void SetAbstains(bool abstains) { abstains_ = abstains; }
+  void SetWhyRecoveryIsNeeded(std::string why) { why_recovery_is_needed_ = std::move(why); }
   // The floor_term in that incarnation's last Hello.
   Term FloorTermOf(const MemberId& id) const;
   // Sets Host::RestoredAndWaiting(), which this member's summonses show.
@@ -412,6 +413,7 @@ class Bootstrap {
   bool holds_commands_ = false;
   LogEnd log_end_;
   bool abstains_ = false;
+  std::string why_recovery_is_needed_;
   bool recovers_ = false;
   bool restored_and_waiting_ = false;
   std::uint64_t permissions_digest_ = 0;

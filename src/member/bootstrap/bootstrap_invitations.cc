@@ -192,10 +192,12 @@ void Bootstrap::On(const MemberId& from, const ClusterId& cluster, const NotAMem
     return;
   }
   std::string& reason = not_a_member_[from.name];
-  last_not_a_member_ = notice.reason;
+  const bool repeats = std::exchange(last_not_a_member_, notice.reason) == notice.reason;
   if (reason == notice.reason) return;
   reason = notice.reason;
-  Log(LogLevel::kWarning, absl::StrCat(from.name, " says: ", notice.reason),
+  // If a member stays outside, the event no_cluster repeats this as a warning.
+  Log(state_ == State::kFree || repeats ? LogLevel::kInfo : LogLevel::kWarning,
+      absl::StrCat(from.name, " says: ", notice.reason),
       {{"event", "not_counted"}, {"peer", from.name}});
 }
 

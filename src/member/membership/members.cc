@@ -243,7 +243,9 @@ void Members::OnHint(const Peer& peer) {
 
 void Members::OnLost(const MemberId& who) {
   if (!InConfiguration(who) || core().lost(who)) return;
-  Log(LogLevel::kWarning,
+  // A member that stops gracefully first gives up its vote.
+  const bool votes = FindName(core().configuration().voters, who.name) != nullptr;
+  Log(votes ? LogLevel::kWarning : LogLevel::kInfo,
       absl::StrCat(who.ToString(), " is lost: a younger incarnation reports it"),
       {{"event", "peer_lost"}, {"peer", who.name}});
   host_.Step(raft::AttestLost{who});

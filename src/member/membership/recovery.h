@@ -63,6 +63,8 @@ class Recovery final : private Part {
   // ---- Advice for operators; empty if all is well
   // Advice for the operator if too many voters are lost for any quorum.
   std::string MajorityLost() const;
+  // The same, but only if the cluster cannot start over by itself.
+  std::string WhyNeeded() const;
   // Why this member does not join the cluster that was recovered from its own.
   std::string WhyAbstains() const;
   // Describes a recently noticed conflict with another cluster.

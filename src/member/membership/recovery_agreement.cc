@@ -41,6 +41,7 @@ void Recovery::UpdateBootstrap() {
   host_.bootstrap().SetHoldsCommands(host_.HoldsCommands());
   host_.bootstrap().SetLogEnd(LogEnd());
   host_.bootstrap().SetAbstains(has_core() && core().abstains());
+  host_.bootstrap().SetWhyRecoveryIsNeeded(WhyNeeded());
   host_.bootstrap().SetRecovers(asking_.has_value());
   host_.bootstrap().SetRestoredAndWaiting(host_.RestoredAndWaiting());
 }

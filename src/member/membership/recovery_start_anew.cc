@@ -7,6 +7,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/string_view.h"
+#include "member/bootstrap/servers.h"
 #include "member/membership/recovery.h"
 
 namespace tenure::member {
@@ -35,9 +36,19 @@ std::string Recovery::MajorityLost() const {
             ? " knows. If the data of the others still exists, restart them with it. Otherwise "
               "what was acknowledged may be gone: "
             : " knows, so what was acknowledged may be gone: ",
-        RecoveryAdvice());
+        RecoveryAdvice(),
+        left == 1 && !host_.durable() && !LostVoterHadDisk() &&
+                FindName(*half, self().name) != nullptr
+            ? absl::StrCat(". Do not stop ", self().name, ", at ", host_.address(),
+                           ": it has the last copy of the state")
+            : "");
   }
   return "";
+}
+
+std::string Recovery::WhyNeeded() const {
+  const bool stuck = has_core() && leader().empty() && !core().abstains() && host_.HoldsCommands();
+  return stuck ? MajorityLost() : "";
 }
 
 // This member may start over if it holds no client's command and knows no leader. Also, its cluster

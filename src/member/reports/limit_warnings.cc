@@ -34,9 +34,13 @@ void LimitWarnings::LogNew() {
   check_at_ = Now() + kLimitCheckInterval;
   for (const LimitUse& use : state().ListLimits()) LogUse(use);
   std::vector<std::string> own = OfThisMember();
+  // Many services use only locks, on machines too small for the default budget.
+  if (state().key_count() > 0 && !std::exchange(had_keys_, true))
+    std::erase(own_logged_, OfMemory());
   for (const std::string& warning : own) {
     if (!absl::c_linear_search(own_logged_, warning))
-      Log(LogLevel::kWarning, warning, {{"event", "settings_unsafe"}});
+      Log(!had_keys_ && warning == OfMemory() ? LogLevel::kInfo : LogLevel::kWarning, warning,
+          {{"event", "settings_unsafe"}});
   }
   own_logged_ = std::move(own);
   if (std::exchange(options_compared_, true)) return;

@@ -45,6 +45,7 @@ class LimitWarnings final : private Part {
   Instant check_at_;
   std::map<std::string, Logged> logged_;  // by the limit's name
   std::vector<std::string> own_logged_;
+  bool had_keys_ = false;
   bool options_compared_ = false;
 };
 

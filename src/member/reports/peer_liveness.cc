@@ -1,5 +1,6 @@
 #include "member/reports/peer_liveness.h"
 
+#include <algorithm>
 #include <cstddef>
 #include <vector>
 
@@ -53,10 +54,25 @@ std::string PeerLiveness::WhyNoMajority() const {
   }
   const std::size_t majority = voters.size() / 2 + 1;
   if (down.empty() || voters.size() - down.size() >= majority) return "";
-  return absl::StrCat(
-      "a leader needs ", majority, " of ", voters.size(), " voters, and ", self().name,
-      " cannot reach ", absl::StrJoin(down, ", "),
-      ": start them, or if they are gone for good, see `tenure member recover --help`");
+  const std::string advice =
+      MayHaveLastCopy()
+          ? absl::StrCat(": start them. If they have crashed, ", self().name,
+                         " may have the last copy of the state: do not stop it, and then run "
+                         "`tenure member recover ",
+                         self().name, " --endpoints=", host_.address(), "`")
+          : ": start them, or if they are gone for good, see `tenure member recover --help`";
+  return absl::StrCat("a leader needs ", majority, " of ", voters.size(), " voters, and ",
+                      self().name, " cannot reach ", absl::StrJoin(down, ", "), advice);
+}
+
+// Half of the voters go on by themselves once the others have restarted.
+bool PeerLiveness::MayHaveLastCopy() const {
+  if (!has_core() || !host_.HoldsCommands()) return false;
+  const std::vector<raft::Server>& voters = core().configuration().voters;
+  const auto gone = std::ranges::count_if(voters, [this](const raft::Server& voter) {
+    return voter.medium == raft::Server::Medium::kMemory && IsDown(voter.id.name);
+  });
+  return 2 * gone > std::ssize(voters);
 }
 
 // The cluster may run without this member, for example while the others still have its old address.

@@ -24,6 +24,8 @@ class PeerLiveness final : private Part {
   std::string WhyNoCluster() const;
   // Names the voters that are down, and what helps, if the others are no majority. Otherwise empty.
   std::string WhyNoMajority() const;
+  // Whether most voters are down, and keep their state in memory.
+  bool MayHaveLastCopy() const;
   // Whether a member with a later name is down, and the other members lack a leader too. See
   // ClusterStatus::waits_for_start.
   bool AwaitsLaterMember() const;

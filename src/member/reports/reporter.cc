@@ -223,7 +223,10 @@ void Reporter::OnFirstStart() { trouble_due_ = Now() + kTroubleLogDelay; }
 std::string Reporter::WhyNoLeader() const {
   if (!has_core()) return peer_liveness_.WhyNoCluster();
   if (std::string why = recovery_.WhyAbstains(); !why.empty()) return why;
-  if (!members_.IsOutside()) return peer_liveness_.WhyNoMajority();
+  if (!members_.IsOutside()) {
+    std::string why = recovery_.WhyNeeded();
+    return why.empty() ? peer_liveness_.WhyNoMajority() : why;
+  }
   return absl::StrCat(self().name, " was removed from the cluster, and waits until `",
                       AddCommand(self().name, host_.address()), "` lets it return");
 }
@@ -235,6 +238,8 @@ void Reporter::LogTrouble() {
   if (trouble.empty() || trouble == trouble_logged_) return;
   if (has_core() && members_.IsOutside()) {
     Log(LogLevel::kError, trouble, {{"event", "removed"}});
+  } else if (!recovery_.WhyNeeded().empty() || peer_liveness_.MayHaveLastCopy()) {
+    Log(LogLevel::kError, trouble, {{"event", "recovery_needed"}});
   } else {
     Log(LogLevel::kWarning, trouble, {{"event", has_core() ? "no_leader" : "no_cluster"}});
   }
@@ -419,7 +424,7 @@ std::string Reporter::Advice(const ClusterStatus& status) const {
   if (std::string loading = host_.Loading(); !loading.empty()) advice.push_back(std::move(loading));
   if (leader().empty() && !host_.failed()) {
     advice.push_back("no leader is known");
-    const std::string cause = WhyNoLeader();
+    const std::string cause = core().abstains() ? WhyNoLeader() : peer_liveness_.WhyNoMajority();
     if (!cause.empty()) advice.push_back(cause);
     for (const std::string& name : members_.NamesInLog()) {
       // The cause names the members that are simply down.

@@ -112,8 +112,7 @@ TEST_F(InvitationsTest, NewIncarnationIsAskedWhetherItsPredecessorIsLostAndIsLog
   EXPECT_FALSE(out.strangers.at(0).in || out.strangers.at(0).has_log);
   ASSERT_EQ(Sent<LostQuery>(out).size(), 1u);
   EXPECT_EQ(Sent<LostQuery>(out)[0].who, n2_);
-  EXPECT_THAT(out.log,
-              IsOneLogLine(LogLevel::kWarning, HasSubstr("n2 restarted without its memory")));
+  EXPECT_THAT(out.log, IsOneLogLine(LogLevel::kInfo, HasSubstr("n2 restarted without its memory")));
   EXPECT_THAT(Hear(young_n2_, Hello{}).log, IsEmpty());
 }
 
@@ -140,11 +139,13 @@ TEST_F(InvitationsTest, OrderToStopIsIgnoredIfItComesFromAnotherCluster) {
 
 TEST_F(InvitationsTest, RepeatedRejectionIsLoggedOnceBeforeJoiningAndOnceAfter) {
   const NotAMember refusal{.reason = "too old"};
-  EXPECT_THAT(Hear(n2_, refusal, kOurs).log, IsOneLogLine(LogLevel::kWarning, "n2 says: too old"));
+  EXPECT_THAT(Hear(n2_, refusal, kOurs).log, IsOneLogLine(LogLevel::kInfo, "n2 says: too old"));
   EXPECT_THAT(Hear(n2_, refusal, kOurs).log, IsEmpty());
   Hear(n2_, Invited(), kOurs);
   boot_->Entered(now_);
-  EXPECT_THAT(Hear(n2_, refusal, kOurs).log, IsOneLogLine(LogLevel::kWarning, "n2 says: too old"));
+  EXPECT_THAT(Hear(n2_, refusal, kOurs).log, IsOneLogLine(LogLevel::kInfo, "n2 says: too old"));
+  EXPECT_THAT(Hear(n2_, NotAMember{"other"}, kOurs).log,
+              IsOneLogLine(LogLevel::kWarning, "n2 says: other"));
 }
 
 // ---- Summonses
