@@ -15,7 +15,10 @@
 // (errors.h). Include elector.h to let one copy of a service lead, and work_group.h to share
 // partitions among the copies.
 //
-// The library does not throw, print or install signal handlers. It has two effects on the whole
+// Replicas, electors and work groups write warnings to standard error, unless you give them a sink
+// (docs/reference/logs.md).
+//
+// The library does not throw or install signal handlers. It has two effects on the whole
 // process: it registers handlers for fork(), and it turns off OpenSSL's clean-up at exit(). The
 // latter lets destructors of static objects still make calls.
 //

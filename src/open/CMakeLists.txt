@@ -1,4 +1,4 @@
-# The entry points Open, StartMember and StartReplica. Two libraries have them, and differ in the parts that they use.
+# The entry points Open, StartMember and StartReplica. Two libraries have them, and differ only in grpc_parts.h.
 set(light)
 foreach(layer IN ITEMS tenure_k8s_curl tenure_remote_http2 tenure_storage_sqlite)
   if(TARGET ${layer})
@@ -12,10 +12,12 @@ foreach(layer IN ITEMS tenure_remote_grpc tenure_etcd_grpc)
   endif()
 endforeach()
 
-set(sources kept_member.cc open.cc replica.cc schemes.cc uri.cc)
-set(core tenure_config tenure_local tenure_member tenure_storage)
-tenure_layer(replica PART replica SOURCES ${sources} DEPS ${core} ${light})
-tenure_layer(all PART all SOURCES ${sources} DEPS ${core} ${light} ${heavy})
-tenure_define_parts(tenure_replica HTTP2 K8S SQLITE)
-tenure_define_parts(tenure_all GRPC ETCD HTTP2 K8S SQLITE)
-target_compile_definitions(tenure_replica PRIVATE TENURE_REPLICA_LIBRARY=1)
+tenure_layer(open PART replica SOURCES kept_member.cc open.cc outage_watch.cc replica.cc replica_log.cc schemes.cc uri.cc
+  DEPS tenure_config tenure_local tenure_member tenure_storage ${light})
+tenure_define_parts(tenure_open HTTP2 K8S SQLITE)
+tenure_layer(replica PART replica SOURCES no_grpc_parts.cc DEPS tenure_open)
+# A link line may name libtenure_all without libtenure_replica.
+set_property(GLOBAL APPEND PROPERTY TENURE_LAYERS_OF_all tenure_open)
+tenure_layer(all PART all SOURCES grpc_parts.cc DEPS tenure_open ${heavy})
+tenure_define_parts(tenure_all GRPC ETCD)
+target_link_options(tenure_all INTERFACE -Wl,--undefined=tenure_all_is_linked)

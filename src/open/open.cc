@@ -1,5 +1,5 @@
 // tenure::Open and tenure::StartMember. They use the optional parts (gRPC, http2, etcd, SQLite)
-// that were built. tenure::replica compiles this file without gRPC and etcd.
+// that were built and linked.
 #include <memory>
 #include <string>
 #include <utility>
@@ -12,6 +12,7 @@
 #include "absl/strings/strip.h"
 #include "config/address.h"
 #include "open/connect.h"
+#include "open/grpc_parts.h"
 #include "open/schemes.h"
 #include "open/uri.h"
 #include "tenure/own_backend.h"
@@ -19,11 +20,6 @@
 #include "tenure/start_member.h"
 #include "tenure/storage.h"
 #include "tenure/tenure.h"
-#ifdef TENURE_WITH_GRPC
-#include "tenure/grpc/connect.h"
-#include "tenure/grpc/transport.h"
-#include "transport/grpc/fork.h"
-#endif
 #ifdef TENURE_WITH_HTTP2
 #include "tenure/http2/connect.h"
 #include "tenure/http2/transport.h"
@@ -32,20 +28,16 @@
 namespace tenure {
 namespace {
 
-[[maybe_unused]] absl::Status NotBuilt(TransportKind kind) {
+absl::Status NotBuilt(TransportKind kind) {
   if (kind == TransportKind::kGrpc) return NotInLibrary("gRPC", "TENURE_BUILD_GRPC");
   return absl::UnimplementedError(
       "this build has no http2 part: build Tenure with TENURE_BUILD_HTTP2=ON");
 }
 
-absl::StatusOr<std::unique_ptr<Transport>> TransportFor(
-    TransportKind kind, [[maybe_unused]] const TransportOptions& options) {
-#ifdef TENURE_WITH_GRPC
-  if (kind != TransportKind::kHttp2) {
-    if (absl::Status may = net::CheckFork(); !may.ok()) return may;
-    return grpc::NewTransport(options);
-  }
-#endif
+absl::StatusOr<std::unique_ptr<Transport>> TransportFor(TransportKind kind,
+                                                        const TransportOptions& options) {
+  const auto new_grpc = LinkedGrpcParts().new_transport;
+  if (kind != TransportKind::kHttp2 && new_grpc != nullptr) return new_grpc(options);
 #ifdef TENURE_WITH_HTTP2
   if (kind != TransportKind::kGrpc) return http2::NewTransport(options);
 #endif
@@ -55,16 +47,13 @@ absl::StatusOr<std::unique_ptr<Transport>> TransportFor(
 }  // namespace
 
 absl::StatusOr<Coordinator> ConnectTo(ClusterUri cluster) {
-#ifdef TENURE_WITH_GRPC
-  return grpc::Connect(std::move(cluster.endpoints), std::move(cluster.options));
-#else
+  if (const auto connect = LinkedGrpcParts().connect) return connect(std::move(cluster));
 #ifdef TENURE_WITH_HTTP2
   if (cluster.options.transport != TransportKind::kGrpc) {
     return http2::Connect(std::move(cluster.endpoints), std::move(cluster.options));
   }
 #endif
   return NotBuilt(cluster.options.transport);
-#endif
 }
 
 absl::StatusOr<Coordinator> Open(TextArg uri, CoordinatorOptions options) {

@@ -21,10 +21,11 @@
 #include "config/host_name.h"
 #include "config/settings.h"
 #include "member/bootstrap/cluster_list.h"
-#include "member/log_sinks.h"
 #include "open/connect.h"
 #include "open/kept_member.h"
+#include "open/outage_watch.h"
 #include "open/outside_member.h"
+#include "open/replica_log.h"
 #include "open/uri.h"
 #include "tenure/own_backend.h"
 #include "tenure/tenure.h"
@@ -33,6 +34,11 @@ namespace tenure {
 
 class Replica::Impl {
  public:
+  ~Impl() {
+    member = nullptr;
+    log->Close(/*flush=*/coordinator.backend() == nullptr || CheckMayBlock().ok());
+  }
+
   // An error in a forked child, and on the Loop, where nothing may block.
   absl::Status CheckMayBlock() const {
     absl::Status refusal = client_internal::HandleRefusal(coordinator.sessions().get());
@@ -41,7 +47,9 @@ class Replica::Impl {
 
   std::string name;
   std::string role;  // a sentence that says what this replica is, and why
+  std::shared_ptr<ReplicaLog> log;
   Coordinator coordinator;
+  std::shared_ptr<OutageWatch> outage_watch;
   std::unique_ptr<KeptMember> member;  // null if the name is not in the list
   std::atomic<bool> stopping = false;
 };
@@ -78,12 +86,9 @@ absl::StatusOr<Coordinator> OpenByUri(absl::string_view uri, ConnectOptions clie
   return ConnectTo(*std::move(cluster));
 }
 
-// Call it before the member starts, because the sinks get one call at a time.
-void LogRole(MemberOptions& sinks, const Replica::Impl& replica, const char* role) {
-  member::LogToSinks(sinks, {member::LogLevel::kInfo,
-                             replica.name,
-                             replica.role,
-                             {{"event", "replica_started"}, {"role", role}}});
+void LogRole(const Replica::Impl& replica, const char* role) {
+  replica.log->Write(
+      {.message = replica.role, .fields = {{"event", "replica_started"}, {"role", role}}});
 }
 
 // Connects to the listed members, and starts this replica's member if it is one of them.
@@ -107,11 +112,10 @@ absl::Status JoinList(ReplicaOptions options, Replica::Impl& replica) {
   replica.role = listed ? absl::StrCat("is one of the members ", absl::StrJoin(names, ", "))
                         : absl::StrCat("is a client, because it is none of the members ",
                                        absl::StrJoin(names, ", "));
-  LogRole(options.member, replica, listed ? "member" : "client");
+  LogRole(replica, listed ? "member" : "client");
   if (!listed) return absl::OkStatus();
   if (const std::string warning = config::DataPathWarning(options.member.data); !warning.empty()) {
-    member::LogToSinks(options.member,
-                       {member::LogLevel::kWarning,
+    replica.log->Write({LogLevel::kWarning,
                         replica.name,
                         warning,
                         {{"event", "data_path_doubtful"}, {"path", options.member.data}}});
@@ -124,14 +128,14 @@ absl::Status JoinList(ReplicaOptions options, Replica::Impl& replica) {
   return absl::OkStatus();
 }
 
-absl::Status JoinUri(ReplicaOptions options, Replica::Impl& replica) {
+absl::Status JoinUri(const ReplicaOptions& options, Replica::Impl& replica) {
   const absl::string_view uri = options.member.cluster;
   absl::StatusOr<Coordinator> coordinator = OpenByUri(uri, ClientOptionsOf(options));
   if (!coordinator.ok()) return coordinator.status();
   replica.coordinator = *std::move(coordinator);
   replica.role = uri == "memory:" ? "runs on memory:, and so agrees with no other process"
                                   : absl::StrCat("is a client of ", uri.substr(0, uri.find('?')));
-  LogRole(options.member, replica, uri == "memory:" ? "alone" : "client");
+  LogRole(replica, uri == "memory:" ? "alone" : "client");
   return absl::OkStatus();
 }
 
@@ -163,20 +167,23 @@ absl::StatusOr<Replica> StartReplica(ReplicaOptions options) {
   std::shared_ptr<MetricSink>& client_metrics = options.client.coordinator.metrics;
   if (client_metrics == nullptr) client_metrics = options.member.metrics;
   if (options.member.metrics == nullptr) options.member.metrics = client_metrics;
-  if (options.read_environment) {
-    for (std::string& warning : config::WarningsOfVariables()) {
-      member::LogToSinks(options.member, {member::LogLevel::kWarning,
-                                          options.member.id,
-                                          std::move(warning),
-                                          {{"event", "variable_ignored"}}});
-    }
-  }
   auto replica = std::make_unique<Replica::Impl>();
   replica->name = options.member.id;
+  replica->log = ReplicaLog::Attach(options);
+  if (options.read_environment) {
+    for (std::string& warning : config::WarningsOfVariables()) {
+      replica->log->Write({LogLevel::kWarning,
+                           options.member.id,
+                           std::move(warning),
+                           {{"event", "variable_ignored"}}});
+    }
+  }
   const bool is_uri = absl::StartsWith(cluster, "memory:") ||
                       absl::StrContains(cluster.substr(0, cluster.find('=')), "://");
-  const absl::Status joined = (is_uri ? JoinUri : JoinList)(std::move(options), *replica);
+  const absl::Status joined =
+      is_uri ? JoinUri(options, *replica) : JoinList(std::move(options), *replica);
   if (!joined.ok()) return joined;
+  replica->outage_watch = OutageWatch::Start(replica->coordinator, replica->role);
   return Replica(std::move(replica));
 }
 
@@ -236,14 +243,15 @@ absl::Status Replica::Shutdown(DurationArg limit, absl::FunctionRef<void()> fini
   if (impl_ == nullptr) return EmptyReplica();
   if (absl::Status refusal = impl_->CheckMayBlock(); !refusal.ok()) return refusal;
   impl_->stopping = true;
-  if (impl_->member == nullptr) return impl_->coordinator.Shutdown(limit, finish);
   Instant finished;
-  const absl::Status closed = impl_->coordinator.Shutdown(limit / 2, [&] {
+  const absl::Status closed = impl_->coordinator.Shutdown(limit / (is_member() ? 2 : 1), [&] {
     finish();
     finished = ReadMonotonicClocks();
   });
-  absl::Status status = impl_->member->LeaveAndStop(TimeLeft(limit, finished));
+  absl::Status status;
+  if (is_member()) status = impl_->member->LeaveAndStop(TimeLeft(limit, finished));
   status.Update(closed);
+  impl_->log->Close(/*flush=*/true);
   return status;
 }
 

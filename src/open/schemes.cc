@@ -1,5 +1,4 @@
-// RegisterScheme and SchemeOf, with the schemes that Tenure has. tenure::replica compiles this file
-// without etcd.
+// RegisterScheme and SchemeOf, with the schemes that Tenure has.
 #include "open/schemes.h"
 
 #include <algorithm>
@@ -10,10 +9,8 @@
 #include "absl/strings/ascii.h"
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
+#include "open/grpc_parts.h"
 #include "tenure/own_backend.h"
-#ifdef TENURE_WITH_ETCD
-#include "tenure/etcd/connect.h"
-#endif
 #ifdef TENURE_WITH_K8S
 #include "tenure/k8s/connect.h"
 #endif
@@ -22,11 +19,9 @@ namespace tenure {
 namespace {
 
 // An error suggests only the stores that this library can open.
-#ifdef TENURE_WITH_ETCD
-constexpr char kEtcdForm[] = "etcd://host:port,host:port,.../PREFIX";
-#else
-constexpr char kEtcdForm[] = "";
-#endif
+const char* EtcdForm() {
+  return LinkedGrpcParts().open_etcd == nullptr ? "" : "etcd://host:port,host:port,.../PREFIX";
+}
 #ifdef TENURE_WITH_K8S
 constexpr char kK8sForm[] = "k8s://NAMESPACE/PREFIX";
 #else
@@ -34,22 +29,14 @@ constexpr char kK8sForm[] = "";
 #endif
 
 // NOLINTBEGIN(performance-unnecessary-value-param): only a build with the part moves from `client`
-absl::StatusOr<Coordinator> OpenEtcd([[maybe_unused]] absl::string_view uri,
-                                     ConnectOptions client) {
+absl::StatusOr<Coordinator> OpenEtcd(absl::string_view uri, ConnectOptions client) {
   if (!client.bearer_token_file.empty() || !client.tls_crl.empty() || !client.cluster_id.empty()) {
     return absl::UnimplementedError(
         "on etcd, Tenure has no bearer-token-file, tls-crl or cluster-id: leave these settings "
         "out");
   }
-#ifdef TENURE_WITH_ETCD
-  return etcd::Open(uri, {.coordinator = std::move(client.coordinator),
-                          .tls_cert = std::move(client.tls_cert),
-                          .tls_key = std::move(client.tls_key),
-                          .tls_ca = std::move(client.tls_ca),
-                          .require_tls = client.require_tls});
-#else
+  if (const auto open = LinkedGrpcParts().open_etcd) return open(uri, std::move(client));
   return NotInLibrary("etcd", "TENURE_BUILD_ETCD");
-#endif
 }
 
 absl::StatusOr<Coordinator> OpenK8s([[maybe_unused]] absl::string_view uri, ConnectOptions client) {
@@ -78,20 +65,19 @@ struct Schemes {
   }
 
   std::mutex mutex;
-  std::list<Scheme> all = {{"etcd", "etcd", kEtcdForm, OpenEtcd},
+  std::list<Scheme> all = {{"etcd", "etcd", EtcdForm(), OpenEtcd},
                            {"k8s", "Kubernetes", kK8sForm, OpenK8s}};
 };
 
 }  // namespace
 
-absl::Status NotInLibrary(absl::string_view part, [[maybe_unused]] absl::string_view option) {
-#ifdef TENURE_REPLICA_LIBRARY
-  return absl::UnimplementedError(absl::StrCat("tenure::replica and the C library have no ", part,
-                                               " part: in C++20, link tenure::all instead"));
-#else
+absl::Status NotInLibrary(absl::string_view part, absl::string_view option) {
+  if (!LinkedGrpcParts().linked) {
+    return absl::UnimplementedError(absl::StrCat("tenure::replica and the C library have no ", part,
+                                                 " part: in C++20, link tenure::all instead"));
+  }
   return absl::UnimplementedError(
       absl::StrCat("this build has no ", part, " part: build Tenure with ", option, "=ON"));
-#endif
 }
 
 absl::Status RegisterScheme(Scheme scheme) {

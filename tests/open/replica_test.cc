@@ -19,6 +19,7 @@
 #include "config/host_name.h"
 #include "gmock/gmock.h"
 #include "open/outside_member.h"
+#include "tenure/elector.h"
 #include "tests/support/reserved_ports.h"
 #include "tests/support/scratch_directory.h"
 #include "tests/support/status.h"
@@ -111,6 +112,34 @@ TEST_F(ReplicaTest, LogRecordAloneGetsTheRoleAndTheMembersLines) {
   EXPECT_THAT(records[2].message, HasSubstr("starts as a new incarnation"));
   EXPECT_EQ(records.back().member, "r1");
   EXPECT_EQ(records.back().fields, (Fields{{"event", "replica_started"}, {"role", "client"}}));
+}
+
+TEST_F(ReplicaTest, OwnSinkGetsTheClientsLinesUntilTheReplicaIsGone) {
+  ::testing::internal::CaptureStderr();
+  const Coordinator coordinator = Start(3).coordinator();
+  const auto fail = [&](const char* name) {
+    const Elector elector(coordinator, name, {.drain_timeout = absl::Seconds(-1)});
+    EXPECT_TRUE(Eventually([&] { return !elector.status().ok(); }));
+  };
+  fail("early");
+  EXPECT_TRUE(Logged("r3: election 'early': drain_timeout"));
+  EXPECT_TRUE(Eventually([&] { return Logged("its calls have to wait"); }));
+  replicas_.clear();
+  fail("late");
+  EXPECT_FALSE(Logged("'late'"));
+  EXPECT_EQ(::testing::internal::GetCapturedStderr(), "");
+}
+
+TEST_F(ReplicaTest, ElectorPrintsItsErrorsAfterOpenButNotAfterStartMember) {
+  const std::unique_ptr<Member> member = *StartMember(
+      {.id = "a", .cluster = "a=" + ports_.address(0), .transport = TransportKind::kHttp2});
+  ::testing::internal::CaptureStderr();
+  for (const Coordinator& coordinator : {member->coordinator(), *Open("memory:")}) {
+    const Elector elector(coordinator, "e", {.drain_timeout = absl::Seconds(-1)});
+    EXPECT_TRUE(Eventually([&] { return !elector.status().ok(); }));
+  }
+  EXPECT_THAT(::testing::internal::GetCapturedStderr(),
+              ::testing::MatchesRegex("[^ ]* warning tenure: election 'e': [^\n]*\n"));
 }
 
 TEST_F(ReplicaTest, StartInOrderPassesEachProbeAndGrantsOnlyAfterInit) {

@@ -193,5 +193,7 @@ fi
 if [ "$grpc" = ON ]; then
   compile tenure-all all.cc pkg_all
   "$scratch/pkg_all"
+  quietly sh -c "'$compiler' '$scratch/pkg_all.o' $(pkg-config --libs tenure-replica) $(pkg-config --libs tenure-all) -o '$scratch/pkg_both'"
+  "$scratch/pkg_both"
 fi
 echo "The installed package works"

@@ -45,8 +45,5 @@ else()
     message(FATAL_ERROR "component grpc was found, but tenure::grpc is not defined")
   endif()
   add_executable(everything all.cc)
-  # One of the program's libraries asks for tenure::replica.
-  add_library(helper INTERFACE)
-  target_link_libraries(helper INTERFACE tenure::replica)
-  target_link_libraries(everything PRIVATE helper tenure::all)
+  target_link_libraries(everything PRIVATE tenure::replica tenure::all)  # all.cc needs gRPC
 endif()

@@ -1,0 +1,34 @@
+// Joins the lines of a replica's member and client into one log.
+#ifndef TENURE_OPEN_REPLICA_LOG_H_
+#define TENURE_OPEN_REPLICA_LOG_H_
+
+#include <memory>
+#include <mutex>
+#include <optional>
+
+#include "base/standard_error_log.h"
+#include "tenure/replica.h"
+
+namespace tenure {
+
+// The lines go to the user's sinks, one at a time, or else to standard error. Thread-safe.
+class ReplicaLog {
+ public:
+  // Takes the sinks out of `options`, and puts this log in their place.
+  static std::shared_ptr<ReplicaLog> Attach(ReplicaOptions& options);
+
+  void Write(LogRecord record);
+  // Drops all later lines, because the coordinator can outlive what the user's sinks refer to.
+  // With `flush`, waits briefly for standard error.
+  void Close(bool flush);
+
+ private:
+  MemberOptions sinks_;  // and the name
+  std::optional<StandardErrorLog> standard_error_;
+  std::recursive_mutex mutex_;  // a sink may destroy the replica
+  bool closed_ = false;
+};
+
+}  // namespace tenure
+
+#endif  // TENURE_OPEN_REPLICA_LOG_H_
