@@ -64,9 +64,10 @@ absl::Status Serve(const std::string& address, const std::string& path) {
   } while (sigtimedwait(&ends, nullptr, &second) < 0);
 
   server->GetHealthCheckService()->SetServingStatus(false);
+  // Drains the requests first, because they still need the replica.
+  // wall-clock: gRPC's deadlines are times of the system clock
+  server->Shutdown(std::chrono::system_clock::now() + std::chrono::seconds(10));
   return replica->Shutdown(absl::Seconds(10), [&] {
-    // wall-clock: gRPC's deadlines are times of the system clock
-    server->Shutdown(std::chrono::system_clock::now() + std::chrono::seconds(5));
     payout = {};  // stops and joins the payout thread
   });
 }
@@ -74,7 +75,7 @@ absl::Status Serve(const std::string& address, const std::string& path) {
 int Charge(const std::string& replicas, const std::string& key,
            const payments::ChargeRequest& request) {
   // gRPC retries the call with the same key, on any replica. CANCELLED is retried too, because a
-  // replica that shuts down cancels its calls.
+  // gRPC server that shuts down cancels the calls that no handler has yet.
   grpc::ChannelArguments arguments;
   arguments.SetLoadBalancingPolicyName("round_robin");
   arguments.SetServiceConfigJSON(R"({"methodConfig": [{"name": [{}], "retryPolicy": {

@@ -31,6 +31,7 @@ class Replica final : public Payments::Service {
   // the key.
   grpc::Status Charge(grpc::ServerContext* context, const ChargeRequest* request,
                       ChargeReply* reply) override {
+    context->AddTrailingMetadata("answered-by", name_);
     const auto charge = [&](tenure::Attempt& attempt) -> grpc::Status {
       if (request->cents() <= 0) {
         return {grpc::StatusCode::INVALID_ARGUMENT, "a charge must be at least one cent"};

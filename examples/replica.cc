@@ -104,11 +104,11 @@ absl::Status Serve(const std::string& address) {
   int signal = 0;
   sigwait(&ends, &signal);
   job.request_stop();  // the job resigns, and another replica takes over
-  absl::Status stopped = replica->Shutdown(absl::Seconds(20), [&] {
-    job.join();
-    // wall-clock: gRPC's deadlines are times of the system clock
-    server->Shutdown(std::chrono::system_clock::now() + std::chrono::seconds(5));
-  });
+  health.Shutdown();
+  // Drains the requests first, because they still need the replica.
+  // wall-clock: gRPC's deadlines are times of the system clock
+  server->Shutdown(std::chrono::system_clock::now() + std::chrono::seconds(5));
+  absl::Status stopped = replica->Shutdown(absl::Seconds(20), [&] { job.join(); });
   return campaigned.ok() ? stopped : campaigned;
 }
 

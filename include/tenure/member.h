@@ -124,12 +124,14 @@ class Member {
   absl::Status Leave(std::chrono::duration<Count, Period> limit) {
     return Leave(absl::Duration(DurationArg(limit)));
   }
-  // Shuts this member and its coordinators down gracefully. A service calls this on SIGTERM:
+  // Shuts this member and its coordinators down gracefully. From its beginning, each Lock and
+  // Execute fails with kCancelled. So on SIGTERM, first drain your requests:
   //
-  //   member->Shutdown(absl::Seconds(10), [&] { server->Shutdown(); });
+  //   server->Shutdown(deadline);
+  //   member->Shutdown(absl::Seconds(10), [&] { background_job.join(); });
   //
   // First does what Coordinator::Shutdown does, for all coordinators of this member. That includes
-  // coordinators that `finish` creates or destroys. Then calls Leave and Stop. So handlers that
+  // coordinators that `finish` creates or destroys. Then calls Leave and Stop. So threads that
   // wait for a lock do not delay `finish`, and other processes get this process's locks at once.
   //
   // Returns at most `limit` after `finish` has returned. A member with a disk may add the time of

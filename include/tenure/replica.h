@@ -35,7 +35,10 @@ struct ReplicaOptions {
   //   "memory:"                 No cluster: this process alone, for development
   //
   // The TLS options apply to every replica, and so do `log` and `log_record`. These two may run on
-  // any thread, but on one at a time. `metrics` also serves the client, unless that has a sink of
+  // any thread, but on one at a time. Without them, warnings and errors go to standard error
+  // (docs/reference/logs.md).
+  //
+  // `metrics` also serves the client, unless that has a sink of
   // its own. The other options apply to members only. `wait_if_removed` is always on. `on_stopped`
   // runs on a thread of the replica, after the member has stopped. It is not called for kAborted,
   // because the replica then starts its member again. After a full disk (IsDiskFull) it is called,
@@ -95,16 +98,23 @@ class Replica {
   // answers, and at most twice that. Both answers are false from the beginning of Shutdown.
   Readiness readiness(DurationArg timeout = absl::Seconds(1)) const;
 
-  // Stops this replica gracefully. A service calls this on SIGTERM:
+  // Stops this replica gracefully. From its beginning, each Lock and Execute fails with kCancelled.
+  // So on SIGTERM, first drain your requests:
   //
-  //   replica->Shutdown(absl::Seconds(10), [&] { server->Shutdown(); });
+  //   server->Shutdown(deadline);
+  //   replica->Shutdown(absl::Seconds(10), [&] { background_job.join(); });
   //
   // First does what Coordinator::Shutdown does, so other replicas get this one's locks at once.
   // Then the member leaves (Member::Leave) and stops. Returns at most `limit` after `finish` has
-  // returned, plus one election timeout to hand leadership over.
+  // returned, plus one election timeout to hand leadership over, plus 250 ms for standard error.
   //
   // An error means that others may have to wait until leases end, or that this stop takes data or
   // the majority away from the cluster. The replica has stopped in any case.
+  //
+  // If all members stop together, the result does not say whether the data survives:
+  // - In memory it is OK, because no member is left that could wait. All keys are lost, and the log
+  //   warns of that.
+  // - With disks, some get kUnavailable, because they take the majority away. Nothing is lost.
   absl::Status Shutdown(
       DurationArg limit = absl::Seconds(20), absl::FunctionRef<void()> finish = [] {});
 

@@ -2,12 +2,12 @@
 if(NOT TARGET tenure_program OR NOT TARGET payments_program)
   return()
 endif()
-tenure_test(examples_test SOURCES examples_test.cc services_test.cc
-  DEPS process_harness gRPC::grpc++ ${tenure_sqlite_target} PROCESS TIMEOUT 300 USES_TREE
+tenure_test(examples_test SOURCES examples_test.cc first_lock_test.cc services_test.cc
+  DEPS process_harness payments_schema gRPC::grpc++ ${tenure_sqlite_target} PROCESS TIMEOUT 300 USES_TREE
   SLOW EventConsumerTest.* */PostgreSQL IncidentTest.* MonitoringTest.*)
 add_dependencies(examples_test
   account_program consumer_program count_under_lock_program payments_program routed_accounts_program scheduler_program
-  tenure_program twenty_lines_program)
+  first_lock_program tenure_program twenty_lines_program)
 
 # The unit test of the payments service. It starts no processes.
 tenure_add_to_test(api_test SOURCES payments_test.cc DEPS payments_schema tenure_testing tenure::all ${tenure_sqlite_target})

@@ -4,11 +4,14 @@
 #include <signal.h>
 #include <sys/stat.h>
 
+#include <atomic>
 #include <deque>
 #include <fstream>
 #include <future>
+#include <memory>
 #include <sstream>
 #include <string>
+#include <thread>
 #include <utility>
 #include <vector>
 
@@ -16,6 +19,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "examples/ledger.h"
+#include "examples/payments.grpc.pb.h"
 #include "gmock/gmock.h"
 #include "tests/process/cluster.h"
 #include "tests/support/watch.h"
@@ -91,6 +95,7 @@ class PaymentsTest : public ProcessTest {
   }
 
   std::string members_;  // the addresses of the replicas' Tenure members, with commas
+  std::vector<std::string> addresses_;  // the replicas' gRPC service addresses
   std::vector<Process> replicas_;
 
  private:
@@ -119,7 +124,6 @@ class PaymentsTest : public ProcessTest {
   }
 
   std::string list_;
-  std::vector<std::string> addresses_;  // the replicas' gRPC service addresses
 };
 
 // A repeated call gets the stored receipt or the stored error. The same key with another amount is
@@ -182,6 +186,70 @@ TEST_F(PaymentsTest, DuplicateChargesAreBookedOnceWhileReplicasRestartAndDie) {
                    "count(DISTINCT term) = count(DISTINCT term || replica) FROM payouts"),
             "1")
       << "expected three or more leaderships, each of a single replica";
+}
+
+// All threads send the same keys, so most requests wait for another one. None is retried.
+TEST_F(PaymentsTest, RollingDeploymentFailsNoAcceptedRequest) {
+  std::atomic<int> key = 0;
+  const auto load = [&](const std::stop_token& stop, int replica) {
+    const auto service = payments::Payments::NewStub(
+        ::grpc::CreateChannel(addresses_[replica], ::grpc::InsecureChannelCredentials()));
+    while (!stop.stop_requested()) {
+      int mine = key;
+      ::grpc::ClientContext context;
+      context.AddMetadata("idempotency-key", absl::StrCat(mine));
+      payments::ChargeRequest request;
+      request.set_cents(1);
+      payments::ChargeReply reply;
+      const ::grpc::Status status = service->Charge(&context, request, &reply);
+      const bool accepted = context.GetServerTrailingMetadata().contains("answered-by");
+      EXPECT_EQ(status.ok(), accepted) << status.error_message();
+      if (!status.ok()) return;
+      key.compare_exchange_strong(mine, mine + 1);
+    }
+  };
+  for (int stopped = 0; stopped < 3; ++stopped) {
+    std::vector<std::jthread> clients;
+    for (const int replica : {0, 1, 2, stopped, stopped, stopped, stopped})
+      clients.emplace_back(load, replica);
+    ASSERT_TRUE(Eventually([&, enough = key + 20] { return key >= enough; }));
+    replicas_[stopped].Signal(SIGTERM);
+    const Result result = replicas_[stopped].Wait();
+    EXPECT_EQ(result.status, 0) << result.err;
+    Start(stopped, /*all_new=*/false);
+    ASSERT_TRUE(Eventually([&] { return Ready(stopped); }));
+  }
+  EXPECT_EQ(Ledger("SELECT max(calls) FROM charges"), "1");
+}
+
+TEST_F(PaymentsTest, AfterTwoCrashesEachCopyNamesTheCommandThatKeepsTheOutcomes) {
+  ASSERT_EQ(Charge("k", 1).Wait().out, "receipt 1\n");
+  const auto status = [&](const std::string& at) {
+    return nlohmann::json::parse(RunTenure({"status", "--json"}, at).out);
+  };
+  const std::string survivor = members_.substr(0, members_.find(','));
+  ASSERT_TRUE(Eventually(
+      [&, commit = status(members_)["commit"]] { return status(survivor)["commit"] >= commit; }));
+  for (const int i : {1, 2}) replicas_[i].Kill();
+  EXPECT_TRUE(replicas_[0].AwaitErr("n1 may have the last copy")) << replicas_[0].err();
+  for (const int i : {1, 2}) Start(i, /*all_new=*/false);
+  for (Process& copy : replicas_)
+    EXPECT_TRUE(copy.AwaitErr("(tenure member recover n1). Do not stop n1")) << copy.err();
+  EXPECT_TRUE(replicas_[0].AwaitErr("error n1: only 1 of 3"));
+  EXPECT_THAT(RunTenure({"lock", "a", "--wait=2s", "--", "true"}, members_).err,
+              HasSubstr("tenure member recover n1"));
+  ASSERT_EQ(RunTenure({"member", "recover", "n1", "--new"}, survivor).status, 0);
+  for (const int i : {0, 1, 2}) ASSERT_TRUE(Eventually([&] { return Ready(i); }));
+  EXPECT_EQ(Charge("k", 1).Wait().out, "receipt 1 (as before)\n");
+}
+
+TEST_F(PaymentsTest, StopOfAllCopiesSaysThatTheKeysAreLost) {
+  ASSERT_EQ(Charge("k", 1).Wait().status, 0);
+  for (Process& copy : replicas_) copy.Signal(SIGTERM);
+  std::string said;
+  for (Process& copy : replicas_) said += copy.Wait().err;
+  // A copy that is late is the last voter, and gets an error instead.
+  EXPECT_THAT(said, ::testing::ContainsRegex("warning .*operations can run again|may be lost now"));
 }
 
 class ConsumerTest : public ProcessTest {};

@@ -131,6 +131,8 @@ class Coordinator:
     def close(self, limit: Duration = 10) -> None:
         """Closes its electors and work groups, cancels all waits, and releases all locks. A replica's member leaves.
 
+        Drain your requests first, because their calls fail from now on.
+
         It waits `limit` at most for the cluster, and logs a warning if others must wait for a lease to end. Inside
         a function of an elector or a group, it returns at once and goes on in the background.
         """
