@@ -58,7 +58,7 @@ std::string TooLong() { return std::string(70'000, 'x'); }
 // Reports `result` to the Outcomes check, if it is a stored outcome.
 void NoteResult(Actor& actor, const std::string& key, const Result& result) {
   if (result.ok()) actor.round().outcomes.Stored(key, *result);
-  if (result.status().code() == kPermanentError || absl::IsInternal(result.status()))
+  if (result.status().code() == kPermanentError)
     actor.round().outcomes.Stored(key, result.status().message());
 }
 
