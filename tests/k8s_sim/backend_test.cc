@@ -197,6 +197,19 @@ TEST_F(K8sBackend, PolicyThatAnswersLikeAConflictIsNotFlooded) {
   EXPECT_LT(Requests().size(), 50u);
 }
 
+TEST_F(K8sBackend, LostRaceToCreateIsNoRefusalIfTheWatchHearsOfItFirst) {
+  Observer observer = b_.election("e").Observe();
+  ASSERT_OK(observer.Next());
+  observer.Next(Seconds(5), [](const auto&) {});
+  Let("b", "put", {.there = Milliseconds(300)});
+  const auto second = Campaign(b_), first = Campaign(a_);
+  world_.RunFor(Seconds(1));
+  ASSERT_OK(*first);
+  *first = Leadership();
+  world_.RunFor(Seconds(1));
+  EXPECT_OK(*second);
+}
+
 TEST_F(K8sBackend, WebhookThatDropsTheAnnotationIsNamed) {
   server_.admit = [](Json& lease) { lease["metadata"].erase("annotations"); };
   EXPECT_THAT(a_.election("e").Campaign(), FailsWith(kDenied, "drops its annotation"));

@@ -87,7 +87,7 @@ void Mirror::OnAnswer(Verb verb, const absl::StatusOr<HttpResponse>& answer) {
   if (lease.ok()) {
     const bool stripped = verb == Verb::kUpdate && lease->token != sent_.token;
     const bool unchanged =
-        lease->version == sent_.version || (!lease->exists() && !lease_.exists());
+        lease->version == conflict_version_ || (!lease->exists() && !lease_.exists());
     const auto conflict = std::exchange(conflict_, std::nullopt);
     if (!stripped) failures_[static_cast<int>(verb)] = {};
     OnLease(*std::move(lease), read);
@@ -97,6 +97,7 @@ void Mirror::OnAnswer(Verb verb, const absl::StatusOr<HttpResponse>& answer) {
     // Rule 8. Of a Lease that exists, a creation lacks the version, and so gets 422. An admission
     // policy refuses with the same code. The next read tells which it was.
     conflict_.emplace(verb, *answer);
+    conflict_version_ = sent_.version;
   } else {
     stray_write_ |=
         verb == Verb::kUpdate && lease_.version == sent_.version && (code < 400 || code >= 500);

@@ -116,6 +116,7 @@ class Mirror {
   absl::Duration write_took_;
   // The answer to the last write, if that may mean that another write came first.
   std::optional<std::pair<Verb, HttpResponse>> conflict_;
+  std::uint64_t conflict_version_ = 0;  // that write's. The watch may have brought a newer one
   std::uint64_t fresh_tick_ = 0;
   Failures failures_[4];  // by verb
   TimerHandle request_;   // or the pause after it
