@@ -13,6 +13,8 @@ constexpr absl::Duration kRespiteMin = absl::Seconds(30);
 constexpr absl::Duration kRespiteMax = absl::Minutes(16);
 // After this time, a member without room tries the partitions again that no other member takes.
 constexpr absl::Duration kRoomRetry = absl::Seconds(30);
+// After a shared outage, hosts may recover this far apart.
+constexpr absl::Duration kRecoverySpread = absl::Seconds(30);
 constexpr absl::Duration kReportInterval = absl::Minutes(5);
 // A failure is forgotten at the first check after kMemory, and so within an hour.
 constexpr absl::Duration kMemory = absl::Minutes(50);
@@ -88,6 +90,7 @@ void FailureRules::CountAgainstSoundness(absl::Duration now, std::uint32_t numbe
   recent_by_number_[number] = recent_.insert(recent_.end(), {number, now});
   for (; recent_.size() > share_ / 2; recent_.pop_front()) {
     sound_since_ = recent_.front().second;
+    proves_from_ = sound_since_ + kRecoverySpread;
     recent_by_number_.erase(recent_.front().first);
   }
 }
@@ -100,6 +103,7 @@ FailureRules::End FailureRules::UpdateSoundness(absl::Duration now) {
   const absl::Duration most = needed ? kProofMax : absl::Seconds(note_.sound_s.value_or(0));
   note_.sound_s = 0;
   if (share_ == 0) return std::nullopt;
+  if (now < proves_from_) return proves_from_;
   for (absl::Duration step = kProofMin; step <= most; step *= 2) {
     if (now < sound_since_ + step) return sound_since_ + step;
     note_.sound_s = static_cast<std::uint32_t>(absl::ToInt64Seconds(step));
@@ -114,15 +118,18 @@ bool FailureRules::IsSound(const OtherMember& other) const {
 
 // Rule 4.
 bool FailureRules::HasWitness() const {
+  return std::ranges::any_of(others_, [this](const OtherMember& other) {
+    return !other.note.sound_s.has_value() || (IsSound(other) && !HasWish(other.note));
+  });
+}
+
+// A member that is too light to have a share can prove nothing until it gets a partition.
+bool FailureRules::HasUntriedMember() const {
   std::uint64_t weights = weight_;
   for (const OtherMember& other : others_) weights += other.weight;
   return std::ranges::any_of(others_, [&](const OtherMember& other) {
-    const MemberNote& note = other.note;
-    // A member of 0.3.0 can prove nothing. Nor can one that is too light to have a share.
-    const bool too_light =
-        other.weight < weight_ && std::uint64_t{partitions_} * other.weight < weights;
-    return !note.sound_s.has_value() || (too_light && note.limit > 0 && !note.failed) ||
-           (IsSound(other) && !HasWish(note));
+    return other.weight < weight_ && std::uint64_t{partitions_} * other.weight < weights &&
+           other.note.limit > 0 && !other.note.failed;
   });
 }
 
@@ -147,8 +154,9 @@ void FailureRules::ForgetOldFailures(absl::Duration now) {
 absl::Duration FailureRules::Update(absl::Duration now,
                                     absl::FunctionRef<bool(std::uint32_t)> is_idle) {
   const bool witness = respite_ends_.has_value() && HasWitness();
-  if (IsDue(respite_ends_, now) || (HasWish(note_) && !witness)) {
-    if (!witness) respite_ = absl::ZeroDuration();
+  const bool may_wish = witness || (respite_ends_.has_value() && HasUntriedMember());
+  if (IsDue(respite_ends_, now) || (HasWish(note_) && !may_wish)) {
+    if (!may_wish) respite_ = absl::ZeroDuration();
     respite_ends_.reset();
     given_up_.clear();
     note_.wish = kPartitionsMax;
@@ -163,6 +171,7 @@ absl::Duration FailureRules::Update(absl::Duration now,
   if (const auto failed = static_cast<std::uint32_t>(std::ranges::count_if(given_up_, is_idle))) {
     const std::uint32_t rest = share_ - std::min(share_, failed);
     if (witness) note_.wish = std::min(note_.wish, rest);
+    if (may_wish && !HasWish(note_)) note_.wish = std::max(share_, 1U) - 1;
     if (lack_of_room_ends_.has_value()) note_.limit = std::min(note_.limit, rest);
   }
   note_.failed = LosesTies(now);

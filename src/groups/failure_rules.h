@@ -52,6 +52,7 @@ class FailureRules {
   void BeginRespite(absl::Duration now);
   bool IsSound(const OtherMember& other) const;
   bool HasWitness() const;
+  bool HasUntriedMember() const;
   bool LosesTies(absl::Duration now) const;
   End UpdateSoundness(absl::Duration now);
   void ForgetOldFailures(absl::Duration now);
@@ -70,7 +71,7 @@ class FailureRules {
   absl::Duration doubles_until_, quiet_until_;
   End respite_ends_, lack_of_room_ends_, forget_at_;
 
-  absl::Duration sound_since_;
+  absl::Duration sound_since_, proves_from_;
   Failures recent_;  // each partition's last failure after `sound_since_`, the oldest first
   std::map<std::uint32_t, Failures::iterator> recent_by_number_;
 };

@@ -39,7 +39,7 @@ class PropertiesTest : public ::testing::TestWithParam<int> {
     Run(Between(70, 200));
   }
   void Start(int host) {
-    workers_[host] = &scene_->Join({.id = absl::StrCat(host)}, /*drain=*/absl::Milliseconds(1));
+    workers_[host] = &scene_->Join({.weight = host < heavy_ ? 100U : 1U, .id = absl::StrCat(host)});
   }
   // In half of the scenes, a host joins or all restart in turn.
   void MaybeDeploy(int within_s) {
@@ -122,6 +122,7 @@ class PropertiesTest : public ::testing::TestWithParam<int> {
   std::map<int, Worker*> workers_;  // by host
   std::multimap<absl::Duration, std::function<void()>> plan_;
   int hosts_ = 0;
+  int heavy_ = 0;   // the hosts below this one have the weight 100
   int broken_ = 0;  // all work fails on the hosts below this one
   std::optional<std::uint32_t> poison_;
   int failure_s_ = OneOf({1, 2, 5});  // the longest that a failing run lasts
@@ -133,11 +134,22 @@ INSTANTIATE_TEST_SUITE_P(MoreSeeds, PropertiesTest, ::testing::Range(8, 100));
 TEST_P(PropertiesTest, AB_AfterASharedOutageNobodyHasTwiceItsShareAndSharesAreSoonFair) {
   Begin(Between(2, 8));
   const int length_s = OneOf({10, 60, 200}) + Between(0, 30);
-  MaybeDeploy(length_s + 60);
+  const int lag_s = OneOf({0, 0, 6, 20});
+  if (lag_s == 0) MaybeDeploy(length_s + 60);
   Outage(length_s);
+  broken_ = hosts_ - 1;  // one host recovers first
+  plan_.emplace(scene_->world.now() + absl::Seconds(lag_s), [this] { broken_ = 0; });
   const Measures after = Run(400);
   EXPECT_LE(after.load_max, 2 * ((scene_->partitions + hosts_ - 1) / hosts_));
   EXPECT_LE(after.unfair_until_s, 60);
+}
+
+TEST_P(PropertiesTest, ALightMemberGetsLittleInAnOutageAndAllIfOnlyItWorks) {
+  heavy_ = 2;
+  Begin(3, 64);
+  Outage(Between(5, 40));
+  EXPECT_LE(Run(100).load_max, 34U);
+  ExpectMoveFrom(2);
 }
 
 TEST_P(PropertiesTest, C_PartitionsLeaveBrokenHosts) {
@@ -157,7 +169,8 @@ TEST_P(PropertiesTest, C_AlsoAfterAnOutage) {
 }
 
 TEST_P(PropertiesTest, C_AlsoBesideAPoisonPartition) {
-  Begin(Between(2, 8));
+  const int hosts = Between(2, 8);
+  Begin(hosts, hosts == 2 ? Between(4, 64) : 0);  // the good host needs a good partition
   Poison();
   Run(OneOf({0, 100}));
   ExpectMoveFrom(Between(1, hosts_ / 2));

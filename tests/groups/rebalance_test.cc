@@ -25,7 +25,7 @@ std::vector<Worker*> JoinAndSettle(GroupScene& scene, int count) {
 
 TEST(RebalanceTest, AJoinALeaveAKillAndNineJoinsAtOnceMakeTheFewestMoves) {
   for (std::uint64_t seed = 1; seed <= 5; ++seed) {
-    GroupScene scene(64, seed);
+    GroupScene scene(64, seed, /*members=*/1);
     const std::vector<Worker*> first = JoinAndSettle(scene, 4);
     scene.Join();
     EXPECT_EQ(scene.Settle(), 12U);
@@ -61,7 +61,7 @@ TEST(RebalanceTest, NineJoinsIntoAGrowingGroupLeaveTheOldMembersTheLargerShares)
 TEST(RebalanceTest, ARollingRestartMovesEachPartitionAtMostTwice) {
   for (const auto& [partitions, members] : {std::pair{64, 5}, {61, 5}, {7, 3}, {3, 4}, {100, 7}}) {
     for (const bool start_first : {false, true}) {
-      GroupScene scene(partitions);
+      GroupScene scene(partitions, /*seed=*/1, /*members=*/1);
       const std::vector<Worker*> first = JoinAndSettle(scene, members);
       scene.world.RunFor(WorkOptions().tie_delay);
       scene.TakeGrants();
