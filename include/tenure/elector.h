@@ -32,7 +32,8 @@ struct ElectorOptions {
   absl::Duration restart_delay = absl::Seconds(1);
   // Gets each change of leader(): each new leader, and each new value. It gets std::nullopt when a
   // term ends, even if the next one begins at once. So a call follows each change of IsLeader(),
-  // also in an outage, but not in the destructor. It runs on a thread of the Elector, and may
+  // also in an outage, but not in the destructor. Inside a call, IsLeader() is true only if that
+  // call names this Elector. It runs on a thread of the Elector, and may
   // block. If it falls behind, it misses some leaders. May be null.
   std::function<void(const std::optional<ElectedLeader>&)> on_leader = nullptr;
   // Gets each error: those of CampaignOptions::on_error, an exception of your functions as
@@ -73,7 +74,8 @@ class Elector {
   Revision term() const;
   // This Elector exactly while IsLeader(). Otherwise the other leader that it has last heard of,
   // which can be out of date. That can be an earlier process with this one's `value`. So use it to
-  // redirect clients, and IsLeader() to decide whether to act.
+  // redirect clients, and IsLeader() to decide whether to act. Electors of one coordinator see each
+  // other only if their values differ.
   std::optional<ElectedLeader> leader() const;
 
   // Ends this process's term or campaign as the destructor does, but returns at once. The Elector

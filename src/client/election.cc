@@ -140,6 +140,7 @@ void Leadership::HandOver(const Candidate& candidate, DurationArg timeout, Done 
                              "the lead of ", grant_->name(),
                              " is already being handed over, or has been handed over")));
   }
+  state_->NoteChange();
   // Only a definite refusal makes the Leadership valid again. After an uncertain outcome it stays
   // invalid, and the cluster frees the election at the latest when the session ends.
   auto outcome = [state = state_, grant = std::weak_ptr<client_internal::Grant>(grant_),
@@ -156,6 +157,7 @@ void Leadership::HandOver(const Candidate& candidate, DurationArg timeout, Done 
     } else if (!state->lead.TakeBack() && session != nullptr) {
       session->Start(client_internal::NewChange(tenure::Resign{name, term}));
     }
+    state->NoteChange();
   };
   grant_->core()->Start(client_internal::NewChange(
       tenure::HandOver{grant_->name(), grant_->token(), candidate.session, candidate.campaign},

@@ -61,6 +61,8 @@ class Elector::Core : public std::enable_shared_from_this<Core> {
 
   Revision term() const {
     const std::lock_guard<std::mutex> lock(mutex_);
+    // Inside `on_leader`, a term begins with the call that names it. So no work starts twice.
+    if (telling_ == this && (!told_.has_value() || told_->term != own_.term)) return 0;
     return leadership_ != nullptr && leadership_->Valid() ? leadership_->term() : 0;
   }
   std::optional<ElectedLeader> leader() const {
@@ -68,7 +70,9 @@ class Elector::Core : public std::enable_shared_from_this<Core> {
     const bool leads = leadership_ != nullptr && leadership_->Valid();
     const Revision heard_term = heard_.has_value() ? heard_->term : 0;
     if (leads) return heard_term == own_.term ? heard_ : own_;
-    return heard_own_ || heard_term <= own_.term ? std::nullopt : heard_;
+    // After a gap, the store may have lost its data, and can have lower terms.
+    const bool ended = heard_term == own_.term || (heard_term < own_.term && !gap_since_own_);
+    return heard_own_ || ended ? std::nullopt : heard_;
   }
   absl::Status status() const {
     const std::lock_guard<std::mutex> lock(mutex_);
@@ -161,6 +165,7 @@ class Elector::Core : public std::enable_shared_from_this<Core> {
     if (!leadership.stop().stop_requested()) {
       SetLeadership(&leadership);
       const client_internal::StopHook on_lost(leadership.lost(), Waker());
+      client_internal::Term::StateOf(leadership).Watch(Waker());
       Report(client_internal::RunCatching("the leader's function", [&] {
         lead_ == nullptr ? void(leadership.AwaitStop()) : lead_(leadership);
       }));
@@ -175,7 +180,10 @@ class Elector::Core : public std::enable_shared_from_this<Core> {
     {
       const std::lock_guard<std::mutex> lock(mutex_);
       leadership_ = leadership;
-      if (leadership != nullptr) own_ = client_internal::Term::Describe(*leadership);
+      if (leadership != nullptr) {
+        own_ = client_internal::Term::Describe(*leadership);
+        gap_since_own_ = false;
+      }
     }
     inbox_->Wake();
   }
@@ -185,6 +193,7 @@ class Elector::Core : public std::enable_shared_from_this<Core> {
   }
 
   void Observe() {
+    if (options_.on_leader) telling_ = this;
     Observer observer = election_.Observe();
     const client_internal::StopHook on_ending(ending_.get_token(), Waker());
     absl::StatusCode last = absl::StatusCode::kOk;
@@ -223,8 +232,7 @@ class Elector::Core : public std::enable_shared_from_this<Core> {
       const std::lock_guard<std::mutex> lock(mutex_);
       heard_ = client_internal::LeaderOf(holder);
       heard_own_ = own;
-      // A store that has lost its data can have lower terms.
-      if (news->gap && leadership_ == nullptr && holder.token < own_.term) own_ = {};
+      gap_since_own_ |= news->gap;
     } else if (absl::IsCancelled(news.status())) {
       // A member that has stopped cancels this wait, but wakes no thread that sleeps.
       if (!ending_.stop_requested()) Fail(news.status());
@@ -249,6 +257,7 @@ class Elector::Core : public std::enable_shared_from_this<Core> {
 
   // The Elector whose thread or whose `on_error` this thread is in.
   static inline thread_local const Core* calling_ = nullptr;
+  static inline thread_local const Core* telling_ = nullptr;  // whose `on_leader` this thread calls
 
   const Coordinator coordinator_;
   Election election_;
@@ -267,6 +276,7 @@ class Elector::Core : public std::enable_shared_from_this<Core> {
   absl::Status status_;
   const Leadership* leadership_ = nullptr;
   ElectedLeader own_;  // this Elector's latest term
+  bool gap_since_own_ = false;
   std::optional<ElectedLeader> heard_;
   bool heard_own_ = false;  // the observer can hear of a term before the campaign does
   std::stop_source round_;  // stopped and replaced by StepDown

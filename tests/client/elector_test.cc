@@ -115,6 +115,35 @@ TEST_F(ElectorTest, OnLeaderFollowsIsLeaderThroughAnOutageAndAShutdown) {
   EXPECT_THAT(leads, ElementsAre(true, false, true, false));
 }
 
+TEST_F(ElectorTest, IsLeaderIsTrueInOneCallOfASlowOnLeader) {
+  auto earlier = b_.election("e").Campaign("b");
+  std::vector<bool> leads;
+  Elector a(a_, "e", {.on_leader = [&](const auto&) {
+              node_.SleepFor(absl::Seconds(2));
+              leads.push_back(a.IsLeader());
+            }});
+  Run(1);
+  EXPECT_OK(earlier->Resign());
+  Run(10);
+  EXPECT_THAT(leads, ElementsAre(false, false, true));
+}
+
+TEST_F(ElectorTest, OnLeaderFollowsARefusedHandOver) {
+  bool leads = false;
+  Elector a(a_, "e", {.on_leader = [&](const auto&) { leads = a.IsLeader(); }},
+            [&](Leadership& leadership) {
+              node_.SleepFor(absl::Seconds(1));
+              world_.network().SetDefaults(
+                  {.latency_min = absl::Seconds(1), .latency_max = absl::Seconds(1)});
+              EXPECT_TRUE(absl::IsNotFound(leadership.HandOver({.session = 1})));
+              leadership.AwaitStop();
+            });
+  Run(2);
+  EXPECT_FALSE(leads || a.IsLeader());
+  Run(2);
+  EXPECT_TRUE(leads && a.IsLeader());
+}
+
 using LateGrantTest = client_internal::ClientTest;
 
 TEST_F(LateGrantTest, OnLeaderNamesThisElectorOnlyOnceItLeads) {

@@ -51,11 +51,25 @@ class LeadState {
     }
     return stop_.get_token();
   }
-  void Stop() { stop_.request_stop(); }
+  void Stop() {
+    NoteChange();
+    stop_.request_stop();
+  }
+
+  // `watcher` runs when the leader's own call may have changed Valid(). It must run no user's code.
+  void Watch(absl::AnyInvocable<void()> watcher) {
+    const std::lock_guard<std::mutex> lock(mutex_);
+    watcher_ = std::move(watcher);
+  }
+  void NoteChange() {
+    const std::lock_guard<std::mutex> lock(mutex_);
+    if (watcher_) watcher_();
+  }
 
  private:
   mutable std::mutex mutex_;
   std::string value_;
+  absl::AnyInvocable<void()> watcher_;
   std::stop_source stop_;
   std::atomic<bool> linked_{false};
   std::vector<StopHook> links_;
