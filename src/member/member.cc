@@ -217,13 +217,15 @@ class MemberImpl final : public Member {
     }
     // kInvalid means that the leader's version does not know kLeave.
     if (reply.ok() && reply->code == ReplyCode::kInvalid) return HandOver();
+    const ClusterStatus own = StatusNow();
+    if (member::CountVoters(own) == 1 && member::IsVoter(own, id())) LogEndOfCluster(own);
     const std::string late =
         absl::StrCat("the other members did not receive it within ",
                      absl::FormatDuration(absl::Ceil(std::max(limit, absl::ZeroDuration()),
                                                      absl::Milliseconds(100))));
     return absl::UnavailableError(absl::StrCat(
         "what ", id().name, " holds may be lost now: ", reply.ok() ? reply->message : late,
-        member::RiskOfStopping(StatusNow())));
+        member::RiskOfStopping(own)));
   }
 
   absl::Status Shutdown(DurationArg limit, absl::FunctionRef<void()> finish) override {
@@ -295,7 +297,7 @@ class MemberImpl final : public Member {
     const auto keys = std::ranges::find(last.limits, "keys", &LimitUse::name);
     const bool has_keys = keys == last.limits.end() || keys->used > 0;  // 0.1.0 does not say
     Log(has_keys ? LogLevel::kWarning : LogLevel::kInfo,
-        absl::StrCat("all voters stop together: the cluster ends, and its state in memory is lost",
+        absl::StrCat("all voters stop: the cluster ends, and its state in memory is lost",
                      has_keys ? ", so finished operations can run again. A data directory (--data, "
                                 "TENURE_DATA) keeps their keys"
                               : ""),

@@ -18,7 +18,11 @@ std::string WhyCallsWait(const absl::StatusOr<Reply>& answer) {
     return KindOf(answer.status()) == ErrorKind::kRefused ? ""
                                                           : std::string(answer.status().message());
   const auto* const status = std::get_if<ClusterStatus>(&answer->result);
-  return status == nullptr ? "" : WhyNotReady(*status);
+  if (status == nullptr) return "";
+  const bool is_new =
+      status->held_back_ns > 0 && status->recovered_unix_ms == 0 && status->restored_unix_ms == 0;
+  return absl::StrCat(WhyNotReady(*status),
+                      is_new ? ". At a first start, TENURE_NEW=true on every member saves it" : "");
 }
 
 }  // namespace
@@ -59,7 +63,8 @@ void OutageWatch::OnAnswer(const absl::StatusOr<Reply>& answer) {
   LookLater();
   const std::string why = WhyCallsWait(answer);
   in_doubt_ = !why.empty();
-  if (in_doubt_ && repeats_.Admit(why, backend_->loop().Now())) {
+  // The words change with the time, and with the member that was asked.
+  if (in_doubt_ && repeats_.Admit(answer.ok() ? "leader" : "no leader", backend_->loop().Now())) {
     warned_ = true;
     sessions_->log()({.level = LogRecord::Level::kWarning,
                       .message = absl::StrCat(role_, ", and its calls have to wait: ", why),

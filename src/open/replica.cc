@@ -111,7 +111,7 @@ absl::Status JoinList(ReplicaOptions options, Replica::Impl& replica) {
   const bool listed = std::find(names.begin(), names.end(), replica.name) != names.end();
   replica.role = listed ? absl::StrCat("is one of the members ", absl::StrJoin(names, ", "))
                         : absl::StrCat("is a client, because it is none of the members ",
-                                       absl::StrJoin(names, ", "));
+                                       absl::StrJoin(names, ", "), " (see TENURE_ID)");
   LogRole(replica, listed ? "member" : "client");
   if (!listed) return absl::OkStatus();
   if (const std::string warning = config::DataPathWarning(options.member.data); !warning.empty()) {

@@ -25,7 +25,7 @@ class ReplicaLog {
  private:
   MemberOptions sinks_;  // and the name
   std::optional<StandardErrorLog> standard_error_;
-  std::recursive_mutex mutex_;  // a sink may destroy the replica
+  std::recursive_mutex mutex_;  // a sink's own calls can log
   bool closed_ = false;
 };
 

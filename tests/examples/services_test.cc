@@ -231,7 +231,7 @@ TEST_F(PaymentsTest, AfterTwoCrashesEachCopyNamesTheCommandThatKeepsTheOutcomes)
   ASSERT_TRUE(Eventually(
       [&, commit = status(members_)["commit"]] { return status(survivor)["commit"] >= commit; }));
   for (const int i : {1, 2}) replicas_[i].Kill();
-  EXPECT_TRUE(replicas_[0].AwaitErr("n1 may have the last copy")) << replicas_[0].err();
+  EXPECT_TRUE(replicas_[0].AwaitErr("n1: it may have the last copy")) << replicas_[0].err();
   for (const int i : {1, 2}) Start(i, /*all_new=*/false);
   for (Process& copy : replicas_)
     EXPECT_TRUE(copy.AwaitErr("(tenure member recover n1). Do not stop n1")) << copy.err();
@@ -248,8 +248,16 @@ TEST_F(PaymentsTest, StopOfAllCopiesSaysThatTheKeysAreLost) {
   for (Process& copy : replicas_) copy.Signal(SIGTERM);
   std::string said;
   for (Process& copy : replicas_) said += copy.Wait().err;
-  // A copy that is late is the last voter, and gets an error instead.
-  EXPECT_THAT(said, ::testing::ContainsRegex("warning .*operations can run again|may be lost now"));
+  EXPECT_THAT(said, ::testing::ContainsRegex("warning .*operations can run again"));
+}
+
+TEST_F(PaymentsTest, SoDoesTheLastOfCopiesThatStopInTurn) {
+  ASSERT_EQ(Charge("k", 1).Wait().status, 0);
+  for (Process& copy : replicas_) {
+    copy.Signal(SIGTERM);
+    EXPECT_EQ(absl::StrContains(copy.Wait().err, "operations can run again"),
+              &copy == &replicas_.back());
+  }
 }
 
 class ConsumerTest : public ProcessTest {};

@@ -237,7 +237,7 @@ TEST_F(ScalingTest, LastVotersInMemoryAreAllAnsweredAndSayThatTheClusterEnds) {
   EXPECT_THAT(Shutdown({2}), ::testing::IsEmpty());
   ASSERT_TRUE(world_.RunUntil([&] { return second.has_value(); }, absl::Minutes(1)));
   EXPECT_OK(*second);
-  EXPECT_THAT(log_, Says("n2: all voters stop together: the cluster ends"));
+  EXPECT_THAT(log_, Says("n2: all voters stop: the cluster ends"));
 }
 
 TEST_F(ScalingTest, MemberInMemoryThatCannotLeaveInTimeMentionsTheMajority) {

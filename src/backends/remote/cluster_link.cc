@@ -70,7 +70,10 @@ absl::Status ClusterLink::last_error() const {
   // While disconnected, reports a member's refusal of this client in preference to last_error_,
   // because a refusal is more informative than a timeout.
   const absl::Status refusal = connected() ? absl::OkStatus() : cluster_.AnyRefusal();
-  return refusal.ok() ? last_error_ : absl::UnavailableError(refusal.message());
+  if (!refusal.ok()) return absl::UnavailableError(refusal.message());
+  const bool explained =
+      !stopped_ && !leaderless_error_.ok() && !loop_->Now().Reached(leaderless_until_);
+  return explained ? leaderless_error_ : last_error_;
 }
 
 void ClusterLink::NoteError(const std::string& address, const absl::Status& why) {
@@ -375,7 +378,7 @@ void ClusterLink::OnServed() {
   RequireOnLoop(*loop_);
   needed_leader_ = true;
   cluster_.Settle();
-  restore_error_ = absl::OkStatus();
+  leaderless_error_ = restore_error_ = absl::OkStatus();
   backoff_ = absl::ZeroDuration();
   client_limit_error_ = absl::OkStatus();
   if (!forward_) attempts_.clear();
@@ -415,6 +418,8 @@ void ClusterLink::OnNotLeader(const std::string& hint) {
   if (hint.empty() && last_error_.ok()) {
     NoteError(address_, absl::UnavailableError("no leader is known"));
   }
+  leaderless_error_ = hint.empty() ? last_error_ : absl::OkStatus();
+  leaderless_until_ = loop_->Now() + 10 * options_.backoff_max;
   if (steps_down) {
     backoff_ = options_.backoff_min / kHandOverBackoffDivisor;
     return SearchAfter(absl::ZeroDuration());

@@ -175,6 +175,9 @@ class ClusterLink final : private MemberConnection::Owner {
   absl::Status client_limit_error_;
   // Why a restored cluster waits. It says more than the errors of its members that are down.
   absl::Status restore_error_;
+  // So does the reason that a member without a leader has lately given.
+  absl::Status leaderless_error_;
+  Instant leaderless_until_;
 };
 
 }  // namespace tenure::backends

@@ -56,9 +56,9 @@ std::string PeerLiveness::WhyNoMajority() const {
   if (down.empty() || voters.size() - down.size() >= majority) return "";
   const std::string advice =
       MayHaveLastCopy()
-          ? absl::StrCat(": start them. If they have crashed, ", self().name,
-                         " may have the last copy of the state: do not stop it, and then run "
-                         "`tenure member recover ",
+          ? absl::StrCat(". Do not stop ", self().name,
+                         ": it may have the last copy of the state. Start the others, and if they "
+                         "had crashed, then run `tenure member recover ",
                          self().name, " --endpoints=", host_.address(), "`")
           : ": start them, or if they are gone for good, see `tenure member recover --help`";
   return absl::StrCat("a leader needs ", majority, " of ", voters.size(), " voters, and ",
