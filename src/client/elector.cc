@@ -74,6 +74,9 @@ class Elector::Core : public std::enable_shared_from_this<Core> {
     const bool ended = heard_term == own_.term || (heard_term < own_.term && !gap_since_own_);
     return heard_own_ || ended ? std::nullopt : heard_;
   }
+  std::optional<ElectedLeader> leader_for_caller() const {
+    return telling_ == this ? told_ : leader();
+  }
   absl::Status status() const {
     const std::lock_guard<std::mutex> lock(mutex_);
     return status_;
@@ -295,7 +298,7 @@ Elector::~Elector() { core_->End(); }
 Revision Elector::term() const { return core_->Refusal().ok() ? core_->term() : 0; }
 
 std::optional<ElectedLeader> Elector::leader() const {
-  return core_->Refusal().ok() ? core_->leader() : std::nullopt;
+  return core_->Refusal().ok() ? core_->leader_for_caller() : std::nullopt;
 }
 
 void Elector::StepDown(DurationArg stay_out) {

@@ -45,7 +45,7 @@ class KeptLocks::Core : public std::enable_shared_from_this<Core> {
     if (std::exchange(called_at_, loop().Now()) != loop().Now()) calls_ = 0;
     if (++calls_ < kCallsPerMillisecond) return absl::OkStatus();
     TimerHandle timer;
-    return client_internal::Block<absl::Status>(loop(), [&](auto done) {
+    return client_internal::Block<absl::Status>(loop(), [&](const auto& done) {
       timer = loop().At(loop().Now() + absl::Milliseconds(1), [done] { done(absl::OkStatus()); });
     });
   }

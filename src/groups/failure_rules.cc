@@ -78,6 +78,7 @@ bool FailureRules::OnRunEnded(absl::Duration now, std::uint32_t number, absl::St
 void FailureRules::BeginRespite(absl::Duration now) {
   const auto standbys = std::ranges::count(others_, 0U, &OtherMember::share);
   const absl::Duration doubled = now < doubles_until_ ? 2 * respite_ : absl::ZeroDuration();
+  had_witness_ &= doubled > absl::ZeroDuration();
   respite_ = std::clamp(std::max(doubled, (4 + 2 * standbys) * proof_), kRespiteMin, kRespiteMax);
   respite_ends_ = now + respite_;
   doubles_until_ = now + respite_ + kRespiteMax;
@@ -155,6 +156,7 @@ absl::Duration FailureRules::Update(absl::Duration now,
                                     absl::FunctionRef<bool(std::uint32_t)> is_idle) {
   const bool witness = respite_ends_.has_value() && HasWitness();
   const bool may_wish = witness || (respite_ends_.has_value() && HasUntriedMember());
+  had_witness_ |= witness;
   if (IsDue(respite_ends_, now) || (HasWish(note_) && !may_wish)) {
     if (!may_wish) respite_ = absl::ZeroDuration();
     respite_ends_.reset();
@@ -170,7 +172,7 @@ absl::Duration FailureRules::Update(absl::Duration now,
   // Counts down from the share, because a sound partition may be between two runs just now.
   if (const auto failed = static_cast<std::uint32_t>(std::ranges::count_if(given_up_, is_idle))) {
     const std::uint32_t rest = share_ - std::min(share_, failed);
-    if (witness) note_.wish = std::min(note_.wish, rest);
+    if (may_wish && had_witness_) note_.wish = std::min(note_.wish, rest);
     if (may_wish && !HasWish(note_)) note_.wish = std::max(share_, 1U) - 1;
     if (lack_of_room_ends_.has_value()) note_.limit = std::min(note_.limit, rest);
   }

@@ -66,8 +66,9 @@ class FailureRules {
 
   std::map<std::uint32_t, Series> series_;
   std::set<std::uint32_t> given_up_;
-  absl::Duration proof_;    // of the partition that was given up last
-  absl::Duration respite_;  // the length of the last one
+  absl::Duration proof_;      // of the partition that was given up last
+  absl::Duration respite_;    // the length of the last one
+  bool had_witness_ = false;  // since the respites began to double
   absl::Duration doubles_until_, quiet_until_;
   End respite_ends_, lack_of_room_ends_, forget_at_;
 

@@ -150,6 +150,7 @@ TEST_P(PropertiesTest, ALightMemberGetsLittleInAnOutageAndAllIfOnlyItWorks) {
   Outage(Between(5, 40));
   EXPECT_LE(Run(100).load_max, 34U);
   ExpectMoveFrom(2);
+  EXPECT_THAT(Run(1800).idle_s, ::testing::Each(::testing::Pair(::testing::_, ::testing::Le(120))));
 }
 
 TEST_P(PropertiesTest, C_PartitionsLeaveBrokenHosts) {
