@@ -111,7 +111,8 @@ HttpResponse FakeServer::Put(const std::string& name, Json lease) {
     if (metadata.contains("uid")) return {409};
     metadata["uid"] = absl::StrCat("uid-", version_);
   } else {
-    if (!metadata.contains("resourceVersion")) return {422};
+    if (!metadata.contains("resourceVersion"))
+      return {422, R"({"message": "resourceVersion: must be specified for an update"})"};
     for (const char* const field : {"uid", "resourceVersion"}) {
       if (metadata.contains(field) && metadata[field] != present["metadata"][field]) return {409};
     }
