@@ -205,6 +205,7 @@ TEST_F(K8sBackend, LostRaceToCreateIsNoRefusalIfTheWatchHearsOfItFirst) {
   const auto second = Campaign(b_), first = Campaign(a_);
   world_.RunFor(Seconds(1));
   ASSERT_OK(*first);
+  EXPECT_OK(b_.backend()->Trouble());
   *first = Leadership();
   world_.RunFor(Seconds(1));
   EXPECT_OK(*second);

@@ -78,6 +78,22 @@ class BackupTest(Procedures):
         self.assert_nothing_lost()
         cluster.runs('late')
 
+    @follows('Old members and clients')
+    def test_one_of_three_restored_members_is_kept_and_a_pinned_client_needs_the_new_id(self):
+        cluster = self.begin_with_backup()
+        old = cluster.status()['cluster']
+        cluster.move_aside()
+        for name in cluster.addresses:
+            cluster.run(f'tenure restore monday.backup {cluster.settings(name)}')
+        cluster.start()
+        cluster.says('moved aside', ['n1'])
+        cluster.move_aside('n2', 'n3')
+        cluster.start('n2', 'n3')
+        self.assert_lock_lost()
+        cluster.replays('paid')
+        self.assertIn(old, cluster.attempt(f'tenure lock a --wait=2s --cluster-id={old} -- true')[1])
+        cluster.run(f'tenure lock a --cluster-id={cluster.status()["cluster"]} -- true')
+
     @follows('A cluster without disks')
     def test_members_in_memory_are_restored_through_one_directory(self):
         cluster = self.begin_with_backup()

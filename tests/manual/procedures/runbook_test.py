@@ -11,7 +11,7 @@ import subprocess
 import sys
 import time
 
-from harness import PATIENCE, Cluster, Holder, Procedures, follows, main, processes
+from harness import PATIENCE, Cluster, Holder, Procedures, follows, free_address, main, processes
 
 
 class RunbookTest(Procedures):
@@ -31,6 +31,28 @@ class RunbookTest(Procedures):
         self.next_holder()
         cluster.await_whole()
         cluster.replays('paid')
+
+    @follows('There is no leader')
+    def test_one_of_two_members_is_recovered_by_the_command_that_it_names(self):
+        cluster = self.begin(Cluster(self, size=2))
+        cluster.move_aside('n2')
+        cluster.start('n2')
+        cluster.obey(cluster.says(r'only 1 of 2 voters kept.*recover n1\)', ['n1']), 'tenure member recover')
+        self.assert_lock_lost()
+        cluster.replays('paid')
+
+    @follows('There is no leader')
+    def test_members_form_their_cluster_once_their_lists_agree(self):
+        self.cluster = cluster = Cluster(self)
+        cluster.start('n1', 'n2')
+        cluster.addresses['n4'] = free_address()
+        cluster.start('n3')
+        del cluster.addresses['n4']
+        cluster.says('another --cluster list')
+        cluster.stop('n3')
+        cluster.start('n3')
+        self.next_holder()
+        cluster.runs('paid')
 
     @follows('The leader grants nothing')
     def test_advised_init_ends_the_wait_of_a_new_cluster(self):
@@ -242,6 +264,17 @@ class RunbookTest(Procedures):
             cluster.await_whole()
         self.assertNotIn('deleted or moved', cluster.run('tenure status'))
         self.assert_nothing_lost()
+        cluster.restore('last.backup')
+        self.assert_lock_lost()
+        cluster.replays('paid')
+
+    @follows('Files are missing')
+    def test_two_members_whose_files_were_deleted_are_restored(self):
+        cluster = self.begin(Cluster(self, size=2))
+        for folder in cluster.data.values():
+            for file in list(folder.iterdir()):
+                file.unlink()
+        cluster.obey(cluster.says('deleted or moved'), 'tenure backup', FILE='last.backup')
         cluster.restore('last.backup')
         self.assert_lock_lost()
         cluster.replays('paid')
