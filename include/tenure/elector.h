@@ -33,8 +33,8 @@ struct ElectorOptions {
   // Gets each change of leader(): each new leader, and each new value. It gets std::nullopt when a
   // term ends, even if the next one begins at once. So a call follows each change of IsLeader(),
   // also in an outage, but not in the destructor. Inside a call, IsLeader() is true only if that
-  // call names this Elector. It runs on a thread of the Elector, and may
-  // block. If it falls behind, it misses some leaders. May be null.
+  // call names this Elector. It runs on a thread of the Elector, and may block. If it falls behind,
+  // it misses some leaders. May be null.
   std::function<void(const std::optional<ElectedLeader>&)> on_leader = nullptr;
   // Gets each error: those of CampaignOptions::on_error, an exception of your functions as
   // kUnknown, and the error of status(). It runs on any thread, but only once at a time. It must

@@ -38,11 +38,11 @@ struct ReplicaOptions {
   // any thread, but on one at a time. Without them, warnings and errors go to standard error
   // (docs/reference/logs.md).
   //
-  // `metrics` also serves the client, unless that has a sink of
-  // its own. The other options apply to members only. `wait_if_removed` is always on. `on_stopped`
-  // runs on a thread of the replica, after the member has stopped. It is not called for kAborted,
-  // because the replica then starts its member again. After a full disk (IsDiskFull) it is called,
-  // and the replica starts its member again when there is room. So it can run more than once.
+  // `metrics` also serves the client, unless that has a sink of its own. The other options apply to
+  // members only. `wait_if_removed` is always on. `on_stopped` runs on a thread of the replica,
+  // after the member has stopped. It is not called for kAborted, because the replica then starts
+  // its member again. After a full disk (IsDiskFull) it is called, and the replica starts its
+  // member again when there is room. So it can run more than once.
   MemberOptions member = {};
   // For a member's transport.
   TransportOptions transport = {};

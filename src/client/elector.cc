@@ -70,6 +70,7 @@ class Elector::Core : public std::enable_shared_from_this<Core> {
     const bool leads = leadership_ != nullptr && leadership_->Valid();
     const Revision heard_term = heard_.has_value() ? heard_->term : 0;
     if (leads) return heard_term == own_.term ? heard_ : own_;
+    if (heard_term == 0) return heard_;  // nobody, or a holder of a Lease that is not Tenure
     // After a gap, the store may have lost its data, and can have lower terms.
     const bool ended = heard_term == own_.term || (heard_term < own_.term && !gap_since_own_);
     return heard_own_ || ended ? std::nullopt : heard_;
@@ -186,6 +187,7 @@ class Elector::Core : public std::enable_shared_from_this<Core> {
       if (leadership != nullptr) {
         own_ = client_internal::Term::Describe(*leadership);
         gap_since_own_ = false;
+        if (heard_.has_value() && heard_->term == 0) heard_.reset();
       }
     }
     inbox_->Wake();
@@ -246,7 +248,7 @@ class Elector::Core : public std::enable_shared_from_this<Core> {
 
   bool ToldOwnTerm() const {
     const std::lock_guard<std::mutex> lock(mutex_);
-    return told_.has_value() && told_->term == own_.term;
+    return told_.has_value() && own_.term != 0 && told_->term == own_.term;
   }
 
   void TellLeader() {

@@ -4,6 +4,7 @@
 
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
+#include "tenure/elector.h"
 #include "tenure/testing/backend_contract.h"
 #include "tenure/work_group.h"
 #include "tests/k8s_sim/fake_server.h"
@@ -301,6 +302,25 @@ TEST_F(K8sBackend, WorkGroupIsRefused) {
   const absl::Status status =
       WorkGroup(a_, "g").Run({.partitions = 1}, [](const Partition& /*none*/) {});
   EXPECT_TRUE(absl::IsUnimplemented(status)) << status;
+}
+
+TEST_F(K8sBackend, ElectorNamesAGoLeaderAlthoughThatHasNoTerm) {
+  GoCandidate go(server_, world_.AddNode("go"), "e");
+  world_.RunFor(Seconds(1));
+  std::vector<std::string> seen;
+  Elector elector(a_, "e",
+                  {.value = "a", .on_leader = [&](const std::optional<ElectedLeader>& leader) {
+                     seen.push_back(leader.value_or(ElectedLeader()).value);
+                     EXPECT_EQ(elector.IsLeader(), seen.back() == "a");
+                   }});
+  world_.RunFor(Seconds(1));
+  go.GiveUp();
+  world_.RunFor(Seconds(70));
+  elector.StepDown(absl::InfiniteDuration());
+  world_.RunFor(Seconds(5));
+  EXPECT_OK(a_.Shutdown());
+  world_.RunFor(Seconds(1));
+  EXPECT_THAT(seen, ElementsAre("go", "", "a", "", "go"));
 }
 
 TEST_F(K8sBackend, GoAndTenureTakeOverFromEachOther) {
