@@ -61,8 +61,9 @@ TEST_F(ReplicatedTest, FirstLeaderHintIsFollowedWithoutBackoffEvenAfterLongSearc
   EXPECT_OK(*outcome);
 }
 
-// The error contains the last member's message, and its address exactly once.
-TEST_F(ReplicatedTest, TimeoutErrorContainsAddressAndMessageOfLastMemberTried) {
+// The error contains a member's message, and its address exactly once. A member that lacks a
+// leader says more than one that is gone.
+TEST_F(ReplicatedTest, TimeoutErrorContainsAddressAndTheMostTellingMessage) {
   std::optional<absl::StatusOr<Reply>> outcome;
   Call(GetLock{.name = "x"}, &outcome, {.timeout = absl::Milliseconds(100)});
   FakeLink* const link = AwaitConnected("a:1");
@@ -75,6 +76,12 @@ TEST_F(ReplicatedTest, TimeoutErrorContainsAddressAndMessageOfLastMemberTried) {
   Call(GetLock{.name = "x"}, &later, {.timeout = absl::Milliseconds(100)});
   LinkSink* const sink = AwaitConnected("b:1")->sink;
   OnLoop([sink] { sink->OnClosed(absl::UnavailableError("b:1: gone")); });
+  ASSERT_TRUE(world_.RunUntil([&] { return later.has_value(); }, absl::Seconds(1)));
+  EXPECT_EQ(later->status(), outcome->status());
+
+  world_.RunFor(absl::Seconds(2));
+  later.reset();
+  Call(GetLock{.name = "x"}, &later, {.timeout = absl::Milliseconds(1)});
   ASSERT_TRUE(world_.RunUntil([&] { return later.has_value(); }, absl::Seconds(1)));
   EXPECT_EQ(later->status().message(), "no leader answered in time, nothing happened: b:1: gone");
 }
