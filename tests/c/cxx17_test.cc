@@ -212,7 +212,8 @@ TEST_F(Cxx17, CallbackOfAStepDownDestroysTheElector) {
   std::promise<void> listens;
   tc::Elector elector;
   std::promise<void> ended;
-  elector = *c_.Elect("e", {}, [&](const tc::Guard& term) {
+  const auto captured = std::make_shared<int>();
+  elector = *c_.Elect("e", {}, [&, captured](const tc::Guard& term) {
     {
       std::promise<void> destroyed;
       const tc::SignalCallback callback(term.stop(), [&] {
@@ -228,6 +229,8 @@ TEST_F(Cxx17, CallbackOfAStepDownDestroysTheElector) {
   elector.StepDown();
   ended.get_future().wait();
   EXPECT_TRUE(process::Eventually([&] { return !native_.election("e").Leader()->has_value(); }));
+  EXPECT_TRUE(process::Eventually([&] { return captured.use_count() == 1; }))
+      << "its threads have ended";
 }
 
 }  // namespace

@@ -46,7 +46,7 @@ TEST_F(FirstLockTest, HealthyCopiesPrintOnlyTheirOwnLine) {
 TEST_F(FirstLockTest, WrongPort) {
   Process copies[] = {Start("a"), Start("b"), Start("c", {List(3)})};
   ExpectSays(copies[0], "error a: c was started with another list of members");
-  ExpectSays(copies[2], ports_.address(3));
+  ExpectSays(copies[2], ",c=" + ports_.address(3));
 }
 
 TEST_F(FirstLockTest, WrongNameOrTwoCopies) {

@@ -192,7 +192,11 @@ void Bootstrap::On(const MemberId& from, const ClusterId& cluster, const Hello& 
     Log(LogLevel::kError,
         absl::StrCat(from.name,
                      " was started with another list of members than this one: give "
-                     "every member the same --cluster (TENURE_CLUSTER)"),
+                     "every member the same --cluster (TENURE_CLUSTER). This one has ",
+                     absl::StrJoin(options_.members, ",",
+                                   [](std::string* list, const Peer& each) {
+                                     absl::StrAppend(list, each.name, "=", each.address);
+                                   })),
         {{"event", "lists_differ"}, {"peer", from.name}});
   }
   if (state_ == State::kFree) {
