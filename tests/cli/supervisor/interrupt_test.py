@@ -25,8 +25,8 @@ def python(code):
 class InterruptTest(unittest.TestCase):
     def setUp(self):
         server = self.enterContext(subprocess.Popen(
-            [TENURE, 'serve', '--id=a', '--cluster=a=127.0.0.1:1', '--listen=127.0.0.1:0', '--new', '--log-level=error'],
-            stdout=subprocess.PIPE, text=True))
+            [TENURE, 'serve', '--id=a', '--cluster=a=127.0.0.1:1', '--listen=127.0.0.1:0', '--new'],
+            stdout=subprocess.PIPE, stderr=subprocess.DEVNULL, text=True))
         self.addCleanup(server.kill)
         os.environ['TENURE_ENDPOINTS'] = server.stdout.readline().split()[-1]
 
