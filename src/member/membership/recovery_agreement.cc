@@ -138,6 +138,8 @@ std::string Recovery::WhyLogIsStale() const {
     if (answer->cluster == host_.cluster()) {
       if (HoldsMore(answer->says, LogEnd()))
         return answer->says.led ? WhySilent({name}) : WhyNotAgreed(*answer);
+      if (answer->says.recovers)
+        return absl::StrCat(name, " is being recovered at this moment: try again if that fails");
     } else if (!CameFrom(answer->cluster) && !IsNamedLost(name)) {
       return absl::StrCat(name, " belongs to cluster ", answer->cluster.ToString(),
                           ", which may have been recovered from this one", AdviceToLookAt(name));

@@ -149,6 +149,22 @@ TEST_F(Mistakes, RemovedMembersThatReturnElectNobodyBesideTheRecovery) {
   EXPECT_FALSE(FirstClusterElects());
 }
 
+TEST_F(Mistakes, RecoveryIsRefusedWhileAMemberThatTheLogLacksIsBeingRecovered) {
+  Form();
+  Kill({2});
+  ASSERT_OK(At(0).RemoveMember("n3"));
+  Pass(1);
+  Kill({1});
+  Pass(3);
+  Restart({2});
+  Coordinator removed = At(2);
+  removed.RecoverMember("n3", {.lost = {"n1", "n2"}}, [](const auto&) {});
+  world_.RunFor(absl::Milliseconds(300));
+  EXPECT_THAT(RecoverAt(0, {"n2"}).message(), HasSubstr("n3 is being recovered"));
+  Pass(5);
+  EXPECT_OK(RecoverAt(0, {"n2"}));
+}
+
 TEST_F(Mistakes, AdvisedRecoveryKeepsTheOldDataWithHigherTokens) {
   RecoverLaggard();
   const Revision seen = Token(1);
