@@ -257,6 +257,8 @@ class Election {
   const { return Election(*this).Campaign(value); }
 
  private:
+  friend class client_internal::Term;
+
   std::shared_ptr<client_internal::HandleCore> core_;
 };
 

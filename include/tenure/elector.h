@@ -74,8 +74,7 @@ class Elector {
   Revision term() const;
   // This Elector exactly while IsLeader(). Otherwise the other leader that it has last heard of,
   // which can be out of date. That can be an earlier process with this one's `value`. So use it to
-  // redirect clients, and IsLeader() to decide whether to act. Electors of one coordinator see each
-  // other only if their values differ.
+  // redirect clients, and IsLeader() to decide whether to act.
   std::optional<ElectedLeader> leader() const;
 
   // Ends this process's term or campaign as the destructor does, but returns at once. The Elector

@@ -177,9 +177,13 @@ void Election::Campaign(CampaignOptions options, CampaignCallback done) {
   wanted.name = name();
   wanted.value = std::move(options.value);
   wanted.priority = options.priority;
-  CampaignCallback then = [value = wanted.value,
+  CampaignCallback then = [value = wanted.value, handle = std::weak_ptr(core_),
                            done = std::move(done)](absl::StatusOr<Leadership> won) mutable {
-    if (won.ok()) won->state_->set_value(std::move(value));
+    if (won.ok()) {
+      won->state_->set_value(std::move(value));
+      const client_internal::Grant& grant = *won->grant_;
+      grant.core()->group()->wins().Add(grant.name(), {grant.token(), handle, won->state_});
+    }
     std::move(done)(std::move(won));
   };
   HandleCore::Of(core_)->Ask<Leadership>(std::move(wanted), options.wait, options.cancel,

@@ -10,6 +10,7 @@
 #include "base/user_threads.h"
 #include "client/core/error_log.h"
 #include "client/core/lead_state.h"
+#include "client/core/leader_view.h"
 #include "client/core/term.h"
 #include "client/session/session_group.h"
 #include "client/waiting/blocking.h"
@@ -62,18 +63,12 @@ class Elector::Core : public std::enable_shared_from_this<Core> {
   Revision term() const {
     const std::lock_guard<std::mutex> lock(mutex_);
     // Inside `on_leader`, a term begins with the call that names it. So no work starts twice.
-    if (telling_ == this && (!told_.has_value() || told_->term != own_.term)) return 0;
+    if (telling_ == this && (!told_.has_value() || told_->term != view_.own_term())) return 0;
     return leadership_ != nullptr && leadership_->Valid() ? leadership_->term() : 0;
   }
   std::optional<ElectedLeader> leader() const {
     const std::lock_guard<std::mutex> lock(mutex_);
-    const bool leads = leadership_ != nullptr && leadership_->Valid();
-    const Revision heard_term = heard_.has_value() ? heard_->term : 0;
-    if (leads) return heard_term == own_.term ? heard_ : own_;
-    if (heard_term == 0) return heard_;  // nobody, or a holder of a Lease that is not Tenure
-    // After a gap, the store may have lost its data, and can have lower terms.
-    const bool ended = heard_term == own_.term || (heard_term < own_.term && !gap_since_own_);
-    return heard_own_ || ended ? std::nullopt : heard_;
+    return view_.Leader(/*leads=*/leadership_ != nullptr && leadership_->Valid());
   }
   std::optional<ElectedLeader> leader_for_caller() const {
     return telling_ == this ? told_ : leader();
@@ -184,11 +179,7 @@ class Elector::Core : public std::enable_shared_from_this<Core> {
     {
       const std::lock_guard<std::mutex> lock(mutex_);
       leadership_ = leadership;
-      if (leadership != nullptr) {
-        own_ = client_internal::Term::Describe(*leadership);
-        gap_since_own_ = false;
-        if (heard_.has_value() && heard_->term == 0) heard_.reset();
-      }
+      if (leadership != nullptr) view_.OnWon(client_internal::Term::Describe(*leadership));
     }
     inbox_->Wake();
   }
@@ -204,6 +195,7 @@ class Elector::Core : public std::enable_shared_from_this<Core> {
     absl::StatusCode last = absl::StatusCode::kOk;
     bool asks = false;
     Instant ask_at = loop().Now();
+    client_internal::StopHook on_win;
     TimerHandle pause;
     // After a shutdown, `on_leader` still gets the end of this Elector's term.
     while (!ending_.stop_requested() || asks || (!destroyed_ && ToldOwnTerm())) {
@@ -225,6 +217,7 @@ class Elector::Core : public std::enable_shared_from_this<Core> {
                /*repeats=*/std::exchange(last, news->status().code()) == news->status().code());
         if (!news->ok()) pause = loop().At(ask_at = loop().Now() + absl::Seconds(1), Waker());
       }
+      on_win = {LookAtLocalWins(), Waker()};
       TellLeader();
     }
   }
@@ -235,9 +228,7 @@ class Elector::Core : public std::enable_shared_from_this<Core> {
       const bool own =
           holder.value == options_.value && coordinator_.sessions()->Has(holder.session);
       const std::lock_guard<std::mutex> lock(mutex_);
-      heard_ = client_internal::LeaderOf(holder);
-      heard_own_ = own;
-      gap_since_own_ |= news->gap;
+      view_.OnHeard(client_internal::LeaderOf(holder), own, news->gap);
     } else if (absl::IsCancelled(news.status())) {
       // A member that has stopped cancels this wait, but wakes no thread that sleeps.
       if (!ending_.stop_requested()) Fail(news.status());
@@ -246,9 +237,20 @@ class Elector::Core : public std::enable_shared_from_this<Core> {
     }
   }
 
+  // Returns a token that fires when another look may tell more.
+  std::stop_token LookAtLocalWins() {
+    const client_internal::LocalWins& wins = coordinator_.sessions()->wins();
+    const std::stop_token next = wins.next();
+    const client_internal::LocalWins::Win win = wins.LatestOf(election_.name());
+    const bool own = win.handle.lock().get() == client_internal::Term::HandleOf(election_);
+    const std::lock_guard<std::mutex> lock(mutex_);
+    if (!own) view_.OnWonByAnotherHandle(win.term);
+    return view_.is_in_doubt() ? next : std::stop_token();
+  }
+
   bool ToldOwnTerm() const {
     const std::lock_guard<std::mutex> lock(mutex_);
-    return told_.has_value() && own_.term != 0 && told_->term == own_.term;
+    return told_.has_value() && view_.own_term() != 0 && told_->term == view_.own_term();
   }
 
   void TellLeader() {
@@ -280,10 +282,7 @@ class Elector::Core : public std::enable_shared_from_this<Core> {
   mutable std::mutex mutex_;  // guards the rest
   absl::Status status_;
   const Leadership* leadership_ = nullptr;
-  ElectedLeader own_;  // this Elector's latest term
-  bool gap_since_own_ = false;
-  std::optional<ElectedLeader> heard_;
-  bool heard_own_ = false;  // the observer can hear of a term before the campaign does
+  client_internal::LeaderView view_;
   std::stop_source round_;  // stopped and replaced by StepDown
   absl::Duration stay_out_;
 };

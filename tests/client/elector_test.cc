@@ -144,6 +144,22 @@ TEST_F(ElectorTest, OnLeaderFollowsARefusedHandOver) {
   EXPECT_TRUE(leads && a.IsLeader());
 }
 
+TEST_F(ElectorTest, SeesOtherCandidatesOfItsCoordinatorThatHaveItsValue) {
+  absl::StatusOr<Leadership> plain = a_.election("e").Campaign();
+  ASSERT_OK(plain);
+  Revision told = 0;
+  const Elector first(a_, "e");
+  Run(1);
+  const Elector second(
+      a_, "e", {.on_leader = [&](const auto& leader) { told = leader ? leader->term : 0; }});
+  Run(1);
+  EXPECT_EQ(told, plain->term());
+  ASSERT_OK(plain->Resign());
+  Run(1);
+  ASSERT_TRUE(first.IsLeader());
+  EXPECT_EQ(told, first.term());
+}
+
 using LateGrantTest = client_internal::ClientTest;
 
 TEST_F(LateGrantTest, OnLeaderNamesThisElectorOnlyOnceItLeads) {

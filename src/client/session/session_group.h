@@ -17,6 +17,7 @@
 #include "client/errors/fork_check.h"
 #include "client/session/call.h"
 #include "client/session/keepers.h"
+#include "client/session/local_wins.h"
 #include "client/session/session_closer.h"
 #include "client/waiting/stop_hook.h"
 #include "client/waiting/user_code.h"
@@ -35,6 +36,7 @@ class SessionGroup {
 
   const Log& log() const { return log_; }  // CoordinatorOptions::log_record
   bool is_of_member() const { return parent_ != nullptr; }
+  LocalWins& wins() const { return wins_; }
   Keepers& keepers() const { return keepers_; }
 
   // Makes this group a part of `parent`: shutting down `parent` then also ends this group's
@@ -70,6 +72,7 @@ class SessionGroup {
   std::vector<Entry> Entries();
 
   const Log log_;
+  mutable LocalWins wins_;
   mutable Keepers keepers_;
   std::shared_ptr<const ForkCheck> fork_check_ = std::make_shared<const ForkCheck>();
   std::shared_ptr<SessionGroup> parent_;  // null unless Join() was called

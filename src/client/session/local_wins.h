@@ -1,0 +1,60 @@
+// Which handle of a coordinator has won an election. The cluster cannot say that, because the
+// handles share a session.
+#ifndef TENURE_CLIENT_SESSION_LOCAL_WINS_H_
+#define TENURE_CLIENT_SESSION_LOCAL_WINS_H_
+
+#include <cstddef>
+#include <map>
+#include <memory>
+#include <mutex>
+#include <stop_token>
+#include <string>
+#include <utility>
+
+#include "tenure/types.h"
+
+namespace tenure::client_internal {
+
+// Thread-safe.
+class LocalWins {
+ public:
+  struct Win {
+    Revision term = 0;
+    std::weak_ptr<const void> handle;
+    std::weak_ptr<const void> leadership;  // the win may be forgotten once that is gone
+  };
+
+  void Add(const std::string& election, Win win) {
+    std::unique_lock lock(mutex_);
+    latest_[election] = std::move(win);
+    if (latest_.size() > 2 * alive_) {
+      std::erase_if(latest_, [](const auto& each) { return each.second.leadership.expired(); });
+      alive_ = latest_.size();
+    }
+    std::stop_source added = std::exchange(next_, std::stop_source());
+    lock.unlock();
+    added.request_stop();
+  }
+
+  Win LatestOf(const std::string& election) const {
+    const std::lock_guard lock(mutex_);
+    const auto found = latest_.find(election);
+    return found == latest_.end() ? Win() : found->second;
+  }
+
+  // Fires at the next Add.
+  std::stop_token next() const {
+    const std::lock_guard lock(mutex_);
+    return next_.get_token();
+  }
+
+ private:
+  mutable std::mutex mutex_;
+  std::map<std::string, Win> latest_;
+  std::size_t alive_ = 0;  // at the last sweep
+  std::stop_source next_;
+};
+
+}  // namespace tenure::client_internal
+
+#endif  // TENURE_CLIENT_SESSION_LOCAL_WINS_H_
