@@ -4,41 +4,49 @@
 #include <sys/stat.h>
 
 #include <cstdlib>
+#include <optional>
+#include <utility>
 
 #include "absl/strings/ascii.h"
-#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
-#include "absl/strings/str_join.h"
 #include "base/descriptor.h"
 #include "base/local_zone.h"
-#include "base/text.h"
+#include "base/parse_choice.h"
 
 namespace tenure {
 namespace {
 
 using FileId = std::optional<std::pair<dev_t, ino_t>>;
 
-// The first file that such a process opens gets the number 2.
-const bool kStartedWithoutStandardError = fcntl(STDERR_FILENO, F_GETFD) < 0;
-
 FileId IdOf(int descriptor) {
   struct stat file = {};
   return fstat(descriptor, &file) == 0 ? FileId({file.st_dev, file.st_ino}) : std::nullopt;
 }
 
-// Neither an inherited descriptor nor the result of dup2(2) has FD_CLOEXEC.
-FileId IdOfStandardError() {
-  const bool usable = !kStartedWithoutStandardError && fcntl(STDERR_FILENO, F_GETFD) == 0;
-  return usable ? IdOf(STDERR_FILENO) : std::nullopt;
+// An inherited descriptor has no FD_CLOEXEC. That tells it from Python's own files, for example.
+const FileId& FileAtLoad() {
+  static const FileId file =
+      fcntl(STDERR_FILENO, F_GETFD) == 0 ? IdOf(STDERR_FILENO) : std::nullopt;
+  return file;
+}
+[[maybe_unused]] const FileId& kBeforeMain = FileAtLoad();
+
+// After close(2), the next file that the program opens gets that number. The kernel cannot tell
+// this from a redirection. But only a redirection gives both streams the same file.
+bool IsStandardError(int descriptor) {
+  const FileId file = IdOf(descriptor);
+  if (!file.has_value() || file == FileAtLoad()) return file.has_value();
+  return file == IdOf(STDOUT_FILENO) && fcntl(STDERR_FILENO, F_GETFD) == 0 &&
+         fcntl(descriptor, F_GETFL) == fcntl(STDOUT_FILENO, F_GETFL);  // not both ends of a pipe
 }
 
 // Writes to a copy, because another thread can reuse the number at any moment. Also checks before
 // copying: closing a copy of another file would release the process's locks on it (fcntl(2)).
-void WriteIfStill(const FileId& file, absl::string_view line) {
-  if (IdOfStandardError() != file) return;
+void WriteLine(absl::string_view line) {
+  if (!IsStandardError(STDERR_FILENO)) return;
   const Descriptor copy(fcntl(STDERR_FILENO, F_DUPFD_CLOEXEC, STDERR_FILENO + 1));
   const int descriptor = copy.open() ? copy.get() : STDERR_FILENO;  // at the limit of open files
-  if (IdOf(descriptor) == file) WriteAll(descriptor, absl::StrCat(line, "\n"));
+  if (IsStandardError(descriptor)) WriteAll(descriptor, absl::StrCat(line, "\n"));
 }
 
 }  // namespace
@@ -50,19 +58,15 @@ void StandardErrorLog::ReadChoice(const char* variable, const char* const (&name
   const absl::string_view text =
       absl::StripAsciiWhitespace(absl::NullSafeStringView(std::getenv(variable)));
   if (text.empty()) return;
-  for (std::size_t i = 0; i < kCount; ++i) {
-    if (!absl::EqualsIgnoreCase(text, names[i])) continue;
-    choice = static_cast<Enum>(i);
-    return;
-  }
+  const absl::Status parsed = ParseChoice(text, names, choice);
+  if (parsed.ok()) return;
   Write({.level = LogLevel::kWarning,
-         .message = absl::StrCat("ignores the variable ", variable, ": '", Shown(text),
-                                 "' is none of ", absl::StrJoin(names, ", ")),
+         .message = absl::StrCat("ignores the variable ", variable, ": ", parsed.message()),
          .fields = {{"event", "variable_ignored"}}});
 }
 
 StandardErrorLog::StandardErrorLog(std::string name, bool read_environment)
-    : name_(std::move(name)), file_(IdOfStandardError()) {
+    : name_(std::move(name)) {
   LocalZoneAt(absl::UnixEpoch());  // reads a file, which Write must not do
   if (!read_environment) return;
   ReadChoice("TENURE_LOG_FORMAT", kLogFormatNames, format_);
@@ -74,21 +78,20 @@ StandardErrorLog::~StandardErrorLog() {
 }
 
 void StandardErrorLog::Write(LogRecord record) {
-  if (record.level < level_min_ || !file_.has_value() || getpid() != process_) return;
+  if (record.level < level_min_ || getpid() != process_) return;
   record.member = name_;
   const std::lock_guard lock(mutex_);
   if (queue_ == nullptr) {
-    queue_ =
-        LineQueue::Start(
-            {.name = "standard error",
-             .write = [file = file_](absl::string_view line) { WriteIfStill(file, line); },
-             .on_dropped =
-                 [file = file_, format = format_, name = name_](std::uint64_t lines) {
-                   WriteIfStill(file, FormatLogLineNow(format, RecordOfDroppedLines(name, lines)));
-                 },
-             .flush_timeout = absl::Milliseconds(250),
-             .drains_alone = true})
-            .value_or(nullptr);
+    queue_ = LineQueue::Start(
+                 {.name = "standard error",
+                  .write = WriteLine,
+                  .on_dropped =
+                      [format = format_, name = name_](std::uint64_t lines) {
+                        WriteLine(FormatLogLineNow(format, RecordOfDroppedLines(name, lines)));
+                      },
+                  .flush_timeout = absl::Milliseconds(250),
+                  .drains_alone = true})
+                 .value_or(nullptr);
   }
   if (queue_ != nullptr) queue_->Add(FormatLogLineNow(format_, record));
 }

@@ -7,16 +7,14 @@
 
 #include <memory>
 #include <mutex>
-#include <optional>
 #include <string>
-#include <utility>
 
 #include "base/line_queue.h"
 #include "base/log_format.h"
 
 namespace tenure {
 
-// Writes only while standard error is the file that it was at the construction. Thread-safe.
+// Writes nothing into a file that has merely taken the number of standard error. Thread-safe.
 class StandardErrorLog {
  public:
   // `name` stands in each line. The variables are TENURE_LOG_LEVEL and TENURE_LOG_FORMAT.
@@ -35,7 +33,6 @@ class StandardErrorLog {
 
   const std::string name_;
   const pid_t process_ = getpid();
-  const std::optional<std::pair<dev_t, ino_t>> file_;
   LogLevel level_min_ = LogLevel::kWarning;
   LogFormat format_ = LogFormat::kText;
 

@@ -21,9 +21,10 @@ std::string WhyCallsWait(const absl::StatusOr<Reply>& answer) {
   if (status == nullptr) return "";
   const bool is_new =
       status->held_back_ns > 0 && status->recovered_unix_ms == 0 && status->restored_unix_ms == 0;
-  return absl::StrCat(
-      WhyNotReady(*status),
-      is_new ? ". At a first start, TENURE_NEW=true on every member avoids it" : "");
+  return absl::StrCat(WhyNotReady(*status), is_new
+                                                ? ". At a first start, TENURE_NEW=true on every "
+                                                  "member avoids it; remove that setting afterwards"
+                                                : "");
 }
 
 }  // namespace

@@ -35,6 +35,7 @@ namespace tenure {
 class Replica::Impl {
  public:
   ~Impl() {
+    log->CloseIfInSink();
     member = nullptr;
     log->Close(/*flush=*/coordinator.backend() == nullptr || CheckMayBlock().ok());
   }
@@ -243,6 +244,7 @@ absl::Status Replica::Shutdown(DurationArg limit, absl::FunctionRef<void()> fini
   if (impl_ == nullptr) return EmptyReplica();
   if (absl::Status refusal = impl_->CheckMayBlock(); !refusal.ok()) return refusal;
   impl_->stopping = true;
+  impl_->log->CloseIfInSink();
   Instant finished;
   const absl::Status closed = impl_->coordinator.Shutdown(limit / (is_member() ? 2 : 1), [&] {
     finish();

@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "absl/cleanup/cleanup.h"
 #include "member/log_sinks.h"
 
 namespace tenure {
@@ -24,19 +25,33 @@ std::shared_ptr<ReplicaLog> ReplicaLog::Attach(ReplicaOptions& options) {
 }
 
 void ReplicaLog::Write(LogRecord record) {
-  const std::lock_guard lock(mutex_);
+  std::unique_lock lock(mutex_);
+  changed_.wait(lock, [this] { return closed_ || !AnotherThreadIsInSink(); });
   if (closed_) return;
   if (standard_error_.has_value()) return standard_error_->Write(std::move(record));
+  const absl::Cleanup leave = [&, outer = std::exchange(in_sink_, std::this_thread::get_id())] {
+    lock.lock();
+    in_sink_ = outer;
+    changed_.notify_all();
+  };
+  lock.unlock();
   record.member = sinks_.id;
   member::LogToSinks(sinks_, record);
 }
 
 void ReplicaLog::Close(bool flush) {
   {
-    const std::lock_guard lock(mutex_);
+    std::unique_lock lock(mutex_);
     closed_ = true;
+    changed_.wait(lock, [this] { return !AnotherThreadIsInSink(); });
   }
   if (flush && standard_error_.has_value()) standard_error_->Flush();
+}
+
+void ReplicaLog::CloseIfInSink() {
+  const std::lock_guard lock(mutex_);
+  closed_ |= in_sink_ == std::this_thread::get_id();
+  changed_.notify_all();
 }
 
 }  // namespace tenure

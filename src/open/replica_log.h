@@ -2,9 +2,11 @@
 #ifndef TENURE_OPEN_REPLICA_LOG_H_
 #define TENURE_OPEN_REPLICA_LOG_H_
 
+#include <condition_variable>
 #include <memory>
 #include <mutex>
 #include <optional>
+#include <thread>
 
 #include "base/standard_error_log.h"
 #include "tenure/replica.h"
@@ -21,11 +23,20 @@ class ReplicaLog {
   // Drops all later lines, because the coordinator can outlive what the user's sinks refer to.
   // With `flush`, waits briefly for standard error.
   void Close(bool flush);
+  // Call it before waiting for a thread that logs, because that thread may wait for this one's
+  // sink.
+  void CloseIfInSink();
 
  private:
+  bool AnotherThreadIsInSink() const {
+    return in_sink_ != std::thread::id() && in_sink_ != std::this_thread::get_id();
+  }
+
   MemberOptions sinks_;  // and the name
   std::optional<StandardErrorLog> standard_error_;
-  std::recursive_mutex mutex_;  // a sink's own calls can log
+  std::mutex mutex_;
+  std::condition_variable changed_;
+  std::thread::id in_sink_;  // a sink's own calls can log
   bool closed_ = false;
 };
 

@@ -10,6 +10,7 @@
 #include "base/descriptor.h"
 #include "base/repeat_filter.h"
 #include "gmock/gmock.h"
+#include "tests/support/redirected_output.h"
 #include "tests/support/watch.h"
 
 namespace tenure::standard_error_log_test {
@@ -39,18 +40,14 @@ struct Pipe {
 
 class StandardErrorLogTest : public ::testing::Test {
  protected:
-  StandardErrorLogTest() { dup2(pipe_.in.get(), STDERR_FILENO); }
-  ~StandardErrorLogTest() override {
-    dup2(original_.get(), STDERR_FILENO);
-    unsetenv("TENURE_LOG_LEVEL");
-  }
+  ~StandardErrorLogTest() override { unsetenv("TENURE_LOG_LEVEL"); }
   static void Say(StandardErrorLog& log, const char* text, LogLevel level = LogLevel::kError) {
     log.Write({.level = level, .message = text});
     log.Flush();
   }
 
-  const Descriptor original_{dup(STDERR_FILENO)};
   Pipe pipe_;
+  for_testing::RedirectedOutput output_{Descriptor(dup(pipe_.in.get()))};
 };
 
 TEST_F(StandardErrorLogTest, TheVariableTurnsItUpOrOffAndAWrongValueOnlyWarns) {
@@ -80,7 +77,7 @@ TEST_F(StandardErrorLogTest, APipeWithoutAReaderRaisesNoSignal) {
   EXPECT_EXIT(
       {
         signal(SIGPIPE, SIG_DFL);
-        dup2(Pipe().in.get(), STDERR_FILENO);
+        const for_testing::RedirectedOutput unread(Pipe().in);
         StandardErrorLog log("a", /*read_environment=*/false);
         Say(log, "unread");
         _exit(0);
@@ -91,10 +88,10 @@ TEST_F(StandardErrorLogTest, APipeWithoutAReaderRaisesNoSignal) {
 TEST_F(StandardErrorLogTest, AFileThatTakesTheNumberGetsNothing) {
   Pipe other;
   StandardErrorLog earlier("a", /*read_environment=*/false);
-  dup3(other.in.get(), STDERR_FILENO, O_CLOEXEC);
+  close(STDERR_FILENO);
+  ASSERT_EQ(fcntl(other.in.get(), F_DUPFD, STDERR_FILENO), STDERR_FILENO);
   StandardErrorLog later("a", /*read_environment=*/false);
   Say(later, "stray");
-  dup2(other.in.get(), STDERR_FILENO);
   Say(earlier, "stray");
   dup2(pipe_.in.get(), STDERR_FILENO);
   Say(earlier, "back");

@@ -5,6 +5,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include <atomic>
 #include <filesystem>
 #include <future>
 #include <map>
@@ -20,6 +21,7 @@
 #include "gmock/gmock.h"
 #include "open/outside_member.h"
 #include "tenure/elector.h"
+#include "tests/support/redirected_output.h"
 #include "tests/support/reserved_ports.h"
 #include "tests/support/scratch_directory.h"
 #include "tests/support/status.h"
@@ -115,7 +117,7 @@ TEST_F(ReplicaTest, LogRecordAloneGetsTheRoleAndTheMembersLines) {
 }
 
 TEST_F(ReplicaTest, OwnSinkGetsTheClientsLinesUntilTheReplicaIsGone) {
-  ::testing::internal::CaptureStderr();
+  for_testing::RedirectedOutput output;
   const Coordinator coordinator = Start(3).coordinator();
   const auto fail = [&](const char* name) {
     const Elector elector(coordinator, name, {.drain_timeout = absl::Seconds(-1)});
@@ -127,18 +129,34 @@ TEST_F(ReplicaTest, OwnSinkGetsTheClientsLinesUntilTheReplicaIsGone) {
   replicas_.clear();
   fail("late");
   EXPECT_FALSE(Logged("'late'"));
-  EXPECT_EQ(::testing::internal::GetCapturedStderr(), "");
+  EXPECT_EQ(output.End(), "");
+}
+
+TEST_F(ReplicaTest, SinkMayDestroyItsReplicaWhileTheMemberLogs) {
+  std::atomic<bool> destroyed = false;
+  ReplicaOptions options = Options(0, /*members=*/2);
+  options.member.log = [&](absl::string_view line) {
+    if (!absl::StrContains(line, "election 'e'")) return;
+    // r0 cannot go on before it has logged its new cluster.
+    EXPECT_FALSE(
+        Start(1, Options(1, /*members=*/2)).coordinator().CheckReady(absl::Seconds(2)).ok());
+    replicas_.erase(0);
+    destroyed = true;
+  };
+  const Elector elector(Start(0, std::move(options)).coordinator(), "e",
+                        {.drain_timeout = absl::Seconds(-1)});
+  EXPECT_TRUE(Eventually([&] { return destroyed.load(); }));
 }
 
 TEST_F(ReplicaTest, ElectorPrintsItsErrorsAfterOpenButNotAfterStartMember) {
   const std::unique_ptr<Member> member = *StartMember(
       {.id = "a", .cluster = "a=" + ports_.address(0), .transport = TransportKind::kHttp2});
-  ::testing::internal::CaptureStderr();
+  for_testing::RedirectedOutput output;
   for (const Coordinator& coordinator : {member->coordinator(), *Open("memory:")}) {
     const Elector elector(coordinator, "e", {.drain_timeout = absl::Seconds(-1)});
     EXPECT_TRUE(Eventually([&] { return !elector.status().ok(); }));
   }
-  EXPECT_THAT(::testing::internal::GetCapturedStderr(),
+  EXPECT_THAT(output.End(),
               ::testing::MatchesRegex("[^ ]* warning tenure: election 'e': [^\n]*\n"));
 }
 

@@ -12,6 +12,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "base/host_port.h"
+#include "base/parse_choice.h"
 #include "base/require.h"
 #include "base/text.h"
 #include "cli/flags/local_member.h"
@@ -30,13 +31,7 @@ template <typename Enum>
 config::Field ChoiceField(Enum& choice, const char* placeholder,
                           absl::Span<const char* const> names) {
   const auto parse = [&choice, names](absl::string_view text) {
-    for (std::size_t i = 0; i < names.size(); ++i) {
-      if (!absl::EqualsIgnoreCase(text, names[i])) continue;
-      choice = static_cast<Enum>(i);
-      return absl::OkStatus();
-    }
-    return absl::InvalidArgumentError(
-        absl::StrCat("'", Shown(text), "' is none of ", absl::StrJoin(names, ", ")));
+    return ParseChoice(text, names, choice);
   };
   return {.placeholder = placeholder, .parse = parse, .print = [&choice, names] {
             return names[static_cast<std::size_t>(choice)];

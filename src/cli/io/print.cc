@@ -5,10 +5,10 @@
 
 #include <cerrno>
 #include <climits>
-#include <cstddef>
 #include <cstring>
 
 #include "absl/strings/str_cat.h"
+#include "base/line_queue.h"
 #include "cli/io/standard_error.h"
 #include "cli/io/terminal.h"
 
@@ -35,15 +35,11 @@ Printed Print(absl::string_view subcommand, absl::string_view text, Signals* sig
     if (signals != nullptr && !AwaitWritable(*signals)) return Printed::kInterrupted;
     // If poll reports a pipe as writable, PIPE_BUF bytes can be written without blocking (pipe(7)).
     const absl::string_view part = signals == nullptr ? text : text.substr(0, PIPE_BUF);
-    const ssize_t size = write(STDOUT_FILENO, part.data(), part.size());
-    if (size >= 0) {
-      text.remove_prefix(static_cast<std::size_t>(size));
-    } else if (errno == EAGAIN) {
-      pollfd writable = {STDOUT_FILENO, POLLOUT, 0};
-      poll(&writable, 1, -1);
+    if (WriteAll(STDOUT_FILENO, part)) {
+      text.remove_prefix(part.size());
     } else if (errno == EPIPE) {
       return Printed::kPipeClosed;
-    } else if (errno != EINTR) {
+    } else {
       WriteErrorLine(absl::StrCat("tenure ", subcommand,
                                   ": cannot write to standard output: ", std::strerror(errno)));
       return Printed::kFailed;
