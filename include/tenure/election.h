@@ -143,8 +143,8 @@ struct CampaignOptions {
   // Run campaigns again no sooner than this after its last term began. So a `lead` that fails at
   // once does not flood the cluster.
   absl::Duration restart_delay = absl::Seconds(1);
-  // Gets each error that does not end Run: a failed campaign, a lost leadership, and once in each
-  // outage the reason why the cluster does not answer. It also hears if a new cluster grants
+  // Gets each error that does not end Run: a failed campaign, a lost leadership, and each new
+  // reason why the cluster does not answer in an outage. It also hears if a new cluster grants
   // nothing yet. It runs on any thread, but only once at a time, and not after Run has ended. It
   // must not block or throw. May be null.
   std::function<void(const absl::Status&)> on_error = nullptr;

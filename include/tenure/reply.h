@@ -76,7 +76,7 @@ struct LockQueued {
   std::int64_t held_back_ns = 0;
   std::string name = {};  // for an AcquireAll: the lock that blocks the request
   // The token of the delay, as in LockDescription::delay. 0 if the lock is held back because the
-  // cluster is new.
+  // cluster is new, or because `holder` seems dead and must be watched for that long.
   Revision delay = 0;
 };
 struct LockHeld {  // the lock is not available, and the request does not wait

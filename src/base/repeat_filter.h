@@ -17,13 +17,17 @@ namespace tenure {
 // digits are the same. Not thread-safe.
 class RepeatFilter {
  public:
+  static std::string Essence(std::string message) {
+    std::erase_if(message, absl::ascii_isdigit);
+    return message;
+  }
+
   bool Admit(std::string message, Instant now) {
     if (seen_.empty() || now.Reached(until_)) {
       seen_.clear();
       until_ = now + absl::Minutes(1);
     }
-    std::erase_if(message, absl::ascii_isdigit);
-    return seen_.size() < kMessagesMax && seen_.insert(std::move(message)).second;
+    return seen_.size() < kMessagesMax && seen_.insert(Essence(std::move(message))).second;
   }
 
  private:

@@ -63,7 +63,10 @@ void OutageWatch::Look() {
 void OutageWatch::OnAnswer(const absl::StatusOr<Reply>& answer) {
   if (sessions_->is_ending()) return;
   LookLater();
-  const std::string why = WhyCallsWait(answer);
+  std::string why = WhyCallsWait(answer);
+  // A store can be ready, and still fail each write.
+  if (const absl::Status trouble = backend_->Trouble(); why.empty() && absl::IsUnavailable(trouble))
+    why = std::string(trouble.message());
   in_doubt_ = !why.empty();
   // The words change with the time, and with the member that was asked.
   if (in_doubt_ && repeats_.Admit(answer.ok() ? "leader" : "no leader", backend_->loop().Now())) {

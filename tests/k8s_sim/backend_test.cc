@@ -5,17 +5,16 @@
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
 #include "tenure/elector.h"
+#include "tenure/errors.h"
 #include "tenure/testing/backend_contract.h"
 #include "tenure/work_group.h"
-#include "tests/k8s_sim/fake_server.h"
 #include "tests/k8s_sim/go_candidate.h"
+#include "tests/k8s_sim/k8s_backend.h"
 #include "tests/support/matchers.h"
 #include "tests/support/status.h"
 
 namespace tenure::k8s {
 namespace {
-
-constexpr absl::StatusCode kDenied = absl::StatusCode::kPermissionDenied;
 
 using absl::Milliseconds;
 using absl::Seconds;
@@ -23,39 +22,6 @@ using for_testing::FailsWith;
 using ::testing::ElementsAre;
 using ::testing::HasSubstr;
 using ::testing::IsEmpty;
-
-class K8sBackend : public ::testing::Test {
- protected:
-  // The result arrives later.
-  std::shared_ptr<absl::StatusOr<Leadership>> Campaign(const Coordinator& client,
-                                                       CampaignOptions options = {}) {
-    const auto result = std::make_shared<absl::StatusOr<Leadership>>();
-    client.election("e").Campaign(std::move(options),
-                                  [result](auto won) { *result = std::move(won); });
-    world_.RunFor(Milliseconds(100));
-    return result;
-  }
-  // "a put", ... since the last call.
-  std::vector<std::string> Requests(const std::string& client = "") {
-    std::vector<std::string> requests;
-    for (const Sent& sent : std::exchange(server_.log, {})) {
-      if (client.empty() || sent.client == client)
-        requests.push_back(sent.client + " " + sent.verb);
-    }
-    return requests;
-  }
-  void Let(const std::string& client, const std::string& verb, Fate fate) {
-    server_.script = [=](const Sent& sent) {
-      return sent.client == client && (verb.empty() || sent.verb == verb) ? fate : Fate();
-    };
-  }
-  Coordinator Connect(const char* name) { return server_.Connect(world_.AddNode(name)); }
-
-  static constexpr Fate kLost{.there = absl::InfiniteDuration()};
-  for_testing::World world_{1};
-  FakeServer server_{world_};
-  Coordinator a_ = Connect("a"), b_ = Connect("b");
-};
 
 TEST_F(K8sBackend, KeepsTheContract) {
   int clients = 0;
@@ -66,21 +32,21 @@ TEST_F(K8sBackend, KeepsTheContract) {
 
 TEST_F(K8sBackend, FollowerIsSilentAndTakesOverWithOneWrite) {
   const auto first = Campaign(a_), second = Campaign(b_);
-  Requests();
+  TakeRequests();
   world_.RunFor(absl::Minutes(5) + Milliseconds(500));
-  EXPECT_THAT(Requests("b"), IsEmpty());
+  EXPECT_THAT(TakeRequests("b"), IsEmpty());
   *first = Leadership();
   world_.RunFor(Milliseconds(20));
   EXPECT_OK(*second);
-  EXPECT_THAT(Requests(), ElementsAre("a put", "b put"));
+  EXPECT_THAT(TakeRequests(), ElementsAre("a put", "b put"));
 }
 
 TEST_F(K8sBackend, ObserverOfAFreeLeaseReadsOnceInATtl) {
   Observer observer = a_.election("e").Observe();
   ASSERT_OK(observer.Next());
-  Requests();
+  TakeRequests();
   EXPECT_TRUE(absl::IsAborted(observer.Next(Seconds(59)).status()));
-  EXPECT_LE(Requests().size(), 10u);
+  EXPECT_LE(TakeRequests().size(), 10u);
 }
 
 TEST_F(K8sBackend, SilenceOfAHolderIsRememberedBetweenTries) {
@@ -113,19 +79,43 @@ TEST_F(K8sBackend, ObserverThatMissedATermHearsOfAGap) {
   EXPECT_TRUE(observer.Next(Seconds(7))->gap);
 }
 
-TEST_F(K8sBackend, DeletionEndsTheHoldAtTheNextRenewal) {
+TEST_F(K8sBackend, DeletionEndsTheHoldAtOnceAlsoAfterItsWatchHasDied) {
   const auto term = Campaign(a_);
+  server_.SilenceWatches();
+  world_.RunFor(Seconds(5));
   server_.Delete("e");
-  world_.RunFor(Milliseconds(2100));
+  world_.RunFor(Milliseconds(10));
   EXPECT_THAT((*term)->status().message(), HasSubstr("its Lease was deleted"));
   EXPECT_TRUE(server_.Get("e").is_null());
   EXPECT_GT(b_.election("e").Campaign()->term(), (*term)->term());
 }
 
+TEST_F(K8sBackend, WaiterOutwaitsAHolderThatMissesTheDeletion) {
+  const auto first = Campaign(a_), second = Campaign(b_);
+  Let("a", "", kLost);
+  server_.DropConnections("a");
+  server_.Delete("e");
+  ASSERT_TRUE(world_.RunUntil([&] { return second->ok(); }, Seconds(7)));
+  EXPECT_FALSE((*first)->Valid());
+}
+
+TEST_F(K8sBackend, TrySaysHowLongToWatchAStaleHolderButTrustsNoWallClock) {
+  const absl::StatusOr<LockGuard> held = a_.mutex("x").Lock();
+  EXPECT_EQ(RetryAfter(b_.mutex("x").TryLock().status()), absl::ZeroDuration());
+  Mutex mutex = server_.Connect(world_.AddNode("fast"), Seconds(6), absl::Hours(1)).mutex("x");
+  for (const bool dies : {false, true}) {
+    const absl::Status refusal = mutex.TryLock().status();
+    EXPECT_THAT(refusal, FailsWith(absl::StatusCode::kAborted, "stopped renewing"));
+    if (dies) Let("a", "", kLost);
+    world_.RunFor(RetryAfter(refusal));
+    EXPECT_EQ(mutex.TryLock().ok(), dies);
+  }
+}
+
 TEST_F(K8sBackend, ClaimThatLandsAfterItsWaitHoldsNothing) {
   ASSERT_OK(a_.election("e").Campaign()->Resign());
   Let("a", "put", {.there = Seconds(9)});
-  const auto late = Campaign(a_, {.wait = Seconds(1)});
+  const auto late = Campaign(a_, {.wait = Milliseconds(500)});
   server_.script = nullptr;
   world_.RunFor(Seconds(10));
   EXPECT_FALSE(late->ok());
@@ -165,7 +155,7 @@ TEST_F(K8sBackend, RetryAfterIsHonoured) {
   const auto term = Campaign(a_);
   server_.script = nullptr;
   world_.RunFor(Milliseconds(2800));
-  EXPECT_THAT(Requests(), ElementsAre("a get"));
+  EXPECT_THAT(TakeRequests(), ElementsAre("a get"));
   world_.RunFor(Milliseconds(300));
   EXPECT_OK(*term);
 }
@@ -195,7 +185,7 @@ TEST_F(K8sBackend, PolicyThatAnswersLikeAConflictIsNotFlooded) {
   EXPECT_THAT(a_.election("e").Campaign(), FailsWith(kDenied, "need a label"));
   Let("a", "put", {.refusal = 409});
   EXPECT_FALSE(a_.election("e").Campaign({.wait = Seconds(10)}).ok());
-  EXPECT_LT(Requests().size(), 50u);
+  EXPECT_LT(TakeRequests().size(), 80u) << "two requests for each try, in 20 s";
 }
 
 TEST_F(K8sBackend, LostRaceToCreateIsNoRefusalIfTheWatchHearsOfItFirst) {
@@ -221,7 +211,7 @@ TEST_F(K8sBackend, HolderOutlastsSlowWritesALongRetryAfterAndAProxys404) {
   const auto term = Campaign(a_);
   for (const Fate& fate : {Fate{.refusal = 429, .retry_after = Seconds(20)},
                            Fate{.refusal = 404, .body = "no route"}}) {
-    Requests();
+    TakeRequests();
     Let("a", "", fate);
     ASSERT_TRUE(world_.RunUntil(
         [&] { return server_.log.size() >= (fate.refusal == 404 ? 2u : 1u); }, Seconds(3)));

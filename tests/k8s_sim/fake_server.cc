@@ -33,6 +33,13 @@ class FakeServer::Client final : public Http {
     server_.log.push_back(sent);
     const auto exchange = std::make_shared<Exchange>(
         Exchange{loop_, std::move(request), sent, server_.script ? server_.script(sent) : Fate()});
+    server_.exchanges_.remove_if([](const auto& each) { return each->ended; });
+    server_.exchanges_.push_back(exchange);
+    int &dead = server_.dead_connections_[name_], &idle = server_.idle_connections_[name_];
+    if (!exchange->request.new_connection && dead + idle > 0) {
+      if (dead > 0) exchange->fate.there = absl::InfiniteDuration();
+      --(dead > 0 ? dead : idle);
+    }
     if (exchange->fate.there != absl::InfiniteDuration())
       server_.world_.After(exchange->fate.there,
                            [&server = server_, exchange] { server.Serve(exchange); });
@@ -71,7 +78,7 @@ void FakeServer::Reply(const std::shared_ptr<Exchange>& exchange,
   exchange->last_arrival =
       std::max(exchange->last_arrival + absl::Microseconds(1), world_.now() + exchange->fate.back);
   world_.After(exchange->last_arrival - world_.now(), [exchange, deliver = std::move(deliver)] {
-    if (exchange->ended) return;
+    if (exchange->ended || exchange->fate.back == absl::InfiniteDuration()) return;
     exchange->loop.Post([exchange, deliver] {
       if (!exchange->ended) deliver(exchange->request);
     });
@@ -90,10 +97,12 @@ void FakeServer::Serve(const std::shared_ptr<Exchange>& exchange) {
   } else if (sent.verb == "watch") {
     watches_.push_back(exchange);
     Reply(exchange, [](HttpRequest& request) { request.on_line(""); });
-    if (!lease.is_null()) Tell(exchange, "ADDED", lease);
+    if (cache_.first.contains(sent.name)) Tell(exchange, "ADDED", cache_.first[sent.name]);
     return;
   }
-  Reply(exchange, [&ended = exchange->ended, response](HttpRequest& request) {
+  Reply(exchange, [&ended = exchange->ended, &idle = idle_connections_[sent.client],
+                   response](HttpRequest& request) {
+    ++idle;
     ended = true;
     request.on_end(response);
   });
@@ -109,7 +118,7 @@ HttpResponse FakeServer::Put(const std::string& name, Json lease) {
   const Json present = Get(name);
   if (present.is_null()) {
     if (metadata.contains("uid")) return {409};
-    metadata["uid"] = absl::StrCat("uid-", version_);
+    metadata["uid"] = absl::StrCat("uid-", ++uids_);
   } else {
     if (!metadata.contains("resourceVersion"))
       return {422, R"({"message": "resourceVersion: must be specified for an update"})"};
@@ -133,6 +142,13 @@ void FakeServer::Delete(const std::string& name) {
   TellAll(name, "DELETED", lease);
 }
 
+void FakeServer::DropConnections(const std::string& client) {
+  dead_connections_[client] += std::exchange(idle_connections_[client], 0);
+  for (const auto& exchange : exchanges_) {
+    if (exchange->sent.client == client) exchange->fate.back = absl::InfiniteDuration();
+  }
+}
+
 void FakeServer::ExpireWatches() {
   for (const auto& watch : std::exchange(watches_, {})) Tell(watch, "ERROR", {{"code", 410}});
 }
@@ -145,6 +161,9 @@ void FakeServer::Tell(const std::shared_ptr<Exchange>& watch, const char* type,
 }
 
 void FakeServer::TellAll(const std::string& name, const char* type, const Json& lease) {
+  if (version_ <= cache_.second) return;
+  cache_.second = version_;
+  leases_.contains(name) ? void(cache_.first[name] = lease) : void(cache_.first.erase(name));
   watches_.remove_if([](const auto& watch) { return watch->ended; });
   for (const auto& watch : watches_) {
     if (watch->sent.name == name) Tell(watch, type, lease);

@@ -10,6 +10,8 @@
 #include <memory>
 #include <nlohmann/json.hpp>
 #include <string>
+#include <tuple>
+#include <utility>
 #include <vector>
 
 #include "backends/k8s/http.h"
@@ -52,6 +54,12 @@ class FakeServer {
   // Each watch that is open now delivers nothing more, or ends with a 410.
   void SilenceWatches() { watches_.clear(); }
   void ExpireWatches();
+  // A client's present connections carry nothing more. New ones work.
+  void DropConnections(const std::string& client);
+  // etcd goes back to the backup. The cache that serves the watches stays as it is, until the
+  // versions have passed it.
+  void Backup() { backup_ = {leases_, version_}; }
+  void Restore() { std::tie(leases_, version_) = backup_; }
 
   std::function<Fate(const Sent&)> script;  // null: the default fate
   std::function<void(Json& lease)> admit;   // like a webhook
@@ -70,6 +78,11 @@ class FakeServer {
   for_testing::World& world_;
   std::map<std::string, Json> leases_;
   std::uint64_t version_ = 100;
+  int uids_ = 0;
+  std::pair<std::map<std::string, Json>, std::uint64_t> backup_ = {{}, 100}, cache_ = backup_;
+  // By client. A request takes a dead one first, as from a pool that serves the oldest.
+  std::map<std::string, int> idle_connections_, dead_connections_;
+  std::list<std::shared_ptr<Exchange>> exchanges_;
   std::list<std::shared_ptr<Exchange>> watches_;
 };
 

@@ -10,6 +10,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "backends/k8s/lease.h"
+#include "client/core/trouble_watch.h"
 #include "gtest/gtest.h"
 #include "tests/k8s_sim/fake_server.h"
 #include "tests/k8s_sim/go_candidate.h"
@@ -21,10 +22,16 @@ namespace {
 using absl::Milliseconds;
 using absl::Seconds;
 
+constexpr absl::Duration kLongestTtl = Seconds(8);
+
 class Simulation {
  public:
   explicit Simulation(std::uint64_t seed) : world_(seed) {
-    server_.script = [this](const Sent& sent) { return FateOf(sent); };
+    server_.script = [this](const Sent& sent) {
+      const Fate fate = FateOf(sent);
+      if (sent.verb == "put" && fate.there != absl::InfiniteDuration()) DisturbsFor(fate.there);
+      return fate;
+    };
     server_.on_write = [this](const Json& lease) { CheckWrite(*Lease::Parse(lease.dump())); };
     for (const char* const name : {"a", "b", "c"})
       Start(players_.emplace_back(world_.AddNode(name)));
@@ -37,9 +44,8 @@ class Simulation {
   // The first violation, or nothing.
   std::string Run() {
     while (violation_.empty() && world_.now() < Seconds(400)) {
-      Disturb();
-      world_.RunUntil([this] { return !Check(); },
-                      world_.RandomDuration(Milliseconds(50), Seconds(4)));
+      world_.Chance(0.02) ? FailForAll() : world_.Chance(0.03) ? AwaitProgress() : Disturb();
+      Pass(world_.RandomDuration(Milliseconds(50), Seconds(4)));
     }
     calm_ = true;
     const auto agreed = [this] {
@@ -49,7 +55,7 @@ class Simulation {
                });
       });
     };
-    world_.RunUntil([this] { return !Check(); }, Seconds(10));
+    Pass(Seconds(10));
     if (go_) go_->GiveUp();
     if (!world_.RunUntil(agreed, Seconds(45)))
       Violate("no leader is known to all after the faults");
@@ -69,6 +75,10 @@ class Simulation {
     Revision heard = 0, highest_heard = 0;
     int life = 0;
   };
+  struct Outage {
+    Fate fate;
+    bool only_writes;
+  };
   using Spell = std::pair<absl::Duration, Fate>;  // until when a client's requests have that fate
 
   void Violate(const std::string& what) {
@@ -76,13 +86,54 @@ class Simulation {
       violation_ = absl::StrCat("at ", absl::FormatDuration(world_.now()), ": ", what);
   }
 
+  void Pass(absl::Duration time) {
+    world_.RunUntil([this] { return !Check(); }, time);
+  }
+
+  // Pauses and requests from before the calm belong to the faults.
+  void AwaitProgress() {
+    calm_ = true;
+    Pass(std::max(disturbed_until_ - world_.now(), absl::ZeroDuration()));
+    const auto somebody_leads = [this] {
+      return !Check() || (go_ && go_->leads()) ||
+             std::ranges::any_of(players_, [](const Player& each) { return each.term.Valid(); });
+    };
+    if (!world_.RunUntil(somebody_leads, 2 * kLongestTtl)) Violate("nobody leads after two TTLs");
+    calm_ = false;
+  }
+
+  // An outage in which all requests fail, or only the writes.
+  void FailForAll() {
+    const Fate fates[] = {{.there = absl::InfiniteDuration()},
+                          {.there = Seconds(9)},
+                          {.refusal = 401},
+                          {.refusal = 500}};
+    outage_ = {fates[world_.RandomBelow(4)], world_.Chance(0.5)};
+    Pass(std::max(disturbed_until_ - world_.now(), absl::ZeroDuration()));
+    // Then each has had to write. A report needs two looks, 2 s apart.
+    Pass(2 * kLongestTtl);
+    int reports = 0;
+    std::vector<std::shared_ptr<void>> watches;
+    for (const Player& player : players_) {
+      watches.push_back(client_internal::TroubleWatch::Start(
+          player.coordinator.backend(), [&](const absl::Status&) { ++reports; }));
+    }
+    Pass(2 * kLongestTtl);
+    if (reports == 0) Violate("an outage is not reported");
+    outage_ = {{.refusal = 403}, false};  // the server starts
+    Pass(world_.RandomDuration(Milliseconds(1), Seconds(2)));
+    outage_.reset();
+    AwaitProgress();
+  }
+
   void Start(Player& player) {
-    // Tokens need sane wall clocks only after a deletion.
+    // Tokens need sane wall clocks only after a deletion or a restore.
     const absl::Duration error =
         deletes_ ? absl::ZeroDuration() : world_.RandomDuration(-absl::Hours(1), absl::Hours(1));
     for (const auto clock : {for_testing::Clock::kBoottime, for_testing::Clock::kMonotonicRaw})
       player.node.SetClockDrift(clock, 0.009 * (static_cast<int>(world_.RandomBelow(3)) - 1));
-    player.coordinator = server_.Connect(player.node, Seconds(5 + world_.RandomBelow(4)), error);
+    player.coordinator =
+        server_.Connect(player.node, kLongestTtl - Seconds(world_.RandomBelow(4)), error);
     player.observer = player.coordinator.election("e").Observe();
     player.heard = player.highest_heard = 0;
     Campaign(player);
@@ -103,8 +154,10 @@ class Simulation {
         world_.Chance(0.5) ? absl::InfiniteDuration() : Milliseconds(500 * world_.RandomBelow(8));
     player.coordinator.election("e").Campaign(
         {.value = "same", .wait = wait, .cancel = player.cancel.get_token()},
-        [this, &player, life = player.life](absl::StatusOr<Leadership> won) {
+        [this, &player, wait, life = player.life](absl::StatusOr<Leadership> won) {
           if (life != player.life) return;
+          if (absl::IsPermissionDenied(won.status()) && wait == absl::InfiniteDuration())
+            Violate("a brief refusal ends a wait");
           terms_ += won.ok();
           if (won.ok()) player.term = *std::move(won);
           CampaignWhenOver(player);
@@ -119,24 +172,30 @@ class Simulation {
     });
   }
   void Observe(Player& player) {
-    player.observer.Next(absl::InfiniteDuration(),
-                         [this, &player, life = player.life](absl::StatusOr<News> news) {
-                           if (life != player.life) return;
-                           if (news.ok()) player.heard = news->holder.token;
-                           if (player.heard != 0 && player.heard < player.highest_heard)
-                             Violate("an observer sees the term fall");
-                           player.highest_heard = std::max(player.highest_heard, player.heard);
-                           player.node.loop().Post([this, &player, life] {
-                             if (life == player.life) Observe(player);
-                           });
-                         });
+    player.observer.Next(
+        absl::InfiniteDuration(), [this, &player, life = player.life](absl::StatusOr<News> news) {
+          if (life != player.life) return;
+          if (news.ok()) player.heard = news->holder.token;
+          if (player.heard != 0 && player.heard < player.highest_heard && !restored_)
+            Violate("an observer sees the term fall");
+          player.highest_heard = std::max(player.highest_heard, player.heard);
+          player.node.loop().Post([this, &player, life] {
+            if (life == player.life) Observe(player);
+          });
+        });
+  }
+
+  void DisturbsFor(absl::Duration time) {
+    disturbed_until_ = std::max(disturbed_until_, world_.now() + time);
   }
 
   Fate FateOf(const Sent& sent) {
     if (calm_) return {};
+    if (outage_) return outage_->only_writes && sent.verb != "put" ? Fate() : outage_->fate;
     if (const Spell& spell = spells_[sent.client]; world_.now() < spell.first) return spell.second;
     Fate fate{world_.RandomDuration(Milliseconds(1), latency_),
               world_.RandomDuration(Milliseconds(1), latency_)};
+    if (sent.verb == "put" && world_.now() < webhook_until_) fate.there += Milliseconds(1500);
     if (!world_.Chance(0.08)) return fate;
     switch (world_.RandomBelow(6)) {
       case 0:
@@ -170,12 +229,13 @@ class Simulation {
     const absl::Duration length = world_.RandomDuration(Seconds(1), Seconds(12));
     const Spell cut_off{world_.now() + length, {.there = absl::InfiniteDuration()}};
     if (player.node.paused()) return;
-    switch (world_.RandomBelow(14)) {
+    switch (world_.RandomBelow(18)) {
       case 0:
         Kill(player);
         player.node.Restart();
         return Start(player);
       case 1:
+        DisturbsFor(length);
         player.node.Pause();
         return world_.After(length, [&player] { player.node.Resume(); });
       case 2:
@@ -218,20 +278,39 @@ class Simulation {
         return world_.After(length, [this, name = player.node.name(), length] {
           spells_[name] = {world_.now() + length, {.there = absl::InfiniteDuration()}};
         });
+      case 13:
+        return server_.DropConnections(player.node.name());
+      case 14:
+        webhook_until_ = world_.now() + length;
+        return;
+      case 15:
+        return server_.Backup();
+      case 16:
+        return Restore();
       default:
         return;
     }
   }
 
+  // Its exceptions end when the holds and the requests from before it have.
+  void Restore() {
+    if (!deletes_ || !world_.Chance(0.3)) return;
+    server_.Restore();
+    restored_ = true;
+    exempt_until_ = std::max(disturbed_until_, world_.now()) + 2 * kLongestTtl;
+    AwaitProgress();
+  }
+
   void CheckWrite(const Lease& lease) {
     if (!lease.intact) return;
     const bool begins = std::exchange(written_id_, lease.tenant->id) != lease.tenant->id;
-    if (begins && lease.token <= written_token_) Violate("a term does not rise");
-    if (deleted_.contains(lease.token)) Violate("a deleted Lease comes back");
+    const bool checked = world_.now() >= exempt_until_;
+    if (checked && begins && lease.token <= written_token_) Violate("a term does not rise");
+    if (checked && deleted_.contains(lease.token)) Violate("a deleted Lease comes back");
     written_token_ = lease.token;
   }
 
-  // A holder whose Lease was deleted is the one exception.
+  // A holder whose Lease was deleted is an exception.
   bool Check() {
     int leaders = 0;
     if (go_ && go_->leads()) {
@@ -242,7 +321,7 @@ class Simulation {
       leaders +=
           player.term.Valid() && (deleted_.empty() || player.term.term() > *deleted_.rbegin());
     }
-    if (leaders > 1) Violate("two leaders are valid");
+    if (leaders > 1 && world_.now() >= exempt_until_) Violate("two leaders are valid");
     return violation_.empty();
   }
 
@@ -256,19 +335,22 @@ class Simulation {
   std::set<Revision> deleted_;  // the last token at each deletion
   std::string written_id_;
   Revision written_token_ = 0;
+  std::optional<Outage> outage_;
+  absl::Duration webhook_until_, disturbed_until_, exempt_until_;
+  bool restored_ = false;
   bool calm_ = false;
   int terms_ = 0;
   std::string violation_;
 };
 
-TEST(K8sSimulation, FindsNoTwoLeadersAndNoFallingTerm) {
+TEST(K8sSimulation, IsSafeMakesProgressAndReportsOutages) {
   int first = 1, count = testing::kSanitized ? 4 : 60, terms = 0;
   if (const char* const seeds = std::getenv("TENURE_K8S_SEEDS")) {
     ASSERT_EQ(std::sscanf(seeds, "%d,%d", &first, &count), 2);
   }
   for (int seed = first; seed < first + count; ++seed) {
     Simulation simulation(seed);
-    ASSERT_EQ(simulation.Run(), "") << "seed " << seed;
+    EXPECT_EQ(simulation.Run(), "") << "seed " << seed;
     terms += simulation.terms();
   }
   EXPECT_GT(terms, 10 * count);

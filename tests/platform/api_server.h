@@ -20,6 +20,7 @@ class ApiServer {
 
   // Returns when the API server is ready. Throws if it does not start.
   explicit ApiServer(bool with_controllers = true);
+  void Kill() { server_ = {}; }
   // Kills the API server, and returns when a new one is ready.
   void Restart();
 

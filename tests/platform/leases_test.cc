@@ -92,9 +92,9 @@ TEST_F(Leases, RoleOfTheExampleAdmitsItsElectionAlone) {
                   {.environment = {"TENURE_CLUSTER=" + uri, "TENURE_ID=pod-1"}});
   ASSERT_TRUE(replica.AwaitOut("round of term")) << replica.err();
   EXPECT_TRUE(replica.AwaitErr("answers probes"));
-  EXPECT_THAT(server_->Must("sed -n '/^kubectl /p' '" TENURE_SOURCE_DIR
-                            "/docs/use/k8s_leases.md' | bash -e"),
-              HasSubstr("pod-1"));
+  EXPECT_THAT(server_->Must("sed -n '/^```sh/,/^```$/{/```/!p}' '" TENURE_SOURCE_DIR
+                            "/docs/use/k8s_leases.md' | PATH='" TENURE_BIN_DIR "':$PATH bash -e"),
+              ::testing::ContainsRegex("replica-job +pod-1[^\n]*\n.*pod-1"));
   const Coordinator other = Connect(uri);
   EXPECT_OK(other.CheckReady());
   EXPECT_THAT(other.election("another").Campaign(),
@@ -161,16 +161,59 @@ TEST_F(Leases, DeletionEndsTheHoldAndTheLeaseStaysDeleted) {
   EXPECT_NE(server_->Run("kubectl get -n shop lease deleted").status, 0);
 }
 
-TEST_F(Leases, TokenFileIsReadAgainAndTheServerIsVerified) {
+TEST_F(Leases, FilesAreReadAgainAndTheServerIsVerified) {
   std::ofstream(server_->Path("replaced")) << "expired\n";
   const Coordinator client = Connect(Uri("", "replaced"));
   EXPECT_THAT(client.mutex("token").Lock({.wait = absl::Seconds(2)}),
               FailsWith(absl::StatusCode::kUnavailable, "401"));
   server_->Must("cp wide replaced");
   EXPECT_OK(client.mutex("token").Lock({.wait = absl::Seconds(30)}));
-  EXPECT_THAT(
-      Connect(Uri("") + "&tls_ca=" + server_->Path("admin.pem")).CheckReady(absl::Seconds(2)),
-      FailsWith(absl::StatusCode::kUnavailable, "certificate"));
+  server_->Must("cp admin.pem trusted.pem");
+  const Coordinator wary = Connect(Uri("") + "&tls_ca=" + server_->Path("trusted.pem"));
+  EXPECT_THAT(wary.CheckReady(absl::Seconds(2)),
+              FailsWith(absl::StatusCode::kUnavailable, "certificate"));
+  server_->Must("cp ca.pem trusted.pem");
+  EXPECT_OK(wary.CheckReady(absl::Seconds(30)));
+}
+
+TEST_F(Leases, HostOutlivesResetsAndReleasesDuringItsExit) {
+  process::Relay relay({.port = server_->port()});
+  Process host({TENURE_BIN_DIR "/lease_holder", Uri("", "wide", relay.address()), "host"},
+               {.input_stays_open = true});
+  ASSERT_TRUE(host.AwaitOut("OK")) << host.out() << host.err();
+  relay.ResetFlows();  // so the release needs a new connection
+  host.CloseInput();
+  EXPECT_EQ(host.Wait().status, 0);
+  EXPECT_OK(Connect(Uri("")).mutex("host").TryLock());
+}
+
+TEST_F(Leases, TryGetsOverTheCrashOfAHolder) {
+  const auto job = [](const char* script) {
+    return Process({kProgram, "lock", "cron", "--try", "--ttl=5s", "--endpoints=" + Uri(""), "--",
+                    "sh", "-c", script});
+  };
+  Process crashes = job("echo runs; exec tail -f /dev/null");
+  ASSERT_TRUE(crashes.AwaitOut("runs")) << crashes.err();
+  crashes.Kill();
+  process::Result next;
+  EXPECT_TRUE(Poll([&] { return (next = job("true").Wait()).status != 75; }));
+  EXPECT_EQ(next.status, 0);
+  EXPECT_THAT(next.err, HasSubstr("stopped renewing"));
+}
+
+TEST_F(Leases, ProgramsReportAnOutageAndOutlastTheServersStart) {
+  const auto elect = [](const std::string& name) {
+    return Process({kProgram, "elect", name, "--endpoints=" + Uri("start-"), "--", "true"});
+  };
+  absl::StatusOr<Leadership> term = Connect(Uri("start-")).election("led").Campaign();
+  std::vector<Process> waiting;
+  ASSERT_TRUE(waiting.emplace_back(elect("led")).AwaitErr("waits for its turn"));
+  server_->Kill();
+  term = Leadership();
+  for (int i = 0; i < 8; ++i) waiting.push_back(elect(absl::StrCat(i)));
+  EXPECT_TRUE(waiting[0].AwaitErr("the Lease shop/start-led"));
+  server_->Restart();
+  for (Process& each : waiting) EXPECT_EQ(each.Wait().status, 0) << each.err();
 }
 
 TEST_F(Leases, HoldAndWaitOutlastARestartAndDeadConnections) {

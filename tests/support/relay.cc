@@ -102,6 +102,13 @@ void Relay::Run() {
   std::list<Relayed> all, dropped;
   while (!ending_) {
     if (drops_.exchange(false) || cut_off_) dropped.splice(dropped.end(), all);
+    if (resets_) {
+      const linger abort = {1, 0};
+      for (const Relayed& each : std::exchange(all, {}))
+        setsockopt(each.client.get(), SOL_SOCKET, SO_LINGER, &abort, sizeof(abort));
+      resets_ = false;
+      resets_.notify_all();
+    }
     pollfd waiting = {listening_.get(), POLLIN, 0};
     poll(&waiting, 1, 2);
     Descriptor client(accept4(listening_.get(), nullptr, nullptr, SOCK_CLOEXEC));

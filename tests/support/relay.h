@@ -28,6 +28,11 @@ class Relay {
   // Stops forwarding on the present connections without closing them, like a firewall that has lost
   // its state. New connections work.
   void DropFlows() { drops_ = true; }
+  // Ends the present connections by a reset, and returns when that is done.
+  void ResetFlows() {
+    resets_ = true;
+    resets_.wait(true);
+  }
   // While it is on, new connections do not work either.
   void CutOff(bool on) { cut_off_ = on; }
 
@@ -39,6 +44,7 @@ class Relay {
   std::string address_;
   std::atomic<bool> ending_ = false;
   std::atomic<bool> drops_ = false;
+  std::atomic<bool> resets_ = false;
   std::atomic<bool> cut_off_ = false;
   std::thread thread_;
 };

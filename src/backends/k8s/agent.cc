@@ -6,6 +6,11 @@
 #include "absl/strings/str_cat.h"
 
 namespace tenure::k8s {
+namespace {
+
+bool IsRequest(const Wait& wait) { return !wait.after.has_value(); }
+
+}  // namespace
 
 Agent::Agent(Context& context, ObjectKind kind, std::string name, std::function<void()> on_news)
     : context_(context),
@@ -19,8 +24,10 @@ Agent::Agent(Context& context, ObjectKind kind, std::string name, std::function<
 void Agent::Add(Wait wait) {
   wait.tick = context_.NextTick();
   const auto added = waits_.insert(waits_.end(), std::move(wait));
-  if (added->wait_ns == 0 || added->wait_ns == kWaitForever) return;
-  added->deadline = context_.loop.At(context_.loop.Now().PlusNs(added->wait_ns), [this, added] {
+  if (added->wait_ns == kWaitForever) return;
+  added->until = context_.loop.Now().PlusNs(added->wait_ns);
+  if (added->wait_ns == 0) return;
+  added->deadline = context_.loop.At(added->until, [this, added] {
     if (added->call->answered()) {
       const Wait over = Take(added);
       over.session->events.Emit(context_.NextRevision(), WaitEndedEvent{over.sequence, name_});
@@ -86,13 +93,15 @@ void Agent::Close(const ClientSession& session, const std::shared_ptr<Ending>& c
   Leave();
 }
 
+bool Agent::IsClaimedFor(const Wait& wait) const {
+  return hold_ && hold_->session == wait.session && hold_->sequence == wait.sequence;
+}
+
 Wait Agent::Take(std::list<Wait>::iterator wait) {
   Wait taken = std::move(*wait);
   taken.deadline.Cancel();
   waits_.erase(wait);
-  if (hold_ && hold_->state == Hold::State::kClaiming && hold_->session == taken.session &&
-      hold_->sequence == taken.sequence)
-    Leave();
+  if (IsClaimedFor(taken) && hold_->state == Hold::State::kClaiming) Leave();
   return taken;
 }
 
@@ -102,7 +111,7 @@ void Agent::Leave() {
   hold_->gives_up =
       context_.loop.At(context_.loop.Now() + absl::Seconds(hold_->tenancy.ttl_s), [this] {
         const absl::Status why = absl::UnknownError(
-            absl::StrCat("the release of ", name_, " was given up: ", context_.trouble.message()));
+            absl::StrCat("the release of ", name_, " was given up: ", trouble().message()));
         for (const CallPtr& call : hold_->releases) call->Fail(why);
         for (const auto& ending : hold_->until_gone) ending->call->Fail(why);
         EndHold("has not been released");
@@ -134,14 +143,27 @@ bool Agent::IsWantedBy(const ClientSession& session) const {
 
 // ---- What the server says
 
-void Agent::OnWritten(std::uint64_t tick) {
-  if (hold_ && tick > hold_->began_tick) hold_->written_tick = tick;
+void Agent::OnWritten(const Requests::Sent& write) {
+  if (!hold_ || write.tick <= std::max(hold_->began_tick, hold_->written_tick)) return;
+  hold_->written_tick = write.tick;
+  hold_->written_at = write.at;
 }
 
-void Agent::OnRefused(Mirror::Verb verb, const absl::Status& why, bool lasting) {
-  const bool writes = verb == Mirror::Verb::kUpdate || verb == Mirror::Verb::kCreate;
-  FailRequests(why, /*and_observers=*/!writes, lasting);
-  if (verb == Mirror::Verb::kWatch) return;
+void Agent::OnFailure(const Failure& failure) {
+  if (failure.kind == Failure::Kind::kPassing) return;
+  const absl::Status& why = failure.why;
+  const bool final = failure.kind == Failure::Kind::kFinal;
+  const bool writes = failure.verb == Verb::kUpdate || failure.verb == Verb::kCreate;
+  const bool watches = failure.verb == Verb::kWatch;
+  const Instant next_answer = context_.loop.Now() + failure.pause + TimeBudget::kBackoffMax;
+  FailWaits(why, [&](const Wait& wait) {
+    if (!IsRequest(wait)) return !writes && (final || !wait.call->answered());
+    if (watches && (wait.wait_ns == 0 || IsClaimedFor(wait) || !mirror_.seen().Obstacle()))
+      return false;
+    return final || next_answer.Reached(wait.until);
+  });
+  if (watches && final && hold_) hold_->watches = false;
+  if (watches) return;
   if (!writes) {
     for (const Read& read : std::exchange(reads_, {})) read.call->Fail(why);
   }
@@ -151,16 +173,15 @@ void Agent::OnRefused(Mirror::Verb verb, const absl::Status& why, bool lasting) 
   for (const auto& renewal : std::exchange(hold_->session->renewals, {})) renewal.call->Fail(why);
 }
 
-void Agent::FailRequests(const absl::Status& why, bool and_observers, bool lasting) {
+void Agent::FailWaits(const absl::Status& why, absl::FunctionRef<bool(const Wait&)> which) {
   for (auto next = waits_.begin(); next != waits_.end();) {
     const auto wait = next++;
-    if ((wait->after.has_value() && !and_observers) || (wait->call->answered() && !lasting))
-      continue;
+    if (!which(*wait)) continue;
     const Wait failed = Take(wait);
     if (!failed.call->answered()) {
       failed.call->Fail(why);
     } else {
-      context_.trouble = absl::UnavailableError(why.message());  // the client adds it to the event
+      context_.trouble = why;  // the client adds it to the event
       failed.session->events.Emit(context_.NextRevision(),
                                   WaitEndedEvent{failed.sequence, name_, WaitEnd::kDenied});
     }
@@ -173,7 +194,15 @@ void Agent::Advance() {
   SettleHold();
   AnswerReads();
   AnswerWaits();
-  if (mirror_.is_idle()) SendNext();
+  // A holder watches too, so that it notices a deletion at once.
+  if (hold_ && hold_->state == Hold::State::kGranted && hold_->watches)
+    mirror_.Follow(absl::Seconds(hold_->tenancy.ttl_s));
+  if (mirror_.requests().may_write() && WriteHold()) return;
+  if (mirror_.requests().may_read() && !is_unused()) SendNext();
+  if (mirror_.lease().exists()) mirror_.failures().Forget(Verb::kCreate);
+  if (!hold_ && (mirror_.seen().tenant() || std::ranges::none_of(waits_, IsRequest))) {
+    for (const Verb unneeded : {Verb::kCreate, Verb::kUpdate}) mirror_.failures().Forget(unneeded);
+  }
 }
 
 void Agent::SettleHold() {
@@ -190,8 +219,7 @@ void Agent::SettleHold() {
       return EndHold(absl::StrCat("was ", by));
     }
     // The claim cannot land once the Lease has another version. Until then, it may be on its way.
-    if (lease.version == hold.claimed_version &&
-        (mirror_.is_writing() || mirror_.has_stray_write()))
+    if (lease.version == hold.claimed_version && mirror_.requests().MayStillReplace(lease.version))
       return;
     if (hold.release_sent) {
       for (const CallPtr& call : hold.releases) call->Answer(LockReleased{});
@@ -213,8 +241,8 @@ void Agent::SettleHold() {
 
 void Agent::AnswerReads() {
   std::erase_if(reads_, [this](const Read& read) {
-    if (mirror_.fresh_tick() < read.tick) return read.call->answered();
-    Observed observed = mirror_.ChangesAfter(read.after);
+    if (mirror_.requests().fresh_tick() < read.tick) return read.call->answered();
+    Observed observed = mirror_.seen().ChangesAfter(read.after);
     if (kind_ == ObjectKind::kLock) {
       read.call->Answer(LockDescription{.name = name_, .holder = observed.holder});
     } else {
@@ -229,40 +257,39 @@ void Agent::AnswerReads() {
 
 void Agent::AnswerWaits() {
   if (mirror_.lease().assigned && !mirror_.is_doubtful() && IsFreshForAll()) {
-    FailRequests(absl::InvalidArgumentError(absl::StrCat(
-                     "a controller assigns the Lease ", mirror_.name(),
-                     " (spec.strategy), so Tenure must not take it: choose another name")),
-                 /*and_observers=*/false);
+    FailWaits(absl::InvalidArgumentError(absl::StrCat(
+                  "a controller assigns the Lease ", mirror_.name(),
+                  " (spec.strategy), so Tenure must not take it: choose another name")),
+              IsRequest);
   }
+  if (waits_.empty()) return;
+  const std::optional<LockHeld> held = mirror_.seen().Obstacle();
   for (auto next = waits_.begin(); next != waits_.end();) {
     const auto wait = next++;
-    const bool fresh = mirror_.fresh_tick() > wait->tick;
+    const bool fresh = mirror_.requests().fresh_tick() > wait->tick;
     if (wait->after.has_value()) {
       if (fresh || mirror_.is_watching() || wait->call->answered()) {
         if (AnswerObserver(*wait)) Take(wait);
       }
       continue;
     }
-    const bool claims =
-        hold_ && hold_->session == wait->session && hold_->sequence == wait->sequence;
     if (wait->call->answered()) mirror_.Follow(absl::Seconds(wait->session->ttl_s));
-    if (claims || !fresh || mirror_.tenant() == nullptr ||
-        (hold_ && hold_->state != Hold::State::kGranted))
-      continue;
+    if (!fresh || !held || (hold_ && hold_->state != Hold::State::kGranted)) continue;
     if (wait->wait_ns == 0) {
-      Take(wait).call->Answer(LockHeld{.holder = mirror_.holder()});
+      Take(wait).call->Answer(*held);
       continue;
     }
     // The answer waits for the watch, so that it can name a missing right.
     mirror_.Follow(absl::Seconds(wait->session->ttl_s));
-    if (mirror_.is_watching()) wait->call->Answer(LockQueued{.holder = mirror_.holder()});
+    if (mirror_.is_watching())
+      wait->call->Answer(LockQueued{.holder = held->holder, .held_back_ns = held->held_back_ns});
   }
 }
 
 // Returns whether the wait is over.
 bool Agent::AnswerObserver(Wait& wait) {
   mirror_.Follow(absl::Seconds(wait.session->ttl_s));
-  Observed observed = mirror_.ChangesAfter(*wait.after);
+  Observed observed = mirror_.seen().ChangesAfter(*wait.after);
   if (*wait.after != 0 && observed.changes.empty() && !observed.gap) {
     if (mirror_.is_watching()) wait.call->Answer(Observing{});
     return false;
@@ -276,48 +303,52 @@ bool Agent::AnswerObserver(Wait& wait) {
 }
 
 bool Agent::IsFreshForAll() const {
-  return (reads_.empty() || reads_.back().tick < mirror_.fresh_tick()) &&
+  return (reads_.empty() || reads_.back().tick < mirror_.requests().fresh_tick()) &&
          std::ranges::all_of(waits_, [this](const Wait& wait) {
-           return wait.tick < mirror_.fresh_tick() || wait.call->answered() ||
+           return wait.tick < mirror_.requests().fresh_tick() || wait.call->answered() ||
                   (wait.after.has_value() && mirror_.is_watching());
          });
 }
 
-void Agent::SendNext() {
-  if (is_unused()) return;
+TimeBudget Agent::Budget() const {
+  if (!hold_)
+    return waits_.empty() ? TimeBudget() : TimeBudget{absl::Seconds(waits_.front().session->ttl_s)};
+  const absl::Duration ttl = absl::Seconds(hold_->tenancy.ttl_s);
+  if (hold_->state != Hold::State::kGranted) return {ttl};
+  return {ttl, ttl - absl::Nanoseconds(context_.loop.Now().HolderElapsedNs(hold_->written_at))};
+}
+
+bool Agent::WriteHold() {
+  if (!hold_.has_value()) return false;
+  const auto& renewals = hold_->session->renewals;
+  const bool renews = !renewals.empty() && renewals.back().tick > hold_->written_tick;
+  if (hold_->state == Hold::State::kGranted && hold_->proclaims.empty() && !renews) return false;
+  // A claim that is not wanted any more is written too, because only another version stops a stray
+  // copy of it. It is released at once.
   const Lease& lease = mirror_.lease();
   const absl::Time now = context_.options.wall_clock();
-  const absl::Duration held_ttl = hold_ && hold_->state == Hold::State::kGranted
-                                      ? absl::Seconds(hold_->tenancy.ttl_s)
-                                      : absl::InfiniteDuration();
-  if (mirror_.is_doubtful()) return mirror_.Read(held_ttl);
-  if (hold_.has_value()) {
-    const auto& renewals = hold_->session->renewals;
-    const bool landed = lease.IsHeldBy(hold_->tenancy.id);
-    if (landed && hold_->state == Hold::State::kLeaving) {
-      hold_->release_sent = true;
-      return mirror_.Write(lease.Released(now), held_ttl);
-    }
-    // A claim that is not wanted any more is written too, because only another version stops a
-    // stray copy of it. It is released at once.
-    if (hold_->state != Hold::State::kGranted || !hold_->proclaims.empty() ||
-        (!renewals.empty() && renewals.back().tick > hold_->written_tick))
-      return mirror_.Write(lease.Held(hold_->tenancy, now), held_ttl);
-  }
-  if (!IsFreshForAll()) return mirror_.Read(held_ttl);
-  const auto first = std::ranges::find_if(waits_, [](const Wait& wait) { return !wait.after; });
-  if (hold_ || first == waits_.end() || mirror_.tenant() != nullptr || lease.assigned) return;
+  const bool releases = hold_->state == Hold::State::kLeaving && lease.IsHeldBy(hold_->tenancy.id);
+  hold_->release_sent |= releases;
+  mirror_.Write(releases ? lease.Released(now) : lease.Held(hold_->tenancy, now), Budget());
+  return true;
+}
+
+void Agent::SendNext() {
+  if (mirror_.is_doubtful() || !IsFreshForAll()) return mirror_.Read(Budget());
+  mirror_.failures().Forget(Verb::kGet);
+  const Lease& lease = mirror_.lease();
+  const auto first = std::ranges::find_if(waits_, IsRequest);
+  if (hold_ || first == waits_.end() || mirror_.seen().Obstacle() || lease.assigned) return;
   // Rule 2. A late copy of a creation that has a holder could follow a deletion.
-  if (!lease.exists()) return mirror_.Write(Lease::Empty(mirror_.name()), held_ttl);
+  if (!lease.exists()) return mirror_.Write(Lease::Empty(mirror_.name()), Budget());
   Claim(*first);
 }
 
 void Agent::Claim(const Wait& wait) {
   const absl::Time now = context_.options.wall_clock();
   const absl::StatusOr<Revision> floor = FirstTokenAt(now);
-  if (!floor.ok() && mirror_.highest_token() == 0)
-    return FailRequests(absl::PermissionDeniedError(floor.status().message()),
-                        /*and_observers=*/false);
+  if (!floor.ok() && mirror_.seen().highest_token() == 0)
+    return FailWaits(absl::PermissionDeniedError(floor.status().message()), IsRequest);
   hold_ = Hold{.session = wait.session,
                .sequence = wait.sequence,
                .tenancy = {absl::StrCat(absl::Hex(context_.random(), absl::kZeroPad16),
@@ -325,8 +356,8 @@ void Agent::Claim(const Wait& wait) {
                            wait.holder, wait.session->ttl_s},
                .claimed_version = mirror_.lease().version,
                .began_tick = context_.NextTick()};
-  hold_->tenancy.holder.token = std::max(mirror_.highest_token() + 1, floor.value_or(0));
-  mirror_.Write(mirror_.lease().Held(hold_->tenancy, now), absl::InfiniteDuration());
+  hold_->tenancy.holder.token = std::max(mirror_.seen().highest_token() + 1, floor.value_or(0));
+  WriteHold();
 }
 
 }  // namespace tenure::k8s

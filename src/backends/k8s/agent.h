@@ -10,6 +10,7 @@
 #include <string>
 #include <vector>
 
+#include "absl/functional/function_ref.h"
 #include "backends/k8s/call.h"
 #include "backends/k8s/mirror.h"
 #include "backends/k8s/session.h"
@@ -27,6 +28,7 @@ struct Wait {
   LockHolder holder = {};              // of a request: whom it makes the holder
   std::optional<Revision> after = {};  // of an Observe
   std::uint64_t tick = 0;              // when it came
+  Instant until = Instant::InfiniteFuture();
   TimerHandle deadline = {};
 };
 
@@ -52,6 +54,7 @@ class Agent final : private Mirror::Owner {
   bool AllowsRenewal(const ClientSession& session, std::uint64_t renewal) const;
   bool IsWantedBy(const ClientSession& session) const;
   bool is_unused() const { return waits_.empty() && reads_.empty() && !hold_.has_value(); }
+  absl::Status trouble() { return mirror_.failures().trouble(); }
   std::size_t waits() const { return waits_.size(); }
 
  private:
@@ -65,8 +68,10 @@ class Agent final : private Mirror::Owner {
     std::uint64_t claimed_version = 0;  // the version that the claim replaces
     std::uint64_t began_tick = 0;
     State state = State::kClaiming;
+    bool watches = true;  // until the server refuses that for good
     bool release_sent = false;
     std::uint64_t written_tick = 0;  // of the newest write that was acknowledged
+    Instant written_at = {};         // when that write was sent
     std::uint64_t value_tick = 0;    // of the last Proclaim
     std::vector<CallPtr> proclaims = {};
     std::vector<CallPtr> releases = {};
@@ -80,8 +85,8 @@ class Agent final : private Mirror::Owner {
   };
 
   void OnNews() override { on_news_(); }
-  void OnWritten(std::uint64_t tick) override;
-  void OnRefused(Mirror::Verb verb, const absl::Status& why, bool lasting) override;
+  void OnWritten(const Requests::Sent& write) override;
+  void OnFailure(const Failure& failure) override;
 
   bool Holds(const ClientSession& session, Revision token) const;
   std::list<Wait>::iterator Find(const ClientSession& session, Sequence sequence);
@@ -90,8 +95,8 @@ class Agent final : private Mirror::Owner {
   void Leave();
   // `why` completes the refusal of its open calls: "NAME ...".
   void EndHold(absl::string_view why);
-  // A wait that was queued ends only if the failure is `lasting`.
-  void FailRequests(const absl::Status& why, bool and_observers, bool lasting = true);
+  void FailWaits(const absl::Status& why, absl::FunctionRef<bool(const Wait&)> which);
+  bool IsClaimedFor(const Wait& wait) const;
 
   // The steps of Advance.
   void SettleHold();
@@ -100,6 +105,9 @@ class Agent final : private Mirror::Owner {
   bool AnswerObserver(Wait& wait);
   // Whether each call has got a version that is no older than the call.
   bool IsFreshForAll() const;
+  TimeBudget Budget() const;
+  // Returns whether a write for the hold was due.
+  bool WriteHold();
   void SendNext();
   void Claim(const Wait& wait);
 

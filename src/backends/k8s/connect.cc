@@ -28,7 +28,8 @@ absl::Status CompleteFromPod(ConnectOptions& options) {
   if (host == nullptr || port == nullptr) {
     return absl::InvalidArgumentError(
         "this process runs in no pod: write "
-        "k8s://NAMESPACE/PREFIX?server=https://HOST:PORT&tls_ca=FILE&token_file=FILE");
+        "k8s://NAMESPACE/PREFIX?server=https://HOST:PORT&tls_ca=FILE&token_file=FILE "
+        "(docs/use/k8s_leases.md, From your own machine)");
   }
   const bool ipv6 = absl::StrContains(host, ':');
   options.server = absl::StrCat("https://", ipv6 ? "[" : "", host, ipv6 ? "]:" : ":", port);

@@ -29,6 +29,9 @@ struct Context {
   std::uint64_t NextTick() { return ++tick; }
   // A revision for a change or an event. Only this backend knows it.
   Revision NextRevision(Revision above = 0) { return revision = std::max(revision, above) + 1; }
+  std::string LeasesPath() const {
+    return "/apis/coordination.k8s.io/v1/namespaces/" + options.name_space + "/leases";
+  }
 
   Loop& loop;
   BackendOptions options;
@@ -36,7 +39,7 @@ struct Context {
   std::uint64_t tick = 0;
   // Begins at the wall clock, so that the revision of an earlier process gives a gap.
   Revision revision = FirstTokenAt(options.wall_clock()).value_or(1);
-  absl::Status trouble = {};  // why the last request failed
+  absl::Status trouble = {};  // why the last request failed, until any succeeds
 };
 
 }  // namespace tenure::k8s

@@ -1,5 +1,6 @@
 #include "backends/k8s/curl_http.h"
 
+#include <signal.h>
 #include <sys/socket.h>
 
 #include <algorithm>
@@ -30,6 +31,8 @@ struct ServerOptions {
 constexpr std::size_t kBodyBytesMax = 4 << 20;
 // A watch ends if the Loop falls this far behind.
 constexpr int kLinesWaitingMax = 1000;
+// CURLOPT_CA_CACHE_TIMEOUT, which older headers lack.
+constexpr auto kCaCacheTimeout = static_cast<CURLoption>(CURLOPTTYPE_LONG + 321);
 
 // What the Loop and the thread share of one request.
 struct Exchange {
@@ -52,7 +55,7 @@ class Transfer {
   CURL* easy() const { return easy_; }
   bool is_abandoned() const { return exchange_->ended; }
 
-  absl::Status Prepare(const ServerOptions& options, bool new_connection) {
+  absl::Status Prepare(const ServerOptions& options) {
     const absl::StatusOr<std::string> token = ReadWord(options.token_file);
     if (!token.ok()) return absl::UnavailableError(token.status().message());
     for (const std::string& header :
@@ -72,13 +75,16 @@ class Transfer {
     if (!options.tls_ca.empty()) {
       set(CURLOPT_CAINFO, options.tls_ca.c_str());
       curl_.easy_setopt(easy_, CURLOPT_CAPATH, nullptr);  // else the system's count too
+      // Each new connection reads the file, and checks the server against it. libcurl before 7.87
+      // has no such cache, and refuses the option (CURLOPT_CA_CACHE_TIMEOUT(3)).
+      curl_.easy_setopt(easy_, kCaCacheTimeout, 0L);
+      set(CURLOPT_SSL_SESSIONID_CACHE, 0L);
     }
     // Each request has a connection to itself, so none waits for another. libcurl closes that
     // connection after a timeout (multi_done in lib/multi.c).
     set(CURLOPT_HTTP_VERSION, long{CURL_HTTP_VERSION_1_1});
-    set(CURLOPT_FRESH_CONNECT, long{new_connection});
+    set(CURLOPT_FRESH_CONNECT, long{request.new_connection});
     set(CURLOPT_TIMEOUT_MS, static_cast<long>(absl::ToInt64Milliseconds(request.timeout)));
-    set(CURLOPT_CONNECTTIMEOUT_MS, 4000L);
     set(CURLOPT_NOSIGNAL, 1L);
     set(
         CURLOPT_OPENSOCKETFUNCTION, +[](void*, curlsocktype, curl_sockaddr* address) {
@@ -163,12 +169,16 @@ class CurlHttp final : public Http {
         options_{
             .server = options.server, .tls_ca = options.tls_ca, .token_file = options.token_file} {}
   ~CurlHttp() override {
-    stops_ = true;
-    if (thread_.joinable()) {
-      curl_.multi_wakeup(multi_);
-      thread_.join();
+    if (!thread_.joinable()) {
+      curl_.multi_cleanup(multi_);
+      return;
     }
-    curl_.multi_cleanup(multi_);
+    {
+      const std::lock_guard lock(mutex_);
+      stops_ = true;
+      curl_.multi_wakeup(multi_);
+    }
+    thread_.join();
   }
 
   absl::Status Start() try {
@@ -194,6 +204,12 @@ class CurlHttp final : public Http {
 
  private:
   void Run() {
+    // libcurl's own guard would change the process's handler, so it is off (CURLOPT_NOSIGNAL(3)).
+    // The signal goes to the thread that wrote (POSIX, write).
+    sigset_t broken_pipe;
+    sigemptyset(&broken_pipe);
+    sigaddset(&broken_pipe, SIGPIPE);
+    pthread_sigmask(SIG_BLOCK, &broken_pipe, nullptr);
     std::list<Transfer> transfers;
     const auto remove = [&](const auto& is_over) {
       transfers.remove_if([&](const Transfer& transfer) {
@@ -202,16 +218,14 @@ class CurlHttp final : public Http {
         return true;
       });
     };
-    // After a timeout, the idle connections may be dead too. libcurl drops those that stay unused
-    // for two minutes (CURLOPT_MAXAGE_CONN).
-    bool distrusts_connections = false;
-    while (!stops_) {
+    while (true) {
       std::unique_lock lock(mutex_);
+      if (stops_) break;
       const std::list<std::shared_ptr<Exchange>> added = std::exchange(new_, {});
       lock.unlock();
       for (const auto& exchange : added) {
         Transfer& transfer = transfers.emplace_back(curl_, loop_, exchange);
-        absl::Status status = transfer.Prepare(options_, distrusts_connections);
+        absl::Status status = transfer.Prepare(options_);
         if (status.ok() && curl_.multi_add_handle(multi_, transfer.easy()) == CURLM_OK) continue;
         transfer.End(status.ok() ? absl::UnavailableError("libcurl is out of memory") : status);
         transfers.pop_back();
@@ -221,21 +235,21 @@ class CurlHttp final : public Http {
       curl_.multi_perform(multi_, &count);
       while (const CURLMsg* const message = curl_.multi_info_read(multi_, &count)) {
         const auto done = std::ranges::find(transfers, message->easy_handle, &Transfer::easy);
-        distrusts_connections = message->data.result != CURLE_OK;
         done->Finish(message->data.result);
         remove([&](const Transfer& transfer) { return &transfer == &*done; });
       }
       curl_.multi_poll(multi_, nullptr, 0, 60'000, nullptr);
     }
     remove([](const Transfer& /*each*/) { return true; });
+    curl_.multi_cleanup(multi_);  // closing a connection writes to it
   }
 
   const CurlLibrary& curl_;
   Loop& loop_;
   const ServerOptions options_;
   CURLM* const multi_ = curl_.multi_init();
-  std::atomic<bool> stops_ = false;
   std::mutex mutex_;
+  bool stops_ = false;                        // guarded by mutex_
   std::list<std::shared_ptr<Exchange>> new_;  // guarded by mutex_
   std::thread thread_;
 };

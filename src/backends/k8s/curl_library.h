@@ -5,6 +5,7 @@
 
 #include <curl/curl.h>
 #include <dlfcn.h>
+#include <openssl/crypto.h>
 
 namespace tenure::k8s {
 
@@ -21,6 +22,13 @@ class CurlLibrary {
     void* const handle = dlopen("libcurl-gnutls.so.4", RTLD_NOW | RTLD_LOCAL);
     return handle != nullptr ? handle : dlopen("libcurl.so.4", RTLD_NOW | RTLD_LOCAL);
   }
+  // OpenSSL would free its state in exit(), while requests still run (OPENSSL_init_crypto(3)).
+  // libcurl may have another OpenSSL than Tenure, which dlsym(3) finds among its dependencies.
+  bool Init() const {
+    if (void* const init = dlsym(handle_, "OPENSSL_init_crypto"))
+      reinterpret_cast<decltype(OPENSSL_init_crypto)*>(init)(OPENSSL_INIT_NO_ATEXIT, nullptr);
+    return global_init(CURL_GLOBAL_DEFAULT) == CURLE_OK;
+  }
 
   void* const handle_ = Load();
   bool complete_ = true;
@@ -29,7 +37,7 @@ class CurlLibrary {
   // Null without libcurl 7.68 or later. Thread-safe.
   static const CurlLibrary* Get() {
     static const CurlLibrary* const library = new CurlLibrary();
-    static const bool usable = library->complete_ && library->global_init(CURL_GLOBAL_DEFAULT) == 0;
+    static const bool usable = library->complete_ && library->Init();
     return usable ? library : nullptr;
   }
 

@@ -39,7 +39,13 @@ class Running {
     }
   }
 
-  const absl::Status& trouble() const { return context_.trouble; }
+  absl::Status trouble() const {
+    absl::Status first = context_.trouble;
+    for (const auto& [name, known] : agents_) {
+      if (!known.agent->is_unused()) first.Update(known.agent->trouble());
+    }
+    return first;
+  }
   ClientSession* Find(SessionId id) {
     const auto found = sessions_.find(id);
     return found == sessions_.end() ? nullptr : found->second.get();
@@ -89,7 +95,8 @@ class Running {
   };
   struct Probe {
     CallPtr call;
-    TimerHandle request = {};
+    std::unique_ptr<HedgedRequest> request = nullptr;
+    TimerHandle pause = {};
   };
 
   void OpenOne(const InstanceKey& key, const OpenSession& open, Call& call) {
@@ -119,23 +126,21 @@ class Running {
   // Each client may ask this (the role system:public-info-viewer). It fails without etcd, and with
   // a wrong token (https://kubernetes.io/docs/reference/using-api/health-checks/).
   void SendProbe(Probe& probe) {
-    const auto on_end = [this, &probe](const absl::StatusOr<HttpResponse>& answer) {
+    const auto on_end = [this, &probe](const HttpAnswer& answer, absl::Duration /*took*/) {
+      probe.request = nullptr;
       if (answer.ok() && answer->code == 200) {
         context_.trouble = absl::OkStatus();
         return probe.call->Answer(ClusterStatus{.leader = {"Kubernetes"}});
       }
-      context_.trouble =
-          absl::UnavailableError(answer.ok() ? absl::StrCat("the API server answers ", answer->code,
-                                                            ": ", MessageOf(answer->body))
-                                             : answer.status().message());
+      context_.trouble = absl::UnavailableError(CauseOf(answer));
       if (probe.call->answered()) return;
       const absl::Duration pause = std::max(
-          absl::Milliseconds(500), answer.ok() ? answer->retry_after : absl::ZeroDuration());
-      probe.request =
+          TimeBudget::kBackoffMax / 2, answer.ok() ? answer->retry_after : absl::ZeroDuration());
+      probe.pause =
           context_.loop.At(context_.loop.Now() + pause, [this, &probe] { SendProbe(probe); });
     };
-    probe.request = context_.options.http->Send(
-        {.path = "/readyz", .timeout = absl::Seconds(4), .on_end = on_end});
+    probe.request = std::make_unique<HedgedRequest>(context_, HttpRequest{"/readyz"}, TimeBudget(),
+                                                    absl::ZeroDuration(), on_end);
   }
 
   void RunInSession(const Command& command, const CallPtr& call) {

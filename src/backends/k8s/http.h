@@ -17,6 +17,8 @@ struct HttpResponse {
   absl::Duration retry_after = absl::ZeroDuration();
 };
 
+using HttpAnswer = absl::StatusOr<HttpResponse>;
+
 struct HttpRequest {
   std::string path;
   std::string body = {};  // not empty: a PUT. Otherwise a GET
@@ -24,7 +26,8 @@ struct HttpRequest {
   // For a watch. After a 200, it gets an empty line, and then each line of the body.
   std::function<void(const std::string& line)> on_line = nullptr;
   // Gets an error if no whole answer came. The request may still take effect then.
-  std::function<void(const absl::StatusOr<HttpResponse>&)> on_end;
+  std::function<void(const HttpAnswer&)> on_end = nullptr;
+  bool new_connection = false;
 };
 
 // For the Loop only. The callbacks run there, and never inside Send.

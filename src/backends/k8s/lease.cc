@@ -96,6 +96,7 @@ absl::StatusOr<Lease> LeaseOf(const Json& json) {
   lease.record =
       absl::StrCat(lease.uid, spec.dump(), Text(Field(metadata, "annotations"), kAnnotation));
   absl::ParseTime(absl::RFC3339_full, Text(spec, "acquireTime"), &lease.acquired, nullptr);
+  absl::ParseTime(absl::RFC3339_full, Text(spec, "renewTime"), &lease.renewed, nullptr);
   lease.assigned = !Text(spec, "strategy").empty();
   lease.transitions = std::min<std::int64_t>(Number(spec, "leaseTransitions"), INT32_MAX);
 

@@ -48,7 +48,9 @@ struct Lease {
   bool assigned = false;  // a controller chooses the holder (spec.strategy)
   Revision token = 0;     // that of Tenure's last grant
   std::int64_t transitions = 0;
-  absl::Time acquired = absl::InfiniteFuture();  // by the holder's wall clock, so only for people
+  // By the holder's wall clock, so no grant depends on them.
+  absl::Time acquired = absl::InfiniteFuture();
+  absl::Time renewed = absl::InfiniteFuture();
 };
 
 // One line of a watch.

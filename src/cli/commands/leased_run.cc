@@ -12,6 +12,7 @@
 #include "cli/io/standard_error.h"
 #include "cli/io/terminal.h"
 #include "client/session/session_group.h"
+#include "tenure/errors.h"
 
 namespace tenure::cli {
 namespace {
@@ -124,7 +125,17 @@ absl::Status LeasedRun::OpenAndAcquire() {
     PrintError(absl::StrCat("the cluster grants leases of ", absl::FormatDuration(ttl_),
                             ttl_ < flags_.ttl ? " at most" : "", "; using that instead of --ttl"));
   }
-  return Acquire();
+  absl::Status status = Acquire();
+  const absl::Duration silence = RetryAfter(status);
+  if (!try_only() || !absl::IsAborted(status) || silence <= absl::ZeroDuration()) return status;
+  // Only a process that has watched a dead holder's Lease may take it, and each try is a new one.
+  PrintError(absl::StrCat(status.message(), "; trying once more after that"));
+  Outcome<bool> watched;
+  Loop& loop = coordinator_.backend()->loop();
+  // Timers follow the faster of two clocks, and the backend the slower one.
+  const TimerHandle timer =
+      loop.At(loop.Now() + 1.03 * silence, [done = watched.callback()] { done(true); });
+  return Await(watched).has_value() ? Acquire() : absl::CancelledError("interrupted");
 }
 
 bool LeasedRun::PollOnce(int descriptor) {

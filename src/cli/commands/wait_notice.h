@@ -1,4 +1,4 @@
-// Says once on standard error what the program waits for, if the wait lasts.
+// Says on standard error what the program waits for, if the wait lasts, and each later trouble.
 #ifndef TENURE_CLI_COMMANDS_WAIT_NOTICE_H_
 #define TENURE_CLI_COMMANDS_WAIT_NOTICE_H_
 
@@ -29,6 +29,8 @@ class WaitNotice {
  private:
   const Coordinator coordinator_;  // keeps the timer's Loop alive
   const std::shared_ptr<std::atomic<bool>> waits_ = std::make_shared<std::atomic<bool>>(true);
+  // Set on the Loop, after the first line.
+  const std::shared_ptr<std::shared_ptr<void>> watch_ = std::make_shared<std::shared_ptr<void>>();
   TimerHandle timer_;
 };
 

@@ -10,6 +10,7 @@
 #include "absl/time/time.h"
 #include "client/core/handle_core.h"
 #include "client/core/term.h"
+#include "client/core/trouble_watch.h"
 #include "client/waiting/error_reporter.h"
 #include "client/waiting/stop_hook.h"
 #include "tenure/election.h"
@@ -38,13 +39,12 @@ class CampaignRules {
   void EndReports();
 
  private:
-  class TroubleWatch;
-
   const HandleCore& core_;
   const CampaignOptions& options_;
   const EitherStop stop_;
   const std::shared_ptr<ErrorReporter> reporter_;
   std::shared_ptr<TroubleWatch> trouble_watch_;
+  TimerHandle readiness_timer_;
   absl::Duration backoff_;
   Instant term_began_;
 };

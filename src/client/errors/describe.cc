@@ -27,6 +27,15 @@ std::string DescribeWaiters(std::uint64_t waiting) {
   return absl::StrCat(waiting, waiting == 1 ? " waiter" : " waiters", " ahead of you");
 }
 
+// Empty unless the backend takes the holder for dead, but must still watch it.
+std::string DescribeSilentHolder(absl::string_view name, const auto& blocked) {
+  if (blocked.held_back_ns <= 0 || blocked.delay != 0 || blocked.holder.session == 0) return "";
+  return absl::StrCat(
+      name, " belongs to ", DescribeHolder(blocked.holder),
+      ", which seems to have stopped renewing: taking over needs a wait of more than ",
+      Seconds(blocked.held_back_ns));
+}
+
 std::string DescribeHoldBack(absl::string_view name, std::int64_t held_back_ns, Revision delay) {
   return absl::StrCat(name, " could not be granted for another ", Seconds(held_back_ns),
                       delay == 0 ? ", as this cluster is new and waits for the leases of an "
@@ -174,6 +183,8 @@ absl::Status RefusalStatus(const Reply& reply) {
 absl::Status HeldStatus(absl::string_view name, bool is_election, const LockHeld& held) {
   const absl::string_view which = held.name.empty() ? name : absl::string_view(held.name);
   const std::string of = which == name ? "" : absl::StrCat(name, " was not acquired: ");
+  if (const std::string silent = DescribeSilentHolder(which, held); !silent.empty())
+    return WithRetryAfter(absl::AbortedError(silent), absl::Nanoseconds(held.held_back_ns));
   if (held.held_back_ns > 0) {
     return absl::AbortedError(
         absl::StrCat(of, DescribeHoldBack(which, held.held_back_ns, held.delay)));
@@ -191,7 +202,9 @@ absl::Status WaitTimedOutStatus(absl::string_view name, bool is_election, absl::
                                 const LockQueued& queued) {
   const absl::string_view which = queued.name.empty() ? name : absl::string_view(queued.name);
   std::string then;
-  if (queued.held_back_ns > 0) {
+  if (std::string silent = DescribeSilentHolder(which, queued); !silent.empty()) {
+    then = std::move(silent);
+  } else if (queued.held_back_ns > 0) {
     then = DescribeHoldBack(which, queued.held_back_ns, queued.delay);
   } else if (queued.holder.session == 0) {
     then = absl::StrCat(which, " was being handed over");

@@ -156,7 +156,7 @@ bool Call::MayBlockOthers(bool cancelled) const {
   return cancelled || queued_ != nullptr || (!is_try() && timeout_ < kCancelTimeout);
 }
 
-absl::StatusOr<Reply> Call::ReplyFromEvent(EventBody& event) const {
+absl::StatusOr<Reply> Call::ReplyFromEvent(EventBody& event, const absl::Status& trouble) const {
   Reply reply;
   if (auto* granted = std::get_if<LockGrantedEvent>(&event)) {
     reply.result = LockGranted{.token = granted->token,
@@ -174,9 +174,10 @@ absl::StatusOr<Reply> Call::ReplyFromEvent(EventBody& event) const {
   } else if (const auto* ended = std::get_if<WaitEndedEvent>(&event)) {
     if (ended->reason == WaitEnd::kDenied) {
       return absl::PermissionDeniedError(absl::StrCat(
-          "the wait for ", NameOf(operation()), " has ended, because no rule allows it any more"));
+          "the wait for ", NameOf(operation()), " has ended, because no rule allows it any more",
+          trouble.ok() ? "" : absl::StrCat(" (", trouble.message(), ")")));
     }
-    return ResultAtTimeout(/*silent=*/false, absl::OkStatus());
+    return ResultAtTimeout(/*silent=*/false, trouble);
   }  // An OperationEndedEvent matches no branch, and yields an empty reply.
   return reply;
 }
@@ -186,10 +187,11 @@ absl::StatusOr<Reply> Call::ResultAtTimeout(bool silent, const absl::Status& tro
   if (queued_ == nullptr) {
     return NoAnswerStatus(NameOf(operation()), is_try() ? kTryTimeout : timeout_, trouble);
   }
-  if (!silent) return *queued_;
+  if (!silent && (is_try() || !absl::IsUnavailable(trouble))) return *queued_;
   return absl::UnavailableError(absl::StrCat(
       "the wait for ", NameOf(operation()), " timed out after ", absl::FormatDuration(timeout_),
-      ": the cluster queued it, and then stopped answering"));
+      ": the cluster queued it, and then stopped answering",
+      trouble.ok() ? "" : absl::StrCat(" (", trouble.message(), ")")));
 }
 
 absl::Status Call::StatusAfterFailure(const absl::Status& why) const {

@@ -141,7 +141,7 @@ class Call {
   // at least kCancelTimeout: the cluster is then unlikely to answer the cancel either.
   bool MayBlockOthers(bool cancelled) const;
   // Converts `event` into the equivalent reply to the command.
-  absl::StatusOr<Reply> ReplyFromEvent(EventBody& event) const;
+  absl::StatusOr<Reply> ReplyFromEvent(EventBody& event, const absl::Status& trouble) const;
   // The result that the caller gets when its timeout expires. `silent` is true if the session's
   // renewals go unanswered. `trouble` is why the cluster does not answer, or OK if that is unknown.
   absl::StatusOr<Reply> ResultAtTimeout(bool silent, const absl::Status& trouble) const;

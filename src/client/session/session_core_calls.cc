@@ -454,12 +454,10 @@ void SessionCore::OnEvent(SessionEvent event) {
   SendHeldBack();
   for (std::stop_source& source : broken) source.request_stop();
   if (call == nullptr) return;
-  absl::StatusOr<Reply> answer = call->ReplyFromEvent(event.body);
   // The event has no room for the reason, which the backend may know.
-  if (absl::IsPermissionDenied(answer.status()) && loop().OnLoop() && !backend_->Trouble().ok()) {
-    answer = absl::PermissionDeniedError(
-        absl::StrCat(answer.status().message(), " (", backend_->Trouble().message(), ")"));
-  }
+  const bool failed = std::holds_alternative<WaitEndedEvent>(event.body) && loop().OnLoop();
+  absl::StatusOr<Reply> answer =
+      call->ReplyFromEvent(event.body, failed ? backend_->Trouble() : absl::OkStatus());
   if (!caller_notified) {
     call->waited_ = true;
     return call->End(shared_from_this(), answer, caller_notified);
