@@ -10,8 +10,11 @@ if(TARGET tenure_testing)
 endif()
 add_subdirectory(transport_contract)
 
-tenure_layer(backend_contract PART testing SOURCES backend_contract.cc
-  DEPS tenure_client absl::status absl::statusor absl::strings absl::time)
+tenure_layer(backend_contract PART testing
+  SOURCES backend_contract/backend_contract.cc backend_contract/random_commands.cc
+  DEPS tenure_client tenure_machine absl::function_ref absl::status absl::statusor absl::strings absl::time)
+# The speed of the suite does not matter, and -O0 compiles it several times faster.
+target_compile_options(tenure_backend_contract PRIVATE -O0)
 
 # The contract suite for storages.
 tenure_layer(storage_contract PART testing

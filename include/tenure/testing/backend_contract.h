@@ -1,4 +1,4 @@
-// Checks your own Backend against the rules B1 to B12 of docs/internals/own_backend.md. Target
+// Checks your own Backend against the rules B1 to B14 of docs/internals/own_backend.md. Target
 // tenure::testing. It works in any test framework, on a real store or in a World:
 //
 //   const absl::Status status = tenure::testing::Summary(tenure::testing::CheckBackend(
@@ -9,6 +9,7 @@
 #ifndef TENURE_TESTING_BACKEND_CONTRACT_H_
 #define TENURE_TESTING_BACKEND_CONTRACT_H_
 
+#include <cstdint>
 #include <functional>
 #include <memory>
 #include <string>
@@ -27,10 +28,14 @@ struct BackendContractOptions {
   std::string prefix = "contract-";
   // How long each step may take. It must be above the store's shortest TTL.
   absl::Duration timeout = absl::Seconds(30);
+  // Chooses the random commands of B14.
+  std::uint64_t seed = 1;
 };
 
-// Checks all rules, and returns one result for each, in order. Blocks for about three times the
-// store's shortest TTL. A rule that needs a feature which the backend lacks is not checked.
+// Checks all rules, and returns one result for each, in order. Blocks for about five times the
+// store's shortest TTL, and at least ten seconds. A rule that needs a feature which the backend
+// lacks is not checked. Nor is B7 if the store answers too slowly for a short TTL, or B9 while B13
+// is broken.
 std::vector<RuleResult> CheckBackend(const BackendContractOptions& options);
 
 }  // namespace tenure::for_testing
