@@ -114,6 +114,28 @@ TEST_F(Lease, IgnoresAMoveThatArrivesAfterTheNextOne) {
 }
 
 // All members refuse for a while. Then one is silent, as while it starts, and the others work.
+TEST_F(Lease, OutlastsAnswersThatTakeAnEighthOfItsTtl) {
+  const Coordinator client = Connect("b", {.ttl = absl::Seconds(40)});
+  Later<LockGuard> guard = Lock(client, "x");
+  Always("", [](const Sent& sent) { return sent.method != Method::kWatch; },
+         {Fate::kDelayed, absl::Seconds(5)});
+  world.RunFor(absl::Minutes(3));
+  EXPECT_TRUE(guard->Valid()) << guard->status();
+  EXPECT_TRUE(client.mutex("y").Lock({.wait = absl::Seconds(30)}).ok());
+  EndAlways();
+}
+
+TEST_F(Lease, RenewalsHideNoWriteThatHangs) {
+  const Coordinator client = Connect("b", {.ttl = absl::Seconds(3)});
+  Always("b", Granting(), {.kind = Fate::kLost, .silent = true});
+  Later<LockGuard> guard = Lock(client, "x");
+  world.RunFor(absl::Seconds(2));
+  const auto is_well = [&] { return client.backend()->Trouble().ok(); };
+  EXPECT_FALSE(world.RunUntil(is_well, absl::Seconds(20)));
+  EndAlways();
+  EXPECT_TRUE(world.RunUntil([&] { return guard.ok() && is_well(); }, absl::Seconds(20)));
+}
+
 TEST_F(Lease, OutlastsRefusalsThatEndInOneSilentMember) {
   const Coordinator client = Connect("b", {.ttl = absl::Seconds(10)});
   Later<LockGuard> guard = Lock(client, "x");

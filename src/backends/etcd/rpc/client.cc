@@ -8,14 +8,13 @@
 #include "backends/etcd/rpc/signal.h"
 #include "backends/etcd/schema/coding.h"
 #include "backends/etcd/schema/txn.h"
-#include "base/require_thread.h"
 
 namespace tenure::etcd {
 namespace {
 
 constexpr std::size_t kInFlightMax = 128;
 constexpr absl::Duration kFirstAttemptTimeout = absl::Milliseconds(250);
-constexpr absl::Duration kAttemptTimeoutMax = absl::Seconds(16);
+constexpr absl::Duration kAttemptTimeoutMax = Tries::kOpenMax;
 // A login computes a bcrypt hash. etcd goes on with that if the client gives up.
 constexpr absl::Duration kLoginTimeoutMin = absl::Seconds(2);
 // How often a long try looks whether another member answers meanwhile. A shorter try may only be
@@ -124,14 +123,20 @@ Task<absl::StatusOr<std::string>> Client::Exchange(Method method, std::string re
     co_await slot->Begin();
   }
   std::size_t silences = 0;
+  Tries tries(loop_);
+  std::shared_ptr<void> fails;
+  std::array<absl::Duration, 2>& took = took_[{method, writes}];
   for (int failures = 0; IsWanted(retry); ++failures) {
     if (failures > 0) {
+      fails = failing_;
       // Many requests may wait for an etcd that is down, but only renewals are in a hurry.
       const absl::Duration pause =
           retry.urgent ? Backoff(failures) : Backoff(failures, absl::Seconds(1));
       co_await Sleep(loop_, pause);
     }
-    const absl::Duration attempt_timeout = AttemptTimeout(retry, silences);
+    // One slow answer can be an election. After two, another member would be no faster.
+    const absl::Duration usual = std::min(1.5 * std::min(took[0], took[1]), kAttemptTimeoutMax);
+    const absl::Duration attempt_timeout = std::max(AttemptTimeout(retry, silences), usual);
     const absl::StatusOr<Access> access = co_await TryToConnect(attempt_timeout);
     silences += absl::IsDeadlineExceeded(access.status());
     if (IsWorthAnotherTry(access.status())) continue;
@@ -139,7 +144,7 @@ Task<absl::StatusOr<std::string>> Client::Exchange(Method method, std::string re
     if (!IsWanted(retry)) break;
     retry.unresolved += writes;
     absl::StatusOr<std::string> answer =
-        co_await TryOnce(*access, method, request, attempt_timeout);
+        co_await TryOnce(tries, *access, method, request, attempt_timeout);
     const absl::Status error = answer.status();
     // etcd refuses with "too many requests" before it proposes (processInternalRaftRequestOnce in
     // etcdserver/v3_server.go).
@@ -155,49 +160,45 @@ Task<absl::StatusOr<std::string>> Client::Exchange(Method method, std::string re
     Require(!writes || retry.unresolved > 0, "each write is counted until its answer");
     retry.unresolved -= writes;
     if (error.ok()) {
-      trouble_ = absl::OkStatus();
+      took = {tries.SuccessAt(endpoints_)->took, took[0]};
+      fails = nullptr;
+      if (failing_.use_count() == 1) trouble_ = absl::OkStatus();
       co_return answer;
     }
     const absl::Status explained = Explain(*access->link, error);
     if (!absl::IsNotFound(error) && !absl::IsOutOfRange(error))
-      trouble_ = absl::UnavailableError(explained.message());
+      trouble_ =
+          absl::IsPermissionDenied(error) ? explained : absl::UnavailableError(explained.message());
     if (!busy && (!NeedsLogin(error) || options_.user.empty())) co_return explained;
     if (!busy) Distrust(access->token);
   }
   co_return NotWanted();
 }
 
-Task<absl::StatusOr<std::string>> Client::TryOnce(const Access& access, Method method,
+Task<absl::StatusOr<std::string>> Client::TryOnce(Tries& tries, const Access& access, Method method,
                                                   const std::string& request,
                                                   absl::Duration attempt_timeout) {
-  Signal over(loop_);
-  std::optional<std::string> response;
-  std::optional<absl::Status> end;
-  RpcHandlers handlers;
-  handlers.on_response = [&response](absl::string_view bytes) { response.emplace(bytes); };
-  handlers.on_end = [this, &end, &over](const absl::Status& status) {
-    RequireOnLoop(loop_);
-    end = status;
-    over.Set();
-  };
-  const std::unique_ptr<Rpc> rpc =
-      access.link->channel->Start(method, access.token, request, std::move(handlers));
+  if (Tries::Try* const late = tries.SuccessAt(endpoints_)) co_return *std::move(late->response);
+  const Tries::Try& own = tries.Start(access.link, method, access.token, request);
   const Instant limit = loop_.Now() + attempt_timeout;
+  Tries::Try* success = nullptr;
   bool passed = false;  // by a member that answers
   do {
-    const TimerHandle timer =
-        loop_.At(Instant::Earlier(limit, loop_.Now() + kLookAroundEvery), [&over] { over.Set(); });
-    co_await over.Next();
+    co_await tries.AwaitEnd(Instant::Earlier(limit, loop_.Now() + kLookAroundEvery));
+    success = tries.SuccessAt(endpoints_);
     passed = link_ != access.link && link_ != nullptr && link_->answered;
-  } while (!end.has_value() && !passed && !loop_.Now().Reached(limit));
+  } while (success == nullptr && !own.end.has_value() && !passed && !loop_.Now().Reached(limit));
   has_ended_a_try_ = true;
-  if (!end.has_value())
+  // It was given up for a connection that has been no faster.
+  if (success != nullptr && link_ != nullptr && !link_->answered) {
+    link_ = success->link;
+    if (on_switch_ != nullptr) on_switch_();
+  }
+  if (success != nullptr) co_return *std::move(success->response);
+  if (!own.end.has_value())
     co_return absl::DeadlineExceededError("no answer within " +
                                           absl::FormatDuration(attempt_timeout));
-  if (!end->ok()) co_return *end;
-  if (!response.has_value()) co_return absl::UnavailableError("the call ended without an answer");
-  access.link->answered = true;
-  co_return *std::move(response);
+  co_return own.end->ok() ? absl::UnavailableError(unusable_.message()) : *own.end;
 }
 
 // Only silence lengthens it. A refusal says nothing about how long an answer takes.
@@ -277,8 +278,9 @@ Task<absl::StatusOr<Client::Access>> Client::TryToConnect(absl::Duration attempt
 
   const std::string request = Encode(Authenticate{options_.user, options_.password()});
   const absl::Duration longer = std::max(attempt_timeout, kLoginTimeoutMin);
+  Tries tries(loop_);
   const absl::StatusOr<std::string> answer =
-      co_await TryOnce(access, Method::kAuthenticate, request, longer);
+      co_await TryOnce(tries, access, Method::kAuthenticate, request, longer);
   if (answer.ok() || Says(answer.status(), "authentication is not enabled")) {
     if (answer.ok())
       access.token = Parse<AuthenticateResponse>(*answer).value_or(AuthenticateResponse()).token;

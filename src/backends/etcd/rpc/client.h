@@ -2,9 +2,11 @@
 #ifndef TENURE_BACKENDS_ETCD_RPC_CLIENT_H_
 #define TENURE_BACKENDS_ETCD_RPC_CLIENT_H_
 
+#include <array>
 #include <cstddef>
 #include <cstdint>
 #include <functional>
+#include <map>
 #include <memory>
 #include <optional>
 #include <random>
@@ -19,6 +21,7 @@
 #include "backends/etcd/rpc/channel.h"
 #include "backends/etcd/rpc/keyed_mutex.h"
 #include "backends/etcd/rpc/task.h"
+#include "backends/etcd/rpc/tries.h"
 #include "backends/etcd/schema/api.h"
 #include "tenure/loop.h"
 
@@ -77,12 +80,6 @@ class Client {
 
   // ---- For the stream of watches
 
-  // The connection to the member that is in use.
-  struct Link {
-    std::string endpoint;
-    std::unique_ptr<Channel> channel;
-    bool answered = false;
-  };
   struct Access {
     std::shared_ptr<Link> link;
     std::string token;
@@ -99,7 +96,7 @@ class Client {
 
   // A pause that grows with the number of `failures`, and has jitter.
   absl::Duration Backoff(int failures, absl::Duration longest = absl::Milliseconds(250));
-  // Why the last request failed. OK after an answer.
+  // Why the last request failed. OK after an answer, unless another request still fails.
   const absl::Status& trouble() const { return trouble_; }
   // The highest revision in the answer to a Txn.
   EtcdRevision revision() const { return revision_; }
@@ -111,7 +108,8 @@ class Client {
                                      RetryState& retry);
   Task<absl::StatusOr<std::string>> Exchange(Method method, std::string request, bool writes,
                                              RetryState& retry);
-  Task<absl::StatusOr<std::string>> TryOnce(const Access& access, Method method,
+  // The answer may be that of an earlier one of `tries`.
+  Task<absl::StatusOr<std::string>> TryOnce(Tries& tries, const Access& access, Method method,
                                             const std::string& request,
                                             absl::Duration attempt_timeout);
   // kUnavailable, or kDeadlineExceeded after a silence: try again.
@@ -131,6 +129,9 @@ class Client {
   KeyedMutex logins_{loop_};
   KeyedMutex slots_{loop_};  // each request in flight has one
   std::size_t next_slot_ = 0;
+  // How long the last two answers took, for each method, without and with a write.
+  std::map<std::pair<Method, bool>, std::array<absl::Duration, 2>> took_;
+  const std::shared_ptr<void> failing_ = std::make_shared<char>();  // each such request has a copy
   absl::Status trouble_;
   EtcdRevision revision_ = 0;
   std::function<void()> on_switch_;
