@@ -117,6 +117,8 @@ class Backend {
   // The reason why the cluster does not answer, if the backend knows one. OK while the cluster
   // answers. Call this method on the Loop only.
   virtual absl::Status Trouble() { return absl::OkStatus(); }
+  // The same for the lock or election of `operation`, in a store that can fail for single names.
+  virtual absl::Status TroubleOf(const Operation& /*operation*/) { return Trouble(); }
 
   // The Loop from which the handles get their time and timers. Its time is virtual in a simulation.
   virtual Loop& loop() = 0;

@@ -27,13 +27,14 @@ class BackendEngine {
  public:
   virtual ~BackendEngine() = default;
 
-  // These four are those of Backend. `deadline` is the end of `options.timeout`.
+  // These five are those of Backend. `deadline` is the end of `options.timeout`.
   virtual void Start(Command command, CallOptions options, Instant deadline,
                      Backend::Done done) = 0;
   virtual void Listen(SessionId session, Revision after,
                       const std::shared_ptr<EventSink>& sink) = 0;
   virtual void Unlisten(SessionId session) = 0;
   virtual absl::Status Trouble() const = 0;
+  virtual absl::Status TroubleOf(const Operation& /*operation*/) const { return Trouble(); }
 
   // Runs `then` when the present calls with CallOptions::settles are answered.
   virtual void Settle(absl::AnyInvocable<void() &&> then) = 0;

@@ -81,6 +81,7 @@ TEST_F(K8sBackend, ObserverThatMissedATermHearsOfAGap) {
 
 TEST_F(K8sBackend, DeletionEndsTheHoldAtOnceAlsoAfterItsWatchHasDied) {
   const auto term = Campaign(a_);
+  world_.RunFor(Seconds(1));
   server_.SilenceWatches();
   world_.RunFor(Seconds(5));
   server_.Delete("e");

@@ -45,7 +45,7 @@ class FakeServer::Client final : public Http {
                            [&server = server_, exchange] { server.Serve(exchange); });
     TimerHandle timeout = loop_.At(loop_.Now() + exchange->request.timeout, [exchange] {
       if (!std::exchange(exchange->ended, true))
-        exchange->request.on_end(absl::UnavailableError("timed out"));
+        exchange->request.on_end(absl::DeadlineExceededError("timed out"));
     });
     return TimerHandle([exchange, timeout = std::move(timeout)] { exchange->ended = true; });
   }

@@ -17,6 +17,12 @@ using ::testing::HasSubstr;
 
 class K8sOutage : public K8sBackend {
  protected:
+  void AwaitPut(const std::string& who) {
+    TakeRequests();
+    ASSERT_TRUE(world_.RunUntil(
+        [&] { return std::ranges::count(TakeRequests(), who + " put") > 0; }, Seconds(30)));
+  }
+  static bool Valid(const auto& term) { return term->ok() && (*term)->Valid(); }
   ElectorOptions Reporting() {
     return {.on_error = [this](const absl::Status& error) { errors_.push_back(error.ToString()); }};
   }
@@ -82,10 +88,7 @@ TEST_F(K8sOutage, DeadConnectionsAtAnyMomentLeaveAQuarterOfTheTtl) {
   for (const int after_write_ms : {1, 3, 1000}) {
     for (const char* const spare : {"1", "2", "3", "4"})
       a_.election(spare).Leader(Seconds(5), [](const auto&) {});
-    ASSERT_TRUE(world_.RunUntil([&] { return std::ranges::count(TakeRequests(), "a put") > 0; },
-                                Seconds(4)));
-    ASSERT_TRUE(world_.RunUntil([&] { return std::ranges::count(TakeRequests(), "a put") > 0; },
-                                Seconds(4)));
+    AwaitPut("a");
     world_.RunFor(Milliseconds(after_write_ms));
     server_.DropConnections("a");
     ASSERT_FALSE(world_.RunUntil([&] { return session.remaining() < Seconds(2.5); }, Seconds(30)));
@@ -143,6 +146,175 @@ TEST_F(K8sOutage, CacheFromBeforeARestoreNeitherBlocksNorEndsATerm) {
   server_.ExpireWatches();
   world_.RunFor(Seconds(200));
   EXPECT_OK((*third)->status());
+}
+
+TEST_F(K8sOutage, PauseThatAClaimsCopyGotDelaysNoRenewal) {
+  ASSERT_OK(b_.election("e").Campaign()->Resign());
+  server_.script = [count = 0](const Sent& sent) mutable {
+    if (sent.verb != "put") return Fate();
+    ++count;
+    return count == 1   ? Fate{.there = Seconds(1)}
+           : count == 2 ? Fate{.refusal = 429, .retry_after = Seconds(8)}
+                        : Fate();
+  };
+  auto term = Campaign(a_);
+  world_.RunFor(Seconds(1.2));
+  ASSERT_TRUE(Valid(term));
+  world_.RunFor(Seconds(10));
+  EXPECT_OK((*term)->status());
+}
+
+TEST_F(K8sOutage, TwoBriefRefusalsEndNoWait) {
+  auto first = Campaign(a_), waiter = Campaign(b_), third = Campaign(Connect("c"));
+  Let("b", "put", kForbidden);
+  *first = Leadership();
+  world_.RunFor(Milliseconds(50));
+  server_.script = nullptr;
+  world_.RunFor(Seconds(12));
+  ASSERT_TRUE(Valid(third));
+  Let("b", "put", kForbidden);
+  *third = Leadership();
+  world_.RunFor(Milliseconds(50));
+  server_.script = nullptr;
+  world_.RunFor(Seconds(12));
+  EXPECT_OK(*waiter);
+}
+
+TEST_F(K8sOutage, TroubleOfAnotherNameChangesNoTimeout) {
+  auto term = Campaign(a_);
+  const auto plain = b_.election("e").Campaign({.wait = Seconds(3)}).status();
+  server_.script = [](const Sent& sent) {
+    return sent.name == "f" && sent.verb == "put" ? kDown : Fate();
+  };
+  const Elector other(b_, "f", {});
+  const auto got = b_.election("e").Campaign({.wait = Seconds(3)}).status();
+  EXPECT_EQ(got.code(), plain.code()) << got;
+}
+
+TEST_F(K8sOutage, RefusalOfAnotherNameHidesNoOutage) {
+  auto term = Campaign(a_);
+  server_.script = [](const Sent& sent) { return sent.name == "d" ? kForbidden : Fate(); };
+  const Elector other(b_, "d", {});
+  auto waiter = Campaign(b_, {.wait = Seconds(20)});
+  server_.script = [](const Sent& sent) {
+    return sent.name == "d"                           ? kForbidden
+           : sent.client == "b" && sent.verb == "put" ? kLost
+                                                      : Fate();
+  };
+  std::vector<std::string> errors;
+  const Elector mine(b_, "g",
+                     {.on_error = [&](const absl::Status& e) { errors.push_back(e.ToString()); }});
+  *term = Leadership();
+  world_.RunFor(Seconds(30));
+  EXPECT_TRUE(absl::IsUnavailable(waiter->status())) << waiter->status();
+  EXPECT_THAT(errors, ::testing::Contains(::testing::HasSubstr("test/g")));
+}
+
+TEST_F(K8sOutage, FailureOfAFinishedReadChangesNoTimeout) {
+  auto term = Campaign(server_.Connect(world_.AddNode("c"), Seconds(60)));
+  auto waiter = Campaign(b_, {.wait = Seconds(15)});
+  Let("b", "", kDown);
+  (void)b_.election("e").Leader(Milliseconds(30));
+  server_.script = nullptr;
+  world_.RunFor(Seconds(18));
+  EXPECT_FALSE(absl::IsUnavailable(waiter->status())) << waiter->status();
+}
+
+TEST_F(K8sOutage, OutageBetweenReadAndWatchDoesNotBlameTheHolder) {
+  auto term = Campaign(a_);
+  server_.script = [count = 0](const Sent& sent) mutable {
+    return sent.client == "b" && count++ ? kDown : Fate();
+  };
+  const auto got = b_.election("e").Campaign({.wait = Seconds(30)}).status();
+  EXPECT_TRUE(absl::IsUnavailable(got)) << got;
+}
+
+TEST_F(K8sOutage, RenewalsAfterARestoreRepeatNoRecord) {
+  auto term = Campaign(a_);
+  for (int i = 0; i < 30; ++i) ASSERT_OK((*term)->Proclaim("x"));
+  auto waiter = Campaign(b_);
+  AwaitPut("a");
+  world_.RunFor(Milliseconds(100));
+  server_.Backup();
+  for (int i = 0; i < 3; ++i) AwaitPut("a");
+  world_.RunFor(Milliseconds(100));
+  server_.Restore();
+  Let("b", "get", {.there = Milliseconds(100)});
+  EXPECT_FALSE(world_.RunUntil([&] { return Valid(term) && Valid(waiter); }, Seconds(30)));
+}
+
+TEST_F(K8sOutage, HolderNoticesADeletionFromBeforeItsWatch) {
+  Let("c", "watch", {.there = Milliseconds(200)});
+  auto term = Campaign(server_.Connect(world_.AddNode("c"), Seconds(60)));
+  server_.Delete("e");
+  world_.RunFor(Seconds(1));
+  EXPECT_FALSE(Valid(term));
+}
+
+TEST_F(K8sOutage, ReadShowsADeletionDespiteAnOlderEvent) {
+  auto term = Campaign(a_);
+  Let("b", "watch", {.back = Milliseconds(500)});
+  auto waiter = Campaign(b_);
+  AwaitPut("a");
+  world_.RunFor(Milliseconds(400));
+  server_.Delete("e");
+  world_.RunFor(Milliseconds(20));
+  ASSERT_FALSE(Connect("c").election("e").Leader()->has_value());
+  Let("b", "get", {.back = Milliseconds(200)});
+  EXPECT_FALSE(b_.election("e").Leader()->has_value());
+}
+
+TEST_F(K8sOutage, ManyOtherNamesEvictNoSightingOfAHolder) {
+  auto term = Campaign(a_);
+  ASSERT_TRUE(b_.election("e").Leader()->has_value());
+  Let("a", "", kLost);
+  server_.DropConnections("a");
+  server_.Delete("e");
+  for (int i = 0; i < 256; ++i) (void)b_.election(absl::StrCat("n", i)).Leader();
+  auto waiter = Campaign(b_);
+  EXPECT_FALSE(Valid(term) && Valid(waiter));
+}
+
+TEST_F(K8sOutage, ClaimAndProclaimOnASlowServerDelayNoRenewal) {
+  Let("a", "put", {.there = Milliseconds(2300)});
+  for (int phase = 0; phase < 20; ++phase) {
+    const Session session = *a_.OpenSession({.ttl = Seconds(6)});
+    world_.RunFor(Milliseconds(100) * phase);
+    absl::StatusOr<Leadership> term = session.election(absl::StrCat(phase)).Campaign();
+    ASSERT_OK(term) << phase;
+    EXPECT_OK(term->Proclaim("x", Seconds(20))) << phase;
+    world_.RunFor(Seconds(10));
+    EXPECT_OK(term->status()) << phase;
+  }
+}
+
+TEST_F(K8sOutage, DeletionOfALeaseOfADayCostsAMinute) {
+  server_.Put("e", {{"metadata", {{"name", "e"}}},
+                    {"spec", {{"holderIdentity", "x"}, {"leaseDurationSeconds", 86400}}}});
+  const auto waiter = Campaign(b_);
+  server_.Delete("e");
+  world_.RunFor(Seconds(61));
+  EXPECT_OK(*waiter);
+}
+
+TEST_F(K8sOutage, WaitBehindAQuietHolderNoticesAServerThatHangs) {
+  const auto term = Campaign(server_.Connect(world_.AddNode("c"), Seconds(60)));
+  const auto waiter = Campaign(b_, {.wait = Seconds(15)});
+  Let("b", "", kLost);
+  world_.RunFor(Seconds(18));
+  EXPECT_THAT(*waiter, FailsWith(absl::StatusCode::kUnavailable, "slowly or not at all"));
+}
+
+TEST_F(K8sOutage, TryNamesSlowWrites) {
+  Let("c", "put", {.there = Seconds(3)});
+  const Coordinator client = server_.Connect(world_.AddNode("c"), Seconds(60));
+  EXPECT_THAT(client.mutex("x").TryLock(), FailsWith(absl::StatusCode::kUnavailable, "webhooks"));
+}
+
+TEST_F(K8sOutage, BriefHoldOpensNoWatch) {
+  ASSERT_OK(a_.mutex("x").TryLock());
+  world_.RunFor(Seconds(1));
+  EXPECT_THAT(TakeRequests(), ::testing::Not(Contains("a watch")));
 }
 
 }  // namespace

@@ -116,7 +116,7 @@ class Simulation {
     std::vector<std::shared_ptr<void>> watches;
     for (const Player& player : players_) {
       watches.push_back(client_internal::TroubleWatch::Start(
-          player.coordinator.backend(), [&](const absl::Status&) { ++reports; }));
+          player.coordinator.backend(), GetStatus{}, [&](const absl::Status&) { ++reports; }));
     }
     Pass(2 * kLongestTtl);
     if (reports == 0) Violate("an outage is not reported");

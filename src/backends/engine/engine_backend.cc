@@ -83,6 +83,9 @@ class EngineBackend final : public Backend {
   }
 
   absl::Status Trouble() override { return engine_->get().Trouble(); }
+  absl::Status TroubleOf(const Operation& operation) override {
+    return engine_->get().TroubleOf(operation);
+  }
   BackendFeatures features() const override { return features_; }
   Loop& loop() override { return *loop_; }
 

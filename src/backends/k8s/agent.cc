@@ -27,10 +27,21 @@ void Agent::Add(Wait wait) {
   if (added->wait_ns == kWaitForever) return;
   added->until = context_.loop.Now().PlusNs(added->wait_ns);
   if (added->wait_ns == 0) return;
+  // A silent watch does not tell an outage from a holder that stays. This read does, in time.
+  const absl::Duration overdue = TimeBudget{absl::Seconds(added->session->ttl_s)}.overdue();
+  const absl::Duration look_after = absl::Nanoseconds(added->wait_ns) - 1.1 * overdue;
+  if (look_after > absl::ZeroDuration()) {
+    added->last_look = context_.loop.At(context_.loop.Now() + look_after, [this] {
+      mirror_.Doubt();
+      on_news_();
+    });
+  }
   added->deadline = context_.loop.At(added->until, [this, added] {
     if (added->call->answered()) {
       const Wait over = Take(added);
       over.session->events.Emit(context_.NextRevision(), WaitEndedEvent{over.sequence, name_});
+    } else if (!trouble().ok()) {
+      Take(added).call->Fail(trouble());
     } else {
       added->wait_ns = 0;
     }
@@ -143,6 +154,15 @@ bool Agent::IsWantedBy(const ClientSession& session) const {
 
 // ---- What the server says
 
+absl::Status Agent::trouble() {
+  absl::Status trouble = mirror_.failures().trouble();
+  // Slow writes can use up a short wait long before they endanger a hold.
+  const TimeBudget budget = Budget();
+  if (mirror_.requests().WriteDelay() > (budget.holds() ? budget.ttl / 3 : absl::Seconds(1)))
+    trouble.Update(mirror_.failures().Slowness(Verb::kUpdate));
+  return trouble;
+}
+
 void Agent::OnWritten(const Requests::Sent& write) {
   if (!hold_ || write.tick <= std::max(hold_->began_tick, hold_->written_tick)) return;
   hold_->written_tick = write.tick;
@@ -181,7 +201,7 @@ void Agent::FailWaits(const absl::Status& why, absl::FunctionRef<bool(const Wait
     if (!failed.call->answered()) {
       failed.call->Fail(why);
     } else {
-      context_.trouble = why;  // the client adds it to the event
+      context_.trouble = why;
       failed.session->events.Emit(context_.NextRevision(),
                                   WaitEndedEvent{failed.sequence, name_, WaitEnd::kDenied});
     }
@@ -200,7 +220,9 @@ void Agent::Advance() {
   if (mirror_.requests().may_write() && WriteHold()) return;
   if (mirror_.requests().may_read() && !is_unused()) SendNext();
   if (mirror_.lease().exists()) mirror_.failures().Forget(Verb::kCreate);
-  if (!hold_ && (mirror_.seen().tenant() || std::ranges::none_of(waits_, IsRequest))) {
+  // Between two tries of a caller, the failure stays.
+  const bool only_observed = !is_unused() && std::ranges::none_of(waits_, IsRequest);
+  if (!hold_ && (mirror_.seen().tenant() || only_observed)) {
     for (const Verb unneeded : {Verb::kCreate, Verb::kUpdate}) mirror_.failures().Forget(unneeded);
   }
 }
@@ -233,6 +255,11 @@ void Agent::SettleHold() {
   if (hold.state != Hold::State::kClaiming || hold.written_tick <= hold.session->renewed_tick)
     return;
   hold.state = Hold::State::kGranted;
+  // A brief hold is not worth a connection.
+  hold.starts_watch = context_.loop.At(context_.loop.Now() + absl::Milliseconds(250), [this] {
+    hold_->watches = true;
+    on_news_();
+  });
   const Wait granted = Take(Find(*hold.session, hold.sequence));
   const Revision token = hold.tenancy.holder.token;
   if (!granted.call->answered()) return granted.call->Answer(LockGranted{token});
@@ -241,7 +268,7 @@ void Agent::SettleHold() {
 
 void Agent::AnswerReads() {
   std::erase_if(reads_, [this](const Read& read) {
-    if (mirror_.requests().fresh_tick() < read.tick) return read.call->answered();
+    if (mirror_.fresh_tick() < read.tick) return read.call->answered();
     Observed observed = mirror_.seen().ChangesAfter(read.after);
     if (kind_ == ObjectKind::kLock) {
       read.call->Answer(LockDescription{.name = name_, .holder = observed.holder});
@@ -266,7 +293,7 @@ void Agent::AnswerWaits() {
   const std::optional<LockHeld> held = mirror_.seen().Obstacle();
   for (auto next = waits_.begin(); next != waits_.end();) {
     const auto wait = next++;
-    const bool fresh = mirror_.requests().fresh_tick() > wait->tick;
+    const bool fresh = mirror_.fresh_tick() > wait->tick;
     if (wait->after.has_value()) {
       if (fresh || mirror_.is_watching() || wait->call->answered()) {
         if (AnswerObserver(*wait)) Take(wait);
@@ -303,9 +330,9 @@ bool Agent::AnswerObserver(Wait& wait) {
 }
 
 bool Agent::IsFreshForAll() const {
-  return (reads_.empty() || reads_.back().tick < mirror_.requests().fresh_tick()) &&
+  return (reads_.empty() || reads_.back().tick < mirror_.fresh_tick()) &&
          std::ranges::all_of(waits_, [this](const Wait& wait) {
-           return wait.tick < mirror_.requests().fresh_tick() || wait.call->answered() ||
+           return wait.tick < mirror_.fresh_tick() || wait.call->answered() ||
                   (wait.after.has_value() && mirror_.is_watching());
          });
 }
@@ -328,6 +355,14 @@ bool Agent::WriteHold() {
   const Lease& lease = mirror_.lease();
   const absl::Time now = context_.options.wall_clock();
   const bool releases = hold_->state == Hold::State::kLeaving && lease.IsHeldBy(hold_->tenancy.id);
+  // On a slow server, the next renewal would wait too long for this write. So both go together.
+  const absl::Duration age =
+      absl::Nanoseconds(context_.loop.Now().HolderElapsedNs(hold_->session->renewed_at));
+  const bool has_claimed = lease.IsHeldBy(hold_->tenancy.id);
+  if (has_claimed && !releases && !renews &&
+      !Budget().HasTimeForTwoWrites(age, mirror_.requests().write_took()))
+    return false;
+  ++hold_->tenancy.writes;
   hold_->release_sent |= releases;
   mirror_.Write(releases ? lease.Released(now) : lease.Held(hold_->tenancy, now), Budget());
   return true;

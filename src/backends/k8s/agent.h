@@ -30,6 +30,7 @@ struct Wait {
   std::uint64_t tick = 0;              // when it came
   Instant until = Instant::InfiniteFuture();
   TimerHandle deadline = {};
+  TimerHandle last_look = {};
 };
 
 // The methods only note what is wanted. Advance then does the next thing that is due.
@@ -54,7 +55,8 @@ class Agent final : private Mirror::Owner {
   bool AllowsRenewal(const ClientSession& session, std::uint64_t renewal) const;
   bool IsWantedBy(const ClientSession& session) const;
   bool is_unused() const { return waits_.empty() && reads_.empty() && !hold_.has_value(); }
-  absl::Status trouble() { return mirror_.failures().trouble(); }
+  absl::Status trouble();
+  bool knows_a_holder() const { return mirror_.seen().TimeLeft() != absl::InfiniteDuration(); }
   std::size_t waits() const { return waits_.size(); }
 
  private:
@@ -68,7 +70,8 @@ class Agent final : private Mirror::Owner {
     std::uint64_t claimed_version = 0;  // the version that the claim replaces
     std::uint64_t began_tick = 0;
     State state = State::kClaiming;
-    bool watches = true;  // until the server refuses that for good
+    bool watches = false;  // from soon after the grant, until the server refuses that for good
+    TimerHandle starts_watch = {};
     bool release_sent = false;
     std::uint64_t written_tick = 0;  // of the newest write that was acknowledged
     Instant written_at = {};         // when that write was sent

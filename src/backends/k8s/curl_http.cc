@@ -1,5 +1,6 @@
 #include "backends/k8s/curl_http.h"
 
+#include <pthread.h>
 #include <signal.h>
 #include <sys/socket.h>
 
@@ -34,6 +35,15 @@ constexpr int kLinesWaitingMax = 1000;
 // CURLOPT_CA_CACHE_TIMEOUT, which older headers lack.
 constexpr auto kCaCacheTimeout = static_cast<CURLoption>(CURLOPTTYPE_LONG + 321);
 
+// fork() waits while a thread works in libcurl. Otherwise the child could inherit a locked mutex of
+// the TLS library (pthread_atfork(3)).
+std::mutex& ForkGate() {
+  static std::mutex* const gate = new std::mutex();
+  [[maybe_unused]] static const int registered =
+      pthread_atfork([] { gate->lock(); }, [] { gate->unlock(); }, [] { gate->unlock(); });
+  return *gate;
+}
+
 // What the Loop and the thread share of one request.
 struct Exchange {
   HttpRequest request;  // its callbacks belong to the Loop
@@ -53,7 +63,9 @@ class Transfer {
   }
 
   CURL* easy() const { return easy_; }
-  bool is_abandoned() const { return exchange_->ended; }
+  // Removing a transfer waits for its name lookup, which would stall all others
+  // (https://curl.se/libcurl/c/CURLOPT_QUICK_EXIT.html). So does a timeout of libcurl.
+  bool is_abandoned() const { return exchange_->ended && !resolves_; }
 
   absl::Status Prepare(const ServerOptions& options) {
     const absl::StatusOr<std::string> token = ReadWord(options.token_file);
@@ -81,14 +93,23 @@ class Transfer {
       set(CURLOPT_SSL_SESSIONID_CACHE, 0L);
     }
     // Each request has a connection to itself, so none waits for another. libcurl closes that
-    // connection after a timeout (multi_done in lib/multi.c).
+    // connection if the request is abandoned (multi_done in lib/multi.c).
     set(CURLOPT_HTTP_VERSION, long{CURL_HTTP_VERSION_1_1});
     set(CURLOPT_FRESH_CONNECT, long{request.new_connection});
-    set(CURLOPT_TIMEOUT_MS, static_cast<long>(absl::ToInt64Milliseconds(request.timeout)));
     set(CURLOPT_NOSIGNAL, 1L);
+    // A new connection should not go to the address that has just failed.
+    set(CURLOPT_DNS_CACHE_TIMEOUT, 0L);
+    set(CURLOPT_DNS_SHUFFLE_ADDRESSES, 1L);
+    set(CURLOPT_RESOLVER_START_DATA, this);
     set(
-        CURLOPT_OPENSOCKETFUNCTION, +[](void*, curlsocktype, curl_sockaddr* address) {
-          return socket(address->family, address->socktype | SOCK_CLOEXEC, address->protocol);
+        CURLOPT_RESOLVER_START_FUNCTION, +[](void*, void*, void* self) {
+          static_cast<Transfer*>(self)->resolves_ = true;
+          return 0;
+        });
+    set(CURLOPT_OPENSOCKETDATA, this);
+    set(
+        CURLOPT_OPENSOCKETFUNCTION, +[](void* self, curlsocktype, curl_sockaddr* address) {
+          return static_cast<Transfer*>(self)->OpenSocket(*address);
         });
     if (!request.body.empty()) {
       set(CURLOPT_CUSTOMREQUEST, "PUT");
@@ -112,6 +133,10 @@ class Transfer {
   void Finish(CURLcode result) {
     if (result != CURLE_OK)
       return End(absl::UnavailableError(error_[0] != 0 ? error_ : curl_.easy_strerror(result)));
+    // Behind a load balancer, the next connection may reach a server that is well.
+    curl_socket_t sick = CURL_SOCKET_BAD;
+    if (code() >= 500 || code() == 429) curl_.easy_getinfo(easy_, CURLINFO_ACTIVESOCKET, &sick);
+    if (sick != CURL_SOCKET_BAD) shutdown(sick, SHUT_RDWR);
     curl_off_t retry_after_s = 0;
     curl_.easy_getinfo(easy_, CURLINFO_RETRY_AFTER, &retry_after_s);
     End(HttpResponse{code(), std::move(body_), absl::Seconds(retry_after_s)});
@@ -128,6 +153,13 @@ class Transfer {
     long code = 0;
     curl_.easy_getinfo(easy_, CURLINFO_RESPONSE_CODE, &code);
     return static_cast<int>(code);
+  }
+
+  curl_socket_t OpenSocket(const curl_sockaddr& address) {
+    resolves_ = false;
+    return is_abandoned()
+               ? CURL_SOCKET_BAD
+               : socket(address.family, address.socktype | SOCK_CLOEXEC, address.protocol);
   }
 
   void OnHeader() {
@@ -157,6 +189,7 @@ class Transfer {
   CURL* const easy_ = curl_.easy_init();
   curl_slist* headers_ = nullptr;
   char error_[CURL_ERROR_SIZE] = {};
+  bool resolves_ = false;
   bool streaming_ = false;
   std::string body_;
 };
@@ -184,7 +217,7 @@ class CurlHttp final : public Http {
   absl::Status Start() try {
     if (multi_ == nullptr)
       return absl::ResourceExhaustedError("libcurl cannot start: raise ulimit -n");
-    thread_ = std::thread([this] { Run(); });
+    thread_ = std::thread([this, &gate = ForkGate()] { Run(gate); });
     return absl::OkStatus();
   } catch (const std::system_error& error) {
     return absl::ResourceExhaustedError(absl::StrCat("cannot start a thread: ", error.what()));
@@ -197,19 +230,25 @@ class CurlHttp final : public Http {
       new_.push_back(exchange);
     }
     curl_.multi_wakeup(multi_);
-    return TimerHandle([this, exchange] {
+    TimerHandle timeout = loop_.At(loop_.Now() + exchange->request.timeout, [this, exchange] {
+      if (exchange->ended.exchange(true)) return;
+      curl_.multi_wakeup(multi_);
+      exchange->request.on_end(absl::DeadlineExceededError("the API server does not answer"));
+    });
+    return TimerHandle([this, exchange, timeout = std::move(timeout)] {
       if (!exchange->ended.exchange(true)) curl_.multi_wakeup(multi_);
     });
   }
 
  private:
-  void Run() {
+  void Run(std::mutex& fork_gate) {
     // libcurl's own guard would change the process's handler, so it is off (CURLOPT_NOSIGNAL(3)).
     // The signal goes to the thread that wrote (POSIX, write).
     sigset_t broken_pipe;
     sigemptyset(&broken_pipe);
     sigaddset(&broken_pipe, SIGPIPE);
     pthread_sigmask(SIG_BLOCK, &broken_pipe, nullptr);
+    std::unique_lock in_libcurl(fork_gate);
     std::list<Transfer> transfers;
     const auto remove = [&](const auto& is_over) {
       transfers.remove_if([&](const Transfer& transfer) {
@@ -238,7 +277,9 @@ class CurlHttp final : public Http {
         done->Finish(message->data.result);
         remove([&](const Transfer& transfer) { return &transfer == &*done; });
       }
+      in_libcurl.unlock();
       curl_.multi_poll(multi_, nullptr, 0, 60'000, nullptr);
+      in_libcurl.lock();
     }
     remove([](const Transfer& /*each*/) { return true; });
     curl_.multi_cleanup(multi_);  // closing a connection writes to it

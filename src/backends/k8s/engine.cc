@@ -5,6 +5,7 @@
 #include <map>
 #include <optional>
 #include <string>
+#include <tuple>
 #include <utility>
 #include <variant>
 
@@ -39,12 +40,19 @@ class Running {
     }
   }
 
+  // While no Lease is in use, it is why the last request failed.
   absl::Status trouble() const {
-    absl::Status first = context_.trouble;
+    std::optional<absl::Status> worst;
     for (const auto& [name, known] : agents_) {
-      if (!known.agent->is_unused()) first.Update(known.agent->trouble());
+      if (known.agent->is_unused()) continue;
+      const absl::Status own = known.agent->trouble();
+      if (!worst || worst->ok() || absl::IsUnavailable(own)) worst = own;
     }
-    return first;
+    return worst.value_or(context_.trouble);
+  }
+  absl::Status TroubleOf(const Operation& operation) const {
+    const auto known = agents_.find(SubjectOf(operation));
+    return known == agents_.end() ? trouble() : known->second.agent->trouble();
   }
   ClientSession* Find(SessionId id) {
     const auto found = sessions_.find(id);
@@ -107,6 +115,7 @@ class Running {
         (std::clamp(open.ttl_ns, kTtlMinS * kNsPerS, kTtlMaxS * kNsPerS) + kNsPerS - 1) / kNsPerS;
     const SessionId id = (context_.random() >> 12) + 1;
     sessions_[id] = std::make_shared<ClientSession>(ClientSession{id, key, open.label, ttl_s});
+    sessions_[id]->renewed_at = context_.loop.Now();
     call.Answer(SessionOpened{id, ttl_s * kNsPerS});
   }
 
@@ -158,7 +167,8 @@ class Running {
 
     const Operation& operation = command.operation;
     if (const auto* const renew = std::get_if<RenewSession>(&operation))
-      return session->renewals.push_back({context_.NextTick(), renew->attempt, call});
+      return session->renewals.push_back(
+          {context_.NextTick(), renew->attempt, call, context_.loop.Now()});
     if (std::holds_alternative<CloseSession>(operation)) return Close(session, call);
     if (command.sequence == 0)
       return call->Refuse(ReplyCode::kInvalid, "the command needs a sequence, from 1");
@@ -228,7 +238,8 @@ class Running {
   Agent* AgentOf(ObjectKind kind, const std::string& name, Call& call) {
     if (agents_.size() == kNamesMax && !agents_.contains({kind, name})) {
       const auto oldest = std::ranges::min_element(agents_, {}, [](const auto& each) {
-        return std::pair(!each.second.agent->is_unused(), each.second.used_tick);
+        return std::tuple(!each.second.agent->is_unused(), each.second.agent->knows_a_holder(),
+                          each.second.used_tick);
       });
       if (!oldest->second.agent->is_unused()) {
         call.Refuse(ReplyCode::kLimit, "on Kubernetes, a coordinator uses at most ", kNamesMax,
@@ -251,6 +262,7 @@ class Running {
       auto& renewals = session->renewals;
       std::erase_if(renewals, [](const auto& renewal) { return renewal.call->answered(); });
       while (!renewals.empty() && IsRenewed(*session, renewals.front().tick)) {
+        session->renewed_at = renewals.front().at;
         session->renewed_tick = renewals.front().tick;
         renewals.front().call->Answer(
             SessionRenewed{renewals.front().attempt, session->ttl_s * kNsPerS});
@@ -292,6 +304,9 @@ class LeaseEngine final : public BackendEngine {
   }
   absl::Status Trouble() const override {
     return running_ ? running_->trouble() : absl::OkStatus();
+  }
+  absl::Status TroubleOf(const Operation& operation) const override {
+    return running_ ? running_->TroubleOf(operation) : absl::OkStatus();
   }
 
   void Settle(absl::AnyInvocable<void() &&> then) override {

@@ -37,8 +37,9 @@ std::string AdviceOnRights(const HttpResponse& answer) {
 std::string CauseOf(const HttpAnswer& answer) {
   if (!answer.ok()) return std::string(answer.status().message());
   if (answer->code < 300) return "the answer is no Lease";
+  const std::string said = MessageOf(answer->body);
   return absl::StrCat(
-      "the API server answers ", answer->code, ": ", MessageOf(answer->body),
+      "the API server answers ", answer->code, said.empty() ? "" : ": ", said,
       answer->code == 401 ? " (the token is wrong or has expired: replace its file)" : "");
 }
 
@@ -50,7 +51,9 @@ std::string Failures::Describe(Verb verb, absl::string_view cause) const {
 Failure Failures::OnFailed(Verb verb, const HttpAnswer& answer) {
   Row& row = RowOf(verb);
   Failure::Kind kind = Failure::Kind::kPassing;
-  std::string why = Describe(verb, CauseOf(answer));
+  std::string why = absl::IsDeadlineExceeded(answer.status())
+                        ? std::string(Slowness(verb).message())
+                        : Describe(verb, CauseOf(answer));
   if (!answer.ok() || answer->code >= 500) {
     outage_at_ = context_.loop.Now();
     for (Row& each : rows_) each.refused_since.reset();
@@ -85,13 +88,12 @@ Failure::Kind Failures::JudgeRefusal(Row& row) const {
   return may_be_starting ? Failure::Kind::kPassing : Failure::Kind::kRefused;
 }
 
-void Failures::OnSlow(Verb verb, absl::Duration overdue) {
-  context_.trouble = RowOf(verb).why = absl::UnavailableError(Describe(
-      verb, absl::StrCat(
-                "the API server does not answer within ", absl::FormatDuration(overdue),
-                verb == Verb::kGet
-                    ? ""
-                    : ", as this TTL needs: check the server and its webhooks, or raise the TTL")));
+absl::Status Failures::Slowness(Verb verb) const {
+  return absl::UnavailableError(
+      Describe(verb, absl::StrCat("the API server answers slowly or not at all",
+                                  verb == Verb::kUpdate || verb == Verb::kCreate
+                                      ? ": check it and its webhooks, or raise the TTL and the wait"
+                                      : "")));
 }
 
 void Failures::OnSucceeded(Verb verb) {

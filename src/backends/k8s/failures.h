@@ -37,12 +37,13 @@ class Failures {
 
   // An update that succeeds is a failure if the server has dropped its annotation.
   Failure OnFailed(Verb verb, const HttpAnswer& answer);
-  void OnSlow(Verb verb, absl::Duration overdue);
+  void OnSlow(Verb verb) { context_.trouble = RowOf(verb).why = Slowness(verb); }
   void OnSucceeded(Verb verb);
   // The verb is not needed any more, so its failure is no trouble.
-  void Forget(Verb verb) { RowOf(verb).why = absl::OkStatus(); }
+  void Forget(Verb verb) { RowOf(verb) = {.count = RowOf(verb).count}; }
 
   absl::Status trouble() const;
+  absl::Status Slowness(Verb verb) const;
 
  private:
   struct Row {

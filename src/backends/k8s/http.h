@@ -21,8 +21,8 @@ using HttpAnswer = absl::StatusOr<HttpResponse>;
 
 struct HttpRequest {
   std::string path;
-  std::string body = {};  // not empty: a PUT. Otherwise a GET
-  absl::Duration timeout;
+  std::string body = {};        // not empty: a PUT. Otherwise a GET
+  absl::Duration timeout = {};  // then it ends with kDeadlineExceeded
   // For a watch. After a 200, it gets an empty line, and then each line of the body.
   std::function<void(const std::string& line)> on_line = nullptr;
   // Gets an error if no whole answer came. The request may still take effect then.

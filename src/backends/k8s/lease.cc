@@ -171,6 +171,7 @@ std::string Lease::Held(const Tenancy& tenancy, absl::Time now) const {
   const Json note = {{"format", kFormat},
                      {"id", tenancy.id},
                      {"token", holder.token},
+                     {"writes", tenancy.writes},
                      {"ttl", tenancy.ttl_s},
                      {"session", holder.session},
                      {"label", absl::CHexEscape(holder.label)},

@@ -22,6 +22,7 @@ struct Tenancy {
   std::string id;  // random; that of another client is made from its identity
   LockHolder holder;
   std::int64_t ttl_s = 0;
+  std::uint64_t writes = 0;  // so that no record repeats, even after a restore
 };
 
 struct Lease {

@@ -13,7 +13,10 @@ void Mirror::OnLease(const Requests::Sent& sent, Lease next) {
     if (!next.exists() && !lease().exists() && watch_.is_stopped()) seen_.MarkGap();
     if (WatchHasMissed(sent, next)) watch_.Stop();
     seen_.Adopt(std::move(next), /*in_turn=*/!read);
+  } else if (!next.exists() && lease().exists()) {
+    return Doubt();  // a 404 has no version, so it may be older or newer than the event
   }
+  fresh_tick_ = std::max(fresh_tick_, sent.tick);
   heard_ = context_.loop.Now();
   read ? seen_.Confirm(sent.at) : owner_.OnWritten(sent);
 }

@@ -37,11 +37,12 @@ class Mirror final : private Requests::Owner, private Watch::Owner {
   const Requests& requests() const { return requests_; }
   Failures& failures() { return failures_; }
   bool is_watching() const { return watch_.is_open(); }
+  // lease() is no older than this tick.
+  std::uint64_t fresh_tick() const { return fresh_tick_; }
   // Whether a read is due.
-  bool is_doubtful() const {
-    return requests_.must_read() || requests_.fresh_tick() <= doubt_tick_;
-  }
+  bool is_doubtful() const { return requests_.must_read() || fresh_tick_ <= doubt_tick_; }
 
+  void Doubt() { doubt_tick_ = context_.NextTick(); }
   void Read(TimeBudget budget) { requests_.Read(lease(), budget); }
   void Write(std::string body, TimeBudget budget) {
     requests_.Write(lease(), std::move(body), budget);
@@ -53,10 +54,12 @@ class Mirror final : private Requests::Owner, private Watch::Owner {
   void OnLease(const Requests::Sent& sent, Lease next) override;
   void OnEvent(Lease next, std::optional<std::uint64_t> previous) override;
   void OnWatchOver() override { Doubt(); }  // a new watch would not show a deletion
+  void OnWatchEmpty() override {
+    if (lease().exists()) Doubt();
+  }
   void OnFailure(const Failure& failure) override { owner_.OnFailure(failure); }
   void OnNews() override;
 
-  void Doubt() { doubt_tick_ = context_.NextTick(); }
   bool WatchHasMissed(const Requests::Sent& sent, const Lease& next) const;
   absl::Duration TimeToNextRead() const;
 
@@ -69,6 +72,7 @@ class Mirror final : private Requests::Owner, private Watch::Owner {
   Watch watch_{context_, name_, failures_, *this};
 
   Instant heard_;  // when any version arrived last
+  std::uint64_t fresh_tick_ = 0;
   std::uint64_t doubt_tick_ = 0;
   absl::Duration poll_ = absl::Seconds(kTtlMinS);
   Instant followed_until_;

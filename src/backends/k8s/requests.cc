@@ -49,19 +49,24 @@ void Requests::Send(Sent sent, std::string body, TimeBudget budget) {
   current_ = &open_.emplace_back();
   current_->sent = sent;
   current_->budget = budget;
-  // After a failure, a holder has no time to find out whether the idle connections are dead too.
+  // A holder has no time to find out whether the idle connections are dead too.
   HttpRequest request{.path = path_,
                       .body = std::move(body),
-                      .new_connection = budget.holds() && failed_write_tick_ != 0};
+                      .new_connection = budget.holds() && suspects_connections_};
   current_->copies.emplace(context_, std::move(request), budget,
                            sent.verb == Verb::kGet ? read_took_ : write_took_,
                            [this, open = current_](const HttpAnswer& answer, absl::Duration took) {
                              OnAnswer(*open, answer, took);
                              owner_.OnNews();
                            });
-  overdue_ = context_.loop.At(sent.at + budget.overdue(), [this, sent, budget] {
-    failures_.OnSlow(sent.verb, budget.overdue());
-  });
+  overdue_ =
+      context_.loop.At(sent.at + budget.overdue(), [this, sent] { failures_.OnSlow(sent.verb); });
+}
+
+absl::Duration Requests::WriteDelay() const {
+  if (!is_writing()) return absl::ZeroDuration();
+  return std::max(write_took_,
+                  absl::Nanoseconds(context_.loop.Now().HolderElapsedNs(current_->sent.at)));
 }
 
 void Requests::EndCurrent() {
@@ -76,7 +81,7 @@ void Requests::OnAnswer(Open& open, const HttpAnswer& answer, absl::Duration too
   if (absl::StatusOr<Lease> lease = LeaseIn(answer, sent.verb); lease.ok()) {
     (sent.verb == Verb::kGet ? read_took_ : write_took_) = took;
     failures_.OnSucceeded(sent.verb);
-    if (took > budget.overdue()) failures_.OnSlow(sent.verb, budget.overdue());
+    if (took > budget.overdue()) failures_.OnSlow(sent.verb);
     const bool stripped = sent.verb == Verb::kUpdate && lease->token != sent.token;
     OnSuccess(sent, budget, *std::move(lease));
     if (stripped) Fail(sent.verb, answer, budget);
@@ -85,6 +90,7 @@ void Requests::OnAnswer(Open& open, const HttpAnswer& answer, absl::Duration too
   if (&open == current_) {
     EndCurrent();
     const int code = answer.ok() ? answer->code : 0;
+    suspects_connections_ = answer.ok() && open.copies->has_open_copies();
     if (sent.verb != Verb::kGet) failed_write_tick_ = sent.tick;
     if (sent.verb == Verb::kUpdate && (code / 100 != 4 || open.copies->has_open_copies()))
       stray_version_ = sent.version;
@@ -106,7 +112,10 @@ void Requests::OnSuccess(Sent sent, TimeBudget budget, Lease lease) {
   if (current_ != nullptr && is_outdated(*current_)) EndCurrent();
   open_.remove_if(is_outdated);
   fresh_tick_ = std::max(fresh_tick_, sent.tick);
-  if (sent.verb != Verb::kGet && !must_read()) failed_write_tick_ = 0;
+  if (sent.verb != Verb::kGet && !must_read()) {
+    pause_.reset();
+    suspects_connections_ = false;
+  }
   const auto conflict = must_read() ? std::nullopt : std::exchange(conflict_, std::nullopt);
   const bool nobody_came_first = conflict && (conflict->first.verb == Verb::kCreate
                                                   ? !lease.exists()

@@ -55,6 +55,9 @@ class Requests {
   }
   // When the newest read or write that succeeded was sent.
   std::uint64_t fresh_tick() const { return fresh_tick_; }
+  absl::Duration write_took() const { return write_took_; }
+  // How long the current write takes at least, judged by its age and by the last one.
+  absl::Duration WriteDelay() const;
 
   void Read(const Lease& known, TimeBudget budget);
   void Write(const Lease& known, std::string body, TimeBudget budget);
@@ -85,7 +88,8 @@ class Requests {
   absl::Duration read_took_, write_took_;
 
   std::uint64_t fresh_tick_ = 0;
-  std::uint64_t failed_write_tick_ = 0;         // 0 once a later write has succeeded
+  std::uint64_t failed_write_tick_ = 0;
+  bool suspects_connections_ = false;           // one was silent while another was answered
   std::optional<std::uint64_t> stray_version_;  // named by an update whose outcome is unknown
   // A write whose answer may mean that another one came first. The next read tells.
   std::optional<std::pair<Sent, HttpResponse>> conflict_;

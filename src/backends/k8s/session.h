@@ -16,6 +16,7 @@ struct ClientSession {
     std::uint64_t tick = 0;  // when it began
     std::uint64_t attempt = 0;
     CallPtr call;
+    Instant at;
   };
 
   const SessionId id;
@@ -25,6 +26,7 @@ struct ClientSession {
   EventOutbox events{id};
   std::deque<Renewal> renewals = {};  // those without an answer
   std::uint64_t renewed_tick = 0;     // of the newest one that was answered
+  Instant renewed_at = {};            // when that began
   Sequence acknowledged_through = 0;
   std::set<Sequence> cancelled = {};  // a cancel can overtake its request
 };

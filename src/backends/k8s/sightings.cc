@@ -36,8 +36,10 @@ void Sightings::Adopt(Lease next, bool in_turn) {
   const bool went_back = WentBack(last, lease_);
   const bool vanished = before && !lease_.IsHeldBy(before->id) &&
                         (went_back || WasDeleted(last, lease_) || WasReplaced(last, lease_));
-  if (vanished && absl::Seconds(before->ttl_s) > DisplacedTimeLeft())
-    displaced_ = {*before, *seen_};
+  // Other clients can ask for days, but notice the loss at their next renewal.
+  if (const std::int64_t ttl_s = vanished ? std::min(before->ttl_s, kTtlMaxS) : 0;
+      vanished && absl::Seconds(ttl_s) > DisplacedTimeLeft())
+    displaced_ = {{before->id, before->holder, ttl_s}, *seen_};
   first || went_back ? MarkGap() : RecordChange(before, last, in_turn);
 }
 

@@ -29,6 +29,11 @@ struct TimeBudget {
     const bool has_time = last == absl::ZeroDuration() && usual < ttl / 8 && left > 0.6 * ttl;
     return has_time ? std::min(soon, ttl / 8) : std::max(last + ttl / 8, overdue());
   }
+  // `age` is that of the session's last renewal. The next one begins at a third of the TTL, and
+  // `tenure elect` needs the last quarter.
+  bool HasTimeForTwoWrites(absl::Duration age, absl::Duration usual) const {
+    return std::min(age, ttl / 3) + 2 * usual < 0.7 * ttl;
+  }
   // A holder tries again before its deadline, whatever Retry-After says.
   absl::Duration Pause(absl::Duration wanted) const {
     return std::min(wanted, std::max(left / 2, ttl / 20));

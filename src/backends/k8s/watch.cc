@@ -10,9 +10,8 @@ void Watch::Start(TimeBudget budget) {
   constexpr int kWatchS = 3600;
   state_ = State::kOpening;
   version_.reset();
-  timer_ = context_.loop.At(context_.loop.Now() + budget.limit(), [this] {
-    End(absl::UnavailableError("the API server does not answer"));
-  });
+  timer_ = context_.loop.At(context_.loop.Now() + budget.limit(),
+                            [this] { End(absl::DeadlineExceededError("")); });
   stream_ = context_.options.http->Send(
       {.path = absl::StrCat(context_.LeasesPath(), "?watch=1&fieldSelector=metadata.name%3D",
                             lease_, "&timeoutSeconds=", kWatchS),
@@ -32,7 +31,12 @@ void Watch::OnLine(const std::string& line) {
   state_ = State::kOpen;
   timer_.Cancel();
   failures_.OnSucceeded(Verb::kWatch);
-  if (!line.empty()) {
+  if (line.empty()) {
+    timer_ = context_.loop.At(context_.loop.Now() + absl::Milliseconds(500), [this] {
+      owner_.OnWatchEmpty();
+      owner_.OnNews();
+    });
+  } else {
     absl::StatusOr<WatchEvent> event = WatchEvent::Parse(line);
     if (!event.ok()) return End(HttpResponse{200});
     const std::optional<std::uint64_t> previous = std::exchange(version_, event->lease.version);

@@ -22,6 +22,8 @@ class Watch {
     virtual void OnEvent(Lease lease, std::optional<std::uint64_t> previous) = 0;
     // It has ended by itself, and may be started again.
     virtual void OnWatchOver() = 0;
+    // It has opened without an event, so the Lease is probably missing.
+    virtual void OnWatchEmpty() = 0;
     virtual void OnFailure(const Failure& failure) = 0;
     virtual void OnNews() = 0;
 
@@ -54,7 +56,7 @@ class Watch {
   State state_ = State::kStopped;
   std::optional<std::uint64_t> version_;
   TimerHandle stream_;
-  TimerHandle timer_;  // ends the opening, or the pause
+  TimerHandle timer_;  // ends the opening, the wait for the first event, or the pause
 };
 
 }  // namespace tenure::k8s

@@ -27,8 +27,8 @@ WaitNotice::WaitNotice(Coordinator coordinator, const char* subcommand, std::str
     const auto backend = weak_backend.lock();
     const auto watch = weak_watch.lock();
     if (backend == nullptr || watch == nullptr) return;
-    *watch =
-        client_internal::TroubleWatch::Start(backend, say, ready.ok() ? ready : backend->Trouble());
+    *watch = client_internal::TroubleWatch::Start(backend, GetStatus{}, say,
+                                                  ready.ok() ? ready : backend->Trouble());
   };
   Loop& loop = coordinator_.backend()->loop();
   timer_ =

@@ -8,6 +8,7 @@
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
+#include "absl/strings/str_cat.h"
 #include "absl/time/time.h"
 #include "cli/commands/commands.h"
 #include "cli/commands/connection.h"
@@ -17,6 +18,7 @@
 #include "cli/io/signals.h"
 #include "cli/output/json.h"
 #include "cli/supervisor/outcome.h"
+#include "client/core/trouble_watch.h"
 #include "tenure/coordinator.h"
 #include "tenure/election.h"
 #include "tenure/mutex.h"
@@ -66,6 +68,10 @@ class WatchRun {
     Observer observer = election ? session_.election(flags_.name).Observe(after_)
                         : prefix ? session_.ObservePrefix(flags_.name, after_)
                                  : session_.mutex(flags_.name).Observe(after_);
+    const auto trouble = client_internal::TroubleWatch::Start(
+        coordinator_.backend(), GetStatus{}, [](const absl::Status& why) {
+          Complain("watch", absl::StrCat("keeps trying: ", why.message()));
+        });
     while (true) {
       Outcome<absl::StatusOr<News>> next;
       // Only the initial read of the current state has a timeout. After a known revision, the next

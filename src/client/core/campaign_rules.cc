@@ -22,7 +22,8 @@ CampaignRules::CampaignRules(const HandleCore& core, const CampaignOptions& opti
       reporter_(std::make_shared<ErrorReporter>(options.on_error)) {
   if (!options.on_error) return;
   trouble_watch_ = TroubleWatch::Start(
-      core.shared_backend(), [reporter = reporter_](const absl::Status& trouble) {
+      core.shared_backend(), Campaign{core.name()},
+      [reporter = reporter_](const absl::Status& trouble) {
         reporter->Report(absl::UnavailableError(absl::StrCat(
             "a request has failed, and the candidate keeps trying: ", trouble.message())));
       });

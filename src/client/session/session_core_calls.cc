@@ -337,7 +337,8 @@ void SessionCore::StopWaiting(const CallPtr& call, bool cancelled) {
     pending_cancel->set_answer(
         absl::CancelledError("the wait for " + NameOf(call->operation()) + " was cancelled"));
   } else {
-    pending_cancel->set_answer(call->ResultAtTimeout(silent, backend_->Trouble()));
+    pending_cancel->set_answer(
+        call->ResultAtTimeout(silent, backend_->TroubleOf(call->operation())));
   }
   if (awaited) PendingCancel::Limit(pending_cancel, callbacks_, PlusRoundTrips(kCancelTimeout));
   if (sent) Cancel(call, awaited ? std::move(pending_cancel) : nullptr);
@@ -456,8 +457,8 @@ void SessionCore::OnEvent(SessionEvent event) {
   if (call == nullptr) return;
   // The event has no room for the reason, which the backend may know.
   const bool failed = std::holds_alternative<WaitEndedEvent>(event.body) && loop().OnLoop();
-  absl::StatusOr<Reply> answer =
-      call->ReplyFromEvent(event.body, failed ? backend_->Trouble() : absl::OkStatus());
+  absl::StatusOr<Reply> answer = call->ReplyFromEvent(
+      event.body, failed ? backend_->TroubleOf(call->operation()) : absl::OkStatus());
   if (!caller_notified) {
     call->waited_ = true;
     return call->End(shared_from_this(), answer, caller_notified);
