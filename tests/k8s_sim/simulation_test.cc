@@ -350,7 +350,7 @@ TEST(K8sSimulation, IsSafeMakesProgressAndReportsOutages) {
   }
   for (int seed = first; seed < first + count; ++seed) {
     Simulation simulation(seed);
-    EXPECT_EQ(simulation.Run(), "") << "seed " << seed;
+    ASSERT_EQ(simulation.Run(), "") << "seed " << seed;
     terms += simulation.terms();
   }
   EXPECT_GT(terms, 10 * count);
