@@ -157,8 +157,10 @@ bool Agent::IsWantedBy(const ClientSession& session) const {
 absl::Status Agent::trouble() {
   absl::Status trouble = mirror_.failures().trouble();
   // Slow writes can use up a short wait long before they endanger a hold.
-  const TimeBudget budget = Budget();
-  if (mirror_.requests().WriteDelay() > (budget.holds() ? budget.ttl / 3 : absl::Seconds(1)))
+  const bool hurries = std::ranges::any_of(waits_, [this](const Wait& wait) {
+    return (context_.loop.Now() + absl::Seconds(1)).Reached(wait.until);
+  });
+  if (mirror_.requests().WriteDelay() > (hurries ? absl::Seconds(1) : Budget().ttl / 3))
     trouble.Update(mirror_.failures().Slowness(Verb::kUpdate));
   return trouble;
 }

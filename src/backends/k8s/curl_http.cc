@@ -63,6 +63,7 @@ class Transfer {
   }
 
   CURL* easy() const { return easy_; }
+  void Abandon() { exchange_->ended = true; }
   // Removing a transfer waits for its name lookup, which would stall all others
   // (https://curl.se/libcurl/c/CURLOPT_QUICK_EXIT.html). So does a timeout of libcurl.
   bool is_abandoned() const { return exchange_->ended && !resolves_; }
@@ -143,6 +144,7 @@ class Transfer {
   }
 
   void End(absl::StatusOr<HttpResponse> answer) {
+    if (exchange_->ended) return;
     loop_.Post([exchange = exchange_, answer = std::move(answer)] {
       if (!exchange->ended.exchange(true)) exchange->request.on_end(answer);
     });
@@ -259,7 +261,7 @@ class CurlHttp final : public Http {
     };
     while (true) {
       std::unique_lock lock(mutex_);
-      if (stops_) break;
+      const bool stops = stops_;
       const std::list<std::shared_ptr<Exchange>> added = std::exchange(new_, {});
       lock.unlock();
       for (const auto& exchange : added) {
@@ -269,6 +271,7 @@ class CurlHttp final : public Http {
         transfer.End(status.ok() ? absl::UnavailableError("libcurl is out of memory") : status);
         transfers.pop_back();
       }
+      if (stops) std::ranges::for_each(transfers, &Transfer::Abandon);
       remove([](const Transfer& transfer) { return transfer.is_abandoned(); });
       int count = 0;
       curl_.multi_perform(multi_, &count);
@@ -277,11 +280,11 @@ class CurlHttp final : public Http {
         done->Finish(message->data.result);
         remove([&](const Transfer& transfer) { return &transfer == &*done; });
       }
+      if (stops && transfers.empty()) break;
       in_libcurl.unlock();
-      curl_.multi_poll(multi_, nullptr, 0, 60'000, nullptr);
+      curl_.multi_poll(multi_, nullptr, 0, stops ? 10 : 60'000, nullptr);
       in_libcurl.lock();
     }
-    remove([](const Transfer& /*each*/) { return true; });
     curl_.multi_cleanup(multi_);  // closing a connection writes to it
   }
 

@@ -5,9 +5,11 @@
 namespace tenure::client_internal {
 
 const std::shared_ptr<HandleCore>& HandleCore::Of(const std::shared_ptr<HandleCore>& core) {
+  // A fork during the first use of a static would leave the child waiting for it.
+  if (core != nullptr) return core;
   static const auto* const refuses =
       new std::shared_ptr<HandleCore>(std::make_shared<HandleCore>());
-  return core != nullptr ? core : *refuses;
+  return *refuses;
 }
 
 void HandleCore::Start(const CallPtr& call, std::stop_token cancel) const {
