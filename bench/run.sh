@@ -6,7 +6,8 @@
 #   bench/run.sh --peers          installs Redis, etcd and ZooKeeper, and compares with them; also writes bench.svg
 #   bench/run.sh --tls            compares TLS with plain text
 #   bench/run.sh --instructions   counts the instructions of real members and clients
-#   bench/run.sh --takeover       measures the clients' wait when a leader is killed or hands over (--times=N, default 200)
+#   bench/run.sh --takeover       measures the clients' wait when a leader is killed or hands over (--times=N, default 50);
+#                                 --against=COMMIT adds that commit's members, and --etcd those of the newer etcd
 #   bench/run.sh --rebalance      measures joins and leaves of work groups (--times=N, default 10); writes no file
 #   bench/run.sh --languages      times a lock cycle in C++20, C, C++17 and Python (--rounds=N, default 15); writes no file
 #   bench/run.sh --keys=N         fills three members with disks with N idempotency keys, and disturbs them; writes no file
@@ -17,9 +18,9 @@
 #   --preset=NAME       builds another preset; `quick` shows soonest whether the benchmarks work
 #
 # For --peers, --tls and --instructions; alone, each implies --peers:
-#   --shapes=A,B        of processes, one, leader, threads, members, handover, dropped, dropped-processes, routed-100,
-#                       routed-90, routed-50, routed-0, pair, once, once-processes, callbacks, memory and memory-threads
-#   --systems=A,B       of grpc, http2, redis, grpc-disk, http2-disk, on-etcd (Tenure on etcd), etcd and zookeeper
+#   --shapes=A,B        of processes, one, leader, threads, members, replicas, replica-threads, handover, dropped, dropped-processes,
+#                       routed-100, routed-90, routed-50, routed-0, pair, once, once-processes, callbacks, memory and memory-threads
+#   --systems=A,B       of grpc, http2, redis, grpc-disk, http2-disk, on-etcd (Tenure on etcd), etcd, new-etcd and zookeeper
 #   --against=COMMIT    adds that commit's Tenure; or give the prefix of an installed one
 #   --pacing-off=A,B    for each of these rules, adds each Tenure system without it
 #   --own-groups        adds Tenure and Redis with a scheduling group for each server
@@ -58,7 +59,7 @@ cd "$(dirname "$0")/.."
 [ -n "$mode" ] || [ -z "$compares" ] || mode=peers
 case $mode in
   "" | peers) [ -z "$transport" ] || usage "choose the transport with --systems or --benchmark_filter" ;;
-  takeover | rebalance | keys | languages) [ -z "$compares" ] || usage "--$mode measures one cluster of this build" ;;
+  rebalance | keys | languages) [ -z "$compares" ] || usage "--$mode measures one cluster of this build" ;;
 esac
 [ -z "$directory" ] || [ "$mode" = keys ] || usage "--directory needs --keys"
 

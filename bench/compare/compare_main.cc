@@ -69,7 +69,7 @@ void CompareAll(const std::vector<Comparison>& plan, const RunOptions& options) 
 
 void CountAll(const std::vector<Comparison>& plan, double seconds) {
   for (const auto& [shape, systems] : plan) {
-    if (shape.members == Shape::Members::kEmbedded)
+    if (shape.is_embedded())
       Abort("embedded members lose their leader under callgrind; leave out the shape " +
             shape.name);
     for (const System& system : systems) {

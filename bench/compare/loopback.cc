@@ -47,10 +47,10 @@ std::string FreeCluster() {
   return "n1=" + FreeAddress() + ",n2=" + FreeAddress() + ",n3=" + FreeAddress();
 }
 
-std::string Ask(const std::string& address, const std::string& request) {
+std::string Ask(const std::string& address, const std::string& request, int limit_ms) {
   const int fd = OpenAt(PortOf(address), connect);
   if (fd < 0) return "";
-  const timeval limit{.tv_sec = 1, .tv_usec = 0};
+  const timeval limit{.tv_sec = limit_ms / 1000, .tv_usec = limit_ms % 1000 * 1000L};
   setsockopt(fd, SOL_SOCKET, SO_RCVTIMEO, &limit, sizeof limit);
   send(fd, request.data(), request.size(), MSG_NOSIGNAL);
   std::string answer;

@@ -56,6 +56,10 @@ std::vector<Shape> AllShapes(int processes, int threads) {
        threads},
       {"members", "a thread in each of three members; a peer has three clients", "own_lock", 3, 1,
        kEmbedded},
+      {"replicas", "a thread in each of three replicas; a peer has three clients", "own_lock", 3, 1,
+       kReplicas},
+      {"replica-threads", "16 threads in each of three replicas, or of three clients", "own_lock",
+       3, 16, kReplicas},
       {"handover", StrCat(waiters, " client processes hand one lock over"), "shared_lock", waiters},
       {"dropped", "one client that does not wait for its releases", "dropped_lock"},
       {"dropped-processes",
@@ -86,7 +90,7 @@ System Tenure(const std::string& bin, bool http2, bool disk) {
                                 disk ? ", disks" : ", in memory"),
                 .options = {.bin = bin, .http2 = http2, .disk = disk},
                 .references = {"redis"}};
-  if (disk) system.references = {"etcd", "zookeeper"};
+  if (disk) system.references = {"etcd", "new-etcd", "zookeeper"};
   return system;
 }
 
@@ -98,6 +102,7 @@ std::vector<System> AllSystems(const std::string& bin) {
           Tenure(bin, true, true),
           {"on-etcd", "Tenure on etcd, 3 members, disks", "on-etcd", {.bin = bin}, {"etcd"}},
           {"etcd", "etcd, 3 members, disks", "etcd", {.bin = bin}},
+          {"new-etcd", "newer etcd, 3 members, disks", "etcd", {.bin = bin}},
           {"zookeeper", "ZooKeeper, 3 servers, disks", "zookeeper", {.bin = bin}}};
 }
 
@@ -107,6 +112,7 @@ bool IsInstalled(const System& system) {
   if (system.client == "redis") return std::filesystem::exists(kRedisProgram);
 #endif
 #ifdef TENURE_BENCH_ETCD
+  if (system.name == "new-etcd") return std::filesystem::exists(kNewEtcdProgram);
   if (system.client == "etcd") return std::filesystem::exists(kEtcdProgram);
 #endif
 #ifdef TENURE_BENCH_ZOOKEEPER
@@ -164,7 +170,8 @@ std::vector<System> NetworkSystems(const PlanOptions& options) {
   for (System& system : Choose(AllSystems(options.bin), options.systems)) {
     if (!IsInstalled(system)) {
       std::printf(
-          "Skipped %s: its server or client library is missing. `tests/setup.sh bench` installs "
+          "Skipped %s: its server or client library is missing. `tests/setup.sh bench tools` "
+          "installs "
           "both.\n",
           system.name.c_str());
       continue;

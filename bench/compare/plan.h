@@ -14,6 +14,7 @@ struct Shape {
   enum class Members {
     kApart,     // three `tenure serve`
     kEmbedded,  // three load processes, of which the first leads; only `processes` of them work
+    kReplicas,  // three load processes that call StartReplica
     kNone,      // `memory:`
   };
   std::string name;
@@ -24,6 +25,10 @@ struct Shape {
   Members members = Members::kApart;
   int names = 0;  // this and the next are for the work `routed`
   int affinity_percent = 0;
+
+  bool is_embedded() const {
+    return members == Members::kEmbedded || members == Members::kReplicas;
+  }
 };
 
 struct System {
@@ -45,9 +50,10 @@ struct Comparison {
 struct PlanOptions {
   std::string bin;
   std::string shapes =
-      "processes,one,leader,threads,members,handover,dropped,dropped-processes,routed-100,"
+      "processes,one,leader,threads,members,replicas,replica-threads,handover,dropped,"
+      "dropped-processes,routed-100,"
       "routed-90,routed-50,routed-0,pair,once,once-processes,callbacks,memory,memory-threads";
-  std::string systems = "grpc,http2,redis,grpc-disk,http2-disk,on-etcd,etcd,zookeeper";
+  std::string systems = "grpc,http2,redis,grpc-disk,http2-disk,on-etcd,etcd,new-etcd,zookeeper";
   std::string pacing_off;
   std::string certificates;
   std::string against;

@@ -1,5 +1,6 @@
 #include "bench/compare/servers.h"
 
+#include <algorithm>
 #include <chrono>
 #include <filesystem>
 #include <thread>
@@ -75,21 +76,34 @@ RedisServers::RedisServers(bool own_group) {
   AwaitLeader({address}, "PING\r\nQUIT\r\n", "+PONG");
 }
 
-EtcdServers::EtcdServers() {
-  const std::vector<std::string> clients = {FreeAddress(), FreeAddress(), FreeAddress()};
+EtcdServers::EtcdServers(const std::string& program, const CommandLine& flags)
+    : clients_{FreeAddress(), FreeAddress(), FreeAddress()} {
   const std::vector<std::string> peers = {FreeAddress(), FreeAddress(), FreeAddress()};
   const std::string cluster =
       StrCat("n0=http://", peers[0], ",n1=http://", peers[1], ",n2=http://", peers[2]);
-  for (std::size_t i = 0; i < clients.size(); ++i) {
-    Start({kEtcdProgram, StrCat("--name=n", i), StrCat("--data-dir=", directory(), "/n", i),
-           "--listen-peer-urls=http://" + peers[i],
-           "--initial-advertise-peer-urls=http://" + peers[i],
-           "--listen-client-urls=http://" + clients[i],
-           "--advertise-client-urls=http://" + clients[i], "--initial-cluster=" + cluster,
-           "--initial-cluster-state=new", "--log-level=error"});
+  for (std::size_t i = 0; i < clients_.size(); ++i) {
+    CommandLine command = {program,
+                           StrCat("--name=n", i),
+                           StrCat("--data-dir=", directory(), "/n", i),
+                           "--listen-peer-urls=http://" + peers[i],
+                           "--initial-advertise-peer-urls=http://" + peers[i],
+                           "--listen-client-urls=http://" + clients_[i],
+                           "--advertise-client-urls=http://" + clients_[i],
+                           "--initial-cluster=" + cluster,
+                           "--initial-cluster-state=new",
+                           "--log-level=error"};
+    command.insert(command.end(), flags.begin(), flags.end());
+    Start(command);
   }
   // https://etcd.io/docs/v3.4/metrics/
-  AwaitLeader(clients, "GET /metrics HTTP/1.0\r\n\r\n", "\netcd_server_is_leader 1");
+  AwaitLeader(clients_, "GET /metrics HTTP/1.0\r\n\r\n", "\netcd_server_is_leader 1");
+}
+
+std::string EtcdServers::KillLeader() {
+  const auto leader =
+      static_cast<std::size_t>(std::ranges::find(clients_, address_) - clients_.begin());
+  processes_[leader].reset();
+  return clients_[(leader + 1) % clients_.size()];
 }
 
 // https://zookeeper.apache.org/doc/r3.8.0/zookeeperAdmin.html has the settings, and `srvr`.

@@ -17,6 +17,7 @@ using Processes = std::vector<std::unique_ptr<Process>>;
 
 inline constexpr char kRedisProgram[] = "/usr/bin/redis-server";
 inline constexpr char kEtcdProgram[] = "/usr/bin/etcd";
+inline constexpr char kNewEtcdProgram[] = "build/tools/etcd/usr/bin/etcd";  // tests/setup.sh tools
 inline constexpr char kZooKeeperJar[] = "/usr/share/java/zookeeper.jar";
 
 // The base class has no servers.
@@ -79,10 +80,16 @@ class RedisServers final : public Servers {
   explicit RedisServers(bool own_group = false);
 };
 
-// Three etcd members with default settings. They sync each write to disk.
+// Three etcd members. They sync each write to disk.
 class EtcdServers final : public Servers {
  public:
-  EtcdServers();
+  explicit EtcdServers(const std::string& program = kEtcdProgram, const CommandLine& flags = {});
+
+  // Returns the address of another member.
+  std::string KillLeader();
+
+ private:
+  const std::vector<std::string> clients_;
 };
 
 // Three ZooKeeper servers with default settings. They sync each write to disk.

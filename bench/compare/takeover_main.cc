@@ -5,6 +5,7 @@
 #include <atomic>
 #include <chrono>
 #include <cstdio>
+#include <filesystem>
 #include <functional>
 #include <nlohmann/json.hpp>
 #include <string>
@@ -12,6 +13,7 @@
 #include <vector>
 
 #include "bench/compare/files.h"
+#include "bench/compare/loopback.h"
 #include "bench/compare/process.h"
 #include "bench/compare/servers.h"
 #include "tenure/grpc/process.h"
@@ -22,6 +24,8 @@ namespace {
 
 using Clock = std::chrono::steady_clock;
 using Json = nlohmann::ordered_json;
+
+constexpr std::chrono::milliseconds kSettleTime(300);
 
 void Require(const absl::Status& status) {
   if (!status.ok()) Abort(status.ToString());
@@ -77,6 +81,48 @@ ClusterStatus AwaitHealthy(Coordinator& coordinator) {
   }
 }
 
+// Each kill has a new cluster, because members hurry only once in some seconds.
+double WaitForKilledLeaderMs(const TenureServers::Options& options) {
+  TenureServers cluster(options);
+  Coordinator coordinator = Open(cluster.address()).value();
+  Caller caller(coordinator.mutex("bench/takeover"));
+  const std::string leader = AwaitHealthy(coordinator).leader.name;
+  std::this_thread::sleep_for(kSettleTime);
+  return caller.LongestWaitMs([&] { cluster.Kill(leader); });
+}
+
+// One put at a follower, which the client repeats every 50 ms. That is less than a lock cycle
+// (https://etcd.io/docs/v3.5/dev-guide/api_grpc_gateway/).
+double WaitForKilledEtcdMs(const CommandLine& flags) {
+  const auto put = [](const std::string& address) {
+    const std::string request =
+        "POST /v3/kv/put HTTP/1.0\r\nContent-Length: 14\r\n\r\n{\"key\":\"eA==\"}";
+    for (const Clock::time_point began = Clock::now();
+         !Ask(address, request, 50).starts_with("HTTP/1.0 200");) {
+      if (Clock::now() > began + std::chrono::minutes(1)) Abort("etcd takes no put");
+    }
+  };
+  EtcdServers cluster(kNewEtcdProgram, flags);
+  std::this_thread::sleep_for(kSettleTime);
+  put(cluster.address());
+  const Clock::time_point began = Clock::now();
+  put(cluster.KillLeader());
+  return std::chrono::duration<double, std::milli>(Clock::now() - began).count();
+}
+
+std::vector<double> WaitsForHandOversMs(const TenureServers::Options& options, int times) {
+  const TenureServers cluster(options);
+  Coordinator coordinator = Open(cluster.address()).value();
+  Caller caller(coordinator.mutex("bench/takeover"));
+  std::vector<double> waits;
+  for (int i = 0; i < times; ++i) {
+    AwaitHealthy(coordinator);
+    waits.push_back(
+        caller.LongestWaitMs([&] { Require(coordinator.TransferLeadership().status()); }));
+  }
+  return waits;
+}
+
 Json Report(const char* what, std::vector<double> waits) {
   std::sort(waits.begin(), waits.end());
   const auto at = [&waits](double fraction) {
@@ -92,12 +138,17 @@ int Main(int argc, char** argv) {
   std::string bin;
   std::string json;
   std::string transport = "grpc";
-  int times = 200;
+  std::string against, against_name = "base";
+  bool with_etcd = false;
+  int times = 50;
   app.option_defaults()->take_last();
   app.add_option("--transport", transport, "The members' transport")
       ->check(CLI::IsMember({"grpc", "http2"}));
   app.add_option("--bin", bin, "Directory of the programs")->required();
   app.add_option("--json", json, "Where to write all figures")->required();
+  app.add_option("--against", against, "Also kill leaders of the build in this directory");
+  app.add_option("--against-name", against_name, "That build's name in the table");
+  app.add_flag("--etcd", with_etcd, "Also kill leaders of etcd");
   app.add_option("--times", times, "Number of kills, and of hand-overs")
       ->check(CLI::Range(1, 10'000));
   try {
@@ -106,29 +157,38 @@ int Main(int argc, char** argv) {
     return app.exit(error) == 0 ? 0 : 64;
   }
   grpc::SilenceGrpc();
-  TenureServers cluster({.bin = bin, .http2 = transport == "http2"});
-  absl::StatusOr<Coordinator> coordinator = Open(cluster.address());
-  Require(coordinator.status());
-  Caller caller(coordinator->mutex("bench/takeover"));
+  if (with_etcd && !std::filesystem::exists(kNewEtcdProgram))
+    Abort("--etcd needs `tests/setup.sh tools`");
+  const bool http2 = transport == "http2";
+  struct Row {
+    std::string title;
+    std::function<double()> measure;
+    std::vector<double> waits_ms = {};
+  };
+  std::vector<Row> rows = {{"the leader is killed", [&] {
+                              return WaitForKilledLeaderMs({bin, http2});
+                            }}};
+  if (!against.empty())
+    rows.push_back({"killed: " + against_name, [&] {
+                      return WaitForKilledLeaderMs({against, http2});
+                    }});
+  if (with_etcd) {
+    rows.push_back({"killed: etcd", [] { return WaitForKilledEtcdMs({}); }});
+    rows.push_back(
+        {"killed: etcd, timeout of 300 ms", [] {
+           return WaitForKilledEtcdMs({"--election-timeout=300", "--heartbeat-interval=30"});
+         }});
+  }
 
   std::printf("Three members in memory, on %s\n", transport.c_str());
   std::printf("%-34s %8s %8s %8s %8s\n", "longest wait of a client, in ms", "p50", "p90", "p99",
               "longest");
-  std::vector<double> planned;
-  std::vector<double> killed;
-  for (int i = 0; i < times; ++i) {
-    AwaitHealthy(*coordinator);
-    planned.push_back(
-        caller.LongestWaitMs([&] { Require(coordinator->TransferLeadership().status()); }));
-  }
   Json results = Json::array();
-  results.push_back(Report("the leader hands over", std::move(planned)));
+  results.push_back(Report("the leader hands over", WaitsForHandOversMs({bin, http2}, times)));
   for (int i = 0; i < times; ++i) {
-    const std::string leader = AwaitHealthy(*coordinator).leader.name;
-    killed.push_back(caller.LongestWaitMs([&] { cluster.Kill(leader); }));
-    cluster.StartAgain(leader);
+    for (Row& row : rows) row.waits_ms.push_back(row.measure());
   }
-  results.push_back(Report("the leader is killed", std::move(killed)));
+  for (const Row& row : rows) results.push_back(Report(row.title.c_str(), row.waits_ms));
   for (Json& result : results) result["transport"] = transport;
   WriteFile(json, results.dump(2));
   return 0;

@@ -19,6 +19,7 @@ constexpr std::chrono::minutes kAnswerLimit(2);
 
 std::unique_ptr<Servers> StartServers(const Shape& shape, const System& system) {
   if (system.client == "redis") return std::make_unique<RedisServers>(system.options.own_groups);
+  if (system.name == "new-etcd") return std::make_unique<EtcdServers>(kNewEtcdProgram);
   if (system.client == "etcd" || system.client == "on-etcd") return std::make_unique<EtcdServers>();
   if (system.client == "zookeeper") return std::make_unique<ZooKeeperServers>();
   if (shape.members == Shape::Members::kApart)
@@ -60,7 +61,7 @@ Trial::Trial(const Shape& shape, const System& system) : working_(shape.processe
   ForgetChildErrors();
   servers_ = StartServers(shape, system);
   const TenureServers::Options& options = system.options;
-  const bool embedded = system.client == "tenure" && shape.members == Shape::Members::kEmbedded;
+  const bool embedded = system.client == "tenure" && shape.is_embedded();
   const std::string cluster = embedded ? FreeCluster() : "";
   for (int i = 0; i < (embedded ? 3 : shape.processes); ++i) {
     CommandLine command = options.prefix;
@@ -77,7 +78,8 @@ Trial::Trial(const Shape& shape, const System& system) : working_(shape.processe
     if (embedded) {
       command.insert(command.end(), {StrCat("--member=n", i + 1), "--cluster=" + cluster,
                                      "--certificates=" + options.certificates});
-      if (i == 0) command.emplace_back("--leads");
+      if (shape.members == Shape::Members::kReplicas) command.emplace_back("--replica");
+      if (shape.members == Shape::Members::kEmbedded && i == 0) command.emplace_back("--leads");
       if (options.http2) command.emplace_back("--http2");
       if (options.disk) command.push_back(StrCat("--data=", servers_->directory(), "/n", i + 1));
     } else {

@@ -60,7 +60,8 @@ struct EmbeddedMember {
   std::string data;          // empty: in memory
   std::string certificates;  // the directory of the TLS files; empty: plain text
   bool http2 = false;
-  bool leads = false;  // waits until this member leads, and fails if it stops leading
+  bool leads = false;    // waits until this member leads, and fails if it stops leading
+  bool replica = false;  // by StartReplica, and not by StartMember
 };
 
 std::unique_ptr<Client> NewTenureClient(const std::string& uri);

@@ -44,6 +44,8 @@ ABSL_FLAG(std::string, data, "", "The member's directory");
 ABSL_FLAG(std::string, certificates, "", "The directory of the member's TLS files");
 ABSL_FLAG(bool, http2, false, "The member uses the transport http2");
 ABSL_FLAG(bool, leads, false, "The member must be the leader");
+ABSL_FLAG(bool, replica, false,
+          "Start the member as a replica, and leave Abseil as a user's program has it");
 
 namespace tenure::bench {
 namespace {
@@ -75,7 +77,8 @@ std::unique_ptr<Client> Connect() {
                           .data = absl::GetFlag(FLAGS_data),
                           .certificates = absl::GetFlag(FLAGS_certificates),
                           .http2 = absl::GetFlag(FLAGS_http2),
-                          .leads = absl::GetFlag(FLAGS_leads)});
+                          .leads = absl::GetFlag(FLAGS_leads),
+                          .replica = absl::GetFlag(FLAGS_replica)});
 }
 
 // A name that no other worker of any process has.
@@ -166,7 +169,8 @@ int main(int argc, char** argv) {
   namespace bench = tenure::bench;
   absl::ParseCommandLine(argc, argv);
   // Debian's Abseil checks each mutex for deadlocks, which slows gRPC's clients of Tenure and etcd.
-  absl::SetMutexDeadlockDetectionMode(absl::OnDeadlockCycle::kIgnore);
+  if (!absl::GetFlag(FLAGS_replica))
+    absl::SetMutexDeadlockDetectionMode(absl::OnDeadlockCycle::kIgnore);
   const std::string work = absl::GetFlag(FLAGS_work);
   const int workers = absl::GetFlag(FLAGS_workers);
   if (workers < 0) bench::Fail("--workers must not be negative");

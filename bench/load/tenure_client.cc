@@ -13,6 +13,9 @@
 #if __has_include("tenure/kept_locks.h")
 #include "tenure/kept_locks.h"
 #endif
+#if __has_include("tenure/replica.h")
+#include "tenure/replica.h"
+#endif
 
 namespace tenure::bench {
 namespace {
@@ -138,6 +141,15 @@ std::unique_ptr<Client> NewTenureClient(const EmbeddedMember& member) {
 #else
   if (member.http2) Fail("this version of Tenure has no transport http2");
 #endif
+#ifdef TENURE_REPLICA_H_
+  if (member.replica) {
+    static const absl::StatusOr<Replica> replica =
+        StartReplica({.member = std::move(options), .read_environment = false});
+    RequireOk(replica.status());
+    return std::make_unique<TenureClient>(replica->coordinator());
+  }
+#endif
+  if (member.replica) Fail("this version of Tenure has no replicas");
   absl::StatusOr<std::unique_ptr<Member>> started = StartMember(std::move(options));
   RequireOk(started.status());
   return std::make_unique<TenureClient>(*std::move(started), member.leads);
