@@ -57,6 +57,8 @@ class RpcStream : public Base {
   // The bounds of the time for which a Read waits for the next Write.
   static constexpr std::int64_t kReadDelayMinNs = 1'000'000;
   static constexpr std::int64_t kReadDelayMaxNs = 10'000'000;
+  // A stream is busy while its frames are at most this far apart. Heartbeats are further apart.
+  static constexpr std::int64_t kBusyGapNs = 50'000'000;
 
   void Flush() final {
     if (!this->open() || writing_ || this->outgoing().empty()) return;
@@ -105,11 +107,12 @@ class RpcStream : public Base {
     };
     // More data is likely to follow a long frame. So reading soon is worth a window update.
     if (bytes >= kLongFrameBytes) return grpc_loop_->Defer(std::move(read));
-    if (this->answer_expected() || !pacing.InBurst())
+    if (this->answer_expected()) return grpc_loop_->DeferBriefly(std::move(read));
+    const Instant before = std::exchange(read_at_, grpc_loop_->Now());
+    if (!pacing.InBurst() && read_at_.LeaderElapsedNs(before) > kBusyGapNs)
       return grpc_loop_->DeferBriefly(std::move(read));
     // The next Write probably takes about as long as the last one did, which grows with the load.
     awaits_write_ = true;
-    read_at_ = grpc_loop_->Now();
     const std::int64_t delay_ns = std::clamp(2 * write_after_ns_, kReadDelayMinNs, kReadDelayMaxNs);
     late_read_ = grpc_loop_->At(read_at_.PlusNs(delay_ns), std::move(read));
   }
