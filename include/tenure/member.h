@@ -86,7 +86,9 @@ class Member {
   // coordinator does not inherit MemberOptions::metrics.
   virtual Coordinator coordinator(CoordinatorOptions options = {}) = 0;
 
-  // Returns a handle that tells whether this member is the Raft leader.
+  // Returns a handle that tells whether this member is the Raft leader. The first call makes the
+  // member ask for a lease, which takes a round trip. If it then dies as the leader, the others
+  // wait for that lease before they elect (docs/internals/raft.md, Fast failover).
   virtual GroupLeadership leadership() = 0;
 
   virtual MemberId id() const = 0;

@@ -180,6 +180,9 @@ struct AppendRequest {
   std::int64_t patience_ns = 0;
   // In a heartbeat: the leader's current cluster time. 0: not reported.
   std::int64_t time_ns = 0;
+  // The leader bases no lease on the answer. So the follower may drop its promise if it loses the
+  // leader.
+  bool without_lease = false;
 };
 
 struct AppendResponse {

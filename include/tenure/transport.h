@@ -321,6 +321,9 @@ class TransportSink {
   // The member's status, for a health check. WhyNotReady (reply.h) evaluates it. `done` runs on the
   // Loop, inside this call or within one election timeout.
   virtual void AskStatus(absl::AnyInvocable<void(ClusterStatus) &&> done) { std::move(done)({}); }
+  // Optional: no connection with the member `name` is left, and a new one has failed. This only
+  // hastens an election, so a wrong report is safe.
+  virtual void OnPeerDown(absl::string_view /*name*/) {}
 };
 
 // The member's end of a transport. The member calls security, Start, Stop and the destructor off

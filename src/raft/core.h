@@ -68,6 +68,8 @@ struct Options {
   double clock_drift_max = 0.01;
   // If true, a leader that holds its lease serves reads at once, without a round of heartbeats.
   bool lease_reads = false;
+  // If false, a leader counts no promises until WantLease. It is then replaced sooner when it dies.
+  bool wants_lease = true;
   // This member's priority for leadership. A leader hands over by itself to a voter that has a
   // greater priority and has caught up.
   std::uint32_t priority = 0;
@@ -217,9 +219,17 @@ struct Loading {
   bool loading = false;
 };
 
-using Event = std::variant<Received, WriteDurable, WriteFailed, Propose, Read, Applied, Timer,
-                           Configure, AttestLost, PeerRestarted, AllowVotes, Transfer, Recover,
-                           Follow, RaiseTerm, SnapshotPiece, Loading, Diverged, HeardLost, Abstain>;
+// The transport has lost the member `name`, and cannot connect to it. That member may still run.
+struct PeerDown {
+  std::string name;
+};
+// From now on, this member needs a lease whenever it leads.
+struct WantLease {};
+
+using Event =
+    std::variant<Received, WriteDurable, WriteFailed, Propose, Read, Applied, Timer, Configure,
+                 AttestLost, PeerRestarted, AllowVotes, Transfer, Recover, Follow, RaiseTerm,
+                 SnapshotPiece, Loading, Diverged, HeardLost, Abstain, PeerDown, WantLease>;
 
 // ---- Output ----
 

@@ -135,6 +135,13 @@ class Core::Impl {
   void CountVotes();
   void On(const RaiseTerm& raise);
 
+  // ---- failover.cc
+  void On(const WantLease& want);
+  void On(const PeerDown& down);
+  bool FailsOver() const;
+  void CampaignInTurn();
+  void OnPreVoteInFailover(const MemberId& from, bool up_to_date);
+
   // ---- timeouts.cc
 
   // Records a measured round trip to `peer`. Then recomputes the election timeout and how long a
@@ -171,7 +178,8 @@ class Core::Impl {
 
   // ---- follower.cc
   void On(const MemberId& from, AppendRequest& request);
-  void OnLeaderContact(Term term, const MemberId& leader, std::int64_t base_timeout_ns);
+  void OnLeaderContact(Term term, const MemberId& leader, std::int64_t base_timeout_ns,
+                       bool without_lease = false);
   // True if the request's term for some index differs from that of the entry committed here. A
   // correct leader never sends such a request. Sets Output::contradicted.
   bool ContradictsCommitted(const AppendRequest& request);
@@ -332,7 +340,15 @@ class Core::Impl {
   std::int64_t peer_timeout_ns_;  // the leader treats a peer that is silent for longer as down
   std::int64_t promise_ns_ = 0;   // how long this member last promised its leader to elect no other
   Instant promised_until_;
-  std::int64_t promise_max_ns_;  // as last written: see HardState
+  Instant bound_until_ = promised_until_;  // the part of that promise on which a lease may rest
+  bool wants_lease_ = options_.wants_lease;
+  std::uint64_t lease_after_round_ = 0;  // only promises in later rounds count
+  struct Failover {
+    Instant since;
+    MemberId leader;
+  };
+  std::optional<Failover> failover_;  // the last PeerDown that this member has acted on
+  std::int64_t promise_max_ns_;       // as last written: see HardState
   const Instant may_vote_from_;
   bool votes_withheld_;
   Index diverged_at_;

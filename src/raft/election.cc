@@ -100,6 +100,7 @@ void Core::Impl::On(const MemberId& from, const VoteRequest& request) {
   if (request.pre_vote) {  // a pre-vote changes neither term nor vote
     const bool free = request.term > term_ || vote_.empty() || vote_ == from;
     Send(from, VoteResponse{term_, request.term, true, free && up_to_date, request.sent_ns});
+    if (FailsOver()) return OnPreVoteInFailover(from, up_to_date);
     if (!up_to_date) ShortenElectionTimeout();
     return;
   }

@@ -23,7 +23,7 @@ void Core::Impl::On(const MemberId& from, AppendRequest& request) {
     if (role_ == Role::kLeader || (!leader_.empty() && leader_ != from)) return;
   }
   if (ContradictsCommitted(request)) return;
-  OnLeaderContact(request.term, from, request.patience_ns);
+  OnLeaderContact(request.term, from, request.patience_ns, request.without_lease);
   leader_transfer_number_ = std::max(leader_transfer_number_, request.transfer);
 
   // Committed entries agree with any leader's log (section 3.6.3). So the request's entries up to
@@ -66,11 +66,13 @@ AppendResponse Core::Impl::Answer(std::uint64_t round) const {
   return response;
 }
 
-void Core::Impl::OnLeaderContact(Term term, const MemberId& leader, std::int64_t base_timeout_ns) {
+void Core::Impl::OnLeaderContact(Term term, const MemberId& leader, std::int64_t base_timeout_ns,
+                                 bool without_lease) {
   BecomeFollower(term, leader);
   campaign_term_min_ = 0;
   if (leader == preferred_) preferred_ = {};
   Promise(base_timeout_ns);
+  if (!without_lease) bound_until_ = promised_until_;
   ResetElectionTimer();
 }
 

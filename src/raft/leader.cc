@@ -19,6 +19,7 @@ void Core::Impl::BecomeLeader() {
   leader_ = options_.self;
   term_start_ = log_.last_index() + 1;
   rounds_ = Rounds(BaseTimeoutMaxNs());
+  lease_after_round_ = 0;
   reads_ = Reads();
   transfer_.reset();
   transfer_number_ = 0;
@@ -174,11 +175,13 @@ void Core::Impl::SendAppendAfter(Peer& peer, Index prev_index, std::vector<Entry
   request.transfer = transfer_number_;
   request.durable = durable_.index();
   request.patience_ns = base_timeout_ns_;
+  request.without_lease = !wants_lease_;
   if (request.entries.empty() && time_term_ == term_) request.time_ns = time_ns_;
   Send(peer.id, std::move(request));
 }
 
 void Core::Impl::Answered(Peer& peer, std::uint64_t round, std::int64_t promise_ns) {
+  if (!wants_lease_ || round <= lease_after_round_) promise_ns = 0;  // the follower may drop it
   const std::optional<Instant> began = rounds_.BeganAt(round);
   if (began.has_value() && peer.progress.Answered(round, *began, promise_ns)) {
     Measure(peer, now_.HolderElapsedNs(*began));

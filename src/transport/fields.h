@@ -110,7 +110,8 @@ TENURE_FIELDS(raft::VoteRequest, 16, r.term, r.pre_vote, r.last_index, r.last_te
 TENURE_FIELDS(raft::VoteResponse, 17, r.term, r.request_term, r.pre_vote, r.granted, r.sent_ns,
               r.time_term, r.time_ns);
 TENURE_FIELDS(raft::AppendRequest, 18, r.term, r.prev_index, r.prev_term, r.entries, r.commit,
-              r.round, r.trim_through, r.transfer, r.durable, r.patience_ns, r.time_ns);
+              r.round, r.trim_through, r.transfer, r.durable, r.patience_ns, r.time_ns,
+              r.without_lease);
 TENURE_FIELDS(raft::AppendResponse, 19, r.term, r.accepted, r.match_index, r.hint_term,
               r.rejected_prev, r.applied, r.round, r.transfer, r.priority, r.candidacy,
               r.promise_ns, r.only_votes);

@@ -7,7 +7,7 @@ tenure_test(member_test
     cut_off_client_test.cc snapshots/damaged_snapshot_test.cc actor/disk_wear_test.cc actor/disks_test.cc
     membership/foreign_data_test.cc replies/forward_test.cc bootstrap/genesis_test.cc replies/greeter_test.cc
     membership/hand_over_test.cc actor/inbox_test.cc bootstrap/invitations_test.cc membership/late_messages_test.cc
-    actor/lead_test.cc membership/leave_test.cc access/lost_rules_test.cc membership/members_test.cc
+    actor/failover_test.cc actor/lead_test.cc membership/leave_test.cc access/lost_rules_test.cc membership/members_test.cc
     membership/membership_rules_test.cc membership/moved_test.cc node_test.cc option_limits_test.cc options_test.cc
     paused_machine_test.cc access/permissions_test.cc bootstrap/proposals_test.cc bootstrap/questions_test.cc
     access/quotas_test.cc access/rates_test.cc membership/recover_rules_test.cc membership/recover_test.cc

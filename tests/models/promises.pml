@@ -3,6 +3,7 @@
  *
  * The leader has three followers. At first 0 and 1 vote, and then 2 replaces 0 through a joint
  * configuration. All times are the ticks that are left. Clocks do not drift.
+ * At first the leader wants no lease. A follower can get a false report of its death at any time.
  *
  * holds:
  * fails: FORGETS_BOUND
@@ -10,6 +11,8 @@
  * fails: PROMISES_BEFORE_STORING
  * fails: SNAPSHOT_PROMISES
  * fails: KEEPS_PUBLISHED
+ * fails: REPORT_ENDS_PROMISE
+ * fails: EARLIER_ROUND_COUNTS
  */
 #define SHORT 1
 #define LONG 2
@@ -20,6 +23,8 @@ mtype voters = OLD;
 byte own[3] = LONG, stored[3] = LONG;  /* the setting, and HardState::promise_max_ns */
 byte refuses[3];                           /* gives no vote: it has promised, or has restarted */
 byte relied[3], published;                 /* the leader's view, and its LeadBoard */
+byte bound[3];                             /* the part of `refuses` that a report leaves */
+bool wanted;
 hidden byte k, lease;
 
 inline Publish() {
@@ -37,6 +42,7 @@ inline Restart(setting) {
 #else
   refuses[_pid] = MAX(setting, stored[_pid])
 #endif
+  ; bound[_pid] = refuses[_pid]
 }
 #ifdef PROMISES_BEFORE_STORING
 #define MAY_PROMISE true
@@ -51,11 +57,21 @@ inline Restart(setting) {
 
 active [3] proctype Follower() {
   do
-  :: d_step { MAY_PROMISE ->
-       refuses[_pid] = MAX(refuses[_pid], own[_pid]); relied[_pid] = own[_pid]; Publish() }
+  :: d_step { MAY_PROMISE && wanted ->
+       refuses[_pid] = MAX(refuses[_pid], own[_pid]); bound[_pid] = refuses[_pid]; relied[_pid] = own[_pid]; Publish() }
+  /* An append without a lease, which can also arrive late. */
+  :: d_step { MAY_PROMISE -> refuses[_pid] = MAX(refuses[_pid], own[_pid]);
+#ifdef EARLIER_ROUND_COUNTS
+       relied[_pid] = (wanted -> own[_pid] : 0); Publish()
+#endif
+     }
+#ifdef REPORT_ENDS_PROMISE
+  :: d_step { refuses[_pid] = 0 }
+#endif
+  :: d_step { refuses[_pid] = bound[_pid] }
   :: d_step { relied[_pid] > 0 -> relied[_pid]--; Publish() }  /* its answer was late */
 #ifdef SNAPSHOT_PROMISES
-  :: d_step { refuses[_pid] = MAX(refuses[_pid], own[_pid]); relied[_pid] = LONG; Publish() }
+  :: d_step { refuses[_pid] = MAX(refuses[_pid], own[_pid]); bound[_pid] = refuses[_pid]; relied[_pid] = LONG; Publish() }
 #endif
   :: d_step { MAY_STORE -> stored[_pid] = own[_pid] }
   :: d_step { Restart(SHORT) }
@@ -66,8 +82,9 @@ active [3] proctype Follower() {
 active proctype Leader() {
   do
   :: d_step {
-       for (k : 0 .. 2) { refuses[k] = MAX(refuses[k], 1) - 1; relied[k] = MAX(relied[k], 1) - 1 };
+       for (k : 0 .. 2) { refuses[k] = MAX(refuses[k], 1) - 1; bound[k] = MAX(bound[k], 1) - 1; relied[k] = MAX(relied[k], 1) - 1 };
        published = MAX(published, 1) - 1 }
+  :: wanted = true
   :: d_step { voters != NEW -> voters = (voters == OLD -> JOINT : NEW); Publish() }
   /* The leader gives no vote. Every candidate needs the old voters until the joint configuration is
      committed, and the new ones from then on. */

@@ -38,6 +38,35 @@ class LeaderLeaseTest : public OneCoreTest {
   }
 };
 
+TEST_F(LeaderLeaseTest, ReportDropsOnlyAPromiseOnWhichNoLeaseRests) {
+  for (const bool needless : {true, false}) {
+    Start();
+    From(kB, AppendRequest{.term = 2, .without_lease = needless});
+    From(kB, AppendRequest{.term = 2, .without_lease = true});
+    Step(PeerDown{kC.name});
+    EXPECT_FALSE(GrantsPreVote());
+    Step(PeerDown{kB.name});
+    EXPECT_EQ(GrantsPreVote(), needless);
+  }
+}
+
+TEST_F(LeaderLeaseTest, LeaseThatIsWantedLateRestsOnLaterRoundsOnly) {
+  options_.wants_lease = false;
+  Start();
+  Lead();
+  Beat();
+  EXPECT_TRUE(Sent<AppendRequest>(kB).at(0).without_lease);
+  const AppendResponse late = Ack();
+  From(kC, late);
+  Step(WantLease{});
+  EXPECT_FALSE(Sent<AppendRequest>(kB).at(0).without_lease);
+  const AppendResponse fresh = Ack();
+  From(kB, late);
+  EXPECT_FALSE(core_->HasLease(now_));
+  From(kB, fresh);
+  EXPECT_TRUE(core_->HasLease(now_));
+}
+
 TEST_F(LeaderLeaseTest, SilentOrLostTargetOfAHandOverCostsANewTerm) {
   for (const bool lost : {false, true}) {
     Start();

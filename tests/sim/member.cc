@@ -61,6 +61,7 @@ class Member::ObservedTransport final : public Transport {
       : member_(member), under_(std::move(under)) {}
   Loop& loop() override { return under_->loop(); }
   absl::Status Start(const Identity& self, TransportSink* sink) override {
+    if (member_.scene_.plan.peer_reports) ReportLater(*sink);
     return under_->Start(self, sink);
   }
   std::string bound_address() const override { return under_->bound_address(); }
@@ -75,11 +76,30 @@ class Member::ObservedTransport final : public Transport {
   void CloseClient(ConnectionId connection, absl::Status why) override {
     under_->CloseClient(connection, std::move(why));
   }
-  void Stop() override { under_->Stop(); }
+  void Stop() override {
+    next_report_.Cancel();
+    under_->Stop();
+  }
 
  private:
+  void ReportLater(TransportSink& sink) {
+    next_report_ = loop().At(loop().Now() + absl::Milliseconds(40), [this, &sink] {
+      ReportLater(sink);
+      Scene& scene = member_.scene_;
+      if (!scene.faulty || scene.world.Chance(0.004)) member_.node_->WatchLead();
+      // A wrong report matters if all get it, and no heartbeat follows.
+      const bool wrong =
+          scene.faulty &&
+          (scene.partitioned || scene.world.now() % absl::Seconds(13) < absl::Milliseconds(50));
+      for (int i = 0; i < member_.all_.size(); ++i) {
+        if (wrong || !member_.all_.healthy(i)) sink.OnPeerDown(member_.all_.name(i));
+      }
+    });
+  }
+
   Member& member_;
   const std::unique_ptr<Transport> under_;
+  TimerHandle next_report_;
 };
 
 class Member::ObservedStorage final : public Storage {
@@ -344,7 +364,7 @@ void Member::Start() {
   absl::StatusOr<std::unique_ptr<member::Node>> node = Run();
   if (!node.ok()) return OnStartFailed(node.status());
   node_ = *std::move(node);
-  node_->WatchLead();
+  if (!scene_.plan.peer_reports) node_->WatchLead();
   scene_.leads[name_] = node_->lead();
 }
 

@@ -90,7 +90,9 @@ struct Plan {
   // The newest machine version that the members support at their first start.
   std::uint32_t program = kMachineVersion;
   absl::Duration member_turn_cost;
-  bool priorities = false;   // members have priorities for leadership
+  bool priorities = false;  // members have priorities for leadership
+  // Transports report peers as down, also wrongly, and members want their lease only after a while.
+  bool peer_reports = false;
   bool lease_reads = false;  // MemberOptions::lease_reads; never set together with `wild_clocks`
   testing::LinkOptions link;
 

@@ -48,6 +48,11 @@ TEST(SimTest, SameSeedRepeatsTheRunWithSqliteDisks) {
   }
 }
 
+TEST(SimTest, WrongReportsOfLostPeersBreakNoLease) {
+  for (std::uint64_t seed = 10'001; seed <= (testing::kSanitized ? 10'001 : 10'012); ++seed)
+    ASSERT_EQ(absl::StrJoin(RunSeed(seed).violations, "\n"), "") << "seed " << seed;
+}
+
 TEST(SimTest, DifferentSeedsGiveDifferentTraces) {
   if (testing::kSanitized) GTEST_SKIP() << "takes minutes under a sanitizer";
   std::set<std::uint64_t> hashes;

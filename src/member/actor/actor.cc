@@ -287,6 +287,12 @@ void Actor::ScheduleNext() {
 
 // ---- Input from the transport and from ports, on the Loop
 
+void Actor::OnPeerDown(absl::string_view name) {
+  if (closed_ || name != leader_.name) return;
+  leader_down_ = leader_.name;
+  Schedule();
+}
+
 void Actor::OnPeer(Envelope envelope) {
   if (closed_ || !failed_.ok() || peers_in_.size() >= kPeerInboxMax) return;
   // Drops messages for another incarnation of this member. Only a handshake may be addressed to

@@ -85,6 +85,7 @@ class Actor final : public Node, public TransportSink, private Host {
   void Stop() override;
 
   void OnPeer(Envelope envelope) override;
+  void OnPeerDown(absl::string_view name) override;
   bool KnowsToken(absl::string_view digest) override { return gate_.KnowsToken(digest); }
   void OnClientOpened(ConnectionId connection, ClientIdentity who) override;
   void OnClientRequests(ConnectionId connection, std::vector<ClientRequest> requests) override;
@@ -336,6 +337,9 @@ class Actor final : public Node, public TransportSink, private Host {
 
   MemberId leader_;  // as last reported by the core
   Term leader_term_ = 0;
+  // For the core, in the next turn.
+  std::string leader_down_;
+  bool lease_wanted_ = false;
 };
 
 template <typename Work>

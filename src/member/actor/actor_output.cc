@@ -83,8 +83,13 @@ void Actor::PublishLead() {
 }
 
 void Actor::WatchLead() {
+  const bool first = !lead_->watched();
   lead_->Watch();
   if (closed_) return;
+  if (first && core_.has_value()) {
+    lease_wanted_ = true;
+    Schedule();
+  }
   now_ = loop_.Now();
   PublishLead();
 }

@@ -166,6 +166,7 @@ void Actor::StartCore(raft::Initial initial) {
   options.election_timeout_max = options_.election_timeout_max;
   options.clock_drift_max = options_.clock_drift_max;
   options.lease_reads = options_.lease_reads;
+  options.wants_lease = options_.lease_reads || lead_->watched();
   options.priority = options_.priority;
   options.spare_delay = kSpareDelay;
   // Only an in-memory member may trim entries that no snapshot covers. A member with a disk needs
@@ -242,6 +243,11 @@ bool Actor::IsVoteRequestOfRemovedMember(const Envelope& envelope) const {
 void Actor::HandleTimers() {
   if (!failed_.ok()) return;
   term_floor_.Advance();
+  if (std::exchange(lease_wanted_, false)) Step(raft::WantLease{});
+  if (!leader_down_.empty()) {
+    Step(raft::PeerDown{std::exchange(leader_down_, {})});
+    requests_.HoldUntilElection();
+  }
   if (core_.has_value() && now_.Reached(core_deadline_))
     Step(raft::Timer{leading() && machine_.HasDeadline() ? AdvanceClusterTime() : 0});
   if (core_.has_value()) restart_check_.Advance();
@@ -384,6 +390,7 @@ void Actor::Arm() {
     due = Instant::Earlier(due, recovery_.ask_at());
     due = Instant::Earlier(due, restart_check_.ask_at());
   }
+  due = Instant::Earlier(due, requests_.held_until());
   due = Instant::Earlier(due, gate_.due());
   if (metrics_ != nullptr) due = Instant::Earlier(due, metrics_->deadline());
   if (due == Instant::InfiniteFuture()) return;

@@ -48,6 +48,11 @@ void Requests::AdmitQueued() {
   long_reads_left_ = kLongReadsPerTurn;
   if (!long_reads_.empty()) ServeLongReads();
   greeter_.AnnounceChanges();
+  if (held_until_) {
+    const bool full = queue_.size() >= host_.options().commands_pending_max;
+    if (leader().empty() && !host_.failed() && !full && !Now().Reached(*held_until_)) return;
+    held_until_.reset();
+  }
   for (std::size_t i = 0; i < kRequestsPerTurn && !queue_.empty(); ++i) {
     queue_.PopFirst([this](RequesterRef ref, ClientRequest& request) { Admit(ref, request); });
   }

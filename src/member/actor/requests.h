@@ -53,7 +53,11 @@ class Requests final : private Part {
   }
   // Handles requests that another member forwards, or the leader's answers to forwarded requests.
   void HandleForward(const MemberId& from, Forward& forward);
-  bool has_queued() const { return !queue_.empty() || !long_reads_.empty(); }
+  // Keeps requests queued until a leader is known, because a refusal would make clients back off.
+  // The limit is half of the time after which they give up on a silent member.
+  void HoldUntilElection() { held_until_ = Now() + absl::Milliseconds(500); }
+  Instant held_until() const { return held_until_.value_or(Instant::InfiniteFuture()); }
+  bool has_queued() const { return (!queue_.empty() && !held_until_) || !long_reads_.empty(); }
   std::size_t pending_count() const { return queue_.size() + in_flight_; }
   // Admits, refuses or forwards queued requests, and answers long reads, up to the limits for one
   // turn.
@@ -133,6 +137,7 @@ class Requests final : private Part {
   const std::uint32_t newest_version_;
 
   Greeter greeter_;
+  std::optional<Instant> held_until_;
   RequestQueue queue_;
   Rates rates_;
   std::size_t in_flight_ = 0;  // commands and reads admitted and not answered

@@ -22,13 +22,14 @@ constexpr absl::Duration kSilenceLimitMin = absl::Seconds(4);
 }  // namespace
 
 PeerLink::PeerLink(StreamLoop* loop, MemberId self, Peer peer, const Options& options,
-                   OnEnvelopes on_envelopes)
+                   OnEnvelopes on_envelopes, std::function<void()> on_down)
     : loop_(loop),
       self_(std::move(self)),
       peer_(std::move(peer)),
       address_(peer_.address),
       options_(options),
       on_envelopes_(std::move(on_envelopes)),
+      on_down_(std::move(on_down)),
       // Jitter keeps members that lost the same peer from all reconnecting at once.
       jitter_(static_cast<std::uint32_t>(self_.incarnation ^ (self_.incarnation >> 32))) {
   Connect();
@@ -41,6 +42,7 @@ PeerLink::~PeerLink() {
 void PeerLink::Connect() {
   loop_->RequireOnLoop();
   retry_.Cancel();
+  dialed_at_ = loop_->Now();
   connected_ = false;
   sent_index_ = 0;
   sent_round_ = 0;
@@ -147,7 +149,9 @@ void PeerLink::OnClosed(const absl::Status& why) {
   absl::Duration wait = options_.first_retry * (1 << std::min(failures_, 8));
   wait = std::min(wait, options_.last_retry);
   wait *= std::uniform_real_distribution<double>(0.5, 1.0)(jitter_);
-  retry_ = loop_->At(loop_->Now() + wait, [this] { Connect(); });
+  // A stream that has worked for a while is replaced at once, which shows whether the peer is down.
+  retry_ = loop_->At((is_down() ? loop_->Now() : dialed_at_) + wait, [this] { Connect(); });
+  if (is_down()) on_down_();
 }
 
 void PeerLink::ConnectNow(const MemberId& caller) {

@@ -41,10 +41,14 @@ class PeerLink {
   // a public method of this class.
   using OnEnvelopes = std::function<void(const MemberId& from, std::vector<Envelope>)>;
 
-  PeerLink(StreamLoop* loop, MemberId self, Peer peer, const Options& options,
-           OnEnvelopes on_envelopes);
+  PeerLink(
+      StreamLoop* loop, MemberId self, Peer peer, const Options& options, OnEnvelopes on_envelopes,
+      std::function<void()> on_down = [] {});
   ~PeerLink();
 
+  // Whether the last stream has ended without the peer's hello. `on_down` is called for each such
+  // one.
+  bool is_down() const { return failures_ > 0 && remote_id_.empty(); }
   const Peer& peer() const { return peer_; }
   void SetEarlier(std::vector<std::string> addresses) { peer_.earlier = std::move(addresses); }
   void Send(const Envelope& envelope);
@@ -84,6 +88,8 @@ class PeerLink {
   std::string address_;  // the peer's address that is tried, or was tried last
   const Options options_;
   const OnEnvelopes on_envelopes_;
+  const std::function<void()> on_down_;
+  Instant dialed_at_;
   absl::Status trouble_;
   MemberId remote_id_;  // the peer on this stream; empty before its hello
   MemberId caller_;     // of the last ConnectNow(), until CheckNamesake() has compared it

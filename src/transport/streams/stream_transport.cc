@@ -241,6 +241,7 @@ void StreamTransport::OnClosed(ServerStream* stream) {
         if (other.peer.name == incoming.peer.name)
           return_paths_[other.peer.name] = {other.peer, other.stream};
       }
+      ReportIfDown(incoming.peer.name);
     }
   }
   const auto client = clients_.find(incoming.client);
@@ -385,11 +386,12 @@ void StreamTransport::SetPeers(absl::Span<const Peer> peers) {
       link->SetEarlier(peer.earlier);
       continue;
     }
-    link =
-        std::make_unique<PeerLink>(loop_, self_.id, peer, link_options_,
-                                   [this](const MemberId& from, std::vector<Envelope> envelopes) {
-                                     DeliverEnvelopes(from, std::move(envelopes));
-                                   });
+    link = std::make_unique<PeerLink>(
+        loop_, self_.id, peer, link_options_,
+        [this](const MemberId& from, std::vector<Envelope> envelopes) {
+          DeliverEnvelopes(from, std::move(envelopes));
+        },
+        [this, name = peer.name] { ReportIfDown(name); });
   }
   for (auto at = peers_.begin(); at != peers_.end();) {
     at = wanted.contains(at->first) ? std::next(at) : peers_.erase(at);
@@ -407,6 +409,12 @@ void StreamTransport::Send(Envelope envelope) {
   // the TCP acknowledgement and the window update.
   if (answers && SendBack(envelope)) return;
   if (link != peers_.end()) link->second->Send(envelope);
+}
+
+void StreamTransport::ReportIfDown(const std::string& name) {
+  const PeerLink* const link = peer_link(name);
+  if (sink_ != nullptr && link != nullptr && link->is_down() && !return_paths_.contains(name))
+    sink_->OnPeerDown(name);
 }
 
 bool StreamTransport::SendBack(const Envelope& envelope) {

@@ -85,6 +85,7 @@ class StreamTransport final : public Transport, private ServerStream::Owner {
   // Sends `envelope` on the incoming stream that its addressee opened to this member. False if that
   // incarnation has no such stream, or the stream is closed, or its send queue is full.
   bool SendBack(const Envelope& envelope);
+  void ReportIfDown(const std::string& name);
   absl::Status OnPeerHello(Incoming& incoming, const wire::PeerHello& hello);
   absl::Status OnClientFrame(Incoming& incoming, absl::string_view frame);
   absl::Status OnClientHello(Incoming& incoming, const wire::ClientHello& hello);

@@ -64,6 +64,7 @@ TEST_F(LeaderTimingTest, ElectionTimeoutsSpreadOverTheConfiguredRange) {
 TEST_F(LeaderTimingTest, LeaseIsShortenedByTheConfiguredDrift) {
   Lead({.clock_drift_max = 0.2});  // lease = 300 ms * (1 - 0.2) / (1 + 0.2) = 200 ms
   node_->WatchLead();
+  Pass(0);
   Hang(190);
   EXPECT_EQ(node_->lead()->Leads(), 2u);
   Hang(10);
@@ -85,6 +86,7 @@ TEST_F(LeaderTimingTest, SoleVoterStillLeadsAfterAPause) {
   const Term term = Status().term;
   Hang(1000);
   node_->WatchLead();
+  Pass(0);
   EXPECT_EQ(node_->lead()->Leads(), term);
 }
 
@@ -150,6 +152,7 @@ TEST_F(LeaderTimingTest, HandOverTimesOutOneElectionTimeoutAfterTheCall) {
 TEST_F(LeaderTimingTest, LeaderStopsReportingLeadershipOnceAHandOverBegins) {
   Lead();
   node_->WatchLead();
+  Pass(0);
   ASSERT_EQ(node_->lead()->Leads(), 2u);
   HandOver();
   EXPECT_EQ(node_->lead()->Leads(), 0u);
@@ -190,6 +193,7 @@ TEST_F(LeaderTimingTest, LeaderWhoseOnlyPeerIsLostStopsReportingLeadershipAndDro
   voters_ = {1, 2};
   Lead();
   node_->WatchLead();
+  Pass(0);
   Listen();
   EXPECT_THAT(wire_.notices, IsEmpty());
   Hear(Id(2, 2), Lost{Id(2)});

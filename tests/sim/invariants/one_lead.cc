@@ -20,12 +20,12 @@ class OneLead final : public Invariant {
   void OnStep(const Actor& actor, const ClusterId&, const raft::Core& core,
               const raft::Output&) override {
     if (scene_.plan.wild_clocks || excuses::TwoMayServe(scene_.facts)) return;
-    if (!core.HasLease(actor.now)) return;
+    if (core.role() != raft::Role::kLeader || core.commit_index() < core.term_start_index()) return;
     const std::string& name = actor.facts->id.name;
     for (const auto& [other, lead] : scene_.leads) {
       const Term term = other == name ? 0 : lead->Leads();
-      if (term == 0) continue;
-      Fail(absl::StrCat(name, " has its lease in term ", core.term(), ", and ", other,
+      if (term == 0 || (term > core.term() && !core.HasLease(actor.now))) continue;
+      Fail(absl::StrCat(name, " serves in term ", core.term(), ", and ", other,
                         " still says that it leads in term ", term));
     }
   }

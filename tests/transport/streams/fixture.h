@@ -147,6 +147,7 @@ class Member : public TransportSink {
   std::vector<Envelope> received;
   std::vector<ClientRequest> requests;
   std::vector<ConnectionId> closed;
+  std::vector<std::string> down;
   std::vector<std::string> notices;
   std::vector<ClientIdentity> opened;
   std::vector<std::string> refused;  // the reason for each refused connection
@@ -164,6 +165,9 @@ class Member : public TransportSink {
  private:
   void OnPeer(Envelope envelope) override {
     log.Change([&] { received.push_back(std::move(envelope)); });
+  }
+  void OnPeerDown(absl::string_view name) override {
+    log.Change([&] { down.emplace_back(name); });
   }
   void OnClientOpened(ConnectionId /*connection*/, ClientIdentity who) override {
     log.Change([&] { opened.push_back(std::move(who)); });

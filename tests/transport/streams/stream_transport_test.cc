@@ -79,6 +79,19 @@ TEST_P(PeerTest, T11_MessagesOfRestartedPeerAreAttributedToItsNewIncarnation) {
   EXPECT_THAT(n1.NumbersFrom(kN2), ::testing::Not(Contains(4u)));
 }
 
+TEST_P(PeerTest, PeerIsReportedDownOnlyWhenItsOwnStreamIsGoneToo) {
+  Member n1(member_kind_, kN1), n2(other_kind_, kN2);
+  ASSERT_OK(n1.Start());
+  ASSERT_OK(n2.Start());
+  n2.SetPeers({{"n1", n1.address()}});
+  SendUntilReceived(n2, n1, kN2, kN1, 1);
+  n1.SetPeers({{"n2", n1.address()}, {"n3", n1.address()}});  // neither answers there
+  ASSERT_TRUE(n1.log.Await([&] { return n1.down.size() >= 3; }));
+  EXPECT_THAT(n1.Get(&Member::down), ::testing::Each("n3"));
+  n2.Stop();
+  EXPECT_TRUE(n1.log.Await([&] { return std::ranges::count(n1.down, "n2") > 0; }));
+}
+
 TEST_P(PeerTest, SendDropsMessageWhoseSenderIsNotThisMembersIncarnation) {
   Member n1(member_kind_, kN1);
   Member n2(other_kind_, kN2);
