@@ -137,7 +137,7 @@ std::unique_ptr<Client> NewTenureClient(const EmbeddedMember& member) {
     options.require_tls = true;
   }
 #if __has_include("tenure/network_options.h")  // it came with the choice of transport
-  options.transport = member.http2 ? TransportKind::kHttp2 : TransportKind::kGrpc;
+  if (member.http2) options.transport = TransportKind::kHttp2;
 #else
   if (member.http2) Fail("this version of Tenure has no transport http2");
 #endif

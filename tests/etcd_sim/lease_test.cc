@@ -121,7 +121,7 @@ TEST_F(Lease, OutlastsAnswersThatTakeAnEighthOfItsTtl) {
          {Fate::kDelayed, absl::Seconds(5)});
   world.RunFor(absl::Minutes(3));
   EXPECT_TRUE(guard->Valid()) << guard->status();
-  EXPECT_TRUE(client.mutex("y").Lock({.wait = absl::Seconds(30)}).ok());
+  EXPECT_OK(client.mutex("y").Lock({.wait = absl::Seconds(30)}));
   EndAlways();
 }
 

@@ -18,8 +18,8 @@ constexpr int kAttemptsPerAddressMax = 4;
 constexpr absl::Duration kSlowAttempt = absl::Seconds(1);
 constexpr int kTimeoutFactorMax = 16;
 
-// After a leader has stepped down, the backoff starts at this fraction of backoff_min. A hand-over
-// takes only a few round trips.
+// After a leader has stepped down or died, the backoff starts at this fraction of backoff_min. Its
+// successor needs only a few round trips.
 constexpr int kHandOverBackoffDivisor = 8;
 
 // The longest backoff while members are at their client limit. Many clients are refused then, and
@@ -279,8 +279,10 @@ void ClusterLink::Reconnect(const absl::Status& why) {
   // it executes any write of that connection.
   const bool at_client_limit = absl::IsFailedPrecondition(why);
   if (at_client_limit) client_limit_error_ = last_error_;
+  const bool lost_leader = !at_client_limit && backoff_ == absl::ZeroDuration() && Leads(*current_);
   Disconnect(at_client_limit);
   SearchAfter(NextBackoff());
+  if (lost_leader) backoff_ /= kHandOverBackoffDivisor;
 }
 
 void ClusterLink::Disconnect(bool none_ran) {
