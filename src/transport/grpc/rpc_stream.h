@@ -59,10 +59,11 @@ class RpcStream : public Base {
   static constexpr std::int64_t kReadDelayMaxNs = 10'000'000;
   // A stream is busy while its frames are at most this far apart. Heartbeats are further apart.
   static constexpr std::int64_t kBusyGapNs = 50'000'000;
+  static constexpr std::uint64_t kFramesInTurn = 4;
 
   void Flush() final {
     if (!this->open() || writing_ || this->outgoing().empty()) return;
-    writing_ = true;
+    writing_ = answered_ = true;
     rpc_->Write(PopByteBuffer(this->outgoing()), &written_);
     written_in_turn_ = grpc_loop_->turns();
     if (read_pending_) ReadOn();
@@ -89,8 +90,9 @@ class RpcStream : public Base {
     ++reads_;
     // If this frame came before the awaited Write, or in the turn right after it, the other side
     // may not wait for answers. Its next frame must not be held up for long.
-    if (std::exchange(awaits_write_, false) || grpc_loop_->turns() <= written_in_turn_ + 1)
-      write_after_ns_ = 0;
+    const bool follows_write = grpc_loop_->turns() <= written_in_turn_ + 1;
+    if (!std::exchange(answered_, false) || follows_write) overlapped_read_ = reads_;
+    if (std::exchange(awaits_write_, false) || follows_write) write_after_ns_ = 0;
     // Set before OnFrame, so that a Write from inside OnFrame also starts the next Read.
     read_pending_ = true;
     this->OnFrame(frame.view());
@@ -109,8 +111,10 @@ class RpcStream : public Base {
     if (bytes >= kLongFrameBytes) return grpc_loop_->Defer(std::move(read));
     if (this->answer_expected()) return grpc_loop_->DeferBriefly(std::move(read));
     const Instant before = std::exchange(read_at_, grpc_loop_->Now());
-    if (!pacing.InBurst() && read_at_.LeaderElapsedNs(before) > kBusyGapNs)
-      return grpc_loop_->DeferBriefly(std::move(read));
+    // A second thread of the client must not wait for the first one's write to a disk.
+    const bool takes_turns =
+        reads_ > overlapped_read_ + kFramesInTurn && read_at_.LeaderElapsedNs(before) <= kBusyGapNs;
+    if (!pacing.InBurst() && !takes_turns) return grpc_loop_->DeferBriefly(std::move(read));
     // The next Write probably takes about as long as the last one did, which grows with the load.
     awaits_write_ = true;
     const std::int64_t delay_ns = std::clamp(2 * write_after_ns_, kReadDelayMinNs, kReadDelayMaxNs);
@@ -136,6 +140,8 @@ class RpcStream : public Base {
   bool writing_ = false;
   bool read_pending_ = false;  // a frame was received, and the next Read is postponed
   std::uint64_t reads_ = 0;
+  bool answered_ = false;              // a Write has followed the last frame
+  std::uint64_t overlapped_read_ = 0;  // the last frame that has not waited for an answer
   // No Write has followed the frame that arrived at `read_at_`.
   bool awaits_write_ = false;
   Instant read_at_;
