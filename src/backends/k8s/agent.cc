@@ -40,8 +40,8 @@ void Agent::Add(Wait wait) {
     if (added->call->answered()) {
       const Wait over = Take(added);
       over.session->events.Emit(context_.NextRevision(), WaitEndedEvent{over.sequence, name_});
-    } else if (!trouble().ok()) {
-      Take(added).call->Fail(trouble());
+    } else if (const absl::Status why = trouble(); !why.ok()) {
+      Take(added).call->Fail(why);
     } else {
       added->wait_ns = 0;
     }

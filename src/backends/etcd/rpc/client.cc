@@ -17,6 +17,8 @@ constexpr absl::Duration kFirstAttemptTimeout = absl::Milliseconds(250);
 constexpr absl::Duration kAttemptTimeoutMax = Tries::kOpenMax;
 // A login computes a bcrypt hash. etcd goes on with that if the client gives up.
 constexpr absl::Duration kLoginTimeoutMin = absl::Seconds(2);
+// A login holds up all requests, which a holder on a slow etcd cannot afford.
+constexpr absl::Duration kDistrustAfter = absl::Seconds(6.5);
 // How often a long try looks whether another member answers meanwhile. A shorter try may only be
 // slow.
 constexpr absl::Duration kLookAroundEvery = absl::Seconds(4);
@@ -125,7 +127,7 @@ Task<absl::StatusOr<std::string>> Client::Exchange(Method method, std::string re
   std::size_t silences = 0;
   Tries tries(loop_);
   std::shared_ptr<void> fails;
-  std::array<absl::Duration, 2>& took = took_[{method, writes}];
+  Delays& delays = delays_[{method, writes}];
   for (int failures = 0; IsWanted(retry); ++failures) {
     if (failures > 0) {
       fails = failing_;
@@ -135,7 +137,8 @@ Task<absl::StatusOr<std::string>> Client::Exchange(Method method, std::string re
       co_await Sleep(loop_, pause);
     }
     // One slow answer can be an election. After two, another member would be no faster.
-    const absl::Duration usual = std::min(1.5 * std::min(took[0], took[1]), kAttemptTimeoutMax);
+    const absl::Duration usual =
+        std::min(1.5 * std::min(delays.last, delays.before), kAttemptTimeoutMax);
     const absl::Duration attempt_timeout = std::max(AttemptTimeout(retry, silences), usual);
     const absl::StatusOr<Access> access = co_await TryToConnect(attempt_timeout);
     silences += absl::IsDeadlineExceeded(access.status());
@@ -153,14 +156,19 @@ Task<absl::StatusOr<std::string>> Client::Exchange(Method method, std::string re
       GiveUp(*access->link, error);
       // A simple token names a Raft index, and etcd waits until it has applied that
       // (isValidSimpleToken in auth/simple_token.go). After a restore that can be never.
-      if (absl::IsDeadlineExceeded(error) && ++silences % options_.endpoints.size() == 0)
-        Distrust(access->token);
+      if (!absl::IsDeadlineExceeded(error)) continue;
+      ++silences;
+      if (!silent_since_) silent_since_ = loop_.Now();
+      if (loop_.Now().Reached(*silent_since_ + kDistrustAfter)) Distrust(access->token);
       continue;
     }
     Require(!writes || retry.unresolved > 0, "each write is counted until its answer");
     retry.unresolved -= writes;
     if (error.ok()) {
-      took = {tries.SuccessAt(endpoints_)->took, took[0]};
+      // Requests that sat through the same stall count once.
+      if (const Tries::Try& won = *tries.SuccessAt(endpoints_); won.sent.Reached(delays.at))
+        delays = {won.took, delays.last, loop_.Now()};
+      silent_since_.reset();
       fails = nullptr;
       if (failing_.use_count() == 1) trouble_ = absl::OkStatus();
       co_return answer;
@@ -311,7 +319,9 @@ void Client::RuleOut(const Link& link, const absl::Status& why) {
 }
 
 void Client::Distrust(const std::string& token) {
-  if (token_ == token) token_.reset();
+  if (token_ != token) return;
+  token_.reset();
+  silent_since_.reset();
 }
 
 }  // namespace tenure::etcd

@@ -2,7 +2,6 @@
 #ifndef TENURE_BACKENDS_ETCD_RPC_CLIENT_H_
 #define TENURE_BACKENDS_ETCD_RPC_CLIENT_H_
 
-#include <array>
 #include <cstddef>
 #include <cstdint>
 #include <functional>
@@ -130,7 +129,12 @@ class Client {
   KeyedMutex slots_{loop_};  // each request in flight has one
   std::size_t next_slot_ = 0;
   // How long the last two answers took, for each method, without and with a write.
-  std::map<std::pair<Method, bool>, std::array<absl::Duration, 2>> took_;
+  struct Delays {
+    absl::Duration last, before;
+    Instant at;
+  };
+  std::map<std::pair<Method, bool>, Delays> delays_;
+  std::optional<Instant> silent_since_;  // the first timeout since the last answer
   const std::shared_ptr<void> failing_ = std::make_shared<char>();  // each such request has a copy
   absl::Status trouble_;
   EtcdRevision revision_ = 0;
