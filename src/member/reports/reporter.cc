@@ -232,7 +232,10 @@ std::string Reporter::WhyNoLeader() const {
 }
 
 void Reporter::LogTrouble() {
-  if (!leader().empty()) return trouble_logged_.clear();
+  if (!leader().empty()) {
+    trouble_due_ = Now() + absl::Seconds(1);  // a proxy that restarts is no lost majority
+    return trouble_logged_.clear();
+  }
   if (!Now().Reached(trouble_due_)) return;
   std::string trouble = WhyNoLeader();
   if (trouble.empty() || trouble == trouble_logged_) return;
