@@ -18,7 +18,7 @@ constexpr absl::Duration kAttemptTimeoutMax = Tries::kOpenMax;
 // A login computes a bcrypt hash. etcd goes on with that if the client gives up.
 constexpr absl::Duration kLoginTimeoutMin = absl::Seconds(2);
 // A login holds up all requests, which a holder on a slow etcd cannot afford.
-constexpr absl::Duration kDistrustAfter = absl::Seconds(6.5);
+constexpr absl::Duration kDistrustAfter = absl::Milliseconds(6500);
 // How often a long try looks whether another member answers meanwhile. A shorter try may only be
 // slow.
 constexpr absl::Duration kLookAroundEvery = absl::Seconds(4);
