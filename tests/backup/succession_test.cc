@@ -201,6 +201,7 @@ TEST_F(RestoredWaitTest, RestoredMajorityWaitsWhileTheLastOldVoterServes) {
 
 TEST_F(RestoredWaitTest, WaitingMemberNeitherLeadsNorTakesNewClientsNorAlarmsTheOthers) {
   RestoreFirst();
+  LeadingTerms();  // each member now asks for a lease
   world_.RunFor(absl::Seconds(10));
   EXPECT_EQ(LeadingTerms().size(), 1u);
   EXPECT_FALSE(cluster_.Status(0).waits_for_start);

@@ -204,6 +204,11 @@ class SoloTest : public ::testing::Test, private NodeObserver {
     Resume(std::move(options));
     Elect();
   }
+  void LeadWithLease(MemberOptions options = {}) {
+    Resume(std::move(options));
+    node_->WatchLead();
+    Elect();
+  }
   // The others vote for the member and follow it from now on.
   void Elect() {
     following_ = true;

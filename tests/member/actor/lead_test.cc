@@ -253,8 +253,7 @@ using PublishedLeaseTest = SoloTest;
 // n3 answers, but promises nearly nothing. So the lease rests on n2, which is then removed.
 TEST_F(PublishedLeaseTest, LeaseThatAChangeOfVotersEndsLapsesWithoutFiringLost) {
   silent_ = {"n3"};
-  Lead();
-  node_->WatchLead();
+  LeadWithLease();
   const std::stop_token lost = node_->lead()->lost();
   const auto n3_promises = [this](std::int64_t ns) {
     Pass(100);

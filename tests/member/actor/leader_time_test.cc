@@ -62,9 +62,7 @@ TEST_F(LeaderTimingTest, ElectionTimeoutsSpreadOverTheConfiguredRange) {
 }
 
 TEST_F(LeaderTimingTest, LeaseIsShortenedByTheConfiguredDrift) {
-  Lead({.clock_drift_max = 0.2});  // lease = 300 ms * (1 - 0.2) / (1 + 0.2) = 200 ms
-  node_->WatchLead();
-  Pass(0);
+  LeadWithLease({.clock_drift_max = 0.2});  // lease = 300 ms * (1 - 0.2) / (1 + 0.2) = 200 ms
   Hang(190);
   EXPECT_EQ(node_->lead()->Leads(), 2u);
   Hang(10);
@@ -150,9 +148,7 @@ TEST_F(LeaderTimingTest, HandOverTimesOutOneElectionTimeoutAfterTheCall) {
 }
 
 TEST_F(LeaderTimingTest, LeaderStopsReportingLeadershipOnceAHandOverBegins) {
-  Lead();
-  node_->WatchLead();
-  Pass(0);
+  LeadWithLease();
   ASSERT_EQ(node_->lead()->Leads(), 2u);
   HandOver();
   EXPECT_EQ(node_->lead()->Leads(), 0u);
@@ -191,9 +187,7 @@ TEST_F(LeaderTimingTest, FollowersClientIsNotifiedOnceThatTheLeaderIsGone) {
 
 TEST_F(LeaderTimingTest, LeaderWhoseOnlyPeerIsLostStopsReportingLeadershipAndDropsListeners) {
   voters_ = {1, 2};
-  Lead();
-  node_->WatchLead();
-  Pass(0);
+  LeadWithLease();
   Listen();
   EXPECT_THAT(wire_.notices, IsEmpty());
   Hear(Id(2, 2), Lost{Id(2)});

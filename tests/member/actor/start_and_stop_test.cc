@@ -174,8 +174,7 @@ TEST_F(MemberStopTest, StopAnswersAPendingStatusRequestOnTheLoop) {
 }
 
 TEST_F(MemberStopTest, LeadershipEndsBeforeTheTransportStops) {
-  Lead();
-  node_->WatchLead();
+  LeadWithLease();
   ASSERT_EQ(node_->lead()->Leads(), 2u);
   wire_.on_stop = [lead = node_->lead()] { EXPECT_EQ(lead->Leads(), 0u); };
   wire_.loop().Post([this] { node_->Stop(); });
