@@ -146,10 +146,10 @@ void Requests::AdmitWrite(RequesterRef ref, ClientRequest& request) {
   }
   if (!IsWrite(command->operation))
     return Refuse(asked, Refusal::kInvalid, "a read was sent as a write");
-  if (core().short_handed())
-    return Refuse(asked, Refusal::kOverloaded, "a lost member is being replaced");
   // The client must look for a cluster that serves.
   if (state().awaits_start()) return Refuse(asked, Refusal::kNotLeader, WhyRestoredWaits(host_));
+  if (core().short_handed())
+    return Refuse(asked, Refusal::kOverloaded, "a lost member is being replaced");
   // A member with an older program would stop at an entry that needs a newer machine version than
   // the active one. A leader knows the active version once it has applied all entries from before
   // its term. At least the first version is active.
