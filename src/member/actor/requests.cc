@@ -268,9 +268,9 @@ void Requests::AdmitRead(RequesterRef ref, ClientRequest& request) {
     }
     read.operation = std::move(command->operation);
   }
+  if (state().awaits_start()) return Refuse(asked, Refusal::kNotLeader, WhyRestoredWaits(host_));
   if (core().short_handed())
     return Refuse(asked, Refusal::kOverloaded, "a lost member is being replaced");
-  if (state().awaits_start()) return Refuse(asked, Refusal::kNotLeader, WhyRestoredWaits(host_));
   ++in_flight_;
   new_reads_.push_back(std::move(read));
 }
