@@ -13,7 +13,8 @@ absl::StatusOr<tenure::LockGuard> guard;
 }  // namespace
 
 int main(int count, char** words) {
-  if (count != 3 || !(coordinator = tenure::k8s::Open(words[1])).ok()) return 64;
+  if (count == 3) coordinator = tenure::k8s::Open(words[1]);
+  if (!coordinator.ok()) return 64;
   guard = coordinator->mutex(words[2]).Lock();
   std::cout << guard.status() << std::endl;
   std::cin.get();
