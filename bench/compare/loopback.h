@@ -14,7 +14,7 @@ int PortOf(const std::string& address);
 std::string FreeCluster();
 
 // Sends `request`, and returns all that the server sends until it closes the connection or is
-// silent for a second. Empty if the server does not listen yet.
+// silent for `limit_ms`. Empty if the server does not listen yet.
 std::string Ask(const std::string& address, const std::string& request, int limit_ms = 1000);
 
 }  // namespace tenure::bench

@@ -51,10 +51,10 @@ absl::StatusOr<ClusterStatus> Recover(const MemberFlags& flags) {
       names.push_back(member.id.name);
     }
     if (address.empty() && status->answered_by.name == flags.name) {
-      return absl::InvalidArgumentError(absl::StrCat(flags.name, " was removed, so recover one of ",
-                                                     absl::StrJoin(names, ", "),
-                                                     ". Only if none of them has data: start them, "
-                                                     "and run this command again without --lost"));
+      return absl::InvalidArgumentError(absl::StrCat(
+          flags.name, " was removed, so recover one of ", absl::StrJoin(names, ", "),
+          ". Only if none of them has data: start them with a --cluster list that names it, "
+          "and run this command again without --lost"));
     }
     if (address.empty()) {
       return absl::InvalidArgumentError(absl::StrCat(

@@ -170,7 +170,10 @@ class Survey {
       more_endpoints += IsOfMember(asked, status) - IsOfMember(asked, than);
       related |= IsOfMember(asked, status) && IsOfMember(asked, than);
     }
-    return related || more_endpoints == 0 ? Rank(status) > Rank(than) : more_endpoints > 0;
+    if (!related && more_endpoints != 0) return more_endpoints > 0;
+    if (Rank(status) != Rank(than)) return Rank(status) > Rank(than);
+    // Perhaps only one member knows why there is no leader.
+    return status.leader.empty() && status.message.size() > than.message.size();
   }
 
   // Waits for the next member's answer or error. Returns nullopt when all asked members have

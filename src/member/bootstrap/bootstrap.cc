@@ -28,6 +28,7 @@ constexpr int kProposalSendings = 6;
 // and reach it.
 constexpr int kListenSteps = 30;
 constexpr std::size_t kOwnKept = 64;
+constexpr std::size_t kKnownMax = 256;  // beyond this, a sender cannot make itself known
 
 std::string AddressIn(const std::vector<Peer>& members, const std::string& name) {
   for (const Peer& peer : members) {
@@ -101,6 +102,12 @@ Bootstrap::Output Bootstrap::Received(Instant now, ClusterId cluster, const Memb
     if (accepted_.has_value() && !accepted_->invitation) accepted_.reset();
     return Finish();
   }
+  // This cluster may have forgotten a member of its ancestor, which must still hear of the
+  // recovery.
+  if (const auto* const hello = std::get_if<Hello>(&body); hello != nullptr && hello->in &&
+                                                           CameFrom(cluster) && !Known(from.name) &&
+                                                           known_.size() < kKnownMax)
+    Introduce({from.name, hello->address});
   const bool listed = Known(from.name);
   // Messages under an unknown name or this member's own, or without an incarnation, are ignored.
   if (listed && from.name != options_.self.name && from.incarnation != 0) {

@@ -331,7 +331,7 @@ void Members::OnConfiguration(std::shared_ptr<const raft::Configuration> configu
   } else if (named_once_ && !committed_->joint()) {
     removed_ = true;
   }
-  if (before == nullptr || committed_->joint()) return;
+  if (before == nullptr) return;
   // During log replay, a member that this entry removes may have been added again since.
   const raft::Configuration& newest = core().configuration();
   for (const auto* servers : {&before->voters, &before->voters_outgoing, &before->learners}) {

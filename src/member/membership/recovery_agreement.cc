@@ -13,6 +13,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "base/text.h"
+#include "member/bootstrap/servers.h"
 #include "member/membership/recovery.h"
 
 namespace tenure::member {
@@ -305,12 +306,19 @@ std::string Recovery::RecoveryAdvice() const {
                           " joins it by itself");
     }
   }
+  const bool was_removed = FindName(core().configuration().voters, self().name) == nullptr &&
+                           FindName(core().configuration().learners, self().name) == nullptr;
   const Bootstrap::Answer best = Newest();
   // That member would refuse the recovery until it notices that the leader is gone.
   if (best.says.led)
     return absl::StrCat(best.who.name, " holds most, and may still hear a leader: wait a moment");
   return absl::StrCat(
       "an operator must choose whose state goes on (", RecoverCommand(best), ")",
+      best.who == self() && was_removed
+          ? absl::StrCat("; ", self().name,
+                         " was removed, so a later backup has more. To recover it, the others need "
+                         "a --cluster list that names it")
+          : "",
       silent.empty()
           ? std::string()
           : absl::StrCat("; ", absl::StrJoin(silent, " and "), silent.size() == 1 ? " does" : " do",

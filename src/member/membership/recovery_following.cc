@@ -17,6 +17,14 @@ namespace {
 // For how many heartbeat intervals a conflict with another cluster lasts after its last sign.
 constexpr std::int64_t kConflictShownHeartbeats = 40;
 
+// A summons also lists its receiver, with the incarnation 0.
+bool HasMemberNamed(const raft::Configuration& summons, const std::string& name) {
+  const auto is_it = [&name](const raft::Server& each) {
+    return each.id.name == name && each.id.incarnation != 0;
+  };
+  return std::ranges::any_of(summons.voters, is_it) || std::ranges::any_of(summons.learners, is_it);
+}
+
 }  // namespace
 
 // Finds in `ancestors` the cluster that wrote this member's last entry. That may not be its current
@@ -58,6 +66,9 @@ void Recovery::OnSuccessor(const Bootstrap::Output::OtherCluster& successor) {
       {{"event", "recovered"}, {"cluster", successor.cluster.ToString()}});
   if (asking_.has_value())
     EndRecovery(absl::StrCat("another member was recovered: ", self().name, " joins it by itself"));
+  // The change of cluster is stored with its first entry, which a removed member never gets.
+  if (!from.cluster.empty() && !HasMemberNamed(*successor.configuration, self().name))
+    host_.Step(raft::Abstain{});
   if (!core().awaits_cluster()) left_.clear();
   left_.push_back(host_.cluster());
   if (left_.size() > kAncestorsMax) left_.erase(left_.begin());
@@ -141,11 +152,12 @@ void Recovery::OnForeignCluster(const Bootstrap::Output::OtherCluster& another) 
         ", and start it with its data moved aside. To use the backup, "
         "do that with all other members instead"));
   }
-  std::string what =
-      absl::StrCat("it holds the data of another cluster, ", host_.cluster().ToString(),
-                   ": the members of its list belong to ", theirs,
-                   ". Check the data directory of every member, and give each its own data. Move "
-                   "this member's data aside only if you choose to keep the other cluster");
+  std::string what = absl::StrCat(
+      "it holds the data of another cluster, ", host_.cluster().ToString(),
+      ": the members of its list belong to ", theirs,
+      ". Check the data directory of every member. If clients have used that cluster, follow "
+      "docs/operate/runbook.md, All data is lost. Otherwise give each member its own data. Move "
+      "this member's data aside only if you choose to keep the other cluster");
   if (!leader().empty() || !host_.durable() || !another.includes_this_member)
     return ReportConflict(std::move(what));
   host_.FailAndStop(absl::AlreadyExistsError(what));

@@ -14,10 +14,13 @@ namespace tenure::member {
 
 bool Recovery::LostVoterHadDisk() const {
   const auto had_disk = [this](const raft::Server& voter) {
+    using Medium = raft::Server::Medium;
+    if (!core().lost(voter.id)) return false;
+    // This log may lack the voter's move to a disk.
+    const MemberId successor{voter.id.name, host_.bootstrap().HeardIncarnation(voter.id.name)};
+    if (host_.bootstrap().MediumOf(successor) == Medium::kDisk) return true;
     // Before machine version 5, this member's own medium is the best guess.
-    return core().lost(voter.id) && (voter.medium == raft::Server::Medium::kUnknown
-                                         ? host_.durable()
-                                         : voter.medium == raft::Server::Medium::kDisk);
+    return voter.medium == Medium::kUnknown ? host_.durable() : voter.medium == Medium::kDisk;
   };
   return std::ranges::any_of(core().configuration().voters, had_disk) ||
          std::ranges::any_of(core().configuration().voters_outgoing, had_disk);
@@ -32,10 +35,10 @@ std::string Recovery::MajorityLost() const {
     if (all == 0 || core().RestCanDecide(*half)) continue;
     return absl::StrCat(
         "only ", left, " of ", all, " voters kept what they held, as far as ", self().name,
-        LostVoterHadDisk()
-            ? " knows. If the data of the others still exists, restart them with it. Otherwise "
-              "what was acknowledged may be gone: "
-            : " knows, so what was acknowledged may be gone: ",
+        LostVoterHadDisk() ? " knows. If the data of the others still exists, restart them with "
+                             "it. It may lie beneath a mount. Otherwise "
+                             "what was acknowledged may be gone: "
+                           : " knows, so what was acknowledged may be gone: ",
         RecoveryAdvice(),
         left == 1 && !host_.durable() && !LostVoterHadDisk() &&
                 FindName(*half, self().name) != nullptr

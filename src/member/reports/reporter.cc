@@ -363,9 +363,15 @@ std::string Reporter::AdviceOn(const MemberStatus& member) const {
   }
   if (!other.empty()) {
     return absl::StrCat(name, " has the data of another cluster, ", other.ToString(),
-                        ": correct the directory of whichever member has the wrong one. If ",
+                        ": correct the directory of whichever member has the wrong one "
+                        "(docs/operate/recovering.md). If ",
                         self().name,
                         " was left out of that cluster, `tenure member add` lets it in");
+  }
+  if (member.role == "lost" && !transport_.Reaches(name) &&
+      !host_.bootstrap().Present(name, loop_.Now()) && leading()) {
+    return absl::StrCat(
+        name, " restarted without its memory, and does not answer now: read its log, and start it");
   }
   if (member.role == "lost") {
     return absl::StrCat(name, " restarted without its memory: its incarnation ",

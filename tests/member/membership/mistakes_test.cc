@@ -149,6 +149,82 @@ TEST_F(Mistakes, RemovedMembersThatReturnElectNobodyBesideTheRecovery) {
   EXPECT_FALSE(FirstClusterElects());
 }
 
+TEST_F(Mistakes, OldMembersWhoseNamesTheRecoveryHasForgottenElectNobody) {
+  cluster_.options().change = [](MemberOptions& options) { options.snapshot_log_bytes = 50'000; };
+  RecoverLaggard();
+  for (const char* const name : {"n1", "n3"}) ASSERT_OK(At(1).RemoveMember(name));
+  ASSERT_NE(Pay(1, std::string(60'000, 'x')), "none");
+  Pass(5);
+  cluster_.options().change = [](MemberOptions& options) {
+    if (options.id == "n2") options.cluster = "n2=n2:1";
+  };
+  Restart({1});
+  Pass(3);
+  Restart({0, 2});
+  EXPECT_FALSE(FirstClusterElects());
+}
+
+TEST_F(Mistakes, RemovedMembersThatFollowedARecoveryElectNobodyAfterARestart) {
+  Form();
+  Kill({0, 1, 2});
+  Restart({1});
+  ASSERT_OK(RecoverAt(1, {"n1", "n3"}));
+  for (const char* const name : {"n1", "n3"}) ASSERT_OK(At(1).RemoveMember(name));
+  Restart({0, 2});
+  Pass(5);
+  Kill({1});
+  Pass(5);
+  Restart({0, 2});
+  EXPECT_FALSE(FirstClusterElects());
+}
+
+TEST_F(Mistakes, ReplacedLearnerIsToldOfItsRemoval) {
+  const std::string old_list = cluster_.list();
+  RecoverLaggard();
+  cluster_.Start(cluster_.AddMachine());
+  ASSERT_OK(At(1).ReplaceMember("n1", "n4", "n4:1"));
+  Pass(5);
+  cluster_.options().assert_new = false;
+  cluster_.options().change = [=](MemberOptions& options) { options.cluster = old_list; };
+  StartWithoutVolumes({0});
+  Pass(5);
+  EXPECT_THAT(Message(0), HasSubstr("n1 was removed from cluster"));
+}
+
+TEST_F(Mistakes, SurvivorThatKnewTheOthersInMemoryAsksForTheirVolumes) {
+  cluster_.options().storage = [](int i, std::unique_ptr<Storage> disk) {
+    return i == 1 ? std::move(disk) : NewMemoryStorage();
+  };
+  Form();
+  ASSERT_EQ(Pay(0, "first"), "first");
+  cluster_.options().storage = nullptr;
+  StartWithoutVolumes({0, 2});
+  Pass(5);
+  EXPECT_THAT(Message(1), HasSubstr("If the data of the others still exists"));
+}
+
+TEST_F(Mistakes, AdviceToRecoverARemovedMemberPrefersALaterBackup) {
+  cluster_.options().change = [](MemberOptions& options) { options.wait_if_removed = true; };
+  Form();
+  ASSERT_OK(At(0).RemoveMember("n3"));
+  Pass(3);
+  StartWithoutVolumes({0, 1});
+  Restart({2});
+  Pass(5);
+  EXPECT_THAT(Message(0), HasSubstr("n3 was removed, so a later backup has more"));
+}
+
+TEST_F(Mistakes, LeaderDoesNotPromiseThatAMemberWhichHasExitedCatchesUp) {
+  Form();
+  const int gone = Other(cluster_, cluster_.Leader());
+  StartWithoutVolumes({gone});
+  Pass(5);
+  StartWithVolumes({gone});
+  Pass(20);
+  ASSERT_FALSE(cluster_.stopped(gone).ok());
+  EXPECT_THAT(Message(cluster_.Leader()), HasSubstr("does not answer"));
+}
+
 TEST_F(Mistakes, RecoveryIsRefusedWhileAMemberThatTheLogLacksIsBeingRecovered) {
   Form();
   Kill({2});
