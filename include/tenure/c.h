@@ -35,6 +35,8 @@
 extern "C" {
 #endif
 
+// The release of this header: 400 for 0.4.0, 10203 for 1.2.3. That of 0.3.0 lacks the macro.
+#define TENURE_C_VERSION 400
 // The release of the loaded library, such as "0.3.0".
 const char* tenure_version(void);
 
@@ -85,6 +87,17 @@ enum {
   TENURE_INTERNAL = 13,            // uncertain
   TENURE_DATA_LOSS = 15            // uncertain
 };
+
+// The name of a code, such as "NOT_FOUND". Empty for another number. It is never freed.
+const char* tenure_code_name(tenure_code code);
+enum {
+  TENURE_KIND_NONE = 0,
+  TENURE_KIND_REFUSED = 1,
+  TENURE_KIND_RETRY_SAFE = 2,
+  TENURE_KIND_UNCERTAIN = 3
+};
+// The kind of a code, as above. A number that is no code is uncertain.
+int tenure_code_kind(tenure_code code);
 
 typedef struct tenure_error tenure_error;
 // Makes an error of your own, and returns `code`. So a callback can end with
@@ -153,6 +166,11 @@ void tenure_open_options_init(tenure_open_options* options, size_t size);
 // without waiting for a cluster. Starts one thread. "etcd://" gives TENURE_UNIMPLEMENTED.
 tenure_code tenure_open(tenure_slice uri, const tenure_open_options* options,
                         tenure_coordinator** coordinator, tenure_error** error);
+
+// Opens a coordinator with a session of its own, on the connection of `other`. So two coordinators
+// can share one "memory:". The shutdown of one leaves the other open.
+tenure_code tenure_open_beside(tenure_coordinator* other, const tenure_open_options* options,
+                               tenure_coordinator** coordinator, tenure_error** error);
 
 // A setting of docs/reference/configuration.md, such as "ttl-max" with "30s".
 typedef struct tenure_setting {
@@ -233,6 +251,9 @@ typedef struct tenure_lock_options {
   // ask for it exclusively. So threads that use both modes need different owners.
   tenure_slice owner;
   int64_t lock_delay_ms;  // how long the lock stays closed after this holder has lost it; 0
+  // tenure_lock_start waits this long for the call's end, before it returns; 0. That costs less
+  // than a wait for the call's signal.
+  int64_t block_ms;
 } tenure_lock_options;
 void tenure_lock_options_init(tenure_lock_options* options, size_t size);
 
@@ -414,6 +435,22 @@ tenure_code tenure_group_run(tenure_coordinator* coordinator, tenure_slice group
 tenure_code tenure_partition_of(tenure_slice key, uint32_t partitions, uint32_t* number,
                                 tenure_error** error);
 
+// ---- For administrators and tests (coordinator.h)
+//
+// Each blocks for one round trip.
+
+// Takes a lock from the holder with `token`. That holder's guard is lost, and names `reason`.
+//   TENURE_NOT_FOUND  No holder has that token
+tenure_code tenure_break_lock(tenure_coordinator* coordinator, tenure_slice name, uint64_t token,
+                              tenure_slice reason, int64_t timeout_ms, tenure_error** error);
+// The same for the leader of an election.
+tenure_code tenure_break_term(tenure_coordinator* coordinator, tenure_slice election, uint64_t term,
+                              tenure_slice reason, int64_t timeout_ms, tenure_error** error);
+// Deletes the outcome of a key, if it has one. The operation can then run again.
+//   TENURE_FAILED_PRECONDITION  A caller runs the operation, or waits for it
+tenure_code tenure_forget(tenure_coordinator* coordinator, tenure_slice scope, tenure_slice key,
+                          int64_t timeout_ms, tenure_error** error);
+
 // ---- Calls that do not block
 //
 // Each function with `_start` begins the call of that name, and returns at once. It needs no
@@ -440,6 +477,9 @@ tenure_code tenure_checkpoint_start(tenure_attempt* attempt, tenure_slice point,
 tenure_code tenure_finish_start(tenure_attempt* attempt, tenure_slice response,
                                 const tenure_error* failure, tenure_call** call,
                                 tenure_error** error);
+// Asks only whether the cluster could grant a lock, also on a replica.
+tenure_code tenure_check_ready_start(tenure_coordinator* coordinator, int64_t timeout_ms,
+                                     tenure_call** call, tenure_error** error);
 
 const tenure_signal* tenure_call_done(const tenure_call* call);
 // What the blocking form would have returned. TENURE_FAILED_PRECONDITION before the call is done.

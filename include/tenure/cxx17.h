@@ -13,6 +13,7 @@
 #ifndef TENURE_CXX17_H_
 #define TENURE_CXX17_H_
 
+#include <atomic>
 #include <chrono>
 #include <cstdint>
 #include <cstdlib>
@@ -118,6 +119,13 @@ using Owned = std::unique_ptr<T, Free<T, kFree>>;
 
 inline tenure_slice Slice(std::string_view text) { return {text.data(), text.size()}; }
 inline std::string Text(tenure_slice slice) { return {slice.data, slice.size}; }
+
+// A thread's id can be reused while its guard lives. Each shared object may have its own counter.
+inline std::string ThreadOwner() {
+  static std::atomic<std::uintptr_t> last{reinterpret_cast<std::uintptr_t>(&ThreadOwner) << 16};
+  thread_local const std::uintptr_t number = ++last;
+  return "thread " + std::to_string(number);
+}
 
 inline Status StatusOf(tenure_code code, const tenure_error* error) {
   return {code, Text(tenure_error_message(error)), tenure_error_ownership_lost(error)};
@@ -340,7 +348,7 @@ struct LockOptions {
   Duration wait = kForever;
   Signal cancel = {};
   std::string value = {};
-  std::string owner = {};
+  std::string owner = {};  // by default, each thread is an owner of its own
   Duration lock_delay = std::chrono::seconds(0);
 };
 
@@ -549,7 +557,8 @@ class Coordinator {
     given.wait_ms = options.wait.ms();
     given.cancel = options.cancel.get();
     given.value = internal::Slice(options.value);
-    given.owner = internal::Slice(options.owner);
+    const std::string owner = options.owner.empty() ? internal::ThreadOwner() : options.owner;
+    given.owner = internal::Slice(owner);
     given.lock_delay_ms = options.lock_delay.ms();
     tenure_guard* guard = nullptr;
     Status status = internal::Call(tenure_lock, get(), internal::Slice(name), &given, &guard);

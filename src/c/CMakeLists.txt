@@ -1,8 +1,8 @@
 # The C interface, and the shared library libtenure_c. The layer calls Open and StartReplica, so its user links
 # tenure::replica or tenure::all.
 tenure_layer(c_interface PART c
-  SOURCES arguments.cc attempt.cc boundary.cc call.cc coordinator.cc elector.cc group.cc guard.cc leader.cc lock.cc
-    observer.cc relay.cc signal.cc
+  SOURCES administration.cc arguments.cc attempt.cc boundary.cc call.cc coordinator.cc elector.cc group.cc guard.cc leader.cc
+    lock.cc observer.cc relay.cc signal.cc
   DEPS tenure_client tenure_config tenure_groups absl::any_invocable absl::cleanup absl::function_ref absl::status
     absl::statusor absl::strings absl::time Threads::Threads)
 # A sanitizer's build tests the layer alone.
@@ -53,24 +53,28 @@ if(TENURE_C_OWN_OPENSSL AND tenure_install_default AND OPENSSL_SSL_LIBRARY MATCH
   list(REMOVE_ITEM own OpenSSL::SSL OpenSSL::Crypto)
   tenure_links_shared(TENURE_C_LINKS_OWN_OPENSSL ${own})
   if(TENURE_C_LINKS_OWN_OPENSSL)
+    set(system_libraries ${libraries})
     set(libraries ${own})
   else()
     message(STATUS "libtenure_c uses the shared OpenSSL, because libssl.a is missing. So it fails beside BoringSSL")
   endif()
 endif()
 
-add_library(tenure_part_c SHARED ${objects})
+function(tenure_c_library target directory)
+  add_library(${target} SHARED ${objects})
+  set(exported ${CMAKE_CURRENT_SOURCE_DIR}/exported.map)
+  # The soname stays for as long as the binary interface does: docs/reference/compatibility.md.
+  set_target_properties(${target} PROPERTIES LINKER_LANGUAGE CXX OUTPUT_NAME tenure_c EXPORT_NAME c
+    SOVERSION 1 VERSION 1.${PROJECT_VERSION_MAJOR}.${PROJECT_VERSION_MINOR} LIBRARY_OUTPUT_DIRECTORY ${directory} LINK_DEPENDS ${exported})
+  target_link_libraries(${target} PRIVATE ${ARGN})
+  # nodelete: its threads and its handlers for fork() outlive a dlclose().
+  target_link_options(${target} PRIVATE
+    "LINKER:--version-script=${exported},--no-undefined,--as-needed,--gc-sections,-z,nodelete")
+endfunction()
+tenure_c_library(tenure_part_c ${PROJECT_BINARY_DIR}/lib ${libraries})
 add_library(tenure::c ALIAS tenure_part_c)
-set(exported ${CMAKE_CURRENT_SOURCE_DIR}/exported.map)
-# The soname stays for as long as the binary interface does: docs/reference/compatibility.md.
-set_target_properties(tenure_part_c PROPERTIES LINKER_LANGUAGE CXX OUTPUT_NAME tenure_c EXPORT_NAME c
-  SOVERSION 1 VERSION 1.${PROJECT_VERSION_MAJOR}.${PROJECT_VERSION_MINOR} LIBRARY_OUTPUT_DIRECTORY ${PROJECT_BINARY_DIR}/lib LINK_DEPENDS ${exported})
 target_include_directories(tenure_part_c INTERFACE
   $<BUILD_INTERFACE:${PROJECT_SOURCE_DIR}/include> $<INSTALL_INTERFACE:${CMAKE_INSTALL_INCLUDEDIR}>)
-target_link_libraries(tenure_part_c PRIVATE ${libraries})
-# nodelete: its threads and its handlers for fork() outlive a dlclose().
-target_link_options(tenure_part_c PRIVATE
-  "LINKER:--version-script=${exported},--no-undefined,--as-needed,--gc-sections,-z,nodelete")
 
 if(NOT TENURE_INSTALL)
   return()
@@ -84,6 +88,12 @@ install(EXPORT tenure-c NAMESPACE tenure:: FILE tenure-c-config.cmake
 install(FILES ${PROJECT_BINARY_DIR}/package/tenureConfigVersion.cmake RENAME tenure-c-config-version.cmake
   DESTINATION ${CMAKE_INSTALL_LIBDIR}/cmake/tenure-c COMPONENT c_development)
 tenure_install_pc(tenure-c "Tenure for C, C++17 and other languages" "" "-L\${libdir} -ltenure_c" c_development)
+# Only for the Debian package libtenure-c1-system-openssl.
+if(system_libraries AND PROJECT_IS_TOP_LEVEL)
+  tenure_c_library(tenure_c_system_openssl ${CMAKE_CURRENT_BINARY_DIR} ${system_libraries})
+  install(TARGETS tenure_c_system_openssl
+    LIBRARY DESTINATION ${CMAKE_INSTALL_LIBDIR} COMPONENT c_system_openssl EXCLUDE_FROM_ALL NAMELINK_SKIP)
+endif()
 # Only for the Debian package. Elsewhere pip installs it.
 install(DIRECTORY ${PROJECT_SOURCE_DIR}/src/python/tenure DESTINATION lib/python3/dist-packages
   COMPONENT python EXCLUDE_FROM_ALL PATTERN __pycache__ EXCLUDE)

@@ -2,7 +2,6 @@
 // `fn` ends tenure_begin, and tenure_finish calls its `finish`. So Execute's rules apply.
 #include <atomic>
 #include <memory>
-#include <mutex>
 #include <string>
 #include <utility>
 
@@ -11,30 +10,8 @@
 #include "c/call.h"
 #include "c/coordinator.h"
 #include "c/guard.h"
+#include "c/recipient.h"
 #include "c/waiter.h"
-
-namespace tenure::c {
-
-// The caller who waits for Execute: first that of tenure_begin, then that of tenure_finish.
-class Recipient {
- public:
-  void Set(Done done) {
-    const std::lock_guard lock(mutex_);
-    done_ = std::move(done);
-  }
-  void Deliver(absl::StatusOr<Result> result) {
-    std::unique_lock lock(mutex_);
-    Done done = std::exchange(done_, nullptr);
-    lock.unlock();
-    if (done != nullptr) std::move(done)(std::move(result));
-  }
-
- private:
-  std::mutex mutex_;
-  Done done_;
-};
-
-}  // namespace tenure::c
 
 namespace c = tenure::c;
 
@@ -47,6 +24,7 @@ struct tenure_attempt {
   }
 
   const c::Waiter waiter;
+  // The caller who waits for Execute: first that of tenure_begin, then that of tenure_finish.
   const std::shared_ptr<c::Recipient> recipient;
   // Owns `attempt`, also after its call (Execution in src/client/idempotency.cc).
   tenure::IdempotencyStore::ResultCallback finish;

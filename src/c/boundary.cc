@@ -16,6 +16,8 @@
 namespace tenure::c {
 namespace {
 
+static_assert(TENURE_C_VERSION == TENURE_VERSION);
+static_assert(TENURE_KIND_UNCERTAIN == static_cast<int>(ErrorKind::kUncertain));
 static_assert(TENURE_UNAUTHENTICATED == static_cast<int>(absl::StatusCode::kUnauthenticated));
 
 thread_local const void* callback_owner = nullptr;
@@ -79,6 +81,32 @@ absl::Status RunCallback(const void* owner,
 namespace c = tenure::c;
 
 const char* tenure_version() { return TENURE_VERSION_STRING; }
+
+const char* tenure_code_name(tenure_code code) {
+  static constexpr const char* kNames[] = {"OK",
+                                           "CANCELLED",
+                                           "UNKNOWN",
+                                           "INVALID_ARGUMENT",
+                                           "DEADLINE_EXCEEDED",
+                                           "NOT_FOUND",
+                                           "ALREADY_EXISTS",
+                                           "PERMISSION_DENIED",
+                                           "RESOURCE_EXHAUSTED",
+                                           "FAILED_PRECONDITION",
+                                           "ABORTED",
+                                           "OUT_OF_RANGE",
+                                           "UNIMPLEMENTED",
+                                           "INTERNAL",
+                                           "UNAVAILABLE",
+                                           "DATA_LOSS",
+                                           "UNAUTHENTICATED"};
+  return code == TENURE_OK || c::IsErrorCode(code) ? kNames[code] : "";
+}
+
+int tenure_code_kind(tenure_code code) {
+  if (code != TENURE_OK && !c::IsErrorCode(code)) return TENURE_KIND_UNCERTAIN;
+  return static_cast<int>(tenure::KindOf(absl::Status(static_cast<absl::StatusCode>(code), "")));
+}
 
 tenure_slice tenure_bytes_get(const tenure_bytes* bytes) {
   return bytes == nullptr ? c::kEmptySlice : c::SliceOf(bytes->bytes);

@@ -10,6 +10,7 @@
 #include "base/text.h"
 #include "c/arguments.h"
 #include "c/boundary.h"
+#include "c/call.h"
 #include "client/session/session_group.h"
 #include "config/settings.h"
 #include "tenure/tenure.h"
@@ -21,6 +22,12 @@ static_assert(TENURE_LOG_ERROR == static_cast<int>(LogRecord::Level::kError));
 
 tenure_open_options OpenDefaults() { return {.ttl_ms = MillisecondsOf(SessionOptions().ttl)}; }
 tenure_replica_options ReplicaDefaults() { return {.read_environment = true}; }
+
+CoordinatorOptions OptionsFrom(Arguments& arguments, const tenure_open_options* options) {
+  const tenure_open_options given = arguments.Options(options, OpenDefaults());
+  return {.session = {.ttl = DurationOf(given.ttl_ms),
+                      .label = std::string(arguments.Text(given.label, "label"))}};
+}
 
 absl::Status ApplySettings(const tenure_replica_options& given, ReplicaOptions& options) {
   std::vector<config::Setting> table = config::MemberSettings(options);
@@ -90,14 +97,28 @@ tenure_code tenure_open(tenure_slice uri, const tenure_open_options* options,
   return c::Run(error, [&] {
     c::Arguments arguments;
     const absl::string_view text = arguments.Text(uri, "uri");
-    const tenure_open_options given = arguments.Options(options, c::OpenDefaults());
-    const std::string label(arguments.Text(given.label, "label"));
+    const tenure::CoordinatorOptions given = c::OptionsFrom(arguments, options);
     arguments.Output(coordinator, "coordinator");
     if (!arguments.ok()) return arguments.status();
-    absl::StatusOr<tenure::Coordinator> opened =
-        tenure::Open(text, {.session = {.ttl = c::DurationOf(given.ttl_ms), .label = label}});
+    absl::StatusOr<tenure::Coordinator> opened = tenure::Open(text, given);
     if (opened.ok()) *coordinator = new tenure_coordinator{*opened};
     return opened.status();
+  });
+}
+
+tenure_code tenure_open_beside(tenure_coordinator* other, const tenure_open_options* options,
+                               tenure_coordinator** coordinator, tenure_error** error) {
+  return c::Run(error, [&] {
+    c::Arguments arguments;
+    arguments.Given(other, "other");
+    const tenure::CoordinatorOptions given = c::OptionsFrom(arguments, options);
+    arguments.Output(coordinator, "coordinator");
+    if (!arguments.ok()) return arguments.status();
+    const tenure::Coordinator& first = other->coordinator;
+    absl::Status refusal = tenure::client_internal::HandleRefusal(first.sessions().get());
+    if (refusal.ok())
+      *coordinator = new tenure_coordinator{tenure::Coordinator(first.backend(), given)};
+    return refusal;
   });
 }
 
@@ -131,6 +152,21 @@ tenure_code tenure_check_ready(tenure_coordinator* coordinator, int64_t timeout_
   if (can_grant != nullptr) *can_grant = readiness.can_grant;
   if (passes_probe != nullptr) *passes_probe = readiness.passes_probe;
   return code;
+}
+
+tenure_code tenure_check_ready_start(tenure_coordinator* coordinator, int64_t timeout_ms,
+                                     tenure_call** call, tenure_error** error) {
+  return c::Run(error, [&] {
+    c::Arguments arguments;
+    arguments.Given(coordinator, "coordinator");
+    arguments.Output(call, "call");
+    if (!arguments.ok()) return arguments.status();
+    const auto begin = [&](std::stop_token /*cancel*/, c::Done done) {
+      coordinator->coordinator.CheckReady(c::DurationOf(timeout_ms),
+                                          c::WithoutResult(std::move(done)));
+    };
+    return tenure_call::Start(call, coordinator->coordinator, {}, begin);
+  });
 }
 
 tenure_code tenure_shutdown(tenure_coordinator* coordinator, int64_t limit_ms,

@@ -7,6 +7,7 @@
 #include "c/call.h"
 #include "c/coordinator.h"
 #include "c/guard.h"
+#include "c/waiter.h"
 
 namespace tenure::c {
 namespace {
@@ -75,7 +76,15 @@ tenure_code tenure_lock_start(tenure_coordinator* coordinator, tenure_slice name
         std::move(done)(std::move(result));
       });
     };
-    return tenure_call::Start(call, coordinator->coordinator, arguments.options.cancel, begin);
+    const auto start = [&] {
+      return tenure_call::Start(call, coordinator->coordinator, arguments.options.cancel, begin);
+    };
+    if (arguments.given.block_ms <= 0) return start();
+    return c::Waiter(coordinator->coordinator)
+        .BlockFor(c::DurationOf(arguments.given.block_ms), [&] {
+          start().IgnoreError();
+          return &(*call)->done();
+        });
   });
 }
 

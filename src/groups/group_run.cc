@@ -110,7 +110,7 @@ void GroupRun::OnOverdue(std::weak_ptr<Ownership> ownership) {
   if (overdue_.size() <= most) return;
   End(absl::ResourceExhaustedError(absl::StrCat(
       overdue_.size(), " runs of the work for '", names_.group(),
-      "' go on after their drain timeout: end the work when Partition::stop() fires")));
+      "' go on after their drain timeout: end the work when the partition's stop fires")));
 }
 
 bool GroupRun::IsDraining(std::uint32_t number) const {

@@ -43,6 +43,16 @@ class CArguments : public CTest {
   int refusals_ = 0;
 };
 
+TEST_F(CArguments, CodesHaveNamesAndKinds) {
+  for (tenure_code code = -1; code <= 17; ++code)
+    EXPECT_EQ(tenure_code_name(code),
+              absl::StatusCodeToString(static_cast<absl::StatusCode>(code)));
+  EXPECT_EQ(tenure_code_kind(TENURE_OK), TENURE_KIND_NONE);
+  EXPECT_EQ(tenure_code_kind(TENURE_ABORTED), TENURE_KIND_REFUSED);
+  EXPECT_EQ(tenure_code_kind(TENURE_UNAVAILABLE), TENURE_KIND_RETRY_SAFE);
+  EXPECT_EQ(tenure_code_kind(17), TENURE_KIND_UNCERTAIN);
+}
+
 TEST_F(CArguments, EachWrongArgumentGivesAnError) {
   tenure_guard* const held = Lock("held");
   tenure_observer* observing = nullptr;
@@ -76,6 +86,11 @@ TEST_F(CArguments, EachWrongArgumentGivesAnError) {
   ExpectEachRefused(
       tenure_signal_on_fire, lost, +[](void*) {}, nullptr);
   ExpectEachRefused(tenure_open, tenure_text("memory:"), nullptr, &coordinator);
+  ExpectEachRefused(tenure_open_beside, c_, nullptr, &coordinator);
+  ExpectEachRefused(tenure_check_ready_start, c_, 1000, &call);
+  ExpectEachRefused(tenure_break_lock, c_, x_, 1, x_, 1000);
+  ExpectEachRefused(tenure_break_term, c_, x_, 1, x_, 1000);
+  ExpectEachRefused(tenure_forget, c_, x_, x_, 1000);
   ExpectEachRefused(tenure_start_replica, nullptr, &coordinator);
   ExpectEachRefused(tenure_check_ready, c_, 1000, nullptr, nullptr);
   ExpectEachRefused(tenure_shutdown, c_, 1000);

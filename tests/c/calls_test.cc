@@ -1,5 +1,6 @@
 // The calls that do not block, and the two halves of an operation.
 #include <string>
+#include <thread>
 
 #include "tests/c/fixture.h"
 #include "tests/support/watch.h"
@@ -9,10 +10,11 @@ namespace {
 
 class CCall : public CTest {
  protected:
-  tenure_call* StartLock(const tenure_signal* cancel = nullptr) {
+  tenure_call* StartLock(const tenure_signal* cancel = nullptr, std::int64_t block_ms = 0) {
     tenure_lock_options options;
     tenure_lock_options_init(&options, sizeof(options));
     options.cancel = cancel;
+    options.block_ms = block_ms;
     tenure_call* call = nullptr;
     EXPECT_EQ(tenure_lock_start(c_, x_, &options, &call, error()), TENURE_OK);
     return call;
@@ -154,6 +156,22 @@ TEST_F(CCall, ChangeThatWasNotTakenComesAgain) {
   tenure_leader_free(leader);
   EXPECT_EQ(tenure_observer_next(observer, 1, nullptr, &leader, error()), TENURE_ABORTED);
   tenure_observer_free(observer);
+}
+
+TEST_F(CCall, StartBlocksUntilTheGrantOrItsLimitAndTheWaitGoesOn) {
+  tenure_guard* const holder = Lock("x");
+  tenure_call* const first = StartLock(nullptr, /*block_ms=*/1);
+  EXPECT_FALSE(tenure_signal_wait(tenure_call_done(first), 0));
+  tenure_guard_free(holder);
+  EXPECT_EQ(Await(first), TENURE_OK);
+  const std::jthread releases([&] {
+    EXPECT_TRUE(
+        process::Eventually([&] { return c_->coordinator.mutex("x").Inspect()->waiting == 1; }));
+    tenure_call_free(first);
+  });
+  tenure_call* const second = StartLock(nullptr, TENURE_FOREVER);
+  EXPECT_EQ(tenure_call_check(second, error()), TENURE_OK);
+  tenure_call_free(second);
 }
 
 }  // namespace

@@ -45,6 +45,14 @@ TEST_F(Cxx17, DefaultsAreThoseOfTheLibrary) {
             std::tuple(begin.wait_ms, begin.deadline_ms, begin.retention_ms));
 }
 
+TEST_F(Cxx17, EachThreadIsAnOwnerUnlessItNamesOne) {
+  for (const std::string owner : {"", "o"}) {
+    const auto reads = std::async([&] { return c_.LockShared("x", {.owner = owner}); }).get();
+    const auto write = [&] { return c_.Lock("x", {.wait = 1ms, .owner = owner}).status().code(); };
+    EXPECT_EQ(std::async(write).get(), owner.empty() ? TENURE_ABORTED : TENURE_FAILED_PRECONDITION);
+  }
+}
+
 TEST_F(Cxx17, GuardHoldsUntilItsEnd) {
   tc::Result<tc::LockGuard> guard = c_.Lock("x", {.value = "v", .owner = "o"});
   const LockHolder holder = native_.mutex("x").Inspect()->holder;

@@ -31,7 +31,8 @@ def lines_of(library):
         if kind != 'A':
             name, _, versions[name] = symbol.partition('@@')
     text = re.sub(r'//.*|\nstatic inline[^}]*}[^}]*}|\nextern "C" {|\n}  // extern.*', '', HEADER.read_text())
-    yield from (f'constant {name} {value}' for name, value in re.findall(r'#define (\w+) (\w+)', text))
+    yield from (f'constant {name} {value}' for name, value in re.findall(r'#define (\w+) (\w+)', text)
+                if name != 'TENURE_C_VERSION')
     text = ' '.join(re.sub(r'#.*', '', text).split())
     for body in re.findall(r'enum {(.*?)};', text):
         yield from ('constant ' + each.strip().replace(' = ', ' ') for each in body.split(','))

@@ -29,7 +29,12 @@ if [ "$grpc" = ON ]; then
   "$here/service.sh" "$scratch"/packages/tenure_*.deb
 fi
 if [ -e "$scratch/root/usr/lib/python3" ]; then
-  LD_LIBRARY_PATH=$(dirname "$(find "$scratch/root" -name libtenure_c.so.1)") PYTHONPATH=$scratch/root/usr/lib/python3/dist-packages \
-    quietly /usr/bin/python3 -Bc 'import tenure; tenure.open("memory:").lock("x").acquire().unlock()'
+  for name in libtenure-c1 libtenure-c1-system-openssl; do
+    dpkg-deb -x "$scratch/packages/${name}"_*.deb "$scratch/$name"
+    library=$(find "$scratch/$name" -name libtenure_c.so.1)
+    [ "$(ldd "$library" | grep -c libssl)" = "$(grep -c system <<<"$name")" ] || fail "$name has the wrong OpenSSL"
+    LD_LIBRARY_PATH=$(dirname "$library") PYTHONPATH=$scratch/root/usr/lib/python3/dist-packages \
+      quietly /usr/bin/python3 -Bc 'import tenure; tenure.open("memory:").lock("x").acquire().unlock()'
+  done
 fi
 echo "The packages work"

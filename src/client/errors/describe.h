@@ -14,8 +14,7 @@ namespace tenure::client_internal {
 
 // Ends the message about a session that is over.
 inline constexpr absl::string_view kNeedsNewSession =
-    "; further calls need a new session: a coordinator replaces its implicit session by itself, "
-    "and OpenSession opens any other";
+    "; further calls need a new session: a coordinator replaces its implicit session by itself";
 
 // The name or key in `operation`, such as "invoices/42". For a set of locks, the first three names.
 std::string NameOf(const Operation& operation);

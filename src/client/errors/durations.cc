@@ -21,7 +21,7 @@ absl::Status CheckFields(const T& command) {
   if constexpr (requires { command.deadline_ns; }) {
     if (command.deadline_ns <= 0) {
       return absl::InvalidArgumentError(
-          "an attempt's deadline must be above zero: InfiniteDuration() means no deadline");
+          "an attempt's deadline must be above zero: leave it unset for no deadline");
     }
   }
   if constexpr (requires { command.retention_ns; }) {
@@ -39,7 +39,7 @@ absl::Status CheckWait(absl::Duration wait) {
   if (wait >= absl::ZeroDuration()) return absl::OkStatus();
   return absl::InvalidArgumentError(
       absl::StrCat("a wait must not be negative: ", absl::FormatDuration(wait),
-                   "; zero tries once, so pass std::max(wait, absl::ZeroDuration())"));
+                   "; zero tries once, so pass zero if no time is left"));
 }
 
 absl::Status CheckDurations(const Operation& operation) {

@@ -24,7 +24,7 @@ absl::Status CheckTimeouts(const TransportOptions& options) {
     if (timeout >= kShortestTime) continue;
     return absl::InvalidArgumentError(
         absl::StrCat("TransportOptions::", name, " is ", absl::FormatDuration(timeout),
-                     ": give it 1ms or more, or InfiniteDuration() for no limit"));
+                     ": give it 1ms or more, or an infinite time for no limit"));
   }
   return absl::OkStatus();
 }
