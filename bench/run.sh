@@ -108,8 +108,9 @@ case $mode in
     command=("$bin/tenure_rebalance" --bin="$bin" --transport="${transport:-grpc}")
     short=(--times=2) ;;
   languages)
+    tests/setup.sh bench
     targets=(tenure_cycles_program tenure_program)
-    command=(env PYTHONPATH=src/python LD_LIBRARY_PATH="build/$preset/lib" python3 -B bench/languages/run.py --bin="$bin"
+    command=(env PYTHONPATH=src/python LD_LIBRARY_PATH="build/$preset/lib" /usr/bin/python3 -B bench/languages/run.py --bin="$bin"
       --transport="${transport:-http2}")
     short=(--rounds=3) ;;
 esac

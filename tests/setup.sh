@@ -32,10 +32,12 @@ for group in "$@"; do
     ci) packages="$packages clang-format libclang-rt-dev $clang_tidy lld util-linux valgrind postgresql libpq-dev haproxy nginx
       mandoc zsh fish bash-completion systemd iproute2 tzdata prometheus curl chromium python3 redis-server
       etcd-server etcd-client meson flake8 mypy python3-pip python3-setuptools python3-wheel python3-venv gunicorn golang-go
-      python3-gevent libc++-dev libc++abi-dev android-libboringssl-dev jq spin shellcheck mmdebstrap $site" ;;
+      python3-gevent python3-eventlet python3-pytest python3-celery python3-fastapi python3-uvicorn
+      python3-django python3-psycopg python3-psycopg2 pgbouncer libcpp-httplib-dev
+      libc++-dev libc++abi-dev android-libboringssl-dev jq spin shellcheck mmdebstrap $site" ;;
     site) packages="$packages $site" ;;
     tools) tools=$(cd "$(dirname "$0")/.." && pwd)/build/tools ;;
-    bench) packages="$packages redis-server etcd-server zookeeper libzookeeper-mt-dev valgrind" ;;
+    bench) packages="$packages redis-server python3-redis etcd-server zookeeper libzookeeper-mt-dev valgrind" ;;
     *) echo "tests/setup.sh: unknown group '$group'; use ci, tools, site or bench" >&2; exit 64 ;;
   esac
 done

@@ -1,11 +1,14 @@
 """Times one client's lock cycle in each language, on `memory:` and on three members. bench/run.sh calls it."""
 import argparse
 import asyncio
+import concurrent.futures
 import contextlib
+import importlib
 import socket
 import statistics
 import subprocess
 import time
+from typing import Any
 
 import tenure
 
@@ -41,6 +44,25 @@ def report(title: str, programs: str, uri: str, rounds: int, cycles: int) -> Non
         print(f"  {language:8} {statistics.median(own):8.2f}  {middle:6.2f} ({low:.2f} to {high:.2f})")
 
 
+def cpu_us(client: Any, cycles: int = 2000) -> float:
+    start_s = time.process_time()
+    for _ in range(cycles):
+        with client.lock("bench"):
+            pass
+    return (time.process_time() - start_s) * 1e6 / cycles
+
+
+def report_cpu(uri: str, redis_port: int, rounds: int) -> None:
+    redis = importlib.import_module("redis").Redis("127.0.0.1", redis_port)
+    with tenure.open(uri) as coordinator, concurrent.futures.ThreadPoolExecutor(1) as pool:
+        times_us = [(cpu_us(redis), cpu_us(coordinator), pool.submit(cpu_us, coordinator).result())
+                    for _ in range(rounds)]
+    print("Python's CPU time: median µs of a cycle, and its ratio to redis-py's Lock")
+    for place, title in enumerate(["redis-py", "main thread", "other thread"]):
+        print(f"  {title:12} {statistics.median(each[place] for each in times_us):8.2f}  "
+              f"{statistics.median(each[place] / each[0] for each in times_us):6.2f}")
+
+
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--bin", required=True)
@@ -49,7 +71,8 @@ def main() -> None:
     flags = parser.parse_args()
     report("within one process", flags.bin, "memory:", flags.rounds, 200_000)
     with contextlib.ExitStack() as stack:
-        ports = [stack.enter_context(socket.create_server(("127.0.0.1", 0))).getsockname()[1] for _ in range(3)]
+        ports = [stack.enter_context(socket.create_server(("127.0.0.1", 0))).getsockname()[1] for _ in range(4)]
+    redis_port = ports.pop()
     members = {f"n{i}": f"127.0.0.1:{port}" for i, port in enumerate(ports)}
     cluster = ",".join(f"{name}={address}" for name, address in members.items())
     with contextlib.ExitStack() as stack:
@@ -58,10 +81,15 @@ def main() -> None:
                 [f"{flags.bin}/tenure", "serve", "--new", f"--id={name}", f"--cluster={cluster}",
                  f"--transport={flags.transport}"], stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL))
             stack.callback(member.kill)
+        redis = stack.enter_context(subprocess.Popen(
+            ["redis-server", "--bind", "127.0.0.1", "--port", str(redis_port), "--save", ""],
+            stdout=subprocess.DEVNULL))
+        stack.callback(redis.kill)
         uri = "tenure://" + ",".join(members.values())
         with tenure.open(uri) as coordinator, coordinator.lock("ready", wait=30):
             pass
         report(f"three members on {flags.transport}", flags.bin, uri, flags.rounds, 3000)
+        report_cpu(uri, redis_port, flags.rounds)
 
 
 main()

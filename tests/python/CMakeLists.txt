@@ -1,8 +1,9 @@
 if(NOT TARGET tenure::c OR NOT TARGET tenure_program)
   return()
 endif()
-foreach(name IN ITEMS interface memory process)
-  tenure_script_test(python_scripts.${name} COMMAND python3 -B -X dev ${name}_test.py DEPS tenure_part_c tenure_program TIMEOUT 240
+# Debian's interpreter has the frameworks.
+foreach(name IN ITEMS blocks functions interface memory neighbours process)
+  tenure_script_test(python_scripts.${name} COMMAND /usr/bin/python3 -B -X dev ${name}_test.py DEPS tenure_part_c tenure_program TIMEOUT 240
     ENVIRONMENT LD_LIBRARY_PATH=${PROJECT_BINARY_DIR}/lib PROGRAMS=${PROJECT_BINARY_DIR}/bin
       PYTHONPATH=${PROJECT_SOURCE_DIR}/src/python:${PROJECT_SOURCE_DIR}/tests/cli/serve/page)
 endforeach()

@@ -4,7 +4,7 @@ import pathlib
 import re
 import unittest
 
-from tenure import _c, errors
+from tenure import __version__, _c, errors
 
 ROOT = pathlib.Path(__file__).parents[2]
 RECORDED = (ROOT / 'tests/c/interface.txt').read_text()
@@ -41,7 +41,9 @@ class Interface(unittest.TestCase):
 
     def test_version(self):
         version = ctypes.CFUNCTYPE(ctypes.c_char_p)(('tenure_version', _c.lib))().decode()
-        self.assertIn(f'version = "{version}"', (ROOT / 'src/python/pyproject.toml').read_text())
+        self.assertEqual(__version__, version)
+        for folder in 'python', 'packaging/python':
+            self.assertIn(f'version = "{version}"', (ROOT / f'src/{folder}/pyproject.toml').read_text())
 
 
 unittest.main()

@@ -10,20 +10,7 @@ import unittest
 
 import processes
 import tenure
-
-PATIENCE = processes.TIMEOUT_SECONDS
-
-
-class OnMemory(unittest.IsolatedAsyncioTestCase):
-    def setUp(self):
-        self.c = self.enterContext(tenure.open('memory:', label='me'))
-
-    def is_free(self, name):
-        try:
-            with self.c.lock(name, wait=0):
-                return True
-        except tenure.Aborted:
-            return False
+from fixtures import PATIENCE, OnMemory
 
 
 class Locks(OnMemory):
@@ -219,70 +206,6 @@ class Groups(OnMemory):
     def test_partition_is_that_of_the_manual(self):
         digest = hashlib.sha256(b'key').digest()
         self.assertEqual(tenure.partition_of('key', 1000), int.from_bytes(digest[:8], 'big') % 1000)
-
-
-class Functions(OnMemory):
-    def setUp(self):
-        super().setUp()
-        self.attempts = []
-
-    def function(self, *outcomes, **options):
-        @self.c.idempotent('s', **options)
-        def function(attempt, amount=1):
-            self.attempts.append(attempt)
-            outcome = outcomes[attempt.number - 1]
-            if isinstance(outcome, BaseException):
-                attempt.checkpoint('half')
-                raise outcome
-            return outcome
-        return function
-
-    def test_result_is_stored_after_failures_that_are_not(self):
-        stale = tenure.FailedPrecondition('stale', ownership_lost=True)
-        function = self.function(KeyError(), KeyboardInterrupt(), tenure.Unavailable('down'), stale, (1, 2))
-        for kind in KeyError, KeyboardInterrupt, tenure.Unavailable, tenure.FailedPrecondition:
-            self.assertRaises(kind, function, 'k', 5)
-        self.assertEqual([function('k', 5), function('k', amount=5)], [[1, 2], [1, 2]])
-        self.assertEqual((len(self.attempts), self.attempts[-1].recovery_point), (5, 'half'))
-        self.assertRaises(tenure.AlreadyExists, function, 'k', 6)
-
-    def test_lasting_failure_and_a_result_that_is_not_json_are_stored(self):
-        for key, outcome, kind in ('a', tenure.NotFound(), tenure.NotFound), ('b', {1}, tenure.FailedPrecondition):
-            self.attempts.clear()
-            for _ in range(2):
-                self.assertRaises(kind, self.function(outcome), key)
-            self.assertEqual(len(self.attempts), 1)
-
-    def test_other_arguments_need_a_fingerprint(self):
-        self.assertRaisesRegex(TypeError, 'fingerprint', self.function(1), 'k', {1})
-        self.assertEqual(self.function(1, fingerprint=repr)('k', {1}), 1)
-
-    def test_default_argument_counts_as_not_given(self):
-        function = self.function('first')
-        self.assertEqual([function('k'), function('k', 1)], ['first'] * 2)
-
-    def test_second_function_needs_another_scope(self):
-        self.function()
-        self.assertRaisesRegex(ValueError, 'scope of its own', self.c.idempotent('s'), lambda attempt: 1)
-
-    def test_coroutine_that_never_ran_is_no_outcome(self):
-        function = self.function(asyncio.sleep(0), 'second')
-        self.assertRaises(TypeError, function, 'k')
-        self.assertEqual(function('k'), 'second')
-
-    async def test_waiter_takes_over_from_a_cancelled_task(self):
-        began = asyncio.Event()
-
-        @self.c.idempotent('s')
-        async def function(attempt):
-            began.set()
-            return attempt.number if attempt.number > 1 else await asyncio.Future()
-
-        first = asyncio.create_task(function('k'))
-        await began.wait()
-        others = asyncio.gather(function('k'), function('k'))
-        first.cancel()
-        self.assertEqual(await others, [2, 2])
 
 
 unittest.main()

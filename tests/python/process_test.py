@@ -1,42 +1,16 @@
 """What needs a process of its own, or a real cluster: Ctrl-C, the interpreter's lock, fork, and exit."""
-import ctypes
 import json
-import os
 import signal
+import socket
 import subprocess
-import sys
-import tempfile
-import textwrap
 import unittest
 
 import processes
 import tenure
-from cluster import Cluster
-
-PATIENCE = processes.TIMEOUT_SECONDS
+from fixtures import PATIENCE, OnCluster
 
 
-class Process(unittest.TestCase):
-    @classmethod
-    def setUpClass(cls):
-        cls.cluster = Cluster(os.environ['PROGRAMS'], cls.enterClassContext(tempfile.TemporaryDirectory()))
-        cls.addClassCleanup(cls.cluster.close)
-        cls.c = cls.enterClassContext(tenure.open(cls.cluster.uri))
-
-    def start(self, code, ttl=60, python=sys.executable):
-        """Runs code that has the coordinator `c`."""
-        head = f'import os, sys, tenure\nc = tenure.open({self.cluster.uri!r}, ttl={ttl})\n'
-        process = processes.start([python, '-uB', '-c', head + textwrap.dedent(code)], text=True,
-                                  stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=subprocess.STDOUT)
-        self.addCleanup(processes.kill, process)
-        self.addCleanup(process.stdin.close)
-        return process
-
-    def finish(self, process):
-        output = process.communicate(timeout=PATIENCE)[0]
-        self.assertEqual(process.returncode, 0, output)
-        return output
-
+class Process(OnCluster):
     def until_waiting(self, name, count):
         command = [f'{self.cluster.programs}/tenure', 'inspect', 'lock', name, '--json']
         processes.until(lambda: json.loads(subprocess.check_output(command, env=self.cluster.environment))['waiting']
@@ -141,20 +115,63 @@ class Process(unittest.TestCase):
             c.elector('stubborn', lead, drain_timeout=0)
             leads.wait()''')))
 
-    @unittest.skipUnless('CI' in os.environ or os.path.isdir('/usr/lib/python3/dist-packages/gevent'),
-                         'python3-gevent is not installed')
-    def test_greenlets_contend(self):
+    def test_child_that_lead_forks_has_its_own_exit_status(self):
         self.assertEqual(self.finish(self.start('''
-            import gevent.monkey
-            gevent.monkey.patch_all()
-            def work():
-                with c.lock('green'):
-                    gevent.idle()
-            gevent.joinall([gevent.spawn(work) for _ in range(3)], raise_error=True)
-            try:
-                c.elector('green')
-            except tenure.Unimplemented:
-                print('refused')''', python='/usr/bin/python3')), 'refused\n')
+            import multiprocessing, queue, threading, warnings
+            warnings.simplefilter('ignore', DeprecationWarning)
+            statuses = queue.Queue()
+            def lead(term):
+                threading.current_thread()  # as logging does
+                (child := multiprocessing.get_context('fork').Process(target=int)).start()
+                child.join()
+                statuses.put(child.exitcode)
+            with c.elector('parent', lead):
+                print(statuses.get())''')), '0\n')
+
+    def test_long_waits_are_explained_unless_another_holds_the_lock(self):
+        with socket.socket() as closed, self.c.lock('taken'):
+            closed.bind(('127.0.0.1', 0))
+            port = closed.getsockname()[1]
+            nowhere = f'tenure.open("tenure://127.0.0.1:{port}")'
+            quiet = self.start('try: c.lock("taken", wait=6).acquire()\nexcept tenure.Aborted: pass')
+            waiters = {self.start(code): words for code, words in {
+                'with c.lock("nested"), c.lock("nested"): pass': "'nested'.*not reentrant",
+                f'{nowhere}.lock("x").acquire()': f"'x'.*{port}",
+                f'import asyncio; asyncio.run({nowhere}.idempotent("s").execute_async("k", "", id))': f"'k'.*{port}",
+            }.items()}
+            for waiter, words in waiters.items():
+                self.assertRegex(waiter.stdout.readline(), words)
+            self.assertEqual(self.finish(quiet), '')
+
+    def test_interruptions_leave_no_lock_and_no_attempt_held(self):
+        """It keeps the exceptions, and with them their frames. A swallowed exception is printed, and hangs it."""
+        self.assertEqual(self.finish(self.start('''
+            import gc, itertools, random, signal, time
+            gc.disable()
+            random.seed(1)
+            signal.signal(signal.SIGALRM, lambda *_: 1 / 0)
+            kept, keys = [], itertools.count()
+            def block(c, name):
+                with c.lock('interrupted', wait=20):
+                    len('')
+            def call(c, name):
+                c.idempotent('interrupted', wait=20).execute(name, '', lambda _: b'')
+            local = tenure.open('memory:')
+            for c, step, times in (local, block, 9000), (c, block, 1000), (local, call, 1000):
+                took_s = 0.001
+                for _ in range(times):
+                    name = str(next(keys))
+                    try:
+                        signal.setitimer(signal.ITIMER_REAL, 1e-6 + random.uniform(0, 2 * min(took_s, 0.005)))
+                        for key in keys:
+                            step(c, name := str(key))
+                    except ZeroDivisionError as interruption:
+                        kept.append(interruption)
+                    began_s = time.monotonic()
+                    step(c, name)
+                    took_s = time.monotonic() - began_s
+            print(len(kept))
+            os._exit(0)''')), '11000\n')
 
     def test_exit_ends_the_work_and_releases_all(self):
         self.assertEqual(self.finish(self.start('''
@@ -172,7 +189,7 @@ class Process(unittest.TestCase):
         self.assertIsNone(self.c.leader('left'))
 
     def test_library_hides_its_openssl(self):
-        self.assertRaises(AttributeError, getattr, ctypes.CDLL('libtenure_c.so.1'), 'SSL_new')
+        self.assertRaises(AttributeError, getattr, tenure._c.lib, 'SSL_new')
 
 
 unittest.main()

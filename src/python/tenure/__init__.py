@@ -16,11 +16,15 @@ from .guard import Guard
 from .idempotent import Idempotent
 from .lock import Lock, LockGuard
 from .observer import Leader, Observer
+from .serializer import Serializer
 from .signal import Signal
+
+__version__ = "0.4.0"
 
 __all__ = [
     "Aborted", "AlreadyExists", "Attempt", "Cancelled", "Coordinator", "DataLoss", "DeadlineExceeded", "Elector",
     "Error", "FailedPrecondition", "Guard", "Idempotent", "Internal", "InvalidArgument", "Leader", "Lock", "LockGuard",
     "NotFound", "Observer", "OutOfRange", "Partition", "PermissionDenied", "Readiness", "ResourceExhausted", "Signal",
-    "Unauthenticated", "Unavailable", "Unimplemented", "Unknown", "WorkGroup", "open", "partition_of", "start_replica",
+    "Serializer", "Unauthenticated", "Unavailable", "Unimplemented", "Unknown", "WorkGroup", "open", "partition_of",
+    "start_replica",
 ]

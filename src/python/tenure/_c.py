@@ -6,7 +6,9 @@ from __future__ import annotations
 
 import ctypes
 import datetime
+import functools
 import math
+import operator
 import os
 import threading
 from ctypes import CFUNCTYPE, POINTER, Structure, c_bool, c_int, c_int64, c_size_t, c_uint32, c_uint64, c_void_p
@@ -52,7 +54,7 @@ class ReplicaOptions(Structure):
 
 class LockOptions(Structure):
     _fields_ = [("size", c_size_t), ("shared", c_bool), ("wait_ms", c_int64), ("cancel", c_void_p), ("value", Slice),
-                ("owner", Slice), ("lock_delay_ms", c_int64)]
+                ("owner", Slice), ("lock_delay_ms", c_int64), ("block_ms", c_int64)]
 
 
 class ElectorOptions(Structure):
@@ -73,11 +75,15 @@ class GroupOptions(Structure):
                 ("context", c_void_p)]
 
 
+# A wheel has its own library.
+_BUNDLED = os.path.join(os.path.dirname(os.path.dirname(__file__)), "_tenure_native", "libtenure_c.so.1")
 try:
-    lib = ctypes.CDLL("libtenure_c.so.1")
-except OSError as missing:
-    raise ImportError(f"{missing}. Install Tenure's C library (the package libtenure-c1, or `cmake --install` and "
-                      "`ldconfig`), or add its directory to LD_LIBRARY_PATH") from None
+    lib = ctypes.CDLL(_BUNDLED if os.path.exists(_BUNDLED) else "libtenure_c.so.1")
+    lib.tenure_open_beside  # an earlier release lacks it
+except (OSError, AttributeError) as missing:
+    raise ImportError(f"{missing}. Install Tenure's wheel, which has the C library. Or install that library of this "
+                      "release (the package libtenure-c1, or `cmake --install` and `ldconfig`), or add its directory "
+                      "to LD_LIBRARY_PATH") from None
 
 # The result and the arguments of each function: a pointer, a Slice, milliseconds, a code, and so on.
 _TYPES = {"p": c_void_p, "s": Slice, "m": c_int64, "c": c_int, "b": c_bool, "u": c_uint32, "U": c_uint64, "-": None}
@@ -97,7 +103,9 @@ SIGNATURES = {
     "observer_free": "-p", "observer_gap": "bp", "observer_new": "cpspp", "observer_next_start": "cpmppp",
     "open": "csppp", "partition_of": "csupp", "shutdown": "cpmp",
     "signal_copy": "cppp", "signal_fd": "cppp", "signal_fire": "-p", "signal_free": "-p", "signal_new": "cpp",
-    "signal_wait": "bpm", "start_replica": "cppp", "unlock_start": "cpmpp",
+    "signal_wait": "bpm", "start_replica": "cppp", "unlock": "cpmp", "unlock_start": "cpmpp",
+    "break_lock": "cpsUsmp", "break_term": "cpsUsmp", "check_ready_start": "cpmpp", "forget": "cpssmp",
+    "open_beside": "cpppp",
 }
 for _name, _signature in SIGNATURES.items():
     _function = getattr(lib, f"tenure_{_name}")
@@ -123,19 +131,23 @@ class Mutex:
 
 
 class Handle:
-    """A pointer of the library. It is freed with this object, so a call that got the object can rely on it."""
+    """A pointer of the library. It is freed with this object, so a call that got the object can rely on it.
+
+    A signal's handler can raise between any two bytecodes, but not while built-in functions call each other
+    (https://docs.python.org/3/library/signal.html). So each step that moves a pointer is one chain of map().
+    """
+
+    _as_parameter_ = c_void_p()  # of a handle that is freed
+    # Python drops an exception from a finalizer, such as a KeyboardInterrupt. So most handles end without bytecode.
+    __del__ = property(operator.attrgetter("_finalize"))
 
     def __init__(self, free: Function, pointer: int | None = None) -> None:
-        self._as_parameter_ = c_void_p(pointer)
         self._free = free
         self._pid = os.getpid()
+        self._as_parameter_ = c_void_p(pointer)
 
     def __bool__(self) -> bool:
         return bool(self._as_parameter_)
-
-    def __del__(self) -> None:
-        if not exiting:
-            self.free()
 
     def __reduce__(self) -> str:
         raise TypeError("Tenure's objects cannot be copied or pickled: open a coordinator in each process")
@@ -151,13 +163,26 @@ class Handle:
 
     def output(self) -> object:
         """The argument for a function that makes the handle."""
-        return ctypes.byref(self._as_parameter_)
+        return ctypes.byref(vars(self)["_as_parameter_"])
+
+    def take(self, function: Function, source: Handle) -> bool:
+        """Owns what `function(source)` returns. False if that is NULL."""
+        any(map(setattr, [vars(self)["_as_parameter_"]], ["value"], map(function, [source])))
+        return bool(self._as_parameter_)
 
     def free(self) -> None:
         """Frees it now. No other thread may be in a call with it."""
-        pointer, self._as_parameter_ = self._as_parameter_, c_void_p()
-        if pointer and not self.inherited:
-            self._free(pointer)
+        free: Any = bool if self.inherited else self._free
+        any(map(free, map(vars(self).pop, ["_as_parameter_"], [None])))
+        vars(self)["_finalize"] = bool
+
+    def retire(self) -> None:
+        """Says that it holds nothing any more, so that it can be freed at any time."""
+        vars(self)["_finalize"] = functools.partial(self._free, self._as_parameter_)
+
+    def _finalize(self) -> None:
+        if self and not exiting:
+            self.free()
 
 
 def error_of(pointer: object) -> errors.Error:
@@ -168,15 +193,18 @@ def error_of(pointer: object) -> errors.Error:
 
 def new_error(error: errors.Error, into: object) -> int:
     """Makes a C error where `into` points, and returns its code."""
-    message = str(error).encode(errors="backslashreplace")
-    return int(lib.tenure_error_new(error.code, slice_of(message), error.ownership_lost, into))
+    message = errors.message_of(error).encode(errors="backslashreplace")
+    return int(lib.tenure_error_new(errors.code_of(error), slice_of(message), bool(error.ownership_lost), into))
 
 
 def call(function: Function, *arguments: object) -> None:
     """Calls a function whose last argument is its error, and raises that error."""
     error = c_void_p()
     if function(*arguments, ctypes.byref(error)):
-        raise error_of(Handle(lib.tenure_error_free, error.value))
+        try:
+            raise error_of(error)
+        finally:
+            lib.tenure_error_free(error)
 
 
 def make(free: Function, function: Function, *arguments: object) -> Handle:

@@ -2,10 +2,10 @@ from __future__ import annotations
 
 import asyncio
 import concurrent.futures
+import contextlib
 import contextvars
 import inspect
 import itertools
-import logging
 import os
 import sys
 import threading
@@ -13,10 +13,9 @@ import time
 from typing import Any, Callable, Collection, TypeVar, cast
 
 from . import _c, errors
+from ._wait_notice import log
 from .guard import Guard
-from .signal import Signal, under_gevent
-
-log = logging.getLogger("tenure")
+from .signal import Signal, green_library
 
 # The workers that are not closed, by the context of their C callbacks.
 running: dict[int, Worker] = {}
@@ -25,6 +24,7 @@ _contexts = itertools.count(1)
 calling: contextvars.ContextVar[Worker | None] = contextvars.ContextVar("tenure", default=None)
 
 Self = TypeVar("Self", bound="Worker")
+Result = TypeVar("Result")
 
 
 def is_async(function: object) -> bool:
@@ -46,8 +46,8 @@ class Worker:
 
     def __init__(self, coordinator: _c.Handle, title: str, functions: list[object], drain_timeout: _c.Duration,
                  on_error: Callable[[errors.Error], object] | None) -> None:
-        if under_gevent():
-            raise errors.Unimplemented(f"{title} needs real threads: run it in a process without gevent's patches")
+        if green := green_library("threading", "thread"):
+            raise errors.Unimplemented(f"{title} needs real threads: run it in a process without {green}'s patches")
         if not getattr(sys.modules.get("uwsgi"), "has_threads", True):
             raise errors.FailedPrecondition(f"{title} needs threads: start uWSGI with --enable-threads")
         self._coordinator: _c.Handle | None = coordinator
@@ -136,6 +136,13 @@ class Worker:
 
     def _run(self, function: Callable[[Any], object], argument: object) -> errors.Error | None:
         """No exception may reach C."""
+        if sys.version_info < (3, 13):
+            # A child that a thread of C forks fails at its exit (https://github.com/python/cpython/issues/102512).
+            with contextlib.suppress(RuntimeError):  # no thread can be started
+                return on_new_thread(lambda: self._run_here(function, argument)).result()
+        return self._run_here(function, argument)
+
+    def _run_here(self, function: Callable[[Any], object], argument: object) -> errors.Error | None:
         calling.set(self)
         self._calls.add(threading.get_ident())
         try:
@@ -212,9 +219,9 @@ def _on_error(context: int, error: int) -> None:
 ON_ERROR = _c.Notify(_on_error)
 
 
-def on_new_thread(function: Callable[[], object]) -> concurrent.futures.Future[object]:
+def on_new_thread(function: Callable[[], Result]) -> concurrent.futures.Future[Result]:
     """Not on the loop's executor, which the work that is awaited may need."""
-    future: concurrent.futures.Future[object] = concurrent.futures.Future()
+    future: concurrent.futures.Future[Result] = concurrent.futures.Future()
     future.set_running_or_notify_cancel()
 
     def run() -> None:

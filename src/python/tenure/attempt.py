@@ -1,6 +1,6 @@
 from __future__ import annotations
 
-from . import _c, errors
+from . import _c
 from ._c import Duration, Text, lib
 from ._call import Call
 from .guard import Guard
@@ -31,16 +31,4 @@ class Attempt(Guard):
             await call.wait_async()
 
     def _checkpoint(self, point: Text, timeout: Duration) -> Call:
-        return Call(lib.tenure_checkpoint_start, self._handle, _c.slice_of(point), _c.milliseconds(timeout))
-
-    def _finish(self, outcome: bytes | errors.Error) -> Call:
-        failure = _c.Handle(lib.tenure_error_free)
-        if isinstance(outcome, errors.Error):
-            _c.new_error(outcome, failure.output())
-            outcome = b""
-        return Call(lib.tenure_finish_start, self._handle, _c.slice_of(outcome), failure)
-
-    def _abandon(self) -> None:
-        """Lets the next caller try. A failure of this kind is never stored."""
-        with self._finish(errors.Unknown("abandoned")):
-            pass
+        return Call().start(lib.tenure_checkpoint_start, self._handle, _c.slice_of(point), _c.milliseconds(timeout))

@@ -9,20 +9,24 @@ import logging
 import os
 import threading
 import weakref
-from typing import Callable, Mapping
+from typing import Any, Callable, Mapping
 
-from . import _c, _worker, errors, lock
+from . import _c, _hold, _worker, errors
 from ._c import Duration, Text, lib
 from ._call import Call
+from ._scopes import Scopes
+from ._wait_notice import log
 from .elector import Elector
 from .group import Partition, WorkGroup
 from .guard import Guard
 from .idempotent import Idempotent
 from .lock import Lock
 from .observer import Leader, Observer, take_leader
+from .serializer import Serializer
 from .signal import Signal
 
 _open: weakref.WeakSet[Coordinator] = weakref.WeakSet()
+_test_state: _c.Handle | None = None  # the "memory:" that tenure.testing puts in place of every cluster
 
 
 @dataclasses.dataclass(frozen=True)
@@ -35,11 +39,12 @@ class Readiness:
 class Coordinator:
     """From open() or start_replica(). Keep one for the life of the process. It is closed at exit."""
 
-    def __init__(self, handle: _c.Handle, reopen: Callable[[], _c.Handle] | None) -> None:
-        self._handle: _c.Handle | None = handle
-        self._reopen = reopen
+    def __init__(self, connect: Callable[[], _c.Handle], reopens: bool, options: _c.OpenOptions | None = None) -> None:
+        self._options = options
+        self._handle: _c.Handle | None = connect() if _test_state is None else self._open_for_test()
+        self._reopen = connect if reopens else None
         self._closing, self._reopening = _c.Mutex(), _c.Mutex()
-        self._functions: dict[bytes, str] = {}
+        self._scopes = Scopes()
         _open.add(self)
 
     def lock(self, name: Text, *, shared: bool = False, wait: Duration = None, cancel: Signal | None = None,
@@ -102,22 +107,26 @@ class Coordinator:
                          id=id, value=value, ttl=ttl, drain_timeout=drain_timeout, restart_delay=restart_delay,
                          on_error=on_error)
 
-    def idempotent(self, scope: Text, *, wait: Duration = 30, deadline: Duration = None, retention: Duration = 86400,
-                   fingerprint: Callable[..., Text] | None = None) -> Idempotent:
+    def idempotent(self, scope: Text | Callable[[Any], Text], *, wait: Duration = 30, deadline: Duration = None,
+                   retention: Duration = 86400, fingerprint: Callable[..., Text] | None = None,
+                   serializer: Serializer | None = None) -> Idempotent:
         """Decorates a function or an `async def`, so that all calls with one key get the result of one run.
 
-        The caller passes the key as the first argument, and the function gets an Attempt there. The result must be
+        The caller passes the key as the first argument, and the function gets an Attempt there. The result is stored as
         JSON, of at most 64 KiB. An Error that a retry would repeat, such as FailedPrecondition, is stored too. After
         any other exception, the next call runs the function again.
 
+        scope: Separates these keys from others. For a method, it can be a function that gets the instance.
         wait: How long to wait for another call with the same key. Then the call raises Aborted.
         deadline: After this time another call may take over, even if this process is alive.
         retention: How long the cluster keeps the result.
         fingerprint: Gets the other arguments, and returns what must be equal for one key. Otherwise the call raises
-            AlreadyExists. By default these are all arguments that differ from their defaults, as JSON.
+            AlreadyExists. By default these are all arguments that differ from their defaults, as JSON. For a method, it
+            gets the instance first.
+        serializer: Converts further types to JSON and back.
         """
         return Idempotent(self._get, scope, wait=wait, deadline=deadline, retention=retention, fingerprint=fingerprint,
-                          functions=self._functions)
+                          serializer=serializer, scopes=self._scopes)
 
     def readiness(self, timeout: Duration = 1) -> Readiness:
         """Asks the cluster, and blocks for up to twice `timeout`. Ctrl-C waits that long too."""
@@ -153,8 +162,8 @@ class Coordinator:
             try:
                 _c.call(lib.tenure_shutdown, handle, limit_ms)
             except errors.Error as error:
-                _worker.log.warning("closing the coordinator: %s", error)
-            lock.held -= {each for each in lock.held.copy() if each._coordinator is handle and each._block is None}
+                log.warning("closing the coordinator: %s", error)
+            _hold.held -= {each for each in _hold.held.copy() if each.coordinator is handle and each.thread is None}
 
     async def close_async(self, limit: Duration = 10) -> None:
         ended = _worker.on_new_thread(functools.partial(self.close, limit))
@@ -174,18 +183,24 @@ class Coordinator:
         await self.close_async()
 
     def _read_leader(self, election: Text, timeout: Duration) -> Call:
-        return Call(lib.tenure_get_leader_start, self._get(), _c.slice_of(election), _c.milliseconds(timeout))
+        return Call().start(lib.tenure_get_leader_start, self._get(), _c.slice_of(election), _c.milliseconds(timeout))
 
     def _is_called_back(self) -> bool:
         worker = _worker.calling.get()
         return worker is not None and worker._coordinator is self._handle
 
+    def _open_for_test(self) -> _c.Handle:
+        options = self._options and ctypes.byref(self._options)
+        return _c.make(lib.tenure_coordinator_free, lib.tenure_open_beside, _test_state, options)
+
     def _get(self) -> _c.Handle:
+        if (handle := self._handle) is not None and not handle.inherited:
+            return handle
         with self._reopening():
             if self._handle is None:
                 raise errors.Cancelled("the coordinator is closed")
             if self._handle.inherited:
-                if self._reopen is None:
+                if self._reopen is None or _test_state is not None:
                     raise errors.FailedPrecondition(
                         "a member or `memory:` stays in the process that started it: a child of fork() needs a "
                         "tenure:// address", ownership_lost=True)
@@ -208,7 +223,7 @@ def open(uri: Text, *, ttl: Duration = 10, label: Text = "") -> Coordinator:
     def connect() -> _c.Handle:
         return _c.make(lib.tenure_coordinator_free, lib.tenure_open, address, ctypes.byref(options))
 
-    return Coordinator(connect(), None if address.read() == b"memory:" else connect)
+    return Coordinator(connect, address.read() != b"memory:", options)
 
 
 def start_replica(settings: Mapping[str, Text] = {}, *, read_environment: bool = True) -> Coordinator:
@@ -226,12 +241,12 @@ def start_replica(settings: Mapping[str, Text] = {}, *, read_environment: bool =
         return _c.make(lib.tenure_coordinator_free, lib.tenure_start_replica, ctypes.byref(options))
 
     cluster = (os.environ.get("TENURE_CLUSTER", "") if read_environment else "") or settings.get("cluster", "")
-    return Coordinator(start(), start if b"://" in _c.slice_of(cluster).read().partition(b"=")[0] else None)
+    return Coordinator(start, b"://" in _c.slice_of(cluster).read().partition(b"=")[0])
 
 
 def _log(context: None, level: int, line: _c.Slice) -> None:
-    _worker.log.log((logging.DEBUG, logging.INFO, logging.WARNING, logging.ERROR)[level], "%s",
-                    line.read().decode(errors="backslashreplace"))
+    log.log((logging.DEBUG, logging.INFO, logging.WARNING, logging.ERROR)[level], "%s",
+            line.read().decode(errors="backslashreplace"))
 
 
 _LOG = _c.Log(_log)
@@ -242,7 +257,7 @@ def _close_at_exit() -> None:
     """Leaves a coordinator open if a daemon thread still works under its lock. That lock ends with its lease."""
     try:
         _worker.close_at_exit()
-        busy = [each._coordinator for each in lock.held.copy() if each._block not in (None, threading.get_ident())]
+        busy = [each.coordinator for each in _hold.held.copy() if each.thread not in (None, threading.get_ident())]
         for coordinator in list(_open):
             handle = coordinator._handle
             if handle is None or (handle not in busy and not _worker.workers_of(handle)):

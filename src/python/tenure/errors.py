@@ -9,6 +9,7 @@ class Error(Exception):
     """
 
     code = 2  # the number that gRPC has for it
+    ownership_lost = False
 
     def __init__(self, message: str = "", ownership_lost: bool = False) -> None:
         super().__init__(message)
@@ -87,3 +88,22 @@ class Unauthenticated(Error):
 
 
 BY_CODE = {each.code: each for each in Error.__subclasses__()}
+
+
+def code_of(error: Error) -> int:
+    """A user's subclass may have a `code` with another meaning, such as "card_declined" or 402."""
+    codes = (getattr(each, "code", None) for each in (error, *type(error).__mro__))
+    return next(code for code in codes if isinstance(code, int) and code in BY_CODE)
+
+
+def message_of(error: Error) -> str:
+    try:
+        return str(error)
+    except Exception:
+        return type(error).__name__
+
+
+def may_retry(error: Error) -> bool:
+    """Whether the same call, with the same idempotency key, can succeed later. Other failures are stored."""
+    lasting = InvalidArgument, NotFound, AlreadyExists, PermissionDenied, FailedPrecondition, OutOfRange, Unimplemented
+    return bool(error.ownership_lost) or BY_CODE[code_of(error)] not in lasting

@@ -1,125 +1,141 @@
 from __future__ import annotations
 
 import contextlib
-import ctypes
 import functools
-import hashlib
-import inspect
-import json
-from typing import Any, Awaitable, Callable, Concatenate, Iterator, ParamSpec, TypeVar, cast
+from typing import Any, Awaitable, Callable, Concatenate, Iterator, ParamSpec, TypeVar, overload
 
-from . import _c, errors
-from ._c import Duration, Text, lib
-from ._call import Call
+from . import _c, _pool_jobs, errors
+from ._c import Duration, Text
+from ._codec import Codec
+from ._execution import Execution
+from ._scopes import Scopes
 from ._worker import is_async, refuse_awaitable
 from .attempt import Attempt
+from .serializer import Serializer
 
 Parameters = ParamSpec("Parameters")
+Instance = TypeVar("Instance")
 Result = TypeVar("Result")
 
 
 class Idempotent:
     """From Coordinator.idempotent(). A decorator, whose methods also run operations that return bytes."""
 
-    def __init__(self, coordinator: Callable[[], _c.Handle], scope: Text, *, wait: Duration, deadline: Duration,
-                 retention: Duration, fingerprint: Callable[..., Text] | None, functions: dict[bytes, str]) -> None:
-        self._functions = functions  # the name of each scope's function
-        self._coordinator = coordinator
-        self._scope = _c.slice_of(scope)
-        self._options = dict(wait_ms=_c.milliseconds(wait), deadline_ms=_c.milliseconds(deadline),
-                             retention_ms=_c.milliseconds(retention))
-        self._fingerprint = fingerprint
+    def __init__(self, coordinator: Callable[[], _c.Handle], scope: Text | Callable[[Any], Text], *, wait: Duration,
+                 deadline: Duration, retention: Duration, fingerprint: Callable[..., Text] | None,
+                 serializer: Serializer | None, scopes: Scopes) -> None:
+        self._coordinator, self._scopes = coordinator, scopes
+        self._scope: Text | Callable[[Any], Text] = scope if callable(scope) else _c.slice_of(scope).text()
+        self._times = dict(wait_ms=_c.milliseconds(wait), deadline_ms=_c.milliseconds(deadline),
+                           retention_ms=_c.milliseconds(retention))
+        self._fingerprint, self._serializer = fingerprint, serializer
 
+    @overload
     def __call__(self, function: Callable[Concatenate[Attempt, Parameters], Result]
-                 ) -> Callable[Concatenate[str, Parameters], Result]:
-        signature = inspect.signature(function)
-        if next(iter(signature.parameters), "self") in ("self", "cls"):
-            raise TypeError("the first parameter of an idempotent function must be the attempt. For a method, "
-                            "decorate the bound method")
+                 ) -> Callable[Concatenate[str, Parameters], Result]: ...
 
-        name = getattr(function, "__qualname__", type(function).__qualname__)
-        if self._fingerprint is None and (other := self._functions.setdefault(self._scope.read(), name)) != name:
-            raise ValueError(f"{name} would get the results of {other}: give each function a scope of its own")
+    @overload
+    def __call__(self, function: Callable[Concatenate[Instance, Attempt, Parameters], Result]
+                 ) -> Callable[Concatenate[Instance, str, Parameters], Result]: ...
 
-        def fingerprint_of(arguments: tuple[object, ...], keywords: dict[str, object]) -> str:
-            bound = signature.bind(None, *arguments, **keywords)
-            if self._fingerprint is not None:
-                return hashlib.sha256(_c.slice_of(self._fingerprint(*arguments, **keywords)).read()).hexdigest()
-            # Without defaults, so that a new optional parameter changes no fingerprint.
-            given = {name: value for name, value in list(bound.arguments.items())[1:]
-                     if not _is_same(value, signature.parameters[name].default)}
-            try:
-                return hashlib.sha256(_encode(given, sort_keys=True)).hexdigest()
-            except (TypeError, ValueError) as error:
-                raise TypeError(f"the arguments must be JSON, or give idempotent() a fingerprint: {error}") from None
+    def __call__(self, function: Any) -> Any:
+        codec = Codec(function, self._fingerprint, self._serializer)
+        key_at = self._place_of_key(list(codec.signature.parameters))
+        if self._fingerprint is None and not callable(self._scope):
+            self._scopes.claim(_c.slice_of(self._scope).read(), function)
 
-        run = cast(Callable[..., Any], function)
+        def prepare(given: tuple[Any, ...], keywords: dict[str, object]) -> tuple[Execution, str, Callable[..., Any]]:
+            if len(given) <= key_at:
+                raise TypeError("the first argument of an idempotent function is the key")
+            instance, key, arguments = given[:key_at], given[key_at], given[key_at + 1:]
+            return (self._execution(key, *instance), codec.fingerprint(instance, arguments, keywords),
+                    lambda attempt: function(*instance, attempt, *arguments, **keywords))
 
-        def call(key: str, /, *arguments: object, **keywords: object) -> object:
-            def operation(attempt: Attempt) -> bytes:
-                return _response_of(run(attempt, *arguments, **keywords))
-            return json.loads(self.execute(key, fingerprint_of(arguments, keywords), operation))
+        def call(*given: object, **keywords: object) -> object:
+            execution, fingerprint, run = prepare(given, keywords)
+            return codec.decode(self._run(execution, fingerprint, lambda attempt: codec.encode(run(attempt))))
 
-        async def call_async(key: str, /, *arguments: object, **keywords: object) -> object:
+        async def call_async(*given: object, **keywords: object) -> object:
+            execution, fingerprint, run = prepare(given, keywords)
+
             async def operation(attempt: Attempt) -> bytes:
-                return _response_of(await run(attempt, *arguments, **keywords))
-            return json.loads(await self.execute_async(key, fingerprint_of(arguments, keywords), operation))
+                return codec.encode(await run(attempt))
+            return codec.decode(await self._run_async(execution, fingerprint, operation))
 
-        wrapper = functools.wraps(function)(cast(Any, call_async if is_async(function) else call))
-        return cast("Callable[Concatenate[str, Parameters], Result]", wrapper)
+        wrapper: Any = call_async if is_async(function) else call
+        return functools.wraps(function)(wrapper)
 
     def execute(self, key: str, fingerprint: Text, operation: Callable[[Attempt], bytes], *, lock: Text = "") -> bytes:
         """Returns what `operation` returned for this key, here or in another process.
 
         The fingerprint has at most 512 bytes. `lock` names a lock to hold during the attempt.
         """
-        with self._begin(key, fingerprint, lock) as call:
-            begun = self._result_of(call.wait(), key)
-        if isinstance(begun, bytes):
-            return begun
-        try:
-            response = _checked(operation(begun))
-        except errors.Error as failure:
-            with begun._finish(failure) as call, _same_failure(failure):
-                call.wait()
-            raise
-        except BaseException:
-            begun._abandon()
-            raise
-        with begun._finish(response) as call:
-            call.wait()
-        return response
+        return self._run(self._execution(key), fingerprint, operation, lock)
 
     async def execute_async(self, key: str, fingerprint: Text, operation: Callable[[Attempt], Awaitable[bytes]], *,
                             lock: Text = "") -> bytes:
-        with self._begin(key, fingerprint, lock) as call:
-            begun = self._result_of(await call.wait_async(), key)
-        if isinstance(begun, bytes):
-            return begun
+        return await self._run_async(self._execution(key), fingerprint, operation, lock)
+
+    def _place_of_key(self, parameters: list[str]) -> int:
+        is_method = parameters[:1] in (["self"], ["cls"])
+        if len(parameters) <= is_method:
+            raise TypeError("the first parameter of an idempotent function must be the attempt")
+        if is_method and self._fingerprint is None and not callable(self._scope):
+            raise TypeError("instances would get each other's results. Name the instance in the scope or the "
+                            "fingerprint, as in idempotent(lambda self: f'charges/{self.shop}')")
+        if callable(self._scope) and not is_method:
+            raise TypeError("the scope can be a function only for a method, whose first parameter is `self`")
+        return int(is_method)
+
+    def _execution(self, key: str, *instance: object) -> Execution:
+        return Execution(self._coordinator(), self._scope(*instance) if callable(self._scope) else self._scope, key)
+
+    def _options(self, lock: Text) -> _c.BeginOptions:
+        return _c.options(_c.BeginOptions, lock=_c.slice_of(lock), **self._times)
+
+    def _run(self, execution: Execution, fingerprint: Text, operation: Callable[[Attempt], bytes],
+             lock: Text = "") -> bytes:
         try:
-            response = _checked(await operation(begun))
-        except errors.Error as failure:
-            with begun._finish(failure) as call, _same_failure(failure):
-                await call.wait_async()
-            raise
+            begun = execution.begin(fingerprint, self._options(lock))
+            if isinstance(begun, bytes):
+                return begun
+            try:
+                response = _checked(operation(begun))
+            except errors.Error as failure:
+                with execution.finish(failure) as call, _same_failure(failure):
+                    call.wait()
+                raise
+            with execution.finish(response) as call:
+                call.wait()
+            return response
         except BaseException:
-            begun._abandon()
+            execution.close()
             raise
-        with begun._finish(response) as call:
-            await call.wait_async()
-        return response
 
-    def _begin(self, key: str, fingerprint: Text, lock: Text) -> Call:
-        options = _c.options(_c.BeginOptions, lock=_c.slice_of(lock), **self._options)
-        return Call(lib.tenure_begin_start, self._coordinator(), self._scope, _c.slice_of(key),
-                    _c.slice_of(fingerprint), ctypes.byref(options))
-
-    @staticmethod
-    def _result_of(call: Call, key: str) -> Attempt | bytes:
-        if attempt := call.take(lib.tenure_call_take_attempt, lib.tenure_attempt_free):
-            return Attempt(attempt, key)
-        response = call.take(lib.tenure_call_take_response, lib.tenure_bytes_free)
-        return bytes(lib.tenure_bytes_get(response).read())
+    async def _run_async(self, execution: Execution, fingerprint: Text,
+                         operation: Callable[[Attempt], Awaitable[bytes]], lock: Text = "") -> bytes:
+        earlier_jobs = None
+        try:
+            begun = await execution.begin_async(fingerprint, self._options(lock))
+            if isinstance(begun, bytes):
+                return begun
+            earlier_jobs = _pool_jobs.running()
+            try:
+                response = _checked(await operation(begun))
+            except errors.Error as failure:
+                if not errors.may_retry(failure):
+                    earlier_jobs = None
+                    with execution.finish(failure) as call, _same_failure(failure):
+                        await call.wait_async()
+                raise
+            earlier_jobs = None
+            with execution.finish(response) as call:
+                await call.wait_async()
+            return response
+        except BaseException:
+            jobs = set() if earlier_jobs is None else _pool_jobs.running() - earlier_jobs
+            _pool_jobs.after(jobs, execution.title, execution.close)
+            raise
 
 
 @contextlib.contextmanager
@@ -128,28 +144,12 @@ def _same_failure(failure: errors.Error) -> Iterator[None]:
     try:
         yield
     except errors.Error as answer:
-        if answer.code != failure.code:
+        if answer.code != errors.code_of(failure):
             raise answer from failure
 
 
-def _is_same(value: object, default: object) -> bool:
-    return type(value) is type(default) and (value == default) is True
-
-
-def _encode(value: object, sort_keys: bool = False) -> bytes:
-    return json.dumps(value, sort_keys=sort_keys, separators=(",", ":")).encode()
-
-
-# The operation has taken effect in the next two cases. So its failure is one that is stored, and it does not run again.
-def _response_of(result: object) -> bytes:
-    refuse_awaitable(result)
-    try:
-        return _encode(result)
-    except (TypeError, ValueError) as error:
-        raise errors.FailedPrecondition(f"the function has run, but its result is not JSON: {error}") from None
-
-
 def _checked(response: object) -> bytes:
+    """The operation has taken effect. So its failure is one that is stored, and it does not run again."""
     refuse_awaitable(response)
     if not isinstance(response, bytes):
         raise errors.FailedPrecondition(f"the operation has run, but returned {type(response).__name__}, not bytes")

@@ -1,62 +1,66 @@
 from __future__ import annotations
 
-import asyncio
-import contextlib
-import ctypes
-import itertools
-import threading
-from typing import Callable, Iterator
+import sys
+import weakref
+from typing import TYPE_CHECKING, Any, Callable, Coroutine
 
 from . import _c, errors
-from ._c import Duration, Text, lib
+from ._block import Block, Exit
+from ._c import Duration, Text
 from ._call import Call
+from ._hold import Hold, held
 from .guard import Guard
 from .signal import Signal, address_of
 
-# The guards that are not released. So no lock ends because its guard is collected.
-held: set[LockGuard] = set()
-_calls = itertools.count(1)  # a guard of acquire() can pass to another thread, so it is an owner of its own
+_SURPLUS_MAX = 64
 
 
 class LockGuard(Guard):
     """Holds a lock until unlock(), or until the coordinator is closed."""
 
-    def __init__(self, call: Call, coordinator: _c.Handle) -> None:
-        self._handle = call.take(lib.tenure_call_take_guard, lib.tenure_guard_free)
-        self._coordinator = coordinator
-        self._block: int | None = None  # the thread that entered its `with` block
-        super().__init__(self._handle)
-        held.add(self)
+    def __init__(self, hold: Hold) -> None:
+        super().__init__(hold.guard)
+        self._hold = hold
 
     def unlock(self, timeout: Duration = 5) -> None:
         """Releases the lock, and waits for the answer. Raises NotFound if the lock had been lost."""
-        with self._unlock(timeout) as call:
-            call.wait()
+        self._hold.unlock(_c.milliseconds(timeout))
 
     async def unlock_async(self, timeout: Duration = 5) -> None:
-        with self._unlock(timeout) as call:
+        with self._hold.start_unlock(_c.milliseconds(timeout)) as call:
             await call.wait_async()
 
-    def _unlock(self, timeout: Duration) -> Call:
-        timeout_ms = _c.milliseconds(timeout)
-        held.discard(self)
-        return Call(lib.tenure_unlock_start, self._handle, timeout_ms)
+
+def _exit(block: Block, lock: Lock, raised: type[BaseException] | None, *details: object) -> None:
+    lock._end(block, raised, Hold.unlock)
 
 
-def _user() -> str:
-    """Names the running task or thread."""
-    try:
-        task = asyncio.current_task()
-    except RuntimeError:
-        task = None
-    return f"thread {threading.get_ident()}" if task is None else f"task {id(task)}"
+def _exit_async(block: Block, lock: Lock, raised: type[BaseException] | None,
+                *details: object) -> Coroutine[Any, Any, None]:
+    return _await_release(lock._end(block, raised, Hold.start_unlock), raised)
+
+
+async def _await_release(call: Call | None, raised: object) -> None:
+    if call is not None:
+        try:
+            with call:
+                await call.wait_async()
+        except errors.Error as answer:
+            _raise_if_lost(answer, raised)
+
+
+def _raise_if_lost(answer: errors.Error, raised: object) -> None:
+    """After another answer, the lock was held to the end, and its release goes on in the background."""
+    if raised is None and isinstance(answer, errors.NotFound):
+        raise errors.NotFound(str(answer), ownership_lost=True) from None
 
 
 class Lock:
     """From Coordinator.lock(). It holds nothing by itself: use `with`, `async with` or acquire().
 
     The end of the block releases the lock. It raises an Error with `ownership_lost` if the lock was lost meanwhile,
-    unless the block has raised an exception of its own. Threads and tasks may share a Lock, and contend like processes.
+    unless the block has raised an exception of its own. Threads and tasks may share a Lock. Their blocks contend like
+    processes.
     """
 
     def __init__(self, coordinator: Callable[[], _c.Handle], name: Text, *, shared: bool, wait: Duration,
@@ -64,76 +68,103 @@ class Lock:
         self._coordinator = coordinator
         self._name = _c.slice_of(name)
         self._cancel = cancel
-        self._options = dict(shared=shared, wait_ms=_c.milliseconds(wait), cancel=address_of(cancel),
-                             value=_c.slice_of(value), lock_delay_ms=_c.milliseconds(lock_delay))
-        self._held: list[tuple[str, LockGuard]] = []  # by `with`, with the user of each
+        self._options = _c.options(_c.LockOptions, shared=shared, wait_ms=_c.milliseconds(wait),
+                                   cancel=address_of(cancel), value=_c.slice_of(value),
+                                   lock_delay_ms=_c.milliseconds(lock_delay))
+        # The blocks that were entered by hand, and how many of them have ended. Nobody knows which.
+        self._by_hand: dict[Hold, weakref.ref[LockGuard]] = {}
+        self._ended = 0
         self._mutex = _c.Mutex()
 
     def acquire(self) -> LockGuard:
         """Blocks until it has the lock. Raises Aborted if the wait is over, and Unavailable if no cluster answered."""
-        return self._acquire(f"call {next(_calls)}")
+        return self._acquire(None, in_block=False)
 
     async def acquire_async(self) -> LockGuard:
         """Cancelling the task leaves the lock's queue."""
-        return await self._acquire_async(f"call {next(_calls)}")
+        return await self._acquire_async(None, in_block=False)
 
     def __enter__(self) -> LockGuard:
-        return self._push(self._acquire(_user()))
+        return self._acquire(Block.entering(self, sys._getframe(1)), in_block=True)
 
-    async def __aenter__(self) -> LockGuard:
-        return self._push(await self._acquire_async(_user()))
+    def __aenter__(self) -> Coroutine[Any, Any, LockGuard]:
+        return self._acquire_async(Block.entering(self, sys._getframe(1)), in_block=True)
 
-    def __exit__(self, raised: type[BaseException] | None, *details: object) -> None:
-        with self._releasing(raised) as call:
-            if call:
-                call.wait()
+    if TYPE_CHECKING:
+        def __exit__(self, raised: type[BaseException] | None, *details: object) -> None: ...
+        async def __aexit__(self, raised: type[BaseException] | None, *details: object) -> None: ...
+    else:
+        __exit__, __aexit__ = Exit(_exit), Exit(_exit_async)
 
-    async def __aexit__(self, raised: type[BaseException] | None, *details: object) -> None:
-        with self._releasing(raised) as call:
-            if call:
-                await call.wait_async()
+    def _acquire(self, block: Block | None, in_block: bool) -> LockGuard:
+        hold = Hold(self._coordinator(), self._name, in_block)
+        try:
+            hold.acquire(self._options)
+            return self._begin(block, hold)
+        except BaseException:
+            self._undo(hold)
+            raise
 
-    def _acquire(self, owner: str) -> LockGuard:
-        with self._start(coordinator := self._coordinator(), owner) as call:
-            return LockGuard(call.wait(), coordinator)
+    async def _acquire_async(self, block: Block | None, in_block: bool) -> LockGuard:
+        hold = Hold(self._coordinator(), self._name, in_block)
+        try:
+            await hold.acquire_async(self._options)
+            return self._begin(block, hold)
+        except BaseException:
+            self._undo(hold)
+            raise
 
-    async def _acquire_async(self, owner: str) -> LockGuard:
-        with self._start(coordinator := self._coordinator(), owner) as call:
-            return LockGuard(await call.wait_async(), coordinator)
-
-    def _start(self, coordinator: _c.Handle, owner: str) -> Call:
-        options = _c.options(_c.LockOptions, owner=_c.slice_of(owner), **self._options)
-        return Call(lib.tenure_lock_start, coordinator, self._name, ctypes.byref(options))
-
-    def _push(self, guard: LockGuard) -> LockGuard:
-        guard._block = threading.get_ident()
-        with self._mutex():
-            self._held.append((_user(), guard))
+    def _begin(self, block: Block | None, hold: Hold) -> LockGuard:
+        guard = LockGuard(hold)
+        if block is not None:
+            block.attach(hold)
+        elif hold.thread is not None:
+            with self._mutex():
+                self._by_hand[hold] = weakref.ref(guard)
         return guard
 
-    @contextlib.contextmanager
-    def _releasing(self, raised: type[BaseException] | None) -> Iterator[Call | None]:
-        """Ends a block. Yields the release, if its answer is worth a wait."""
-        user = _user()
+    def _undo(self, hold: Hold) -> None:
+        hold.drop()
         with self._mutex():
-            # A generator may end on another thread than it began.
-            own = [i for i, (each, _) in enumerate(self._held) if each == user] or [-1]
-            _, guard = self._held.pop(own[-1])
-        if guard not in held:
-            yield None
-            return
-        loss = None
+            self._by_hand.pop(hold, None)
+
+    def _end(self, block: Block, raised: type[BaseException] | None,
+             release: Callable[[Hold], Call | None]) -> Call | None:
+        hold = block.hold or self._end_by_hand(raised)
+        if hold is None:
+            return None
+        call, loss = None, None
         try:
-            guard.check()
-        except errors.Error as error:
-            loss = error
-        interrupted = raised is not None and not issubclass(raised, Exception)
-        try:
-            with guard._unlock(5) as call:
-                yield None if loss or interrupted else call
-        except errors.NotFound as error:
-            loss = errors.NotFound(str(error), ownership_lost=True)
-        except errors.Error:
-            pass  # the lock was held to the end, and its release goes on in the background
+            if hold in held:
+                loss = hold.loss()
+                if loss or (raised is not None and not issubclass(raised, Exception)):
+                    hold.drop()  # the answer is not worth a wait
+                else:
+                    call = release(hold)
+        except errors.Error as answer:
+            _raise_if_lost(answer, raised)
+        if block.hold:
+            block.detach()
         if loss and raised is None:
             raise loss
+        return call
+
+    def _end_by_hand(self, raised: object) -> Hold | None:
+        """Returns the hold of the only such block. Of several, it releases all when the last one ends."""
+        with self._mutex():
+            if not self._by_hand:
+                raise errors.FailedPrecondition("__exit__() was called without __enter__()")
+            if len(self._by_hand) == 1:
+                return self._by_hand.popitem()[0]
+            losses = [loss for hold in self._by_hand if hold in held and (loss := hold.loss())]
+            self._ended += 1
+            over = list(self._by_hand) if self._ended == len(self._by_hand) else []
+            if not over and self._ended > _SURPLUS_MAX and not losses and held.issuperset(self._by_hand):
+                # Readers may overlap for ever. The other shares stand in for one whose guard is collected.
+                over = [hold for hold, guard in self._by_hand.items() if guard() is None][:1]
+            for hold in over:
+                self._undo(hold)
+            self._ended -= len(over)
+        if losses and raised is None:
+            raise losses[0]
+        return None

@@ -23,7 +23,7 @@ def leader_of(leader: object) -> Leader | None:
 
 
 def take_leader(call: Call) -> Leader | None:
-    return leader_of(call.take(lib.tenure_call_take_leader, lib.tenure_leader_free))
+    return leader_of(_c.Handle(lib.tenure_leader_free, lib.tenure_call_take_leader(call)))
 
 
 class Observer:
@@ -59,4 +59,4 @@ class Observer:
     __anext__ = next_async
 
     def _start(self, wait: Duration, cancel: Signal | None) -> Call:
-        return Call(lib.tenure_observer_next_start, self._handle, _c.milliseconds(wait), address_of(cancel))
+        return Call().start(lib.tenure_observer_next_start, self._handle, _c.milliseconds(wait), address_of(cancel))

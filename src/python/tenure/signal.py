@@ -3,6 +3,7 @@ from __future__ import annotations
 import asyncio
 import contextlib
 import ctypes
+import importlib
 import select
 import sys
 import threading
@@ -13,30 +14,51 @@ from ._c import Duration, lib
 
 # Python runs the handlers of SIGINT and others on the main thread, and only between two calls into C. A wait
 # without a file descriptor also looks this often.
-_SLICE_MS = 100
+SLICE_MS = 100
 
 
-def under_gevent() -> bool:
-    monkey = sys.modules.get("gevent.monkey")
-    return bool(monkey and monkey.is_module_patched("threading"))
+def green_library(*modules: str) -> str:
+    """"gevent" or "eventlet" if it has patched one of these modules, or by default any. Otherwise ""."""
+    modules = modules or ("socket", "time", "select", "threading", "thread")
+    if (monkey := sys.modules.get("gevent.monkey")) and any(map(monkey.is_module_patched, modules)):
+        return "gevent"
+    if (patcher := sys.modules.get("eventlet.patcher")) and any(map(patcher.is_monkey_patched, modules)):
+        return "eventlet"
+    return ""
+
+
+def longest_block_ms() -> int:
+    """How long this thread may stay in C."""
+    if green_library():
+        return 0
+    return SLICE_MS if threading.get_ident() == threading.main_thread().ident else _c.FOREVER
 
 
 def wait_for(signal: object, timeout_ms: int) -> bool:
     """Blocks until a C signal has fired. A handler's exception, such as KeyboardInterrupt, ends the wait."""
-    cooperates = under_gevent()
-    if not cooperates and threading.current_thread() is not threading.main_thread():
-        return bool(lib.tenure_signal_wait(signal, timeout_ms))
+    block_ms = longest_block_ms()
     deadline_ms = time.monotonic_ns() // 1_000_000 + timeout_ms
-    while not lib.tenure_signal_wait(signal, 0 if cooperates else min(timeout_ms, _SLICE_MS)):
+    while not lib.tenure_signal_wait(signal, min(timeout_ms, block_ms)):
         timeout_ms = deadline_ms - time.monotonic_ns() // 1_000_000
         if timeout_ms <= 0:
             return False
-        if cooperates:  # gevent's poll() runs the other greenlets
-            poll = select.poll()
-            with contextlib.suppress(errors.ResourceExhausted):
-                poll.register(_descriptor_of(signal), select.POLLIN)
-            poll.poll(min(timeout_ms, _SLICE_MS))
+        if block_ms == 0:
+            _run_other_greenlets(signal, min(timeout_ms, SLICE_MS) / 1000)
     return True
+
+
+def _run_other_greenlets(signal: object, timeout_s: float) -> None:
+    name = green_library()
+    try:
+        if name == "gevent":
+            poll = importlib.import_module("gevent.select").poll()
+            poll.register(_descriptor_of(signal), select.POLLIN)
+            poll.poll(1000 * timeout_s)
+        else:
+            own = _copy_of(signal)  # eventlet allows one reader for each descriptor
+            importlib.import_module("eventlet.green.select").select([_descriptor_of(own)], [], [], timeout_s)
+    except errors.ResourceExhausted:
+        sys.modules[name].sleep(timeout_s)
 
 
 async def wait_for_async(signal: object, timeout_ms: int) -> bool:
@@ -51,7 +73,7 @@ async def wait_for_async(signal: object, timeout_ms: int) -> bool:
                 descriptor = _descriptor_of(signal)
             except errors.ResourceExhausted:  # the call is under way, so this must not fail it
                 while not over.is_set() and not lib.tenure_signal_wait(signal, 0):
-                    await asyncio.sleep(_SLICE_MS / 1000)
+                    await asyncio.sleep(SLICE_MS / 1000)
             else:
                 loop.add_reader(descriptor, over.set)
                 undo.callback(loop.remove_reader, descriptor)

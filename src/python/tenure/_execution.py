@@ -1,0 +1,57 @@
+from __future__ import annotations
+
+import ctypes
+
+from . import _c, errors
+from ._c import Text, lib
+from ._call import Call
+from ._wait_notice import WaitNotice
+from .attempt import Attempt
+
+
+class Execution:
+    """One call with an idempotency key. It exists before it asks, so that close() can undo it at any point."""
+
+    def __init__(self, coordinator: _c.Handle, scope: Text, key: str) -> None:
+        self._coordinator, self._scope, self._key = coordinator, _c.slice_of(scope), key
+        self.title = f"the operation {key!r} of {scope!r}"
+        self._call = Call()
+        self._attempt = _c.Handle(lib.tenure_attempt_free)
+
+    def begin(self, fingerprint: Text, options: _c.BeginOptions) -> Attempt | bytes:
+        """The right to run the operation, or its stored response."""
+        self._start(fingerprint, options).wait(WaitNotice(self._coordinator, self.title))
+        return self._result()
+
+    async def begin_async(self, fingerprint: Text, options: _c.BeginOptions) -> Attempt | bytes:
+        await self._start(fingerprint, options).wait_async(WaitNotice(self._coordinator, self.title))
+        return self._result()
+
+    def finish(self, outcome: bytes | errors.Error) -> Call:
+        failure = _c.Handle(lib.tenure_error_free)
+        if isinstance(outcome, errors.Error):
+            _c.new_error(outcome, failure.output())
+            outcome = b""
+        failure.retire()
+        call = Call().start(lib.tenure_finish_start, self._attempt, _c.slice_of(outcome), failure)
+        self._attempt.retire()
+        return call
+
+    def close(self) -> None:
+        """Lets the next caller try, unless an outcome is on its way."""
+        self._call.free()
+        if self._attempt:
+            self.finish(errors.Unknown("abandoned")).free()  # a failure of this kind is never stored
+
+    def _start(self, fingerprint: Text, options: _c.BeginOptions) -> Call:
+        return self._call.start(lib.tenure_begin_start, self._coordinator, self._scope, _c.slice_of(self._key),
+                                _c.slice_of(fingerprint), ctypes.byref(options))
+
+    def _result(self) -> Attempt | bytes:
+        with self._call as call:
+            if self._attempt.take(lib.tenure_call_take_attempt, call):
+                return Attempt(self._attempt, self._key)
+            self._attempt.free()
+            response = _c.Handle(lib.tenure_bytes_free, lib.tenure_call_take_response(call))
+            response.retire()
+            return bytes(lib.tenure_bytes_get(response).read())

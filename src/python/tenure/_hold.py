@@ -1,0 +1,102 @@
+from __future__ import annotations
+
+import asyncio
+import ctypes
+import itertools
+import threading
+
+from . import _c, errors
+from ._c import lib
+from ._call import Call
+from ._wait_notice import WaitNotice, log
+from .signal import SLICE_MS, longest_block_ms
+
+# The holds that are not released. So no lock ends because its guard is collected.
+held: set[Hold] = set()
+_owners = itertools.count(1)
+_UNLOCK_TIMEOUT_MS = 5000
+
+
+class Hold:
+    """One request for a lock, from its wait to its release. Each is an owner of its own.
+
+    It exists before it asks. So drop() can undo it, wherever an exception has interrupted it.
+    """
+
+    def __init__(self, coordinator: _c.Handle, name: _c.Slice, in_block: bool) -> None:
+        self.coordinator, self.name = coordinator, name
+        self.thread = threading.get_ident() if in_block else None  # the one that entered its `with` block
+        self.guard = _c.Handle(lib.tenure_guard_free)
+        self._task = 0
+        self._call = Call()
+
+    def acquire(self, options: _c.LockOptions) -> None:
+        if not self._ask(options, min(longest_block_ms(), SLICE_MS)):
+            self._call.wait(self._notice())
+            self._take()
+
+    async def acquire_async(self, options: _c.LockOptions) -> None:
+        self._task = id(asyncio.current_task())
+        if not self._ask(options, 0):
+            await self._call.wait_async(self._notice())
+            self._take()
+
+    def loss(self) -> errors.Error | None:
+        try:
+            _c.call(lib.tenure_guard_check, self.guard)
+        except errors.Error as error:
+            return error.with_traceback(None)
+        return None
+
+    def unlock(self, timeout_ms: int = _UNLOCK_TIMEOUT_MS) -> None:
+        if longest_block_ms() != _c.FOREVER:
+            with self.start_unlock(timeout_ms) as call:
+                call.wait()
+        else:
+            self._release(lib.tenure_unlock, timeout_ms)
+
+    def start_unlock(self, timeout_ms: int = _UNLOCK_TIMEOUT_MS) -> Call:
+        call = Call()
+        self._release(lib.tenure_unlock_start, timeout_ms, call.output())
+        return call
+
+    def drop(self, *ignored: object) -> None:
+        """Leaves the queue, or releases the lock in the background. It may be repeated."""
+        if not _c.exiting:
+            self._call.free()
+            with Call() as call:
+                lib.tenure_unlock_start(self.guard, _UNLOCK_TIMEOUT_MS, call.output(), None)
+            self.guard.retire()
+            held.discard(self)
+
+    def _ask(self, options: _c.LockOptions, block_ms: int) -> bool:
+        own = _c.LockOptions.from_buffer_copy(options)
+        owner = b"hold %d" % next(_owners)
+        own.owner, own.block_ms = _c.Slice(owner, len(owner)), block_ms
+        self._call.start(lib.tenure_lock_start, self.coordinator, self.name, ctypes.byref(own))
+        return self._take()
+
+    def _take(self) -> bool:
+        if taken := self.guard.take(lib.tenure_call_take_guard, self._call):
+            held.add(self)
+            self._call.free()
+        return taken
+
+    def _release(self, function: _c.Function, *arguments: object) -> None:
+        try:
+            held.discard(self)
+            _c.call(function, self.guard, *arguments)
+            self.guard.retire()
+        except BaseException:
+            self.drop()
+            raise
+
+    def _notice(self) -> WaitNotice:
+        return WaitNotice(self.coordinator, f"the lock {self.name.text()!r}", self._warn_if_nested)
+
+    def _warn_if_nested(self) -> None:
+        # A task can wait for another one of its thread, but not if one of them blocks that thread.
+        if any(each.thread == threading.get_ident() and each.name.read() == self.name.read() and
+               (each._task == self._task or not each._task or not self._task) for each in held.copy()):
+            log.warning("still waits for the lock %r, which a block of the same thread or task holds. A lock is not "
+                        "reentrant, so a nested block waits for ever", self.name.text())

@@ -1,0 +1,117 @@
+"""Blocks that share one Lock, and tenure.testing."""
+import asyncio
+import contextlib
+import queue
+import unittest
+
+import tenure.testing
+from fixtures import PATIENCE, OnMemory
+
+
+def statement(lock):
+    with lock as guard:
+        yield guard
+
+
+def exit_stack(lock):
+    with contextlib.ExitStack() as stack:
+        yield stack.enter_context(lock)
+
+
+def by_hand(lock):
+    looked_up = lock.__exit__
+    guards = [lock.__enter__()]
+    del looked_up
+    yield guards.pop()
+    lock.__exit__(None, None, None)
+
+
+class Blocks(OnMemory):
+    def test_each_block_ends_its_own_share(self):
+        lock = self.c.lock('x', shared=True)
+        blocks = [form(lock) for form in (statement, exit_stack, by_hand, exit_stack, statement)]
+        guards, running = list(map(next, blocks)), [True] * 5
+        for ending in 1, 0, 2, 4, 3:
+            running[ending] = next(blocks[ending], False)
+            self.assertEqual([each.valid for each in guards], running)
+
+    async def test_so_does_each_async_block(self):
+        async def block(lock):
+            async with lock as guard:
+                yield guard
+
+        lock, stack = self.c.lock('x', shared=True), contextlib.AsyncExitStack()
+        first, last = block(lock), block(lock)
+        guards = [await anext(first), await stack.enter_async_context(lock), await anext(last)]
+        await asyncio.create_task(stack.aclose())
+        await anext(first, None)
+        self.assertEqual([each.valid for each in guards], [False, False, True])
+
+    def test_block_that_has_lost_the_lock_is_told_and_spares_the_next(self):
+        for form in statement, exit_stack, by_hand:
+            with self.subTest(form.__name__), tenure.testing.fresh_state() as state:
+                lock = self.c.lock('x')
+                first, second = form(lock), form(lock)
+                next(first)
+                state.lose_lock('x')
+                guard = next(second)
+                self.assertRaises(tenure.Error, next, first)
+                self.assertTrue(guard.valid)
+                with contextlib.suppress(*[tenure.Error] * (form is by_hand)):
+                    next(second, None)
+                self.assertTrue(self.is_free('x'))
+
+    def test_blocks_by_hand_hold_until_the_last_and_stay_few(self):
+        lock = self.c.lock('x', shared=True)
+        guard = next(longest := by_hand(lock))
+        for _ in range(200):
+            all(map(bool, by_hand(lock)))
+        self.assertTrue(guard.valid)
+        self.assertLess(len(lock._by_hand), 100)
+        next(longest, None)
+        self.assertTrue(self.is_free('x'))
+
+    def test_exit_stack_that_is_dropped_keeps_its_lock(self):
+        contextlib.ExitStack().enter_context(self.c.lock('x'))
+        self.assertFalse(self.is_free('x'))
+
+    def test_writer_waits_for_a_reader_that_began_on_its_thread(self):
+        next(reader := statement(self.c.lock('x', shared=True)))
+        self.assertRaises(tenure.Aborted, next, statement(self.c.lock('x', wait=0.01)))
+        reader.close()
+
+
+class FreshState(OnMemory):
+    def test_function_from_before_has_new_keys_each_time_and_its_own_afterwards(self):
+        runs = iter(range(9))
+        function = self.c.idempotent('s')(lambda attempt: next(runs))
+        results = [function('k')]
+        for _ in range(2):
+            with tenure.testing.fresh_state() as state:
+                results += [function('k'), function('k')]
+                state.forget_key('s', 'k')
+                results.append(function('k'))
+                self.c.close()
+        self.assertEqual([*results, function('k')], [0, 1, 1, 2, 3, 3, 4, 0])
+
+    def test_all_coordinators_contend_and_close_alone(self):
+        with self.c.lock('x'), tenure.testing.fresh_state() as state:
+            self.assertRaises(tenure.NotFound, state.lose_lock, 'x')
+            with tenure.start_replica() as other:
+                other.lock('x').acquire()
+                self.assertFalse(self.is_free('x'))
+            self.assertTrue(self.is_free('x'))
+
+    def test_lost_term_is_followed_by_another_until_the_end(self):
+        terms = queue.Queue()
+        with tenure.testing.fresh_state() as state:
+            elector = self.c.elector('e', lambda term: terms.put(term) or term.await_stop(), restart_delay=0,
+                                     on_error=id)
+            first = terms.get(timeout=PATIENCE)
+            state.lose_term('e')
+            self.assertTrue(first.lost.wait(PATIENCE))
+            self.assertGreater(terms.get(timeout=PATIENCE).token, first.token)
+        self.assertTrue(elector.wait(0))
+
+
+unittest.main()
