@@ -174,7 +174,8 @@ if(TENURE_BUILD_TESTS OR TENURE_BUILD_PROGRAM OR TENURE_BUILD_BENCH OR TENURE_BU
   find_package(CLI11 CONFIG QUIET)
   find_package(nlohmann_json CONFIG QUIET)
 endif()
-if(TENURE_BUILD_PROGRAM AND TENURE_BUILD_GRPC)
+# The tests need a program with gRPC. Only src/packaging/python builds one without.
+if(TENURE_BUILD_PROGRAM AND (TENURE_BUILD_GRPC OR tenure_for_wheel))
   add_subdirectory(src/cli)
 endif()
 if(TENURE_BUILD_EXAMPLES)

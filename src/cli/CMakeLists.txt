@@ -45,7 +45,7 @@ tenure_program(tenure
     commands/lock.cc main.cc commands/member.cc commands/once.cc commands/quota.cc serve/serve.cc commands/status.cc
     commands/history.cc commands/history_cursor.cc commands/watch.cc commands/limit.cc commands/init.cc commands/inspect_groups.cc
     commands/wait_notice.cc commands/work.cc supervisor/partition_runner.cc
-  DEPS tenure_cli_flags tenure::all gRPC::grpc++ OpenSSL::Crypto
+  DEPS tenure_cli_flags tenure::all absl::synchronization OpenSSL::Crypto
   INSTALL)
 tenure_program_code(tenure_program)
 if(TENURE_BUILD_PROMETHEUS)

@@ -38,7 +38,8 @@ def run(command, **options):
 
 
 def commands_of(page):
-    return (ROOT / f'docs/use/{page}.md').read_text().partition('```sh\n')[2].partition('```')[0]
+    """The last block."""
+    return (ROOT / f'docs/use/{page}.md').read_text().rpartition('```sh\n')[2].partition('```')[0]
 
 
 def setUpModule():
@@ -163,7 +164,7 @@ class Installed(unittest.TestCase):
     def test_programs_of_the_manual(self):
         pages = (ROOT / 'docs/use/c.md').read_text() + (ROOT / 'docs/use/python.md').read_text()
         blocks = re.findall(r'^```(c|cpp|python)\n(.*?)^```', pages, re.M | re.S)
-        self.assertEqual(len(blocks), 9)
+        self.assertEqual(len(blocks), 11)
         in_c, in_cxx = commands_of('c').splitlines()
         compilers = {'c': [in_c], 'cpp': [in_cxx], 'python': [None]}
         if 'CI' in os.environ or os.path.exists('/usr/include/c++/v1/string'):
@@ -177,7 +178,8 @@ class Installed(unittest.TestCase):
                     source.write_text(code.replace('tenure://127.0.0.1:7400', self.cluster.uri))
                     if compiler:
                         run(f'{compiler} {STRICT} -o page')
-                    program = self.start(['./page'] if compiler else [python, source], stdout=subprocess.PIPE,
+                    runner = [python, '-m', 'pytest'] if 'pytest' in code else [python]
+                    program = self.start(['./page'] if compiler else [*runner, source], stdout=subprocess.PIPE,
                                          text=True, env={**os.environ, 'TENURE_CLUSTER': self.cluster.uri})
                     if 'SIGTERM' in code:
                         self.assertIn('a round of', program.stdout.readline())

@@ -11,7 +11,7 @@
 #include "base/escape.h"
 #include "cli/flags/exit_status.h"
 #include "cli/io/standard_error.h"
-#include "tenure/grpc/connect.h"
+#include "open/connect.h"
 #include "tenure/grpc/process.h"
 
 namespace tenure::cli {
@@ -46,7 +46,9 @@ int ExitStatusOfList(absl::string_view subcommand, int exit_status) {
 void SetConnectOptions(ConnectOptions client) { StoredConnectOptions() = std::move(client); }
 
 void QuietLibraries() {
+#ifdef TENURE_WITH_GRPC
   grpc::SilenceGrpc();
+#endif
   absl::SetMutexDeadlockDetectionMode(absl::OnDeadlockCycle::kIgnore);
 }
 
@@ -56,7 +58,7 @@ absl::StatusOr<Coordinator> ConnectTo(const std::string& endpoints, CoordinatorO
   client.coordinator.log_record = WriteWarning;
   if (const Scheme* const scheme = SchemeOf(endpoints))
     return scheme->open(endpoints, std::move(client));
-  return grpc::Connect(absl::StrSplit(endpoints, ','), std::move(client));
+  return tenure::ConnectTo({absl::StrSplit(endpoints, ','), std::move(client)});
 }
 
 absl::Status CheckHasMembers(const std::string& endpoints, absl::string_view lacks) {

@@ -13,6 +13,7 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "absl/strings/str_cat.h"
+#include "base/file_limit.h"
 #include "base/line_queue.h"
 #include "base/start_thread.h"
 #include "cli/commands/commands.h"
@@ -25,7 +26,6 @@
 #include "cli/serve/monitoring.h"
 #include "cli/supervisor/outcome.h"
 #include "config/settings.h"
-#include "tenure/grpc/process.h"
 #include "tenure/start_member.h"
 #include "tenure/tenure.h"
 
@@ -214,7 +214,7 @@ int RunServe(const ServeFlags& flags) {
   // kill the process.
   signal(SIGXFSZ, SIG_IGN);
   // Raises the limit of open files, because a member needs two file descriptors for each client.
-  grpc::RaiseFileLimit();
+  RaiseSoftFileLimit();
   Signals signals({SIGHUP, SIGINT, SIGTERM});
   absl::StatusOr<Outputs> outputs = OpenOutputs(first);
   if (!outputs.ok()) {

@@ -1,7 +1,8 @@
 #include "tenure/grpc/process.h"
 
 #include <grpcpp/version_info.h>
-#include <sys/resource.h>
+
+#include "base/file_limit.h"
 
 // gRPC 1.65 logs through Abseil and ignores gpr_set_log_function(). gRPC 1.67 removed that function
 // (grpc/proposal L117, https://github.com/grpc/grpc/pull/36996).
@@ -22,11 +23,6 @@ void SilenceGrpc() {
 #endif
 }
 
-void RaiseFileLimit() {
-  rlimit files = {};
-  if (getrlimit(RLIMIT_NOFILE, &files) != 0) return;
-  files.rlim_cur = files.rlim_max;
-  setrlimit(RLIMIT_NOFILE, &files);
-}
+void RaiseFileLimit() { RaiseSoftFileLimit(); }
 
 }  // namespace tenure::over_grpc

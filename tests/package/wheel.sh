@@ -1,0 +1,38 @@
+#!/bin/bash
+# Tests the files of src/packaging/python/build.sh, and the manual's command that builds the Python package from source.
+set -euo pipefail
+cd "$(dirname "$0")/../.."
+scratch=$(mktemp -d) tools=$PWD/build/wheel/tools
+trap 'rm -rf "$scratch"' EXIT
+unset LD_LIBRARY_PATH
+export PIP_NO_INDEX=1 PIP_QUIET=1 PIP_ROOT_USER_ACTION=ignore PYTHONPATH=$PWD/tests/cli/serve/page
+command_with() { grep -m 1 "^pip install .*$1" docs/use/python.md; }
+
+for version in 3.10 3.14; do
+  micromamba create -y -q -c conda-forge -p "$scratch/$version" python=$version pip fastapi-core uvicorn celery gevent eventlet
+  PATH=$scratch/$version/bin:$PATH bash -c "$(command_with whl)"
+  for test in tests/python/*_test.py; do PROGRAMS=$scratch/$version/bin "$scratch/$version/bin/python" -B "$test"; done
+done
+
+# The archive runs in a root that has only glibc 2.28.
+root=$scratch/root
+mkdir -p "$root/lib64"
+tar -xf build/dist/*manylinux*.tar.gz -C "$root" --strip-components=1
+cp "$tools"/x86_64-conda-linux-gnu/sysroot/lib64/{ld-linux-x86-64,libc,libm,libdl,libpthread,librt}.so.? "$root/lib64"
+sed -n '/^```c$/,/^```$/{/^```$/q;/^```/!p}' docs/use/c.md >"$scratch/app.c"
+# shellcheck disable=SC2046
+"$tools/bin/x86_64-conda-linux-gnu-gcc" "$scratch/app.c" $(PKG_CONFIG_PATH=$root/lib/pkgconfig pkg-config --cflags --libs tenure-c) -o "$root/bin/app"
+in_root=(unshare --map-root-user --root="$root" /lib64/ld-linux-x86-64.so.2 --library-path /lib:/lib64)
+"${in_root[@]}" /bin/tenure --version
+TENURE_CLUSTER=memory: "${in_root[@]}" /bin/app
+ls "$root"/licenses/{LICENSE,libopenssl*/LICENSE.txt} >/dev/null
+
+# These build on Debian's libraries.
+export PIP_NO_BUILD_ISOLATION=0 PIP_NO_CACHE_DIR=1 SKBUILD_CMAKE_BUILD_TYPE=None CXX=clang++
+for command in "$(command_with git+ | sed "s|URL|file://$PWD|")" "pip install build/dist/tenure-*[0-9].[0-9].tar.gz"; do
+  PIP_TARGET=$scratch/built bash -c "$tools/bin/$command"
+  PYTHONPATH=$scratch/built:$PYTHONPATH "$tools/bin/python" -B tests/python/memory_test.py
+  PYTHONPATH=$scratch/built "$scratch/built/bin/tenure" --version
+  rm -r "$scratch/built"
+done
+echo "The wheel, the archive and the source distribution work"
