@@ -8,8 +8,11 @@ unset LD_LIBRARY_PATH
 export PIP_NO_INDEX=1 PIP_QUIET=1 PIP_ROOT_USER_ACTION=ignore PYTHONPATH=$PWD/tests/cli/serve/page
 command_with() { grep -m 1 "^pip install .*$1" docs/use/python.md; }
 
-for version in 3.10 3.14; do
-  micromamba create -y -q -c conda-forge -p "$scratch/$version" python=$version pip fastapi-core uvicorn celery gevent eventlet
+create=(micromamba create -y -q -c conda-forge pip fastapi-core uvicorn gevent eventlet)
+"${create[@]}" python=3.10 celery -p "$scratch/3.10"
+"${create[@]}" python=3.14 -p "$scratch/3.14"
+echo "$scratch/3.10/lib/python3.10/site-packages" >"$scratch/3.14/lib/python3.14/site-packages/celery.pth"  # Celery is pure Python
+for version in 3.14 3.10; do
   PATH=$scratch/$version/bin:$PATH bash -c "$(command_with whl)"
   for test in tests/python/*_test.py; do PROGRAMS=$scratch/$version/bin "$scratch/$version/bin/python" -B "$test"; done
 done

@@ -1,6 +1,7 @@
 """Blocks that share one Lock, and tenure.testing."""
 import asyncio
 import contextlib
+import gc
 import queue
 import unittest
 
@@ -75,6 +76,19 @@ class Blocks(OnMemory):
         contextlib.ExitStack().enter_context(self.c.lock('x'))
         self.assertFalse(self.is_free('x'))
 
+    def test_finalizer_can_read_guards_that_are_collected_with_it(self):
+        class Cycle(list):
+            def __del__(self):
+                seen.extend(each.valid for each in self[1:])
+
+        seen, guards = [], list(statement(self.c.lock('x')))
+        self.c.idempotent('s')(lambda attempt: guards.append(attempt))('k')
+        cycle = Cycle([guards.pop(), guards.pop()])
+        cycle.insert(0, cycle)
+        del cycle
+        gc.collect()
+        self.assertEqual(seen, [False, False])
+
     def test_writer_waits_for_a_reader_that_began_on_its_thread(self):
         next(reader := statement(self.c.lock('x', shared=True)))
         self.assertRaises(tenure.Aborted, next, statement(self.c.lock('x', wait=0.01)))
@@ -101,6 +115,12 @@ class FreshState(OnMemory):
                 other.lock('x').acquire()
                 self.assertFalse(self.is_free('x'))
             self.assertTrue(self.is_free('x'))
+
+    def test_coordinator_from_a_test_connects_after_it(self):
+        with tenure.testing.fresh_state():
+            late = tenure.open('memory:')
+        with late, late.lock('x') as guard:
+            self.assertTrue(guard.valid)
 
     def test_lost_term_is_followed_by_another_until_the_end(self):
         terms = queue.Queue()

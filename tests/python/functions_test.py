@@ -4,7 +4,9 @@ import dataclasses
 import datetime
 import enum
 import hashlib
+import http
 import json
+import random
 import threading
 import unittest
 import uuid
@@ -40,15 +42,15 @@ class Functions(OnMemory):
         self.assertRaises(tenure.AlreadyExists, function, 'k', 6)
 
     def test_lasting_failure_and_a_result_that_is_not_json_are_stored(self):
-        for key, outcome, kind in ('a', tenure.NotFound(), tenure.NotFound), ('b', {1}, tenure.FailedPrecondition):
+        for key, outcome, kind in ('a', tenure.NotFound(), tenure.NotFound), ('b', id, tenure.FailedPrecondition):
             self.attempts.clear()
             for _ in range(2):
                 self.assertRaises(kind, self.function(outcome), key)
             self.assertEqual(len(self.attempts), 1)
 
     def test_other_arguments_need_a_fingerprint(self):
-        self.assertRaisesRegex(TypeError, 'fingerprint', self.function(1), 'k', {1})
-        self.assertEqual(self.function(1, fingerprint=repr)('k', {1}), 1)
+        self.assertRaisesRegex(TypeError, 'fingerprint', self.function(1), 'k', id)
+        self.assertEqual(self.function(1, fingerprint=repr)('k', id), 1)
 
     def test_default_argument_counts_as_not_given(self):
         function = self.function('first')
@@ -133,11 +135,16 @@ class Functions(OnMemory):
             def plain(self, attempt, cents):
                 return [self, cents]
             scoped = self.c.idempotent(lambda shop: f's/{shop}')(plain)
+
+            @self.c.idempotent(lambda shop: f's/{shop}')
+            def refund(self, attempt, cents):
+                pass
             printed = self.c.idempotent('p', fingerprint=lambda shop, cents: f'{shop} {cents}')(plain)
 
         a, b = Shop('a'), Shop('b')
         self.assertEqual([a.scoped('k', 1), b.scoped('k', 2), a.printed('k', 3)], [['a', 1], ['b', 2], ['a', 3]])
         self.assertRaises(tenure.AlreadyExists, a.scoped, 'k', 2)
+        self.assertRaises(tenure.AlreadyExists, a.refund, 'k', 1)
         self.assertRaises(tenure.AlreadyExists, b.printed, 'k', 3)
         self.assertRaisesRegex(TypeError, 'Name the instance', self.c.idempotent('s'), Shop.plain)
         self.c.idempotent('bound')(a.plain)
@@ -151,8 +158,7 @@ Currency = enum.Enum('Currency', 'EUR USD')
 @dataclasses.dataclass(frozen=True)
 class Paid:
     amount: Decimal
-    parts: 'tuple[Paid, ...]' = ()
-    tags: frozenset[str] = frozenset()
+    parts: list = dataclasses.field(default_factory=list)
 
 
 class Refunded(Paid):
@@ -160,54 +166,65 @@ class Refunded(Paid):
 
 
 class Types(OnMemory):
-    def echo(self, annotation, scope=None, **options):
-        @self.c.idempotent(scope or str(uuid.uuid4()), **options)
-        def echo(attempt, value) -> annotation:
-            return value
-        return echo
+    def echo(self, key, value, **options):
+        """Decorates anew, so that a replay has to find its classes."""
+        return self.c.idempotent('s', **options)(lambda attempt, value: value)(key, value)
 
-    def test_result_has_the_type_of_its_annotation(self):
-        price = Decimal('0.10')
-        for annotation, value in (
-                (Paid, Paid(price, (Paid(price),), frozenset('ab'))), (Paid | None, None), ('Decimal | None', price),
-                (Paid | Refunded, Refunded(price)), (Paid | dict, {'amount': '1'}), (dict[int, Decimal], {1: price}),
-                (dict[uuid.UUID, list[Currency]], {uuid.uuid4(): [Currency.USD]}),
-                (tuple[str, datetime.datetime], ('a', datetime.datetime.now(datetime.timezone.utc)))):
-            with self.subTest(annotation):
-                echo = self.echo(annotation)
-                self.assertEqual([echo('k', value), echo('k', value)], [value] * 2)
-                self.assertRaises(tenure.AlreadyExists, echo, 'k', Paid(Decimal(7)))
+    def assert_exact(self, value):
+        key = str(uuid.uuid4())
+        self.assertEqual([self.echo(key, value), self.echo(key, value)], [value] * 2)
+        self.assertEqual(repr(self.echo(key, value)), repr(value))
 
-    def test_plain_json_ignores_its_annotation(self):
-        for annotation in tuple[int], 'OnlyForATypeChecker':
-            self.assertEqual(self.echo(annotation)('k', (1,)), [1])
+    def test_random_values_come_back_exactly(self):
+        leaves = [None, 1, 'é', Decimal('0.10'), uuid.UUID(int=7), Currency.USD, http.HTTPStatus.OK, b'\xff',
+                  datetime.datetime(2030, 1, 1, tzinfo=datetime.timezone.utc), datetime.timedelta(1, 2, 3)]
+        draw = random.Random(1).choice
+        forms = [Paid, Refunded, lambda a: [a], lambda a: (a, {draw(leaves)}), lambda a: {'': a, draw(leaves): 1}]
+        for _ in range(100):
+            self.assert_exact(Paid(draw(forms)(draw(forms)(draw(leaves)))))
 
-    def test_deployment_can_add_a_field_with_a_default(self):
-        earlier = dataclasses.make_dataclass('Paid', [('amount', Decimal)])
-        self.echo(earlier, 's')('k', earlier(Decimal(1)))
-        self.assertEqual(self.echo(Paid, 's')('k', Paid(Decimal(1))), Paid(Decimal(1)))
+    def test_fingerprint_follows_equality(self):
+        first = Paid(Decimal('4.9'))
+        self.assertEqual([self.echo('k', first), self.echo('k', Paid(Decimal('4.90')))], [first] * 2)
+        for other in Refunded(first.amount), Paid('4.9'), Paid(first.amount, [1]):
+            self.assertRaises(tenure.AlreadyExists, self.echo, 'k', other)
+
+    def test_deployment_can_move_a_class_and_add_a_field_with_a_default(self):
+        fingerprint = hashlib.sha256(b'{["value",Paid({["amount",Decimal("1")]})]}').hexdigest()
+        self.c.idempotent('s').execute('k', fingerprint,
+                                       lambda _: b' {"earlier:Paid":{"":["amount",{"decimal:Decimal":"2"}]}}')
+        self.assertEqual(self.echo('k', Paid(Decimal(1))), Paid(Decimal(2)))
+
+    def test_stored_result_makes_no_unknown_class(self):
+        self.c.idempotent('s').execute('k', hashlib.sha256(b'{"value":1}').hexdigest(),
+                                       lambda _: b' {"threading:Semaphore":1}')
+        self.assertRaisesRegex(tenure.Internal, 'does not know Semaphore', self.echo, 'k', 1)
 
     @needs('pydantic')
-    def test_model_keeps_its_digits_and_a_random_default_is_no_other_request(self):
+    def test_models(self):
         import pydantic
 
         class Order(pydantic.BaseModel):
-            amount: Decimal = pydantic.Field(alias='sum')
+            amount: Decimal = pydantic.Field(alias='sum', exclude=True)
+            card: pydantic.SecretStr | None = None
+            items: list[int] = pydantic.Field(default_factory=list)
             id: uuid.UUID = pydantic.Field(default_factory=uuid.uuid4)
 
-        echo, first = self.echo(Order), Order(sum='1234567890.123456789012')
-        self.assertEqual([echo('k', first), echo('k', Order(sum=first.amount))], [first] * 2)
-        self.assertRaises(tenure.AlreadyExists, echo, 'k', Order(sum=1))
+        self.assert_exact(Order(sum='1234567890.123456789012', card='visa'))
+        first, changed = Order(sum=1), Order(sum=1)
+        changed.items.append(1)
+        self.assertEqual([self.echo('k', first), self.echo('k', Order(sum=1, items=[], card=None))], [first] * 2)
+        self.assertRaises(tenure.AlreadyExists, self.echo, 'k', changed)
 
     def test_own_serializer(self):
-        class WithBytes(tenure.Serializer):
+        class WithComplex(tenure.Serializer):
             def to_json(self, value):
-                return value.hex() if isinstance(value, bytes) else super().to_json(value)
+                return str(value) if isinstance(value, complex) else super().to_json(value)
 
-            def from_json(self, data, annotation):
-                return bytes.fromhex(data) if annotation is bytes else super().from_json(data, annotation)
+            def from_json(self, data, kind):
+                return complex(data) if kind is complex else super().from_json(data, kind)
 
-        self.assertEqual(self.echo(list[bytes], serializer=WithBytes())('k', [b'\xff']), [b'\xff'])
+        self.assertEqual(self.echo('k', Paid(1j), serializer=WithComplex()), Paid(1j))
 
 
 unittest.main()

@@ -448,8 +448,8 @@ void SessionCore::OnEvent(SessionEvent event) {
     }
   }
   if (std::holds_alternative<SessionEndedEvent>(event.body)) {
-    End(Cause::kEndedByCluster,
-        absl::FailedPreconditionError("the cluster has ended the session; open a new one"));
+    End(Cause::kEndedByCluster, absl::FailedPreconditionError(absl::StrCat(
+                                    "the cluster has ended the session", kNeedsNewSession)));
     return;
   }
   SendHeldBack();

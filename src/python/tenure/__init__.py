@@ -10,7 +10,7 @@ from .coordinator import Coordinator, Readiness, open, start_replica
 from .elector import Elector
 from .errors import (Aborted, AlreadyExists, Cancelled, DataLoss, DeadlineExceeded, Error, FailedPrecondition, Internal,
                      InvalidArgument, NotFound, OutOfRange, PermissionDenied, ResourceExhausted, Unauthenticated,
-                     Unavailable, Unimplemented, Unknown)
+                     Unavailable, Unimplemented, Unknown, may_retry)
 from .group import Partition, WorkGroup, partition_of
 from .guard import Guard
 from .idempotent import Idempotent
@@ -26,5 +26,5 @@ __all__ = [
     "Error", "FailedPrecondition", "Guard", "Idempotent", "Internal", "InvalidArgument", "Leader", "Lock", "LockGuard",
     "NotFound", "Observer", "OutOfRange", "Partition", "PermissionDenied", "Readiness", "ResourceExhausted", "Signal",
     "Serializer", "Unauthenticated", "Unavailable", "Unimplemented", "Unknown", "WorkGroup", "open", "partition_of",
-    "start_replica",
+    "may_retry", "start_replica",
 ]

@@ -1,6 +1,7 @@
 """Finds out which `with` block of a shared Lock ends (docs/internals/python.md)."""
 from __future__ import annotations
 
+import contextlib
 import functools
 import sys
 import threading
@@ -11,6 +12,8 @@ from typing import Any, Callable
 from ._hold import Hold
 
 _latest = threading.local()
+# These ask the class for __exit__.
+_STACKS = (contextlib.ExitStack.enter_context.__code__, contextlib.AsyncExitStack.enter_async_context.__code__)
 
 
 class Block:
@@ -39,7 +42,8 @@ class Block:
         del self.exit
 
     def _place_of(self, lock: object, frame: types.FrameType) -> tuple[int, ...]:
-        return (id(frame), frame.f_lineno, id(lock)) if self.is_statement else (id(frame),)
+        call = id(frame), id(frame.f_code)
+        return (*call, frame.f_lineno, id(lock)) if self.is_statement else call
 
 
 class Exit:
@@ -53,7 +57,7 @@ class Exit:
         block = Block(lock, frame)
         # Unlike a bound method's object, a partial is in no traceback.
         end = functools.partial(self._end, block) if lock is None else functools.partial(self._end, block, lock)
-        if lock is not None or frame.f_globals.get("__name__") == "contextlib":  # ExitStack asks the class
+        if lock is not None or frame.f_code in _STACKS:
             block.exit = weakref.ref(end)
             _latest.block = block
         return end

@@ -178,7 +178,8 @@ class Handle:
 
     def retire(self) -> None:
         """Says that it holds nothing any more, so that it can be freed at any time."""
-        vars(self)["_finalize"] = functools.partial(self._free, self._as_parameter_)
+        own = [self._as_parameter_]  # cleared too, because another finalizer may still use the handle
+        vars(self)["_finalize"] = functools.partial(any, map(setattr, own, ["value"], map(self._free, own)))
 
     def _finalize(self) -> None:
         if self and not exiting:

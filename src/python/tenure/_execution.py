@@ -1,12 +1,15 @@
 from __future__ import annotations
 
 import ctypes
+import threading
 
 from . import _c, errors
 from ._c import Text, lib
 from ._call import Call
 from ._wait_notice import WaitNotice
 from .attempt import Attempt
+
+_waiting: dict[Execution, int] = {}  # with their threads
 
 
 class Execution:
@@ -40,14 +43,20 @@ class Execution:
     def close(self) -> None:
         """Lets the next caller try, unless an outcome is on its way."""
         self._call.free()
+        _waiting.pop(self, None)
         if self._attempt:
             self.finish(errors.Unknown("abandoned")).free()  # a failure of this kind is never stored
 
+    def rival_threads(self) -> set[int]:
+        return {thread for each, thread in _waiting.copy().items() if each.title == self.title}
+
     def _start(self, fingerprint: Text, options: _c.BeginOptions) -> Call:
+        _waiting[self] = threading.get_ident()
         return self._call.start(lib.tenure_begin_start, self._coordinator, self._scope, _c.slice_of(self._key),
                                 _c.slice_of(fingerprint), ctypes.byref(options))
 
     def _result(self) -> Attempt | bytes:
+        _waiting.pop(self, None)
         with self._call as call:
             if self._attempt.take(lib.tenure_call_take_attempt, call):
                 return Attempt(self._attempt, self._key)

@@ -98,5 +98,5 @@ class Hold:
         # A task can wait for another one of its thread, but not if one of them blocks that thread.
         if any(each.thread == threading.get_ident() and each.name.read() == self.name.read() and
                (each._task == self._task or not each._task or not self._task) for each in held.copy()):
-            log.warning("still waits for the lock %r, which a block of the same thread or task holds. A lock is not "
-                        "reentrant, so a nested block waits for ever", self.name.text())
+            log.warning("still waits for the lock %r, which a block holds that began on the same thread or task. A "
+                        "lock is not reentrant, and that block may need this thread to end", self.name.text())

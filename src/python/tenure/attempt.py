@@ -1,9 +1,22 @@
 from __future__ import annotations
 
+import ctypes
+
 from . import _c
 from ._c import Duration, Text, lib
 from ._call import Call
 from .guard import Guard
+
+
+class _GuardOf:
+    """An argument for C. It is NULL once the collector has freed the attempt."""
+
+    def __init__(self, attempt: _c.Handle) -> None:
+        self._attempt = attempt
+
+    @property
+    def _as_parameter_(self) -> ctypes.c_void_p:
+        return ctypes.c_void_p(lib.tenure_attempt_guard(self._attempt))
 
 
 class Attempt(Guard):
@@ -15,7 +28,7 @@ class Attempt(Guard):
     """
 
     def __init__(self, attempt: _c.Handle, key: str) -> None:
-        super().__init__(lib.tenure_attempt_guard(attempt))
+        super().__init__(_GuardOf(attempt))
         self._handle = attempt
         self.key = key
         self.number: int = lib.tenure_attempt_number(attempt)

@@ -43,6 +43,7 @@ class Coordinator:
         self._options = options
         self._handle: _c.Handle | None = connect() if _test_state is None else self._open_for_test()
         self._reopen = connect if reopens else None
+        self._connect_after_test = None if _test_state is None else connect
         self._closing, self._reopening = _c.Mutex(), _c.Mutex()
         self._scopes = Scopes()
         _open.add(self)
@@ -197,6 +198,8 @@ class Coordinator:
         if (handle := self._handle) is not None and not handle.inherited:
             return handle
         with self._reopening():
+            if self._connect_after_test is not None and _test_state is None:
+                self._handle, self._connect_after_test = self._connect_after_test(), None
             if self._handle is None:
                 raise errors.Cancelled("the coordinator is closed")
             if self._handle.inherited:

@@ -103,7 +103,12 @@ def message_of(error: Error) -> str:
         return type(error).__name__
 
 
-def may_retry(error: Error) -> bool:
-    """Whether the same call, with the same idempotency key, can succeed later. Other failures are stored."""
+def is_stored(error: Error) -> bool:
     lasting = InvalidArgument, NotFound, AlreadyExists, PermissionDenied, FailedPrecondition, OutOfRange, Unimplemented
-    return bool(error.ownership_lost) or BY_CODE[code_of(error)] not in lasting
+    return not error.ownership_lost and BY_CODE[code_of(error)] in lasting
+
+
+def may_retry(error: Error) -> bool:
+    """Whether a call that has failed may succeed if it is repeated, with the same idempotency key."""
+    passing = Aborted, Cancelled, DeadlineExceeded, ResourceExhausted, Unavailable, Unknown
+    return bool(error.ownership_lost) or BY_CODE[code_of(error)] in passing

@@ -2,12 +2,14 @@ from __future__ import annotations
 
 import contextlib
 import functools
+import hashlib
+import inspect
 from typing import Any, Awaitable, Callable, Concatenate, Iterator, ParamSpec, TypeVar, overload
 
-from . import _c, _pool_jobs, errors
+from . import _c, _fingerprint, _pool_jobs, errors
 from ._c import Duration, Text
-from ._codec import Codec
 from ._execution import Execution
+from ._results import Results
 from ._scopes import Scopes
 from ._worker import is_async, refuse_awaitable
 from .attempt import Attempt
@@ -28,7 +30,7 @@ class Idempotent:
         self._scope: Text | Callable[[Any], Text] = scope if callable(scope) else _c.slice_of(scope).text()
         self._times = dict(wait_ms=_c.milliseconds(wait), deadline_ms=_c.milliseconds(deadline),
                            retention_ms=_c.milliseconds(retention))
-        self._fingerprint, self._serializer = fingerprint, serializer
+        self._fingerprint, self._serializer = fingerprint, serializer or Serializer()
 
     @overload
     def __call__(self, function: Callable[Concatenate[Attempt, Parameters], Result]
@@ -39,8 +41,8 @@ class Idempotent:
                  ) -> Callable[Concatenate[Instance, str, Parameters], Result]: ...
 
     def __call__(self, function: Any) -> Any:
-        codec = Codec(function, self._fingerprint, self._serializer)
-        key_at = self._place_of_key(list(codec.signature.parameters))
+        signature, results = inspect.signature(function), Results(self._serializer)
+        key_at = self._place_of_key(list(signature.parameters))
         if self._fingerprint is None and not callable(self._scope):
             self._scopes.claim(_c.slice_of(self._scope).read(), function)
 
@@ -48,19 +50,25 @@ class Idempotent:
             if len(given) <= key_at:
                 raise TypeError("the first argument of an idempotent function is the key")
             instance, key, arguments = given[:key_at], given[key_at], given[key_at + 1:]
-            return (self._execution(key, *instance), codec.fingerprint(instance, arguments, keywords),
+            bound = signature.bind(*given, **keywords)
+            if self._fingerprint is not None:
+                text = self._fingerprint(*instance, *arguments, **keywords)
+            else:  # two methods can compute the same scope
+                text = (function.__name__ if key_at else "") + _fingerprint.describe(
+                    bound, key_at + 1, self._serializer)
+            return (self._execution(key, *instance), hashlib.sha256(_c.slice_of(text).read()).hexdigest(),
                     lambda attempt: function(*instance, attempt, *arguments, **keywords))
 
         def call(*given: object, **keywords: object) -> object:
             execution, fingerprint, run = prepare(given, keywords)
-            return codec.decode(self._run(execution, fingerprint, lambda attempt: codec.encode(run(attempt))))
+            return results.decode(self._run(execution, fingerprint, lambda attempt: results.encode(run(attempt))))
 
         async def call_async(*given: object, **keywords: object) -> object:
             execution, fingerprint, run = prepare(given, keywords)
 
             async def operation(attempt: Attempt) -> bytes:
-                return codec.encode(await run(attempt))
-            return codec.decode(await self._run_async(execution, fingerprint, operation))
+                return results.encode(await run(attempt))
+            return results.decode(await self._run_async(execution, fingerprint, operation))
 
         wrapper: Any = call_async if is_async(function) else call
         return functools.wraps(function)(wrapper)
@@ -123,7 +131,7 @@ class Idempotent:
             try:
                 response = _checked(await operation(begun))
             except errors.Error as failure:
-                if not errors.may_retry(failure):
+                if errors.is_stored(failure):
                     earlier_jobs = None
                     with execution.finish(failure) as call, _same_failure(failure):
                         await call.wait_async()
@@ -132,9 +140,11 @@ class Idempotent:
             with execution.finish(response) as call:
                 await call.wait_async()
             return response
-        except BaseException:
-            jobs = set() if earlier_jobs is None else _pool_jobs.running() - earlier_jobs
-            _pool_jobs.after(jobs, execution.title, execution.close)
+        except BaseException as raised:
+            jobs = set()
+            if earlier_jobs is not None and _pool_jobs.may_outlive(raised):
+                jobs = _pool_jobs.running() - earlier_jobs
+            _pool_jobs.close_after(jobs, execution)
             raise
 
 

@@ -9,6 +9,7 @@ from ._block import Block, Exit
 from ._c import Duration, Text
 from ._call import Call
 from ._hold import Hold, held
+from ._wait_notice import log
 from .guard import Guard
 from .signal import Signal, address_of
 
@@ -120,6 +121,8 @@ class Lock:
             block.attach(hold)
         elif hold.thread is not None:
             with self._mutex():
+                if self._by_hand and next(iter(self._by_hand)).guard.inherited:  # those blocks are the parent's
+                    self._by_hand, self._ended = {}, 0
                 self._by_hand[hold] = weakref.ref(guard)
         return guard
 
@@ -153,7 +156,7 @@ class Lock:
         """Returns the hold of the only such block. Of several, it releases all when the last one ends."""
         with self._mutex():
             if not self._by_hand:
-                raise errors.FailedPrecondition("__exit__() was called without __enter__()")
+                return None
             if len(self._by_hand) == 1:
                 return self._by_hand.popitem()[0]
             losses = [loss for hold in self._by_hand if hold in held and (loss := hold.loss())]
@@ -162,6 +165,9 @@ class Lock:
             if not over and self._ended > _SURPLUS_MAX and not losses and held.issuperset(self._by_hand):
                 # Readers may overlap for ever. The other shares stand in for one whose guard is collected.
                 over = [hold for hold, guard in self._by_hand.items() if guard() is None][:1]
+            if not over and not self._options.shared:
+                log.warning("the lock %r stays held until each __enter__() by hand has its __exit__(): use acquire()",
+                            self._name.text())
             for hold in over:
                 self._undo(hold)
             self._ended -= len(over)
