@@ -66,6 +66,14 @@ if(TARGET tenure::c)
   tenure_test_code(tenure_cycles_program)
 endif()
 
+find_path(libpq_headers libpq-fe.h PATH_SUFFIXES postgresql pgsql)
+find_library(libpq_library pq)
+if(libpq_headers AND libpq_library)
+  tenure_program(tenure_keys SOURCES postgres/keys_main.cc DEPS tenure::replica ${libpq_library})
+  target_include_directories(tenure_keys_program SYSTEM PRIVATE ${libpq_headers})
+  tenure_test_code(tenure_keys_program)
+endif()
+
 tenure_program(tenure_scale
   SOURCES scale/cluster.cc scale/load.cc scale/phases.cc scale/phases_backup.cc scale/prober.cc
     scale/scale_main.cc

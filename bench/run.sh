@@ -10,6 +10,7 @@
 #                                 --against=COMMIT adds that commit's members, and --etcd those of the newer etcd
 #   bench/run.sh --rebalance      measures joins and leaves of work groups (--times=N, default 10); writes no file
 #   bench/run.sh --languages      times a lock cycle in C++20, C, C++17 and Python (--rounds=N, default 15); writes no file
+#   bench/run.sh --postgres       compares the kit for PostgreSQL with a plain table of keys, with its data in /var/tmp; writes no file
 #   bench/run.sh --keys=N         fills three members with disks with N idempotency keys, and disturbs them; writes no file
 #
 #   --quick             shorter and fewer runs
@@ -38,7 +39,7 @@ mode= quick= transport= against= compares= directory= preset=bench passed=()
 for argument in "$@"; do
   case $argument in
     --help | -h) sed -n '2,/^set /s/^# \{0,1\}//p' "$0"; exit 0 ;;
-    --peers | --tls | --instructions | --takeover | --rebalance | --languages)
+    --peers | --tls | --instructions | --takeover | --rebalance | --languages | --postgres)
       [ -z "$mode" ] || usage "give only one of --$mode and $argument"
       mode=${argument#--} ;;
     --keys=*)
@@ -59,7 +60,7 @@ cd "$(dirname "$0")/.."
 [ -n "$mode" ] || [ -z "$compares" ] || mode=peers
 case $mode in
   "" | peers) [ -z "$transport" ] || usage "choose the transport with --systems or --benchmark_filter" ;;
-  rebalance | keys | languages) [ -z "$compares" ] || usage "--$mode measures one cluster of this build" ;;
+  rebalance | keys | languages | postgres) [ -z "$compares" ] || usage "--$mode measures one cluster of this build" ;;
 esac
 [ -z "$directory" ] || [ "$mode" = keys ] || usage "--directory needs --keys"
 
@@ -107,10 +108,15 @@ case $mode in
     targets=(tenure_rebalance_program tenure_program)
     command=("$bin/tenure_rebalance" --bin="$bin" --transport="${transport:-grpc}")
     short=(--times=2) ;;
+  postgres)
+    tests/setup.sh bench
+    targets=(tenure_keys_program tenure_program)
+    command=(env TMPDIR=/var/tmp PYTHONPATH=bench:tests/postgres:tests/cli/serve/page /usr/bin/python3 -B bench/postgres/run.py --bin="$bin")
+    short=(--rounds=3 --rows=10000) ;;
   languages)
     tests/setup.sh bench
     targets=(tenure_cycles_program tenure_program)
-    command=(env PYTHONPATH=src/python LD_LIBRARY_PATH="build/$preset/lib" /usr/bin/python3 -B bench/languages/run.py --bin="$bin"
+    command=(env PYTHONPATH=bench:src/python LD_LIBRARY_PATH="build/$preset/lib" /usr/bin/python3 -B bench/languages/run.py --bin="$bin"
       --transport="${transport:-http2}")
     short=(--rounds=3) ;;
 esac

@@ -25,6 +25,17 @@ if(TENURE_HIREDIS_HEADERS AND TENURE_HIREDIS AND TENURE_BUILD_SQLITE)
   target_include_directories(event_consumer_program SYSTEM PRIVATE ${TENURE_HIREDIS_HEADERS})
 endif()
 
+find_path(libpq_headers libpq-fe.h PATH_SUFFIXES postgresql pgsql)
+find_library(libpq_library pq)
+find_package(PkgConfig QUIET)
+if(PKG_CONFIG_FOUND AND NOT CMAKE_CROSSCOMPILING)
+  pkg_check_modules(httplib QUIET IMPORTED_TARGET cpp-httplib)
+endif()
+if(libpq_headers AND libpq_library AND httplib_FOUND)
+  tenure_program(bank SOURCES bank/bank.cc DEPS tenure::replica PkgConfig::httplib ${libpq_library})
+  target_include_directories(bank_program SYSTEM PRIVATE ${libpq_headers})
+endif()
+
 # The programs that local_cluster.sh runs besides `tenure`.
 tenure_program(count_under_lock
   SOURCES count_under_lock.cc

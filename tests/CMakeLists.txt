@@ -28,7 +28,7 @@ foreach(folder IN ITEMS schema base checker config loop testing machine raft sto
 endforeach()
 # A sanitizer would find nothing in these.
 if(NOT TENURE_SANITIZE)
-  foreach(folder IN ITEMS languages models python repository)
+  foreach(folder IN ITEMS languages models postgres python repository)
     add_subdirectory(${folder})
   endforeach()
   file(GLOB forgotten */CMakeLists.txt)

@@ -3,7 +3,7 @@
 # does not use the network.
 #
 #   tests/setup.sh [GROUP...]     installs the basic packages, and those of these groups:
-#     ci      Clang and its tools, for .ci/run and the presets asan and tsan; PostgreSQL, for the manual's SQL;
+#     ci      Clang and its tools, for .ci/run and the presets asan and tsan; PostgreSQL, PgBouncer and web frameworks, for the kit;
 #             haproxy and nginx, for the tests of proxies; mandoc, shells, systemd and Meson, for the tests of the packages;
 #             Prometheus, for the tests of the metrics; Chromium and Python, for the test of the status page;
 #             Redis, for the test of the event consumer; etcd, for the tests of the backend over it;
@@ -11,7 +11,7 @@
 #     tools   Kubernetes' servers, Conan, actionlint, an old libcurl and a current Abseil, which Debian lacks. micromamba installs them from
 #             conda-forge into build/tools. Also the etcd of Debian's suite forky, which is only unpacked there
 #     site    MkDocs and Doxygen, which build the site of the manual. `ci` includes it
-#     bench   Redis, etcd and ZooKeeper, which the benchmarks measure against
+#     bench   Redis, etcd, ZooKeeper and PostgreSQL, which the benchmarks measure against
 #   tests/setup.sh --trial        installs only what examples/local_cluster.sh needs
 set -eu
 
@@ -37,7 +37,8 @@ for group in "$@"; do
       libc++-dev libc++abi-dev android-libboringssl-dev jq spin shellcheck mmdebstrap $site" ;;
     site) packages="$packages $site" ;;
     tools) tools=$(cd "$(dirname "$0")/.." && pwd)/build/tools ;;
-    bench) packages="$packages redis-server python3-redis etcd-server zookeeper libzookeeper-mt-dev valgrind" ;;
+    bench) packages="$packages redis-server python3-redis etcd-server zookeeper libzookeeper-mt-dev valgrind
+      postgresql libpq-dev pgbouncer python3-psycopg" ;;
     *) echo "tests/setup.sh: unknown group '$group'; use ci, tools, site or bench" >&2; exit 64 ;;
   esac
 done

@@ -4,12 +4,12 @@ import asyncio
 import concurrent.futures
 import contextlib
 import importlib
-import socket
 import statistics
 import subprocess
 import time
 from typing import Any
 
+import members
 import tenure
 
 LANGUAGES = ["C++20", "C", "C++17", "Python", "asyncio"]
@@ -71,23 +71,9 @@ def main() -> None:
     flags = parser.parse_args()
     report("within one process", flags.bin, "memory:", flags.rounds, 200_000)
     with contextlib.ExitStack() as stack:
-        ports = [stack.enter_context(socket.create_server(("127.0.0.1", 0))).getsockname()[1] for _ in range(4)]
-    redis_port = ports.pop()
-    members = {f"n{i}": f"127.0.0.1:{port}" for i, port in enumerate(ports)}
-    cluster = ",".join(f"{name}={address}" for name, address in members.items())
-    with contextlib.ExitStack() as stack:
-        for name in members:
-            member = stack.enter_context(subprocess.Popen(
-                [f"{flags.bin}/tenure", "serve", "--new", f"--id={name}", f"--cluster={cluster}",
-                 f"--transport={flags.transport}"], stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL))
-            stack.callback(member.kill)
-        redis = stack.enter_context(subprocess.Popen(
-            ["redis-server", "--bind", "127.0.0.1", "--port", str(redis_port), "--save", ""],
-            stdout=subprocess.DEVNULL))
-        stack.callback(redis.kill)
-        uri = "tenure://" + ",".join(members.values())
-        with tenure.open(uri) as coordinator, coordinator.lock("ready", wait=30):
-            pass
+        uri, _ = members.start_cluster(stack, flags.bin, flags.transport)
+        redis_port, = members.free_ports(1)
+        members.start(stack, "redis-server", "--bind", "127.0.0.1", "--port", str(redis_port), "--save", "")
         report(f"three members on {flags.transport}", flags.bin, uri, flags.rounds, 3000)
         report_cpu(uri, redis_port, flags.rounds)
 

@@ -52,6 +52,11 @@ class HandleCore;   // src/client/core/handle_core.h
 // or of a FencingGate as it is. A status that you rebuild from that code and message is stored.
 bool IsLastingFailure(const absl::Status& failure);
 
+// Whether a call that has failed may succeed if it is repeated, with the same idempotency key. True
+// for a lost lease or token (IsOwnershipLost), and for kAborted, kCancelled, kDeadlineExceeded,
+// kResourceExhausted, kUnavailable and kUnknown. Without a key, ask KindOf whether it took effect.
+bool MayRetry(const absl::Status& failure);
+
 // The outcome of an operation.
 struct StoredOutcome {
   // The response that Complete stored, or the Status that Fail stored.

@@ -33,6 +33,10 @@ foreach(shell IN ITEMS bash zsh fish)
   file(READ ${scripts}/tenure.${shell} script)
   file(CONFIGURE OUTPUT generated/completions/${shell}.inc CONTENT [[R"script(@script@)script"]] @ONLY)
 endforeach()
+set(kit ${PROJECT_SOURCE_DIR}/src/sql/kit.sql)
+set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${kit})
+file(READ ${kit} script)
+file(CONFIGURE OUTPUT generated/kit.inc CONTENT [[R"script(@script@)script"]] @ONLY)
 target_include_directories(tenure_cli_flags PRIVATE ${CMAKE_CURRENT_BINARY_DIR}/generated)
 
 if(NOT TARGET tenure_part_all)
@@ -56,6 +60,7 @@ tenure_define_parts(tenure_program SQLITE PROMETHEUS)
 if(NOT TENURE_INSTALL)
   return()
 endif()
+install(FILES ${kit} DESTINATION ${CMAKE_INSTALL_DATADIR}/tenure COMPONENT program)
 install(FILES ${scripts}/tenure.bash RENAME tenure
   DESTINATION ${CMAKE_INSTALL_DATADIR}/bash-completion/completions COMPONENT program)
 install(FILES ${scripts}/tenure.zsh RENAME _tenure

@@ -122,6 +122,12 @@ bool IsLastingFailure(const absl::Status& failure) {
   }
 }
 
+bool MayRetry(const absl::Status& failure) {
+  return IsOwnershipLost(failure) || KindOf(failure) == ErrorKind::kRetrySafe ||
+         absl::IsAborted(failure) || absl::IsCancelled(failure) ||
+         absl::IsDeadlineExceeded(failure) || absl::IsUnknown(failure);
+}
+
 std::string Fingerprint(TextArg bytes) {
   KeepOpenSsl();
   std::array<unsigned char, EVP_MAX_MD_SIZE> digest;

@@ -1,9 +1,11 @@
 // Fuzzes the stored result of an idempotent gRPC handler: a response or a failure, with trailers.
+// Also the key and the stored answer of an HTTP handler.
 #include <string>
 #include <vector>
 
 #include "absl/status/status.h"
 #include "tenure/grpc/internal/stored_answer.h"
+#include "tenure/http/idempotent_handler.h"
 #include "tenure/internal/stored_failure.h"
 #include "tests/fuzz/target.h"
 
@@ -20,7 +22,7 @@ using over_grpc::internal::WithTrailers;
 std::vector<std::string> AnswerSeeds() {
   const Trailers trailers{.details = "card", .metadata = {{"a", "1"}, {"a", ""}, {"b-bin", "\n"}}};
   const std::string response = WithTrailers("\x0a\x02hi", trailers);
-  return {response, WithTrailers(response, {}), "5 no such",
+  return {response, WithTrailers(response, {}), "5 no such", "201\nETag:a\n\nbody",
           EncodeFailure(WithTrailers(absl::NotFoundError("no such"), trailers))};
 }
 
@@ -40,6 +42,11 @@ void ReadAnswer(absl::string_view stored) {
   trailers = TrailersOf(failure);
   Require(TrailersOf(DecodeFailure(EncodeFailure(WithTrailers(failure, trailers)))) == trailers,
           "a failure's trailers round-trip");
+
+  Require(http::internal::KeyIn(stored).size() <= 255, "a key is short");
+  const http::Response first = http::internal::Replay(std::string(stored));
+  const http::Response second = http::internal::Replay(http::internal::Encode(first, {}));
+  Require(second.status == first.status && second.body == first.body, "an HTTP answer round-trips");
 }
 
 }  // namespace

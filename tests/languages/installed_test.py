@@ -3,19 +3,13 @@
     installed_test.py BUILD_DIR
 """
 import collections
-import concurrent.futures
-import contextlib
 import glob
-import http.client
-import json
 import os
 import pathlib
 import re
 import selectors
 import shutil
 import signal
-import socket
-import sqlite3
 import subprocess
 import sys
 import tempfile
@@ -52,7 +46,7 @@ def setUpModule():
     del os.environ['PYTHONPATH']
     os.environ.update(LD_LIBRARY_PATH=libraries, PKG_CONFIG_PATH=f'{libraries}/pkgconfig', PYTHONDONTWRITEBYTECODE='1',
                       PATH=f'{scratch}/prefix/bin:{os.environ["PATH"]}')
-    # Debian's Python has pip, setuptools and gunicorn, so no index is needed.
+    # Debian's Python has pip, setuptools and pytest, so no index is needed.
     python = f'{scratch}/venv/bin/python'
     shutil.copytree(ROOT / 'src/python', 'src/python')
     run(f'/usr/bin/python3 -m venv --system-site-packages --without-pip venv && '
@@ -193,46 +187,6 @@ class Installed(unittest.TestCase):
     def test_go(self):
         self.assertRegex(run(f'go run "{ROOT}/examples/go/main.go" "{self.cluster.uri}"',
                              env={**os.environ, 'GOCACHE': f'{scratch}/go'}), r'^printing with token \d+\n$')
-
-    @unittest.skipUnless('CI' in os.environ or shutil.which('gunicorn'), 'gunicorn is not installed')
-    def test_web_handler_charges_once_through_a_killed_worker(self):
-        """The first worker that writes dies at once. The parent has used its coordinator before it forks."""
-        pathlib.Path('dying.py').write_text('''if True:
-            import os, payments
-            from payments import app
-            assert payments.coordinator.readiness(30).can_grant
-            write = payments.write_charge
-            def write_and_die(key, card, cents):
-                receipt = write(key, card, cents)
-                with open('runs', 'a') as runs:
-                    first = runs.tell() == 0
-                    runs.write(key + '\\n')
-                if first:
-                    os.kill(os.getpid(), 9)
-                return receipt
-            payments.write_charge = write_and_die''')
-        listener = self.enterContext(socket.create_server(('127.0.0.1', 0)))
-        self.start([python, '-m', 'gunicorn', '--preload', '--workers=4', '--log-level=error',
-                    f'--bind=fd://{listener.fileno()}', f'--pythonpath={ROOT}/examples', 'dying:app'],
-                   pass_fds=[listener.fileno()],
-                   env={**os.environ, 'TENURE_CLUSTER': self.cluster.uri, 'LEDGER': 'ledger.db'})
-
-        def post(cents=500):
-            with contextlib.closing(http.client.HTTPConnection(*listener.getsockname(), timeout=PATIENCE)) as server:
-                try:
-                    server.request('POST', f'/?card=visa-1&cents={cents}', headers={'Idempotency-Key': 'order-1'})
-                    answer = server.getresponse()
-                except ConnectionError:
-                    return None
-                return answer.status != 503 and (answer.status, json.load(answer))
-
-        with concurrent.futures.ThreadPoolExecutor(8) as clients:
-            answers = list(clients.map(lambda _: processes.until(post, lambda: 'an answer'), range(16)))
-        self.assertEqual(answers, [(200, {'receipt': 1, 'attempt': 2})] * 16)
-        self.assertEqual(post(cents=501)[0], 422)
-        self.assertEqual(pathlib.Path('runs').read_text(), 'order-1\n' * 2)
-        with contextlib.closing(sqlite3.connect('ledger.db')) as ledger:
-            self.assertEqual(ledger.execute('SELECT key, cents FROM charges').fetchall(), [('order-1', 500)])
 
 
 if not all(os.path.isdir(f'/usr/lib/python3/dist-packages/{name}') for name in ('pip', 'setuptools', 'wheel')):

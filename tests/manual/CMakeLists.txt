@@ -19,11 +19,11 @@ function(write_blocks_of_pages)
   endforeach()
 endfunction()
 write_blocks_of_pages(operate/history operate/operating reference/durations start/choosing use/etcd use/fencing
-  use/idempotency use/locks use/sessions)
+  use/http use/idempotency use/locks use/postgres use/sessions)
 
 # One process, so that PostgreSQL starts once.
 tenure_test(manual_test
-  SOURCES fencing_test.cc idempotency_test.cc page.cc sqlite.cc
+  SOURCES fencing_test.cc http_test.cc idempotency_test.cc page.cc sqlite.cc
   DEPS tenure_local tenure_member ${tenure_sqlite_target} PROCESS TIMEOUT 180 SHARDS 1 USES_TREE)
 target_include_directories(manual_test PRIVATE ${CMAKE_CURRENT_BINARY_DIR})
 
@@ -32,7 +32,7 @@ target_include_directories(manual_test PRIVATE ${CMAKE_CURRENT_BINARY_DIR})
 find_path(libpq_headers libpq-fe.h PATH_SUFFIXES postgresql pgsql)
 find_library(libpq_library pq)
 if(libpq_headers AND libpq_library)
-  target_sources(manual_test PRIVATE postgres.cc)
+  target_sources(manual_test PRIVATE kit_test.cc postgres.cc)
   target_include_directories(manual_test SYSTEM PRIVATE ${libpq_headers})
   target_link_libraries(manual_test PRIVATE ${libpq_library})
 else()

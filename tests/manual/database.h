@@ -40,6 +40,8 @@ class Database {
 absl::StatusOr<std::unique_ptr<Database>> NewSqlite();
 // The first call starts a server, which ends with this process.
 absl::StatusOr<std::unique_ptr<Database>> NewPostgres();
+// For libpq, after NewPostgres has succeeded.
+std::string PostgresAddress();
 
 }  // namespace tenure::manual
 

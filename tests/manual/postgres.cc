@@ -189,12 +189,19 @@ class Postgres final : public Database {
   const std::string address_;
 };
 
+const PostgresServer& TheServer() {
+  static const PostgresServer server;
+  return server;
+}
+
 }  // namespace
 
 absl::StatusOr<std::unique_ptr<Database>> NewPostgres() {
-  static const PostgresServer server;
+  const PostgresServer& server = TheServer();
   if (!server.status().ok()) return server.status();
   return std::make_unique<Postgres>(server.address());
 }
+
+std::string PostgresAddress() { return TheServer().address(); }
 
 }  // namespace tenure::manual

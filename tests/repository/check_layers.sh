@@ -112,7 +112,7 @@ files src/transport/http2 src/transport/streams src/transport/tls src/transport/
   ban_include "tenure::http2 needs no gRPC, and reaches the rest of Tenure through public headers" \
     "grpc|tenure/(grpc|internal)/|codec/|transport/fields|(backends|client|machine|member|raft)/"
 
-optional='tenure/(grpc|http2|etcd|k8s|sqlite|prometheus|testing)/|prometheus/'
+optional='tenure/(grpc|http2|etcd|k8s|sqlite|postgres|prometheus|testing)/|prometheus/'
 handles='tenure/(tenure|coordinator|session|mutex|semaphore|election|idempotency|local|member)\.h'
 seams='tenure/(backend|loop|transport|storage)\.h'
 files src/raft src/machine | ban_include "raft and machine use only types and Abseil" \
@@ -131,7 +131,7 @@ files include/tenure | grep -v '^include/tenure/grpc/' |
 files include/tenure | grep -E '/(c|cxx17)\.h$' |
   ban_include "the headers of the C library need only the standard library" "absl|tenure/([^c]|c[^.])"
 files include/tenure/grpc | ban_include "the schema is internal" "tenure/v1/"
-files include/tenure | grep -vE '^include/tenure/(grpc|http2|etcd|k8s|sqlite|prometheus|testing)/' |
+files include/tenure | grep -vE '^include/tenure/(grpc|http2|etcd|k8s|sqlite|postgres|prometheus|testing)/' |
   ban_include "a core header must not include an optional part" "$optional"
 # shellcheck disable=SC2086
 files include/tenure | ban_include "a public header may include only installed headers" \

@@ -118,8 +118,7 @@ namespace internal {
 // Translates a failed Begin. The handler did not run. So a timeout, a cancellation or an ended
 // session becomes UNAVAILABLE, which tells the client that a retry is safe.
 inline ::grpc::Status NotBegun(const absl::Status& why) {
-  if (KindOf(why) == ErrorKind::kUncertain || why.code() == absl::StatusCode::kCancelled ||
-      why.code() == absl::StatusCode::kFailedPrecondition) {
+  if (MayRetry(why) && KindOf(why) != ErrorKind::kRetrySafe) {
     return ::grpc::Status(::grpc::StatusCode::UNAVAILABLE,
                           absl::StrCat("nothing was done: ", why.message()));
   }

@@ -35,12 +35,18 @@ constexpr CompletionScript kCompletionScripts[] = {
     },
 };
 
+constexpr char kKit[] = {
+#include "kit.inc"
+};
+
 }  // namespace
 
 HelpSubcommands::HelpSubcommands(CLI::App& program)
     : completion_(program.add_subcommand(
           "completion", "Print the script with which a shell completes subcommands and flags")),
-      manual_(program.add_subcommand("manual", "Print the man page: `tenure manual | man -l -`")) {
+      manual_(program.add_subcommand("manual", "Print the man page: `tenure manual | man -l -`")),
+      schema_(program.add_subcommand(
+          "schema", "Print the SQL for keys and fences in PostgreSQL: `tenure schema | psql`")) {
   completion_->require_subcommand(0, 1);
   for (const CompletionScript& script : kCompletionScripts) {
     completion_->add_subcommand(script.shell, script.description);
@@ -49,9 +55,12 @@ HelpSubcommands::HelpSubcommands(CLI::App& program)
       ->type_name("DATE");
 }
 
-bool HelpSubcommands::Given() const { return completion_->parsed() || manual_->parsed(); }
+bool HelpSubcommands::Given() const {
+  return completion_->parsed() || manual_->parsed() || schema_->parsed();
+}
 
 Ending HelpSubcommands::Finish(const HelpTopic& program) const {
+  if (schema_->parsed()) return {kExitOk, kKit};
   if (manual_->parsed()) return {kExitOk, ManPage(program, date_)};
   for (const CompletionScript& script : kCompletionScripts) {
     if (completion_->got_subcommand(script.shell)) return {kExitOk, script.text};

@@ -1,4 +1,4 @@
-// `tenure completion` and `tenure manual`, which print descriptions of the program itself.
+// `tenure completion`, `tenure manual` and `tenure schema`, which print files.
 #ifndef CLI_FLAGS_HELP_SUBCOMMANDS_H_
 #define CLI_FLAGS_HELP_SUBCOMMANDS_H_
 
@@ -23,6 +23,7 @@ class HelpSubcommands {
  private:
   CLI::App* const completion_;
   CLI::App* const manual_;
+  CLI::App* const schema_;
   std::string date_;
 };
 

@@ -261,8 +261,8 @@ TEST(Flags, BreakParsesLockElectionAndKey) {
 TEST(Flags, InvalidArgumentsGiveOneLineErrorWithAdvice) {
   EXPECT_THAT(UsageError({}),
               HasSubstr("serve, init, lock, elect, once, work, watch, break, forget, status, "
-                        "inspect, history, member, quota, limit, backup, restore, completion and "
-                        "manual"));
+                        "inspect, history, member, quota, limit, backup, restore, completion, "
+                        "manual and schema"));
   EXPECT_THAT(UsageError({"lokc", "x", "--", "true"}),
               HasSubstr("there is no subcommand 'lokc'; there are serve, init"));
   EXPECT_THAT(UsageError({"serve", "--colour=red"}), HasSubstr("--colour"));

@@ -1,0 +1,156 @@
+"""The services of examples/bank book transfers through retries and faults. TRANSFERS changes their number."""
+import collections
+import concurrent.futures
+import contextlib
+import http.client
+import os
+import random
+import signal
+import socket
+import sys
+import tempfile
+import unittest
+
+import processes
+import psycopg
+from cluster import Cluster
+from postgres import ROOT, Postgres
+
+PROGRAMS = os.environ['PROGRAMS']
+TRANSFERS = int(os.environ.get('TRANSFERS', 10_000))
+HOST = socket.inet_ntoa((0x7f400000 + os.getpid()).to_bytes(4, 'big'))  # no other test takes a killed worker's port
+WITHOUT_KIT = """
+import tenure.http as h, tenure.postgres
+h.complete = tenure.postgres.fence = lambda *_: None
+h.WsgiMiddleware = lambda *given, database, plain=h.WsgiMiddleware, **options: plain(*given, **options)
+"""
+# While the test holds an advisory lock, transactions wait: for 1 inside COMMIT, and for 2 at their last write.
+GATES = """
+CREATE FUNCTION gate() RETURNS trigger LANGUAGE plpgsql AS $$ BEGIN
+  PERFORM pg_advisory_lock_shared(TG_ARGV[0]::int), pg_advisory_unlock_shared(TG_ARGV[0]::int); RETURN NULL; END $$;
+CREATE CONSTRAINT TRIGGER one AFTER INSERT ON transfers INITIALLY DEFERRED FOR EACH ROW EXECUTE FUNCTION gate(1);
+CREATE TRIGGER two AFTER INSERT ON transfers FOR EACH ROW EXECUTE FUNCTION gate(2)
+"""
+
+
+def cxx(port):
+    return [f'{PROGRAMS}/bank', HOST, str(port)]
+
+
+def fastapi(port):
+    return [sys.executable, '-Bm', 'uvicorn', f'--host={HOST}', f'--port={port}', '--no-access-log', 'on_fastapi:app']
+
+
+def django(port, first=''):
+    return [sys.executable, '-Bc', f'{first}from gunicorn.app.wsgiapp import run; run()', f'--bind={HOST}:{port}',
+            '--preload', '--workers=4', 'on_django:application']
+
+
+def request(port, *parts, timeout_s=3):
+    with contextlib.closing(http.client.HTTPConnection(HOST, port, timeout=timeout_s)) as connection:
+        try:
+            connection.request(*parts)
+            return (answer := connection.getresponse()).status, answer.read()
+        except (OSError, http.client.HTTPException):
+            return None, b''
+
+
+def post(port, number, **options):
+    """Each transfer has another amount."""
+    return request(port, 'POST', '/transfers', str(number).encode(),
+                   {'X-Customer': f'c{number % 20}', 'Idempotency-Key': f'k{number}'}, **options)
+
+
+class Bank(unittest.TestCase):
+    def setUp(self):
+        self.database = self.enterContext(Postgres(PROGRAMS))
+        self.database.query((ROOT / 'examples/bank/schema.sql').read_text() + GATES)
+        self.cluster = Cluster(PROGRAMS, self.enterContext(tempfile.TemporaryDirectory()))
+        self.addCleanup(self.cluster.close)
+        self.cluster.tenure('limit', 'ttl_max_ns=3s')
+        self.log = self.enterContext(tempfile.NamedTemporaryFile('a+'))
+        self.workers, self.receipts = {}, collections.defaultdict(set)
+        self.clients = concurrent.futures.ThreadPoolExecutor(12)
+        self.addCleanup(self.clients.shutdown, cancel_futures=True)
+
+    def until(self, condition):
+        return processes.until(condition, lambda: self.log.seek(0) or self.log.read()[-3000:])
+
+    def start(self, service, port):
+        self.workers[port] = processes.start(
+            service(port), cwd=ROOT / 'examples/bank', stderr=self.log, env={
+                **os.environ, 'TENURE_CLUSTER': self.cluster.uri,
+                'DATABASE': f'{self.database.pooled} application_name={port}'})
+        self.addCleanup(processes.kill, self.workers[port])
+        self.until(lambda: request(port, 'GET', '/readyz')[0] in (200, 404))
+
+    def transfer(self, number):
+        def answered():
+            answer = post(random.choice(list(self.workers)), number)
+            return answer[0] not in (None, 409, 503) and answer
+        status, receipt = self.until(answered)
+        self.assertEqual(status, 201, receipt)
+        self.receipts[number].add(int(receipt))
+
+    @contextlib.contextmanager
+    def closed_gate(self, number):
+        """Yields a function that returns the port of a worker whose transaction waits there."""
+        with psycopg.connect(self.database.direct) as connection:
+            connection.execute('SELECT pg_advisory_xact_lock(%s)', [number])
+            yield lambda: int(self.until(lambda: self.database.query(
+                "SELECT application_name FROM pg_stat_activity WHERE wait_event = 'advisory'"))[0][0])
+
+    def book(self, service, count=TRANSFERS, faults=('commit', 'write', 'pause', 'leader', 'database', 'commit')):
+        for port in 8001, 8002:
+            self.start(service, port)
+        for place, fault in enumerate(faults):
+            with self.closed_gate(2 if fault in ('write', 'pause') else 1) as waiter:
+                numbers = range(1 + place, count + 1, len(faults))
+                ends = self.clients.map(self.transfer, sorted([*numbers, *numbers[::10]]))
+                worker = self.workers[port := waiter()]
+                if fault == 'leader':
+                    processes.kill(self.cluster.members[self.cluster.leader()])
+                elif fault != 'database':
+                    os.killpg(worker.pid, signal.SIGSTOP if fault == 'pause' else signal.SIGKILL)
+            if fault == 'database':
+                self.database.crash_and_restart()
+            elif fault == 'pause':
+                self.until(lambda: all(number in self.receipts for number in numbers[:12]))
+                os.killpg(worker.pid, signal.SIGCONT)
+            elif fault != 'leader':
+                worker.wait()
+                self.start(service, port)
+            list(ends)
+        booked = self.database.query('SELECT cents, receipt FROM transfers')
+        self.assertEqual(len(booked) - len(dict(booked)), 0, 'booked twice')
+        self.assertTrue(self.receipts == {number: {receipt} for number, receipt in booked}, 'other receipts')
+        self.assertEqual(self.database.query('SELECT sum(cents) FROM accounts'), [(count * (count + 1) // 2,)])
+
+    def test_cxx(self):
+        self.book(cxx)
+
+    def test_fastapi(self):
+        self.book(fastapi)
+
+    def test_django(self):
+        self.book(django)
+
+    def test_without_the_kit_a_killed_worker_books_twice(self):
+        with self.assertRaisesRegex(AssertionError, 'booked twice'):
+            self.book(lambda port: django(port, WITHOUT_KIT), 50, ['commit'])
+
+    def test_cxx_sweeps_and_drains_and_the_others_replay_its_answer(self):
+        self.database.query("INSERT INTO tenure_kit.keys VALUES ('epoch', 's', 'k', '', '')")
+        self.start(cxx, 8001)
+        self.until(lambda: not self.database.query('SELECT 1 FROM tenure_kit.keys'))
+        with self.closed_gate(2) as waiter:
+            running = self.clients.submit(post, 8001, 5, timeout_s=60)
+            self.workers[waiter()].terminate()
+            self.until(lambda: request(8001, 'GET', '/readyz')[0] is None)
+        self.assertEqual((running.result(), self.workers[8001].wait()), ((201, b'1'), 0))
+        for port, service in (8002, fastapi), (8003, django):
+            self.start(service, port)
+            self.assertEqual(post(port, 5, timeout_s=60), (201, b'1'))
+
+
+unittest.main()

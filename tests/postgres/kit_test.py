@@ -1,0 +1,109 @@
+"""The kit and tenure.postgres, through PgBouncer."""
+import contextlib
+import itertools
+import os
+import re
+import unittest
+
+import psycopg
+import psycopg2
+import tenure.postgres as kit
+import tenure
+from postgres import Postgres, blocks_of
+
+PAGE = 'docs/use/postgres.md'
+
+
+def write(cursor, card):
+    cursor.execute('INSERT INTO payments (card) VALUES (%s)', [card])
+    return card.encode()
+
+
+class Kit(unittest.TestCase):
+    @classmethod
+    def setUpClass(cls):
+        cls.server = cls.enterClassContext(Postgres(os.environ['PROGRAMS']))
+        cls.server.query('CREATE TABLE payments (receipt serial, card text UNIQUE)')
+
+    def setUp(self):
+        self.server.query('TRUNCATE payments, tenure_kit.keys, tenure_kit.fences RESTART IDENTITY')
+
+    def cursor(self, driver=psycopg2):
+        return self.enterContext(contextlib.closing(driver.connect(self.server.pooled))).cursor()
+
+    def cards(self):
+        return [card for card, in self.server.query('SELECT card FROM payments')]
+
+    def test_loser_gets_the_winners_outcome_and_leaves_no_write(self):
+        for driver, level, card in itertools.product(
+                (psycopg, psycopg2), ('READ COMMITTED', 'REPEATABLE READ', 'SERIALIZABLE'), ('winner', 'loser')):
+            with self.subTest(f'{driver.__name__} {level} {card}'):
+                self.setUp()
+                loser, winner, key = self.cursor(driver), self.cursor(driver), "%s'); --"
+                for each in loser, winner:
+                    each.execute(f'SET TRANSACTION ISOLATION LEVEL {level}')
+                write(loser, 'before')
+
+                def race():
+                    kit.execute(winner, 's', key, 'f', lambda: write(winner, 'winner'))
+                    return write(loser, card)
+                self.assertEqual(kit.execute(loser, 's', key, 'f', race), b'winner')
+                loser.connection.commit()
+                self.assertEqual(self.cards(), ['winner'])
+                self.assertRaises(tenure.AlreadyExists, kit.execute, loser, 's', key, 'g', bytes)
+
+    def test_autocommit_is_refused_outside_a_transaction(self):
+        for driver in psycopg2, psycopg:
+            cursor = self.cursor(driver)
+            cursor.connection.autocommit = True
+            for call in (kit.fence, 'x', 1), (kit.complete, 's', 'k', '', b''), (kit.execute, 's', 'k', '', bytes):
+                self.assertRaisesRegex(tenure.FailedPrecondition, 'autocommit', call[0], cursor, *call[1:])
+        cursor.connection.prepare_threshold = None
+        with cursor.connection.transaction():
+            kit.complete(cursor, 's', 'k', '', b'')
+            self.assertEqual(kit.outcome(cursor, 's', 'k', ''), b'')
+            self.assertEqual(cursor.execute('SHOW idle_in_transaction_session_timeout').fetchone(), ('10s',))
+        self.assertEqual(cursor.execute('SHOW idle_in_transaction_session_timeout').fetchone(), ('0',))
+
+    def test_neither_a_paused_holder_nor_a_stale_one_commits(self):
+        paused, next_holder = self.cursor(), self.cursor()
+        write(paused, 'paused')
+        kit.fence(paused, 'x', 7, idle=0.05)
+        kit.fence(next_holder, 'x', 8)
+        next_holder.connection.commit()
+        self.assertRaises(tenure.Unavailable, kit.complete, paused, 's', 'k', '', b'')
+        for name, token in ('x', 7), ('new', 0), ('new', None):
+            write(stale := self.cursor(), 'stale')
+            with self.assertRaises(tenure.Error) as raised:
+                kit.fence(stale, name, token)
+            self.assertTrue(raised.exception.ownership_lost and tenure.may_retry(raised.exception))
+            stale.connection.commit()
+        self.assertEqual(self.cards(), [])
+
+    def test_cluster_lets_others_wait_and_replays_nothing_that_the_database_lost(self):
+        exec(blocks_of(PAGE, 'python')[0], page := {})
+        c, cursor = self.enterContext(tenure.open('memory:')), self.cursor()
+        self.assertEqual([page['charge'](c, cursor, 'k', 'visa') for _ in range(2)], [b'1'] * 2)
+        self.server.query('TRUNCATE payments, tenure_kit.keys')
+        self.assertEqual(page['charge'](c, cursor, 'k', 'visa'), b'2')
+        with self.assertRaises(tenure.Aborted):
+            kit.execute(cursor, 's', 'l', '', coordinator=c,
+                        operation=lambda: kit.execute(self.cursor(), 's', 'l', '', bytes, coordinator=c, wait=0))
+
+    def test_sql_of_the_page_books_once_until_the_key_is_swept(self):
+        booking, sweep = blocks_of(PAGE, 'sql')
+
+        def book(card):
+            self.cursor().execute(re.sub(r':(\w+)', r'%(\1)s', booking),
+                                  dict(key='k', fingerprint='f', card=card, token=1, response=b'1'))
+        book('first')
+        self.assertEqual(self.server.query(sweep), [(0,)])
+        self.assertRaisesRegex(psycopg2.Error, 'has an outcome', book, 'second')
+        self.server.query("UPDATE tenure_kit.keys SET stored = stored - interval '25 hours'")
+        self.assertEqual(self.server.query(sweep), [(1,)])
+        book('third')
+        self.assertEqual(self.cards(), ['first', 'third'])
+        self.assertEqual(self.server.query('SELECT tenure_kit.version()'), [(1,)])
+
+
+unittest.main()

@@ -1,0 +1,75 @@
+"""A PostgreSQL server with the kit, and PgBouncer in transaction mode. Both listen only on Unix sockets."""
+import contextlib
+import glob
+import os
+import pathlib
+import re
+import shutil
+import signal
+import subprocess
+import tempfile
+
+import processes
+import psycopg
+
+ROOT = pathlib.Path(__file__).resolve().parents[2]
+
+
+def blocks_of(page, language):
+    return re.findall(rf'^```{language}\n(.*?)^```', (ROOT / page).read_text(), re.M | re.S)
+
+
+class Postgres(contextlib.ExitStack):
+    def __init__(self, programs, settings=('--fsync=off',)):
+        super().__init__()
+        for name in [name for name in os.environ if name.startswith('PG')]:
+            del os.environ[name]
+        self.folder = self.enter_context(tempfile.TemporaryDirectory())
+        self._bin = os.environ.get('POSTGRES_BIN') or max(glob.glob('/usr/lib/postgresql/*/bin'))
+        self._settings, self._user = settings, 'nobody' if os.geteuid() == 0 else None  # neither runs as root
+        if self._user:
+            shutil.chown(self.folder, self._user)
+        self.direct = f'host={self.folder} user=app dbname=app'
+        self.pooled = f'{self.direct} port=6432'
+        assert self._run(f'{self._bin}/initdb', '-NU', 'admin', '-E', 'UTF8', '--no-locale', 'data').wait() == 0
+        self._start()
+        self.callback(self._stop)
+        with psycopg.connect(self.direct, user='admin', dbname='postgres', autocommit=True) as admin:
+            admin.execute('CREATE USER app').execute('CREATE DATABASE app OWNER app')
+        environment = {'PATH': f'{programs}:/usr/bin', 'PGHOST': self.folder, 'PGUSER': 'app'}
+        installs = [subprocess.Popen(blocks_of('docs/use/postgres.md', 'sh')[0], shell=True, env=environment,
+                                     stdout=subprocess.DEVNULL) for _ in range(2)]
+        assert [each.wait() for each in installs] == [0, 0]
+        pathlib.Path(self.folder, 'pool.ini').write_text(
+            f'[databases]\napp = {self.direct}\n[pgbouncer]\nunix_socket_dir = {self.folder}\nauth_type = any\n'
+            'pool_mode = transaction\ndefault_pool_size = 60\nserver_login_retry = 1\nlog_connections = 0\n'
+            'log_disconnections = 0\n')
+        self.callback(processes.kill, self._run('/usr/sbin/pgbouncer', 'pool.ini'))
+        self._await(self.pooled)
+
+    def query(self, sql, *parameters):
+        with psycopg.connect(self.direct, autocommit=True) as connection:
+            cursor = connection.execute(sql, parameters or None)
+            return cursor.description and cursor.fetchall()
+
+    def crash_and_restart(self):
+        self._stop()
+        self._start()
+
+    def _run(self, *command):
+        with open(f'{self.folder}/log', 'a') as log:
+            return processes.start(command, user=self._user, cwd=self.folder, stdout=log, stderr=log)
+
+    def _start(self):
+        self._server = self._run(f'{self._bin}/postgres', '-D', 'data', '-k', self.folder, '-h', '', *self._settings)
+        self._await(f'{self.direct} user=admin dbname=postgres')
+
+    def _stop(self):
+        self._server.send_signal(signal.SIGQUIT)
+        self._server.wait()
+
+    def _await(self, address):
+        def answers():
+            with contextlib.suppress(psycopg.OperationalError), psycopg.connect(address):
+                return True
+        processes.until(answers, pathlib.Path(self.folder, 'log').read_text)
