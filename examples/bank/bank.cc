@@ -3,7 +3,8 @@
 //
 //   export DATABASE=dbname=bank
 //   (tenure schema; cat examples/bank/schema.sql) | psql $DATABASE
-//   TENURE_CLUSTER=memory: bank 127.0.0.1 8000 &
+//   tenure serve &
+//   TENURE_CLUSTER=tenure://127.0.0.1:7400 bank 127.0.0.1 8000 &
 //   curl -H 'X-Customer: alice' -H 'Idempotency-Key: order-1' -d 500 127.0.0.1:8000/transfers
 //
 // It believes X-Customer, so it belongs behind a gateway that authenticates and sets that header.

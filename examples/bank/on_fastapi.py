@@ -15,7 +15,10 @@ app.add_middleware(tenure.http.AsgiMiddleware, coordinator=coordinator, database
 
 
 def transaction() -> Iterator[Any]:
-    """It may commit after the handler has answered. The middleware holds that answer back."""
+    """It may commit after the handler has answered. The middleware holds that answer back.
+
+    A handler with background tasks must commit by itself, because FastAPI can run them before this ends.
+    """
     with connect() as connection:
         yield connection.cursor()
 

@@ -23,9 +23,11 @@ DO $kit$ BEGIN
     PRIMARY KEY (scope, key));
   CREATE INDEX ON tenure_kit.keys (stored);
 
-  -- Others wait for this transaction's rows from now on. So the server ends it if its client pauses for `idle`.
+  -- Others wait for this transaction's rows from now on. So the server ends it if its client pauses for `idle`. A shorter
+  -- limit stays, and zero adds none.
   CREATE FUNCTION tenure_kit.limit_idle(idle interval) RETURNS text LANGUAGE sql AS $$
-    SELECT set_config('idle_in_transaction_session_timeout', ceil(1000 * extract(epoch FROM idle))::text, true) $$;
+    SELECT set_config('idle_in_transaction_session_timeout', coalesce(ceil(1000 * extract(epoch FROM least(
+      nullif(idle, '0'), nullif(current_setting('idle_in_transaction_session_timeout')::interval, '0')))), 0)::text, true) $$;
 
   -- Raises TN001 once a higher token has been here. Call it before the first read that the lock protects.
   CREATE FUNCTION tenure_kit.fence(name text, token bigint, idle interval = '10s') RETURNS void LANGUAGE plpgsql AS $$
@@ -34,7 +36,8 @@ DO $kit$ BEGIN
     INSERT INTO tenure_kit.fences AS seen SELECT name, token WHERE token > 0
       ON CONFLICT ON CONSTRAINT fences_pkey DO UPDATE SET token = excluded.token WHERE seen.token <= excluded.token;
     IF NOT FOUND THEN
-      RAISE 'the token % does not hold % any more: take the lock again', token, to_json(name) USING ERRCODE = 'TN001';
+      RAISE 'the token % does not hold %, whose fence is at %: take the lock again', token, to_json(name),
+        coalesce((SELECT seen.token FROM tenure_kit.fences seen WHERE seen.name = fence.name), 1) USING ERRCODE = 'TN001';
     END IF;
   END $$;
 

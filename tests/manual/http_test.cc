@@ -37,6 +37,7 @@ TEST_F(HttpTest, ReplayHasTheChosenHeadersAndOnlyForTheSameCallerAndRequest) {
                                                   {{"alice", "k", "POST", "/refund", "500"}, 422},
                                                   {{"bob", "k", "POST", "/pay", "500"}, 200},
                                                   {{"", "k"}, 401},
+                                                  {{"alice", "k, l"}, 400},
                                                   {{"alice", ""}, 400},
                                                   {{"alice", "\xff"}, 400},
                                                   {{"alice", std::string(256, 'k')}, 400},

@@ -132,6 +132,21 @@ TEST_P(KitTest, ClusterReplaysOnlyWhatItStoredWithoutTheKit) {
   EXPECT_EQ(Rows(), "visa");
 }
 
+TEST_P(KitTest, RefusedFingerprintInTheClusterHidesNoOutcome) {
+  const auto post = [&](const Coordinator& coordinator, const char* body) {
+    return http::RunIdempotent(coordinator, {"bob", "k", "POST", "/", body},
+                               [] { return http::Response{201}; },
+                               {.database = pg::KeysIn(a_), .also_in_cluster = true})
+        .status;
+  };
+  EXPECT_EQ(post(*OpenLocal(), "first"), 201);
+  EXPECT_EQ(post(coordinator_, "other"), 422);
+  EXPECT_EQ(post(coordinator_, "first"), 201);
+  EXPECT_EQ(Charge(*OpenLocal(), a_, "k", "visa"), Text("1"));
+  EXPECT_TRUE(absl::IsAlreadyExists(Charge(coordinator_, a_, "k", "amex").status()));
+  EXPECT_EQ(Charge(coordinator_, a_, "k", "visa"), Text("1"));
+}
+
 TEST_P(KitTest, HttpAnswerIsStoredWithItsWritesUnlessItIsTemporary) {
   const Coordinator& coordinator = coordinator_;
   PGconn* const database = a_;

@@ -76,13 +76,16 @@ class Bank(unittest.TestCase):
     def until(self, condition):
         return processes.until(condition, lambda: self.log.seek(0) or self.log.read()[-3000:])
 
-    def start(self, service, port):
+    def start(self, service):
+        with socket.create_server((HOST, 0)) as free:
+            port = free.getsockname()[1]
         self.workers[port] = processes.start(
             service(port), cwd=ROOT / 'examples/bank', stderr=self.log, env={
                 **os.environ, 'TENURE_CLUSTER': self.cluster.uri,
                 'DATABASE': f'{self.database.pooled} application_name={port}'})
         self.addCleanup(processes.kill, self.workers[port])
         self.until(lambda: request(port, 'GET', '/readyz')[0] in (200, 404))
+        return port
 
     def transfer(self, number):
         def answered():
@@ -101,8 +104,8 @@ class Bank(unittest.TestCase):
                 "SELECT application_name FROM pg_stat_activity WHERE wait_event = 'advisory'"))[0][0])
 
     def book(self, service, count=TRANSFERS, faults=('commit', 'write', 'pause', 'leader', 'database', 'commit')):
-        for port in 8001, 8002:
-            self.start(service, port)
+        for _ in range(2):
+            self.start(service)
         for place, fault in enumerate(faults):
             with self.closed_gate(2 if fault in ('write', 'pause') else 1) as waiter:
                 numbers = range(1 + place, count + 1, len(faults))
@@ -118,8 +121,8 @@ class Bank(unittest.TestCase):
                 self.until(lambda: all(number in self.receipts for number in numbers[:12]))
                 os.killpg(worker.pid, signal.SIGCONT)
             elif fault != 'leader':
-                worker.wait()
-                self.start(service, port)
+                self.workers.pop(port).wait()
+                self.start(service)
             list(ends)
         booked = self.database.query('SELECT cents, receipt FROM transfers')
         self.assertEqual(len(booked) - len(dict(booked)), 0, 'booked twice')
@@ -141,16 +144,15 @@ class Bank(unittest.TestCase):
 
     def test_cxx_sweeps_and_drains_and_the_others_replay_its_answer(self):
         self.database.query("INSERT INTO tenure_kit.keys VALUES ('epoch', 's', 'k', '', '')")
-        self.start(cxx, 8001)
+        port = self.start(cxx)
         self.until(lambda: not self.database.query('SELECT 1 FROM tenure_kit.keys'))
         with self.closed_gate(2) as waiter:
-            running = self.clients.submit(post, 8001, 5, timeout_s=60)
+            running = self.clients.submit(post, port, 5, timeout_s=60)
             self.workers[waiter()].terminate()
-            self.until(lambda: request(8001, 'GET', '/readyz')[0] is None)
-        self.assertEqual((running.result(), self.workers[8001].wait()), ((201, b'1'), 0))
-        for port, service in (8002, fastapi), (8003, django):
-            self.start(service, port)
-            self.assertEqual(post(port, 5, timeout_s=60), (201, b'1'))
+            self.until(lambda: request(port, 'GET', '/readyz')[0] is None)
+        self.assertEqual((running.result(), self.workers[port].wait()), ((201, b'1'), 0))
+        for service in fastapi, django:
+            self.assertEqual(post(self.start(service), 5, timeout_s=60), (201, b'1'))
 
 
 unittest.main()

@@ -65,6 +65,16 @@ class Kit(unittest.TestCase):
             self.assertEqual(cursor.execute('SHOW idle_in_transaction_session_timeout').fetchone(), ('10s',))
         self.assertEqual(cursor.execute('SHOW idle_in_transaction_session_timeout').fetchone(), ('0',))
 
+    def test_operation_that_ends_its_transaction_stores_nothing(self):
+        cursor = self.cursor()
+        for end in cursor.connection.rollback, cursor.connection.commit:
+            self.assertRaises(tenure.FailedPrecondition, kit.execute, cursor, 's', 'k', '', lambda: end() or b'')
+
+    def test_shorter_idle_limit_stays(self):
+        kit.fence(cursor := self.cursor(psycopg), 'x', 1, idle=9)
+        kit.complete(cursor, 's', 'k', '', b'')
+        self.assertEqual(cursor.execute('SHOW idle_in_transaction_session_timeout').fetchone(), ('9s',))
+
     def test_neither_a_paused_holder_nor_a_stale_one_commits(self):
         paused, next_holder = self.cursor(), self.cursor()
         write(paused, 'paused')
@@ -85,6 +95,9 @@ class Kit(unittest.TestCase):
         c, cursor = self.enterContext(tenure.open('memory:')), self.cursor()
         self.assertEqual([page['charge'](c, cursor, 'k', 'visa') for _ in range(2)], [b'1'] * 2)
         self.server.query('TRUNCATE payments, tenure_kit.keys')
+        self.assertEqual(page['charge'](c, cursor, 'k', 'visa'), b'2')
+        c = self.enterContext(tenure.open('memory:'))  # the retention has passed
+        self.assertRaises(tenure.AlreadyExists, page['charge'], c, cursor, 'k', 'amex')
         self.assertEqual(page['charge'](c, cursor, 'k', 'visa'), b'2')
         with self.assertRaises(tenure.Aborted):
             kit.execute(cursor, 's', 'l', '', coordinator=c,

@@ -24,7 +24,7 @@ def setUpModule():
     connect = functools.partial(psycopg.connect, server.pooled)
 
 
-async def ask(app, key='k', body=b'1', path='/payments', method='POST'):
+async def ask(app, key='k', body=b'1', path='/payments', method='POST', root=''):
     sent, unread = [], [{'type': 'http.disconnect'}, {'type': 'http.request', 'body': body[1:]},
                         {'type': 'http.request', 'body': body[:1], 'more_body': True}]
 
@@ -33,7 +33,7 @@ async def ask(app, key='k', body=b'1', path='/payments', method='POST'):
 
     async def send(message):
         sent.append(message)
-    await app({'type': 'http', 'method': method, 'path': path, 'query_string': b'card=visa',
+    await app({'type': 'http', 'method': method, 'root_path': root, 'path': root + path, 'query_string': b'card=visa',
                'headers': [(b'idempotency-key', key.encode())]}, receive, send)
     return sent[0]['status'], {name.decode(): value.decode() for name, value in sent[0]['headers']}, sent[1]['body']
 
@@ -45,7 +45,7 @@ class Wsgi(unittest.TestCase):
         self.options = dict(caller=lambda _: 'alice', paths=['/pay'], request_bytes_max=4,
                             replayed_headers=['Location', 'Set-Cookie'])
 
-    def post(self, handle=lambda: 200, key='k', body=b'1', path='/payments', method='POST', after=bool):
+    def post(self, handle=lambda: 200, key='k', body=b'1', path='/payments', method='POST', root='', after=bool):
         """`handle` gives the status, and the answer has the request's body. `after` runs when that is sent."""
         def app(environ, start_response):
             start_response(f'{handle()} X', list(HEADERS.items()))
@@ -54,7 +54,7 @@ class Wsgi(unittest.TestCase):
         head = []
         content = b''.join(tenure.http.WsgiMiddleware(app, self.c, **self.options)(
             {'REQUEST_METHOD': method, 'PATH_INFO': path, 'HTTP_IDEMPOTENCY_KEY': key, 'wsgi.input': io.BytesIO(body),
-             'CONTENT_LENGTH': str(len(body))}, lambda *given: head.extend(given)))
+             'SCRIPT_NAME': root, 'CONTENT_LENGTH': str(len(body))}, lambda *given: head.extend(given)))
         return int(head[0][:3]), {name.lower(): value for name, value in head[1]}, content
 
     def transaction(self, status=201, first=bool):
@@ -75,7 +75,7 @@ class Wsgi(unittest.TestCase):
                          (201, {'location': 'http://h/1', 'idempotent-replayed': 'true'}, b'\n\n\xff'))
         for status, request in ((422, {}), (422, dict(body=b'\n\n\xff', path='/pay')), (400, dict(key='')),
                                 (400, dict(key='é')), (400, dict(key='k' * 256)), (413, dict(body=b'12345')),
-                                (200, dict(method='GET')), (200, dict(path='/other'))):
+                                (400, dict(key='k, l')), (200, dict(method='GET')), (200, dict(path='/other'))):
             self.assertEqual(self.post(**request)[0], status, request)
         for caller, status in ('bob', 200), (None, 401):
             self.options['caller'] = lambda _: caller
@@ -85,14 +85,14 @@ class Wsgi(unittest.TestCase):
         def lose():
             raise tenure.FailedPrecondition(ownership_lost=True)
         self.assertEqual(self.post(lose)[1]['retry-after'], '1')
-        self.assertEqual(self.post(after=lambda: 1 / 0)[0], 500)
+        self.assertEqual(self.post(lambda: 1 / 0)[0], 500)
         self.assertEqual([self.post(each)[0] for each in (lose, lambda: 502, lambda: 429, lambda: self.post()[0],
                                                           lambda: 402, lambda: 200)], [503, 502, 429, 409, 402, 402])
         self.assertEqual([self.post(lambda: self.c.close() or 201, key='l')[0] for _ in range(2)], [201, 503])
 
     def test_only_a_commit_gives_an_answer_and_only_the_database_replays_it(self):
         handle, connection = self.transaction()
-        self.assertEqual([self.post()[0], self.post(lambda: 404)[0], self.post(lambda: 500)[0]], [500, 404, 503])
+        self.assertEqual([self.post(lambda: status)[0] for status in (200, 303, 404, 500)], [500, 500, 404, 500])
         self.assertEqual(self.post(handle, after=connection.rollback)[0], 503)
         self.assertEqual(self.post(handle, after=connection.commit), (201, HEADERS, b'1'))
         self.assertEqual([self.post(self.fail)[0], self.post(body=b'2')[0]], [201, 422])
@@ -104,6 +104,30 @@ class Wsgi(unittest.TestCase):
         handle, connection = self.transaction()
         self.options['database'] = lambda: contextlib.nullcontext(connection)
         self.assertEqual(self.post(handle)[0], 500)
+
+    def test_failure_after_the_answer_causes_no_second_run(self):
+        self.assertEqual([self.post(after=after)[0] for after in (lambda: 1 / 0, bool)], [500, 500])
+
+    def test_applications_at_two_mounts_share_no_answer(self):
+        self.assertEqual([self.post(root=root)[0] for root in ('/a', '/b')], [200, 422])
+
+    def test_redirect_leaves_the_key_free(self):
+        handle, connection = self.transaction()
+        self.assertEqual(self.post(lambda: 307, path='/payments/')[0], 307)
+        self.assertEqual(self.post(handle, after=connection.commit)[0], 201)
+
+    def test_write_under_autocommit_invites_no_retry(self):
+        handle, connection = self.transaction()
+        connection.autocommit = True
+        self.assertEqual(self.post(handle)[0], 500)
+        connection.close()
+        self.assertEqual(self.post(handle)[0], 503)
+
+    def test_refused_request_hides_no_answer(self):
+        handle, connection = self.transaction()
+        self.post(handle, after=connection.commit)
+        self.c = self.enterContext(tenure.open('memory:'))  # the retention has passed
+        self.assertEqual([self.post(body=body)[0] for body in (b'2', b'1')], [422, 201])
 
     def test_loser_gets_the_winners_answer(self):
         def overtake():

@@ -10,6 +10,7 @@ import random
 import threading
 import unittest
 import uuid
+import zoneinfo
 from decimal import Decimal
 
 import tenure
@@ -213,8 +214,24 @@ class Types(OnMemory):
         self.assert_exact(Order(sum='1234567890.123456789012', card='visa'))
         first, changed = Order(sum=1), Order(sum=1)
         changed.items.append(1)
-        self.assertEqual([self.echo('k', first), self.echo('k', Order(sum=1, items=[], card=None))], [first] * 2)
-        self.assertRaises(tenure.AlreadyExists, self.echo, 'k', changed)
+        self.assertEqual([self.echo('k', first), self.echo('k', Order(sum=1, items=[]))], [first] * 2)
+        for other in changed, Order(sum=1, card=None):
+            self.assertRaises(tenure.AlreadyExists, self.echo, 'k', other)
+
+    def test_state_beside_the_fields_comes_back_and_no_hook_runs_again(self):
+        import pydantic
+
+        class Model(pydantic.BaseModel):
+            cls: int
+            _rate: int = pydantic.PrivateAttr(0)
+
+            def model_post_init(self, _):
+                self.cls *= 100
+
+        model, record = Model(cls=5), Paid(datetime.datetime(2026, 3, 28, tzinfo=zoneinfo.ZoneInfo('Europe/Berlin')))
+        model._rate = vars(record)['total'] = 7
+        back = self.echo('k', [model, record])
+        self.assertEqual((repr(back), back[0]._rate, back[1].total), (repr([model, record]), 7, 7))
 
     def test_own_serializer(self):
         class WithComplex(tenure.Serializer):

@@ -44,8 +44,8 @@ struct Options {
 
   // postgres::KeysIn(connection): the handler runs in a transaction, which also stores its answer.
   // Empty: the cluster stores the answer afterwards, so a crash in between repeats the handler.
-  std::function<absl::StatusOr<std::string>(const Attempt&, const std::string& fingerprint,
-                                            Operation)>
+  std::function<absl::StatusOr<std::string>(const std::string& scope, const std::string& key,
+                                            const std::string& fingerprint, Operation)>
       database = {};
   bool also_in_cluster = false;  // for as long as some copies run without `database`
   std::string scope = "http";    // separates services that share a cluster or a database
@@ -114,6 +114,7 @@ inline Response Replay(const absl::StatusOr<std::string>& stored) {
 
 // The draft puts the key in quotes, and most clients do not. Empty if it is not allowed.
 inline absl::string_view KeyIn(absl::string_view value) {
+  if (absl::StrContains(value, ',')) return "";  // a proxy has joined repeated headers
   value = absl::StripAsciiWhitespace(value);
   if (value.size() >= 2 && value.front() == '"' && value.back() == '"')
     value = value.substr(1, value.size() - 2);
@@ -131,20 +132,24 @@ inline absl::string_view KeyIn(absl::string_view value) {
 inline Response RunIdempotent(const Coordinator& coordinator, const Request& request,
                               absl::FunctionRef<absl::StatusOr<Response>()> handler,
                               const Options& options = {}) {
-  const absl::string_view key = internal::KeyIn(request.key);
+  const std::string key(internal::KeyIn(request.key));
   if (request.caller.empty()) return internal::Problem(401, "The caller is not known");
   if (key.empty())
-    return internal::Problem(400, "Send an Idempotency-Key of 1 to 255 ASCII characters");
+    return internal::Problem(
+        400, "Send one Idempotency-Key of 1 to 255 ASCII characters, without a comma");
   if (request.body.size() > options.request_bytes_max)
     return internal::Problem(413, "The body is too long");
 
   const bool in_cluster = !options.database || options.also_in_cluster;
   const std::string fingerprint =
       Fingerprint(absl::StrCat(request.method, " ", request.target, "\n", request.body));
-  absl::StatusOr<Begun> begun =
-      coordinator.idempotency(options.scope + "/" + Fingerprint(request.caller))
-          .Begin(key, fingerprint,
-                 {.retention = in_cluster ? options.retention : absl::Seconds(1)});
+  const std::string scope = options.scope + "/" + Fingerprint(request.caller);
+  absl::StatusOr<Begun> begun = coordinator.idempotency(scope).Begin(
+      key, fingerprint, {.retention = in_cluster ? options.retention : absl::Seconds(1)});
+  // The cluster may have the fingerprint of a request that the database has refused.
+  if (options.database && absl::IsAlreadyExists(begun.status()))
+    return internal::Replay(
+        options.database(scope, key, fingerprint, [&] { return begun.status(); }));
   if (!begun.ok()) return internal::Failure(begun.status());
   if (begun->state == Begun::State::kDone) return internal::Replay(begun->outcome.result);
   if (begun->state == Begun::State::kInProgress)
@@ -160,7 +165,7 @@ inline Response RunIdempotent(const Coordinator& coordinator, const Request& req
                : offered.emplace(internal::Encode(own, options));
   };
   const absl::StatusOr<std::string> stored =
-      options.database ? options.database(begun->attempt, fingerprint, run) : run();
+      options.database ? options.database(scope, key, fingerprint, run) : run();
   // The client gets its answer even if this fails, because a retry could run the handler again. It
   // waits for the end of the attempt, so that its next request gets no 409.
   own.cause.Update(stored.ok() && in_cluster

@@ -2,10 +2,11 @@
 // header needs libpq, which you link yourself. The database needs `tenure schema | psql`.
 //
 // Each call blocks for its round trips. A connection serves one thread at a time. Errors:
-//   kUnavailable         The connection is lost, or the server asks for a retry, as after a
-//   deadlock kAlreadyExists       The key has another fingerprint kInvalidArgument     The server
-//   refuses a value, such as a key that is not UTF-8 kFailedPrecondition  No transaction is open,
-//   or the kit is missing kInternal            Any other error of the server
+//   kUnavailable         The connection is lost, or the server asks for a retry
+//   kAlreadyExists       The key has another fingerprint
+//   kInvalidArgument     The server refuses a value, such as a key that is not UTF-8
+//   kFailedPrecondition  No transaction is open, or the kit is missing
+//   kInternal            Any other error of the server
 #ifndef TENURE_POSTGRES_KIT_H_
 #define TENURE_POSTGRES_KIT_H_
 
@@ -103,7 +104,7 @@ inline Cell Query(PGconn* database, const char* sql,
 
 // Call it before the first read that the lock `name` protects. If a higher token has been here, the
 // transaction cannot commit, and IsOwnershipLost is true of the result. From now on, the server
-// closes the connection if the transaction sends nothing for `idle`. Zero sets no such limit.
+// closes the connection if the transaction sends nothing for `idle`. Zero adds no such limit.
 inline absl::Status Fence(PGconn* database, std::string name, Revision token,
                           DurationArg idle = absl::Seconds(10)) {
   return internal::SendInTransaction(database, "SELECT tenure_kit.fence($1, $2, $3)",
@@ -168,6 +169,9 @@ inline absl::StatusOr<std::string> Execute(PGconn* database, const IdempotencySt
   const absl::Cleanup end = [database] { internal::RollBack(database); };
   const absl::StatusOr<Begun> begun =
       store.Begin(key, fingerprint, {.wait = wait, .retention = absl::Seconds(1)});
+  // The cluster may have the fingerprint of a call that the database has refused.
+  if (absl::IsAlreadyExists(begun.status()))
+    return RunOnce(database, {store.scope(), key, fingerprint}, [&] { return begun.status(); });
   if (!begun.ok()) return begun.status();
   if (begun->state == Begun::State::kDone) return begun->outcome.result;
   if (begun->state == Begun::State::kInProgress)
@@ -177,8 +181,9 @@ inline absl::StatusOr<std::string> Execute(PGconn* database, const IdempotencySt
 
 // For http::Options::database.
 inline auto KeysIn(PGconn* database) {
-  return [database](const Attempt& attempt, const std::string& fingerprint, Operation operation) {
-    return RunOnce(database, {attempt.scope(), attempt.key(), fingerprint}, operation);
+  return [database](const std::string& scope, const std::string& key,
+                    const std::string& fingerprint, Operation operation) {
+    return RunOnce(database, {scope, key, fingerprint}, operation);
   };
 }
 

@@ -51,6 +51,10 @@ python -m build --no-isolation --sdist --outdir "$dist" "$package"
 python -m build --no-isolation --wheel --outdir plain "$package" -C"build-dir=$scratch/build" -Ccmake.define.{\
 "CMAKE_PREFIX_PATH=$libraries","CMAKE_IGNORE_PREFIX_PATH=/;/usr","NGHTTP2_LIBRARY=$libraries/lib/libnghttp2.a",OPENSSL_USE_STATIC_LIBS=ON,\
 CMAKE_INSTALL_LIBDIR=lib,TENURE_BUILD_SYSTEMD=OFF,TENURE_BUILD_{HTTP,K8S,PROMETHEUS}=ON}
+# The compiler adds its own prefix to each search path, where auditwheel would find other builds of the libraries.
+wheel unpack --dest plain plain/*.whl
+patchelf --remove-rpath plain/*/_tenure_native/{tenure,libtenure_c.so.1}
+wheel pack --dest-dir plain plain/*/
 LD_LIBRARY_PATH=$libraries/lib auditwheel repair --plat $platform --only-plat --strip --wheel-dir repaired plain/*.whl
 wheel unpack repaired/*.whl
 unpacked_wheel=$(echo tenure-*)

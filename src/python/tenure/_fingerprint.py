@@ -39,7 +39,7 @@ def _text_of(value: Any, serializer: Serializer) -> str:
     data = serializer.to_json(value.normalize(_EXACT) if isinstance(value, decimal.Decimal) else value)
     if isinstance(data, dict) and (dataclasses.is_dataclass(value) or is_model(type(value))):
         data = {name: each for name, each in data.items() if name and not _is_default(value, name, each)}
-    return f"{type(value).__name__}({_text_of(data, serializer)})"
+    return f"{type(value).__qualname__}({_text_of(data, serializer)})"
 
 
 def _is_default(record: Any, name: str, value: object) -> bool:
@@ -47,14 +47,17 @@ def _is_default(record: Any, name: str, value: object) -> bool:
         field = (kind.model_fields if hasattr(kind, "model_dump") else kind.__fields__).get(name)
     else:
         field = next((each for each in dataclasses.fields(kind) if each.name == name), None)
-    if field is None:
-        return is_model(kind) and name not in set_fields(record)  # a cached property
+    is_set = is_model(kind) and name in set_fields(record)
+    if field is None:  # a private or derived attribute, unless a serializer has added it
+        return not is_set and hasattr(record, name)
+    if is_set and value is None:  # in a PATCH, that clears the field
+        return False
     if not callable(field.default_factory):
         return _is_same(value, field.default)
     if isinstance(value, (list, dict, set)):
         return not value
-    # Such as an id or a time, which differs in a retry. What is hashable was not changed in place.
-    return is_model(kind) and name not in set_fields(record) and type(value).__hash__ is not None
+    # Such as an id or a time, which differs in a retry. What hashes by value was not changed in place.
+    return is_model(kind) and not is_set and type(value).__hash__ not in (None, object.__hash__)
 
 
 def _is_same(value: object, default: object) -> bool:

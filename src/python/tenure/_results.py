@@ -75,6 +75,8 @@ def _loaded_class(module: str, name: str) -> type:
     for each in classes:
         classes += [below for below in type.__subclasses__(each) if below.__bases__[0] is each]
     namesakes = {each.__module__: each for each in classes if each.__qualname__ == name}
+    if not namesakes and "[" in name:  # a generic model that this process has not given these parameters
+        return _loaded_class(module, name.partition("[")[0])
     if module not in namesakes and len(namesakes) != 1:
         raise LookupError(f"import the class {module}.{name}, or keep that name as an alias")
     return namesakes[module] if module in namesakes else namesakes.popitem()[1]

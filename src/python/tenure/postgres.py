@@ -65,20 +65,35 @@ def execute(cursor: Any, scope: str, key: str, fingerprint: str, operation: Call
         if coordinator is not None:
             execution = Execution(coordinator._get(), scope, key)
             undo.callback(execution.close)
-            begun = execution.begin(fingerprint, _c.options(
-                _c.BeginOptions, wait_ms=_c.milliseconds(wait), deadline_ms=_c.FOREVER, retention_ms=1000))
+            begun = begin(execution, fingerprint, _c.options(
+                _c.BeginOptions, wait_ms=_c.milliseconds(wait), deadline_ms=_c.FOREVER, retention_ms=1000),
+                lambda: outcome(cursor, scope, key, fingerprint))
             if isinstance(begun, bytes):
                 return begun
         response = _run_once(cursor, scope, key, fingerprint, operation)
     return response
 
 
+def begin(execution: Execution, fingerprint: str, options: _c.BeginOptions, read: Callable[[], bytes | None]) -> object:
+    """The cluster may have the fingerprint of a call that the database has refused. So the database decides."""
+    try:
+        return execution.begin(fingerprint, options)
+    except errors.AlreadyExists:
+        if (stored := read()) is None:
+            raise
+        return stored
+
+
 def _run_once(cursor: Any, scope: str, key: str, fingerprint: str, operation: Callable[[], bytes]) -> bytes:
     if (stored := outcome(cursor, scope, key, fingerprint)) is not None:
         return stored
+    transaction = _row(cursor, "txid_current()")
     try:
         with translated():
-            complete(cursor, scope, key, fingerprint, response := operation())
+            response = operation()
+        if _row(cursor, "txid_current()") != transaction:  # a driver begins the next one silently
+            raise errors.FailedPrecondition("the operation has ended its transaction: leave that to execute()")
+        complete(cursor, scope, key, fingerprint, response)
         with translated(passing=errors.Unknown):
             cursor.connection.commit()
         return response

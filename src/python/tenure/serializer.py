@@ -6,10 +6,12 @@ import dataclasses
 import datetime
 import decimal
 import enum
+import functools
 import pathlib
 import sys
 import uuid
-from typing import Any
+import zoneinfo
+from typing import Any, Iterable
 
 _COLLECTIONS = (list, tuple, set, frozenset, collections.deque)
 _TEXTS = (decimal.Decimal, uuid.UUID, pathlib.PurePath)
@@ -29,16 +31,18 @@ class Serializer:
         if isinstance(value, enum.Enum):
             return value.value
         if dataclasses.is_dataclass(type(value)):
-            return {field.name: getattr(value, field.name) for field in dataclasses.fields(value)}
+            return _attributes(value, (field.name for field in dataclasses.fields(value)))
         if is_model(type(value)):  # model_dump() would mask, rename and leave out fields
             extra = getattr(value, "model_extra", None) or {}
-            return {**vars(value), **extra, _SET_FIELDS: sorted(set_fields(value))}
+            return {**_attributes(value, value.__private_attributes__), **extra, _SET_FIELDS: sorted(set_fields(value))}
         if isinstance(value, _COLLECTIONS):
             return list(value)
         if isinstance(value, dict):
             return dict(value)
         if isinstance(value, bytes):
             return base64.b64encode(value).decode()
+        if isinstance(value, datetime.datetime) and (zone := getattr(value.tzinfo, "key", None)):
+            return f"{value.isoformat()}[{zone}]"  # RFC 9557
         if isinstance(value, _TIMES):
             return value.isoformat()
         if isinstance(value, datetime.timedelta):
@@ -56,13 +60,16 @@ class Serializer:
         if dataclasses.is_dataclass(kind):
             return _dataclass_of(data, kind)
         if is_model(kind):
-            return (getattr(kind, "model_construct", None) or kind.construct)(set(data.pop(_SET_FIELDS)), **data)
+            return _model_of(data, kind)
         if issubclass(kind, collections.defaultdict):
             return data
         if issubclass(kind, (dict, *_COLLECTIONS)):
             return getattr(kind, "_make", kind)(data)
         if issubclass(kind, bytes):
             return base64.b64decode(data)
+        if issubclass(kind, datetime.datetime) and "[" in data:
+            instant, zone = data[:-1].split("[")
+            return kind.fromisoformat(instant).astimezone(zoneinfo.ZoneInfo(zone))
         if issubclass(kind, _TIMES):
             return kind.fromisoformat(data)
         if issubclass(kind, datetime.timedelta):
@@ -84,12 +91,43 @@ def _is_text(kind: type) -> bool:
             (kind.__module__.startswith("pydantic") and kind.__name__.endswith(("Url", "Dsn"))))
 
 
+def _attributes(record: object, declared: Iterable[str]) -> dict[str, Any]:
+    further = (name for name in getattr(record, "__dict__", ()) if not name.startswith("__") or name == "__root__")
+    return {name: getattr(record, name) for name in (*declared, *further)
+            if not isinstance(getattr(type(record), name, None), functools.cached_property) and hasattr(record, name)}
+
+
 def _dataclass_of(data: dict[str, Any], kind: Any) -> object:
-    record = object.__new__(kind)  # without __post_init__
     for field in dataclasses.fields(kind):
-        if (value := data.get(field.name, field.default)) is dataclasses.MISSING:
+        if data.setdefault(field.name, field.default) is dataclasses.MISSING:
             if field.default_factory is dataclasses.MISSING:
                 raise ValueError(f"it lacks {kind.__name__}.{field.name}: give a new field a default")
-            value = field.default_factory()
-        object.__setattr__(record, field.name, value)
+            data[field.name] = field.default_factory()
+    return _assemble(kind, data)
+
+
+def _model_of(data: dict[str, Any], kind: Any) -> object:
+    """model_construct() would run model_post_init again. See https://docs.pydantic.dev/latest/api/base_model/"""
+    given, is_version_2 = set(data.pop(_SET_FIELDS)), hasattr(kind, "model_dump")
+    private = {name: data.pop(name) for name in kind.__private_attributes__ if name in data}
+    fields = {}
+    for name, field in (kind.model_fields if is_version_2 else kind.__fields__).items():
+        if name in data:
+            fields[name] = data.pop(name)
+        elif not (field.is_required() if is_version_2 else field.required):
+            fields[name] = field.default_factory() if field.default_factory else field.get_default()
+    if not is_version_2:
+        return _assemble(kind, {"__dict__": {**fields, **data}, "__fields_set__": given, **private})
+    extra = data if kind.model_config.get("extra") == "allow" else None
+    state = {"__pydantic_private__": private if kind.__private_attributes__ else None, "__pydantic_extra__": extra}
+    needed = {name: value for name, value in state.items() if getattr(kind, name) is not value}  # a RootModel has None
+    return _assemble(kind, {"__dict__": fields, "__pydantic_fields_set__": given, **needed})
+
+
+def _assemble(kind: type, attributes: dict[str, Any]) -> object:
+    """Runs no code of the class. A field that has since been removed may have no slot."""
+    record: object = object.__new__(kind)
+    for name, value in attributes.items():
+        if hasattr(kind, name) or hasattr(record, "__dict__"):
+            object.__setattr__(record, name, value)
     return record

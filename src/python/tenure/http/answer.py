@@ -8,7 +8,6 @@ from typing import Collection
 from .. import errors
 from .._wait_notice import log
 
-RETRY_AFTER = ("Retry-After", "1")
 _BODY_BYTES_MAX = 16 << 20
 
 
@@ -22,14 +21,14 @@ class Answer:
 
     @staticmethod
     def problem(status: int, title: str) -> Answer:
-        headers = [("Content-Type", "application/problem+json")] + [RETRY_AFTER] * (status in (409, 503))
+        headers = [("Content-Type", "application/problem+json")] + [("Retry-After", "1")] * (status in (409, 503))
         return Answer(status, headers, bytearray(json.dumps({"status": status, "title": title}).encode()))
 
     @staticmethod
-    def failure(cause: Exception, may_retry: bool = False) -> Answer:
+    def failure(cause: Exception) -> Answer:
         passes = isinstance(cause, errors.Error) and errors.may_retry(cause)
         log.warning("a request with an Idempotency-Key has failed: %r", cause, exc_info=None if passes else cause)
-        if passes or may_retry:
+        if passes:
             return Answer.problem(503, "Send the request again, with the same Idempotency-Key")
         return Answer.problem(500, "There is no answer, but the request may have taken effect")
 

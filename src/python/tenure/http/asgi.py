@@ -31,7 +31,7 @@ class AsgiMiddleware(Middleware):
             body += message.get("body", b"")
             more = message.get("more_body", False)
         # Some servers cancel a request whose client has left.
-        _running.add(task := asyncio.create_task(self._answer(scope, path, bytes(body))))
+        _running.add(task := asyncio.create_task(self._answer(scope, root + path, bytes(body))))
         task.add_done_callback(_running.discard)
         answer = await asyncio.shield(task)
         headers = [(name.lower().encode("latin-1"), value.encode("latin-1")) for name, value in answer.headers]
@@ -47,12 +47,12 @@ class AsgiMiddleware(Middleware):
                                                 path.encode(), scope["query_string"], body):
                 return early
             current.set(exchange)
-            own, raised = Answer(), None
+            own = Answer()
             try:
                 await self._run(scope, body, own)
             except Exception as error:
-                raised = error
-            return await asyncio.to_thread(exchange.end, own, raised)
+                exchange.raised = error
+            return await asyncio.to_thread(exchange.end, own)
 
     async def _run(self, scope: Any, body: bytes, own: Answer) -> None:
         """The application hears of no disconnect before its answer is whole."""

@@ -4,13 +4,14 @@ import contextlib
 import contextvars
 import hashlib
 import re
+import sys
 from typing import Any, Mapping
 
 from .. import _c, errors, postgres
 from .._c import Text
 from .._execution import Execution
 from .._wait_notice import log
-from .answer import RETRY_AFTER, Answer
+from .answer import Answer
 from .middleware import Middleware
 
 current: contextvars.ContextVar[Exchange] = contextvars.ContextVar("tenure.http")
@@ -37,7 +38,10 @@ class Exchange:
         self.settings = settings
         self.key = ("", "", "")  # the scope, the key and the fingerprint
         self.offered: bytes | None = None  # to complete()
+        self.raised: BaseException | None = None  # by the application
         self._execution: Execution | None = None
+        if signals := sys.modules.get("django.core.signals"):
+            signals.got_request_exception.connect(_note_exception)  # a second time does nothing
 
     def begin(self, caller: Text | None, key: str, method: str, path: bytes, query: bytes,
               body: bytes) -> Answer | None:
@@ -45,8 +49,8 @@ class Exchange:
         key = re.sub(r'^"(.*)"$', r"\1", key.strip(" \t"))  # the draft has quotes, and most clients do not
         if not caller:
             return Answer.problem(401, "The caller is not known")
-        if not re.fullmatch("[ -~]{1,255}", key):
-            return Answer.problem(400, "Send an Idempotency-Key of 1 to 255 ASCII characters")
+        if not re.fullmatch("[ -~]{1,255}", key) or "," in key:  # a comma joins repeated headers
+            return Answer.problem(400, "Send one Idempotency-Key of 1 to 255 ASCII characters, without a comma")
         if len(body) > self.settings._request_bytes_max:
             return Answer.problem(413, "The body is too long")
         scope = f"{self.settings._scope}/{hashlib.sha256(_c.slice_of(caller).read()).hexdigest()}"
@@ -54,9 +58,11 @@ class Exchange:
         self.key = scope, key, hashlib.sha256(request).hexdigest()
         try:
             self._execution = Execution(self.settings._coordinator._get(), scope, key)
-            begun = self._execution.begin(self.key[2], self.settings._begin_options)
-            if isinstance(begun, bytes):
-                return Answer.replay(begun)
+            # If only the database stores answers, a request that stored none, such as a redirect, leaves the key free.
+            with contextlib.nullcontext() if self.settings._in_cluster else contextlib.suppress(errors.AlreadyExists):
+                begun = postgres.begin(self._execution, self.key[2], self.settings._begin_options, self._committed)
+                if isinstance(begun, bytes):
+                    return Answer.replay(begun)
             if (stored := self._committed()) is None:
                 return None
             self._finish(stored)
@@ -66,16 +72,20 @@ class Exchange:
         except errors.Error as error:
             return _refusal(error)
 
-    def end(self, own: Answer, raised: Exception | None) -> Answer:
+    def end(self, own: Answer) -> Answer:
         """Call it when the application has returned, and so has committed or rolled back."""
-        has_database = self.settings._database is not None
-        if raised is not None:
-            own = Answer.failure(raised, may_retry=has_database)
+        has_database, has_answered = self.settings._database is not None, not own.is_temporary
+        if self.raised is not None:
+            try:
+                with postgres.translated() if has_database else contextlib.nullcontext():
+                    raise self.raised
+            except Exception as error:
+                own = Answer.failure(error)
         try:
             stored = self._committed()
         except errors.Error as error:
             return _refusal(error)
-        if not has_database and not own.is_temporary:
+        if not has_database and has_answered and own.status != 503:  # also the 500 of a failed background task
             stored = self.offered = own.encode(self.settings._replayed_headers)
         self._finish(stored)
         if own.is_cut:
@@ -84,10 +94,8 @@ class Exchange:
             return own if stored == self.offered and stored.startswith(b"%d" % own.status) else Answer.replay(stored)
         if self.offered is not None and not own.is_temporary:
             return Answer.failure(errors.Unavailable("the transaction of complete() was not committed"))
-        if own.status < 300:
+        if own.status < 300 or own.status in (302, 303):  # a form's success is a redirect
             return Answer.failure(errors.FailedPrecondition("the handler has not called tenure.http.complete()"))
-        if has_database and own.status == 500:  # Django's answer to each exception
-            own.status, own.headers = 503, [*own.headers, RETRY_AFTER]
         return own
 
     def close(self) -> None:
@@ -112,6 +120,12 @@ class Exchange:
                 call.wait()
         except errors.Error as error:
             log.warning("the answer to a request with an Idempotency-Key may not be stored: %s", error)
+
+
+def _note_exception(**_: object) -> None:
+    """Django turns each exception into 500: https://docs.djangoproject.com/en/stable/ref/signals/"""
+    if exchange := current.get(None):
+        exchange.raised = sys.exc_info()[1]
 
 
 def _refusal(error: errors.Error) -> Answer:

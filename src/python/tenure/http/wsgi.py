@@ -26,7 +26,8 @@ class WsgiMiddleware(Middleware):
             with contextlib.closing(Exchange(self)) as exchange:
                 caller, environ["wsgi.input"] = self._caller(environ), io.BytesIO(body)
                 answer = exchange.begin(caller, environ.get("HTTP_IDEMPOTENCY_KEY", ""), environ["REQUEST_METHOD"],
-                                        path, environ.get("QUERY_STRING", "").encode("latin-1"),
+                                        environ.get("SCRIPT_NAME", "").encode("latin-1") + path,
+                                        environ.get("QUERY_STRING", "").encode("latin-1"),
                                         body) or self._run(exchange, environ)
         start_response(f"{answer.status} {http.client.responses.get(answer.status, 'Unknown')}", answer.headers)
         return [bytes(answer.body)]
@@ -52,6 +53,6 @@ class WsgiMiddleware(Middleware):
                 undo.callback(getattr(parts, "close", bool))
                 for part in parts:
                     own.write(part)
-        except Exception as raised:
-            return exchange.end(own, raised)
-        return exchange.end(own, None)
+        except Exception as error:
+            exchange.raised = error
+        return exchange.end(own)
