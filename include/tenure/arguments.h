@@ -1,3 +1,4 @@
+// SPDX-License-Identifier: Apache-2.0
 // The types of parameters that take text or a duration. They let a program use either Abseil's
 // types or those of the standard library.
 #ifndef TENURE_ARGUMENTS_H_

@@ -1,3 +1,4 @@
+// SPDX-License-Identifier: Apache-2.0
 // Coroutines: `co_await` for every call that has a callback form. No other header includes this
 // one.
 //

@@ -1,3 +1,4 @@
+// SPDX-License-Identifier: Apache-2.0
 // The Backend interface: it runs commands. Handles (Session, Mutex, ...) use nothing else.
 #ifndef TENURE_BACKEND_H_
 #define TENURE_BACKEND_H_

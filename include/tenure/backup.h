@@ -1,3 +1,4 @@
+// SPDX-License-Identifier: Apache-2.0
 // Takes, checks and restores backups (docs/operate/backup.md). The functions block, so do not call
 // them in a callback. They are thread-safe. A `path` of "-" means standard output or standard
 // input.

@@ -1,3 +1,4 @@
+// SPDX-License-Identifier: Apache-2.0
 // A pool that reuses the heap buffers of strings. Requests and replies are allocated in batches of
 // hundreds. That is too many for malloc's fast per-thread cache: glibc keeps seven blocks of each
 // size (glibc.malloc.tcache_count). The parsers in wire.h take a pool, and also work without one.

@@ -1,3 +1,4 @@
+// SPDX-License-Identifier: Apache-2.0
 // Tenure for C99, and for each language that can call C (docs/use/c.md). Link libtenure_c:
 // pkg-config tenure-c, or tenure::c in CMake. Later releases keep this binary interface.
 //

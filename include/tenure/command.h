@@ -1,3 +1,4 @@
+// SPDX-License-Identifier: Apache-2.0
 // The commands, replies and events of the state machine, as plain structs. Handles (src/client)
 // make commands, backends carry them, and the state machine (src/machine) answers them. Their
 // encoded form is the schema in src/proto.
@@ -392,7 +393,7 @@ enum class MemberAction : std::uint8_t {
   kPromote = 2,   // the learner `name` becomes a voter, once it has caught up
   kTransfer = 3,  // leadership goes to `name`, or, if that is empty, to the voter that lags least
   // Sent to `name` itself, after a majority lost its data. That member starts a new cluster from
-  // its own data (docs/operate/recovering.md, A majority is lost).
+  // its own data (docs/operate/recovering.md, Quorum is lost).
   kRecover = 4,
   // Sent by a member in memory that is about to stop. The member becomes a learner once the others
   // have all its data. So no majority depends on it.

@@ -1,3 +1,4 @@
+// SPDX-License-Identifier: Apache-2.0
 // The object that a program opens first. All locks, elections and keys come from it.
 #ifndef TENURE_COORDINATOR_H_
 #define TENURE_COORDINATOR_H_

@@ -1,3 +1,4 @@
+// SPDX-License-Identifier: Apache-2.0
 // Tenure for C++17, over the C library (docs/use/c.md). It needs only the standard library, also
 // libc++, and compiles with -fno-exceptions. Link tenure::c. c.h says what each call and option
 // means, and what it costs.

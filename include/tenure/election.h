@@ -1,3 +1,4 @@
+// SPDX-License-Identifier: Apache-2.0
 // An election chooses one leader among the candidates. The leader leads as long as its session
 // lives.
 //

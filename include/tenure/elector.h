@@ -1,3 +1,4 @@
+// SPDX-License-Identifier: Apache-2.0
 // An Elector campaigns for as long as it lives, and runs a function while this process leads
 // (docs/use/elections.md).
 //

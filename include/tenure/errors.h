@@ -1,3 +1,4 @@
+// SPDX-License-Identifier: Apache-2.0
 // The three kinds of error. A program can tell them apart by the status code alone.
 //
 //   refused     Nothing happened, and the same call will fail until something changes:

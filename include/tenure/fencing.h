@@ -1,3 +1,4 @@
+// SPDX-License-Identifier: Apache-2.0
 // The receiver's side of fencing tokens: a gate that rejects stale holders.
 //
 // A lock cannot stop a holder that pauses past its lease and then writes (Kleppmann, "How to do

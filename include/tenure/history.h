@@ -1,3 +1,4 @@
+// SPDX-License-Identifier: Apache-2.0
 // The cluster's history: who lost what, when and why, and who got it next
 // (docs/operate/history.md). Coordinator::ReadHistory reads it. These are plain values, as
 // thread-safe as a std::string.

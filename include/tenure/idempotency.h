@@ -1,3 +1,4 @@
+// SPDX-License-Identifier: Apache-2.0
 // Operations that take effect once. All callers get the same answer, however often they retry.
 //
 //   absl::StatusOr<std::string> receipt =

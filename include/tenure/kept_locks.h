@@ -1,3 +1,4 @@
+// SPDX-License-Identifier: Apache-2.0
 // Locks that stay with this process between two uses, so that most calls need no network
 // (docs/use/kept_locks.md).
 //

@@ -1,3 +1,4 @@
+// SPDX-License-Identifier: Apache-2.0
 // The client's end of a transport: a Link is a connection from a client to one member.
 // OpenRemote (remote.h) makes a Coordinator that uses such links. docs/internals/own_transport.md
 // has an example.

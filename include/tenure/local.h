@@ -1,3 +1,4 @@
+// SPDX-License-Identifier: Apache-2.0
 // Coordination inside one process: the same handles and state machine, without a network.
 #ifndef TENURE_LOCAL_H_
 #define TENURE_LOCAL_H_

@@ -1,3 +1,4 @@
+// SPDX-License-Identifier: Apache-2.0
 // Takes several locks with one command: the caller gets all of them or none.
 #ifndef TENURE_LOCK_SET_H_
 #define TENURE_LOCK_SET_H_

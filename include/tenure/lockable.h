@@ -1,3 +1,4 @@
+// SPDX-License-Identifier: Apache-2.0
 // A Mutex for std::unique_lock and std::scoped_lock. Only this header throws, because these classes
 // have no other way to report that a lock was not acquired. No other header includes this one.
 //

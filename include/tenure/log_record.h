@@ -1,3 +1,4 @@
+// SPDX-License-Identifier: Apache-2.0
 // One line of a member's log, with its level and fields (docs/reference/logs.md).
 #ifndef TENURE_LOG_RECORD_H_
 #define TENURE_LOG_RECORD_H_

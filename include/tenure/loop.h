@@ -1,3 +1,4 @@
+// SPDX-License-Identifier: Apache-2.0
 // The Loop interface: time, timers and posted work, all on one thread at a time.
 //
 // Tenure has four Loops: a thread (NewThreadLoop), one for each network transport, and the

@@ -1,3 +1,4 @@
+// SPDX-License-Identifier: Apache-2.0
 // A member of a cluster, in this process.
 #ifndef TENURE_MEMBER_H_
 #define TENURE_MEMBER_H_

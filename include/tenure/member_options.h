@@ -1,3 +1,4 @@
+// SPDX-License-Identifier: Apache-2.0
 // The options of a member.
 #ifndef TENURE_MEMBER_OPTIONS_H_
 #define TENURE_MEMBER_OPTIONS_H_
@@ -56,8 +57,8 @@ struct MemberOptions {
   // For members with a disk. After a restart, a member asks the other voters what it had reported
   // to them, to detect that its data is outdated. With this option, the member does not vote until
   // every voter that kept its data has answered. So it may wait for a voter that is down. Without
-  // this option, it waits for one election_timeout_max (docs/operate/storage.md, How older data is
-  // found).
+  // this option, it waits for one election_timeout_max (docs/reference/guarantees.md, How older
+  // data is found).
   bool strict_restart = false;
 
   // The leader sends a heartbeat at this interval. A follower that hears no leader starts an
@@ -99,10 +100,10 @@ struct MemberOptions {
   // Rejects members and clients that use plain text. Leave it off while a cluster moves to TLS.
   bool require_tls = false;
 
-  // The path of the file that says what each client may do (docs/operate/permissions.md, Rules).
-  // Other requests fail with kPermissionDenied. The file is read again when it changes, and must be
-  // the same on every member. Empty: every client may do everything. The rules do not apply to this
-  // member's own coordinators. Needs `require_tls`, unless the transport is in-process.
+  // The path of the file that says what each client may do (docs/operate/permissions.md, ACL
+  // rules). Other requests fail with kPermissionDenied. The file is read again when it changes, and
+  // must be the same on every member. Empty: every client may do everything. The rules do not apply
+  // to this member's own coordinators. Needs `require_tls`, unless the transport is in-process.
   std::string permissions = {};
 
   // Leadership moves to the voter with the highest priority, once that voter has caught up.

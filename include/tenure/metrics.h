@@ -1,3 +1,4 @@
+// SPDX-License-Identifier: Apache-2.0
 // The interface through which members and clients report their metrics (docs/operate/metrics.md).
 // tenure/prometheus/metrics.h implements it for Prometheus. Implement it for another system.
 #ifndef TENURE_METRICS_H_

@@ -1,3 +1,4 @@
+// SPDX-License-Identifier: Apache-2.0
 // Exclusive and shared locks. They belong to a session.
 #ifndef TENURE_MUTEX_H_
 #define TENURE_MUTEX_H_
@@ -23,9 +24,9 @@
 namespace tenure {
 
 namespace client_internal {
-class Grant;       // src/client/session/grant.h
-class HandleCore;  // src/client/core/handle_core.h
-class Shelf;       // src/client/core/shelf.h
+class Grant;          // src/client/session/grant.h
+class HandleCore;     // src/client/core/handle_core.h
+class IdleLockCache;  // src/client/core/idle_lock_cache.h
 }  // namespace client_internal
 
 // Holds a lock from Lock() until Unlock() or destruction. Move-only. Thread-safe except for moves
@@ -84,7 +85,7 @@ class LockGuard {
 
  private:
   friend class SharedMutex;
-  friend class client_internal::Shelf;
+  friend class client_internal::IdleLockCache;
 
   // The grant of this lock, or null if this guard is empty.
   client_internal::Grant* held() const;

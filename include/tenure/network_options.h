@@ -1,3 +1,4 @@
+// SPDX-License-Identifier: Apache-2.0
 // The options of members and clients on a network. They are the same for both transports
 // (grpc/transport.h, http2/transport.h).
 #ifndef TENURE_NETWORK_OPTIONS_H_

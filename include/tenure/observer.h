@@ -1,3 +1,4 @@
+// SPDX-License-Identifier: Apache-2.0
 // Reports each change of a lock, of an election, or of all locks under a prefix.
 #ifndef TENURE_OBSERVER_H_
 #define TENURE_OBSERVER_H_

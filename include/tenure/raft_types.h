@@ -1,3 +1,4 @@
+// SPDX-License-Identifier: Apache-2.0
 // The types of consensus: entries, configurations, messages, and what must be durable. They are
 // plain structs, which the Transport and Storage interfaces use. Section numbers are those of
 // Ongaro's dissertation (2014).

@@ -1,3 +1,4 @@
+// SPDX-License-Identifier: Apache-2.0
 // One copy of a service, where all copies have the same program and the same configuration
 // (docs/use/replicas.md). Includes tenure.h. Link tenure::all, or tenure::replica to do without
 // gRPC and etcd.

@@ -1,3 +1,4 @@
+// SPDX-License-Identifier: Apache-2.0
 // What the state machine answers to commands, and the events that follow. See command.h.
 #ifndef TENURE_REPLY_H_
 #define TENURE_REPLY_H_
@@ -313,7 +314,7 @@ struct Quota {
   // the client `whose`.
   bool of_names = false;
   // The prefix if `of_names` is true. Otherwise the client's name (docs/operate/permissions.md,
-  // Rules), or
+  // ACL rules), or
   // "*" for each client without a quota of its own.
   std::string whose;
   std::uint64_t sessions = 0;  // only in the quota of a client
@@ -346,8 +347,8 @@ struct BackupPart {
   std::uint64_t keys = 0;  // the number of idempotency keys
 };
 
-// Where a member keeps its data (docs/operate/storage.md, Room). The figures can be two seconds
-// old.
+// Where a member keeps its data (docs/operate/storage.md, Key capacity). The figures can be two
+// seconds old.
 struct StorageStatus {
   std::string medium = {};  // "disk" or "memory". Empty: unknown, as for programs before 0.3.0
   // The other fields are 0 unless the storage measures its disk.

@@ -1,3 +1,4 @@
+// SPDX-License-Identifier: Apache-2.0
 // Encodes replies, for a Backend that stores them to answer a repeated command. The encoding is
 // protobuf's, and later versions of Tenure read it. Both functions are thread-safe.
 #ifndef TENURE_REPLY_BYTES_H_

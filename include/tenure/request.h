@@ -1,3 +1,4 @@
+// SPDX-License-Identifier: Apache-2.0
 // Ends a handler's waits when its request ends, so that no wait continues for a client that is
 // gone.
 //

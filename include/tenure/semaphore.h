@@ -1,3 +1,4 @@
+// SPDX-License-Identifier: Apache-2.0
 // A semaphore: a fixed number of permits. They belong to sessions.
 #ifndef TENURE_SEMAPHORE_H_
 #define TENURE_SEMAPHORE_H_

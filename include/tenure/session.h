@@ -1,3 +1,4 @@
+// SPDX-License-Identifier: Apache-2.0
 // A session is a lease. Every lock, leadership and attempt belongs to a session.
 //
 // The cluster ends a session when its renewals stop for the TTL. The client's own deadline is

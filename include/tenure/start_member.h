@@ -1,3 +1,4 @@
+// SPDX-License-Identifier: Apache-2.0
 // StartMember with the options of the transport and of the storage. Link tenure::all or
 // tenure::replica.
 #ifndef TENURE_START_MEMBER_H_

@@ -1,3 +1,4 @@
+// SPDX-License-Identifier: Apache-2.0
 // The Storage interface: it keeps a member's log, vote and snapshot. To write your own, see
 // docs/internals/own_storage.md. tenure/storage_image.h does most of S2 to S13 for you.
 // tenure/testing/storage_contract.h checks the rules S1 to S19 below.
@@ -166,9 +167,9 @@ class Storage {
   }
 
   // Override it to have the member warn of a disk that fills, and refuse new keys in time
-  // (docs/operate/storage.md, Room). The member calls it about once a second, and for each part of
-  // a snapshot. It must not wait for the disk, so it may return what was measured after the last
-  // call. Absent: unknown.
+  // (docs/operate/storage.md, Key capacity). The member calls it about once a second, and for each
+  // part of a snapshot. It must not wait for the disk, so it may return what was measured after the
+  // last call. Absent: unknown.
   virtual std::optional<DiskSpace> Space() { return std::nullopt; }
 };
 

@@ -1,3 +1,4 @@
+// SPDX-License-Identifier: Apache-2.0
 // The parts from which you build your own Storage (docs/internals/own_storage.md): the content of a
 // storage in memory, and the encoding of that content, of batches and of entries.
 //

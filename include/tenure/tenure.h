@@ -1,3 +1,4 @@
+// SPDX-License-Identifier: Apache-2.0
 // Tenure: locks, leader election and idempotent operations for the replicas of a service, without a
 // separate server. docs/reference/headers.md lists all headers.
 //
@@ -7,7 +8,7 @@
 //   tenure::Open(uri)           "memory:", "tenure://...", "etcd://..." or "k8s://..."
 //   tenure::StartMember({...})  this process is a member: (*member)->coordinator()
 //
-// docs/start/choosing.md compares the places where the state can live.
+// docs/start/choosing.md compares the backends.
 //
 // A Coordinator provides locks (mutex.h, semaphore.h), elections (election.h) and operations that
 // take effect once (idempotency.h). They all belong to sessions (session.h). The receivers of
@@ -47,7 +48,7 @@
 namespace tenure {
 
 // Opens a coordinator by URI, as above. Returns at once, without waiting for a cluster. Starts one
-// thread. A client on gRPC's library also starts gRPC's threads (docs/operate/transports.md). Link
+// thread. A client on gRPC's library also starts gRPC's threads (docs/reference/resources.md). Link
 // tenure::all, or tenure::replica to do without gRPC and etcd.
 //
 // "tenure://h1:7400,h2:7400?tls_cert=FILE&tls_key=FILE&tls_ca=FILE" uses TLS

@@ -1,3 +1,4 @@
+// SPDX-License-Identifier: Apache-2.0
 // The Transport interface: it carries messages between members, and between clients and a member.
 //
 // To write your own, read the rules above `Transport` below, and docs/internals/own_transport.md. A
@@ -91,7 +92,7 @@ struct Lost {
   MemberId who;
 };
 // After a restart from disk, a member sends AttestationQuery to ask what it had reported before.
-// Attestation is the answer (docs/operate/storage.md, How older data is found).
+// Attestation is the answer (docs/reference/guarantees.md, How older data is found).
 struct AttestationQuery {
   std::uint64_t process = 0;  // identifies the asking process within its incarnation
   // The first term of a cluster that began now, by the sender's wall clock. 0 if the sender has

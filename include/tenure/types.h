@@ -1,3 +1,4 @@
+// SPDX-License-Identifier: Apache-2.0
 // The small value types that every other part uses.
 //
 // They read no clock and touch no socket. They are as thread-safe as an int.

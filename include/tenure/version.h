@@ -1,3 +1,4 @@
+// SPDX-License-Identifier: Apache-2.0
 // The version of these headers, and of the formats that this version reads and writes.
 // docs/reference/compatibility.md says which versions work together.
 #ifndef TENURE_VERSION_H_

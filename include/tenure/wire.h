@@ -1,3 +1,4 @@
+// SPDX-License-Identifier: Apache-2.0
 // Encodes and decodes the messages of transport.h, for a Transport or a Link that leaves the
 // process (docs/internals/own_transport.md). The encoding is protobuf's, and later versions of
 // Tenure read it.

@@ -1,3 +1,4 @@
+// SPDX-License-Identifier: Apache-2.0
 // A work group shares numbered partitions, such as shards or the parts of an event stream, among
 // the processes that have joined it. Each partition has at most one owner (docs/use/groups.md).
 //

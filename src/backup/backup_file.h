@@ -1,5 +1,5 @@
-// The format of a backup file, which docs/operate/backup.md describes: a header, a snapshot, and a
-// checksum.
+// The format of a backup file, which docs/internals/formats.md describes: a header, a snapshot, and
+// a checksum.
 #ifndef TENURE_BACKUP_BACKUP_FILE_H_
 #define TENURE_BACKUP_BACKUP_FILE_H_
 

@@ -5,6 +5,7 @@
 #include <atomic>
 #include <cstdint>
 
+#include "absl/base/thread_annotations.h"
 #include "base/require.h"
 
 namespace tenure {
@@ -12,7 +13,7 @@ namespace tenure {
 // A contended std::mutex puts a thread to sleep at once. That costs two system calls, and later
 // threads then fall asleep one after the other. This mutex first spins for some microseconds. Its
 // three states are those of Drepper, "Futexes are tricky" (2011), section 5.
-class AdaptiveMutex {
+class ABSL_LOCKABLE AdaptiveMutex {
  public:
   void lock() {
     if (!TryLock()) Wait();
@@ -21,7 +22,7 @@ class AdaptiveMutex {
     if (state_.exchange(kFree, std::memory_order_release) == kAwaited) WakeOne(&state_);
   }
   // Aborts if the mutex is free. It cannot tell whether the calling thread is the holder.
-  void RequireHeld() const {
+  void RequireHeld() const ABSL_ASSERT_EXCLUSIVE_LOCK() {
     Require(state_.load(std::memory_order_relaxed) != kFree, "the caller holds the mutex");
   }
 

@@ -4,16 +4,17 @@
 #include <string>
 #include <utility>
 
-#include "client/core/shelf.h"
+#include "client/core/idle_lock_cache.h"
 #include "client/errors/fork_check.h"
 #include "client/waiting/blocking.h"
 #include "client/waiting/user_code.h"
 
 namespace tenure {
 
-using client_internal::Shelf;
+using client_internal::IdleLockCache;
 
-// Timers and hints refer to the Shelf alone. So they never hold the coordinator's last handle.
+// Timers and hints refer to the IdleLockCache alone. So they never hold the coordinator's last
+// handle.
 class KeptLocks::Core : public std::enable_shared_from_this<Core> {
  public:
   Core(Coordinator coordinator, const KeptLocksOptions& options)
@@ -21,8 +22,8 @@ class KeptLocks::Core : public std::enable_shared_from_this<Core> {
         backend_(coordinator_.backend()),
         group_(coordinator_.sessions()),
         options_(options),
-        shelf_(client_internal::MakeForThisProcess<Shelf>(backend_, group_, options)) {
-    if (!group_->InForkedChild()) group_->keepers().Add(shelf_);
+        cache_(client_internal::MakeForThisProcess<IdleLockCache>(backend_, group_, options)) {
+    if (!group_->InForkedChild()) group_->keepers().Add(cache_);
   }
 
   // Other threads can fill the room again before a retry arrives.
@@ -36,7 +37,7 @@ class KeptLocks::Core : public std::enable_shared_from_this<Core> {
     return client_internal::HandleRefusal(core->group_.get());
   }
   // Null in a forked child.
-  Shelf* shelf() const { return group_->InForkedChild() ? nullptr : shelf_.get(); }
+  IdleLockCache* cache() const { return group_->InForkedChild() ? nullptr : cache_.get(); }
   Loop& loop() const { return backend_->loop(); }
 
   // Simulated time passes only while all threads wait, so a loop of reuses would stop it.
@@ -53,22 +54,22 @@ class KeptLocks::Core : public std::enable_shared_from_this<Core> {
   // The kept guard, or an empty one.
   LockGuard Reuse(absl::string_view name, const LockOptions& options) const {
     const bool may = IsKeepable(options) && !IsRefused(options) && !group_->is_ending();
-    return may ? shelf_->Take(name) : LockGuard();
+    return may ? cache_->Take(name) : LockGuard();
   }
 
   void Ask(std::string name, LockOptions options, Mutex::LockCallback done,
            int retries = kRetries) {
     if (IsRefused(options)) return coordinator_.mutex(name).Lock(options, std::move(done));
-    shelf_->OnAsked(name);
-    coordinator_.mutex(name).Lock(options, [core = weak_from_this(), shelf = std::weak_ptr(shelf_),
+    cache_->OnAsked(name);
+    coordinator_.mutex(name).Lock(options, [core = weak_from_this(), cache = std::weak_ptr(cache_),
                                             name, options, retries, keepable = IsKeepable(options),
                                             began = loop().Now(), done = std::move(done)](
                                                absl::StatusOr<LockGuard> guard) mutable {
-      if (const auto alive = shelf.lock())
+      if (const auto alive = cache.lock())
         alive->OnAnswered(name, guard.ok() ? &*guard : nullptr, keepable);
       // The kept locks may be what has reached a limit or a quota.
       const bool full = retries > 0 && absl::IsResourceExhausted(guard.status());
-      if (const auto self = full ? core.lock() : nullptr; self && self->shelf_->MakeRoom(began)) {
+      if (const auto self = full ? core.lock() : nullptr; self && self->cache_->MakeRoom(began)) {
         const auto spent = absl::Nanoseconds(self->loop().Now().HolderElapsedNs(began));
         options.wait = std::max(options.wait - spent, absl::ZeroDuration());
         return self->Ask(std::move(name), std::move(options), std::move(done), retries - 1);
@@ -92,7 +93,7 @@ class KeptLocks::Core : public std::enable_shared_from_this<Core> {
   const std::shared_ptr<Backend> backend_;
   const std::shared_ptr<const client_internal::SessionGroup> group_;
   const KeptLocksOptions options_;
-  const std::shared_ptr<Shelf> shelf_;
+  const std::shared_ptr<IdleLockCache> cache_;
   Instant called_at_;  // these two only in the test kit
   int calls_ = 0;
 };
@@ -123,20 +124,20 @@ void KeptLocks::Lock(TextArg name, LockOptions options, Mutex::LockCallback done
   LockGuard kept = core->Reuse(name, options);
   if (kept.token() == 0) return core->Ask(std::string(name), std::move(options), std::move(done));
   // The runner makes a chain of such callbacks take turns with renewals and hints.
-  client_internal::CallbackRunner& callbacks = Shelf::CallbacksOf(kept);
+  client_internal::CallbackRunner& callbacks = IdleLockCache::CallbacksOf(kept);
   callbacks.Run([kept = std::move(kept), done = std::move(done)]() mutable {
     client_internal::RunCallback(done, std::move(kept));
   });
 }
 
 void KeptLocks::Keep(LockGuard guard) const {
-  if (Shelf* const shelf = core_ == nullptr ? nullptr : core_->shelf())
-    shelf->Put(std::move(guard));
+  if (IdleLockCache* const cache = core_ == nullptr ? nullptr : core_->cache())
+    cache->Put(std::move(guard));
 }
 
 KeptLockCounts KeptLocks::counts() const {
-  const Shelf* const shelf = core_ == nullptr ? nullptr : core_->shelf();
-  return shelf == nullptr ? KeptLockCounts() : shelf->counts();
+  const IdleLockCache* const cache = core_ == nullptr ? nullptr : core_->cache();
+  return cache == nullptr ? KeptLockCounts() : cache->counts();
 }
 
 }  // namespace tenure

@@ -22,7 +22,7 @@
 #include "config/settings.h"
 #include "member/bootstrap/cluster_list.h"
 #include "open/connect.h"
-#include "open/kept_member.h"
+#include "open/member_supervisor.h"
 #include "open/outage_watch.h"
 #include "open/outside_member.h"
 #include "open/replica_log.h"
@@ -51,7 +51,7 @@ class Replica::Impl {
   std::shared_ptr<ReplicaLog> log;
   Coordinator coordinator;
   std::shared_ptr<OutageWatch> outage_watch;
-  std::unique_ptr<KeptMember> member;  // null if the name is not in the list
+  std::unique_ptr<MemberSupervisor> member;  // null if the name is not in the list
   std::atomic<bool> stopping = false;
 };
 
@@ -122,8 +122,8 @@ absl::Status JoinList(ReplicaOptions options, Replica::Impl& replica) {
                         {{"event", "data_path_doubtful"}, {"path", options.member.data}}});
   }
   options.member.wait_if_removed = true;
-  absl::StatusOr<std::unique_ptr<KeptMember>> member =
-      KeptMember::Start(std::move(options.member), std::move(options.transport));
+  absl::StatusOr<std::unique_ptr<MemberSupervisor>> member =
+      MemberSupervisor::Start(std::move(options.member), std::move(options.transport));
   if (!member.ok()) return member.status();
   replica.member = *std::move(member);
   return absl::OkStatus();

@@ -7,8 +7,8 @@
 #include <utility>
 #include <variant>
 
-#include "base/renew.h"
 #include "base/require.h"
+#include "base/reset_in_place.h"
 #include "raft/core_impl.h"
 #include "raft/validate.h"
 
@@ -35,7 +35,7 @@ Log MakeLog(Initial& initial) {
 
 [[gnu::flatten]] Output DrainOutput(Output& output) {
   Output taken = std::move(output);
-  Renew(output);
+  ResetInPlace(output);
   return taken;
 }
 

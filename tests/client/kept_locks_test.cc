@@ -93,7 +93,7 @@ TEST_F(KeptLocksTest, ATryDoesNotOvertakeTheReleaseAtTheEndOfKeep) {
   const KeptLocks locks(client_);
   for (const char* const name : {"a", "b"}) Use(locks, name);
   Captured<Guard> tried;
-  // Both have left the shelf when the first release is sent.
+  // Both have left the cache when the first release is sent.
   net_->fate = [&, first = true](const Command& command) mutable {
     if (client_internal::Is<ReleaseLock>(command) && std::exchange(first, false))
       locks.Lock("b", {.wait = absl::ZeroDuration()}, tried.Callback());

@@ -48,11 +48,11 @@ absl::Status CodeOfEtcdPage(const std::string& uri, const etcd::EtcdCluster& clu
   return absl::OkStatus();
 }
 
-absl::Status CodeOfChoosingPage(const Coordinator& old_place, const Coordinator& new_place) {
+absl::Status CodeOfChoosingPage(const Coordinator& old_backend, const Coordinator& new_backend) {
 #include "start/choosing_1.inc"
   EXPECT_GT(new_guard->token(), old_guard->token());
-  EXPECT_TRUE(absl::IsAborted(old_place.mutex("report").TryLock().status()));
-  EXPECT_TRUE(absl::IsAborted(new_place.mutex("report").TryLock().status()));
+  EXPECT_TRUE(absl::IsAborted(old_backend.mutex("report").TryLock().status()));
+  EXPECT_TRUE(absl::IsAborted(new_backend.mutex("report").TryLock().status()));
   return absl::OkStatus();
 }
 

@@ -31,6 +31,7 @@ constexpr char kExamples[] = TENURE_SOURCE_DIR "/examples/monitoring/";
 constexpr char kEnv[] = "/usr/bin/env";  // finds a program in PATH
 constexpr char kCertificates[] = TENURE_SOURCE_DIR "/examples/certificates.sh";
 constexpr char kRunbook[] = TENURE_SOURCE_DIR "/docs/operate/runbook.md";
+constexpr char kListOfMetrics[] = TENURE_SOURCE_DIR "/docs/reference/metrics.md";
 constexpr char kPage[] = TENURE_SOURCE_DIR "/docs/operate/metrics.md";
 
 std::string TextOf(const std::string& path) {
@@ -71,7 +72,7 @@ std::string Described(const std::string& name, const std::string& type, const Wo
 // The metrics in the manual's tables.
 Words Documented() {
   Words metrics;
-  for (const std::string& line : LinesOf(TextOf(kPage))) {
+  for (const std::string& line : LinesOf(TextOf(kListOfMetrics))) {
     if (!absl::StartsWith(line, "| `tenure_")) continue;
     const std::vector<std::string> cells = absl::StrSplit(line, '|');
     const std::string name = Between(cells.at(1), "`", "`");
@@ -200,7 +201,7 @@ class MonitoringTest : public ProcessTest {
   }
 
   void CheckScrapes(const std::vector<std::string>& addresses) {
-    const Words in_manual = WordsOf(TextOf(kPage));
+    const Words in_manual = WordsOf(TextOf(kListOfMetrics));
     Words exported;
     for (const std::string& address : addresses) {
       const std::string scrape = Get(address, "/metrics");

@@ -92,7 +92,9 @@ class BackupTest : public ProcessTest {
 
 TEST_F(BackupTest, CommandsOfTheManualBackUpAndRestoreACluster) {
   const std::vector<std::string> parts =
-      absl::StrSplit(ReadWhole(TENURE_SOURCE_DIR "/docs/operate/backup.md"), "```sh\n");
+      absl::StrSplit(ReadWhole(TENURE_SOURCE_DIR "/docs/operate/backup.md") +
+                         ReadWhole(TENURE_SOURCE_DIR "/docs/internals/formats.md"),
+                     "```sh\n");
   ASSERT_EQ(parts.size(), 7u) << "this test runs six blocks";
   Cluster cluster({.assert_new = false, .data = Path("")});
   const auto run = [&](std::size_t block) {

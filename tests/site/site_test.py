@@ -106,6 +106,19 @@ class BrowserTest(unittest.TestCase):
     def test_search_finds_the_section_of_an_alert(self):
         self.search('TenureDiskNearlyFull', 'nearly-full')
 
+    def test_search_has_the_right_page_among_the_first_three(self):
+        for words, page in {
+                'distributed lock': 'use/locks', 'quorum': 'recovering', 'failover': 'clients', 'ACL': 'permissions',
+                'split brain': 'recovering', 'bootstrap': 'replicas', 'graceful shutdown': 'replicas',
+                'thread sanitizer': 'building', 'exactly once': 'use/postgres', 'no leader is known': 'runbook',
+                'begun with another fingerprint': 'errors', 'no cluster answered within': 'errors'}.items():
+            with self.subTest(words):
+                self.open(f'index.html?q={urllib.parse.quote(words)}')
+                self.until('document.querySelector(".md-search-result__item") != null')
+                found = self.tab.run('[...document.querySelectorAll(".md-search-result__item > a:first-child")]'
+                                     '.map(link => link.pathname)')
+                self.assertIn(f'/{page}.html', ' '.join(found[:3]))
+
     def test_search_finds_the_class_of_a_method(self):
         self.search('BreakAttempt', '_1Coordinator')
 

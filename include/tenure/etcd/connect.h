@@ -1,3 +1,4 @@
+// SPDX-License-Identifier: Apache-2.0
 // A coordinator on an etcd that already runs (docs/use/etcd.md). Part of tenure::etcd.
 #ifndef TENURE_ETCD_CONNECT_H_
 #define TENURE_ETCD_CONNECT_H_

@@ -1,3 +1,4 @@
+// SPDX-License-Identifier: Apache-2.0
 // A client of a remote cluster, over either transport (docs/operate/transports.md). Part of
 // tenure::grpc.
 #ifndef TENURE_GRPC_CONNECT_H_

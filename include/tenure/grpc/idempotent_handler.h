@@ -1,3 +1,4 @@
+// SPDX-License-Identifier: Apache-2.0
 // Makes a unary gRPC handler idempotent, keyed by the `idempotency-key` metadata of its calls. This
 // header needs the headers of gRPC and protobuf.
 //

@@ -1,3 +1,4 @@
+// SPDX-License-Identifier: Apache-2.0
 // Settings for the whole process. The library does not change them by itself.
 #ifndef TENURE_GRPC_PROCESS_H_
 #define TENURE_GRPC_PROCESS_H_

@@ -1,3 +1,4 @@
+// SPDX-License-Identifier: Apache-2.0
 // StartMember with options (tenure/start_member.h), together with the name grpc::TransportOptions.
 #ifndef TENURE_GRPC_START_MEMBER_H_
 #define TENURE_GRPC_START_MEMBER_H_

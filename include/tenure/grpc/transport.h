@@ -1,3 +1,4 @@
+// SPDX-License-Identifier: Apache-2.0
 // A member's transport on gRPC's library. It works with members and clients of both transports
 // (docs/operate/transports.md). Part of tenure::grpc.
 //

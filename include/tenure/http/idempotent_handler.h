@@ -1,3 +1,4 @@
+// SPDX-License-Identifier: Apache-2.0
 // Makes a handler of any HTTP library idempotent, by the header Idempotency-Key. docs/use/http.md
 // lists the answers, which follow draft-ietf-httpapi-idempotency-key-header.
 #ifndef TENURE_HTTP_IDEMPOTENT_HANDLER_H_

@@ -1,3 +1,4 @@
+// SPDX-License-Identifier: Apache-2.0
 // A client of a remote cluster that needs no gRPC library. Part of tenure::http2.
 #ifndef TENURE_HTTP2_CONNECT_H_
 #define TENURE_HTTP2_CONNECT_H_

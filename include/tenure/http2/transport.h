@@ -1,3 +1,4 @@
+// SPDX-License-Identifier: Apache-2.0
 // A member's transport that speaks gRPC's protocol without gRPC's library: on nghttp2, OpenSSL and
 // one epoll loop. It works with members and clients of both transports
 // (docs/operate/transports.md). Part of tenure::http2.

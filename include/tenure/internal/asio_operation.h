@@ -1,3 +1,4 @@
+// SPDX-License-Identifier: Apache-2.0
 // Part of awaitable.h. Programs do not include it.
 //
 // Follows "Requirements on asynchronous operations", "Service requirements" and "Per-Operation

@@ -1,3 +1,4 @@
+// SPDX-License-Identifier: Apache-2.0
 // Part of awaitable.h and grpc/idempotent_handler.h. Programs do not include it.
 #ifndef TENURE_INTERNAL_CANCELLATION_H_
 #define TENURE_INTERNAL_CANCELLATION_H_

@@ -1,3 +1,4 @@
+// SPDX-License-Identifier: Apache-2.0
 // How Attempt::Fail stores a Status. Programs do not include this header.
 #ifndef TENURE_INTERNAL_STORED_FAILURE_H_
 #define TENURE_INTERNAL_STORED_FAILURE_H_

@@ -1,3 +1,4 @@
+// SPDX-License-Identifier: Apache-2.0
 // A coordinator on the Lease objects of Kubernetes (docs/use/k8s_leases.md). It has elections,
 // their observers, and a few exclusive locks. Part of tenure::k8s.
 #ifndef TENURE_K8S_CONNECT_H_

@@ -1,3 +1,4 @@
+// SPDX-License-Identifier: Apache-2.0
 // Idempotency keys and fences in the transaction of your own writes (docs/use/postgres.md). This
 // header needs libpq, which you link yourself. The database needs `tenure schema | psql`.
 //

@@ -1,3 +1,4 @@
+// SPDX-License-Identifier: Apache-2.0
 // Puts Tenure's metrics into a registry of prometheus-cpp (docs/operate/metrics.md). Link
 // tenure::prometheus, which tenure::all does not include.
 #ifndef TENURE_PROMETHEUS_METRICS_H_

@@ -1,3 +1,4 @@
+// SPDX-License-Identifier: Apache-2.0
 // A storage on disk, with SQLite. Target tenure::sqlite. docs/operate/storage.md describes its
 // guarantees, its cost and what to do with damaged data.
 #ifndef TENURE_SQLITE_STORAGE_H_

@@ -1,3 +1,4 @@
+// SPDX-License-Identifier: Apache-2.0
 // Checks your own Backend against the rules B1 to B14 of docs/internals/own_backend.md. Target
 // tenure::testing. It works in any test framework, on a real store or in a World:
 //

@@ -1,3 +1,4 @@
+// SPDX-License-Identifier: Apache-2.0
 // The result of a contract suite, which checks your own implementation of one of Tenure's
 // interfaces against the rules in that interface's header. It needs no test framework.
 #ifndef TENURE_TESTING_CONTRACT_H_

@@ -1,3 +1,4 @@
+// SPDX-License-Identifier: Apache-2.0
 // The disk of a simulated machine. Its content survives a killed process only if
 // DiskOptions::durable is set.
 #ifndef TENURE_TESTING_DISK_H_

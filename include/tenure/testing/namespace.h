@@ -1,3 +1,4 @@
+// SPDX-License-Identifier: Apache-2.0
 // Makes tenure::testing an alias of GoogleTest's namespace ::testing, and makes the test kit's
 // names visible there. So `testing::Test` stays unambiguous after `using namespace tenure`.
 #ifndef TENURE_TESTING_NAMESPACE_H_

@@ -1,3 +1,4 @@
+// SPDX-License-Identifier: Apache-2.0
 // The network of a simulated world: latency, loss, duplication, reordering, cuts, and client
 // connections.
 #ifndef TENURE_TESTING_NETWORK_H_

@@ -1,3 +1,4 @@
+// SPDX-License-Identifier: Apache-2.0
 // Checks your own Storage against the rules S1 to S19 of tenure/storage.h. Target tenure::testing.
 // It works in any test framework (docs/internals/own_storage.md):
 //

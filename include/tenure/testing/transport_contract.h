@@ -1,3 +1,4 @@
+// SPDX-License-Identifier: Apache-2.0
 // Checks your own Transport and Link against the rules in transport.h and link.h. Each rule has a
 // label there, such as [delivery]. Part of tenure::testing. It works with any test framework:
 //

@@ -1,3 +1,4 @@
+// SPDX-License-Identifier: Apache-2.0
 // A simulated world for deterministic tests. Its machines have clocks, loops, disks and a network,
 // all on virtual time and one thread. Members and clients run the same code as in production.
 //

@@ -3,6 +3,7 @@
 #include <optional>
 #include <utility>
 
+#include "base/mutex_lock.h"
 #include "base/require.h"
 #include "client/waiting/user_code.h"
 
@@ -78,7 +79,7 @@ void Campaigning::OnAnswer(absl::StatusOr<Leadership> answer) {
 void Campaigning::PauseFor(absl::Duration pause) {
   Loop& loop = core_->loop();
   {
-    const std::lock_guard<std::mutex> lock(mutex_);
+    const MutexLock lock(mutex_);
     paused_ = true;
     pause_ = loop.At(loop.Now() + pause, [self = shared_from_this()] { self->EndPause(); });
   }
@@ -90,7 +91,7 @@ void Campaigning::PauseFor(absl::Duration pause) {
 void Campaigning::EndPause() {
   TimerHandle ended;
   {
-    const std::lock_guard<std::mutex> lock(mutex_);
+    const MutexLock lock(mutex_);
     if (!std::exchange(paused_, false)) return;
     ended = std::move(pause_);
   }

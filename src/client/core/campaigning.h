@@ -4,11 +4,11 @@
 #define TENURE_CLIENT_CORE_CAMPAIGNING_H_
 
 #include <memory>
-#include <mutex>
 
 #include "absl/functional/any_invocable.h"
 #include "absl/status/status.h"
 #include "absl/time/time.h"
+#include "base/mutex_lock.h"
 #include "client/core/campaign_rules.h"
 #include "client/core/handle_core.h"
 #include "client/waiting/stop_hook.h"
@@ -45,9 +45,10 @@ class Campaigning : public std::enable_shared_from_this<Campaigning> {
   Lead lead_;
   StatusDone done_;
   absl::Status thrown_;  // the exception of `lead_` as a status; an error ends the run
-  std::mutex mutex_;
-  bool paused_ = false;
-  TimerHandle pause_;  // the backoff timer; its callback keeps this object alive
+  AnnotatedMutex mutex_;
+  bool paused_ ABSL_GUARDED_BY(mutex_) = false;
+  TimerHandle pause_
+      ABSL_GUARDED_BY(mutex_);  // the backoff timer; its callback keeps this object alive
   StopHook on_stop_;
 };
 

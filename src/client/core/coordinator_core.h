@@ -3,7 +3,6 @@
 #define TENURE_CLIENT_CORE_COORDINATOR_CORE_H_
 
 #include <memory>
-#include <mutex>
 #include <random>
 #include <stop_token>
 #include <vector>
@@ -13,6 +12,7 @@
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
 #include "base/adaptive_mutex.h"
+#include "base/mutex_lock.h"
 #include "client/session/session_core.h"
 #include "client/session/session_group.h"
 #include "client/waiting/stop_hook.h"
@@ -63,12 +63,11 @@ class CoordinatorCore : public std::enable_shared_from_this<CoordinatorCore> {
   };
   using OpeningPtr = std::shared_ptr<Opening>;
 
-  // The caller of the next four functions must hold mutex_.
-  InstanceKey NewKey();
-  SessionPtr NewSession(SessionOptions options);
-  SessionPtr NewImplicitSession();
+  InstanceKey NewKey() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
+  SessionPtr NewSession(SessionOptions options) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
+  SessionPtr NewImplicitSession() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   std::shared_ptr<Waiter> AddWaiter(const OpeningPtr& opening, absl::Duration limit,
-                                    SessionDone done);
+                                    SessionDone done) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   void Open(const OpeningPtr& opening);
   void OnOpened(const OpeningPtr& opening, absl::StatusOr<SessionPtr> session);
   // Fails `waiter` with kCancelled when `cancel` is stopped or the coordinator shuts down.
@@ -84,10 +83,11 @@ class CoordinatorCore : public std::enable_shared_from_this<CoordinatorCore> {
   const std::shared_ptr<ClientMetrics> metrics_;
 
   mutable AdaptiveMutex mutex_;
-  std::mt19937_64 random_;
-  SessionPtr implicit_;
-  OpeningPtr next_implicit_;
-  std::vector<OpeningPtr> openings_;  // all sessions being opened, including next_implicit_
+  std::mt19937_64 random_ ABSL_GUARDED_BY(mutex_);
+  SessionPtr implicit_ ABSL_GUARDED_BY(mutex_);
+  OpeningPtr next_implicit_ ABSL_GUARDED_BY(mutex_);
+  std::vector<OpeningPtr> openings_
+      ABSL_GUARDED_BY(mutex_);  // all sessions being opened, including next_implicit_
 };
 
 }  // namespace tenure::client_internal

@@ -1,10 +1,10 @@
 #include "client/core/error_log.h"
 
 #include <memory>
-#include <mutex>
 #include <optional>
 
 #include "absl/strings/str_cat.h"
+#include "base/mutex_lock.h"
 #include "base/repeat_filter.h"
 #include "base/standard_error_log.h"
 #include "base/threadless_loop.h"
@@ -43,7 +43,7 @@ class ErrorLog {
 
  private:
   bool Admit(const absl::Status& error) {
-    const std::lock_guard lock(mutex_);
+    const MutexLock lock(mutex_);
     return repeats_.Admit(std::string(error.message()), backend_->loop().Now());
   }
 
@@ -52,8 +52,8 @@ class ErrorLog {
   const char* const subject_;
   const std::string name_;
   std::optional<StandardErrorLog> standard_error_;
-  std::mutex mutex_;
-  RepeatFilter repeats_;
+  AnnotatedMutex mutex_;
+  RepeatFilter repeats_ ABSL_GUARDED_BY(mutex_);
 };
 
 }  // namespace

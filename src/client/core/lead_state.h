@@ -3,13 +3,13 @@
 #define TENURE_CLIENT_CORE_LEAD_STATE_H_
 
 #include <atomic>
-#include <mutex>
 #include <optional>
 #include <stop_token>
 #include <string>
 #include <utility>
 #include <vector>
 
+#include "base/mutex_lock.h"
 #include "client/core/ownership.h"
 #include "client/session/grant.h"
 #include "client/waiting/stop_hook.h"
@@ -34,11 +34,11 @@ class LeadState {
   std::atomic<bool> proclaiming{false};
 
   std::string value() const {
-    const std::lock_guard<std::mutex> lock(mutex_);
+    const MutexLock lock(mutex_);
     return value_;
   }
   void set_value(std::string value) {
-    const std::lock_guard<std::mutex> lock(mutex_);
+    const MutexLock lock(mutex_);
     value_ = std::move(value);
   }
 
@@ -58,21 +58,21 @@ class LeadState {
 
   // `watcher` runs when the leader's own call may have changed Valid(). It must run no user's code.
   void Watch(absl::AnyInvocable<void()> watcher) {
-    const std::lock_guard<std::mutex> lock(mutex_);
+    const MutexLock lock(mutex_);
     watcher_ = std::move(watcher);
   }
   void NoteChange() {
-    const std::lock_guard<std::mutex> lock(mutex_);
+    const MutexLock lock(mutex_);
     if (watcher_) watcher_();
   }
 
  private:
-  mutable std::mutex mutex_;
-  std::string value_;
-  absl::AnyInvocable<void()> watcher_;
+  mutable AnnotatedMutex mutex_;
+  std::string value_ ABSL_GUARDED_BY(mutex_);
+  absl::AnyInvocable<void()> watcher_ ABSL_GUARDED_BY(mutex_);
   std::stop_source stop_;
   std::atomic<bool> linked_{false};
-  std::vector<StopHook> links_;
+  std::vector<StopHook> links_;  // filled by the one caller that sets linked_
 };
 
 }  // namespace tenure::client_internal

@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
+#include "base/mutex_lock.h"
 #include "base/require.h"
 #include "client/errors/describe.h"
 #include "tenure/errors.h"
@@ -31,7 +32,7 @@ LockHolder HolderAfter(const Change& change) {
 
 Revision ObserverCore::revision() const {
   if (!handle_->Refusal().ok()) return 0;
-  const std::lock_guard<std::mutex> lock(mutex_);
+  const MutexLock lock(mutex_);
   return returned_revision_;
 }
 
@@ -39,7 +40,7 @@ void ObserverCore::Next(absl::Duration wait, const std::stop_token& cancel, Done
   if (handle_->Refuses(done)) return;
   std::optional<News> news;
   {
-    std::unique_lock<std::mutex> lock(mutex_);
+    MutexLock lock(mutex_);
     if (busy_) {
       lock.unlock();
       return handle_->callbacks().Refuse(
@@ -47,7 +48,7 @@ void ObserverCore::Next(absl::Duration wait, const std::stop_token& cancel, Done
                                "another Next for ", handle_->name(),
                                " is in progress; call Next again when it has returned")));
     }
-    news = Pop(lock);
+    news = Pop();
     busy_ = !news.has_value();
   }
   if (news.has_value()) return RunCallback(done, *std::move(news));
@@ -63,7 +64,7 @@ void ObserverCore::Ask(absl::Duration wait, Request request) {
   observe.name = handle_->name();
   observe.by_prefix = by_prefix_;
   {
-    const std::lock_guard<std::mutex> lock(mutex_);
+    const MutexLock lock(mutex_);
     observe.after = needs_initial_ || was_ahead_ ? 0 : after_;
   }
   const std::stop_token stop = request.ends.token();
@@ -86,9 +87,9 @@ void ObserverCore::OnAnswer(const Call& call, absl::StatusOr<Reply>& answer, Req
   absl::Status why = answer.status();
   if (answer.ok()) {
     if (auto* observed = std::get_if<Observed>(&answer->result)) {
-      std::unique_lock<std::mutex> lock(mutex_);
-      Enqueue(lock, answer->revision, *observed);
-      std::optional<News> news = Pop(lock);
+      MutexLock lock(mutex_);
+      Enqueue(answer->revision, *observed);
+      std::optional<News> news = Pop();
       if (news.has_value()) busy_ = false;
       lock.unlock();
       if (news.has_value()) return std::move(request.done)(*std::move(news));
@@ -115,7 +116,7 @@ void ObserverCore::OnAnswer(const Call& call, absl::StatusOr<Reply>& answer, Req
     return Ask(left, std::move(request));
   }
   {
-    const std::lock_guard<std::mutex> lock(mutex_);
+    const MutexLock lock(mutex_);
     busy_ = false;
   }
   std::move(request.done)(std::move(why));
@@ -123,15 +124,14 @@ void ObserverCore::OnAnswer(const Call& call, absl::StatusOr<Reply>& answer, Req
 
 bool ObserverCore::NoteIfAhead(Revision present) {
   constexpr Revision kNeverReached = Revision{1} << 53;
-  const std::lock_guard<std::mutex> lock(mutex_);
+  const MutexLock lock(mutex_);
   if (after_ <= present) return false;
   was_ahead_ = after_ < kNeverReached;
   after_ = present;
   return true;
 }
 
-std::optional<News> ObserverCore::Pop(const std::unique_lock<std::mutex>& lock) {
-  Require(lock.owns_lock(), "the caller holds the mutex");
+std::optional<News> ObserverCore::Pop() {
   if (fetched_.empty()) return std::nullopt;
   News news = std::move(fetched_.front());
   fetched_.pop_front();
@@ -140,9 +140,7 @@ std::optional<News> ObserverCore::Pop(const std::unique_lock<std::mutex>& lock) 
   return news;
 }
 
-void ObserverCore::Enqueue(const std::unique_lock<std::mutex>& lock, Revision revision,
-                           Observed& observed) {
-  Require(lock.owns_lock(), "the caller holds the mutex");
+void ObserverCore::Enqueue(Revision revision, Observed& observed) {
   const auto current_state = [&] {
     News news;
     news.change.revision = revision;

@@ -15,6 +15,7 @@
 #include "absl/functional/any_invocable.h"
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
+#include "base/mutex_lock.h"
 #include "client/core/handle_core.h"
 #include "client/waiting/stop_hook.h"
 #include "tenure/command.h"
@@ -55,22 +56,24 @@ class ObserverCore : public std::enable_shared_from_this<ObserverCore> {
   // another cluster, so a gap follows. Only one that no cluster reaches means "from now on".
   bool NoteIfAhead(Revision present);
   // Pop() removes and returns the oldest change in fetched_. Enqueue() appends the changes of a
-  // reply to fetched_. For both, `lock` must hold mutex_.
-  std::optional<News> Pop(const std::unique_lock<std::mutex>& lock);
-  void Enqueue(const std::unique_lock<std::mutex>& lock, Revision revision, Observed& observed);
+  // reply to fetched_.
+  std::optional<News> Pop() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
+  void Enqueue(Revision revision, Observed& observed) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
 
   const std::shared_ptr<HandleCore> handle_;
   const ObjectKind kind_;
   const bool by_prefix_;
   std::stop_source stop_;
 
-  mutable std::mutex mutex_;
-  bool busy_ = false;
-  bool needs_initial_;      // the next News is the initial one, with the current state
-  Revision after_;          // changes up to this revision have been fetched
-  bool was_ahead_ = false;  // the next News is a gap, with the current state
-  Revision returned_revision_ = 0;
-  std::deque<News> fetched_;
+  mutable AnnotatedMutex mutex_;
+  bool busy_ ABSL_GUARDED_BY(mutex_) = false;
+  bool needs_initial_
+      ABSL_GUARDED_BY(mutex_);  // the next News is the initial one, with the current state
+  Revision after_ ABSL_GUARDED_BY(mutex_);  // changes up to this revision have been fetched
+  bool was_ahead_ ABSL_GUARDED_BY(mutex_) =
+      false;  // the next News is a gap, with the current state
+  Revision returned_revision_ ABSL_GUARDED_BY(mutex_) = 0;
+  std::deque<News> fetched_ ABSL_GUARDED_BY(mutex_);
 };
 
 // An Observer of the locks whose names begin with the handle's name.

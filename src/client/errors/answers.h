@@ -3,11 +3,11 @@
 #define TENURE_CLIENT_ERRORS_ANSWERS_H_
 
 #include <cstddef>
-#include <mutex>
 #include <utility>
 
 #include "absl/functional/any_invocable.h"
 #include "absl/status/status.h"
+#include "base/mutex_lock.h"
 #include "base/require.h"
 
 namespace tenure::client_internal {
@@ -22,19 +22,20 @@ class Answers {
 
   void Add(absl::Status status) {
     {
-      const std::lock_guard<std::mutex> lock(mutex_);
+      const MutexLock lock(mutex_);
       Require(missing_ > 0, "there are at most `count` answers");
       if (first_.ok()) first_ = std::move(status);
       if (--missing_ > 0) return;
+      status = std::move(first_);
     }
-    std::move(done_)(std::move(first_));
+    std::move(done_)(std::move(status));
   }
 
  private:
-  std::mutex mutex_;
-  std::size_t missing_;
-  absl::Status first_;
-  absl::AnyInvocable<void(absl::Status) &&> done_;
+  AnnotatedMutex mutex_;
+  std::size_t missing_ ABSL_GUARDED_BY(mutex_);
+  absl::Status first_ ABSL_GUARDED_BY(mutex_);
+  absl::AnyInvocable<void(absl::Status) &&> done_;  // only the last Add() uses it
 };
 
 }  // namespace tenure::client_internal

@@ -8,9 +8,9 @@
 #include <cstdint>
 #include <iterator>
 #include <memory>
-#include <mutex>
 
 #include "absl/status/statusor.h"
+#include "base/mutex_lock.h"
 #include "base/tallies.h"
 #include "client/session/session_group.h"
 #include "tenure/backend.h"
@@ -77,8 +77,8 @@ class ClientMetrics : public std::enable_shared_from_this<ClientMetrics> {
   Tallies::Histogram* const lease_left_;
 
   std::atomic<bool> flush_pending_{false};
-  std::mutex mutex_;  // guards timer_
-  TimerHandle timer_;
+  AnnotatedMutex mutex_;
+  TimerHandle timer_ ABSL_GUARDED_BY(mutex_);
 };
 
 }  // namespace tenure::client_internal

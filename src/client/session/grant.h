@@ -60,7 +60,7 @@ class Grant {
   bool is_contended() const { return contended_.load(std::memory_order_acquire); }
   bool waited() const { return waited_; }
 
-  // The Shelf that may keep this grant, or null.
+  // The IdleLockCache that may keep this grant, or null.
   const void* keeper() const { return keeper_.load(std::memory_order_relaxed); }
   void set_keeper(const void* keeper) { keeper_.store(keeper, std::memory_order_relaxed); }
   // Valid(), with a third of the TTL left. So the next user has about as long as with a new grant.

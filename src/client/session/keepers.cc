@@ -3,10 +3,12 @@
 #include <utility>
 #include <variant>
 
+#include "base/mutex_lock.h"
+
 namespace tenure::client_internal {
 
 void Keepers::Add(std::weak_ptr<Keeper> keeper) {
-  const std::lock_guard lock(mutex_);
+  const MutexLock lock(mutex_);
   std::erase_if(keepers_, [](const std::weak_ptr<Keeper>& each) { return each.expired(); });
   keepers_.push_back(std::move(keeper));
   used_ = true;
@@ -24,7 +26,7 @@ void Keepers::YieldLocksOf(const Operation& request) {
 
 // Works on a copy, because a release can run callbacks.
 void Keepers::Yield(absl::string_view name) {
-  std::unique_lock lock(mutex_);
+  MutexLock lock(mutex_);
   const std::vector<std::weak_ptr<Keeper>> keepers = keepers_;
   lock.unlock();
   for (const std::weak_ptr<Keeper>& each : keepers) {

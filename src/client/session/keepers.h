@@ -4,10 +4,10 @@
 
 #include <atomic>
 #include <memory>
-#include <mutex>
 #include <vector>
 
 #include "absl/strings/string_view.h"
+#include "base/mutex_lock.h"
 #include "tenure/command.h"
 
 namespace tenure::client_internal {
@@ -35,8 +35,8 @@ class Keepers {
   void Yield(absl::string_view name);
 
   std::atomic<bool> used_ = false;
-  std::mutex mutex_;
-  std::vector<std::weak_ptr<Keeper>> keepers_;
+  AnnotatedMutex mutex_;
+  std::vector<std::weak_ptr<Keeper>> keepers_ ABSL_GUARDED_BY(mutex_);
 };
 
 }  // namespace tenure::client_internal

@@ -6,11 +6,11 @@
 #include <cstddef>
 #include <map>
 #include <memory>
-#include <mutex>
 #include <stop_token>
 #include <string>
 #include <utility>
 
+#include "base/mutex_lock.h"
 #include "tenure/types.h"
 
 namespace tenure::client_internal {
@@ -25,7 +25,7 @@ class LocalWins {
   };
 
   void Add(const std::string& election, Win win) {
-    std::unique_lock lock(mutex_);
+    MutexLock lock(mutex_);
     latest_[election] = std::move(win);
     if (latest_.size() > 2 * alive_) {
       std::erase_if(latest_, [](const auto& each) { return each.second.leadership.expired(); });
@@ -37,22 +37,22 @@ class LocalWins {
   }
 
   Win LatestOf(const std::string& election) const {
-    const std::lock_guard lock(mutex_);
+    const MutexLock lock(mutex_);
     const auto found = latest_.find(election);
     return found == latest_.end() ? Win() : found->second;
   }
 
   // Fires at the next Add.
   std::stop_token next() const {
-    const std::lock_guard lock(mutex_);
+    const MutexLock lock(mutex_);
     return next_.get_token();
   }
 
  private:
-  mutable std::mutex mutex_;
-  std::map<std::string, Win> latest_;
-  std::size_t alive_ = 0;  // at the last sweep
-  std::stop_source next_;
+  mutable AnnotatedMutex mutex_;
+  std::map<std::string, Win> latest_ ABSL_GUARDED_BY(mutex_);
+  std::size_t alive_ ABSL_GUARDED_BY(mutex_) = 0;  // at the last sweep
+  std::stop_source next_ ABSL_GUARDED_BY(mutex_);
 };
 
 }  // namespace tenure::client_internal

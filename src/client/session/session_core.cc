@@ -6,6 +6,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "base/default_label.h"
+#include "base/mutex_lock.h"
 #include "client/errors/describe.h"
 #include "client/errors/durations.h"
 #include "tenure/errors.h"
@@ -71,7 +72,7 @@ void SessionCore::Open(OpenDone done) {
   WatchLoop();
   const absl::Duration timeout = options_.open_timeout;
   {
-    const std::lock_guard lock(mutex_);
+    const MutexLock lock(mutex_);
     open_done_ = std::move(done);
     // The lease counts from now, even if the backend has to resend the command.
     open_sent_ = loop().Now();
@@ -113,7 +114,8 @@ void SessionCore::OnOpenFailed(const absl::StatusOr<Reply>& answer, const absl::
   if (!at_limit.ok()) return FinishOpening(at_limit);
   // The reserve is asked second, because earlier machine versions refuse that request.
   if (answer.ok() && answer->code == ReplyCode::kLimit && options_.may_use_reserve) {
-    const Instant sent = Locked([this] { return open_sent_; });
+    const Instant sent =
+        Locked([this]() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) { return open_sent_; });
     return SendOpen(options_.open_timeout - absl::Nanoseconds(loop().Now().HolderElapsedNs(sent)),
                     RefusalStatus(*answer));
   }
@@ -128,7 +130,7 @@ void SessionCore::OnOpenFailed(const absl::StatusOr<Reply>& answer, const absl::
 }
 
 bool SessionCore::OnOpened(const SessionOpened& opened) {
-  std::unique_lock<AdaptiveMutex> lock(mutex_);
+  MutexLock lock(mutex_);
   if (id() != 0) return true;
   if (!usable()) return false;
   lease_.AllowFor(opened.clock_drift_ppm);
@@ -143,7 +145,7 @@ bool SessionCore::OnOpened(const SessionOpened& opened) {
   if (loop().Now().Reached(lease_.next_attempt())) {
     // Opening took so long that a renewal is already due. No caller has the session yet, so it
     // holds nothing, and a renewal may safely restart even an expired lease.
-    SendRenewal(std::move(lock));
+    SendRenewal(lock);
   } else {
     lock.unlock();
     FinishOpening(absl::OkStatus());
@@ -152,7 +154,8 @@ bool SessionCore::OnOpened(const SessionOpened& opened) {
 }
 
 void SessionCore::Listen(bool hints) {
-  backend_->Listen(id(), Locked([this] { return events_seen_; }),
+  backend_->Listen(id(),
+                   Locked([this]() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) { return events_seen_; }),
                    std::make_shared<Sink>(weak_from_this(), key_, hints));
   // The session may have ended, and its Unlisten may have come first.
   if (!Locked([this] { return usable(); })) backend_->Unlisten(id());
@@ -161,7 +164,7 @@ void SessionCore::Listen(bool hints) {
 void SessionCore::FinishOpening(absl::Status status) {
   OpenDone done;
   {
-    const std::lock_guard lock(mutex_);
+    const MutexLock lock(mutex_);
     done = std::exchange(open_done_, nullptr);
     if (status.ok()) ArmTimer();  // the timer now also watches the lease's deadline
   }
@@ -175,7 +178,7 @@ void SessionCore::FinishOpening(absl::Status status) {
 void SessionCore::Close(absl::Duration timeout, StatusDone done) {
   // A callback that End() runs may drop the session's last handle.
   const SessionPtr alive = shared_from_this();
-  if (Locked([this] {
+  if (Locked([this]() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) {
         return MustExpireForLockDelay();
       })) {  // the lease is over, but the expiry timer may not have fired yet
     End(Cause::kExpired, status());
@@ -208,7 +211,7 @@ void SessionCore::End(Cause cause, const absl::Status& reason, absl::Duration ti
   bool close = false;
   absl::Status why = WithOwnershipLost(reason);
   {
-    const std::lock_guard lock(mutex_);
+    const MutexLock lock(mutex_);
     if (!usable()) return;
     if (cause == Cause::kEndedByCluster)
       why = WithOwnershipLost({why.code(), absl::StrCat(why.message(), DescribeStall())});
@@ -248,7 +251,7 @@ void SessionCore::End(Cause cause, const absl::Status& reason, absl::Duration ti
       if (!call->is_reserved_ || lost) continue;
       earlier.push_back(call);
       // One that still waited for its turn is sent now or never.
-      std::unique_lock lock(mutex_);
+      MutexLock lock(mutex_);
       if (call->sequence() != 0 || !HasRoomFor(*call)) continue;
       Number(*call);
       lock.unlock();
@@ -273,29 +276,38 @@ SessionState SessionCore::state() const {
 // Valid() and OnRenewalAnswer() both read the clocks under the mutex. So once a caller has seen the
 // lease expired, every later renewal answer sees that too. Valid() never becomes true again.
 bool SessionCore::Valid() const {
-  return usable() && Locked([this] { return !lease_.Over(loop().Now()); });
+  return usable() && Locked([this]() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) {
+           return !lease_.Over(loop().Now());
+         });
 }
 
 absl::Status SessionCore::status() const {
-  return InForkedChild() ? ForkedStatus() : Locked([this] { return WhyOver(); });
+  return InForkedChild()
+             ? ForkedStatus()
+             : Locked([this]() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) { return WhyOver(); });
 }
 
 absl::Duration SessionCore::remaining() const {
   if (!usable()) return absl::ZeroDuration();
-  return Locked([this] { return absl::Nanoseconds(lease_.RemainingNs(loop().Now())); });
+  return Locked([this]() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) {
+    return absl::Nanoseconds(lease_.RemainingNs(loop().Now()));
+  });
 }
 
 bool SessionCore::HasThirdOfTtlLeft() const {
-  return usable() &&
-         Locked([this] { return lease_.RemainingNs(loop().Now()) > lease_.ttl_ns() / 3; });
+  return usable() && Locked([this]() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) {
+           return lease_.RemainingNs(loop().Now()) > lease_.ttl_ns() / 3;
+         });
 }
 
 absl::Duration SessionCore::ttl() const {
-  return Locked([this] { return absl::Nanoseconds(lease_.ttl_ns()); });
+  return Locked([this]() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) {
+    return absl::Nanoseconds(lease_.ttl_ns());
+  });
 }
 
 void SessionCore::Watch(Watcher watcher) {
-  Locked([&] {
+  Locked([&]() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) {
     if (usable()) watchers_.push_back(std::make_shared<Watcher>(std::move(watcher)));
   });
 }

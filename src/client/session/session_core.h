@@ -9,7 +9,6 @@
 #include <cstdint>
 #include <deque>
 #include <memory>
-#include <mutex>
 #include <stop_token>
 #include <string>
 #include <utility>
@@ -21,6 +20,7 @@
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
 #include "base/adaptive_mutex.h"
+#include "base/mutex_lock.h"
 #include "base/numbered_table.h"
 #include "client/session/call.h"
 #include "client/session/client_metrics.h"
@@ -136,7 +136,7 @@ class SessionCore : public std::enable_shared_from_this<SessionCore> {
   template <typename Function>
   auto Locked(Function function) const -> decltype(function()) {
     if (InForkedChild()) return decltype(function())();
-    const std::lock_guard lock(mutex_);
+    const MutexLock lock(mutex_);
     return function();
   }
 
@@ -158,51 +158,56 @@ class SessionCore : public std::enable_shared_from_this<SessionCore> {
   void End(Cause cause, const absl::Status& reason, absl::Duration timeout = {},
            StatusDone* done = nullptr);
   // True if the lease has expired and some request of the session had a lock_delay. The client then
-  // sends no release or close, because either would free the lock without the delay. Under mutex_.
-  bool MustExpireForLockDelay() const {
+  // sends no release or close, because either would free the lock without the delay.
+  bool MustExpireForLockDelay() const ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) {
     mutex_.RequireHeld();
     return asked_for_delay_ && lease_.Over(loop().Now());
   }
 
   // ---- renewal (session_core_renewal.cc)
-  void ArmTimer();  // under mutex_
+  void ArmTimer() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   void OnTimer();
-  absl::Status WhyOver() const;  // under mutex_; OK while the lease lasts
+  absl::Status WhyOver() const ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);  // OK while the lease lasts
   // The end of a message, if a renewal is long overdue because the Loop did not run. Else empty.
-  std::string DescribeStall() const;  // under mutex_
-  void SendRenewal(std::unique_lock<AdaptiveMutex> lock);
+  std::string DescribeStall() const ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
+  void SendRenewal(MutexLock<AdaptiveMutex>& lock)
+      ABSL_UNLOCK_FUNCTION(mutex_) ABSL_NO_THREAD_SAFETY_ANALYSIS;
   void OnRenewalAnswer(std::uint64_t attempt, const std::vector<Sequence>& sent_acks,
                        absl::StatusOr<Reply> answer);
-  void SetState(SessionState state);  // under mutex_
+  void SetState(SessionState state) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
 
   // ---- calls and events (session_core_calls.cc)
-  void FillHeader(
-      Command& command);  // adds the session's id, key and acknowledgements; under mutex_
+  // Adds the session's id, key and acknowledgements.
+  void FillHeader(Command& command) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   // True if `call` may be sent now. The state machine keeps replies for a limited number of
   // unacknowledged commands (the window), so further calls wait in held_back_.
-  bool HasRoomFor(const Call& call) const;  // under mutex_
-  void WatchDeadline(Instant deadline);     // under mutex_
-  void SetTimer(const CallPtr& call);       // under mutex_
+  bool HasRoomFor(const Call& call) const ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
+  void WatchDeadline(Instant deadline) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
+  void SetTimer(const CallPtr& call) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   void SetTimers();
   void WatchLoop();
   void OnLoopStopped();  // from now on, no call keeps the session alive
   static void StopWaitingIfAlive(const std::weak_ptr<Call>& weak, bool cancelled);
   // Gives the call the next sequence number, releases `lock`, and passes the call to the backend.
-  void Send(const SessionPtr& self, const CallPtr& call, std::unique_lock<AdaptiveMutex>& lock);
-  void Number(Call& call);  // under mutex_
+  void Send(const SessionPtr& self, const CallPtr& call, MutexLock<AdaptiveMutex>& lock)
+      ABSL_UNLOCK_FUNCTION(mutex_) ABSL_NO_THREAD_SAFETY_ANALYSIS;
+  void Number(Call& call) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   void PassToBackend(const CallPtr& call);
   // Runs a numbered call on inline_backend_, and finishes its sequence before it releases `lock`.
-  void RunInline(const SessionPtr& self, const CallPtr& call,
-                 std::unique_lock<AdaptiveMutex>& lock);
+  void RunInline(const SessionPtr& self, const CallPtr& call, MutexLock<AdaptiveMutex>& lock)
+      ABSL_UNLOCK_FUNCTION(mutex_) ABSL_NO_THREAD_SAFETY_ANALYSIS;
   void SendHeldBack();
-  // The next six functions require mutex_.
-  void HoldBack(const CallPtr& call);
-  CallPtr PopSendable();                           // null if no call of held_back_ has room
-  void ForEachCall(NameOrder::Visit visit) const;  // sent ones first
-  void Unblock(const Call& change);  // moves the calls that waited for it to held_back_
-  void Remove(const Call& call);     // finishes its sequence, frees its name, and drops it
+  void HoldBack(const CallPtr& call) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
+  // Null if no call of held_back_ has room.
+  CallPtr PopSendable() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
+  // Sent ones first.
+  void ForEachCall(NameOrder::Visit visit) const ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
+  // Moves the calls that waited for it to held_back_.
+  void Unblock(const Call& change) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
+  // Finishes its sequence, frees its name, and drops it.
+  void Remove(const Call& call) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   // The backend has given up `wait` or its cancel. After both, no answer will finish the wait.
-  void CountFailure(Call& wait);
+  void CountFailure(Call& wait) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   void OnAnswer(const SessionPtr& self, const CallPtr& call, absl::StatusOr<Reply>& answer);
   // Sends a CancelWait for the wait `abandoned`, and releases a grant that came first. Keeps
   // `pending_cancel` (may be null) alive until the CancelWait is answered, which delays the
@@ -210,7 +215,8 @@ class SessionCore : public std::enable_shared_from_this<SessionCore> {
   void Cancel(const CallPtr& abandoned, std::shared_ptr<PendingCancel> pending_cancel);
   // Releases a grant that arrived after the caller gave up the wait.
   void ReleaseLateGrant(Call& abandoned, const Reply& granted);
-  std::vector<Ended> DrainCalls();  // removes all calls, sent ones first; under mutex_
+  // Removes all calls, sent ones first.
+  std::vector<Ended> DrainCalls() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
 
   const std::shared_ptr<Backend> backend_;
   InlineBackend* const inline_backend_;  // backend_ if it has that type, otherwise null
@@ -229,36 +235,39 @@ class SessionCore : public std::enable_shared_from_this<SessionCore> {
   TimerHandle loop_watch_;  // never fires: see WatchLoop()
 
   mutable AdaptiveMutex mutex_;
-  std::vector<std::shared_ptr<Watcher>> watchers_;
-  Lease lease_;
-  TimerHandle timer_;
+  std::vector<std::shared_ptr<Watcher>> watchers_ ABSL_GUARDED_BY(mutex_);
+  Lease lease_ ABSL_GUARDED_BY(mutex_);
+  TimerHandle timer_ ABSL_GUARDED_BY(mutex_);
   // The renewals' CallOptions::wanted refers to this object. It is reset when the session ends, so
   // that the backend drops the renewals that it has not sent yet.
-  std::shared_ptr<const void> renewing_ = std::make_shared<bool>();
-  absl::Status end_status_;       // why the session ended
-  absl::Status renewal_refusal_;  // set if the last renewal failed for a reason that names its cure
-  Sequences sequences_;
-  Revision events_seen_ = 0;
+  std::shared_ptr<const void> renewing_ ABSL_GUARDED_BY(mutex_) = std::make_shared<bool>();
+  absl::Status end_status_ ABSL_GUARDED_BY(mutex_);  // why the session ended
+  absl::Status renewal_refusal_
+      ABSL_GUARDED_BY(mutex_);  // set if the last renewal failed for a reason that names its cure
+  Sequences sequences_ ABSL_GUARDED_BY(mutex_);
+  Revision events_seen_ ABSL_GUARDED_BY(mutex_) = 0;
   // Calls that were sent and await their final answer, or the answer to their CancelWait.
-  NumberedTable<CallPtr> calls_;
+  NumberedTable<CallPtr> calls_ ABSL_GUARDED_BY(mutex_);
   // Calls up to this sequence have their own timeout timers. Later calls share deadlines_timer_.
-  Sequence timed_through_ = 0;
-  Instant earliest_deadline_ = Instant::InfiniteFuture();  // of the calls above timed_through_
-  TimerHandle deadlines_timer_;
+  Sequence timed_through_ ABSL_GUARDED_BY(mutex_) = 0;
+  Instant earliest_deadline_ ABSL_GUARDED_BY(mutex_) =
+      Instant::InfiniteFuture();  // of the calls above timed_through_
+  TimerHandle deadlines_timer_ ABSL_GUARDED_BY(mutex_);
   // Calls that are not sent yet, because the window of unacknowledged commands is full. [0] holds
   // ordinary calls, [1] those that may use the reserved share (Call::is_reserved_).
-  std::array<std::deque<CallPtr>, 2> held_back_;
-  NameOrder order_;                      // a call passes it before it asks for room
-  std::atomic<bool> holds_back_{false};  // held_back_ has calls, or they are being sent
-  bool sends_held_back_ = false;
-  bool loop_stopped_ = false;
-  bool asked_for_delay_ = false;  // some request of this session had a lock_delay
-  GrantList grants_;
+  std::array<std::deque<CallPtr>, 2> held_back_ ABSL_GUARDED_BY(mutex_);
+  NameOrder order_ ABSL_GUARDED_BY(mutex_);  // a call passes it before it asks for room
+  std::atomic<bool> holds_back_{false};      // held_back_ has calls, or they are being sent
+  bool sends_held_back_ ABSL_GUARDED_BY(mutex_) = false;
+  bool loop_stopped_ ABSL_GUARDED_BY(mutex_) = false;
+  bool asked_for_delay_ ABSL_GUARDED_BY(mutex_) =
+      false;  // some request of this session had a lock_delay
+  GrantList grants_ ABSL_GUARDED_BY(mutex_);
 
   // The next three fields are used only while the session is being opened.
-  OpenDone open_done_;
-  Instant open_sent_;
-  Instant open_deadline_;
+  OpenDone open_done_ ABSL_GUARDED_BY(mutex_);
+  Instant open_sent_ ABSL_GUARDED_BY(mutex_);
+  Instant open_deadline_ ABSL_GUARDED_BY(mutex_);
 };
 
 }  // namespace tenure::client_internal

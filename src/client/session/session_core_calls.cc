@@ -6,6 +6,7 @@
 
 #include "absl/cleanup/cleanup.h"
 #include "absl/strings/str_cat.h"
+#include "base/mutex_lock.h"
 #include "base/require.h"
 #include "client/errors/describe.h"
 #include "client/session/session_core.h"
@@ -57,7 +58,7 @@ void SessionCore::Start(const CallPtr& call, std::stop_token cancel) {
                                      ? absl::InfiniteDuration()
                                      : call->PrepareToWait(PlusRoundTrips(kTryTimeout));
   if (timeout != absl::InfiniteDuration()) call->deadline_ = loop().Now() + timeout;
-  std::unique_lock<AdaptiveMutex> lock(mutex_);
+  MutexLock lock(mutex_);
   if (call->KeepsSession() && !loop_stopped_) call->kept_session_ = self;
   const bool holds_back = holds_back_.load(std::memory_order_relaxed);
   absl::Status refused;
@@ -82,7 +83,7 @@ void SessionCore::Start(const CallPtr& call, std::stop_token cancel) {
     HoldBack(call);
     SetTimer(call);
   }
-  if (lock.owns_lock()) lock.unlock();
+  lock.UnlockIfHeld();
   if (!refused.ok())
     return Call::Fail(*callbacks_, call, self, std::move(refused), call->caller_notified_);
   if (!cancel.stop_possible()) return;
@@ -104,7 +105,7 @@ void SessionCore::OnLoopStopped() {
   const auto let_go = [](const CallPtr& call) {
     if (call->KeepsSession()) call->kept_session_ = nullptr;  // the caller has another reference
   };
-  Locked([&] {
+  Locked([&]() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) {
     loop_stopped_ = true;
     ForEachCall(let_go);
   });
@@ -122,7 +123,7 @@ void SessionCore::WatchDeadline(Instant deadline) {
 }
 
 void SessionCore::SetTimers() {
-  const std::lock_guard lock(mutex_);
+  const MutexLock lock(mutex_);
   earliest_deadline_ = Instant::InfiniteFuture();
   for (timed_through_ = std::max(timed_through_, sequences_.through());
        timed_through_ < sequences_.last();) {
@@ -182,7 +183,8 @@ void SessionCore::ForEachCall(NameOrder::Visit visit) const {
 }
 
 void SessionCore::Unblock(const Call& change) {
-  order_.Finish(change, [this](const CallPtr& next) { HoldBack(next); });
+  order_.Finish(change, [this](const CallPtr& next)
+                            ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) { HoldBack(next); });
 }
 
 void SessionCore::Remove(const Call& call) {
@@ -203,7 +205,7 @@ void SessionCore::Number(Call& call) {
 }
 
 void SessionCore::Send(const SessionPtr& self, const CallPtr& call,
-                       std::unique_lock<AdaptiveMutex>& lock) {
+                       MutexLock<AdaptiveMutex>& lock) {
   Number(*call);
   asked_for_delay_ |= AsksForDelay(call->operation());
   if (inline_backend_ != nullptr && inline_backend_->MayAnswerInline()) {
@@ -231,7 +233,7 @@ void SessionCore::PassToBackend(const CallPtr& call) {
 }
 
 void SessionCore::RunInline(const SessionPtr& self, const CallPtr& call,
-                            std::unique_lock<AdaptiveMutex>& lock) {
+                            MutexLock<AdaptiveMutex>& lock) {
   bool has_events = false;
   absl::StatusOr<Reply> answer = inline_backend_->Execute(call->command_, &has_events);
   if (answer.ok()) sequences_.Finish(call->sequence());
@@ -247,13 +249,14 @@ void SessionCore::RunInline(const SessionPtr& self, const CallPtr& call,
   if (delays_grant) grants_.BeginDelayedGrant();
   lock.unlock();
   inline_backend_->AnswerInline(has_events, [&] { call->End(self, answer, caller_notified); });
-  if (delays_grant) Locked([this] { grants_.EndDelayedGrant(); });
+  if (delays_grant)
+    Locked([this]() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) { grants_.EndDelayedGrant(); });
 }
 
 void SessionCore::SendHeldBack() {
   if (!holds_back_.load(std::memory_order_relaxed)) return;
   const SessionPtr self = shared_from_this();
-  std::unique_lock<AdaptiveMutex> lock(mutex_);
+  MutexLock lock(mutex_);
   if (std::exchange(sends_held_back_, true)) return;  // an active SendHeldBack() will send them
   while (const CallPtr next = PopSendable()) {
     if (next->is_wait_ && next->caller_notified_) continue;  // its caller gave up: never send it
@@ -266,7 +269,7 @@ void SessionCore::SendHeldBack() {
 
 void SessionCore::OnAnswer(const SessionPtr& self, const CallPtr& call,
                            absl::StatusOr<Reply>& answer) {
-  std::unique_lock<AdaptiveMutex> lock(mutex_);
+  MutexLock lock(mutex_);
   if (!answer.ok()) sequences_.ResendAcks(call->command_.acknowledged);
   if (answer.ok() && EndsSession(*answer)) {
     const bool open = calls_.Extract(call->sequence()) != nullptr;
@@ -325,7 +328,7 @@ void SessionCore::StopWaiting(const CallPtr& call, bool cancelled) {
   bool sent = false;
   bool awaited = false;
   {
-    const std::lock_guard lock(mutex_);
+    const MutexLock lock(mutex_);
     if (!call->ClaimCaller()) return;
     if (std::holds_alternative<ReleaseLock>(call->operation())) order_.Block(*call);
     pending_cancel = std::make_shared<PendingCancel>(call);
@@ -349,7 +352,7 @@ void SessionCore::EndWaits() {
   const auto note = [&waits](const CallPtr& call) {
     if (call->is_wait_) waits.push_back(call);
   };
-  Locked([&] { ForEachCall(note); });
+  Locked([&]() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) { ForEachCall(note); });
   for (const CallPtr& call : waits) StopWaiting(call, /*cancelled=*/true);
 }
 
@@ -364,6 +367,7 @@ void SessionCore::Cancel(const CallPtr& abandoned, std::shared_ptr<PendingCancel
                       const SessionPtr& self, const absl::StatusOr<Reply>& answer) {
                     if (self == nullptr) return;
                     self->Locked([&] {
+                      self->mutex_.RequireHeld();
                       answer.ok() ? self->Remove(*abandoned) : self->CountFailure(*abandoned);
                     });
                     self->SendHeldBack();
@@ -397,7 +401,7 @@ void SessionCore::ReleaseLateGrant(Call& abandoned, const Reply& granted) {
 }
 
 void SessionCore::WithGrants(absl::FunctionRef<void(GrantList&)> function) {
-  Locked([&] { function(grants_); });
+  Locked([&]() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) { function(grants_); });
 }
 
 std::vector<SessionCore::Ended> SessionCore::DrainCalls() {
@@ -435,7 +439,7 @@ void SessionCore::OnEvent(SessionEvent event) {
   bool caller_notified = false;
   std::vector<std::stop_source> broken;
   {
-    const std::lock_guard lock(mutex_);
+    const MutexLock lock(mutex_);
     if (event.session != id() || event.revision <= events_seen_ || !usable()) return;
     events_seen_ = event.revision;
     if (const auto* lost = std::get_if<LockLostEvent>(&event.body)) {
@@ -467,7 +471,8 @@ void SessionCore::OnEvent(SessionEvent event) {
 }
 
 void SessionCore::OnHint(Revision token) {
-  for (std::stop_source& source : Locked([&] { return grants_.OnHint(token); }))
+  for (std::stop_source& source :
+       Locked([&]() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) { return grants_.OnHint(token); }))
     source.request_stop();
 }
 

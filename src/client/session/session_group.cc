@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/mutex_lock.h"
 #include "client/errors/answers.h"
 #include "client/session/session_core.h"
 
@@ -17,7 +18,7 @@ void SessionGroup::Join(const std::shared_ptr<SessionGroup>& parent) {
 
 void SessionGroup::Add(const SessionPtr& session) {
   if (parent_ != nullptr) parent_->Add(session);
-  const std::lock_guard<std::mutex> lock(mutex_);
+  const MutexLock lock(mutex_);
   entries_.push_back({session, session->closer()});
   if (entries_.size() < clean_at_) return;
   std::erase_if(entries_, [](const Entry& entry) { return entry.closer->is_confirmed(); });
@@ -32,7 +33,7 @@ void SessionGroup::Add(const SessionPtr& session) {
 }
 
 std::vector<SessionGroup::Entry> SessionGroup::Entries() {
-  const std::lock_guard<std::mutex> lock(mutex_);
+  const MutexLock lock(mutex_);
   return entries_;
 }
 

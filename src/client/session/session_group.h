@@ -6,13 +6,13 @@
 #include <cstddef>
 #include <functional>
 #include <memory>
-#include <mutex>
 #include <stop_token>
 #include <utility>
 #include <vector>
 
 #include "absl/status/status.h"
 #include "absl/time/time.h"
+#include "base/mutex_lock.h"
 #include "client/errors/describe.h"
 #include "client/errors/fork_check.h"
 #include "client/session/call.h"
@@ -79,9 +79,10 @@ class SessionGroup {
   std::stop_source ending_;
   StopHook on_parent_ending_;
 
-  std::mutex mutex_;
-  std::vector<Entry> entries_;
-  std::size_t clean_at_ = 64;  // Add() drops ended sessions when entries_ reaches this size
+  AnnotatedMutex mutex_;
+  std::vector<Entry> entries_ ABSL_GUARDED_BY(mutex_);
+  std::size_t clean_at_ ABSL_GUARDED_BY(mutex_) =
+      64;  // Add() drops ended sessions when entries_ reaches this size
 };
 
 // Returns an error if a handle must refuse calls: if it is empty (`group` is null), or in a forked

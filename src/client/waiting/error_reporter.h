@@ -3,10 +3,10 @@
 #define TENURE_CLIENT_WAITING_ERROR_REPORTER_H_
 
 #include <functional>
-#include <mutex>
 #include <utility>
 
 #include "absl/status/status.h"
+#include "base/mutex_lock.h"
 
 namespace tenure::client_internal {
 
@@ -18,12 +18,12 @@ class ErrorReporter {
   // Ignores OK.
   void Report(const absl::Status& error) noexcept {
     if (error.ok() || !on_error_) return;
-    const std::lock_guard<std::recursive_mutex> lock(mutex_);
+    const MutexLock lock(mutex_);
     if (!closed_) on_error_(error);
   }
   // Waits for a report on another thread, and drops all later ones.
   void Close() {
-    const std::lock_guard<std::recursive_mutex> lock(mutex_);
+    const MutexLock lock(mutex_);
     closed_ = true;
   }
 

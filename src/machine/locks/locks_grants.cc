@@ -4,8 +4,8 @@
 #include <string>
 #include <utility>
 
-#include "base/renew.h"
 #include "base/require.h"
+#include "base/reset_in_place.h"
 #include "machine/locks/locks.h"
 
 namespace tenure::machine {
@@ -232,7 +232,7 @@ void Locks::End(Claim& hold, ChangeKind why, absl::string_view by) {
     core_->Touch(*other);
     other->key()->with = nullptr;
   }
-  Renew(lock.held);
+  ResetInPlace(lock.held);
   if (other == nullptr) return;
   End(other->held, why, by);
   changed_.push_back(other);

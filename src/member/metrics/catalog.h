@@ -1,4 +1,4 @@
-// The names and descriptions of a member's metrics. docs/operate/metrics.md lists them too.
+// The names and descriptions of a member's metrics. docs/reference/metrics.md lists them too.
 #ifndef TENURE_MEMBER_METRICS_CATALOG_H_
 #define TENURE_MEMBER_METRICS_CATALOG_H_
 

@@ -8,7 +8,7 @@
 #include <variant>
 #include <vector>
 
-#include "base/renew.h"
+#include "base/reset_in_place.h"
 #include "machine/codec.h"
 #include "tenure/session.h"
 
@@ -30,7 +30,7 @@ void LimitLongReplies(Requester& requester) {
     requester.out_bytes += bytes;
     return;
   }
-  Renew(newest.reply);
+  ResetInPlace(newest.reply);
   newest.refusal = Refusal::kUncertain;
   newest.message = "too many long answers at once";
 }

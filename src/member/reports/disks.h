@@ -1,4 +1,4 @@
-// Keeps the members' disks from filling up (docs/operate/storage.md, Room).
+// Keeps the members' disks from filling up (docs/operate/storage.md, Key capacity).
 //
 // Each member works out how many idempotency keys fit on its disk, and tells the leader. The leader
 // puts the figure of a majority into the log, and the state machine refuses keys beyond it. The

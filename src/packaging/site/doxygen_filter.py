@@ -46,6 +46,7 @@ def block(command: str, lines: list[str]) -> str:
 def convert(path: Path) -> str:
     # Users write the aliases of these namespaces.
     header = path.read_text().replace('over_grpc', 'grpc').replace('for_testing', 'testing')
+    header = re.sub(r'\A// SPDX.*\n', '', header)
     header = re.sub(r'^ *friend (class|struct) .*\n', '', header, flags=re.M)
     header = re.sub(r'^  // The same calls on a const handle.*\n(  .*\n)+', '', header, flags=re.M)
     # An example often stands at the top of the header.

@@ -12,8 +12,6 @@ class BackupTest(Procedures):
         self.assert_covered('docs/operate/backup.md', {
             'Every night': ('manual/commands_test.py', 'test_cluster_with_tls_and_its_nightly_backup'),
             'Embedded members': ('process/backup_test.cc', 'EmbeddedMembersAreRestoredThroughOneDirectory'),
-            'The file': ('process/backup_test.cc', 'CommandsOfTheManualBackUpAndRestoreACluster'),
-            'Progress and exit statuses': None,
             'In C++': None})
 
     def begin_with_backup(self):

@@ -10,7 +10,7 @@ from harness import PATIENCE, Cluster, Procedures, follows, free_address, main, 
 
 class RecoveringTest(Procedures):
     def test_each_section_has_a_test(self):
-        self.assert_covered('docs/operate/recovering.md', {'Two clusters': (
+        self.assert_covered('docs/operate/recovering.md', {'Split brain': (
             'manual/procedures/runbook_test.py', 'test_floor_lifts_the_kept_cluster_above_the_other')})
 
     def begin_with_lagging_survivor(self):
@@ -67,7 +67,7 @@ class RecoveringTest(Procedures):
         self.next_holder()
         cluster.replays('paid')
 
-    @follows('A majority is lost')
+    @follows('Quorum is lost')
     def test_advised_recovery_keeps_what_the_survivor_had(self):
         cluster = self.begin_with_lagging_survivor()
         cluster.move_aside('n1', 'n3')

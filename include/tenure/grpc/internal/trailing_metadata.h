@@ -1,3 +1,4 @@
+// SPDX-License-Identifier: Apache-2.0
 // Part of idempotent_handler.h: reads the trailing metadata that a handler has added. Programs do
 // not include it.
 #ifndef TENURE_GRPC_INTERNAL_TRAILING_METADATA_H_

@@ -41,22 +41,22 @@ Task<absl::StatusOr<Reply>> Transactor::Run(const Job& job, RetryState& retry) {
   }
   absl::StatusOr<Reply> reply = co_await Decide(job, retry);
   if (!reply.ok() && retry.unresolved > 0)
-    doubtful_through_ = std::max(doubtful_through_, job.sequence);
+    uncertain_through_ = std::max(uncertain_through_, job.sequence);
   co_return reply;
 }
 
 Task<absl::StatusOr<Reply>> Transactor::Decide(const Job& job, RetryState& retry) {
   std::optional<Snapshot> snapshot;
-  Setbacks setbacks;
+  Failures failures;
   while (!session_.ended()) {
-    Decision decision = Apply(job, snapshot, setbacks.conflicts);
+    Decision decision = Apply(job, snapshot, failures.conflicts);
     if (NeedsNoWrite(job, decision, retry)) {
       if (snapshot.has_value()) decision.reply.revision = snapshot->revision;
       co_return std::move(decision.reply);
     }
     WriteResult written;
     if (decision.kind != Decision::Kind::kRead)
-      written = co_await TryToWrite(job, decision, setbacks, retry);
+      written = co_await TryToWrite(job, decision, failures, retry);
     if (written.answer.has_value()) co_return *std::move(written.answer);
     if (!written.reads.has_value()) {
       absl::StatusOr<TxnResponse> reads = co_await ReadFacts(job, written.may_be_applied, retry);
@@ -78,34 +78,34 @@ Task<absl::StatusOr<Reply>> Transactor::Decide(const Job& job, RetryState& retry
 bool Transactor::NeedsNoWrite(const Job& job, const Decision& decision,
                               const RetryState& retry) const {
   const bool in_doubt =
-      job.sequence != 0 && (retry.unresolved > 0 || job.sequence <= doubtful_through_);
+      job.sequence != 0 && (retry.unresolved > 0 || job.sequence <= uncertain_through_);
   return decision.kind == Decision::Kind::kFinal && decision.txn.success.empty() && !in_doubt;
 }
 
 Task<Transactor::WriteResult> Transactor::TryToWrite(const Job& job, Decision& decision,
-                                                     Setbacks& setbacks, RetryState& retry) {
+                                                     Failures& failures, RetryState& retry) {
   WriteResult result;
   // A full database still deletes. So a release works, but without its receipt.
-  if (!setbacks.full.ok() && (decision.txn.success.empty() || !OnlyDeletes(decision.txn))) {
-    result.answer = setbacks.full;
+  if (!failures.full.ok() && (decision.txn.success.empty() || !OnlyDeletes(decision.txn))) {
+    result.answer = failures.full;
     co_return result;
   }
   const bool final = decision.kind == Decision::Kind::kFinal;
-  const bool with_receipt = final && job.sequence != 0 && setbacks.full.ok();
+  const bool with_receipt = final && job.sequence != 0 && failures.full.ok();
   absl::StatusOr<TxnResponse> response = co_await Write(job, decision, with_receipt, retry);
   result.may_be_applied = IsFull(response.status());
-  if (result.may_be_applied && setbacks.full.ok()) {
-    setbacks.full = response.status();
+  if (result.may_be_applied && failures.full.ok()) {
+    failures.full = response.status();
   } else if (!response.ok()) {
     // kNotFound: a new lease has expired, and the next try gets another one.
     if (!absl::IsNotFound(response.status())) result.answer = response.status();
   } else if (response->succeeded) {
     const Revision revision = session_.RevisionOf(response->header.revision);
     if (final) result.answer = Stamped(std::move(decision.reply), revision);
-  } else if (++setbacks.conflicts > kConflictsAtOnce) {
+  } else if (++failures.conflicts > kConflictsAtOnce) {
     // The reads in the response are out of date after this pause.
     co_await Sleep(session_.context.loop,
-                   session_.context.client.Backoff(setbacks.conflicts, kConflictPauseMax));
+                   session_.context.client.Backoff(failures.conflicts, kConflictPauseMax));
   } else {
     result.reads = *std::move(response);
   }

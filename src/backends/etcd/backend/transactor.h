@@ -56,7 +56,7 @@ class Transactor {
   };
 
   // What the earlier writes of a job have met.
-  struct Setbacks {
+  struct Failures {
     int conflicts = 0;
     absl::Status full;  // set once etcd has refused a write for lack of space
   };
@@ -71,7 +71,7 @@ class Transactor {
   Task<absl::StatusOr<Reply>> Decide(const Job& job, RetryState& retry);
   Decision Apply(const Job& job, const std::optional<Snapshot>& snapshot, int conflicts) const;
   bool NeedsNoWrite(const Job& job, const Decision& decision, const RetryState& retry) const;
-  Task<WriteResult> TryToWrite(const Job& job, Decision& decision, Setbacks& setbacks,
+  Task<WriteResult> TryToWrite(const Job& job, Decision& decision, Failures& failures,
                                RetryState& retry);
   // If a compare fails, the response has the results of Reads().
   Task<absl::StatusOr<TxnResponse>> Write(const Job& job, Decision& decision, bool with_receipt,
@@ -88,7 +88,7 @@ class Transactor {
   const Mirrors& mirrors_;
   RetentionClock& clock_;
   // Commands up to this one may have a write under way that was never answered.
-  Sequence doubtful_through_ = 0;
+  Sequence uncertain_through_ = 0;
 };
 
 }  // namespace tenure::etcd

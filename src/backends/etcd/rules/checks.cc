@@ -154,7 +154,7 @@ struct Checker {
   absl::Status operator()(const SetQuota& /*quota*/) const { return NoQuotas(); }
   absl::Status operator()(const ListQuotas& /*list*/) const { return NoQuotas(); }
   absl::Status operator()(const SetLimits& /*limits*/) const {
-    return Lacks("limits that can be changed", "docs/use/etcd.md lists the fixed ones");
+    return Lacks("limits that can be changed", "docs/reference/backends.md lists the fixed ones");
   }
   absl::Status operator()(const InitCluster& /*init*/) const {
     return Lacks("init", "a new prefix grants at once");

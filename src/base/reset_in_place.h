@@ -1,6 +1,6 @@
 // Resets an object by constructing it again in place.
-#ifndef TENURE_BASE_RENEW_H_
-#define TENURE_BASE_RENEW_H_
+#ifndef TENURE_BASE_RESET_IN_PLACE_H_
+#define TENURE_BASE_RESET_IN_PLACE_H_
 
 #include <memory>
 #include <new>
@@ -11,11 +11,11 @@ namespace tenure {
 // default initialisers, because T is not zero-initialised. `object` must not be a base-class
 // subobject.
 template <typename T>
-void Renew(T& object) noexcept {
+void ResetInPlace(T& object) noexcept {
   std::destroy_at(&object);
   new (&object) T;
 }
 
 }  // namespace tenure
 
-#endif  // TENURE_BASE_RENEW_H_
+#endif  // TENURE_BASE_RESET_IN_PLACE_H_

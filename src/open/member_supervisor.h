@@ -1,6 +1,6 @@
 // A member that starts again when it stops with kAborted, or because its disk is full.
-#ifndef TENURE_OPEN_KEPT_MEMBER_H_
-#define TENURE_OPEN_KEPT_MEMBER_H_
+#ifndef TENURE_OPEN_MEMBER_SUPERVISOR_H_
+#define TENURE_OPEN_MEMBER_SUPERVISOR_H_
 
 #include <memory>
 #include <mutex>
@@ -19,12 +19,12 @@ namespace tenure {
 
 // A thread of its own stops and starts the member, because a member's callback may do neither.
 // Thread-safe.
-class KeptMember {
+class MemberSupervisor {
  public:
   // The errors are those of StartMember. `options.on_stopped` runs on the keeping thread.
-  static absl::StatusOr<std::unique_ptr<KeptMember>> Start(MemberOptions options,
-                                                           TransportOptions transport);
-  ~KeptMember();
+  static absl::StatusOr<std::unique_ptr<MemberSupervisor>> Start(MemberOptions options,
+                                                                 TransportOptions transport);
+  ~MemberSupervisor();
 
   // The member's own view of the cluster, or why there is no member.
   absl::StatusOr<ClusterStatus> Status(absl::Duration timeout) const;
@@ -33,7 +33,7 @@ class KeptMember {
 
  private:
   // The keeping thread and the member's callbacks share this state, because a callback may destroy
-  // the KeptMember. TakeMember() breaks the cycle.
+  // the MemberSupervisor. TakeMember() breaks the cycle.
   struct State : std::enable_shared_from_this<State> {
     absl::Status StartMember();
     void Keep();
@@ -53,7 +53,7 @@ class KeptMember {
     bool closing = false;
   };
 
-  KeptMember() = default;
+  MemberSupervisor() = default;
   void EndKeeper();
   // Null if no member runs.
   std::unique_ptr<Member> TakeMember();
@@ -65,4 +65,4 @@ class KeptMember {
 
 }  // namespace tenure
 
-#endif  // TENURE_OPEN_KEPT_MEMBER_H_
+#endif  // TENURE_OPEN_MEMBER_SUPERVISOR_H_

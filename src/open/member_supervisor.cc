@@ -1,4 +1,4 @@
-#include "open/kept_member.h"
+#include "open/member_supervisor.h"
 
 #include <algorithm>
 #include <utility>
@@ -69,9 +69,9 @@ MemberOptions CopyOf(const std::shared_ptr<MemberOptions>& options) {
 
 }  // namespace
 
-absl::StatusOr<std::unique_ptr<KeptMember>> KeptMember::Start(MemberOptions options,
-                                                              TransportOptions transport) {
-  std::unique_ptr<KeptMember> kept(new KeptMember());
+absl::StatusOr<std::unique_ptr<MemberSupervisor>> MemberSupervisor::Start(
+    MemberOptions options, TransportOptions transport) {
+  std::unique_ptr<MemberSupervisor> kept(new MemberSupervisor());
   State& state = *kept->state_;
   state.options = std::move(options);
   state.transport = std::move(transport);
@@ -85,12 +85,12 @@ absl::StatusOr<std::unique_ptr<KeptMember>> KeptMember::Start(MemberOptions opti
   return kept;
 }
 
-KeptMember::~KeptMember() {
+MemberSupervisor::~MemberSupervisor() {
   EndKeeper();
   TakeMember();
 }
 
-absl::Status KeptMember::State::StartMember() {
+absl::Status MemberSupervisor::State::StartMember() {
   MemberOptions copy = CopyOf({shared_from_this(), &options});
   copy.on_stopped = [state = shared_from_this()](absl::Status why) {
     const std::lock_guard lock(state->mutex);
@@ -105,7 +105,7 @@ absl::Status KeptMember::State::StartMember() {
   return absl::OkStatus();
 }
 
-void KeptMember::State::Keep() {
+void MemberSupervisor::State::Keep() {
   absl::Status why;
   while (why.ok()) {
     std::unique_ptr<Member> ended;
@@ -131,7 +131,7 @@ void KeptMember::State::Keep() {
   ReportStop(why);
 }
 
-void KeptMember::State::ReportStop(const absl::Status& why) {
+void MemberSupervisor::State::ReportStop(const absl::Status& why) {
   {
     const std::lock_guard lock(mutex);
     failure = why;
@@ -139,7 +139,7 @@ void KeptMember::State::ReportStop(const absl::Status& why) {
   if (options.on_stopped) options.on_stopped(why);
 }
 
-absl::Status KeptMember::State::StartWhenThereIsRoom(absl::Status why) {
+absl::Status MemberSupervisor::State::StartWhenThereIsRoom(absl::Status why) {
   // Each try reads all data, so the pauses grow.
   for (absl::Duration pause = absl::Seconds(1); IsDiskFull(why);
        pause = std::min(2 * pause, kPauseMax)) {
@@ -152,7 +152,7 @@ absl::Status KeptMember::State::StartWhenThereIsRoom(absl::Status why) {
   return why;
 }
 
-void KeptMember::EndKeeper() {
+void MemberSupervisor::EndKeeper() {
   std::thread keeper;
   {
     const std::lock_guard lock(state_->mutex);
@@ -164,12 +164,12 @@ void KeptMember::EndKeeper() {
   if (keeper.joinable()) keeper.join();
 }
 
-std::unique_ptr<Member> KeptMember::TakeMember() {
+std::unique_ptr<Member> MemberSupervisor::TakeMember() {
   const std::lock_guard lock(state_->mutex);
   return std::move(state_->member);
 }
 
-absl::StatusOr<ClusterStatus> KeptMember::Status(absl::Duration timeout) const {
+absl::StatusOr<ClusterStatus> MemberSupervisor::Status(absl::Duration timeout) const {
   Coordinator own;
   {
     const std::lock_guard lock(state_->mutex);
@@ -181,7 +181,7 @@ absl::StatusOr<ClusterStatus> KeptMember::Status(absl::Duration timeout) const {
   return own.Status(timeout);
 }
 
-absl::Status KeptMember::LeaveAndStop(absl::Duration limit) {
+absl::Status MemberSupervisor::LeaveAndStop(absl::Duration limit) {
   EndKeeper();
   const std::lock_guard lock(leaving_);
   const std::unique_ptr<Member> member = TakeMember();

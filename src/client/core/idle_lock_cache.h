@@ -1,0 +1,103 @@
+// Holds the guards of a KeptLocks between their uses.
+#ifndef TENURE_CLIENT_CORE_IDLE_LOCK_CACHE_H_
+#define TENURE_CLIENT_CORE_IDLE_LOCK_CACHE_H_
+
+#include <cstdint>
+#include <list>
+#include <memory>
+#include <optional>
+#include <string>
+
+#include "absl/container/flat_hash_map.h"
+#include "absl/strings/string_view.h"
+#include "base/adaptive_mutex.h"
+#include "base/mutex_lock.h"
+#include "client/core/keep_policy.h"
+#include "client/session/grant.h"
+#include "client/session/session_group.h"
+#include "client/waiting/stop_hook.h"
+#include "tenure/backend.h"
+#include "tenure/kept_locks.h"
+
+namespace tenure::client_internal {
+
+// Each grant that may be kept has an entry, which is empty while a caller has the guard. A guard
+// that finds no entry is released. So to give a lock up, the cache only drops its entry.
+//
+// Thread-safe. Guards are destroyed outside the mutex, because a release can run callbacks. Do not
+// call it in a forked child.
+class IdleLockCache final : public Keeper, public std::enable_shared_from_this<IdleLockCache> {
+ public:
+  IdleLockCache(std::shared_ptr<Backend> backend, std::shared_ptr<const SessionGroup> group,
+                const KeptLocksOptions& options);
+
+  bool InForkedChild() const { return group_->InForkedChild(); }
+
+  // The kept guard of `name` if it is fit for use, and otherwise an empty one.
+  LockGuard Take(absl::string_view name);
+  void Put(LockGuard guard);
+  // A caller is about to ask the cluster. No grant of `name` has an entry until its answer, so
+  // callers of one cache need no hints from each other.
+  void OnAsked(absl::string_view name);
+  // Gives the new grant an entry, if keeping it is likely to pay. `guard` is null after an error.
+  void OnAnswered(absl::string_view name, const LockGuard* guard, bool keepable);
+  void Yield(absl::string_view name) override;
+  // Drops all entries. True if this call or another has released a lock since `asked_at`.
+  bool MakeRoom(Instant asked_at);
+  KeptLockCounts counts() const;
+
+  // `guard` must not be empty.
+  static CallbackRunner& CallbacksOf(const LockGuard& guard) {
+    return guard.grant_->core()->callbacks();
+  }
+
+ private:
+  struct Entry {
+    std::string name;
+    const Grant* grant = nullptr;  // only for comparison, because the caller may have destroyed it
+    std::weak_ptr<SessionCore> session;
+    Revision token = 0;
+    Instant ends;
+    std::uint64_t reuses = 0;
+    LockGuard idle = {};
+    StopHook on_contended = {};
+  };
+  using Entries = std::list<Entry>;
+  // Releases the guards of dropped entries. Destroy it after mutex_ is released.
+  struct Dropped {
+    ~Dropped();
+
+    IdleLockCache& cache;
+    Entries entries = {};
+  };
+
+  void Admit(Grant& grant);
+  void OnContended(absl::string_view name, const Grant* grant);
+  void AskWhetherItWasATry(const Entry& entry);
+  void OnTried(absl::string_view name);
+  void OnTimer();
+  void Drop(Entries::iterator entry, Dropped& dropped, bool wanted = false)
+      ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
+  void ArmTimer() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
+
+  const std::shared_ptr<Backend> backend_;  // keeps the timer's Loop alive
+  const std::shared_ptr<const SessionGroup> group_;
+  const KeptLocksOptions options_;
+
+  mutable AdaptiveMutex mutex_;
+  Entries entries_ ABSL_GUARDED_BY(mutex_);  // the oldest grant first
+  absl::flat_hash_map<absl::string_view, Entries::iterator> by_name_ ABSL_GUARDED_BY(mutex_);
+  absl::flat_hash_map<absl::string_view, const Entry*> releasing_
+      ABSL_GUARDED_BY(mutex_);  // the idle ones of all Dropped
+  absl::flat_hash_map<std::string, int> asked_
+      ABSL_GUARDED_BY(mutex_);  // the unanswered requests for each name
+  KeepPolicy policy_ ABSL_GUARDED_BY(mutex_);
+  KeptLockCounts counts_ ABSL_GUARDED_BY(mutex_);
+  std::optional<Instant> made_room_at_ ABSL_GUARDED_BY(mutex_);
+  TimerHandle timer_ ABSL_GUARDED_BY(mutex_);
+  bool timer_armed_ ABSL_GUARDED_BY(mutex_) = false;
+};
+
+}  // namespace tenure::client_internal
+
+#endif  // TENURE_CLIENT_CORE_IDLE_LOCK_CACHE_H_
