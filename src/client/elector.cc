@@ -6,7 +6,7 @@
 #include <stop_token>
 #include <utility>
 
-#include "base/mutex_lock.h"
+#include "base/scoped_lock.h"
 #include "base/user_threads.h"
 #include "client/core/error_log.h"
 #include "client/core/lead_state.h"
@@ -61,25 +61,25 @@ class Elector::Core : public std::enable_shared_from_this<Core> {
   }
 
   Revision term() const {
-    const MutexLock lock(mutex_);
+    const ScopedLock lock(mutex_);
     // Inside `on_leader`, a term begins with the call that names it. So no work starts twice.
     if (telling_ == this && (!told_.has_value() || told_->term != view_.own_term())) return 0;
     return leadership_ != nullptr && leadership_->Valid() ? leadership_->term() : 0;
   }
   std::optional<ElectedLeader> leader() const {
-    const MutexLock lock(mutex_);
+    const ScopedLock lock(mutex_);
     return view_.Leader(/*leads=*/leadership_ != nullptr && leadership_->Valid());
   }
   std::optional<ElectedLeader> leader_for_caller() const {
     return telling_ == this ? told_ : leader();
   }
   absl::Status status() const {
-    const MutexLock lock(mutex_);
+    const ScopedLock lock(mutex_);
     return status_;
   }
 
   void StepDown(absl::Duration stay_out) {
-    MutexLock lock(mutex_);
+    ScopedLock lock(mutex_);
     stay_out_ = stay_out;
     std::stop_source round = std::exchange(round_, std::stop_source());
     lock.unlock();
@@ -119,7 +119,7 @@ class Elector::Core : public std::enable_shared_from_this<Core> {
 
   void Fail(const absl::Status& why) {
     {
-      const MutexLock lock(mutex_);
+      const ScopedLock lock(mutex_);
       if (!status_.ok()) return;
       status_ = why;
     }
@@ -129,7 +129,7 @@ class Elector::Core : public std::enable_shared_from_this<Core> {
 
   void Campaign() {
     while (!ending_.stop_requested()) {
-      MutexLock lock(mutex_);
+      ScopedLock lock(mutex_);
       const absl::Duration stay_out = std::exchange(stay_out_, absl::ZeroDuration());
       const client_internal::EitherStop round(round_.get_token(), ending_.get_token());
       lock.unlock();
@@ -177,7 +177,7 @@ class Elector::Core : public std::enable_shared_from_this<Core> {
 
   void SetLeadership(const Leadership* leadership) {
     {
-      const MutexLock lock(mutex_);
+      const ScopedLock lock(mutex_);
       leadership_ = leadership;
       if (leadership != nullptr) view_.OnWon(client_internal::Term::Describe(*leadership));
     }
@@ -227,7 +227,7 @@ class Elector::Core : public std::enable_shared_from_this<Core> {
       const LockHolder& holder = news->holder;
       const bool own =
           holder.value == options_.value && coordinator_.sessions()->Has(holder.session);
-      const MutexLock lock(mutex_);
+      const ScopedLock lock(mutex_);
       view_.OnHeard(client_internal::LeaderOf(holder), own, news->gap);
     } else if (absl::IsCancelled(news.status())) {
       // A member that has stopped cancels this wait, but wakes no thread that sleeps.
@@ -243,13 +243,13 @@ class Elector::Core : public std::enable_shared_from_this<Core> {
     const std::stop_token next = wins.next();
     const client_internal::LocalWins::Win win = wins.LatestOf(election_.name());
     const bool own = win.handle.lock().get() == client_internal::Term::HandleOf(election_);
-    const MutexLock lock(mutex_);
+    const ScopedLock lock(mutex_);
     if (!own) view_.OnWonByAnotherHandle(win.term);
     return view_.is_in_doubt() ? next : std::stop_token();
   }
 
   bool ToldOwnTerm() const {
-    const MutexLock lock(mutex_);
+    const ScopedLock lock(mutex_);
     return told_.has_value() && view_.own_term() != 0 && told_->term == view_.own_term();
   }
 

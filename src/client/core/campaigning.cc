@@ -3,8 +3,8 @@
 #include <optional>
 #include <utility>
 
-#include "base/mutex_lock.h"
 #include "base/require.h"
+#include "base/scoped_lock.h"
 #include "client/waiting/user_code.h"
 
 namespace tenure::client_internal {
@@ -79,7 +79,7 @@ void Campaigning::OnAnswer(absl::StatusOr<Leadership> answer) {
 void Campaigning::PauseFor(absl::Duration pause) {
   Loop& loop = core_->loop();
   {
-    const MutexLock lock(mutex_);
+    const ScopedLock lock(mutex_);
     paused_ = true;
     pause_ = loop.At(loop.Now() + pause, [self = shared_from_this()] { self->EndPause(); });
   }
@@ -91,7 +91,7 @@ void Campaigning::PauseFor(absl::Duration pause) {
 void Campaigning::EndPause() {
   TimerHandle ended;
   {
-    const MutexLock lock(mutex_);
+    const ScopedLock lock(mutex_);
     if (!std::exchange(paused_, false)) return;
     ended = std::move(pause_);
   }

@@ -4,7 +4,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "base/mutex_lock.h"
+#include "base/scoped_lock.h"
 #include "client/errors/describe.h"
 
 namespace tenure::client_internal {
@@ -56,7 +56,7 @@ SessionPtr CoordinatorCore::NewSession(SessionOptions options) {
 SessionPtr CoordinatorCore::UsableSession() const {
   SessionPtr session;
   {
-    const MutexLock lock(mutex_);
+    const ScopedLock lock(mutex_);
     session = implicit_;
   }
   if (session != nullptr && !session->Valid()) session = nullptr;
@@ -96,7 +96,7 @@ void CoordinatorCore::WithSession(absl::Duration limit, std::stop_token cancel, 
   if (group_->is_ending()) return callbacks_->Refuse(std::move(done), ShutDownStatus());
   // A callback that runs during this call may drop the coordinator's last handle.
   const std::shared_ptr<CoordinatorCore> alive = shared_from_this();
-  MutexLock lock(mutex_);
+  ScopedLock lock(mutex_);
   // Valid() reads the clock: after a long pause the lease may be over before its timer fires.
   if (implicit_ != nullptr && implicit_->Valid()) {
     const SessionPtr session = implicit_;
@@ -125,7 +125,7 @@ void CoordinatorCore::OpenSession(SessionOptions options, SessionDone done) {
   }
   const std::shared_ptr<CoordinatorCore> alive = shared_from_this();
   const auto opening = std::make_shared<Opening>();
-  MutexLock lock(mutex_);
+  ScopedLock lock(mutex_);
   opening->session = NewSession(std::move(options));
   openings_.push_back(opening);
   const auto waiter = AddWaiter(opening, absl::InfiniteDuration(), std::move(done));
@@ -148,7 +148,7 @@ void CoordinatorCore::OnOpened(const OpeningPtr& opening, absl::StatusOr<Session
   std::vector<std::shared_ptr<Waiter>> waiters;
   SessionPtr ended;  // declared here, so that it is destroyed after mutex_ is released
   {
-    const MutexLock lock(mutex_);
+    const ScopedLock lock(mutex_);
     const bool implicit = opening == next_implicit_;
     if (implicit && absl::IsUnavailable(session.status())) {
       // The session ended while it was being opened, so open another. The waiting callers' own
@@ -191,7 +191,7 @@ void CoordinatorCore::FailWaiter(const OpeningPtr& opening, const std::shared_pt
                                  absl::Status why) {
   OpeningPtr given_up;  // declared here, so that it is destroyed after mutex_ is released
   {
-    const MutexLock lock(mutex_);
+    const ScopedLock lock(mutex_);
     if (std::erase(opening->waiters, waiter) == 0) return;
     if (opening->waiters.empty()) {
       std::erase(openings_, opening);

@@ -12,7 +12,7 @@
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
 #include "base/adaptive_mutex.h"
-#include "base/mutex_lock.h"
+#include "base/scoped_lock.h"
 #include "client/session/session_core.h"
 #include "client/session/session_group.h"
 #include "client/waiting/stop_hook.h"

@@ -4,8 +4,8 @@
 #include <optional>
 
 #include "absl/strings/str_cat.h"
-#include "base/mutex_lock.h"
 #include "base/repeat_filter.h"
+#include "base/scoped_lock.h"
 #include "base/standard_error_log.h"
 #include "base/threadless_loop.h"
 #include "client/session/session_group.h"
@@ -43,7 +43,7 @@ class ErrorLog {
 
  private:
   bool Admit(const absl::Status& error) {
-    const MutexLock lock(mutex_);
+    const ScopedLock lock(mutex_);
     return repeats_.Admit(std::string(error.message()), backend_->loop().Now());
   }
 

@@ -4,8 +4,8 @@
 #include <cstddef>
 #include <utility>
 
-#include "base/mutex_lock.h"
 #include "base/require.h"
+#include "base/scoped_lock.h"
 
 namespace tenure::client_internal {
 namespace {
@@ -26,7 +26,7 @@ IdleLockCache::IdleLockCache(std::shared_ptr<Backend> backend,
       policy_(4 * std::clamp(options.locks_max, kNamesRememberedMin, kNamesRememberedMax)) {}
 
 LockGuard IdleLockCache::Take(absl::string_view name) {
-  const MutexLock lock(mutex_);
+  const ScopedLock lock(mutex_);
   const auto found = by_name_.find(name);
   if (found == by_name_.end()) return {};
   Entry& entry = *found->second;
@@ -40,14 +40,14 @@ LockGuard IdleLockCache::Take(absl::string_view name) {
 
 void IdleLockCache::OnAsked(absl::string_view name) {
   Dropped dropped{*this};
-  const MutexLock lock(mutex_);
+  const ScopedLock lock(mutex_);
   ++asked_[name];
   if (const auto found = by_name_.find(name); found != by_name_.end()) Drop(found->second, dropped);
 }
 
 void IdleLockCache::OnAnswered(absl::string_view name, const LockGuard* guard, bool keepable) {
   {
-    const MutexLock lock(mutex_);
+    const ScopedLock lock(mutex_);
     const auto asked = asked_.find(name);
     Require(asked != asked_.end(), "each answer follows its request");
     if (--asked->second == 0) asked_.erase(asked);
@@ -69,7 +69,7 @@ void IdleLockCache::Admit(Grant& grant) {
                         [weak = weak_from_this(), name = entry.name, at = &grant] {
                           if (const auto self = weak.lock()) self->OnContended(name, at);
                         }};
-  const MutexLock lock(mutex_);
+  const ScopedLock lock(mutex_);
   if (grant.is_contended() || asked_.contains(entry.name)) return;
   grant.set_keeper(this);
   if (const auto earlier = by_name_.find(entry.name); earlier != by_name_.end())
@@ -85,7 +85,7 @@ void IdleLockCache::Put(LockGuard guard) {
   const Grant* const grant = guard.held();
   if (grant == nullptr || grant->keeper() != this) return;
   Dropped dropped{*this};
-  const MutexLock lock(mutex_);
+  const ScopedLock lock(mutex_);
   const auto found = by_name_.find(grant->name());
   if (found == by_name_.end() || found->second->grant != grant) return;
   found->second->idle.grant_.swap(guard.grant_);
@@ -95,7 +95,7 @@ void IdleLockCache::Put(LockGuard guard) {
 
 void IdleLockCache::Yield(absl::string_view name) {
   Dropped dropped{*this};
-  MutexLock lock(mutex_);
+  ScopedLock lock(mutex_);
   if (const auto found = by_name_.find(name); found != by_name_.end())
     return Drop(found->second, dropped, /*wanted=*/true);
   const auto found = releasing_.find(name);
@@ -110,20 +110,20 @@ void IdleLockCache::Yield(absl::string_view name) {
 
 bool IdleLockCache::MakeRoom(Instant asked_at) {
   Dropped dropped{*this};
-  const MutexLock lock(mutex_);
+  const ScopedLock lock(mutex_);
   if (counts_.idle > 0) made_room_at_ = backend_->loop().Now();
   while (!entries_.empty()) Drop(entries_.begin(), dropped);
   return made_room_at_.has_value() && made_room_at_->Reached(asked_at);
 }
 
 KeptLockCounts IdleLockCache::counts() const {
-  const MutexLock lock(mutex_);
+  const ScopedLock lock(mutex_);
   return counts_;
 }
 
 void IdleLockCache::OnContended(absl::string_view name, const Grant* grant) {
   Dropped dropped{*this};
-  MutexLock lock(mutex_);
+  ScopedLock lock(mutex_);
   const auto found = by_name_.find(name);
   if (found == by_name_.end() || found->second->grant != grant) return;
   Drop(found->second, dropped, /*wanted=*/true);
@@ -145,7 +145,7 @@ void IdleLockCache::AskWhetherItWasATry(const Entry& entry) {
 
 void IdleLockCache::OnTried(absl::string_view name) {
   Dropped dropped{*this};
-  const MutexLock lock(mutex_);
+  const ScopedLock lock(mutex_);
   policy_.OnTried(name, backend_->loop().Now());
   if (const auto found = by_name_.find(name); found != by_name_.end()) Drop(found->second, dropped);
 }
@@ -153,7 +153,7 @@ void IdleLockCache::OnTried(absl::string_view name) {
 // Also drops the entries that are almost due, so that their releases share a message.
 void IdleLockCache::OnTimer() {
   Dropped dropped{*this};
-  const MutexLock lock(mutex_);
+  const ScopedLock lock(mutex_);
   const Instant soon = backend_->loop().Now() + options_.keep / 16;
   while (!entries_.empty() && soon.Reached(entries_.front().ends)) Drop(entries_.begin(), dropped);
   ArmTimer();
@@ -174,7 +174,7 @@ void IdleLockCache::Drop(Entries::iterator entry, Dropped& dropped, bool wanted)
 IdleLockCache::Dropped::~Dropped() {
   if (entries.empty()) return;
   for (Entry& entry : entries) entry.idle = {};
-  const MutexLock lock(cache.mutex_);
+  const ScopedLock lock(cache.mutex_);
   for (const Entry& entry : entries) {
     const auto found = cache.releasing_.find(entry.name);
     if (found != cache.releasing_.end() && found->second == &entry) cache.releasing_.erase(found);

@@ -11,7 +11,7 @@
 #include "absl/container/flat_hash_map.h"
 #include "absl/strings/string_view.h"
 #include "base/adaptive_mutex.h"
-#include "base/mutex_lock.h"
+#include "base/scoped_lock.h"
 #include "client/core/keep_policy.h"
 #include "client/session/grant.h"
 #include "client/session/session_group.h"

@@ -9,7 +9,7 @@
 #include <utility>
 #include <vector>
 
-#include "base/mutex_lock.h"
+#include "base/scoped_lock.h"
 #include "client/core/ownership.h"
 #include "client/session/grant.h"
 #include "client/waiting/stop_hook.h"
@@ -34,11 +34,11 @@ class LeadState {
   std::atomic<bool> proclaiming{false};
 
   std::string value() const {
-    const MutexLock lock(mutex_);
+    const ScopedLock lock(mutex_);
     return value_;
   }
   void set_value(std::string value) {
-    const MutexLock lock(mutex_);
+    const ScopedLock lock(mutex_);
     value_ = std::move(value);
   }
 
@@ -58,11 +58,11 @@ class LeadState {
 
   // `watcher` runs when the leader's own call may have changed Valid(). It must run no user's code.
   void Watch(absl::AnyInvocable<void()> watcher) {
-    const MutexLock lock(mutex_);
+    const ScopedLock lock(mutex_);
     watcher_ = std::move(watcher);
   }
   void NoteChange() {
-    const MutexLock lock(mutex_);
+    const ScopedLock lock(mutex_);
     if (watcher_) watcher_();
   }
 

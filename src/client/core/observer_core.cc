@@ -5,8 +5,8 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
-#include "base/mutex_lock.h"
 #include "base/require.h"
+#include "base/scoped_lock.h"
 #include "client/errors/describe.h"
 #include "tenure/errors.h"
 
@@ -32,7 +32,7 @@ LockHolder HolderAfter(const Change& change) {
 
 Revision ObserverCore::revision() const {
   if (!handle_->Refusal().ok()) return 0;
-  const MutexLock lock(mutex_);
+  const ScopedLock lock(mutex_);
   return returned_revision_;
 }
 
@@ -40,7 +40,7 @@ void ObserverCore::Next(absl::Duration wait, const std::stop_token& cancel, Done
   if (handle_->Refuses(done)) return;
   std::optional<News> news;
   {
-    MutexLock lock(mutex_);
+    ScopedLock lock(mutex_);
     if (busy_) {
       lock.unlock();
       return handle_->callbacks().Refuse(
@@ -64,7 +64,7 @@ void ObserverCore::Ask(absl::Duration wait, Request request) {
   observe.name = handle_->name();
   observe.by_prefix = by_prefix_;
   {
-    const MutexLock lock(mutex_);
+    const ScopedLock lock(mutex_);
     observe.after = needs_initial_ || was_ahead_ ? 0 : after_;
   }
   const std::stop_token stop = request.ends.token();
@@ -87,7 +87,7 @@ void ObserverCore::OnAnswer(const Call& call, absl::StatusOr<Reply>& answer, Req
   absl::Status why = answer.status();
   if (answer.ok()) {
     if (auto* observed = std::get_if<Observed>(&answer->result)) {
-      MutexLock lock(mutex_);
+      ScopedLock lock(mutex_);
       Enqueue(answer->revision, *observed);
       std::optional<News> news = Pop();
       if (news.has_value()) busy_ = false;
@@ -116,7 +116,7 @@ void ObserverCore::OnAnswer(const Call& call, absl::StatusOr<Reply>& answer, Req
     return Ask(left, std::move(request));
   }
   {
-    const MutexLock lock(mutex_);
+    const ScopedLock lock(mutex_);
     busy_ = false;
   }
   std::move(request.done)(std::move(why));
@@ -124,7 +124,7 @@ void ObserverCore::OnAnswer(const Call& call, absl::StatusOr<Reply>& answer, Req
 
 bool ObserverCore::NoteIfAhead(Revision present) {
   constexpr Revision kNeverReached = Revision{1} << 53;
-  const MutexLock lock(mutex_);
+  const ScopedLock lock(mutex_);
   if (after_ <= present) return false;
   was_ahead_ = after_ < kNeverReached;
   after_ = present;

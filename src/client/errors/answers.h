@@ -7,8 +7,8 @@
 
 #include "absl/functional/any_invocable.h"
 #include "absl/status/status.h"
-#include "base/mutex_lock.h"
 #include "base/require.h"
+#include "base/scoped_lock.h"
 
 namespace tenure::client_internal {
 
@@ -22,7 +22,7 @@ class Answers {
 
   void Add(absl::Status status) {
     {
-      const MutexLock lock(mutex_);
+      const ScopedLock lock(mutex_);
       Require(missing_ > 0, "there are at most `count` answers");
       if (first_.ok()) first_ = std::move(status);
       if (--missing_ > 0) return;

@@ -8,7 +8,7 @@
 #include <variant>
 
 #include "absl/status/status.h"
-#include "base/mutex_lock.h"
+#include "base/scoped_lock.h"
 
 namespace tenure::client_internal {
 namespace {
@@ -99,7 +99,7 @@ ClientMetrics::~ClientMetrics() { tallies_.Flush(); }
 // read. So each measurement is in that flush, or sets the next timer.
 void ClientMetrics::SetTimer() {
   if (flush_pending_.exchange(true)) return;
-  const MutexLock lock(mutex_);
+  const ScopedLock lock(mutex_);
   timer_ = loop_.At(Now() + kMetricsFlushEvery, [weak = weak_from_this()] {
     const std::shared_ptr<ClientMetrics> self = weak.lock();
     if (self == nullptr) return;

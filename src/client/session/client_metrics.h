@@ -10,7 +10,7 @@
 #include <memory>
 
 #include "absl/status/statusor.h"
-#include "base/mutex_lock.h"
+#include "base/scoped_lock.h"
 #include "base/tallies.h"
 #include "client/session/session_group.h"
 #include "tenure/backend.h"

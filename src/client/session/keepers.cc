@@ -3,12 +3,12 @@
 #include <utility>
 #include <variant>
 
-#include "base/mutex_lock.h"
+#include "base/scoped_lock.h"
 
 namespace tenure::client_internal {
 
 void Keepers::Add(std::weak_ptr<Keeper> keeper) {
-  const MutexLock lock(mutex_);
+  const ScopedLock lock(mutex_);
   std::erase_if(keepers_, [](const std::weak_ptr<Keeper>& each) { return each.expired(); });
   keepers_.push_back(std::move(keeper));
   used_ = true;
@@ -26,7 +26,7 @@ void Keepers::YieldLocksOf(const Operation& request) {
 
 // Works on a copy, because a release can run callbacks.
 void Keepers::Yield(absl::string_view name) {
-  MutexLock lock(mutex_);
+  ScopedLock lock(mutex_);
   const std::vector<std::weak_ptr<Keeper>> keepers = keepers_;
   lock.unlock();
   for (const std::weak_ptr<Keeper>& each : keepers) {

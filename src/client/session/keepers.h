@@ -7,7 +7,7 @@
 #include <vector>
 
 #include "absl/strings/string_view.h"
-#include "base/mutex_lock.h"
+#include "base/scoped_lock.h"
 #include "tenure/command.h"
 
 namespace tenure::client_internal {

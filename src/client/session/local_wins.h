@@ -10,7 +10,7 @@
 #include <string>
 #include <utility>
 
-#include "base/mutex_lock.h"
+#include "base/scoped_lock.h"
 #include "tenure/types.h"
 
 namespace tenure::client_internal {
@@ -25,7 +25,7 @@ class LocalWins {
   };
 
   void Add(const std::string& election, Win win) {
-    MutexLock lock(mutex_);
+    ScopedLock lock(mutex_);
     latest_[election] = std::move(win);
     if (latest_.size() > 2 * alive_) {
       std::erase_if(latest_, [](const auto& each) { return each.second.leadership.expired(); });
@@ -37,14 +37,14 @@ class LocalWins {
   }
 
   Win LatestOf(const std::string& election) const {
-    const MutexLock lock(mutex_);
+    const ScopedLock lock(mutex_);
     const auto found = latest_.find(election);
     return found == latest_.end() ? Win() : found->second;
   }
 
   // Fires at the next Add.
   std::stop_token next() const {
-    const MutexLock lock(mutex_);
+    const ScopedLock lock(mutex_);
     return next_.get_token();
   }
 

@@ -6,7 +6,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "base/default_label.h"
-#include "base/mutex_lock.h"
+#include "base/scoped_lock.h"
 #include "client/errors/describe.h"
 #include "client/errors/durations.h"
 #include "tenure/errors.h"
@@ -72,7 +72,7 @@ void SessionCore::Open(OpenDone done) {
   WatchLoop();
   const absl::Duration timeout = options_.open_timeout;
   {
-    const MutexLock lock(mutex_);
+    const ScopedLock lock(mutex_);
     open_done_ = std::move(done);
     // The lease counts from now, even if the backend has to resend the command.
     open_sent_ = loop().Now();
@@ -130,7 +130,7 @@ void SessionCore::OnOpenFailed(const absl::StatusOr<Reply>& answer, const absl::
 }
 
 bool SessionCore::OnOpened(const SessionOpened& opened) {
-  MutexLock lock(mutex_);
+  ScopedLock lock(mutex_);
   if (id() != 0) return true;
   if (!usable()) return false;
   lease_.AllowFor(opened.clock_drift_ppm);
@@ -164,7 +164,7 @@ void SessionCore::Listen(bool hints) {
 void SessionCore::FinishOpening(absl::Status status) {
   OpenDone done;
   {
-    const MutexLock lock(mutex_);
+    const ScopedLock lock(mutex_);
     done = std::exchange(open_done_, nullptr);
     if (status.ok()) ArmTimer();  // the timer now also watches the lease's deadline
   }
@@ -211,7 +211,7 @@ void SessionCore::End(Cause cause, const absl::Status& reason, absl::Duration ti
   bool close = false;
   absl::Status why = WithOwnershipLost(reason);
   {
-    const MutexLock lock(mutex_);
+    const ScopedLock lock(mutex_);
     if (!usable()) return;
     if (cause == Cause::kEndedByCluster)
       why = WithOwnershipLost({why.code(), absl::StrCat(why.message(), DescribeStall())});
@@ -251,7 +251,7 @@ void SessionCore::End(Cause cause, const absl::Status& reason, absl::Duration ti
       if (!call->is_reserved_ || lost) continue;
       earlier.push_back(call);
       // One that still waited for its turn is sent now or never.
-      MutexLock lock(mutex_);
+      ScopedLock lock(mutex_);
       if (call->sequence() != 0 || !HasRoomFor(*call)) continue;
       Number(*call);
       lock.unlock();

@@ -20,8 +20,8 @@
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
 #include "base/adaptive_mutex.h"
-#include "base/mutex_lock.h"
 #include "base/numbered_table.h"
+#include "base/scoped_lock.h"
 #include "client/session/call.h"
 #include "client/session/client_metrics.h"
 #include "client/session/grant_list.h"
@@ -136,7 +136,7 @@ class SessionCore : public std::enable_shared_from_this<SessionCore> {
   template <typename Function>
   auto Locked(Function function) const -> decltype(function()) {
     if (InForkedChild()) return decltype(function())();
-    const MutexLock lock(mutex_);
+    const ScopedLock lock(mutex_);
     return function();
   }
 
@@ -170,7 +170,7 @@ class SessionCore : public std::enable_shared_from_this<SessionCore> {
   absl::Status WhyOver() const ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);  // OK while the lease lasts
   // The end of a message, if a renewal is long overdue because the Loop did not run. Else empty.
   std::string DescribeStall() const ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
-  void SendRenewal(MutexLock<AdaptiveMutex>& lock)
+  void SendRenewal(ScopedLock<AdaptiveMutex>& lock)
       ABSL_UNLOCK_FUNCTION(mutex_) ABSL_NO_THREAD_SAFETY_ANALYSIS;
   void OnRenewalAnswer(std::uint64_t attempt, const std::vector<Sequence>& sent_acks,
                        absl::StatusOr<Reply> answer);
@@ -189,12 +189,12 @@ class SessionCore : public std::enable_shared_from_this<SessionCore> {
   void OnLoopStopped();  // from now on, no call keeps the session alive
   static void StopWaitingIfAlive(const std::weak_ptr<Call>& weak, bool cancelled);
   // Gives the call the next sequence number, releases `lock`, and passes the call to the backend.
-  void Send(const SessionPtr& self, const CallPtr& call, MutexLock<AdaptiveMutex>& lock)
+  void Send(const SessionPtr& self, const CallPtr& call, ScopedLock<AdaptiveMutex>& lock)
       ABSL_UNLOCK_FUNCTION(mutex_) ABSL_NO_THREAD_SAFETY_ANALYSIS;
   void Number(Call& call) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   void PassToBackend(const CallPtr& call);
   // Runs a numbered call on inline_backend_, and finishes its sequence before it releases `lock`.
-  void RunInline(const SessionPtr& self, const CallPtr& call, MutexLock<AdaptiveMutex>& lock)
+  void RunInline(const SessionPtr& self, const CallPtr& call, ScopedLock<AdaptiveMutex>& lock)
       ABSL_UNLOCK_FUNCTION(mutex_) ABSL_NO_THREAD_SAFETY_ANALYSIS;
   void SendHeldBack();
   void HoldBack(const CallPtr& call) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);

@@ -6,8 +6,8 @@
 
 #include "absl/cleanup/cleanup.h"
 #include "absl/strings/str_cat.h"
-#include "base/mutex_lock.h"
 #include "base/require.h"
+#include "base/scoped_lock.h"
 #include "client/errors/describe.h"
 #include "client/session/session_core.h"
 #include "tenure/errors.h"
@@ -58,7 +58,7 @@ void SessionCore::Start(const CallPtr& call, std::stop_token cancel) {
                                      ? absl::InfiniteDuration()
                                      : call->PrepareToWait(PlusRoundTrips(kTryTimeout));
   if (timeout != absl::InfiniteDuration()) call->deadline_ = loop().Now() + timeout;
-  MutexLock lock(mutex_);
+  ScopedLock lock(mutex_);
   if (call->KeepsSession() && !loop_stopped_) call->kept_session_ = self;
   const bool holds_back = holds_back_.load(std::memory_order_relaxed);
   absl::Status refused;
@@ -123,7 +123,7 @@ void SessionCore::WatchDeadline(Instant deadline) {
 }
 
 void SessionCore::SetTimers() {
-  const MutexLock lock(mutex_);
+  const ScopedLock lock(mutex_);
   earliest_deadline_ = Instant::InfiniteFuture();
   for (timed_through_ = std::max(timed_through_, sequences_.through());
        timed_through_ < sequences_.last();) {
@@ -205,7 +205,7 @@ void SessionCore::Number(Call& call) {
 }
 
 void SessionCore::Send(const SessionPtr& self, const CallPtr& call,
-                       MutexLock<AdaptiveMutex>& lock) {
+                       ScopedLock<AdaptiveMutex>& lock) {
   Number(*call);
   asked_for_delay_ |= AsksForDelay(call->operation());
   if (inline_backend_ != nullptr && inline_backend_->MayAnswerInline()) {
@@ -233,7 +233,7 @@ void SessionCore::PassToBackend(const CallPtr& call) {
 }
 
 void SessionCore::RunInline(const SessionPtr& self, const CallPtr& call,
-                            MutexLock<AdaptiveMutex>& lock) {
+                            ScopedLock<AdaptiveMutex>& lock) {
   bool has_events = false;
   absl::StatusOr<Reply> answer = inline_backend_->Execute(call->command_, &has_events);
   if (answer.ok()) sequences_.Finish(call->sequence());
@@ -256,7 +256,7 @@ void SessionCore::RunInline(const SessionPtr& self, const CallPtr& call,
 void SessionCore::SendHeldBack() {
   if (!holds_back_.load(std::memory_order_relaxed)) return;
   const SessionPtr self = shared_from_this();
-  MutexLock lock(mutex_);
+  ScopedLock lock(mutex_);
   if (std::exchange(sends_held_back_, true)) return;  // an active SendHeldBack() will send them
   while (const CallPtr next = PopSendable()) {
     if (next->is_wait_ && next->caller_notified_) continue;  // its caller gave up: never send it
@@ -269,7 +269,7 @@ void SessionCore::SendHeldBack() {
 
 void SessionCore::OnAnswer(const SessionPtr& self, const CallPtr& call,
                            absl::StatusOr<Reply>& answer) {
-  MutexLock lock(mutex_);
+  ScopedLock lock(mutex_);
   if (!answer.ok()) sequences_.ResendAcks(call->command_.acknowledged);
   if (answer.ok() && EndsSession(*answer)) {
     const bool open = calls_.Extract(call->sequence()) != nullptr;
@@ -328,7 +328,7 @@ void SessionCore::StopWaiting(const CallPtr& call, bool cancelled) {
   bool sent = false;
   bool awaited = false;
   {
-    const MutexLock lock(mutex_);
+    const ScopedLock lock(mutex_);
     if (!call->ClaimCaller()) return;
     if (std::holds_alternative<ReleaseLock>(call->operation())) order_.Block(*call);
     pending_cancel = std::make_shared<PendingCancel>(call);
@@ -439,7 +439,7 @@ void SessionCore::OnEvent(SessionEvent event) {
   bool caller_notified = false;
   std::vector<std::stop_source> broken;
   {
-    const MutexLock lock(mutex_);
+    const ScopedLock lock(mutex_);
     if (event.session != id() || event.revision <= events_seen_ || !usable()) return;
     events_seen_ = event.revision;
     if (const auto* lost = std::get_if<LockLostEvent>(&event.body)) {

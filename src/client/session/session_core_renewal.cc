@@ -2,8 +2,8 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "base/mutex_lock.h"
 #include "base/require.h"
+#include "base/scoped_lock.h"
 #include "client/errors/describe.h"
 #include "client/session/session_core.h"
 #include "tenure/errors.h"
@@ -24,7 +24,7 @@ void SessionCore::ArmTimer() {
 // Fails an overdue opening, ends an expired session, or sends a renewal that is due. An early or
 // repeated call is harmless, because only the current time decides which applies.
 void SessionCore::OnTimer() {
-  MutexLock lock(mutex_);
+  ScopedLock lock(mutex_);
   if (!usable()) return;
   const Instant now = loop().Now();
   if (open_done_ && now.Reached(open_deadline_)) {
@@ -62,7 +62,7 @@ std::string SessionCore::DescribeStall() const {
                       ": a callback has blocked it, or the process was paused");
 }
 
-void SessionCore::SendRenewal(MutexLock<AdaptiveMutex>& lock) {
+void SessionCore::SendRenewal(ScopedLock<AdaptiveMutex>& lock) {
   // Read the clocks before sending, because the lease counts from the time of sending.
   const Instant now = loop().Now();
   const std::uint64_t attempt = lease_.NewAttempt(now);
@@ -89,7 +89,7 @@ void SessionCore::SendRenewal(MutexLock<AdaptiveMutex>& lock) {
 
 void SessionCore::OnRenewalAnswer(std::uint64_t attempt, const std::vector<Sequence>& sent_acks,
                                   absl::StatusOr<Reply> answer) {
-  MutexLock lock(mutex_);
+  ScopedLock lock(mutex_);
   if (!usable()) return;  // a late answer must not revive the session
   const Instant now = loop().Now();
   const bool opening = open_done_ != nullptr;

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "base/mutex_lock.h"
+#include "base/scoped_lock.h"
 #include "client/errors/answers.h"
 #include "client/session/session_core.h"
 
@@ -18,7 +18,7 @@ void SessionGroup::Join(const std::shared_ptr<SessionGroup>& parent) {
 
 void SessionGroup::Add(const SessionPtr& session) {
   if (parent_ != nullptr) parent_->Add(session);
-  const MutexLock lock(mutex_);
+  const ScopedLock lock(mutex_);
   entries_.push_back({session, session->closer()});
   if (entries_.size() < clean_at_) return;
   std::erase_if(entries_, [](const Entry& entry) { return entry.closer->is_confirmed(); });
@@ -33,7 +33,7 @@ void SessionGroup::Add(const SessionPtr& session) {
 }
 
 std::vector<SessionGroup::Entry> SessionGroup::Entries() {
-  const MutexLock lock(mutex_);
+  const ScopedLock lock(mutex_);
   return entries_;
 }
 

@@ -12,7 +12,7 @@
 
 #include "absl/status/status.h"
 #include "absl/time/time.h"
-#include "base/mutex_lock.h"
+#include "base/scoped_lock.h"
 #include "client/errors/describe.h"
 #include "client/errors/fork_check.h"
 #include "client/session/call.h"

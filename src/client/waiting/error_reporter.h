@@ -6,7 +6,7 @@
 #include <utility>
 
 #include "absl/status/status.h"
-#include "base/mutex_lock.h"
+#include "base/scoped_lock.h"
 
 namespace tenure::client_internal {
 
@@ -18,12 +18,12 @@ class ErrorReporter {
   // Ignores OK.
   void Report(const absl::Status& error) noexcept {
     if (error.ok() || !on_error_) return;
-    const MutexLock lock(mutex_);
+    const ScopedLock lock(mutex_);
     if (!closed_) on_error_(error);
   }
   // Waits for a report on another thread, and drops all later ones.
   void Close() {
-    const MutexLock lock(mutex_);
+    const ScopedLock lock(mutex_);
     closed_ = true;
   }
 

@@ -1,7 +1,7 @@
 // Locking that Clang's -Wthread-safety can follow. libstdc++ annotates neither its mutexes nor its
 // guards (https://clang.llvm.org/docs/ThreadSafetyAnalysis.html).
-#ifndef TENURE_BASE_MUTEX_LOCK_H_
-#define TENURE_BASE_MUTEX_LOCK_H_
+#ifndef TENURE_BASE_SCOPED_LOCK_H_
+#define TENURE_BASE_SCOPED_LOCK_H_
 
 #include <mutex>
 
@@ -14,10 +14,10 @@ class ABSL_LOCKABLE AnnotatedMutex : public std::mutex {};
 // Like std::unique_lock, for an AnnotatedMutex or an AdaptiveMutex. The analysis cannot follow one
 // that is passed to a function, so that function has to declare what it does with the mutex.
 template <typename Lockable>
-class ABSL_SCOPED_LOCKABLE MutexLock {
+class ABSL_SCOPED_LOCKABLE ScopedLock {
  public:
-  explicit MutexLock(Lockable& mutex) ABSL_EXCLUSIVE_LOCK_FUNCTION(mutex) : lock_(mutex) {}
-  ~MutexLock() ABSL_UNLOCK_FUNCTION() {}  // NOLINT(modernize-use-equals-default): annotated
+  explicit ScopedLock(Lockable& mutex) ABSL_EXCLUSIVE_LOCK_FUNCTION(mutex) : lock_(mutex) {}
+  ~ScopedLock() ABSL_UNLOCK_FUNCTION() {}  // NOLINT(modernize-use-equals-default): annotated
 
   void lock() ABSL_EXCLUSIVE_LOCK_FUNCTION() { lock_.lock(); }
   void unlock() ABSL_UNLOCK_FUNCTION() { lock_.unlock(); }
@@ -32,4 +32,4 @@ class ABSL_SCOPED_LOCKABLE MutexLock {
 
 }  // namespace tenure
 
-#endif  // TENURE_BASE_MUTEX_LOCK_H_
+#endif  // TENURE_BASE_SCOPED_LOCK_H_
