@@ -92,7 +92,8 @@ TEST_P(KitTest, FenceNeedsATransactionAndEndsThatOfAPausedOrStaleHolder) {
   for (PGconn* each : {a_, b_}) ASSERT_OK(pg::Query(each, "BEGIN"));
   ASSERT_OK(Write(a_, "paused"));
   ASSERT_OK(pg::Fence(a_, "x", 7, absl::Milliseconds(50)));
-  ASSERT_OK(pg::Fence(b_, "x", 8));
+  EXPECT_TRUE(absl::IsInvalidArgument(pg::Fence(b_, "x", 8, absl::Nanoseconds(-1))));
+  ASSERT_OK(pg::Fence(b_, "x", 8, absl::InfiniteDuration()));
   ASSERT_OK(pg::Query(b_, "COMMIT"));
   EXPECT_TRUE(MayRetry(pg::Query(a_, "COMMIT").status()));
   ASSERT_OK(pg::Query(b_, "BEGIN"));

@@ -67,11 +67,16 @@ class Kit(unittest.TestCase):
 
     def test_operation_that_ends_its_transaction_stores_nothing(self):
         cursor = self.cursor()
-        for end in cursor.connection.rollback, cursor.connection.commit:
+
+        def commit_and_lose():
+            cursor.connection.commit()
+            kit.execute(self.cursor(), 's', 'k', '', bytes)
+        for end in cursor.connection.rollback, commit_and_lose:
             self.assertRaises(tenure.FailedPrecondition, kit.execute, cursor, 's', 'k', '', lambda: end() or b'')
 
     def test_shorter_idle_limit_stays(self):
         kit.fence(cursor := self.cursor(psycopg), 'x', 1, idle=9)
+        kit.fence(cursor, 'x', 1, idle=None)
         kit.complete(cursor, 's', 'k', '', b'')
         self.assertEqual(cursor.execute('SHOW idle_in_transaction_session_timeout').fetchone(), ('9s',))
 

@@ -111,9 +111,8 @@ class Wsgi(unittest.TestCase):
     def test_applications_at_two_mounts_share_no_answer(self):
         self.assertEqual([self.post(root=root)[0] for root in ('/a', '/b')], [200, 422])
 
-    def test_redirect_leaves_the_key_free(self):
-        handle, connection = self.transaction()
-        self.assertEqual(self.post(lambda: 307, path='/payments/')[0], 307)
+    def test_other_request_cannot_take_the_key_of_a_running_one(self):
+        handle, connection = self.transaction(first=lambda: self.assertEqual(self.post(body=b'2')[0], 422))
         self.assertEqual(self.post(handle, after=connection.commit)[0], 201)
 
     def test_write_under_autocommit_invites_no_retry(self):

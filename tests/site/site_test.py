@@ -95,10 +95,13 @@ class BrowserTest(unittest.TestCase):
         for folder in PICTURES:
             self.tab.screenshot(f'{folder}/{name}.png')
 
-    def search(self, word, target):
+    def open_search(self):
         self.open('index.html')
         self.until('!document.querySelector(".md-search-result__meta").textContent.includes("Initial")')
         self.tab.run('document.querySelector(".md-search__input").focus()')
+
+    def search(self, word, target):
+        self.open_search()
         self.tab.press(*word)
         self.until(f'document.querySelector(".md-search-result a[href*={target}]") != null')
         self.photograph(word)
@@ -113,7 +116,9 @@ class BrowserTest(unittest.TestCase):
                 'thread sanitizer': 'building', 'exactly once': 'use/postgres', 'no leader is known': 'runbook',
                 'begun with another fingerprint': 'errors', 'no cluster answered within': 'errors'}.items():
             with self.subTest(words):
-                self.open(f'index.html?q={urllib.parse.quote(words)}')
+                self.open_search()
+                self.tab.call('Input.insertText', text=words[:-1])  # so no shorter text is searched
+                self.tab.press(words[-1])
                 self.until('document.querySelector(".md-search-result__item") != null')
                 found = self.tab.run('[...document.querySelectorAll(".md-search-result__item > a:first-child")]'
                                      '.map(link => link.pathname)')

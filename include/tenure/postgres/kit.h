@@ -108,9 +108,14 @@ inline Cell Query(PGconn* database, const char* sql,
 // closes the connection if the transaction sends nothing for `idle`. Zero adds no such limit.
 inline absl::Status Fence(PGconn* database, std::string name, Revision token,
                           DurationArg idle = absl::Seconds(10)) {
+  absl::Duration limit = idle;
+  if (limit < absl::ZeroDuration()) return absl::InvalidArgumentError("idle must not be negative");
+  // The server's setting has 31 bits of milliseconds.
+  limit = limit > absl::Hours(24 * 24) ? absl::ZeroDuration()
+                                       : absl::Ceil(limit, absl::Milliseconds(1));
   return internal::SendInTransaction(database, "SELECT tenure_kit.fence($1, $2, $3)",
                                      {std::move(name), absl::StrCat(token),
-                                      absl::StrCat(absl::ToInt64Milliseconds(idle), "ms")})
+                                      absl::StrCat(absl::ToInt64Milliseconds(limit), "ms")})
       .status();
 }
 

@@ -32,13 +32,25 @@ def page_of(entry: ElementTree.Element) -> Path:
 
 
 def add_to_search(site: Path, reference: ElementTree.Element) -> None:
-    """Lets the search of the manual find each page of the reference, by its name and those of its members."""
-    file = site / 'search/search_index.json'
+    """Lets the search find each page of the reference, and each error message. A title counts far more than a text."""
+    file, errors = site / 'search/search_index.json', 'docs/reference/errors.html'
     index = json.loads(file.read_text())
     for entry in reference.iterfind('compound[member]'):
+        kind, full = entry.get('kind'), entry.findtext('name', '')
+        short = full.removeprefix('tenure::')
         names = dict.fromkeys(name.text or '' for name in entry.iterfind('member/name'))
-        index['docs'].append({'location': str(page_of(entry)), 'text': ' '.join(names),
-                              'title': f'{entry.get("kind")} {entry.findtext("name", "").removeprefix("tenure::")}'})
+        # By their short names, the many structs would come before the manual.
+        index['docs'].append({'location': str(page_of(entry)), 'text': ' '.join([short, *names]),
+                              'title': f'{kind} {full if kind == "struct" else short}'})
+
+    def add_message(row: re.Match[str]) -> str:
+        anchor = f'message-{len(index["docs"])}'
+        title, text = (html.unescape(re.sub('<.*?>', '', cells)) for cells in row.groups())
+        index['docs'].append({'location': f'{errors}#{anchor}', 'title': title, 'text': text})
+        return f'<tr><td id="{anchor}">{row[1]}</td>{row[2]}</tr>'
+
+    page = site / errors
+    page.write_text(re.sub(r'<tr>\s*<td>(<code>[^<]* .*?)</td>(.*?)</tr>', add_message, page.read_text(), flags=re.S))
     file.write_text(json.dumps(index))
 
 

@@ -18,6 +18,7 @@ __all__ = ["complete", "execute", "fence", "outcome"]
 
 # https://www.postgresql.org/docs/current/errcodes-appendix.html
 _PASSING = ("08", "25006", "25P03", "25P04", "40", "53", "55P03", "57")
+_IDLE_MAX_MS = 24 * 86_400_000  # the server's setting has 31 bits
 _REFUSALS = {"TN001": errors.FailedPrecondition, "TN002": errors.Aborted, "TN003": errors.AlreadyExists}
 
 
@@ -27,7 +28,8 @@ def fence(cursor: Any, name: str, token: int, idle: Duration = 10) -> None:
     If a higher token has been here, the transaction cannot commit, and the error has `ownership_lost`. From now on,
     the server closes the connection if the transaction sends nothing for `idle`.
     """
-    _call(cursor, "fence(%s, %s, %s)", name, token, f"{_c.milliseconds(idle or 0)}ms")
+    idle_ms = _c.milliseconds(idle)
+    _call(cursor, "fence(%s, %s, %s)", name, token, f"{idle_ms if idle_ms <= _IDLE_MAX_MS else 0}ms")
 
 
 def outcome(cursor: Any, scope: str, key: str, fingerprint: str) -> bytes | None:
@@ -87,11 +89,11 @@ def begin(execution: Execution, fingerprint: str, options: _c.BeginOptions, read
 def _run_once(cursor: Any, scope: str, key: str, fingerprint: str, operation: Callable[[], bytes]) -> bytes:
     if (stored := outcome(cursor, scope, key, fingerprint)) is not None:
         return stored
-    transaction = _row(cursor, "txid_current()")
+    transaction, has_ended = _row(cursor, "txid_current()"), False
     try:
         with translated():
             response = operation()
-        if _row(cursor, "txid_current()") != transaction:  # a driver begins the next one silently
+        if has_ended := _row(cursor, "txid_current()") != transaction:  # a driver begins the next one silently
             raise errors.FailedPrecondition("the operation has ended its transaction: leave that to execute()")
         complete(cursor, scope, key, fingerprint, response)
         with translated(passing=errors.Unknown):
@@ -102,7 +104,7 @@ def _run_once(cursor: Any, scope: str, key: str, fingerprint: str, operation: Ca
     except Exception:
         # The winner's writes can also make `operation` itself fail, for example on a unique constraint.
         _roll_back(cursor)
-        if (stored := committed_outcome(cursor, scope, key, fingerprint)) is None:
+        if has_ended or (stored := committed_outcome(cursor, scope, key, fingerprint)) is None:
             raise
         return stored
 

@@ -58,11 +58,9 @@ class Exchange:
         self.key = scope, key, hashlib.sha256(request).hexdigest()
         try:
             self._execution = Execution(self.settings._coordinator._get(), scope, key)
-            # If only the database stores answers, a request that stored none, such as a redirect, leaves the key free.
-            with contextlib.nullcontext() if self.settings._in_cluster else contextlib.suppress(errors.AlreadyExists):
-                begun = postgres.begin(self._execution, self.key[2], self.settings._begin_options, self._committed)
-                if isinstance(begun, bytes):
-                    return Answer.replay(begun)
+            begun = postgres.begin(self._execution, self.key[2], self.settings._begin_options, self._committed)
+            if isinstance(begun, bytes):
+                return Answer.replay(begun)
             if (stored := self._committed()) is None:
                 return None
             self._finish(stored)
