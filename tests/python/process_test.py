@@ -157,7 +157,7 @@ class Process(OnCluster):
             def call(c, name):
                 c.idempotent('interrupted', wait=20).execute(name, '', lambda _: b'')
             local = tenure.open('memory:')
-            for c, step, times in (local, block, 9000), (c, block, 1000), (local, call, 1000):
+            for c, step, times in (local, block, 9000), (c, block, 1000), (local, call, 5000):
                 took_s = 0.001
                 for _ in range(times):
                     name = str(next(keys))
@@ -171,7 +171,7 @@ class Process(OnCluster):
                     step(c, name)
                     took_s = time.monotonic() - began_s
             print(len(kept))
-            os._exit(0)''')), '11000\n')
+            os._exit(0)''')), '15000\n')
 
     def test_exit_ends_the_work_and_releases_all(self):
         self.assertEqual(self.finish(self.start('''

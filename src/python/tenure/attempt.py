@@ -1,6 +1,7 @@
 from __future__ import annotations
 
 import ctypes
+import itertools
 
 from . import _c
 from ._c import Duration, Text, lib
@@ -8,15 +9,13 @@ from ._call import Call
 from .guard import Guard
 
 
-class _GuardOf:
-    """An argument for C. It is NULL once the collector has freed the attempt."""
+class _Argument(map):  # type: ignore[type-arg]
+    """An argument for C that each call computes anew.
 
-    def __init__(self, attempt: _c.Handle) -> None:
-        self._attempt = attempt
+    It runs no bytecode, because ctypes would turn the exception of a signal's handler into an ArgumentError.
+    """
 
-    @property
-    def _as_parameter_(self) -> ctypes.c_void_p:
-        return ctypes.c_void_p(lib.tenure_attempt_guard(self._attempt))
+    _as_parameter_ = property(next)
 
 
 class Attempt(Guard):
@@ -28,7 +27,8 @@ class Attempt(Guard):
     """
 
     def __init__(self, attempt: _c.Handle, key: str) -> None:
-        super().__init__(_GuardOf(attempt))
+        guards = map(lib.tenure_attempt_guard, itertools.repeat(attempt))  # NULL once the collector has freed it
+        super().__init__(_Argument(ctypes.c_void_p, guards))
         self._handle = attempt
         self.key = key
         self.number: int = lib.tenure_attempt_number(attempt)
