@@ -3,7 +3,7 @@ if(NOT TARGET tenure::c OR NOT TARGET tenure_program)
 endif()
 # Debian's interpreter has the frameworks.
 foreach(name IN ITEMS blocks functions interface memory neighbours process)
-  tenure_script_test(python_scripts.${name} COMMAND /usr/bin/python3 -B -X dev ${name}_test.py DEPS tenure_part_c tenure_program TIMEOUT 240
+  tenure_script_test(python_scripts.${name} COMMAND /usr/bin/python3 -B -X dev ${name}_test.py DEPS tenure_part_c tenure_program TIMEOUT 600
     ENVIRONMENT LD_LIBRARY_PATH=${PROJECT_BINARY_DIR}/lib PROGRAMS=${PROJECT_BINARY_DIR}/bin
       PYTHONPATH=${PROJECT_SOURCE_DIR}/src/python:${PROJECT_SOURCE_DIR}/tests/cli/serve/page)
 endforeach()

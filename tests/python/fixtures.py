@@ -50,7 +50,7 @@ class OnCluster(unittest.TestCase):
         self.addCleanup(process.stdin.close)
         return process
 
-    def finish(self, process):
-        output = process.communicate(timeout=PATIENCE)[0]
+    def finish(self, process, timeout_s=PATIENCE):
+        output = process.communicate(timeout=timeout_s)[0]
         self.assertEqual(process.returncode, 0, output)
         return output

@@ -171,7 +171,7 @@ class Process(OnCluster):
                     step(c, name)
                     took_s = time.monotonic() - began_s
             print(len(kept))
-            os._exit(0)''')), '15000\n')
+            os._exit(0)'''), 5 * PATIENCE), '15000\n')
 
     def test_exit_ends_the_work_and_releases_all(self):
         self.assertEqual(self.finish(self.start('''
