@@ -59,6 +59,8 @@ class Process(OnCluster):
 
     def test_child_connects_anew_and_releases_nothing_of_its_parent(self):
         self.assertEqual(self.finish(self.start('''
+            import warnings
+            warnings.filterwarnings('ignore', '.*multi-threaded')
             alone = tenure.open('memory:')
             with c.elector('forks') as elector, c.lock('parent') as guard:
                 if not (child := os.fork()):
