@@ -168,7 +168,7 @@ class Installed(unittest.TestCase):
         for language, code in blocks:
             for compiler in compilers[language]:
                 with self.subTest(compiler=compiler, code=code[:300]):
-                    source = pathlib.Path(f'app.{language}'.replace('cpp', 'cc'))
+                    source = pathlib.Path(f'app.{language}'.replace('cpp', 'cc').replace('python', 'py'))
                     source.write_text(code.replace('tenure://127.0.0.1:7400', self.cluster.uri))
                     if compiler:
                         run(f'{compiler} {STRICT} -o page')
