@@ -126,6 +126,20 @@ TEST_F(IdempotentHandlerTest, ClosedSessionGivesUnavailableWithoutRunningHandler
   EXPECT_EQ(runs_, 0);
 }
 
+// Clients' retry policies name these codes.
+TEST(NotBegunTest, GivesTheReleasedCodes) {
+  using enum absl::StatusCode;
+  const auto sent_for = [](absl::StatusCode code) {
+    return tenure::grpc::FromGrpcStatus(internal::NotBegun({code, ""})).code();
+  };
+  for (const auto code :
+       {kCancelled, kUnknown, kDeadlineExceeded, kFailedPrecondition, kInternal, kDataLoss})
+    EXPECT_EQ(sent_for(code), kUnavailable) << code;
+  for (const auto code : {kAborted, kUnavailable, kResourceExhausted, kInvalidArgument,
+                          kPermissionDenied, kUnauthenticated, kUnimplemented})
+    EXPECT_EQ(sent_for(code), code);
+}
+
 TEST_F(IdempotentHandlerTest, I5_PermanentFailuresAreStoredAndTransientOnesAreNot) {
   const ::grpc::Status busy(::grpc::StatusCode::UNAVAILABLE, "busy");
   EXPECT_EQ(Invoke("k", "a", busy).status.error_message(), "busy");

@@ -116,10 +116,13 @@ inline absl::Status FromGrpcStatus(const ::grpc::Status& status) {
 
 namespace internal {
 
-// Translates a failed Begin. The handler did not run. So a timeout, a cancellation or an ended
-// session becomes UNAVAILABLE, which tells the client that a retry is safe.
+// Translates a failed Begin. The handler did not run. So a timeout, a cancellation, an ended
+// session or a fault of this replica becomes UNAVAILABLE, which tells the client to retry.
 inline ::grpc::Status NotBegun(const absl::Status& why) {
-  if (MayRetry(why) && KindOf(why) != ErrorKind::kRetrySafe) {
+  const bool code_says_retry = KindOf(why) == ErrorKind::kRetrySafe || absl::IsAborted(why);
+  const bool other_replica_may_succeed =
+      KindOf(why) == ErrorKind::kUncertain || absl::IsFailedPrecondition(why);
+  if ((MayRetry(why) && !code_says_retry) || other_replica_may_succeed) {
     return ::grpc::Status(::grpc::StatusCode::UNAVAILABLE,
                           absl::StrCat("nothing was done: ", why.message()));
   }
