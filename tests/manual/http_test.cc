@@ -2,6 +2,7 @@
 #include <string>
 
 #include "gmock/gmock.h"
+#include "tenure/errors.h"
 #include "tenure/http/idempotent_handler.h"
 #include "tenure/local.h"
 #include "tests/support/status.h"
@@ -55,6 +56,15 @@ TEST_F(HttpTest, TemporaryFailuresAreNotStored) {
   EXPECT_EQ(Post(absl::AlreadyExistsError("")).status, 500);
   for (const int status : {502, 429, 402}) EXPECT_EQ(Post(http::Response{status}).status, status);
   EXPECT_EQ(Post(created_).status, 402);
+}
+
+TEST_F(HttpTest, RequestThatFollowsARedirectKeepsItsKey) {
+  request_.target = "/pay/?to=/";
+  for (const int status : {307, 308}) EXPECT_EQ(Post(http::Response{status}).status, status);
+  request_.target = "/pay?to=/";
+  EXPECT_EQ(Post(created_).status, 201);
+  request_.target = "/pay?to=";
+  EXPECT_EQ(Post(created_).status, 422);
 }
 
 TEST_F(HttpTest, RetryBesideTheHandlerGets409AndAfterAShutdown503) {

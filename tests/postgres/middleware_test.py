@@ -108,6 +108,10 @@ class Wsgi(unittest.TestCase):
     def test_failure_after_the_answer_causes_no_second_run(self):
         self.assertEqual([self.post(after=after)[0] for after in (lambda: 1 / 0, bool)], [500, 500])
 
+    def test_request_that_follows_a_redirect_keeps_its_key(self):
+        for status, path in (307, '/payments/'), (308, '/payments/'), (201, '/payments'):
+            self.assertEqual(self.post(lambda: status, path=path)[0], status)
+
     def test_applications_at_two_mounts_share_no_answer(self):
         self.assertEqual([self.post(root=root)[0] for root in ('/a', '/b')], [200, 422])
 
@@ -175,6 +179,7 @@ class Asgi(Wsgi):
     def test_application_of_the_page(self):
         exec(blocks_of('docs/use/http.md', 'python')[0], page := {})
         app = page['make_app'](self.c, connect, lambda scope: asyncio.sleep(0, 'alice'))
+        self.assertEqual(asyncio.run(ask(app, path='/payments/'))[0], 307)
         self.assertEqual([asyncio.run(ask(app))[::2] for _ in range(2)], [(201, b'{"receipt":1}')] * 2)
 
 

@@ -19,6 +19,7 @@
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
+#include "absl/strings/strip.h"
 #include "tenure/coordinator.h"
 #include "tenure/idempotency.h"
 
@@ -77,9 +78,18 @@ inline Response Failure(const absl::Status& cause, bool of_handler = false) {
              : Problem(500, "There is no answer, but the request may have taken effect", cause);
 }
 
+// After these, the client repeats its request.
 inline bool IsTemporary(int status) {
-  return status >= 500 || status == 401 || status == 408 || status == 409 || status == 423 ||
-         status == 425 || status == 429;
+  return status >= 500 || status == 307 || status == 308 || status == 401 || status == 408 ||
+         status == 409 || status == 423 || status == 425 || status == 429;
+}
+
+// Routers redirect between "/pay/" and "/pay", so these count as one path. Python does the same.
+inline std::string FingerprintOf(const Request& request) {
+  const absl::string_view target = request.target;
+  const absl::string_view path = target.substr(0, target.find('?'));
+  return Fingerprint(absl::StrCat(request.method, " ", absl::StripSuffix(path, "/"),
+                                  target.substr(path.size()), "\n", request.body));
 }
 
 // The status, a line for each header, an empty line, and the body. Python stores the same.
@@ -142,8 +152,7 @@ inline Response RunIdempotent(const Coordinator& coordinator, const Request& req
     return internal::Problem(413, "The body is too long");
 
   const bool in_cluster = !options.database || options.also_in_cluster;
-  const std::string fingerprint =
-      Fingerprint(absl::StrCat(request.method, " ", request.target, "\n", request.body));
+  const std::string fingerprint = internal::FingerprintOf(request);
   const std::string scope = options.scope + "/" + Fingerprint(request.caller);
   absl::StatusOr<Begun> begun = coordinator.idempotency(scope).Begin(
       key, fingerprint, {.retention = in_cluster ? options.retention : absl::Seconds(1)});

@@ -42,7 +42,7 @@ class Answer:
 
     @property
     def is_temporary(self) -> bool:
-        return self.status >= 500 or self.status in (401, 408, 409, 423, 425, 429)
+        return self.status >= 500 or self.status in (307, 308, 401, 408, 409, 423, 425, 429)
 
     @property
     def is_cut(self) -> bool:

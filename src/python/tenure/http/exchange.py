@@ -54,6 +54,7 @@ class Exchange:
         if len(body) > self.settings._request_bytes_max:
             return Answer.problem(413, "The body is too long")
         scope = f"{self.settings._scope}/{hashlib.sha256(_c.slice_of(caller).read()).hexdigest()}"
+        path = path.removesuffix(b"/")  # routers redirect between /pay/ and /pay
         request = b"%s %s%s\n%s" % (method.encode(), path, query and b"?" + query, body)
         self.key = scope, key, hashlib.sha256(request).hexdigest()
         try:
