@@ -22,7 +22,8 @@ HOST = socket.inet_ntoa((0x7f400000 + os.getpid()).to_bytes(4, 'big'))  # no oth
 WITHOUT_KIT = """
 import tenure.http as h, tenure.postgres
 h.complete = tenure.postgres.fence = lambda *_: None
-h.WsgiMiddleware = lambda *given, database, plain=h.WsgiMiddleware, **options: plain(*given, **options)
+for name in 'AsgiMiddleware', 'WsgiMiddleware':
+    setattr(h, name, lambda *given, database, plain=getattr(h, name), **options: plain(*given, **options))
 """
 # While the test holds an advisory lock, transactions wait: for 1 inside COMMIT, and for 2 at their last write.
 GATES = """
@@ -37,8 +38,9 @@ def cxx(port):
     return [f'{PROGRAMS}/bank', HOST, str(port)]
 
 
-def fastapi(port):
-    return [sys.executable, '-Bm', 'uvicorn', f'--host={HOST}', f'--port={port}', '--no-access-log', 'on_fastapi:app']
+def fastapi(port, first=''):
+    return [sys.executable, '-Bc', f'{first}from uvicorn import main; main()', f'--host={HOST}', f'--port={port}',
+            '--no-access-log', 'on_fastapi:app']
 
 
 def django(port, first=''):
@@ -138,7 +140,11 @@ class Bank(unittest.TestCase):
     def test_django(self):
         self.book(django)
 
-    def test_without_the_kit_a_killed_worker_books_twice(self):
+    def test_fastapi_without_the_kit_books_twice(self):
+        with self.assertRaisesRegex(AssertionError, 'booked twice'):
+            self.book(lambda port: fastapi(port, WITHOUT_KIT), 50, ['commit'])
+
+    def test_django_without_the_kit_books_twice(self):
         with self.assertRaisesRegex(AssertionError, 'booked twice'):
             self.book(lambda port: django(port, WITHOUT_KIT), 50, ['commit'])
 
