@@ -235,10 +235,16 @@ class RunbookTest(Procedures):
         for number in range(39):
             cluster.run(f'tenure once large{number} -- head -c 1000000 /dev/zero')
         cluster.await_whole()
-        for disk in cluster.data.values():
-            with open(disk / 'other', 'w') as file:
-                os.posix_fallocate(file.fileno(), 0, shutil.disk_usage(disk).free - (12 << 20))
-        cluster.says(r"disks have no room(\nn\d's disk is too full.*){3}")
+
+        def status_after_filling():
+            """A snapshot that is under way takes room meanwhile, and frees some at its end."""
+            for disk in cluster.data.values():
+                with open(disk / 'other', 'ab', buffering=0) as file:
+                    while shutil.disk_usage(disk).free >= 13 << 20:
+                        file.write(bytes(1 << 20))
+            return cluster.attempt('tenure status')[1]
+        processes.until(lambda: re.search(r"disks have no room(\nn\d's disk is too full.*){3}", status_after_filling()),
+                        status_after_filling)
         cluster.run('tenure once new --wait=2s -- true', status=75)
         cluster.run('tenure backup full.backup')
         self.assert_nothing_lost()
