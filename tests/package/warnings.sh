@@ -13,7 +13,7 @@ failed=0
 for compiler in g++ clang++; do
   for standard in c++20 c++2b; do
     "$compiler" -std=$standard -fsyntax-only -Wall -Wextra -Wpedantic -Wconversion -Wshadow -Werror -Iinclude \
-      "$scratch/all.cc" || failed=1
+      -isystem "$(pkg-config --variable=includedir libpq)" "$scratch/all.cc" || failed=1
   done
 done
 exit $failed
