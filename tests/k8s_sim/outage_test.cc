@@ -81,6 +81,18 @@ TEST_F(K8sOutage, SlowWritesElectALongTtlAndAreReportedToAShortOne) {
       << "a server that is always slow gets no copies";
 }
 
+// The session renews while the claim's answer travels, so it outlasts the Lease.
+TEST_F(K8sOutage, ClaimWithALateAnswerIsNeverValidBesideTheNextHolder) {
+  ASSERT_OK(a_.election("e").Campaign()->Resign());  // creates the Lease and the session
+  Let("a", "put", {.back = Milliseconds(2500)});
+  const auto late = Campaign(a_);
+  Let("a", "", kLost);
+  const auto next = Campaign(b_);
+  ASSERT_FALSE(Valid(next));
+  ASSERT_TRUE(world_.RunUntil([&] { return Valid(next); }, Seconds(30)));
+  EXPECT_FALSE(Valid(late));
+}
+
 // `tenure elect` ends its command when a quarter of the TTL is left.
 TEST_F(K8sOutage, DeadConnectionsAtAnyMomentLeaveAQuarterOfTheTtl) {
   const Session session = *a_.OpenSession({.ttl = Seconds(10)});
