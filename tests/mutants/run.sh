@@ -10,6 +10,7 @@
 #   # C1: an entry of an older term is committed by counting copies
 #   # test: BINARY FILTER      a GoogleTest binary and a filter, which must fail (may be repeated)
 #   # seeds: N                 tenure_sim must find a violation among its first N seeds
+#   # first seed: S            those seeds begin at S instead of 1
 # These tests must pass without the patch. A patch fails if it does not apply, does not build, or is missed by one of
 # its tests. The last line is "N passed, N failed, N skipped".
 set -uo pipefail
@@ -21,7 +22,7 @@ while [ $# -gt 0 ]; do
   case $1 in
     --part) part=${2:-}; shift ;;
     --list) list=1 ;;
-    --help|-h) sed -n '2,14s/^# \{0,1\}//p' "$0"; exit 0 ;;
+    --help|-h) sed -n '2,15s/^# \{0,1\}//p' "$0"; exit 0 ;;
     -*) echo "tests/mutants/run.sh: unknown option '$1'; see --help" >&2; exit 64 ;;
     *) chosen+=("$1") ;;
   esac
@@ -92,7 +93,7 @@ done
 
 for patch in "${patches[@]}"; do
   name=$(basename "$patch" .patch) build=$tree/build/$(preset_of "$patch")
-  by=() budget= seeds= seconds= problem=
+  by=() budget= seed= seconds= problem=
   if ! (cd "$tree" && patch -p1 --fuzz=0 --no-backup-if-mismatch -s <"$root/$patch") >"$log" 2>&1; then
     problem="does not apply"
   elif ! targets_of "$patch" | make; then
@@ -110,15 +111,16 @@ for patch in "${patches[@]}"; do
     done < <(tests_of "$patch")
     budget=$(seeds_of "$patch")
     if [ -n "$budget" ]; then
-      measure "$build/bin/tenure_sim" --first-seed=1 --count="$budget"
-      seeds=$(sed -n 's/^seed [0-9]* violates after \([0-9]*\) seeds.*/\1/p' "$log")
+      first=$(head_of "$patch" | sed -n 's/^first seed: //p')
+      measure "$build/bin/tenure_sim" --first-seed="${first:-1}" --count="$budget"
+      seed=$(sed -n 's/^seed \([0-9]*\) violates after .*/\1/p' "$log")
       # If an assertion ended the simulator, its last line names the seed.
-      [ "$status" -le 128 ] || seeds=$(sed -n 's/.*--seed=\([0-9]*\)$/\1/p' "$log" | tail -n 1)
+      [ "$status" -le 128 ] || seed=$(sed -n 's/.*--seed=\([0-9]*\)$/\1/p' "$log" | tail -n 1)
       seconds=$cpu
-      if [ "$status" = 0 ] || [ "$status" = 124 ] || [ -z "$seeds" ]; then
+      if [ "$status" = 0 ] || [ "$status" = 124 ] || [ -z "$seed" ]; then
         problem="${problem:+$problem; }missed by $budget seeds (status $status, $cpu s)"
-      elif ! timeout 60 "$work/sim_without" --seed="$seeds" >/dev/null 2>&1; then
-        problem="${problem:+$problem; }seed $seeds also fails without the patch"
+      elif ! timeout 60 "$work/sim_without" --seed="$seed" >/dev/null 2>&1; then
+        problem="${problem:+$problem; }seed $seed also fails without the patch"
       fi
       sed -n 's/^seed [0-9]* violates after [^:]*: /    /p' "$log" | cut -c1-160
     fi
@@ -131,7 +133,7 @@ for patch in "${patches[@]}"; do
     [ "$problem" != "does not apply" ] && [ "$problem" != "does not build" ] || tail -n 15 "$log"
   else
     passed=$((passed + 1))
-    echo "caught  $name: ${by[*]}${seeds:+${by:+ and }in $seeds seeds, $seconds s}"
+    echo "caught  $name: ${by[*]}${seed:+${by:+ and }at seed $seed, $seconds s}"
   fi
 done
 
