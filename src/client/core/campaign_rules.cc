@@ -33,8 +33,8 @@ CampaignRules::CampaignRules(const HandleCore& core, const CampaignOptions& opti
       [weak = std::weak_ptr(core.shared_backend()), reporter = reporter_] {
         const std::shared_ptr<Backend> backend = weak.lock();
         if (backend == nullptr || !backend->Trouble().ok()) return;
-        const Coordinator asked(backend);
-        asked.CheckReady(absl::Seconds(1), [asked, reporter](const absl::Status& ready) {
+        // The backend owns this callback, which therefore must not own the backend.
+        Coordinator(backend).CheckReady(absl::Seconds(1), [reporter](const absl::Status& ready) {
           if (absl::IsUnavailable(ready)) reporter->Report(ready);
         });
       });
