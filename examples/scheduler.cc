@@ -2,20 +2,21 @@
 //
 //   scheduler tenure://127.0.0.1:7401,... jobs LEDGER host-1      (and host-2, and host-3)
 //
-// Each round adds a line to LEDGER: its number, the leader's term, and the leader's name. A new
-// leader continues with the next number. A copy that was paused past its lease notices the loss
-// when it wakes. If it writes before it checks, LEDGER has seen a higher term and refuses the line.
-#include <fcntl.h>
+// Each round adds an entry to the directory LEDGER: its number, the leader's term, and the leader's
+// name. `ls -lv LEDGER` shows them. A new leader continues with the next number. A copy that was
+// paused past its lease notices the loss when it wakes. If it writes before it checks, LEDGER has
+// seen a higher term and refuses the entry.
 #include <signal.h>
-#include <sys/file.h>
 #include <unistd.h>
 
 #include <cinttypes>
 #include <cstdint>
 #include <cstdio>
 #include <cstdlib>
+#include <filesystem>
 #include <stop_token>
 #include <string>
+#include <system_error>
 #include <thread>
 #include <utility>
 
@@ -24,48 +25,43 @@
 namespace {
 
 // A resource that only the leader may write. It checks fencing tokens, as every such resource
-// should: it refuses terms below that of its last line.
+// should: it refuses terms below that of its last entry.
+//
+// An entry is a symbolic link, because making one is atomic and fails if the name exists
+// (symlink(2)). So the ledger needs no file lock, with which a paused copy would block the others.
 class Ledger {
  public:
-  explicit Ledger(std::string path) : path_(std::move(path)) {}
+  explicit Ledger(std::filesystem::path directory) : directory_(std::move(directory)) {}
 
-  // Appends the line of the next round, and returns the round's number. Fails if the last line has
-  // a higher term than `term`.
-  absl::StatusOr<std::int64_t> NextRound(tenure::Revision term, const std::string& who) const {
-    const int file = open(path_.c_str(), O_RDWR | O_CREAT | O_APPEND | O_CLOEXEC, 0644);
-    if (file < 0 || flock(file, LOCK_EX) != 0) {  // closing the file unlocks it
-      return absl::UnavailableError("cannot open " + path_);
+  // Adds the entry of the next round, and returns the round's number. Fails if the last entry has a
+  // higher term than `term`.
+  absl::StatusOr<std::int64_t> NextRound(tenure::Revision term, const std::string& who) {
+    std::error_code error;
+    std::filesystem::create_directory(directory_, error);
+    while (!error) {
+      if (absl::Status status = gate_.Admit(term); !status.ok()) return status;
+      const std::filesystem::path next = directory_ / std::to_string(last_round_ + 1);
+      std::filesystem::create_symlink(std::to_string(term) + " " + who, next, error);
+      if (!error) return ++last_round_;
+      if (error != std::errc::file_exists) break;
+      // Another copy ran that round. Its term raises the fence, if it is higher.
+      const std::string entry = std::filesystem::read_symlink(next, error);
+      if (error) break;
+      gate_.Admit(std::strtoull(entry.c_str(), nullptr, 10)).IgnoreError();
+      ++last_round_;
     }
-    std::string text;
-    char buffer[4096];
-    for (ssize_t size = 0; (size = read(file, buffer, sizeof(buffer))) > 0;) {
-      text.append(buffer, static_cast<std::size_t>(size));
-    }
-    const std::size_t end = text.size() < 2 ? std::string::npos : text.rfind('\n', text.size() - 2);
-    const std::string last = end == std::string::npos ? text : text.substr(end + 1);
-    std::int64_t round = 0;
-    tenure::Revision seen = 0;
-    std::sscanf(last.c_str(), "%" SCNd64 " %" SCNu64, &round, &seen);
-    tenure::FencingGate gate(seen);
-    absl::Status status = gate.Admit(term);
-    if (status.ok()) {
-      const std::string line =
-          std::to_string(round + 1) + " " + std::to_string(term) + " " + who + "\n";
-      if (write(file, line.data(), line.size()) != static_cast<ssize_t>(line.size())) {
-        status = absl::DataLossError("cannot write to " + path_);
-      }
-    }
-    close(file);
-    if (!status.ok()) return status;
-    return round + 1;
+    return absl::UnavailableError("cannot write to the directory " + directory_.string() + ": " +
+                                  error.message());
   }
 
  private:
-  const std::string path_;
+  const std::filesystem::path directory_;
+  std::int64_t last_round_ = 0;  // the last one that this copy has seen
+  tenure::FencingGate gate_;
 };
 
 absl::Status Schedule(const tenure::Coordinator& coordinator, const std::string& election,
-                      const Ledger& ledger, const std::string& who, std::stop_token stop) {
+                      Ledger& ledger, const std::string& who, std::stop_token stop) {
   const auto lead = [&](tenure::Leadership& leadership) {
     std::printf("%s leads in term %" PRIu64 "\n", who.c_str(), leadership.term());
     std::fflush(stdout);
@@ -102,7 +98,7 @@ int main(int argc, char** argv) {
     std::fprintf(stderr, "%s\n", coordinator.status().ToString().c_str());
     return 64;
   }
-  const Ledger ledger(argv[3]);
+  Ledger ledger(argv[3]);
   absl::Status result;
   std::jthread scheduling([&](const std::stop_token& stop) {
     result = Schedule(*coordinator, argv[2], ledger, argv[4], stop);

@@ -5,8 +5,10 @@
 #include <cstdint>
 #include <filesystem>
 #include <fstream>
+#include <iterator>
 #include <sstream>
 #include <string>
+#include <system_error>
 #include <vector>
 
 #include "absl/strings/match.h"
@@ -123,8 +125,8 @@ TEST_F(ExamplesTest, SchedulerRunsEachRoundOnceDespitePausesAndKills) {
                     who, "3"});
   };
   const auto rounds = [&] {
-    const std::string text = Text("ledger");
-    return std::count(text.begin(), text.end(), '\n');
+    std::error_code not_yet;
+    return std::distance(std::filesystem::directory_iterator(Path("ledger"), not_yet), {});
   };
   const auto await_rounds = [&](std::ptrdiff_t more) {
     return Eventually([&, least = rounds() + more] { return rounds() >= least; });
@@ -153,15 +155,15 @@ TEST_F(ExamplesTest, SchedulerRunsEachRoundOnceDespitePausesAndKills) {
     EXPECT_EQ(last->Wait().status, 0);
   }
 
-  std::istringstream ledger(Text("ledger"));
-  std::int64_t count = 0;
+  const std::ptrdiff_t count = rounds();
   std::uint64_t term = 0;
-  std::int64_t round = 0;
-  std::uint64_t of_term = 0;
-  std::string who;
   std::string before;
-  while (ledger >> round >> of_term >> who) {
-    EXPECT_EQ(round, ++count);
+  for (std::ptrdiff_t round = 1; round <= count; ++round) {
+    std::istringstream entry(
+        std::filesystem::read_symlink(Path(absl::StrCat("ledger/", round))).string());
+    std::uint64_t of_term = 0;
+    std::string who;
+    ASSERT_TRUE(entry >> of_term >> who);
     EXPECT_GE(of_term, term);
     if (of_term == term) {
       EXPECT_EQ(who, before) << "two schedulers wrote with the same token";
@@ -170,6 +172,15 @@ TEST_F(ExamplesTest, SchedulerRunsEachRoundOnceDespitePausesAndKills) {
     before = who;
   }
   EXPECT_GE(count, 8);
+}
+
+TEST_F(ExamplesTest, SchedulersLedgerRefusesATermBelowItsLastEntry) {
+  std::filesystem::create_directory(Path("ledger"));
+  std::filesystem::create_symlink("1 earlier", Path("ledger/1"));
+  std::filesystem::create_symlink("9000000000000000000 later", Path("ledger/2"));
+  Process stale({Program("scheduler"), "memory:", "jobs", Path("ledger"), "one"});
+  EXPECT_TRUE(stale.AwaitErr("is stale"));
+  EXPECT_FALSE(std::filesystem::is_symlink(Path("ledger/3")));
 }
 
 class LocalClusterTest : public ExamplesTest {
