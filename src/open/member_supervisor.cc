@@ -71,18 +71,18 @@ MemberOptions CopyOf(const std::shared_ptr<MemberOptions>& options) {
 
 absl::StatusOr<std::unique_ptr<MemberSupervisor>> MemberSupervisor::Start(
     MemberOptions options, TransportOptions transport) {
-  std::unique_ptr<MemberSupervisor> kept(new MemberSupervisor());
-  State& state = *kept->state_;
+  std::unique_ptr<MemberSupervisor> supervisor(new MemberSupervisor());
+  State& state = *supervisor->state_;
   state.options = std::move(options);
   state.transport = std::move(transport);
   if (absl::Status started = state.StartMember(); !started.ok()) return started;
   const std::lock_guard lock(state.mutex);
   if (absl::Status started =
-          StartThread(&kept->keeper_, [shared = kept->state_] { shared->Keep(); });
+          StartThread(&supervisor->keeper_, [shared = supervisor->state_] { shared->Keep(); });
       !started.ok()) {
     return started;
   }
-  return kept;
+  return supervisor;
 }
 
 MemberSupervisor::~MemberSupervisor() {

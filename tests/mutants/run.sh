@@ -1,5 +1,5 @@
 #!/bin/bash
-# Plants known bugs, one at a time, and checks that the tests catch each. Works on a copy of the tree, in build/mutants.
+# Applies the mutations, one at a time, and checks that the tests catch each. Works on a copy of the tree, in build/mutants.
 #
 #   tests/mutants/run.sh                 all mutants
 #   tests/mutants/run.sh NAME...         the mutants whose names contain NAME

@@ -47,8 +47,8 @@ class Campaigning : public std::enable_shared_from_this<Campaigning> {
   absl::Status thrown_;  // the exception of `lead_` as a status; an error ends the run
   AnnotatedMutex mutex_;
   bool paused_ ABSL_GUARDED_BY(mutex_) = false;
-  TimerHandle pause_
-      ABSL_GUARDED_BY(mutex_);  // the backoff timer; its callback keeps this object alive
+  // The backoff timer; its callback keeps this object alive.
+  TimerHandle pause_ ABSL_GUARDED_BY(mutex_);
   StopHook on_stop_;
 };
 

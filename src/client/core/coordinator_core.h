@@ -86,8 +86,8 @@ class CoordinatorCore : public std::enable_shared_from_this<CoordinatorCore> {
   std::mt19937_64 random_ ABSL_GUARDED_BY(mutex_);
   SessionPtr implicit_ ABSL_GUARDED_BY(mutex_);
   OpeningPtr next_implicit_ ABSL_GUARDED_BY(mutex_);
-  std::vector<OpeningPtr> openings_
-      ABSL_GUARDED_BY(mutex_);  // all sessions being opened, including next_implicit_
+  // All sessions being opened, including next_implicit_.
+  std::vector<OpeningPtr> openings_ ABSL_GUARDED_BY(mutex_);
 };
 
 }  // namespace tenure::client_internal

@@ -11,7 +11,7 @@ namespace tenure::client_internal {
 namespace {
 
 // The cache does not hear of a guard that its user destroys, so such entries stay empty.
-constexpr std::size_t kEmptyPlacesMax = 10'000;
+constexpr std::size_t kEmptyEntriesMax = 10'000;
 constexpr std::size_t kNamesRememberedMin = 1024;
 constexpr std::size_t kNamesRememberedMax = 1 << 20;
 
@@ -77,7 +77,7 @@ void IdleLockCache::Admit(Grant& grant) {
   entry.ends = backend_->loop().Now() + options_.keep;
   by_name_.emplace(entry.name, added.begin());
   entries_.splice(entries_.end(), added);
-  if (entries_.size() - counts_.idle > kEmptyPlacesMax) Drop(entries_.begin(), dropped);
+  if (entries_.size() - counts_.idle > kEmptyEntriesMax) Drop(entries_.begin(), dropped);
   if (!timer_armed_) ArmTimer();
 }
 

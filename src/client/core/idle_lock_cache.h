@@ -87,10 +87,10 @@ class IdleLockCache final : public Keeper, public std::enable_shared_from_this<I
   mutable AdaptiveMutex mutex_;
   Entries entries_ ABSL_GUARDED_BY(mutex_);  // the oldest grant first
   absl::flat_hash_map<absl::string_view, Entries::iterator> by_name_ ABSL_GUARDED_BY(mutex_);
-  absl::flat_hash_map<absl::string_view, const Entry*> releasing_
-      ABSL_GUARDED_BY(mutex_);  // the idle ones of all Dropped
-  absl::flat_hash_map<std::string, int> asked_
-      ABSL_GUARDED_BY(mutex_);  // the unanswered requests for each name
+  // The idle ones of all Dropped.
+  absl::flat_hash_map<absl::string_view, const Entry*> releasing_ ABSL_GUARDED_BY(mutex_);
+  // The unanswered requests for each name.
+  absl::flat_hash_map<std::string, int> asked_ ABSL_GUARDED_BY(mutex_);
   KeepPolicy policy_ ABSL_GUARDED_BY(mutex_);
   KeptLockCounts counts_ ABSL_GUARDED_BY(mutex_);
   std::optional<Instant> made_room_at_ ABSL_GUARDED_BY(mutex_);

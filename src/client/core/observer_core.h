@@ -67,11 +67,11 @@ class ObserverCore : public std::enable_shared_from_this<ObserverCore> {
 
   mutable AnnotatedMutex mutex_;
   bool busy_ ABSL_GUARDED_BY(mutex_) = false;
-  bool needs_initial_
-      ABSL_GUARDED_BY(mutex_);  // the next News is the initial one, with the current state
+  // The next News is the initial one, with the current state.
+  bool needs_initial_ ABSL_GUARDED_BY(mutex_);
   Revision after_ ABSL_GUARDED_BY(mutex_);  // changes up to this revision have been fetched
-  bool was_ahead_ ABSL_GUARDED_BY(mutex_) =
-      false;  // the next News is a gap, with the current state
+  // The next News is a gap, with the current state.
+  bool was_ahead_ ABSL_GUARDED_BY(mutex_) = false;
   Revision returned_revision_ ABSL_GUARDED_BY(mutex_) = 0;
   std::deque<News> fetched_ ABSL_GUARDED_BY(mutex_);
 };

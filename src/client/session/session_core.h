@@ -242,16 +242,16 @@ class SessionCore : public std::enable_shared_from_this<SessionCore> {
   // that the backend drops the renewals that it has not sent yet.
   std::shared_ptr<const void> renewing_ ABSL_GUARDED_BY(mutex_) = std::make_shared<bool>();
   absl::Status end_status_ ABSL_GUARDED_BY(mutex_);  // why the session ended
-  absl::Status renewal_refusal_
-      ABSL_GUARDED_BY(mutex_);  // set if the last renewal failed for a reason that names its cure
+  // Set if the last renewal failed for a reason that names its cure.
+  absl::Status renewal_refusal_ ABSL_GUARDED_BY(mutex_);
   Sequences sequences_ ABSL_GUARDED_BY(mutex_);
   Revision events_seen_ ABSL_GUARDED_BY(mutex_) = 0;
   // Calls that were sent and await their final answer, or the answer to their CancelWait.
   NumberedTable<CallPtr> calls_ ABSL_GUARDED_BY(mutex_);
   // Calls up to this sequence have their own timeout timers. Later calls share deadlines_timer_.
   Sequence timed_through_ ABSL_GUARDED_BY(mutex_) = 0;
-  Instant earliest_deadline_ ABSL_GUARDED_BY(mutex_) =
-      Instant::InfiniteFuture();  // of the calls above timed_through_
+  // Of the calls above timed_through_.
+  Instant earliest_deadline_ ABSL_GUARDED_BY(mutex_) = Instant::InfiniteFuture();
   TimerHandle deadlines_timer_ ABSL_GUARDED_BY(mutex_);
   // Calls that are not sent yet, because the window of unacknowledged commands is full. [0] holds
   // ordinary calls, [1] those that may use the reserved share (Call::is_reserved_).
@@ -260,8 +260,8 @@ class SessionCore : public std::enable_shared_from_this<SessionCore> {
   std::atomic<bool> holds_back_{false};      // held_back_ has calls, or they are being sent
   bool sends_held_back_ ABSL_GUARDED_BY(mutex_) = false;
   bool loop_stopped_ ABSL_GUARDED_BY(mutex_) = false;
-  bool asked_for_delay_ ABSL_GUARDED_BY(mutex_) =
-      false;  // some request of this session had a lock_delay
+  // Some request of this session had a lock_delay.
+  bool asked_for_delay_ ABSL_GUARDED_BY(mutex_) = false;
   GrantList grants_ ABSL_GUARDED_BY(mutex_);
 
   // The next three fields are used only while the session is being opened.

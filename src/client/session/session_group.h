@@ -81,8 +81,8 @@ class SessionGroup {
 
   AnnotatedMutex mutex_;
   std::vector<Entry> entries_ ABSL_GUARDED_BY(mutex_);
-  std::size_t clean_at_ ABSL_GUARDED_BY(mutex_) =
-      64;  // Add() drops ended sessions when entries_ reaches this size
+  // Add() drops ended sessions when entries_ reaches this size.
+  std::size_t clean_at_ ABSL_GUARDED_BY(mutex_) = 64;
 };
 
 // Returns an error if a handle must refuse calls: if it is empty (`group` is null), or in a forked
