@@ -29,6 +29,7 @@ namespace {
 //
 // An entry is a symbolic link, because making one is atomic and fails if the name exists
 // (symlink(2)). So the ledger needs no file lock, with which a paused copy would block the others.
+// A new copy finds the fence by reading from entry 1 on, so delete the directory only as a whole.
 class Ledger {
  public:
   explicit Ledger(std::filesystem::path directory) : directory_(std::move(directory)) {}
