@@ -59,7 +59,8 @@ GroupRun::GroupRun(const Coordinator& coordinator, GroupNames names, WorkOptions
       names_(std::move(names)),
       options_(std::move(options)),
       work_(std::move(work)),
-      done_(std::move(done)) {}
+      done_(std::move(done)),
+      backoff_(absl::Milliseconds(20), absl::Seconds(1), loop().Now().boottime_ns()) {}
 
 void GroupRun::Join() {
   Require(membership_ == nullptr, "a run has one Membership at a time");
@@ -91,7 +92,7 @@ void GroupRun::Work(Partition partition) {
   RequireOnLoop(loop());
   Require(!result_.has_value(), "a run that has ended starts no work");
   if (options_.cancel.stop_requested()) return;
-  pause_ = absl::ZeroDuration();
+  backoff_.Reset();
   try {
     work_(std::move(partition));
   } catch (const std::exception& thrown) {
@@ -137,8 +138,8 @@ void GroupRun::OnLeaving(const absl::Status& why, bool transient) {
   if (!transient && !result_.has_value()) result_ = why;
   if (result_.has_value()) return;
   if (options_.on_error) options_.on_error(why);
-  pause_ = std::clamp(2 * pause_, absl::Milliseconds(20), absl::Seconds(1));
-  pause_timer_ = After(std::clamp(RetryAfter(why), pause_, absl::Minutes(1)), [this] { Join(); });
+  const absl::Duration pause = std::clamp(RetryAfter(why), backoff_.Next(), absl::Minutes(1));
+  pause_timer_ = After(pause, [this] { Join(); });
 }
 
 }  // namespace tenure::groups_internal

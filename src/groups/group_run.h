@@ -13,6 +13,7 @@
 #include "absl/functional/any_invocable.h"
 #include "absl/status/status.h"
 #include "absl/time/time.h"
+#include "base/backoff.h"
 #include "groups/group_names.h"
 #include "groups/loop_object.h"
 #include "groups/membership.h"
@@ -54,7 +55,7 @@ class GroupRun final : public LoopObject<GroupRun>, private Membership::Host {
   std::optional<absl::Status> result_;
   std::shared_ptr<Membership> membership_;            // null during a pause
   std::vector<std::shared_ptr<Membership>> leaving_;  // earlier ones, whose work still drains
-  absl::Duration pause_;
+  Backoff backoff_;
   TimerHandle pause_timer_;
   std::vector<std::weak_ptr<Ownership>> overdue_;
   std::optional<std::stop_callback<std::function<void()>>> on_cancel_;

@@ -1,13 +1,14 @@
 #include "open/member_supervisor.h"
 
-#include <algorithm>
 #include <utility>
 
 #include "absl/functional/any_invocable.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/string_view.h"
+#include "base/backoff.h"
 #include "base/start_thread.h"
 #include "tenure/errors.h"
+#include "tenure/loop.h"
 #include "tenure/start_member.h"
 
 namespace tenure {
@@ -141,11 +142,11 @@ void MemberSupervisor::State::ReportStop(const absl::Status& why) {
 
 absl::Status MemberSupervisor::State::StartWhenThereIsRoom(absl::Status why) {
   // Each try reads all data, so the pauses grow.
-  for (absl::Duration pause = absl::Seconds(1); IsDiskFull(why);
-       pause = std::min(2 * pause, kPauseMax)) {
+  Backoff backoff(absl::Seconds(1), kPauseMax, ReadMonotonicClocks().boottime_ns());
+  while (IsDiskFull(why)) {
     {
       std::unique_lock lock(mutex);
-      if (changed.wait_for(lock, pause, [this] { return closing; })) break;
+      if (changed.wait_for(lock, backoff.Next(), [this] { return closing; })) break;
     }
     why = StartMember();
   }

@@ -10,6 +10,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "absl/time/clock.h"
+#include "base/backoff.h"
 #include "cli/commands/commands.h"
 #include "cli/commands/connection.h"
 #include "cli/commands/status.h"
@@ -88,9 +89,10 @@ absl::StatusOr<ClusterStatus> Transfer(Coordinator& coordinator, const MemberFla
     return flags.timeout - absl::Nanoseconds(ReadMonotonicClocks().HolderElapsedNs(start));
   };
   absl::StatusOr<ClusterStatus> status = coordinator.TransferLeadership(flags.name, flags.timeout);
-  for (absl::Duration pause = absl::Milliseconds(250);
-       absl::IsResourceExhausted(status.status()) && left() > pause + absl::Seconds(1);
-       pause = std::min(2 * pause, absl::Seconds(2))) {
+  Backoff backoff(absl::Milliseconds(250), absl::Seconds(2), start.boottime_ns());
+  while (absl::IsResourceExhausted(status.status())) {
+    const absl::Duration pause = backoff.Next();
+    if (left() <= pause + absl::Seconds(1)) break;
     absl::SleepFor(pause);
     status = coordinator.TransferLeadership(flags.name, left());
   }

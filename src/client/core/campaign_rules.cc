@@ -19,7 +19,8 @@ CampaignRules::CampaignRules(const HandleCore& core, const CampaignOptions& opti
     : core_(core),
       options_(options),
       stop_(options.cancel, core.group()->ending()),
-      reporter_(std::make_shared<ErrorReporter>(options.on_error)) {
+      reporter_(std::make_shared<ErrorReporter>(options.on_error)),
+      backoff_(absl::Milliseconds(20), absl::Seconds(1), core.loop().Now().boottime_ns()) {
   if (!options.on_error) return;
   trouble_watch_ = TroubleWatch::Start(
       core.shared_backend(), Campaign{core.name()},
@@ -41,7 +42,7 @@ CampaignRules::CampaignRules(const HandleCore& core, const CampaignOptions& opti
 }
 
 std::shared_ptr<Term> CampaignRules::BeginTerm(const Leadership& leadership) {
-  backoff_ = absl::ZeroDuration();
+  backoff_.Reset();
   term_began_ = core_.loop().Now();
   return Term::Watch(leadership, stop(), options_.drain_timeout, reporter_);
 }
@@ -57,9 +58,8 @@ std::optional<absl::Duration> CampaignRules::PauseAfter(const absl::Status& why)
                     core_.Refusal().ok();
   if (KindOf(why) == ErrorKind::kRefused && !over) return std::nullopt;
   reporter_->Report(why);
-  backoff_ = std::clamp(2 * backoff_, absl::Milliseconds(20), absl::Seconds(1));
   // The backend's retry-after hint can be infinite, so cap the pause at one minute.
-  return std::clamp(RetryAfter(why), backoff_, absl::Minutes(1));
+  return std::clamp(RetryAfter(why), backoff_.Next(), absl::Minutes(1));
 }
 
 // In a forked child, a thread that does not exist there may hold the reporter's mutex.

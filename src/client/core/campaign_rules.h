@@ -8,6 +8,7 @@
 
 #include "absl/status/status.h"
 #include "absl/time/time.h"
+#include "base/backoff.h"
 #include "client/core/handle_core.h"
 #include "client/core/term.h"
 #include "client/core/trouble_watch.h"
@@ -45,7 +46,7 @@ class CampaignRules {
   const std::shared_ptr<ErrorReporter> reporter_;
   std::shared_ptr<TroubleWatch> trouble_watch_;
   TimerHandle readiness_timer_;
-  absl::Duration backoff_;
+  Backoff backoff_;
   Instant term_began_;
 };
 

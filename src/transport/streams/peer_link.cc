@@ -31,7 +31,7 @@ PeerLink::PeerLink(StreamLoop* loop, MemberId self, Peer peer, const Options& op
       on_envelopes_(std::move(on_envelopes)),
       on_down_(std::move(on_down)),
       // Jitter keeps members that lost the same peer from all reconnecting at once.
-      jitter_(static_cast<std::uint32_t>(self_.incarnation ^ (self_.incarnation >> 32))) {
+      backoff_(options_.first_retry, options_.last_retry, self_.incarnation) {
   Connect();
 }
 
@@ -138,7 +138,8 @@ void PeerLink::OnClosed(const absl::Status& why) {
   plain_text_ = stream_->server_lacks_tls() && !options_.require_tls;
   // The peer did not answer the hello at this address, so try its next address.
   if (remote_id_.empty()) address_ = NextAddress();
-  failures_ = remote_id_.empty() ? failures_ + 1 : 0;
+  dial_failed_ = remote_id_.empty();
+  if (!dial_failed_) backoff_.Reset();
   timeout_factor_ = stream_->timed_out() ? std::min(2 * timeout_factor_, kTimeoutFactorMax)
                                          : std::max(timeout_factor_ / 2, 1);
   hello_timeout_.Cancel();
@@ -146,9 +147,7 @@ void PeerLink::OnClosed(const absl::Status& why) {
   remote_id_ = {};
   connected_ = false;
   stream_ = nullptr;
-  absl::Duration wait = options_.first_retry * (1 << std::min(failures_, 8));
-  wait = std::min(wait, options_.last_retry);
-  wait *= std::uniform_real_distribution<double>(0.5, 1.0)(jitter_);
+  const absl::Duration wait = backoff_.Next();
   // A stream that has worked for a while is replaced at once, which shows whether the peer is down.
   retry_ = loop_->At((is_down() ? loop_->Now() : dialed_at_) + wait, [this] { Connect(); });
   if (is_down()) on_down_();

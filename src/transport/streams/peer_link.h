@@ -5,13 +5,13 @@
 
 #include <cstdint>
 #include <memory>
-#include <random>
 #include <string>
 #include <utility>
 #include <vector>
 
 #include "absl/status/status.h"
 #include "absl/time/time.h"
+#include "base/backoff.h"
 #include "tenure/transport.h"
 #include "transport/streams/client_stream.h"
 
@@ -48,7 +48,7 @@ class PeerLink {
 
   // Whether the last stream has ended without the peer's hello. `on_down` is called for each such
   // one.
-  bool is_down() const { return failures_ > 0 && remote_id_.empty(); }
+  bool is_down() const { return dial_failed_ && remote_id_.empty(); }
   const Peer& peer() const { return peer_; }
   void SetEarlier(std::vector<std::string> addresses) { peer_.earlier = std::move(addresses); }
   void Send(const Envelope& envelope);
@@ -104,7 +104,7 @@ class PeerLink {
   bool forwards_ = false;
   // The peer has sent a keep-alive on this stream. Members of 0.1.0 send none.
   bool keeps_alive_ = false;
-  int failures_ = 0;
+  bool dial_failed_ = false;  // the last connection ended before the peer's hello
   // Multiplies the stream's connect_timeout and dead_after. Doubles when a stream ends by a
   // timeout, up to kTimeoutFactorMax, and halves when a stream ends for another reason. It is 1
   // again once a stream has lasted.
@@ -113,7 +113,7 @@ class PeerLink {
   TimerHandle retry_;
   TimerHandle hello_timeout_;
   TimerHandle lasted_;
-  std::minstd_rand jitter_;
+  Backoff backoff_;
 };
 
 }  // namespace tenure::net
