@@ -506,5 +506,17 @@ TEST(LeaseTest, FailedRenewalCausesJeopardyAndFasterRenewalsUntilOneSucceeds) {
   EXPECT_EQ(lease.next_attempt(), At(11 + 8));
 }
 
+TEST(LeaseTest, OnlyTheLossOfTheNewestRenewalBringsTheNextOneForward) {
+  Lease lease(0);
+  lease.Begin(At(0), 64 * kSecond);
+  const std::uint64_t older = lease.NewAttempt(At(22));
+  const std::uint64_t newest = lease.NewAttempt(At(30));
+  lease.Lost(older, At(30));
+  EXPECT_EQ(lease.next_attempt(), At(30 + 8));
+  lease.Lost(newest, At(30));
+  EXPECT_EQ(lease.next_attempt(), At(30 + 1));
+  EXPECT_EQ(lease.deadline(), At(64));
+}
+
 }  // namespace
 }  // namespace tenure::client_internal

@@ -7,6 +7,7 @@ namespace {
 
 constexpr std::int64_t kFirstRenewalDivisor = 3;
 constexpr std::int64_t kNextRenewalDivisor = 8;
+constexpr std::int64_t kLostRenewalDivisor = 64;
 
 }  // namespace
 
@@ -50,6 +51,13 @@ void Lease::Failed(std::uint64_t attempt, Instant now) {
   unanswered_.erase(it);
   in_jeopardy_ = true;
   next_attempt_ = Instant::Earlier(next_attempt_, now.PlusNs(ttl_ns_ / kNextRenewalDivisor));
+}
+
+void Lease::Lost(std::uint64_t attempt, Instant now) {
+  if (attempt == last_attempt_ && !unanswered_.empty() && unanswered_.back().number == attempt) {
+    next_attempt_ = unanswered_.back().sent.PlusNs(ttl_ns_ / kLostRenewalDivisor);
+  }
+  Failed(attempt, now);
 }
 
 std::int64_t Lease::RemainingNs(Instant now) const {

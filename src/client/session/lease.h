@@ -35,6 +35,9 @@ class Lease {
   // Records that renewal `attempt` failed, which puts the lease in jeopardy. Has no effect if a
   // later renewal was already answered.
   void Failed(std::uint64_t attempt, Instant now);
+  // Like Failed(), for a renewal that was lost with its connection or its leader. The next one
+  // takes another way, so it is due at once, though not within TTL/64 of the last.
+  void Lost(std::uint64_t attempt, Instant now);
 
   bool Over(Instant now) const { return now.HolderElapsedNs(basis_) >= length_ns_; }
   std::int64_t RemainingNs(Instant now) const;

@@ -126,7 +126,11 @@ void SessionCore::OnRenewalAnswer(std::uint64_t attempt, const std::vector<Seque
     End(Cause::kEndedByCluster, why);
     return;
   }
-  lease_.Failed(attempt, now);
+  if (absl::IsUnknown(answer.status())) {
+    lease_.Lost(attempt, now);
+  } else {
+    lease_.Failed(attempt, now);
+  }
   SetState(SessionState::kJeopardy);
   ArmTimer();
   if (metrics_ != nullptr) metrics_->OnRenewalFailed();
