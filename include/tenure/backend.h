@@ -4,6 +4,7 @@
 #define TENURE_BACKEND_H_
 
 #include <memory>
+#include <string>
 #include <utility>
 
 #include "absl/functional/any_invocable.h"
@@ -141,6 +142,11 @@ class Backend {
 
   // The answer never changes.
   virtual BackendFeatures features() const { return {}; }
+
+  // Tells a client of a cluster that the member at `address` probably leads now. The client asks
+  // that member, and changes over if it does. So it need not first notice that the earlier leader
+  // hangs. A wrong address costs one connection. Other backends ignore the call.
+  virtual void SuggestLeader(const std::string& /*address*/) {}
 };
 
 }  // namespace tenure

@@ -171,6 +171,10 @@ struct MemberOptions {
   // Without data, the member only joins a cluster that exists, and never forms a new one. Set it
   // after the first start. Then members whose volumes are missing wait, and grant nothing.
   bool existing_cluster = false;
+
+  // Gets the address of each new Raft leader that the member learns of, also its own. It runs on
+  // the member's Loop, and must not block. StartReplica uses it for Backend::SuggestLeader.
+  absl::AnyInvocable<void(const std::string& address)> on_new_leader = {};
 };
 
 // Checks `id`, `cluster` and `limits` without starting anything. kInvalidArgument says what to

@@ -154,6 +154,10 @@ struct ClientRequest {
   // The client's name, set by a member that forwards the request. Ignored if a client sets it.
   std::string client = {};
   bool hints = false;  // for kListen: EventSink::wants_hints
+
+  // A kListen for no session with `forward` is a ping of the leader, through the receiving member.
+  // The leader answers at once. Up to 0.4.0 it answers with kInvalid, which proves the same.
+  bool pings_leader() const { return kind == RequestKind::kListen && session == 0 && forward; }
 };
 
 // Why the state machine did not answer a request. After kNotLeader and kOverloaded, nothing has

@@ -4,8 +4,9 @@ tenure_layer(local SOURCES local/local_backend.cc
   DEPS tenure_client tenure_base tenure_loop tenure_machine absl::any_invocable absl::status absl::statusor absl::strings
     absl::time Threads::Threads)
 tenure_layer(remote
-  SOURCES remote/cluster_link.cc remote/endpoint_check.cc remote/known_cluster.cc remote/member_connection.cc remote/remote.cc
-    remote/replicated.cc remote/replicated_engine.cc
+  SOURCES remote/cluster_link.cc remote/endpoint_check.cc remote/known_cluster.cc remote/link_errors.cc
+    remote/member_connection.cc remote/remote.cc remote/replicated.cc remote/replicated_engine.cc remote/route.cc
+    remote/search_pace.cc
   DEPS tenure_client tenure_base tenure_loop tenure_machine absl::any_invocable absl::btree absl::flat_hash_map
     absl::status absl::statusor absl::strings absl::time Threads::Threads)
 # What a backend over another store builds on.

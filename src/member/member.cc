@@ -283,7 +283,7 @@ class MemberImpl final : public Member {
                                        [shared = shared_](const std::string&, LinkSink* sink) {
                                          return std::make_unique<PortLink>(shared, sink);
                                        },
-                                       {.endpoints = {"this member"}});
+                                       {.endpoints = {"this member"}, .own_member = true});
     {
       const std::lock_guard lock(mutex_);
       std::erase_if(backends_, [](const auto& weak) { return weak.expired(); });

@@ -30,7 +30,8 @@ MemberOptions CopyOf(const std::shared_ptr<MemberOptions>& options) {
          election_timeout_min, election_timeout_max, ttl_max, clock_drift_max, snapshot_log_bytes,
          log_bytes_max, commands_pending_max, tls_cert, tls_key, tls_ca, require_tls, permissions,
          priority, lease_reads, seed, incarnation, log, audit, on_stopped, tls_member_ca, tls_crl,
-         transport, limits, wait_if_removed, log_record, metrics, existing_cluster] = *options;
+         transport, limits, wait_if_removed, log_record, metrics, existing_cluster, on_new_leader] =
+      *options;
   return {id,
           cluster,
           listen,
@@ -65,7 +66,8 @@ MemberOptions CopyOf(const std::shared_ptr<MemberOptions>& options) {
           wait_if_removed,
           ReferenceTo(log_record, options),
           metrics,
-          existing_cluster};
+          existing_cluster,
+          ReferenceTo(on_new_leader, options)};
 }
 
 }  // namespace

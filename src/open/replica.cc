@@ -122,6 +122,12 @@ absl::Status JoinList(ReplicaOptions options, Replica::Impl& replica) {
                         {{"event", "data_path_doubtful"}, {"path", options.member.data}}});
   }
   options.member.wait_if_removed = true;
+  options.member.on_new_leader =
+      [client = std::weak_ptr(replica.coordinator.backend()),
+       of_user = std::move(options.member.on_new_leader)](const std::string& address) mutable {
+        if (const std::shared_ptr<Backend> backend = client.lock()) backend->SuggestLeader(address);
+        if (of_user) of_user(address);
+      };
   absl::StatusOr<std::unique_ptr<MemberSupervisor>> member =
       MemberSupervisor::Start(std::move(options.member), std::move(options.transport));
   if (!member.ok()) return member.status();

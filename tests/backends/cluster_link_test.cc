@@ -4,8 +4,10 @@
 #include <gtest/gtest.h>
 
 #include <cstddef>
+#include <memory>
 #include <optional>
 #include <string>
+#include <utility>
 
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
@@ -35,6 +37,24 @@ class ClusterLinkTest : public ReplicatedTest {
   FakeLink* Renew() {
     Call(RenewSession{.attempt = 1}, &outcome_, {.timeout = absl::Minutes(10), .retry = false});
     return GreetAs("a:1", "a", "a");
+  }
+  // Waits for a ping of the leader through `link`, and answers it and the greeting before it.
+  void AnswerPing(FakeLink* link, Refusal refusal = Refusal::kNone,
+                  std::optional<ClusterView> view = {}) {
+    ASSERT_TRUE(world_.RunUntil([&] { return !link->leader_pings.empty(); }, absl::Seconds(2)));
+    link->leader_pings.clear();
+    ClientReply greeting{.id = kGreetingId};
+    if (view.has_value()) greeting.view = std::make_shared<ClusterView>(*std::move(view));
+    Send(link,
+         {.replies = {greeting, {.id = kLeaderPingId, .refusal = refusal, .message = "why"}}});
+  }
+  // The leader c does not answer, so the client sends its request through a.
+  FakeLink* ForwardThroughA() {
+    FakeLink* const link = GreetAs("a:1", "a", "c");
+    AnswerPing(link);
+    EXPECT_TRUE(world_.RunUntil([&] { return !link->sent.empty(); }, absl::Seconds(1)));
+    EXPECT_TRUE(link->sent.at(0).forward);
+    return link;
   }
   void ExpectServedOn(FakeLink* link) {
     ASSERT_FALSE(link->sent.empty());
@@ -76,13 +96,12 @@ TEST_F(ClusterLinkTest, ClientMovesOnFromEndpointThatIsNotAMemberYet) {
   Close(GreetAs("a:1", "a", "a"), absl::UnavailableError("reset"));
   FakeLink* const outsider = AwaitLink("d:1");
   Greet(outsider, {.member = "d"});
-  ASSERT_FALSE(outsider->sent.empty());
-  Refuse(outsider, outsider->sent.back(), Refusal::kNotLeader);
-  ASSERT_TRUE(world_.RunUntil([&] { return !links_.empty(); }, absl::Seconds(5)));
-  EXPECT_NE(links_.front()->address, "d:1");
+  EXPECT_TRUE(outsider->sent.empty());
+  ASSERT_TRUE(world_.RunUntil([&] { return links_.back() != outsider; }, absl::Seconds(5)));
+  EXPECT_NE(links_.back()->address, "d:1");
 }
 
-// The client reaches b before the election has ended. The usual backoff would be 10 to 30 ms.
+// The client reaches b before the election has ended.
 TEST_F(ClusterLinkTest, ClientRetriesWithinFiveMillisecondsAfterItsLeaderStepsDown) {
   for (const std::string hint : {"a:1", ""}) {
     SCOPED_TRACE(hint);
@@ -92,7 +111,6 @@ TEST_F(ClusterLinkTest, ClientRetriesWithinFiveMillisecondsAfterItsLeaderStepsDo
     Refuse(leader, leader->sent.at(0), Refusal::kNotLeader, hint);
     FakeLink* const follower = AwaitLink("b:1");
     Greet(follower, {.member = "b", .cluster = kOwnCluster});
-    Refuse(follower, follower->sent.at(0), Refusal::kNotLeader);
     ASSERT_TRUE(world_.RunUntil([&] { return LinkTo("c:1") != nullptr; }, absl::Milliseconds(4)));
     ExpectServedOn(GreetAs("c:1", "c", "c"));
   }
@@ -128,31 +146,17 @@ TEST_F(ClusterLinkTest, ClientStaysConnectedToSilentMemberWhileNoOtherAnswers) {
 
 TEST_F(ClusterLinkTest,
        ClientReconnectsToSameSilentLeaderEverMoreSlowlyButSwitchesToNewLeaderAtOnce) {
-  MakeBackend({.endpoints = {"a:1"}});
   Acquire(&outcome_);
   FakeLink* link = GreetAs("a:1", "a", "a");
-  // Each new connection finds the same leader, which never answers the request. Returns how many
-  // connections the client opened before it switched to one of them.
-  const auto replace = [&] {
-    int attempts = 0;
-    do {
-      EXPECT_TRUE(world_.RunUntil([&] { return LinkTo("a:1") != link; }, absl::Seconds(5)));
-      Greet(LinkTo("a:1"), ViewOf("a", "a"));
-    } while (++attempts < 20 && LinkTo("a:1")->sent.size() == 1 && links_.front() == link);
-    link = LinkTo("a:1");
-    return attempts;
-  };
-  EXPECT_EQ(replace(), 1);
-  replace();
-  replace();
-  EXPECT_GT(replace(), 2);
-
-  ASSERT_TRUE(world_.RunUntil([&] { return links_.size() > 1; }, absl::Seconds(2)));
-  FakeLink* const next = links_.back();
-  const std::string name = next->address.substr(0, 1);
-  ASSERT_NE(name, "a");
-  Greet(next, ViewOf(name, name));
-  ExpectServedOn(next);
+  // Each new connection finds the same leader, which never answers the request.
+  for (const int limit_s : {1, 2, 4}) {
+    const absl::Duration since = world_.now();
+    ASSERT_TRUE(world_.RunUntil([&] { return LinkTo("a:1") != link; }, absl::Seconds(5)));
+    link = GreetAs("a:1", "a", "a");
+    ASSERT_TRUE(world_.RunUntil([&] { return !link->sent.empty(); }, absl::Seconds(5)));
+    EXPECT_GT(world_.now() - since, 0.99 * absl::Seconds(limit_s));
+  }
+  ExpectServedOn(GreetAs("b:1", "b", "b"));
 }
 
 TEST_F(ClusterLinkTest, ClientReplacesEachOfManyDeadConnectionsAfterASecond) {
@@ -170,47 +174,121 @@ TEST_F(ClusterLinkTest, ClientReplacesEachOfManyDeadConnectionsAfterASecond) {
 }
 
 TEST_F(ClusterLinkTest, MemberWithoutLeaderDoesNotReplaceSlowConnectionBeforeTheSilenceLimit) {
-  FakeLink* const link = Renew();
-  world_.RunFor(absl::Seconds(4));
-  // A message after 4 s of silence raises the client's silence limit to 8 s.
-  Send(link, {.events = {Event(1, 1)}});
-  ASSERT_TRUE(world_.RunUntil([&] { return links_.size() > 1; }, absl::Seconds(2)));
-  Greet(links_.back(), {.member = "not added yet"});
+  Acquire(&outcome_);
+  FakeLink* link = GreetAs("a:1", "a", "a");
+  ASSERT_TRUE(world_.RunUntil([&] { return LinkTo("a:1") != link; }, absl::Seconds(2)));
+  link = GreetAs("a:1", "a", "a");
+  world_.RunFor(absl::Milliseconds(1500));
+  ExpectServedOn(link);  // the second connection is slow too, so the limit stays at 2 s
+
+  outcome_.reset();
+  Acquire(&outcome_);
+  AnswerPing(GreetAs("b:1", "b", ""), Refusal::kNotLeader);
   ASSERT_EQ(links_.front(), link);
-  ASSERT_FALSE(outcome_.has_value());
   ExpectServedOn(link);
 }
 
-TEST_F(ClusterLinkTest, ClientAsksFollowerToForwardWhileLeaderIsUnreachable) {
+TEST_F(ClusterLinkTest, EarlierPauseOfTheLeaderDoesNotDelayTheWayAroundABrokenLink) {
+  FakeLink* const direct = Renew();
+  world_.RunFor(absl::Seconds(5));
+  ExpectServedOn(direct);
+  outcome_.reset();
   Acquire(&outcome_);
-  // The leader c never answers. Each follower that the client tries answers the greeting and names
-  // c, until the client sends one of them the request to forward.
-  FakeLink* link = nullptr;
-  for (int tries = 0; tries < 20 && link == nullptr; ++tries) {
-    ASSERT_TRUE(world_.RunUntil([&] { return !links_.empty() && links_.back()->address != "c:1"; },
-                                absl::Seconds(2)));
-    Greet(links_.back(), ViewOf(links_.back()->address.substr(0, 1), "c"));
-    if (!links_.empty() && !links_.back()->sent.empty()) link = links_.back();
+  FakeLink* const follower = GreetAs("b:1", "b", "a");
+  AnswerPing(follower);
+  ExpectServedOn(follower);
+}
+
+TEST_F(ClusterLinkTest, OnlyAFollowerThroughWhichTheLeaderAnswersGetsRequests) {
+  // Member a has lost the leader, or still hears it and is not heard.
+  for (const std::string leader_of_a : {"", "c"}) {
+    MakeBackend({});
+    Acquire(&outcome_);
+    FakeLink* const cut_off = GreetAs("a:1", "a", leader_of_a);
+    FakeLink* const healthy = GreetAs("b:1", "b", "c");
+    AnswerPing(cut_off, leader_of_a.empty() ? Refusal::kNotLeader : Refusal::kUncertain);
+    world_.RunFor(absl::Seconds(2));
+    EXPECT_TRUE(cut_off->sent.empty());
+    AnswerPing(healthy, Refusal::kInvalid);  // the answer of a leader of 0.4.0
+    EXPECT_TRUE(healthy->sent.at(0).forward);
+    ExpectServedOn(healthy);
   }
-  ASSERT_NE(link, nullptr);
-  EXPECT_TRUE(link->sent.at(0).forward);
+}
+
+TEST_F(ClusterLinkTest, ForwardedClientWaitsForSlowLeaderThatAnswersPings) {
+  Acquire(&outcome_);
+  FakeLink* const link = ForwardThroughA();
+  for (int ping = 0; ping < 20; ++ping) {
+    AnswerPing(link);
+    ASSERT_EQ(LinkTo("b:1"), nullptr);
+  }
   ExpectServedOn(link);
+}
+
+TEST_F(ClusterLinkTest, ClientReturnsToTheDirectWayUnlessThatIsSlow) {
+  backend_->Listen(4, 10, std::make_shared<RecordingSink>());
+  FakeLink* const link = ForwardThroughA();
+  Send(link, {.replies = {{.id = link->sent.at(0).id}}});
+  Close(AwaitLink("c:1"), absl::UnavailableError("timed out"));
+  world_.RunFor(absl::Seconds(7));
+  GreetAs("c:1", "c", "c");  // two seconds after its dial
+  ASSERT_EQ(OnlyLink(), link);
+  FakeLink* const direct = GreetAs("c:1", "c", "c");
+  ASSERT_EQ(OnlyLink(), direct);
+  EXPECT_FALSE(direct->sent.at(0).forward);
 }
 
 TEST_F(ClusterLinkTest, ClientAsksForForwardingBehindLoadBalancerUntilItReachesLeaderDirectly) {
   MakeBackend({.endpoints = {"balancer:1"}});
   Acquire(&outcome_);
   FakeLink* link = GreetAs("balancer:1", "a", "c");
+  AnswerPing(link);
   EXPECT_TRUE(link->sent.at(0).forward);
   AwaitLink("c:1");
   Refuse(link, link->sent[0], Refusal::kNotLeader, "b:1");
   link = GreetAs("balancer:1", "a", "b");
+  AnswerPing(link);
   EXPECT_TRUE(link->sent.at(0).forward);
 
   link = GreetAs("b:1", "b", "b");
   EXPECT_EQ(links_.size(), 1u);
   EXPECT_FALSE(link->sent.at(0).forward);
   ExpectServedOn(link);
+}
+
+TEST_F(ClusterLinkTest, MemberWithoutLeaderGivesItsReasonAndStatusAndLaterServesOnOneConnection) {
+  Acquire(&outcome_);
+  FakeLink* const link = GreetAs("a:1", "a", "");
+  for (int ping = 0; ping < 20; ++ping) AnswerPing(link, Refusal::kNotLeader);
+  OnLoop([&] { EXPECT_EQ(backend_->Trouble(), absl::UnavailableError("a:1: why")); });
+  Outcome status;
+  Call(GetStatus{}, &status);
+  ASSERT_EQ(link->sent.size(), 1u);
+  Answer(link, link->sent[0], 1);
+  EXPECT_TRUE(status.has_value());
+  AnswerPing(link, Refusal::kNone, ViewOf("a", "a"));
+  ExpectServedOn(link);
+}
+
+TEST_F(ClusterLinkTest, SuggestedLeaderIsUsedOnlyIfItLeadsTheClientsCluster) {
+  Acquire(&outcome_);
+  FakeLink* const hung = GreetAs("a:1", "a", "a");
+  for (const ClusterView& wrong : {ViewOf("b", "a"), ViewOf("b", "b", kOtherCluster)}) {
+    backend_->SuggestLeader("b:1");
+    Greet(AwaitLink("b:1"), wrong);
+    ASSERT_EQ(OnlyLink(), hung);
+  }
+  backend_->SuggestLeader("c:1");
+  ExpectServedOn(GreetAs("c:1", "c", "c"));
+  EXPECT_LT(world_.now(), absl::Milliseconds(100));
+}
+
+TEST_F(ClusterLinkTest, OpenConnectionToTheEarlierClusterEndsWhenTheClientTakesANewStart) {
+  Acquire(&outcome_);
+  AnswerPing(GreetAs("a:1", "a", ""), Refusal::kNotLeader);
+  Greet(AwaitLink("b:1"), ViewOf("b", "", kOtherCluster));
+  Greet(AwaitLink("c:1"), ViewOf("c", "", kOtherCluster));
+  EXPECT_EQ(links_.front()->address, "c:1");
 }
 
 TEST_F(ClusterLinkTest, MemberOfForeignClusterGetsNoRequest) {
@@ -237,6 +315,7 @@ TEST_F(ClusterLinkTest, ClientChecksClusterIdByStatusIfOldMemberRefusesGreeting)
   EXPECT_EQ(LinkTo("b:1"), nullptr);
   FakeLink* const own = AwaitLink("c:1");
   answer_as_of(own, kOwnCluster);
+  AnswerPing(own, Refusal::kInvalid);  // it has been elected since
   ExpectServedOn(own);
 }
 

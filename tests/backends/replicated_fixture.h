@@ -32,7 +32,7 @@ inline ClusterView ViewOf(const std::string& member, const std::string& leader,
                           const ClusterId& cluster = kOwnCluster) {
   return {.member = member,
           .leader = leader,
-          .leader_address = leader + ":1",
+          .leader_address = leader.empty() ? "" : leader + ":1",
           .cluster = cluster,
           .members = {{{"a", 1}, "a:1"}, {{"b", 1}, "b:1"}, {{"c", 1}, "c:1"}},
           .members_index = 1};
@@ -47,6 +47,7 @@ struct FakeLink final : Link {
   ~FakeLink() override { std::erase(*links, this); }
   void Send(std::vector<ClientRequest> requests) override {
     if (requests.front().id == kGreetingId) return greetings.push_back(requests.front().kind);
+    if (requests.front().pings_leader()) return leader_pings.push_back(requests.front());
     ++sends;
     for (ClientRequest& each : requests) sent.push_back(std::move(each));
   }
@@ -59,7 +60,8 @@ struct FakeLink final : Link {
   std::vector<ClientRequest> sent;
   // The kinds of the greetings and pings sent on this link; they are not in `sent`.
   std::vector<RequestKind> greetings;
-  std::size_t sends = 0;  // the number of Send() calls, without greetings
+  std::vector<ClientRequest> leader_pings;  // those without an answer
+  std::size_t sends = 0;                    // the number of Send() calls, without greetings
 };
 
 class ReplicatedTest : public ::testing::Test {
@@ -111,10 +113,11 @@ class ReplicatedTest : public ::testing::Test {
     return LinkTo(address);
   }
   // Waits until the client connects to `address`, and answers its greeting without a cluster id or
-  // member list. `leader` is the leader's address in that answer.
+  // member list. `leader` is the leader's address in that answer; by default, the member leads.
   FakeLink* AwaitConnected(const std::string& address, const std::string& leader = "") {
     FakeLink* const link = AwaitLink(address);
-    Greet(link, {.member = address, .leader = leader, .leader_address = leader});
+    const std::string& named = leader.empty() ? address : leader;
+    Greet(link, {.member = address, .leader = named, .leader_address = named});
     return link;
   }
   void Greet(FakeLink* link, ClusterView view) {

@@ -50,15 +50,25 @@ TEST_F(ReplicatedTest, FirstLeaderHintIsFollowedWithoutBackoffEvenAfterLongSearc
   Refuse(link, link->sent.at(0), Refusal::kNotLeader, "leader:9");
   ASSERT_EQ(links_.size(), 1u);
   EXPECT_EQ(links_[0]->address, "leader:9");
-  // The second hint in a row has a backoff. Otherwise two members that name each other would cause
-  // a busy loop.
   link = AwaitConnected("leader:9");
-  Refuse(link, link->sent.at(0), Refusal::kNotLeader, "b:1");
-  EXPECT_TRUE(links_.empty());
-  link = AwaitConnected("b:1");
   Answer(link, link->sent.at(0), 1);
   ASSERT_TRUE(outcome.has_value());
   EXPECT_OK(*outcome);
+}
+
+TEST_F(ReplicatedTest, MembersThatNameEachOtherCauseNoBusyLoop) {
+  MakeBackend({.endpoints = {"a:1", "b:1"}});
+  std::optional<absl::StatusOr<Reply>> outcome;
+  Call(AcquireLock{.name = "x"}, &outcome, {.timeout = absl::Seconds(30)});
+  int dials = 0;
+  while (!outcome.has_value() &&
+         world_.RunUntil([&] { return !links_.empty(); }, absl::Seconds(5))) {
+    ++dials;
+    FakeLink* const link = AwaitConnected(links_.back()->address);
+    Refuse(link, {}, Refusal::kNotLeader, link->address == "a:1" ? "b:1" : "a:1");
+  }
+  EXPECT_TRUE(outcome.has_value());
+  EXPECT_LT(dials, 80);
 }
 
 // The error contains a member's message, and its address exactly once. A member that lacks a
@@ -101,7 +111,7 @@ TEST_F(ReplicatedTest, ClientRejectedByLeaderAtClientLimitBacksOffAndGetsReason)
            !outcome.has_value()) {
       FakeLink* const link = links_.back();
       LinkSink* const sink = link->sink;
-      Greet(link, {});
+      Refuse(link, {.id = kGreetingId}, Refusal::kInvalid);  // as a member of 0.1.0 does
       ASSERT_EQ(link->sent.size(), 1u);
       if (link->address != "a:1") {
         Refuse(link, link->sent[0], Refusal::kNotLeader, "a:1");

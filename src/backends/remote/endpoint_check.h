@@ -36,7 +36,7 @@ class EndpointCheck final : private MemberConnection::Owner {
 
  private:
   void OnGreeted(MemberConnection& connection) override;
-  void OnMessage(MemberConnection&, ServerMessage, bool) override {}
+  void OnMessage(MemberConnection&, ServerMessage, const MemberConnection::News&) override {}
   void OnClosed(MemberConnection& connection, absl::Status /*why*/) override {
     asking_.erase(std::string(connection.address()));
   }

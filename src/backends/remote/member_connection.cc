@@ -16,6 +16,10 @@ constexpr absl::Duration kGreetingTimeout = absl::Seconds(5);
 // HTTP/2 keep-alive frames, which even a stuck member sends.
 constexpr std::uint64_t kSignOfLifeBytes = 1024;
 
+bool IsOwn(const ClientReply& reply) {
+  return reply.id == kGreetingId || reply.id == kLeaderPingId;
+}
+
 // Builds a ClusterView from the status reply of a member that is too old to know greetings. Null if
 // the member refused the status request.
 std::shared_ptr<const ClusterView> ViewFromStatus(const ClientReply& reply) {
@@ -50,11 +54,22 @@ MemberConnection::MemberConnection(Loop* loop, const LinkFactory& factory, std::
   link_->Send({{.id = kGreetingId, .kind = RequestKind::kGreet}});
 }
 
-void MemberConnection::Ping() {
+void MemberConnection::PingMember() {
   RequireOnLoop(*loop_);
   if (pinged_.has_value()) return;
   pinged_ = loop_->Now();
   link_->Send({{.id = kGreetingId, .kind = RequestKind::kGreet}});
+}
+
+void MemberConnection::PingLeader(bool reserved) {
+  if (std::exchange(pings_leader_, true)) return;
+  PingMember();
+  // With any key, the ping needs only the role that a renewal needs.
+  link_->Send({{.id = kLeaderPingId,
+                .kind = RequestKind::kListen,
+                .reserved = reserved,
+                .forward = true,
+                .key = {1, 1}}});
 }
 
 absl::Duration MemberConnection::Silence(Instant now) {
@@ -66,36 +81,50 @@ absl::Duration MemberConnection::Silence(Instant now) {
   return absl::Nanoseconds(now.HolderElapsedNs(heard_)) - round_trip_;
 }
 
-void MemberConnection::NoteHeard(Instant now) {
-  last_silence_ = absl::Nanoseconds(now.HolderElapsedNs(heard_)) - round_trip_;
-  heard_ = now;
-}
-
 void MemberConnection::OnMessage(ServerMessage message) {
   RequireOnLoop(*loop_);
-  const auto is_own = [](const ClientReply& reply) { return reply.id == kGreetingId; };
-  std::vector<ClientReply>& replies = message.replies;
-  const auto first_own = std::find_if(replies.begin(), replies.end(), is_own);
   if (state_ != State::kGreeted) {
-    if (first_own != replies.end()) OnFirstAnswer(*first_own);
+    const auto answer = std::ranges::find(message.replies, kGreetingId, &ClientReply::id);
+    if (answer != message.replies.end()) OnFirstAnswer(*answer);
     return;
   }
   const Instant now = loop_->Now();
-  bool view_changed = false;
-  if (first_own != replies.end()) {
-    for (auto reply = first_own; reply != replies.end(); ++reply) {
-      if (!is_own(*reply) || reply->view == nullptr) continue;
-      view_ = reply->view;
-      view_changed = true;
+  News news;
+  news.sign_of_life = !message.events.empty();
+  bool has_own = false;
+  for (const ClientReply& reply : message.replies) {
+    if (reply.refusal == Refusal::kNone && !IsOwn(reply)) {
+      news.sign_of_life = true;
+    } else {
+      has_own |= IsOwn(reply);
+      Read(reply, now, news);
     }
-    std::erase_if(replies, is_own);
+  }
+  if (has_own) std::erase_if(message.replies, IsOwn);
+  if (news.sign_of_life) {
+    last_silence_ = absl::Nanoseconds(now.HolderElapsedNs(heard_)) - round_trip_;
+    heard_ = now;
+  }
+  owner_.OnMessage(*this, std::move(message), news);
+}
+
+// Reads a refusal, or the answer to one of the connection's own requests.
+void MemberConnection::Read(const ClientReply& reply, Instant now, News& news) {
+  // A follower gives these two refusals if it has no leader, or hears nothing from it.
+  bool from_leader = reply.refusal != Refusal::kNotLeader && reply.refusal != Refusal::kUncertain;
+  if (reply.id == kGreetingId) {
+    from_leader = false;
+    if (reply.view != nullptr) view_ = reply.view;
+    news.view |= reply.refusal == Refusal::kNone;
     if (const std::optional<Instant> pinged = std::exchange(pinged_, std::nullopt)) {
       round_trip_ = std::min(round_trip_, absl::Nanoseconds(now.HolderElapsedNs(*pinged)));
     }
+  } else if (reply.id == kLeaderPingId) {
+    pings_leader_ = false;
+    news.reached_leader = from_leader;
   }
-  const bool alive = !message.empty() || (view_ != nullptr && view_->leads());
-  if (alive) NoteHeard(now);
-  if (alive || view_changed) owner_.OnMessage(*this, std::move(message), view_changed);
+  if (reply.refusal == Refusal::kNotLeader) news.not_leader = reply;
+  news.sign_of_life |= from_leader || !awaits_leader_ || (view_ != nullptr && view_->leads());
 }
 
 void MemberConnection::OnFirstAnswer(const ClientReply& reply) {

@@ -17,23 +17,32 @@
 
 namespace tenure::backends {
 
-// The request id of the greetings and pings that a connection sends itself. ReplicatedEngine never
-// uses this id.
+// The ids of the requests that a connection sends itself. ReplicatedEngine never uses them.
 inline constexpr std::uint64_t kGreetingId = std::uint64_t{1} << 62;
+inline constexpr std::uint64_t kLeaderPingId = kGreetingId + 1;
 
 // Use it only on its Loop. Another thread may destroy it once the Loop has stopped.
 class MemberConnection final : private LinkSink {
  public:
+  // What a message says about the connection itself.
+  struct News {
+    bool sign_of_life = false;              // see Silence()
+    bool view = false;                      // the member has updated or confirmed view()
+    std::optional<bool> reached_leader;     // set if PingLeader() was answered
+    std::optional<ClientReply> not_leader;  // the last such refusal of a request or a ping
+
+    bool empty() const { return !view && !reached_leader.has_value() && !not_leader.has_value(); }
+  };
+
   // Receives the connection's notifications. The Owner may destroy the connection inside any of
   // them.
   class Owner {
    public:
     // The member has answered the greeting. Requests may be sent from now on.
     virtual void OnGreeted(MemberConnection& connection) = 0;
-    // `message` is empty if the member only answered a ping. `view_changed` is true if view() was
-    // updated.
+    // `message` is empty if the member only answered a ping.
     virtual void OnMessage(MemberConnection& connection, ServerMessage message,
-                           bool view_changed) = 0;
+                           const News& news) = 0;
     // The connection has failed or ended. This is the last call to the Owner.
     virtual void OnClosed(MemberConnection& connection, absl::Status why) = 0;
 
@@ -63,16 +72,20 @@ class MemberConnection final : private LinkSink {
   // Restarts the silence timer. Call it when a request is sent and no other is unanswered.
   void StartWaiting() { heard_ = loop_->Now(); }
   // The time since the last sign of life, minus the shortest round trip. Signs of life are
-  // messages, parts of a long message, and a leader's answers to Ping(). A follower's answers to
-  // Ping() do not count, because the follower may be unable to reach the leader.
+  // messages, parts of a long message, and answers to pings.
   absl::Duration Silence(Instant now);
   // The last sign of life or StartWaiting(), from which Silence() counts.
   Instant heard() const { return heard_; }
   // How long the member was silent before its last message.
   absl::Duration last_silence() const { return last_silence_; }
-  // Sends the greeting again to see whether the member is alive, unless an earlier ping is
-  // unanswered.
-  void Ping();
+  // While the client awaits a leader's answers, what a follower says by itself is no sign of life.
+  void set_awaits_leader(bool awaits) { awaits_leader_ = awaits; }
+
+  // Sends the greeting again, unless an earlier one is unanswered.
+  void PingMember();
+  // Also sends a ping that the member forwards, unless an earlier one is unanswered. `reserved`: a
+  // member at its client limit should keep this connection.
+  void PingLeader(bool reserved);
 
  private:
   enum class State : std::uint8_t { kGreeting, kAskingStatus, kGreeted };
@@ -84,7 +97,7 @@ class MemberConnection final : private LinkSink {
   int timeout_factor() const override { return options_.timeout_factor; }
 
   void OnFirstAnswer(const ClientReply& reply);
-  void NoteHeard(Instant now);
+  void Read(const ClientReply& reply, Instant now, News& news);
 
   Loop* const loop_;
   const std::string address_;
@@ -98,6 +111,8 @@ class MemberConnection final : private LinkSink {
   absl::Duration last_silence_;
   absl::Duration round_trip_;  // the shortest time from a greeting or ping to its answer
   std::optional<Instant> pinged_;
+  bool pings_leader_ = false;
+  bool awaits_leader_ = false;
   TimerHandle greeting_timeout_;
   const std::unique_ptr<Link> link_;  // declared last, because its constructor reads options_
 };

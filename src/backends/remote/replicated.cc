@@ -90,6 +90,10 @@ class ReplicatedBackend final : public Backend {
     loop_->Post([engine = engine_, session] { engine->Unlisten(session); });
   }
 
+  void SuggestLeader(const std::string& address) override {
+    loop_->Post([engine = engine_, address] { engine->SuggestLeader(address); });
+  }
+
   absl::Status Trouble() override { return engine_->last_error(); }
   Loop& loop() override { return *loop_; }
 

@@ -27,13 +27,8 @@ struct ReplicatedOptions {
   // The id of the only cluster to accept, besides its successors after a disaster recovery. Empty:
   // the client adopts the first cluster that answers.
   ClusterId cluster = {};
-  // The client looks for another member if requests are in flight and its member gives no sign of
-  // life for this long, as a paused leader does.
-  absl::Duration silence_max = absl::Seconds(1);
-  // The wait between attempts to find a leader doubles from min to max, with jitter. It starts
-  // lower if the leader has stepped down.
-  absl::Duration backoff_min = absl::Milliseconds(20);
-  absl::Duration backoff_max = absl::Milliseconds(200);
+  // Every link leads to the member in this process, which forwards requests by itself.
+  bool own_member = false;
   // The limit on pending calls. Further calls fail with kResourceExhausted, except those that renew
   // or release something.
   std::size_t calls_max = 65536;

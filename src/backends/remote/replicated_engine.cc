@@ -98,9 +98,10 @@ void ReplicatedEngine::Start(PendingPtr call) {
   PendingCall& added = *call;
   added.request.id = ++last_call_;
   if (added.settles) ++settling_;
+  if (!IsForLeader(added.request.kind)) ++member_calls_;
   calls_.Add(last_call_, std::move(call));
   ArmTick();
-  if (cluster_.connected()) {
+  if (CanSend(added)) {
     Submit(added);
   } else {
     cluster_.Connect();
@@ -112,7 +113,7 @@ void ReplicatedEngine::Listen(SessionId session, Revision after, std::shared_ptr
   Listener& listener = listeners_[session];
   if (listener.request != 0) listen_requests_.erase(listener.request);
   listener = Listener{.after = after, .sink = std::move(sink)};
-  if (cluster_.connected()) {
+  if (cluster_.reaches_leader()) {
     SendListen(session, &listener);
   } else {
     cluster_.Connect();
@@ -125,19 +126,15 @@ void ReplicatedEngine::Unlisten(SessionId session) {
   if (it == listeners_.end()) return;
   if (it->second.request != 0) listen_requests_.erase(it->second.request);
   listeners_.erase(it);
-  if (cluster_.connected()) {
+  if (cluster_.reaches_leader()) {
     QueueRequest(
         {.kind = RequestKind::kUnlisten, .session = session, .forward = cluster_.forwards()});
   }
 }
 
-ClusterLink::User::Needs ReplicatedEngine::needs() {
-  bool leader = !listeners_.empty();
-  if (!leader) {
-    ForEachCall([&](const PendingCall& call) { leader |= IsForLeader(call.request.kind); });
-  }
-  if (leader) return Needs::kLeader;
-  return calls_.empty() ? Needs::kNothing : Needs::kAnyMember;
+Route::Demand::Needs ReplicatedEngine::needs() const {
+  if (!listeners_.empty() || calls_.size() > member_calls_) return Route::Demand::Needs::kLeader;
+  return calls_.empty() ? Route::Demand::Needs::kNothing : Route::Demand::Needs::kAnyMember;
 }
 
 bool ReplicatedEngine::HasUnrepeatableRequest() {
@@ -146,12 +143,31 @@ bool ReplicatedEngine::HasUnrepeatableRequest() {
   return found;
 }
 
+bool ReplicatedEngine::HasInheritedRequest() {
+  bool found = false;
+  ForEachCall([&](const PendingCall& call) { found |= call.in_flight && call.unresolved; });
+  return found || !listen_requests_.empty();
+}
+
+bool ReplicatedEngine::MayUseReserve() {
+  if (!listeners_.empty()) return true;
+  bool reserved = false;
+  bool writes = false;
+  ForEachCall([&](const PendingCall& call) {
+    reserved |= call.request.reserved;
+    writes |= call.request.kind == RequestKind::kWrite;
+  });
+  return reserved || !writes;
+}
+
 // Sends the listen requests first. They name the client's sessions, and a member at its client
 // limit still admits clients that have sessions.
 void ReplicatedEngine::OnConnected() {
-  for (auto& [session, listener] : listeners_) SendListen(session, &listener);
+  if (cluster_.reaches_leader()) {
+    for (auto& [session, listener] : listeners_) SendListen(session, &listener);
+  }
   ForEachCall([this](PendingCall& call) {
-    if (!call.in_flight && !call.abandoned()) Submit(call);
+    if (CanSend(call) && !call.in_flight && !call.queued && !call.abandoned()) Submit(call);
   });
 }
 
@@ -192,20 +208,15 @@ void ReplicatedEngine::OnMessage(ServerMessage message) {
   const auto self = shared_from_this();
   TurnBudget budget(*loop_);
   bool not_leader = false;
-  std::string leader_address;
   for (ClientReply& reply : message.replies) {
-    if (reply.refusal == Refusal::kNotLeader) {
-      not_leader = true;
-      if (!reply.leader_address.empty()) leader_address = reply.leader_address;
-    }
+    not_leader |= reply.refusal == Refusal::kNotLeader;
     PrefetchAfter(reply.id);
     OnReply(reply, budget);
     cluster_.buffers().Keep(reply.reply);
   }
   for (const std::string& bytes : message.events) OnEvent(bytes, budget);
   FlushSoon();  // with fewer requests in flight, the held-back ones may now be enough to send
-  if (not_leader && cluster_.connected()) return cluster_.OnNotLeader(leader_address);
-  SendQueued();
+  if (!not_leader) SendQueued();
 }
 
 // Prefetches the two calls after `id` into the processor's cache, while the callback of `id` runs.
@@ -231,9 +242,9 @@ void ReplicatedEngine::OnReply(const ClientReply& reply, TurnBudget& budget) {
   if (IsForLeader(call.request.kind)) {
     cluster_.OnServed();
     // An earlier refusal no longer explains a timeout, unless another refused call still waits.
-    if (refused_ == (call.refused ? 1u : 0u)) cluster_.set_last_error(absl::OkStatus());
+    if (refused_ == (call.refused ? 1u : 0u)) cluster_.ForgetRefusal();
   }
-  PendingPtr finished = calls_.Extract(reply.id);
+  PendingPtr finished = Extract(reply.id);
   if (call.renews || MayCallBack(budget)) {
     std::move(call.done)(AnswerTo(call, reply));
   } else {
@@ -247,13 +258,13 @@ void ReplicatedEngine::OnReply(const ClientReply& reply, TurnBudget& budget) {
 void ReplicatedEngine::OnRefusal(PendingCall& call, const ClientReply& reply) {
   if (!std::exchange(call.refused, true)) ++refused_;
   const std::string last_error = absl::StrCat(cluster_.address(), ": ", reply.message);
-  cluster_.set_last_error(
+  cluster_.NoteRefusal(
       reply.refusal == Refusal::kOverloaded
           ? WithRetryAfter(absl::ResourceExhaustedError(last_error), kOverloadRetryAfter)
           : absl::UnavailableError(last_error));
   switch (reply.refusal) {
     case Refusal::kNone:
-    case Refusal::kNotLeader:  // OnMessage reconnects, which resends the call
+    case Refusal::kNotLeader:  // the link reconnects, which resends the call
       return;
     case Refusal::kOverloaded:
       // A later tick resends the call if it has CallOptions::insist or is reserved. It also resends
@@ -292,6 +303,7 @@ void ReplicatedEngine::OnListenReply(const ClientReply& reply) {
   listener.request = 0;
   // After any refusal but kDenied the listener stays unconfirmed, and OnTick() repeats its request.
   listener.confirmed = reply.refusal == Refusal::kNone || reply.refusal == Refusal::kDenied;
+  if (reply.refusal == Refusal::kNone) cluster_.OnServed();
 }
 
 void ReplicatedEngine::OnEvent(const std::string& bytes, TurnBudget& budget) {
@@ -320,11 +332,17 @@ void ReplicatedEngine::OnHint(const machine::Hint& hint, TurnBudget& budget) {
 }
 
 void ReplicatedEngine::Finish(const PendingCall& call, absl::Status why) {
-  PendingPtr finished = calls_.Extract(call.request.id);
-  Require(finished != nullptr, "a call ends once");
+  PendingPtr finished = Extract(call.request.id);
   if (finished->in_flight) ClearInFlight(*finished);
   std::move(finished->done)(std::move(why));
   OnFinished(std::move(finished));
+}
+
+PendingPtr ReplicatedEngine::Extract(std::uint64_t id) {
+  PendingPtr call = calls_.Extract(id);
+  Require(call != nullptr, "a call ends once");
+  if (!IsForLeader(call->request.kind)) --member_calls_;
+  return call;
 }
 
 void ReplicatedEngine::OnFinished(PendingPtr call) {
@@ -348,7 +366,7 @@ void ReplicatedEngine::OnFinished(PendingPtr call) {
 
 void ReplicatedEngine::Settle(absl::AnyInvocable<void() &&> settled) {
   RequireOnLoop(*loop_);
-  if (settling_ > 0 && cluster_.connected()) return settled_.push_back(std::move(settled));
+  if (settling_ > 0 && cluster_.reaches_leader()) return settled_.push_back(std::move(settled));
   callbacks_.Add(*loop_, std::move(settled));
 }
 
@@ -357,7 +375,7 @@ void ReplicatedEngine::Drain(absl::AnyInvocable<void() &&> drained) {
   if (stopped_) return std::move(drained)();
   draining_ = true;
   ForEachCall([this](const PendingCall& call) {
-    if (call.request.reserved && cluster_.connected()) return;
+    if (call.request.reserved && cluster_.reaches_leader()) return;
     Finish(call, ClosedStatus(call));
   });
   SendQueued();
@@ -413,8 +431,7 @@ void ReplicatedEngine::OnTick() {
       FinishTimedOut(call);
     } else if (!call.in_flight && call.abandoned()) {
       Finish(call, absl::CancelledError("the caller no longer waits for this call"));
-    } else if (cluster_.connected() && !call.in_flight && !call.queued &&
-               --call.resend_in_ticks < 0) {
+    } else if (CanSend(call) && !call.in_flight && !call.queued && --call.resend_in_ticks < 0) {
       Submit(call);
     }
   });
@@ -423,7 +440,7 @@ void ReplicatedEngine::OnTick() {
   bool unconfirmed = false;  // some listener is not confirmed by a member yet
   for (auto& [session, listener] : listeners_) {
     unconfirmed |= !listener.confirmed;
-    if (!cluster_.connected()) break;
+    if (!cluster_.reaches_leader()) break;
     if (!listener.confirmed && listener.request == 0) SendListen(session, &listener);
   }
   cluster_.Tick(now);
@@ -444,6 +461,10 @@ void ReplicatedEngine::FinishTimedOut(const PendingCall& call) {
 }
 
 // ---- Sending
+
+bool ReplicatedEngine::CanSend(const PendingCall& call) const {
+  return IsForLeader(call.request.kind) ? cluster_.reaches_leader() : cluster_.connected();
+}
 
 void ReplicatedEngine::Submit(PendingCall& call) {
   if (queued_.empty() && HasRoom()) return SendCall(call);

@@ -49,6 +49,7 @@ class ReplicatedEngine final : private ClusterLink::User,
   void Start(PendingPtr call);
   void Listen(SessionId session, Revision after, std::shared_ptr<EventSink> sink);
   void Unlisten(SessionId session);
+  void SuggestLeader(const std::string& address) { cluster_.SuggestLeader(address); }
 
   // Runs `settled` once all calls with CallOptions::settles have ended and their callbacks have
   // returned. Without a connection, it does not wait for those calls.
@@ -73,9 +74,11 @@ class ReplicatedEngine final : private ClusterLink::User,
     bool confirmed = false;
   };
 
-  Needs needs() override;
+  Route::Demand::Needs needs() const override;
   bool AwaitsAnswer() const override { return in_flight_ > 0 || !listen_requests_.empty(); }
   bool HasUnrepeatableRequest() override;
+  bool HasInheritedRequest() override;
+  bool MayUseReserve() override;
   void OnConnected() override;
   void OnMessage(ServerMessage message) override;
   void OnDisconnected(bool none_ran) override;
@@ -92,6 +95,7 @@ class ReplicatedEngine final : private ClusterLink::User,
   void OnListenReply(const ClientReply& reply);
   void OnRefusal(PendingCall& call, const ClientReply& reply);
   void Finish(const PendingCall& call, absl::Status why);
+  PendingPtr Extract(std::uint64_t id);
   void OnFinished(PendingPtr call);
   // Visits all calls, oldest first. `visit` may finish any call.
   void ForEachCall(auto visit) {
@@ -99,7 +103,9 @@ class ReplicatedEngine final : private ClusterLink::User,
   }
 
   // ---- sending
-  // Sends the call, or queues it if too many are in flight. Requires a connection.
+  // True if the connection in use takes calls of this kind.
+  bool CanSend(const PendingCall& call) const;
+  // Sends the call, or queues it if too many are in flight. Requires CanSend().
   void Submit(PendingCall& call);
   bool HasRoom() const;
   void SendQueued();
@@ -121,7 +127,8 @@ class ReplicatedEngine final : private ClusterLink::User,
   const ReplicatedOptions options_;
 
   NumberedTable<PendingPtr> calls_;
-  std::uint64_t last_call_ = 0;  // ids are never reused, so a late answer matches no newer call
+  std::uint64_t last_call_ = 0;   // ids are never reused, so a late answer matches no newer call
+  std::size_t member_calls_ = 0;  // the number of calls that need no leader
   PendingPtr spare_;
   WorkChain callbacks_;
   absl::btree_map<SessionId, Listener> listeners_;

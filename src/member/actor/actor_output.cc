@@ -316,6 +316,7 @@ void Actor::OnRoleChange(const raft::RoleChange& change) {
   if (!moved) return;
   if (!leads && !leader_.empty()) changes_.OnLeader();
   responder_.OnLeaderChanged();
+  if (options_.on_new_leader && !LeaderAddress().empty()) options_.on_new_leader(LeaderAddress());
   if (!leader_.empty())
     Log(LogLevel::kInfo,
         absl::StrCat(leads ? "leads" : absl::StrCat("follows ", leader_.name), " in term ",

@@ -87,6 +87,7 @@ void Requests::Admit(RequesterRef ref, ClientRequest& request) {
     if (responder_.ForwardToLeader(ref, request) || request.kind == RequestKind::kUnlisten) return;
     return Refuse({ref, request.id}, Refusal::kNotLeader, host_.NotLeaderMessage());
   }
+  if (request.pings_leader()) return responder_.Answer({ref, request.id}, "");
   switch (request.kind) {
     case RequestKind::kWrite:
       return AdmitWrite(ref, request);

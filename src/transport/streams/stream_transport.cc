@@ -505,12 +505,17 @@ absl::Status StreamTransport::OnClientFrame(Incoming& incoming, absl::string_vie
 
 // A client with a session is recognized by kListen, which it sends on connecting, or by `reserved`
 // requests (renew, release, close). A client that sends no writes may also use the reserved
-// capacity, because such a client soon disconnects.
+// capacity, because such a client soon disconnects. A client that waits for a leader holds its
+// writes back, so its pings say whether it may stay.
 absl::Status StreamTransport::CheckRoom(Client& client,
                                         const std::vector<ClientRequest>& requests) {
   if (client.has_session || client.stream->room() == Room::kForAll) return absl::OkStatus();
   bool writes = false;
   for (const ClientRequest& request : requests) {
+    if (request.pings_leader()) {
+      writes |= !request.reserved;
+      continue;
+    }
     client.has_session |= request.kind == RequestKind::kListen || request.reserved;
     writes |= request.kind == RequestKind::kWrite;
   }

@@ -78,7 +78,7 @@ class ForwardTest : public ::testing::Test {
         [this, &loop](const std::string&, LinkSink* sink) {
           return std::make_unique<PortLink>(&cluster->node(follower), loop, sink);
         },
-        {.endpoints = {"this member"}, .linger = absl::ZeroDuration()}));
+        {.endpoints = {"this member"}, .own_member = true, .linger = absl::ZeroDuration()}));
     std::optional<absl::StatusOr<tenure::Session>> opened;
     coordinator.OpenSession({.ttl = absl::Seconds(10)},
                             [&](absl::StatusOr<tenure::Session> s) { opened = std::move(s); });
