@@ -25,7 +25,8 @@ endif()
 
 # The scenarios on the public API. Most of their time is the library's, so they are not optimised.
 add_library(tenure_sim_scenarios STATIC EXCLUDE_FROM_ALL succession/client.cc succession/judge.cc
-  succession/operator.cc succession/operator_mistakes.cc succession/run.cc succession/server.cc succession/site.cc kept/run.cc)
+  succession/operator.cc succession/operator_mistakes.cc succession/run.cc succession/server.cc succession/site.cc kept/run.cc
+  links/run.cc)
 target_include_directories(tenure_sim_scenarios PUBLIC ${PROJECT_SOURCE_DIR})
 target_link_libraries(tenure_sim_scenarios PUBLIC tenure_backup tenure_groups tenure_testing PRIVATE tenure_build_flags)
 set_target_properties(tenure_sim_scenarios PROPERTIES CXX_EXTENSIONS OFF

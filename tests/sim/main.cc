@@ -15,6 +15,7 @@
 #include "absl/strings/str_format.h"
 #include "absl/time/time.h"
 #include "tests/sim/kept/run.h"
+#include "tests/sim/links/run.h"
 #include "tests/sim/run.h"
 #include "tests/sim/succession/run.h"
 
@@ -223,13 +224,18 @@ int Main(int argc, char** argv) {
                                    ->description("Run the scenario of kept locks")
                                    ->excludes(fresh)
                                    ->excludes(successions);
+  CLI::Option* const sick_links =
+      app.add_flag("--links")
+          ->description("Run the scenario of broken links and slow members")
+          ->excludes(fresh)
+          ->excludes(successions)
+          ->excludes(keeping);
   std::string check;
   app.add_option("--check", check, "Report only the violations of this check")
       ->needs(successions)
       ->check(CLI::IsMember(succession::kChecks));
   bool keep_going = false;
-  app.add_flag("--keep-going", keep_going, "Run the other seeds after a violation")
-      ->needs(successions);
+  app.add_flag("--keep-going", keep_going, "In a scenario, run the other seeds after a violation");
   try {
     app.parse(argc, argv);
   } catch (const CLI::ParseError& error) {
@@ -253,7 +259,11 @@ int Main(int argc, char** argv) {
   }
   if (keeping->count() > 0) {
     return RunScenario(one->count() > 0 ? seed : first, count == 0 ? 1 : count, program + " --kept",
-                       kept::Run, /*prints_time_line=*/true, /*keep_going=*/false);
+                       kept::Run, /*prints_time_line=*/true, keep_going);
+  }
+  if (sick_links->count() > 0) {
+    return RunScenario(one->count() > 0 ? seed : first, count == 0 ? 1 : count,
+                       program + " --links", links::Run, /*prints_time_line=*/true, keep_going);
   }
   if (one->count() > 0) return Replay(seed, program, verbose);
   Total total;

@@ -11,6 +11,7 @@
 #include "absl/strings/str_join.h"
 #include "tests/sim/byte_disk.h"
 #include "tests/sim/kept/run.h"
+#include "tests/sim/links/run.h"
 #include "tests/sim/run.h"
 #include "tests/sim/succession/run.h"
 #include "tests/support/sanitized.h"
@@ -154,6 +155,13 @@ TEST(KeptTest, KeepersKeepEveryRule) {
   }
   for (const char* const path : {"reuse", "hint", "hint lost"})
     EXPECT_TRUE(marks.visits().contains(path)) << path;
+}
+
+TEST(LinksTest, ClientsWithAWayToTheLeaderKeepTheirLocksAndStayReady) {
+  for (std::uint64_t seed = 1; seed <= (testing::kSanitized ? 1 : 3); ++seed) {
+    ASSERT_EQ(links::Run(seed).violation, "")
+        << "build/release/bin/tenure_sim --links --seed=" << seed;
+  }
 }
 
 }  // namespace
