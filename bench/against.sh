@@ -1,6 +1,6 @@
 #!/bin/bash
 # Prepares another build of Tenure for `bench/run.sh --against`, and prints the directory of its programs. That directory
-# has the other build's `tenure`, and today's tenure_load linked with the other build's library.
+# has the other build's `tenure`, and today's programs of bench/load linked with the other build's library.
 #
 #   bench/against.sh COMMIT      builds and installs that commit with the preset `package`, unless it has done so before
 #   bench/against.sh DIRECTORY   uses the package that is installed with this prefix
@@ -41,5 +41,8 @@ for file in load_main tenure_client; do
   $(command -v ccache) "${CXX:-c++}" -std=c++20 -O3 -DNDEBUG -I. "${compile_flags[@]}" -c "bench/load/$file.cc" -o "$out/$file.o"
 done
 "${CXX:-c++}" "$out/load_main.o" "$out/tenure_client.o" -o "$out/tenure_load" "${link_flags[@]}"
+if [ -e "$prefix/include/tenure/replica.h" ]; then  # the first releases have no replicas
+  "${CXX:-c++}" -std=c++20 -O3 -DNDEBUG "${compile_flags[@]}" bench/load/replica_main.cc -o "$out/tenure_driven_replica" "${link_flags[@]}"
+fi
 ln -sf "$prefix/bin/tenure" "$out/tenure"
 echo "$out"

@@ -6,8 +6,8 @@
 #   bench/run.sh --peers          installs Redis, etcd and ZooKeeper, and compares with them; also writes bench.svg
 #   bench/run.sh --tls            compares TLS with plain text
 #   bench/run.sh --instructions   counts the instructions of real members and clients
-#   bench/run.sh --takeover       measures the clients' wait when a leader is killed or hands over (--times=N, default 50);
-#                                 --against=COMMIT adds that commit's members, and --etcd those of the newer etcd
+#   bench/run.sh --takeover       measures the clients' wait when a leader is killed, hangs or hands over (--times=N, default 50);
+#                                 --against=COMMIT adds that commit's members and replicas, and --etcd the newer etcd
 #   bench/run.sh --rebalance      measures joins and leaves of work groups (--times=N, default 10); writes no file
 #   bench/run.sh --languages      times a lock cycle in C++20, C, C++17 and Python (--rounds=N, default 15); writes no file
 #   bench/run.sh --postgres       compares the kit for PostgreSQL with a plain table of keys, with its data in /var/tmp; writes no file
@@ -101,7 +101,7 @@ case $mode in
     command+=(--instructions --systems="${transport:-grpc}" "--shapes=one,callbacks" --seconds=30)
     short=(--seconds=10) ;;
   takeover)
-    targets=(tenure_takeover_program tenure_program)
+    targets=(tenure_takeover_program tenure_driven_replica_program tenure_program)
     command=("$bin/tenure_takeover" --bin="$bin" --json="$json" --transport="${transport:-grpc}")
     short=(--times=10) ;;
   rebalance)

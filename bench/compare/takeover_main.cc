@@ -1,4 +1,4 @@
-// tenure_takeover: measures how long clients wait when the leader is killed, and when it transfers
+// tenure_takeover: measures how long clients wait when the leader is killed, hangs, or transfers
 // its leadership.
 #include <CLI/CLI.hpp>
 #include <algorithm>
@@ -12,9 +12,11 @@
 #include <thread>
 #include <vector>
 
+#include "absl/strings/str_cat.h"
 #include "bench/compare/files.h"
 #include "bench/compare/loopback.h"
 #include "bench/compare/process.h"
+#include "bench/compare/replica_waits.h"
 #include "bench/compare/servers.h"
 #include "tenure/grpc/process.h"
 #include "tenure/tenure.h"
@@ -123,14 +125,40 @@ std::vector<double> WaitsForHandOversMs(const TenureServers::Options& options, i
   return waits;
 }
 
-Json Report(const char* what, std::vector<double> waits) {
+Json Report(const std::string& what, std::vector<double> waits) {
   std::sort(waits.begin(), waits.end());
   const auto at = [&waits](double fraction) {
     return waits[static_cast<std::size_t>(fraction * static_cast<double>(waits.size() - 1))];
   };
-  std::printf("%-34s %8.0f %8.0f %8.0f %8.0f\n", what, at(0.5), at(0.9), at(0.99), at(1));
+  std::printf("%-34s %8.0f %8.0f %8.0f %8.0f\n", what.c_str(), at(0.5), at(0.9), at(0.99), at(1));
   std::fflush(stdout);
   return {{"event", what}, {"waits_ms", waits}};
+}
+
+struct Build {
+  std::string suffix;  // of its rows' titles
+  std::string bin;
+};
+
+// The builds take turns, and get the same phases.
+void ReportReplicas(const std::vector<Build>& builds, const std::string& transport,
+                    LeaderFault fault, int times, Json& results) {
+  std::vector<std::vector<double>> calls_ms(builds.size());
+  std::vector<std::vector<double>> waiters_ms(builds.size());
+  for (int i = 0; i < times; ++i) {
+    for (std::size_t build = 0; build < builds.size(); ++build) {
+      const ReplicaWaits waits =
+          MeasureReplicaWaits(builds[build].bin, transport, fault, (i + 0.5) / times);
+      calls_ms[build].push_back(waits.call_ms);
+      waiters_ms[build].push_back(waits.waiter_ms);
+    }
+  }
+  const std::string event = fault == LeaderFault::kHung ? "hung" : "killed";
+  for (std::size_t build = 0; build < builds.size(); ++build) {
+    const std::string& suffix = builds[build].suffix;
+    results.push_back(Report(absl::StrCat(event, ", replica's call", suffix), calls_ms[build]));
+    results.push_back(Report(absl::StrCat(event, ", replica's waiter", suffix), waiters_ms[build]));
+  }
 }
 
 int Main(int argc, char** argv) {
@@ -149,8 +177,7 @@ int Main(int argc, char** argv) {
   app.add_option("--against", against, "Also kill leaders of the build in this directory");
   app.add_option("--against-name", against_name, "That build's name in the table");
   app.add_flag("--etcd", with_etcd, "Also kill leaders of etcd");
-  app.add_option("--times", times, "Number of kills, and of hand-overs")
-      ->check(CLI::Range(1, 10'000));
+  app.add_option("--times", times, "Number of events of each kind")->check(CLI::Range(1, 10'000));
   try {
     app.parse(argc, argv);
   } catch (const CLI::ParseError& error) {
@@ -188,7 +215,12 @@ int Main(int argc, char** argv) {
   for (int i = 0; i < times; ++i) {
     for (Row& row : rows) row.waits_ms.push_back(row.measure());
   }
-  for (const Row& row : rows) results.push_back(Report(row.title.c_str(), row.waits_ms));
+  for (const Row& row : rows) results.push_back(Report(row.title, row.waits_ms));
+  std::vector<Build> builds = {{"", bin}};
+  if (!against.empty() && std::filesystem::exists(against + "/tenure_driven_replica"))
+    builds.push_back({": " + against_name, against});
+  for (const LeaderFault fault : {LeaderFault::kKilled, LeaderFault::kHung})
+    ReportReplicas(builds, transport, fault, times, results);
   for (Json& result : results) result["transport"] = transport;
   WriteFile(json, results.dump(2));
   return 0;
