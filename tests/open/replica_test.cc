@@ -9,6 +9,7 @@
 #include <filesystem>
 #include <future>
 #include <map>
+#include <memory>
 #include <mutex>
 #include <string>
 #include <thread>
@@ -114,6 +115,38 @@ TEST_F(ReplicaTest, LogRecordAloneGetsTheRoleAndTheMembersLines) {
   EXPECT_THAT(records[2].message, HasSubstr("starts as a new incarnation"));
   EXPECT_EQ(records.back().member, "r1");
   EXPECT_EQ(records.back().fields, (Fields{{"event", "replica_started"}, {"role", "client"}}));
+}
+
+// With this TTL, no renewal shows the waiter that its leader hangs.
+TEST_F(ReplicaTest, WaiterLearnsTheSuccessorOfAHungLeaderFromItsOwnMember) {
+  std::promise<void> resume;  // its destructor ends the hang
+  const std::shared_future<void> resumed = resume.get_future().share();
+  const auto hangs = std::make_shared<std::atomic<bool>>(false);
+  const auto leaders_seen = std::make_shared<std::atomic<int>>(0);
+  for (int i = 0; i < 3; ++i) {
+    ReplicaOptions options = Options(i);
+    options.member.ttl_max = options.client.coordinator.session.ttl = absl::Hours(1);
+    options.member.on_new_leader = [leaders_seen](const std::string&) { ++*leaders_seen; };
+    options.member.audit = [hangs, resumed](absl::string_view line) {
+      if (absl::StrContains(line, "hang-now") && !hangs->exchange(true)) resumed.wait();
+    };
+    Start(i, std::move(options));
+  }
+  for (int i = 0; i < 3; ++i) AwaitWell(i);
+  const int leader = replicas_[0].coordinator().Status().value().leader.name.back() - '0';
+  Coordinator holder = replicas_[(leader + 1) % 3].coordinator();
+  absl::StatusOr<LockGuard> held = holder.mutex("x").Lock();
+  ASSERT_OK(held);
+  const auto granted = std::make_shared<std::atomic<bool>>(false);
+  replicas_[(leader + 2) % 3].coordinator().mutex("x").Lock(
+      {}, [granted](const absl::StatusOr<LockGuard>& guard) { *granted = guard.ok(); });
+  ASSERT_TRUE(Eventually([&] { return held->contended().stop_requested(); }));
+
+  holder.BreakLock("hang-now", 1, "", absl::Minutes(1), [](const absl::Status&) {});
+  ASSERT_TRUE(Eventually([&] { return hangs->load(); }));
+  ASSERT_OK(held->Unlock(absl::Minutes(1)));
+  EXPECT_TRUE(Eventually([&] { return granted->load(); }));
+  EXPECT_GT(*leaders_seen, 3) << "the user's callback runs too";
 }
 
 TEST_F(ReplicaTest, OwnSinkGetsTheClientsLinesUntilTheReplicaIsGone) {

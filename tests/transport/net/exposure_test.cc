@@ -237,6 +237,13 @@ TEST_P(ExposedPortTest, NearlyFullMemberRefusesNewWritersButAdmitsPeersSessionsA
   ASSERT_TRUE(full.log.Await([&] { return !full.notices.empty(); }));
   EXPECT_THAT(full.Get(&Member::notices).at(0), HasSubstr("connections refused: 1;"));
 
+  // A client that waits for a leader says in its pings whether it is such a writer.
+  for (const bool reserved : {false, true}) {
+    clients.pop_back();
+    const ClientRequest ping{
+        .id = 1, .kind = RequestKind::kListen, .reserved = reserved, .forward = true};
+    EXPECT_EQ(served(add(), ping), reserved);
+  }
   clients.pop_back();
   EXPECT_TRUE(served(add(), {.id = 1, .kind = RequestKind::kStatus}));
   clients.pop_back();
