@@ -19,7 +19,7 @@ from .observer import Leader, Observer
 from .serializer import Serializer
 from .signal import Signal
 
-__version__ = "0.4.0"
+__version__ = "0.5.0"
 
 __all__ = [
     "Aborted", "AlreadyExists", "Attempt", "Cancelled", "Coordinator", "DataLoss", "DeadlineExceeded", "Elector",
