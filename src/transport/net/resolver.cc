@@ -10,6 +10,7 @@
 #include <mutex>
 #include <utility>
 
+#include "absl/algorithm/container.h"
 #include "absl/status/status.h"
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
@@ -29,6 +30,9 @@ constexpr absl::Duration kErrorTtl = absl::Seconds(1);
 // A lookup that hangs must not block its name forever. After this time another lookup starts in
 // parallel, and the first answer is used. The time doubles for each lookup that is under way.
 constexpr absl::Duration kLookupTimeout = absl::Seconds(10);
+// Stale addresses are used once a lookup has taken this long. This is the client response timer of
+// RFC 8767. It is short, because a fail-over may need several names in a row.
+constexpr absl::Duration kStaleAfter = absl::Milliseconds(100);
 
 // True for a host name. False for IP addresses and gRPC's own forms ("unix:/...", "dns:///...").
 bool IsName(const std::string& address) {
@@ -86,7 +90,10 @@ Addresses LookUp(const std::string& address) {
   const std::string port(HostPort(address).port);
   const int error = getaddrinfo(HostOf(address).c_str(), port.c_str(), &hints, &all);
   if (error != 0) {
-    return absl::NotFoundError(
+    // Of the errors in getaddrinfo(3), only these two are answers about the name.
+    const bool denied = error == EAI_NONAME || error == EAI_NODATA;
+    return absl::Status(
+        denied ? absl::StatusCode::kNotFound : absl::StatusCode::kUnavailable,
         absl::StrCat(address, ": no address is known for this host: ", gai_strerror(error)));
   }
   std::vector<std::string> found;
@@ -119,12 +126,16 @@ struct Resolver::Anchor {
   Resolver* resolver = nullptr;  // null: the resolver is destroyed, and its loop may be too
 };
 
-Resolver::Resolver(Loop* loop, Lookup lookup)
-    : loop_(loop), lookup_(std::move(lookup)), anchor_(std::make_shared<Anchor>()) {
+Resolver::Resolver(Loop* loop, Lookup lookup, Spawn spawn)
+    : loop_(loop),
+      lookup_(std::move(lookup)),
+      spawn_(std::move(spawn)),
+      anchor_(std::make_shared<Anchor>()) {
   anchor_->resolver = this;
 }
 
-void Resolver::IgnoreLookups() {
+void Resolver::Stop() {
+  names_.clear();
   const std::lock_guard<std::mutex> lock(anchor_->mutex);
   anchor_->resolver = nullptr;
 }
@@ -133,52 +144,115 @@ void Resolver::Resolve(const std::string& address, Done done) {
   RequireOnLoop(*loop_);
   if (!IsName(address))
     return std::move(done)(std::vector<std::string>{WithoutNeedlessBrackets(address)});
-  Name& name = names_[address];
-  const Instant now = loop_->Now();
-  if (!now.Reached(name.until)) return std::move(done)(name.found);
-  if (name.waiting.empty() || now.Reached(name.retry_at)) {
-    if (const absl::Status started = StartLookup(address); !started.ok()) {
-      if (name.found.ok() && !name.found->empty()) return std::move(done)(name.found);
-      return std::move(done)(
-          absl::UnavailableError(absl::StrCat(address, ": ", started.message())));
-    }
-    name.retry_at = now + kLookupTimeout * std::exp2(name.lookups++);
-  }
+  Name& name = Use(address);
   name.waiting.push_back(std::move(done));
-}
-
-// getaddrinfo cannot be cancelled, so its thread is detached.
-absl::Status Resolver::StartLookup(const std::string& address) {
-  return StartDetachedThread([anchor = anchor_, lookup = lookup_, address] {
-    Addresses found = lookup(address);
-    const std::lock_guard<std::mutex> lock(anchor->mutex);
-    if (anchor->resolver == nullptr) return;
-    anchor->resolver->loop_->Post([anchor, address, found = std::move(found)]() mutable {
-      if (anchor->resolver != nullptr) anchor->resolver->OnFound(address, std::move(found));
-    });
+  const Instant now = loop_->Now();
+  if (!now.Reached(name.until)) return Answer(name, name.error);
+  if (!name.pending() || now.Reached(name.retry_at)) {
+    if (const absl::Status started = StartLookup(address, name); !started.ok())
+      return Answer(name, absl::UnavailableError(absl::StrCat(address, ": ", started.message())));
+  }
+  if (name.waiting.size() > 1) return;
+  const Instant limit = name.known.empty() ? now + kLookupTimeout : name.started_at + kStaleAfter;
+  name.wait_timeout = loop_->At(limit, [&name, address] {
+    Answer(name, absl::UnavailableError(absl::StrCat(address, ": no answer from the name server")));
   });
 }
 
-void Resolver::OnFound(const std::string& address, Addresses found) {
+void Resolver::Prefetch(const std::string& address) {
   RequireOnLoop(*loop_);
-  Name& name = names_[address];
-  Require(name.lookups > 0, "each lookup is counted");
-  --name.lookups;
-  name.skipped = 0;
-  name.until = loop_->Now() + (found.ok() ? kAnswerTtl : kErrorTtl);
-  name.found = std::move(found);
-  // A copy, because a callback may call Resolve or Skip and change the entry.
-  const Addresses answer = name.found;
-  for (Done& done : std::exchange(name.waiting, {})) std::move(done)(answer);
+  // Leaves half of the threads for names that are needed now.
+  if (!IsName(address) || threads_ >= kThreadsMax / 2) return;
+  Name& name = Use(address);
+  if (loop_->Now().Reached(name.retry_at)) StartLookup(address, name).IgnoreError();
 }
 
-void Resolver::Skip(const std::string& address) {
+void Resolver::Skip(const std::string& address, const std::string& target) {
   const auto at = names_.find(address);
-  if (at == names_.end() || !at->second.found.ok() || at->second.found->empty()) return;
+  if (at == names_.end()) return;
   Name& name = at->second;
-  std::rotate(name.found->begin(), name.found->begin() + 1, name.found->end());
-  // When all addresses were tried, expire the cache entry, because they may have changed.
-  if (++name.skipped >= name.found->size()) name.until = loop_->Now();
+  const auto failed = std::find(name.known.begin(), name.known.end(), target);
+  if (failed == name.known.end()) return;
+  std::rotate(failed, failed + 1, name.known.end());
+  // When all addresses were tried, they may have changed. A failing name server keeps its pause.
+  if (++name.skipped >= name.known.size() && name.error.ok()) name.until = loop_->Now();
+}
+
+bool Resolver::IsCurrent(const std::string& address) const {
+  const auto at = names_.find(address);
+  if (at == names_.end()) return !IsName(address);
+  return at->second.error.ok() && !loop_->Now().Reached(at->second.until);
+}
+
+bool Resolver::Has(const std::string& address, const std::string& target) const {
+  const auto at = names_.find(address);
+  return at != names_.end() && absl::c_linear_search(at->second.known, target);
+}
+
+Resolver::Name& Resolver::Use(const std::string& address) {
+  if (names_.size() >= kNamesMax && !names_.contains(address)) EvictLeastRecentlyUsed();
+  Name& name = names_[address];
+  name.last_use = ++uses_;
+  return name;
+}
+
+void Resolver::EvictLeastRecentlyUsed() {
+  const auto oldest = absl::c_min_element(names_, [](const auto& a, const auto& b) {
+    return std::pair(a.second.threads, a.second.last_use) <
+           std::pair(b.second.threads, b.second.last_use);
+  });
+  Require(oldest->second.threads == 0, "the table has room for more names than threads");
+  names_.erase(oldest);
+}
+
+// getaddrinfo cannot be cancelled, so its thread is detached.
+absl::Status Resolver::StartLookup(const std::string& address, Name& name) {
+  if (threads_ >= kThreadsMax)
+    return absl::UnavailableError("too many lookups wait for the name server");
+  absl::Status spawned = spawn_([anchor = anchor_, lookup = lookup_, address,
+                                 number = name.started + 1] {
+    Addresses found = lookup(address);
+    const std::lock_guard<std::mutex> lock(anchor->mutex);
+    if (anchor->resolver == nullptr) return;
+    anchor->resolver->loop_->Post([anchor, address, number, found = std::move(found)]() mutable {
+      if (anchor->resolver != nullptr) anchor->resolver->OnFound(address, number, std::move(found));
+    });
+  });
+  if (!spawned.ok()) return spawned;
+  name.started_at = loop_->Now();
+  name.retry_at = name.started_at + kLookupTimeout * std::exp2(name.threads);
+  ++name.started;
+  ++name.threads;
+  ++threads_;
+  return absl::OkStatus();
+}
+
+void Resolver::OnFound(const std::string& address, std::uint64_t number, Addresses found) {
+  RequireOnLoop(*loop_);
+  Name& name = names_[address];
+  Require(name.threads > 0, "each lookup is counted");
+  --name.threads;
+  --threads_;
+  if (number < name.ended) return;  // a later lookup has overtaken this one
+  name.ended = number;
+  name.skipped = 0;
+  name.until = loop_->Now() + (found.ok() ? kAnswerTtl : kErrorTtl);
+  if (found.ok()) {
+    name.known = *std::move(found);
+    name.error = absl::OkStatus();
+  } else {
+    if (absl::IsNotFound(found.status())) name.known.clear();
+    // Either error needs an operator, so neither is kUnavailable (Transport::Trouble).
+    name.error = absl::NotFoundError(found.status().message());
+  }
+  Answer(name, name.error);
+}
+
+void Resolver::Answer(Name& name, const absl::Status& error) {
+  // A copy, because a callback may call Resolve or Skip and change the entry.
+  const Addresses answer = name.known.empty() ? Addresses(error) : Addresses(name.known);
+  name.wait_timeout.Cancel();
+  for (Done& done : std::exchange(name.waiting, {})) std::move(done)(answer);
 }
 
 }  // namespace tenure::net

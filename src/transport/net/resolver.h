@@ -4,6 +4,7 @@
 #define TENURE_TRANSPORT_NET_RESOLVER_H_
 
 #include <cstddef>
+#include <cstdint>
 #include <functional>
 #include <map>
 #include <memory>
@@ -11,7 +12,9 @@
 #include <vector>
 
 #include "absl/functional/any_invocable.h"
+#include "absl/status/status.h"
 #include "absl/status/statusor.h"
+#include "base/start_thread.h"
 #include "tenure/loop.h"
 
 namespace tenure::net {
@@ -29,7 +32,8 @@ bool IsLoopback(const std::string& address);
 // "10.0.0.1:7400" and "[fd00::1]:7400" for "alpha:7400".
 using Addresses = absl::StatusOr<std::vector<std::string>>;
 
-// Resolves `address` with getaddrinfo, which blocks.
+// Resolves `address` with getaddrinfo, which blocks. kNotFound: the name has no address.
+// kUnavailable: the lookup has failed, so the name may well have one.
 Addresses LookUp(const std::string& address);
 
 // The address to bind if others reach this machine at `address`. That is usually `address` itself.
@@ -42,51 +46,83 @@ std::string ListenAddress(const std::string& address, const std::string& host_na
 // Resolves names asynchronously, and caches the answers. Use and destroy the resolver on its loop,
 // or after that loop has stopped. Each lookup runs on a thread of its own, which may outlive the
 // resolver.
+//
+// While lookups fail or hang, the resolver gives a name's last known addresses. RFC 8767 calls them
+// stale. An answer that the name has no address deletes them: Kubernetes says so of a deleted pod,
+// whose address may pass to a member of another cluster. Unlike in the RFC, stale addresses have no
+// maximum age, because a connection can last for months after its lookup.
 class Resolver {
  public:
   using Lookup = std::function<Addresses(const std::string& address)>;
+  using Spawn = std::function<absl::Status(absl::AnyInvocable<void() &&> main)>;
   using Done = absl::AnyInvocable<void(const Addresses&) &&>;
 
-  explicit Resolver(Loop* loop, Lookup lookup = LookUp);
-  ~Resolver() { IgnoreLookups(); }
+  static constexpr std::size_t kNamesMax = 256;
+  static constexpr std::size_t kThreadsMax = 64;
+
+  explicit Resolver(Loop* loop, Lookup lookup = LookUp, Spawn spawn = StartDetachedThread);
+  ~Resolver() { Stop(); }
   Resolver(const Resolver&) = delete;
   Resolver& operator=(const Resolver&) = delete;
 
-  // Calls `done` at once for an IP address or a cached answer. Otherwise calls `done` later on the
-  // loop, unless the loop stops first. If no thread can start, the answer is the name's last known
-  // addresses, or else kUnavailable.
+  // Calls `done` at once, or later on the loop unless the loop stops first. If the name has known
+  // addresses, that takes at most 0.1 s.
   void Resolve(const std::string& address, Done done);
-  // Call after a failure to connect. Moves the name's first cached IP address to the end of the
+  // Looks up a name that may be needed later. Does nothing within 10 s of its last lookup.
+  void Prefetch(const std::string& address);
+  // Call after a failure to connect to the IP address `target`. Moves it to the end of the name's
   // list, so that the next connection tries another address first.
-  void Skip(const std::string& address);
+  void Skip(const std::string& address, const std::string& target);
+  // False if the name has only stale addresses, or none.
+  bool IsCurrent(const std::string& address) const;
+  // Whether the IP address `target` is among the name's last known addresses.
+  bool Has(const std::string& address, const std::string& target) const;
 
-  // Keeps the lookups that are under way from calling the loop. Call before the loop is destroyed,
-  // if that happens first.
-  void IgnoreLookups();
+  // Keeps the lookups that are under way from calling the loop, and cancels all timers. Call before
+  // the loop is destroyed, if that happens first.
+  void Stop();
 
   void SetLookup(Lookup lookup) { lookup_ = std::move(lookup); }  // for tests
 
  private:
   struct Name {
-    int lookups = 0;  // how many lookups are under way
-    // If the lookups still hang at this time, Resolve starts another one in parallel.
-    Instant retry_at;
-    std::vector<Done> waiting;
-    Addresses found = std::vector<std::string>();
-    Instant until;  // when `found` expires
-    // Calls of Skip since the last lookup; the cache entry expires once every address was skipped.
+    std::vector<std::string> known;  // the last known addresses
+    absl::Status error;              // of the last lookup that ended
+    Instant until;                   // when the result of that lookup expires
+    // Calls of Skip since the last lookup; its result expires once every address was skipped.
     std::size_t skipped = 0;
+    std::uint64_t last_use = 0;
+
+    // The numbers of the newest lookup that has started, and of the newest that has ended.
+    std::uint64_t started = 0;
+    std::uint64_t ended = 0;
+    int threads = 0;
+    Instant started_at;
+    Instant retry_at;  // from then on, a lookup that hangs no longer prevents another
+
+    std::vector<Done> waiting;
+    TimerHandle wait_timeout;
+
+    bool pending() const { return started > ended; }
   };
   // Lets a lookup thread find out whether the resolver still exists.
   struct Anchor;
 
-  absl::Status StartLookup(const std::string& address);
-  void OnFound(const std::string& address, Addresses found);
+  // Finds or adds the entry.
+  Name& Use(const std::string& address);
+  void EvictLeastRecentlyUsed();
+  absl::Status StartLookup(const std::string& address, Name& name);
+  void OnFound(const std::string& address, std::uint64_t number, Addresses found);
+  // Gives the known addresses to all that wait, or `error` if there are none.
+  static void Answer(Name& name, const absl::Status& error);
 
   Loop* const loop_;
   Lookup lookup_;
+  const Spawn spawn_;
   const std::shared_ptr<Anchor> anchor_;
   std::map<std::string, Name> names_;
+  std::uint64_t uses_ = 0;
+  std::size_t threads_ = 0;
 };
 
 }  // namespace tenure::net

@@ -14,6 +14,8 @@ namespace {
 // The longest command that a client sends. It stays below a member's default frame limit of 4 MiB.
 // Valid commands are far shorter.
 constexpr std::size_t kMaxRequestBytes = 3 << 20;
+// Other members can move while a link stays open, so the link repeats its lookups.
+constexpr absl::Duration kPrefetchInterval = absl::Seconds(30);
 
 // Encodes the client's hello, which is its first frame to the member at `address`. Fails if the
 // bearer token cannot be read, or must not be sent there (BearerTokenFor).
@@ -42,11 +44,15 @@ class ClientLink final : public Link {
  private:
   void OnFrame(absl::string_view frame);
   void OnAnswered(std::size_t replies);
+  void PrefetchNames();
   // Refuses request `id` locally, without sending it, because it exceeds kMaxRequestBytes.
   void RefuseTooLarge(std::uint64_t id);
 
   StreamLoop* const loop_;
   LinkSink* const sink_;
+  const std::vector<std::string> endpoints_;
+  std::shared_ptr<const ClusterView> view_;  // the last one that the member has sent
+  TimerHandle next_prefetch_;
   std::shared_ptr<ClientStream> stream_;
   std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
   TimerHandle hello_timeout_;
@@ -56,7 +62,7 @@ class ClientLink final : public Link {
 
 ClientLink::ClientLink(StreamLoop* loop, const std::string& address, LinkSink* sink,
                        const ClientLinkOptions& options)
-    : loop_(loop), sink_(sink) {
+    : loop_(loop), sink_(sink), endpoints_(options.endpoints) {
   const absl::Duration dead_after = sink->timeout_factor() * options.dead_after;
   stream_ = ClientStream::Connect(
       loop_, address, kClientMethod,
@@ -122,11 +128,27 @@ void ClientLink::OnFrame(absl::string_view bytes) {
   if (frame->hello.has_value()) {
     connected_ = true;
     hello_timeout_.Cancel();
+    PrefetchNames();
     sink_->OnConnected(std::move(frame->hello->leader_address));
   }
   if (!*alive || frame->message.empty()) return;
   OnAnswered(frame->message.replies.size());
+  for (const ClientReply& reply : frame->message.replies) {
+    if (reply.view == nullptr) continue;
+    view_ = reply.view;
+    PrefetchNames();
+  }
   sink_->OnMessage(std::move(frame->message));
+}
+
+// The name server may be down by the time that the client needs another member.
+void ClientLink::PrefetchNames() {
+  Resolver& resolver = loop_->resolver();
+  if (view_ != nullptr) {
+    for (const raft::Server& member : view_->members) resolver.Prefetch(member.address);
+  }
+  for (const std::string& endpoint : endpoints_) resolver.Prefetch(endpoint);
+  next_prefetch_ = loop_->At(loop_->Now() + kPrefetchInterval, [this] { PrefetchNames(); });
 }
 
 void ClientLink::OnAnswered(std::size_t replies) {
@@ -156,7 +178,8 @@ absl::StatusOr<ClientLinkOptions> ClientLinkOptionsOf(absl::Span<const std::stri
   const std::string& label = options.coordinator.session.label;
   return ClientLinkOptions{.label = label.empty() ? DefaultLabel() : label,
                            .tls = *tls,
-                           .bearer_token_file = options.bearer_token_file};
+                           .bearer_token_file = options.bearer_token_file,
+                           .endpoints = {endpoints.begin(), endpoints.end()}};
 }
 
 std::unique_ptr<Link> ConnectClientLink(StreamLoop* loop, const std::string& address,

@@ -4,6 +4,7 @@
 
 #include <memory>
 #include <string>
+#include <vector>
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
@@ -24,6 +25,8 @@ struct ClientLinkOptions {
   absl::Duration dead_after = absl::Seconds(5);
   std::shared_ptr<Tls> tls = nullptr;  // null: plain text
   std::string bearer_token_file = {};  // read again for each connection; empty: no token
+  // A connected link looks up these names and those of all members, ahead of a fail-over.
+  std::vector<std::string> endpoints = {};
 };
 
 // Loads the TLS files that `options` names, and checks that its bearer token may be sent to each of

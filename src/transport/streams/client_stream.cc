@@ -12,6 +12,8 @@ namespace {
 // How long the stream waits for the end of a failed call, before it calls on_closed anyway. This
 // can be short, because ending a call does not depend on the network.
 constexpr absl::Duration kEndTimeout = absl::Seconds(1);
+// How often a stream to a stale address looks into the resolver's cache.
+constexpr absl::Duration kNameWatchInterval = absl::Milliseconds(250);
 
 // The error for on_closed, from the status with which a call to `address` has ended.
 absl::Status ErrorOf(const std::string& address, const absl::Status& end) {
@@ -57,7 +59,25 @@ void ClientStream::OnResolved(const Addresses& found) {
   if (closing_) return;
   if (!found.ok()) return Fail(found.status());
   targets_ = *found;
+  stale_ = !loop()->resolver().IsCurrent(settings_.address);
+  if (stale_) WatchName();
   Attempt();
+}
+
+// Ends a stream to a stale address if the name turns out to have moved. Otherwise the stream could
+// stay for ever with a process that has taken over the address.
+void ClientStream::WatchName() {
+  name_watch_ = loop()->At(loop()->Now() + kNameWatchInterval, [this] {
+    Resolver& resolver = loop()->resolver();
+    const std::string& address = settings_.address;
+    stale_ = !resolver.IsCurrent(address);
+    if (stale_) {
+      resolver.Prefetch(address);
+      WatchName();
+    } else if (!resolver.Has(address, targets_[target_])) {
+      Fail(absl::UnavailableError(absl::StrCat(address, ": has moved to another address")));
+    }
+  });
 }
 
 void ClientStream::Attempt() {
@@ -148,7 +168,7 @@ void ClientStream::Fail(absl::Status why) {
   }
   // The stream failed while it was still connecting, so the next stream tries another IP address
   // first.
-  if (!opened_) loop()->resolver().Skip(settings_.address);
+  if (!opened_) loop()->resolver().Skip(settings_.address, targets_[target_]);
   Cancel();
 }
 
@@ -159,13 +179,20 @@ void ClientStream::OnEnded(const absl::Status& why, absl::string_view library_er
   timed_out_ |= timed_out;
   if (!opened_ && !closing_) {
     if (dial_ != nullptr && refusal_.why.ok()) refusal_ = dial_->Refusal(library_error);
-    loop()->resolver().Skip(address);
+    loop()->resolver().Skip(address, targets_[target_]);
     if (++target_ < targets_.size()) return Attempt();
     if (timed_out_) why_ = absl::UnavailableError(absl::StrCat(address, ": no answer"));
     if (!refusal_.why.ok())
       why_ = absl::PermissionDeniedError(absl::StrCat(address, ": ", refusal_.why.message()));
   }
   why_.Update(ErrorOf(address, why));
+  if (stale_ && !opened_) {
+    why_ = {why_.code(),
+            absl::StrCat(
+                why_.message(),
+                " (at its last known address, because the lookup of its name fails or is slow)")};
+  }
+  name_watch_.Cancel();
   Break();
   const auto self = std::move(self_);
   loop()->Remove(this);

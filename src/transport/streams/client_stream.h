@@ -112,6 +112,7 @@ class ClientStream : public Stream {
  private:
   void Start();
   void OnResolved(const Addresses& found);
+  void WatchName();
   void Attempt();
   void Watch();
   void NotifyClosed();
@@ -122,6 +123,8 @@ class ClientStream : public Stream {
   std::shared_ptr<ClientStream> self_;  // keeps the stream alive until it has ended
   std::vector<std::string> targets_;    // the host's IP addresses; empty until it is resolved
   std::size_t target_ = 0;
+  bool stale_ = false;  // `targets_` are the last known addresses, and no lookup has confirmed them
+  TimerHandle name_watch_;
   std::shared_ptr<TlsDial> dial_;
   // The first TLS refusal at any of the IP addresses. If no attempt succeeds, on_closed gets this
   // error instead of that of a later attempt.

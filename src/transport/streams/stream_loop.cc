@@ -53,7 +53,7 @@ void StreamLoop::Stop() {
     }
   });
   thread_.join();
-  resolver_.IgnoreLookups();
+  resolver_.Stop();
   work_.Clear();
 }
 

@@ -36,6 +36,18 @@ class PeerAddressTest : public TransportPairTest {
     n1_.OnLoop([&] { n1_.transport().loop().resolver().SetLookup(std::move(lookup)); });
   }
   void ExpectReached() { SendUntilReceived(n1_, n2_, kN1, kN2, 7); }
+  // Leaves n1 with `target` as the stale address of alpha:7400.
+  void Remember(const std::string& target) {
+    SetLookup([target](const std::string&) { return std::vector<std::string>{target}; });
+    Resolver* resolver = nullptr;
+    std::promise<void> found;
+    n1_.OnLoop([&] {
+      resolver = &n1_.transport().loop().resolver();
+      resolver->Resolve("alpha:7400", [&found](const Addresses&) { found.set_value(); });
+    });
+    found.get_future().wait();
+    n1_.OnLoop([&] { resolver->Skip("alpha:7400", target); });
+  }
   absl::Status Trouble() {
     absl::Status trouble;
     n1_.OnLoop([&] { trouble = n1_.transport().Trouble("n2"); });
@@ -82,6 +94,29 @@ TEST_P(PeerAddressTest, FailedLookupIsReportedAndRetried) {
   EXPECT_TRUE(absl::IsNotFound(Trouble())) << Trouble();
   EXPECT_THAT(std::string(Trouble().message()), HasSubstr("alpha:7400"));
   known.set_value();
+  ExpectReached();
+}
+
+TEST_P(PeerAddressTest, PeerIsReachedAtItsStaleAddressWhileLookupsFail) {
+  Remember(n2_.address());
+  SetLookup([](const std::string&) { return absl::UnavailableError("SERVFAIL"); });
+  n1_.SetPeers({{"n2", "alpha:7400"}});
+  ExpectReached();
+}
+
+TEST_P(PeerAddressTest, LinkLeavesANamesakeAtAStaleAddressWhenTheNameServerAnswers) {
+  const MemberId other{"n2", 99};
+  Member namesake(other_kind_, other);
+  ASSERT_OK(namesake.Start());
+  Remember(namesake.address());
+  std::promise<void> repaired;
+  SetLookup([moved = n2_.address(), answer = repaired.get_future().share()](const std::string&) {
+    answer.wait();
+    return std::vector<std::string>{moved};
+  });
+  n1_.SetPeers({{"n2", "alpha:7400"}});
+  SendUntilReceived(n1_, namesake, kN1, other, 6);
+  repaired.set_value();
   ExpectReached();
 }
 
@@ -138,11 +173,36 @@ TEST_P(ResolverTest, ConcurrentRequestsShareOneCachedLookupAndSkipRotatesItsAddr
   EXPECT_THAT(found.get_future().get(), ::testing::ElementsAre("127.0.0.1:1", "127.0.0.1:2"));
   std::vector<std::string> later;
   loop->RunOnLoop([&] {
-    loop->resolver().Skip("alpha:7400");
+    loop->resolver().Skip("alpha:7400", "127.0.0.1:1");
     loop->resolver().Resolve("alpha:7400", [&later](const Addresses& all) { later = *all; });
   });
   EXPECT_THAT(later, ::testing::ElementsAre("127.0.0.1:2", "127.0.0.1:1"));
   EXPECT_EQ(lookups, 1);
+}
+
+TEST_P(ResolverTest, ClientLooksUpEndpointsAndMembersThatItHasNotDialled) {
+  Member n1(member_kind_, kN1);
+  n1.answer = [&](ConnectionId connection, const std::vector<ClientRequest>& asked) {
+    const ClusterView view = {.member = "n1", .members = {{kN2, "member:7400"}}};
+    n1.transport().SendToClient(
+        connection,
+        {.replies = {{.id = asked[0].id, .view = std::make_shared<ClusterView>(view)}}});
+  };
+  ASSERT_OK(n1.Start());
+  Log log;
+  std::vector<std::string> names;
+  BlockedLoop no_hello_yet(n1.transport().loop());
+  Client client(other_kind_, n1.address(), ClientLinkOptionsOf({"endpoint:7400"}, {}).value());
+  client.loop().RunOnLoop([&] {
+    client.loop().resolver().SetLookup([&](const std::string& name) {
+      log.Change([&] { names.push_back(name); });
+      return absl::NotFoundError("");
+    });
+  });
+  no_hello_yet.Release();
+  client.Send({{.id = 1, .kind = RequestKind::kGreet}});
+  ASSERT_TRUE(log.Await([&] { return names.size() == 2; }));
+  EXPECT_THAT(names, ::testing::UnorderedElementsAre("endpoint:7400", "member:7400"));
 }
 
 TEST_P(ResolverTest, IpAddressesAndGrpcUrisNeedNoLookup) {

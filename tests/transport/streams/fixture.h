@@ -245,7 +245,7 @@ class Client : public LinkSink {
   }
   ~Client() override { Close(); }
 
-  Loop& loop() { return *loop_; }
+  StreamLoop& loop() { return *loop_; }
   void Close() {
     OnLoop([&] { link_.reset(); });
   }

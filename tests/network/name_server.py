@@ -1,0 +1,44 @@
+"""A name server on loopback that a test can break. RFC 1035, 4.1 has the format of its messages."""
+import collections
+import socket
+import struct
+import threading
+
+NOERROR, SERVFAIL, NXDOMAIN, REFUSED = 0, 2, 3, 5
+SILENT = -1
+_TYPE_A = 1
+_HEADER_BYTES = 12
+_RECURSIVE_RESPONSE = 0x8180
+_NAME_OF_QUESTION = 0xc000 | _HEADER_BYTES
+
+
+class NameServer:
+    def __init__(self):
+        self.addresses = {}
+        self.fault = None
+        self.given = collections.Counter()  # how often each IP address was in an answer
+        self._socket = socket.socket(socket.AF_INET, socket.SOCK_DGRAM)
+        self._socket.bind(('127.0.0.1', 53))
+        threading.Thread(target=self._serve, daemon=True).start()
+
+    def _serve(self):
+        while True:
+            query, sender = self._socket.recvfrom(512)
+            fault = self.fault
+            if fault != SILENT:
+                self._socket.sendto(self._answer(query, fault), sender)
+
+    def _answer(self, query, fault):
+        labels, at = [], _HEADER_BYTES
+        while length := query[at]:
+            labels.append(query[at + 1:at + 1 + length].decode())
+            at += 1 + length
+        kind, = struct.unpack_from('!H', query, at + 1)
+        address = self.addresses.get('.'.join(labels))
+        code = fault or (NOERROR if address else NXDOMAIN)
+        record = b''
+        if code == NOERROR and kind == _TYPE_A:
+            record = struct.pack('!HHHIH', _NAME_OF_QUESTION, _TYPE_A, 1, 0, 4) + socket.inet_aton(address)
+            self.given[address] += 1
+        header = query[:2] + struct.pack('!5H', _RECURSIVE_RESPONSE | code, 1, bool(record), 0, 0)
+        return header + query[_HEADER_BYTES:at + 5] + record
