@@ -7,7 +7,7 @@
 set -euo pipefail
 cd "$(dirname "$0")/../.."
 case ${1:-} in --help|-h) sed -n '2,6s/^# \{0,1\}//p' "$0"; exit 0 ;; esac
-[ $# -gt 0 ] || set -- ff9c2bd e97468a 16244d8e 0df26f51
+[ $# -gt 0 ] || set -- ff9c2bd e97468a 16244d8e 0df26f51 e452658c
 
 scratch=$(mktemp -d)
 trap 'rm -rf "$scratch"' EXIT

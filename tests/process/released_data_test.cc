@@ -39,7 +39,8 @@ std::string NameOfFile(const ::testing::TestParamInfo<std::string>& info) { retu
 
 using ReleasedDataTest = ReleasedFileTest;
 
-// tests/process/releases/make_data.sh made these.
+// tests/process/releases/make_data.sh made these. In e452658c_restarted, terms and tokens have
+// leapt to the wall clock.
 TEST_P(ReleasedDataTest, OutcomesAreReplayedAndTokensRise) {
   const std::string archive = TENURE_SOURCE_DIR "/tests/process/releases/" + GetParam() + ".tar.gz";
   const Result unpacked = Process({"/bin/tar", "-xzf", archive, "-C", Path("")}).Wait();
@@ -56,7 +57,8 @@ TEST_P(ReleasedDataTest, OutcomesAreReplayedAndTokensRise) {
   EXPECT_GT(std::strtoll(lock.out.c_str(), nullptr, 10), earlier);
 }
 INSTANTIATE_TEST_SUITE_P(Releases, ReleasedDataTest,
-                         ::testing::Values("ff9c2bd", "e97468a", "16244d8e", "0df26f51"),
+                         ::testing::Values("ff9c2bd", "e97468a", "16244d8e", "0df26f51", "e452658c",
+                                           "e452658c_restarted"),
                          NameOfFile);
 
 using ReleasedBackupTest = ReleasedFileTest;
@@ -76,7 +78,8 @@ TEST_P(ReleasedBackupTest, RestoreKeepsOutcomesLimitsQuotasAndHistory) {
   EXPECT_THAT(RunTenure({"history", "led"}, address_).out, ::testing::HasSubstr("granted"));
 }
 INSTANTIATE_TEST_SUITE_P(Releases, ReleasedBackupTest,
-                         ::testing::Values("format_1", "16244d8e", "0df26f51"), NameOfFile);
+                         ::testing::Values("format_1", "16244d8e", "0df26f51", "e452658c"),
+                         NameOfFile);
 
 }  // namespace
 }  // namespace tenure::process

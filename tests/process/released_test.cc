@@ -9,6 +9,8 @@
 #include <string>
 #include <vector>
 
+#include "absl/strings/match.h"
+#include "absl/strings/str_cat.h"
 #include "gmock/gmock.h"
 #include "tenure/command.h"
 #include "tenure/version.h"
@@ -33,6 +35,12 @@ class ReleasedTest : public ProcessTest {
         RunTenure({"once", key, "--", "echo", output}, cluster.endpoints(), program);
     EXPECT_EQ(result.status, 0) << result.err;
     return result.out;
+  }
+  // Whether the release has the machine version and the data format of this build.
+  bool ReadsTodaysData() const {
+    return absl::StrContains(RunTenure({"--version"}, "", released_).out,
+                             absl::StrCat("machine version ", kNewestMachineVersion,
+                                          "\ndata format ", kDataFormatVersion, "\n"));
   }
 
   std::string released_;
@@ -119,7 +127,52 @@ TEST_F(ReleasedTest, OperatorCanGoBackUntilTheMachineVersionRises) {
   }
 }
 
+TEST_F(ReleasedTest, ReleaseWithTodaysFormatsOpensTodaysDirectories) {
+  if (!ReadsTodaysData()) GTEST_SKIP() << "that release has older formats";
+  Cluster cluster({.data = Path("."),
+                   .flags = {"--snapshot-log-bytes=4096"},
+                   .programs = {kProgram, kProgram, kProgram}});
+  // The long outcome causes a snapshot.
+  const std::string long_outcome(5000, 'o');
+  EXPECT_EQ(Once(cluster, kProgram, "long", long_outcome), long_outcome + "\n");
+  EXPECT_EQ(Once(cluster, kProgram, "k", "charged"), "charged\n");
+  std::int64_t last = TokenOf(cluster, "first");
+  for (const std::string& program : {released_, std::string(kProgram)}) {
+    SCOPED_TRACE(program);
+    for (int i = 0; i < 3; ++i) cluster.member(i).Kill();
+    for (int i = 0; i < 3; ++i) {
+      cluster.SetProgram(i, program);
+      cluster.Restart(i);
+    }
+    ASSERT_TRUE(Eventually([&] { return cluster.Status()["may_stop_one"] == true; }))
+        << cluster.member(0).err();
+    EXPECT_EQ(Once(cluster, program, "long", "twice"), long_outcome + "\n");
+    EXPECT_EQ(Once(cluster, program, "k", "twice"), "charged\n");
+    const std::int64_t token = TokenOf(cluster, "x", program);
+    EXPECT_GT(token, last);
+    last = token;
+  }
+}
+
+TEST_F(ReleasedTest, ReleaseWithTodaysFormatsRestoresTodaysBackup) {
+  if (!ReadsTodaysData()) GTEST_SKIP() << "that release has older formats";
+  Cluster cluster({.members = 1, .data = Path("."), .programs = {kProgram}});
+  EXPECT_EQ(Once(cluster, kProgram, "k", "charged"), "charged\n");
+  ASSERT_EQ(RunTenure({"backup", Path("backup")}, cluster.endpoints()).status, 0);
+  cluster.member(0).Kill();
+  std::filesystem::remove_all(cluster.data(0));
+  const Result restored = RunTenure({"restore", Path("backup"), "--data=" + cluster.data(0),
+                                     "--id=n1", "--cluster=n1=" + cluster.address(0)},
+                                    "", released_);
+  ASSERT_EQ(restored.status, 0) << restored.err;
+  cluster.SetProgram(0, released_);
+  cluster.Restart(0);
+  cluster.AwaitLeader();
+  EXPECT_EQ(Once(cluster, released_, "k", "twice"), "charged\n");
+}
+
 TEST_F(ReleasedTest, OldReleaseAsksForANewerOneOnTodaysDataAndBackups) {
+  if (ReadsTodaysData()) GTEST_SKIP() << "that release has today's formats";
   Cluster upgraded({.members = 1, .data = Path("."), .programs = {released_}});
   EXPECT_EQ(Once(upgraded, released_, "k", "charged"), "charged\n");
   const auto expect_refusal = [&](const std::string& data) {
