@@ -335,6 +335,8 @@ class Core {
   // The last Diverged event, also of an earlier process.
   Index diverged_at() const;
   bool abstains() const;  // see HardState
+  // On a leader: when the newest round of heartbeats began that a quorum has answered.
+  Instant QuorumContact() const;
   // For how long the storage has finished no write although one waits.
   std::int64_t DiskWaitNs(Instant now) const;
   // True if a newer incarnation has reported `id` as lost.

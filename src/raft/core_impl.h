@@ -45,6 +45,7 @@ class Core::Impl {
   bool short_handed() const { return short_handed_; }
   Index diverged_at() const { return diverged_at_; }
   bool abstains() const { return abstains_; }
+  Instant QuorumContact() const;
   std::int64_t DiskWaitNs(Instant now) const {
     return durable_.waiting() ? now.LeaderElapsedNs(disk_progress_at_) : 0;
   }
@@ -213,8 +214,6 @@ class Core::Impl {
   // The index through which the log may be trimmed: the snapshot's, or a lower one if that spares a
   // lagging follower the snapshot.
   Index SnapshotTrim() const;
-  // When the newest round of heartbeats that a quorum has answered began.
-  Instant QuorumContact() const;
   // Like QuorumContact(), but for a round that every voter has answered.
   Instant OldestContact() const;
   // The latest instant t for which a quorum of the voters has `contact(peer)` >= t. Computed

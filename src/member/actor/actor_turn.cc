@@ -392,6 +392,7 @@ void Actor::Arm() {
   }
   due = Instant::Earlier(due, requests_.held_until());
   due = Instant::Earlier(due, gate_.due());
+  due = Instant::Earlier(due, reporter_.due());
   if (metrics_ != nullptr) due = Instant::Earlier(due, metrics_->deadline());
   if (due == Instant::InfiniteFuture()) return;
   const bool sooner = due.boottime_ns() < armed_.boottime_ns() ||

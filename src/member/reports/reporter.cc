@@ -25,6 +25,10 @@ namespace {
 // The most status requests that wait for other members' answers. Further requests are answered at
 // once, from what this member knows.
 constexpr std::size_t kStatusesMax = 1024;
+// A leader's status waits for a voter that answers up to this much later than the quorum, so that a
+// distant voter counts for `may_stop_one`. It does not grow with the election timeout, because
+// readiness probes wait for a status too, and usually have one second.
+constexpr absl::Duration kSlowVoterGrace = absl::Milliseconds(400);
 // An unreachable member is logged only after this long, because every restart causes a short
 // outage.
 constexpr absl::Duration kUnreachableLogDelay = absl::Seconds(2);
@@ -77,11 +81,7 @@ ClusterStatus Reporter::Status(absl::Span<const MemberStatus> of_leader) const {
   status.restored_unix_ms = state().restored_unix_ms();
 
   const raft::Configuration& configuration = core().configuration();
-  std::size_t ready = 0;
-  for (const raft::Server& server : configuration.voters) {
-    status.members.push_back(StatusOf(server));
-    if (members_.MayTakeOver(server.id) && !status.members.back().storage.hangs) ++ready;
-  }
+  for (const raft::Server& server : configuration.voters) status.members.push_back(StatusOf(server));
   for (const raft::Server& server : configuration.learners) {
     status.members.push_back(StatusOf(server));
     if (status.members.back().role != "lost") status.members.back().role = "learner";
@@ -90,11 +90,7 @@ ClusterStatus Reporter::Status(absl::Span<const MemberStatus> of_leader) const {
     const auto told = std::ranges::find(of_leader, member.id, &MemberStatus::id);
     if (told != of_leader.end() && member.id != self()) member = *told;
   }
-  const std::size_t quorum = configuration.voters.size() / 2 + 1;
-  // A member may be stopped if the remaining voters are a majority that can elect a leader at once,
-  // even if the stopped one is the leader. Never during a change of members, which also needs a
-  // majority of the old voters.
-  status.may_stop_one = members_.MayConfigure() && ready > quorum && !commits_.stalled();
+  status.may_stop_one = MayStopOne();
   if (members_.IsOutside()) {
     std::erase_if(status.members, [this](const auto& each) { return each.id == self(); });
     status.members.push_back(
@@ -102,6 +98,20 @@ ClusterStatus Reporter::Status(absl::Span<const MemberStatus> of_leader) const {
   }
   Explain(status);
   return status;
+}
+
+// A member may be stopped if the remaining voters are a majority that can elect a leader at once,
+// even if the stopped one is the leader. Never during a change of members, which also needs a
+// majority of the old voters.
+bool Reporter::MayStopOne(absl::Span<const MemberId> unheard) const {
+  if (!members_.MayConfigure() || commits_.stalled()) return false;
+  const std::vector<raft::Server>& voters = core().configuration().voters;
+  const auto ready = std::ranges::count_if(voters, [&](const raft::Server& voter) {
+    return members_.MayTakeOver(voter.id) && !disks_.Of(voter.id).hangs &&
+           std::ranges::count(unheard, voter.id) == 0;
+  });
+  const auto quorum = std::ssize(voters) / 2 + 1;
+  return ready > quorum;
 }
 
 void Reporter::Explain(ClusterStatus& status) const {
@@ -139,7 +149,9 @@ std::string Reporter::WhyGrantsWait() const {
 
 void Reporter::Ask(Node::StatusCallback done) {
   if (host_.closed() || leader().empty() || statuses_.size() >= kStatusesMax) {
-    return std::move(done)(Status());
+    ClusterStatus status = Status();
+    status.may_stop_one = false;  // no voter was heard since the question
+    return std::move(done)(std::move(status));
   }
   // Only the leader knows which members it reaches, and so whether a member may be stopped.
   const std::uint64_t question = leading() ? 0 : AskTheLeader();
@@ -172,38 +184,78 @@ void Reporter::OnMessage(ServerMessage message) {
   host_.ScheduleNext();
 }
 
-// Whether each voter has answered since `since`. A voter that has been silent for an election
-// timeout is not waited for.
-bool Reporter::HeardOfAllSince(Instant since) const {
-  const std::vector<raft::Server>& voters = core().configuration().voters;
-  return std::all_of(voters.begin(), voters.end(), [&](const raft::Server& server) {
-    const auto progress = core().progress(server.id);
-    return !progress.has_value() || !progress->active ||
-           progress->contact.LeaderElapsedNs(since) >= 0;
-  });
+std::vector<MemberId> Reporter::VotersUnheardSince(Instant since) const {
+  std::vector<MemberId> unheard;
+  for (const raft::Server& voter : core().configuration().voters) {
+    const auto progress = core().progress(voter.id);
+    if (progress.has_value() && progress->active && progress->contact.LeaderElapsedNs(since) < 0)
+      unheard.push_back(voter.id);
+  }
+  return unheard;
+}
+
+// A voter's grace counts from the first heartbeat that it has not answered. So a voter that was far
+// behind already at the question delays nothing.
+Instant Reporter::GraceEnd(const PendingStatus& status) const {
+  if (!status.confirmed.has_value()) return Instant::InfiniteFuture();
+  absl::Duration grace = absl::ZeroDuration();
+  for (const MemberId& voter : VotersUnheardSince(status.since)) {
+    const Instant unanswered = core().progress(voter).value().contact + heartbeat();
+    const absl::Duration used = absl::Nanoseconds(status.since.LeaderElapsedNs(unanswered));
+    grace = std::max(grace, kSlowVoterGrace - used);
+  }
+  return *status.confirmed + std::min(grace, kSlowVoterGrace);
+}
+
+Instant Reporter::due() const {
+  if (statuses_.empty() || !leading()) return Instant::InfiniteFuture();
+  const Instant end = GraceEnd(statuses_.front());
+  return Now().Reached(end) ? Instant::InfiniteFuture() : end;
 }
 
 bool Reporter::IsOver(const PendingStatus& status) const {
   if (host_.closed() || host_.failed()) return true;
   const bool late = Now().Reached(status.since + host_.options().election_timeout_max);
   if (status.question != 0) return status.question <= leader_answered_ || late;
-  if (!leading()) return true;
+  if (!leading()) return true;  // a leader that no quorum confirms steps down
   // A new leader first applies its log, or each hand-over could fail a probe.
-  return HeardOfAllSince(status.since) && (late || host_.applied() >= core().term_start_index());
+  return Now().Reached(GraceEnd(status)) && (late || host_.applied() >= core().term_start_index());
 }
 
 void Reporter::AnswerDue() {
+  if (statuses_.empty()) return;
+  if (leading()) {
+    const Instant contact = core().QuorumContact();
+    for (PendingStatus& status : statuses_) {
+      if (!status.confirmed.has_value() && contact.LeaderElapsedNs(status.since) >= 0)
+        status.confirmed = Now();
+    }
+  }
   while (!statuses_.empty() && IsOver(statuses_.front())) {
     PendingStatus asked = std::move(statuses_.front());
     statuses_.pop_front();
-    const bool answered = !leading() && asked.question != 0 && asked.question <= leader_answered_;
-    ClusterStatus status = answered ? Status(leader_members_) : Status();
-    if (answered) {
-      status.may_stop_one = leader_lets_stop_one_;
-      if (status.not_ready.empty()) status.not_ready = leader_not_ready_;
-    }
+    ClusterStatus status = AnswerTo(asked);
     std::move(asked.done)(std::move(status));
   }
+}
+
+ClusterStatus Reporter::AnswerTo(const PendingStatus& asked) const {
+  if (leading()) {
+    ClusterStatus status = Status();
+    const std::vector<MemberId> unheard = VotersUnheardSince(asked.since);
+    status.may_stop_one = MayStopOne(unheard);
+    if (!Now().Reached(GraceEnd(asked))) return status;  // cut short, so no voter is to blame
+    for (const MemberId& voter : unheard) {
+      absl::StrAppend(&status.message, status.message.empty() ? "" : "; ", voter.name,
+                      " answers late: check its link and its load");
+    }
+    return status;
+  }
+  if (asked.question == 0 || asked.question > leader_answered_) return Status();
+  ClusterStatus status = Status(leader_members_);
+  status.may_stop_one = leader_lets_stop_one_;
+  if (status.not_ready.empty()) status.not_ready = leader_not_ready_;
+  return status;
 }
 
 std::string Reporter::OutOfReach(const std::string& name) const {

@@ -5,6 +5,7 @@
 #include <cstdint>
 #include <deque>
 #include <map>
+#include <optional>
 #include <string>
 #include <utility>
 #include <vector>
@@ -47,14 +48,17 @@ class Reporter final : private Part, private PortSink {
 
   // The status, from what this member knows now, and what the leader has said of the others.
   ClusterStatus Status(absl::Span<const MemberStatus> of_leader = {}) const;
-  // Like Status(), but fresher. A leader first waits for a round of heartbeats. A follower first
-  // asks the leader whether a member may be stopped, and whether it could grant a lock.
+  // Like Status(), but fresher. A leader first waits until a quorum has answered a round of
+  // heartbeats, and then briefly for the other voters. A follower first asks the leader whether a
+  // member may be stopped, and whether it could grant a lock.
   void Ask(Node::StatusCallback done);
   // Whether an Ask() since the last call needs this leader to send a round of heartbeats, to see
   // which members answer. Clears the flag.
   bool PopWantsRound() { return std::exchange(wants_round_, false); }
   // Runs the callbacks of those Ask() calls that have their answers or have timed out.
   void AnswerDue();
+  // When AnswerDue() must run at the latest, to end a wait for slow voters.
+  Instant due() const;
 
   void OnFirstStart();
   // Why this member is in no cluster, was removed, or finds no majority, and what helps. Empty if
@@ -77,10 +81,17 @@ class Reporter final : private Part, private PortSink {
     Node::StatusCallback done;
     // The id of the status request sent to the leader. 0: none was sent, because this member leads.
     std::uint64_t question = 0;
+    // When this leader saw that a quorum had answered a round from after `since`.
+    std::optional<Instant> confirmed = std::nullopt;
   };
 
   bool IsOver(const PendingStatus& status) const;
-  bool HeardOfAllSince(Instant since) const;
+  // The voters that count as reachable, but have answered no round from after `since`.
+  std::vector<MemberId> VotersUnheardSince(Instant since) const;
+  // When a confirmed status stops waiting for such voters.
+  Instant GraceEnd(const PendingStatus& status) const;
+  bool MayStopOne(absl::Span<const MemberId> unheard = {}) const;
+  ClusterStatus AnswerTo(const PendingStatus& asked) const;
   // Sends a status request to the leader. Returns the request's id.
   std::uint64_t AskTheLeader();
   void OnMessage(ServerMessage message) override;  // receives the answer to AskTheLeader()

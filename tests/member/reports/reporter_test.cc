@@ -120,7 +120,8 @@ TEST_F(MemberStatusTest, StatusRequestIsAnsweredAtOnceIf1024AlreadyWait) {
   for (int i = 0; i < 1024; ++i) AskStatus();
   EXPECT_THAT(answers_, IsEmpty());
   AskStatus();
-  EXPECT_EQ(answers_.size(), 1u);
+  ASSERT_EQ(answers_.size(), 1u);
+  EXPECT_FALSE(answers_[0].may_stop_one);
 }
 
 TEST_F(MemberStatusTest, LeaderReportsASilentMemberAsUnreachableWithinAnElectionTimeout) {
