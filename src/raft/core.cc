@@ -375,6 +375,7 @@ Index Core::configuration_index() const { return impl_->log().configuration_inde
 bool Core::short_handed() const { return impl_->short_handed(); }
 Index Core::diverged_at() const { return impl_->diverged_at(); }
 bool Core::abstains() const { return impl_->abstains(); }
+std::int64_t Core::VoteWaitNs(Instant now) const { return impl_->VoteWaitNs(now); }
 Instant Core::QuorumContact() const { return impl_->QuorumContact(); }
 std::int64_t Core::DiskWaitNs(Instant now) const { return impl_->DiskWaitNs(now); }
 bool Core::awaits_cluster() const { return impl_->awaits_cluster(); }

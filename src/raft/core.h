@@ -335,6 +335,8 @@ class Core {
   // The last Diverged event, also of an earlier process.
   Index diverged_at() const;
   bool abstains() const;  // see HardState
+  // What is left of the wait in which a restarted member gives no vote (Initial::may_vote_from).
+  std::int64_t VoteWaitNs(Instant now) const;
   // On a leader: when the newest round of heartbeats began that a quorum has answered.
   Instant QuorumContact() const;
   // For how long the storage has finished no write although one waits.

@@ -45,6 +45,7 @@ class Core::Impl {
   bool short_handed() const { return short_handed_; }
   Index diverged_at() const { return diverged_at_; }
   bool abstains() const { return abstains_; }
+  std::int64_t VoteWaitNs(Instant now) const;
   Instant QuorumContact() const;
   std::int64_t DiskWaitNs(Instant now) const {
     return durable_.waiting() ? now.LeaderElapsedNs(disk_progress_at_) : 0;
@@ -169,6 +170,8 @@ class Core::Impl {
     return Instant::FromReadings(std::max(a.boottime_ns(), b.boottime_ns()),
                                  std::max(a.monotonic_raw_ns(), b.monotonic_raw_ns()));
   }
+  // Raises HardState::promise_max_ns to election_timeout_max, because a leader asks for a lease.
+  void StoreLeaseBound();
   // Promises the leader to vote for no other member during `base_timeout_ns`, but at most during
   // election_timeout_max. Also adopts the leader's `base_timeout_ns` as the shortest election
   // timeout.

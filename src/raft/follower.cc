@@ -23,6 +23,7 @@ void Core::Impl::On(const MemberId& from, AppendRequest& request) {
     if (role_ == Role::kLeader || (!leader_.empty() && leader_ != from)) return;
   }
   if (ContradictsCommitted(request)) return;
+  if (!request.without_lease) StoreLeaseBound();
   OnLeaderContact(request.term, from, request.patience_ns, request.without_lease);
   leader_transfer_number_ = std::max(leader_transfer_number_, request.transfer);
 

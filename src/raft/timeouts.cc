@@ -25,6 +25,10 @@ constexpr std::int64_t kNeededDiskFactor = 10;
 // A candidate extends its election timeout by at most this, to let voters sync their votes. The cap
 // is needed because it estimates their sync time from its own write, which may have stalled.
 constexpr std::int64_t kVotersDisksMaxNs = 10'000'000'000;
+// A member stores a bound of up to this length before any leader asks for a lease. It is the default
+// election_timeout_max. So by default, the first lease holds up no answer behind a sync, which on
+// slow disks would cost the leader its quorum.
+constexpr std::int64_t kShortBoundNs = 600'000'000;
 
 // Smooths a measured duration. The estimate rises at once and falls slowly, because a timeout that
 // is too long costs less than a failed election.
@@ -98,20 +102,31 @@ std::int64_t Core::Impl::LeaseNs(std::int64_t promise_ns) const {
   return static_cast<std::int64_t>(static_cast<double>(promise_ns) * (1 - drift) / (1 + drift));
 }
 
+std::int64_t Core::Impl::VoteWaitNs(Instant now) const {
+  return std::max<std::int64_t>(-now.LeaderElapsedNs(may_vote_from_), 0);
+}
+
 std::int64_t Core::Impl::PromiseMaxNs() const {
-  const bool earlier_may_run =
-      promise_max_ns_ > timeout_max_ns_ && now_.LeaderElapsedNs(may_vote_from_) < 0;
-  return earlier_may_run ? promise_max_ns_ : timeout_max_ns_;
+  const bool earlier_may_run = promise_max_ns_ > timeout_max_ns_ && VoteWaitNs(now_) > 0;
+  if (earlier_may_run) return promise_max_ns_;
+  return std::min(std::max(promise_max_ns_, kShortBoundNs), timeout_max_ns_);
+}
+
+void Core::Impl::StoreLeaseBound() {
+  if (promise_max_ns_ >= timeout_max_ns_) return;
+  promise_max_ns_ = timeout_max_ns_;
+  SaveHardState();
 }
 
 void Core::Impl::Promise(std::int64_t base_timeout_ns) {
   base_timeout_ns_ = std::clamp(base_timeout_ns, timeout_min_ns_, BaseTimeoutMaxNs());
-  // After a restart a member has forgotten its promise, and knows only the stored bound. Send()
-  // holds the promise back until that bound is durable.
-  promise_ns_ = std::min(base_timeout_ns_, timeout_max_ns_);
-  if (promise_max_ns_ != PromiseMaxNs()) SaveHardState();
+  const std::int64_t refuses_ns = std::min(base_timeout_ns_, timeout_max_ns_);
   // A shorter promise does not shorten an earlier one.
-  promised_until_ = Later(promised_until_, now_.PlusNs(promise_ns_));
+  promised_until_ = Later(promised_until_, now_.PlusNs(refuses_ns));
+  // After a restart a member has forgotten its promise, and knows only the stored bound. So no
+  // answer names a longer time. Send() holds the answer back until that bound is durable.
+  if (promise_max_ns_ != PromiseMaxNs()) SaveHardState();
+  promise_ns_ = std::min(refuses_ns, promise_max_ns_);
 }
 
 }  // namespace tenure::raft

@@ -1,5 +1,6 @@
 /* The leader's lease with timeouts that differ and change (docs/internals/raft.md, The lease).
- * Checked: while the leader's process sees a lease, no follower can be elected.
+ * Checked: while the leader's process sees a lease, no follower can be elected. And no follower
+ * stores the long bound unless the leader wants a lease.
  *
  * The leader has three followers. At first 0 and 1 vote, and then 2 replaces 0 through a joint
  * configuration. All times are the ticks that are left. Clocks do not drift.
@@ -9,6 +10,8 @@
  * fails: FORGETS_BOUND
  * fails: LOWERS_BOUND_AT_ONCE
  * fails: PROMISES_BEFORE_STORING
+ * fails: STORES_UNASKED
+ * fails: LOWERS_BOUND_UNASKED
  * fails: SNAPSHOT_PROMISES
  * fails: KEEPS_PUBLISHED
  * fails: REPORT_ENDS_PROMISE
@@ -20,7 +23,7 @@
 #define MIN(a, b) ((a) < (b) -> (a) : (b))
 mtype = { OLD, JOINT, NEW };
 mtype voters = OLD;
-byte own[3] = LONG, stored[3] = LONG;  /* the setting, and HardState::promise_max_ns */
+byte own[3] = LONG, stored[3] = SHORT;     /* the setting, and HardState::promise_max_ns */
 byte refuses[3];                           /* gives no vote: it has promised, or has restarted */
 byte relied[3], published;                 /* the leader's view, and its LeadBoard */
 byte bound[3];                             /* the part of `refuses` that a report leaves */
@@ -45,24 +48,35 @@ inline Restart(setting) {
   ; bound[_pid] = refuses[_pid]
 }
 #ifdef PROMISES_BEFORE_STORING
-#define MAY_PROMISE true
+#define PROMISE own[_pid]
 #else
-#define MAY_PROMISE (stored[_pid] >= own[_pid])
+#define PROMISE MIN(own[_pid], stored[_pid])
+#endif
+#ifdef STORES_UNASKED
+#define MAY_RAISE true
+#else
+#define MAY_RAISE wanted
 #endif
 #ifdef LOWERS_BOUND_AT_ONCE
-#define MAY_STORE true
+#define MAY_LOWER true
 #else
-#define MAY_STORE (refuses[_pid] <= own[_pid])
+#define MAY_LOWER (refuses[_pid] <= own[_pid])
 #endif
 
 active [3] proctype Follower() {
   do
-  :: d_step { MAY_PROMISE && wanted ->
-       refuses[_pid] = MAX(refuses[_pid], own[_pid]); bound[_pid] = refuses[_pid]; relied[_pid] = own[_pid]; Publish() }
+  /* An append asks for a lease, and the bound becomes durable. */
+  :: d_step { MAY_RAISE -> stored[_pid] = MAX(stored[_pid], own[_pid]); assert(wanted || stored[_pid] == SHORT) }
+  /* The answer to such an append, or to a whole snapshot, which raises no bound. */
+  :: d_step { wanted ->
+       refuses[_pid] = MAX(refuses[_pid], own[_pid]); bound[_pid] = refuses[_pid]; relied[_pid] = PROMISE; Publish() }
   /* An append without a lease, which can also arrive late. */
-  :: d_step { MAY_PROMISE -> refuses[_pid] = MAX(refuses[_pid], own[_pid]);
+  :: d_step { refuses[_pid] = MAX(refuses[_pid], own[_pid]);
+#ifdef LOWERS_BOUND_UNASKED
+       stored[_pid] = SHORT
+#endif
 #ifdef EARLIER_ROUND_COUNTS
-       relied[_pid] = (wanted -> own[_pid] : 0); Publish()
+       relied[_pid] = (wanted -> PROMISE : 0); Publish()
 #endif
      }
 #ifdef REPORT_ENDS_PROMISE
@@ -73,7 +87,7 @@ active [3] proctype Follower() {
 #ifdef SNAPSHOT_PROMISES
   :: d_step { refuses[_pid] = MAX(refuses[_pid], own[_pid]); bound[_pid] = refuses[_pid]; relied[_pid] = LONG; Publish() }
 #endif
-  :: d_step { MAY_STORE -> stored[_pid] = own[_pid] }
+  :: d_step { MAY_LOWER -> stored[_pid] = MIN(stored[_pid], own[_pid]) }
   :: d_step { Restart(SHORT) }
   :: d_step { Restart(LONG) }
   od

@@ -1,6 +1,10 @@
 // The leader's lease after a failed hand-over, and with timeouts that differ or change.
 #include <gtest/gtest.h>
 
+#include <cstdint>
+#include <memory>
+#include <string>
+
 #include "raft/core.h"
 #include "tests/raft/one_core.h"
 
@@ -31,6 +35,13 @@ class LeaderLeaseTest : public OneCoreTest {
     Initial initial = Fresh(Voters({kA, kB, kC}));
     initial.hard_state.promise_max_ns = promise_max_ms * kMs;
     Start(initial);
+  }
+  void UseLongTimeouts() {
+    options_.election_timeout_min = absl::Seconds(300);
+    options_.election_timeout_max = absl::Seconds(600);
+  }
+  static std::int64_t StoredBoundMs(const Output& out) {
+    return out.write.value().hard_state.value().promise_max_ns / kMs;
   }
   bool GrantsPreVote() {
     From(kC, VoteRequest{9, true, 9, 9});
@@ -115,6 +126,48 @@ TEST_F(LeaderLeaseTest, LongerPromiseIsSentOnlyOnceItsBoundIsDurable) {
   EXPECT_EQ(out.write.value().hard_state.value().promise_max_ns, 600 * kMs);
   EXPECT_TRUE(out.messages.empty());
   EXPECT_EQ(out.after_write.size(), 1u);
+}
+
+TEST_F(LeaderLeaseTest, LongBoundIsStoredOnlyForAnAppendThatAsksForALease) {
+  UseLongTimeouts();
+  Start();
+  EXPECT_EQ(StoredBoundMs(From(kB, VoteRequest{2, false, 9, 1})), 600);
+  EXPECT_EQ(StoredBoundMs(From(kB, AppendRequest{.term = 3, .without_lease = true})), 600);
+  const Output asked = From(kB, AppendRequest{.term = 3});
+  EXPECT_EQ(StoredBoundMs(asked), 600'000);
+  EXPECT_TRUE(asked.messages.empty()) << "the answer waits for the write";
+  EXPECT_EQ(Sent<AppendResponse>(kB).at(0).promise_ns, 300'000 * kMs);
+  EXPECT_FALSE(From(kB, AppendRequest{.term = 3}).write.has_value());
+  EXPECT_FALSE(From(kB, AppendRequest{.term = 3, .without_lease = true}).write.has_value());
+  EXPECT_EQ(StoredBoundMs(From(kC, AppendRequest{.term = 4, .without_lease = true})), 600'000);
+}
+
+// A snapshot does not say whether its sender wants a lease.
+TEST_F(LeaderLeaseTest, SnapshotStoresNoLongBoundAndGetsNoLongPromise) {
+  UseLongTimeouts();
+  Start();
+  From(kB, AppendRequest{.term = 2, .prev_index = 1, .prev_term = 1, .commit = 1, .without_lease = true});
+  SnapshotRequest request;
+  request.term = 3;
+  request.snapshot.index = request.snapshot.term = request.snapshot.bytes = 1;
+  request.snapshot.configuration = Voters({kA, kB, kC});
+  request.data = std::make_shared<const std::string>("x");
+  EXPECT_EQ(StoredBoundMs(From(kB, request)), 600);
+  EXPECT_EQ(Sent<AppendResponse>(kB).at(0).promise_ns, 600 * kMs);
+}
+
+TEST_F(LeaderLeaseTest, StoredBoundOutlastsARestartUnderALeaderWithoutALease) {
+  UseLongTimeouts();
+  for (const std::int64_t stored_ms : {5000, 600'000, 900'000}) {
+    RestartAfterPromising(stored_ms);
+    EXPECT_EQ(StoredBoundMs(From(kB, AppendRequest{.term = 2, .without_lease = true})), stored_ms);
+  }
+}
+
+TEST_F(LeaderLeaseTest, FirstLeaseNeedsNoWriteWithTheDefaultTimeouts) {
+  Start();
+  From(kB, AppendRequest{.term = 2, .without_lease = true});
+  EXPECT_FALSE(From(kB, AppendRequest{.term = 2}).write.has_value());
 }
 
 TEST_F(LeaderLeaseTest, SoleVoterStoresNoBoundUntilItFollowsAnotherMember) {

@@ -393,6 +393,15 @@ std::string Reporter::HeldBack() const {
       has_init ? ": if there are no such processes, `tenure init` ends this wait" : "");
 }
 
+std::string Reporter::WhyNoVote() const {
+  const absl::Duration wait = absl::Nanoseconds(core().VoteWaitNs(loop_.Now()));
+  if (wait <= host_.options().election_timeout_max) return "";
+  return absl::StrCat(self().name, " gives no vote for another ",
+                      absl::FormatDuration(absl::Ceil(wait, absl::Seconds(1))),
+                      ", because it had a longer election timeout before this start: leave it "
+                      "running, because a restart begins this wait again");
+}
+
 std::string Reporter::AdviceOn(const MemberStatus& member) const {
   const std::string& name = member.id.name;
   const ClusterId other = host_.bootstrap().OtherClusterOf(name, loop_.Now());
@@ -493,6 +502,7 @@ std::string Reporter::Advice(const ClusterStatus& status) const {
       if (std::string why = OutOfReach(name); !why.empty()) advice.push_back(std::move(why));
     }
   }
+  if (std::string why = WhyNoVote(); !why.empty()) advice.push_back(std::move(why));
   // A conflict with another cluster is the cause of the single members' problems. So it is reported
   // instead of the advice on each member.
   if (std::string conflict = recovery_.Conflict(loop_.Now()); !conflict.empty()) {

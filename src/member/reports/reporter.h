@@ -107,6 +107,8 @@ class Reporter final : private Part, private PortSink {
   MemberStatus StatusOf(const raft::Server& server) const;
   std::string Advice(const ClusterStatus& status) const;
   std::string AdviceOn(const MemberStatus& member) const;
+  // Empty unless a stored promise keeps this member from voting for longer than any restart does.
+  std::string WhyNoVote() const;
   std::int64_t DataSinceUnixMs() const;
   std::int64_t HeldBackNs() const;
   // Why a cluster with a leader grants no lock now. Empty if it does. WhyGrantsWait() has only the

@@ -92,6 +92,20 @@ class Mistakes : public ::testing::Test {
     Restart({1});
     ASSERT_OK(RecoverAt(1, {"n1", "n3"}));
   }
+  // Both followers get an election timeout of 30 s. Then all members restart with the default.
+  void CorrectLongTimeout() {
+    cluster_.options().change = [](MemberOptions& options) {
+      options.election_timeout_min = absl::Seconds(30);
+      options.election_timeout_max = absl::Seconds(60);
+    };
+    const int follower = Other(cluster_, cluster_.Leader());
+    for (const int i : {follower, Other(cluster_, follower)}) {
+      Restart({i});
+      Pass(2);
+    }
+    cluster_.options().change = nullptr;
+    Restart({0, 1, 2});
+  }
 
   testing::World world_{5};
   Cluster cluster_{world_, {.durable = true}};
@@ -367,6 +381,23 @@ TEST_F(Mistakes, RevisionFloorWaitsForMachineVersion5AndSaysSo) {
   Restart({2});
   Pass(5);
   EXPECT_GT(Token(0), floor);
+}
+
+TEST_F(Mistakes, CorrectedElectionTimeoutCostsNoWaitWithoutALease) {
+  Form();
+  CorrectLongTimeout();
+  EXPECT_TRUE(cluster_.AwaitLeader(absl::Seconds(2)));
+}
+
+TEST_F(Mistakes, CorrectedElectionTimeoutWaitsOutALeaseAndSaysSo) {
+  Form();
+  const int follower = Other(cluster_, cluster_.Leader());
+  cluster_.node(cluster_.Leader()).WatchLead();
+  CorrectLongTimeout();
+  EXPECT_FALSE(cluster_.AwaitLeader(absl::Seconds(50.5)));
+  EXPECT_THAT(cluster_.Status(follower).not_ready, HasSubstr("gives no vote for another 10s"));
+  EXPECT_TRUE(cluster_.AwaitConverged());
+  EXPECT_EQ(Message(follower), "");
 }
 
 TEST_F(Mistakes, ExistingClusterLetsAMemberJoinButFormsNoNewOne) {
