@@ -95,8 +95,8 @@ struct Lost {
 // Attestation is the answer (docs/reference/guarantees.md, How older data is found).
 struct AttestationQuery {
   std::uint64_t process = 0;  // identifies the asking process within its incarnation
-  // The first term of a cluster that began now, by the sender's wall clock. 0 if the sender has
-  // known a leader since its start from disk.
+  // Members send 0, and ignore what they receive. Only a member of 0.4.0 sends the term of its wall
+  // clock, and campaigns in a term that two such clocks have reached.
   Term clock_term = 0;
 };
 struct Attestation {

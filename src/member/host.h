@@ -66,10 +66,9 @@ class Host {
   // Whether the log or the state has a client's command. On a disk, a leader's entry counts as one,
   // because a user of Member::leadership() may have relied on its term.
   virtual bool HoldsCommands() const = 0;
-  // The calendar time. Used only for revisions and terms after a start, the history and the audit
-  // log.
+  // The calendar time. Used only for a cluster's first revision and term, the history and the
+  // audit log.
   virtual absl::Time WallClock() = 0;
-  virtual Term ClockTerm() { return 0; }  // for AttestationQuery::clock_term
 
   // `fields` must have an "event" that docs/reference/logs.md lists.
   virtual void Log(LogRecord::Level level, absl::string_view line,

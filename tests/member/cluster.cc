@@ -103,9 +103,7 @@ void Cluster::Start(int i, bool must_succeed) {
   options.on_stopped = [&process](absl::Status why) { process.stopped = std::move(why); };
   if (options_.change) options_.change(options);
   NodeEnvironment environment;
-  environment.wall_clock = [this, i] {
-    return options_.wall_clock + world_.now() + options_.clock_errors[i];
-  };
+  environment.wall_clock = [this] { return options_.wall_clock + world_.now(); };
   environment.observer = options_.observer;
   environment.memory_bytes = options_.memory_bytes;
   environment.turn_bytes = options_.turn_bytes;

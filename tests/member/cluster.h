@@ -38,7 +38,6 @@ struct ClusterOptions {
   std::uint64_t memory_bytes = 0;                         // as in NodeEnvironment
   std::size_t turn_bytes = NodeEnvironment().turn_bytes;  // of every member, from its next start on
   std::set<int> in_memory;                     // these members have no disk, despite `durable`
-  std::map<int, absl::Duration> clock_errors;  // how far the wall clock of member `i` is ahead
 };
 
 // For ClusterOptions::machine_versions. With it, one of two members with disks goes on alone.

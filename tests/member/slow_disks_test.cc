@@ -74,7 +74,6 @@ TEST_P(SlowDisks, LeaderKeepsItsRaftTermWhenSyncsExceedTheElectionTimeout) {
 TEST_P(SlowDisks, OneElectionSufficesAfterTheLeaderRestarts) {
   const Term term = TermNow();
   SlowDown();
-  cluster_.options().wall_clock -= absl::Hours(1);  // so a sole voter's term does not leap
   cluster_.Restart(cluster_.Leader());
   ASSERT_TRUE(
       world_.RunUntil([&] { return cluster_.Leader() >= 0; }, absl::Seconds(1.5) + 2.2 * Sync()));

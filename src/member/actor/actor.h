@@ -132,7 +132,6 @@ class Actor final : public Node, public TransportSink, private Host {
            (core_.has_value() && (durable() ? core_->last_index() > 1 : core_->HoldsCommands()));
   }
   absl::Time WallClock() override;
-  Term ClockTerm() override { return term_floor_.ClockTerm(); }
   // Check this before a line of LogLevel::kDebug is put together.
   bool logs_debug() const { return options_.log_record != nullptr; }
   void Log(LogRecord::Level level, absl::string_view line,

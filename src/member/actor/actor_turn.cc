@@ -122,7 +122,6 @@ void Actor::Begin() {
   bootstrap_.Resume(cluster_, first);
   restart_check_.Begin(recovered_);
   recovery_.OnResumed();
-  term_floor_.OnResumed();
   raft::Initial initial;
   initial.hard_state = recovered_.hard_state;
   initial.trimmed_through = recovered_.trimmed_through;
@@ -200,8 +199,7 @@ void Actor::HandlePeerMessage(Envelope& envelope) {
     // A removed member does not speak for its cluster, or it could keep a new one from forming.
     if (envelope.cluster.empty() && members_.IsOutside()) return;
     if (!roster_.Admit(envelope)) return;
-    if (restart_check_.Handle(envelope, *handshake))
-      return term_floor_.NoteClock(envelope.from, *handshake);
+    if (restart_check_.Handle(envelope, *handshake)) return;
     if (state_check_.Handle(envelope, *handshake)) {
       for (raft::Outgoing& request : std::exchange(unconfirmed_, {})) SendRaft(std::move(request));
       return;

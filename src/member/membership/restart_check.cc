@@ -36,7 +36,7 @@ void RestartCheck::Begin(const Recovered& recovered) {
 // evidence that this member's storage lost data.
 bool RestartCheck::MaySpeakTo(const MemberId& to) {
   if (!asking_.has_value() || asking_->answered.contains(to.name)) return true;
-  host_.Send({to.name, 0}, Handshake(AttestationQuery{process_, host_.ClockTerm()}));
+  host_.Send({to.name, 0}, Handshake(AttestationQuery{process_}));
   return false;
 }
 
@@ -95,7 +95,7 @@ void RestartCheck::Advance() {
   asking_->ask_at = Now() + (often ? 1 : kRareQueryHeartbeats) * heartbeat();
   const std::uint64_t question = host_.NewQuestion();
   for (const std::string& name : missing) {
-    host_.Send({name, 0}, Handshake(AttestationQuery{process_, host_.ClockTerm()}));
+    host_.Send({name, 0}, Handshake(AttestationQuery{process_}));
     host_.ExecuteBootstrap(
         host_.bootstrap().Greet(Now(), name, question));  // finds out whether it left the cluster
   }
@@ -116,7 +116,7 @@ bool RestartCheck::Handle(const Envelope& envelope, const Handshake& handshake) 
     const auto [term, index] = LogEnd();
     auto configuration = std::make_shared<const raft::Configuration>(core().configuration());
     host_.Send(from, Handshake(Attestation{records_.Of(from), process, std::move(configuration),
-                                           term, index, host_.ClockTerm()}));
+                                           term, index}));
   } else {
     OnAnswer(from, *answer);
   }

@@ -9,6 +9,7 @@
 #include "gtest/gtest.h"
 #include "tenure/coordinator.h"
 #include "tests/member/cluster.h"
+#include "tests/member/solo.h"
 #include "tests/support/status.h"
 
 namespace tenure::member {
@@ -284,7 +285,7 @@ TEST_F(Mistakes, NewClientLeavesAnOldMemberForTheClusterThatServes) {
   EXPECT_OK(user_.Open("tenure://n1:2,n2:1")->mutex("a").Lock({.wait = absl::Seconds(4)}));
 }
 
-TEST_F(Mistakes, ReturningVolumesRaiseTokensAndTermsAndGiveObserversAGap) {
+TEST_F(Mistakes, ReturningVolumesHaveLowerTokensUntilAFloorAndGiveObserversAGap) {
   Form();
   const Revision old = Token(0);
   StartWithoutVolumes({0, 1, 2});
@@ -292,24 +293,19 @@ TEST_F(Mistakes, ReturningVolumesRaiseTokensAndTermsAndGiveObserversAGap) {
   const Term term = cluster_.Status(0).term;
   ASSERT_GT(seen, old);
   StartWithVolumes({0, 1, 2});
+  const auto observer_gets_gap = [&] {
+    const auto news = At(0).election("e").Observe(seen).Next(absl::Seconds(1));
+    return news.ok() && news->gap;
+  };
+  EXPECT_LT(Token(0), seen);
+  EXPECT_TRUE(observer_gets_gap());
+
+  cluster_.options().change = [seen](MemberOptions& options) { options.revision_floor = seen; };
+  Restart({0, 1, 2});
   EXPECT_GT(Token(0), seen);
   EXPECT_GT(cluster_.Status(0).term, term);
-  const auto news = At(0).election("e").Observe(seen).Next(absl::Seconds(1));
-  ASSERT_OK(news);
-  EXPECT_TRUE(news->gap);
+  EXPECT_TRUE(observer_gets_gap());
   EXPECT_TRUE(absl::IsAborted(At(0).election("e").Observe(old).Next(absl::Seconds(1)).status()));
-}
-
-TEST_F(Mistakes, OneDiskBesideAMemberInMemoryRaisesTokensByItsOwnClock) {
-  Form();
-  ASSERT_OK(At(0).RemoveMember("n3"));
-  cluster_.options().durable = false;
-  cluster_.Start(cluster_.AddMachine());
-  ASSERT_OK(At(0).ReplaceMember("n2", "n4", "n4:1"));
-  const Revision before = Token(0);
-  Pass(60);
-  Restart({0, 3});
-  EXPECT_GT(Token(0), before + (Revision{60} << 22));
 }
 
 TEST_F(Mistakes, MemberAtANewAddressShowsItAlsoWithoutALeader) {
@@ -340,19 +336,26 @@ TEST_F(Mistakes, MemberVotesAgainOnceOthersLeadAndTheRecoveryIsGone) {
   EXPECT_OK(At(2).TransferLeadership("n1"));
 }
 
-TEST_F(Mistakes, WrongClocksAtARestartDoNotUseTheTokensUp) {
-  constexpr absl::Duration kYear = absl::Hours(365 * 24);
-  constexpr Revision kHour = Revision{3600} << 22;
+// A cluster that is restored elsewhere meanwhile takes its tokens and terms from the clock.
+TEST_F(Mistakes, AbandonedMembersThatRestartKeepTheirLowTokensAndTerms) {
   Form();
-  const Revision before = Token(0);
-  for (const int wrong : {0, 1, 2}) {
-    cluster_.options().clock_errors = {{wrong, 10 * kYear}};
-    Restart({0, 1, 2});
-    EXPECT_LT(Token(0) - before, kHour) << wrong;
-  }
-  cluster_.options().wall_clock += 50 * kYear;
+  const Revision token = Token(0);
+  const Term term = cluster_.Status(0).term;
+  cluster_.options().wall_clock += absl::Hours(1);
   Restart({0, 1, 2});
-  EXPECT_LT(Token(0) - before, kHour);
+  EXPECT_LT(Token(0) - token, 100'000U);
+  EXPECT_LT(cluster_.Status(0).term - term, 10U);
+}
+
+using ClockTermTest = SoloTest;
+
+TEST_F(ClockTermTest, MemberSendsNoClockAndIgnoresThoseOfRelease4) {
+  Resume();
+  for (const int i : {2, 3}) Hear(Id(i), AttestationQuery{.process = 1, .clock_term = 1'000'000});
+  EXPECT_EQ(LastTo<AttestationQuery>(2).clock_term, 0U);
+  EXPECT_EQ(LastTo<Attestation>(2).clock_term, 0U);
+  Elect();
+  EXPECT_LT(Status().term, 10U);
 }
 
 TEST_F(Mistakes, RevisionFloorOfOneFollowerRaisesAnExistingClusterOnce) {

@@ -31,9 +31,9 @@ class Excuses {
   void InitBesideHolder() { hasty_rounds_.insert(round_); }
 
   // "All members started without their volumes, and then with them."
-  // This excuses two holders of these clusters, but no token, term or leadership().
+  // This excuses two holders of these clusters, and lower tokens and terms of `old`.
   void VolumesReturn(const ClusterId& bare, const ClusterId& old) {
-    returns_.insert(std::minmax(bare, old));
+    if (bare != old) returns_.emplace(bare, old);
   }
 
   // "A recovery left two clusters." "A recovery believes `--lost`."
@@ -74,20 +74,27 @@ class Excuses {
     const bool restored = restored_.contains(cluster);
     for (const ClusterId& old : restored ? hidden_ : named_lost_) {
       if (old == cluster || !began_.contains(old)) continue;
+      if (restored) abandoned_.emplace(old, cluster);
       pairs_[std::minmax(old, cluster)] =
           restored ? "restore beside a hidden cluster" : "wrong --lost";
     }
   }
 
-  // The excuse for anything that the two clusters do side by side. Null if there is none.
+  // The excuse for two clusters that serve side by side. Null if there is none.
   const char* ForClusters(const ClusterId& a, const ClusterId& b) const {
     const auto pair = pairs_.find(std::minmax(a, b));
     return pair == pairs_.end() ? nullptr : pair->second;
   }
+  // The excuse for a token or term of `later` that is not above one that `earlier` gave before.
+  const char* ForOrder(const ClusterId& earlier, const ClusterId& later) const {
+    if (returns_.contains({earlier, later})) return "volumes return";
+    // "The old cluster has the lower tokens and terms."
+    return abandoned_.contains({earlier, later}) ? nullptr : ForClusters(earlier, later);
+  }
   const char* ForHolders(const ClusterId& earlier, const ClusterId& later) const {
     if (const char* excuse = ForClusters(earlier, later)) return excuse;
     if (earlier == later) return nullptr;
-    if (returns_.contains(std::minmax(earlier, later))) return "volumes return";
+    if (returns_.contains({earlier, later}) || returns_.contains({later, earlier})) return "volumes return";
     return hasty_rounds_.contains(std::max(began_.at(earlier), began_.at(later)))
                ? "init beside a holder"
                : nullptr;
@@ -96,7 +103,8 @@ class Excuses {
  private:
   int round_ = 0;
   std::set<int> hasty_rounds_;
-  std::set<std::pair<ClusterId, ClusterId>> returns_;
+  std::set<std::pair<ClusterId, ClusterId>> returns_;  // the cluster in between, and the old one
+  std::set<std::pair<ClusterId, ClusterId>> abandoned_;  // a hidden cluster, and the restored one
   std::set<ClusterId> hidden_, named_lost_, restored_;
   std::map<ClusterId, absl::Duration> led_in_sight_;
   absl::Duration last_hidden_;

@@ -27,8 +27,8 @@ void Judge::Granted(Grant grant) {
 }
 
 void Judge::Leading(const std::vector<Lead>& leads) {
-  const auto report = [this](const char* check, const Lead& a, const char* verb, const Lead& b) {
-    Report(check, excuses.ForClusters(a.cluster, b.cluster),
+  const auto report = [this](const char* check, const char* excuse, const Lead& a, const char* verb, const Lead& b) {
+    Report(check, excuse,
            absl::StrFormat("%s leads %s in term %d, %s %s in %s with term %d", a.member,
                            NameOf(a.cluster), a.term, verb, b.member, NameOf(b.cluster), b.term),
            scene_.now());
@@ -41,12 +41,12 @@ void Judge::Leading(const std::vector<Lead>& leads) {
       continue;
     scene_.Say(absl::StrCat(lead.member, " leads ", NameOf(lead.cluster), " in term ", lead.term));
     for (const auto& [cluster, earlier] : latest_) {
-      if (earlier.term >= lead.term) report("terms", lead, "after", earlier);
+      if (earlier.term >= lead.term) report("terms", excuses.ForOrder(cluster, lead.cluster), lead, "after", earlier);
     }
     latest_[lead.cluster] = lead;
   }
   for (std::size_t i = 0; i < leads.size(); ++i) {
-    for (std::size_t j = 0; j < i; ++j) report("leaders", leads[i], "beside", leads[j]);
+    for (std::size_t j = 0; j < i; ++j) { report("leaders", excuses.ForClusters(leads[i].cluster, leads[j].cluster), leads[i], "beside", leads[j]); }
   }
 }
 
@@ -56,7 +56,7 @@ void Judge::Decide() {
     const Grant& later = grants_[conflict.later];
     const ClusterId a = ClusterOf(earlier.token), b = ClusterOf(later.token);
     Report(conflict.both_valid ? "holders" : "tokens",
-           conflict.both_valid ? excuses.ForHolders(a, b) : excuses.ForClusters(a, b),
+           conflict.both_valid ? excuses.ForHolders(a, b) : excuses.ForOrder(a, b),
            absl::StrFormat("%s gets %s from %s with token %d, %s %s %s from %s with token %d",
                            later.client, later.name, NameOf(b), later.token,
                            conflict.both_valid ? "while" : "after",
@@ -78,8 +78,7 @@ bool Judge::AnyHolder() const {
                      [this](std::size_t held) { return grants_[held].valid(); });
 }
 
-// Clusters begin and restart 500,000 revisions apart for each second, and make a few thousand
-// changes.
+// Clusters begin 500,000 revisions apart for each second, and make a few thousand changes.
 ClusterId Judge::ClusterOf(Revision token) const {
   const auto distance = [token](const auto& entry) {
     return std::max(entry.first, token) - std::min(entry.first, token);
