@@ -25,9 +25,9 @@ constexpr std::int64_t kNeededDiskFactor = 10;
 // A candidate extends its election timeout by at most this, to let voters sync their votes. The cap
 // is needed because it estimates their sync time from its own write, which may have stalled.
 constexpr std::int64_t kVotersDisksMaxNs = 10'000'000'000;
-// A member stores a bound of up to this length before any leader asks for a lease. It is the default
-// election_timeout_max. So by default, the first lease holds up no answer behind a sync, which on
-// slow disks would cost the leader its quorum.
+// A member stores a bound of up to this length before any leader asks for a lease. It is the
+// default election_timeout_max. So by default, the first lease holds up no answer behind a sync,
+// which on slow disks would cost the leader its quorum.
 constexpr std::int64_t kShortBoundNs = 600'000'000;
 
 // Smooths a measured duration. The estimate rises at once and falls slowly, because a timeout that

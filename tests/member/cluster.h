@@ -37,7 +37,7 @@ struct ClusterOptions {
   std::map<int, std::uint32_t> machine_versions;
   std::uint64_t memory_bytes = 0;                         // as in NodeEnvironment
   std::size_t turn_bytes = NodeEnvironment().turn_bytes;  // of every member, from its next start on
-  std::set<int> in_memory;                     // these members have no disk, despite `durable`
+  std::set<int> in_memory;  // these members have no disk, despite `durable`
 };
 
 // For ClusterOptions::machine_versions. With it, one of two members with disks goes on alone.

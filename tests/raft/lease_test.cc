@@ -2,8 +2,6 @@
 #include <gtest/gtest.h>
 
 #include <cstdint>
-#include <memory>
-#include <string>
 
 #include "raft/core.h"
 #include "tests/raft/one_core.h"
@@ -146,13 +144,8 @@ TEST_F(LeaderLeaseTest, LongBoundIsStoredOnlyForAnAppendThatAsksForALease) {
 TEST_F(LeaderLeaseTest, SnapshotStoresNoLongBoundAndGetsNoLongPromise) {
   UseLongTimeouts();
   Start();
-  From(kB, AppendRequest{.term = 2, .prev_index = 1, .prev_term = 1, .commit = 1, .without_lease = true});
-  SnapshotRequest request;
-  request.term = 3;
-  request.snapshot.index = request.snapshot.term = request.snapshot.bytes = 1;
-  request.snapshot.configuration = Voters({kA, kB, kC});
-  request.data = std::make_shared<const std::string>("x");
-  EXPECT_EQ(StoredBoundMs(From(kB, request)), 600);
+  EXPECT_EQ(StoredBoundMs(From(kB, Chunk(5, 0))), 600);
+  From(kB, Chunk(5, 4));
   EXPECT_EQ(Sent<AppendResponse>(kB).at(0).promise_ns, 600 * kMs);
 }
 

@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <utility>
 
-#include "base/first_revision.h"
 #include "member/bootstrap/genesis.h"
 
 namespace tenure::member {

@@ -1,5 +1,5 @@
-// Raises the term of an existing cluster, and with it the tokens, above its members' revision floors
-// (docs/internals/raft.md, Terms carry the tokens).
+// Raises the term of an existing cluster, and with it the tokens, above its members' revision
+// floors (docs/internals/raft.md, Terms carry the tokens).
 #ifndef TENURE_MEMBER_MEMBERSHIP_TERM_FLOOR_H_
 #define TENURE_MEMBER_MEMBERSHIP_TERM_FLOOR_H_
 
@@ -24,7 +24,7 @@ class TermFloor final : private Part {
   void AdvanceNow();
 
   const Members& members_;
-  Term stepped_ = 0;            // the last raft::RaiseTerm while no leader was known
+  Term stepped_ = 0;  // the last raft::RaiseTerm while no leader was known
   Instant advance_at_;
 };
 

@@ -81,7 +81,8 @@ ClusterStatus Reporter::Status(absl::Span<const MemberStatus> of_leader) const {
   status.restored_unix_ms = state().restored_unix_ms();
 
   const raft::Configuration& configuration = core().configuration();
-  for (const raft::Server& server : configuration.voters) status.members.push_back(StatusOf(server));
+  for (const raft::Server& server : configuration.voters)
+    status.members.push_back(StatusOf(server));
   for (const raft::Server& server : configuration.learners) {
     status.members.push_back(StatusOf(server));
     if (status.members.back().role != "lost") status.members.back().role = "learner";

@@ -94,7 +94,8 @@ class Excuses {
   const char* ForHolders(const ClusterId& earlier, const ClusterId& later) const {
     if (const char* excuse = ForClusters(earlier, later)) return excuse;
     if (earlier == later) return nullptr;
-    if (returns_.contains({earlier, later}) || returns_.contains({later, earlier})) return "volumes return";
+    if (returns_.contains({earlier, later}) || returns_.contains({later, earlier}))
+      return "volumes return";
     return hasty_rounds_.contains(std::max(began_.at(earlier), began_.at(later)))
                ? "init beside a holder"
                : nullptr;
@@ -103,7 +104,7 @@ class Excuses {
  private:
   int round_ = 0;
   std::set<int> hasty_rounds_;
-  std::set<std::pair<ClusterId, ClusterId>> returns_;  // the cluster in between, and the old one
+  std::set<std::pair<ClusterId, ClusterId>> returns_;    // the cluster in between, and the old one
   std::set<std::pair<ClusterId, ClusterId>> abandoned_;  // a hidden cluster, and the restored one
   std::set<ClusterId> hidden_, named_lost_, restored_;
   std::map<ClusterId, absl::Duration> led_in_sight_;

@@ -27,7 +27,8 @@ void Judge::Granted(Grant grant) {
 }
 
 void Judge::Leading(const std::vector<Lead>& leads) {
-  const auto report = [this](const char* check, const char* excuse, const Lead& a, const char* verb, const Lead& b) {
+  const auto report = [this](const char* check, const char* excuse, const Lead& a, const char* verb,
+                             const Lead& b) {
     Report(check, excuse,
            absl::StrFormat("%s leads %s in term %d, %s %s in %s with term %d", a.member,
                            NameOf(a.cluster), a.term, verb, b.member, NameOf(b.cluster), b.term),
@@ -41,12 +42,16 @@ void Judge::Leading(const std::vector<Lead>& leads) {
       continue;
     scene_.Say(absl::StrCat(lead.member, " leads ", NameOf(lead.cluster), " in term ", lead.term));
     for (const auto& [cluster, earlier] : latest_) {
-      if (earlier.term >= lead.term) report("terms", excuses.ForOrder(cluster, lead.cluster), lead, "after", earlier);
+      if (earlier.term >= lead.term)
+        report("terms", excuses.ForOrder(cluster, lead.cluster), lead, "after", earlier);
     }
     latest_[lead.cluster] = lead;
   }
   for (std::size_t i = 0; i < leads.size(); ++i) {
-    for (std::size_t j = 0; j < i; ++j) { report("leaders", excuses.ForClusters(leads[i].cluster, leads[j].cluster), leads[i], "beside", leads[j]); }
+    for (std::size_t j = 0; j < i; ++j) {
+      report("leaders", excuses.ForClusters(leads[i].cluster, leads[j].cluster), leads[i], "beside",
+             leads[j]);
+    }
   }
 }
 
