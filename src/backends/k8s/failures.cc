@@ -68,13 +68,13 @@ Failure Failures::OnFailed(Verb verb, const HttpAnswer& answer) {
   context_.trouble = row.why = kind == Failure::Kind::kPassing ? absl::UnavailableError(why)
                                                                : absl::PermissionDeniedError(why);
 
-  const absl::Duration backoff =
-      std::min(TimeBudget::kRetryMin * (1 << row.count), TimeBudget::kBackoffMax);
-  row.count += backoff < TimeBudget::kBackoffMax;
+  if (!row.pauses)
+    row.pauses.emplace(TimeBudget::kRetryMin, TimeBudget::kBackoffMax, context_.random());
+  const absl::Duration pause = row.pauses->Next();
   const absl::Duration asked =
       answer.ok() ? std::min(answer->retry_after, absl::Seconds(kTtlMaxS)) : absl::ZeroDuration();
-  return {verb, kind, row.why,
-          std::max(asked, backoff / 2) + backoff * (context_.random() % 100) / 200};
+  // Clients that got the same Retry-After should not return together.
+  return {verb, kind, row.why, std::max(pause, asked + pause / 2)};
 }
 
 Failure::Kind Failures::JudgeRefusal(Row& row) const {

@@ -9,6 +9,7 @@
 #include <utility>
 
 #include "backends/k8s/context.h"
+#include "base/backoff.h"
 
 namespace tenure::k8s {
 
@@ -40,7 +41,7 @@ class Failures {
   void OnSlow(Verb verb) { context_.trouble = RowOf(verb).why = Slowness(verb); }
   void OnSucceeded(Verb verb);
   // The verb is not needed any more, so its failure is no trouble.
-  void Forget(Verb verb) { RowOf(verb) = {.count = RowOf(verb).count}; }
+  void Forget(Verb verb) { RowOf(verb) = {.pauses = RowOf(verb).pauses}; }
 
   absl::Status trouble() const;
   absl::Status Slowness(Verb verb) const;
@@ -48,7 +49,7 @@ class Failures {
  private:
   struct Row {
     absl::Status why = {};
-    int count = 0;
+    std::optional<Backoff> pauses = {};  // from the first failure on
     std::optional<Instant> refused_since = {};
     Instant refused_last = {};
   };

@@ -36,8 +36,9 @@ Task<absl::Status> RetentionClock::Read(absl::Duration age_max, RetryState& retr
   co_await turn->Begin();
   // A write of the clock leaves the caller's own command in no doubt.
   RetryState own{retry.wanted};
+  Backoff pauses = context_.client.NewBackoff();
   for (int failures = 0; !IsYoungerThan(age_max); ++failures) {
-    if (failures > 0) co_await Sleep(context_.loop, context_.client.Backoff(failures));
+    if (failures > 0) co_await Sleep(context_.loop, pauses.Next());
     const absl::StatusOr<bool> read = co_await TryToRead(own);
     if (!read.ok() || *read) co_return read.status();
   }

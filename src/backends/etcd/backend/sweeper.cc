@@ -23,12 +23,13 @@ void Sweeper::Start() {
 
 Task<> Sweeper::Run() {
   RetryState retry;
+  Backoff pauses = context_.client.NewBackoff(kSweepEveryMax, /*first=*/kSweepEveryMax);
   while (true) {
     const absl::Status read = co_await clock_.Read(absl::Seconds(1), retry);
     // A read from the beginning would visit all entries that were deleted so far.
     std::string from = context_.keys.ExpiriesThrough(0).key;
     for (bool more = read.ok(); more;) more = co_await SweepSome(from, retry);
-    co_await Sleep(context_.loop, context_.client.Backoff(/*failures=*/20, kSweepEveryMax));
+    co_await Sleep(context_.loop, pauses.Next());
   }
 }
 

@@ -17,6 +17,7 @@ namespace {
 constexpr int kConflictsAtOnce = 1;
 // Only one of the requests that race for a semaphore's seats wins. Hundreds must spread this far.
 constexpr absl::Duration kConflictPauseMax = absl::Seconds(2);
+constexpr absl::Duration kFirstConflictPause = absl::Milliseconds(4);
 
 std::optional<Reply> ReceiptOf(const KeyValue* kv, const SharedSession& session) {
   if (kv == nullptr) return std::nullopt;
@@ -47,7 +48,7 @@ Task<absl::StatusOr<Reply>> Transactor::Run(const Job& job, RetryState& retry) {
 
 Task<absl::StatusOr<Reply>> Transactor::Decide(const Job& job, RetryState& retry) {
   std::optional<Snapshot> snapshot;
-  Failures failures;
+  Failures failures{session_.context.client.NewBackoff(kConflictPauseMax, kFirstConflictPause)};
   while (!session_.ended()) {
     Decision decision = Apply(job, snapshot, failures.conflicts);
     if (NeedsNoWrite(job, decision, retry)) {
@@ -104,8 +105,7 @@ Task<Transactor::WriteResult> Transactor::TryToWrite(const Job& job, Decision& d
     if (final) result.answer = Stamped(std::move(decision.reply), revision);
   } else if (++failures.conflicts > kConflictsAtOnce) {
     // The reads in the response are out of date after this pause.
-    co_await Sleep(session_.context.loop,
-                   session_.context.client.Backoff(failures.conflicts, kConflictPauseMax));
+    co_await Sleep(session_.context.loop, failures.pauses.Next());
   } else {
     result.reads = *std::move(response);
   }

@@ -57,8 +57,9 @@ class Transactor {
 
   // What the earlier writes of a job have met.
   struct Failures {
+    Backoff pauses;  // after conflicts
     int conflicts = 0;
-    absl::Status full;  // set once etcd has refused a write for lack of space
+    absl::Status full = {};  // set once etcd has refused a write for lack of space
   };
   // Without `answer` and `reads`, the facts must be read again.
   struct WriteResult {

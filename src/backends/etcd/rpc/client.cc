@@ -128,13 +128,12 @@ Task<absl::StatusOr<std::string>> Client::Exchange(Method method, std::string re
   Tries tries(loop_);
   std::shared_ptr<void> fails;
   Delays& delays = delays_[{method, writes}];
+  // Many requests may wait for an etcd that is down, but only renewals are in a hurry.
+  Backoff pauses = retry.urgent ? NewBackoff() : NewBackoff(absl::Seconds(1));
   for (int failures = 0; IsWanted(retry); ++failures) {
     if (failures > 0) {
       fails = failing_;
-      // Many requests may wait for an etcd that is down, but only renewals are in a hurry.
-      const absl::Duration pause =
-          retry.urgent ? Backoff(failures) : Backoff(failures, absl::Seconds(1));
-      co_await Sleep(loop_, pause);
+      co_await Sleep(loop_, pauses.Next());
     }
     // One slow answer can be an election. After two, another member would be no faster.
     const absl::Duration usual =
@@ -218,12 +217,6 @@ absl::Duration Client::AttemptTimeout(const RetryState& retry, std::size_t silen
                   kAttemptTimeoutMax);
 }
 
-absl::Duration Client::Backoff(int failures, absl::Duration longest) {
-  const absl::Duration pause =
-      std::min(absl::Milliseconds(1) * (1 << std::min(failures, 20)), longest);
-  return pause * static_cast<std::int64_t>(500 + random_() % 500) / 1000;
-}
-
 absl::Status Client::Explain(const Link& link, const absl::Status& error) const {
   const std::string said = absl::StrCat("etcd at ", link.endpoint, ": ", error.message());
   if (IsFull(error)) {
@@ -260,9 +253,10 @@ absl::Status Client::Explain(const Link& link, const absl::Status& error) const 
 // ---- The connection
 
 Task<absl::StatusOr<Client::Access>> Client::Connect(RetryState& retry) {
+  Backoff pauses = NewBackoff();
   std::size_t silences = 0;
   for (int failures = 0; IsWanted(retry); ++failures) {
-    if (failures > 0) co_await Sleep(loop_, Backoff(failures));
+    if (failures > 0) co_await Sleep(loop_, pauses.Next());
     absl::StatusOr<Access> access = co_await TryToConnect(AttemptTimeout(retry, silences));
     if (!IsWorthAnotherTry(access.status())) co_return access;
     silences += absl::IsDeadlineExceeded(access.status());

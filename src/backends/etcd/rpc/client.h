@@ -22,6 +22,7 @@
 #include "backends/etcd/rpc/task.h"
 #include "backends/etcd/rpc/tries.h"
 #include "backends/etcd/schema/api.h"
+#include "base/backoff.h"
 #include "tenure/loop.h"
 
 namespace tenure::etcd {
@@ -93,8 +94,11 @@ class Client {
   // `on_switch` runs when the client turns to another member.
   void OnSwitch(std::function<void()> on_switch) { on_switch_ = std::move(on_switch); }
 
-  // A pause that grows with the number of `failures`, and has jitter.
-  absl::Duration Backoff(int failures, absl::Duration longest = absl::Milliseconds(250));
+  // Pauses whose jitter follows from the client's seed.
+  Backoff NewBackoff(absl::Duration longest = absl::Milliseconds(250),
+                     absl::Duration first = absl::Milliseconds(2)) {
+    return {first, longest, random_()};
+  }
   // Why the last request failed. OK after an answer, unless another request still fails.
   const absl::Status& trouble() const { return trouble_; }
   // The highest revision in the answer to a Txn.

@@ -54,8 +54,9 @@ std::string Watcher::CreateRequest(std::int64_t id) const {
 Task<> Watcher::Run() {
   RetryState retry;
   retry.wanted = [this] { return !watches_.empty(); };
-  for (int failures = 0; !watches_.empty(); ++failures) {
-    if (failures > 0) co_await Sleep(loop_, client_.Backoff(failures, kPauseMax));
+  Backoff pauses = client_.NewBackoff(kPauseMax);
+  for (bool first = true; !watches_.empty(); first = false) {
+    if (!first) co_await Sleep(loop_, pauses.Next());
     const absl::StatusOr<Client::Access> access = co_await client_.Connect(retry);
     if (!access.ok() || watches_.empty()) continue;
     Require(stream_ == nullptr, "all watches share one stream");
@@ -70,7 +71,7 @@ Task<> Watcher::Run() {
       stream_->Write(CreateRequest(it->first));
     const Instant sound_at = loop_.Now() + kSoundAfter;
     co_await broken_.Next();
-    if (loop_.Now().Reached(sound_at)) failures = 0;
+    if (loop_.Now().Reached(sound_at)) pauses.Reset();
     if (absl::IsPermissionDenied(broken_by_) || absl::IsUnauthenticated(broken_by_)) {
       client_.Distrust(access->token);
     } else if (broken_by_ == IsProxy()) {
