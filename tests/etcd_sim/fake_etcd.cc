@@ -201,7 +201,8 @@ std::int64_t FakeEtcd::KeepAlive(LeaseId lease) {
 }
 
 LeaseResponse FakeEtcd::AskLessor(const Sent& sent, Deadlines& deadlines) {
-  const LeaseId lease = Parse<LeaseRequest>(sent.bytes).value().id;
+  const LeaseRequest request = Parse<LeaseRequest>(sent.bytes).value();
+  const LeaseId lease = request.id;
   const bool renews = sent.method == Method::kLeaseKeepAlive;
   const auto deadline = deadlines.find(lease);
   const auto granted = store_.leases().find(lease);
@@ -210,8 +211,15 @@ LeaseResponse FakeEtcd::AskLessor(const Sent& sent, Deadlines& deadlines) {
     return {.id = lease, .ttl_s = renews ? 0 : -1};
   if (renews) deadline->second = world_.now() + absl::Seconds(granted->second);
   if (renews && &deadlines == &deadlines_) ExpireAt(lease, deadline->second);
+  std::vector<std::string> keys;
+  if (request.keys) {
+    for (const auto& [key, kv] : store_.keys()) {
+      if (kv.lease == lease) keys.push_back(key);
+    }
+  }
   return {.id = lease,
           .ttl_s = absl::ToInt64Seconds(deadline->second - world_.now()),
+          .keys = std::move(keys),
           .granted_ttl_s = renews ? 0 : granted->second};
 }
 

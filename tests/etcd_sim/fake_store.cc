@@ -201,7 +201,7 @@ RangeResponse FakeStore::Get(const Range& range) const {
   response.more = range.limit > 0 && std::ssize(response.kvs) > range.limit;
   if (response.more) response.kvs.resize(static_cast<std::size_t>(range.limit));
   for (KeyValue& kv : response.kvs) {
-    if (range.keys_only) kv.value.clear();
+    if (range.keys_only) kv = {.key = kv.key};  // etcd promises no other field
   }
   return response;
 }

@@ -116,6 +116,16 @@ class TxnMaker {
   const FakeStore& store_;
 };
 
+// Which fields a read with keys_only has beside the key depends on etcd's version.
+void DropUndocumentedFields(const Txn& txn, TxnResponse& response) {
+  const std::vector<Op>& ops = response.succeeded ? txn.success : txn.failure;
+  for (std::size_t i = 0; i < ops.size(); ++i) {
+    const auto* const range = std::get_if<Range>(&ops[i].request);
+    if (range == nullptr || !range->keys_only) continue;
+    for (KeyValue& kv : response.responses.at(i).range.kvs) kv = {.key = kv.key};
+  }
+}
+
 std::string Shown(absl::StatusOr<TxnResponse> response) {
   if (!response.ok()) return response.status().ToString();
   response->header = {.revision = response->header.revision};
@@ -129,7 +139,8 @@ TEST(FakeStore, AnswersLikeEtcd) {
   FakeStore fake;
   TxnMaker maker(/*seed=*/1, fake);
   const auto compare = [&](const Txn& txn) {
-    const absl::StatusOr<TxnResponse> expected = real.Ask<TxnResponse>(Method::kTxn, Encode(txn));
+    absl::StatusOr<TxnResponse> expected = real.Ask<TxnResponse>(Method::kTxn, Encode(txn));
+    if (expected.ok()) DropUndocumentedFields(txn, *expected);
     EXPECT_EQ(Shown(fake.Run(txn)), Shown(expected)) << absl::CHexEscape(Encode(txn));
   };
   for (int step = 0; step < 1500 && !HasFailure(); ++step) {

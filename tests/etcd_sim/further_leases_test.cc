@@ -122,6 +122,12 @@ TEST_F(ManyLocks, AreFreeWhenTheirSessionIsClosed) {
   });
 }
 
+TEST_F(ManyLocks, AreAllCounted) {
+  Take(70);
+  EXPECT_EQ(a_.ListSessions().value().sessions.at(0).locks, 70U);
+  EXPECT_EQ(a_.Status().value().locks, 70U);
+}
+
 TEST_F(ManyLocks, GiveUpTheirLeasesOnceTheyAreReleased) {
   Take(500);
   guards_.resize(1);

@@ -47,7 +47,7 @@ Task<absl::StatusOr<std::uint64_t>> LeaseKeeper::Check(RetryState& retry) {
   const KeySpace& keys = session_.context.keys;
   Txn read{.success = {Read(session_.OwnKeys()), Read({keys.meta()})}};
   const std::vector<LeaseId> further = further_.all();
-  if (!further.empty()) read.success.push_back(ReadKeys(keys.LeaseKeys(session_.caller.instance)));
+  if (!further.empty()) read.success.push_back(Read(keys.LeaseKeys(session_.caller.instance)));
   const absl::StatusOr<TxnResponse> response = co_await session_.Run(read, retry);
   if (!response.ok()) co_return response.status();
   const absl::StatusOr<Meta> meta = MetaOf(FirstKey(*response, 1));

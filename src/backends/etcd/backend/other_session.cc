@@ -15,9 +15,9 @@ namespace tenure::etcd {
 Task<absl::StatusOr<Reply>> RunForOtherSession(Context& context, Call& call) {
   const Command& command = call.command();
   const ClaimId id{InstanceOf(command.key), command.sequence};
-  const Txn read{.success = {Read({context.keys.meta()}), ReadKeys(context.keys.sessions()),
+  const Txn read{.success = {Read({context.keys.meta()}), Read(context.keys.sessions()),
                              Read({context.keys.Receipt(id)}),
-                             ReadKeys(context.keys.LeaseKeys(id.instance))}};
+                             Read(context.keys.LeaseKeys(id.instance))}};
   const absl::StatusOr<TxnResponse> response = co_await context.client.Run(read, call.retry());
   if (!response.ok()) co_return response.status();
   const absl::StatusOr<Meta> meta = MetaOf(FirstKey(*response, 0));

@@ -199,7 +199,7 @@ Task<absl::Status> Reader::List(const HolderQuery& query) {
 
 // Only the list is of one revision. Each session's leases are asked for the rest.
 Task<absl::Status> Reader::List(const ListSessions& list) {
-  std::vector<Op> reads = {Read(context_.keys.sessions()), ReadKeys(context_.keys.lease_keys())};
+  std::vector<Op> reads = {Read(context_.keys.sessions()), Read(context_.keys.lease_keys())};
   absl::StatusOr<TxnResponse> response = co_await ReadNow(std::move(reads));
   if (!response.ok()) co_return response.status();
   std::vector<KeyValue>& sessions = response->responses[0].range.kvs;

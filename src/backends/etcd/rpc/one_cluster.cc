@@ -83,7 +83,7 @@ Task<absl::Status> OneCluster::Check(const Seen& seen, std::uint64_t epoch, Retr
   co_await turn->Begin();
   ClientOptions options = client_.OptionsWithToken();
   if (subject == checked_ || options.endpoints.size() < 2) co_return absl::OkStatus();
-  Survey survey{loop_, {.success = {ReadKeys({seen.key})}}};
+  Survey survey{loop_, {.success = {Read({seen.key})}}};
   Tasks asking;
   co_await AskSilentEndpoints(survey, asking, options,
                               options.token.has_value() ? kTokenTimeout : kSurveyTimeout,

@@ -47,6 +47,8 @@ struct Range {
   KeyRange keys;
   std::int64_t limit = 0;     // 0: none
   EtcdRevision revision = 0;  // 0: the newest
+  // etcd documents only KeyValue::key for such a read. For example, 3.7 leaves the lease out
+  // (https://github.com/etcd-io/etcd/issues/22209).
   bool keys_only = false;
   EtcdRevision min_mod_revision = 0;
   // Set both. Without an order, etcd applies the limit before it sorts (Range in

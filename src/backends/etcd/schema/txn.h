@@ -52,6 +52,7 @@ inline Compare ValueBelow(std::string key, std::string value) {
 inline Op Read(KeyRange keys, EtcdRevision revision = 0) {
   return {Range{.keys = std::move(keys), .revision = revision}};
 }
+// Use only KeyValue::key of the result.
 inline Op ReadKeys(KeyRange keys) { return {Range{.keys = std::move(keys), .keys_only = true}}; }
 inline Op Write(std::string key, std::string value, LeaseId lease = 0) {
   return {Put{std::move(key), std::move(value), lease}};
