@@ -329,5 +329,68 @@ TEST_F(K8sBackend, GoAndTenureTakeOverFromEachOther) {
   EXPECT_TRUE(go.leads());
 }
 
+// A Go service leads, and "a" has watched it.
+class K8sBehindGo : public K8sBackend {
+ protected:
+  K8sBehindGo() {
+    world_.RunFor(Seconds(1));
+    term_ = Campaign(a_);
+    world_.RunFor(Seconds(2));
+  }
+  // As `kubectl patch` does.
+  void Patch(const Json& spec) {
+    Json lease = server_.Get("e");
+    lease["spec"].merge_patch(spec);
+    ASSERT_EQ(server_.Put("e", lease).code, 200);
+  }
+  // The Go leader is cut off, so it cannot write its record again.
+  void ExpectTtlIsWaitedAfter(const Json& patch) {
+    Let("go", "", kLost);
+    Patch(patch);
+    ASSERT_TRUE(go_.leads());
+    const auto leads = [this] { return term_->ok(); };
+    EXPECT_FALSE(world_.RunUntil(leads, Seconds(GoCandidate::kLeaseDurationS)));
+    EXPECT_TRUE(world_.RunUntil(leads, Seconds(1)));
+  }
+
+  GoCandidate go_{server_, world_.AddNode("go"), "e"};
+  std::shared_ptr<absl::StatusOr<Leadership>> term_;
+};
+
+TEST_F(K8sBehindGo, EmptyLeaseIsWaitedOutAndObservedAsABreak) {
+  Observer observer = a_.election("e").Observe();
+  ASSERT_OK(observer.Next());
+  ExpectTtlIsWaitedAfter(nullptr);
+  EXPECT_EQ(observer.Next().value().change.kind, ChangeKind::kBroken);
+}
+
+TEST_F(K8sBehindGo, HolderThatIsErasedByHandIsWaitedOut) {
+  ExpectTtlIsWaitedAfter({{"holderIdentity", ""}});
+}
+
+TEST_F(K8sBehindGo, HolderThatIsRenamedByHandIsWaitedOut) {
+  ExpectTtlIsWaitedAfter({{"holderIdentity", "nobody"}, {"leaseDurationSeconds", 1}});
+}
+
+TEST_F(K8sBehindGo, CopyOfAnEarlierReleaseIsWaitedOut) {
+  Patch({{"leaseTransitions", 7}});
+  world_.RunFor(Seconds(2));
+  ExpectTtlIsWaitedAfter(
+      {{"holderIdentity", ""}, {"leaseDurationSeconds", 1}, {"leaseTransitions", 6}});
+}
+
+TEST_F(K8sBehindGo, LeaderThatWritesItsRecordAgainStays) {
+  Patch({{"holderIdentity", nullptr}});
+  world_.RunFor(Seconds(30));
+  EXPECT_TRUE(go_.leads());
+  EXPECT_FALSE(term_->ok());
+}
+
+TEST_F(K8sBehindGo, ReleaseIsFollowedAtOnce) {
+  go_.GiveUp();
+  world_.RunFor(Milliseconds(50));
+  EXPECT_OK(*term_);
+}
+
 }  // namespace
 }  // namespace tenure::k8s

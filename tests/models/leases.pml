@@ -5,7 +5,8 @@
  * lost. The record can vanish. Time is an order: a TTL that began earlier ends earlier.
  *
  * Assumed: no version or record occurs twice, and a record vanishes only while the rival counts its
- * holder as alive. Reads are answered at once. Each candidate has one hold.
+ * holder as alive. Reads are answered at once. Each candidate has one hold. A candidate can tell a
+ * release from a record that has vanished, by the marks that the page lists.
  *
  * holds:
  * fails: ANY_VERSION

@@ -103,6 +103,8 @@ absl::StatusOr<Lease> LeaseOf(const Json& json) {
   const Json note = ObjectOf(Text(Field(metadata, "annotations"), kAnnotation));
   const std::string identity = Text(spec, "holderIdentity");
   const std::int64_t duration_s = Number(spec, "leaseDurationSeconds");
+  // LeaderElector.release in client-go's tools/leaderelection/leaderelection.go writes this.
+  lease.released_by_go = identity.empty() && duration_s == 1 && !Text(spec, "renewTime").empty();
   lease.token = Number(note, "token");
   const bool open = Number(note, "format") == kFormat && Field(note, "released") != true &&
                     Number(note, "session") != 0;

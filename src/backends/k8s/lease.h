@@ -45,9 +45,10 @@ struct Lease {
   std::uint64_t version = 0;
   // Who may rely on the Lease, until this record is as old as that TTL.
   std::optional<Tenancy> tenant;
-  bool intact = false;    // `tenant` is of Tenure, and no other client has changed its record
-  bool assigned = false;  // a controller chooses the holder (spec.strategy)
-  Revision token = 0;     // that of Tenure's last grant
+  bool intact = false;          // `tenant` is of Tenure, and no other client has changed its record
+  bool assigned = false;        // a controller chooses the holder (spec.strategy)
+  bool released_by_go = false;  // the spec has the form of client-go's release
+  Revision token = 0;           // that of Tenure's last grant
   std::int64_t transitions = 0;
   // By the holder's wall clock, so no grant depends on them.
   absl::Time acquired = absl::InfiniteFuture();

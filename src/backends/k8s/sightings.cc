@@ -17,9 +17,17 @@ bool WasDeleted(const Lease& last, const Lease& next) {
 bool WentBack(const Lease& last, const Lease& next) {
   return next.exists() && next.version < last.version;
 }
-// A release keeps the token, unlike a tool that replaces the whole Lease.
+// Whether the tenant of `last` has lost its record by a write that is no release and no takeover.
+// Both keep Tenure's last token. A release keeps the count of transitions, and a takeover raises
+// it.
 bool WasReplaced(const Lease& last, const Lease& next) {
-  return next.token < last.token && last.tenant && last.tenant->holder.token != 0;
+  if (!last.tenant || (next.tenant && next.tenant->id == last.tenant->id)) return false;
+  const bool of_tenure = last.tenant->holder.token != 0;
+  if (of_tenure && next.token < last.token) return true;
+  if (next.transitions != last.transitions) return next.transitions < last.transitions;
+  if (next.tenant) return true;
+  // By rule 10, a holder of Tenure would still be the tenant if it had not released.
+  return !of_tenure && !next.released_by_go;
 }
 
 }  // namespace
