@@ -1,6 +1,8 @@
 // Users, roles, expiring tokens and TLS.
 #include <functional>
+#include <stop_token>
 #include <string>
+#include <thread>
 #include <utility>
 #include <vector>
 
@@ -59,6 +61,26 @@ class EtcdAccessTest : public EtcdTest {
     EXPECT_EQ(NextOf(of_a).holder.token, a->token());
     EXPECT_EQ(NextOf(of_b).change.kind, ChangeKind::kReleased);
     EXPECT_EQ(NextOf(of_b).holder.token, b->token());
+  }
+
+  // etcd refuses the requests that are under way while any user or role changes.
+  void ExpectFunctionsRunOnceWhileRolesChange(const std::string& login) {
+    constexpr int kWorkers = 4, kChanges = 10;
+    const Coordinator client = Client(login, {.ttl = absl::Seconds(60)});
+    const auto work = [&client](const std::stop_token& stop, int worker) {
+      int runs = 0;
+      const auto count = [&runs](Attempt& /*attempt*/) { return absl::StrCat(++runs); };
+      for (int i = 1; !stop.stop_requested(); ++i) {
+        const std::string key = absl::StrCat(worker, ".", i);
+        ASSERT_OK(client.idempotency("s").Execute(key, "f", count));
+        ASSERT_OK(client.idempotency("s").Execute(key, "f", count));
+        ASSERT_EQ(runs, i);
+      }
+    };
+    ASSERT_NE(TokenFrom(client), 0U);
+    std::vector<std::jthread> workers(kWorkers);
+    for (int i = 0; i < kWorkers; ++i) workers[i] = std::jthread(work, i);
+    for (int i = 0; i < kChanges; ++i) Ctl({"role", "add", absl::StrCat("unrelated", i)});
   }
 
   // etcd requires a client certificate of `authority_`, and has one itself for `names`.
@@ -157,7 +179,9 @@ TEST_F(EtcdAccessTest, APasswordFileMayComeFromAnyEditor) {
 
 TEST_F(EtcdAccessTest, AWrongLoginOrRoleIsRefusedWithAdvice) {
   StartWithUsers();
+  Ctl({"user", "add", "carol", "--no-password"});
   const std::pair<std::string, std::string> cases[] = {
+      {"app?user=carol&password_file=" + WriteFile("any", "any"), "check the user 'carol'"},
       {"app", "give user and password_file"},
       {AsAlice("app", "wrong"), "check the user 'alice' and its password"},
       {"app?user=alice&password_file=" + WriteFile("space", "secret \n"),
@@ -267,6 +291,23 @@ TEST_F(EtcdAccessTest, TheCommonNameOfAClientCertificateIsTheUser) {
                    "--tls-key=" + Path("alice.key"), "--", "true"})
           .Wait();
   EXPECT_EQ(result.status, 0) << result.err;
+}
+
+TEST_F(EtcdAccessTest, AChangeOfOtherRolesDisturbsNoUserWithACertificate) {
+  StartWithUsers(WithTls());
+  ExpectFunctionsRunOnceWhileRolesChange(WithCertificate("alice", authority_));
+}
+
+TEST_F(EtcdAccessTest, AChangeOfOtherRolesDisturbsNoUserWithASimpleToken) {
+  StartWithUsers();
+  ExpectFunctionsRunOnceWhileRolesChange(AsAlice());
+}
+
+TEST_F(EtcdAccessTest, AChangeOfOtherRolesDisturbsNoUserWithAJsonWebToken) {
+  StartWithUsers(OneMember({"--auth-token=jwt,sign-method=HS256,priv-key=" +
+                            WriteFile("jwt.key", "a key for this test")}));
+  ExpectFunctionsRunOnceWhileRolesChange(AsAlice());
+  ExpectAllGoOnAfter([this] { Ctl({"role", "add", "another"}); });
 }
 
 TEST_F(EtcdAccessTest, AFailedHandshakeSaysWhatToCheck) {

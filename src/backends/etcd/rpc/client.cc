@@ -23,24 +23,6 @@ constexpr absl::Duration kDistrustAfter = absl::Milliseconds(6500);
 // slow.
 constexpr absl::Duration kLookAroundEvery = absl::Seconds(4);
 
-// etcd's errors share few codes, so its own client tells them apart by their texts too
-// (api/v3rpc/rpctypes/error.go).
-bool Says(const absl::Status& status, absl::string_view text) {
-  return absl::StrContains(status.message(), text);
-}
-
-bool NeedsLogin(const absl::Status& status) {
-  return absl::IsUnauthenticated(status) || Says(status, "user name is empty") ||
-         Says(status, "invalid auth token") || Says(status, "revision of auth store is old");
-}
-
-// True if every member would give this answer.
-bool IsFinal(const absl::Status& status) {
-  return absl::IsPermissionDenied(status) || absl::IsOutOfRange(status) ||
-         absl::IsNotFound(status) || absl::IsInvalidArgument(status) || IsFull(status) ||
-         Says(status, "larger than max");
-}
-
 bool IsWorthAnotherTry(const absl::Status& connecting) {
   return absl::IsUnavailable(connecting) || absl::IsDeadlineExceeded(connecting);
 }
@@ -50,8 +32,6 @@ bool IsWanted(const RetryState& retry) { return retry.wanted == nullptr || retry
 absl::Status NotWanted() { return absl::CancelledError("the request is not wanted any more"); }
 
 }  // namespace
-
-bool IsFull(const absl::Status& status) { return Says(status, "database space exceeded"); }
 
 Client::Client(Loop& loop, ClientOptions options)
     : loop_(loop),
@@ -125,6 +105,7 @@ Task<absl::StatusOr<std::string>> Client::Exchange(Method method, std::string re
     co_await slot->Begin();
   }
   std::size_t silences = 0;
+  const Instant began = loop_.Now();
   Tries tries(loop_);
   std::shared_ptr<void> fails;
   Delays& delays = delays_[{method, writes}];
@@ -148,10 +129,8 @@ Task<absl::StatusOr<std::string>> Client::Exchange(Method method, std::string re
     absl::StatusOr<std::string> answer =
         co_await TryOnce(tries, *access, method, request, attempt_timeout);
     const absl::Status error = answer.status();
-    // etcd refuses with "too many requests" before it proposes (processInternalRaftRequestOnce in
-    // etcdserver/v3_server.go).
-    const bool busy = Says(error, "too many requests");
-    if (!error.ok() && !busy && !NeedsLogin(error) && !IsFinal(error)) {
+    const Remedy remedy = error.ok() ? Remedy::kNone : RemedyFor(error, !options_.user.empty());
+    if (remedy == Remedy::kOtherMember) {
       GiveUp(*access->link, error);
       // A simple token names a Raft index, and etcd waits until it has applied that
       // (isValidSimpleToken in auth/simple_token.go). After a restore that can be never.
@@ -176,8 +155,12 @@ Task<absl::StatusOr<std::string>> Client::Exchange(Method method, std::string re
     if (!absl::IsNotFound(error) && !absl::IsOutOfRange(error))
       trouble_ =
           absl::IsPermissionDenied(error) ? explained : absl::UnavailableError(explained.message());
-    if (!busy && (!NeedsLogin(error) || options_.user.empty())) co_return explained;
-    if (!busy) Distrust(access->token);
+    if (remedy == Remedy::kNone) co_return explained;
+    if (remedy == Remedy::kLogin) Distrust(access->token);
+    // A member that keeps refusing gets as much time as a silent one.
+    const Instant now = loop_.Now();
+    if (now.Reached(began + attempt_timeout) && now.Reached(access->link->dialed + attempt_timeout))
+      GiveUp(*access->link, error);
   }
   co_return NotWanted();
 }
@@ -273,7 +256,7 @@ Task<absl::StatusOr<Client::Access>> Client::TryToConnect(absl::Duration attempt
   if (link_ == nullptr) {
     if (endpoints_.empty()) co_return unusable_;
     const std::string& endpoint = endpoints_[next_endpoint_++ % endpoints_.size()];
-    link_ = std::make_shared<Link>(Link{endpoint, options_.dialer(endpoint)});
+    link_ = std::make_shared<Link>(Link{endpoint, options_.dialer(endpoint), loop_.Now()});
   }
   Access access{link_, token_.value_or("")};
   if (options_.user.empty() || token_.has_value()) co_return access;
@@ -290,7 +273,8 @@ Task<absl::StatusOr<Client::Access>> Client::TryToConnect(absl::Duration attempt
     if (access.link != link_) co_return absl::UnavailableError("the member was given up meanwhile");
     co_return access;
   }
-  if (IsFinal(answer.status())) co_return trouble_ = Explain(*access.link, answer.status());
+  if (RemedyFor(answer.status(), /*has_password=*/true) == Remedy::kNone)
+    co_return trouble_ = Explain(*access.link, answer.status());
   GiveUp(*access.link, answer.status());
   if (absl::IsDeadlineExceeded(answer.status())) co_return answer.status();
   co_return absl::UnavailableError(answer.status().message());

@@ -19,6 +19,7 @@
 #include "absl/time/time.h"
 #include "backends/etcd/rpc/channel.h"
 #include "backends/etcd/rpc/keyed_mutex.h"
+#include "backends/etcd/rpc/remedy.h"
 #include "backends/etcd/rpc/task.h"
 #include "backends/etcd/rpc/tries.h"
 #include "backends/etcd/schema/api.h"
@@ -49,10 +50,6 @@ struct ClientOptions {
   std::function<std::string(absl::string_view failure)> advice = nullptr;
   std::optional<std::string> token = {};  // of an earlier login
 };
-
-// True if etcd has refused a write because its database is full. The write may still have taken
-// effect, but it cannot do so later (quotaApplierV3 in etcdserver/apply.go).
-bool IsFull(const absl::Status& status);
 
 // For the Loop only. A request is repeated after each failure that another try can mend. The errors
 // that remain say what to do:

@@ -20,6 +20,7 @@ namespace tenure::etcd {
 struct Link {
   std::string endpoint;
   std::unique_ptr<Channel> channel;
+  Instant dialed;
   bool answered = false;
 };
 
