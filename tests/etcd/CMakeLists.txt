@@ -12,4 +12,4 @@ tenure_add_to_test(api_test SOURCES connect_test.cc ${certificates} DEPS OpenSSL
 tenure_test(etcd_process_test
   SOURCES access_test.cc etcd_fixture.cc etcdctl_elect_test.cc etcdctl_lock_test.cc failover_test.cc lacks_test.cc
     program_test.cc released_test.cc restore_test.cc space_test.cc ${certificates}
-  DEPS etcd_harness tenure::all tenure_backend_contract OpenSSL::Crypto PROCESS)
+  DEPS etcd_harness tenure::all tenure_backend_contract tenure_etcd_grpc OpenSSL::Crypto PROCESS)

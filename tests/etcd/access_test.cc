@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_replace.h"
 #include "tests/etcd/etcd_fixture.h"
 #include "tests/support/certificates.h"
 #include "tests/support/matchers.h"
@@ -331,6 +332,23 @@ TEST_F(EtcdAccessTest, ACertificateThatDoesNotNameTheEndpointIsRefused) {
   options.ctl_flags.emplace_back("--insecure-skip-tls-verify");
   StartEtcd(std::move(options));
   ExpectUnavailable(WithCertificate("alice", authority_), "does not name this endpoint");
+}
+
+TEST_F(EtcdAccessTest, ACertificateMustNameTheHostAndNotItsAddress) {
+  const auto by_name = [this](const std::string& certified) {
+    EtcdOptions options = WithTls(certified);
+    options.ctl_flags.emplace_back("--insecure-skip-tls-verify");
+    StartEtcd(std::move(options));
+    const std::string uri = etcd().Uri(WithCertificate("alice", authority_));
+    return tenure::Open(absl::StrReplaceAll(uri, {{"127.0.0.1", "localhost"}}))->mutex("a");
+  };
+  EXPECT_OK(by_name("DNS:localhost").Inspect(kLongEnough));
+  Mutex mutex = by_name("IP:127.0.0.1");
+  absl::Status status;
+  EXPECT_TRUE(Eventually([&] {
+    status = mutex.Inspect(absl::Milliseconds(200)).status();
+    return absl::StrContains(status.message(), "does not name this endpoint");
+  })) << status;
 }
 
 TEST_F(EtcdAccessTest, AReleaseThatIsRefusedForAMomentTakesEffectAfterwards) {

@@ -1,10 +1,14 @@
 // Sessions and locks outlive the members of etcd that they use.
 #include <cstdlib>
+#include <memory>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
+#include "backends/etcd/backend/etcd_backend.h"
+#include "backends/etcd/grpc_channel.h"
 #include "tests/etcd/etcd_fixture.h"
 #include "tests/support/reserved_ports.h"
 #include "tests/support/status.h"
@@ -105,6 +109,36 @@ TEST_F(EtcdFailoverTest, AHolderAWaiterAndAnObserverOutliveEachMemberInTurn) {
     etcd().Start(i);
     ASSERT_TRUE(Eventually([&] { return etcd().Ctl({"endpoint", "health"}).status == 0; }));
   }
+}
+
+// A client whose only endpoint is a name with these addresses.
+Coordinator ClientByName(const std::vector<std::string>& addresses) {
+  auto loop = std::make_shared<net::GrpcLoop>(net::Pacing::RulesFor(absl::ZeroDuration()));
+  BackendOptions options{.prefix = "app/",
+                         .wall_clock = [] { return absl::FromUnixSeconds(1'900'000'000); }};
+  options.client.endpoints = {"etcd.invalid:2379"};
+  options.client.dialer = [&own = *loop](const Target& target) {
+    return NewGrpcChannel(own, target, ::grpc::InsecureChannelCredentials());
+  };
+  options.client.lookup = [addresses](const std::string& /*endpoint*/, const auto& done) {
+    done(addresses);
+  };
+  return Coordinator(NewEtcdBackend(std::move(loop), std::move(options)),
+                     {.session = {.ttl = kLongEnough}});
+}
+
+TEST_F(EtcdFailoverTest, AHolderWithOneNameForAllMembersOutlivesAStallOfEach) {
+  StartEtcd({});
+  const Coordinator client =
+      ClientByName({etcd().endpoint(0), etcd().endpoint(1), etcd().endpoint(2)});
+  const absl::StatusOr<LockGuard> guard = client.mutex("a").Lock({.wait = kLongEnough});
+  ASSERT_OK(guard);
+  for (int i = 0; i < etcd().size(); ++i) {
+    etcd().Pause(i);
+    ASSERT_OK(client.mutex(absl::StrCat(i)).Lock({.wait = kLongEnough}));
+    etcd().Resume(i);
+  }
+  EXPECT_OK(guard->status());
 }
 
 TEST_F(EtcdFailoverTest, WithoutAnyMemberACallFailsAndNamesTheEndpoint) {

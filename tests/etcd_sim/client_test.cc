@@ -1,6 +1,7 @@
 // Which errors the Client repeats a request after, and where it sends the next try.
 #include "backends/etcd/rpc/client.h"
 
+#include <algorithm>
 #include <map>
 #include <set>
 
@@ -50,10 +51,10 @@ class EtcdClient : public ::testing::Test {
  protected:
   void Start(ClientOptions options) {
     options.password = [] { return "secret"; };
-    options.dialer = [this](const std::string& address) {
-      dialed_.push_back(address);
+    options.dialer = [this](const Target& target) {
+      dialed_.push_back(target.address);
       return std::make_unique<ScriptedChannel>(
-          loop_, [this, address](Method method) { return Serve(address, method); });
+          loop_, [this, target](Method method) { return Serve(target.address, method); });
     };
     client_ = std::make_unique<Client>(loop_, std::move(options));
     dialed_.clear();
@@ -176,6 +177,86 @@ TEST_F(EtcdClient, ReportsEachErrorThatStays) {
         absl::NotFoundError("etcdserver: requested lease not found")}) {
     fails_once_[Method::kLeaseRevoke] = error;
     EXPECT_THAT(Request(), for_testing::FailsWith(error.code(), std::string(error.message())));
+  }
+}
+
+// ---- One name for several members
+
+class EtcdName : public EtcdClient {
+ protected:
+  void StartByName(std::uint64_t seed = 0, std::vector<std::string> endpoints = {"name"}) {
+    const Lookup lookup = [this](const std::string& endpoint, const auto& done) {
+      if (endpoint != "name") return done(std::vector{endpoint});
+      if (found_.ok()) std::next_permutation(found_->begin(), found_->end());
+      lookups_.push_back(loop_.At(loop_.Now() + delay_, [done, found = found_] { done(found); }));
+    };
+    Start({.endpoints = std::move(endpoints), .lookup = lookup, .seed = seed});
+  }
+  // Each time, only the member in use stalls.
+  void ExpectEachStallCostsOneTry() {
+    for (int i = 0; i < 6; ++i) {
+      sick_ = {{dialed_.back(), std::nullopt}};
+      ASSERT_OK(Request(absl::Milliseconds(1300)));
+    }
+  }
+
+  Addresses found_ = std::vector<std::string>{"a", "b", "c"};
+  absl::Duration delay_ = absl::Milliseconds(1);
+  std::vector<TimerHandle> lookups_;
+};
+
+TEST_F(EtcdName, RetryGoesToAnotherAddressInAnyOrderOfTheNameServer) {
+  StartByName();
+  ASSERT_OK(Request());
+  ExpectEachStallCostsOneTry();
+}
+
+TEST_F(EtcdName, NameThatIsDeletedIsNotDialedAgain) {
+  StartByName();
+  ASSERT_OK(Request());
+  found_ = absl::NotFoundError("no such host");
+  sick_ = {{dialed_.back(), std::nullopt}};
+  EXPECT_TRUE(absl::IsCancelled(Request()));
+  EXPECT_EQ(dialed_.size(), 1U);
+}
+
+TEST_F(EtcdName, MoveIsFollowedAndTheOldAddressesAreForgotten) {
+  StartByName();
+  ASSERT_OK(Request());
+  found_ = std::vector<std::string>{"d", "e"};
+  ExpectEachStallCostsOneTry();
+  EXPECT_THAT(std::set(dialed_.begin() + 1, dialed_.end()), ::testing::ElementsAre("d", "e"));
+}
+
+TEST_F(EtcdName, LookupThatOutlastsATryStillCounts) {
+  delay_ = absl::Seconds(5);
+  StartByName();
+  EXPECT_OK(Request(absl::Seconds(7)));
+}
+
+TEST_F(EtcdName, UnknownNameIsReportedAndTriedAgain) {
+  found_ = absl::NotFoundError("name: no such host");
+  StartByName();
+  EXPECT_TRUE(absl::IsCancelled(Request()));
+  EXPECT_EQ(client_->trouble(), absl::UnavailableError("etcd at name: no such host"));
+  found_ = std::vector<std::string>{"a"};
+  EXPECT_OK(Request());
+}
+
+TEST_F(EtcdName, SilentNameServerDoesNotHideAnotherEndpoint) {
+  delay_ = absl::Hours(1);
+  for (std::uint64_t seed = 0; seed < 8; ++seed) {
+    StartByName(seed, {"name", "a"});
+    EXPECT_OK(Request(absl::Milliseconds(300)));
+  }
+}
+
+TEST_F(EtcdName, NetworkThatDropsIpv6CostsOneShortTry) {
+  found_ = std::vector<std::string>{"[a]", "[b]", "[c]", "a", "b", "c"};
+  sick_ = {{"[a]", std::nullopt}, {"[b]", std::nullopt}, {"[c]", std::nullopt}};
+  for (std::uint64_t seed = 0; seed < 16; ++seed) {
+    StartByName(seed);
+    EXPECT_OK(Request(absl::Milliseconds(300)));
   }
 }
 

@@ -84,8 +84,8 @@ FakeEtcd::FakeEtcd(for_testing::World& world) : world_(world) {
 }
 
 Dialer FakeEtcd::DialerFor(const std::string& client, Loop& loop) {
-  return [this, client, &loop](const std::string& endpoint) {
-    return std::make_unique<FakeChannel>(*this, client, loop, std::stoi(endpoint));
+  return [this, client, &loop](const Target& target) {
+    return std::make_unique<FakeChannel>(*this, client, loop, std::stoi(target.address));
   };
 }
 

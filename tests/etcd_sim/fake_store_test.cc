@@ -40,7 +40,8 @@ class RealEtcd {
     std::future<absl::Status> end = ended->get_future();
     loop_.Post([&, ended] {
       if (channel_ == nullptr)
-        channel_ = NewGrpcChannel(loop_, endpoint_, ::grpc::InsecureChannelCredentials());
+        channel_ =
+            NewGrpcChannel(loop_, {endpoint_, endpoint_}, ::grpc::InsecureChannelCredentials());
       rpc_ = channel_->Start(method, "", request,
                              {[&bytes](absl::string_view got) { bytes = std::string(got); },
                               [ended](const absl::Status& status) { ended->set_value(status); }});

@@ -4,7 +4,7 @@ tenure_layer(etcd_core PART etcd
     backend/further_leases.cc backend/holdings.cc backend/lease_keeper.cc backend/mirrors.cc backend/other_session.cc
     backend/reader.cc backend/requests.cc backend/retention_clock.cc backend/session_opener.cc
     backend/session_runner.cc backend/shared_session.cc backend/sweeper.cc backend/transactor.cc rpc/client.cc
-    rpc/keyed_mutex.cc rpc/one_cluster.cc rpc/remedy.cc rpc/watcher.cc
+    rpc/keyed_mutex.cc rpc/one_cluster.cc rpc/remedy.cc rpc/targets.cc rpc/watcher.cc
     rules/changes.cc rules/checks.cc rules/describe.cc
     rules/grants.cc rules/holds.cc rules/queue.cc rules/request.cc rules/retention.cc rules/room.cc rules/waits.cc
     schema/key_space.cc

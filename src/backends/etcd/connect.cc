@@ -1,5 +1,6 @@
 #include "tenure/etcd/connect.h"
 
+#include <functional>
 #include <memory>
 #include <random>
 #include <utility>
@@ -55,8 +56,14 @@ absl::StatusOr<Coordinator> Connect(std::vector<std::string> endpoints, ConnectO
   backend.client = {
       .endpoints = std::move(endpoints),
       .dialer =
-          [&own = *loop, credentials](const std::string& endpoint) {
-            return NewGrpcChannel(own, endpoint, credentials->ForChannel());
+          [&own = *loop, credentials](const Target& target) {
+            // Another dial follows only if this one fails. The cache expires once all have failed.
+            own.resolver().Skip(target.endpoint);
+            return NewGrpcChannel(own, target, credentials->ForChannel());
+          },
+      .lookup =
+          [&own = *loop](const std::string& endpoint, std::function<void(const Addresses&)> done) {
+            own.resolver().Resolve(endpoint, std::move(done));
           },
       .user = std::move(options.user),
       .password = [credentials] { return credentials->Password(); },

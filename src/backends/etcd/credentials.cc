@@ -65,8 +65,7 @@ std::string Credentials::Advice(absl::string_view failure) const {
   const bool hung_up = says("Socket closed") || says("Endpoint read failed") ||
                        says("reset by peer") || says("Broken pipe") || says("andshake") ||
                        says("TSI_");
-  const bool unconnected = says("failed to connect") || says("all backends failing");
-  if (!unconnected || !hung_up) return "";
+  if (!says("failed to connect") || !hung_up) return "";
   if (options_.tls_ca.empty()) return "if etcd serves TLS there, give tls_ca";
   if (options_.tls_cert.empty())
     return "check that etcd serves TLS there, and give tls_cert and tls_key if it requires them";

@@ -168,7 +168,7 @@ class GrpcChannel final : public Channel {
 }  // namespace
 
 std::unique_ptr<Channel> NewGrpcChannel(
-    net::GrpcLoop& loop, const std::string& endpoint,
+    net::GrpcLoop& loop, const Target& target,
     const std::shared_ptr<::grpc::ChannelCredentials>& credentials) {
   // etcd does not limit its answers, and gRPC's default is 4 MiB.
   constexpr int kResponseBytesMax = 512 << 20;
@@ -178,12 +178,12 @@ std::unique_ptr<Channel> NewGrpcChannel(
   arguments.SetInt("grpc.enable_retries", 0);
   arguments.SetInt("grpc.use_local_subchannel_pool", 1);
   arguments.SetInt("grpc.enable_http_proxy", 0);
-  // A name can have several addresses. By default gRPC tries them in turn, and waits long for a
-  // member that is paused. This policy uses only those that have answered its handshake.
-  arguments.SetLoadBalancingPolicyName("round_robin");
-  // Without the scheme, a host named "unix" would be a socket's path.
+  // gRPC sends this as :authority and as TLS's server name, and checks the certificate against it
+  // (Chttp2SecureClientChannelFactory in chttp2_connector.cc).
+  if (target.address != target.endpoint)
+    arguments.SetString(GRPC_ARG_DEFAULT_AUTHORITY, target.endpoint);
   return std::make_unique<GrpcChannel>(
-      loop, ::grpc::CreateCustomChannel("dns:///" + endpoint, credentials, arguments));
+      loop, ::grpc::CreateCustomChannel("dns:///" + target.address, credentials, arguments));
 }
 
 }  // namespace tenure::etcd

@@ -5,7 +5,6 @@
 #include <grpcpp/security/credentials.h>
 
 #include <memory>
-#include <string>
 
 #include "backends/etcd/rpc/channel.h"
 #include "transport/grpc/grpc_loop.h"
@@ -14,7 +13,7 @@ namespace tenure::etcd {
 
 // Connects at the first call. Use it on `loop` only.
 std::unique_ptr<Channel> NewGrpcChannel(
-    net::GrpcLoop& loop, const std::string& endpoint,
+    net::GrpcLoop& loop, const Target& target,
     const std::shared_ptr<::grpc::ChannelCredentials>& credentials);
 
 }  // namespace tenure::etcd

@@ -50,8 +50,14 @@ class Channel {
                                      RpcHandlers handlers) = 0;
 };
 
-// Makes a new Channel to "host:port".
-using Dialer = std::function<std::unique_ptr<Channel>(const std::string& endpoint)>;
+// Where a Channel connects to.
+struct Target {
+  std::string endpoint;  // "host:port", as the user gave it; the certificate must name this host
+  std::string address;   // one IP address of that host, with the port
+};
+
+// Makes a new Channel.
+using Dialer = std::function<std::unique_ptr<Channel>(const Target& target)>;
 
 }  // namespace tenure::etcd
 

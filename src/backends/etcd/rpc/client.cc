@@ -27,6 +27,11 @@ bool IsWorthAnotherTry(const absl::Status& connecting) {
   return absl::IsUnavailable(connecting) || absl::IsDeadlineExceeded(connecting);
 }
 
+std::string SaidBy(const Target& target, const absl::Status& error) {
+  const std::string address = target.address == target.endpoint ? "" : " (" + target.address + ")";
+  return absl::StrCat("etcd at ", target.endpoint, address, ": ", error.message());
+}
+
 bool IsWanted(const RetryState& retry) { return retry.wanted == nullptr || retry.wanted(); }
 
 absl::Status NotWanted() { return absl::CancelledError("the request is not wanted any more"); }
@@ -37,7 +42,7 @@ Client::Client(Loop& loop, ClientOptions options)
     : loop_(loop),
       options_(std::move(options)),
       random_(options_.seed),
-      next_endpoint_(random_() % options_.endpoints.size()) {}
+      targets_(loop, options_.endpoints, options_.lookup, random_()) {}
 
 ClientOptions Client::OptionsWithToken() const {
   ClientOptions options = options_;
@@ -119,12 +124,14 @@ Task<absl::StatusOr<std::string>> Client::Exchange(Method method, std::string re
     // One slow answer can be an election. After two, another member would be no faster.
     const absl::Duration usual =
         std::min(1.5 * std::min(delays.last, delays.before), kAttemptTimeoutMax);
-    const absl::Duration attempt_timeout = std::max(AttemptTimeout(retry, silences), usual);
-    const absl::StatusOr<Access> access = co_await TryToConnect(attempt_timeout);
+    const absl::Duration connect_timeout = std::max(AttemptTimeout(retry, silences), usual);
+    const absl::StatusOr<Access> access = co_await TryToConnect(connect_timeout);
     silences += absl::IsDeadlineExceeded(access.status());
     if (IsWorthAnotherTry(access.status())) continue;
     if (!access.ok()) co_return access.status();
     if (!IsWanted(retry)) break;
+    // A lookup may have found more targets meanwhile.
+    const absl::Duration attempt_timeout = std::max(AttemptTimeout(retry, silences), usual);
     retry.unresolved += writes;
     absl::StatusOr<std::string> answer =
         co_await TryOnce(tries, *access, method, request, attempt_timeout);
@@ -144,7 +151,8 @@ Task<absl::StatusOr<std::string>> Client::Exchange(Method method, std::string re
     retry.unresolved -= writes;
     if (error.ok()) {
       // Requests that sat through the same stall count once.
-      if (const Tries::Try& won = *tries.SuccessAt(endpoints_); won.sent.Reached(delays.at))
+      if (const Tries::Try& won = *tries.SuccessAt(targets_.endpoints());
+          won.sent.Reached(delays.at))
         delays = {won.took, delays.last, loop_.Now()};
       silent_since_.reset();
       fails = nullptr;
@@ -168,14 +176,15 @@ Task<absl::StatusOr<std::string>> Client::Exchange(Method method, std::string re
 Task<absl::StatusOr<std::string>> Client::TryOnce(Tries& tries, const Access& access, Method method,
                                                   const std::string& request,
                                                   absl::Duration attempt_timeout) {
-  if (Tries::Try* const late = tries.SuccessAt(endpoints_)) co_return *std::move(late->response);
+  if (Tries::Try* const late = tries.SuccessAt(targets_.endpoints()))
+    co_return *std::move(late->response);
   const Tries::Try& own = tries.Start(access.link, method, access.token, request);
   const Instant limit = loop_.Now() + attempt_timeout;
   Tries::Try* success = nullptr;
   bool passed = false;  // by a member that answers
   do {
     co_await tries.AwaitEnd(Instant::Earlier(limit, loop_.Now() + kLookAroundEvery));
-    success = tries.SuccessAt(endpoints_);
+    success = tries.SuccessAt(targets_.endpoints());
     passed = link_ != access.link && link_ != nullptr && link_->answered;
   } while (success == nullptr && !own.end.has_value() && !passed && !loop_.Now().Reached(limit));
   has_ended_a_try_ = true;
@@ -194,14 +203,14 @@ Task<absl::StatusOr<std::string>> Client::TryOnce(Tries& tries, const Access& ac
 // Only silence lengthens it. A refusal says nothing about how long an answer takes.
 absl::Duration Client::AttemptTimeout(const RetryState& retry, std::size_t silences) const {
   // The first member is chosen blindly, and a short command should not lose a second to that.
-  if (!has_ended_a_try_ && options_.endpoints.size() > 1) return kFirstAttemptTimeout;
-  const std::size_t rounds = silences / options_.endpoints.size();
+  if (!has_ended_a_try_ && targets_.count() > 1) return kFirstAttemptTimeout;
+  const std::size_t rounds = silences / targets_.count();
   return std::min(retry.attempt_timeout * (1 << std::min<std::size_t>(rounds, 8)),
                   kAttemptTimeoutMax);
 }
 
 absl::Status Client::Explain(const Link& link, const absl::Status& error) const {
-  const std::string said = absl::StrCat("etcd at ", link.endpoint, ": ", error.message());
+  const std::string said = SaidBy(link.target, error);
   if (IsFull(error)) {
     return absl::ResourceExhaustedError(
         said + "; an operator must compact and defragment it, and run `etcdctl alarm disarm`");
@@ -249,14 +258,15 @@ Task<absl::StatusOr<Client::Access>> Client::Connect(RetryState& retry) {
 
 Task<absl::StatusOr<Client::Access>> Client::TryToConnect(absl::Duration attempt_timeout) {
   std::unique_ptr<KeyedMutex::Turn> turn;
-  if (!options_.user.empty() && !token_.has_value()) {
-    turn = logins_.Enter({"login"});
+  if (link_ == nullptr || (!options_.user.empty() && !token_.has_value())) {
+    turn = connecting_.Enter({"connect"});
     co_await turn->Begin();
   }
   if (link_ == nullptr) {
-    if (endpoints_.empty()) co_return unusable_;
-    const std::string& endpoint = endpoints_[next_endpoint_++ % endpoints_.size()];
-    link_ = std::make_shared<Link>(Link{endpoint, options_.dialer(endpoint), loop_.Now()});
+    if (targets_.endpoints().empty()) co_return unusable_;
+    const absl::StatusOr<Target> target = co_await targets_.First(attempt_timeout);
+    if (!target.ok()) co_return trouble_ = target.status();
+    link_ = std::make_shared<Link>(Link{*target, options_.dialer(*target), loop_.Now()});
   }
   Access access{link_, token_.value_or("")};
   if (options_.user.empty() || token_.has_value()) co_return access;
@@ -285,13 +295,14 @@ Task<absl::StatusOr<Client::Access>> Client::TryToConnect(absl::Duration attempt
 void Client::GiveUp(const Link& link, const absl::Status& why) {
   if (&link != link_.get()) return;
   trouble_ = absl::UnavailableError(Explain(link, why).message());
+  targets_.MoveToEnd(link.target);
   link_ = nullptr;
   if (on_switch_ != nullptr) on_switch_();
 }
 
 void Client::RuleOut(const Link& link, const absl::Status& why) {
-  std::erase(endpoints_, link.endpoint);
-  unusable_ = {why.code(), absl::StrCat("etcd at ", link.endpoint, ": ", why.message())};
+  targets_.Remove(link.target.endpoint);
+  unusable_ = {why.code(), SaidBy(link.target, why)};
   GiveUp(link, unusable_);
   trouble_ = unusable_;
 }

@@ -20,6 +20,7 @@
 #include "backends/etcd/rpc/channel.h"
 #include "backends/etcd/rpc/keyed_mutex.h"
 #include "backends/etcd/rpc/remedy.h"
+#include "backends/etcd/rpc/targets.h"
 #include "backends/etcd/rpc/task.h"
 #include "backends/etcd/rpc/tries.h"
 #include "backends/etcd/schema/api.h"
@@ -43,9 +44,10 @@ struct RetryState {
 struct ClientOptions {
   std::vector<std::string> endpoints;
   Dialer dialer;
-  std::string user;  // empty: no login
+  Lookup lookup = nullptr;  // null: each endpoint is its own address
+  std::string user;         // empty: no login
   std::function<std::string()> password;
-  std::uint64_t seed = 0;  // chooses the first endpoint, and the jitter
+  std::uint64_t seed = 0;  // chooses the first target, and the jitter
   // What to check after a Channel has failed with this message, or nothing. May be null.
   std::function<std::string(absl::string_view failure)> advice = nullptr;
   std::optional<std::string> token = {};  // of an earlier login
@@ -74,6 +76,7 @@ class Client {
 
   // For another client, which then needs no login of its own.
   ClientOptions OptionsWithToken() const;
+  const Targets& targets() const { return targets_; }
 
   // ---- For the stream of watches
 
@@ -119,15 +122,14 @@ class Client {
 
   Loop& loop_;
   const ClientOptions options_;
-  std::vector<std::string> endpoints_ = options_.endpoints;  // the usable endpoints
   absl::Status unusable_;
   std::mt19937_64 random_;
-  std::size_t next_endpoint_;
+  Targets targets_;
   std::shared_ptr<Link> link_;
   bool has_ended_a_try_ = false;
   std::optional<std::string> token_ = options_.token;  // not set: a login is due
-  KeyedMutex logins_{loop_};
-  KeyedMutex slots_{loop_};  // each request in flight has one
+  KeyedMutex connecting_{loop_};                       // one request dials and logs in for all
+  KeyedMutex slots_{loop_};                            // each request in flight has one
   std::size_t next_slot_ = 0;
   // How long the last two answers took, for each method, without and with a write.
   struct Delays {

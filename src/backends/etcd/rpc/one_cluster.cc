@@ -47,9 +47,12 @@ bool LiesBetween(const OneCluster::Seen& before, const OneCluster::Seen& answer,
 
 Task<> AskOneEndpoint(Survey& survey, ClientOptions options) {
   Client client(survey.loop, options);
-  // The second try is for a login, because another cluster refuses the token. Each try asks twice.
+  // Each address gets a try. One more is for a login, because another cluster refuses the token.
+  // Each try asks twice.
   RetryState retry;
-  retry.wanted = [asked = 0]() mutable { return ++asked <= 4; };
+  retry.wanted = [&client, asked = std::size_t{0}]() mutable {
+    return ++asked <= 2 * (client.targets().count() + 1);
+  };
   const absl::StatusOr<TxnResponse> response = co_await client.Run(survey.read, retry);
   if (response.ok()) survey.answers[options.endpoints.front()] = SeenIn(*response);
   survey.progress.Set();

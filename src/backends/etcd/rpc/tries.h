@@ -18,7 +18,7 @@ namespace tenure::etcd {
 
 // The connection to one member.
 struct Link {
-  std::string endpoint;
+  Target target;
   std::unique_ptr<Channel> channel;
   Instant dialed;
   bool answered = false;
@@ -64,7 +64,8 @@ class Tries {
   // A try that has succeeded on one of `endpoints`, or null.
   Try* SuccessAt(const std::vector<std::string>& endpoints) {
     for (Try& each : tries_) {
-      if (each.end && each.end->ok() && std::ranges::count(endpoints, each.link->endpoint) > 0)
+      if (each.end && each.end->ok() &&
+          std::ranges::count(endpoints, each.link->target.endpoint) > 0)
         return &each;
     }
     return nullptr;
