@@ -58,7 +58,7 @@ absl::StatusOr<Coordinator> Connect(std::vector<std::string> endpoints, ConnectO
       .dialer =
           [&own = *loop, credentials](const Target& target) {
             // Another dial follows only if this one fails. The cache expires once all have failed.
-            own.resolver().Skip(target.endpoint);
+            own.resolver().Skip(target.endpoint, target.address);
             return NewGrpcChannel(own, target, credentials->ForChannel());
           },
       .lookup =
