@@ -99,7 +99,6 @@ class RunbookTest(Procedures):
     def test_floor_lifts_the_kept_cluster_above_the_other(self):
         cluster, kept = self.begin(), ('n1', 'n3')
         cluster.run(f'tenure member transfer n1 --timeout={PATIENCE}s')
-        # A restart would raise the kept cluster's tokens by itself. So it is only paused.
         cluster.send(signal.SIGSTOP, *kept)
         cluster.stop('n2')  # or its news would wait in the open connections
         cluster.start('n2')
