@@ -236,6 +236,69 @@ TEST_F(ClusterLinkTest, ClientReturnsToTheDirectWayUnlessThatIsSlow) {
   FakeLink* const direct = GreetAs("c:1", "c", "c");
   ASSERT_EQ(OnlyLink(), direct);
   EXPECT_FALSE(direct->sent.at(0).forward);
+
+  // The link fails again at once.
+  Close(direct, absl::UnavailableError("reset"));
+  FakeLink* const follower = GreetAs("b:1", "b", "c");
+  AnswerPing(follower);
+  EXPECT_TRUE(world_.RunUntil([&] { return !follower->sent.empty(); }, absl::Seconds(1)));
+}
+
+TEST_F(ClusterLinkTest, RequestGoesThroughAFollowerIfTheDirectPathPassesOnlyGreetings) {
+  Acquire(&outcome_);
+  FakeLink* const direct = GreetAs("a:1", "a", "a");
+  FakeLink* const follower = GreetAs("b:1", "b", "a");
+  ASSERT_EQ(LinkTo("a:1"), direct) << "the follower has a head start";
+  AnswerPing(follower);
+  ASSERT_TRUE(GreetAs("a:1", "a", "a")->sent.empty());
+  ExpectServedOn(follower);
+}
+
+TEST_F(ClusterLinkTest, ClientLeavesAWayWithLateAnswersOnlyIfASecondConnectionIsLateToo) {
+  Acquire(&outcome_);
+  FakeLink* const late = GreetAs("a:1", "a", "a");
+  const auto send_old_answers_until = [&](const auto& done) {
+    for (int i = 0; i < 100 && !world_.RunUntil(done, absl::Milliseconds(100)); ++i)
+      Send(late, {.events = {Event(1, 1)}});
+    return done();
+  };
+  for (int i = 0; i < 3; ++i) {
+    ASSERT_TRUE(send_old_answers_until([&] { return links_.size() > 1; }));
+    GreetAs("a:1", "a", "a");
+    ASSERT_EQ(OnlyLink(), late);
+  }
+  ASSERT_TRUE(send_old_answers_until([&] { return LinkTo("b:1") != nullptr; }));
+  FakeLink* const follower = GreetAs("b:1", "b", "a");
+  Send(late, {.events = {Event(1, 1)}});
+  ASSERT_EQ(LinkTo("b:1"), follower);
+  AnswerPing(follower);
+  ExpectServedOn(follower);
+}
+
+TEST_F(ClusterLinkTest, OnlyAHolderKeepsDialingFastWhileAllMembersAreDown) {
+  const auto refuse_dials_for = [&](absl::Duration time) {
+    const absl::Duration end = world_.now() + time;
+    int dials = 0;
+    for (; world_.RunUntil([&] { return !links_.empty(); }, end - world_.now()); ++dials)
+      Close(links_.back(), absl::UnavailableError("refused"));
+    return dials;
+  };
+  Acquire(&outcome_);
+  Outcome renewal;
+  Call(RenewSession{.attempt = 1}, &renewal, {.timeout = absl::Seconds(6), .retry = false});
+  refuse_dials_for(absl::Seconds(3));
+  EXPECT_GE(refuse_dials_for(absl::Seconds(3)), 12);
+  EXPECT_LE(refuse_dials_for(absl::Seconds(20)), 20);
+}
+
+TEST_F(ClusterLinkTest, EventThatCannotBeReadCausesNoBusyLoop) {
+  backend_->Listen(4, 10, std::make_shared<RecordingSink>());
+  for (int dial = 0; dial < 30; ++dial) {
+    ASSERT_TRUE(world_.RunUntil([&] { return !links_.empty(); }, absl::Seconds(5)));
+    FakeLink* const link = AwaitConnected(links_.back()->address);
+    Send(link, {.replies = {{.id = link->sent.at(0).id}}, .events = {"\xff"}});
+  }
+  EXPECT_GT(world_.now(), absl::Seconds(5));
 }
 
 TEST_F(ClusterLinkTest, ClientAsksForForwardingBehindLoadBalancerUntilItReachesLeaderDirectly) {

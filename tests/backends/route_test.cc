@@ -26,13 +26,14 @@ class RouteWalk {
   void Disturb() {
     const std::uint64_t dice = random_.Below(12);
     if (dice == 0) {
-      demand_ = {static_cast<Route::Demand::Needs>(random_.Below(3)), random_.Below(4) == 0};
+      demand_ = {static_cast<Route::Demand::Needs>(random_.Below(3)), random_.Below(4) == 0,
+                 random_.Below(2) == 0};
     } else if (dice == 1) {
       route_.OnLeaderNamed(AnyMember() + ":1");
     } else if (dice == 2 && used_ != 0) {
-      route_.silent() ? route_.OnHeard() : route_.OnSilent(now_);
+      route_.silent() ? route_.OnHeard() : route_.OnSilent(now_, now_);
     } else if (dice == 3 && route_.has_way() && !route_.silent()) {
-      route_.OnServed();
+      random_.Below(2) == 0 ? route_.OnServed() : route_.OnLate(now_);
     } else if (dice < 8 && !open_.empty()) {
       DisturbConnection(
           std::next(open_.begin(), static_cast<int>(random_.Below(open_.size())))->first);

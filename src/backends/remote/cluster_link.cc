@@ -13,6 +13,8 @@ namespace {
 
 // Several pings fit into the time after which a connection counts as silent.
 constexpr absl::Duration kPingAfter = absl::Milliseconds(250);
+// Answers that keep coming may still be old ones, which only a ping shows.
+constexpr absl::Duration kBusyPingInterval = absl::Seconds(1);
 
 }  // namespace
 
@@ -60,21 +62,26 @@ void ClusterLink::Reconnect(const absl::Status& why) {
 
 void ClusterLink::Tick(Instant now) {
   RequireOnLoop(*loop_);
-  if (connected() && user_.AwaitsAnswer()) {
-    const absl::Duration silence = current_->Silence(now);
-    if (silence >= kPingAfter) {
-      if (forwards() || options_.own_member) {
-        current_->PingLeader(/*reserved=*/true);
-      } else {
-        current_->PingMember();
-      }
-    }
-    if (silence >= kSilenceMin && !route_.silent()) {
-      Note(Cause::kOther, UnavailableAt(address_, "it does not answer"));
-      route_.OnSilent(current_->heard());
+  if (connected() && user_.AwaitsAnswer()) WatchCurrent(now);
+  Advance();
+}
+
+void ClusterLink::WatchCurrent(Instant now) {
+  const absl::Duration silence = current_->Silence(now);
+  if (silence >= kPingAfter || now.Reached(current_->unproven_since() + kBusyPingInterval)) {
+    if (forwards() || options_.own_member) {
+      current_->PingLeader(/*reserved=*/true);
+    } else {
+      current_->PingMember();
     }
   }
-  Advance();
+  if (route_.silent()) return;
+  if (silence >= kSilenceMin) {
+    Note(Cause::kOther, UnavailableAt(address_, "it does not answer"));
+    route_.OnSilent(now, current_->heard());
+  } else if (current_->lag() >= kSilenceMin) {
+    route_.OnLate(now);
+  }
 }
 
 // ---- What happens on a connection
@@ -231,7 +238,10 @@ Route::Id ClusterLink::IdOf(const MemberConnection& connection) const {
 void ClusterLink::Advance() {
   while (!stopped_) {
     Alarm alarm(loop_->Now());
-    const Route::Demand demand{user_.needs(), forwards() && user_.HasUnrepeatableRequest()};
+    const Route::Demand demand{
+        .needs = user_.needs(),
+        .must_stay = forwards() && (user_.HasUnrepeatableRequest() || user_.HasInheritedRequest()),
+        .renews = user_.HasRenewal()};
     if (const std::optional<Route::Step> step = route_.Next(demand, alarm)) {
       Take(*step);
       continue;

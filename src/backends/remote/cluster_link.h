@@ -29,6 +29,7 @@ class ClusterLink final : private MemberConnection::Owner {
   class User {
    public:
     virtual Route::Demand::Needs needs() const = 0;
+    virtual bool HasRenewal() const = 0;
     virtual bool AwaitsAnswer() const = 0;
     // True while a request is in flight that must not be sent again on another connection.
     virtual bool HasUnrepeatableRequest() = 0;
@@ -98,6 +99,8 @@ class ClusterLink final : private MemberConnection::Owner {
   void OnMessage(MemberConnection& connection, ServerMessage message,
                  const MemberConnection::News& news) override;
   void OnClosed(MemberConnection& connection, absl::Status why) override;
+
+  void WatchCurrent(Instant now);
 
   // ---- Telling the Route. Each of these may destroy `connection`.
   // False if it did, because the member is of another cluster.

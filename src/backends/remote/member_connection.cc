@@ -57,12 +57,13 @@ MemberConnection::MemberConnection(Loop* loop, const LinkFactory& factory, std::
 void MemberConnection::PingMember() {
   RequireOnLoop(*loop_);
   if (pinged_.has_value()) return;
-  pinged_ = loop_->Now();
+  pinged_ = unproven_since_ = loop_->Now();
   link_->Send({{.id = kGreetingId, .kind = RequestKind::kGreet}});
 }
 
 void MemberConnection::PingLeader(bool reserved) {
-  if (std::exchange(pings_leader_, true)) return;
+  if (leader_pinged_.has_value()) return;
+  leader_pinged_ = loop_->Now();
   PingMember();
   // With any key, the ping needs only the role that a renewal needs.
   link_->Send({{.id = kLeaderPingId,
@@ -105,6 +106,9 @@ void MemberConnection::OnMessage(ServerMessage message) {
     last_silence_ = absl::Nanoseconds(now.HolderElapsedNs(heard_)) - round_trip_;
     heard_ = now;
   }
+  const std::optional<Instant>& pinged = leader_pinged_.has_value() ? leader_pinged_ : pinged_;
+  lag_ = pinged.has_value() ? absl::Nanoseconds(now.HolderElapsedNs(*pinged)) - round_trip_
+                            : absl::ZeroDuration();
   owner_.OnMessage(*this, std::move(message), news);
 }
 
@@ -120,7 +124,7 @@ void MemberConnection::Read(const ClientReply& reply, Instant now, News& news) {
       round_trip_ = std::min(round_trip_, absl::Nanoseconds(now.HolderElapsedNs(*pinged)));
     }
   } else if (reply.id == kLeaderPingId) {
-    pings_leader_ = false;
+    leader_pinged_.reset();
     news.reached_leader = from_leader;
   }
   if (reply.refusal == Refusal::kNotLeader) news.not_leader = reply;

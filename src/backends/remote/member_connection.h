@@ -70,7 +70,7 @@ class MemberConnection final : private LinkSink {
   Link& link() { return *link_; }
 
   // Restarts the silence timer. Call it when a request is sent and no other is unanswered.
-  void StartWaiting() { heard_ = loop_->Now(); }
+  void StartWaiting() { heard_ = unproven_since_ = loop_->Now(); }
   // The time since the last sign of life, minus the shortest round trip. Signs of life are
   // messages, parts of a long message, and answers to pings.
   absl::Duration Silence(Instant now);
@@ -78,6 +78,10 @@ class MemberConnection final : private LinkSink {
   Instant heard() const { return heard_; }
   // How long the member was silent before its last message.
   absl::Duration last_silence() const { return last_silence_; }
+  // The last ping or StartWaiting().
+  Instant unproven_since() const { return unproven_since_; }
+  // How long a ping had waited in vain at the last message, minus the shortest round trip.
+  absl::Duration lag() const { return lag_; }
   // While the client awaits a leader's answers, what a follower says by itself is no sign of life.
   void set_awaits_leader(bool awaits) { awaits_leader_ = awaits; }
 
@@ -111,7 +115,9 @@ class MemberConnection final : private LinkSink {
   absl::Duration last_silence_;
   absl::Duration round_trip_;  // the shortest time from a greeting or ping to its answer
   std::optional<Instant> pinged_;
-  bool pings_leader_ = false;
+  std::optional<Instant> leader_pinged_;
+  Instant unproven_since_;
+  absl::Duration lag_;
   bool awaits_leader_ = false;
   TimerHandle greeting_timeout_;
   const std::unique_ptr<Link> link_;  // declared last, because its constructor reads options_

@@ -99,6 +99,7 @@ void ReplicatedEngine::Start(PendingPtr call) {
   added.request.id = ++last_call_;
   if (added.settles) ++settling_;
   if (!IsForLeader(added.request.kind)) ++member_calls_;
+  if (added.renews) ++renewals_;
   calls_.Add(last_call_, std::move(call));
   ArmTick();
   if (CanSend(added)) {
@@ -303,7 +304,6 @@ void ReplicatedEngine::OnListenReply(const ClientReply& reply) {
   listener.request = 0;
   // After any refusal but kDenied the listener stays unconfirmed, and OnTick() repeats its request.
   listener.confirmed = reply.refusal == Refusal::kNone || reply.refusal == Refusal::kDenied;
-  if (reply.refusal == Refusal::kNone) cluster_.OnServed();
 }
 
 void ReplicatedEngine::OnEvent(const std::string& bytes, TurnBudget& budget) {
@@ -342,6 +342,7 @@ PendingPtr ReplicatedEngine::Extract(std::uint64_t id) {
   PendingPtr call = calls_.Extract(id);
   Require(call != nullptr, "a call ends once");
   if (!IsForLeader(call->request.kind)) --member_calls_;
+  if (call->renews) --renewals_;
   return call;
 }
 
@@ -443,6 +444,8 @@ void ReplicatedEngine::OnTick() {
     if (!cluster_.reaches_leader()) break;
     if (!listener.confirmed && listener.request == 0) SendListen(session, &listener);
   }
+  // A client that only listens gets no other answer.
+  if (calls_.empty() && !listeners_.empty() && !unconfirmed) cluster_.OnServed();
   cluster_.Tick(now);
   if (!stopped_ && (!calls_.empty() || unconfirmed || AwaitsAnswer())) ArmTick();
 }

@@ -1,6 +1,7 @@
 #include "backends/remote/route.h"
 
 #include <algorithm>
+#include <array>
 #include <cstddef>
 #include <utility>
 
@@ -30,6 +31,7 @@ constexpr std::size_t kNamedLeadersMax = 32;
 
 // A search renews an open connection after this time. It may be dead, or its name may have moved.
 constexpr absl::Duration kRedialAfter = absl::Seconds(5);
+constexpr absl::Duration kComparisonInterval = absl::Seconds(3);
 
 }  // namespace
 
@@ -45,6 +47,7 @@ bool Route::Searches(const Demand& demand) const {
 std::optional<Route::Step> Route::Next(const Demand& demand, Alarm& alarm) {
   Require((state_ == State::kDisconnected) == (current_ == 0), "each other state has a connection");
   if (demand.needs == Needs::kLeader) reach_ = Reach::kMembers;
+  if (std::optional<Step> step = ComparePath(alarm)) return step;
   if (std::optional<Step> step = UseBetter(demand, alarm)) return step;
   if (std::optional<Step> step = CloseUnwanted(demand)) return step;
   if (pace_.HoldsOff(alarm)) return std::nullopt;
@@ -53,13 +56,44 @@ std::optional<Route::Step> Route::Next(const Demand& demand, Alarm& alarm) {
   if (demand.needs == Needs::kLeader) {
     if (std::optional<Step> step = PingThroughMember(alarm)) return step;
   }
-  return DialNextAddress(alarm);
+  return DialNextAddress(demand, alarm);
+}
+
+// ---- A way that answers late
+
+void Route::OnLate(Instant now) {
+  comparison_.wanted = comparison_.id == 0 && now.Reached(comparison_.next_at);
+}
+
+// The way counts as silent while its second connection is overdue.
+std::optional<Route::Step> Route::ComparePath(Alarm& alarm) {
+  if (std::exchange(comparison_.wanted, false) && has_way() && !silent()) {
+    Step dial = Dial(alarm.now(), current().address);
+    comparison_ = {.id = dial.id, .next_at = alarm.now() + kComparisonInterval};
+    return dial;
+  }
+  if (comparison_.id == 0) return std::nullopt;
+  Connection& second = connections_.at(comparison_.id);
+  if (second.report.may_lead || second.stage == Stage::kReaches ||
+      second.stage == Stage::kDeadEnd) {
+    second.stage = Stage::kUnwanted;
+    comparison_.id = 0;
+    return std::nullopt;
+  }
+  if (!silent() && alarm.IsDue(second.dialed_at + SetUpMax())) {
+    OnSilent(alarm.now(), second.dialed_at);
+  }
+  if (second.stage == Stage::kGreeted && !second.pinging) return Ping(comparison_.id);
+  return std::nullopt;
 }
 
 // ---- Which connection to use
 
 std::optional<Route::Step> Route::UseBetter(const Demand& demand, Alarm& alarm) {
-  for (const State state : {State::kDirect, State::kForwarded, State::kMemberOnly}) {
+  std::array preferred = {State::kDirect, State::kForwarded, State::kMemberOnly};
+  // A path can pass a greeting and drop longer packets, so another path is the better try.
+  if (state_ == State::kDirect && silent()) std::swap(preferred[0], preferred[1]);
+  for (const State state : preferred) {
     for (const auto& [id, connection] : connections_) {
       if (!connection.is_open() || IsWayInUse(id) || StateWith(connection, alarm) != state)
         continue;
@@ -101,9 +135,12 @@ bool Route::IsBetter(const Connection& other, State state, const Demand& demand,
     return is_tested && alarm.IsDue(*silent_since_ + silence_limit_.value());
   }
   // Back to the direct way, unless it is the slow one.
-  return state_ == State::kForwarded && state == State::kDirect && !demand.unrepeatable &&
-         other.set_up <= 2 * current().set_up + kSlowDial;
+  return state_ == State::kForwarded && state == State::kDirect && !demand.must_stay &&
+         other.set_up <= SetUpMax();
 }
+
+// A new connection that takes longer than this has a slower path than the one in use once had.
+absl::Duration Route::SetUpMax() const { return 2 * current().set_up + kSlowDial; }
 
 bool Route::ReachesAnotherLeader(const Connection& other, State state) const {
   return has_way() && state != State::kMemberOnly && !other.report.leader.empty() &&
@@ -116,6 +153,9 @@ Route::Step Route::Use(Id id, State state, const Demand& demand) {
     if (silent() && !ReachesAnotherLeader(connection, state)) silence_limit_.OnReplaced();
     connections_.at(current_).stage = Stage::kUnwanted;
   }
+  if (state_ == State::kForwarded && state == State::kDirect)
+    leaders_.erase(connection.report.leader);
+  comparison_.id = 0;
   current_ = id;
   state_ = state;
   silent_since_.reset();
@@ -140,13 +180,13 @@ std::optional<Route::Step> Route::CloseUnwanted(const Demand& demand) {
     const Connection& connection = each.second;
     if (connection.stage == Stage::kUnwanted) return true;
     if (each.first == current_ || !connection.is_open() || Searches(demand)) return false;
-    const bool awaits_its_turn = connection.report.may_lead && demand.unrepeatable;
-    return !awaits_its_turn;
+    const bool awaits_its_turn = connection.report.may_lead && demand.must_stay;
+    return !awaits_its_turn && each.first != comparison_.id;
   });
   if (found == connections_.end()) return std::nullopt;
   const Id id = found->first;
   Require(id != current_, "the connection in use is wanted");
-  connections_.erase(found);
+  Forget(id);
   return Step{Step::Kind::kClose, id};
 }
 
@@ -180,7 +220,13 @@ void Route::DropTwin(Instant now, Id id) {
   }
 }
 
+void Route::Forget(Id id) {
+  connections_.erase(id);
+  if (comparison_.id == id) comparison_.id = 0;
+}
+
 void Route::LeaveCurrent() {
+  comparison_.id = 0;
   current_ = 0;
   state_ = State::kDisconnected;
   silent_since_.reset();
@@ -260,13 +306,18 @@ Route::Step Route::Ping(Id id) {
   return {Step::Kind::kPing, id};
 }
 
-std::optional<Route::Step> Route::DialNextAddress(Alarm& alarm) {
+std::optional<Route::Step> Route::DialNextAddress(const Demand& demand, Alarm& alarm) {
   if (!dial_first_.empty()) {
     const std::string address = std::exchange(dial_first_, "");
     pace_.OnDial(alarm.now(), kHeadStart);
     return Dial(alarm.now(), address);
   }
-  if (!pace_.MayDial(alarm)) return std::nullopt;
+  // A holder that has no member to ask must not miss the end of a short outage.
+  const bool is_urgent =
+      demand.renews && std::ranges::none_of(connections_, [this](const auto& each) {
+        return each.second.is_open() && !IsWayInUse(each.first);
+      });
+  if (!pace_.MayDial(alarm, is_urgent)) return std::nullopt;
   std::string address = cluster_.NextAddress([&](const std::string& each) {
     return (each != dial_last_ || cluster_.IsIndirect(each)) && MayDial(each, alarm);
   });
@@ -361,7 +412,7 @@ void Route::OnEnded(Instant now, Id id, Ending how) {
     }
     LeaveCurrent();
   }
-  connections_.erase(id);
+  Forget(id);
   if (has_way() && !silent()) return;
   if (how == Ending::kOtherCluster && reach_ == Reach::kEndpoints) reach_ = Reach::kChecking;
   if (how == Ending::kFailed && ended.stage == Stage::kDialing &&
@@ -371,16 +422,19 @@ void Route::OnEnded(Instant now, Id id, Ending how) {
   pace_.OnSetback(now);
 }
 
-void Route::OnSilent(Instant since) {
+void Route::OnSilent(Instant now, Instant since) {
   Require(current_ != 0 && !silent(), "a connection in use falls silent once");
   silent_since_ = since;
   if (state_ == State::kDirect && !current().report.leader.empty()) {
-    LeaderAt(current().report.leader).unreached_since = since;
+    NamedLeader& leader = LeaderAt(current().report.leader);
+    leader.unreached_since = since;
+    leader.try_at = now + kHeadStart;  // for a follower, which has another path
   }
 }
 
 void Route::OnHeard() {
   Require(silent(), "a silence ends once");
+  if (comparison_.id != 0) return;  // these answers are old
   silent_since_.reset();
   if (!has_way()) return;
   DropOthers();

@@ -39,8 +39,10 @@ class Route {
   struct Demand {
     enum class Needs : std::uint8_t { kNothing, kAnyMember, kLeader };
     Needs needs = Needs::kNothing;
-    // A request is in flight that would fail if the connection changed.
-    bool unrepeatable = false;
+    // A request is in flight that would fail if the connection changed, or has needed a change.
+    bool must_stay = false;
+    // A renewal is pending, so a lease is running out.
+    bool renews = false;
   };
 
   // What a member has said of itself.
@@ -95,9 +97,12 @@ class Route {
   void OnLeaderNamed(const std::string& address);
 
   // The connection in use has given no sign of life `since`, for at least kSilenceMin.
-  void OnSilent(Instant since);
+  void OnSilent(Instant now, Instant since);
   // The silent connection has given one.
   void OnHeard();
+  // The way in use keeps answering, but has not answered a ping for kSilenceMin. Either the
+  // client's own requests fill it, or its path has become slow. A second connection shows which.
+  void OnLate(Instant now);
   // A leader has answered a request.
   void OnServed() {
     if (pace_.begun()) EndSearch();
@@ -133,6 +138,13 @@ class Route {
     std::optional<Instant> unreached_since = {};
   };
 
+  // The second connection of OnLate(). It carries nothing but a ping.
+  struct Comparison {
+    bool wanted = false;
+    Id id = 0;  // 0: none is under way
+    Instant next_at = {};
+  };
+
   // Which addresses the client may dial.
   enum class Reach : std::uint8_t {
     kEndpoints,  // it has only asked members about themselves
@@ -141,11 +153,12 @@ class Route {
   };
 
   // ---- The rules, in the order in which Next() tries them
+  std::optional<Step> ComparePath(Alarm& alarm);
   std::optional<Step> UseBetter(const Demand& demand, Alarm& alarm);
   std::optional<Step> CloseUnwanted(const Demand& demand);
   std::optional<Step> TryNamedLeader(const Demand& demand, Alarm& alarm);
   std::optional<Step> PingThroughMember(Alarm& alarm);
-  std::optional<Step> DialNextAddress(Alarm& alarm);
+  std::optional<Step> DialNextAddress(const Demand& demand, Alarm& alarm);
 
   // The state that the client would be in if it used `connection`.
   State StateWith(const Connection& connection, Alarm& alarm) const;
@@ -162,9 +175,11 @@ class Route {
   void OnGreeted(Instant now, Id id);
   void DropTwin(Instant now, Id id);
   void DropOthers();
+  void Forget(Id id);
   void LeaveCurrent();
   void EndSearch();
   NamedLeader& LeaderAt(const std::string& address);
+  absl::Duration SetUpMax() const;
   absl::Duration HeadStartOf(const std::string& address) const;
   const Connection& current() const { return connections_.at(current_); }
   bool IsWayInUse(Id id) const { return id == current_ && has_way(); }
@@ -176,6 +191,7 @@ class Route {
   Id current_ = 0;
   std::optional<Instant> silent_since_;
   SilenceLimit silence_limit_;
+  Comparison comparison_;
 
   std::map<Id, Connection> connections_;  // MayDial() bounds their number
   Id last_id_ = 0;

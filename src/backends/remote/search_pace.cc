@@ -24,18 +24,18 @@ SearchPace::SearchPace(bool dials_are_free, std::uint64_t seed)
       ping_pauses_(kSearchPauseMin, kSearchPauseMax, seed + 1),
       client_limit_pauses_(kClientLimitPauseMin, kClientLimitPauseMax, seed + 2) {}
 
-bool SearchPace::MayDial(Alarm& alarm) const {
+bool SearchPace::MayDial(Alarm& alarm, bool is_urgent) const {
   if (!alarm.IsDue(dial_at_)) return false;
   const bool eager =
       dials_are_free_ || !eager_until_.has_value() || !alarm.now().Reached(*eager_until_);
-  return eager || alarm.IsDue(last_dial_ + (kDialCost - saved_));
+  return eager || is_urgent || alarm.IsDue(last_dial_ + (kDialCost - saved_));
 }
 
 void SearchPace::OnDial(Instant now, absl::Duration head_start) {
   if (!eager_until_.has_value()) eager_until_ = now + kEagerTime;
   if (now.Reached(*eager_until_)) {
     const absl::Duration earned = absl::Nanoseconds(now.HolderElapsedNs(last_dial_));
-    // A named leader is dialled without MayDial(). Other addresses then wait, but not for long.
+    // A dial that was not earned delays the next one, but not for long.
     saved_ = std::clamp(saved_ + earned - kDialCost, -kDialCost, kSavedMax);
   }
   last_dial_ = now;

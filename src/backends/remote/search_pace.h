@@ -26,7 +26,8 @@ class SearchPace {
   bool begun() const { return eager_until_.has_value(); }
   // True while the client must leave all members alone, after OnClientLimit().
   bool HoldsOff(Alarm& alarm) const { return !alarm.IsDue(hold_off_until_); }
-  bool MayDial(Alarm& alarm) const;
+  // An urgent dial need not be earned.
+  bool MayDial(Alarm& alarm, bool is_urgent) const;
   bool MayPing(Alarm& alarm) const { return alarm.IsDue(ping_at_); }
 
   // The dial gets `head_start` to answer before the next one begins.
