@@ -33,9 +33,9 @@ class DnsTest(unittest.TestCase):
     def setUpClass(cls):
         cls.folder = Path(cls.enterClassContext(tempfile.TemporaryDirectory()))
         subprocess.run(['ip', 'link', 'set', 'lo', 'up'], check=True)
-        # The search list and ndots are those of a pod.
+        # The search list and ndots are those of a pod. A source after `dns` hides its failures from getaddrinfo.
         files = {'resolv.conf': 'nameserver 127.0.0.1\nsearch shop.svc.test svc.test\noptions ndots:5\n',
-                 'nsswitch.conf': 'hosts: files dns\n'}
+                 'nsswitch.conf': 'hosts: files dns files\n'}
         for name, text in files.items():
             (cls.folder / name).write_text(text)
             subprocess.run(['mount', '--bind', cls.folder / name, f'/etc/{name}'], check=True)

@@ -21,7 +21,7 @@ done
 root=$scratch/root
 mkdir -p "$root/lib64"
 tar -xf build/dist/*manylinux*.tar.gz -C "$root" --strip-components=1
-cp "$tools"/x86_64-conda-linux-gnu/sysroot/lib64/{ld-linux-x86-64,libc,libm,libdl,libpthread,librt}.so.? "$root/lib64"
+cp "$tools"/x86_64-conda-linux-gnu/sysroot/lib64/{ld-linux-x86-64,libc,libm,libdl,libpthread,libresolv,librt}.so.? "$root/lib64"
 sed -n '/^```c$/,/^```$/{/^```$/q;/^```/!p}' docs/use/c.md >"$scratch/app.c"
 # shellcheck disable=SC2046
 "$tools/bin/x86_64-conda-linux-gnu-gcc" "$scratch/app.c" $(PKG_CONFIG_PATH=$root/lib/pkgconfig pkg-config --cflags --libs tenure-c) -o "$root/bin/app"

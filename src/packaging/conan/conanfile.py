@@ -153,5 +153,5 @@ class TenureRecipe(ConanFile):
             component.set_property("cmake_target_name", f"tenure::{part}")
             component.set_property("pkg_config_name", library.replace("_", "-"))
         core = self.cpp_info.components["tenure"]
-        core.system_libs = ["m", "pthread"]
+        core.system_libs = ["m", "pthread", "resolv"]
         core.builddirs = [os.path.join("lib", "cmake", "tenure")]

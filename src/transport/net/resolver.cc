@@ -3,9 +3,11 @@
 #include <arpa/inet.h>
 #include <netdb.h>
 #include <netinet/in.h>
+#include <resolv.h>
 #include <sys/socket.h>
 
 #include <algorithm>
+#include <array>
 #include <cmath>
 #include <mutex>
 #include <utility>
@@ -33,6 +35,14 @@ constexpr absl::Duration kLookupTimeout = absl::Seconds(10);
 // Stale addresses are used once a lookup has taken this long. This is the client response timer of
 // RFC 8767. It is short, because a fail-over may need several names in a row.
 constexpr absl::Duration kStaleAfter = absl::Milliseconds(100);
+
+// getaddrinfo reports the result of the last source in nsswitch.conf(5). So with "dns myhostname",
+// a failed name server looks like an unknown name. This asks DNS alone (resolver(3)).
+bool DnsDenies(const std::string& host) {
+  std::array<unsigned char, NS_PACKETSZ> answer = {};
+  if (res_search(host.c_str(), ns_c_in, ns_t_a, answer.data(), NS_PACKETSZ) >= 0) return false;
+  return h_errno == HOST_NOT_FOUND || h_errno == NO_DATA;
+}
 
 // True for a host name. False for IP addresses and gRPC's own forms ("unix:/...", "dns:///...").
 bool IsName(const std::string& address) {
@@ -90,8 +100,8 @@ Addresses LookUp(const std::string& address) {
   const std::string port(HostPort(address).port);
   const int error = getaddrinfo(HostOf(address).c_str(), port.c_str(), &hints, &all);
   if (error != 0) {
-    // Of the errors in getaddrinfo(3), only these two are answers about the name.
-    const bool denied = error == EAI_NONAME || error == EAI_NODATA;
+    // Of the errors in getaddrinfo(3), only these two can be answers about the name.
+    const bool denied = (error == EAI_NONAME || error == EAI_NODATA) && DnsDenies(HostOf(address));
     return absl::Status(
         denied ? absl::StatusCode::kNotFound : absl::StatusCode::kUnavailable,
         absl::StrCat(address, ": no address is known for this host: ", gai_strerror(error)));

@@ -1,3 +1,11 @@
+# Before glibc 2.34, res_search is in a library of its own.
+include(CheckCXXSymbolExists)
+check_cxx_symbol_exists(res_search resolv.h TENURE_LIBC_HAS_RESOLVER)
+set(resolver_library "")
+if(NOT TENURE_LIBC_HAS_RESOLVER)
+  set(resolver_library resolv)
+endif()
+
 # What both network transports share.
 tenure_layer(transport_streams PART net
   SOURCES admission.cc client_link.cc client_stream.cc frame_queue.cc pacing.cc peer_link.cc server_stream.cc
@@ -6,7 +14,8 @@ tenure_layer(transport_streams PART net
     ../tls/tls_channel.cc ../tls/tls_watch.cc ../tls/trial_handshake.cc ../tls/trust.cc
     ../net/acceptor.cc ../net/first_bytes.cc ../net/handshake_queue.cc ../net/listening_socket.cc
     ../net/peer_name.cc ../net/resolver.cc
-  DEPS tenure_transport tenure_loop tenure_base absl::strings OpenSSL::Crypto OpenSSL::SSL Threads::Threads)
+  DEPS tenure_transport tenure_loop tenure_base absl::strings OpenSSL::Crypto OpenSSL::SSL Threads::Threads
+    ${resolver_library})
 if(TENURE_PACING_SWITCHES)
   target_compile_definitions(tenure_transport_streams PRIVATE TENURE_PACING_SWITCHES)
 endif()
