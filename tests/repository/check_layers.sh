@@ -123,7 +123,7 @@ files src/client | ban_include "client may use backend.h, loop.h and types.h, bu
 files src/groups | grep -v '/work_group\.cc$' |
   ban_include "a recipe uses only the public handles, as a user's own would" "client/|tenure/internal/"
 files src/groups | grep -vE '/(work_group\.cc|partition_threads\.h)$' | xargs -r grep -Hn '^[ \t]*#[ \t]*include[ \t]*[<"]base/' |
-  grep -vE 'base/require(_thread)?\.h"' | sed -E 's/^([^:]*:[0-9]+):.*/\1: a recipe takes only assertions from src\/base/' >>"$found"
+  grep -vE 'base/(backoff|require|require_thread)\.h"' | sed -E 's/^([^:]*:[0-9]+):.*/\1: a recipe takes only assertions and pauses from src\/base/' >>"$found"
 files src/member src/loop |
   ban_include "member and loop may use interfaces, but not the optional parts or gRPC" "$optional|grpc"
 files include/tenure | grep -v '^include/tenure/grpc/' |
