@@ -11,6 +11,7 @@
 #   # test: BINARY FILTER      a GoogleTest binary and a filter, which must fail (may be repeated)
 #   # seeds: N                 tenure_sim must find a violation among its first N seeds
 #   # first seed: S            those seeds begin at S instead of 1
+#   # scenario: NAME           they are seeds of `tenure_sim --NAME`
 # These tests must pass without the patch. A patch fails if it does not apply, does not build, or is missed by one of
 # its tests. The last line is "N passed, N failed, N skipped".
 set -uo pipefail
@@ -22,7 +23,7 @@ while [ $# -gt 0 ]; do
   case $1 in
     --part) part=${2:-}; shift ;;
     --list) list=1 ;;
-    --help|-h) sed -n '2,15s/^# \{0,1\}//p' "$0"; exit 0 ;;
+    --help|-h) sed -n '2,16s/^# \{0,1\}//p' "$0"; exit 0 ;;
     -*) echo "tests/mutants/run.sh: unknown option '$1'; see --help" >&2; exit 64 ;;
     *) chosen+=("$1") ;;
   esac
@@ -112,17 +113,18 @@ for patch in "${patches[@]}"; do
     budget=$(seeds_of "$patch")
     if [ -n "$budget" ]; then
       first=$(head_of "$patch" | sed -n 's/^first seed: //p')
-      measure "$build/bin/tenure_sim" --first-seed="${first:-1}" --count="$budget"
-      seed=$(sed -n 's/^seed \([0-9]*\) violates after .*/\1/p' "$log")
+      scenario=$(head_of "$patch" | sed -n 's/^scenario: //p')
+      measure "$build/bin/tenure_sim" ${scenario:+"--$scenario"} --first-seed="${first:-1}" --count="$budget"
+      seed=$(sed -n 's/^seed \([0-9]*\) \(violates after\|VIOLATED at\) .*/\1/p' "$log")
       # If an assertion ended the simulator, its last line names the seed.
       [ "$status" -le 128 ] || seed=$(sed -n 's/.*--seed=\([0-9]*\)$/\1/p' "$log" | tail -n 1)
       seconds=$cpu
       if [ "$status" = 0 ] || [ "$status" = 124 ] || [ -z "$seed" ]; then
         problem="${problem:+$problem; }missed by $budget seeds (status $status, $cpu s)"
-      elif ! timeout 60 "$work/sim_without" --seed="$seed" >/dev/null 2>&1; then
+      elif ! timeout 60 "$work/sim_without" ${scenario:+"--$scenario"} --seed="$seed" >/dev/null 2>&1; then
         problem="${problem:+$problem; }seed $seed also fails without the patch"
       fi
-      sed -n 's/^seed [0-9]* violates after [^:]*: /    /p' "$log" | cut -c1-160
+      sed -n 's/^seed [0-9]* \(violates after\|VIOLATED at\) [^:]*: /    /p' "$log" | cut -c1-160
     fi
   fi
   # Copies the files back, because a reversed patch may match at another place.
