@@ -255,8 +255,9 @@ TEST_F(PaymentsTest, SoDoesTheLastOfCopiesThatStopInTurn) {
   ASSERT_EQ(Charge("k", 1).Wait().status, 0);
   for (Process& copy : replicas_) {
     copy.Signal(SIGTERM);
-    EXPECT_EQ(absl::StrContains(copy.Wait().err, "operations can run again"),
-              &copy == &replicas_.back());
+    const std::string said = copy.Wait().err;
+    EXPECT_EQ(absl::StrContains(said, "operations can run again"), &copy == &replicas_.back())
+        << said;
   }
 }
 

@@ -69,7 +69,9 @@ void ClusterLink::Tick(Instant now) {
 void ClusterLink::WatchCurrent(Instant now) {
   const absl::Duration silence = current_->Silence(now);
   if (silence >= kPingAfter || now.Reached(current_->unproven_since() + kBusyPingInterval)) {
-    if (forwards() || options_.own_member) {
+    // Not through this process's own member: after a request with `forward`, the leader takes the
+    // connection for a remote client's, which cannot ask to leave for that member.
+    if (forwards()) {
       current_->PingLeader(/*reserved=*/true);
     } else {
       current_->PingMember();
