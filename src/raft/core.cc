@@ -141,7 +141,9 @@ void Core::Impl::On(const Read& read) {
     out_.reads_refused.push_back(read.id);
     return;
   }
-  if (options_.lease_reads && HasLease(now_)) {
+  if (read.calls_roll) {
+    rounds_.TimeNextExactly();
+  } else if (options_.lease_reads && HasLease(now_)) {
     out_.reads_ready.push_back({read.id, commit_});
     return;
   }
@@ -169,7 +171,7 @@ void Core::Impl::On(const Timer& timer) {
     if (trim_resumes_at_.has_value()) MaybeTrim();
     OnHeartbeatTimer(timer);
   } else if (UntilElection() == 0) {
-    if (MayCampaign()) {
+    if (MayCampaign() && VoteWaitNs(now_) == 0) {
       StartPreVote();
     } else {
       leader_ = {};  // forgets the leader, which was silent for a whole election timeout

@@ -125,6 +125,9 @@ struct Propose {
 // the answer. The caller chooses the id, which must be unique among pending reads.
 struct Read {
   ReadId id = 0;
+  // Also finds out who answers from now on: a round begins despite a lease, and Progress::contact
+  // has its exact time.
+  bool calls_roll = false;
 };
 // Reports that the state machine has applied all entries up to index `through`.
 struct Applied {

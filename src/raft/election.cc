@@ -41,7 +41,8 @@ std::optional<std::int64_t> Core::Impl::UntilElection() const {
   // These waits use whichever of the two clocks advanced less, so that a promise to elect no other
   // leader never ends early.
   const std::int64_t timeout = election_timeout_ns_ - now_.LeaderElapsedNs(election_since_);
-  const std::int64_t start = -now_.LeaderElapsedNs(may_vote_from_);
+  // A member that may not vote yet must still notice that its leader is silent.
+  const std::int64_t start = leader_.empty() ? VoteWaitNs(now_) : 0;
   const std::int64_t promise = -now_.LeaderElapsedNs(promised_until_);
   return std::max<std::int64_t>({timeout, start, promise, 0});
 }

@@ -8,6 +8,7 @@
 #include <cstdint>
 #include <deque>
 #include <optional>
+#include <utility>
 
 #include "tenure/types.h"
 
@@ -27,11 +28,13 @@ class Rounds {
     }
     // Rounds within a millisecond share the start time of the first one, so that a busy leader
     // stores few times.
-    if (begun_.empty() || now.HolderElapsedNs(begun_.back().at) >= kGrainNs) {
+    if (std::exchange(next_is_exact_, false) || begun_.empty() ||
+        now.HolderElapsedNs(begun_.back().at) >= kGrainNs) {
       begun_.push_back({current_, now});
     }
     return current_;
   }
+  void TimeNextExactly() { next_is_exact_ = true; }
   // When `round` began, or up to a millisecond earlier. Absent if that is too long ago.
   std::optional<Instant> BeganAt(std::uint64_t round) const {
     for (auto it = begun_.rbegin(); it != begun_.rend(); ++it) {
@@ -48,6 +51,7 @@ class Rounds {
   };
   std::int64_t window_ns_;
   std::uint64_t current_ = 0;
+  bool next_is_exact_ = false;
   std::deque<Beginning> begun_;
 };
 

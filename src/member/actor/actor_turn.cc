@@ -267,6 +267,7 @@ void Actor::OnHeartbeat() {
   heartbeat_at_ = now_ + options_.heartbeat_interval;
   members_.NoteLogEnd();
   history_reporter_.LogOmitted();
+  reporter_.NoteUnelectable();
   members_.ForgetRemovalIfLed();
   if (members_.IsOutside()) return;
   state_check_.Advance();
@@ -329,8 +330,8 @@ void Actor::ProposeTurn() {
   history_reporter_.MaybeProposeWallClock(stamp, !batches.empty());
   restored_start_.MaybePropose(stamp);
   for (Requests::Batch& batch : batches) ProposeEntry(stamp, std::move(batch));
-  if (reporter_.PopWantsRound() || requests_.has_new_reads())
-    Step(raft::Read{requests_.StartReads()});
+  const bool calls_roll = reporter_.PopWantsRound();
+  if (calls_roll || requests_.has_new_reads()) Step(raft::Read{requests_.StartReads(), calls_roll});
 }
 
 void Actor::ProposeEntry(std::int64_t stamp_ns, Requests::Batch batch) {

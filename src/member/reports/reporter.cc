@@ -209,8 +209,11 @@ Instant Reporter::GraceEnd(const PendingStatus& status) const {
 }
 
 Instant Reporter::due() const {
-  if (statuses_.empty() || !leading()) return Instant::InfiniteFuture();
-  const Instant end = GraceEnd(statuses_.front());
+  if (statuses_.empty()) return Instant::InfiniteFuture();
+  const PendingStatus& first = statuses_.front();
+  const Instant end = leading() && first.question == 0
+                          ? GraceEnd(first)
+                          : first.since + host_.options().election_timeout_max;
   return Now().Reached(end) ? Instant::InfiniteFuture() : end;
 }
 
@@ -301,6 +304,16 @@ void Reporter::LogTrouble() {
   }
   trouble_logged_ = std::move(trouble);
   trouble_due_ = Now() + kTroubleLogDelay;
+}
+
+void Reporter::NoteUnelectable() {
+  if (!leading()) return unelectable_since_.clear();
+  std::map<std::string, Instant> earlier = std::exchange(unelectable_since_, {});
+  for (const raft::Server& voter : core().configuration().voters) {
+    const auto progress = core().progress(voter.id);
+    if (!progress.has_value() || !progress->active || progress->may_lead) continue;
+    unelectable_since_.insert(*earlier.try_emplace(voter.id.name, Now()).first);
+  }
 }
 
 void Reporter::LogOutOfReach() {
@@ -469,6 +482,13 @@ std::string Reporter::AdviceOn(const MemberStatus& member) const {
     return absl::StrCat(
         "another process says that it is ", name,
         ", which still answers: the other process is ignored; stop it if it keeps running");
+  }
+  if (const auto since = unelectable_since_.find(name);
+      since != unelectable_since_.end() &&
+      Now().Reached(since->second + host_.options().election_timeout_max + kUnreachableLogDelay)) {
+    return absl::StrCat(name,
+                        " could not be elected now: `tenure status --endpoints=", member.address,
+                        "` says why");
   }
   return LongOutOfReach(name);
 }

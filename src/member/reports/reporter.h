@@ -57,7 +57,7 @@ class Reporter final : private Part, private PortSink {
   bool PopWantsRound() { return std::exchange(wants_round_, false); }
   // Runs the callbacks of those Ask() calls that have their answers or have timed out.
   void AnswerDue();
-  // When AnswerDue() must run at the latest, to end a wait for slow voters.
+  // When AnswerDue() must run at the latest, to end a wait for slow voters or for the leader.
   Instant due() const;
 
   void OnFirstStart();
@@ -66,6 +66,8 @@ class Reporter final : private Part, private PortSink {
   std::string WhyNoLeader() const;
   // Logs WhyNoLeader() when it changes, at most every two seconds.
   void LogTrouble();
+  // Call it at each heartbeat. A leader's status names a voter that may not campaign for long.
+  void NoteUnelectable();
   // Logs each member that cannot be reached, once for each outage.
   void LogOutOfReach();
   void LogLimits() { limit_warnings_.LogNew(); }
@@ -148,6 +150,7 @@ class Reporter final : private Part, private PortSink {
   // By member name: when its outage began. The infinite future once that outage has been logged.
   std::map<std::string, Instant> out_of_reach_;
   Instant reach_check_at_;
+  std::map<std::string, Instant> unelectable_since_;  // by the name of a voter that answers
 };
 
 }  // namespace tenure::member

@@ -403,6 +403,27 @@ TEST_F(Mistakes, CorrectedElectionTimeoutWaitsOutALeaseAndSaysSo) {
   EXPECT_EQ(Message(follower), "");
 }
 
+TEST_F(Mistakes, MemberThatWaitsOutALeaseIsNamedAndNoticesThatItsLeaderIsGone) {
+  Form();
+  const int follower = Other(cluster_, cluster_.Leader());
+  cluster_.node(cluster_.Leader()).WatchLead();
+  cluster_.options().change = [](MemberOptions& options) {
+    options.election_timeout_min = absl::Seconds(30);
+    options.election_timeout_max = absl::Seconds(60);
+  };
+  Restart({follower});
+  Pass(2);
+  cluster_.options().change = nullptr;
+  Restart({follower});
+  Pass(5);
+  ASSERT_FALSE(cluster_.Status(follower).leader.empty());
+  EXPECT_THAT(Message(cluster_.Leader()),
+              HasSubstr(cluster_.name(follower) + " could not be elected now"));
+  cluster_.Isolate(follower, true);
+  Pass(2);
+  EXPECT_TRUE(cluster_.Status(follower).leader.empty());
+}
+
 TEST_F(Mistakes, ExistingClusterLetsAMemberJoinButFormsNoNewOne) {
   Form();
   cluster_.options().change = [](MemberOptions& options) {

@@ -13,11 +13,11 @@ namespace {
 
 using ::testing::HasSubstr;
 
-// The parameter is the election timeout in milliseconds.
+// The parameter is the election timeout in milliseconds. With the longer one, reads use the lease.
 class SickFollower : public ::testing::TestWithParam<int> {
  protected:
-  static constexpr absl::Duration kAtOnce = absl::Milliseconds(120);  // at most the next heartbeat
-  static constexpr absl::Duration kAfterGrace = absl::Milliseconds(520);
+  static constexpr absl::Duration kAtOnce = absl::Milliseconds(20);
+  static constexpr absl::Duration kAfterGrace = absl::Milliseconds(420);
 
   ~SickFollower() override { user_.Kill(); }
 
@@ -25,6 +25,7 @@ class SickFollower : public ::testing::TestWithParam<int> {
     cluster_.options().change = [](MemberOptions& options) {
       options.election_timeout_min = absl::Milliseconds(GetParam());
       options.election_timeout_max = 2 * options.election_timeout_min;
+      options.lease_reads = GetParam() > 1000;
     };
     cluster_.StartAll();
     ASSERT_TRUE(cluster_.AwaitConverged());
@@ -83,6 +84,7 @@ TEST_P(SickFollower, SlowOneDelaysNoProbeAndDoesNotCountForAStop) {
 TEST_P(SickFollower, HungOneDelaysOnlyTheFirstProbeUntilItResumes) {
   cluster_.machine(sick_).Pause();
   EXPECT_FALSE(StatusWithin(kAfterGrace, leader_).may_stop_one);
+  world_.RunFor(absl::Milliseconds(100));  // the grace counts from its first missed heartbeat
   ExpectReadyWithin(kAtOnce, /*may_stop_one=*/false);
   cluster_.machine(sick_).Resume();
   world_.RunFor(absl::Seconds(1));
