@@ -1,4 +1,5 @@
 // Tests `tenure serve --config` and --show-config, and docs/reference/configuration.md.
+#include <csignal>
 #include <filesystem>
 #include <fstream>
 #include <sstream>
@@ -15,6 +16,7 @@
 #include "gtest/gtest.h"
 #include "tests/process/cluster.h"
 #include "tests/support/matchers.h"
+#include "tests/support/reserved_ports.h"
 #include "tests/support/scratch_directory.h"
 
 namespace tenure::process {
@@ -52,6 +54,16 @@ class ConfigTest : public ::testing::Test {
 
   const for_testing::ScratchDirectory scratch_;
 };
+
+TEST_F(ConfigTest, MemberWithAMistakenElectionTimeoutStillStopsOnSigterm) {
+  const for_testing::ReservedPorts ports(2);
+  Process member({kProgram, "serve", "--id=a", "--data=" + scratch_ / "data",
+                  "--election-timeout=300s",
+                  absl::StrCat("--cluster=a=", ports.address(0), ",b=", ports.address(1))});
+  ASSERT_TRUE(member.AwaitOut("serves on")) << member.err();
+  member.Signal(SIGTERM);
+  EXPECT_EQ(member.Wait().status, 0);
+}
 
 TEST_F(ConfigTest, MemberRunsFromFileAndVariableWhileShowConfigChecksThem) {
   const std::string file = scratch_ / "tenure.conf";

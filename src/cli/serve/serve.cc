@@ -3,6 +3,7 @@
 #include <signal.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <memory>
 #include <optional>
 #include <string>
@@ -174,8 +175,9 @@ std::optional<int> ServeOnce(const ServeFlags& flags, Signals& signals, Outputs&
   }
   // Delays the "serves on" line, because the member may have been removed while it was down. It
   // learns that from the first peer that it reaches. No member votes so soon after its start, so
-  // the wait costs nothing.
-  if (!data.empty() && !flags.development) stopped.Await(election_timeout_max);
+  // the wait costs nothing. But signals wait too, so a mistaken timeout must not lengthen it.
+  if (!data.empty() && !flags.development)
+    stopped.Await(std::min(election_timeout_max, absl::Seconds(1)));
   if (!stopped.ready()) {
     health.SetPhase(Phase::kRunning);
     outputs.standard->Add(absl::StrCat("tenure: ", id, " serves on ", (*member)->address()));
