@@ -372,6 +372,10 @@ TEST_F(K8sBehindGo, HolderThatIsRenamedByHandIsWaitedOut) {
   ExpectTtlIsWaitedAfter({{"holderIdentity", "nobody"}, {"leaseDurationSeconds", 1}});
 }
 
+TEST_F(K8sBehindGo, EmptyLeaseWithMoreTransitionsIsWaitedOut) {
+  ExpectTtlIsWaitedAfter({{"holderIdentity", nullptr}, {"leaseTransitions", 3}});
+}
+
 TEST_F(K8sBehindGo, CopyOfAnEarlierReleaseIsWaitedOut) {
   Patch({{"leaseTransitions", 7}});
   world_.RunFor(Seconds(2));

@@ -24,7 +24,11 @@ bool WasReplaced(const Lease& last, const Lease& next) {
   if (!last.tenant || (next.tenant && next.tenant->id == last.tenant->id)) return false;
   const bool of_tenure = last.tenant->holder.token != 0;
   if (of_tenure && next.token < last.token) return true;
-  if (next.transitions != last.transitions) return next.transitions < last.transitions;
+  if (next.transitions < last.transitions) return true;
+  if (next.transitions > last.transitions) {
+    // The successor may have released already. One of Tenure has left a higher token.
+    return !next.tenant && !next.released_by_go && next.token <= last.token;
+  }
   if (next.tenant) return true;
   // By rule 10, a holder of Tenure would still be the tenant if it had not released.
   return !of_tenure && !next.released_by_go;
