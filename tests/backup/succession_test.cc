@@ -196,6 +196,7 @@ TEST_F(RestoredWaitTest, RestoredMajorityWaitsWhileTheLastOldVoterServes) {
   Wipe(2);
   EXPECT_GT(AwaitTerm(), old_term);
   cluster_.Start(2);  // the client has known only this member since the removals
+  ASSERT_TRUE(world_.RunUntil([&] { return !held.Valid(); }, absl::Seconds(10)));
   EXPECT_GT(NextToken(), old_token);
 }
 
