@@ -228,6 +228,14 @@ TEST_F(EtcdName, MoveIsFollowedAndTheOldAddressesAreForgotten) {
   EXPECT_THAT(std::set(dialed_.begin() + 1, dialed_.end()), ::testing::ElementsAre("d", "e"));
 }
 
+TEST_F(EtcdName, NameIsLookedUpAgainWhileAllIsWell) {
+  StartByName();
+  ASSERT_OK(Request());
+  lookups_.clear();
+  world_.RunFor(absl::Minutes(1));
+  EXPECT_EQ(lookups_.size(), 2U);
+}
+
 TEST_F(EtcdName, LookupThatOutlastsATryStillCounts) {
   delay_ = absl::Seconds(5);
   StartByName();

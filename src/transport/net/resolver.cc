@@ -21,6 +21,7 @@
 #include "base/host_port.h"
 #include "base/require_thread.h"
 #include "base/start_thread.h"
+#include "transport/net/own_stack.h"
 
 namespace tenure::net {
 namespace {
@@ -28,7 +29,7 @@ namespace {
 // How long a successful and a failed lookup are cached. So a caller that timed out on a slow lookup
 // gets the result on its retry.
 constexpr absl::Duration kAnswerTtl = absl::Seconds(10);
-constexpr absl::Duration kErrorTtl = absl::Seconds(1);
+constexpr absl::Duration kShortTtl = absl::Seconds(1);
 // A lookup that hangs must not block its name forever. After this time another lookup starts in
 // parallel, and the first answer is used. The time doubles for each lookup that is under way.
 constexpr absl::Duration kLookupTimeout = absl::Seconds(10);
@@ -194,9 +195,9 @@ bool Resolver::IsCurrent(const std::string& address) const {
   return at->second.error.ok() && !loop_->Now().Reached(at->second.until);
 }
 
-bool Resolver::Has(const std::string& address, const std::string& target) const {
+std::vector<std::string> Resolver::Known(const std::string& address) const {
   const auto at = names_.find(address);
-  return at != names_.end() && absl::c_linear_search(at->second.known, target);
+  return at == names_.end() ? std::vector<std::string>() : at->second.known;
 }
 
 Resolver::Name& Resolver::Use(const std::string& address) {
@@ -221,7 +222,8 @@ absl::Status Resolver::StartLookup(const std::string& address, Name& name) {
     return absl::UnavailableError("too many lookups wait for the name server");
   absl::Status spawned = spawn_([anchor = anchor_, lookup = lookup_, address,
                                  number = name.started + 1] {
-    Addresses found = lookup(address);
+    Addresses found;
+    RunOnOwnStack([&] { found = lookup(address); });
     const std::lock_guard<std::mutex> lock(anchor->mutex);
     if (anchor->resolver == nullptr) return;
     anchor->resolver->loop_->Post([anchor, address, number, found = std::move(found)]() mutable {
@@ -246,7 +248,8 @@ void Resolver::OnFound(const std::string& address, std::uint64_t number, Address
   if (number < name.ended) return;  // a later lookup has overtaken this one
   name.ended = number;
   name.skipped = 0;
-  name.until = loop_->Now() + (found.ok() ? kAnswerTtl : kErrorTtl);
+  // An answer that nobody waits for is kept for an outage, and must not hide a move.
+  name.until = loop_->Now() + (found.ok() && !name.waiting.empty() ? kAnswerTtl : kShortTtl);
   if (found.ok()) {
     name.known = *std::move(found);
     name.error = absl::OkStatus();

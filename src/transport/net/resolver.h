@@ -75,8 +75,8 @@ class Resolver {
   void Skip(const std::string& address, const std::string& target);
   // False if the name has only stale addresses, or none.
   bool IsCurrent(const std::string& address) const;
-  // Whether the IP address `target` is among the name's last known addresses.
-  bool Has(const std::string& address, const std::string& target) const;
+  // The name's last known IP addresses.
+  std::vector<std::string> Known(const std::string& address) const;
 
   // Keeps the lookups that are under way from calling the loop, and cancels all timers. Call before
   // the loop is destroyed, if that happens first.

@@ -13,7 +13,7 @@ tenure_layer(transport_streams PART net
     ../tls/bearer_token.cc ../tls/certificate.cc ../tls/pem.cc ../tls/tls.cc ../tls/tls_dial.cc ../tls/tls_files.cc
     ../tls/tls_channel.cc ../tls/tls_watch.cc ../tls/trial_handshake.cc ../tls/trust.cc
     ../net/acceptor.cc ../net/first_bytes.cc ../net/handshake_queue.cc ../net/listening_socket.cc
-    ../net/peer_name.cc ../net/resolver.cc
+    ../net/own_stack.cc ../net/peer_name.cc ../net/resolver.cc
   DEPS tenure_transport tenure_loop tenure_base absl::strings OpenSSL::Crypto OpenSSL::SSL Threads::Threads
     ${resolver_library})
 if(TENURE_PACING_SWITCHES)

@@ -64,7 +64,7 @@ void ClientStream::OnResolved(const Addresses& found) {
   Attempt();
 }
 
-// Ends a stream to a stale address if the name turns out to have moved. Otherwise the stream could
+// Leaves a stale address if the name turns out to have moved. Otherwise the stream could
 // stay for ever with a process that has taken over the address.
 void ClientStream::WatchName() {
   name_watch_ = loop()->At(loop()->Now() + kNameWatchInterval, [this] {
@@ -74,10 +74,28 @@ void ClientStream::WatchName() {
     if (stale_) {
       resolver.Prefetch(address);
       WatchName();
-    } else if (!resolver.Has(address, targets_[target_])) {
-      Fail(absl::UnavailableError(absl::StrCat(address, ": has moved to another address")));
+    } else {
+      FollowName(resolver.Known(address));
     }
   });
+}
+
+void ClientStream::FollowName(const std::vector<std::string>& found) {
+  if (closing_ || std::ranges::count(found, targets_[target_]) > 0) return;
+  if (opened_) {
+    return Fail(
+        absl::UnavailableError(absl::StrCat(settings_.address, ": has moved to another address")));
+  }
+  targets_.resize(target_ + 1);
+  targets_.insert(targets_.end(), found.begin(), found.end());
+  if (!timed_out_) AbandonAttempt();
+}
+
+// OnEnded then tries the next address.
+void ClientStream::AbandonAttempt() {
+  timed_out_ = true;
+  Cancel();
+  AwaitEnd();
 }
 
 void ClientStream::Attempt() {
@@ -85,11 +103,7 @@ void ClientStream::Attempt() {
   timed_out_ = false;
   if (options.tls != nullptr)
     dial_ = std::make_shared<TlsDial>(options.tls, HostOf(settings_.address), options.member);
-  watch_ = loop()->At(loop()->Now() + options.connect_timeout, [this] {
-    timed_out_ = true;
-    Cancel();
-    AwaitEnd();
-  });
+  watch_ = loop()->At(loop()->Now() + options.connect_timeout, [this] { AbandonAttempt(); });
   Dial(targets_[target_]);
 }
 

@@ -113,7 +113,9 @@ class ClientStream : public Stream {
   void Start();
   void OnResolved(const Addresses& found);
   void WatchName();
+  void FollowName(const std::vector<std::string>& found);
   void Attempt();
+  void AbandonAttempt();
   void Watch();
   void NotifyClosed();
 

@@ -20,6 +20,7 @@
 #include "tests/transport/net/silent_port.h"
 #include "tests/transport/streams/fixture.h"
 #include "transport/net/resolver.h"
+#include "transport/streams/client_stream.h"
 
 namespace tenure::net {
 namespace {
@@ -203,6 +204,38 @@ TEST_P(ResolverTest, ClientLooksUpEndpointsAndMembersThatItHasNotDialled) {
   client.Send({{.id = 1, .kind = RequestKind::kGreet}});
   ASSERT_TRUE(log.Await([&] { return names.size() == 2; }));
   EXPECT_THAT(names, ::testing::UnorderedElementsAre("endpoint:7400", "member:7400"));
+}
+
+TEST_P(ResolverTest, DialOfASilentStaleAddressGoesOnAtTheNewOne) {
+  const SilentPort old;
+  Member moved(member_kind_, kN1);
+  ASSERT_OK(moved.Start());
+  const auto loop = NewStreamLoop(other_kind_);
+  std::promise<void> answer;
+  std::promise<absl::Status> outcome;
+  std::shared_ptr<ClientStream> stream;
+  const auto dial_while_lookup_hangs = [&](const Addresses& /*old_ones*/) {
+    loop->resolver().Skip("alpha:7400", old.address());
+    loop->resolver().SetLookup([&, due = answer.get_future().share()](const std::string&) {
+      due.wait();
+      return std::vector<std::string>{moved.address()};
+    });
+    const auto end = [&](const absl::Status& how) {
+      stream->Close();
+      outcome.set_value(how);
+    };
+    stream = ClientStream::Connect(loop.get(), "alpha:7400", kClientMethod,
+                                   {.connect_timeout = absl::Hours(1)},
+                                   {.on_open = [end] { end(absl::OkStatus()); }, .on_closed = end});
+    loop->resolver().Resolve("alpha:7400", [&](const Addresses& /*stale*/) { answer.set_value(); });
+  };
+  loop->RunOnLoop([&] {
+    loop->resolver().SetLookup(
+        [&](const std::string&) { return std::vector<std::string>{old.address()}; });
+    loop->resolver().Resolve("alpha:7400", dial_while_lookup_hangs);
+  });
+  EXPECT_OK(outcome.get_future().get());
+  loop->RunOnLoop([&] { stream = nullptr; });
 }
 
 TEST_P(ResolverTest, IpAddressesAndGrpcUrisNeedNoLookup) {

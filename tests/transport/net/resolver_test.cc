@@ -3,15 +3,23 @@
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
+#include <resolv.h>
+#include <sys/wait.h>
+#include <unistd.h>
 
 #include <cstddef>
+#include <future>
+#include <memory>
+#include <optional>
 #include <string>
+#include <thread>
 #include <utility>
 #include <vector>
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "tenure/testing/world.h"
+#include "tests/support/sanitized.h"
 
 namespace tenure::net {
 namespace {
@@ -151,6 +159,15 @@ TEST_F(StaleAddressTest, PrefetchAsksAtMostEveryTenSeconds) {
   EXPECT_EQ(lookups_.size(), 1U);
 }
 
+TEST_F(StaleAddressTest, PrefetchedAnswerDoesNotHideAMove) {
+  Prefetch(kName);
+  EndLastLookup(Found({"old"}));
+  world_.RunFor(absl::Seconds(1));
+  Resolve();
+  EndLastLookup(Found({"new"}));
+  EXPECT_EQ(answer_, "new");
+}
+
 TEST_F(StaleAddressTest, LimitOfThreadsGivesThemAtOnce) {
   for (int i = 0; i < 100; ++i) Prefetch(absl::StrCat("h", i, ":1"));
   EXPECT_EQ(lookups_.size(), Resolver::kThreadsMax / 2);
@@ -167,11 +184,53 @@ TEST_F(StaleAddressTest, FullTableDropsTheLeastRecentlyUsedNameWithoutALookup) {
     EndLastLookup(Found({"some"}));
     Prefetch("h0:1");
   }
-  EXPECT_FALSE(resolver_.Has(kName, "old"));
-  EXPECT_FALSE(resolver_.Has("h1:1", "some"));
-  EXPECT_TRUE(resolver_.Has("h0:1", "some"));
+  EXPECT_TRUE(resolver_.Known(kName).empty());
+  EXPECT_TRUE(resolver_.Known("h1:1").empty());
+  EXPECT_FALSE(resolver_.Known("h0:1").empty());
   EndLastLookup(Found({"late"}));
   EXPECT_EQ(answer_, "late");
+}
+
+// The parent marks the resolver's state, in place of a socket.
+TEST(ForkDuringLookupTest, ChildsThreadsGetNoStateOfTheLookup) {
+  if (for_testing::kSanitized) GTEST_SKIP() << "a sanitizer allows no thread after such a fork";
+  constexpr int kMark = 4711;
+  std::promise<void> marked;
+  std::promise<void> forked;
+  const std::shared_ptr<Loop> loop = NewThreadLoop();
+  std::optional<Resolver> resolver(std::in_place, loop.get(), [&](const std::string&) {
+    _res.retrans = kMark;
+    marked.set_value();
+    forked.get_future().wait();
+    _res.retrans = 0;
+    return absl::NotFoundError("");
+  });
+  std::promise<void> ended;
+  loop->Post([&] {
+    resolver->Resolve("alpha:1", [&](const Addresses&) {
+      loop->Post([&] {
+        resolver.reset();
+        ended.set_value();
+      });
+    });
+  });
+  marked.get_future().wait();
+  const pid_t child = fork();
+  if (child == 0) {
+    std::vector<std::thread> threads(64);  // enough to get each stack of the parent
+    for (std::thread& thread : threads) {
+      thread = std::thread([] {
+        if (_res.retrans == kMark) _exit(1);
+      });
+    }
+    for (std::thread& thread : threads) thread.join();
+    _exit(0);
+  }
+  forked.set_value();
+  ended.get_future().wait();
+  int status = -1;
+  waitpid(child, &status, 0);
+  EXPECT_EQ(status, 0);
 }
 
 }  // namespace

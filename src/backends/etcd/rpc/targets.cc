@@ -11,6 +11,8 @@
 namespace tenure::etcd {
 namespace {
 
+constexpr absl::Duration kLookupInterval = absl::Seconds(30);
+
 void RotateBy(std::uint64_t steps, std::vector<std::string>& queue) {
   if (queue.empty()) return;
   const auto first = queue.begin() + static_cast<std::ptrdiff_t>(steps % queue.size());
@@ -56,6 +58,7 @@ Task<absl::StatusOr<Target>> Targets::First(absl::Duration timeout) {
   Require(!endpoints_.empty(), "an endpoint is left");
   const std::string endpoint = endpoints_.front();
   if (lookup_ == nullptr) co_return Target{endpoint, endpoint};
+  if (!next_lookups_.has_value()) LookUpAll();
   const std::shared_ptr<Host> host = hosts_.at(endpoint);
   const auto over = std::make_shared<Signal>(loop_);
   // An answer that comes too late for this call serves the next one.
@@ -74,6 +77,12 @@ Task<absl::StatusOr<Target>> Targets::First(absl::Duration timeout) {
   PutLast(endpoint, endpoints_);
   co_return absl::UnavailableError(
       absl::StrCat("etcd at ", endpoint, ": ", absl::StripPrefix(host->failure, endpoint + ": ")));
+}
+
+// The Lookup then has recent addresses, should the name server fail before a member does.
+void Targets::LookUpAll() {
+  for (const std::string& endpoint : endpoints_) lookup_(endpoint, [](const Addresses&) {});
+  next_lookups_ = loop_.At(loop_.Now() + kLookupInterval, [this] { LookUpAll(); });
 }
 
 void Targets::MoveToEnd(const Target& failed) {

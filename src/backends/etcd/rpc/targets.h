@@ -7,6 +7,7 @@
 #include <functional>
 #include <map>
 #include <memory>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -49,12 +50,15 @@ class Targets {
     std::string failure = "the name server does not answer";  // why there are none
   };
 
+  void LookUpAll();
+
   Loop& loop_;
   const Lookup lookup_;
   const std::uint64_t seed_;
   std::vector<std::string> endpoints_;
   // By endpoint. A lookup shares its Host, because it can outlive this object.
   std::map<std::string, std::shared_ptr<Host>> hosts_;
+  std::optional<TimerHandle> next_lookups_;  // from the first target on
 };
 
 }  // namespace tenure::etcd
