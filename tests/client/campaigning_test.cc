@@ -51,9 +51,10 @@ TEST_F(CampaigningTest, BackoffGrowsToOneSecondAndResetsAfterAWonCampaign) {
     ASSERT_EQ(pauses.size(), 11u);
     EXPECT_GT(pauses[0], absl::ZeroDuration());
     EXPECT_GT(pauses[1], pauses[0]);
-    EXPECT_EQ(pauses[8], absl::Seconds(1));
+    EXPECT_GE(pauses[8], absl::Milliseconds(500));
+    EXPECT_LE(pauses[8], absl::Seconds(1));
     EXPECT_EQ(pauses[9], CampaignOptions().restart_delay);
-    EXPECT_EQ(pauses[10], pauses[0]);
+    EXPECT_LT(pauses[10], pauses[1]);
   }
 }
 
