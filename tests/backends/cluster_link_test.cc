@@ -289,6 +289,9 @@ TEST_F(ClusterLinkTest, OnlyAHolderKeepsDialingFastWhileAllMembersAreDown) {
   refuse_dials_for(absl::Seconds(3));
   EXPECT_GE(refuse_dials_for(absl::Seconds(3)), 12);
   EXPECT_LE(refuse_dials_for(absl::Seconds(20)), 20);
+  Outcome release;
+  Call(ReleaseLock{.name = "x"}, &release, {.timeout = absl::Seconds(2)});
+  EXPECT_GE(refuse_dials_for(absl::Seconds(3)), 8);
 }
 
 TEST_F(ClusterLinkTest, EventThatCannotBeReadCausesNoBusyLoop) {

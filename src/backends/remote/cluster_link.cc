@@ -69,8 +69,6 @@ void ClusterLink::Tick(Instant now) {
 void ClusterLink::WatchCurrent(Instant now) {
   const absl::Duration silence = current_->Silence(now);
   if (silence >= kPingAfter || now.Reached(current_->unproven_since() + kBusyPingInterval)) {
-    // Not through this process's own member: after a request with `forward`, the leader takes the
-    // connection for a remote client's, which cannot ask to leave for that member.
     if (forwards()) {
       current_->PingLeader(/*reserved=*/true);
     } else {
@@ -243,7 +241,7 @@ void ClusterLink::Advance() {
     const Route::Demand demand{
         .needs = user_.needs(),
         .must_stay = forwards() && (user_.HasUnrepeatableRequest() || user_.HasInheritedRequest()),
-        .renews = user_.HasRenewal()};
+        .holds = user_.HasReservedRequest()};
     if (const std::optional<Route::Step> step = route_.Next(demand, alarm)) {
       Take(*step);
       continue;
@@ -266,6 +264,9 @@ void ClusterLink::Take(const Route::Step& step) {
                                     .buffers = &buffers_});
       return;
     case Route::Step::Kind::kPing:
+      // After a request with `forward`, the leader takes a connection for a remote client's. It
+      // would not see which member asks to leave.
+      Require(!options_.own_member, "no ping goes through this process's own member");
       return connections_.at(step.id)->PingLeader(user_.MayUseReserve());
     case Route::Step::Kind::kUse:
       return Use(*connections_.at(step.id));

@@ -99,7 +99,7 @@ void ReplicatedEngine::Start(PendingPtr call) {
   added.request.id = ++last_call_;
   if (added.settles) ++settling_;
   if (!IsForLeader(added.request.kind)) ++member_calls_;
-  if (added.renews) ++renewals_;
+  if (added.request.reserved) ++reserved_calls_;
   calls_.Add(last_call_, std::move(call));
   ArmTick();
   if (CanSend(added)) {
@@ -151,14 +151,10 @@ bool ReplicatedEngine::HasInheritedRequest() {
 }
 
 bool ReplicatedEngine::MayUseReserve() {
-  if (!listeners_.empty()) return true;
-  bool reserved = false;
+  if (!listeners_.empty() || HasReservedRequest()) return true;
   bool writes = false;
-  ForEachCall([&](const PendingCall& call) {
-    reserved |= call.request.reserved;
-    writes |= call.request.kind == RequestKind::kWrite;
-  });
-  return reserved || !writes;
+  ForEachCall([&](const PendingCall& call) { writes |= call.request.kind == RequestKind::kWrite; });
+  return !writes;
 }
 
 // Sends the listen requests first. They name the client's sessions, and a member at its client
@@ -342,7 +338,7 @@ PendingPtr ReplicatedEngine::Extract(std::uint64_t id) {
   PendingPtr call = calls_.Extract(id);
   Require(call != nullptr, "a call ends once");
   if (!IsForLeader(call->request.kind)) --member_calls_;
-  if (call->renews) --renewals_;
+  if (call->request.reserved) --reserved_calls_;
   return call;
 }
 

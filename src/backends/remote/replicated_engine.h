@@ -75,7 +75,7 @@ class ReplicatedEngine final : private ClusterLink::User,
   };
 
   Route::Demand::Needs needs() const override;
-  bool HasRenewal() const override { return renewals_ > 0; }
+  bool HasReservedRequest() const override { return reserved_calls_ > 0; }
   bool AwaitsAnswer() const override { return in_flight_ > 0 || !listen_requests_.empty(); }
   bool HasUnrepeatableRequest() override;
   bool HasInheritedRequest() override;
@@ -130,7 +130,7 @@ class ReplicatedEngine final : private ClusterLink::User,
   NumberedTable<PendingPtr> calls_;
   std::uint64_t last_call_ = 0;   // ids are never reused, so a late answer matches no newer call
   std::size_t member_calls_ = 0;  // the number of calls that need no leader
-  std::size_t renewals_ = 0;
+  std::size_t reserved_calls_ = 0;
   PendingPtr spare_;
   WorkChain callbacks_;
   absl::btree_map<SessionId, Listener> listeners_;

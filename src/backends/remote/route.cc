@@ -292,6 +292,7 @@ std::optional<Route::Step> Route::PingThroughMember(Alarm& alarm) {
 bool Route::MayPing(Id id, Alarm& alarm) const {
   const Connection& connection = connections_.at(id);
   if (!connection.is_open() || connection.pinging || IsWayInUse(id)) return false;
+  if (connection.report.may_lead) return false;  // it is a way already
   if (MayForward(connection, alarm)) return true;
   // The leader that this member names usually answers its dial, which makes the ping needless.
   return std::ranges::all_of(connections_, [&](const auto& each) {
@@ -314,7 +315,7 @@ std::optional<Route::Step> Route::DialNextAddress(const Demand& demand, Alarm& a
   }
   // A holder that has no member to ask must not miss the end of a short outage.
   const bool is_urgent =
-      demand.renews && std::ranges::none_of(connections_, [this](const auto& each) {
+      demand.holds && std::ranges::none_of(connections_, [this](const auto& each) {
         return each.second.is_open() && !IsWayInUse(each.first);
       });
   if (!pace_.MayDial(alarm, is_urgent)) return std::nullopt;

@@ -41,8 +41,8 @@ class Route {
     Needs needs = Needs::kNothing;
     // A request is in flight that would fail if the connection changed, or has needed a change.
     bool must_stay = false;
-    // A renewal is pending, so a lease is running out.
-    bool renews = false;
+    // A renewal or a release is pending, and is of use only until its lease ends.
+    bool holds = false;
   };
 
   // What a member has said of itself.
