@@ -141,6 +141,7 @@ TEST_F(ClusterLinkTest, ClientStaysConnectedToSilentMemberWhileNoOtherAnswers) {
   FakeLink* const link = Renew();
   world_.RunFor(absl::Seconds(20));
   ExpectServedOn(link);
+  world_.RunFor(absl::Minutes(2));  // the dials time out
   EXPECT_EQ(links_.size(), 1u);
 }
 
@@ -180,6 +181,7 @@ TEST_F(ClusterLinkTest, MemberWithoutLeaderDoesNotReplaceSlowConnectionBeforeThe
   link = GreetAs("a:1", "a", "a");
   world_.RunFor(absl::Milliseconds(1500));
   ExpectServedOn(link);  // the second connection is slow too, so the limit stays at 2 s
+  world_.RunFor(absl::Seconds(10));
 
   outcome_.reset();
   Acquire(&outcome_);
@@ -192,6 +194,7 @@ TEST_F(ClusterLinkTest, EarlierPauseOfTheLeaderDoesNotDelayTheWayAroundABrokenLi
   FakeLink* const direct = Renew();
   world_.RunFor(absl::Seconds(5));
   ExpectServedOn(direct);
+  world_.RunFor(absl::Seconds(10));
   outcome_.reset();
   Acquire(&outcome_);
   FakeLink* const follower = GreetAs("b:1", "b", "a");
@@ -271,6 +274,18 @@ TEST_F(ClusterLinkTest, ClientLeavesAWayWithLateAnswersOnlyIfASecondConnectionIs
   FakeLink* const follower = GreetAs("b:1", "b", "a");
   Send(late, {.events = {Event(1, 1)}});
   ASSERT_EQ(LinkTo("b:1"), follower);
+  AnswerPing(follower);
+  ExpectServedOn(follower);
+}
+
+TEST_F(ClusterLinkTest, LateAnswerDoesNotUndoTheSearchForAFasterWay) {
+  FakeLink* const slow = Renew();
+  FakeLink* const follower = AwaitLink("b:1");
+  ExpectServedOn(slow);
+  ASSERT_EQ(LinkTo("b:1"), follower);
+  Greet(follower, ViewOf("b", "a"));
+  outcome_.reset();
+  Acquire(&outcome_);
   AnswerPing(follower);
   ExpectServedOn(follower);
 }

@@ -31,7 +31,7 @@ class RouteWalk {
     } else if (dice == 1) {
       route_.OnLeaderNamed(AnyMember() + ":1");
     } else if (dice == 2 && used_ != 0) {
-      route_.silent() ? route_.OnHeard() : route_.OnSilent(now_, now_);
+      route_.silent() ? route_.OnHeard(now_) : route_.OnSilent(now_, now_);
     } else if (dice == 3 && route_.has_way() && !route_.silent()) {
       random_.Below(2) == 0 ? route_.OnServed() : route_.OnLate(now_);
     } else if (dice < 8 && !open_.empty()) {

@@ -110,7 +110,7 @@ void ClusterLink::OnMessage(MemberConnection& connection, ServerMessage message,
   if (&connection == current_) {
     if (route_.silent() && news.sign_of_life && !news.not_leader.has_value()) {
       errors_.Forget(Cause::kOther);
-      route_.OnHeard();
+      route_.OnHeard(loop_->Now());
     }
     Deliver(std::move(message));
   }

@@ -14,8 +14,8 @@ using Needs = Route::Demand::Needs;
 
 // The time between parallel dials: the Connection Attempt Delay of RFC 8305, section 5.
 constexpr absl::Duration kHeadStart = absl::Milliseconds(250);
-// The same for an address that the client probably cannot reach, and after a silence, which has
-// used up much of a lease.
+// The same for an address that the client probably cannot reach, and for the first round after a
+// silence, which has used up much of a lease.
 constexpr absl::Duration kShortHeadStart = absl::Milliseconds(20);
 constexpr int kDialsPerAddressMax = 4;
 
@@ -31,6 +31,8 @@ constexpr std::size_t kNamedLeadersMax = 32;
 
 // A search renews an open connection after this time. It may be dead, or its name may have moved.
 constexpr absl::Duration kRedialAfter = absl::Seconds(5);
+// Longer than from one renewal until the next one has fallen silent, with the default TTL.
+constexpr absl::Duration kSparesLast = absl::Seconds(6);
 constexpr absl::Duration kComparisonInterval = absl::Seconds(3);
 
 }  // namespace
@@ -49,7 +51,7 @@ std::optional<Route::Step> Route::Next(const Demand& demand, Alarm& alarm) {
   if (demand.needs == Needs::kLeader) reach_ = Reach::kMembers;
   if (std::optional<Step> step = ComparePath(alarm)) return step;
   if (std::optional<Step> step = UseBetter(demand, alarm)) return step;
-  if (std::optional<Step> step = CloseUnwanted(demand)) return step;
+  if (std::optional<Step> step = CloseUnwanted(demand, alarm)) return step;
   if (pace_.HoldsOff(alarm)) return std::nullopt;
   if (std::optional<Step> step = TryNamedLeader(demand, alarm)) return step;
   if (!Searches(demand)) return std::nullopt;
@@ -175,13 +177,13 @@ Route::Step Route::Use(Id id, State state, const Demand& demand) {
 
 // ---- Which connections to close
 
-std::optional<Route::Step> Route::CloseUnwanted(const Demand& demand) {
+std::optional<Route::Step> Route::CloseUnwanted(const Demand& demand, Alarm& alarm) {
   const auto found = std::ranges::find_if(connections_, [&](const auto& each) {
     const Connection& connection = each.second;
     if (connection.stage == Stage::kUnwanted) return true;
     if (each.first == current_ || !connection.is_open() || Searches(demand)) return false;
     const bool awaits_its_turn = connection.report.may_lead && demand.must_stay;
-    return !awaits_its_turn && each.first != comparison_.id;
+    return !awaits_its_turn && each.first != comparison_.id && alarm.IsDue(spares_until_);
   });
   if (found == connections_.end()) return std::nullopt;
   const Id id = found->first;
@@ -350,7 +352,10 @@ bool Route::MayDial(const std::string& address, Alarm& alarm) const {
 
 absl::Duration Route::HeadStartOf(const std::string& address) const {
   const bool is_unlikely = took_detour_ && cluster_.IsMemberAddress(address);
-  return is_unlikely || silent() ? kShortHeadStart : kHeadStart;
+  const bool is_first_try = std::ranges::none_of(connections_, [&](const auto& each) {
+    return each.first != current_ && each.second.address == address;
+  });
+  return is_unlikely || (silent() && is_first_try) ? kShortHeadStart : kHeadStart;
 }
 
 Route::Step Route::Dial(Instant now, const std::string& address) {
@@ -426,6 +431,10 @@ void Route::OnEnded(Instant now, Id id, Ending how) {
 void Route::OnSilent(Instant now, Instant since) {
   Require(current_ != 0 && !silent(), "a connection in use falls silent once");
   silent_since_ = since;
+  for (auto& [id, spare] : connections_) {
+    if (spare.stage == Stage::kDeadEnd)
+      spare.stage = Stage::kGreeted;  // it may have a leader by now
+  }
   if (state_ == State::kDirect && !current().report.leader.empty()) {
     NamedLeader& leader = LeaderAt(current().report.leader);
     leader.unreached_since = since;
@@ -433,12 +442,13 @@ void Route::OnSilent(Instant now, Instant since) {
   }
 }
 
-void Route::OnHeard() {
+void Route::OnHeard(Instant now) {
   Require(silent(), "a silence ends once");
   if (comparison_.id != 0) return;  // these answers are old
   silent_since_.reset();
   if (!has_way()) return;
-  DropOthers();
+  spares_until_ = now + kSparesLast;
+  for (auto& [address, leader] : leaders_) leader.named_again = false;
   EndSearch();
 }
 

@@ -99,13 +99,13 @@ class Route {
   // The connection in use has given no sign of life `since`, for at least kSilenceMin.
   void OnSilent(Instant now, Instant since);
   // The silent connection has given one.
-  void OnHeard();
+  void OnHeard(Instant now);
   // The way in use keeps answering, but has not answered a ping for kSilenceMin. Either the
   // client's own requests fill it, or its path has become slow. A second connection shows which.
   void OnLate(Instant now);
   // A leader has answered a request.
   void OnServed() {
-    if (pace_.begun()) EndSearch();
+    if (pace_.begun() && !silent()) EndSearch();
   }
   // Most members refuse this client. Its next calls should hear so just as soon.
   void OnRefusedByMost(Instant now) { pace_.StayEager(now); }
@@ -155,7 +155,7 @@ class Route {
   // ---- The rules, in the order in which Next() tries them
   std::optional<Step> ComparePath(Alarm& alarm);
   std::optional<Step> UseBetter(const Demand& demand, Alarm& alarm);
-  std::optional<Step> CloseUnwanted(const Demand& demand);
+  std::optional<Step> CloseUnwanted(const Demand& demand, Alarm& alarm);
   std::optional<Step> TryNamedLeader(const Demand& demand, Alarm& alarm);
   std::optional<Step> PingThroughMember(Alarm& alarm);
   std::optional<Step> DialNextAddress(const Demand& demand, Alarm& alarm);
@@ -192,6 +192,8 @@ class Route {
   std::optional<Instant> silent_since_;
   SilenceLimit silence_limit_;
   Comparison comparison_;
+  // A slow way soon falls silent again. Until then, what the last search has begun stays open.
+  Instant spares_until_;
 
   std::map<Id, Connection> connections_;  // MayDial() bounds their number
   Id last_id_ = 0;
