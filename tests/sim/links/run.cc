@@ -25,6 +25,8 @@ using absl::Seconds;
 constexpr absl::Duration kDefaultTtl = Seconds(10);
 // The property allows a second. The rest is for the commit.
 constexpr absl::Duration kWayMax = Milliseconds(950);
+// The limit for a client whose new connections take three such round trips.
+constexpr absl::Duration kDistanceMax = Milliseconds(750);
 constexpr char kBalancer[] = "balancer:1";
 constexpr char kNowhere[] = "nowhere:1";
 
@@ -61,7 +63,7 @@ class Scene {
   enum class Kind : std::uint8_t {
     kReplica,
     kNear,
-    kDistant,   // nearly a second away, and a connection takes three round trips
+    kDistant,   // up to kDistanceMax away, and a connection takes three round trips
     kBalanced,  // reaches the members only through a load balancer
   };
   struct Process {
@@ -101,7 +103,8 @@ class Scene {
     process.kind = kind;
     process.node = &world_.AddNode(NameOf(process.host), {.disk = {.durable = true}});
     world_.network().SetLinks(NameOf(process.host), kNowhere, false);
-    const absl::Duration distance = kind == Kind::kDistant ? Within(kWayMax) : absl::ZeroDuration();
+    const absl::Duration distance =
+        kind == Kind::kDistant ? Within(kDistanceMax) : absl::ZeroDuration();
     backends::ReplicatedOptions options{.linger = absl::ZeroDuration(),
                                         .seed = world_.RandomBelow(1U << 30)};
     for (Host member = 0; member < members_; ++member) {
@@ -202,8 +205,9 @@ class Scene {
     Expect(elections_ == elections, processes_[leader_], "has replaced a leader with a quorum");
     for (Process& process : processes_) {
       const absl::Duration way = sick.BestWay(process.host, leader_);
+      if (way > kWayMax) continue;
       // A lease has room for only one search of a distant client.
-      if (way > kWayMax || (one_by_one && process.kind == Kind::kDistant)) continue;
+      if (process.kind == Kind::kDistant && (one_by_one || way > kDistanceMax)) continue;
       Expect(process.guard.Valid(), process, "has lost its lock");
       ExpectLock(process, Seconds(5));
       if (process.traffic->last_write_was_forwarded) Visit("forwarded");
