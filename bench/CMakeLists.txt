@@ -55,7 +55,7 @@ tenure_program(tenure_takeover
   SOURCES compare/replica_waits.cc compare/takeover_main.cc
   DEPS tenure_bench_servers tenure::all Threads::Threads)
 tenure_test_code(tenure_takeover_program)
-tenure_program(tenure_driven_replica SOURCES load/replica_main.cc DEPS tenure::replica)
+tenure_program(tenure_driven_replica SOURCES load/replica_main.cc DEPS tenure::all)
 tenure_test_code(tenure_driven_replica_program)
 
 tenure_program(tenure_rebalance
