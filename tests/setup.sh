@@ -33,7 +33,8 @@ for group in "$@"; do
       mandoc zsh fish bash-completion systemd iproute2 tzdata prometheus curl chromium python3 redis-server
       etcd-server etcd-client meson flake8 mypy python3-pip python3-setuptools python3-wheel python3-venv gunicorn golang-go
       python3-gevent python3-eventlet python3-pytest python3-celery python3-fastapi python3-uvicorn
-      python3-django python3-psycopg python3-psycopg2 pgbouncer libcpp-httplib-dev
+      python3-django python3-psycopg python3-psycopg2 python3-asyncpg python3-sqlalchemy python3-flask python3-httpx
+      pgbouncer libcpp-httplib-dev
       libc++-dev libc++abi-dev android-libboringssl-dev jq spin shellcheck mmdebstrap $site" ;;
     site) packages="$packages $site" ;;
     tools) tools=$(cd "$(dirname "$0")/.." && pwd)/build/tools ;;

@@ -7,6 +7,8 @@
 //   TENURE_CLUSTER=tenure://127.0.0.1:7400 bank 127.0.0.1 8000 &
 //   curl -H 'X-Customer: alice' -H 'Idempotency-Key: order-1' -d 500 127.0.0.1:8000/transfers
 //
+// A negative amount withdraws. If the account lacks the money, that key is declined for good.
+//
 // It believes X-Customer, so it belongs behind a gateway that authenticates and sets that header.
 #include <httplib.h>
 #include <signal.h>
@@ -40,7 +42,7 @@ absl::StatusOr<tenure::http::Response> Book(const tenure::Coordinator& coordinat
                                             PGconn* database, const std::string& account,
                                             const std::string& amount) {
   std::int32_t cents = 0;
-  if (!absl::SimpleAtoi(amount, &cents) || cents <= 0)
+  if (!absl::SimpleAtoi(amount, &cents) || cents == 0)
     return tenure::http::Response{400, {}, "send a number of cents"};
   const std::string name = "accounts/" + account;
   const auto guard = coordinator.mutex(name).Lock({.wait = absl::Seconds(5)});
@@ -49,9 +51,11 @@ absl::StatusOr<tenure::http::Response> Book(const tenure::Coordinator& coordinat
 
   pg::Cell cell = pg::Query(database, "SELECT cents FROM accounts WHERE name = $1", {account});
   if (!cell.ok()) return cell.status();
+  const std::int64_t balance_cents = std::stoll(cell->value_or("0")) + cents;
+  if (balance_cents < 0) return tenure::http::Response{402, {}, "insufficient funds"};
   cell = pg::Query(
       database, "INSERT INTO accounts VALUES ($1, $2) ON CONFLICT (name) DO UPDATE SET cents = $2",
-      {account, std::to_string(std::stoll(cell->value_or("0")) + cents)});
+      {account, std::to_string(balance_cents)});
   if (!cell.ok()) return cell.status();
   cell = pg::Query(database, "INSERT INTO transfers VALUES (DEFAULT, $1, $2) RETURNING receipt",
                    {account, std::to_string(cents)});
@@ -71,7 +75,7 @@ void Transfer(const tenure::Coordinator& coordinator, const httplib::Request& re
        .target = request.target,
        .body = request.body},
       [&] { return Book(coordinator, database, customer, request.body); },
-      {.database = pg::KeysIn(database)});
+      {.database = pg::KeysIn(database), .scope = "bank"});
   if (!answer.cause.ok()) std::cerr << absl::CEscape(answer.cause.ToString()) + "\n";
   response.status = answer.status;
   response.headers.insert(answer.headers.begin(), answer.headers.end());

@@ -5,12 +5,12 @@ from typing import Any, Iterator
 
 import psycopg
 import tenure.http
-from booking import book, coordinator
-from fastapi import Depends, FastAPI, Header, Request, Response
+from booking import Declined, book, coordinator
+from fastapi import Depends, FastAPI, Header, HTTPException, Request, Response
 
 connect = functools.partial(psycopg.connect, os.environ["DATABASE"])  # or a pool's `connection`
 app = FastAPI()
-app.add_middleware(tenure.http.AsgiMiddleware, coordinator=coordinator, database=connect,
+app.add_middleware(tenure.http.AsgiMiddleware, coordinator=coordinator, scope="bank", database=connect,
                    caller=lambda scope: Request(scope).headers.get("X-Customer"))
 
 
@@ -29,7 +29,10 @@ async def body_of(request: Request) -> Any:
 
 @app.post("/transfers")
 def transfer(x_customer: str = Header(), body: Any = Depends(body_of), cursor: Any = Depends(transaction)) -> Response:
-    status, text = book(cursor, x_customer, body)
-    response = Response(text, status, media_type="text/plain")
-    tenure.http.complete(cursor, status, response.headers, response.body)
+    try:
+        receipt = book(cursor, x_customer, body)
+    except Declined as decline:
+        raise HTTPException(decline.status, str(decline)) from None  # the middleware stores it
+    response = Response(receipt, 201, media_type="text/plain")
+    tenure.http.complete(cursor, 201, response.headers, response.body)
     return response

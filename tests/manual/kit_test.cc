@@ -52,6 +52,12 @@ class KitTest : public ::testing::TestWithParam<const char*> {
   Text Run(PGconn* database, const std::string& card) {
     return pg::RunOnce(database, key_, [&] { return Write(database, card); });
   }
+  int Post(const http::Database& database) {
+    const auto pay = [] { return http::Response{201}; };
+    return http::RunIdempotent(coordinator_, {"bob", "k"}, pay,
+                               {.database = database, .scope = "shop"})
+        .status;
+  }
   std::string Rows() {
     return pg::Query(b_, "SELECT string_agg(card, ' ') FROM payments").value().value_or("");
   }
@@ -158,10 +164,34 @@ TEST_P(KitTest, HttpAnswerIsStoredWithItsWritesUnlessItIsTemporary) {
     EXPECT_EQ(answer.status, status == 429 ? 429 : 201);
   }
   EXPECT_EQ(Rows(), "201");
-  const http::Request request{"bob", "k"};
-  http::RunIdempotent(coordinator, request, [] { return http::Response{201}; },
-                      {.database = pg::KeysIn(a_), .also_in_cluster = true});
-  EXPECT_EQ(http::RunIdempotent(coordinator, request, [] { return http::Response(); }).status, 201);
+}
+
+TEST_P(KitTest, HttpHandlerRunsInTheTransactionThatItsCallerHasBegun) {
+  ASSERT_OK(pg::Query(a_, "BEGIN"));
+  ASSERT_OK(Write(a_, "before"));
+  EXPECT_EQ(Post(pg::KeysIn(a_)), 201);
+  EXPECT_EQ(Rows(), "before");
+}
+
+TEST_P(KitTest, CommittedOutcomeNeedsNoCluster) {
+  const std::function<Text(const std::string&, const std::string&, const std::string&,
+                           pg::Operation)>
+      without_look_up = pg::KeysIn(a_);
+  EXPECT_EQ(Post(without_look_up), 201);
+  EXPECT_EQ(Charge(coordinator_, a_, "k", "visa"), Text("1"));
+  ASSERT_OK(Coordinator(coordinator_).Shutdown());
+  EXPECT_EQ(Post(without_look_up), 201);
+  EXPECT_EQ(Post(nullptr), 503);
+  EXPECT_EQ(Charge(coordinator_, a_, "k", "visa"), Text("1"));
+  EXPECT_TRUE(MayRetry(Charge(coordinator_, a_, "l", "amex").status()));
+}
+
+TEST_P(KitTest, HttpReplayDoesNotAskTheCluster) {
+  EXPECT_EQ(Post(pg::KeysIn(a_)), 201);
+  const IdempotencyStore store = coordinator_.idempotency("shop/" + Fingerprint("bob"));
+  ASSERT_OK(store.Forget("k"));
+  EXPECT_EQ(Post(pg::KeysIn(a_)), 201);
+  EXPECT_TRUE(absl::IsNotFound(store.Wait("k", {.wait = absl::ZeroDuration()}).status()));
 }
 
 }  // namespace

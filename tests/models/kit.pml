@@ -1,8 +1,9 @@
 /* One idempotency key in the user's transaction (src/sql/kit.sql, docs/use/postgres.md).
  * Checked: the write is booked at most once, and an answer is that of the run that has committed.
+ * Once a decline is sent, the write is never booked (docs/use/http.md, Declines).
  *
  * Why: a run commits only with its row in `keys`, the primary key admits one such row, and an answer
- * is sent only from a committed row.
+ * is sent only from a committed row. A decline takes that row too, in a transaction without the write.
  *
  * Three runs of one request. The cluster is left out, because a lease can end at any step. A read
  * may miss the key, as an old snapshot does. The server can end a transaction at any time, and a
@@ -16,6 +17,7 @@
  * fails: ANSWERS_BEFORE_COMMIT
  * fails: READS_OWN_KEY
  * fails: LOSER_SENDS_OWN
+ * fails: DECLINE_IS_NOT_STORED
  * fails: SAVEPOINT
  * fails: SWEPT_EARLY
  * fails: FAILOVER_LOSES
@@ -25,12 +27,16 @@
 byte wrote, inserted, committing;  /* sets of runs: in open transactions */
 byte booked, key;                  /* committed */
 byte answered;
+byte declining;                    /* what these runs commit is no payment */
+bool sent_decline;
 
 inline End() { wrote = wrote & ~ME; inserted = inserted & ~ME; committing = committing & ~ME }
 active [3] proctype Run() {
   bool ran, completed;
   do
   :: d_step { !ran -> ran = true; wrote = wrote | ME }
+  /* The handler declines. Its own COMMIT may still be on its way, so the decline is another run. */
+  :: d_step { !ran -> ran = true; wrote = wrote | ME; declining = declining | ME }
   /* complete(). The unique index makes it wait for another's open insert. */
   :: d_step { IN(wrote) && !completed && !inserted ->
        if
@@ -53,6 +59,8 @@ active [3] proctype Run() {
   :: d_step { IN(inserted) -> answered = answered | ME }
 #elif defined(LOSER_SENDS_OWN)
   :: d_step { ran && key -> answered = answered | ME }
+#elif defined(DECLINE_IS_NOT_STORED)
+  :: d_step { IN(declining) && !key -> sent_decline = true }
 #elif defined(SAVEPOINT)
   :: d_step { !IN(committing) -> inserted = inserted & ~ME }
 #elif defined(SWEPT_EARLY)
@@ -60,6 +68,8 @@ active [3] proctype Run() {
 #elif defined(FAILOVER_LOSES)
   :: d_step { key = 0; booked = 0; wrote = 0; inserted = 0; committing = 0 }
 #endif
+  :: d_step { answered & declining -> sent_decline = true }
+  :: assert(!sent_decline || (booked & ~declining) == 0)
   :: assert((booked & (booked - 1)) == 0 && (answered & ~booked) == 0)
   od
 }

@@ -1,14 +1,20 @@
-# The kit for PostgreSQL from Python and SQL, the HTTP middleware, and examples/bank. tests/manual has the C++ adapters.
+# The kit for PostgreSQL from Python and SQL, Idempotency-Key over HTTP, and examples/bank. tests/manual has the kit from C++.
 if(NOT TARGET tenure::c OR NOT TARGET tenure_program)
   return()
 endif()
 function(postgres_test name)
   tenure_script_test(postgres_scripts.${name} COMMAND /usr/bin/python3 -B ${name}_test.py DEPS tenure_part_c tenure_program ${ARGN}
     ENVIRONMENT LD_LIBRARY_PATH=${PROJECT_BINARY_DIR}/lib PROGRAMS=${PROJECT_BINARY_DIR}/bin
-      PYTHONPATH=${PROJECT_SOURCE_DIR}/src/python:${PROJECT_SOURCE_DIR}/tests/cli/serve/page)
+      PYTHONPATH=${PROJECT_SOURCE_DIR}/src/python:${PROJECT_SOURCE_DIR}/tests/cli/serve/page:${PROJECT_SOURCE_DIR}/tests/python)
 endfunction()
+postgres_test(drivers TIMEOUT 240)
 postgres_test(kit TIMEOUT 240)
 postgres_test(middleware TIMEOUT 240)
+if(libpq_headers AND libpq_library)
+  tenure_program(http_service SOURCES http_service.cc DEPS tenure_local nlohmann_json::nlohmann_json ${libpq_library})
+  target_include_directories(http_service_program SYSTEM PRIVATE ${libpq_headers})
+  postgres_test(http http_service_program TIMEOUT 600)
+endif()
 if(TARGET bank_program)
   postgres_test(bank bank_program SLOW TIMEOUT 2400)
 endif()

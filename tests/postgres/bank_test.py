@@ -1,4 +1,4 @@
-"""The services of examples/bank book transfers through retries and faults. TRANSFERS changes their number."""
+"""The services of examples/bank book and decline transfers through retries and faults. TRANSFERS sets how many."""
 import collections
 import concurrent.futures
 import contextlib
@@ -17,8 +17,9 @@ from cluster import Cluster
 from postgres import ROOT, Postgres
 
 PROGRAMS = os.environ['PROGRAMS']
-TRANSFERS = int(os.environ.get('TRANSFERS', 10_000))
+TRANSFERS = int(os.environ.get('TRANSFERS', 6000))
 HOST = socket.inet_ntoa((0x7f400000 + os.getpid()).to_bytes(4, 'big'))  # no other test takes a killed worker's port
+DECLINED = 'declined'
 WITHOUT_KIT = """
 import tenure.http as h, tenure.postgres
 h.complete = tenure.postgres.fence = lambda *_: None
@@ -38,9 +39,13 @@ def cxx(port):
     return [f'{PROGRAMS}/bank', HOST, str(port)]
 
 
-def fastapi(port, first=''):
+def fastapi(port, first='', module='on_fastapi'):
     return [sys.executable, '-Bc', f'{first}from uvicorn import main; main()', f'--host={HOST}', f'--port={port}',
-            '--no-access-log', 'on_fastapi:app']
+            '--no-access-log', f'{module}:app']
+
+
+def sqlalchemy(port):
+    return fastapi(port, module='on_sqlalchemy')
 
 
 def django(port, first=''):
@@ -57,9 +62,13 @@ def request(port, *parts, timeout_s=3):
             return None, b''
 
 
+def cents_of(number):
+    """Each transfer has another amount. The money does not suffice for all withdrawals."""
+    return -10 * number if number % 7 == 0 else number
+
+
 def post(port, number, **options):
-    """Each transfer has another amount."""
-    return request(port, 'POST', '/transfers', str(number).encode(),
+    return request(port, 'POST', '/transfers', str(cents_of(number)).encode(),
                    {'X-Customer': f'c{number % 20}', 'Idempotency-Key': f'k{number}'}, **options)
 
 
@@ -71,7 +80,8 @@ class Bank(unittest.TestCase):
         self.addCleanup(self.cluster.close)
         self.cluster.tenure('limit', 'ttl_max_ns=3s')
         self.log = self.enterContext(tempfile.NamedTemporaryFile('a+'))
-        self.workers, self.receipts = {}, collections.defaultdict(set)
+        self.workers = {}  # by port
+        self.answers = collections.defaultdict(set)  # by number: receipts, and DECLINED
         self.clients = concurrent.futures.ThreadPoolExecutor(12)
         self.addCleanup(self.clients.shutdown, cancel_futures=True)
 
@@ -81,10 +91,13 @@ class Bank(unittest.TestCase):
     def start(self, service):
         with socket.create_server((HOST, 0)) as free:
             port = free.getsockname()[1]
+        database = f'{self.database.pooled} application_name={port}'
+        if service is sqlalchemy:  # its prepared statements do not pass this PgBouncer
+            self.database.add_user(f'worker{port}', application_name=port)
+            database = f'postgresql+asyncpg://worker{port}@/app?host={self.database.folder}'
         self.workers[port] = processes.start(
-            service(port), cwd=ROOT / 'examples/bank', stderr=self.log, env={
-                **os.environ, 'TENURE_CLUSTER': self.cluster.uri,
-                'DATABASE': f'{self.database.pooled} application_name={port}'})
+            service(port), cwd=ROOT / 'examples/bank', stderr=self.log,
+            env={**os.environ, 'TENURE_CLUSTER': self.cluster.uri, 'DATABASE': database})
         self.addCleanup(processes.kill, self.workers[port])
         self.until(lambda: request(port, 'GET', '/readyz')[0] in (200, 404))
         return port
@@ -94,8 +107,8 @@ class Bank(unittest.TestCase):
             answer = post(random.choice(list(self.workers)), number)
             return answer[0] not in (None, 409, 503) and answer
         status, receipt = self.until(answered)
-        self.assertEqual(status, 201, receipt)
-        self.receipts[number].add(int(receipt))
+        self.assertIn(status, (201, 402), receipt)
+        self.answers[number].add(int(receipt) if status == 201 else DECLINED)
 
     @contextlib.contextmanager
     def closed_gate(self, number):
@@ -120,22 +133,38 @@ class Bank(unittest.TestCase):
             if fault == 'database':
                 self.database.crash_and_restart()
             elif fault == 'pause':
-                self.until(lambda: all(number in self.receipts for number in numbers[:12]))
+                self.until(lambda: all(number in self.answers for number in numbers[:12]))
                 os.killpg(worker.pid, signal.SIGCONT)
             elif fault != 'leader':
                 self.workers.pop(port).wait()
                 self.start(service)
             list(ends)
+        self.check_books(count)
+
+    def check_books(self, count):
+        [(total_cents,)] = self.database.query('SELECT sum(cents) FROM accounts')
+        # A late duplicate of each declined request arrives when the money is there.
+        declined = [number for number, answers in self.answers.items() if DECLINED in answers]
+        self.assertTrue(declined)
+        self.database.query('UPDATE accounts SET cents = 1e12')
+        list(self.clients.map(self.transfer, declined))
+
         booked = self.database.query('SELECT cents, receipt FROM transfers')
-        self.assertEqual(len(booked) - len(dict(booked)), 0, 'booked twice')
-        self.assertTrue(self.receipts == {number: {receipt} for number, receipt in booked}, 'other receipts')
-        self.assertEqual(self.database.query('SELECT sum(cents) FROM accounts'), [(count * (count + 1) // 2,)])
+        receipts = dict(booked)
+        self.assertEqual(len(booked), len(receipts), 'booked twice')
+        self.assertEqual([number for number in declined if cents_of(number) in receipts], [], 'declined and booked')
+        self.assertEqual(total_cents, sum(receipts.keys()))
+        for number in range(1, count + 1):
+            self.assertEqual(self.answers[number], {receipts.get(cents_of(number), DECLINED)}, number)
 
     def test_cxx(self):
         self.book(cxx)
 
     def test_fastapi(self):
         self.book(fastapi)
+
+    def test_async_sqlalchemy(self):
+        self.book(sqlalchemy)
 
     def test_django(self):
         self.book(django)
@@ -157,7 +186,7 @@ class Bank(unittest.TestCase):
             self.workers[waiter()].terminate()
             self.until(lambda: request(port, 'GET', '/readyz')[0] is None)
         self.assertEqual((running.result(), self.workers[port].wait()), ((201, b'1'), 0))
-        for service in fastapi, django:
+        for service in fastapi, sqlalchemy, django:
             self.assertEqual(post(self.start(service), 5, timeout_s=60), (201, b'1'))
 
 

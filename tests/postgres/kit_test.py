@@ -1,14 +1,14 @@
 """The kit and tenure.postgres, through PgBouncer."""
-import contextlib
+import importlib
 import itertools
 import os
 import re
 import unittest
 
 import psycopg
-import psycopg2
 import tenure.postgres as kit
 import tenure
+from fixtures import needs
 from postgres import Postgres, blocks_of
 
 PAGE = 'docs/use/postgres.md'
@@ -19,17 +19,25 @@ def write(cursor, card):
     return card.encode()
 
 
+@needs('psycopg2')
 class Kit(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
-        cls.server = cls.enterClassContext(Postgres(os.environ['PROGRAMS']))
+        global psycopg2
+        psycopg2 = importlib.import_module('psycopg2')
+        cls.server = Postgres(os.environ['PROGRAMS'])
+        cls.addClassCleanup(cls.server.close)
         cls.server.query('CREATE TABLE payments (receipt serial, card text UNIQUE)')
 
     def setUp(self):
         self.server.query('TRUNCATE payments, tenure_kit.keys, tenure_kit.fences RESTART IDENTITY')
 
-    def cursor(self, driver=psycopg2):
-        return self.enterContext(contextlib.closing(driver.connect(self.server.pooled))).cursor()
+    def closed_later(self, resource):
+        self.addCleanup(resource.close)
+        return resource
+
+    def cursor(self, driver=None):
+        return self.closed_later((driver or psycopg2).connect(self.server.pooled)).cursor()
 
     def cards(self):
         return [card for card, in self.server.query('SELECT card FROM payments')]
@@ -97,11 +105,11 @@ class Kit(unittest.TestCase):
 
     def test_cluster_lets_others_wait_and_replays_nothing_that_the_database_lost(self):
         exec(blocks_of(PAGE, 'python')[0], page := {})
-        c, cursor = self.enterContext(tenure.open('memory:')), self.cursor()
+        c, cursor = self.closed_later(tenure.open('memory:')), self.cursor()
         self.assertEqual([page['charge'](c, cursor, 'k', 'visa') for _ in range(2)], [b'1'] * 2)
         self.server.query('TRUNCATE payments, tenure_kit.keys')
         self.assertEqual(page['charge'](c, cursor, 'k', 'visa'), b'2')
-        c = self.enterContext(tenure.open('memory:'))  # the retention has passed
+        c = self.closed_later(tenure.open('memory:'))  # the retention has passed
         self.assertRaises(tenure.AlreadyExists, page['charge'], c, cursor, 'k', 'amex')
         self.assertEqual(page['charge'](c, cursor, 'k', 'visa'), b'2')
         with self.assertRaises(tenure.Aborted):

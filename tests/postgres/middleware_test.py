@@ -1,191 +1,378 @@
-"""The answers of docs/use/http.md. bank_test.py has the real servers."""
+"""What only Python's middleware has: paths, exceptions, threads and connections. http_test.py has the answers."""
 import asyncio
+import concurrent.futures
 import contextlib
 import functools
-import io
+import hashlib
 import logging
 import os
 import random
+import threading
 import unittest
+import uuid
 
+import processes
 import psycopg
 import tenure.http
+from fixtures import PATIENCE, needs
+from gateways import call_asgi, call_wsgi
 from postgres import Postgres, blocks_of
 from tenure.http.answer import Answer
-
-HEADERS = {'location': 'http://h/1', 'set-cookie': 'a', 'x': 'b'}
-logging.getLogger('tenure').setLevel(logging.ERROR)
 
 
 def setUpModule():
     global server, connect
-    server = unittest.enterModuleContext(Postgres(os.environ['PROGRAMS']))
-    server.query('CREATE TABLE payments (receipt serial, card text)')
-    connect = functools.partial(psycopg.connect, server.pooled)
+    logging.getLogger('tenure').setLevel(logging.ERROR)
+    server = Postgres(os.environ['PROGRAMS'])
+    unittest.addModuleCleanup(server.close)
+    server.query('CREATE TABLE payments (receipt serial PRIMARY KEY, card text UNIQUE)')
+    connect = functools.partial(psycopg.connect, server.pooled, prepare_threshold=None)
 
 
-async def ask(app, key='k', body=b'1', path='/payments', method='POST', root=''):
-    sent, unread = [], [{'type': 'http.disconnect'}, {'type': 'http.request', 'body': body[1:]},
-                        {'type': 'http.request', 'body': body[:1], 'more_body': True}]
-
-    async def receive():
-        return unread.pop()
-
-    async def send(message):
-        sent.append(message)
-    await app({'type': 'http', 'method': method, 'root_path': root, 'path': root + path, 'query_string': b'card=visa',
-               'headers': [(b'idempotency-key', key.encode())]}, receive, send)
-    return sent[0]['status'], {name.decode(): value.decode() for name, value in sent[0]['headers']}, sent[1]['body']
+def nothing():
+    pass
 
 
-class Wsgi(unittest.TestCase):
+def bug():
+    raise ZeroDivisionError
+
+
+def pay():
+    with connect() as connection:
+        tenure.http.complete(connection, 201, {}, b'1')
+    return 201
+
+
+async def answer(send, status, body=b''):
+    await send({'type': 'http.response.start', 'status': status})
+    await send({'type': 'http.response.body', 'body': body})
+
+
+class Fixture(unittest.TestCase):
     def setUp(self):
         server.query('TRUNCATE payments, tenure_kit.keys RESTART IDENTITY')
-        self.c = self.enterContext(tenure.open('memory:'))
-        self.options = dict(caller=lambda _: 'alice', paths=['/pay'], request_bytes_max=4,
-                            replayed_headers=['Location', 'Set-Cookie'])
+        coordinator = tenure.open('memory:')
+        self.addCleanup(coordinator.close)
+        self.options = dict(coordinator=coordinator, caller=lambda _: 'alice', scope='shop', paths=['/pay'])
 
-    def post(self, handle=lambda: 200, key='k', body=b'1', path='/payments', method='POST', root='', after=bool):
+    def connection(self):
+        connection = psycopg.connect(server.direct)
+        self.addCleanup(connection.close)
+        return connection
+
+
+class Wsgi(Fixture):
+    middleware = tenure.http.WsgiMiddleware
+    call = staticmethod(call_wsgi)
+
+    def bare_app(self, handle, after):
         """`handle` gives the status, and the answer has the request's body. `after` runs when that is sent."""
         def app(environ, start_response):
-            start_response(f'{handle()} X', list(HEADERS.items()))
+            start_response(f'{handle()} X', [])
             yield environ['wsgi.input'].read()
             after()
-        head = []
-        content = b''.join(tenure.http.WsgiMiddleware(app, self.c, **self.options)(
-            {'REQUEST_METHOD': method, 'PATH_INFO': path, 'HTTP_IDEMPOTENCY_KEY': key, 'wsgi.input': io.BytesIO(body),
-             'SCRIPT_NAME': root, 'CONTENT_LENGTH': str(len(body))}, lambda *given: head.extend(given)))
-        return int(head[0][:3]), {name.lower(): value for name, value in head[1]}, content
+        return app
 
-    def transaction(self, status=201, first=bool):
+    def app(self, handle=lambda: 201, after=nothing):
+        return self.middleware(self.bare_app(handle, after), **self.options)
+
+    def is_protected(self, **request):
+        key = str(uuid.uuid4())
+        self.assertEqual(self.call(self.app(), key=key, **request).status, 201)
+        return 'idempotent-replayed' in self.call(self.app(), key=key, **request).headers
+
+    def transaction(self):
         """Returns a handler, and the connection that has its open transaction."""
         self.options['database'] = connect
-        connection = self.enterContext(contextlib.closing(connect()))
+        connection = self.connection()
 
         def handle():
-            cursor = connection.execute('INSERT INTO payments (card) VALUES (%s)', [status])
-            first()
-            tenure.http.complete(cursor, status, HEADERS, b'1')
-            return status
+            tenure.http.complete(connection.execute('INSERT INTO payments DEFAULT VALUES'), 201, {}, b'1')
+            return 201
         return handle, connection
 
-    def test_replay_has_the_chosen_headers_and_only_for_the_same_caller_and_request(self):
-        self.assertEqual(self.post(lambda: 201, body=b'\n\n\xff'), (201, HEADERS, b'\n\n\xff'))
-        self.assertEqual(self.post(key='"k"', body=b'\n\n\xff'),
-                         (201, {'location': 'http://h/1', 'idempotent-replayed': 'true'}, b'\n\n\xff'))
-        for status, request in ((422, {}), (422, dict(body=b'\n\n\xff', path='/pay')), (400, dict(key='')),
-                                (400, dict(key='é')), (400, dict(key='k' * 256)), (413, dict(body=b'12345')),
-                                (400, dict(key='k, l')), (200, dict(method='GET')), (200, dict(path='/other'))):
-            self.assertEqual(self.post(**request)[0], status, request)
-        for caller, status in ('bob', 200), (None, 401):
-            self.options['caller'] = lambda _: caller
-            self.assertEqual(self.post()[0], status)
+    # ---- Nothing is silently unprotected
 
-    def test_temporary_failures_are_not_stored(self):
-        def lose():
-            raise tenure.FailedPrecondition(ownership_lost=True)
-        self.assertEqual(self.post(lose)[1]['retry-after'], '1')
-        self.assertEqual(self.post(lambda: 1 / 0)[0], 500)
-        self.assertEqual([self.post(each)[0] for each in (lose, lambda: 502, lambda: 429, lambda: self.post()[0],
-                                                          lambda: 402, lambda: 200)], [503, 502, 429, 409, 402, 402])
-        self.assertEqual([self.post(lambda: self.c.close() or 201, key='l')[0] for _ in range(2)], [201, 503])
+    def test_each_spelling_of_a_path_is_covered(self):
+        for prefix, root, target, is_covered in [
+                ('/pay', '', '/payments', True),
+                ('/pay', '', '//payments', True),
+                ('/v1/pay', '', '/v1///payments', True),
+                ('/pay', '/api', '/payments', True),
+                ('/pay', '/api', '//payments', True),
+                ('/pay', '/api/', '/payments', True),
+                ('/api/pay', '/api', '/payments', True),
+                ('/api', '/api', '/payments', True),
+                ('/pay', '', '/orders/payments', False),
+                ('/api/pay', '/api', '/orders', False),
+                ('/pay', '/payroll', '/login', False)]:
+            with self.subTest(f'{prefix} {root} {target}'):
+                self.options['paths'] = [prefix]
+                self.assertEqual(self.is_protected(root=root, target=target), is_covered)
 
-    def test_only_a_commit_gives_an_answer_and_only_the_database_replays_it(self):
-        handle, connection = self.transaction()
-        self.assertEqual([self.post(lambda: status)[0] for status in (200, 303, 404, 500)], [500, 500, 404, 500])
-        self.assertEqual(self.post(handle, after=connection.rollback)[0], 503)
-        self.assertEqual(self.post(handle, after=connection.commit), (201, HEADERS, b'1'))
-        self.assertEqual([self.post(self.fail)[0], self.post(body=b'2')[0]], [201, 422])
-        server.query('TRUNCATE tenure_kit.keys')
-        self.assertEqual(self.post(lambda: 404)[0], 404)
-        self.assertEqual(self.post(handle, after=lambda: connection.commit() or 1 / 0)[0], 201)
-
-    def test_handlers_own_open_transaction_is_no_commit(self):
-        handle, connection = self.transaction()
-        self.options['database'] = lambda: contextlib.nullcontext(connection)
-        self.assertEqual(self.post(handle)[0], 500)
-
-    def test_failure_after_the_answer_causes_no_second_run(self):
-        self.assertEqual([self.post(after=after)[0] for after in (lambda: 1 / 0, bool)], [500, 500])
+    def test_other_spelling_needs_a_key_but_a_mount_of_the_same_name_does_not(self):
+        self.assertEqual(self.call(self.app(), '//payments', key=None).status, 400)
+        self.assertEqual(self.call(self.app(), '/login', root='/pay', key=None).status, 201)
 
     def test_request_that_follows_a_redirect_keeps_its_key(self):
-        for status, path in (307, '/payments/'), (308, '/payments/'), (201, '/payments'):
-            self.assertEqual(self.post(lambda: status, path=path)[0], status)
+        for status, target in (308, '//payments/'), (307, '/payments/'), (201, '/payments'):
+            self.assertEqual(self.call(self.app(lambda: status), target).status, status)
 
-    def test_applications_at_two_mounts_share_no_answer(self):
-        self.assertEqual([self.post(root=root)[0] for root in ('/a', '/b')], [200, 422])
+    def test_keys_and_fingerprints_are_those_of_earlier_releases(self):
+        self.options.update(database=connect, paths=[''], scope=None)
+        self.call(self.app(pay), '//payments/?a=b', root='/api', key='"k"')
+        scope = 'http/' + hashlib.sha256(b'alice').hexdigest()
+        fingerprint = hashlib.sha256(b'POST /api//payments?a=b\n1').hexdigest()
+        self.assertEqual(server.query('SELECT scope, key, fingerprint, response FROM tenure_kit.keys'),
+                         [(scope, 'k', fingerprint, b'201\n\n1')])
 
-    def test_other_request_cannot_take_the_key_of_a_running_one(self):
-        handle, connection = self.transaction(first=lambda: self.assertEqual(self.post(body=b'2')[0], 422))
-        self.assertEqual(self.post(handle, after=connection.commit)[0], 201)
+    def test_key_that_passes_uncovered_gives_few_warnings(self):
+        app = self.app()
+        with self.assertNoLogs('tenure'):
+            self.call(app, '/orders', key=None)
+            self.call(app, '/orders', method='GET')
+            self.call(self.middleware(app, **{**self.options, 'paths': ['/orders']}), '/payments')
+        with self.assertLogs('tenure') as logged:
+            self.call(app, '/payments', method='PUT')
+            for number in range(40):
+                self.call(app, f'/orders\n{number // 2}')
+        self.assertIn("'PUT /payments'", logged.output[0])
+        self.assertIn(r"'POST /orders\n1'", logged.output[2])
+        self.assertEqual(len(logged.output), 10)
+
+    def test_only_an_omitted_scope_gives_a_warning(self):
+        self.options['scope'] = 'http'
+        with self.assertNoLogs('tenure'):
+            self.app()
+        del self.options['scope']
+        with self.assertLogs('tenure') as logged:
+            self.app()
+        self.assertIn('scope="http"', logged.output[0])
+
+    def test_caller_is_an_id_and_no_other_object(self):
+        for caller, status in (uuid.UUID(int=1), 201), (False, 401):
+            self.options['caller'] = lambda _: caller
+            self.assertEqual(self.call(self.app()).status, status)
+        for caller in True, 1.5, object():
+            self.assertIsInstance(self.call(self.app()).raised, TypeError)
+
+    # ---- Transactions
+
+    def test_only_a_commit_gives_a_success(self):
+        handle, connection = self.transaction()
+        for status in 200, 303:
+            self.assertEqual(self.call(self.app(lambda: status)).status, 500)
+        self.assertEqual(self.call(self.app(handle, after=connection.rollback)).status, 503)
+        self.assertEqual(self.call(self.app(handle, after=connection.commit)).status, 201)
+
+    def test_handlers_own_open_transaction_is_no_commit_and_gets_none(self):
+        handle, connection = self.transaction()
+        self.options['database'] = lambda: contextlib.nullcontext(connection)
+        self.assertEqual(self.call(self.app(handle)).status, 500)
+        connection.rollback()
+
+        def write_and_decline():
+            connection.execute('INSERT INTO payments DEFAULT VALUES')
+            return 402
+        self.assertEqual(self.call(self.app(write_and_decline)).status, 500)
+        self.assertEqual(server.query('SELECT * FROM payments'), [])
 
     def test_write_under_autocommit_invites_no_retry(self):
         handle, connection = self.transaction()
         connection.autocommit = True
-        self.assertEqual(self.post(handle)[0], 500)
+        self.assertEqual(self.call(self.app(handle)).status, 500)
         connection.close()
-        self.assertEqual(self.post(handle)[0], 503)
+        self.assertEqual(self.call(self.app(handle)).status, 503)
 
-    def test_refused_request_hides_no_answer(self):
+    def test_decline_waits_for_a_commit_that_is_under_way(self):
         handle, connection = self.transaction()
-        self.post(handle, after=connection.commit)
-        self.c = self.enterContext(tenure.open('memory:'))  # the retention has passed
-        self.assertEqual([self.post(body=body)[0] for body in (b'2', b'1')], [422, 201])
+        self.assertEqual(self.call(self.app(handle)).status, 503)
+        with concurrent.futures.ThreadPoolExecutor() as client:
+            retry = client.submit(self.call, self.app(lambda: 402))
+            processes.until(lambda: server.query('SELECT 1 FROM pg_locks WHERE NOT granted'), lambda: 'the decline')
+            connection.commit()
+        self.assertEqual(retry.result().status, 201)
 
-    def test_loser_gets_the_winners_answer(self):
-        def overtake():
-            self.c = self.enterContext(tenure.open('memory:'))
-            handle, connection = self.transaction(202)
-            self.post(handle, after=connection.commit)
-        handle, connection = self.transaction(first=overtake)
-        self.assertEqual(self.post(handle)[0], 202)
-        connection.commit()
-        self.assertEqual(server.query('SELECT card FROM payments'), [('202',)])
+    def test_decline_in_a_block_of_the_driver_is_sent_only_if_that_commits(self):
+        @contextlib.contextmanager
+        def in_block(rolls_back):
+            with connect() as connection, connection.transaction(force_rollback=rolls_back):
+                yield connection
+        for rolls_back, status in (True, 503), (False, 402):
+            self.options['database'] = functools.partial(in_block, rolls_back)
+            self.assertEqual(self.call(self.app(lambda: 402)).status, status)
 
-    def test_copies_with_and_without_the_kit_replay_each_other(self):
-        self.post(lambda: 202, key='old')
-        handle, connection = self.transaction()
-        self.options['also_in_cluster'] = True
-        self.assertEqual([self.post(handle, key, after=connection.commit)[0] for key in ('old', 'new')], [202, 201])
-        del self.options['database']
-        self.assertEqual(self.post(key='new')[0], 201)
+    def test_run_that_ends_after_the_first_look_is_not_repeated(self):
+        self.options['database'] = connect
+        others = [self.app(pay)]
+
+        @contextlib.contextmanager
+        def overtaken():
+            with connect() as connection:
+                yield connection
+            if others:
+                self.call(others.pop())
+        self.options['database'] = overtaken
+        reply = self.call(self.app(bug))
+        self.assertEqual((reply.status, reply.raised), (201, None))
+
+    # ---- The application works as it does without Tenure
+
+    def test_connection_stays_open_and_outside_a_transaction(self):
+        connection = self.connection()
+        self.options['database'] = lambda: contextlib.nullcontext(connection)
+        for body, status in (b'1', 402), (b'1', 402), (b'2', 422):
+            self.assertEqual(self.call(self.app(lambda: 402), body=body).status, status)
+            self.assertEqual(connection.info.transaction_status, psycopg.pq.TransactionStatus.IDLE)
+
+    def test_server_gets_the_exception_after_a_whole_answer(self):
+        self.options['database'] = connect
+        for app, status in (self.app(bug), 500), (self.app(pay, after=bug), 201):
+            reply = self.call(app)
+            self.assertEqual((reply.status, reply.headers['content-length']), (status, str(len(reply.body))))
+            self.assertIsInstance(reply.raised, ZeroDivisionError)
+
+    def test_without_a_database_a_failure_after_the_answer_causes_no_second_run(self):
+        self.assertEqual(self.call(self.app(after=bug)).status, 500)
+        self.assertEqual(self.call(self.app()).status, 500)
 
 
 class Asgi(Wsgi):
-    def post(self, handle=lambda: 200, key='k', after=bool, **request):
+    middleware = tenure.http.AsgiMiddleware
+
+    def call(self, *arguments, **request):
+        return asyncio.run(call_asgi(*arguments, **request))
+
+    def bare_app(self, handle, after):
         async def app(scope, receive, send):
-            await send({'type': 'http.response.start', 'status': await asyncio.to_thread(handle),
-                        'headers': [(name.encode(), value.encode()) for name, value in HEADERS.items()]})
-            await send({'type': 'http.response.body', 'body': (await receive())['body']})
+            request = await receive()
+            await answer(send, await asyncio.to_thread(handle), request['body'])
             after()
-        return asyncio.run(ask(tenure.http.AsgiMiddleware(app, self.c, **self.options), key, **request))
+        return app
 
     def test_handler_outlasts_a_disconnect_and_a_cancelled_request(self):
         async def scene():
             async def app(scope, receive, send):
                 first.cancel()
                 await receive()
-                with self.assertRaises(TimeoutError):
+                with self.assertRaises(asyncio.TimeoutError):
                     await asyncio.wait_for(receive(), 0.01)
-                await send({'type': 'http.response.start', 'status': 201})
-                await send({'type': 'http.response.body'})
-            wrapped = tenure.http.AsgiMiddleware(app, self.c, **self.options)
-            await asyncio.wait([first := asyncio.create_task(ask(wrapped))])
-            while (answer := await ask(wrapped))[0] == 409:
+                await answer(send, 201)
+            wrapped = self.middleware(app, **self.options)
+            first = asyncio.create_task(call_asgi(wrapped))
+            await asyncio.wait([first])
+            while (reply := await call_asgi(wrapped)).status == 409:
                 pass
-            return answer
-        self.assertEqual(asyncio.run(scene()), (201, {'idempotent-replayed': 'true'}, b''))
+            return reply
+        reply = asyncio.run(scene())
+        self.assertEqual((reply.status, reply.headers), (201, {'idempotent-replayed': 'true'}))
 
+    def test_middleware_needs_no_thread_of_the_applications_pool(self):
+        async def scene():
+            loop = asyncio.get_running_loop()
+            loop.set_default_executor(concurrent.futures.ThreadPoolExecutor(1))
+            answered = threading.Event()
+            occupant = loop.run_in_executor(None, answered.wait, PATIENCE)
+            app = self.middleware(lambda scope, receive, send: answer(send, 402), database=connect, **self.options)
+            self.assertEqual((await call_asgi(app)).status, 402)
+            answered.set()
+            self.assertTrue(await occupant)
+        asyncio.run(scene())
+
+    @needs('asyncpg')
+    def test_database_that_is_down_gives_503(self):
+        import asyncpg
+        for database in (functools.partial(asyncpg.connect, host=server.folder, port=1),
+                         functools.partial(connect, port=1)):
+            self.options['database'] = database
+            self.assertEqual(self.call(self.app()).status, 503)
+
+
+@needs('fastapi')
+class Fastapi(Fixture):
+    def setUp(self):
+        import fastapi
+        super().setUp()
+        self.app = fastapi.FastAPI()
+        self.app.add_middleware(tenure.http.AsgiMiddleware, **self.options)
+
+    def post(self, app, target='/payments', key='k'):
+        from fastapi.testclient import TestClient
+        return TestClient(app).post(target, headers={'Idempotency-Key': key})
+
+    def test_test_client_raises_the_exception_and_its_handler_sees_it(self):
+        seen = []
+        self.app.post('/payments')(bug)
+        self.app.add_exception_handler(Exception, lambda request, error: seen.append(type(error)))
+        self.assertRaises(ZeroDivisionError, self.post, self.app)
+        self.assertEqual(seen, [ZeroDivisionError])
+
+    def test_test_client_learns_the_template(self):
+        async def app(scope, receive, send):
+            self.assertIn('http.response.debug', scope['extensions'])
+            await send({'type': 'http.response.debug', 'info': {'template': 'receipt', 'context': {}}})
+            await answer(send, 201)
+        self.assertEqual(self.post(tenure.http.AsgiMiddleware(app, **self.options)).template, 'receipt')
+
+    def test_root_path_of_a_wrapped_application_is_covered(self):
+        import fastapi.middleware.gzip
+        inner = fastapi.middleware.gzip.GZipMiddleware(fastapi.FastAPI(root_path='/api'))
+        app = tenure.http.AsgiMiddleware(inner, **self.options)
+        self.assertEqual(self.post(app, '/api/payments', key='').status_code, 400)
+        self.assertEqual(self.post(app, '/api/orders', key='').status_code, 404)
+
+    def test_old_copy_that_has_only_another_method_leaves_the_key_open(self):
+        self.app.get('/payments')(nothing)
+        self.assertEqual(self.post(self.app).status_code, 405)
+        self.app.post('/payments')(nothing)
+        self.assertEqual(self.post(self.app).status_code, 200)
+
+    @needs('asyncpg')
     def test_application_of_the_page(self):
-        exec(blocks_of('docs/use/http.md', 'python')[0], page := {})
-        app = page['make_app'](self.c, connect, lambda scope: asyncio.sleep(0, 'alice'))
-        self.assertEqual(asyncio.run(ask(app, path='/payments/'))[0], 307)
-        self.assertEqual([asyncio.run(ask(app))[::2] for _ in range(2)], [(201, b'{"receipt":1}')] * 2)
+        page = {'Payment': server.payment_class()}
+        exec(blocks_of('docs/use/http.md', 'python')[0], page)
+        app = page['make_app'](self.options['coordinator'], server.async_sessions(), lambda _: asyncio.sleep(0, 42))
+        for card, status, content in [('visa', 201, {'receipt': 1}),
+                                      ('expired', 402, {'detail': 'The card has expired'})]:
+            first = self.post(app, f'/payments/?card={card}', key=card)
+            retry = self.post(app, f'/payments?card={card}', key=card)
+            self.assertEqual((first.status_code, first.json()), (status, content))
+            self.assertEqual((retry.headers['idempotent-replayed'], retry.json()), ('true', content))
+        self.assertEqual(server.query('SELECT card FROM payments'), [('visa',)])
+
+
+@needs('flask')
+class Flask(Fixture):
+    def post(self, handler):
+        import flask
+        app = flask.Flask(__name__)
+        app.testing = True
+        app.wsgi_app = tenure.http.WsgiMiddleware(app.wsgi_app, **self.options)
+        app.post('/payments')(handler)
+        return app.test_client().post('/payments', headers={'Idempotency-Key': 'k'})
+
+    def test_test_client_raises_the_exception(self):
+        self.assertRaises(ZeroDivisionError, self.post, bug)
+
+    def test_decline_after_a_failed_flush_is_recorded(self):
+        import sqlalchemy.exc
+        sessions = self.options['database'] = server.sessions()
+        payment = server.payment_class()
+
+        def handler():
+            with sessions() as session:
+                session.add_all([payment(card='visa'), payment(card='visa')])
+                self.assertRaises(sqlalchemy.exc.IntegrityError, tenure.http.complete, session, 201, {}, b'paid')
+                tenure.http.complete(session, 402, {}, b'declined')
+            return 'declined', 402
+        self.assertEqual(self.post(handler).status_code, 402)
+        self.assertEqual(self.post(bug).data, b'declined')
 
 
 class Stored(unittest.TestCase):
     def test_random_bytes_are_refused_or_round_trip(self):
-        draw, accepted = random.Random(1).choices, 0
+        draw = random.Random(1).choices
+        accepted = 0
         for _ in range(20_000):
             with contextlib.suppress(tenure.Internal):
                 first = Answer.replay(b''.join(draw([b'201\n', b'\n', b':', b'a', b'\xff', b'\r'], k=8)))

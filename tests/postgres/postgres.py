@@ -52,9 +52,40 @@ class Postgres(contextlib.ExitStack):
             cursor = connection.execute(sql, parameters or None)
             return cursor.description and cursor.fetchall()
 
+    def add_user(self, name, application_name):
+        with psycopg.connect(self.direct, user='admin', autocommit=True) as admin:
+            admin.execute(f'CREATE USER {name} IN ROLE app')
+            admin.execute(f"ALTER USER {name} SET application_name = '{application_name}'")
+
+    def sessions(self, **options):
+        """A sessionmaker of SQLAlchemy. It has no pool, so that nothing needs to be closed."""
+        import sqlalchemy.orm
+        driver = 'psycopg2' if sqlalchemy.__version__.startswith('1.') else 'psycopg'
+        engine = sqlalchemy.create_engine(self._url(driver), poolclass=sqlalchemy.pool.NullPool, **options)
+        return sqlalchemy.orm.sessionmaker(engine)
+
+    def async_sessions(self, **options):
+        import sqlalchemy.orm
+        from sqlalchemy.ext.asyncio import AsyncSession, create_async_engine
+        engine = create_async_engine(self._url('asyncpg'), poolclass=sqlalchemy.pool.NullPool, **options)
+        return sqlalchemy.orm.sessionmaker(engine, class_=AsyncSession)
+
+    @staticmethod
+    def payment_class():
+        import sqlalchemy.orm
+
+        class Payment(sqlalchemy.orm.declarative_base()):
+            __tablename__ = 'payments'
+            receipt = sqlalchemy.Column(sqlalchemy.Integer, primary_key=True)
+            card = sqlalchemy.Column(sqlalchemy.Text)
+        return Payment
+
     def crash_and_restart(self):
         self._stop()
         self._start()
+
+    def _url(self, driver):
+        return f'postgresql+{driver}://app@/app?host={self.folder}'
 
     def _run(self, *command):
         with open(f'{self.folder}/log', 'a') as log:

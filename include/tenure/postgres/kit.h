@@ -175,23 +175,41 @@ inline absl::StatusOr<std::string> Execute(PGconn* database, const IdempotencySt
   const absl::Cleanup end = [database] { internal::RollBack(database); };
   const absl::StatusOr<Begun> begun =
       store.Begin(key, fingerprint, {.wait = wait, .retention = absl::Seconds(1)});
-  // The cluster may have the fingerprint of a call that the database has refused.
-  if (absl::IsAlreadyExists(begun.status()))
-    return RunOnce(database, {store.scope(), key, fingerprint}, [&] { return begun.status(); });
-  if (!begun.ok()) return begun.status();
-  if (begun->state == Begun::State::kDone) return begun->outcome.result;
-  if (begun->state == Begun::State::kInProgress)
-    return absl::AbortedError("another caller still runs the operation: ask again");
-  return RunOnce(database, {store.scope(), key, fingerprint}, operation);
+  if (begun.ok() && begun->state == Begun::State::kDone) return begun->outcome.result;
+  // The cluster may be down, or know another caller or fingerprint. None of that hides an outcome.
+  return RunOnce(database, {store.scope(), key, fingerprint}, [&]() -> absl::StatusOr<std::string> {
+    if (!begun.ok()) return begun.status();
+    if (begun->state == Begun::State::kInProgress)
+      return absl::AbortedError("another caller still runs the operation: ask again");
+    return operation();
+  });
 }
 
+// The keys of one connection, as http::Database needs them.
+class Keys {
+ public:
+  explicit Keys(PGconn* database) : database_(database) {}
+
+  absl::StatusOr<std::string> operator()(const std::string& scope, const std::string& key,
+                                         const std::string& fingerprint,
+                                         Operation operation) const {
+    return RunOnce(database_, {scope, key, fingerprint}, operation);
+  }
+
+  // Finds nothing while a transaction is open, because a read would fix its snapshot too early.
+  Cell LookUp(const std::string& scope, const std::string& key,
+              const std::string& fingerprint) const {
+    if (PQtransactionStatus(database_) != PQTRANS_IDLE) return std::optional<std::string>();
+    return internal::Send(database_, internal::kOutcome, {scope, key, fingerprint},
+                          /*binary_result=*/true);
+  }
+
+ private:
+  PGconn* database_;
+};
+
 // For http::Options::database.
-inline auto KeysIn(PGconn* database) {
-  return [database](const std::string& scope, const std::string& key,
-                    const std::string& fingerprint, Operation operation) {
-    return RunOnce(database, {scope, key, fingerprint}, operation);
-  };
-}
+inline Keys KeysIn(PGconn* database) { return Keys(database); }
 
 }  // namespace tenure::postgres
 

@@ -13,7 +13,7 @@ namespace tenure::client_internal {
 
 // Returns a thread-safe function that never blocks. It logs to the coordinator's sink, or else to
 // standard error. Null for a member's coordinator and in the test kit, unless they have a sink.
-// `subject` is "election" or "group".
+// `subject` is "election", "group" or "scope".
 std::function<void(const absl::Status&)> ErrorLogOf(const Coordinator& coordinator,
                                                     const char* subject, absl::string_view name);
 

@@ -1,6 +1,6 @@
 """Middleware for the header Idempotency-Key (docs/use/http.md)."""
 from .asgi import AsgiMiddleware
-from .exchange import complete
+from .handling import complete, complete_async
 from .wsgi import WsgiMiddleware
 
-__all__ = ["AsgiMiddleware", "WsgiMiddleware", "complete"]
+__all__ = ["AsgiMiddleware", "WsgiMiddleware", "complete", "complete_async"]

@@ -6,14 +6,15 @@ import re
 from typing import Collection
 
 from .. import errors
-from .._wait_notice import log
 
 _BODY_BYTES_MAX = 16 << 20
+_STORED = re.compile(rb"(?P<status>[2-5]\d\d)\n(?P<headers>(?:[^\n]+\n)*)\n(?P<body>.*)", re.DOTALL)
+_STORED_HEADER = re.compile(r"([^:\n]*):(.*)")
 
 
 @dataclasses.dataclass
 class Answer:
-    """An HTTP response. It is stored as in tenure/http/idempotent_handler.h."""
+    """An HTTP response. It is stored as in tenure/http/internal/answers.h."""
 
     status: int = 500
     headers: list[tuple[str, str]] = dataclasses.field(default_factory=list)
@@ -21,28 +22,41 @@ class Answer:
 
     @staticmethod
     def problem(status: int, title: str) -> Answer:
-        headers = [("Content-Type", "application/problem+json")] + [("Retry-After", "1")] * (status in (409, 503))
-        return Answer(status, headers, bytearray(json.dumps({"status": status, "title": title}).encode()))
+        """RFC 9457."""
+        headers = [("Content-Type", "application/problem+json")]
+        if status in (409, 503):
+            headers.append(("Retry-After", "1"))
+        body = json.dumps({"status": status, "title": title})
+        return Answer(status, headers, bytearray(body.encode()))
 
     @staticmethod
-    def failure(cause: Exception) -> Answer:
-        passes = isinstance(cause, errors.Error) and errors.may_retry(cause)
-        log.warning("a request with an Idempotency-Key has failed: %r", cause, exc_info=None if passes else cause)
-        if passes:
+    def failure(may_retry: bool) -> Answer:
+        if may_retry:
             return Answer.problem(503, "Send the request again, with the same Idempotency-Key")
         return Answer.problem(500, "There is no answer, but the request may have taken effect")
 
     @staticmethod
     def replay(stored: bytes) -> Answer:
-        parts = re.fullmatch(rb"([2-5]\d\d)\n((?:[^\n]+\n)*)\n(.*)", stored, re.S)
+        parts = _STORED.fullmatch(stored)
         if parts is None:
             raise errors.Internal("what is stored is no answer: use another scope")
-        headers = re.findall(r"([^:\n]*):(.*)", parts[2].decode("latin-1"))
-        return Answer(int(parts[1]), [*headers, ("Idempotent-Replayed", "true")], bytearray(parts[3]))
+        headers = _STORED_HEADER.findall(parts["headers"].decode("latin-1"))
+        headers.append(("Idempotent-Replayed", "true"))
+        return Answer(int(parts["status"]), headers, bytearray(parts["body"]))
 
     @property
     def is_temporary(self) -> bool:
+        """Whether the client repeats its request."""
         return self.status >= 500 or self.status in (307, 308, 401, 408, 409, 423, 425, 429)
+
+    @property
+    def is_success(self) -> bool:
+        return self.status < 300 or self.status in (302, 303)  # a form's success is a redirect
+
+    @property
+    def is_decline(self) -> bool:
+        """Whether the client concludes that its request has no effect, and will have none."""
+        return self.status >= 400 and not self.is_temporary
 
     @property
     def is_cut(self) -> bool:
@@ -52,6 +66,15 @@ class Answer:
         if not self.is_cut:
             self.body += more
 
-    def encode(self, names: Collection[str]) -> bytes:
-        lines = (f"{name}:{value}\n" for name, value in self.headers if name.lower() in names and "\n" not in value)
-        return f"{self.status:d}\n{''.join(lines)}\n".encode("latin-1") + self.body
+    def add_length(self) -> None:
+        """Lets the client see that the body is whole, even if the server then drops the connection."""
+        if self.status not in (204, 304) and all(name.lower() != "content-length" for name, _ in self.headers):
+            self.headers.append(("Content-Length", str(len(self.body))))
+
+    def encode(self, header_names: Collection[str]) -> bytes:
+        """The status, a line for each of these headers, an empty line, and the body."""
+        head = f"{self.status:d}\n"
+        for name, value in self.headers:
+            if name.lower() in header_names and "\n" not in value:
+                head += f"{name}:{value}\n"
+        return head.encode("latin-1") + b"\n" + self.body

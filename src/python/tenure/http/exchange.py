@@ -1,133 +1,185 @@
+"""The rules of docs/use/http.md, for ASGI and WSGI alike. tests/postgres/http_cases.py has them as a table."""
 from __future__ import annotations
 
 import contextlib
-import contextvars
-import hashlib
-import re
-import sys
-from typing import Any, Mapping
+import dataclasses
+from typing import Awaitable, Callable, Collection
 
-from .. import _c, errors, postgres
-from .._c import Text
+from .. import _c, _sql_errors, errors
 from .._execution import Execution
+from .._kit import Key
 from .._wait_notice import log
+from ..coordinator import Coordinator
 from .answer import Answer
-from .middleware import Middleware
+from .database import Database
+from .handling import Handling
+from .origin import Origin
+from .request import Request
 
-current: contextvars.ContextVar[Exchange] = contextvars.ContextVar("tenure.http")
+Application = Callable[[Handling], Awaitable[None]]  # fills in the answer and its origin
 
 
-def complete(cursor: Any, status: int, headers: Mapping[str, str], body: bytes) -> None:
-    """Stores this request's answer in the cursor's transaction. Call it after the last write, and return that answer.
+@dataclasses.dataclass(frozen=True)
+class Settings:
+    coordinator: Coordinator
+    database: Database | None
+    in_cluster: bool  # the cluster stores answers
+    scope: str
+    replayed_headers: Collection[str]  # in lower case
+    request_bytes_max: int
+    begin_options: _c.BeginOptions
+    is_async: bool  # False: the coroutines block, and never suspend
 
-    Let its exception pass, so that the transaction is rolled back. The middleware then sends the right answer.
-    """
-    exchange, answer = current.get(None), Answer(status, list(headers.items()), bytearray(body))
-    if exchange is None or exchange.settings._database is None:
-        raise errors.FailedPrecondition("complete() needs a middleware that has a `database`, and covers this path")
-    if answer.is_temporary or status < 200:
-        raise errors.InvalidArgument(f"the client may retry after a {status}: roll back, and do not store it")
-    exchange.offered = answer.encode(exchange.settings._replayed_headers)
-    postgres.complete(cursor, *exchange.key, exchange.offered)
+    def new_handling(self, key: Key | None) -> Handling:
+        return Handling(key, self.database is not None, self.replayed_headers)
 
 
 class Exchange:
-    """One request: the steps before and after the application. Both block."""
+    """One request that the middleware covers."""
 
-    def __init__(self, settings: Middleware) -> None:
-        self.settings = settings
-        self.key = ("", "", "")  # the scope, the key and the fingerprint
-        self.offered: bytes | None = None  # to complete()
-        self.raised: BaseException | None = None  # by the application
-        self._execution: Execution | None = None
-        if signals := sys.modules.get("django.core.signals"):
-            signals.got_request_exception.connect(_note_exception)  # a second time does nothing
+    def __init__(self, settings: Settings, request: Request) -> None:
+        self._settings = settings
+        self._request = request
+        self._key = request.key_in(settings.scope)
+        self._handling = settings.new_handling(self._key)
 
-    def begin(self, caller: Text | None, key: str, method: str, path: bytes, query: bytes,
-              body: bytes) -> Answer | None:
-        """None if the application has to answer."""
-        key = re.sub(r'^"(.*)"$', r"\1", key.strip(" \t"))  # the draft has quotes, and most clients do not
-        if not caller:
-            return Answer.problem(401, "The caller is not known")
-        if not re.fullmatch("[ -~]{1,255}", key) or "," in key:  # a comma joins repeated headers
-            return Answer.problem(400, "Send one Idempotency-Key of 1 to 255 ASCII characters, without a comma")
-        if len(body) > self.settings._request_bytes_max:
-            return Answer.problem(413, "The body is too long")
-        scope = f"{self.settings._scope}/{hashlib.sha256(_c.slice_of(caller).read()).hexdigest()}"
-        path = path.removesuffix(b"/")  # routers redirect between /pay/ and /pay
-        request = b"%s %s%s\n%s" % (method.encode(), path, query and b"?" + query, body)
-        self.key = scope, key, hashlib.sha256(request).hexdigest()
+    async def run(self, application: Application) -> tuple[Answer, Exception | None]:
+        """Returns the answer to send, and the application's exception to raise after that."""
+        refusal = self._request.refusal(self._settings.request_bytes_max)
+        if refusal is not None:
+            return refusal, None
         try:
-            self._execution = Execution(self.settings._coordinator._get(), scope, key)
-            begun = postgres.begin(self._execution, self.key[2], self.settings._begin_options, self._committed)
-            if isinstance(begun, bytes):
-                return Answer.replay(begun)
-            if (stored := self._committed()) is None:
-                return None
-            self._finish(stored)
-            return Answer.replay(stored)
-        except errors.Aborted:
-            return Answer.problem(409, "A request with this Idempotency-Key is under way")
+            answer = await self._replay_or_handle(application)
+        except errors.AlreadyExists:
+            answer = Answer.problem(422, "This Idempotency-Key was used for another request")
         except errors.Error as error:
-            return _refusal(error)
+            log.warning("a request with an Idempotency-Key has failed: %r", error)
+            answer = Answer.failure(errors.may_retry(error))
+        if self._handling.unreported is not None:
+            answer.add_length()
+        return answer, self._handling.unreported
 
-    def end(self, own: Answer) -> Answer:
-        """Call it when the application has returned, and so has committed or rolled back."""
-        has_database, has_answered = self.settings._database is not None, not own.is_temporary
-        if self.raised is not None:
-            try:
-                with postgres.translated() if has_database else contextlib.nullcontext():
-                    raise self.raised
-            except Exception as error:
-                own = Answer.failure(error)
-        try:
-            stored = self._committed()
-        except errors.Error as error:
-            return _refusal(error)
-        if not has_database and has_answered and own.status != 503:  # also the 500 of a failed background task
-            stored = self.offered = own.encode(self.settings._replayed_headers)
-        self._finish(stored)
-        if own.is_cut:
-            return Answer.failure(errors.Internal("the answer is too long"))
+    async def _replay_or_handle(self, application: Application) -> Answer:
+        stored = await self._committed()
         if stored is not None:
-            return own if stored == self.offered and stored.startswith(b"%d" % own.status) else Answer.replay(stored)
-        if self.offered is not None and not own.is_temporary:
-            return Answer.failure(errors.Unavailable("the transaction of complete() was not committed"))
-        if own.status < 300 or own.status in (302, 303):  # a form's success is a redirect
-            return Answer.failure(errors.FailedPrecondition("the handler has not called tenure.http.complete()"))
+            return Answer.replay(stored)
+
+        execution = Execution(self._settings.coordinator._get(), self._key.scope, self._key.key)
+        with contextlib.closing(execution):
+            try:
+                stored = await self._begin(execution)
+            except errors.Aborted:
+                return Answer.problem(409, "A request with this Idempotency-Key is under way")
+            if stored is None:
+                stored = await self._committed()  # an earlier run may have ended since the first look
+            if stored is not None:
+                return Answer.replay(stored)
+
+            try:
+                with self._handling.as_current():
+                    await application(self._handling)
+            except Exception as error:
+                self._handling.raised = error
+
+            if self._settings.database is None:
+                answer = await self._end_without_database(execution)
+            else:
+                answer = await self._end_with_database(execution, self._settings.database)
+        if answer.is_cut:
+            raise errors.Internal("the answer is too long")
+        return answer
+
+    # ---- After the application has returned
+
+    async def _end_without_database(self, execution: Execution) -> Answer:
+        handling = self._handling
+        own = self._own_answer()
+        # An exception after a lasting answer is stored as 500, because the handler has run.
+        is_lasting = not handling.answer.is_temporary and own.status != 503
+        if is_lasting and handling.origin is not Origin.ROUTER:
+            await self._store_in_cluster(execution, self._encode(own))
         return own
 
-    def close(self) -> None:
-        if self._execution is not None:
-            self._execution.close()
+    async def _end_with_database(self, execution: Execution, database: Database) -> Answer:
+        own = self._own_answer()
+        offers = [] if self._handling.offered is None else [self._handling.offered]
+        if self._must_record(own):
+            offers.append(own)
+            stored = await self._record(database, own)
+        else:
+            stored = await database.look_up(self._key)
 
-    def _committed(self) -> bytes | None:
-        if self.settings._database is None:
+        if stored is not None:
+            if self._settings.in_cluster:
+                await self._store_in_cluster(execution, stored)
+            is_own = any(each.status == own.status and self._encode(each) == stored for each in offers)
+            return own if is_own else Answer.replay(stored)
+        if own.is_temporary:
+            return own
+        if offers:
+            raise errors.Unavailable("the transaction that stored the answer was not committed")
+        if own.is_success:
+            raise errors.FailedPrecondition("the handler has not called tenure.http.complete()")
+        return own
+
+    def _own_answer(self) -> Answer:
+        """The application's answer, or what its exception means for the client."""
+        failure = self._handling.failure
+        if failure is None:
+            return self._handling.answer
+        log.warning("a request with an Idempotency-Key has failed: %r", failure)
+        if self._settings.database is not None:  # then a retry repeats no write
+            if isinstance(failure, ConnectionError) or _sql_errors.is_timeout(failure):
+                return Answer.failure(may_retry=True)
+            failure = _sql_errors.translate(failure) or failure
+        return Answer.failure(isinstance(failure, errors.Error) and errors.may_retry(failure))
+
+    def _must_record(self, own: Answer) -> bool:
+        """A decline must close its key. Otherwise a paused run could still book what the client has given up."""
+        if not own.is_decline or own.is_cut:
+            return False
+        if self._handling.origin is Origin.HANDLER or self._handling.offered is not None:
+            return True
+        return own.status in (400, 402, 422)  # no router gives these
+
+    # ---- The database
+
+    async def _committed(self) -> bytes | None:
+        if self._settings.database is None:
             return None
-        with postgres.translated(), self.settings._database() as connection:
-            with contextlib.closing(connection.cursor()) as cursor:
-                return postgres.committed_outcome(cursor, *self.key)
+        return await self._settings.database.look_up(self._key)
 
-    def _finish(self, stored: bytes | None) -> None:
-        """The client gets its answer even if this fails, because a retry could run the handler again."""
-        assert self._execution is not None
-        if stored is None or not self.settings._in_cluster:
-            self._execution.close()
-            return
+    async def _record(self, database: Database, decline: Answer) -> bytes | None:
+        """Returns the committed answer: this decline, or one that came first."""
         try:
-            with self._execution.finish(stored) as call:
-                call.wait()
+            earlier = await database.look_up(self._key, else_store=self._encode(decline))
+        except errors.Error:
+            winner = await database.look_up(self._key)
+            if winner is None:
+                raise
+            return winner
+        return await database.look_up(self._key) if earlier is None else earlier
+
+    # ---- The cluster
+
+    async def _begin(self, execution: Execution) -> bytes | None:
+        """The answer that the cluster has stored. None: this request may run."""
+        if self._settings.is_async:
+            begun = await execution.begin_async(self._key.fingerprint, self._settings.begin_options)
+        else:
+            begun = execution.begin(self._key.fingerprint, self._settings.begin_options)
+        return begun if isinstance(begun, bytes) else None
+
+    async def _store_in_cluster(self, execution: Execution, encoded: bytes) -> None:
+        """The client gets its answer even if this fails, because a retry could run the handler again."""
+        try:
+            with execution.finish(encoded) as call:
+                if self._settings.is_async:
+                    await call.wait_async()
+                else:
+                    call.wait()
         except errors.Error as error:
             log.warning("the answer to a request with an Idempotency-Key may not be stored: %s", error)
 
-
-def _note_exception(**_: object) -> None:
-    """Django turns each exception into 500: https://docs.djangoproject.com/en/stable/ref/signals/"""
-    if exchange := current.get(None):
-        exchange.raised = sys.exc_info()[1]
-
-
-def _refusal(error: errors.Error) -> Answer:
-    if isinstance(error, errors.AlreadyExists):
-        return Answer.problem(422, "This Idempotency-Key was used for another request")
-    return Answer.failure(error)
+    def _encode(self, answer: Answer) -> bytes:
+        return answer.encode(self._settings.replayed_headers)

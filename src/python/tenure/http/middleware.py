@@ -1,39 +1,75 @@
 from __future__ import annotations
 
-from typing import Any, Callable, Collection, ContextManager
+import contextlib
+from typing import Any, Callable, ClassVar, Collection, Iterator, MutableMapping
 
 from .. import _c
 from .._c import Duration
+from .._wait_notice import log
 from ..coordinator import Coordinator
+from .coverage import Coverage
+from .database import Database, LoopDatabase
+from .exchange import Settings
+
+_DEFAULT_SCOPE = "http"
+COVERED = "tenure.covered"  # marks the environ or the ASGI scope, because an application can have several middlewares
 
 
 class Middleware:
-    """The settings of both kinds of middleware.
+    """What both kinds of middleware share. Thread-safe.
 
-    caller: Gets the WSGI environ or the ASGI scope, and returns the id of the authenticated customer as text. Each
-        customer has keys of its own. None gives 401. A replay skips `app`, and so the checks in it.
-    database: Returns a context manager for a DB-API connection to PostgreSQL, such as `pool.connection`. Each handler
-        must then call complete(). Without it, the cluster stores the answer, and a crash can repeat the handler.
+    caller: Gets the WSGI environ or the ASGI scope, and returns the id of the authenticated customer: text, an int or
+        a UUID. Each customer has keys of its own. None gives 401. A replay skips `app`, and so the checks in it.
+    scope: The name of your service. It separates services that share a cluster or a database. Without it, the
+        middleware warns and uses "http". Another scope has other keys, so never change that of a running service.
+    database: Returns a context manager for a connection to PostgreSQL or for a session, such as `pool.connection` or a
+        sessionmaker. For ASGI it may be asynchronous. A handler must then call complete() for each success. Without
+        it, the cluster stores the answer, and a crash can repeat the handler.
     also_in_cluster: Set it for as long as some copies run without `database`.
     paths: A POST or PATCH needs a key if its path begins with one of these. Other requests pass.
-    scope: Separates services that share a cluster or a database.
+    admit_without_key: A request without the header passes too, and its complete() does nothing.
     replayed_headers: A replay has these headers of the first answer, but never Set-Cookie.
     retention: How long the cluster keeps an answer.
     """
 
+    _IS_ASYNC: ClassVar[bool]
+
     def __init__(self, app: Callable[..., Any], coordinator: Coordinator, *, caller: Callable[[Any], Any],
-                 database: Callable[[], ContextManager[Any]] | None = None, also_in_cluster: bool = False,
-                 paths: Collection[str] = ("",), scope: str = "http",
+                 database: Callable[[], Any] | None = None, also_in_cluster: bool = False,
+                 paths: Collection[str] = ("",), scope: str | None = None,
                  replayed_headers: Collection[str] = ("Content-Type", "Content-Encoding", "Location", "ETag"),
-                 request_bytes_max: int = 1 << 20, retention: Duration = 86400) -> None:
+                 request_bytes_max: int = 1 << 20, retention: Duration = 86400,
+                 admit_without_key: bool = False) -> None:
         if isinstance(paths, str) or isinstance(replayed_headers, str):
             raise TypeError("give paths and replayed_headers as lists")
-        self.app, self._coordinator, self._caller, self._database = app, coordinator, caller, database
-        self._in_cluster = database is None or also_in_cluster
-        self._paths, self._scope, self._request_bytes_max = tuple(paths), scope, request_bytes_max
-        self._replayed_headers = {name.lower() for name in replayed_headers} - {"set-cookie"}
-        self._begin_options = _c.options(_c.BeginOptions, deadline_ms=_c.FOREVER,
-                                         retention_ms=_c.milliseconds(retention if self._in_cluster else 1))
+        if scope is None:
+            scope = _DEFAULT_SCOPE
+            log.warning('the middleware has no scope, so it can replay the answers of another service. Give a new '
+                        'service its name, as in scope="shop". If this one already runs, pass scope="http", because '
+                        'another scope forgets its keys')
+        self.app = app
+        self._caller = caller
+        self._coverage = Coverage(paths)
+        self._admit_without_key = admit_without_key
 
-    def _needs_key(self, method: str, path: str) -> bool:
-        return method.upper() in ("POST", "PATCH") and path.startswith(self._paths)
+        in_cluster = database is None or also_in_cluster
+        retention_ms = _c.milliseconds(retention) if in_cluster else 1000
+        database_class = LoopDatabase if self._IS_ASYNC else Database
+        self._settings = Settings(
+            coordinator=coordinator,
+            database=None if database is None else database_class(database),
+            in_cluster=in_cluster,
+            scope=scope,
+            replayed_headers={name.lower() for name in replayed_headers} - {"set-cookie"},
+            request_bytes_max=request_bytes_max,
+            begin_options=_c.options(_c.BeginOptions, deadline_ms=_c.FOREVER, retention_ms=retention_ms),
+            is_async=self._IS_ASYNC)
+
+    @contextlib.contextmanager
+    def _uncovered(self, request: MutableMapping[str, Any], method: str, path: str, has_key: bool) -> Iterator[None]:
+        """Surrounds the application's call for a request that this middleware lets pass."""
+        try:
+            yield
+        finally:
+            if has_key and COVERED not in request:
+                self._coverage.warn_of_ignored_key(method, path)

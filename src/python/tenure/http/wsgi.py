@@ -1,58 +1,138 @@
 from __future__ import annotations
 
-import contextlib
+import functools
 import http.client
 import io
-from typing import Any, Callable, Iterable
+from typing import Any, Callable, Iterable, Iterator
 
+from .._blocking import run_blocking
 from .answer import Answer
-from .exchange import Exchange, current
-from .middleware import Middleware
+from .exchange import Exchange
+from .handling import Handling
+from .middleware import COVERED, Middleware
+from .origin import origin_in_flask
+from .request import Request
+
+Environ = dict[str, Any]
+StartResponse = Callable[..., Any]
 
 
 class WsgiMiddleware(Middleware):
     """Wraps a WSGI application (PEP 3333). Middleware describes the arguments."""
 
-    def __call__(self, environ: dict[str, Any], start_response: Callable[..., Any]) -> Iterable[bytes]:
-        path = environ.get("PATH_INFO", "").encode("latin-1")
-        if not self._needs_key(environ["REQUEST_METHOD"], path.decode(errors="replace")):
-            passed: Iterable[bytes] = self.app(environ, start_response)
-            return passed
-        body = self._read(environ)
+    _IS_ASYNC = False
+
+    def __call__(self, environ: Environ, start_response: StartResponse) -> Iterable[bytes]:
+        method = environ["REQUEST_METHOD"]
+        has_key = "HTTP_IDEMPOTENCY_KEY" in environ
+        root = _text_of(environ, "SCRIPT_NAME")
+        below_root = _text_of(environ, "PATH_INFO")
+        path = self._coverage.path_of(method, root, below_root, has_key)
+        if path is None:
+            with self._uncovered(environ, method, root + below_root, has_key):
+                parts: Iterable[bytes] = self.app(environ, start_response)
+                return parts
+        if self._admit_without_key and not has_key:
+            handling = self._settings.new_handling(key=None)
+            with handling.as_current():
+                return _BodyWithoutKey(self.app(environ, start_response), handling)
+
+        environ[COVERED] = True
+        answer, unreported = self._protect(environ, path)
+        status = f"{answer.status} {http.client.responses.get(answer.status, 'Unknown')}"
+        if unreported is None:
+            start_response(status, answer.headers)
+            return [bytes(answer.body)]
+        # A test client raises this exception. A server sends the answer (PEP 3333, Error Handling).
+        start_response(status, answer.headers, (type(unreported), unreported, unreported.__traceback__))
+        return _BodyBeforeException(bytes(answer.body), unreported)
+
+    def _protect(self, environ: Environ, path: str) -> tuple[Answer, Exception | None]:
+        body = self._read_body(environ)
         if body is None:
-            answer = Answer.problem(400, "The body is shorter than its Content-Length")
-        else:
-            environ.update({"wsgi.input": io.BytesIO(body), "CONTENT_LENGTH": str(len(body))})
-            with contextlib.closing(Exchange(self)) as exchange:
-                caller, environ["wsgi.input"] = self._caller(environ), io.BytesIO(body)
-                answer = exchange.begin(caller, environ.get("HTTP_IDEMPOTENCY_KEY", ""), environ["REQUEST_METHOD"],
-                                        environ.get("SCRIPT_NAME", "").encode("latin-1") + path,
-                                        environ.get("QUERY_STRING", "").encode("latin-1"),
-                                        body) or self._run(exchange, environ)
-        start_response(f"{answer.status} {http.client.responses.get(answer.status, 'Unknown')}", answer.headers)
-        return [bytes(answer.body)]
+            return Answer.problem(400, "The body is shorter than its Content-Length"), None
+        environ["CONTENT_LENGTH"] = str(len(body))
+        environ["wsgi.input"] = io.BytesIO(body)
+        caller = self._caller(environ)
+        environ["wsgi.input"] = io.BytesIO(body)  # `caller` may have read it, to check a signature
+        request = Request(caller, environ.get("HTTP_IDEMPOTENCY_KEY", ""), environ["REQUEST_METHOD"],
+                          path.encode(errors="surrogateescape"), _bytes_of(environ, "QUERY_STRING"), body)
+        application = functools.partial(self._run_application, environ)
+        return run_blocking(Exchange(self._settings, request).run(application))
 
-    def _read(self, environ: dict[str, Any]) -> bytes | None:
-        length, most, body = environ.get("CONTENT_LENGTH") or "", self._request_bytes_max + 1, bytearray()
-        wanted = min(int(length), most) if length.isdecimal() else most * bool(environ.get("wsgi.input_terminated"))
-        while len(body) < wanted and (more := environ["wsgi.input"].read(wanted - len(body))):
+    def _read_body(self, environ: Environ) -> bytes | None:
+        """None if the client has sent less than it announced. It stops reading a body that is too long."""
+        announced = environ.get("CONTENT_LENGTH") or ""
+        wanted_bytes = self._settings.request_bytes_max + 1
+        if announced.isdecimal():
+            wanted_bytes = min(int(announced), wanted_bytes)
+        elif not environ.get("wsgi.input_terminated"):  # a read could block for ever
+            return b""
+        body = bytearray()
+        while len(body) < wanted_bytes:
+            more = environ["wsgi.input"].read(wanted_bytes - len(body))
+            if not more:
+                return None if announced else bytes(body)
             body += more
-        return None if length and len(body) < wanted else bytes(body)
+        return bytes(body)
 
-    def _run(self, exchange: Exchange, environ: dict[str, Any]) -> Answer:
-        own = Answer()
-
+    async def _run_application(self, environ: Environ, handling: Handling) -> None:
         def start_response(status: str, headers: list[tuple[str, str]], exc_info: object = None) -> Callable[..., None]:
-            own.status, own.headers, own.body = int(status[:3]), list(headers), bytearray()
-            return own.write
+            handling.answer = Answer(int(status[:3]), list(headers))
+            handling.origin = origin_in_flask(environ, handling.answer.status)
+            return handling.answer.write
 
+        parts = self.app(environ, start_response)
         try:
-            with contextlib.ExitStack() as undo:
-                undo.callback(current.reset, current.set(exchange))
-                parts = self.app(environ, start_response)
-                undo.callback(getattr(parts, "close", bool))
-                for part in parts:
-                    own.write(part)
-        except Exception as error:
-            exchange.raised = error
-        return exchange.end(own)
+            for part in parts:
+                handling.answer.write(part)
+        finally:
+            _close(parts)
+
+
+class _BodyBeforeException:
+    """Gives the application's exception to the server and to outer middleware, once the answer is sent."""
+
+    def __init__(self, body: bytes, exception: Exception) -> None:
+        self._body = body
+        self._exception = exception
+
+    def __iter__(self) -> Iterator[bytes]:
+        yield self._body
+
+    def close(self) -> None:
+        raise self._exception
+
+
+class _BodyWithoutKey:
+    """An application that is a generator calls complete() only while the server reads its body."""
+
+    def __init__(self, parts: Iterable[bytes], handling: Handling) -> None:
+        self._parts = parts
+        self._unread = iter(parts)
+        self._handling = handling
+
+    def __iter__(self) -> Iterator[bytes]:
+        return self
+
+    def __next__(self) -> bytes:
+        with self._handling.as_current():
+            return next(self._unread)
+
+    def close(self) -> None:
+        _close(self._parts)
+
+
+def _close(parts: Iterable[bytes]) -> None:
+    if hasattr(parts, "close"):
+        parts.close()
+
+
+def _bytes_of(environ: Environ, name: str) -> bytes:
+    """PEP 3333, Unicode Issues."""
+    value: str = environ.get(name, "")
+    return value.encode("latin-1")
+
+
+def _text_of(environ: Environ, name: str) -> str:
+    return _bytes_of(environ, name).decode(errors="surrogateescape")

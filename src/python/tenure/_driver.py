@@ -1,0 +1,160 @@
+"""One interface for the libraries through which an application reaches PostgreSQL."""
+from __future__ import annotations
+
+import abc
+import inspect
+import sys
+from typing import Any, Mapping, Sequence
+
+from . import errors
+from ._blocking import resolved
+
+
+class Driver(abc.ABC):
+    """A connection of the application. Unless `is_async`, its coroutines block and never suspend."""
+
+    is_async: bool
+
+    @abc.abstractmethod
+    async def fetch_row(self, statement: str, parameters: Sequence[object]) -> list[Any]:
+        """`statement` has {} for each parameter."""
+
+    @abc.abstractmethod
+    async def commit(self) -> None: ...
+
+    @abc.abstractmethod
+    async def roll_back(self) -> None: ...
+
+    def is_surely_in_transaction(self) -> bool:
+        """Whether the next statement belongs to a transaction. False if only the server can tell."""
+        return False
+
+    def check_may_end_transaction(self) -> None:
+        """Raises FailedPrecondition if commit() and roll_back() would not end the transaction."""
+
+    async def begin(self) -> None:
+        """Most libraries begin a transaction by themselves."""
+
+    async def flush(self) -> None:
+        """Sends the writes that an ORM still holds back."""
+
+
+class _DbApi(Driver):
+    """A connection as in PEP 249, with the parameter style %s, or its asynchronous form in psycopg."""
+
+    def __init__(self, connection: Any, cursor: Any = None) -> None:
+        self._connection = connection
+        self._cursor = cursor
+        self.is_async = inspect.iscoroutinefunction(getattr(connection, "commit", None))
+
+    async def fetch_row(self, statement: str, parameters: Sequence[object]) -> list[Any]:
+        cursor = self._connection.cursor() if self._cursor is None else self._cursor
+        try:
+            placeholders = ["%s"] * len(parameters)
+            await resolved(cursor.execute(statement.format(*placeholders), parameters))
+            row = await resolved(cursor.fetchone())
+        finally:
+            if cursor is not self._cursor:
+                await resolved(cursor.close())
+        return list(row.values() if isinstance(row, Mapping) else row)
+
+    async def commit(self) -> None:
+        await resolved(self._connection.commit())
+
+    async def roll_back(self) -> None:
+        await resolved(self._connection.rollback())
+
+    def is_surely_in_transaction(self) -> bool:
+        # Django's connection says False until it has connected. Its cursor leads to the driver's connection.
+        return self._cursor is not None and not getattr(self._connection, "autocommit", True)
+
+    def check_may_end_transaction(self) -> None:
+        of_django = getattr(self._cursor, "db", self._connection)
+        if getattr(of_django, "in_atomic_block", False):
+            raise errors.FailedPrecondition(
+                "Django ends this transaction: use outcome() and complete(), or tenure.http")
+        if getattr(self._connection, "autocommit", False):
+            raise errors.FailedPrecondition("execute() commits or undoes all writes together: turn autocommit off")
+
+
+class _Asyncpg(Driver):
+    """https://magicstack.github.io/asyncpg/current/api/index.html#transactions"""
+
+    is_async = True
+
+    def __init__(self, connection: Any) -> None:
+        self._connection = connection
+        self._transaction: Any = None  # from begin(). Without one, each statement commits by itself
+
+    async def fetch_row(self, statement: str, parameters: Sequence[object]) -> list[Any]:
+        placeholders = [f"${place + 1}" for place in range(len(parameters))]
+        return list(await self._connection.fetchrow(statement.format(*placeholders), *parameters))
+
+    async def begin(self) -> None:
+        transaction = self._connection.transaction()
+        await transaction.start()
+        self._transaction = transaction
+
+    async def commit(self) -> None:
+        transaction, self._transaction = self._transaction, None
+        if transaction is not None:
+            await transaction.commit()
+
+    async def roll_back(self) -> None:
+        transaction, self._transaction = self._transaction, None
+        if transaction is not None:
+            await transaction.rollback()
+
+    def is_surely_in_transaction(self) -> bool:
+        return bool(self._connection.is_in_transaction())
+
+    def check_may_end_transaction(self) -> None:
+        if self._connection.is_in_transaction():
+            raise errors.FailedPrecondition("execute_async() begins and ends the transaction: call it outside of one")
+
+
+class _Session(Driver):
+    """A Session or an AsyncSession of SQLAlchemy 1.4 or later."""
+
+    def __init__(self, session: Any, is_async: bool) -> None:
+        self._session = session
+        self.is_async = is_async
+
+    async def fetch_row(self, statement: str, parameters: Sequence[object]) -> list[Any]:
+        by_name = {f"p{place}": value for place, value in enumerate(parameters)}
+        placeholders = [f":{name}" for name in by_name]
+        clause = sys.modules["sqlalchemy"].text(statement.format(*placeholders))
+        # Session.execute() may flush, and a fence must precede the writes.
+        connection = await resolved(self._session.connection())
+        result = await resolved(connection.execute(clause, by_name))
+        return list(result.one())
+
+    async def flush(self) -> None:
+        await resolved(self._session.flush())
+
+    async def commit(self) -> None:
+        await resolved(self._session.commit())
+
+    async def roll_back(self) -> None:
+        await resolved(self._session.rollback())
+
+
+def driver_of(handle: Any) -> Driver:
+    if _is_instance(handle, "sqlalchemy.orm", "Session", "scoped_session"):
+        return _Session(handle, is_async=False)
+    if _is_instance(handle, "sqlalchemy.ext.asyncio", "AsyncSession", "async_scoped_session"):
+        return _Session(handle, is_async=True)
+    if _is_instance(handle, "asyncpg", "Connection"):
+        return _Asyncpg(handle)
+    if hasattr(handle, "fetchone"):
+        return _DbApi(handle.connection, cursor=handle)
+    if hasattr(handle, "cursor"):
+        return _DbApi(handle)
+    raise TypeError("expected a cursor or a connection of psycopg, Django or asyncpg, or a session of SQLAlchemy, "
+                    f"not {type(handle).__module__}.{type(handle).__name__}")
+
+
+def _is_instance(value: object, module_name: str, *class_names: str) -> bool:
+    """Imports nothing: a module that is not loaded has no instances."""
+    module = sys.modules.get(module_name)
+    return any(isinstance(value, getattr(module, name, ())) for name in class_names)

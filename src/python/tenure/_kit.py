@@ -1,0 +1,170 @@
+"""Calls the SQL functions of the kit. tests/models/kit.pml has the argument for its rules."""
+from __future__ import annotations
+
+import contextlib
+from typing import Any, Awaitable, Callable, NamedTuple
+
+from . import _c, _sql_errors, errors
+from ._c import Duration
+from ._driver import driver_of
+
+_IDLE_MAX_MS = 24 * 86_400_000  # the server's setting has 31 bits
+
+Operation = Callable[[], Awaitable[bytes]]
+
+
+class Key(NamedTuple):
+    scope: str
+    key: str
+    fingerprint: str
+
+
+class Kit:
+    """The kit on one connection. Unless `is_async`, its coroutines block and never suspend."""
+
+    def __init__(self, handle: Any, *, is_async: bool) -> None:
+        self._driver = driver_of(handle)
+        name = type(handle).__name__
+        if self._driver.is_async and not is_async:
+            raise TypeError(f"this {name} is asynchronous: await the function whose name ends in _async")
+        if is_async and not self._driver.is_async:
+            raise TypeError(f"this {name} would block the event loop: call the function without _async, on a thread")
+
+    # ---- Inside a transaction that the application ends
+
+    async def fence(self, name: str, token: int, idle: Duration) -> None:
+        idle_ms = _c.milliseconds(idle)
+        if idle_ms > _IDLE_MAX_MS:
+            idle_ms = 0  # no limit
+        await self._require_transaction()
+        await self._select("tenure_kit.fence({}, {}, CAST({} AS text)::interval)", name, token, f"{idle_ms}ms")
+
+    async def outcome(self, key: Key) -> bytes | None:
+        await self._require_transaction()
+        [stored] = await self._select("tenure_kit.outcome({}, {}, {})", *key)
+        return None if stored is None else bytes(stored)
+
+    async def complete(self, key: Key, response: bytes) -> None:
+        await self._require_transaction()
+        await self._flush()
+        await self._store(key, response)
+
+    # ---- On a connection that has no writes
+
+    async def committed_outcome(self, key: Key) -> bytes | None:
+        """A transaction also sees a key that it has stored itself. So this refuses one that has written."""
+        await self._flush()
+        stored, writer = await self._select("tenure_kit.outcome({}, {}, {}), txid_current_if_assigned()", *key)
+        if writer is not None:
+            raise errors.FailedPrecondition("this connection has writes that are not committed: end their transaction")
+        return None if stored is None else bytes(stored)
+
+    async def look_up(self, key: Key, else_store: bytes | None = None) -> bytes | None:
+        """Returns the outcome that was committed before, and ends the transaction.
+
+        If there is none, it offers `else_store`. Only the next look_up() shows whether that was committed.
+        """
+        try:
+            stored = await self.committed_outcome(key)
+            if stored is None and else_store is not None:
+                await self._store(key, else_store)
+        except (errors.Aborted, errors.AlreadyExists, errors.Unavailable):
+            await self._end_unless_in_block(self.roll_back)
+            raise
+        await self._end_unless_in_block(self._commit)
+        return stored
+
+    # ---- In a transaction that the kit ends
+
+    def check_may_end_transaction(self) -> None:
+        with _sql_errors.translated():
+            self._driver.check_may_end_transaction()
+
+    async def run_once(self, key: Key, operation: Operation) -> bytes:
+        """Commits the operation's writes with its response, unless the key has an outcome. Then call roll_back()."""
+        with _sql_errors.translated():
+            await self._driver.begin()
+        stored = await self.outcome(key)
+        if stored is not None:
+            return stored
+        transaction = await self._transaction_id()
+        try:
+            response = await _run_translated(operation)
+            # After a commit or a rollback, a driver begins the next transaction silently.
+            if await self._transaction_id() == transaction:
+                await self._flush()
+                await self._store(key, response)
+                await self._commit()
+                return response
+        except errors.Unknown:
+            raise
+        except Exception:
+            # The winner's writes can also make `operation` itself fail, for example on a unique constraint.
+            await self.roll_back()
+            stored = await self.committed_outcome(key)
+            if stored is None:
+                raise
+            return stored
+        raise errors.FailedPrecondition("the operation has ended its transaction: leave that to execute()")
+
+    async def roll_back(self) -> None:
+        """The server rolls back by itself if the connection is lost."""
+        with contextlib.suppress(errors.Unavailable), _sql_errors.translated():
+            await self._driver.roll_back()
+
+    # ---- Statements
+
+    async def _select(self, columns: str, *parameters: object) -> list[Any]:
+        with _sql_errors.translated():
+            return await self._driver.fetch_row(f"SELECT {columns}", parameters)
+
+    async def _store(self, key: Key, response: bytes) -> None:
+        if not isinstance(response, bytes):
+            raise TypeError(f"the response must be bytes, not {type(response).__name__}")
+        await self._select("tenure_kit.complete({}, {}, {}, {})", *key, response)
+
+    async def _transaction_id(self) -> int:
+        [number] = await self._select("txid_current()")
+        return int(number)
+
+    async def _require_transaction(self) -> None:
+        with _sql_errors.translated():
+            if self._driver.is_surely_in_transaction():
+                return
+        first = await self._transaction_id()
+        if await self._transaction_id() != first:
+            raise errors.FailedPrecondition("under autocommit, the kit protects no write: begin a transaction first")
+
+    async def _flush(self) -> None:
+        with _sql_errors.translated():
+            await self._driver.flush()
+
+    async def _commit(self) -> None:
+        try:
+            with _sql_errors.translated():
+                await self._driver.commit()
+        except errors.Unavailable as error:
+            cause = error.__cause__ or error
+            if _sql_errors.has_rolled_back(cause):
+                raise
+            raise errors.Unknown(f"the commit may have succeeded: {error}") from cause
+
+    @staticmethod
+    async def _end_unless_in_block(end: Callable[[], Awaitable[None]]) -> None:
+        """psycopg's transaction() and Django's atomic() refuse that, and end the transaction themselves."""
+        try:
+            await end()
+        except Exception as error:
+            if not _sql_errors.is_refused_by_driver(error):
+                raise
+
+
+async def _run_translated(operation: Operation) -> bytes:
+    """An OSError or a timeout stays as it is, because it need not stem from the database."""
+    try:
+        return await operation()
+    except Exception as error:
+        own = _sql_errors.translate(error)
+        if own is None:
+            raise
+        raise own from error

@@ -1,0 +1,88 @@
+"""The middleware's own use of the database. It never holds a connection while the application runs."""
+from __future__ import annotations
+
+import asyncio
+import concurrent.futures
+import contextlib
+import contextvars
+import inspect
+from typing import Any, AsyncIterator, Callable
+
+from .. import _sql_errors
+from .._blocking import run_blocking
+from .._driver import driver_of
+from .._kit import Key, Kit
+
+_THREADS_MAX = 32
+
+
+class Database:
+    """For WSGI. Its coroutine blocks, and never suspends."""
+
+    def __init__(self, connect: Callable[[], Any]) -> None:
+        self._connect = connect
+
+    async def look_up(self, key: Key, else_store: bytes | None = None) -> bytes | None:
+        """Kit.look_up(), on a connection of its own."""
+        with _sql_errors.translated():
+            return _look_up_in(self._connect(), key, else_store)
+
+
+class LoopDatabase(Database):
+    """For ASGI. The first result of `connect` shows whether the driver blocks.
+
+    One that blocks gets threads of its own. On those of the event loop, its waits for a connection could keep out the
+    handlers that hold the connections.
+    """
+
+    def __init__(self, connect: Callable[[], Any]) -> None:
+        super().__init__(connect)
+        self._threads = concurrent.futures.ThreadPoolExecutor(_THREADS_MAX, "tenure-http")
+        self._is_async = False
+
+    async def look_up(self, key: Key, else_store: bytes | None = None) -> bytes | None:
+        manager: Any = None
+
+        def look_up_if_blocking() -> bytes | None:
+            nonlocal manager
+            manager = self._connect()
+            return None if _is_async(manager) else _look_up_in(manager, key, else_store)
+
+        with _sql_errors.translated():
+            if self._is_async:
+                manager = self._connect()
+            else:
+                context = contextvars.copy_context()
+                stored = await asyncio.wrap_future(self._threads.submit(lambda: context.run(look_up_if_blocking)))
+                if not _is_async(manager):
+                    return stored
+                self._is_async = True
+            async with _entered(manager) as connection:
+                return await Kit(connection, is_async=True).look_up(key, else_store)
+
+
+def _is_async(manager: object) -> bool:
+    if isinstance(manager, contextlib.nullcontext):  # it serves both
+        return driver_of(manager.__enter__()).is_async
+    return isinstance(manager, contextlib.AbstractAsyncContextManager) or inspect.isawaitable(manager)
+
+
+def _look_up_in(manager: Any, key: Key, else_store: bytes | None) -> bytes | None:
+    if not isinstance(manager, contextlib.AbstractContextManager):
+        raise TypeError(f"`database` must return a context manager, not {type(manager).__name__}. Pass a function "
+                        "such as a sessionmaker or pool.connection. An asynchronous one needs AsgiMiddleware")
+    with manager as connection:
+        return run_blocking(Kit(connection, is_async=False).look_up(key, else_store))
+
+
+@contextlib.asynccontextmanager
+async def _entered(manager: Any) -> AsyncIterator[Any]:
+    if isinstance(manager, contextlib.AbstractAsyncContextManager):
+        async with manager as connection:
+            yield connection
+    else:  # such as asyncpg.connect()
+        connection = await manager
+        try:
+            yield connection
+        finally:
+            await connection.close()

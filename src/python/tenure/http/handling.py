@@ -1,0 +1,97 @@
+from __future__ import annotations
+
+import contextlib
+import contextvars
+import dataclasses
+import sys
+from typing import Any, Collection, Iterator, Mapping
+
+from .. import _sql_errors, errors
+from .._blocking import run_blocking
+from .._kit import Key, Kit
+from .answer import Answer
+from .origin import Origin
+
+_current: contextvars.ContextVar[Handling] = contextvars.ContextVar("tenure.http")
+
+
+@dataclasses.dataclass
+class Handling:
+    """One run of the application: what complete() needs, and what the application has done."""
+
+    key: Key | None  # None: the request was admitted without one
+    has_database: bool
+    replayed_headers: Collection[str]
+
+    answer: Answer = dataclasses.field(default_factory=Answer)
+    origin: Origin = Origin.UNKNOWN
+    offered: Answer | None = None  # to complete()
+    raised: Exception | None = None  # has left the application
+    caught: BaseException | None = None  # Django has reported it, and answered 500
+
+    @contextlib.contextmanager
+    def as_current(self) -> Iterator[None]:
+        signals = sys.modules.get("django.core.signals")
+        if signals is not None:
+            signals.got_request_exception.connect(_note_caught)  # a second time does nothing
+        token = _current.set(self)
+        try:
+            yield
+        finally:
+            _current.reset(token)
+
+    @property
+    def failure(self) -> BaseException | None:
+        error = self.caught if self.raised is None else self.raised
+        # A group of tasks wraps its one exception.
+        while type(error).__name__ == "ExceptionGroup" and len(getattr(error, "exceptions")) == 1:
+            [error] = getattr(error, "exceptions")
+        return error
+
+    @property
+    def unreported(self) -> Exception | None:
+        """The exception for the server. The middleware handles only Tenure's own errors that a retry can mend."""
+        if isinstance(self.failure, errors.Error) and errors.may_retry(self.failure):
+            return None
+        return self.raised
+
+
+def complete(cursor: Any, status: int, headers: Mapping[str, str], body: bytes) -> None:
+    """Stores this request's answer in the cursor's transaction. Call it after the last write, and return that answer.
+
+    `cursor` is as for tenure.postgres, and a session is flushed. Let the exception of this call pass, so that the
+    transaction is rolled back. The middleware then sends the right answer.
+    """
+    answer = Answer(status, list(headers.items()), bytearray(body))
+    run_blocking(_complete(cursor, answer, is_async=False))
+
+
+async def complete_async(cursor: Any, status: int, headers: Mapping[str, str], body: bytes) -> None:
+    """Like complete(), for an AsyncSession, asyncpg and asynchronous psycopg."""
+    answer = Answer(status, list(headers.items()), bytearray(body))
+    await _complete(cursor, answer, is_async=True)
+
+
+async def _complete(cursor: Any, answer: Answer, *, is_async: bool) -> None:
+    handling = _current.get(None)
+    if handling is None or not handling.has_database:
+        raise errors.FailedPrecondition("complete() needs a middleware that has a `database`, and covers this path")
+    if answer.is_temporary or answer.status < 200:
+        raise errors.InvalidArgument(f"the client may retry after a {answer.status}: roll back, and do not store it")
+    kit = Kit(cursor, is_async=is_async)
+    if handling.key is None:
+        return
+    handling.offered = answer
+    try:
+        await kit.complete(handling.key, answer.encode(handling.replayed_headers))
+    except Exception as error:
+        # A failed transaction has no writes that a decline could lose. The middleware records it in a new one.
+        if not (answer.is_decline and _sql_errors.is_in_failed_transaction(error)):
+            raise
+
+
+def _note_caught(**_: object) -> None:
+    """https://docs.djangoproject.com/en/stable/ref/signals/#got-request-exception"""
+    handling = _current.get(None)
+    if handling is not None:
+        handling.caught = sys.exc_info()[1]

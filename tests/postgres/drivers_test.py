@@ -1,0 +1,204 @@
+"""tenure.postgres acts alike on each driver. kit_test.py has the rules of the kit itself."""
+import asyncio
+import inspect
+import os
+import unittest
+
+import psycopg
+import tenure.postgres
+from fixtures import needs
+from postgres import Postgres, blocks_of
+
+KEY = 's', "{} %s :p0 $1 '", 'f'
+
+
+def setUpModule():
+    global server
+    server = Postgres(os.environ['PROGRAMS'])
+    unittest.addModuleCleanup(server.close)
+    server.query('CREATE TABLE payments (receipt serial PRIMARY KEY, card text UNIQUE)')
+
+
+async def result_of(value):
+    return await value if inspect.isawaitable(value) else value
+
+
+def cards():
+    return [card for card, in server.query('SELECT card FROM payments')]
+
+
+class AnyDriver:
+    """A subclass has connect() and write(). Both may be asynchronous."""
+    suffix = '_async'
+
+    async def asyncSetUp(self):
+        server.query('TRUNCATE payments, tenure_kit.keys, tenure_kit.fences RESTART IDENTITY')
+        self.handle = await self.open(autocommit=False)
+
+    async def open(self, autocommit):
+        handle = await result_of(self.connect(autocommit))
+
+        async def close():
+            await result_of(handle.close())
+        self.addAsyncCleanup(close)
+        return handle
+
+    async def call(self, name, *arguments, **options):
+        return await result_of(getattr(tenure.postgres, name + self.suffix)(self.handle, *arguments, **options))
+
+    async def begin(self):
+        pass
+
+    async def commit(self):
+        await result_of(self.handle.commit())
+
+    def execute(self, card, first=lambda: None, **options):
+        def operation():
+            first()
+            self.write(card)
+            return card.encode()
+
+        async def operation_async():
+            first()
+            await result_of(self.write(card))
+            return card.encode()
+        return self.call('execute', *KEY, operation_async if self.suffix else operation, **options)
+
+    async def test_key_commits_with_its_write_and_is_replayed_without_the_cluster(self):
+        with tenure.open('memory:') as coordinator:
+            self.assertEqual(await self.execute('first', coordinator=coordinator), b'first')
+            self.assertEqual(cards(), ['first'])
+
+            async def while_the_key_is_held(attempt):
+                return await self.execute('second', coordinator=coordinator, wait=0)
+            self.assertEqual(await coordinator.idempotent('s').execute_async(*KEY[1:], while_the_key_is_held), b'first')
+        self.assertEqual(cards(), ['first'])
+
+    async def test_write_that_fails_stores_no_key(self):
+        server.query("INSERT INTO payments (card) VALUES ('taken')")
+        with self.assertRaisesRegex(Exception, 'unique'):
+            await self.execute('taken')
+        self.assertEqual(await self.execute('free'), b'free')
+
+    async def test_loser_gets_the_winners_outcome_and_leaves_no_write(self):
+        def win():
+            server.query('SELECT tenure_kit.complete(%s, %s, %s, %s)', *KEY, b'\0\xff')
+        self.assertEqual(await self.execute('loser', first=win), b'\0\xff')
+        await self.commit()
+        self.assertEqual(cards(), [])
+
+    async def test_lost_connection_invites_a_retry(self):
+        def disconnect():
+            server.query("SELECT pg_terminate_backend(pid, 60000) FROM pg_stat_activity WHERE state LIKE 'idle in%'")
+        with self.assertRaises(tenure.Unavailable):
+            await self.execute('lost', first=disconnect)
+
+    async def test_single_steps_work_in_the_applications_transaction(self):
+        await self.begin()
+        self.assertIsNone(await self.call('outcome', *KEY))
+        await self.call('fence', 'x', 1 << 60, idle=60)
+        await result_of(self.write('visa'))
+        await self.call('complete', *KEY, b'\0\xff')
+        await self.commit()
+        self.assertEqual(cards(), ['visa'])
+        await self.begin()
+        self.assertEqual(await self.call('outcome', *KEY), b'\0\xff')
+        with self.assertRaises(tenure.FailedPrecondition) as stale:
+            await self.call('fence', 'x', 7)
+        self.assertTrue(stale.exception.ownership_lost)
+
+    async def test_autocommit_is_refused(self):
+        self.handle = await self.open(autocommit=True)
+        with self.assertRaisesRegex(tenure.FailedPrecondition, 'autocommit'):
+            await self.call('complete', *KEY, b'')
+
+    async def test_function_of_the_other_kind_names_the_right_one(self):
+        self.suffix = '' if self.suffix else '_async'
+        with self.assertRaisesRegex(TypeError, '_async'):
+            await self.call('outcome', *KEY)
+
+
+class AnyAsyncDriver(AnyDriver):
+    async def test_cancelled_call_leaves_no_write_and_frees_its_key(self):
+        async def operation():
+            await result_of(self.write('cancelled'))
+            call.cancel()
+            await asyncio.Event().wait()
+        with tenure.open('memory:') as coordinator:
+            call = asyncio.create_task(self.call('execute', *KEY, operation, coordinator=coordinator))
+            await asyncio.wait([call])
+            self.assertEqual(await self.execute('retry', coordinator=coordinator), b'retry')
+        self.assertEqual(cards(), ['retry'])
+
+
+class Psycopg(AnyDriver, unittest.IsolatedAsyncioTestCase):
+    suffix = ''
+
+    def connect(self, autocommit):
+        return psycopg.connect(server.direct, autocommit=autocommit, row_factory=psycopg.rows.dict_row)
+
+    def write(self, card):
+        return self.handle.execute('INSERT INTO payments (card) VALUES (%s)', [card])
+
+    def test_exception_of_the_operation_keeps_its_class(self):
+        for kind in StopIteration, ConnectionError:
+            def operation():
+                raise kind
+            self.assertRaises(kind, tenure.postgres.execute, self.handle, *KEY, operation)
+
+
+class AsyncPsycopg(AnyAsyncDriver, unittest.IsolatedAsyncioTestCase):
+    write = Psycopg.write
+
+    def connect(self, autocommit):
+        return psycopg.AsyncConnection.connect(server.direct, autocommit=autocommit)
+
+
+@needs('asyncpg')
+class Asyncpg(AnyAsyncDriver, unittest.IsolatedAsyncioTestCase):
+    def connect(self, autocommit):
+        import asyncpg
+        return asyncpg.connect(host=server.folder, user='app')
+
+    def write(self, card):
+        return self.handle.execute('INSERT INTO payments (card) VALUES ($1)', card)
+
+    async def begin(self):
+        await self.handle.execute('BEGIN')
+
+    async def commit(self):
+        await self.handle.execute('COMMIT')
+
+    async def test_execute_is_refused_in_a_transaction_that_it_could_not_commit(self):
+        async with self.handle.transaction():
+            with self.assertRaises(tenure.FailedPrecondition):
+                await self.execute('visa')
+
+
+@needs('sqlalchemy')
+class Session(AnyDriver, unittest.IsolatedAsyncioTestCase):
+    suffix = ''
+
+    def connect(self, autocommit):
+        return server.sessions(isolation_level='AUTOCOMMIT' if autocommit else 'SERIALIZABLE')()
+
+    def write(self, card):
+        self.handle.add(server.payment_class()(card=card))
+
+    def test_function_of_the_page(self):
+        page = {'Payment': server.payment_class(), 'tenure': tenure}
+        exec(blocks_of('docs/use/postgres.md', 'python')[1], page)
+        for _ in range(2):
+            self.assertEqual(page['charge'](self.handle, 'k', 'visa'), b'paid')
+        self.assertEqual(cards(), ['visa'])
+
+
+@needs('asyncpg')
+class AsyncSession(AnyAsyncDriver, unittest.IsolatedAsyncioTestCase):
+    write = Session.write
+
+    def connect(self, autocommit):
+        return server.async_sessions(isolation_level='AUTOCOMMIT' if autocommit else 'READ COMMITTED')()
+
+
+unittest.main()
