@@ -54,6 +54,7 @@ class Postgres(contextlib.ExitStack):
 
     def add_user(self, name, application_name):
         with psycopg.connect(self.direct, user='admin', autocommit=True) as admin:
+            admin.execute('GRANT pg_read_all_stats TO app')  # so that query() sees what that user waits for
             admin.execute(f'CREATE USER {name} IN ROLE app')
             admin.execute(f"ALTER USER {name} SET application_name = '{application_name}'")
 
