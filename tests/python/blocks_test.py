@@ -4,6 +4,7 @@ import contextlib
 import gc
 import queue
 import unittest
+from unittest import mock
 
 import tenure.testing
 from fixtures import PATIENCE, OnMemory
@@ -47,6 +48,25 @@ class Blocks(OnMemory):
         await asyncio.create_task(stack.aclose())
         await anext(first, None)
         self.assertEqual([each.valid for each in guards], [False, False, True])
+
+    async def test_async_exit_stacks_end_their_own_shares(self):
+        lock = self.c.lock('x', shared=True)
+        async with contextlib.AsyncExitStack() as outer:
+            kept = await outer.enter_async_context(lock)
+            async with contextlib.AsyncExitStack() as inner:
+                ended = await inner.enter_async_context(lock)
+            self.assertEqual((kept.valid, ended.valid), (True, False))
+
+    async def test_autospec_supports_both_statements(self):
+        of_class = mock.create_autospec(tenure.Lock, instance=True)
+        of_instance = mock.create_autospec(self.c.lock('x'))
+        for lock in of_class, of_instance:
+            with lock:
+                lock.__enter__.assert_called_once()
+            async with lock:
+                lock.__aenter__.assert_awaited_once()
+            lock.__exit__.assert_called_once()
+            lock.__aexit__.assert_awaited_once()
 
     def test_block_that_has_lost_the_lock_is_told_and_spares_the_next(self):
         for form in statement, exit_stack, by_hand:

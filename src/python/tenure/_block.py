@@ -1,19 +1,22 @@
 """Finds out which `with` block of a shared Lock ends (docs/internals/python.md)."""
 from __future__ import annotations
 
+import asyncio
 import contextlib
 import functools
+import inspect
 import sys
 import threading
 import types
 import weakref
-from typing import Any, Callable
+from typing import Any, Callable, TypeVar
 
 from ._hold import Hold
 
-_latest = threading.local()
-# These ask the class for __exit__.
-_STACKS = (contextlib.ExitStack.enter_context.__code__, contextlib.AsyncExitStack.enter_async_context.__code__)
+Function = TypeVar("Function")
+
+_latest = threading.local()  # its `block` is that of this thread's last lookup of __exit__
+_ENTER_CONTEXT = (contextlib.ExitStack.enter_context.__code__, contextlib.AsyncExitStack.enter_async_context.__code__)
 
 
 class Block:
@@ -23,18 +26,22 @@ class Block:
     exit: weakref.ref[Any]
 
     def __init__(self, lock: object, frame: types.FrameType) -> None:
-        self.is_statement = lock is not None
+        self.is_on_stack = frame.f_code in _ENTER_CONTEXT
         self._place = self._place_of(lock, frame)
 
     @staticmethod
     def entering(lock: object, frame: types.FrameType) -> Block | None:
         """None if __enter__ is called by hand."""
         block: Block | None = vars(_latest).pop("block", None)
-        return block if block and block.exit() and block._place == block._place_of(lock, frame) else None
+        if block is None or block.exit() is None:
+            return None
+        if block._place != block._place_of(lock, frame):
+            return None
+        return block
 
     def attach(self, hold: Hold) -> None:
         self.hold = hold
-        if self.is_statement:  # an exception can keep __exit__ from running, but the statement still drops it
+        if not self.is_on_stack:  # an exception can keep __exit__ from running, but a statement still drops it
             self.exit = weakref.ref(self.exit(), hold.drop)
 
     def detach(self) -> None:
@@ -42,22 +49,49 @@ class Block:
         del self.exit
 
     def _place_of(self, lock: object, frame: types.FrameType) -> tuple[int, ...]:
-        call = id(frame), id(frame.f_code)
-        return (*call, frame.f_lineno, id(lock)) if self.is_statement else call
+        if self.is_on_stack:  # one call of enter_context() enters one block
+            return id(frame), id(frame.f_code)
+        return id(frame), id(frame.f_code), frame.f_lineno, id(lock)
 
 
 class Exit:
-    """A descriptor for __exit__. Each lookup gives a new callable, which passes `end` a Block of its own."""
+    """A descriptor for __exit__ or __aexit__. Each lookup gives a new callable, which passes `end` its own Block."""
 
-    def __init__(self, end: Callable[..., Any]) -> None:
+    def __init__(self, end: Callable[..., Any], *, is_async: bool) -> None:
         self._end = end
+        self._is_async = is_async
+        if is_async:
+            mark_async(self)
 
     def __get__(self, lock: object, owner: object = None) -> Callable[..., Any]:
-        frame = sys._getframe(1)
-        block = Block(lock, frame)
+        block = Block(lock, _origin_of_lookup(sys._getframe(1)))
         # Unlike a bound method's object, a partial is in no traceback.
-        end = functools.partial(self._end, block) if lock is None else functools.partial(self._end, block, lock)
-        if lock is not None or frame.f_code in _STACKS:
+        if lock is None:
+            end = functools.partial(self._end, block)
+        else:
+            end = functools.partial(self._end, block, lock)
+        if self._is_async:
+            mark_async(end)
+        if lock is not None or block.is_on_stack:
             block.exit = weakref.ref(end)
             _latest.block = block
         return end
+
+
+def mark_async(function: Function) -> Function:
+    """Says that a plain function returns a coroutine, so that unittest.mock makes an AsyncMock for it."""
+    if sys.version_info >= (3, 12):
+        inspect.markcoroutinefunction(function)
+    else:  # the same, as asgiref.sync.markcoroutinefunction does it for these versions
+        setattr(function, "_is_coroutine", getattr(asyncio.coroutines, "_is_coroutine"))
+    return function
+
+
+def _origin_of_lookup(frame: types.FrameType) -> types.FrameType:
+    """The frame itself, unless it is a helper through which an ExitStack looks up __exit__, as in Python 3.15."""
+    caller: types.FrameType | None = frame
+    while caller is not None and caller.f_globals.get("__name__") in ("contextlib", "inspect"):
+        if caller.f_code in _ENTER_CONTEXT:
+            return caller
+        caller = caller.f_back
+    return frame

@@ -5,7 +5,7 @@ import weakref
 from typing import TYPE_CHECKING, Any, Callable, Coroutine
 
 from . import _c, errors
-from ._block import Block, Exit
+from ._block import Block, Exit, mark_async
 from ._c import Duration, Text
 from ._call import Call
 from ._hold import Hold, held
@@ -88,6 +88,7 @@ class Lock:
     def __enter__(self) -> LockGuard:
         return self._acquire(Block.entering(self, sys._getframe(1)), in_block=True)
 
+    @mark_async
     def __aenter__(self) -> Coroutine[Any, Any, LockGuard]:
         return self._acquire_async(Block.entering(self, sys._getframe(1)), in_block=True)
 
@@ -95,7 +96,8 @@ class Lock:
         def __exit__(self, raised: type[BaseException] | None, *details: object) -> None: ...
         async def __aexit__(self, raised: type[BaseException] | None, *details: object) -> None: ...
     else:
-        __exit__, __aexit__ = Exit(_exit), Exit(_exit_async)
+        __exit__ = Exit(_exit, is_async=False)
+        __aexit__ = Exit(_exit_async, is_async=True)
 
     def _acquire(self, block: Block | None, in_block: bool) -> LockGuard:
         hold = Hold(self._coordinator(), self._name, in_block)
