@@ -5,10 +5,10 @@ cd "$(dirname "$0")/../.."
 scratch=$(mktemp -d) tools=$PWD/build/wheel/tools
 trap 'rm -rf "$scratch"' EXIT
 unset LD_LIBRARY_PATH
-export PIP_NO_INDEX=1 PIP_QUIET=1 PIP_ROOT_USER_ACTION=ignore PYTHONPATH=$PWD/tests/cli/serve/page
+export LACKS=sqlmodel PIP_NO_INDEX=1 PIP_QUIET=1 PIP_ROOT_USER_ACTION=ignore PYTHONPATH=$PWD/tests/cli/serve/page
 command_with() { grep -m 1 "^pip install .*$1" docs/use/python.md; }
 
-create=(micromamba create -y -q -c conda-forge pip fastapi-core uvicorn gevent eventlet)
+create=(micromamba create -y -q -c conda-forge pip fastapi-core uvicorn asgiref gevent eventlet)
 "${create[@]}" python=3.10 celery -p "$scratch/3.10"
 "${create[@]}" python=3.14 -p "$scratch/3.14"
 echo "$scratch/3.10/lib/python3.10/site-packages" >"$scratch/3.14/lib/python3.14/site-packages/celery.pth"  # Celery is pure Python

@@ -1,4 +1,5 @@
 """What the tests of the package share. They also run on Python 3.10."""
+import hashlib
 import importlib.util
 import os
 import subprocess
@@ -15,13 +16,28 @@ PATIENCE = processes.TIMEOUT_SECONDS
 
 
 def needs(module):
-    return unittest.skipUnless('CI' in os.environ or importlib.util.find_spec(module), f'{module} is not installed')
+    """Skips a test if the module is missing. In CI, the test then fails, unless the variable LACKS names the module."""
+    may_lack = 'CI' not in os.environ or module in os.environ.get('LACKS', '').split()
+    return unittest.skipIf(may_lack and not importlib.util.find_spec(module), f'{module} is not installed')
 
 
 class OnMemory(unittest.IsolatedAsyncioTestCase):
     def setUp(self):
         self.c = tenure.open('memory:', label='me')
         self.addCleanup(self.c.close)
+
+    def echo(self, key, value, **options):
+        """Decorates anew, so that a replay has to find its classes."""
+        @self.c.idempotent('s', **options)
+        def echo(attempt, value):
+            return value
+
+        return echo(key, value)
+
+    def store(self, key, arguments, result):
+        """Stores these texts in the scope `s`, as another program's function would."""
+        fingerprint = hashlib.sha256(arguments.encode()).hexdigest()
+        self.c.idempotent('s').execute(key, fingerprint, lambda attempt: result.encode())
 
     def is_free(self, name):
         try:

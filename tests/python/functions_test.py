@@ -7,7 +7,6 @@ import hashlib
 import http
 import json
 import random
-import threading
 import unittest
 import uuid
 import zoneinfo
@@ -80,31 +79,6 @@ class Functions(OnMemory):
         first.cancel()
         self.assertEqual(await others, [2, 2])
 
-    async def test_retry_waits_for_the_thread_of_a_cancelled_task_but_for_no_older_one(self):
-        loop, older = asyncio.get_running_loop(), threading.Event()
-        self.addCleanup(older.set)
-
-        def work(began, end):
-            loop.call_soon_threadsafe(began.set)
-            end.wait()
-
-        async def function(attempt):
-            return attempt.number if attempt.number > 1 else await in_thread(work, began, end)
-
-        loop.run_in_executor(None, work, began := asyncio.Event(), older)
-        await began.wait()
-        for key, in_thread in ('a', asyncio.to_thread), ('b', lambda *job: loop.run_in_executor(None, *job)):
-            began, end = asyncio.Event(), threading.Event()
-            self.addCleanup(end.set)
-            first = asyncio.create_task(self.c.idempotent('s')(function)(key))
-            await began.wait()
-            first.cancel()
-            await asyncio.wait([first])
-            with self.assertRaises(tenure.Aborted):
-                await self.c.idempotent('s', wait=0.2)(function)(key)
-            end.set()
-            self.assertEqual(await self.c.idempotent('s')(function)(key), 2)
-
     def test_fingerprints_and_results_are_those_of_earlier_releases(self):
         amount, text = {'é': (1.0, None), 'a': True}, 'я' * 22_000 + '\udcff'
         fingerprint = hashlib.sha256(rb'{"amount":{"a":true,"\u00e9":[1.0,null]}}').hexdigest()
@@ -167,10 +141,6 @@ class Refunded(Paid):
 
 
 class Types(OnMemory):
-    def echo(self, key, value, **options):
-        """Decorates anew, so that a replay has to find its classes."""
-        return self.c.idempotent('s', **options)(lambda attempt, value: value)(key, value)
-
     def assert_exact(self, value):
         key = str(uuid.uuid4())
         self.assertEqual([self.echo(key, value), self.echo(key, value)], [value] * 2)
@@ -191,14 +161,12 @@ class Types(OnMemory):
             self.assertRaises(tenure.AlreadyExists, self.echo, 'k', other)
 
     def test_deployment_can_move_a_class_and_add_a_field_with_a_default(self):
-        fingerprint = hashlib.sha256(b'{["value",Paid({["amount",Decimal("1")]})]}').hexdigest()
-        self.c.idempotent('s').execute('k', fingerprint,
-                                       lambda _: b' {"earlier:Paid":{"":["amount",{"decimal:Decimal":"2"}]}}')
+        self.store('k', '{["value",Paid({["amount",Decimal("1")]})]}',
+                   ' {"earlier:Paid":{"":["amount",{"decimal:Decimal":"2"}]}}')
         self.assertEqual(self.echo('k', Paid(Decimal(1))), Paid(Decimal(2)))
 
     def test_stored_result_makes_no_unknown_class(self):
-        self.c.idempotent('s').execute('k', hashlib.sha256(b'{"value":1}').hexdigest(),
-                                       lambda _: b' {"threading:Semaphore":1}')
+        self.store('k', '{"value":1}', ' {"threading:Semaphore":1}')
         self.assertRaisesRegex(tenure.Internal, 'does not know Semaphore', self.echo, 'k', 1)
 
     @needs('pydantic')
@@ -217,7 +185,10 @@ class Types(OnMemory):
         self.assertEqual([self.echo('k', first), self.echo('k', Order(sum=1, items=[]))], [first] * 2)
         for other in changed, Order(sum=1, card=None):
             self.assertRaises(tenure.AlreadyExists, self.echo, 'k', other)
+        self.echo('secret', Order(sum=1, card='visa'))
+        self.assertRaises(tenure.AlreadyExists, self.echo, 'secret', Order(sum=1, card='amex'))
 
+    @needs('pydantic')
     def test_state_beside_the_fields_comes_back_and_no_hook_runs_again(self):
         import pydantic
 

@@ -1,15 +1,13 @@
 from __future__ import annotations
 
 import ctypes
-import threading
+from typing import Iterable
 
 from . import _c, errors
 from ._c import Text, lib
 from ._call import Call
 from ._wait_notice import WaitNotice
 from .attempt import Attempt
-
-_waiting: dict[Execution, int] = {}  # with their threads
 
 
 class Execution:
@@ -30,6 +28,27 @@ class Execution:
         await self._start(fingerprint, options).wait_async(WaitNotice(self._coordinator, self.title))
         return self._result()
 
+    def begin_any(self, fingerprints: Iterable[Text], options: _c.BeginOptions) -> Attempt | bytes:
+        """Tries the next fingerprint only after a mismatch. So a new key gets the first."""
+        refusals = []
+        for fingerprint in fingerprints:
+            try:
+                return self.begin(fingerprint, options)
+            except errors.AlreadyExists as refusal:
+                refusals.append(refusal)
+                self._renew_call()
+        raise refusals[0]
+
+    async def begin_any_async(self, fingerprints: Iterable[Text], options: _c.BeginOptions) -> Attempt | bytes:
+        refusals = []
+        for fingerprint in fingerprints:
+            try:
+                return await self.begin_async(fingerprint, options)
+            except errors.AlreadyExists as refusal:
+                refusals.append(refusal)
+                self._renew_call()
+        raise refusals[0]
+
     def finish(self, outcome: bytes | errors.Error) -> Call:
         failure = _c.Handle(lib.tenure_error_free)
         if isinstance(outcome, errors.Error):
@@ -43,20 +62,18 @@ class Execution:
     def close(self) -> None:
         """Lets the next caller try, unless an outcome is on its way."""
         self._call.free()
-        _waiting.pop(self, None)
         if self._attempt:
             self.finish(errors.Unknown("abandoned")).free()  # a failure of this kind is never stored
 
-    def rival_threads(self) -> set[int]:
-        return {thread for each, thread in _waiting.copy().items() if each.title == self.title}
+    def _renew_call(self) -> None:
+        self._call.free()
+        self._call = Call()
 
     def _start(self, fingerprint: Text, options: _c.BeginOptions) -> Call:
-        _waiting[self] = threading.get_ident()
         return self._call.start(lib.tenure_begin_start, self._coordinator, self._scope, _c.slice_of(self._key),
                                 _c.slice_of(fingerprint), ctypes.byref(options))
 
     def _result(self) -> Attempt | bytes:
-        _waiting.pop(self, None)
         with self._call as call:
             if self._attempt.take(lib.tenure_call_take_attempt, call):
                 return Attempt(self._attempt, self._key)

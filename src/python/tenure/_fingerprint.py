@@ -1,63 +1,185 @@
-"""The default fingerprint of a call. It must never change, or retries fail during a deployment.
+"""The default fingerprint of a call (docs/internals/python.md).
 
-It leaves defaults out, so that a new optional parameter or field changes nothing.
+Its first form must never change, or retries fail during a deployment.
 """
 from __future__ import annotations
 
-import dataclasses
 import decimal
 import inspect
+import itertools
 import json
-from typing import Any
+from typing import Any, Collection, Iterator
 
+from . import _records, _rows
+from ._field import Field
 from ._results import is_scalar
-from .serializer import Serializer, is_model, set_fields
+from .serializer import Serializer
 
 _EXACT = decimal.Context(prec=decimal.MAX_PREC)
+_CHOICES_MAX = 64  # each costs a request or two. It covers all choices among six fields
+
+_FieldName = tuple[type, str]
 
 
-def describe(bound: inspect.BoundArguments, skipped: int, serializer: Serializer) -> str:
-    given = {name: value for name, value in list(bound.arguments.items())[skipped:]
-             if not _is_same(value, bound.signature.parameters[name].default)}
+def forms(bound: inspect.BoundArguments, skipped: int, serializer: Serializer) -> Iterator[str]:
+    """First the text that a new key gets. Then those that earlier code can have stored for the same call."""
+    given = {}
+    for name, value in list(bound.arguments.items())[skipped:]:
+        if not _is_same(value, bound.signature.parameters[name].default):
+            given[name] = value
+
     try:
-        try:
-            return json.dumps(given, sort_keys=True, separators=(",", ":"))
-        except TypeError:
-            return _text_of(given, serializer)
+        plain = _plain_json(given)
+        first = plain or _Form(serializer).text_of(given)
     except (TypeError, ValueError, RecursionError) as error:
         raise TypeError(f"the arguments must be JSON, or give idempotent() a fingerprint: {error}") from None
+    yield first
+    if plain:
+        return
+
+    tried = {first}
+    for text in _earlier_forms(given, serializer):
+        if text not in tried:
+            tried.add(text)
+            yield text
 
 
-def _text_of(value: Any, serializer: Serializer) -> str:
-    if is_scalar(value):
-        return json.dumps(value)
-    if isinstance(value, (list, tuple)):
-        return "[%s]" % ",".join(_text_of(each, serializer) for each in value)
-    if isinstance(value, (dict, set, frozenset)):
-        parts = value.items() if isinstance(value, dict) else value
-        return "{%s}" % ",".join(sorted(_text_of(each, serializer) for each in parts))
-    data = serializer.to_json(value.normalize(_EXACT) if isinstance(value, decimal.Decimal) else value)
-    if isinstance(data, dict) and (dataclasses.is_dataclass(value) or is_model(type(value))):
-        data = {name: each for name, each in data.items() if name and not _is_default(value, name, each)}
-    return f"{type(value).__qualname__}({_text_of(data, serializer)})"
+def _plain_json(given: dict[str, Any]) -> str | None:
+    try:
+        return json.dumps(given, sort_keys=True, separators=(",", ":"))
+    except TypeError:
+        return None
 
 
-def _is_default(record: Any, name: str, value: object) -> bool:
-    if is_model(kind := type(record)):
-        field = (kind.model_fields if hasattr(kind, "model_dump") else kind.__fields__).get(name)
-    else:
-        field = next((each for each in dataclasses.fields(kind) if each.name == name), None)
-    is_set = is_model(kind) and name in set_fields(record)
-    if field is None:  # a private or derived attribute, unless a serializer has added it
-        return not is_set and hasattr(record, name)
-    if is_set and value is None:  # in a PATCH, that clears the field
+def _earlier_forms(given: dict[str, Any], serializer: Serializer) -> Iterator[str]:
+    survey = _Survey(serializer)
+    survey.text_of(given)
+    for new_fields in itertools.islice(_choices(survey.fields_at_default()), _CHOICES_MAX):
+        yield _Form(serializer, new_fields).text_of(given)
+        yield _Form040(serializer, new_fields).text_of(given)
+
+
+def _choices(fields: list[_FieldName]) -> Iterator[Collection[_FieldName]]:
+    """Which of them a deployment may have added: none, all, one, two and so on."""
+    yield ()
+    yield fields
+    for count in range(1, len(fields)):
+        yield from itertools.combinations(fields, count)
+
+
+class _Form:
+    """Writes values as text, as if their classes did not have the `new_fields`."""
+
+    def __init__(self, serializer: Serializer, new_fields: Collection[_FieldName] = ()) -> None:
+        self._serializer = serializer
+        self._new_fields = new_fields
+
+    def text_of(self, value: Any) -> str:
+        if is_scalar(value):
+            return json.dumps(value)
+        if isinstance(value, (list, tuple)):
+            return "[" + ",".join(self.text_of(each) for each in value) + "]"
+        if isinstance(value, (dict, set, frozenset)):
+            parts = value.items() if isinstance(value, dict) else value
+            return "{" + ",".join(sorted(self.text_of(each) for each in parts)) + "}"
+        return f"{type(value).__qualname__}({self.text_of(self._data_of(value))})"
+
+    def _data_of(self, value: Any) -> Any:
+        if isinstance(value, decimal.Decimal):
+            value = value.normalize(_EXACT)
+        data = self._serializer.to_json(value)
+        if not isinstance(data, dict) or not _records.is_record(type(value)):
+            return data
+        fields = _records.fields_of(value.__class__)
+        return {name: each for name, each in data.items() if self._counts(value, name, fields.get(name), each)}
+
+    def _counts(self, record: object, name: str, field: Field | None, value: object) -> bool:
+        if name == _records.SET_FIELDS or (type(record), name) in self._new_fields:
+            return False
+        if field is None:  # only an extra of the caller or serializer counts, and no private or derived attribute
+            return _is_set(record, name) or not hasattr(record, name)
+        if value is None and self._none_counts(record, name):
+            return True
+        if field.factory is None:
+            return not _is_same(value, field.default)
+        if _is_empty(value):
+            return self._empty_counts(record, field)
+        return not _is_untouched(record, name, value)  # such as an id or a time, which differs in a retry
+
+    def _none_counts(self, record: object, name: str) -> bool:
+        """In a PATCH, an explicit None clears the field. A saved row must equal the one that a retry reads."""
+        return _is_set(record, name) and not _rows.is_saved(record)
+
+    def _empty_counts(self, record: object, field: Field) -> bool:
+        """An empty collection counts if the default is something else."""
+        if field.factory in (list, dict, set):
+            return False
+        try:
+            return not _is_empty(field.make_default(_records.to_data(record)))
+        except Exception:  # the factory is the application's, and may not work here
+            return False
+
+
+class _Form040(_Form):
+    """What release 0.4.0 stores, unless that lacks values of a saved row."""
+
+    def _none_counts(self, record: object, name: str) -> bool:
+        return _is_set(record, name)
+
+    def _empty_counts(self, record: object, field: Field) -> bool:
+        return _rows.is_saved(record) and super()._empty_counts(record, field)
+
+
+class _Survey(_Form):
+    """Finds the fields that count although they have their default, in each record that text_of() meets."""
+
+    def __init__(self, serializer: Serializer) -> None:
+        super().__init__(serializer)
+        self._is_at_default: dict[_FieldName, bool] = {}
+
+    def fields_at_default(self) -> list[_FieldName]:
+        return [name for name, is_at_default in self._is_at_default.items() if is_at_default]
+
+    def _counts(self, record: object, name: str, field: Field | None, value: object) -> bool:
+        counts = super()._counts(record, name, field, value)
+        field_name = (type(record), name)
+        if counts and field is not None and self._is_at_default.get(field_name, True):
+            self._is_at_default[field_name] = self._has_its_default(record, name, field, value)
+        return counts
+
+    def _has_its_default(self, record: object, name: str, field: Field, value: object) -> bool:
+        if not field.has_default() or _rows.is_saved(record):
+            return False
+        if value is None and _is_set(record, name):
+            return False
+        if _is_untouched(record, name, value):  # a validator has converted the default
+            return True
+        form = _Form(self._serializer)
+        try:
+            default = form.text_of(field.make_default(_records.to_data(record)))
+            next_default = form.text_of(field.make_default(_records.to_data(record)))
+        except Exception:  # the factory is the application's, and may not work here
+            return False
+        if default != next_default:  # such as a random id, so any value can be a default
+            return not _is_set(record, name)
+        return form.text_of(value) == default
+
+
+def _is_set(record: object, name: str) -> bool:
+    """Whether the caller is known to have given the field. A dataclass does not tell."""
+    return _records.is_model(type(record)) and name in _records.set_fields(record)
+
+
+def _is_untouched(record: object, name: str, value: object) -> bool:
+    """Whether the field is known to have the value that its class gave it. A saved row has those of its database."""
+    if not _records.is_model(type(record)) or _rows.is_saved(record) or _is_set(record, name):
         return False
-    if not callable(field.default_factory):
-        return _is_same(value, field.default)
-    if isinstance(value, (list, dict, set)):
-        return not value
-    # Such as an id or a time, which differs in a retry. What hashes by value was not changed in place.
-    return is_model(kind) and not is_set and type(value).__hash__ not in (None, object.__hash__)
+    can_change_in_place = isinstance(value, (list, dict, set)) or type(value).__hash__ in (None, object.__hash__)
+    return not can_change_in_place
+
+
+def _is_empty(value: object) -> bool:
+    return isinstance(value, (list, dict, set)) and not value
 
 
 def _is_same(value: object, default: object) -> bool:

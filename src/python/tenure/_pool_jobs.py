@@ -1,69 +1,130 @@
-"""Finds the jobs that thread pools run. A coroutine that is cancelled stops waiting for its job, which goes on."""
+"""Knows the jobs that an attempt has in thread pools (docs/internals/python.md).
+
+A coroutine that is cancelled stops waiting for its job, which goes on.
+"""
 from __future__ import annotations
 
 import asyncio
-import gc
-import itertools
+import concurrent.futures
+import contextvars
+import functools
+import importlib
 import sys
 import threading
-import time
-import types
-from typing import Container
+from concurrent.futures import Future, ThreadPoolExecutor
+from typing import Any, Callable
 
 from ._execution import Execution
 from ._wait_notice import log
 
-_POOLS = ("concurrent.futures.", "anyio.")
-_IDLE = ("threading", "queue")
+_NOTICE_AFTER_S = 10
+_CANCELLATIONS = (asyncio.CancelledError, asyncio.TimeoutError, TimeoutError)
+
+# Several, if one idempotent function calls another. A task inherits them from the task that creates it.
+_collectors: contextvars.ContextVar[tuple[PoolJobs, ...]] = contextvars.ContextVar("tenure_pool_jobs", default=())
+_add_done_callback_unnoticed = Future.add_done_callback
 
 
-def may_outlive(raised: BaseException | None) -> bool:
-    """Whether the exception may stem from a cancellation, as that of a timeout or of a group of tasks does."""
-    while raised is not None and not (isinstance(raised, (asyncio.CancelledError, asyncio.TimeoutError, TimeoutError))
-                                      or hasattr(raised, "exceptions")):
+class PoolJobs:
+    """Collects the unfinished jobs that its `with` block begins or awaits, also through other tasks that it creates."""
+
+    def __init__(self) -> None:
+        self.is_collecting = False
+        self._jobs: set[Future[Any]] = set()
+
+    def __enter__(self) -> None:
+        _wrap_concurrent_futures()
+        if "anyio" in sys.modules:
+            _wrap_anyio()
+        _collectors.set((*_current_collectors(), self))
+        self.is_collecting = True
+
+    def __exit__(self, *exception: object) -> None:
+        self.is_collecting = False
+
+    def add(self, job: Future[Any]) -> None:
+        self._jobs.add(job)
+        _add_done_callback_unnoticed(job, self._jobs.discard)
+
+    def close_afterwards(self, execution: Execution) -> None:
+        """Closes it when the running jobs have ended: at once, or on a new thread."""
+        running = [job for job in self._jobs.copy() if job.running()]
+        if running:
+            threading.Thread(target=_wait_and_close, args=(running, execution), daemon=True).start()
+        else:
+            execution.close()
+
+
+def stems_from_cancellation(raised: BaseException | None) -> bool:
+    """That includes a timeout, and the ExceptionGroup of a group of tasks."""
+    while raised is not None:
+        if isinstance(raised, _CANCELLATIONS) or hasattr(raised, "exceptions"):
+            return True
         raised = raised.__context__
-    return raised is not None
+    return False
 
 
-def running(except_threads: Container[int] = ()) -> set[types.FrameType]:
-    """The outermost frame of each job."""
-    if threading.active_count() == 1:
-        return set()
-    # https://github.com/python/cpython/issues/106883
-    if pauses := sys.version_info < (3, 12) and gc.isenabled():
-        gc.disable()
+def _wait_and_close(jobs: list[Future[Any]], execution: Execution) -> None:
+    if concurrent.futures.wait(jobs, _NOTICE_AFTER_S).not_done:
+        log.warning("%s has failed, but its retry waits for its job in a thread pool", execution.title)
+        concurrent.futures.wait(jobs)
+    execution.close()
+
+
+def _current_collectors() -> list[PoolJobs]:
+    return [each for each in _collectors.get() if each.is_collecting]
+
+
+def _collect(job: Future[Any]) -> None:
+    for collector in _current_collectors():
+        collector.add(job)
+
+
+@functools.cache
+def _wrap_concurrent_futures() -> None:
+    """asyncio.to_thread() and run_in_executor() begin a job by submit(). wrap_future() awaits one by a callback."""
+    submit = ThreadPoolExecutor.submit
+    add_done_callback = Future.add_done_callback
+
+    @functools.wraps(submit)
+    def collecting_submit(*arguments: Any, **keywords: Any) -> Future[Any]:
+        job: Future[Any] = submit(*arguments, **keywords)
+        _collect(job)
+        return job
+
+    @functools.wraps(add_done_callback)
+    def collecting_add_done_callback(job: Future[Any], fn: Callable[[Future[Any]], object]) -> None:
+        add_done_callback(job, fn)
+        _collect(job)
+
+    setattr(ThreadPoolExecutor, "submit", collecting_submit)
+    setattr(Future, "add_done_callback", collecting_add_done_callback)
+
+
+@functools.cache
+def _wrap_anyio() -> None:
+    """AnyIO has a pool of its own, which FastAPI uses. See https://anyio.readthedocs.io/en/stable/threads.html"""
+    to_thread = importlib.import_module("anyio.to_thread")
+    run_sync = to_thread.run_sync
+
+    @functools.wraps(run_sync)
+    async def collecting_run_sync(func: Callable[..., Any], *arguments: Any, **options: Any) -> Any:
+        if not _current_collectors():
+            return await run_sync(func, *arguments, **options)
+        job: Future[None] = Future()
+        _collect(job)
+        try:
+            return await run_sync(_run_as, job, func, *arguments, **options)
+        finally:
+            job.cancel()  # it has an effect only if no thread has begun the job
+
+    setattr(to_thread, "run_sync", collecting_run_sync)
+
+
+def _run_as(job: Future[None], function: Callable[..., Any], *arguments: Any) -> Any:
+    if not job.set_running_or_notify_cancel():
+        return None
     try:
-        return {job for thread, frame in sys._current_frames().items()
-                if thread not in except_threads and (job := _job_of(frame))}
+        return function(*arguments)
     finally:
-        if pauses:
-            gc.enable()
-
-
-def _job_of(frame: types.FrameType | None) -> types.FrameType | None:
-    stack = []
-    while frame is not None:
-        stack.append((str(frame.f_globals.get("__name__")), frame))
-        frame = frame.f_back
-    for depth in reversed(range(1, len(stack))):
-        if stack[depth][0].startswith(_POOLS):
-            module, job = stack[depth - 1]
-            return None if module in _IDLE else job
-    return stack[0][1] if stack[0][0].startswith("anyio.") else None  # a function in C has no frame
-
-
-def close_after(jobs: set[types.FrameType], execution: Execution) -> None:
-    """Closes it when these jobs have ended: at once, or on a new thread."""
-    def watch() -> None:
-        for look in itertools.count():
-            if not jobs & running(execution.rival_threads()):
-                break
-            if look == 200:
-                log.warning("%s has failed, but its retry waits for a thread that it may have started", execution.title)
-            time.sleep(0.05)
-        execution.close()
-
-    if jobs:
-        threading.Thread(target=watch, daemon=True).start()
-    else:
-        execution.close()
+        job.set_result(None)

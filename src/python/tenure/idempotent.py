@@ -4,11 +4,14 @@ import contextlib
 import functools
 import hashlib
 import inspect
-from typing import Any, Awaitable, Callable, Concatenate, Iterator, ParamSpec, TypeVar, overload
+import sys
+from typing import Any, Awaitable, Callable, Concatenate, Iterable, Iterator, ParamSpec, TypeVar, overload
 
-from . import _c, _fingerprint, _pool_jobs, errors
+from . import _c, _fingerprint, errors
 from ._c import Duration, Text
+from ._classes import Classes
 from ._execution import Execution
+from ._pool_jobs import PoolJobs, stems_from_cancellation
 from ._results import Results
 from ._scopes import Scopes
 from ._worker import is_async, refuse_awaitable
@@ -26,11 +29,13 @@ class Idempotent:
     def __init__(self, coordinator: Callable[[], _c.Handle], scope: Text | Callable[[Any], Text], *, wait: Duration,
                  deadline: Duration, retention: Duration, fingerprint: Callable[..., Text] | None,
                  serializer: Serializer | None, scopes: Scopes) -> None:
-        self._coordinator, self._scopes = coordinator, scopes
+        self._coordinator = coordinator
+        self._scopes = scopes
         self._scope: Text | Callable[[Any], Text] = scope if callable(scope) else _c.slice_of(scope).text()
         self._times = dict(wait_ms=_c.milliseconds(wait), deadline_ms=_c.milliseconds(deadline),
                            retention_ms=_c.milliseconds(retention))
-        self._fingerprint, self._serializer = fingerprint, serializer or Serializer()
+        self._fingerprint = fingerprint
+        self._serializer = serializer or Serializer()
 
     @overload
     def __call__(self, function: Callable[Concatenate[Attempt, Parameters], Result]
@@ -41,34 +46,29 @@ class Idempotent:
                  ) -> Callable[Concatenate[Instance, str, Parameters], Result]: ...
 
     def __call__(self, function: Any) -> Any:
-        signature, results = inspect.signature(function), Results(self._serializer)
+        signature = _signature_of(function)
+        results = Results(self._serializer, Classes(function, signature.return_annotation))
         key_at = self._place_of_key(list(signature.parameters))
         if self._fingerprint is None and not callable(self._scope):
             self._scopes.claim(_c.slice_of(self._scope).read(), function)
 
-        def prepare(given: tuple[Any, ...], keywords: dict[str, object]) -> tuple[Execution, str, Callable[..., Any]]:
-            if len(given) <= key_at:
-                raise TypeError("the first argument of an idempotent function is the key")
-            instance, key, arguments = given[:key_at], given[key_at], given[key_at + 1:]
-            bound = signature.bind(*given, **keywords)
-            if self._fingerprint is not None:
-                text = self._fingerprint(*instance, *arguments, **keywords)
-            else:  # two methods can compute the same scope
-                text = (function.__name__ if key_at else "") + _fingerprint.describe(
-                    bound, key_at + 1, self._serializer)
-            return (self._execution(key, *instance), hashlib.sha256(_c.slice_of(text).read()).hexdigest(),
-                    lambda attempt: function(*instance, attempt, *arguments, **keywords))
-
         def call(*given: object, **keywords: object) -> object:
-            execution, fingerprint, run = prepare(given, keywords)
-            return results.decode(self._run(execution, fingerprint, lambda attempt: results.encode(run(attempt))))
+            invocation = _Invocation(function, signature, key_at, given, keywords)
+
+            def operation(attempt: Attempt) -> bytes:
+                return results.encode(invocation.run(attempt))
+
+            execution = self._execution(invocation.key, *invocation.instance)
+            return results.decode(self._run(execution, self._fingerprints(invocation), operation))
 
         async def call_async(*given: object, **keywords: object) -> object:
-            execution, fingerprint, run = prepare(given, keywords)
+            invocation = _Invocation(function, signature, key_at, given, keywords)
 
             async def operation(attempt: Attempt) -> bytes:
-                return results.encode(await run(attempt))
-            return results.decode(await self._run_async(execution, fingerprint, operation))
+                return results.encode(await invocation.run(attempt))
+
+            execution = self._execution(invocation.key, *invocation.instance)
+            return results.decode(await self._run_async(execution, self._fingerprints(invocation), operation))
 
         wrapper: Any = call_async if is_async(function) else call
         return functools.wraps(function)(wrapper)
@@ -78,11 +78,11 @@ class Idempotent:
 
         The fingerprint has at most 512 bytes. `lock` names a lock to hold during the attempt.
         """
-        return self._run(self._execution(key), fingerprint, operation, lock)
+        return self._run(self._execution(key), [fingerprint], operation, lock)
 
     async def execute_async(self, key: str, fingerprint: Text, operation: Callable[[Attempt], Awaitable[bytes]], *,
                             lock: Text = "") -> bytes:
-        return await self._run_async(self._execution(key), fingerprint, operation, lock)
+        return await self._run_async(self._execution(key), [fingerprint], operation, lock)
 
     def _place_of_key(self, parameters: list[str]) -> int:
         is_method = parameters[:1] in (["self"], ["cls"])
@@ -98,13 +98,21 @@ class Idempotent:
     def _execution(self, key: str, *instance: object) -> Execution:
         return Execution(self._coordinator(), self._scope(*instance) if callable(self._scope) else self._scope, key)
 
+    def _fingerprints(self, invocation: _Invocation) -> Iterator[str]:
+        if self._fingerprint is not None:
+            yield _digest(self._fingerprint(*invocation.instance, *invocation.arguments, **invocation.keywords))
+            return
+        method = invocation.function.__name__ if invocation.instance else ""  # two methods can compute the same scope
+        for form in _fingerprint.forms(invocation.bound, len(invocation.instance) + 1, self._serializer):
+            yield _digest(method + form)
+
     def _options(self, lock: Text) -> _c.BeginOptions:
         return _c.options(_c.BeginOptions, lock=_c.slice_of(lock), **self._times)
 
-    def _run(self, execution: Execution, fingerprint: Text, operation: Callable[[Attempt], bytes],
+    def _run(self, execution: Execution, fingerprints: Iterable[Text], operation: Callable[[Attempt], bytes],
              lock: Text = "") -> bytes:
         try:
-            begun = execution.begin(fingerprint, self._options(lock))
+            begun = execution.begin_any(fingerprints, self._options(lock))
             if isinstance(begun, bytes):
                 return begun
             try:
@@ -120,32 +128,62 @@ class Idempotent:
             execution.close()
             raise
 
-    async def _run_async(self, execution: Execution, fingerprint: Text,
+    async def _run_async(self, execution: Execution, fingerprints: Iterable[Text],
                          operation: Callable[[Attempt], Awaitable[bytes]], lock: Text = "") -> bytes:
-        earlier_jobs = None
+        jobs = PoolJobs()
+        has_outcome = False
         try:
-            begun = await execution.begin_async(fingerprint, self._options(lock))
+            begun = await execution.begin_any_async(fingerprints, self._options(lock))
             if isinstance(begun, bytes):
                 return begun
-            earlier_jobs = _pool_jobs.running()
             try:
-                response = _checked(await operation(begun))
+                with jobs:
+                    response = _checked(await operation(begun))
             except errors.Error as failure:
                 if errors.is_stored(failure):
-                    earlier_jobs = None
+                    has_outcome = True
                     with execution.finish(failure) as call, _same_failure(failure):
                         await call.wait_async()
                 raise
-            earlier_jobs = None
+            has_outcome = True
             with execution.finish(response) as call:
                 await call.wait_async()
             return response
         except BaseException as raised:
-            jobs = set()
-            if earlier_jobs is not None and _pool_jobs.may_outlive(raised):
-                jobs = _pool_jobs.running() - earlier_jobs
-            _pool_jobs.close_after(jobs, execution)
+            if stems_from_cancellation(raised) and not has_outcome:
+                jobs.close_afterwards(execution)
+            else:
+                execution.close()
             raise
+
+
+class _Invocation:
+    """The arguments of one call of a decorated function."""
+
+    def __init__(self, function: Any, signature: inspect.Signature, key_at: int, given: tuple[Any, ...],
+                 keywords: dict[str, object]) -> None:
+        if len(given) <= key_at:
+            raise TypeError("the first argument of an idempotent function is the key")
+        self.function = function
+        self.instance = given[:key_at]  # empty, unless the function is a method
+        self.key: str = given[key_at]
+        self.arguments = given[key_at + 1:]
+        self.keywords = keywords
+        self.bound = signature.bind(*given, **keywords)
+
+    def run(self, attempt: Attempt) -> Any:
+        return self.function(*self.instance, attempt, *self.arguments, **self.keywords)
+
+
+def _signature_of(function: Any) -> inspect.Signature:
+    if sys.version_info >= (3, 14):  # an annotation may name a class that only a type checker imports (PEP 649)
+        import annotationlib
+        return inspect.signature(function, annotation_format=annotationlib.Format.FORWARDREF)
+    return inspect.signature(function)
+
+
+def _digest(text: Text) -> str:
+    return hashlib.sha256(_c.slice_of(text).read()).hexdigest()
 
 
 @contextlib.contextmanager
