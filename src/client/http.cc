@@ -14,7 +14,8 @@ void WarnOfOmittedScope(const Coordinator& coordinator) {
   if (log == nullptr) return;
   log(absl::FailedPreconditionError(
       "http::Options has no scope, so this service can replay the answers of another. Give a new "
-      "service its name, as in {.scope = \"shop\"}. If this one already runs, pass "
+      "service its name, as in {.scope = \"shop\"}. If this one already runs, initialize the "
+      "options with "
       "{.scope = \"http\"}, because another scope forgets its keys"));
 }
 

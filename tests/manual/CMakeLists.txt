@@ -23,7 +23,7 @@ write_blocks_of_pages(operate/history operate/operating reference/durations star
 
 # One process, so that PostgreSQL starts once.
 tenure_test(manual_test
-  SOURCES fencing_test.cc http_test.cc idempotency_test.cc page.cc sqlite.cc
+  SOURCES fencing_test.cc idempotency_test.cc page.cc sqlite.cc
   DEPS tenure_local tenure_member ${tenure_sqlite_target} PROCESS TIMEOUT 180 SHARDS 1 USES_TREE)
 target_include_directories(manual_test PRIVATE ${CMAKE_CURRENT_BINARY_DIR})
 

@@ -52,7 +52,7 @@ class KitTest : public ::testing::TestWithParam<const char*> {
   Text Run(PGconn* database, const std::string& card) {
     return pg::RunOnce(database, key_, [&] { return Write(database, card); });
   }
-  int Post(const http::Database& database) {
+  int Post(const decltype(http::Options::database)& database) {
     const auto pay = [] { return http::Response{201}; };
     return http::RunIdempotent(coordinator_, {"bob", "k"}, pay,
                                {.database = database, .scope = "shop"})
@@ -174,9 +174,9 @@ TEST_P(KitTest, HttpHandlerRunsInTheTransactionThatItsCallerHasBegun) {
 }
 
 TEST_P(KitTest, CommittedOutcomeNeedsNoCluster) {
-  const std::function<Text(const std::string&, const std::string&, const std::string&,
-                           pg::Operation)>
-      without_look_up = pg::KeysIn(a_);
+  const auto without_look_up = [this](const auto&... arguments) {
+    return pg::KeysIn(a_)(arguments...);
+  };
   EXPECT_EQ(Post(without_look_up), 201);
   EXPECT_EQ(Charge(coordinator_, a_, "k", "visa"), Text("1"));
   ASSERT_OK(Coordinator(coordinator_).Shutdown());

@@ -135,7 +135,7 @@ class Psycopg(AnyDriver, unittest.IsolatedAsyncioTestCase):
     suffix = ''
 
     def connect(self, autocommit):
-        return psycopg.connect(server.direct, autocommit=autocommit, row_factory=psycopg.rows.dict_row)
+        return psycopg.connect(server.direct, autocommit=autocommit, row_factory=psycopg.rows.class_row(int))
 
     def write(self, card):
         return self.handle.execute('INSERT INTO payments (card) VALUES (%s)', [card])
@@ -169,6 +169,17 @@ class Asyncpg(AnyAsyncDriver, unittest.IsolatedAsyncioTestCase):
     async def commit(self):
         await self.handle.execute('COMMIT')
 
+    async def test_retry_commits_after_a_cancelled_begin(self):
+        for turns in range(1, 5):
+            server.query('TRUNCATE payments, tenure_kit.keys')
+            call = asyncio.create_task(self.execute('visa'))
+            for _ in range(turns):
+                await asyncio.sleep(0)
+            call.cancel()
+            await asyncio.wait([call])
+            self.assertEqual(await self.execute('visa'), b'visa')
+            self.assertEqual(cards(), ['visa'])
+
     async def test_execute_is_refused_in_a_transaction_that_it_could_not_commit(self):
         async with self.handle.transaction():
             with self.assertRaises(tenure.FailedPrecondition):
@@ -184,6 +195,19 @@ class Session(AnyDriver, unittest.IsolatedAsyncioTestCase):
 
     def write(self, card):
         self.handle.add(server.payment_class()(card=card))
+
+    async def test_session_that_cannot_commit_its_connection_gives_no_success(self):
+        with self.handle.get_bind().connect() as connection:
+            connection.begin()
+            self.handle = server.sessions()(bind=connection)
+            with self.assertRaisesRegex(tenure.FailedPrecondition, 'not committed'):
+                await self.execute('visa')
+
+    def test_row_of_another_engine_is_refused(self):
+        payment = server.payment_class()
+        with server.sessions()(binds={payment: self.handle.get_bind()}) as session:
+            session.add(payment())
+            self.assertRaisesRegex(tenure.FailedPrecondition, 'engine', tenure.postgres.complete, session, *KEY, b'')
 
     def test_function_of_the_page(self):
         page = {'Payment': server.payment_class(), 'tenure': tenure}

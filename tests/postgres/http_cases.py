@@ -142,6 +142,11 @@ CASES = [
         Deploy({'database': False}), paid(key='old'),
         Deploy({'database': True, 'also_in_cluster': True}), replay(201, key='old'), paid(), declined(402, key='l'),
         Deploy({'database': False}), replay(201), replay(402, key='l')], booked=1, stores=DATABASE),
+    Case('replay_reaches_the_copies_without_a_database', [
+        Deploy({'also_in_cluster': True}), paid(), CLUSTER_FORGETS, replay(201),
+        Deploy({'database': False}), replay(201)], booked=1, stores=DATABASE),
+    Case('replay_needs_no_cluster_beside_such_copies_either', [
+        Deploy({'also_in_cluster': True}), paid(), CLUSTER_STOPS, replay(201)], booked=1, stores=DATABASE),
 
     # ---- The cluster cannot store the answer
     Case('answer_is_sent_although_the_cluster_stops', [Post(201, Handler(meanwhile=(CLUSTER_STOPS,)))], booked=1),

@@ -2,6 +2,7 @@
 import asyncio
 import concurrent.futures
 import contextlib
+import dataclasses
 import functools
 import hashlib
 import logging
@@ -14,6 +15,7 @@ import uuid
 import processes
 import psycopg
 import tenure.http
+import tenure.testing
 from fixtures import PATIENCE, needs
 from gateways import call_asgi, call_wsgi
 from postgres import Postgres, blocks_of
@@ -102,6 +104,8 @@ class Wsgi(Fixture):
                 ('/pay', '/api', '//payments', True),
                 ('/pay', '/api/', '/payments', True),
                 ('/api/pay', '/api', '/payments', True),
+                ('/v1/pay', '/api/v1', '/payments', True),
+                ('/api/v1/pay', '/api//v1', '/payments', True),
                 ('/api', '/api', '/payments', True),
                 ('/pay', '', '/orders/payments', False),
                 ('/api/pay', '/api', '/orders', False),
@@ -202,6 +206,18 @@ class Wsgi(Fixture):
             self.options['database'] = functools.partial(in_block, rolls_back)
             self.assertEqual(self.call(self.app(lambda: 402)).status, status)
 
+    def test_serializable_declines_of_different_keys_do_not_conflict(self):
+        def serializable():
+            return psycopg.connect(server.direct, options='-c default_transaction_isolation=serializable')
+        self.options['database'] = serializable
+        gate = self.connection()
+        gate.execute('LOCK tenure_kit.keys IN SHARE MODE')
+        with concurrent.futures.ThreadPoolExecutor() as clients:
+            replies = [clients.submit(self.call, self.app(lambda: 402), key=key) for key in 'kl']
+            processes.until(lambda: len(server.query('SELECT 1 FROM pg_locks WHERE NOT granted')) == 2, lambda: 'both')
+            gate.commit()
+        self.assertEqual([each.result().status for each in replies], [402, 402])
+
     def test_run_that_ends_after_the_first_look_is_not_repeated(self):
         self.options['database'] = connect
         others = [self.app(pay)]
@@ -231,6 +247,23 @@ class Wsgi(Fixture):
             reply = self.call(app)
             self.assertEqual((reply.status, reply.headers['content-length']), (status, str(len(reply.body))))
             self.assertIsInstance(reply.raised, ZeroDivisionError)
+            self.assertNotIn('idempotent-replayed', reply.headers)
+
+    def test_exception_can_be_frozen(self):
+        @dataclasses.dataclass(frozen=True)
+        class Frozen(Exception):
+            pass
+
+        def fail():
+            raise Frozen
+        for target in '/payments', '/orders':
+            self.assertIsInstance(self.call(self.app(after=fail), target).raised, Frozen)
+
+    def test_handler_can_be_tested_without_the_middleware(self):
+        with tenure.testing.without_middleware():
+            self.assertEqual(pay(), 201)
+            self.assertRaisesRegex(TypeError, 'bytes or text', tenure.http.complete, self.connection(), 201, {}, 5)
+        self.assertRaises(tenure.FailedPrecondition, pay)
 
     def test_without_a_database_a_failure_after_the_answer_causes_no_second_run(self):
         self.assertEqual(self.call(self.app(after=bug)).status, 500)
@@ -360,13 +393,15 @@ class Flask(Fixture):
         payment = server.payment_class()
 
         def handler():
-            with sessions() as session:
+            with block() as session:
                 session.add_all([payment(card='visa'), payment(card='visa')])
                 self.assertRaises(sqlalchemy.exc.IntegrityError, tenure.http.complete, session, 201, {}, b'paid')
-                tenure.http.complete(session, 402, {}, b'declined')
+                tenure.http.complete(session, 402, {}, 'declined')
             return 'declined', 402
-        self.assertEqual(self.post(handler).status_code, 402)
-        self.assertEqual(self.post(bug).data, b'declined')
+        for block in sessions, sessions.begin:
+            server.query('TRUNCATE tenure_kit.keys')
+            self.assertEqual(self.post(handler).status_code, 402)
+            self.assertEqual(self.post(bug).data, b'declined')
 
 
 class Stored(unittest.TestCase):

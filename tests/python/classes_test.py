@@ -66,11 +66,14 @@ class Classes(OnMemory):
         self.assert_asks_for('shop.billing', stored_name='shop.billing:Verdict')
         self.assertNotIn('shop', sys.modules)
 
-    def test_lazy_attribute_imports_nothing(self):
-        self.write('cards', '')
-        self.load('billing', 'def __getattr__(name):\n    import cards')
-        self.assert_asks_for('billing', stored_name='billing:Card')
-        self.assertNotIn('cards', sys.modules)
+    def test_module_can_keep_an_alias_by_getattr(self):
+        self.load('billing', DECLINED + 'def __getattr__(name):\n    return getattr(Aliases, name)\n'
+                                        'class Aliases:\n    Earlier = Verdict')
+        self.assertEqual(self.replay('billing:Earlier'), 'DECLINED')
+
+    def test_module_can_be_the_main_one_here(self):
+        with mock.patch.dict(globals(), Verdict=self.load('billing', DECLINED).Verdict):
+            self.assertEqual(self.replay('classes_test:Verdict'), 'DECLINED')
 
     def test_stored_module_wins_over_the_annotation(self):
         self.load('billing', DECLINED)

@@ -2,7 +2,7 @@
 # Runs the tests of the Python package on the oldest and the newest Python, with current libraries from conda-forge.
 # It keeps the environments in build/tools. Delete them to get newer libraries.
 #
-#   tests/python/current.sh BUILD [TEST...]     BUILD has bin/tenure and lib/libtenure_c.so.1
+#   tests/python/current.sh BUILD [TEST...]     BUILD has bin/tenure, bin/http_service and lib/libtenure_c.so.1
 set -euo pipefail
 cd "$(dirname "$0")/../.."
 build=$(realpath "${1:?give a build directory, such as build/release}")

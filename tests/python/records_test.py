@@ -129,6 +129,11 @@ class Models(NewFields, OnMemory):
         replayed.tags.append('gift')
         self.assertEqual(type(replayed)(cents=5).tags, ['web'])
 
+    def test_new_field_that_the_caller_gives_is_another_call(self):
+        self.echo('k', self.deploy()(cents=5))
+        order = self.deploy(tags=self.field(default_factory=usual_tags))
+        self.assertRaises(tenure.AlreadyExists, self.echo, 'k', order(cents=5, tags=['web']))
+
     def test_private_attribute(self):
         import pydantic
         replayed = self.retry_with(_rate=pydantic.PrivateAttr(7), _log=pydantic.PrivateAttr(default_factory=list))
@@ -215,6 +220,20 @@ class Rows(OnMemory):
 
     def test_row_that_is_not_saved_may_get_another_id_in_a_retry(self):
         self.assertEqual(self.charge(self.Sale(cents=5)), self.charge(self.Sale(cents=5)))
+
+    def test_rows_inside_a_new_row_count(self):
+        def customer_with(cents):
+            return self.Customer(sales=[self.Sale(cents=cents)])
+
+        self.assertEqual(self.charge(customer_with(5)), self.charge(customer_with(5)))
+        self.assertRaises(tenure.AlreadyExists, self.charge, customer_with(9000))
+
+    def test_returned_row_is_the_same_argument_and_has_no_false_relationship(self):
+        from sqlalchemy.orm.exc import DetachedInstanceError
+        sale = self.commit(cents=5, customer=self.Customer(id=7))
+        returned = self.c.idempotent('other')(lambda attempt: sale)('k')
+        self.assertEqual(self.charge(returned), self.charge(sale))
+        self.assertRaises(DetachedInstanceError, getattr, returned, 'customer')
 
     def test_fingerprint_that_lacks_fields_is_not_tried(self):
         for fields in '', '["cents",5]':

@@ -6,9 +6,7 @@
 #include <atomic>
 #include <cstddef>
 #include <functional>
-#include <optional>
 #include <string>
-#include <type_traits>
 #include <utility>
 #include <vector>
 
@@ -39,10 +37,6 @@ struct Response {
 
 namespace internal {
 
-using Operation = absl::FunctionRef<absl::StatusOr<std::string>()>;
-using RunOnce = std::function<absl::StatusOr<std::string>(
-    const std::string& scope, const std::string& key, const std::string& fingerprint, Operation)>;
-
 inline constexpr char kDefaultScope[] = "http";
 // Whether this process has made Options without a scope. The value alone does not tell.
 inline std::atomic<bool> scope_was_omitted{false};
@@ -54,31 +48,15 @@ inline std::string OmittedScope() {
 
 }  // namespace internal
 
-// Stores answers in the handler's transaction: postgres::KeysIn(connection), or a function of yours
-// that acts as postgres::RunOnce does. One request can call it twice.
-struct Database : internal::RunOnce {
-  Database() = default;
-  template <typename Function>
-  requires(!std::is_base_of_v<Database, Function> &&
-           std::is_constructible_v<internal::RunOnce, Function>) Database(Function run_once)
-      : internal::RunOnce(run_once) {
-    if constexpr (requires { look_up = std::bind_front(&Function::LookUp, run_once); }) {
-      look_up = std::bind_front(&Function::LookUp, run_once);
-    }
-  }
-
-  // Reads a committed answer, so that its replay need not wait for the cluster. May be empty.
-  std::function<absl::StatusOr<std::optional<std::string>>(
-      const std::string& scope, const std::string& key, const std::string& fingerprint)>
-      look_up;
-};
-
 struct Options {
-  using Operation = internal::Operation;
+  using Operation = absl::FunctionRef<absl::StatusOr<std::string>()>;
 
-  // The handler runs in a transaction, which also stores its answer. Empty: the cluster stores the
-  // answer afterwards, so a crash in between repeats the handler.
-  Database database = {};
+  // postgres::KeysIn(connection): the handler runs in a transaction, which also stores its answer.
+  // A function of yours must act as postgres::RunOnce does, and one request can call it twice.
+  // Empty: the cluster stores the answer afterwards, so a crash in between repeats the handler.
+  std::function<absl::StatusOr<std::string>(const std::string& scope, const std::string& key,
+                                            const std::string& fingerprint, Operation)>
+      database = {};
   bool also_in_cluster = false;  // for as long as some copies run without `database`
   // The name of your service. It separates services that share a cluster or a database. Without it,
   // the process warns once and uses "http". Another scope has other keys, so never change that of a

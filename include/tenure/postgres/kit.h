@@ -28,6 +28,7 @@
 #include "absl/strings/str_cat.h"
 #include "tenure/errors.h"
 #include "tenure/idempotency.h"
+#include "tenure/internal/database_keys.h"
 
 namespace tenure::postgres {
 
@@ -185,31 +186,20 @@ inline absl::StatusOr<std::string> Execute(PGconn* database, const IdempotencySt
   });
 }
 
-// The keys of one connection, as http::Database needs them.
-class Keys {
- public:
-  explicit Keys(PGconn* database) : database_(database) {}
-
-  absl::StatusOr<std::string> operator()(const std::string& scope, const std::string& key,
-                                         const std::string& fingerprint,
-                                         Operation operation) const {
-    return RunOnce(database_, {scope, key, fingerprint}, operation);
-  }
-
-  // Finds nothing while a transaction is open, because a read would fix its snapshot too early.
-  Cell LookUp(const std::string& scope, const std::string& key,
-              const std::string& fingerprint) const {
-    if (PQtransactionStatus(database_) != PQTRANS_IDLE) return std::optional<std::string>();
-    return internal::Send(database_, internal::kOutcome, {scope, key, fingerprint},
-                          /*binary_result=*/true);
-  }
-
- private:
-  PGconn* database_;
-};
-
 // For http::Options::database.
-inline Keys KeysIn(PGconn* database) { return Keys(database); }
+inline auto KeysIn(PGconn* database) {
+  using Text = const std::string&;
+  const auto run_once = [database](Text scope, Text key, Text fingerprint, Operation operation) {
+    return RunOnce(database, {scope, key, fingerprint}, operation);
+  };
+  const auto look_up = [database](Text scope, Text key, Text fingerprint) -> Cell {
+    // A read would fix the snapshot of an open transaction too early.
+    if (PQtransactionStatus(database) != PQTRANS_IDLE) return std::optional<std::string>();
+    return internal::Send(database, internal::kOutcome, {scope, key, fingerprint},
+                          /*binary_result=*/true);
+  };
+  return client_internal::DatabaseKeys{run_once, look_up};
+}
 
 }  // namespace tenure::postgres
 

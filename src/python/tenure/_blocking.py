@@ -18,7 +18,8 @@ def run_blocking(coroutine: Coroutine[Any, Any, Result]) -> Result:
     except StopIteration as end:
         return cast(Result, end.value)
     except RuntimeError as error:
-        if isinstance(error.__cause__, StopIteration):  # of the caller's own code, which a coroutine wraps (PEP 479)
+        # A coroutine wraps a StopIteration of the caller's own code (PEP 479).
+        if isinstance(error.__cause__, StopIteration) and str(error).startswith("coroutine"):
             raise error.__cause__ from None
         raise
     coroutine.close()

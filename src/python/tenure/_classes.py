@@ -5,6 +5,7 @@ import functools
 import importlib
 import importlib.util
 import inspect
+import pathlib
 import sys
 import types
 import typing
@@ -32,6 +33,8 @@ class Classes:
         return self._known[stored_name]
 
     def _find(self, module: str, name: str) -> type:
+        if not _is_loaded(module) and module == _name_of_main():
+            module = "__main__"
         kind = _attribute_of(module, name)
         if isinstance(kind, type):
             return kind
@@ -69,6 +72,14 @@ def _classes_in(annotation: object) -> list[type]:
     return classes
 
 
+def _name_of_main() -> str:
+    """The name under which another process imports this one's main module."""
+    main = sys.modules["__main__"]
+    if main.__spec__ is not None:  # python -m
+        return main.__spec__.name
+    return pathlib.Path(getattr(main, "__file__", "")).stem
+
+
 def _is_loaded(module: str) -> bool:
     return sys.modules.get(module) is not None
 
@@ -78,7 +89,7 @@ def _attribute_of(module: str, name: str) -> object:
         return None
     found: object = importlib.import_module(module)  # this only waits, if another thread is still importing it
     for part in name.split("."):
-        found = inspect.getattr_static(found, part, None)  # a module's __getattr__ could import
+        found = getattr(found, part, None)
     return found
 
 

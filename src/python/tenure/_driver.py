@@ -2,6 +2,7 @@
 from __future__ import annotations
 
 import abc
+import asyncio
 import inspect
 import sys
 from typing import Any, Mapping, Sequence
@@ -20,7 +21,8 @@ class Driver(abc.ABC):
         """`statement` has {} for each parameter."""
 
     @abc.abstractmethod
-    async def commit(self) -> None: ...
+    async def commit(self) -> bool:
+        """False if an outer transaction goes on, so that nothing is committed yet."""
 
     @abc.abstractmethod
     async def roll_back(self) -> None: ...
@@ -48,7 +50,7 @@ class _DbApi(Driver):
         self.is_async = inspect.iscoroutinefunction(getattr(connection, "commit", None))
 
     async def fetch_row(self, statement: str, parameters: Sequence[object]) -> list[Any]:
-        cursor = self._connection.cursor() if self._cursor is None else self._cursor
+        cursor = self._cursor_for_kit()
         try:
             placeholders = ["%s"] * len(parameters)
             await resolved(cursor.execute(statement.format(*placeholders), parameters))
@@ -58,8 +60,16 @@ class _DbApi(Driver):
                 await resolved(cursor.close())
         return list(row.values() if isinstance(row, Mapping) else row)
 
-    async def commit(self) -> None:
+    def _cursor_for_kit(self) -> Any:
+        handle = self._connection if self._cursor is None else self._cursor
+        if _is_instance(handle, "psycopg", "Connection", "AsyncConnection", "Cursor", "AsyncCursor"):
+            # The application's rows can be of any class.
+            return self._connection.cursor(row_factory=sys.modules["psycopg.rows"].tuple_row)
+        return self._connection.cursor() if self._cursor is None else self._cursor
+
+    async def commit(self) -> bool:
         await resolved(self._connection.commit())
+        return True
 
     async def roll_back(self) -> None:
         await resolved(self._connection.rollback())
@@ -84,25 +94,32 @@ class _Asyncpg(Driver):
 
     def __init__(self, connection: Any) -> None:
         self._connection = connection
-        self._transaction: Any = None  # from begin(). Without one, each statement commits by itself
+        self._begun: asyncio.Task[Any] | None = None  # gives the transaction. Without one, each statement commits
 
     async def fetch_row(self, statement: str, parameters: Sequence[object]) -> list[Any]:
         placeholders = [f"${place + 1}" for place in range(len(parameters))]
         return list(await self._connection.fetchrow(statement.format(*placeholders), *parameters))
 
     async def begin(self) -> None:
-        transaction = self._connection.transaction()
-        await transaction.start()
-        self._transaction = transaction
+        async def start() -> Any:
+            transaction = self._connection.transaction()
+            await transaction.start()
+            return transaction
 
-    async def commit(self) -> None:
-        transaction, self._transaction = self._transaction, None
-        if transaction is not None:
-            await transaction.commit()
+        # A transaction whose start is cancelled cannot be rolled back, and the next one would be its savepoint.
+        self._begun = asyncio.create_task(start())
+        await asyncio.shield(self._begun)
+
+    async def commit(self) -> bool:
+        begun, self._begun = self._begun, None
+        if begun is not None:
+            await begun.result().commit()
+        return not self._connection.is_in_transaction()
 
     async def roll_back(self) -> None:
-        transaction, self._transaction = self._transaction, None
-        if transaction is not None:
+        begun, self._begun = self._begun, None
+        if begun is not None:
+            transaction = await begun
             await transaction.rollback()
 
     def is_surely_in_transaction(self) -> bool:
@@ -126,14 +143,24 @@ class _Session(Driver):
         clause = sys.modules["sqlalchemy"].text(statement.format(*placeholders))
         # Session.execute() may flush, and a fence must precede the writes.
         connection = await resolved(self._session.connection())
+        if connection.dialect.name != "postgresql":
+            raise errors.FailedPrecondition(f"the kit needs PostgreSQL, also in tests, not {connection.dialect.name}")
         result = await resolved(connection.execute(clause, by_name))
         return list(result.one())
 
     async def flush(self) -> None:
-        await resolved(self._session.flush())
+        session = self._session
+        for kind in {type(row) for row in session}:
+            if session.get_bind(sys.modules["sqlalchemy"].inspect(kind)) is not session.get_bind():
+                raise errors.FailedPrecondition(f"{kind.__name__} has another engine than its session, so it would not "
+                                                "commit with the key: use a session with one engine")
+        await resolved(session.flush())
 
-    async def commit(self) -> None:
+    async def commit(self) -> bool:
+        """https://docs.sqlalchemy.org/en/20/orm/session_transaction.html#session-external-transaction"""
+        connection = await resolved(self._session.connection())
         await resolved(self._session.commit())
+        return not connection.in_transaction()
 
     async def roll_back(self) -> None:
         await resolved(self._session.rollback())

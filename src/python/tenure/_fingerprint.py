@@ -73,6 +73,7 @@ class _Form:
     def __init__(self, serializer: Serializer, new_fields: Collection[_FieldName] = ()) -> None:
         self._serializer = serializer
         self._new_fields = new_fields
+        self._met_rows: set[int] = set()
 
     def text_of(self, value: Any) -> str:
         if is_scalar(value):
@@ -91,10 +92,20 @@ class _Form:
         if not isinstance(data, dict) or not _records.is_record(type(value)):
             return data
         fields = _records.fields_of(value.__class__)
-        return {name: each for name, each in data.items() if self._counts(value, name, fields.get(name), each)}
+        counting = {name: each for name, each in data.items() if self._counts(value, name, fields.get(name), each)}
+        return counting | self._related_to(value)
+
+    def _related_to(self, record: object) -> dict[str, list[str]]:
+        """The rows that a caller has put into a new row, such as the lines of an order. They can refer back to it."""
+        if id(record) in self._met_rows:
+            return {}
+        related = _rows.given_relationships(record)
+        if related:
+            self._met_rows.add(id(record))
+        return {name: [self.text_of(each) for each in rows] for name, rows in related.items()}
 
     def _counts(self, record: object, name: str, field: Field | None, value: object) -> bool:
-        if name == _records.SET_FIELDS or (type(record), name) in self._new_fields:
+        if name in (_records.SET_FIELDS, _records.IS_SAVED) or (type(record), name) in self._new_fields:
             return False
         if field is None:  # only an extra of the caller or serializer counts, and no private or derived attribute
             return _is_set(record, name) or not hasattr(record, name)
@@ -123,6 +134,9 @@ class _Form:
 class _Form040(_Form):
     """What release 0.4.0 stores, unless that lacks values of a saved row."""
 
+    def _related_to(self, record: object) -> dict[str, list[str]]:
+        return {}
+
     def _none_counts(self, record: object, name: str) -> bool:
         return _is_set(record, name)
 
@@ -148,9 +162,7 @@ class _Survey(_Form):
         return counts
 
     def _has_its_default(self, record: object, name: str, field: Field, value: object) -> bool:
-        if not field.has_default() or _rows.is_saved(record):
-            return False
-        if value is None and _is_set(record, name):
+        if not field.has_default() or _rows.is_saved(record) or _is_set(record, name):
             return False
         if _is_untouched(record, name, value):  # a validator has converted the default
             return True
@@ -161,7 +173,7 @@ class _Survey(_Form):
         except Exception:  # the factory is the application's, and may not work here
             return False
         if default != next_default:  # such as a random id, so any value can be a default
-            return not _is_set(record, name)
+            return True
         return form.text_of(value) == default
 
 

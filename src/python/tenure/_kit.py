@@ -2,13 +2,14 @@
 from __future__ import annotations
 
 import contextlib
-from typing import Any, Awaitable, Callable, NamedTuple
+from typing import Any, AsyncIterator, Awaitable, Callable, NamedTuple
 
 from . import _c, _sql_errors, errors
 from ._c import Duration
 from ._driver import driver_of
 
 _IDLE_MAX_MS = 24 * 86_400_000  # the server's setting has 31 bits
+_NOT_COMMITTED = "this connection has writes that are not committed: end their transaction"
 
 Operation = Callable[[], Awaitable[bytes]]
 
@@ -52,27 +53,39 @@ class Kit:
     # ---- On a connection that has no writes
 
     async def committed_outcome(self, key: Key) -> bytes | None:
-        """A transaction also sees a key that it has stored itself. So this refuses one that has written."""
-        await self._flush()
-        stored, writer = await self._select("tenure_kit.outcome({}, {}, {}), txid_current_if_assigned()", *key)
-        if writer is not None:
-            raise errors.FailedPrecondition("this connection has writes that are not committed: end their transaction")
+        stored = await self._select_without_writes("tenure_kit.outcome({}, {}, {})", *key)
         return None if stored is None else bytes(stored)
 
-    async def look_up(self, key: Key, else_store: bytes | None = None) -> bytes | None:
-        """Returns the outcome that was committed before, and ends the transaction.
+    async def look_up(self, key: Key) -> bytes | None:
+        """Returns the committed outcome, and ends the transaction."""
+        async with self._ending():
+            return await self.committed_outcome(key)
 
-        If there is none, it offers `else_store`. Only the next look_up() shows whether that was committed.
+    async def offer(self, key: Key, response: bytes) -> None:
+        """Stores the response, and ends the transaction. Only look_up() shows whether that has committed.
+
+        It reads no key, because serializable transactions would then conflict over different keys.
         """
+        async with self._ending():
+            await self._select_without_writes("NULL")
+            await self._store(key, response)
+
+    async def _select_without_writes(self, column: str, *parameters: object) -> Any:
+        """A transaction with writes is the application's. It sees its own key, and the kit must not commit it."""
+        await self._flush()
+        value, writer = await self._select(f"{column}, txid_current_if_assigned()", *parameters)
+        if writer is not None:
+            raise errors.FailedPrecondition(_NOT_COMMITTED)
+        return value
+
+    @contextlib.asynccontextmanager
+    async def _ending(self) -> AsyncIterator[None]:
         try:
-            stored = await self.committed_outcome(key)
-            if stored is None and else_store is not None:
-                await self._store(key, else_store)
-        except (errors.Aborted, errors.AlreadyExists, errors.Unavailable):
+            yield
+        except (errors.Aborted, errors.AlreadyExists, errors.Unavailable):  # the transaction has failed
             await self._end_unless_in_block(self.roll_back)
             raise
         await self._end_unless_in_block(self._commit)
-        return stored
 
     # ---- In a transaction that the kit ends
 
@@ -94,7 +107,8 @@ class Kit:
             if await self._transaction_id() == transaction:
                 await self._flush()
                 await self._store(key, response)
-                await self._commit()
+                if not await self._commit():
+                    raise errors.FailedPrecondition(_NOT_COMMITTED)
                 return response
         except errors.Unknown:
             raise
@@ -139,10 +153,10 @@ class Kit:
         with _sql_errors.translated():
             await self._driver.flush()
 
-    async def _commit(self) -> None:
+    async def _commit(self) -> bool:
         try:
             with _sql_errors.translated():
-                await self._driver.commit()
+                return await self._driver.commit()
         except errors.Unavailable as error:
             cause = error.__cause__ or error
             if _sql_errors.has_rolled_back(cause):
@@ -150,7 +164,7 @@ class Kit:
             raise errors.Unknown(f"the commit may have succeeded: {error}") from cause
 
     @staticmethod
-    async def _end_unless_in_block(end: Callable[[], Awaitable[None]]) -> None:
+    async def _end_unless_in_block(end: Callable[[], Awaitable[object]]) -> None:
         """psycopg's transaction() and Django's atomic() refuse that, and end the transaction themselves."""
         try:
             await end()

@@ -10,6 +10,7 @@ from . import _rows
 from ._field import Field
 
 SET_FIELDS = ""  # in a model's data, the key of the fields that its caller has given
+IS_SAVED = "<saved>"  # in the data of a row that a database has
 
 
 def is_record(kind: type) -> bool:
@@ -47,16 +48,21 @@ def to_data(record: Any) -> dict[str, Any]:
     if is_model(type(record)):
         data.update(getattr(record, "model_extra", None) or {})
         data[SET_FIELDS] = sorted(set_fields(record))
+    if _rows.is_saved(record):
+        data[IS_SAVED] = True
     return data
 
 
 def from_data(data: dict[str, Any], kind: type) -> object:
     """Runs no constructor, validator or hook. A field that the data lacks gets its default."""
     record = _rows.blank(kind) if _rows.is_mapped(kind) else object.__new__(kind)
+    is_saved = data.pop(IS_SAVED, False)
     if dataclasses.is_dataclass(kind):
         _fill_dataclass(record, data)
     else:
         _fill_model(record, data)
+    if is_saved and _rows.is_mapped(kind):
+        _rows.mark_saved(record)
     return record
 
 

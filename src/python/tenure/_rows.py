@@ -17,6 +17,24 @@ def is_saved(record: object) -> bool:
     return is_mapped(type(record)) and bool(_inspect(record).has_identity)
 
 
+def given_relationships(record: object) -> dict[str, list[object]]:
+    """The rows that a row which is not saved refers to. A saved one among them appears as its primary key."""
+    if not is_mapped(type(record)) or is_saved(record):
+        return {}
+    state = _inspect(record)
+    given = {}
+    for name in state.mapper.relationships.keys():
+        rows = [each for each in state.attrs[name].history.added if each is not None]
+        if rows:
+            given[name] = [_inspect(each).identity or each for each in rows]
+    return given
+
+
+def mark_saved(row: object) -> None:
+    """Its relationships then raise, and do not pass for empty ones."""
+    sys.modules["sqlalchemy.orm"].make_transient_to_detached(row)
+
+
 def blank(kind: type) -> object:
     """A row without values, made as a query makes it. It belongs to no session."""
     mapper = _inspect(kind)

@@ -64,6 +64,9 @@ def is_in_failed_transaction(error: BaseException) -> bool:
     """Whether a statement was refused because an earlier one has failed. SQLAlchemy and Django do not send it."""
     if _is_a(error, "PendingRollbackError", "TransactionManagementError"):
         return True
+    # Inside `with session.begin():`, this error has neither a class nor a code of its own.
+    if _is_a(error, "InvalidRequestError") and "closed transaction" in str(error):
+        return True
     return _state_of(error) == _IN_FAILED_TRANSACTION
 
 

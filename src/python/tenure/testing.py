@@ -2,14 +2,15 @@
 from __future__ import annotations
 
 import contextlib
-from typing import Iterator
+from typing import ContextManager, Iterator
 
 from . import _c, _hold, _worker, coordinator, errors
 from ._c import Text, lib
 from ._scopes import Scopes
 from .signal import wait_for
+from .http.handling import Handling
 
-__all__ = ["State", "fresh_state"]
+__all__ = ["State", "fresh_state", "without_middleware"]
 
 _TIMEOUT_MS = 5000
 _REASON = _c.slice_of("a test has taken it away")
@@ -70,3 +71,11 @@ def fresh_state() -> Iterator[State]:
             coordinator._test_state = outer_state
             for each, (handle, scopes) in before.items():
                 each._handle, each._scopes = handle, scopes
+
+
+def without_middleware() -> ContextManager[None]:
+    """Inside this block, tenure.http.complete() does nothing, unless a middleware covers the request.
+
+    It is for tests that call a handler past the middleware, as Django's test client does.
+    """
+    return Handling(key=None, has_database=True, replayed_headers=())

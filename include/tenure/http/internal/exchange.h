@@ -16,6 +16,7 @@
 #include "tenure/http/internal/answers.h"
 #include "tenure/http/types.h"
 #include "tenure/idempotency.h"
+#include "tenure/internal/database_keys.h"
 
 namespace tenure::http::internal {
 
@@ -34,13 +35,15 @@ class Exchange {
         fingerprint_(FingerprintOf(request)) {}
 
   Response Run(const Coordinator& coordinator) {
-    if (options_.database.look_up) {
-      const auto committed = options_.database.look_up(scope_, key_, fingerprint_);
+    // A copy without the database stores its answers only in the cluster. Beside one, the cluster
+    // comes first.
+    const bool in_cluster = !options_.database || options_.also_in_cluster;
+    if (!in_cluster) {
+      const absl::StatusOr<std::optional<std::string>> committed = LookUp();
       if (!committed.ok()) return Replay(committed.status());
       if (committed->has_value()) return Replay(**committed);
     }
 
-    const bool in_cluster = !options_.database || options_.also_in_cluster;
     absl::StatusOr<Begun> begun = coordinator.idempotency(scope_).Begin(
         key_, fingerprint_, {.retention = in_cluster ? options_.retention : absl::Seconds(1)});
     if (!begun.ok()) return CommittedOr(Replay(begun.status()));
@@ -71,6 +74,15 @@ class Exchange {
  private:
   using Stored = absl::StatusOr<std::string>;
 
+  // Spares a replay the wait for the cluster. An answer that this misses is found later.
+  absl::StatusOr<std::optional<std::string>> LookUp() const {
+#ifdef __cpp_rtti
+    if (const auto* const keys = options_.database.target<client_internal::DatabaseKeys>())
+      return keys->look_up(scope_, key_, fingerprint_);
+#endif
+    return std::optional<std::string>();
+  }
+
   // Returns the key's answer, which may be that of another run.
   Stored HandleOnce() {
     if (!options_.database) return Handle();
@@ -97,7 +109,7 @@ class Exchange {
     return stored.status() == NothingToStore() ? std::move(refusal) : Replay(stored);
   }
 
-  Stored InDatabase(Operation operation) const {
+  Stored InDatabase(Options::Operation operation) const {
     return options_.database(scope_, key_, fingerprint_, operation);
   }
   bool IsOwn(const Stored& stored) const { return offered_.has_value() && *offered_ == stored; }

@@ -41,10 +41,11 @@ class AsgiMiddleware(Middleware):
         root = scope.get("root_path", "")
         path = self._coverage.path_of(scope["method"], root, below(root, scope["path"]), has_key, self._inner_root())
         if path is None:
-            with self._uncovered(scope, scope["method"], scope["path"], has_key):
-                await self.app(scope, receive, send)
+            await self.app(scope, receive, send)
+            if has_key and COVERED not in scope:
+                self._coverage.warn_of_ignored_key(scope["method"], scope["path"])
         elif self._admit_without_key and not has_key:
-            with self._settings.new_handling(key=None).as_current():
+            with self._settings.new_handling(key=None):
                 await self.app(scope, receive, send)
         else:
             scope[COVERED] = True
@@ -77,6 +78,8 @@ class AsgiMiddleware(Middleware):
         answer, unreported = await asyncio.shield(task)
 
         headers = [(name.lower().encode("latin-1"), value.encode("latin-1")) for name, value in answer.headers]
+        if unreported is not None and scope.get("http_version") == "1.1":
+            headers.append((b"connection", b"close"))  # servers drop the connection after an exception
         await send({"type": "http.response.start", "status": answer.status, "headers": headers})
         await send({"type": "http.response.body", "body": bytes(answer.body)})
         if unreported is not None:
@@ -98,12 +101,11 @@ class AsgiMiddleware(Middleware):
         extensions = scope.get("extensions") or {}
         scope["extensions"] = {name: each for name, each in extensions.items()
                                if name in _FOR_TEST_CLIENTS or not name.startswith("http.response.")}
-        outer_endpoint = scope.get("endpoint")
         recorder = _Recorder(body, handling.answer, send)
         await self.app(scope, recorder.receive, recorder.send)
         if not recorder.is_whole.is_set():
             raise errors.Internal("the application has returned without a whole answer")
-        handling.origin = origin_in_starlette(scope, handling.answer.status, outer_endpoint)
+        handling.origin = origin_in_starlette(scope, handling.answer.status)
 
 
 class _Recorder:

@@ -32,20 +32,16 @@ class Coverage:
             return root + path
 
         # Routers take other spellings for the same path. These get its fingerprint, so a redirect keeps its key.
-        mount = (inner_root or root).rstrip("/")
         routed = re.sub("/+", "/", "/" + path)
-        if inner_root:
-            routed = below(mount, routed)
+        routed = below(inner_root.rstrip("/"), routed)
         if routed.startswith(self._prefixes):
             return root + routed
 
-        for prefix in self._prefixes:
-            if prefix.rstrip("/") == mount:
-                # This can mean all of the application, or a route of the same name. So others need no key.
-                is_covered = has_key
-            else:
-                is_covered = routed.startswith(below(mount, prefix))
-            if is_covered:
+        # A prefix can begin with the root, or with its end: the root /api/v1 may be a proxy's /api and a mount's /v1.
+        segments = [each for each in (inner_root or root).split("/") if each]
+        for first in range(len(segments)):
+            mount = "/" + "/".join(segments[first:])
+            if any(_covers(prefix, mount, routed, has_key) for prefix in self._prefixes):
                 return root + routed
         return None
 
@@ -63,6 +59,12 @@ class Coverage:
             self._warned_of.add(request)
         log.warning("%r has an Idempotency-Key, but each retry runs it again. The middleware covers only POST and "
                     "PATCH below paths=%r", request, list(self._prefixes))
+
+
+def _covers(prefix: str, mount: str, path: str, has_key: bool) -> bool:
+    if prefix.rstrip("/") == mount:
+        return has_key  # it can mean all of the application, or a route of the same name. So others need no key
+    return path.startswith(below(mount, prefix))
 
 
 def below(root: str, path: str) -> str:

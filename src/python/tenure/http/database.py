@@ -6,7 +6,7 @@ import concurrent.futures
 import contextlib
 import contextvars
 import inspect
-from typing import Any, AsyncIterator, Callable
+from typing import Any, AsyncIterator, Callable, Coroutine
 
 from .. import _sql_errors
 from .._blocking import run_blocking
@@ -15,17 +15,25 @@ from .._kit import Key, Kit
 
 _THREADS_MAX = 32
 
+Step = Callable[[Kit], Coroutine[Any, Any, bytes | None]]
+
 
 class Database:
-    """For WSGI. Its coroutine blocks, and never suspends."""
+    """For WSGI. Its coroutines block, and never suspend."""
 
     def __init__(self, connect: Callable[[], Any]) -> None:
         self._connect = connect
 
-    async def look_up(self, key: Key, else_store: bytes | None = None) -> bytes | None:
-        """Kit.look_up(), on a connection of its own."""
+    async def look_up(self, key: Key) -> bytes | None:
+        return await self._run(lambda kit: kit.look_up(key))
+
+    async def offer(self, key: Key, response: bytes) -> None:
+        await self._run(lambda kit: kit.offer(key, response))
+
+    async def _run(self, step: Step) -> bytes | None:
+        """On a connection of its own."""
         with _sql_errors.translated():
-            return _look_up_in(self._connect(), key, else_store)
+            return _run_in(self._connect(), step)
 
 
 class LoopDatabase(Database):
@@ -40,25 +48,25 @@ class LoopDatabase(Database):
         self._threads = concurrent.futures.ThreadPoolExecutor(_THREADS_MAX, "tenure-http")
         self._is_async = False
 
-    async def look_up(self, key: Key, else_store: bytes | None = None) -> bytes | None:
+    async def _run(self, step: Step) -> bytes | None:
         manager: Any = None
 
-        def look_up_if_blocking() -> bytes | None:
+        def run_if_blocking() -> bytes | None:
             nonlocal manager
             manager = self._connect()
-            return None if _is_async(manager) else _look_up_in(manager, key, else_store)
+            return None if _is_async(manager) else _run_in(manager, step)
 
         with _sql_errors.translated():
             if self._is_async:
                 manager = self._connect()
             else:
                 context = contextvars.copy_context()
-                stored = await asyncio.wrap_future(self._threads.submit(lambda: context.run(look_up_if_blocking)))
+                stored = await asyncio.wrap_future(self._threads.submit(lambda: context.run(run_if_blocking)))
                 if not _is_async(manager):
                     return stored
                 self._is_async = True
             async with _entered(manager) as connection:
-                return await Kit(connection, is_async=True).look_up(key, else_store)
+                return await step(Kit(connection, is_async=True))
 
 
 def _is_async(manager: object) -> bool:
@@ -67,12 +75,12 @@ def _is_async(manager: object) -> bool:
     return isinstance(manager, contextlib.AbstractAsyncContextManager) or inspect.isawaitable(manager)
 
 
-def _look_up_in(manager: Any, key: Key, else_store: bytes | None) -> bytes | None:
+def _run_in(manager: Any, step: Step) -> bytes | None:
     if not isinstance(manager, contextlib.AbstractContextManager):
         raise TypeError(f"`database` must return a context manager, not {type(manager).__name__}. Pass a function "
                         "such as a sessionmaker or pool.connection. An asynchronous one needs AsgiMiddleware")
     with manager as connection:
-        return run_blocking(Kit(connection, is_async=False).look_up(key, else_store))
+        return run_blocking(step(Kit(connection, is_async=False)))
 
 
 @contextlib.asynccontextmanager

@@ -60,23 +60,27 @@ class Exchange:
         return answer, self._handling.unreported
 
     async def _replay_or_handle(self, application: Application) -> Answer:
-        stored = await self._committed()
+        # A copy without the database stores its answers only in the cluster. Beside one, the cluster comes first.
+        stored = None if self._settings.in_cluster else await self._committed()
         if stored is not None:
             return Answer.replay(stored)
 
-        execution = Execution(self._settings.coordinator._get(), self._key.scope, self._key.key)
-        with contextlib.closing(execution):
+        with contextlib.ExitStack() as undo:
             try:
+                execution = Execution(self._settings.coordinator._get(), self._key.scope, self._key.key)
+                undo.callback(execution.close)
                 stored = await self._begin(execution)
-            except errors.Aborted:
-                return Answer.problem(409, "A request with this Idempotency-Key is under way")
-            if stored is None:
-                stored = await self._committed()  # an earlier run may have ended since the first look
+            except errors.Error as refusal:
+                return await self._committed_or(refusal)
             if stored is not None:
+                return Answer.replay(stored)
+            stored = await self._committed()  # an earlier run may have ended since the first look
+            if stored is not None:
+                await self._store_in_cluster(execution, stored)
                 return Answer.replay(stored)
 
             try:
-                with self._handling.as_current():
+                with self._handling:
                     await application(self._handling)
             except Exception as error:
                 self._handling.raised = error
@@ -102,24 +106,23 @@ class Exchange:
 
     async def _end_with_database(self, execution: Execution, database: Database) -> Answer:
         own = self._own_answer()
-        offers = [] if self._handling.offered is None else [self._handling.offered]
-        if self._must_record(own):
-            offers.append(own)
+        offered = self._handling.offered
+        stored = await database.look_up(self._key)
+        if stored is None and self._must_record(own):
+            offered = own
             stored = await self._record(database, own)
-        else:
-            stored = await database.look_up(self._key)
 
         if stored is not None:
-            if self._settings.in_cluster:
-                await self._store_in_cluster(execution, stored)
-            is_own = any(each.status == own.status and self._encode(each) == stored for each in offers)
-            return own if is_own else Answer.replay(stored)
+            await self._store_in_cluster(execution, stored)
+            is_own = offered is not None and self._encode(offered) == stored and self._handling.has_given(offered)
+            return self._handling.answer if is_own else Answer.replay(stored)
         if own.is_temporary:
             return own
-        if offers:
-            raise errors.Unavailable("the transaction that stored the answer was not committed")
+        if offered is not None:
+            raise errors.Unavailable("the transaction of complete() was not committed. A handler must commit after "
+                                     "complete(), and not before it")
         if own.is_success:
-            raise errors.FailedPrecondition("the handler has not called tenure.http.complete()")
+            raise errors.FailedPrecondition("the handler has not called complete() or awaited complete_async()")
         return own
 
     def _own_answer(self) -> Answer:
@@ -127,7 +130,7 @@ class Exchange:
         failure = self._handling.failure
         if failure is None:
             return self._handling.answer
-        log.warning("a request with an Idempotency-Key has failed: %r", failure)
+        log.warning("a request with an Idempotency-Key has failed: %r", failure, exc_info=self._handling.unreported)
         if self._settings.database is not None:  # then a retry repeats no write
             if isinstance(failure, ConnectionError) or _sql_errors.is_timeout(failure):
                 return Answer.failure(may_retry=True)
@@ -149,16 +152,26 @@ class Exchange:
             return None
         return await self._settings.database.look_up(self._key)
 
-    async def _record(self, database: Database, decline: Answer) -> bytes | None:
+    async def _committed_or(self, refusal: errors.Error) -> Answer:
+        """A committed answer counts for more than what the cluster says."""
+        stored = await self._committed()
+        if stored is not None:
+            return Answer.replay(stored)
+        if isinstance(refusal, errors.Aborted):
+            return Answer.problem(409, "A request with this Idempotency-Key is under way")
+        raise refusal
+
+    async def _record(self, database: Database, decline: Answer) -> bytes:
         """Returns the committed answer: this decline, or one that came first."""
+        failure: errors.Error = errors.Unavailable("the context manager of `database` has not committed the decline")
         try:
-            earlier = await database.look_up(self._key, else_store=self._encode(decline))
-        except errors.Error:
-            winner = await database.look_up(self._key)
-            if winner is None:
-                raise
-            return winner
-        return await database.look_up(self._key) if earlier is None else earlier
+            await database.offer(self._key, self._encode(decline))
+        except errors.Error as error:
+            failure = error
+        stored = await database.look_up(self._key)
+        if stored is None:
+            raise failure
+        return stored
 
     # ---- The cluster
 
@@ -172,6 +185,8 @@ class Exchange:
 
     async def _store_in_cluster(self, execution: Execution, encoded: bytes) -> None:
         """The client gets its answer even if this fails, because a retry could run the handler again."""
+        if not self._settings.in_cluster:
+            return
         try:
             with execution.finish(encoded) as call:
                 if self._settings.is_async:

@@ -1,10 +1,9 @@
 from __future__ import annotations
 
-import contextlib
 import contextvars
 import dataclasses
 import sys
-from typing import Any, Collection, Iterator, Mapping
+from typing import Any, Collection, Mapping
 
 from .. import _sql_errors, errors
 from .._blocking import run_blocking
@@ -29,16 +28,19 @@ class Handling:
     raised: Exception | None = None  # has left the application
     caught: BaseException | None = None  # Django has reported it, and answered 500
 
-    @contextlib.contextmanager
-    def as_current(self) -> Iterator[None]:
+    def __enter__(self) -> None:
+        """Inside the block, complete() belongs to this run."""
         signals = sys.modules.get("django.core.signals")
         if signals is not None:
             signals.got_request_exception.connect(_note_caught)  # a second time does nothing
-        token = _current.set(self)
-        try:
-            yield
-        finally:
-            _current.reset(token)
+        self._token = _current.set(self)
+
+    def __exit__(self, *exception: object) -> None:
+        _current.reset(self._token)
+
+    def has_given(self, offered: Answer) -> bool:
+        """Whether the application's answer stands for `offered`. An exception may have cut its body."""
+        return self.answer.status == offered.status and (self.failure is None or self.answer.body == offered.body)
 
     @property
     def failure(self) -> BaseException | None:
@@ -56,20 +58,26 @@ class Handling:
         return self.raised
 
 
-def complete(cursor: Any, status: int, headers: Mapping[str, str], body: bytes) -> None:
+def complete(cursor: Any, status: int, headers: Mapping[str, str], body: bytes | str) -> None:
     """Stores this request's answer in the cursor's transaction. Call it after the last write, and return that answer.
 
     `cursor` is as for tenure.postgres, and a session is flushed. Let the exception of this call pass, so that the
     transaction is rolled back. The middleware then sends the right answer.
     """
-    answer = Answer(status, list(headers.items()), bytearray(body))
-    run_blocking(_complete(cursor, answer, is_async=False))
+    run_blocking(_complete(cursor, _answer_of(status, headers, body), is_async=False))
 
 
-async def complete_async(cursor: Any, status: int, headers: Mapping[str, str], body: bytes) -> None:
+async def complete_async(cursor: Any, status: int, headers: Mapping[str, str], body: bytes | str) -> None:
     """Like complete(), for an AsyncSession, asyncpg and asynchronous psycopg."""
-    answer = Answer(status, list(headers.items()), bytearray(body))
-    await _complete(cursor, answer, is_async=True)
+    await _complete(cursor, _answer_of(status, headers, body), is_async=True)
+
+
+def _answer_of(status: int, headers: Mapping[str, str], body: bytes | str) -> Answer:
+    if isinstance(body, str):
+        body = body.encode()
+    if not isinstance(body, (bytes, bytearray, memoryview)):
+        raise TypeError(f"the body must be bytes or text, such as response.body, not {type(body).__name__}")
+    return Answer(status, list(headers.items()), bytearray(body))
 
 
 async def _complete(cursor: Any, answer: Answer, *, is_async: bool) -> None:

@@ -1,7 +1,6 @@
 from __future__ import annotations
 
-import contextlib
-from typing import Any, Callable, ClassVar, Collection, Iterator, MutableMapping
+from typing import Any, Callable, ClassVar, Collection
 
 from .. import _c
 from .._c import Duration
@@ -42,6 +41,8 @@ class Middleware:
                  admit_without_key: bool = False) -> None:
         if isinstance(paths, str) or isinstance(replayed_headers, str):
             raise TypeError("give paths and replayed_headers as lists")
+        if database is not None and not callable(database):
+            raise TypeError("`database` must be a function, such as a sessionmaker or pool.connection")
         if scope is None:
             scope = _DEFAULT_SCOPE
             log.warning('the middleware has no scope, so it can replay the answers of another service. Give a new '
@@ -64,12 +65,3 @@ class Middleware:
             request_bytes_max=request_bytes_max,
             begin_options=_c.options(_c.BeginOptions, deadline_ms=_c.FOREVER, retention_ms=retention_ms),
             is_async=self._IS_ASYNC)
-
-    @contextlib.contextmanager
-    def _uncovered(self, request: MutableMapping[str, Any], method: str, path: str, has_key: bool) -> Iterator[None]:
-        """Surrounds the application's call for a request that this middleware lets pass."""
-        try:
-            yield
-        finally:
-            if has_key and COVERED not in request:
-                self._coverage.warn_of_ignored_key(method, path)

@@ -2,7 +2,6 @@
 from __future__ import annotations
 
 import enum
-import inspect
 import sys
 from typing import Any, Mapping
 
@@ -13,21 +12,24 @@ class Origin(enum.Enum):
     UNKNOWN = enum.auto()
 
 
-def origin_in_starlette(scope: Mapping[str, Any], status: int, outer_endpoint: object) -> Origin:
-    """Starlette's router adds `router` and `endpoint` to the scope. FastAPI uses it too.
+def origin_in_starlette(scope: Mapping[str, Any], status: int) -> Origin:
+    """The router adds `router` and `endpoint` to the scope. FastAPI and current Starlette also add `route`.
 
     https://github.com/Kludex/starlette/blob/main/starlette/routing.py. Without them, the origin is unknown.
-    `outer_endpoint` was in the scope before, if the middleware is inside a mounted application.
     """
     if "router" not in scope:
         return Origin.UNKNOWN
-    if status == 405:  # the endpoint is that of another method
-        return Origin.ROUTER
+    route = scope.get("route")
+    if hasattr(route, "methods"):
+        methods = getattr(route, "methods")
+        if methods is None:  # a class, which routes by the method itself
+            return Origin.ROUTER if status == 405 else Origin.HANDLER
+        if scope["method"] in methods:
+            return Origin.HANDLER
     endpoint = scope.get("endpoint")
-    if endpoint is None or hasattr(endpoint, "routes"):  # the latter is a mounted application
-        return Origin.ROUTER if status == 404 else Origin.UNKNOWN
-    if endpoint is not outer_endpoint and (inspect.isroutine(endpoint) or inspect.isclass(endpoint)):
-        return Origin.HANDLER
+    is_mounted_router = hasattr(endpoint, "routes") or bool(getattr(route, "routes", None))
+    if status == 405 or (status == 404 and (endpoint is None or is_mounted_router)):
+        return Origin.ROUTER
     return Origin.UNKNOWN
 
 

@@ -29,12 +29,13 @@ class WsgiMiddleware(Middleware):
         below_root = _text_of(environ, "PATH_INFO")
         path = self._coverage.path_of(method, root, below_root, has_key)
         if path is None:
-            with self._uncovered(environ, method, root + below_root, has_key):
-                parts: Iterable[bytes] = self.app(environ, start_response)
-                return parts
+            parts: Iterable[bytes] = self.app(environ, start_response)
+            if has_key and COVERED not in environ:
+                self._coverage.warn_of_ignored_key(method, root + below_root)
+            return parts
         if self._admit_without_key and not has_key:
             handling = self._settings.new_handling(key=None)
-            with handling.as_current():
+            with handling:
                 return _BodyWithoutKey(self.app(environ, start_response), handling)
 
         environ[COVERED] = True
@@ -116,7 +117,7 @@ class _BodyWithoutKey:
         return self
 
     def __next__(self) -> bytes:
-        with self._handling.as_current():
+        with self._handling:
             return next(self._unread)
 
     def close(self) -> None:
