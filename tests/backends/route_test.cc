@@ -1,12 +1,15 @@
-// The pure Route, under events in any order. cluster_link_test.cc has its single rules.
+// The pure Route, under events in any order and after a silence. cluster_link_test.cc has its other
+// rules.
 #include "backends/remote/route.h"
 
 #include <gtest/gtest.h>
 
+#include <algorithm>
 #include <iterator>
 #include <map>
 #include <optional>
 #include <string>
+#include <vector>
 
 #include "raft/prng.h"
 #include "tests/backends/replicated_fixture.h"
@@ -151,6 +154,76 @@ TEST(RouteTest, AnyHistoryKeepsStepsValidAndLeavesTheSearchAbleToFindAWay) {
     for (int event = 0; event < 200; ++event) walk.Disturb();
     walk.ExpectWayThroughFollower();
   }
+}
+
+// The direct way to the leader a has been silent for a second.
+class SilentRouteTest : public ::testing::Test {
+ protected:
+  struct Dial {
+    Route::Id id = 0;
+    std::string address;
+    absl::Duration after;
+  };
+
+  SilentRouteTest() {
+    EXPECT_OK(cluster_.Admit("a:1", ViewOf("a", "a"), now_));
+    RunFor(absl::Milliseconds(1));
+    route_.OnReport(now_, IdOf("a:1"), {"a", "a:1", /*may_lead=*/true});
+    RunFor(absl::Milliseconds(1));
+    route_.OnServed();
+    const Instant heard = now_;
+    RunFor(kSilenceMin);
+    route_.OnSilent(now_, heard);
+    dials_.clear();
+  }
+
+  void RunFor(absl::Duration time) {
+    for (absl::Duration passed; passed < time; passed += absl::Milliseconds(1)) {
+      Alarm alarm(now_);
+      while (const auto step = route_.Next(demand_, alarm)) {
+        if (step->kind == Route::Step::Kind::kDial)
+          dials_.push_back({step->id, step->address, passed});
+      }
+      now_ = now_ + absl::Milliseconds(1);
+    }
+  }
+  Route::Id IdOf(const std::string& address) const {
+    const auto found = std::ranges::find(dials_, address, &Dial::address);
+    return found == dials_.end() ? 0 : found->id;
+  }
+  void ReachLeaderThroughB() {
+    RunFor(absl::Milliseconds(300));
+    route_.OnReport(now_, IdOf("b:1"), {"b", "a:1"});
+    RunFor(absl::Milliseconds(1));
+    route_.OnPingEnded(IdOf("b:1"), /*reached_leader=*/true);
+  }
+
+  Instant now_ = Instant::FromReadings(1, 1);
+  KnownCluster cluster_{{"a:1"}, {}};
+  Route route_{&cluster_, /*dials_are_free=*/false, 1};
+  const Route::Demand demand_{Route::Demand::Needs::kLeader, /*must_stay=*/true};
+  std::vector<Dial> dials_;
+};
+
+TEST_F(SilentRouteTest, FirstRoundOfDialsIsQuickAndTheSecondIsSpread) {
+  RunFor(absl::Seconds(2));
+  ASSERT_EQ(dials_.size(), 6U);
+  EXPECT_LE(dials_[2].after, absl::Milliseconds(50));
+  EXPECT_GE(dials_[5].after - dials_[3].after, absl::Milliseconds(500));
+}
+
+TEST_F(SilentRouteTest, FollowerIsPreferredToAnotherConnectionOnTheSamePath) {
+  ReachLeaderThroughB();
+  route_.OnReport(now_, IdOf("a:1"), {"a", "a:1", /*may_lead=*/true});
+  RunFor(absl::Milliseconds(1));
+  EXPECT_EQ(route_.state(), Route::State::kForwarded);
+}
+
+TEST_F(SilentRouteTest, PingProvesNothingOnceItsMemberHasLostTheLeader) {
+  ReachLeaderThroughB();
+  route_.OnReport(now_, IdOf("b:1"), {"b", ""});
+  RunFor(absl::Milliseconds(1));
+  EXPECT_TRUE(route_.silent()) << "the client has changed over";
 }
 
 }  // namespace
