@@ -201,7 +201,7 @@ class Session(AnyDriver, unittest.IsolatedAsyncioTestCase):
             connection.begin()
             self.handle = server.sessions()(bind=connection)
             with self.assertRaisesRegex(tenure.FailedPrecondition, 'not committed'):
-                await self.execute('visa')
+                await self.execute('visa', first=self.fail)
 
     def test_row_of_another_engine_is_refused(self):
         payment = server.payment_class()

@@ -268,8 +268,6 @@ class OnStarlette(InPython):
 
 
 class StarletteWithPsycopg(OnStarlette):
-    traits = {'shows_router'}  # its older versions do not show the handler
-
     def database(self):
         return psycopg.connect(self.server.direct)
 

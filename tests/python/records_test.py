@@ -227,6 +227,14 @@ class Rows(OnMemory):
 
         self.assertEqual(self.charge(customer_with(5)), self.charge(customer_with(5)))
         self.assertRaises(tenure.AlreadyExists, self.charge, customer_with(9000))
+        with tenure.testing.fresh_state():
+            self.charge(self.Customer())
+            self.assertRaises(tenure.AlreadyExists, self.charge, customer_with(9000))
+
+    def test_other_rows_of_the_same_new_parent_do_not_count(self):
+        customer = self.Customer()
+        first = self.charge(self.Sale(cents=5, customer=customer))
+        self.assertEqual(self.charge(self.Sale(cents=5, customer=customer)), first)
 
     def test_returned_row_is_the_same_argument_and_has_no_false_relationship(self):
         from sqlalchemy.orm.exc import DetachedInstanceError

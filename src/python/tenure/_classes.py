@@ -75,8 +75,9 @@ def _classes_in(annotation: object) -> list[type]:
 def _name_of_main() -> str:
     """The name under which another process imports this one's main module."""
     main = sys.modules["__main__"]
-    if main.__spec__ is not None:  # python -m
-        return main.__spec__.name
+    spec = getattr(main, "__spec__", None)
+    if spec is not None:  # python -m
+        return str(spec.name)
     return pathlib.Path(getattr(main, "__file__", "")).stem
 
 

@@ -53,6 +53,8 @@ class _DbApi(Driver):
         cursor = self._cursor_for_kit()
         try:
             placeholders = ["%s"] * len(parameters)
+            if _is_instance(cursor, "psycopg", "RawCursor", "AsyncRawCursor"):
+                placeholders = _numbered(parameters)
             await resolved(cursor.execute(statement.format(*placeholders), parameters))
             row = await resolved(cursor.fetchone())
         finally:
@@ -97,8 +99,7 @@ class _Asyncpg(Driver):
         self._begun: asyncio.Task[Any] | None = None  # gives the transaction. Without one, each statement commits
 
     async def fetch_row(self, statement: str, parameters: Sequence[object]) -> list[Any]:
-        placeholders = [f"${place + 1}" for place in range(len(parameters))]
-        return list(await self._connection.fetchrow(statement.format(*placeholders), *parameters))
+        return list(await self._connection.fetchrow(statement.format(*_numbered(parameters)), *parameters))
 
     async def begin(self) -> None:
         async def start() -> Any:
@@ -148,6 +149,12 @@ class _Session(Driver):
         result = await resolved(connection.execute(clause, by_name))
         return list(result.one())
 
+    def check_may_end_transaction(self) -> None:
+        bind = self._session.get_bind()
+        if _is_instance(bind, "sqlalchemy.engine", "Connection") and bind.in_transaction():
+            raise errors.FailedPrecondition("the session's connection has a transaction that is not committed with "
+                                            "the session: end it first, or bind the session to an engine")
+
     async def flush(self) -> None:
         session = self._session
         for kind in {type(row) for row in session}:
@@ -179,6 +186,10 @@ def driver_of(handle: Any) -> Driver:
         return _DbApi(handle)
     raise TypeError("expected a cursor or a connection of psycopg, Django or asyncpg, or a session of SQLAlchemy, "
                     f"not {type(handle).__module__}.{type(handle).__name__}")
+
+
+def _numbered(parameters: Sequence[object]) -> list[str]:
+    return [f"${place + 1}" for place in range(len(parameters))]
 
 
 def _is_instance(value: object, module_name: str, *class_names: str) -> bool:

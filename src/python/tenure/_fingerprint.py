@@ -73,7 +73,7 @@ class _Form:
     def __init__(self, serializer: Serializer, new_fields: Collection[_FieldName] = ()) -> None:
         self._serializer = serializer
         self._new_fields = new_fields
-        self._met_rows: set[int] = set()
+        self._outer_rows: list[int] = []  # the ids of those whose relationships are being written
 
     def text_of(self, value: Any) -> str:
         if is_scalar(value):
@@ -96,13 +96,14 @@ class _Form:
         return counting | self._related_to(value)
 
     def _related_to(self, record: object) -> dict[str, list[str]]:
-        """The rows that a caller has put into a new row, such as the lines of an order. They can refer back to it."""
-        if id(record) in self._met_rows:
-            return {}
-        related = _rows.given_relationships(record)
-        if related:
-            self._met_rows.add(id(record))
-        return {name: [self.text_of(each) for each in rows] for name, rows in related.items()}
+        """The rows that a caller has put into a new row, such as the lines of an order. But no way back to it."""
+        related = {}
+        self._outer_rows.append(id(record))
+        for name, rows in _rows.given_relationships(record).items():
+            if not any(id(each) in self._outer_rows for each in rows):
+                related[name] = sorted(self.text_of(each) for each in rows)
+        self._outer_rows.pop()
+        return related
 
     def _counts(self, record: object, name: str, field: Field | None, value: object) -> bool:
         if name in (_records.SET_FIELDS, _records.IS_SAVED) or (type(record), name) in self._new_fields:
@@ -132,10 +133,7 @@ class _Form:
 
 
 class _Form040(_Form):
-    """What release 0.4.0 stores, unless that lacks values of a saved row."""
-
-    def _related_to(self, record: object) -> dict[str, list[str]]:
-        return {}
+    """What release 0.4.0 stores, unless that lacks values of a row."""
 
     def _none_counts(self, record: object, name: str) -> bool:
         return _is_set(record, name)

@@ -2,6 +2,8 @@
 from __future__ import annotations
 
 import enum
+import functools
+import inspect
 import sys
 from typing import Any, Mapping
 
@@ -13,23 +15,21 @@ class Origin(enum.Enum):
 
 
 def origin_in_starlette(scope: Mapping[str, Any], status: int) -> Origin:
-    """The router adds `router` and `endpoint` to the scope. FastAPI and current Starlette also add `route`.
+    """The router adds `router` and `endpoint` to the scope. FastAPI also adds `route`.
 
     https://github.com/Kludex/starlette/blob/main/starlette/routing.py. Without them, the origin is unknown.
     """
     if "router" not in scope:
         return Origin.UNKNOWN
-    route = scope.get("route")
-    if hasattr(route, "methods"):
-        methods = getattr(route, "methods")
-        if methods is None:  # a class, which routes by the method itself
-            return Origin.ROUTER if status == 405 else Origin.HANDLER
-        if scope["method"] in methods:
-            return Origin.HANDLER
-    endpoint = scope.get("endpoint")
-    is_mounted_router = hasattr(endpoint, "routes") or bool(getattr(route, "routes", None))
-    if status == 405 or (status == 404 and (endpoint is None or is_mounted_router)):
+    if scope["method"] in (getattr(scope.get("route"), "methods", None) or ()):
+        return Origin.HANDLER
+    if status == 405:  # the endpoint is that of another method
         return Origin.ROUTER
+    endpoint = scope.get("endpoint")
+    if endpoint is None or hasattr(endpoint, "routes"):  # the latter is a mounted application
+        return Origin.ROUTER if status == 404 else Origin.UNKNOWN
+    if inspect.isroutine(endpoint) or isinstance(endpoint, (type, functools.partial)):
+        return Origin.HANDLER
     return Origin.UNKNOWN
 
 
