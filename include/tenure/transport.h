@@ -29,7 +29,7 @@
 namespace tenure {
 
 // ---- Messages between members that are not part of Raft. Most serve the first start
-// (src/member/bootstrap/bootstrap.h)
+// (src/member/bootstrap/formation.h)
 
 struct Hello {
   bool in = false;           // the sender is in a cluster, which the Envelope names

@@ -17,10 +17,10 @@ tenure_test(member_test
     access/rule_test.cc membership/short_lists_test.cc slow_disks_test.cc slow_links_test.cc
     smoke_test.cc snapshots/snapshots_test.cc soak_test.cc actor/spare_voters_test.cc actor/start_and_stop_test.cc
     membership/start_anew_test.cc tables_test.cc membership/version_rules_test.cc
-    membership/versions_test.cc reports/limit_warnings_test.cc reports/history_reporter_test.cc
+    membership/versions_test.cc reports/limit_warnings_test.cc upkeep/history_reporter_test.cc
     snapshots/diskless_snapshots_test.cc snapshots/loading_test.cc snapshots/snapshot_pace_test.cc scaling_test.cc
-    log_sinks_test.cc reports/key_room_test.cc usable_memory_test.cc membership/media_test.cc
-    reports/state_check_test.cc reports/sick_follower_test.cc
+    log_sinks_test.cc upkeep/key_room_test.cc usable_memory_test.cc membership/media_test.cc
+    upkeep/state_check_test.cc reports/sick_follower_test.cc
   DEPS tenure_local tenure_member tenure_machine tenure_storage tenure_testing tenure_transport
   MAIN NO_THREADS TIMEOUT 300 SHARDS 8
   # These cases run for hours of virtual time, try many seeds, or move much data.

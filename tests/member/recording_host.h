@@ -18,6 +18,7 @@ class RecordingHost final : public Host, public Transport {
  public:
   // The test sets these.
   Instant now;
+  LifeCycle life_cycle;
   MemberOptions settings;
   MemberId own_id{"n1", 1};
   MemberId leader_id{"n2", 2};
@@ -29,13 +30,13 @@ class RecordingHost final : public Host, public Transport {
   void Pass(absl::Duration time) { now = now + time; }
 
   Instant Now() const override { return now; }
-  absl::Time WallClock() override { return absl::UnixEpoch(); }
+  absl::Time WallClock() const override { return absl::UnixEpoch(); }
   const MemberOptions& options() const override { return settings; }
   const MemberId& self() const override { return own_id; }
   const MemberId& leader() const override { return leader_id; }
   std::string LeaderAddress() const override { return leader_id.name + ":1"; }
   std::string NotLeaderMessage() const override { return "another member leads"; }
-  bool closed() const override { return false; }
+  const LifeCycle& life() const override { return life_cycle; }
   void Log(LogRecord::Level /*level*/, absl::string_view line,
            std::vector<LogRecord::Field> /*fields*/) const override {
     logged.emplace_back(line);
@@ -48,8 +49,6 @@ class RecordingHost final : public Host, public Transport {
 
   // The parts under test never call the remaining methods.
   const std::string& address() const override { std::abort(); }
-  const ClusterId& cluster() const override { std::abort(); }
-  const absl::Status& failure() const override { std::abort(); }
   const raft::Core* core() const override { std::abort(); }
   const machine::Machine& state() const override {
     static const machine::Machine kEmpty;
@@ -62,15 +61,10 @@ class RecordingHost final : public Host, public Transport {
   void Schedule() override { std::abort(); }
   void ScheduleNext() override { std::abort(); }
   StepResult Step(raft::Event) override { std::abort(); }
-  Bootstrap& bootstrap() override { std::abort(); }
-  const Bootstrap& bootstrap() const override { std::abort(); }
-  void ExecuteBootstrap(Bootstrap::Output) override { std::abort(); }
+  Hellos& hellos() override { std::abort(); }
+  const PeerTable& peers() const override { std::abort(); }
   std::vector<Peer> ToBeAdded() const override { std::abort(); }
-  std::uint64_t NewQuestion() override { std::abort(); }
-  void ChangeCluster(const ClusterId&, bool) override { std::abort(); }
   absl::Status BeginTransfer(const MemberId&) override { std::abort(); }
-  void FailAndStop(absl::Status) override { std::abort(); }
-  void EraseAndStop(absl::string_view) override { std::abort(); }
   ClusterStatus Status() const override { std::abort(); }
   Loop& loop() override { std::abort(); }
   absl::Status Start(const Identity&, TransportSink*) override { std::abort(); }

@@ -86,7 +86,9 @@ top_down() {  # layer, its folders...
   done
 }
 top_down client core session errors waiting
-top_down member actor snapshots reports metrics membership access replies bootstrap
+top_down member actor snapshots reports metrics upkeep membership access replies bootstrap
+files src/member/reports src/member/metrics |
+  ban_include "reports and metrics get a MemberView, which cannot change the member" "member/(host|life_control|node)\\.h"
 top_down cli serve commands output supervisor io flags
 top_down cli/serve http page health
 top_down transport grpc http2 streams tls net

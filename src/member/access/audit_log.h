@@ -12,17 +12,17 @@
 #include "absl/functional/any_invocable.h"
 #include "absl/strings/string_view.h"
 #include "absl/types/span.h"
-#include "member/host.h"
+#include "member/member_view.h"
 #include "member/replies/requesters.h"
 
 namespace tenure::member {
 
 // Use this class only on the Loop's thread.
-class AuditLog : private Part {
+class AuditLog : private ReadingPart {
  public:
   // `sink` (MemberOptions::audit) receives each line as JSON. If it is null, nothing is written.
-  AuditLog(Host* host, absl::AnyInvocable<void(absl::string_view)> sink)
-      : Part(host), sink_(std::move(sink)) {}
+  AuditLog(const MemberView* host, absl::AnyInvocable<void(absl::string_view)> sink)
+      : ReadingPart(host), sink_(std::move(sink)) {}
 
   bool enabled() const { return sink_ != nullptr; }
 

@@ -17,18 +17,18 @@
 #include "member/access/permissions.h"
 #include "member/access/rule_file.h"
 #include "member/access/wait_review.h"
-#include "member/host.h"
+#include "member/member_view.h"
 #include "member/node.h"
 #include "tenure/transport.h"
 
 namespace tenure::member {
 
 // Call Open() first, on any thread. Call all other methods only on the Loop's thread.
-class Gate final : private Part, private PortSink {
+class Gate final : private ReadingPart, private PortSink {
  public:
   // `audit`: MemberOptions::audit.
-  Gate(Host* host, absl::AnyInvocable<void(absl::string_view)> audit)
-      : Part(host), rules_(host), audit_(host, std::move(audit)), review_(host) {}
+  Gate(const MemberView* host, absl::AnyInvocable<void(absl::string_view)> audit)
+      : ReadingPart(host), rules_(host), audit_(host, std::move(audit)), review_(host) {}
 
   // Reads the file MemberOptions::permissions, if any. kInvalidArgument describes an error in the
   // file.

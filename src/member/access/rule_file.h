@@ -9,7 +9,7 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "member/access/permissions.h"
-#include "member/host.h"
+#include "member/member_view.h"
 
 namespace tenure::member {
 
@@ -18,9 +18,9 @@ namespace tenure::member {
 absl::StatusOr<std::string> ReadRulesAtStart(const std::string& path);
 
 // Call Open() first, on any thread. Call all other methods only on the Loop's thread.
-class RuleFile : private Part {
+class RuleFile : private ReadingPart {
  public:
-  explicit RuleFile(Host* host) : Part(host) {}
+  explicit RuleFile(const MemberView* host) : ReadingPart(host) {}
 
   // Reads the whole file MemberOptions::permissions, if any. The file may be a pipe, so this may
   // block. kInvalidArgument describes an error in the file.

@@ -11,15 +11,15 @@
 #include "absl/container/btree_map.h"
 #include "absl/functional/function_ref.h"
 #include "machine/machine.h"
-#include "member/host.h"
+#include "member/member_view.h"
 #include "tenure/transport.h"
 
 namespace tenure::member {
 
 // Use this class only on the Loop's thread.
-class WaitReview : private Part {
+class WaitReview : private ReadingPart {
  public:
-  explicit WaitReview(Host* host) : Part(host) {}
+  explicit WaitReview(const MemberView* host) : ReadingPart(host) {}
 
   // Adds the session to the scan, with the client on `connection` as its user. That client's
   // permissions then apply to the session's waits. A later client replaces an earlier one. A call

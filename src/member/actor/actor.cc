@@ -49,19 +49,6 @@ bool RequiresTls(const MemberOptions& options, const Transport& transport) {
   return security.has_value() ? security->require_tls : options.require_tls;
 }
 
-BootstrapOptions BootstrapOptionsOf(const StartState& start, const MemberOptions& of_member) {
-  BootstrapOptions options;
-  options.self = start.self;
-  options.members = start.members;
-  options.config_digest = ClusterListDigest(start.members);
-  options.assert_new = of_member.assert_new;
-  options.existing_cluster = of_member.existing_cluster;
-  options.floor_term = TermAboveFloor(of_member.revision_floor);
-  options.seed = MixSeed(start.seed, start.self);
-  options.step = of_member.heartbeat_interval;
-  return options;
-}
-
 }  // namespace
 
 absl::StatusOr<std::unique_ptr<Node>> Node::Start(MemberOptions options, Transport* transport,
@@ -113,45 +100,26 @@ Actor::Actor(StartState start, Transport* transport, Storage* storage)
       transport_(transport),
       storage_(storage),
       loop_(transport->loop()),
-      bootstrap_(
-          [this, &start] {
-            BootstrapOptions options = BootstrapOptionsOf(start, options_);
-            options.machine_version = newest_version_;
-            options.check_genesis = [this](absl::string_view bytes) {
-              const auto genesis = machine::DecodeGenesis(bytes, newest_version_);
-              return genesis.ok() ? machine::CheckGenesis(*genesis) : genesis.status();
-            };
-            options.make_genesis = [this](bool all_new,
-                                          std::uint32_t version) -> absl::StatusOr<std::string> {
-              absl::StatusOr<machine::Genesis> genesis =
-                  MakeGenesis({options_.ttl_max, options_.clock_drift_max, all_new,
-                               options_.revision_floor, version, options_.limits},
-                              WallClock());
-              if (!genesis.ok()) return genesis.status();
-              return machine::EncodeGenesis(*genesis);
-            };
-            return options;
-          }(),
-          loop_.Now()),
+      bootstrap_(this, MakeBootstrapOptions(start), loop_.Now()),
       clock_(absl::ToInt64Nanoseconds(options_.election_timeout_min)),
-      last_question_(process_),
       lead_(std::make_shared<LeadBoard>(&loop_)),
       gate_(this, std::move(options_.audit)),
       responder_(this, transport, options_.commands_pending_max, process_),
-      members_(this, transport, start.members),
+      members_(this, transport, &bootstrap_.directory(), &bootstrap_.admission(), start.members),
       changes_(this, &members_, &responder_),
       roster_(this, &members_, &gate_, RequiresTls(options_, *transport)),
-      recovery_(this, &members_, &changes_, &responder_),
+      recovery_(this, this, &members_, &changes_, &responder_),
       versions_(this, &gate_, newest_version_),
-      reporter_(this, this, transport, &members_, &recovery_, &versions_, &gate_, &roster_, &disks_,
+      reporter_(this, transport, &members_, &recovery_, &versions_, &gate_, &roster_, &disks_,
                 &state_check_, environment_.memory_bytes),
-      requests_(this, &gate_, &responder_, &changes_, &recovery_, &reporter_, &backups_,
+      requests_(this, &gate_, &responder_, &changes_, &recovery_, &reporter_, &statuses_, &backups_,
                 newest_version_),
-      restart_check_(this, &members_, process_),
+      restart_check_(this, this, &members_, process_),
       snapshots_(storage, {options_.log_bytes_max, options_.snapshot_log_bytes}),
       loader_(storage, newest_version_, environment_.turn_bytes) {
   if (options_.metrics != nullptr)
-    metrics_ = std::make_unique<MemberMetrics>(static_cast<Host*>(this), transport, &responder_);
+    metrics_ = std::make_unique<MemberMetrics>(static_cast<const MemberView*>(this), transport,
+                                               &responder_);
   if (gate_.audit_log().enabled()) {
     responder_.Watch([this](const Requester& to, const ServerMessage& message) {
       gate_.audit_log().OnReplies({to.kind, to.id}, message.replies);
@@ -163,7 +131,37 @@ Actor::Actor(StartState start, Transport* transport, Storage* storage)
 
 Actor::~Actor() { Stop(); }
 
-absl::Time Actor::WallClock() {
+BootstrapOptions Actor::MakeBootstrapOptions(const StartState& start) const {
+  BootstrapOptions options;
+  options.self = start.self;
+  options.members = start.members;
+  options.config_digest = ClusterListDigest(start.members);
+  options.assert_new = options_.assert_new;
+  options.existing_cluster = options_.existing_cluster;
+  options.floor_term = TermAboveFloor(options_.revision_floor);
+  options.seed = MixSeed(start.seed, start.self);
+  options.step = options_.heartbeat_interval;
+  options.medium =
+      storage_->durable() ? raft::Server::Medium::kDisk : raft::Server::Medium::kMemory;
+  options.questions_from = process_;
+  options.machine_version = newest_version_;
+  options.check_genesis = [this](absl::string_view bytes) {
+    const auto genesis = machine::DecodeGenesis(bytes, newest_version_);
+    return genesis.ok() ? machine::CheckGenesis(*genesis) : genesis.status();
+  };
+  options.make_genesis = [this](bool all_new,
+                                std::uint32_t version) -> absl::StatusOr<std::string> {
+    absl::StatusOr<machine::Genesis> genesis =
+        MakeGenesis({options_.ttl_max, options_.clock_drift_max, all_new, options_.revision_floor,
+                     version, options_.limits},
+                    WallClock());
+    if (!genesis.ok()) return genesis.status();
+    return machine::EncodeGenesis(*genesis);
+  };
+  return options;
+}
+
+absl::Time Actor::WallClock() const {
   // wall-clock: for revisions and terms after a start, the history and the audit log
   const auto now = [] { return absl::Now(); };
   return environment_.wall_clock ? environment_.wall_clock() : now();
@@ -192,19 +190,12 @@ void Actor::Stop() {
   Close();
 }
 
-void Actor::Close() {
-  if (std::exchange(closed_, true)) return;
-  lead_->Withdraw();
-  anchor_->actor = nullptr;
-  {
-    const std::lock_guard<std::mutex> lock(anchor_->mutex);
-    anchor_->loop = nullptr;
-  }
-  timer_.Cancel();
-  gate_.Flush();
-  changes_.Close();
-  reporter_.AnswerDue();
-  if (metrics_ != nullptr) metrics_->Close();
+OwnState Actor::DescribeSelf() const {
+  OwnState own = recovery_.told();
+  own.required_version = versions_.required();
+  own.permissions_digest = gate_.digest();
+  own.storage = disks_.Of(self_);
+  return own;
 }
 
 std::optional<std::pair<std::string, absl::Status>> Actor::StrangerInList() const {
@@ -214,46 +205,6 @@ std::optional<std::pair<std::string, absl::Status>> Actor::StrangerInList() cons
       return std::pair(peer.name, std::move(trouble));
   }
   return std::nullopt;
-}
-
-void Actor::FailAndStop(absl::Status why) {
-  if (!failed_.ok() || closed_) return;
-  Retire(std::move(why));
-  NotifyStopped();
-}
-
-void Actor::Retire(absl::Status why) {
-  failed_ = std::move(why);
-  // kAborted only asks for a new start, which `tenure serve` and replicas do by themselves.
-  Log(absl::IsAborted(failed_) ? LogLevel::kWarning : LogLevel::kError,
-      absl::StrCat("stops: ", failed_.message()),
-      {{"event", "failed"}, {"code", absl::StatusCodeToString(failed_.code())}});
-  gate_.Flush();
-  gated_.clear();
-  if (core_.has_value()) Step(raft::WriteFailed{});
-  leader_ = {};
-  responder_.OnLeaderChanged();
-  core_deadline_ = bootstrap_deadline_ = Instant::InfiniteFuture();
-  if (metrics_ != nullptr) metrics_->UpdateSoon();
-}
-
-void Actor::EraseAndStop(absl::string_view why) {
-  Retire(absl::AbortedError(why));
-  raft::WriteBatch batch;
-  batch.id = last_write_;
-  batch.forget = true;
-  storage_->Write(std::move(batch), [anchor = anchor_](absl::Status status) {
-    EnterFromAnywhere(anchor, [status = std::move(status)](Actor& actor) mutable {
-      // A failed erase replaces the status kAborted, which would tell the process to restart the
-      // member.
-      if (!status.ok()) actor.failed_ = std::move(status);
-      actor.NotifyStopped();
-    });
-  });
-}
-
-void Actor::NotifyStopped() {
-  if (options_.on_stopped) std::exchange(options_.on_stopped, nullptr)(failed_);
 }
 
 void Actor::Log(LogRecord::Level level, absl::string_view line,
@@ -266,7 +217,7 @@ std::string Actor::LeaderAddress() const {
 }
 
 std::string Actor::NotLeaderMessage() const {
-  if (!failed_.ok()) return absl::StrCat(self_.name, " has stopped: ", failed_.message());
+  if (failed()) return absl::StrCat(self_.name, " has stopped: ", life_.failure().message());
   if (!core_.has_value()) {
     const std::string trouble = reporter_.WhyNoLeader();
     return trouble.empty() ? absl::StrCat(self_.name, " is not in a cluster yet") : trouble;
@@ -288,13 +239,13 @@ void Actor::ScheduleNext() {
 // ---- Input from the transport and from ports, on the Loop
 
 void Actor::OnPeerDown(absl::string_view name) {
-  if (closed_ || name != leader_.name) return;
+  if (closed() || name != leader_.name) return;
   leader_down_ = leader_.name;
   Schedule();
 }
 
 void Actor::OnPeer(Envelope envelope) {
-  if (closed_ || !failed_.ok() || peers_in_.size() >= kPeerInboxMax) return;
+  if (closed() || failed() || peers_in_.size() >= kPeerInboxMax) return;
   // Drops messages for another incarnation of this member. Only a handshake may be addressed to
   // incarnation 0, which means any incarnation.
   const bool handshake = std::holds_alternative<Handshake>(envelope.body);
@@ -307,7 +258,7 @@ void Actor::OnPeer(Envelope envelope) {
 }
 
 void Actor::OnClientOpened(ConnectionId connection, ClientIdentity who) {
-  if (closed_) return;
+  if (closed()) return;
   if (logs_debug()) {
     Log(LogLevel::kDebug,
         absl::StrCat("a client at ", who.address, " opens connection ", connection),
@@ -319,7 +270,7 @@ void Actor::OnClientOpened(ConnectionId connection, ClientIdentity who) {
 }
 
 void Actor::OnClientRequests(ConnectionId connection, std::vector<ClientRequest> requests) {
-  if (closed_) return;
+  if (closed()) return;
   const RequesterRef ref = responder_.Connection(connection);
   const auto refuse = [&](const ClientRequest& request) {
     Gate::Verdict verdict = gate_.Check(connection, request);
@@ -333,7 +284,7 @@ void Actor::OnClientRequests(ConnectionId connection, std::vector<ClientRequest>
 }
 
 void Actor::OnClientClosed(ConnectionId connection) {
-  if (closed_) return;
+  if (closed()) return;
   if (logs_debug()) {
     Log(LogLevel::kDebug, absl::StrCat("connection ", connection, " of a client is closed"),
         {{"event", "client_disconnected"}, {"connection", absl::StrCat(connection)}});
@@ -343,20 +294,20 @@ void Actor::OnClientClosed(ConnectionId connection) {
 }
 
 void Actor::OnRefused(std::string address, absl::Status why) {
-  if (closed_) return;
+  if (closed()) return;
   gate_.OnRefused(address, why);
   // A turn arms the timer for writing the audit log's counts of omitted lines.
   if (gate_.due() != Instant::InfiniteFuture()) Schedule();
 }
 
 void Actor::OnLog(LogRecord record) {
-  if (!closed_) Log(record.level, record.message, std::move(record.fields));
+  if (!closed()) Log(record.level, record.message, std::move(record.fields));
 }
 
-// Clients and followers ask the Reporter directly. So a leader that stops makes no follower
+// Clients and followers ask StatusRequests directly. So a leader that stops makes no follower
 // unready.
 void Actor::AskStatus(StatusCallback done) {
-  if (!failed_.ok()) {
+  if (failed()) {
     // A health check knows a failed member by its own entry, which a removed member would lack.
     ClusterStatus status = Status();
     const auto own = [this](const MemberStatus& member) { return member.id == self_; };
@@ -364,8 +315,8 @@ void Actor::AskStatus(StatusCallback done) {
       status.members.push_back({.id = self_, .address = address_, .role = "unknown"});
     return std::move(done)(std::move(status));
   }
-  if (!stopping_) return reporter_.Ask(std::move(done));
-  reporter_.Ask([done = std::move(done)](ClusterStatus status) mutable {
+  if (!stopping_) return statuses_.Ask(std::move(done));
+  statuses_.Ask([done = std::move(done)](ClusterStatus status) mutable {
     status.not_ready = absl::StrCat(status.answered_by.name, " is stopping");
     status.waits_for_start = false;
     std::move(done)(std::move(status));
@@ -374,7 +325,7 @@ void Actor::AskStatus(StatusCallback done) {
 
 absl::StatusOr<Reply> Actor::ReadLocally(const Operation& read,
                                          const std::optional<ClientIdentity>& who) {
-  if (closed_) return absl::UnavailableError("the member has stopped");
+  if (closed()) return absl::UnavailableError("the member has stopped");
   if (IsWrite(read) || RoleFor(read) != machine::Role::kObserve) {
     return absl::InvalidArgumentError(
         absl::StrCat(Describe(read), " is no read of a member's state"));
@@ -385,7 +336,7 @@ absl::StatusOr<Reply> Actor::ReadLocally(const Operation& read,
   }
   if (std::holds_alternative<GetStatus>(read))
     return Reply{.revision = machine_.revision(), .result = Status()};
-  if (!failed_.ok() || machine_.version() == 0) {
+  if (failed() || machine_.version() == 0) {
     const std::string loading = Loading();
     return absl::UnavailableError(
         loading.empty() ? absl::StrCat(self_.name, " has no state: ", NotLeaderMessage())
@@ -404,14 +355,14 @@ PortId Actor::OpenPort(PortSink* sink) { return responder_.OpenPort(sink); }
 
 void Actor::SendOnPort(PortId port, std::vector<ClientRequest> requests) {
   const std::optional<RequesterRef> ref = responder_.Port(port);
-  if (closed_ || !ref.has_value()) return;
+  if (closed() || !ref.has_value()) return;
   for (const ClientRequest& request : requests) gate_.AuditOwn(port, request);
   requests_.Enqueue(*ref, std::move(requests));
   Schedule();
 }
 
 void Actor::ClosePort(PortId port) {
-  if (closed_) return;
+  if (closed()) return;
   gate_.audit_log().OnClosed({Requester::Kind::kPort, port});
   responder_.ClosePort(port);
 }

@@ -7,7 +7,6 @@
 
 #include <algorithm>
 #include <cstdint>
-#include <deque>
 #include <memory>
 #include <mutex>
 #include <optional>
@@ -22,9 +21,13 @@
 #include "member/access/gate.h"
 #include "member/actor/cluster_clock.h"
 #include "member/actor/requests.h"
+#include "member/actor/status_requests.h"
+#include "member/actor/write_progress.h"
 #include "member/bootstrap/bootstrap.h"
 #include "member/host.h"
 #include "member/lead_board.h"
+#include "member/life_control.h"
+#include "member/life_cycle.h"
 #include "member/membership/changes.h"
 #include "member/membership/members.h"
 #include "member/membership/recovery.h"
@@ -36,13 +39,14 @@
 #include "member/metrics/member_metrics.h"
 #include "member/node.h"
 #include "member/replies/responder.h"
-#include "member/reports/disks.h"
-#include "member/reports/history_reporter.h"
 #include "member/reports/reporter.h"
-#include "member/reports/state_check.h"
+#include "member/reports/snapshot_log.h"
 #include "member/snapshots/backups.h"
 #include "member/snapshots/snapshot_loader.h"
 #include "member/snapshots/snapshots.h"
+#include "member/upkeep/disks.h"
+#include "member/upkeep/history_reporter.h"
+#include "member/upkeep/state_check.h"
 #include "raft/core.h"
 #include "tenure/command.h"
 #include "tenure/loop.h"
@@ -63,7 +67,11 @@ struct StartState {
   Recovered recovered;
 };
 
-class Actor final : public Node, public TransportSink, private Host {
+class Actor final : public Node,
+                    public TransportSink,
+                    private Host,
+                    private BootstrapHost,
+                    private LifeControl {
  public:
   Actor(StartState start, Transport* transport, Storage* storage);
   ~Actor() override;
@@ -111,9 +119,9 @@ class Actor final : public Node, public TransportSink, private Host {
   const MemberOptions& options() const override { return options_; }
   const MemberId& self() const override { return self_; }
   const std::string& address() const override { return address_; }
-  const ClusterId& cluster() const override { return cluster_; }
-  bool closed() const override { return closed_; }
-  const absl::Status& failure() const override { return failed_; }
+  const LifeCycle& life() const override { return life_; }
+  const PeerTable& peers() const override { return bootstrap_.peers(); }
+  const Formation* formation() const override { return bootstrap_.formation(); }
   const raft::Core* core() const override { return core_.has_value() ? &*core_ : nullptr; }
   const machine::Machine& state() const override { return machine_; }
   Index applied() const override { return applied_; }
@@ -131,7 +139,7 @@ class Actor final : public Node, public TransportSink, private Host {
     return held_commands_ ||
            (core_.has_value() && (durable() ? core_->last_index() > 1 : core_->HoldsCommands()));
   }
-  absl::Time WallClock() override;
+  absl::Time WallClock() const override;
   // Check this before a line of LogLevel::kDebug is put together.
   bool logs_debug() const { return options_.log_record != nullptr; }
   void Log(LogRecord::Level level, absl::string_view line,
@@ -141,18 +149,18 @@ class Actor final : public Node, public TransportSink, private Host {
   }
   void ScheduleNext() override;
   void Send(const MemberId& to, PeerBody body) override {
-    SendToPeer({cluster_, self_, to, std::move(body)});
+    SendToPeer({life_.cluster(), self_, to, std::move(body)});
   }
   StepResult Step(raft::Event event) override;
-  Bootstrap& bootstrap() override { return bootstrap_; }
-  const Bootstrap& bootstrap() const override { return bootstrap_; }
-  void ExecuteBootstrap(Bootstrap::Output output) override;
+  Hellos& hellos() override { return bootstrap_.hellos(); }
   std::vector<Peer> ToBeAdded() const override { return changes_.ToBeAdded(); }
-  std::uint64_t NewQuestion() override { return ++last_question_; }
-  void ChangeCluster(const ClusterId& cluster, bool begins) override;
   absl::Status BeginTransfer(const MemberId& target) override;
-  void FailAndStop(absl::Status why) override;
-  void EraseAndStop(absl::string_view why) override;
+
+  // ---- BootstrapHost
+  OwnState DescribeSelf() const override;
+  std::string WhyRecoveryIsNeeded() const override { return recovery_.told_why_needed(); }
+  void SendToPeer(Envelope envelope) override;
+  void OnIntroduced() override { members_.UpdatePeers(); }
 
   // ---- actor.cc
   // Calls `work(actor)`, unless the actor has closed. The caller must be on the Loop.
@@ -164,19 +172,32 @@ class Actor final : public Node, public TransportSink, private Host {
   // caller posts it to the Loop.
   template <typename Work>
   static void EnterFromAnywhere(const std::shared_ptr<Anchor>& anchor, Work work);
-  void Close();
+  BootstrapOptions MakeBootstrapOptions(const StartState& start) const;
+
+  // ---- actor_life.cc: each transition of the LifeCycle
+  void Begin();
+  void StartFree();
+  void Resume();
+  void BeginEntering(Entering entering);
+  void OnEntered(const Entering& entering, absl::Status status);
+  void StartCore(raft::Initial initial);
+  ClusterId BeginRecoveredCluster() override;
+  void FollowCluster(const ClusterId& cluster) override;
+  void FailAndStop(absl::Status why) override;
+  void EraseAndStop(absl::string_view why) override;
   // FailAndStop() calls both: Retire() ends the member's work, and NotifyStopped() calls
   // MemberOptions::on_stopped.
   void Retire(absl::Status why);
   void NotifyStopped();
-  // Creates the Raft core from the recovered or bootstrapped state.
-  void StartCore(raft::Initial initial);
+  void Close();
 
   // ---- actor_turn.cc
-  void Begin();
   void Turn();
   void HandlePeerMessages();
   void HandlePeerMessage(Envelope& envelope);
+  void HandleHandshake(const ClusterId& of_sender, const MemberId& from,
+                       DecodedHandshake handshake);
+  void ActOn(Findings findings);
   // Whether this leader got a vote request from a member that was removed and does not know it yet.
   bool IsVoteRequestOfRemovedMember(const Envelope& envelope) const;
   void HandleTimers();
@@ -193,7 +214,6 @@ class Actor final : public Node, public TransportSink, private Host {
   // Runs at most once a heartbeat interval. Advances changes of members and of the machine version,
   // contacts members that do not answer, and writes changed attestation records.
   void OnHeartbeat();
-  void OnEntered(Bootstrap::Entering entering, absl::Status status);
 
   // ---- actor_snapshots.cc
   bool HasSnapshotWork() const;
@@ -210,15 +230,12 @@ class Actor final : public Node, public TransportSink, private Host {
   void AdvanceLoading();
   void OnLoaded(SnapshotLoader::Result machine);
   void ReplaceMachine(machine::Machine machine, Index applied);
-  void LogProgress(absl::string_view what, const raft::SnapshotInfo& snapshot,
-                   std::uint64_t done_bytes);
 
   // ---- actor_output.cc
   void Execute(raft::Output&& output);
   // Updates the LeadBoard, from which the application's threads read whether this member leads. A
   // loss of leadership is published before another member can lead.
   void PublishLead();
-  void SendToPeer(Envelope envelope);
   void SendRaft(raft::Outgoing&& outgoing);
   void Write(raft::WriteBatch batch);
   void OnWritten(raft::WriteId id, absl::Status status);
@@ -243,9 +260,9 @@ class Actor final : public Node, public TransportSink, private Host {
   void Deliver(const std::vector<SessionEvent>& events);
 
   const std::shared_ptr<Anchor> anchor_;
-  // Mutable, because const methods call the log sinks.
+  // Mutable, because const methods call the log sinks and the wall clock.
   mutable MemberOptions options_;
-  NodeEnvironment environment_;
+  mutable NodeEnvironment environment_;
   const std::uint32_t newest_version_;  // the newest machine version of this program
   const MemberId self_;
   const std::string address_;
@@ -260,10 +277,8 @@ class Actor final : public Node, public TransportSink, private Host {
 
   bool started_ = false;  // only Start() and Stop() use started_ and stopped_
   bool stopped_ = false;
-  bool begun_ = false;
-  bool stopping_ = false;
-  bool closed_ = false;
-  absl::Status failed_;  // why the member stopped by itself, or OK
+  bool stopping_ = false;  // see NoteStopping()
+  LifeCycle life_;
 
   Bootstrap bootstrap_;
   Instant bootstrap_deadline_ = Instant::InfiniteFuture();
@@ -271,7 +286,6 @@ class Actor final : public Node, public TransportSink, private Host {
   Instant core_deadline_ = Instant::InfiniteFuture();
   machine::Machine machine_;
   ClusterClock clock_;
-  ClusterId cluster_;
 
   // The scheduling of turns, and the current turn's time and input.
   Instant now_;
@@ -282,21 +296,11 @@ class Actor final : public Node, public TransportSink, private Host {
   std::vector<Envelope> peers_in_;
   std::vector<machine::Hint> hints_;  // of the entry that is being applied
 
-  // The ids of writes to storage, and the Raft messages that must wait until a write is durable.
-  raft::WriteId last_write_ = 0;
-  raft::WriteId written_ = 0;  // the last write that storage reported durable
-  absl::Status write_status_;
-  raft::WriteId durable_ = 0;  // the last durable write reported to the core
-  // The write with the first entry of a cluster that is recovered from this member's data. No
-  // message is sent to peers until it is durable. Otherwise a restart could lose the write, and
-  // followers would wait for a log that no member has.
-  raft::WriteId recovery_write_ = 0;
-  std::deque<raft::GatedOutgoing> gated_;
+  WriteProgress writes_;
 
   bool short_handed_ = false;  // the last value of ShortHanded(), to detect a change
   // True once a client's command was applied, or a snapshot was loaded, which may contain one.
   bool held_commands_ = false;
-  std::uint64_t last_question_;
   Instant heartbeat_at_;
   Instant ask_at_;
 
@@ -315,9 +319,10 @@ class Actor final : public Node, public TransportSink, private Host {
   Versions versions_;
   Disks disks_{this, storage_};
   StateCheck state_check_{this};
-  std::vector<raft::Outgoing>
-      unconfirmed_;  // for each member, a snapshot that waits for that check
+  // For each member, a snapshot that waits for that check.
+  std::vector<raft::Outgoing> unconfirmed_;
   Reporter reporter_;
+  StatusRequests statuses_{this, this, &loop_, &reporter_};
   HistoryReporter history_reporter_{this};
   RestoredStart restored_start_{this, &members_};
   TermFloor term_floor_{this, &members_};
@@ -326,13 +331,10 @@ class Actor final : public Node, public TransportSink, private Host {
   RestartCheck restart_check_;
   Snapshots snapshots_;
   SnapshotLoader loader_;
+  SnapshotLog snapshot_log_{this};
   std::unique_ptr<MemberMetrics> metrics_;  // null without MemberOptions::metrics
   bool prefetching_ = false;  // the storage reads the bytes for the loader's next step
   bool installing_ = false;   // the loader's snapshot came from a leader
-  Term receiving_term_ = 0;   // the term in which an unfinished snapshot was arriving; 0: none
-  Instant taking_since_;
-  Instant loading_since_;
-  Instant progress_logged_at_;
 
   MemberId leader_;  // as last reported by the core
   Term leader_term_ = 0;

@@ -38,7 +38,8 @@ Host::StepResult Actor::Step(raft::Event event) {
 }
 
 void Actor::Execute(raft::Output&& output) {
-  if (environment_.observer != nullptr) environment_.observer->OnStep(cluster_, *core_, output);
+  if (environment_.observer != nullptr)
+    environment_.observer->OnStep(life_.cluster(), *core_, output);
   core_deadline_ = output.deadline;
   if (ShortHanded() != short_handed_) OnShortHanded();
   // Updates the LeadBoard before any message is sent. The application must see this member's
@@ -47,15 +48,12 @@ void Actor::Execute(raft::Output&& output) {
   // These messages are sent before the leader's own write is durable, so that followers write in
   // parallel with it (Ongaro's dissertation, section 10.2.1).
   for (raft::Outgoing& outgoing : output.messages) SendRaft(std::move(outgoing));
-  for (raft::GatedOutgoing& gated : output.after_write) gated_.push_back(std::move(gated));
+  for (raft::GatedOutgoing& gated : output.after_write) writes_.Hold(std::move(gated));
   if (output.write.has_value()) Write(*std::move(output.write));
   if (output.install.has_value()) Install(*output.install);
   // Sends the messages whose writes are done. With in-memory storage that includes the write above,
   // so a follower acknowledges entries before it applies them.
-  while (!gated_.empty() && gated_.front().after <= written_) {
-    SendRaft(std::move(gated_.front().outgoing));
-    gated_.pop_front();
-  }
+  while (writes_.HasReleased()) SendRaft(writes_.PopReleased());
   // Committed entries are applied before a change of role is handled. So their clients get the real
   // outcome, and not the "uncertain" that a loss of leadership causes.
   if (!output.committed.empty() && !Apply(output.committed)) {
@@ -85,7 +83,7 @@ void Actor::PublishLead() {
 void Actor::WatchLead() {
   const bool first = !lead_->watched();
   lead_->Watch();
-  if (closed_) return;
+  if (closed()) return;
   if (first && core_.has_value()) {
     lease_wanted_ = true;
     Schedule();
@@ -101,19 +99,26 @@ void Actor::SendRaft(raft::Outgoing&& outgoing) {
                   [&](const raft::Outgoing& old) { return old.to.name == outgoing.to.name; });
     if (!state_check_.MaySendSnapshot(request->snapshot.index, outgoing.to))
       return unconfirmed_.push_back(std::move(outgoing));
-    return PrefetchAndSend({cluster_, self_, std::move(outgoing.to), std::move(outgoing.message)});
+    return PrefetchAndSend(
+        {life_.cluster(), self_, std::move(outgoing.to), std::move(outgoing.message)});
   }
-  SendToPeer({cluster_, self_, std::move(outgoing.to), std::move(outgoing.message)});
+  SendToPeer({life_.cluster(), self_, std::move(outgoing.to), std::move(outgoing.message)});
 }
 
 void Actor::SendToPeer(Envelope envelope) {
-  // Drops the message while recovery_write_ is not durable. Important messages are sent again.
-  if (written_ < recovery_write_) return;
+  if (const auto* const handshake = std::get_if<Handshake>(&envelope.body)) {
+    const auto* const hello = std::get_if<Hello>(handshake);
+    if (hello != nullptr ? hello->state_index == 0
+                         : std::holds_alternative<BootstrapPropose>(*handshake))
+      bootstrap_deadline_ = bootstrap_.deadline();
+  }
+  if (writes_.muted()) return;  // important messages are sent again
   transport_->Send(std::move(envelope));
 }
 
 void Actor::Write(raft::WriteBatch batch) {
-  const raft::WriteId id = last_write_ = batch.id;
+  const raft::WriteId id = batch.id;
+  writes_.OnBegun(id);
   if (storage_->durable()) {
     batch.attested = restart_check_.records().PopChanged();
     batch.data_format = DataFormatOf(batch);
@@ -130,24 +135,23 @@ void Actor::Write(raft::WriteBatch batch) {
 
 void Actor::OnWritten(raft::WriteId id, absl::Status status) {
   if (status.ok()) {
-    if (write_status_.ok()) written_ = std::max(written_, id);
+    writes_.OnDurable(id);
   } else {
     absl::Status why(status.code(), absl::StrCat("its storage failed: ", status.message()));
-    write_status_.Update(IsDiskFull(status) ? WithDiskFull(std::move(why)) : std::move(why));
+    writes_.OnFailed(IsDiskFull(status) ? WithDiskFull(std::move(why)) : std::move(why));
   }
   if (metrics_ != nullptr && storage_->durable()) metrics_->OnWriteEnded();
   Schedule();
 }
 
 bool Actor::ReportDurable() {
-  if (!failed_.ok() || !core_.has_value()) return false;
-  if (!write_status_.ok()) {
-    FailAndStop(write_status_);
+  if (failed() || !core_.has_value()) return false;
+  if (!writes_.status().ok()) {
+    FailAndStop(writes_.status());
     return false;
   }
-  if (written_ <= durable_) return false;
-  durable_ = written_;
-  Step(raft::WriteDurable{durable_});
+  if (!writes_.Report()) return false;
+  Step(raft::WriteDurable{writes_.reported()});
   return true;
 }
 
@@ -156,7 +160,7 @@ bool Actor::ReportDurable() {
 bool Actor::Apply(std::vector<raft::Entry>& entries) {
   if (metrics_ != nullptr) metrics_->BeginApplying(entries);
   for (const raft::Entry& entry : entries) {
-    if (!failed_.ok()) return false;
+    if (failed()) return false;
     Require(entry.index == applied_ + 1, "entries are applied in log order");
     ClusterMeter* const meter = metrics_ == nullptr ? nullptr : metrics_->MeterFor(entry);
     if (meter != nullptr) machine_.SetMeter(meter);
@@ -201,7 +205,7 @@ absl::Status Actor::BeginCluster(const raft::Entry& entry) {
   ask_at_ = now_;  // the next OnHeartbeat() summons the other members
   OnConfiguration(entry.configuration);
   if (environment_.observer != nullptr)
-    environment_.observer->OnApplied(cluster_, entry, {}, applied, machine_);
+    environment_.observer->OnApplied(life_.cluster(), entry, {}, applied, machine_);
   Deliver(applied.events);
   return absl::OkStatus();
 }
@@ -256,7 +260,7 @@ absl::Status Actor::ApplyEntry(const raft::Entry& entry, ClusterMeter* meter) {
     machine_.SetKeyRoom(*room);
   }
   if (environment_.observer != nullptr)
-    environment_.observer->OnApplied(cluster_, entry, commands, applied, machine_);
+    environment_.observer->OnApplied(life_.cluster(), entry, commands, applied, machine_);
   Deliver(applied.events);
   return absl::OkStatus();
 }
@@ -350,27 +354,15 @@ std::string Actor::OnConfiguration(std::shared_ptr<const raft::Configuration> co
   return history_reporter_.OnConfiguration(std::move(configuration));
 }
 
-void Actor::ChangeCluster(const ClusterId& cluster, bool begins) {
-  cluster_ = cluster;
-  gated_.clear();  // these messages were for the old cluster
-  unconfirmed_.clear();
-  state_check_.Reset();
-  if (metrics_ != nullptr) metrics_->OnClusterChanged();
-  if (!begins) return;
-  restart_check_.End();
-  recovery_write_ = last_write_ + 1;
-}
-
 void Actor::OnShortHanded() {
   short_handed_ = ShortHanded();
   if (!short_handed_)
     return Log(LogLevel::kInfo, "has a majority again, and answers clients",
                {{"event", "majority_restored"}});
   Log(LogLevel::kWarning,
-      absl::StrCat("too few members are left for a majority",
-                   recovery_.MajorityLost().empty()
-                       ? ": clients wait until the lost members are replaced"
-                       : ""),
+      absl::StrCat(
+          "too few members are left for a majority",
+          recovery_.HasLostMajority() ? "" : ": clients wait until the lost members are replaced"),
       {{"event", "majority_lost"}});
   responder_.DropListeners("a lost member is being replaced");
 }

@@ -1,6 +1,5 @@
 // One turn of the actor: handles all input and timers, proposes the turn's commands together, and
-// sends each client its answers in one batch. Also starts the Raft core, from stored data or after
-// the bootstrap.
+// sends each client its answers in one batch.
 #include <algorithm>
 #include <cstddef>
 #include <cstdint>
@@ -10,12 +9,7 @@
 #include <variant>
 #include <vector>
 
-#include "absl/strings/str_cat.h"
-#include "base/require.h"
-#include "machine/codec.h"
 #include "member/actor/actor.h"
-#include "member/bootstrap/genesis.h"
-#include "member/snapshots/data_format.h"
 
 namespace tenure::member {
 namespace {
@@ -32,11 +26,6 @@ constexpr absl::Duration kStampEvery = absl::Seconds(2);
 // an older version, the leader appends an entry with the time at each heartbeat.
 constexpr std::uint32_t kTimeInHeartbeatsSince = 2;
 
-// The leader sends new entries to a majority at once, and to the remaining voters up to this much
-// later, so that several entries share a message. If a voter of that majority stalls, a command
-// waits this much longer.
-constexpr absl::Duration kSpareDelay = absl::Milliseconds(5);
-
 // The least time between two entries that only work off a backlog. It leaves most of the time to
 // clients' commands.
 constexpr absl::Duration kBacklogPause = absl::Milliseconds(10);
@@ -44,32 +33,23 @@ constexpr absl::Duration kBacklogPause = absl::Milliseconds(10);
 // The inbox for other members' messages keeps room for at most this many between turns.
 constexpr std::size_t kPeerInboxKept = 64;
 
-// Entry 1 has term 1, which all releases demand. A member without it gets the term from its leader.
-raft::HardState HardStateAtEntry(const raft::Entry& first, std::uint32_t newest_version) {
-  if (first.index == 0) return {1, {}};
-  const auto genesis = machine::DecodeGenesis(*first.payload, newest_version);
-  Require(genesis.ok(), "a member enters only a cluster whose genesis it has checked");
-  return {std::max<Term>(FirstTerm(genesis->first_revision), 1), {}};
-}
-
 }  // namespace
 
 void Actor::Turn() {
   scheduled_ = false;
-  if (closed_) return;
+  if (closed()) return;
   in_turn_ = true;
   now_ = loop_.Now();
   for (const ConnectionId client : gate_.Refresh()) {
     // The client rereads its token when it reconnects.
     transport_->CloseClient(client, absl::PermissionDeniedError("no rule has this client's token"));
   }
-  bootstrap_.SetPermissionsDigest(gate_.digest());
-  if (!begun_) Begin();
+  if (life_.phase() == Phase::kStarting) Begin();
   HandlePeerMessages();
   ReportDurable();
   // Sends the answers so far, so that clients can proceed during the rest of the turn.
   responder_.Flush();
-  if (closed_) return;
+  if (closed()) return;
   if (loader_.busy()) AdvanceLoading();
   HandleTimers();
   gate_.EndDeniedWaits(*this);
@@ -79,10 +59,10 @@ void Actor::Turn() {
   AdvanceSnapshot();
   backups_.Advance(machine_);
   responder_.FailTimedOut();
-  reporter_.AnswerDue();
+  statuses_.AnswerDue();
   responder_.Flush();
   in_turn_ = false;
-  if (closed_) return;  // a port's sink may have stopped the member
+  if (closed()) return;  // a port's sink may have stopped the member
   if (metrics_ != nullptr && metrics_->UpdateIsDue()) {
     const StorageStatus storage = disks_.Of(self_);
     metrics_->Update({gate_.client_count(), requests_.pending_count(), storage,
@@ -100,117 +80,25 @@ void Actor::Turn() {
   }
 }
 
-void Actor::Begin() {
-  begun_ = true;
-  members_.UpdatePeers();
-  disks_.Begin();
-
-  if (recovered_.cluster.empty()) {
-    Log(LogLevel::kInfo, absl::StrCat("starts as a new incarnation, ", self_.ToString()),
-        {{"event", "started"}});
-    reporter_.OnFirstStart();
-    ExecuteBootstrap(bootstrap_.Timer(now_));
-    return;
-  }
-  cluster_ = recovered_.cluster;
-  Log(LogLevel::kInfo,
-      absl::StrCat("resumes as ", self_.ToString(), " in cluster ", cluster_.ToString()),
-      {{"event", "resumed"}, {"cluster", cluster_.ToString()}});
-  std::optional<raft::Entry> first;
-  if (!recovered_.entries.empty() && recovered_.entries.front().index == 1)
-    first = recovered_.entries.front();
-  bootstrap_.Resume(cluster_, first);
-  restart_check_.Begin(recovered_);
-  recovery_.OnResumed();
-  raft::Initial initial;
-  initial.hard_state = recovered_.hard_state;
-  initial.trimmed_through = recovered_.trimmed_through;
-  initial.trimmed_term = recovered_.trimmed_term;
-  initial.trimmed_stamp_ns = recovered_.trimmed_stamp_ns;
-  initial.trimmed_configuration = recovered_.trimmed_configuration;
-  initial.entries = std::move(recovered_.entries);
-  initial.snapshot = recovered_.snapshot;
-  if (!recovered_.snapshot.empty()) {
-    AdoptSnapshot(recovered_.snapshot);
-    BeginLoading(recovered_.snapshot);
-    if (!failed_.ok()) return;
-    initial.applied = recovered_.snapshot.index;
-  }
-  if (const absl::Duration promised = absl::Nanoseconds(initial.hard_state.promise_max_ns);
-      promised > options_.election_timeout_max) {
-    Log(LogLevel::kWarning,
-        absl::StrCat("gives no vote for ", absl::FormatDuration(promised),
-                     ", because it had a longer election timeout before this start"),
-        {{"event", "votes_delayed"}});
-  }
-  // Shortly before the restart, the member may have promised a leader not to vote. So it waits
-  // until that promise has expired.
-  initial.may_vote_from = now_ + options_.election_timeout_max;
-  initial.votes_withheld = options_.strict_restart;
-  recovered_ = {};
-  StartCore(std::move(initial));
-  if (loader_.loading()) Step(raft::Loading{true});
-  // If the member entered the cluster but stopped before a configuration named it, this makes it
-  // send Hellos again.
-  ExecuteBootstrap(bootstrap_.Timer(now_));
-}
-
-void Actor::StartCore(raft::Initial initial) {
-  raft::Options options;
-  options.self = self_;
-  options.seed = seed_;
-  options.process = process_;
-  options.heartbeat_interval = options_.heartbeat_interval;
-  options.election_timeout_min = options_.election_timeout_min;
-  options.election_timeout_max = options_.election_timeout_max;
-  options.clock_drift_max = options_.clock_drift_max;
-  options.lease_reads = options_.lease_reads;
-  options.wants_lease = options_.lease_reads || lead_->watched();
-  options.priority = options_.priority;
-  options.spare_delay = kSpareDelay;
-  // Only an in-memory member may trim entries that no snapshot covers. A member with a disk needs
-  // those entries to restart.
-  options.trim_without_snapshot = !storage_->durable();
-  options.keeps_received_snapshots = storage_->durable();
-  options.catch_up_bytes_max = options_.log_bytes_max / 4 * 3;
-  options.apply_bytes_max = environment_.turn_bytes;
-  core_.emplace(std::move(options), std::move(initial), now_);
-  core_deadline_ = now_;
-  bootstrap_.SetConfiguration(std::make_shared<const raft::Configuration>(core_->configuration()));
-  heartbeat_at_ = ask_at_ = now_;
-  members_.BeginLog();
-  members_.UpdatePeers();
-}
-
 void Actor::HandlePeerMessages() {
-  std::vector<Envelope> peers;
-  peers.swap(peers_in_);
-  for (Envelope& envelope : peers) {
-    if (!failed_.ok()) return;
+  std::vector<Envelope> inbox;
+  inbox.swap(peers_in_);
+  for (Envelope& envelope : inbox) {
+    if (failed()) return;
     HandlePeerMessage(envelope);
   }
   // Keeps a small inbox's memory for the next turn.
-  peers.clear();
-  if (peers_in_.empty() && peers.capacity() <= kPeerInboxKept) peers.swap(peers_in_);
+  inbox.clear();
+  if (peers_in_.empty() && inbox.capacity() <= kPeerInboxKept) inbox.swap(peers_in_);
 }
 
 void Actor::HandlePeerMessage(Envelope& envelope) {
   if (Handshake* handshake = std::get_if<Handshake>(&envelope.body)) {
-    // A removed member does not speak for its cluster, or it could keep a new one from forming.
-    if (envelope.cluster.empty() && members_.IsOutside()) return;
-    if (!roster_.Admit(envelope)) return;
-    if (restart_check_.Handle(envelope, *handshake)) return;
-    if (state_check_.Handle(envelope, *handshake)) {
-      for (raft::Outgoing& request : std::exchange(unconfirmed_, {})) SendRaft(std::move(request));
-      return;
-    }
-    recovery_.UpdateBootstrap();
-    ExecuteBootstrap(bootstrap_.Received(now_, envelope.cluster, envelope.from, *handshake));
-    return;
+    return HandleHandshake(envelope.cluster, envelope.from, DecodeHandshake(std::move(*handshake)));
   }
   // A member that belongs to no cluster yet ignores vote requests, appends and heartbeats. Every
   // member ignores those of another cluster.
-  if (!core_.has_value() || envelope.cluster != cluster_) return;
+  if (!core_.has_value() || envelope.cluster != life_.cluster()) return;
   if (core_->lost(envelope.from) && !members_.TakeBack(envelope.from))
     return members_.SendLost(envelope.from);
   if (IsVoteRequestOfRemovedMember(envelope)) {
@@ -228,6 +116,49 @@ void Actor::HandlePeerMessage(Envelope& envelope) {
   }
 }
 
+void Actor::HandleHandshake(const ClusterId& of_sender, const MemberId& from,
+                            DecodedHandshake handshake) {
+  // A removed member does not speak for its cluster, or it could keep a new one from forming.
+  if (of_sender.empty() && members_.IsOutside()) return;
+  if (!roster_.Admit(of_sender, from, handshake)) return;
+  if (const auto* const query = std::get_if<AttestationQuery>(&handshake)) {
+    restart_check_.OnQuery(of_sender, from, *query);
+  } else if (const auto* const attestation = std::get_if<Attestation>(&handshake)) {
+    restart_check_.OnAnswer(of_sender, from, *attestation);
+  } else if (const auto* const report = std::get_if<StateReport>(&handshake)) {
+    state_check_.OnReport(of_sender, from, *report);
+    for (raft::Outgoing& request : std::exchange(unconfirmed_, {})) SendRaft(std::move(request));
+  } else {
+    recovery_.UpdateBootstrap();
+    ActOn(bootstrap_.Receive(of_sender, from, handshake));
+  }
+}
+
+void Actor::ActOn(Findings findings) {
+  bootstrap_deadline_ =
+      findings.entering.has_value() ? Instant::InfiniteFuture() : bootstrap_.deadline();
+  if (findings.stranger.has_value()) members_.OnStranger(*findings.stranger);
+  if (findings.lost.has_value()) members_.OnLost(*findings.lost);
+  if (findings.moved.has_value()) members_.OnMoved(*findings.moved);
+  for (const Peer& peer : findings.hints) members_.OnHint(peer);
+  if (!findings.yields_to.empty()) recovery_.YieldTo(findings.yields_to);
+  const ClusterId before = cluster();
+  if (findings.successor.has_value()) recovery_.OnSuccessor(*findings.successor);
+  if (findings.foreign_cluster.has_value()) recovery_.OnForeignCluster(*findings.foreign_cluster);
+  if (cluster() != before) bootstrap_deadline_ = bootstrap_.deadline();
+  if (findings.removed && options_.wait_if_removed) {
+    members_.OnToldRemoved();
+  } else if (findings.removed) {
+    FailAndStop(absl::PermissionDeniedError(kRemoved));
+  }
+  if (findings.counted_as_lost.has_value()) {
+    // Not just the sender's text, because earlier releases advise to discard the data.
+    const bool replaced = findings.counted_as_lost->reason == kReplaced;
+    FailAndStop(absl::PermissionDeniedError(replaced ? kReplaced : kReportedLost));
+  }
+  if (findings.entering.has_value()) BeginEntering(*std::move(findings.entering));
+}
+
 bool Actor::IsVoteRequestOfRemovedMember(const Envelope& envelope) const {
   const auto* message = std::get_if<raft::Message>(&envelope.body);
   if (message == nullptr || !std::holds_alternative<raft::VoteRequest>(*message)) return false;
@@ -235,11 +166,11 @@ bool Actor::IsVoteRequestOfRemovedMember(const Envelope& envelope) const {
   if (!leading() || core_->commit_index() < core_->term_start_index()) return false;
   const MemberId& sender = envelope.from;
   return !members_.InConfiguration(sender) && members_.has_committed() &&
-         !bootstrap_.Named(sender) && !members_.IsToBeAdded(sender.name);
+         !bootstrap_.directory().Named(sender) && !members_.IsToBeAdded(sender.name);
 }
 
 void Actor::HandleTimers() {
-  if (!failed_.ok()) return;
+  if (failed()) return;
   term_floor_.Advance();
   if (std::exchange(lease_wanted_, false)) Step(raft::WantLease{});
   if (!leader_down_.empty()) {
@@ -253,7 +184,7 @@ void Actor::HandleTimers() {
   recovery_.Advance();
   restored_start_.MaybeAsk();
   disks_.Advance();
-  if (now_.Reached(bootstrap_deadline_)) ExecuteBootstrap(bootstrap_.Timer(now_));
+  if (now_.Reached(bootstrap_deadline_)) ActOn(bootstrap_.Advance());
   roster_.Advance();
   reporter_.LogTrouble();
   reporter_.LogOutOfReach();
@@ -263,7 +194,7 @@ void Actor::HandleTimers() {
 }
 
 void Actor::OnHeartbeat() {
-  if (!core_.has_value() || !failed_.ok() || !now_.Reached(heartbeat_at_)) return;
+  if (!core_.has_value() || failed() || !now_.Reached(heartbeat_at_)) return;
   heartbeat_at_ = now_ + options_.heartbeat_interval;
   members_.NoteLogEnd();
   history_reporter_.LogOmitted();
@@ -284,7 +215,7 @@ void Actor::OnHeartbeat() {
   }
   // Attestation records are usually saved along with the next write of the log. If a change is
   // still unsaved, this write saves it, because a killed member would lose it.
-  if (restart_check_.records().changed() && storage_->durable()) Write({.id = last_write_});
+  if (restart_check_.records().changed() && storage_->durable()) Write({.id = writes_.last()});
   changes_.Advance();
   recovery_.MaybeStartOver();
   if (!members_.MayConfigure()) return;
@@ -323,14 +254,14 @@ void Actor::ProposeTurn() {
   // process could give a renewal a stamp from before its client sent it.
   now_ = loop_.Now();
   // Leadership may have ended in this very turn.
-  if (!leading() || !failed_.ok()) return requests_.RefuseAdmitted();
+  if (!leading() || failed()) return requests_.RefuseAdmitted();
   const std::int64_t stamp = AdvanceClusterTime();
   std::vector<Requests::Batch> batches = requests_.DrainBatches();
   if (batches.empty() && EntryIsDue(stamp)) batches.emplace_back();
   history_reporter_.MaybeProposeWallClock(stamp, !batches.empty());
   restored_start_.MaybePropose(stamp);
   for (Requests::Batch& batch : batches) ProposeEntry(stamp, std::move(batch));
-  const bool calls_roll = reporter_.PopWantsRound();
+  const bool calls_roll = statuses_.PopWantsRound();
   if (calls_roll || requests_.has_new_reads()) Step(raft::Read{requests_.StartReads(), calls_roll});
 }
 
@@ -362,12 +293,12 @@ absl::Status Actor::BeginTransfer(const MemberId& target) {
 
 // Reports durable writes and applied entries to the core, until there is no further progress.
 void Actor::ReportProgress() {
-  while (!closed_) {
+  while (!closed()) {
     if (ReportDurable()) continue;
     if (members_.removed() && !options_.wait_if_removed && members_.IsOutside())
       return FailAndStop(absl::PermissionDeniedError(kRemoved));
     if (core_.has_value() && !members_.PeersAreCurrent()) members_.UpdatePeers();
-    if (!core_.has_value() || !failed_.ok() || applied_reported_ >= applied_) return;
+    if (!core_.has_value() || failed() || applied_reported_ >= applied_) return;
     applied_reported_ = applied_;
     Step(raft::Applied{applied_});
   }
@@ -382,16 +313,16 @@ void Actor::Arm() {
     const Instant tick = NextEmptyEntryAt();
     if (!now_.Reached(tick)) due = Instant::Earlier(due, tick);
   }
-  const bool waits = core_.has_value() && failed_.ok() &&
+  const bool waits = core_.has_value() && !failed() &&
                      (core_->awaits_cluster() || core_->abstains() || core_->diverged_at() != 0);
   if (waits || members_.IsLeaderlessLearner()) due = Instant::Earlier(due, heartbeat_at_);
-  if (failed_.ok()) {
+  if (!failed()) {
     due = Instant::Earlier(due, recovery_.ask_at());
     due = Instant::Earlier(due, restart_check_.ask_at());
   }
   due = Instant::Earlier(due, requests_.held_until());
   due = Instant::Earlier(due, gate_.due());
-  due = Instant::Earlier(due, reporter_.due());
+  due = Instant::Earlier(due, statuses_.due());
   if (metrics_ != nullptr) due = Instant::Earlier(due, metrics_->deadline());
   if (due == Instant::InfiniteFuture()) return;
   const bool sooner = due.boottime_ns() < armed_.boottime_ns() ||
@@ -404,66 +335,6 @@ void Actor::Arm() {
       actor.Schedule();
     });
   });
-}
-
-// ---- First start
-
-void Actor::ExecuteBootstrap(Bootstrap::Output output) {
-  bootstrap_deadline_ = output.deadline;
-  if (output.introduced) members_.UpdatePeers();
-  for (LogRecord& line : output.log) Log(line.level, line.message, std::move(line.fields));
-  for (Bootstrap::Message& message : output.messages) {
-    SendToPeer({message.cluster, self_, std::move(message.to), std::move(message.body)});
-  }
-  for (const Bootstrap::Output::Stranger& stranger : output.strangers)
-    members_.OnStranger(stranger);
-  for (const MemberId& who : output.lost) members_.OnLost(who);
-  for (const raft::Server& member : output.moved) members_.OnMoved(member);
-  for (const Peer& peer : output.hints) members_.OnHint(peer);
-  if (!output.unconfirmed_removal.empty())
-    ExecuteBootstrap(bootstrap_.Greet(now_, output.unconfirmed_removal, NewQuestion()));
-  if (!output.yields_to.empty()) recovery_.YieldTo(output.yields_to);
-  if (output.successor.has_value()) recovery_.OnSuccessor(*output.successor);
-  if (output.foreign_cluster.has_value()) recovery_.OnForeignCluster(*output.foreign_cluster);
-  if (output.removed && options_.wait_if_removed) {
-    members_.OnToldRemoved();
-  } else if (!output.stop_reason.empty()) {
-    // Not just the sender's text, because earlier releases advise to discard the data.
-    const char* const lost = output.stop_reason == kReplaced ? kReplaced : kReportedLost;
-    return FailAndStop(absl::PermissionDeniedError(output.removed ? kRemoved : lost));
-  }
-  if (!output.entering.has_value()) return;
-  // The member enters the cluster only once this write is durable. OnEntered() then tells the other
-  // members.
-  Bootstrap::Entering& entering = *output.entering;
-  raft::WriteBatch batch;
-  batch.hard_state = HardStateAtEntry(entering.first, newest_version_);
-  if (entering.first.index != 0) batch.entries = {entering.first};
-  batch.entered = entering.cluster;
-  batch.data_format = DataFormatOf(batch);
-  storage_->Write(std::move(batch),
-                  [anchor = anchor_, entering = std::move(entering)](absl::Status status) mutable {
-                    EnterFromAnywhere(anchor, [entering = std::move(entering),
-                                               status = std::move(status)](Actor& actor) mutable {
-                      actor.OnEntered(std::move(entering), std::move(status));
-                    });
-                  });
-}
-
-void Actor::OnEntered(Bootstrap::Entering entering, absl::Status status) {
-  if (!status.ok()) return FailAndStop(std::move(status));
-  now_ = loop_.Now();
-  cluster_ = entering.cluster;
-  raft::Initial initial;
-  initial.hard_state = HardStateAtEntry(entering.first, newest_version_);
-  if (entering.first.index != 0) initial.entries = {std::move(entering.first)};
-  // An invited member does not vote for an election timeout, because the cluster is already running
-  // and its leader may hold a lease. A founding member may vote at once, because no leader has
-  // existed yet.
-  if (entering.invited) initial.may_vote_from = now_ + options_.election_timeout_max;
-  StartCore(std::move(initial));
-  ExecuteBootstrap(bootstrap_.Entered(now_));
-  Schedule();
 }
 
 }  // namespace tenure::member

@@ -107,12 +107,12 @@ void Requests::Admit(RequesterRef ref, ClientRequest& request) {
 }
 
 void Requests::AnswerStatus(const RequestRef& asked) {
-  reporter_.Ask(
+  statuses_.Ask(
       [this, asked](const ClusterStatus& status) { responder_.AnswerStatus(asked, status); });
 }
 
 void Requests::AnswerLeadersStatus(const RequestRef& asked) {
-  reporter_.Ask([this, asked](const ClusterStatus& status) {
+  statuses_.Ask([this, asked](const ClusterStatus& status) {
     if (leading()) return responder_.AnswerStatus(asked, status);
     Refuse(asked, Refusal::kNotLeader, host_.NotLeaderMessage());
   });
@@ -263,7 +263,7 @@ void Requests::AdmitRead(RequesterRef ref, ClientRequest& request) {
     if (std::holds_alternative<GetStatus>(command->operation)) return AnswerLeadersStatus(asked);
     if (ChangeMembers* change = std::get_if<ChangeMembers>(&command->operation)) {
       // An operator who gives all addresses means the cluster that serves.
-      if (state().awaits_start() && host_.bootstrap().AnswerOfLivingCluster(Now()).has_value())
+      if (state().awaits_start() && peers().AnswerOfLivingCluster(Now()).has_value())
         return Refuse(asked, Refusal::kNotLeader, WhyRestoredWaits(host_));
       return changes_.Admit(asked, std::move(*change));
     }

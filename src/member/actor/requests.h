@@ -17,6 +17,7 @@
 #include "member/access/gate.h"
 #include "member/access/rates.h"
 #include "member/actor/request_queue.h"
+#include "member/actor/status_requests.h"
 #include "member/host.h"
 #include "member/membership/changes.h"
 #include "member/membership/recovery.h"
@@ -37,13 +38,15 @@ class Requests final : private Part {
   };
 
   Requests(Host* host, Gate* gate, Responder* responder, Changes* changes, Recovery* recovery,
-           Reporter* reporter, Backups* backups, std::uint32_t newest_version)
+           const Reporter* reporter, StatusRequests* statuses, Backups* backups,
+           std::uint32_t newest_version)
       : Part(host),
         gate_(*gate),
         responder_(*responder),
         changes_(*changes),
         recovery_(*recovery),
         reporter_(*reporter),
+        statuses_(*statuses),
         backups_(*backups),
         newest_version_(newest_version),
         greeter_(host, responder) {}
@@ -132,7 +135,8 @@ class Requests final : private Part {
   Responder& responder_;
   Changes& changes_;
   Recovery& recovery_;
-  Reporter& reporter_;
+  const Reporter& reporter_;
+  StatusRequests& statuses_;
   Backups& backups_;
   const std::uint32_t newest_version_;
 

@@ -6,7 +6,7 @@
 //   Receivers    Its tokens and Raft terms are above the earlier ones: MakeGenesis(), FirstTerm().
 //   Observers    They get a gap: Machine::Impl::ForgetEarlierChanges().
 //   Old members  It does not begin while a listed member answers for a cluster with a leader. A new
-//                start needs all members free (bootstrap.h), a recovery needs their agreement
+//                start needs all members free (formation.h), a recovery needs their agreement
 //                (recovery.h), and a restore asks them (restored_start.h).
 //   Clients      Until it begins, it has no leadership() and takes no client from another cluster.
 //   Probes       While it waits for a later member, it passes them: PeerLiveness.

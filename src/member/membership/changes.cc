@@ -88,7 +88,7 @@ void Changes::Admit(const RequestRef& request, ChangeMembers change) {
         }
       }
     }
-    host_.bootstrap().Welcome(name);
+    members_.directory().Welcome(name);
   }
   Add(std::move(pending));
   members_.UpdatePeers();  // connects to the members that are to be added

@@ -152,8 +152,8 @@ bool Changes::AnotherIsRunning(const MemberId& than) const {
   const raft::Configuration& now = core().configuration();
   const auto is_there = [this, &than](const raft::Server& server) {
     const auto progress = core().progress(server.id);
-    return server.id.name != than.name && ((progress.has_value() && progress->active) ||
-                                           host_.bootstrap().Present(server.id.name, Now()));
+    return server.id.name != than.name &&
+           ((progress.has_value() && progress->active) || peers().Present(server.id.name, Now()));
   };
   return std::any_of(now.voters.begin(), now.voters.end(), is_there) ||
          std::any_of(now.learners.begin(), now.learners.end(), is_there);

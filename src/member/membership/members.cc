@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
+#include "base/require.h"
 #include "member/bootstrap/cluster_list.h"
 #include "member/bootstrap/servers.h"
 
@@ -64,7 +65,7 @@ bool Members::CaughtUp(const MemberId& id) const {
 bool Members::MayTakeOver(const MemberId& id) const {
   const auto progress = core().progress(id);
   return id == self() ||
-         (CaughtUp(id) && progress->may_lead && !host_.bootstrap().StorageOf(id, Now()).hangs);
+         (CaughtUp(id) && progress->may_lead && !peers().StorageOf(id, Now()).hangs);
 }
 
 bool Members::MajorityMayVote() const {
@@ -98,7 +99,7 @@ bool Members::Configure(raft::Configuration configuration) {
 
 raft::Server::Medium Members::MediumOf(const raft::Server& server) const {
   const bool recorded = server.medium != raft::Server::Medium::kUnknown;
-  return recorded ? server.medium : host_.bootstrap().MediumOf(server.id);
+  return recorded ? server.medium : peers().MediumOf(server.id);
 }
 
 void Members::RecordMedia() {
@@ -111,6 +112,7 @@ void Members::RecordMedia() {
 }
 
 bool Members::Promote(const raft::Server& learner) {
+  Require(MayConfigure(), "a leader promotes a learner between other changes");
   raft::Configuration next = core().configuration();
   EraseName(next.voters, learner.id.name);
   next.voters.push_back(learner);
@@ -150,7 +152,7 @@ void Members::PromoteLearners(absl::FunctionRef<bool(const MemberId&)> leaves) {
 
 // ---- Restarted members
 
-void Members::OnStranger(const Bootstrap::Output::Stranger& stranger) {
+void Members::OnStranger(const Stranger& stranger) {
   if (!leading() || core().commit_index() < core().term_start_index()) return;
   // The Hello may be a very late one from an incarnation that is lost. That one must not join
   // again.
@@ -182,7 +184,7 @@ void Members::OnStranger(const Bootstrap::Output::Stranger& stranger) {
     }
     return;
   }
-  if (!stranger.in) return host_.ExecuteBootstrap(host_.bootstrap().Invite(Now(), stranger.id));
+  if (!stranger.in) return admission_.Invite(stranger.id);
   if (!MayConfigure()) return;  // the stranger will say hello again
   raft::Configuration next = now;
   EraseName(next.learners, stranger.id.name);
@@ -209,7 +211,7 @@ void Members::OnMoved(const raft::Server& member) {
     // address. Only the leader can tell that from a duplicate process, and it may be missing from
     // the sender's list. A summons gives it the address.
     if (!leading() && !leader().empty() && HasName(member.id.name))
-      host_.ExecuteBootstrap(host_.bootstrap().Summon(Now(), book_.Of(leader().name)));
+      admission_.Summon(book_.Of(leader().name));
     return;
   }
   if (core().lost(member.id) || !MayMove(known->address, member.address)) return;
@@ -238,7 +240,7 @@ void Members::OnHint(const Peer& peer) {
   if (newest == nullptr) newest = FindName(core().configuration().voters, peer.name);
   if (newest == nullptr || Answers(newest->id) || !MayMove(newest->address, peer.address)) return;
   if (book_.AddFirst(peer.name, peer.address)) UpdatePeers();
-  host_.ExecuteBootstrap(host_.bootstrap().Summon(Now(), peer));
+  admission_.Summon(peer);
 }
 
 void Members::OnLost(const MemberId& who) {
@@ -280,7 +282,7 @@ void Members::AskForLosses() {
     for (const raft::Server& server : *servers) {
       const auto progress = core().progress(server.id);
       if (server.id.name == self().name || (progress.has_value() && progress->active)) continue;
-      host_.ExecuteBootstrap(host_.bootstrap().Summon(Now(), {server.id.name, server.address}));
+      admission_.Summon({server.id.name, server.address});
       if (core().lost(server.id) || server.id.incarnation == kNotJoined) continue;
       host_.Send({server.id.name, 0}, Handshake(LostQuery{server.id}));
     }
@@ -302,8 +304,7 @@ void Members::AskWhetherRemoved() {
   if (!IsLeaderlessLearner()) return;
   std::vector<std::string> names;
   for (const raft::Server& voter : core().configuration().voters) names.push_back(voter.id.name);
-  for (const std::string& name : names)
-    host_.ExecuteBootstrap(host_.bootstrap().Greet(Now(), name));
+  for (const std::string& name : names) host_.hellos().Ask(name);
 }
 
 // Contacts the members that operators are adding. Such a member may stay silent: if its own log
@@ -314,8 +315,8 @@ void Members::GreetTheAdded() {
     const raft::Configuration& now = core().configuration();
     if (FindName(now.voters, peer.name) != nullptr || FindName(now.learners, peer.name) != nullptr)
       continue;
-    host_.ExecuteBootstrap(host_.bootstrap().Summon(Now(), peer));
-    host_.ExecuteBootstrap(host_.bootstrap().Greet(Now(), peer.name));
+    admission_.Summon(peer);
+    host_.hellos().Ask(peer.name);
   }
 }
 
@@ -324,7 +325,7 @@ void Members::GreetTheAdded() {
 void Members::OnConfiguration(std::shared_ptr<const raft::Configuration> configuration) {
   const std::shared_ptr<const raft::Configuration> before =
       std::exchange(committed_, std::move(configuration));
-  host_.bootstrap().SetConfiguration(committed_);
+  directory_.SetConfiguration(committed_);
   if (committed_->Find(self()) != nullptr) {
     named_once_ = true;
     removed_ = false;
@@ -387,6 +388,7 @@ void Members::Follow(std::shared_ptr<const raft::Configuration> configuration) {
   LeaveCluster();
   // The new cluster's configuration may lack this incarnation. That does not count as a removal.
   committed_ = std::move(configuration);
+  directory_.SetConfiguration(committed_);
   named_once_ = removed_ = false;
 }
 
@@ -397,7 +399,7 @@ void Members::SendLost(const MemberId& id) {
 
 void Members::SendRemoved(const MemberId& id, std::uint64_t number) {
   // The removed member will ask to confirm the notice, so its Hellos must still be answered.
-  host_.bootstrap().Welcome(id.name);
+  directory_.Welcome(id.name);
   host_.Send(id, Handshake(NotAMember{.reason = kRemoved, .removed = true, .number = number}));
 }
 
@@ -430,15 +432,15 @@ void Members::UpdatePeers() {
   };
   for (const Departed& departed : departed_) hint_other(departed.peer);
   for (const Peer& peer : listed_) hint_other(peer);
-  for (const Peer& peer : host_.bootstrap().introduced()) hint(peer.name, peer.address);
+  for (const Peer& peer : directory_.introduced()) hint(peer.name, peer.address);
   for (const Peer& added : host_.ToBeAdded()) {
     names.insert(added.name);
     book_.AddFirst(added.name, added.address);
   }
   names.erase(self().name);
-  std::vector<Peer> peers;
-  for (const std::string& name : names) peers.push_back(book_.Of(name));
-  transport_.SetPeers(peers);
+  std::vector<Peer> all;
+  for (const std::string& name : names) all.push_back(book_.Of(name));
+  transport_.SetPeers(all);
 }
 
 }  // namespace tenure::member

@@ -13,7 +13,8 @@
 #include <vector>
 
 #include "absl/functional/function_ref.h"
-#include "member/bootstrap/bootstrap.h"
+#include "member/bootstrap/admission.h"
+#include "member/bootstrap/peer_directory.h"
 #include "member/host.h"
 #include "member/membership/address_book.h"
 #include "tenure/raft_types.h"
@@ -39,8 +40,14 @@ inline constexpr char kReplaced[] =
 class Members final : private Part {
  public:
   // `listed`: the static list of members (--cluster).
-  Members(Host* host, Transport* transport, std::vector<Peer> listed)
-      : Part(host), transport_(*transport), listed_(std::move(listed)), book_(listed_) {}
+  Members(Host* host, Transport* transport, PeerDirectory* directory, Admission* admission,
+          std::vector<Peer> listed)
+      : Part(host),
+        transport_(*transport),
+        directory_(*directory),
+        admission_(*admission),
+        listed_(std::move(listed)),
+        book_(listed_) {}
 
   // ---- What a leader knows of the members
 
@@ -62,6 +69,7 @@ class Members final : private Part {
   bool MajorityAnswers(const std::vector<raft::Server>& voters) const;
   // By the configuration, or else by that member's Hello.
   raft::Server::Medium MediumOf(const raft::Server& server) const;
+  PeerDirectory& directory() { return directory_; }
   const AddressBook& book() const { return book_; }
   const std::vector<Peer>& listed() const { return listed_; }
 
@@ -78,7 +86,7 @@ class Members final : private Part {
   // Promotes a learner that has caught up, unless `leaves` says that it is about to stop.
   void PromoteLearners(absl::FunctionRef<bool(const MemberId&)> leaves);
 
-  void OnStranger(const Bootstrap::Output::Stranger& stranger);
+  void OnStranger(const Stranger& stranger);
   void OnLost(const MemberId& who);
   // Call when a lost incarnation sends a message. True if it counts again, because it has a disk.
   bool TakeBack(const MemberId& who);
@@ -136,6 +144,8 @@ class Members final : private Part {
   bool IsSucceeded(const Peer& peer) const;
 
   Transport& transport_;
+  PeerDirectory& directory_;
+  Admission& admission_;
   const std::vector<Peer> listed_;
   AddressBook book_;
   std::shared_ptr<const raft::Configuration> committed_;  // the last committed configuration

@@ -13,6 +13,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
+#include "base/require.h"
 #include "machine/codec.h"
 #include "member/bootstrap/genesis.h"
 
@@ -29,8 +30,7 @@ constexpr std::size_t kRecoveriesMax = 64;
 
 bool Recovery::Abstains(const MemberId& id) const {
   if (id == self()) return core().abstains();
-  return host_.bootstrap().HeardIncarnation(id.name) == id.incarnation &&
-         host_.bootstrap().Abstains(id.name, Now());
+  return peers().HeardIncarnation(id.name) == id.incarnation && peers().Abstains(id.name, Now());
 }
 
 // Returns the other voters that are not known to be lost, if the remaining voters may still be able
@@ -138,6 +138,9 @@ void Recovery::AnswerRecovered(PendingChange change) {
 }
 
 absl::Status Recovery::Recover(std::vector<raft::Ancestor> ancestors, bool assert_new) {
+  Require(leader().empty(), "a cluster with a leader is not recovered");
+  Require(!ancestors.empty() && ancestors.back().cluster == host_.cluster(),
+          "a recovered cluster names the one that it replaces");
   // The machine adds its own limits and revision when it applies this entry. A member that has just
   // started has not applied its log yet.
   absl::StatusOr<machine::Genesis> genesis =
@@ -147,21 +150,21 @@ absl::Status Recovery::Recover(std::vector<raft::Ancestor> ancestors, bool asser
   raft::Recover recover;
   recover.line = std::move(ancestors);
   recover.term = FirstTerm(genesis->first_revision, core().term());
-  recover.cluster = host_.bootstrap().StartRecoveredCluster();
+  const ClusterId earlier = host_.cluster();
+  recover.cluster = life_.BeginRecoveredCluster();
   recover.payload = std::make_shared<const std::string>(machine::EncodeGenesis(*genesis));
   const raft::Server* const known = core().configuration().Find(self());
   recover.address = known != nullptr ? known->address : host_.address();
   Log(LogLevel::kWarning,
-      absl::StrCat("an operator recovers cluster ", host_.cluster().ToString(),
+      absl::StrCat("an operator recovers cluster ", earlier.ToString(),
                    ": this member's data begins cluster ", recover.cluster.ToString()),
       {{"event", "recovered"}, {"cluster", recover.cluster.ToString()}});
   recovered_at_ = Now();
-  host_.ChangeCluster(recover.cluster, /*begins=*/true);
   members_.LeaveCluster();
   left_.clear();
   host_.Step(std::move(recover));
   // Sets the configuration before its commit, because summoned members learn the ancestors from it.
-  host_.bootstrap().SetConfiguration(
+  members_.directory().SetConfiguration(
       std::make_shared<const raft::Configuration>(core().configuration()));
   members_.UpdatePeers();
   return absl::OkStatus();

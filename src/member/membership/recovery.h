@@ -12,8 +12,9 @@
 #include <vector>
 
 #include "absl/status/status.h"
-#include "member/bootstrap/bootstrap.h"
+#include "member/bootstrap/findings.h"
 #include "member/host.h"
+#include "member/life_control.h"
 #include "member/membership/changes.h"
 #include "member/membership/members.h"
 #include "member/replies/responder.h"
@@ -30,8 +31,8 @@ inline constexpr char kTwoClusters[] =
 
 class Recovery final : private Part {
  public:
-  Recovery(Host* host, Members* members, Changes* changes, Responder* responder)
-      : Part(host), members_(*members), changes_(*changes), responder_(*responder) {}
+  Recovery(Host* host, LifeControl* life, Members* members, Changes* changes, Responder* responder)
+      : Part(host), life_(*life), members_(*members), changes_(*changes), responder_(*responder) {}
 
   // Call it when the member starts from its disk, whose log may lack the newest members.
   void OnResumed() { resumed_at_ = Now(); }
@@ -45,20 +46,25 @@ class Recovery final : private Part {
   void YieldTo(const std::string& name);
 
   // Another cluster has summoned this member: see `successor` and `foreign_cluster` in
-  // Bootstrap::Output.
-  void OnSuccessor(const Bootstrap::Output::OtherCluster& successor);
-  void OnForeignCluster(const Bootstrap::Output::OtherCluster& another);
+  // Findings.
+  void OnSuccessor(const OtherCluster& successor);
+  void OnForeignCluster(const OtherCluster& another);
   // Ends an abstention once the cluster has a leader and no rival. Call it once a heartbeat.
   void MaybeVoteAgain();
 
   // Gives the Bootstrap the values that this member's Hellos report: its log end, whether it holds
   // commands, and whether it is being recovered.
   void UpdateBootstrap();
+  const OwnState& told() const { return told_; }
+  const std::string& told_why_needed() const { return told_why_needed_; }
   // For a cluster that lost its majority before any client used it. AskWhoHolds() asks the other
   // members whether they hold a client's command. If none does, MaybeStartOver() stops this member
   // with kAborted, so that it restarts without data.
   void AskWhoHolds();
   void MaybeStartOver();
+
+  // Whether too many voters are lost for any quorum.
+  bool HasLostMajority() const { return HalfWithoutMajority() != nullptr; }
 
   // ---- Advice for operators; empty if all is well
   // Advice for the operator if too many voters are lost for any quorum.
@@ -88,7 +94,6 @@ class Recovery final : private Part {
   void AnswerRecovered(PendingChange change);
 
   // ---- recovery_agreement.cc
-  Bootstrap::LogEnd LogEnd() const;
   void EndRecovery(const std::string& why);
   void AskWhoRuns();
   void AskToAgree();
@@ -96,7 +101,7 @@ class Recovery final : private Part {
   std::string WhySilent(const std::vector<std::string>& silent) const;
   // Why another member's answer forbids recovering from this member, such as a newer log there.
   // Empty if it does not.
-  std::string WhyNotAgreed(const Bootstrap::Answer& answer) const;
+  std::string WhyNotAgreed(const Statement& answer) const;
   // The same for members that this member's log does not name.
   std::string WhyLogIsStale() const;
   bool IsNamedLost(const std::string& name) const;
@@ -104,14 +109,14 @@ class Recovery final : private Part {
   Instant CallersHeardAt() const;
   // The other members in the log and in the list, and those that have called.
   std::set<std::string> OtherNames() const {
-    return host_.bootstrap().OthersAnd(members_.NamesInLog());
+    return members_.directory().OthersAnd(members_.NamesInLog());
   }
   bool CameFrom(const ClusterId& cluster) const;
   std::vector<raft::Ancestor> NextAncestors() const;
   // The member to recover: the one with the newest log, and among equals the smallest name. So all
   // members name the same one.
-  Bootstrap::Answer Newest() const;
-  std::string RecoverCommand(const Bootstrap::Answer& chosen) const;
+  Statement Newest() const;
+  std::string RecoverCommand(const Statement& chosen) const;
   std::string RecoveryAdvice() const;
 
   // ---- recovery_following.cc
@@ -119,9 +124,12 @@ class Recovery final : private Part {
   void ReportConflict(std::string what);
 
   // ---- recovery_start_anew.cc
+  // The voters, or the outgoing voters, of which too many are lost. Null if there are none.
+  const std::vector<raft::Server>* HalfWithoutMajority() const;
   bool LostVoterHadDisk() const;
   bool MayStartOver() const;
 
+  LifeControl& life_;
   Members& members_;
   Changes& changes_;
   Responder& responder_;
@@ -138,7 +146,7 @@ class Recovery final : private Part {
     // The incarnations asked to agree to the recovery, and where this member's log ended at that
     // time. `all` is absent until AskToAgree().
     std::optional<std::vector<MemberId>> all;
-    Bootstrap::LogEnd end;
+    LogEnd end;
   };
   std::optional<Asking> asking_;
   std::optional<Instant> recovered_at_;  // when this member's data last began a new cluster
@@ -147,6 +155,8 @@ class Recovery final : private Part {
   std::vector<ClusterId> left_;
   std::optional<Instant> resumed_at_;
   std::optional<Instant> leaderless_at_;  // when this member last abstained without a leader
+  OwnState told_;
+  std::string told_why_needed_;
   std::string conflict_;
   Instant conflict_at_;
   // The number of AskWhoHolds()'s last question. 0: its answers must not be used to start over.

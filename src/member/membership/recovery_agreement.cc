@@ -6,12 +6,12 @@
 #include <limits>
 #include <set>
 #include <string>
-#include <tuple>
 #include <utility>
 #include <vector>
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
+#include "base/require.h"
 #include "base/text.h"
 #include "member/bootstrap/servers.h"
 #include "member/membership/recovery.h"
@@ -27,24 +27,15 @@ constexpr int kRecoveryTimeoutHeartbeats = 50;
 // Members that this one does not know need this long after its start to connect and to call.
 constexpr int kCallersHeartbeats = 25;
 
-bool HoldsMore(const Hello& says, const Bootstrap::LogEnd& than) {
-  return std::tie(says.last_term, says.last_index) > std::tie(than.term, than.index);
-}
+bool HoldsMore(const Hello& says, const LogEnd& than) { return LogEnd::Of(says) > than; }
 
 }  // namespace
 
-Bootstrap::LogEnd Recovery::LogEnd() const {
-  if (!has_core()) return {};
-  return {core().TermAt(core().last_index()), core().last_index(), !leader().empty()};
-}
-
 void Recovery::UpdateBootstrap() {
-  host_.bootstrap().SetHoldsCommands(host_.HoldsCommands());
-  host_.bootstrap().SetLogEnd(LogEnd());
-  host_.bootstrap().SetAbstains(has_core() && core().abstains());
-  host_.bootstrap().SetWhyRecoveryIsNeeded(WhyNeeded());
-  host_.bootstrap().SetRecovers(asking_.has_value());
-  host_.bootstrap().SetRestoredAndWaiting(host_.RestoredAndWaiting());
+  told_ = {host_.log_end(),       !leader().empty(),
+           host_.HoldsCommands(), has_core() && core().abstains(),
+           asking_.has_value(),   host_.RestoredAndWaiting()};
+  told_why_needed_ = WhyNeeded();
 }
 
 bool Recovery::CameFrom(const ClusterId& cluster) const {
@@ -57,7 +48,7 @@ bool Recovery::CameFrom(const ClusterId& cluster) const {
 // Each question has a new number, so that earlier answers do not count.
 void Recovery::AskWhoRuns() {
   asking_->all.reset();
-  asking_->question = host_.NewQuestion();
+  asking_->question = host_.hellos().NewQuestion();
   asking_->asked_since = asking_->ask_at = Now();
 }
 
@@ -65,11 +56,11 @@ void Recovery::AskToAgree() {
   asking_->all.emplace();
   for (const std::string& name : members_.NamesInLog()) {
     if (name == self().name) continue;
-    if (const auto answer = host_.bootstrap().AnswerOf(name, Now(), asking_->question))
+    if (const auto answer = peers().AnswerOf(name, Now(), asking_->question))
       asking_->all->push_back(answer->who);
   }
-  asking_->end = LogEnd();
-  asking_->question = host_.NewQuestion();
+  asking_->end = host_.log_end();
+  asking_->question = host_.hellos().NewQuestion();
   asking_->asked_since = asking_->ask_at = Now();
 }
 
@@ -86,7 +77,7 @@ std::vector<std::string> Recovery::NotHeardYet() const {
   std::vector<std::string> silent;
   if (asking_->all.has_value()) {
     for (const MemberId& id : *asking_->all) {
-      const auto answer = host_.bootstrap().AgreementOf(id, asking_->question);
+      const auto answer = peers().AgreementOf(id, asking_->question);
       const bool led = answer.has_value() && answer->cluster == host_.cluster() && answer->says.led;
       if (!answer.has_value() || led) silent.push_back(id.name);
     }
@@ -96,13 +87,12 @@ std::vector<std::string> Recovery::NotHeardYet() const {
   for (const std::string& name : OtherNames()) {
     const bool needed = !IsNamedLost(name) && (members_.HasName(name) || members_.Reaches(name));
     if (!needed && waited) continue;
-    if (!host_.bootstrap().AnswerOf(name, Now(), asking_->question).has_value())
-      silent.push_back(name);
+    if (!peers().AnswerOf(name, Now(), asking_->question).has_value()) silent.push_back(name);
   }
   return silent;
 }
 
-std::string Recovery::WhyNotAgreed(const Bootstrap::Answer& answer) const {
+std::string Recovery::WhyNotAgreed(const Statement& answer) const {
   const std::string& name = answer.who.name;
   const Hello& says = answer.says;
   if (!says.in || !says.has_log) return "";
@@ -124,7 +114,7 @@ std::string Recovery::WhyNotAgreed(const Bootstrap::Answer& answer) const {
     return absl::StrCat(name, " is being recovered at this moment: ", self().name,
                         " joins it by itself");
   }
-  if (ours && HoldsMore(says, LogEnd())) {
+  if (ours && HoldsMore(says, host_.log_end())) {
     return absl::StrCat(name, " holds more than ", self().name, ": recover that member (",
                         RecoverCommand(answer), ")");
   }
@@ -134,10 +124,10 @@ std::string Recovery::WhyNotAgreed(const Bootstrap::Answer& answer) const {
 // Members that this log lacks need not agree (docs/internals/raft.md, Recovery and restore).
 std::string Recovery::WhyLogIsStale() const {
   for (const std::string& name : OtherNames()) {
-    const auto answer = host_.bootstrap().AnswerOf(name, Now(), asking_->question);
+    const auto answer = peers().AnswerOf(name, Now(), asking_->question);
     if (members_.HasName(name) || !answer.has_value() || !answer->says.has_log) continue;
     if (answer->cluster == host_.cluster()) {
-      if (HoldsMore(answer->says, LogEnd()))
+      if (HoldsMore(answer->says, host_.log_end()))
         return answer->says.led ? WhySilent({name}) : WhyNotAgreed(*answer);
       if (answer->says.recovers)
         return absl::StrCat(name, " is being recovered at this moment: try again if that fails");
@@ -166,7 +156,7 @@ void Recovery::EndRecovery(const std::string& why) {
 
 std::string Recovery::WhySilent(const std::vector<std::string>& silent) const {
   for (const std::string& name : silent) {
-    const auto answer = host_.bootstrap().AnswerOf(name, Now());
+    const auto answer = peers().AnswerOf(name, Now());
     if (answer.has_value() && answer->says.led) {
       return absl::StrCat(name, " hears a leader of cluster ", answer->cluster.ToString(), ", and ",
                           self().name, " does not: nothing has to be recovered");
@@ -206,12 +196,11 @@ void Recovery::Advance() {
   const std::vector<std::string> silent = NotHeardYet();
   if (asking.all.has_value()) {
     for (const MemberId& id : *asking.all) {
-      const auto answer = host_.bootstrap().AgreementOf(id, asking.question);
+      const auto answer = peers().AgreementOf(id, asking.question);
       if (!answer.has_value()) continue;
       if (std::string why = WhyNotAgreed(*answer); !why.empty()) return EndRecovery(why);
     }
-    const Bootstrap::LogEnd end = LogEnd();
-    const bool same = end.term == asking.end.term && end.index == asking.end.index;
+    const bool same = host_.log_end() == asking.end;
     if (silent.empty() && same) {
       std::vector<raft::Ancestor> ancestors = NextAncestors();
       std::vector<PendingChange> changes = std::exchange(asking_, std::nullopt)->changes;
@@ -233,10 +222,11 @@ void Recovery::Advance() {
   if (!Now().Reached(asking.ask_at)) return;
   asking.ask_at = Now() + heartbeat();
   UpdateBootstrap();
-  host_.ExecuteBootstrap(
-      asking.all.has_value()
-          ? host_.bootstrap().AskToAgree(Now(), asking.question, *asking.all)
-          : host_.bootstrap().AskWhoHolds(Now(), asking.question, members_.NamesInLog()));
+  if (asking.all.has_value()) {
+    host_.hellos().AskToAgree(asking.question, *asking.all);
+  } else {
+    host_.hellos().AskAll(asking.question, members_.NamesInLog());
+  }
 }
 
 // The ancestors of the cluster that a recovery would begin. Each has the log position up to which
@@ -245,8 +235,10 @@ void Recovery::Advance() {
 // all members answered and can commit nothing without this member, because further entries of an
 // old leader then stay uncommitted. But a lost disk may return with committed entries.
 std::vector<raft::Ancestor> Recovery::NextAncestors() const {
+  Require(asking_.has_value() && asking_->all.has_value() && asking_->end == host_.log_end(),
+          "the others have agreed to a recovery from this very log");
   std::vector<raft::Ancestor> ancestors = core().configuration().line;
-  Bootstrap::LogEnd end = LogEnd();
+  LogEnd end = host_.log_end();
   const std::set<std::string> names = members_.NamesInLog();
   const std::size_t others = names.size() - names.count(self().name);
   if (asking_->all->size() == others && MayStillDecide({}).empty() && !LostVoterHadDisk()) {
@@ -262,25 +254,24 @@ std::vector<raft::Ancestor> Recovery::NextAncestors() const {
   return ancestors;
 }
 
-Bootstrap::Answer Recovery::Newest() const {
-  Bootstrap::LogEnd most = LogEnd();
-  Bootstrap::Answer best{self(), host_.cluster(), {}};
+Statement Recovery::Newest() const {
+  LogEnd most = host_.log_end();
+  Statement best{self(), host_.cluster(), {}};
   for (const std::string& name : OtherNames()) {
-    const auto answer = host_.bootstrap().AnswerOf(name, Now());
+    const auto answer = peers().AnswerOf(name, Now());
     if (!answer.has_value() || !answer->says.has_log || answer->cluster != host_.cluster())
       continue;
     const Hello& says = answer->says;
     // With an equal log, a name that this log lacks was removed.
-    const bool tie = says.last_term == most.term && says.last_index == most.index &&
-                     members_.HasName(name) && name < best.who.name;
+    const bool tie = LogEnd::Of(says) == most && members_.HasName(name) && name < best.who.name;
     if (!tie && !HoldsMore(says, most)) continue;
-    most = {says.last_term, says.last_index};
+    most = LogEnd::Of(says);
     best = *answer;
   }
   return best;
 }
 
-std::string Recovery::RecoverCommand(const Bootstrap::Answer& chosen) const {
+std::string Recovery::RecoverCommand(const Statement& chosen) const {
   const std::string& name = chosen.who.name;
   // The command looks the address up in a status, and this member's lacks the others.
   const bool in_status = name == self().name || members_.HasName(name);
@@ -296,7 +287,7 @@ std::string Recovery::RecoveryAdvice() const {
   std::vector<std::string> silent;
   for (const std::string& name : members_.NamesInLog()) {
     if (name == self().name) continue;
-    const auto answer = host_.bootstrap().AnswerOf(name, Now());
+    const auto answer = peers().AnswerOf(name, Now());
     if (!answer.has_value()) {
       silent.push_back(name);
     } else if (answer->says.has_log && answer->cluster != host_.cluster() &&
@@ -308,7 +299,7 @@ std::string Recovery::RecoveryAdvice() const {
   }
   const bool was_removed = FindName(core().configuration().voters, self().name) == nullptr &&
                            FindName(core().configuration().learners, self().name) == nullptr;
-  const Bootstrap::Answer best = Newest();
+  const Statement best = Newest();
   // That member would refuse the recovery until it notices that the leader is gone.
   if (best.says.led)
     return absl::StrCat(best.who.name, " holds most, and may still hear a leader: wait a moment");

@@ -4,7 +4,6 @@
 #include <cstdint>
 #include <iterator>
 #include <string>
-#include <tuple>
 #include <utility>
 #include <vector>
 
@@ -16,14 +15,6 @@ namespace {
 
 // For how many heartbeat intervals a conflict with another cluster lasts after its last sign.
 constexpr std::int64_t kConflictShownHeartbeats = 40;
-
-// A summons also lists its receiver, with the incarnation 0.
-bool HasMemberNamed(const raft::Configuration& summons, const std::string& name) {
-  const auto is_it = [&name](const raft::Server& each) {
-    return each.id.name == name && each.id.incarnation != 0;
-  };
-  return std::ranges::any_of(summons.voters, is_it) || std::ranges::any_of(summons.learners, is_it);
-}
 
 }  // namespace
 
@@ -42,43 +33,39 @@ raft::Ancestor Recovery::InheritedAncestor(const std::vector<raft::Ancestor>& an
 
 // A log that is at least as up-to-date as this member's has all its committed entries (Ongaro's
 // dissertation, section 3.6.1). So the member can follow a cluster recovered from such a log.
-void Recovery::OnSuccessor(const Bootstrap::Output::OtherCluster& successor) {
+void Recovery::OnSuccessor(const OtherCluster& successor) {
   if (!has_core() || host_.failed()) return;
   if (!leader().empty()) {
-    return ReportConflict(absl::StrCat("cluster ", successor.cluster.ToString(), ", of ",
+    return ReportConflict(absl::StrCat("cluster ", successor.summons.cluster.ToString(), ", of ",
                                        successor.from.name, ", was recovered from cluster ",
                                        host_.cluster().ToString(),
                                        ", which still has a leader: ", kTwoClusters));
   }
-  const Bootstrap::LogEnd end = LogEnd();
-  const raft::Ancestor from = InheritedAncestor(successor.configuration->line);
-  if (std::tie(end.term, end.index) > std::tie(from.term, from.index)) {
+  const raft::Ancestor from = InheritedAncestor(successor.summons.configuration->line);
+  if (host_.log_end() > LogEnd{from.term, from.index}) {
     // A member that lacks a configuration also gets here for a cluster that is no successor.
     if (from.cluster.empty() || core().abstains()) return;
     host_.Step(raft::Abstain{});
     leaderless_at_ = Now();
     return Log(LogLevel::kError, WhyAbstains(),
-               {{"event", "recovery_refused"}, {"cluster", successor.cluster.ToString()}});
+               {{"event", "recovery_refused"}, {"cluster", successor.summons.cluster.ToString()}});
   }
   Log(LogLevel::kWarning,
-      absl::StrCat("cluster ", successor.cluster.ToString(), " was recovered from cluster ",
+      absl::StrCat("cluster ", successor.summons.cluster.ToString(), " was recovered from cluster ",
                    host_.cluster().ToString(), ": follows it"),
-      {{"event", "recovered"}, {"cluster", successor.cluster.ToString()}});
+      {{"event", "recovered"}, {"cluster", successor.summons.cluster.ToString()}});
   if (asking_.has_value())
     EndRecovery(absl::StrCat("another member was recovered: ", self().name, " joins it by itself"));
   // The change of cluster is stored with its first entry, which a removed member never gets.
-  if (!from.cluster.empty() && !HasMemberNamed(*successor.configuration, self().name))
-    host_.Step(raft::Abstain{});
+  if (!from.cluster.empty() && !successor.summons.Counts(self().name)) host_.Step(raft::Abstain{});
   if (!core().awaits_cluster()) left_.clear();
   left_.push_back(host_.cluster());
   if (left_.size() > kAncestorsMax) left_.erase(left_.begin());
-  host_.ChangeCluster(successor.cluster, /*begins=*/false);
-  members_.Follow(successor.configuration);
-  host_.bootstrap().Follow(host_.cluster());
-  host_.bootstrap().SetConfiguration(successor.configuration);
-  host_.Step(raft::Follow{host_.cluster(), successor.configuration->line});
+  life_.FollowCluster(successor.summons.cluster);
+  members_.Follow(successor.summons.configuration);
+  host_.Step(raft::Follow{host_.cluster(), successor.summons.configuration->line});
   members_.UpdatePeers();
-  host_.ExecuteBootstrap(host_.bootstrap().Timer(Now()));
+  host_.hellos().AnnounceIfDue();
 }
 
 std::string Recovery::WhyAbstains() const {
@@ -104,6 +91,7 @@ void Recovery::MaybeVoteAgain() {
 }
 
 void Recovery::YieldTo(const std::string& name) {
+  told_.recovers = false;
   if (!asking_.has_value()) return;
   EndRecovery(absl::StrCat(name, " is being recovered at this moment: ", self().name,
                            " joins it by itself"));
@@ -123,14 +111,14 @@ void Recovery::ReportConflict(std::string what) {
 // Either two clusters share an ancestor, because an operator wrongly declared members lost, or this
 // member was started on another cluster's data. In the second case this member trusts the members
 // of its static list, and may have to stop. It keeps running if it has a leader of its own.
-void Recovery::OnForeignCluster(const Bootstrap::Output::OtherCluster& another) {
+void Recovery::OnForeignCluster(const OtherCluster& another) {
   if (!has_core() || host_.failed()) return;
   // A member without a log has nothing to lose. It may have followed a cluster that has no leader.
   if (core().last_index() == 0 && leader().empty()) return OnSuccessor(another);
-  const std::vector<raft::Ancestor>& ancestors = another.configuration->line;
-  const std::string theirs =
-      absl::StrCat("cluster ", another.cluster.ToString(), ", which ", another.from.name, " leads");
-  if (CameFrom(another.cluster) ||
+  const std::vector<raft::Ancestor>& ancestors = another.summons.configuration->line;
+  const std::string theirs = absl::StrCat("cluster ", another.summons.cluster.ToString(),
+                                          ", which ", another.from.name, " leads");
+  if (CameFrom(another.summons.cluster) ||
       std::any_of(ancestors.begin(), ancestors.end(),
                   [this](const raft::Ancestor& each) { return CameFrom(each.cluster); })) {
     return ReportConflict(absl::StrCat(theirs, ", runs at the same time as cluster ",
@@ -143,7 +131,7 @@ void Recovery::OnForeignCluster(const Bootstrap::Output::OtherCluster& another) 
         "it was restored from a backup, but the members of its list belong to ", theirs,
         ". To use the backup, stop them, and start them with their data moved aside"));
   }
-  if (another.restored_and_waiting) {
+  if (another.summons.IsOfRestoredAndWaiting()) {
     const std::string& name = another.from.name;
     return ReportConflict(absl::StrCat(
         name,
@@ -160,7 +148,7 @@ void Recovery::OnForeignCluster(const Bootstrap::Output::OtherCluster& another) 
       "this member's data aside only if you choose to keep the other cluster");
   if (!leader().empty() || !host_.durable() || !another.includes_this_member)
     return ReportConflict(std::move(what));
-  host_.FailAndStop(absl::AlreadyExistsError(what));
+  life_.FailAndStop(absl::AlreadyExistsError(what));
 }
 
 }  // namespace tenure::member

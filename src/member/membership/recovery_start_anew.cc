@@ -1,7 +1,6 @@
 // Detects that a majority has lost its data. If no member holds a client's command, stops this
 // member so that it restarts without data and forms a new cluster.
 #include <algorithm>
-#include <cstddef>
 #include <cstdint>
 #include <string>
 
@@ -17,8 +16,8 @@ bool Recovery::LostVoterHadDisk() const {
     using Medium = raft::Server::Medium;
     if (!core().lost(voter.id)) return false;
     // This log may lack the voter's move to a disk.
-    const MemberId successor{voter.id.name, host_.bootstrap().HeardIncarnation(voter.id.name)};
-    if (host_.bootstrap().MediumOf(successor) == Medium::kDisk) return true;
+    const MemberId successor{voter.id.name, peers().HeardIncarnation(voter.id.name)};
+    if (peers().MediumOf(successor) == Medium::kDisk) return true;
     // Before machine version 5, this member's own medium is the best guess.
     return voter.medium == Medium::kUnknown ? host_.durable() : voter.medium == Medium::kDisk;
   };
@@ -26,27 +25,31 @@ bool Recovery::LostVoterHadDisk() const {
          std::ranges::any_of(core().configuration().voters_outgoing, had_disk);
 }
 
-std::string Recovery::MajorityLost() const {
+const std::vector<raft::Server>* Recovery::HalfWithoutMajority() const {
   const raft::Configuration& now = core().configuration();
   for (const auto* half : {&now.voters, &now.voters_outgoing}) {
-    const std::size_t all = half->size();
-    const auto left = static_cast<std::size_t>(std::count_if(
-        half->begin(), half->end(), [this](const raft::Server& s) { return !core().lost(s.id); }));
-    if (all == 0 || core().RestCanDecide(*half)) continue;
-    return absl::StrCat(
-        "only ", left, " of ", all, " voters kept what they held, as far as ", self().name,
-        LostVoterHadDisk() ? " knows. If the data of the others still exists, restart them with "
-                             "it. It may lie beneath a mount. Otherwise "
-                             "what was acknowledged may be gone: "
-                           : " knows, so what was acknowledged may be gone: ",
-        RecoveryAdvice(),
-        left == 1 && !host_.durable() && !LostVoterHadDisk() &&
-                FindName(*half, self().name) != nullptr
-            ? absl::StrCat(". Do not stop ", self().name, ", at ", host_.address(),
-                           ": it has the last copy of the state")
-            : "");
+    if (!half->empty() && !core().RestCanDecide(*half)) return half;
   }
-  return "";
+  return nullptr;
+}
+
+std::string Recovery::MajorityLost() const {
+  const std::vector<raft::Server>* const half = HalfWithoutMajority();
+  if (half == nullptr) return "";
+  const auto left = std::ranges::count_if(
+      *half, [this](const raft::Server& each) { return !core().lost(each.id); });
+  return absl::StrCat(
+      "only ", left, " of ", half->size(), " voters kept what they held, as far as ", self().name,
+      LostVoterHadDisk() ? " knows. If the data of the others still exists, restart them with "
+                           "it. It may lie beneath a mount. Otherwise "
+                           "what was acknowledged may be gone: "
+                         : " knows, so what was acknowledged may be gone: ",
+      RecoveryAdvice(),
+      left == 1 && !host_.durable() && !LostVoterHadDisk() &&
+              FindName(*half, self().name) != nullptr
+          ? absl::StrCat(". Do not stop ", self().name, ", at ", host_.address(),
+                         ": it has the last copy of the state")
+          : "");
 }
 
 std::string Recovery::WhyNeeded() const {
@@ -59,15 +62,15 @@ std::string Recovery::WhyNeeded() const {
 bool Recovery::MayStartOver() const {
   if (!leader().empty() || host_.HoldsCommands()) return false;
   return core().configuration().voters.empty() ||
-         (!host_.options().existing_cluster && !MajorityLost().empty());
+         (!host_.options().existing_cluster && HasLostMajority());
 }
 
 // Each question has a new number, so that old answers do not count.
 void Recovery::AskWhoHolds() {
   who_holds_ = 0;
   if (!leader().empty() || asking_.has_value()) return;  // a recovery asks its own questions
-  const std::uint64_t question = host_.NewQuestion();
-  host_.ExecuteBootstrap(host_.bootstrap().AskWhoHolds(Now(), question, members_.NamesInLog()));
+  const std::uint64_t question = host_.hellos().NewQuestion();
+  host_.hellos().AskAll(question, members_.NamesInLog());
   if (MayStartOver()) who_holds_ = question;
 }
 
@@ -77,11 +80,11 @@ void Recovery::AskWhoHolds() {
 // command, starting over is safe. A command that was committed earlier is already gone everywhere.
 // A command that is committed later has a quorum without this member.
 void Recovery::MaybeStartOver() {
-  using What = Bootstrap::What;
+  using What = PeerTable::What;
   if (who_holds_ == 0 || !MayStartOver()) return;
   const bool has_no_configuration = core().configuration().voters.empty();
   const auto nobody_holds = [this](What what) {
-    return host_.bootstrap().NobodyHolds(what, who_holds_, members_.NamesInLog());
+    return peers().NobodyHolds(what, who_holds_, members_.NamesInLog());
   };
   if (!nobody_holds(What::kCommands)) return;
   if (has_no_configuration && !nobody_holds(What::kALog))
@@ -91,8 +94,8 @@ void Recovery::MaybeStartOver() {
           ? "the cluster that it joined disappeared before it sent any data: start this member "
             "again"
           : "a majority lost its data while the cluster was still empty: start this member again";
-  if (host_.durable()) return host_.EraseAndStop(why);
-  host_.FailAndStop(absl::AbortedError(why));
+  if (host_.durable()) return life_.EraseAndStop(why);
+  life_.FailAndStop(absl::AbortedError(why));
 }
 
 }  // namespace tenure::member

@@ -3,7 +3,6 @@
 #include <cstdint>
 #include <string>
 #include <utility>
-#include <variant>
 #include <vector>
 
 #include "absl/strings/str_cat.h"
@@ -40,14 +39,10 @@ bool RestartCheck::MaySpeakTo(const MemberId& to) {
   return false;
 }
 
-std::pair<Term, Index> RestartCheck::LogEnd() const {
-  return {core().TermAt(core().last_index()), core().last_index()};
-}
-
 std::vector<Peer> RestartCheck::NotYetAnswered() const {
   std::vector<Peer> missing;
   const raft::Configuration& now =
-      asking_->newest_end > LogEnd() ? *asking_->newest : core().configuration();
+      asking_->newest_end > host_.log_end() ? *asking_->newest : core().configuration();
   const auto add = [&missing](const std::vector<raft::Server>& servers) {
     for (const raft::Server& server : servers) missing.push_back({server.id.name, server.address});
   };
@@ -64,7 +59,7 @@ std::vector<Peer> RestartCheck::NotYetAnswered() const {
   // records, and is not waited for.
   std::erase_if(missing, [this](const Peer& peer) {
     return peer.name == self().name || asking_->answered.contains(peer.name) ||
-           host_.bootstrap().IsElsewhere(peer.name, Now());
+           peers().IsElsewhere(peer.name, Now());
   });
   return missing;
 }
@@ -74,8 +69,7 @@ void RestartCheck::Advance() {
   std::set<std::string> missing;
   for (const Peer& peer : NotYetAnswered()) {
     missing.insert(peer.name);
-    if (asking_->newest_end > LogEnd())
-      host_.ExecuteBootstrap(host_.bootstrap().Introduce(Now(), peer));
+    if (asking_->newest_end > host_.log_end()) members_.directory().Introduce(peer);
   }
   if (missing.empty()) {
     asking_.reset();
@@ -93,37 +87,30 @@ void RestartCheck::Advance() {
   }
   const bool often = ++asking_->asked <= kFrequentQueries;
   asking_->ask_at = Now() + (often ? 1 : kRareQueryHeartbeats) * heartbeat();
-  const std::uint64_t question = host_.NewQuestion();
+  const std::uint64_t question = host_.hellos().NewQuestion();
   for (const std::string& name : missing) {
     host_.Send({name, 0}, Handshake(AttestationQuery{process_}));
-    host_.ExecuteBootstrap(
-        host_.bootstrap().Greet(Now(), name, question));  // finds out whether it left the cluster
+    host_.hellos().Ask(name, question);  // finds out whether it left the cluster
   }
 }
 
-bool RestartCheck::Handle(const Envelope& envelope, const Handshake& handshake) {
-  const bool asks = std::holds_alternative<AttestationQuery>(handshake);
-  const auto* answer = std::get_if<Attestation>(&handshake);
-  if (!asks && answer == nullptr) return false;
-  const MemberId& from = envelope.from;
-  if (!has_core() || envelope.cluster != host_.cluster()) return true;
-  if (asks) {  // even a member that this log does not name gets an answer
-    const std::uint64_t process = std::get<AttestationQuery>(handshake).process;
-    // Tells the core only once that the peer has restarted, although the peer's process may repeat
-    // its query.
-    if (std::exchange(asked_by_[from.name], process) != process)
-      host_.Step(raft::PeerRestarted{from});
-    const auto [term, index] = LogEnd();
-    auto configuration = std::make_shared<const raft::Configuration>(core().configuration());
-    host_.Send(from, Handshake(Attestation{records_.Of(from), process, std::move(configuration),
-                                           term, index}));
-  } else {
-    OnAnswer(from, *answer);
-  }
-  return true;
+// Even a member that this log does not name gets an answer.
+void RestartCheck::OnQuery(const ClusterId& cluster, const MemberId& from,
+                           const AttestationQuery& query) {
+  if (!has_core() || cluster != host_.cluster()) return;
+  // Tells the core only once that the peer has restarted, although the peer's process may repeat
+  // its query.
+  if (std::exchange(asked_by_[from.name], query.process) != query.process)
+    host_.Step(raft::PeerRestarted{from});
+  const LogEnd end = host_.log_end();
+  auto configuration = std::make_shared<const raft::Configuration>(core().configuration());
+  host_.Send(from, Handshake(Attestation{records_.Of(from), query.process, std::move(configuration),
+                                         end.term, end.index}));
 }
 
-void RestartCheck::OnAnswer(const MemberId& from, const Attestation& attestation) {
+void RestartCheck::OnAnswer(const ClusterId& cluster, const MemberId& from,
+                            const Attestation& attestation) {
+  if (!has_core() || cluster != host_.cluster()) return;
   if (!asking_.has_value() || attestation.what.who != self()) return;
   if (attestation.process != process_) return;  // an answer to an earlier process
   // Ignores a second answer. This member has sent that peer Raft messages since the first, so the
@@ -131,13 +118,13 @@ void RestartCheck::OnAnswer(const MemberId& from, const Attestation& attestation
   if (asking_->answered.contains(from.name)) return;
   const std::string missing = asking_->found.Missing(attestation.what);
   if (!missing.empty()) {
-    return host_.EraseAndStop(absl::StrCat("its storage went back: ", from.name,
+    return life_.EraseAndStop(absl::StrCat("its storage went back: ", from.name,
                                            " heard it attest ", missing,
                                            ". It starts over without data, and is replaced: "
                                            "never restore an older copy of a member's data"));
   }
   asking_->answered.insert(from.name);
-  const std::pair end(attestation.last_term, attestation.last_index);
+  const LogEnd end{attestation.last_term, attestation.last_index};
   if (attestation.configuration != nullptr && end > asking_->newest_end) {
     asking_->newest_end = end;
     asking_->newest = attestation.configuration;

@@ -15,6 +15,7 @@
 #include <vector>
 
 #include "member/host.h"
+#include "member/life_control.h"
 #include "member/membership/attestations.h"
 #include "member/membership/members.h"
 #include "tenure/storage.h"
@@ -26,8 +27,8 @@ class RestartCheck final : private Part {
  public:
   // `process`: an id of this process, which differs after each restart. Answers echo it, so that
   // answers to an earlier process are ignored.
-  RestartCheck(Host* host, const Members* members, std::uint64_t process)
-      : Part(host), members_(*members), process_(process) {}
+  RestartCheck(Host* host, LifeControl* life, Members* members, std::uint64_t process)
+      : Part(host), life_(*life), members_(*members), process_(process) {}
 
   // Records what a peer's message says of the peer's own term, vote and log.
   void Record(const MemberId& from, const raft::Message& message);
@@ -47,18 +48,17 @@ class RestartCheck final : private Part {
   // Whether Raft messages may be sent to `to`. True if no check is running, or `to` has returned
   // its record of this member. Otherwise repeats the query to `to`, and returns false.
   bool MaySpeakTo(const MemberId& to);
-  // Handles an AttestationQuery or an Attestation. False for other handshakes.
-  bool Handle(const Envelope& envelope, const Handshake& handshake);
+  // `cluster` is that of the sender.
+  void OnQuery(const ClusterId& cluster, const MemberId& from, const AttestationQuery& query);
+  void OnAnswer(const ClusterId& cluster, const MemberId& from, const Attestation& attestation);
 
  private:
-  void OnAnswer(const MemberId& from, const Attestation& attestation);
-  // The last entry of this member's log: its term and its index.
-  std::pair<Term, Index> LogEnd() const;
   // The members that have not yet returned their record of this member. The voters are those of the
   // most up-to-date log, because this member's own may be the one that was rolled back.
   std::vector<Peer> NotYetAnswered() const;
 
-  const Members& members_;
+  LifeControl& life_;
+  Members& members_;
   const std::uint64_t process_;
   Attestations records_;
   // By member name: the id of its process that last sent an AttestationQuery. A new id means that
@@ -70,7 +70,7 @@ class RestartCheck final : private Part {
     // The names of the members whose record of this member has arrived and matched the storage.
     std::set<std::string> answered;
     // The end of the most up-to-date log among the answers, and its newest configuration.
-    std::pair<Term, Index> newest_end;
+    LogEnd newest_end;
     std::shared_ptr<const raft::Configuration> newest;
     Instant ask_all_until;
     Instant ask_at;

@@ -23,18 +23,18 @@ bool MajorityVotes(const raft::Configuration& configuration) {
   return configuration.voters.size() > configuration.learners.size();
 }
 
-bool AnotherMayLive(const Host& host) {
-  return host.bootstrap().AnswerOfLivingCluster(host.Now()).has_value() ||
+bool AnotherMayLive(const MemberView& host) {
+  return host.peers().AnswerOfLivingCluster(host.Now()).has_value() ||
          host.StrangerInList().has_value();
 }
 
-absl::StatusOr<machine::Genesis> GenesisOfRestored(Host& host) {
+absl::StatusOr<machine::Genesis> GenesisOfRestored(const MemberView& host) {
   // A leader that has just started may have no Hello of another voter yet.
   const std::vector<raft::Server>& voters = host.core()->configuration().voters;
   const bool all_new =
-      host.bootstrap().AllAssertNew() &&
+      host.peers().AllAssertNew() &&
       std::all_of(voters.begin(), voters.end(), [&host](const raft::Server& voter) {
-        return voter.id == host.self() || host.bootstrap().HeardIncarnation(voter.id.name) != 0;
+        return voter.id == host.self() || host.peers().HeardIncarnation(voter.id.name) != 0;
       });
   return GenesisOfSuccessor(host.options(), all_new, host.WallClock());
 }
@@ -54,8 +54,8 @@ raft::Configuration RestoredConfiguration(const MemberId& self, absl::Span<const
   return configuration;
 }
 
-std::string WhyRestoredWaits(Host& host) {
-  if (const auto other = host.bootstrap().AnswerOfLivingCluster(host.Now())) {
+std::string WhyRestoredWaits(const MemberView& host) {
+  if (const auto other = host.peers().AnswerOfLivingCluster(host.Now())) {
     return absl::StrCat("the restored cluster waits, because ", other->who.name,
                         " belongs to cluster ", other->cluster.ToString(),
                         ", which has a leader: to use the backup, stop all of that cluster's "
@@ -94,8 +94,7 @@ void RestoredStart::Ask() {
     return;
   }
   quiet_questions_ = AnotherMayLive(host_) ? 0 : std::min(quiet_questions_ + 1, kQuietQuestions);
-  host_.ExecuteBootstrap(
-      host_.bootstrap().AskWhoHolds(Now(), host_.NewQuestion(), members_.NamesInLog()));
+  host_.hellos().AskAll(host_.hellos().NewQuestion(), members_.NamesInLog());
 }
 
 bool RestoredStart::NoOtherClusterLives() const {
@@ -103,7 +102,7 @@ bool RestoredStart::NoOtherClusterLives() const {
   const auto accounted_for = [this](const Peer& peer) {
     const raft::Server* const voter = FindName(core().configuration().voters, peer.name);
     if (voter != nullptr && members_.Answers(voter->id)) return true;
-    const auto answer = host_.bootstrap().AnswerOf(peer.name, Now());
+    const auto answer = peers().AnswerOf(peer.name, Now());
     return answer.has_value() && (!answer->says.in || answer->cluster == host_.cluster());
   };
   return quiet_questions_ == kQuietQuestions ||

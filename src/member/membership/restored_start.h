@@ -27,7 +27,7 @@ namespace tenure::member {
 // The configuration that a restore stores for `self`, which must be named in `members`.
 raft::Configuration RestoredConfiguration(const MemberId& self, absl::Span<const Peer> members);
 // What the cluster waits for while Machine::awaits_start(), as a message for users.
-std::string WhyRestoredWaits(Host& host);
+std::string WhyRestoredWaits(const MemberView& host);
 
 class RestoredStart final : private Part {
  public:

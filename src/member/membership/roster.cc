@@ -32,21 +32,14 @@ constexpr std::size_t kNameBytesShown = 64;
 // because ports count up from below 2^63.
 constexpr std::uint64_t kWhoLeadsOrigin = std::numeric_limits<std::uint64_t>::max();
 
-BootstrapPropose* SummonsIn(Envelope& envelope) {
-  auto* const propose = std::get_if<BootstrapPropose>(std::get_if<Handshake>(&envelope.body));
-  const bool summons =
-      propose != nullptr && propose->first.index == 0 && propose->first.configuration != nullptr;
-  return summons ? propose : nullptr;
-}
-
 // Whether a message may be handled even from an untrusted sender. A Hello describes only its
 // sender, unless it asks for agreement to a recovery. A LostQuery changes nothing here. The answers
 // tell a sender that it was removed or is not added yet, and tell a lone member which of its peers
 // are lost.
-bool IsHarmless(const Envelope& envelope) {
-  const auto* const handshake = std::get_if<Handshake>(&envelope.body);
-  if (const auto* const hello = std::get_if<Hello>(handshake)) return !hello->recovers;
-  return std::get_if<LostQuery>(handshake) != nullptr;
+bool IsHarmless(const DecodedHandshake& handshake) {
+  if (const auto* const hello = std::get_if<Hello>(&handshake)) return !hello->recovers;
+  return std::holds_alternative<LostQuery>(handshake) ||
+         std::holds_alternative<StateReport>(handshake);
 }
 
 }  // namespace
@@ -69,40 +62,42 @@ bool Roster::Trusts(const std::string& name) const {
   return only_listed_.contains(name) && (!HasConfiguration() || Now().Reached(trust_listed_from_));
 }
 
-bool Roster::Admit(Envelope& envelope) {
-  const MemberId& from = envelope.from;
-  BootstrapPropose* const summons = SummonsIn(envelope);
+bool Roster::Admit(const Envelope& envelope) {
+  if (!Trusts(envelope.from.name)) {
+    NoteStranger(envelope.cluster, envelope.from.name);
+    return false;
+  }
+  const auto* const answer = std::get_if<ForwardedReplies>(std::get_if<Forward>(&envelope.body));
+  if (answer == nullptr || answer->origin != kWhoLeadsOrigin) return true;
+  HandleAnswer(envelope.from, *answer);
+  return false;
+}
+
+bool Roster::Admit(const ClusterId& cluster, const MemberId& from, DecodedHandshake& handshake) {
+  Summons* const summons = std::get_if<Summons>(&handshake);
   if (Trusts(from.name)) {
-    const auto* const answer = std::get_if<ForwardedReplies>(std::get_if<Forward>(&envelope.body));
-    if (answer != nullptr && answer->origin == kWhoLeadsOrigin) {
-      HandleAnswer(from, *answer);
-      return false;
-    }
     if (summons == nullptr) return true;
-    const raft::Configuration& theirs = *summons->first.configuration;
+    const raft::Configuration& theirs = *summons->configuration;
     for (const auto* servers : {&theirs.voters, &theirs.voters_outgoing, &theirs.learners}) {
       for (const raft::Server& server : *servers) Vouch(server.id.name);
     }
     return true;
   }
-  if (IsHarmless(envelope)) return true;
+  if (IsHarmless(handshake)) return true;
   // Like the summons below, this only keeps a free member from forming a second cluster.
-  const auto* const notice = std::get_if<NotAMember>(std::get_if<Handshake>(&envelope.body));
-  if (notice != nullptr && notice->removed) return !has_core();
-  NoteStranger(from.name);
-  if (const auto noted = strangers_.find(from.name); noted != strangers_.end())
-    noted->second.same_cluster = envelope.cluster == host_.cluster();
+  if (std::holds_alternative<RemovalNotice>(handshake)) return !has_core();
+  NoteStranger(cluster, from.name);
   if (summons == nullptr || has_core()) return false;
   // An untrusted sender summons this free member, and may really be a member. Then this member must
-  // not form a second cluster (rule 7 of bootstrap.h). So the summons is admitted, but with only
+  // not form a second cluster (rule 7 of formation.h). So the summons is admitted, but with only
   // the sender and this member in it. This member does not join the sender's cluster.
-  auto both = std::make_shared<raft::Configuration>(*summons->first.configuration);
+  auto both = std::make_shared<raft::Configuration>(*summons->configuration);
   for (auto* servers : {&both->voters, &both->voters_outgoing, &both->learners}) {
     std::erase_if(*servers, [&](const raft::Server& server) {
       return server.id != from && server.id.name != self().name;
     });
   }
-  summons->first.configuration = std::move(both);
+  summons->configuration = std::move(both);
   return true;
 }
 
@@ -129,7 +124,7 @@ void Roster::AskWhoLeads() {
   }
   // A member may have restarted since, as an incarnation that this log does not name.
   for (const std::string& name : HasConfiguration() ? members_.NamesInLog() : only_listed_)
-    asked.insert({name, host_.bootstrap().HeardIncarnation(name)});
+    asked.insert({name, peers().HeardIncarnation(name)});
   for (const MemberId& id : asked) {
     if (id.name != self().name && id.incarnation != 0) host_.Send(id, Forward(question));
   }
@@ -157,11 +152,13 @@ void Roster::NoteConfiguration() {
 
 // ---- Strangers
 
-void Roster::NoteStranger(const std::string& name) {
+void Roster::NoteStranger(const ClusterId& cluster, const std::string& name) {
   AskWhoLeads();
   if (strangers_.size() < kStrangersMax || strangers_.contains(name)) {
-    const Stranger first{.report_at = Now() + kReportAfter * heartbeat()};
-    strangers_.try_emplace(name, first).first->second.heard = Now();
+    const Caller first{.report_at = Now() + kReportAfter * heartbeat()};
+    Caller& caller = strangers_.try_emplace(name, first).first->second;
+    caller.heard = Now();
+    caller.same_cluster = cluster == host_.cluster();
   } else if (Now().Reached(report_others_at_)) {
     report_others_at_ = Now() + kReportEvery * heartbeat();
     Report(absl::StrCat(JsonString(name.substr(0, kNameBytesShown)), " (and perhaps more)"));

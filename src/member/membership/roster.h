@@ -22,6 +22,7 @@
 #include <vector>
 
 #include "member/access/gate.h"
+#include "member/bootstrap/handshake.h"
 #include "member/host.h"
 #include "member/membership/members.h"
 #include "tenure/transport.h"
@@ -33,9 +34,10 @@ class Roster final : private Part {
   // `names_proved`: the transport admits only senders whose certificate has their name.
   Roster(Host* host, const Members* members, Gate* gate, bool names_proved);
 
-  // False if the member must ignore the message. May strip a stranger's message down to its
-  // harmless part.
-  bool Admit(Envelope& envelope);
+  // False if the member must ignore this message, which is no handshake.
+  bool Admit(const Envelope& envelope);
+  // The same for a handshake. May strip a stranger's down to its harmless part.
+  bool Admit(const ClusterId& cluster, const MemberId& from, DecodedHandshake& handshake);
   // Call once a turn. Logs and audits the senders that stay untrusted ("strangers"), and updates
   // the state for rule 3.
   void Advance();
@@ -46,7 +48,7 @@ class Roster final : private Part {
   std::vector<std::string> IgnoredCallers() const;
 
  private:
-  struct Stranger {
+  struct Caller {
     Instant heard;
     Instant report_at;
     bool reported = false;
@@ -58,7 +60,7 @@ class Roster final : private Part {
   void Vouch(const std::string& name);
   void AskWhoLeads();
   void HandleAnswer(const MemberId& from, const ForwardedReplies& answer);
-  void NoteStranger(const std::string& name);
+  void NoteStranger(const ClusterId& cluster, const std::string& name);
   void NoteConfiguration();
   void Report(const std::string& who);
 
@@ -73,7 +75,7 @@ class Roster final : private Part {
   // From this time on, the names in `only_listed_` are trusted (rule 3). Any sign of a leader
   // postpones it.
   Instant trust_listed_from_ = Instant::InfiniteFuture();
-  std::map<std::string, Stranger> strangers_;
+  std::map<std::string, Caller> strangers_;
   Instant ask_at_;
   // The earliest time for the next log line about strangers that `strangers_` has no room for.
   Instant report_others_at_;

@@ -7,12 +7,14 @@
 
 namespace tenure::member {
 
-Term TermOfFloors(const Host& host) {
+Term TermOfFloors(const MemberView& host) {
   Term term = TermAboveFloor(host.options().revision_floor);
   const raft::Configuration& configuration = host.core()->configuration();
   for (const auto* servers : {&configuration.voters, &configuration.learners}) {
-    for (const raft::Server& server : *servers)
-      term = std::max(term, host.bootstrap().FloorTermOf(server.id));
+    for (const raft::Server& server : *servers) {
+      const Statement* const hello = host.peers().Last(server.id);
+      if (hello != nullptr) term = std::max(term, hello->says.floor_term);
+    }
   }
   return std::min(term, TermAboveFloor(kRevisionFloorMax));
 }
@@ -29,7 +31,7 @@ void TermFloor::AdvanceNow() {
   stepped_ = 0;
   if (!leading()) {
     if (core().term() < TermAboveFloor(host_.options().revision_floor))
-      host_.ExecuteBootstrap(host_.bootstrap().Tell(Now(), leader()));
+      host_.hellos().Tell(leader());
   } else if (const Term term = TermOfFloors(host_);
              core().term() < term && members_.MayConfigure() && members_.MajorityMayVote()) {
     Log(LogLevel::kInfo, "begins a term above a member's revision floor",

@@ -9,7 +9,7 @@
 namespace tenure::member {
 
 // The least term that the revision floors of this member and of its configuration ask for.
-Term TermOfFloors(const Host& host);
+Term TermOfFloors(const MemberView& host);
 
 class TermFloor final : private Part {
  public:

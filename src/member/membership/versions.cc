@@ -23,7 +23,7 @@ void ForEachServer(const raft::Configuration& configuration, Visit visit) {
 
 }  // namespace
 
-void Versions::Publish() { host_.bootstrap().RequireVersion(std::max(active(), proposed_)); }
+void Versions::Publish() { required_ = std::max(active(), proposed_); }
 
 absl::Status Versions::Apply(const raft::Entry& entry, machine::Machine& machine) {
   if (entry.payload == nullptr) return absl::DataLossError("it raises no version");
@@ -47,26 +47,31 @@ void Versions::Ask() {
   std::vector<std::string> names;
   ForEachServer(core().configuration(), [&](const MemberId& id) {
     // One Hello of each incarnation tells whether it has a disk.
-    const bool unheard = host_.bootstrap().HeardIncarnation(id.name) != id.incarnation;
+    const bool unheard = peers().HeardIncarnation(id.name) != id.incarnation;
     if (id != self() && (active() < newest_ || rules || unheard)) names.push_back(id.name);
   });
   if (names.empty()) return;
-  const std::uint64_t question = host_.NewQuestion();
-  for (const std::string& name : names)
-    host_.ExecuteBootstrap(host_.bootstrap().Greet(Now(), name, question));
+  const std::uint64_t question = host_.hellos().NewQuestion();
+  for (const std::string& name : names) host_.hellos().Ask(name, question);
 }
 
 std::vector<std::string> Versions::WithOtherPermissions() const {
   std::vector<std::string> others;
   ForEachServer(core().configuration(), [&](const MemberId& id) {
-    if (id == self() || host_.bootstrap().HeardIncarnation(id.name) == 0) return;
-    if (host_.bootstrap().PermissionsDigestOf(id.name) != gate_.digest()) others.push_back(id.name);
+    const Statement* const hello = peers().Last(id.name);
+    if (hello != nullptr && hello->says.permissions_digest != gate_.digest())
+      others.push_back(id.name);
   });
   return others;
 }
 
+bool Versions::IsTooOld(const std::string& name, Instant now) const {
+  const Statement* const hello = peers().Recent(name, now);
+  return hello != nullptr && hello->says.machine_version < required_;
+}
+
 std::uint32_t Versions::VersionOf(const MemberId& id) const {
-  return id == self() ? newest_ : host_.bootstrap().MachineVersionOf(id, Now());
+  return id == self() ? newest_ : peers().MachineVersionOf(id, Now());
 }
 
 // A log entry raises the version, and never during a change of members. So a member that joins

@@ -24,12 +24,16 @@ class Versions final : private Part {
   std::uint32_t newest() const { return newest_; }
   // The machine version in force in the cluster. 0: entry 1 is not applied yet.
   std::uint32_t active() const { return state().version(); }
+  // The version that a joining member needs. It stays while the member loads a snapshot.
+  std::uint32_t required() const { return required_; }
+  // Whether a process of that name has lately shown a lower one.
+  bool IsTooOld(const std::string& name, Instant now) const;
 
   // The leader asks the others for their versions, and for the digests of their permissions.
   void Ask();
   void MaybePropose();
   absl::Status Apply(const raft::Entry& entry, machine::Machine& machine);
-  // Tells the bootstrap which version a joining member needs. Call it when the machine is replaced.
+  // Updates required(). Call it when the machine is replaced.
   void Publish();
   // Forgets a proposed version that is not committed, because the next leader may overwrite its
   // entry.
@@ -51,6 +55,7 @@ class Versions final : private Part {
   const Gate& gate_;
   const std::uint32_t newest_;
   std::uint32_t proposed_ = 0;
+  std::uint32_t required_ = 0;
 };
 
 }  // namespace tenure::member

@@ -27,8 +27,8 @@ constexpr std::pair<std::uint64_t Quota::*, const char*> kQuotaLabels[] = {
 
 }  // namespace
 
-MemberMetrics::MemberMetrics(Host* host, Transport* transport, Responder* responder)
-    : Part(host),
+MemberMetrics::MemberMetrics(const MemberView* host, Transport* transport, Responder* responder)
+    : ReadingPart(host),
       transport_(*transport),
       responder_(*responder),
       loop_(transport->loop()),

@@ -11,7 +11,7 @@
 
 #include "absl/types/span.h"
 #include "base/tallies.h"
-#include "member/host.h"
+#include "member/member_view.h"
 #include "member/metrics/cluster_meter.h"
 #include "member/metrics/gauge_set.h"
 #include "member/replies/responder.h"
@@ -19,9 +19,9 @@
 
 namespace tenure::member {
 
-class MemberMetrics final : private Part {
+class MemberMetrics final : private ReadingPart {
  public:
-  // What the Host does not show.
+  // What the MemberView does not show.
   struct Load {
     std::size_t connections = 0;
     std::size_t requests_pending = 0;
@@ -31,7 +31,7 @@ class MemberMetrics final : private Part {
   };
 
   // Opens all counters and histograms. Must not run on the Loop (MetricSink::Describe).
-  MemberMetrics(Host* host, Transport* transport, Responder* responder);
+  MemberMetrics(const MemberView* host, Transport* transport, Responder* responder);
 
   // ---- Updating the sink
 

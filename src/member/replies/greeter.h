@@ -5,7 +5,7 @@
 #include <cstdint>
 #include <memory>
 
-#include "member/host.h"
+#include "member/member_view.h"
 #include "member/replies/requesters.h"
 #include "member/replies/responder.h"
 #include "tenure/transport.h"
@@ -13,9 +13,10 @@
 namespace tenure::member {
 
 // Use this class only on the Loop's thread.
-class Greeter : private Part {
+class Greeter : private ReadingPart {
  public:
-  Greeter(Host* host, Responder* responder) : Part(host), responder_(*responder) {}
+  Greeter(const MemberView* host, Responder* responder)
+      : ReadingPart(host), responder_(*responder) {}
 
   // Answers a greeting with the ClusterView: the cluster's id, leader and members. The answer is
   // empty if the requester already has the current view. Refuses more than 16 greetings a second

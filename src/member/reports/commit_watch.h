@@ -6,18 +6,18 @@
 #include <utility>
 
 #include "absl/time/time.h"
-#include "member/host.h"
+#include "member/member_view.h"
 
 namespace tenure::member {
 
-class CommitWatch final : private Part {
+class CommitWatch final : private ReadingPart {
  public:
   // Longer than a sync of a slow disk that still works.
   static constexpr absl::Duration kStalledAfter = absl::Seconds(5);
   static constexpr char kMessage[] =
       "the leader has committed nothing for 5 s or more: check the members' disks";
 
-  explicit CommitWatch(Host* host) : Part(host) {}
+  explicit CommitWatch(const MemberView* host) : ReadingPart(host) {}
 
   // Call in each turn. Returns the length of a stall that has just ended, and otherwise 0.
   std::int64_t Update() {

@@ -7,15 +7,16 @@
 #include <string>
 #include <vector>
 
-#include "member/host.h"
+#include "member/member_view.h"
 #include "tenure/limits.h"
 
 namespace tenure::member {
 
-class LimitWarnings final : private Part {
+class LimitWarnings final : private ReadingPart {
  public:
   // `memory_bytes`: as in NodeEnvironment.
-  LimitWarnings(Host* host, std::uint64_t memory_bytes) : Part(host), memory_bytes_(memory_bytes) {}
+  LimitWarnings(const MemberView* host, std::uint64_t memory_bytes)
+      : ReadingPart(host), memory_bytes_(memory_bytes) {}
 
   // The warnings that apply now, for the status.
   std::vector<std::string> Current() const;

@@ -19,7 +19,7 @@ constexpr absl::Duration kFirstContactTime = absl::Seconds(2);
 }  // namespace
 
 bool PeerLiveness::Runs(const std::string& name) const {
-  return transport_.Reaches(name) || host_.bootstrap().Present(name, loop_.Now());
+  return transport_.Reaches(name) || peers().Present(name, loop_.Now());
 }
 
 bool PeerLiveness::IsDown(const std::string& name) const {
@@ -35,8 +35,9 @@ bool PeerLiveness::IsDown(const std::string& name) const {
 }
 
 std::string PeerLiveness::WhyNoCluster() const {
+  if (host_.formation() == nullptr) return "";
   bool ignored = false;
-  std::string why = host_.bootstrap().Trouble(loop_.Now(), [&](const std::string& name) {
+  std::string why = host_.formation()->Trouble(loop_.Now(), [&](const std::string& name) {
     const bool reached = transport_.Reaches(name);
     ignored |= reached;
     return reached;
@@ -84,7 +85,7 @@ bool PeerLiveness::AwaitsLaterMember() const {
     if (peer.name > self().name && IsDown(peer.name)) {
       later_is_down = true;
     } else if (!leading() && !host_.RestoredAndWaiting() &&
-               !host_.bootstrap().LacksLeader(peer.name, loop_.Now())) {
+               !peers().LacksLeader(peer.name, loop_.Now())) {
       return false;
     }
   }

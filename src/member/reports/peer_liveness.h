@@ -5,16 +5,16 @@
 
 #include <string>
 
-#include "member/host.h"
+#include "member/member_view.h"
 #include "member/membership/members.h"
 #include "tenure/transport.h"
 
 namespace tenure::member {
 
-class PeerLiveness final : private Part {
+class PeerLiveness final : private ReadingPart {
  public:
-  PeerLiveness(Host* host, Transport* transport, const Members* members)
-      : Part(host),
+  PeerLiveness(const MemberView* host, Transport* transport, const Members* members)
+      : ReadingPart(host),
         transport_(*transport),
         loop_(transport->loop()),
         members_(*members),

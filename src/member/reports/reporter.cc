@@ -13,7 +13,6 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "absl/time/time.h"
-#include "machine/codec.h"
 #include "member/bootstrap/cluster_list.h"
 #include "member/bootstrap/servers.h"
 #include "member/membership/restored_start.h"
@@ -22,13 +21,6 @@
 namespace tenure::member {
 namespace {
 
-// The most status requests that wait for other members' answers. Further requests are answered at
-// once, from what this member knows.
-constexpr std::size_t kStatusesMax = 1024;
-// A leader's status waits for a voter that answers up to this much later than the quorum, so that a
-// distant voter counts for `may_stop_one`. It does not grow with the election timeout, because
-// readiness probes wait for a status too, and usually have one second.
-constexpr absl::Duration kSlowVoterGrace = absl::Milliseconds(400);
 // An unreachable member is logged only after this long, because every restart causes a short
 // outage.
 constexpr absl::Duration kUnreachableLogDelay = absl::Seconds(2);
@@ -49,13 +41,12 @@ ClusterStatus Reporter::Status(absl::Span<const MemberStatus> of_leader) const {
   if (!has_core()) {
     for (const Peer& peer : members_.listed()) {
       const bool own = peer.name == self().name;
-      const std::uint64_t heard =
-          own ? self().incarnation : host_.bootstrap().HeardIncarnation(peer.name);
+      const std::uint64_t heard = own ? self().incarnation : peers().HeardIncarnation(peer.name);
       status.members.push_back(
           {.id = {peer.name, heard},
            .address = peer.address,
            .role = own ? "free" : "unknown",
-           .reachable = own ? !host_.failed() : host_.bootstrap().Present(peer.name, loop_.Now()),
+           .reachable = own ? !host_.failed() : peers().Present(peer.name, loop_.Now()),
            .applied = 0,
            .storage = disks_.Of({peer.name, heard})});
     }
@@ -127,7 +118,7 @@ void Reporter::Explain(ClusterStatus& status) const {
   }
   const bool lacks_members =
       leader().empty() || (leading() && core().short_handed()) ||
-      (host_.RestoredAndWaiting() && !host_.bootstrap().AnswerOfLivingCluster(loop_.Now()));
+      (host_.RestoredAndWaiting() && !peers().AnswerOfLivingCluster(loop_.Now()));
   status.waits_for_start = lacks_members && !host_.failed() && !members_.IsOutside() &&
                            peer_liveness_.AwaitsLaterMember();
 }
@@ -146,120 +137,6 @@ std::string Reporter::WhyGrantsWait() const {
   if (core().log_bytes() >= log_bytes_max - log_bytes_max / 10)
     return "the log is nearly full: new commands are refused";
   return HeldBack();
-}
-
-void Reporter::Ask(Node::StatusCallback done) {
-  if (host_.closed() || leader().empty() || statuses_.size() >= kStatusesMax) {
-    ClusterStatus status = Status();
-    status.may_stop_one = false;  // no voter was heard since the question
-    return std::move(done)(std::move(status));
-  }
-  // Only the leader knows which members it reaches, and so whether a member may be stopped.
-  const std::uint64_t question = leading() ? 0 : AskTheLeader();
-  statuses_.push_back({loop_.Now(), std::move(done), question});
-  wants_round_ |= question == 0;
-  host_.Schedule();
-}
-
-std::uint64_t Reporter::AskTheLeader() {
-  if (leader_port_ == 0) leader_port_ = node_.OpenPort(this);
-  Command command;
-  command.operation = GetStatus{};
-  node_.SendOnPort(leader_port_, {{.id = ++leader_asked_,
-                                   .kind = RequestKind::kRead,
-                                   .command = machine::EncodeCommand(command)}});
-  return leader_asked_;
-}
-
-void Reporter::OnMessage(ServerMessage message) {
-  for (const ClientReply& answer : message.replies) {
-    if (answer.id <= leader_answered_) continue;
-    leader_answered_ = answer.id;
-    const absl::StatusOr<Reply> reply = machine::DecodeReply(answer.reply);
-    const auto* theirs = reply.ok() ? std::get_if<ClusterStatus>(&reply->result) : nullptr;
-    leader_lets_stop_one_ = theirs != nullptr && theirs->may_stop_one;
-    leader_not_ready_ = theirs != nullptr ? WhyNotReady(*theirs) : "";
-    leader_members_ = theirs != nullptr ? theirs->members : std::vector<MemberStatus>();
-  }
-  // The answer may arrive after this turn's AnswerDue(), so another turn is requested.
-  host_.ScheduleNext();
-}
-
-std::vector<MemberId> Reporter::VotersUnheardSince(Instant since) const {
-  std::vector<MemberId> unheard;
-  for (const raft::Server& voter : core().configuration().voters) {
-    const auto progress = core().progress(voter.id);
-    if (progress.has_value() && progress->active && progress->contact.LeaderElapsedNs(since) < 0)
-      unheard.push_back(voter.id);
-  }
-  return unheard;
-}
-
-// A voter's grace counts from the first heartbeat that it has not answered. So a voter that was far
-// behind already at the question delays nothing.
-Instant Reporter::GraceEnd(const PendingStatus& status) const {
-  if (!status.confirmed.has_value()) return Instant::InfiniteFuture();
-  absl::Duration grace = absl::ZeroDuration();
-  for (const MemberId& voter : VotersUnheardSince(status.since)) {
-    const Instant unanswered = core().progress(voter).value().contact + heartbeat();
-    const absl::Duration used = absl::Nanoseconds(status.since.LeaderElapsedNs(unanswered));
-    grace = std::max(grace, kSlowVoterGrace - used);
-  }
-  return *status.confirmed + std::min(grace, kSlowVoterGrace);
-}
-
-Instant Reporter::due() const {
-  if (statuses_.empty()) return Instant::InfiniteFuture();
-  const PendingStatus& first = statuses_.front();
-  const Instant end = leading() && first.question == 0
-                          ? GraceEnd(first)
-                          : first.since + host_.options().election_timeout_max;
-  return Now().Reached(end) ? Instant::InfiniteFuture() : end;
-}
-
-bool Reporter::IsOver(const PendingStatus& status) const {
-  if (host_.closed() || host_.failed()) return true;
-  const bool late = Now().Reached(status.since + host_.options().election_timeout_max);
-  if (status.question != 0) return status.question <= leader_answered_ || late;
-  if (!leading()) return true;  // a leader that no quorum confirms steps down
-  // A new leader first applies its log, or each hand-over could fail a probe.
-  return Now().Reached(GraceEnd(status)) && (late || host_.applied() >= core().term_start_index());
-}
-
-void Reporter::AnswerDue() {
-  if (statuses_.empty()) return;
-  if (leading()) {
-    const Instant contact = core().QuorumContact();
-    for (PendingStatus& status : statuses_) {
-      if (!status.confirmed.has_value() && contact.LeaderElapsedNs(status.since) >= 0)
-        status.confirmed = Now();
-    }
-  }
-  while (!statuses_.empty() && IsOver(statuses_.front())) {
-    PendingStatus asked = std::move(statuses_.front());
-    statuses_.pop_front();
-    ClusterStatus status = AnswerTo(asked);
-    std::move(asked.done)(std::move(status));
-  }
-}
-
-ClusterStatus Reporter::AnswerTo(const PendingStatus& asked) const {
-  if (leading()) {
-    ClusterStatus status = Status();
-    const std::vector<MemberId> unheard = VotersUnheardSince(asked.since);
-    status.may_stop_one = MayStopOne(unheard);
-    if (!Now().Reached(GraceEnd(asked))) return status;  // cut short, so no voter is to blame
-    for (const MemberId& voter : unheard) {
-      absl::StrAppend(&status.message, status.message.empty() ? "" : "; ", voter.name,
-                      " answers late: check its link and its load");
-    }
-    return status;
-  }
-  if (asked.question == 0 || asked.question > leader_answered_) return Status();
-  ClusterStatus status = Status(leader_members_);
-  status.may_stop_one = leader_lets_stop_one_;
-  if (status.not_ready.empty()) status.not_ready = leader_not_ready_;
-  return status;
 }
 
 std::string Reporter::OutOfReach(const std::string& name) const {
@@ -341,7 +218,7 @@ void Reporter::LogOutOfReach() {
 }
 
 bool Reporter::HeardAnother(const MemberId& id) const {
-  const std::uint64_t heard = host_.bootstrap().HeardIncarnation(id.name);
+  const std::uint64_t heard = peers().HeardIncarnation(id.name);
   return id != self() && id.incarnation != kNotJoined && heard != 0 && heard != id.incarnation;
 }
 
@@ -418,9 +295,9 @@ std::string Reporter::WhyNoVote() const {
 
 std::string Reporter::AdviceOn(const MemberStatus& member) const {
   const std::string& name = member.id.name;
-  const ClusterId other = host_.bootstrap().OtherClusterOf(name, loop_.Now());
-  const auto living = host_.bootstrap().AnswerOfLivingCluster(loop_.Now());
-  if (other.empty() && !member.reachable && host_.bootstrap().IsTooOld(name, loop_.Now())) {
+  const ClusterId other = peers().OtherClusterOf(name, loop_.Now());
+  const auto living = peers().AnswerOfLivingCluster(loop_.Now());
+  if (other.empty() && !member.reachable && versions_.IsTooOld(name, loop_.Now())) {
     return absl::StrCat(name, " runs a program that is too old for machine version ",
                         state().version(), ": start the newer one");
   }
@@ -443,8 +320,8 @@ std::string Reporter::AdviceOn(const MemberStatus& member) const {
                         self().name,
                         " was left out of that cluster, `tenure member add` lets it in");
   }
-  if (member.role == "lost" && !transport_.Reaches(name) &&
-      !host_.bootstrap().Present(name, loop_.Now()) && leading()) {
+  if (member.role == "lost" && !transport_.Reaches(name) && !peers().Present(name, loop_.Now()) &&
+      leading()) {
     return absl::StrCat(
         name, " restarted without its memory, and does not answer now: read its log, and start it");
   }
@@ -457,7 +334,7 @@ std::string Reporter::AdviceOn(const MemberStatus& member) const {
   // harmless now, but may prevent an election when the leader fails.
   if (!leading()) return leader().empty() ? "" : LongOutOfReach(name);
   if (member.storage.hangs) return "";  // Disks::Warnings() has the advice
-  if (!member.reachable && host_.bootstrap().Abstains(name, loop_.Now())) {
+  if (!member.reachable && peers().Abstains(name, loop_.Now())) {
     return absl::StrCat(
         name,
         " runs with data that the recovery lacks, and does not join: `tenure status --endpoints=",
@@ -478,7 +355,7 @@ std::string Reporter::AdviceOn(const MemberStatus& member) const {
         ": start it, or if it is gone for good, run `tenure member add NAME=ADDRESS --replace=",
         name, "`");
   }
-  if (HeardAnother(member.id) && host_.bootstrap().Present(name, loop_.Now())) {
+  if (HeardAnother(member.id) && peers().Present(name, loop_.Now())) {
     return absl::StrCat(
         "another process says that it is ", name,
         ", which still answers: the other process is ignored; stop it if it keeps running");

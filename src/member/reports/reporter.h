@@ -3,37 +3,33 @@
 #define TENURE_MEMBER_REPORTS_REPORTER_H_
 
 #include <cstdint>
-#include <deque>
 #include <map>
-#include <optional>
 #include <string>
 #include <utility>
 #include <vector>
 
 #include "absl/types/span.h"
 #include "member/access/gate.h"
-#include "member/host.h"
+#include "member/member_view.h"
 #include "member/membership/members.h"
 #include "member/membership/recovery.h"
 #include "member/membership/roster.h"
 #include "member/membership/versions.h"
-#include "member/node.h"
 #include "member/reports/commit_watch.h"
-#include "member/reports/disks.h"
 #include "member/reports/limit_warnings.h"
 #include "member/reports/peer_liveness.h"
-#include "member/reports/state_check.h"
+#include "member/upkeep/disks.h"
+#include "member/upkeep/state_check.h"
 
 namespace tenure::member {
 
-class Reporter final : private Part, private PortSink {
+class Reporter final : private ReadingPart {
  public:
-  Reporter(Host* host, Node* node, Transport* transport, const Members* members,
+  Reporter(const MemberView* host, Transport* transport, const Members* members,
            const Recovery* recovery, const Versions* versions, const Gate* gate,
            const Roster* roster, const Disks* disks, const StateCheck* state_check,
            std::uint64_t memory_bytes)
-      : Part(host),
-        node_(*node),
+      : ReadingPart(host),
         transport_(*transport),
         loop_(transport->loop()),
         members_(*members),
@@ -48,17 +44,8 @@ class Reporter final : private Part, private PortSink {
 
   // The status, from what this member knows now, and what the leader has said of the others.
   ClusterStatus Status(absl::Span<const MemberStatus> of_leader = {}) const;
-  // Like Status(), but fresher. A leader first waits until a quorum has answered a round of
-  // heartbeats, and then briefly for the other voters. A follower first asks the leader whether a
-  // member may be stopped, and whether it could grant a lock.
-  void Ask(Node::StatusCallback done);
-  // Whether an Ask() since the last call needs this leader to send a round of heartbeats, to see
-  // which members answer. Clears the flag.
-  bool PopWantsRound() { return std::exchange(wants_round_, false); }
-  // Runs the callbacks of those Ask() calls that have their answers or have timed out.
-  void AnswerDue();
-  // When AnswerDue() must run at the latest, to end a wait for slow voters or for the leader.
-  Instant due() const;
+  // `unheard`: voters that do not count, although they are reachable.
+  bool MayStopOne(absl::Span<const MemberId> unheard = {}) const;
 
   void OnFirstStart();
   // Why this member is in no cluster, was removed, or finds no majority, and what helps. Empty if
@@ -78,26 +65,6 @@ class Reporter final : private Part, private PortSink {
   std::string HeldBack() const;
 
  private:
-  struct PendingStatus {
-    Instant since;
-    Node::StatusCallback done;
-    // The id of the status request sent to the leader. 0: none was sent, because this member leads.
-    std::uint64_t question = 0;
-    // When this leader saw that a quorum had answered a round from after `since`.
-    std::optional<Instant> confirmed = std::nullopt;
-  };
-
-  bool IsOver(const PendingStatus& status) const;
-  // The voters that count as reachable, but have answered no round from after `since`.
-  std::vector<MemberId> VotersUnheardSince(Instant since) const;
-  // When a confirmed status stops waiting for such voters.
-  Instant GraceEnd(const PendingStatus& status) const;
-  bool MayStopOne(absl::Span<const MemberId> unheard = {}) const;
-  ClusterStatus AnswerTo(const PendingStatus& asked) const;
-  // Sends a status request to the leader. Returns the request's id.
-  std::uint64_t AskTheLeader();
-  void OnMessage(ServerMessage message) override;  // receives the answer to AskTheLeader()
-
   // Why the member `name` is unreachable. Empty if it is reachable. Also empty if this member is in
   // no cluster yet and `name` may simply not have started.
   std::string OutOfReach(const std::string& name) const;
@@ -120,8 +87,7 @@ class Reporter final : private Part, private PortSink {
   // Sets `message` and the fields on readiness, from the other fields.
   void Explain(ClusterStatus& status) const;
 
-  Node& node_;
-  Transport& transport_;
+  const Transport& transport_;
   Loop& loop_;
   const Members& members_;
   const Recovery& recovery_;
@@ -134,14 +100,6 @@ class Reporter final : private Part, private PortSink {
   LimitWarnings limit_warnings_;
   CommitWatch commits_{&host_};
 
-  std::deque<PendingStatus> statuses_;
-  bool wants_round_ = false;
-  PortId leader_port_ = 0;  // the port for AskTheLeader(); 0: not opened yet
-  std::uint64_t leader_asked_ = 0;
-  std::uint64_t leader_answered_ = 0;
-  bool leader_lets_stop_one_ = false;
-  std::string leader_not_ready_;
-  std::vector<MemberStatus> leader_members_;
   // The answer of DataSinceUnixMs(), and the cluster that it is for.
   mutable std::pair<ClusterId, std::int64_t> data_since_;
 

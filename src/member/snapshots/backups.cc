@@ -82,7 +82,7 @@ void Backups::Begin(const RequestRef& asked) {
   }
   // The number differs from those of other members and of earlier processes. So a client never
   // combines parts of two copies.
-  copies_.push_back({.about = {.backup = host_.NewQuestion(), .cluster = host_.cluster()},
+  copies_.push_back({.about = {.backup = host_.hellos().NewQuestion(), .cluster = host_.cluster()},
                      .asked_at = Now(),
                      .waiting = asked});
 }

@@ -17,8 +17,8 @@
 #include "machine/snapshot/snapshot.h"
 #include "member/host.h"
 #include "member/replies/responder.h"
-#include "member/reports/state_check.h"
 #include "member/snapshots/shared_snapshot.h"
+#include "member/upkeep/state_check.h"
 #include "tenure/command.h"
 
 namespace tenure::member {

@@ -58,16 +58,19 @@ TEST(Bootstrap, PeersReportedMachineVersionIsKnownPerIncarnationAndExpires) {
   BootstrapGroup group(3);
   for (int i = 0; i < 3; ++i) group.Start(i);
   group.DeliverAll();
-  Bootstrap& first = *group.at(0).bootstrap;
+  LoneBootstrap& first = *group.at(0).bootstrap;
   const MemberId second = group.at(1).id;
-  EXPECT_EQ(first.MachineVersionOf(second, group.Now()), 0u) << "the member has not been asked yet";
-  group.HandleOutput(0, first.Greet(group.Now(), second.name, 12));
+  EXPECT_EQ(first.peers().MachineVersionOf(second, group.Now()), 0u)
+      << "the member has not been asked yet";
+  first.hellos().Ask(second.name, 12);
+  group.HandleOutput(0, first.Pop());
   group.DeliverAll();
-  EXPECT_EQ(first.MachineVersionOf(second, group.Now()), 7u);
-  EXPECT_EQ(first.MachineVersionOf({second.name, second.incarnation + 1}, group.Now()), 0u);
-  EXPECT_EQ(first.MachineVersionOf({"n9", 1}, group.Now()), 0u);
+  EXPECT_EQ(first.peers().MachineVersionOf(second, group.Now()), 7u);
+  EXPECT_EQ(first.peers().MachineVersionOf({second.name, second.incarnation + 1}, group.Now()), 0u);
+  EXPECT_EQ(first.peers().MachineVersionOf({"n9", 1}, group.Now()), 0u);
   group.Pass(60'000);
-  EXPECT_EQ(first.MachineVersionOf(second, group.Now()), 0u) << "an old answer should expire";
+  EXPECT_EQ(first.peers().MachineVersionOf(second, group.Now()), 0u)
+      << "an old answer should expire";
 }
 
 TEST(Bootstrap, MemberWithADifferentListPreventsTheClusterAndIsReported) {
@@ -77,8 +80,7 @@ TEST(Bootstrap, MemberWithADifferentListPreventsTheClusterAndIsReported) {
   group.Start(2);
   group.DeliverAll();
   EXPECT_FALSE(group.In(0) || group.In(1) || group.In(2));
-  EXPECT_TRUE(absl::StrContains(group.at(0).bootstrap->Trouble(group.Now()),
-                                "n2 was started with another"));
+  EXPECT_TRUE(absl::StrContains(group.at(0).bootstrap->Trouble(), "n2 was started with another"));
   EXPECT_FALSE(group.at(0).log.empty());
 }
 
@@ -87,11 +89,10 @@ TEST(Bootstrap, MemberWithoutAClusterNamesTheMembersThatItWaitsFor) {
   group.Start(0);
   group.DeliverAll();
   // The others may already be a cluster that has yet to add n1.
-  EXPECT_EQ(group.at(0).bootstrap->Trouble(group.Now()),
-            "waiting for n2, n3 to start, or to let n1 in");
+  EXPECT_EQ(group.at(0).bootstrap->Trouble(), "waiting for n2, n3 to start, or to let n1 in");
   group.Start(2);
   group.DeliverAll();
-  EXPECT_EQ(group.at(0).bootstrap->Trouble(group.Now()), "waiting for n2 to start");
+  EXPECT_EQ(group.at(0).bootstrap->Trouble(), "waiting for n2 to start");
 }
 
 // Guards against this bug (T17): a majority of acceptances starts the cluster.
@@ -292,15 +293,13 @@ TEST(Bootstrap, T17_RepeatedLossReportAffectsOnlyTheIncarnationItNames) {
   const std::vector<Mail> said = group.Pick<Lost>(1);
   ASSERT_EQ(said.size(), 1u);
   const auto hear = [&group, &said] {
-    return group.at(0)
-        .bootstrap->Received(group.Now(), said[0].cluster, said[0].from, said[0].body)
-        .lost;
+    return group.at(0).bootstrap->Received(said[0].cluster, said[0].from, said[0].body).lost;
   };
-  EXPECT_EQ(hear(), std::vector<MemberId>{old});
+  EXPECT_EQ(hear(), old);
   auto exchanged = std::make_shared<raft::Configuration>(group.configurations[cluster]);
   exchanged->voters[1].id = young;
-  group.at(0).bootstrap->SetConfiguration(exchanged);
-  EXPECT_EQ(hear(), std::vector<MemberId>{old});
+  group.at(0).bootstrap->directory().SetConfiguration(exchanged);
+  EXPECT_EQ(hear(), old);
   // A member never reports itself as lost.
   group.Deliver({cluster, group.at(0).id, young, LostQuery{young}});
   EXPECT_TRUE(group.Pick<Lost>(1).empty());
@@ -311,18 +310,19 @@ TEST(Bootstrap, ClusterCountsAsEmptyOnlyIfAllMembersAnswerTheSameQuestionWithNo)
   for (int i = 0; i < 3; ++i) group.Start(i);
   group.DeliverAll();
   ASSERT_TRUE(group.In(0));
-  Bootstrap& n1 = *group.at(0).bootstrap;
+  LoneBootstrap& n1 = *group.at(0).bootstrap;
   const auto ask = [&](std::uint64_t number) {
-    group.HandleOutput(0, n1.AskWhoHolds(group.Now(), number, {"n3"}));
+    n1.hellos().AskAll(number, {"n3"});
+    group.HandleOutput(0, n1.Pop());
   };
   const auto nobody_holds = [&n1](std::uint64_t number, const std::set<std::string>& names) {
-    return n1.NobodyHolds(Bootstrap::What::kCommands, number, names);
+    return n1.peers().NobodyHolds(PeerTable::What::kCommands, number, names);
   };
   EXPECT_FALSE(nobody_holds(1, {}));
   ask(1);
   group.DeliverAll();
   EXPECT_TRUE(nobody_holds(1, {}));
-  EXPECT_FALSE(n1.NobodyHolds(Bootstrap::What::kALog, 1, {}))
+  EXPECT_FALSE(n1.peers().NobodyHolds(PeerTable::What::kALog, 1, {}))
       << "the other members have entered the cluster, so they have a log";
   EXPECT_FALSE(nobody_holds(2, {})) << "question 2 has not been asked";
   EXPECT_FALSE(nobody_holds(1, {"n4"})) << "n4 has not been asked";
@@ -334,7 +334,7 @@ TEST(Bootstrap, ClusterCountsAsEmptyOnlyIfAllMembersAnswerTheSameQuestionWithNo)
     for (Mail& m : group.Pick<Hello>(i)) late.push_back(std::move(m));
   }
   ASSERT_EQ(late.size(), 2u);
-  group.at(2).bootstrap->SetHoldsCommands(true);
+  group.at(2).bootstrap->describe = [] { return OwnState{.holds_commands = true}; };
   ask(3);
   group.DeliverAll();
   for (const Mail& m : late) group.Deliver(m);
@@ -389,8 +389,7 @@ TEST(Bootstrap, MemberThatMissedTheStartMessageIsInvitedByANonProposer) {
   group.Tick(0);
   group.DeliverAll();
   EXPECT_FALSE(group.In(0));
-  EXPECT_TRUE(absl::StrContains(group.at(0).bootstrap->Trouble(group.Now()),
-                                "restarted without its memory"));
+  EXPECT_TRUE(absl::StrContains(group.at(0).bootstrap->Trouble(), "restarted without its memory"));
 }
 
 // n2 is in a cluster, but has no configuration yet. So it cannot tell whether n1 is a member.
@@ -399,7 +398,8 @@ TEST(Bootstrap, MemberWithoutAConfigurationSendsNoRejectionInReplyToAHello) {
   group.Start(0);
   group.Start(1);
   group.at(1).bootstrap->Resume({7, 7}, std::nullopt);
-  group.at(1).bootstrap->SetConfiguration(std::make_shared<const raft::Configuration>());
+  group.at(1).bootstrap->directory().SetConfiguration(
+      std::make_shared<const raft::Configuration>());
   group.Greet();
   EXPECT_TRUE(group.Pick<NotAMember>(1).empty());
 }

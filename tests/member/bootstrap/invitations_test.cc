@@ -1,5 +1,5 @@
 // How a cluster invites, summons and rejects members (rules 7 to 9 of
-// member/bootstrap/bootstrap.h).
+// member/bootstrap/formation.h).
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
@@ -58,7 +58,7 @@ TEST_F(InvitationsTest, OnlyTheLastInvitedIncarnationOfAMemberIsLetIntoTheCluste
   StartIn(three_);
   EXPECT_FALSE(IsStarted(young_n2_, kOurs));
   const MemberId youngest{"n2", 22};
-  for (const MemberId& id : {young_n3_, young_n2_, youngest}) boot_->Invite(now_, id);
+  for (const MemberId& id : {young_n3_, young_n2_, youngest}) boot_->admission().Invite(id);
   EXPECT_FALSE(IsStarted(young_n2_, kOurs));
   EXPECT_TRUE(IsStarted(youngest, kOurs));
   EXPECT_TRUE(IsStarted(young_n3_, kOurs));
@@ -66,32 +66,33 @@ TEST_F(InvitationsTest, OnlyTheLastInvitedIncarnationOfAMemberIsLetIntoTheCluste
 
 TEST_F(InvitationsTest, AcceptanceIsIgnoredUnlessItIsForTheClusterThatInvited) {
   StartIn(three_);
-  boot_->Invite(now_, young_n2_);
+  boot_->admission().Invite(young_n2_);
   EXPECT_FALSE(IsStarted(young_n2_, kForeign));
   boot_->Follow(kForeign);
   EXPECT_FALSE(IsStarted(young_n2_, kForeign));
 }
 
 TEST_F(InvitationsTest, MemberWithoutAClusterLearnsANewAddressFromAHello) {
-  EXPECT_THAT(Hear(n2_, Hello{.address = "g:2"}).moved, ElementsAre(raft::Server{n2_, "g:2"}));
+  EXPECT_THAT(Hear(n2_, Hello{.address = "g:2"}).moved,
+              ::testing::Optional(raft::Server{n2_, "g:2"}));
 }
 
 TEST_F(InvitationsTest, NewAddressIsAcceptedOnlyFromWithinTheCluster) {
   StartIn(three_);
   const Hello moved{.in = true, .address = "g:2"};
-  EXPECT_THAT(Hear(n2_, Hello{.in = true, .address = "h:2"}, kOurs).moved, IsEmpty());
-  EXPECT_THAT(Hear(n2_, moved, kForeign).moved, IsEmpty());
-  EXPECT_THAT(Hear(n2_, moved, kOurs).moved, ElementsAre(raft::Server{n2_, "g:2"}));
+  EXPECT_FALSE(Hear(n2_, Hello{.in = true, .address = "h:2"}, kOurs).moved.has_value());
+  EXPECT_FALSE(Hear(n2_, moved, kForeign).moved.has_value());
+  EXPECT_THAT(Hear(n2_, moved, kOurs).moved, ::testing::Optional(raft::Server{n2_, "g:2"}));
 }
 
 TEST_F(InvitationsTest, MemberOfAnotherClusterIsRejectedAndLoggedOnce) {
   StartIn(three_);
   const Output out = Hear(young_n2_, Hello{.in = true}, kForeign);
-  EXPECT_THAT(out.strangers, IsEmpty());
+  EXPECT_FALSE(out.stranger.has_value());
   EXPECT_THAT(Sent<NotAMember>(out).at(0).reason, HasSubstr("is not yours"));
   EXPECT_THAT(out.log, IsOneLogLine(LogLevel::kWarning, HasSubstr("belongs to another cluster")));
   EXPECT_THAT(Hear(young_n2_, Hello{.in = true}, kForeign).log, IsEmpty());
-  EXPECT_EQ(boot_->OtherClusterOf("n2", now_), kForeign);
+  EXPECT_EQ(boot_->peers().OtherClusterOf("n2", now_), kForeign);
 }
 
 TEST_F(InvitationsTest, MemberOfAnAncestorClusterIsSummonedInsteadOfRejected) {
@@ -103,13 +104,13 @@ TEST_F(InvitationsTest, MemberOfAnAncestorClusterIsSummonedInsteadOfRejected) {
   EXPECT_TRUE(summons.invitation);
   EXPECT_EQ(summons.first.kind, raft::EntryKind::kConfiguration);
   EXPECT_EQ(summons.first.configuration->line, three_.line);
-  EXPECT_TRUE(boot_->OtherClusterOf("n2", now_).empty());
+  EXPECT_TRUE(boot_->peers().OtherClusterOf("n2", now_).empty());
 }
 
 TEST_F(InvitationsTest, NewIncarnationIsAskedWhetherItsPredecessorIsLostAndIsLoggedOnce) {
   StartIn(three_);
   const Output out = Hear(young_n2_, Hello{});
-  EXPECT_FALSE(out.strangers.at(0).in || out.strangers.at(0).has_log);
+  EXPECT_FALSE(out.stranger.value().in || out.stranger.value().has_log);
   ASSERT_EQ(Sent<LostQuery>(out).size(), 1u);
   EXPECT_EQ(Sent<LostQuery>(out)[0].who, n2_);
   EXPECT_THAT(out.log, IsOneLogLine(LogLevel::kInfo, HasSubstr("n2 restarted without its memory")));
@@ -124,17 +125,17 @@ TEST_F(InvitationsTest, MemberReportsAsLostOnlyOtherIncarnationsOfItself) {
 
 TEST_F(InvitationsTest, LossReportCountsOnlyFromAnotherIncarnationOfTheLostMemberInThisCluster) {
   StartIn(three_);
-  EXPECT_THAT(Hear(young_n2_, Lost{n2_}, kForeign).lost, IsEmpty());
-  EXPECT_THAT(Hear(n3_, Lost{n2_}, kOurs).lost, IsEmpty());
-  EXPECT_THAT(Hear(n2_, Lost{n2_}, kOurs).lost, IsEmpty());
-  EXPECT_THAT(Hear(young_n2_, Lost{n2_}, kOurs).lost, ElementsAre(n2_));
+  EXPECT_FALSE(Hear(young_n2_, Lost{n2_}, kForeign).lost.has_value());
+  EXPECT_FALSE(Hear(n3_, Lost{n2_}, kOurs).lost.has_value());
+  EXPECT_FALSE(Hear(n2_, Lost{n2_}, kOurs).lost.has_value());
+  EXPECT_THAT(Hear(young_n2_, Lost{n2_}, kOurs).lost, ::testing::Optional(n2_));
 }
 
 TEST_F(InvitationsTest, OrderToStopIsIgnoredIfItComesFromAnotherCluster) {
   StartIn(three_);
   const NotAMember replaced{.reason = "replaced", .lost = true};
-  EXPECT_EQ(Hear(n2_, replaced, kForeign).stop_reason, "");
-  EXPECT_EQ(Hear(n2_, replaced, kOurs).stop_reason, "replaced");
+  EXPECT_FALSE(Hear(n2_, replaced, kForeign).counted_as_lost.has_value());
+  EXPECT_EQ(Hear(n2_, replaced, kOurs).counted_as_lost.value().reason, "replaced");
 }
 
 TEST_F(InvitationsTest, RepeatedRejectionIsLoggedOnceBeforeJoiningAndOnceAfter) {
@@ -142,7 +143,7 @@ TEST_F(InvitationsTest, RepeatedRejectionIsLoggedOnceBeforeJoiningAndOnceAfter) 
   EXPECT_THAT(Hear(n2_, refusal, kOurs).log, IsOneLogLine(LogLevel::kInfo, "n2 says: too old"));
   EXPECT_THAT(Hear(n2_, refusal, kOurs).log, IsEmpty());
   Hear(n2_, Invited(), kOurs);
-  boot_->Entered(now_);
+  boot_->Entered();
   EXPECT_THAT(Hear(n2_, refusal, kOurs).log, IsOneLogLine(LogLevel::kInfo, "n2 says: too old"));
   EXPECT_THAT(Hear(n2_, NotAMember{"other"}, kOurs).log,
               IsOneLogLine(LogLevel::kWarning, "n2 says: other"));
@@ -163,16 +164,16 @@ TEST_F(InvitationsTest, SummonsIsIgnoredUnlessItNamesItsClusterItsSenderAndTheRe
 TEST_F(InvitationsTest, MemberThatIsEnteringAClusterIgnoresSummonsesAndSendsNone) {
   Hear(n2_, Invited(EntryOne(three_)), kOurs);
   EXPECT_TRUE(Ignored(Summoned(n2_, with_unlisted_)));
-  EXPECT_THAT(boot_->Summon(now_, list_[2]).messages, IsEmpty());
+  EXPECT_THAT(Sent<BootstrapPropose>(Hear(n3_, Hello{})), IsEmpty());
 }
 
 TEST_F(InvitationsTest, UnlistedMemberNamedInASummonsBecomesAPeerOnceAndGetsAHelloSoon) {
-  boot_->Timer(now_);
+  boot_->Timer();
   EXPECT_TRUE(Summoned(n2_, with_unlisted_).introduced);
   EXPECT_FALSE(Summoned(n2_, with_unlisted_).introduced);
-  EXPECT_THAT(boot_->introduced(), ElementsAre(Peer{"n9", "h:9"}));
+  EXPECT_THAT(boot_->directory().introduced(), ElementsAre(Peer{"n9", "h:9"}));
   Pass(100);
-  EXPECT_EQ(Sent<Hello>(boot_->Timer(now_)).size(), 3u);
+  EXPECT_EQ(Sent<Hello>(boot_->Timer()).size(), 3u);
 }
 
 TEST_F(InvitationsTest, OnlyAMemberWithoutAConfigurationFollowsAnUnrelatedCluster) {
@@ -218,10 +219,10 @@ TEST_F(InvitationsTest, SummonedMemberProposesOnlyAfterTheSummonerSaysHelloWitho
   for (const MemberId& from : {n2_, n2_, unlisted_}) {
     Hear(from, Hello{});
     Pass(5000);
-    EXPECT_THAT(boot_->Trouble(now_), HasSubstr("n9 says that n1 is a member"));
+    EXPECT_THAT(boot_->Trouble(), HasSubstr("n9 says that n1 is a member"));
   }
   Hear(unlisted_, Hello{});
-  EXPECT_THAT(boot_->Trouble(now_), Not(HasSubstr("n9")));
+  EXPECT_THAT(boot_->Trouble(), Not(HasSubstr("n9")));
   EXPECT_EQ(Sent<BootstrapPropose>(HearAllFree()).size(), 2u);
 }
 

@@ -13,7 +13,7 @@
 #include <variant>
 #include <vector>
 
-#include "member/bootstrap/bootstrap.h"
+#include "tests/member/bootstrap/lone_bootstrap.h"
 #include "tests/support/instants.h"
 
 namespace tenure::member {
@@ -26,7 +26,7 @@ inline auto IsOneLogLine(LogLevel level, const ::testing::Matcher<const std::str
 
 class OneBootstrap : public ::testing::Test {
  protected:
-  using Output = Bootstrap::Output;
+  using Output = LoneBootstrap::Output;
 
   static constexpr ClusterId kOurs{1, 1};
   static constexpr ClusterId kForeign{2, 2};
@@ -38,17 +38,17 @@ class OneBootstrap : public ::testing::Test {
     BootstrapOptions options{.self = n1_, .members = list_, .assert_new = assert_new, .seed = 7};
     options.make_genesis = [this](bool, std::uint32_t) { return genesis_; };
     options.check_genesis = [](absl::string_view) { return absl::OkStatus(); };
-    boot_.emplace(std::move(options), now_);
+    boot_.emplace(std::move(options), [this] { return now_; });
   }
   // Starts n1 with data of the cluster kOurs.
   void StartIn(const raft::Configuration& members, std::optional<raft::Entry> first = {}) {
     StartFree();
     boot_->Resume(kOurs, std::move(first));
-    boot_->SetConfiguration(Shared(members));
+    boot_->directory().SetConfiguration(Shared(members));
   }
   void Pass(std::int64_t ms) { now_ = now_.PlusNs(ms * kMs); }
   Output Hear(const MemberId& from, const Handshake& body, ClusterId cluster = {}) {
-    return boot_->Received(now_, cluster, from, body);
+    return boot_->Received(cluster, from, body);
   }
   // The other members report that they are free, which lets n1 propose.
   Output HearAllFree() {
@@ -75,7 +75,7 @@ class OneBootstrap : public ::testing::Test {
   template <typename T>
   static std::vector<T> Sent(const Output& out) {
     std::vector<T> sent;
-    for (const Bootstrap::Message& message : out.messages) {
+    for (const LoneBootstrap::Message& message : out.messages) {
       if (const T* body = std::get_if<T>(&message.body)) sent.push_back(*body);
     }
     return sent;
@@ -91,7 +91,7 @@ class OneBootstrap : public ::testing::Test {
   raft::Configuration three_{.voters = {{n1_, "h:1"}, {n2_, "h:2"}, {n3_, "h:3"}}};
   absl::StatusOr<std::string> genesis_ = "genesis";
   Instant now_ = tenure::At(1000);
-  std::optional<Bootstrap> boot_;
+  std::optional<LoneBootstrap> boot_;
 };
 
 }  // namespace tenure::member

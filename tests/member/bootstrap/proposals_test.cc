@@ -1,4 +1,4 @@
-// How a free member proposes, accepts and enters (rules 2 to 6 of member/bootstrap/bootstrap.h).
+// How a free member proposes, accepts and enters (rules 2 to 6 of member/bootstrap/formation.h).
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
@@ -19,13 +19,13 @@ class ProposalsTest : public OneBootstrap {
   BootstrapPropose OwnProposal() { return Sent<BootstrapPropose>(HearAllFree()).at(0); }
   // Advances time to the next deadline, and runs the timer.
   Output NextTimer() {
-    now_ = boot_->Timer(now_).deadline;
-    return boot_->Timer(now_);
+    now_ = boot_->Timer().deadline;
+    return boot_->Timer();
   }
   // Runs the timer every 200 ms until it sends no Hello. Returns how many runs sent Hellos.
   int QuickHellos() {
     int hellos = 0;
-    for (Output out = boot_->Timer(now_); !Sent<Hello>(out).empty(); out = boot_->Timer(now_)) {
+    for (Output out = boot_->Timer(); !Sent<Hello>(out).empty(); out = boot_->Timer()) {
       if (++hellos == 100) break;
       Pass(200);
     }
@@ -37,17 +37,17 @@ TEST_F(ProposalsTest, TwentyQuickHellosFollowTheStartAndAnotherTwentyFollowJoini
   EXPECT_EQ(QuickHellos(), 20);
   Hear(n2_, Invited(), kOurs);
   Pass(10);
-  EXPECT_EQ(boot_->Entered(now_).deadline, now_);
+  EXPECT_EQ(boot_->Entered().deadline, now_);
   EXPECT_EQ(QuickHellos(), 20);
 }
 
 TEST_F(ProposalsTest, JoinedMemberSendsHellosUntilTheConfigurationNamesIt) {
   StartIn({});
-  EXPECT_EQ(Sent<Hello>(boot_->Timer(now_)).size(), 2u);
-  EXPECT_THAT(boot_->Timer(now_).messages, IsEmpty());
-  boot_->SetConfiguration(Shared(three_));
+  EXPECT_EQ(Sent<Hello>(boot_->Timer()).size(), 2u);
+  EXPECT_THAT(boot_->Timer().messages, IsEmpty());
+  boot_->directory().SetConfiguration(Shared(three_));
   Pass(5000);
-  EXPECT_THAT(boot_->Timer(now_).messages, IsEmpty());
+  EXPECT_THAT(boot_->Timer().messages, IsEmpty());
 }
 
 TEST_F(ProposalsTest, UnansweredProposalIsSentSixTimesAndReplacedAfterAPause) {
@@ -68,15 +68,15 @@ TEST_F(ProposalsTest, ProposalIsNotResentOnceAnotherMemberIsInACluster) {
   OwnProposal();
   Hear(n3_, Hello{.in = true}, kForeign);
   Pass(500);
-  EXPECT_THAT(Sent<BootstrapPropose>(boot_->Timer(now_)), IsEmpty());
+  EXPECT_THAT(Sent<BootstrapPropose>(boot_->Timer()), IsEmpty());
 }
 
 TEST_F(ProposalsTest, TimerSendsNothingBeforeTheDeadlineThatItReturned) {
   for (int i = 0; i < 60; ++i) {
     HearAllFree();
-    const Instant deadline = boot_->Timer(now_).deadline;
-    const Instant before = now_.PlusNs(deadline.HolderElapsedNs(now_) - 1);
-    ASSERT_THAT(boot_->Timer(before).messages, IsEmpty()) << i;
+    const Instant deadline = boot_->Timer().deadline;
+    now_ = now_.PlusNs(deadline.HolderElapsedNs(now_) - 1);
+    ASSERT_THAT(boot_->Timer().messages, IsEmpty()) << i;
     now_ = deadline;
   }
 }
@@ -86,13 +86,13 @@ TEST_F(ProposalsTest, FailureToMakeAGenesisIsLoggedOnceAndProposingIsRetriedLate
   EXPECT_THAT(HearAllFree().log, IsOneLogLine(LogLevel::kError, "set the clock"));
   Pass(3000);
   EXPECT_THAT(HearAllFree().log, IsEmpty());
-  EXPECT_EQ(boot_->Trouble(now_), "set the clock");
-  EXPECT_FALSE(now_.Reached(boot_->Timer(now_).deadline))
+  EXPECT_EQ(boot_->Trouble(), "set the clock");
+  EXPECT_FALSE(now_.Reached(boot_->Timer().deadline))
       << "a deadline in the past would cause a busy loop";
   genesis_ = "genesis";
   Pass(3000);
   EXPECT_EQ(Sent<BootstrapPropose>(HearAllFree()).size(), 2u);
-  EXPECT_EQ(boot_->Trouble(now_), "");
+  EXPECT_EQ(boot_->Trouble(), "");
 }
 
 TEST_F(ProposalsTest, DifferentMemberListIsLoggedOnce) {
@@ -107,14 +107,14 @@ TEST_F(ProposalsTest, ProposerAcceptsItsOwnProposalUnderAHigherAcceptanceNumber)
   Pass(3000);
   OwnProposal();
   EXPECT_GT(boot_->accepted_number(), earlier);
-  EXPECT_EQ(Sent<Hello>(boot_->Timer(now_)).at(0).accepted_number, boot_->accepted_number());
+  EXPECT_EQ(Sent<Hello>(boot_->Timer()).at(0).accepted_number, boot_->accepted_number());
 }
 
 TEST_F(ProposalsTest, ProposerIgnoresItsOwnProposalOrItsStartSentBackByAnotherMember) {
   const BootstrapPropose own = OwnProposal();
   EXPECT_THAT(Hear(n2_, own).messages, IsEmpty());
   Hear(n2_, BootstrapStart{own.proposal, boot_->accepted_number()}, own.proposal);
-  EXPECT_EQ(boot_->state(), Bootstrap::State::kFree);
+  EXPECT_EQ(boot_->life().phase(), Phase::kFree);
 }
 
 TEST_F(ProposalsTest, StartMessagesAreSentOnlyAfterLogEntryOneIsDurable) {
@@ -124,7 +124,7 @@ TEST_F(ProposalsTest, StartMessagesAreSentOnlyAfterLogEntryOneIsDurable) {
   const Output again = Hear(n3_, accept);
   EXPECT_FALSE(again.entering.has_value());
   EXPECT_THAT(again.messages, IsEmpty());
-  EXPECT_EQ(Sent<BootstrapStart>(boot_->Entered(now_)).size(), 2u);
+  EXPECT_EQ(Sent<BootstrapStart>(boot_->Entered()).size(), 2u);
 }
 
 TEST_F(ProposalsTest, MalformedProposalIsRefusedAndLoggedOnce) {
@@ -144,7 +144,7 @@ TEST_F(ProposalsTest, MalformedProposalIsRefusedAndLoggedOnce) {
                 IsOneLogLine(LogLevel::kWarning, "n2's proposal is malformed"))
         << i;
     EXPECT_THAT(Hear(n2_, bad[i]).log, IsEmpty()) << i;
-    EXPECT_THAT(boot_->Trouble(now_), HasSubstr("is malformed")) << i;
+    EXPECT_THAT(boot_->Trouble(), HasSubstr("is malformed")) << i;
     EXPECT_EQ(boot_->accepted_number(), 0u) << i;
   }
 }
@@ -171,15 +171,6 @@ TEST_F(ProposalsTest, StartMessageIsIgnoredAfterAgreeingToADisasterRecovery) {
   const BootstrapStart start = Invited();
   Hear(n3_, Hello{.in = true, .answer_wanted = true, .number = 4, .recovers = true}, kOurs);
   EXPECT_FALSE(Hear(n2_, start, kOurs).entering.has_value());
-}
-
-TEST_F(ProposalsTest, ConfigurationComesFromLogEntryOneUntilANewerOneIsSet) {
-  Hear(n2_, Invited(EntryOne(three_)), kOurs);
-  EXPECT_TRUE(boot_->Named(n3_));
-  three_.voters.pop_back();
-  boot_->SetConfiguration(Shared(three_));
-  boot_->Entered(now_);
-  EXPECT_FALSE(boot_->Named(n3_));
 }
 
 }  // namespace

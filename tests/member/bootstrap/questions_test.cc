@@ -18,12 +18,12 @@ class QuestionsTest : public OneBootstrap {
   }
   bool AnswerCounts(std::uint64_t number) {
     Hear(n2_, Hello{.in = true, .number = number}, kOurs);
-    return boot_->AnswerOf("n2", now_, number).has_value();
+    return boot_->peers().AnswerOf("n2", now_, number).has_value();
   }
 };
 
 TEST_F(QuestionsTest, AnswerReportsWhetherTheMemberHasALogAndALeader) {
-  boot_->SetLogEnd({.term = 2, .index = 5, .led = true});
+  boot_->describe = [] { return OwnState{.log_end = {2, 5}, .led = true}; };
   EXPECT_TRUE(OwnAnswer().has_log);
   EXPECT_TRUE(OwnAnswer().led);
   StartIn({});
@@ -33,33 +33,33 @@ TEST_F(QuestionsTest, AnswerReportsWhetherTheMemberHasALogAndALeader) {
 
 TEST_F(QuestionsTest, AnswerCountsOnlyWhileItsQuestionIsRecent) {
   Pass(60'000);
-  boot_->Greet(now_, "n2", 1);
+  boot_->hellos().Ask("n2", 1);
   EXPECT_TRUE(AnswerCounts(1));
   Pass(60'000);
-  boot_->AskWhoHolds(now_, 2, {});
+  boot_->hellos().AskAll(2, {});
   EXPECT_TRUE(AnswerCounts(2));
   Pass(60'000);
-  boot_->AskToAgree(now_, 3, {n2_});
+  boot_->hellos().AskToAgree(3, {n2_});
   EXPECT_TRUE(AnswerCounts(3));
   Pass(60'000);
   EXPECT_FALSE(AnswerCounts(3)) << "the question is old";
-  EXPECT_TRUE(boot_->Present("n2", now_));
+  EXPECT_TRUE(boot_->peers().Present("n2", now_));
 }
 
 TEST_F(QuestionsTest, PeersLastAnswerToARepeatedQuestionDecidesWhetherItIsInThisCluster) {
   for (const ClusterId cluster : {ClusterId{}, kOurs, kForeign}) {
-    boot_->Greet(now_, "n2", 1);
+    boot_->hellos().Ask("n2", 1);
     Hear(n2_, Hello{.in = !cluster.empty(), .number = 1}, cluster);
-    EXPECT_EQ(boot_->IsElsewhere("n2", now_), cluster != kOurs) << cluster.ToString();
+    EXPECT_EQ(boot_->peers().IsElsewhere("n2", now_), cluster != kOurs) << cluster.ToString();
   }
 }
 
 TEST_F(QuestionsTest, OtherClusterLivesIfItHasALeaderOrCannotSay) {
   const auto lives = [&](std::uint32_t machine_version, bool led) {
-    boot_->Greet(now_, "n2", 1);
+    boot_->hellos().Ask("n2", 1);
     Hear(n2_, Hello{.in = true, .machine_version = machine_version, .number = 1, .led = led},
          kForeign);
-    return boot_->AnswerOfLivingCluster(now_).has_value();
+    return boot_->peers().AnswerOfLivingCluster(now_).has_value();
   };
   EXPECT_TRUE(lives(2, true));
   EXPECT_FALSE(lives(2, false));
@@ -67,11 +67,11 @@ TEST_F(QuestionsTest, OtherClusterLivesIfItHasALeaderOrCannotSay) {
 }
 
 TEST_F(QuestionsTest, RecoveryAgreementFromAnotherIncarnationThanTheAskedOneIsIgnored) {
-  boot_->AskToAgree(now_, 1, {n2_, n3_});
+  boot_->hellos().AskToAgree(1, {n2_, n3_});
   Hear(young_n2_, Hello{.number = 1});
   Hear(n3_, Hello{.number = 1});
-  EXPECT_FALSE(boot_->AgreementOf(n2_, 1).has_value());
-  EXPECT_TRUE(boot_->AgreementOf(n3_, 1).has_value());
+  EXPECT_FALSE(boot_->peers().AgreementOf(n2_, 1).has_value());
+  EXPECT_TRUE(boot_->peers().AgreementOf(n3_, 1).has_value());
 }
 
 }  // namespace

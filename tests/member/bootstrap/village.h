@@ -12,15 +12,15 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
-#include "member/bootstrap/bootstrap.h"
+#include "tests/member/bootstrap/lone_bootstrap.h"
 #include "tests/support/instants.h"
 
 namespace tenure::member {
 
 struct Free {
   MemberId id;
-  std::unique_ptr<Bootstrap> bootstrap;
-  std::optional<Bootstrap::Entering> entering;
+  std::unique_ptr<LoneBootstrap> bootstrap;
+  std::optional<Entering> entering;
   bool invited = false;
   ClusterId in;
   Instant deadline;
@@ -61,15 +61,16 @@ class BootstrapGroup {
       return std::string(all_new ? "new" : "old");
     };
     options.check_genesis = [](absl::string_view) { return absl::OkStatus(); };
-    member.bootstrap = std::make_unique<Bootstrap>(std::move(options), Now());
-    HandleOutput(i, member.bootstrap->Timer(Now()));
+    member.bootstrap =
+        std::make_unique<LoneBootstrap>(std::move(options), [this] { return Now(); });
+    HandleOutput(i, member.bootstrap->Timer());
   }
 
-  void HandleOutput(int i, Bootstrap::Output output) {
+  void HandleOutput(int i, LoneBootstrap::Output output) {
     Free& member = members_[i];
     member.deadline = output.deadline;
     for (LogRecord& line : output.log) member.log.push_back(std::move(line.message));
-    for (Bootstrap::Message& m : output.messages) {
+    for (LoneBootstrap::Message& m : output.messages) {
       mail.push_back({m.cluster, member.id, std::move(m.to), std::move(m.body)});
     }
     if (!output.entering.has_value()) return;
@@ -78,7 +79,7 @@ class BootstrapGroup {
     member.invited = output.entering->invited;
     member.entering = std::move(output.entering);
     configurations[member.in] = *member.entering->first.configuration;
-    HandleOutput(i, member.bootstrap->Entered(Now()));
+    HandleOutput(i, member.bootstrap->Entered());
   }
 
   void Deliver(const Mail& m) {
@@ -86,7 +87,7 @@ class BootstrapGroup {
       Free& member = members_[i];
       if (member.bootstrap == nullptr || member.id.name != m.to.name) continue;
       if (m.to.incarnation != 0 && m.to.incarnation != member.id.incarnation) continue;
-      HandleOutput(i, member.bootstrap->Received(Now(), m.cluster, m.from, m.body));
+      HandleOutput(i, member.bootstrap->Received(m.cluster, m.from, m.body));
     }
   }
   // Delivers all messages, including the messages that they cause.
@@ -110,7 +111,7 @@ class BootstrapGroup {
     return picked;
   }
   void Tick(int i) {
-    if (members_[i].bootstrap != nullptr) HandleOutput(i, members_[i].bootstrap->Timer(Now()));
+    if (members_[i].bootstrap != nullptr) HandleOutput(i, members_[i].bootstrap->Timer());
   }
   // Delivers only the Hellos, so that all members know each other. Other messages stay in `mail`.
   void Greet() {

@@ -30,7 +30,7 @@ using ::testing::StartsWith;
 
 // The fixture is the host of n1's Recovery. The log of n1 ends at entry 5 of term 2. The voters n2
 // and n3 are lost. Their next incarnations are learners, and answer as `others_` says.
-class RecoveryAgreementTest : public OneBootstrap, public Host {
+class RecoveryAgreementTest : public OneBootstrap, public Host, public LifeControl {
  protected:
   struct Script {
     MemberId id;
@@ -68,8 +68,11 @@ class RecoveryAgreementTest : public OneBootstrap, public Host {
     for (Index i = 2; i <= 5; ++i) initial.entries.push_back({.index = i, .term = 2});
     core_.emplace(raft::Options{.self = n1_}, std::move(initial), now_);
     for (const MemberId& id : {n2_, n3_}) core_->Step(now_, raft::AttestLost{id});
-    recovery_.emplace(this, &members_, &changes_, &responder_);
-    cluster_ = kOurs;
+    recovery_.emplace(this, this, &members_, &changes_, &responder_);
+    boot_->describe = [this] { return recovery_->told(); };
+    boot_->send = [this](LoneBootstrap::Message each) {
+      sent_.messages.push_back(std::move(each));
+    };
     others_ = {{"n2", {young_n2_}}, {"n3", {young_n3_}}};
     sent_ = {};
     wire_.refusal.clear();
@@ -86,7 +89,7 @@ class RecoveryAgreementTest : public OneBootstrap, public Host {
   // The other members answer the questions that n1 has sent, and n1 runs a turn. No time passes.
   void RoundTrip() {
     const Output sent = std::exchange(sent_, {});
-    for (const Bootstrap::Message& message : sent.messages) {
+    for (const LoneBootstrap::Message& message : sent.messages) {
       const Hello* question = std::get_if<Hello>(&message.body);
       if (question == nullptr || !others_.contains(message.to.name)) continue;
       Script& other = others_[message.to.name];
@@ -119,21 +122,20 @@ class RecoveryAgreementTest : public OneBootstrap, public Host {
   }
   // A cluster that was recovered from n1's cluster, with n9 as its only voter. It inherited n1's
   // log up to `index`.
-  Output::OtherCluster Successor(ClusterId cluster, Index index = 5) const {
-    return {cluster, unlisted_,
-            Shared({.voters = {{unlisted_, "h:9"}}, .line = {{cluster_, 2, index}}})};
+  OtherCluster Successor(ClusterId cluster, Index index = 5) const {
+    return {
+        {cluster, Shared({.voters = {{unlisted_, "h:9"}}, .line = {{life().cluster(), 2, index}}})},
+        unlisted_};
   }
-  Output::OtherCluster LedByN2(ClusterId cluster, bool includes_this_member = true) const {
-    return {cluster, n2_, Shared({.voters = three_.voters}), includes_this_member};
+  OtherCluster LedByN2(ClusterId cluster, bool includes_this_member = true) const {
+    return {{cluster, Shared({.voters = three_.voters})}, n2_, includes_this_member};
   }
 
   Instant Now() const override { return now_; }
   const MemberOptions& options() const override { return options_; }
   const MemberId& self() const override { return n1_; }
   const std::string& address() const override { return list_[0].address; }
-  const ClusterId& cluster() const override { return cluster_; }
-  bool closed() const override { return false; }
-  const absl::Status& failure() const override { return failure_; }
+  const LifeCycle& life() const override { return boot_->life(); }
   const raft::Core* core() const override { return &*core_; }
   const machine::Machine& state() const override {
     static const machine::Machine kEmpty;
@@ -146,7 +148,7 @@ class RecoveryAgreementTest : public OneBootstrap, public Host {
   std::string NotLeaderMessage() const override { return ""; }
   bool durable() const override { return durable_; }
   bool HoldsCommands() const override { return false; }
-  absl::Time WallClock() override { return absl::FromUnixSeconds(1'790'000'000); }
+  absl::Time WallClock() const override { return absl::FromUnixSeconds(1'790'000'000); }
   void Log(LogRecord::Level /*level*/, absl::string_view ancestors,
            std::vector<LogRecord::Field> /*fields*/) const override {
     log_.emplace_back(ancestors);
@@ -157,35 +159,29 @@ class RecoveryAgreementTest : public OneBootstrap, public Host {
   Host::StepResult Step(raft::Event event) override {
     return {.refused = core_->Step(now_, std::move(event)).refused};
   }
-  Bootstrap& bootstrap() override { return *boot_; }
-  const Bootstrap& bootstrap() const override { return *boot_; }
-  void ExecuteBootstrap(Output output) override {
-    for (Bootstrap::Message& each : output.messages) sent_.messages.push_back(std::move(each));
-  }
+  const PeerTable& peers() const override { return boot_->peers(); }
+  Hellos& hellos() override { return boot_->hellos(); }
   std::vector<Peer> ToBeAdded() const override { return {}; }
-  std::uint64_t NewQuestion() override { return ++question_; }
-  void ChangeCluster(const ClusterId& cluster, bool begins) override {
-    cluster_ = cluster;
-    recovered_ = begins;
+  ClusterId BeginRecoveredCluster() override {
+    recovered_ = true;
+    return boot_->StartRecoveredCluster();
   }
+  void FollowCluster(const ClusterId& cluster) override { boot_->Follow(cluster); }
   absl::Status BeginTransfer(const MemberId&) override { return absl::OkStatus(); }
-  void FailAndStop(absl::Status why) override { failure_ = std::move(why); }
-  void EraseAndStop(absl::string_view why) override { failure_ = absl::AbortedError(why); }
+  void FailAndStop(absl::Status why) override { boot_->life().Fail(std::move(why)); }
+  void EraseAndStop(absl::string_view why) override { boot_->life().Fail(absl::AbortedError(why)); }
   ClusterStatus Status() const override { return {}; }
 
   MemberOptions options_;
-  ClusterId cluster_;
   MemberId leader_;
-  absl::Status failure_;
   bool durable_ = true;
   bool recovered_ = false;
-  std::uint64_t question_ = 0;
   mutable std::vector<std::string> log_;
   std::map<std::string, Script> others_;
   Output sent_;
   Wire wire_;
   std::optional<raft::Core> core_;
-  Members members_{this, &wire_, list_};
+  Members members_{this, &wire_, &boot_->directory(), &boot_->admission(), list_};
   Responder responder_{this, &wire_, 10, 1};
   Changes changes_{this, &members_, &responder_};
   std::optional<Recovery> recovery_;
@@ -304,7 +300,7 @@ TEST_F(RecoveryAgreementTest, RecoveryRecordsTheOldLogsEndAsALimitUnlessAllMembe
 
 TEST_F(RecoveryAgreementTest, MemberThatJoinsASuccessorClusterSendsHellosToItsMembers) {
   recovery_->OnSuccessor(Successor(kForeign));
-  EXPECT_EQ(cluster_, kForeign);
+  EXPECT_EQ(life().cluster(), kForeign);
   EXPECT_THAT(wire_.peers, ElementsAre("n2", "n3", "n9"));
   ASSERT_EQ(Sent<Hello>(sent_).size(), 3u);
   EXPECT_EQ(sent_.messages.back().to.name, "n9");
@@ -317,7 +313,7 @@ TEST_F(RecoveryAgreementTest, MemberWithANewerLogDoesNotJoinASuccessorClusterAnd
     EXPECT_THAT(log_, ElementsAre(HasSubstr("n1 does not join")));
   }
   EXPECT_THAT(recovery_->WhyAbstains(), HasSubstr("n1 does not join"));
-  EXPECT_EQ(cluster_, kOurs);
+  EXPECT_EQ(life().cluster(), kOurs);
   recovery_->OnSuccessor(Successor({4, 4}));
   EXPECT_EQ(recovery_->WhyAbstains(), "");
 }
@@ -341,10 +337,10 @@ TEST_F(RecoveryAgreementTest, ClusterLeftSixteenRecoveriesAgoIsStillReportedAsHa
 }
 
 TEST_F(RecoveryAgreementTest, FailedMemberIgnoresSuccessorAndForeignClusters) {
-  failure_ = absl::DataLossError("damaged");
+  boot_->life().Fail(absl::DataLossError("damaged"));
   recovery_->OnSuccessor(Successor(kForeign));
   recovery_->OnForeignCluster(LedByN2(kAncestor));
-  EXPECT_EQ(cluster_, kOurs);
+  EXPECT_EQ(life().cluster(), kOurs);
   EXPECT_THAT(log_, IsEmpty());
 }
 
@@ -356,11 +352,11 @@ TEST_F(RecoveryAgreementTest,
   leader_ = {};
   durable_ = false;
   recovery_->OnForeignCluster(LedByN2(kForeign));
-  EXPECT_OK(failure_);
+  EXPECT_OK(failure());
   EXPECT_THAT(log_, ElementsAre(HasSubstr("the data of another cluster")));
   durable_ = true;
   recovery_->OnForeignCluster(LedByN2(kForeign));
-  EXPECT_TRUE(absl::IsAlreadyExists(failure_)) << failure_;
+  EXPECT_TRUE(absl::IsAlreadyExists(failure())) << failure();
 }
 
 // ---- Without an operator's request
@@ -391,11 +387,11 @@ TEST_F(RecoveryAgreementTest, EmptyClusterStartsOverOnlyOnAnswersGivenSinceItsLa
   EXPECT_THAT(sent_.messages, IsEmpty());
   leader_ = {};
   recovery_->MaybeStartOver();
-  EXPECT_OK(failure_);
+  EXPECT_OK(failure());
   recovery_->AskWhoHolds();
   RoundTrip();
   recovery_->MaybeStartOver();
-  EXPECT_TRUE(absl::IsAborted(failure_)) << failure_;
+  EXPECT_TRUE(absl::IsAborted(failure())) << failure();
 }
 
 }  // namespace

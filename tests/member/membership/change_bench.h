@@ -23,6 +23,7 @@
 #include "member/membership/members.h"
 #include "member/membership/recovery.h"
 #include "member/replies/responder.h"
+#include "tests/member/bootstrap/lone_bootstrap.h"
 
 namespace tenure::member {
 
@@ -45,15 +46,16 @@ inline std::shared_ptr<raft::Configuration> BenchMembers(absl::string_view voter
       BenchServers(voters), BenchServers(outgoing), BenchServers(learners), {}});
 }
 
-class ChangeBench final : public Host, private Transport, private PortSink {
+class ChangeBench final : public Host, public LifeControl, private Transport, private PortSink {
  public:
   // Entry 1 names these members. Without voters the log is empty.
   explicit ChangeBench(absl::string_view voters, absl::string_view learners = "",
                        absl::string_view outgoing = "")
       : core_({.self = self_}, LogWith(BenchMembers(voters, learners, outgoing)), now_),
-        bootstrap_({.self = self_, .members = {{"n1", "n1:1"}}}, now_) {
-    bootstrap_.Resume(cluster_, std::nullopt);
-    bootstrap_.SetConfiguration(BenchMembers(voters, learners, outgoing));
+        bootstrap_({.self = self_, .members = {{"n1", "n1:1"}}}, [this] { return now_; }) {
+    bootstrap_.send = [this](LoneBootstrap::Message each) { Send(each.to, std::move(each.body)); };
+    bootstrap_.Resume({1, 1}, std::nullopt);
+    bootstrap_.directory().SetConfiguration(BenchMembers(voters, learners, outgoing));
     members.UpdatePeers();
   }
 
@@ -82,8 +84,11 @@ class ChangeBench final : public Host, private Transport, private PortSink {
     Step(raft::Received{BenchId(who), raft::AppendRequest{.term = core_.term() + 1,
                                                           .entries = std::move(entries)}});
   }
-  Bootstrap::Output Hear(absl::string_view who, const Hello& hello) {
-    return bootstrap_.Received(now_, cluster_, BenchId(who), hello);
+  LoneBootstrap::Output Hear(absl::string_view who, const Hello& hello) {
+    return bootstrap_.Received(cluster(), BenchId(who), hello);
+  }
+  void DescribeSelfBy(std::function<OwnState()> describe) {
+    bootstrap_.describe = std::move(describe);
   }
   static raft::Initial LogWith(std::shared_ptr<const raft::Configuration> configuration) {
     if (configuration->voters.empty()) return {.hard_state = {1, {}}};
@@ -127,7 +132,6 @@ class ChangeBench final : public Host, private Transport, private PortSink {
   const raft::Configuration& configuration() const { return core_.configuration(); }
 
   Instant Now() const override { return now_; }
-  const ClusterId& cluster() const override { return cluster_; }
   const raft::Core* core() const override { return &core_; }
   StepResult Step(raft::Event event) override {
     const raft::Output output = core_.Step(now_, std::move(event));
@@ -169,8 +173,7 @@ class ChangeBench final : public Host, private Transport, private PortSink {
   const MemberOptions& options() const override { return settings; }
   const MemberId& self() const override { return self_; }
   const std::string& address() const override { return listed_address; }
-  bool closed() const override { return false; }
-  const absl::Status& failure() const override { return failure_; }
+  const LifeCycle& life() const override { return bootstrap_.life(); }
   const machine::Machine& state() const override { return state_machine; }
   Index applied() const override { return core_.commit_index(); }
   std::int64_t ClusterTimeNs() const override { return 0; }
@@ -179,7 +182,7 @@ class ChangeBench final : public Host, private Transport, private PortSink {
   std::string NotLeaderMessage() const override { return "does not lead"; }
   bool durable() const override { return false; }
   bool HoldsCommands() const override { return true; }
-  absl::Time WallClock() override { return absl::FromUnixSeconds(1'790'000'000); }
+  absl::Time WallClock() const override { return absl::FromUnixSeconds(1'790'000'000); }
   void Log(LogRecord::Level /*level*/, absl::string_view line,
            std::vector<LogRecord::Field> /*fields*/) const override {
     log.emplace_back(line);
@@ -193,14 +196,11 @@ class ChangeBench final : public Host, private Transport, private PortSink {
       OnMessage(std::get<ForwardedReplies>(std::get<Forward>(body)).message);
     }
   }
-  Bootstrap& bootstrap() override { return bootstrap_; }
-  const Bootstrap& bootstrap() const override { return bootstrap_; }
-  void ExecuteBootstrap(Bootstrap::Output output) override {
-    for (Bootstrap::Message& message : output.messages) Send(message.to, std::move(message.body));
-  }
+  const PeerTable& peers() const override { return bootstrap_.peers(); }
+  Hellos& hellos() override { return bootstrap_.hellos(); }
   std::vector<Peer> ToBeAdded() const override { return changes.ToBeAdded(); }
-  std::uint64_t NewQuestion() override { return ++last_number_; }
-  void ChangeCluster(const ClusterId& cluster, bool) override { cluster_ = cluster; }
+  ClusterId BeginRecoveredCluster() override { return bootstrap_.StartRecoveredCluster(); }
+  void FollowCluster(const ClusterId& cluster) override { bootstrap_.Follow(cluster); }
   absl::Status BeginTransfer(const MemberId& target) override {
     return Step(raft::Transfer{target}).refused;
   }
@@ -212,10 +212,10 @@ class ChangeBench final : public Host, private Transport, private PortSink {
   absl::Status Start(const Identity&, TransportSink*) override { return absl::OkStatus(); }
   std::string bound_address() const override { return listed_address; }
   void SetPeers(absl::Span<const Peer> all) override {
-    peers.clear();
+    addresses.clear();
     for (const Peer& peer : all) {
-      absl::StrAppend(&peers, peers.empty() ? "" : " ", peer.address);
-      for (const std::string& earlier : peer.earlier) absl::StrAppend(&peers, "|", earlier);
+      absl::StrAppend(&addresses, addresses.empty() ? "" : " ", peer.address);
+      for (const std::string& earlier : peer.earlier) absl::StrAppend(&addresses, "|", earlier);
     }
   }
   void Send(Envelope) override {}
@@ -224,11 +224,9 @@ class ChangeBench final : public Host, private Transport, private PortSink {
   void Stop() override {}
 
   const MemberId self_ = BenchId("n1");
-  const absl::Status failure_;
-  ClusterId cluster_{1, 1};
   Instant now_ = Instant() + absl::Hours(1);
   raft::Core core_;
-  Bootstrap bootstrap_;
+  LoneBootstrap bootstrap_;
   Responder responder_{this, this, 100, 1};
   std::deque<raft::Event> due_;  // events for the next Beat()
   std::map<std::uint64_t, std::string> outcomes_;
@@ -245,12 +243,12 @@ class ChangeBench final : public Host, private Transport, private PortSink {
   mutable std::vector<std::string> log;
   // The addresses last given to the transport, such as "n2:2|n2:1 n3:1". A "|" precedes a member's
   // fallback address.
-  std::string peers;
+  std::string addresses;
 
   machine::Machine state_machine;
-  Members members{this, this, {{"n1", "n1:1"}}};
+  Members members{this, this, &bootstrap_.directory(), &bootstrap_.admission(), {{"n1", "n1:1"}}};
   Changes changes{this, &members, &responder_};
-  Recovery recovery{this, &members, &changes, &responder_};
+  Recovery recovery{this, this, &members, &changes, &responder_};
 };
 
 }  // namespace tenure::member

@@ -41,18 +41,18 @@ TEST(MembershipRules, NewIncarnationJoinsAtItsNewAddress) {
   n1.Lead();
   n1.members.OnStranger({.id = BenchId("n3'"), .in = true, .address = "n3:2"});
   EXPECT_THAT(n1.configuration().learners, ElementsAre(raft::Server{BenchId("n3'"), "n3:2"}));
-  EXPECT_EQ(n1.peers, "n2:1 n3:2|n3:1");
+  EXPECT_EQ(n1.addresses, "n2:1 n3:2|n3:1");
 }
 
 TEST(MembershipRules, AddressGivenByOperatorIsPreferredToTheOneANewMemberReports) {
   ChangeBench n1("n1");
   n1.Lead();
   n1.Ask({MemberAction::kAdd, "n2", "n2:1"});
-  EXPECT_EQ(n1.peers, "n2:1");
+  EXPECT_EQ(n1.addresses, "n2:1");
   n1.members.OnStranger({.id = BenchId("n2"), .address = "localhost:2"});
-  EXPECT_EQ(n1.peers, "n2:1");
+  EXPECT_EQ(n1.addresses, "n2:1");
   n1.members.OnStranger({.id = BenchId("n2"), .address = "n2:2"});
-  EXPECT_EQ(n1.peers, "n2:1|n2:2");
+  EXPECT_EQ(n1.addresses, "n2:1|n2:2");
 }
 
 TEST(MembershipRules, NewAddressIsIgnoredWhileTheMemberIsBeingAdded) {
@@ -72,7 +72,7 @@ TEST(MembershipRules, MoveToLocalhostOrByALostMemberIsIgnored) {
   n1.members.OnMoved({BenchId("n2"), "localhost:2"});
   n1.members.OnMoved({BenchId("n3"), "n3:2"});
   EXPECT_EQ(n1.configuration(), *BenchMembers("n1 n2 n3"));
-  EXPECT_EQ(n1.peers, "n2:1 n3:1");
+  EXPECT_EQ(n1.addresses, "n2:1 n3:1");
 }
 
 TEST(MembershipRules, TransportsPeerListCountsAsOutdatedWhenTheConfigurationChanges) {
@@ -168,7 +168,7 @@ TEST(MembershipRules, RemovedMembersStayInTheTransportsPeerList) {
   ChangeBench n1("n1 n2");
   for (const char* learners : {"n3 n4", "n4", ""})
     n1.members.OnConfiguration(BenchMembers("n1 n2", learners));
-  EXPECT_EQ(n1.peers, "n2:1 n3:1 n4:1");
+  EXPECT_EQ(n1.addresses, "n2:1 n3:1 n4:1");
 }
 
 TEST(MembershipRules, FollowingAnotherClusterForgetsEarlierRemovals) {
@@ -177,7 +177,7 @@ TEST(MembershipRules, FollowingAnotherClusterForgetsEarlierRemovals) {
   n1.members.OnConfiguration(BenchMembers("n2"));
   n1.members.Follow(BenchMembers("n4"));
   n1.members.UpdatePeers();
-  EXPECT_EQ(n1.peers, "n2:1 n4:1");
+  EXPECT_EQ(n1.addresses, "n2:1 n4:1");
   n1.members.OnConfiguration(BenchMembers("n4"));
   EXPECT_FALSE(n1.members.removed());
 }

@@ -87,16 +87,16 @@ TEST_F(DisasterRecoveryRules, MembersRemovedByTheEarlierClusterAreDroppedAsPeers
   n1.Lead();
   n1.Ask({MemberAction::kRemove, "n4"});
   n1.Beat();
-  ASSERT_EQ(n1.peers, "n2:1 n3:1 n4:1");
+  ASSERT_EQ(n1.addresses, "n2:1 n3:1 n4:1");
   BeginAlone(n1);
-  EXPECT_EQ(n1.peers, "n2:1 n3:1");
+  EXPECT_EQ(n1.addresses, "n2:1 n3:1");
 }
 
 TEST_F(DisasterRecoveryRules, RecoveryClearsTheMessageAboutNotJoiningASuccessorCluster) {
   ChangeBench n1("n1 n2 n3");
   const auto successor = BenchMembers("n2", "n1 n3");
   successor->line = {{n1.cluster(), 0, 0}};
-  n1.recovery.OnSuccessor({{2, 2}, BenchId("n2"), successor});
+  n1.recovery.OnSuccessor({{{2, 2}, successor}, BenchId("n2")});
   ASSERT_THAT(n1.recovery.WhyAbstains(), HasSubstr("n1 does not join"));
   BeginAlone(n1);
   EXPECT_EQ(n1.recovery.WhyAbstains(), "");
@@ -106,10 +106,10 @@ TEST_F(DisasterRecoveryRules, ClusterLeftBeforeItSentAConfigurationIsLaterReport
   ChangeBench n1("");
   const ClusterId first = n1.cluster();
   const auto second = BenchMembers("n1 n2 n3");
-  n1.recovery.OnSuccessor({{2, 2}, BenchId("n2"), second});
+  n1.recovery.OnSuccessor({{{2, 2}, second}, BenchId("n2")});
   n1.HearLeader("n2", ChangeBench::LogWith(second).entries);
   BeginAlone(n1);
-  n1.recovery.OnForeignCluster({first, BenchId("n4"), BenchMembers("n4")});
+  n1.recovery.OnForeignCluster({{first, BenchMembers("n4")}, BenchId("n4")});
   EXPECT_THAT(n1.recovery.Conflict(n1.Now()), HasSubstr("holds the data of another cluster"));
 }
 

@@ -15,10 +15,9 @@ class RestartRules : public ::testing::Test {
  protected:
   static constexpr int kProcess = 7;
 
-  bool Handle(const ClusterId& cluster, const Handshake& from_n2) {
-    return check_.Handle({cluster, BenchId("n2"), BenchId("n1"), from_n2}, from_n2);
+  void HandleAnswerOfN2() {
+    check_.OnAnswer(n1_.cluster(), BenchId("n2"), {{BenchId("n1")}, kProcess});
   }
-  bool HandleAnswerOfN2() { return Handle(n1_.cluster(), Attestation{{BenchId("n1")}, kProcess}); }
   // Lets `beats` heartbeat intervals pass. Returns in how many of them the member sent a query.
   int AskFor(int beats) {
     int asked = 0;
@@ -32,7 +31,7 @@ class RestartRules : public ::testing::Test {
   }
 
   ChangeBench n1_{"n1 n2 n3"};
-  RestartCheck check_{&n1_, &n1_.members, kProcess};
+  RestartCheck check_{&n1_, &n1_, &n1_.members, kProcess};
 };
 
 // An acknowledgement from an earlier term may refer to another entry than the leader now has at
@@ -50,7 +49,7 @@ TEST_F(RestartRules, LateAcknowledgementOfAnEarlierRaftTermIsNotRecorded) {
 
 TEST_F(RestartRules, RestartedMemberSendsAPeerNoRaftMessageUntilItAnswersTheRollbackCheck) {
   check_.Begin({});
-  EXPECT_TRUE(HandleAnswerOfN2());
+  HandleAnswerOfN2();
   EXPECT_TRUE(check_.MaySpeakTo(BenchId("n2")));
   EXPECT_FALSE(check_.MaySpeakTo(BenchId("n3")));
   EXPECT_EQ(n1_.Got<AttestationQuery>(), "n3");
@@ -76,9 +75,9 @@ TEST_F(RestartRules, SlowStrictRestartLogsTheMissingMembersOnce) {
 }
 
 TEST_F(RestartRules, RollbackCheckFromAnotherClusterIsNotAnswered) {
-  EXPECT_TRUE(Handle({2, 2}, AttestationQuery{1}));
+  check_.OnQuery({2, 2}, BenchId("n2"), AttestationQuery{1});
   EXPECT_EQ(n1_.Got<Attestation>(), "");
-  EXPECT_TRUE(Handle(n1_.cluster(), AttestationQuery{1}));
+  check_.OnQuery(n1_.cluster(), BenchId("n2"), AttestationQuery{1});
   EXPECT_EQ(n1_.Got<Attestation>(), "n2");
 }
 

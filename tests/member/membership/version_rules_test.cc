@@ -21,6 +21,10 @@ using ::testing::HasSubstr;
 // The program of n1 has machine version 2.
 class VersionRules : public ::testing::Test {
  protected:
+  VersionRules() {
+    n1_.DescribeSelfBy([this] { return OwnState{.required_version = versions_.required()}; });
+  }
+
   void StartWith(std::uint32_t version) {
     ASSERT_OK(n1_.state_machine.Start({.machine_version = version}, 0));
     versions_.Publish();
@@ -41,7 +45,7 @@ class VersionRules : public ::testing::Test {
     return n1_.core()->last_index() > before;
   }
   bool LetsTheOlderProgramIn() {
-    return !n1_.Hear("n3'", {.in = true, .machine_version = 1}).strangers.empty();
+    return n1_.Hear("n3'", {.in = true, .machine_version = 1}).stranger.has_value();
   }
 
   ChangeBench n1_{"n1 n2 n3"};

@@ -1,8 +1,7 @@
-#include "member/reports/state_check.h"
+#include "member/upkeep/state_check.h"
 
 #include <algorithm>
 #include <utility>
-#include <variant>
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
@@ -23,26 +22,22 @@ void StateCheck::Reset() {
   OnApplied(host_.applied(), state());
 }
 
-bool StateCheck::Handle(const Envelope& envelope, const Handshake& handshake) {
-  const auto* const hello = std::get_if<Hello>(&handshake);
-  if (hello == nullptr || hello->state_index == 0) return false;
-  if (!has_core() || envelope.cluster != host_.cluster() ||
-      core().configuration().Find(envelope.from) == nullptr) {
-    return true;
-  }
-  Comparison& comparison = peers_[envelope.from];
-  comparison.diverged = hello->state_diverged;
+void StateCheck::OnReport(const ClusterId& cluster, const MemberId& from,
+                          const StateReport& report) {
+  if (!has_core() || cluster != host_.cluster() || core().configuration().Find(from) == nullptr)
+    return;
+  Comparison& comparison = peers_[from];
+  comparison.diverged = report.diverged;
   // Only a first question replaces a report that waits. Otherwise a member that lags would never
   // reach one.
-  if ((hello->answer_wanted && !comparison.answer_wanted) ||
-      (comparison.reported == 0 && hello->state_index >= comparison.compared)) {
-    comparison.answer_wanted = hello->answer_wanted;
-    if (hello->answer_wanted) answer_after_ = hello->state_index;
-    comparison.reported = hello->state_index;
-    comparison.hash = hello->state_hash;
-    Compare(envelope.from, comparison);
+  if ((report.answer_wanted && !comparison.answer_wanted) ||
+      (comparison.reported == 0 && report.index >= comparison.compared)) {
+    comparison.answer_wanted = report.answer_wanted;
+    if (report.answer_wanted) answer_after_ = report.index;
+    comparison.reported = report.index;
+    comparison.hash = report.hash;
+    Compare(from, comparison);
   }
-  return true;
 }
 
 void StateCheck::Advance() {
@@ -153,12 +148,10 @@ bool StateCheck::MaySendSnapshot(Index index, const MemberId& to) {
 }
 
 void StateCheck::ReportTo(const MemberId& peer, bool answer_wanted) {
-  Hello hello = host_.bootstrap().OwnHello();
-  hello.answer_wanted = answer_wanted;
-  hello.state_index = host_.applied();
-  hello.state_hash = state().StateHash();
-  hello.state_diverged = core().diverged_at() != 0;
-  host_.Send(peer, Handshake(std::move(hello)));
+  host_.hellos().Tell(peer, {.index = host_.applied(),
+                             .hash = state().StateHash(),
+                             .diverged = core().diverged_at() != 0,
+                             .answer_wanted = answer_wanted});
 }
 
 void StateCheck::LogContradiction(const MemberId& sender, Index index) {

@@ -13,7 +13,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/time/time.h"
 #include "base/first_revision.h"
-#include "member/reports/disks.h"
+#include "member/upkeep/disks.h"
 #include "tests/member/cluster.h"
 #include "tests/member/passing_storage.h"
 #include "tests/member/snapshots/stored_keys.h"

@@ -1,4 +1,4 @@
-#include "member/reports/history_reporter.h"
+#include "member/upkeep/history_reporter.h"
 
 #include <algorithm>
 #include <utility>

@@ -1,4 +1,4 @@
-#include "member/reports/disks.h"
+#include "member/upkeep/disks.h"
 
 #include <algorithm>
 #include <functional>
@@ -100,7 +100,7 @@ void Disks::AdvanceNow() {
   if (leading()) return MaybePropose();
   if ((own_.disk_bytes != 0 || own_.hangs) && !leader().empty() &&
       std::exchange(told_, leader()) != leader())
-    host_.ExecuteBootstrap(host_.bootstrap().Tell(Now(), leader()));
+    host_.hellos().Tell(leader());
 }
 
 void Disks::Measure() {
@@ -116,7 +116,6 @@ void Disks::Measure() {
     space_ = *disk;
   }
   told_ = {};
-  host_.bootstrap().SetStorage(own_);
 }
 
 // The leader cannot see this, because a follower answers heartbeats without its disk.
@@ -125,11 +124,10 @@ void Disks::WatchWrites() {
   if (std::exchange(own_.hangs, hangs) == hangs) return;
   if (hangs) Log(LogLevel::kWarning, absl::StrCat("its ", kDiskHangs), {{"event", "disk_hangs"}});
   told_ = {};
-  host_.bootstrap().SetStorage(own_);
 }
 
 StorageStatus Disks::Of(const MemberId& id) const {
-  return id == self() ? own_ : host_.bootstrap().StorageOf(id, Now());
+  return id == self() ? own_ : peers().StorageOf(id, Now());
 }
 
 bool Disks::SnapshotFits() const {

@@ -3,8 +3,8 @@
 //
 // Each member tells all others the hash of its state and its last applied entry. The receiver
 // compares that with its own hash after the same entry.
-#ifndef TENURE_MEMBER_REPORTS_STATE_CHECK_H_
-#define TENURE_MEMBER_REPORTS_STATE_CHECK_H_
+#ifndef TENURE_MEMBER_UPKEEP_STATE_CHECK_H_
+#define TENURE_MEMBER_UPKEEP_STATE_CHECK_H_
 
 #include <array>
 #include <cstddef>
@@ -14,6 +14,7 @@
 #include <vector>
 
 #include "machine/machine.h"
+#include "member/bootstrap/handshake.h"
 #include "member/host.h"
 #include "tenure/transport.h"
 
@@ -31,8 +32,8 @@ class StateCheck final : private Part {
   }
   // Forgets all comparisons. Call it when the state or the cluster is replaced.
   void Reset();
-  // Takes another member's report. False for other handshakes.
-  bool Handle(const Envelope& envelope, const Handshake& handshake);
+  // `cluster` is that of the sender.
+  void OnReport(const ClusterId& cluster, const MemberId& from, const StateReport& report);
   // Compares the reports, and sends this member's if it is due. Called once a heartbeat.
   void Advance();
   // Logs that the log of `sender` contradicts the entry that this member has committed at `index`.
@@ -58,7 +59,7 @@ class StateCheck final : private Part {
     std::uint64_t hash = 0;
     Index compared = 0;       // the entry of the last comparison; 0: none
     Index differs_since = 0;  // the entry at which a difference first showed; 0: the states agree
-    bool diverged = false;    // as Hello::state_diverged
+    bool diverged = false;    // as StateReport::diverged
     bool outvoted = false;    // since the difference showed, a majority has confirmed this member
     bool answer_wanted = false;  // it waits for this member's report
     Index asked = 0;             // this member has asked it to compare this entry, or a later one
@@ -88,4 +89,4 @@ class StateCheck final : private Part {
 
 }  // namespace tenure::member
 
-#endif  // TENURE_MEMBER_REPORTS_STATE_CHECK_H_
+#endif  // TENURE_MEMBER_UPKEEP_STATE_CHECK_H_

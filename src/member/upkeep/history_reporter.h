@@ -1,7 +1,7 @@
 // A member's part in the history: puts the leader's wall clock into the log, records changes of the
 // members, and logs what the history records.
-#ifndef TENURE_MEMBER_REPORTS_HISTORY_REPORTER_H_
-#define TENURE_MEMBER_REPORTS_HISTORY_REPORTER_H_
+#ifndef TENURE_MEMBER_UPKEEP_HISTORY_REPORTER_H_
+#define TENURE_MEMBER_UPKEEP_HISTORY_REPORTER_H_
 
 #include <cstdint>
 #include <memory>
@@ -69,4 +69,4 @@ class HistoryReporter final : private Part {
 
 }  // namespace tenure::member
 
-#endif  // TENURE_MEMBER_REPORTS_HISTORY_REPORTER_H_
+#endif  // TENURE_MEMBER_UPKEEP_HISTORY_REPORTER_H_

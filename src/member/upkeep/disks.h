@@ -3,8 +3,8 @@
 // Each member works out how many idempotency keys fit on its disk, and tells the leader. The leader
 // puts the figure of a majority into the log, and the state machine refuses keys beyond it. The
 // figure does not depend on what the member has written so far, so it may be old.
-#ifndef TENURE_MEMBER_REPORTS_DISKS_H_
-#define TENURE_MEMBER_REPORTS_DISKS_H_
+#ifndef TENURE_MEMBER_UPKEEP_DISKS_H_
+#define TENURE_MEMBER_UPKEEP_DISKS_H_
 
 #include <cstdint>
 #include <optional>
@@ -73,4 +73,4 @@ class Disks final : private Part {
 
 }  // namespace tenure::member
 
-#endif  // TENURE_MEMBER_REPORTS_DISKS_H_
+#endif  // TENURE_MEMBER_UPKEEP_DISKS_H_

@@ -1,0 +1,51 @@
+// What a handshake means for the parts of a member outside this folder.
+#ifndef TENURE_MEMBER_BOOTSTRAP_FINDINGS_H_
+#define TENURE_MEMBER_BOOTSTRAP_FINDINGS_H_
+
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "member/bootstrap/admission.h"
+#include "member/bootstrap/formation.h"
+#include "member/bootstrap/handshake.h"
+#include "tenure/raft_types.h"
+
+namespace tenure::member {
+
+// A summons of another cluster than this member's.
+struct OtherCluster {
+  Summons summons;
+  MemberId from;
+  bool includes_this_member = false;  // at its listed address, and not just about to be added
+};
+
+struct Findings {
+  // The caller stores this durably, and then calls Bootstrap::OnEntered().
+  std::optional<Entering> entering;
+
+  // ---- Other members
+  std::optional<Stranger> stranger;
+  // The sender, with the address that it gave: if that has changed, or if the configuration does
+  // not name this incarnation.
+  std::optional<raft::Server> moved;
+  std::vector<Peer> hints;       // other members' addresses, taken from a summons
+  std::optional<MemberId> lost;  // by the report of a younger incarnation (rule 8)
+
+  // ---- This member
+  bool removed = false;  // confirmed by an answer to its own question
+  std::optional<LossNotice> counted_as_lost;
+  // If not empty, it must abandon its own recovery for that of the member with this name.
+  std::string yields_to;
+
+  // ---- Other clusters
+  // A cluster to follow: it was recovered from this member's cluster, or this member has no
+  // configuration yet.
+  std::optional<OtherCluster> successor;
+  // Any other cluster, if it has a leader and the sender is in this member's static list.
+  std::optional<OtherCluster> foreign_cluster;
+};
+
+}  // namespace tenure::member
+
+#endif  // TENURE_MEMBER_BOOTSTRAP_FINDINGS_H_
