@@ -4,7 +4,7 @@
 #define TENURE_MEMBER_LOG_SINKS_H_
 
 #include "absl/strings/str_cat.h"
-#include "base/log_format.h"
+#include "base/log/log_format.h"
 #include "tenure/member_options.h"
 
 namespace tenure::member {

@@ -17,7 +17,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/time/time.h"
 #include "backends/remote/replicated.h"
-#include "base/log_format.h"
+#include "base/log/log_format.h"
 #include "base/on_loop.h"
 #include "base/require.h"
 #include "base/threadless_loop.h"

@@ -5,7 +5,7 @@
 #include <memory>
 #include <string>
 
-#include "base/repeat_filter.h"
+#include "base/log/repeat_filter.h"
 #include "client/session/session_group.h"
 #include "tenure/backend.h"
 #include "tenure/coordinator.h"

@@ -8,7 +8,7 @@
 #include <optional>
 #include <thread>
 
-#include "base/standard_error_log.h"
+#include "base/log/standard_error_log.h"
 #include "tenure/replica.h"
 
 namespace tenure {

@@ -1,5 +1,5 @@
 // Tests LineQueue, which keeps a stalled reader of the program's log from blocking the program.
-#include "base/line_queue.h"
+#include "base/log/line_queue.h"
 
 #include <future>
 #include <memory>

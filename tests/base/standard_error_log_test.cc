@@ -1,4 +1,4 @@
-#include "base/standard_error_log.h"
+#include "base/log/standard_error_log.h"
 
 #include <fcntl.h>
 #include <signal.h>
@@ -8,7 +8,7 @@
 #include <string>
 
 #include "base/descriptor.h"
-#include "base/repeat_filter.h"
+#include "base/log/repeat_filter.h"
 #include "gmock/gmock.h"
 #include "tests/support/redirected_output.h"
 #include "tests/support/watch.h"

@@ -7,7 +7,7 @@
 
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
-#include "base/log_format.h"
+#include "base/log/log_format.h"
 #include "cli/flags/exit_status.h"
 #include "cli/flags/flags.h"
 #include "config/setting.h"

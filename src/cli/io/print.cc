@@ -8,7 +8,7 @@
 #include <cstring>
 
 #include "absl/strings/str_cat.h"
-#include "base/line_queue.h"
+#include "base/log/line_queue.h"
 #include "cli/io/standard_error.h"
 #include "cli/io/terminal.h"
 

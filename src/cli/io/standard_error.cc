@@ -10,8 +10,8 @@
 #include "absl/status/statusor.h"
 #include "absl/strings/str_cat.h"
 #include "base/assertion_writer.h"
-#include "base/line_queue.h"
-#include "base/local_zone.h"
+#include "base/log/line_queue.h"
+#include "base/log/local_zone.h"
 #include "base/require.h"
 
 namespace tenure::cli {

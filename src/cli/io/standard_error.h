@@ -8,7 +8,7 @@
 
 #include "absl/status/status.h"
 #include "absl/strings/string_view.h"
-#include "base/log_format.h"
+#include "base/log/log_format.h"
 #include "tenure/log_record.h"
 
 namespace tenure::cli {

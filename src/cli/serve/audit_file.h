@@ -7,7 +7,7 @@
 
 #include "absl/status/statusor.h"
 #include "absl/strings/string_view.h"
-#include "base/line_queue.h"
+#include "base/log/line_queue.h"
 
 namespace tenure::cli {
 

@@ -4,7 +4,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "base/line_queue.h"
+#include "base/log/line_queue.h"
 #include "cli/commands/connection.h"
 #include "cli/commands/status.h"
 #include "cli/io/standard_error.h"

@@ -15,7 +15,7 @@
 #include "absl/status/statusor.h"
 #include "absl/strings/str_cat.h"
 #include "base/file_limit.h"
-#include "base/line_queue.h"
+#include "base/log/line_queue.h"
 #include "base/start_thread.h"
 #include "cli/commands/commands.h"
 #include "cli/commands/connection.h"

@@ -4,9 +4,9 @@
 #include <optional>
 
 #include "absl/strings/str_cat.h"
-#include "base/repeat_filter.h"
+#include "base/log/repeat_filter.h"
+#include "base/log/standard_error_log.h"
 #include "base/scoped_lock.h"
-#include "base/standard_error_log.h"
 #include "base/threadless_loop.h"
 #include "client/session/session_group.h"
 

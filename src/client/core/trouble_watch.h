@@ -8,7 +8,7 @@
 #include <string>
 #include <utility>
 
-#include "base/repeat_filter.h"
+#include "base/log/repeat_filter.h"
 #include "tenure/backend.h"
 
 namespace tenure::client_internal {

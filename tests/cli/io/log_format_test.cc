@@ -1,5 +1,5 @@
 // Tests the lines of the log in both formats, also with text that tries to forge a line.
-#include "base/log_format.h"
+#include "base/log/log_format.h"
 
 #include <random>
 #include <string>

@@ -1,6 +1,6 @@
 // The library's log where the user has set no sink (docs/reference/logs.md, The default log).
-#ifndef TENURE_BASE_STANDARD_ERROR_LOG_H_
-#define TENURE_BASE_STANDARD_ERROR_LOG_H_
+#ifndef TENURE_BASE_LOG_STANDARD_ERROR_LOG_H_
+#define TENURE_BASE_LOG_STANDARD_ERROR_LOG_H_
 
 #include <sys/types.h>
 #include <unistd.h>
@@ -9,8 +9,8 @@
 #include <mutex>
 #include <string>
 
-#include "base/line_queue.h"
-#include "base/log_format.h"
+#include "base/log/line_queue.h"
+#include "base/log/log_format.h"
 
 namespace tenure {
 
@@ -42,4 +42,4 @@ class StandardErrorLog {
 
 }  // namespace tenure
 
-#endif  // TENURE_BASE_STANDARD_ERROR_LOG_H_
+#endif  // TENURE_BASE_LOG_STANDARD_ERROR_LOG_H_

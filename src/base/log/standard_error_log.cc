@@ -1,4 +1,4 @@
-#include "base/standard_error_log.h"
+#include "base/log/standard_error_log.h"
 
 #include <fcntl.h>
 #include <sys/stat.h>
@@ -10,7 +10,7 @@
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
 #include "base/descriptor.h"
-#include "base/local_zone.h"
+#include "base/log/local_zone.h"
 #include "base/parse_choice.h"
 
 namespace tenure {

@@ -1,4 +1,4 @@
-#include "base/log_format.h"
+#include "base/log/log_format.h"
 
 #include <cstddef>
 #include <utility>
@@ -7,7 +7,7 @@
 #include "absl/strings/string_view.h"
 #include "absl/time/clock.h"
 #include "base/escape.h"
-#include "base/local_zone.h"
+#include "base/log/local_zone.h"
 #include "base/text.h"
 
 namespace tenure {

@@ -1,6 +1,6 @@
 // Keeps a lasting problem from flooding a log.
-#ifndef TENURE_BASE_REPEAT_FILTER_H_
-#define TENURE_BASE_REPEAT_FILTER_H_
+#ifndef TENURE_BASE_LOG_REPEAT_FILTER_H_
+#define TENURE_BASE_LOG_REPEAT_FILTER_H_
 
 #include <cstddef>
 #include <set>
@@ -39,4 +39,4 @@ class RepeatFilter {
 
 }  // namespace tenure
 
-#endif  // TENURE_BASE_REPEAT_FILTER_H_
+#endif  // TENURE_BASE_LOG_REPEAT_FILTER_H_

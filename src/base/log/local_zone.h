@@ -1,6 +1,6 @@
 // The time zone in which the program prints and reads times.
-#ifndef TENURE_BASE_LOCAL_ZONE_H_
-#define TENURE_BASE_LOCAL_ZONE_H_
+#ifndef TENURE_BASE_LOG_LOCAL_ZONE_H_
+#define TENURE_BASE_LOG_LOCAL_ZONE_H_
 
 #include <ctime>
 
@@ -25,4 +25,4 @@ inline absl::TimeZone LocalZoneAt(absl::Time time) {
 
 }  // namespace tenure
 
-#endif  // TENURE_BASE_LOCAL_ZONE_H_
+#endif  // TENURE_BASE_LOG_LOCAL_ZONE_H_

@@ -1,7 +1,7 @@
 // A bounded queue of lines that a separate thread writes. So a stalled reader or a hanging disk
 // blocks only that thread.
-#ifndef TENURE_BASE_LINE_QUEUE_H_
-#define TENURE_BASE_LINE_QUEUE_H_
+#ifndef TENURE_BASE_LOG_LINE_QUEUE_H_
+#define TENURE_BASE_LOG_LINE_QUEUE_H_
 
 #include <cstddef>
 #include <cstdint>
@@ -65,4 +65,4 @@ bool WriteAll(int descriptor, absl::string_view text);
 
 }  // namespace tenure
 
-#endif  // TENURE_BASE_LINE_QUEUE_H_
+#endif  // TENURE_BASE_LOG_LINE_QUEUE_H_

@@ -1,6 +1,6 @@
 // Turns a log record into a line of text or JSON (docs/reference/logs.md).
-#ifndef TENURE_BASE_LOG_FORMAT_H_
-#define TENURE_BASE_LOG_FORMAT_H_
+#ifndef TENURE_BASE_LOG_LOG_FORMAT_H_
+#define TENURE_BASE_LOG_LOG_FORMAT_H_
 
 #include <cstdint>
 #include <string>
@@ -29,4 +29,4 @@ LogRecord RecordOfDroppedLines(std::string member, std::uint64_t lines);
 
 }  // namespace tenure
 
-#endif  // TENURE_BASE_LOG_FORMAT_H_
+#endif  // TENURE_BASE_LOG_LOG_FORMAT_H_
