@@ -191,11 +191,15 @@ void Actor::Stop() {
 }
 
 OwnState Actor::DescribeSelf() const {
-  OwnState own = recovery_.told();
-  own.required_version = versions_.required();
-  own.permissions_digest = gate_.digest();
-  own.storage = disks_.Of(self_);
-  return own;
+  return {.log_end = log_end(),
+          .led = !leader_.empty(),
+          .holds_commands = HoldsCommands(),
+          .abstains = core_.has_value() && core_->abstains(),
+          .recovers = recovery_.is_under_way(),
+          .restored_and_waiting = RestoredAndWaiting(),
+          .required_version = versions_.required(),
+          .permissions_digest = gate_.digest(),
+          .storage = disks_.Of(self_)};
 }
 
 std::optional<std::pair<std::string, absl::Status>> Actor::StrangerInList() const {

@@ -158,7 +158,7 @@ class Actor final : public Node,
 
   // ---- BootstrapHost
   OwnState DescribeSelf() const override;
-  std::string WhyRecoveryIsNeeded() const override { return recovery_.told_why_needed(); }
+  std::string WhyRecoveryIsNeeded() const override { return recovery_.WhyNeeded(); }
   void SendToPeer(Envelope envelope) override;
   void OnIntroduced() override { members_.UpdatePeers(); }
 
@@ -281,7 +281,6 @@ class Actor final : public Node,
   LifeCycle life_;
 
   Bootstrap bootstrap_;
-  Instant bootstrap_deadline_ = Instant::InfiniteFuture();
   std::optional<raft::Core> core_;
   Instant core_deadline_ = Instant::InfiniteFuture();
   machine::Machine machine_;

@@ -127,7 +127,6 @@ void Actor::OnEntered(const Entering& entering, absl::Status status) {
   if (entering.invited) initial.may_vote_from = now_ + options_.election_timeout_max;
   StartCore(std::move(initial));
   bootstrap_.OnEntered(entering);
-  bootstrap_deadline_ = bootstrap_.deadline();
   Schedule();
 }
 
@@ -198,7 +197,7 @@ void Actor::Retire(absl::Status why) {
   if (core_.has_value()) Step(raft::WriteFailed{});
   leader_ = {};
   responder_.OnLeaderChanged();
-  core_deadline_ = bootstrap_deadline_ = Instant::InfiniteFuture();
+  core_deadline_ = Instant::InfiniteFuture();
   if (metrics_ != nullptr) metrics_->UpdateSoon();
 }
 

@@ -106,12 +106,6 @@ void Actor::SendRaft(raft::Outgoing&& outgoing) {
 }
 
 void Actor::SendToPeer(Envelope envelope) {
-  if (const auto* const handshake = std::get_if<Handshake>(&envelope.body)) {
-    const auto* const hello = std::get_if<Hello>(handshake);
-    if (hello != nullptr ? hello->state_index == 0
-                         : std::holds_alternative<BootstrapPropose>(*handshake))
-      bootstrap_deadline_ = bootstrap_.deadline();
-  }
   if (writes_.muted()) return;  // important messages are sent again
   transport_->Send(std::move(envelope));
 }

@@ -129,23 +129,18 @@ void Actor::HandleHandshake(const ClusterId& of_sender, const MemberId& from,
     state_check_.OnReport(of_sender, from, *report);
     for (raft::Outgoing& request : std::exchange(unconfirmed_, {})) SendRaft(std::move(request));
   } else {
-    recovery_.UpdateBootstrap();
     ActOn(bootstrap_.Receive(of_sender, from, handshake));
   }
 }
 
 void Actor::ActOn(Findings findings) {
-  bootstrap_deadline_ =
-      findings.entering.has_value() ? Instant::InfiniteFuture() : bootstrap_.deadline();
   if (findings.stranger.has_value()) members_.OnStranger(*findings.stranger);
   if (findings.lost.has_value()) members_.OnLost(*findings.lost);
   if (findings.moved.has_value()) members_.OnMoved(*findings.moved);
   for (const Peer& peer : findings.hints) members_.OnHint(peer);
   if (!findings.yields_to.empty()) recovery_.YieldTo(findings.yields_to);
-  const ClusterId before = cluster();
   if (findings.successor.has_value()) recovery_.OnSuccessor(*findings.successor);
   if (findings.foreign_cluster.has_value()) recovery_.OnForeignCluster(*findings.foreign_cluster);
-  if (cluster() != before) bootstrap_deadline_ = bootstrap_.deadline();
   if (findings.removed && options_.wait_if_removed) {
     members_.OnToldRemoved();
   } else if (findings.removed) {
@@ -184,7 +179,7 @@ void Actor::HandleTimers() {
   recovery_.Advance();
   restored_start_.MaybeAsk();
   disks_.Advance();
-  if (now_.Reached(bootstrap_deadline_)) ActOn(bootstrap_.Advance());
+  if (now_.Reached(bootstrap_.deadline())) ActOn(bootstrap_.Advance());
   roster_.Advance();
   reporter_.LogTrouble();
   reporter_.LogOutOfReach();
@@ -206,7 +201,6 @@ void Actor::OnHeartbeat() {
   recovery_.MaybeVoteAgain();
   if ((leading() || leader_.empty()) && now_.Reached(ask_at_)) {
     ask_at_ = now_ + kAskEveryHeartbeats * options_.heartbeat_interval;
-    recovery_.UpdateBootstrap();
     members_.AskForLosses();
     members_.GreetTheAdded();
     versions_.Ask();
@@ -307,7 +301,7 @@ void Actor::ReportProgress() {
 // Sets one timer for the earliest of all deadlines. The timer is never moved to a later time:
 // firing too early costs one idle turn, which is cheaper than moving it at each message.
 void Actor::Arm() {
-  Instant due = Instant::Earlier(core_deadline_, bootstrap_deadline_);
+  Instant due = Instant::Earlier(core_deadline_, bootstrap_.deadline());
   // The earliest moment at which EntryIsDue() can be true.
   if (leading() && machine_.HasDeadline()) {
     const Instant tick = NextEmptyEntryAt();

@@ -52,6 +52,8 @@ void Bootstrap::OnEntered(const Entering& entering) {
 }
 
 Instant Bootstrap::deadline() const {
+  if (directory_.admits_self() || context_.host().life().stopped())
+    return Instant::InfiniteFuture();
   if (!formation_.has_value()) return hellos_.announce_at();
   return Instant::Earlier(hellos_.announce_at(), formation_->deadline());
 }

@@ -38,6 +38,7 @@ class Recovery final : private Part {
   void OnResumed() { resumed_at_ = Now(); }
   // Accepts an operator's request to recover from this member's state, and asks the other members.
   void Admit(const RequestRef& request, ChangeMembers change);
+  bool is_under_way() const { return asking_.has_value(); }
   void Advance();
   Instant ask_at() const {
     return asking_.has_value() ? asking_->ask_at : Instant::InfiniteFuture();
@@ -52,11 +53,6 @@ class Recovery final : private Part {
   // Ends an abstention once the cluster has a leader and no rival. Call it once a heartbeat.
   void MaybeVoteAgain();
 
-  // Gives the Bootstrap the values that this member's Hellos report: its log end, whether it holds
-  // commands, and whether it is being recovered.
-  void UpdateBootstrap();
-  const OwnState& told() const { return told_; }
-  const std::string& told_why_needed() const { return told_why_needed_; }
   // For a cluster that lost its majority before any client used it. AskWhoHolds() asks the other
   // members whether they hold a client's command. If none does, MaybeStartOver() stops this member
   // with kAborted, so that it restarts without data.
@@ -155,8 +151,6 @@ class Recovery final : private Part {
   std::vector<ClusterId> left_;
   std::optional<Instant> resumed_at_;
   std::optional<Instant> leaderless_at_;  // when this member last abstained without a leader
-  OwnState told_;
-  std::string told_why_needed_;
   std::string conflict_;
   Instant conflict_at_;
   // The number of AskWhoHolds()'s last question. 0: its answers must not be used to start over.

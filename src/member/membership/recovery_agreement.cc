@@ -31,13 +31,6 @@ bool HoldsMore(const Hello& says, const LogEnd& than) { return LogEnd::Of(says) 
 
 }  // namespace
 
-void Recovery::UpdateBootstrap() {
-  told_ = {host_.log_end(),       !leader().empty(),
-           host_.HoldsCommands(), has_core() && core().abstains(),
-           asking_.has_value(),   host_.RestoredAndWaiting()};
-  told_why_needed_ = WhyNeeded();
-}
-
 bool Recovery::CameFrom(const ClusterId& cluster) const {
   const std::vector<raft::Ancestor>& ancestors = core().configuration().line;
   return std::find(left_.begin(), left_.end(), cluster) != left_.end() ||
@@ -221,7 +214,6 @@ void Recovery::Advance() {
     return EndRecovery(WhySilent(silent));
   if (!Now().Reached(asking.ask_at)) return;
   asking.ask_at = Now() + heartbeat();
-  UpdateBootstrap();
   if (asking.all.has_value()) {
     host_.hellos().AskToAgree(asking.question, *asking.all);
   } else {

@@ -65,7 +65,6 @@ void Recovery::OnSuccessor(const OtherCluster& successor) {
   members_.Follow(successor.summons.configuration);
   host_.Step(raft::Follow{host_.cluster(), successor.summons.configuration->line});
   members_.UpdatePeers();
-  host_.hellos().AnnounceIfDue();
 }
 
 std::string Recovery::WhyAbstains() const {
@@ -91,7 +90,6 @@ void Recovery::MaybeVoteAgain() {
 }
 
 void Recovery::YieldTo(const std::string& name) {
-  told_.recovers = false;
   if (!asking_.has_value()) return;
   EndRecovery(absl::StrCat(name, " is being recovered at this moment: ", self().name,
                            " joins it by itself"));

@@ -69,7 +69,9 @@ class RecoveryAgreementTest : public OneBootstrap, public Host, public LifeContr
     core_.emplace(raft::Options{.self = n1_}, std::move(initial), now_);
     for (const MemberId& id : {n2_, n3_}) core_->Step(now_, raft::AttestLost{id});
     recovery_.emplace(this, this, &members_, &changes_, &responder_);
-    boot_->describe = [this] { return recovery_->told(); };
+    boot_->describe = [this] {
+      return OwnState{.log_end = log_end(), .recovers = recovery_->is_under_way()};
+    };
     boot_->send = [this](LoneBootstrap::Message each) {
       sent_.messages.push_back(std::move(each));
     };
