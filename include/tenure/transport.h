@@ -31,6 +31,14 @@ namespace tenure {
 // ---- Messages between members that are not part of Raft. Most serve the first start
 // (src/member/bootstrap/formation.h)
 
+// What the sender has last heard of a third member's log.
+struct HeardLog {
+  std::string name;
+  std::string address;
+  Term last_term = 0;
+  Index last_index = 0;
+  bool answers = false;  // that member has just been heard
+};
 struct Hello {
   bool in = false;           // the sender is in a cluster, which the Envelope names
   bool asserts_new = false;  // the sender was started with --new (MemberOptions::assert_new)
@@ -64,6 +72,8 @@ struct Hello {
   bool abstains = false;        // raft::HardState::abstains
   // The least term that the sender's MemberOptions::revision_floor asks for.
   Term floor_term = 0;
+  // In an answer to a member without a leader: the others that have a newer log of its cluster.
+  std::vector<HeardLog> newer_logs = {};
 };
 // Proposes a new cluster to the receiver, or invites it to an existing one. `proposal` is the
 // cluster's id. In a proposal, `first` is log entry 1, which names every voter's incarnation. An
@@ -118,6 +128,7 @@ struct NotAMember {
   // cluster forms no new one.
   bool removed = false;
   std::uint64_t number = 0;  // the Hello::number of the Hello that this message answers
+  bool replaced = false;     // with `lost`: another incarnation has taken its place already
 };
 using Handshake = std::variant<Hello, BootstrapPropose, BootstrapAccept, BootstrapStart, LostQuery,
                                Lost, NotAMember, AttestationQuery, Attestation>;

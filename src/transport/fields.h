@@ -121,19 +121,20 @@ TENURE_FIELDS(raft::SnapshotResponse, 22, r.term, r.index, r.offset, r.round);
 
 // ---- Handshakes
 
+TENURE_FIELDS(HeardLog, 0, r.name, r.address, r.last_term, r.last_index, r.answers);
 TENURE_FIELDS(Hello, 32, r.in, r.asserts_new, r.answer_wanted, r.accepted_number,
               Fixed(r.config_digest), r.has_log, r.machine_version, r.number, r.holds_commands,
               r.led, r.last_term, r.last_index, r.recovers, r.address, Fixed(r.permissions_digest),
               r.storage.medium, r.storage.disk_bytes, r.storage.disk_free_bytes,
               r.storage.key_room_bytes, r.state_index, Fixed(r.state_hash), r.state_diverged,
-              r.abstains, r.floor_term, r.storage.files_missing, r.storage.hangs);
+              r.abstains, r.floor_term, r.storage.files_missing, r.storage.hangs, r.newer_logs);
 TENURE_FIELDS(BootstrapPropose, 33, Fixed(r.proposal.high), Fixed(r.proposal.low), r.first,
               r.invitation, r.led);
 TENURE_FIELDS(BootstrapAccept, 34, Fixed(r.proposal.high), Fixed(r.proposal.low), r.number);
 TENURE_FIELDS(BootstrapStart, 35, Fixed(r.proposal.high), Fixed(r.proposal.low), r.number);
 TENURE_FIELDS(LostQuery, 36, r.who.name, Fixed(r.who.incarnation));
 TENURE_FIELDS(Lost, 37, r.who.name, Fixed(r.who.incarnation));
-TENURE_FIELDS(NotAMember, 38, r.reason, r.removed, r.lost, r.number);
+TENURE_FIELDS(NotAMember, 38, r.reason, r.removed, r.lost, r.number, r.replaced);
 TENURE_FIELDS(AttestationQuery, 39, r.process, r.clock_term);
 TENURE_FIELDS(Attestation, 40, r.what, r.process, SharedPart(r.configuration), r.last_term,
               r.last_index, r.clock_term);

@@ -148,7 +148,7 @@ void Actor::ActOn(Findings findings) {
   }
   if (findings.counted_as_lost.has_value()) {
     // Not just the sender's text, because earlier releases advise to discard the data.
-    const bool replaced = findings.counted_as_lost->reason == kReplaced;
+    const bool replaced = findings.counted_as_lost->replaced;
     FailAndStop(absl::PermissionDeniedError(replaced ? kReplaced : kReportedLost));
   }
   if (findings.entering.has_value()) BeginEntering(*std::move(findings.entering));

@@ -111,7 +111,7 @@ void Bootstrap::On(const Sender& sender, const Hello& hello) {
   const Statement& statement = peers_.Record({sender.id, sender.cluster, hello});
   if (hello.answer_wanted) {
     const bool recovers = context_.host().DescribeSelf().recovers && findings_.yields_to.empty();
-    hellos_.Answer(sender.id, hello.number, recovers);
+    hellos_.Answer(statement, recovers);
   }
   if (formation_.has_value()) {
     formation_->OnHello(statement);

@@ -52,6 +52,7 @@ struct LogEnd {
   Index index = 0;
 
   static LogEnd Of(const Hello& says) { return {says.last_term, says.last_index}; }
+  static LogEnd Of(const HeardLog& heard) { return {heard.last_term, heard.last_index}; }
   friend auto operator<=>(const LogEnd&, const LogEnd&) = default;
 };
 

@@ -5,10 +5,14 @@
 #include <utility>
 #include <variant>
 
+#include "absl/strings/match.h"
 #include "base/require.h"
 
 namespace tenure::member {
 namespace {
+
+// Release 0.4.0 lacks NotAMember::replaced.
+constexpr char kReplacedIn040[] = "has taken its place";
 
 struct HandshakeDecoder {
   DecodedHandshake operator()(Hello hello) const {
@@ -26,8 +30,9 @@ struct HandshakeDecoder {
   }
   DecodedHandshake operator()(NotAMember notice) const {
     if (notice.removed) return RemovalNotice{notice.number};
-    if (notice.lost) return LossNotice{std::move(notice.reason)};
-    return Rejection{std::move(notice.reason)};
+    if (!notice.lost) return Rejection{std::move(notice.reason)};
+    const bool replaced = notice.replaced || absl::StrContains(notice.reason, kReplacedIn040);
+    return LossNotice{replaced, std::move(notice.reason)};
   }
   template <typename WithOneUse>
   DecodedHandshake operator()(WithOneUse message) const {

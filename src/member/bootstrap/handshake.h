@@ -60,6 +60,7 @@ struct RemovalNotice {
 
 // The sender's cluster counts the receiving incarnation as lost.
 struct LossNotice {
+  bool replaced = false;  // another incarnation has taken its place already
   std::string reason;
 };
 

@@ -60,18 +60,19 @@ void Hellos::AskToAgree(std::uint64_t question, const std::vector<MemberId>& all
   for (const MemberId& id : all) context_.Send(id, HandshakeOf(RecoveryQuestion{Own(question)}));
 }
 
-void Hellos::Tell(const MemberId& to) {
-  Answer(to, /*question=*/0, context_.host().DescribeSelf().recovers);
-}
+void Hellos::Tell(const MemberId& to) { context_.Send(to, Own()); }
 
 void Hellos::Tell(const MemberId& to, const StateReport& report) {
   context_.Send(to, HandshakeOf(report, Own()));
 }
 
-void Hellos::Answer(const MemberId& to, std::uint64_t question, bool recovers) {
-  Hello hello = Own(question);
+void Hellos::Answer(const Statement& question, bool recovers) {
+  Hello hello = Own(question.says.number);
   hello.recovers = recovers;
-  context_.Send(to, std::move(hello));
+  // The asker may be recovered, and may not know these members.
+  if (question.says.has_log && !question.says.led)
+    hello.newer_logs = peers_.LogsNewerThan(question);
+  context_.Send(question.who, std::move(hello));
 }
 
 // ---- Announcements

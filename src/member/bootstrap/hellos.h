@@ -43,7 +43,7 @@ class Hellos {
   // ---- For Bootstrap
 
   // `recovers`: this member wants to be recovered itself.
-  void Answer(const MemberId& to, std::uint64_t question, bool recovers);
+  void Answer(const Statement& question, bool recovers);
   // A member announces itself to all others, until a configuration admits it.
   Instant announce_at() const;
   void AnnounceIfDue();

@@ -6,6 +6,7 @@
 #include <set>
 #include <string>
 #include <utility>
+#include <vector>
 
 #include "base/require.h"
 
@@ -102,6 +103,19 @@ raft::Server::Medium PeerTable::MediumOf(const MemberId& id) const {
   const std::string& medium = last->says.storage.medium;
   if (medium == "disk") return Medium::kDisk;
   return medium == "memory" ? Medium::kMemory : Medium::kUnknown;
+}
+
+std::vector<HeardLog> PeerTable::LogsNewerThan(const Statement& asker) const {
+  std::vector<HeardLog> newer;
+  for (const auto& [name, heard] : peers_) {
+    const Hello& says = heard.last.says;
+    if (!says.has_log || heard.last.cluster != asker.cluster) continue;
+    if (LogEnd::Of(says) <= LogEnd::Of(asker.says)) continue;
+    const bool answers =
+        context_.Now().HolderElapsedNs(heard.at) <= context_.StepsNs(kAnswersSteps);
+    newer.push_back({name, says.address, says.last_term, says.last_index, answers});
+  }
+  return newer;
 }
 
 // ---- Answers

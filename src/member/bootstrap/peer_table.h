@@ -9,6 +9,7 @@
 #include <optional>
 #include <set>
 #include <string>
+#include <vector>
 
 #include "member/bootstrap/bootstrap_context.h"
 #include "member/bootstrap/peer_directory.h"
@@ -27,6 +28,9 @@ struct Statement {
 // Keeps the statements of one incarnation for each name: the one that spoke last. It sends nothing.
 class PeerTable {
  public:
+  // HeardLog::answers holds for this long. Members without a leader speak at least twice as often.
+  static constexpr int kAnswersSteps = 20;
+
   PeerTable(const BootstrapContext* context, const PeerDirectory* directory)
       : context_(*context), directory_(*directory) {}
 
@@ -66,6 +70,8 @@ class PeerTable {
   StorageStatus StorageOf(const MemberId& id, Instant now) const;
   // Where that incarnation keeps its data. It may be this member.
   raft::Server::Medium MediumOf(const MemberId& id) const;
+  // The other members whose logs of the asker's cluster are newer than the asker's own.
+  std::vector<HeardLog> LogsNewerThan(const Statement& asker) const;
 
   // ---- Answers
 

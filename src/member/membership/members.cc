@@ -393,8 +393,10 @@ void Members::Follow(std::shared_ptr<const raft::Configuration> configuration) {
 }
 
 void Members::SendLost(const MemberId& id) {
-  host_.Send(id, Handshake(NotAMember{.reason = InConfiguration(id) ? kReportedLost : kReplaced,
-                                      .lost = true}));
+  const bool replaced = !InConfiguration(id);
+  host_.Send(
+      id, Handshake(NotAMember{
+              .reason = replaced ? kReplaced : kReportedLost, .lost = true, .replaced = replaced}));
 }
 
 void Members::SendRemoved(const MemberId& id, std::uint64_t number) {

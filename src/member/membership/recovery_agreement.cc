@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <cstddef>
 #include <limits>
+#include <optional>
 #include <set>
 #include <string>
 #include <utility>
@@ -26,6 +27,12 @@ constexpr int kAnswerTimeoutHeartbeats = 10;
 constexpr int kRecoveryTimeoutHeartbeats = 50;
 // Members that this one does not know need this long after its start to connect and to call.
 constexpr int kCallersHeartbeats = 25;
+// A member that was stopped just before the request counts as silent within this time.
+constexpr int kHearsayHeartbeats = PeerTable::kAnswersSteps + 10;
+
+Statement StatementOf(const HeardLog& heard) {
+  return {.who = {heard.name, 0}, .says = {.address = heard.address}};
+}
 
 bool HoldsMore(const Hello& says, const LogEnd& than) { return LogEnd::Of(says) > than; }
 
@@ -138,6 +145,40 @@ std::string Recovery::WhyLogIsStale() const {
   return "";
 }
 
+std::vector<HeardLog> Recovery::Hearsay() const {
+  std::vector<HeardLog> all;
+  for (const std::string& name : OtherNames()) {
+    const std::optional<Statement> answer = peers().AnswerOf(name, Now());
+    if (!answer.has_value()) continue;
+    for (const HeardLog& heard : answer->says.newer_logs) {
+      const bool speaks_for_itself = peers().AnswerOf(heard.name, Now()).has_value();
+      if (!speaks_for_itself && LogEnd::Of(heard) > host_.log_end()) all.push_back(heard);
+    }
+  }
+  return all;
+}
+
+std::optional<HeardLog> Recovery::ForbiddingHearsay() const {
+  std::optional<HeardLog> silent;
+  for (const HeardLog& heard : Hearsay()) {
+    if (heard.answers) return heard;
+    // A silent member that this log names forbids it anyway (NotHeardYet).
+    if (!IsNamedLost(heard.name) && !members_.HasName(heard.name)) silent = heard;
+  }
+  return silent;
+}
+
+std::string Recovery::AdviceOn(const HeardLog& newer) const {
+  const std::string command = RecoverCommand(StatementOf(newer));
+  if (newer.answers) {
+    return absl::StrCat(newer.name, " holds more than ", self().name,
+                        ", and answers other members: recover that member (", command, ")");
+  }
+  return absl::StrCat(newer.name, " held more than ", self().name,
+                      ", and answers nobody now: start it, and recover it (", command,
+                      "). If it is gone for good, add it to --lost");
+}
+
 Instant Recovery::CallersHeardAt() const {
   return resumed_at_.has_value() ? *resumed_at_ + kCallersHeartbeats * heartbeat() : Now();
 }
@@ -185,7 +226,10 @@ void Recovery::Advance() {
   if (!Now().Reached(asking.since)) return;
   if (asking.question == 0) AskWhoRuns();
   if (std::string why = WhyLogIsStale(); !why.empty()) return EndRecovery(why);
-  if (!asking.all.has_value() && NotHeardYet().empty()) AskToAgree();
+  const std::optional<HeardLog> newer = ForbiddingHearsay();
+  if (newer.has_value() && Now().Reached(asking.since + kHearsayHeartbeats * heartbeat()))
+    return EndRecovery(AdviceOn(*newer));
+  if (!asking.all.has_value() && !newer.has_value() && NotHeardYet().empty()) AskToAgree();
   const std::vector<std::string> silent = NotHeardYet();
   if (asking.all.has_value()) {
     for (const MemberId& id : *asking.all) {
@@ -194,7 +238,7 @@ void Recovery::Advance() {
       if (std::string why = WhyNotAgreed(*answer); !why.empty()) return EndRecovery(why);
     }
     const bool same = host_.log_end() == asking.end;
-    if (silent.empty() && same) {
+    if (silent.empty() && same && !newer.has_value()) {
       std::vector<raft::Ancestor> ancestors = NextAncestors();
       std::vector<PendingChange> changes = std::exchange(asking_, std::nullopt)->changes;
       const absl::Status begun = Recover(std::move(ancestors), changes.front().change.assert_new);
@@ -260,6 +304,11 @@ Statement Recovery::Newest() const {
     most = LogEnd::Of(says);
     best = *answer;
   }
+  for (const HeardLog& heard : Hearsay()) {
+    if (!heard.answers || LogEnd::Of(heard) <= most) continue;
+    most = LogEnd::Of(heard);
+    best = StatementOf(heard);
+  }
   return best;
 }
 
@@ -267,11 +316,12 @@ std::string Recovery::RecoverCommand(const Statement& chosen) const {
   const std::string& name = chosen.who.name;
   // The command looks the address up in a status, and this member's lacks the others.
   const bool in_status = name == self().name || members_.HasName(name);
+  std::string address = members_.book().Of(name).address;
+  if (address.empty()) address = chosen.says.address;
   std::vector<std::string> lost;
   if (asking_.has_value()) lost = asking_->changes.front().change.lost;
   std::erase(lost, name);
-  return absl::StrCat("tenure member recover ", name,
-                      in_status ? "" : " --endpoints=" + members_.book().Of(name).address,
+  return absl::StrCat("tenure member recover ", name, in_status ? "" : " --endpoints=" + address,
                       lost.empty() ? "" : " --lost=", absl::StrJoin(lost, ","));
 }
 

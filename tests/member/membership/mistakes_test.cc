@@ -469,6 +469,49 @@ TEST_P(StaleLog, RecoveryHearsAMemberThatWasAddedSince) {
   EXPECT_EQ(cluster_.Status(2).cluster, cluster_.Status(3).cluster);
 }
 
+// n3 was replaced by n4 while it was down. n1 and n2 have lost their data, and n3 boots again.
+class ReplacedSurvivor : public Mistakes {
+ protected:
+  void SetUp() override {
+    Form();
+    const std::string old_list = cluster_.list();
+    Kill({2});
+    cluster_.options().change = [](MemberOptions& options) {
+      options.cluster = "n1=n1:1,n2=n2:1,n4=n4:1";
+    };
+    cluster_.Start(cluster_.AddMachine());
+    ASSERT_OK(At(0).ReplaceMember("n3", "n4", "n4:1"));
+    ASSERT_EQ(Pay(0, "first"), "first");
+    Pass(1);
+    Kill({0, 1});
+    Pass(2);
+    cluster_.options().change = [=](MemberOptions& options) { options.cluster = old_list; };
+    StartWithoutVolumes({0, 1});
+    Restart({2});
+    Pass(5);
+  }
+};
+
+TEST_F(ReplacedSurvivor, AllAdviseTheNewerMemberAndLostDoesNotOverrideItWhileItAnswers) {
+  for (const int i : {0, 1, 2, 3}) EXPECT_THAT(Message(i), HasSubstr("member recover n4")) << i;
+  EXPECT_THAT(RecoverAt(2).ToString(), HasSubstr("(tenure member recover n4 --endpoints=n4:1)"));
+  EXPECT_THAT(RecoverAt(2, {"n4"}).ToString(), HasSubstr("answers other members"));
+  ASSERT_OK(RecoverAt(3));
+  EXPECT_EQ(Pay(3, "second"), "first");
+}
+
+TEST_F(ReplacedSurvivor, NewerMemberThatHasFallenSilentMustBeNamedAsLost) {
+  Kill({3});
+  Pass(60);
+  EXPECT_THAT(RecoverAt(2).ToString(), HasSubstr("add it to --lost"));
+  EXPECT_OK(RecoverAt(2, {"n4"}));
+}
+
+TEST_F(ReplacedSurvivor, NewerMemberThatHasJustStoppedCanBeNamedAsLost) {
+  Kill({3});
+  EXPECT_OK(RecoverAt(2, {"n4"}));
+}
+
 TEST_F(Mistakes, SilentListedNameThatIsNoMemberBlocksNoRecovery) {
   Form();
   Kill({0, 1});
