@@ -84,7 +84,7 @@ void Actor::HandlePeerMessages() {
   std::vector<Envelope> inbox;
   inbox.swap(peers_in_);
   for (Envelope& envelope : inbox) {
-    if (failed()) return;
+    if (life_.stopped()) return;
     HandlePeerMessage(envelope);
   }
   // Keeps a small inbox's memory for the next turn.

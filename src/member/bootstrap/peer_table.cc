@@ -26,6 +26,7 @@ const Statement& PeerTable::Record(Statement statement) {
       heard.asked_at = question->second;
     }
   }
+  if (heard.last.cluster != statement.cluster) heard.before_move = heard.last;
   heard.at = context_.Now();
   heard.last = std::move(statement);
   return heard.last;
@@ -108,8 +109,10 @@ raft::Server::Medium PeerTable::MediumOf(const MemberId& id) const {
 std::vector<HeardLog> PeerTable::LogsNewerThan(const Statement& asker) const {
   std::vector<HeardLog> newer;
   for (const auto& [name, heard] : peers_) {
-    const Hello& says = heard.last.says;
-    if (!says.has_log || heard.last.cluster != asker.cluster) continue;
+    // A member that was recovered meanwhile still has its newer log.
+    const Statement& there = heard.last.cluster == asker.cluster ? heard.last : heard.before_move;
+    const Hello& says = there.says;
+    if (!says.has_log || there.cluster != asker.cluster) continue;
     if (LogEnd::Of(says) <= LogEnd::Of(asker.says)) continue;
     const bool answers =
         context_.Now().HolderElapsedNs(heard.at) <= context_.StepsNs(kAnswersSteps);

@@ -98,6 +98,7 @@ class PeerTable {
  private:
   struct Heard {
     Statement last;
+    Statement before_move;  // its last one in the cluster that it has left for a recovered one
     Instant at;
     Statement answer;     // to the newest question that it has answered. Number 0: none
     Instant asked_at;     // when that question was first asked

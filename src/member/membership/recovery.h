@@ -142,6 +142,7 @@ class Recovery final : private Part {
     // When this member starts to ask the others. In the future while it first waits for a leader.
     Instant since;
     std::uint64_t question = 0;  // the current question's number; 0: none yet
+    std::uint64_t who_runs = 0;  // the number of the last AskWhoRuns()
     Instant asked_since;         // when that question was first asked
     Instant ask_at;
     // The incarnations asked to agree to the recovery, and where this member's log ended at that

@@ -48,7 +48,7 @@ bool Recovery::CameFrom(const ClusterId& cluster) const {
 // Each question has a new number, so that earlier answers do not count.
 void Recovery::AskWhoRuns() {
   asking_->all.reset();
-  asking_->question = host_.hellos().NewQuestion();
+  asking_->who_runs = asking_->question = host_.hellos().NewQuestion();
   asking_->asked_since = asking_->ask_at = Now();
 }
 
@@ -146,12 +146,13 @@ std::string Recovery::WhyLogIsStale() const {
 }
 
 std::vector<HeardLog> Recovery::Hearsay() const {
+  const std::uint64_t since = asking_.has_value() ? asking_->who_runs : 0;
   std::vector<HeardLog> all;
   for (const std::string& name : OtherNames()) {
-    const std::optional<Statement> answer = peers().AnswerOf(name, Now());
+    const std::optional<Statement> answer = peers().AnswerOf(name, Now(), since);
     if (!answer.has_value()) continue;
     for (const HeardLog& heard : answer->says.newer_logs) {
-      const bool speaks_for_itself = peers().AnswerOf(heard.name, Now()).has_value();
+      const bool speaks_for_itself = peers().AnswerOf(heard.name, Now(), since).has_value();
       if (!speaks_for_itself && LogEnd::Of(heard) > host_.log_end()) all.push_back(heard);
     }
   }

@@ -32,10 +32,10 @@ constexpr std::size_t kNameBytesShown = 64;
 // because ports count up from below 2^63.
 constexpr std::uint64_t kWhoLeadsOrigin = std::numeric_limits<std::uint64_t>::max();
 
-// Whether a message may be handled even from an untrusted sender. A Hello describes only its
-// sender, unless it asks for agreement to a recovery. A LostQuery changes nothing here. The answers
-// tell a sender that it was removed or is not added yet, and tell a lone member which of its peers
-// are lost.
+// Whether a message may be handled even from an untrusted sender. Without `newer_logs`, a Hello
+// describes only its sender, unless it asks for agreement to a recovery. A LostQuery changes
+// nothing here. The answers tell a sender that it was removed or is not added yet, and tell a lone
+// member which of its peers are lost.
 bool IsHarmless(const DecodedHandshake& handshake) {
   if (const auto* const hello = std::get_if<Hello>(&handshake)) return !hello->recovers;
   return std::holds_alternative<LostQuery>(handshake) ||
@@ -83,6 +83,7 @@ bool Roster::Admit(const ClusterId& cluster, const MemberId& from, DecodedHandsh
     }
     return true;
   }
+  if (auto* const hello = std::get_if<Hello>(&handshake)) hello->newer_logs.clear();
   if (IsHarmless(handshake)) return true;
   // Like the summons below, this only keeps a free member from forming a second cluster.
   if (std::holds_alternative<RemovalNotice>(handshake)) return !has_core();

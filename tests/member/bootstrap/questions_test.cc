@@ -74,5 +74,23 @@ TEST_F(QuestionsTest, RecoveryAgreementFromAnotherIncarnationThanTheAskedOneIsIg
   EXPECT_TRUE(boot_->peers().AgreementOf(n3_, 1).has_value());
 }
 
+TEST_F(QuestionsTest, AnswerNamesANewerLogAlsoAfterItsRecoveryButNotAfterItsLoss) {
+  const auto named_to_n2 = [this](Index own_index) {
+    const Hello question{
+        .in = true, .answer_wanted = true, .has_log = true, .last_index = own_index};
+    return Sent<Hello>(Hear(n2_, question, kOurs)).at(0).newer_logs.size();
+  };
+  const Hello holds{.in = true, .has_log = true, .last_index = 6};
+  Hear(n3_, holds, kForeign);
+  EXPECT_EQ(named_to_n2(5), 0U);
+  Hear(n3_, holds, kOurs);
+  EXPECT_EQ(named_to_n2(5), 1U);
+  EXPECT_EQ(named_to_n2(6), 0U);
+  Hear(n3_, holds, kForeign);
+  EXPECT_EQ(named_to_n2(5), 1U);
+  Hear(young_n3_, Hello{});
+  EXPECT_EQ(named_to_n2(5), 0U);
+}
+
 }  // namespace
 }  // namespace tenure::member

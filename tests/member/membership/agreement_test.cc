@@ -191,6 +191,20 @@ class RecoveryAgreementTest : public OneBootstrap, public Host, public LifeContr
 
 // ---- The member that an operator chose
 
+TEST_F(RecoveryAgreementTest, OnlyAPresentAnswerOfTheNamedMemberOutweighsWhatOthersHaveHeard) {
+  for (const bool is_empty_now : {false, true}) {
+    Reset();
+    boot_->directory().Introduce({"n9", "h:9"});
+    others_["n9"] = {unlisted_, kOurs, Holds(6)};
+    others_["n2"].says.newer_logs = {{"n9", "h:9", 2, 6}};
+    Advice();
+    others_.erase("n9");
+    if (is_empty_now) others_["n9"] = {{"n9", 19}};
+    AskToRecover();
+    EXPECT_THAT(Decision(), StartsWith(is_empty_now ? "recovered" : "n9 held more"));
+  }
+}
+
 TEST_F(RecoveryAgreementTest, RecoveryTakesTwoRoundTripsAndItsQuestionCarriesTheSurvivorsLogEnd) {
   AskToRecover();
   RoundTrip();
