@@ -1,8 +1,10 @@
-# Before glibc 2.34, res_search is in a library of its own.
-include(CheckCXXSymbolExists)
-check_cxx_symbol_exists(res_search resolv.h TENURE_LIBC_HAS_RESOLVER)
+# Before glibc 2.34, res_search is in a library of its own. It is a macro there, which check_cxx_symbol_exists would accept.
+include(CheckCXXSourceCompiles)
+check_cxx_source_compiles([[
+  #include <resolv.h>
+  int main() { return res_search("", 0, 0, nullptr, 0); }]] TENURE_RESOLVER_IS_IN_LIBC)
 set(resolver_library "")
-if(NOT TENURE_LIBC_HAS_RESOLVER)
+if(NOT TENURE_RESOLVER_IS_IN_LIBC)
   set(resolver_library resolv)
 endif()
 
