@@ -318,6 +318,8 @@ TEST_F(RecoveryAgreementTest, MemberThatJoinsASuccessorClusterSendsHellosToItsMe
   recovery_->OnSuccessor(Successor(kForeign));
   EXPECT_EQ(life().cluster(), kForeign);
   EXPECT_THAT(wire_.peers, ElementsAre("n2", "n3", "n9"));
+  ASSERT_TRUE(now_.Reached(boot_->Pop().deadline));
+  boot_->Timer();
   ASSERT_EQ(Sent<Hello>(sent_).size(), 3u);
   EXPECT_EQ(sent_.messages.back().to.name, "n9");
   EXPECT_EQ(sent_.messages.back().cluster, kForeign);
