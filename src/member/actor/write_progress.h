@@ -24,7 +24,7 @@ class WriteProgress {
   void OnDurable(raft::WriteId id) {
     if (status_.ok()) durable_ = std::max(durable_, id);
   }
-  void OnFailed(const absl::Status& why) { status_.Update(why); }
+  void OnFailed(absl::Status why) { status_.Update(std::move(why)); }
   // True if reported() has advanced, which the caller must tell the core.
   bool Report() { return std::exchange(reported_, durable_) != durable_; }
 
