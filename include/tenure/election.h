@@ -64,8 +64,11 @@ class Leadership {
   // True while this process certainly leads. Compares this machine's clocks with the lease, and
   // does not use the network. Once false, it stays false, except after a HandOver that fails.
   bool Valid() const;
-  // How long Valid() stays true without another renewal of the session. Zero if it is false.
+  // How long Valid() stays true without another renewal of the session, and without Extend(). Zero
+  // if it is false.
   absl::Duration remaining() const;
+  // Lets CampaignOptions::hold_limit begin again; see LockGuard::Extend.
+  absl::Status Extend(DurationArg at_least = absl::ZeroDuration()) const;
   // Fires when the leader's work should end: the leadership is over, the coordinator shuts down, or
   // the `cancel` of Election::Run is stopped. While Valid() is true, the work can still finish its
   // last write. The token's callbacks must not block.
@@ -75,11 +78,12 @@ class Leadership {
   // wait in a callback.
   bool AwaitStop(DurationArg timeout = absl::InfiniteDuration()) const;
   // Fires once when the leadership is lost: the session ended, an administrator broke the
-  // leadership, or CampaignOptions::drain_timeout has passed. Does not fire after Resign, HandOver
-  // or Session::Close.
+  // leadership, or CampaignOptions::drain_timeout or `hold_limit` has passed. Does not fire after
+  // Resign, HandOver or Session::Close.
   std::stop_token lost() const;
   // OK while Valid() is true. Otherwise it says why not:
-  //   kAborted             An administrator broke the leadership, or the drain timeout has passed
+  //   kAborted             An administrator broke the leadership, or the drain timeout or the
+  //                        hold limit has passed
   //   kFailedPrecondition  The session has ended, HandOver was called, or this object is empty
   absl::Status status() const;
 
@@ -149,6 +153,14 @@ struct CampaignOptions {
   // nothing yet. It runs on any thread, but only once at a time, and not after Run has ended. It
   // must not block or throw. May be null.
   std::function<void(const absl::Status&)> on_error = nullptr;
+
+  // ---- For Campaign and Run
+
+  // Ends the term of a leader that hangs. If this much time passes after the election, or after the
+  // last Leadership::Extend, Valid() turns false, and lost() and stop() fire. The client then
+  // resigns without waiting for `lead`. Run campaigns again only when `lead` has returned. Above
+  // zero.
+  absl::Duration hold_limit = absl::InfiniteDuration();
 };
 
 struct ElectedLeader {

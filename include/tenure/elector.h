@@ -33,19 +33,32 @@ struct ElectorOptions {
   absl::Duration restart_delay = absl::Seconds(1);
   // Gets each change of leader(): each new leader, and each new value. It gets std::nullopt when a
   // term ends, even if the next one begins at once. So a call follows each change of IsLeader(),
-  // also in an outage, but not in the destructor. Inside a call, IsLeader() is true only if that
+  // also in an outage, but not in Stop(). Inside a call, IsLeader() is true only if that
   // call names this Elector. It runs on a thread of the Elector, and may block. If it falls behind,
-  // it misses some leaders. May be null.
+  // it misses some leaders. The Elector resigns without waiting for it, so stop your work in
+  // `on_stop`. May be null.
   std::function<void(const std::optional<ElectedLeader>&)> on_leader = nullptr;
   // Gets each error: those of CampaignOptions::on_error, an exception of your functions as
   // kUnknown, and the error of status(). It runs on any thread, but only once at a time. It must
   // not block or throw. If it is null, the errors go to the default log (docs/reference/logs.md).
   std::function<void(const absl::Status&)> on_error = nullptr;
+  // In place of `lead`, for work that runs on threads of your own. `on_start` runs when a term
+  // begins, and should return once it has started the work. `on_stop` runs when Leadership::stop()
+  // has fired, or `on_start` has thrown. It should return once the work has ended, because the
+  // Elector then resigns. The Leadership lives until then. The two take turns on one thread of the
+  // Elector, and may block. Either may be null.
+  std::function<void(Leadership&)> on_start = nullptr;
+  std::function<void()> on_stop = nullptr;
+  // As in CampaignOptions.
+  absl::Duration hold_limit = absl::InfiniteDuration();
+  // The TTL of a session that only this Elector uses, and opens again after a loss. Its other
+  // options are those of the implicit session. With zero, the Elector uses the implicit session.
+  absl::Duration ttl = absl::ZeroDuration();
 };
 
 // Campaigns for as long as it lives, and runs your function in each of its terms.
 //
-// Thread-safe. Has two threads, and uses the coordinator's implicit session.
+// Thread-safe. Has two threads.
 class Elector {
  public:
   // Returns at once. Do not call it in a callback.
@@ -61,31 +74,38 @@ class Elector {
           absl::AnyInvocable<void(Leadership&)> lead = nullptr);
   Elector(const Elector&) = delete;
   Elector& operator=(const Elector&) = delete;
-  // Fires Leadership::stop(), waits for `lead` and `on_leader` to return, and resigns. The
-  // leadership stays valid meanwhile, for up to `drain_timeout`. Waits up to 2 s for each answer of
-  // the cluster. None of your functions runs afterwards.
+  // Calls Stop().
+  ~Elector();
+
+  // Ends the Elector for good. Fires Leadership::stop(), waits for `lead` and `on_leader` to
+  // return, and resigns. The leadership stays valid meanwhile, for up to `drain_timeout`. Waits up
+  // to 2 s for each answer of the cluster. None of your functions runs afterwards.
   //
   // Inside one of your functions, or in another callback, it cannot wait. `lead` and `on_leader`
-  // then end in the background.
-  ~Elector();
+  // then end in the background, and a later call from elsewhere waits for them.
+  void Stop();
 
   // True while this process certainly leads; see Leadership::Valid. Does not use the network.
   bool IsLeader() const { return term() != 0; }
   // The fencing token of this process's term. 0 unless IsLeader().
   Revision term() const;
+  // Leadership::remaining() of this process's term. Zero unless IsLeader().
+  absl::Duration remaining() const;
+  // Leadership::Extend for this process's term. kFailedPrecondition between terms.
+  absl::Status Extend(DurationArg at_least = absl::ZeroDuration()) const;
   // This Elector exactly while IsLeader(). Otherwise the other leader that it has last heard of,
   // which can be out of date. That can be an earlier process with this one's `value`. So use it to
   // redirect clients, and IsLeader() to decide whether to act.
   std::optional<ElectedLeader> leader() const;
 
-  // Ends this process's term or campaign as the destructor does, but returns at once. The Elector
+  // Ends this process's term or campaign as Stop() does, but returns at once. The Elector
   // campaigns again `stay_out` after it has resigned, but no sooner than `restart_delay` allows. A
   // later call replaces that time, so StepDown() ends an infinite one. A negative time counts as
   // zero.
   void StepDown(DurationArg stay_out = absl::ZeroDuration());
 
   // OK while the Elector campaigns, leads or stays out, also in an outage. Otherwise it has ended:
-  //   kCancelled           The coordinator was shut down, or its member was stopped
+  //   kCancelled           Stop() was called, the coordinator was shut down, or its member stopped
   //   kInvalidArgument     The name or an option is not allowed
   //   kFailedPrecondition  The coordinator is empty, the Elector was made in a callback, or this is
   //                        a child of fork()

@@ -105,6 +105,9 @@ class Attempt {
   // False from the start of Complete, Fail or Abandon, because the next attempt may start before
   // the answer arrives. True again if the answer says that the attempt continues.
   bool Valid() const;
+  // How much of the session's lease remains. It leaves the attempt's deadline out. Zero unless
+  // Valid().
+  absl::Duration remaining() const;
   // Fires when the attempt is lost: its session ended, it was broken, or another process took over.
   // Does not fire after Session::Close, or after Complete, Fail or Abandon has succeeded.
   std::stop_token lost() const;

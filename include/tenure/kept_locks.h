@@ -54,7 +54,7 @@ class KeptLocks {
   // and errors. So a second thread that wants the lock of a first one waits in the cluster's queue.
   //
   // After kResourceExhausted, the call releases all kept locks and tries again. A lock with a
-  // `value`, an `owner` or a `lock_delay` is never kept.
+  // `value`, an `owner`, a `lock_delay` or a `hold_limit` is never kept.
   absl::StatusOr<LockGuard> Lock(TextArg name, LockOptions options = {}) const;
   // The same without blocking. `done` runs once and must not block, as for Mutex::Lock.
   void Lock(TextArg name, LockOptions options, Mutex::LockCallback done) const;

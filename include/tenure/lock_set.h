@@ -44,6 +44,8 @@ struct AcquireAllOptions {
   bool detect_deadlock = false;  // see LockOptions
   // As in LockOptions, for each exclusive lock. kInvalidArgument if all are shared.
   absl::Duration lock_delay = absl::ZeroDuration();
+  // As in LockOptions. The locks share one limit, so they end together.
+  absl::Duration hold_limit = absl::InfiniteDuration();
 };
 
 // Holds several locks, with one token for all. Move-only. Thread-safe except for moves, destruction
@@ -68,6 +70,11 @@ class LockSetGuard {
   // True while all locks are certainly held. False after any of them was released, moved out or
   // broken, although the others may still be held.
   bool Valid() const;
+  // As in LockGuard. Zero unless Valid().
+  absl::Duration remaining() const;
+  // As in LockGuard, for all locks. It fails unless Valid(). After you have released some of the
+  // locks, extend the rest through any one of their guards.
+  absl::Status Extend(DurationArg at_least = absl::ZeroDuration()) const;
   // Fires when any of the locks is lost.
   std::stop_token lost() const;
   // OK while Valid() is true. Otherwise the status of the first guard that is not valid.

@@ -70,6 +70,11 @@ class StdLockable {
   Revision token() const { return guard_.token(); }
   bool Valid() const { return guard_.Valid(); }
   std::stop_token lost() const { return guard_.lost(); }
+  // As in LockGuard.
+  absl::Duration remaining() const { return guard_.remaining(); }
+  absl::Status Extend(DurationArg at_least = absl::ZeroDuration()) const {
+    return guard_.Extend(at_least);
+  }
 
  private:
   absl::Status Take(LockOptions options) {

@@ -57,8 +57,16 @@ class LockGuard {
   std::vector<SeatRange> seats() const;
   // True while the lock is certainly held; see Session::Valid. Once false, it stays false.
   bool Valid() const;
-  // Fires when the lock is lost, because the session ended or an administrator broke the lock. Does
-  // not fire after Session::Close or Unlock().
+  // How long Valid() stays true without another renewal of the session, and without Extend(). Zero
+  // if it is false.
+  absl::Duration remaining() const;
+  // Says that the holder makes progress: LockOptions::hold_limit begins again. Before a long step,
+  // pass `at_least`, which replaces a shorter limit until the next call. Returns status(), so a
+  // late call fails. Without a limit, it changes nothing. Does not use the network, and never
+  // blocks.
+  absl::Status Extend(DurationArg at_least = absl::ZeroDuration()) const;
+  // Fires when the lock is lost: the session ended, an administrator broke the lock, or the hold
+  // limit has passed. Does not fire after Session::Close or Unlock().
   std::stop_token lost() const;
   // Fires when somebody waits for the lock, or has tried in vain to take it. A holder with long
   // work can then make room. It stays fired if that waiter gives up. Its callbacks run like those
@@ -69,7 +77,8 @@ class LockGuard {
   std::stop_token contended() const;
   // OK while Valid() is true. Otherwise it says why not, and costs as little as Valid():
   //   kAborted             An administrator broke the lock. The message says who and why:
-  //                        "invoices/42 was broken by root@ops (session 7340041): it is stuck"
+  //                        "invoices/42 was broken by root@ops (session 7340041): it is stuck".
+  //                        Or the hold limit has passed
   //   kFailedPrecondition  The session is over, or the guard is empty
   absl::Status status() const;
 
@@ -134,6 +143,11 @@ struct LockOptions {
   // that take thousands of steps to find, and cycles completed by a wait without this option. So
   // set `wait` as well.
   bool detect_deadlock = false;
+  // Ends the lock of a holder that hangs. If this much time passes after the grant, or after the
+  // last LockGuard::Extend, Valid() turns false and lost() fires. The client then releases the
+  // lock. It must be above zero, and is refused together with `lock_delay` or `reentrant`
+  // (docs/use/takeover.md, A holder that hangs).
+  absl::Duration hold_limit = absl::InfiniteDuration();
 };
 
 // A handle for the lock of one name. Cheap to copy, thread-safe. Calls on one handle contend like

@@ -32,6 +32,8 @@ struct AcquireOptions {
   // See LockOptions. A wait for permits is part of a deadlock only if the holders outside the cycle
   // could not release enough permits.
   bool detect_deadlock = false;
+  // As in LockOptions.
+  absl::Duration hold_limit = absl::InfiniteDuration();
 };
 
 // A handle for the semaphore of one name. Cheap to copy, thread-safe. Semaphores and locks share

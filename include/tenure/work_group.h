@@ -79,13 +79,18 @@ class Partition {
   //   others              After three failures in a row, if the work does better on another member
   void Fail(absl::Status why) const;
   // Fires when the partition is lost: the session ended, an administrator broke the lock, or
-  // WorkOptions::drain_timeout has passed.
+  // WorkOptions::drain_timeout or `hold_limit` has passed.
   std::stop_token lost() const;
   // True while this process certainly owns the partition; see Session::Valid. Once false, it stays
   // false.
   bool Valid() const;
+  // How long Valid() stays true without another renewal of the session, and without Extend().
+  absl::Duration remaining() const;
+  // Lets WorkOptions::hold_limit begin again; see LockGuard::Extend.
+  absl::Status Extend(DurationArg at_least = absl::ZeroDuration()) const;
   // OK while Valid() is true. Otherwise it says why not:
-  //   kAborted             An administrator broke the lock, or the drain timeout has passed
+  //   kAborted             An administrator broke the lock, or the drain timeout or the hold limit
+  //                        has passed
   //   kFailedPrecondition  The session is over, or this object is empty
   absl::Status status() const;
   // The member's session, which holds the partition. Closing it loses all the member's partitions.
@@ -133,6 +138,10 @@ struct WorkOptions {
   // tie. Afterwards, each group prefers other members, so that small groups spread over the hosts.
   // If all members give InfiniteDuration(), the earlier member always wins.
   absl::Duration tie_delay = absl::Minutes(1);
+  // Takes a partition from work that hangs. If this much time passes after the grant, or after the
+  // last Partition::Extend, the partition is lost, and moves to another member. With a limit, this
+  // member takes a lost partition again only when its earlier work has ended. Above zero.
+  absl::Duration hold_limit = absl::InfiniteDuration();
 };
 
 struct GroupMember {

@@ -65,7 +65,11 @@ bool Leadership::Valid() const {
   return held() != nullptr && state_->lead.owned() && grant_->Valid();
 }
 absl::Duration Leadership::remaining() const {
-  return Valid() ? grant_->core()->remaining() : absl::ZeroDuration();
+  return Valid() ? grant_->remaining() : absl::ZeroDuration();
+}
+absl::Status Leadership::Extend(DurationArg at_least) const {
+  const absl::Status before = status();
+  return before.ok() ? grant_->Extend(at_least) : before;
 }
 std::stop_token Leadership::stop() const {
   if (held() != nullptr && !grant_->core()->InForkedChild()) return state_->StopOf(*grant_);
@@ -150,7 +154,7 @@ void Leadership::HandOver(const Candidate& candidate, DurationArg timeout, Done 
     if (KindOf(answer.status()) == ErrorKind::kUncertain) return state->Stop();
     const ReplyCode code = answer.ok() ? answer->code : ReplyCode::kInvalid;
     const std::shared_ptr<client_internal::Grant> given = grant.lock();
-    if (code == ReplyCode::kOk && given != nullptr) given->MarkReleased();
+    if (code == ReplyCode::kOk && given != nullptr) given->OnHandedOver();
     if (code == ReplyCode::kOk || code == ReplyCode::kNotHeld) {
       state->lead.GiveUp();
       state->Stop();
@@ -186,8 +190,8 @@ void Election::Campaign(CampaignOptions options, CampaignCallback done) {
     }
     std::move(done)(std::move(won));
   };
-  HandleCore::Of(core_)->Ask<Leadership>(std::move(wanted), options.wait, options.cancel,
-                                         std::move(then));
+  HandleCore::Of(core_)->Ask<Leadership>(std::move(wanted), options.wait, options.hold_limit,
+                                         options.cancel, std::move(then));
 }
 
 absl::Status Election::Run(const CampaignOptions& options,

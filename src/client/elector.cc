@@ -9,6 +9,7 @@
 #include "base/scoped_lock.h"
 #include "base/user_threads.h"
 #include "client/core/error_log.h"
+#include "client/core/handle_core.h"
 #include "client/core/lead_state.h"
 #include "client/core/leader_view.h"
 #include "client/core/term.h"
@@ -37,6 +38,7 @@ class Elector::Core : public std::enable_shared_from_this<Core> {
   void Start() {
     absl::Status status = Refusal();
     if (status.ok()) status = client_internal::MayBlock(loop());
+    if (status.ok()) status = ApplyOptions();
     if (status.ok()) inbox_ = std::make_shared<Inbox>(loop());
     if (status.ok()) status = StartOwnThread(observing_, &Core::Observe);
     if (status.ok()) status = StartOwnThread(campaigning_, &Core::Campaign);
@@ -46,12 +48,13 @@ class Elector::Core : public std::enable_shared_from_this<Core> {
   void End() {
     if (!Refusal().ok()) return;
     const bool may_wait = calling_ != this && !loop().OnLoop();
-    destroyed_ = true;
-    ending_.request_stop();
-    if (may_wait) {
-      campaigning_.Join();
-      observing_.Join();
+    stopped_ = true;
+    {
+      const ScopedLock lock(mutex_);
+      status_.Update(absl::CancelledError("this Elector was stopped"));
     }
+    ending_.request_stop();
+    if (may_wait && inbox_ != nullptr) JoinThreads();
     reporter_.Close();
   }
 
@@ -65,6 +68,15 @@ class Elector::Core : public std::enable_shared_from_this<Core> {
     // Inside `on_leader`, a term begins with the call that names it. So no work starts twice.
     if (telling_ == this && (!told_.has_value() || told_->term != view_.own_term())) return 0;
     return leadership_ != nullptr && leadership_->Valid() ? leadership_->term() : 0;
+  }
+  absl::Duration remaining() const {
+    const ScopedLock lock(mutex_);
+    return leadership_ == nullptr ? absl::ZeroDuration() : leadership_->remaining();
+  }
+  absl::Status Extend(absl::Duration at_least) const {
+    const ScopedLock lock(mutex_);
+    if (leadership_ != nullptr) return leadership_->Extend(at_least);
+    return WithOwnershipLost(absl::FailedPreconditionError("this Elector does not lead"));
   }
   std::optional<ElectedLeader> leader() const {
     const ScopedLock lock(mutex_);
@@ -99,10 +111,28 @@ class Elector::Core : public std::enable_shared_from_this<Core> {
 
     Monitor monitor;
     bool woken = false;
+    bool joined = false;  // for further callers of Stop()
     std::optional<absl::StatusOr<News>> news;
   };
 
   Loop& loop() const { return coordinator_.backend()->loop(); }
+
+  absl::Status ApplyOptions() {
+    if (lead_ != nullptr && (options_.on_start || options_.on_stop))
+      return absl::InvalidArgumentError("give an Elector either `lead`, or on_start and on_stop");
+    if (options_.ttl != absl::ZeroDuration())
+      election_ = Election(client_internal::Term::HandleOf(election_)->WithTtl(options_.ttl));
+    return absl::OkStatus();
+  }
+
+  void JoinThreads() {
+    if (joining_.exchange(true))
+      return void(inbox_->monitor.Await([this] { return inbox_->joined; }));
+    campaigning_.Join();
+    observing_.Join();
+    election_ = {};  // closes a session of its own
+    inbox_->monitor.Change([this] { inbox_->joined = true; });
+  }
 
   absl::Status StartOwnThread(UserThread& thread, void (Core::*main)()) {
     return thread.Start(loop(), [self = shared_from_this(), main] {
@@ -140,7 +170,8 @@ class Elector::Core : public std::enable_shared_from_this<Core> {
                          .cancel = round.token(),
                          .drain_timeout = options_.drain_timeout,
                          .restart_delay = options_.restart_delay,
-                         .on_error = [this](const absl::Status& error) { Report(error); }},
+                         .on_error = [this](const absl::Status& error) { Report(error); },
+                         .hold_limit = options_.hold_limit},
                         [this](Leadership& leadership) { Lead(leadership); });
       if (absl::IsCancelled(ended) || absl::IsInvalidArgument(ended)) return Fail(ended);
       Report(ended);
@@ -166,8 +197,13 @@ class Elector::Core : public std::enable_shared_from_this<Core> {
       const client_internal::StopHook on_lost(leadership.lost(), Waker());
       client_internal::Term::StateOf(leadership).Watch(Waker());
       Report(client_internal::RunCatching("the leader's function", [&] {
+        if (options_.on_start) options_.on_start(leadership);
         lead_ == nullptr ? void(leadership.AwaitStop()) : lead_(leadership);
       }));
+      if (options_.on_stop) {
+        client_internal::Term::StateOf(leadership).Stop();  // `on_start` may have thrown
+        Report(client_internal::RunCatching("on_stop", options_.on_stop));
+      }
       SetLeadership(nullptr);
     }
     // Run would resign in the background, but the process may be about to exit.
@@ -198,7 +234,7 @@ class Elector::Core : public std::enable_shared_from_this<Core> {
     client_internal::StopHook on_win;
     TimerHandle pause;
     // After a shutdown, `on_leader` still gets the end of this Elector's term.
-    while (!ending_.stop_requested() || asks || (!destroyed_ && ToldOwnTerm())) {
+    while (!ending_.stop_requested() || asks || (!stopped_ && ToldOwnTerm())) {
       if (!ending_.stop_requested() && loop().Now().Reached(ask_at) && !std::exchange(asks, true)) {
         observer.Next(absl::InfiniteDuration(), ending_.get_token(),
                       [inbox = inbox_](absl::StatusOr<News> answer) {
@@ -254,7 +290,7 @@ class Elector::Core : public std::enable_shared_from_this<Core> {
   }
 
   void TellLeader() {
-    while (options_.on_leader && !destroyed_) {
+    while (options_.on_leader && !stopped_) {
       std::optional<ElectedLeader> next = leader();
       if (next.has_value() && told_.has_value() && next->term != told_->term) next.reset();
       if (std::exchange(told_, next) == next) return;
@@ -277,7 +313,8 @@ class Elector::Core : public std::enable_shared_from_this<Core> {
   UserThread observing_;
   std::optional<ElectedLeader> told_;  // to `on_leader`, on that thread
   std::shared_ptr<Inbox> inbox_;
-  std::atomic<bool> destroyed_ = false;
+  std::atomic<bool> stopped_ = false;
+  std::atomic<bool> joining_ = false;
 
   mutable AnnotatedMutex mutex_;
   absl::Status status_ ABSL_GUARDED_BY(mutex_);
@@ -294,7 +331,19 @@ Elector::Elector(Coordinator coordinator, TextArg name, ElectorOptions options,
   core_->Start();
 }
 
-Elector::~Elector() { core_->End(); }
+Elector::~Elector() { Stop(); }
+
+// Uses a copy, because one of the user's functions may destroy the Elector meanwhile.
+void Elector::Stop() { std::shared_ptr(core_)->End(); }
+
+absl::Duration Elector::remaining() const {
+  return IsLeader() ? core_->remaining() : absl::ZeroDuration();
+}
+
+absl::Status Elector::Extend(DurationArg at_least) const {
+  const absl::Status refusal = core_->Refusal();
+  return refusal.ok() ? core_->Extend(at_least) : refusal;
+}
 
 Revision Elector::term() const { return core_->Refusal().ok() ? core_->term() : 0; }
 

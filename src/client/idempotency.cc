@@ -177,6 +177,9 @@ const std::string& Attempt::recovery_point() const {
 bool Attempt::Valid() const {
   return core_ != nullptr && core_->progress->attempt.owned() && core_->grant.Valid();
 }
+absl::Duration Attempt::remaining() const {
+  return Valid() ? core_->grant.remaining() : absl::ZeroDuration();
+}
 absl::Status Attempt::status() const {
   if (core_ == nullptr) return client_internal::EmptyStatus();
   absl::Status status = core_->grant.status();

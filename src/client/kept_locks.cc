@@ -86,7 +86,7 @@ class KeptLocks::Core : public std::enable_shared_from_this<Core> {
   bool IsKeepable(const LockOptions& options) const {
     return options_.keep > absl::ZeroDuration() && options.value.empty() && options.owner.empty() &&
            options.lock_delay == absl::ZeroDuration() && !options.reentrant &&
-           !options.detect_deadlock;
+           !options.detect_deadlock && options.hold_limit == absl::InfiniteDuration();
   }
 
   const Coordinator coordinator_;

@@ -85,6 +85,14 @@ absl::Status LockSetGuard::status() const {
   return absl::OkStatus();
 }
 
+absl::Duration LockSetGuard::remaining() const {
+  return Valid() ? state_->guards.front().remaining() : absl::ZeroDuration();
+}
+
+absl::Status LockSetGuard::Extend(DurationArg at_least) const {
+  return Valid() ? state_->guards.front().Extend(at_least) : status();
+}
+
 std::stop_token LockSetGuard::lost() const {
   if (held() == nullptr || state_->core == nullptr || state_->core->InForkedChild()) return {};
   std::stop_source source{std::nostopstate};
@@ -134,7 +142,8 @@ void Ask(const client_internal::HandleCore& handle, std::vector<LockInSet> locks
   wanted.delay_ns = absl::ToInt64Nanoseconds(options.lock_delay);
   wanted.owner = std::move(options.owner);
   wanted.detect_deadlock = options.detect_deadlock;
-  handle.Ask<LockSetGuard>(std::move(wanted), options.wait, options.cancel, std::move(done));
+  handle.Ask<LockSetGuard>(std::move(wanted), options.wait, options.hold_limit, options.cancel,
+                           std::move(done));
 }
 
 absl::StatusOr<LockSetGuard> Ask(const client_internal::HandleCore& handle,

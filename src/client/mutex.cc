@@ -31,7 +31,7 @@ void Acquire(const std::shared_ptr<HandleCore>& core, LockMode mode, LockOptions
                                     .owner = std::move(options.owner),
                                     .reentrant = options.reentrant,
                                     .detect_deadlock = options.detect_deadlock},
-                        options.wait, options.cancel, std::move(done));
+                        options.wait, options.hold_limit, options.cancel, std::move(done));
 }
 
 }  // namespace
@@ -65,6 +65,12 @@ std::vector<SeatRange> LockGuard::seats() const {
   return held() == nullptr ? std::vector<SeatRange>() : grant_->seats();
 }
 bool LockGuard::Valid() const { return held() != nullptr && grant_->Valid(); }
+absl::Duration LockGuard::remaining() const {
+  return held() == nullptr ? absl::ZeroDuration() : grant_->remaining();
+}
+absl::Status LockGuard::Extend(DurationArg at_least) const {
+  return held() == nullptr ? status() : grant_->Extend(at_least);
+}
 std::stop_token LockGuard::lost() const {
   return held() == nullptr ? std::stop_token() : grant_->lost();
 }
@@ -187,8 +193,8 @@ void Semaphore::Acquire(AcquireOptions options, Mutex::LockCallback done) {
   wanted.total = total_;
   wanted.owner = std::move(options.owner);
   wanted.detect_deadlock = options.detect_deadlock;
-  HandleCore::Of(core_)->Ask<LockGuard>(std::move(wanted), options.wait, options.cancel,
-                                        std::move(done));
+  HandleCore::Of(core_)->Ask<LockGuard>(std::move(wanted), options.wait, options.hold_limit,
+                                        options.cancel, std::move(done));
 }
 
 Guard Semaphore::TryAcquire(std::uint64_t permits) {

@@ -29,6 +29,9 @@ absl::Status CheckOptions(const WorkOptions& options) {
     return absl::InvalidArgumentError(
         "drain_timeout, join_delay, restart_delay and tie_delay must not be negative");
   }
+  if (options.hold_limit <= absl::ZeroDuration())
+    return absl::InvalidArgumentError(
+        "a hold_limit must be above zero: leave it unset for no limit");
   if (options.join_delay > absl::Hours(1))
     return absl::InvalidArgumentError("join_delay is an hour at most");
   return absl::OkStatus();
@@ -105,7 +108,15 @@ void GroupRun::Work(Partition partition) {
   }
 }
 
-void GroupRun::OnOverdue(std::weak_ptr<Ownership> ownership) {
+std::function<void()> GroupRun::WatchWork(std::uint32_t number) {
+  if (options_.hold_limit == absl::InfiniteDuration()) return [] {};
+  return OnLoop([this, number] {
+    if (hung_.erase(number) > 0) OnDrained();
+  });
+}
+
+void GroupRun::OnOverdue(std::uint32_t number, std::weak_ptr<Ownership> ownership) {
+  if (options_.hold_limit != absl::InfiniteDuration()) return void(hung_.insert(number));
   overdue_.push_back(std::move(ownership));
   const std::size_t most = std::max<std::size_t>(kOverdueMin, options_.partitions);
   if (overdue_.size() > most)

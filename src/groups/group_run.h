@@ -7,6 +7,7 @@
 #include <functional>
 #include <memory>
 #include <optional>
+#include <set>
 #include <stop_token>
 #include <vector>
 
@@ -42,7 +43,9 @@ class GroupRun final : public LoopObject<GroupRun>, private Membership::Host {
 
   const WatchWaits& watch_waits() const override { return watch_waits_; }
   void Work(Partition partition) override;
-  void OnOverdue(std::weak_ptr<Ownership> ownership) override;
+  void OnOverdue(std::uint32_t number, std::weak_ptr<Ownership> ownership) override;
+  const std::set<std::uint32_t>& hung() const override { return hung_; }
+  std::function<void()> WatchWork(std::uint32_t number) override;
   bool IsDraining(std::uint32_t number) const override;
   void OnDrained() override;
   void OnLeaving(const absl::Status& why, bool transient) override;
@@ -60,6 +63,7 @@ class GroupRun final : public LoopObject<GroupRun>, private Membership::Host {
   Backoff backoff_;
   TimerHandle pause_timer_;
   std::vector<std::weak_ptr<Ownership>> overdue_;
+  std::set<std::uint32_t> hung_;
   std::optional<std::stop_callback<std::function<void()>>> on_cancel_;
   // Never fires, but its callback owns this object. So a Loop that stops frees the object too.
   TimerHandle keep_alive_;

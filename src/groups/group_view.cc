@@ -154,6 +154,18 @@ std::vector<OtherMember> GroupView::OthersOf(SessionId session) const {
   return others;
 }
 
+std::uint32_t GroupView::AvailableTo(SessionId session,
+                                     const std::set<std::uint32_t>& except) const {
+  std::uint32_t taken = 0;
+  for (const auto& [owner, count] : owned_) {
+    if (owner != session) taken += count;
+  }
+  for (const std::uint32_t number : except) {
+    if (IsFree(number) || owners_[number].session == session) ++taken;
+  }
+  return partitions() - std::min(taken, partitions());
+}
+
 GroupDescription GroupView::Describe() const {
   GroupDescription description{names_.group(), revision_, {}, owners_};
   description.owners.resize(partitions());

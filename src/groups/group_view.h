@@ -5,6 +5,7 @@
 #include <cstdint>
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
 #include <utility>
 #include <vector>
@@ -42,6 +43,9 @@ class GroupView {
   bool IsFree(std::uint32_t partition) const {
     return partition >= owners_.size() || owners_[partition].session == 0;
   }
+  // How many partitions are free or belong to `session`, apart from `except`. Takes O(members +
+  // except).
+  std::uint32_t AvailableTo(SessionId session, const std::set<std::uint32_t>& except) const;
   // Where a member stands. `missing_before` counts the partitions that earlier members still lack.
   struct Standing {
     std::uint32_t share = 0;

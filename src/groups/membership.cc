@@ -251,6 +251,7 @@ void Membership::Rebalance() {
   // The newest partitions go next. So those of a member that restarts return to it, and the others
   // stay.
   while (working_.size() > share_ && !first_join_.has_value()) Stop(working_.rbegin()->second);
+  UpdateRoom();
   if (note_stale_) UpdateNote();
 
   const bool asks = may_ask_ && !backing_off_;
@@ -262,10 +263,24 @@ void Membership::Rebalance() {
   if (!asks || !Lacks()) {
     candidates_ = {};
     candidates_stale_ = true;
-    owners_->SetAside();
+    host_.hung().empty() ? owners_->SetAside() : owners_->Update();
   } else if (candidates_.empty() || !owners_->current()) {
     owners_->Update();
   }
+}
+
+// A member cannot take a partition whose work hangs here, and the others take only their shares
+// (docs/internals/groups_design.md, Work that hangs).
+void Membership::UpdateRoom() {
+  std::uint32_t room = kPartitionsMax;
+  if (!host_.hung().empty()) {
+    if (!owners_->current()) return;
+    room = owners_->view().AvailableTo(session_.id(), host_.hung());
+    std::uint32_t shares = share_;
+    for (const OtherMember& other : members_->view().OthersOf(session_.id())) shares += other.share;
+    if (shares >= options_.partitions) room = std::min(room, room_);
+  }
+  note_stale_ |= std::exchange(room_, room) != room;
 }
 
 // Each member begins at another place in the list, so that two rarely ask for the same partition.
@@ -288,10 +303,13 @@ void Membership::FindCandidates() {
 
 void Membership::Ask(std::uint32_t number) {
   Require(!leaving_ && may_ask_ && !backing_off_, "the member may ask for a partition");
+  if (host_.hung().contains(number)) return;
   if (host_.IsDraining(number) || !slots_.try_emplace(number).second) return;
   ++asked_;
   session_.mutex(names_.partition(number))
-      .Lock({.wait = absl::ZeroDuration(), .value = options_.value},
+      .Lock({.wait = absl::ZeroDuration(),
+             .value = options_.value,
+             .hold_limit = options_.hold_limit},
             OnLoop([this, number](absl::StatusOr<LockGuard> guard) {
               OnAnswer(number, std::move(guard));
             }));
@@ -329,13 +347,28 @@ void Membership::Start(std::uint32_t number, LockGuard guard) {
   Require(slot.ownership == nullptr, "a slot has one run of the work");
   const Revision token = slot.token = guard.token();
   slot.since = loop().Now();
-  slot.ownership =
-      std::make_shared<Ownership>(number, coordinator_.backend(), session_, std::move(guard),
-                                  OnLoop([this, number, token] { OnWorkEnded(number, token); }));
-  slot.on_lost.emplace(slot.ownership->lock_lost(),
-                       OnLoop([this, number, token] { OnLost(number, token); }));
+  // In this order, the host hears of the end only after the work can no longer become overdue.
+  auto on_ended = [own = OnLoop([this, number, token] { OnWorkEnded(number, token); }),
+                   of_host = host_.WatchWork(number)] {
+    own();
+    of_host();
+  };
+  slot.ownership = std::make_shared<Ownership>(number, coordinator_.backend(), session_,
+                                               std::move(guard), std::move(on_ended));
+  WatchLoss(number);
   working_.emplace(token, number);
   host_.Work(Partition(slot.ownership));
+}
+
+// A hold limit ends on the Loop, and releases the lock right after lost() has fired. So the work is
+// told at once.
+void Membership::WatchLoss(std::uint32_t number) {
+  Slot& slot = slots_.at(number);
+  const auto on_lost = OnLoop([this, number, token = slot.token] { OnLost(number, token); });
+  slot.on_lost.emplace(slot.ownership->lock_lost(), [this, &slot, on_lost] {
+    on_lost();
+    if (loop().OnLoop() && HasHoldLimit()) slot.ownership->TellLoss();
+  });
 }
 
 void Membership::Stop(std::uint32_t number) {
@@ -352,7 +385,12 @@ void Membership::Stop(std::uint32_t number) {
 void Membership::OnLost(std::uint32_t number, Revision token) {
   Slot* const slot = Find(number, token);
   if (slot == nullptr) return;
+  const absl::Status why = slot->ownership->lock_status();
   slot->ownership->Lose(absl::OkStatus());
+  if (HasHoldLimit() && absl::IsAborted(why) && !slot->idle) {
+    Report(why);
+    return Abandon(number);
+  }
   Stop(number);
   RebalanceSoon();
 }
@@ -397,20 +435,27 @@ void Membership::UpdateNote() {
     lowered_at_ = loop().Now();
     restarts_from_ = loop().Now() + kCallTimeout;
   }
-  publisher_->Publish(rules_.note());
+  MemberNote note = rules_.note();
+  note.limit = std::min(note.limit, room_);
+  publisher_->Publish(note);
 }
 
 void Membership::OnOverdue(std::uint32_t number) {
   Require(!slots_.at(number).idle, "work that has ended is not overdue");
-  const std::shared_ptr<Ownership> ownership = slots_.at(number).ownership;
   const absl::Status why = WithOwnershipLost(absl::AbortedError(
       absl::StrCat("partition ", number, " of '", names_.group(),
                    "' was released, because its work went on for ",
                    absl::FormatDuration(options_.drain_timeout), " after it was told to stop")));
-  ownership->Lose(why);
+  slots_.at(number).ownership->Lose(why);
   Report(why);
+  Abandon(number);
+}
+
+void Membership::Abandon(std::uint32_t number) {
+  const std::shared_ptr<Ownership> ownership = slots_.at(number).ownership;
+  working_.erase(slots_.at(number).token);
   Forget(number);
-  host_.OnOverdue(ownership);
+  host_.OnOverdue(number, ownership);
 }
 
 void Membership::Release(std::uint32_t number) {

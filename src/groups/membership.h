@@ -14,6 +14,7 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <set>
 #include <stop_token>
 #include <string>
 #include <vector>
@@ -51,7 +52,11 @@ class Membership : public LoopObject<Membership> {
     // Reports that the drain of a partition has ended, after OnLeaving().
     virtual void OnDrained() = 0;
     // Reports that a partition was released while its work goes on.
-    virtual void OnOverdue(std::weak_ptr<Ownership> ownership) = 0;
+    virtual void OnOverdue(std::uint32_t number, std::weak_ptr<Ownership> ownership) = 0;
+    // With a hold limit: the partitions whose overdue work has not ended yet.
+    virtual const std::set<std::uint32_t>& hung() const = 0;
+    // Any thread calls the result when the work on that partition ends. It may outlive the host.
+    virtual std::function<void()> WatchWork(std::uint32_t number) = 0;
     // Reports that the member is out of the group, although its work may still drain. `transient`:
     // another Membership may succeed.
     virtual void OnLeaving(const absl::Status& why, bool transient) = 0;
@@ -111,12 +116,15 @@ class Membership : public LoopObject<Membership> {
   void Rebalance();
   bool Lacks() const { return working_.size() + asked_ < share_; }
   void FindCandidates();
+  bool HasHoldLimit() const { return options_.hold_limit != absl::InfiniteDuration(); }
+  void UpdateRoom();
 
   // ---- One partition
   void Ask(std::uint32_t number);
   void OnAnswer(std::uint32_t number, absl::StatusOr<LockGuard> guard);
   void Start(std::uint32_t number, LockGuard guard);
   void Stop(std::uint32_t number);
+  void WatchLoss(std::uint32_t number);
   void OnLost(std::uint32_t number, Revision token);
   void OnWorkEnded(std::uint32_t number, Revision token);
   void Restart(std::uint32_t number);
@@ -126,6 +134,8 @@ class Membership : public LoopObject<Membership> {
     return absl::Nanoseconds(loop().Now().HolderElapsedNs(then));
   }
   void OnOverdue(std::uint32_t number);
+  // Gives a lost partition up, although its work goes on.
+  void Abandon(std::uint32_t number);
   void Release(std::uint32_t number);
   void Forget(std::uint32_t number);
   Slot* Find(std::uint32_t number, Revision token);
@@ -157,6 +167,7 @@ class Membership : public LoopObject<Membership> {
   std::shared_ptr<LiveView> members_;
   std::shared_ptr<LiveView> owners_;
   std::uint32_t share_ = 0;
+  std::uint32_t room_ = kPartitionsMax;  // lowers the limit in the note while work hangs
   bool superseded_ = false;
   Revision last_join_ = 0;
   std::vector<std::uint32_t> candidates_;  // free partitions to ask for, the best one last

@@ -20,8 +20,7 @@ void groups_internal::Ownership::Lose(absl::Status why) {
     why_lost_.Update(std::move(why));
   }
   Release();
-  lost_.request_stop();
-  stop_.request_stop();
+  TellLoss();
 }
 
 Partition::Partition() noexcept = default;
@@ -35,12 +34,22 @@ Partition& Partition::operator=(Partition&& other) noexcept {
 }
 
 Partition::~Partition() {
-  if (ownership_ != nullptr) ownership_->on_work_ended_();
+  if (ownership_ == nullptr) return;
+  // The member may keep the partition idle, and work that has ended does not hang.
+  ownership_->guard_.Extend(absl::InfiniteDuration()).IgnoreError();
+  ownership_->on_work_ended_();
 }
 
 std::uint32_t Partition::number() const { return ownership_ == nullptr ? 0 : ownership_->number_; }
 Revision Partition::token() const { return ownership_ == nullptr ? 0 : ownership_->token_; }
 bool Partition::Valid() const { return ownership_ != nullptr && ownership_->guard_.Valid(); }
+absl::Duration Partition::remaining() const {
+  return ownership_ == nullptr ? absl::ZeroDuration() : ownership_->guard_.remaining();
+}
+absl::Status Partition::Extend(DurationArg at_least) const {
+  if (ownership_ != nullptr) ownership_->guard_.Extend(at_least).IgnoreError();
+  return status();
+}
 Session Partition::session() const {
   return ownership_ == nullptr ? Session() : ownership_->session_;
 }

@@ -31,6 +31,11 @@ class Ownership {
 
   // ---- For the member
   std::stop_token lock_lost() const { return guard_.lost(); }
+  absl::Status lock_status() const { return guard_.status(); }
+  void TellLoss() {
+    lost_.request_stop();
+    stop_.request_stop();
+  }
   void Stop() { stop_.request_stop(); }
   // Releases the lock after the work has ended.
   void Release();

@@ -29,6 +29,22 @@ CoordinatorCore::CoordinatorCore(std::shared_ptr<Backend> backend, CoordinatorOp
                    : MakeForThisProcess<ClientMetrics>(options_.metrics, backend_, group_)),
       random_(Seed(options_.seed)) {}
 
+CoordinatorCore::CoordinatorCore(const CoordinatorCore& shared, CoordinatorOptions options)
+    : backend_(shared.backend_),
+      callbacks_(shared.callbacks_),
+      group_(shared.group_),
+      options_(std::move(options)),
+      metrics_(shared.metrics_),
+      random_(Seed(options_.seed)) {}
+
+std::shared_ptr<CoordinatorCore> CoordinatorCore::WithTtl(absl::Duration ttl) {
+  CoordinatorOptions options = options_;
+  options.session.ttl = ttl;
+  const ScopedLock lock(mutex_);
+  if (options.seed != 0) options.seed = random_();  // the same seed would give the same sessions
+  return MakeForThisProcess<CoordinatorCore>(*this, std::move(options));
+}
+
 CoordinatorCore::~CoordinatorCore() {
   for (const OpeningPtr& opening : std::exchange(openings_, {})) {
     for (const auto& waiter : std::exchange(opening->waiters, {})) {

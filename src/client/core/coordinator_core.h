@@ -28,6 +28,8 @@ class CoordinatorCore : public std::enable_shared_from_this<CoordinatorCore> {
   using SessionDone = absl::AnyInvocable<void(absl::StatusOr<SessionPtr>) &&>;
 
   CoordinatorCore(std::shared_ptr<Backend> backend, CoordinatorOptions options);
+  // For WithTtl.
+  CoordinatorCore(const CoordinatorCore& shared, CoordinatorOptions options);
   // Callers that still wait for a session to open get kCancelled.
   ~CoordinatorCore();
 
@@ -37,6 +39,9 @@ class CoordinatorCore : public std::enable_shared_from_this<CoordinatorCore> {
   bool InForkedChild() const { return group_->InForkedChild(); }
   const std::shared_ptr<SessionGroup>& sessions() const { return group_; }
   const std::shared_ptr<ClientMetrics>& metrics() const { return metrics_; }  // may be null
+
+  // A coordinator that shares all with this one but the implicit session, whose TTL is `ttl`.
+  std::shared_ptr<CoordinatorCore> WithTtl(absl::Duration ttl);
 
   // Returns the implicit session if it is open and valid, and null otherwise.
   SessionPtr UsableSession() const;

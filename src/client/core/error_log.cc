@@ -7,7 +7,6 @@
 #include "base/log/repeat_filter.h"
 #include "base/log/standard_error_log.h"
 #include "base/scoped_lock.h"
-#include "base/threadless_loop.h"
 #include "client/session/session_group.h"
 
 namespace tenure::client_internal {
@@ -63,8 +62,7 @@ std::function<void(const absl::Status&)> ErrorLogOf(const Coordinator& coordinat
                                                     const char* subject, absl::string_view name) {
   const std::shared_ptr<SessionGroup> group = coordinator.sessions();
   if (!HandleRefusal(group.get()).ok()) return nullptr;
-  if (!group->log() && (group->is_of_member() || !HasThread(coordinator.backend()->loop())))
-    return nullptr;
+  if (!group->HasLog(coordinator.backend()->loop())) return nullptr;
   return std::bind_front(&ErrorLog::Report,
                          MakeForThisProcess<ErrorLog>(coordinator, subject, name));
 }

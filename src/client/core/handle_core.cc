@@ -20,6 +20,8 @@ void HandleCore::Start(const CallPtr& call, std::stop_token cancel) const {
   if (metrics != nullptr) call->Measure(metrics);
   refusal = CheckWait(call->timeout());
   if (refusal.ok()) refusal = CheckDurations(call->operation());
+  if (call->has_hold_limit())
+    refusal.Update(HoldLimit::Check(call->hold_limit(), call->operation()));
   if (!refusal.ok()) {
     return Call::Fail(callbacks(), call, nullptr, std::move(refusal), /*caller_notified=*/false);
   }

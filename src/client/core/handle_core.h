@@ -66,6 +66,10 @@ class HandleCore {
   // True if the handle uses an explicit session. False if it uses the coordinator's implicit
   // session, which is reopened after a loss.
   bool HasOwnSession() const { return session_ != nullptr; }
+  // A handle of the same name, with an implicit session of its own. Not for HasOwnSession().
+  std::shared_ptr<HandleCore> WithTtl(absl::Duration ttl) const {
+    return std::make_shared<HandleCore>(name_, coordinator_->WithTtl(ttl));
+  }
 
   // Starts the call. Opens the implicit session if necessary, within the call's timeout.
   void Start(const CallPtr& call, std::stop_token cancel = {}) const;
@@ -73,20 +77,23 @@ class HandleCore {
   // Sends the request `wanted`, such as an AcquireLock. `done` gets the grant wrapped in a Guard,
   // or an error.
   template <typename Guard>
-  void Ask(Operation&& wanted, absl::Duration wait, const std::stop_token& cancel,
+  void Ask(Operation&& wanted, absl::Duration wait, absl::Duration hold_limit,
+           const std::stop_token& cancel,
            absl::AnyInvocable<void(absl::StatusOr<Guard>) &&>&& done) const {
-    Start(NewWait(std::move(wanted), wait,
-                  [done = std::move(done)](const SessionPtr& session, const Call& call,
-                                           const absl::StatusOr<Reply>& answer) mutable {
-                    absl::Status why_not = WhyNotGranted(call, answer);
-                    if (!why_not.ok()) return std::move(done)(std::move(why_not));
-                    if constexpr (std::is_constructible_v<Guard, std::unique_ptr<Grant>>) {
-                      std::move(done)(Guard(MakeGrant(session, call, *answer)));
-                    } else {
-                      std::move(done)(Guard(MakeGrants(session, call, *answer)));
-                    }
-                  }),
-          cancel);
+    const CallPtr request =
+        NewWait(std::move(wanted), wait,
+                [done = std::move(done)](const SessionPtr& session, const Call& call,
+                                         const absl::StatusOr<Reply>& answer) mutable {
+                  absl::Status why_not = WhyNotGranted(call, answer);
+                  if (!why_not.ok()) return std::move(done)(std::move(why_not));
+                  if constexpr (std::is_constructible_v<Guard, std::unique_ptr<Grant>>) {
+                    std::move(done)(Guard(MakeGrant(session, call, *answer)));
+                  } else {
+                    std::move(done)(Guard(MakeGrants(session, call, *answer)));
+                  }
+                });
+    request->set_hold_limit(hold_limit);
+    Start(request, cancel);
   }
 
  private:

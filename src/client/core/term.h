@@ -24,7 +24,7 @@ class Term : public std::enable_shared_from_this<Term> {
                                      std::shared_ptr<ErrorReporter> reporter);
   // What observers see of that leadership.
   static ElectedLeader Describe(const Leadership& leadership);
-  static const void* HandleOf(const Election& election) { return election.core_.get(); }
+  static const HandleCore* HandleOf(const Election& election) { return election.core_.get(); }
   static LeadState& StateOf(const Leadership& leadership) { return *leadership.state_; }
   // Reports once that the leadership was lost, if it was. The clocks can show that before lost()
   // fires.

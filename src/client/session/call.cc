@@ -35,6 +35,12 @@ bool IsWait(const Operation& operation) {
       operation);
 }
 
+bool AsksForDelay(const Operation& operation) {
+  if (const auto* one = std::get_if<AcquireLock>(&operation)) return one->delay_ns > 0;
+  if (const auto* several = std::get_if<AcquireAll>(&operation)) return several->delay_ns > 0;
+  return false;
+}
+
 CallPtr NewChange(Operation&& operation, absl::Duration timeout, StatusDone&& done,
                   Call::Outcome&& outcome) {
   const bool caller_notified = done == nullptr;

@@ -29,6 +29,8 @@ class SessionCore;
 // True for a "wait": an operation that the cluster may queue, such as AcquireLock or Observe.
 // Whatever a wait is granted ends with its session.
 bool IsWait(const Operation& operation);
+// True for a request with a lock_delay.
+bool AsksForDelay(const Operation& operation);
 
 using CallPtr = std::shared_ptr<Call>;
 using SessionPtr = std::shared_ptr<SessionCore>;
@@ -79,6 +81,12 @@ class Call {
   bool waited() const { return waited_; }
   // Sets CallOptions::may_wait. Call it before the call is started.
   void set_may_wait(bool may_wait) { may_wait_ = may_wait; }
+
+  // LockOptions::hold_limit of the grant that this wait asks for. Set it before the call is
+  // started.
+  void set_hold_limit(absl::Duration limit) { hold_limit_ = limit; }
+  absl::Duration hold_limit() const { return hold_limit_; }
+  bool has_hold_limit() const { return hold_limit_ != absl::InfiniteDuration(); }
 
   // True if the call was started on a session, and that session has ended since.
   bool SessionIsOver() const;
@@ -155,6 +163,7 @@ class Call {
   Command command_;
   const absl::Duration timeout_;
   absl::Duration time_left_;  // the rest of timeout_ when the session got the call
+  absl::Duration hold_limit_ = absl::InfiniteDuration();
   const bool is_wait_;
   const bool is_reserved_;  // IsReserved(): may use the reserved share of the session's window
   const Keeps keeps_;

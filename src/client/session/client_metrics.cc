@@ -37,7 +37,7 @@ constexpr MetricInfo kSessionsLost = {kCounter, "tenure_client_sessions_lost_tot
 constexpr MetricInfo kRenewalsFailed = {kCounter, "tenure_client_renewals_failed_total",
                                         "The renewals that ended with an error."};
 
-constexpr const char* kLossLabels[] = {"lapsed", "ended_by_cluster", "revoked"};
+constexpr const char* kLossLabels[] = {"lapsed", "ended_by_cluster", "revoked", "hold_limit"};
 
 enum Reason : std::uint8_t { kBusy, kMismatch, kLimit, kCancelled, kUnavailable, kOther };
 constexpr const char* kReasonLabels[] = {"busy",      "mismatch",    "limit",

@@ -24,6 +24,7 @@ enum class Loss : std::uint8_t {
   kLapsed,          // the lease ran out by this host's clocks
   kEndedByCluster,  // the cluster ended the session first
   kRevoked,         // a grant was broken or taken over
+  kHoldLimit,       // its holder made no progress
 };
 
 // Thread-safe. A measurement reaches the sink a second later, or when this object is destroyed. An
@@ -45,7 +46,7 @@ class ClientMetrics : public std::enable_shared_from_this<ClientMetrics> {
   void OnGrantLost(ObjectKind kind, Loss loss);
 
   void OnSessionOpened();
-  void OnSessionLost(Loss loss);  // not kRevoked
+  void OnSessionLost(Loss loss);  // one of the first two
   // `left_ns` is what was left of the lease when the renewal's answer arrived.
   void OnRenewed(std::int64_t left_ns, std::int64_t ttl_ns);
   void OnRenewalFailed();
@@ -54,7 +55,7 @@ class ClientMetrics : public std::enable_shared_from_this<ClientMetrics> {
   struct OfKind {
     Tallies::Histogram* wait = nullptr;
     Tallies::Histogram* hold = nullptr;
-    std::array<Tallies::Counter*, 3> lost = {};     // by Loss
+    std::array<Tallies::Counter*, 4> lost = {};     // by Loss
     std::array<Tallies::Counter*, 6> refused = {};  // by the reasons in client_metrics.cc
   };
 

@@ -1,5 +1,6 @@
 #include "client/session/grant.h"
 
+#include <algorithm>
 #include <memory>
 #include <mutex>
 #include <vector>
@@ -7,16 +8,9 @@
 #include "base/require.h"
 #include "client/errors/describe.h"
 #include "client/session/grant_list.h"
+#include "tenure/errors.h"
 
 namespace tenure::client_internal {
-namespace {
-
-ObjectKind ObjectKindOf(GrantKind kind) {
-  if (kind == GrantKind::kLock) return ObjectKind::kLock;
-  return kind == GrantKind::kElection ? ObjectKind::kElection : ObjectKind::kOperation;
-}
-
-}  // namespace
 
 Grant::Grant(SessionPtr core, GrantKind kind, std::string name, const LockGranted& granted,
              Instant since, bool waited)
@@ -30,29 +24,58 @@ Grant::Grant(SessionPtr core, GrantKind kind, std::string name, const LockGrante
 }
 
 Grant::~Grant() {
+  if (limit_ != nullptr) limit_->Remove(*this);
   if (core_->metrics() != nullptr && !released()) CountHold();
   if (listed_) core_->WithGrants([this](GrantList& grants) { grants.Remove(this); });
+}
+
+ObjectKind Grant::object_kind() const {
+  if (kind_ == GrantKind::kLock) return ObjectKind::kLock;
+  return kind_ == GrantKind::kElection ? ObjectKind::kElection : ObjectKind::kOperation;
 }
 
 void Grant::CountHold() const {
   if (core_->InForkedChild()) return;
   ClientMetrics& metrics = *core_->metrics();
-  metrics.OnHoldEnded(ObjectKindOf(kind_), metrics.Now().HolderElapsedNs(since_));
+  metrics.OnHoldEnded(object_kind(), metrics.Now().HolderElapsedNs(since_));
 }
 
 void Grant::CountLoss(Loss loss) const {
   // A grant is lost only once, and not after its release.
   if (core_->metrics() == nullptr || released() || broken_.load(std::memory_order_acquire)) return;
-  core_->metrics()->OnGrantLost(ObjectKindOf(kind_), loss);
+  core_->metrics()->OnGrantLost(object_kind(), loss);
+}
+
+Operation Grant::ReleaseCommand() const {
+  if (kind_ == GrantKind::kElection) return Resign{name_, token()};
+  return ReleaseLock{name_, token()};
+}
+
+bool Grant::EndLimit(StatusDone& done) {
+  const HoldLimit::State state = limit_->Remove(*this);
+  const bool needs_release = state != HoldLimit::State::kReleased;
+  if (state == HoldLimit::State::kHeld || done == nullptr) return needs_release;
+  const absl::Status lost = WithOwnershipLost(absl::NotFoundError(status().message()));
+  if (needs_release) {
+    done = [lost, of_caller = std::move(done)](const absl::Status& /*released*/) mutable {
+      std::move(of_caller)(lost);
+    };
+  } else {
+    core_->callbacks().Refuse(std::move(done), lost);
+  }
+  return needs_release;
+}
+
+void Grant::OnHandedOver() {
+  if (MarkReleased() && limit_ != nullptr) limit_->Remove(*this);
 }
 
 void Grant::Release(absl::Duration timeout, StatusDone&& done) {
   core_->WithGrants([this](GrantList& grants) { grants.Remove(this); });
   listed_ = false;
-  Operation release = kind_ == GrantKind::kElection ? Operation(Resign{name_, token()})
-                                                    : Operation(ReleaseLock{name_, token()});
+  if (limit_ != nullptr && !EndLimit(done)) return;
   const bool urgent = done != nullptr || kind_ != GrantKind::kLock || waited_ || is_contended();
-  const CallPtr call = NewChange(std::move(release), timeout, std::move(done));
+  const CallPtr call = NewChange(ReleaseCommand(), timeout, std::move(done));
   call->set_may_wait(!urgent);
   core_->Start(call);
 }
@@ -90,20 +113,43 @@ std::stop_token Grant::contended() {
 
 absl::Status Grant::status() const {
   if (core_->InForkedChild()) return ForkedStatus();
-  if (!broken_.load(std::memory_order_acquire)) return core_->status();
+  if (!broken_.load(std::memory_order_acquire)) {
+    absl::Status of_session = core_->status();
+    if (!of_session.ok() || limit_ == nullptr || !limit_->passed()) return of_session;
+    return StatusAfter(limit_->Describe());
+  }
   std::string by;
   core_->WithGrants([&](GrantList&) {
     if (broken_by_ != nullptr) by = *broken_by_;
   });
+  return StatusAfter(by);
+}
+
+absl::Status Grant::StatusAfter(absl::string_view how) const {
   switch (kind_) {
     case GrantKind::kElection:
-      return BrokenStatus("the lead of ", name_, by);
+      return BrokenStatus("the lead of ", name_, how);
     case GrantKind::kOperation:
-      return BrokenStatus("the attempt at ", name_, by);
+      return BrokenStatus("the attempt at ", name_, how);
     case GrantKind::kLock:
       break;
   }
-  return BrokenStatus("", name_, by);
+  return BrokenStatus("", name_, how);
+}
+
+absl::Duration Grant::remaining() const {
+  if (broken_.load(std::memory_order_acquire)) return absl::ZeroDuration();
+  return limit_ == nullptr ? core_->remaining() : std::min(core_->remaining(), limit_->remaining());
+}
+
+absl::Status Grant::Extend(absl::Duration at_least) const {
+  if (limit_ != nullptr && Valid()) limit_->Extend(at_least);
+  return status();
+}
+
+void Grant::MarkBroken(std::string how) {
+  broken_by_ = std::make_unique<const std::string>(std::move(how));
+  broken_.store(true, std::memory_order_release);
 }
 
 void Grant::Disown(std::string how) {
@@ -111,8 +157,7 @@ void Grant::Disown(std::string how) {
   std::optional<std::stop_source> to_fire;
   core_->WithGrants([&](GrantList&) {
     if (released() || broken_.load(std::memory_order_acquire)) return;
-    broken_by_ = std::make_unique<const std::string>(std::move(how));
-    broken_.store(true, std::memory_order_release);
+    MarkBroken(std::move(how));
     to_fire = lost_;
   });
   if (to_fire.has_value()) to_fire->request_stop();
@@ -133,9 +178,11 @@ absl::Status WhyNotGranted(const Call& call, const absl::StatusOr<Reply>& answer
 
 std::unique_ptr<Grant> MakeGrant(const SessionPtr& core, const Call& call, const Reply& granted) {
   const bool is_election = std::holds_alternative<Campaign>(call.operation());
-  return std::make_unique<Grant>(core, is_election ? GrantKind::kElection : GrantKind::kLock,
-                                 NameOf(call.operation()), std::get<LockGranted>(granted.result),
-                                 call.answered_at(), call.waited());
+  auto grant = std::make_unique<Grant>(
+      core, is_election ? GrantKind::kElection : GrantKind::kLock, NameOf(call.operation()),
+      std::get<LockGranted>(granted.result), call.answered_at(), call.waited());
+  if (call.has_hold_limit()) HoldLimit::Start({&grant, 1}, call.hold_limit());
+  return grant;
 }
 
 std::vector<std::unique_ptr<Grant>> MakeGrants(const SessionPtr& core, const Call& call,
@@ -148,6 +195,7 @@ std::vector<std::unique_ptr<Grant>> MakeGrants(const SessionPtr& core, const Cal
     grants.push_back(std::make_unique<Grant>(core, GrantKind::kLock, lock.name, one,
                                              call.answered_at(), call.waited()));
   }
+  if (call.has_hold_limit()) HoldLimit::Start(grants, call.hold_limit());
   return grants;
 }
 

@@ -12,6 +12,7 @@
 #include <vector>
 
 #include "absl/status/status.h"
+#include "client/session/hold_limit.h"
 #include "client/session/session_core.h"
 #include "tenure/command.h"
 #include "tenure/types.h"
@@ -45,7 +46,13 @@ class Grant {
     return granted_.seats.empty() ? std::vector<SeatRange>{{granted_.seat, 1}} : granted_.seats;
   }
 
-  bool Valid() const { return !broken_.load(std::memory_order_acquire) && core_->Valid(); }
+  bool Valid() const {
+    return !broken_.load(std::memory_order_acquire) && core_->Valid() &&
+           (limit_ == nullptr || !limit_->passed());
+  }
+  // LockGuard::remaining() and LockGuard::Extend().
+  absl::Duration remaining() const;
+  absl::Status Extend(absl::Duration at_least) const;
   // Fires when the grant is revoked or the session is lost.
   std::stop_token lost();
   // OK while Valid(). Otherwise kAborted if the grant was revoked, or else the session's status.
@@ -59,6 +66,9 @@ class Grant {
   // True before the callbacks of contended() run.
   bool is_contended() const { return contended_.load(std::memory_order_acquire); }
   bool waited() const { return waited_; }
+
+  // Call it when the grant has gone to another holder without a release.
+  void OnHandedOver();
 
   // The IdleLockCache that may keep this grant, or null.
   const void* keeper() const { return keeper_.load(std::memory_order_relaxed); }
@@ -79,8 +89,18 @@ class Grant {
 
  private:
   friend class GrantList;
+  friend class HoldLimit;
+
+  Operation ReleaseCommand() const;
+  // Needs the session's mutex. `how` follows "NAME was " in status().
+  void MarkBroken(std::string how);
+  absl::Status StatusAfter(absl::string_view how) const;
+  // Ends the hold limit for a release. False if the limit has released the grant. After the limit,
+  // `done` gets kNotFound.
+  bool EndLimit(StatusDone& done);
 
   // For the metrics.
+  ObjectKind object_kind() const;
   void CountHold() const;
   void CountLoss(Loss loss) const;
 
@@ -90,6 +110,7 @@ class Grant {
   const LockGranted granted_;
   const Instant since_;
   const bool waited_;
+  std::shared_ptr<HoldLimit> limit_;  // null without one; constant once a guard has the grant
   std::atomic<bool> contended_{false};
   std::atomic<bool> broken_{false};
   std::atomic<bool> released_{false};

@@ -24,8 +24,7 @@ void GrantList::Add(Grant* grant) {
 
 void GrantList::MarkBroken(const LockLostEvent& lost, Grant& grant) {
   grant.CountLoss(Loss::kRevoked);
-  grant.broken_by_ = std::make_unique<const std::string>(lost.by);
-  grant.broken_.store(true, std::memory_order_release);
+  grant.MarkBroken(lost.by);
 }
 
 void GrantList::Remove(Grant* grant) {

@@ -19,12 +19,6 @@ namespace {
 // releases and cancels, need no limit, because each belongs to an earlier grant or command.
 constexpr std::size_t kHeldBackMax = 100'000;
 
-bool AsksForDelay(const Operation& operation) {
-  if (const auto* one = std::get_if<AcquireLock>(&operation)) return one->delay_ns > 0;
-  if (const auto* several = std::get_if<AcquireAll>(&operation)) return several->delay_ns > 0;
-  return false;
-}
-
 bool EndsSession(const Reply& reply) {
   return reply.code == ReplyCode::kSessionEnded || reply.code == ReplyCode::kWrongKey;
 }

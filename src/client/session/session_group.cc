@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/scoped_lock.h"
+#include "base/threadless_loop.h"
 #include "client/errors/answers.h"
 #include "client/session/session_core.h"
 
@@ -14,6 +15,20 @@ void SessionGroup::Join(const std::shared_ptr<SessionGroup>& parent) {
   if (InForkedChild()) return;
   parent_ = parent;
   on_parent_ending_ = StopHook::Forward(parent->ending(), ending_);
+}
+
+bool SessionGroup::HasLog(const Loop& loop) const {
+  return log_ || (parent_ == nullptr && HasThread(loop));
+}
+
+StandardErrorLog& SessionGroup::standard_error() const {
+  const ScopedLock lock(mutex_);
+  if (!standard_error_.has_value()) standard_error_.emplace("tenure", /*read_environment=*/true);
+  return *standard_error_;
+}
+
+void SessionGroup::Warn(const LogRecord& record, const Loop& loop) const {
+  if (HasLog(loop)) log_ ? log_(record) : standard_error().Write(record);
 }
 
 void SessionGroup::Add(const SessionPtr& session) {

@@ -7,6 +7,7 @@
 #include <cstddef>
 #include <functional>
 #include <memory>
+#include <optional>
 #include <stop_token>
 #include <utility>
 #include <vector>
@@ -14,6 +15,7 @@
 #include "absl/functional/function_ref.h"
 #include "absl/status/status.h"
 #include "absl/time/time.h"
+#include "base/log/standard_error_log.h"
 #include "base/scoped_lock.h"
 #include "client/errors/describe.h"
 #include "client/errors/fork_check.h"
@@ -39,7 +41,10 @@ class SessionGroup : public std::enable_shared_from_this<SessionGroup> {
   explicit SessionGroup(Log log = nullptr) : log_(std::move(log)) {}
 
   const Log& log() const { return log_; }  // CoordinatorOptions::log_record
-  bool is_of_member() const { return parent_ != nullptr; }
+  // Whether Warn writes anywhere. A member's coordinator and the test kit have no default log.
+  bool HasLog(const Loop& loop) const;
+  // Writes to log(), or else to standard error. Never blocks. Call it without a mutex held.
+  void Warn(const LogRecord& record, const Loop& loop) const;
   LocalWins& wins() const { return wins_; }
   Keepers& keepers() const { return keepers_; }
 
@@ -83,6 +88,7 @@ class SessionGroup : public std::enable_shared_from_this<SessionGroup> {
   };
 
   std::vector<Entry> Entries() const;
+  StandardErrorLog& standard_error() const;
 
   const Log log_;
   mutable LocalWins wins_;
@@ -95,6 +101,7 @@ class SessionGroup : public std::enable_shared_from_this<SessionGroup> {
   mutable std::atomic<bool> outage_is_logged_ = false;
   mutable AnnotatedMutex mutex_;
   mutable std::weak_ptr<WaitWatch> wait_watch_ ABSL_GUARDED_BY(mutex_);
+  mutable std::optional<StandardErrorLog> standard_error_ ABSL_GUARDED_BY(mutex_);
   std::vector<Entry> entries_ ABSL_GUARDED_BY(mutex_);
   // Add() drops ended sessions when entries_ reaches this size.
   std::size_t clean_at_ ABSL_GUARDED_BY(mutex_) = 64;
