@@ -55,10 +55,16 @@ struct ReplicaOptions {
   // StartReplica.
   bool read_environment = true;
   // For hosts with random names. If `member.id` is empty, the replica takes the listed name whose
-  // address is this host's. StartReplica then blocks on DNS, and tries for 5 s to find one. Without
-  // one, the replica keeps the host's name, or fails with kUnavailable if `member.data` has a
-  // member's data. With several, it fails with kInvalidArgument.
+  // address is this host's. StartReplica then blocks on DNS. With several such names, it fails with
+  // kInvalidArgument. With none, the replica keeps the host's name, and runs that member as soon as
+  // DNS leads here (docs/operate/deploying.md, Random host names).
   bool id_from_address = false;
+  // A file on a local file system, which only this replica and its restarts use
+  // (TENURE_SESSION_FILE). The replica records its sessions there. After a crash, the next process
+  // ends them, so that others need not wait for their TTL. It needs fencing (docs/use/takeover.md).
+  // If the file cannot be used, the replica warns and goes on without it. Costs one thread. Only a
+  // cluster of Tenure's members uses it.
+  std::string session_file = {};
 };
 
 struct Readiness {
@@ -95,7 +101,8 @@ class Replica {
   ~Replica();
 
   std::string name() const;
-  // Whether name() is in the list of members.
+  // Whether name() is in the list of members, or `id_from_address` has found a name since the
+  // start.
   bool is_member() const;
   // Always the same coordinator.
   Coordinator coordinator() const;

@@ -5,6 +5,6 @@ tenure_layer(client
     core/observer_core.cc session.cc session/session_core_calls.cc session/session_closer.cc session/session_core.cc session/session_group.cc
     session/session_core_renewal.cc errors/stored_failure.cc session/client_metrics.cc core/campaign_rules.cc
     core/term.cc elector.cc core/idle_lock_cache.cc kept_locks.cc session/name_order.cc session/keepers.cc core/error_log.cc http.cc
-    core/wait_watch.cc session/hold_limit.cc
+    core/wait_watch.cc session/hold_limit.cc session/session_core_journal.cc
   DEPS tenure_base absl::any_invocable absl::btree absl::cleanup absl::cord absl::flat_hash_map absl::function_ref
     absl::status absl::statusor absl::strings absl::time OpenSSL::Crypto Threads::Threads)

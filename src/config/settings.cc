@@ -188,6 +188,9 @@ std::vector<Setting> ReplicaSettings(ReplicaOptions& options) {
   return {{.name = "session-ttl",
            .field = DurationField(options.client.coordinator.session.ttl, absl::Seconds(1)),
            .help = "The lease of the coordinator's implicit session"},
+          {.name = "session-file",
+           .field = PathField(options.session_file, "FILE"),
+           .help = "Where the replica records its sessions, so that its restart can end them"},
           Named("cluster-id", table),
           Named("bearer-token-file", table)};
 }

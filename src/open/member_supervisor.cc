@@ -75,15 +75,20 @@ MemberOptions CopyOf(const std::shared_ptr<MemberOptions>& options) {
 }  // namespace
 
 absl::StatusOr<std::unique_ptr<MemberSupervisor>> MemberSupervisor::Start(
-    MemberOptions options, TransportOptions transport) {
+    MemberOptions options, TransportOptions transport, FindName find_name) {
   std::unique_ptr<MemberSupervisor> supervisor(new MemberSupervisor());
   State& state = *supervisor->state_;
   state.options = std::move(options);
   state.transport = std::move(transport);
-  if (absl::Status started = state.StartMember(); !started.ok()) return started;
+  if (find_name == nullptr) {
+    state.name = state.options.id;
+    state.has_name = true;
+    if (absl::Status started = state.StartMember(); !started.ok()) return started;
+  }
   const std::lock_guard lock(state.mutex);
-  if (absl::Status started =
-          StartThread(&supervisor->keeper_, [shared = supervisor->state_] { shared->Keep(); });
+  if (absl::Status started = StartThread(
+          &supervisor->keeper_,
+          [shared = supervisor->state_, find = std::move(find_name)] { shared->Keep(find); });
       !started.ok()) {
     return started;
   }
@@ -110,8 +115,32 @@ absl::Status MemberSupervisor::State::StartMember() {
   return absl::OkStatus();
 }
 
-void MemberSupervisor::State::Keep() {
+bool MemberSupervisor::State::AwaitName(const FindName& find_name) {
+  const Instant late = ReadMonotonicClocks() + kNameDelayMax;
+  std::unique_lock lock(mutex);
+  while (name.empty()) {
+    const bool is_late = ReadMonotonicClocks().Reached(late);
+    if (is_late) options.assert_new = false;  // that was asserted of the replica's start
+    if (changed.wait_for(lock, is_late ? kPauseMax : absl::Milliseconds(500),
+                         [this] { return closing; }))
+      break;
+    finds_name = true;
+    lock.unlock();
+    options.id = find_name();
+    lock.lock();
+    finds_name = false;
+    name = options.id;
+    has_name = !name.empty();
+  }
+  return !closing;
+}
+
+void MemberSupervisor::State::Keep(const FindName& find_name) {
   absl::Status why;
+  if (find_name != nullptr) {
+    if (!AwaitName(find_name)) return;
+    why = StartMember();
+  }
   while (why.ok()) {
     std::unique_ptr<Member> ended;
     {
@@ -164,6 +193,7 @@ void MemberSupervisor::EndKeeper() {
     state_->closing = true;
     state_->changed.notify_one();
     keeper = std::move(keeper_);
+    if (state_->finds_name && keeper.joinable()) keeper.detach();  // it starts no member now
   }
   if (keeper.get_id() == std::this_thread::get_id()) keeper.detach();
   if (keeper.joinable()) keeper.join();
@@ -172,6 +202,21 @@ void MemberSupervisor::EndKeeper() {
 std::unique_ptr<Member> MemberSupervisor::TakeMember() {
   const std::lock_guard lock(state_->mutex);
   return std::move(state_->member);
+}
+
+std::string MemberSupervisor::name() const {
+  const std::lock_guard lock(state_->mutex);
+  return state_->name;
+}
+
+std::function<std::optional<MemberId>()> MemberSupervisor::IdSource() const {
+  return [weak = std::weak_ptr(state_)]() -> std::optional<MemberId> {
+    const std::shared_ptr<State> state = weak.lock();
+    if (state == nullptr) return MemberId();
+    const std::lock_guard lock(state->mutex);
+    if (state->name.empty()) return std::nullopt;
+    return state->member == nullptr ? MemberId() : state->member->id();
+  };
 }
 
 absl::StatusOr<ClusterStatus> MemberSupervisor::Status(absl::Duration timeout) const {

@@ -2,9 +2,12 @@
 #ifndef TENURE_OPEN_MEMBER_SUPERVISOR_H_
 #define TENURE_OPEN_MEMBER_SUPERVISOR_H_
 
+#include <atomic>
+#include <functional>
 #include <memory>
 #include <mutex>
 #include <optional>
+#include <string>
 #include <thread>
 
 #include "absl/status/status.h"
@@ -21,11 +24,24 @@ namespace tenure {
 // Thread-safe.
 class MemberSupervisor {
  public:
+  // The member's name, or "" if it has none yet. It may block for long, and outlive the supervisor.
+  using FindName = std::function<std::string()>;
+  // How long a platform may take to publish the name of a new host.
+  static constexpr absl::Duration kNameDelayMax = absl::Minutes(1);
+
+  // With `find_name`, the member starts in the background, as soon as that gives it a name.
   // The errors are those of StartMember. `options.on_stopped` runs on the keeping thread.
   static absl::StatusOr<std::unique_ptr<MemberSupervisor>> Start(MemberOptions options,
-                                                                 TransportOptions transport);
+                                                                 TransportOptions transport,
+                                                                 FindName find_name = nullptr);
   ~MemberSupervisor();
 
+  bool has_name() const { return state_->has_name; }
+  // Empty until `find_name` has found one.
+  std::string name() const;
+  // The result gives the member's id at that time, or std::nullopt while it has no name. The id is
+  // empty while the member does not run. It never blocks, and may outlive this object.
+  std::function<std::optional<MemberId>()> IdSource() const;
   // The member's own view of the cluster, or why there is no member.
   absl::StatusOr<ClusterStatus> Status(absl::Duration timeout) const;
   // Member::Leave, and then Stop. A later call waits for that, and returns OK.
@@ -36,7 +52,9 @@ class MemberSupervisor {
   // the MemberSupervisor. TakeMember() breaks the cycle.
   struct State : std::enable_shared_from_this<State> {
     absl::Status StartMember();
-    void Keep();
+    void Keep(const FindName& find_name);
+    // False if `closing` is set first.
+    bool AwaitName(const FindName& find_name);
     // Tries until the disk has room, or `closing` is set. Returns the last error.
     absl::Status StartWhenThereIsRoom(absl::Status why);
     void ReportStop(const absl::Status& why);
@@ -50,6 +68,9 @@ class MemberSupervisor {
     std::unique_ptr<Member> member;       // null between two starts, and after the last
     std::optional<absl::Status> stopped;  // why `member` has stopped by itself
     absl::Status failure;                 // why there is none, once `on_stopped` was told
+    std::string name;
+    std::atomic<bool> has_name = false;  // for a forked child, which must not lock
+    bool finds_name = false;             // the keeping thread is in that function
     bool closing = false;
   };
 

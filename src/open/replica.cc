@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <atomic>
 #include <memory>
+#include <optional>
 #include <string>
 #include <utility>
 #include <vector>
@@ -27,6 +28,8 @@
 #include "open/connect.h"
 #include "open/member_supervisor.h"
 #include "open/replica_log.h"
+#include "open/takeover/file_journal.h"
+#include "open/takeover/inherited_sessions.h"
 #include "open/uri.h"
 #include "tenure/own_backend.h"
 #include "tenure/tenure.h"
@@ -37,6 +40,7 @@ class Replica::Impl {
  public:
   ~Impl() {
     log->CloseIfInSink();
+    inherited = nullptr;
     member = nullptr;
     log->Close(/*flush=*/coordinator.backend() == nullptr || CheckMayBlock().ok());
   }
@@ -48,11 +52,17 @@ class Replica::Impl {
   }
 
   std::string name;
-  std::string role;  // a sentence that says what this replica is, and why
+  std::string role;           // a sentence that says what this replica is, and why
+  bool uses_members = false;  // and not memory: or another store
   std::shared_ptr<ReplicaLog> log;
   Coordinator coordinator;
   std::shared_ptr<client_internal::WaitWatch> wait_watch;
-  std::unique_ptr<MemberSupervisor> member;  // null if the name is not in the list
+  std::unique_ptr<MemberSupervisor> member;  // null if it can never run one
+  const Instant started = ReadMonotonicClocks();
+  // Its member has no name yet, and no status has shown that all members run elsewhere.
+  std::atomic<bool> may_be_missed = false;
+  std::shared_ptr<takeover::FileJournal> journal;
+  std::shared_ptr<takeover::InheritedSessions> inherited;
   std::atomic<bool> stopping = false;
 };
 
@@ -93,6 +103,21 @@ void LogRole(const Replica::Impl& replica, const char* role) {
       {.message = replica.role, .fields = {{"event", "replica_started"}, {"role", role}}});
 }
 
+MemberSupervisor::FindName NameFinder(const std::vector<Peer>& members,
+                                      const std::shared_ptr<ReplicaLog>& log) {
+  return [members, weak = std::weak_ptr(log)] {
+    std::string name = config::FindNameByAddress(members, absl::ZeroDuration())
+                           .value_or(config::NameByAddress())
+                           .name;
+    if (const std::shared_ptr<ReplicaLog> alive = weak.lock(); alive != nullptr && !name.empty()) {
+      alive->Write({.message = absl::StrCat("runs the member ", name,
+                                            ", whose address now leads to this host"),
+                    .fields = {{"event", "name_found"}, {"name", name}}});
+    }
+    return name;
+  };
+}
+
 // Connects to the listed members, and starts this replica's member if it is one of them.
 absl::Status JoinList(ReplicaOptions options, Replica::Impl& replica) {
   const absl::StatusOr<std::vector<Peer>> members =
@@ -116,7 +141,12 @@ absl::Status JoinList(ReplicaOptions options, Replica::Impl& replica) {
                                        absl::StrJoin(names, ", "),
                                        " (see TENURE_ID and TENURE_ID_FROM_ADDRESS)");
   LogRole(replica, listed ? "member" : "client");
-  if (!listed) return absl::OkStatus();
+  if (!listed && !options.id_from_address) return absl::OkStatus();
+  if (!listed) {
+    replica.role = absl::StrCat("uses the members ", absl::StrJoin(names, ", "),
+                                " (see TENURE_ID_FROM_ADDRESS)");
+    replica.may_be_missed = true;
+  }
   if (const std::string warning = config::DataPathWarning(options.member.data); !warning.empty()) {
     replica.log->Write({LogLevel::kWarning,
                         replica.name,
@@ -131,7 +161,8 @@ absl::Status JoinList(ReplicaOptions options, Replica::Impl& replica) {
         if (of_user) of_user(address);
       };
   absl::StatusOr<std::unique_ptr<MemberSupervisor>> member =
-      MemberSupervisor::Start(std::move(options.member), std::move(options.transport));
+      MemberSupervisor::Start(std::move(options.member), std::move(options.transport),
+                              listed ? nullptr : NameFinder(*members, replica.log));
   if (!member.ok()) return member.status();
   replica.member = *std::move(member);
   return absl::OkStatus();
@@ -151,18 +182,22 @@ absl::Status JoinUri(const ReplicaOptions& options, Replica::Impl& replica) {
 // Fills an empty `member.id`. Returns a warning, or an empty text.
 absl::StatusOr<std::string> ChooseName(ReplicaOptions& options) {
   std::string& id = options.member.id;
+  options.id_from_address &= id.empty();
   if (!id.empty()) return "";
   id = config::DefaultName(options.member.cluster);
   const absl::StatusOr<std::vector<Peer>> members =
       member::ParseClusterList(options.member.cluster);
   if (!options.id_from_address || !members.ok()) return "";
-  const absl::StatusOr<config::NameByAddress> found = config::FindNameByAddress(*members);
+  const std::string& data = options.member.data;
+  const bool has_data = !data.empty() && access((data + "/tenure.db").c_str(), F_OK) == 0;
+  const absl::StatusOr<config::NameByAddress> found =
+      has_data ? config::FindNameByAddress(*members)
+               : config::FindNameByAddress(*members, absl::ZeroDuration());
   if (!found.ok()) return found.status();
   if (!found->name.empty()) id = found->name;
   if (std::ranges::count(*members, id, &Peer::name) > 0) return "";
   // As a client it would be ready, and a rolling deployment would go on without its member.
-  const std::string& data = options.member.data;
-  if (!data.empty() && access((data + "/tenure.db").c_str(), F_OK) == 0) {
+  if (has_data) {
     return absl::UnavailableError(absl::StrCat(
         "id-from-address: ", data,
         " has a member's data, but no listed address is this host's: start the replica again once "
@@ -171,12 +206,60 @@ absl::StatusOr<std::string> ChooseName(ReplicaOptions& options) {
   if (found->unresolved.empty()) return "";
   return absl::StrCat(
       "found no address for ", absl::StrJoin(found->unresolved, ", "),
-      ", and starts as a client. If that name is this host's, restart the replica once DNS has it");
+      ", and starts as a client. If that name is this host's, its member starts once DNS has it");
 }
 
 absl::Duration TimeLeft(absl::Duration limit, Instant since) {
   const absl::Duration passed = absl::Nanoseconds(ReadMonotonicClocks().HolderElapsedNs(since));
   return std::max(limit - passed, absl::ZeroDuration());
+}
+
+// A new copy may be the successor of a member, although DNS does not say so yet. If it passed its
+// probe, a rolling deployment would stop the next member too.
+Readiness ReadinessWithoutName(Replica::Impl& replica, absl::Duration timeout) {
+  const bool is_late =
+      ReadMonotonicClocks().Reached(replica.started + MemberSupervisor::kNameDelayMax);
+  if (!is_late) {
+    const absl::StatusOr<ClusterStatus> status = replica.coordinator.Status(timeout);
+    if (!status.ok() || status->leader.empty() ||
+        !std::ranges::all_of(status->members, &MemberStatus::reachable)) {
+      return {.can_grant = true,
+              .reason = absl::StrCat(replica.name,
+                                     " waits for up to a minute, because a member is down, and DNS "
+                                     "may still give its name to this host")};
+    }
+  }
+  replica.may_be_missed = false;
+  return {.can_grant = true, .passes_probe = true};
+}
+
+// The replica works without the file too, so each failure is only a warning.
+void UseSessionFile(const std::string& path, Replica::Impl& replica) {
+  const auto log = [weak = std::weak_ptr(replica.log)](const LogRecord& record) {
+    if (const std::shared_ptr<ReplicaLog> alive = weak.lock()) alive->Write(record);
+  };
+  const auto warn = [log, path](const absl::Status& why) {
+    log({.level = LogLevel::kWarning,
+         .message =
+             absl::StrCat("cannot use the session file ", path,
+                          ", so others wait for the TTL if this replica crashes: ", why.message()),
+         .fields = {{"event", "session_file_unused"}, {"path", path}}});
+  };
+  if (!replica.uses_members)
+    return warn(absl::UnimplementedError("only a cluster of Tenure's members uses one"));
+  absl::StatusOr<std::unique_ptr<takeover::SessionFile>> file = takeover::SessionFile::Open(path);
+  if (!file.ok()) return warn(file.status());
+  const std::vector<takeover::SessionRecord> records = (*file)->inherited();
+  const auto journal = takeover::FileJournal::Start(*std::move(file), warn);
+  if (!journal.ok()) return warn(journal.status());
+  replica.journal = *journal;
+  replica.coordinator.sessions()->set_journal(*journal);
+  replica.inherited = takeover::InheritedSessions::End(
+      records, {.backend = replica.coordinator.backend(),
+                .journal = *journal,
+                .own_member = replica.member != nullptr ? replica.member->IdSource()
+                                                        : [] { return std::nullopt; },
+                .log = log});
 }
 
 absl::Status EmptyReplica() {
@@ -218,9 +301,12 @@ absl::StatusOr<Replica> StartReplica(ReplicaOptions options) {
   }
   const bool is_uri = absl::StartsWith(cluster, "memory:") ||
                       absl::StrContains(cluster.substr(0, cluster.find('=')), "://");
+  replica->uses_members = !is_uri || absl::StartsWith(cluster, "tenure://");
+  const std::string session_file = options.session_file;
   const absl::Status joined =
       is_uri ? JoinUri(options, *replica) : JoinList(std::move(options), *replica);
   if (!joined.ok()) return joined;
+  if (!session_file.empty()) UseSessionFile(session_file, *replica);
   const Coordinator& coordinator = replica->coordinator;
   replica->wait_watch =
       client_internal::WaitWatch::Of(*coordinator.sessions(), coordinator.backend());
@@ -245,7 +331,9 @@ Replica::~Replica() {
 }
 
 std::string Replica::name() const { return impl_ == nullptr ? "" : impl_->name; }
-bool Replica::is_member() const { return impl_ != nullptr && impl_->member != nullptr; }
+bool Replica::is_member() const {
+  return impl_ != nullptr && impl_->member != nullptr && impl_->member->has_name();
+}
 Coordinator Replica::coordinator() const {
   return impl_ == nullptr ? Coordinator() : impl_->coordinator;
 }
@@ -253,7 +341,8 @@ Coordinator Replica::coordinator() const {
 Readiness Replica::readiness(DurationArg timeout) const {
   const absl::Status refusal = impl_ == nullptr ? EmptyReplica() : impl_->CheckMayBlock();
   if (!refusal.ok()) return {.reason = std::string(refusal.message())};
-  const std::string& name = impl_->name;
+  const bool has_member = is_member();
+  const std::string name = has_member ? impl_->member->name() : impl_->name;
   if (impl_->stopping) return {.reason = absl::StrCat(name, " is shutting down")};
   const Instant start = ReadMonotonicClocks();
   absl::StatusOr<ClusterStatus> own;
@@ -263,7 +352,7 @@ Readiness Replica::readiness(DurationArg timeout) const {
     const std::string why = own.ok() ? WhyNotReady(*own) : std::string(own.status().message());
     of_member = why.empty() ? "" : absl::StrCat(name, ": ", why);
   };
-  if (impl_->member != nullptr) ask_member(timeout);
+  if (has_member) ask_member(timeout);
   if (own.ok() && ReadinessOf(*own) == MemberReadiness::kAwaitsLaterMembers)
     return {.passes_probe = true, .reason = of_member};
   Coordinator& cluster = impl_->coordinator;
@@ -272,6 +361,8 @@ Readiness Replica::readiness(DurationArg timeout) const {
                           ? absl::StrCat(name, " ", impl_->role, ": ", grants.message())
                           : of_member};
   }
+  if (!has_member && impl_->may_be_missed)
+    return ReadinessWithoutName(*impl_, TimeLeft(2 * absl::Duration(timeout), start));
   // The cluster may have become ready only while this call waited for it.
   if (!of_member.empty()) ask_member(TimeLeft(2 * absl::Duration(timeout), start));
   if (of_member.empty()) return {.can_grant = true, .passes_probe = true};
@@ -295,8 +386,9 @@ absl::Status Replica::Shutdown(DurationArg limit, absl::FunctionRef<void()> fini
     finished = ReadMonotonicClocks();
   });
   absl::Status status;
-  if (is_member()) status = impl_->member->LeaveAndStop(TimeLeft(limit, finished));
+  if (impl_->member != nullptr) status = impl_->member->LeaveAndStop(TimeLeft(limit, finished));
   status.Update(closed);
+  if (impl_->journal != nullptr) impl_->journal->Close(TimeLeft(limit, finished));
   impl_->log->Close(/*flush=*/true);
   return status;
 }

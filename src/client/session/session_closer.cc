@@ -27,6 +27,16 @@ void SessionCloser::LeaveToExpire(SessionId id) {
   Enter(State::kExpiring);
 }
 
+void SessionCloser::Skip(SessionId id) {
+  id_ = id;
+  Enter(State::kEnded);
+  EraseRecord();
+}
+
+void SessionCloser::EraseRecord() const {
+  if (const std::shared_ptr<SessionJournal> journal = journal_.lock()) journal->Erase(id_, nullptr);
+}
+
 void SessionCloser::Enter(State state) {
   Require(state_.exchange(state, std::memory_order_acq_rel) == State::kOpen, "a session ends once");
   state_.notify_all();
@@ -44,6 +54,8 @@ void SessionCloser::Send(Backend& backend, std::vector<CallPtr> earlier, absl::D
          } else {
            State closing = State::kClosing;
            state_.compare_exchange_strong(closing, State::kGivenUp, std::memory_order_acq_rel);
+           // If the process ends before the close has had its TTL, the next one may finish it.
+           if (transient && !backend_.expired()) EraseRecord();
          }
          if (done) RunCallback(done, std::move(status));
        });
@@ -128,6 +140,7 @@ void SessionCloser::Call(Backend& backend, absl::Duration timeout, StatusDone do
                                     "it, so that their lock_delay applies")));
                  }
                  self->state_.store(State::kEnded, std::memory_order_release);
+                 self->EraseRecord();
                  if (std::holds_alternative<SessionClosed>(answer->result)) {
                    return std::move(done)(absl::OkStatus());
                  }

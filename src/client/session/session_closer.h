@@ -10,6 +10,7 @@
 
 #include "absl/time/time.h"
 #include "client/session/call.h"
+#include "client/session/session_journal.h"
 #include "tenure/backend.h"
 #include "tenure/types.h"
 
@@ -19,8 +20,9 @@ namespace tenure::client_internal {
 // neither the SessionCore nor the backend alive. Thread-safe.
 class SessionCloser : public std::enable_shared_from_this<SessionCloser> {
  public:
-  SessionCloser(std::weak_ptr<Backend> backend, InstanceKey key)
-      : backend_(std::move(backend)), key_(key) {}
+  SessionCloser(std::weak_ptr<Backend> backend, InstanceKey key,
+                std::weak_ptr<SessionJournal> journal = {})
+      : backend_(std::move(backend)), key_(key), journal_(std::move(journal)) {}
 
   // When the SessionCore ends, it calls exactly one of Begin(), LeaveToExpire() and Skip(), before
   // it runs any callback.
@@ -31,7 +33,7 @@ class SessionCloser : public std::enable_shared_from_this<SessionCloser> {
   // would free its locks without their lock_delay.
   void LeaveToExpire(SessionId id);
   // No close is needed: the cluster has ended the session, or never opened it.
-  void Skip() { Enter(State::kEnded); }
+  void Skip(SessionId id);
 
   // Makes a later close tell the cluster that the holder gave up (CloseSession::lapsed).
   void ReportLapse() { reports_lapse_.store(true, std::memory_order_relaxed); }
@@ -57,6 +59,7 @@ class SessionCloser : public std::enable_shared_from_this<SessionCloser> {
   enum class State : std::uint32_t { kOpen, kClosing, kGivenUp, kExpiring, kEnded };
 
   void Enter(State state);
+  void EraseRecord() const;
   // Polls the cluster until the expiring session has ended, for `timeout` at most.
   void AwaitExpiry(const std::shared_ptr<Backend>& backend, absl::Duration timeout,
                    StatusDone done);
@@ -69,6 +72,7 @@ class SessionCloser : public std::enable_shared_from_this<SessionCloser> {
 
   const std::weak_ptr<Backend> backend_;
   const InstanceKey key_;
+  const std::weak_ptr<SessionJournal> journal_;
   std::atomic<State> state_{State::kOpen};
   std::atomic<bool> reports_lapse_{false};
   // id_ and ttl_ are constant once state_ has left kOpen, so they need no mutex.

@@ -60,7 +60,7 @@ SessionCore::SessionCore(std::shared_ptr<Backend> backend,
       options_(WithDefaults(std::move(options))),
       key_(key),
       window_(window),
-      closer_(std::make_shared<SessionCloser>(backend_, key)),
+      closer_(std::make_shared<SessionCloser>(backend_, key, group_->journal())),
       lease_(options_.clock_drift_max) {}
 
 SessionCore::~SessionCore() { End(Cause::kClosed, ClosedStatus()); }
@@ -138,10 +138,16 @@ bool SessionCore::OnOpened(const SessionOpened& opened) {
   round_trip_ns_.store(loop().Now().HolderElapsedNs(open_sent_), std::memory_order_relaxed);
   id_.store(opened.session, std::memory_order_release);
   if (metrics_ != nullptr) metrics_->OnSessionOpened();
+  if (group_->journal() != nullptr) Record();
   lock.unlock();
   Listen(/*hints=*/false);
-  lock.lock();
-  if (!usable()) return true;
+  if (group_->journal() == nullptr) BeginUse();
+  return true;
+}
+
+void SessionCore::BeginUse() {
+  ScopedLock lock(mutex_);
+  if (!usable()) return;
   if (loop().Now().Reached(lease_.next_attempt())) {
     // Opening took so long that a renewal is already due. No caller has the session yet, so it
     // holds nothing, and a renewal may safely restart even an expired lease.
@@ -150,7 +156,6 @@ bool SessionCore::OnOpened(const SessionOpened& opened) {
     lock.unlock();
     FinishOpening(absl::OkStatus());
   }
-  return true;
 }
 
 void SessionCore::Listen(bool hints) {
@@ -216,7 +221,7 @@ void SessionCore::End(Cause cause, const absl::Status& reason, absl::Duration ti
     if (cause == Cause::kEndedByCluster)
       why = WithOwnershipLost({why.code(), absl::StrCat(why.message(), DescribeStall())});
     if (id() == 0 || cause == Cause::kEndedByCluster) {
-      closer_->Skip();
+      closer_->Skip(id());
     } else if (MustExpireForLockDelay()) {
       closer_->LeaveToExpire(id());
     } else {

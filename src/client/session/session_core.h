@@ -147,7 +147,23 @@ class SessionCore : public std::enable_shared_from_this<SessionCore> {
   void SendOpen(absl::Duration timeout, absl::Status at_limit);
   void OnOpenFailed(const absl::StatusOr<Reply>& answer, const absl::Status& at_limit);
   bool OnOpened(const SessionOpened& opened);  // false if the session has already ended
+  void BeginUse();
   void FinishOpening(absl::Status status);
+
+  // ---- the session's record in a SessionJournal (session_core_journal.cc)
+  void Record() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
+  // A later process's close would skip a lock_delay. So such a request waits until the record is
+  // gone.
+  bool AwaitsErasure(const Call& call) const ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) {
+    return recorded_ && !call.caller_notified_ && AsksForDelay(call.operation());
+  }
+  void EraseRecord() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
+  void OnErased(const absl::Status& erased);
+  // Returns the journal's callback. `then` runs once on the Loop: with its result, or with an error
+  // after `timeout`.
+  SessionJournal::Done AwaitJournal(absl::Duration timeout,
+                                    void (*then)(SessionCore&, const absl::Status&))
+      ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
 
   // ---- ending the session (session_core.cc)
   // Ends the session unless it has already ended. In both cases, `done` runs when the cluster has
@@ -263,6 +279,9 @@ class SessionCore : public std::enable_shared_from_this<SessionCore> {
   bool loop_stopped_ ABSL_GUARDED_BY(mutex_) = false;
   // Some request of this session had a lock_delay.
   bool asked_for_delay_ ABSL_GUARDED_BY(mutex_) = false;
+  bool recorded_ ABSL_GUARDED_BY(mutex_) = false;  // the journal may have this session
+  bool erasing_ ABSL_GUARDED_BY(mutex_) = false;
+  TimerHandle journal_timer_ ABSL_GUARDED_BY(mutex_);
   GrantList grants_ ABSL_GUARDED_BY(mutex_);
 
   // The next three fields are used only while the session is being opened.

@@ -138,6 +138,7 @@ void SessionCore::SetTimer(const CallPtr& call) {
 
 bool SessionCore::HasRoomFor(const Call& call) const {
   mutex_.RequireHeld();
+  if (AwaitsErasure(call)) return false;
   // Ordinary calls leave half for reserved ones, which leave the last place to PopSendable().
   return sequences_.ahead() < (call.is_reserved_ ? window_ - 1 : window_ / 2);
 }
@@ -146,6 +147,7 @@ void SessionCore::HoldBack(const CallPtr& call) {
   mutex_.RequireHeld();
   held_back_[call->is_reserved_ ? 1 : 0].push_back(call);
   holds_back_.store(true, std::memory_order_relaxed);
+  if (AwaitsErasure(*call)) EraseRecord();
 }
 
 CallPtr SessionCore::PopSendable() {
@@ -202,6 +204,7 @@ void SessionCore::Send(const SessionPtr& self, const CallPtr& call,
                        ScopedLock<AdaptiveMutex>& lock) {
   Number(*call);
   asked_for_delay_ |= AsksForDelay(call->operation());
+  Require(!asked_for_delay_ || !recorded_, "a recorded session asks for no lock_delay");
   if (inline_backend_ != nullptr && inline_backend_->MayAnswerInline()) {
     return RunInline(self, call, lock);
   }

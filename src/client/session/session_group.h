@@ -23,6 +23,7 @@
 #include "client/session/keepers.h"
 #include "client/session/local_wins.h"
 #include "client/session/session_closer.h"
+#include "client/session/session_journal.h"
 #include "client/waiting/stop_hook.h"
 #include "client/waiting/user_code.h"
 #include "tenure/backend.h"
@@ -52,6 +53,10 @@ class SessionGroup : public std::enable_shared_from_this<SessionGroup> {
   // sessions, and InForkedChild() compares with the process that created `parent`. Call it before
   // this group is used.
   void Join(const std::shared_ptr<SessionGroup>& parent);
+
+  // Null unless it is set, before this group is used. Every guard keeps it alive.
+  const std::shared_ptr<SessionJournal>& journal() const { return journal_; }
+  void set_journal(std::shared_ptr<SessionJournal> journal) { journal_ = std::move(journal); }
 
   bool InForkedChild() const { return fork_check_->InChild(); }
   void Add(const SessionPtr& session);
@@ -95,6 +100,7 @@ class SessionGroup : public std::enable_shared_from_this<SessionGroup> {
   mutable Keepers keepers_;
   std::shared_ptr<const ForkCheck> fork_check_ = std::make_shared<const ForkCheck>();
   std::shared_ptr<SessionGroup> parent_;  // null unless Join() was called
+  std::shared_ptr<SessionJournal> journal_;
   std::stop_source ending_;
   StopHook on_parent_ending_;
 

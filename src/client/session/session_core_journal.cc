@@ -1,0 +1,73 @@
+// SessionCore: keeps its record in the SessionJournal.
+#include <memory>
+#include <utility>
+#include <vector>
+
+#include "absl/status/status.h"
+#include "absl/strings/str_cat.h"
+#include "absl/time/time.h"
+#include "base/scoped_lock.h"
+#include "client/session/session_core.h"
+
+namespace tenure::client_internal {
+namespace {
+
+// A session without a record merely costs its TTL after a crash. So a disk that hangs must not stop
+// the opening.
+constexpr absl::Duration kRecordTimeout = absl::Milliseconds(500);
+// The session's later requests wait behind the one with the lock_delay.
+constexpr absl::Duration kEraseTimeout = absl::Seconds(2);
+
+}  // namespace
+
+SessionJournal::Done SessionCore::AwaitJournal(absl::Duration timeout,
+                                               void (*then)(SessionCore&, const absl::Status&)) {
+  mutex_.RequireHeld();
+  const auto finish = [weak = weak_from_this(), then,
+                       finished = std::make_shared<bool>()](const absl::Status& result) {
+    const SessionPtr self = weak.lock();
+    if (self != nullptr && !std::exchange(*finished, true)) then(*self, result);
+  };
+  journal_timer_ = loop().At(loop().Now() + timeout, [finish] {
+    finish(absl::UnavailableError("its disk does not answer"));
+  });
+  return [backend = std::weak_ptr(backend_), finish](const absl::Status& result) {
+    if (const std::shared_ptr<Backend> alive = backend.lock())
+      alive->loop().Post([finish, result] { finish(result); });
+  };
+}
+
+void SessionCore::Record() {
+  recorded_ = true;
+  const auto then = [](SessionCore& self, const absl::Status& /*recorded*/) { self.BeginUse(); };
+  group_->journal()->Record(id(), key_, AwaitJournal(kRecordTimeout, then));
+}
+
+void SessionCore::EraseRecord() {
+  if (std::exchange(erasing_, true)) return;
+  const auto then = [](SessionCore& self, const absl::Status& erased) { self.OnErased(erased); };
+  group_->journal()->Erase(id(), AwaitJournal(kEraseTimeout, then));
+}
+
+void SessionCore::OnErased(const absl::Status& erased) {
+  std::vector<CallPtr> refused;
+  {
+    const ScopedLock lock(mutex_);
+    erasing_ = false;
+    recorded_ = !erased.ok();
+    for (const CallPtr& call : held_back_[0]) {
+      if (AwaitsErasure(*call) && call->ClaimCaller()) refused.push_back(call);
+    }
+  }
+  SendHeldBack();
+  for (const CallPtr& call : refused) {
+    Call::Fail(
+        *callbacks_, call, shared_from_this(),
+        absl::UnavailableError(absl::StrCat(
+            "a lock_delay needs the session's record erased from the session file, which failed (",
+            erased.message(), "): try again, or start without TENURE_SESSION_FILE")),
+        /*caller_notified=*/false);
+  }
+}
+
+}  // namespace tenure::client_internal
