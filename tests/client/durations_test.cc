@@ -570,7 +570,14 @@ constexpr const char* kElsewhere[] = {
     // In campaigning_test.cc and elector_test.cc
     "CampaignOptions::drain_timeout", "CampaignOptions::restart_delay",
     "ElectorOptions::drain_timeout", "ElectorOptions::restart_delay", "Elector::StepDown(stay_out)",
-    "Leadership::AwaitStop(timeout)",
+    "Leadership::AwaitStop(timeout)", "ElectorOptions::ttl",
+    // In hold_limit_test.cc, here and in tests/groups
+    "LockOptions::hold_limit", "AcquireOptions::hold_limit", "AcquireAllOptions::hold_limit",
+    "CampaignOptions::hold_limit", "ElectorOptions::hold_limit", "WorkOptions::hold_limit",
+    "LockGuard::Extend(at_least)",
+    // Only passed on to the same function as LockGuard::Extend's
+    "LockSetGuard::Extend(at_least)", "StdLockable::Extend(at_least)",
+    "Leadership::Extend(at_least)", "Elector::Extend(at_least)", "Partition::Extend(at_least)",
     // In kept_locks_test.cc
     "KeptLocksOptions::keep",
     // Only passed on to Election::Describe

@@ -32,6 +32,17 @@ std::vector<std::string> logged;
 void RunDueJobs(Revision term) { rounds.push_back(term); }
 void LogError(const absl::Status& error) { logged.push_back(error.ToString()); }
 
+struct Poller {
+  void Start(Revision /*term*/) { logged.push_back(name + " starts"); }
+  void StopAndJoin() {
+    node.SleepFor(absl::Seconds(2));
+    logged.push_back(name + " has stopped");
+  }
+  std::string name;
+  for_testing::VirtualNode& node;
+};
+
+#include "poller_of_the_page.h"
 #include "scheduler_of_the_page.h"
 
 class ElectorTest : public ::testing::Test {
@@ -70,6 +81,80 @@ TEST_F(ElectorTest, TheJobOfThePageRunsOnOneCopyThroughAPauseAndAnExit) {
   second.reset();
   EXPECT_EQ(Leader("scheduler"), "first");
   EXPECT_TRUE(std::is_sorted(rounds.begin(), rounds.end()));
+}
+
+TEST_F(ElectorTest, SuccessorStartsOnlyAfterOnStopHasReturned) {
+  Poller one{"a", node_}, other{"b", node_};
+  std::unique_ptr<Elector> a = RunWhileLeading(a_, one);
+  Run(1);
+  const std::unique_ptr<Elector> b = RunWhileLeading(a_, other);
+  Run(1);
+  a->StepDown();
+  Run(5);
+  b->Stop();
+  EXPECT_TRUE(absl::IsCancelled(b->status()));
+  Run(5);
+  a.reset();
+  Run(5);
+  EXPECT_THAT(logged, ElementsAre("a starts", "a has stopped", "b starts", "b has stopped",
+                                  "a starts", "a has stopped"));
+}
+
+TEST_F(ElectorTest, OnStopFollowsAnOnStartThatThrows) {
+  std::stop_token stop;
+  bool stopped = false;
+  const Elector a(a_, "e",
+                  {.restart_delay = absl::InfiniteDuration(),
+                   .on_error = LogError,
+                   .on_start =
+                       [&](Leadership& leadership) {
+                         stop = leadership.stop();
+                         throw std::runtime_error("no");
+                       },
+                   .on_stop = [&] { stopped = stop.stop_requested(); }});
+  Run(1);
+  EXPECT_TRUE(stopped);
+  EXPECT_THAT(logged, ElementsAre(ContainsRegex("threw an exception: no")));
+}
+
+TEST_F(ElectorTest, StopWaitsForALeadThatHasCalledStopItself) {
+  bool returned = false;
+  Elector a(a_, "e", {}, [&](Leadership&) {
+    a.Stop();
+    node_.SleepFor(absl::Seconds(5));
+    returned = true;
+  });
+  Run(1);
+  a.Stop();
+  EXPECT_TRUE(returned);
+}
+
+TEST_F(ElectorTest, OwnTtlHasASessionThatOpensAgainAndEndsWithStop) {
+  const LockGuard lock = a_.mutex("m").Lock().value();
+  const Elector plain(a_, "plain");
+  Elector a(a_, "e", {.ttl = absl::Seconds(2)});
+  Run(1);
+  EXPECT_EQ(member_->coordinator().Status()->sessions, 2U);
+  const Revision first = a.term();
+  node_.Pause();
+  Run(4);
+  EXPECT_EQ(a.remaining(), absl::ZeroDuration());
+  node_.Resume();
+  Run(2);
+  EXPECT_TRUE(lock.Valid() && plain.IsLeader());
+  EXPECT_GT(a.term(), first);
+  a.Stop();
+  Run(1);
+  EXPECT_EQ(member_->coordinator().Status()->sessions, 1U);
+}
+
+TEST_F(ElectorTest, RefusesABadTtlAndBothKindsOfFunctions) {
+  const Elector both(a_, "e", {.on_stop = [] {}}, [](Leadership&) {});
+  const Elector negative(a_, "e", {.ttl = absl::Seconds(-1)});
+  const Elector infinite(a_, "e", {.ttl = absl::InfiniteDuration()});
+  Run(1);
+  for (const Elector* each : {&both, &negative, &infinite})
+    EXPECT_TRUE(absl::IsInvalidArgument(each->status())) << each->status();
 }
 
 TEST_F(ElectorTest, ReportsEachLeaderAndStaysOutAfterSteppingDown) {

@@ -302,5 +302,16 @@ TEST_P(Conformance, StatusCountsSessionsAndLocks) {
   EXPECT_FALSE(status->members.empty());
 }
 
+TEST_P(Conformance, HoldLimitPassesALockAndATermOn) {
+  constexpr absl::Duration kLimit = absl::Milliseconds(50);
+  LockGuard hung = one().mutex("a").Lock({.hold_limit = kLimit}).value();
+  EXPECT_OK(two().mutex("a").Lock({.wait = kLong}));
+  EXPECT_TRUE(!hung.Valid() && hung.lost().stop_requested());
+  EXPECT_TRUE(absl::IsNotFound(hung.Unlock(kLong)));
+  const Leadership term = one().election("e").Campaign({.hold_limit = kLimit}).value();
+  EXPECT_OK(two().election("e").Campaign({.wait = kLong}));
+  EXPECT_TRUE(absl::IsAborted(term.Extend()));
+}
+
 }  // namespace
 }  // namespace tenure::conformance

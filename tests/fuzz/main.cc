@@ -21,10 +21,11 @@ const Target* target = nullptr;
 void Choose() {
   const char* const wanted = std::getenv("TENURE_FUZZ");
   std::vector<const Target*> all = {
-      &kFirstBytes,     &kTlsFiles, &kFrames,       &kCalls,      &kCommands,      &kEntries,
-      &kSnapshots,      &kRows,     &kClusterLists, &kUris,       &kRules,         &kCommandLines,
-      &kOutputs,        &kCgroups,  &kConfigFiles,  &kAnswers,    &kStorageImages, &kServerSessions,
-      &kClientSessions, &kProbes,   &kBackups,      &kGroupLocks, &kGroupChanges};
+      &kFirstBytes,  &kTlsFiles,     &kFrames,        &kCalls,          &kCommands,
+      &kEntries,     &kSnapshots,    &kRows,          &kClusterLists,   &kUris,
+      &kRules,       &kCommandLines, &kOutputs,       &kCgroups,        &kSessionFiles,
+      &kConfigFiles, &kAnswers,      &kStorageImages, &kServerSessions, &kClientSessions,
+      &kProbes,      &kBackups,      &kGroupLocks,    &kGroupChanges};
 #ifdef TENURE_WITH_K8S
   all.push_back(&kLeases);
 #endif

@@ -22,7 +22,8 @@ struct Target {
 
 extern const Target kBackups, kGroupLocks, kGroupChanges;
 extern const Target kFirstBytes, kTlsFiles, kFrames, kCalls, kCommands, kEntries, kSnapshots, kRows;
-extern const Target kClusterLists, kUris, kRules, kCommandLines, kOutputs, kCgroups, kAnswers;
+extern const Target kClusterLists, kUris, kRules, kCommandLines, kOutputs, kCgroups, kSessionFiles,
+    kAnswers;
 extern const Target kStorageImages, kServerSessions, kClientSessions, kConfigFiles, kProbes;
 // Defined only in builds with TENURE_BUILD_ETCD.
 extern const Target kEtcdUris, kEtcdKeys, kEtcdMessages, kEtcdRules;

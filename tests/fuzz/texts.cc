@@ -18,6 +18,8 @@
 #include "member/access/permissions.h"
 #include "member/bootstrap/cluster_list.h"
 #include "member/usable_memory.h"
+#include "open/takeover/file_content.h"
+#include "open/takeover/processes.h"
 #include "open/uri.h"
 #include "tests/fuzz/target.h"
 
@@ -180,6 +182,23 @@ void ReadCgroups(absl::string_view text) {
   }
 }
 
+std::vector<std::string> SessionFileSeeds() {
+  return {takeover::EncodeHeader({"boot", 1, 2}, {3, 4}) + takeover::EncodeSlot({5, {6, 7}}),
+          "7 (a) S 4 5 6 7 8 9 10 11 12 13 14 15 16 17 18 19 1 21 22 23"};
+}
+
+void ReadSessionFile(absl::string_view bytes) {
+  takeover::ParseProcessStat(bytes);
+  if (!takeover::MayOverwrite(bytes)) return;
+  const auto content = takeover::DecodeContent(bytes);
+  if (!content.has_value()) return;
+  std::string again = takeover::EncodeHeader(content->place, content->writer);
+  for (const auto& slot : content->slots) again += takeover::EncodeSlot(slot);
+  const auto back = takeover::DecodeContent(again);
+  Require(back.has_value() && back->place == content->place && back->slots == content->slots,
+          "a session file round-trips");
+}
+
 }  // namespace
 
 const Target kClusterLists = {"cluster_lists", ClusterListSeeds, ReadClusterList};
@@ -189,5 +208,6 @@ const Target kCommandLines = {"command_lines", CommandLineSeeds, ReadCommandLine
 const Target kConfigFiles = {"config_files", ConfigFileSeeds, ReadConfig};
 const Target kOutputs = {"outputs", OutputSeeds, ReadOutput};
 const Target kCgroups = {"cgroups", CgroupSeeds, ReadCgroups};
+const Target kSessionFiles = {"session_files", SessionFileSeeds, ReadSessionFile};
 
 }  // namespace tenure::fuzz

@@ -41,6 +41,12 @@ TEST_F(K8sBackend, FollowerIsSilentAndTakesOverWithOneWrite) {
   EXPECT_THAT(TakeRequests(), ElementsAre("a put", "b put"));
 }
 
+TEST_F(K8sBackend, HoldLimitPassesTheLeaseOn) {
+  const Leadership hung = a_.election("e").Campaign({.hold_limit = Seconds(20)}).value();
+  EXPECT_OK(b_.election("e").Campaign({.wait = Seconds(21)}));
+  EXPECT_TRUE(absl::IsAborted(hung.status()));
+}
+
 TEST_F(K8sBackend, ObserverOfAFreeLeaseReadsOnceInATtl) {
   Observer observer = a_.election("e").Observe();
   ASSERT_OK(observer.Next());

@@ -159,6 +159,14 @@ TEST_F(MetricsTest, PausedHolderLosesItsLockAndItsLeadership) {
   EXPECT_EQ(Get("tenure_client_sessions_lost_total"), 1);
 }
 
+TEST_F(MetricsTest, PassedHoldLimitIsCountedOnce) {
+  LockGuard guard = client_.mutex("a").Lock({.hold_limit = absl::Milliseconds(1)}).value();
+  Settle();
+  guard = {};
+  Settle();
+  EXPECT_EQ(Get("tenure_client_grants_lost_total", Of("lock", "hold_limit")), 1);
+}
+
 TEST_F(MetricsTest, HolderThatGetsNoAnswersLapses) {
   const LockGuard guard = client_.mutex("a").Lock().value();
   for (int i = 0; i < 3; ++i) world_.network().SetClogged(Name(i) + ":1", "client", true);

@@ -1,4 +1,4 @@
 # StartReplica (src/open), with several replicas in one process.
 if(TENURE_BUILD_HTTP2 AND TENURE_BUILD_SQLITE)
-  tenure_add_to_test(api_test SOURCES replica_test.cc)
+  tenure_add_to_test(api_test SOURCES replica_test.cc session_file_test.cc)
 endif()

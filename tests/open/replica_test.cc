@@ -491,5 +491,21 @@ TEST_F(ReplicaTest, MemberWarnsWhileItsListedAddressLeadsToAnotherProcess) {
   EXPECT_TRUE(Eventually([&] { return Logged("no other process answers at its address"); }));
 }
 
+TEST_F(ReplicaTest, SessionFileStaysLockedWhileAGuardIsValid) {
+  Start(0, Options(0, /*members=*/1));
+  const auto start = [this](int i) -> Replica& {
+    ReplicaOptions options = Options(i, /*members=*/1);
+    options.session_file = directory_ / "sessions";
+    return Start(i, std::move(options));
+  };
+  const LockGuard ended = start(1).coordinator().mutex("a").Lock().value();
+  EXPECT_OK(replicas_[1].Shutdown());
+  const LockGuard valid = start(2).coordinator().mutex("a").Lock().value();
+  EXPECT_FALSE(Logged("session file"));
+  replicas_.erase(2);
+  EXPECT_OK(start(3).coordinator().mutex("b").Lock());
+  EXPECT_TRUE(Logged("another replica has its lock") && valid.Valid());
+}
+
 }  // namespace
 }  // namespace tenure

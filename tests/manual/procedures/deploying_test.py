@@ -135,6 +135,18 @@ class DeployingTest(Deployments):
         self.network.names['n3'] = self.network.new_own_ip()
         self.assertIn("has a member's data", service.is_refused('n3', status=1))
 
+    def test_empty_copy_fails_its_probe_until_late_dns_gives_it_a_member(self):
+        old, new = self.begin(Service(self)), Service(self, TENURE_ID_FROM_ADDRESS='true')
+        old.stop('n3')
+        new.host_names['n3'] = 'd25e88'
+        self.start_and_hang(new, ['n3'], 'DNS may still give its name to this host')
+        self.assertNotIn('ready', new.log('n3').splitlines())
+        new.publish('n3')
+        new.logs_line('n3', '^ready$')
+        old.addresses['n3'] = new.addresses['n3']
+        old.await_whole()
+        self.assert_nothing_lost()
+
     def test_order_needs_the_role_operate_and_is_audited(self):
         service = Service(self, TENURE_TLS_CA='ca.pem', TENURE_REQUIRE_TLS='true', TENURE_PERMISSIONS='rules')
         service.run(f'{ROOT}/examples/certificates.sh . --host={service.hosts["n1"]} n1 n2 n3 '
@@ -197,6 +209,7 @@ class DeployingTest(Deployments):
         self.begin(service)
         service.start_client()
         service.logs_line('client', 'is a client')
+        service.logs_line('client', '^ready$')
         service.deploy_in_turn()
         self.assert_nothing_lost()
 
