@@ -181,7 +181,8 @@ absl::StatusOr<std::unique_ptr<Directory>> LockDirectory(const std::string& path
     return absl::FailedPreconditionError(
         absl::StrCat(path,
                      " is in use by another process: stop that one, or give this member a "
-                     "directory of its own"));
+                     "directory of its own. In a deployment, let the platform stop each old copy "
+                     "before it starts the new one"));
   }
   auto directory = std::make_unique<SystemDirectory>(path, lock);
   // Otherwise the member would start without data, and could form an empty cluster.

@@ -51,7 +51,9 @@ int BoundPort(int fd) {
 absl::Status CannotListen(const std::string& address, int error) {
   std::string what = strerror(error);
   if (error == EADDRINUSE) {
-    what = "the port is taken by another process; stop it or choose another address";
+    what =
+        "the port is taken by another process; stop it or choose another address. In a deployment, "
+        "let the platform stop each old copy before it starts the new one";
   } else if (error == EADDRNOTAVAIL) {
     what = "this machine has no such address; bind one that it has, or 0.0.0.0";
   } else if (error == EACCES) {
