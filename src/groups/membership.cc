@@ -387,8 +387,8 @@ void Membership::OnLost(std::uint32_t number, Revision token) {
   if (slot == nullptr) return;
   const absl::Status why = slot->ownership->lock_status();
   slot->ownership->Lose(absl::OkStatus());
-  if (HasHoldLimit() && absl::IsAborted(why) && !slot->idle) {
-    Report(why);
+  if (HasHoldLimit() && !slot->idle) {
+    if (absl::IsAborted(why)) Report(why);  // a lost session is reported once
     return Abandon(number);
   }
   Stop(number);
