@@ -235,6 +235,14 @@ uint64_t tenure_guard_fence(const tenure_guard* guard);
 // TENURE_OK while the guard certainly holds, also right after a pause of the process. Otherwise the
 // error says why not. Costs two clock readings.
 tenure_code tenure_guard_check(const tenure_guard* guard, tenure_error** error);
+// How long the guard still holds without another renewal of the lease, and without
+// tenure_guard_extend. 0 if it does not hold. It leaves an attempt's deadline out.
+int64_t tenure_guard_remaining_ms(const tenure_guard* guard);
+// Says that the work makes progress: the guard's `hold_limit_ms` begins again. Before a long step,
+// pass `at_least_ms`, which replaces a shorter limit until the next call. Otherwise pass 0. Returns
+// what tenure_guard_check would, so a late call fails. Without a limit, it changes nothing.
+tenure_code tenure_guard_extend(const tenure_guard* guard, int64_t at_least_ms,
+                                tenure_error** error);
 // Fires when the guard is lost, but not when you release it.
 const tenure_signal* tenure_guard_lost(const tenure_guard* guard);
 // Fires when the work should end. A term or a partition may still be held then, so the work can
@@ -260,6 +268,11 @@ typedef struct tenure_lock_options {
   // tenure_lock_start waits this long for the call's end, before it returns; 0. That costs less
   // than a wait for the call's signal.
   int64_t block_ms;
+  // Ends the lock of a holder that hangs. If this much time passes after the grant, or after the
+  // last tenure_guard_extend, the guard is lost, and the library releases the lock. It is refused
+  // together with `lock_delay_ms`. The default is 0, for no limit
+  // (docs/use/takeover.md, A holder that hangs).
+  int64_t hold_limit_ms;
 } tenure_lock_options;
 void tenure_lock_options_init(tenure_lock_options* options, size_t size);
 
@@ -274,6 +287,20 @@ tenure_code tenure_lock(tenure_coordinator* coordinator, tenure_slice name,
 //   TENURE_NOT_FOUND          The lock had been lost
 //   TENURE_DEADLINE_EXCEEDED  No answer came. The release goes on in the background
 tenure_code tenure_unlock(tenure_guard* guard, int64_t timeout_ms, tenure_error** error);
+
+// The holders of a lock: none, one, or the first 100 readers by token.
+typedef struct tenure_holders tenure_holders;
+size_t tenure_holders_count(const tenure_holders* holders);
+// Each returns zero or an empty slice unless `index` is below the count.
+uint64_t tenure_holders_token(const tenure_holders* holders, size_t index);
+tenure_slice tenure_holders_value(const tenure_holders* holders, size_t index);
+tenure_slice tenure_holders_label(const tenure_holders* holders, size_t index);
+void tenure_holders_free(tenure_holders* holders);
+
+// Reads who holds the lock. Costs one round trip. The answer can be out of date when it arrives, so
+// let only a guard decide whether to act.
+tenure_code tenure_get_holders(tenure_coordinator* coordinator, tenure_slice name,
+                               int64_t timeout_ms, tenure_holders** holders, tenure_error** error);
 
 // ---- Elections (elector.h, election.h)
 
@@ -303,7 +330,7 @@ tenure_code tenure_observer_next(tenure_observer* observer, int64_t wait_ms,
 bool tenure_observer_gap(const tenure_observer* observer);
 void tenure_observer_free(tenure_observer* observer);
 
-// Each callback may be NULL. Each runs on a thread of its own, and may block.
+// Each callback may be NULL. Each runs on a thread of the elector, and may block.
 typedef struct tenure_elector_options {
   size_t size;
   tenure_slice value;        // what observers see of the leader, such as its address
@@ -315,17 +342,29 @@ typedef struct tenure_elector_options {
   // its stop signal.
   tenure_code (*lead)(void* context, const tenure_guard* term, tenure_error** error);
   // Gets each new leader, and NULL when a term ends. It gets this elector only while that leads.
+  // The elector resigns without waiting for it, so stop your work in `on_stop`.
   void (*on_leader)(void* context, const tenure_leader* leader);
   // Gets each error, such as an unreachable cluster. Errors are dropped while 1,024 wait. If it is
   // NULL, they go to the log (docs/reference/logs.md).
   void (*on_error)(void* context, const tenure_error* error);
   void* context;
-  // Runs once, after the last of the callbacks above, if tenure_elector_new has succeeded.
+  // Runs once, after the last of the other callbacks, if tenure_elector_new has succeeded.
   void (*free_context)(void* context);
+  // In place of `lead`, for work that runs on threads of your own. `on_start` runs when a term
+  // begins, and should return once it has started the work. `on_stop` follows on the same thread,
+  // when the guard's stop signal has fired. An error of `on_start` fires that signal. `on_stop`
+  // should return once the work has ended, because the elector then resigns. The guard lives until
+  // then. Errors go to `on_error`.
+  tenure_code (*on_start)(void* context, const tenure_guard* term, tenure_error** error);
+  tenure_code (*on_stop)(void* context, tenure_error** error);
+  // As in tenure_lock_options, for each term. The elector campaigns again only when `lead` or
+  // `on_stop` has returned.
+  int64_t hold_limit_ms;
+  int64_t ttl_ms;  // of a session that only this elector uses; 0, for the coordinator's session
 } tenure_elector_options;
 void tenure_elector_options_init(tenure_elector_options* options, size_t size);
 
-// Campaigns until it is freed.
+// Campaigns until it is stopped or freed.
 typedef struct tenure_elector tenure_elector;
 // Returns at once, and starts up to three threads. The callbacks may use `*elector` until
 // tenure_elector_free returns.
@@ -335,6 +374,11 @@ tenure_code tenure_elector_new(tenure_coordinator* coordinator, tenure_slice ele
 // The fencing token of this process's term, while it certainly leads. Otherwise 0. Does not use the
 // network.
 uint64_t tenure_elector_term(const tenure_elector* elector);
+// tenure_guard_remaining_ms and tenure_guard_extend for this process's term. Between terms, they
+// give 0 and TENURE_FAILED_PRECONDITION.
+int64_t tenure_elector_remaining_ms(const tenure_elector* elector);
+tenure_code tenure_elector_extend(const tenure_elector* elector, int64_t at_least_ms,
+                                  tenure_error** error);
 // The leader that the elector has last heard of, or NULL. Use it to redirect clients, not to decide
 // whether to act.
 tenure_code tenure_elector_leader(const tenure_elector* elector, tenure_leader** leader,
@@ -343,10 +387,16 @@ tenure_code tenure_elector_leader(const tenure_elector* elector, tenure_leader**
 // `stay_out_ms` after it has resigned.
 void tenure_elector_step_down(tenure_elector* elector, int64_t stay_out_ms);
 // TENURE_OK while the elector works, also in an outage. Otherwise the error says why it has ended:
-// a shutdown, or a name or an option that is not allowed.
+// a stop, a shutdown, or a name or an option that is not allowed.
 tenure_code tenure_elector_check(const tenure_elector* elector, tenure_error** error);
-// Fires the term's stop signal, waits for the callbacks to return, and resigns. Meanwhile the
-// term's guard stays valid, but the elector itself reports no term.
+// Ends the elector for good. Fires the term's stop signal, waits for the callbacks to return, and
+// resigns. The term stays valid meanwhile. Other threads may go on using the handle.
+//
+// Inside one of its own callbacks, or in that of a signal, it returns at once. A later call from
+// elsewhere waits for the callbacks.
+void tenure_elector_stop(tenure_elector* elector);
+// Stops the elector, and frees it. Meanwhile the term's guard stays valid, but the elector itself
+// reports no term, and extends none.
 //
 // Inside one of its own callbacks, or in that of a signal, it returns at once. Its callbacks then
 // end in the background, and `free_context` says when.
@@ -428,6 +478,9 @@ typedef struct tenure_group_options {
   // Gets each error that does not end the call, as in tenure_elector_options. May be NULL.
   void (*on_error)(void* context, const tenure_error* error);
   void* context;
+  // As in tenure_lock_options, for each partition. This member takes a lost partition again only
+  // when its `work` has returned.
+  int64_t hold_limit_ms;
 } tenure_group_options;
 void tenure_group_options_init(tenure_group_options* options, size_t size);
 
@@ -469,6 +522,8 @@ tenure_code tenure_lock_start(tenure_coordinator* coordinator, tenure_slice name
                               tenure_error** error);
 tenure_code tenure_unlock_start(tenure_guard* guard, int64_t timeout_ms, tenure_call** call,
                                 tenure_error** error);
+tenure_code tenure_get_holders_start(tenure_coordinator* coordinator, tenure_slice name,
+                                     int64_t timeout_ms, tenure_call** call, tenure_error** error);
 tenure_code tenure_get_leader_start(tenure_coordinator* coordinator, tenure_slice election,
                                     int64_t timeout_ms, tenure_call** call, tenure_error** error);
 tenure_code tenure_observer_next_start(tenure_observer* observer, int64_t wait_ms,
@@ -492,6 +547,7 @@ const tenure_signal* tenure_call_done(const tenure_call* call);
 tenure_code tenure_call_check(const tenure_call* call, tenure_error** error);
 // Each gives its part of the result once. Otherwise it returns NULL.
 tenure_guard* tenure_call_take_guard(tenure_call* call);
+tenure_holders* tenure_call_take_holders(tenure_call* call);
 tenure_leader* tenure_call_take_leader(tenure_call* call);
 tenure_attempt* tenure_call_take_attempt(tenure_call* call);
 tenure_bytes* tenure_call_take_response(tenure_call* call);

@@ -103,6 +103,12 @@ struct Leader {
   std::string label;
 };
 
+struct Holder {
+  std::string value;
+  std::uint64_t token = 0;
+  std::string label;
+};
+
 struct Readiness {
   bool can_grant = false;     // a lock could be granted now
   bool passes_probe = false;  // the answer for a platform's readiness probe
@@ -120,6 +126,13 @@ using Owned = std::unique_ptr<T, Free<T, kFree>>;
 
 inline tenure_slice Slice(std::string_view text) { return {text.data(), text.size()}; }
 inline std::string Text(tenure_slice slice) { return {slice.data, slice.size}; }
+
+// No limit becomes 0, which an earlier library accepts too. A limit of zero is refused, as in
+// C++20.
+inline std::int64_t HoldLimitMs(Duration limit) {
+  if (limit.ms() == TENURE_FOREVER) return 0;
+  return limit.ms() == 0 ? -1 : limit.ms();
+}
 
 // A thread's id can be reused while its guard lives. Each shared object may have its own counter.
 inline std::string ThreadOwner() {
@@ -253,6 +266,15 @@ class Guard {
     if (guard_ == nullptr) return {TENURE_FAILED_PRECONDITION, "the guard is empty", true};
     return internal::Call(tenure_guard_check, guard_);
   }
+  // How long Valid() stays true without another renewal of the lease, and without Extend().
+  std::chrono::milliseconds remaining() const {
+    return std::chrono::milliseconds(tenure_guard_remaining_ms(guard_));
+  }
+  // Lets the `hold_limit` begin again. Before a long step, pass `at_least`. Returns status().
+  Status Extend(Duration at_least = std::chrono::seconds(0)) const {
+    if (guard_ == nullptr) return status();
+    return internal::Call(tenure_guard_extend, guard_, at_least.ms());
+  }
   Signal lost() const { return Signal(tenure_guard_lost(guard_)); }
   // Fires when the work should end. A term or a partition may still be valid then.
   Signal stop() const { return Signal(tenure_guard_stop(guard_)); }
@@ -319,8 +341,7 @@ class Observer {
   internal::Owned<tenure_observer, tenure_observer_free> owned_;
 };
 
-// Campaigns until it is destroyed. The destructor fires the term's stop(), waits for your
-// functions, and resigns. Move-only.
+// Campaigns until Stop(), or until it is destroyed, which stops it too. Move-only.
 class Elector {
  public:
   Elector() = default;
@@ -329,6 +350,13 @@ class Elector {
   bool IsLeader() const { return term() != 0; }
   // The fencing token of this process's term. 0 unless IsLeader().
   std::uint64_t term() const { return tenure_elector_term(owned_.get()); }
+  // As in Guard, for this process's term. Between terms: zero, and TENURE_FAILED_PRECONDITION.
+  std::chrono::milliseconds remaining() const {
+    return std::chrono::milliseconds(tenure_elector_remaining_ms(owned_.get()));
+  }
+  Status Extend(Duration at_least = std::chrono::seconds(0)) const {
+    return internal::Call(tenure_elector_extend, owned_.get(), at_least.ms());
+  }
   // The leader that it has last heard of. Use IsLeader() to decide whether to act.
   std::optional<Leader> leader() const {
     const auto known = internal::CallForLeader(tenure_elector_leader, owned_.get());
@@ -337,6 +365,9 @@ class Elector {
   void StepDown(Duration stay_out = std::chrono::seconds(0)) {
     tenure_elector_step_down(owned_.get(), stay_out.ms());
   }
+  // Fires the term's stop(), waits for your functions, and resigns. In a callback, it does not
+  // wait.
+  void Stop() { tenure_elector_stop(owned_.get()); }
   // OK while it works, also in an outage. Otherwise it says why the elector has ended.
   Status status() const { return internal::Call(tenure_elector_check, owned_.get()); }
 
@@ -344,13 +375,15 @@ class Elector {
   internal::Owned<tenure_elector, tenure_elector_free> owned_;
 };
 
-// The fields of these options are those of c.h. Only `lead` and `work` may throw.
+// The fields of these options are those of c.h. A `hold_limit` must be above zero. Only `lead`,
+// `on_start`, `on_stop` and `work` may throw.
 struct LockOptions {
   Duration wait = kForever;
   Signal cancel = {};
   std::string value = {};
   std::string owner = {};  // by default, each thread is an owner of its own
   Duration lock_delay = std::chrono::seconds(0);
+  Duration hold_limit = kForever;
 };
 
 struct ExecuteOptions {
@@ -368,6 +401,11 @@ struct ElectorOptions {
   Duration restart_delay = std::chrono::seconds(1);
   std::function<void(const std::optional<Leader>&)> on_leader = nullptr;
   std::function<void(const Status&)> on_error = nullptr;
+  // In place of `lead`. The term lives until `on_stop` has returned, and the elector then resigns.
+  std::function<void(const Guard& term)> on_start = nullptr;
+  std::function<void()> on_stop = nullptr;
+  Duration hold_limit = kForever;
+  Duration ttl = std::chrono::seconds(0);  // with zero, it uses the coordinator's session
 };
 
 struct GroupOptions {
@@ -381,6 +419,7 @@ struct GroupOptions {
   Duration restart_delay = std::chrono::seconds(1);
   Signal cancel = {};
   std::function<void(const Status&)> on_error = nullptr;
+  Duration hold_limit = kForever;
 };
 
 struct OpenOptions {
@@ -409,6 +448,21 @@ class Coordinator {
   Result<LockGuard> LockShared(std::string_view name, const LockOptions& options = {}) const {
     return Take(name, /*shared=*/true, options);
   }
+  // Who holds the lock: nobody, one holder, or the first 100 readers by token.
+  Result<std::vector<Holder>> GetHolders(std::string_view name,
+                                         Duration timeout = kDefaultTimeout) const {
+    tenure_holders* read = nullptr;
+    Status status =
+        internal::Call(tenure_get_holders, get(), internal::Slice(name), timeout.ms(), &read);
+    if (!status.ok()) return status;
+    const internal::Owned<tenure_holders, tenure_holders_free> owned(read);
+    std::vector<Holder> holders(tenure_holders_count(read));
+    for (std::size_t i = 0; i < holders.size(); ++i) {
+      holders[i] = {internal::Text(tenure_holders_value(read, i)), tenure_holders_token(read, i),
+                    internal::Text(tenure_holders_label(read, i))};
+    }
+    return holders;
+  }
 
   // Starts an elector. `lead` runs for each term, on a thread of the elector, and may begin before
   // this call returns. It should return soon after the term's stop(). It may return a Status.
@@ -425,14 +479,17 @@ class Coordinator {
   Result<Elector> Elect(std::string_view election, ElectorOptions options, Lead lead) const {
     struct Context : ElectorOptions {
       std::function<Status(const Guard&)> lead;
+      std::unique_ptr<Guard> term;  // that of the last `on_start`
     };
-    auto context = std::make_unique<Context>(Context{std::move(options), std::move(lead)});
+    auto context = std::make_unique<Context>(Context{std::move(options), std::move(lead), nullptr});
     tenure_elector_options given;
     tenure_elector_options_init(&given, sizeof(given));
     given.value = internal::Slice(context->value);
     given.priority = context->priority;
     given.drain_timeout_ms = context->drain_timeout.ms();
     given.restart_delay_ms = context->restart_delay.ms();
+    given.hold_limit_ms = internal::HoldLimitMs(context->hold_limit);
+    given.ttl_ms = context->ttl.ms();
     given.context = context.get();
     given.free_context = [](void* own) { delete static_cast<Context*>(own); };
     if (context->on_error) given.on_error = internal::OnError<Context>;
@@ -445,6 +502,22 @@ class Coordinator {
       given.lead = [](void* own, const tenure_guard* term, tenure_error** error) {
         const auto& function = static_cast<Context*>(own)->lead;
         return internal::RunCatching([&] { return function(Guard(term)); }, error);
+      };
+    }
+    if (context->on_start) {
+      given.on_start = [](void* own, const tenure_guard* term, tenure_error** error) {
+        const auto start = [self = static_cast<Context*>(own), term] {
+          self->term = std::make_unique<Guard>(term);
+          self->on_start(*self->term);
+          return Status();
+        };
+        return internal::RunCatching(start, error);
+      };
+    }
+    if (context->on_stop) {
+      given.on_stop = [](void* own, tenure_error** error) {
+        const auto& function = static_cast<Context*>(own)->on_stop;
+        return internal::RunCatching([&] { return function(), Status(); }, error);
       };
     }
     tenure_elector* elector = nullptr;
@@ -521,6 +594,7 @@ class Coordinator {
     given.drain_timeout_ms = options.drain_timeout.ms();
     given.restart_delay_ms = options.restart_delay.ms();
     given.cancel = options.cancel.get();
+    given.hold_limit_ms = internal::HoldLimitMs(options.hold_limit);
     given.context = &context;
     if (options.on_error) given.on_error = internal::OnError<Context>;
     if (work) {
@@ -561,6 +635,7 @@ class Coordinator {
     const std::string owner = options.owner.empty() ? internal::ThreadOwner() : options.owner;
     given.owner = internal::Slice(owner);
     given.lock_delay_ms = options.lock_delay.ms();
+    given.hold_limit_ms = internal::HoldLimitMs(options.hold_limit);
     tenure_guard* guard = nullptr;
     Status status = internal::Call(tenure_lock, get(), internal::Slice(name), &given, &guard);
     if (!status.ok()) return status;

@@ -45,6 +45,9 @@ inline constexpr tenure_slice kEmptySlice = {"", 0};
 inline absl::Duration DurationOf(std::int64_t duration_ms) {
   return duration_ms == TENURE_FOREVER ? absl::InfiniteDuration() : absl::Milliseconds(duration_ms);
 }
+inline absl::Duration HoldLimitOf(std::int64_t limit_ms) {
+  return limit_ms == 0 ? absl::InfiniteDuration() : DurationOf(limit_ms);
+}
 // Saturates, so an infinite duration gives TENURE_FOREVER.
 inline std::int64_t MillisecondsOf(absl::Duration duration) {
   return absl::ToInt64Milliseconds(duration);

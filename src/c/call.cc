@@ -60,6 +60,9 @@ tenure_code tenure_call_check(const tenure_call* call, tenure_error** error) {
 tenure_guard* tenure_call_take_guard(tenure_call* call) {
   return call == nullptr ? nullptr : call->Take([](c::Result& of) { return of.guard.release(); });
 }
+tenure_holders* tenure_call_take_holders(tenure_call* call) {
+  return call == nullptr ? nullptr : call->Take([](c::Result& of) { return of.holders.release(); });
+}
 tenure_leader* tenure_call_take_leader(tenure_call* call) {
   return call == nullptr ? nullptr : call->Take([](c::Result& of) { return of.TakeLeader(); });
 }

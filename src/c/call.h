@@ -30,6 +30,7 @@ struct Result {
   }
 
   std::unique_ptr<tenure_guard, FreeWith<tenure_guard_free>> guard;
+  std::unique_ptr<tenure_holders, FreeWith<tenure_holders_free>> holders;
   std::unique_ptr<tenure_leader, FreeWith<tenure_leader_free>> leader;
   std::unique_ptr<tenure_attempt, FreeWith<tenure_attempt_free>> attempt;
   std::unique_ptr<tenure_bytes, FreeWith<tenure_bytes_free>> response;

@@ -18,6 +18,8 @@
 #include "c/leader.h"
 #include "c/relay.h"
 #include "client/core/error_log.h"
+#include "client/core/lead_state.h"
+#include "client/core/term.h"
 #include "client/session/session_group.h"
 
 namespace tenure::c {
@@ -41,15 +43,18 @@ class ElectorCallbacks : public std::enable_shared_from_this<ElectorCallbacks> {
     if (owns_context_ && given_.free_context != nullptr) given_.free_context(given_.context);
   }
   void OwnContext() { owns_context_ = true; }
+  void MarkStopped() { stopped_ = true; }
+  bool stopped() const { return stopped_; }
 
   void Lead(const Leadership& leadership) {
-    if (given_.lead == nullptr) return void(leadership.AwaitStop());
     const tenure_guard term(leadership);
-    Report(RunCallback(
-        this, [&](tenure_error** error) { return given_.lead(given_.context, &term, error); }));
+    if (given_.lead != nullptr) return void(RunAndReport(given_.lead, &term));
+    if (RunAndReport(given_.on_start, &term)) leadership.AwaitStop();
+    client_internal::Term::StateOf(leadership).Stop();  // `on_start` may have failed
+    RunAndReport(given_.on_stop);
   }
   void OnLeader(const std::optional<ElectedLeader>& elected) const {
-    if (given_.on_leader == nullptr) return;
+    if (given_.on_leader == nullptr || stopped_) return;
     const std::unique_ptr<tenure_leader> leader(tenure_leader::New(elected));
     RunUsers(this, [&] { given_.on_leader(given_.context, leader.get()); });
   }
@@ -62,10 +67,20 @@ class ElectorCallbacks : public std::enable_shared_from_this<ElectorCallbacks> {
   }
 
  private:
+  // Returns false if the callback fails.
+  bool RunAndReport(auto* callback, auto... arguments) {
+    if (callback == nullptr) return true;
+    const absl::Status status = RunCallback(
+        this, [&](tenure_error** error) { return callback(given_.context, arguments..., error); });
+    Report(status);
+    return status.ok();
+  }
+
   const tenure_elector_options given_;
   const Relay::Post post_;
   const std::function<void(const absl::Status&)> log_;  // in place of `on_error`
   std::atomic<bool> owns_context_ = false;
+  std::atomic<bool> stopped_ = false;
 };
 
 }  // namespace tenure::c
@@ -103,7 +118,9 @@ struct tenure_elector {
             .drain_timeout = c::DurationOf(given.drain_timeout_ms),
             .restart_delay = c::DurationOf(given.restart_delay_ms),
             .on_leader = [callbacks](const auto& leader) { callbacks->OnLeader(leader); },
-            .on_error = [callbacks](const absl::Status& error) { callbacks->Report(error); }},
+            .on_error = [callbacks](const absl::Status& error) { callbacks->Report(error); },
+            .hold_limit = c::HoldLimitOf(given.hold_limit_ms),
+            .ttl = c::DurationOf(given.ttl_ms)},
         [callbacks](tenure::Leadership& leadership) { callbacks->Lead(leadership); });
     // The other errors come from its threads, sooner or later.
     absl::Status status = elector_->status();
@@ -112,7 +129,37 @@ struct tenure_elector {
     return absl::OkStatus();
   }
 
-  // Whether the destructor might wait for the caller, or keep a Loop waiting.
+  absl::Status StepDown(absl::Duration stay_out) {
+    return Use([&](tenure::Elector& elector) {
+      if (!callbacks_->stopped()) elector.StepDown(stay_out);
+    });
+  }
+
+  // Elector::Stop would wait in `on_error` and in a signal's callback, whose threads it does not
+  // know. So a callback only makes the Elector stay out for good.
+  absl::Status Stop() {
+    tenure::Elector* to_await = nullptr;
+    absl::Status status = Use([&](tenure::Elector& elector) {
+      callbacks_->MarkStopped();
+      if (IsInCallback()) return elector.StepDown(absl::InfiniteDuration());
+      to_await = &elector;
+    });
+    if (to_await == nullptr) return status;
+    to_await->Stop();  // without the mutex, which the callbacks may need
+    errors_.Close();
+    return status;
+  }
+
+  absl::Status Check() const {
+    absl::Status status;
+    status.Update(Use([&](const tenure::Elector& elector) {
+      status = elector.status();
+      if (callbacks_->stopped()) status.Update(absl::CancelledError("the elector was stopped"));
+    }));
+    return status;
+  }
+
+  // Whether a stop might wait for the caller, or keep a Loop waiting.
   bool IsInCallback() const {
     return c::CallbackOwner() == callbacks_ || c::CallbackOwner() == &c::kSignalOwner;
   }
@@ -129,7 +176,7 @@ struct tenure_elector {
 
  private:
   const tenure::Coordinator coordinator_;
-  const void* callbacks_ = nullptr;
+  c::ElectorCallbacks* callbacks_ = nullptr;  // the Elector owns them
   c::Relay errors_;
   mutable std::recursive_mutex mutex_;  // a step down runs the callback of a signal
   std::unique_ptr<tenure::Elector> elector_;
@@ -148,6 +195,8 @@ tenure_code tenure_elector_new(tenure_coordinator* coordinator, tenure_slice ele
     const absl::string_view name = arguments.Text(election, "election");
     const tenure_elector_options given = arguments.Options(options, c::ElectorDefaults());
     std::string value(arguments.Text(given.value, "value"));
+    if (given.lead != nullptr && (given.on_start != nullptr || given.on_stop != nullptr))
+      arguments.Refuse("lead", "excludes on_start and on_stop: give either it, or those two");
     arguments.Output(elector, "elector");
     if (!arguments.ok()) return arguments.status();
     *elector = new tenure_elector(coordinator->coordinator);
@@ -168,6 +217,25 @@ uint64_t tenure_elector_term(const tenure_elector* elector) {
   return term;
 }
 
+int64_t tenure_elector_remaining_ms(const tenure_elector* elector) {
+  absl::Duration left;
+  if (elector != nullptr)
+    c::Run(nullptr, [&] { return elector->Use([&](const auto& own) { left = own.remaining(); }); });
+  return c::MillisecondsOf(left);
+}
+
+tenure_code tenure_elector_extend(const tenure_elector* elector, int64_t at_least_ms,
+                                  tenure_error** error) {
+  return c::Run(error, [&] {
+    c::Arguments arguments;
+    arguments.Given(elector, "elector");
+    absl::Status status = arguments.status();
+    const auto extend = [&](const auto& own) { status = own.Extend(c::DurationOf(at_least_ms)); };
+    if (status.ok()) status.Update(elector->Use(extend));
+    return status;
+  });
+}
+
 tenure_code tenure_elector_leader(const tenure_elector* elector, tenure_leader** leader,
                                   tenure_error** error) {
   return c::Run(error, [&] {
@@ -180,18 +248,20 @@ tenure_code tenure_elector_leader(const tenure_elector* elector, tenure_leader**
 }
 
 void tenure_elector_step_down(tenure_elector* elector, int64_t stay_out_ms) {
-  const auto step_down = [&](tenure::Elector& own) { own.StepDown(c::DurationOf(stay_out_ms)); };
-  if (elector != nullptr) c::Run(nullptr, [&] { return elector->Use(step_down); });
+  if (elector != nullptr)
+    c::Run(nullptr, [&] { return elector->StepDown(c::DurationOf(stay_out_ms)); });
 }
 
 tenure_code tenure_elector_check(const tenure_elector* elector, tenure_error** error) {
   return c::Run(error, [&] {
     c::Arguments arguments;
     arguments.Given(elector, "elector");
-    absl::Status status = arguments.status();
-    if (status.ok()) status.Update(elector->Use([&](const auto& own) { status = own.status(); }));
-    return status;
+    return arguments.ok() ? elector->Check() : arguments.status();
   });
+}
+
+void tenure_elector_stop(tenure_elector* elector) {
+  if (elector != nullptr) c::Run(nullptr, [&] { return elector->Stop(); });
 }
 
 void tenure_elector_free(tenure_elector* elector) {

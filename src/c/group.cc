@@ -48,7 +48,8 @@ tenure_code tenure_group_run(tenure_coordinator* coordinator, tenure_slice group
                              .drain_timeout = c::DurationOf(given.drain_timeout_ms),
                              .restart_delay = c::DurationOf(given.restart_delay_ms),
                              .cancel = tenure_signal::TokenOf(given.cancel),
-                             .partitions_max = given.partitions_max};
+                             .partitions_max = given.partitions_max,
+                             .hold_limit = c::HoldLimitOf(given.hold_limit_ms)};
     if (!arguments.ok()) return arguments.status();
     c::Relay errors;
     if (given.on_error != nullptr) {

@@ -16,6 +16,19 @@ absl::Status tenure_guard::status() const {
   return std::visit([](const auto* grant) { return grant->status(); }, grant_);
 }
 
+absl::Duration tenure_guard::remaining() const {
+  return std::visit([](const auto* grant) { return grant->remaining(); }, grant_);
+}
+
+absl::Status tenure_guard::Extend(absl::Duration at_least) const {
+  if (absl::Status released = CheckNotReleased(); !released.ok()) return released;
+  const auto extend = [&](const auto* grant) {
+    if constexpr (requires { grant->Extend(); }) return grant->Extend(at_least);
+    return grant->status();
+  };
+  return std::visit(extend, grant_);
+}
+
 const tenure_signal& tenure_guard::lost() const {
   const auto token_of = [](const auto* grant) { return grant->lost(); };
   std::call_once(has_lost_, [&] { lost_.emplace(std::visit(token_of, grant_)); });
@@ -59,6 +72,19 @@ tenure_code tenure_guard_check(const tenure_guard* guard, tenure_error** error) 
     c::Arguments arguments;
     arguments.Given(guard, "guard");
     return arguments.ok() ? guard->status() : arguments.status();
+  });
+}
+
+int64_t tenure_guard_remaining_ms(const tenure_guard* guard) {
+  return guard == nullptr ? 0 : c::MillisecondsOf(guard->remaining());
+}
+
+tenure_code tenure_guard_extend(const tenure_guard* guard, int64_t at_least_ms,
+                                tenure_error** error) {
+  return c::Run(error, [&] {
+    c::Arguments arguments;
+    arguments.Given(guard, "guard");
+    return arguments.ok() ? guard->Extend(c::DurationOf(at_least_ms)) : arguments.status();
   });
 }
 

@@ -9,6 +9,7 @@
 #include <variant>
 
 #include "absl/status/status.h"
+#include "absl/time/time.h"
 #include "c/signal.h"
 #include "tenure/c.h"
 #include "tenure/election.h"
@@ -34,6 +35,8 @@ struct tenure_guard {
   }
 
   absl::Status status() const;
+  absl::Duration remaining() const;
+  absl::Status Extend(absl::Duration at_least) const;
   // An error if this is a lock that its holder has released.
   absl::Status CheckNotReleased() const;
   const tenure_signal& lost() const;

@@ -35,7 +35,8 @@ struct LockArguments : Arguments {
                       .value = std::string(Text(given.value, "value")),
                       .cancel = tenure_signal::TokenOf(given.cancel),
                       .lock_delay = DurationOf(given.lock_delay_ms),
-                      .owner = std::string(Text(given.owner, "owner"))};
+                      .owner = std::string(Text(given.owner, "owner")),
+                      .hold_limit = HoldLimitOf(given.hold_limit_ms)};
 };
 
 }  // namespace

@@ -72,6 +72,7 @@ TEST_F(CArguments, EachWrongArgumentGivesAnError) {
   tenure_coordinator* coordinator;
   tenure_signal* signal;
   tenure_guard* guard;
+  tenure_holders* holders;
   tenure_leader* leader;
   tenure_observer* observer;
   tenure_elector* elector;
@@ -95,10 +96,13 @@ TEST_F(CArguments, EachWrongArgumentGivesAnError) {
   ExpectEachRefused(tenure_check_ready, c_, 1000, nullptr, nullptr);
   ExpectEachRefused(tenure_shutdown, c_, 1000);
   ExpectEachRefused(tenure_guard_check, held);
+  ExpectEachRefused(tenure_guard_extend, held, 0);
   ExpectEachRefused(tenure_lock, c_, x_, nullptr, &guard);
   ExpectEachRefused(tenure_lock_start, c_, x_, nullptr, &call);
   ExpectEachRefused(tenure_unlock, held, 1000);
   ExpectEachRefused(tenure_unlock_start, held, 1000, &call);
+  ExpectEachRefused(tenure_get_holders, c_, x_, 1000, &holders);
+  ExpectEachRefused(tenure_get_holders_start, c_, x_, 1000, &call);
   ExpectEachRefused(tenure_get_leader, c_, x_, 1000, &leader);
   ExpectEachRefused(tenure_get_leader_start, c_, x_, 1000, &call);
   ExpectEachRefused(tenure_observer_new, c_, x_, &observer);
@@ -107,6 +111,7 @@ TEST_F(CArguments, EachWrongArgumentGivesAnError) {
   ExpectEachRefused(tenure_elector_new, c_, x_, nullptr, &elector);
   ExpectEachRefused(tenure_elector_leader, electing, &leader);
   ExpectEachRefused(tenure_elector_check, electing);
+  ExpectEachRefused(tenure_elector_extend, electing, 0);
   ExpectEachRefused(tenure_begin, c_, x_, x_, x_, nullptr, &attempt, &bytes);
   ExpectEachRefused(tenure_begin_start, c_, x_, x_, x_, nullptr, &call);
   ExpectEachRefused(tenure_checkpoint, begun, x_, 1000);
@@ -154,6 +159,11 @@ TEST_F(CArguments, FunctionsWithoutACodeTakeNull) {
                  tenure_guard_lost, tenure_guard_stop, tenure_guard_token, tenure_leader_free,
                  tenure_leader_label, tenure_leader_term, tenure_leader_value, tenure_observer_free,
                  tenure_observer_gap, tenure_signal_fire, tenure_signal_free);
+  expect_nothing(tenure_call_take_holders, tenure_elector_remaining_ms, tenure_elector_stop,
+                 tenure_guard_remaining_ms, tenure_holders_count, tenure_holders_free);
+  EXPECT_EQ(tenure_holders_token(nullptr, 0), 0);
+  EXPECT_STREQ(tenure_holders_value(nullptr, 0).data, "");
+  EXPECT_STREQ(tenure_holders_label(nullptr, 0).data, "");
   EXPECT_FALSE(tenure_signal_wait(nullptr, TENURE_FOREVER));
   EXPECT_TRUE(tenure_guard_await_stop(nullptr, TENURE_FOREVER));
   tenure_elector_step_down(nullptr, 0);
@@ -201,6 +211,18 @@ TEST_F(CArguments, OptionsOfAnEarlierReleaseGetDefaultsForTheRest) {
   EXPECT_EQ(tenure_finish(attempt, x_, nullptr, error()), TENURE_OK);
   EXPECT_GT(c_->coordinator.idempotency("x").Wait("x")->expires_in, absl::Hours(23));
   tenure_attempt_free(attempt);
+}
+
+TEST_F(CArguments, HoldLimitThatIsMissingOrZeroIsOff) {
+  tenure_lock_options options = {.hold_limit_ms = -1};
+  for (const std::size_t size : {offsetof(tenure_lock_options, hold_limit_ms), sizeof(options)}) {
+    tenure_lock_options_init(&options, size);
+    options.lock_delay_ms = 1;  // which excludes a limit
+    tenure_guard* guard = nullptr;
+    EXPECT_EQ(tenure_lock(c_, x_, &options, &guard, error()), TENURE_OK) << message();
+    tenure_guard_free(guard);
+  }
+  EXPECT_EQ(options.hold_limit_ms, 0);
 }
 
 TEST_F(CArguments, OptionsOfALaterReleaseWorkUnlessANewOneIsSet) {

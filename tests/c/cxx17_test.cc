@@ -107,6 +107,65 @@ TEST_F(Cxx17, ElectorLeadsStepsDownAndIsObserved) {
   EXPECT_EQ(elector.status().message(), "");
 }
 
+TEST_F(Cxx17, HoldersAreNobodyTheWriterOrTheReaders) {
+  EXPECT_TRUE(c_.GetHolders("x")->empty());
+  const auto writer = c_.Lock("x", {.value = "v"});
+  const tc::Holder holder = c_.GetHolders("x")->at(0);
+  EXPECT_EQ(std::tuple(holder.token, holder.value, holder.label),
+            std::tuple(writer->token(), "v", "me"));
+  const auto first = c_.LockShared("y"), second = c_.LockShared("y");
+  EXPECT_EQ(c_.GetHolders("y")->size(), 2);
+  EXPECT_EQ(c_.GetHolders("y")->at(1).token, second->token());
+}
+
+TEST_F(Cxx17, HoldLimitPassesTheLockOn) {
+  const auto hung = c_.Lock("x", {.hold_limit = 1ms});
+  const auto next = c_.Lock("x", {.wait = 30s, .owner = "next"});
+  EXPECT_EQ(hung->Extend(1h).code(), TENURE_ABORTED);
+  EXPECT_EQ(hung->remaining(), 0s);
+  EXPECT_EQ(next->Extend().message(), "");
+  EXPECT_GT(next->remaining(), 0s);
+  EXPECT_EQ(c_.Lock("y", {.hold_limit = 0s}).status().code(), TENURE_INVALID_ARGUMENT);
+}
+
+TEST_F(Cxx17, HoldLimitEndsAPartition) {
+  const tc::SignalSource leave;
+  const auto hang = [&](std::uint32_t /*number*/, const tc::Guard& partition) {
+    EXPECT_TRUE(partition.lost().Wait(30s));
+    EXPECT_THAT(partition.Extend().message(), HasSubstr("hold limit"));
+    leave.Fire();
+    return tc::Status();
+  };
+  EXPECT_EQ(
+      c_.RunGroup("g", {.partitions = 1, .cancel = leave, .hold_limit = 50ms}, hang).message(), "");
+}
+
+TEST_F(Cxx17, StopResignsOnlyAfterOnStop) {
+  std::promise<const tc::Guard*> started;
+  const tc::Guard* term = nullptr;
+  tc::Elector elector;
+  std::string heard;
+  const auto on_stop = [&] {
+    EXPECT_EQ(elector.Extend().message(), "");
+    EXPECT_EQ((*c_.GetLeader("e"))->term, term->token());
+    throw std::runtime_error("the last write failed");
+  };
+  elector = *c_.Elect("e", {.on_error = [&](const tc::Status& error) { heard = error.message(); },
+                            .on_start = [&](const tc::Guard& own) { started.set_value(&own); },
+                            .on_stop = on_stop,
+                            .hold_limit = 20s,
+                            .ttl = 60s});
+  term = started.get_future().get();
+  EXPECT_LE(elector.remaining(), 20s);
+  EXPECT_EQ(elector.Extend(1h).message(), "");
+  EXPECT_GT(elector.remaining(), 20s);
+  elector.Stop();
+  EXPECT_THAT(heard, HasSubstr("the last write failed"));
+  EXPECT_FALSE(c_.GetLeader("e")->has_value());
+  EXPECT_EQ(elector.status().code(), TENURE_CANCELLED);
+  EXPECT_EQ(elector.Extend().code(), TENURE_FAILED_PRECONDITION);
+}
+
 TEST_F(Cxx17, ErrorThatLeadReturnsGoesToOnError) {
   std::atomic<bool> heard = false;
   const auto elector = c_.Elect(

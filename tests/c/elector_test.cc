@@ -46,6 +46,31 @@ TEST_F(CElector, CallbacksUseTheHandleFromItsStartToItsEnd) {
   EXPECT_EQ(*c_->coordinator.election("e").Leader(), std::nullopt);
 }
 
+TEST_F(CElector, StopInOnErrorIsForGoodAndWaitsForNoOnStop) {
+  options_.on_start = [](void* /*self*/, const tenure_guard* /*term*/, tenure_error** error) {
+    return tenure_error_new(TENURE_UNAVAILABLE, tenure_text("no database"), false, error);
+  };
+  options_.on_error = [](void* self, const tenure_error* /*error*/) {
+    tenure_elector_stop(Of(self).elector_);
+    Of(self).reached_.set_value();
+  };
+  options_.on_stop = [](void* self, tenure_error** /*error*/) {
+    Of(self).go_on_.get_future().wait();
+    Of(self).heard_ = "stopped";
+    return tenure_code{TENURE_OK};
+  };
+  options_.restart_delay_ms = 0;
+  Start();
+  reached_.get_future().wait();
+  EXPECT_EQ(tenure_elector_check(elector_, nullptr), TENURE_CANCELLED);
+  tenure_elector_step_down(elector_, 0);
+  go_on_.set_value();
+  for (int i = 0; i < 10; ++i) EXPECT_OK(c_->coordinator.election("e").Campaign()->Resign());
+  tenure_elector_stop(elector_);
+  EXPECT_EQ(heard_, "stopped");
+  tenure_elector_free(elector_);
+}
+
 TEST_F(CElector, LeadFreesItsElector) {
   options_.lead = [](void* self, const tenure_guard* term, tenure_error** /*error*/) {
     Of(self).go_on_.get_future().wait();

@@ -158,7 +158,7 @@ class Installed(unittest.TestCase):
     def test_programs_of_the_manual(self):
         pages = (ROOT / 'docs/use/c.md').read_text() + (ROOT / 'docs/use/python.md').read_text()
         blocks = re.findall(r'^```(c|cpp|python)\n(.*?)^```', pages, re.M | re.S)
-        self.assertEqual(len(blocks), 12)
+        self.assertEqual(len(blocks), 13)
         in_c, in_cxx = commands_of('c').splitlines()
         compilers = {'c': [in_c], 'cpp': [in_cxx], 'python': [None]}
         if 'CI' in os.environ or os.path.exists('/usr/include/c++/v1/string'):

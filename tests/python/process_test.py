@@ -133,6 +133,13 @@ class Process(OnCluster):
             c.elector('stubborn', lead, drain_timeout=0)
             leads.wait()''')))
 
+    def test_exit_outlasts_an_on_stop_that_hangs(self):
+        self.assertIn('still runs', self.finish(self.start('''
+            import threading
+            leads = tenure.Signal()
+            c.elector('hung', on_start=lambda _: leads.set(), on_stop=threading.Event().wait, drain_timeout=0)
+            leads.wait()''')))
+
     def test_child_that_lead_forks_has_its_own_exit_status(self):
         self.assertEqual(self.finish(self.start('''
             import multiprocessing, queue, threading, warnings

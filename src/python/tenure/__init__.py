@@ -13,6 +13,7 @@ from .errors import (Aborted, AlreadyExists, Cancelled, DataLoss, DeadlineExceed
                      Unavailable, Unimplemented, Unknown, may_retry)
 from .group import Partition, WorkGroup, partition_of
 from .guard import Guard
+from .holder import Holder
 from .idempotent import Idempotent
 from .lock import Lock, LockGuard
 from .observer import Leader, Observer
@@ -23,8 +24,8 @@ __version__ = "0.5.0"
 
 __all__ = [
     "Aborted", "AlreadyExists", "Attempt", "Cancelled", "Coordinator", "DataLoss", "DeadlineExceeded", "Elector",
-    "Error", "FailedPrecondition", "Guard", "Idempotent", "Internal", "InvalidArgument", "Leader", "Lock", "LockGuard",
-    "NotFound", "Observer", "OutOfRange", "Partition", "PermissionDenied", "Readiness", "ResourceExhausted", "Signal",
-    "Serializer", "Unauthenticated", "Unavailable", "Unimplemented", "Unknown", "WorkGroup", "open", "partition_of",
-    "may_retry", "start_replica",
+    "Error", "FailedPrecondition", "Guard", "Holder", "Idempotent", "Internal", "InvalidArgument", "Leader", "Lock",
+    "LockGuard", "NotFound", "Observer", "OutOfRange", "Partition", "PermissionDenied", "Readiness",
+    "ResourceExhausted", "Serializer", "Signal", "Unauthenticated", "Unavailable", "Unimplemented", "Unknown",
+    "WorkGroup", "may_retry", "open", "partition_of", "start_replica",
 ]

@@ -39,6 +39,7 @@ class Setting(Structure):
 
 Log = CFUNCTYPE(None, c_void_p, c_int, Slice)
 Lead = CFUNCTYPE(c_int, c_void_p, c_void_p, c_void_p)
+OnStop = CFUNCTYPE(c_int, c_void_p, c_void_p)
 Work = CFUNCTYPE(c_int, c_void_p, c_uint32, c_void_p, c_void_p)
 Notify = CFUNCTYPE(None, c_void_p, c_void_p)
 
@@ -54,13 +55,14 @@ class ReplicaOptions(Structure):
 
 class LockOptions(Structure):
     _fields_ = [("size", c_size_t), ("shared", c_bool), ("wait_ms", c_int64), ("cancel", c_void_p), ("value", Slice),
-                ("owner", Slice), ("lock_delay_ms", c_int64), ("block_ms", c_int64)]
+                ("owner", Slice), ("lock_delay_ms", c_int64), ("block_ms", c_int64), ("hold_limit_ms", c_int64)]
 
 
 class ElectorOptions(Structure):
     _fields_ = [("size", c_size_t), ("value", Slice), ("priority", c_uint32), ("drain_timeout_ms", c_int64),
                 ("restart_delay_ms", c_int64), ("lead", Lead), ("on_leader", Notify), ("on_error", Notify),
-                ("context", c_void_p), ("free_context", c_void_p)]
+                ("context", c_void_p), ("free_context", c_void_p), ("on_start", Lead), ("on_stop", OnStop),
+                ("hold_limit_ms", c_int64), ("ttl_ms", c_int64)]
 
 
 class BeginOptions(Structure):
@@ -72,14 +74,14 @@ class GroupOptions(Structure):
     _fields_ = [("size", c_size_t), ("partitions", c_uint32), ("weight", c_uint32), ("partitions_max", c_uint32),
                 ("id", Slice), ("value", Slice), ("ttl_ms", c_int64), ("drain_timeout_ms", c_int64),
                 ("restart_delay_ms", c_int64), ("cancel", c_void_p), ("work", Work), ("on_error", Notify),
-                ("context", c_void_p)]
+                ("context", c_void_p), ("hold_limit_ms", c_int64)]
 
 
 # A wheel has its own library.
 _BUNDLED = os.path.join(os.path.dirname(os.path.dirname(__file__)), "_tenure_native", "libtenure_c.so.1")
 try:
     lib = ctypes.CDLL(_BUNDLED if os.path.exists(_BUNDLED) else "libtenure_c.so.1")
-    lib.tenure_open_beside  # an earlier release lacks it
+    lib.tenure_guard_extend  # an earlier release lacks it
 except (OSError, AttributeError) as missing:
     raise ImportError(f"{missing}. Install Tenure's wheel, which has the C library. Or install that library of this "
                       "release (the package libtenure-c1, or `cmake --install` and `ldconfig`), or add its directory "
@@ -106,6 +108,9 @@ SIGNATURES = {
     "signal_wait": "bpm", "start_replica": "cppp", "unlock": "cpmp", "unlock_start": "cpmpp",
     "break_lock": "cpsUsmp", "break_term": "cpsUsmp", "check_ready_start": "cpmpp", "forget": "cpssmp",
     "open_beside": "cpppp",
+    "call_take_holders": "pp", "elector_extend": "cpmp", "elector_remaining_ms": "mp", "get_holders_start": "cpsmpp",
+    "guard_extend": "cpmp", "guard_remaining_ms": "mp",
+    "holders_count": "Up", "holders_free": "-p", "holders_label": "spU", "holders_token": "UpU", "holders_value": "spU",
 }
 for _name, _signature in SIGNATURES.items():
     _function = getattr(lib, f"tenure_{_name}")
@@ -233,6 +238,14 @@ def milliseconds(duration: Duration) -> int:
     if seconds < 0:
         return -1  # all negative times mean the same
     return FOREVER if seconds > 1e15 else math.ceil(seconds * 1000)
+
+
+def hold_limit_ms(limit: Duration) -> int:
+    """The library would take 0 for no limit."""
+    limit_ms = milliseconds(limit)
+    if limit_ms <= 0:
+        raise errors.InvalidArgument("a hold_limit must be above zero: give None for no limit")
+    return limit_ms
 
 
 def uint32(number: int, name: str) -> int:

@@ -1,4 +1,4 @@
-"""Knows the jobs that an attempt has in thread pools (docs/internals/python.md).
+"""Knows the jobs that an attempt, a term or a partition has in thread pools (docs/internals/python.md).
 
 A coroutine that is cancelled stops waiting for its job, which goes on.
 """
@@ -46,10 +46,12 @@ class PoolJobs:
         self._jobs.add(job)
         _add_done_callback_unnoticed(job, self._jobs.discard)
 
+    def running(self) -> list[Future[Any]]:
+        return [job for job in self._jobs.copy() if job.running()]
+
     def close_afterwards(self, execution: Execution) -> None:
         """Closes it when the running jobs have ended: at once, or on a new thread."""
-        running = [job for job in self._jobs.copy() if job.running()]
-        if running:
+        if running := self.running():
             threading.Thread(target=_wait_and_close, args=(running, execution), daemon=True).start()
         else:
             execution.close()

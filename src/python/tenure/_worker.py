@@ -10,10 +10,11 @@ import os
 import sys
 import threading
 import time
-from typing import Any, Callable, Collection, TypeVar, cast
+from typing import Any, Callable, Collection, Iterator, Sequence, TypeVar, cast
 
 from . import _c, errors
 from ._log import log
+from ._pool_jobs import PoolJobs
 from .guard import Guard
 from .signal import Signal, green_library
 
@@ -45,7 +46,7 @@ class Worker:
     """What an Elector and a WorkGroup share: they run users' functions on the library's threads until close()."""
 
     def __init__(self, coordinator: _c.Handle, title: str, functions: list[object], drain_timeout: _c.Duration,
-                 on_error: Callable[[errors.Error], object] | None) -> None:
+                 hold_limit: _c.Duration, on_error: Callable[[errors.Error], object] | None) -> None:
         if green := green_library("threading", "thread"):
             raise errors.Unimplemented(f"{title} needs real threads: run it in a process without {green}'s patches")
         if not getattr(sys.modules.get("uwsgi"), "has_threads", True):
@@ -53,7 +54,9 @@ class Worker:
         self._coordinator: _c.Handle | None = coordinator
         self._pid = os.getpid()
         self._drain_timeout_ms = _c.milliseconds(drain_timeout)
-        self._calls: set[int] = set()  # the threads that run one of the user's functions
+        self._hold_limit_ms = _c.hold_limit_ms(hold_limit)
+        self._calls: set[object] = set()  # one for each block of _busy()
+        self._closing = False
         self._title = title
         self._on_error = on_error
         self._loop: asyncio.AbstractEventLoop | None = None
@@ -130,55 +133,70 @@ class Worker:
         else:
             self._run(self._on_error, error)
 
-    def _work(self, function: Callable[[Any], object], guard: Guard, into: int) -> int:
+    def _work(self, function: _c.Function, guard: Guard, into: int) -> int:
         """Runs `lead` or `work`, and returns a code for C."""
+        jobs = PoolJobs()
+
+        async def until_lost(guard: Guard) -> None:
+            task = cast("asyncio.Task[None]", asyncio.current_task())
+            loss = asyncio.create_task(guard.lost.wait_async())
+            loss.add_done_callback(lambda done: done.cancelled() or done.exception() or task.cancel())
+            with contextlib.ExitStack() as undo:
+                undo.callback(loss.cancel)
+                if self._hold_limit_ms != _c.FOREVER:
+                    undo.enter_context(jobs)
+                await function(guard)
+
+        run = function
+        if is_async(function):
+            run = until_lost
         try:
-            failure = self._run(function, guard)
-            return 0 if failure is None else _c.new_error(failure, into)
+            with self._busy():
+                failure = self._run(run, guard, under=guard)
+                if not guard.valid:  # the coroutine may have hung in a thread, which no cancellation ends
+                    concurrent.futures.wait(jobs.running())
+            return code_for_c(failure, into)
         finally:
             guard._give_back()
 
-    def _run(self, function: Callable[[Any], object], argument: object) -> errors.Error | None:
-        """No exception may reach C."""
+    @contextlib.contextmanager
+    def _busy(self) -> Iterator[None]:
+        """Within the block, the user's work runs."""
+        self._calls.add(call := object())
+        try:
+            yield
+        finally:
+            self._calls.discard(call)
+
+    def _run(self, function: _c.Function, *arguments: object, under: Guard | None = None) -> errors.Error | None:
+        """No exception may reach C. `under` is the term or the partition whose work the function does."""
         if sys.version_info < (3, 13):
             # A child that a thread of C forks fails at its exit (https://github.com/python/cpython/issues/102512).
             with contextlib.suppress(RuntimeError):  # no thread can be started
-                return on_new_thread(lambda: self._run_here(function, argument)).result()
-        return self._run_here(function, argument)
+                return on_new_thread(lambda: self._run_here(function, arguments, under)).result()
+        return self._run_here(function, arguments, under)
 
-    def _run_here(self, function: Callable[[Any], object], argument: object) -> errors.Error | None:
+    def _run_here(self, function: _c.Function, arguments: Sequence[object], under: Guard | None) -> errors.Error | None:
         calling.set(self)
-        self._calls.add(threading.get_ident())
-        try:
-            if self._loop is not None and is_async(function):
-                self._run_on_loop(self._loop, function, argument)
-            else:
-                refuse_awaitable(function(argument))
-        except BaseException as thrown:
-            if isinstance(thrown, errors.Error) and isinstance(argument, Guard):
-                return thrown
-            log.exception("%s: your function raised an exception", self._title)
-            failure = errors.Unknown(f"your function raised {thrown!r}")
-            failure.__cause__ = thrown
-            return failure
-        finally:
-            self._calls.discard(threading.get_ident())
+        with self._busy():
+            try:
+                if self._loop is not None and is_async(function):
+                    self._run_on_loop(self._loop, lambda: function(*arguments), under)
+                else:
+                    refuse_awaitable(function(*arguments))
+            except BaseException as thrown:
+                if isinstance(thrown, errors.Error) and under is not None:
+                    return thrown
+                log.exception("%s: your function raised an exception", self._title)
+                failure = errors.Unknown(f"your function raised {thrown!r}")
+                failure.__cause__ = thrown
+                return failure
         return None
 
-    @staticmethod
-    def _run_on_loop(loop: asyncio.AbstractEventLoop, function: Callable[[Any], Any], argument: object) -> None:
-        """Blocks until the coroutine has ended. Cancels it when its guard is lost."""
+    def _run_on_loop(self, loop: asyncio.AbstractEventLoop, function: Callable[[], Any], under: Guard | None) -> None:
+        """Blocks until the coroutine has ended, or its loop may never run it again."""
         async def run() -> None:
-            if not isinstance(argument, Guard):
-                await function(argument)
-                return
-            task = cast("asyncio.Task[None]", asyncio.current_task())
-            loss = loop.create_task(argument.lost.wait_async())
-            loss.add_done_callback(lambda done: done.cancelled() or done.exception() or task.cancel())
-            try:
-                await function(argument)
-            finally:
-                loss.cancel()
+            await function()
 
         if loop.is_closed():
             raise RuntimeError("the event loop is closed: use `async with`, so that the work ends before the loop")
@@ -186,10 +204,15 @@ class Worker:
         ended = threading.Event()
         future.add_done_callback(lambda _: ended.set())
         while not ended.wait(1):
-            if not loop.is_running() and (not isinstance(argument, Guard) or not argument.valid):
-                future.cancel()  # the loop may never run again
+            # Only a worker that closes gives up its work. Any other would seek the next term or partition.
+            if not loop.is_running() and (under is None or (self._closing and not under.valid)):
+                future.cancel()
         if not future.cancelled():
             future.result()
+
+
+def code_for_c(failure: errors.Error | None, into: int) -> int:
+    return 0 if failure is None else _c.new_error(failure, into)
 
 
 def close_all(workers: Collection[Worker]) -> None:

@@ -18,6 +18,7 @@ from ._log import SINK, log
 from .elector import Elector
 from .group import Partition, WorkGroup
 from .guard import Guard
+from .holder import Holder, take_holders
 from .idempotent import Idempotent
 from .lock import Lock
 from .observer import Leader, Observer, take_leader
@@ -48,18 +49,32 @@ class Coordinator:
         _open.add(self)
 
     def lock(self, name: Text, *, shared: bool = False, wait: Duration = None, cancel: Signal | None = None,
-             value: Text = "", lock_delay: Duration = 0) -> Lock:
+             value: Text = "", lock_delay: Duration = 0, hold_limit: Duration = None) -> Lock:
         """The lock of this name, for `with` or `async with`. It is not reentrant.
 
         wait: 0 tries once. Aborted says that the wait is over.
         cancel: Ends the wait with Cancelled.
         value: Text for people who inspect the lock.
         lock_delay: How long the lock stays closed after this holder has lost it.
+        hold_limit: The lock is lost and released if this much time passes after the grant, or after the guard's last
+            extend(). It is refused together with `lock_delay`.
         """
-        return Lock(self._get, name, shared=shared, wait=wait, cancel=cancel, value=value, lock_delay=lock_delay)
+        return Lock(self._get, name, shared=shared, wait=wait, cancel=cancel, value=value, lock_delay=lock_delay,
+                    hold_limit=hold_limit)
+
+    def holders(self, name: Text, timeout: Duration = 5) -> list[Holder]:
+        """Reads who holds the lock, in one round trip: nobody, one holder, or the first 100 readers by token."""
+        with self._read_holders(name, timeout) as call:
+            return take_holders(call.wait())
+
+    async def holders_async(self, name: Text, timeout: Duration = 5) -> list[Holder]:
+        with self._read_holders(name, timeout) as call:
+            return take_holders(await call.wait_async())
 
     def elector(self, election: Text, lead: Callable[[Guard], object] | None = None, *, value: Text = "",
                 priority: int = 0, drain_timeout: Duration = 10, restart_delay: Duration = 1,
+                hold_limit: Duration = None, ttl: Duration = 0,
+                on_start: Callable[[Guard], object] | None = None, on_stop: Callable[[], object] | None = None,
                 on_leader: Callable[[Leader | None], object] | None = None,
                 on_error: Callable[[errors.Error], object] | None = None) -> Elector:
         """Campaigns until the Elector is closed. Returns at once.
@@ -70,13 +85,19 @@ class Coordinator:
         priority: From 0 to 255. The highest candidate is elected first.
         drain_timeout: How long the term stays valid after its `stop`.
         restart_delay: The least time between the beginnings of two terms.
-        on_leader: Gets each new leader, and None when a term ends.
+        hold_limit: As for a lock. The elector campaigns again only when `lead` or `on_stop` has returned.
+        ttl: That of a session that only this elector uses. With 0, it uses the coordinator's session.
+        on_start: In place of `lead`. Gets each term, and should return once it has started your work.
+        on_stop: Follows each `on_start`, when the term's `stop` is set or `on_start` has raised. It should return once
+            the work has ended, because the elector then resigns. The term's guard lives until then.
+        on_leader: Gets each new leader, and None when a term ends. The elector resigns without waiting for it.
         on_error: Gets each error, such as an unreachable cluster. By default they go to the logger "tenure".
 
         An `async def` runs on the caller's event loop instead. `lead` is then cancelled when its term is lost.
         """
         return Elector(self._get(), election, lead, value=value, priority=priority, drain_timeout=drain_timeout,
-                       restart_delay=restart_delay, on_leader=on_leader, on_error=on_error)
+                       restart_delay=restart_delay, hold_limit=hold_limit, ttl=ttl, on_start=on_start, on_stop=on_stop,
+                       on_leader=on_leader, on_error=on_error)
 
     def leader(self, election: Text, timeout: Duration = 5) -> Leader | None:
         """Reads who leads, in one round trip."""
@@ -92,7 +113,7 @@ class Coordinator:
 
     def work_group(self, group: Text, work: Callable[[Partition], object], *, partitions: int, weight: int = 1,
                    partitions_max: int = 65536, id: Text = "", value: Text = "", ttl: Duration = 10,
-                   drain_timeout: Duration = 10, restart_delay: Duration = 1,
+                   drain_timeout: Duration = 10, restart_delay: Duration = 1, hold_limit: Duration = None,
                    on_error: Callable[[errors.Error], object] | None = None) -> WorkGroup:
         """Takes a share of the group's partitions until the WorkGroup is closed. Returns at once.
 
@@ -102,10 +123,11 @@ class Coordinator:
         id: Names this member across restarts, such as its host.
         ttl: That of the member's own session. The coordinator's does not apply.
         restart_delay: The pause after work that ends before its `stop`.
+        hold_limit: As for a lock. This member takes a lost partition again only when its `work` has returned.
         """
         return WorkGroup(self._get(), group, work, partitions=partitions, weight=weight, partitions_max=partitions_max,
                          id=id, value=value, ttl=ttl, drain_timeout=drain_timeout, restart_delay=restart_delay,
-                         on_error=on_error)
+                         hold_limit=hold_limit, on_error=on_error)
 
     def idempotent(self, scope: Text | Callable[[Any], Text], *, wait: Duration = 30, deadline: Duration = None,
                    retention: Duration = 86400, fingerprint: Callable[..., Text] | None = None,
@@ -181,6 +203,9 @@ class Coordinator:
 
     async def __aexit__(self, *exception: object) -> None:
         await self.close_async()
+
+    def _read_holders(self, name: Text, timeout: Duration) -> Call:
+        return Call().start(lib.tenure_get_holders_start, self._get(), _c.slice_of(name), _c.milliseconds(timeout))
 
     def _read_leader(self, election: Text, timeout: Duration) -> Call:
         return Call().start(lib.tenure_get_leader_start, self._get(), _c.slice_of(election), _c.milliseconds(timeout))

@@ -1,5 +1,6 @@
 from __future__ import annotations
 
+import contextlib
 import ctypes
 import threading
 from typing import Callable
@@ -11,24 +12,31 @@ from .observer import Leader, leader_of
 
 
 class Elector(_worker.Worker):
-    """From Coordinator.elector(). It campaigns from its creation until close()."""
+    """From Coordinator.elector(). It campaigns from its creation until close(), whose other name is stop()."""
 
     def __init__(self, coordinator: _c.Handle, election: Text, lead: Callable[[Guard], object] | None, *, value: Text,
-                 priority: int, drain_timeout: Duration, restart_delay: Duration,
+                 priority: int, drain_timeout: Duration, restart_delay: Duration, hold_limit: Duration, ttl: Duration,
+                 on_start: Callable[[Guard], object] | None, on_stop: Callable[[], object] | None,
                  on_leader: Callable[[Leader | None], object] | None,
                  on_error: Callable[[errors.Error], object] | None) -> None:
-        super().__init__(coordinator, f"the elector of {election!r}", [lead, on_leader], drain_timeout, on_error)
+        super().__init__(coordinator, f"the elector of {election!r}", [lead, on_start, on_stop, on_leader],
+                         drain_timeout, hold_limit, on_error)
         self._lead, self._on_leader = lead, on_leader
+        self._on_start, self._on_stop = on_start, on_stop
+        self._started: Guard | None = None  # the term of the last `on_start`
+        self._until_stopped = contextlib.ExitStack()
         self._handle: _c.Handle | None = _c.Handle(lib.tenure_elector_free)
         self._mutex = _c.Mutex()  # held during each use of the handle
-        self._leading = threading.RLock()  # held while `lead` runs
+        self._leading = threading.RLock()  # held while `lead` runs, and from `on_start` to the end of `on_stop`
         self._freeing = threading.RLock()  # so that a second close() waits too
-        self._closing = False
         options = _c.options(
             _c.ElectorOptions, value=_c.slice_of(value), priority=_c.uint32(priority, "priority"),
             drain_timeout_ms=_c.milliseconds(drain_timeout), restart_delay_ms=_c.milliseconds(restart_delay),
             lead=_LEAD if lead else _c.Lead(0), on_leader=_ON_LEADER if on_leader else _c.Notify(0),
-            on_error=self._error_callback(), context=self._context)
+            on_error=self._error_callback(), context=self._context, hold_limit_ms=self._hold_limit_ms,
+            ttl_ms=_c.milliseconds(ttl))
+        if on_start is not None or on_stop is not None:
+            options.on_start, options.on_stop = _ON_START, _ON_STOP
         name = _c.slice_of(election)
         _worker.running[self._context] = self
         try:
@@ -55,6 +63,21 @@ class Elector(_worker.Worker):
             if self._handle is None:
                 return None
             return leader_of(_c.make(lib.tenure_leader_free, lib.tenure_elector_leader, self._handle))
+
+    def remaining(self) -> float:
+        """Guard.remaining() of this process's term. 0 unless is_leader."""
+        with self._mutex():
+            return int(lib.tenure_elector_remaining_ms(self._handle)) / 1000
+
+    def extend(self, at_least: Duration = 0) -> None:
+        """Guard.extend() for this process's term. Raises FailedPrecondition between terms."""
+        with self._mutex():
+            if self._handle is None:
+                raise errors.FailedPrecondition(f"{self._title} is closed", ownership_lost=True)
+            _c.call(lib.tenure_elector_extend, self._handle, _c.milliseconds(at_least))
+
+    stop = _worker.Worker.close
+    stop_async = _worker.Worker.close_async
 
     def step_down(self, stay_out: Duration = 0) -> None:
         """Ends this process's term or campaign, and returns at once. It campaigns again after `stay_out`."""
@@ -95,6 +118,30 @@ def _lead(context: int, term: int, error: int) -> int:
         return elector._work(elector._lead, Guard(term), error)
 
 
+def _on_start(context: int, term: int, error: int) -> int:
+    """The library always calls _on_stop() next, on the same thread."""
+    elector = _worker.running.get(context)
+    if not isinstance(elector, Elector):
+        return 0
+    elector._until_stopped.enter_context(elector._leading)
+    elector._until_stopped.enter_context(elector._busy())
+    guard = elector._started = Guard(term)
+    elector._until_stopped.callback(guard._give_back)
+    if elector._on_start is None:
+        return 0
+    return _worker.code_for_c(elector._run(elector._on_start, guard, under=guard), error)
+
+
+def _on_stop(context: int, error: int) -> int:
+    elector = _worker.running.get(context)
+    if not isinstance(elector, Elector):
+        return 0
+    with contextlib.closing(elector._until_stopped):
+        if elector._on_stop is None:
+            return 0
+        return _worker.code_for_c(elector._run(elector._on_stop, under=elector._started), error)
+
+
 def _on_leader(context: int, leader: int | None) -> None:
     elector = _worker.running.get(context)
     if isinstance(elector, Elector) and elector._on_leader is not None:
@@ -102,3 +149,4 @@ def _on_leader(context: int, leader: int | None) -> None:
 
 
 _LEAD, _ON_LEADER = _c.Lead(_lead), _c.Notify(_on_leader)
+_ON_START, _ON_STOP = _c.Lead(_on_start), _c.OnStop(_on_stop)

@@ -22,9 +22,20 @@ class Guard:
     def check(self) -> None:
         """Raises an Error that says why, unless this process certainly holds the guard."""
         with self._mutex():
-            if self._guard is None:
-                raise errors.FailedPrecondition("the function that got this guard has ended", ownership_lost=True)
-            _c.call(lib.tenure_guard_check, self._guard)
+            _c.call(lib.tenure_guard_check, self._get())
+
+    def extend(self, at_least: Duration = 0) -> None:
+        """Says that the work makes progress: its `hold_limit` begins again. Raises like check(), so a late call fails.
+
+        at_least: Replaces a shorter limit until the next call. Pass it before a long step.
+        """
+        with self._mutex():
+            _c.call(lib.tenure_guard_extend, self._get(), _c.milliseconds(at_least))
+
+    def remaining(self) -> float:
+        """For how many seconds it stays valid without another renewal of the lease, and without extend()."""
+        with self._mutex():
+            return int(lib.tenure_guard_remaining_ms(self._guard)) / 1000
 
     @property
     def valid(self) -> bool:
@@ -48,6 +59,11 @@ class Guard:
 
     async def await_stop_async(self, timeout: Duration = None) -> bool:
         return not self.valid or await self.stop.wait_async(timeout) or not self.valid
+
+    def _get(self) -> object:
+        if self._guard is None:
+            raise errors.FailedPrecondition("the function that got this guard has ended", ownership_lost=True)
+        return self._guard
 
     def _signal(self, name: str) -> Signal:
         with self._mutex():

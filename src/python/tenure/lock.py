@@ -65,13 +65,14 @@ class Lock:
     """
 
     def __init__(self, coordinator: Callable[[], _c.Handle], name: Text, *, shared: bool, wait: Duration,
-                 cancel: Signal | None, value: Text, lock_delay: Duration) -> None:
+                 cancel: Signal | None, value: Text, lock_delay: Duration, hold_limit: Duration) -> None:
         self._coordinator = coordinator
         self._name = _c.slice_of(name)
         self._cancel = cancel
         self._options = _c.options(_c.LockOptions, shared=shared, wait_ms=_c.milliseconds(wait),
                                    cancel=address_of(cancel), value=_c.slice_of(value),
-                                   lock_delay_ms=_c.milliseconds(lock_delay))
+                                   lock_delay_ms=_c.milliseconds(lock_delay),
+                                   hold_limit_ms=_c.hold_limit_ms(hold_limit))
         # The blocks that were entered by hand, and how many of them have ended. Nobody knows which.
         self._by_hand: dict[Hold, weakref.ref[LockGuard]] = {}
         self._ended = 0
