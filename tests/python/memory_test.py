@@ -137,6 +137,12 @@ class Elections(OnMemory):
         with self.c.elector('', on_error=id) as elector:
             self.assertRaises(tenure.InvalidArgument, elector.wait, PATIENCE)
 
+    async def test_wait_raises_it_without_on_error_too(self):
+        with self.c.elector('') as first, self.c.elector('e', ttl=-1) as second:
+            self.assertRaises(tenure.InvalidArgument, first.wait, PATIENCE)
+            with self.assertRaisesRegex(tenure.InvalidArgument, 'TTL'):
+                await second.wait_async(PATIENCE)
+
     def test_lead_closes_its_elector(self):
         electors = queue.Queue()
         elector = self.c.elector('e', lambda _: electors.get().close())

@@ -71,10 +71,13 @@ class Worker:
 
     def wait(self, timeout: _c.Duration = None) -> bool:
         """Blocks until it is closed or has failed, and raises that failure. Returns False after `timeout`."""
-        return self._ended.wait(timeout) and self._raise_failure()
+        return any(map(self._ended.wait, self._spans(timeout))) and self._raise_failure()
 
     async def wait_async(self, timeout: _c.Duration = None) -> bool:
-        return await self._ended.wait_async(timeout) and self._raise_failure()
+        for span in self._spans(timeout):
+            if await self._ended.wait_async(span):
+                return self._raise_failure()
+        return False
 
     def close(self) -> None:
         """Sets each guard's `stop`, waits for your functions to return, and gives the work to others.
@@ -117,6 +120,10 @@ class Worker:
     def _end(self) -> None:
         """Returns when none of the user's functions runs any more."""
         raise NotImplementedError
+
+    def _spans(self, timeout: _c.Duration) -> Iterator[_c.Duration]:
+        """The parts of a wait for the end."""
+        yield timeout
 
     def _raise_failure(self) -> bool:
         if self._failure:

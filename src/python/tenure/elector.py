@@ -3,7 +3,8 @@ from __future__ import annotations
 import contextlib
 import ctypes
 import threading
-from typing import Callable
+import time
+from typing import Callable, Iterator
 
 from . import _c, _worker, errors
 from ._c import Duration, Text, lib
@@ -101,6 +102,18 @@ class Elector(_worker.Worker):
 
     def _report(self, error: errors.Error) -> None:
         super()._report(error)
+        self._look_for_failure()
+
+    def _spans(self, timeout: Duration) -> Iterator[Duration]:
+        """Without `on_error`, no callback tells of a failure. So a wait looks for one each second."""
+        deadline_s = time.monotonic() + _c.milliseconds(timeout) / 1000
+        while (left_s := deadline_s - time.monotonic()) > 0:
+            self._look_for_failure()
+            yield min(left_s, 1)
+        self._look_for_failure()
+        yield 0
+
+    def _look_for_failure(self) -> None:
         try:
             with self._mutex():
                 if self._handle is not None:
