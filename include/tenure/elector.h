@@ -49,7 +49,7 @@ struct ElectorOptions {
   // Elector, and may block. Either may be null.
   std::function<void(Leadership&)> on_start = nullptr;
   std::function<void()> on_stop = nullptr;
-  // As in CampaignOptions.
+  // As in CampaignOptions. It needs `lead` or `on_stop`.
   absl::Duration hold_limit = absl::InfiniteDuration();
   // The TTL of a session that only this Elector uses, and opens again after a loss. Its other
   // options are those of the implicit session. With zero, the Elector uses the implicit session.

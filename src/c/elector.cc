@@ -197,6 +197,9 @@ tenure_code tenure_elector_new(tenure_coordinator* coordinator, tenure_slice ele
     std::string value(arguments.Text(given.value, "value"));
     if (given.lead != nullptr && (given.on_start != nullptr || given.on_stop != nullptr))
       arguments.Refuse("lead", "excludes on_start and on_stop: give either it, or those two");
+    if (c::HoldLimitOf(given.hold_limit_ms) != absl::InfiniteDuration() && given.lead == nullptr &&
+        given.on_stop == nullptr)
+      arguments.Refuse("hold_limit_ms", "needs `lead` or on_stop, whose return ends a hang");
     arguments.Output(elector, "elector");
     if (!arguments.ok()) return arguments.status();
     *elector = new tenure_elector(coordinator->coordinator);

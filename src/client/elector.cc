@@ -47,7 +47,8 @@ class Elector::Core : public std::enable_shared_from_this<Core> {
 
   void End() {
     if (!Refusal().ok()) return;
-    const bool may_wait = calling_ != this && !loop().OnLoop();
+    const bool may_wait =
+        calling_ != this && !loop().OnLoop() && !client_internal::LeadState::IsInStopCallback();
     stopped_ = true;
     {
       const ScopedLock lock(mutex_);
@@ -120,6 +121,10 @@ class Elector::Core : public std::enable_shared_from_this<Core> {
   absl::Status ApplyOptions() {
     if (lead_ != nullptr && (options_.on_start || options_.on_stop))
       return absl::InvalidArgumentError("give an Elector either `lead`, or on_start and on_stop");
+    if (options_.hold_limit != absl::InfiniteDuration() && lead_ == nullptr && !options_.on_stop) {
+      return absl::InvalidArgumentError(
+          "a hold_limit needs `lead` or on_stop, whose return shows that the work no longer hangs");
+    }
     if (options_.ttl != absl::ZeroDuration())
       election_ = Election(client_internal::Term::HandleOf(election_)->WithTtl(options_.ttl));
     return absl::OkStatus();

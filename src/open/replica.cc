@@ -59,8 +59,6 @@ class Replica::Impl {
   std::shared_ptr<client_internal::WaitWatch> wait_watch;
   std::unique_ptr<MemberSupervisor> member;  // null if it can never run one
   const Instant started = ReadMonotonicClocks();
-  // Its member has no name yet, and no status has shown that all members run elsewhere.
-  std::atomic<bool> may_be_missed = false;
   std::shared_ptr<takeover::FileJournal> journal;
   std::shared_ptr<takeover::InheritedSessions> inherited;
   std::atomic<bool> stopping = false;
@@ -103,18 +101,27 @@ void LogRole(const Replica::Impl& replica, const char* role) {
       {.message = replica.role, .fields = {{"event", "replica_started"}, {"role", role}}});
 }
 
+// Unlike the log itself, this may outlive the replica without keeping the user's sinks.
+auto WeakSink(const std::shared_ptr<ReplicaLog>& log) {
+  return [weak = std::weak_ptr(log)](const LogRecord& record) {
+    if (const std::shared_ptr<ReplicaLog> alive = weak.lock()) alive->Write(record);
+  };
+}
+
 MemberSupervisor::FindName NameFinder(const std::vector<Peer>& members,
-                                      const std::shared_ptr<ReplicaLog>& log) {
-  return [members, weak = std::weak_ptr(log)] {
-    std::string name = config::FindNameByAddress(members, absl::ZeroDuration())
-                           .value_or(config::NameByAddress())
-                           .name;
-    if (const std::shared_ptr<ReplicaLog> alive = weak.lock(); alive != nullptr && !name.empty()) {
-      alive->Write({.message = absl::StrCat("runs the member ", name,
-                                            ", whose address now leads to this host"),
-                    .fields = {{"event", "name_found"}, {"name", name}}});
+                                      const std::shared_ptr<ReplicaLog>& of_replica) {
+  return [members, log = WeakSink(of_replica), was_ok = true]() mutable -> std::string {
+    const auto found = config::FindNameByAddress(members, absl::ZeroDuration());
+    if (std::exchange(was_ok, found.ok()) && !found.ok()) {
+      log({.level = LogLevel::kWarning,
+           .message = std::string(found.status().message()),
+           .fields = {{"event", "name_doubtful"}}});
     }
-    return name;
+    if (!found.ok() || found->name.empty()) return "";
+    log({.message = absl::StrCat("runs the member ", found->name,
+                                 ", whose address now leads to this host"),
+         .fields = {{"event", "name_found"}, {"name", found->name}}});
+    return found->name;
   };
 }
 
@@ -145,7 +152,6 @@ absl::Status JoinList(ReplicaOptions options, Replica::Impl& replica) {
   if (!listed) {
     replica.role = absl::StrCat("uses the members ", absl::StrJoin(names, ", "),
                                 " (see TENURE_ID_FROM_ADDRESS)");
-    replica.may_be_missed = true;
   }
   if (const std::string warning = config::DataPathWarning(options.member.data); !warning.empty()) {
     replica.log->Write({LogLevel::kWarning,
@@ -214,30 +220,31 @@ absl::Duration TimeLeft(absl::Duration limit, Instant since) {
   return std::max(limit - passed, absl::ZeroDuration());
 }
 
+bool HasAllMembers(const absl::StatusOr<ClusterStatus>& status) {
+  const auto is_whole = [](const MemberStatus& each) {
+    return each.reachable && (each.role == "leader" || each.role == "follower");
+  };
+  // A voter that has just ended is still `reachable`, but does not count for `may_stop_one`.
+  return status.ok() && std::ranges::all_of(status->members, is_whole) &&
+         (status->may_stop_one || status->members.size() < 3);
+}
+
 // A new copy may be the successor of a member, although DNS does not say so yet. If it passed its
 // probe, a rolling deployment would stop the next member too.
-Readiness ReadinessWithoutName(Replica::Impl& replica, absl::Duration timeout) {
+Readiness ReadinessWithoutName(const Replica::Impl& replica, absl::Duration timeout) {
   const bool is_late =
       ReadMonotonicClocks().Reached(replica.started + MemberSupervisor::kNameDelayMax);
-  if (!is_late) {
-    const absl::StatusOr<ClusterStatus> status = replica.coordinator.Status(timeout);
-    if (!status.ok() || status->leader.empty() ||
-        !std::ranges::all_of(status->members, &MemberStatus::reachable)) {
-      return {.can_grant = true,
-              .reason = absl::StrCat(replica.name,
-                                     " waits for up to a minute, because a member is down, and DNS "
-                                     "may still give its name to this host")};
-    }
-  }
-  replica.may_be_missed = false;
-  return {.can_grant = true, .passes_probe = true};
+  if (is_late || HasAllMembers(replica.coordinator.Status(timeout)))
+    return {.can_grant = true, .passes_probe = true};
+  return {.can_grant = true,
+          .reason = absl::StrCat(replica.name,
+                                 " waits for up to a minute, because a member is down, and DNS may "
+                                 "still give its name to this host")};
 }
 
 // The replica works without the file too, so each failure is only a warning.
 void UseSessionFile(const std::string& path, Replica::Impl& replica) {
-  const auto log = [weak = std::weak_ptr(replica.log)](const LogRecord& record) {
-    if (const std::shared_ptr<ReplicaLog> alive = weak.lock()) alive->Write(record);
-  };
+  const auto log = WeakSink(replica.log);
   const auto warn = [log, path](const absl::Status& why) {
     log({.level = LogLevel::kWarning,
          .message =
@@ -361,7 +368,7 @@ Readiness Replica::readiness(DurationArg timeout) const {
                           ? absl::StrCat(name, " ", impl_->role, ": ", grants.message())
                           : of_member};
   }
-  if (!has_member && impl_->may_be_missed)
+  if (!has_member && impl_->member != nullptr)
     return ReadinessWithoutName(*impl_, TimeLeft(2 * absl::Duration(timeout), start));
   // The cluster may have become ready only while this call waited for it.
   if (!of_member.empty()) ask_member(TimeLeft(2 * absl::Duration(timeout), start));

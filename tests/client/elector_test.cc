@@ -129,6 +129,22 @@ TEST_F(ElectorTest, StopWaitsForALeadThatHasCalledStopItself) {
   EXPECT_TRUE(returned);
 }
 
+TEST(ElectorStopTest, StopInACallbackOfTheStopTokenDoesNotWaitForLead) {
+  std::promise<Elector*> made;
+  std::promise<void> leads;
+  Elector elector(*OpenLocal(), "e", {}, [&](Leadership& leadership) {
+    const std::stop_callback on_stop(leadership.stop(),
+                                     [own = made.get_future().get()] { own->Stop(); });
+    leads.set_value();
+    leadership.AwaitStop();
+  });
+  made.set_value(&elector);
+  leads.get_future().wait();
+  elector.StepDown();
+  elector.Stop();
+  EXPECT_FALSE(elector.IsLeader());
+}
+
 TEST_F(ElectorTest, OwnTtlHasASessionThatOpensAgainAndEndsWithStop) {
   const LockGuard lock = a_.mutex("m").Lock().value();
   const Elector plain(a_, "plain");
@@ -148,12 +164,13 @@ TEST_F(ElectorTest, OwnTtlHasASessionThatOpensAgainAndEndsWithStop) {
   EXPECT_EQ(member_->coordinator().Status()->sessions, 1U);
 }
 
-TEST_F(ElectorTest, RefusesABadTtlAndBothKindsOfFunctions) {
+TEST_F(ElectorTest, RefusesABadTtlAndFunctionsThatDoNotFit) {
+  const Elector idle(a_, "e", {.hold_limit = absl::Seconds(1)});
   const Elector both(a_, "e", {.on_stop = [] {}}, [](Leadership&) {});
   const Elector negative(a_, "e", {.ttl = absl::Seconds(-1)});
   const Elector infinite(a_, "e", {.ttl = absl::InfiniteDuration()});
   Run(1);
-  for (const Elector* each : {&both, &negative, &infinite})
+  for (const Elector* each : {&idle, &both, &negative, &infinite})
     EXPECT_TRUE(absl::IsInvalidArgument(each->status())) << each->status();
 }
 

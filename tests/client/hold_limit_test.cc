@@ -179,6 +179,7 @@ TEST_F(HoldLimitTest, LimitResignsATermThatTheDrainTimeoutHasOnlyMadeInvalid) {
   EXPECT_EQ(net_->Count<Resign>(), 0U);
   world_.RunFor(Seconds(5));
   EXPECT_EQ(net_->Count<Resign>(), 1U);
+  EXPECT_THAT(log_, SizeIs(1));
 }
 
 }  // namespace

@@ -21,6 +21,7 @@
 #include "base/conditions/readiness.h"
 #include "config/host_name.h"
 #include "gmock/gmock.h"
+#include "open/takeover/inherited_sessions.h"
 #include "tenure/elector.h"
 #include "tests/support/redirected_output.h"
 #include "tests/support/reserved_ports.h"
@@ -505,6 +506,18 @@ TEST_F(ReplicaTest, SessionFileStaysLockedWhileAGuardIsValid) {
   replicas_.erase(2);
   EXPECT_OK(start(3).coordinator().mutex("b").Lock());
   EXPECT_TRUE(Logged("another replica has its lock") && valid.Valid());
+}
+
+TEST_F(ReplicaTest, VoterWithADiskThatIsDownDelaysNoTakeover) {
+  on_disk_ = true;
+  StartThree();
+  replicas_.clear();
+  Start(0);
+  const Coordinator cluster = Start(1).coordinator();
+  EXPECT_OK(cluster.mutex("a").Lock());  // finds the leader
+  EXPECT_TRUE(Eventually([&] {
+    return takeover::SurvivesAnotherCrash(cluster.Status().value_or(ClusterStatus()), std::nullopt);
+  }));
 }
 
 }  // namespace

@@ -99,6 +99,7 @@ class Locks(OnMemory):
     def test_wrong_limits(self):
         self.assertRaises(tenure.InvalidArgument, self.c.lock, 'x', hold_limit=0)
         self.assertRaises(tenure.InvalidArgument, self.c.elector, 'x', hold_limit=-1)
+        self.assertRaisesRegex(tenure.InvalidArgument, 'on_stop', self.c.elector, 'x', on_start=id, hold_limit=1)
         self.assertRaises(tenure.InvalidArgument, self.c.lock('x', hold_limit=1, lock_delay=1).acquire)
 
     async def test_holders(self):

@@ -47,14 +47,16 @@ class LeadState {
     if (!linked_.exchange(true)) {
       for (const std::stop_token& cause :
            {grant.lost(), grant.core()->ended(), grant.core()->group()->ending()})
-        links_.push_back(StopHook::Forward(cause, stop_));
+        links_.emplace_back(cause, [stop = stop_] { Fire(stop); });
     }
     return stop_.get_token();
   }
   void Stop() {
     NoteChange();
-    stop_.request_stop();
+    Fire(stop_);
   }
+  // Whether this thread runs a callback of a Leadership::stop(). A leader may wait for its end.
+  static bool IsInStopCallback() { return firing_; }
 
   // `watcher` runs when the leader's own call may have changed Valid(). It must run no user's code.
   void Watch(absl::AnyInvocable<void()> watcher) {
@@ -67,6 +69,15 @@ class LeadState {
   }
 
  private:
+  // NOLINTNEXTLINE(performance-unnecessary-value-param): a callback may end this object
+  static void Fire(std::stop_source stop) {
+    const bool outer = std::exchange(firing_, true);
+    stop.request_stop();
+    firing_ = outer;
+  }
+
+  static inline thread_local bool firing_ = false;
+
   mutable AnnotatedMutex mutex_;
   std::string value_ ABSL_GUARDED_BY(mutex_);
   absl::AnyInvocable<void()> watcher_ ABSL_GUARDED_BY(mutex_);

@@ -148,6 +148,7 @@ absl::Status Grant::Extend(absl::Duration at_least) const {
 }
 
 void Grant::MarkBroken(std::string how) {
+  is_disowned_ = false;
   broken_by_ = std::make_unique<const std::string>(std::move(how));
   broken_.store(true, std::memory_order_release);
 }
@@ -158,6 +159,7 @@ void Grant::Disown(std::string how) {
   core_->WithGrants([&](GrantList&) {
     if (released() || broken_.load(std::memory_order_acquire)) return;
     MarkBroken(std::move(how));
+    is_disowned_ = true;
     to_fire = lost_;
   });
   if (to_fire.has_value()) to_fire->request_stop();

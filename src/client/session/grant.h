@@ -120,6 +120,7 @@ class Grant {
   std::optional<std::stop_source> lost_;
   std::stop_source contention_{std::nostopstate};
   std::unique_ptr<const std::string> broken_by_;  // who revoked it; a pointer, as that is rare
+  bool is_disowned_ = false;  // it is broken only in this process, and no loss is counted yet
   bool listed_ = true;
   Grant* previous_ = nullptr;
   Grant* next_ = nullptr;

@@ -120,7 +120,8 @@ HoldLimit::State HoldLimit::Remove(Grant& grant) {
 }
 
 void HoldLimit::Lose(Grant& grant, Losses& losses) const {
-  if (!session_->usable() || grant.broken_.load(std::memory_order_acquire)) return;
+  if (!session_->usable() || (grant.broken_.load(std::memory_order_acquire) && !grant.is_disowned_))
+    return;
   grant.MarkBroken(Describe());
   if (grant.lost_.has_value() && !grant.released()) losses.to_fire.push_back(*grant.lost_);
   if (const auto& metrics = session_->metrics())

@@ -168,6 +168,8 @@ MemberStatus Reporter::StatusOf(const raft::Server& server) const {
       server.id == self() ? host_.address() : members_.book().Of(server.id.name).address;
   member.address = leader().empty() && MayMove(server.address, listed) ? listed : server.address;
   member.storage = disks_.Of(server.id);
+  // The figures of an absent member are unknown, but its medium is not.
+  if (members_.MediumOf(server) == raft::Server::Medium::kDisk) member.storage.medium = "disk";
   if (server.id == self()) {
     member.reachable = !host_.failed();
     member.applied = host_.applied();

@@ -22,6 +22,8 @@ class Elector(_worker.Worker):
                  on_error: Callable[[errors.Error], object] | None) -> None:
         super().__init__(coordinator, f"the elector of {election!r}", [lead, on_start, on_stop, on_leader],
                          drain_timeout, hold_limit, on_error)
+        if self._hold_limit_ms != _c.FOREVER and lead is None and on_stop is None:
+            raise errors.InvalidArgument("a hold_limit needs `lead` or `on_stop`, whose return ends a hang")
         self._lead, self._on_leader = lead, on_leader
         self._on_start, self._on_stop = on_start, on_stop
         self._started: Guard | None = None  # the term of the last `on_start`
