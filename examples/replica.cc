@@ -27,6 +27,7 @@
 #include <tuple>
 
 #include "absl/strings/str_format.h"
+#include "tenure/elector.h"
 #include "tenure/grpc/process.h"
 
 namespace {
@@ -46,14 +47,21 @@ std::int64_t MonotonicUs() {
 }
 
 // The job that only the leader runs. It writes a journal of its rounds to standard output.
-void RunJob(const tenure::Leadership& leadership, const std::stop_token& stop) {
-  while (leadership.Valid() && !stop.stop_requested()) {
+void RunJob(const tenure::Leadership& leadership) {
+  while (leadership.Valid() && !leadership.stop().stop_requested()) {
     const std::int64_t begin_us = MonotonicUs();
     // Your work goes here. Send the term with each write (docs/use/fencing.md).
-    Pause(std::chrono::milliseconds(200), stop);
+    leadership.AwaitStop(absl::Milliseconds(200));
     absl::PrintF("round of term %d from %d to %d\n", leadership.term(), begin_us, MonotonicUs());
     std::fflush(stdout);
   }
+}
+
+// Whether the error lasts until an operator changes a setting or a permission.
+bool IsPermanent(const absl::Status& error) {
+  return absl::IsInvalidArgument(error) || absl::IsNotFound(error) ||
+         absl::IsPermissionDenied(error) || absl::IsUnauthenticated(error) ||
+         absl::IsUnimplemented(error);
 }
 
 // Keeps the answer to the readiness probe current, and logs each change. The replica itself logs
@@ -98,21 +106,23 @@ absl::Status Serve(const std::string& address) {
       [&](const std::stop_token& stop) { ReportReadiness(*replica, health, stop); });
 
   absl::Status campaigned;
-  std::jthread job([&](const std::stop_token& stop) {
-    campaigned = replica->coordinator().election("job").Run(
-        {.value = replica->name(), .cancel = stop},
-        [&](tenure::Leadership& leadership) { RunJob(leadership, stop); });
-    kill(getpid(), SIGTERM);  // after a permanent error, this stops the replica
-  });
+  const auto stop_if_permanent = [&campaigned](const absl::Status& error) {
+    if (!IsPermanent(error)) return;  // the Elector tries again
+    campaigned.Update(error);
+    kill(getpid(), SIGTERM);
+  };
+  tenure::Elector elector(replica->coordinator(), "job",
+                          {.value = replica->name(), .on_error = stop_if_permanent}, RunJob);
+  if (!elector.status().ok()) return elector.status();
 
   int signal = 0;
   sigwait(&ends, &signal);
-  job.request_stop();  // the job resigns, and another replica takes over
+  elector.StepDown(absl::InfiniteDuration());  // the job resigns, and another replica takes over
   health.Shutdown();
   // Drains the requests first, because they still need the replica.
   // wall-clock: gRPC's deadlines are times of the system clock
   server->Shutdown(std::chrono::system_clock::now() + std::chrono::seconds(5));
-  absl::Status stopped = replica->Shutdown(absl::Seconds(20), [&] { job.join(); });
+  absl::Status stopped = replica->Shutdown(absl::Seconds(20), [&] { elector.Stop(); });
   return campaigned.ok() ? stopped : campaigned;
 }
 
