@@ -52,7 +52,7 @@ tenure_test_code(tenure_bench_etcd)
 tenure_bench_peer(etcd tenure_bench_etcd gRPC::grpc++)
 
 tenure_program(tenure_takeover
-  SOURCES compare/replica_waits.cc compare/takeover_main.cc
+  SOURCES compare/replica_waits.cc compare/restart_waits.cc compare/takeover_main.cc
   DEPS tenure_bench_servers tenure::all Threads::Threads)
 tenure_test_code(tenure_takeover_program)
 tenure_program(tenure_driven_replica SOURCES load/replica_main.cc DEPS tenure::all)

@@ -41,7 +41,7 @@ for file in load_main tenure_client; do
   $(command -v ccache) "${CXX:-c++}" -std=c++20 -O3 -DNDEBUG -I. "${compile_flags[@]}" -c "bench/load/$file.cc" -o "$out/$file.o"
 done
 "${CXX:-c++}" "$out/load_main.o" "$out/tenure_client.o" -o "$out/tenure_load" "${link_flags[@]}"
-if [ -e "$prefix/include/tenure/replica.h" ]; then  # the first releases have no replicas
+if [ -e "$prefix/include/tenure/elector.h" ]; then  # the first releases have no Elector
   "${CXX:-c++}" -std=c++20 -O3 -DNDEBUG "${compile_flags[@]}" bench/load/replica_main.cc -o "$out/tenure_driven_replica" "${link_flags[@]}"
 fi
 ln -sf "$prefix/bin/tenure" "$out/tenure"

@@ -6,15 +6,17 @@
 #   bench/run.sh --peers          installs Redis, etcd and ZooKeeper, and compares with them; also writes bench.svg
 #   bench/run.sh --tls            compares TLS with plain text
 #   bench/run.sh --instructions   counts the instructions of real members and clients
-#   bench/run.sh --takeover       measures the clients' wait when a leader is killed, hangs or hands over (--times=N, default 50);
+#   bench/run.sh --takeover       measures the clients' wait when the Raft leader is killed, hangs or hands over (--times=N, default 50);
 #                                 --against=COMMIT adds that commit's members and replicas, and --etcd the newer etcd
+#   bench/run.sh --restart        kills and restarts the copy that leads an Elector, with and without a session file, and measures
+#                                 the time until another copy leads (--times=N, default 30)
 #   bench/run.sh --rebalance      measures joins and leaves of work groups (--times=N, default 10); writes no file
 #   bench/run.sh --languages      times a lock cycle in C++20, C, C++17 and Python (--rounds=N, default 15); writes no file
 #   bench/run.sh --postgres       compares the kit for PostgreSQL with a plain table of keys, with its data in /var/tmp; writes no file
 #   bench/run.sh --keys=N         fills three members with disks with N idempotency keys, and disturbs them; writes no file
 #
 #   --quick             shorter and fewer runs
-#   --transport=NAME    the members' transport for --tls, --instructions, --takeover and --rebalance: grpc (the default) or http2;
+#   --transport=NAME    the members' transport for --tls, --instructions, --takeover, --restart and --rebalance: grpc (the default) or http2;
 #                       for --keys and --languages the default is http2
 #   --preset=NAME       builds another preset; `quick` shows soonest whether the benchmarks work
 #
@@ -39,7 +41,7 @@ mode= quick= transport= against= compares= directory= preset=bench passed=()
 for argument in "$@"; do
   case $argument in
     --help | -h) sed -n '2,/^set /s/^# \{0,1\}//p' "$0"; exit 0 ;;
-    --peers | --tls | --instructions | --takeover | --rebalance | --languages | --postgres)
+    --peers | --tls | --instructions | --takeover | --restart | --rebalance | --languages | --postgres)
       [ -z "$mode" ] || usage "give only one of --$mode and $argument"
       mode=${argument#--} ;;
     --keys=*)
@@ -60,7 +62,7 @@ cd "$(dirname "$0")/.."
 [ -n "$mode" ] || [ -z "$compares" ] || mode=peers
 case $mode in
   "" | peers) [ -z "$transport" ] || usage "choose the transport with --systems or --benchmark_filter" ;;
-  rebalance | keys | languages | postgres) [ -z "$compares" ] || usage "--$mode measures one cluster of this build" ;;
+  restart | rebalance | keys | languages | postgres) [ -z "$compares" ] || usage "--$mode measures one cluster of this build" ;;
 esac
 [ -z "$directory" ] || [ "$mode" = keys ] || usage "--directory needs --keys"
 
@@ -104,6 +106,10 @@ case $mode in
     targets=(tenure_takeover_program tenure_driven_replica_program tenure_program)
     command=("$bin/tenure_takeover" --bin="$bin" --json="$json" --transport="${transport:-grpc}")
     short=(--times=10) ;;
+  restart)
+    targets=(tenure_takeover_program tenure_driven_replica_program)
+    command=("$bin/tenure_takeover" --restart --times=30 --bin="$bin" --json="$json" --transport="${transport:-grpc}")
+    short=(--times=3) ;;
   rebalance)
     targets=(tenure_rebalance_program tenure_program)
     command=("$bin/tenure_rebalance" --bin="$bin" --transport="${transport:-grpc}")

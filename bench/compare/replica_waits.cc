@@ -9,6 +9,7 @@
 #include <thread>
 #include <utility>
 
+#include "bench/compare/driven_replica.h"
 #include "bench/compare/loopback.h"
 #include "bench/compare/process.h"
 
@@ -16,16 +17,6 @@ namespace tenure::bench {
 namespace {
 
 constexpr std::chrono::milliseconds kTimeToQueue(300);
-constexpr std::chrono::milliseconds kRenewalInterval(3333);  // with the default TTL
-
-std::string AwaitAnswer(Process& replica) {
-  return replica.ReadLine(std::chrono::steady_clock::now() + std::chrono::minutes(1));
-}
-
-std::string Tell(Process& replica, const std::string& command) {
-  replica.WriteLine(command);
-  return AwaitAnswer(replica);
-}
 
 double MsSince(std::chrono::steady_clock::time_point start) {
   return std::chrono::duration<double, std::milli>(std::chrono::steady_clock::now() - start)
@@ -39,9 +30,8 @@ ReplicaWaits MeasureReplicaWaits(const std::string& bin, const std::string& tran
   const std::string cluster = FreeCluster();
   std::map<std::string, std::unique_ptr<Process>> replicas;
   for (const std::string name : {"n1", "n2", "n3"}) {
-    replicas[name] = std::make_unique<Process>(CommandLine{
-        "/usr/bin/env", "TENURE_CLUSTER=" + cluster, "TENURE_ID=" + name, "TENURE_NEW=true",
-        "TENURE_TRANSPORT=" + transport, bin + "/tenure_driven_replica"});
+    replicas[name] = StartDrivenReplica(bin, {"TENURE_CLUSTER=" + cluster, "TENURE_ID=" + name,
+                                              "TENURE_NEW=true", "TENURE_TRANSPORT=" + transport});
   }
   std::unique_ptr<Process> leader =
       std::move(replicas.extract(Tell(*replicas["n1"], "leader")).mapped());

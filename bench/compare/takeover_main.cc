@@ -1,5 +1,6 @@
-// tenure_takeover: measures how long clients wait when the leader is killed, hangs, or transfers
-// its leadership.
+// tenure_takeover: measures how long clients wait when the Raft leader is killed, hangs, or
+// transfers its leadership. With --restart, it measures how long a service's own election has no
+// leader.
 #include <CLI/CLI.hpp>
 #include <algorithm>
 #include <atomic>
@@ -17,6 +18,7 @@
 #include "bench/compare/loopback.h"
 #include "bench/compare/process.h"
 #include "bench/compare/replica_waits.h"
+#include "bench/compare/restart_waits.h"
 #include "bench/compare/servers.h"
 #include "tenure/grpc/process.h"
 #include "tenure/tenure.h"
@@ -125,6 +127,10 @@ std::vector<double> WaitsForHandOversMs(const TenureServers::Options& options, i
   return waits;
 }
 
+void PrintHeading(const char* what) {
+  std::printf("%-34s %8s %8s %8s %8s\n", what, "p50", "p90", "p99", "longest");
+}
+
 Json Report(const std::string& what, std::vector<double> waits) {
   std::sort(waits.begin(), waits.end());
   const auto at = [&waits](double fraction) {
@@ -161,6 +167,28 @@ void ReportReplicas(const std::vector<Build>& builds, const std::string& transpo
   }
 }
 
+Json ReportRestarts(const std::string& bin, const std::string& transport, int times) {
+  std::printf("Three replicas on %s. The copy that leads their Elector is killed and restarted\n",
+              transport.c_str());
+  PrintHeading("until another copy leads, in ms");
+  Json results = Json::array();
+  for (const bool session_file : {true, false}) {
+    for (const bool disk : {true, false}) {
+      const RestartWaits waits = MeasureRestartWaits({bin, transport, disk, session_file}, times);
+      const std::string title =
+          absl::StrCat(session_file ? "session file" : "default", disk ? ", disks" : ", in memory");
+      Json result = Report(title, waits.all_ms);
+      const std::vector<double>& some_ms = waits.with_raft_leader_ms;
+      if (!some_ms.empty())
+        Report(absl::StrCat("  ", some_ms.size(), " of ", times, " had the Raft leader"), some_ms);
+      result["waits_with_raft_leader_ms"] = some_ms;
+      result["transport"] = transport;
+      results.push_back(result);
+    }
+  }
+  return results;
+}
+
 int Main(int argc, char** argv) {
   CLI::App app("How long clients wait when leadership changes");
   std::string bin;
@@ -168,6 +196,7 @@ int Main(int argc, char** argv) {
   std::string transport = "grpc";
   std::string against, against_name = "base";
   bool with_etcd = false;
+  bool restart = false;
   int times = 50;
   app.option_defaults()->take_last();
   app.add_option("--transport", transport, "The members' transport")
@@ -177,11 +206,17 @@ int Main(int argc, char** argv) {
   app.add_option("--against", against, "Also kill leaders of the build in this directory");
   app.add_option("--against-name", against_name, "That build's name in the table");
   app.add_flag("--etcd", with_etcd, "Also kill leaders of etcd");
+  app.add_flag("--restart", restart, "Kill and restart the copy that leads an Elector instead")
+      ->excludes("--against", "--etcd");
   app.add_option("--times", times, "Number of events of each kind")->check(CLI::Range(1, 10'000));
   try {
     app.parse(argc, argv);
   } catch (const CLI::ParseError& error) {
     return app.exit(error) == 0 ? 0 : 64;
+  }
+  if (restart) {
+    WriteFile(json, ReportRestarts(bin, transport, times).dump(2));
+    return 0;
   }
   grpc::SilenceGrpc();
   if (with_etcd && !std::filesystem::exists(kNewEtcdProgram))
@@ -208,8 +243,7 @@ int Main(int argc, char** argv) {
   }
 
   std::printf("Three members in memory, on %s\n", transport.c_str());
-  std::printf("%-34s %8s %8s %8s %8s\n", "longest wait of a client, in ms", "p50", "p90", "p99",
-              "longest");
+  PrintHeading("longest wait of a client, in ms");
   Json results = Json::array();
   results.push_back(Report("the leader hands over", WaitsForHandOversMs({bin, http2}, times)));
   for (int i = 0; i < times; ++i) {
