@@ -74,25 +74,21 @@ MemberOptions CopyOf(const std::shared_ptr<MemberOptions>& options) {
 
 }  // namespace
 
-absl::StatusOr<std::unique_ptr<MemberSupervisor>> MemberSupervisor::Start(
-    MemberOptions options, TransportOptions transport, FindName find_name) {
-  std::unique_ptr<MemberSupervisor> supervisor(new MemberSupervisor());
-  State& state = *supervisor->state_;
-  state.options = std::move(options);
-  state.transport = std::move(transport);
-  if (find_name == nullptr) {
-    state.name = state.options.id;
-    state.has_name = true;
-    if (absl::Status started = state.StartMember(); !started.ok()) return started;
+MemberSupervisor::MemberSupervisor(MemberOptions options, TransportOptions transport,
+                                   FindName find_name) {
+  state_->has_name = find_name == nullptr;
+  if (has_name()) state_->name = options.id;
+  state_->options = std::move(options);
+  state_->transport = std::move(transport);
+  state_->find_name = std::move(find_name);
+}
+
+absl::Status MemberSupervisor::Start() {
+  if (has_name()) {
+    if (absl::Status started = state_->StartMember(); !started.ok()) return started;
   }
-  const std::lock_guard lock(state.mutex);
-  if (absl::Status started = StartThread(
-          &supervisor->keeper_,
-          [shared = supervisor->state_, find = std::move(find_name)] { shared->Keep(find); });
-      !started.ok()) {
-    return started;
-  }
-  return supervisor;
+  const std::lock_guard lock(state_->mutex);
+  return StartThread(&keeper_, [state = state_] { state->Keep(); });
 }
 
 MemberSupervisor::~MemberSupervisor() {
@@ -115,7 +111,7 @@ absl::Status MemberSupervisor::State::StartMember() {
   return absl::OkStatus();
 }
 
-bool MemberSupervisor::State::AwaitName(const FindName& find_name) {
+bool MemberSupervisor::State::AwaitName() {
   const Instant late = ReadMonotonicClocks() + kNameDelayMax;
   std::unique_lock lock(mutex);
   while (name.empty()) {
@@ -135,10 +131,10 @@ bool MemberSupervisor::State::AwaitName(const FindName& find_name) {
   return !closing;
 }
 
-void MemberSupervisor::State::Keep(const FindName& find_name) {
+void MemberSupervisor::State::Keep() {
   absl::Status why;
   if (find_name != nullptr) {
-    if (!AwaitName(find_name)) return;
+    if (!AwaitName()) return;
     why = StartMember();
   }
   while (why.ok()) {

@@ -30,11 +30,12 @@ class MemberSupervisor {
   static constexpr absl::Duration kNameDelayMax = absl::Minutes(1);
 
   // With `find_name`, the member starts in the background, as soon as that gives it a name.
-  // The errors are those of StartMember. `options.on_stopped` runs on the keeping thread.
-  static absl::StatusOr<std::unique_ptr<MemberSupervisor>> Start(MemberOptions options,
-                                                                 TransportOptions transport,
-                                                                 FindName find_name = nullptr);
+  // `options.on_stopped` runs on the keeping thread.
+  MemberSupervisor(MemberOptions options, TransportOptions transport, FindName find_name);
   ~MemberSupervisor();
+
+  // Call it once. The errors are those of StartMember.
+  absl::Status Start();
 
   bool has_name() const { return state_->has_name; }
   // Empty until `find_name` has found one.
@@ -52,9 +53,9 @@ class MemberSupervisor {
   // the MemberSupervisor. TakeMember() breaks the cycle.
   struct State : std::enable_shared_from_this<State> {
     absl::Status StartMember();
-    void Keep(const FindName& find_name);
+    void Keep();
     // False if `closing` is set first.
-    bool AwaitName(const FindName& find_name);
+    bool AwaitName();
     // Tries until the disk has room, or `closing` is set. Returns the last error.
     absl::Status StartWhenThereIsRoom(absl::Status why);
     void ReportStop(const absl::Status& why);
@@ -62,6 +63,7 @@ class MemberSupervisor {
     // Only the keeping thread changes these, and only while no member runs.
     MemberOptions options;
     TransportOptions transport;
+    FindName find_name;
 
     std::mutex mutex;
     SteadyCondition changed;
@@ -74,7 +76,6 @@ class MemberSupervisor {
     bool closing = false;
   };
 
-  MemberSupervisor() = default;
   void EndKeeper();
   // Null if no member runs.
   std::unique_ptr<Member> TakeMember();

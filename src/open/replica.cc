@@ -125,7 +125,7 @@ MemberSupervisor::FindName NameFinder(const std::vector<Peer>& members,
   };
 }
 
-// Connects to the listed members, and starts this replica's member if it is one of them.
+// Connects to the listed members, and prepares this replica's member if it is one of them.
 absl::Status JoinList(ReplicaOptions options, Replica::Impl& replica) {
   const absl::StatusOr<std::vector<Peer>> members =
       member::ParseClusterList(options.member.cluster);
@@ -166,11 +166,9 @@ absl::Status JoinList(ReplicaOptions options, Replica::Impl& replica) {
         if (const std::shared_ptr<Backend> backend = client.lock()) backend->SuggestLeader(address);
         if (of_user) of_user(address);
       };
-  absl::StatusOr<std::unique_ptr<MemberSupervisor>> member =
-      MemberSupervisor::Start(std::move(options.member), std::move(options.transport),
-                              listed ? nullptr : NameFinder(*members, replica.log));
-  if (!member.ok()) return member.status();
-  replica.member = *std::move(member);
+  replica.member =
+      std::make_unique<MemberSupervisor>(std::move(options.member), std::move(options.transport),
+                                         listed ? nullptr : NameFinder(*members, replica.log));
   return absl::OkStatus();
 }
 
@@ -313,7 +311,14 @@ absl::StatusOr<Replica> StartReplica(ReplicaOptions options) {
   const absl::Status joined =
       is_uri ? JoinUri(options, *replica) : JoinList(std::move(options), *replica);
   if (!joined.ok()) return joined;
-  if (!session_file.empty()) UseSessionFile(session_file, *replica);
+  // Earlier sessions need not wait until the member has read its data. But a new file may lie in a
+  // directory that the member makes.
+  const bool file_exists = access(session_file.c_str(), F_OK) == 0;
+  if (file_exists) UseSessionFile(session_file, *replica);
+  if (replica->member != nullptr) {
+    if (absl::Status started = replica->member->Start(); !started.ok()) return started;
+  }
+  if (!file_exists && !session_file.empty()) UseSessionFile(session_file, *replica);
   const Coordinator& coordinator = replica->coordinator;
   replica->wait_watch =
       client_internal::WaitWatch::Of(*coordinator.sessions(), coordinator.backend());

@@ -49,7 +49,7 @@ std::string WhyEnded(const Session& dead) {
       return absl::StrCat("no renewal for ", Rounded(dead.ttl_ns),
                           ": the holder died, hung or was cut off");
     case HistoryEvent::kLapsed:
-      return "the holder gave up, because no renewal was answered in time";
+      return "the holder gave up, because no renewal was answered in time, or it has restarted";
     case HistoryEvent::kEndedByRecovery:
       return "a recovery or restore ended all sessions";
     default:

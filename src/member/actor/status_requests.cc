@@ -74,11 +74,12 @@ std::vector<MemberId> StatusRequests::VotersUnheardSince(Instant since) const {
 }
 
 // A voter's grace counts from the first heartbeat that it has not answered. So a voter that was far
-// behind already at the question delays nothing.
+// behind already at the question delays nothing. Neither does one whose process is gone.
 Instant StatusRequests::GraceEnd(const PendingStatus& status) const {
   if (!status.confirmed.has_value()) return Instant::InfiniteFuture();
   absl::Duration grace = absl::ZeroDuration();
   for (const MemberId& voter : VotersUnheardSince(status.since)) {
+    if (reporter_.IsDisconnected(voter.name)) continue;
     const Instant unanswered = core().progress(voter).value().contact + heartbeat();
     const absl::Duration used = absl::Nanoseconds(status.since.LeaderElapsedNs(unanswered));
     grace = std::max(grace, kSlowVoterGrace - used);

@@ -57,6 +57,10 @@ class Reporter final : private ReadingPart {
 
   void OnFirstStart() { trouble_log_.OnFirstStart(); }
   void OnLeader(Term term) { trouble_log_.OnLeader(term); }
+  // Whether the connection to that member has ended, and there is no new one yet.
+  bool IsDisconnected(const std::string& name) const {
+    return !transport_.Reaches(name) && !transport_.Trouble(name).ok();
+  }
   // Call it in each turn.
   void LogNews();
   // Call it at each heartbeat. A leader's status names a voter that may not campaign for long.

@@ -55,6 +55,8 @@ absl::StatusOr<std::unique_ptr<SessionFile>> SessionFile::Open(const std::string
     return open(path.c_str(), O_RDWR | O_CREAT | O_CLOEXEC | O_NOFOLLOW | O_NOCTTY | O_NONBLOCK,
                 0600);
   });
+  if (descriptor < 0 && errno == ELOOP)
+    return absl::FailedPreconditionError("it is a symbolic link: name the file itself");
   if (descriptor < 0) return FileError("open");
   std::unique_ptr<SessionFile> file(new SessionFile(descriptor));
   if (absl::Status locked = file->Lock(); !locked.ok()) return locked;
