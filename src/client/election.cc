@@ -68,8 +68,8 @@ absl::Duration Leadership::remaining() const {
   return Valid() ? grant_->remaining() : absl::ZeroDuration();
 }
 absl::Status Leadership::Extend(DurationArg at_least) const {
-  const absl::Status before = status();
-  return before.ok() ? grant_->Extend(at_least) : before;
+  if (held() != nullptr) grant_->Extend(at_least).IgnoreError();
+  return status();
 }
 std::stop_token Leadership::stop() const {
   if (held() != nullptr && !grant_->core()->InForkedChild()) return state_->StopOf(*grant_);

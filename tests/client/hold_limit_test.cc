@@ -176,6 +176,7 @@ TEST_F(HoldLimitTest, LimitResignsATermThatTheDrainTimeoutHasOnlyMadeInvalid) {
   elector.StepDown();
   world_.RunFor(Seconds(5));
   EXPECT_TRUE(absl::IsAborted(elector.Extend()));
+  world_.RunFor(Seconds(9));  // that progress still counts
   EXPECT_EQ(net_->Count<Resign>(), 0U);
   world_.RunFor(Seconds(5));
   EXPECT_EQ(net_->Count<Resign>(), 1U);

@@ -143,7 +143,8 @@ absl::Duration Grant::remaining() const {
 }
 
 absl::Status Grant::Extend(absl::Duration at_least) const {
-  if (limit_ != nullptr && Valid()) limit_->Extend(at_least);
+  // Also after a drain timeout, which releases nothing while the work makes progress.
+  if (limit_ != nullptr) limit_->Extend(at_least);
   return status();
 }
 

@@ -81,7 +81,8 @@ absl::Status SessionFile::Lock() {
   if (flock(descriptor_, LOCK_EX | LOCK_NB) == 0) return absl::OkStatus();
   if (errno != EWOULDBLOCK) return FileError("lock");
   return absl::FailedPreconditionError(
-      "another replica has its lock: give each replica a file of its own");
+      "another replica has its lock: give each replica a file of its own, and let each process end "
+      "before its successor starts");
 }
 
 absl::Status SessionFile::TakeOver() {
