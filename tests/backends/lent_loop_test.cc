@@ -6,10 +6,10 @@
 #include <cstdlib>
 #include <future>
 #include <memory>
-#include <stop_token>
 #include <thread>
 #include <utility>
 
+#include "client/waiting/blocking.h"
 #include "tenure/backend.h"
 #include "tenure/http2/connect.h"
 #include "tenure/http2/transport.h"
@@ -23,10 +23,12 @@ namespace {
 class DrivenMember {
  public:
   DrivenMember() {
-    while (!StartCaller()) {
-      cancel_.request_stop();
-      caller_.join();
-    }
+    std::packaged_task<absl::Status()> wait([this] { return DriveUntilAnswered(); });
+    outcome_ = wait.get_future();
+    const std::future<void> drives = drives_.get_future();
+    caller_ = std::thread(std::move(wait));
+    drives.wait();
+    while (coordinator_.mutex("a").Inspect().value().waiting == 0) std::this_thread::yield();
   }
   ~DrivenMember() {
     member = nullptr;
@@ -46,27 +48,21 @@ class DrivenMember {
   LockGuard held = member->coordinator().mutex("a").Lock().value();
 
  private:
-  // False if the Loop's own thread was busy when the wait began, so that the caller does not drive.
-  bool StartCaller() {
-    cancel_ = {};
-    std::promise<std::thread::id> driver;
-    std::future<std::thread::id> seen = driver.get_future();
-    std::packaged_task<absl::Status()> wait([this, driver = std::move(driver)]() mutable {
-      Mutex mutex = coordinator_.mutex("a");
-      do {
-        EXPECT_TRUE(absl::IsAborted(mutex.TryLock().status()));
-      } while (!loop().Drive([] {}, [] { return true; }));
-      const TimerHandle probe = loop().At(loop().Now() + absl::Milliseconds(5),
-                                          [&] { driver.set_value(std::this_thread::get_id()); });
-      return mutex.Lock({.wait = absl::Hours(1), .cancel = cancel_.get_token()}).status();
-    });
-    outcome_ = wait.get_future();
-    caller_ = std::thread(std::move(wait));
-    return seen.get() == caller_.get_id();
+  // Like Mutex::Lock, which would give the Loop back before a test could act.
+  absl::Status DriveUntilAnswered() {
+    Mutex mutex = coordinator_.mutex("a");
+    client_internal::Answer<absl::Status> answer(&loop());
+    const auto begin = [&] {
+      mutex.Lock({}, [&](const absl::StatusOr<LockGuard>& guard) { answer.Set(guard.status()); });
+      drives_.set_value();
+    };
+    while (!loop().Drive(begin, [&] { return answer.ready(); }))
+      EXPECT_TRUE(absl::IsAborted(mutex.TryLock().status()));
+    return answer.Wait();
   }
 
   Coordinator coordinator_ = member->coordinator();
-  std::stop_source cancel_;
+  std::promise<void> drives_;
   std::future<absl::Status> outcome_;
   std::thread caller_;
 };

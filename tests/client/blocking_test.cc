@@ -10,7 +10,7 @@ namespace tenure::client_internal {
 namespace {
 
 // A Loop that accepts every Drive(), and blocks the driving thread until work is posted.
-class LendingLoop final : public Loop {
+class LendingLoop : public Loop {
  public:
   using Work = absl::AnyInvocable<void() &&>;
 
@@ -36,6 +36,29 @@ TEST(BlockingCallTest, AnswerFromAnotherThreadWakesACallerThatDrivesTheLoop) {
     other = std::jthread([done = std::move(done)] { done(absl::CancelledError("stopped")); });
   });
   EXPECT_EQ(answer.code(), absl::StatusCode::kCancelled);
+}
+
+TEST(BlockingCallTest, LongCallGivesTheLoopBackAndStillGetsItsAnswer) {
+  struct SlowLoop final : LendingLoop {
+    Instant Now() override { return Instant() + absl::Milliseconds(driven_ms); }
+    bool Drive(absl::FunctionRef<void()> begin, absl::FunctionRef<bool()> done) override {
+      begin();
+      while (!done() && driven_ms < 1000) ++driven_ms;
+      given_back.release();
+      return true;
+    }
+    int driven_ms = 0;
+    std::binary_semaphore given_back{0};
+  } loop;
+  std::jthread other;
+  const absl::Status answer = Block<absl::Status>(loop, [&](auto done) {
+    other = std::jthread([&loop, done = std::move(done)] {
+      loop.given_back.acquire();
+      done(absl::AbortedError("late"));
+    });
+  });
+  EXPECT_TRUE(absl::IsAborted(answer));
+  EXPECT_EQ(loop.driven_ms, 10);
 }
 
 }  // namespace

@@ -10,6 +10,7 @@
 #include <utility>
 
 #include "absl/status/status.h"
+#include "absl/time/time.h"
 #include "base/threadless_loop.h"
 #include "client/waiting/sleepers.h"
 
@@ -35,7 +36,7 @@ class Answer {
     // Copy these members before storing kReady: the waiting thread may then destroy this object.
     Loop* const loop = loop_;
     const FutexSlot slot = slot_;
-    // An unannounced waiting thread runs the Loop itself (Loop::Drive) and sleeps inside it. So
+    // An unannounced waiting thread may run the Loop itself (Loop::Drive) and sleep inside it. So
     // another thread must post work to wake it.
     const bool wakes_loop = !announced_ && !loop->OnLoop();
     if (state_.exchange(kReady, std::memory_order_acq_rel) == kAsleep) Wakeups::Add(loop, slot);
@@ -83,15 +84,26 @@ T BlockInSimulation(Loop& loop, Start& start) {
   return T(absl::CancelledError("this process was killed: destroy its objects"));
 }
 
+// A longer call gains nothing from two saved wake-ups. And all other calls and the renewals would
+// depend on its thread.
+inline constexpr absl::Duration kDriveTimeMax = absl::Milliseconds(10);
+
 // Calls start(done) and waits until `done` is called with a T (an absl::Status or StatusOr). The
-// calling thread runs the Loop meanwhile, if the Loop allows that.
+// calling thread runs the Loop at first, if the Loop allows that.
 template <typename T, typename Start>
 T Block(Loop& loop, Start&& start) {
   if (absl::Status status = MayBlock(loop); !status.ok()) return T(std::move(status));
   if (!HasThread(loop)) return BlockInSimulation<T>(loop, start);
   Answer<T> answer(&loop);
   const auto begin = [&] { start([&answer](T value) { answer.Set(std::move(value)); }); };
-  if (!loop.Drive(begin, [&answer] { return answer.ready(); })) {
+  Instant drives_until = Instant::InfiniteFuture();
+  const auto has_driven_enough = [&] {
+    if (answer.ready()) return true;
+    const Instant now = loop.Now();
+    drives_until = Instant::Earlier(drives_until, now + kDriveTimeMax);
+    return now.Reached(drives_until);
+  };
+  if (!loop.Drive(begin, has_driven_enough)) {
     answer.Announce();
     begin();
   }

@@ -2,6 +2,7 @@
 
 #include <sched.h>
 #include <sys/eventfd.h>
+#include <sys/resource.h>
 #include <sys/timerfd.h>
 
 #include <algorithm>
@@ -27,6 +28,20 @@ constexpr std::int64_t kBriefTimerNs = 200'000;
 // Lending costs the own thread a system call for each of its turns. So it stops lending after this
 // many turns without a caller.
 constexpr int kLendTurns = 8;
+
+constexpr int kCallerSleepMaxMs = 10;
+
+// A thread with a higher number gets a busy core sooner. On Linux, each thread has its own policy
+// and nice value (sched(7); getpriority(2), BUGS).
+int PriorityOfThisThread() {
+  constexpr int kBeyondNiceValues = 21;
+  const int policy = sched_getscheduler(0) & ~SCHED_RESET_ON_FORK;
+  if (policy == SCHED_IDLE) return -kBeyondNiceValues;
+  if (policy != SCHED_FIFO && policy != SCHED_RR) return -getpriority(PRIO_PROCESS, 0);
+  sched_param real_time = {};
+  sched_getparam(0, &real_time);
+  return kBeyondNiceValues + real_time.sched_priority;
+}
 
 bool Control(const Descriptor& set, int operation, int fd, std::uint32_t events, void* data) {
   epoll_event event = {.events = events, .data = {.ptr = data}};
@@ -114,15 +129,17 @@ void EpollLoop::ArmTimer(const MutexLock& lock) {
 // ---- Lending the loop to blocking callers
 
 bool EpollLoop::Drive(absl::FunctionRef<void()> begin, absl::FunctionRef<bool()> done) noexcept {
-  if (OnLoop() || !TryToDrive(Driver::kCaller)) return false;
+  const int own_priority = lent_priority_.load(std::memory_order_relaxed);
+  if (OnLoop() || own_priority == kNotLent || PriorityOfThisThread() < own_priority) return false;
+  if (!TryToDrive(Driver::kCaller)) return false;
   const StreamLoop* const outer = std::exchange(current_, this);
   lend_turns_ = kLendTurns;
   begin();
   RunWork();  // sends the caller's request before the sockets are polled
   // Even a call that is done at once polls the sockets. Otherwise a series of such calls would keep
   // every thread from reading them.
-  if (done()) RunTurn(MayWait::kNo);
-  while (!done()) RunTurn(MayWait::kYes);
+  if (done()) RunTurn(/*timeout_ms=*/0);
+  while (!done()) RunTurn(kCallerSleepMaxMs);
   if (work_.HasWork()) RunWork();  // saves waking the own thread for the answer's follow-up
   current_ = outer;
   StopDriving();
@@ -173,11 +190,13 @@ bool EpollLoop::ShouldLend() {
 
 void EpollLoop::SleepWhileLent() {
   current_ = nullptr;
+  lent_priority_.store(PriorityOfThisThread(), std::memory_order_relaxed);
   StopDriving();
   do {
     epoll_event event;
     epoll_wait(lent_epoll_.get(), &event, 1, -1);
   } while (!TryToDrive(Driver::kOwn));
+  lent_priority_.store(kNotLent, std::memory_order_relaxed);
   current_ = this;
 }
 
@@ -188,15 +207,15 @@ void EpollLoop::Run() {
   while (!CloseIfDrained()) {
     const bool lends = ShouldLend();
     if (lends) SleepWhileLent();
-    RunTurn(lends ? MayWait::kNo : MayWait::kYes);
+    RunTurn(/*timeout_ms=*/lends ? 0 : -1);
   }
   current_ = nullptr;
 }
 
-void EpollLoop::RunTurn(MayWait may_wait) {
+void EpollLoop::RunTurn(int timeout_ms) {
   if (next_event_ == event_count_) {
-    if (may_wait == MayWait::kYes && !HasWork()) {
-      Wait();
+    if (timeout_ms != 0 && !HasWork()) {
+      Wait(timeout_ms);
     } else {
       Poll(0);
     }
@@ -214,7 +233,7 @@ void EpollLoop::RunTurn(MayWait may_wait) {
   RunWork();
 }
 
-void EpollLoop::Wait() {
+void EpollLoop::Wait(int timeout_ms) {
   while (pacing_.InBurst() && pacing_.ShouldBusyPoll(Now())) {
     if (Poll(0) || work_.has_inbox()) return;
     // The process that will answer may need this core. Without the yield, polling gains nothing.
@@ -230,7 +249,7 @@ void EpollLoop::Wait() {
     ArmTimer(lock);
     asleep_ = true;
   }
-  Poll(-1);
+  Poll(timeout_ms);
   const MutexLock lock = work_.Lock();
   asleep_ = false;
 }

@@ -7,6 +7,7 @@
 #include <array>
 #include <atomic>
 #include <cstdint>
+#include <limits>
 #include <memory>
 #include <vector>
 
@@ -43,7 +44,10 @@ class EpollLoop final : public StreamLoop {
   void Post(Work work) override;
   // Returns false unless the loop is lent. The own thread lends it after it has answered the only
   // waiting caller, so that this caller's next call can drive. With several waiting callers the own
-  // thread does all the work, and their operations share frames.
+  // thread does all the work, and their operations share frames. A thread whose priority is below
+  // that of the own thread never drives.
+  //
+  // It asks `done` at least every 10 ms, so that `done` can also depend on the time.
   bool Drive(absl::FunctionRef<void()> begin, absl::FunctionRef<bool()> done) noexcept override;
   void NoteWaiter(bool waits) override;
   std::shared_ptr<ClientStream> NewClientStream(ClientStreamSettings settings) override;
@@ -62,7 +66,7 @@ class EpollLoop final : public StreamLoop {
 
  private:
   enum class Driver : std::uint8_t { kNone, kOwn, kCaller };
-  enum class MayWait : bool { kNo, kYes };
+  static constexpr int kNotLent = std::numeric_limits<int>::max();
 
   absl::Status CreateDescriptors();
   void Run();
@@ -70,8 +74,9 @@ class EpollLoop final : public StreamLoop {
   void SleepWhileLent();
   bool TryToDrive(Driver driver);
   void StopDriving();
-  void RunTurn(MayWait may_wait);
-  void Wait();
+  // Waits for an event for up to `timeout_ms`: 0 not at all, and -1 without a limit.
+  void RunTurn(int timeout_ms);
+  void Wait(int timeout_ms);
   // Fetches events into `events_`. False if there are none.
   bool Poll(int timeout_ms);
   void ArmTimer(const MutexLock& lock);
@@ -90,9 +95,10 @@ class EpollLoop final : public StreamLoop {
   Instant armed_for_ = Instant::InfiniteFuture();  // when `timer_` fires
   bool armed_briefly_ = false;  // that was at most kBriefTimerNs after it was set
 
-  std::atomic<int> waking_{0};         // threads that are about to write to `wake_`
-  std::atomic<int> waiters_{0};        // threads that wait for an answer without driving
-  std::atomic<int> waiters_ended_{0};  // waiters answered since the last ShouldLend()
+  std::atomic<int> lent_priority_{kNotLent};  // that of the own thread, while it lends
+  std::atomic<int> waking_{0};                // threads that are about to write to `wake_`
+  std::atomic<int> waiters_{0};               // threads that wait for an answer without driving
+  std::atomic<int> waiters_ended_{0};         // waiters answered since the last ShouldLend()
 
   // Only the driver uses the fields below.
   std::array<epoll_event, 256> events_ = {};

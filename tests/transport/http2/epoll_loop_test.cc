@@ -3,6 +3,7 @@
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
+#include <sched.h>
 #include <sys/eventfd.h>
 #include <sys/resource.h>
 
@@ -127,6 +128,22 @@ TEST_F(EpollLoopTest, LoneBlockingCallerRunsTheLoopsWorkOnItsOwnThread) {
   EXPECT_EQ(ran_on, self);
   EXPECT_TRUE(on_loop);
   EXPECT_FALSE(loop_->OnLoop());
+}
+
+TEST_F(EpollLoopTest, CallerWithALowerPriorityNeverDrives) {
+  std::jthread([this] {
+    const int nice = getpriority(PRIO_PROCESS, 0);
+    const sched_param none = {};
+    ASSERT_EQ(nice < 19 ? setpriority(PRIO_PROCESS, 0, nice + 1)
+                        : sched_setscheduler(0, SCHED_IDLE, &none),
+              0);
+    for (int i = 0; i < 200; ++i) ASSERT_FALSE(Call());
+  }).join();
+}
+
+TEST_F(EpollLoopTest, CallerCanStopDrivingWithoutAnEvent) {
+  int questions = 0;
+  EXPECT_TRUE(DriveUntil([] {}, [&] { return ++questions > 5; }));
 }
 
 TEST_F(EpollLoopTest, CallerNeverDrivesIfLendingIsSwitchedOff) {
