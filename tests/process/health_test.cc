@@ -11,6 +11,7 @@
 
 #include <filesystem>
 #include <fstream>
+#include <memory>
 #include <sstream>
 #include <string>
 #include <vector>
@@ -109,6 +110,33 @@ class HealthTest : public ProcessTest {
 
   const std::vector<int> ports_ = FreePorts(3);
 };
+
+// Stands for reflection, or any other service that a host adds to all its servers.
+struct HostPlugin final : ::grpc::ServerBuilderPlugin {
+  static std::unique_ptr<::grpc::ServerBuilderPlugin> New() {
+    return std::make_unique<HostPlugin>();
+  }
+  std::string name() override { return "host"; }
+  void InitServer(::grpc::ServerInitializer* /*server*/) override { ++servers; }
+  void Finish(::grpc::ServerInitializer* /*server*/) override {}
+  void ChangeArguments(const std::string& /*name*/, void* /*value*/) override {}
+
+  static inline int servers = 0;
+};
+
+TEST_F(HealthTest, HostsPluginsAndHealthServiceDoNotReachTheMembersPort) {
+  ::grpc::ServerBuilder::InternalAddPluginFactory(HostPlugin::New);
+  ::grpc::EnableDefaultHealthCheckService(true);
+  const auto member = StartMember({.id = "n1",
+                                   .cluster = absl::StrCat("n1=", Address(0), ",n2=", Address(1)),
+                                   .transport = TransportKind::kGrpc});
+  ASSERT_OK(member);
+  EXPECT_EQ(HostPlugin::servers, 0);
+  EXPECT_EQ(CheckHealth(Address(0), ""), "NOT_SERVING");
+  EXPECT_EQ(CheckHealth(Address(0), "liveness"), "SERVING");
+  EXPECT_TRUE(::grpc::DefaultHealthCheckServiceEnabled());
+  ::grpc::EnableDefaultHealthCheckService(false);
+}
 
 class HealthOnTransportTest : public HealthTest,
                               public ::testing::WithParamInterface<const char*> {};

@@ -1,12 +1,15 @@
 #include "transport/grpc/grpc_server.h"
 
+#include <grpcpp/ext/health_check_service_server_builder_option.h>
 #include <grpcpp/generic/async_generic_service.h>
 #include <grpcpp/server.h>
 #include <grpcpp/server_builder.h>
 #include <grpcpp/server_posix.h>
 
+#include <memory>
 #include <optional>
 #include <utility>
+#include <vector>
 
 #include "transport/grpc/credentials.h"
 #include "transport/grpc/grpc_loop.h"
@@ -16,10 +19,24 @@
 namespace tenure::net {
 namespace {
 
+// Every ServerBuilder begins with the plugins of the process, such as reflection and channelz. They
+// would answer on the member's port, past its checks of TLS and permissions. Options come before
+// the plugins' first use (UpdateServerBuilder in grpcpp/impl/server_builder_plugin.h).
+class WithoutPlugins final : public ::grpc::ServerBuilderOption {
+ public:
+  void UpdateArguments(::grpc::ChannelArguments* /*arguments*/) override {}
+  void UpdatePlugins(std::vector<std::unique_ptr<::grpc::ServerBuilderPlugin>>* plugins) override {
+    plugins->clear();
+  }
+};
+
 class GrpcServer final : public StreamServer {
  public:
   GrpcServer(const TransportOptions& options, const std::shared_ptr<Tls>& tls) {
     ::grpc::ServerBuilder builder;
+    builder.SetOption(std::make_unique<WithoutPlugins>());
+    // Null turns the process's default health service off here. The member has its own.
+    builder.SetOption(std::make_unique<::grpc::HealthCheckServiceServerBuilderOption>(nullptr));
     // The transport and its Acceptor check message sizes and timeouts, so gRPC's filters for them
     // are not needed.
     builder.AddChannelArgument("grpc.minimal_stack", 1);
