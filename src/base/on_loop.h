@@ -59,7 +59,7 @@ inline void RunOffLoop(Loop& loop, absl::AnyInvocable<void() &&> work) {
     TimerHandle retry;
   };
   const auto task = std::make_shared<Task>(Task{std::move(work), {}});
-  if (StartDetachedThread([task] { std::exchange(task->work, nullptr)(); }).ok()) return;
+  if (StartDetachedThread("cleanup", [task] { std::exchange(task->work, nullptr)(); }).ok()) return;
   task->retry = loop.At(loop.Now() + kBetweenTries, [&loop, task] {
     task->retry.Cancel();
     RunOffLoop(loop, std::move(task->work));

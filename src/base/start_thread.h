@@ -13,15 +13,16 @@ namespace tenure {
 
 // Runs `main` on a new thread, and stores that in `*thread`, which must not be joinable.
 // kResourceExhausted if the system refuses the thread. The caller's thread destroys `main` then.
-absl::Status StartThread(std::thread* thread, absl::AnyInvocable<void() &&> main);
+// The system shows it as "tenure-NAME". `name` has up to 8 characters.
+absl::Status StartThread(const char* name, std::thread* thread, absl::AnyInvocable<void() &&> main);
 
 // Like StartThread, but detaches the thread.
-absl::Status StartDetachedThread(absl::AnyInvocable<void() &&> main);
+absl::Status StartDetachedThread(const char* name, absl::AnyInvocable<void() &&> main);
 
 // Starts a thread that blocks all signals. So a write of it raises no SIGPIPE, and it takes no
 // signal that another thread awaits. kUnavailable if the system allows no more threads. `purpose`,
 // such as "the log", is part of that error's message.
-absl::StatusOr<std::thread> StartThreadFor(absl::string_view purpose,
+absl::StatusOr<std::thread> StartThreadFor(const char* name, absl::string_view purpose,
                                            absl::AnyInvocable<void() &&> main);
 
 // Tests whether the system allows `count` more threads now, by starting that many at once and

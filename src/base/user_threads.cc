@@ -19,7 +19,7 @@ UserThread::~UserThread() {
 }
 
 absl::Status UserThread::Start(Loop& loop, absl::AnyInvocable<void() &&> main) {
-  if (HasThread(loop)) return StartThread(&thread_, std::move(main));
+  if (HasThread(loop)) return StartThread("work", &thread_, std::move(main));
   simulation_ = &loop;
   ended_ = std::make_shared<bool>(false);
   Simulated(loop).StartThread([main = std::move(main), ended = ended_]() mutable {

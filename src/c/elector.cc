@@ -271,5 +271,6 @@ void tenure_elector_free(tenure_elector* elector) {
   if (elector == nullptr || !elector->IsInCallback()) return delete elector;
   tenure_elector_step_down(elector, TENURE_FOREVER);
   // If no thread can be started, the elector stays out, and its memory is lost.
-  c::Run(nullptr, [&] { return tenure::StartDetachedThread([elector] { delete elector; }); });
+  c::Run(nullptr,
+         [&] { return tenure::StartDetachedThread("cleanup", [elector] { delete elector; }); });
 }

@@ -45,7 +45,7 @@ struct Relay::Queue {
 absl::Status Relay::Start() {
   const std::shared_ptr<Queue> queue = client_internal::MakeForThisProcess<Queue>();
   queue->runs = true;
-  absl::Status started = StartDetachedThread([queue] { queue->Run(); });
+  absl::Status started = StartDetachedThread("relay", [queue] { queue->Run(); });
   if (started.ok()) queue_ = queue;
   return started;
 }
@@ -57,7 +57,7 @@ Relay::Post Relay::poster() const {
     if (queue == nullptr || queue->InForkedChild()) return;
     const std::lock_guard lock(queue->mutex);
     if (queue->closed || queue->callbacks.size() == Queue::kCallbacksMax) return;
-    if (!queue->runs) queue->runs = StartDetachedThread([queue] { queue->Run(); }).ok();
+    if (!queue->runs) queue->runs = StartDetachedThread("relay", [queue] { queue->Run(); }).ok();
     if (queue->runs) queue->callbacks.push_back(std::move(callback));
     queue->changed.notify_all();
   };

@@ -52,7 +52,7 @@ class ThreadLoop final : public Loop {
 thread_local const ThreadLoop* ThreadLoop::current_ = nullptr;
 
 ThreadLoop::ThreadLoop() {
-  status_ = StartThread(&thread_, [this] { Run(); });
+  status_ = StartThread("loop", &thread_, [this] { Run(); });
   if (!status_.ok()) Stop();
 }
 

@@ -88,7 +88,7 @@ absl::Status MemberSupervisor::Start() {
     if (absl::Status started = state_->StartMember(); !started.ok()) return started;
   }
   const std::lock_guard lock(state_->mutex);
-  return StartThread(&keeper_, [state = state_] { state->Keep(); });
+  return StartThread("keeper", &keeper_, [state = state_] { state->Keep(); });
 }
 
 MemberSupervisor::~MemberSupervisor() {

@@ -5,6 +5,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <atomic>
 #include <filesystem>
 #include <future>
@@ -19,6 +20,7 @@
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "base/conditions/readiness.h"
+#include "base/read_file.h"
 #include "config/host_name.h"
 #include "gmock/gmock.h"
 #include "open/takeover/inherited_sessions.h"
@@ -518,6 +520,20 @@ TEST_F(ReplicaTest, VoterWithADiskThatIsDownDelaysNoTakeover) {
   EXPECT_TRUE(Eventually([&] {
     return takeover::SurvivesAnotherCrash(cluster.Status().value_or(ClusterStatus()), std::nullopt);
   }));
+}
+
+TEST_F(ReplicaTest, ThreadsHaveNames) {
+  on_disk_ = true;
+  const Elector elector(Start(0, Options(0, /*members=*/1)).coordinator(), "e");
+  for (const char* job : {"accept", "disk", "http2", "keeper", "work"}) {
+    const auto has_name = [job](const std::filesystem::directory_entry& thread) {
+      return ReadFile(thread.path() / "comm", 16).value_or("") ==
+             absl::StrCat("tenure-", job, "\n");
+    };
+    EXPECT_TRUE(Eventually([&] {
+      return std::any_of(std::filesystem::directory_iterator("/proc/self/task"), {}, has_name);
+    })) << job;
+  }
 }
 
 }  // namespace

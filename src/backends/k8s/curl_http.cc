@@ -219,7 +219,10 @@ class CurlHttp final : public Http {
   absl::Status Start() try {
     if (multi_ == nullptr)
       return absl::ResourceExhaustedError("libcurl cannot start: raise ulimit -n");
-    thread_ = std::thread([this, &gate = ForkGate()] { Run(gate); });
+    thread_ = std::thread([this, &gate = ForkGate()] {
+      pthread_setname_np(pthread_self(), "tenure-curl");
+      Run(gate);
+    });
     return absl::OkStatus();
   } catch (const std::system_error& error) {
     return absl::ResourceExhaustedError(absl::StrCat("cannot start a thread: ", error.what()));

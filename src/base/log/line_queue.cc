@@ -53,7 +53,7 @@ absl::StatusOr<std::unique_ptr<LineQueue>> LineQueue::Start(LineQueueOptions opt
   auto state = std::make_shared<State>();
   state->options = std::move(options);
   absl::StatusOr<std::thread> thread =
-      StartThreadFor(state->options.name, [state] { state->WriteUntilClosed(); });
+      StartThreadFor("log", state->options.name, [state] { state->WriteUntilClosed(); });
   if (!thread.ok()) return thread.status();
   return std::unique_ptr<LineQueue>(new LineQueue(std::move(state), *std::move(thread)));
 }

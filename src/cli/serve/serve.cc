@@ -98,7 +98,7 @@ void LeaveAndStop(Member& member, int signal, absl::Duration limit, Signals& sig
     // terminal, so the member only hands over leadership.
     done(signal == SIGTERM ? member.Leave(limit) : member.HandOver());
   };
-  absl::StatusOr<std::thread> leaving = StartThreadFor("leaving the cluster", leave);
+  absl::StatusOr<std::thread> leaving = StartThreadFor("serve", "leaving the cluster", leave);
   if (!leaving.ok()) {
     // No thread could be started, so the member leaves on this thread. A second signal cannot
     // interrupt that.
@@ -130,8 +130,8 @@ absl::StatusOr<std::unique_ptr<Member>> StartUnlessSignalled(ServeOptions& serve
   };
   if (serve.replica.member.data.empty()) return start();
   Outcome<absl::StatusOr<std::unique_ptr<Member>>> started;
-  absl::StatusOr<std::thread> starting =
-      StartThreadFor("checking the data", [&start, done = started.callback()] { done(start()); });
+  absl::StatusOr<std::thread> starting = StartThreadFor(
+      "serve", "checking the data", [&start, done = started.callback()] { done(start()); });
   if (!starting.ok()) return starting.status();
   if (const int signal = AwaitEnd(signals, outputs, started.descriptor())) {
     LogStop(signal);

@@ -15,10 +15,11 @@ absl::StatusOr<std::shared_ptr<FileJournal>> FileJournal::Start(std::unique_ptr<
                                                                 OnFailure on_failure) {
   auto journal = client_internal::MakeForThisProcess<FileJournal>();
   absl::StatusOr<std::thread> writer =
-      StartThreadFor("the session file", [queue = journal->queue_, file = std::move(file),
-                                          on_failure = std::move(on_failure)]() mutable {
-        queue->WriteAll(std::move(file), on_failure);
-      });
+      StartThreadFor("sessions", "the session file",
+                     [queue = journal->queue_, file = std::move(file),
+                      on_failure = std::move(on_failure)]() mutable {
+                       queue->WriteAll(std::move(file), on_failure);
+                     });
   if (!writer.ok()) return writer.status();
   writer->detach();
   return journal;

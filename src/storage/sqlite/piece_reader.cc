@@ -25,7 +25,7 @@ PieceReader::~PieceReader() {
 }
 
 void PieceReader::Prefetch(std::vector<LogImage::Piece> pieces, Ready ready) {
-  if (thread_.joinable() || StartThread(&thread_, [this] { Serve(); }).ok()) {
+  if (thread_.joinable() || StartThread("snapshot", &thread_, [this] { Serve(); }).ok()) {
     const std::lock_guard lock(mutex_);
     if (requests_.size() < kRequestsMax) {
       requests_.push_back({std::move(pieces), std::move(ready)});

@@ -167,7 +167,7 @@ absl::Status SqliteStorage::Accept(const MutexLock& lock, Waiting& waiting) {
 
 absl::Status SqliteStorage::StartWriting() {
   stopping_ = false;
-  return StartThread(&writer_, [this] { WriteAll(); });
+  return StartThread("disk", &writer_, [this] { WriteAll(); });
 }
 
 void SqliteStorage::StopWriting() {

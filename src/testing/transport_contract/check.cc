@@ -23,7 +23,7 @@ absl::Status Check::Run(const TransportContractOptions& options, void (*rule)(Ch
   const auto check = std::make_shared<Check>(options);
   check->Step("the start of the check");
   std::thread thread;
-  absl::Status started = StartThread(&thread, [check, rule] {
+  absl::Status started = StartThread("check", &thread, [check, rule] {
     try {
       rule(*check);
     } catch (const std::exception& error) {

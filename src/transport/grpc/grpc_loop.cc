@@ -31,7 +31,7 @@ constexpr int kMaxEventsPerTurn = 256;
 
 GrpcLoop::GrpcLoop(const Pacing::Rules& rules, std::unique_ptr<::grpc::CompletionQueue> queue)
     : StreamLoop(rules), queue_(std::move(queue)) {
-  status_ = StartThread(&thread_, [this] { Run(); });
+  status_ = StartThread("grpc", &thread_, [this] { Run(); });
   if (!status_.ok()) work_.Close(work_.Lock());
 }
 

@@ -52,7 +52,7 @@ bool Control(const Descriptor& set, int operation, int fd, std::uint32_t events,
 
 EpollLoop::EpollLoop(const Pacing::Rules& rules) : StreamLoop(rules) {
   status_ = CreateDescriptors();
-  if (status_.ok()) status_ = StartThread(&thread_, [this] { Run(); });
+  if (status_.ok()) status_ = StartThread("http2", &thread_, [this] { Run(); });
   if (!status_.ok()) work_.Close(work_.Lock());
 }
 

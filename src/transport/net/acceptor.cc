@@ -89,7 +89,7 @@ absl::Status Acceptor::OpenEvents() {
 }
 
 absl::Status Acceptor::Start() {
-  return StartThread(&thread_, [this] { Run(); });
+  return StartThread("accept", &thread_, [this] { Run(); });
 }
 
 void Acceptor::Stop() {

@@ -60,7 +60,8 @@ class Resolver {
   static constexpr std::size_t kNamesMax = 256;
   static constexpr std::size_t kThreadsMax = 64;
 
-  explicit Resolver(Loop* loop, Lookup lookup = LookUp, Spawn spawn = StartDetachedThread);
+  explicit Resolver(Loop* loop, Lookup lookup = LookUp,
+                    Spawn spawn = std::bind_front(StartDetachedThread, "dns"));
   ~Resolver() { Stop(); }
   Resolver(const Resolver&) = delete;
   Resolver& operator=(const Resolver&) = delete;

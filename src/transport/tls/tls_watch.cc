@@ -89,7 +89,7 @@ TlsWatch::TlsWatch(std::shared_ptr<Tls> tls) : state_(std::make_shared<State>(st
 absl::StatusOr<std::unique_ptr<TlsWatch>> TlsWatch::Start(std::shared_ptr<Tls> tls) {
   std::unique_ptr<TlsWatch> watch(new TlsWatch(std::move(tls)));
   const absl::Status started =
-      StartThread(&watch->thread_, [state = watch->state_] { state->Run(); });
+      StartThread("tls", &watch->thread_, [state = watch->state_] { state->Run(); });
   if (!started.ok()) return started;
   return watch;
 }

@@ -27,7 +27,7 @@ std::string SummaryOf(const absl::StatusOr<Reply>& reply) {
 }  // namespace
 
 absl::Status Health::Start() {
-  absl::StatusOr<std::thread> thread = StartThreadFor("health checks", [this] { Run(); });
+  absl::StatusOr<std::thread> thread = StartThreadFor("health", "health checks", [this] { Run(); });
   if (!thread.ok()) return thread.status();
   thread_ = *std::move(thread);
   return absl::OkStatus();

@@ -118,12 +118,13 @@ absl::StatusOr<std::unique_ptr<HttpServer>> HttpServer::Start(net::ListeningSock
   server->shared_.limits = limits;
   server->shared_.tls = std::move(tls);
   if (absl::Status prepared = server->Prepare(); !prepared.ok()) return prepared;
-  absl::StatusOr<std::thread> thread = StartThreadFor("the HTTP server", [self = server.get()] {
-    accept_again_of_thread = self->accept_again_;
-    event_base_dispatch(self->shared_.base);
-    // libevent may still write to a closed connection. Only this thread blocks SIGPIPE.
-    self->CloseAll();
-  });
+  absl::StatusOr<std::thread> thread =
+      StartThreadFor("http", "the HTTP server", [self = server.get()] {
+        accept_again_of_thread = self->accept_again_;
+        event_base_dispatch(self->shared_.base);
+        // libevent may still write to a closed connection. Only this thread blocks SIGPIPE.
+        self->CloseAll();
+      });
   if (!thread.ok()) return thread.status();
   server->thread_ = *std::move(thread);
   return server;
