@@ -16,6 +16,7 @@
 
 include(CMakePackageConfigHelpers)
 
+# Each part comes after those that it needs.
 set(TENURE_PARTS tenure net http2 grpc etcd k8s sqlite prometheus replica all testing)
 
 # Sets <result> to whether this configuration builds the part.
@@ -197,6 +198,33 @@ function(tenure_install_pc TENURE_PC_NAME TENURE_PC_DESCRIPTION requires TENURE_
   install(FILES ${file} DESTINATION ${CMAKE_INSTALL_LIBDIR}/pkgconfig COMPONENT ${component})
 endfunction()
 
+# Sets <libs> and <requires> for a part and all parts between it and the core. pkgconf 1.8 walks every path to each
+# package, and Abseil's files take a second. So a package has one path to the core, and requires no other part.
+function(_tenure_flatten_package part libs_result requires_result)
+  set(top_down ${TENURE_PARTS})
+  list(REMOVE_ITEM top_down tenure)
+  list(REVERSE top_down)
+  set(needed tenure_part_${part})
+  set(libs)
+  set(requires)
+  foreach(each IN LISTS top_down)
+    if(tenure_part_${each} IN_LIST needed)
+      get_target_property(below tenure_part_${each} INTERFACE_LINK_LIBRARIES)
+      get_property(its_libs GLOBAL PROPERTY tenure_libs_${each})
+      get_property(its_requires GLOBAL PROPERTY tenure_requires_${each})
+      list(APPEND needed ${below})
+      list(APPEND libs ${its_libs})
+      list(APPEND requires ${its_requires})
+    endif()
+  endforeach()
+  get_property(of_core GLOBAL PROPERTY tenure_requires_tenure)
+  list(REMOVE_ITEM requires ${of_core})
+  list(REMOVE_DUPLICATES requires)
+  list(JOIN libs " " libs)
+  set(${libs_result} "${libs}" PARENT_SCOPE)
+  set(${requires_result} ${requires} tenure PARENT_SCOPE)  # its libcrypto must follow libssl
+endfunction()
+
 # Defines one installed library. `ON` lists the parts that it depends on.
 function(_tenure_part part)
   cmake_parse_arguments(PARSE_ARGV 1 PART "" "DESCRIPTION" "ON")
@@ -273,11 +301,6 @@ function(_tenure_part part)
   foreach(below IN LISTS PART_ON)
     if(TARGET tenure_part_${below})
       target_link_libraries(${target} ${scope} tenure_part_${below})
-      if(below STREQUAL "tenure")
-        list(APPEND requires tenure)
-      else()
-        list(APPEND requires tenure-${below})
-      endif()
     endif()
   endforeach()
   foreach(library IN LISTS outside)
@@ -322,14 +345,11 @@ function(_tenure_part part)
   endif()
 
   # The libraries are static by default, so dependencies go in Requires, and a plain `pkg-config --libs` suffices.
-  # Packages that a lower part already requires are left out, because pkgconf 1.8 walks every path to each package.
-  set(implied)
-  foreach(below IN LISTS PART_ON)
-    get_property(its GLOBAL PROPERTY tenure_requires_${below})
-    list(APPEND implied ${its})
-  endforeach()
-  set_property(GLOBAL PROPERTY tenure_requires_${part} ${requires} ${implied})
-  list(REMOVE_ITEM requires ${implied})
+  set_property(GLOBAL PROPERTY tenure_libs_${part} "${libs}")
+  set_property(GLOBAL PROPERTY tenure_requires_${part} ${requires})
+  if(NOT part STREQUAL "tenure")
+    _tenure_flatten_package(${part} libs requires)
+  endif()
   # If no target links a library, it is not built, and its files are not installed. With ALL_COMPONENTS, the `if` is
   # copied into the install script unchanged, and encloses the rules below.
   # The `if` must have no generator expression: a multi-config generator would wrap it in an `if` of its own.

@@ -147,6 +147,7 @@ quietly ninja -C "$scratch/meson"
 for program in local on_replica on_all; do quietly env TENURE_CLUSTER=memory: "$scratch/meson/$program"; done
 
 echo "pkg-config"
+! grep -r --include='*.pc' '^Requires:.* tenure-' "$prefix" || fail "a package requires another part, which makes pkgconf 1.8 slow"
 export PKG_CONFIG_PATH=$libdir/pkgconfig
 compile() {  # package, source, program
   local flags
