@@ -499,8 +499,8 @@ void Membership::Leave(const absl::Status& why, bool transient) {
 void Membership::StopAll() {
   Require(leaving_, "only a member that leaves stops all work");
   for (auto slot = slots_.begin(); slot != slots_.end();) {
-    if (!session_.Valid()) slot->second.ownership->Lose(absl::OkStatus());
-    Stop((slot++)->first);  // may erase the slot
+    const auto& [number, owned] = *slot++;
+    session_.Valid() ? Stop(number) : OnLost(number, owned.token);  // either may erase the slot
   }
 }
 

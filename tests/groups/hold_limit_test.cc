@@ -63,6 +63,19 @@ TEST(GroupHoldLimitTest, HungPartitionMovesAndComesBackOnlyAfterItsWorkHasEnded)
   EXPECT_THAT(sick.Owned(), SizeIs(6));
 }
 
+TEST(GroupHoldLimitTest, HungPartitionMovesAfterItsSessionWasClosed) {
+  HangingScene scene(6);
+  Worker &sick = scene.Add(), &other = scene.Add();
+  scene.Run(3);
+  const Partition& hung = scene.Hang(sick);
+  other.node->Pause();  // so that the sick member is back before the other takes all
+  EXPECT_OK(hung.session().Close());
+  scene.world.RunFor(absl::Milliseconds(500));
+  other.node->Resume();
+  scene.Run(3);
+  EXPECT_THAT(other.Owned(), Contains(hung.number()));
+}
+
 TEST(GroupHoldLimitTest, WorkThatHasEndedDoesNotHang) {
   HangingScene scene(1);
   Worker& worker = scene.Join({.restart_delay = absl::Seconds(20), .hold_limit = absl::Seconds(1)});
