@@ -128,7 +128,7 @@ class DnsTest(unittest.TestCase):
         for member, address in moves.items():
             processes.kill(self.members[member])
             self.publish(member, address)
-            self.start(member)
+            self.start(member, needs_dns=False)  # its lookups of its own name would count below
             self.await_all_members()
         self.dns.given.clear()
         processes.until(lambda: all(self.dns.given[address] >= len(holders) for address in moves.values()),
