@@ -17,7 +17,7 @@ patch -d "$copy" -p1 --fuzz=3 --force --quiet <"$here/$what.patch"
 # For an attribute, only the codec is compiled and checked.
 declare -A names=([attribute]=codec.cc [command]='*.cc')
 mapfile -t files < <(find "$copy/src/machine" -name "${names[$what]}" | sort)
-printf '#include "%s"\n' "${files[@]}" "$copy"/src/base/*.cc "$here/${what}_check.cc" \
+printf '#include "%s"\n' "${files[@]}" "$copy"/src/base/{.,conditions}/*.cc "$here/${what}_check.cc" \
   >"$copy/all.cc"
 # shellcheck disable=SC2046  # a list
 "$(command -v clang++ || echo "${2:-c++}")" -std=c++20 -O0 -w -I"$copy/src" -I"$copy/include" "$copy/all.cc" -o "$copy/check" \
