@@ -76,7 +76,7 @@ void InheritedSessions::OnStatus(const absl::StatusOr<Reply>& answer) {
   if (status == nullptr) return AskLeaderLater();
   if (!SurvivesAnotherCrash(*status, parts_.own_member())) {
     if (Age() > absl::Seconds(3) && !std::exchange(wait_is_logged_, true)) {
-      parts_.log({.level = LogLevel::kWarning,
+      parts_.log({.level = LogRecord::Level::kWarning,
                   .message = "leaves the sessions of its earlier process to their TTL for now, "
                              "because another crash could cost the cluster its quorum: run all of "
                              "three or more members, or give each a disk",
