@@ -31,7 +31,7 @@ for target in "${targets[@]}"; do
     # With these counts, each target takes a few seconds.
     case $target in
       command_lines|etcd_rules) runs=100 ;;
-      snapshots|calls|tls_files) runs=400 ;;
+      snapshots|calls) runs=400 ;;
       entries|config_files|group_changes|etcd_keys|etcd_messages|leases) runs=1000 ;;
       *_sessions) runs=3000 ;;
       *) runs=10000 ;;
