@@ -35,7 +35,7 @@ for group in "$@"; do
       python3-gevent python3-eventlet python3-pytest python3-celery python3-fastapi python3-uvicorn
       python3-django python3-psycopg python3-psycopg2 python3-asyncpg python3-sqlalchemy python3-flask python3-httpx
       pgbouncer libcpp-httplib-dev
-      libc++-dev libc++abi-dev android-libboringssl-dev jq spin shellcheck mmdebstrap $site" ;;
+      libc++-dev libc++abi-dev android-libboringssl-dev jq time spin shellcheck mmdebstrap $site" ;;
     site) packages="$packages $site" ;;
     tools) tools=$(cd "$(dirname "$0")/.." && pwd)/build/tools ;;
     bench) packages="$packages redis-server python3-redis etcd-server zookeeper libzookeeper-mt-dev valgrind

@@ -454,74 +454,14 @@ struct Command {
 };
 
 // True for commands that change the machine and go through the log.
-inline bool IsWrite(const Operation& operation) {
-  return !std::holds_alternative<GetLock>(operation) &&
-         !std::holds_alternative<ListLocks>(operation) &&
-         !std::holds_alternative<ListHolders>(operation) &&
-         !std::holds_alternative<GetElection>(operation) &&
-         !std::holds_alternative<ListElections>(operation) &&
-         !std::holds_alternative<GetOperation>(operation) &&
-         !std::holds_alternative<ListOperations>(operation) &&
-         !std::holds_alternative<ListSessions>(operation) &&
-         !std::holds_alternative<ListQuotas>(operation) &&
-         !std::holds_alternative<ListAttempts>(operation) &&
-         !std::holds_alternative<ReadHistory>(operation) &&
-         !std::holds_alternative<ReadBackup>(operation) &&
-         !std::holds_alternative<GetStatus>(operation) &&
-         !std::holds_alternative<ChangeMembers>(operation);
-}
+bool IsWrite(const Operation& operation);
 // The lowest machine version that can execute `operation`.
-inline std::uint32_t VersionFor(const Operation& operation) {
-  const auto* const open = std::get_if<OpenSession>(&operation);
-  if (open != nullptr && open->from_reserve) return 5;
-  if (const auto* const set = std::get_if<SetHistory>(&operation);
-      set && (set->keeps_prefixes || set->keeps_bytes || !set->removed.empty()))
-    return 4;
-  if (const auto* const cancel = std::get_if<CancelWait>(&operation); cancel && cancel->denied)
-    return 3;
-  if (const auto* const close = std::get_if<CloseSession>(&operation); close && close->lapsed)
-    return 3;
-  if (const auto* const list = std::get_if<ListLocks>(&operation); list && !list->prefix.empty())
-    return 3;
-  if (const auto* const list = std::get_if<ListElections>(&operation);
-      list && !list->prefix.empty())
-    return 3;
-  if (const auto* const observe = std::get_if<Observe>(&operation); observe && observe->by_prefix)
-    return 3;
-  if (std::holds_alternative<SetLimits>(operation) ||
-      std::holds_alternative<ListHolders>(operation) ||
-      std::holds_alternative<InitCluster>(operation) ||
-      std::holds_alternative<SetHistory>(operation) ||
-      std::holds_alternative<ListAttempts>(operation) ||
-      std::holds_alternative<ReadHistory>(operation) ||
-      std::holds_alternative<ReadBackup>(operation)) {
-    return 3;
-  }
-  const bool quotas =
-      std::holds_alternative<SetQuota>(operation) || (open != nullptr && !open->client.empty());
-  return quotas ? 2 : kMachineVersion;
-}
+std::uint32_t VersionFor(const Operation& operation);
 // True for commands that the receiving member carries out itself, whether it leads or not.
-inline bool IsForMember(const Operation& operation) {
-  const auto* change = std::get_if<ChangeMembers>(&operation);
-  return change != nullptr &&
-         (change->action == MemberAction::kRecover || change->action == MemberAction::kForm);
-}
+bool IsForMember(const Operation& operation);
 // True for commands that renew or free something, or make room. Queues keep part of their capacity
 // for these commands. So under overload a client can still keep its lease and release its locks.
-inline bool IsReserved(const Operation& operation) {
-  return std::holds_alternative<RenewSession>(operation) ||
-         std::holds_alternative<ReleaseLock>(operation) ||
-         std::holds_alternative<Downgrade>(operation) ||
-         std::holds_alternative<BreakLock>(operation) ||
-         std::holds_alternative<Resign>(operation) || std::holds_alternative<HandOver>(operation) ||
-         std::holds_alternative<Checkpoint>(operation) ||
-         std::holds_alternative<Extend>(operation) ||
-         std::holds_alternative<FinishAttempt>(operation) ||
-         std::holds_alternative<CloseSession>(operation) ||
-         std::holds_alternative<SetLimits>(operation) ||
-         std::holds_alternative<CancelWait>(operation);
-}
+bool IsReserved(const Operation& operation);
 
 }  // namespace tenure
 

@@ -1,16 +1,13 @@
 # The backends. Each is one way to send commands to a state machine.
 # They are separate layers, so that a program links only those that it opens.
-tenure_layer(local SOURCES local/local_backend.cc
+tenure_layer(local
   DEPS tenure_client tenure_base tenure_loop tenure_machine absl::any_invocable absl::status absl::statusor absl::strings
     absl::time Threads::Threads)
 tenure_layer(remote
-  SOURCES remote/cluster_link.cc remote/endpoint_check.cc remote/known_cluster.cc remote/link_errors.cc
-    remote/member_connection.cc remote/remote.cc remote/replicated.cc remote/replicated_engine.cc remote/route.cc
-    remote/search_pace.cc
   DEPS tenure_client tenure_base tenure_loop tenure_machine absl::any_invocable absl::btree absl::flat_hash_map
     absl::status absl::statusor absl::strings absl::time Threads::Threads)
 # What a backend over another store builds on.
-tenure_layer(engine_backend SOURCES engine/engine_backend.cc
+tenure_layer(engine_backend
   DEPS tenure_base tenure_loop absl::any_invocable absl::status absl::statusor absl::time Threads::Threads)
 
 if(TENURE_BUILD_K8S)

@@ -16,8 +16,8 @@
 #include "absl/time/clock.h"
 #include "backup/backup_file.h"
 #include "backup/output_file.h"
+#include "base/cluster_list.h"
 #include "base/descriptor.h"
-#include "member/bootstrap/cluster_list.h"
 #include "member/bootstrap/genesis.h"
 #include "member/membership/restored_start.h"
 #include "member/snapshots/data_format.h"
@@ -136,7 +136,7 @@ absl::StatusOr<BackupInfo> CheckBackup(TextArg path, const BackupProgressCallbac
 
 absl::StatusOr<BackupInfo> RestoreBackup(TextArg path, Storage& storage,
                                          const RestoreOptions& options) {
-  const absl::StatusOr<std::vector<Peer>> members = member::ParseClusterList(options.cluster);
+  const absl::StatusOr<std::vector<Peer>> members = ParseClusterList(options.cluster);
   if (!members.ok()) return members.status();
   raft::Prng prng(options.seed);
   const auto draw_id = [&] { return backup::DrawId(options.seed != 0 ? &prng : nullptr); };

@@ -6,7 +6,7 @@
 
 #include "absl/strings/string_view.h"
 
-namespace tenure::member {
+namespace tenure {
 
 // FNV-1a. Not for security.
 class Digest {
@@ -22,6 +22,6 @@ class Digest {
   std::uint64_t value_ = 0xcbf29ce484222325;
 };
 
-}  // namespace tenure::member
+}  // namespace tenure
 
 #endif  // TENURE_BASE_DIGEST_H_

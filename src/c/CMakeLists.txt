@@ -1,8 +1,6 @@
 # The C interface, and the shared library libtenure_c. The layer calls Open and StartReplica, so its user links
 # tenure::replica or tenure::all.
 tenure_layer(c_interface PART c
-  SOURCES administration.cc arguments.cc attempt.cc boundary.cc call.cc coordinator.cc elector.cc group.cc guard.cc holders.cc
-    leader.cc lock.cc observer.cc relay.cc signal.cc
   DEPS tenure_client tenure_config tenure_groups absl::any_invocable absl::cleanup absl::function_ref absl::status
     absl::statusor absl::strings absl::time Threads::Threads)
 # A sanitizer's build tests the layer alone.

@@ -1,7 +1,8 @@
 # These functions define Tenure's targets:
 #
-#   tenure_layer(<name> [SOURCES ...] [DEPS ...] [PART <part>])
-#       One layer of the library, as target tenure_<name>. DEPS are other layers and outside libraries.
+#   tenure_layer(<name> [DEPS ...] [PART <part>])
+#       One layer of the library, as target tenure_<name>. The file <name>_sources.inc lists its sources.
+#       DEPS are other layers and outside libraries.
 #       PART names the installed library that contains the layer: tenure (default), net, http2, grpc, etcd, k8s,
 #       sqlite, prometheus, testing, replica, all or c. The layer is skipped if its part is not built.
 #   tenure_define_parts(<target> <PART>...)
@@ -109,7 +110,7 @@ function(tenure_test_code target)
 endfunction()
 
 function(tenure_layer name)
-  cmake_parse_arguments(PARSE_ARGV 1 LAYER "" "PART" "SOURCES;DEPS")
+  cmake_parse_arguments(PARSE_ARGV 1 LAYER "" "PART" "DEPS")
   if(LAYER_UNPARSED_ARGUMENTS)
     message(FATAL_ERROR "tenure_layer(${name}): unknown arguments '${LAYER_UNPARSED_ARGUMENTS}'")
   endif()
@@ -125,34 +126,31 @@ function(tenure_layer name)
   endif()
 
   set(target tenure_${name})
-  if(LAYER_SOURCES)
-    add_library(${target} STATIC ${LAYER_SOURCES})
-    # A layer is built only when its part or another target needs it.
-    set_target_properties(${target} PROPERTIES EXCLUDE_FROM_ALL ON)
-    # A layer may have the same name as a part, so the layers' archives have their own directory.
-    set_target_properties(${target} PROPERTIES POSITION_INDEPENDENT_CODE ON CXX_EXTENSIONS OFF
-      ARCHIVE_OUTPUT_DIRECTORY ${PROJECT_BINARY_DIR}/layers)
-    if(BUILD_SHARED_LIBS AND CMAKE_CXX_VISIBILITY_PRESET)
-      # exported.map decides which symbols the shared libraries export.
-      set_target_properties(${target} PROPERTIES CXX_VISIBILITY_PRESET default VISIBILITY_INLINES_HIDDEN OFF)
-    endif()
-    set(scope PUBLIC)
-    target_link_libraries(${target} PRIVATE tenure_build_flags)
-    # Otherwise GCC inlines no exported function of position-independent code.
-    target_compile_options(${target} PRIVATE -fno-semantic-interposition ${TENURE_LIBRARY_OPTIONS})
-    # These layers mostly wait, and instrumented code compiles twice as fast without optimisation.
-    if(TENURE_SANITIZE AND (NOT LAYER_PART MATCHES "^(tenure|testing)$" OR name MATCHES "backup|config|groups|contract"))
-      target_compile_options(${target} PRIVATE -O0)
-    endif()
-    tenure_use_precompiled(${target})
-  else()
-    add_library(${target} INTERFACE)
-    set(scope INTERFACE)
+  file(STRINGS ${name}_sources.inc sources REGEX "^#include")
+  list(TRANSFORM sources REPLACE [[#include "(.*)"]] [[\1]])
+  set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${name}_sources.inc)
+  add_library(${target} STATIC ${sources})
+  # A layer is built only when its part or another target needs it.
+  set_target_properties(${target} PROPERTIES EXCLUDE_FROM_ALL ON)
+  # A layer may have the same name as a part, so the layers' archives have their own directory.
+  set_target_properties(${target} PROPERTIES POSITION_INDEPENDENT_CODE ON CXX_EXTENSIONS OFF
+    ARCHIVE_OUTPUT_DIRECTORY ${PROJECT_BINARY_DIR}/layers)
+  if(BUILD_SHARED_LIBS AND CMAKE_CXX_VISIBILITY_PRESET)
+    # exported.map decides which symbols the shared libraries export.
+    set_target_properties(${target} PROPERTIES CXX_VISIBILITY_PRESET default VISIBILITY_INLINES_HIDDEN OFF)
   endif()
-  target_compile_features(${target} ${scope} cxx_std_20)
-  target_include_directories(${target} ${scope} ${PROJECT_SOURCE_DIR}/include
+  target_link_libraries(${target} PRIVATE tenure_build_flags)
+  # Otherwise GCC inlines no exported function of position-independent code.
+  target_compile_options(${target} PRIVATE -fno-semantic-interposition ${TENURE_LIBRARY_OPTIONS})
+  # These layers mostly wait, and instrumented code compiles twice as fast without optimisation.
+  if(TENURE_SANITIZE AND (NOT LAYER_PART MATCHES "^(tenure|testing)$" OR name MATCHES "backup|config|groups|contract"))
+    target_compile_options(${target} PRIVATE -O0)
+  endif()
+  tenure_use_precompiled(${target})
+  target_compile_features(${target} PUBLIC cxx_std_20)
+  target_include_directories(${target} PUBLIC ${PROJECT_SOURCE_DIR}/include
     ${PROJECT_SOURCE_DIR}/src)
-  target_link_libraries(${target} ${scope} ${LAYER_DEPS})
+  target_link_libraries(${target} PUBLIC ${LAYER_DEPS})
   set_property(GLOBAL APPEND PROPERTY TENURE_LAYERS_OF_${LAYER_PART} ${target})
 endfunction()
 
@@ -162,12 +160,8 @@ function(_tenure_collect part sources outside)
   set(objects)
   set(libraries)
   foreach(layer IN LISTS layers)
-    get_target_property(type ${layer} TYPE)
-    get_target_property(deps ${layer} INTERFACE_LINK_LIBRARIES)
-    if(NOT type STREQUAL "INTERFACE_LIBRARY")
-      list(APPEND objects $<TARGET_OBJECTS:${layer}>)
-      get_target_property(deps ${layer} LINK_LIBRARIES)
-    endif()
+    list(APPEND objects $<TARGET_OBJECTS:${layer}>)
+    get_target_property(deps ${layer} LINK_LIBRARIES)
     foreach(dep IN LISTS deps)
       if(dep AND NOT dep MATCHES "^tenure" AND NOT dep MATCHES "\\$<")
         list(APPEND libraries ${dep})
@@ -388,6 +382,7 @@ function(tenure_parts)
 
   # The headers of an optional part are installed only if the part is built.
   set(exclude PATTERN c.h EXCLUDE PATTERN cxx17.h EXCLUDE)  # src/c installs these
+  list(APPEND exclude PATTERN tenure/impl EXCLUDE)  # they need the sources
   foreach(part IN ITEMS grpc http2 etcd k8s sqlite prometheus testing)
     if(NOT TARGET tenure_part_${part})
       list(APPEND exclude PATTERN "tenure/${part}" EXCLUDE)

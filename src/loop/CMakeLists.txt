@@ -1,2 +1,2 @@
-tenure_layer(loop SOURCES clock.cc thread_loop.cc timer_queue.cc work_queue.cc
+tenure_layer(loop
   DEPS tenure_base absl::any_invocable Threads::Threads)

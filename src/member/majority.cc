@@ -8,22 +8,9 @@
 #include "absl/strings/str_join.h"
 
 namespace tenure::member {
-namespace {
-
-bool Votes(const MemberStatus& member) {
-  return member.role != "learner" && member.role != "removed";
-}
-
-}  // namespace
 
 std::size_t CountVoters(const ClusterStatus& status) {
   return std::count_if(status.members.begin(), status.members.end(), Votes);
-}
-
-bool IsVoter(const ClusterStatus& status, const MemberId& id) {
-  return std::any_of(
-      status.members.begin(), status.members.end(),
-      [&id](const MemberStatus& member) { return member.id == id && Votes(member); });
 }
 
 absl::Status CheckMajorityWithout(const MemberId& id, const ClusterStatus& of_leader) {

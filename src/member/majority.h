@@ -2,6 +2,7 @@
 #ifndef TENURE_MEMBER_MAJORITY_H_
 #define TENURE_MEMBER_MAJORITY_H_
 
+#include <algorithm>
 #include <cstddef>
 #include <string>
 
@@ -11,8 +12,16 @@
 
 namespace tenure::member {
 
+inline bool Votes(const MemberStatus& member) {
+  return member.role != "learner" && member.role != "removed";
+}
+// Inline, because a replica that is built without the member calls it too.
+inline bool IsVoter(const ClusterStatus& status, const MemberId& id) {
+  return std::ranges::any_of(status.members, [&id](const MemberStatus& member) {
+    return member.id == id && Votes(member);
+  });
+}
 std::size_t CountVoters(const ClusterStatus& status);
-bool IsVoter(const ClusterStatus& status, const MemberId& id);
 
 // kUnavailable if the stop of `id` leaves too few voters that answer. The message says what helps.
 absl::Status CheckMajorityWithout(const MemberId& id, const ClusterStatus& of_leader);

@@ -15,6 +15,7 @@
 #include "absl/strings/str_join.h"
 #include "absl/strings/string_view.h"
 #include "absl/strings/strip.h"
+#include "base/cluster_list.h"
 #include "base/conditions/readiness.h"
 #include "client/core/wait_watch.h"
 #include "client/errors/describe.h"
@@ -24,7 +25,6 @@
 #include "config/host_name.h"
 #include "config/local_member.h"
 #include "config/settings.h"
-#include "member/bootstrap/cluster_list.h"
 #include "open/connect.h"
 #include "open/member_supervisor.h"
 #include "open/replica_log.h"
@@ -127,8 +127,7 @@ MemberSupervisor::FindName NameFinder(const std::vector<Peer>& members,
 
 // Connects to the listed members, and prepares this replica's member if it is one of them.
 absl::Status JoinList(ReplicaOptions options, Replica::Impl& replica) {
-  const absl::StatusOr<std::vector<Peer>> members =
-      member::ParseClusterList(options.member.cluster);
+  const absl::StatusOr<std::vector<Peer>> members = ParseClusterList(options.member.cluster);
   if (!members.ok()) {
     return absl::InvalidArgumentError(absl::StrCat(
         members.status().message(), ". The cluster can also be memory: or tenure://host:port,..."));
@@ -189,8 +188,7 @@ absl::StatusOr<std::string> ChooseName(ReplicaOptions& options) {
   options.id_from_address &= id.empty();
   if (!id.empty()) return "";
   id = config::DefaultName(options.member.cluster);
-  const absl::StatusOr<std::vector<Peer>> members =
-      member::ParseClusterList(options.member.cluster);
+  const absl::StatusOr<std::vector<Peer>> members = ParseClusterList(options.member.cluster);
   if (!options.id_from_address || !members.ok()) return "";
   const std::string& data = options.member.data;
   const bool has_data = !data.empty() && access((data + "/tenure.db").c_str(), F_OK) == 0;

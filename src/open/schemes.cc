@@ -9,6 +9,7 @@
 #include "absl/strings/ascii.h"
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
+#include "base/missing_part.h"
 #include "open/grpc_parts.h"
 #include "tenure/own_backend.h"
 #ifdef TENURE_WITH_K8S
@@ -36,7 +37,7 @@ absl::StatusOr<Coordinator> OpenEtcd(absl::string_view uri, ConnectOptions clien
         "out");
   }
   if (const auto open = LinkedGrpcParts().open_etcd) return open(uri, std::move(client));
-  return NotInLibrary("etcd", "TENURE_BUILD_ETCD");
+  return NotInLibrary("etcd");
 }
 
 absl::StatusOr<Coordinator> OpenK8s([[maybe_unused]] absl::string_view uri, ConnectOptions client) {
@@ -51,8 +52,7 @@ absl::StatusOr<Coordinator> OpenK8s([[maybe_unused]] absl::string_view uri, Conn
                          .tls_ca = std::move(client.tls_ca),
                          .token_file = std::move(client.bearer_token_file)});
 #else
-  return absl::UnimplementedError(
-      "this build has no k8s part: build Tenure with TENURE_BUILD_K8S=ON");
+  return MissingPart("k8s");
 #endif
 }
 // NOLINTEND(performance-unnecessary-value-param)
@@ -71,13 +71,16 @@ struct Schemes {
 
 }  // namespace
 
-absl::Status NotInLibrary(absl::string_view part, absl::string_view option) {
+absl::Status NotInLibrary(absl::string_view part) {
   if (!LinkedGrpcParts().linked) {
     return absl::UnimplementedError(absl::StrCat("tenure::replica and the C library have no ", part,
                                                  " part: in C++20, link tenure::all instead"));
   }
-  return absl::UnimplementedError(
-      absl::StrCat("this build has no ", part, " part: build Tenure with ", option, "=ON"));
+  return MissingPart(part);
+}
+
+absl::Status MissingTransport(TransportKind kind) {
+  return kind == TransportKind::kGrpc ? NotInLibrary("gRPC") : MissingPart("http2");
 }
 
 absl::Status RegisterScheme(Scheme scheme) {

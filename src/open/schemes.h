@@ -1,4 +1,4 @@
-// Texts about the stores that this library can open.
+// Texts about the stores and transports that this library has.
 #ifndef TENURE_OPEN_SCHEMES_H_
 #define TENURE_OPEN_SCHEMES_H_
 
@@ -6,13 +6,16 @@
 
 #include "absl/status/status.h"
 #include "absl/strings/string_view.h"
+#include "tenure/network_options.h"
 
 namespace tenure {
 
 // " or etcd://... or k8s://...", with the schemes that the program has registered.
 std::string FormsOfSchemes();
 // The error for gRPC or etcd, which only tenure::all can have.
-absl::Status NotInLibrary(absl::string_view part, absl::string_view option);
+absl::Status NotInLibrary(absl::string_view part);
+// The error for a transport that this library lacks.
+absl::Status MissingTransport(TransportKind kind);
 
 }  // namespace tenure
 

@@ -1,3 +1,3 @@
 # The MetricSink for prometheus-cpp.
-tenure_layer(metrics_prometheus PART prometheus SOURCES prometheus_sink.cc
+tenure_layer(metrics_prometheus PART prometheus
   DEPS tenure_base absl::span prometheus-cpp::core Threads::Threads)

@@ -1,6 +1,4 @@
 tenure_layer(testing PART testing
-  SOURCES disk_impl.cc network_impl.cc virtual_node.cc network_impl_streams.cc threads.cc virtual_loop.cc
-    virtual_transport.cc world.cc
   DEPS tenure_local tenure_base tenure_loop tenure_member tenure_storage tenure_transport absl::any_invocable
     absl::function_ref absl::span
     absl::status absl::statusor absl::strings absl::time)
@@ -11,15 +9,12 @@ endif()
 add_subdirectory(transport_contract)
 
 tenure_layer(backend_contract PART testing
-  SOURCES backend_contract/backend_contract.cc backend_contract/random_commands.cc
   DEPS tenure_client tenure_machine absl::function_ref absl::status absl::statusor absl::strings absl::time)
 # The speed of the suite does not matter, and -O0 compiles it several times faster.
 target_compile_options(tenure_backend_contract PRIVATE -O0)
 
 # The contract suite for storages.
 tenure_layer(storage_contract PART testing
-  SOURCES storage/checks.cc storage/checks_crashes.cc storage/child.cc storage/difference.cc storage/storage_contract.cc
-    storage/trial.cc
   DEPS tenure_base tenure_storage absl::any_invocable absl::function_ref absl::span absl::status absl::statusor
     absl::strings absl::time Threads::Threads)
 # At -O3, GCC 12 falsely reports a read of uninitialised memory in nested initialiser lists of structs with strings.

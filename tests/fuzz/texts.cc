@@ -9,6 +9,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_split.h"
+#include "base/cluster_list.h"
 #include "cli/flags/flags.h"
 #include "cli/flags/serve_options.h"
 #include "cli/supervisor/kept_output.h"
@@ -16,7 +17,6 @@
 #include "config/limit_values.h"
 #include "machine/limit_rules.h"
 #include "member/access/permissions.h"
-#include "member/bootstrap/cluster_list.h"
 #include "member/usable_memory.h"
 #include "open/takeover/file_content.h"
 #include "open/takeover/processes.h"
@@ -32,15 +32,15 @@ std::vector<std::string> ClusterListSeeds() {
 }
 
 void ReadClusterList(absl::string_view text) {
-  const auto members = member::ParseClusterList(text);
+  const auto members = ParseClusterList(text);
   if (!members.ok()) return;
   const std::string again = absl::StrJoin(*members, ",", [](std::string* list, const Peer& member) {
     absl::StrAppend(list, member.name, "=", member.address);
   });
-  const auto back = member::ParseClusterList(again);
-  Require(back.ok() && member::ClusterListDigest(*back) == member::ClusterListDigest(*members),
+  const auto back = ParseClusterList(again);
+  Require(back.ok() && ClusterListDigest(*back) == ClusterListDigest(*members),
           "a member list round-trips");
-  (void)member::MayMove(members->front().address, members->back().address);
+  (void)MayMove(members->front().address, members->back().address);
 }
 
 std::vector<std::string> UriSeeds() {

@@ -97,7 +97,7 @@ class CommandsTest(unittest.TestCase):
         self.assertRegex(self.run_script('tenure inspect key kept --timeout=30s'), 'first')
 
     def test_first_program_runs_as_one_process_and_as_three(self):
-        output = self.run_script(blocks('README.md')[1].partition('\n\n')[2])
+        output = self.run_script(''.join(block.partition('\n\n')[2] for block in blocks('README.md')[1:]))
         self.assertRegex(output, r'\A(\S+ prints with token \d+\n){4}\Z')
         tokens = [int(token) for token in re.findall(r'token (\d+)', output)]
         self.assertEqual(tokens, sorted(set(tokens)))

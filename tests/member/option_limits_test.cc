@@ -4,7 +4,7 @@
 #include <limits>
 #include <string>
 
-#include "member/bootstrap/cluster_list.h"
+#include "base/cluster_list.h"
 #include "tenure/member_options.h"
 #include "tests/support/status.h"
 

@@ -2,7 +2,7 @@
 
 #include "absl/strings/match.h"
 #include "absl/time/time.h"
-#include "member/bootstrap/cluster_list.h"
+#include "base/cluster_list.h"
 #include "member/bootstrap/genesis.h"
 #include "tenure/member_options.h"
 #include "tests/support/status.h"

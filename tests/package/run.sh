@@ -173,10 +173,10 @@ if [ "$http2" = ON ] && [ "$sqlite" = ON ]; then
   if ldd "$scratch/pkg_replica" | grep -iE 'libgrpc|libgpr|protobuf'; then fail "tenure-replica links these"; fi
 fi
 if [ "$http2" = ON ] && [ "$sqlite" = ON ]; then
-  # README's line. It has no quotes for the space in the prefix.
+  # The manual's line. It has no quotes for the space in the prefix.
   ln -s "$prefix" "$scratch/clone"
   (cd "$scratch/clone" && export PKG_CONFIG_PATH=$PWD/tenure${PKG_CONFIG_PATH#"$prefix"} &&
-    quietly sh -c "$(grep '^c++ ' "$here/../../README.md")" && TENURE_CLUSTER=memory: build/first_lock)
+    quietly sh -c "$(grep '^c++ ' "$here/../../docs/start/installing.md")" && TENURE_CLUSTER=memory: build/first_lock)
 fi
 if [ "$grpc" = ON ] && [ "$etcd" = ON ]; then
   compile tenure-etcd on_etcd.cc pkg_etcd

@@ -6,7 +6,7 @@ cd "$(dirname "$0")/../.." || exit 1
 scratch=$(mktemp -d)
 trap 'rm -rf "$scratch"' EXIT
 {
-  find include -name '*.h' | sort | sed 's|include/\(.*\)|#include "\1"|'
+  find include -name '*.h' ! -path '*/impl/*' | sort | sed 's|include/\(.*\)|#include "\1"|'
   cat tests/package/consumer/options.cc
 } >"$scratch/all.cc"
 failed=0

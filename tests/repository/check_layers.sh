@@ -114,6 +114,7 @@ files src/transport/http2 src/transport/streams src/transport/tls src/transport/
   ban_include "tenure::http2 needs no gRPC, and reaches the rest of Tenure through public headers" \
     "grpc|tenure/(grpc|internal)/|codec/|transport/fields|(backends|client|machine|member|raft)/"
 
+public() { files include/tenure | grep -v '^include/tenure/impl/'; }  # those bring the sources
 optional='tenure/(grpc|http2|etcd|k8s|sqlite|postgres|prometheus|testing)/|prometheus/'
 handles='tenure/(tenure|coordinator|session|mutex|semaphore|election|idempotency|local|member)\.h'
 seams='tenure/(backend|loop|transport|storage)\.h'
@@ -130,14 +131,14 @@ files src/member src/loop |
   ban_include "member and loop may use interfaces, but not the optional parts or gRPC" "$optional|grpc"
 files include/tenure | grep -v '^include/tenure/grpc/' |
   ban_include "a public header must not include gRPC or protobuf" "grpc|google/protobuf|tenure/v1/"
-files include/tenure | grep -E '/(c|cxx17)\.h$' |
+public | grep -E '/(c|cxx17)\.h$' |
   ban_include "the headers of the C library need only the standard library" "absl|tenure/([^c]|c[^.])"
 files include/tenure/grpc | ban_include "the schema is internal" "tenure/v1/"
-files include/tenure | grep -vE '^include/tenure/(grpc|http2|etcd|k8s|sqlite|postgres|prometheus|testing)/' |
+public | grep -vE '^include/tenure/(grpc|http2|etcd|k8s|sqlite|postgres|prometheus|testing)/' |
   ban_include "a core header must not include an optional part" "$optional"
 # shellcheck disable=SC2086
-files include/tenure | ban_include "a public header may include only installed headers" \
-  "$(echo ${all_dirs/prometheus} | sed 's/ /\/|/g')/|src/|tests/"
+public | ban_include "a public header may include only installed headers" \
+  "$(echo ${all_dirs/prometheus} | sed 's/ /\/|/g')/|src/|tests/|tenure/impl/"
 files src include |
   ban_include "the library must not include tests, benchmarks or examples" "tests/|bench/|examples/|gtest|gmock"
 

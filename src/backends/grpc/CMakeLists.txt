@@ -1,5 +1,4 @@
 tenure_layer(remote_grpc PART grpc
-  SOURCES connect.cc
   DEPS tenure_remote tenure_client tenure_transport_grpc absl::status absl::statusor absl::strings
     protobuf::libprotobuf)  # for users of tenure/grpc/idempotent_handler.h
 tenure_define_parts(tenure_remote_grpc HTTP2)

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "absl/status/status.h"
+#include "base/missing_part.h"
 #include "tenure/remote.h"
 #include "transport/grpc/fork.h"
 #include "transport/grpc/grpc_loop.h"
@@ -20,10 +21,7 @@ absl::StatusOr<Coordinator> Connect(std::vector<std::string> endpoints, ConnectO
   if (options.transport != TransportKind::kGrpc)
     return http2::Connect(std::move(endpoints), std::move(options));
 #else
-  if (options.transport == TransportKind::kHttp2) {
-    return absl::UnimplementedError(
-        "this build has no http2 part: build Tenure with TENURE_BUILD_HTTP2=ON");
-  }
+  if (options.transport == TransportKind::kHttp2) return MissingPart("http2");
 #endif
   absl::StatusOr<net::ClientLinkOptions> link = net::ClientLinkOptionsOf(endpoints, options);
   if (!link.ok()) return link.status();

@@ -1,3 +1,2 @@
 tenure_layer(remote_http2 PART http2
-  SOURCES connect.cc
   DEPS tenure_remote tenure_transport_http2 absl::status absl::statusor)

@@ -11,6 +11,7 @@
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
+#include "base/cluster_list.h"
 #include "base/host_port.h"
 #include "base/parse_choice.h"
 #include "base/require.h"
@@ -21,7 +22,6 @@
 #include "config/host_name.h"
 #include "config/local_member.h"
 #include "config/settings.h"
-#include "member/bootstrap/cluster_list.h"
 
 namespace tenure::cli {
 namespace {
@@ -70,7 +70,7 @@ absl::StatusOr<std::string> EndpointOfProbe(const std::string& cluster) {
   std::string bound = LocalAddress(listen.starts_with(':') ? "0.0.0.0" + listen : listen);
   if (!listen.empty() && bound == listen) return bound;
   std::vector<Peer> local =
-      config::LocalMembers(member::ParseClusterList(cluster).value_or(std::vector<Peer>()),
+      config::LocalMembers(ParseClusterList(cluster).value_or(std::vector<Peer>()),
                            id.empty() ? config::DefaultName(cluster) : id);
   if (!listen.empty()) {
     std::erase_if(local, [&](const Peer& each) {
@@ -112,7 +112,7 @@ absl::Status AddNameByAddress(const std::vector<Peer>& members, config::Values& 
 
 absl::Status CheckListAndAddName(const ReplicaOptions& options, config::Values& values) {
   const MemberOptions& member = options.member;
-  const absl::StatusOr<std::vector<Peer>> list = member::ParseClusterList(member.cluster);
+  const absl::StatusOr<std::vector<Peer>> list = ParseClusterList(member.cluster);
   if (!list.ok()) {
     return absl::InvalidArgumentError(
         absl::StrCat(values["cluster"].source, ": ", list.status().message()));
@@ -210,7 +210,7 @@ absl::StatusOr<std::string> EndpointsOfClusterVariable(bool probe) {
   // A lock on memory: would exclude no other process.
   if (cluster.empty() || cluster == "memory:") return kDefaultEndpoint;
   if (config::IsOtherStore(cluster) || absl::StartsWith(cluster, "tenure://")) return cluster;
-  const absl::StatusOr<std::vector<Peer>> members = member::ParseClusterList(cluster);
+  const absl::StatusOr<std::vector<Peer>> members = ParseClusterList(cluster);
   if (!members.ok()) {
     return absl::InvalidArgumentError(absl::StrCat("TENURE_CLUSTER: ", members.status().message()));
   }

@@ -12,11 +12,11 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/time/clock.h"
+#include "base/cluster_list.h"
 #include "base/conditions/earlier_releases.h"
 #include "base/conditions/lists.h"
 #include "base/conditions/texts.h"
 #include "machine/codec.h"
-#include "member/bootstrap/cluster_list.h"
 #include "member/bootstrap/genesis.h"
 #include "member/node.h"
 #include "raft/prng.h"

@@ -9,8 +9,8 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
+#include "base/cluster_list.h"
 #include "base/require.h"
-#include "member/bootstrap/cluster_list.h"
 
 namespace tenure::member {
 namespace {

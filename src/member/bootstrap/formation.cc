@@ -14,10 +14,10 @@
 #include "absl/status/statusor.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
+#include "base/cluster_list.h"
 #include "base/conditions/lists.h"
 #include "base/conditions/texts.h"
 #include "base/require.h"
-#include "member/bootstrap/cluster_list.h"
 #include "member/bootstrap/servers.h"
 
 namespace tenure::member {

@@ -7,7 +7,7 @@
 #include <string>
 #include <utility>
 
-#include "member/bootstrap/cluster_list.h"
+#include "base/cluster_list.h"
 #include "member/bootstrap/servers.h"
 
 namespace tenure::member {

@@ -10,8 +10,8 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "absl/time/time.h"
+#include "base/cluster_list.h"
 #include "machine/codec.h"
-#include "member/bootstrap/cluster_list.h"
 #include "member/bootstrap/servers.h"
 
 namespace tenure::member {

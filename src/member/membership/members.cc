@@ -10,8 +10,8 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
+#include "base/cluster_list.h"
 #include "base/require.h"
-#include "member/bootstrap/cluster_list.h"
 #include "member/bootstrap/servers.h"
 
 namespace tenure::member {

@@ -11,9 +11,9 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/time/time.h"
+#include "base/cluster_list.h"
 #include "base/conditions/lists.h"
 #include "base/conditions/texts.h"
-#include "member/bootstrap/cluster_list.h"
 #include "member/bootstrap/servers.h"
 #include "member/membership/restored_start.h"
 #include "member/membership/term_floor.h"

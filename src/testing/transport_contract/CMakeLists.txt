@@ -1,7 +1,5 @@
 # A layer of its own, so that the simulator and other tests do not compile it.
 tenure_layer(transport_contract PART testing
-  SOURCES check.cc probes.cc rules_clients.cc rules_cluster.cc rules_members.cc rules_queues.cc samples.cc
-    transport_contract.cc
   DEPS tenure_local tenure_member tenure_base tenure_loop tenure_storage tenure_transport absl::function_ref absl::span
     absl::status absl::statusor absl::strings absl::time)
 # The speed of the suite does not matter, and -O0 compiles it several times faster.

@@ -10,12 +10,6 @@ endif()
 
 # What both network transports share.
 tenure_layer(transport_streams PART net
-  SOURCES admission.cc client_link.cc client_stream.cc frame_queue.cc pacing.cc peer_link.cc server_stream.cc
-    health_service.cc own_address_check.cc stream_loop.cc stream_transport.cc transport_options.cc
-    ../tls/bearer_token.cc ../tls/certificate.cc ../tls/pem.cc ../tls/tls.cc ../tls/tls_dial.cc ../tls/tls_files.cc
-    ../tls/tls_channel.cc ../tls/tls_watch.cc ../tls/client_certificate_watch.cc ../tls/trial_handshake.cc ../tls/trust.cc
-    ../net/acceptor.cc ../net/first_bytes.cc ../net/handshake_queue.cc ../net/listening_socket.cc
-    ../net/own_stack.cc ../net/peer_name.cc ../net/resolver.cc
   DEPS tenure_transport tenure_loop tenure_base absl::strings OpenSSL::Crypto OpenSSL::SSL Threads::Threads
     ${resolver_library})
 if(TENURE_PACING_SWITCHES)

@@ -6,7 +6,7 @@
 #include <vector>
 
 #include "absl/strings/str_replace.h"
-#include "member/bootstrap/cluster_list.h"
+#include "base/cluster_list.h"
 #include "member/membership/address_book.h"
 #include "tests/member/cluster.h"
 

@@ -1,6 +1,6 @@
 // The static list of members (--cluster) that each member is started with.
-#ifndef TENURE_MEMBER_BOOTSTRAP_CLUSTER_LIST_H_
-#define TENURE_MEMBER_BOOTSTRAP_CLUSTER_LIST_H_
+#ifndef TENURE_BASE_CLUSTER_LIST_H_
+#define TENURE_BASE_CLUSTER_LIST_H_
 
 #include <cstddef>
 #include <cstdint>
@@ -12,7 +12,7 @@
 #include "absl/types/span.h"
 #include "tenure/transport.h"
 
-namespace tenure::member {
+namespace tenure {
 
 inline constexpr std::size_t kMembersMax = 7;  // the most members of one cluster
 
@@ -35,6 +35,6 @@ std::string AddCommand(absl::string_view name, absl::string_view address);
 // sorted by name, as ParseClusterList() returns it. The digest is not cryptographic.
 std::uint64_t ClusterListDigest(absl::Span<const Peer> sorted);
 
-}  // namespace tenure::member
+}  // namespace tenure
 
-#endif  // TENURE_MEMBER_BOOTSTRAP_CLUSTER_LIST_H_
+#endif  // TENURE_BASE_CLUSTER_LIST_H_

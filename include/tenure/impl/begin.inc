@@ -1,0 +1,19 @@
+// Each part includes this before its sources, and end.inc after them.
+#if __cplusplus < 202002L
+#error "Tenure's sources need C++20: compile this file with -std=c++20"
+#endif
+#if !__has_include("base/base_sources.inc")
+#error "Tenure's sources are not found: add its folder src to the include path, as in -iquote tenure/src"
+#endif
+
+#pragma GCC diagnostic push
+// Designated initialisers leave the other fields at their defaults.
+#pragma GCC diagnostic ignored "-Wmissing-field-initializers"
+// Newer versions of gRPC and Abseil deprecate functions that older ones require.
+#pragma GCC diagnostic ignored "-Wdeprecated-declarations"
+#ifndef __clang__
+// GCC takes each included source for a header.
+#pragma GCC diagnostic ignored "-Wsubobject-linkage"
+// GCC 12 falsely reports overlapping copies in std::string's operator+ (GCC bug 105651).
+#pragma GCC diagnostic ignored "-Wrestrict"
+#endif

@@ -1,0 +1,21 @@
+// The implementation of locks, elections and idempotency keys, with Open and StartReplica. By
+// itself, it runs on memory: only. Every program needs this part. Link Abseil and libcrypto.
+// Include it in exactly one file of your program (docs/start/without_cmake.md).
+#ifndef TENURE_IMPL_CORE_H_
+#define TENURE_IMPL_CORE_H_
+
+#include "tenure/impl/begin.inc"
+// The layers:
+#include "backends/engine_backend_sources.inc"
+#include "backends/local_sources.inc"
+#include "base/base_sources.inc"
+#include "client/client_sources.inc"
+#include "config/config_sources.inc"
+#include "loop/loop_sources.inc"
+#include "machine/machine_sources.inc"
+#include "open/all_sources.inc"
+#include "open/open_sources.inc"
+// The end of the layers.
+#include "tenure/impl/end.inc"
+
+#endif  // TENURE_IMPL_CORE_H_

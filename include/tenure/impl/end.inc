@@ -1,0 +1,2 @@
+// Gives the rest of the file its warnings back.
+#pragma GCC diagnostic pop

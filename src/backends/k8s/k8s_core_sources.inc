@@ -1,0 +1,10 @@
+// The sources of the layer tenure_k8s_core, for CMake and for include/tenure/impl.
+#include "agent.cc"
+#include "checks.cc"
+#include "engine.cc"
+#include "failures.cc"
+#include "lease.cc"
+#include "mirror.cc"
+#include "requests.cc"
+#include "sightings.cc"
+#include "watch.cc"

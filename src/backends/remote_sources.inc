@@ -1,0 +1,11 @@
+// The sources of the layer tenure_remote, for CMake and for include/tenure/impl.
+#include "remote/cluster_link.cc"
+#include "remote/endpoint_check.cc"
+#include "remote/known_cluster.cc"
+#include "remote/link_errors.cc"
+#include "remote/member_connection.cc"
+#include "remote/remote.cc"
+#include "remote/replicated.cc"
+#include "remote/replicated_engine.cc"
+#include "remote/route.cc"
+#include "remote/search_pace.cc"

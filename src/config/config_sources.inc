@@ -1,0 +1,11 @@
+// The sources of the layer tenure_config, for CMake and for include/tenure/impl.
+#include "address.cc"
+#include "config_file.cc"
+#include "config_line.cc"
+#include "environment.cc"
+#include "host_name.cc"
+#include "limit_values.cc"
+#include "local_member.cc"
+#include "setting.cc"
+#include "settings.cc"
+#include "units.cc"

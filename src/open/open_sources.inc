@@ -1,0 +1,13 @@
+// The sources of the layer tenure_open, for CMake and for include/tenure/impl.
+#include "member_supervisor.cc"
+#include "open.cc"
+#include "replica.cc"
+#include "replica_log.cc"
+#include "schemes.cc"
+#include "start_member.cc"
+#include "uri.cc"
+#include "takeover/file_content.cc"
+#include "takeover/file_journal.cc"
+#include "takeover/inherited_sessions.cc"
+#include "takeover/processes.cc"
+#include "takeover/session_file.cc"

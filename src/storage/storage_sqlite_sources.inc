@@ -1,0 +1,10 @@
+// The sources of the layer tenure_storage_sqlite, for CMake and for include/tenure/impl.
+#include "sqlite/connection.cc"
+#include "sqlite/database.cc"
+#include "sqlite/database_load.cc"
+#include "sqlite/directory.cc"
+#include "sqlite/format.cc"
+#include "sqlite/piece_reader.cc"
+#include "sqlite/progress.cc"
+#include "sqlite/restore_directory.cc"
+#include "sqlite/sqlite_storage.cc"

@@ -1,0 +1,12 @@
+// The sources of the layer tenure_transport_grpc, for CMake and for include/tenure/impl.
+#include "byte_buffers.cc"
+#include "credentials.cc"
+#include "fork.cc"
+#include "grpc_client_stream.cc"
+#include "grpc_loop.cc"
+#include "grpc_server.cc"
+#include "grpc_server_stream.cc"
+#include "grpc_threads.cc"
+#include "new_transport.cc"
+#include "process.cc"
+#include "tls_listener.cc"

@@ -1,0 +1,3 @@
+// The sources of the layer tenure_transport, for CMake and for include/tenure/impl.
+#include "inprocess.cc"
+#include "wire.cc"

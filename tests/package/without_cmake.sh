@@ -1,0 +1,74 @@
+#!/bin/bash
+# Builds programs from a copy of the sources, with the compiler lines of README.md and docs/start/without_cmake.md.
+# No line may give a warning with -Wall -Wextra, and no part may need more than 2.5 GiB. It needs root, for a network of its own.
+# shellcheck disable=SC2046,SC2086,SC2154
+set -euo pipefail
+[ "${1:-}" = --isolated ] || exec unshare --net "$0" --isolated
+ip link set lo up
+root=$(cd "$(dirname "$0")/../.." && pwd)
+scratch=$(mktemp -d)
+trap 'rm -rf "$scratch"' EXIT
+cd "$scratch"
+mkdir tenure bin
+git -C "$root" ls-files -z include src examples tests/setup.sh | tar -C "$root" --null -T - -c | tar -C tenure -x
+
+fail() { echo "FAILED: $*"; exit 1; }
+block() {  # PAGE NUMBER
+  awk -v wanted="$2" '/^ *```$/ { inside = 0 } inside && count == wanted; /^ *```sh$/ { inside = 1; count++ }' "$root/$1"
+}
+expect_tokens() { [ "$(grep -c 'prints with token' output)" = "$1" ] || fail "$1 locks were expected: $(cat output)"; }
+expect_error() {  # TEXT COMMAND...
+  if "${@:2}" >output 2>&1 || ! grep -qF -- "$1" output; then fail "no error with '$1' from ${*:2}: $(cat output)"; fi
+}
+run_three_with_disks() {  # PROGRAM
+  for id in a b c; do TENURE_CLUSTER=$three TENURE_ID=$id TENURE_NEW=true TENURE_DATA=$PWD/$1_$id timeout 60 "./$1" & done >output
+  wait
+  expect_tokens 3
+  [ -s "$1_a/tenure.db" ] || fail "$1 has stored nothing"
+}
+
+# The pages' lines run as they are, but through these scripts.
+for compiler in c++ clang++; do
+  printf '#!/bin/sh\nexec /usr/bin/time -a -o %s -f "%%M KiB, %%e s: %%C" %s -Wall -Wextra -Werror "$@"\n' \
+    "$scratch/costs" "$(command -v $compiler)" >bin/$compiler
+done
+chmod +x bin/*
+PATH=$scratch/bin:$PATH
+
+echo "--- README, with Clang"
+cd tenure
+eval "$(block README.md 2)" >output
+expect_tokens 1
+expect_error tenure/impl/http2.h env TENURE_CLUSTER=a=127.0.0.1:7401 TENURE_ID=a build/first_lock
+eval "$(block README.md 3)" >output
+expect_tokens 3
+expect_error -DTENURE_WITH_SQLITE env TENURE_CLUSTER=$three TENURE_ID=a TENURE_DATA="$PWD/data" build/first_lock
+expect_error -DTENURE_WITH_GRPC clang++ -std=c++20 -Iinclude -Isrc -M -x c++ include/tenure/impl/grpc.h
+expect_error '-iquote tenure/src' clang++ -std=c++20 -Iinclude -M -x c++ include/tenure/impl/core.h
+cd ..
+
+echo "--- The manual's steps, with GCC"
+cp tenure/examples/first_lock.cc main.cc
+for step in 1 2 3; do eval "$(block docs/start/without_cmake.md $step)"; done
+run_three_with_disks service
+
+echo "--- All parts in an archive, with GCC"
+all_parts=(-std=c++20 -Itenure/include -iquote tenure/src -DTENURE_WITH_{GRPC,HTTP2,SQLITE,ETCD,K8S})
+for header in tenure/include/tenure/impl/*.h; do
+  echo "#include \"${header#tenure/include/}\"" >"tenure_$(basename "$header" .h).cc"
+done
+# No macro changes those two.
+printf '%s\n' tenure_*.cc | grep -vE 'cluster|sqlite' | xargs -n 1 -P 2 c++ "${all_parts[@]}" -c
+libraries=$(pkg-config --libs $libraries libnghttp2 prometheus-cpp-core)
+c++ $flags -c main.cc
+c++ main.o tenure_*.o $libraries -o whole  # no part lacks a definition, or repeats one
+ar rc parts.a tenure_*.o
+c++ main.o parts.a $libraries -o archived
+TENURE_TRANSPORT=http2 run_three_with_disks archived
+
+grep KiB costs | sed -E 's/ -[^ ]+//g'
+awk '$2 == "KiB," && $1 > 2.5 * 1024 * 1024 { exit 1 }' costs || fail "a part needs more than 2.5 GiB"
+
+echo "--- All parts in one file, with Clang"
+cat tenure_*.cc main.cc >one_file.cc
+clang++ "${all_parts[@]}" -fsyntax-only one_file.cc
