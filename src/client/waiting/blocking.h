@@ -20,6 +20,7 @@ namespace tenure::client_internal {
 template <typename T>
 class Answer {
  public:
+  // Without a Loop, no thread sleeps on the answer, so Set() wakes none.
   explicit Answer(Loop* loop) : loop_(loop) {}
 
   // Tells the Loop that a thread is about to block on this answer. Set() tells it when that wait
@@ -38,7 +39,7 @@ class Answer {
     const FutexSlot slot = slot_;
     // An unannounced waiting thread may run the Loop itself (Loop::Drive) and sleep inside it. So
     // another thread must post work to wake it.
-    const bool wakes_loop = !announced_ && !loop->OnLoop();
+    const bool wakes_loop = loop != nullptr && !announced_ && !loop->OnLoop();
     if (state_.exchange(kReady, std::memory_order_acq_rel) == kAsleep) Wakeups::Add(loop, slot);
     if (wakes_loop) loop->Post([] {});
   }
@@ -65,6 +66,15 @@ class Answer {
   std::optional<T> value_;
 };
 
+// The callback of a blocking call. All calls with one result share this type, because the compiler
+// takes long for each type that becomes an absl::AnyInvocable.
+template <typename T>
+struct AnswerSetter {
+  void operator()(T value) const { answer->Set(std::move(value)); }
+
+  std::shared_ptr<Answer<T>> answer;  // owns nothing if the answer is on a stack
+};
+
 // Returns an error on the Loop's own thread, where a blocking call would deadlock.
 inline absl::Status MayBlock(const Loop& loop) {
   if (!loop.OnLoop()) return absl::OkStatus();
@@ -78,9 +88,9 @@ inline absl::Status MayBlock(const Loop& loop) {
 // returned.
 template <typename T, typename Start>
 T BlockInSimulation(Loop& loop, Start& start) {
-  const auto answer = std::make_shared<std::optional<T>>();
-  const auto begin = [&] { start([answer](T value) { answer->emplace(std::move(value)); }); };
-  if (loop.Drive(begin, [&] { return answer->has_value(); })) return *std::move(*answer);
+  const auto answer = std::make_shared<Answer<T>>(nullptr);
+  const auto begin = [&] { start(AnswerSetter<T>{answer}); };
+  if (loop.Drive(begin, [&] { return answer->ready(); })) return answer->Wait();
   return T(absl::CancelledError("this process was killed: destroy its objects"));
 }
 
@@ -95,7 +105,7 @@ T Block(Loop& loop, Start&& start) {
   if (absl::Status status = MayBlock(loop); !status.ok()) return T(std::move(status));
   if (!HasThread(loop)) return BlockInSimulation<T>(loop, start);
   Answer<T> answer(&loop);
-  const auto begin = [&] { start([&answer](T value) { answer.Set(std::move(value)); }); };
+  const auto begin = [&] { start(AnswerSetter<T>{{std::shared_ptr<void>(), &answer}}); };
   Instant drives_until = Instant::InfiniteFuture();
   const auto has_driven_enough = [&] {
     if (answer.ready()) return true;
