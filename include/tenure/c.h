@@ -111,6 +111,13 @@ tenure_slice tenure_error_message(const tenure_error* error);
 // Whether the error says that a lease is lost or a token is stale. Such a failure is never stored
 // as the outcome of an operation.
 bool tenure_error_ownership_lost(const tenure_error* error);
+// Whether a call was refused because of where it was made, such as in a callback or in a child of
+// fork(). Such a failure is never stored either.
+bool tenure_error_misplaced_call(const tenure_error* error);
+// Like tenure_error_new, but tenure_error_misplaced_call is true of the error. A binding needs it
+// to pass such an error back.
+tenure_code tenure_error_new_misplaced_call(tenure_code code, tenure_slice message,
+                                            bool ownership_lost, tenure_error** error);
 void tenure_error_free(tenure_error* error);
 
 // ---- Signals

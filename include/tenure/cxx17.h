@@ -59,19 +59,26 @@ inline constexpr Duration kDefaultTimeout = std::chrono::seconds(5);
 class [[nodiscard]] Status {
  public:
   Status() = default;
-  Status(tenure_code code, std::string message, bool ownership_lost = false)
-      : code_(code), message_(std::move(message)), ownership_lost_(ownership_lost) {}
+  Status(tenure_code code, std::string message, bool ownership_lost = false,
+         bool misplaced_call = false)
+      : code_(code),
+        message_(std::move(message)),
+        ownership_lost_(ownership_lost),
+        misplaced_call_(misplaced_call) {}
 
   bool ok() const { return code_ == TENURE_OK; }
   tenure_code code() const { return code_; }
   const std::string& message() const { return message_; }
   // Whether a lease is lost or a token is stale. Execute never stores such a failure.
   bool ownership_lost() const { return ownership_lost_; }
+  // Whether a call was refused because of where it was made. Execute never stores that either.
+  bool misplaced_call() const { return misplaced_call_; }
 
  private:
   tenure_code code_ = TENURE_OK;
   std::string message_;
   bool ownership_lost_ = false;
+  bool misplaced_call_ = false;
 };
 
 // A value, or an error. To use the value of an error aborts the process.
@@ -142,11 +149,13 @@ inline std::string ThreadOwner() {
 }
 
 inline Status StatusOf(tenure_code code, const tenure_error* error) {
-  return {code, Text(tenure_error_message(error)), tenure_error_ownership_lost(error)};
+  return {code, Text(tenure_error_message(error)), tenure_error_ownership_lost(error),
+          tenure_error_misplaced_call(error)};
 }
 inline tenure_code ToC(const Status& status, tenure_error** error) {
   if (status.ok()) return TENURE_OK;
-  return tenure_error_new(status.code(), Slice(status.message()), status.ownership_lost(), error);
+  const auto make = status.misplaced_call() ? tenure_error_new_misplaced_call : tenure_error_new;
+  return make(status.code(), Slice(status.message()), status.ownership_lost(), error);
 }
 
 // Calls a C function, and adds its last argument.

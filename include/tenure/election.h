@@ -74,8 +74,8 @@ class Leadership {
   // last write. The token's callbacks must not block.
   std::stop_token stop() const;
   // Blocks until stop() fires, but at most for `timeout`. Returns true if it has fired, or Valid()
-  // is false. Use it to sleep between rounds of work; it also works in the test kit. It does not
-  // wait in a callback.
+  // is false. Use it to sleep between rounds of work; it also works in the test kit. In a
+  // callback, it logs a warning instead of waiting.
   bool AwaitStop(DurationArg timeout = absl::InfiniteDuration()) const;
   // Fires once when the leadership is lost: the session ended, an administrator broke the
   // leadership, or CampaignOptions::drain_timeout or `hold_limit` has passed. Does not fire after

@@ -51,6 +51,21 @@ inline absl::Status WithOwnershipLost(absl::Status status) {
   return status;
 }
 
+// The type URL of an empty payload, which makes IsMisplacedCall true.
+inline constexpr char kMisplacedCallUrl[] = "tenure/misplaced-call";
+// Whether a call was refused because of where it was made, such as a blocking call in a callback,
+// or a call on the parent's handle in a child of fork(). It may succeed elsewhere, so such a
+// failure is never stored as an operation's outcome.
+inline bool IsMisplacedCall(const absl::Status& status) {
+  return status.GetPayload(kMisplacedCallUrl).has_value();
+}
+// `status`, marked so that IsMisplacedCall returns true. Use it when you rebuild such a status from
+// its code and its message. An OK status stays unmarked.
+inline absl::Status WithMisplacedCall(absl::Status status) {
+  status.SetPayload(kMisplacedCallUrl, absl::Cord());
+  return status;
+}
+
 // Whether a plain restart can help a member that stopped with `status`. If false, the status's
 // message says what to do first.
 bool RestartHelps(const absl::Status& status);

@@ -49,8 +49,9 @@ class HandleCore;   // src/client/core/handle_core.h
 // kNotFound, kAlreadyExists, kPermissionDenied, kFailedPrecondition, kOutOfRange, kUnimplemented.
 // False for transient failures, such as kUnavailable, kAborted and kUnauthenticated.
 //
-// Also false if IsOwnershipLost(failure). So your operation may return the status of a lost guard
-// or of a FencingGate as it is. A status that you rebuild from that code and message is stored.
+// Also false if IsOwnershipLost(failure) or IsMisplacedCall(failure). So your operation may return
+// the status of a lost guard or of a FencingGate as it is. A status that you rebuild from that code
+// and message is stored.
 bool IsLastingFailure(const absl::Status& failure);
 
 // Whether a call that has failed may succeed if it is repeated, with the same idempotency key. True
@@ -133,7 +134,8 @@ class Attempt {
   absl::Status Complete(TextArg response, DurationArg timeout = absl::Seconds(5));
   void Complete(TextArg response, DurationArg timeout,
                 absl::AnyInvocable<void(absl::Status) &&> done);
-  // Stores a permanent failure as the outcome. `failure` must not be OK.
+  // Stores a permanent failure as the outcome. `failure` must not be OK. If
+  // IsMisplacedCall(failure), this abandons the attempt instead.
   absl::Status Fail(const absl::Status& failure, DurationArg timeout = absl::Seconds(5));
   void Fail(const absl::Status& failure, DurationArg timeout,
             absl::AnyInvocable<void(absl::Status) &&> done);
@@ -199,7 +201,7 @@ struct ExecuteOptions {
   std::string lock = {};
   std::string value = {};
   // Decides which failures of `fn` are stored as the outcome. Empty: IsLastingFailure. Other
-  // failures abandon the attempt.
+  // failures abandon the attempt, and a misplaced call (IsMisplacedCall) always does.
   std::function<bool(const absl::Status&)> stores = {};
 };
 

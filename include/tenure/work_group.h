@@ -69,8 +69,8 @@ class Partition {
   // token's callbacks run on the backend's Loop, and must not block.
   std::stop_token stop() const;
   // Blocks until stop() fires, but at most for `timeout`. Returns true if it has fired, or Valid()
-  // is false. Use it to sleep between rounds of work; it also works in the test kit. It does not
-  // wait in a callback.
+  // is false. Use it to sleep between rounds of work; it also works in the test kit. In a
+  // callback, it logs a warning instead of waiting.
   bool AwaitStop(DurationArg timeout = absl::InfiniteDuration()) const;
   // Says that this run of the work has failed. Call it before the work ends. It has no effect if
   // `why` is OK, or stop() fires before that end. The member then takes fewer partitions for a

@@ -24,6 +24,15 @@ thread_local const void* callback_owner = nullptr;
 
 bool IsErrorCode(tenure_code code) { return code > TENURE_OK && code <= TENURE_UNAUTHENTICATED; }
 
+absl::Status UsersError(tenure_code code, tenure_slice message, bool ownership_lost) {
+  Arguments arguments;
+  const absl::string_view text = arguments.Text(message, "message");
+  if (!IsErrorCode(code)) arguments.Refuse("code", "must be one of the codes of an error");
+  if (!arguments.ok()) return arguments.status();
+  const absl::Status status(static_cast<absl::StatusCode>(code), text);
+  return ownership_lost ? WithOwnershipLost(status) : status;
+}
+
 absl::Status Catching(absl::FunctionRef<absl::Status()> body) {
   try {
     return body();
@@ -115,13 +124,12 @@ void tenure_bytes_free(tenure_bytes* bytes) { delete bytes; }
 
 tenure_code tenure_error_new(tenure_code code, tenure_slice message, bool ownership_lost,
                              tenure_error** error) {
+  return c::Run(error, [&] { return c::UsersError(code, message, ownership_lost); });
+}
+tenure_code tenure_error_new_misplaced_call(tenure_code code, tenure_slice message,
+                                            bool ownership_lost, tenure_error** error) {
   return c::Run(error, [&] {
-    c::Arguments arguments;
-    const absl::string_view text = arguments.Text(message, "message");
-    if (!c::IsErrorCode(code)) arguments.Refuse("code", "must be one of the codes of an error");
-    if (!arguments.ok()) return arguments.status();
-    const absl::Status status(static_cast<absl::StatusCode>(code), text);
-    return ownership_lost ? tenure::WithOwnershipLost(status) : status;
+    return tenure::WithMisplacedCall(c::UsersError(code, message, ownership_lost));
   });
 }
 tenure_code tenure_error_code(const tenure_error* error) {
@@ -132,5 +140,8 @@ tenure_slice tenure_error_message(const tenure_error* error) {
 }
 bool tenure_error_ownership_lost(const tenure_error* error) {
   return error != nullptr && tenure::IsOwnershipLost(error->status);
+}
+bool tenure_error_misplaced_call(const tenure_error* error) {
+  return error != nullptr && tenure::IsMisplacedCall(error->status);
 }
 void tenure_error_free(tenure_error* error) { delete error; }

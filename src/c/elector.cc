@@ -130,6 +130,8 @@ struct tenure_elector {
   }
 
   absl::Status StepDown(absl::Duration stay_out) {
+    if (RefusesAloud(coordinator_.sessions().get(), "an elector's step down"))
+      return absl::OkStatus();
     return Use([&](tenure::Elector& elector) {
       if (!callbacks_->stopped()) elector.StepDown(stay_out);
     });
@@ -138,6 +140,7 @@ struct tenure_elector {
   // Elector::Stop would wait in `on_error` and in a signal's callback, whose threads it does not
   // know. So a callback only makes the Elector stay out for good.
   absl::Status Stop() {
+    if (RefusesAloud(coordinator_.sessions().get(), "an elector's stop")) return absl::OkStatus();
     tenure::Elector* to_await = nullptr;
     absl::Status status = Use([&](tenure::Elector& elector) {
       callbacks_->MarkStopped();

@@ -79,8 +79,7 @@ std::stop_token Leadership::stop() const {
 }
 bool Leadership::AwaitStop(DurationArg timeout) const {
   if (!Valid()) return true;
-  Loop& loop = grant_->core()->loop();
-  if (!loop.OnLoop()) SleepUnlessStopped(loop, timeout, stop());
+  SleepOrWarn(*grant_->core()->group(), grant_->core()->loop(), timeout, stop());
   return stop().stop_requested() || !Valid();
 }
 std::stop_token Leadership::lost() const {

@@ -38,6 +38,8 @@ class Elector::Core : public std::enable_shared_from_this<Core> {
   void Start() {
     absl::Status status = Refusal();
     if (status.ok()) status = client_internal::MayBlock(loop());
+    if (IsMisplacedCall(status) && !reporter_.has_recipient())
+      sessions()->WarnOfMisplacedCall("an elector's start", status.message());
     if (status.ok()) status = ApplyOptions();
     if (status.ok()) inbox_ = std::make_shared<Inbox>(loop());
     if (status.ok()) status = StartOwnThread(observing_, &Core::Observe);
@@ -46,7 +48,6 @@ class Elector::Core : public std::enable_shared_from_this<Core> {
   }
 
   void End() {
-    if (!Refusal().ok()) return;
     const bool may_wait =
         calling_ != this && !loop().OnLoop() && !client_internal::LeadState::IsInStopCallback();
     stopped_ = true;
@@ -60,9 +61,8 @@ class Elector::Core : public std::enable_shared_from_this<Core> {
   }
 
   // An empty handle or a forked child. No thread runs then, and the mutex may be locked for ever.
-  absl::Status Refusal() const {
-    return client_internal::HandleRefusal(coordinator_.sessions().get());
-  }
+  absl::Status Refusal() const { return client_internal::HandleRefusal(sessions()); }
+  const client_internal::SessionGroup* sessions() const { return coordinator_.sessions().get(); }
 
   Revision term() const {
     const ScopedLock lock(mutex_);
@@ -336,10 +336,14 @@ Elector::Elector(Coordinator coordinator, TextArg name, ElectorOptions options,
   core_->Start();
 }
 
-Elector::~Elector() { Stop(); }
+Elector::~Elector() {
+  if (core_->Refusal().ok()) Stop();
+}
 
 // Uses a copy, because one of the user's functions may destroy the Elector meanwhile.
-void Elector::Stop() { std::shared_ptr(core_)->End(); }
+void Elector::Stop() {
+  if (!RefusesAloud(core_->sessions(), "an elector's stop")) std::shared_ptr(core_)->End();
+}
 
 absl::Duration Elector::remaining() const {
   return IsLeader() ? core_->remaining() : absl::ZeroDuration();
@@ -357,7 +361,7 @@ std::optional<ElectedLeader> Elector::leader() const {
 }
 
 void Elector::StepDown(DurationArg stay_out) {
-  if (core_->Refusal().ok()) core_->StepDown(stay_out);
+  if (!RefusesAloud(core_->sessions(), "an elector's step down")) core_->StepDown(stay_out);
 }
 
 absl::Status Elector::status() const {

@@ -108,6 +108,7 @@ const client_internal::SessionGroup* GroupOf(const client_internal::AttemptCore*
 
 bool IsLastingFailure(const absl::Status& failure) {
   if (IsOwnershipLost(failure)) return false;
+  if (IsMisplacedCall(failure)) return false;
   switch (failure.code()) {
     case absl::StatusCode::kInvalidArgument:
     case absl::StatusCode::kNotFound:
@@ -255,6 +256,8 @@ void Attempt::Fail(const absl::Status& failure, DurationArg timeout, Done done) 
     return RunCallback(
         done, absl::InvalidArgumentError("Fail needs an error status: use Complete for a success"));
   }
+  // Each failure of a user's function is stored through this call, whatever `stores` has said.
+  if (IsMisplacedCall(failure)) return Abandon(timeout, std::move(done));
   Finish(Outcome::kFailed, EncodeFailure(failure), timeout, std::move(done));
 }
 

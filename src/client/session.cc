@@ -33,7 +33,8 @@ std::stop_token Session::lost() const {
   return core_ == nullptr ? std::stop_token() : core_->lost();
 }
 void Session::Watch(absl::AnyInvocable<void(SessionState)> watcher) {
-  if (core_ != nullptr) core_->Watch(std::move(watcher));
+  if (core_ == nullptr || RefusesAloud(core_->group(), "Session::Watch")) return;
+  core_->Watch(std::move(watcher));
 }
 
 Mutex Session::mutex(TextArg name) const {

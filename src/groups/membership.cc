@@ -353,8 +353,8 @@ void Membership::Start(std::uint32_t number, LockGuard guard) {
     own();
     of_host();
   };
-  slot.ownership = std::make_shared<Ownership>(number, coordinator_.backend(), session_,
-                                               std::move(guard), std::move(on_ended));
+  slot.ownership = std::make_shared<Ownership>(number, coordinator_, session_, std::move(guard),
+                                               std::move(on_ended));
   WatchLoss(number);
   working_.emplace(token, number);
   host_.Work(Partition(slot.ownership));

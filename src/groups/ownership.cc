@@ -61,23 +61,8 @@ std::stop_token Partition::stop() const {
   return stopped.get_token();
 }
 
-void Partition::Fail(absl::Status why) const {
-  if (!Valid()) return;
-  const std::lock_guard<std::mutex> lock(ownership_->mutex_);
-  ownership_->failure_.Update(std::move(why));
-}
-
 std::stop_token Partition::lost() const {
   return ownership_ == nullptr ? std::stop_token() : ownership_->lost_.get_token();
-}
-
-absl::Status Partition::status() const {
-  if (ownership_ == nullptr) return LockGuard().status();
-  // Lose() sets the reason before it empties the guard, so the guard is read first.
-  absl::Status of_guard = ownership_->guard_.status();
-  if (of_guard.ok()) return of_guard;
-  const std::lock_guard<std::mutex> lock(ownership_->mutex_);
-  return ownership_->why_lost_.ok() ? of_guard : ownership_->why_lost_;
 }
 
 }  // namespace tenure

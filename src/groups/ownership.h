@@ -10,6 +10,7 @@
 
 #include "absl/functional/any_invocable.h"
 #include "absl/status/status.h"
+#include "tenure/coordinator.h"
 #include "tenure/mutex.h"
 #include "tenure/session.h"
 #include "tenure/work_group.h"
@@ -20,11 +21,12 @@ namespace tenure::groups_internal {
 class Ownership {
  public:
   // `on_work_ended` runs in the destructor of the user's Partition.
-  Ownership(std::uint32_t number, std::shared_ptr<Backend> backend, Session session,
-            LockGuard guard, absl::AnyInvocable<void()> on_work_ended)
+  Ownership(std::uint32_t number, const Coordinator& coordinator, Session session, LockGuard guard,
+            absl::AnyInvocable<void()> on_work_ended)
       : number_(number),
         token_(guard.token()),
-        backend_(std::move(backend)),
+        backend_(coordinator.backend()),
+        sessions_(coordinator.sessions()),
         session_(std::move(session)),
         guard_(std::move(guard)),
         on_work_ended_(std::move(on_work_ended)) {}
@@ -53,6 +55,7 @@ class Ownership {
   const std::uint32_t number_;
   const Revision token_;
   const std::shared_ptr<Backend> backend_;
+  const std::shared_ptr<const client_internal::SessionGroup> sessions_;
   const Session session_;
   LockGuard guard_;
   absl::AnyInvocable<void()> on_work_ended_;

@@ -4,10 +4,10 @@
 
 #include <atomic>
 #include <functional>
+#include <mutex>
 #include <optional>
 
 #include "absl/strings/numbers.h"
-#include "base/user_threads.h"
 #include "client/core/error_log.h"
 #include "client/core/wait_watch.h"
 #include "client/session/session_group.h"
@@ -88,9 +88,26 @@ void groups_internal::AwaitStop(const std::stop_token& stop, const std::stop_tok
 
 bool Partition::AwaitStop(DurationArg timeout) const {
   if (!Valid()) return true;
-  Loop& loop = ownership_->backend_->loop();
-  if (!loop.OnLoop()) SleepUnlessStopped(loop, timeout, stop());
+  SleepOrWarn(*ownership_->sessions_, ownership_->backend_->loop(), timeout, stop());
   return stop().stop_requested() || !Valid();
+}
+
+void Partition::Fail(absl::Status why) const {
+  if (ownership_ == nullptr || RefusesAloud(ownership_->sessions_.get(), "Partition::Fail")) return;
+  if (!Valid()) return;
+  const std::lock_guard<std::mutex> lock(ownership_->mutex_);
+  ownership_->failure_.Update(std::move(why));
+}
+
+absl::Status Partition::status() const {
+  if (ownership_ == nullptr) return LockGuard().status();
+  if (absl::Status refusal = HandleRefusal(ownership_->sessions_.get()); !refusal.ok())
+    return refusal;
+  // Lose() sets the reason before it empties the guard, so the guard is read first.
+  absl::Status of_guard = ownership_->guard_.status();
+  if (of_guard.ok()) return of_guard;
+  const std::lock_guard<std::mutex> lock(ownership_->mutex_);
+  return ownership_->why_lost_.ok() ? of_guard : ownership_->why_lost_;
 }
 
 // ---- GroupObserver

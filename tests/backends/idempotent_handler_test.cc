@@ -235,6 +235,14 @@ TEST_F(IdempotentHandlerTest, MetadataThatGrpcCannotSendIsNotReplayed) {
       ::testing::ElementsAre(::testing::Key(kIdempotencyReplayed), ::testing::Key("x-line-bin")));
 }
 
+TEST_F(IdempotentHandlerTest, MisplacedCallIsNotStored) {
+  const absl::Status refusal = WithMisplacedCall(absl::FailedPreconditionError("not here"));
+  EXPECT_EQ(FromGrpcStatus(Invoke("k", "a", ToGrpcStatus(refusal)).status), refusal);
+  EXPECT_OK(Invoke("k", "a").status);
+  const absl::Status with_both_marks = WithOwnershipLost(refusal);
+  EXPECT_EQ(FromGrpcStatus(ToGrpcStatus(with_both_marks)), with_both_marks);
+}
+
 TEST_F(IdempotentHandlerTest, StaleTokenIsNotStored) {
   const absl::Status stale = FencingGate(100).Admit(99);
   const ::grpc::Status answer = Invoke("k", "a", ToGrpcStatus(stale)).status;

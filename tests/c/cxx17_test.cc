@@ -7,6 +7,7 @@
 #include <stdexcept>
 #include <thread>
 
+#include "tenure/backend.h"
 #include "tenure/work_group.h"
 #include "tests/c/fixture.h"
 #include "tests/support/reserved_ports.h"
@@ -30,6 +31,20 @@ TEST_F(Cxx17, DurationsRoundUpAndSaturate) {
   EXPECT_EQ(tc::Duration(0s).ms(), 0);
   EXPECT_LT(tc::Duration(-1ns).ms(), 0);
   EXPECT_EQ(tc::Duration(std::chrono::hours::max()).ms(), TENURE_FOREVER);
+}
+
+TEST_F(Cxx17, MisplacedCallIsNotStored) {
+  std::promise<tc::Status> heard;
+  std::future<tc::Status> answer = heard.get_future();
+  native_.backend()->loop().Post(
+      [this, heard = std::move(heard)]() mutable { heard.set_value(c_.Lock("a").status()); });
+  const tc::Status refusal = answer.get();
+  EXPECT_EQ(refusal.code(), TENURE_FAILED_PRECONDITION);
+  EXPECT_FALSE(refusal.ownership_lost());
+  EXPECT_TRUE(c_.Execute("s", "k", "", [&](tc::Attempt&) { return tc::Status(refusal); })
+                  .status()
+                  .misplaced_call());
+  EXPECT_TRUE(c_.Execute("s", "k", "", [](tc::Attempt&) { return "booked"; }).ok());
 }
 
 TEST_F(Cxx17, DefaultsAreThoseOfTheLibrary) {

@@ -15,6 +15,7 @@
 
 #include "client/errors/fork_check.h"
 #include "client/fixture.h"
+#include "client/in_child.h"
 #include "tenure/backend.h"
 #include "tenure/local.h"
 #include "tenure/lock_set.h"
@@ -26,19 +27,6 @@
 
 namespace tenure {
 namespace {
-
-// Runs `body` in a forked child. Returns true if `body` returned true there within 20 s.
-template <typename Body>
-bool InChild(Body body) {
-  const pid_t pid = fork();
-  if (pid == 0) {
-    alarm(20);
-    _exit(body() ? 0 : 1);
-  }
-  int status = 0;
-  waitpid(pid, &status, 0);
-  return WIFEXITED(status) && WEXITSTATUS(status) == 0;
-}
 
 TEST(ForkTest, CallsInAForkedChildAreRefusedAndTheParentKeepsItsLock) {
   auto coordinator = std::make_unique<Coordinator>(*OpenLocal());

@@ -65,7 +65,9 @@ class Kit(unittest.TestCase):
             cursor = self.cursor(driver)
             cursor.connection.autocommit = True
             for call in (kit.fence, 'x', 1), (kit.complete, 's', 'k', '', b''), (kit.execute, 's', 'k', '', bytes):
-                self.assertRaisesRegex(tenure.FailedPrecondition, 'autocommit', call[0], cursor, *call[1:])
+                with self.assertRaisesRegex(tenure.FailedPrecondition, 'autocommit') as refused:
+                    call[0](cursor, *call[1:])
+                self.assertEqual(refused.exception.misplaced_call, call[0] is not kit.complete)
         cursor.connection.prepare_threshold = None
         with cursor.connection.transaction():
             kit.complete(cursor, 's', 'k', '', b'')

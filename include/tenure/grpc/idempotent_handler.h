@@ -39,6 +39,7 @@
 #include "absl/status/statusor.h"
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
+#include "absl/strings/strip.h"
 #include "absl/time/time.h"
 #include "tenure/arguments.h"
 #include "tenure/errors.h"
@@ -88,30 +89,38 @@ inline ::grpc::Status WithDetails(const absl::Status& status, const std::string&
 
 // The field `details` of a google.rpc.Status, with one google.protobuf.Any that has only a type
 // URL.
-inline std::string OwnershipLostDetail() {
+inline std::string DetailOfMark(const char* url) {
   std::string any, field;
-  AppendField(1, kOwnershipLostUrl, &any);
+  AppendField(1, url, &any);
   AppendField(3, any, &field);
   return field;
 }
 
 }  // namespace internal
 
-// Converts the code and the message, and keeps the mark of IsOwnershipLost. Use it for the status
-// of a guard or a FencingGate that your handler returns. The mark is in the error details, which
-// are a google.rpc.Status. So it also reaches the RPC's client.
+// Converts the code and the message, and keeps the marks of IsOwnershipLost and IsMisplacedCall.
+// Use it for each status of Tenure that your handler returns. The marks are in the error details,
+// which are a google.rpc.Status. So they also reach the RPC's client.
 inline ::grpc::Status ToGrpcStatus(const absl::Status& status) {
-  if (!IsOwnershipLost(status)) return internal::WithDetails(status, "");
+  std::string marks;
+  if (IsMisplacedCall(status)) marks += internal::DetailOfMark(kMisplacedCallUrl);
+  if (IsOwnershipLost(status)) marks += internal::DetailOfMark(kOwnershipLostUrl);
+  if (marks.empty()) return internal::WithDetails(status, "");
   std::string details = {'\x08', static_cast<char>(status.code())};  // field 1, a varint
   internal::AppendField(2, std::string(status.message()), &details);
-  return internal::WithDetails(status, details + internal::OwnershipLostDetail());
+  return internal::WithDetails(status, details + marks);
 }
 // The reverse of ToGrpcStatus.
 inline absl::Status FromGrpcStatus(const ::grpc::Status& status) {
-  const absl::Status plain(static_cast<absl::StatusCode>(status.error_code()),
-                           status.error_message());
-  const bool marked = absl::EndsWith(status.error_details(), internal::OwnershipLostDetail());
-  return marked ? WithOwnershipLost(plain) : plain;
+  absl::Status converted(static_cast<absl::StatusCode>(status.error_code()),
+                         status.error_message());
+  const std::string details = status.error_details();
+  absl::string_view rest = details;
+  for (const char* const url : {kOwnershipLostUrl, kMisplacedCallUrl}) {
+    if (absl::ConsumeSuffix(&rest, internal::DetailOfMark(url)))
+      converted.SetPayload(url, absl::Cord());
+  }
+  return converted;
 }
 
 namespace internal {

@@ -82,11 +82,16 @@ inline Cell Send(PGconn* database, const char* sql, const std::vector<std::strin
                                     static_cast<std::size_t>(PQgetlength(result.get(), 0, 0)));
 }
 
+inline absl::Status CheckInTransaction(PGconn* database) {
+  if (PQtransactionStatus(database) != PQTRANS_IDLE) return absl::OkStatus();
+  return absl::FailedPreconditionError(
+      "without a transaction, the kit protects no write: send BEGIN first");
+}
+
 inline Cell SendInTransaction(PGconn* database, const char* sql,
                               const std::vector<std::string>& parameters) {
-  if (PQtransactionStatus(database) == PQTRANS_IDLE)
-    return absl::FailedPreconditionError(
-        "without a transaction, the kit protects no write: send BEGIN first");
+  if (const absl::Status open = CheckInTransaction(database); !open.ok())
+    return WithMisplacedCall(open);
   return Send(database, sql, parameters, /*binary_result=*/true);
 }
 
@@ -129,6 +134,8 @@ inline Cell Outcome(PGconn* database, const Key& key) {
 // Stores the response. Commit within 10 s. If another run came first, this gives kAborted or
 // kUnavailable: roll back, and read the Outcome.
 inline absl::Status Complete(PGconn* database, const Key& key, TextArg response) {
+  // Without a transaction, the writes have committed. So this failure is one that a key stores.
+  if (absl::Status open = internal::CheckInTransaction(database); !open.ok()) return open;
   return internal::SendInTransaction(
              database, "SELECT tenure_kit.complete($1, $2, $3, decode($4, 'hex'))",
              {key.scope, key.key, key.fingerprint, absl::BytesToHexString(response)})

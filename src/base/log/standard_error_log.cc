@@ -1,8 +1,11 @@
 #include "base/log/standard_error_log.h"
 
 #include <fcntl.h>
+#include <poll.h>
 #include <sys/stat.h>
 
+#include <chrono>
+#include <csignal>
 #include <cstdlib>
 #include <optional>
 #include <utility>
@@ -49,14 +52,33 @@ void WriteLine(absl::string_view line) {
   if (IsStandardError(descriptor)) WriteAll(descriptor, absl::StrCat(line, "\n"));
 }
 
+// A write to a broken pipe raises SIGPIPE for the calling thread (write(2)). This takes that signal
+// before it can end the process.
+void WriteLineWithoutSigpipe(absl::string_view line) {
+  sigset_t sigpipe, before;
+  sigemptyset(&sigpipe);
+  sigaddset(&sigpipe, SIGPIPE);
+  pthread_sigmask(SIG_BLOCK, &sigpipe, &before);
+  WriteLine(line);
+  const timespec no_wait = {};
+  if (sigismember(&before, SIGPIPE) == 0) sigtimedwait(&sigpipe, nullptr, &no_wait);
+  pthread_sigmask(SIG_SETMASK, &before, nullptr);
+}
+
+absl::string_view LogVariable(const char* name) {
+  return absl::StripAsciiWhitespace(absl::NullSafeStringView(std::getenv(name)));
+}
+
+// A fork during the first use of a static would leave the child waiting for it.
+const absl::TimeZone kUtcAtLoad = absl::UTCTimeZone();
+
 }  // namespace
 
 // A wrong value is no error, because programs that ignored the variable must still start.
 template <typename Enum, std::size_t kCount>
 void StandardErrorLog::ReadChoice(const char* variable, const char* const (&names)[kCount],
                                   Enum& choice) {
-  const absl::string_view text =
-      absl::StripAsciiWhitespace(absl::NullSafeStringView(std::getenv(variable)));
+  const absl::string_view text = LogVariable(variable);
   if (text.empty()) return;
   const absl::Status parsed = ParseChoice(text, names, choice);
   if (parsed.ok()) return;
@@ -94,6 +116,18 @@ void StandardErrorLog::Write(LogRecord record) {
                  .value_or(nullptr);
   }
   if (queue_ != nullptr) queue_->Add(FormatLogLineNow(format_, record));
+}
+
+void StandardErrorLog::WriteInForkedChild(LogRecord record) {
+  LogLevel level_min = LogLevel::kWarning;
+  LogFormat format = LogFormat::kText;
+  ParseChoice(LogVariable("TENURE_LOG_LEVEL"), kLogLevelNames, level_min).IgnoreError();
+  ParseChoice(LogVariable("TENURE_LOG_FORMAT"), kLogFormatNames, format).IgnoreError();
+  pollfd room = {.fd = STDERR_FILENO, .events = POLLOUT, .revents = 0};
+  if (record.level < level_min || poll(&room, 1, /*timeout=*/0) != 1) return;
+  record.member = "tenure";
+  const auto now = std::chrono::system_clock::now();  // wall-clock: Abseil's may take a lock
+  WriteLineWithoutSigpipe(FormatLogLine(format, absl::FromChrono(now), kUtcAtLoad, record));
 }
 
 void StandardErrorLog::Flush() {

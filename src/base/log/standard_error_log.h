@@ -27,6 +27,10 @@ class StandardErrorLog {
   // Waits at most 250 ms for the queued lines. Do not call it on a Loop.
   void Flush();
 
+  // Writes on this thread, and takes no lock that a thread of the parent may have held. So its time
+  // is in UTC. Drops the line if standard error is full.
+  static void WriteInForkedChild(LogRecord record);
+
  private:
   template <typename Enum, std::size_t kCount>
   void ReadChoice(const char* variable, const char* const (&names)[kCount], Enum& choice);

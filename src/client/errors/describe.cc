@@ -252,8 +252,8 @@ absl::Status BrokenStatus(absl::string_view what, absl::string_view name, absl::
 absl::Status ShutDownStatus() { return absl::CancelledError("this coordinator was shut down"); }
 
 absl::Status ForkedStatus() {
-  return absl::FailedPreconditionError(
-      "this handle belongs to the parent process: open a new coordinator after fork()");
+  return WithMisplacedCall(absl::FailedPreconditionError(
+      "this handle belongs to the parent process: open a new coordinator after fork()"));
 }
 
 absl::Status EmptyStatus() {

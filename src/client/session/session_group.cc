@@ -3,8 +3,10 @@
 #include <algorithm>
 #include <utility>
 
+#include "absl/strings/str_cat.h"
 #include "base/scoped_lock.h"
 #include "base/threadless_loop.h"
+#include "base/user_threads.h"
 #include "client/errors/answers.h"
 #include "client/session/session_core.h"
 
@@ -29,6 +31,17 @@ StandardErrorLog& SessionGroup::standard_error() const {
 
 void SessionGroup::Warn(const LogRecord& record, const Loop& loop) const {
   if (HasLog(loop)) log_ ? log_(record) : standard_error().Write(record);
+}
+
+void SessionGroup::WarnOfMisplacedCall(const char* call, absl::string_view why) const {
+  SeenLiterals& seen = InForkedChild() ? misplaced_calls_in_child_ : misplaced_calls_;
+  if (!seen.Add(call)) return;
+  const LogRecord record = {.level = LogLevel::kWarning,
+                            .message = absl::StrCat(call, " was refused: ", why),
+                            .fields = {{"event", "misplaced_call"}, {"call", call}}};
+  // The sink may need a lock or a thread of the parent.
+  if (InForkedChild()) return StandardErrorLog::WriteInForkedChild(record);
+  log_ ? log_(record) : standard_error().Write(record);
 }
 
 void SessionGroup::Add(const SessionPtr& session) {
@@ -102,6 +115,21 @@ void SessionGroup::Close(const std::shared_ptr<Backend>& fallback, absl::Duratio
       entry.closer->Confirm(fallback, timeout, on_closed);
     }
   }
+}
+
+bool RefusesAloud(const SessionGroup* group, const char* call) {
+  if (group == nullptr) return true;
+  const absl::Status refusal = HandleRefusal(group);
+  if (!refusal.ok()) group->WarnOfMisplacedCall(call, refusal.message());
+  return !refusal.ok();
+}
+
+void SleepOrWarn(const SessionGroup& group, Loop& loop, absl::Duration timeout,
+                 const std::stop_token& stop) {
+  if (!loop.OnLoop()) return SleepUnlessStopped(loop, timeout, stop);
+  if (timeout <= absl::ZeroDuration() || stop.stop_requested()) return;
+  group.WarnOfMisplacedCall("AwaitStop",
+                            "a callback must not wait: use a std::stop_callback on stop()");
 }
 
 }  // namespace tenure::client_internal

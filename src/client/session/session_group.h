@@ -15,6 +15,7 @@
 #include "absl/functional/function_ref.h"
 #include "absl/status/status.h"
 #include "absl/time/time.h"
+#include "base/log/seen_literals.h"
 #include "base/log/standard_error_log.h"
 #include "base/scoped_lock.h"
 #include "client/errors/describe.h"
@@ -46,6 +47,9 @@ class SessionGroup : public std::enable_shared_from_this<SessionGroup> {
   bool HasLog(const Loop& loop) const;
   // Writes to log(), or else to standard error. Never blocks. Call it without a mutex held.
   void Warn(const LogRecord& record, const Loop& loop) const;
+  // Logs the refusal of a misplaced call that cannot return a status, once for each `call`, which
+  // is a literal. It also writes if HasLog() is false. In a forked child, it takes no lock.
+  void WarnOfMisplacedCall(const char* call, absl::string_view why) const;
   LocalWins& wins() const { return wins_; }
   Keepers& keepers() const { return keepers_; }
 
@@ -105,6 +109,8 @@ class SessionGroup : public std::enable_shared_from_this<SessionGroup> {
   StopHook on_parent_ending_;
 
   mutable std::atomic<bool> outage_is_logged_ = false;
+  mutable SeenLiterals misplaced_calls_;
+  mutable SeenLiterals misplaced_calls_in_child_;
   mutable AnnotatedMutex mutex_;
   mutable std::weak_ptr<WaitWatch> wait_watch_ ABSL_GUARDED_BY(mutex_);
   mutable std::optional<StandardErrorLog> standard_error_ ABSL_GUARDED_BY(mutex_);
@@ -127,6 +133,13 @@ bool Refuses(const SessionGroup* group, Done& done) {
   if (!refusal.ok()) RunCallback(done, refusal);
   return !refusal.ok();
 }
+
+// Refuses() for a call that has neither a status nor a callback. In a forked child, it logs.
+bool RefusesAloud(const SessionGroup* group, const char* call);
+
+// The wait of Leadership::AwaitStop and Partition::AwaitStop. On the Loop, it logs instead.
+void SleepOrWarn(const SessionGroup& group, Loop& loop, absl::Duration timeout,
+                 const std::stop_token& stop);
 
 }  // namespace tenure::client_internal
 

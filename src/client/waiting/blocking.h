@@ -13,6 +13,7 @@
 #include "absl/time/time.h"
 #include "base/threadless_loop.h"
 #include "client/waiting/sleepers.h"
+#include "tenure/errors.h"
 
 namespace tenure::client_internal {
 
@@ -68,9 +69,9 @@ class Answer {
 // Returns an error on the Loop's own thread, where a blocking call would deadlock.
 inline absl::Status MayBlock(const Loop& loop) {
   if (!loop.OnLoop()) return absl::OkStatus();
-  return absl::FailedPreconditionError(
+  return WithMisplacedCall(absl::FailedPreconditionError(
       "a blocking call on the backend's own thread would deadlock: inside a callback, use the "
-      "callback form of the call");
+      "callback form of the call"));
 }
 
 // The variant of Block() for a simulated Loop, which has no thread. The answer is on the heap,

@@ -15,6 +15,8 @@ class ErrorReporter {
   explicit ErrorReporter(std::function<void(const absl::Status&)> on_error)
       : on_error_(std::move(on_error)) {}
 
+  bool has_recipient() const { return on_error_ != nullptr; }
+
   // Ignores OK.
   void Report(const absl::Status& error) noexcept {
     if (error.ok() || !on_error_) return;

@@ -108,6 +108,7 @@ SIGNATURES = {
     "signal_wait": "bpm", "start_replica": "cppp", "unlock": "cpmp", "unlock_start": "cpmpp",
     "break_lock": "cpsUsmp", "break_term": "cpsUsmp", "check_ready_start": "cpmpp", "forget": "cpssmp",
     "open_beside": "cpppp",
+    "error_misplaced_call": "bp", "error_new_misplaced_call": "ccsbp",
     "call_take_holders": "pp", "elector_extend": "cpmp", "elector_remaining_ms": "mp", "get_holders_start": "cpsmpp",
     "guard_extend": "cpmp", "guard_remaining_ms": "mp",
     "holders_count": "Up", "holders_free": "-p", "holders_label": "spU", "holders_token": "UpU", "holders_value": "spU",
@@ -193,14 +194,16 @@ class Handle:
 
 def error_of(pointer: object) -> errors.Error:
     kind = errors.BY_CODE.get(lib.tenure_error_code(pointer), errors.Internal)
-    return kind(lib.tenure_error_message(pointer).read().decode(errors="backslashreplace"),
-                lib.tenure_error_ownership_lost(pointer))
+    error = kind(lib.tenure_error_message(pointer).read().decode(errors="backslashreplace"),
+                 lib.tenure_error_ownership_lost(pointer))
+    return errors.misplaced(error) if lib.tenure_error_misplaced_call(pointer) else error
 
 
 def new_error(error: errors.Error, into: object) -> int:
     """Makes a C error where `into` points, and returns its code."""
     message = errors.message_of(error).encode(errors="backslashreplace")
-    return int(lib.tenure_error_new(errors.code_of(error), slice_of(message), bool(error.ownership_lost), into))
+    new = lib.tenure_error_new_misplaced_call if error.misplaced_call else lib.tenure_error_new
+    return int(new(errors.code_of(error), slice_of(message), bool(error.ownership_lost), into))
 
 
 def call(function: Function, *arguments: object) -> None:

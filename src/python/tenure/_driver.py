@@ -83,10 +83,11 @@ class _DbApi(Driver):
     def check_may_end_transaction(self) -> None:
         of_django = getattr(self._cursor, "db", self._connection)
         if getattr(of_django, "in_atomic_block", False):
-            raise errors.FailedPrecondition(
-                "Django ends this transaction: use outcome() and complete(), or tenure.http")
+            raise errors.misplaced(errors.FailedPrecondition(
+                "Django ends this transaction: use outcome() and complete(), or tenure.http"))
         if getattr(self._connection, "autocommit", False):
-            raise errors.FailedPrecondition("execute() commits or undoes all writes together: turn autocommit off")
+            raise errors.misplaced(errors.FailedPrecondition(
+                "execute() commits or undoes all writes together: turn autocommit off"))
 
 
 class _Asyncpg(Driver):
@@ -128,7 +129,8 @@ class _Asyncpg(Driver):
 
     def check_may_end_transaction(self) -> None:
         if self._connection.is_in_transaction():
-            raise errors.FailedPrecondition("execute_async() begins and ends the transaction: call it outside of one")
+            raise errors.misplaced(errors.FailedPrecondition(
+                "execute_async() begins and ends the transaction: call it outside of one"))
 
 
 class _Session(Driver):
@@ -152,8 +154,9 @@ class _Session(Driver):
     def check_may_end_transaction(self) -> None:
         bind = self._session.get_bind()
         if _is_instance(bind, "sqlalchemy.engine", "Connection") and bind.in_transaction():
-            raise errors.FailedPrecondition("the session's connection has a transaction that is not committed with "
-                                            "the session: end it first, or bind the session to an engine")
+            raise errors.misplaced(errors.FailedPrecondition(
+                "the session's connection has a transaction that is not committed with "
+                "the session: end it first, or bind the session to an engine"))
 
     async def flush(self) -> None:
         session = self._session

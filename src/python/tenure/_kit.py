@@ -46,7 +46,7 @@ class Kit:
         return None if stored is None else bytes(stored)
 
     async def complete(self, key: Key, response: bytes) -> None:
-        await self._require_transaction()
+        await self._require_transaction(after_writes=True)
         await self._flush()
         await self._store(key, response)
 
@@ -141,13 +141,15 @@ class Kit:
         [number] = await self._select("txid_current()")
         return int(number)
 
-    async def _require_transaction(self) -> None:
+    async def _require_transaction(self, *, after_writes: bool = False) -> None:
+        """Without a transaction, earlier writes have committed. That failure is one that a key stores."""
         with _sql_errors.translated():
             if self._driver.is_surely_in_transaction():
                 return
         first = await self._transaction_id()
         if await self._transaction_id() != first:
-            raise errors.FailedPrecondition("under autocommit, the kit protects no write: begin a transaction first")
+            error = errors.FailedPrecondition("under autocommit, the kit protects no write: begin a transaction first")
+            raise error if after_writes else errors.misplaced(error)
 
     async def _flush(self) -> None:
         with _sql_errors.translated():

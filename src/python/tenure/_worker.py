@@ -48,9 +48,11 @@ class Worker:
     def __init__(self, coordinator: _c.Handle, title: str, functions: list[object], drain_timeout: _c.Duration,
                  hold_limit: _c.Duration, on_error: Callable[[errors.Error], object] | None) -> None:
         if green := green_library("threading", "thread"):
-            raise errors.Unimplemented(f"{title} needs real threads: run it in a process without {green}'s patches")
+            raise errors.misplaced(errors.Unimplemented(
+                f"{title} needs real threads: run it in a process without {green}'s patches"))
         if not getattr(sys.modules.get("uwsgi"), "has_threads", True):
-            raise errors.FailedPrecondition(f"{title} needs threads: start uWSGI with --enable-threads")
+            raise errors.misplaced(errors.FailedPrecondition(
+                f"{title} needs threads: start uWSGI with --enable-threads"))
         self._coordinator: _c.Handle | None = coordinator
         self._pid = os.getpid()
         self._drain_timeout_ms = _c.milliseconds(drain_timeout)
@@ -64,16 +66,19 @@ class Worker:
             try:
                 self._loop = asyncio.get_running_loop()
             except RuntimeError:
-                raise errors.FailedPrecondition(f"{title} has async functions: start it inside a coroutine") from None
+                raise errors.misplaced(errors.FailedPrecondition(
+                    f"{title} has async functions: start it inside a coroutine")) from None
         self._ended = Signal()
         self._failure: errors.Error | None = None
         self._context = next(_contexts)
 
     def wait(self, timeout: _c.Duration = None) -> bool:
         """Blocks until it is closed or has failed, and raises that failure. Returns False after `timeout`."""
+        self._refuse_in_child()
         return any(map(self._ended.wait, self._spans(timeout))) and self._raise_failure()
 
     async def wait_async(self, timeout: _c.Duration = None) -> bool:
+        self._refuse_in_child()
         for span in self._spans(timeout):
             if await self._ended.wait_async(span):
                 return self._raise_failure()
@@ -84,14 +89,18 @@ class Worker:
 
         Inside one of your functions, it does not wait.
         """
-        if self._context not in running or self._pid != os.getpid():
+        if self._context not in running:
+            return
+        if self._pid != os.getpid():
+            log.warning("close() was refused: %s belongs to the parent process, so close it there", self._title)
             return
         self._begin_to_close()
         if calling.get() is self:
             on_new_thread(self.close)
             return
         if self._loop is not None and self._loop is asyncio._get_running_loop():
-            raise errors.FailedPrecondition(f"{self._title} has async functions: use `async with`, or close_async()")
+            raise errors.misplaced(errors.FailedPrecondition(
+                f"{self._title} has async functions: use `async with`, or close_async()"))
         self._end()
         running.pop(self._context, None)
         self._coordinator = None
@@ -109,10 +118,17 @@ class Worker:
         return self
 
     def __exit__(self, *exception: object) -> None:
-        self.close()
+        if self._pid == os.getpid():
+            self.close()
 
     async def __aexit__(self, *exception: object) -> None:
-        await self.close_async()
+        if self._pid == os.getpid():
+            await self.close_async()
+
+    def _refuse_in_child(self) -> None:
+        if self._pid != os.getpid() and not self._ended.is_set():
+            raise errors.misplaced(errors.FailedPrecondition(
+                f"{self._title} belongs to the parent process: start another one after fork()"))
 
     def _begin_to_close(self) -> None:
         raise NotImplementedError

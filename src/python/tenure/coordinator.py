@@ -228,9 +228,9 @@ class Coordinator:
                 raise errors.Cancelled("the coordinator is closed")
             if self._handle.inherited:
                 if self._reopen is None or _test_state is not None:
-                    raise errors.FailedPrecondition(
+                    raise errors.misplaced(errors.FailedPrecondition(
                         "a member or `memory:` stays in the process that started it: a child of fork() needs a "
-                        "tenure:// address", ownership_lost=True)
+                        "tenure:// address", ownership_lost=True))
                 self._handle = self._reopen()
             return self._handle
 

@@ -6,10 +6,12 @@ class Error(Exception):
     """An error of Tenure, or a failure of an idempotent function. Raise one of its subclasses.
 
     `ownership_lost` says that a lease is lost or a token is stale. Such a failure is never stored.
+    `misplaced_call` says that a call was refused because of where it was made. That is never stored either.
     """
 
     code = 2  # the number that gRPC has for it
     ownership_lost = False
+    misplaced_call = False
 
     def __init__(self, message: str = "", ownership_lost: bool = False) -> None:
         super().__init__(message)
@@ -90,6 +92,12 @@ class Unauthenticated(Error):
 BY_CODE = {each.code: each for each in Error.__subclasses__()}
 
 
+def misplaced(error: Error) -> Error:
+    """Marks the refusal of a call that may succeed in another place."""
+    error.misplaced_call = True
+    return error
+
+
 def code_of(error: Error) -> int:
     """A user's subclass may have a `code` with another meaning, such as "card_declined" or 402."""
     codes = (getattr(each, "code", None) for each in (error, *type(error).__mro__))
@@ -105,7 +113,7 @@ def message_of(error: Error) -> str:
 
 def is_stored(error: Error) -> bool:
     lasting = InvalidArgument, NotFound, AlreadyExists, PermissionDenied, FailedPrecondition, OutOfRange, Unimplemented
-    return not error.ownership_lost and BY_CODE[code_of(error)] in lasting
+    return not error.ownership_lost and not error.misplaced_call and BY_CODE[code_of(error)] in lasting
 
 
 def may_retry(error: Error) -> bool:
