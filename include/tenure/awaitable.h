@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-// Coroutines: `co_await` for every call that has a callback form. No other header includes this
-// one.
+// Coroutines: `co_await` for every call that has a callback form. Only http/awaitable.h includes
+// this header.
 //
 //   const tenure::LockOptions options{.wait = absl::Seconds(5)};
 //   absl::StatusOr<tenure::LockGuard> guard = co_await tenure::co::Lock(mutex, options);
@@ -56,7 +56,7 @@
 namespace tenure::co {
 
 // One call, which starts when it is awaited. Await it at most once. Move-only. T is the call's
-// result: an absl::Status or an absl::StatusOr.
+// result, such as an absl::Status or an absl::StatusOr.
 template <typename T>
 class [[nodiscard]] Awaitable {
  public:
@@ -340,6 +340,14 @@ inline Awaitable<absl::Status> Stopped(const Partition& partition) {
       std::stop_token(), [stop = partition.stop()](const std::stop_token& cancel, auto done) {
         groups_internal::AwaitStop(stop, cancel, std::move(done));
       });
+}
+
+// Calls Replica::CheckReadiness, which cannot be cancelled. `replica` must live until the call is
+// awaited. This is a template, so that this header needs no replica.h.
+template <typename ReplicaType>
+auto CheckReadiness(const ReplicaType& replica, DurationArg timeout = absl::Seconds(1)) {
+  return Await<decltype(replica.readiness())>(
+      [&replica, timeout](auto done) { replica.CheckReadiness(timeout, std::move(done)); });
 }
 
 }  // namespace tenure::co

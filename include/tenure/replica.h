@@ -12,6 +12,7 @@
 #include <memory>
 #include <string>
 
+#include "absl/functional/any_invocable.h"
 #include "absl/functional/function_ref.h"
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
@@ -86,9 +87,9 @@ struct Readiness {
 // that member. So calls and permissions work alike in all replicas, and a replica keeps its locks
 // if its own member fails or is removed.
 //
-// Move-only. All other calls are thread-safe. They block, except name(), is_member() and
-// coordinator(), so do not make them in a callback. In a child of fork(), they fail, and the
-// destructor does nothing.
+// Move-only. All other calls are thread-safe. readiness() and Shutdown block, so they fail in a
+// callback. In a child of fork(), these two and CheckReadiness fail, and the destructor does
+// nothing.
 class Replica {
  public:
   class Impl;  // src/open/replica.cc
@@ -109,7 +110,12 @@ class Replica {
 
   // Asks the cluster's leader, and this replica's member. Takes about `timeout` if no leader
   // answers, and at most twice that. Both answers are false from the beginning of Shutdown.
+  // In a callback and in a child of fork(), both are false too, and Tenure logs a warning.
   Readiness readiness(DurationArg timeout = absl::Seconds(1)) const;
+  // The form of readiness() that does not block. `done` runs once, as a callback of coordinator()
+  // does, and must not block or throw. You may shut the replica down or destroy it meanwhile. Both
+  // answers are then false.
+  void CheckReadiness(DurationArg timeout, absl::AnyInvocable<void(Readiness) &&> done) const;
 
   // Stops this replica gracefully. From its beginning, each Lock and Execute fails with kCancelled.
   // So on SIGTERM, first drain your requests:

@@ -1,14 +1,24 @@
-// The part of http::RunIdempotent that is not in its headers.
+// http::RunIdempotentAsync, and the part of http::RunIdempotent that is not in its headers.
 #include <atomic>
+#include <memory>
+#include <optional>
+#include <utility>
 
 #include "absl/status/status.h"
 #include "client/core/error_log.h"
+#include "client/session/session_group.h"
+#include "client/waiting/user_code.h"
+#include "tenure/errors.h"
+#include "tenure/http/idempotent_handler.h"
 #include "tenure/http/internal/exchange.h"
 
-namespace tenure::http::internal {
+namespace tenure::http {
+namespace internal {
 
 void WarnOfOmittedScope(const Coordinator& coordinator) {
   static std::atomic<bool> has_warned{false};
+  // The log may need a mutex of the parent process.
+  if (!client_internal::HandleRefusal(coordinator.sessions().get()).ok()) return;
   if (has_warned.exchange(true)) return;
   const auto log = client_internal::ErrorLogOf(coordinator, "scope", kDefaultScope);
   if (log == nullptr) return;
@@ -19,4 +29,119 @@ void WarnOfOmittedScope(const Coordinator& coordinator) {
       "{.scope = \"http\"}, because another scope forgets its keys"));
 }
 
-}  // namespace tenure::http::internal
+void WarnIfMisplaced(const Coordinator& coordinator, const absl::Status& status) {
+  if (IsMisplacedCall(status) && coordinator.sessions() != nullptr)
+    coordinator.sessions()->WarnOfMisplacedCall("http::RunIdempotent", status.message());
+}
+
+}  // namespace internal
+
+namespace {
+
+using AnswerCallback = absl::AnyInvocable<void(Response) &&>;
+
+// Passes exactly one result of an AsyncHandler on, whether the handler finishes, throws, or drops
+// its `finish`. Thread-safe.
+class HandlerRun {
+ public:
+  static void Start(AsyncHandler handler, Finish then) {
+    const auto run = std::make_shared<HandlerRun>(std::move(then));
+    const absl::Status thrown = client_internal::RunCatching("the handler", [&] {
+      std::move(handler)([run](absl::StatusOr<Response> made) {
+        // The copy is needed because `done` may destroy this function.
+        std::shared_ptr(run)->End(std::move(made));
+      });
+    });
+    if (!thrown.ok()) run->End(thrown);
+  }
+
+  explicit HandlerRun(Finish then) : then_(std::move(then)) {}
+  ~HandlerRun() {
+    if (!has_ended_) End(absl::UnknownError("the handler destroyed `finish` without calling it"));
+  }
+
+ private:
+  void End(absl::StatusOr<Response> made) {
+    if (!has_ended_.exchange(true)) std::exchange(then_, nullptr)(std::move(made));
+  }
+
+  Finish then_;
+  std::atomic<bool> has_ended_{false};
+};
+
+// Takes the steps of an Exchange, one after the other. The pending callback owns this object.
+class AsyncExchange : public std::enable_shared_from_this<AsyncExchange> {
+ public:
+  AsyncExchange(const Request& request, AsyncHandler handler, Options options, AnswerCallback done)
+      : options_(std::move(options)),
+        exchange_(request, options_),
+        handler_(std::move(handler)),
+        done_(std::move(done)) {}
+
+  void Start(const Coordinator& coordinator) {
+    if (!exchange_.has_key()) return Handle();
+    internal::WarnIfMisplaced(coordinator,
+                              client_internal::HandleRefusal(coordinator.sessions().get()));
+    exchange_.Begin(coordinator, [self = shared_from_this()](absl::StatusOr<Begun> begun) {
+      self->OnBegun(std::move(begun));
+    });
+  }
+
+ private:
+  void OnBegun(absl::StatusOr<Begun> begun) {
+    if (std::optional<Response> answer = exchange_.AnswerWithoutHandler(begun))
+      return Return(*std::move(answer));
+    attempt_ = std::move(begun->attempt);
+    Handle();
+  }
+
+  void Handle() {
+    HandlerRun::Start(std::exchange(handler_, nullptr),
+                      [self = shared_from_this()](absl::StatusOr<Response> made) {
+                        self->OnHandled(std::move(made));
+                      });
+  }
+
+  void OnHandled(absl::StatusOr<Response> made) {
+    stored_ = exchange_.Offer(std::move(made));
+    if (!exchange_.has_key()) return Return(exchange_.AnswerWithoutKey(stored_));
+    exchange_.End(attempt_, stored_, [self = shared_from_this()](const absl::Status& ended) {
+      self->Return(self->exchange_.Answer(self->stored_, ended));
+    });
+  }
+
+  void Return(Response answer) {
+    handler_ = nullptr;
+    AnswerCallback done = std::exchange(done_, nullptr);
+    client_internal::RunCallback(done, std::move(answer));
+  }
+
+  const Options options_;
+  internal::Exchange exchange_;
+  AsyncHandler handler_;
+  AnswerCallback done_;
+  Attempt attempt_;
+  internal::Exchange::Stored stored_;
+};
+
+// To ignore the option would let a crash repeat a payment.
+Response RefuseDatabase(const Coordinator& coordinator) {
+  const absl::Status why = absl::InvalidArgumentError(
+      "Options::database blocks: call http::RunIdempotent on a worker thread instead");
+  if (const auto sessions = coordinator.sessions())
+    sessions->WarnOfMisplacedCall("http::RunIdempotentAsync", why.message());
+  return internal::Failure(why);
+}
+
+}  // namespace
+
+void RunIdempotentAsync(const Coordinator& coordinator, const Request& request,
+                        AsyncHandler handler, Options options, AnswerCallback done) {
+  if (options.database) return client_internal::RunCallback(done, RefuseDatabase(coordinator));
+  if (std::optional<Response> refusal = internal::Screen(coordinator, request, options))
+    return client_internal::RunCallback(done, *std::move(refusal));
+  std::make_shared<AsyncExchange>(request, std::move(handler), std::move(options), std::move(done))
+      ->Start(coordinator);
+}
+
+}  // namespace tenure::http

@@ -12,7 +12,7 @@ foreach(layer IN ITEMS tenure_remote_grpc tenure_etcd_grpc)
   endif()
 endforeach()
 
-tenure_layer(open PART replica SOURCES member_supervisor.cc open.cc replica.cc replica_log.cc schemes.cc uri.cc
+tenure_layer(open PART replica SOURCES member_supervisor.cc open.cc readiness_check.cc replica.cc replica_log.cc schemes.cc uri.cc
   takeover/file_content.cc takeover/file_journal.cc takeover/inherited_sessions.cc takeover/processes.cc takeover/session_file.cc
   DEPS tenure_config tenure_local tenure_member tenure_storage ${light})
 tenure_define_parts(tenure_open HTTP2 K8S SQLITE)

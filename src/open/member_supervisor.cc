@@ -140,10 +140,12 @@ void MemberSupervisor::State::Keep() {
   while (why.ok()) {
     std::unique_ptr<Member> ended;
     {
+      Coordinator of_ended;
       std::unique_lock lock(mutex);
       changed.wait(lock, [this] { return closing || stopped.has_value(); });
       if (closing) return;
       ended = std::move(member);
+      std::swap(of_ended, coordinator);
       why = *std::exchange(stopped, std::nullopt);
     }
     ended.reset();  // frees the port and the data directory
@@ -196,7 +198,9 @@ void MemberSupervisor::EndKeeper() {
 }
 
 std::unique_ptr<Member> MemberSupervisor::TakeMember() {
+  Coordinator of_member;
   const std::lock_guard lock(state_->mutex);
+  std::swap(of_member, state_->coordinator);
   return std::move(state_->member);
 }
 
@@ -215,16 +219,20 @@ std::function<std::optional<MemberId>()> MemberSupervisor::IdSource() const {
   };
 }
 
-absl::StatusOr<ClusterStatus> MemberSupervisor::Status(absl::Duration timeout) const {
-  Coordinator own;
-  {
-    const std::lock_guard lock(state_->mutex);
-    if (const absl::Status why = state_->stopped.value_or(state_->failure); !why.ok())
-      return absl::UnavailableError(absl::StrCat("its member has stopped: ", why.message()));
-    if (state_->member == nullptr) return absl::UnavailableError("its member does not run");
-    own = state_->member->coordinator();
-  }
-  return own.Status(timeout);
+std::function<absl::StatusOr<Coordinator>()> MemberSupervisor::CoordinatorSource() const {
+  return [weak = std::weak_ptr(state_)]() -> absl::StatusOr<Coordinator> {
+    if (const std::shared_ptr<State> state = weak.lock()) {
+      const std::lock_guard lock(state->mutex);
+      if (const absl::Status why = state->stopped.value_or(state->failure); !why.ok())
+        return absl::UnavailableError(absl::StrCat("its member has stopped: ", why.message()));
+      if (state->member != nullptr) {
+        Coordinator& kept = state->coordinator;
+        if (kept.backend() == nullptr) kept = state->member->coordinator();
+        return kept;
+      }
+    }
+    return absl::UnavailableError("its member does not run");
+  };
 }
 
 absl::Status MemberSupervisor::LeaveAndStop(absl::Duration limit) {

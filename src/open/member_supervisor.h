@@ -43,8 +43,9 @@ class MemberSupervisor {
   // The result gives the member's id at that time, or std::nullopt while it has no name. The id is
   // empty while the member does not run. It never blocks, and may outlive this object.
   std::function<std::optional<MemberId>()> IdSource() const;
-  // The member's own view of the cluster, or why there is no member.
-  absl::StatusOr<ClusterStatus> Status(absl::Duration timeout) const;
+  // The result gives a coordinator of the member that runs at that time, or why none runs. It never
+  // blocks, and may outlive this object.
+  std::function<absl::StatusOr<Coordinator>()> CoordinatorSource() const;
   // Member::Leave, and then Stop. A later call waits for that, and returns OK.
   absl::Status LeaveAndStop(absl::Duration limit);
 
@@ -70,6 +71,9 @@ class MemberSupervisor {
     std::unique_ptr<Member> member;       // null between two starts, and after the last
     std::optional<absl::Status> stopped;  // why `member` has stopped by itself
     absl::Status failure;                 // why there is none, once `on_stopped` was told
+    // Of `member`, from its first use. It is kept, because its end blocks or takes a thread. So
+    // destroy it without the mutex.
+    Coordinator coordinator;
     std::string name;
     std::atomic<bool> has_name = false;  // for a forked child, which must not lock
     bool finds_name = false;             // the keeping thread is in that function

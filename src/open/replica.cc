@@ -3,7 +3,6 @@
 #include <unistd.h>
 
 #include <algorithm>
-#include <atomic>
 #include <memory>
 #include <optional>
 #include <string>
@@ -15,11 +14,11 @@
 #include "absl/strings/str_join.h"
 #include "absl/strings/string_view.h"
 #include "absl/strings/strip.h"
-#include "base/conditions/readiness.h"
 #include "client/core/wait_watch.h"
 #include "client/errors/describe.h"
 #include "client/session/session_group.h"
 #include "client/waiting/blocking.h"
+#include "client/waiting/user_code.h"
 #include "config/environment.h"
 #include "config/host_name.h"
 #include "config/local_member.h"
@@ -27,6 +26,7 @@
 #include "member/bootstrap/cluster_list.h"
 #include "open/connect.h"
 #include "open/member_supervisor.h"
+#include "open/readiness_check.h"
 #include "open/replica_log.h"
 #include "open/takeover/file_journal.h"
 #include "open/takeover/inherited_sessions.h"
@@ -39,6 +39,7 @@ namespace tenure {
 class Replica::Impl {
  public:
   ~Impl() {
+    client->stopping = true;
     log->CloseIfInSink();
     inherited = nullptr;
     member = nullptr;
@@ -55,13 +56,13 @@ class Replica::Impl {
   std::string role;           // a sentence that says what this replica is, and why
   bool uses_members = false;  // and not memory: or another store
   std::shared_ptr<ReplicaLog> log;
-  Coordinator coordinator;
+  const std::shared_ptr<ReadinessCheck::Client> client = std::make_shared<ReadinessCheck::Client>();
+  Coordinator& coordinator = client->coordinator;
   std::shared_ptr<client_internal::WaitWatch> wait_watch;
   std::unique_ptr<MemberSupervisor> member;  // null if it can never run one
   const Instant started = ReadMonotonicClocks();
   std::shared_ptr<takeover::FileJournal> journal;
   std::shared_ptr<takeover::InheritedSessions> inherited;
-  std::atomic<bool> stopping = false;
 };
 
 namespace {
@@ -218,26 +219,24 @@ absl::Duration TimeLeft(absl::Duration limit, Instant since) {
   return std::max(limit - passed, absl::ZeroDuration());
 }
 
-bool HasAllMembers(const absl::StatusOr<ClusterStatus>& status) {
-  const auto is_whole = [](const MemberStatus& each) {
-    return each.reachable && (each.role == "leader" || each.role == "follower");
-  };
-  // A voter that has just ended is still `reachable`, but does not count for `may_stop_one`.
-  return status.ok() && std::ranges::all_of(status->members, is_whole) &&
-         (status->may_stop_one || status->members.size() < 3);
+ReadinessCheck::Subject SubjectOfCheck(const Replica::Impl& replica) {
+  ReadinessCheck::Subject subject = {replica.client, replica.name, replica.role};
+  if (replica.member == nullptr) return subject;
+  if (replica.member->has_name()) {
+    subject.name = replica.member->name();
+    subject.member = replica.member->CoordinatorSource();
+  } else {
+    subject.awaits_name =
+        !ReadMonotonicClocks().Reached(replica.started + MemberSupervisor::kNameDelayMax);
+  }
+  return subject;
 }
 
-// A new copy may be the successor of a member, although DNS does not say so yet. If it passed its
-// probe, a rolling deployment would stop the next member too.
-Readiness ReadinessWithoutName(const Replica::Impl& replica, absl::Duration timeout) {
-  const bool is_late =
-      ReadMonotonicClocks().Reached(replica.started + MemberSupervisor::kNameDelayMax);
-  if (is_late || HasAllMembers(replica.coordinator.Status(timeout)))
-    return {.can_grant = true, .passes_probe = true};
-  return {.can_grant = true,
-          .reason = absl::StrCat(replica.name,
-                                 " waits for up to a minute, because a member is down, and DNS may "
-                                 "still give its name to this host")};
+// It also logs, because many callers read only `passes_probe`.
+Readiness RefusedReadiness(const Replica::Impl* replica, const absl::Status& why) {
+  if (replica != nullptr)
+    replica->coordinator.sessions()->WarnOfMisplacedCall("Replica::readiness", why.message());
+  return {.reason = std::string(why.message())};
 }
 
 // The replica works without the file too, so each failure is only a warning.
@@ -352,45 +351,23 @@ Coordinator Replica::coordinator() const {
 
 Readiness Replica::readiness(DurationArg timeout) const {
   const absl::Status refusal = impl_ == nullptr ? EmptyReplica() : impl_->CheckMayBlock();
-  if (!refusal.ok()) return {.reason = std::string(refusal.message())};
-  const bool has_member = is_member();
-  const std::string name = has_member ? impl_->member->name() : impl_->name;
-  if (impl_->stopping) return {.reason = absl::StrCat(name, " is shutting down")};
-  const Instant start = ReadMonotonicClocks();
-  absl::StatusOr<ClusterStatus> own;
-  std::string of_member;  // why the member is not ready
-  const auto ask_member = [&](absl::Duration limit) {
-    own = impl_->member->Status(limit);
-    const std::string why = own.ok() ? WhyNotReady(*own) : std::string(own.status().message());
-    of_member = why.empty() ? "" : absl::StrCat(name, ": ", why);
-  };
-  if (has_member) ask_member(timeout);
-  if (own.ok() && ReadinessOf(*own) == MemberReadiness::kAwaitsLaterMembers)
-    return {.passes_probe = true, .reason = of_member};
-  Coordinator& cluster = impl_->coordinator;
-  if (const absl::Status grants = cluster.CheckReady(timeout); !grants.ok()) {
-    return {.reason = of_member.empty()
-                          ? absl::StrCat(name, " ", impl_->role, ": ", grants.message())
-                          : of_member};
-  }
-  if (!has_member && impl_->member != nullptr)
-    return ReadinessWithoutName(*impl_, TimeLeft(2 * absl::Duration(timeout), start));
-  // The cluster may have become ready only while this call waited for it.
-  if (!of_member.empty()) ask_member(TimeLeft(2 * absl::Duration(timeout), start));
-  if (of_member.empty()) return {.can_grant = true, .passes_probe = true};
-  const auto runs_without = [&] {
-    return RunsWithout(cluster.Status(TimeLeft(2 * absl::Duration(timeout), start)), name);
-  };
-  const bool outside =
-      own.ok() ? ReadinessOf(*own, runs_without) == MemberReadiness::kOutside : runs_without();
-  if (outside && own.ok()) of_member = absl::StrCat(name, ": ", WhyOutside(*own));
-  return {.can_grant = true, .passes_probe = outside, .reason = of_member};
+  if (!refusal.ok()) return RefusedReadiness(impl_.get(), refusal);
+  return ReadinessCheck::Run(SubjectOfCheck(*impl_), timeout);
+}
+
+void Replica::CheckReadiness(DurationArg timeout, ReadinessCheck::Done done) const {
+  const absl::Status refusal =
+      impl_ == nullptr ? EmptyReplica()
+                       : client_internal::HandleRefusal(impl_->coordinator.sessions().get());
+  if (!refusal.ok())
+    return client_internal::RunCallback(done, RefusedReadiness(impl_.get(), refusal));
+  ReadinessCheck::Start(SubjectOfCheck(*impl_), timeout, std::move(done));
 }
 
 absl::Status Replica::Shutdown(DurationArg limit, absl::FunctionRef<void()> finish) {
   if (impl_ == nullptr) return EmptyReplica();
   if (absl::Status refusal = impl_->CheckMayBlock(); !refusal.ok()) return refusal;
-  impl_->stopping = true;
+  impl_->client->stopping = true;
   impl_->log->CloseIfInSink();
   Instant finished;
   const absl::Status closed = impl_->coordinator.Shutdown(limit / (is_member() ? 2 : 1), [&] {

@@ -13,23 +13,11 @@
 #include <vector>
 
 #include "client/fixture.h"
+#include "tests/client/coroutine.h"
 #include "tests/support/status.h"
 
 namespace tenure::client_internal {
 namespace {
-
-struct Coroutine {
-  struct promise_type {
-    Coroutine get_return_object() {
-      return {std::coroutine_handle<promise_type>::from_promise(*this)};
-    }
-    std::suspend_never initial_suspend() noexcept { return {}; }
-    std::suspend_always final_suspend() noexcept { return {}; }
-    void return_void() {}
-    void unhandled_exception() { std::terminate(); }
-  };
-  std::coroutine_handle<promise_type> handle;
-};
 
 class AwaitableTest : public ClientTest {
  protected:

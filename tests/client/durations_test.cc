@@ -590,7 +590,8 @@ constexpr const char* kElsewhere[] = {
     "TransportOptions::silence_timeout", "TransportOptions::spin",
     "TransportOptions::stall_timeout",
     // In tests/open, for the same reason
-    "Replica::readiness(timeout)", "Replica::Shutdown(limit)",
+    "CheckReadiness(timeout)", "Replica::CheckReadiness(timeout)", "Replica::readiness(timeout)",
+    "Replica::Shutdown(limit)",
     // In the tests of the contract suites, in tests/storage, tests/testing and
     // tests/transport/contract
     "StorageContractOptions::timeout", "TransportContractOptions::quiet_time",

@@ -18,7 +18,7 @@ function(write_blocks_of_pages)
     endwhile()
   endforeach()
 endfunction()
-write_blocks_of_pages(operate/history operate/operating reference/durations start/choosing use/etcd use/fencing
+write_blocks_of_pages(operate/health operate/history operate/operating reference/durations start/choosing use/etcd use/fencing
   use/http use/idempotency use/locks use/postgres use/sessions)
 
 # One process, so that PostgreSQL starts once.

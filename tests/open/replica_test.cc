@@ -14,6 +14,7 @@
 #include <mutex>
 #include <string>
 #include <thread>
+#include <type_traits>
 #include <utility>
 #include <vector>
 
@@ -24,7 +25,10 @@
 #include "config/host_name.h"
 #include "gmock/gmock.h"
 #include "open/takeover/inherited_sessions.h"
+#include "tenure/awaitable.h"
 #include "tenure/elector.h"
+#include "tests/client/coroutine.h"
+#include "tests/client/in_child.h"
 #include "tests/support/redirected_output.h"
 #include "tests/support/reserved_ports.h"
 #include "tests/support/scratch_directory.h"
@@ -38,6 +42,18 @@ using process::Eventually;
 using ::testing::HasSubstr;
 
 constexpr absl::Duration kBrief = absl::Milliseconds(200);
+
+// An overload would break programs that take this address.
+static_assert(std::is_member_function_pointer_v<decltype(&Replica::readiness)>);
+
+std::future<Readiness> StartCheck(const Replica& replica, absl::Duration timeout = kBrief) {
+  std::promise<Readiness> answer;
+  std::future<Readiness> later = answer.get_future();
+  replica.CheckReadiness(timeout, [answer = std::move(answer)](Readiness readiness) mutable {
+    answer.set_value(std::move(readiness));
+  });
+  return later;
+}
 
 class ReplicaTest : public ::testing::Test {
  protected:
@@ -69,12 +85,15 @@ class ReplicaTest : public ::testing::Test {
     for (int i = 0; i < 3; ++i) Start(i);
     for (int i = 0; i < 3; ++i) AwaitWell(i);
   }
-  // Waits until the replica's readiness has a reason with `text`, and returns that readiness.
+  // Waits until both forms of readiness give a reason with `text`, and returns that readiness.
   Readiness AwaitReason(int i, const std::string& text) {
     Readiness last;
     EXPECT_TRUE(Eventually([&] {
+      std::future<Readiness> of_callback = StartCheck(replicas_[i]);
       last = replicas_[i].readiness(kBrief);
-      return absl::StrContains(last.reason, text);
+      const Readiness other = of_callback.get();
+      return absl::StrContains(last.reason, text) && absl::StrContains(other.reason, text) &&
+             other.can_grant == last.can_grant && other.passes_probe == last.passes_probe;
     })) << last.reason;
     return last;
   }
@@ -445,6 +464,7 @@ TEST_F(ReplicaTest, WrongOptionsAndEmptyObjectsGiveErrors) {
 TEST_F(ReplicaTest, LimitsThatAreNegativeOrZeroDoNotWaitForAClusterAndInfiniteOnesSucceed) {
   for (const absl::Duration edge : {-absl::InfiniteDuration(), absl::ZeroDuration()}) {
     EXPECT_FALSE(Start(1).readiness(edge).can_grant);
+    EXPECT_FALSE(StartCheck(replicas_[1], edge).get().can_grant);
     EXPECT_OK(replicas_[1].Shutdown(edge));
   }
   Start(0, Options(0, 1));
@@ -471,6 +491,64 @@ TEST_F(ReplicaTest, CallsFailInACallbackAndInAForkedChild) {
   waitpid(child, &status, 0);
   EXPECT_EQ(status, 0);
   AwaitWell(0);
+}
+
+TEST_F(ReplicaTest, MisplacedReadinessIsLogged) {
+  const Replica& replica = Start(0, Options(0, 1));
+  AwaitWell(0);
+  std::promise<Readiness> in_callback;
+  replica.CheckReadiness(kBrief,
+                         [&](const Readiness&) { in_callback.set_value(replica.readiness()); });
+  EXPECT_FALSE(in_callback.get_future().get().passes_probe);
+  EXPECT_TRUE(Logged("Replica::readiness was refused"));
+  for (const bool blocks : {true, false}) {
+    for_testing::RedirectedOutput output;
+    EXPECT_TRUE(InChild(
+        [&] { return !(blocks ? replica.readiness() : StartCheck(replica).get()).passes_probe; }));
+    EXPECT_THAT(output.End(), HasSubstr("Replica::readiness was refused"));
+  }
+}
+
+TEST_F(ReplicaTest, ProbeOfTheManualPassesUntilShutdown) {
+  Replica& replica = Start(0, Options(0, 1));
+  const auto probe = [&replica] {
+    const auto sent = std::make_shared<std::promise<int>>();
+    const auto reply = [sent](int status) { sent->set_value(status); };
+#include "operate/health_1.inc"
+    return sent->get_future().get();
+  };
+  EXPECT_TRUE(Eventually([&] { return probe() == 200; }));
+  EXPECT_OK(replica.Shutdown());
+  EXPECT_EQ(probe(), 503);
+}
+
+TEST_F(ReplicaTest, EndOfAReplicaEndsItsChecksOfReadiness) {
+  for (const int i : {1, 3}) {  // a member and a client, both without a leader
+    const Replica& replica = Start(i);
+    std::future<Readiness> waiting = StartCheck(replica, absl::InfiniteDuration());
+    EXPECT_FALSE(StartCheck(replica).get().can_grant);
+    std::future<Readiness> starting = StartCheck(replica, absl::InfiniteDuration());
+    replicas_.erase(i);
+    EXPECT_THAT(waiting.get().reason, HasSubstr("is shutting down"));
+    EXPECT_THAT(starting.get().reason, HasSubstr("is shutting down"));
+  }
+  EXPECT_THAT(StartCheck(Replica()).get().reason, HasSubstr("is empty"));
+}
+
+TEST_F(ReplicaTest, CoroutineAwaitsReadinessOnItsExecutor) {
+  const Replica& replica = Start(0, Options(0, 1));
+  AwaitWell(0);
+  std::promise<absl::AnyInvocable<void() &&>> posted;
+  const auto executor = [&posted](auto work) { posted.set_value(std::move(work)); };
+  Readiness readiness;
+  const auto check = [&]() -> client_internal::Coroutine {
+    readiness = co_await co::CheckReadiness(replica, absl::InfiniteDuration()).Via(executor);
+  };
+  const client_internal::Coroutine checking = check();
+  posted.get_future().get()();
+  EXPECT_TRUE(readiness.passes_probe) << readiness.reason;
+  checking.handle.destroy();
+  replicas_.clear();  // waits for `executor` to return
 }
 
 TEST_F(ReplicaTest, IdFromAddressTakesTheOneListedNameOfThisHost) {

@@ -4,6 +4,10 @@
 #ifndef TENURE_HTTP_IDEMPOTENT_HANDLER_H_
 #define TENURE_HTTP_IDEMPOTENT_HANDLER_H_
 
+#include <optional>
+#include <utility>
+
+#include "absl/functional/any_invocable.h"
 #include "absl/functional/function_ref.h"
 #include "absl/status/statusor.h"
 #include "tenure/coordinator.h"
@@ -20,22 +24,29 @@ namespace tenure::http {
 // temporary answer such as 429, nor an exception is stored. With a `database`, they undo the
 // handler's writes. The exception passes on. A decline such as 402 is stored also if a failed
 // statement has ended the handler's transaction.
+//
+// In a callback of Tenure, and in a child of fork(), it cannot ask the cluster. It then gives 500,
+// logs a warning, and stores nothing.
 inline Response RunIdempotent(const Coordinator& coordinator, const Request& request,
                               absl::FunctionRef<absl::StatusOr<Response>()> handler,
                               const Options& options = {}) {
-  if (options.scope == internal::kDefaultScope && internal::scope_was_omitted)
-    internal::WarnOfOmittedScope(coordinator);
-  if (options.admit_without_key && request.key.empty())
-    return internal::Exchange(request, handler, options).RunWithoutKey();
-
-  if (request.caller.empty()) return internal::Problem(401, "The caller is not known");
-  if (internal::KeyIn(request.key).empty())
-    return internal::Problem(
-        400, "Send one Idempotency-Key of 1 to 255 ASCII characters, without a comma");
-  if (request.body.size() > options.request_bytes_max)
-    return internal::Problem(413, "The body is too long");
-  return internal::Exchange(request, handler, options).Run(coordinator);
+  if (std::optional<Response> refusal = internal::Screen(coordinator, request, options))
+    return *std::move(refusal);
+  return internal::Exchange(request, options).Run(coordinator, handler);
 }
+
+// The form of RunIdempotent that does not block, and occupies no thread. `done` gets the answer to
+// send. `request` and its body need to live only during this call. Thread-safe.
+//
+// `handler(finish)` starts the work, and passes its result to `finish`. `handler` runs at most once
+// and `done` exactly once: on the backend's Loop, inside this call, inside `finish`, or on the
+// thread that cancels. They must not block. A `finish` that is destroyed without a call counts as
+// the failure kUnknown. So does an exception of `handler` before that call.
+//
+// Options::database blocks. With it, each request gets 500, and Tenure logs why.
+void RunIdempotentAsync(const Coordinator& coordinator, const Request& request,
+                        AsyncHandler handler, Options options,
+                        absl::AnyInvocable<void(Response) &&> done);
 
 }  // namespace tenure::http
 

@@ -6,10 +6,12 @@
 #include <atomic>
 #include <cstddef>
 #include <functional>
+#include <stop_token>
 #include <string>
 #include <utility>
 #include <vector>
 
+#include "absl/functional/any_invocable.h"
 #include "absl/functional/function_ref.h"
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
@@ -34,6 +36,11 @@ struct Response {
   std::string body = {};
   absl::Status cause = {};  // what went wrong, for your log; the client does not see it
 };
+
+// Takes the result of an AsyncHandler. Call it once, from any thread.
+using Finish = absl::AnyInvocable<void(absl::StatusOr<Response>) &&>;
+// Starts the work of a request, and does not block.
+using AsyncHandler = absl::AnyInvocable<void(Finish) &&>;
 
 namespace internal {
 
@@ -70,6 +77,9 @@ struct Options {
   // A request without a key runs the handler each time, and needs neither a caller nor the cluster.
   // With `database`, it gets its transaction under a random key.
   bool admit_without_key = false;
+  // A stop request ends the wait for the cluster with 503, and the handler does not start. It does
+  // not affect a handler that has started, or a request without a key.
+  std::stop_token cancel = {};
 };
 
 }  // namespace tenure::http

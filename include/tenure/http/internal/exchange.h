@@ -12,6 +12,7 @@
 #include "absl/functional/function_ref.h"
 #include "absl/status/statusor.h"
 #include "absl/strings/str_cat.h"
+#include "absl/time/time.h"
 #include "tenure/coordinator.h"
 #include "tenure/http/internal/answers.h"
 #include "tenure/http/types.h"
@@ -22,57 +23,108 @@ namespace tenure::http::internal {
 
 using Handler = absl::FunctionRef<absl::StatusOr<Response>()>;
 
-// Logs once in a process. It is in src/client/http.cc.
+// These two are in src/client/http.cc. The first logs once in a process, and the second once for
+// each coordinator.
 void WarnOfOmittedScope(const Coordinator& coordinator);
+void WarnIfMisplaced(const Coordinator& coordinator, const absl::Status& status);
 
+// The answer to a request that may not begin an Exchange.
+inline std::optional<Response> Screen(const Coordinator& coordinator, const Request& request,
+                                      const Options& options) {
+  if (options.scope == kDefaultScope && scope_was_omitted) WarnOfOmittedScope(coordinator);
+  if (options.admit_without_key && request.key.empty()) return std::nullopt;
+  if (request.caller.empty()) return Problem(401, "The caller is not known");
+  if (KeyIn(request.key).empty())
+    return Problem(400, "Send one Idempotency-Key of 1 to 255 ASCII characters, without a comma");
+  if (request.body.size() > options.request_bytes_max) return Problem(413, "The body is too long");
+  return std::nullopt;
+}
+
+// Run() takes all steps, and blocks. RunIdempotentAsync takes the same steps from its callbacks.
 class Exchange {
  public:
-  Exchange(const Request& request, Handler handler, const Options& options)
-      : handler_(handler),
-        options_(options),
+  using Stored = absl::StatusOr<std::string>;
+
+  Exchange(const Request& request, const Options& options)
+      : options_(options),
         scope_(options.scope + "/" + Fingerprint(request.caller)),
         key_(KeyIn(request.key)),
         fingerprint_(FingerprintOf(request)) {}
 
-  Response Run(const Coordinator& coordinator) {
-    // A copy without the database stores its answers only in the cluster. Beside one, the cluster
-    // comes first.
-    const bool in_cluster = !options_.database || options_.also_in_cluster;
-    if (!in_cluster) {
-      const absl::StatusOr<std::optional<std::string>> committed = LookUp();
-      if (!committed.ok()) return Replay(committed.status());
-      if (committed->has_value()) return Replay(**committed);
-    }
+  bool has_key() const { return !key_.empty(); }
 
-    absl::StatusOr<Begun> begun = coordinator.idempotency(scope_).Begin(
-        key_, fingerprint_, {.retention = in_cluster ? options_.retention : absl::Seconds(1)});
+  // Begin and End block, unless they get a callback.
+  template <typename... Done>
+  auto Begin(const Coordinator& coordinator, Done... done) const {
+    const absl::Duration retention = in_cluster() ? options_.retention : absl::Seconds(1);
+    return coordinator.idempotency(scope_).Begin(
+        key_, fingerprint_, {.cancel = options_.cancel, .retention = retention},
+        std::move(done)...);
+  }
+
+  // Empty if the handler must run.
+  std::optional<Response> AnswerWithoutHandler(const absl::StatusOr<Begun>& begun) const {
     if (!begun.ok()) return CommittedOr(Replay(begun.status()));
     if (begun->state == Begun::State::kDone) return Replay(begun->outcome.result);
     if (begun->state == Begun::State::kInProgress)
       return CommittedOr(Problem(409, "A request with this Idempotency-Key is under way"));
+    return std::nullopt;
+  }
 
-    const Stored stored = HandleOnce();
-    // The client gets its answer even if this fails, because a retry could run the handler again.
-    // It waits for the end of the attempt, so that its next request gets no 409.
-    own_.cause.Update(stored.ok() && in_cluster
-                          ? client_internal::StoreResult(begun->attempt, stored, absl::Seconds(5))
-                          : begun->attempt.Abandon(absl::Seconds(1)));
+  // Takes the handler's result, and returns what to store.
+  Stored Offer(absl::StatusOr<Response> made) {
+    handler_failure_ = made.status();
+    own_ = made.ok() ? *std::move(made) : Failure(made.status());
+    if (IsTemporary(own_.status)) return offered_.emplace(NothingToStore());
+    return offered_.emplace(Encode(own_, options_));
+  }
+
+  // The client waits for the end of the attempt, so that its next request gets no 409.
+  template <typename... Done>
+  auto End(Attempt& attempt, const Stored& stored, Done... done) const {
+    if (!stored.ok() || !in_cluster()) return attempt.Abandon(absl::Seconds(1), std::move(done)...);
+    return client_internal::StoreResult(attempt, stored, absl::Seconds(5), std::move(done)...);
+  }
+
+  // The client gets its answer even if End has failed, because a retry could run the handler again.
+  Response Answer(const Stored& stored, const absl::Status& ended) {
+    own_.cause.Update(ended);
     return IsOwn(stored) ? own_ : Replay(stored);
   }
 
-  Response RunWithoutKey() {
-    // No client's key has a comma.
-    std::random_device random;
-    key_ = absl::StrCat(random(), ",", random(), ",", random(), ",", random());
-    const Stored stored = HandleOnce();
+  Response AnswerWithoutKey(const Stored& stored) const {
     const absl::Status failure = IsOwn(stored) ? handler_failure_ : stored.status();
     if (failure.ok()) return own_;
     // Nothing protects a retry, so the answer does not ask for one.
     return Problem(500, kMayHaveTakenEffect, failure);
   }
 
+  Response Run(const Coordinator& coordinator, Handler handler) {
+    if (!has_key()) return RunWithoutKey(handler);
+    if (!in_cluster()) {
+      const absl::StatusOr<std::optional<std::string>> committed = LookUp();
+      if (!committed.ok()) return Replay(committed.status());
+      if (committed->has_value()) return Replay(**committed);
+    }
+
+    absl::StatusOr<Begun> begun = Begin(coordinator);
+    WarnIfMisplaced(coordinator, begun.status());
+    if (std::optional<Response> answer = AnswerWithoutHandler(begun)) return *std::move(answer);
+    const Stored stored = HandleOnce(handler);
+    return Answer(stored, End(begun->attempt, stored));
+  }
+
  private:
-  using Stored = absl::StatusOr<std::string>;
+  // A copy without the database stores its answers only in the cluster. Beside one, the cluster
+  // comes first.
+  bool in_cluster() const { return !options_.database || options_.also_in_cluster; }
+
+  Response RunWithoutKey(Handler handler) {
+    // No client's key has a comma.
+    std::random_device random;
+    key_ = absl::StrCat(random(), ",", random(), ",", random(), ",", random());
+    return AnswerWithoutKey(HandleOnce(handler));
+  }
 
   // Spares a replay the wait for the cluster. An answer that this misses is found later.
   absl::StatusOr<std::optional<std::string>> LookUp() const {
@@ -84,22 +136,14 @@ class Exchange {
   }
 
   // Returns the key's answer, which may be that of another run.
-  Stored HandleOnce() {
-    if (!options_.database) return Handle();
-    Stored stored = InDatabase([this] { return Handle(); });
+  Stored HandleOnce(Handler handler) {
+    if (!options_.database) return Offer(handler());
+    Stored stored = InDatabase([&] { return Offer(handler()); });
     // A handler can decline because a statement has failed. Its transaction then stores nothing.
     if (IsDecline(own_.status) && !stored.ok() && !MayRetry(stored.status())) {
       stored = InDatabase([this] { return Encode(own_, options_); });
     }
     return stored;
-  }
-
-  Stored Handle() {
-    absl::StatusOr<Response> made = handler_();
-    handler_failure_ = made.status();
-    own_ = made.ok() ? *std::move(made) : Failure(made.status());
-    if (IsTemporary(own_.status)) return offered_.emplace(NothingToStore());
-    return offered_.emplace(Encode(own_, options_));
   }
 
   // A committed answer counts for more than what the cluster says.
@@ -116,7 +160,6 @@ class Exchange {
   // An operation that returns this has its transaction rolled back.
   static absl::Status NothingToStore() { return absl::UnavailableError("a temporary answer"); }
 
-  const Handler handler_;
   const Options& options_;
   const std::string scope_;
   std::string key_;
