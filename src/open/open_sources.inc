@@ -1,6 +1,7 @@
 // The sources of the layer tenure_open, for CMake and for include/tenure/impl.
 #include "member_supervisor.cc"
 #include "open.cc"
+#include "readiness_check.cc"
 #include "replica.cc"
 #include "replica_log.cc"
 #include "schemes.cc"
