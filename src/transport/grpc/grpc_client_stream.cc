@@ -6,9 +6,11 @@
 
 #include <algorithm>
 #include <cstddef>
+#include <optional>
 
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
+#include "base/close_on_fork.h"
 #include "base/host_port.h"
 #include "transport/grpc/credentials.h"
 #include "transport/net/resolver.h"
@@ -22,8 +24,8 @@ int ArgumentMs(absl::Duration time) {
   return static_cast<int>(absl::ToInt64Milliseconds(std::min(time, absl::Hours(24 * 24))));
 }
 
-::grpc::ChannelArguments Arguments(const std::string& address,
-                                   const ClientStream::Options& options) {
+::grpc::ChannelArguments Arguments(const std::string& address, const ClientStream::Options& options,
+                                   const SocketMark& mark) {
   const int dead_ms = ArgumentMs(options.dead_after);
   const int connect_ms = ArgumentMs(options.connect_timeout);
   ::grpc::ChannelArguments arguments;
@@ -52,7 +54,7 @@ int ArgumentMs(absl::Duration time) {
   // live member: gRPC pings only after `keepalive_time_ms` without a received byte
   // (read_action_locked in chttp2_transport.cc), and members send more often than that.
   arguments.SetInt("grpc.keepalive_time_ms", dead_ms / 10 * 7);
-  arguments.SetInt("grpc.keepalive_timeout_ms", dead_ms);
+  arguments.SetInt("grpc.keepalive_timeout_ms", mark.timeout_ms());
   arguments.SetInt("grpc.http2.max_pings_without_data", 0);
   return arguments;
 }
@@ -88,11 +90,12 @@ std::string CauseOf(const std::string& message) {
 void GrpcClientStream::Dial(const std::string& target) {
   starting_ = true;
   finishing_ = false;
+  mark_ = SocketMark(target, ArgumentMs(settings().options.dead_after));
   context_ = std::make_unique<::grpc::ClientContext>();
   stub_ = std::make_unique<::grpc::GenericStub>(::grpc::CreateCustomChannel(
       target,
       dial() == nullptr ? ::grpc::InsecureChannelCredentials() : ChannelCredentialsOf(dial()),
-      Arguments(settings().address, settings().options)));
+      Arguments(settings().address, settings().options, mark_)));
   call_ = stub_->PrepareCall(context_.get(), settings().method, grpc_loop()->queue());
   call_->StartCall(&started_);
 }
@@ -100,6 +103,7 @@ void GrpcClientStream::Dial(const std::string& target) {
 void GrpcClientStream::OnStarted(bool ok) {
   starting_ = false;
   if (!ok || cancelled()) return OnBroken();
+  if (const std::optional<SocketId> socket = mark_.Find()) DropOnFork(*socket);
   Open(call_.get());
   OnOpened();
 }

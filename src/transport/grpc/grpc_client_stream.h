@@ -10,6 +10,7 @@
 #include <utility>
 
 #include "transport/grpc/rpc_stream.h"
+#include "transport/grpc/socket_mark.h"
 #include "transport/streams/client_stream.h"
 
 namespace tenure::net {
@@ -34,6 +35,7 @@ class GrpcClientStream final
   std::unique_ptr<::grpc::ClientContext> context_;
   std::unique_ptr<::grpc::GenericStub> stub_;
   std::unique_ptr<::grpc::GenericClientAsyncReaderWriter> call_;
+  SocketMark mark_;
   ::grpc::Status status_;
   bool starting_ = false;  // an attempt to connect is under way
   bool finishing_ = false;

@@ -54,6 +54,9 @@ constexpr std::size_t kProbesMax = 4;
 // stream, as after a refusal. This is short, because the client only has to read the
 // reason.
 constexpr absl::Duration kRefusedTimeout = absl::Milliseconds(100);
+// The longest time between two scans of an open connection. If the server fills a socket's send
+// buffer after a scan, epoll may miss bytes that arrive there (see Duplicate).
+constexpr absl::Duration kScanPauseMax = absl::Seconds(1);
 
 }  // namespace
 
@@ -84,7 +87,13 @@ Acceptor::~Acceptor() {
 absl::Status Acceptor::OpenEvents() {
   wake_ = AboveStandardStreams(eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK));
   undetected_epoll_ = AboveStandardStreams(epoll_create1(EPOLL_CLOEXEC));
-  if (wake_ < 0 || undetected_epoll_ < 0) return CannotListen(bound_address(), errno);
+  activity_ = Descriptor(AboveStandardStreams(epoll_create1(EPOLL_CLOEXEC)));
+  changed_ =
+      std::make_shared<Descriptor>(AboveStandardStreams(eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK)));
+  if (wake_ < 0 || undetected_epoll_ < 0 || !activity_.open() || !changed_->open() ||
+      !ReportActivity(changed_->get(), EPOLLIN)) {
+    return CannotListen(bound_address(), errno);
+  }
   return absl::OkStatus();
 }
 
@@ -132,12 +141,12 @@ void Acceptor::Run() {
   runner_ = std::this_thread::get_id();
   bool full = false;
   while (true) {
-    const int timeout_ms =
-        connections_.empty() ? -1 : static_cast<int>(absl::ToInt64Milliseconds(Interval()));
-    std::array<pollfd, 3> polled = {{{wake_, POLLIN, 0},
-                                     {full ? -1 : listening_.descriptor(), POLLIN, 0},
-                                     {undetected_epoll_, POLLIN, 0}}};
-    poll(polled.data(), polled.size(), !handshakes_.empty() ? 1 : full ? 100 : timeout_ms);
+    std::array<pollfd, 4> polled = {
+        {{wake_, POLLIN, 0},
+         {full ? -1 : listening_.descriptor(), POLLIN, 0},
+         {undetected_epoll_, POLLIN, 0},
+         {schedule_.awaits_activity() ? activity_.get() : -1, POLLIN, 0}}};
+    poll(polled.data(), polled.size(), !handshakes_.empty() ? 1 : full ? 100 : UntilScanMs());
     if (polled[0].revents != 0) break;
     if (polled[2].revents != 0) OnFirstBytesReady();
     BeginHandshakes();
@@ -145,20 +154,59 @@ void Acceptor::Run() {
     // Counting this in `turned_away_` makes the shortage appear in the member's log.
     full = polled[1].revents != 0 && !AcceptAll();
     if (full) turned_away_.fetch_add(1, std::memory_order_relaxed);
-    // Watch scans all connections, so it runs once per interval and not after each accept.
     const Instant now = ReadMonotonicClocks();
-    if (!now.Reached(watched_at_ + Interval())) continue;
-    watched_at_ = now;
-    Watch(now);
+    if (polled[3].revents != 0 || now.Reached(schedule_.due())) Watch(now);
   }
   while (!connections_.empty()) End(connections_.begin()->second);
+}
+
+// The timeout for poll().
+int Acceptor::UntilScanMs() const {
+  if (connections_.empty()) return -1;
+  const absl::Duration left =
+      absl::Nanoseconds(schedule_.due().LeaderElapsedNs(ReadMonotonicClocks()));
+  if (left <= absl::ZeroDuration()) return 0;
+  return static_cast<int>(absl::ToInt64Milliseconds(left)) + 1;
+}
+
+bool Acceptor::ReportActivity(int fd, std::uint32_t events) {
+  epoll_event event = {.events = events | EPOLLET, .data = {.fd = fd}};
+  return epoll_ctl(activity_.get(), EPOLL_CTL_ADD, fd, &event) == 0;
+}
+
+// Empties `activity_`. True if it had a report.
+bool Acceptor::TakeActivity() {
+  constexpr int kBatch = 256;
+  std::array<epoll_event, kBatch> events;
+  bool active = false;
+  // Bounded, because busy sockets are reported again and again.
+  for (std::size_t taken = 0; taken <= connections_.size(); taken += kBatch) {
+    const int count = epoll_wait(activity_.get(), events.data(), kBatch, 0);
+    active |= count > 0;
+    if (count < kBatch) break;
+  }
+  eventfd_t changes = 0;
+  eventfd_read(changed_->get(), &changes);
+  return active;
+}
+
+// Returns the acceptor's duplicate of the socket `fd`, or -1.
+int Acceptor::Duplicate(int fd) {
+  Descriptor duplicate(
+      OpenDropOnFork([fd] { return fcntl(fd, F_DUPFD_CLOEXEC, STDERR_FILENO + 1); }));
+  // epoll reports an edge only if the socket is still ready (ep_send_events in Linux's
+  // fs/eventpoll.c), and the server may read the bytes first. EPOLLOUT keeps the socket ready.
+  if (!duplicate.open() || !ReportActivity(duplicate.get(), EPOLLIN | EPOLLOUT)) return -1;
+  return duplicate.Release();
 }
 
 // Accepts the waiting connections. False if accept fails, usually for lack of a file descriptor.
 bool Acceptor::AcceptAll() {
   for (int i = 0; i < ListeningSocket::kBacklog; ++i) {
-    const int fd = AboveStandardStreams(
-        accept4(listening_.descriptor(), nullptr, nullptr, SOCK_NONBLOCK | SOCK_CLOEXEC));
+    const int fd = OpenDropOnFork([this] {
+      return AboveStandardStreams(
+          accept4(listening_.descriptor(), nullptr, nullptr, SOCK_NONBLOCK | SOCK_CLOEXEC));
+    });
     if (fd >= 0) {
       Accepted(fd);
     } else if (errno != EINTR && errno != ECONNABORTED) {
@@ -209,7 +257,8 @@ void Acceptor::Accepted(int fd) {
     room = RoomFor(fd);
   }
   connection->room_ = room;
-  connection->duplicate_ = room == Room::kNone ? -1 : fcntl(fd, F_DUPFD_CLOEXEC, STDERR_FILENO + 1);
+  connection->duplicate_ = room == Room::kNone ? -1 : Duplicate(fd);
+  connection->changed_ = changed_;
   if (connection->duplicate_ < 0) {
     close(fd);
     turned_away_.fetch_add(1, std::memory_order_relaxed);
@@ -289,11 +338,10 @@ void Acceptor::BeginHandshakes() {
   }
 }
 
-// The time between two scans of the connections (Watch). Only the loop's thread reads the sockets,
+// The time between two scans of busy connections (Watch). Only the loop's thread reads the sockets,
 // at a limited rate, so this time bounds how much data arrives between two checks of the size
 // limits. The interval is shorter while a connection has much data of an incomplete frame. It is
-// longer with many connections, and also if all are from other members, so that an idle cluster
-// rarely wakes.
+// longer with many connections, and also if all are from other members.
 absl::Duration Acceptor::Interval() const {
   if (hurry_) return absl::Milliseconds(5);
   return std::max(absl::Milliseconds(peers_only_ ? 50 : 20),
@@ -301,6 +349,8 @@ absl::Duration Acceptor::Interval() const {
 }
 
 void Acceptor::Watch(Instant now) {
+  const bool active = TakeActivity();  // first, so that activity during the scan causes another
+  absl::Duration pause = kScanPauseMax;
   std::uint64_t unfinished = 0;
   hurry_ = false;
   peers_only_ = true;
@@ -316,12 +366,17 @@ void Acceptor::Watch(Instant now) {
       End(connection);
       continue;
     }
+    pause = std::min(pause, connection->scan_after_);
     unfinished += connection->unfinished_;
     hurry_ |= connection->unfinished_ > kHurryBytes;
     peers_only_ &= connection->peer_.load(std::memory_order_relaxed);
   }
-  if (unfinished > limits_.all_unfinished_bytes) EndLargest();
+  if (unfinished > limits_.all_unfinished_bytes) {
+    EndLargest();
+    pause = absl::ZeroDuration();  // the others may still have too much
+  }
   while (!strangers_.empty() && !strangers_.front()->AwaitsHello()) strangers_.pop_front();
+  schedule_.NoteScan(now, {.active = active, .interval = Interval(), .pause = pause});
 }
 
 // Updates the connection's counters from the kernel. False if the connection must be closed: TCP
@@ -332,6 +387,7 @@ bool Acceptor::Inspect(Connection& connection, Instant now) {
   if (getsockopt(connection.duplicate_, IPPROTO_TCP, TCP_INFO, &info, &size) != 0) return false;
   if (info.tcpi_state != 1 /* TCP_ESTABLISHED */) return false;
 
+  const std::int64_t progress_before = connection.progress_bytes();
   CountBytes(connection, info.tcpi_bytes_received);
   const std::uint64_t frames = connection.frames_.load(std::memory_order_relaxed);
   const int streams = connection.streams_.load(std::memory_order_relaxed);
@@ -353,6 +409,21 @@ bool Acceptor::Inspect(Connection& connection, Instant now) {
       in_handshake && (connection.queued_ || !over(connection.moved_at_, timeout));
   const bool too_late =
       over(connection.no_hello_since_, makes_progress ? kHandshakeStepsMax * timeout : timeout);
+
+  // Nothing reports that the server has delivered a frame, that bytes were acknowledged, or that
+  // the process has closed files. A connection that depends on those needs regular scans.
+  const bool in_frame = connection.unfinished_ > kHurryBytes ||
+                        connection.progress_bytes() > progress_before + kFrameOverheadBytes;
+  if (in_frame || in_handshake || info.tcpi_notsent_bytes > 0 ||
+      connection.room() != Room::kForAll) {
+    connection.scan_after_ = absl::ZeroDuration();
+  } else if (has_hello) {
+    connection.scan_after_ = absl::InfiniteDuration();
+  } else {
+    connection.scan_after_ =
+        timeout - absl::Nanoseconds(now.LeaderElapsedNs(connection.no_hello_since_));
+  }
+
   // Divides, because the limit may be the largest number.
   const std::uint64_t beyond =
       std::max(connection.unfinished_, kWaitingBytesMax) - kWaitingBytesMax;
@@ -417,6 +488,7 @@ void Acceptor::End(const std::shared_ptr<Connection>& connection) {
 
 void Acceptor::Drop(Connection& connection) {
   handshakes_.Remove(connection.duplicate_);
+  epoll_ctl(activity_.get(), EPOLL_CTL_DEL, connection.duplicate_, nullptr);
   close(std::exchange(connection.duplicate_, -1));
   if (connection.undetected_ || connection.queued_) {
     // close() alone leaves the socket in the epoll set if a forked process also holds it.

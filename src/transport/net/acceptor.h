@@ -21,10 +21,12 @@
 #include "absl/status/statusor.h"
 #include "absl/strings/string_view.h"
 #include "absl/time/time.h"
+#include "base/descriptor.h"
 #include "tenure/types.h"
 #include "transport/net/connection.h"
 #include "transport/net/handshake_queue.h"
 #include "transport/net/listening_socket.h"
+#include "transport/net/scan_schedule.h"
 
 namespace tenure::net {
 
@@ -78,6 +80,10 @@ class Acceptor {
   Acceptor(ListeningSocket listening, Limits limits, OnAccepted on_accepted, OnRefused on_refused);
   absl::Status OpenEvents();
   void Run();
+  int UntilScanMs() const;
+  bool ReportActivity(int fd, std::uint32_t events);
+  bool TakeActivity();
+  int Duplicate(int fd);
   bool AcceptAll();
   Room RoomFor(int fd) const;
   Room RoomNow() const;
@@ -103,7 +109,11 @@ class Acceptor {
   ListeningSocket listening_;
   int wake_ = -1;              // an eventfd that Stop writes to
   int undetected_epoll_ = -1;  // an epoll set of the sockets whose protocol is not known yet
-  Instant watched_at_;
+  // An edge-triggered epoll set of all duplicates, and of `changed_`.
+  Descriptor activity_;
+  // An eventfd that the connections write to. They may outlive the acceptor.
+  std::shared_ptr<const Descriptor> changed_;
+  ScanSchedule schedule_;
   HandshakeQueue handshakes_;
   // Candidates for eviction, oldest first. Each new connection is added. It is removed only later,
   // so some of these have sent their hello or are closed.

@@ -2,11 +2,16 @@
 #ifndef TENURE_TRANSPORT_NET_CONNECTION_H_
 #define TENURE_TRANSPORT_NET_CONNECTION_H_
 
+#include <sys/eventfd.h>
+
 #include <atomic>
 #include <cstddef>
 #include <cstdint>
+#include <memory>
 #include <string>
 
+#include "absl/time/time.h"
+#include "base/descriptor.h"
 #include "base/require.h"
 #include "tenure/types.h"
 
@@ -54,6 +59,8 @@ class Connection {
   void AddGreeted(int change) {
     const int before = greeted_.fetch_add(change, std::memory_order_relaxed);
     Require(before + change >= 0, "each hello of a connection is counted");
+    // The timeout for a hello stops or starts, perhaps while no bytes arrive.
+    if (changed_ != nullptr) eventfd_write(changed_->get(), 1);
   }
   // Records that the other side is a member, not a client. Call after its hello.
   void NotePeer() { peer_.store(true, std::memory_order_relaxed); }
@@ -90,7 +97,8 @@ class Connection {
   std::atomic<bool> peer_{false};
   std::atomic<bool> tls_{false};
   std::atomic<Room> room_{Room::kForAll};
-  std::string remote_;  // from RemoteOf() in peer_name.h
+  std::string remote_;                         // from RemoteOf() in peer_name.h
+  std::shared_ptr<const Descriptor> changed_;  // an eventfd that asks the acceptor for a scan
 
   // ---- Used by the acceptor's thread only
 
@@ -111,6 +119,7 @@ class Connection {
   bool had_hello_ = false;
   Instant moved_at_;               // when its TLS handshake last made progress
   std::uint64_t bytes_moved_ = 0;  // total bytes received and acknowledged at `moved_at_`
+  absl::Duration scan_after_;      // from the last scan to the next, if nothing happens
   Round round_seen_ = 0;
   std::int64_t undelivered_before_ = 0;  // at the first scan of that round
   std::uint64_t unfinished_ = 0;         // the estimate of the incomplete frames, in bytes

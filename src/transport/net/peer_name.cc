@@ -34,6 +34,10 @@ std::string RemoteOf(int socket) {
   sockaddr_storage remote = {};
   socklen_t size = sizeof(remote);
   if (getpeername(socket, reinterpret_cast<sockaddr*>(&remote), &size) != 0) return "";
+  return RemoteOf(remote);
+}
+
+std::string RemoteOf(const sockaddr_storage& remote) {
   char text[INET6_ADDRSTRLEN] = "";
   if (remote.ss_family == AF_INET) {
     const auto& ipv4 = reinterpret_cast<const sockaddr_in&>(remote);

@@ -9,6 +9,8 @@
 #ifndef TENURE_TRANSPORT_NET_PEER_NAME_H_
 #define TENURE_TRANSPORT_NET_PEER_NAME_H_
 
+#include <sys/socket.h>
+
 #include <optional>
 #include <string>
 
@@ -25,6 +27,8 @@ std::string RemoteIn(absl::string_view name);
 
 // The socket's remote address as "ADDRESS PORT". Empty if the socket is not connected any more.
 std::string RemoteOf(int socket);
+// An IPv4 or IPv6 address in that form.
+std::string RemoteOf(const sockaddr_storage& remote);
 
 }  // namespace tenure::net
 

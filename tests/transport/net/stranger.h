@@ -77,6 +77,7 @@ class Stranger {
   Stranger& operator=(const Stranger&) = delete;
   ~Stranger() { close(fd_); }
 
+  int descriptor() const { return fd_; }
   // Sends `bytes`. False once the other side has closed the connection.
   bool Write(const std::string& bytes) {
     return send(fd_, bytes.data(), bytes.size(), MSG_NOSIGNAL) >= 0;
