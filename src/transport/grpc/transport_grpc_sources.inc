@@ -9,4 +9,5 @@
 #include "grpc_threads.cc"
 #include "new_transport.cc"
 #include "process.cc"
+#include "socket_mark.cc"
 #include "tls_listener.cc"
