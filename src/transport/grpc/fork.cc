@@ -4,6 +4,8 @@
 #include <pthread.h>
 #include <unistd.h>
 
+#include "tenure/errors.h"
+
 namespace tenure::net {
 namespace {
 
@@ -28,11 +30,10 @@ bool MayUseGrpc() { return kAtForkError == 0 && IsFirstProcess() && !inherited; 
 
 absl::Status CheckFork() {
   if (MayUseGrpc()) return absl::OkStatus();
-  return absl::FailedPreconditionError(
+  return WithMisplacedCall(absl::FailedPreconditionError(
       "gRPC's library cannot run in this process: it was forked after its parent had used gRPC. "
-      "Fork "
-      "before gRPC or a member is used, run a program in the child (exec), or choose "
-      "TransportKind::kHttp2");
+      "Fork before gRPC or a member is used, run a program in the child (exec), or choose "
+      "TransportKind::kHttp2"));
 }
 
 }  // namespace tenure::net

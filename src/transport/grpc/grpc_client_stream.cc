@@ -90,6 +90,7 @@ std::string CauseOf(const std::string& message) {
 void GrpcClientStream::Dial(const std::string& target) {
   starting_ = true;
   finishing_ = false;
+  next_search_ = {};
   mark_ = SocketMark(target, ArgumentMs(settings().options.dead_after));
   context_ = std::make_unique<::grpc::ClientContext>();
   stub_ = std::make_unique<::grpc::GenericStub>(::grpc::CreateCustomChannel(
@@ -100,10 +101,20 @@ void GrpcClientStream::Dial(const std::string& target) {
   call_->StartCall(&started_);
 }
 
+void GrpcClientStream::SearchSocket() {
+  if (finishing_) return;  // its own socket may be closed, so the only fit could be another
+  if (!mark_.SearchOn()) {
+    next_search_ =
+        grpc_loop()->At(grpc_loop()->Now() + absl::Milliseconds(1), [this] { SearchSocket(); });
+  } else if (const std::optional<SocketId> socket = mark_.found()) {
+    DropOnFork(*socket);
+  }
+}
+
 void GrpcClientStream::OnStarted(bool ok) {
   starting_ = false;
   if (!ok || cancelled()) return OnBroken();
-  if (const std::optional<SocketId> socket = mark_.Find()) DropOnFork(*socket);
+  SearchSocket();
   Open(call_.get());
   OnOpened();
 }

@@ -26,6 +26,7 @@ class GrpcClientStream final
   void Dial(const std::string& target) override;
   void Cancel() override;
   void OnBroken() override;
+  void SearchSocket();
   void OnStarted(bool ok);
   // Reads and drops the unread incoming frames, and then asks gRPC for the call's final status.
   void Drain();
@@ -36,6 +37,7 @@ class GrpcClientStream final
   std::unique_ptr<::grpc::GenericStub> stub_;
   std::unique_ptr<::grpc::GenericClientAsyncReaderWriter> call_;
   SocketMark mark_;
+  TimerHandle next_search_;
   ::grpc::Status status_;
   bool starting_ = false;  // an attempt to connect is under way
   bool finishing_ = false;

@@ -1,6 +1,5 @@
 #include "transport/grpc/socket_mark.h"
 
-#include <dirent.h>
 #include <linux/tcp.h>
 #include <netdb.h>
 #include <netinet/in.h>
@@ -11,7 +10,6 @@
 #include <cstddef>
 #include <cstring>
 #include <utility>
-#include <vector>
 
 #include "absl/strings/numbers.h"
 #include "base/host_port.h"
@@ -43,17 +41,6 @@ std::optional<std::string> RemoteOfTarget(const std::string& target) {
   return RemoteOf(address);
 }
 
-std::vector<int> DescriptorsOfProcess() {
-  std::vector<int> descriptors;
-  DIR* const directory = opendir("/proc/thread-self/fd");
-  if (directory == nullptr) return descriptors;
-  while (const dirent* const entry = readdir(directory)) {
-    if (int number = 0; absl::SimpleAtoi(entry->d_name, &number)) descriptors.push_back(number);
-  }
-  closedir(directory);
-  return descriptors;
-}
-
 }  // namespace
 
 SocketMark::SocketMark(std::string target, int timeout_ms)
@@ -66,17 +53,30 @@ bool SocketMark::IsOn(int descriptor) const {
          timeout_ms == timeout_ms_ && RemoteOf(descriptor) == RemoteOfTarget(target_);
 }
 
-std::optional<SocketId> SocketMark::Find() const {
-  std::optional<SocketId> found;
-  for (const int descriptor : DescriptorsOfProcess()) {
-    if (!IsOn(descriptor)) continue;
-    // Another thread may reuse the number. So the check counts only between two equal identities.
-    const SocketId id = SocketId::Of(descriptor);
-    if (!IsOn(descriptor) || SocketId::Of(descriptor) != id || IsDroppedOnFork(id)) continue;
-    if (found.has_value()) return std::nullopt;
-    found = id;
+void SocketMark::Examine(int descriptor) {
+  if (!IsOn(descriptor)) return;
+  // Another thread may reuse the number. So the check counts only between two equal identities.
+  const SocketId id = SocketId::Of(descriptor);
+  if (!IsOn(descriptor) || SocketId::Of(descriptor) != id || IsDroppedOnFork(id)) return;
+  ++fits_;
+  last_fit_ = id;
+}
+
+bool SocketMark::SearchOn() {
+  constexpr int kFilesPerCall = 256;
+  if (open_files_ == nullptr) {
+    fits_ = 0;
+    open_files_.reset(opendir("/proc/thread-self/fd"));
   }
-  return found;
+  for (int i = 0; i < kFilesPerCall && open_files_ != nullptr; ++i) {
+    const dirent* const entry = readdir(open_files_.get());
+    if (entry == nullptr) {
+      open_files_ = nullptr;
+    } else if (int descriptor = 0; absl::SimpleAtoi(entry->d_name, &descriptor)) {
+      Examine(descriptor);
+    }
+  }
+  return open_files_ == nullptr;
 }
 
 }  // namespace tenure::net

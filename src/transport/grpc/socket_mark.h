@@ -10,6 +10,9 @@
 #ifndef TENURE_TRANSPORT_GRPC_SOCKET_MARK_H_
 #define TENURE_TRANSPORT_GRPC_SOCKET_MARK_H_
 
+#include <dirent.h>
+
+#include <memory>
 #include <optional>
 #include <string>
 
@@ -26,15 +29,26 @@ class SocketMark {
   // The channel's keep-alive timeout.
   int timeout_ms() const { return timeout_ms_; }
 
-  // Call when the channel has connected. Skips sockets that children drop already. Nullopt unless
-  // exactly one socket fits, and without /proc. Costs a system call for each open file.
-  std::optional<SocketId> Find() const;
+  // When the channel has connected, call this until it returns true. Each call looks at a few
+  // hundred open files, so that a host with many of them does not stall the Loop.
+  bool SearchOn();
+  // The result of the last search, which skips sockets that children drop already. Nullopt unless
+  // exactly one socket fits, and without /proc.
+  std::optional<SocketId> found() const { return fits_ == 1 ? last_fit_ : std::nullopt; }
 
  private:
+  struct CloseDirectory {
+    void operator()(DIR* directory) const { closedir(directory); }
+  };
+
   bool IsOn(int descriptor) const;
+  void Examine(int descriptor);
 
   std::string target_;
   int timeout_ms_ = 0;
+  std::unique_ptr<DIR, CloseDirectory> open_files_;  // null between searches
+  int fits_ = 0;
+  std::optional<SocketId> last_fit_;
 };
 
 }  // namespace tenure::net

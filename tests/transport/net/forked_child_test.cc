@@ -10,6 +10,7 @@
 #include <functional>
 #include <optional>
 #include <string>
+#include <vector>
 
 #include "base/close_on_fork.h"
 #include "base/descriptor.h"
@@ -54,6 +55,17 @@ int DescriptorsWithPort(int port) {
 
 int NewTcpSocket() { return socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0); }
 
+std::optional<SocketId> Search(SocketMark& mark) {
+  while (!mark.SearchOn()) continue;
+  return mark.found();
+}
+
+std::vector<Descriptor> ManyOpenFiles() {
+  std::vector<Descriptor> files(600);
+  for (Descriptor& file : files) file = Descriptor(NewTcpSocket());
+  return files;
+}
+
 class ForkedChildTest : public TlsPairTest {
  protected:
   void CheckChildOfTwoMembers(TransportOptions of_n1, const TransportOptions& of_n2) {
@@ -70,7 +82,8 @@ class ForkedChildTest : public TlsPairTest {
     // The listening socket, and for each connection one dialled and two accepted descriptors.
     ASSERT_TRUE(process::Eventually([port] { return DescriptorsWithPort(port) == 7; }));
 
-    EXPECT_EQ(ResultInChild([port] { return DescriptorsWithPort(port); }), 1);
+    const auto count = [port] { return DescriptorsWithPort(port); };
+    EXPECT_TRUE(process::Eventually([&] { return ResultInChild(count) == 1; }));
     EXPECT_TRUE(ChildKeeps(of_host.descriptor()));
 
     SendUntilReceived(n2, n1, kN2, kN1, 2);
@@ -84,6 +97,11 @@ TEST_P(ForkedChildTest, KeepsOnlyTheHostsConnection) { CheckChildOfTwoMembers({}
 TEST_P(ForkedChildTest, KeepsOnlyTheHostsConnectionWithTls) {
   CheckChildOfTwoMembers(Options(Files("n1", authority_.Issue(kOfN1))),
                          Options(Files("n2", authority_.Issue(kOfN2))));
+}
+
+TEST_P(ForkedChildTest, KeepsOnlyTheHostsConnectionAmongManyFiles) {
+  const std::vector<Descriptor> files = ManyOpenFiles();
+  CheckChildOfTwoMembers({}, {});
 }
 
 TEST(DropOnForkTest, NumberOfDroppedSocketStaysTakenUntilExec) {
@@ -108,7 +126,7 @@ TEST(SocketMarkTest, FindsASocketOnlyIfItAloneHasMarkAndAddress) {
   const auto other = ListeningSocket::Open("127.0.0.1:0", "--listen");
   ASSERT_OK(target);
   ASSERT_OK(other);
-  const SocketMark mark(target->address(), 5000);
+  SocketMark mark(target->address(), 5000);
   const auto put_mark = [ms = mark.timeout_ms()](const Stranger& on) {
     EXPECT_EQ(setsockopt(on.descriptor(), IPPROTO_TCP, TCP_USER_TIMEOUT, &ms, sizeof(ms)), 0);
   };
@@ -116,13 +134,18 @@ TEST(SocketMarkTest, FindsASocketOnlyIfItAloneHasMarkAndAddress) {
   const Stranger second(target->address());
   const Stranger elsewhere(other->address());
   put_mark(elsewhere);
-  EXPECT_EQ(mark.Find(), std::nullopt);
+  EXPECT_EQ(Search(mark), std::nullopt);
   put_mark(first);
-  EXPECT_EQ(mark.Find(), SocketId::Of(first.descriptor()));
+  EXPECT_EQ(Search(mark), SocketId::Of(first.descriptor()));
   put_mark(second);
-  EXPECT_EQ(mark.Find(), std::nullopt);
+  EXPECT_EQ(Search(mark), std::nullopt);
   DropOnFork(SocketId::Of(first.descriptor()));
-  EXPECT_EQ(mark.Find(), SocketId::Of(second.descriptor()));
+  EXPECT_EQ(Search(mark), SocketId::Of(second.descriptor()));
+}
+
+TEST(SocketMarkTest, SearchAmongManyFilesTakesSeveralSteps) {
+  const std::vector<Descriptor> files = ManyOpenFiles();
+  EXPECT_FALSE(SocketMark("127.0.0.1:1", 5000).SearchOn());
 }
 
 }  // namespace
