@@ -1,6 +1,6 @@
 // Owns a file descriptor.
-#ifndef BASE_DESCRIPTOR_H_
-#define BASE_DESCRIPTOR_H_
+#ifndef TENURE_BASE_DESCRIPTOR_H_
+#define TENURE_BASE_DESCRIPTOR_H_
 
 #include <fcntl.h>
 #include <unistd.h>
@@ -49,4 +49,4 @@ class Descriptor {
 
 }  // namespace tenure
 
-#endif  // BASE_DESCRIPTOR_H_
+#endif  // TENURE_BASE_DESCRIPTOR_H_

@@ -35,8 +35,13 @@ absl::Status tenure_signal::GetDescriptor(int* fd) const {
       return absl::ResourceExhaustedError(
           "cannot open a descriptor for the signal: raise the limit of open files (ulimit -n)");
     }
-    event_ = std::make_shared<tenure::Descriptor>(std::move(event));
     event_pid_ = getpid();
+    // A daemon closes all inherited descriptors. So in a child, the number may be the host's.
+    const auto close_in_owner = [pid = event_pid_](tenure::Descriptor* last) {
+      if (pid != getpid()) static_cast<void>(last->Release());
+      delete last;
+    };
+    event_.reset(new tenure::Descriptor(std::move(event)), close_in_owner);
     writes_event_ = {token_, [event = event_, pid = event_pid_] {
                        if (pid == getpid()) eventfd_write(event->get(), 1);
                      }};

@@ -1,4 +1,6 @@
 // http::RunIdempotentAsync, and the part of http::RunIdempotent that is not in its headers.
+#include <unistd.h>
+
 #include <atomic>
 #include <memory>
 #include <optional>
@@ -103,6 +105,7 @@ class AsyncExchange : public std::enable_shared_from_this<AsyncExchange> {
   }
 
   void OnHandled(absl::StatusOr<Response> made) {
+    if (getpid() != process_) return;  // only the parent of a fork answers its client
     stored_ = exchange_.Offer(std::move(made));
     if (!exchange_.has_key()) return Return(exchange_.AnswerWithoutKey(stored_));
     exchange_.End(attempt_, stored_, [self = shared_from_this()](const absl::Status& ended) {
@@ -116,6 +119,7 @@ class AsyncExchange : public std::enable_shared_from_this<AsyncExchange> {
     client_internal::RunCallback(done, std::move(answer));
   }
 
+  const pid_t process_ = getpid();
   const Options options_;
   internal::Exchange exchange_;
   AsyncHandler handler_;

@@ -1,4 +1,5 @@
 // The three ways to await a loss, and freeing around a callback.
+#include <fcntl.h>
 #include <poll.h>
 
 #include <atomic>
@@ -6,6 +7,7 @@
 #include <thread>
 
 #include "tests/c/fixture.h"
+#include "tests/client/in_child.h"
 
 namespace tenure::c {
 namespace {
@@ -102,6 +104,21 @@ TEST_F(CSignal, NoCallbackRunsAfterTheFree) {
     ASSERT_EQ(steps, at_free);
     tenure_signal_free(source);
   }
+}
+
+TEST_F(CSignal, ChildThatFreesASignalKeepsItsOwnFileAtThatNumber) {
+  tenure_signal* signal = nullptr;
+  ASSERT_EQ(tenure_signal_new(&signal, error()), TENURE_OK);
+  int fd = -1;
+  ASSERT_EQ(tenure_signal_fd(signal, &fd, error()), TENURE_OK);
+  const auto is_open = [fd] { return fcntl(fd, F_GETFD) != -1; };
+  EXPECT_TRUE(InChild([&] {
+    dup2(STDERR_FILENO, fd);
+    tenure_signal_free(signal);
+    return is_open();
+  }));
+  tenure_signal_free(signal);
+  EXPECT_FALSE(is_open());
 }
 
 }  // namespace

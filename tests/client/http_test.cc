@@ -195,6 +195,17 @@ TEST_F(HttpTest, BothFormsLogTheirRefusalInAForkedChild) {
   }
 }
 
+TEST_F(HttpTest, OnlyTheParentAnswersARequestThatWasUnderWayAtAFork) {
+  const Pending answer = Post();
+  ASSERT_TRUE(world_.RunUntil([&] { return finish_ != nullptr; }, absl::Minutes(1)));
+  EXPECT_TRUE(InChild([&] {
+    finish_ = nullptr;
+    return !answer.ready();
+  }));
+  Finish(http::Response{201});
+  EXPECT_EQ(Wait(answer).status, 201);
+}
+
 TEST_F(HttpTest, CoroutineResumesWithTheAnswer) {
   const Pending answer;
   const Coroutine posting = PostInCoroutine(answer);

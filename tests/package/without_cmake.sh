@@ -45,6 +45,8 @@ expect_tokens 3
 expect_error -DTENURE_WITH_SQLITE env TENURE_CLUSTER=$three TENURE_ID=a TENURE_DATA="$PWD/data" build/first_lock
 expect_error -DTENURE_WITH_GRPC clang++ -std=c++20 -Iinclude -Isrc -M -x c++ include/tenure/impl/grpc.h
 expect_error '-iquote tenure/src' clang++ -std=c++20 -Iinclude -M -x c++ include/tenure/impl/core.h
+expect_error -fexceptions clang++ -std=c++20 -Iinclude -Isrc -fno-exceptions -M -x c++ include/tenure/impl/core.h
+expect_error -fno-fast-math clang++ -std=c++20 -Iinclude -Isrc -ffast-math -M -x c++ include/tenure/impl/core.h
 cd ..
 
 echo "--- The manual's steps, with GCC"

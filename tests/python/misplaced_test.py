@@ -33,6 +33,18 @@ class InProcess(OnMemory):
                 await store.execute_async('k', '', block_the_loop)
         self.assertEqual(store.execute('k', '', lambda attempt: b'booked'), b'booked')
 
+    async def test_refusal_at_the_end_of_a_block_does_not_repeat_the_block(self):
+        async def book(attempt):
+            with elector:
+                runs.append(attempt.number)
+
+        runs = []
+        async with self.c.elector('e', lead) as elector:
+            for _ in range(2):
+                with self.assertRaises(tenure.FailedPrecondition):
+                    await self.c.idempotent('s').execute_async('k', '', book)
+        self.assertEqual(runs, [1])
+
     def test_failure_to_encode_is_stored_even_if_a_refusal_caused_it(self):
         class Refusing(tenure.Serializer):
             to_json = self.misplace
@@ -48,7 +60,7 @@ class InProcess(OnMemory):
             self.assertRaisesRegex(tenure.FailedPrecondition, 'has run.*coroutine', book, 'k')
         self.assertEqual(runs, [1])
 
-    def test_middleware_does_not_store_a_refusal_that_follows_the_status(self):
+    def test_middleware_runs_no_handler_again_that_has_answered_before_a_refusal(self):
         steps, statuses = [self.misplace, bool], []
 
         def app(environ, start_response):
@@ -61,7 +73,7 @@ class InProcess(OnMemory):
         with self.assertLogs('tenure'):
             for _ in range(2):
                 middleware(dict(request), lambda status, *rest: statuses.append(status[:3]))
-        self.assertEqual(statuses, ['500', '201'])
+        self.assertEqual(statuses, ['500', '500'])
 
 
 class InChild(OnCluster):

@@ -2,6 +2,12 @@
 #if __cplusplus < 202002L
 #error "Tenure's sources need C++20: compile this file with -std=c++20"
 #endif
+#ifndef __cpp_exceptions
+#error "Tenure catches the exceptions of your callbacks: compile this file with -fexceptions"
+#endif
+#if __FINITE_MATH_ONLY__
+#error "Tenure checks its options for NaN: compile this file with -fno-fast-math"
+#endif
 #if !__has_include("base/base_sources.inc")
 #error "Tenure's sources are not found: add its folder src to the include path, as in -iquote tenure/src"
 #endif

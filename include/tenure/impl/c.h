@@ -1,5 +1,6 @@
 // The implementation of tenure/c.h, which tenure/cxx17.h also uses. It needs groups.h.
-// Include it in exactly one file of your program (docs/start/without_cmake.md).
+// Include it in exactly one file of your program, best one with no other code
+// (docs/start/without_cmake.md).
 #ifndef TENURE_IMPL_C_H_
 #define TENURE_IMPL_C_H_
 

@@ -1,6 +1,7 @@
 // The implementation of the Raft member, a cluster's client, backups, and what both transports
 // share. It needs core.h. Link libssl.
-// Include it in exactly one file of your program (docs/start/without_cmake.md).
+// Include it in exactly one file of your program, best one with no other code
+// (docs/start/without_cmake.md).
 #ifndef TENURE_IMPL_CLUSTER_H_
 #define TENURE_IMPL_CLUSTER_H_
 

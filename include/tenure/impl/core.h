@@ -1,6 +1,7 @@
 // The implementation of locks, elections and idempotency keys, with Open and StartReplica. By
 // itself, it runs on memory: only. Every program needs this part. Link Abseil and libcrypto.
-// Include it in exactly one file of your program (docs/start/without_cmake.md).
+// Include it in exactly one file of your program, best one with no other code
+// (docs/start/without_cmake.md).
 #ifndef TENURE_IMPL_CORE_H_
 #define TENURE_IMPL_CORE_H_
 

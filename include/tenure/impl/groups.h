@@ -1,5 +1,6 @@
 // The implementation of work groups. It needs core.h.
-// Include it in exactly one file of your program (docs/start/without_cmake.md).
+// Include it in exactly one file of your program, best one with no other code
+// (docs/start/without_cmake.md).
 #ifndef TENURE_IMPL_GROUPS_H_
 #define TENURE_IMPL_GROUPS_H_
 

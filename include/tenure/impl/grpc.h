@@ -1,5 +1,6 @@
 // The implementation of the transport on gRPC's library. It needs cluster.h. Link grpc++.
-// Include it in exactly one file of your program (docs/start/without_cmake.md).
+// Include it in exactly one file of your program, best one with no other code
+// (docs/start/without_cmake.md).
 #ifndef TENURE_IMPL_GRPC_H_
 #define TENURE_IMPL_GRPC_H_
 

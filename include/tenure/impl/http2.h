@@ -1,5 +1,6 @@
 // The implementation of the transport on nghttp2. It needs cluster.h. Link libnghttp2.
-// Include it in exactly one file of your program (docs/start/without_cmake.md).
+// Include it in exactly one file of your program, best one with no other code
+// (docs/start/without_cmake.md).
 #ifndef TENURE_IMPL_HTTP2_H_
 #define TENURE_IMPL_HTTP2_H_
 

@@ -1,6 +1,7 @@
 // The implementation of the backend over Kubernetes' Leases. It needs core.h, and the headers of
 // libcurl and nlohmann-json.
-// Include it in exactly one file of your program (docs/start/without_cmake.md).
+// Include it in exactly one file of your program, best one with no other code
+// (docs/start/without_cmake.md).
 #ifndef TENURE_IMPL_K8S_H_
 #define TENURE_IMPL_K8S_H_
 

@@ -1,5 +1,6 @@
 // The implementation of the sink for metrics. It needs core.h. Link prometheus-cpp-core.
-// Include it in exactly one file of your program (docs/start/without_cmake.md).
+// Include it in exactly one file of your program, best one with no other code
+// (docs/start/without_cmake.md).
 #ifndef TENURE_IMPL_PROMETHEUS_H_
 #define TENURE_IMPL_PROMETHEUS_H_
 

@@ -1,5 +1,6 @@
 // The implementation of a member's storage on disk. It needs cluster.h. Link sqlite3.
-// Include it in exactly one file of your program (docs/start/without_cmake.md).
+// Include it in exactly one file of your program, best one with no other code
+// (docs/start/without_cmake.md).
 #ifndef TENURE_IMPL_SQLITE_H_
 #define TENURE_IMPL_SQLITE_H_
 

@@ -118,8 +118,13 @@ class Worker:
         return self
 
     def __exit__(self, *exception: object) -> None:
-        if self._pid == os.getpid():
+        if self._pid != os.getpid():
+            return
+        try:
             self.close()
+        except errors.Error as error:
+            error.misplaced_call = False  # the block has run, so an idempotent function must not repeat it
+            raise
 
     async def __aexit__(self, *exception: object) -> None:
         if self._pid == os.getpid():

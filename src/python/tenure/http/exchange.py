@@ -98,8 +98,6 @@ class Exchange:
     async def _end_without_database(self, execution: Execution) -> Answer:
         handling = self._handling
         own = self._own_answer()
-        if isinstance(handling.failure, errors.Error) and handling.failure.misplaced_call:
-            return own
         # An exception after a lasting answer is stored as 500, because the handler has run.
         is_lasting = not handling.answer.is_temporary and own.status != 503
         if is_lasting and handling.origin is not Origin.ROUTER:

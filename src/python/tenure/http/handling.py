@@ -83,8 +83,7 @@ def _answer_of(status: int, headers: Mapping[str, str], body: bytes | str) -> An
 async def _complete(cursor: Any, answer: Answer, *, is_async: bool) -> None:
     handling = _current.get(None)
     if handling is None or not handling.has_database:
-        raise errors.misplaced(errors.FailedPrecondition(
-            "complete() needs a middleware that has a `database`, and covers this path"))
+        raise errors.FailedPrecondition("complete() needs a middleware that has a `database`, and covers this path")
     if answer.is_temporary or answer.status < 200:
         raise errors.InvalidArgument(f"the client may retry after a {answer.status}: roll back, and do not store it")
     kit = Kit(cursor, is_async=is_async)
