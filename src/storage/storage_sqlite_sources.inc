@@ -6,5 +6,7 @@
 #include "sqlite/format.cc"
 #include "sqlite/piece_reader.cc"
 #include "sqlite/progress.cc"
+#include "sqlite/read_ahead.cc"
+#include "sqlite/read_watcher.cc"
 #include "sqlite/restore_directory.cc"
 #include "sqlite/sqlite_storage.cc"

@@ -1,7 +1,7 @@
 # These cases use only one thread, so the thread sanitizer's default run skips them.
 if(TENURE_SANITIZE STREQUAL "thread")
   set(files SqliteDamageTest.* SqliteTest.TornLastTransactionIsDropped SqliteTest.FileSizesStayBoundedWhileLogIsTrimmed
-    SqliteTest.Large* VirtualFile*)
+    SqliteTest.Large* ReadAheadTest.* VirtualFile*)
 endif()
 tenure_test(storage_test SOURCES contract_test.cc flawed_storage.cc storage_image_test.cc
   DEPS tenure_schema tenure_storage tenure_storage_contract tenure_testing tenure_transport
@@ -19,6 +19,6 @@ if(TENURE_BUILD_SQLITE)
     ARCHIVE_OUTPUT_DIRECTORY ${PROJECT_BINARY_DIR}/layers)
 
   target_sources(storage_test PRIVATE sqlite/format_test.cc sqlite/sqlite_test.cc sqlite/damage_test.cc
-    sqlite/virtual_files_test.cc)
+    sqlite/read_ahead_test.cc sqlite/virtual_files_test.cc)
   target_link_libraries(storage_test PRIVATE tenure_virtual_files)
 endif()

@@ -18,6 +18,7 @@
 #include "storage/sqlite/directory.h"
 #include "storage/sqlite/format.h"
 #include "storage/sqlite/progress.h"
+#include "storage/sqlite/read_ahead.h"
 #include "tenure/raft_types.h"
 
 namespace tenure::sqlite {
@@ -111,12 +112,13 @@ class Database {
   absl::Status Damage(absl::string_view why) const { return Damaged(directory_->database(), why); }
   Index last_index() const { return trimmed_through_ + digests_.size(); }
 
-  const std::unique_ptr<Directory> directory_;
+  const std::unique_ptr<Directory> directory_;  // first, because it must outlive the connections
   Connection writer_;
   Statements statements_;  // prepared on writer_
   Table log_, pieces_;     // prepared on writer_
   Connection reader_;      // reads parts of snapshots without waiting for a transaction
   Statement read_piece_;
+  std::optional<ReadAhead> writer_ahead_, reader_ahead_;
 
   std::uint32_t format_ = 1;   // the highest WriteBatch::data_format so far
   bool log_followed_ = false;  // Head::log_follows at Open: a Checkpoint was interrupted

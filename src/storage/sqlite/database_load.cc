@@ -7,6 +7,7 @@
 
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
+#include "base/require.h"
 #include "storage/sqlite/database.h"
 #include "tenure/errors.h"
 
@@ -57,11 +58,13 @@ absl::Status Database::Load(LogImage* image, Report report) {
       Connection::Open(directory_->database(), /*create=*/true, directory_->vfs());
   if (!opened.ok()) return opened.status();
   writer_ = *std::move(opened);
+  directory_->EnablePrefetch();
   const absl::StatusOr<bool> is_new = IsNew(*bytes);
   if (!is_new.ok()) return is_new.status();
   if (*is_new) {
     if (absl::Status created = Create(); !created.ok()) return created;
   }
+  writer_ahead_.emplace(writer_, *directory_);
   const absl::StatusOr<std::uint64_t> used_bytes = UsedBytes();
   if (!used_bytes.ok()) return used_bytes.status();
   // One pass checks the pages, and one the digests.
@@ -249,6 +252,7 @@ absl::Status Database::PrepareHead() {
 }
 
 absl::Status Database::Prepare() {
+  Require(!reader_.open(), "a database begins only once");
   if (absl::Status prepared = PrepareHead(); !prepared.ok()) return prepared;
   struct {
     Statement* statement;
@@ -278,6 +282,7 @@ absl::Status Database::Prepare() {
       reader_.Prepare("SELECT digest,content FROM pieces WHERE number=?");
   if (!read.ok()) return read.status();
   read_piece_ = *std::move(read);
+  reader_ahead_.emplace(reader_, *directory_);
   return absl::OkStatus();
 }
 

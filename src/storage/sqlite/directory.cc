@@ -18,6 +18,7 @@
 #include "absl/strings/str_cat.h"
 #include "base/close_on_fork.h"
 #include "base/descriptor.h"
+#include "base/require.h"
 #include "tenure/errors.h"
 
 namespace tenure::sqlite {
@@ -50,7 +51,10 @@ std::string ParentOf(const std::string& path) {
 class SystemDirectory final : public Directory {
  public:
   SystemDirectory(std::string path, int lock) : path_(std::move(path)), lock_(lock) {}
-  ~SystemDirectory() override { CloseCloseOnFork(lock_); }
+  ~SystemDirectory() override {
+    for_prefetch_.Close();  // before the next storage can open the database
+    CloseCloseOnFork(lock_);
+  }
 
   std::string database() const override { return path_ + "/tenure.db"; }
   absl::StatusOr<std::uint64_t> FileBytes(const std::string& file) const override;
@@ -63,10 +67,15 @@ class SystemDirectory final : public Directory {
   bool FilesMissing() override;
   void UseReserve() override;
   void KeepReserve() override;
+  void EnablePrefetch() override;
+  void Prefetch(std::uint64_t offset, std::uint64_t bytes) const override;
 
  private:
   const std::string path_;
   const int lock_;
+  // A descriptor of the database. To close it drops all of this process's locks on that file, also
+  // those of SQLite (fcntl(2), Advisory record locking). So only the destructor closes it.
+  Descriptor for_prefetch_;
   bool reserve_tried_ = false;
   // By absolute path, because the host program may change its working directory.
   std::map<std::string, std::pair<dev_t, ino_t>> files_;
@@ -134,6 +143,24 @@ void SystemDirectory::KeepReserve() {
   // that lacks the call, such as ZFS, gets no reserve (fallocate(2)).
   if (file.open() && fallocate(file.get(), FALLOC_FL_KEEP_SIZE, 0, bytes) != 0)
     unlink((path_ + kReserveFile).c_str());
+}
+
+void SystemDirectory::EnablePrefetch() {
+  Require(!for_prefetch_.open(), "no descriptor of an open database is closed");
+  // SQLite holds no lock yet, so AboveStandardStreams may close a descriptor.
+  for_prefetch_ = Descriptor(AboveStandardStreams(open(database().c_str(), O_RDONLY | O_CLOEXEC)));
+}
+
+void SystemDirectory::Prefetch(std::uint64_t offset, std::uint64_t bytes) const {
+  if (!for_prefetch_.open()) return;
+  // Linux cuts a hint to the disk's greatest request, or to its read-ahead if that is more
+  // (force_page_cache_ra in its mm/readahead.c). So further hints ask for the rest. They read
+  // nothing twice.
+  constexpr std::uint64_t kUsualReadAheadBytes = 128 << 10;
+  for (std::uint64_t done = 0; done < bytes; done += kUsualReadAheadBytes) {
+    posix_fadvise(for_prefetch_.get(), static_cast<off_t>(offset + done),
+                  static_cast<off_t>(bytes - done), POSIX_FADV_WILLNEED);
+  }
 }
 
 absl::StatusOr<std::uint64_t> SystemDirectory::FileBytes(const std::string& file) const {

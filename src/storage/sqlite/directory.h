@@ -48,6 +48,13 @@ class Directory {
   // UseReserve() deletes the file then. KeepReserve() creates it if there is ample room.
   virtual void UseReserve() {}
   virtual void KeepReserve() {}
+
+  // Call it once, when the database exists, and before its first statement. This object must then
+  // outlive all connections.
+  virtual void EnablePrefetch() {}
+  // Asks the system to read a range of the database into its cache. It is only a hint, so it
+  // reports no error. Thread-safe.
+  virtual void Prefetch(std::uint64_t /*offset*/, std::uint64_t /*bytes*/) const {}
 };
 
 // A data directory has a subdirectory of this name until a restore into it is complete.

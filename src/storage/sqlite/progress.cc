@@ -3,7 +3,6 @@
 #include <algorithm>
 
 #include "absl/strings/str_cat.h"
-#include "base/require.h"
 
 namespace tenure::sqlite {
 namespace {
@@ -19,34 +18,22 @@ Progress::Progress(Connection& connection, const char* what, std::uint64_t data_
       expected_bytes_(data_bytes * static_cast<std::uint64_t>(passes)),
       report_(report) {
   if (data_bytes <= kSilentBytes) return;
-  // SQLite makes every call to the file through pMethods: https://sqlite.org/c3ref/file.html.
-  file_ = connection.file();
-  Require(file_ != nullptr && file_->pMethods != nullptr, "a database with data has an open file");
-  original_ = file_->pMethods;
-  methods_ = {*original_, this};
-  methods_.table.xRead = Read;
-  file_->pMethods = &methods_.table;
+  watcher_.emplace(connection, [this](std::uint64_t, std::uint64_t bytes) { OnRead(bytes); });
   ReportTenths(0);
 }
 
-Progress::~Progress() {
-  if (file_ != nullptr) file_->pMethods = original_;
-}
-
 void Progress::Finish() const {
-  if (file_ != nullptr) ReportTenths(10);
+  if (watcher_.has_value()) ReportTenths(10);
 }
 
-int Progress::Read(sqlite3_file* file, void* to, int bytes, sqlite3_int64 offset) {
-  Progress& self = *reinterpret_cast<const Methods*>(file->pMethods)->progress;
-  self.read_bytes_ += static_cast<std::uint64_t>(bytes);
+void Progress::OnRead(std::uint64_t bytes) {
+  read_bytes_ += bytes;
   // expected_bytes_ is an estimate, so only Finish reports the last tenth.
-  const auto tenths = std::min<std::uint64_t>(9, self.read_bytes_ * 10 / self.expected_bytes_);
-  if (tenths > self.tenths_) {
-    self.tenths_ = tenths;
-    self.ReportTenths(tenths);
+  const auto tenths = std::min<std::uint64_t>(9, read_bytes_ * 10 / expected_bytes_);
+  if (tenths > tenths_) {
+    tenths_ = tenths;
+    ReportTenths(tenths);
   }
-  return self.original_->xRead(file, to, bytes, offset);
 }
 
 void Progress::ReportTenths(std::uint64_t tenths) const {

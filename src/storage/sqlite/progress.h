@@ -2,13 +2,13 @@
 #ifndef TENURE_STORAGE_SQLITE_PROGRESS_H_
 #define TENURE_STORAGE_SQLITE_PROGRESS_H_
 
-#include <sqlite3.h>
-
 #include <cstdint>
+#include <optional>
 
 #include "absl/functional/function_ref.h"
 #include "absl/strings/string_view.h"
 #include "storage/sqlite/connection.h"
+#include "storage/sqlite/read_watcher.h"
 
 namespace tenure::sqlite {
 
@@ -25,31 +25,20 @@ class Progress {
   // for each tenth. Reports nothing if the data is small. The arguments must outlive this object.
   Progress(Connection& connection, const char* what, std::uint64_t data_bytes, int passes,
            Report report);
-  Progress(const Progress&) = delete;
-  Progress& operator=(const Progress&) = delete;
-  ~Progress();
 
   // Reports 100 %. Call it when the step has succeeded.
   void Finish() const;
 
  private:
-  // The file's methods, with Read in place of xRead. Read finds this object through them.
-  struct Methods {
-    sqlite3_io_methods table;
-    Progress* progress;
-  };
-
-  static int Read(sqlite3_file* file, void* to, int bytes, sqlite3_int64 offset);
+  void OnRead(std::uint64_t bytes);
   void ReportTenths(std::uint64_t tenths) const;
 
   const char* const what_;
   const std::uint64_t expected_bytes_;
   const Report report_;
-  sqlite3_file* file_ = nullptr;  // null if the data is small
-  const sqlite3_io_methods* original_ = nullptr;
-  Methods methods_ = {};
   std::uint64_t read_bytes_ = 0;
-  std::uint64_t tenths_ = 0;  // as last reported
+  std::uint64_t tenths_ = 0;            // as last reported
+  std::optional<ReadWatcher> watcher_;  // absent if the data is small
 };
 
 }  // namespace tenure::sqlite

@@ -48,6 +48,9 @@ class VirtualDirectory final : public Directory {
     for (char& byte : nonce) byte = static_cast<char>(files_.random_.Below(256));
     return nonce;
   }
+  void Prefetch(std::uint64_t offset, std::uint64_t bytes) const override {
+    files_.NoteRead(database(), offset, bytes);
+  }
 
  private:
   VirtualFiles& files_;
@@ -62,6 +65,11 @@ VirtualFiles::~VirtualFiles() = default;
 
 std::unique_ptr<Directory> VirtualFiles::Hold() {
   return std::make_unique<VirtualDirectory>(*this);
+}
+
+void VirtualFiles::NoteRead(const std::string& name, std::uint64_t offset,
+                            std::uint64_t bytes) const {
+  if (on_read_ && name == kDatabaseName) on_read_(offset, bytes);
 }
 
 VirtualFile* VirtualFiles::Find(const std::string& name) {

@@ -4,10 +4,12 @@
 #define TENURE_TESTS_STORAGE_SQLITE_VIRTUAL_FILES_H_
 
 #include <cstdint>
+#include <functional>
 #include <limits>
 #include <map>
 #include <memory>
 #include <string>
+#include <utility>
 
 #include "raft/prng.h"
 #include "storage/sqlite/directory.h"
@@ -27,6 +29,9 @@ class VirtualFiles {
 
   // The directory for Database::Open. It must not outlive this object.
   std::unique_ptr<Directory> Hold();
+  // Tells of each read and each prefetch of the database file.
+  using OnRead = std::function<void(std::uint64_t offset, std::uint64_t bytes)>;
+  void WatchReads(OnRead on_read) { on_read_ = std::move(on_read); }
 
   // ---- Faults to inject while a database is open
   void FailNextWrite() { fail_write_ = true; }
@@ -77,6 +82,7 @@ class VirtualFiles {
   int Write(VirtualFile& file, std::uint64_t at, absl::string_view data);
   int Sync(VirtualFile& file);
   int SyncNames();
+  void NoteRead(const std::string& name, std::uint64_t offset, std::uint64_t bytes) const;
   VirtualFile* Find(const std::string& name);
 
   raft::Prng random_;
@@ -90,6 +96,7 @@ class VirtualFiles {
   bool fail_sync_ = false;
   std::string last_fault_;
   std::uint64_t database_syncs_ = 0;
+  OnRead on_read_;
   const std::unique_ptr<Vfs> vfs_;
 };
 

@@ -87,6 +87,7 @@ struct Vfs::Calls {
     const std::string& bytes = Of(file).file->bytes();
     const std::size_t begin = std::min(static_cast<std::size_t>(at), bytes.size());
     const std::size_t got = std::min(static_cast<std::size_t>(count), bytes.size() - begin);
+    FilesOf(file).NoteRead(Of(file).name, begin, got);
     std::memcpy(to, bytes.data() + begin, got);
     if (got == static_cast<std::size_t>(count)) return SQLITE_OK;
     std::memset(static_cast<char*>(to) + got, 0, static_cast<std::size_t>(count) - got);
