@@ -12,6 +12,21 @@ inline std::uint64_t LogRoomOn(std::uint64_t disk_bytes) {
   return std::max<std::uint64_t>(disk_bytes / 8, 1 << 20);
 }
 
+// The least log that a snapshot waits for, whatever `snapshot_log_bytes` is. Otherwise a large
+// state would be written again and again for a little log.
+inline std::uint64_t LogBeforeLargeSnapshot(std::uint64_t last_bytes, std::uint64_t disk_bytes,
+                                            std::uint64_t log_bytes_max) {
+  constexpr std::uint64_t kLargeBytes = 256 << 20;
+  if (last_bytes < kLargeBytes) return 0;
+  const std::uint64_t eighth = last_bytes / 8;
+  // On such a disk, a longer log could lower the key capacity. That of a larger disk already allows
+  // for a full log.
+  if (LogRoomOn(disk_bytes) < log_bytes_max) return eighth;
+  // A member's memory is sized with `log_bytes_max` for the log. At its peak, the log takes up to
+  // three times the size at which a snapshot is due (docs/operate/sizing.md, The log).
+  return std::max(eighth, std::min(last_bytes / 2, log_bytes_max / 4));
+}
+
 // The size of the log at which a snapshot is due, if the last one had `last_bytes`. The last two
 // arguments are those of MemberOptions.
 inline std::uint64_t SnapshotDueAt(std::uint64_t last_bytes, std::uint64_t disk_bytes,
@@ -20,12 +35,8 @@ inline std::uint64_t SnapshotDueAt(std::uint64_t last_bytes, std::uint64_t disk_
   // kLogAtLeast. Snapshots then add a quarter to the disk's writes.
   constexpr std::uint64_t kLogPerSnapshot = 4;
   constexpr std::uint64_t kLogAtLeast = 8 << 20;
-  // A snapshot of at least kLargeBytes waits for this fraction of its size in the log. Otherwise a
-  // large state would be written again and again for a little log.
-  constexpr std::uint64_t kLargeBytes = 256 << 20;
-  constexpr std::uint64_t kLargePerLog = 8;
   const std::uint64_t worth = std::max(kLogAtLeast, kLogPerSnapshot * last_bytes);
-  const std::uint64_t least = last_bytes < kLargeBytes ? 0 : last_bytes / kLargePerLog;
+  const std::uint64_t least = LogBeforeLargeSnapshot(last_bytes, disk_bytes, log_bytes_max);
   return std::min(
       {worth, std::max(snapshot_log_bytes, least), log_bytes_max / 2, LogRoomOn(disk_bytes) / 2});
 }

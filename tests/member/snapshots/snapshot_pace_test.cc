@@ -77,18 +77,23 @@ TEST_F(SnapshotPaceTest, PiecesGrowWhileTheLogGrowsFastAndShrinkAfterwards) {
   }
 }
 
-TEST_F(SnapshotPaceTest, SnapshotOf256MibOrMoreWaitsForAnEighthOfItsSizeInTheLog) {
+TEST_F(SnapshotPaceTest, SnapshotOf256MibOrMoreWaitsForAsMuchLogAsMemoryAndDiskAllow) {
   const raft::Payload mebibyte = Bytes(std::string(kMib, 'x'));
-  const auto log_mib_until_due = [&](std::uint64_t snapshot_bytes, std::size_t log_bytes_max) {
+  const auto log_mib_until_due = [&](std::uint64_t snapshot_bytes, std::size_t log_bytes_max,
+                                     std::uint64_t disk_bytes = kNoLimit) {
     StartAfterASnapshotOf(snapshot_bytes);
     Snapshots snapshots(&disk_, {.log_bytes_max = log_bytes_max, .snapshot_log_bytes = 4 * kMib});
+    snapshots.SetDiskBytes(disk_bytes);
     int mib = 0;
     for (; mib < 200 && !WriteAPiece(snapshots).has_value(); ++mib) Grow(mebibyte);
     return mib;
   };
   EXPECT_EQ(log_mib_until_due(256 * kMib - 1, 1024 * kMib), 4);
-  EXPECT_EQ(log_mib_until_due(256 * kMib, 1024 * kMib), 32);
-  EXPECT_EQ(log_mib_until_due(800 * kMib, 1024 * kMib), 100);
+  EXPECT_EQ(log_mib_until_due(300 * kMib, 1024 * kMib), 150) << "half of the snapshot";
+  EXPECT_EQ(log_mib_until_due(800 * kMib, 512 * kMib), 128) << "a quarter of the log's limit";
+  EXPECT_EQ(log_mib_until_due(1200 * kMib, 512 * kMib), 150) << "an eighth of the snapshot";
+  EXPECT_EQ(log_mib_until_due(256 * kMib, 512 * kMib, 4096 * kMib), 128);
+  EXPECT_EQ(log_mib_until_due(256 * kMib, 512 * kMib, 4095 * kMib), 32) << "a small disk";
   EXPECT_EQ(log_mib_until_due(800 * kMib, 40 * kMib), 20) << "half of the log's limit";
 }
 
