@@ -64,7 +64,8 @@ absl::Status Database::Load(LogImage* image, Report report) {
   if (*is_new) {
     if (absl::Status created = Create(); !created.ok()) return created;
   }
-  writer_ahead_.emplace(writer_, *directory_);
+  ReadAhead& ahead = writer_ahead_.emplace(writer_, *directory_);
+  ahead.set_eager(true);
   const absl::StatusOr<std::uint64_t> used_bytes = UsedBytes();
   if (!used_bytes.ok()) return used_bytes.status();
   // One pass checks the pages, and one the digests.
@@ -83,6 +84,7 @@ absl::Status Database::Load(LogImage* image, Report report) {
   if (absl::Status loaded = LoadLog(*head, &head->held.entries); !loaded.ok()) return loaded;
   if (absl::Status loaded = LoadPieces(*head, &begins); !loaded.ok()) return loaded;
   *image = LogImage(std::move(head->held), head->first_piece, begins, head->next_piece);
+  ahead.set_eager(false);
   progress.Finish();
   return absl::OkStatus();
 }

@@ -22,7 +22,8 @@ void ReadAhead::OnRead(std::uint64_t offset) {
   last_offset_ = offset;
   close_reads_ = step_bytes <= kScanStepBytesMax ? close_reads_ + 1 : 1;
   const std::uint64_t block = offset - offset % kScanBlockBytes;
-  if (close_reads_ < kScanReadsMin || block == last_block_) return;
+  const bool scans = eager_ || close_reads_ >= kScanReadsMin;
+  if (!scans || block == last_block_) return;
   last_block_ = block;
   directory_.Prefetch(block, kScanBlockBytes);
 }

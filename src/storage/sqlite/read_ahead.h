@@ -19,10 +19,14 @@ class ReadAhead {
   // The arguments must outlive this object.
   ReadAhead(Connection& connection, const Directory& directory);
 
+  // While this is set, each read prefetches its block. Set it for a step that reads all data.
+  void set_eager(bool eager) { eager_ = eager; }
+
  private:
   void OnRead(std::uint64_t offset);
 
   const Directory& directory_;
+  bool eager_ = false;
   std::uint64_t last_offset_ = 0;
   std::uint64_t close_reads_ = 0;            // in a row, with the last one
   std::optional<std::uint64_t> last_block_;  // the offset of the last prefetch

@@ -79,6 +79,7 @@ class ReadAheadTest : public ::testing::Test {
 TEST_F(ReadAheadTest, StartReadsInLargeRequests) {
   Restart();
   ExpectOneSnapshotInLargeRequests();
+  EXPECT_LE(requests_, 12U);
 }
 
 TEST_F(ReadAheadTest, SnapshotIsReadInLargeRequests) {
