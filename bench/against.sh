@@ -44,5 +44,7 @@ done
 if [ -e "$prefix/include/tenure/elector.h" ]; then  # the first releases have no Elector
   "${CXX:-c++}" -std=c++20 -O3 -DNDEBUG "${compile_flags[@]}" bench/load/replica_main.cc -o "$out/tenure_driven_replica" "${link_flags[@]}"
 fi
+rm -f "$out/has_http2"
+[ ! -e "$prefix/include/tenure/network_options.h" ] || touch "$out/has_http2"  # for tenure_compare
 ln -sf "$prefix/bin/tenure" "$out/tenure"
 echo "$out"

@@ -23,8 +23,10 @@
 # For --peers, --tls and --instructions; alone, each implies --peers:
 #   --shapes=A,B        of processes, one, leader, threads, members, replicas, replica-threads, handover, dropped, dropped-processes,
 #                       routed-100, routed-90, routed-50, routed-0, pair, once, once-processes, callbacks, memory and memory-threads
-#   --systems=A,B       of grpc, http2, redis, grpc-disk, http2-disk, on-etcd (Tenure on etcd), etcd, new-etcd and zookeeper
+#   --systems=A,B       of grpc, http2, redlock, wait (Redis with WAIT), redis, grpc-disk, http2-disk, redlock-disk, wait-disk,
+#                       on-etcd (Tenure on etcd), etcd, new-etcd and zookeeper
 #   --against=COMMIT    adds that commit's Tenure; or give the prefix of an installed one
+#   --against-name=NAME that build's name in the tables
 #   --pacing-off=A,B    for each of these rules, adds each Tenure system without it
 #   --own-groups        adds Tenure and Redis with a scheduling group for each server
 # These three also take --seconds=S, --warmup=S, --java-warmup=S, --rounds=N, --processes=N, --threads=N and --json=FILE.
@@ -94,7 +96,7 @@ case $mode in
   peers)
     tests/setup.sh bench || echo "Going on with the peers that are installed." >&2
     command+=(--svg=build/release/bench.svg)
-    short+=("--systems=grpc,http2,redis") ;;
+    short+=("--systems=grpc,http2,redlock,wait,redis") ;;
   tls)
     examples/certificates.sh "$TMPDIR/certificates" n1 n2 n3 --client=client >/dev/null
     command+=(--certificates="$TMPDIR/certificates" --systems="${transport:-grpc}" "--shapes=processes,one,threads,callbacks") ;;

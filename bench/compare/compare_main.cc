@@ -65,6 +65,7 @@ void CompareAll(const std::vector<Comparison>& plan, const RunOptions& options) 
     if (!options.json.empty()) WriteFile(options.json, all.dump(2));
     if (!options.svg.empty()) WriteFile(options.svg, Plot(all["shapes"]));
   }
+  PrintRatios(all["shapes"]);
 }
 
 void CountAll(const std::vector<Comparison>& plan, double seconds) {

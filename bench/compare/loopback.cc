@@ -7,7 +7,9 @@
 #include <unistd.h>
 
 #include <cstdint>
+#include <fstream>
 #include <random>
+#include <sstream>
 
 #include "bench/compare/process.h"
 
@@ -59,6 +61,20 @@ std::string Ask(const std::string& address, const std::string& request, int limi
     answer.append(buffer, static_cast<std::size_t>(n));
   close(fd);
   return answer;
+}
+
+// https://docs.kernel.org/networking/snmp_counter.html describes the counter. The file has pairs of
+// lines: names, and their values.
+std::uint64_t TcpMessagesSent() {
+  std::ifstream file("/proc/net/netstat");
+  for (std::string first, second; std::getline(file, first) && std::getline(file, second);) {
+    std::istringstream names(first);
+    std::istringstream values(second);
+    for (std::string name, value; names >> name && values >> value;) {
+      if (name == "TCPOrigDataSent") return std::stoull(value);
+    }
+  }
+  Abort("/proc/net/netstat lacks TCPOrigDataSent; run the benchmark on Linux 3.15 or later");
 }
 
 }  // namespace tenure::bench

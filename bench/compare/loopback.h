@@ -2,6 +2,7 @@
 #ifndef TENURE_BENCH_COMPARE_LOOPBACK_H_
 #define TENURE_BENCH_COMPARE_LOOPBACK_H_
 
+#include <cstdint>
 #include <string>
 
 namespace tenure::bench {
@@ -16,6 +17,9 @@ std::string FreeCluster();
 // Sends `request`, and returns all that the server sends until it closes the connection or is
 // silent for `limit_ms`. Empty if the server does not listen yet.
 std::string Ask(const std::string& address, const std::string& request, int limit_ms = 1000);
+
+// The TCP segments with new data that all processes of this network namespace have sent so far.
+std::uint64_t TcpMessagesSent();
 
 }  // namespace tenure::bench
 

@@ -89,27 +89,47 @@ System Tenure(const std::string& bin, bool http2, bool disk) {
                 .title = StrCat("Tenure, 3 members on ", http2 ? "http2" : "gRPC",
                                 disk ? ", disks" : ", in memory"),
                 .options = {.bin = bin, .http2 = http2, .disk = disk},
-                .references = {"redis"}};
-  if (disk) system.references = {"etcd", "new-etcd", "zookeeper"};
+                .references = {"redlock", "wait", "redis"}};
+  if (disk) system.references = {"redlock-disk", "wait-disk", "etcd", "new-etcd", "zookeeper"};
   return system;
 }
 
 std::vector<System> AllSystems(const std::string& bin) {
+  const TenureServers::Options memory = {.bin = bin};
+  const TenureServers::Options disks = {.bin = bin, .disk = true};
   return {Tenure(bin, false, false),
           Tenure(bin, true, false),
-          {"redis", "Redis, 1 server, in memory", "redis", {.bin = bin}},
+          {"redlock", "Redlock, 3 servers, in memory", "redlock", memory},
+          {"wait", "Redis with WAIT, 3 servers, in memory", "wait", memory},
+          {"redis", "Redis, 1 server, in memory", "redis", memory},
           Tenure(bin, false, true),
           Tenure(bin, true, true),
-          {"on-etcd", "Tenure on etcd, 3 members, disks", "on-etcd", {.bin = bin}, {"etcd"}},
-          {"etcd", "etcd, 3 members, disks", "etcd", {.bin = bin}},
-          {"new-etcd", "newer etcd, 3 members, disks", "etcd", {.bin = bin}},
-          {"zookeeper", "ZooKeeper, 3 servers, disks", "zookeeper", {.bin = bin}}};
+          {"redlock-disk", "Redlock, 3 servers, disks", "redlock", disks},
+          {"wait-disk", "Redis with WAIT, 3 servers, disks", "wait", disks},
+          {"on-etcd", "Tenure on etcd, 3 members, disks", "on-etcd", disks, {"etcd"}},
+          {"etcd", "etcd, 3 members, disks", "etcd", disks},
+          {"new-etcd", "newer etcd, 3 members, disks", "etcd", disks},
+          {"zookeeper", "ZooKeeper, 3 servers, disks", "zookeeper", disks}};
+}
+
+bool UsesRedis(const System& system) {
+  return system.client == "redis" || system.client == "redlock" || system.client == "wait";
+}
+
+// Whether the system's client can do this --work of tenure_load.
+bool CanDo(const System& system, const std::string& work) {
+  if (system.client == "tenure" || work == "own_lock") return true;
+  if (work == "dropped_lock") return UsesRedis(system);
+  if (work == "routed") return system.client == "redis";
+  // Redlock has no queue, and stores no outcomes.
+  if (work == "shared_lock" || work == "execute") return system.client != "redlock";
+  return false;
 }
 
 // Whether tenure_load has the system's client, and this machine its server.
 bool IsInstalled(const System& system) {
 #ifdef TENURE_BENCH_REDIS
-  if (system.client == "redis") return std::filesystem::exists(kRedisProgram);
+  if (UsesRedis(system)) return std::filesystem::exists(kRedisProgram);
 #endif
 #ifdef TENURE_BENCH_ETCD
   if (system.name == "new-etcd") return std::filesystem::exists(kNewEtcdProgram);
@@ -146,9 +166,11 @@ void AddVariants(const System& system, const PlanOptions& options, std::vector<S
 
 // The other build of Tenure, in the place of `system`.
 System Against(System system, const PlanOptions& options) {
-  system.name = StrCat(options.against_name, system.options.disk ? "-disk" : "");
+  system.name = StrCat(options.against_name, system.options.http2 ? "-http2" : "",
+                       system.options.disk ? "-disk" : "");
   system.title.insert(std::string("Tenure").size(), " " + options.against_name);
   system.options.bin = options.against;
+  system.is_other_build = true;
   return system;
 }
 
@@ -161,6 +183,7 @@ void AddOwnGroups(std::vector<System>& systems) {
     if (system.client != "tenure" && system.client != "redis") continue;
     systems.push_back(Variant(system, "groups", "own groups"));
     systems.back().options.own_groups = true;
+    systems.back().is_other_build = system.is_other_build;
     if (system.client == "tenure") systems.back().references.emplace_back("redis-groups");
   }
 }
@@ -178,7 +201,10 @@ std::vector<System> NetworkSystems(const PlanOptions& options) {
     }
     const bool is_tenure = system.client == "tenure";
     if (is_tenure && !options.against.empty()) {
-      System other = Against(Tenure(options.bin, false, system.options.disk), options);
+      // bench/against.sh creates this file. The first releases have only gRPC.
+      const bool http2 =
+          system.options.http2 && std::filesystem::exists(options.against + "/has_http2");
+      System other = Against(Tenure(options.bin, http2, system.options.disk), options);
       system.references.push_back(other.name);
       if (std::none_of(systems.begin(), systems.end(),
                        [&](const System& one) { return one.name == other.name; }))
@@ -192,9 +218,9 @@ std::vector<System> NetworkSystems(const PlanOptions& options) {
 }
 
 // Adds each system of this build with a `keep` of 1 s and of 60 s.
-void AddKeepers(const PlanOptions& options, std::vector<System>& systems) {
+void AddKeepers(std::vector<System>& systems) {
   for (const System& system : std::vector(systems)) {
-    if (system.client != "tenure" || system.options.bin != options.bin) continue;
+    if (system.client != "tenure" || system.is_other_build) continue;
     for (const int seconds : {1, 60}) {
       systems.push_back(Variant(system, StrCat("keep-", seconds), StrCat("keep ", seconds, " s")));
       systems.back().references.emplace_back(system.options.own_groups ? "redis-groups" : "redis");
@@ -219,14 +245,8 @@ std::vector<Comparison> Plan(const PlanOptions& options) {
   for (const Shape& shape : Choose(AllShapes(options.processes, options.threads), options.shapes)) {
     std::vector<System> systems =
         shape.members == Shape::Members::kNone ? MemorySystems(options) : network;
-    if (shape.work == "callbacks")
-      std::erase_if(systems, [](const System& system) { return system.client != "tenure"; });
-    if (shape.work == "dropped_lock" || shape.work == "routed") {
-      std::erase_if(systems, [](const System& system) {
-        return system.client != "tenure" && system.client != "redis";
-      });
-    }
-    if (shape.work == "routed") AddKeepers(options, systems);
+    std::erase_if(systems, [&](const System& system) { return !CanDo(system, shape.work); });
+    if (shape.work == "routed") AddKeepers(systems);
     if (!systems.empty()) plan.push_back({shape, std::move(systems)});
   }
   return plan;

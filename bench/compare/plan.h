@@ -35,9 +35,10 @@ struct System {
   std::string name;
   std::string title;
   std::string client = "tenure";             // tenure_load's --system
-  TenureServers::Options options = {};       // a peer uses only `bin` and `own_groups`
+  TenureServers::Options options = {};       // a peer uses only `bin`, `disk` and `own_groups`
   std::vector<std::string> references = {};  // the names of the systems that it is compared with
   int keep_ms = 0;                           // for the work `routed`
+  bool is_other_build = false;               // the Tenure of --against
 };
 
 // One table of the report.
@@ -53,7 +54,9 @@ struct PlanOptions {
       "processes,one,leader,threads,members,replicas,replica-threads,handover,dropped,"
       "dropped-processes,routed-100,"
       "routed-90,routed-50,routed-0,pair,once,once-processes,callbacks,memory,memory-threads";
-  std::string systems = "grpc,http2,redis,grpc-disk,http2-disk,on-etcd,etcd,new-etcd,zookeeper";
+  std::string systems =
+      "grpc,http2,redlock,wait,redis,grpc-disk,http2-disk,redlock-disk,wait-disk,"
+      "on-etcd,etcd,new-etcd,zookeeper";
   std::string pacing_off;
   std::string certificates;
   std::string against;

@@ -8,7 +8,8 @@
 
 namespace tenure::bench {
 
-// Draws a group of bars for each result of Summarize. Each group has its own linear scale.
+// Draws each result of Summarize as two groups of bars: in memory, and with disks. Each group has
+// its own linear scale. The chart leaves out the build of --against.
 std::string Plot(const Json& summaries);
 
 }  // namespace tenure::bench

@@ -6,6 +6,8 @@
 #include <string>
 #include <utility>
 
+#include "absl/strings/str_format.h"
+
 namespace tenure::bench {
 namespace {
 
@@ -16,6 +18,7 @@ constexpr std::pair<const char*, double Figures::*> kFigures[] = {
     {"p999_us", &Figures::p999_us},
     {"client_cpu_us", &Figures::client_cpu_us},
     {"server_cpu_us", &Figures::server_cpu_us},
+    {"messages", &Figures::messages},
     {"slowest_percent", &Figures::slowest_percent}};
 
 Json Spread(std::vector<double> values) {
@@ -25,7 +28,11 @@ Json Spread(std::vector<double> values) {
 }
 
 Json Row(const System& system, const std::vector<Figures>& rounds) {
-  Json row{{"system", system.name}, {"title", system.title}, {"ratios", Json::array()}};
+  Json row{{"system", system.name},
+           {"title", system.title},
+           {"disk", system.options.disk},
+           {"other_build", system.is_other_build},
+           {"ratios", Json::array()}};
   for (const auto& [name, figure] : kFigures) {
     std::vector<double> values;
     for (std::size_t r = 0; r < rounds.size(); ++r) {
@@ -49,6 +56,11 @@ Json Ratio(const std::vector<Figures>& ours, const std::vector<Figures>& theirs,
 
 double Throughput(const Figures& figures) { return figures.cycles_per_second; }
 double TotalCpu(const Figures& figures) { return figures.client_cpu_us + figures.server_cpu_us; }
+
+// For example "grpc / redlock".
+std::string NameOfRatio(const Json& row, const Json& ratio) {
+  return row["system"].get<std::string>() + " / " + ratio["to"].get<std::string>();
+}
 
 }  // namespace
 
@@ -74,9 +86,9 @@ Json Summarize(const Comparison& comparison, const std::vector<std::vector<Figur
 
 void PrintTable(const Json& summary) {
   const auto text = [](const Json& value) { return value.get_ref<const std::string&>().c_str(); };
-  std::printf("\n%s: %s\n  %-58s %10s %10s %10s %10s %10s %10s %10s\n", text(summary["shape"]),
+  std::printf("\n%s: %s\n  %-58s %10s %10s %10s %10s %10s %10s %10s %10s\n", text(summary["shape"]),
               text(summary["title"]), "", "cycles/s", "p50 us", "p99 us", "p99.9 us", "client CPU",
-              "server CPU", "slowest %");
+              "server CPU", "messages", "slowest %");
   for (const Json& row : summary["systems"]) {
     std::printf("  %-58s", text(row["title"]));
     for (const auto& [name, figure] : kFigures) {
@@ -87,8 +99,7 @@ void PrintTable(const Json& summary) {
   }
   for (const Json& row : summary["systems"]) {
     for (const Json& ratio : row["ratios"]) {
-      const std::string pair = std::string(text(row["system"])) + " / " + text(ratio["to"]);
-      std::printf("    %-40s", pair.c_str());
+      std::printf("    %-40s", NameOfRatio(row, ratio).c_str());
       for (const auto& [label, name] :
            {std::pair{"cycles/s", "cycles_per_second"}, {"CPU", "cpu"}}) {
         std::printf("   %s %5.2f (%.2f to %.2f)", label, ratio[name]["median"].get<double>(),
@@ -97,6 +108,31 @@ void PrintTable(const Json& summary) {
       std::printf("\n");
     }
   }
+}
+
+void PrintRatios(const Json& summaries) {
+  std::vector<std::string> shapes;
+  Json lines = Json::object();  // by the ratio's name, and then by shape
+  for (const Json& summary : summaries) {
+    shapes.push_back(summary["shape"]);
+    for (const Json& row : summary["systems"]) {
+      for (const Json& ratio : row["ratios"]) {
+        const double median = ratio["cycles_per_second"]["median"];
+        lines[NameOfRatio(row, ratio)][shapes.back()] = absl::StrFormat("%.2f", median);
+      }
+    }
+  }
+  if (lines.empty()) return;
+  const auto print_cell = [](const std::string& shape, const std::string& text) {
+    std::printf("  %*s", std::max(6, static_cast<int>(shape.size())), text.c_str());
+  };
+  std::printf("\n%-42s", "Ratios of cycles a second");
+  for (const std::string& shape : shapes) print_cell(shape, shape);
+  for (const auto& line : lines.items()) {
+    std::printf("\n  %-40s", line.key().c_str());
+    for (const std::string& shape : shapes) print_cell(shape, line.value().value(shape, "-"));
+  }
+  std::printf("\n");
 }
 
 }  // namespace tenure::bench

@@ -18,6 +18,9 @@ Json Summarize(const Comparison& comparison, const std::vector<std::vector<Figur
 
 void PrintTable(const Json& summary);
 
+// Prints the ratios of throughput once more, with a column for each of Summarize's results.
+void PrintRatios(const Json& summaries);
+
 }  // namespace tenure::bench
 
 #endif  // TENURE_BENCH_COMPARE_REPORT_H_

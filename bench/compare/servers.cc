@@ -25,17 +25,15 @@ CommandLine InGroup(bool own, CommandLine command) {
 
 }  // namespace
 
-void Servers::AwaitLeader(const std::vector<std::string>& addresses, const std::string& request,
-                          const std::string& sign) {
+std::string Servers::AwaitAnswer(const std::vector<std::string>& addresses,
+                                 const std::string& request, const std::string& sign) {
   const auto deadline = std::chrono::steady_clock::now() + std::chrono::minutes(2);
   while (std::chrono::steady_clock::now() < deadline) {
     for (const auto& process : processes_) process->RequireRunning();
     for (const std::string& address : addresses) {
-      if (Ask(address, request).find(sign) == std::string::npos) continue;
-      address_ = address;
-      return;
+      if (Ask(address, request).find(sign) != std::string::npos) return address;
     }
-    std::this_thread::sleep_for(std::chrono::milliseconds(50));
+    std::this_thread::sleep_for(std::chrono::milliseconds(10));
   }
   Abort(StrCat("no server answered '", sign, "' within two minutes"));
 }
@@ -69,11 +67,40 @@ TenureServers::TenureServers(const Options& options) {
                   "client.key&tls_ca=", tls, "ca.pem");
 }
 
-RedisServers::RedisServers(bool own_group) {
-  const std::string address = FreeAddress();
-  Start(InGroup(own_group, {kRedisProgram, "--bind", "127.0.0.1", "--port", StrCat(PortOf(address)),
-                            "--dir", directory(), "--save", "", "--appendonly", "no"}));
-  AwaitLeader({address}, "PING\r\nQUIT\r\n", "+PONG");
+RedisServers::RedisServers(Layout layout, bool disk, bool own_groups)
+    : disk_(disk), own_groups_(own_groups) {
+  address_ = StartOne();
+  if (layout == Layout::kIndependent) absl::StrAppend(&address_, ",", StartOne(), ",", StartOne());
+  if (layout == Layout::kReplicated) StartReplicas();
+}
+
+// https://github.com/redis/redis/blob/7.0/redis.conf has the settings.
+std::string RedisServers::StartOne(const CommandLine& flags) {
+  std::string address = FreeAddress();
+  const std::string port = StrCat(PortOf(address));
+  const std::string data = StrCat(directory(), "/", port);
+  std::filesystem::create_directory(data);
+  CommandLine command = {kRedisProgram, "--bind", "127.0.0.1", "--port", port, "--dir", data};
+  // No snapshot and no rewrite of the file disturbs the measurement.
+  command.insert(command.end(), {"--save", "", "--auto-aof-rewrite-percentage", "0"});
+  // A diskless transfer to a new replica would begin only after 5 s.
+  command.insert(command.end(), {"--repl-diskless-sync", "no"});
+  if (disk_) command.insert(command.end(), {"--appendonly", "yes", "--appendfsync", "always"});
+  command.insert(command.end(), flags.begin(), flags.end());
+  Start(InGroup(own_groups_, command));
+  AwaitAnswer({address}, "PING\r\nQUIT\r\n", "+PONG");
+  return address;
+}
+
+void RedisServers::StartReplicas() {
+  const CommandLine flags = {"--replicaof", "127.0.0.1", StrCat(PortOf(address_))};
+  const std::vector<std::string> replicas = {StartOne(flags), StartOne(flags)};
+  AwaitAnswer({address_}, "SET ready 1\r\nWAIT 2 10\r\nQUIT\r\n", ":2\r\n");
+  // A new replica first rewrites its file, in a child process.
+  for (const std::string& replica : replicas) {
+    AwaitAnswer({replica}, "INFO persistence\r\nQUIT\r\n",
+                "aof_rewrite_in_progress:0\r\naof_rewrite_scheduled:0");
+  }
 }
 
 EtcdServers::EtcdServers(const std::string& program, const CommandLine& flags)
@@ -96,7 +123,7 @@ EtcdServers::EtcdServers(const std::string& program, const CommandLine& flags)
     Start(command);
   }
   // https://etcd.io/docs/v3.4/metrics/
-  AwaitLeader(clients_, "GET /metrics HTTP/1.0\r\n\r\n", "\netcd_server_is_leader 1");
+  address_ = AwaitAnswer(clients_, "GET /metrics HTTP/1.0\r\n\r\n", "\netcd_server_is_leader 1");
 }
 
 std::string EtcdServers::KillLeader() {
@@ -123,7 +150,7 @@ ZooKeeperServers::ZooKeeperServers() {
     Start({"/usr/bin/java", "-XX:-UsePerfData", "-cp", kZooKeeperJar,
            "org.apache.zookeeper.server.quorum.QuorumPeerMain", data + "/zoo.cfg"});
   }
-  AwaitLeader(clients, "srvr", "Mode: leader");
+  address_ = AwaitAnswer(clients, "srvr", "Mode: leader");
 }
 
 }  // namespace tenure::bench

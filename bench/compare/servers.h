@@ -24,7 +24,8 @@ inline constexpr char kZooKeeperJar[] = "/usr/share/java/zookeeper.jar";
 class Servers {
  public:
   virtual ~Servers() = default;
-  // Where clients connect: Tenure's URI, or host:port of a peer's leader.
+  // Where clients connect: Tenure's URI, host:port of a peer's leader, or a list of Redlock's
+  // servers.
   const std::string& address() const { return address_; }
   const Processes& processes() const { return processes_; }
   const std::string& directory() const { return directory_.path(); }
@@ -33,10 +34,9 @@ class Servers {
   void Start(const CommandLine& command) {
     processes_.push_back(std::make_unique<Process>(command));
   }
-  // Sends `request` to each of `addresses` until an answer contains `sign`. Clients get that
-  // address.
-  void AwaitLeader(const std::vector<std::string>& addresses, const std::string& request,
-                   const std::string& sign);
+  // Sends `request` to each of `addresses` until an answer contains `sign`. Returns that address.
+  std::string AwaitAnswer(const std::vector<std::string>& addresses, const std::string& request,
+                          const std::string& sign);
 
   const TemporaryDirectory directory_;
   Processes processes_;
@@ -74,10 +74,23 @@ class TenureServers final : public Servers {
   std::vector<CommandLine> commands_;  // for a restart, so without --new
 };
 
-// One Redis server in memory, without replicas.
+// Redis servers. With `disk`, each appends each write to a file, and syncs it.
 class RedisServers final : public Servers {
  public:
-  explicit RedisServers(bool own_group = false);
+  enum class Layout {
+    kSingle,
+    kIndependent,  // three servers that do not know each other, for Redlock
+    kReplicated,   // a primary and two replicas
+  };
+  RedisServers(Layout layout, bool disk, bool own_groups);
+
+ private:
+  // Returns the server's address, once it answers.
+  std::string StartOne(const CommandLine& flags = {});
+  void StartReplicas();
+
+  const bool disk_;
+  const bool own_groups_;
 };
 
 // Three etcd members. They sync each write to disk.

@@ -18,7 +18,12 @@ using Clock = std::chrono::steady_clock;
 constexpr std::chrono::minutes kAnswerLimit(2);
 
 std::unique_ptr<Servers> StartServers(const Shape& shape, const System& system) {
-  if (system.client == "redis") return std::make_unique<RedisServers>(system.options.own_groups);
+  const auto redis = [&options = system.options](RedisServers::Layout layout) {
+    return std::make_unique<RedisServers>(layout, options.disk, options.own_groups);
+  };
+  if (system.client == "redis") return redis(RedisServers::Layout::kSingle);
+  if (system.client == "redlock") return redis(RedisServers::Layout::kIndependent);
+  if (system.client == "wait") return redis(RedisServers::Layout::kReplicated);
   if (system.name == "new-etcd") return std::make_unique<EtcdServers>(kNewEtcdProgram);
   if (system.client == "etcd" || system.client == "on-etcd") return std::make_unique<EtcdServers>();
   if (system.client == "zookeeper") return std::make_unique<ZooKeeperServers>();
@@ -41,19 +46,24 @@ void SendWindow(Process& load, Clock::time_point begin, Clock::time_point end) {
                         std::chrono::nanoseconds(end.time_since_epoch()).count()));
 }
 
-// The CPU time that some processes have used up to a moment.
-struct CpuReading {
-  explicit CpuReading(const std::vector<const Process*>& processes) {
-    for (const Process* process : processes) seconds += process->CpuSeconds();
-  }
+// A counter's value at one moment.
+struct Reading {
   // Divides by the time between the readings, because this process may have woken late for either.
-  double CoresSince(const CpuReading& earlier) const {
-    return (seconds - earlier.seconds) / std::chrono::duration<double>(at - earlier.at).count();
+  double RateSince(const Reading& earlier) const {
+    return (value - earlier.value) / std::chrono::duration<double>(at - earlier.at).count();
   }
 
+  double value = 0;
   Clock::time_point at = Clock::now();
-  double seconds = 0;
 };
+
+Reading ReadCpuSeconds(const std::vector<const Process*>& processes) {
+  Reading reading;
+  for (const Process* process : processes) reading.value += process->CpuSeconds();
+  return reading;
+}
+
+Reading ReadMessages() { return {.value = static_cast<double>(TcpMessagesSent())}; }
 
 }  // namespace
 
@@ -106,11 +116,13 @@ Figures Trial::Measure(double warmup_seconds, double seconds) {
   const Clock::time_point end = begin + Seconds(seconds);
   for (const auto& load : loads_) SendWindow(*load, begin, end);
   std::this_thread::sleep_until(begin);
-  const CpuReading clients_before(clients());
-  const CpuReading servers_before(servers());
+  const Reading clients_before = ReadCpuSeconds(clients());
+  const Reading servers_before = ReadCpuSeconds(servers());
+  const Reading messages_before = ReadMessages();
   std::this_thread::sleep_until(end);
-  const double client_cores = CpuReading(clients()).CoresSince(clients_before);
-  const double server_cores = CpuReading(servers()).CoresSince(servers_before);
+  const double client_cores = ReadCpuSeconds(clients()).RateSince(clients_before);
+  const double server_cores = ReadCpuSeconds(servers()).RateSince(servers_before);
+  const double messages_per_second = ReadMessages().RateSince(messages_before);
 
   Figures figures;
   Histogram latencies;
@@ -133,6 +145,7 @@ Figures Trial::Measure(double warmup_seconds, double seconds) {
   figures.p999_us = latencies.Quantile(0.999);
   figures.client_cpu_us = client_cores * 1e6 / figures.cycles_per_second;
   figures.server_cpu_us = server_cores * 1e6 / figures.cycles_per_second;
+  figures.messages = messages_per_second / figures.cycles_per_second;
   return figures;
 }
 

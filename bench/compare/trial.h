@@ -22,6 +22,7 @@ struct Figures {
   // CPU time for a cycle. A process that has both working threads and a member counts as a client.
   double client_cpu_us = 0;
   double server_cpu_us = 0;
+  double messages = 0;         // TCP segments with data, for a cycle
   double slowest_percent = 0;  // the cycles of the slowest process, against the mean
   std::vector<std::uint64_t> cycles_of_processes;
 };

@@ -66,8 +66,10 @@ struct EmbeddedMember {
 
 std::unique_ptr<Client> NewTenureClient(const std::string& uri);
 std::unique_ptr<Client> NewTenureClient(const EmbeddedMember& member);
+// `addresses` has host:port of one server, or of Redlock's servers with commas between them. With
+// `awaits_replica`, the client sends WAIT after its commands.
+std::unique_ptr<Client> NewRedisClient(const std::string& addresses, bool awaits_replica);
 // `address` is host:port of a server that is ready.
-std::unique_ptr<Client> NewRedisClient(const std::string& address);
 std::unique_ptr<Client> NewEtcdClient(const std::string& address);
 std::unique_ptr<Client> NewZooKeeperClient(const std::string& address);
 

@@ -27,8 +27,10 @@
 #include "bench/load/histogram.h"
 #include "bench/load/routing.h"
 
-ABSL_FLAG(std::string, system, "tenure", "tenure, on-etcd, redis, etcd or zookeeper");
-ABSL_FLAG(std::string, address, "", "Tenure's URI, or a peer's host:port");
+ABSL_FLAG(std::string, system, "tenure",
+          "tenure, on-etcd, redis, redlock, wait, etcd or zookeeper");
+ABSL_FLAG(std::string, address, "",
+          "Tenure's URI, or a peer's host:port. Redlock has three, with commas");
 ABSL_FLAG(std::string, work, "own_lock",
           "own_lock, dropped_lock, shared_lock, routed, execute or callbacks");
 ABSL_FLAG(int, names, 10'000, "For --work=routed: the number of locks");
@@ -61,7 +63,8 @@ std::unique_ptr<Client> Connect() {
   const std::string system = absl::GetFlag(FLAGS_system);
   const std::string address = absl::GetFlag(FLAGS_address);
 #ifdef TENURE_BENCH_REDIS
-  if (system == "redis") return NewRedisClient(address);
+  if (system == "redis" || system == "redlock" || system == "wait")
+    return NewRedisClient(address, /*awaits_replica=*/system == "wait");
 #endif
 #ifdef TENURE_BENCH_ETCD
   if (system == "etcd") return NewEtcdClient(address);

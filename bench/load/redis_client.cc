@@ -1,131 +1,49 @@
-// The Client for one Redis server. The lock is the one for a single instance in
+// The Client for Redis. The lock for a single instance and Redlock both follow
 // https://redis.io/docs/latest/develop/use/patterns/distributed-locks/.
-#include <hiredis/hiredis.h>
-#include <semaphore.h>
+//
+// Redlock needs only a majority. But its servers are healthy here, and each thread has its own
+// lock. So a refusal by any server means that the measurement is broken.
 #include <unistd.h>
 
-#include <cstddef>
+#include <atomic>
+#include <chrono>
+#include <cstdint>
 #include <memory>
-#include <mutex>
 #include <string>
-#include <utility>
-#include <vector>
 
+#include "absl/strings/str_cat.h"
 #include "bench/load/client.h"
+#include "bench/load/redis_pipeline.h"
 
 namespace tenure::bench {
 namespace {
 
-using RedisReply = std::unique_ptr<redisReply, void (*)(void*)>;
-
-// One connection that pipelines the commands of many threads. One calling thread at a time sends
-// all commands that wait, and reads their replies. So a lone caller needs no other thread.
-class RedisPipeline {
- public:
-  explicit RedisPipeline(const std::string& address) {
-    const std::size_t colon = address.rfind(':');
-    context_.reset(
-        redisConnect(address.substr(0, colon).c_str(), std::stoi(address.substr(colon + 1))));
-    if (context_ == nullptr || context_->err != 0) Fail("no Redis at " + address);
-  }
-
-  template <typename... Arguments>
-  RedisReply Call(const char* format, Arguments... arguments) {
-    Request request;
-    request.length = redisFormatCommand(&request.text, format, arguments...);
-    if (request.length < 0) Fail(std::string("hiredis cannot format ") + format);
-    std::unique_lock lock(mutex_);
-    waiting_.push_back(&request);
-    const bool another_sends = std::exchange(sending_, true);
-    lock.unlock();
-    while (another_sends && sem_wait(&request.woken) != 0) continue;
-    if (request.reply == nullptr) SendWaiting();
-    RedisReply reply(static_cast<redisReply*>(request.reply), freeReplyObject);
-    if (reply->type == REDIS_REPLY_ERROR) Fail(std::string("Redis: ") + reply->str);
-    return reply;
-  }
-
-  // Sends a command without waiting for its reply. The next Call sends it, and expects the reply 1.
-  // For a connection with one thread.
-  template <typename... Arguments>
-  void CallLater(const char* format, Arguments... arguments) {
-    if (redisAppendCommand(context_.get(), format, arguments...) != REDIS_OK)
-      Fail(std::string("hiredis cannot format ") + format);
-    ++unread_;
-  }
-
- private:
-  struct Request {
-    Request() { sem_init(&woken, 0, 0); }
-    ~Request() {
-      sem_destroy(&woken);
-      redisFreeCommand(text);
-    }
-    char* text = nullptr;
-    int length = 0;
-    void* reply = nullptr;
-    sem_t woken;  // posted when the reply is there, or when this request's thread has to send
-  };
-
-  // The caller's own request is the first that waits.
-  void SendWaiting() {
-    std::vector<Request*> batch;
-    std::unique_lock lock(mutex_);
-    batch.swap(waiting_);
-    lock.unlock();
-    for (const Request* request : batch)
-      redisAppendFormattedCommand(context_.get(), request->text, request->length);
-    // The first redisGetReply writes all appended commands (hiredis' README, "Pipelining").
-    for (; unread_ > 0; --unread_) {
-      void* earlier = nullptr;
-      if (redisGetReply(context_.get(), &earlier) != REDIS_OK ||
-          RedisReply(static_cast<redisReply*>(earlier), freeReplyObject)->integer != 1)
-        Fail("Redis refused a pipelined release");
-    }
-    for (Request* request : batch) {
-      if (redisGetReply(context_.get(), &request->reply) != REDIS_OK)
-        Fail(std::string("Redis: ") + context_->errstr);
-    }
-    // Wakes the next sender first, so that Redis works while this batch's threads wake up.
-    lock.lock();
-    Request* const next = waiting_.empty() ? nullptr : waiting_.front();
-    sending_ = next != nullptr;
-    lock.unlock();
-    if (next != nullptr) sem_post(&next->woken);
-    for (std::size_t i = 1; i < batch.size(); ++i) sem_post(&batch[i]->woken);
-  }
-
-  std::unique_ptr<redisContext, void (*)(redisContext*)> context_{nullptr, redisFree};
-  std::mutex mutex_;
-  std::vector<Request*> waiting_;
-  int unread_ = 0;        // replies to CallLater
-  bool sending_ = false;  // a thread uses `context_`, or has been woken to do so
-};
-
 class RedisClient final : public Client {
  public:
-  explicit RedisClient(const std::string& address) : redis_(address) {}
+  RedisClient(const std::string& addresses, bool awaits_replica)
+      : redis_(addresses, awaits_replica) {}
 
   Cycle OwnLock(const std::string& name) override {
     return [this, name] {
-      Claim(name);
-      Release(name);
+      const std::string owner = Claim(name);
+      Release(name, owner);
     };
   }
 
   // The release waits for the next command without a time limit, which favours Redis.
   Cycle DroppedLock(const std::string& name) override {
     return [this, name] {
-      Claim(name);
-      redis_.CallLater("EVALSHA %s 1 %s %s", delete_.c_str(), name.c_str(), owner_.c_str());
+      const std::string owner = Claim(name);
+      redis_.CallLater("EVALSHA %s 1 %s %s", delete_.c_str(), name.c_str(), owner.c_str());
     };
   }
 
   // Redis has no queue, so a client that finds the lock taken asks again at once.
   NamedCycle AnyLock(std::chrono::milliseconds /*keep*/) override {
     return [this](const std::string& name) {
-      while (!TryClaim(name)) continue;
-      Release(name);
+      const std::string owner = NewOwner();
+      while (!TryClaim(name, owner)) continue;
+      Release(name, owner);
     };
   }
 
@@ -143,22 +61,32 @@ class RedisClient final : public Client {
   }
 
   void Execute(const std::string& key) override {
-    Claim(key);
+    const std::string owner = Claim(key);
     const RedisReply stored = redis_.Call("EVALSHA %s 1 %s %s %s %d", store_.c_str(), key.c_str(),
-                                          owner_.c_str(), kOutcome, kRetentionMs);
+                                          owner.c_str(), kOutcome, kRetentionMs);
     if (stored->integer != 1) Fail("Redis no longer had " + key);
   }
 
  private:
-  bool TryClaim(const std::string& key) {
-    return redis_.Call("SET %s %s NX PX 10000", key.c_str(), owner_.c_str())->type ==
-           REDIS_REPLY_STATUS;
+  // A lock's value must be unique among all clients and all their requests.
+  std::string NewOwner() { return absl::StrCat(process_, "-", ++claims_); }
+
+  bool TryClaim(const std::string& key, const std::string& owner) {
+    constexpr std::chrono::milliseconds kValidity(9'900);  // the TTL, less 1 % for drift
+    const auto start = std::chrono::steady_clock::now();
+    const RedisReply reply = redis_.Call("SET %s %s NX PX 10000", key.c_str(), owner.c_str());
+    if (std::chrono::steady_clock::now() - start >= kValidity)
+      Fail("Redis answered after the lease of " + key + " had ended");
+    return reply->type == REDIS_REPLY_STATUS;
   }
-  void Claim(const std::string& key) {
-    if (!TryClaim(key)) Fail("Redis already had " + key);
+  // Returns the value that the key now has.
+  std::string Claim(const std::string& key) {
+    std::string owner = NewOwner();
+    if (!TryClaim(key, owner)) Fail("Redis already had " + key);
+    return owner;
   }
-  void Release(const std::string& key) {
-    if (redis_.Call("EVALSHA %s 1 %s %s", delete_.c_str(), key.c_str(), owner_.c_str())->integer !=
+  void Release(const std::string& key, const std::string& owner) {
+    if (redis_.Call("EVALSHA %s 1 %s %s", delete_.c_str(), key.c_str(), owner.c_str())->integer !=
         1)
       Fail("Redis no longer had " + key);
   }
@@ -171,15 +99,16 @@ class RedisClient final : public Client {
   }
 
   RedisPipeline redis_;
-  const std::string owner_ = std::to_string(getpid());
+  const pid_t process_ = getpid();
+  std::atomic<std::uint64_t> claims_ = 0;
   const std::string delete_ = LoadIfOwner("redis.call('del', KEYS[1])");
   const std::string store_ = LoadIfOwner("redis.call('set', KEYS[1], ARGV[2], 'PX', ARGV[3])");
 };
 
 }  // namespace
 
-std::unique_ptr<Client> NewRedisClient(const std::string& address) {
-  return std::make_unique<RedisClient>(address);
+std::unique_ptr<Client> NewRedisClient(const std::string& addresses, bool awaits_replica) {
+  return std::make_unique<RedisClient>(addresses, awaits_replica);
 }
 
 }  // namespace tenure::bench
