@@ -34,7 +34,7 @@ class RedisClient final : public Client {
   Cycle DroppedLock(const std::string& name) override {
     return [this, name] {
       const std::string owner = Claim(name);
-      redis_.CallLater("EVALSHA %s 1 %s %s", delete_.c_str(), name.c_str(), owner.c_str());
+      redis_.CallLater({"EVALSHA", delete_, "1", name, owner});
     };
   }
 
@@ -52,19 +52,18 @@ class RedisClient final : public Client {
   // (https://redis.io/commands/blpop/). It has no lease, which favours Redis. BLPOP blocks the
   // connection, so a process can have only one thread.
   Cycle SharedLock(const std::string& name) override {
-    if (redis_.Call("SETNX %s-created 1", name.c_str())->integer == 1)
-      redis_.Call("RPUSH %s free", name.c_str());
+    if (redis_.Call({"SETNX", name + "-created", "1"}) == "1") redis_.Call({"RPUSH", name, "free"});
     return [this, name] {
-      redis_.Call("BLPOP %s 0", name.c_str());
-      if (redis_.Call("RPUSH %s free", name.c_str())->integer != 1) Fail(name + " had two holders");
+      redis_.Call({"BLPOP", name, "0"});
+      if (redis_.Call({"RPUSH", name, "free"}) != "1") Fail(name + " had two holders");
     };
   }
 
   void Execute(const std::string& key) override {
     const std::string owner = Claim(key);
-    const RedisReply stored = redis_.Call("EVALSHA %s 1 %s %s %s %d", store_.c_str(), key.c_str(),
-                                          owner.c_str(), kOutcome, kRetentionMs);
-    if (stored->integer != 1) Fail("Redis no longer had " + key);
+    const std::string retention_ms = std::to_string(kRetentionMs);
+    if (redis_.Call({"EVALSHA", store_, "1", key, owner, kOutcome, retention_ms}) != "1")
+      Fail("Redis no longer had " + key);
   }
 
  private:
@@ -74,10 +73,10 @@ class RedisClient final : public Client {
   bool TryClaim(const std::string& key, const std::string& owner) {
     constexpr std::chrono::milliseconds kValidity(9'900);  // the TTL, less 1 % for drift
     const auto start = std::chrono::steady_clock::now();
-    const RedisReply reply = redis_.Call("SET %s %s NX PX 10000", key.c_str(), owner.c_str());
+    const std::string reply = redis_.Call({"SET", key, owner, "NX", "PX", "10000"});
     if (std::chrono::steady_clock::now() - start >= kValidity)
       Fail("Redis answered after the lease of " + key + " had ended");
-    return reply->type == REDIS_REPLY_STATUS;
+    return reply == "OK";
   }
   // Returns the value that the key now has.
   std::string Claim(const std::string& key) {
@@ -86,8 +85,7 @@ class RedisClient final : public Client {
     return owner;
   }
   void Release(const std::string& key, const std::string& owner) {
-    if (redis_.Call("EVALSHA %s 1 %s %s", delete_.c_str(), key.c_str(), owner.c_str())->integer !=
-        1)
+    if (redis_.Call({"EVALSHA", delete_, "1", key, owner}) != "1")
       Fail("Redis no longer had " + key);
   }
 
@@ -95,7 +93,7 @@ class RedisClient final : public Client {
   std::string LoadIfOwner(const std::string& action) {
     const std::string script =
         "if redis.call('get', KEYS[1]) ~= ARGV[1] then return 0 end " + action + " return 1";
-    return redis_.Call("SCRIPT LOAD %s", script.c_str())->str;
+    return redis_.Call({"SCRIPT", "LOAD", script});
   }
 
   RedisPipeline redis_;

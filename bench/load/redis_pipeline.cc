@@ -5,44 +5,30 @@
 #include <utility>
 
 #include "absl/strings/str_split.h"
+#include "bench/load/client.h"
 
 namespace tenure::bench {
-namespace {
-
-// WAIT covers all earlier writes of its connection, so one is enough for a batch. It returns the
-// number of replicas that have them, also after its timeout (https://redis.io/commands/wait/).
-constexpr std::string_view kWaitForOneReplica = "*3\r\n$4\r\nWAIT\r\n$1\r\n1\r\n$4\r\n5000\r\n";
-
-RedisReply NextReply(redisContext& server) {
-  void* raw = nullptr;
-  if (redisGetReply(&server, &raw) != REDIS_OK) Fail(std::string("Redis: ") + server.errstr);
-  RedisReply reply(static_cast<redisReply*>(raw), freeReplyObject);
-  if (reply->type == REDIS_REPLY_ERROR) Fail(std::string("Redis: ") + reply->str);
-  return reply;
-}
-
-}  // namespace
 
 RedisPipeline::RedisPipeline(const std::string& addresses, bool awaits_replica)
     : awaits_replica_(awaits_replica) {
   const std::vector<std::string> all = absl::StrSplit(addresses, ',');
-  for (const std::string& address : all) {
-    const std::size_t colon = address.rfind(':');
-    const int port = std::stoi(address.substr(colon + 1));
-    const Connection& server =
-        servers_.emplace_back(redisConnect(address.substr(0, colon).c_str(), port), redisFree);
-    if (server == nullptr || server->err != 0) Fail("no Redis at " + address);
-  }
+  for (const std::string& address : all) servers_.emplace_back(address);
 }
 
-RedisReply RedisPipeline::Await(Request& request) {
+void RedisPipeline::CallLater(RedisCommand command) {
+  AppendRedisCommand(command, unsent_);
+  ++unread_;
+}
+
+std::string RedisPipeline::Call(RedisCommand command) {
+  Request request(command);
   std::unique_lock lock(mutex_);
   waiting_.push_back(&request);
   const bool another_sends = std::exchange(sending_, true);
   lock.unlock();
   while (another_sends && sem_wait(&request.woken) != 0) continue;
-  if (request.reply == nullptr) SendWaiting();
-  return std::move(request.reply);
+  if (!request.reply.has_value()) SendWaiting();
+  return std::move(request.reply).value();
 }
 
 // The caller's own request is the first that waits.
@@ -51,10 +37,7 @@ void RedisPipeline::SendWaiting() {
   std::unique_lock lock(mutex_);
   batch.swap(waiting_);
   lock.unlock();
-  // Writes to all servers before it reads, so that they work at the same time.
-  for (const Connection& server : servers_) Write(*server, batch);
-  for (const Connection& server : servers_) ReadReplies(*server, batch);
-  unread_ = 0;
+  Exchange(batch);
   // Wakes the next sender first, so that Redis works while this batch's threads wake up.
   lock.lock();
   Request* const next = waiting_.empty() ? nullptr : waiting_.front();
@@ -64,28 +47,29 @@ void RedisPipeline::SendWaiting() {
   for (std::size_t i = 1; i < batch.size(); ++i) sem_post(&batch[i]->woken);
 }
 
-void RedisPipeline::Write(redisContext& server, const Batch& batch) const {
-  for (const Request* request : batch)
-    redisAppendFormattedCommand(&server, request->text, request->length);
-  if (awaits_replica_)
-    redisAppendFormattedCommand(&server, kWaitForOneReplica.data(), kWaitForOneReplica.size());
-  for (int done = 0; done == 0;) {
-    if (redisBufferWrite(&server, &done) != REDIS_OK) Fail(std::string("Redis: ") + server.errstr);
-  }
+void RedisPipeline::Exchange(const Batch& batch) {
+  for (const Request* request : batch) AppendRedisCommand(request->command, unsent_);
+  // WAIT covers all earlier writes of its connection, so one is enough for a batch. It returns the
+  // number of replicas that have them, also after its timeout (https://redis.io/commands/wait/).
+  if (awaits_replica_) AppendRedisCommand({"WAIT", "1", "5000"}, unsent_);
+  // Writes to all servers before it reads, so that they work at the same time.
+  for (const RedisConnection& server : servers_) server.Write(unsent_);
+  for (RedisConnection& server : servers_) ReadReplies(server, batch);
+  unsent_.clear();
+  unread_ = 0;
 }
 
-void RedisPipeline::ReadReplies(redisContext& server, const Batch& batch) const {
+void RedisPipeline::ReadReplies(RedisConnection& server, const Batch& batch) const {
   for (int i = 0; i < unread_; ++i) {
-    if (NextReply(server)->integer != 1) Fail("Redis refused a pipelined release");
+    if (server.ReadReply() != "1") Fail("Redis refused a pipelined release");
   }
   for (Request* request : batch) {
-    RedisReply reply = NextReply(server);
-    const RedisReply& earlier = request->reply;
-    if (earlier != nullptr && (earlier->type != reply->type || earlier->integer != reply->integer))
+    const std::string_view reply = server.ReadReply();
+    if (!request->reply.has_value()) request->reply = reply;
+    if (request->reply != reply)
       Fail("Redlock's servers disagree about a lock that only one thread wants");
-    request->reply = std::move(reply);
   }
-  if (awaits_replica_ && NextReply(server)->integer < 1)
+  if (awaits_replica_ && server.ReadReply() == "0")
     Fail("no replica of Redis acknowledged a command within 5 s");
 }
 

@@ -77,6 +77,10 @@ class Redlock(ClientTest):
         self.serve(['$-1', '+OK'])
         self.expect_failure('disagree')
 
+    def test_error_ends_the_run(self):
+        self.serve(['+OK', '+OK', '-OOM'])
+        self.expect_failure('Redis: -OOM')
+
     def test_one_refused_release_ends_the_run(self):
         self.serve(['+OK'] * 3)
         self.serve([':1', ':1', ':0'])

@@ -1,0 +1,75 @@
+#include "bench/load/redis_connection.h"
+
+#include <arpa/inet.h>
+#include <netinet/in.h>
+#include <netinet/tcp.h>
+#include <sys/socket.h>
+#include <unistd.h>
+
+#include <cstdint>
+#include <utility>
+
+#include "bench/load/client.h"
+
+namespace tenure::bench {
+
+void AppendRedisCommand(RedisCommand command, std::string& bytes) {
+  bytes.append("*").append(std::to_string(command.size())).append("\r\n");
+  for (const std::string_view word : command) {
+    bytes.append("$").append(std::to_string(word.size())).append("\r\n");
+    bytes.append(word).append("\r\n");
+  }
+}
+
+RedisConnection::RedisConnection(const std::string& address)
+    : socket_(socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0)) {
+  if (socket_ < 0) Fail("cannot create a socket");
+  const std::size_t colon = address.rfind(':');
+  sockaddr_in server{.sin_family = AF_INET};
+  if (colon == std::string::npos ||
+      inet_pton(AF_INET, address.substr(0, colon).c_str(), &server.sin_addr) != 1)
+    Fail("'" + address + "' is not an address of Redis; give one such as 127.0.0.1:6379");
+  server.sin_port = htons(static_cast<std::uint16_t>(std::stoi(address.substr(colon + 1))));
+  if (connect(socket_, reinterpret_cast<const sockaddr*>(&server), sizeof server) != 0)
+    Fail("no Redis at " + address);
+  const int on = 1;
+  if (setsockopt(socket_, IPPROTO_TCP, TCP_NODELAY, &on, sizeof on) != 0)
+    Fail("cannot set TCP_NODELAY");
+}
+
+RedisConnection::~RedisConnection() { close(socket_); }
+
+void RedisConnection::Write(std::string_view bytes) const {
+  while (!bytes.empty()) {
+    const ssize_t sent = send(socket_, bytes.data(), bytes.size(), MSG_NOSIGNAL);
+    if (sent <= 0) Fail("the connection to Redis has ended");
+    bytes.remove_prefix(static_cast<std::size_t>(sent));
+  }
+}
+
+std::string_view RedisConnection::ReadReply() {
+  const std::string_view line = ReadLine();
+  if (line.starts_with('+') || line.starts_with(':')) return line.substr(1);
+  if (line == "$-1") return {};
+  if (line.starts_with('$')) return ReadLine();
+  if (!line.starts_with('*')) Fail("Redis: " + std::string(line));
+  std::string_view last;
+  for (int left = std::stoi(std::string(line.substr(1))); left > 0; --left) last = ReadReply();
+  return last;
+}
+
+std::string_view RedisConnection::ReadLine() {
+  std::size_t end = received_.find("\r\n", parsed_bytes_);
+  while (end == std::string::npos) {
+    received_.erase(0, std::exchange(parsed_bytes_, 0));
+    char buffer[4096];
+    const ssize_t count = recv(socket_, buffer, sizeof buffer, 0);
+    if (count <= 0) Fail("the connection to Redis has ended");
+    received_.append(buffer, static_cast<std::size_t>(count));
+    end = received_.find("\r\n");
+  }
+  const std::size_t begin = std::exchange(parsed_bytes_, end + 2);
+  return std::string_view(received_).substr(begin, end - begin);
+}
+
+}  // namespace tenure::bench
