@@ -8,7 +8,6 @@
 #include <variant>
 
 #include "base/require.h"
-#include "base/reset_in_place.h"
 #include "raft/core_impl.h"
 #include "raft/validate.h"
 
@@ -31,12 +30,6 @@ Log MakeLog(Initial& initial) {
   return Log({initial.trimmed_through, initial.trimmed_term, initial.trimmed_stamp_ns,
               std::move(initial.trimmed_configuration)},
              std::move(initial.entries));
-}
-
-[[gnu::flatten]] Output DrainOutput(Output& output) {
-  Output taken = std::move(output);
-  ResetInPlace(output);
-  return taken;
 }
 
 }  // namespace
@@ -75,15 +68,18 @@ Core::Impl::Impl(Options options, Initial initial, Instant now)
 }
 
 Output Core::Impl::Step(Instant now, Event& event) {
+  Output output;
+  out_ = &output;
   now_ = now;
-  if (role_ == Role::kStopped) {
-    if (const Read* read = std::get_if<Read>(&event)) out_.reads_refused.push_back(read->id);
-    return DrainOutput(out_);
+  if (role_ != Role::kStopped) {
+    std::visit([this](auto& e) { On(e); }, event);
+    MaybeEnterCluster();
+    Finish();
+  } else if (const Read* read = std::get_if<Read>(&event)) {
+    output.reads_refused.push_back(read->id);
   }
-  std::visit([this](auto& e) { On(e); }, event);
-  MaybeEnterCluster();
-  Finish();
-  return DrainOutput(out_);
+  out_ = nullptr;
+  return output;
 }
 
 void Core::Impl::On(Received& received) {
@@ -113,7 +109,7 @@ void Core::Impl::On(const WriteDurable& durable) {
 void Core::Impl::On(const WriteFailed&) {
   // After a failed write the disk's content is unknown, and a successful retry proves nothing
   // (Rebello et al., ATC'20). So the core stops.
-  reads_.RefuseAll(out_.reads_refused);
+  reads_.RefuseAll(out_->reads_refused);
   transfer_.reset();
   role_ = Role::kStopped;
   leader_ = {};
@@ -131,20 +127,20 @@ void Core::Impl::On(Propose& propose) {
   entry.stamp_ns = std::max(propose.stamp_ns, log_.last_stamp_ns());
   entry.payload = std::move(propose.payload);
   if (entry.kind == EntryKind::kConfiguration) entry.configuration = log_.configuration();
-  out_.proposed = Output::Proposed{entry.index, entry.term};
+  out_->proposed = Output::Proposed{entry.index, entry.term};
   AppendToLog(std::move(entry));
   SendToAll();
 }
 
 void Core::Impl::On(const Read& read) {
   if (role_ != Role::kLeader || reads_.size() >= options_.pending_reads_max) {
-    out_.reads_refused.push_back(read.id);
+    out_->reads_refused.push_back(read.id);
     return;
   }
   if (read.calls_roll) {
     rounds_.TimeNextExactly();
   } else if (options_.lease_reads && HasLease(now_)) {
-    out_.reads_ready.push_back({read.id, commit_});
+    out_->reads_ready.push_back({read.id, commit_});
     return;
   }
   reads_.Add(read.id);
@@ -195,12 +191,12 @@ std::int64_t Core::Impl::KnownTime() const {
 }
 
 WriteBatch& Core::Impl::Batch() {
-  if (!out_.write.has_value()) {
+  if (!out_->write.has_value()) {
     if (!durable_.waiting()) disk_progress_at_ = now_;
-    out_.write.emplace().id = ++last_write_;
+    out_->write.emplace().id = ++last_write_;
     durable_.Written(last_write_, log_.last_index());
   }
-  return *out_.write;
+  return *out_->write;
 }
 
 void Core::Impl::SaveHardState() {
@@ -246,7 +242,7 @@ void Core::Impl::CommitThrough(Index index) {
   std::size_t bytes =
       commit_ == applied_ ? 0 : log_.BytesThrough(commit_) - log_.BytesThrough(applied_);
   while (commit_ < commit_known_ && bytes < options_.apply_bytes_max) {
-    bytes += Log::Charge(out_.committed.emplace_back(log_.At(++commit_)));
+    bytes += Log::Charge(out_->committed.emplace_back(log_.At(++commit_)));
   }
 }
 
@@ -275,12 +271,12 @@ void Core::Impl::TrimLog(Index through) {
   log_.TrimThrough(part);
 }
 
-void Core::Impl::Send(const MemberId& to, Message message, WriteId after) {
+void Core::Impl::Send(const MemberId& to, Message&& message, WriteId after) {
   if (hard_state_write_ > durable_.write()) after = std::max(after, hard_state_write_);
   if (after == 0) {
-    out_.messages.push_back({to, std::move(message)});
+    out_->messages.push_back({to, std::move(message)});
   } else {
-    out_.after_write.push_back({after, {to, std::move(message)}});
+    out_->after_write.push_back({after, {to, std::move(message)}});
   }
 }
 
@@ -293,7 +289,7 @@ void Core::Impl::BecomeFollower(Term term, MemberId leader) {
     leader_transfer_number_ = 0;
   }  // if the term is unchanged, the vote is kept, so the member cannot vote twice (redpanda#19)
   if (role_ == Role::kLeader) {
-    reads_.RefuseAll(out_.reads_refused);
+    reads_.RefuseAll(out_->reads_refused);
     transfer_.reset();
     short_handed_ = false;
     ResetElectionTimer();
@@ -310,9 +306,9 @@ void Core::Impl::Finish() {
   if (role_ != reported_role_.role || term_ != reported_role_.term ||
       leader_ != reported_role_.leader) {
     reported_role_ = {role_, term_, leader_};
-    out_.role_change = reported_role_;
+    out_->role_change = reported_role_;
   }
-  out_.deadline = Deadline();
+  out_->deadline = Deadline();
 }
 
 Instant Core::Impl::Deadline() const {

@@ -101,7 +101,7 @@ class Core::Impl {
   // Sends the message once term and vote are durable, and also the write `after` unless that is 0.
   // A member must not mention a term that a crash could make it forget (Ongaro's dissertation,
   // section 3.8).
-  void Send(const MemberId& to, Message message, WriteId after = 0);
+  void Send(const MemberId& to, Message&& message, WriteId after = 0);
   void BecomeFollower(Term term, MemberId leader);
   void Finish();
   Instant Deadline() const;
@@ -400,7 +400,7 @@ class Core::Impl {
   std::int64_t time_ns_ = 0;
 
   RoleChange reported_role_;
-  Output out_;
+  Output* out_ = nullptr;  // the result of the step that is under way
 };
 
 }  // namespace tenure::raft

@@ -45,7 +45,7 @@ void Core::Impl::On(const MemberId& from, AppendRequest& request) {
 
   AppendResponse response = Answer(request.round);
   response.accepted = true;
-  const bool wrote = out_.write.has_value() && !out_.write->entries.empty();
+  const bool wrote = out_->write.has_value() && !out_->write->entries.empty();
   // An append that wrote no entries, such as a heartbeat, is answered at once with what is durable
   // already. New entries are acknowledged once they are durable.
   response.match_index = wrote ? match : std::min(match, durable_.index());
@@ -79,7 +79,7 @@ void Core::Impl::OnLeaderContact(Term term, const MemberId& leader, std::int64_t
 
 bool Core::Impl::ContradictsCommitted(Index index, Term term) {
   if (index > commit_ || log_.TermAt(index).value_or(term) == term) return false;
-  out_.contradicted = index;
+  out_->contradicted = index;
   return true;
 }
 

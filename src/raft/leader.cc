@@ -273,7 +273,7 @@ void Core::Impl::ServeReads() {
     reads_.Confirm(peers_.QuorumOf([this](const Peer& peer) {
       return peer.self ? rounds_.current() : peer.progress.answered_round();
     }),
-                   out_.reads_ready);
+                   out_->reads_ready);
   };
   confirm();
   // Reads wait until an entry of this leader's term is committed, because until then its commit

@@ -37,26 +37,26 @@ absl::Status Core::Impl::MayConfigure() const {
 }
 
 void Core::Impl::On(Configure& configure) {
-  out_.refused = MayConfigure();
-  if (!out_.refused.ok()) return;
+  out_->refused = MayConfigure();
+  if (!out_->refused.ok()) return;
   Configuration next;
   next.voters = std::move(configure.voters);
   next.learners = std::move(configure.learners);
   next.line = log_.configuration()->line;
   Sort(next.voters);
   Sort(next.learners);
-  out_.refused = CheckConfiguration(next);
-  if (!out_.refused.ok() || next == *log_.configuration()) return;
+  out_->refused = CheckConfiguration(next);
+  if (!out_->refused.ok() || next == *log_.configuration()) return;
   if (next.voters != log_.configuration()->voters) {
     next.voters_outgoing = log_.configuration()->voters;
   }
   AppendConfiguration(std::move(next));
-  out_.proposed = Output::Proposed{log_.last_index(), term_};
+  out_->proposed = Output::Proposed{log_.last_index(), term_};
 }
 
 void Core::Impl::On(Recover& recover) {
   if (role_ == Role::kLeader) {
-    out_.refused = absl::FailedPreconditionError("this member leads");
+    out_->refused = absl::FailedPreconditionError("this member leads");
     return;
   }
   // The lost members may have committed any entry of this log, so all entries are kept.
@@ -88,7 +88,7 @@ void Core::Impl::On(Recover& recover) {
 
 void Core::Impl::On(Follow& follow) {
   if (role_ == Role::kLeader) {
-    out_.refused = absl::FailedPreconditionError("this member leads");
+    out_->refused = absl::FailedPreconditionError("this member leads");
     return;
   }
   BecomeFollower(term_, {});
@@ -100,13 +100,13 @@ void Core::Impl::On(Follow& follow) {
 }
 
 void Core::Impl::MaybeEnterCluster() {
-  if (!pending_follow_.has_value() || !out_.write.has_value()) return;
-  const std::vector<Entry>& entries = out_.write->entries;
-  const bool begins = out_.write->snapshot.has_value() ||
+  if (!pending_follow_.has_value() || !out_->write.has_value()) return;
+  const std::vector<Entry>& entries = out_->write->entries;
+  const bool begins = out_->write->snapshot.has_value() ||
                       std::any_of(entries.begin(), entries.end(),
                                   [](const Entry& entry) { return entry.BeginsCluster(); });
   if (!begins || log_.configuration()->line != pending_follow_->line) return;
-  out_.write->entered = pending_follow_->cluster;
+  out_->write->entered = pending_follow_->cluster;
   pending_follow_.reset();
   On(Abstain{false});
 }

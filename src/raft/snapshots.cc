@@ -157,7 +157,7 @@ void Core::Impl::On(const MemberId& from, SnapshotRequest& request) {
   if (request.offset == incoming_bytes_) {
     incoming_bytes_ += request.data->size();
     const bool last = incoming_bytes_ == snapshot.bytes;
-    out_.install = InstallPiece{snapshot, request.offset, request.data, last};
+    out_->install = InstallPiece{snapshot, request.offset, request.data, last};
     Batch().chunk = SnapshotChunk{snapshot.index, request.offset, request.data};
     if (last) return Install(from, request);
   }

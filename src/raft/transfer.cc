@@ -24,22 +24,22 @@ constexpr std::int64_t kTimeoutNowTimeouts = 3;
 
 void Core::Impl::On(const Transfer& transfer) {
   if (role_ != Role::kLeader) {
-    out_.refused = absl::UnavailableError("this member does not lead");
+    out_->refused = absl::UnavailableError("this member does not lead");
     return;
   }
   if (transfer_.has_value() && (transfer.target.empty() || transfer_->target == transfer.target)) {
     return;  // this hand-over is already under way
   }
   if (transfer_.has_value()) {
-    out_.refused = absl::FailedPreconditionError(
+    out_->refused = absl::FailedPreconditionError(
         absl::StrCat("leadership is being handed over to ", transfer_->target.name));
     return;
   }
   const Peer* target = transfer.target.empty() ? BestSuccessor() : peers_.Find(transfer.target);
   if (target == nullptr && transfer.target.empty()) {
-    out_.refused = absl::FailedPreconditionError("no other voter answers");
+    out_->refused = absl::FailedPreconditionError("no other voter answers");
   } else if (target == nullptr || !target->incoming || target->lost) {
-    out_.refused = absl::InvalidArgumentError(
+    out_->refused = absl::InvalidArgumentError(
         absl::StrCat(transfer.target.ToString(), " is not a voter of this cluster"));
   } else if (!target->self) {
     BeginTransfer(target->id, /*named=*/!transfer.target.empty());
@@ -100,7 +100,7 @@ void Core::Impl::AdvanceTransfer() {
 void Core::Impl::AbortTransfer() {
   transfer_.reset();
   ++transfer_number_;  // followers that see the new number ignore the TimeoutNow already sent
-  out_.transfer_failed = true;
+  out_->transfer_failed = true;
   // A leader that is no longer a voter, or whose disk stalls, steps down.
   if (!peers_.SelfVotes() || DiskStalls()) return BecomeFollower(term_, {});
   StartRound(/*with_learners=*/true);
@@ -127,7 +127,7 @@ void Core::Impl::MaybeTransfer() {
   // (hashicorp/raft#503).
   if (DiskStalls()) {
     if (const Peer* successor = BestSuccessor()) BeginTransfer(successor->id);
-    out_.disk_stalls = transfer_.has_value();
+    out_->disk_stalls = transfer_.has_value();
     return;
   }
   if (log_.configuration()->joint() || !AnotherCanBeElected()) return;

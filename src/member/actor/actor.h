@@ -162,7 +162,7 @@ class Actor final : public Node,
     return leading() ? members_.Answers(id) : id == leader_;
   }
   std::optional<Condition> WhyRecoveryIsNeeded() const override { return recovery_.WhyNeeded(); }
-  void SendToPeer(Envelope envelope) override;
+  void SendToPeer(Envelope&& envelope) override;
   void OnIntroduced() override { members_.UpdatePeers(); }
 
   // ---- actor.cc

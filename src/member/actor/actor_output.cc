@@ -105,7 +105,7 @@ void Actor::SendRaft(raft::Outgoing&& outgoing) {
   SendToPeer({life_.cluster(), self_, std::move(outgoing.to), std::move(outgoing.message)});
 }
 
-void Actor::SendToPeer(Envelope envelope) {
+void Actor::SendToPeer(Envelope&& envelope) {
   if (writes_.muted()) return;  // important messages are sent again
   transport_->Send(std::move(envelope));
 }

@@ -88,7 +88,7 @@ class BootstrapHost {
   virtual bool IsInContactWith(const MemberId& id) const = 0;
   virtual void Log(LogLevel level, absl::string_view line,
                    std::vector<LogRecord::Field> fields) const = 0;
-  virtual void SendToPeer(Envelope envelope) = 0;
+  virtual void SendToPeer(Envelope&& envelope) = 0;
   // PeerDirectory::introduced() has grown, so the transport needs the new address.
   virtual void OnIntroduced() = 0;
 

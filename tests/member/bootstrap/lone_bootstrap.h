@@ -103,7 +103,7 @@ class LoneBootstrap final : private BootstrapHost {
            std::vector<LogRecord::Field> fields) const override {
     output_.log.push_back({level, "", std::string(line), std::move(fields)});
   }
-  void SendToPeer(Envelope envelope) override {
+  void SendToPeer(Envelope&& envelope) override {
     Message message{envelope.cluster, envelope.to, std::get<Handshake>(std::move(envelope.body))};
     if (send) return send(std::move(message));
     output_.messages.push_back(std::move(message));
