@@ -78,8 +78,8 @@ struct MemberOptions {
 
   // The member takes a snapshot, and drops the log before it, when the log has grown by this many
   // bytes. With a small state it does so earlier: when the log has grown by four times the last
-  // snapshot's size, but at least by 8 MiB. With a snapshot of 256 MiB or more, it waits until the
-  // log has also grown by an eighth of that size, or to half of `log_bytes_max`.
+  // snapshot's size, but at least by 8 MiB. With a snapshot of 256 MiB or more, it can wait for a
+  // longer log (docs/operate/sizing.md, The log).
   std::size_t snapshot_log_bytes = std::size_t{64} << 20;
   // The largest size of the log. Beyond it, new commands fail with kResourceExhausted.
   std::size_t log_bytes_max = std::size_t{512} << 20;

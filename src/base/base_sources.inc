@@ -3,6 +3,7 @@
 #include "close_on_fork.cc"
 #include "cluster_list.cc"
 #include "command.cc"
+#include "drop_on_fork.cc"
 #include "errors.cc"
 #include "history.cc"
 #include "read_file.cc"

@@ -10,7 +10,7 @@
 
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
-#include "base/close_on_fork.h"
+#include "base/drop_on_fork.h"
 #include "base/host_port.h"
 #include "transport/grpc/credentials.h"
 #include "transport/net/resolver.h"

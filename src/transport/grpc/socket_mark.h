@@ -16,7 +16,7 @@
 #include <optional>
 #include <string>
 
-#include "base/close_on_fork.h"
+#include "base/drop_on_fork.h"
 
 namespace tenure::net {
 

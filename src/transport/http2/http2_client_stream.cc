@@ -12,8 +12,8 @@
 
 #include "absl/status/statusor.h"
 #include "absl/strings/str_cat.h"
-#include "base/close_on_fork.h"
 #include "base/descriptor.h"
+#include "base/drop_on_fork.h"
 #include "base/host_port.h"
 #include "transport/net/resolver.h"
 #include "transport/tls/tls_channel.h"
@@ -32,10 +32,8 @@ absl::StatusOr<Descriptor> BeginConnect(const std::string& target) {
     return absl::UnavailableError(absl::StrCat("'", target, "' is not an IP address with a port"));
   }
   const std::unique_ptr<addrinfo, decltype(&freeaddrinfo)> to(found, freeaddrinfo);
-  Descriptor made(OpenDropOnFork([&to] {
-    return AboveStandardStreams(
-        socket(to->ai_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0));
-  }));
+  Descriptor made(DropOnFork(
+      AboveStandardStreams(socket(to->ai_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0))));
   if (!made.open()) return absl::UnavailableError(std::strerror(errno));
   const int on = 1;
   setsockopt(made.get(), IPPROTO_TCP, TCP_NODELAY, &on, sizeof(on));

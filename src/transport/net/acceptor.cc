@@ -18,8 +18,8 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "base/close_on_fork.h"
 #include "base/descriptor.h"
+#include "base/drop_on_fork.h"
 #include "base/require.h"
 #include "base/start_thread.h"
 #include "tenure/loop.h"
@@ -192,8 +192,7 @@ bool Acceptor::TakeActivity() {
 
 // Returns the acceptor's duplicate of the socket `fd`, or -1.
 int Acceptor::Duplicate(int fd) {
-  Descriptor duplicate(
-      OpenDropOnFork([fd] { return fcntl(fd, F_DUPFD_CLOEXEC, STDERR_FILENO + 1); }));
+  Descriptor duplicate(DropOnFork(fcntl(fd, F_DUPFD_CLOEXEC, STDERR_FILENO + 1)));
   // epoll reports an edge only if the socket is still ready (ep_send_events in Linux's
   // fs/eventpoll.c), and the server may read the bytes first. EPOLLOUT keeps the socket ready.
   if (!duplicate.open() || !ReportActivity(duplicate.get(), EPOLLIN | EPOLLOUT)) return -1;
@@ -203,10 +202,8 @@ int Acceptor::Duplicate(int fd) {
 // Accepts the waiting connections. False if accept fails, usually for lack of a file descriptor.
 bool Acceptor::AcceptAll() {
   for (int i = 0; i < ListeningSocket::kBacklog; ++i) {
-    const int fd = OpenDropOnFork([this] {
-      return AboveStandardStreams(
-          accept4(listening_.descriptor(), nullptr, nullptr, SOCK_NONBLOCK | SOCK_CLOEXEC));
-    });
+    const int fd = DropOnFork(AboveStandardStreams(
+        accept4(listening_.descriptor(), nullptr, nullptr, SOCK_NONBLOCK | SOCK_CLOEXEC)));
     if (fd >= 0) {
       Accepted(fd);
     } else if (errno != EINTR && errno != ECONNABORTED) {

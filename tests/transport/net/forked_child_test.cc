@@ -3,6 +3,7 @@
 #include <gtest/gtest.h>
 #include <netinet/in.h>
 #include <netinet/tcp.h>
+#include <pthread.h>
 #include <sys/socket.h>
 #include <sys/wait.h>
 #include <unistd.h>
@@ -12,8 +13,8 @@
 #include <string>
 #include <vector>
 
-#include "base/close_on_fork.h"
 #include "base/descriptor.h"
+#include "base/drop_on_fork.h"
 #include "base/host_port.h"
 #include "tests/support/status.h"
 #include "tests/support/watch.h"
@@ -106,19 +107,38 @@ TEST_P(ForkedChildTest, KeepsOnlyTheHostsConnectionAmongManyFiles) {
 
 TEST(DropOnForkTest, NumberOfDroppedSocketStaysTakenUntilExec) {
   Descriptor lower(NewTcpSocket());
-  const Descriptor ours(OpenDropOnFork(NewTcpSocket));
+  const Descriptor ours(DropOnFork(NewTcpSocket()));
   lower.Close();
   EXPECT_FALSE(ChildKeeps(ours.get()));
   EXPECT_EQ(ResultInChild([&] { return fcntl(ours.get(), F_GETFD); }), FD_CLOEXEC);
 }
 
 TEST(DropOnForkTest, ChildKeepsHostsSocketOrFileAtAReusedNumber) {
-  const Descriptor number(OpenDropOnFork(NewTcpSocket));
+  const Descriptor number(DropOnFork(NewTcpSocket()));
   ASSERT_EQ(dup2(Descriptor(NewTcpSocket()).get(), number.get()), number.get());
   EXPECT_TRUE(ChildKeeps(number.get()));
   const Descriptor file(open("/dev/null", O_WRONLY | O_CLOEXEC));
   ASSERT_EQ(dup2(file.get(), number.get()), number.get());
   EXPECT_EQ(ResultInChild([&] { return static_cast<int>(write(number.get(), "x", 1)); }), 1);
+}
+
+// These handlers are older than Tenure's. So they run after it before a fork, and before it in the
+// child.
+int* opened_by_handler = nullptr;
+[[gnu::constructor(101)]] void RegisterHandlersOfHost() {
+  const auto open_one = [] {
+    if (opened_by_handler != nullptr) *opened_by_handler = DropOnFork(NewTcpSocket());
+  };
+  pthread_atfork(open_one, nullptr, open_one);
+}
+
+TEST(DropOnForkTest, HostsOwnHandlersOfForkMayConnect) {
+  int opened = -1;
+  opened_by_handler = &opened;
+  const auto is_still_ours = [&] { return IsDroppedOnFork(SocketId::Of(opened)) ? 1 : 0; };
+  EXPECT_EQ(ResultInChild(is_still_ours), 1);
+  opened_by_handler = nullptr;
+  close(opened);
 }
 
 TEST(SocketMarkTest, FindsASocketOnlyIfItAloneHasMarkAndAddress) {

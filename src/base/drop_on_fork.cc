@@ -1,0 +1,96 @@
+#include "base/drop_on_fork.h"
+
+#include <fcntl.h>
+#include <pthread.h>
+#include <sys/socket.h>
+#include <unistd.h>
+
+#include <array>
+#include <atomic>
+#include <cerrno>
+#include <cstdint>
+#include <memory>
+
+#include "base/descriptor.h"
+
+namespace tenure {
+namespace {
+
+// The last socket that was recorded at one number.
+struct RecordedSocket {
+  std::atomic<pid_t> process = 0;
+  std::atomic<std::uint64_t> cookie = 0;
+};
+
+// Blocks are made on demand, and never freed. Together they cover four times Linux's default limit
+// of open files (nr_open in proc_sys_fs(5)).
+constexpr int kSocketsPerBlock = 1024;
+constexpr int kSocketBlocks = 4096;
+using SocketBlock = std::array<RecordedSocket, kSocketsPerBlock>;
+constinit std::array<std::atomic<SocketBlock*>, kSocketBlocks> socket_blocks = {};
+
+// Null for a number beyond the table.
+RecordedSocket* RecordOfSocket(int descriptor) {
+  if (descriptor < 0 || descriptor >= kSocketBlocks * kSocketsPerBlock) return nullptr;
+  std::atomic<SocketBlock*>& place = socket_blocks[descriptor / kSocketsPerBlock];
+  SocketBlock* block = place.load();
+  if (block == nullptr) {
+    auto made = std::make_unique<SocketBlock>();
+    if (place.compare_exchange_strong(block, made.get())) block = made.release();
+  }
+  return &(*block)[descriptor % kSocketsPerBlock];
+}
+
+// Never calls shutdown(), which would end the parent's connection too.
+void DropIfInherited(int descriptor, const RecordedSocket& recorded) {
+  const std::uint64_t cookie = recorded.cookie;
+  // An earlier handler of the host may have connected in the child already.
+  if (cookie == 0 || recorded.process == getpid()) return;
+  if (SocketId::Of(descriptor).cookie != cookie) return;
+  const Descriptor unconnected(socket(AF_UNIX, SOCK_DGRAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0));
+  if (unconnected.open()) dup3(unconnected.get(), descriptor, O_CLOEXEC);
+}
+
+// Runs in the child. It allocates nothing, and makes only plain system calls.
+void DropInheritedSockets() {
+  const int error = errno;
+  for (int number = 0; number < kSocketBlocks; ++number) {
+    const SocketBlock* const block = socket_blocks[number];
+    if (block == nullptr) continue;
+    for (int i = 0; i < kSocketsPerBlock; ++i)
+      DropIfInherited(number * kSocketsPerBlock + i, (*block)[i]);
+  }
+  errno = error;
+}
+
+// Registered when the library is loaded, because pthread_atfork waits for a fork that is under way.
+[[maybe_unused]] const int kDropsAtFork = pthread_atfork(nullptr, nullptr, DropInheritedSockets);
+
+}  // namespace
+
+SocketId SocketId::Of(int descriptor) {
+  SocketId id = {.descriptor = descriptor};
+  socklen_t size = sizeof(id.cookie);
+  getsockopt(descriptor, SOL_SOCKET, SO_COOKIE, &id.cookie, &size);
+  return id;
+}
+
+void DropOnFork(SocketId socket) {
+  RecordedSocket* const recorded = RecordOfSocket(socket.descriptor);
+  // A socket that is closed by now must not replace the record of its successor.
+  if (recorded == nullptr || SocketId::Of(socket.descriptor) != socket) return;
+  recorded->process = getpid();
+  recorded->cookie = socket.cookie;
+}
+
+int DropOnFork(int descriptor) {
+  if (descriptor >= 0) DropOnFork(SocketId::Of(descriptor));
+  return descriptor;
+}
+
+bool IsDroppedOnFork(SocketId socket) {
+  const RecordedSocket* const recorded = RecordOfSocket(socket.descriptor);
+  return recorded != nullptr && recorded->cookie == socket.cookie;
+}
+
+}  // namespace tenure
