@@ -1,10 +1,14 @@
 // A release that nobody waits for travels with the next command, and hints stay apart from events.
+#include <memory>
 #include <vector>
 
+#include "client/waiting/waking_group.h"
 #include "tests/backends/replicated_fixture.h"
 
 namespace tenure::backends {
 namespace {
+
+using client_internal::WakingGroup;
 
 class ParkedTest : public ReplicatedTest {
  protected:
@@ -22,6 +26,17 @@ class ParkedTest : public ReplicatedTest {
   void Park() {
     Start(ReleaseLock{"a", 1}, /*may_wait=*/true);
     world_.RunFor(absl::Microseconds(199));
+  }
+  static std::shared_ptr<WakingGroup> GroupOfThree(const Loop* loop) {
+    auto group = std::make_shared<WakingGroup>(loop);
+    for (int i = 0; i < 3; ++i) group->Add();
+    return group;
+  }
+  // The test's thread acts as one of the group.
+  void WakeAndCall(const std::shared_ptr<WakingGroup>& group) {
+    WakingGroup::NoteAwake(group);
+    Start(GetLock{"a"});
+    world_.RunFor(absl::ZeroDuration());
   }
 
   FakeLink* link_ = nullptr;
@@ -45,6 +60,33 @@ TEST_F(ParkedTest, ItLeavesBeforeTheNextCommandOfAnyThreadInOneMessage) {
     EXPECT_EQ(std::exchange(link_->sends, 0), 1U);
     for (const ClientRequest& request : std::exchange(link_->sent, {})) Answer(link_, request, 2);
   }
+}
+
+TEST_F(ParkedTest, CallsOfThreadsThatWokeTogetherLeaveWithTheLastOne) {
+  const auto group = GroupOfThree(&node_.loop());
+  for (const std::size_t sends : {0U, 0U, 1U}) {
+    WakeAndCall(group);
+    EXPECT_EQ(link_->sends, sends);
+  }
+  EXPECT_EQ(link_->sent.size(), 3U);
+}
+
+TEST_F(ParkedTest, StarvedThreadDelaysOneCallBy200Microseconds) {
+  WakeAndCall(GroupOfThree(&node_.loop()));
+  world_.RunFor(absl::Microseconds(200));
+  EXPECT_EQ(link_->sends, 1U);
+  Start(GetLock{"b"});
+  world_.RunFor(absl::ZeroDuration());
+  EXPECT_EQ(link_->sends, 2U);
+}
+
+TEST_F(ParkedTest, NoCallWaitsForThreadsThatRunOrUseAnotherLoop) {
+  WakeAndCall(GroupOfThree(&world_.AddNode("another").loop()));
+  EXPECT_EQ(link_->sends, 1U);
+  const auto group = GroupOfThree(&node_.loop());
+  for (int i = 0; i < 2; ++i) WakingGroup::NoteAwake(group);
+  WakeAndCall(group);
+  EXPECT_EQ(link_->sends, 2U);
 }
 
 TEST_F(ParkedTest, ItLeavesBeforeASettle) {

@@ -13,13 +13,15 @@
 #include "base/close_down.h"
 #include "base/on_loop.h"
 #include "client/session/call.h"
+#include "client/waiting/waking_group.h"
 #include "machine/codec.h"
 #include "tenure/errors.h"
 
 namespace tenure::backends {
 namespace {
 
-constexpr absl::Duration kParkedMax = absl::Microseconds(200);  // see CallOptions::may_wait
+// For CallOptions::may_wait, and for the threads of a WakingGroup.
+constexpr absl::Duration kParkedMax = absl::Microseconds(200);
 
 RequestKind KindOfOperation(const Operation& operation, const CallOptions& options) {
   if (std::holds_alternative<GetStatus>(operation) && !options.from_leader)
@@ -68,7 +70,9 @@ class ReplicatedBackend final : public Backend {
     }
     call.done = std::move(done);
     // Parking also saves waking the Loop. On the Loop, the calls of a turn share a message anyway.
-    if (options.may_wait && !on_loop && inbox_->TryPark(pending, [this] {
+    const bool parks =
+        !on_loop && (options.may_wait || client_internal::WakingGroup::OthersFollow(loop_.get()));
+    if (parks && inbox_->TryPark(pending, [this] {
           return loop_->At(loop_->Now() + kParkedMax, StartParked());
         })) {
       return;

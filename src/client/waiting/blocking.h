@@ -13,6 +13,7 @@
 #include "absl/time/time.h"
 #include "base/threadless_loop.h"
 #include "client/waiting/sleepers.h"
+#include "client/waiting/waking_group.h"
 #include "tenure/errors.h"
 
 namespace tenure::client_internal {
@@ -37,11 +38,16 @@ class Answer {
     if (announced_) loop_->NoteWaiter(false);
     // Copy these members before storing kReady: the waiting thread may then destroy this object.
     Loop* const loop = loop_;
-    const FutexSlot slot = slot_;
     // An unannounced waiting thread may run the Loop itself (Loop::Drive) and sleep inside it. So
     // another thread must post work to wake it.
     const bool wakes_loop = loop != nullptr && !announced_ && !loop->OnLoop();
-    if (state_.exchange(kReady, std::memory_order_acq_rel) == kAsleep) Wakeups::Add(loop, slot);
+    if (State seen = kAwake; !state_.compare_exchange_strong(seen, kReady)) {
+      const std::shared_ptr<Wakeups> wakeups = Wakeups::For(loop);
+      wakeups->Add(slot_);
+      group_ = wakeups->group();
+      group_->Add();
+      state_.store(kReady);
+    }
     if (wakes_loop) loop->Post([] {});
   }
 
@@ -54,6 +60,7 @@ class Answer {
       state_.compare_exchange_strong(expected, kAsleep, std::memory_order_acq_rel);
       if (!ready()) slot_.Sleep(seen);
     }
+    if (group_ != nullptr) WakingGroup::NoteAwake(std::move(group_));
     return *std::move(value_);
   }
 
@@ -65,6 +72,7 @@ class Answer {
   bool announced_ = false;
   std::atomic<State> state_{kAwake};
   std::optional<T> value_;
+  std::shared_ptr<WakingGroup> group_;  // set with the value, if the thread sleeps
 };
 
 // The callback of a blocking call. All calls with one result share this type, because the compiler

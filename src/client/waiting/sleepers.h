@@ -15,6 +15,8 @@
 #include <cstdint>
 #include <memory>
 
+#include "base/per_thread.h"
+#include "client/waiting/waking_group.h"
 #include "tenure/loop.h"
 
 namespace tenure::client_internal {
@@ -62,9 +64,9 @@ class FutexSlot {
 // A batch of sleeping threads, which the destructor wakes.
 class Wakeups {
  public:
-  // Wakes the thread at `slot`: at the end of the turn if called on `loop`, otherwise at once.
-  static void Add(Loop* loop, FutexSlot slot) {
-    std::weak_ptr<Wakeups>* const of_this_turn = OfThisTurn();
+  // On `loop`, the batch that lasts until the end of the turn. Elsewhere a new one.
+  static std::shared_ptr<Wakeups> For(Loop* loop) {
+    auto* const of_this_turn = PerThread<std::weak_ptr<Wakeups>>();
     std::shared_ptr<Wakeups> wakeups = of_this_turn == nullptr ? nullptr : of_this_turn->lock();
     if (wakeups == nullptr && of_this_turn != nullptr && loop->OnLoop()) {
       *of_this_turn = wakeups = std::make_shared<Wakeups>(loop);
@@ -72,10 +74,13 @@ class Wakeups {
       // stopping Loop drops the work without running it.
       loop->Defer([wakeups] {});
     } else if (wakeups == nullptr || wakeups->loop_ != loop) {
-      wakeups = std::make_shared<Wakeups>(loop);  // ~Wakeups wakes the thread when Add() returns
+      wakeups = std::make_shared<Wakeups>(loop);
     }
-    wakeups->bits_[slot.word_] |= slot.bit_;
+    return wakeups;
   }
+
+  void Add(FutexSlot slot) { bits_[slot.word_] |= slot.bit_; }
+  const std::shared_ptr<WakingGroup>& group() const { return group_; }
 
   explicit Wakeups(const Loop* loop) : loop_(loop) {}
   Wakeups(const Wakeups&) = delete;
@@ -90,21 +95,8 @@ class Wakeups {
   }
 
  private:
-  // Returns the thread-local pointer to the batch of the current Loop turn, or null once that
-  // thread-local is destroyed. exit() destroys thread-local variables before static objects, whose
-  // destructors may still make calls ([basic.start.term]).
-  static std::weak_ptr<Wakeups>* OfThisTurn() {
-    thread_local bool destroyed = false;
-    struct Slot {
-      ~Slot() { destroyed = true; }
-      std::weak_ptr<Wakeups> batch;
-    };
-    if (destroyed) return nullptr;
-    thread_local Slot slot;
-    return &slot.batch;
-  }
-
   const Loop* const loop_;
+  const std::shared_ptr<WakingGroup> group_ = std::make_shared<WakingGroup>(loop_);
   std::array<std::uint32_t, FutexSlot::kWords> bits_{};
 };
 

@@ -1,0 +1,47 @@
+// The blocked threads that one turn of a Loop has answered.
+//
+// Such threads often make their next calls at once, but get a core only one after the other. If the
+// first calls wait for the last thread, all share one message and one wake-up of the Loop. No call
+// waits for a thread that runs already, so slow work between two calls delays no other thread.
+#ifndef TENURE_CLIENT_WAITING_WAKING_GROUP_H_
+#define TENURE_CLIENT_WAITING_WAKING_GROUP_H_
+
+#include <atomic>
+#include <memory>
+#include <utility>
+
+#include "base/per_thread.h"
+#include "tenure/loop.h"
+
+namespace tenure::client_internal {
+
+class WakingGroup {
+ public:
+  explicit WakingGroup(const Loop* loop) : loop_(loop) {}
+
+  // Call it for each thread, before that thread can wake.
+  void Add() { asleep_.fetch_add(1, std::memory_order_relaxed); }
+
+  // Each of the threads calls this when it runs again.
+  static void NoteAwake(std::shared_ptr<WakingGroup> group) {
+    group->asleep_.fetch_sub(1, std::memory_order_relaxed);
+    if (auto* const last = PerThread<std::shared_ptr<WakingGroup>>()) *last = std::move(group);
+  }
+
+  // Whether `loop` has woken this thread together with one that does not run yet. It is true only
+  // once after a wake-up, so a starved thread delays one call of each other thread.
+  static bool OthersFollow(const Loop* loop) {
+    auto* const last = PerThread<std::shared_ptr<WakingGroup>>();
+    if (last == nullptr || *last == nullptr) return false;
+    const std::shared_ptr<WakingGroup> group = std::move(*last);
+    return group->loop_ == loop && group->asleep_.load(std::memory_order_relaxed) > 0;
+  }
+
+ private:
+  const Loop* const loop_;
+  std::atomic<int> asleep_ = 0;
+};
+
+}  // namespace tenure::client_internal
+
+#endif  // TENURE_CLIENT_WAITING_WAKING_GROUP_H_
