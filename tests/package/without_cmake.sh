@@ -59,8 +59,9 @@ all_parts=(-std=c++20 -Itenure/include -iquote tenure/src -DTENURE_WITH_{GRPC,HT
 for header in tenure/include/tenure/impl/*.h; do
   echo "#include \"${header#tenure/include/}\"" >"tenure_$(basename "$header" .h).cc"
 done
-# No macro changes those two.
-printf '%s\n' tenure_*.cc | grep -vE 'cluster|sqlite' | xargs -n 1 -P 2 c++ "${all_parts[@]}" -c
+rm tenure_core.cc  # it repeats two parts
+# No macro changes those three.
+printf '%s\n' tenure_*.cc | grep -vE 'base|cluster|sqlite' | xargs -n 1 -P 2 c++ "${all_parts[@]}" -c
 libraries=$(pkg-config --libs $libraries libnghttp2 prometheus-cpp-core)
 c++ $flags -c main.cc
 c++ main.o tenure_*.o $libraries -o whole  # no part lacks a definition, or repeats one

@@ -1,5 +1,5 @@
 // The implementation of the Raft member, a cluster's client, backups, and what both transports
-// share. It needs core.h. Link libssl.
+// share. It needs client.h. Link libssl.
 // Include it in exactly one file of your program, best one with no other code
 // (docs/start/without_cmake.md).
 #ifndef TENURE_IMPL_CLUSTER_H_

@@ -1,22 +1,10 @@
-// The implementation of locks, elections and idempotency keys, with Open and StartReplica. By
-// itself, it runs on memory: only. Every program needs this part. Link Abseil and libcrypto.
-// Include it in exactly one file of your program, best one with no other code
-// (docs/start/without_cmake.md).
+// The two parts that every program needs. By themselves, they run on memory: only. Link Abseil and
+// libcrypto. Include this header in exactly one file of your program, or give each of the two a
+// file of its own, so that the compiler needs less memory (docs/start/without_cmake.md).
 #ifndef TENURE_IMPL_CORE_H_
 #define TENURE_IMPL_CORE_H_
 
-#include "tenure/impl/begin.inc"
-// The layers:
-#include "backends/engine_backend_sources.inc"
-#include "backends/local_sources.inc"
-#include "base/base_sources.inc"
-#include "client/client_sources.inc"
-#include "config/config_sources.inc"
-#include "loop/loop_sources.inc"
-#include "machine/machine_sources.inc"
-#include "open/all_sources.inc"
-#include "open/open_sources.inc"
-// The end of the layers.
-#include "tenure/impl/end.inc"
+#include "tenure/impl/base.h"
+#include "tenure/impl/client.h"
 
 #endif  // TENURE_IMPL_CORE_H_

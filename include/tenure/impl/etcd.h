@@ -5,7 +5,7 @@
 #define TENURE_IMPL_ETCD_H_
 
 #ifndef TENURE_WITH_ETCD
-#error "Compile all of Tenure's parts with -DTENURE_WITH_ETCD, so that core.h uses this one"
+#error "Compile all of Tenure's parts with -DTENURE_WITH_ETCD, so that client.h uses this one"
 #endif
 
 #include "tenure/impl/begin.inc"

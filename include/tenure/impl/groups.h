@@ -1,4 +1,4 @@
-// The implementation of work groups. It needs core.h.
+// The implementation of work groups. It needs client.h.
 // Include it in exactly one file of your program, best one with no other code
 // (docs/start/without_cmake.md).
 #ifndef TENURE_IMPL_GROUPS_H_

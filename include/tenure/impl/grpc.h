@@ -5,7 +5,7 @@
 #define TENURE_IMPL_GRPC_H_
 
 #ifndef TENURE_WITH_GRPC
-#error "Compile all of Tenure's parts with -DTENURE_WITH_GRPC, so that core.h uses this one"
+#error "Compile all of Tenure's parts with -DTENURE_WITH_GRPC, so that client.h uses this one"
 #endif
 
 #include "tenure/impl/begin.inc"

@@ -5,7 +5,7 @@
 #define TENURE_IMPL_HTTP2_H_
 
 #ifndef TENURE_WITH_HTTP2
-#error "Compile all of Tenure's parts with -DTENURE_WITH_HTTP2, so that core.h uses this one"
+#error "Compile all of Tenure's parts with -DTENURE_WITH_HTTP2, so that client.h uses this one"
 #endif
 
 #include "tenure/impl/begin.inc"

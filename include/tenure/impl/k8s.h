@@ -1,4 +1,4 @@
-// The implementation of the backend over Kubernetes' Leases. It needs core.h, and the headers of
+// The implementation of the backend over Kubernetes' Leases. It needs client.h, and the headers of
 // libcurl and nlohmann-json.
 // Include it in exactly one file of your program, best one with no other code
 // (docs/start/without_cmake.md).
@@ -6,7 +6,7 @@
 #define TENURE_IMPL_K8S_H_
 
 #ifndef TENURE_WITH_K8S
-#error "Compile all of Tenure's parts with -DTENURE_WITH_K8S, so that core.h uses this one"
+#error "Compile all of Tenure's parts with -DTENURE_WITH_K8S, so that client.h uses this one"
 #endif
 
 #include "tenure/impl/begin.inc"

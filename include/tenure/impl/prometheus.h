@@ -1,4 +1,4 @@
-// The implementation of the sink for metrics. It needs core.h. Link prometheus-cpp-core.
+// The implementation of the sink for metrics. It needs client.h. Link prometheus-cpp-core.
 // Include it in exactly one file of your program, best one with no other code
 // (docs/start/without_cmake.md).
 #ifndef TENURE_IMPL_PROMETHEUS_H_

@@ -5,7 +5,7 @@
 #define TENURE_IMPL_SQLITE_H_
 
 #ifndef TENURE_WITH_SQLITE
-#error "Compile all of Tenure's parts with -DTENURE_WITH_SQLITE, so that core.h uses this one"
+#error "Compile all of Tenure's parts with -DTENURE_WITH_SQLITE, so that client.h uses this one"
 #endif
 
 #include "tenure/impl/begin.inc"
