@@ -71,13 +71,32 @@ TEST_F(ParkedTest, CallsOfThreadsThatWokeTogetherLeaveWithTheLastOne) {
   EXPECT_EQ(link_->sent.size(), 3U);
 }
 
-TEST_F(ParkedTest, StarvedThreadDelaysOneCallBy200Microseconds) {
+TEST_F(ParkedTest, StarvedThreadDelaysOneCallByAMillisecond) {
   WakeAndCall(GroupOfThree(&node_.loop()));
-  world_.RunFor(absl::Microseconds(200));
+  world_.RunFor(absl::Microseconds(999));
+  EXPECT_EQ(link_->sends, 0U);
+  world_.RunFor(absl::Microseconds(1));
   EXPECT_EQ(link_->sends, 1U);
   Start(GetLock{"b"});
   world_.RunFor(absl::ZeroDuration());
   EXPECT_EQ(link_->sends, 2U);
+}
+
+TEST_F(ParkedTest, ThreadsThatWakeAndMakeNoCallCostAtMost200Microseconds) {
+  const auto group = GroupOfThree(&node_.loop());
+  WakeAndCall(group);
+  for (int i = 0; i < 2; ++i) WakingGroup::NoteAwake(group);
+  world_.RunFor(absl::Microseconds(200));
+  EXPECT_EQ(link_->sends, 1U);
+}
+
+TEST_F(ParkedTest, StarvedThreadDelaysNoRelease) {
+  const auto group = GroupOfThree(&node_.loop());
+  WakeAndCall(group);
+  Park();
+  WakeAndCall(group);
+  world_.RunFor(absl::Microseconds(1));
+  EXPECT_EQ(link_->sent.size(), 3U);
 }
 
 TEST_F(ParkedTest, NoCallWaitsForThreadsThatRunOrUseAnotherLoop) {

@@ -7,6 +7,7 @@
 #include <cstddef>
 #include <deque>
 #include <iterator>
+#include <memory>
 #include <mutex>
 #include <utility>
 #include <vector>
@@ -14,6 +15,7 @@
 #include "absl/functional/function_ref.h"
 #include "backends/remote/pending_call.h"
 #include "base/adaptive_mutex.h"
+#include "client/waiting/waking_group.h"
 #include "tenure/loop.h"
 
 namespace tenure::backends {
@@ -40,13 +42,28 @@ class CallInbox {
   }
 
   // Keeps the call until the next Add or PopParked, and takes it unless too many calls are parked.
-  // The first parked call runs `set_timer` under the mutex. That timer must call PopParked.
-  bool TryPark(PendingPtr& call, absl::FunctionRef<TimerHandle()> set_timer) {
+  // The first parked call runs `set_timer` under the mutex. That timer must call TryProlong, and
+  // PopParked if that fails. `awaited` has the threads that the call waits for, and may be null.
+  bool TryPark(PendingPtr& call, std::shared_ptr<const client_internal::WakingGroup> awaited,
+               absl::FunctionRef<TimerHandle()> set_timer) {
     const std::lock_guard lock(mutex_);
     if (parked_.size() >= kBatchMax) return false;
-    if (parked_.empty()) timer_ = set_timer();
+    if (parked_.empty()) {
+      timer_ = set_timer();
+      prolongations_left_ = kProlongationsMax;
+    }
+    if (awaited == nullptr) prolongations_left_ = 0;
+    awaited_ = std::move(awaited);
     parked_.push_back(std::move(call));
     has_parked_.store(true, std::memory_order_relaxed);
+    return true;
+  }
+  // Sets the timer again if all parked calls wait for threads, and one of those does not run yet.
+  bool TryProlong(absl::FunctionRef<TimerHandle()> set_timer) {
+    const std::lock_guard lock(mutex_);
+    if (parked_.empty() || prolongations_left_ == 0 || !awaited_->has_sleepers()) return false;
+    --prolongations_left_;
+    timer_ = set_timer();
     return true;
   }
   bool has_parked() const { return has_parked_.load(std::memory_order_relaxed); }
@@ -80,6 +97,7 @@ class CallInbox {
 
  private:
   static constexpr std::size_t kBatchMax = 256;
+  static constexpr int kProlongationsMax = 4;
 
   void AppendParked() {
     if (parked_.empty()) return;
@@ -95,6 +113,8 @@ class CallInbox {
   AdaptiveMutex mutex_;
   std::vector<PendingPtr> parked_;  // later than all calls of `batches_`
   TimerHandle timer_;
+  std::shared_ptr<const client_internal::WakingGroup> awaited_;  // of the last parked call
+  int prolongations_left_ = 0;
   std::atomic<bool> has_parked_{false};
   std::deque<std::vector<PendingPtr>> batches_;
   std::size_t last_size_ = 0;  // the last popped batch's size, which is reserved for the next batch

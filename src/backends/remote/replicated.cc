@@ -21,7 +21,22 @@ namespace tenure::backends {
 namespace {
 
 // For CallOptions::may_wait, and for the threads of a WakingGroup.
-constexpr absl::Duration kParkedMax = absl::Microseconds(200);
+constexpr absl::Duration kParkingTime = absl::Microseconds(200);
+
+void StartParked(CallInbox& inbox, ReplicatedEngine& engine) {
+  for (PendingPtr& each : inbox.PopParked()) engine.Start(std::move(each));
+}
+
+// The timer holds the inbox weakly, because the inbox holds the timer.
+TimerHandle SetParkingTimer(Loop* loop, const std::shared_ptr<CallInbox>& inbox,
+                            const std::shared_ptr<ReplicatedEngine>& engine) {
+  return loop->At(loop->Now() + kParkingTime, [loop, weak = std::weak_ptr(inbox), engine] {
+    const std::shared_ptr<CallInbox> alive = weak.lock();
+    if (alive == nullptr) return;
+    if (alive->TryProlong([&] { return SetParkingTimer(loop, alive, engine); })) return;
+    StartParked(*alive, *engine);
+  });
+}
 
 RequestKind KindOfOperation(const Operation& operation, const CallOptions& options) {
   if (std::holds_alternative<GetStatus>(operation) && !options.from_leader)
@@ -70,14 +85,8 @@ class ReplicatedBackend final : public Backend {
     }
     call.done = std::move(done);
     // Parking also saves waking the Loop. On the Loop, the calls of a turn share a message anyway.
-    const bool parks =
-        !on_loop && (options.may_wait || client_internal::WakingGroup::OthersFollow(loop_.get()));
-    if (parks && inbox_->TryPark(pending, [this] {
-          return loop_->At(loop_->Now() + kParkedMax, StartParked());
-        })) {
-      return;
-    }
-    if (on_loop && inbox_->has_parked()) StartParked()();
+    if (!on_loop && TryPark(pending, options.may_wait)) return;
+    if (on_loop && inbox_->has_parked()) StartParked(*inbox_, *engine_);
     // On the Loop, a call starts directly if no earlier call waits in the inbox. Only a renewal may
     // overtake those calls.
     if (on_loop && (call.renews || inbox_->empty())) return engine_->Start(std::move(pending));
@@ -116,13 +125,11 @@ class ReplicatedBackend final : public Backend {
   }
 
  private:
-  // Work for the Loop. It holds the inbox weakly, because the inbox holds its timer.
-  absl::AnyInvocable<void() &&> StartParked() const {
-    return [engine = engine_, weak = std::weak_ptr(inbox_)] {
-      const std::shared_ptr<CallInbox> inbox = weak.lock();
-      if (inbox == nullptr) return;
-      for (PendingPtr& each : inbox->PopParked()) engine->Start(std::move(each));
-    };
+  bool TryPark(PendingPtr& call, bool may_wait) {
+    auto awaited = may_wait ? nullptr : client_internal::WakingGroup::PopUnfinished(loop_.get());
+    if (!may_wait && awaited == nullptr) return false;
+    return inbox_->TryPark(call, std::move(awaited),
+                           [this] { return SetParkingTimer(loop_.get(), inbox_, engine_); });
   }
   void SendParked() {
     if (inbox_->Unpark()) PostBatch();

@@ -28,13 +28,17 @@ class WakingGroup {
     if (auto* const last = PerThread<std::shared_ptr<WakingGroup>>()) *last = std::move(group);
   }
 
-  // Whether `loop` has woken this thread together with one that does not run yet. It is true only
-  // once after a wake-up, so a starved thread delays one call of each other thread.
-  static bool OthersFollow(const Loop* loop) {
+  // Whether one of the threads does not run yet.
+  bool has_sleepers() const { return asleep_.load(std::memory_order_relaxed) > 0; }
+
+  // The group with which `loop` has woken this thread, if that still has sleepers. Otherwise null.
+  // A thread gets it only once, so a starved thread delays one call of each other thread.
+  static std::shared_ptr<const WakingGroup> PopUnfinished(const Loop* loop) {
     auto* const last = PerThread<std::shared_ptr<WakingGroup>>();
-    if (last == nullptr || *last == nullptr) return false;
-    const std::shared_ptr<WakingGroup> group = std::move(*last);
-    return group->loop_ == loop && group->asleep_.load(std::memory_order_relaxed) > 0;
+    if (last == nullptr || *last == nullptr) return nullptr;
+    std::shared_ptr<const WakingGroup> group = std::move(*last);
+    if (group->loop_ != loop || !group->has_sleepers()) return nullptr;
+    return group;
   }
 
  private:
