@@ -7,9 +7,11 @@
 #include <unistd.h>
 
 #include <cstdint>
+#include <optional>
 #include <utility>
 
 #include "bench/load/client.h"
+#include "bench/load/redis_reply.h"
 
 namespace tenure::bench {
 
@@ -48,28 +50,19 @@ void RedisConnection::Write(std::string_view bytes) const {
 }
 
 std::string_view RedisConnection::ReadReply() {
-  const std::string_view line = ReadLine();
-  if (line.starts_with('+') || line.starts_with(':')) return line.substr(1);
-  if (line == "$-1") return {};
-  if (line.starts_with('$')) return ReadLine();
-  if (!line.starts_with('*')) Fail("Redis: " + std::string(line));
-  std::string_view last;
-  for (int left = std::stoi(std::string(line.substr(1))); left > 0; --left) last = ReadReply();
-  return last;
-}
-
-std::string_view RedisConnection::ReadLine() {
-  std::size_t end = received_.find("\r\n", parsed_bytes_);
-  while (end == std::string::npos) {
+  std::optional<RedisReply> reply =
+      ParseRedisReply(std::string_view(received_).substr(parsed_bytes_));
+  while (!reply.has_value()) {
     received_.erase(0, std::exchange(parsed_bytes_, 0));
     char buffer[4096];
     const ssize_t count = recv(socket_, buffer, sizeof buffer, 0);
     if (count <= 0) Fail("the connection to Redis has ended");
     received_.append(buffer, static_cast<std::size_t>(count));
-    end = received_.find("\r\n");
+    reply = ParseRedisReply(received_);
   }
-  const std::size_t begin = std::exchange(parsed_bytes_, end + 2);
-  return std::string_view(received_).substr(begin, end - begin);
+  if (reply->failed) Fail("Redis: " + std::string(reply->text));
+  parsed_bytes_ += reply->size_bytes;
+  return reply->text;
 }
 
 }  // namespace tenure::bench

@@ -24,13 +24,10 @@ class RedisConnection {
   ~RedisConnection();
 
   void Write(std::string_view bytes) const;
-  // Returns the next reply as text, such as "OK" or "1". Nil is empty, and an array gives its last
-  // element. No value may contain a line break. The text is valid until the next call.
+  // Returns the text of the next RedisReply. It is valid until the next call.
   std::string_view ReadReply();
 
  private:
-  std::string_view ReadLine();
-
   const int socket_;
   std::string received_;
   std::size_t parsed_bytes_ = 0;  // of `received_`

@@ -8,7 +8,7 @@ endif()
 set(parsers tenure_backup tenure_cli tenure_cli_flags tenure_client tenure_config tenure_groups tenure_machine
   tenure_member tenure_storage tenure_storage_sqlite tenure_transport tenure_transport_grpc tenure_transport_http2
   tenure_transport_streams)
-set(more_parsers answers.cc ${PROJECT_SOURCE_DIR}/src/open/uri.cc
+set(more_parsers answers.cc redis_replies.cc ${PROJECT_SOURCE_DIR}/src/open/uri.cc
   ${PROJECT_SOURCE_DIR}/src/open/takeover/file_content.cc ${PROJECT_SOURCE_DIR}/src/open/takeover/processes.cc)
 if(TENURE_BUILD_ETCD)
   list(APPEND parsers tenure_etcd_core)

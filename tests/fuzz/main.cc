@@ -25,7 +25,7 @@ void Choose() {
       &kEntries,     &kSnapshots,    &kRows,          &kClusterLists,   &kUris,
       &kRules,       &kCommandLines, &kOutputs,       &kCgroups,        &kSessionFiles,
       &kConfigFiles, &kAnswers,      &kStorageImages, &kServerSessions, &kClientSessions,
-      &kProbes,      &kBackups,      &kGroupLocks,    &kGroupChanges};
+      &kProbes,      &kBackups,      &kGroupLocks,    &kGroupChanges,   &kRedisReplies};
 #ifdef TENURE_WITH_K8S
   all.push_back(&kLeases);
 #endif

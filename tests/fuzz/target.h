@@ -20,7 +20,7 @@ struct Target {
   void (*run)(absl::string_view input);
 };
 
-extern const Target kBackups, kGroupLocks, kGroupChanges;
+extern const Target kBackups, kGroupLocks, kGroupChanges, kRedisReplies;
 extern const Target kFirstBytes, kTlsFiles, kFrames, kCalls, kCommands, kEntries, kSnapshots, kRows;
 extern const Target kClusterLists, kUris, kRules, kCommandLines, kOutputs, kCgroups, kSessionFiles,
     kAnswers;
