@@ -119,7 +119,7 @@ case $mode in
   postgres)
     tests/setup.sh bench
     targets=(tenure_keys_program tenure_program)
-    command=(env TMPDIR=/var/tmp PYTHONPATH=bench:tests/postgres:tests/cli/serve/page /usr/bin/python3 -B bench/postgres/run.py --bin="$bin")
+    command=(env TMPDIR=/var/tmp PYTHONPATH=bench:tests/postgres:tests/support /usr/bin/python3 -B bench/postgres/run.py --bin="$bin")
     short=(--rounds=3 --rows=10000) ;;
   languages)
     tests/setup.sh bench

@@ -15,7 +15,7 @@ import unittest
 from pathlib import Path
 
 ROOT = Path(__file__).resolve().parents[2]
-sys.path.insert(0, str(ROOT / 'tests/cli/serve/page'))
+sys.path.insert(0, str(ROOT / 'tests/support'))
 import processes  # noqa: E402
 
 PROGRAMS = Path(sys.argv[1]).resolve()

@@ -15,7 +15,7 @@ from pathlib import Path
 import name_server
 
 ROOT = Path(__file__).resolve().parents[2]
-sys.path.insert(0, str(ROOT / 'tests/cli/serve/page'))
+sys.path.insert(0, str(ROOT / 'tests/support'))
 import processes  # noqa: E402
 
 PROGRAMS = Path(sys.argv[1]).resolve()

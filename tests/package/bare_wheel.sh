@@ -5,7 +5,7 @@ apt-get -qq update
 apt-get -qq install -y --no-install-recommends python3-venv >/dev/null
 python3 -m venv /root/venv
 /root/venv/bin/pip install --no-index /root/*.whl
-PYTHONPATH=tests/cli/serve/page /root/venv/bin/python - <<'EOF'
+PYTHONPATH=tests/support /root/venv/bin/python - <<'EOF'
 import pathlib, subprocess, sys, processes
 from cluster import Cluster
 

@@ -5,7 +5,7 @@ cd "$(dirname "$0")/../.."
 scratch=$(mktemp -d) tools=$PWD/build/wheel/tools
 trap 'rm -rf "$scratch"' EXIT
 unset LD_LIBRARY_PATH
-export LACKS=sqlmodel PIP_NO_INDEX=1 PIP_QUIET=1 PIP_ROOT_USER_ACTION=ignore PYTHONPATH=$PWD/tests/cli/serve/page
+export LACKS=sqlmodel PIP_NO_INDEX=1 PIP_QUIET=1 PIP_ROOT_USER_ACTION=ignore PYTHONPATH=$PWD/tests/support
 command_with() { grep -m 1 "^pip install .*$1" docs/use/python.md; }
 
 create=(micromamba create -y -q -c conda-forge pip fastapi-core uvicorn asgiref gevent eventlet)

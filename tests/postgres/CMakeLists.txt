@@ -5,7 +5,7 @@ endif()
 function(postgres_test name)
   tenure_script_test(postgres_scripts.${name} COMMAND /usr/bin/python3 -B ${name}_test.py DEPS tenure_part_c tenure_program ${ARGN}
     ENVIRONMENT LD_LIBRARY_PATH=${PROJECT_BINARY_DIR}/lib PROGRAMS=${PROJECT_BINARY_DIR}/bin
-      PYTHONPATH=${PROJECT_SOURCE_DIR}/src/python:${PROJECT_SOURCE_DIR}/tests/cli/serve/page:${PROJECT_SOURCE_DIR}/tests/python)
+      PYTHONPATH=${PROJECT_SOURCE_DIR}/src/python:${PROJECT_SOURCE_DIR}/tests/support:${PROJECT_SOURCE_DIR}/tests/python)
 endfunction()
 postgres_test(drivers TIMEOUT 240)
 postgres_test(kit TIMEOUT 240)

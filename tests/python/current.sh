@@ -39,7 +39,7 @@ ln -sf -t "$tools/python3.15/lib/python3.15/site-packages" -r \
   "$tools"/python3.11/lib/python3.11/site-packages/{sqlalchemy,psycopg,psycopg_pool,psycopg-*-info,psycopg_pool-*-info}
 
 export CI=true PROGRAMS=$build/bin LD_LIBRARY_PATH=$build/lib
-export PYTHONPATH=$PWD/src/python:$PWD/tests/python:$PWD/tests/cli/serve/page
+export PYTHONPATH=$PWD/src/python:$PWD/tests/python:$PWD/tests/support
 run_tests 3.10 ""
 run_tests 3.11 sqlmodel
 run_tests 3.15 "asyncpg celery eventlet fastapi gevent greenlet psycopg2 pydantic pydantic_core sqlmodel"

@@ -16,7 +16,7 @@ import urllib.parse
 from pathlib import Path
 
 ROOT = Path(__file__).resolve().parents[2]
-sys.path.insert(0, str(ROOT / 'tests/cli/serve/page'))
+sys.path.insert(0, str(ROOT / 'tests/support'))
 import browser  # noqa: E402
 
 SITE = Path(sys.argv[1]).resolve()

@@ -10,9 +10,11 @@ import statistics
 import sys
 import tempfile
 import time
+from pathlib import Path
 
-from browser import Browser, Tab
-from cluster import ADMIN, Cluster
+sys.path.insert(0, str(Path(__file__).resolve().parents[3] / 'support'))
+from browser import Browser, Tab  # noqa: E402
+from cluster import ADMIN, Cluster  # noqa: E402
 
 
 def median_ms(action, before=lambda: None):

@@ -17,10 +17,12 @@ import tempfile
 import threading
 import unittest
 import urllib.error
+from pathlib import Path
 
-import processes
-from browser import CHROMIUM, DESKTOP, PHONE, Browser, Tab
-from cluster import ADMIN, GROUP_VIEWER, NAMES, ORDERS_VIEWER, TEAM_VIEWER, Cluster
+sys.path.insert(0, str(Path(__file__).resolve().parents[3] / 'support'))
+import processes  # noqa: E402
+from browser import CHROMIUM, DESKTOP, PHONE, Browser, Tab  # noqa: E402
+from cluster import ADMIN, GROUP_VIEWER, NAMES, ORDERS_VIEWER, TEAM_VIEWER, Cluster  # noqa: E402
 
 LOST = 'billing/invoice-run'
 KILLED, SUCCESSOR = 'billing-7f9c:4121', 'billing-2d41:3977'

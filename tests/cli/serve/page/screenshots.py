@@ -9,10 +9,12 @@ import contextlib
 import sys
 import tempfile
 import time
+from pathlib import Path
 
-import processes
-from browser import DESKTOP, PHONE, Browser, Tab
-from cluster import ADMIN, NAMES, Cluster
+sys.path.insert(0, str(Path(__file__).resolve().parents[3] / 'support'))
+import processes  # noqa: E402
+from browser import DESKTOP, PHONE, Browser, Tab  # noqa: E402
+from cluster import ADMIN, NAMES, Cluster  # noqa: E402
 
 LOST = 'billing/invoice-run'
 

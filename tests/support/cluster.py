@@ -10,7 +10,7 @@ import urllib.request
 
 import processes
 
-CERTIFICATES = os.path.join(os.path.dirname(__file__), '../../../../examples/certificates.sh')
+CERTIFICATES = os.path.join(os.path.dirname(__file__), '../../examples/certificates.sh')
 NAMES = ['n1', 'n2', 'n3']
 # The bearer tokens of a client that may do everything, and of one that may only see names under orders/.
 ADMIN = 'a' * 32
