@@ -9,7 +9,7 @@
 #     -DNAME=VALUE    a setting for CMake
 #     TARGET          only the tests whose names begin with it, such as member_test
 #
-# If the variable CI is set, a test that lacks a program fails. Otherwise it is skipped.
+# A test that lacks a program or a privilege is skipped. If the variable CI is set, each skip is a failure.
 # The last line is "N passed, N failed, N skipped". The exit status is 0 if some tests passed and none failed.
 set -uo pipefail
 # These variables would affect ctest and GoogleTest.

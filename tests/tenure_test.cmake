@@ -20,6 +20,12 @@
 #       TIMEOUT <seconds>  For each process. The default is 120.
 include(GoogleTest)
 
+# The cases that ctest does not get. tests/process/released.sh runs those that need an earlier release.
+set(tenure_unregistered_cases "*ReleasedTest.*:*.DISABLED_*")
+if(TENURE_SANITIZE)
+  string(APPEND tenure_unregistered_cases ":*_NoSanitizer")
+endif()
+
 # These build what the tests without and with the label `slow` need.
 add_custom_target(quick_tests)
 add_custom_target(slow_tests)
@@ -66,11 +72,11 @@ function(tenure_test name)
     set_target_properties(${name} PROPERTIES EXCLUDE_FROM_ALL ON)
   else()
     add_dependencies(quick_tests ${name})
-    _tenure_add_cases(${name} "-${slow}" "" ${properties})
+    _tenure_add_cases(${name} "-${tenure_unregistered_cases}:${slow}" "" ${properties})
   endif()
   if(slow)
     add_dependencies(slow_tests ${name})
-    _tenure_add_cases(${name} "${slow}" slow ${properties} LABELS slow)
+    _tenure_add_cases(${name} "${slow}-${tenure_unregistered_cases}" slow ${properties} LABELS slow)
   endif()
 endfunction()
 

@@ -22,7 +22,6 @@
 #include "tenure/loop.h"
 #include "tenure/mutex.h"
 #include "tenure/session.h"
-#include "tests/support/sanitized.h"
 #include "tests/support/status.h"
 
 namespace tenure {
@@ -236,8 +235,8 @@ TEST(ForkTest, ChildCanOpenItsOwnCoordinator) {
   }));
 }
 
-TEST(ForkTest, ForkCheckDetectsAChildEvenIfMmapFails) {
-  if (testing::kSanitized) GTEST_SKIP() << "a sanitizer needs pages of its own";
+// A sanitizer needs pages of its own.
+TEST(ForkTest, ForkCheckDetectsAChildEvenIfMmapFails_NoSanitizer) {
   EXPECT_TRUE(InChild([] {
     rlimit usual{};
     getrlimit(RLIMIT_AS, &usual);

@@ -13,7 +13,6 @@
 #include "gmock/gmock.h"
 #include "tenure/errors.h"
 #include "tenure/fencing.h"
-#include "tests/support/sanitized.h"
 #include "tests/support/status.h"
 
 namespace tenure::client_internal {
@@ -73,8 +72,8 @@ TEST_F(ClientTest, BurstBeyondTheUnacknowledgedCommandLimitIsQueuedAndSentInOrde
   EXPECT_TRUE(IsFree(rival_, "left"));
 }
 
-TEST_F(ClientTest, CallsBeyondTheSessionsLimitOfUnsentCallsGetResourceExhausted) {
-  if (testing::kSanitized) GTEST_SKIP() << "takes a minute under a sanitizer";
+// It takes a minute under a sanitizer.
+TEST_F(ClientTest, CallsBeyondTheSessionsLimitOfUnsentCallsGetResourceExhausted_NoSanitizer) {
   Session session = Open();
   SetFate<AcquireLock>(Fate::kHold);
   std::size_t granted = 0;

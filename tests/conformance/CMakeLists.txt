@@ -6,8 +6,8 @@ tenure_test(conformance_test
   DEPS tenure_local tenure_member tenure_storage tenure_transport
   MAIN TIMEOUT 600 SHARDS 16
   # The runs with a sanitizer still cover a client on a follower, and a remote cluster whose leader dies.
-  HEAVY *TenThousandWaiters*/remote Member/Conformance.*/on_leader Member/Conformance.*/leader_dies
-    Remote/Conformance.*/remote Http2/* Etcd/*
+  HEAVY *TenThousandWaiters*/remote Member/Conformance*/on_leader Member/Conformance*/leader_dies
+    Remote/Conformance*/remote Http2/* Etcd/*
   SLOW Etcd/*/three Etcd/*/leader_*)
 target_include_directories(conformance_test PRIVATE ${PROJECT_SOURCE_DIR}/tests)
 if(TENURE_BUILD_GRPC)

@@ -35,8 +35,7 @@ struct Holder {
   Guard held = absl::UnavailableError("there is no session");
 };
 
-TEST_P(Conformance, L1_DeposedRaftLeaderThatRejoinsExpiresNoSession) {
-  NEEDS(Capability::kLeaderCut);
+TEST_P(ConformanceWithLeaderCut, L1_DeposedRaftLeaderThatRejoinsExpiresNoSession) {
   Holder holder(one(), GetParam());
   ASSERT_OK(holder.held) << holder.session.status() << holder.held.status();
   fixture().DeposeLeader();

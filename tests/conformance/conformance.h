@@ -1,15 +1,13 @@
 // One test suite for all backends. It checks the guarantees of the public handles. Each backend
 // instantiates it in a small file of its own:
 //
-//   INSTANTIATE_TEST_SUITE_P(Local, Conformance,
-//                            testing::Values(BackendCase{"local", &NewLocal,
-//                            {Capability::kOutage}}), BackendCase::Name);
+//   INSTANTIATE_CONFORMANCE(Local, BackendCase{"local", &NewLocal, {Capability::kOutage}});
 //
 // That file is a source of the target conformance_test. Tests use the public handles. To simulate a
 // crashed client, they send single commands through Coordinator::backend() (RawClient).
 //
 // BackendCase lists the capabilities that a backend lacks. A test that needs such a capability is
-// skipped.
+// not registered for that backend.
 #ifndef TENURE_TESTS_CONFORMANCE_CONFORMANCE_H_
 #define TENURE_TESTS_CONFORMANCE_CONFORMANCE_H_
 
@@ -21,6 +19,7 @@
 #include <coroutine>
 #include <cstdint>
 #include <exception>
+#include <initializer_list>
 #include <memory>
 #include <mutex>
 #include <optional>
@@ -45,8 +44,6 @@ inline constexpr std::int64_t kTtlNs = 20'000'000'000;
 
 // Optional features of a backend under test.
 enum class Capability {
-  kValues,      // a holder's value can be inspected
-  kSessions,    // sessions can be listed
   kLeaderKill,  // clients survive the death of the cluster's leader
   kLeaderCut,   // the leader can be partitioned from the others, and rejoin
   kOutage,      // the whole cluster can become unreachable while clients keep running
@@ -58,32 +55,6 @@ enum class Capability {
   // Without this, they come from a watch, a moment later and from further back.
   kOwnChanges,
 };
-
-inline const char* NameOf(Capability capability) {
-  switch (capability) {
-    case Capability::kValues:
-      return "values";
-    case Capability::kSessions:
-      return "listed sessions";
-    case Capability::kLeaderKill:
-      return "a leader that can be killed";
-    case Capability::kLeaderCut:
-      return "a leader that can be cut off";
-    case Capability::kOutage:
-      return "an outage";
-    case Capability::kRestart:
-      return "a full restart";
-    case Capability::kSteady:
-      return "a steady leader";
-    case Capability::kDeadlocks:
-      return "the detection of deadlocks";
-    case Capability::kHints:
-      return "hints";
-    case Capability::kOwnChanges:
-      return "its own list of changes";
-  }
-  return "?";
-}
 
 // The backend under test: a running, empty cluster, or a local backend. The fixture must outlive
 // the coordinators that Connect() returns.
@@ -136,11 +107,15 @@ struct BackendCase {
   }
 };
 
-// Skips the test if the backend lacks `capability`. Put it at the start of the test.
-#define NEEDS(capability)                                                             \
-  if (!GetParam().Has(capability)) {                                                  \
-    GTEST_SKIP() << "backend " << GetParam().name << " lacks " << NameOf(capability); \
-  }
+// The backends that have at least one of the capabilities.
+inline std::vector<BackendCase> WithAnyOf(std::initializer_list<Capability> capabilities,
+                                          std::vector<BackendCase> backends) {
+  std::erase_if(backends, [capabilities](const BackendCase& backend) {
+    return std::none_of(capabilities.begin(), capabilities.end(),
+                        [&backend](Capability each) { return backend.Has(each); });
+  });
+  return backends;
+}
 
 class Conformance : public testing::TestWithParam<BackendCase> {
  protected:
@@ -172,6 +147,36 @@ class SteadyConformance : public Conformance {
  protected:
   SteadyConformance() : Conformance(Elections::kSlow) {}
 };
+
+// For tests that need the capability in the suite's name.
+class ConformanceWithLeaderKill : public Conformance {};
+class ConformanceWithLeaderCut : public Conformance {};
+class ConformanceWithOutage : public Conformance {};
+class ConformanceWithRestart : public Conformance {};
+class ConformanceWithDeadlocks : public Conformance {};
+class ConformanceWithHints : public Conformance {};
+class ConformanceWithOwnChanges : public Conformance {};
+class ConformanceWithHintsAndFailover : public Conformance {};
+
+#define INSTANTIATE_WITH(capability, prefix, suite, ...)                                          \
+  INSTANTIATE_TEST_SUITE_P(prefix, suite,                                                         \
+                           ::testing::ValuesIn(WithAnyOf({Capability::capability}, __VA_ARGS__)), \
+                           BackendCase::Name)
+
+// Registers each test for those of the given BackendCases that can run it.
+#define INSTANTIATE_CONFORMANCE(prefix, ...)                                       \
+  INSTANTIATE_TEST_SUITE_P(prefix, Conformance, ::testing::Values(__VA_ARGS__),    \
+                           BackendCase::Name);                                     \
+  INSTANTIATE_WITH(kSteady, prefix, SteadyConformance, {__VA_ARGS__});             \
+  INSTANTIATE_WITH(kLeaderKill, prefix, ConformanceWithLeaderKill, {__VA_ARGS__}); \
+  INSTANTIATE_WITH(kLeaderCut, prefix, ConformanceWithLeaderCut, {__VA_ARGS__});   \
+  INSTANTIATE_WITH(kOutage, prefix, ConformanceWithOutage, {__VA_ARGS__});         \
+  INSTANTIATE_WITH(kRestart, prefix, ConformanceWithRestart, {__VA_ARGS__});       \
+  INSTANTIATE_WITH(kDeadlocks, prefix, ConformanceWithDeadlocks, {__VA_ARGS__});   \
+  INSTANTIATE_WITH(kHints, prefix, ConformanceWithHints, {__VA_ARGS__});           \
+  INSTANTIATE_WITH(kOwnChanges, prefix, ConformanceWithOwnChanges, {__VA_ARGS__}); \
+  INSTANTIATE_WITH(kHints, prefix, ConformanceWithHintsAndFailover,                \
+                   WithAnyOf({Capability::kLeaderKill, Capability::kLeaderCut}, {__VA_ARGS__}))
 
 // A fire-and-forget coroutine that starts at once.
 struct Detached {

@@ -169,8 +169,7 @@ TEST_P(Conformance, ObserverReportsEachChangeInOrder) {
   EXPECT_EQ(again->change.value, "c");
 }
 
-TEST_P(Conformance, ObserverThatFallsFarBehindReportsAGapAndCatchesUp) {
-  NEEDS(Capability::kOwnChanges);
+TEST_P(ConformanceWithOwnChanges, ObserverThatFallsFarBehindReportsAGapAndCatchesUp) {
   Observer observer = two().election("e").Observe();
   ASSERT_OK(observer.Next(kLong));
   Leadership leader = Win(one(), "0");
@@ -477,8 +476,7 @@ TEST_P(Conformance, ForkedChildCannotUseOrResignTheParentsLeadership) {
 }
 
 // E3: an unanswered renewal does not extend the lease.
-TEST_P(Conformance, E3_LeadershipEndsAtItsOwnDeadlineDuringAnOutage) {
-  NEEDS(Capability::kOutage);
+TEST_P(ConformanceWithOutage, E3_LeadershipEndsAtItsOwnDeadlineDuringAnOutage) {
   Coordinator third = fixture().Connect();
   absl::StatusOr<Session> session = third.OpenSession({.ttl = GetParam().ShortTtl()});
   ASSERT_OK(session);
@@ -491,8 +489,7 @@ TEST_P(Conformance, E3_LeadershipEndsAtItsOwnDeadlineDuringAnOutage) {
   EXPECT_FALSE(leader->Valid());
 }
 
-TEST_P(Conformance, ElectionLeaderKeepsItsLeadershipWhenTheRaftLeaderDies) {
-  NEEDS(Capability::kLeaderKill);
+TEST_P(ConformanceWithLeaderKill, ElectionLeaderKeepsItsLeadershipWhenTheRaftLeaderDies) {
   Leadership leader = Win(one(), "a");
   Observer observer = two().election("e").Observe();
   const NewsOr first = observer.Next(kLong);

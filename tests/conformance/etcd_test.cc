@@ -149,14 +149,9 @@ const BackendCase kOne =
     EtcdCase("one", &OneWithRole, {Capability::kLeaderKill, Capability::kLeaderCut});
 const BackendCase kThree = EtcdCase("three", &ThreeMembers, {});
 
-INSTANTIATE_TEST_SUITE_P(
-    Etcd, Conformance,
-    ::testing::Values(kOne, kThree,
-                      EtcdCase("leader_dies", &LeaderFails<false>, kNeedASoundCluster),
-                      EtcdCase("leader_pauses", &LeaderFails<true>, kNeedASoundCluster)),
-    BackendCase::Name);
-INSTANTIATE_TEST_SUITE_P(Etcd, SteadyConformance, ::testing::Values(kOne, kThree),
-                         BackendCase::Name);
+INSTANTIATE_CONFORMANCE(Etcd, kOne, kThree,
+                        EtcdCase("leader_dies", &LeaderFails<false>, kNeedASoundCluster),
+                        EtcdCase("leader_pauses", &LeaderFails<true>, kNeedASoundCluster));
 
 }  // namespace
 }  // namespace tenure::conformance

@@ -38,18 +38,15 @@ void HoldersAndWaitersOutlive(Coordinator& one, Coordinator& two,
   EXPECT_GT(next->token(), token);
 }
 
-TEST_P(Conformance, L3_LocksAndWaitsSurviveTheRaftLeadersDeath) {
-  NEEDS(Capability::kLeaderKill);
+TEST_P(ConformanceWithLeaderKill, L3_LocksAndWaitsSurviveTheRaftLeadersDeath) {
   HoldersAndWaitersOutlive(one(), two(), [this] { fixture().KillLeader(); });
 }
 
-TEST_P(Conformance, L3_LocksAndWaitsSurviveAPartitionThatDeposesTheRaftLeader) {
-  NEEDS(Capability::kLeaderCut);
+TEST_P(ConformanceWithLeaderCut, L3_LocksAndWaitsSurviveAPartitionThatDeposesTheRaftLeader) {
   HoldersAndWaitersOutlive(one(), two(), [this] { fixture().DeposeLeader(); });
 }
 
-TEST_P(Conformance, LockWaitersKeepTheirQueueOrderWhenTheRaftLeaderDies) {
-  NEEDS(Capability::kLeaderKill);
+TEST_P(ConformanceWithLeaderKill, LockWaitersKeepTheirQueueOrderWhenTheRaftLeaderDies) {
   Guard held = one().mutex("a").Lock();
   ASSERT_OK(held);
   constexpr std::size_t kWaiters = 8;
@@ -77,8 +74,7 @@ TEST_P(Conformance, LockWaitersKeepTheirQueueOrderWhenTheRaftLeaderDies) {
 }
 
 // The leader dies halfway through the rounds.
-TEST_P(Conformance, LockStaysExclusiveWhileTheLeaderDies) {
-  NEEDS(Capability::kLeaderKill);
+TEST_P(ConformanceWithLeaderKill, LockStaysExclusiveWhileTheLeaderDies) {
   constexpr int kThreads = 4;
   constexpr int kRounds = 100;
   std::atomic<int> counter = 0;
@@ -105,8 +101,7 @@ TEST_P(Conformance, LockStaysExclusiveWhileTheLeaderDies) {
 }
 
 // The new leader repeats the original replies to commands that were applied before the fail-over.
-TEST_P(Conformance, CommandsResentAfterAFailOverGetTheirOriginalReplies) {
-  NEEDS(Capability::kLeaderKill);
+TEST_P(ConformanceWithLeaderKill, CommandsResentAfterAFailOverGetTheirOriginalReplies) {
   RawClient client(one(), {5, 6});
   const OpenSession open{30'000'000'000, "raw"};
   const SessionId session = client.Get<SessionOpened>(open).session;
@@ -129,8 +124,7 @@ TEST_P(Conformance, CommandsResentAfterAFailOverGetTheirOriginalReplies) {
 }
 
 // The holder crashes, and then the leader that granted its lock dies.
-TEST_P(Conformance, L2_NextRaftLeaderExpiresTheSessionOfACrashedHolder) {
-  NEEDS(Capability::kLeaderKill);
+TEST_P(ConformanceWithLeaderKill, L2_NextRaftLeaderExpiresTheSessionOfACrashedHolder) {
   RawClient dead(two(), {7, 8});
   const SessionId session = dead.Get<SessionOpened>(OpenSession{1'000'000'000, "dead"}).session;
   const Revision token = dead.Get<LockGranted>(AcquireLock{"a", 0, ""}, session, 1).token;
@@ -143,8 +137,7 @@ TEST_P(Conformance, L2_NextRaftLeaderExpiresTheSessionOfACrashedHolder) {
 // ---- The whole cluster is down
 
 // The session goes from safe to jeopardy to expired, by the holder's own clock alone.
-TEST_P(Conformance, SessionExpiresByTheClientsClockDuringAnOutage) {
-  NEEDS(Capability::kOutage);
+TEST_P(ConformanceWithOutage, SessionExpiresByTheClientsClockDuringAnOutage) {
   absl::StatusOr<Session> session = one().OpenSession({.ttl = GetParam().ShortTtl()});
   ASSERT_OK(session);
   Guard held = session->mutex("a").Lock();
@@ -184,8 +177,7 @@ TEST_P(Conformance, SessionExpiresByTheClientsClockDuringAnOutage) {
 }
 
 // L17: destructors do not wait for the cluster, and all pending calls fail.
-TEST_P(Conformance, L17_DestroyingHandlesDuringAnOutageEndsPendingCalls) {
-  NEEDS(Capability::kOutage);
+TEST_P(ConformanceWithOutage, L17_DestroyingHandlesDuringAnOutageEndsPendingCalls) {
   Coordinator third = fixture().Connect();
   absl::StatusOr<Session> session = third.OpenSession();
   ASSERT_OK(session);
@@ -210,8 +202,7 @@ TEST_P(Conformance, L17_DestroyingHandlesDuringAnOutageEndsPendingCalls) {
 }
 
 // kUnavailable tells the caller that the call had no effect.
-TEST_P(Conformance, CallsTimeOutWithUnavailableDuringAnOutage) {
-  NEEDS(Capability::kOutage);
+TEST_P(ConformanceWithOutage, CallsTimeOutWithUnavailableDuringAnOutage) {
   absl::StatusOr<Session> session = two().OpenSession();
   ASSERT_OK(session);
   fixture().TakeDown();

@@ -47,13 +47,11 @@ TEST_P(Conformance, EachCallHasACallbackForm) {
   ASSERT_OK(listed);
   ASSERT_EQ(listed->locks.size(), 1u);
   EXPECT_EQ(listed->locks[0].name, "a");
-  if (Has(Capability::kSessions)) {
-    Awaited<absl::StatusOr<SessionList>> sessions;
-    two().ListSessions(0, 10, kLong, sessions.Callback());
-    const absl::StatusOr<SessionList> all = sessions.Get();
-    ASSERT_OK(all);
-    EXPECT_EQ(all->sessions.size(), 2u);
-  }
+  Awaited<absl::StatusOr<SessionList>> sessions;
+  two().ListSessions(0, 10, kLong, sessions.Callback());
+  const absl::StatusOr<SessionList> all = sessions.Get();
+  ASSERT_OK(all);
+  EXPECT_EQ(all->sessions.size(), 2u);
   Awaited<absl::StatusOr<ClusterStatus>> status;
   one().Status(kLong, status.Callback());
   EXPECT_OK(status.Get());

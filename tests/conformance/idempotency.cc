@@ -441,8 +441,7 @@ TEST_P(Conformance, AttemptBegunWithALockHoldsThatLockUnderTheAttemptsToken) {
   EXPECT_OK(two().mutex("x").TryLock());
 }
 
-TEST_P(Conformance, AttemptAndItsLockSurviveTheRaftLeadersDeath) {
-  NEEDS(Capability::kLeaderKill);
+TEST_P(ConformanceWithLeaderKill, AttemptAndItsLockSurviveTheRaftLeadersDeath) {
   Begun begun = Start(one(), "k", {.lock = "x"});
   Awaited<absl::StatusOr<Begun>> waiting;
   two().idempotency("s").Begin("l", "f", {.wait = absl::Hours(1), .lock = "x"}, waiting.Callback());
@@ -459,8 +458,7 @@ TEST_P(Conformance, AttemptAndItsLockSurviveTheRaftLeadersDeath) {
   EXPECT_GT(waited->attempt.token(), begun.attempt.token());
 }
 
-TEST_P(Conformance, StoredOutcomeAndRunningAttemptSurviveTheRaftLeadersDeath) {
-  NEEDS(Capability::kLeaderKill);
+TEST_P(ConformanceWithLeaderKill, StoredOutcomeAndRunningAttemptSurviveTheRaftLeadersDeath) {
   int runs = 0;
   const auto run = [&runs](Attempt&) -> Text { return "run " + std::to_string(++runs); };
   EXPECT_EQ(*one().idempotency("s").Execute("done", "f", run), "run 1");
@@ -479,8 +477,7 @@ TEST_P(Conformance, StoredOutcomeAndRunningAttemptSurviveTheRaftLeadersDeath) {
   EXPECT_EQ(*waited->outcome.result, "whole");
 }
 
-TEST_P(Conformance, ConcurrentCallersRunTheOperationOnceWhileTheLeaderDies) {
-  NEEDS(Capability::kLeaderKill);
+TEST_P(ConformanceWithLeaderKill, ConcurrentCallersRunTheOperationOnceWhileTheLeaderDies) {
   constexpr int kCallers = 6;
   std::atomic<int> runs = 0;
   Awaited<int> running;

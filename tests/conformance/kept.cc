@@ -63,8 +63,7 @@ TEST_P(Conformance, KeptLockGoesToAWaiterAfterKeepAtTheLatest) {
   EXPECT_GT(two().mutex("a").Lock({.wait = kLong}).value_or(LockGuard()).token(), token);
 }
 
-TEST_P(Conformance, WaitersOfEachKindFreeKeptLocks) {
-  NEEDS(Capability::kHints);
+TEST_P(ConformanceWithHints, WaitersOfEachKindFreeKeptLocks) {
   const KeptLocks locks(one(), kKeepForEver);
   for (const char* const name : {"plain", "shared", "first", "second", "attempt"})
     UseAndKeep(locks, name);
@@ -74,8 +73,7 @@ TEST_P(Conformance, WaitersOfEachKindFreeKeptLocks) {
   EXPECT_OK(two().idempotency("s").Begin("k", "", {.wait = kLong, .lock = "attempt"}));
 }
 
-TEST_P(Conformance, ContendedFiresForAnEarlierWaiterAndForTheNextInTheQueue) {
-  NEEDS(Capability::kHints);
+TEST_P(ConformanceWithHints, ContendedFiresForAnEarlierWaiterAndForTheNextInTheQueue) {
   absl::StatusOr<LockGuard> first = one().mutex("a").Lock({.wait = kLong});
   const absl::StatusOr<LockGuard> unwanted = one().mutex("b").Lock({.wait = kLong});
   ASSERT_OK(first);
@@ -94,9 +92,7 @@ TEST_P(Conformance, ContendedFiresForAnEarlierWaiterAndForTheNextInTheQueue) {
   EXPECT_FALSE(unwanted->contended().stop_requested());
 }
 
-TEST_P(Conformance, WaiterFreesAKeptLockAfterAChangeOfLeader) {
-  NEEDS(Capability::kHints);
-  if (!Has(Capability::kLeaderKill)) NEEDS(Capability::kLeaderCut);
+TEST_P(ConformanceWithHintsAndFailover, WaiterFreesAKeptLockAfterAChangeOfLeader) {
   const KeptLocks locks(one(), kKeepForEver);
   const Revision token = UseAndKeep(locks, "a");
   Has(Capability::kLeaderKill) ? fixture().KillLeader() : fixture().DeposeLeader();

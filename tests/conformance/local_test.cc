@@ -22,15 +22,14 @@ class LocalFixture final : public BackendFixture {
 
 std::unique_ptr<BackendFixture> NewLocal(Elections) { return std::make_unique<LocalFixture>(); }
 
-const auto kBackends = ::testing::Values(BackendCase{
+const BackendCase kLocal = {
     "local",
     &NewLocal,
     // The capabilities that this backend lacks. Its state machine runs inside the clients' process,
     // so it cannot fail without them.
-    {Capability::kLeaderKill, Capability::kLeaderCut, Capability::kOutage, Capability::kRestart}});
+    {Capability::kLeaderKill, Capability::kLeaderCut, Capability::kOutage, Capability::kRestart}};
 
-INSTANTIATE_TEST_SUITE_P(Local, Conformance, kBackends, BackendCase::Name);
-INSTANTIATE_TEST_SUITE_P(Local, SteadyConformance, kBackends, BackendCase::Name);
+INSTANTIATE_CONFORMANCE(Local, kLocal);
 
 // A caller's thread may deliver events. Work that an event's callback defers then runs right after
 // the delivery, without waiting for a turn of the Loop.

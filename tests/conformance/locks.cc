@@ -253,9 +253,7 @@ TEST_P(Conformance, InspectShowsHolderAndQueue) {
   EXPECT_EQ(seen->holder.session, session->id());
   EXPECT_EQ(seen->holder.token, held->token());
   EXPECT_EQ(seen->holder.label, "holder");
-  if (Has(Capability::kValues)) {
-    EXPECT_EQ(seen->holder.value, "why");
-  }
+  EXPECT_EQ(seen->holder.value, "why");
   EXPECT_EQ(seen->waiters.size(), 1u);
   stop.request_stop();
   EXPECT_FALSE(waited.Get().ok());
@@ -280,7 +278,6 @@ TEST_P(Conformance, ListLocksReturnsAllLocksInPagesOfTheGivenSize) {
   }
   EXPECT_THAT(names, ::testing::ElementsAre("list/0", "list/1", "list/2", "list/3", "list/4",
                                             "list/5", "list/6"));
-  if (!Has(Capability::kSessions)) return;
   const absl::StatusOr<SessionList> sessions = two().ListSessions();
   ASSERT_OK(sessions);
   ASSERT_EQ(sessions->sessions.size(), 1u);

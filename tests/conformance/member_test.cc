@@ -102,10 +102,7 @@ const BackendCase kLeaderDies{
     &LeaderDies,
     {Capability::kLeaderKill, Capability::kLeaderCut, Capability::kRestart, Capability::kSteady}};
 
-INSTANTIATE_TEST_SUITE_P(Member, Conformance,
-                         ::testing::Values(kOnLeader, kOnFollower, kLeaderDies), BackendCase::Name);
-INSTANTIATE_TEST_SUITE_P(Member, SteadyConformance, ::testing::Values(kOnLeader, kOnFollower),
-                         BackendCase::Name);
+INSTANTIATE_CONFORMANCE(Member, kOnLeader, kOnFollower, kLeaderDies);
 
 // Not a conformance test, because only a member has GroupLeadership: a handle through which any
 // thread can see whether that member is the Raft leader.

@@ -160,9 +160,7 @@ const BackendCase kRemoteLeaderDies{
     &RemoteLeaderDies,
     {Capability::kLeaderKill, Capability::kLeaderCut, Capability::kRestart, Capability::kSteady}};
 
-INSTANTIATE_TEST_SUITE_P(Remote, Conformance, ::testing::Values(kRemote, kRemoteLeaderDies),
-                         BackendCase::Name);
-INSTANTIATE_TEST_SUITE_P(Remote, SteadyConformance, ::testing::Values(kRemote), BackendCase::Name);
+INSTANTIATE_CONFORMANCE(Remote, kRemote, kRemoteLeaderDies);
 INSTANTIATE_TEST_SUITE_P(Remote, RemoteConformance, ::testing::Values(kRemote), BackendCase::Name);
 
 #ifdef TENURE_WITH_HTTP2
@@ -194,9 +192,7 @@ std::unique_ptr<BackendFixture> OnHttp2Leader(Elections elections) {
 const BackendCase kOnHttp2Leader{
     "on_http2_leader", &OnHttp2Leader, {Capability::kLeaderKill, Capability::kLeaderCut}};
 
-INSTANTIATE_TEST_SUITE_P(Http2, Conformance, ::testing::Values(kOnHttp2Leader), BackendCase::Name);
-INSTANTIATE_TEST_SUITE_P(Http2, SteadyConformance, ::testing::Values(kOnHttp2Leader),
-                         BackendCase::Name);
+INSTANTIATE_CONFORMANCE(Http2, kOnHttp2Leader);
 #endif
 
 }  // namespace

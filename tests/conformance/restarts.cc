@@ -46,8 +46,7 @@ std::vector<Revision> AcquireOneOfEach(Coordinator& client) {
 
 // Tokens must keep increasing, so that a resource that outlives the cluster refuses the holders
 // from before the restart.
-TEST_P(Conformance, L22_TokensKeepIncreasingAfterTheClusterRestartsWithoutItsData) {
-  NEEDS(Capability::kRestart);
+TEST_P(ConformanceWithRestart, L22_TokensKeepIncreasingAfterTheClusterRestartsWithoutItsData) {
   std::vector<Revision> last = AcquireOneOfEach(one());
   for (int restarts = 0; restarts < 2; ++restarts) {
     fixture().Restart();
@@ -63,8 +62,7 @@ TEST_P(Conformance, L22_TokensKeepIncreasingAfterTheClusterRestartsWithoutItsDat
 }
 
 // The old holder learns of its loss, and its unlock leaves the new holder's lock intact.
-TEST_P(Conformance, HoldersLoseTheirLocksAfterTheClusterRestartsWithoutItsData) {
-  NEEDS(Capability::kRestart);
+TEST_P(ConformanceWithRestart, HoldersLoseTheirLocksAfterTheClusterRestartsWithoutItsData) {
   Coordinator old = fixture().Connect();
   absl::StatusOr<Session> session = old.OpenSession({.ttl = absl::Seconds(2)});
   ASSERT_OK(session);

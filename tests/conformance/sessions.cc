@@ -81,14 +81,12 @@ void CancelLate(Coordinator& coordinator, const Ask& open) {
 }
 
 TEST_P(SteadyConformance, CancellingCallbackOpenSessionClosesTheSessionOpenedMeanwhile) {
-  NEEDS(Capability::kSessions);
   CancelLate(one(), [](Coordinator& client, SessionOptions options, auto done) {
     client.OpenSession(std::move(options), std::move(done));
   });
 }
 
 TEST_P(SteadyConformance, CancellingBlockingOpenSessionClosesTheSessionOpenedMeanwhile) {
-  NEEDS(Capability::kSessions);
   std::thread blocked;
   CancelLate(one(), [&](Coordinator& client, SessionOptions options, auto done) {
     blocked = std::thread([client, options = std::move(options), done = std::move(done)]() mutable {
@@ -104,7 +102,6 @@ Detached OpenInACoroutine(Coordinator client, SessionOptions options,
 }
 
 TEST_P(SteadyConformance, CancellingCoroutineOpenSessionClosesTheSessionOpenedMeanwhile) {
-  NEEDS(Capability::kSessions);
   CancelLate(one(), [](Coordinator& client, SessionOptions options, auto done) {
     OpenInACoroutine(client, std::move(options), std::move(done));
   });
@@ -247,7 +244,6 @@ TEST_P(Conformance, ConcurrentFirstCallsOfACoordinatorShareOneImplicitSession) {
     });
   }
   for (std::thread& thread : threads) thread.join();
-  if (!Has(Capability::kSessions)) return;
   const absl::StatusOr<SessionList> sessions = one().ListSessions();
   ASSERT_OK(sessions);
   EXPECT_EQ(sessions->sessions.size(), 1u);

@@ -144,8 +144,7 @@ TEST_P(Conformance, InvalidLockSetsAreRefused) {
             absl::StatusCode::kFailedPrecondition);
 }
 
-TEST_P(Conformance, HeldAndWaitingLockSetsSurviveTheRaftLeadersDeath) {
-  NEEDS(Capability::kLeaderKill);
+TEST_P(ConformanceWithLeaderKill, HeldAndWaitingLockSetsSurviveTheRaftLeadersDeath) {
   absl::StatusOr<Session> session = one().OpenSession();
   ASSERT_OK(session);
   Set held = session->AcquireAll({{"a"}, {"b"}}, {.wait = kLong});
@@ -197,8 +196,7 @@ TEST_P(Conformance, ReentrantOwnerMayHoldALockMoreThanOnce) {
   EXPECT_OK(two().mutex("a").Lock({.wait = kLong}));
 }
 
-TEST_P(Conformance, DeadlockDetectionRefusesTheRequestThatWouldCloseACycle) {
-  NEEDS(Capability::kDeadlocks);
+TEST_P(ConformanceWithDeadlocks, DeadlockDetectionRefusesTheRequestThatWouldCloseACycle) {
   absl::StatusOr<Session> first = one().OpenSession(), second = two().OpenSession();
   ASSERT_OK(first);
   ASSERT_OK(second);

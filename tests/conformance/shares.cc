@@ -270,8 +270,7 @@ TEST_P(Conformance, LockDelayAppliesAfterBreakLockButNotAfterUnlock) {
             absl::StatusCode::kInvalidArgument);
 }
 
-TEST_P(Conformance, ReadersAndPermitsSurviveTheLeadersDeath) {
-  NEEDS(Capability::kLeaderKill);
+TEST_P(ConformanceWithLeaderKill, ReadersAndPermitsSurviveTheLeadersDeath) {
   Guard first = one().shared_mutex("a").LockShared({.wait = kLong});
   Guard second = two().shared_mutex("a").LockShared({.wait = kLong});
   ASSERT_OK(first);

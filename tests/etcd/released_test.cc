@@ -20,7 +20,7 @@ class EtcdReleasedTest : public EtcdTest {
   void SetUp() override {
     NEEDS_ETCD();
     const char* const program = std::getenv("TENURE_RELEASED");
-    if (program == nullptr) GTEST_SKIP() << "run tests/process/released.sh";
+    ASSERT_NE(program, nullptr) << "run tests/process/released.sh";
     released_ = program;
     StartEtcd();
   }

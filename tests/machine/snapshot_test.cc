@@ -341,8 +341,8 @@ TEST_F(SnapshotTest, RandomlyMutatedSnapshotIsRefusedWithoutCrash) {
 }
 
 // Counts allocations as a measure of work, because copying or encoding an object allocates.
-TEST_F(SnapshotTest, StartingSnapshotAndEncodingChunkCostTheSameForAnyStateSize) {
-  if (testing::kSanitized) GTEST_SKIP() << "costs are measured only without sanitizers";
+// Costs are measured only without sanitizers.
+TEST_F(SnapshotTest, StartingSnapshotAndEncodingChunkCostTheSameForAnyStateSize_NoSanitizer) {
   struct Cost {
     std::uint64_t freeze, next, apply;
   };

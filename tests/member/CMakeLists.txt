@@ -26,7 +26,7 @@ tenure_test(member_test
   MAIN NO_THREADS TIMEOUT 300 SHARDS 8
   # These cases run for hours of virtual time, try many seeds, or move much data.
   HEAVY Member/SoakTest.* SoakDeterminism.* MoreSeeds/* Bootstrap.RandomFaultsNeverGiveTwoViableClustersAndOneAlwaysForms
-    AbandonedSnapshotTest.MemberWithAPartialSnapshotLaterLeadsAndLetsOthersCatchUp
+    AbandonedSnapshotTest.MemberWithAPartialSnapshotLaterLeads*
     Node.LateMessagesOfALostIncarnation* Seeds/CarelessOperatorTest.* Node.T1_IdleHour* Node.C18_OnlyWellConnected*
     Lead.T13_WithdrawnHandOver* VersionsTest.UpgradeCompletesAlthoughTheLeaderDies* RuleFileTest.StartReadsMore*)
 

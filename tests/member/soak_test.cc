@@ -420,8 +420,8 @@ TEST_P(SoakTest, T9_LocksStayExclusiveAndStatesEqualUnderRandomFaults) {
   }
 }
 
-TEST(SoakDeterminism, SameSeedGivesTheSameRun) {
-  if (testing::kSanitized) GTEST_SKIP() << "takes a minute under a sanitizer";
+// It takes a minute under a sanitizer.
+TEST(SoakDeterminism, SameSeedGivesTheSameRun_NoSanitizer) {
   const auto run = [] {
     Soak soak(4242, true);
     soak.Run();

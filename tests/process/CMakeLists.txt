@@ -25,7 +25,7 @@ tenure_test(process_test
     config_test.cc first_start_test.cc released_data_test.cc
   DEPS process_harness tenure_cli_flags tenure_checker tenure_remote_grpc tenure::all
   MAIN PROCESS USES_TREE
-  HEAVY FirstStartTest.* SlowLinkTest.* HistoryTest.* ReleasedTest.* OpenFileLimitTest.*
+  HEAVY FirstStartTest.* SlowLinkTest.* HistoryTest.* OpenFileLimitTest.*
     RollingRestartTest.LastInMemoryMemberDelaysExitAfterSigtermUntilTimeoutOrSecondSigterm LockTest.LockDelayAppliesAlthoughHolderGaveUpBeforeClusterExpiredItsLease
     ClusterTest.L1_RaftLeaderPausedLongerThanLeaseRevokesNoLockWhenItResumes MemberCommandTest.InvalidOrTimedOutMembershipChangesGiveOneLineError
     RestartTest.T10_L22_ClusterRestartedWithoutStateDelaysGrantsAndIssuesHigherTokens

@@ -14,8 +14,8 @@ trap 'rm -rf "$scratch"' EXIT
 trap 'exit 130' INT
 trap 'exit 143' TERM
 quietly() { "$@" >"$scratch/log" 2>&1 || { tail -n 40 "$scratch/log"; echo "FAILED: $*"; exit 1; }; }
-with_release() {  # PROGRAM SUITE
-  TENURE_RELEASED=$released "build/release/bin/$1" --gtest_filter="$2.*" | tee "$scratch/log"
+with_release() {  # PROGRAM FILTER
+  TENURE_RELEASED=$released "build/release/bin/$1" --gtest_filter="$2" | tee "$scratch/log"
   grep -q '^\[  PASSED  \] [1-9]' "$scratch/log" || { echo "FAILED: no test ran"; exit 1; }
 }
 
@@ -50,9 +50,12 @@ for commit in "$@"; do
   "$tree/disk" "$tree/data"
   "$tree/all"
   TENURE_CLUSTER=memory: "$tree/twenty_lines"
+  inapplicable='*.ReleaseWithTodaysFormats*'
+  if git merge-base --is-ancestor e452658c "$commit"; then inapplicable='*.OldReleaseAsksForANewerOne*'; fi
+  git cat-file -e "$commit:include/tenure/work_group.h" 2>/dev/null || inapplicable+=':*.AGroupOf*'
   for transport in grpc http2; do
     echo "== $commit, with current members on $transport"
-    TENURE_TEST_TRANSPORT=$transport with_release process_test ReleasedTest
+    TENURE_TEST_TRANSPORT=$transport with_release process_test "ReleasedTest.*-$inapplicable"
   done
   if git merge-base --is-ancestor 0df26f51 "$commit"; then
     echo "== $commit, as the target of a rollback"
@@ -60,6 +63,6 @@ for commit in "$@"; do
   fi
   if git cat-file -e "$commit:include/tenure/etcd" 2>/dev/null; then
     echo "== $commit, with current clients on one etcd"
-    with_release etcd_process_test EtcdReleasedTest
+    with_release etcd_process_test 'EtcdReleasedTest.*'
   fi
 done

@@ -26,7 +26,7 @@ class ReleasedTest : public ProcessTest {
   void SetUp() override {
     ProcessTest::SetUp();
     const char* const program = std::getenv("TENURE_RELEASED");
-    if (program == nullptr) GTEST_SKIP() << "run tests/process/released.sh";
+    ASSERT_NE(program, nullptr) << "run tests/process/released.sh";
     released_ = program;
   }
   static std::string Once(const Cluster& cluster, const std::string& program,
@@ -128,7 +128,7 @@ TEST_F(ReleasedTest, OperatorCanGoBackUntilTheMachineVersionRises) {
 }
 
 TEST_F(ReleasedTest, ReleaseWithTodaysFormatsOpensTodaysDirectories) {
-  if (!ReadsTodaysData()) GTEST_SKIP() << "that release has older formats";
+  ASSERT_TRUE(ReadsTodaysData()) << "that release has older formats";
   Cluster cluster({.data = Path("."),
                    .flags = {"--snapshot-log-bytes=4096"},
                    .programs = {kProgram, kProgram, kProgram}});
@@ -155,7 +155,7 @@ TEST_F(ReleasedTest, ReleaseWithTodaysFormatsOpensTodaysDirectories) {
 }
 
 TEST_F(ReleasedTest, ReleaseWithTodaysFormatsRestoresTodaysBackup) {
-  if (!ReadsTodaysData()) GTEST_SKIP() << "that release has older formats";
+  ASSERT_TRUE(ReadsTodaysData()) << "that release has older formats";
   Cluster cluster({.members = 1, .data = Path("."), .programs = {kProgram}});
   EXPECT_EQ(Once(cluster, kProgram, "k", "charged"), "charged\n");
   ASSERT_EQ(RunTenure({"backup", Path("backup")}, cluster.endpoints()).status, 0);
@@ -172,7 +172,7 @@ TEST_F(ReleasedTest, ReleaseWithTodaysFormatsRestoresTodaysBackup) {
 }
 
 TEST_F(ReleasedTest, OldReleaseAsksForANewerOneOnTodaysDataAndBackups) {
-  if (ReadsTodaysData()) GTEST_SKIP() << "that release has today's formats";
+  ASSERT_FALSE(ReadsTodaysData()) << "that release has today's formats";
   Cluster upgraded({.members = 1, .data = Path("."), .programs = {released_}});
   EXPECT_EQ(Once(upgraded, released_, "k", "charged"), "charged\n");
   const auto expect_refusal = [&](const std::string& data) {
@@ -220,8 +220,6 @@ TEST_F(ReleasedTest, TermsOfANewClusterRiseAlsoUnderALeaderOfTheOldRelease) {
 
 // Seven partitions, so that ties decide. The new members would decide those differently.
 TEST_F(ReleasedTest, AGroupOfOldAndNewMembersGivesEachPartitionOneOwner) {
-  if (RunTenure({"work", "--help"}, "", released_).out.find("--partitions") == std::string::npos)
-    GTEST_SKIP() << "that release has no work groups";
   const Cluster cluster({.members = 1});
   const auto join = [&](const std::string& program) {
     std::vector<std::string> words = {"work", "g", "--partitions=7", "--ttl=2s"};

@@ -20,7 +20,7 @@ create() {  # VERSION PACKAGE...
   [ -x "$tools/python$1/bin/python" ] || micromamba create -y -q -c conda-forge -p "$tools/python$1" "python=$1" "${@:2}"
 }
 
-# A test may skip only for a module in LACKS. Any other missing module is a failure.
+# Tests that need a module in LACKS are left out. Any other missing module is a failure.
 run_tests() {  # VERSION LACKS
   for test in "${tests[@]}"; do
     echo "== Python $1, which lacks ${2:-nothing}: $test"

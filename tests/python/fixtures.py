@@ -16,9 +16,11 @@ PATIENCE = processes.TIMEOUT_SECONDS
 
 
 def needs(module):
-    """Skips a test if the module is missing. In CI, the test then fails, unless the variable LACKS names the module."""
-    may_lack = 'CI' not in os.environ or module in os.environ.get('LACKS', '').split()
-    return unittest.skipIf(may_lack and not importlib.util.find_spec(module), f'{module} is not installed')
+    """Removes a test whose module is missing and named in the variable LACKS. Outside CI, it skips such others."""
+    missing = not importlib.util.find_spec(module)
+    if missing and module in os.environ.get('LACKS', '').split():
+        return lambda test: None
+    return unittest.skipIf(missing and 'CI' not in os.environ, f'{module} is not installed')
 
 
 class OnMemory(unittest.IsolatedAsyncioTestCase):

@@ -51,6 +51,11 @@ this machine has no IPv6
 [ RUN      ] Suite.CallsExit
 </system-out>
 	</testcase>
+	<testcase name="h.py" classname="h.py" time="0.1" status="run">
+		<system-out>Ran 20 tests in 0.1s
+OK (skipped=13)
+</system-out>
+	</testcase>
 </testsuite>
 XML
 said=$(env -u CI awk -f report.awk "$report")
@@ -63,11 +68,13 @@ expect 'FAILED: g.0 (it exited'
 expect '    what a script'
 expect '    says at its end'
 expect '    [  FAILED  ] Suite.Fails (0 ms)'
-[ "$(tail -n 1 <<<"$said")" = "21 5 3" ] || { echo "counted: $(tail -n 1 <<<"$said")"; exit 1; }
+[ "$(tail -n 1 <<<"$said")" = "21 5 16" ] || { echo "counted: $(tail -n 1 <<<"$said")"; exit 1; }
 for not in a.Passes a.cc noise; do
   if grep -qF "$not" <<<"$said"; then echo "unexpected: $not"; echo "$said"; exit 1; fi
 done
 said=$(CI=true awk -f report.awk "$report")
 expect 'FAILED: f (skipped)'
 expect 'Skipped 1: this machine has no IPv6'
-expect '21 6 2'
+expect 'FAILED: e.0 (skipped)'
+expect 'FAILED: h.py (skipped)'
+expect '21 21 0'

@@ -19,8 +19,8 @@
 namespace tenure::sim {
 namespace {
 
-TEST(SimTest, SameSeedRepeatsTheRun) {
-  if (testing::kSanitized) GTEST_SKIP() << "takes minutes under a sanitizer";
+// It takes minutes under a sanitizer.
+TEST(SimTest, SameSeedRepeatsTheRun_NoSanitizer) {
   for (const std::uint64_t seed : {1, 2, 3, 4, 5}) {
     const Outcome first = RunSeed(seed);
     const Outcome second = RunSeed(seed);
@@ -32,8 +32,8 @@ TEST(SimTest, SameSeedRepeatsTheRun) {
 
 // Only plans with ByteDisks and disk damage are run, so the real SQLite storage must be
 // deterministic too.
-TEST(SimTest, SameSeedRepeatsTheRunWithSqliteDisks) {
-  if (testing::kSanitized) GTEST_SKIP() << "takes minutes under a sanitizer";
+// It takes minutes under a sanitizer.
+TEST(SimTest, SameSeedRepeatsTheRunWithSqliteDisks_NoSanitizer) {
   if (!HaveByteDisks()) GTEST_SKIP() << "this build has no SQLite";
   int runs = 0;
   for (std::uint64_t seed = 1; runs < 3; ++seed) {
@@ -54,8 +54,8 @@ TEST(SimTest, WrongReportsOfLostPeersBreakNoLease) {
     ASSERT_EQ(absl::StrJoin(RunSeed(seed).violations, "\n"), "") << "seed " << seed;
 }
 
-TEST(SimTest, DifferentSeedsGiveDifferentTraces) {
-  if (testing::kSanitized) GTEST_SKIP() << "takes minutes under a sanitizer";
+// It takes minutes under a sanitizer.
+TEST(SimTest, DifferentSeedsGiveDifferentTraces_NoSanitizer) {
   std::set<std::uint64_t> hashes;
   for (std::uint64_t seed = 1; seed <= 5; ++seed) hashes.insert(RunSeed(seed).trace_hash);
   EXPECT_EQ(hashes.size(), 5u);
@@ -123,8 +123,8 @@ INSTANTIATE_TEST_SUITE_P(Sim, SeedTest,
                                           std::uint64_t{testing::kSanitized ? 107 : 112}),
                          [](const auto& param) { return absl::StrCat("Seed", param.param); });
 
-TEST(SuccessionTest, SameSeedRepeatsTheRun) {
-  if (testing::kSanitized) GTEST_SKIP() << "takes long under a sanitizer";
+// It takes long under a sanitizer.
+TEST(SuccessionTest, SameSeedRepeatsTheRun_NoSanitizer) {
   const ScenarioOutcome first = succession::Run(1);
   const ScenarioOutcome second = succession::Run(1);
   EXPECT_TRUE(first.marks.visits().contains("restored member"));

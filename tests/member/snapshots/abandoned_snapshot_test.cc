@@ -8,7 +8,6 @@
 
 #include "machine/codec.h"
 #include "tests/member/cluster.h"
-#include "tests/support/sanitized.h"
 
 namespace tenure::member {
 namespace {
@@ -118,8 +117,8 @@ int RunScenario(std::uint64_t seed) {
   return CatchesUp(world, cluster, away, slow) ? 1 : 2;
 }
 
-TEST(AbandonedSnapshotTest, MemberWithAPartialSnapshotLaterLeadsAndLetsOthersCatchUp) {
-  if (testing::kSanitized) GTEST_SKIP() << "takes two minutes under a sanitizer";
+// It takes two minutes under a sanitizer.
+TEST(AbandonedSnapshotTest, MemberWithAPartialSnapshotLaterLeadsAndLetsOthersCatchUp_NoSanitizer) {
   int reached = 0;
   for (std::uint64_t seed = 1; seed <= 200 && reached < 1; ++seed) {
     const int outcome = RunScenario(seed);

@@ -10,7 +10,6 @@
 #include "tests/member/snapshots/stored_keys.h"
 #include "tests/member/solo.h"
 #include "tests/support/heap_bytes.h"
-#include "tests/support/sanitized.h"
 #include "tests/support/status.h"
 
 namespace tenure::member {
@@ -92,8 +91,8 @@ TEST_F(DisklessMemberTest, LeaderThatAppliedNothingAfterAReceivedSnapshotStillSe
   EXPECT_EQ(decoder.Finish().value().StateHash(), state.StateHash());
 }
 
-TEST_F(DisklessMemberTest, HalfOfASnapshotIsFreedWhenTheLogBringsItsEntries) {
-  if (testing::kSanitized) GTEST_SKIP() << "HeapBytes does not see a sanitizer's heap";
+// HeapBytes does not see a sanitizer's heap.
+TEST_F(DisklessMemberTest, HalfOfASnapshotIsFreedWhenTheLogBringsItsEntries_NoSanitizer) {
   disk_.claims_durable = false;
   Follow();
   machine::Machine state = MachineWithKeys(100, 40'000);

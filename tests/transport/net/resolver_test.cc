@@ -19,7 +19,6 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "tenure/testing/world.h"
-#include "tests/support/sanitized.h"
 
 namespace tenure::net {
 namespace {
@@ -192,8 +191,8 @@ TEST_F(StaleAddressTest, FullTableDropsTheLeastRecentlyUsedNameWithoutALookup) {
 }
 
 // The parent marks the resolver's state, in place of a socket.
-TEST(ForkDuringLookupTest, ChildsThreadsGetNoStateOfTheLookup) {
-  if (for_testing::kSanitized) GTEST_SKIP() << "a sanitizer allows no thread after such a fork";
+// A sanitizer allows no thread after such a fork.
+TEST(ForkDuringLookupTest, ChildsThreadsGetNoStateOfTheLookup_NoSanitizer) {
   constexpr int kMark = 4711;
   std::promise<void> marked;
   std::promise<void> forked;

@@ -186,10 +186,16 @@ constexpr bool kSetsTlsVersion = requires {
   &Options::set_min_tls_version;
 };
 
-TEST_P(TlsPairTest, ClientRefusesAServerThatOffersOnlyTls12) {
-  if (other_kind_ == TransportKind::kGrpc &&
-      !kSetsTlsVersion<::grpc::experimental::TlsCredentialsOptions>)
-    GTEST_SKIP() << "this gRPC has no setting for the version of TLS";
+std::vector<TransportPair> ClientsThatSetTheTlsVersion() {
+  if (kSetsTlsVersion<::grpc::experimental::TlsCredentialsOptions>)
+    return {kGrpcToGrpc, kHttp2ToHttp2};
+  return {kHttp2ToHttp2};
+}
+class TlsVersionTest : public TlsPairTest {};
+INSTANTIATE_TEST_SUITE_P(, TlsVersionTest, ::testing::ValuesIn(ClientsThatSetTheTlsVersion()),
+                         PairName);
+
+TEST_P(TlsVersionTest, ClientRefusesAServerThatOffersOnlyTls12) {
   const TlsFiles files = Files("n1", authority_.Issue(kOfN1));
   const Owned<SSL_CTX, SSL_CTX_free> context(SSL_CTX_new(TLS_server_method()));
   SSL_CTX_set_max_proto_version(context.get(), TLS1_2_VERSION);
