@@ -18,7 +18,7 @@ class SqliteConnection final : public Connection {
         database_,
         [](void* flag, int times) {
           *static_cast<std::atomic<bool>*>(flag) = true;
-          poll(nullptr, 0, 5);
+          poll(nullptr, 0, 5);  // sleep: SQLite does not tell when a lock is free
           return times < 6000 ? 1 : 0;
         },
         waited);

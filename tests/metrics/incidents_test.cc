@@ -147,7 +147,7 @@ TEST_F(IncidentTest, CertificateExpires) {
          .flags = {"--tls-cert=" + Path("tls/n1.pem"), "--tls-key=" + Path("tls/n1.key"),
                    "--tls-ca=" + Path("tls/ca.pem")}});
   const auto expiry = [&] {
-    poll(nullptr, 0, 100);  // the member sends no notifications
+    poll(nullptr, 0, 100);  // sleep: the member sends no notifications
     return ScrapeOf(cluster_->member(
         0))[R"(tenure_certificate_expiry_timestamp_seconds{file="tls_cert",member="n1"})"];
   };

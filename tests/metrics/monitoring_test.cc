@@ -172,7 +172,7 @@ class MonitoringTest : public ProcessTest {
   void Await(const std::string& query) {
     const auto yields = [&] {
       if (!Query(query).empty() || HasFailure()) return true;
-      poll(nullptr, 0, 100);  // Prometheus sends no notifications
+      poll(nullptr, 0, 100);  // sleep: Prometheus sends no notifications
       return false;
     };
     EXPECT_TRUE(Eventually(yields, absl::Seconds(60))) << query;

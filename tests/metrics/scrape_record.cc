@@ -20,7 +20,7 @@ constexpr int kStepsPerMinute = 2;
 constexpr char kUpdates[] = "tenure_updates_total";
 
 double UpdatesOf(Process& member) {
-  poll(nullptr, 0, 50);  // the member sends no notifications
+  poll(nullptr, 0, 50);  // sleep: the member sends no notifications
   const std::map<std::string, double> scrape = ScrapeOf(member);
   const auto it = scrape.lower_bound(kUpdates);
   return it == scrape.end() ? 0 : it->second;

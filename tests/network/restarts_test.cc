@@ -77,9 +77,9 @@ TEST_F(RestartsTest, AllMembersReconnectAfterEachGracefulRestartUnderLoad) {
     if (next != leader) {
       for (int pause = 0; pause < 20 && cluster.member(next).running(); ++pause) {
         cluster.member(leader).Pause();
-        poll(nullptr, 0, 20);
+        poll(nullptr, 0, 20);  // sleep: the pause is the fault under test
         cluster.member(leader).Resume();
-        poll(nullptr, 0, 1 + restart % 5);
+        poll(nullptr, 0, 1 + restart % 5);  // sleep: varies the gap between pauses
       }
     }
     const Result stopped = cluster.member(next).Wait();

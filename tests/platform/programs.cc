@@ -14,7 +14,7 @@ namespace tenure::platform {
 bool Poll(const std::function<bool()>& condition, absl::Duration limit) {
   const auto ask = [&] {
     if (condition()) return true;
-    poll(nullptr, 0, 100);
+    poll(nullptr, 0, 100);  // sleep: each question starts a program
     return false;
   };
   return process::Eventually(ask, limit);

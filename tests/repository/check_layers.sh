@@ -172,7 +172,7 @@ files src include tests examples bench | grep -vE '^(src/transport/grpc/process\
 # ---- Rules for tests ----- -------------------------------------------------------------------------
 { files tests; find tests -type f -name '*.sh' 2>/dev/null; } | grep -v '^tests/repository/' | sort |
   ban "tests must wait for a condition instead of sleeping" sleep \
-    "sleep_for|sleep_until|absl::SleepFor|(^|[^_A-Za-z0-9])(usleep|nanosleep|clock_nanosleep)\\(|(^|[^_A-Za-z0-9.>])sleep\\(|(^|[;&|({ \t])sleep [0-9\$\"]"
+    "poll\\(nullptr|sleep_for|sleep_until|absl::SleepFor|(^|[^_A-Za-z0-9])(usleep|nanosleep|clock_nanosleep)\\(|(^|[^_A-Za-z0-9.>])sleep\\(|(^|[;&|({ \t])sleep [0-9\$\"]"
 files tests | ban "use ASSERT_OK or EXPECT_OK of tests/support/status.h, which print the error" - \
   "(ASSERT|EXPECT)_TRUE\\([^!|&]*\\.ok\\(\\)\\)(;| <<|$)"
 

@@ -21,7 +21,7 @@ namespace tenure::process {
   const Instant until = ReadMonotonicClocks() + limit;
   while (!condition()) {
     if (ReadMonotonicClocks().Reached(until)) return false;
-    poll(nullptr, 0, 5);
+    poll(nullptr, 0, 5);  // sleep: the condition has no event
   }
   return true;
 }
