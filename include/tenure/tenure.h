@@ -19,9 +19,9 @@
 // Replicas, electors and work groups write warnings to standard error, unless you give them a sink
 // (docs/reference/logs.md).
 //
-// The library does not throw or install signal handlers. It has two effects on the whole
-// process: it registers handlers for fork(), and it turns off OpenSSL's clean-up at exit(). The
-// latter lets destructors of static objects still make calls.
+// The library does not throw or install signal handlers. It has some effects on the whole process,
+// such as handlers for fork() (docs/reference/resources.md, What the library changes in your
+// process).
 //
 // Include the adapters separately: awaitable.h for coroutines, request.h for RPC handlers, and
 // lockable.h for std::scoped_lock. Only lockable.h throws.
