@@ -18,7 +18,7 @@ jobs:
         name: >-
           ${{ fromJSON((github.event_name == 'push' || github.event_name == 'pull_request') && '["always"]' ||
           '["asan", "tsan", "compat", "integration", "kubernetes", "transports", "packaging", "wheel", "python", "analysis", "debian12", "debian13",
-          "arm64", "models", "newest", "mutants 1/12", "mutants 2/12", "mutants 3/12", "mutants 4/12", "mutants 5/12", "mutants 6/12", "mutants 7/12",
+          "arm64", "coverage", "models", "newest", "mutants 1/12", "mutants 2/12", "mutants 3/12", "mutants 4/12", "mutants 5/12", "mutants 6/12", "mutants 7/12",
           "mutants 8/12", "mutants 9/12", "mutants 10/12", "mutants 11/12", "mutants 12/12"]') }}
     runs-on: ubuntu-latest
     timeout-minutes: 90
