@@ -184,8 +184,9 @@ bool Changes::AdvanceAdd(const PendingChange& change) {
                                        "its new address"));
     }
     // The new member is a voter already. If PromoteLearners() promoted it, the member that it
-    // replaces may still be a voter, and is removed now.
-    if (replaced.empty() || FindName(now.voters, replaced) == nullptr) return Done(change);
+    // replaces may still be there, and is removed now.
+    if (FindName(now.voters, replaced) == nullptr && FindName(now.learners, replaced) == nullptr)
+      return Done(change);
     return LeaveOut(change, replaced, now);
   }
   if (learner == nullptr) {

@@ -68,6 +68,16 @@ TEST(ChangeRules, ReplacementWaitsUntilTheNewMemberHasCaughtUp) {
   EXPECT_EQ(n1.configuration(), *BenchMembers("n1 n2 n4"));
 }
 
+TEST(ChangeRules, ReplacedLearnerIsRemovedEvenIfItsSuccessorVotesAlready) {
+  ChangeBench n1("n1 n2 n4", "n3");
+  n1.silent = {"n3"};
+  n1.Lead();
+  const auto asked = n1.Ask({MemberAction::kAdd, "n4", "n4:1", "n3"});
+  n1.Beat(3);
+  EXPECT_EQ(n1.Outcome(asked), "done");
+  EXPECT_EQ(n1.configuration(), *BenchMembers("n1 n2 n4"));
+}
+
 TEST(ChangeRules, LearnerThatIsAboutToStopIsNotPromoted) {
   ChangeBench n1("n1 n2", "n3");
   n1.Lead();
