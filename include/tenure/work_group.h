@@ -135,8 +135,8 @@ struct WorkOptions {
   std::uint32_t partitions_max = kPartitionsMax;
   // If two members have an equal claim to a partition, its present owner keeps it until the newer
   // member has been in the group for this long. So a process that crashes again and again wins no
-  // tie. Afterwards, each group prefers other members, so that small groups spread over the hosts.
-  // If all members give InfiniteDuration(), the earlier member always wins.
+  // tie. Afterwards, a hash that includes the group's name picks the winner, so that small groups
+  // spread over the hosts. If all members give InfiniteDuration(), the earlier member always wins.
   absl::Duration tie_delay = absl::Minutes(1);
   // Takes a partition from work that hangs. If this much time passes after the grant, or after the
   // last Partition::Extend, the partition is lost, and moves to another member. With a limit, this

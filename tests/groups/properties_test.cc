@@ -1,4 +1,5 @@
-// Checks the properties A to E of docs/use/groups.md in random scenes, with the real members.
+// Checks the properties A to E of docs/internals/groups_design.md on real members, in random
+// scenes.
 #include <algorithm>
 #include <cstdint>
 #include <functional>

@@ -12,6 +12,8 @@ class BackupTest(Procedures):
         self.assert_covered('docs/operate/backup.md', {
             'Every night': ('manual/commands_test.py', 'test_cluster_with_tls_and_its_nightly_backup'),
             'Embedded members': ('process/backup_test.cc', 'EmbeddedMembersAreRestoredThroughOneDirectory'),
+            'If a backup fails': ('backup/take_backup_test.cc', 'FailedBackupLeavesTheEarlierFileAndNothingElse'),
+            'If the file exists': ('backup/take_backup_test.cc', 'BackupOfAnotherClusterIsKeptUnderASecondName'),
             'In C++': None})
 
     def begin_with_backup(self):

@@ -22,7 +22,7 @@ class RecoveringTest(Procedures):
         cluster.start('n2')
         return cluster
 
-    @follows('Volumes that were not mounted')
+    @follows('Volumes that were not mounted', 'The status shows no leader')
     def test_majority_returns_with_its_volumes_and_all_data(self):
         cluster = self.begin_with_lagging_survivor()
         volumes = cluster.move_aside('n1', 'n3')
@@ -36,7 +36,7 @@ class RecoveringTest(Procedures):
         self.next_holder()
         cluster.replays('late')
 
-    @follows('Volumes that were not mounted')
+    @follows('The status shows a leader of your cluster')
     def test_volumes_that_were_missed_one_after_another_return_so(self):
         cluster, volumes = self.begin(), {}
         for name in cluster.addresses:
@@ -54,7 +54,7 @@ class RecoveringTest(Procedures):
         self.assert_nothing_lost()
         cluster.replays('late')
 
-    @follows('Volumes that were not mounted')
+    @follows('The status shows a cluster that has just begun empty')
     def test_existing_cluster_forms_no_new_one(self):
         cluster = self.begin()
         volumes = cluster.move_aside()

@@ -19,6 +19,8 @@ class RunbookTest(Procedures):
         self.assert_covered('docs/operate/runbook.md', {
             'A certificate expires': (
                 'process/certificates_test.cc', 'LockStaysHeldWhileCertificatesAndAuthorityAreReplacedUnderLoad'),
+            'A member is down, and there is no leader': (
+                'member/upkeep/state_check_test.cc', 'LeaderThatDiffersStepsDownAndStaysDownWhenAnotherMemberLeaves'),
             'A deployment hangs': (
                 'manual/procedures/deploying_test.py', 'test_green_set_waits_while_the_blue_one_serves')})
 
@@ -146,7 +148,8 @@ class RunbookTest(Procedures):
         cluster.says('a leader needs 2 of 3')
         cluster.run(f'tenure status --ready --endpoints={other.endpoints()},{cluster.endpoints()}', status=69)
 
-    @follows('States differ')
+    @follows('States differ', 'A majority agrees, and there is a leader',
+             'The leader `sends no snapshot or backup` for more than 10 s', 'No majority agrees')
     def test_chosen_state_is_passed_on(self):
         """Nothing outside a member can make its state differ, so these members are healthy."""
         cluster = self.begin()
