@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // Part of idempotent_handler.h: how a call's trailers are stored with its response or failure.
-// Programs do not include it. docs/use/idempotency.md describes the format.
+// Programs do not include it. docs/internals/formats.md describes the format.
 #ifndef TENURE_GRPC_INTERNAL_STORED_ANSWER_H_
 #define TENURE_GRPC_INTERNAL_STORED_ANSWER_H_
 
