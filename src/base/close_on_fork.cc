@@ -1,6 +1,7 @@
 #include "base/close_on_fork.h"
 
 #include <pthread.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include <mutex>
@@ -9,14 +10,34 @@
 namespace tenure {
 namespace {
 
+// A descriptor, and the file or socket that it refers to.
+struct OpenedFile {
+  static OpenedFile At(int descriptor) {
+    struct stat status = {};
+    fstat(descriptor, &status);
+    return {descriptor, status.st_dev, status.st_ino};
+  }
+  bool operator==(const OpenedFile&) const = default;
+
+  // The host may have closed the descriptor and reused its number, as in an earlier handler of
+  // fork().
+  void CloseIfStillOurs() const {
+    if (At(descriptor) == *this) close(descriptor);
+  }
+
+  int descriptor = -1;
+  dev_t device = 0;
+  ino_t inode = 0;
+};
+
 struct Registry {
   Registry() {
     // Locks the mutex around fork(), so that the child gets a consistent list. The child closes all
     // listed descriptors (pthread_atfork(3)).
     pthread_atfork([] { Of().mutex.lock(); }, [] { Of().mutex.unlock(); },
                    [] {
-                     for (const int descriptor : Of().descriptors) close(descriptor);
-                     Of().descriptors.clear();
+                     for (const OpenedFile& file : Of().files) file.CloseIfStillOurs();
+                     Of().files.clear();
                      Of().mutex.unlock();
                    });
   }
@@ -27,7 +48,7 @@ struct Registry {
   }
 
   std::mutex mutex;
-  std::vector<int> descriptors;
+  std::vector<OpenedFile> files;
 };
 
 }  // namespace
@@ -35,13 +56,16 @@ struct Registry {
 int OpenCloseOnFork(absl::FunctionRef<int()> open) {
   const std::lock_guard<std::mutex> lock(Registry::Of().mutex);
   const int descriptor = open();
-  if (descriptor >= 0) Registry::Of().descriptors.push_back(descriptor);
+  if (descriptor >= 0) Registry::Of().files.push_back(OpenedFile::At(descriptor));
   return descriptor;
 }
 
 void CloseCloseOnFork(int descriptor) {
   const std::lock_guard<std::mutex> lock(Registry::Of().mutex);
-  if (std::erase(Registry::Of().descriptors, descriptor) > 0) close(descriptor);
+  const auto has_number = [descriptor](const OpenedFile& file) {
+    return file.descriptor == descriptor;
+  };
+  if (std::erase_if(Registry::Of().files, has_number) > 0) close(descriptor);
 }
 
 }  // namespace tenure

@@ -11,8 +11,6 @@
 #include <cstdint>
 #include <memory>
 
-#include "base/descriptor.h"
-
 namespace tenure {
 namespace {
 
@@ -47,8 +45,12 @@ void DropIfInherited(int descriptor, const RecordedSocket& recorded) {
   // An earlier handler of the host may have connected in the child already.
   if (cookie == 0 || recorded.process == getpid()) return;
   if (SocketId::Of(descriptor).cookie != cookie) return;
-  const Descriptor unconnected(socket(AF_UNIX, SOCK_DGRAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0));
-  if (unconnected.open()) dup3(unconnected.get(), descriptor, O_CLOEXEC);
+  // Closes first, because the process may have no other number free. No other thread runs here.
+  close(descriptor);
+  const int unconnected = socket(AF_UNIX, SOCK_DGRAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
+  if (unconnected < 0 || unconnected == descriptor) return;
+  dup3(unconnected, descriptor, O_CLOEXEC);
+  close(unconnected);
 }
 
 // Runs in the child. It allocates nothing, and makes only plain system calls.

@@ -4,6 +4,7 @@
 #include <netinet/in.h>
 #include <netinet/tcp.h>
 #include <pthread.h>
+#include <sys/resource.h>
 #include <sys/socket.h>
 #include <sys/wait.h>
 #include <unistd.h>
@@ -13,6 +14,7 @@
 #include <string>
 #include <vector>
 
+#include "base/close_on_fork.h"
 #include "base/descriptor.h"
 #include "base/drop_on_fork.h"
 #include "base/host_port.h"
@@ -120,6 +122,23 @@ TEST(DropOnForkTest, ChildKeepsHostsSocketOrFileAtAReusedNumber) {
   const Descriptor file(open("/dev/null", O_WRONLY | O_CLOEXEC));
   ASSERT_EQ(dup2(file.get(), number.get()), number.get());
   EXPECT_EQ(ResultInChild([&] { return static_cast<int>(write(number.get(), "x", 1)); }), 1);
+}
+
+TEST(DropOnForkTest, ChildDropsSocketEvenIfNoNumberIsFree) {
+  const auto fork_at_limit = [] {
+    const int ours = DropOnFork(NewTcpSocket());  // the lowest free number
+    const rlimit limit = {static_cast<rlim_t>(ours) + 1, static_cast<rlim_t>(ours) + 1};
+    return setrlimit(RLIMIT_NOFILE, &limit) == 0 && !ChildKeeps(ours) ? 1 : 0;
+  };
+  EXPECT_EQ(ResultInChild(fork_at_limit), 1);
+}
+
+TEST(CloseOnForkTest, ChildKeepsHostsSocketAtAReusedNumber) {
+  const int number = OpenCloseOnFork(NewTcpSocket);
+  EXPECT_FALSE(ChildKeeps(number));
+  ASSERT_EQ(dup2(Descriptor(NewTcpSocket()).get(), number), number);
+  EXPECT_TRUE(ChildKeeps(number));
+  CloseCloseOnFork(number);
 }
 
 // These handlers are older than Tenure's. So they run after it before a fork, and before it in the
