@@ -82,11 +82,11 @@ TEST_F(ParkedTest, StarvedThreadDelaysOneCallByAMillisecond) {
   EXPECT_EQ(link_->sends, 2U);
 }
 
-TEST_F(ParkedTest, ThreadsThatWakeAndMakeNoCallCostAtMost200Microseconds) {
+TEST_F(ParkedTest, CallLeavesWhenTheLastThreadWakesEvenIfThatMakesNoCall) {
   const auto group = GroupOfThree(&node_.loop());
   WakeAndCall(group);
   for (int i = 0; i < 2; ++i) WakingGroup::NoteAwake(group);
-  world_.RunFor(absl::Microseconds(200));
+  world_.RunFor(absl::ZeroDuration());
   EXPECT_EQ(link_->sends, 1U);
 }
 
@@ -97,6 +97,18 @@ TEST_F(ParkedTest, StarvedThreadDelaysNoRelease) {
   WakeAndCall(group);
   world_.RunFor(absl::Microseconds(1));
   EXPECT_EQ(link_->sent.size(), 3U);
+}
+
+TEST_F(ParkedTest, LastThreadMayWakeAfterTheBackendIsGone) {
+  const auto group = GroupOfThree(&node_.loop());
+  WakeAndCall(group);
+  backend_.reset();
+  world_.RunFor(absl::Seconds(1));
+  bool all_awake = false;
+  for (int i = 0; i < 2; ++i) WakingGroup::NoteAwake(group);
+  group->WhenAllAwake([&] { all_awake = true; });
+  world_.RunFor(absl::ZeroDuration());
+  EXPECT_TRUE(all_awake);
 }
 
 TEST_F(ParkedTest, NoCallWaitsForThreadsThatRunOrUseAnotherLoop) {

@@ -28,6 +28,7 @@ absl::Status AddToBalance(const std::string& /*id*/, int cents, Revision token) 
   return cents > 0 ? absl::OkStatus() : absl::DeadlineExceededError("no answer");
 }
 
+#include "client/waiting/waking_group.h"
 #include "deposit_of_the_page.h"
 
 class KeptLocksTest : public client_internal::ClientTest {
@@ -304,6 +305,22 @@ TEST_F(KeptLocksTest, OnlyAReleaseThatNobodyWaitsForMayWait) {
   EXPECT_EQ(net_->may_wait, 0U);
   EXPECT_OK(client_.mutex("a").Lock());
   EXPECT_EQ(net_->may_wait, 1U);
+}
+
+TEST_F(KeptLocksTest, ReleaseOfAContendedLockWaitsForNoOtherThread) {
+  using client_internal::WakingGroup;
+  for (const bool contended : {false, true}) {
+    Guard guard = client_.mutex("a").Lock();
+    const std::stop_token hint = guard->contended();
+    if (contended) rival_.mutex("a").Lock({}, [](const Guard&) {});
+    world_.RunFor(absl::Seconds(1));
+    ASSERT_EQ(hint.stop_requested(), contended);
+    const auto group = std::make_shared<WakingGroup>(nullptr);
+    for (int i = 0; i < 2; ++i) group->Add();
+    WakingGroup::NoteAwake(group);
+    guard->Unlock(absl::Seconds(1), [](const absl::Status&) {});
+    EXPECT_EQ(WakingGroup::PopUnfinished(nullptr) == nullptr, contended);
+  }
 }
 
 TEST_F(KeptLocksTest, HintsThatOvertakeTheirGrantsCount) {

@@ -7,7 +7,6 @@
 #include <cstddef>
 #include <deque>
 #include <iterator>
-#include <memory>
 #include <mutex>
 #include <utility>
 #include <vector>
@@ -15,7 +14,6 @@
 #include "absl/functional/function_ref.h"
 #include "backends/remote/pending_call.h"
 #include "base/adaptive_mutex.h"
-#include "client/waiting/waking_group.h"
 #include "tenure/loop.h"
 
 namespace tenure::backends {
@@ -42,31 +40,21 @@ class CallInbox {
   }
 
   // Keeps the call until the next Add or PopParked, and takes it unless too many calls are parked.
-  // The first parked call runs `set_timer` under the mutex. That timer must call TryProlong, and
-  // PopParked if that fails. `awaited` has the threads that the call waits for, and may be null.
-  bool TryPark(PendingPtr& call, std::shared_ptr<const client_internal::WakingGroup> awaited,
-               absl::FunctionRef<TimerHandle()> set_timer) {
+  // If no parked call is due sooner, it runs `set_timer` under the mutex. That timer must call
+  // PopParked at `due`.
+  bool TryPark(PendingPtr& call, Instant due, absl::FunctionRef<TimerHandle()> set_timer) {
     const std::lock_guard lock(mutex_);
     if (parked_.size() >= kBatchMax) return false;
-    if (parked_.empty()) {
+    if (parked_.empty() || !due.Reached(due_)) {
+      due_ = due;
       timer_ = set_timer();
-      prolongations_left_ = kProlongationsMax;
     }
-    if (awaited == nullptr) prolongations_left_ = 0;
-    awaited_ = std::move(awaited);
     parked_.push_back(std::move(call));
     has_parked_.store(true, std::memory_order_relaxed);
     return true;
   }
-  // Sets the timer again if all parked calls wait for threads, and one of those does not run yet.
-  bool TryProlong(absl::FunctionRef<TimerHandle()> set_timer) {
-    const std::lock_guard lock(mutex_);
-    if (parked_.empty() || prolongations_left_ == 0 || !awaited_->has_sleepers()) return false;
-    --prolongations_left_;
-    timer_ = set_timer();
-    return true;
-  }
-  bool has_parked() const { return has_parked_.load(std::memory_order_relaxed); }
+  // If this is false because the parked calls have joined a batch, a later empty() sees that batch.
+  bool has_parked() const { return has_parked_.load(std::memory_order_acquire); }
 
   // Moves the parked calls into a batch. True if that is a new one, as for Add.
   [[nodiscard]] bool Unpark() {
@@ -74,7 +62,6 @@ class CallInbox {
     const bool starts = !parked_.empty() && batches_.empty();
     if (starts) batches_.emplace_back();
     AppendParked();
-    empty_.store(batches_.empty(), std::memory_order_relaxed);
     return starts;
   }
   // The parked calls, for the Loop. If earlier calls wait in a batch, they join that instead.
@@ -97,24 +84,23 @@ class CallInbox {
 
  private:
   static constexpr std::size_t kBatchMax = 256;
-  static constexpr int kProlongationsMax = 4;
 
   void AppendParked() {
     if (parked_.empty()) return;
     std::move(parked_.begin(), parked_.end(), std::back_inserter(batches_.back()));
     parked_.clear();
+    empty_.store(false, std::memory_order_relaxed);
     EndParking();
   }
   void EndParking() {
     timer_.Cancel();
-    has_parked_.store(false, std::memory_order_relaxed);
+    has_parked_.store(false, std::memory_order_release);
   }
 
   AdaptiveMutex mutex_;
   std::vector<PendingPtr> parked_;  // later than all calls of `batches_`
   TimerHandle timer_;
-  std::shared_ptr<const client_internal::WakingGroup> awaited_;  // of the last parked call
-  int prolongations_left_ = 0;
+  Instant due_;  // of `timer_`
   std::atomic<bool> has_parked_{false};
   std::deque<std::vector<PendingPtr>> batches_;
   std::size_t last_size_ = 0;  // the last popped batch's size, which is reserved for the next batch

@@ -20,23 +20,10 @@
 namespace tenure::backends {
 namespace {
 
-// For CallOptions::may_wait, and for the threads of a WakingGroup.
-constexpr absl::Duration kParkingTime = absl::Microseconds(200);
-
-void StartParked(CallInbox& inbox, ReplicatedEngine& engine) {
-  for (PendingPtr& each : inbox.PopParked()) engine.Start(std::move(each));
-}
-
-// The timer holds the inbox weakly, because the inbox holds the timer.
-TimerHandle SetParkingTimer(Loop* loop, const std::shared_ptr<CallInbox>& inbox,
-                            const std::shared_ptr<ReplicatedEngine>& engine) {
-  return loop->At(loop->Now() + kParkingTime, [loop, weak = std::weak_ptr(inbox), engine] {
-    const std::shared_ptr<CallInbox> alive = weak.lock();
-    if (alive == nullptr) return;
-    if (alive->TryProlong([&] { return SetParkingTimer(loop, alive, engine); })) return;
-    StartParked(*alive, *engine);
-  });
-}
+// For CallOptions::may_wait.
+constexpr absl::Duration kParkedMax = absl::Microseconds(200);
+// The longest wait for a thread of a WakingGroup that gets no core.
+constexpr absl::Duration kWakingMax = absl::Milliseconds(1);
 
 RequestKind KindOfOperation(const Operation& operation, const CallOptions& options) {
   if (std::holds_alternative<GetStatus>(operation) && !options.from_leader)
@@ -85,8 +72,8 @@ class ReplicatedBackend final : public Backend {
     }
     call.done = std::move(done);
     // Parking also saves waking the Loop. On the Loop, the calls of a turn share a message anyway.
-    if (!on_loop && TryPark(pending, options.may_wait)) return;
-    if (on_loop && inbox_->has_parked()) StartParked(*inbox_, *engine_);
+    if (!on_loop && (options.may_wait ? TryPark(pending) : TryParkUntilAllAwake(pending))) return;
+    if (on_loop && inbox_->has_parked()) StartParked()();
     // On the Loop, a call starts directly if no earlier call waits in the inbox. Only a renewal may
     // overtake those calls.
     if (on_loop && (call.renews || inbox_->empty())) return engine_->Start(std::move(pending));
@@ -125,11 +112,29 @@ class ReplicatedBackend final : public Backend {
   }
 
  private:
-  bool TryPark(PendingPtr& call, bool may_wait) {
-    auto awaited = may_wait ? nullptr : client_internal::WakingGroup::PopUnfinished(loop_.get());
-    if (!may_wait && awaited == nullptr) return false;
-    return inbox_->TryPark(call, std::move(awaited),
-                           [this] { return SetParkingTimer(loop_.get(), inbox_, engine_); });
+  bool TryPark(PendingPtr& call) {
+    const Instant due = loop_->Now() + kParkedMax;
+    return inbox_->TryPark(call, due, [&] { return loop_->At(due, StartParked()); });
+  }
+  bool TryParkUntilAllAwake(PendingPtr& call) {
+    const auto group = client_internal::WakingGroup::PopUnfinished(loop_.get());
+    if (group == nullptr) return false;
+    const Instant due = loop_->Now() + kWakingMax;
+    return inbox_->TryPark(call, due, [&] {
+      group->WhenAllAwake([weak = std::weak_ptr(loop_), start = StartParked()]() mutable {
+        if (const std::shared_ptr<Loop> loop = weak.lock()) loop->Post(std::move(start));
+      });
+      return loop_->At(due, StartParked());
+    });
+  }
+  // Work for the Loop. It holds nothing, because a timer or a WakingGroup can outlive the backend.
+  absl::AnyInvocable<void() &&> StartParked() const {
+    return [weak_engine = std::weak_ptr(engine_), weak_inbox = std::weak_ptr(inbox_)] {
+      const std::shared_ptr<ReplicatedEngine> engine = weak_engine.lock();
+      const std::shared_ptr<CallInbox> inbox = weak_inbox.lock();
+      if (engine == nullptr || inbox == nullptr) return;
+      for (PendingPtr& each : inbox->PopParked()) engine->Start(std::move(each));
+    };
   }
   void SendParked() {
     if (inbox_->Unpark()) PostBatch();

@@ -8,6 +8,7 @@
 #include "base/require.h"
 #include "client/errors/describe.h"
 #include "client/session/grant_list.h"
+#include "client/waiting/waking_group.h"
 #include "tenure/errors.h"
 
 namespace tenure::client_internal {
@@ -74,7 +75,9 @@ void Grant::Release(absl::Duration timeout, StatusDone&& done) {
   core_->WithGrants([this](GrantList& grants) { grants.Remove(this); });
   listed_ = false;
   if (limit_ != nullptr && !EndLimit(done)) return;
-  const bool urgent = done != nullptr || kind_ != GrantKind::kLock || waited_ || is_contended();
+  const bool others_wait = kind_ != GrantKind::kLock || waited_ || is_contended();
+  if (others_wait) WakingGroup::Leave();
+  const bool urgent = done != nullptr || others_wait;
   const CallPtr call = NewChange(ReleaseCommand(), timeout, std::move(done));
   call->set_may_wait(!urgent);
   core_->Start(call);

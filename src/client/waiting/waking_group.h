@@ -8,8 +8,11 @@
 
 #include <atomic>
 #include <memory>
+#include <mutex>
 #include <utility>
+#include <vector>
 
+#include "absl/functional/any_invocable.h"
 #include "base/per_thread.h"
 #include "tenure/loop.h"
 
@@ -17,6 +20,8 @@ namespace tenure::client_internal {
 
 class WakingGroup {
  public:
+  using Action = absl::AnyInvocable<void() &&>;
+
   explicit WakingGroup(const Loop* loop) : loop_(loop) {}
 
   // Call it for each thread, before that thread can wake.
@@ -24,26 +29,45 @@ class WakingGroup {
 
   // Each of the threads calls this when it runs again.
   static void NoteAwake(std::shared_ptr<WakingGroup> group) {
-    group->asleep_.fetch_sub(1, std::memory_order_relaxed);
+    if (group->asleep_.fetch_sub(1, std::memory_order_relaxed) == 1) group->RunActions();
     if (auto* const last = PerThread<std::shared_ptr<WakingGroup>>()) *last = std::move(group);
   }
 
-  // Whether one of the threads does not run yet.
-  bool has_sleepers() const { return asleep_.load(std::memory_order_relaxed) > 0; }
-
-  // The group with which `loop` has woken this thread, if that still has sleepers. Otherwise null.
-  // A thread gets it only once, so a starved thread delays one call of each other thread.
-  static std::shared_ptr<const WakingGroup> PopUnfinished(const Loop* loop) {
+  // The group with which `loop` has woken this thread, if one of its threads does not run yet.
+  // Otherwise null. A thread gets it only once, so a starved thread delays one call of each other.
+  static std::shared_ptr<WakingGroup> PopUnfinished(const Loop* loop) {
     auto* const last = PerThread<std::shared_ptr<WakingGroup>>();
     if (last == nullptr || *last == nullptr) return nullptr;
-    std::shared_ptr<const WakingGroup> group = std::move(*last);
+    std::shared_ptr<WakingGroup> group = std::move(*last);
     if (group->loop_ != loop || !group->has_sleepers()) return nullptr;
     return group;
   }
+  // This thread's next call then waits for no other thread.
+  static void Leave() {
+    if (auto* const last = PerThread<std::shared_ptr<WakingGroup>>()) last->reset();
+  }
+
+  // Runs `action` on the thread that wakes last, or at once if all are awake.
+  void WhenAllAwake(Action action) {
+    std::unique_lock lock(mutex_);
+    if (has_sleepers()) return actions_.push_back(std::move(action));
+    lock.unlock();
+    std::move(action)();
+  }
 
  private:
+  bool has_sleepers() const { return asleep_.load(std::memory_order_relaxed) > 0; }
+  void RunActions() {
+    std::unique_lock lock(mutex_);
+    std::vector<Action> actions = std::exchange(actions_, {});
+    lock.unlock();
+    for (Action& action : actions) std::move(action)();
+  }
+
   const Loop* const loop_;
   std::atomic<int> asleep_ = 0;
+  std::mutex mutex_;
+  std::vector<Action> actions_;  // at most one for each thread
 };
 
 }  // namespace tenure::client_internal
