@@ -39,18 +39,24 @@ RecordedSocket* RecordOfSocket(int descriptor) {
   return &(*block)[descriptor % kSocketsPerBlock];
 }
 
+int NewUnconnectedSocket() { return socket(AF_UNIX, SOCK_DGRAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0); }
+
 // Never calls shutdown(), which would end the parent's connection too.
 void DropIfInherited(int descriptor, const RecordedSocket& recorded) {
   const std::uint64_t cookie = recorded.cookie;
   // An earlier handler of the host may have connected in the child already.
   if (cookie == 0 || recorded.process == getpid()) return;
   if (SocketId::Of(descriptor).cookie != cookie) return;
-  // Closes first, because the process may have no other number free. No other thread runs here.
-  close(descriptor);
-  const int unconnected = socket(AF_UNIX, SOCK_DGRAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
-  if (unconnected < 0 || unconnected == descriptor) return;
-  dup3(unconnected, descriptor, O_CLOEXEC);
-  close(unconnected);
+  int unconnected = NewUnconnectedSocket();
+  if (unconnected >= 0) {
+    dup3(unconnected, descriptor, O_CLOEXEC);
+  } else {
+    // No number is free. After the close, a thread that an earlier handler has started may take
+    // this one, so no dup3() may follow.
+    close(descriptor);
+    unconnected = NewUnconnectedSocket();
+  }
+  if (unconnected >= 0 && unconnected != descriptor) close(unconnected);
 }
 
 // Runs in the child. It allocates nothing, and makes only plain system calls.
