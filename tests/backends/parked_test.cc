@@ -90,6 +90,15 @@ TEST_F(ParkedTest, CallLeavesWhenTheLastThreadWakesEvenIfThatMakesNoCall) {
   EXPECT_EQ(link_->sends, 1U);
 }
 
+TEST_F(ParkedTest, CallBehindAParkedReleaseAlsoLeavesWhenTheLastThreadWakes) {
+  const auto group = GroupOfThree(&node_.loop());
+  Start(ReleaseLock{"a", 1}, /*may_wait=*/true);
+  WakeAndCall(group);
+  for (int i = 0; i < 2; ++i) WakingGroup::NoteAwake(group);
+  world_.RunFor(absl::ZeroDuration());
+  EXPECT_EQ(link_->sent.size(), 2U);
+}
+
 TEST_F(ParkedTest, StarvedThreadDelaysNoRelease) {
   const auto group = GroupOfThree(&node_.loop());
   WakeAndCall(group);

@@ -11,6 +11,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "client/fixture.h"
+#include "client/waiting/waking_group.h"
 #include "tenure/semaphore.h"
 
 namespace tenure::kept_locks_test {
@@ -28,7 +29,6 @@ absl::Status AddToBalance(const std::string& /*id*/, int cents, Revision token) 
   return cents > 0 ? absl::OkStatus() : absl::DeadlineExceededError("no answer");
 }
 
-#include "client/waiting/waking_group.h"
 #include "deposit_of_the_page.h"
 
 class KeptLocksTest : public client_internal::ClientTest {

@@ -7,6 +7,7 @@
 #include <cstddef>
 #include <deque>
 #include <iterator>
+#include <memory>
 #include <mutex>
 #include <utility>
 #include <vector>
@@ -14,6 +15,7 @@
 #include "absl/functional/function_ref.h"
 #include "backends/remote/pending_call.h"
 #include "base/adaptive_mutex.h"
+#include "client/waiting/waking_group.h"
 #include "tenure/loop.h"
 
 namespace tenure::backends {
@@ -52,6 +54,12 @@ class CallInbox {
     parked_.push_back(std::move(call));
     has_parked_.store(true, std::memory_order_relaxed);
     return true;
+  }
+  // Notes that parked calls wait for `group`. True if that is new: the caller then has PopParked
+  // called when the group is awake.
+  [[nodiscard]] bool NoteAwaited(const std::shared_ptr<client_internal::WakingGroup>& group) {
+    const std::lock_guard lock(mutex_);
+    return std::exchange(awaited_, group) != group;
   }
   // If this is false because the parked calls have joined a batch, a later empty() sees that batch.
   bool has_parked() const { return has_parked_.load(std::memory_order_acquire); }
@@ -94,6 +102,7 @@ class CallInbox {
   }
   void EndParking() {
     timer_.Cancel();
+    awaited_.reset();
     has_parked_.store(false, std::memory_order_release);
   }
 
@@ -101,6 +110,7 @@ class CallInbox {
   std::vector<PendingPtr> parked_;  // later than all calls of `batches_`
   TimerHandle timer_;
   Instant due_;  // of `timer_`
+  std::shared_ptr<client_internal::WakingGroup> awaited_;
   std::atomic<bool> has_parked_{false};
   std::deque<std::vector<PendingPtr>> batches_;
   std::size_t last_size_ = 0;  // the last popped batch's size, which is reserved for the next batch

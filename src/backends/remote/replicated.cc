@@ -72,7 +72,11 @@ class ReplicatedBackend final : public Backend {
     }
     call.done = std::move(done);
     // Parking also saves waking the Loop. On the Loop, the calls of a turn share a message anyway.
-    if (!on_loop && (options.may_wait ? TryPark(pending) : TryParkUntilAllAwake(pending))) return;
+    if (!on_loop) {
+      const bool parked =
+          options.may_wait ? TryPark(pending, kParkedMax) : TryParkUntilAllAwake(pending);
+      if (parked) return;
+    }
     if (on_loop && inbox_->has_parked()) StartParked()();
     // On the Loop, a call starts directly if no earlier call waits in the inbox. Only a renewal may
     // overtake those calls.
@@ -112,20 +116,18 @@ class ReplicatedBackend final : public Backend {
   }
 
  private:
-  bool TryPark(PendingPtr& call) {
-    const Instant due = loop_->Now() + kParkedMax;
+  bool TryPark(PendingPtr& call, absl::Duration limit) {
+    const Instant due = loop_->Now() + limit;
     return inbox_->TryPark(call, due, [&] { return loop_->At(due, StartParked()); });
   }
   bool TryParkUntilAllAwake(PendingPtr& call) {
     const auto group = client_internal::WakingGroup::PopUnfinished(loop_.get());
-    if (group == nullptr) return false;
-    const Instant due = loop_->Now() + kWakingMax;
-    return inbox_->TryPark(call, due, [&] {
-      group->WhenAllAwake([weak = std::weak_ptr(loop_), start = StartParked()]() mutable {
-        if (const std::shared_ptr<Loop> loop = weak.lock()) loop->Post(std::move(start));
-      });
-      return loop_->At(due, StartParked());
-    });
+    if (group == nullptr || !TryPark(call, kWakingMax)) return false;
+    if (inbox_->NoteAwaited(group)) {
+      group->WhenAllAwake(
+          [loop = loop_, start = StartParked()]() mutable { loop->Post(std::move(start)); });
+    }
+    return true;
   }
   // Work for the Loop. It holds nothing, because a timer or a WakingGroup can outlive the backend.
   absl::AnyInvocable<void() &&> StartParked() const {
