@@ -61,6 +61,7 @@ class Observer {
   //                        reopens instead
   //   kInvalidArgument     The name is empty or too long, or the wait is negative
   //   kUnavailable         No cluster answered within `wait` (retry-safe)
+  //   kResourceExhausted   The cluster is overloaded, or a limit or quota is reached (retry-safe)
   absl::StatusOr<News> Next(DurationArg wait = absl::InfiniteDuration(),
                             const std::stop_token& cancel = {});
   void Next(DurationArg wait, absl::AnyInvocable<void(absl::StatusOr<News>) &&> done);

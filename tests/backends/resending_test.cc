@@ -109,6 +109,39 @@ TEST_F(ReplicatedTest, RefusalIsNotGivenAsTheReasonOfATimeoutAfterTheLeaderServe
   }
 }
 
+// A session takes the status of a wait that times out from Trouble().
+TEST_F(ReplicatedTest, RefusalThatConcernsOneRequestIsNoTroubleForOthers) {
+  const std::pair<Operation, Refusal> cases[] = {
+      {InitCluster{}, Refusal::kOverloaded},         {ChangeMembers{}, Refusal::kOverloaded},
+      {ReadBackup{}, Refusal::kOverloaded},          {AcquireLock{.name = "x"}, Refusal::kDenied},
+      {AcquireLock{.name = "x"}, Refusal::kInvalid}, {AcquireLock{.name = "x"}, Refusal::kVersion}};
+  for (const auto& [operation, refusal] : cases) {
+    std::optional<absl::StatusOr<Reply>> refused;
+    Call(operation, &refused);
+    FakeLink* const link = AwaitConnected("a:1");
+    Refuse(link, link->sent.back(), refusal);
+    ASSERT_TRUE(refused.has_value());
+    OnLoop([&] { EXPECT_OK(backend_->Trouble()) << refused->status(); });
+  }
+}
+
+TEST_F(ReplicatedTest, RefusalThatConcernsOneRequestExplainsItsOwnTimeout) {
+  std::optional<absl::StatusOr<Reply>> init;
+  Call(InitCluster{}, &init, {.timeout = absl::Milliseconds(80), .insist = true});
+  FakeLink* const link = AwaitConnected("a:1");
+  Refuse(link, link->sent.back(), Refusal::kOverloaded);
+  ASSERT_TRUE(world_.RunUntil([&] { return init.has_value(); }, absl::Seconds(1)));
+  EXPECT_EQ(init->status().code(), absl::StatusCode::kResourceExhausted) << init->status();
+}
+
+TEST_F(ReplicatedTest, DeniedRenewalIsTroubleForOthers) {
+  std::optional<absl::StatusOr<Reply>> renewal;
+  Call(RenewSession{}, &renewal);
+  FakeLink* const link = AwaitConnected("a:1");
+  Refuse(link, link->sent.back(), Refusal::kDenied);
+  OnLoop([&] { EXPECT_EQ(backend_->Trouble().code(), absl::StatusCode::kUnavailable); });
+}
+
 // An overloaded leader still serves renewals and releases.
 TEST_F(ReplicatedTest, RefusalRemainsTheReasonUntilEveryRefusedCallIsServed) {
   std::optional<absl::StatusOr<Reply>> first, second, release;

@@ -20,7 +20,7 @@ namespace tenure::stress {
 
 using Code = absl::StatusCode;
 
-// The error codes that mutex.h documents for Lock and TryLock.
+// The error codes that mutex.h documents for Lock and TryLock, and observer.h for Next.
 inline constexpr Codes kLockCodes = {
     Code::kAborted,           Code::kCancelled,          Code::kUnavailable,
     Code::kResourceExhausted, Code::kFailedPrecondition, Code::kInvalidArgument};

@@ -203,9 +203,7 @@ void BreakLeadership(Actor& actor) {
 void Next(Actor& actor, const std::shared_ptr<Observer>& observer) {
   const WaitLimits limits = actor.Wait();
   Ask(
-      actor,
-      {Code::kAborted, Code::kCancelled, Code::kFailedPrecondition, Code::kInvalidArgument,
-       Code::kUnavailable},
+      actor, kLockCodes,
       [&](auto... done) { return observer->Next(limits.wait, limits.cancel, std::move(done)...); },
       [weak = std::weak_ptr(observer), before = observer->revision()](Actor& after,
                                                                       absl::StatusOr<News>& news) {

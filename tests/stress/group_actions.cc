@@ -24,8 +24,6 @@ namespace {
 constexpr std::uint32_t kGroupSize = 4;
 // A member tries again after all other errors.
 constexpr Codes kGroupRunCodes = {Code::kCancelled, Code::kFailedPrecondition};
-constexpr Codes kPrefixNextCodes = {Code::kAborted, Code::kCancelled, Code::kFailedPrecondition,
-                                    Code::kInvalidArgument, Code::kUnavailable};
 
 WorkGroup AnyGroup(Actor& actor) {
   return WorkGroup(actor.client().coordinator, actor.Name("group", 2));
@@ -210,7 +208,7 @@ void NextOfGroup(Actor& actor, const std::shared_ptr<GroupObserver>& observer,
                  const GroupDescription& before) {
   const WaitLimits limits = actor.Wait();
   Ask(
-      actor, kPrefixNextCodes | kRequestCodes,
+      actor, kLockCodes | kRequestCodes,
       [&](auto... done) { return observer->Next(limits.wait, limits.cancel, std::move(done)...); },
       [weak = std::weak_ptr(observer), before](Actor& after,
                                                absl::StatusOr<GroupDescription>& group) {
@@ -263,7 +261,7 @@ void NextUnderPrefix(Actor& actor, const std::shared_ptr<Observer>& observer,
                      const std::string& prefix, const News& before) {
   const WaitLimits limits = actor.Wait();
   Ask(
-      actor, kPrefixNextCodes,
+      actor, kLockCodes,
       [&](auto... done) { return observer->Next(limits.wait, limits.cancel, std::move(done)...); },
       [weak = std::weak_ptr(observer), prefix, before](Actor& after, absl::StatusOr<News>& news) {
         after.Expect(news.ok() || !before.more, "Next fails after News::more");

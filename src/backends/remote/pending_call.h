@@ -6,6 +6,7 @@
 #include <memory>
 #include <string>
 
+#include "absl/status/status.h"
 #include "tenure/backend.h"
 #include "tenure/transport.h"
 #include "tenure/types.h"
@@ -16,15 +17,17 @@ struct CallState {
   bool changes = true;            // the command changes the cluster's state
   bool outlives_session = false;  // the command's effect remains after its session ends
   bool renews = false;            // a renewal, which overtakes queued calls
+  bool administers = false;       // members can be too busy for this call, and still serve others
   bool retry = true;
   bool settles = false;     // Backend::Settle() waits for this call
   bool insist = false;      // resent until its deadline if the member refuses it as overloaded
   bool queued = false;      // waits because too many calls are in flight
   bool in_flight = false;   // sent on the present link, not answered
   bool unresolved = false;  // an earlier send got no answer and may have taken effect
-  bool refused = false;     // a member has refused an earlier send
+  bool refused = false;     // a member has refused an earlier send, in a way that concerns others
   bool has_owner = false;
-  int resend_in_ticks = 0;  // after an overload refusal: the engine's ticks until it is sent again
+  int resend_in_ticks = 0;   // after an overload refusal: the engine's ticks until it is sent again
+  absl::Status own_refusal;  // the last refusal that concerns only this call
   std::weak_ptr<const void> owner;
   Instant deadline = Instant::InfiniteFuture();
   Backend::Done done;

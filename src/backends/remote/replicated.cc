@@ -32,6 +32,12 @@ RequestKind KindOfOperation(const Operation& operation, const CallOptions& optio
   return IsWrite(operation) ? RequestKind::kWrite : RequestKind::kRead;
 }
 
+bool Administers(const Operation& operation) {
+  return std::holds_alternative<InitCluster>(operation) ||
+         std::holds_alternative<ChangeMembers>(operation) ||
+         std::holds_alternative<ReadBackup>(operation);
+}
+
 // Accepts calls from any thread, and passes them to the engine in batches.
 class ReplicatedBackend final : public Backend {
  public:
@@ -60,6 +66,7 @@ class ReplicatedBackend final : public Backend {
                    std::holds_alternative<ChangeMembers>(command.operation);
     call.request.reserved = IsReserved(command.operation);
     call.renews = std::holds_alternative<RenewSession>(command.operation);
+    call.administers = Administers(command.operation);
     call.outlives_session = command.sequence != 0 && !client_internal::IsWait(command.operation);
     call.retry = options.retry;
     call.settles = options.settles;

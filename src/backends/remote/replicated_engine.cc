@@ -52,6 +52,12 @@ bool IsForLeader(RequestKind kind) {
   return kind != RequestKind::kStatus && kind != RequestKind::kMember;
 }
 
+// Whether this refusal of `call` can explain why other calls get no answer.
+bool ConcernsOthers(const PendingCall& call, Refusal refusal) {
+  if (refusal == Refusal::kOverloaded) return !call.administers;
+  return refusal == Refusal::kNotLeader || refusal == Refusal::kUncertain || call.renews;
+}
+
 absl::Status ClosedStatus(const PendingCall& call) {
   if (!call.may_have_happened())
     return absl::CancelledError("the coordinator is closed; open another");
@@ -252,13 +258,23 @@ void ReplicatedEngine::OnReply(const ClientReply& reply, TurnBudget& budget) {
   OnFinished(std::move(finished));
 }
 
-void ReplicatedEngine::OnRefusal(PendingCall& call, const ClientReply& reply) {
-  if (!std::exchange(call.refused, true)) ++refused_;
-  const std::string last_error = absl::StrCat(cluster_.address(), ": ", reply.message);
-  cluster_.NoteRefusal(
+// Keeps the refusal as the reason for later timeouts.
+void ReplicatedEngine::NoteRefusal(PendingCall& call, const ClientReply& reply) {
+  const std::string message = absl::StrCat(cluster_.address(), ": ", reply.message);
+  absl::Status refusal =
       reply.refusal == Refusal::kOverloaded
-          ? WithRetryAfter(absl::ResourceExhaustedError(last_error), kOverloadRetryAfter)
-          : absl::UnavailableError(last_error));
+          ? WithRetryAfter(absl::ResourceExhaustedError(message), kOverloadRetryAfter)
+          : absl::UnavailableError(message);
+  if (ConcernsOthers(call, reply.refusal)) {
+    if (!std::exchange(call.refused, true)) ++refused_;
+    cluster_.NoteRefusal(std::move(refusal));
+  } else {
+    call.own_refusal = std::move(refusal);
+  }
+}
+
+void ReplicatedEngine::OnRefusal(PendingCall& call, const ClientReply& reply) {
+  NoteRefusal(call, reply);
   switch (reply.refusal) {
     case Refusal::kNone:
     case Refusal::kNotLeader:  // the link reconnects, which resends the call
@@ -448,6 +464,7 @@ void ReplicatedEngine::OnTick() {
 
 void ReplicatedEngine::FinishTimedOut(const PendingCall& call) {
   absl::Status last = last_error();
+  if (last.ok()) last = call.own_refusal;
   if (last.ok())
     last = absl::UnavailableError(absl::StrCat(cluster_.address(), ": it does not answer"));
   if (call.may_have_happened()) {

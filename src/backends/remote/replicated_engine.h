@@ -94,6 +94,7 @@ class ReplicatedEngine final : private ClusterLink::User,
   void OnEvent(const std::string& bytes, TurnBudget& budget);
   void OnHint(const machine::Hint& hint, TurnBudget& budget);
   void OnListenReply(const ClientReply& reply);
+  void NoteRefusal(PendingCall& call, const ClientReply& reply);
   void OnRefusal(PendingCall& call, const ClientReply& reply);
   void Finish(const PendingCall& call, absl::Status why);
   PendingPtr Extract(std::uint64_t id);
@@ -152,7 +153,7 @@ class ReplicatedEngine final : private ClusterLink::User,
   bool tick_armed_ = false;
 
   std::size_t settling_ = 0;  // the number of pending calls with CallOptions::settles
-  std::size_t refused_ = 0;   // the number of pending calls that a member has refused
+  std::size_t refused_ = 0;   // the number of pending calls with CallState::refused
   std::vector<absl::AnyInvocable<void() &&>> settled_;
 
   bool stopped_ = false;
