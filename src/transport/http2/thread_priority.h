@@ -24,8 +24,18 @@ struct SchedulingAttributes {
 };
 static_assert(sizeof(SchedulingAttributes) == 48);
 
-// A thread with a higher number gets a busy core sooner. On Linux, each thread has its own policy
-// and nice value (sched(7); getpriority(2), BUGS). Costs one system call.
+// A thread with a higher number gets a busy core sooner. SCHED_DEADLINE ranks last: after a yield
+// or at the end of its runtime, such a thread gets no core until its next period (sched(7)).
+inline int PriorityOf(const SchedulingAttributes& thread) {
+  constexpr int kBeyondNiceValues = 21;
+  if (thread.policy == SCHED_DEADLINE) return -kBeyondNiceValues - 1;
+  if (thread.policy == SCHED_IDLE) return -kBeyondNiceValues;
+  if (thread.policy != SCHED_FIFO && thread.policy != SCHED_RR) return -thread.nice;
+  return kBeyondNiceValues + static_cast<int>(thread.real_time_priority);
+}
+
+// On Linux, each thread has its own policy and nice value (sched(7); getpriority(2), BUGS). Costs
+// one system call.
 inline int PriorityOfThisThread() {
   SchedulingAttributes own = {};
   if (syscall(SYS_sched_getattr, 0, &own, sizeof own, 0) != 0) {  // a sandbox may lack it
@@ -35,10 +45,7 @@ inline int PriorityOfThisThread() {
     own.policy = static_cast<std::uint32_t>(sched_getscheduler(0) & ~SCHED_RESET_ON_FORK);
     own.nice = getpriority(PRIO_PROCESS, 0);
   }
-  constexpr int kBeyondNiceValues = 21;
-  if (own.policy == SCHED_IDLE) return -kBeyondNiceValues;
-  if (own.policy != SCHED_FIFO && own.policy != SCHED_RR) return -own.nice;
-  return kBeyondNiceValues + static_cast<int>(own.real_time_priority);
+  return PriorityOf(own);
 }
 
 }  // namespace tenure::net

@@ -24,6 +24,13 @@ TEST(ThreadPriority, FollowsTheNiceValueAndThePolicyOfOneThread) {
   EXPECT_EQ(PriorityOfThisThread(), before);
 }
 
+TEST(ThreadPriority, RanksThePoliciesThatNeedAPrivilege) {
+  EXPECT_LT(PriorityOf({.policy = SCHED_DEADLINE}), PriorityOf({.policy = SCHED_IDLE}));
+  const int real_time = PriorityOf({.policy = SCHED_FIFO, .real_time_priority = 1});
+  EXPECT_GT(real_time, PriorityOf({.policy = SCHED_OTHER, .nice = -20}));
+  EXPECT_LT(real_time, PriorityOf({.policy = SCHED_RR, .real_time_priority = 2}));
+}
+
 TEST(ThreadPriority, IsTheSameWithoutSchedGetattr) {
   std::jthread([] {
     ASSERT_TRUE(HideSystemCall(SYS_sched_getattr));
