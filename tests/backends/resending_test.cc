@@ -114,10 +114,11 @@ TEST_F(ReplicatedTest, RefusalThatConcernsOneRequestIsNoTroubleForOthers) {
   const std::pair<Operation, Refusal> cases[] = {
       {InitCluster{}, Refusal::kOverloaded},         {ChangeMembers{}, Refusal::kOverloaded},
       {ReadBackup{}, Refusal::kOverloaded},          {AcquireLock{.name = "x"}, Refusal::kDenied},
-      {AcquireLock{.name = "x"}, Refusal::kInvalid}, {AcquireLock{.name = "x"}, Refusal::kVersion}};
+      {AcquireLock{.name = "x"}, Refusal::kInvalid}, {AcquireLock{.name = "x"}, Refusal::kVersion},
+      {GetLock{.name = "x"}, Refusal::kUncertain}};
   for (const auto& [operation, refusal] : cases) {
     std::optional<absl::StatusOr<Reply>> refused;
-    Call(operation, &refused);
+    Call(operation, &refused, {.retry = false});
     FakeLink* const link = AwaitConnected("a:1");
     Refuse(link, link->sent.back(), refusal);
     ASSERT_TRUE(refused.has_value());

@@ -52,10 +52,11 @@ bool IsForLeader(RequestKind kind) {
   return kind != RequestKind::kStatus && kind != RequestKind::kMember;
 }
 
-// Whether this refusal of `call` can explain why other calls get no answer.
+// Whether this refusal of `call` can explain why other calls get no answer. kUncertain cannot,
+// because a healthy leader sends it in place of a long answer for which it has no room.
 bool ConcernsOthers(const PendingCall& call, Refusal refusal) {
   if (refusal == Refusal::kOverloaded) return !call.administers;
-  return refusal == Refusal::kNotLeader || refusal == Refusal::kUncertain || call.renews;
+  return refusal == Refusal::kNotLeader || call.renews;
 }
 
 absl::Status ClosedStatus(const PendingCall& call) {
