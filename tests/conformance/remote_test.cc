@@ -120,7 +120,7 @@ TEST_P(RemoteConformance, ThousandsOfObserversInAStalledClientAllGetTheChange) {
     answers = 0;
     Awaited<int> all;
     for (Observer& observer : observers) {
-      observer.Next(absl::Seconds(20),
+      observer.Next(absl::InfiniteDuration(),
                     [&, expect, notify = all.Callback()](const absl::StatusOr<News>& news) {
                       EXPECT_OK(news);
                       if (news.ok()) expect(*news);
@@ -131,7 +131,8 @@ TEST_P(RemoteConformance, ThousandsOfObserversInAStalledClientAllGetTheChange) {
   };
   const auto await_waits = [&](std::uint64_t wanted) {
     for (std::uint64_t waits = wanted + 1; waits != wanted;) {
-      const absl::StatusOr<SessionList> sessions = one().ListSessions();
+      const absl::StatusOr<SessionList> sessions =
+          one().ListSessions(/*after=*/0, /*limit=*/10, absl::InfiniteDuration());
       ASSERT_OK(sessions);
       waits = 0;
       for (const SessionDescription& session : sessions->sessions) waits += session.waits;
