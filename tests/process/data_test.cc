@@ -212,7 +212,8 @@ TEST_F(DataDirectoryTest,
   EXPECT_THAT(other.err, AllOf(IsOneLine(), HasSubstr("member n1, not of n2")));
   const Result nowhere = RunTenure({"serve", "--listen=127.0.0.1:1", "--data=/nowhere/n1"});
   EXPECT_EQ(nowhere.status, 69);
-  EXPECT_THAT(nowhere.err, AllOf(IsOneLine(), HasSubstr("cannot make the directory /nowhere/n1")));
+  EXPECT_THAT(nowhere.err, AllOf(IsOneLine(), HasSubstr("cannot make the directory /nowhere/n1"),
+                                 HasSubstr("create or mount its parent")));
 }
 
 // A follower's disk becomes full. It reports the failure and exits, and the other members keep

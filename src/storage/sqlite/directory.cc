@@ -193,6 +193,9 @@ absl::StatusOr<std::unique_ptr<Directory>> LockDirectory(const std::string& path
   if (path.empty()) return absl::InvalidArgumentError("a storage on disk needs a directory");
   if (mkdir(path.c_str(), 0700) == 0) {
     if (absl::Status synced = SyncDirectory(ParentOf(path)); !synced.ok()) return synced;
+  } else if (errno == ENOENT) {
+    return absl::FailedPreconditionError(absl::StrCat(Errno("make the directory", path).message(),
+                                                      "; create or mount its parent first"));
   } else if (errno != EEXIST) {
     return Errno("make the directory", path);
   }
