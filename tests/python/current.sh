@@ -21,8 +21,10 @@ create() {  # VERSION PACKAGE...
 }
 
 # Tests that need a module in LACKS are left out. Any other missing module is a failure.
-run_tests() {  # VERSION LACKS
+# Each FILE has only such tests. It is left out too, because unittest fails without tests since Python 3.12.
+run_tests() {  # VERSION LACKS [FILE...]
   for test in "${tests[@]}"; do
+    [[ " ${*:3} " != *" $test "* ]] || continue
     echo "== Python $1, which lacks ${2:-nothing}: $test"
     env -C "$(dirname "$test")" LACKS="$2" "$tools/python$1/bin/python" -B "$(basename "$test")"
   done
@@ -42,4 +44,5 @@ export CI=true PROGRAMS=$build/bin LD_LIBRARY_PATH=$build/lib
 export PYTHONPATH=$PWD/src/python:$PWD/tests/python:$PWD/tests/support
 run_tests 3.10 ""
 run_tests 3.11 sqlmodel
-run_tests 3.15 "asyncpg celery eventlet fastapi gevent greenlet psycopg2 pydantic pydantic_core sqlmodel"
+run_tests 3.15 "asyncpg celery eventlet fastapi gevent greenlet psycopg2 pydantic pydantic_core sqlmodel" \
+  tests/python/neighbours_test.py tests/postgres/kit_test.py
