@@ -111,8 +111,9 @@ TEST(HealthTest, ConcurrentProbesShareOneQuestionAndStoppingAnswersThemAtOnce) {
   EXPECT_TRUE(health.Liveness().passes);
 }
 
+#ifdef TENURE_WITH_SYSTEMD
 TEST(ServiceManagerTest, EachPhaseIsAnnouncedOnceAndWatchdogFollowsLiveness) {
-  if (!ServiceManager::CheckBuilt().ok()) GTEST_SKIP() << "built without libsystemd";
+  ASSERT_OK(ServiceManager::CheckBuilt());
   for_testing::NotifySocket systemd;
   setenv("NOTIFY_SOCKET", systemd.path().c_str(), 1);
   setenv("WATCHDOG_USEC", "2000000", 1);
@@ -134,6 +135,11 @@ TEST(ServiceManagerTest, EachPhaseIsAnnouncedOnceAndWatchdogFollowsLiveness) {
   unsetenv("NOTIFY_SOCKET");
   unsetenv("WATCHDOG_USEC");
 }
+#else
+TEST(ServiceManagerTest, BuildWithoutLibsystemdSaysSo) {
+  EXPECT_EQ(ServiceManager::CheckBuilt().code(), absl::StatusCode::kUnimplemented);
+}
+#endif
 
 }  // namespace
 }  // namespace tenure::cli
