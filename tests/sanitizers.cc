@@ -11,10 +11,11 @@ const char* __asan_default_options() {
 }
 const char* __ubsan_default_options() { return "print_stacktrace=1:halt_on_error=1"; }
 // A child of fork() may start threads of its own: what its parent's were doing does not matter to
-// it. A process whose main ends has joined its threads: to wait for late ones, a second by default
-// and for each of a thousand tests, finds nothing.
+// it. The detached thread of a name lookup may outlive main. It needs a moment to join the thread
+// that it has started, which would otherwise count as leaked. The sanitizer's default wait of a
+// second is too long for a thousand tests (Finalize in compiler-rt/lib/tsan/rtl/tsan_rtl.cpp).
 const char* __tsan_default_options() {
-  return "halt_on_error=1:second_deadlock_stack=1:die_after_fork=0:atexit_sleep_ms=0";
+  return "halt_on_error=1:second_deadlock_stack=1:die_after_fork=0:atexit_sleep_ms=200";
 }
 
 // The packaged gRPC synchronises by means that the thread sanitizer cannot see into: what its own
