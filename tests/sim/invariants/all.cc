@@ -14,7 +14,8 @@ std::vector<std::unique_ptr<Invariant>> AllInvariants(Scene& scene) {
         NewCommittedStays, NewClusterTime,  NewLinearizableReads,   NewHolders,
         NewFencing,        NewTruthfulLoss, NewExactlyOnce,         NewOneOutcome,
         NewSnapshots,      NewMembership,   NewNaiveLocks,          NewOneCluster,
-        NewOneLead,        NewVersions,     NewKeptLeases,          NewOwnCluster}) {
+        NewOneLead,        NewVersions,     NewKeptLeases,          NewOwnCluster,
+        NewUnanimousStart}) {
     all.push_back(make(scene));
   }
   return all;

@@ -35,6 +35,7 @@ std::unique_ptr<Invariant> NewOneLead(Scene& scene);
 std::unique_ptr<Invariant> NewVersions(Scene& scene);
 std::unique_ptr<Invariant> NewKeptLeases(Scene& scene);
 std::unique_ptr<Invariant> NewOwnCluster(Scene& scene);
+std::unique_ptr<Invariant> NewUnanimousStart(Scene& scene);
 
 }  // namespace tenure::sim
 
