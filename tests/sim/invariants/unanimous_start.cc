@@ -26,8 +26,9 @@ class UnanimousStart final : public Invariant {
 
   void OnWrite(const Actor& actor, const raft::WriteBatch& batch) override {
     if (!batch.entered.has_value() || batch.entries.empty()) return;
+    // A member enters a recovered cluster with a later entry. That batch can have entry 1 too.
+    if (batch.entries.back().index != 1) return;
     const raft::Entry& first = batch.entries.front();
-    if (first.index != 1) return;  // a recovery
 
     // The proposer sends no acceptance. It accepts by entering.
     std::set<MemberId>& accepted = accepted_by_[*batch.entered];
