@@ -1,5 +1,6 @@
 // What the backend sends, and what it makes of each answer.
 #include <algorithm>
+#include <cstdint>
 #include <optional>
 
 #include "gmock/gmock.h"
@@ -333,6 +334,25 @@ TEST_F(K8sBackend, GoAndTenureTakeOverFromEachOther) {
   *term = Leadership();
   world_.RunFor(Seconds(1));
   EXPECT_TRUE(go.leads());
+}
+
+// client-go compares records to the second.
+TEST_F(K8sBackend, GoNoticesARenewalInTheSameSecondAsAnotherWrite) {
+  world_.RunFor(Milliseconds(900));  // so the renewal, 2 s later, is at the end of a second
+  Leadership term = a_.election("e").Campaign({.value = "a"}).value();
+  GoCandidate go(server_, world_.AddNode("go"), "e");
+  world_.RunFor(Milliseconds(1100));
+
+  const std::int64_t second = absl::ToUnixSeconds(server_.WallClock());
+  ASSERT_OK(term.Proclaim("a"));
+  const absl::Duration before = term.remaining();
+  ASSERT_TRUE(world_.RunUntil([&] { return term.remaining() > before; }, Seconds(1)));
+  ASSERT_EQ(absl::ToUnixSeconds(server_.WallClock()), second);
+
+  Let("a", "", kLost);
+  server_.SilenceWatches();
+  ASSERT_TRUE(world_.RunUntil([&] { return go.leads(); }, absl::Minutes(1)));
+  EXPECT_FALSE(term.Valid());
 }
 
 // A Go service leads, and "a" has watched it.

@@ -220,6 +220,12 @@ class Simulation {
     return fate;
   }
 
+  // An open watch would tell a holder at once of a takeover that comes too early.
+  void CutOff(const std::string& client, absl::Duration length) {
+    spells_[client] = {world_.now() + length, {.there = absl::InfiniteDuration()}};
+    if (world_.Chance(0.5)) server_.DropConnections(client);
+  }
+
   void Disturb() {
     // The leader is the most telling victim.
     auto victim =
@@ -228,7 +234,6 @@ class Simulation {
       victim = std::next(players_.begin(), world_.RandomBelow(3));
     Player& player = *victim;
     const absl::Duration length = world_.RandomDuration(Seconds(1), Seconds(12));
-    const Spell cut_off{world_.now() + length, {.there = absl::InfiniteDuration()}};
     if (player.node.paused()) return;
     switch (world_.RandomBelow(18)) {
       case 0:
@@ -240,11 +245,9 @@ class Simulation {
         player.node.Pause();
         return world_.After(length, [&player] { player.node.Resume(); });
       case 2:
-        spells_[player.node.name()] = cut_off;
-        return;
+        return CutOff(player.node.name(), length);
       case 3:
-        spells_["go"] = cut_off;
-        return;
+        return CutOff("go", length);
       case 4:
         player.term = {};
         return;
@@ -253,9 +256,8 @@ class Simulation {
         return;
       case 6:  // two writes within a second, and then none
         player.term.Proclaim("same", Seconds(5), [](const absl::Status& /*any*/) {});
-        return world_.After(
-            world_.RandomDuration(Milliseconds(1), Seconds(2)),
-            [this, name = player.node.name(), cut_off] { spells_[name] = cut_off; });
+        return world_.After(world_.RandomDuration(Milliseconds(1), Seconds(2)),
+                            [this, name = player.node.name(), length] { CutOff(name, length); });
       case 7:
         return server_.SilenceWatches();
       case 8:
@@ -276,9 +278,8 @@ class Simulation {
       case 12:  // a slow answer to a claim, and then none
         spells_[player.node.name()] = {world_.now() + length,
                                        {.back = world_.RandomDuration(Seconds(1), Seconds(4))}};
-        return world_.After(length, [this, name = player.node.name(), length] {
-          spells_[name] = {world_.now() + length, {.there = absl::InfiniteDuration()}};
-        });
+        return world_.After(length,
+                            [this, name = player.node.name(), length] { CutOff(name, length); });
       case 13:
         return server_.DropConnections(player.node.name());
       case 14:
