@@ -50,10 +50,18 @@ void Recovery::OnSuccessor(const OtherCluster& successor) {
     return Log(LogLevel::kError, Abstention().message,
                {{"event", "recovery_refused"}, {"cluster", successor.summons.cluster.ToString()}});
   }
-  Log(LogLevel::kWarning,
-      absl::StrCat("cluster ", successor.summons.cluster.ToString(), " was recovered from cluster ",
-                   host_.cluster().ToString(), ": follows it"),
-      {{"event", "recovered"}, {"cluster", successor.summons.cluster.ToString()}});
+  const std::string ours = host_.cluster().ToString();
+  const std::string theirs = successor.summons.cluster.ToString();
+  if (from.cluster.empty()) {
+    Log(LogLevel::kInfo,
+        absl::StrCat("entered cluster ", theirs, ", because it had no data of cluster ", ours,
+                     " yet"),
+        {{"event", "cluster_entered"}, {"cluster", theirs}});
+  } else {
+    Log(LogLevel::kWarning,
+        absl::StrCat("cluster ", theirs, " was recovered from cluster ", ours, ": follows it"),
+        {{"event", "recovered"}, {"cluster", theirs}});
+  }
   if (asking_.has_value())
     EndRecovery(absl::StrCat("another member was recovered: ", self().name, " joins it by itself"));
   // The change of cluster is stored with its first entry, which a removed member never gets.

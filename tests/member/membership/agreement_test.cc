@@ -326,6 +326,15 @@ TEST_F(RecoveryAgreementTest, MemberThatJoinsASuccessorClusterSendsHellosToItsMe
   EXPECT_EQ(sent_.messages.back().cluster, kForeign);
 }
 
+TEST_F(RecoveryAgreementTest, MemberWithoutALogReportsARecoveryOnlyIfThereWasOne) {
+  core_.emplace(raft::Options{.self = n1_}, raft::Initial{.hard_state = {1, {}}}, now_);
+  recovery_->OnForeignCluster(LedByN2(kForeign));
+  EXPECT_EQ(life().cluster(), kForeign);
+  recovery_->OnSuccessor(Successor({4, 4}));
+  EXPECT_THAT(log_, ElementsAre(StartsWith("entered cluster " + kForeign.ToString()),
+                                HasSubstr("was recovered from cluster " + kForeign.ToString())));
+}
+
 TEST_F(RecoveryAgreementTest, MemberWithANewerLogDoesNotJoinASuccessorClusterAndLogsItOnce) {
   for (int i = 0; i < 2; ++i) {
     recovery_->OnSuccessor(Successor(kForeign, 4));
