@@ -197,6 +197,14 @@ void Members::OnStranger(const Stranger& stranger) {
                        ? std::string()
                        : absl::StrCat(", to replace ", earlier->id.ToString())),
       {{"event", "peer_joined"}, {"peer", stranger.id.name}});
+  if (earlier != nullptr && MediumOf(*earlier) == raft::Server::Medium::kDisk &&
+      MediumOf(next.learners.back()) == raft::Server::Medium::kMemory) {
+    Log(LogLevel::kWarning,
+        absl::StrCat(stranger.id.name,
+                     " had a data directory, and now runs in memory. If that is a mistake, restart "
+                     "it with an empty directory (--data, TENURE_DATA)"),
+        {{"event", "peer_in_memory"}, {"peer", stranger.id.name}});
+  }
   Configure(std::move(next));
 }
 

@@ -40,6 +40,32 @@ class MediaTest : public ::testing::Test {
   std::optional<Cluster> cluster_;
 };
 
+TEST(Media, LeaderWarnsOnlyIfAMemberInMemoryReplacesOneWithADisk) {
+  for (const bool had_disk : {false, true}) {
+    for (const bool has_disk : {false, true}) {
+      SCOPED_TRACE(::testing::Message() << had_disk << " to " << has_disk);
+      testing::World world(83);
+      bool with_disk = had_disk;
+      const auto storage = [&with_disk](int /*member*/, std::unique_ptr<Storage> disk) {
+        return with_disk ? std::move(disk) : NewMemoryStorage();
+      };
+      Cluster cluster(world, {.durable = true, .storage = storage});
+      cluster.StartAll();
+      ASSERT_TRUE(cluster.AwaitConverged());
+      const int leader = cluster.Leader();
+      const int restarted = Other(cluster, leader);
+
+      cluster.Kill(restarted);
+      cluster.machine(restarted).disk().Wipe();
+      with_disk = has_disk;
+      cluster.Start(restarted);
+      ASSERT_TRUE(world.RunUntil([&] { return IsHealthyVoter(cluster, leader, restarted); },
+                                 absl::Seconds(20)));
+      EXPECT_EQ(cluster.Logged(leader, "had a data directory"), had_disk && !has_disk);
+    }
+  }
+}
+
 TEST_F(MediaTest, OneOfTwoDisksWaitsForARecoveryEachTime) {
   Begin({});
   for (const int lost : {1, 0, 1}) {
