@@ -20,11 +20,11 @@ expect_tokens() { [ "$(grep -c 'prints with token' output)" = "$1" ] || fail "$1
 expect_error() {  # TEXT COMMAND...
   if "${@:2}" >output 2>&1 || ! grep -qF -- "$1" output; then fail "no error with '$1' from ${*:2}: $(cat output)"; fi
 }
-run_three_with_disks() {  # PROGRAM
-  for id in a b c; do TENURE_CLUSTER=$three TENURE_ID=$id TENURE_NEW=true TENURE_DATA=$PWD/$1_$id timeout 60 "./$1" & done >output
-  wait
+run_three_with_disks() {
+  rm -rf data-?
+  timeout 60 bash -c "$(block docs/start/without_cmake.md 4); wait" >output
   expect_tokens 3
-  [ -s "$1_a/tenure.db" ] || fail "$1 has stored nothing"
+  [ -s data-a/tenure.db ] || fail "the service has stored nothing"
 }
 
 # The pages' lines run as they are, but through these scripts.
@@ -45,6 +45,7 @@ expect_tokens 3
 expect_error -DTENURE_WITH_SQLITE env TENURE_CLUSTER=$three TENURE_ID=a TENURE_DATA="$PWD/data" build/first_lock
 expect_error -DTENURE_WITH_GRPC clang++ -std=c++20 -Iinclude -Isrc -M -x c++ include/tenure/impl/grpc.h
 expect_error '-iquote tenure/src' clang++ -std=c++20 -Iinclude -M -x c++ include/tenure/impl/core.h
+expect_error -std=c++20 clang++ -std=c++17 -Iinclude -M examples/first_lock.cc
 expect_error -fexceptions clang++ -std=c++20 -Iinclude -Isrc -fno-exceptions -M -x c++ include/tenure/impl/core.h
 expect_error -fno-fast-math clang++ -std=c++20 -Iinclude -Isrc -ffast-math -M -x c++ include/tenure/impl/core.h
 cd ..
@@ -52,7 +53,7 @@ cd ..
 echo "--- The manual's steps, with GCC"
 cp tenure/examples/first_lock.cc main.cc
 for step in 1 2 3; do eval "$(block docs/start/without_cmake.md $step)"; done
-run_three_with_disks service
+run_three_with_disks
 
 echo "--- All parts in an archive, with GCC"
 all_parts=(-std=c++20 -Itenure/include -iquote tenure/src -DTENURE_WITH_{GRPC,HTTP2,SQLITE,ETCD,K8S})
@@ -66,8 +67,8 @@ libraries=$(pkg-config --libs $libraries libnghttp2 prometheus-cpp-core)
 c++ $flags -c main.cc
 c++ main.o tenure_*.o $libraries -o whole  # no part lacks a definition, or repeats one
 ar rc parts.a tenure_*.o
-c++ main.o parts.a $libraries -o archived
-TENURE_TRANSPORT=http2 run_three_with_disks archived
+c++ main.o parts.a $libraries -o service
+TENURE_TRANSPORT=http2 run_three_with_disks
 
 grep KiB costs | sed -E 's/ -[^ ]+//g'
 awk '$2 == "KiB," && $1 > 2.5 * 1024 * 1024 { exit 1 }' costs || fail "a part needs more than 2.5 GiB"
