@@ -121,9 +121,14 @@ void Bootstrap::On(const Sender& sender, const Hello& hello) {
     return;
   }
   const raft::Server* const named = directory_.configuration().Find(sender.id);
-  if (named == nullptr ||
-      (hello.in && IsFromOwnCluster(sender) && MayMove(named->address, hello.address)))
+  const bool has_moved = named != nullptr && hello.in && MayMove(named->address, hello.address);
+  if (named == nullptr || (has_moved && IsFromOwnCluster(sender))) {
     findings_.moved = {sender.id, hello.address};
+  } else if (has_moved && directory_.CameFrom(sender.cluster)) {
+    // It must get the summons, or it could help the ancestor to a majority. The log records its
+    // address only after it has followed.
+    findings_.hints.push_back({sender.id.name, hello.address});
+  }
 }
 
 // A free member agrees by withdrawing from all proposals. Of two members that are being recovered,
@@ -216,7 +221,12 @@ void Bootstrap::OnOtherCluster(const MemberId& from, const Summons& summons) {
     other.includes_this_member |=
         server.id.name == context_.self().name && server.id.incarnation != 0;
   }
-  if (summons.led && sender_is_listed) findings_.foreign_cluster = std::move(other);
+  const auto is_ancestor = [this](const ClusterId& id) { return directory_.CameFrom(id); };
+  const bool has_same_origin =
+      is_ancestor(summons.cluster) ||
+      std::ranges::any_of(summons.configuration->line, is_ancestor, &raft::Ancestor::cluster);
+  if (summons.led && (sender_is_listed || has_same_origin))
+    findings_.foreign_cluster = std::move(other);
 }
 
 // ---- Lost incarnations (rule 8)

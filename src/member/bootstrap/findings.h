@@ -29,7 +29,7 @@ struct Findings {
   // The sender, with the address that it gave: if that has changed, or if the configuration does
   // not name this incarnation.
   std::optional<raft::Server> moved;
-  std::vector<Peer> hints;       // other members' addresses, taken from a summons
+  std::vector<Peer> hints;       // addresses to try, which the log does not record
   std::optional<MemberId> lost;  // by the report of a younger incarnation (rule 8)
 
   // ---- This member
@@ -42,7 +42,8 @@ struct Findings {
   // A cluster to follow: it was recovered from this member's cluster, or this member has no
   // configuration yet.
   std::optional<OtherCluster> successor;
-  // Any other cluster, if it has a leader and the sender is in this member's static list.
+  // Any other cluster that has a leader, if the sender is in this member's static list, or both
+  // clusters have the same origin.
   std::optional<OtherCluster> foreign_cluster;
 };
 
