@@ -15,6 +15,7 @@ tenure_test(member_test
     replies/responder_test.cc membership/restart_check_test.cc membership/restart_rules_test.cc
     membership/mistakes_test.cc membership/roster_test.cc
     membership/recover_moved_test.cc
+    membership/interrupted_change_test.cc
     access/rule_test.cc membership/short_lists_test.cc slow_disks_test.cc slow_links_test.cc
     smoke_test.cc snapshots/snapshots_test.cc soak_test.cc actor/spare_voters_test.cc actor/start_and_stop_test.cc
     membership/start_anew_test.cc tables_test.cc membership/version_rules_test.cc

@@ -99,10 +99,17 @@ void Changes::Add(PendingChange change) {
   Advance();
 }
 
+bool Changes::HasSeatFor(const ChangeMembers& add) const {
+  if (!has_core() || members_.HasName(add.name)) return true;
+  const raft::Configuration& now = core().configuration();
+  const std::size_t seats = kMembersMax + (members_.HasName(add.replaced) ? 1 : 0);
+  return now.voters.size() + now.learners.size() < seats;
+}
+
 std::vector<Peer> Changes::ToBeAdded() const {
   std::vector<Peer> added;
   for (const PendingChange& pending : changes_) {
-    if (pending.change.action == MemberAction::kAdd)
+    if (pending.change.action == MemberAction::kAdd && HasSeatFor(pending.change))
       added.push_back({pending.change.name, pending.change.address});
   }
   return added;
@@ -116,7 +123,7 @@ void Changes::Advance() {
     waiting.pop_front();
     if (!responder_.Waits(change.asked)) continue;
     if (!leading()) {
-      responder_.Refuse(change.asked, Refusal::kNotLeader, host_.NotLeaderMessage());
+      Abandon(change);
     } else if (!Advance(change)) {
       changes_.push_back(std::move(change));
     }
@@ -134,6 +141,12 @@ bool Changes::Fail(const PendingChange& change, std::string why, ReplyCode code)
   reply.message = std::move(why);
   responder_.Answer(change.asked, machine::EncodeReply(reply));
   return true;
+}
+
+// The next leader may commit what this one has proposed for the change.
+void Changes::Abandon(const PendingChange& change) {
+  responder_.Refuse(change.asked, Refusal::kUncertain,
+                    "leadership ended while the change was under way");
 }
 
 bool Changes::Advance(const PendingChange& change) {
@@ -170,6 +183,8 @@ bool Changes::AdvanceAdd(const PendingChange& change) {
   const bool add = change.change.action == MemberAction::kAdd;
   const raft::Configuration& now = core().configuration();
   const raft::Server* learner = FindName(now.learners, name);
+  const bool replaces =
+      FindName(now.voters, replaced) != nullptr || FindName(now.learners, replaced) != nullptr;
   const bool replaces_self = replaced == self().name;
   // This leader is the member to be replaced. It transfers leadership before the new member joins.
   // Otherwise the next leader could promote the new member before the client has repeated its
@@ -185,13 +200,13 @@ bool Changes::AdvanceAdd(const PendingChange& change) {
     }
     // The new member is a voter already. If PromoteLearners() promoted it, the member that it
     // replaces may still be there, and is removed now.
-    if (FindName(now.voters, replaced) == nullptr && FindName(now.learners, replaced) == nullptr)
-      return Done(change);
+    if (!replaces) return Done(change);
+    if (voter->id != self() && !members_.CaughtUp(voter->id)) return false;
     return LeaveOut(change, replaced, now);
   }
   if (learner == nullptr) {
     if (!add) return Fail(change, absl::StrCat(name, " is not a learner of this cluster"));
-    if (now.voters.size() + now.learners.size() >= kMembersMax + (replaced.empty() ? 0 : 1)) {
+    if (!HasSeatFor(change.change)) {
       return Fail(change, absl::StrCat("a cluster has ", kMembersMax, " members at most"));
     }
     return false;  // waits for the new member's Hello: see OnStranger
@@ -199,7 +214,7 @@ bool Changes::AdvanceAdd(const PendingChange& change) {
   // PromoteLearners promotes a learner that has caught up. If the learner replaces another member,
   // promotion and removal happen here, in one change. A leader that is the only voter first needs
   // the learner as a second voter, to hand over to.
-  if (replaced.empty() || replaces_self || !members_.CaughtUp(learner->id)) return false;
+  if (!replaces || replaces_self || !members_.CaughtUp(learner->id)) return false;
   raft::Configuration next = now;
   next.voters.push_back(*learner);
   EraseName(next.learners, name);
@@ -288,7 +303,7 @@ void Changes::OnTransferEnded(bool still_leads) {
       ++change.failed_hand_overs;
       changes_.push_back(std::move(change));  // Advance() or OnLeader() completes it
     } else {
-      responder_.Refuse(change.asked, Refusal::kNotLeader, host_.NotLeaderMessage());
+      Abandon(change);
     }
   }
 }

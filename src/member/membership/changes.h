@@ -63,6 +63,11 @@ class Changes final : private Part {
   void Close() { handovers_.clear(); }
 
  private:
+  // Answers a change that this member cannot finish, because it no longer leads.
+  void Abandon(const PendingChange& change);
+  // Whether the limit on the number of members admits the member that `add` names.
+  bool HasSeatFor(const ChangeMembers& add) const;
+
   // Each takes the next step of one change. Returns true if the change is over, so that its
   // requester has an answer.
   bool Advance(const PendingChange& change);

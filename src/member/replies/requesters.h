@@ -42,6 +42,7 @@ struct Requester {
   // The requests that were forwarded to the leader and are not answered yet.
   struct Forwarded {
     RequestKind kind = RequestKind::kWrite;
+    bool changes = true;  // a write, or a change of members
     Instant since;
   };
   absl::flat_hash_map<std::uint64_t, Forwarded> forwarded;

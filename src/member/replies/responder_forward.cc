@@ -9,6 +9,7 @@
 #include <variant>
 #include <vector>
 
+#include "machine/codec.h"
 #include "member/replies/responder.h"
 
 namespace tenure::member {
@@ -32,6 +33,12 @@ constexpr absl::Duration kLostCheckInterval = absl::Seconds(1);
 constexpr absl::Duration kIdle = absl::Minutes(1);
 constexpr absl::Duration kIdleCheckInterval = absl::Seconds(10);
 
+bool ChangesCluster(const ClientRequest& request) {
+  if (request.kind != RequestKind::kRead) return request.kind == RequestKind::kWrite;
+  const absl::StatusOr<Command> command = machine::DecodeCommand(request.command);
+  return command.ok() && std::holds_alternative<ChangeMembers>(command->operation);
+}
+
 }  // namespace
 
 // A client that does not ask for forwarding is redirected to the leader, which saves a hop.
@@ -49,7 +56,7 @@ bool Responder::ForwardToLeader(RequesterRef ref, ClientRequest& request) {
   requesters_.GiveOrigin(ref);
   if (request.kind == RequestKind::kListen) requester.listened = true;
   if (request.kind != RequestKind::kUnlisten)
-    requester.forwarded[request.id] = {request.kind, host_.Now()};
+    requester.forwarded[request.id] = {request.kind, ChangesCluster(request), host_.Now()};
   requester.to_forward.push_back(std::move(request));
   requesters_.Out(ref, requester);  // makes Flush() visit this requester
   return true;
@@ -202,14 +209,15 @@ void Responder::OnLeaderChanged() {
   requesters_.ForEach([this](RequesterRef ref, Requester& requester) {
     if (requester.origin == 0) return;
     requester.to_forward.clear();
-    std::vector<std::pair<std::uint64_t, RequestKind>> lost;
-    for (const auto& [id, forwarded] : requester.forwarded) lost.emplace_back(id, forwarded.kind);
+    std::vector<std::pair<std::uint64_t, bool>> lost;
+    for (const auto& [id, forwarded] : requester.forwarded)
+      lost.emplace_back(id, forwarded.changes);
     requester.forwarded.clear();
     requester.answers = 0;
     requester.chain_end = 0;
     std::sort(lost.begin(), lost.end());
-    for (const auto& [id, kind] : lost) {
-      if (kind == RequestKind::kWrite) {
+    for (const auto& [id, changes] : lost) {
+      if (changes) {
         Refuse({ref, id}, Refusal::kUncertain,
                "the leader changed while the command was on its way");
       } else {

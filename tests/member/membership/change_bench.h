@@ -64,15 +64,19 @@ class ChangeBench final : public Host, public LifeControl, private Transport, pr
     for (int i = 0; i < times; ++i) {
       now_ = now_ + (settings.heartbeat_interval - absl::Milliseconds(1));
       Step(raft::Timer{});
-      while (!due_.empty()) {
-        raft::Event event = std::move(due_.front());
-        due_.pop_front();
-        Step(std::move(event));
-      }
+      DeliverAnswers();
       now_ = now_ + absl::Milliseconds(1);
       members.NoteLogEnd();
       changes.Advance();
       recovery.Advance();
+    }
+  }
+  // The disk and the other members answer, and no time passes.
+  void DeliverAnswers() {
+    while (!due_.empty()) {
+      raft::Event event = std::move(due_.front());
+      due_.pop_front();
+      Step(std::move(event));
     }
   }
   void Lead() {

@@ -10,6 +10,7 @@ namespace {
 
 using ::testing::Contains;
 using ::testing::HasSubstr;
+using ::testing::Not;
 
 TEST(ChangeRules, MalformedChangeGetsASpecificError) {
   const std::pair<ChangeMembers, const char*> cases[] = {
@@ -48,7 +49,24 @@ TEST(ChangeRules, EighthMemberIsRefusedUnlessItReplacesAnother) {
   n1.Lead();
   EXPECT_EQ(n1.Outcome(n1.Ask({MemberAction::kAdd, "n8", "n8:1"})),
             "a cluster has 7 members at most");
+  EXPECT_EQ(n1.Outcome(n1.Ask({MemberAction::kAdd, "n8", "n8:1", "mistyped"})),
+            "a cluster has 7 members at most");
   EXPECT_EQ(n1.Outcome(n1.Ask({MemberAction::kAdd, "n8", "n8:1", "n2"})), "waits");
+}
+
+TEST(ChangeRules, OnlyOneOfTwoWaitingMembersGetsTheLastSeat) {
+  ChangeBench n1("n1 n2 n3 n4 n5 n6");
+  n1.Lead();
+  n1.Ask({MemberAction::kAdd, "n7", "n7:1"});
+  const auto second = n1.Ask({MemberAction::kAdd, "n8", "n8:1"});
+  for (const char* const name : {"n7", "n8"}) {
+    n1.members.OnStranger({.id = BenchId(name), .in = true});
+    n1.DeliverAnswers();
+    ASSERT_TRUE(n1.members.MayConfigure());
+  }
+  n1.Beat();
+  EXPECT_EQ(n1.configuration().learners, BenchServers("n7"));
+  EXPECT_EQ(n1.Outcome(second), "a cluster has 7 members at most");
 }
 
 TEST(ChangeRules, ConcurrentChangesWaitForTheOneInProgressAndThenAllComplete) {
@@ -76,6 +94,37 @@ TEST(ChangeRules, ReplacementWaitsUntilTheNewMemberHasCaughtUp) {
   n1.Beat(3);
   EXPECT_EQ(n1.Outcome(asked), "done");
   EXPECT_EQ(n1.configuration(), *BenchMembers("n1 n2 n4"));
+}
+
+TEST(ChangeRules, ReplacementWaitsForASuccessorThatVotesButIsDown) {
+  ChangeBench n1("n1 n2 n3 n4");
+  n1.silent = {"n4"};
+  n1.Lead();
+  const auto asked = n1.Ask({MemberAction::kAdd, "n4", "n4:1", "n3"});
+  n1.Beat(5);
+  EXPECT_EQ(n1.configuration(), *BenchMembers("n1 n2 n3 n4"));
+  n1.silent.clear();
+  n1.Beat(5);
+  EXPECT_EQ(n1.Outcome(asked), "done");
+  EXPECT_EQ(n1.configuration(), *BenchMembers("n1 n2 n4"));
+}
+
+TEST(ChangeRules, SuccessorThatLeadsCompletesTheReplacement) {
+  ChangeBench n1("n1 n2 n3 n4");
+  n1.Lead();
+  n1.Ask({MemberAction::kAdd, "n1", "n1:1", "n3"});
+  n1.Beat(3);
+  EXPECT_EQ(n1.configuration(), *BenchMembers("n1 n2 n4"));
+}
+
+TEST(ChangeRules, ReplacingANameThatIsNoMemberLogsNoRemoval) {
+  ChangeBench n1("n1 n2 n3", "n4");
+  n1.Lead();
+  const auto asked = n1.Ask({MemberAction::kAdd, "n4", "n4:1", "n9"});
+  n1.members.PromoteLearners([](const MemberId&) { return false; });
+  n1.Beat(3);
+  EXPECT_EQ(n1.Outcome(asked), "done");
+  EXPECT_THAT(n1.log, Not(Contains("removes n9")));
 }
 
 TEST(ChangeRules, ReplacedLearnerIsRemovedEvenIfItsSuccessorVotesAlready) {

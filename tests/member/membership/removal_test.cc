@@ -146,7 +146,7 @@ TEST(Node, LeaderAskedToRemoveItselfHandsOverAndTheNextLeaderRemovesIt) {
     auto port = Caller::Port(cluster, leader);
     const ClientReply reply =
         port->Await(port->Change(MemberAction::kRemove, cluster.name(leader)), absl::Seconds(10));
-    EXPECT_EQ(reply.refusal, Refusal::kNotLeader);  // the client must ask the next leader
+    EXPECT_EQ(reply.refusal, Refusal::kUncertain);  // the client must ask the next leader
   }
   ASSERT_TRUE(cluster.AwaitConverged());
   const int next = cluster.Leader();
