@@ -68,8 +68,10 @@ std::optional<Condition> PeerLiveness::WhyNoMajority() const {
   }
   const std::size_t majority = voters.size() / 2 + 1;
   // If too few voters have kept their data, Recovery::MajorityLost() reports that.
-  const std::size_t available = with_data >= majority ? up_with_data : voters.size() - down.size();
-  if (available >= majority || down.empty()) return std::nullopt;
+  const bool enough_run = core().RestCanDecide(voters)
+                              ? up_with_data >= std::min(majority, with_data)
+                              : voters.size() - down.size() >= majority;
+  if (enough_run || down.empty()) return std::nullopt;
   if (!MayHaveLastCopy()) return conditions::NoMajority(self().name, down, voters.size());
   return conditions::MayHaveLastCopy(self().name, host_.address(), down, voters.size());
 }

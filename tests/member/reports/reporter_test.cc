@@ -87,6 +87,16 @@ TEST_F(MemberStatusTest, NamesRecoverIfOneVoterIsDownAndAnotherIsLost) {
   EXPECT_THAT(Status().message, Not(HasSubstr("recover")));
 }
 
+TEST_F(MemberStatusTest, NamesRecoverIfOneVoterIsDownAndHalfAreLost) {
+  voters_ = {1, 2, 3, 4};
+  Follow();
+  Append(EntryOf(Opening()));
+  wire_.trouble_of_n3 = absl::UnavailableError("connection refused");
+  Pass(3000);
+  for (const int lost : {2, 4}) Hear(Id(lost, 2), Lost{Id(lost)});
+  EXPECT_THAT(Status().message, HasSubstr("n1 cannot reach n3. Do not stop n1"));
+}
+
 TEST_F(MemberStatusTest, WarnsUntilAChangeOfMembersIsCommitted) {
   Lead();
   Ask({.operation = ChangeMembers{MemberAction::kAdd, "n4", "n4:1"}});
