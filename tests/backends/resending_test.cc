@@ -135,6 +135,18 @@ TEST_F(ReplicatedTest, RefusalThatConcernsOneRequestExplainsItsOwnTimeout) {
   EXPECT_EQ(init->status().code(), absl::StatusCode::kResourceExhausted) << init->status();
 }
 
+TEST_F(ReplicatedTest, OwnRefusalExplainsATimeoutBeforeThatOfAnotherCall) {
+  std::optional<absl::StatusOr<Reply>> other, read;
+  Call(AcquireLock{.name = "x"}, &other);
+  FakeLink* const link = AwaitConnected("a:1");
+  Refuse(link, link->sent.back(), Refusal::kOverloaded);
+  Call(GetLock{.name = "x"}, &read, {.timeout = absl::Milliseconds(80)});
+  world_.RunFor(absl::Milliseconds(1));
+  Refuse(link, link->sent.back(), Refusal::kUncertain);
+  ASSERT_TRUE(world_.RunUntil([&] { return read.has_value(); }, absl::Seconds(1)));
+  EXPECT_EQ(read->status().code(), absl::StatusCode::kUnavailable) << read->status();
+}
+
 TEST_F(ReplicatedTest, DeniedRenewalIsTroubleForOthers) {
   std::optional<absl::StatusOr<Reply>> renewal;
   Call(RenewSession{}, &renewal);

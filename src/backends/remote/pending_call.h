@@ -27,7 +27,7 @@ struct CallState {
   bool refused = false;     // a member has refused an earlier send, in a way that concerns others
   bool has_owner = false;
   int resend_in_ticks = 0;   // after an overload refusal: the engine's ticks until it is sent again
-  absl::Status own_refusal;  // the last refusal that concerns only this call
+  absl::Status own_refusal;  // its last refusal, if that concerns only this call
   std::weak_ptr<const void> owner;
   Instant deadline = Instant::InfiniteFuture();
   Backend::Done done;

@@ -268,6 +268,7 @@ void ReplicatedEngine::NoteRefusal(PendingCall& call, const ClientReply& reply) 
           : absl::UnavailableError(message);
   if (ConcernsOthers(call, reply.refusal)) {
     if (!std::exchange(call.refused, true)) ++refused_;
+    call.own_refusal = absl::OkStatus();
     cluster_.NoteRefusal(std::move(refusal));
   } else {
     call.own_refusal = std::move(refusal);
@@ -465,7 +466,7 @@ void ReplicatedEngine::OnTick() {
 
 void ReplicatedEngine::FinishTimedOut(const PendingCall& call) {
   absl::Status last = last_error();
-  if (last.ok()) last = call.own_refusal;
+  if (!call.own_refusal.ok() && (last.ok() || CanSend(call))) last = call.own_refusal;
   if (last.ok())
     last = absl::UnavailableError(absl::StrCat(cluster_.address(), ": it does not answer"));
   if (call.may_have_happened()) {
