@@ -191,6 +191,11 @@ absl::Status SystemDirectory::Scan(const std::string& file,
 absl::StatusOr<std::unique_ptr<Directory>> LockDirectory(const std::string& path,
                                                          bool for_restore) {
   if (path.empty()) return absl::InvalidArgumentError("a storage on disk needs a directory");
+  // SQLite could open a file outside the locked directory (https://sqlite.org/uri.html).
+  if (path.starts_with("file:")) {
+    return absl::FailedPreconditionError(
+        absl::StrCat("the directory ", path, " looks like a URI; give its path without `file:`"));
+  }
   if (mkdir(path.c_str(), 0700) == 0) {
     if (absl::Status synced = SyncDirectory(ParentOf(path)); !synced.ok()) return synced;
   } else if (errno == ENOENT) {

@@ -115,6 +115,12 @@ TEST_F(SqliteTest, NewDirectoryIsAccessibleOnlyToItsOwner) {
   EXPECT_EQ(made.st_mode & 0077 & ~0044, 0u);
 }
 
+TEST_F(SqliteTest, PathThatSqliteWouldReadAsAUriIsRefused) {
+  const absl::Status status = Reopened("file://" + directory_).status();
+  EXPECT_EQ(status.code(), absl::StatusCode::kFailedPrecondition) << status;
+  EXPECT_THAT(std::string(status.message()), HasSubstr("give its path without `file:`"));
+}
+
 TEST_F(SqliteTest, ErrorNamesDirectoryThatCannotBeCreated) {
   for (const std::string& wrong : {scratch_ / "nowhere/data", std::string("/dev/null")}) {
     const absl::Status status = Reopened(wrong).status();
