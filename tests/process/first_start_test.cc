@@ -44,6 +44,7 @@ class FirstStartTest : public ProcessTest {
 TEST_F(FirstStartTest, ProbeLetsAPlatformStartMembersInOrderAndReadyWaitsForInit) {
   Process first = Serve(0);
   ASSERT_TRUE(Passes("--probe", 0));
+  EXPECT_THAT(Ask("--probe", 0).err, HasSubstr("n1 passes the probe, but cannot grant: "));
   EXPECT_EQ(Ask("--ready", 0).status, 69);
   const Result early = RunTenure({"init", "--timeout=300ms"}, ports_.address(0));
   EXPECT_EQ(early.status, 69);

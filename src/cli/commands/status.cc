@@ -227,9 +227,12 @@ int ProbeExitStatus(const StatusFlags& flags, const ClusterStatus& status) {
       ReadinessOf(status, [&] { return for_platform && OthersRunWithout(status, flags.timeout); });
   if (needs_grants && readiness != MemberReadiness::kGrants) {
     const bool outside = readiness == MemberReadiness::kOutside;
-    Complain("status", absl::StrCat(status.answered_by.name, " is not ready: ",
+    const bool passes = for_platform && PassesProbe(readiness);
+    const char* const verdict =
+        passes ? " passes the probe, but cannot grant: " : " is not ready: ";
+    Complain("status", absl::StrCat(status.answered_by.name, verdict,
                                     outside ? WhyOutside(status) : WhyNotReady(status)));
-    return for_platform && PassesProbe(readiness) ? kExitOk : kExitUnavailable;
+    return passes ? kExitOk : kExitUnavailable;
   }
   if (flags.may_stop_one && !status.may_stop_one) {
     Complain("status", absl::StrCat("no member may be stopped now",

@@ -48,6 +48,7 @@ std::string DescribeParseError(const CLI::ParseError& error, const CLI::App& app
   if (dynamic_cast<const CLI::ExtrasError*>(&error) != nullptr) {
     // Rebuilds the list, because CLI11's message has the arguments in reverse order.
     wrong = absl::StrCat("not expected: ", absl::StrJoin(app.remaining(true), " "));
+    if (app.remaining_size() > 0) wrong += "; put flags after the subcommand";
     if (misses_dashes) wrong += "; put COMMAND after `--`";
   } else if (absl::StrContains(absl::AsciiStrToLower(wrong), "at most 1 required")) {
     wrong = absl::StrCat(wrong.substr(0, wrong.find(':')), " is given more than once");

@@ -265,6 +265,8 @@ TEST(Flags, InvalidArgumentsGiveOneLineErrorWithAdvice) {
                         "manual and schema"));
   EXPECT_THAT(UsageError({"lokc", "x", "--", "true"}),
               HasSubstr("there is no subcommand 'lokc'; there are serve, init"));
+  EXPECT_THAT(UsageError({"--endpoints=a:1", "status"}),
+              HasSubstr("not expected: --endpoints=a:1; put flags after the subcommand"));
   EXPECT_THAT(UsageError({"serve", "--colour=red"}), HasSubstr("--colour"));
   EXPECT_THAT(UsageError({"serve", "--cluster=n1=a:1"}), HasSubstr("--id"));
   EXPECT_THAT(UsageError({"serve", "--data="}), HasSubstr("--data= has no value"));
