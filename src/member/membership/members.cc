@@ -202,7 +202,8 @@ void Members::OnStranger(const Stranger& stranger) {
     Log(LogLevel::kWarning,
         absl::StrCat(stranger.id.name,
                      " had a data directory, and now runs in memory. If that is a mistake, restart "
-                     "it with an empty directory (--data, TENURE_DATA)"),
+                     "it with its directory (--data, TENURE_DATA), after you have moved the old "
+                     "data aside. Restart only one member at a time"),
         {{"event", "peer_in_memory"}, {"peer", stranger.id.name}});
   }
   Configure(std::move(next));

@@ -219,6 +219,40 @@ class RecoveringTest(Procedures):
         self.next_holder()
         cluster.replays('paid')
 
+    @follows('After the recovery')
+    def test_old_volumes_join_from_new_addresses(self):
+        cluster = self.begin()
+        cluster.run('tenure member transfer n2')  # so no other member has newer data
+        cluster.stop('n1', 'n3')
+        cluster.recover_alone()
+        self.assert_lock_lost()
+        recovered = cluster.status('n2')['cluster']
+        for name in ('n1', 'n3'):
+            cluster.addresses[name] = free_address()
+            cluster.start(name)
+            cluster.says(f'cluster +{recovered}', [name])
+        cluster.await_whole()
+        self.assert_nothing_lost()
+
+    @follows('A forgotten data directory')
+    def test_members_in_memory_get_their_directories_back_in_turn(self):
+        cluster, directories = self.begin(), {}
+        for name in cluster.addresses:
+            cluster.stop(name)
+            directories[name] = cluster.data.pop(name)
+            cluster.start(name)
+            cluster.await_whole()
+        cluster.runs('late')
+        for name, directory in directories.items():
+            cluster.data[name] = directory
+            cluster.move_aside(name)
+            cluster.start(name)
+            cluster.await_whole()
+        self.assert_nothing_lost()
+        cluster.stop()
+        cluster.start()
+        cluster.replays('late')
+
     @follows('Clocks')
     def test_floor_raises_the_tokens_of_a_running_cluster_and_of_a_new_one(self):
         cluster = self.begin()
