@@ -215,7 +215,11 @@ void Members::OnMoved(const raft::Server& member) {
     // The configuration lacks this incarnation, for example because the member restarted without
     // data. Followers answer its Hellos too, so they keep its address as a fallback.
     if (!MayMove(book_.Of(member.id.name).address, member.address)) return;
-    if (book_.AddLast(member.id.name, member.address)) UpdatePeers();
+    // A removed member must hear at once of its removal or of a recovery, before it can vote.
+    const bool is_outside = leading() && !HasName(member.id.name);
+    const bool changed = is_outside ? book_.AddFirst(member.id.name, member.address)
+                                    : book_.AddLast(member.id.name, member.address);
+    if (changed) UpdatePeers();
     // No transport tries a fallback while another cluster's member of that name has the first
     // address. Only the leader can tell that from a duplicate process, and it may be missing from
     // the sender's list. A summons gives it the address.
@@ -292,6 +296,9 @@ void Members::AskForLosses() {
       const auto progress = core().progress(server.id);
       if (server.id.name == self().name || (progress.has_value() && progress->active)) continue;
       admission_.Summon({server.id.name, server.address});
+      // A member that runs and stays silent may be in a recovered cluster. That cluster answers a
+      // Hello even after it has removed this member.
+      if (leading() && Reaches(server.id.name)) host_.hellos().Ask(server.id.name);
       if (core().lost(server.id) || server.id.incarnation == kNotJoined) continue;
       host_.Send({server.id.name, 0}, Handshake(LostQuery{server.id}));
     }

@@ -306,8 +306,11 @@ std::optional<Condition> Reporter::OfMember(const MemberStatus& member) const {
   // harmless now, but may prevent an election when the leader fails.
   if (!leading()) return leader().empty() ? std::nullopt : trouble_log_.LongOutOfReach(name);
   if (member.storage.hangs) return std::nullopt;  // Disks::Warnings() has the advice
-  if (!member.reachable && peers().Abstains(name, now))
-    return conditions::PeerAbstains(name, member.address);
+  if (!member.reachable && peers().Abstains(name, now)) {
+    // The log does not record the move of a member that has not joined.
+    const std::string& said = peers().Last(name)->says.address;
+    return conditions::PeerAbstains(name, MayMove(member.address, said) ? said : member.address);
+  }
   if (!member.reachable) {
     return conditions::DoesNotAnswer(name, member.address, transport_.Trouble(name),
                                      transport_.Reaches(name));

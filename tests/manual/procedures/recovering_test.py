@@ -234,6 +234,22 @@ class RecoveringTest(Procedures):
         cluster.await_whole()
         self.assert_nothing_lost()
 
+    def test_old_leader_names_a_recovered_cluster_that_has_removed_it(self):
+        cluster = self.begin()
+        cluster.run('tenure member transfer n1')
+        cluster.stop('n1', 'n3')
+        cluster.recover_alone()
+        for name in ('n1', 'n3'):
+            cluster.run(f'tenure member remove {name}')
+        recovered = cluster.status('n2')['cluster']
+        cluster.stop('n2')
+        cluster.start('n1', 'n3')
+        cluster.run('tenure member transfer n1')
+        cluster.start('n2')
+        # By the second line, n1 has forgotten what n2 said at its start.
+        processes.until(lambda: cluster.log('n2').count('ignores a sender: "n1"') > 1, lambda: cluster.log('n2'))
+        cluster.says(f'{recovered}, of n2, was recovered', ['n1'])
+
     @follows('A forgotten data directory')
     def test_members_in_memory_get_their_directories_back_in_turn(self):
         cluster, directories = self.begin(), {}

@@ -44,6 +44,16 @@ TEST(MembershipRules, NewIncarnationJoinsAtItsNewAddress) {
   EXPECT_EQ(n1.addresses, "n2:1 n3:2|n3:1");
 }
 
+TEST(MembershipRules, NewAddressComesFirstForARemovedMemberAndLastForANamesake) {
+  ChangeBench n1("n1 n2 n3");
+  n1.Lead();
+  n1.Ask({MemberAction::kRemove, "n3"});
+  n1.Beat(3);
+  n1.members.OnMoved({BenchId("n2'"), "n2:2"});
+  n1.members.OnMoved({BenchId("n3"), "n3:2"});
+  EXPECT_EQ(n1.addresses, "n2:1|n2:2 n3:2|n3:1");
+}
+
 TEST(MembershipRules, AddressGivenByOperatorIsPreferredToTheOneANewMemberReports) {
   ChangeBench n1("n1");
   n1.Lead();

@@ -84,6 +84,7 @@ TEST_P(RecoveryWithMoves, MovedMajorityWithNewerDataAbstains) {
   StartMoved({0, 2});
   EXPECT_FALSE(OldClusterElects());
   EXPECT_NE(cluster_.Status(0).cluster, recovered_);
+  EXPECT_THAT(cluster_.Status(1).message, HasSubstr("--endpoints=n1:2"));
 }
 
 TEST_P(RecoveryWithMoves, MemberWithItsOldListJoinsAMovedSurvivor) {
