@@ -146,6 +146,10 @@ TEST_F(MemberCommandTest, InvalidOrTimedOutMembershipChangesGiveOneLineError) {
   const std::string closed_port = absl::StrCat("127.0.0.1:", FreePorts(1)[0]);
   ExpectRefused({"add", "n4=" + closed_port, "--timeout=1s"}, 69,
                 "n4 does not answer at " + closed_port + ": start it there");
+  const Result mistyped =
+      RunTenure({"member", "add", "n4=" + closed_port, "--replace=n9", "--timeout=2s"}, endpoints_);
+  EXPECT_THAT(mistyped.err,
+              AllOf(HasSubstr("no member is named n9"), HasSubstr("it may have happened")));
   ExpectServes();
   // Without a quorum the change fails within --timeout.
   const int leader = cluster.AwaitLeader();

@@ -27,14 +27,14 @@ constexpr absl::Duration kStatusTimeout = absl::Seconds(2);
 
 // Removing an absent member is no error, because the call may be repeated. But the name may be
 // mistyped, so this prints a note.
-void NoteIfAbsent(const MemberFlags& flags) {
+void NoteIfAbsent(const std::string& name, const MemberFlags& flags) {
   const absl::StatusOr<ClusterStatus> status =
       AskStatus(flags.endpoints, std::min(flags.timeout, kStatusTimeout));
   if (!status.ok() || status->leader.empty()) return;
   std::vector<std::string> names;
   for (const MemberStatus& member : status->members) names.push_back(member.id.name);
-  if (std::find(names.begin(), names.end(), flags.name) != names.end()) return;
-  Complain("member", absl::StrCat("no member is named ", flags.name,
+  if (std::find(names.begin(), names.end(), name) != names.end()) return;
+  Complain("member", absl::StrCat("no member is named ", name,
                                   ", so there is nothing to remove; the members are ",
                                   absl::StrJoin(names, ", ")));
 }
@@ -76,7 +76,7 @@ std::string WhyNotAdded(const MemberFlags& flags, const absl::Status& status) {
   const std::string start = "with a --cluster list that names it and the other members";
   if (absl::IsDeadlineExceeded(status) && !AskStatus(flags.address, kStatusTimeout).ok()) {
     return absl::StrCat(flags.name, " does not answer at ", flags.address, ": start it there, ",
-                        start, ", and add it again");
+                        start, ", and add it again (", status.message(), ")");
   }
   return absl::StrCat(status.message(), "; ", flags.name, " has to run at ", flags.address, ", ",
                       start);
@@ -105,12 +105,12 @@ absl::StatusOr<ClusterStatus> Execute(Coordinator& coordinator, const MemberFlag
     case MemberFlags::What::kList:
       break;
     case MemberFlags::What::kAdd:
-      return flags.replaced.empty()
-                 ? coordinator.AddMember(flags.name, flags.address, flags.timeout)
-                 : coordinator.ReplaceMember(flags.replaced, flags.name, flags.address,
-                                             flags.timeout);
+      if (flags.replaced.empty())
+        return coordinator.AddMember(flags.name, flags.address, flags.timeout);
+      NoteIfAbsent(flags.replaced, flags);
+      return coordinator.ReplaceMember(flags.replaced, flags.name, flags.address, flags.timeout);
     case MemberFlags::What::kRemove:
-      NoteIfAbsent(flags);
+      NoteIfAbsent(flags.name, flags);
       return coordinator.RemoveMember(flags.name, flags.timeout);
     case MemberFlags::What::kPromote:
       return coordinator.PromoteMember(flags.name, flags.timeout);
