@@ -45,7 +45,7 @@ class Excuses {
   // A restored cluster asks for 3 s, and an election may take half of that. So the old cluster
   // counts as hidden once no leader of it has been in sight for 1.5 s, if a member with its data is
   // cut off, paused or stopped. That ends when its data is gone, or after 3 s without such a
-  // member.
+  // member. With all its members in sight, it counts only while it has had no leader for 3 s.
   struct Data {
     ClusterId cluster;
     bool out_of_sight = false;
@@ -55,7 +55,10 @@ class Excuses {
     for (const Data& member : members) {
       if (member.leads && !member.out_of_sight) led_in_sight_[member.cluster] = now;
     }
+    leaderless_.clear();
     for (const Data& member : members) {
+      if (now >= led_in_sight_[member.cluster] + absl::Seconds(3))
+        leaderless_.insert(member.cluster);
       if (!member.out_of_sight || now < led_in_sight_[member.cluster] + absl::Seconds(1.5))
         continue;
       hidden_.insert(member.cluster);
@@ -72,7 +75,9 @@ class Excuses {
   void Leads(const ClusterId& cluster) {
     if (!began_.emplace(cluster, round_).second) return;
     const bool restored = restored_.contains(cluster);
-    for (const ClusterId& old : restored ? hidden_ : named_lost_) {
+    std::set<ClusterId> missed = restored ? hidden_ : named_lost_;
+    if (restored) missed.insert(leaderless_.begin(), leaderless_.end());
+    for (const ClusterId& old : missed) {
       if (old == cluster || !began_.contains(old)) continue;
       if (restored) abandoned_.emplace(old, cluster);
       pairs_[std::minmax(old, cluster)] =
@@ -106,7 +111,7 @@ class Excuses {
   std::set<int> hasty_rounds_;
   std::set<std::pair<ClusterId, ClusterId>> returns_;    // the cluster in between, and the old one
   std::set<std::pair<ClusterId, ClusterId>> abandoned_;  // a hidden cluster, and the restored one
-  std::set<ClusterId> hidden_, named_lost_, restored_;
+  std::set<ClusterId> hidden_, leaderless_, named_lost_, restored_;
   std::map<ClusterId, absl::Duration> led_in_sight_;
   absl::Duration last_hidden_;
   std::map<ClusterId, int> began_;  // the round of each cluster's first leader

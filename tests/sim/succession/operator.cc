@@ -11,6 +11,11 @@ namespace {
 
 constexpr absl::Duration kCommandTimeout = absl::Seconds(3);
 
+// The status can also list an earlier incarnation of the same name, in another role.
+bool SaysItWasRemoved(const ClusterStatus& own) {
+  return std::ranges::count(own.members, "removed", &MemberStatus::role) > 0;
+}
+
 // The role of `name` in `status`; empty if it is no member.
 std::string RoleOf(const ClusterStatus& status, const std::string& name) {
   for (const MemberStatus& member : status.members) {
@@ -249,7 +254,7 @@ void Operator::RepairOnce() {
       Note("recover in a repair", status);
       if (status.ok()) return;
       // The data of a removed member is not usable.
-      if (RoleOf(server->status(), server->name()) == "removed") server->Wipe();
+      if (SaysItWasRemoved(server->status())) server->Wipe();
     } else if (RoleOf(kept->status(), server->name()).empty()) {
       server->wait_if_removed = true;
       server->Start();
