@@ -83,7 +83,7 @@ struct RecoverOptions {
 //
 // Reads (Status, Inspect, Describe, Get, the lists), Forget and the calls for administrators have
 // these errors, besides their own:
-//   kUnavailable, kResourceExhausted  No cluster accepted the call; nothing happened (retry-safe)
+//   kUnavailable, kResourceExhausted  Retry-safe. Nothing happened, except in a change of members
 //   kDeadlineExceeded, kUnknown       No answer came, so a change may have happened
 //   kCancelled                        The coordinator was shut down, or its last handle is gone
 //   kFailedPrecondition               The session that the call used is over
@@ -95,7 +95,7 @@ struct RecoverOptions {
 // call. `done` must not block. The blocking form fails on a Loop's thread.
 //
 // The calls that change the members (docs/operate/changing.md) return when the change is done, and
-// are safe to repeat. After kDeadlineExceeded the change may still happen.
+// are safe to repeat. Any error above can leave such a change begun, and it may still complete.
 class Coordinator {
  public:
   Coordinator() = default;  // creates an empty handle, whose calls fail with kFailedPrecondition
@@ -174,7 +174,7 @@ class Coordinator {
   absl::Status InitCluster(DurationArg timeout = absl::Seconds(30));
   void InitCluster(DurationArg timeout, absl::AnyInvocable<void(absl::Status) &&> done);
   // Adds a member, which votes when it has caught up. First start that member with a list that
-  // contains it.
+  // contains it. If the call gives up on a slow member, that member stays as a learner.
   absl::StatusOr<ClusterStatus> AddMember(TextArg name, TextArg address,
                                           DurationArg timeout = absl::Seconds(30));
   void AddMember(TextArg name, TextArg address, DurationArg timeout, StatusCallback done);
