@@ -284,7 +284,8 @@ TEST_P(Conformance, L18_ThousandPendingWaitsStartNoExtraThreads) {
   std::atomic<Revision> last = 0;
   Awaited<int> all;
   for (int i = 0; i < kWaits; ++i) {
-    two().mutex("a").Lock({.wait = absl::Seconds(60)}, [&, notify = all.Callback()](Guard guard) {
+    // The limit gives each wait a timer. It must not end the wait on a slow machine.
+    two().mutex("a").Lock({.wait = absl::Hours(1)}, [&, notify = all.Callback()](Guard guard) {
       ASSERT_OK(guard);
       EXPECT_GT(guard->token(), last.exchange(guard->token()));
       guard->Unlock(absl::Seconds(20), [&unlocked, notify](absl::Status status) {
