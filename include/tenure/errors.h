@@ -11,6 +11,9 @@
 //   uncertain   The call may have taken effect: kDeadlineExceeded (sent, but not answered in
 //               time), kUnknown (sent, but the session or the connection ended before an
 //               answer), kDataLoss, kInternal
+//
+// A change of members has several steps, so an error of any kind can leave it begun. Such a call is
+// safe to repeat (coordinator.h).
 #ifndef TENURE_ERRORS_H_
 #define TENURE_ERRORS_H_
 
