@@ -36,8 +36,8 @@
 extern "C" {
 #endif
 
-// The release of this header: 500 for 0.5.0, 10203 for 1.2.3. That of 0.3.0 lacks the macro.
-#define TENURE_C_VERSION 500
+// The release of this header: 600 for 0.6.0, 10203 for 1.2.3. That of 0.3.0 lacks the macro.
+#define TENURE_C_VERSION 600
 // The release of the loaded library, such as "0.3.0".
 const char* tenure_version(void);
 
