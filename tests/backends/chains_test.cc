@@ -17,6 +17,7 @@
 #include "tenure/storage.h"
 #include "tenure/transport.h"
 #include "tests/support/one_shot_event.h"
+#include "tests/support/patience.h"
 #include "tests/support/status.h"
 
 namespace tenure::backends {
@@ -45,11 +46,11 @@ bool TimerInterruptsLockingChain(const Coordinator& coordinator) {
     if (interrupted || cycles == 70'000) return ended.Set();
     mutex.Lock({}, [&](absl::StatusOr<LockGuard> guard) {
       ASSERT_OK(guard);
-      guard->Unlock(absl::Minutes(1), [&](const absl::Status&) { cycle(); });
+      guard->Unlock(kPatience, [&](const absl::Status&) { cycle(); });
     });
   };
   cycle();
-  EXPECT_TRUE(ended.Await(std::chrono::minutes(1)));
+  EXPECT_TRUE(ended.Await());
   AwaitLoop(loop);
   return interrupted;
 }
@@ -107,8 +108,8 @@ TEST_F(LocalBackendCallbackTest, CallbacksThatPassALockBackAndForthMoveOffTheCal
   absl::StatusOr<LockGuard> held = two_.mutex("a").Lock();
   ASSERT_OK(held);
   queue(true);
-  EXPECT_OK(held->Unlock(absl::Minutes(1)));
-  ASSERT_TRUE(ended.Await(std::chrono::minutes(1)));
+  EXPECT_OK(held->Unlock(kPatience));
+  ASSERT_TRUE(ended.Await());
   AwaitLoop(backend_->loop());
   EXPECT_LT(grants_on_this_thread, kGrants);
 }

@@ -15,6 +15,7 @@
 #include "tenure/member.h"
 #include "tests/member/passing_storage.h"
 #include "tests/support/during_exit.h"
+#include "tests/support/patience.h"
 #include "tests/support/scratch_directory.h"
 #include "tests/support/transports.h"
 #ifdef TENURE_WITH_SQLITE
@@ -47,7 +48,7 @@ struct Globals {
 };
 Globals& Global() {
   static Globals globals;
-  alarm(60);  // kills a hanging process, which fails the test
+  alarm(kPatienceSeconds);  // kills a hanging process, which fails the test
   return globals;
 }
 
@@ -136,7 +137,7 @@ TEST_F(ExitTest, ClientAndMemberOnDiskStillWorkAndMemberCanRestartWhileProcessEx
     const auto start = [&] { return *StartAlone(sqlite::NewStorage({directory.path()})); };
     const auto works = [](const Member& member) {
       absl::StatusOr<LockGuard> guard = ConnectTo(member).mutex("a").Lock();
-      return guard.ok() && guard->Unlock(absl::Seconds(30)).ok();
+      return guard.ok() && guard->Unlock(kPatience).ok();
     };
     std::unique_ptr<Member> member = start();
     if (!works(*member)) return;

@@ -19,6 +19,7 @@
 #include "tenure/loop.h"
 #include "tenure/session.h"
 #include "tests/support/one_shot_event.h"
+#include "tests/support/patience.h"
 #include "tests/support/status.h"
 
 namespace tenure::backends {
@@ -78,7 +79,7 @@ Coordinator ConnectToFakeMember(const std::shared_ptr<Loop>& loop, std::atomic<i
     return std::make_unique<FakeMemberLink>(raw, sink, closes);
   };
   return Coordinator(
-      NewReplicatedBackend(loop, links, {.endpoints = {"a:1"}, .linger = absl::Seconds(20)}));
+      NewReplicatedBackend(loop, links, {.endpoints = {"a:1"}, .linger = kPatience}));
 }
 
 // The last handles are dropped while a callback still runs and holds the session. The session must
@@ -94,7 +95,7 @@ TEST(CoordinatorDestructionTest, SessionIsClosedOnDestructionDespiteRunningCallb
     ASSERT_OK(answer);
     session = *std::move(answer);
     opened.Set();
-    EXPECT_FALSE(gone.Await(std::chrono::milliseconds(100)));
+    EXPECT_FALSE(gone.IsSetWithin(std::chrono::milliseconds(100)));
   });
   ASSERT_TRUE(opened.Await());
   session.reset();
@@ -107,8 +108,7 @@ TEST(CoordinatorDestructionTest, DestructorWaitsForPendingForgetOfIdempotencyKey
   std::atomic<int> closes{0};
   const std::shared_ptr<Loop> loop = NewThreadLoop();
   Coordinator coordinator = ConnectToFakeMember(loop, &closes);
-  coordinator.OpenSession()->idempotency("s").Forget("k", absl::Seconds(20),
-                                                     [](const absl::Status&) {});
+  coordinator.OpenSession()->idempotency("s").Forget("k", kPatience, [](const absl::Status&) {});
   coordinator = Coordinator();
   EXPECT_EQ(closes, 1);
 }

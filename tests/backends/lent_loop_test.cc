@@ -14,6 +14,7 @@
 #include "tenure/http2/connect.h"
 #include "tenure/http2/transport.h"
 #include "tenure/member.h"
+#include "tests/support/patience.h"
 #include "tests/support/status.h"
 
 namespace tenure {
@@ -79,7 +80,7 @@ TEST(LentLoopTest, MemberServesOthersOnTheCallersThreadAndAfterTheCallerHasLeft)
   EXPECT_OK(remote.mutex("b").TryLock());
   EXPECT_OK(driven.held.Unlock());
   EXPECT_EQ(driven.Outcome(), absl::OkStatus());
-  EXPECT_OK(remote.mutex("a").Lock({.wait = absl::Seconds(30)}));
+  EXPECT_OK(remote.mutex("a").Lock({.wait = kPatience}));
 }
 
 TEST(LentLoopTest, StopEndsTheWaitOfTheDrivingCaller) {
@@ -90,7 +91,7 @@ TEST(LentLoopTest, StopEndsTheWaitOfTheDrivingCaller) {
 
 TEST(LentLoopTest, ShutdownSucceedsAndEndsTheWaitOfTheDrivingCaller) {
   DrivenMember driven;
-  EXPECT_EQ(driven.member->Shutdown(absl::Seconds(30)), absl::OkStatus());
+  EXPECT_EQ(driven.member->Shutdown(kPatience), absl::OkStatus());
   EXPECT_EQ(driven.Outcome().code(), absl::StatusCode::kCancelled);
   EXPECT_FALSE(driven.held.Valid());
 }
@@ -114,7 +115,7 @@ class LentLoopExitTest : public ::testing::Test {
   LentLoopExitTest() { GTEST_FLAG_SET(death_test_style, "threadsafe"); }
   // exit() destroys the result.
   static DrivenMember& StartGlobal() {
-    alarm(60);  // kills a hanging process, which fails the test
+    alarm(kPatienceSeconds);  // kills a hanging process, which fails the test
     static DrivenMember driven;
     return driven;
   }

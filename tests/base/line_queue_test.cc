@@ -9,6 +9,7 @@
 #include "absl/strings/str_cat.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
+#include "tests/support/patience.h"
 
 namespace tenure {
 namespace {
@@ -26,7 +27,7 @@ struct Reader {
 class LineQueueTest : public ::testing::Test {
  protected:
   // Starts a queue that has room for two lines of 400 bytes.
-  std::unique_ptr<LineQueue> StartQueue(absl::Duration flush_timeout = absl::Seconds(30)) {
+  std::unique_ptr<LineQueue> StartQueue(absl::Duration flush_timeout = kPatience) {
     const std::shared_ptr<Reader> reader(reader_.get(),
                                          [kept = reader_](Reader*) { kept->released.set_value(); });
     return *LineQueue::Start({.write =

@@ -8,8 +8,11 @@ import socket
 import subprocess
 import sys
 import unittest
+from pathlib import Path
 
-LIMIT_SECONDS = 60
+sys.path.insert(0, str(Path(__file__).resolve().parents[1] / 'support'))
+from processes import PATIENCE  # noqa: E402
+
 SCRIPT_HASH = '$4\r\nhash'
 
 
@@ -48,7 +51,7 @@ class ClientTest(unittest.TestCase):
         print('0 0', file=self.load.stdin, flush=True)
 
     def expect_failure(self, message):
-        self.assertIn(message, self.load.communicate(timeout=LIMIT_SECONDS)[1])
+        self.assertIn(message, self.load.communicate(timeout=PATIENCE)[1])
         self.assertEqual(self.load.returncode, 1)
 
 
@@ -117,5 +120,5 @@ class Wait(ClientTest):
 
 if __name__ == '__main__':
     PROGRAM = sys.argv.pop(1)
-    socket.setdefaulttimeout(LIMIT_SECONDS)
+    socket.setdefaulttimeout(PATIENCE)
     unittest.main()

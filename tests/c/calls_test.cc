@@ -3,6 +3,7 @@
 #include <thread>
 
 #include "tests/c/fixture.h"
+#include "tests/support/patience.h"
 #include "tests/support/watch.h"
 
 namespace tenure::c {

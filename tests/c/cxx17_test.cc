@@ -10,6 +10,7 @@
 #include "tenure/backend.h"
 #include "tenure/work_group.h"
 #include "tests/c/fixture.h"
+#include "tests/support/patience.h"
 #include "tests/support/reserved_ports.h"
 #include "tests/support/watch.h"
 
@@ -135,7 +136,7 @@ TEST_F(Cxx17, HoldersAreNobodyTheWriterOrTheReaders) {
 
 TEST_F(Cxx17, HoldLimitPassesTheLockOn) {
   const auto hung = c_.Lock("x", {.hold_limit = 1ms});
-  const auto next = c_.Lock("x", {.wait = 30s, .owner = "next"});
+  const auto next = c_.Lock("x", {.wait = tenure::kChronoPatience, .owner = "next"});
   EXPECT_EQ(hung->Extend(1h).code(), TENURE_ABORTED);
   EXPECT_EQ(hung->remaining(), 0s);
   EXPECT_EQ(next->Extend().message(), "");
@@ -146,7 +147,7 @@ TEST_F(Cxx17, HoldLimitPassesTheLockOn) {
 TEST_F(Cxx17, HoldLimitEndsAPartition) {
   const tc::SignalSource leave;
   const auto hang = [&](std::uint32_t /*number*/, const tc::Guard& partition) {
-    EXPECT_TRUE(partition.lost().Wait(30s));
+    EXPECT_TRUE(partition.lost().Wait(tenure::kChronoPatience));
     EXPECT_THAT(partition.Extend().message(), HasSubstr("hold limit"));
     leave.Fire();
     return tc::Status();

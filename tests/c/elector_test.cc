@@ -3,6 +3,7 @@
 #include <string>
 
 #include "tests/c/fixture.h"
+#include "tests/support/patience.h"
 
 namespace tenure::c {
 namespace {
@@ -111,7 +112,7 @@ TEST_F(CElector, OnErrorThatBlocksHoldsUpNoLoop) {
   reached_.get_future().wait();
   // The next term begins meanwhile.
   Observer observer = c_->coordinator.election("e").Observe();
-  while (observer.Next(absl::Seconds(30)).value().holder.session == 0) {
+  while (observer.Next(kPatience).value().holder.session == 0) {
   }
   go_on_.set_value();
   tenure_elector_free(elector_);

@@ -11,13 +11,12 @@
 
 #include "c/coordinator.h"
 #include "tenure/c.h"
+#include "tests/support/patience.h"
 #include "tests/support/status.h"
 
 namespace tenure::c {
 
 using ::testing::HasSubstr;
-
-inline constexpr std::int64_t kPatienceMs = 30'000;
 
 inline std::string TextOf(tenure_slice slice) { return {slice.data, slice.size}; }
 

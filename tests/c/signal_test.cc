@@ -8,6 +8,7 @@
 
 #include "tests/c/fixture.h"
 #include "tests/client/in_child.h"
+#include "tests/support/patience.h"
 
 namespace tenure::c {
 namespace {

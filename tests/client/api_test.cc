@@ -14,6 +14,7 @@
 #include "tenure/mutex.h"
 #include "tenure/semaphore.h"
 #include "tenure/session.h"
+#include "tests/support/patience.h"
 #include "tests/support/status.h"
 
 #define ASSIGN_OR_RETURN(declaration, expression) \
@@ -28,7 +29,7 @@ absl::Status WriteInvoice(FencingGate& database, Revision token) { return databa
 
 absl::Status Bill(Coordinator& coordinator, FencingGate& database) {
   ASSIGN_OR_RETURN(tenure::LockGuard guard,
-                   coordinator.mutex("invoices/42").Lock({.wait = absl::Seconds(5)}));
+                   coordinator.mutex("invoices/42").Lock({.wait = kPatience}));
   return WriteInvoice(database, guard.token());
 }
 
@@ -43,7 +44,7 @@ TEST(ApiTest, LocalBackendRunsTheCallbackOfAFreeLockInline) {
   Coordinator coordinator = *OpenLocal();
   Mutex mutex = coordinator.mutex("a");
   bool granted = false;
-  mutex.Lock({.wait = absl::Seconds(5)},
+  mutex.Lock({.wait = kPatience},
              [&](absl::StatusOr<tenure::LockGuard> guard) { granted = guard.ok(); });
   EXPECT_TRUE(granted) << "a free lock of a local backend is granted inside the call";
 }

@@ -21,6 +21,7 @@
 #include "gtest/gtest.h"
 #include "tenure/awaitable.h"
 #include "tenure/local.h"
+#include "tests/support/patience.h"
 #include "tests/support/status.h"
 
 namespace tenure {
@@ -294,7 +295,7 @@ TEST(AsioTest, ContextCanBeDestroyedWhileAnotherThreadGrantsOrCancels) {
     if (round % 4 < 2) context->run();
     context.reset();
   }
-  EXPECT_OK(coordinator.mutex("a").Lock({.wait = absl::Seconds(30)}));
+  EXPECT_OK(coordinator.mutex("a").Lock({.wait = kPatience}));
 }
 
 asio::awaitable<void> LockOrTimer(Mutex mutex, asio::steady_timer* timer, int* winner) {
@@ -339,15 +340,13 @@ TEST_F(AsioOperationTest, DestroyingTheContextUnwindsAWaitingCoroutine) {
 asio::awaitable<void> LockAndUnlock(Mutex mutex, Revision* token,
                                     std::vector<std::thread::id>* threads) {
   threads->push_back(std::this_thread::get_id());
-  const LockOptions options{.wait = absl::Minutes(1)};
+  const LockOptions options{.wait = kPatience};
   absl::StatusOr<LockGuard> guard = co_await co::Lock(mutex, options).With(asio::use_awaitable);
   threads->push_back(std::this_thread::get_id());
   EXPECT_OK(guard);
   if (!guard.ok()) co_return;
   *token = guard->token();
-  const auto give_back = [&guard](auto done) {
-    guard->Unlock(std::chrono::seconds(5), std::move(done));
-  };
+  const auto give_back = [&guard](auto done) { guard->Unlock(kChronoPatience, std::move(done)); };
   const absl::Status given_back =
       co_await co::Await<absl::Status>(give_back).With(asio::use_awaitable);
   EXPECT_OK(given_back);

@@ -15,6 +15,7 @@
 #include "tenure/member.h"
 #include "tenure/testing/world.h"
 #include "tests/client/fixture.h"
+#include "tests/support/patience.h"
 #include "tests/support/status.h"
 
 namespace tenure::elector_test {
@@ -393,7 +394,7 @@ TEST(ElectorThreadsTest, ItsOwnFunctionMayDestroyIt) {
                   });
   made.set_value();
   over.wait();
-  EXPECT_OK(coordinator.election("e").Campaign({.wait = absl::Minutes(1)}));
+  EXPECT_OK(coordinator.election("e").Campaign({.wait = kPatience}));
 }
 
 }  // namespace

@@ -22,6 +22,7 @@
 #include "tenure/loop.h"
 #include "tenure/mutex.h"
 #include "tenure/session.h"
+#include "tests/support/patience.h"
 #include "tests/support/status.h"
 
 namespace tenure {
@@ -190,7 +191,7 @@ TEST(ForkTest, ChildDoesNotBlockOnMutexesHeldAtTheFork) {
 
   backend->loop_.BlockAt(BlockingLoop::Where::kAt);
   std::thread asks([&] {  // blocks in At() with the coordinator's mutex held
-    EXPECT_OK(coordinator.mutex("a").Lock({.wait = absl::Minutes(1)}));
+    EXPECT_OK(coordinator.mutex("a").Lock({.wait = kPatience}));
   });
   backend->loop_.AwaitBlocked();
   EXPECT_TRUE(InChild([&] { return refused(coordinator.mutex("a")); }));

@@ -5,6 +5,8 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "tests/support/patience.h"
+
 namespace tenure {
 
 // Runs `body` in a forked child. Returns true if `body` returned true there within 20 s.
@@ -12,7 +14,7 @@ template <typename Body>
 bool InChild(Body body) {
   const pid_t pid = fork();
   if (pid == 0) {
-    alarm(20);
+    alarm(kPatienceSeconds);
     _exit(body() ? 0 : 1);
   }
   int status = 0;

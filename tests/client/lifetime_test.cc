@@ -14,6 +14,7 @@
 #include "client/fixture.h"
 #include "tenure/local.h"
 #include "tenure/member.h"
+#include "tests/support/patience.h"
 #include "tests/support/status.h"
 
 namespace tenure::client_internal {
@@ -313,7 +314,7 @@ TEST_F(MemberLifetimeTest, ShutdownFreesLocksThatADroppedCoordinatorFailedToRele
 
 TEST_F(MemberLifetimeTest, CoordinatorOfAnInheritedMemberRefusesCallsInAForkedChild) {
   const auto child = [this] {
-    alarm(20);
+    alarm(kPatienceSeconds);
     Coordinator coordinator = member().coordinator();
     const bool refused =
         absl::IsFailedPrecondition(coordinator.mutex("a").Observe().Next().status()) &&
@@ -341,7 +342,7 @@ TEST(ExitDeathTest, BlockingCallsWorkInTheDestructorsOfStatics) {
     Coordinator coordinator = *OpenLocal();
   };
   const auto process = [] {
-    alarm(60);
+    alarm(kPatienceSeconds);
     static Service service;
     for (int i = 0; i < 100; ++i) HandOverBetweenThreads(service.coordinator);
     std::exit(0);  // NOLINT(concurrency-mt-unsafe): the test needs exit() to destroy the statics

@@ -13,6 +13,7 @@
 #include "tenure/lockable.h"
 #include "tenure/mutex.h"
 #include "tenure/session.h"
+#include "tests/support/patience.h"
 #include "tests/support/sanitized.h"
 #include "tests/support/status.h"
 
@@ -23,29 +24,29 @@ namespace {
 Detached LockAndLead(Coordinator coordinator, Awaited<absl::Status>* result, Revision* token,
                      Revision* term) {
   auto notify = result->Callback();
-  const LockOptions lock_options{.wait = kLong, .value = "in a coroutine"};
+  const LockOptions lock_options{.wait = kPatience, .value = "in a coroutine"};
   absl::StatusOr<LockGuard> guard = co_await co::Lock(coordinator.mutex("a"), lock_options);
   if (!guard.ok()) co_return notify(guard.status());
   *token = guard->token();
-  const CampaignOptions campaign_options{.value = "led", .wait = kLong};
+  const CampaignOptions campaign_options{.value = "led", .wait = kPatience};
   absl::StatusOr<Leadership> lead =
       co_await co::Campaign(coordinator.election("a"), campaign_options);
   if (!lead.ok()) co_return notify(lead.status());
   *term = lead->term();
   Observer observer = coordinator.election("a").Observe();
-  const absl::StatusOr<News> news = co_await co::Next(observer, kLong);
+  const absl::StatusOr<News> news = co_await co::Next(observer, kPatience);
   if (!news.ok()) co_return notify(news.status());
   EXPECT_EQ(news->holder.token, lead->term());
   EXPECT_EQ(news->holder.value, "led");
-  const absl::Status resigned =
-      co_await co::Await<absl::Status>([&](auto done) { lead->Resign(kLong, std::move(done)); });
+  const absl::Status resigned = co_await co::Await<absl::Status>(
+      [&](auto done) { lead->Resign(kPatience, std::move(done)); });
   if (!resigned.ok()) co_return notify(resigned);
-  notify(
-      co_await co::Await<absl::Status>([&](auto done) { guard->Unlock(kLong, std::move(done)); }));
+  notify(co_await co::Await<absl::Status>(
+      [&](auto done) { guard->Unlock(kPatience, std::move(done)); }));
 }
 
 TEST_P(Conformance, CoroutineLocksCampaignsObservesAndReleasesInSequence) {
-  absl::StatusOr<LockGuard> held = one().mutex("a").Lock({.wait = kLong});
+  absl::StatusOr<LockGuard> held = one().mutex("a").Lock({.wait = kPatience});
   ASSERT_OK(held);
   Awaited<absl::Status> result;
   Revision token = 0;
@@ -53,12 +54,12 @@ TEST_P(Conformance, CoroutineLocksCampaignsObservesAndReleasesInSequence) {
   LockAndLead(two(), &result, &token, &term);
   EXPECT_FALSE(result.IsReady()) << "the lock is held";
   const Revision first = held->token();
-  ASSERT_OK(held->Unlock(kLong));
+  ASSERT_OK(held->Unlock(kPatience));
   const absl::Status done = result.Get();
   EXPECT_OK(done);
   EXPECT_GT(token, first);
   EXPECT_GT(term, token);
-  const auto seen = one().election("a").Describe(kLong);
+  const auto seen = one().election("a").Describe(kPatience);
   ASSERT_OK(seen);
   EXPECT_EQ(seen->leader.session, 0u);
 }
@@ -66,13 +67,13 @@ TEST_P(Conformance, CoroutineLocksCampaignsObservesAndReleasesInSequence) {
 // Executes an operation, or fetches its stored outcome.
 Detached ExecuteOnce(IdempotencyStore store, Awaited<absl::StatusOr<std::string>>* result) {
   auto notify = result->Callback();
-  const BeginOptions options{.wait = kLong};
+  const BeginOptions options{.wait = kPatience};
   absl::StatusOr<Begun> begun = co_await co::Begin(std::move(store), "k", "f", options);
   if (!begun.ok()) co_return notify(begun.status());
   if (begun->state == Begun::State::kDone) co_return notify(begun->outcome.result);
   const std::string receipt = absl::StrCat("receipt ", begun->attempt.number());
   const absl::Status stored = co_await co::Await<absl::Status>(
-      [&](auto done) { begun->attempt.Complete(receipt, kLong, std::move(done)); });
+      [&](auto done) { begun->attempt.Complete(receipt, kPatience, std::move(done)); });
   if (!stored.ok()) co_return notify(stored);
   notify(receipt);
 }
@@ -95,7 +96,7 @@ Detached WaitForLock(Mutex mutex, std::stop_token cancel, Awaited<absl::Status>*
 }
 
 TEST_P(Conformance, StopTokenCancelsALockWaitInACoroutine) {
-  absl::StatusOr<LockGuard> held = one().mutex("a").Lock({.wait = kLong});
+  absl::StatusOr<LockGuard> held = one().mutex("a").Lock({.wait = kPatience});
   ASSERT_OK(held);
   std::stop_source stop;
   Awaited<absl::Status> result;
@@ -103,8 +104,8 @@ TEST_P(Conformance, StopTokenCancelsALockWaitInACoroutine) {
   EXPECT_FALSE(result.IsReady());
   stop.request_stop();
   EXPECT_EQ(result.Get().code(), absl::StatusCode::kCancelled);
-  ASSERT_OK(held->Unlock(kLong));
-  EXPECT_OK(one().mutex("a").Lock({.wait = kLong}));
+  ASSERT_OK(held->Unlock(kPatience));
+  EXPECT_OK(one().mutex("a").Lock({.wait = kPatience}));
 }
 
 // ---- The standard library's locks

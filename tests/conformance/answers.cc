@@ -9,6 +9,7 @@
 #include "tenure/errors.h"
 #include "tenure/mutex.h"
 #include "tenure/session.h"
+#include "tests/support/patience.h"
 #include "tests/support/status.h"
 
 namespace tenure::conformance {
@@ -19,7 +20,7 @@ using Guard = absl::StatusOr<LockGuard>;
 using Lead = absl::StatusOr<Leadership>;
 
 absl::StatusOr<Session> Open(Coordinator& client, const BackendCase& backend) {
-  return client.OpenSession({.ttl = backend.ShortTtl(), .open_timeout = kLong});
+  return client.OpenSession({.ttl = backend.ShortTtl(), .open_timeout = kPatience});
 }
 
 // A client that holds a lock, behind a network whose faults the test controls.
@@ -44,7 +45,7 @@ TEST_P(ConformanceWithLeaderCut, L1_DeposedRaftLeaderThatRejoinsExpiresNoSession
   holder.network.AwaitRenewals(holder.session->id(), 3);
   EXPECT_TRUE(holder.held->Valid());
   EXPECT_FALSE(holder.held->lost().stop_requested());
-  const absl::StatusOr<LockDescription> seen = two().mutex("a").Inspect(kLong);
+  const absl::StatusOr<LockDescription> seen = two().mutex("a").Inspect(kPatience);
   ASSERT_OK(seen);
   EXPECT_EQ(seen->holder.token, holder.held->token());
 }
@@ -97,12 +98,12 @@ TEST_P(Conformance, L11_WaitFailsWhenItsSessionIsClosedAndIsNeverGranted) {
   ASSERT_OK(held);
   Awaited<Guard> waited;
   session->mutex("a").Lock({}, waited.Callback());
-  while (one().mutex("a").Inspect(kLong)->waiting == 0) std::this_thread::yield();
+  while (one().mutex("a").Inspect(kPatience)->waiting == 0) std::this_thread::yield();
   RawClient(two(), FirstKey(kSeed)).Get<SessionClosed>(CloseSession{}, session->id());
   EXPECT_EQ(waited.Get().status().code(), absl::StatusCode::kFailedPrecondition);
-  EXPECT_EQ(one().mutex("a").Inspect(kLong)->waiting, 0u);
-  EXPECT_OK(held->Unlock(kLong));
-  EXPECT_EQ(one().mutex("a").Inspect(kLong)->holder.token, 0u)
+  EXPECT_EQ(one().mutex("a").Inspect(kPatience)->waiting, 0u);
+  EXPECT_OK(held->Unlock(kPatience));
+  EXPECT_EQ(one().mutex("a").Inspect(kPatience)->holder.token, 0u)
       << "the lock went to the closed session";
 }
 
@@ -112,10 +113,10 @@ TEST_P(Conformance, L15_UnlockIsResentAfterLostMessagesEvenPastItsTimeout) {
   Guard held = client.mutex("a").Lock();
   ASSERT_OK(held);
   network.LoseFirst<ReleaseLock>(3, Fate::kLoseRequest);
-  EXPECT_OK(held->Unlock(kLong));
+  EXPECT_OK(held->Unlock(kPatience));
   Guard next = two().mutex("a").TryLock();
   ASSERT_OK(next);
-  EXPECT_OK(next->Unlock(kLong));
+  EXPECT_OK(next->Unlock(kPatience));
   // The release also continues after its caller has timed out, with lost requests or lost replies.
   for (const Fate fate : {Fate::kLoseRequest, Fate::kLoseReply}) {
     held = client.mutex("a").Lock();
@@ -124,7 +125,7 @@ TEST_P(Conformance, L15_UnlockIsResentAfterLostMessagesEvenPastItsTimeout) {
     EXPECT_EQ(KindOf(held->Unlock(absl::Milliseconds(300))), ErrorKind::kUncertain);
     EXPECT_FALSE(held->Valid());
     network.SetPolicy(nullptr);
-    const Guard free = client.mutex("a").Lock({.wait = kLong});
+    const Guard free = client.mutex("a").Lock({.wait = kPatience});
     EXPECT_OK(free) << free.status() << ": the timed-out release never took effect";
   }
 }
@@ -138,7 +139,7 @@ TEST_P(Conformance, L16_ClosedSessionSendsNoMoreRenewals) {
   ASSERT_OK(other);
   const SessionId session = ended->id();
   network.AwaitRenewals(session, 1);
-  EXPECT_OK(ended->Close(kLong));
+  EXPECT_OK(ended->Close(kPatience));
   const auto renewals = [&] {
     int count = 0;
     for (const auto& renewal : network.renewals()) count += renewal.session == session ? 1 : 0;
@@ -156,7 +157,7 @@ TEST_P(Conformance, E1_ExpiredLeaderIsInvalidEvenIfItsSuccessorProclaimsTheSameV
   Coordinator client = network.Connect();
   absl::StatusOr<Session> session = Open(client, GetParam());
   ASSERT_OK(session);
-  const Lead leader = session->election("e").Campaign({.value = "same name", .wait = kLong});
+  const Lead leader = session->election("e").Campaign({.value = "same name", .wait = kPatience});
   ASSERT_OK(leader);
   network.LoseEvents();
   network.Lose<RenewSession>(Fate::kLoseRequest);
@@ -170,7 +171,7 @@ TEST_P(Conformance, E1_ExpiredLeaderIsInvalidEvenIfItsSuccessorProclaimsTheSameV
   ASSERT_OK(successor);
   EXPECT_GT(successor->term(), leader->term());
   EXPECT_FALSE(leader->Valid());
-  const auto seen = two().election("e").Describe(kLong);
+  const auto seen = two().election("e").Describe(kPatience);
   ASSERT_OK(seen);
   EXPECT_EQ(seen->leader.value, "same name");
   EXPECT_EQ(seen->leader.token, successor->term());

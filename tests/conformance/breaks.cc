@@ -10,6 +10,7 @@
 #include "tenure/mutex.h"
 #include "tenure/semaphore.h"
 #include "tenure/session.h"
+#include "tests/support/patience.h"
 #include "tests/support/status.h"
 
 namespace tenure::conformance {
@@ -41,12 +42,12 @@ void Await(const std::stop_token& lost) {
 
 TEST_P(Conformance, HolderOfABrokenLockLearnsWhoBrokeItAndWhy) {
   Coordinator admin = Admin(fixture());
-  auto held = one().mutex("a").Lock({.wait = kLong});
-  auto other = one().mutex("b").Lock({.wait = kLong});
+  auto held = one().mutex("a").Lock({.wait = kPatience});
+  auto other = one().mutex("b").Lock({.wait = kPatience});
   ASSERT_OK(held);
   ASSERT_OK(other);
   EXPECT_OK(held->status());
-  ASSERT_OK(admin.BreakLock("a", held->token(), kReason, kLong));
+  ASSERT_OK(admin.BreakLock("a", held->token(), kReason, kPatience));
   Await(held->lost());
   ExpectBroken(held->status(), "a");
   EXPECT_OK(other->status()) << "other locks of the session stay valid";
@@ -57,30 +58,30 @@ TEST_P(Conformance, HolderOfABrokenLockLearnsWhoBrokeItAndWhy) {
 
 TEST_P(Conformance, BreakReasonReachesTheHolderUnchanged) {
   Coordinator admin = Admin(fixture());
-  auto held = one().mutex("a").Lock({.wait = kLong});
+  auto held = one().mutex("a").Lock({.wait = kPatience});
   ASSERT_OK(held);
   const std::string reason = std::string("\0\xff\n", 3) + std::string(253, 'r');
-  ASSERT_OK(admin.BreakLock("a", held->token(), reason, kLong));
+  ASSERT_OK(admin.BreakLock("a", held->token(), reason, kPatience));
   Await(held->lost());
   EXPECT_THAT(std::string(held->status().message()), HasSubstr("): " + reason));
 
-  auto again = one().mutex("a").Lock({.wait = kLong});
+  auto again = one().mutex("a").Lock({.wait = kPatience});
   ASSERT_OK(again);
-  ASSERT_OK(admin.BreakLock("a", again->token(), "", kLong));
+  ASSERT_OK(admin.BreakLock("a", again->token(), "", kPatience));
   Await(again->lost());
   EXPECT_THAT(std::string(again->status().message()), ::testing::EndsWith(")"));
 }
 
 TEST_P(Conformance, RevokingASharedLockOrPermitAffectsOnlyItsHolder) {
   Coordinator admin = Admin(fixture());
-  auto share = one().shared_mutex("a").LockShared({.wait = kLong});
-  auto other_reader = two().shared_mutex("a").LockShared({.wait = kLong});
-  auto permit = one().semaphore("s", 2).Acquire({.wait = kLong});
+  auto share = one().shared_mutex("a").LockShared({.wait = kPatience});
+  auto other_reader = two().shared_mutex("a").LockShared({.wait = kPatience});
+  auto permit = one().semaphore("s", 2).Acquire({.wait = kPatience});
   ASSERT_OK(share);
   ASSERT_OK(other_reader);
   ASSERT_OK(permit);
-  ASSERT_OK(admin.BreakLock("a", share->token(), kReason, kLong));
-  ASSERT_OK(admin.BreakLock("s", permit->token(), kReason, kLong));
+  ASSERT_OK(admin.BreakLock("a", share->token(), kReason, kPatience));
+  ASSERT_OK(admin.BreakLock("s", permit->token(), kReason, kPatience));
   Await(share->lost());
   Await(permit->lost());
   ExpectBroken(share->status(), "a");
@@ -90,10 +91,10 @@ TEST_P(Conformance, RevokingASharedLockOrPermitAffectsOnlyItsHolder) {
 
 TEST_P(Conformance, RevokingOneLockOfASetShowsInTheStatusOfItsGuardAndOfTheSet) {
   Coordinator admin = Admin(fixture());
-  const auto set = one().AcquireAll({{"a"}, {"b"}}, {.wait = kLong});
+  const auto set = one().AcquireAll({{"a"}, {"b"}}, {.wait = kPatience});
   ASSERT_OK(set);
   EXPECT_OK(set->status());
-  ASSERT_OK(admin.BreakLock("b", set->token(), kReason, kLong));
+  ASSERT_OK(admin.BreakLock("b", set->token(), kReason, kPatience));
   Await(set->lost());
   ExpectBroken(set->status(), "b");
   EXPECT_OK((*set)[0].status());
@@ -102,10 +103,10 @@ TEST_P(Conformance, RevokingOneLockOfASetShowsInTheStatusOfItsGuardAndOfTheSet) 
 
 TEST_P(Conformance, ElectionLeaderLearnsWhoBrokeItsLeadershipAndWhy) {
   Coordinator admin = Admin(fixture());
-  const auto lead = one().election("e").Campaign({.wait = kLong});
+  const auto lead = one().election("e").Campaign({.wait = kPatience});
   ASSERT_OK(lead);
   EXPECT_OK(lead->status());
-  ASSERT_OK(admin.BreakLeadership("e", lead->term(), kReason, kLong));
+  ASSERT_OK(admin.BreakLeadership("e", lead->term(), kReason, kPatience));
   Await(lead->lost());
   ExpectBroken(lead->status(), "the lead of e");
 }
@@ -113,13 +114,13 @@ TEST_P(Conformance, ElectionLeaderLearnsWhoBrokeItsLeadershipAndWhy) {
 TEST_P(Conformance, BrokenAttemptReportsWhoBrokeItAndWhy) {
   Coordinator admin = Admin(fixture());
   IdempotencyStore store = one().idempotency("s");
-  const auto alone = store.Begin("k", "f", {.wait = kLong});
-  const auto locked = store.Begin("l", "f", {.wait = kLong, .lock = "x"});
+  const auto alone = store.Begin("k", "f", {.wait = kPatience});
+  const auto locked = store.Begin("l", "f", {.wait = kPatience, .lock = "x"});
   ASSERT_OK(alone);
   ASSERT_OK(locked);
   EXPECT_OK(alone->attempt.status());
-  ASSERT_OK(admin.BreakAttempt("s", "k", alone->attempt.token(), kReason, kLong));
-  ASSERT_OK(admin.BreakLock("x", locked->attempt.token(), kReason, kLong));
+  ASSERT_OK(admin.BreakAttempt("s", "k", alone->attempt.token(), kReason, kPatience));
+  ASSERT_OK(admin.BreakLock("x", locked->attempt.token(), kReason, kPatience));
   Await(alone->attempt.lost());
   Await(locked->attempt.lost());
   ExpectBroken(alone->attempt.status(), "the attempt at k");
@@ -132,12 +133,12 @@ TEST_P(Conformance, OverdueAttemptReportsWhichSessionTookItOver) {
   constexpr absl::Duration kSoon = absl::Milliseconds(50);
   Coordinator next = fixture().Connect({.session = {.label = "next@host"}});
   IdempotencyStore store = one().idempotency("s");
-  const auto alone = store.Begin("k", "f", {.wait = kLong, .deadline = kSoon});
-  const auto locked = store.Begin("l", "f", {.wait = kLong, .deadline = kSoon, .lock = "x"});
+  const auto alone = store.Begin("k", "f", {.wait = kPatience, .deadline = kSoon});
+  const auto locked = store.Begin("l", "f", {.wait = kPatience, .deadline = kSoon, .lock = "x"});
   ASSERT_OK(alone);
   ASSERT_OK(locked);
-  const auto taken = next.idempotency("s").Begin("k", "f", {.wait = kLong});
-  const auto lock = next.mutex("x").Lock({.wait = kLong});
+  const auto taken = next.idempotency("s").Begin("k", "f", {.wait = kPatience});
+  const auto lock = next.mutex("x").Lock({.wait = kPatience});
   ASSERT_OK(taken);
   ASSERT_OK(lock);
   for (const auto* late : {&alone->attempt, &locked->attempt}) {
@@ -159,12 +160,12 @@ TEST_P(Conformance, ClosedOrEmptyHandlesReportFailedPrecondition) {
   const auto over = absl::StatusCode::kFailedPrecondition;
   absl::StatusOr<Session> session = one().OpenSession();
   ASSERT_OK(session);
-  const auto held = session->mutex("a").Lock({.wait = kLong});
-  const auto lead = session->election("e").Campaign({.wait = kLong});
+  const auto held = session->mutex("a").Lock({.wait = kPatience});
+  const auto lead = session->election("e").Campaign({.wait = kPatience});
   ASSERT_OK(held);
   ASSERT_OK(lead);
   EXPECT_OK(session->status());
-  ASSERT_OK(session->Close(kLong));
+  ASSERT_OK(session->Close(kPatience));
   EXPECT_EQ(session->status().code(), over);
   EXPECT_EQ(held->status(), session->status());
   EXPECT_EQ(lead->status(), session->status());

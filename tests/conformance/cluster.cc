@@ -3,6 +3,7 @@
 #include <gtest/gtest.h>
 
 #include "absl/strings/str_cat.h"
+#include "tests/support/patience.h"
 #include "tests/support/status.h"
 
 namespace tenure::conformance {
@@ -65,7 +66,7 @@ int Cluster::AwaitLeader(const std::function<bool(int)>& can_lead) {
       if (!running(i) || (can_lead && !can_lead(i))) continue;
       // A linearizable read waits for a leader that can serve.
       const absl::StatusOr<SessionList> read =
-          member(i).coordinator().ListSessions(0, 1, absl::Seconds(30));
+          member(i).coordinator().ListSessions(0, 1, kPatience);
       EXPECT_OK(read);
       if (!read.ok()) std::abort();
       Awaited<ClusterStatus> status;

@@ -31,16 +31,17 @@
 #include <vector>
 
 #include "tenure/coordinator.h"
+#include "tenure/loop.h"
 #include "tests/support/awaited.h"
 #include "tests/support/missing.h"
+#include "tests/support/patience.h"
 
 namespace tenure::conformance {
 
 using for_testing::Awaited;
 
-// A timeout and a TTL that are long enough never to expire in a passing test.
-inline constexpr absl::Duration kLong = absl::Seconds(20);
-inline constexpr std::int64_t kTtlNs = 20'000'000'000;
+// A TTL that is long enough never to expire in a passing test.
+inline constexpr std::int64_t kTtlNs = std::int64_t{kPatienceSeconds} * 1'000'000'000;
 
 // Optional features of a backend under test.
 enum class Capability {
@@ -207,7 +208,7 @@ class RawClient {
     for (int tries = 0;; ++tries) {
       const bool retry = !std::holds_alternative<RenewSession>(command.operation);
       Awaited<absl::StatusOr<Reply>> answer;
-      coordinator_.backend()->Call(command, {.timeout = absl::Seconds(20), .retry = retry},
+      coordinator_.backend()->Call(command, {.timeout = kPatience, .retry = retry},
                                    answer.Callback());
       absl::StatusOr<Reply> reply = answer.Get();
       if (reply.ok()) return *std::move(reply);
@@ -230,6 +231,13 @@ class RawClient {
   Coordinator coordinator_;
   InstanceKey key_;
 };
+
+// The time from `start` to the end of the lease. Unlike remaining(), it does not shrink while a
+// slow test runs.
+inline absl::Duration LeaseCountedFrom(Instant start, const Session& session) {
+  const absl::Duration remaining = session.remaining();
+  return remaining + absl::Nanoseconds(ReadMonotonicClocks().HolderElapsedNs(start));
+}
 
 // Predicts the InstanceKey (the session's secret) of the first session that a coordinator with this
 // seed opens. With it, a test can close that session from another client.

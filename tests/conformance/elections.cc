@@ -13,6 +13,7 @@
 #include "tenure/election.h"
 #include "tenure/errors.h"
 #include "tenure/session.h"
+#include "tests/support/patience.h"
 #include "tests/support/status.h"
 
 namespace tenure::conformance {
@@ -32,7 +33,7 @@ Leadership Win(Coordinator& coordinator, const std::string& value) {
 // Waits until the election "e" has `count` waiting candidates.
 void AwaitCandidates(Coordinator& coordinator, std::size_t count) {
   for (;;) {
-    const auto seen = coordinator.election("e").Describe(kLong);
+    const auto seen = coordinator.election("e").Describe(kPatience);
     ASSERT_OK(seen);
     if (seen->waiting == count) return;
   }
@@ -50,19 +51,19 @@ TEST_P(Conformance, NextCandidateIsElectedWhenTheLeaderResigns) {
   AwaitCandidates(one(), 1);
   EXPECT_FALSE(second.IsReady());
   const Revision term = first.term();
-  EXPECT_OK(first.Resign(kLong));
+  EXPECT_OK(first.Resign(kPatience));
   EXPECT_FALSE(first.Valid());
   const Lead next = second.Get();
   ASSERT_OK(next);
   EXPECT_GT(next->term(), term);
-  const auto seen = one().election("e").Describe(kLong);
+  const auto seen = one().election("e").Describe(kPatience);
   ASSERT_OK(seen);
   EXPECT_EQ(seen->leader.token, next->term());
   EXPECT_EQ(seen->leader.value, "two");
 }
 
 TEST_P(Conformance, ElectionAndLockWithTheSameNameAreIndependent) {
-  const absl::StatusOr<LockGuard> lock = one().mutex("e").Lock({.wait = kLong});
+  const absl::StatusOr<LockGuard> lock = one().mutex("e").Lock({.wait = kPatience});
   ASSERT_OK(lock);
   const Leadership lead = Win(one(), "");
   EXPECT_GT(lead.term(), lock->token()) << "tokens and terms share one sequence";
@@ -77,7 +78,7 @@ TEST_P(Conformance, HigherPriorityIsElectedFirst) {
                                  waits[i].Callback());
     AwaitCandidates(one(), i + 1);
   }
-  const auto seen = one().election("e").Describe(kLong);
+  const auto seen = one().election("e").Describe(kPatience);
   ASSERT_OK(seen);
   ASSERT_EQ(seen->candidates.size(), 3u);
   EXPECT_EQ(seen->candidates[0].value, "1");
@@ -90,7 +91,7 @@ TEST_P(Conformance, HigherPriorityIsElectedFirst) {
     for (const std::size_t later : {std::size_t{1}, std::size_t{2}, std::size_t{0}}) {
       EXPECT_TRUE(later != 0 || next == 0 || !waits[later].IsReady());
     }
-    EXPECT_OK(lead->Resign(kLong));
+    EXPECT_OK(lead->Resign(kPatience));
   }
 }
 
@@ -101,13 +102,13 @@ TEST_P(Conformance, LeaderHandsOverToTheChosenCandidate) {
     two().election("e").Campaign({.value = std::to_string(i)}, waits[i].Callback());
     AwaitCandidates(one(), i + 1);
   }
-  const auto seen = one().election("e").Describe(kLong);
+  const auto seen = one().election("e").Describe(kPatience);
   ASSERT_OK(seen);
   Candidate unknown = seen->candidates[1];
   unknown.campaign += 1000;
-  EXPECT_EQ(leader.HandOver(unknown, kLong).code(), absl::StatusCode::kNotFound);
+  EXPECT_EQ(leader.HandOver(unknown, kPatience).code(), absl::StatusCode::kNotFound);
   EXPECT_TRUE(leader.Valid());
-  EXPECT_OK(leader.HandOver(seen->candidates[1], kLong));
+  EXPECT_OK(leader.HandOver(seen->candidates[1], kPatience));
   EXPECT_FALSE(leader.Valid());
   const Lead next = waits[1].Get();
   ASSERT_OK(next);
@@ -123,17 +124,17 @@ TEST_P(Conformance, CampaignEndsOnCancelTimeoutOrInvalidArgument) {
   EXPECT_EQ(waiting.Get().status().code(), absl::StatusCode::kCancelled);
   const Lead late = two().election("e").Campaign({.wait = absl::Milliseconds(1)});
   EXPECT_FALSE(late.ok());
-  EXPECT_EQ(two().election("e").Campaign({.wait = -kLong}).status().code(),
+  EXPECT_EQ(two().election("e").Campaign({.wait = -kPatience}).status().code(),
             absl::StatusCode::kInvalidArgument);
-  EXPECT_EQ(two().election("e").Campaign({.wait = kLong, .priority = 256}).status().code(),
+  EXPECT_EQ(two().election("e").Campaign({.wait = kPatience, .priority = 256}).status().code(),
             absl::StatusCode::kInvalidArgument);
-  EXPECT_EQ(two().election("").Campaign({.wait = kLong}).status().code(),
+  EXPECT_EQ(two().election("").Campaign({.wait = kPatience}).status().code(),
             absl::StatusCode::kInvalidArgument);
 }
 
 TEST_P(Conformance, ObserverReportsEachChangeInOrder) {
   Observer observer = two().election("e").Observe();
-  const NewsOr first = observer.Next(kLong);
+  const NewsOr first = observer.Next(kPatience);
   ASSERT_OK(first);
   EXPECT_TRUE(first->initial);
   EXPECT_EQ(first->holder.session, 0u);
@@ -141,9 +142,9 @@ TEST_P(Conformance, ObserverReportsEachChangeInOrder) {
   EXPECT_EQ(nothing.status().code(), absl::StatusCode::kAborted) << nothing.status();
   {
     Leadership leader = Win(one(), "a");
-    EXPECT_OK(leader.Proclaim("b", kLong));
-    EXPECT_OK(leader.Proclaim("c", kLong));
-    EXPECT_OK(leader.Resign(kLong));
+    EXPECT_OK(leader.Proclaim("b", kPatience));
+    EXPECT_OK(leader.Proclaim("c", kPatience));
+    EXPECT_OK(leader.Resign(kPatience));
   }
   const ChangeKind kinds[] = {ChangeKind::kGranted, ChangeKind::kValue, ChangeKind::kValue,
                               ChangeKind::kReleased};
@@ -151,7 +152,7 @@ TEST_P(Conformance, ObserverReportsEachChangeInOrder) {
   Revision last = first->change.revision;
   Revision middle = 0;
   for (std::size_t i = 0; i < 4; ++i) {
-    const NewsOr news = observer.Next(kLong);
+    const NewsOr news = observer.Next(kPatience);
     ASSERT_OK(news);
     EXPECT_FALSE(news->initial);
     EXPECT_FALSE(news->gap);
@@ -164,22 +165,22 @@ TEST_P(Conformance, ObserverReportsEachChangeInOrder) {
   }
   // A second observer resumes from a revision that the first has reported.
   Observer later = one().election("e").Observe(middle);
-  const NewsOr again = later.Next(kLong);
+  const NewsOr again = later.Next(kPatience);
   ASSERT_OK(again);
   EXPECT_EQ(again->change.value, "c");
 }
 
 TEST_P(ConformanceWithOwnChanges, ObserverThatFallsFarBehindReportsAGapAndCatchesUp) {
   Observer observer = two().election("e").Observe();
-  ASSERT_OK(observer.Next(kLong));
+  ASSERT_OK(observer.Next(kPatience));
   Leadership leader = Win(one(), "0");
-  for (int i = 1; i <= 40; ++i) ASSERT_OK(leader.Proclaim(std::to_string(i), kLong));
-  const NewsOr news = observer.Next(kLong);
+  for (int i = 1; i <= 40; ++i) ASSERT_OK(leader.Proclaim(std::to_string(i), kPatience));
+  const NewsOr news = observer.Next(kPatience);
   ASSERT_OK(news);
   EXPECT_TRUE(news->gap);
   NewsOr last = news;
   while (last->holder.value != "40") {
-    last = observer.Next(kLong);
+    last = observer.Next(kPatience);
     ASSERT_OK(last);
     EXPECT_FALSE(last->gap);
   }
@@ -189,9 +190,9 @@ TEST_P(Conformance, DestroyingAnObserverCancelsItsPendingNext) {
   Awaited<NewsOr> waiting;
   {
     Observer observer = two().election("e").Observe();
-    ASSERT_OK(observer.Next(kLong));
+    ASSERT_OK(observer.Next(kPatience));
     observer.Next(absl::InfiniteDuration(), waiting.Callback());
-    EXPECT_EQ(observer.Next(kLong).status().code(), absl::StatusCode::kFailedPrecondition);
+    EXPECT_EQ(observer.Next(kPatience).status().code(), absl::StatusCode::kFailedPrecondition);
     EXPECT_FALSE(waiting.IsReady());
   }
   EXPECT_EQ(waiting.Get().status().code(), absl::StatusCode::kCancelled);
@@ -200,16 +201,17 @@ TEST_P(Conformance, DestroyingAnObserverCancelsItsPendingNext) {
 TEST_P(Conformance, ObserverMissesNoChangeAfterACancelledNext) {
   Leadership leader = Win(one(), "a");
   Observer observer = two().election("e").Observe();
-  ASSERT_OK(observer.Next(kLong));
+  ASSERT_OK(observer.Next(kPatience));
   std::stop_source stop;
   Awaited<NewsOr> waiting;
   observer.Next(absl::InfiniteDuration(), stop.get_token(), waiting.Callback());
   EXPECT_FALSE(waiting.IsReady());
   stop.request_stop();
   EXPECT_EQ(waiting.Get().status().code(), absl::StatusCode::kCancelled);
-  EXPECT_EQ(observer.Next(kLong, stop.get_token()).status().code(), absl::StatusCode::kCancelled);
-  EXPECT_OK(leader.Proclaim("b", kLong));
-  const NewsOr reported = observer.Next(kLong, std::stop_token());
+  EXPECT_EQ(observer.Next(kPatience, stop.get_token()).status().code(),
+            absl::StatusCode::kCancelled);
+  EXPECT_OK(leader.Proclaim("b", kPatience));
+  const NewsOr reported = observer.Next(kPatience, std::stop_token());
   ASSERT_OK(reported);
   EXPECT_EQ(reported->change.value, "b");
 }
@@ -224,7 +226,7 @@ TEST_P(Conformance, E2_LateResignOrProclaimDoesNotAffectTheSuccessor) {
   late.Get<LockReleased>(Resign{"e", term}, session, 2);
   EXPECT_EQ(late.Execute(Resign{"e", term}, session, 3).code, ReplyCode::kNotHeld);
   EXPECT_EQ(late.Execute(Proclaim{"e", term, "late"}, session, 4).code, ReplyCode::kNotHeld);
-  const auto seen = one().election("e").Describe(kLong);
+  const auto seen = one().election("e").Describe(kPatience);
   ASSERT_OK(seen);
   EXPECT_EQ(seen->leader.token, next.term());
   EXPECT_EQ(seen->leader.value, "next");
@@ -238,7 +240,7 @@ TEST_P(Conformance, E4_ResentCampaignGetsTheSameElectionTermAndIsNotQueued) {
   const Revision term = client.Get<LockGranted>(campaign, session, 1).token;
   EXPECT_EQ(client.Get<LockGranted>(campaign, session, 1).token, term);
   EXPECT_EQ(RawClient(two(), {1, 1}).Get<LockGranted>(campaign, session, 1).token, term);
-  const auto seen = one().election("e").Describe(kLong);
+  const auto seen = one().election("e").Describe(kPatience);
   ASSERT_OK(seen);
   EXPECT_EQ(seen->leader.token, term);
   EXPECT_EQ(seen->waiting, 0u);
@@ -250,7 +252,7 @@ TEST_P(Conformance, E5_SessionLossFiresLostOnceForTheLeaderAndFailsTheCandidate)
   Coordinator doomed = fixture().Connect({.seed = kSeed});
   absl::StatusOr<Session> session = doomed.OpenSession();
   ASSERT_OK(session);
-  Lead leader = session->election("e").Campaign({.wait = kLong});
+  Lead leader = session->election("e").Campaign({.wait = kPatience});
   ASSERT_OK(leader);
   Awaited<Lead> candidate;
   session->election("e").Campaign({}, candidate.Callback());
@@ -270,7 +272,7 @@ TEST_P(Conformance, E5_SessionLossFiresLostOnceForTheLeaderAndFailsTheCandidate)
   // Resigning does not fire lost().
   Leadership other = Win(two(), "");
   const std::stop_callback never(other.lost(), [&losses] { ++losses; });
-  EXPECT_OK(other.Resign(kLong));
+  EXPECT_OK(other.Resign(kPatience));
   EXPECT_EQ(losses, 1);
 }
 
@@ -316,7 +318,7 @@ TEST_P(Conformance, E5_ElectionRunFiresLostOnceOnSessionLossAndThenWinsAgain) {
           ++losses;
           lost.Callback()(1);
         });
-        const auto seen = one().election("e").Describe(kLong);
+        const auto seen = one().election("e").Describe(kPatience);
         ASSERT_OK(seen);
         EXPECT_EQ(seen->leader.token, leadership.term());
         leads.Callback()(seen->leader.session);
@@ -357,7 +359,7 @@ TEST_P(Conformance, CallbackElectionRunCampaignsAgainAfterEachLeadershipUntilSto
   Lead other = two().election("e").Campaign({.wait = absl::ZeroDuration()});
   EXPECT_EQ(other.status().code(), absl::StatusCode::kAborted)
       << "the second leadership is still held";
-  EXPECT_OK(kept.Resign(kLong));
+  EXPECT_OK(kept.Resign(kPatience));
   std::move(after_second)();
   EXPECT_OK(ran.Get());
   ASSERT_EQ(terms.size(), 3u);
@@ -371,34 +373,34 @@ TEST_P(Conformance, CallbackElectionRunCampaignsAgainAfterEachLeadershipUntilSto
 
 TEST_P(Conformance, EachElectionCallHasACallbackForm) {
   Awaited<Lead> won;
-  one().election("e").Campaign({.value = "a", .wait = kLong}, won.Callback());
+  one().election("e").Campaign({.value = "a", .wait = kPatience}, won.Callback());
   Lead leader = won.Get();
   ASSERT_OK(leader);
   EXPECT_EQ(leader->value(), "a");
   Awaited<absl::Status> proclaimed;
-  leader->Proclaim("b", kLong, proclaimed.Callback());
+  leader->Proclaim("b", kPatience, proclaimed.Callback());
   EXPECT_OK(proclaimed.Get());
   EXPECT_EQ(leader->value(), "b");
   Awaited<Lead> next;
   two().election("e").Campaign({.value = "c"}, next.Callback());
   AwaitCandidates(one(), 1);
   Awaited<absl::StatusOr<ElectionDescription>> described;
-  one().election("e").Describe(kLong, described.Callback());
+  one().election("e").Describe(kPatience, described.Callback());
   const auto seen = described.Get();
   ASSERT_OK(seen);
   Awaited<absl::Status> handed;
-  leader->HandOver(seen->candidates.at(0), kLong, handed.Callback());
+  leader->HandOver(seen->candidates.at(0), kPatience, handed.Callback());
   EXPECT_OK(handed.Get());
   EXPECT_FALSE(leader->Valid());
   Lead successor = next.Get();
   ASSERT_OK(successor);
   EXPECT_EQ(successor->value(), "c");
   Awaited<absl::Status> resigned;
-  successor->Resign(kLong, resigned.Callback());
+  successor->Resign(kPatience, resigned.Callback());
   EXPECT_OK(resigned.Get());
   Observer observer = two().election("e").Observe();
   Awaited<NewsOr> next_news;
-  observer.Next(kLong, next_news.Callback());
+  observer.Next(kPatience, next_news.Callback());
   const NewsOr news = next_news.Get();
   ASSERT_OK(news);
   EXPECT_EQ(news->holder.session, 0u);
@@ -407,16 +409,16 @@ TEST_P(Conformance, EachElectionCallHasACallbackForm) {
 TEST_P(Conformance, ListElectionsReturnsPagesInNameOrder) {
   std::vector<Lead> leads;
   for (const char* name : {"b", "a", "c"}) {
-    leads.push_back(one().election(name).Campaign({.value = name, .wait = kLong}));
+    leads.push_back(one().election(name).Campaign({.value = name, .wait = kPatience}));
     ASSERT_OK(leads.back());
   }
-  const auto page = two().ListElections("", 2, kLong);
+  const auto page = two().ListElections("", 2, kPatience);
   ASSERT_OK(page);
   ASSERT_EQ(page->elections.size(), 2u);
   EXPECT_EQ(page->elections[0].name, "a");
   EXPECT_TRUE(page->more);
   Awaited<absl::StatusOr<ElectionList>> next;
-  two().ListElections("b", 2, kLong, next.Callback());
+  two().ListElections("b", 2, kPatience, next.Callback());
   const auto rest = next.Get();
   ASSERT_OK(rest);
   ASSERT_EQ(rest->elections.size(), 1u);
@@ -442,16 +444,17 @@ TEST_P(Conformance, EmptyElectionHandlesRefuseAllCalls) {
 // A forked child's copy of a Leadership is invalid, and destroying the copy does not resign.
 TEST_P(Conformance, ForkedChildCannotUseOrResignTheParentsLeadership) {
   Coordinator third = fixture().Connect();
-  Lead leader = third.election("e").Campaign({.value = "parent", .wait = kLong});
+  Lead leader = third.election("e").Campaign({.value = "parent", .wait = kPatience});
   ASSERT_OK(leader);
   Observer observer = third.election("e").Observe();
-  ASSERT_OK(observer.Next(kLong));
+  ASSERT_OK(observer.Next(kPatience));
   const pid_t child = fork();
   if (child == 0) {
-    alarm(20);
+    alarm(kPatienceSeconds);
     const auto refused = absl::StatusCode::kFailedPrecondition;
     absl::Status proclaimed;
-    leader->Proclaim("child", kLong, [&](absl::Status status) { proclaimed = std::move(status); });
+    leader->Proclaim("child", kPatience,
+                     [&](absl::Status status) { proclaimed = std::move(status); });
     const bool answers = !leader->Valid() && proclaimed.code() == refused &&
                          leader->Proclaim("child").code() == refused &&
                          leader->HandOver(Candidate()).code() == refused &&
@@ -472,7 +475,7 @@ TEST_P(Conformance, ForkedChildCannotUseOrResignTheParentsLeadership) {
   EXPECT_TRUE(leader->Valid());
   EXPECT_EQ(two().election("e").Campaign({.wait = absl::ZeroDuration()}).status().code(),
             absl::StatusCode::kAborted);
-  EXPECT_OK(leader->Resign(kLong));
+  EXPECT_OK(leader->Resign(kPatience));
 }
 
 // E3: an unanswered renewal does not extend the lease.
@@ -480,7 +483,7 @@ TEST_P(ConformanceWithOutage, E3_LeadershipEndsAtItsOwnDeadlineDuringAnOutage) {
   Coordinator third = fixture().Connect();
   absl::StatusOr<Session> session = third.OpenSession({.ttl = GetParam().ShortTtl()});
   ASSERT_OK(session);
-  const Lead leader = session->election("e").Campaign({.wait = kLong});
+  const Lead leader = session->election("e").Campaign({.wait = kPatience});
   ASSERT_OK(leader);
   Awaited<int> lost;
   const std::stop_callback on_lost(leader->lost(), [&] { lost.Callback()(1); });
@@ -492,7 +495,7 @@ TEST_P(ConformanceWithOutage, E3_LeadershipEndsAtItsOwnDeadlineDuringAnOutage) {
 TEST_P(ConformanceWithLeaderKill, ElectionLeaderKeepsItsLeadershipWhenTheRaftLeaderDies) {
   Leadership leader = Win(one(), "a");
   Observer observer = two().election("e").Observe();
-  const NewsOr first = observer.Next(kLong);
+  const NewsOr first = observer.Next(kPatience);
   ASSERT_OK(first);
   EXPECT_EQ(first->holder.token, leader.term());
   Awaited<NewsOr> news;
@@ -502,19 +505,19 @@ TEST_P(ConformanceWithLeaderKill, ElectionLeaderKeepsItsLeadershipWhenTheRaftLea
   AwaitCandidates(one(), 1);
   fixture().KillLeader();
   EXPECT_TRUE(leader.Valid());
-  EXPECT_OK(leader.Proclaim("still a", kLong));
+  EXPECT_OK(leader.Proclaim("still a", kPatience));
   NewsOr reported = news.Get();
   ASSERT_OK(reported);
   EXPECT_EQ(reported->holder.value, "still a");
   const Revision term = leader.term();
-  EXPECT_OK(leader.Resign(kLong));
+  EXPECT_OK(leader.Resign(kPatience));
   const Lead next = candidate.Get();
   ASSERT_OK(next);
   EXPECT_GT(next->term(), term);
-  reported = observer.Next(kLong);
+  reported = observer.Next(kPatience);
   ASSERT_OK(reported);
   EXPECT_EQ(reported->change.kind, ChangeKind::kReleased);
-  reported = observer.Next(kLong);
+  reported = observer.Next(kPatience);
   ASSERT_OK(reported);
   EXPECT_EQ(reported->holder.value, "b");
 }

@@ -9,6 +9,7 @@
 #include "gmock/gmock.h"
 #include "tenure/mutex.h"
 #include "tenure/session.h"
+#include "tests/support/patience.h"
 #include "tests/support/status.h"
 
 namespace tenure::conformance {
@@ -27,12 +28,12 @@ void HoldersAndWaitersOutlive(Coordinator& one, Coordinator& two,
   change_leader();
   EXPECT_TRUE(held->Valid());
   EXPECT_FALSE(held->lost().stop_requested());
-  const absl::StatusOr<LockDescription> seen = two.mutex("a").Inspect(kLong);
+  const absl::StatusOr<LockDescription> seen = two.mutex("a").Inspect(kPatience);
   ASSERT_OK(seen);
   EXPECT_EQ(seen->holder.token, token);
   EXPECT_EQ(seen->holder.value, "still mine");
   EXPECT_FALSE(waited.IsReady());
-  EXPECT_OK(held->Unlock(kLong));
+  EXPECT_OK(held->Unlock(kPatience));
   const Guard next = waited.Get();
   ASSERT_OK(next);
   EXPECT_GT(next->token(), token);
@@ -61,7 +62,7 @@ TEST_P(ConformanceWithLeaderKill, LockWaitersKeepTheirQueueOrderWhenTheRaftLeade
   }
   fixture().KillLeader();
   Revision last = held->token();
-  ASSERT_OK(held->Unlock(kLong));
+  ASSERT_OK(held->Unlock(kPatience));
   for (std::size_t i = 0; i < kWaiters; ++i) {
     Guard next = waits[i].Get();
     ASSERT_OK(next);
@@ -69,7 +70,7 @@ TEST_P(ConformanceWithLeaderKill, LockWaitersKeepTheirQueueOrderWhenTheRaftLeade
     last = next->token();
     for (std::size_t j = i + 1; j < kWaiters; ++j)
       EXPECT_FALSE(waits[j].IsReady()) << i << " " << j;
-    ASSERT_OK(next->Unlock(kLong));
+    ASSERT_OK(next->Unlock(kPatience));
   }
 }
 
@@ -85,12 +86,12 @@ TEST_P(ConformanceWithLeaderKill, LockStaysExclusiveWhileTheLeaderDies) {
     threads.emplace_back([&, t] {
       Mutex mutex = (t % 2 == 0 ? one() : two()).mutex("counter");
       for (int i = 0; i < kRounds; ++i) {
-        Guard guard = mutex.Lock({.wait = absl::Seconds(30)});
+        Guard guard = mutex.Lock({.wait = kPatience});
         ASSERT_OK(guard);
         EXPECT_EQ(inside.fetch_add(1), 0);
         if (counter.fetch_add(1) == kThreads * kRounds / 2) halfway.Callback()(1);
         inside.fetch_sub(1);
-        EXPECT_OK(guard->Unlock(kLong));
+        EXPECT_OK(guard->Unlock(kPatience));
       }
     });
   }
@@ -129,7 +130,7 @@ TEST_P(ConformanceWithLeaderKill, L2_NextRaftLeaderExpiresTheSessionOfACrashedHo
   const SessionId session = dead.Get<SessionOpened>(OpenSession{1'000'000'000, "dead"}).session;
   const Revision token = dead.Get<LockGranted>(AcquireLock{"a", 0, ""}, session, 1).token;
   fixture().KillLeader();
-  const Guard next = one().mutex("a").Lock({.wait = absl::Seconds(30)});
+  const Guard next = one().mutex("a").Lock({.wait = kPatience});
   ASSERT_OK(next);
   EXPECT_GT(next->token(), token);
 }

@@ -12,6 +12,7 @@
 #include "tenure/errors.h"
 #include "tenure/mutex.h"
 #include "tenure/session.h"
+#include "tests/support/patience.h"
 #include "tests/support/status.h"
 
 namespace tenure::conformance {
@@ -28,7 +29,7 @@ TEST_P(Conformance, EachCallHasACallbackForm) {
 
   Mutex mutex = session->mutex("a");
   Awaited<Guard> locked;
-  mutex.Lock({.wait = kLong, .value = "v"}, locked.Callback());
+  mutex.Lock({.wait = kPatience, .value = "v"}, locked.Callback());
   Guard guard = locked.Get();
   ASSERT_OK(guard);
   Awaited<Guard> tried;
@@ -36,31 +37,31 @@ TEST_P(Conformance, EachCallHasACallbackForm) {
   EXPECT_EQ(tried.Get().status().code(), absl::StatusCode::kAborted);
 
   Awaited<absl::StatusOr<LockDescription>> inspected;
-  mutex.Inspect(kLong, inspected.Callback());
+  mutex.Inspect(kPatience, inspected.Callback());
   const absl::StatusOr<LockDescription> seen = inspected.Get();
   ASSERT_OK(seen);
   EXPECT_EQ(seen->holder.token, guard->token());
 
   Awaited<absl::StatusOr<LockList>> locks;
-  two().ListLocks("", 10, kLong, locks.Callback());
+  two().ListLocks("", 10, kPatience, locks.Callback());
   const absl::StatusOr<LockList> listed = locks.Get();
   ASSERT_OK(listed);
   ASSERT_EQ(listed->locks.size(), 1u);
   EXPECT_EQ(listed->locks[0].name, "a");
   Awaited<absl::StatusOr<SessionList>> sessions;
-  two().ListSessions(0, 10, kLong, sessions.Callback());
+  two().ListSessions(0, 10, kPatience, sessions.Callback());
   const absl::StatusOr<SessionList> all = sessions.Get();
   ASSERT_OK(all);
   EXPECT_EQ(all->sessions.size(), 2u);
   Awaited<absl::StatusOr<ClusterStatus>> status;
-  one().Status(kLong, status.Callback());
+  one().Status(kPatience, status.Callback());
   EXPECT_OK(status.Get());
 
   Awaited<absl::Status> unlocked;
-  guard->Unlock(kLong, unlocked.Callback());
+  guard->Unlock(kPatience, unlocked.Callback());
   EXPECT_OK(unlocked.Get());
   Awaited<absl::Status> closed;
-  session->Close(kLong, closed.Callback());
+  session->Close(kPatience, closed.Callback());
   EXPECT_OK(closed.Get());
   EXPECT_EQ(session->state(), SessionState::kClosed);
 }
@@ -75,9 +76,9 @@ TEST_P(Conformance, CallbacksMayStartCallsButNotBlock) {
       {}, [this, notify = blocked.Callback(), then = done.Callback()](Guard guard) mutable {
         notify(two().mutex("b").Lock().status());
         ASSERT_OK(guard);
-        guard->Unlock(kLong, std::move(then));
+        guard->Unlock(kPatience, std::move(then));
       });
-  ASSERT_OK(held->Unlock(kLong));
+  ASSERT_OK(held->Unlock(kPatience));
   EXPECT_EQ(blocked.Get().code(), absl::StatusCode::kFailedPrecondition);
   EXPECT_OK(done.Get());
 }
@@ -91,7 +92,7 @@ TEST_P(Conformance, EmptyHandlesRefuseAllCalls) {
   EXPECT_EQ(Session().Close().code(), refused);
   EXPECT_EQ(LockGuard().Unlock().code(), refused);
   Awaited<absl::StatusOr<LockList>> listed;
-  Coordinator().ListLocks("", 1, kLong, listed.Callback());
+  Coordinator().ListLocks("", 1, kPatience, listed.Callback());
   EXPECT_EQ(listed.Get().status().code(), refused);
   EXPECT_FALSE(Session().Valid());
   EXPECT_FALSE(LockGuard().Valid());
@@ -101,11 +102,11 @@ TEST_P(Conformance, EmptyHandlesRefuseAllCalls) {
 
 TEST_P(Conformance, OversizedNamesValuesAndLabelsAreRefused) {
   const auto with_name = [this](std::size_t bytes) {
-    return one().mutex(std::string(bytes, 'n')).Lock({.wait = kLong}).status().code();
+    return one().mutex(std::string(bytes, 'n')).Lock({.wait = kPatience}).status().code();
   };
   const auto with_value = [this](std::size_t bytes) {
     const Guard guard =
-        one().mutex("value").Lock({.wait = kLong, .value = std::string(bytes, 'v')});
+        one().mutex("value").Lock({.wait = kPatience, .value = std::string(bytes, 'v')});
     return guard.status().code();
   };
   const auto with_label = [this](std::size_t bytes) {
@@ -123,7 +124,7 @@ TEST_P(Conformance, OversizedNamesValuesAndLabelsAreRefused) {
   EXPECT_EQ(one().mutex(std::string(513, 'n')).Inspect().status().code(),
             absl::StatusCode::kInvalidArgument);
   // A name may contain any bytes.
-  EXPECT_OK(one().mutex(std::string("\0\xff/ \n", 5)).Lock({.wait = kLong}));
+  EXPECT_OK(one().mutex(std::string("\0\xff/ \n", 5)).Lock({.wait = kPatience}));
   // The refused requests have created no lock.
   const absl::StatusOr<LockList> locks = two().ListLocks();
   ASSERT_OK(locks);
@@ -144,9 +145,10 @@ TEST_P(Conformance, InvalidWaitsAndTtlsAreRefused) {
 TEST_P(Conformance, GrantedTtlIsClampedToTheClustersMinimumAndMaximum) {
   RawClient client(one(), {3, 4});
   EXPECT_EQ(client.Get<SessionOpened>(OpenSession{1'000'000, "short"}).ttl_ns, 1'000'000'000);
+  const Instant asked = ReadMonotonicClocks();
   const absl::StatusOr<Session> longest = one().OpenSession({.ttl = absl::Hours(10)});
   ASSERT_OK(longest);
-  EXPECT_GT(longest->remaining(), absl::Seconds(10));
+  EXPECT_GT(LeaseCountedFrom(asked, *longest), absl::Seconds(10));
   EXPECT_LT(longest->remaining(), absl::Seconds(60));
 }
 
@@ -159,11 +161,11 @@ TEST_P(Conformance, ForkedChildCannotUseOrReleaseTheParentsLock) {
   absl::StatusOr<Session> session = third.OpenSession();
   ASSERT_OK(session);
   Mutex mutex = session->mutex("a");
-  Guard guard = mutex.Lock({.wait = kLong});
+  Guard guard = mutex.Lock({.wait = kPatience});
   ASSERT_OK(guard);
   const pid_t child = fork();
   if (child == 0) {
-    alarm(20);
+    alarm(kPatienceSeconds);
     const auto refused = absl::StatusCode::kFailedPrecondition;
     const bool answers =
         !guard->Valid() && !session->Valid() && mutex.Lock().status().code() == refused &&
@@ -183,7 +185,7 @@ TEST_P(Conformance, ForkedChildCannotUseOrReleaseTheParentsLock) {
   EXPECT_TRUE(WEXITSTATUS(status) == 0) << "status " << status;
   EXPECT_TRUE(guard->Valid());
   EXPECT_EQ(two().mutex("a").TryLock().status().code(), absl::StatusCode::kAborted);
-  EXPECT_OK(guard->Unlock(kLong));
+  EXPECT_OK(guard->Unlock(kPatience));
 }
 
 }  // namespace

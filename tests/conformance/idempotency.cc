@@ -11,6 +11,7 @@
 #include "gmock/gmock.h"
 #include "tenure/errors.h"
 #include "tenure/session.h"
+#include "tests/support/patience.h"
 #include "tests/support/sanitized.h"
 #include "tests/support/status.h"
 
@@ -21,7 +22,7 @@ using Text = absl::StatusOr<std::string>;
 
 // Begins an attempt, and expects that it starts.
 Begun Start(Coordinator& coordinator, const std::string& key, BeginOptions options = {}) {
-  if (options.wait == absl::ZeroDuration()) options.wait = kLong;
+  if (options.wait == absl::ZeroDuration()) options.wait = kPatience;
   absl::StatusOr<Begun> begun = coordinator.idempotency("s").Begin(key, "f", std::move(options));
   EXPECT_OK(begun);
   if (!begun.ok()) return {};
@@ -57,7 +58,7 @@ TEST_P(Conformance, SameKeyInDifferentScopesIsIndependent) {
   EXPECT_EQ(*one().idempotency("t").Execute("k", "g", [](Attempt&) -> Text { return "in t"; }),
             "in t");
   Awaited<absl::StatusOr<OperationList>> list;
-  two().idempotency("s").List("", 10, kLong, list.Callback());
+  two().idempotency("s").List("", 10, kPatience, list.Callback());
   const auto listed = list.Get();
   ASSERT_OK(listed);
   ASSERT_EQ(listed->operations.size(), 1u);
@@ -94,11 +95,11 @@ TEST_P(Conformance, I1_ExecutorWhoseAttemptWasTakenOverCannotStoreAnything) {
   const Begun next = Start(two(), "k");
   EXPECT_GT(next.attempt.token(), late.attempt.token());
   EXPECT_EQ(next.attempt.number(), 2u);
-  EXPECT_EQ(late.attempt.Checkpoint("x", kLong).code(), absl::StatusCode::kAborted);
-  const absl::Status refused = late.attempt.Complete("late", kLong);
+  EXPECT_EQ(late.attempt.Checkpoint("x", kPatience).code(), absl::StatusCode::kAborted);
+  const absl::Status refused = late.attempt.Complete("late", kPatience);
   EXPECT_EQ(refused.code(), absl::StatusCode::kAborted);
   EXPECT_EQ(KindOf(refused), ErrorKind::kRefused);
-  EXPECT_EQ(one().idempotency("s").Get("k", kLong)->state, OperationState::kInProgress);
+  EXPECT_EQ(one().idempotency("s").Get("k", kPatience)->state, OperationState::kInProgress);
 }
 
 // I2: the key of a crashed executor becomes free only when its session ends.
@@ -116,7 +117,7 @@ TEST_P(Conformance, I2_KeyOfACrashedExecutorIsTakenOverWhenItsSessionEnds) {
   EXPECT_EQ(now->progress.holder.token, token);
   EXPECT_EQ(now->progress.holder.label, "dead");
   Awaited<absl::StatusOr<Begun>> waiting;
-  two().idempotency("s").Begin("k", "f", {.wait = absl::Seconds(60)}, waiting.Callback());
+  two().idempotency("s").Begin("k", "f", {.wait = kPatience}, waiting.Callback());
   dead.Get<SessionClosed>(CloseSession{}, session);
   absl::StatusOr<Begun> next = waiting.Get();
   ASSERT_OK(next);
@@ -170,7 +171,7 @@ TEST_P(Conformance, I4_OutcomeIsForgottenAfterItsRetention) {
   short_lived("kept", absl::Hours(1));
   short_lived("forgotten", absl::Seconds(1));
   const auto state = [&](const std::string& key) {
-    const auto seen = two().idempotency("s").Get(key, kLong);
+    const auto seen = two().idempotency("s").Get(key, kPatience);
     EXPECT_OK(seen);
     return seen.ok() ? seen->state : OperationState::kFailed;
   };
@@ -202,7 +203,7 @@ TEST_P(Conformance, CallbackExecuteRunsTheOperationOnce) {
                                  impatient.Callback());
   EXPECT_EQ(impatient.Get().status().code(), absl::StatusCode::kAborted);
   Awaited<Text> second;
-  two().idempotency("s").Execute("k", "f", never, {.wait = kLong}, second.Callback());
+  two().idempotency("s").Execute("k", "f", never, {.wait = kPatience}, second.Callback());
   std::move(finish)("receipt");
   EXPECT_EQ(*first.Get(), "receipt");
   EXPECT_EQ(*second.Get(), "receipt");
@@ -210,7 +211,7 @@ TEST_P(Conformance, CallbackExecuteRunsTheOperationOnce) {
 
   const auto answered = [&](const std::string& key, auto fn) {
     Awaited<Text> answer;
-    one().idempotency("s").Execute(key, "f", std::move(fn), {.wait = kLong}, answer.Callback());
+    one().idempotency("s").Execute(key, "f", std::move(fn), {.wait = kPatience}, answer.Callback());
     return answer.Get();
   };
   const absl::Status busy = absl::UnavailableError("the bank is down");
@@ -235,7 +236,7 @@ TEST_P(Conformance, CallbackExecuteRunsTheOperationOnce) {
 // result that could not be stored must be reported as uncertain.
 TEST_P(Conformance, OperationThatRanButWasNotStoredReportsUncertain) {
   const Text late = one().idempotency("s").Execute("k", "f", [&](Attempt& attempt) -> Text {
-    EXPECT_OK(two().BreakAttempt("s", "k", attempt.token(), "stuck", kLong));
+    EXPECT_OK(two().BreakAttempt("s", "k", attempt.token(), "stuck", kPatience));
     return "charged";
   });
   EXPECT_EQ(KindOf(late.status()), ErrorKind::kUncertain) << late.status();
@@ -259,65 +260,66 @@ TEST_P(Conformance, I6_NextAttemptGetsTheLastCheckpoint) {
   {
     Begun first = Start(one(), "k");
     EXPECT_EQ(first.attempt.recovery_point(), "");
-    EXPECT_OK(first.attempt.Checkpoint("charged", kLong));
-    EXPECT_OK(first.attempt.Checkpoint("charged, mailed", kLong));
-    EXPECT_OK(first.attempt.Extend(absl::Minutes(1), kLong));
+    EXPECT_OK(first.attempt.Checkpoint("charged", kPatience));
+    EXPECT_OK(first.attempt.Checkpoint("charged, mailed", kPatience));
+    EXPECT_OK(first.attempt.Extend(absl::Minutes(1), kPatience));
   }  // the Attempt's destructor abandons the attempt
   Begun second = Start(two(), "k");
   EXPECT_EQ(second.attempt.recovery_point(), "charged, mailed");
   EXPECT_EQ(second.attempt.number(), 2u);
-  EXPECT_OK(second.attempt.Complete("done", kLong));
-  EXPECT_EQ(*two().idempotency("s").Wait("k", {.wait = kLong})->result, "done");
+  EXPECT_OK(second.attempt.Complete("done", kPatience));
+  EXPECT_EQ(*two().idempotency("s").Wait("k", {.wait = kPatience})->result, "done");
 }
 
 TEST_P(Conformance, CompletedAttemptRefusesASecondOutcome) {
   Begun begun = Start(one(), "k");
-  EXPECT_OK(begun.attempt.Complete("done", kLong));
-  EXPECT_EQ(begun.attempt.Complete("again", kLong).code(), absl::StatusCode::kAborted);
-  EXPECT_EQ(begun.attempt.Fail(absl::NotFoundError("x"), kLong).code(), absl::StatusCode::kAborted);
+  EXPECT_OK(begun.attempt.Complete("done", kPatience));
+  EXPECT_EQ(begun.attempt.Complete("again", kPatience).code(), absl::StatusCode::kAborted);
+  EXPECT_EQ(begun.attempt.Fail(absl::NotFoundError("x"), kPatience).code(),
+            absl::StatusCode::kAborted);
   begun = Begun();  // destroying the attempt keeps the outcome too
-  EXPECT_EQ(*two().idempotency("s").Wait("k", {.wait = kLong})->result, "done");
+  EXPECT_EQ(*two().idempotency("s").Wait("k", {.wait = kPatience})->result, "done");
 }
 
 TEST_P(Conformance, OversizedResponseIsRefusedAndTheAttemptStaysOpen) {
   Begun begun = Start(one(), "k");
-  EXPECT_EQ(begun.attempt.Complete(std::string(70'000, 'x'), kLong).code(),
+  EXPECT_EQ(begun.attempt.Complete(std::string(70'000, 'x'), kPatience).code(),
             absl::StatusCode::kInvalidArgument);
   // X2: a response too large for one message between members must not block later commands.
-  EXPECT_EQ(begun.attempt.Complete(std::string(5 << 20, 'x'), kLong).code(),
+  EXPECT_EQ(begun.attempt.Complete(std::string(5 << 20, 'x'), kPatience).code(),
             absl::StatusCode::kInvalidArgument);
-  EXPECT_EQ(begun.attempt.Checkpoint(std::string(5'000, 'x'), kLong).code(),
+  EXPECT_EQ(begun.attempt.Checkpoint(std::string(5'000, 'x'), kPatience).code(),
             absl::StatusCode::kInvalidArgument);
   EXPECT_EQ(begun.attempt.Fail(absl::OkStatus()).code(), absl::StatusCode::kInvalidArgument);
-  EXPECT_OK(begun.attempt.Complete(std::string(60'000, 'x'), kLong));
+  EXPECT_OK(begun.attempt.Complete(std::string(60'000, 'x'), kPatience));
 }
 
 TEST_P(Conformance, BeginRefusesInvalidKeysFingerprintsScopesAndDurations) {
   IdempotencyStore store = one().idempotency("s");
   for (const absl::Status& status :
-       {store.Begin("", "f", {.wait = kLong}).status(),
-        store.Begin(std::string(1000, 'k'), "f", {.wait = kLong}).status(),
-        store.Begin("k", std::string(1000, 'f'), {.wait = kLong}).status(),
+       {store.Begin("", "f", {.wait = kPatience}).status(),
+        store.Begin(std::string(1000, 'k'), "f", {.wait = kPatience}).status(),
+        store.Begin("k", std::string(1000, 'f'), {.wait = kPatience}).status(),
         store.Begin("k", "f", {.deadline = absl::ZeroDuration()}).status(),
-        store.Begin("k", "f", {.wait = -kLong}).status(),
-        store.Begin("k", "f", {.wait = kLong, .retention = absl::ZeroDuration()}).status(),
-        one().idempotency(std::string("a\0b", 3)).Begin("k", "f", {.wait = kLong}).status(),
-        one().idempotency(std::string(1000, 's')).Begin("k", "f", {.wait = kLong}).status()}) {
+        store.Begin("k", "f", {.wait = -kPatience}).status(),
+        store.Begin("k", "f", {.wait = kPatience, .retention = absl::ZeroDuration()}).status(),
+        one().idempotency(std::string("a\0b", 3)).Begin("k", "f", {.wait = kPatience}).status(),
+        one().idempotency(std::string(1000, 's')).Begin("k", "f", {.wait = kPatience}).status()}) {
     EXPECT_EQ(status.code(), absl::StatusCode::kInvalidArgument) << status;
   }
-  EXPECT_EQ(store.Get("k", kLong)->state, OperationState::kAbsent);
+  EXPECT_EQ(store.Get("k", kPatience)->state, OperationState::kAbsent);
 }
 
 TEST_P(Conformance, WaitReturnsTheOutcomeWithoutStartingAnAttempt) {
   IdempotencyStore store = two().idempotency("s");
-  EXPECT_EQ(store.Wait("k", {.wait = kLong}).status().code(), absl::StatusCode::kNotFound);
+  EXPECT_EQ(store.Wait("k", {.wait = kPatience}).status().code(), absl::StatusCode::kNotFound);
   Begun begun = Start(one(), "k");
   const auto none = store.Wait("k", {.wait = absl::ZeroDuration()});
   EXPECT_EQ(none.status().code(), absl::StatusCode::kAborted);
   EXPECT_EQ(KindOf(none.status()), ErrorKind::kRefused);
   Awaited<absl::StatusOr<StoredOutcome>> waiting;
   store.Wait("k", {}, waiting.Callback());
-  EXPECT_OK(begun.attempt.Fail(absl::NotFoundError("no such account"), kLong));
+  EXPECT_OK(begun.attempt.Fail(absl::NotFoundError("no such account"), kPatience));
   const auto outcome = waiting.Get();
   ASSERT_OK(outcome);
   EXPECT_EQ(outcome->result.status(), absl::NotFoundError("no such account"));
@@ -332,9 +334,9 @@ TEST_P(Conformance, LargeOutcomeReachesAllWaiters) {
   Begun begun = Start(one(), "k");
   std::vector<Awaited<absl::StatusOr<Begun>>> waiting(kWaiting);
   for (auto& one_more : waiting) {
-    two().idempotency("s").Begin("k", "f", {.wait = absl::Minutes(2)}, one_more.Callback());
+    two().idempotency("s").Begin("k", "f", {.wait = absl::Hours(1)}, one_more.Callback());
   }
-  EXPECT_OK(begun.attempt.Complete(large, kLong));
+  EXPECT_OK(begun.attempt.Complete(large, kPatience));
   for (auto& one_more : waiting) {
     const absl::StatusOr<Begun> answer = one_more.Get();
     ASSERT_OK(answer);
@@ -367,11 +369,11 @@ TEST_P(Conformance, WaitingBeginEndsOnTimeoutOrCancel) {
 TEST_P(Conformance, ForgetDeletesAStoredOutcomeSoThatTheKeyCanBeUsedAgain) {
   IdempotencyStore store = one().idempotency("s");
   Begun begun = Start(one(), "k");
-  EXPECT_EQ(store.Forget("k", kLong).code(), absl::StatusCode::kFailedPrecondition);
-  EXPECT_OK(begun.attempt.Complete("first", kLong));
-  EXPECT_OK(store.Forget("k", kLong));
-  EXPECT_OK(store.Forget("k", kLong));
-  EXPECT_EQ(store.Get("k", kLong)->state, OperationState::kAbsent);
+  EXPECT_EQ(store.Forget("k", kPatience).code(), absl::StatusCode::kFailedPrecondition);
+  EXPECT_OK(begun.attempt.Complete("first", kPatience));
+  EXPECT_OK(store.Forget("k", kPatience));
+  EXPECT_OK(store.Forget("k", kPatience));
+  EXPECT_EQ(store.Get("k", kPatience)->state, OperationState::kAbsent);
   EXPECT_EQ(
       *two().idempotency("s").Execute("k", "other", [](Attempt&) -> Text { return "second"; }),
       "second");
@@ -380,24 +382,24 @@ TEST_P(Conformance, ForgetDeletesAStoredOutcomeSoThatTheKeyCanBeUsedAgain) {
 TEST_P(Conformance, ClosingTheSessionInvalidatesItsAttemptAndFreesTheKey) {
   absl::StatusOr<Session> session = one().OpenSession();
   ASSERT_OK(session);
-  absl::StatusOr<Begun> begun = session->idempotency("s").Begin("k", "f", {.wait = kLong});
+  absl::StatusOr<Begun> begun = session->idempotency("s").Begin("k", "f", {.wait = kPatience});
   ASSERT_OK(begun);
   ASSERT_EQ(begun->state, Begun::State::kStarted);
   EXPECT_TRUE(begun->attempt.Valid());
-  EXPECT_OK(session->Close(kLong));
+  EXPECT_OK(session->Close(kPatience));
   EXPECT_FALSE(begun->attempt.Valid());
-  EXPECT_EQ(begun->attempt.Complete("late", kLong).code(), absl::StatusCode::kAborted);
+  EXPECT_EQ(begun->attempt.Complete("late", kPatience).code(), absl::StatusCode::kAborted);
   EXPECT_EQ(Start(two(), "k").attempt.number(), 2u);
 }
 
 TEST_P(Conformance, AttemptBegunWithALockHoldsThatLockUnderTheAttemptsToken) {
-  const BeginOptions with_x = {.wait = kLong, .lock = "x", .value = "me"};
+  const BeginOptions with_x = {.wait = kPatience, .lock = "x", .value = "me"};
   Begun begun = Start(one(), "k", with_x);
-  const auto seen = two().mutex("x").Inspect(kLong);
+  const auto seen = two().mutex("x").Inspect(kPatience);
   ASSERT_OK(seen);
   EXPECT_EQ(seen->holder.token, begun.attempt.token());
   EXPECT_EQ(seen->holder.value, "me");
-  EXPECT_EQ(two().idempotency("s").Get("k", kLong)->lock, "x");
+  EXPECT_EQ(two().idempotency("s").Get("k", kPatience)->lock, "x");
   const auto other = two().idempotency("s").Begin("l", "f", {.lock = "x"});
   ASSERT_OK(other);
   EXPECT_EQ(other->state, Begun::State::kInProgress) << "a different key waits for the same lock";
@@ -410,10 +412,10 @@ TEST_P(Conformance, AttemptBegunWithALockHoldsThatLockUnderTheAttemptsToken) {
   // attempt.
   Awaited<absl::StatusOr<Begun>> same, another;
   two().idempotency("s").Begin("k", "f", with_x, same.Callback());
-  while (two().mutex("x").Inspect(kLong)->waiting < 1) {
+  while (two().mutex("x").Inspect(kPatience)->waiting < 1) {
   }
   two().idempotency("s").Begin("l", "f", with_x, another.Callback());
-  EXPECT_OK(begun.attempt.Complete("done", kLong));
+  EXPECT_OK(begun.attempt.Complete("done", kPatience));
   const absl::StatusOr<Begun> found = same.Get();
   ASSERT_OK(found);
   ASSERT_EQ(found->state, Begun::State::kDone);
@@ -425,10 +427,10 @@ TEST_P(Conformance, AttemptBegunWithALockHoldsThatLockUnderTheAttemptsToken) {
   // An attempt whose lock is broken cannot complete.
   Awaited<int> lost;
   const std::stop_callback on_lost(started->attempt.lost(), [&] { lost.Callback()(1); });
-  EXPECT_OK(one().BreakLock("x", started->attempt.token(), "stuck", kLong));
+  EXPECT_OK(one().BreakLock("x", started->attempt.token(), "stuck", kPatience));
   lost.Get();
   EXPECT_FALSE(started->attempt.Valid());
-  EXPECT_EQ(started->attempt.Complete("late", kLong).code(), absl::StatusCode::kAborted);
+  EXPECT_EQ(started->attempt.Complete("late", kPatience).code(), absl::StatusCode::kAborted);
   EXPECT_EQ(*one().idempotency("s").Execute("l", "f",
                                             [&](Attempt& attempt) -> Text {
                                               EXPECT_EQ(attempt.number(), 2u);
@@ -436,7 +438,7 @@ TEST_P(Conformance, AttemptBegunWithALockHoldsThatLockUnderTheAttemptsToken) {
                                                         absl::StatusCode::kAborted);
                                               return "by the second";
                                             },
-                                            {.wait = kLong, .lock = "x"}),
+                                            {.wait = kPatience, .lock = "x"}),
             "by the second");
   EXPECT_OK(two().mutex("x").TryLock());
 }
@@ -445,12 +447,12 @@ TEST_P(ConformanceWithLeaderKill, AttemptAndItsLockSurviveTheRaftLeadersDeath) {
   Begun begun = Start(one(), "k", {.lock = "x"});
   Awaited<absl::StatusOr<Begun>> waiting;
   two().idempotency("s").Begin("l", "f", {.wait = absl::Hours(1), .lock = "x"}, waiting.Callback());
-  while (one().mutex("x").Inspect(kLong)->waiting < 1) {
+  while (one().mutex("x").Inspect(kPatience)->waiting < 1) {
   }
   fixture().KillLeader();
   EXPECT_TRUE(begun.attempt.Valid());
   EXPECT_EQ(two().mutex("x").TryLock().status().code(), absl::StatusCode::kAborted);
-  EXPECT_OK(begun.attempt.Complete("whole", kLong));
+  EXPECT_OK(begun.attempt.Complete("whole", kPatience));
   const absl::StatusOr<Begun> waited = waiting.Get();
   ASSERT_OK(waited);
   ASSERT_EQ(waited->state, Begun::State::kStarted);
@@ -463,14 +465,14 @@ TEST_P(ConformanceWithLeaderKill, StoredOutcomeAndRunningAttemptSurviveTheRaftLe
   const auto run = [&runs](Attempt&) -> Text { return "run " + std::to_string(++runs); };
   EXPECT_EQ(*one().idempotency("s").Execute("done", "f", run), "run 1");
   Begun begun = Start(one(), "begun");
-  EXPECT_OK(begun.attempt.Checkpoint("half", kLong));
+  EXPECT_OK(begun.attempt.Checkpoint("half", kPatience));
   Awaited<absl::StatusOr<Begun>> waiting;
   two().idempotency("s").Begin("begun", "f", {.wait = absl::Hours(1)}, waiting.Callback());
   fixture().KillLeader();
   EXPECT_EQ(*two().idempotency("s").Execute("done", "f", run), "run 1");
   EXPECT_EQ(runs, 1);
   EXPECT_TRUE(begun.attempt.Valid());
-  EXPECT_OK(begun.attempt.Complete("whole", kLong));
+  EXPECT_OK(begun.attempt.Complete("whole", kPatience));
   const absl::StatusOr<Begun> waited = waiting.Get();
   ASSERT_OK(waited);
   ASSERT_EQ(waited->state, Begun::State::kDone);

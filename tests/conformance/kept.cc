@@ -11,6 +11,7 @@
 #include "tenure/awaitable.h"
 #include "tenure/kept_locks.h"
 #include "tenure/lock_set.h"
+#include "tests/support/patience.h"
 #include "tests/support/status.h"
 
 namespace tenure::conformance {
@@ -20,7 +21,7 @@ constexpr KeptLocksOptions kKeepForEver = {.keep = absl::InfiniteDuration()};
 
 // Takes the lock and keeps it. Returns its token.
 Revision UseAndKeep(const KeptLocks& locks, const std::string& name) {
-  absl::StatusOr<LockGuard> guard = locks.Lock(name, {.wait = kLong});
+  absl::StatusOr<LockGuard> guard = locks.Lock(name, {.wait = kPatience});
   EXPECT_OK(guard);
   if (!guard.ok()) return 0;
   const Revision token = guard->token();
@@ -44,7 +45,7 @@ TEST_P(Conformance, KeptLockIsReusedInEachFormUntilAGuardIsDestroyed) {
   const KeptLocks locks(one(), kKeepForEver);
   const Revision token = UseAndKeep(locks, "a");
   EXPECT_EQ(UseAndKeep(locks, "a"), token);
-  EXPECT_EQ(two().mutex("a").Inspect(kLong)->holder.token, token);
+  EXPECT_EQ(two().mutex("a").Inspect(kPatience)->holder.token, token);
   for (const bool coroutine : {false, true}) {
     Awaited<absl::StatusOr<LockGuard>> answer;
     coroutine ? void(LockInCoroutine(locks, answer.Callback()))
@@ -60,33 +61,33 @@ TEST_P(Conformance, KeptLockIsReusedInEachFormUntilAGuardIsDestroyed) {
 TEST_P(Conformance, KeptLockGoesToAWaiterAfterKeepAtTheLatest) {
   const KeptLocks locks(one(), {.keep = absl::Milliseconds(100)});
   const Revision token = UseAndKeep(locks, "a");
-  EXPECT_GT(two().mutex("a").Lock({.wait = kLong}).value_or(LockGuard()).token(), token);
+  EXPECT_GT(two().mutex("a").Lock({.wait = kPatience}).value_or(LockGuard()).token(), token);
 }
 
 TEST_P(ConformanceWithHints, WaitersOfEachKindFreeKeptLocks) {
   const KeptLocks locks(one(), kKeepForEver);
   for (const char* const name : {"plain", "shared", "first", "second", "attempt"})
     UseAndKeep(locks, name);
-  EXPECT_OK(two().mutex("plain").Lock({.wait = kLong}));
-  EXPECT_OK(two().shared_mutex("shared").LockShared({.wait = kLong}));
-  EXPECT_OK(two().AcquireAll({{"first"}, {"second"}}, {.wait = kLong}));
-  EXPECT_OK(two().idempotency("s").Begin("k", "", {.wait = kLong, .lock = "attempt"}));
+  EXPECT_OK(two().mutex("plain").Lock({.wait = kPatience}));
+  EXPECT_OK(two().shared_mutex("shared").LockShared({.wait = kPatience}));
+  EXPECT_OK(two().AcquireAll({{"first"}, {"second"}}, {.wait = kPatience}));
+  EXPECT_OK(two().idempotency("s").Begin("k", "", {.wait = kPatience, .lock = "attempt"}));
 }
 
 TEST_P(ConformanceWithHints, ContendedFiresForAnEarlierWaiterAndForTheNextInTheQueue) {
-  absl::StatusOr<LockGuard> first = one().mutex("a").Lock({.wait = kLong});
-  const absl::StatusOr<LockGuard> unwanted = one().mutex("b").Lock({.wait = kLong});
+  absl::StatusOr<LockGuard> first = one().mutex("a").Lock({.wait = kPatience});
+  const absl::StatusOr<LockGuard> unwanted = one().mutex("b").Lock({.wait = kPatience});
   ASSERT_OK(first);
   Awaited<absl::StatusOr<LockGuard>> second, third;
   const auto await_waiters = [&](std::uint64_t count) {
-    while (two().mutex("a").Inspect(kLong).value().waiting != count) continue;
+    while (two().mutex("a").Inspect(kPatience).value().waiting != count) continue;
   };
   one().mutex("a").Lock({}, second.Callback());
   await_waiters(1);
   two().mutex("a").Lock({}, third.Callback());
   await_waiters(2);
   AwaitContended(*first);
-  EXPECT_OK(first->Unlock(kLong));
+  EXPECT_OK(first->Unlock(kPatience));
   AwaitContended(second.Get().value());
   EXPECT_OK(third.Get());
   EXPECT_FALSE(unwanted->contended().stop_requested());
@@ -97,7 +98,7 @@ TEST_P(ConformanceWithHintsAndFailover, WaiterFreesAKeptLockAfterAChangeOfLeader
   const Revision token = UseAndKeep(locks, "a");
   Has(Capability::kLeaderKill) ? fixture().KillLeader() : fixture().DeposeLeader();
   EXPECT_EQ(UseAndKeep(locks, "a"), token);
-  EXPECT_OK(two().mutex("a").Lock({.wait = kLong}));
+  EXPECT_OK(two().mutex("a").Lock({.wait = kPatience}));
 }
 
 TEST_P(Conformance, KeepersCountExactly) {
@@ -109,7 +110,7 @@ TEST_P(Conformance, KeepersCountExactly) {
   for (int thread = 0; thread < 4; ++thread) {
     threads.emplace_back([&, &locks = keepers[thread % 2]] {
       for (int i = 0; i < each; ++i) {
-        absl::StatusOr<LockGuard> guard = locks.Lock("counter", {.wait = kLong});
+        absl::StatusOr<LockGuard> guard = locks.Lock("counter", {.wait = kPatience});
         ASSERT_OK(guard);
         const int seen = count;
         std::this_thread::yield();

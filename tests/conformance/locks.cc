@@ -13,8 +13,10 @@
 #include "tenure/fencing.h"
 #include "tenure/mutex.h"
 #include "tenure/session.h"
+#include "tests/support/patience.h"
 #include "tests/support/sanitized.h"
 #include "tests/support/status.h"
+#include "tests/support/watch.h"
 
 namespace tenure::conformance {
 namespace {
@@ -84,7 +86,7 @@ TEST_P(Conformance, DestroyedGuardReleasesTheLock) {
     const Guard held = one().mutex("a").Lock();
     ASSERT_OK(held);
   }
-  EXPECT_OK(two().mutex("a").Lock({.wait = absl::Seconds(20)}));
+  EXPECT_OK(two().mutex("a").Lock({.wait = kPatience}));
 }
 
 // A wait that the cluster never answers returns kUnavailable instead of kAborted. So this wait is
@@ -105,7 +107,7 @@ TEST_P(Conformance, L14_TimedOutWaiterIsNotGrantedTheLock) {
     EXPECT_FALSE(two().mutex("a").Lock({.wait = absl::Milliseconds(20)}).ok());
   }
   ASSERT_OK(held->Unlock());
-  EXPECT_OK(one().mutex("a").Lock({.wait = absl::Seconds(20)}));
+  EXPECT_OK(one().mutex("a").Lock({.wait = kPatience}));
 }
 
 TEST_P(Conformance, CancelEndsTheWait) {
@@ -119,7 +121,7 @@ TEST_P(Conformance, CancelEndsTheWait) {
   EXPECT_EQ(two().mutex("a").Lock({.cancel = stop.get_token()}).status().code(),
             absl::StatusCode::kCancelled);
   ASSERT_OK(held->Unlock());
-  EXPECT_OK(one().mutex("a").Lock({.wait = absl::Seconds(20)}));
+  EXPECT_OK(one().mutex("a").Lock({.wait = kPatience}));
 }
 
 // L20: each release grants the lock to one waiter, and wakes no other.
@@ -170,6 +172,8 @@ TEST_P(SteadyConformance, L14_L20_TenThousandWaitersAreServedInOrderWhileHalfCan
     std::vector<Revision> tokens;
     std::size_t cancelled = 0;
     std::size_t others = 0;
+
+    std::size_t answers() const { return granted.size() + cancelled + others; }
   };
   const auto seen = std::make_shared<Seen>();
   Awaited<int> all;
@@ -189,11 +193,11 @@ TEST_P(SteadyConformance, L14_L20_TenThousandWaitersAreServedInOrderWhileHalfCan
                  } else {
                    ++seen->others;
                  }
-                 if (seen->granted.size() + seen->cancelled + seen->others == count) done(1);
+                 if (seen->answers() == count) done(1);
                });  // the guard unlocks when the callback returns
   }
   for (;;) {
-    const absl::StatusOr<LockDescription> lock = two().mutex("a").Inspect(absl::Seconds(20));
+    const absl::StatusOr<LockDescription> lock = two().mutex("a").Inspect(kPatience);
     ASSERT_OK(lock);
     if (lock->waiting == count) break;
   }
@@ -202,6 +206,10 @@ TEST_P(SteadyConformance, L14_L20_TenThousandWaitersAreServedInOrderWhileHalfCan
   });
   holder.Get<SessionClosed>(CloseSession{}, session);
   leaving.join();
+  EXPECT_TRUE(process::EventuallyReaches(count, [&seen] {
+    const std::lock_guard<std::mutex> lock(seen->mutex);
+    return seen->answers();
+  }));
   all.Get();
   const std::lock_guard<std::mutex> lock(seen->mutex);
   EXPECT_EQ(seen->others, 0u);
@@ -212,8 +220,7 @@ TEST_P(SteadyConformance, L14_L20_TenThousandWaitersAreServedInOrderWhileHalfCan
   std::size_t stayed = 0;
   for (const std::size_t i : seen->granted) stayed += i % 2 == 0 ? 1 : 0;
   EXPECT_EQ(stayed, count / 2) << "each remaining waiter is granted once";
-  EXPECT_OK(two().mutex("a").Lock({.wait = absl::Seconds(20)}))
-      << "a cancelled waiter holds the lock";
+  EXPECT_OK(two().mutex("a").Lock({.wait = kPatience})) << "a cancelled waiter holds the lock";
 }
 
 TEST_P(Conformance, MovingAGuardTransfersItsLockAndReleasesTheOldOne) {
@@ -227,10 +234,10 @@ TEST_P(Conformance, MovingAGuardTransfersItsLockAndReleasesTheOldOne) {
   moved = *std::move(b);  // releases "a"
   EXPECT_EQ(moved.name(), "b");
   EXPECT_EQ(moved.token(), token);
-  EXPECT_OK(two().mutex("a").Lock({.wait = absl::Seconds(20)}));
+  EXPECT_OK(two().mutex("a").Lock({.wait = kPatience}));
   EXPECT_EQ(two().mutex("b").TryLock().status().code(), absl::StatusCode::kAborted);
   moved = LockGuard();
-  EXPECT_OK(two().mutex("b").Lock({.wait = absl::Seconds(20)}));
+  EXPECT_OK(two().mutex("b").Lock({.wait = kPatience}));
 }
 
 TEST_P(Conformance, InspectShowsHolderAndQueue) {
@@ -302,11 +309,11 @@ TEST_P(Conformance, StatusCountsSessionsAndLocks) {
 TEST_P(Conformance, HoldLimitPassesALockAndATermOn) {
   constexpr absl::Duration kLimit = absl::Milliseconds(50);
   LockGuard hung = one().mutex("a").Lock({.hold_limit = kLimit}).value();
-  EXPECT_OK(two().mutex("a").Lock({.wait = kLong}));
+  EXPECT_OK(two().mutex("a").Lock({.wait = kPatience}));
   EXPECT_TRUE(!hung.Valid() && hung.lost().stop_requested());
-  EXPECT_TRUE(absl::IsNotFound(hung.Unlock(kLong)));
+  EXPECT_TRUE(absl::IsNotFound(hung.Unlock(kPatience)));
   const Leadership term = one().election("e").Campaign({.hold_limit = kLimit}).value();
-  EXPECT_OK(two().election("e").Campaign({.wait = kLong}));
+  EXPECT_OK(two().election("e").Campaign({.wait = kPatience}));
   EXPECT_TRUE(absl::IsAborted(term.Extend()));
 }
 

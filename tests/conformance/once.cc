@@ -7,6 +7,7 @@
 #include "tenure/fencing.h"
 #include "tenure/mutex.h"
 #include "tenure/session.h"
+#include "tests/support/patience.h"
 #include "tests/support/status.h"
 
 namespace tenure::conformance {
@@ -40,7 +41,7 @@ TEST_P(Conformance, L10_RepeatedUnlockDoesNotReleaseALaterGrant) {
   const SessionId session = client.Get<SessionOpened>(OpenSession{kTtlNs, "a"}).session;
   const Revision token = client.Get<LockGranted>(AcquireLock{"a", 0, ""}, session, 1).token;
   client.Get<LockReleased>(ReleaseLock{"a", token}, session, 2);
-  const Guard next = two().mutex("a").Lock({.wait = absl::Seconds(20)});
+  const Guard next = two().mutex("a").Lock({.wait = kPatience});
   ASSERT_OK(next);
   // First a resend of the same command, then a new command with the old token.
   client.Get<LockReleased>(ReleaseLock{"a", token}, session, 2);
@@ -69,7 +70,7 @@ TEST_P(Conformance, T14_CancelBeforeItsAcquireLeavesTheLockFree) {
   const SessionId session = client.Get<SessionOpened>(OpenSession{kTtlNs, "a"}).session;
   client.Get<WaitCancelled>(CancelWait{1}, session, 2);
   client.Get<WaitCancelled>(AcquireLock{"a", kWaitForever, ""}, session, 1);
-  EXPECT_OK(two().mutex("a").Lock({.wait = absl::Seconds(20)}));
+  EXPECT_OK(two().mutex("a").Lock({.wait = kPatience}));
 }
 
 // L9: a gate that has seen the successor's token refuses the stale holder.
@@ -79,13 +80,13 @@ TEST_P(Conformance, L9_FencingGateRefusesAHolderWhoseSessionEnded) {
   Coordinator third = fixture().Connect({.seed = kSeed});
   absl::StatusOr<Session> session = third.OpenSession();
   ASSERT_OK(session);
-  const Guard late = session->mutex("a").Lock({.wait = absl::Seconds(20)});
+  const Guard late = session->mutex("a").Lock({.wait = kPatience});
   ASSERT_OK(late);
   EXPECT_OK(gate.Admit(late->token()));
   EXPECT_OK(gate.Admit(late->token())) << "the same token may be admitted repeatedly";
   // The cluster ends the holder's session, and the holder writes without checking Valid().
   RawClient(two(), FirstKey(kSeed)).Get<SessionClosed>(CloseSession{}, session->id());
-  const Guard next = two().mutex("a").Lock({.wait = absl::Seconds(20)});
+  const Guard next = two().mutex("a").Lock({.wait = kPatience});
   ASSERT_OK(next);
   EXPECT_OK(gate.Admit(next->token()));
   const absl::Status stale = gate.Admit(late->token());

@@ -9,6 +9,7 @@
 #include "tenure/observer.h"
 #include "tenure/semaphore.h"
 #include "tenure/session.h"
+#include "tests/support/patience.h"
 #include "tests/support/status.h"
 
 namespace tenure::conformance {
@@ -19,15 +20,15 @@ TEST_P(Conformance, ListHoldersPagesThroughTheLocksAndSharersOfAPrefix) {
   std::vector<std::pair<std::string, Revision>> expected, listed;
   for (const std::string name : {"p", "p/a", "p/s", "p/s", "p/s", "p/z", "q"}) {
     absl::StatusOr<LockGuard> guard =
-        name == "p/s" ? one().semaphore(name, 6).Acquire({.permits = 2, .wait = kLong})
-                      : one().mutex(name).Lock({.wait = kLong});
+        name == "p/s" ? one().semaphore(name, 6).Acquire({.permits = 2, .wait = kPatience})
+                      : one().mutex(name).Lock({.wait = kPatience});
     ASSERT_OK(guard);
     if (name.starts_with("p/")) expected.emplace_back(name, guard->token());
     guards.push_back(*std::move(guard));
   }
   HolderQuery query{.name = "p/", .by_prefix = true, .limit = 2};
   for (const bool more : {true, true, false}) {
-    const absl::StatusOr<HolderList> page = two().ListHolders(query, kLong);
+    const absl::StatusOr<HolderList> page = two().ListHolders(query, kPatience);
     ASSERT_OK(page);
     ASSERT_EQ(page->more, more);
     EXPECT_GE(page->revision, guards.back().token());
@@ -40,29 +41,29 @@ TEST_P(Conformance, ListHoldersPagesThroughTheLocksAndSharersOfAPrefix) {
   EXPECT_EQ(listed, expected);
 
   Awaited<absl::StatusOr<HolderList>> answer;
-  two().ListHolders({.name = "p/s"}, kLong, answer.Callback());
+  two().ListHolders({.name = "p/s"}, kPatience, answer.Callback());
   const absl::StatusOr<HolderList> sharers = answer.Get();
   ASSERT_OK(sharers);
   ASSERT_EQ(sharers->holders.size(), 3u);
   EXPECT_EQ(sharers->holders[2].holder.permits, 2u);
   EXPECT_EQ(sharers->holders[2].seat, 4u);
-  EXPECT_EQ(two().ListHolders({}, kLong).status().code(), absl::StatusCode::kInvalidArgument);
+  EXPECT_EQ(two().ListHolders({}, kPatience).status().code(), absl::StatusCode::kInvalidArgument);
 }
 
 TEST_P(Conformance, PrefixObserverReportsEachGrantOfASetAndNothingOutsideItsPrefix) {
-  absl::StatusOr<Session> session = two().OpenSession({.ttl = kLong});
+  absl::StatusOr<Session> session = two().OpenSession({.ttl = kPatience});
   ASSERT_OK(session);
   Observer waiting = session->ObservePrefix("p/");
-  const absl::StatusOr<News> initial = waiting.Next(kLong);
+  const absl::StatusOr<News> initial = waiting.Next(kPatience);
   ASSERT_OK(initial);
   EXPECT_TRUE(initial->initial);
   Awaited<absl::StatusOr<News>> pending;
-  waiting.Next(kLong, pending.Callback());
+  waiting.Next(kPatience, pending.Callback());
   // This round trip also gives the observer time to begin its wait.
-  const absl::StatusOr<LockGuard> outside = session->mutex("p").Lock({.wait = kLong});
+  const absl::StatusOr<LockGuard> outside = session->mutex("p").Lock({.wait = kPatience});
   ASSERT_OK(outside);
   const absl::StatusOr<LockSetGuard> set =
-      one().AcquireAll({{"p/1"}, {"p/2"}, {"q"}}, {.wait = kLong});
+      one().AcquireAll({{"p/1"}, {"p/2"}, {"q"}}, {.wait = kPatience});
   ASSERT_OK(set);
 
   const auto expect = [](const absl::StatusOr<News>& news, ChangeKind kind, const char* lock,
@@ -78,16 +79,16 @@ TEST_P(Conformance, PrefixObserverReportsEachGrantOfASetAndNothingOutsideItsPref
   expect(pending.Get(), ChangeKind::kGranted, "p/1", set->token(), true);
   expect(waiting.Next(absl::ZeroDuration()), ChangeKind::kGranted, "p/2", set->token(), false);
 
-  absl::StatusOr<LockGuard> permits = one().semaphore("p/s", 3).Acquire({.wait = kLong});
+  absl::StatusOr<LockGuard> permits = one().semaphore("p/s", 3).Acquire({.wait = kPatience});
   ASSERT_OK(permits);
   const Revision token = permits->token();
-  ASSERT_OK(permits->Unlock(kLong));
+  ASSERT_OK(permits->Unlock(kPatience));
   Observer resumed = two().ObservePrefix("p/", waiting.revision());
-  absl::StatusOr<News> granted = resumed.Next(kLong);
+  absl::StatusOr<News> granted = resumed.Next(kPatience);
   if (granted.ok() && !Has(Capability::kOwnChanges)) granted->more = true;  // it may come later
   expect(granted, ChangeKind::kGranted, "p/s", token, true);
-  expect(resumed.Next(kLong), ChangeKind::kReleased, "p/s", token, false);
-  EXPECT_EQ(two().ObservePrefix("").Next(kLong).status().code(),
+  expect(resumed.Next(kPatience), ChangeKind::kReleased, "p/s", token, false);
+  EXPECT_EQ(two().ObservePrefix("").Next(kPatience).status().code(),
             absl::StatusCode::kInvalidArgument);
 }
 

@@ -10,6 +10,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <functional>
+#include <future>
 #include <memory>
 #include <string>
 #include <utility>
@@ -26,6 +27,7 @@
 #include "tests/support/sanitized.h"
 #include "tests/support/status.h"
 #include "tests/support/transports.h"
+#include "tests/support/watch.h"
 
 namespace tenure::conformance {
 namespace {
@@ -129,6 +131,10 @@ TEST_P(RemoteConformance, ThousandsOfObserversInAStalledClientAllGetTheChange) {
     }
     return all;
   };
+  const auto await_answers = [&answers](Awaited<int> all) {
+    EXPECT_TRUE(process::EventuallyReaches(kObservers, [&answers] { return answers.load(); }));
+    all.Get();
+  };
   const auto await_waits = [&](std::uint64_t wanted) {
     for (std::uint64_t waits = wanted + 1; waits != wanted;) {
       const absl::StatusOr<SessionList> sessions =
@@ -138,19 +144,19 @@ TEST_P(RemoteConformance, ThousandsOfObserversInAStalledClientAllGetTheChange) {
       for (const SessionDescription& session : sessions->sessions) waits += session.waits;
     }
   };
-  ask([](const News& news) { EXPECT_TRUE(news.initial); }).Get();
+  await_answers(ask([](const News& news) { EXPECT_TRUE(news.initial); }));
   Awaited<int> all = ask([&value](const News& news) {
     EXPECT_FALSE(news.gap);
     EXPECT_EQ(news.change.value, value);
   });
   await_waits(kObservers);
-  Awaited<int> resume;
-  two().backend()->loop().Post([resume]() mutable { resume.Get(); });
+  std::promise<void> resume;
+  two().backend()->loop().Post([resumed = resume.get_future().share()] { resumed.wait(); });
   const absl::StatusOr<Leadership> leader = one().election("e").Campaign(value);
   ASSERT_OK(leader);
   await_waits(0);
-  resume.Callback()(1);
-  all.Get();
+  resume.set_value();
+  await_answers(all);
 }
 
 // Lacks kLeaderCut, because this process cannot partition its own sockets. The tests in

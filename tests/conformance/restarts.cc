@@ -13,6 +13,7 @@
 #include "tenure/mutex.h"
 #include "tenure/semaphore.h"
 #include "tenure/session.h"
+#include "tests/support/patience.h"
 #include "tests/support/status.h"
 
 namespace tenure::conformance {
@@ -28,16 +29,16 @@ std::vector<Revision> AcquireOneOfEach(Coordinator& client) {
     tokens.push_back(guard->token());
     EXPECT_GE(guard->fence(), tokens.front());
   };
-  take(client.mutex("a").Lock({.wait = kLong}));
-  take(client.shared_mutex("shared").LockShared({.wait = kLong}));
-  take(client.semaphore("permits", 2).Acquire({.wait = kLong}));
-  const auto set = client.AcquireAll({{"a"}, {"b"}}, {.wait = kLong});
+  take(client.mutex("a").Lock({.wait = kPatience}));
+  take(client.shared_mutex("shared").LockShared({.wait = kPatience}));
+  take(client.semaphore("permits", 2).Acquire({.wait = kPatience}));
+  const auto set = client.AcquireAll({{"a"}, {"b"}}, {.wait = kPatience});
   EXPECT_OK(set);
   if (set.ok()) tokens.push_back(set->token());
-  const auto lead = client.election("e").Campaign({.wait = kLong});
+  const auto lead = client.election("e").Campaign({.wait = kPatience});
   EXPECT_OK(lead);
   if (lead.ok()) tokens.push_back(lead->term());
-  const auto begun = client.idempotency("s").Begin("key", "f", {.wait = kLong});
+  const auto begun = client.idempotency("s").Begin("key", "f", {.wait = kPatience});
   EXPECT_OK(begun);
   if (begun.ok()) tokens.push_back(begun->attempt.token());
   EXPECT_TRUE(std::is_sorted(tokens.begin(), tokens.end()));
@@ -66,8 +67,8 @@ TEST_P(ConformanceWithRestart, HoldersLoseTheirLocksAfterTheClusterRestartsWitho
   Coordinator old = fixture().Connect();
   absl::StatusOr<Session> session = old.OpenSession({.ttl = absl::Seconds(2)});
   ASSERT_OK(session);
-  Guard held = session->mutex("a").Lock({.wait = kLong});
-  Guard implicit = old.mutex("b").Lock({.wait = kLong});
+  Guard held = session->mutex("a").Lock({.wait = kPatience});
+  Guard implicit = old.mutex("b").Lock({.wait = kPatience});
   ASSERT_OK(held);
   ASSERT_OK(implicit);
   const Revision last = implicit->token();
@@ -77,20 +78,21 @@ TEST_P(ConformanceWithRestart, HoldersLoseTheirLocksAfterTheClusterRestartsWitho
   const bool found = fixture().Restart();
 
   Coordinator client = fixture().Connect();
-  const Guard taken = client.mutex("a").Lock({.wait = kLong});
+  const Guard taken = client.mutex("a").Lock({.wait = kPatience});
   ASSERT_OK(taken);
   lost.Get();
   EXPECT_FALSE(held->Valid());
   EXPECT_EQ(session->state(), SessionState::kExpired);
-  EXPECT_EQ(held->Unlock(kLong).code(), absl::StatusCode::kNotFound);
-  EXPECT_EQ(session->mutex("c").Lock({.wait = kLong}).status().code(),
+  EXPECT_EQ(held->Unlock(kPatience).code(), absl::StatusCode::kNotFound);
+  EXPECT_EQ(session->mutex("c").Lock({.wait = kPatience}).status().code(),
             absl::StatusCode::kFailedPrecondition);
   EXPECT_TRUE(taken->Valid());
 
   // The implicit session is reopened once the client has noticed its loss.
-  Guard again = old.mutex("c").Lock({.wait = kLong});
+  Guard again = old.mutex("c").Lock({.wait = kPatience});
   if (found) {
-    if (absl::IsFailedPrecondition(again.status())) again = old.mutex("c").Lock({.wait = kLong});
+    if (absl::IsFailedPrecondition(again.status()))
+      again = old.mutex("c").Lock({.wait = kPatience});
     ASSERT_OK(again);
     EXPECT_GT(again->token(), last);
     EXPECT_FALSE(implicit->Valid());

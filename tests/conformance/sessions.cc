@@ -13,7 +13,9 @@
 #include "tenure/awaitable.h"
 #include "tenure/mutex.h"
 #include "tenure/session.h"
+#include "tests/support/patience.h"
 #include "tests/support/status.h"
+#include "tests/support/watch.h"
 
 namespace tenure::conformance {
 namespace {
@@ -30,6 +32,7 @@ int Threads() {
 }
 
 TEST_P(Conformance, SessionsOfOneCoordinatorAreIndependent) {
+  const Instant asked = ReadMonotonicClocks();
   absl::StatusOr<Session> a = one().OpenSession();
   absl::StatusOr<Session> b = one().OpenSession();
   ASSERT_OK(a);
@@ -37,7 +40,7 @@ TEST_P(Conformance, SessionsOfOneCoordinatorAreIndependent) {
   EXPECT_NE(a->id(), b->id());
   EXPECT_EQ(a->state(), SessionState::kSafe);
   EXPECT_TRUE(a->Valid());
-  EXPECT_GT(a->remaining(), absl::Seconds(1));
+  EXPECT_GT(LeaseCountedFrom(asked, *a), absl::Seconds(1));
   EXPECT_LT(a->remaining(), absl::Seconds(10));
   const Guard held = a->mutex("a").Lock();
   ASSERT_OK(held);
@@ -141,8 +144,8 @@ TEST_P(Conformance, CloseReleasesAllLocksAndEndsAllWaits) {
   EXPECT_EQ(session->mutex("a").Lock().status().code(), absl::StatusCode::kFailedPrecondition);
   EXPECT_EQ(a->Unlock().code(), absl::StatusCode::kNotFound);
   EXPECT_OK(session->Close()) << "a second Close() succeeds";
-  EXPECT_OK(two().mutex("a").Lock({.wait = absl::Seconds(20)}));
-  EXPECT_OK(two().mutex("b").Lock({.wait = absl::Seconds(20)}));
+  EXPECT_OK(two().mutex("a").Lock({.wait = kPatience}));
+  EXPECT_OK(two().mutex("b").Lock({.wait = kPatience}));
 }
 
 TEST_P(Conformance, GuardKeepsItsSessionOpenUntilTheGuardIsDestroyed) {
@@ -153,7 +156,7 @@ TEST_P(Conformance, GuardKeepsItsSessionOpenUntilTheGuardIsDestroyed) {
   *session = Session();
   EXPECT_TRUE(held->Valid()) << "the guard keeps the session open";
   *held = LockGuard();
-  EXPECT_OK(two().mutex("a").Lock({.wait = absl::Seconds(20)}));
+  EXPECT_OK(two().mutex("a").Lock({.wait = kPatience}));
 }
 
 TEST_P(Conformance, MutexAndGuardStillWorkAfterTheirCoordinatorIsDestroyed) {
@@ -174,7 +177,7 @@ TEST_P(Conformance, UnrenewedSessionExpiresAndItsLockGoesToTheWaiter) {
   const SessionId session = dead.Get<SessionOpened>(OpenSession{ttl_ns, "dead"}).session;
   const Revision token = dead.Get<LockGranted>(AcquireLock{"a", 0, ""}, session, 1).token;
   EXPECT_FALSE(one().mutex("a").TryLock().ok());
-  const Guard next = one().mutex("a").Lock({.wait = absl::Seconds(30)});
+  const Guard next = one().mutex("a").Lock({.wait = kPatience});
   ASSERT_OK(next);
   EXPECT_GT(next->token(), token);
   EXPECT_EQ(dead.Execute(RenewSession{1}, session).code, ReplyCode::kSessionEnded);
@@ -229,7 +232,7 @@ TEST_P(Conformance, ImplicitSessionIsReopenedAfterItsLoss) {
   ASSERT_OK(seen);
   RawClient(two(), FirstKey(kSeed)).Get<SessionClosed>(CloseSession{}, seen->holder.session);
   lost.Get();
-  const Guard again = third.mutex("a").Lock({.wait = absl::Seconds(20)});
+  const Guard again = third.mutex("a").Lock({.wait = kPatience});
   ASSERT_OK(again);
   EXPECT_FALSE(held->Valid());
   EXPECT_TRUE(again->Valid());
@@ -239,7 +242,7 @@ TEST_P(Conformance, ConcurrentFirstCallsOfACoordinatorShareOneImplicitSession) {
   std::vector<std::thread> threads;
   for (int i = 0; i < 8; ++i) {
     threads.emplace_back([this, i] {
-      const Guard guard = one().mutex(absl::StrCat("first/", i)).Lock({.wait = absl::Seconds(20)});
+      const Guard guard = one().mutex(absl::StrCat("first/", i)).Lock({.wait = kPatience});
       EXPECT_OK(guard);
     });
   }
@@ -260,7 +263,7 @@ TEST_P(Conformance, LockIsExclusiveAmongThreads) {
     threads.emplace_back([this, t, &counter, &last] {
       Mutex mutex = (t % 2 == 0 ? one() : two()).mutex("counter");
       for (int i = 0; i < 50; ++i) {
-        const Guard guard = mutex.Lock({.wait = absl::Seconds(30)});
+        const Guard guard = mutex.Lock({.wait = kPatience});
         ASSERT_OK(guard);
         const int count = counter.load();
         EXPECT_GT(guard->token(), last.load());
@@ -288,19 +291,20 @@ TEST_P(Conformance, L18_ThousandPendingWaitsStartNoExtraThreads) {
     two().mutex("a").Lock({.wait = absl::Hours(1)}, [&, notify = all.Callback()](Guard guard) {
       ASSERT_OK(guard);
       EXPECT_GT(guard->token(), last.exchange(guard->token()));
-      guard->Unlock(absl::Seconds(20), [&unlocked, notify](absl::Status status) {
+      guard->Unlock(kPatience, [&unlocked, notify](absl::Status status) {
         EXPECT_OK(status);
         if (++unlocked == kWaits) notify(1);
       });
     });
   }
   for (;;) {
-    const absl::StatusOr<LockDescription> seen = one().mutex("a").Inspect();
+    const absl::StatusOr<LockDescription> seen = one().mutex("a").Inspect(kPatience);
     ASSERT_OK(seen);
     if (seen->waiting == kWaits) break;
   }
   EXPECT_LE(Threads(), before + fixture().ThreadSlack());
-  ASSERT_OK(held->Unlock(absl::Seconds(20)));
+  ASSERT_OK(held->Unlock(kPatience));
+  EXPECT_TRUE(process::EventuallyReaches(kWaits, [&] { return unlocked.load(); }));
   all.Get();
 }
 

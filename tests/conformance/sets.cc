@@ -12,6 +12,7 @@
 #include "tenure/lock_set.h"
 #include "tenure/mutex.h"
 #include "tenure/session.h"
+#include "tests/support/patience.h"
 #include "tests/support/status.h"
 
 namespace tenure::conformance {
@@ -24,24 +25,24 @@ using ::testing::HasSubstr;
 // Waits until the lock has `count` waiters.
 void AwaitWaiters(Coordinator& coordinator, const std::string& name, std::size_t count) {
   for (;;) {
-    const auto seen = coordinator.mutex(name).Inspect(kLong);
+    const auto seen = coordinator.mutex(name).Inspect(kPatience);
     ASSERT_OK(seen);
     if (seen->waiting == count) return;
   }
 }
 
 TEST_P(Conformance, AcquireAllTakesAllLocksOrNone) {
-  Guard b = two().mutex("b").Lock({.wait = kLong});
+  Guard b = two().mutex("b").Lock({.wait = kPatience});
   ASSERT_OK(b);
   const Set none = one().AcquireAll({{"a"}, {"b"}}, {.wait = absl::ZeroDuration()});
   EXPECT_EQ(none.status().code(), absl::StatusCode::kAborted) << none.status();
   EXPECT_THAT(none.status().message(), HasSubstr("b is held by"));
-  EXPECT_OK(two().mutex("a").Lock({.wait = kLong})) << "the refused set holds no lock";
+  EXPECT_OK(two().mutex("a").Lock({.wait = kPatience})) << "the refused set holds no lock";
   Awaited<Set> waiting;
   one().AcquireAll({{"a"}, {"b", LockMode::kShared}}, {}, waiting.Callback());
   AwaitWaiters(two(), "b", 1);
   EXPECT_FALSE(two().mutex("a").TryLock().ok()) << "a later request must not overtake the set";
-  EXPECT_OK(b->Unlock(kLong));
+  EXPECT_OK(b->Unlock(kPatience));
   Set both = waiting.Get();
   ASSERT_OK(both);
   ASSERT_EQ(both->size(), 2u);
@@ -49,15 +50,15 @@ TEST_P(Conformance, AcquireAllTakesAllLocksOrNone) {
   EXPECT_GT(both->token(), b->token());
   EXPECT_EQ((*both)[0].token(), both->token());
   EXPECT_EQ((*both)[1].name(), "b");
-  const Guard reader = two().shared_mutex("b").LockShared({.wait = kLong});
+  const Guard reader = two().shared_mutex("b").LockShared({.wait = kPatience});
   ASSERT_OK(reader);
   FencingGate gate;
   EXPECT_OK(gate.Admit(reader->fence()));
   EXPECT_OK(gate.Admit((*both)[1].fence()));
-  EXPECT_OK(both->Unlock(kLong));
+  EXPECT_OK(both->Unlock(kPatience));
   EXPECT_EQ(both->size(), 0u);
-  EXPECT_EQ(both->Unlock(kLong).code(), absl::StatusCode::kFailedPrecondition);
-  EXPECT_OK(two().mutex("a").Lock({.wait = kLong}));
+  EXPECT_EQ(both->Unlock(kPatience).code(), absl::StatusCode::kFailedPrecondition);
+  EXPECT_OK(two().mutex("a").Lock({.wait = kPatience}));
 }
 
 TEST_P(Conformance, LockSetsInOppositeOrdersDoNotDeadlock) {
@@ -80,7 +81,7 @@ TEST_P(Conformance, LockSetsInOppositeOrdersDoNotDeadlock) {
 }
 
 TEST_P(Conformance, L14_CancelledLockSetLeavesAllItsLocksFree) {
-  Guard b = two().mutex("b").Lock({.wait = kLong});
+  Guard b = two().mutex("b").Lock({.wait = kPatience});
   ASSERT_OK(b);
   std::stop_source stop;
   Awaited<Set> waiting;
@@ -88,55 +89,58 @@ TEST_P(Conformance, L14_CancelledLockSetLeavesAllItsLocksFree) {
   AwaitWaiters(two(), "b", 1);
   stop.request_stop();
   EXPECT_EQ(waiting.Get().status().code(), absl::StatusCode::kCancelled);
-  EXPECT_OK(b->Unlock(kLong));
-  EXPECT_OK(two().mutex("a").Lock({.wait = kLong}));
-  EXPECT_OK(two().mutex("b").Lock({.wait = kLong}));
+  EXPECT_OK(b->Unlock(kPatience));
+  EXPECT_OK(two().mutex("a").Lock({.wait = kPatience}));
+  EXPECT_OK(two().mutex("b").Lock({.wait = kPatience}));
 }
 
 TEST_P(Conformance, LosingOneLockOfASetKeepsTheOthers) {
-  Set set = one().AcquireAll({{"a"}, {"b"}}, {.wait = kLong});
+  Set set = one().AcquireAll({{"a"}, {"b"}}, {.wait = kPatience});
   ASSERT_OK(set);
   Awaited<int> lost;
   const std::stop_callback on_lost(set->lost(), [&] { lost.Callback()(1); });
   Awaited<absl::Status> broken;
-  two().BreakLock("b", set->token(), "", kLong, broken.Callback());
+  two().BreakLock("b", set->token(), "", kPatience, broken.Callback());
   EXPECT_OK(broken.Get());
   lost.Get();
   EXPECT_FALSE(set->Valid());
   EXPECT_FALSE((*set)[1].Valid());
   EXPECT_TRUE((*set)[0].Valid());
   EXPECT_FALSE(two().mutex("a").TryLock().ok());
-  EXPECT_OK(two().mutex("b").Lock({.wait = kLong}));
-  EXPECT_EQ(set->Unlock(kLong).code(), absl::StatusCode::kNotFound);
-  EXPECT_OK(two().mutex("a").Lock({.wait = kLong}));
+  EXPECT_OK(two().mutex("b").Lock({.wait = kPatience}));
+  EXPECT_EQ(set->Unlock(kPatience).code(), absl::StatusCode::kNotFound);
+  EXPECT_OK(two().mutex("a").Lock({.wait = kPatience}));
 }
 
 TEST_P(Conformance, LockDelayOfASetAppliesOnlyToLostExclusiveLocks) {
   Set set = one().AcquireAll({{"a"}, {"b"}, {"c", LockMode::kShared}},
-                             {.wait = kLong, .lock_delay = absl::Hours(1)});
+                             {.wait = kPatience, .lock_delay = absl::Hours(1)});
   ASSERT_OK(set);
-  ASSERT_OK(two().BreakLock("a", set->token(), "", kLong));
-  ASSERT_OK(two().BreakLock("c", set->token(), "", kLong));
-  EXPECT_OK((*set)[1].Unlock(kLong));
-  EXPECT_OK(two().mutex("b").Lock({.wait = kLong})) << "a released lock has no delay";
-  EXPECT_OK(two().mutex("c").Lock({.wait = kLong})) << "a shared lock has no delay";
+  ASSERT_OK(two().BreakLock("a", set->token(), "", kPatience));
+  ASSERT_OK(two().BreakLock("c", set->token(), "", kPatience));
+  EXPECT_OK((*set)[1].Unlock(kPatience));
+  EXPECT_OK(two().mutex("b").Lock({.wait = kPatience})) << "a released lock has no delay";
+  EXPECT_OK(two().mutex("c").Lock({.wait = kPatience})) << "a shared lock has no delay";
   EXPECT_EQ(two().mutex("a").Lock({.wait = absl::ZeroDuration()}).status().code(),
             absl::StatusCode::kAborted);
   const auto code = [this](std::vector<LockInSet> locks, absl::Duration delay) {
-    return one().AcquireAll(std::move(locks), {.wait = kLong, .lock_delay = delay}).status().code();
+    return one()
+        .AcquireAll(std::move(locks), {.wait = kPatience, .lock_delay = delay})
+        .status()
+        .code();
   };
-  EXPECT_EQ(code({{"d"}}, -kLong), absl::StatusCode::kInvalidArgument);
-  EXPECT_EQ(code({{"d", LockMode::kShared}}, kLong), absl::StatusCode::kInvalidArgument);
+  EXPECT_EQ(code({{"d"}}, -kPatience), absl::StatusCode::kInvalidArgument);
+  EXPECT_EQ(code({{"d", LockMode::kShared}}, kPatience), absl::StatusCode::kInvalidArgument);
 }
 
 TEST_P(Conformance, InvalidLockSetsAreRefused) {
   const auto code = [this](std::vector<LockInSet> locks) {
-    return one().AcquireAll(std::move(locks), {.wait = kLong}).status().code();
+    return one().AcquireAll(std::move(locks), {.wait = kPatience}).status().code();
   };
   EXPECT_EQ(code({}), absl::StatusCode::kInvalidArgument);
   EXPECT_EQ(code({{"a"}, {"a"}}), absl::StatusCode::kInvalidArgument);
   EXPECT_EQ(code({{"a", LockMode::kPermits}}), absl::StatusCode::kInvalidArgument);
-  EXPECT_EQ(one().AcquireAll({{"a"}}, {.wait = -kLong}).status().code(),
+  EXPECT_EQ(one().AcquireAll({{"a"}}, {.wait = -kPatience}).status().code(),
             absl::StatusCode::kInvalidArgument);
   EXPECT_EQ(Coordinator().AcquireAll({{"a"}}).status().code(),
             absl::StatusCode::kFailedPrecondition);
@@ -147,7 +151,7 @@ TEST_P(Conformance, InvalidLockSetsAreRefused) {
 TEST_P(ConformanceWithLeaderKill, HeldAndWaitingLockSetsSurviveTheRaftLeadersDeath) {
   absl::StatusOr<Session> session = one().OpenSession();
   ASSERT_OK(session);
-  Set held = session->AcquireAll({{"a"}, {"b"}}, {.wait = kLong});
+  Set held = session->AcquireAll({{"a"}, {"b"}}, {.wait = kPatience});
   ASSERT_OK(held);
   Awaited<Set> waiting;
   two().AcquireAll({{"b"}, {"c"}}, {}, waiting.Callback());
@@ -156,7 +160,7 @@ TEST_P(ConformanceWithLeaderKill, HeldAndWaitingLockSetsSurviveTheRaftLeadersDea
   EXPECT_TRUE(held->Valid());
   EXPECT_FALSE(two().mutex("c").TryLock().ok());
   EXPECT_FALSE(waiting.IsReady());
-  EXPECT_OK(held->Unlock(kLong));
+  EXPECT_OK(held->Unlock(kPatience));
   const Set next = waiting.Get();
   ASSERT_OK(next);
   EXPECT_TRUE(next->Valid());
@@ -166,14 +170,14 @@ TEST_P(Conformance, ReentrantOwnerMayHoldALockMoreThanOnce) {
   absl::StatusOr<Session> session = one().OpenSession();
   ASSERT_OK(session);
   Mutex mutex = session->mutex("a");
-  const LockOptions again = {.wait = kLong, .owner = "me", .reentrant = true};
+  const LockOptions again = {.wait = kPatience, .owner = "me", .reentrant = true};
   Guard outer = mutex.Lock(again);
   ASSERT_OK(outer);
   {
     const Guard inner = mutex.Lock(again);
     ASSERT_OK(inner);
     EXPECT_EQ(inner->token(), outer->token());
-    EXPECT_EQ(session->shared_mutex("a").Downgrade(*outer, kLong).code(),
+    EXPECT_EQ(session->shared_mutex("a").Downgrade(*outer, kPatience).code(),
               absl::StatusCode::kFailedPrecondition);
   }
   EXPECT_TRUE(outer->Valid());
@@ -182,7 +186,7 @@ TEST_P(Conformance, ReentrantOwnerMayHoldALockMoreThanOnce) {
                 .status()
                 .code(),
             absl::StatusCode::kAborted);
-  EXPECT_EQ(mutex.Lock({.wait = kLong, .reentrant = true}).status().code(),
+  EXPECT_EQ(mutex.Lock({.wait = kPatience, .reentrant = true}).status().code(),
             absl::StatusCode::kInvalidArgument)
       << "this option requires an owner";
   // A break revokes all holds of the owner.
@@ -190,18 +194,18 @@ TEST_P(Conformance, ReentrantOwnerMayHoldALockMoreThanOnce) {
   ASSERT_OK(inner);
   Awaited<int> lost;
   const std::stop_callback on_lost(inner->lost(), [&] { lost.Callback()(1); });
-  EXPECT_OK(two().BreakLock("a", outer->token(), "", kLong));
+  EXPECT_OK(two().BreakLock("a", outer->token(), "", kPatience));
   lost.Get();
   EXPECT_FALSE(outer->Valid() || inner->Valid());
-  EXPECT_OK(two().mutex("a").Lock({.wait = kLong}));
+  EXPECT_OK(two().mutex("a").Lock({.wait = kPatience}));
 }
 
 TEST_P(ConformanceWithDeadlocks, DeadlockDetectionRefusesTheRequestThatWouldCloseACycle) {
   absl::StatusOr<Session> first = one().OpenSession(), second = two().OpenSession();
   ASSERT_OK(first);
   ASSERT_OK(second);
-  const LockOptions as_a = {.wait = kLong, .owner = "a", .detect_deadlock = true};
-  const LockOptions as_b = {.wait = kLong, .owner = "b", .detect_deadlock = true};
+  const LockOptions as_a = {.wait = kPatience, .owner = "a", .detect_deadlock = true};
+  const LockOptions as_b = {.wait = kPatience, .owner = "b", .detect_deadlock = true};
   const Guard x = first->mutex("x").Lock(as_a);
   Guard y = second->mutex("y").Lock(as_b);
   ASSERT_OK(x);
@@ -217,30 +221,31 @@ TEST_P(ConformanceWithDeadlocks, DeadlockDetectionRefusesTheRequestThatWouldClos
   EXPECT_EQ(DeadlockOf(refused), cycle);
   EXPECT_THAT(refused.message(), HasSubstr("owner 'b' of session"));
   EXPECT_EQ(DeadlockOf(second->shared_mutex("x").LockShared(as_b).status()), cycle);
-  EXPECT_EQ(
-      DeadlockOf(
-          second->AcquireAll({{"z"}, {"x"}}, {.wait = kLong, .owner = "b", .detect_deadlock = true})
-              .status()),
-      cycle);
+  EXPECT_EQ(DeadlockOf(second
+                           ->AcquireAll({{"z"}, {"x"}},
+                                        {.wait = kPatience, .owner = "b", .detect_deadlock = true})
+                           .status()),
+            cycle);
   EXPECT_OK(second->mutex("z").TryLock()) << "the refused set holds no lock";
   EXPECT_EQ(DeadlockOf(second->mutex("x").TryLock().status()).size(), 0u);
-  EXPECT_EQ(second->mutex("x").Lock({.wait = kLong, .detect_deadlock = true}).status().code(),
+  EXPECT_EQ(second->mutex("x").Lock({.wait = kPatience, .detect_deadlock = true}).status().code(),
             absl::StatusCode::kInvalidArgument)
       << "this option requires an owner";
 
-  EXPECT_OK(y->Unlock(kLong));
+  EXPECT_OK(y->Unlock(kPatience));
   EXPECT_OK(waiting.Get()) << "the first waiter gets the released lock";
 
   // A wait for permits is a deadlock only if the other holders cannot release enough.
-  const Guard permit = second->semaphore("s", 2).Acquire({.wait = kLong});
+  const Guard permit = second->semaphore("s", 2).Acquire({.wait = kPatience});
   const Guard own =
-      first->semaphore("s", 2).Acquire({.wait = kLong, .owner = "a", .detect_deadlock = true});
+      first->semaphore("s", 2).Acquire({.wait = kPatience, .owner = "a", .detect_deadlock = true});
   ASSERT_OK(permit);
   ASSERT_OK(own);
   EXPECT_EQ(
-      DeadlockOf(first->semaphore("s", 2)
-                     .Acquire({.permits = 2, .wait = kLong, .owner = "a", .detect_deadlock = true})
-                     .status()),
+      DeadlockOf(
+          first->semaphore("s", 2)
+              .Acquire({.permits = 2, .wait = kPatience, .owner = "a", .detect_deadlock = true})
+              .status()),
       (std::vector<WaitingOwner>{{first->id(), "a", "s"}}));
   EXPECT_EQ(DeadlockOf(
                 first->semaphore("s", 2)
@@ -259,16 +264,16 @@ TEST_P(Conformance, SharedMutexAndSemaphoreSupportTryAndCallbackForms) {
   ASSERT_OK(wrote);
   EXPECT_EQ(two().shared_mutex("a").TryLockShared().status().code(), absl::StatusCode::kAborted);
   Awaited<absl::Status> downgraded;
-  mutex.Downgrade(*wrote, kLong, downgraded.Callback());
+  mutex.Downgrade(*wrote, kPatience, downgraded.Callback());
   EXPECT_OK(downgraded.Get());
   Awaited<Guard> reader;
-  two().shared_mutex("a").LockShared({.wait = kLong}, reader.Callback());
+  two().shared_mutex("a").LockShared({.wait = kPatience}, reader.Callback());
   EXPECT_OK(reader.Get());
   EXPECT_EQ(two().shared_mutex("a").TryLock().status().code(), absl::StatusCode::kAborted);
   Awaited<absl::StatusOr<LockDescription>> seen;
-  mutex.Inspect(kLong, seen.Callback());
+  mutex.Inspect(kPatience, seen.Callback());
   EXPECT_EQ(seen.Get()->holder.token, wrote->token());
-  EXPECT_OK(mutex.Observe().Next(kLong));
+  EXPECT_OK(mutex.Observe().Next(kPatience));
   Semaphore semaphore = one().semaphore("s", 2);
   const Guard permit = semaphore.TryAcquire();
   ASSERT_OK(permit);
@@ -276,9 +281,9 @@ TEST_P(Conformance, SharedMutexAndSemaphoreSupportTryAndCallbackForms) {
   semaphore.TryAcquire(2, many.Callback());
   EXPECT_EQ(many.Get().status().code(), absl::StatusCode::kAborted);
   Awaited<absl::StatusOr<LockDescription>> taken;
-  semaphore.Inspect(kLong, taken.Callback());
+  semaphore.Inspect(kPatience, taken.Callback());
   EXPECT_EQ(taken.Get()->permits, 1u);
-  EXPECT_OK(semaphore.Observe().Next(kLong));
+  EXPECT_OK(semaphore.Observe().Next(kPatience));
 }
 
 }  // namespace

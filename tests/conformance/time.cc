@@ -1,5 +1,6 @@
 // Clock jumps and suspends that affect both members and clients. Prefixes such as L4 refer to rows
 // of tests/pitfalls.md.
+#include <memory>
 #include <thread>
 #include <utility>
 
@@ -9,6 +10,8 @@
 #include "tenure/idempotency.h"
 #include "tenure/mutex.h"
 #include "tenure/session.h"
+#include "tests/support/one_shot_event.h"
+#include "tests/support/patience.h"
 #include "tests/support/status.h"
 
 namespace tenure::conformance {
@@ -21,12 +24,12 @@ TEST_P(Conformance, L4_WallClockJumpsNeitherEndNorExtendALease) {
   const absl::Duration ttl = GetParam().ShortTtl();
   Unreliable network(one());
   Coordinator client = network.Connect();
-  absl::StatusOr<Session> session = client.OpenSession({.ttl = ttl, .open_timeout = kLong});
+  absl::StatusOr<Session> session = client.OpenSession({.ttl = ttl, .open_timeout = kPatience});
   ASSERT_OK(session);
-  const Guard held = session->mutex("a").Lock({.wait = kLong});
+  const Guard held = session->mutex("a").Lock({.wait = kPatience});
   ASSERT_OK(held);
   const auto begun =
-      two().idempotency("s").Begin("k", "f", {.wait = kLong, .deadline = absl::Minutes(10)});
+      two().idempotency("s").Begin("k", "f", {.wait = kPatience, .deadline = absl::Minutes(10)});
   ASSERT_OK(begun);
   Awaited<Guard> waited;
   two().mutex("a").Lock({.wait = absl::Minutes(10)}, waited.Callback());
@@ -45,7 +48,7 @@ TEST_P(Conformance, L4_WallClockJumpsNeitherEndNorExtendALease) {
   EXPECT_TRUE(begun->attempt.Valid());
   EXPECT_FALSE(waited.IsReady());
   wall_clock.Set(-absl::Hours(48));
-  Guard next = two().mutex("b").Lock({.wait = kLong});
+  Guard next = two().mutex("b").Lock({.wait = kPatience});
   ASSERT_OK(next);
   EXPECT_GT(next->token(), token);
   EXPECT_GT(two().backend()->loop().Now().HolderElapsedNs(opened),
@@ -53,7 +56,7 @@ TEST_P(Conformance, L4_WallClockJumpsNeitherEndNorExtendALease) {
       << "the crashed client's lease ended early";
   EXPECT_TRUE(held->Valid());
   EXPECT_FALSE(waited.IsReady());
-  const auto seen = one().mutex("a").Inspect(kLong);
+  const auto seen = one().mutex("a").Inspect(kPatience);
   ASSERT_OK(seen);
   EXPECT_EQ(seen->holder.token, held->token());
   EXPECT_EQ(seen->waiting, 1u);
@@ -62,9 +65,16 @@ TEST_P(Conformance, L4_WallClockJumpsNeitherEndNorExtendALease) {
 // A holder that wakes up after its lease detects the loss by its own clock, before any message.
 TEST_P(Conformance, L5_HolderSuspendedPastItsLeaseLosesTheLock) {
   const absl::Duration ttl = absl::Minutes(1);
-  absl::StatusOr<Session> session = one().OpenSession({.ttl = ttl, .open_timeout = kLong});
+  Unreliable network(one());
+  Coordinator client = network.Connect();
+  const auto closes = std::make_shared<OneShotEvent>();
+  network.SetPolicy([closes](const Command& command) {
+    if (Is<CloseSession>(command)) closes->Set();
+    return Unreliable::Fate::kPass;
+  });
+  absl::StatusOr<Session> session = client.OpenSession({.ttl = ttl, .open_timeout = kPatience});
   ASSERT_OK(session);
-  const Guard held = session->mutex("a").Lock({.wait = kLong});
+  const Guard held = session->mutex("a").Lock({.wait = kPatience});
   ASSERT_OK(held);
   ASSERT_TRUE(held->Valid());
   SimulateSuspend(ttl);
@@ -76,7 +86,8 @@ TEST_P(Conformance, L5_HolderSuspendedPastItsLeaseLosesTheLock) {
   lost.Get();
   // The cluster does not count the suspend, and would keep the lock for another TTL. The lock
   // becomes free sooner, because the holder's client closes its expired session.
-  const Guard next = two().mutex("a").Lock({.wait = kLong});
+  EXPECT_TRUE(closes->Await());
+  const Guard next = two().mutex("a").Lock({.wait = kPatience});
   ASSERT_OK(next);
   EXPECT_GT(next->token(), held->token());
   EXPECT_FALSE(held->Valid());

@@ -5,6 +5,7 @@
 
 #include "absl/status/status.h"
 #include "conformance/conformance.h"
+#include "tests/support/patience.h"
 
 namespace tenure::conformance {
 
@@ -158,17 +159,16 @@ void Unreliable::AwaitRenewals(SessionId session, int count) const {
         [&](const Renewal& renewal) { return renewal.session == session && renewal.answered; });
   };
   const auto enough = answered() + count;
-  if (!backend_->changed_.wait_for(lock, std::chrono::seconds(30),
-                                   [&] { return answered() >= enough; })) {
-    ADD_FAILURE() << "no renewal was answered for 30 s";
+  if (!backend_->changed_.wait_for(lock, kChronoPatience, [&] { return answered() >= enough; })) {
+    ADD_FAILURE() << "no renewal was answered";
   }
 }
 
 void Unreliable::AwaitHeld() const {
   std::unique_lock<std::mutex> lock(backend_->mutex_);
-  if (!backend_->changed_.wait_for(lock, std::chrono::seconds(30),
+  if (!backend_->changed_.wait_for(lock, kChronoPatience,
                                    [&] { return !backend_->held_.empty(); })) {
-    ADD_FAILURE() << "no answer was held within 30 s";
+    ADD_FAILURE() << "no answer was held";
   }
 }
 

@@ -11,6 +11,7 @@
 #include "tests/etcd/etcd_fixture.h"
 #include "tests/support/certificates.h"
 #include "tests/support/matchers.h"
+#include "tests/support/patience.h"
 #include "tests/support/status.h"
 
 namespace tenure::etcd {
@@ -43,15 +44,15 @@ class EtcdAccessTest : public EtcdTest {
     Observer of_a = onlooker.mutex("a").Observe(), of_b = onlooker.mutex("b").Observe();
     NextOf(of_a);
     Awaited<absl::StatusOr<News>> news;
-    of_a.Next(kLongEnough, news.Callback());
+    of_a.Next(kPatience, news.Callback());
     spoil();
 
     // These two need new watches.
     waiter.mutex("b").Lock({}, late.Callback());
     NextOf(of_b);
     ASSERT_TRUE(AwaitWaiting(holder.mutex("b"), 1));
-    ASSERT_OK(a->Unlock(kLongEnough));
-    ASSERT_OK(b->Unlock(kLongEnough));
+    ASSERT_OK(a->Unlock(kPatience));
+    ASSERT_OK(b->Unlock(kPatience));
     a = early.Get();
     b = late.Get();
     ASSERT_OK(a);
@@ -132,7 +133,7 @@ TEST_F(EtcdAccessTest, ARoleForThePrefixSufficesForEverything) {
   EXPECT_OK(client.ListSessions());
   EXPECT_OK(client.Status());
   EXPECT_OK(client.CheckReady());
-  EXPECT_OK(client.Shutdown(kLongEnough));
+  EXPECT_OK(client.Shutdown(kPatience));
   EXPECT_EQ(StartTenure({"lock", "b", "--", "true"}, AsAlice()).Wait().status, 0);
 }
 
@@ -163,7 +164,7 @@ TEST_F(EtcdAccessTest, AUserKeepsThousandsOfLocksThroughARestart) {
   etcd().Leader();
   ASSERT_TRUE(Eventually([&] { return Fields(last)["lease"] != before; }));
   EXPECT_OK(guards.back().status());
-  EXPECT_OK(client.Shutdown(kLongEnough));
+  EXPECT_OK(client.Shutdown(kPatience));
   EXPECT_THAT(Keys("app/__tenure/lock/"), ::testing::IsEmpty());
 }
 
@@ -174,7 +175,7 @@ TEST_F(EtcdAccessTest, APasswordFileMayComeFromAnyEditor) {
        {"secret"s, "secret\r\n"s, "secret\n\n"s, "secret\r\n \r\n"s, "\xef\xbb\xbfsecret\n"s,
         "\xff\xfes\0e\0c\0r\0e\0t\0\r\0\n\0"s}) {
     Coordinator client = Client("app?user=alice&password_file=" + WriteFile("saved", saved));
-    EXPECT_OK(client.ListLocks("", 1, kLongEnough));
+    EXPECT_OK(client.ListLocks("", 1, kPatience));
   }
 }
 
@@ -193,9 +194,9 @@ TEST_F(EtcdAccessTest, AWrongLoginOrRoleIsRefusedWithAdvice) {
   for (const auto& [rest, advice] : cases) {
     const auto denied = FailsWith(absl::StatusCode::kPermissionDenied, advice);
     Mutex mutex = Client(rest).mutex("a");
-    EXPECT_THAT(mutex.Lock({.wait = kLongEnough}), denied);
+    EXPECT_THAT(mutex.Lock({.wait = kPatience}), denied);
     EXPECT_THAT(mutex.Inspect(), denied);
-    EXPECT_THAT(mutex.Observe().Next(kLongEnough), denied);
+    EXPECT_THAT(mutex.Observe().Next(kPatience), denied);
     const process::Result result = StartTenure({"lock", "a", "--", "true"}, rest).Wait();
     EXPECT_EQ(result.status, 64);
     EXPECT_THAT(result.err, AllOf(process::IsOneLine(), HasSubstr(advice)));
@@ -233,7 +234,7 @@ TEST_F(EtcdAccessTest, ASecondClusterIsFoundAlthoughItStallsOnTheTokenOfTheFirst
   const std::string both =
       absl::StrCat("etcd://", etcd().endpoint(0), ",", other.endpoint(0), "/", AsAlice());
   for (int i = 0; i < 6; ++i) {
-    EXPECT_THAT(tenure::Open(both)->mutex("a").Lock({.wait = kLongEnough}),
+    EXPECT_THAT(tenure::Open(both)->mutex("a").Lock({.wait = kPatience}),
                 FailsWith(absl::StatusCode::kFailedPrecondition, "different etcd clusters"));
   }
 }
@@ -342,7 +343,7 @@ TEST_F(EtcdAccessTest, ACertificateMustNameTheHostAndNotItsAddress) {
     const std::string uri = etcd().Uri(WithCertificate("alice", authority_));
     return tenure::Open(absl::StrReplaceAll(uri, {{"127.0.0.1", "localhost"}}))->mutex("a");
   };
-  EXPECT_OK(by_name("DNS:localhost").Inspect(kLongEnough));
+  EXPECT_OK(by_name("DNS:localhost").Inspect(kPatience));
   Mutex mutex = by_name("IP:127.0.0.1");
   absl::Status status;
   EXPECT_TRUE(Eventually([&] {
@@ -354,7 +355,7 @@ TEST_F(EtcdAccessTest, ACertificateMustNameTheHostAndNotItsAddress) {
 TEST_F(EtcdAccessTest, AReleaseThatIsRefusedForAMomentTakesEffectAfterwards) {
   StartWithUsers();
   const Coordinator client = Client(AsAlice(), {.ttl = absl::Seconds(60)});
-  absl::StatusOr<LockGuard> guard = client.mutex("a").Lock({.wait = kLongEnough});
+  absl::StatusOr<LockGuard> guard = client.mutex("a").Lock({.wait = kPatience});
   ASSERT_OK(guard);
   Ctl({"user", "revoke-role", "alice", "app"});
   EXPECT_THAT(guard->Unlock(absl::Seconds(1)),
@@ -366,7 +367,7 @@ TEST_F(EtcdAccessTest, AReleaseThatIsRefusedForAMomentTakesEffectAfterwards) {
 TEST_F(EtcdAccessTest, ASessionThatIsLostWithItsRoleSaysSo) {
   StartWithUsers();
   const Coordinator client = Client(AsAlice(), {.ttl = absl::Seconds(3)});
-  const absl::StatusOr<LockGuard> guard = client.mutex("a").Lock({.wait = kLongEnough});
+  const absl::StatusOr<LockGuard> guard = client.mutex("a").Lock({.wait = kPatience});
   ASSERT_OK(guard);
   Ctl({"user", "revoke-role", "alice", "app"});
   ASSERT_TRUE(Eventually([&] { return !guard->Valid(); }));

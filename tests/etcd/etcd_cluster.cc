@@ -13,6 +13,7 @@
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_split.h"
 #include "tenure/loop.h"
+#include "tests/support/patience.h"
 
 namespace tenure::etcd {
 
@@ -148,7 +149,7 @@ process::Result EtcdCluster::Ctl(const std::vector<std::string>& arguments) cons
 }
 
 int EtcdCluster::Leader() {
-  const Instant limit = ReadMonotonicClocks() + absl::Seconds(60);
+  const Instant limit = ReadMonotonicClocks() + kPatience;
   while (!ReadMonotonicClocks().Reached(limit)) {
     // Each line is: URL, id, version, size, leads, and more.
     const std::string lines =

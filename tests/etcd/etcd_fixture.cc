@@ -4,6 +4,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
+#include "tests/support/patience.h"
 #include "tests/support/status.h"
 
 namespace tenure::etcd {
@@ -69,17 +70,17 @@ bool AwaitWaiting(Election election, std::uint64_t count) {
 }
 
 News NextOf(Observer& observer) {
-  absl::StatusOr<News> news = observer.Next(kLongEnough);
+  absl::StatusOr<News> news = observer.Next(kPatience);
   EXPECT_OK(news);
   return std::move(news).value_or(News());
 }
 
 Revision TokenFrom(const Coordinator& coordinator, const std::string& name) {
-  absl::StatusOr<LockGuard> guard = coordinator.mutex(name).Lock({.wait = kLongEnough});
+  absl::StatusOr<LockGuard> guard = coordinator.mutex(name).Lock({.wait = kPatience});
   EXPECT_OK(guard);
   if (!guard.ok()) return 0;
   const Revision token = guard->token();
-  EXPECT_OK(guard->Unlock(kLongEnough));
+  EXPECT_OK(guard->Unlock(kPatience));
   return token;
 }
 

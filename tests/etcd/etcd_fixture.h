@@ -27,9 +27,6 @@ using for_testing::StatusIn;
 using process::Eventually;
 using process::Process;
 
-// Longer than anything takes on a loaded machine. Only a failing test waits for so long.
-inline constexpr absl::Duration kLongEnough = absl::Seconds(30);
-
 using for_testing::FailsWith;
 
 // One member, which elects itself soon, and grants leases of one second.

@@ -10,6 +10,7 @@
 #include "backends/etcd/backend/etcd_backend.h"
 #include "backends/etcd/grpc_channel.h"
 #include "tests/etcd/etcd_fixture.h"
+#include "tests/support/patience.h"
 #include "tests/support/reserved_ports.h"
 #include "tests/support/status.h"
 
@@ -64,7 +65,7 @@ TEST_F(EtcdFailoverTest, APauseOfTheLeaderBeyondTheTtlEndsNoSessionAndMovesNoLoc
     ASSERT_EQ(Keys("app/__tenure/lock/"), keys);
   }
   for (int i = 0; i < kClients; ++i) {
-    EXPECT_OK(guards[i].Unlock(kLongEnough));
+    EXPECT_OK(guards[i].Unlock(kPatience));
     EXPECT_OK(waits[i].Get());
   }
 }
@@ -100,7 +101,7 @@ TEST_F(EtcdFailoverTest, AHolderAWaiterAndAnObserverOutliveEachMemberInTurn) {
     ASSERT_TRUE(AwaitWaiting(mutex, 1));
     etcd().Kill(i);
     const Revision before = guard->token();
-    ASSERT_OK(guard->Unlock(kLongEnough));
+    ASSERT_OK(guard->Unlock(kPatience));
     guard = next.Get();
     ASSERT_OK(guard);
     EXPECT_GT(guard->token(), before);
@@ -124,18 +125,18 @@ Coordinator ClientByName(const std::vector<std::string>& addresses) {
     done(addresses);
   };
   return Coordinator(NewEtcdBackend(std::move(loop), std::move(options)),
-                     {.session = {.ttl = kLongEnough}});
+                     {.session = {.ttl = kPatience}});
 }
 
 TEST_F(EtcdFailoverTest, AHolderWithOneNameForAllMembersOutlivesAStallOfEach) {
   StartEtcd({});
   const Coordinator client =
       ClientByName({etcd().endpoint(0), etcd().endpoint(1), etcd().endpoint(2)});
-  const absl::StatusOr<LockGuard> guard = client.mutex("a").Lock({.wait = kLongEnough});
+  const absl::StatusOr<LockGuard> guard = client.mutex("a").Lock({.wait = kPatience});
   ASSERT_OK(guard);
   for (int i = 0; i < etcd().size(); ++i) {
     etcd().Pause(i);
-    ASSERT_OK(client.mutex(absl::StrCat(i)).Lock({.wait = kLongEnough}));
+    ASSERT_OK(client.mutex(absl::StrCat(i)).Lock({.wait = kPatience}));
     etcd().Resume(i);
   }
   EXPECT_OK(guard->status());
@@ -169,7 +170,7 @@ TEST_F(EtcdFailoverTest, EndpointsOfTwoClustersAreRefused) {
   const EtcdCluster other(OneMember());
   Coordinator client =
       *tenure::Open(absl::StrCat("etcd://", etcd().endpoint(0), ",", other.endpoint(0), "/app"));
-  EXPECT_THAT(client.mutex("a").Lock({.wait = kLongEnough}),
+  EXPECT_THAT(client.mutex("a").Lock({.wait = kPatience}),
               FailsWith(absl::StatusCode::kFailedPrecondition, "different etcd clusters"));
   EXPECT_THAT(client.Status(), FailsWith(absl::StatusCode::kFailedPrecondition, other.endpoint(0)));
 }
@@ -183,11 +184,11 @@ TEST_F(EtcdFailoverTest, TwoClustersWithOneIdAndOneRevisionAreRefused) {
   const EtcdCluster one(options), other(options);
   const std::string both = absl::StrCat("etcd://", one.endpoint(0), ",", other.endpoint(0), "/app");
   const auto refused = FailsWith(absl::StatusCode::kFailedPrecondition, "different etcd clusters");
-  EXPECT_THAT(tenure::Open(both)->mutex("a").Lock({.wait = kLongEnough}), refused);
+  EXPECT_THAT(tenure::Open(both)->mutex("a").Lock({.wait = kPatience}), refused);
   EXPECT_THAT(tenure::Open(both)->Status(), refused);
   const std::string twice = absl::StrCat("etcd://", one.endpoint(0), ",localhost",
                                          one.endpoint(0).substr(one.endpoint(0).find(':')), "/app");
-  EXPECT_OK(tenure::Open(twice)->mutex("a").Lock({.wait = kLongEnough}));
+  EXPECT_OK(tenure::Open(twice)->mutex("a").Lock({.wait = kPatience}));
   EXPECT_OK(tenure::Open(twice)->Status());
 }
 

@@ -4,6 +4,7 @@
 #include "tenure/backup.h"
 #include "tenure/testing/backend_contract.h"
 #include "tests/etcd/etcd_fixture.h"
+#include "tests/support/patience.h"
 
 namespace tenure::etcd {
 namespace {
@@ -42,8 +43,8 @@ TEST_F(EtcdLacksTest, EachCallThatEtcdCannotCarryIsUnimplemented) {
 
 TEST_F(EtcdLacksTest, KeepsTheContractOfBackends) {
   StartEtcd();
-  EXPECT_OK(for_testing::Summary(
-      for_testing::CheckBackend({.connect = [this] { return Client().backend(); }})));
+  EXPECT_OK(for_testing::Summary(for_testing::CheckBackend(
+      {.connect = [this] { return Client().backend(); }, .timeout = kPatience})));
 }
 
 }  // namespace

@@ -10,6 +10,7 @@
 #include "tenure/work_group.h"
 #include "tests/etcd/etcd_fixture.h"
 #include "tests/support/matchers.h"
+#include "tests/support/patience.h"
 
 namespace tenure::etcd {
 namespace {
@@ -163,7 +164,7 @@ TEST_F(EtcdProgramTest, AWorkGroupRebalancesOnAJoinADeathAndALeave) {
   };
   GroupObserver observer = WorkGroup(Client(), "orders").Observe();
   const auto await_shares = [&observer](const std::vector<std::uint32_t>& wanted) {
-    for (auto group = observer.Next(kLongEnough); group.ok(); group = observer.Next(kLongEnough)) {
+    for (auto group = observer.Next(kPatience); group.ok(); group = observer.Next(kPatience)) {
       std::vector<std::uint32_t> owned;
       for (const GroupMember& member : group->members) owned.push_back(member.owned);
       if (::testing::Value(owned, ::testing::UnorderedElementsAreArray(wanted))) return true;

@@ -4,6 +4,7 @@
 #include <vector>
 
 #include "tests/etcd/etcd_fixture.h"
+#include "tests/support/patience.h"
 #include "tests/support/status.h"
 
 namespace tenure::etcd {
@@ -80,7 +81,7 @@ TEST_F(EtcdRestoreTest, AClientAndItsObserverGoOnWithAnEmptyEtcd) {
   Observer observer = client.mutex("a").Observe();
   NextOf(observer);
   Awaited<absl::StatusOr<News>> news;
-  observer.Next(kLongEnough, news.Callback());
+  observer.Next(kPatience, news.Callback());
   etcd().StartAnew();
   ASSERT_TRUE(Eventually([&] { return !lost->Valid(); }));
   const absl::StatusOr<News> gap = news.Get();
@@ -132,7 +133,7 @@ TEST_F(EtcdRestoreTest, ARunningClientLogsInAgain) {
   ASSERT_OK(client.ListLocks());
   Save();
   Restore();
-  EXPECT_OK(client.ListLocks("", 1, kLongEnough));
+  EXPECT_OK(client.ListLocks("", 1, kPatience));
 }
 
 }  // namespace

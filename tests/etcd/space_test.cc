@@ -8,6 +8,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "tests/etcd/etcd_fixture.h"
+#include "tests/support/patience.h"
 #include "tests/support/status.h"
 
 namespace tenure::etcd {
@@ -49,18 +50,18 @@ TEST_F(EtcdSpaceTest, AWaiterAndAnObserverGoOnThroughCompactions) {
     waiter.Lock({}, next.Callback());
     ASSERT_TRUE(AwaitWaiting(mutex, 1));
     Awaited<absl::StatusOr<News>> news;
-    observer.Next(kLongEnough, news.Callback());
+    observer.Next(kPatience, news.Callback());
     Ctl({"put", "other", "key"});
     Compact();
     if (restart) {  // the watches must then start again, at a revision that is gone
       etcd().Kill(0);
       etcd().Start(0);
     }
-    ASSERT_OK(guard->Unlock(kLongEnough));
+    ASSERT_OK(guard->Unlock(kPatience));
     guard = next.Get();
     ASSERT_OK(guard);
     absl::StatusOr<News> seen = news.Get();
-    while (seen.ok() && seen->holder.token != guard->token()) seen = observer.Next(kLongEnough);
+    while (seen.ok() && seen->holder.token != guard->token()) seen = observer.Next(kPatience);
     ASSERT_OK(seen);
   }
 }
@@ -163,7 +164,7 @@ TEST_F(EtcdSpaceTest, AFullDatabaseEndsWaitsRefusesOutcomesAndClosesSessions) {
   const process::Result refused = StartTenure({"lock", "b", "--try", "--", "true"}).Wait();
   EXPECT_EQ(refused.status, 75);
   EXPECT_THAT(refused.err, ::testing::HasSubstr("etcdctl alarm disarm"));
-  EXPECT_OK(client.Shutdown(kLongEnough));
+  EXPECT_OK(client.Shutdown(kPatience));
   EXPECT_THAT(Keys("app/__tenure/lock/"), IsEmpty());
   EXPECT_THAT(Keys("app/__tenure/session/"), IsEmpty());
 }
@@ -244,7 +245,7 @@ TEST_F(EtcdSpaceTest, TheLargestSetFitsTheDefaultLimitsOfEtcd) {
     // A space takes three bytes in a key.
     for (int i = 10; i < 40; ++i) locks.push_back({absl::StrCat(std::string(510, ' '), i), mode});
     const AcquireAllOptions options{
-        .wait = kLongEnough,
+        .wait = kPatience,
         .value = std::string(4096, 'v'),
         .owner = label,
         .lock_delay = mode == LockMode::kShared ? absl::ZeroDuration() : absl::Hours(1)};
@@ -257,11 +258,11 @@ TEST_F(EtcdSpaceTest, TheLargestSetFitsTheDefaultLimitsOfEtcd) {
     } else {
       ASSERT_TRUE(AwaitWaiting(client.mutex(locks[0].name), 1));
     }
-    ASSERT_OK(first->Unlock(kLongEnough));
+    ASSERT_OK(first->Unlock(kPatience));
     absl::StatusOr<LockSetGuard> second = next.Get();
     ASSERT_OK(second);
     EXPECT_EQ(Keys(prefix + "/ ").size(), 30U);
-    ASSERT_OK(second->Unlock(kLongEnough));
+    ASSERT_OK(second->Unlock(kPatience));
 
     // Behind another etcd client, the request takes one more step.
     Process foreign = StartCtl({"lock", absl::StrCat(prefix, "/", locks[0].name)});
@@ -272,7 +273,7 @@ TEST_F(EtcdSpaceTest, TheLargestSetFitsTheDefaultLimitsOfEtcd) {
     foreign.Signal(SIGINT);
     absl::StatusOr<LockSetGuard> third = behind.Get();
     ASSERT_OK(third);
-    ASSERT_OK(third->Unlock(kLongEnough));
+    ASSERT_OK(third->Unlock(kPatience));
 
     locks.push_back({"one more", mode});
     EXPECT_THAT(client.AcquireAll(locks, options),
@@ -305,8 +306,8 @@ TEST_F(EtcdSpaceTest, ClosedSessionsLeaveOnlyRecordsBreaksDelaysTheMetaKeyAndThe
   Awaited<absl::StatusOr<LockGuard>> waiter;
   other.mutex("held").Lock({}, waiter.Callback());
   ASSERT_TRUE(AwaitWaiting(client.mutex("held"), 1));
-  ASSERT_OK(other.Shutdown(kLongEnough));
-  ASSERT_OK(client.Shutdown(kLongEnough));
+  ASSERT_OK(other.Shutdown(kPatience));
+  ASSERT_OK(client.Shutdown(kPatience));
 
   const auto own = [](const std::string& rest) { return "app/__tenure/" + rest; };
   const auto expiry = ::testing::StartsWith(own("expiry/"));

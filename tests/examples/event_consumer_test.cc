@@ -21,6 +21,7 @@
 #include "tests/manual/page.h"
 #include "tests/process/cluster.h"
 #include "tests/support/missing.h"
+#include "tests/support/patience.h"
 #include "tests/support/watch.h"
 
 namespace tenure::process {
@@ -36,7 +37,6 @@ using Rows = std::vector<std::string>;
 
 constexpr char kConsumer[] = TENURE_BIN_DIR "/event_consumer";
 constexpr std::uint32_t kPartitions = 8;
-constexpr absl::Duration kTimeout = absl::Seconds(90);
 
 // A partition's database. Triggers record each change of a sum, so the test sees their order.
 class PartitionFile {
@@ -66,7 +66,7 @@ class PartitionFile {
       static_cast<Rows*>(to)->emplace_back(values[0] == nullptr ? "" : values[0]);
       return 0;
     };
-    sqlite3_busy_timeout(database_, 60'000);
+    sqlite3_busy_timeout(database_, kPatienceMs);
     EXPECT_EQ(sqlite3_exec(database_, sql.c_str(), add, &rows, nullptr), SQLITE_OK)
         << sqlite3_errmsg(database_) << " in " << sql;
     return rows;
@@ -83,6 +83,9 @@ class PartitionFile {
   // False in the rare case that a process was paused while it updated the index of SQLite's log.
   bool Readable() { return RunsAtOnce("SELECT * FROM progress"); }
   bool Behind() { return stored() < produced.size(); }
+  bool AwaitCaughtUp() {
+    return process::EventuallyReaches(produced.size(), [this] { return stored(); });
+  }
 
   Rows produced;  // the events that should take effect, in order
 
@@ -115,7 +118,7 @@ class EventConsumerTest : public ProcessTest {
       port_ = absl::StrCat(FreePorts(1)[0]);
     } while (!StartRedis() && ++tries < 20);
     ASSERT_TRUE(redis_.running()) << redis_.out();
-    cluster_ = std::make_unique<Cluster>();
+    cluster_ = std::make_unique<Cluster>(process::ClusterOptions{.flags = {"--ttl-max=1h"}});
     std::filesystem::create_directory(Path("sums"));
     for (std::uint32_t i = 0; i < kPartitions; ++i)
       files_.push_back(std::make_unique<PartitionFile>(Path(absl::StrCat("sums/", i, ".db"))));
@@ -190,20 +193,18 @@ class EventConsumerTest : public ProcessTest {
   }
   // Keeps the stream going until the consumer has stored events in a partition that it owns.
   bool StreamUntilWorking(char name) {
-    return Eventually(
-        [&] {
-          Produce(250);
-          return HasStoredEvents(name);
-        },
-        kTimeout);
+    return Eventually([&] {
+      Produce(250);
+      return HasStoredEvents(name);
+    });
   }
   bool AwaitNoPartitions(char name) const {
-    return Eventually([&] { return PartitionsOf(name).empty(); }, kTimeout);
+    return Eventually([&] { return PartitionsOf(name).empty(); });
   }
   // Fails the test if a partition ends with fewer or more effects than events.
   bool AwaitAllStored() {
     for (const auto& file : files_) {
-      EXPECT_TRUE(Eventually([&] { return !file->Behind(); }, kTimeout));
+      EXPECT_TRUE(file->AwaitCaughtUp());
       EXPECT_EQ(file->stored(), file->produced.size()) << "events were lost or applied twice";
       if (HasFailure()) return false;
     }
@@ -238,11 +239,11 @@ class EventConsumerTest : public ProcessTest {
         if (!caught) consumer.Resume();
         return caught || !behind;
       };
-      EXPECT_TRUE(Eventually(caught_or_over, kTimeout));
+      EXPECT_TRUE(Eventually(caught_or_over));
       Finish(std::move(producer));
       return caught;
     };
-    return Eventually([&] { return try_one_burst() || HasFailure(); }, kTimeout) && !HasFailure();
+    return Eventually([&] { return try_one_burst() || HasFailure(); }) && !HasFailure();
   }
 
   void KillInTransaction(char name) {
@@ -260,11 +261,11 @@ class EventConsumerTest : public ProcessTest {
     Produce(5000);
     ASSERT_TRUE(AwaitNoPartitions(name));
     for (std::uint32_t i = 0; i < kPartitions; ++i) {
-      ASSERT_TRUE(Eventually([&] { return blocked[i] || !files_[i]->Behind(); }, kTimeout))
+      ASSERT_TRUE(blocked[i] || files_[i]->AwaitCaughtUp())
           << "the paused consumer has no transaction on partition " << i << ", but blocks it";
     }
     consumers_.at(name).Resume();
-    ASSERT_TRUE(Eventually([&] { return !PartitionsOf(name).empty(); }, kTimeout));
+    ASSERT_TRUE(Eventually([&] { return !PartitionsOf(name).empty(); }));
     ASSERT_TRUE(StreamUntilWorking(name));
   }
 
@@ -332,9 +333,9 @@ TEST_F(EventConsumerTest, ConsumerContinuesAfterRedisRestarts) {
 
 // The TTL is longer than the test waits, so the partitions move only because their owner leaves.
 TEST_F(EventConsumerTest, SigtermHandsOverPartitions) {
-  Process& leaving = Start('a', "2m");
+  Process& leaving = Start('a', "1h");
   ASSERT_TRUE(StreamUntilWorking('a'));
-  Start('b', "2m");
+  Start('b', "1h");
   Produce(4000);
   leaving.Signal(SIGTERM);
   EXPECT_EQ(leaving.Wait().status, 0);

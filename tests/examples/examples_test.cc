@@ -18,6 +18,7 @@
 #include "absl/strings/strip.h"
 #include "gmock/gmock.h"
 #include "tests/process/cluster.h"
+#include "tests/support/patience.h"
 #include "tests/support/process.h"
 #include "tests/support/watch.h"
 
@@ -194,7 +195,8 @@ class LocalClusterTest : public ExamplesTest {
 };
 
 TEST_F(LocalClusterTest, ScriptReportsExactCounterAndNoOverlappingHolders) {
-  const Result result = Start().Wait(absl::Seconds(150));
+  // The script forms a cluster, lets its clients count, and stops them.
+  const Result result = Start().WaitAtMost(kPatience + absl::Seconds(6) + kPatience);
   EXPECT_EQ(result.status, 0) << result.out << result.err;
   EXPECT_THAT(result.out, AllOf(HasSubstr("increments: exact"), HasSubstr("no two holders"),
                                 HasSubstr("only rose"), HasSubstr("none for "),

@@ -161,7 +161,7 @@ TEST_F(PaymentsTest, DuplicateChargesAreBookedOnceWhileReplicasRestartAndDie) {
     clients.emplace_back(Charge(key, 100), Charge(key, 100));
     if (i == 15) replicas_[stopped = Payer()].Signal(SIGTERM);
     if (i == 30) {
-      const Result result = replicas_[stopped].Wait(absl::Seconds(15));
+      const Result result = replicas_[stopped].Wait();
       EXPECT_EQ(result.status, 0) << result.err;
       Start(stopped, /*all_new=*/false);
     }

@@ -19,6 +19,7 @@
 #include "tenure/awaitable.h"
 #include "tenure/local.h"
 #include "tenure/work_group.h"
+#include "tests/support/patience.h"
 #include "tests/support/status.h"
 
 namespace tenure::groups_test {
@@ -60,7 +61,7 @@ struct Task {
 void AwaitMembers(const Coordinator& coordinator, std::size_t count) {
   GroupObserver observer = WorkGroup(coordinator, "orders").Observe();
   while (true) {
-    const absl::StatusOr<GroupDescription> group = observer.Next(absl::Minutes(1));
+    const absl::StatusOr<GroupDescription> group = observer.Next(kPatience);
     ASSERT_OK(group);
     const auto has_share = [](const GroupMember& member) { return member.owned == member.share; };
     if (group->members.size() == count &&
@@ -137,7 +138,7 @@ TEST(GroupThreadsTest, ShutdownStopsTheWorkWhileItsPartitionsAreStillValid) {
     EXPECT_TRUE(absl::IsCancelled(status)) << status;
   });
   started.wait();
-  EXPECT_OK(coordinator.Shutdown(absl::Minutes(1), [&] { member.join(); }));
+  EXPECT_OK(coordinator.Shutdown(kPatience, [&] { member.join(); }));
 }
 
 TEST(GroupThreadsTest, AForkedChildThatDestroysAPartitionLeavesTheParentsLoopAlone) {
@@ -160,7 +161,7 @@ TEST(GroupThreadsTest, AForkedChildThatDestroysAPartitionLeavesTheParentsLoopAlo
     for (int i = 0; i < 40 && !HasFailure(); ++i) {
       const pid_t child = fork();
       if (child == 0) {
-        alarm(20);
+        alarm(kPatienceSeconds);
         partition = Partition();
         _exit(0);
       }

@@ -17,11 +17,11 @@ import unittest
 
 import processes
 from cluster import Cluster
+from processes import PATIENCE
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 BUILD = sys.argv.pop(1)
 OWN_ABSEIL = ROOT / 'build/tools/abseil'
-PATIENCE = processes.TIMEOUT_SECONDS
 STRICT = '-Wall -Wextra -Wpedantic -Wconversion -Wshadow -Werror'
 
 

@@ -62,7 +62,7 @@ class CommandsTest(unittest.TestCase):
 
     def attempt(self, script):
         with tempfile.TemporaryFile('w+') as output:
-            status = self.start(script, output).wait(timeout=120)
+            status = self.start(script, output).wait(timeout=2 * processes.PATIENCE)
             output.seek(0)
             return status, output.read()
 
@@ -94,7 +94,7 @@ class CommandsTest(unittest.TestCase):
         return sorted(each['id'] for each in json.loads(self.run_script('tenure status --json'))['members'])
 
     def expect_outcome_is_kept(self):
-        self.assertRegex(self.run_script('tenure inspect key kept --timeout=30s'), 'first')
+        self.assertRegex(self.run_script(f'tenure inspect key kept --timeout={processes.PATIENCE}s'), 'first')
 
     def test_first_program_runs_as_one_process_and_as_three(self):
         output = self.run_script(''.join(block.partition('\n\n')[2] for block in blocks('README.md')[1:]))

@@ -11,6 +11,7 @@
 #include "tenure/replica.h"
 #include "tenure/tenure.h"
 #include "tests/etcd/etcd_cluster.h"
+#include "tests/support/patience.h"
 #include "tests/support/status.h"
 
 namespace tenure::manual {
@@ -101,7 +102,7 @@ TEST(EtcdPages, AReplicaTakesTheUriAndItsTlsSettings) {
   };
   const absl::StatusOr<Replica> replica = start(false);
   ASSERT_OK(replica);
-  EXPECT_TRUE(replica->readiness(absl::Seconds(20)).can_grant);
+  EXPECT_TRUE(replica->readiness(kPatience).can_grant);
   EXPECT_THAT(std::string(start(true).status().message()), HasSubstr("tls_ca"));
 }
 

@@ -16,6 +16,7 @@
 #include "tenure/kept_locks.h"
 #include "tenure/mutex.h"
 #include "tests/manual/page.h"
+#include "tests/support/patience.h"
 #include "tests/support/status.h"
 #include "tests/support/watch.h"
 
@@ -34,7 +35,7 @@ class SqlFenceTest : public SqlTest {
     if (guard_.Valid()) {
       EXPECT_OK(coordinator_.BreakLock("account", guard_.token(), "it is paused"));
     }
-    guard_ = *coordinator_.mutex("account").Lock({.wait = absl::Seconds(30)});
+    guard_ = *coordinator_.mutex("account").Lock({.wait = kPatience});
     return guard_.fence();
   }
 

@@ -20,6 +20,7 @@
 #include "absl/strings/str_replace.h"
 #include "gtest/gtest.h"
 #include "tests/manual/database.h"
+#include "tests/support/patience.h"
 #include "tests/support/scratch_directory.h"
 #include "tests/support/watch.h"
 
@@ -90,7 +91,7 @@ class PostgresServer {
             &status, 0);
     if (status != 0) return Failure("initdb failed");
     server_ = Spawn({programs + "/postgres", "-D", "data", "-k", directory_.path(),
-                     "--listen_addresses=", "--fsync=off", "--statement_timeout=30s"});
+                     "--listen_addresses=", "--fsync=off", WithPatience("--statement_timeout")});
     const auto answers = [this] { return PQping(address().c_str()) == PQPING_OK; };
     const bool settled = process::Eventually([&] { return answers() || !process::Alive(server_); });
     return settled && answers() ? absl::OkStatus() : Failure("the server does not answer");

@@ -5,6 +5,7 @@
 
 #include "gtest/gtest.h"
 #include "tests/manual/database.h"
+#include "tests/support/patience.h"
 #include "tests/support/scratch_directory.h"
 
 namespace tenure::manual {
@@ -19,7 +20,7 @@ class SqliteConnection final : public Connection {
         [](void* flag, int times) {
           *static_cast<std::atomic<bool>*>(flag) = true;
           poll(nullptr, 0, 5);  // sleep: SQLite does not tell when a lock is free
-          return times < 6000 ? 1 : 0;
+          return times < kPatienceMs / 5 ? 1 : 0;
         },
         waited);
     // These tests kill only processes, never the machine, so syncing is unnecessary.

@@ -19,6 +19,7 @@
 #include "gtest/gtest.h"
 #include "tests/process/cluster.h"
 #include "tests/support/missing.h"
+#include "tests/support/patience.h"
 #include "tests/support/watch.h"
 
 namespace tenure::process {
@@ -135,8 +136,8 @@ class MonitoringTest : public ProcessTest {
 
   static std::string Get(const std::string& address, const std::string& path,
                          const std::string& query = "") {
-    std::vector<std::string> command = {kEnv, "curl",       "--silent", "--noproxy",
-                                        "*",  "--max-time", "20"};
+    std::vector<std::string> command = {
+        kEnv, "curl", "--silent", "--noproxy", "*", "--max-time", absl::StrCat(kPatienceSeconds)};
     if (!query.empty()) command.insert(command.end(), {"--data-urlencode", "query=" + query});
     command.push_back(absl::StrCat("http://", address, path));
     return Process(command).Wait().out;
@@ -175,7 +176,7 @@ class MonitoringTest : public ProcessTest {
       poll(nullptr, 0, 100);  // sleep: Prometheus sends no notifications
       return false;
     };
-    EXPECT_TRUE(Eventually(yields, absl::Seconds(60))) << query;
+    EXPECT_TRUE(Eventually(yields)) << query;
   }
 
   std::vector<std::string> QueriesOfRules() {

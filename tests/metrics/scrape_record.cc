@@ -10,6 +10,7 @@
 #include "absl/strings/str_split.h"
 #include "absl/time/clock.h"
 #include "nlohmann/json.hpp"
+#include "tests/support/patience.h"
 #include "tests/support/scratch_directory.h"
 #include "tests/support/watch.h"
 
@@ -47,7 +48,9 @@ std::map<std::string, double> ScrapeOf(Process& member) {
   const std::string out = member.out();
   const std::size_t port = out.find("127.0.0.1:", out.find("serves HTTP on"));
   const std::string url = "http://" + out.substr(port, out.find('\n', port) - port) + "/metrics";
-  const Result got = Process({FindProgram("curl"), "-qfs", "--noproxy", "*", "-m20", url}).Wait();
+  const Result got = Process({FindProgram("curl"), "-qfs", "--noproxy", "*",
+                              absl::StrCat("-m", kPatienceSeconds), url})
+                         .Wait();
   std::map<std::string, double> scrape;
   for (const absl::string_view line : absl::StrSplit(got.out, '\n')) {
     if (!absl::StartsWith(line, "tenure_")) continue;

@@ -18,6 +18,7 @@
 #include "tenure/tenure.h"
 #include "tests/process/cluster.h"
 #include "tests/support/missing.h"
+#include "tests/support/patience.h"
 #include "tests/support/relay.h"
 #include "tests/support/status.h"
 #include "tests/support/watch.h"
@@ -118,7 +119,7 @@ class ProxiesTest : public ProcessTest, public ::testing::WithParamInterface<con
           Open(absl::StrCat("tenure://", Endpoints(port), "?transport=", transport, settings),
                {.session = {.ttl = absl::Seconds(20)}});
       ASSERT_OK(client);
-      absl::StatusOr<LockGuard> lock = client->mutex(name).Lock({.wait = absl::Seconds(30)});
+      absl::StatusOr<LockGuard> lock = client->mutex(name).Lock({.wait = kPatience});
       ASSERT_OK(lock) << lock.status() << Logs();
       ExpectLargeOutcomesPass(client->idempotency(name));
       clients_.push_back(*client);
@@ -139,12 +140,12 @@ class ProxiesTest : public ProcessTest, public ::testing::WithParamInterface<con
     for (std::size_t i = 0; i < locks_.size(); ++i) {
       SCOPED_TRACE(locks_[i].name());
       Mutex next = clients_[(i + 1) % clients_.size()].mutex(locks_[i].name());
-      const absl::StatusOr<LockDescription> held = next.Inspect(absl::Seconds(30));
+      const absl::StatusOr<LockDescription> held = next.Inspect(kPatience);
       ASSERT_OK(held) << held.status() << Logs();
       const Revision token = locks_[i].token();
       EXPECT_EQ(held->holder.token, token);
-      EXPECT_EQ(locks_[i].Unlock(absl::Seconds(30)), absl::OkStatus());
-      const absl::StatusOr<LockGuard> taken = next.Lock({.wait = absl::Seconds(30)});
+      EXPECT_EQ(locks_[i].Unlock(kPatience), absl::OkStatus());
+      const absl::StatusOr<LockGuard> taken = next.Lock({.wait = kPatience});
       ASSERT_OK(taken);
       EXPECT_GT(taken->token(), token);
     }
@@ -153,7 +154,7 @@ class ProxiesTest : public ProcessTest, public ::testing::WithParamInterface<con
   // Each client takes a new lock, and still holds its first one.
   void ExpectClientsGoOn() {
     for (std::size_t i = 0; i < locks_.size(); ++i) {
-      EXPECT_OK(clients_[i].mutex("next").Lock({.wait = absl::Seconds(30)})) << Logs();
+      EXPECT_OK(clients_[i].mutex("next").Lock({.wait = kPatience})) << Logs();
       EXPECT_TRUE(locks_[i].Valid()) << locks_[i].status();
     }
   }

@@ -21,6 +21,7 @@
 #include "tenure/tenure.h"
 #include "tests/process/cluster.h"
 #include "tests/support/one_shot_event.h"
+#include "tests/support/patience.h"
 #include "tests/support/status.h"
 #include "tests/support/transports.h"
 #include "tests/support/watch.h"
@@ -67,7 +68,7 @@ class ThreadLimitTest : public ProcessTest {
   static int InChild(const std::function<absl::Status()>& work) {
     const pid_t child = fork();
     if (child == 0) {
-      alarm(60);
+      alarm(kPatienceSeconds);
       threads_alive = 0;
       const absl::Status status = work();
       const bool refused = absl::StrContains(status.message(), "raise the limit");

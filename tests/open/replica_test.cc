@@ -29,6 +29,7 @@
 #include "tenure/elector.h"
 #include "tests/client/coroutine.h"
 #include "tests/client/in_child.h"
+#include "tests/support/patience.h"
 #include "tests/support/redirected_output.h"
 #include "tests/support/reserved_ports.h"
 #include "tests/support/scratch_directory.h"
@@ -164,9 +165,9 @@ TEST_F(ReplicaTest, WaiterLearnsTheSuccessorOfAHungLeaderFromItsOwnMember) {
       {}, [granted](const absl::StatusOr<LockGuard>& guard) { *granted = guard.ok(); });
   ASSERT_TRUE(Eventually([&] { return held->contended().stop_requested(); }));
 
-  holder.BreakLock("hang-now", 1, "", absl::Minutes(1), [](const absl::Status&) {});
+  holder.BreakLock("hang-now", 1, "", kPatience, [](const absl::Status&) {});
   ASSERT_TRUE(Eventually([&] { return hangs->load(); }));
-  ASSERT_OK(held->Unlock(absl::Minutes(1)));
+  ASSERT_OK(held->Unlock(kPatience));
   EXPECT_TRUE(Eventually([&] { return granted->load(); }));
   EXPECT_GT(*leaders_seen, 3) << "the user's callback runs too";
 }
@@ -285,7 +286,7 @@ TEST_F(ReplicaTest, MemberThatARunningClusterDoesNotAnswerIsNotExcusedByALaterOn
   Start(3, Options(3, 5));
   // By then r4 counts as down.
   ASSERT_TRUE(Eventually([&] { return Logged("do not answer r3"); }));
-  EXPECT_TRUE(replicas_[3].readiness(absl::Seconds(10)).can_grant);
+  EXPECT_TRUE(replicas_[3].readiness(kPatience).can_grant);
   EXPECT_FALSE(Open("tenure://" + ports_.address(3))->Status()->waits_for_start);
 }
 
@@ -327,7 +328,7 @@ TEST_F(ReplicaTest, ShutdownFailsTheProbeFirstHandsOverTheLeadAndSaysWhenItTakes
   on_disk_ = true;
   StartThree();
   const absl::StatusOr<Leadership> lead = replicas_[2].coordinator().election("e").Campaign();
-  const absl::Status stopped = replicas_[2].Shutdown(absl::Seconds(20), [&] {
+  const absl::Status stopped = replicas_[2].Shutdown(kPatience, [&] {
     EXPECT_TRUE(lead->Valid());
     EXPECT_EQ(replicas_[2].readiness().reason, "r2 is shutting down");
   });

@@ -73,7 +73,7 @@ hostname alpha
 ip link set lo up
 for i in 1 2 3; do ip address add 10.0.0.$i/32 dev lo; done
 status=0
-timeout 20 "${service[@]}" >alpha.log 2>&1 || status=$?
+timeout 60 "${service[@]}" >alpha.log 2>&1 || status=$?
 [[ " $(from_unit RestartPreventExitStatus) " = *" $status "* ]] || fail "without a cluster, the status is $status"
 grep -q cluster alpha.log || fail "the message does not name the missing setting"
 

@@ -70,7 +70,7 @@ void ApiServer::Restart() {
     return !server_.running() || (absl::StrContains(server_.err(), "Serving securely") &&
                                   Run("kubectl get --raw=/readyz").status == 0);
   };
-  if (!Poll(ready, absl::Minutes(2)) || !server_.running()) {
+  if (!Poll(ready) || !server_.running()) {
     throw std::runtime_error("the API server does not start:\n" + etcd_.err() + server_.err());
   }
 }
@@ -82,7 +82,7 @@ process::Result ApiServer::Run(const std::string& script, const std::string& inp
              {.environment = {"HOME=" + scratch_.path(), "KUBECONFIG=" + Path("kubeconfig"),
                               "PATH=" + tools + ":/usr/bin:/bin"},
               .input = input})
-      .Wait(absl::Minutes(2));
+      .Wait();
 }
 
 std::string ApiServer::Must(const std::string& script) const {

@@ -61,7 +61,7 @@ class ApiServerTest : public ::testing::Test {
 
   void Await(const std::string& script) {
     process::Result last;
-    ASSERT_TRUE(Poll([&] { return (last = server_->Run(script)).status == 0; }, absl::Minutes(1)))
+    ASSERT_TRUE(Poll([&] { return (last = server_->Run(script)).status == 0; }))
         << script << "\n"
         << last.err << server_->Run("kubectl get -n shop events,pods,pdb").out;
   }

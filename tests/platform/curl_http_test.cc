@@ -11,6 +11,7 @@
 #include "base/descriptor.h"
 #include "gtest/gtest.h"
 #include "tenure/own_backend.h"
+#include "tests/support/patience.h"
 #include "tests/support/scratch_directory.h"
 
 namespace tenure::k8s {
@@ -18,7 +19,7 @@ namespace {
 
 TEST(CurlHttp, KeepsAConnectionUntilItsServerFailsOrIsSilent) {
   const Descriptor listener(socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0));
-  const timeval patience = {.tv_sec = 30};  // accepted sockets inherit it
+  const timeval patience = {.tv_sec = kPatienceSeconds};  // accepted sockets inherit it
   setsockopt(listener.get(), SOL_SOCKET, SO_RCVTIMEO, &patience, sizeof(patience));
   sockaddr_in address = {.sin_family = AF_INET, .sin_addr = {htonl(INADDR_LOOPBACK)}};
   socklen_t size = sizeof(address);
@@ -38,7 +39,7 @@ TEST(CurlHttp, KeepsAConnectionUntilItsServerFailsOrIsSilent) {
     const auto answer = std::make_shared<std::promise<int>>();
     loop->Post([&http, code, answer, request = std::make_shared<TimerHandle>()] {
       *request = http->Send({.path = "/",
-                             .timeout = absl::Seconds(code == 0 ? 2 : 30),
+                             .timeout = code == 0 ? absl::Seconds(2) : kPatience,
                              .on_end = [answer, request](const HttpAnswer& given) {
                                request->Cancel();
                                answer->set_value(given.ok() ? given->code : 0);

@@ -22,6 +22,7 @@
 #include "tests/platform/api_server.h"
 #include "tests/support/matchers.h"
 #include "tests/support/missing.h"
+#include "tests/support/patience.h"
 #include "tests/support/relay.h"
 #include "tests/support/status.h"
 #include "tests/support/watch.h"
@@ -82,8 +83,8 @@ class Leases : public ::testing::Test {
 };
 
 TEST_F(Leases, KeepsTheContract) {
-  EXPECT_OK(for_testing::Summary(
-      for_testing::CheckBackend({.connect = [] { return Connect(Uri("")).backend(); }})));
+  EXPECT_OK(for_testing::Summary(for_testing::CheckBackend(
+      {.connect = [] { return Connect(Uri("")).backend(); }, .timeout = kPatience})));
 }
 
 TEST_F(Leases, RoleOfTheExampleAdmitsItsElectionAlone) {
@@ -156,7 +157,7 @@ TEST_F(Leases, DeletionEndsTheHoldAndTheLeaseStaysDeleted) {
   const absl::StatusOr<Leadership> term =
       Connect(Uri(""), absl::Seconds(5)).election("deleted").Campaign();
   server_->Must("kubectl delete -n shop lease deleted");
-  ASSERT_TRUE(term->AwaitStop(absl::Seconds(30)));
+  ASSERT_TRUE(term->AwaitStop(kPatience));
   EXPECT_THAT(term->status().message(), HasSubstr("its Lease was deleted"));
   EXPECT_NE(server_->Run("kubectl get -n shop lease deleted").status, 0);
 }
@@ -167,13 +168,13 @@ TEST_F(Leases, FilesAreReadAgainAndTheServerIsVerified) {
   EXPECT_THAT(client.mutex("token").Lock({.wait = absl::Seconds(2)}),
               FailsWith(absl::StatusCode::kUnavailable, "401"));
   server_->Must("cp wide replaced");
-  EXPECT_OK(client.mutex("token").Lock({.wait = absl::Seconds(30)}));
+  EXPECT_OK(client.mutex("token").Lock({.wait = kPatience}));
   server_->Must("cp admin.pem trusted.pem");
   const Coordinator wary = Connect(Uri("") + "&tls_ca=" + server_->Path("trusted.pem"));
   EXPECT_THAT(wary.CheckReady(absl::Seconds(2)),
               FailsWith(absl::StatusCode::kUnavailable, "certificate"));
   server_->Must("cp ca.pem trusted.pem");
-  EXPECT_OK(wary.CheckReady(absl::Seconds(30)));
+  EXPECT_OK(wary.CheckReady(kPatience));
 }
 
 TEST_F(Leases, HostOutlivesResetsAndReleasesDuringItsExit) {
@@ -219,16 +220,17 @@ TEST_F(Leases, ProgramsReportAnOutageAndOutlastTheServersStart) {
 TEST_F(Leases, HoldAndWaitOutlastARestartAndDeadConnections) {
   process::Relay relay({.port = server_->port()});
   const std::string uri = Uri("", "wide", relay.address());
-  absl::StatusOr<Leadership> term = Connect(uri, absl::Seconds(30)).election("restart").Campaign();
+  const absl::Duration ttl = absl::Seconds(30);
+  absl::StatusOr<Leadership> term = Connect(uri, ttl).election("restart").Campaign();
   const Elector next(Connect(uri), "restart");
   ASSERT_TRUE(Eventually([&] { return next.leader().has_value(); }));
   server_->Restart();
-  EXPECT_OK(term->Proclaim("restarted", absl::Seconds(30)));
+  EXPECT_OK(term->Proclaim("restarted", kPatience));
   ASSERT_TRUE(
       Eventually([&] { return next.leader().value_or(ElectedLeader()).value == "restarted"; }));
   relay.DropFlows();
-  EXPECT_OK(term->Resign(absl::Seconds(30)));
-  EXPECT_TRUE(Eventually([&] { return next.IsLeader(); }, absl::Seconds(90)));
+  EXPECT_OK(term->Resign(kPatience));
+  EXPECT_TRUE(process::HappensWithin(ttl + kPatience, [&] { return next.IsLeader(); }));
 }
 
 TEST_F(Leases, SchedulerAndTenureTakeOverFromEachOther) {
@@ -243,8 +245,7 @@ TEST_F(Leases, SchedulerAndTenureTakeOverFromEachOther) {
   EXPECT_EQ(election.Leader()->value().value, Holder("shared"));
   EXPECT_TRUE(absl::IsAborted(election.Campaign({.wait = absl::Seconds(7)}).status()));
   go.Kill();
-  absl::StatusOr<Leadership> term =
-      election.Campaign({.value = "tenure", .wait = absl::Seconds(30)});
+  absl::StatusOr<Leadership> term = election.Campaign({.value = "tenure", .wait = kPatience});
   ASSERT_OK(term);
   go = scheduler();
   ASSERT_TRUE(go.AwaitErr("ttempting to acquire leader lease")) << go.err();

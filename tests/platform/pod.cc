@@ -12,19 +12,18 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_replace.h"
 #include "tests/platform/programs.h"
+#include "tests/support/patience.h"
 
 namespace tenure::platform {
 namespace {
 
 constexpr char kPodScript[] = TENURE_SOURCE_DIR "/tests/platform/pod.sh";
 constexpr char kProgramsMount[] = TENURE_BIN_DIR ":/usr/local/bin:ro";
-// Longer than the manifests' timeouts, so that a busy machine fails no probe.
-constexpr int kProbeTimeoutS = 20;
 
 // Like a kubelet, curl neither verifies the server's certificate nor presents one.
 bool AnswersGet(const std::string& url) {
   return process::Process({FindProgram("curl"), "-qfs", "--insecure", "--noproxy", "*",
-                           absl::StrCat("-m", kProbeTimeoutS), url})
+                           absl::StrCat("-m", kPatienceSeconds), url})
              .Wait()
              .status == 0;
 }
@@ -43,7 +42,7 @@ bool IsServing(const std::string& address, const std::string& service) {
   const ::grpc::ByteBuffer request(&name, 1);
   ::grpc::ByteBuffer response;
   ::grpc::ClientContext context;
-  context.set_deadline(std::chrono::system_clock::now() + std::chrono::seconds(kProbeTimeoutS));
+  context.set_deadline(std::chrono::system_clock::now() + kChronoPatience);
   ::grpc::CompletionQueue queue;
   ::grpc::Status status;
   const auto call =

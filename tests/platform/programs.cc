@@ -11,13 +11,13 @@
 
 namespace tenure::platform {
 
-bool Poll(const std::function<bool()>& condition, absl::Duration limit) {
+bool Poll(const std::function<bool()>& condition) {
   const auto ask = [&] {
     if (condition()) return true;
     poll(nullptr, 0, 100);  // sleep: each question starts a program
     return false;
   };
-  return process::Eventually(ask, limit);
+  return process::Eventually(ask);
 }
 
 std::string FindProgram(const std::string& name) {

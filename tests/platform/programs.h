@@ -6,13 +6,10 @@
 #include <string>
 #include <vector>
 
-#include "absl/time/time.h"
-
 namespace tenure::platform {
 
 // As process::Eventually, for a condition that costs much processor time. Asks ten times a second.
-[[nodiscard]] bool Poll(const std::function<bool()>& condition,
-                        absl::Duration limit = absl::Seconds(45));
+[[nodiscard]] bool Poll(const std::function<bool()>& condition);
 
 // The path of a program in build/tools/bin or in PATH. Empty if it is missing.
 std::string FindProgram(const std::string& name);

@@ -61,7 +61,7 @@ void StatefulSet::BeginStop(Pod& pod, int signal) {
 
 int StatefulSet::AwaitStop(Pod& pod, int signal) {
   const int grace_s = pod.spec().at("terminationGracePeriodSeconds");
-  const int status = pod.process().Wait(absl::Seconds(grace_s)).status;
+  const int status = pod.process().WaitAtMost(absl::Seconds(grace_s)).status;
   if (signal != SIGKILL && status == 128 + SIGKILL) GiveUpOn(pod, "outlasts its grace period");
   platform_.Remove(pod);
   return status;

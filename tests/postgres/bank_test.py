@@ -182,12 +182,12 @@ class Bank(unittest.TestCase):
         port = self.start(cxx)
         self.until(lambda: not self.database.query('SELECT 1 FROM tenure_kit.keys'))
         with self.closed_gate(2) as waiter:
-            running = self.clients.submit(post, port, 5, timeout_s=60)
+            running = self.clients.submit(post, port, 5, timeout_s=processes.PATIENCE)
             self.workers[waiter()].terminate()
             self.until(lambda: request(port, 'GET', '/readyz')[0] is None)
         self.assertEqual((running.result(), self.workers[port].wait()), ((201, b'1'), 0))
         for service in fastapi, sqlalchemy, django:
-            self.assertEqual(post(self.start(service), 5, timeout_s=60), (201, b'1'))
+            self.assertEqual(post(self.start(service), 5, timeout_s=processes.PATIENCE), (201, b'1'))
 
 
 unittest.main()

@@ -16,9 +16,10 @@ import processes
 import psycopg
 import tenure.http
 import tenure.testing
-from fixtures import PATIENCE, needs
+from fixtures import needs
 from gateways import call_asgi, call_wsgi
 from postgres import Postgres, blocks_of
+from processes import PATIENCE
 from tenure.http.answer import Answer
 
 

@@ -14,6 +14,7 @@
 #include "tenure/tenure.h"
 #include "tests/process/cluster.h"
 #include "tests/process/tls_fixture.h"
+#include "tests/support/patience.h"
 #include "tests/support/status.h"
 #include "tests/support/watch.h"
 #include "tests/transport/net/stranger.h"
@@ -180,9 +181,8 @@ TEST_F(TlsTest, LockStaysHeldWhileCertificatesAndAuthorityAreReplacedUnderLoad) 
   for (int i = 0; i < 4; ++i) {
     load.emplace_back([&](const std::stop_token& stop) {
       for (; !stop.stop_requested(); ++cycles) {
-        absl::StatusOr<LockGuard> guard =
-            coordinator->mutex("busy").Lock({.wait = absl::Seconds(30)});
-        ASSERT_EQ(guard.ok() ? guard->Unlock(absl::Seconds(30)) : guard.status(), absl::OkStatus());
+        absl::StatusOr<LockGuard> guard = coordinator->mutex("busy").Lock({.wait = kPatience});
+        ASSERT_EQ(guard.ok() ? guard->Unlock(kPatience) : guard.status(), absl::OkStatus());
       }
     });
   }

@@ -18,6 +18,7 @@
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_replace.h"
 #include "cli/supervisor/watchdog.h"
+#include "tests/support/patience.h"
 #include "tests/support/watch.h"
 
 namespace tenure::process {
@@ -179,7 +180,7 @@ nlohmann::json Cluster::Lock(const std::string& name) const {
 // Makes this process the parent of orphans, so that the test can find and kill them.
 ProcessTest::ProcessTest() { prctl(PR_SET_CHILD_SUBREAPER, 1); }
 
-ProcessTest::~ProcessTest() { EXPECT_TRUE(cli::KillDescendants(0, absl::Seconds(10))); }
+ProcessTest::~ProcessTest() { EXPECT_TRUE(cli::KillDescendants(0, kPatience)); }
 
 std::string ProcessTest::Text(const std::string& name) const {
   std::ostringstream text;

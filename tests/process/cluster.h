@@ -5,6 +5,7 @@
 
 #include <cstdint>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "gtest/gtest.h"
@@ -70,6 +71,8 @@ class Cluster {
   // Sets the path of the `tenure` program that the member runs from its next start on, as for an
   // upgrade.
   void SetProgram(int member, const std::string& program) { options_.programs[member] = program; }
+  // Sets the flags of the members from their next start on.
+  void SetFlags(std::vector<std::string> flags) { options_.flags = std::move(flags); }
   // Kills all members and restarts them on new ports, with a matching --cluster list.
   void Move();
   std::string data(int member) const { return options_.data + "/" + Name(member); }

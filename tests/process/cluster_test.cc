@@ -40,28 +40,28 @@ void ExpectNoFaults(const std::vector<examples::Section>& sections, std::int64_t
 
 // L3 with real processes: a lock's holder and waiters survive the death of the leader.
 TEST_F(ClusterTest, L3_T9_CounterUnderLockStaysExactAndTokensRiseWhenRaftLeaderIsKilled) {
-  Cluster cluster;
+  Cluster cluster({.flags = {"--ttl-max=1h"}});
   constexpr int kClients = 5;
   std::vector<Process> clients;
   std::vector<std::string> journals;
   for (int i = 0; i < kClients; ++i) {
-    clients.push_back(Client(cluster, i));
+    clients.push_back(Client(cluster, i, {i % 2 == 0 ? "--ttl-s=10" : "--ttl-s=3600"}));
     journals.push_back(Journal(i));
   }
-  ASSERT_TRUE(Eventually([&] { return Counter() >= 100; })) << clients[0].err();
+  ASSERT_TRUE(EventuallyReaches(100, [&] { return Counter(); })) << clients[0].err();
   const int leader = cluster.AwaitLeader();
   cluster.member(leader).Kill();
   const std::int64_t killed_us = examples::NowUs();
   const std::int64_t before = Counter();
-  ASSERT_TRUE(Eventually([&] { return Counter() >= before + 100; })) << clients[0].err();
+  ASSERT_TRUE(EventuallyReaches(before + 100, [&] { return Counter(); })) << clients[0].err();
   for (const Process& client : clients) client.Signal(SIGTERM);
   for (Process& client : clients) {
     const Result result = client.Wait();
     EXPECT_EQ(result.status, 0) << result.err;
   }
 
-  // The clients closed their sessions, so the sessions are gone before their leases expire.
-  EXPECT_TRUE(Eventually([&] { return cluster.Status()["sessions"] == 0; }, absl::Seconds(5)));
+  // The clients closed their sessions, so even those with a lease of an hour are gone.
+  EXPECT_TRUE(Eventually([&] { return cluster.Status()["sessions"] == 0; }));
   const std::vector<examples::Section> sections = examples::ReadJournals(journals);
   ExpectNoFaults(sections, Counter());
   EXPECT_LT(sections.front().begin_us, killed_us);

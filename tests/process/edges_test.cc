@@ -8,6 +8,7 @@
 
 #include "gmock/gmock.h"
 #include "tests/process/cluster.h"
+#include "tests/support/patience.h"
 #include "tests/support/watch.h"
 
 namespace tenure::process {
@@ -22,8 +23,9 @@ TEST_F(ShellEdgeCasesTest, LockWaiterSurvivesSighupThatItsParentShellIgnored) {
                           {.input = "ready\n", .input_stays_open = true});
   ASSERT_TRUE(holder.AwaitOut("ready"));
   Process waiter({"/bin/sh", "-c",
-                  "trap '' HUP INT; exec " TENURE_BIN_DIR "/tenure lock a --wait 30s --endpoints " +
-                      cluster.endpoints() + " -- echo got"});
+                  "trap '' HUP INT; exec " TENURE_BIN_DIR "/tenure lock a " +
+                      WithPatience("--wait") + " --endpoints " + cluster.endpoints() +
+                      " -- echo got"});
   ASSERT_TRUE(Eventually([&] { return cluster.Lock("a")["waiting"] == 1; }));
   waiter.Signal(SIGHUP);
   holder.CloseInput();

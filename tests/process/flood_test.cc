@@ -15,6 +15,7 @@
 #include "absl/strings/str_format.h"
 #include "tests/process/cluster.h"
 #include "tests/process/tls_fixture.h"
+#include "tests/support/patience.h"
 #include "tests/support/status.h"
 #include "tests/support/watch.h"
 
@@ -52,8 +53,8 @@ class Probe {
   void Run(const std::stop_token& stop) {
     for (; !stop.stop_requested(); ++cycles_) {
       const Instant start = ReadMonotonicClocks();
-      absl::StatusOr<LockGuard> guard = mutex_.Lock({.wait = absl::Seconds(30)});
-      ASSERT_EQ(guard.ok() ? guard->Unlock() : guard.status(), absl::OkStatus());
+      absl::StatusOr<LockGuard> guard = mutex_.Lock({.wait = kPatience});
+      ASSERT_EQ(guard.ok() ? guard->Unlock(kPatience) : guard.status(), absl::OkStatus());
       times_ns_.push_back(ReadMonotonicClocks().HolderElapsedNs(start));
       std::this_thread::sleep_for(std::chrono::milliseconds(10));  // sleep: stays within the quota
     }
@@ -102,8 +103,8 @@ class FloodTest : public TlsTest {
   }
   // Waits until every connection of the flood was answered or closed.
   static bool AwaitSettled(const Process& flood) {
-    return Eventually([&] { return !flood.out().empty(); },
-                      absl::Seconds(90 + AskingConnections() / 50));
+    const absl::Duration handshakes = absl::Seconds(30 + AskingConnections() / 50);
+    return HappensWithin(handshakes + kPatience, [&] { return !flood.out().empty(); });
   }
 };
 
@@ -127,10 +128,10 @@ TEST_F(FloodTest, X4_HoldersKeepLocksAndNewClientsAcquireDuringConnectionAndRequ
   EXPECT_TRUE(AwaitSettled(asking)) << asking.err();
 
   const int before = probe.cycles();
-  EXPECT_TRUE(Eventually([&] { return probe.cycles() > before + 200; }));
+  EXPECT_TRUE(EventuallyReaches(before + 201, [&] { return probe.cycles(); }));
   const Result late = RunAs("certificates/ops", {"lock", "orders/late", "--", "true"}, cluster);
   EXPECT_EQ(late.status, 0) << late.err;
-  const absl::StatusOr<ClusterStatus> status = coordinator->Status();
+  const absl::StatusOr<ClusterStatus> status = coordinator->Status(kPatience);
   ASSERT_OK(status);
   std::cout << probe.Finish() << "; elections: " << status->term - term << "\n";
   for (Process& holder : holders) {

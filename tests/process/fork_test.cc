@@ -23,6 +23,7 @@
 #include "tenure/storage.h"
 #include "tenure/tenure.h"
 #include "tests/process/cluster.h"
+#include "tests/support/patience.h"
 #include "tests/support/sanitized.h"
 #include "tests/support/transports.h"
 #include "tests/support/watch.h"
@@ -36,7 +37,7 @@ class ForkTest : public ProcessTest {
   static pid_t Fork(const std::function<bool()>& body) {
     const pid_t pid = fork();
     if (pid != 0) return pid;
-    alarm(50);
+    alarm(kPatienceSeconds);
     _exit(body() ? 0 : 1);
   }
   static int Wait(pid_t pid) {
@@ -69,7 +70,7 @@ absl::StatusOr<std::unique_ptr<Member>> StartWithExplicitTransport(const std::st
 }
 
 bool Locks(const Coordinator& coordinator, const std::string& name) {
-  return coordinator.mutex(name).Lock({.wait = absl::Seconds(20)}).ok();
+  return coordinator.mutex(name).Lock({.wait = kPatience}).ok();
 }
 
 bool IsForkError(const absl::Status& status) {
@@ -118,12 +119,12 @@ TEST_F(ForkTest, ForkedWorkerCannotUseInheritedHandlesAndDoesNotBlockRestartOfMe
     std::unique_ptr<Member> member = StartServiceMember();
     if (member == nullptr) return false;
     Coordinator client = *Open("tenure://" + address_, {.session = {.ttl = absl::Seconds(2)}});
-    const absl::StatusOr<LockGuard> held = client.mutex("held").Lock({.wait = absl::Seconds(20)});
+    const absl::StatusOr<LockGuard> held = client.mutex("held").Lock({.wait = kPatience});
     GroupLeadership lead = member->leadership();
     if (!held.ok() || !Eventually([&] { return lead.IsLeader(); })) return false;
     const pid_t worker = fork();
     if (worker == 0) {
-      alarm(50);
+      alarm(kPatienceSeconds);
       if (IsRefusedAtOnce(std::move(member), std::move(client), std::move(lead)))
         SetFlag("refused");
       pause();
@@ -141,7 +142,7 @@ TEST_F(ForkTest, ForkedWorkerCannotUseInheritedHandlesAndDoesNotBlockRestartOfMe
                              "\"waiting\":1");
   };
   ASSERT_TRUE(Eventually([this] { return IsFlagSet("worker"); }));
-  Process waiter = Tenure({"lock", "held", "--wait=50s", "--", "true"}, address_);
+  Process waiter = Tenure({"lock", "held", WithPatience("--wait"), "--", "true"}, address_);
   ASSERT_TRUE(Eventually(waiting));
   SetFlag("crash");
   EXPECT_EQ(Wait(service), 0);
@@ -165,7 +166,7 @@ TEST_F(ForkTest, ForkedWorkersLockThroughTheirOwnCoordinators) {
     const std::unique_ptr<Member> member = StartServiceMember();
     if (member == nullptr) return false;
     Coordinator client = *Open("tenure://" + address_);
-    const absl::StatusOr<LockGuard> held = client.mutex("held").Lock({.wait = absl::Seconds(20)});
+    const absl::StatusOr<LockGuard> held = client.mutex("held").Lock({.wait = kPatience});
     const GroupLeadership lead = member->leadership();
     if (!held.ok() || !Eventually([&] { return lead.IsLeader(); })) return false;
     // A thread keeps the client and the member busy during every fork. Sanitized builds omit the

@@ -25,6 +25,7 @@
 #include "tests/process/cluster.h"
 #include "tests/support/certificates.h"
 #include "tests/support/missing.h"
+#include "tests/support/patience.h"
 #include "tests/support/status.h"
 #include "tests/support/watch.h"
 #include "tests/transport/net/stranger.h"
@@ -43,7 +44,8 @@ constexpr char kCurl[] = "/usr/bin/curl";
 
 // Returns the status code, a space and the body. The code is 000 if there was no response.
 std::string Fetch(const std::string& url, Words flags = {}) {
-  flags.insert(flags.begin(), {kCurl, "-qs", "--noproxy", "*", "-m30", "-w%{http_code}", url});
+  flags.insert(flags.begin(), {kCurl, "-qs", "--noproxy", "*", absl::StrCat("-m", kPatienceSeconds),
+                               "-w%{http_code}", url});
   const std::string out = Process(flags).Wait().out;
   return out.size() < 3 ? "" : out.substr(out.size() - 3) + " " + out.substr(0, out.size() - 3);
 }

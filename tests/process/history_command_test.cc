@@ -11,6 +11,7 @@
 #include "gmock/gmock.h"
 #include "tests/process/cluster.h"
 #include "tests/support/matchers.h"
+#include "tests/support/patience.h"
 
 namespace tenure::process {
 namespace {
@@ -118,8 +119,9 @@ TEST_F(HistoryCommandTest, ChangesAtTheSameTimeAllCount) {
   changes.reserve(8);
   cluster_.member(0).Pause();
   for (int i = 0; i < 8; ++i)
-    changes.push_back(Tenure({"history", absl::StrCat("--record=", i, "/"), "--timeout=60s"},
-                             cluster_.endpoints()));
+    changes.push_back(
+        Tenure({"history", absl::StrCat("--record=", i, "/"), WithPatience("--timeout")},
+               cluster_.endpoints()));
   cluster_.member(0).Resume();
   for (Process& change : changes) EXPECT_EQ(change.Wait().status, 0);
   EXPECT_EQ(nlohmann::json::parse(Run({"history", "--settings", "--json"}).out)["prefixes"].size(),

@@ -9,6 +9,7 @@
 #include "tenure/tenure.h"
 #include "tests/process/cluster.h"
 #include "tests/support/matchers.h"
+#include "tests/support/patience.h"
 #include "tests/support/status.h"
 #include "tests/support/watch.h"
 
@@ -78,7 +79,7 @@ TEST_F(LimitCommandTest, GreatestSizesReachEveryWaiterOfACluster) {
   std::vector<std::future<bool>> waiters(20);
   for (std::future<bool>& waiter : waiters) {
     waiter = std::async(std::launch::async, [&] {
-      const auto stored = store.Wait(name, {.wait = absl::Seconds(60)});
+      const auto stored = store.Wait(name, {.wait = kPatience});
       return stored.ok() && stored->result.value_or("") == outcome;
     });
   }
@@ -87,7 +88,7 @@ TEST_F(LimitCommandTest, GreatestSizesReachEveryWaiterOfACluster) {
         RunTenure({"inspect", "key", name, "--scope", name, "--json"}, cluster.endpoints());
     return nlohmann::json::parse(key.out)["waiting"] == waiters.size();
   }));
-  EXPECT_EQ(begun.attempt.Complete(outcome, absl::Seconds(60)), absl::OkStatus());
+  EXPECT_EQ(begun.attempt.Complete(outcome, kPatience), absl::OkStatus());
   for (std::future<bool>& waiter : waiters) EXPECT_TRUE(waiter.get());
 }
 

@@ -176,10 +176,11 @@ TEST_F(LockTest, LockExitsWith69WithoutRunningCommandIfNoMemberAnswers) {
     }
   }
   for (Process& process : started) {
-    const Result result = process.Wait(absl::Seconds(30));
+    const Result result = process.Wait();
     EXPECT_EQ(result.status, 69);
     EXPECT_EQ(result.out, "");
-    EXPECT_THAT(result.err, IsOneLine());
+    // Neither flag leaves the default wait of 30 s in force.
+    EXPECT_THAT(result.err, AllOf(IsOneLine(), ::testing::ContainsRegex("within [15]s")));
   }
 }
 

@@ -22,6 +22,7 @@
 #include "tests/process/cluster.h"
 #include "tests/support/matchers.h"
 #include "tests/support/missing.h"
+#include "tests/support/patience.h"
 #include "tests/support/watch.h"
 
 namespace tenure::process {
@@ -95,7 +96,7 @@ class LogTest : public ProcessTest {
   }
   static int TerminateAndWait(Process& process) {
     process.Signal(SIGTERM);
-    return process.Wait(absl::Seconds(30)).status;
+    return process.Wait().status;
   }
 
   static std::vector<std::string> LogLines(const std::string& log) {
@@ -314,7 +315,7 @@ TEST_F(LogTest, SighupReopensTheAuditLog) {
 TEST_F(LogTest, MemberWithoutAuditLogKeepsServingAfterSighup) {
   Process member = StartServing("");
   member.Signal(SIGHUP);
-  EXPECT_EQ(InShell("lock a --wait=10s -- true").Wait().status, 0);
+  EXPECT_EQ(InShell("lock a " + WithPatience("--wait") + " -- true").Wait().status, 0);
   EXPECT_EQ(TerminateAndWait(member), 0);
 }
 
@@ -350,7 +351,7 @@ TEST_F(LogTest, HolderWithFullStderrPipeEndsCommandAndReleasesLockWhenWatchdogDi
   // With the watchdog killed, `tenure` itself must end the worker, although its standard error is
   // full.
   kill(watchdog, SIGKILL);
-  EXPECT_EQ(holder.Wait(absl::Seconds(30)).status, 76);
+  EXPECT_EQ(holder.Wait().status, 76);
   EXPECT_FALSE(Alive(worker));
   EXPECT_EQ(InShell("lock a --try -- true").Wait().status, 0);
 }

@@ -6,6 +6,7 @@
 #include "gmock/gmock.h"
 #include "tests/process/cluster.h"
 #include "tests/support/matchers.h"
+#include "tests/support/patience.h"
 #include "tests/support/watch.h"
 
 namespace tenure::process {
@@ -48,7 +49,7 @@ class MemberCommandTest : public ProcessTest {
     return nlohmann::json::parse(result.out)["leader"];
   }
   void ExpectServes() const {
-    EXPECT_EQ(RunTenure({"lock", "a", "--wait=30s", "--", "true"}, endpoints_).status, 0);
+    EXPECT_EQ(RunTenure({"lock", "a", WithPatience("--wait"), "--", "true"}, endpoints_).status, 0);
   }
 
   std::string endpoints_;

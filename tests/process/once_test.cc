@@ -13,6 +13,7 @@
 #include "gmock/gmock.h"
 #include "tests/process/cluster.h"
 #include "tests/support/matchers.h"
+#include "tests/support/patience.h"
 #include "tests/support/watch.h"
 
 namespace tenure::process {
@@ -231,7 +232,7 @@ TEST_F(OnceTest, I2_OneWaitingCallerRerunsCommandAfterRunningCallerIsKilled) {
   Process first = Start(cluster, script, {"--ttl=2s"});
   const int command = AwaitNumber("pid");
   std::vector<Process> others;
-  for (int i = 0; i < 9; ++i) others.push_back(Start(cluster, script, {"--wait=60s"}));
+  for (int i = 0; i < 9; ++i) others.push_back(Start(cluster, script, {WithPatience("--wait")}));
   ASSERT_TRUE(Eventually([&] { return Key(cluster)["waiting"] == 9; }));
   first.Kill();
   ASSERT_TRUE(Eventually([&] { return Lines("ran").size() == 2; }));
@@ -255,7 +256,7 @@ TEST_F(OnceTest, I1_CallerPausedPastItsLeaseStoresNothing) {
       cluster, absl::StrCat("echo $$ >", Path("pid"), "; exec tail -f /dev/null"), {"--ttl=1s"});
   const int command = AwaitNumber("pid");
   paused.Pause();
-  const Result second = Run(cluster, "echo second", {"--wait=60s"});
+  const Result second = Run(cluster, "echo second", {WithPatience("--wait")});
   EXPECT_EQ(second.status, 0) << second.err;
   EXPECT_FALSE(Alive(command)) << "the watchdog must have ended the paused caller's COMMAND";
   paused.Resume();

@@ -9,6 +9,7 @@
 #include "gmock/gmock.h"
 #include "tests/process/cluster.h"
 #include "tests/support/matchers.h"
+#include "tests/support/patience.h"
 #include "tests/support/watch.h"
 
 namespace tenure::process {
@@ -120,11 +121,12 @@ TEST_F(RestartTest, T10_L22_ClusterRestartedWithoutStateDelaysGrantsAndIssuesHig
     EXPECT_EQ(result.status, 0) << result.err;
     return std::strtoll(result.out.c_str(), nullptr, 10);
   };
-  const std::vector<std::string> take = {"lock", "a",  "--",
+  const std::vector<std::string> take = {"lock", "a",  WithPatience("--wait"),      "--",
                                          "sh",   "-c", "echo $TENURE_FENCING_TOKEN"};
   const auto earlier = token(RunTenure(take, cluster.endpoints()));
   EXPECT_GT(earlier, 0);
 
+  cluster.SetFlags({"--ttl-max=1h"});  // so that the delay outlasts the questions about it
   cluster.Restart(0);
   cluster.AwaitLeader({0});
   const nlohmann::json status = cluster.Status();
@@ -140,6 +142,10 @@ TEST_F(RestartTest, T10_L22_ClusterRestartedWithoutStateDelaysGrantsAndIssuesHig
   const Result not_begun = RunTenure({"once", "k", "--wait=0s", "--", "true"}, cluster.endpoints());
   EXPECT_EQ(not_begun.status, 75);
   EXPECT_THAT(not_begun.err, HasSubstr("this cluster is new, and starts nothing for another "));
+
+  cluster.SetFlags({"--ttl-max=4s"});
+  cluster.Restart(0);
+  cluster.AwaitLeader({0});
   EXPECT_GT(token(RunTenure(take, cluster.endpoints())), earlier);
 }
 

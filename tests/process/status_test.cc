@@ -238,7 +238,7 @@ TEST_F(StatusTest, UnresponsiveEndpointGivesOneLineErrorInTime) {
     }
   }
   for (Process& process : started) {
-    const Result result = process.Wait(absl::Seconds(30));
+    const Result result = process.Wait();
     EXPECT_EQ(result.status, 69);
     EXPECT_EQ(result.out, "");
     EXPECT_THAT(result.err, IsOneLine());

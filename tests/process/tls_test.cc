@@ -18,6 +18,7 @@
 #include "tests/process/cluster.h"
 #include "tests/process/tls_fixture.h"
 #include "tests/support/matchers.h"
+#include "tests/support/patience.h"
 #include "tests/support/watch.h"
 
 namespace tenure::process {
@@ -29,10 +30,9 @@ using ::testing::Not;
 
 TEST_F(TlsTest, PlainTextClientOfTlsClusterGetsErrorThatNamesTlsCertOption) {
   const Cluster cluster(Options());
-  const std::vector<std::string> status = {"status", "--timeout=2s"};
-  EXPECT_EQ(RunTenure(status, cluster.endpoints()).status, 0);
+  EXPECT_EQ(RunTenure({"status", WithPatience("--timeout")}, cluster.endpoints()).status, 0);
   const Result plain =
-      Tenure(status, cluster.endpoints(),
+      Tenure({"status", "--timeout=2s"}, cluster.endpoints(),
              {.environment = {"TENURE_TLS_CERT=", "TENURE_TLS_KEY=", "TENURE_TLS_CA="}})
           .Wait();
   EXPECT_EQ(plain.status, 64);

@@ -22,6 +22,7 @@
 #include "tenure/tenure.h"
 #include "tests/process/cluster.h"
 #include "tests/support/matchers.h"
+#include "tests/support/patience.h"
 
 namespace tenure::process {
 namespace {
@@ -50,8 +51,7 @@ class TransportChoiceTest : public ProcessTest {
 
   // Takes a lock, and exits with a status that tells whether gRPC's library runs in this process.
   [[noreturn]] static void LockAndExit(const absl::StatusOr<Coordinator>& coordinator) {
-    if (!coordinator.value().mutex("a").Lock({.wait = absl::Seconds(30)}).value().Unlock().ok())
-      _exit(1);
+    if (!coordinator.value().mutex("a").Lock({.wait = kPatience}).value().Unlock().ok()) _exit(1);
     _exit(grpc_is_initialized() != 0 ? kWithGrpc : kWithoutGrpc);
   }
 
@@ -175,7 +175,7 @@ TEST_F(TransportChoiceTest, Http2MemberAndClientLeaveClosedStandardStreamsFree) 
                                      .assert_new = true,
                                      .transport = TransportKind::kHttp2});
     const absl::StatusOr<Coordinator> client = Open("tenure://" + address);
-    const bool locks = client.value().mutex("a").Lock({.wait = absl::Seconds(30)}).ok();
+    const bool locks = client.value().mutex("a").Lock({.wait = kPatience}).ok();
     const bool free = fcntl(STDIN_FILENO, F_GETFD) < 0 && fcntl(STDOUT_FILENO, F_GETFD) < 0 &&
                       fcntl(STDERR_FILENO, F_GETFD) < 0;
     _exit(locks && free ? 0 : 1);

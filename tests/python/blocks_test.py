@@ -7,7 +7,8 @@ import unittest
 from unittest import mock
 
 import tenure.testing
-from fixtures import PATIENCE, OnMemory
+from fixtures import OnMemory
+from processes import PATIENCE
 
 
 def statement(lock):

@@ -11,7 +11,8 @@ import unittest
 from unittest import mock
 
 import tenure
-from fixtures import PATIENCE, OnMemory
+from fixtures import OnMemory
+from processes import PATIENCE
 
 PAID = 'import enum\nclass Verdict(enum.Enum):\n    PAID = 1\n'
 DECLINED = 'import enum\nclass Verdict(enum.Enum):\n    DECLINED = 1\n'

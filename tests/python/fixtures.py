@@ -11,8 +11,7 @@ import unittest
 import processes
 import tenure
 from cluster import Cluster
-
-PATIENCE = processes.TIMEOUT_SECONDS
+from processes import PATIENCE
 
 
 def needs(module):
@@ -60,8 +59,9 @@ class OnCluster(unittest.TestCase):
         cls.addClassCleanup(cls.c.close)
 
     def start(self, code, ttl=60, first=''):
-        """Runs code that has the coordinator `c`."""
+        """Runs code that has the coordinator `c`, and PATIENCE."""
         head = f'{first}\nimport os, sys, tenure\nc = tenure.open({self.cluster.uri!r}, ttl={ttl})\n'
+        head += f'PATIENCE = {PATIENCE}\n'
         process = processes.start([sys.executable, '-uB', '-c', head + textwrap.dedent(code)], text=True,
                                   stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=subprocess.STDOUT)
         self.addCleanup(processes.kill, process)

@@ -10,7 +10,8 @@ import unittest
 
 import processes
 import tenure
-from fixtures import PATIENCE, OnMemory
+from fixtures import OnMemory
+from processes import PATIENCE
 
 
 class Locks(OnMemory):

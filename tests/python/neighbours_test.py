@@ -4,7 +4,8 @@ import contextlib
 import http.client
 import unittest
 
-from fixtures import PATIENCE, OnCluster, needs
+from fixtures import OnCluster, needs
+from processes import PATIENCE
 
 
 class Neighbours(OnCluster):
@@ -32,7 +33,7 @@ class Neighbours(OnCluster):
 
         with concurrent.futures.ThreadPoolExecutor(16) as clients:
             self.assertEqual(list(clients.map(get, range(100))), [b'true'] * 100)
-        self.c.lock('web', wait=20).acquire().unlock()
+        self.c.lock('web', wait=PATIENCE).acquire().unlock()
 
     @needs('celery')
     def test_soft_time_limits_leave_no_lock_held(self):
@@ -49,7 +50,7 @@ class Neighbours(OnCluster):
                             with local.lock(name):
                                 len('')
                 except celery.exceptions.SoftTimeLimitExceeded:
-                    local.lock(name, wait=5).acquire()
+                    local.lock(name, wait=PATIENCE).acquire()
                     os.write(1, f'{name}\\n'.encode())
             for number in range(24):
                 work.delay(f'task/{number}')
@@ -57,7 +58,7 @@ class Neighbours(OnCluster):
         ends = (line.strip() for line in worker.stdout if line.startswith('task/') or 'raised' in line)
         for _ in range(24):
             self.assertNotIn('raised', name := next(ends))
-            self.c.lock(name, wait=20).acquire().unlock()
+            self.c.lock(name, wait=PATIENCE).acquire().unlock()
 
     @needs('eventlet')
     def test_green_threads_contend(self):

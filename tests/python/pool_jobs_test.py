@@ -5,7 +5,8 @@ import threading
 import unittest
 
 import tenure
-from fixtures import PATIENCE, OnMemory, needs
+from fixtures import OnMemory, needs
+from processes import PATIENCE
 
 
 class Jobs(OnMemory):

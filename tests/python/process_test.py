@@ -7,7 +7,8 @@ import unittest
 
 import processes
 import tenure
-from fixtures import PATIENCE, OnCluster
+from fixtures import OnCluster
+from processes import PATIENCE
 
 
 class Process(OnCluster):
@@ -171,20 +172,22 @@ class Process(OnCluster):
     def test_interruptions_leave_no_lock_and_no_attempt_held(self):
         """It keeps the exceptions, and with them their frames. A swallowed exception is printed, and hangs it."""
         self.assertEqual(self.finish(self.start('''
-            import gc, itertools, random, signal, time
+            import faulthandler, gc, itertools, random, signal, time
             gc.disable()
             random.seed(1)
             signal.signal(signal.SIGALRM, lambda *_: 1 / 0)
             kept, keys = [], itertools.count()
             def block(c, name):
-                with c.lock('interrupted', wait=20):
+                with c.lock('interrupted', wait=PATIENCE):
                     len('')
             def call(c, name):
-                c.idempotent('interrupted', wait=20).execute(name, '', lambda _: b'')
+                c.idempotent('interrupted', wait=PATIENCE).execute(name, '', lambda _: b'')
             local = tenure.open('memory:')
             for c, step, times in (local, block, 9000), (c, block, 1000), (local, call, 5000):
                 took_s = 0.001
-                for _ in range(times):
+                for number in range(times):
+                    if number % 100 == 0:
+                        faulthandler.dump_traceback_later(PATIENCE, exit=True)
                     name = str(next(keys))
                     try:
                         signal.setitimer(signal.ITIMER_REAL, 1e-6 + random.uniform(0, 2 * min(took_s, 0.005)))
@@ -196,7 +199,7 @@ class Process(OnCluster):
                     step(c, name)
                     took_s = time.monotonic() - began_s
             print(len(kept))
-            os._exit(0)'''), 5 * PATIENCE), '15000\n')
+            os._exit(0)'''), timeout_s=None), '15000\n')
 
     def test_exit_ends_the_work_and_releases_all(self):
         self.assertEqual(self.finish(self.start('''

@@ -10,7 +10,8 @@ import unittest
 import unittest.mock
 
 import tenure
-from fixtures import PATIENCE, OnCluster, OnMemory
+from fixtures import OnCluster, OnMemory
+from processes import PATIENCE
 
 HOUR = 3600
 LIMIT = 0.05

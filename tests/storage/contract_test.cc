@@ -14,6 +14,7 @@
 #include "tenure/testing/world.h"
 #include "tests/storage/fixture.h"
 #include "tests/storage/flawed_storage.h"
+#include "tests/support/patience.h"
 #include "tests/support/status.h"
 #ifdef TENURE_WITH_SQLITE
 #include "tenure/sqlite/storage.h"
@@ -48,14 +49,16 @@ std::vector<std::string> UncheckedRules(const Results& results) {
   return rules;
 }
 
-void ExpectKeepsAllRules(const StorageContractOptions& options) {
+void ExpectKeepsAllRules(StorageContractOptions options) {
+  options.timeout = kPatience;
   const Results results = CheckStorage(options);
   EXPECT_EQ(results.size(), 19);
   EXPECT_EQ(testing::Summary(results), absl::OkStatus());
   EXPECT_THAT(UncheckedRules(results), IsEmpty());
 }
 
-void ExpectKeepsRulesOfMemory(const StorageContractOptions& options) {
+void ExpectKeepsRulesOfMemory(StorageContractOptions options) {
+  options.timeout = kPatience;
   const Results results = CheckStorage(options);
   EXPECT_EQ(testing::Summary(results), absl::OkStatus());
   EXPECT_THAT(UncheckedRules(results), ElementsAre("S14", "S16", "S17", "S18", "S19"));

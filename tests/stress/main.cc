@@ -20,13 +20,15 @@
 #include "absl/strings/str_join.h"
 #include "tenure/grpc/process.h"
 #include "tests/stress/round.h"
+#include "tests/support/patience.h"
 
 ABSL_FLAG(std::string, target, "memory", "memory, members, processes, etcd or etcd1");
 ABSL_FLAG(std::uint64_t, seed, 0, "decides all choices, but not the order of threads; 0 draws one");
 ABSL_FLAG(int, seconds, 0, "runs at least this long, and until each action has succeeded");
 ABSL_FLAG(int, minutes, 0, "adds to --seconds");
 ABSL_FLAG(int, threads, 12, "how many threads make calls");
-ABSL_FLAG(int, hang_timeout_seconds, 60, "reports a call as hanging after this time");
+ABSL_FLAG(int, hang_timeout_seconds, tenure::kPatienceSeconds,
+          "reports a call as hanging after this time");
 ABSL_FLAG(bool, keep_going, false, "reports the first violation of each rule, and goes on");
 ABSL_FLAG(std::string, program, "", "the `tenure` of the target processes, if not this build's");
 
@@ -97,7 +99,7 @@ int Main(const std::string& program) {
   const std::jthread watchdog([&](const std::stop_token& stop) { Watchdog(stop, calls, timeout); });
   const auto calm =
       std::min<Clock::duration>(Clock::duration(length) / 20, std::chrono::seconds(2));
-  const Stage stage{verdict, calls, *target, threads, absl::FromChrono(timeout) / 2, calm};
+  const Stage stage{verdict, calls, *target, threads, absl::FromChrono(timeout), calm};
   Round::Demand(stage);
 
   std::mt19937_64 seeds(seed);

@@ -219,7 +219,7 @@ void Round::AwaitNone(const std::string& rule, const std::function<std::string()
     last = left();
     return last.empty();
   };
-  if (!process::Eventually(none, stage.cleanup_timeout)) stage.verdict.Violated(rule, last);
+  if (!process::HappensWithin(stage.cleanup_timeout, none)) stage.verdict.Violated(rule, last);
 }
 
 std::shared_ptr<const Client> Round::AnyClient(Actor& actor) {

@@ -2,7 +2,6 @@
 #ifndef TENURE_TESTS_SUPPORT_AWAITED_H_
 #define TENURE_TESTS_SUPPORT_AWAITED_H_
 
-#include <chrono>
 #include <condition_variable>
 #include <cstdlib>
 #include <memory>
@@ -11,6 +10,7 @@
 #include <utility>
 
 #include "gtest/gtest.h"
+#include "tests/support/patience.h"
 
 namespace tenure::for_testing {
 
@@ -31,12 +31,12 @@ class Awaited {
     const std::lock_guard<std::mutex> lock(state_->mutex);
     return state_->value.has_value();
   }
-  // Waits for the value and moves it out. Aborts the process after 100 s.
+  // Waits for the value and moves it out. Aborts the process after kPatience.
   T Get() {
     std::unique_lock<std::mutex> lock(state_->mutex);
-    if (!state_->changed.wait_for(lock, std::chrono::seconds(100),
+    if (!state_->changed.wait_for(lock, kChronoPatience,
                                   [this] { return state_->value.has_value(); })) {
-      ADD_FAILURE() << "the callback did not run within 100 s";
+      ADD_FAILURE() << "the callback did not run within " << kPatience;
       std::abort();
     }
     return *std::move(state_->value);

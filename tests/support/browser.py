@@ -59,7 +59,7 @@ class Browser:
 
     def _receive(self):
         while b'\0' not in self._unread:
-            ready, _, _ = select.select([self.process.stdout], [], [], processes.TIMEOUT_SECONDS)
+            ready, _, _ = select.select([self.process.stdout], [], [], processes.PATIENCE)
             more = ready and self.process.stdout.read(1 << 20)
             assert more, 'Chromium has ended, or does not answer'
             self._unread += more

@@ -76,7 +76,7 @@ class Cluster:
 
     def get(self, path, member='n1', token=ADMIN):
         request = urllib.request.Request(self.pages[member] + path, headers={'Authorization': f'Bearer {token}'})
-        return self._opener.open(request, timeout=processes.TIMEOUT_SECONDS)
+        return self._opener.open(request, timeout=processes.PATIENCE)
 
     def read(self, path, member='n1', **parameters):
         with self.get(f'api/{path}?{urllib.parse.urlencode(parameters, quote_via=urllib.parse.quote)}',
@@ -92,7 +92,7 @@ class Cluster:
         return self.clients[-1]
 
     def tenure(self, *arguments):
-        assert self.start_tenure(*arguments).wait(processes.TIMEOUT_SECONDS) == 0, arguments
+        assert self.start_tenure(*arguments).wait(processes.PATIENCE) == 0, arguments
 
     def ask_for(self, label, names, ttl_seconds=60, partitions=0):
         """Starts a client that waits for these locks. Each name is bytes or a string."""

@@ -9,6 +9,7 @@
 #include <utility>
 
 #include "tenure/testing/namespace.h"
+#include "tests/support/patience.h"
 
 namespace tenure::for_testing {
 
@@ -25,7 +26,7 @@ inline LastGlobal last_global;
 
 // Calls exit(), and runs `work` during it. The result of `work` becomes the exit status.
 [[noreturn]] inline void DuringExit(std::function<int()> work) {
-  alarm(60);  // kills a process that hangs
+  alarm(kPatienceSeconds);  // kills a process that hangs
   last_global.work = std::move(work);
   std::exit(EXIT_FAILURE);
 }

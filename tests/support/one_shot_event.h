@@ -6,6 +6,8 @@
 #include <condition_variable>
 #include <mutex>
 
+#include "tests/support/patience.h"
+
 namespace tenure {
 
 // A one-time event that any thread may set.
@@ -20,8 +22,10 @@ class OneShotEvent {
     std::lock_guard<std::mutex> lock(mutex_);
     return set_;
   }
-  // Waits until the event is set. False if `limit` passes first.
-  [[nodiscard]] bool Await(std::chrono::nanoseconds limit = std::chrono::seconds(20)) {
+  // Waits until the event is set. False if kPatience passes first.
+  [[nodiscard]] bool Await() { return IsSetWithin(kChronoPatience); }
+  // For an event that must not happen.
+  [[nodiscard]] bool IsSetWithin(std::chrono::nanoseconds limit) {
     std::unique_lock<std::mutex> lock(mutex_);
     return changed_.wait_for(lock, limit, [this] { return set_; });
   }

@@ -189,7 +189,7 @@ bool Process::AwaitErr(const std::string& text) {
          err().find(text) != std::string::npos;
 }
 
-Result Process::Wait(absl::Duration limit) {
+Result Process::WaitAtMost(absl::Duration limit) {
   if (running()) {
     pollfd over = {handle_.get(), POLLIN, 0};
     if (poll(&over, 1, static_cast<int>(absl::ToInt64Milliseconds(limit))) != 1) {

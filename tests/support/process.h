@@ -9,6 +9,7 @@
 
 #include "absl/time/time.h"
 #include "base/descriptor.h"
+#include "tests/support/patience.h"
 
 namespace tenure::process {
 
@@ -56,8 +57,10 @@ class Process {
   bool AwaitOut(const std::string& text);
   bool AwaitErr(const std::string& text);
 
-  // Waits until the process exits. After `limit`, fails the test and kills the process.
-  Result Wait(absl::Duration limit = absl::Seconds(60));
+  // Waits until the process exits. After kPatience, fails the test and kills the process.
+  Result Wait() { return WaitAtMost(kPatience); }
+  // As Wait(), for a process that is known to run long, or whose time is under test.
+  Result WaitAtMost(absl::Duration limit);
 
  private:
   void Reap(int status);

@@ -5,7 +5,7 @@ import signal
 import subprocess
 import time
 
-TIMEOUT_SECONDS = 60
+PATIENCE = 60  # seconds, for every wait that must succeed; as kPatience in patience.h
 _PR_SET_PDEATHSIG = 1  # prctl(2)
 _prctl = ctypes.CDLL(None).prctl
 
@@ -26,7 +26,7 @@ def kill(process):
 
 def until(condition, describe):
     """Returns the first true result of condition(). describe() says what did not happen in time."""
-    deadline = time.monotonic() + TIMEOUT_SECONDS
+    deadline = time.monotonic() + PATIENCE
     while not (result := condition()):
         if time.monotonic() > deadline:
             raise AssertionError(f'waited in vain for {describe()}')

@@ -5,6 +5,7 @@
 #include <poll.h>
 #include <sys/types.h>
 
+#include <cstdint>
 #include <fstream>
 #include <functional>
 #include <string>
@@ -12,16 +13,32 @@
 #include "absl/strings/str_cat.h"
 #include "absl/time/time.h"
 #include "tenure/loop.h"
+#include "tests/support/patience.h"
 
 namespace tenure::process {
 
-// Polls `condition` until it is true. Returns false if `limit` passes first.
-[[nodiscard]] inline bool Eventually(const std::function<bool()>& condition,
-                                     absl::Duration limit = absl::Seconds(30)) {
+// Polls `condition` until it is true. Returns false if `limit` passes first. For something that
+// must not happen, or that is known to take long.
+[[nodiscard]] inline bool HappensWithin(absl::Duration limit,
+                                        const std::function<bool()>& condition) {
   const Instant until = ReadMonotonicClocks() + limit;
   while (!condition()) {
     if (ReadMonotonicClocks().Reached(until)) return false;
     poll(nullptr, 0, 5);  // sleep: the condition has no event
+  }
+  return true;
+}
+
+// Polls `condition` until it is true. Returns false if kPatience passes first.
+[[nodiscard]] inline bool Eventually(const std::function<bool()>& condition) {
+  return HappensWithin(kPatience, condition);
+}
+
+// Polls `count` until it is at least `goal`. Returns false if it does not rise for kPatience.
+[[nodiscard]] inline bool EventuallyReaches(std::uint64_t goal,
+                                            const std::function<std::uint64_t()>& count) {
+  for (std::uint64_t seen = count(); seen < goal; seen = count()) {
+    if (!Eventually([&] { return count() > seen; })) return false;
   }
   return true;
 }

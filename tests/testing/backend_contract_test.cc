@@ -10,6 +10,7 @@
 #include "gtest/gtest.h"
 #include "tenure/testing/world.h"
 #include "tests/support/matchers.h"
+#include "tests/support/patience.h"
 #include "tests/support/status.h"
 #include "tests/testing/flawed_backend.h"
 
@@ -126,7 +127,8 @@ TEST(BackendContract, HoldsInMemory) {
   World world(1);
   const absl::StatusOr<Coordinator> memory = world.AddNode("n1").Open("memory:");
   ASSERT_OK(memory);
-  EXPECT_OK(Summary(CheckBackend({.connect = [&] { return memory->backend(); }})));
+  EXPECT_OK(
+      Summary(CheckBackend({.connect = [&] { return memory->backend(); }, .timeout = kPatience})));
 }
 
 TEST(BackendContract, EachFlawBreaksItsRule) {

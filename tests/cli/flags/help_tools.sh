@@ -72,7 +72,7 @@ type_into() {  # the shell's command, a line that sets it up
     echo exit
   } >typed
   (cd work && env -i HOME="$scratch/home" PATH="$PATH" TERM=xterm LANG=C.UTF-8 \
-    timeout 50 script -qec "$1" /dev/null <../typed >../screen) || { cat -v screen; fail "$1 did not end well"; }
+    timeout 60 script -qec "$1" /dev/null <../typed >../screen) || { cat -v screen; fail "$1 did not end well"; }
   for ((i = 1; i < ${#cases[@]}; i += 2)); do echo "${cases[i]}"; done | diff - home/completed || fail "$1: $2"
   echo "$2: $((${#cases[@]} / 2)) lines are completed"
 }

@@ -10,6 +10,10 @@ import signal
 import subprocess
 import sys
 import unittest
+from pathlib import Path
+
+sys.path.insert(0, str(Path(__file__).resolve().parents[2] / 'support'))
+from processes import PATIENCE  # noqa: E402
 
 TENURE = sys.argv.pop(1)
 # Python, because a shell may print its line before it can take a signal.
@@ -25,7 +29,7 @@ def python(code):
 class InterruptTest(unittest.TestCase):
     def setUp(self):
         server = self.enterContext(subprocess.Popen(
-            [TENURE, 'serve', '--id=a', '--cluster=a=127.0.0.1:1', '--listen=127.0.0.1:0', '--new'],
+            [TENURE, 'serve', '--id=a', '--cluster=a=127.0.0.1:1', '--listen=127.0.0.1:0', '--new', '--ttl-max=1h'],
             stdout=subprocess.PIPE, stderr=subprocess.DEVNULL, text=True))
         self.addCleanup(server.kill)
         os.environ['TENURE_ENDPOINTS'] = server.stdout.readline().split()[-1]
@@ -40,7 +44,7 @@ class InterruptTest(unittest.TestCase):
         os.write(terminal, b'a line\n')
         shown = b''
         while after.encode() not in shown:
-            self.assertTrue(select.select([terminal], [], [], 60)[0], shown)
+            self.assertTrue(select.select([terminal], [], [], PATIENCE)[0], shown)
             shown += os.read(terminal, 1000)
         os.write(terminal, b'\x03')
         with contextlib.suppress(OSError):
@@ -52,8 +56,8 @@ class InterruptTest(unittest.TestCase):
         for subcommand in 'lock', 'elect', 'once':
             for name, code in ('sleeps', SLEEPS), ('reads', READS):
                 with self.subTest(f'{subcommand} {name}'):
-                    self.assertEqual(self.interrupt(subcommand, name, '--ttl=1m', *python(code)), -signal.SIGINT)
-                    subprocess.run([TENURE, subcommand, name, '--wait=20s', '--', 'true'], check=True)
+                    self.assertEqual(self.interrupt(subcommand, name, '--ttl=1h', *python(code)), -signal.SIGINT)
+                    subprocess.run([TENURE, subcommand, name, f'--wait={PATIENCE}s', '--', 'true'], check=True)
 
     def test_loop_ends_during_the_wait(self):
         with subprocess.Popen([TENURE, 'lock', 'a', '--', 'sh', '-c', 'echo; cat'],

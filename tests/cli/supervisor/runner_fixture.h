@@ -16,6 +16,7 @@
 #include "cli/supervisor/runner.h"
 #include "cli/supervisor/watchdog.h"
 #include "gtest/gtest.h"
+#include "tests/support/patience.h"
 #include "tests/support/scratch_directory.h"
 #include "tests/support/watch.h"
 
@@ -26,7 +27,7 @@ class RunnerFixture : public ::testing::Test {
  protected:
   // Makes this process the parent of orphans, so that the destructor finds and kills them.
   RunnerFixture() { prctl(PR_SET_CHILD_SUBREAPER, 1); }
-  ~RunnerFixture() override { EXPECT_TRUE(KillDescendants(0, absl::Seconds(10))); }
+  ~RunnerFixture() override { EXPECT_TRUE(KillDescendants(0, kPatience)); }
 
   std::string Path(const std::string& name) { return directory_ / name; }
   std::string Text(const std::string& name) {

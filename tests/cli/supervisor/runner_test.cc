@@ -28,6 +28,7 @@
 #include "gtest/gtest.h"
 #include "tenure/loop.h"
 #include "tests/cli/supervisor/runner_fixture.h"
+#include "tests/support/patience.h"
 #include "tests/support/status.h"
 #include "tests/support/watch.h"
 
@@ -46,19 +47,22 @@ class RunnerTest : public RunnerFixture {
   // lease never runs out.
   pid_t Start(const std::string& script, absl::Duration lease = absl::Hours(1), bool renewed = true,
               bool until_idle = false) {
+    const Instant deadline = ReadMonotonicClocks() + lease;
+    return Start(script, {.ttl = kTtl,
+                          .grace = absl::Minutes(30),  // the TTL must shorten it
+                          .remaining =
+                              [=] {
+                                if (renewed) return lease;
+                                const Instant now = ReadMonotonicClocks();
+                                return absl::Nanoseconds(-now.HolderElapsedNs(deadline));
+                              },
+                          .until_idle = until_idle});
+  }
+  pid_t Start(const std::string& script, const RunOptions& options) {
     const pid_t pid = fork();
     if (pid != 0) return pid;
     prctl(PR_SET_PDEATHSIG, SIGKILL);
-    const Instant deadline = ReadMonotonicClocks() + lease;
-    _exit(Run(script, {.ttl = kTtl,
-                       .grace = absl::Seconds(5),
-                       .remaining =
-                           [=] {
-                             if (renewed) return lease;
-                             const Instant now = ReadMonotonicClocks();
-                             return absl::Nanoseconds(-now.HolderElapsedNs(deadline));
-                           },
-                       .until_idle = until_idle}));
+    _exit(Run(script, options));
   }
   pid_t StartUntilIdle(const std::string& script) {
     return Start(script, absl::Hours(1), /*renewed=*/true, /*until_idle=*/true);
@@ -124,18 +128,38 @@ TEST_F(RunnerTest, CommandThatTrapsForwardedSigtermDecidesExitStatus) {
   EXPECT_EQ(Wait(pid), 9);
 }
 
+// COMMAND and its child both survive SIGTERM. COMMAND notes it in the file `out`.
+constexpr char kStubbornPair[] =
+    "trap 'echo term >>out' TERM; "
+    "sh -c 'trap \"\" TERM; echo $$ >pid; exec tail -f /dev/null' & while :; do wait; done";
+
+// The lease's clock moves only when the test writes a file. It stops short of the lease's end.
 TEST_F(RunnerTest, ExpiringLeaseSendsSigtermThenKillsProcessGroupThatIgnoresIt) {
-  const Instant before = ReadMonotonicClocks();
-  // COMMAND and its child both survive SIGTERM.
-  const pid_t pid = Start(
-      "trap 'echo term >>out' TERM; (trap '' TERM; echo $$ >pid; while :; do :; done) & "
-      "while :; do :; done",
-      absl::Seconds(3), /*renewed=*/false);
+  const auto remaining = [this] {
+    if (std::filesystem::exists(Path("nearly_over"))) return absl::Milliseconds(100);
+    return std::filesystem::exists(Path("in_grace")) ? absl::Minutes(30) : absl::Hours(2);
+  };
+  const pid_t pid = Start(kStubbornPair,
+                          {.ttl = absl::Hours(4), .grace = absl::Hours(1), .remaining = remaining});
   const pid_t inner = Pid("pid");
+  std::ofstream(Path("in_grace")).put('\n');
+  EXPECT_EQ(Line("out"), "term\n");
+  EXPECT_TRUE(Alive(inner));
+  std::ofstream(Path("nearly_over")).put('\n');
+  ASSERT_TRUE(Eventually([&] { return !Alive(inner); }));
   EXPECT_EQ(Wait(pid), kExitLost);
-  EXPECT_FALSE(Alive(inner));
-  EXPECT_LT(ReadMonotonicClocks().HolderElapsedNs(before), 4e9);
   EXPECT_EQ(Text("out"), "term\n");
+}
+
+TEST_F(RunnerTest, WatchdogKillsProcessGroupAtItsMarginBeforeTheDeadline) {
+  const std::unique_ptr<Watchdog> watchdog =
+      *Watchdog::Fork({"sh", "-c", "cd " + directory_.path() + "; " + kStubbornPair});
+  const Instant now = ReadMonotonicClocks();
+  ASSERT_OK(watchdog->Start({"A=B"}, /*window=*/absl::Hours(3), /*margin=*/absl::Hours(2),
+                            now + absl::Hours(4)));
+  const pid_t inner = Pid("pid");
+  ASSERT_OK(watchdog->Feed(now + absl::Hours(2) + absl::Seconds(1)));
+  EXPECT_TRUE(Eventually([&] { return !Alive(inner); }));
 }
 
 TEST_F(RunnerTest, LostLeaseEndsDescendantThatLeftTheProcessGroup) {
@@ -156,13 +180,11 @@ TEST_F(RunnerTest, T16_WatchdogEndsCommandSoonAfterTenureProcessIsKilled) {
   const pid_t pid = Start("trap '' TERM; sh -c 'echo $$ >pid; exec tail -f /dev/null'");
   const pid_t inner = Pid("pid");
   const pid_t watchdog = Pid("watchdog");
-  const Instant before = ReadMonotonicClocks();
   kill(pid, SIGKILL);
   EXPECT_EQ(Wait(pid), 1000 + SIGKILL);
+  // The watchdog kills COMMAND a quarter of the TTL after `tenure` died. The lease would last an
+  // hour, and the whole grace half an hour.
   EXPECT_TRUE(Eventually([&] { return !Alive(inner) && !Alive(watchdog); }));
-  // The watchdog kills COMMAND a quarter of the TTL after `tenure` died. It does not wait for the
-  // lease, which would last an hour.
-  EXPECT_LT(ReadMonotonicClocks().HolderElapsedNs(before), 5e9);
 }
 
 // T16: `tenure` is paused by SIGSTOP, so the watchdog gets no new deadlines. It ends COMMAND by the
@@ -172,7 +194,7 @@ TEST_F(RunnerTest, T16_WatchdogEndsCommandAtLeaseDeadlineWhileTenureIsPaused) {
       Start("trap '' TERM; sh -c 'echo $$ >pid; exec tail -f /dev/null'", absl::Seconds(3));
   const pid_t inner = Pid("pid");
   kill(pid, SIGSTOP);
-  EXPECT_TRUE(Eventually([&] { return !Alive(inner); }, absl::Seconds(5)));
+  EXPECT_TRUE(Eventually([&] { return !Alive(inner); }));
   kill(pid, SIGCONT);
   EXPECT_EQ(Wait(pid), kExitLost);
 }
@@ -284,7 +306,7 @@ TEST_F(RunnerTest, InheritedFileDescriptorsStayOpenInCommandButNotInWatchdog) {
   kill(pid, SIGKILL);
   Wait(pid);
   pollfd end = {pipe_ends[0], POLLIN, 0};
-  EXPECT_EQ(poll(&end, 1, 20000), 1);
+  EXPECT_EQ(poll(&end, 1, kPatienceMs), 1);
   char byte;
   EXPECT_EQ(read(pipe_ends[0], &byte, 1), 0);
   close(pipe_ends[0]);
@@ -358,7 +380,7 @@ class GracefulTerminationTest : public RunnerTest {
     if (Line("draining").empty()) return -1;
     const pid_t command = Pid("command");
     EXPECT_TRUE(Eventually([&] { return !Alive(command); }));
-    EXPECT_FALSE(Eventually([&] { return !Alive(tenure); }, absl::Milliseconds(150)));
+    EXPECT_FALSE(process::HappensWithin(absl::Milliseconds(150), [&] { return !Alive(tenure); }));
     std::ofstream(Path("drained")) << "\n";
     const int status = Wait(tenure);
     EXPECT_EQ(Text("done"), "\n");

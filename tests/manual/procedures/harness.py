@@ -14,9 +14,9 @@ from pathlib import Path
 ROOT = Path(__file__).resolve().parents[3]
 sys.path.insert(0, str(ROOT / 'tests/support'))
 import processes  # noqa: E402
+from processes import PATIENCE  # noqa: E402
 
 PROGRAMS = Path(sys.argv[1]).resolve()
-PATIENCE = processes.TIMEOUT_SECONDS
 TTL = '8s'
 # A loopback address of this process alone, so that no other test takes the port of a stopped member.
 HOST = socket.inet_ntoa((0x7f400000 + os.getpid()).to_bytes(4, 'big'))

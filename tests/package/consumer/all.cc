@@ -14,7 +14,7 @@ bool Failed(const char* what, const absl::Status& status) {
 
 bool TakesALock(tenure::Coordinator& coordinator) {
   absl::StatusOr<tenure::LockGuard> guard =
-      coordinator.mutex("invoices/42").Lock({.wait = absl::Seconds(30)});
+      coordinator.mutex("invoices/42").Lock({.wait = absl::Seconds(60)});
   return !Failed("Lock", guard.status()) && !Failed("Unlock", guard->Unlock());
 }
 

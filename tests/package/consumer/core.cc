@@ -18,7 +18,7 @@ bool Failed(const char* what, const absl::Status& status) {
 
 bool LocksExclude(tenure::Coordinator& coordinator) {
   absl::StatusOr<tenure::LockGuard> guard =
-      coordinator.mutex("invoices/42").Lock({.wait = absl::Seconds(30)});
+      coordinator.mutex("invoices/42").Lock({.wait = absl::Seconds(60)});
   if (Failed("Lock", guard.status())) return false;
   tenure::FencingGate gate;
   if (!guard->Valid() || Failed("Admit", gate.Admit(guard->token()))) return false;

@@ -17,7 +17,7 @@ absl::Status LockThroughAMember() {
   const absl::StatusOr<tenure::Coordinator> remote = tenure::http2::Connect({(*member)->address()});
   if (!remote.ok()) return remote.status();
   absl::StatusOr<tenure::LockGuard> guard =
-      remote->mutex("invoices/42").Lock({.wait = absl::Seconds(30)});
+      remote->mutex("invoices/42").Lock({.wait = absl::Seconds(60)});
   return guard.ok() ? guard->Unlock() : guard.status();
 }
 

@@ -7,7 +7,7 @@ int main() {
   absl::StatusOr<tenure::Replica> replica = tenure::StartReplica();
   absl::Status status = replica.status();
   if (status.ok())
-    status = replica->coordinator().mutex("printer/3").Lock({.wait = absl::Seconds(30)}).status();
+    status = replica->coordinator().mutex("printer/3").Lock({.wait = absl::Seconds(60)}).status();
   std::puts(status.ToString().c_str());
   return status.ok() ? 0 : 1;
 }

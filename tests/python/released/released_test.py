@@ -7,7 +7,8 @@ import tempfile
 import unittest
 import uuid
 
-from fixtures import PATIENCE, OnCluster, needs
+from fixtures import OnCluster, needs
+from processes import PATIENCE
 
 HERE = pathlib.Path(__file__).resolve().parent
 ROOT = HERE.parents[2]

@@ -10,6 +10,7 @@
 #include "tenure/testing/transport_contract.h"
 #include "tenure/testing/world.h"
 #include "testing/virtual_link.h"
+#include "tests/support/patience.h"
 #include "tests/transport/contract/in_process_side.h"
 
 #ifdef TENURE_WITH_GRPC
@@ -27,8 +28,9 @@
 namespace tenure::for_testing {
 namespace {
 
-void ExpectContract(const TransportContractOptions& options,
+void ExpectContract(TransportContractOptions options,
                     const std::vector<std::string>& unchecked = {}) {
+  options.timeout = kPatience;
   const std::vector<RuleResult> results = CheckTransport(options);
   EXPECT_EQ(Summary(results), absl::OkStatus());
   std::vector<std::string> labels;

@@ -16,6 +16,7 @@
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "tenure/testing/transport_contract.h"
+#include "tests/support/patience.h"
 #include "tests/transport/contract/in_process_side.h"
 
 namespace tenure::for_testing {
@@ -94,15 +95,12 @@ absl::Status CheckPlanted(const PlantedCase& planted, absl::Duration timeout) {
   return status;
 }
 
-constexpr absl::Duration kLongestTimeout = absl::Seconds(30);
-
 // The shortest timeout with which the transport keeps `rule` if no fault is planted. So a failure
 // with that timeout is due to the fault.
 absl::Duration SufficientTimeout(const char* rule) {
   absl::Duration timeout = absl::Milliseconds(100);
   if (absl::EndsWith(rule, "-queue")) return timeout;  // the short flood always breaks these
-  while (timeout < kLongestTimeout && !CheckPlanted({Fault::kNone, rule}, timeout).ok())
-    timeout *= 4;
+  while (timeout < kPatience && !CheckPlanted({Fault::kNone, rule}, timeout).ok()) timeout *= 4;
   return timeout;
 }
 
@@ -112,7 +110,7 @@ TEST(TransportContractSuite, PlantedFaultBreaksItsRule) {
   for (const PlantedCase& planted : kPlantedCases) {
     if (!timeouts.contains(planted.rule)) timeouts[planted.rule] = SufficientTimeout(planted.rule);
     absl::Status status;
-    for (absl::Duration timeout = timeouts[planted.rule]; timeout < kLongestTimeout; timeout *= 4) {
+    for (absl::Duration timeout = timeouts[planted.rule]; timeout < kPatience; timeout *= 4) {
       status = CheckPlanted(planted, timeout);
       if (absl::StrContains(status.message(), planted.message)) break;
     }

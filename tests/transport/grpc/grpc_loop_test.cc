@@ -7,6 +7,8 @@
 #include <functional>
 #include <future>
 
+#include "tests/support/patience.h"
+
 namespace tenure::net {
 namespace {
 
@@ -27,7 +29,7 @@ TEST(GrpcLoopTest, WorkDeferredBrieflyRunsWhileTheLoopBusyPolls) {
     loop.DeferBriefly([&] { done.set_value(); });
   };
   loop.Post(turn);
-  EXPECT_EQ(done.get_future().wait_for(std::chrono::seconds(30)), std::future_status::ready);
+  EXPECT_EQ(done.get_future().wait_for(kChronoPatience), std::future_status::ready);
   loop.Stop();
 }
 

@@ -9,6 +9,7 @@
 #include <utility>
 #include <vector>
 
+#include "tests/support/patience.h"
 #include "tests/transport/http2/frames.h"
 #include "tests/transport/http2/socket.h"
 #include "transport/http2/epoll_loop.h"
@@ -28,7 +29,7 @@ class Http2ClientTest : public ::testing::Test {
     loop.RunOnLoop([&] {
       ClientStream::Connect(
           &loop, listener.address(), kClientMethod,
-          {.connect_timeout = absl::Seconds(30), .max_frame_bytes = 100},
+          {.connect_timeout = kPatience, .max_frame_bytes = 100},
           {.on_open = [] {},
            .on_frame = [&](absl::string_view frame) { read_.emplace_back(frame); },
            .on_closed = [&](absl::Status why) { closed.set_value(why); }});

@@ -13,6 +13,7 @@
 #include <string>
 
 #include "tenure/wire.h"
+#include "tests/support/patience.h"
 #include "tests/transport/http2/frames.h"
 #include "tests/transport/http2/socket.h"
 #include "transport/http2/grpc_protocol.h"
@@ -41,7 +42,7 @@ class RawClient {
   bool Write(const std::string& bytes) { return socket_.Write(bytes); }
   // Reads until `done` holds. False if the server closes the connection first.
   bool ReadUntil(const std::function<bool()>& done) {
-    const Instant until = ReadMonotonicClocks() + absl::Seconds(30);
+    const Instant until = ReadMonotonicClocks() + kPatience;
     while (!done()) {
       if (ReadMonotonicClocks().Reached(until)) {
         ADD_FAILURE() << "the server sends other things than the awaited one";

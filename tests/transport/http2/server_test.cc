@@ -16,6 +16,7 @@
 #include "tenure/http2/transport.h"
 #include "tenure/wire.h"
 #include "tests/support/heap_bytes.h"
+#include "tests/support/patience.h"
 #include "tests/support/status.h"
 #include "tests/transport/http2/raw_client.h"
 
@@ -46,7 +47,7 @@ class Http2ServerTest : public ::testing::Test, private TransportSink {
   // Waits until the member has lost a client.
   bool AwaitClosed() {
     std::unique_lock<std::mutex> lock(mutex_);
-    return changed_.wait_for(lock, std::chrono::seconds(30), [&] { return closed_; });
+    return changed_.wait_for(lock, kChronoPatience, [&] { return closed_; });
   }
   // Asks for 256 MiB of events on stream 1, and reads none.
   void ExpectDroppedWithLittleMemory(RawClient& client) {

@@ -11,6 +11,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "base/descriptor.h"
+#include "tests/support/patience.h"
 
 namespace tenure::net::frames {
 
@@ -53,7 +54,7 @@ class Socket {
 
  private:
   explicit Socket(int fd = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0)) : fd_(fd) {
-    const timeval limit = {.tv_sec = 30, .tv_usec = 0};
+    const timeval limit = {.tv_sec = kPatienceSeconds, .tv_usec = 0};
     for (const int option : {SO_RCVTIMEO, SO_SNDTIMEO})
       EXPECT_EQ(setsockopt(fd, SOL_SOCKET, option, &limit, sizeof(limit)), 0);
   }

@@ -13,6 +13,7 @@
 #include <vector>
 
 #include "tenure/wire.h"
+#include "tests/support/patience.h"
 #include "tests/support/sanitized.h"
 #include "tests/support/status.h"
 #include "tests/transport/net/stranger.h"
@@ -164,7 +165,7 @@ TEST_P(StrangerTest, ConnectionThatTricklesAMessageByteByByteIsClosedAsTooSlow) 
   Stranger stranger(member_.address());
   stranger.Write(Opening(kClientMethod) + Data(ClientHelloMessage() + Prefix(1'000'000)));
   bool closed = false;
-  for (int i = 0; i < 2'000 && !closed; ++i) {
+  for (int i = 0; i < kPatienceMs / 10 && !closed; ++i) {
     closed = !stranger.Write(Data("x")) || stranger.ClosedWithin(10);
     if (i == 20) ExpectOthersServed();
   }

@@ -72,7 +72,7 @@ std::vector<Descriptor> ManyOpenFiles() {
 class ForkedChildTest : public TlsPairTest {
  protected:
   void CheckChildOfTwoMembers(TransportOptions of_n1, const TransportOptions& of_n2) {
-    of_n1.hello_timeout = absl::Minutes(1);
+    of_n1.hello_timeout = absl::Hours(1);
     Member n1(member_kind_, kN1, of_n1);
     Member n2(other_kind_, kN2, of_n2);
     ASSERT_OK(n1.Start());

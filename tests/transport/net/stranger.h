@@ -15,6 +15,7 @@
 #include "absl/time/time.h"
 #include "tenure/loop.h"
 #include "tenure/wire.h"
+#include "tests/support/patience.h"
 
 namespace tenure::net {
 
@@ -98,7 +99,7 @@ class Stranger {
     } while (!ReadMonotonicClocks().Reached(until));
     return false;
   }
-  bool Closed() { return ClosedWithin(30'000); }
+  bool Closed() { return ClosedWithin(kPatienceMs); }
 
  private:
   const int fd_;

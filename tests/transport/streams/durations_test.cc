@@ -5,6 +5,7 @@
 #include <functional>
 #include <future>
 
+#include "tests/support/patience.h"
 #include "tests/support/reserved_ports.h"
 #include "tests/support/status.h"
 #include "tests/transport/streams/fixture.h"
@@ -103,7 +104,7 @@ TEST_P(MemberDurationsTest, LoopWithPlusOrMinusInfiniteBusyPollTimeRunsItsTimerA
       timer = loop->At(loop->Now() + absl::Milliseconds(5), [&] { fired.set_value(); });
     };
     loop->Post(turn);
-    EXPECT_EQ(fired.get_future().wait_for(std::chrono::seconds(30)), std::future_status::ready);
+    EXPECT_EQ(fired.get_future().wait_for(kChronoPatience), std::future_status::ready);
     transport->Stop();
     loop->Stop();
   }

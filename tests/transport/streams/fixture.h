@@ -18,6 +18,7 @@
 
 #include "absl/time/time.h"
 #include "tenure/network_options.h"
+#include "tests/support/patience.h"
 #include "transport/grpc/grpc_loop.h"
 #include "transport/grpc/grpc_server.h"
 #include "transport/http2/epoll_loop.h"
@@ -83,11 +84,10 @@ class Log {
     change();
     changed_.notify_all();
   }
-  // Waits until `condition` holds. False after a timeout that is far longer than a healthy run
-  // needs.
+  // Waits until `condition` holds. False after kPatience.
   [[nodiscard]] bool Await(const std::function<bool()>& condition) {
     std::unique_lock<std::mutex> lock(mutex_);
-    return changed_.wait_for(lock, std::chrono::seconds(30), condition);
+    return changed_.wait_for(lock, kChronoPatience, condition);
   }
 
  private:
@@ -198,7 +198,7 @@ class Member : public TransportSink {
 // members retransmit too.
 inline void SendUntilReceived(Member& from, Member& to, const MemberId& from_id,
                               const MemberId& to_id, std::uint64_t number) {
-  for (int tries = 0; tries < 3000; ++tries) {
+  for (int tries = 0; tries < kPatienceMs / 10; ++tries) {
     from.SendNumber(to_id, number);
     std::promise<void> later;
     const TimerHandle timer = from.transport().loop().At(

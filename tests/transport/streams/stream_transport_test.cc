@@ -8,6 +8,7 @@
 #include <memory>
 #include <numeric>
 
+#include "tests/support/patience.h"
 #include "tests/support/status.h"
 #include "tests/transport/net/silent_port.h"
 #include "tests/transport/streams/fixture.h"
@@ -273,7 +274,9 @@ TEST_P(PeerTest, StopIsPromptWithBlockedOrUnreachablePeers) {
   // gRPC's library cannot cancel a write to a full socket, so Stop waits until the kernel ends the
   // connection after stall_timeout. The socket of a blocked n2 on gRPC's library does not fill up,
   // because n1's thread polls all of the library's sockets in this process.
-  TransportOptions options;
+  TransportOptions options = {.silence_timeout = absl::Hours(1),
+                              .stall_timeout = absl::Hours(1),
+                              .connect_timeout = absl::Hours(1)};
   if (member_kind_ == TransportKind::kGrpc && other_kind_ == TransportKind::kHttp2) {
     options.stall_timeout = absl::Milliseconds(500);
   }
@@ -297,11 +300,13 @@ TEST_P(PeerTest, StopIsPromptWithBlockedOrUnreachablePeers) {
     n1->Send(kN2,
              raft::Message(raft::AppendRequest{.entries = {{.index = 1, .payload = payload}}}));
   }
-  const Instant before = ReadMonotonicClocks();
-  n1->Stop();
-  n1->Stop();
-  n1.reset();
-  EXPECT_LT(ReadMonotonicClocks().LeaderElapsedNs(before), 2'000'000'000);
+  // No peer and no timeout ends a wait for these peers.
+  std::future<void> stopped = std::async(std::launch::async, [&n1] {
+    n1->Stop();
+    n1->Stop();
+    n1.reset();
+  });
+  EXPECT_EQ(stopped.wait_for(kChronoPatience), std::future_status::ready);
   held.Release();
 }
 

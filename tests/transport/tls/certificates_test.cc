@@ -12,6 +12,7 @@
 #include "absl/strings/ascii.h"
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
+#include "tests/support/patience.h"
 #include "tests/support/status.h"
 #include "tests/transport/tls/fixture.h"
 #include "transport/tls/bearer_token.h"
@@ -219,7 +220,7 @@ TEST_P(TlsPairTest, MembersCertifiedForDifferentDomainsBothReportTheMismatch) {
   const auto trouble = [](Member& from, const Peer& with) {
     from.SetPeers({with});
     absl::Status why;
-    const Instant until = ReadMonotonicClocks() + absl::Seconds(30);
+    const Instant until = ReadMonotonicClocks() + kPatience;
     while (!absl::IsPermissionDenied(why) && !ReadMonotonicClocks().Reached(until)) {
       from.OnLoop([&] { why = from.transport().Trouble(with.name); });
     }

@@ -13,6 +13,7 @@
 #include <string>
 #include <vector>
 
+#include "tests/support/patience.h"
 #include "tests/support/status.h"
 #include "tests/transport/net/stranger.h"
 #include "tests/transport/tls/client_hello.h"
@@ -30,7 +31,7 @@ using ::testing::HasSubstr;
 // connect to it.
 class Handshakes {
  public:
-  explicit Handshakes(absl::Duration timeout = absl::Seconds(60))
+  explicit Handshakes(absl::Duration timeout = absl::Hours(1))
       : acceptor_(*Acceptor::Listen(
             "127.0.0.1:0", {.handshake_timeout = timeout, .expects_tls = true},
             [this](int socket, const std::shared_ptr<Connection>& /*connection*/) {
@@ -161,7 +162,7 @@ TEST_P(TlsPairTest, BurstOfClientsPassesTheQueueOfHandshakes) {
   const auto tls = Tls::Load(Files("client", authority_.Issue("DNS:billing")));
   ASSERT_OK(tls);
   const ClientLinkOptions patient = {
-      .connect_timeout = absl::Seconds(30), .dead_after = absl::Seconds(30), .tls = *tls};
+      .connect_timeout = kPatience, .dead_after = kPatience, .tls = *tls};
   std::list<Client> clients;
   BlockedLoop held(n1.transport().loop());
   for (std::size_t i = 0; i < 5 * HandshakeQueue::kUnreadMax; ++i) {

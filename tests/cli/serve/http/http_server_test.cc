@@ -16,6 +16,7 @@
 #include "base/host_port.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
+#include "tests/support/patience.h"
 #include "tests/support/status.h"
 #include "tests/support/watch.h"
 
@@ -33,7 +34,7 @@ constexpr std::size_t kLargeBytes = 12 << 20;
 class RawClient {
  public:
   RawClient(const std::string& address, const std::string& first_bytes) {
-    const timeval limit = {.tv_sec = 30, .tv_usec = 0};
+    const timeval limit = {.tv_sec = kPatienceSeconds, .tv_usec = 0};
     setsockopt(socket_.get(), SOL_SOCKET, SO_RCVTIMEO, &limit, sizeof(limit));
     sockaddr_in to = {};
     to.sin_family = AF_INET;
@@ -49,7 +50,7 @@ class RawClient {
   // Waits for bytes or the end, and reads nothing.
   bool AwaitInput() {
     pollfd input = {socket_.get(), POLLIN, 0};
-    return poll(&input, 1, 30'000) == 1;
+    return poll(&input, 1, kPatienceMs) == 1;
   }
   // Reads until the server closes the connection.
   std::string ReadAll() {
