@@ -150,13 +150,15 @@ if(PROJECT_IS_TOP_LEVEL)
   elseif(TENURE_LLD)
     add_link_options(-fuse-ld=lld)
   endif()
-elseif(NOT DEFINED CMAKE_UNITY_BUILD)
-  # Each layer is one translation unit, as in the presets. This holds for Tenure's directories only.
-  set(CMAKE_UNITY_BUILD ON)
-  set(CMAKE_UNITY_BUILD_BATCH_SIZE 0)
 endif()
 
 # ---- The library -----------------------------------------------------------------------------------
+# Each target is one translation unit, because most of a file's time goes to the headers that it shares with the others.
+# These variables hold for Tenure's directories only, so a parent project's targets do not get them.
+if(NOT DEFINED CMAKE_UNITY_BUILD)
+  set(CMAKE_UNITY_BUILD ON)
+  set(CMAKE_UNITY_BUILD_BATCH_SIZE 0)
+endif()
 include(src/cmake/tenure.cmake)
 
 # The layers, from the bottom up: see docs/internals/architecture.md.

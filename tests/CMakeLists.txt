@@ -2,9 +2,10 @@ find_package(GTest CONFIG REQUIRED)
 include(tenure_test.cmake)
 # At -O3, GCC 12 takes the copy of an empty std::optional or of a variant for a read of uninitialised memory.
 add_compile_options($<$<CXX_COMPILER_ID:GNU>:-Wno-maybe-uninitialized>)
-# Each program is one translation unit, in every preset.
-set(CMAKE_UNITY_BUILD ON)
-set(CMAKE_UNITY_BUILD_BATCH_SIZE 0)
+# Optimising the tests would take several times as long as running them.
+if(NOT TENURE_TEST_OPTIONS)
+  set(TENURE_TEST_OPTIONS -O0)
+endif()
 
 # What `cmake --install` needs.
 add_custom_target(installed_targets)
@@ -18,8 +19,8 @@ if(TARGET tenure_program)
 endif()
 
 # The small folders share two programs: one for single layers, and one for the library as users link it.
-tenure_test(parts_test SHARDS 3 TIMEOUT 300)
-tenure_test(api_test DEPS tenure::all)
+tenure_test(parts_test SHARDS 3)
+tenure_test(api_test DEPS tenure::all CLOCK)
 
 # A folder can add to the targets of those before it.
 foreach(folder IN ITEMS schema base checker config loop testing machine raft storage transport client groups backends member

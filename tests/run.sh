@@ -9,6 +9,7 @@
 #     -DNAME=VALUE    a setting for CMake
 #     TARGET          only the tests whose names begin with it, such as member_test
 #
+# First the tests that compute run, one for each core. Then those that need the real clock run, which mostly wait.
 # A test that lacks a program or a privilege is skipped. If the variable CI is set, each skip is a failure.
 # The last line is "N passed, N failed, N skipped". The exit status is 0 if some tests passed and none failed.
 set -uo pipefail
@@ -17,8 +18,7 @@ unset CTEST_PARALLEL_LEVEL CTEST_OUTPUT_ON_FAILURE "${!GTEST_@}"
 
 cd "$(dirname "$0")/.." || exit 1
 
-# A program that is not built shows as one test of this name, without a label.
-preset=trial targets=(quick_tests) chosen=(-LE slow -E '_NOT_BUILT$') named=() settings=(-DTENURE_BUILD_TESTS=ON)
+preset=trial targets=(quick_tests) chosen=(-LE slow) named=() settings=(-DTENURE_BUILD_TESTS=ON)
 hint=
 [ $# -gt 0 ] || hint='These were the main tests. `tests/run.sh --preset release` runs more, on the optimised library.'
 while [ $# -gt 0 ]; do
@@ -27,7 +27,7 @@ while [ $# -gt 0 ]; do
     --slow) targets=(slow_tests) chosen=(-L slow) ;;
     --all) targets=(quick_tests slow_tests) chosen=() ;;
     -D*|-W*) settings+=("$1") ;;
-    --help|-h) sed -n '2,13s/^# \{0,1\}//p' "$0"; exit 0 ;;
+    --help|-h) sed -n '2,14s/^# \{0,1\}//p' "$0"; exit 0 ;;
     --) shift; break ;;
     -*) echo "tests/run.sh: unknown option '$1'; put arguments for ctest after --, or see --help" >&2; exit 64 ;;
     *) named+=("$1") ;;
@@ -40,7 +40,7 @@ elif [ "$preset" = release ] && [ "${targets[0]}" = quick_tests ]; then
   targets+=(all)  # also the examples that no test runs
 fi
 
-junit=$(mktemp)
+reports=$(mktemp -d)
 # Every process that the tests start inherits this variable, so that leftover processes can be found and killed.
 mark="TENURE_TEST_RUN=$$-$RANDOM$RANDOM"
 leftovers() {
@@ -57,7 +57,7 @@ clean_up() {
   [ -z "$build_pid" ] || kill -- "-$build_pid" 2>/dev/null
   [ -z "$ctest_pid" ] || kill "$ctest_pid" 2>/dev/null
   leftovers | xargs -r kill -KILL 2>/dev/null
-  rm -f "$junit"
+  rm -rf "$reports"
 }
 trap clean_up EXIT
 trap 'exit 130' INT
@@ -86,15 +86,17 @@ if [[ $preset = [at]san ]] && setarch "$(uname -m)" -R true 2>/dev/null; then
   launcher=(setarch "$(uname -m)" -R)
 fi
 
-# The number of parallel tests, chosen for two cores. Most tests mainly wait, but less so with a sanitizer.
-if [[ $preset = [at]san ]]; then jobs=4; else jobs=8; fi
-env "$mark" "${launcher[@]}" ctest --test-dir "build/$preset" \
-  --parallel "${TENURE_TEST_JOBS:-$jobs}" --output-on-failure --progress \
-  --no-tests=error --output-junit "$junit" --test-output-size-passed 1000000 "${chosen[@]}" "$@" </dev/null &
-ctest_pid=$!
-wait "$ctest_pid"
-status=$?
-ctest_pid=
+status=0
+run_tests() {  # LABEL JOBS CTEST_ARGUMENT...
+  env "$mark" "${launcher[@]}" ctest --test-dir "build/$preset" -L "$1" \
+    --parallel "${TENURE_TEST_JOBS:-$2}" --output-on-failure --progress --no-tests=ignore \
+    --output-junit "$reports/$1" --test-output-size-passed 1000000 "${chosen[@]}" "${@:3}" </dev/null &
+  ctest_pid=$!
+  wait "$ctest_pid" || status=$?
+  ctest_pid=
+}
+run_tests cpu "$(nproc)" "$@"
+run_tests clock $((2 * $(nproc))) "$@"
 
 # The last test's processes may need a moment to exit.
 for _ in {1..100}; do
@@ -104,7 +106,7 @@ for _ in {1..100}; do
 done
 
 # Repeats the failures at the end, because ctest's own list is hard to find among the skipped tests.
-report=$(awk -f tests/repository/report.awk "$junit")
+report=$(cat "$reports"/* | awk -f tests/repository/report.awk)
 sed '$d' <<<"$report"
 read -r passed failed skipped < <(tail -n 1 <<<"$report")
 if [ -n "$left" ]; then
@@ -112,9 +114,12 @@ if [ -n "$left" ]; then
   ps -o pid,ppid,stat,args -p "$(echo "$left" | paste -sd,)"
   failed=$((failed + 1))
 fi
-if [ $((passed + failed + skipped)) = 0 ] || { [ "$status" != 0 ] && [ "$failed" = 0 ]; }; then
+if [ "$status" != 0 ] && [ "$failed" = 0 ]; then
   echo "tests/run.sh: ctest ended with status $status and reported no failing test"
-  failed=$((failed + 1))
+  failed=1
+elif [ $((passed + failed + skipped)) = 0 ]; then
+  echo "tests/run.sh: no test matches these arguments"
+  failed=1
 fi
 [ -z "$hint" ] || echo "$hint"
 echo "$passed passed, $failed failed, $skipped skipped"

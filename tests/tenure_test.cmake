@@ -5,6 +5,7 @@
 #       SHARDS <n>         n processes share the cases. Without it, each case has a process of its own.
 #       SLOW <pattern>...  These cases get the label `slow`. With `*`, the program is built only for the slow tests.
 #       HEAVY <pattern>... These cases are slow, unless the library is optimised and has no sanitizer or emulator.
+#       ALONE <word>       Each case that has this word in its name runs alone. It needs SHARDS.
 #       USES_TREE          Defines TENURE_SOURCE_DIR and TENURE_BIN_DIR. Other programs lack these paths, so that ccache can
 #                          share their objects between clones.
 #       NO_THREADS         The program is slow with the thread sanitizer, which could find nothing.
@@ -15,9 +16,13 @@
 #
 # Both kinds take these options:
 #       MAIN               It runs in the preset `trial`, where all other tests are slow.
-#       PROCESS            It starts several processes, and depends on their timing. It is slow with a sanitizer.
-#       RUN_SERIAL         It runs alone.
-#       TIMEOUT <seconds>  For each process. The default is 120.
+#       CLOCK              It needs the real clock, for example for leases or elections, and mostly waits.
+#       PROCESS            Like CLOCK, for a test that starts several processes. It is slow with a sanitizer.
+#       RUN_SERIAL         It runs alone. That is for a test that needs the real clock and also computes or compiles.
+#       TIMEOUT <seconds>  For each process, if the default of 600 is too short.
+#
+# Each test has one label: `clock`, or else `cpu`. That of a slow test is `slow-clock` or `slow-cpu`. tests/run.sh runs the
+# two kinds in turn, so that no lease expires because another test has the processor.
 include(GoogleTest)
 
 # The cases that ctest does not get. tests/process/released.sh runs those that need an earlier release.
@@ -30,7 +35,8 @@ endif()
 add_custom_target(quick_tests)
 add_custom_target(slow_tests)
 
-# Reads the options of both kinds from TEST_*. Sets `properties`, and `all_slow` to whether this build makes the test slow.
+# Reads the options of both kinds from TEST_*. Sets `label`, `properties`, and `all_slow` to whether this build makes the test
+# slow.
 macro(_tenure_read_test_options)
   set(all_slow FALSE)
   if((TENURE_ONLY_MAIN_TESTS AND NOT TEST_MAIN) OR (TENURE_SANITIZE AND TEST_PROCESS) OR
@@ -38,7 +44,7 @@ macro(_tenure_read_test_options)
     set(all_slow TRUE)
   endif()
   if(NOT TEST_TIMEOUT)
-    set(TEST_TIMEOUT 120)
+    set(TEST_TIMEOUT 600)
   endif()
   if(TENURE_SANITIZE OR CMAKE_CROSSCOMPILING)
     math(EXPR TEST_TIMEOUT "${TEST_TIMEOUT} * 4")
@@ -46,16 +52,18 @@ macro(_tenure_read_test_options)
   set(properties TIMEOUT ${TEST_TIMEOUT})
   if(TEST_RUN_SERIAL)
     list(APPEND properties RUN_SERIAL ON)
-  elseif(TEST_PROCESS)
-    # Two of them run at once, beside two other tests. They start first: at the end, they would leave the machine idle.
-    list(APPEND properties PROCESSORS 3 COST 40)
   elseif(TEST_SHARDS)
+    # Shards are long, so they start first.
     list(APPEND properties COST 30)
+  endif()
+  set(label cpu)
+  if(TEST_CLOCK OR TEST_PROCESS)
+    set(label clock)
   endif()
 endmacro()
 
 function(tenure_test name)
-  cmake_parse_arguments(PARSE_ARGV 1 TEST "MAIN;PROCESS;RUN_SERIAL;USES_TREE;NO_THREADS" "TIMEOUT;SHARDS"
+  cmake_parse_arguments(PARSE_ARGV 1 TEST "MAIN;CLOCK;PROCESS;RUN_SERIAL;USES_TREE;NO_THREADS" "TIMEOUT;SHARDS;ALONE"
     "SOURCES;DEPS;SLOW;HEAVY")
   _tenure_read_test_options()
   _tenure_executable(${name} TEST SOURCES ${TEST_SOURCES} DEPS ${TEST_DEPS} GTest::gmock_main)
@@ -72,25 +80,55 @@ function(tenure_test name)
     set_target_properties(${name} PROPERTIES EXCLUDE_FROM_ALL ON)
   else()
     add_dependencies(quick_tests ${name})
-    _tenure_add_cases(${name} "-${tenure_unregistered_cases}:${slow}" "" ${properties})
+    _tenure_add_cases(${name} * "${tenure_unregistered_cases}:${slow}" "" ${properties} LABELS ${label})
   endif()
   if(slow)
     add_dependencies(slow_tests ${name})
-    _tenure_add_cases(${name} "${slow}-${tenure_unregistered_cases}" slow ${properties} LABELS slow)
+    _tenure_add_cases(${name} "${slow}" "${tenure_unregistered_cases}" slow ${properties} LABELS slow-${label})
   endif()
 endfunction()
 
-# Registers the cases that match `filter`, with the properties in the further arguments.
-function(_tenure_add_cases name filter shard_prefix)
+# Sets `result` to a filter for those names that match `filter` and contain `word`. GoogleTest's filters have no "and".
+function(_tenure_narrow_filter result filter word)
+  string(REPLACE ":" ";" patterns "${filter}")
+  set(narrowed)
+  foreach(pattern IN LISTS patterns)
+    if(pattern MATCHES ${word})
+      list(APPEND narrowed ${pattern})
+    endif()
+    # The word can also stand in the place of each star.
+    set(before "")
+    while(pattern MATCHES "^([^*]*[*])(.*)$")
+      string(APPEND before "${CMAKE_MATCH_1}")
+      set(pattern "${CMAKE_MATCH_2}")
+      list(APPEND narrowed "${before}${word}*${pattern}")
+    endwhile()
+  endforeach()
+  list(JOIN narrowed ":" narrowed)
+  set(${result} "${narrowed}" PARENT_SCOPE)
+endfunction()
+
+# Registers each case that matches `filter` as a test, with the properties in the further arguments.
+function(_tenure_add_single_cases name filter)
+  gtest_discover_tests(${name} TEST_PREFIX ${name}. TEST_FILTER "${filter}"
+    DISCOVERY_MODE PRE_TEST DISCOVERY_TIMEOUT 60 WORKING_DIRECTORY ${PROJECT_SOURCE_DIR} PROPERTIES ${ARGN})
+endfunction()
+
+# Registers the cases that match `chosen` but not `excluded`, with the properties in the further arguments.
+function(_tenure_add_cases name chosen excluded shard_prefix)
   if(NOT TEST_SHARDS)
-    gtest_discover_tests(${name} TEST_PREFIX ${name}. TEST_FILTER "${filter}"
-      DISCOVERY_MODE PRE_TEST DISCOVERY_TIMEOUT 60 WORKING_DIRECTORY ${PROJECT_SOURCE_DIR} PROPERTIES ${ARGN})
+    _tenure_add_single_cases(${name} "${chosen}-${excluded}" ${ARGN})
     return()
+  endif()
+  if(TEST_ALONE)
+    _tenure_narrow_filter(alone "${chosen}" ${TEST_ALONE})
+    _tenure_add_single_cases(${name} "${alone}-${excluded}" ${ARGN} RUN_SERIAL ON)
+    string(APPEND excluded ":${alone}")
   endif()
   math(EXPR last "${TEST_SHARDS} - 1")
   foreach(shard RANGE ${last})
     set(test ${name}.${shard_prefix}${shard})
-    add_test(NAME ${test} COMMAND ${name} --gtest_filter=${filter} WORKING_DIRECTORY ${PROJECT_SOURCE_DIR})
+    add_test(NAME ${test} COMMAND ${name} --gtest_filter=${chosen}-${excluded} WORKING_DIRECTORY ${PROJECT_SOURCE_DIR})
     set_tests_properties(${test} PROPERTIES ${ARGN} ENVIRONMENT "GTEST_TOTAL_SHARDS=${TEST_SHARDS};GTEST_SHARD_INDEX=${shard}")
   endforeach()
 endfunction()
@@ -102,7 +140,7 @@ function(tenure_add_to_test name)
 endfunction()
 
 function(tenure_script_test name)
-  cmake_parse_arguments(PARSE_ARGV 1 TEST "MAIN;PROCESS;RUN_SERIAL;SLOW" "TIMEOUT" "COMMAND;DEPS;ENVIRONMENT")
+  cmake_parse_arguments(PARSE_ARGV 1 TEST "MAIN;CLOCK;PROCESS;RUN_SERIAL;SLOW" "TIMEOUT" "COMMAND;DEPS;ENVIRONMENT")
   _tenure_read_test_options()
   string(REGEX MATCH "^[^.]+" target ${name})
   if(NOT TARGET ${target})
@@ -111,7 +149,7 @@ function(tenure_script_test name)
   set(kind quick_tests)
   if(all_slow OR TEST_SLOW)
     set(kind slow_tests)
-    list(APPEND properties LABELS slow)
+    set(label slow-${label})
   endif()
   foreach(needed IN LISTS TEST_DEPS)
     add_dependencies(${kind} ${needed})
@@ -120,5 +158,6 @@ function(tenure_script_test name)
     endif()
   endforeach()
   add_test(NAME ${name} COMMAND ${TEST_COMMAND} WORKING_DIRECTORY ${CMAKE_CURRENT_SOURCE_DIR})
-  set_tests_properties(${name} PROPERTIES ${properties} SKIP_RETURN_CODE 77 ENVIRONMENT "${TEST_ENVIRONMENT}")
+  set_tests_properties(${name} PROPERTIES ${properties} LABELS ${label} SKIP_RETURN_CODE 77
+    ENVIRONMENT "${TEST_ENVIRONMENT}")
 endfunction()

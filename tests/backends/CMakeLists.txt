@@ -1,6 +1,6 @@
 tenure_test(backends_test SOURCES chains_test.cc cluster_link_test.cc farewell_test.cc known_cluster_test.cc
   overtaking_test.cc remote_test.cc parked_test.cc replicated_test.cc resending_test.cc route_test.cc
-  DEPS tenure_local tenure_member tenure_testing tenure_transport SHARDS 2
+  DEPS tenure_local tenure_member tenure_testing tenure_transport CLOCK SHARDS 2
   HEAVY *IdempotentServerTest.CallSucceedsEvenIfStoringTheResponseTakesOverFiveSeconds*)
 if(TENURE_BUILD_GRPC)
   target_sources(backends_test PRIVATE exit_test.cc idempotent_handler_test.cc idempotent_server_test.cc)

@@ -6,7 +6,7 @@ tenure_test(cli_test
   SOURCES flags/flags_test.cc flags/help_test.cc flags/moment_test.cc flags/serve_options_test.cc
     io/log_format_test.cc output/json_test.cc output/table_test.cc supervisor/inbox_test.cc supervisor/kept_output_test.cc
     supervisor/system_calls_test.cc
-  DEPS tenure_cli_flags tenure::tenure nlohmann_json::nlohmann_json SHARDS 1 TIMEOUT 240)
+  DEPS tenure_cli_flags tenure::tenure nlohmann_json::nlohmann_json CLOCK SHARDS 1)
 if(TARGET tenure_libevent)
   target_sources(cli_test PRIVATE serve/health/health_test.cc serve/http/http_server_test.cc)
 endif()
@@ -26,5 +26,5 @@ if(TENURE_BUILD_HTTP2)
   _tenure_executable(hold_locks TEST SOURCES serve/page/hold_locks.cc DEPS tenure::http2)
   set_target_properties(hold_locks PROPERTIES EXCLUDE_FROM_ALL ON)
   tenure_script_test(cli_scripts.status_page COMMAND python3 -B serve/page/page_test.py ${PROJECT_BINARY_DIR}/bin
-    DEPS tenure_program hold_locks PROCESS SLOW TIMEOUT 300)
+    DEPS tenure_program hold_locks PROCESS SLOW)
 endif()

@@ -4,7 +4,7 @@ tenure_test(conformance_test
     idempotency.cc kept.cc local_test.cc locks.cc member_test.cc once.cc prefixes.cc restarts.cc sessions.cc sets.cc
     shares.cc time.cc unreliable.cc
   DEPS tenure_local tenure_member tenure_storage tenure_transport
-  MAIN TIMEOUT 600 SHARDS 16
+  MAIN CLOCK SHARDS 16 ALONE Thousand
   # The runs with a sanitizer still cover a client on a follower, and a remote cluster whose leader dies.
   HEAVY *TenThousandWaiters*/remote Member/Conformance*/on_leader Member/Conformance*/leader_dies
     Remote/Conformance*/remote Http2/* Etcd/*

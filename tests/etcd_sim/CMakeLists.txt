@@ -2,7 +2,7 @@
 if(NOT TENURE_BUILD_ETCD OR NOT TARGET tenure_testing)
   return()
 endif()
-tenure_test(etcd_sim_test NO_THREADS SHARDS 4 TIMEOUT 600
+tenure_test(etcd_sim_test NO_THREADS SHARDS 4
   SOURCES auditor.cc client_test.cc crowd_test.cc delay_test.cc fake_etcd.cc fake_store.cc fake_watches.cc
     further_leases_test.cc group_test.cc late_write_test.cc lease_test.cc no_space_test.cc promise_test.cc race_test.cc
     retention_test.cc scene.cc simulation.cc simulation_test.cc watch_test.cc witness.cc worker.cc

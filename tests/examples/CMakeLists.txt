@@ -3,7 +3,7 @@ if(NOT TARGET tenure_program OR NOT TARGET payments_program)
   return()
 endif()
 tenure_test(examples_test SOURCES examples_test.cc first_lock_test.cc services_test.cc
-  DEPS process_harness payments_schema gRPC::grpc++ ${tenure_sqlite_target} PROCESS TIMEOUT 300 USES_TREE
+  DEPS process_harness payments_schema gRPC::grpc++ ${tenure_sqlite_target} PROCESS USES_TREE
   SLOW EventConsumerTest.* */PostgreSQL IncidentTest.* MonitoringTest.*)
 add_dependencies(examples_test
   account_program consumer_program count_under_lock_program payments_program routed_accounts_program scheduler_program

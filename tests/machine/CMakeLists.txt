@@ -7,12 +7,12 @@ tenure_test(machine_test
     history_test.cc key_expiry_test.cc key_room_test.cc packed_keys_test.cc packed_snapshots_test.cc
     list_holders_test.cc prefixes_test.cc cost_test.cc
   DEPS tenure_machine tenure_schema
-  MAIN NO_THREADS TIMEOUT 300 SHARDS 4
+  MAIN NO_THREADS SHARDS 4
   # These cases only add more random logs, or larger states, of the kind that other cases cover.
   HEAVY MoreSeeds/* CostTest.* Seeds/*/1 Seeds/*/2 RulesTest.RandomLogsMatchRecordedHashes SnapshotCoverageTest.*
     Seeds/RandomSnapshotTest.* RandomDeadlockTest.* SnapshotTest.StartingSnapshotAndEncodingChunkCost*
     QuotasTest.IncrementalUsageMatchesRecountFromSnapshot)
 # Each of these tests compiles the state machine again.
 foreach(what IN ITEMS attribute command)
-  tenure_script_test(machine_scripts.growth_${what} COMMAND bash growth/run.sh ${what} ${CMAKE_CXX_COMPILER} SLOW TIMEOUT 600)
+  tenure_script_test(machine_scripts.growth_${what} COMMAND bash growth/run.sh ${what} ${CMAKE_CXX_COMPILER} SLOW)
 endforeach()

@@ -24,7 +24,7 @@ write_blocks_of_pages(operate/health operate/history operate/operating reference
 # One process, so that PostgreSQL starts once.
 tenure_test(manual_test
   SOURCES fencing_test.cc idempotency_test.cc page.cc sqlite.cc
-  DEPS tenure_local tenure_member ${tenure_sqlite_target} PROCESS TIMEOUT 180 SHARDS 1 USES_TREE)
+  DEPS tenure_local tenure_member ${tenure_sqlite_target} PROCESS SHARDS 1 USES_TREE)
 target_include_directories(manual_test PRIVATE ${CMAKE_CURRENT_BINARY_DIR})
 
 # libpq may be installed later: CMake repeats the search until it succeeds, and tests/build.sh always configures. The
@@ -51,18 +51,18 @@ endif()
 
 if(TARGET tenure_program AND TENURE_INSTALL AND NOT TENURE_SANITIZE)
   tenure_script_test(manual_scripts.tutorial COMMAND bash tutorial.sh ${PROJECT_BINARY_DIR}
-    DEPS installed_targets SLOW TIMEOUT 1200)
+    DEPS installed_targets CLOCK RUN_SERIAL SLOW TIMEOUT 1200)
   tenure_script_test(manual_scripts.commands COMMAND python3 -B commands_test.py ${PROJECT_BINARY_DIR}/bin
-    DEPS installed_targets SLOW TIMEOUT 600)
+    DEPS installed_targets CLOCK SLOW)
 endif()
 
 if(TARGET tenure_program AND NOT TENURE_SANITIZE)
   foreach(page backup recovering runbook)
     tenure_script_test(manual_scripts.${page} COMMAND python3 -B procedures/${page}_test.py ${PROJECT_BINARY_DIR}/bin
-      DEPS tenure_program SLOW TIMEOUT 1200)
+      DEPS tenure_program CLOCK SLOW TIMEOUT 1200)
   endforeach()
   if(TARGET replica_program)
     tenure_script_test(manual_scripts.deploying COMMAND python3 -B procedures/deploying_test.py ${PROJECT_BINARY_DIR}/bin
-      DEPS tenure_program replica_program SLOW TIMEOUT 1200)
+      DEPS tenure_program replica_program CLOCK SLOW TIMEOUT 1200)
   endif()
 endif()

@@ -6,8 +6,8 @@ tenure_add_to_test(commands_test SOURCES proxies_test.cc restarts_test.cc signal
   DEPS tenure_transport_grpc tenure_transport_http2)
 # A separate binary, because it replaces pthread_create.
 tenure_test(thread_limit_test SOURCES thread_limit_test.cc
-  DEPS process_harness tenure::all ${CMAKE_DL_LIBS} PROCESS TIMEOUT 240)
+  DEPS process_harness tenure::all ${CMAKE_DL_LIBS} PROCESS)
 if(TENURE_BUILD_GRPC AND TENURE_BUILD_SQLITE AND NOT TENURE_SANITIZE)
   tenure_script_test(network_scripts.dns COMMAND python3 -B dns_test.py ${PROJECT_BINARY_DIR}/bin
-    DEPS tenure_program SLOW TIMEOUT 600)
+    DEPS tenure_program CLOCK SLOW)
 endif()

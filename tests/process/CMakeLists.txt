@@ -37,7 +37,7 @@ tenure_test(process_test
 add_dependencies(process_test journaling_client_program)
 
 tenure_test(commands_test SOURCES backup_test.cc history_command_test.cc lists_test.cc log_test.cc work_test.cc
-  DEPS process_harness tenure::all PROCESS TIMEOUT 240 USES_TREE
+  DEPS process_harness tenure::all PROCESS USES_TREE
   SLOW */ProxiesTest.* SlowLinkTest.* PeerLinkTest.HangingNameLookup*)
 if(TENURE_BUILD_SQLITE)
   target_sources(commands_test PRIVATE full_disks_test.cc)
@@ -56,7 +56,7 @@ if(TENURE_BUILD_HTTP2)
   tenure_program(flood SOURCES flood.cc DEPS tenure_transport_http2 tenure_machine)
   # Runs alone, because it uses nearly all processor time.
   tenure_test(flood_test SOURCES flood_test.cc
-    DEPS process_harness tenure::all PROCESS TIMEOUT 240 USES_TREE RUN_SERIAL SLOW *)
+    DEPS process_harness tenure::all PROCESS USES_TREE RUN_SERIAL SLOW *)
   set_target_properties(flood_program PROPERTIES EXCLUDE_FROM_ALL ON)
   add_dependencies(flood_test flood_program)
 

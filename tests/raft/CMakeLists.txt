@@ -4,4 +4,4 @@ tenure_test(raft_test
     random_test.cc replication_test.cc scenario.cc scenario_test.cc snapshot_chunks_test.cc transfer_test.cc
     large_states_test.cc lease_test.cc walk_test.cc wrong_messages_test.cc
   DEPS tenure_raft USES_TREE
-  MAIN NO_THREADS TIMEOUT 400 SHARDS 2 HEAVY MoreSeeds/*)
+  MAIN NO_THREADS SHARDS 2 HEAVY MoreSeeds/*)

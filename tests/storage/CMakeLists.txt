@@ -5,7 +5,7 @@ if(TENURE_SANITIZE STREQUAL "thread")
 endif()
 tenure_test(storage_test SOURCES contract_test.cc flawed_storage.cc storage_image_test.cc
   DEPS tenure_schema tenure_storage tenure_storage_contract tenure_testing tenure_transport
-  TIMEOUT 360 SHARDS 2 HEAVY All/FlawedStorageTest.* ${files})
+  SHARDS 2 HEAVY All/FlawedStorageTest.* ${files})
 if(TENURE_BUILD_SQLITE)
   target_link_libraries(storage_test PRIVATE tenure_storage_sqlite)
   target_compile_definitions(storage_test PRIVATE TENURE_WITH_SQLITE=1)

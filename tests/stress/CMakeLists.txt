@@ -27,5 +27,5 @@ set_target_properties(tenure_stress PROPERTIES EXCLUDE_FROM_ALL ON)
 foreach(target IN LISTS targets)
   # Runs alone, because its threads would starve other tests.
   tenure_script_test(tenure_stress.${target} COMMAND tenure_stress --target=${target} --seed=1 --seconds=3
-    DEPS tenure_stress RUN_SERIAL TIMEOUT 400)
+    DEPS tenure_stress CLOCK RUN_SERIAL)
 endforeach()

@@ -1,5 +1,5 @@
 tenure_test(transport_test SOURCES wire_test.cc contract/implementations_test.cc contract/planted_test.cc
-  DEPS tenure_transport tenure_transport_contract tenure_schema tenure_testing USES_TREE
+  DEPS tenure_transport tenure_transport_contract tenure_schema tenure_testing CLOCK USES_TREE
   HEAVY TlsMemberTest.OpenConnections* HandshakeQueueTest.Trickling* MemberDurationsTest.Idle* IdleConnectionTest.*
     Http2ClientPingTest.*)
 if(TENURE_BUILD_GRPC AND TENURE_BUILD_HTTP2)
