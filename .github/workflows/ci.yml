@@ -14,24 +14,51 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        # A change gets the first check. The weekly run, and one that you start by hand, get the slow ones.
+        # A pull request gets the steps of every change. A push, and a run that you start by hand, get the five checks of a release.
         name: >-
-          ${{ fromJSON((github.event_name == 'push' || github.event_name == 'pull_request') && '["always"]' ||
-          '["asan", "tsan", "compat", "integration", "kubernetes", "transports", "packaging", "wheel", "python", "analysis", "debian12", "debian13",
-          "arm64", "coverage", "models", "newest", "mutants 1/12", "mutants 2/12", "mutants 3/12", "mutants 4/12", "mutants 5/12", "mutants 6/12", "mutants 7/12",
-          "mutants 8/12", "mutants 9/12", "mutants 10/12", "mutants 11/12", "mutants 12/12"]') }}
+          ${{ fromJSON(github.event_name == 'pull_request' && '["always"]' || github.event_name == 'schedule' && '["weekly"]' ||
+          '["main", "sanitizers", "neighbours", "packages", "platforms"]') }}
     runs-on: ubuntu-latest
-    timeout-minutes: 90
+    timeout-minutes: ${{ matrix.name == 'weekly' && 360 || 120 }}
     container:
       image: debian:12
       options: --init --privileged  # tests make namespaces and mounts
+    env:
+      CCACHE_DIR: /root/ccache
+      CCACHE_MAXSIZE: 1G  # a repository's caches share 10 GB
     steps:
       - run: |
-          apt-get update && apt-get install -y --no-install-recommends ca-certificates git
+          apt-get update && apt-get install -y --no-install-recommends ca-certificates git bzip2 zstd
           git config --system safe.directory '*'
       - uses: actions/checkout@v4
         with:
           fetch-depth: 0  # `compat` builds the earlier releases
       - if: matrix.name != 'always'
         uses: mamba-org/setup-micromamba@v2
+      # A check without a cache of its own begins with that of `main`, which has the optimised library.
+      - id: cache
+        uses: actions/cache/restore@v4
+        with:
+          path: |
+            /root/ccache
+            build/releases
+          key: compiled-${{ matrix.name }}-${{ github.sha }}
+          restore-keys: |
+            compiled-${{ matrix.name }}-
+            compiled-main-
       - run: .ci/run ${{ matrix.name }}
+      - if: ${{ !cancelled() && steps.cache.outputs.cache-hit != 'true' }}
+        uses: actions/cache/save@v4
+        with:
+          path: |
+            /root/ccache
+            build/releases
+          key: ${{ steps.cache.outputs.cache-primary-key }}
+      # A job that reaches its time limit counts as cancelled.
+      - if: failure() || cancelled()
+        uses: actions/upload-artifact@v4
+        with:
+          name: logs-${{ matrix.name }}
+          path: |
+            build/logs
+            build/fuzz

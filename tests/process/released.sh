@@ -3,11 +3,12 @@
 # example programs with the current library, and runs some of them. Then it tests that commit's members, clients and
 # data together with the current ones, on each transport, and raises a limit of a cluster that the commit began.
 #
-#   tests/process/released.sh [COMMIT...]     all released commits, unless others are named
+#   tests/process/released.sh [COMMIT...]     those of releases/commits.txt, unless others are named
 set -euo pipefail
 cd "$(dirname "$0")/../.."
 case ${1:-} in --help|-h) sed -n '2,6s/^# \{0,1\}//p' "$0"; exit 0 ;; esac
-[ $# -gt 0 ] || set -- ff9c2bd e97468a 16244d8e 0df26f51 e452658c
+commits=("$@")
+[ $# -gt 0 ] || mapfile -t commits <tests/process/releases/commits.txt
 
 scratch=$(mktemp -d)
 trap 'rm -rf "$scratch"' EXIT
@@ -29,7 +30,7 @@ export CCACHE_BASEDIR=$scratch CCACHE_NOHASHDIR=1
 # Clang takes half as long.
 compiler=$(command -v clang++ || echo g++)
 
-for commit in "$@"; do
+for commit in "${commits[@]}"; do
   echo "== $commit"
   tree=$scratch/$commit
   mkdir "$tree"

@@ -14,7 +14,7 @@ command -v micromamba >/dev/null || { echo "$0: install micromamba" >&2; exit 69
 [ -e "$tools/bin/wheel" ] || micromamba create -y -q -c conda-forge -p "$tools" gxx_linux-64 sysroot_linux-64=2.28 cmake ninja python \
   python-build scikit-build-core auditwheel patchelf wheel
 export PATH=$tools/bin:$PATH CC=x86_64-conda-linux-gnu-gcc CXX=x86_64-conda-linux-gnu-g++ CMAKE_GENERATOR=Ninja
-export CXXFLAGS=-ffile-prefix-map=$PWD/= LDFLAGS="-static-libstdc++ -static-libgcc -pthread -Wl,--exclude-libs,ALL"
+export CXXFLAGS=-ffile-prefix-map=$scratch/stage/sdist/source/= LDFLAGS="-static-libstdc++ -static-libgcc -pthread -Wl,--exclude-libs,ALL"
 
 get_libraries() (
   # OpenSSL reads its settings below its prefix, so only root may own that. SQLite's builds from number 100 on need no ICU.
@@ -44,11 +44,13 @@ copy_licenses() {  # DIRECTORY
   echo "SQLite is in the public domain: https://sqlite.org/copyright.html" >"$1/sqlite"
 }
 
-rm -rf "$dist" "$scratch/stage"
-mkdir -p "$dist" "$scratch/stage"
+rm -rf "$dist" "$scratch"/{stage,build}
+mkdir -p "$dist" "$scratch/stage/sdist"
 cd "$scratch/stage"
 python -m build --no-isolation --sdist --outdir "$dist" "$package"
-python -m build --no-isolation --wheel --outdir plain "$package" -C"build-dir=$scratch/build" -Ccmake.define.{\
+# The wheel comes from the source distribution, which shows that this is complete.
+tar -xf "$dist"/*.tar.gz -C sdist --strip-components=1
+python -m build --no-isolation --wheel --outdir plain sdist -C"build-dir=$scratch/build" -Ccmake.define.{\
 "CMAKE_PREFIX_PATH=$libraries","CMAKE_IGNORE_PREFIX_PATH=/;/usr","NGHTTP2_LIBRARY=$libraries/lib/libnghttp2.a",OPENSSL_USE_STATIC_LIBS=ON,\
 CMAKE_INSTALL_LIBDIR=lib,TENURE_BUILD_SYSTEMD=OFF,TENURE_BUILD_{HTTP,K8S,PROMETHEUS}=ON}
 # The compiler adds its own prefix to each search path, where auditwheel would find other builds of the libraries.
