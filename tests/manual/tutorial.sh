@@ -1,8 +1,8 @@
 #!/bin/bash
-# Follows docs/start/tutorial.md: pastes all its `bash` blocks at once into an interactive bash on a terminal. Every command
-# must succeed, and a block's standard output must match the `text` block after it.
+# Follows docs/start/tutorial.md: pastes the commands of all its steps at once into an interactive bash on a terminal. Every
+# command must succeed, and a step's standard output must match its `text` block.
 #
-#   tests/manual/tutorial.sh BUILD_DIR|--build [PAGE]
+#   tests/manual/tutorial.sh BUILD_DIR|--build
 #
 # The page's ports are replaced by free ones. The block that builds Tenure is replaced by installing BUILD_DIR. With
 # --build it runs as it is written.
@@ -13,7 +13,6 @@ set -euo pipefail
 root=$(cd "$(dirname "$0")/../.." && pwd)
 build=${1:?the build directory is missing}
 [ "$build" = --build ] || build=$(cd "$build" && pwd)
-page=$(<"${2:-$root/docs/start/tutorial.md}")
 for program in script sqlite3 ninja; do
   command -v $program >/dev/null || { echo "skipped: there is no $program"; exit 77; }
 done
@@ -36,34 +35,38 @@ fail() {
   exit 1
 }
 
+commands=() expected=()
+step() {  # the block of commands, and the block of their output if they have any
+  commands+=("$("$root/tests/manual/block.sh" "$1")"$'\n')
+  expected+=("$([ $# = 1 ] || "$root/tests/manual/block.sh" "$2")")
+}
+step tutorial_make_folder
+build_step=${#commands[@]}
+step tutorial_build_tenure
+step tutorial_write_shop tutorial_write_shop_output
+step tutorial_define_helpers
+step tutorial_run_alone tutorial_run_alone_output
+step tutorial_start_three tutorial_start_three_output
+step tutorial_form_cluster tutorial_form_cluster_output
+step tutorial_pause_leader tutorial_pause_leader_output
+step tutorial_resume_leader tutorial_resume_leader_output
+step tutorial_charge_once tutorial_charge_once_output
+step tutorial_repeat_charge tutorial_repeat_charge_output
+step tutorial_add_replica tutorial_add_replica_output
+step tutorial_show_status tutorial_show_status_output
+step tutorial_stop_all tutorial_stop_all_output
+
 # Free ports, below the range that Linux uses for outgoing connections. The kernel lists the used ones in hexadecimal.
 taken=$(cat /proc/net/tcp*)
-for address in $(grep -oE '127\.0\.0\.1:[0-9]+' <<<"$page" | sort -u); do
+for address in $(grep -oE '127\.0\.0\.1:[0-9]+' <<<"${commands[*]}" | sort -u); do
   until port=$((10000 + RANDOM % 22000)); printf -v hex ':%04X ' $port; [[ $taken != *$hex* ]]; do :; done
   taken+=$hex
-  page=${page//$address/127.0.0.1:$port}
+  commands=("${commands[@]//$address/127.0.0.1:$port}")
+  expected=("${expected[@]//$address/127.0.0.1:$port}")
 done
 
-# Splits the page into commands[i] and expected[i].
-commands=() expected=() kind= text=
-while IFS= read -r line; do
-  if [[ $line != '```'* ]]; then
-    text+=$line$'\n'
-  elif [ -z "$kind" ]; then
-    kind=${line:3} text=
-    [[ $kind = bash || $kind = text ]] || fail "the page has a block '$line', which this test would not check"
-  else
-    if [ "$kind" = bash ]; then commands+=("$text"); else expected[${#commands[@]} - 1]=$text; fi
-    kind=
-  fi
-done <<<"$page"
-[ ${#expected[@]} -gt 0 ] || fail "the page shows no output"
-
-builds=()
-for i in "${!commands[@]}"; do [[ ${commands[i]} != *'--preset trial'* ]] || builds+=("$i"); done
-[ ${#builds[@]} = 1 ] || fail "${#builds[@]} blocks build Tenure, not one"
 if [ "$build" != --build ]; then
-  printf -v 'commands[builds[0]]' 'cmake --install %q --prefix tenure\n' "$build"
+  printf -v 'commands[build_step]' 'cmake --install %q --prefix tenure\n' "$build"
   CXX=$(sed -n 's/^CMAKE_CXX_COMPILER:[A-Z]*=//p' "$build/CMakeCache.txt")
   export CXX
 fi
@@ -117,8 +120,8 @@ for i in "${!commands[@]}"; do
   [ -e "$scratch/output.$i" ] || break
   output=$(<"$scratch/output.$i")
   printf '$ %s\n%s\n' "${commands[i]%%$'\n'*}" "$(tail -n 12 <<<"$output")"
-  [ "$i" = "${builds[0]}" ] || matches "${expected[i]:-}" "$output" ||
-    fail $'the page shows\n'"${expected[i]:-}"$'but the output is\n'"$output"
+  [ "$i" = "$build_step" ] || matches "${expected[i]}" "$output" ||
+    fail $'the page shows\n'"${expected[i]}"$'\nbut the output is\n'"$output"
 done
 [ -e "$scratch/finished" ] || fail "a command failed"
 [ -z "$(survivors)" ] || fail "processes still run: $(survivors)"

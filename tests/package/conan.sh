@@ -28,7 +28,7 @@ tools.cmake.cmake_layout:test_folder=$scratch/test
 tools.cmake.cmaketoolchain:extra_variables={"CMAKE_CXX_FLAGS_RELWITHDEBINFO": "$(setting CMAKE_CXX_FLAGS_RELWITHDEBINFO)", "TENURE_TEST_OPTIONS": {"value": "$(setting TENURE_TEST_OPTIONS)", "cache": True, "type": "STRING"}}
 EOF
 
-command=$(grep -m 1 '^conan create ' docs/start/installing.md) || fail "docs/start/installing.md has no such command"
+command=$(tests/manual/block.sh create_conan_package)
 echo "$command"
 # shellcheck disable=SC2086
 quietly $command --profile="$scratch/like_build" "${@:2}"

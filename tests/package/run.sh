@@ -10,6 +10,7 @@ scratch=$(mktemp -d)
 trap 'rm -rf "$scratch"' EXIT
 
 . "$here/common.sh"
+block() { "$here/../manual/block.sh" "$@"; }
 
 # The installed tree is moved, to check that it depends on neither the build directory nor the install prefix.
 quietly cmake --install "$build" --prefix "$scratch/first"
@@ -43,7 +44,6 @@ consume core -DCONSUMER_PART=tenure -DCMAKE_DISABLE_FIND_PACKAGE_gRPC=ON \
 "$scratch/core/core"
 core_only "$scratch/core/core"
 "$scratch/core/local"
-member_code() { nm -C "$1" | grep -E ' tenure::(member|raft)::[A-Za-z]+::[A-Z][A-Za-z]*\(' | grep -E ' [Tt] '; }
 member_code "$scratch/core/core" >/dev/null || fail "a program with members seems to have none of their code"
 if member_code "$scratch/core/local" >/dev/null; then fail "a program that only calls OpenLocal carries a member's code"; fi
 
@@ -88,35 +88,36 @@ fi
 echo "find_package, the test kit: the program in docs/use/testing.md finds its bug, and passes with the fix shown there"
 mkdir "$scratch/page"
 code() { awk -v fence="\`\`\`$1" '$0 == fence { on = 1; next } /^```/ { on = 0 } on' "$here/../../docs/use/testing.md"; }
-code cpp >"$scratch/page/page.cc"
+block test_kit_billing_with_bug test_kit_search_for_bug >"$scratch/page/page.cc"
 consume testing -DCONSUMER_PART=testing "-DCONSUMER_PAGE=$scratch/page/page.cc"
 if "$scratch/testing/page" >"$scratch/log"; then fail "the bug in docs/use/testing.md is not found"; fi
 grep -q 'was charged 2 times' "$scratch/log" ||
   { cat "$scratch/log"; fail "the program in docs/use/testing.md fails for another reason"; }
-{ printf -- '--- a\n+++ b\n@@ -1,3 +1,4 @@\n'; code diff; } >"$scratch/page/mend"
+{ printf -- '--- a\n+++ b\n@@ -1,3 +1,4 @@\n'; block test_kit_fix_of_bug; } >"$scratch/page/mend"
 quietly patch "$scratch/page/page.cc" "$scratch/page/mend"
 quietly cmake --build "$scratch/testing"
 quietly "$scratch/testing/page"
 
 mkdir -p "$scratch/clone/build"
 ln -s "$here/../../examples" "$scratch/clone"
-run_commands_of() (  # a page in docs/internals
+run_block() (
   cd "$scratch/clone"
-  commands=$(sed -n '/^```sh/,/^```$/p' "$here/../../docs/internals/$1.md" | grep -v '^`')
+  commands=$(block "$1")
   quietly env TMPDIR="$scratch" CMAKE_PREFIX_PATH="$prefix" CMAKE_GENERATOR=Ninja CXX="$compiler" \
     CMAKE_CXX_COMPILER_LAUNCHER="$launcher" LDFLAGS="$fast_link" sh -ec "$commands"
 )
 
 echo "find_package, the transport of docs/internals/own_transport.md"
 example=$here/../../examples/own_transport
-run_commands_of own_transport
-if awk '/^```/ { on = $0 == "```cpp"; next } on { $1 = $1; print }' "$here/../../docs/internals/own_transport.md" |
-    grep -vxFf <(awk '{ $1 = $1; print }' "$example"/*.cc); then
+run_block own_transport_build_and_check
+excerpts=$(block own_transport_send_frame own_transport_receive_frame own_transport_check_contract \
+  own_transport_start_member own_transport_open_client)
+if awk '{ $1 = $1; print }' <<<"$excerpts" | grep -vxFf <(awk '{ $1 = $1; print }' "$example"/*.cc); then
   fail "docs/internals/own_transport.md has the lines above, which its example lacks"
 fi
 
 echo "find_package, the storage of docs/internals/own_storage.md"
-run_commands_of own_storage
+run_block own_storage_build_and_check
 
 if [ "$grpc" = ON ]; then
   echo "find_package, all parts"
@@ -175,8 +176,9 @@ fi
 if [ "$http2" = ON ] && [ "$sqlite" = ON ]; then
   # The manual's line. It has no quotes for the space in the prefix.
   ln -s "$prefix" "$scratch/clone"
+  line=$(block compile_with_pkg_config)
   (cd "$scratch/clone" && export PKG_CONFIG_PATH=$PWD/tenure${PKG_CONFIG_PATH#"$prefix"} &&
-    quietly sh -c "$(grep '^c++ ' "$here/../../docs/start/installing.md")" && TENURE_CLUSTER=memory: build/first_lock)
+    quietly sh -c "$line" && TENURE_CLUSTER=memory: build/first_lock)
 fi
 if [ "$grpc" = ON ] && [ "$etcd" = ON ]; then
   compile tenure-etcd on_etcd.cc pkg_etcd

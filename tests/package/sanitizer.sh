@@ -3,7 +3,8 @@
 # race of a user must get one.
 set -euo pipefail
 cd "$(dirname "$0")/../.."
-eval "$(sed -n '/^## With the thread sanitizer/,/^## At/p' docs/start/building.md | sed -n '/^```sh/,/^```$/{/^```/!p}')" >/dev/null
+recipe=$(tests/manual/block.sh build_with_thread_sanitizer)
+eval "$recipe" >/dev/null
 
 program=build/sanitized/threads
 # shellcheck disable=SC2046

@@ -19,7 +19,10 @@ case $1 in
     mount -t tmpfs none "$root/run"
     mkdir -p "$root"/run/{systemd/system,test/bin}
     cp "$3" "$root/run/test/tenure.deb"
-    cp --parents -t "$root/run/test" "$tree"/{docs/start/installing.md,examples/certificates.sh,tests/package/service.sh}
+    cp --parents -t "$root/run/test" "$tree"/{examples/certificates.sh,tests/package/service.sh}
+    for name in service_cluster_setting service_install_certificates service_init_cluster; do
+      "$tree/tests/manual/block.sh" $name >"$root/run/test/$name"
+    done
     exec chroot "$root" env -i PATH=/run/test/bin:/usr/sbin:/usr/bin:/sbin:/bin \
       "/run/test$tree/tests/package/service.sh" --inside
     ;;
@@ -52,7 +55,6 @@ rm -f /usr/sbin/policy-rc.d /etc/dpkg/dpkg.cfg.d/*
 
 package() { : >systemctl.log; dpkg --no-triggers --force-unsafe-io "$@" >dpkg.log 2>&1 || fail "dpkg $*"; }
 left_alone() { if grep -vE '^(daemon-reload|--quiet is-active .*)$' systemctl.log; then fail "$1 did the above"; fi; }
-from_manual() { sed -n "s/^ *\($1\)/\1/p" "$tree/docs/start/installing.md" | grep . || fail "the manual has no '$1'" >&2; }
 from_unit() { sed -n "s/^$1=//p" $unit; }
 
 echo "A new installation is off, and refuses to start without a cluster"
@@ -78,11 +80,11 @@ timeout 20 "${service[@]}" >alpha.log 2>&1 || status=$?
 grep -q cluster alpha.log || fail "the message does not name the missing setting"
 
 echo "With all of the commented settings, it joins a cluster with TLS"
-cluster=$(from_manual 'cluster = ')
+cluster=$(<service_cluster_setting)
 grep -qxF "#$cluster" $settings || fail "the manual and tenure.conf have different examples"
 sed -i -E '/^#(id|listen) /!s/^#([a-z])/\1/' $settings
 "$tree/examples/certificates.sh" . alpha beta gamma --client=client --host=10.0.0.{1,2,3} >certificates.log 2>&1
-eval "$(from_manual 'sudo install ')"
+eval "$(<service_install_certificates)"
 printf 'certificate client.tenure.internal %s *\n' use operate >/etc/tenure/permissions
 "${service[@]}" >alpha.log 2>&1 &
 member=$!
@@ -91,7 +93,7 @@ for id in beta gamma; do
     --permissions=/etc/tenure/permissions >$id.log 2>&1 &
 done
 client() { TENURE_TLS_CERT=client.pem TENURE_TLS_KEY=client.key TENURE_TLS_CA=ca.pem "$@" >client.log 2>&1 || fail "$*"; }
-client sh -c "$(from_manual 'tenure init ')"
+client sh -c "$(<service_init_cluster)"
 client tenure lock first --endpoints=10.0.0.1:7400 -- true
 curl -qfsS --noproxy '*' --cacert ca.pem "https://$(sed -n 's/^http = //p' $settings)/livez" >curl.log 2>&1 ||
   fail "the member is not live"

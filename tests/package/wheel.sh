@@ -6,14 +6,15 @@ scratch=$(mktemp -d) tools=$PWD/build/wheel/tools
 trap 'rm -rf "$scratch"' EXIT
 unset LD_LIBRARY_PATH
 export LACKS=sqlmodel PIP_NO_INDEX=1 PIP_QUIET=1 PIP_ROOT_USER_ACTION=ignore PYTHONPATH=$PWD/tests/support
-command_with() { grep -m 1 "^pip install .*$1" docs/use/python.md; }
+install_wheel=$(tests/manual/block.sh pip_install_wheel)
+install_from_git=$(tests/manual/block.sh pip_install_from_git)
 
 create=(micromamba create -y -q -c conda-forge pip fastapi-core uvicorn asgiref gevent eventlet)
 "${create[@]}" python=3.10 celery -p "$scratch/3.10"
 "${create[@]}" python=3.14 -p "$scratch/3.14"
 echo "$scratch/3.10/lib/python3.10/site-packages" >"$scratch/3.14/lib/python3.14/site-packages/celery.pth"  # Celery is pure Python
 for version in 3.14 3.10; do
-  PATH=$scratch/$version/bin:$PATH bash -c "$(command_with whl)"
+  PATH=$scratch/$version/bin:$PATH bash -c "$install_wheel"
   for test in tests/python/*_test.py; do PROGRAMS=$scratch/$version/bin "$scratch/$version/bin/python" -B "$test"; done
 done
 
@@ -22,7 +23,7 @@ root=$scratch/root
 mkdir -p "$root/lib64"
 tar -xf build/dist/*manylinux*.tar.gz -C "$root" --strip-components=1
 cp "$tools"/x86_64-conda-linux-gnu/sysroot/lib64/{ld-linux-x86-64,libc,libm,libdl,libpthread,libresolv,librt}.so.? "$root/lib64"
-sed -n '/^```c$/,/^```$/{/^```$/q;/^```/!p}' docs/use/c.md >"$scratch/app.c"
+tests/manual/block.sh c_take_lock >"$scratch/app.c"
 # shellcheck disable=SC2046
 "$tools/bin/x86_64-conda-linux-gnu-gcc" "$scratch/app.c" $(PKG_CONFIG_PATH=$root/lib/pkgconfig pkg-config --cflags --libs tenure-c) -o "$root/bin/app"
 in_root=(unshare --map-root-user --root="$root" /lib64/ld-linux-x86-64.so.2 --library-path /lib:/lib64)
@@ -32,7 +33,7 @@ ls "$root"/licenses/{LICENSE,libopenssl*/LICENSE.txt} >/dev/null
 
 # These build on Debian's libraries.
 export PIP_NO_BUILD_ISOLATION=0 PIP_NO_CACHE_DIR=1 SKBUILD_CMAKE_BUILD_TYPE=None CXX=clang++
-for command in "$(command_with git+ | sed "s|URL|file://$PWD|")" "pip install build/dist/tenure-*[0-9].[0-9].tar.gz"; do
+for command in "${install_from_git/URL/file://$PWD}" "pip install build/dist/tenure-*[0-9].[0-9].tar.gz"; do
   PIP_TARGET=$scratch/built bash -c "$tools/bin/$command"
   PYTHONPATH=$scratch/built:$PYTHONPATH "$tools/bin/python" -B tests/python/memory_test.py
   PYTHONPATH=$scratch/built "$scratch/built/bin/tenure" --version

@@ -13,8 +13,11 @@ mkdir tenure bin
 git -C "$root" ls-files -z include src examples tests/setup.sh | tar -C "$root" --null -T - -c | tar -C tenure -x
 
 fail() { echo "FAILED: $*"; exit 1; }
-block() {  # PAGE NUMBER
-  awk -v wanted="$2" '/^ *```$/ { inside = 0 } inside && count == wanted; /^ *```sh$/ { inside = 1; count++ }' "$root/$1"
+block() { "$root/tests/manual/block.sh" "$@"; }
+run_block() {
+  local commands
+  commands=$(block "$@")
+  eval "$commands"
 }
 expect_tokens() { [ "$(grep -c 'prints with token' output)" = "$1" ] || fail "$1 locks were expected: $(cat output)"; }
 expect_error() {  # TEXT COMMAND...
@@ -22,7 +25,7 @@ expect_error() {  # TEXT COMMAND...
 }
 run_three_with_disks() {
   rm -rf data-?
-  timeout 60 bash -c "$(block docs/start/without_cmake.md 4); wait" >output
+  timeout 60 bash -c "$(block parts_run_three); wait" >output
   expect_tokens 3
   [ -s data-a/tenure.db ] || fail "the service has stored nothing"
 }
@@ -37,10 +40,10 @@ PATH=$scratch/bin:$PATH
 
 echo "--- README, with Clang"
 cd tenure
-eval "$(block README.md 2)" >output
+run_block readme_build_core >output
 expect_tokens 1
 expect_error tenure/impl/http2.h env TENURE_CLUSTER=a=127.0.0.1:7401 TENURE_ID=a build/first_lock
-eval "$(block README.md 3)" >output
+run_block readme_build_cluster >output
 expect_tokens 3
 expect_error -DTENURE_WITH_SQLITE env TENURE_CLUSTER=$three TENURE_ID=a TENURE_DATA="$PWD/data" build/first_lock
 expect_error -DTENURE_WITH_GRPC clang++ -std=c++20 -Iinclude -Isrc -M -x c++ include/tenure/impl/grpc.h
@@ -52,7 +55,7 @@ cd ..
 
 echo "--- The manual's steps, with GCC"
 cp tenure/examples/first_lock.cc main.cc
-for step in 1 2 3; do eval "$(block docs/start/without_cmake.md $step)"; done
+run_block parts_write_files parts_compile parts_link_service
 run_three_with_disks
 
 echo "--- All parts in an archive, with GCC"
