@@ -44,6 +44,7 @@ consume core -DCONSUMER_PART=tenure -DCMAKE_DISABLE_FIND_PACKAGE_gRPC=ON \
 "$scratch/core/core"
 core_only "$scratch/core/core"
 "$scratch/core/local"
+member_code() { nm -C "$1" | grep -E ' tenure::(member|raft)::[A-Za-z]+::[A-Z][A-Za-z]*\(' | grep -E ' [Tt] '; }
 member_code "$scratch/core/core" >/dev/null || fail "a program with members seems to have none of their code"
 if member_code "$scratch/core/local" >/dev/null; then fail "a program that only calls OpenLocal carries a member's code"; fi
 
@@ -87,7 +88,6 @@ fi
 
 echo "find_package, the test kit: the program in docs/use/testing.md finds its bug, and passes with the fix shown there"
 mkdir "$scratch/page"
-code() { awk -v fence="\`\`\`$1" '$0 == fence { on = 1; next } /^```/ { on = 0 } on' "$here/../../docs/use/testing.md"; }
 block test_kit_billing_with_bug test_kit_search_for_bug >"$scratch/page/page.cc"
 consume testing -DCONSUMER_PART=testing "-DCONSUMER_PAGE=$scratch/page/page.cc"
 if "$scratch/testing/page" >"$scratch/log"; then fail "the bug in docs/use/testing.md is not found"; fi
