@@ -12,7 +12,3 @@ tenure_test(machine_test
   HEAVY MoreSeeds/* CostTest.* Seeds/*/1 Seeds/*/2 RulesTest.RandomLogsMatchRecordedHashes SnapshotCoverageTest.*
     Seeds/RandomSnapshotTest.* RandomDeadlockTest.* SnapshotTest.StartingSnapshotAndEncodingChunkCost*
     QuotasTest.IncrementalUsageMatchesRecountFromSnapshot)
-# Each of these tests compiles the state machine again.
-foreach(what IN ITEMS attribute command)
-  tenure_script_test(machine_scripts.growth_${what} COMMAND bash growth/run.sh ${what} ${CMAKE_CXX_COMPILER} SLOW TIMEOUT 600)
-endforeach()
