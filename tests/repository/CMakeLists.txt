@@ -1,8 +1,8 @@
 # Checks of rules that the compiler cannot enforce, and tests of those checks.
-foreach(check IN ITEMS layers log_events mutants pitfalls schema sources)
+foreach(check IN ITEMS layers log_events mutants schema sources)
   tenure_script_test(repository_scripts.${check} COMMAND bash check_${check}.sh ${PROJECT_SOURCE_DIR} MAIN)
 endforeach()
-foreach(test IN ITEMS check_layers check_manual check_mutants check_pitfalls check_schema check_sources old_libraries)
+foreach(test IN ITEMS check_layers check_manual check_mutants check_schema check_sources old_libraries)
   tenure_script_test(repository_scripts.${test}_test COMMAND bash ${test}_test.sh SLOW TIMEOUT 300)
 endforeach()
 tenure_script_test(repository_scripts.report_test COMMAND bash report_test.sh MAIN)

@@ -58,7 +58,7 @@ TEST_F(FormOrderTest, MembersPassTheProbeOnlyUntilAllRunAndNewDoesNotLiftTheSett
   EXPECT_TRUE(cluster_.Logged(1, "That order is wrong if another set"));
 }
 
-TEST_F(FormOrderTest, OrderAtAnyMemberFormsAClusterThatWaitsForEarlierHolders) {
+TEST_F(FormOrderTest, T10_OrderAtAnyMemberFormsAClusterThatWaitsForEarlierHolders) {
   cluster_.options().assert_new = false;
   StartAndWait();
   Order(2, Running());
@@ -79,7 +79,7 @@ TEST_F(FormOrderTest, JoiningNeedsNoOrderAndAnotherOrderChangesNothing) {
   for (int i = 0; i < 3; ++i) EXPECT_EQ(cluster_.Status(i).cluster, first);
 }
 
-TEST_F(FormOrderTest, RestartOfAnotherMemberVoidsTheOrderAndItsLateCopies) {
+TEST_F(FormOrderTest, T17_RestartOfAnotherMemberVoidsTheOrderAndItsLateCopies) {
   StartAndWait();
   const std::vector<std::uint64_t> earlier = Running();
   cluster_.Kill(2);
