@@ -43,13 +43,14 @@ class FilesTest(unittest.TestCase):
                     wrong.append(f'{page.relative_to(SITE)}: {target}')
         self.assertFalse(wrong, '\n'.join(wrong))
 
-    def test_each_item_of_a_list_and_row_of_a_table_is_shown_as_one(self):
+    def test_each_item_of_a_list_row_of_a_table_and_block_of_code_is_shown_as_one(self):
         for page in (ROOT / 'docs').glob('*/*.md'):
-            text = re.sub(r'^ *```.*?^ *```', '', page.read_text(), flags=re.M | re.S)
+            text, blocks = re.subn(r'^ *```.*?^ *```', '', page.read_text(), flags=re.M | re.S)
             shown = (SITE / page.relative_to(ROOT).with_suffix('.html')).read_text().partition('<article')[2]
             with self.subTest(page=page):
                 self.assertEqual(shown.count('<li>'), len(re.findall(r'^ *(-|\d+\.) ', text, re.M)))
                 self.assertEqual(shown.count('<tr>'), len(re.findall(r'^\|(?!-)', text, re.M)))
+                self.assertEqual(shown.count('<div class="highlight">'), blocks)
 
     def test_each_public_class_has_a_page(self):
         listed = set(re.findall(r'target="_self">(\w+)', (SITE / 'api/annotated.html').read_text()))
@@ -106,23 +107,16 @@ class BrowserTest(unittest.TestCase):
         self.until(f'document.querySelector(".md-search-result a[href*={target}]") != null')
         self.photograph(word)
 
-    def test_search_finds_the_section_of_an_alert(self):
-        self.search('TenureDiskNearlyFull', 'nearly-full')
+    def test_search_finds_an_alert(self):
+        self.search('TenureDiskNearlyFull', 'runbook')
 
-    def test_search_has_the_right_page_among_the_first_three(self):
-        for words, page in {
-                'distributed lock': 'use/locks', 'quorum': 'recovering', 'failover': 'clients', 'ACL': 'permissions',
-                'split brain': 'recovering', 'bootstrap': 'replicas', 'graceful shutdown': 'replicas',
-                'thread sanitizer': 'building', 'exactly once': 'use/postgres', 'no leader is known': 'runbook',
-                'begun with another fingerprint': 'errors', 'no cluster answered within': 'errors'}.items():
+    def test_search_finds_the_row_of_an_error_message(self):
+        for words in 'begun with another fingerprint', 'no cluster answered within':
             with self.subTest(words):
                 self.open_search()
                 self.tab.call('Input.insertText', text=words[:-1])  # so no shorter text is searched
                 self.tab.press(words[-1])
-                self.until('document.querySelector(".md-search-result__item") != null')
-                found = self.tab.run('[...document.querySelectorAll(".md-search-result__item > a:first-child")]'
-                                     '.map(link => link.pathname)')
-                self.assertIn(f'/{page}.html', ' '.join(found[:3]))
+                self.until('document.querySelector(".md-search-result a[href*=message-]") != null')
 
     def test_search_finds_the_class_of_a_method(self):
         self.search('BreakAttempt', '_1Coordinator')

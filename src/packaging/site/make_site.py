@@ -16,6 +16,8 @@ from xml.etree import ElementTree
 HERE = Path(__file__).resolve().parent
 ROOT = HERE.parents[2]
 FENCE_OR_LINK = re.compile(r'^ *```.*?^ *```|(?<=\]\()([^)#:\s]+)(?=[#)])', re.M | re.S)
+# Tests find a block by the name in its fence. MkDocs would not take such a line for a fence.
+NAMED_FENCE = re.compile(r'^( *```\w+) name=\w+$', re.M)
 
 
 def write_reference(site: Path) -> ElementTree.Element:
@@ -71,7 +73,8 @@ class Stage:
         staged = self.folder / place.relative_to(ROOT)
         staged.parent.mkdir(parents=True, exist_ok=True)
         if source.suffix == '.md':
-            staged.write_text(FENCE_OR_LINK.sub(lambda found: self.relink(source, found), source.read_text()))
+            text = NAMED_FENCE.sub(r'\1', source.read_text())
+            staged.write_text(FENCE_OR_LINK.sub(lambda found: self.relink(source, found), text))
         elif is_copied:
             shutil.copy(source, staged)
         else:
