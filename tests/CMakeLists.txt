@@ -1,5 +1,6 @@
 find_package(GTest CONFIG REQUIRED)
 include(tenure_test.cmake)
+include(manual/blocks.cmake)
 # At -O3, GCC 12 takes the copy of an empty std::optional or of a variant for a read of uninitialised memory.
 add_compile_options($<$<CXX_COMPILER_ID:GNU>:-Wno-maybe-uninitialized>)
 # Each program is one translation unit, in every preset.

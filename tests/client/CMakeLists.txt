@@ -7,20 +7,9 @@ tenure_test(client_test
   DEPS tenure_groups tenure_local tenure_member tenure_testing MAIN SHARDS 4 USES_TREE
   # These cases make thousands of calls.
   HEAVY ClientTest.CallsBeyondTheSessionsLimitOfUnsent* ClientTest.ThousandsOfUnansweredTryLocks*)
-target_include_directories(client_test PRIVATE ${PROJECT_SOURCE_DIR}/tests ${CMAKE_CURRENT_BINARY_DIR})
-# Writes the code that a page shows, from `start` on, into a header.
-function(write_code_of_page page start header)
-  set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/docs/use/${page})
-  file(READ ${PROJECT_SOURCE_DIR}/docs/use/${page} text)
-  string(REGEX MATCH "${start}[^`]*" code "${text}")
-  file(CONFIGURE OUTPUT ${header} CONTENT "@code@" @ONLY)
-endfunction()
-write_code_of_page(elections.md "class Scheduler " scheduler_of_the_page.h)
-write_code_of_page(elections.md "std::unique_ptr<tenure::Elector> " poller_of_the_page.h)
-write_code_of_page(takeover.md "absl::Status SendReminders" reminders_of_the_page.h)
-write_code_of_page(kept_locks.md "absl::Status Deposit" deposit_of_the_page.h)
-write_code_of_page(http.md "tenure::http::RunIdempotentAsync" http_callback_of_the_page.h)
-write_code_of_page(http.md "const tenure::http::Options" http_coroutine_of_the_page.h)
+target_include_directories(client_test PRIVATE ${PROJECT_SOURCE_DIR}/tests)
+tenure_manual_blocks(client_test elector_scheduler elector_run_while_leading hold_limit_send_reminders kept_lock_deposit
+  http_run_with_callback http_run_in_coroutine)
 find_path(asio_headers asio/use_awaitable.hpp)
 if(asio_headers)
   target_sources(client_test PRIVATE asio_test.cc)

@@ -42,8 +42,8 @@ struct Poller {
   for_testing::VirtualNode& node;
 };
 
-#include "poller_of_the_page.h"
-#include "scheduler_of_the_page.h"
+#include "blocks/elector_run_while_leading.inc"
+#include "blocks/elector_scheduler.inc"
 
 class ElectorTest : public ::testing::Test {
  protected:

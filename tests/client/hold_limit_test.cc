@@ -31,7 +31,7 @@ using absl::Seconds;
 std::function<void(int)> send_reminder;
 void SendReminder(int invoice, Revision /*token*/) { send_reminder(invoice); }
 
-#include "reminders_of_the_page.h"
+#include "blocks/hold_limit_send_reminders.inc"
 
 class HoldLimitTest : public ClientTest {
  protected:

@@ -67,7 +67,7 @@ class HttpTest : public ClientTest {
     const http::Request& request = request_;
     const auto book = Deferred();
     const auto send = answer.Callback();
-#include "http_coroutine_of_the_page.h"
+#include "blocks/http_run_in_coroutine.inc"
   }
 
   http::Request request_ = {"alice", "k", "POST", "/pay", "10"};
@@ -82,7 +82,7 @@ TEST_F(HttpTest, BothFormsReplayTheAnswerOfAnAsynchronousHandler) {
   const http::Request& request = request_;
   const auto book = Deferred();
   const auto send = first.Callback();
-#include "http_callback_of_the_page.h"
+#include "blocks/http_run_with_callback.inc"
   EXPECT_EQ(Wait(Post()).status, 409);
   EXPECT_FALSE(first.ready());
   Finish(http::Response{201, {}, "receipt"});

@@ -29,7 +29,7 @@ absl::Status AddToBalance(const std::string& /*id*/, int cents, Revision token) 
   return cents > 0 ? absl::OkStatus() : absl::DeadlineExceededError("no answer");
 }
 
-#include "deposit_of_the_page.h"
+#include "blocks/kept_lock_deposit.inc"
 
 class KeptLocksTest : public client_internal::ClientTest {
  protected:

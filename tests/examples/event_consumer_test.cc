@@ -18,6 +18,7 @@
 #include "absl/strings/str_split.h"
 #include "gmock/gmock.h"
 #include "tenure/work_group.h"
+#include "tests/manual/block.h"
 #include "tests/manual/page.h"
 #include "tests/process/cluster.h"
 #include "tests/support/missing.h"
@@ -44,9 +45,7 @@ class PartitionFile {
   explicit PartitionFile(const std::string& path) {
     sqlite3_open(path.c_str(), &database_);
     Run("PRAGMA synchronous = OFF; PRAGMA journal_mode = WAL");
-    for (const std::string& sql :
-         manual::SqlAfter("docs/use/event_streams.md", "The table `progress`"))
-      Run(sql);
+    for (const std::string& sql : manual::SqlOf("streams_create_tables")) Run(sql);
     Run(R"(CREATE TABLE effects (event TEXT, fence INTEGER);
       CREATE TRIGGER inserted AFTER INSERT ON sums BEGIN
         INSERT INTO effects SELECT new.account || ' ' || new.cents, fence FROM progress;
@@ -382,10 +381,8 @@ TEST_F(EventConsumerTest, OwnerStoresNothingOnceTheFenceIsHigherThanItsToken) {
 }
 
 TEST_F(EventConsumerTest, CommandsOfTheManualPrintTheSums) {
-  const Rows blocks = absl::StrSplit(manual::TextOf("docs/use/event_streams.md"), "```sh\n");
-  ASSERT_EQ(blocks.size(), 3u);
-  const auto run = [&](const std::string& block, int addresses) {
-    std::string script = block.substr(0, block.find("```"));
+  const auto run = [&](const std::string& name, int addresses) {
+    std::string script = manual::Block(name);
     const int replaced = absl::StrReplaceAll(
         {{"6379", port_}, {"127.0.0.1:7401,127.0.0.1:7402,127.0.0.1:7403", cluster_->endpoints()}},
         &script);
@@ -394,9 +391,10 @@ TEST_F(EventConsumerTest, CommandsOfTheManualPrintTheSums) {
                {"/bin/sh", "-ec", "cd \"$0\"; PATH=$1:$PATH; " + script, Path(""), TENURE_BIN_DIR})
         .Wait();
   };
-  const Result started = run(blocks[1], 3);
+  const Result started = run("streams_start_consumers", 3);
   ASSERT_EQ(started.status, 0) << started.err;
-  EXPECT_TRUE(Eventually([&] { return run(blocks[2], 0).out == "alice|200\nbob|100\n"; }));
+  EXPECT_TRUE(
+      Eventually([&] { return run("streams_print_sums", 0).out == "alice|200\nbob|100\n"; }));
 }
 
 TEST_F(EventConsumerTest, WrongArgumentsEndTheProgramWithAMessage) {

@@ -1,6 +1,5 @@
 // Runs the SQL of docs/use/event_streams.md, and checks that the page's code is that of its
 // example.
-#include <cstddef>
 #include <memory>
 #include <string>
 #include <vector>
@@ -8,6 +7,7 @@
 #include "absl/strings/ascii.h"
 #include "absl/strings/match.h"
 #include "gmock/gmock.h"
+#include "tests/manual/block.h"
 #include "tests/manual/page.h"
 
 namespace tenure::manual {
@@ -16,10 +16,9 @@ namespace {
 using ::testing::ElementsAre;
 using ::testing::IsEmpty;
 
-constexpr char kStreamsPage[] = "docs/use/event_streams.md";
-constexpr char kTables[] = "The table `progress`";
-constexpr char kClaim[] = "**Claim the partition**";
-constexpr char kStoreBatch[] = "**Store each batch**";
+constexpr char kTables[] = "streams_create_tables";
+constexpr char kClaim[] = "streams_claim_partition";
+constexpr char kStoreBatch[] = "streams_store_batch";
 
 std::string WithoutSpaces(std::string text) {
   std::erase_if(text, absl::ascii_isspace);
@@ -27,13 +26,9 @@ std::string WithoutSpaces(std::string text) {
 }
 
 TEST(EventStreamsPageTest, CodeAndSqlAreThoseOfTheExample) {
-  const std::string page = TextOf(kStreamsPage);
-  const std::string opening = "```cpp\n";
-  ASSERT_TRUE(absl::StrContains(page, opening));
-  const std::size_t begin = page.find(opening) + opening.size();
-  std::vector<std::string> pieces = {page.substr(begin, page.find("```", begin) - begin)};
-  for (const char* words : {kTables, kClaim, kStoreBatch}) {
-    for (const std::string& statement : SqlAfter(kStreamsPage, words)) pieces.push_back(statement);
+  std::vector<std::string> pieces = {Block("streams_consume_partition")};
+  for (const char* name : {kTables, kClaim, kStoreBatch}) {
+    for (const std::string& statement : SqlOf(name)) pieces.push_back(statement);
   }
   const std::string example = WithoutSpaces(TextOf("examples/event_consumer.cc"));
   for (const std::string& piece : pieces) {
@@ -44,14 +39,14 @@ TEST(EventStreamsPageTest, CodeAndSqlAreThoseOfTheExample) {
 class SqlOffsetTest : public SqlTest {
  protected:
   std::vector<std::string> Claim(const std::string& token) {
-    return Execute(SqlAfter(kStreamsPage, kClaim), {{":part", "3"}, {":token", token}}).rows;
+    return Execute(SqlOf(kClaim), {{":part", "3"}, {":token", token}}).rows;
   }
   // Stores an event of 100 cents, and ends the transaction with `end`. False if it is refused.
   bool Store(const std::string& token, const std::string& id, const std::string& end = "COMMIT") {
     const Values values = {
         {":part", "3"}, {":token", token}, {":id", id}, {":account", "bob"}, {":cents", "100"}};
     const std::unique_ptr<Connection> connection = database_->Connect();
-    for (const std::string& statement : SqlAfter(kStreamsPage, kStoreBatch)) {
+    for (const std::string& statement : SqlOf(kStoreBatch)) {
       const Answer answer = connection->Run(statement == "COMMIT" ? end : statement, values);
       if (absl::StartsWith(statement, "UPDATE") && answer.rows.empty()) return false;
     }
@@ -60,7 +55,7 @@ class SqlOffsetTest : public SqlTest {
 };
 
 TEST_P(SqlOffsetTest, NewOwnerContinuesAtLastCommitAndShutsOutEarlierOwner) {
-  Execute(SqlAfter(kStreamsPage, kTables));
+  Execute(SqlOf(kTables));
   EXPECT_THAT(Claim("9"), ElementsAre("0"));
   EXPECT_TRUE(Store("9", "1-0"));
   EXPECT_TRUE(Store("9", "2-0", "ROLLBACK"));

@@ -17,6 +17,7 @@
 #include "absl/strings/str_split.h"
 #include "absl/strings/strip.h"
 #include "gmock/gmock.h"
+#include "tests/manual/block.h"
 #include "tests/process/cluster.h"
 #include "tests/support/process.h"
 #include "tests/support/watch.h"
@@ -49,17 +50,13 @@ bool Has(const std::vector<std::string>& code, const std::vector<std::string>& p
   return std::search(code.begin(), code.end(), part.begin(), part.end()) != code.end();
 }
 
-TEST(Readme, EveryCppCodeBlockHereAndInThePageOnReplicasIsQuotedFromAnExample) {
+TEST(Readme, FirstLockAndStartOfAReplicaAreQuotedFromAnExample) {
   std::vector<std::vector<std::string>> examples;
   for (const auto& entry : std::filesystem::directory_iterator(TENURE_SOURCE_DIR "/examples")) {
     if (entry.path().extension() == ".cc") examples.push_back(Lines(Read(entry.path())));
   }
-  const std::vector<std::string> parts = absl::StrSplit(
-      Read(TENURE_SOURCE_DIR "/README.md") + Read(TENURE_SOURCE_DIR "/docs/use/replicas.md"),
-      "```cpp\n");
-  ASSERT_GE(parts.size(), 3) << "README has too few C++ code blocks";
-  for (size_t i = 1; i < parts.size(); ++i) {
-    std::vector<std::string> code = Lines(parts[i].substr(0, parts[i].find("```")));
+  for (const char* name : {"readme_first_lock", "replica_start_excerpt"}) {
+    std::vector<std::string> code = Lines(manual::Block(name));
     // The includes are matched separately, because an example has other code between them and the
     // excerpt.
     std::vector<std::string> includes;
@@ -71,19 +68,19 @@ TEST(Readme, EveryCppCodeBlockHereAndInThePageOnReplicasIsQuotedFromAnExample) {
     for (const std::vector<std::string>& example : examples) {
       found |= Has(example, code) && Has(example, includes);
     }
-    EXPECT_TRUE(found) << "no example has this code of README:\n" << absl::StrJoin(code, "\n");
+    EXPECT_TRUE(found) << "no example has the code of " << name << ":\n"
+                       << absl::StrJoin(code, "\n");
   }
 }
 
-TEST(OwnStoragePage, EveryCppCodeBlockIsQuotedFromItsExample) {
+TEST(OwnStoragePage, CodeIsQuotedFromItsExample) {
   const std::vector<std::string> example =
       Lines(Read(TENURE_SOURCE_DIR "/examples/own_storage/file_storage.h") +
             Read(TENURE_SOURCE_DIR "/examples/own_storage/check_file_storage.cc"));
-  const std::vector<std::string> parts =
-      absl::StrSplit(Read(TENURE_SOURCE_DIR "/docs/internals/own_storage.md"), "```cpp\n");
-  ASSERT_GE(parts.size(), 2) << "the page has no C++ code block";
-  for (size_t i = 1; i < parts.size(); ++i) {
-    const std::string code = parts[i].substr(0, parts[i].find("```"));
+  for (const char* name :
+       {"own_storage_queue_write", "own_storage_commit_group", "own_storage_append_or_replace",
+        "own_storage_start_member", "own_storage_check_contract"}) {
+    const std::string code = manual::Block(name);
     EXPECT_TRUE(Has(example, Lines(code))) << "the example lacks this code:\n" << code;
   }
 }

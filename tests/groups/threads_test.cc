@@ -54,7 +54,9 @@ struct Task {
   // NOLINTEND(readability-identifier-naming,readability-convert-member-functions-to-static)
 };
 
-#include "code_of_the_page.h"
+#include "blocks/group_address_of_key.inc"
+#include "blocks/group_poll_orders.inc"
+#include "blocks/group_serve_orders.inc"
 
 // Waits until the group "orders" has that many members, and each owns its share.
 void AwaitMembers(const Coordinator& coordinator, std::size_t count) {

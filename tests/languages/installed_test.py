@@ -4,9 +4,9 @@
 """
 import collections
 import glob
+import itertools
 import os
 import pathlib
-import re
 import selectors
 import shutil
 import signal
@@ -17,23 +17,26 @@ import unittest
 
 import processes
 from cluster import Cluster
+from manual import block
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 BUILD = sys.argv.pop(1)
 OWN_ABSEIL = ROOT / 'build/tools/abseil'
 PATIENCE = processes.TIMEOUT_SECONDS
 STRICT = '-Wall -Wextra -Wpedantic -Wconversion -Wshadow -Werror'
+# The manual's programs, by the ending of their source file.
+PROGRAMS = {
+    'c': ['c_take_lock', 'c_poll_signals'],
+    'cc': ['cxx17_take_lock', 'cxx17_elect_leader'],
+    'py': ['python_take_lock', 'python_elect_leader', 'python_take_share', 'python_hold_limit', 'python_run_once',
+           'python_typed_outcome', 'python_asyncio_lock', 'python_asyncio_timeout', 'python_test_lost_lock'],
+}
 
 
 def run(command, **options):
     done = subprocess.run(command, shell=True, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, **options)
     assert done.returncode == 0, f'{command}\n{done.stdout}'
     return done.stdout
-
-
-def commands_of(page):
-    """The last block."""
-    return (ROOT / f'docs/use/{page}.md').read_text().rpartition('```sh\n')[2].partition('```')[0]
 
 
 def setUpModule():
@@ -50,7 +53,7 @@ def setUpModule():
     python = f'{scratch}/venv/bin/python'
     shutil.copytree(ROOT / 'src/python', 'src/python')
     run(f'/usr/bin/python3 -m venv --system-site-packages --without-pip venv && '
-        f'{python} -m {commands_of("python").strip()} --no-index --no-build-isolation')
+        f'{python} -m {block("pip_install_from_tree").strip()} --no-index --no-build-isolation')
 
 
 class Counter:
@@ -156,32 +159,31 @@ class Installed(unittest.TestCase):
         self.assertEqual(store.count, store.writes.total())
 
     def test_programs_of_the_manual(self):
-        pages = (ROOT / 'docs/use/c.md').read_text() + (ROOT / 'docs/use/python.md').read_text()
-        blocks = re.findall(r'^```(c|cpp|python)\n(.*?)^```', pages, re.M | re.S)
-        self.assertEqual(len(blocks), 13)
-        in_c, in_cxx = commands_of('c').splitlines()
-        compilers = {'c': [in_c], 'cpp': [in_cxx], 'python': [None]}
+        in_c, in_cxx = block('compile_c_and_cxx17').splitlines()
+        compilers = {'c': [in_c], 'cc': [in_cxx], 'py': [None]}
         if 'CI' in os.environ or os.path.exists('/usr/include/c++/v1/string'):
-            compilers['cpp'].append(in_cxx.replace('c++', 'clang++ -stdlib=libc++ -fno-exceptions', 1))
+            compilers['cc'].append(in_cxx.replace('c++', 'clang++ -stdlib=libc++ -fno-exceptions', 1))
         else:
             print('skipped: libc++ is not installed')
-        for language, code in blocks:
-            for compiler in compilers[language]:
-                with self.subTest(compiler=compiler, code=code[:300]):
-                    source = pathlib.Path(f'app.{language}'.replace('cpp', 'cc').replace('python', 'py'))
-                    source.write_text(code.replace('tenure://127.0.0.1:7400', self.cluster.uri))
-                    if compiler:
-                        run(f'{compiler} {STRICT} -o page')
-                    runner = [python, '-m', 'pytest'] if 'pytest' in code else [python]
-                    program = self.start(['./page'] if compiler else [*runner, source], stdout=subprocess.PIPE,
-                                         text=True, env={**os.environ, 'TENURE_CLUSTER': self.cluster.uri})
-                    if 'SIGTERM' in code:
-                        self.assertIn('a round of', program.stdout.readline())
-                        program.terminate()
-                    output = program.communicate(timeout=PATIENCE)[0]
-                    self.assertEqual(program.returncode, 0)
-                    if 'printing' in code or 'held to the end' in code:
-                        self.assertRegex(output, r'printing with token \d+|held to the end')
+        for ending, names in PROGRAMS.items():
+            for name, compiler in itertools.product(names, compilers[ending]):
+                with self.subTest(name, compiler=compiler):
+                    self.run_program(block(name), pathlib.Path(f'app.{ending}'), compiler)
+
+    def run_program(self, code, source, compiler):
+        source.write_text(code.replace('tenure://127.0.0.1:7400', self.cluster.uri))
+        if compiler:
+            run(f'{compiler} {STRICT} -o page')
+        runner = [python, '-m', 'pytest'] if 'pytest' in code else [python]
+        program = self.start(['./page'] if compiler else [*runner, source], stdout=subprocess.PIPE,
+                             text=True, env={**os.environ, 'TENURE_CLUSTER': self.cluster.uri})
+        if 'SIGTERM' in code:
+            self.assertIn('a round of', program.stdout.readline())
+            program.terminate()
+        output = program.communicate(timeout=PATIENCE)[0]
+        self.assertEqual(program.returncode, 0)
+        if 'printing' in code or 'held to the end' in code:
+            self.assertRegex(output, r'printing with token \d+|held to the end')
 
     @unittest.skipUnless('CI' in os.environ or shutil.which('go'), 'Go is not installed')
     def test_go(self):

@@ -1,31 +1,14 @@
-# Runs the code of the manual, which is extracted from its pages. blocks.txt says where each block is tested.
+# Runs code of the manual, which block.sh extracts. `git grep NAME` finds the test of a block.
 if(NOT TARGET ${tenure_sqlite_target})
   message(STATUS "No SQLite (libsqlite3-dev): the manual's SQL is not tested")
   return()
 endif()
 
-# Writes the Nth block of C++ on each page into PAGE_N.inc.
-function(write_blocks_of_pages)
-  foreach(name IN LISTS ARGN)
-    set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/docs/${name}.md)
-    file(READ ${PROJECT_SOURCE_DIR}/docs/${name}.md text)
-    set(number 0)
-    while(text MATCHES "```cpp\n([^`]*)```(.*)")
-      math(EXPR number "${number} + 1")
-      set(text "${CMAKE_MATCH_2}")
-      string(REPLACE [["etcd://127.0.0.1:2379/shop"]] uri block "${CMAKE_MATCH_1}")
-      file(CONFIGURE OUTPUT ${name}_${number}.inc CONTENT "@block@" @ONLY)
-    endwhile()
-  endforeach()
-endfunction()
-write_blocks_of_pages(operate/health operate/history operate/operating reference/durations start/choosing use/etcd use/fencing
-  use/http use/idempotency use/locks use/postgres use/sessions)
-
 # One process, so that PostgreSQL starts once.
 tenure_test(manual_test
   SOURCES fencing_test.cc idempotency_test.cc page.cc sqlite.cc
   DEPS tenure_local tenure_member ${tenure_sqlite_target} PROCESS TIMEOUT 180 SHARDS 1 USES_TREE)
-target_include_directories(manual_test PRIVATE ${CMAKE_CURRENT_BINARY_DIR})
+tenure_manual_blocks(manual_test fencing_account_class)
 
 # libpq may be installed later: CMake repeats the search until it succeeds, and tests/build.sh always configures. The
 # test looks for the PostgreSQL server at run time.
@@ -33,6 +16,7 @@ find_path(libpq_headers libpq-fe.h PATH_SUFFIXES postgresql pgsql)
 find_library(libpq_library pq)
 if(libpq_headers AND libpq_library)
   target_sources(manual_test PRIVATE kit_test.cc postgres.cc)
+  tenure_manual_blocks(manual_test kit_charge_in_cpp http_run_idempotent)
   target_include_directories(manual_test SYSTEM PRIVATE ${libpq_headers})
   target_link_libraries(manual_test PRIVATE ${libpq_library})
 else()
@@ -41,12 +25,15 @@ endif()
 
 if(TARGET payments_schema)
   tenure_add_to_test(api_test SOURCES fragments_test.cc DEPS payments_schema tenure::all)
-  target_include_directories(api_test PRIVATE ${CMAKE_CURRENT_BINARY_DIR})
+  tenure_manual_blocks(api_test calls_share_a_deadline fencing_seat_gates history_read_in_pages idempotency_execute
+    idempotency_grpc_client idempotency_grpc_service lock_race_timer lock_update_invoice session_open_own
+    stop_server_then_member)
 endif()
 
 if(TARGET etcd_harness)
   target_sources(manual_test PRIVATE etcd_test.cc)
   target_link_libraries(manual_test PRIVATE etcd_harness tenure::all)
+  tenure_manual_blocks(manual_test etcd_open_and_lock lock_on_both_backends REPLACE [["etcd://127.0.0.1:2379/shop"]] uri)
 endif()
 
 if(TARGET tenure_program AND TENURE_INSTALL AND NOT TENURE_SANITIZE)

@@ -17,19 +17,15 @@ from pathlib import Path
 ROOT = Path(__file__).resolve().parents[2]
 sys.path.insert(0, str(ROOT / 'tests/support'))
 import processes  # noqa: E402
+from manual import block  # noqa: E402
 
 PROGRAMS = Path(sys.argv[1]).resolve()
 THREE = 'n1=10.0.0.1:7400,n2=10.0.0.2:7400,n3=10.0.0.3:7400'
 
 
-def blocks(page, language='sh'):
-    path = ROOT / (page if page == 'README.md' else f'docs/{page}.md')
-    return re.findall(rf'^ *```{language}\n(.*?)^ *```', path.read_text(), re.M | re.S)
-
-
-def cron_job(page):
+def cron_job(name):
     """The variables and the command of a crontab, as a script."""
-    *variables, job = blocks(page, 'crontab')[0].splitlines()
+    *variables, job = block(name).splitlines()
     command = job.split(maxsplit=5)[5].replace('/usr/local/bin/', '').replace('\\%', '%')
     return ''.join(f'export {each}\n' for each in variables) + command
 
@@ -75,19 +71,20 @@ class CommandsTest(unittest.TestCase):
         processes.until(lambda: self.attempt(script)[0] == 0, lambda: f'{script}: {self.attempt(script)}')
 
     def member(self, number, flags='', wrap='{}'):
-        serve = blocks('operate/operating')[0].strip().replace('--id=n1', f'--id=n{number}')
+        serve = block('serve_first_of_three').strip().replace('--id=n1', f'--id=n{number}')
         return self.start(wrap.format(f'{serve} {flags}', number))
 
     def cluster(self, **options):
         members = [self.member(n, options.get('flags', '').format(n), options.get('wrap', '{}')) for n in (1, 2, 3)]
-        self.run_script(blocks('use/replicas')[0].replace('web-0.web', '10.0.0.1'))
-        self.environment['TENURE_ENDPOINTS'] = self.run_script(blocks('operate/runbook')[0] + 'echo $TENURE_ENDPOINTS')
+        self.run_script(block('replica_init_cluster').replace('web-0.web', '10.0.0.1'))
+        endpoints = self.run_script(block('export_three_endpoints') + 'echo $TENURE_ENDPOINTS')
+        self.environment['TENURE_ENDPOINTS'] = endpoints
         self.run_script('tenure once kept -- echo first')
         self.repeat('tenure status --may-stop-one')
         return members
 
     def one_member(self):
-        self.start(blocks('operate/status_page')[0])
+        self.start(block('serve_with_status_page'))
         self.repeat('tenure status --ready')
 
     def members(self):
@@ -97,7 +94,8 @@ class CommandsTest(unittest.TestCase):
         self.assertRegex(self.run_script('tenure inspect key kept --timeout=30s'), 'first')
 
     def test_first_program_runs_as_one_process_and_as_three(self):
-        output = self.run_script(''.join(block.partition('\n\n')[2] for block in blocks('README.md')[1:]))
+        runs = [block(name).partition('\n\n')[2] for name in ('readme_build_core', 'readme_build_cluster')]
+        output = self.run_script(''.join(runs))
         self.assertRegex(output, r'\A(\S+ prints with token \d+\n){4}\Z')
         tokens = [int(token) for token in re.findall(r'token (\d+)', output)]
         self.assertEqual(tokens, sorted(set(tokens)))
@@ -105,27 +103,25 @@ class CommandsTest(unittest.TestCase):
     def test_locks_history_limits_and_quotas(self):
         self.one_member()
         self.program('make', 'echo made')
-        *commands, break_lock = blocks('use/locks')[0].splitlines()
+        *commands, break_lock = block('lock_shell_commands').splitlines()
         self.assertEqual(self.run_script('\n'.join(commands)).count('made'), 2)
         for name in 'report', 'printer/3':
             holder = self.start(f'tenure lock {name} -- sh -c "touch held; exec tail -f /dev/null"')
             self.repeat('rm held')
             self.run_script(break_lock.replace('report', name))
             self.assertEqual(holder.wait(), 76)
-        of_name, of_time, settings = blocks('operate/history')
-        self.assertRegex(self.run_script(of_name), 'printer/3 +broken')
-        self.run_script(of_time)
-        self.assertIn('64 MiB', self.run_script(settings).replace('64MiB', '64 MiB'))
-        self.assertIn('500000', self.run_script(blocks('reference/limits')[0]))
-        self.assertIn('orders.example.com', self.run_script(blocks('operate/permissions')[1]))
+        self.assertRegex(self.run_script(block('history_of_one_name')), 'printer/3 +broken')
+        self.run_script(block('history_of_a_period'))
+        self.assertIn('64 MiB', self.run_script(block('history_change_settings')).replace('64MiB', '64 MiB'))
+        self.assertIn('500000', self.run_script(block('show_and_raise_limits')))
+        self.assertIn('orders.example.com', self.run_script(block('set_client_quotas')))
 
     def test_work_group(self):
         self.one_member()
         self.program('process-partition', 'touch "partition-$TENURE_PARTITION"; exec tail -f /dev/null')
-        work, looks = blocks('use/groups')
-        self.start(work)
+        self.start(block('group_work_command'))
         self.repeat('test -e partition-53')
-        for look in looks.splitlines():
+        for look in block('group_inspect_commands').splitlines():
             if 'tenure watch' in look:
                 self.start(f'exec >changes; {look}')
                 self.repeat('grep -q state changes')
@@ -134,40 +130,39 @@ class CommandsTest(unittest.TestCase):
 
     @unittest.skipUnless('CI' in os.environ or shutil.which('jq'), 'jq is missing')
     def test_filter_of_the_log_finds_a_lost_lock(self):
-        serve, select = blocks('reference/logs')
+        serve, select = block('serve_with_json_log'), block('filter_log_for_lost_locks')
         self.start(f'exec 2>member.log; {serve}')
         self.assertEqual(self.attempt('tenure lock a -- sh -c "tenure break lock a; tail -f /dev/null"')[0], 76)
         self.repeat(f'{select.strip()} | grep -q broken')
 
     def test_pin_and_cron_job(self):
         self.cluster()
-        pinned = blocks('operate/clients')[0]
+        pinned = block('lock_with_pinned_cluster')
         self.assertEqual(self.attempt(pinned)[0], 64)
         cluster = json.loads(self.run_script('tenure status --json'))['cluster']
         self.assertIn('token', self.run_script(re.sub('[0-9a-f]{32}', cluster, pinned)))
         self.program('backup', 'echo ran >>runs')
         self.program('date', 'echo 2026-12-19')  # so that midnight cannot pass
         for _ in range(2):
-            self.run_script(cron_job('use/idempotency'))
+            self.run_script(cron_job('idempotency_daily_crontab'))
         self.assertEqual((self.folder / 'runs').read_text(), 'ran\n')
 
     def test_rolling_restart_keeps_the_state_of_members_in_memory(self):
         self.cluster(wrap='while :; do {0} & echo $! >10.0.0.{1}.pid; wait; done')
         self.program('ssh', 'pid=$(cat "$1.pid") && kill $pid && tail -s 0.05 --pid=$pid -f /dev/null && echo "$1"')
-        self.assertEqual(len(re.findall(r'^10\.0\.0\.\d$', self.run_script(blocks('operate/operating')[1]), re.M)), 3)
+        self.assertEqual(len(re.findall(r'^10\.0\.0\.\d$', self.run_script(block('rolling_restart_loop')), re.M)), 3)
         self.expect_outcome_is_kept()
 
     def test_dead_member_is_replaced(self):
         self.kill(self.cluster()[2])
-        serve, replace, _ = blocks('operate/changing')
-        self.start(serve.replace('/var/lib/tenure', 'data'))
-        self.run_script(replace)
+        self.start(block('replace_member_start_new').replace('/var/lib/tenure', 'data'))
+        self.run_script(block('replace_member_commands'))
         self.assertEqual(self.members(), ['n1', 'n2', 'n4'])
 
     def test_members_are_added_and_removed(self):
         self.cluster()
         self.start(f'tenure serve --id=n4 --cluster={THREE},n4=10.0.0.4:7400')
-        for command in blocks('operate/changing')[2].splitlines():
+        for command in block('add_and_remove_members').splitlines():
             self.repeat(command)  # the page says that a transfer may need that
         self.assertEqual(self.members(), ['n1', 'n3', 'n4'])
 
@@ -183,23 +178,24 @@ class CommandsTest(unittest.TestCase):
         for number in 1, 3:
             self.member(number, f'--data=data{number}')
         self.repeat('tenure status | grep -q "member recover"')
-        self.run_script(blocks('operate/recovering')[0])
+        self.run_script(block('recover_with_running_members'))
         self.expect_outcome_is_kept()
 
     def test_recovery_without_them(self):
         self.lose_majority()
         self.repeat('tenure status | grep -q "a leader needs"')
-        self.run_script(blocks('operate/recovering')[1])
+        self.run_script(block('recover_without_lost_members'))
         self.expect_outcome_is_kept()
 
     def test_cluster_with_tls_and_its_nightly_backup(self):
-        self.assertIn('leader', self.run_script(blocks('operate/security')[0]))
+        self.assertIn('leader', self.run_script(block('start_cluster_with_tls')))
         (self.folder / 'backups').mkdir()
-        self.run_script(re.sub(r'10\.0\.0\.(\d):7400', r'127.0.0.1:740\1', cron_job('operate/backup')))
+        backup = cron_job('backup_nightly_crontab')
+        self.run_script(re.sub(r'10\.0\.0\.(\d):7400', r'127.0.0.1:740\1', backup))
         self.assertIn('intact', self.run_script('tenure restore --check backups/*.backup'))
 
     def test_bearer_token(self):
-        *prepare, lock = blocks('operate/permissions')[0].splitlines()
+        *prepare, lock = block('lock_with_bearer_token').splitlines()
         self.run_script('\n'.join(['examples/certificates.sh certs n1', *prepare]))
         self.start('tenure serve --id=n1 --cluster=n1=127.0.0.1:7400 --new --permissions=rules --require-tls '
                    '--tls-cert=certs/n1.pem --tls-key=certs/n1.key --tls-ca=certs/ca.pem')

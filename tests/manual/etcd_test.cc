@@ -1,7 +1,5 @@
 // Runs the code of docs/use/etcd.md, docs/operate/etcd_operating.md and docs/start/choosing.md on a
 // real etcd.
-#include <fstream>
-#include <sstream>
 #include <string>
 #include <vector>
 
@@ -11,22 +9,13 @@
 #include "tenure/replica.h"
 #include "tenure/tenure.h"
 #include "tests/etcd/etcd_cluster.h"
+#include "tests/manual/block.h"
 #include "tests/support/status.h"
 
 namespace tenure::manual {
 namespace {
 
 using ::testing::HasSubstr;
-
-// The blocks of shell commands on a page.
-std::vector<std::string> ShellBlocks(const std::string& page) {
-  std::ostringstream text;
-  text << std::ifstream(TENURE_SOURCE_DIR "/docs/" + page).rdbuf();
-  std::vector<std::string> blocks = absl::StrSplit(text.str(), "```sh\n");
-  blocks.erase(blocks.begin());
-  for (std::string& block : blocks) block.resize(block.find("```"));
-  return blocks;
-}
 
 // Runs `script` against `cluster`, and returns its output.
 std::string Shell(const etcd::EtcdCluster& cluster, const std::string& script) {
@@ -42,14 +31,14 @@ std::string Shell(const etcd::EtcdCluster& cluster, const std::string& script) {
 }
 
 absl::Status CodeOfEtcdPage(const std::string& uri, const etcd::EtcdCluster& cluster) {
-#include "use/etcd_1.inc"
+#include "blocks/etcd_open_and_lock.inc"
   EXPECT_THAT(cluster.Ctl({"get", "--prefix", "--keys-only", "shop/report/"}).out,
               HasSubstr("tenure.lock."));
   return absl::OkStatus();
 }
 
 absl::Status CodeOfChoosingPage(const Coordinator& old_backend, const Coordinator& new_backend) {
-#include "start/choosing_1.inc"
+#include "blocks/lock_on_both_backends.inc"
   EXPECT_GT(new_guard->token(), old_guard->token());
   EXPECT_TRUE(absl::IsAborted(old_backend.mutex("report").TryLock().status()));
   EXPECT_TRUE(absl::IsAborted(new_backend.mutex("report").TryLock().status()));
@@ -67,10 +56,9 @@ TEST(EtcdPages, TheCodeTakesItsLocks) {
 TEST(EtcdPages, TheProgramRunsOnceAndExcludesEtcdctl) {
   NEEDS_ETCD();
   const etcd::EtcdCluster cluster({.members = 1});
-  const std::vector<std::string> blocks = ShellBlocks("use/etcd.md");
-  ASSERT_EQ(blocks.size(), 2u);
+  const std::string script = Block("etcd_lock_and_once") + Block("etcd_exclude_etcdctl");
   const std::vector<std::string> lines =
-      absl::StrSplit(Shell(cluster, blocks[0] + blocks[1]), '\n', absl::SkipEmpty());
+      absl::StrSplit(Shell(cluster, script), '\n', absl::SkipEmpty());
   ASSERT_EQ(lines.size(), 5u);
   EXPECT_THAT(lines[0], ::testing::MatchesRegex("token [0-9]{15,}"));
   EXPECT_EQ(lines[1], lines[2]);
@@ -81,12 +69,10 @@ TEST(EtcdPages, TheProgramRunsOnceAndExcludesEtcdctl) {
 TEST(EtcdPages, TheOperatorsCommandsWork) {
   NEEDS_ETCD();
   const etcd::EtcdCluster cluster({.members = 1});
-  const std::vector<std::string> blocks = ShellBlocks("operate/etcd_operating.md");
-  ASSERT_EQ(blocks.size(), 3u);
   ASSERT_OK(Open(cluster.Uri("shop"))->mutex("a").Lock());
-  EXPECT_THAT(Shell(cluster, blocks[1]), HasSubstr("compacted revision"));
-  EXPECT_EQ(Shell(cluster, blocks[2]), "1\n");
-  EXPECT_THAT(Shell(cluster, blocks[0]), ::testing::EndsWith("mine\n"));
+  EXPECT_THAT(Shell(cluster, Block("etcd_compact_history")), HasSubstr("compacted revision"));
+  EXPECT_EQ(Shell(cluster, Block("etcd_delete_meta_key")), "1\n");
+  EXPECT_THAT(Shell(cluster, Block("etcd_add_user_with_role")), ::testing::EndsWith("mine\n"));
 }
 
 TEST(EtcdPages, AReplicaTakesTheUriAndItsTlsSettings) {

@@ -22,9 +22,7 @@
 namespace tenure::manual {
 namespace {
 
-#include "use/fencing_1.inc"
-
-constexpr char kFencingPage[] = "docs/use/fencing.md";
+#include "blocks/fencing_account_class.inc"
 
 class SqlFenceTest : public SqlTest {
  protected:
@@ -44,17 +42,17 @@ class SqlFenceTest : public SqlTest {
   // Reads the balance with the manual's SQL. Empty if the token is refused or the row is missing.
   std::optional<int> Read(Revision token, const char* recipe = kRead,
                           const std::string& id = "alice") {
-    const Answer answer = Execute(SqlAfter(kFencingPage, recipe), ValuesOf(token, 0, id));
+    const Answer answer = Execute(SqlOf(recipe), ValuesOf(token, 0, id));
     if (answer.rows.empty()) return std::nullopt;
     return std::stoi(answer.rows[0]);
   }
   bool Write(Revision token, int balance, const std::string& id = "alice") {
-    return Execute(SqlAfter(kFencingPage, kWrite), ValuesOf(token, balance, id)).changed == 1;
+    return Execute(SqlOf(kWrite), ValuesOf(token, balance, id)).changed == 1;
   }
 
-  static constexpr char kRead[] = "**Read**";
-  static constexpr char kWrite[] = "**Write**";
-  static constexpr char kReadOrCreate[] = "To read a row that may not";
+  static constexpr char kRead[] = "fencing_read_row";
+  static constexpr char kWrite[] = "fencing_write_row";
+  static constexpr char kReadOrCreate[] = "fencing_read_or_insert_row";
 
   LockGuard guard_;
 };
@@ -87,8 +85,7 @@ TEST_P(SqlFenceTest, ReadByNextHolderWaitsForUncommittedWriteOfStaleHolder) {
   EXPECT_EQ(Read(paused), 100);
   const std::unique_ptr<Connection> connection = database_->Connect();
   connection->Run("BEGIN", {});
-  EXPECT_EQ(connection->Run(SqlAfter(kFencingPage, kWrite).at(0), ValuesOf(paused, 110)).changed,
-            1);
+  EXPECT_EQ(connection->Run(SqlOf(kWrite).at(0), ValuesOf(paused, 110)).changed, 1);
   const Revision next = TakeOver();
   std::future<std::optional<int>> read = std::async(std::launch::async, [&] { return Read(next); });
   EXPECT_TRUE(process::Eventually([&] { return database_->HasBlockedStatement(); }));
@@ -138,9 +135,8 @@ TEST_P(SqlFenceTest, SecondHighestPossibleTokenIsRefusedAfterReadWithHighest) {
 INSTANTIATE_TEST_SUITE_P(Each, SqlFenceTest, ::testing::ValuesIn(kSystems), SystemName);
 
 TEST(FencingManualTest, FencingHeaderQuotesSameSqlAsManual) {
-  for (const char* words : {"Store the token beside the row", "**Read**", "**Write**"}) {
-    EXPECT_THAT(TextOf("include/tenure/fencing.h"),
-                ::testing::HasSubstr(SqlAfter(kFencingPage, words).at(0)));
+  for (const char* name : {"fencing_add_column", "fencing_read_row", "fencing_write_row"}) {
+    EXPECT_THAT(TextOf("include/tenure/fencing.h"), ::testing::HasSubstr(SqlOf(name).at(0)));
   }
 }
 

@@ -1,5 +1,5 @@
-// Runs the short blocks of C++ in the manual. The build writes the Nth block of a page into
-// PAGE_N.inc, and each test supplies the names that its block takes for granted.
+// Runs the short blocks of C++ in the manual. Each test supplies the names that its block takes for
+// granted.
 #include <grpcpp/grpcpp.h>
 
 #include <algorithm>
@@ -33,7 +33,7 @@ grpc::Status ChargeCard(const payments::ChargeRequest& /*request*/, const std::s
 
 }  // namespace
 
-#include "use/idempotency_2.inc"
+#include "blocks/idempotency_grpc_service.inc"
 
 namespace tenure::manual {
 namespace {
@@ -46,7 +46,7 @@ TEST(ManualFragment, LockIsHeldDuringTheUpdateAndFreeAfterwards) {
     EXPECT_EQ(coordinator->mutex("invoices/42").Inspect()->holder.token, used = token);
   };
   const auto run = [&]() -> absl::Status {
-#include "use/locks_1.inc"
+#include "blocks/lock_update_invoice.inc"
   };
   EXPECT_OK(run());
   EXPECT_NE(used, 0u);
@@ -57,7 +57,7 @@ TEST(ManualFragment, LockIsHeldDuringTheUpdateAndFreeAfterwards) {
 // Whether the lock came before the timer.
 asio::awaitable<bool> RaceTimer(Mutex mutex, std::chrono::milliseconds limit) {
   asio::steady_timer timer(co_await asio::this_coro::executor, limit);
-#include "use/locks_2.inc"
+#include "blocks/lock_race_timer.inc"
   co_return first.index() == 0;
 }
 
@@ -84,7 +84,7 @@ TEST(ManualFragment, FreeLockIsTakenAfterTheDeadline) {
   Revision used = 0;
   const auto Work = [&used](Revision token) { used = token; };
   const auto run = [&]() -> absl::Status {
-#include "reference/durations_1.inc"
+#include "blocks/calls_share_a_deadline.inc"
   };
   EXPECT_OK(run());
   EXPECT_NE(used, 0u);
@@ -97,7 +97,7 @@ TEST(ManualFragment, SessionHasItsOwnTtlAndLocks) {
     if (state == SessionState::kClosed) tell(state);
   };
   const auto run = [&]() -> absl::Status {
-#include "use/sessions_1.inc"
+#include "blocks/session_open_own.inc"
     EXPECT_EQ(session->ttl(), absl::Seconds(5));
     const absl::StatusOr<LockGuard> guard = mutex.Lock();
     EXPECT_EQ(mutex.Inspect()->holder.session, session->id());
@@ -110,7 +110,7 @@ TEST(ManualFragment, SessionHasItsOwnTtlAndLocks) {
 TEST(ManualFragment, SeatGatesAdmitAPermit) {
   const LockGuard guard = OpenLocal().value().semaphore("printers", 4).Acquire().value();
   const auto run = [&]() -> absl::Status {
-#include "use/fencing_2.inc"
+#include "blocks/fencing_seat_gates.inc"
     return gates.Admit(guard.seats(), guard.fence() - 1).ok() ? absl::UnknownError("not fenced")
                                                               : absl::OkStatus();
   };
@@ -124,7 +124,7 @@ TEST(ManualFragment, HistoryIsReadToItsEnd) {
   std::vector<Revision> shown;
   const auto Show = [&shown](const HistoryRecord& record) { shown.push_back(record.token); };
   const auto run = [&]() -> absl::Status {
-#include "operate/history_1.inc"
+#include "blocks/history_read_in_pages.inc"
     return absl::OkStatus();
   };
   EXPECT_OK(run());
@@ -143,7 +143,7 @@ TEST(ManualFragment, ExecuteChargesOnce) {
     return absl::StatusOr<std::string>("for " + key);
   };
   for (int call = 0; call < 2; ++call) {
-#include "use/idempotency_1.inc"
+#include "blocks/idempotency_execute.inc"
     EXPECT_EQ(receipt.value_or(""), "for order-1");
   }
   EXPECT_EQ(charges, 1);
@@ -163,7 +163,7 @@ TEST(ManualFragment, PaymentEndpointChargesOnceAndStopsWithItsMember) {
   const std::string order_id = "order-1";
   const auto pay = [&] {
     ::grpc::ClientContext context;
-#include "use/idempotency_3.inc"
+#include "blocks/idempotency_grpc_client.inc"
     payments::ChargeReply reply;
     return stub->Charge(&context, {}, &reply).ok() ? reply.receipt() : "refused";
   };
@@ -171,7 +171,7 @@ TEST(ManualFragment, PaymentEndpointChargesOnceAndStopsWithItsMember) {
   EXPECT_EQ(pay(), "for order-1");
   EXPECT_EQ(cards_charged, 1);
   const Mutex mutex = member->coordinator().mutex("a");
-#include "operate/operating_1.inc"
+#include "blocks/stop_server_then_member.inc"
   stopped.IgnoreError();  // a sole member in memory reports that its state is gone
   server->Wait();
   EXPECT_FALSE(mutex.TryLock().ok());

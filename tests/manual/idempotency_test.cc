@@ -22,15 +22,13 @@
 namespace tenure::manual {
 namespace {
 
-constexpr char kIdempotencyPage[] = "docs/use/idempotency.md";
-
 class SqlKeyTest : public SqlTest {
  protected:
   void SetUp() override {
     SqlTest::SetUp();
     if (IsSkipped() || HasFatalFailure()) return;
-    Execute(SqlAfter(kIdempotencyPage, "Keep the keys in the database"));
-    recipe_ = SqlAfter(kIdempotencyPage, "in the same transaction as the write");
+    Execute(SqlOf("idempotency_create_table"));
+    recipe_ = SqlOf("idempotency_book_payment");
     ASSERT_FALSE(recipe_.empty());
   }
 
@@ -128,9 +126,9 @@ TEST_P(SqlKeyTest, RetryWithFencingTokenButNoIdempotencyKeyInDatabasePaysTwice) 
   for (int run = 0; run < 2; ++run) {
     const Attempt attempt = Begin("order");
     Values values = {{":id", "alice"}, {":token", absl::StrCat(attempt.token())}};
-    const Answer read = Execute(SqlAfter("docs/use/fencing.md", "**Read**"), values);
+    const Answer read = Execute(SqlOf("fencing_read_row"), values);
     values[":balance"] = absl::StrCat(std::stoi(read.rows.at(0)) + 1000);
-    Execute(SqlAfter("docs/use/fencing.md", "**Write**"), values);
+    Execute(SqlOf("fencing_write_row"), values);
     Lose(attempt);
   }
   EXPECT_EQ(Balance(), "2100");

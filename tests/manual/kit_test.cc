@@ -20,7 +20,7 @@ namespace {
 
 namespace pg = postgres;
 
-#include "use/postgres_1.inc"
+#include "blocks/kit_charge_in_cpp.inc"
 
 class KitTest : public ::testing::TestWithParam<const char*> {
  protected:
@@ -160,7 +160,7 @@ TEST_P(KitTest, HttpAnswerIsStoredWithItsWritesUnlessItIsTemporary) {
   const std::string customer = "alice", key = "k", body;
   for (const int status : {429, 201, 202}) {
     const auto book = [&] { return http::Response{status, {}, *Write(a_, absl::StrCat(status))}; };
-#include "use/http_1.inc"
+#include "blocks/http_run_idempotent.inc"
     EXPECT_EQ(answer.status, status == 429 ? 429 : 201);
   }
   EXPECT_EQ(Rows(), "201");

@@ -7,6 +7,7 @@
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_split.h"
 #include "tenure/local.h"
+#include "tests/manual/block.h"
 #include "tests/support/missing.h"
 #include "tests/support/status.h"
 
@@ -18,17 +19,8 @@ std::string TextOf(const std::string& path) {
   return text.str();
 }
 
-std::vector<std::string> SqlAfter(const std::string& page, const std::string& words) {
-  const std::string opening = "```sql\n";
-  const std::string text = TextOf(page);
-  const std::size_t block = text.find(opening, text.find(words));
-  if (block == std::string::npos) {
-    ADD_FAILURE() << page << " has no SQL after '" << words << "'";
-    return {};
-  }
-  const std::size_t begin = block + opening.size();
-  const std::string sql = text.substr(begin, text.find("```", begin) - begin);
-  std::vector<std::string> statements = absl::StrSplit(sql, ';', absl::SkipWhitespace());
+std::vector<std::string> SqlOf(const std::string& name) {
+  std::vector<std::string> statements = absl::StrSplit(Block(name), ';', absl::SkipWhitespace());
   for (std::string& statement : statements) absl::StripAsciiWhitespace(&statement);
   return statements;
 }
@@ -42,7 +34,7 @@ void SqlTest::SetUp() {
   coordinator_ = *OpenLocal();
   Execute({"CREATE TABLE accounts (id TEXT PRIMARY KEY, balance BIGINT NOT NULL)",
            "INSERT INTO accounts VALUES ('alice', 100)"});
-  Execute(SqlAfter("docs/use/fencing.md", "Store the token beside the row"));
+  Execute(SqlOf("fencing_add_column"));
 }
 
 Answer SqlTest::Execute(const std::vector<std::string>& statements, const Values& values) {

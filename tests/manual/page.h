@@ -1,5 +1,4 @@
-// Extracts SQL blocks from the pages in docs/, and has a fixture that runs them on SQLite and
-// PostgreSQL.
+// Splits the manual's blocks of SQL, and has a fixture that runs them on SQLite and PostgreSQL.
 #ifndef TENURE_TESTS_MANUAL_PAGE_H_
 #define TENURE_TESTS_MANUAL_PAGE_H_
 
@@ -16,9 +15,8 @@ namespace tenure::manual {
 // The text of a file, by its path from the project's root.
 std::string TextOf(const std::string& path);
 
-// Returns the statements of the first SQL block after `words` on that page. Fails the test if there
-// is no such block.
-std::vector<std::string> SqlAfter(const std::string& page, const std::string& words);
+// The statements of the block of SQL with that name.
+std::vector<std::string> SqlOf(const std::string& name);
 
 inline constexpr const char* kSystems[] = {"SQLite", "PostgreSQL"};
 inline std::string SystemName(const ::testing::TestParamInfo<const char*>& system) {

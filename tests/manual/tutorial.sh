@@ -1,6 +1,6 @@
 #!/bin/bash
-# Follows docs/start/tutorial.md: pastes the commands of all its steps at once into an interactive bash on a terminal. Every
-# command must succeed, and a step's standard output must match its `text` block.
+# Follows docs/start/tutorial.md: pastes the commands of all its steps at once into an interactive bash on a terminal.
+# Every command must succeed, and a step's standard output must match its `text` block.
 #
 #   tests/manual/tutorial.sh BUILD_DIR|--build
 #

@@ -31,10 +31,4 @@ tenure_test(member_test
     AbandonedSnapshotTest.MemberWithAPartialSnapshotLaterLeads*
     Node.LateMessagesOfALostIncarnation* Seeds/CarelessOperatorTest.* Node.T1_IdleHour* Node.C18_OnlyWellConnected*
     Lead.T13_WithdrawnHandOver* VersionsTest.UpgradeCompletesAlthoughTheLeaderDies* RuleFileTest.StartReadsMore*)
-
-# Writes the class that docs/reference/logs.md shows into a header.
-set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/docs/reference/logs.md)
-file(READ ${PROJECT_SOURCE_DIR}/docs/reference/logs.md logs_page)
-string(REGEX MATCH "class Problems [^`]*" problems "${logs_page}")
-file(CONFIGURE OUTPUT problems_of_the_page.h CONTENT "@problems@" @ONLY)
-target_include_directories(member_test PRIVATE ${CMAKE_CURRENT_BINARY_DIR})
+tenure_manual_blocks(member_test log_sink_problems)

@@ -19,7 +19,7 @@
 namespace tenure::member {
 namespace {
 
-#include "problems_of_the_page.h"
+#include "blocks/log_sink_problems.inc"
 
 using ::testing::Contains;
 using ::testing::ElementsAre;

@@ -8,7 +8,6 @@
 #include <cstdint>
 #include <fstream>
 #include <list>
-#include <sstream>
 #include <string>
 #include <vector>
 
@@ -16,6 +15,7 @@
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_replace.h"
 #include "tenure/tenure.h"
+#include "tests/manual/block.h"
 #include "tests/process/cluster.h"
 #include "tests/support/missing.h"
 #include "tests/support/relay.h"
@@ -41,15 +41,6 @@ enum Port {
   kNginxTls,
   kPortsPerMember
 };
-
-// The manual's block of code in `language`.
-std::string Example(const std::string& language) {
-  std::ostringstream text;
-  text << std::ifstream(TENURE_SOURCE_DIR "/docs/operate/proxies.md").rdbuf();
-  const std::string page = text.str();
-  const std::size_t begin = page.find('\n', page.find("```" + language));
-  return page.substr(begin, page.find("```", begin) - begin);
-}
 
 bool Accepts(int port) {
   const Descriptor probe(socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0));
@@ -184,16 +175,17 @@ class ProxiesTest : public ProcessTest, public ::testing::WithParamInterface<con
     return absl::StrCat("127.0.0.1:", PortOf(member, port));
   }
 
-  std::string Configuration(const std::string& language, int member, Port plain, Port tls) const {
+  std::string Configuration(const std::string& block, int member, Port plain, Port tls) const {
     const std::string own =
         has_firewalls_ ? std::next(firewalls_.begin(), member)->address() : Address(member, kOwn);
-    return absl::StrReplaceAll(Example(language), {{"hard-stop-after 30s", "hard-stop-after 300ms"},
-                                                   {"10.0.0.1:7400", Address(member, plain)},
-                                                   {"127.0.0.1:7401", own},
-                                                   {"10.0.0.1:7402", Address(member, kPassThrough)},
-                                                   {"10.0.0.1:7443", Address(member, tls)},
-                                                   {"/etc/tenure/proxy.pem", Path("proxy.pem")},
-                                                   {"/etc/tenure/ca.pem", Path("members/ca.pem")}});
+    return absl::StrReplaceAll(manual::Block(block),
+                               {{"hard-stop-after 30s", "hard-stop-after 300ms"},
+                                {"10.0.0.1:7400", Address(member, plain)},
+                                {"127.0.0.1:7401", own},
+                                {"10.0.0.1:7402", Address(member, kPassThrough)},
+                                {"10.0.0.1:7443", Address(member, tls)},
+                                {"/etc/tenure/proxy.pem", Path("proxy.pem")},
+                                {"/etc/tenure/ca.pem", Path("members/ca.pem")}});
   }
 
   bool StartProxy(const std::vector<std::string>& command, int last_port) {
@@ -205,14 +197,17 @@ class ProxiesTest : public ProcessTest, public ::testing::WithParamInterface<con
   bool StartProxies(int member) {
     const std::string haproxy = Path(absl::StrCat("haproxy", member));
     std::ofstream(haproxy) << "global\n  nbthread 1\n  maxconn 100\n  noreuseport\n"
-                           << Configuration("haproxy", member, kHaproxyPlain, kHaproxyTls);
+                           << Configuration("haproxy_configuration", member, kHaproxyPlain,
+                                            kHaproxyTls);
     const std::string nginx = Path(absl::StrCat("nginx", member));
     std::string text =
         absl::StrCat("daemon off; worker_shutdown_timeout 300ms; pid ", nginx,
                      ".pid; error_log stderr notice; events {} http { access_log off;");
     for (const char* const use : {"client_body", "fastcgi", "proxy", "scgi", "uwsgi"})
       absl::StrAppend(&text, use, "_temp_path ", nginx, ".temp;");
-    std::ofstream(nginx) << text << Configuration("nginx", member, kNginxPlain, kNginxTls) << "}";
+    std::ofstream(nginx) << text
+                         << Configuration("nginx_configuration", member, kNginxPlain, kNginxTls)
+                         << "}";
     return StartProxy({FindProgram("haproxy"), "-db", "-f", haproxy},
                       PortOf(member, kHaproxyTls)) &&
            StartProxy({FindProgram("nginx"), "-e", "stderr", "-c", nginx},

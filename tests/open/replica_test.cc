@@ -514,7 +514,7 @@ TEST_F(ReplicaTest, ProbeOfTheManualPassesUntilShutdown) {
   const auto probe = [&replica] {
     const auto sent = std::make_shared<std::promise<int>>();
     const auto reply = [sent](int status) { sent->set_value(status); };
-#include "operate/health_1.inc"
+#include "blocks/health_check_readiness.inc"
     return sent->get_future().get();
   };
   EXPECT_TRUE(Eventually([&] { return probe() == 200; }));

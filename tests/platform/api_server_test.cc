@@ -1,17 +1,15 @@
 // Gives the manifests of examples/kubernetes to a real API server and its controllers.
 #include "tests/platform/api_server.h"
 
-#include <fstream>
-#include <iterator>
 #include <optional>
 #include <string>
 #include <vector>
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
-#include "absl/strings/str_split.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
+#include "tests/manual/block.h"
 #include "tests/platform/manifests.h"
 #include "tests/platform/programs.h"
 #include "tests/support/missing.h"
@@ -20,15 +18,6 @@ namespace tenure::platform {
 namespace {
 
 using ::testing::HasSubstr;
-
-// A block of code after a heading of docs/operate/kubernetes.md.
-std::string CommandsUnder(const std::string& heading, int block = 0) {
-  std::ifstream file(TENURE_SOURCE_DIR "/docs/operate/kubernetes.md");
-  const std::string page(std::istreambuf_iterator<char>(file), {});
-  const std::vector<std::string> parts =
-      absl::StrSplit(page.substr(page.find("## " + heading + "\n")), "```sh\n");
-  return parts.at(1 + block).substr(0, parts.at(1 + block).find("```"));
-}
 
 // The tests have many steps, because the server takes long to start.
 class ApiServerTest : public ::testing::Test {
@@ -144,9 +133,9 @@ TEST_F(ApiServerTest, AcceptsAllVariantsRunsInitOnceAndEvictsOneMemberAtATime) {
 
   // The manual's commands. The controllers' pods pass the enforced security level.
   server_->Must("kubectl apply -n other -k examples/kubernetes/serve-disks");
-  server_->Must(CommandsUnder("Deploy"));
+  server_->Must(manual::Block("kubernetes_deploy"));
   Await("kubectl get -n shop pods -l job-name=tenure-init -o name | grep .");
-  server_->Must(CommandsUnder("Scale"));
+  server_->Must(manual::Block("kubernetes_scale"));
   for (int ordinal = 0; ordinal < 12; ++ordinal) ASSERT_NO_FATAL_FAILURE(MakeReady(ordinal));
   ExpectServicesSelect("shop", 12);
   ExpectServicesSelect("other", 3);
@@ -174,11 +163,11 @@ TEST_F(ApiServerTest, AcceptsAllVariantsRunsInitOnceAndEvictsOneMemberAtATime) {
       kubectl delete -n shop job/tenure-init pdb/replica
       kubectl apply -n shop -k examples/kubernetes/embedded)");
   EXPECT_EQ(server_->Must("kubectl get jobs -A -o name | sed /tenure-backup/d"), "");
-  server_->Must(CommandsUnder("Update"));
-  server_->Must(CommandsUnder("Certificates"));
+  server_->Must(manual::Block("kubernetes_update_image"));
+  server_->Must(manual::Block("kubernetes_renew_certificate"));
   server_->Must("kubectl create namespace sales; kubectl create namespace monitoring");
-  server_->Must(CommandsUnder("Admit a client"));
-  server_->Must(CommandsUnder("Scrape"));
+  server_->Must(manual::Block("kubernetes_admit_client"));
+  server_->Must(manual::Block("kubernetes_admit_prometheus"));
 
   // No garbage collector runs, and no kubelet reports the end of the Job.
   server_->Must(R"(
@@ -186,14 +175,14 @@ TEST_F(ApiServerTest, AcceptsAllVariantsRunsInitOnceAndEvictsOneMemberAtATime) {
       kubectl delete -n shop pods -l app.kubernetes.io/component=replica
       kubectl apply -n shop -k examples/kubernetes/embedded-disks)");
   Await("kubectl get -n shop pvc data-replica-0 data-replica-1 data-replica-2");
-  const std::string restore = CommandsUnder("Restore");
+  const std::string restore = manual::Block("kubernetes_restore_first_pod");
   const std::size_t last = restore.rfind("kubectl wait");
   server_->Must(restore.substr(0, last));
   Await(
       R"sh(kubectl patch -n shop "$(kubectl get -n shop pods -l job-name=tenure-restore -o name)" \
                  --subresource=status -p '{"status": {"phase": "Succeeded"}}')sh");
   server_->Must(restore.substr(last));
-  server_->Must(CommandsUnder("Restore", 1));
+  server_->Must(manual::Block("kubernetes_restore_other_pods"));
   Await("kubectl get -n shop pod replica-2");
 }
 
@@ -224,7 +213,7 @@ TEST_F(ApiServerTest, MembersStayApartThroughADrainAndAreReplacedWhileTheFirstIs
       "kubectl get -n shop pod replica-1 -o jsonpath={.status.conditions} | grep 'topology "
       "spread'");
   // The replicas that are no members still find nodes.
-  server_->Must(CommandsUnder("Scale"));
+  server_->Must(manual::Block("kubernetes_scale"));
   Await("kubectl get -n shop pod replica-11 -o jsonpath={.spec.nodeName} | grep .");
   server_->Must("kubectl uncordon " + node);
   await_members_apart();

@@ -19,6 +19,7 @@
 #include "tenure/elector.h"
 #include "tenure/tenure.h"
 #include "tenure/testing/backend_contract.h"
+#include "tests/manual/block.h"
 #include "tests/platform/api_server.h"
 #include "tests/support/matchers.h"
 #include "tests/support/missing.h"
@@ -92,8 +93,9 @@ TEST_F(Leases, RoleOfTheExampleAdmitsItsElectionAlone) {
                   {.environment = {"TENURE_CLUSTER=" + uri, "TENURE_ID=pod-1"}});
   ASSERT_TRUE(replica.AwaitOut("round of term")) << replica.err();
   EXPECT_TRUE(replica.AwaitErr("answers probes"));
-  EXPECT_THAT(server_->Must("sed -n '/^```sh/,/^```$/{/```/!p}' '" TENURE_SOURCE_DIR
-                            "/docs/use/k8s_leases.md' | PATH='" TENURE_BIN_DIR "':$PATH bash -e"),
+  const std::string commands =
+      manual::Block("leases_apply_role") + manual::Block("leases_inspect_with_tenure");
+  EXPECT_THAT(server_->Must("PATH='" TENURE_BIN_DIR "':$PATH\n" + commands),
               ::testing::ContainsRegex("replica-job +pod-1[^\n]*\n.*pod-1"));
   const Coordinator other = Connect(uri);
   EXPECT_OK(other.CheckReady());

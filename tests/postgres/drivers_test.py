@@ -7,7 +7,8 @@ import unittest
 import psycopg
 import tenure.postgres
 from fixtures import needs
-from postgres import Postgres, blocks_of
+from manual import block
+from postgres import Postgres
 
 KEY = 's', "{} %s :p0 $1 '", 'f'
 
@@ -211,7 +212,7 @@ class Session(AnyDriver, unittest.IsolatedAsyncioTestCase):
 
     def test_function_of_the_page(self):
         page = {'Payment': server.payment_class(), 'tenure': tenure}
-        exec(blocks_of('docs/use/postgres.md', 'python')[1], page)
+        exec(block('kit_charge_with_session'), page)
         for _ in range(2):
             self.assertEqual(page['charge'](self.handle, 'k', 'visa'), b'paid')
         self.assertEqual(cards(), ['visa'])

@@ -9,9 +9,8 @@ import psycopg
 import tenure.postgres as kit
 import tenure
 from fixtures import needs
-from postgres import Postgres, blocks_of
-
-PAGE = 'docs/use/postgres.md'
+from manual import block
+from postgres import Postgres
 
 
 def write(cursor, card):
@@ -106,7 +105,7 @@ class Kit(unittest.TestCase):
         self.assertEqual(self.cards(), [])
 
     def test_cluster_lets_others_wait_and_replays_nothing_that_the_database_lost(self):
-        exec(blocks_of(PAGE, 'python')[0], page := {})
+        exec(block('kit_charge_with_cursor'), page := {})
         c, cursor = self.closed_later(tenure.open('memory:')), self.cursor()
         self.assertEqual([page['charge'](c, cursor, 'k', 'visa') for _ in range(2)], [b'1'] * 2)
         self.server.query('TRUNCATE payments, tenure_kit.keys')
@@ -119,7 +118,7 @@ class Kit(unittest.TestCase):
                         operation=lambda: kit.execute(self.cursor(), 's', 'l', '', bytes, coordinator=c, wait=0))
 
     def test_sql_of_the_page_books_once_until_the_key_is_swept(self):
-        booking, sweep = blocks_of(PAGE, 'sql')
+        booking, sweep = block('kit_book_in_sql'), block('kit_sweep_keys')
 
         def book(card):
             self.cursor().execute(re.sub(r':(\w+)', r'%(\1)s', booking),

@@ -12,13 +12,14 @@ import threading
 import unittest
 import uuid
 
+import manual
 import processes
 import psycopg
 import tenure.http
 import tenure.testing
 from fixtures import PATIENCE, needs
 from gateways import call_asgi, call_wsgi
-from postgres import Postgres, blocks_of
+from postgres import Postgres
 from tenure.http.answer import Answer
 
 
@@ -363,7 +364,7 @@ class Fastapi(Fixture):
     @needs('asyncpg')
     def test_application_of_the_page(self):
         page = {'Payment': server.payment_class()}
-        exec(blocks_of('docs/use/http.md', 'python')[0], page)
+        exec(manual.block('http_fastapi_application'), page)
         app = page['make_app'](self.options['coordinator'], server.async_sessions(), lambda _: asyncio.sleep(0, 42))
         for card, status, content in [('visa', 201, {'receipt': 1}),
                                       ('expired', 402, {'detail': 'The card has expired'})]:

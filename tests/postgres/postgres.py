@@ -3,7 +3,6 @@ import contextlib
 import glob
 import os
 import pathlib
-import re
 import shutil
 import signal
 import subprocess
@@ -11,12 +10,9 @@ import tempfile
 
 import processes
 import psycopg
+from manual import block
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
-
-
-def blocks_of(page, language):
-    return re.findall(rf'^```{language}\n(.*?)^```', (ROOT / page).read_text(), re.M | re.S)
 
 
 class Postgres(contextlib.ExitStack):
@@ -37,7 +33,7 @@ class Postgres(contextlib.ExitStack):
         with psycopg.connect(self.direct, user='admin', dbname='postgres', autocommit=True) as admin:
             admin.execute('CREATE USER app').execute('CREATE DATABASE app OWNER app')
         environment = {'PATH': f'{programs}:/usr/bin', 'PGHOST': self.folder, 'PGUSER': 'app'}
-        installs = [subprocess.Popen(blocks_of('docs/use/postgres.md', 'sh')[0], shell=True, env=environment,
+        installs = [subprocess.Popen(block('kit_install_schema'), shell=True, env=environment,
                                      stdout=subprocess.DEVNULL) for _ in range(2)]
         assert [each.wait() for each in installs] == [0, 0]
         pathlib.Path(self.folder, 'pool.ini').write_text(

@@ -17,9 +17,9 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_replace.h"
-#include "absl/strings/str_split.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
+#include "tests/manual/block.h"
 #include "tests/process/cluster.h"
 #include "tests/process/tls_fixture.h"
 #include "tests/support/matchers.h"
@@ -91,49 +91,44 @@ class BackupTest : public ProcessTest {
 };
 
 TEST_F(BackupTest, CommandsOfTheManualBackUpAndRestoreACluster) {
-  const std::vector<std::string> parts =
-      absl::StrSplit(ReadWhole(TENURE_SOURCE_DIR "/docs/operate/backup.md") +
-                         ReadWhole(TENURE_SOURCE_DIR "/docs/internals/formats.md"),
-                     "```sh\n");
-  ASSERT_EQ(parts.size(), 7u) << "this test runs six blocks";
   Cluster cluster({.assert_new = false, .data = Path("")});
-  const auto run = [&](std::size_t block) {
+  const auto run = [&](const std::string& name) {
     Result result =
         Shell(absl::StrReplaceAll(
-                  parts[block + 1].substr(0, parts[block + 1].find("```")),
+                  manual::Block(name),
                   {{"/var/lib/tenure", cluster.data(0)},
                    {"n1=10.0.0.1:7400,n2=10.0.0.2:7400,n3=10.0.0.3:7400", ListOf(cluster)},
                    {"--endpoints=10.0.0.1:7400", "--endpoints=" + cluster.address(0)}}),
               cluster.endpoints());
-    EXPECT_EQ(result.status, 0) << parts[block + 1] << result.err;
+    EXPECT_EQ(result.status, 0) << name << ": " << result.err;
     return result;
   };
-  run(4);
+  run("backup_init_cluster");
   const std::string old_id = cluster.Status()["cluster"];
   Once(cluster.endpoints(), "before", "first");
   Process holder = Tenure({"lock", "held", "--", "sh", "-c", "echo held; cat"}, cluster.endpoints(),
                           {.input_stays_open = true});
   ASSERT_TRUE(holder.AwaitOut("held"));
-  const Result taken = run(0);
+  const Result taken = run("backup_to_file");
   EXPECT_THAT(taken.out,
               AllOf(IsOneLine(), HasSubstr("Wrote monday.backup: 1 key"), HasSubstr(old_id)));
   EXPECT_THAT(taken.err, HasSubstr("(100 %)"));
   EXPECT_EQ(fs::status(Path("monday.backup")).permissions(), fs::perms{0600});
-  run(1);
-  EXPECT_THAT(run(2).out, HasSubstr("The backup is intact: 1 key"));
-  run(5);
+  run("backup_to_pipe");
+  EXPECT_THAT(run("backup_check_file").out, HasSubstr("The backup is intact: 1 key"));
+  run("backup_verify_checksum");
   Once(cluster.endpoints(), "after", "first");
   const std::int64_t old_token = TokenOf(cluster, "x");
 
   for (const int i : cluster.AllBut(-1)) cluster.member(i).Kill();
   for (const int i : cluster.AllBut(-1)) fs::rename(cluster.data(i), cluster.data(i) + ".old");
-  EXPECT_THAT(run(3).err, AllOf(HasSubstr("checked"), HasSubstr("stored")));
+  EXPECT_THAT(run("backup_restore_member").err, AllOf(HasSubstr("checked"), HasSubstr("stored")));
   for (const int i : cluster.AllBut(-1)) cluster.Restart(i);
   AwaitHealthy(cluster);
   EXPECT_EQ(Once(cluster.endpoints(), "before", "second"), "first\n");
   EXPECT_EQ(holder.Wait().status, 76);
   EXPECT_EQ(RunTenure({"lock", "x", "--try", "--", "true"}, cluster.endpoints()).status, 75);
-  run(4);
+  run("backup_init_cluster");
   EXPECT_EQ(Once(cluster.endpoints(), "after", "second"), "second\n");
   EXPECT_GT(TokenOf(cluster, "x"), old_token);
   EXPECT_THAT(RunTenure({"history"}, cluster.endpoints()).out,

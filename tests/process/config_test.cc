@@ -6,7 +6,6 @@
 #include <string>
 #include <vector>
 
-#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
 #include "absl/strings/strip.h"
@@ -14,6 +13,7 @@
 #include "config/settings.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
+#include "tests/manual/block.h"
 #include "tests/process/cluster.h"
 #include "tests/support/matchers.h"
 #include "tests/support/reserved_ports.h"
@@ -30,15 +30,6 @@ class ConfigTest : public ::testing::Test {
     std::ostringstream page;
     page << std::ifstream(TENURE_SOURCE_DIR "/docs/reference/configuration.md").rdbuf();
     return page.str();
-  }
-  // The page's code blocks in `language`.
-  static std::vector<std::string> Blocks(const std::string& language) {
-    std::vector<std::string> blocks;
-    const std::string page = Page();
-    for (absl::string_view part : absl::StrSplit(page, "```")) {
-      if (absl::ConsumePrefix(&part, language + "\n")) blocks.emplace_back(part);
-    }
-    return blocks;
   }
   // The lines of a printed configuration, without their comments.
   static std::vector<std::string> WithoutSources(const std::string& printed) {
@@ -139,9 +130,9 @@ TEST_F(ConfigTest, ShowConfigRefusesWhatAStartRefuses) {
 }
 
 TEST_F(ConfigTest, ExamplesOfTheManualPrintWhatItShows) {
-  std::ofstream(scratch_ / "tenure.conf") << Blocks("ini").at(0);
-  ASSERT_FALSE(Blocks("console").empty());
-  for (const std::string& block : Blocks("console")) {
+  std::ofstream(scratch_ / "tenure.conf") << manual::Block("config_example_file");
+  for (const char* name : {"config_misspelt_key", "config_show_sources"}) {
+    const std::string block = manual::Block(name);
     const std::size_t end = block.find('\n');
     EXPECT_EQ(Shell("exec 2>&1 && " + block.substr(2, end - 2)).out, block.substr(end + 1));
   }
@@ -158,9 +149,11 @@ TEST_F(ConfigTest, TablesOfTheManualHaveExactlyTheSettingsAndTheirDefaults) {
     expected.push_back(
         absl::StrCat("`", setting.name, "` ", value.empty() ? "" : "`" + value + "`"));
   }
-  const std::string page = Page();
-  for (const absl::string_view line : absl::StrSplit(page.substr(page.find("## Settings")), '\n')) {
-    if (!absl::StartsWith(line, "| `")) continue;
+  // A setting's row has its key, its default if there is one, and a description.
+  const auto is_setting = ::testing::MatchesRegex("[|] `[a-z0-9-]+` [|]( `[^`]*`)? [|] .*");
+  const std::vector<std::string> lines = absl::StrSplit(Page(), '\n');
+  for (const std::string& line : lines) {
+    if (!::testing::Value(line, is_setting)) continue;
     const std::vector<absl::string_view> cells = absl::StrSplit(line, '|');
     found.push_back(absl::StrCat(absl::StripAsciiWhitespace(cells.at(1)), " ",
                                  absl::StripAsciiWhitespace(cells.at(2))));

@@ -12,7 +12,6 @@
 #include <filesystem>
 #include <fstream>
 #include <memory>
-#include <sstream>
 #include <string>
 #include <vector>
 
@@ -22,6 +21,7 @@
 #include "gmock/gmock.h"
 #include "tenure/start_member.h"
 #include "tests/cli/serve/health/notify_socket.h"
+#include "tests/manual/block.h"
 #include "tests/process/cluster.h"
 #include "tests/support/certificates.h"
 #include "tests/support/missing.h"
@@ -335,10 +335,7 @@ TEST_F(HealthTest, WrongOrTakenAddressAndPipedKeyEndTheStartWithAdvice) {
 }
 
 TEST_F(HealthTest, CommandsOfManualWork) {
-  std::ostringstream page;
-  page << std::ifstream(TENURE_SOURCE_DIR "/docs/operate/health.md").rdbuf();
-  const std::size_t begin = page.str().find("```sh\n") + 6;
-  const std::string block = page.str().substr(begin, page.str().find("```", begin) - begin);
+  const std::string block = manual::Block("health_curl_probes");
   Process member =
       Tenure({"serve", "--listen=" + Address(0)}, "", {.environment = {"TENURE_HTTP=127.0.0.1:0"}});
   const std::string url = UrlOf(member);

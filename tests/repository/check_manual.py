@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""Checks the links of all Markdown files, the pages that source files name, the index, and that code has tests.
+"""Checks the links of all Markdown files, the pages that source files name, the index, and that blocks have tests.
 
     tests/repository/check_manual.py [TREE]
 """
@@ -11,8 +11,11 @@ import subprocess
 import sys
 from pathlib import Path
 
-BLOCK = re.compile(r'^ *```(\w*)\n.*?^ *```$', re.M | re.S)
+BLOCK = re.compile(r'^ *```([^\n]*)\n.*?^ *``` *$', re.M | re.S)
+FENCE = re.compile(r'(\w*)(?: name=([a-z][a-z0-9]*(?:_[a-z0-9]+)+))?')
 RUNNABLE = {'bash', 'c', 'console', 'cpp', 'crontab', 'python', 'sh', 'sql'}
+COMMENT = re.compile(r'(^|\s)(//|# ).*')
+EXTRACTOR = Path('tests/manual/block.sh')  # its messages have a name as an example
 # docs/PAGE.md#anchor, (docs/PAGE.md, Heading), or docs/PAGE.md (Heading)
 MENTION = re.compile(r'(?<![\w./-])(docs/[\w/]+\.md)(?:#([\w-]+)|(?:, | \()([A-Z][^)\n]*)\))?')
 
@@ -43,41 +46,59 @@ def check_links(file):
         yield from check_target(file, Path(path), anchor or anchor_of(heading))
 
 
-def reads(test, page):
-    """Whether the test's code names the page, or includes a file that the build writes from it."""
-    code = re.sub(r'^ *(//|# ).*', '', test.read_text(), flags=re.M)
-    if re.search(rf'\b{page.stem}(\.md|_\d+\.inc)|\b{page.parent.name}/{page.stem}\b', code):
-        return True
-    return '_of_the_page.h"' in code and page.name in (test.parent / 'CMakeLists.txt').read_text()
-
-
-def check_pages():
+def check_index(pages):
     index = Path('docs/README.md').read_text()
-    listed = collections.Counter()
-    for line in Path('tests/manual/blocks.txt').read_text().splitlines():
-        if line and not line.startswith('#'):
-            page, language, count, test = line.split(maxsplit=3)
-            listed[page, language] += int(count)
-            if not Path(test).exists():
-                yield f'tests/manual/blocks.txt: there is no {test}'
-            elif not reads(Path(test), Path(page)):
-                yield f'tests/manual/blocks.txt: {test} does not read {page}'
-    found = collections.Counter()
-    for page in [Path('README.md'), *Path('docs').rglob('*.md')]:
-        if page.name != 'README.md' and not re.search(rf'^- \[.*\]\({page.relative_to("docs")}\)', index, re.M):
-            yield f'docs/README.md does not list {page}'
-        for language in BLOCK.findall(page.read_text()):
-            found[str(page), language] += language in RUNNABLE
-            if not language:
-                yield f'{page}: a block of code has no language'
-    for page, language in sorted((found - listed) + (listed - found)):
-        yield (f'{page} has {found[page, language]} blocks of {language}, '
-               f'and tests/manual/blocks.txt names tests for {listed[page, language]}')
+    for page in pages:
+        if page.parts[0] == 'docs' and page.name != 'README.md':
+            if not re.search(rf'^- \[.*\]\({page.relative_to("docs")}\)', index, re.M):
+                yield f'docs/README.md does not list {page}'
+
+
+def words_of_tests(files):
+    """Leaves out comments, and the CMake files, which only provide a block."""
+    words = set()
+    for file in files:
+        if file.parts[0] == '.ci' or (file.parts[0] == 'tests' and file.suffix in ('.cc', '.h', '.py', '.sh')):
+            words.update(re.findall(r'\w+', COMMENT.sub('', file.read_text(errors='replace'))))
+    return words
+
+
+def check_fence(page, fence):
+    parts = FENCE.fullmatch(fence)
+    if not parts:
+        yield f'{page}: write the fence "{fence}" as "LANGUAGE" or "LANGUAGE name=two_or_more_words"'
+    elif page.parts[0] in ('README.md', 'docs'):
+        language, name = parts.groups()
+        if not language:
+            yield f'{page}: a block of code has no language'
+        elif language in RUNNABLE and not name:
+            yield f'{page}: a block of {language} has no name; add name=... to its fence, and run it in a test'
+
+
+def check_blocks(pages, tested):
+    places = collections.defaultdict(list)
+    for page in pages:
+        for fence in BLOCK.findall(page.read_text()):
+            yield from check_fence(page, fence)
+            if name := fence.partition(' name=')[2]:
+                places[name].append(str(page))
+    for name, where in places.items():
+        if len(where) > 1:
+            yield f'several blocks have the name {name}: {", ".join(where)}'
+        if name not in tested:
+            yield f'{where[0]}: no test names the block {name}'
+
+
+def check_tree():
+    listed = subprocess.check_output(['git', 'ls-files', '-co', '--exclude-standard'], text=True).splitlines()
+    files = [file for file in map(Path, listed) if file.is_file() and not file.name.startswith('check_manual')]
+    pages = [file for file in files if file.suffix == '.md']
+    for file in files:
+        yield from check_links(file)
+    yield from check_index(pages)
+    yield from check_blocks(pages, words_of_tests(file for file in files if file != EXTRACTOR))
 
 
 if __name__ == '__main__':
     os.chdir(sys.argv[1] if sys.argv[1:] else Path(__file__).resolve().parents[2])
-    files = map(Path, subprocess.check_output(['git', 'ls-files', '-co', '--exclude-standard'], text=True).splitlines())
-    faults = [fault for file in files if file.is_file() and not file.name.startswith('check_manual')
-              for fault in check_links(file)] + list(check_pages())
-    sys.exit('\n'.join(faults) or 0)
+    sys.exit('\n'.join(check_tree()) or 0)

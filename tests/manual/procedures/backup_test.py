@@ -4,18 +4,10 @@
 """
 import signal
 
-from harness import PATIENCE, Cluster, Procedures, follows, main
+from harness import PATIENCE, Cluster, Procedures, main
 
 
 class BackupTest(Procedures):
-    def test_each_section_has_a_test(self):
-        self.assert_covered('docs/operate/backup.md', {
-            'Every night': ('manual/commands_test.py', 'test_cluster_with_tls_and_its_nightly_backup'),
-            'Embedded members': ('process/backup_test.cc', 'EmbeddedMembersAreRestoredThroughOneDirectory'),
-            'If a backup fails': ('backup/take_backup_test.cc', 'FailedBackupLeavesTheEarlierFileAndNothingElse'),
-            'If the file exists': ('backup/take_backup_test.cc', 'BackupOfAnotherClusterIsKeptUnderASecondName'),
-            'In C++': None})
-
     def begin_with_backup(self):
         """monday.backup lacks the outcome `late`."""
         cluster = self.begin()
@@ -23,7 +15,6 @@ class BackupTest(Procedures):
         cluster.runs('late')
         return cluster
 
-    @follows('Take a backup', 'Check a backup', 'Restore', 'Operations after the backup run again')
     def test_restore_ends_sessions_and_has_the_outcomes_of_the_backup(self):
         cluster = self.begin_with_backup()
         cluster.run('tenure restore --check monday.backup')
@@ -40,7 +31,6 @@ class BackupTest(Procedures):
         cluster.run(f'tenure restore --check monday.backup.{earlier}')
         self.assertRegex(cluster.run('tenure status'), 'data +since the cluster began empty.*\ndata +restored from')
 
-    @follows('Restore')
     def test_restore_is_undone_with_the_old_directories_at_new_addresses(self):
         cluster, hidden = self.begin_with_backup(), Cluster(self)
         hidden.data = cluster.restore('monday.backup')
@@ -59,7 +49,6 @@ class BackupTest(Procedures):
         cluster.replays('late')
         cluster.runs('new')
 
-    @follows('Old members and clients', 'Tokens')
     def test_restore_with_a_floor_waits_for_the_old_cluster_and_refuses_its_members(self):
         cluster = self.begin_with_backup()
         floor = 2 * self.holder.token
@@ -78,7 +67,6 @@ class BackupTest(Procedures):
         self.assert_nothing_lost()
         cluster.runs('late')
 
-    @follows('Old members and clients')
     def test_one_of_three_restored_members_is_kept_and_a_pinned_client_needs_the_new_id(self):
         cluster = self.begin_with_backup()
         old = cluster.status()['cluster']
@@ -94,7 +82,6 @@ class BackupTest(Procedures):
         self.assertIn(old, cluster.attempt(f'tenure lock a --wait=2s --cluster-id={old} -- true')[1])
         cluster.run(f'tenure lock a --cluster-id={cluster.status()["cluster"]} -- true')
 
-    @follows('A cluster without disks')
     def test_members_in_memory_are_restored_through_one_directory(self):
         cluster = self.begin_with_backup()
         cluster.stop()

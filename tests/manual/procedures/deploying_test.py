@@ -11,7 +11,7 @@ import time
 from harness import PATIENCE, ROOT, main, processes
 from network import enter_namespaces
 from proxy import Proxy
-from service import PORT, SERVE, Deployments, Service, first_block
+from service import FORM_COMMANDS, PORT, SERVE, VARIABLES, Deployments, Service
 
 AWAITS_ORDER = 'wait for `tenure init --form`.*wrong if another set'
 ADDRESS_TAKEN = 'leads to another process'
@@ -232,10 +232,10 @@ class DeployingTest(Deployments):
         service.publish()
         for name, container in containers.items():
             service.variables, service.program = container['environment'], shlex.join(container['command'])
-            self.assertCountEqual(map('='.join, service.variables.items()), first_block('ini'))
+            self.assertCountEqual(map('='.join, service.variables.items()), VARIABLES)
             service.host_names[name] = container.get('hostname', '7f3a90')
             service.start(name)
-        for command in first_block('sh'):
+        for command in FORM_COMMANDS:
             service.run(service.inside('n1', f'{command} --timeout={PATIENCE}s'))
         service.logs_line('more', 'is a client')
         service.await_whole()

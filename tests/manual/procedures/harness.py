@@ -189,14 +189,6 @@ class FencedCounter:
         return True
 
 
-def follows(*sections):
-    """Names the sections of the page that a test follows."""
-    def mark(test):
-        test.sections = sections
-        return test
-    return mark
-
-
 class Procedures(unittest.TestCase):
     def setUp(self):
         self.folder = Path(self.enterContext(tempfile.TemporaryDirectory()))
@@ -232,13 +224,6 @@ class Procedures(unittest.TestCase):
 
     def assert_outage_ends_lease(self):
         self.assertEqual(self.holder.process.wait(PATIENCE), 76)
-
-    def assert_covered(self, page, elsewhere):
-        """`elsewhere` has the file and name of a section's test, or None if the section is no procedure."""
-        named = {section for test in vars(type(self)).values() for section in getattr(test, 'sections', ())}
-        self.assertCountEqual(re.findall(r'^###? (.*)', (ROOT / page).read_text(), re.M), [*named, *elsewhere])
-        for file, name in filter(None, elsewhere.values()):
-            self.assertTrue(name in (ROOT / 'tests' / file).read_text(), f'{file} has no test {name}')
 
 
 def main():

@@ -5,14 +5,10 @@
 import select
 import subprocess
 
-from harness import PATIENCE, Cluster, Procedures, follows, free_address, main, processes
+from harness import PATIENCE, Cluster, Procedures, free_address, main, processes
 
 
 class RecoveringTest(Procedures):
-    def test_each_section_has_a_test(self):
-        self.assert_covered('docs/operate/recovering.md', {'Split brain': (
-            'manual/procedures/runbook_test.py', 'test_floor_lifts_the_kept_cluster_above_the_other')})
-
     def begin_with_lagging_survivor(self):
         """Only n2 runs, and it lacks the outcome `late`."""
         cluster = self.begin()
@@ -22,7 +18,6 @@ class RecoveringTest(Procedures):
         cluster.start('n2')
         return cluster
 
-    @follows('Volumes that were not mounted', 'The status shows no leader')
     def test_majority_returns_with_its_volumes_and_all_data(self):
         cluster = self.begin_with_lagging_survivor()
         volumes = cluster.move_aside('n1', 'n3')
@@ -36,7 +31,6 @@ class RecoveringTest(Procedures):
         self.next_holder()
         cluster.replays('late')
 
-    @follows('The status shows a leader of your cluster')
     def test_volumes_that_were_missed_one_after_another_return_so(self):
         cluster, volumes = self.begin(), {}
         for name in cluster.addresses:
@@ -54,7 +48,6 @@ class RecoveringTest(Procedures):
         self.assert_nothing_lost()
         cluster.replays('late')
 
-    @follows('The status shows a cluster that has just begun empty')
     def test_existing_cluster_forms_no_new_one(self):
         cluster = self.begin()
         volumes = cluster.move_aside()
@@ -67,7 +60,6 @@ class RecoveringTest(Procedures):
         self.next_holder()
         cluster.replays('paid')
 
-    @follows('Quorum is lost')
     def test_advised_recovery_keeps_what_the_survivor_had(self):
         cluster = self.begin_with_lagging_survivor()
         cluster.move_aside('n1', 'n3')
@@ -79,7 +71,6 @@ class RecoveringTest(Procedures):
         cluster.runs('late')
         self.assertRegex(cluster.run('tenure status'), 'data +since the cluster began empty.*\ndata +recovered from')
 
-    @follows('After the recovery', 'If `recover` is refused')
     def test_recovery_needs_the_lost_names_and_others_join_or_are_removed(self):
         cluster = self.begin()
         self.assertIn('nothing has to be recovered', cluster.run('tenure member recover n2', status=64))
@@ -96,7 +87,6 @@ class RecoveringTest(Procedures):
         self.assertNotRegex(cluster.says(r'n3 +\S+ +follower'), r'(?m)^n1 ')
         self.assert_nothing_lost()
 
-    @follows('After the recovery', 'If `recover` is refused')
     def test_refusal_names_a_member_that_was_added_since(self):
         cluster = self.begin()
         cluster.stop('n3')
@@ -147,7 +137,6 @@ class RecoveringTest(Procedures):
             self.assertRegex(cluster.says(f'recovered without what {name} still holds', [name]), 'leader +none')
         return cluster, cluster.obey(cluster.says('n1 runs with data that the recovery lacks'), 'tenure status')
 
-    @follows('A member returns with newer data')
     def test_operator_keeps_the_recovered_cluster(self):
         cluster, _ = self.begin_with_choice()
         cluster.move_aside('n1', 'n3')
@@ -157,7 +146,6 @@ class RecoveringTest(Procedures):
         cluster.replays('new')
         cluster.runs('late')
 
-    @follows('A member returns with newer data')
     def test_operator_keeps_the_old_data(self):
         cluster, advice = self.begin_with_choice()
         self.assertIn('data moved aside', cluster.run('tenure member recover n1', status=64))
@@ -169,7 +157,6 @@ class RecoveringTest(Procedures):
         cluster.replays('late')
         cluster.runs('new')
 
-    @follows('Start over without data')
     def test_new_start_waits_for_the_holder_and_fails_a_list_that_spans_it(self):
         cluster = self.begin(Cluster(self, 1))
         for _ in range(5):  # A page has 1,000 keys, and is larger than a pipe.
@@ -184,7 +171,6 @@ class RecoveringTest(Procedures):
         self.assertEqual(listing.returncode, 69, complaint)
         self.assertIn('may be incomplete', complaint)
 
-    @follows('Damaged data')
     def test_damaged_member_changes_nothing_and_gets_the_state_again(self):
         cluster = self.begin()
         cluster.stop('n3')
@@ -198,7 +184,6 @@ class RecoveringTest(Procedures):
         cluster.await_whole()
         self.assert_nothing_lost()
 
-    @follows("Another cluster's data")
     def test_wrong_directories_cost_no_data(self):
         other = Cluster(self).form()
         other.stop()
@@ -219,7 +204,6 @@ class RecoveringTest(Procedures):
         self.next_holder()
         cluster.replays('paid')
 
-    @follows('After the recovery')
     def test_old_volumes_join_from_new_addresses(self):
         cluster = self.begin()
         cluster.run('tenure member transfer n2')  # so no other member has newer data
@@ -250,7 +234,6 @@ class RecoveringTest(Procedures):
         processes.until(lambda: cluster.log('n2').count('ignores a sender: "n1"') > 1, lambda: cluster.log('n2'))
         cluster.says(f'{recovered}, of n2, was recovered', ['n1'])
 
-    @follows('A forgotten data directory')
     def test_members_in_memory_get_their_directories_back_in_turn(self):
         cluster, directories = self.begin(), {}
         for name in cluster.addresses:
@@ -269,7 +252,6 @@ class RecoveringTest(Procedures):
         cluster.start()
         cluster.replays('late')
 
-    @follows('Clocks')
     def test_floor_raises_the_tokens_of_a_running_cluster_and_of_a_new_one(self):
         cluster = self.begin()
         floor = self.counter.fence = 2 * self.holder.token  # from a cluster whose clock was far ahead

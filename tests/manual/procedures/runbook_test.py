@@ -11,20 +11,10 @@ import subprocess
 import sys
 import time
 
-from harness import PATIENCE, Cluster, Holder, Procedures, follows, free_address, main, processes
+from harness import PATIENCE, Cluster, Holder, Procedures, free_address, main, processes
 
 
 class RunbookTest(Procedures):
-    def test_each_section_has_a_test(self):
-        self.assert_covered('docs/operate/runbook.md', {
-            'A certificate expires': (
-                'process/certificates_test.cc', 'LockStaysHeldWhileCertificatesAndAuthorityAreReplacedUnderLoad'),
-            'A member is down, and there is no leader': (
-                'member/upkeep/state_check_test.cc', 'LeaderThatDiffersStepsDownAndStaysDownWhenAnotherMemberLeaves'),
-            'A deployment hangs': (
-                'manual/procedures/deploying_test.py', 'test_green_set_waits_while_the_blue_one_serves')})
-
-    @follows('All members are down', 'There is no leader')
     def test_members_that_were_down_return_with_all_outcomes(self):
         cluster = self.begin()
         cluster.stop()
@@ -37,7 +27,6 @@ class RunbookTest(Procedures):
         cluster.await_whole()
         cluster.replays('paid')
 
-    @follows('There is no leader')
     def test_one_of_two_members_is_recovered_by_the_command_that_it_names(self):
         cluster = self.begin(Cluster(self, size=2))
         cluster.move_aside('n2')
@@ -46,7 +35,6 @@ class RunbookTest(Procedures):
         self.assert_lock_lost()
         cluster.replays('paid')
 
-    @follows('There is no leader')
     def test_members_form_their_cluster_once_their_lists_agree(self):
         self.cluster = cluster = Cluster(self)
         cluster.start('n1', 'n2')
@@ -59,7 +47,6 @@ class RunbookTest(Procedures):
         self.next_holder()
         cluster.runs('paid')
 
-    @follows('The leader grants nothing')
     def test_advised_init_ends_the_wait_of_a_new_cluster(self):
         cluster = self.begin()
         cluster.move_aside()
@@ -70,7 +57,6 @@ class RunbookTest(Procedures):
         self.next_holder()
         cluster.runs('paid')
 
-    @follows('All data is lost')
     def test_old_directories_return_through_a_backup(self):
         cluster, hidden = self.begin(), Cluster(self)
         hidden.data = cluster.move_aside()
@@ -86,7 +72,6 @@ class RunbookTest(Procedures):
         self.assert_lock_lost()
         cluster.replays('paid')
 
-    @follows('All data is lost')
     def test_members_in_memory_get_disks_one_after_another(self):
         cluster = Cluster(self)
         disks, cluster.data = cluster.data, {}
@@ -100,7 +85,6 @@ class RunbookTest(Procedures):
         cluster.start()
         cluster.replays('paid')
 
-    @follows('Two clusters serve')
     def test_floor_lifts_the_kept_cluster_above_the_other(self):
         cluster, kept = self.begin(), ('n1', 'n3')
         cluster.run(f'tenure member transfer n1 --timeout={PATIENCE}s')
@@ -131,7 +115,6 @@ class RunbookTest(Procedures):
         cluster.runs('other')
         self.assertIn('--revision-floor=REVISION', advice)
 
-    @follows('Two clusters serve')
     def test_endpoints_of_two_clusters_give_a_warning(self):
         cluster, other = self.begin(Cluster(self, 1)), Cluster(self, 1).form()
         both = f'--endpoints={cluster.endpoints()},{other.endpoints()}'
@@ -141,15 +124,12 @@ class RunbookTest(Procedures):
         processes.until(lambda: 'is skipped' in cluster.log('client'), lambda: "the client's warning")
         self.assert_nothing_lost()
 
-    @follows('There is no leader')
     def test_status_shows_the_outage_although_one_endpoint_has_another_leader(self):
         cluster, other = self.begin(), Cluster(self, 1).form()
         cluster.stop('n2', 'n3')
         cluster.says('a leader needs 2 of 3')
         cluster.run(f'tenure status --ready --endpoints={other.endpoints()},{cluster.endpoints()}', status=69)
 
-    @follows('States differ', 'A majority agrees, and there is a leader',
-             'The leader `sends no snapshot or backup` for more than 10 s', 'No majority agrees')
     def test_chosen_state_is_passed_on(self):
         """Nothing outside a member can make its state differ, so these members are healthy."""
         cluster = self.begin()
@@ -166,7 +146,6 @@ class RunbookTest(Procedures):
         cluster.await_whole()
         cluster.replays('paid')
 
-    @follows('A member is down')
     def test_advised_replacement_works_at_the_address_of_the_dead_member(self):
         cluster = self.begin()
         cluster.stop('n3')
@@ -179,7 +158,6 @@ class RunbookTest(Procedures):
         cluster.says('n1 does not answer.*gone for good')
         self.assert_nothing_lost()
 
-    @follows('A member fails or hangs')
     def test_removed_member_returns_by_the_command_that_it_names(self):
         cluster = self.begin()
         cluster.run('tenure member remove n3')
@@ -190,7 +168,6 @@ class RunbookTest(Procedures):
         cluster.await_whole()
         self.assert_nothing_lost()
 
-    @follows('A disk is nearly full')
     def test_member_moves_to_a_larger_disk_with_its_files(self):
         cluster = self.begin()
         cluster.data.update(cluster.move_aside('n3'))
@@ -199,7 +176,6 @@ class RunbookTest(Procedures):
         self.assertIn('resumes as', cluster.log('n3'))
         self.assert_nothing_lost()
 
-    @follows('A member fails or hangs')
     def test_member_starts_only_when_its_write_ahead_log_is_back(self):
         cluster = self.begin(Cluster(self, 1))
         aside = cluster.move_aside()['n1']
@@ -211,7 +187,6 @@ class RunbookTest(Procedures):
         self.next_holder()
         cluster.replays('paid')
 
-    @follows('A member fails or hangs')
     def test_sigterm_ends_a_member_that_is_opening_its_data(self):
         cluster = self.begin()
         cluster.stop('n3')
@@ -227,7 +202,6 @@ class RunbookTest(Procedures):
         cluster.await_whole()
         self.assert_nothing_lost()
 
-    @follows('A disk is nearly full')
     def test_members_outlast_a_file_that_leaves_no_room_for_a_snapshot(self):
         if 'TENURE_IN_NAMESPACE' not in os.environ:
             self.assertNotIn('CI', os.environ, 'this needs a mount namespace')
@@ -258,7 +232,6 @@ class RunbookTest(Procedures):
         cluster.says('(?m)^stored$', command='tenure once new -- echo stored')
         self.assertEqual([member.poll() for member in cluster.members.values()], [None] * 3)
 
-    @follows('Files are missing')
     def test_members_whose_files_were_deleted_give_a_backup_and_are_repaired(self):
         cluster = self.begin()
         cluster.data['n1'].rename(self.folder / 'moved')
@@ -279,7 +252,6 @@ class RunbookTest(Procedures):
         self.assert_lock_lost()
         cluster.replays('paid')
 
-    @follows('Files are missing')
     def test_two_members_whose_files_were_deleted_are_restored(self):
         cluster = self.begin(Cluster(self, size=2))
         for folder in cluster.data.values():
@@ -290,7 +262,6 @@ class RunbookTest(Procedures):
         self.assert_lock_lost()
         cluster.replays('paid')
 
-    @follows('Requests are refused')
     def test_operator_can_act_at_the_session_limit(self):
         cluster = self.begin()
         cluster.runs('wrong')
@@ -306,7 +277,6 @@ class RunbookTest(Procedures):
         cluster.replays('paid')
         cluster.runs('wrong')
 
-    @follows('A holder lost its lock')
     def test_history_shows_the_loss_of_a_holder_that_died(self):
         cluster, dead = self.begin(), self.holder
         dead.process.kill()
@@ -315,7 +285,6 @@ class RunbookTest(Procedures):
         self.assertRegex(history, rf'(?s)counter.*:{dead.process.pid}\b.*:{self.holder.process.pid}\b')
         cluster.replays('paid')
 
-    @follows('The cluster is slow')
     def test_transfer_waits_for_a_member_that_starts_late(self):
         cluster = self.begin()
         cluster.stop('n3')

@@ -5,16 +5,14 @@ import signal
 import tempfile
 import time
 
-from harness import ROOT, Cluster, Procedures, processes
+from harness import Cluster, Procedures, processes
+from manual import block  # harness has put its folder on the path
 from network import Network
 
-PAGE = (ROOT / 'docs/operate/deploying.md').read_text()
 PORT = 7400
 SERVE = 'tenure serve --spin=0'
-
-
-def first_block(language):
-    return re.search(f'```{language}\n(.*?)```', PAGE, re.S)[1].splitlines()
+VARIABLES = block('deploy_variables').splitlines()
+FORM_COMMANDS = block('deploy_form_cluster').splitlines()
 
 
 class Service(Cluster):
@@ -24,7 +22,7 @@ class Service(Cluster):
         """A variable that is None is left out."""
         super().__init__(test)
         self.program = 'replica'
-        self.variables = dict(line.split('=', 1) for line in first_block('ini'))
+        self.variables = dict(line.split('=', 1) for line in VARIABLES)
         self.variables.update(TENURE_TTL_MAX='10s', **variables)
         self.hosts, self.host_names = {}, {}
         for name in self.addresses:
@@ -69,7 +67,7 @@ class Service(Cluster):
     def form(self, flags=''):
         self.publish()
         self.start()
-        for command in first_block('sh'):
+        for command in FORM_COMMANDS:
             self.run(command)
         self.await_whole()
         return self
