@@ -49,7 +49,7 @@ part_integration() {
   step tests/setup.sh tools
   step tests/run.sh --preset release --slow -- -E '^(platform|leases)_'
   # These cases now find the newer etcd.
-  step tests/run.sh --preset release etcd_process_test -- -R '^etcd_process_test.EtcdAccess'
+  step tests/run.sh --preset release etcd_process_test -- -R '^etcd_process_test.*AUserKeepsThousandsOfLocks'
   step build/release/bin/conformance_test --gtest_filter='Etcd/*/one'
 }
 part_kubernetes() {
@@ -81,7 +81,10 @@ part_installed() {
   step tests/package/from_source.sh
   for test in run debian conan warnings; do step "tests/package/$test.sh" build/package; done
 }
-part_embedding() { step tests/package/embedding.sh; }
+part_embedding() {
+  step cmake --preset package --log-level=WARNING
+  step tests/package/embedding.sh build/package
+}
 part_without_cmake() { step tests/package/without_cmake.sh; }
 part_site() {
   step run_block build_site

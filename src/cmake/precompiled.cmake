@@ -4,7 +4,7 @@
 #   tenure_use_precompiled(<target>)
 #       The target's sources start with those headers. Without the option, it does nothing.
 #
-# Only the preset `trial` sets the option, because ccache does not cache such builds by default
+# Only the presets `trial` and `quick` set the option, because ccache does not cache such builds by default
 # (https://ccache.dev/manual/4.7.html#_precompiled_headers).
 
 function(tenure_use_precompiled target)

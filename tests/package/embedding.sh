@@ -12,19 +12,21 @@ trap 'rm -rf "$scratch"' EXIT
 . "$here/common.sh"
 compiler=$(command -v clang++ || echo "$compiler")
 
-# ccache sees the same commands in the two builds below, so their common files are compiled once.
+# ccache sees the same commands in all builds below, so their common files are compiled once.
 export CCACHE_BASEDIR=$scratch CCACHE_NOHASHDIR=1
+mkdir "$scratch/app"
+ln -s "$here/../.." "$scratch/app/tenure"
+like_others=(-G Ninja -DCMAKE_BUILD_TYPE=Debug -DCMAKE_CXX_FLAGS_DEBUG=-g0 -DCMAKE_CXX_FLAGS=-Wconversion
+  -DCMAKE_CXX_VISIBILITY_PRESET=default "-DCMAKE_CXX_COMPILER=$compiler" "-DCMAKE_CXX_COMPILER_LAUNCHER=$launcher"
+  "-DCMAKE_EXE_LINKER_FLAGS=$fast_link")
 configure() {  # directory, extra CMake arguments...
-  quietly cmake -S "$here/embedding" -B "$scratch/$1" -G Ninja "-DTENURE_SOURCE=$here/../.." \
-    -DCMAKE_BUILD_TYPE=Debug -DCMAKE_CXX_FLAGS_DEBUG=-g0 -DCMAKE_CXX_FLAGS=-Wconversion \
-    "-DCMAKE_CXX_COMPILER=$compiler" "-DCMAKE_CXX_COMPILER_LAUNCHER=$launcher" \
-    "-DCMAKE_EXE_LINKER_FLAGS=$fast_link" \
+  quietly cmake -S "$here/embedding" -B "$scratch/$1" "${like_others[@]}" "-DTENURE_SOURCE=$scratch/app/tenure" \
     "-DEMBEDDING_MAKES_GRPC=$grpc" -DCMAKE_DISABLE_FIND_PACKAGE_gRPC=ON "${@:2}"
 }
 
 # An embedding project must not get the tests, benchmarks, examples or the program. It must not get -Werror either,
 # because it may enable more warnings than Tenure does.
-configure build -DCMAKE_CXX_VISIBILITY_PRESET=default
+configure build
 targets=$(ninja -C "$scratch/build" -t targets all)
 grep -q '^core:' <<<"$targets" || fail "an embedding project has no tenure::tenure"
 if [ "$grpc" = ON ]; then
@@ -43,6 +45,7 @@ core_only "$scratch/build/core"
 if find "$scratch/build/_deps" -name '*.o' | grep -E 'testing|grpc|http2|streams|sqlite|\.cc\.o$'; then
   fail "a project that links tenure::tenure alone compiles these"
 fi
+if find "$scratch/build/CMakeFiles" -name Unity | grep .; then fail "the project's own targets get a unity build"; fi
 if [ "$grpc" = ON ]; then
   quietly ninja -C "$scratch/build" everything
   "$scratch/build/everything"
@@ -74,13 +77,11 @@ quietly cmake --install "$scratch/build" --prefix "$scratch/prefix"
 if find "$scratch/prefix" -type f 2>/dev/null | grep .; then fail "TENURE_INSTALL=OFF installs the files above"; fi
 
 echo "The manual's example of FetchContent"
-mkdir "$scratch/app"
-ln -s "$here/../.." "$scratch/app/tenure"
 cp "$here/../../examples/first_lock.cc" "$scratch/app/main.cc"
 "$here/../manual/block.sh" embed_with_fetch_content >"$scratch/app/CMakeLists.txt"
-quietly cmake -S "$scratch/app" -B "$scratch/app/build" -G Ninja "-DCMAKE_CXX_COMPILER=$compiler"
-quietly ninja -C "$scratch/app/build"
-TENURE_CLUSTER=memory: "$scratch/app/build/app"
+quietly cmake -S "$scratch/app" -B "$scratch/example" "${like_others[@]}"
+quietly ninja -C "$scratch/example"
+TENURE_CLUSTER=memory: "$scratch/example/app"
 
 echo "Shared libraries, in a project that hides its symbols"
 configure shared -DBUILD_SHARED_LIBS=ON -DCMAKE_CXX_VISIBILITY_PRESET=hidden -DCMAKE_VISIBILITY_INLINES_HIDDEN=ON

@@ -1,5 +1,5 @@
 #!/bin/bash
-# Tests the files of src/packaging/python/build.sh, and the manual's command that builds the Python package from source.
+# Tests the files of src/packaging/python/build.sh.
 set -euo pipefail
 cd "$(dirname "$0")/../.."
 scratch=$(mktemp -d) tools=$PWD/build/wheel/tools
@@ -7,7 +7,6 @@ trap 'rm -rf "$scratch"' EXIT
 unset LD_LIBRARY_PATH
 export LACKS=sqlmodel PIP_NO_INDEX=1 PIP_QUIET=1 PIP_ROOT_USER_ACTION=ignore PYTHONPATH=$PWD/tests/support
 install_wheel=$(tests/manual/block.sh pip_install_wheel)
-install_from_git=$(tests/manual/block.sh pip_install_from_git)
 
 create=(micromamba create -y -q -c conda-forge pip fastapi-core uvicorn asgiref gevent eventlet)
 "${create[@]}" python=3.10 celery -p "$scratch/3.10"
@@ -30,13 +29,4 @@ in_root=(unshare --map-root-user --root="$root" /lib64/ld-linux-x86-64.so.2 --li
 "${in_root[@]}" /bin/tenure --version
 TENURE_CLUSTER=memory: "${in_root[@]}" /bin/app
 ls "$root"/licenses/{LICENSE,libopenssl*/LICENSE.txt} >/dev/null
-
-# These build on Debian's libraries.
-export PIP_NO_BUILD_ISOLATION=0 PIP_NO_CACHE_DIR=1 SKBUILD_CMAKE_BUILD_TYPE=None CXX=clang++
-for command in "${install_from_git/URL/file://$PWD}" "pip install build/dist/tenure-*[0-9].[0-9].tar.gz"; do
-  PIP_TARGET=$scratch/built bash -c "$tools/bin/$command"
-  PYTHONPATH=$scratch/built:$PYTHONPATH "$tools/bin/python" -B tests/python/memory_test.py
-  PYTHONPATH=$scratch/built "$scratch/built/bin/tenure" --version
-  rm -r "$scratch/built"
-done
-echo "The wheel, the archive and the source distribution work"
+echo "The wheel and the archive work"

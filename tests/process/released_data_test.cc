@@ -58,7 +58,7 @@ TEST_P(ReleasedDataTest, OutcomesAreReplayedAndTokensRise) {
 }
 INSTANTIATE_TEST_SUITE_P(Releases, ReleasedDataTest,
                          ::testing::Values("ff9c2bd", "e97468a", "16244d8e", "0df26f51", "e452658c",
-                                           "e452658c_restarted"),
+                                           "e452658c_restarted", "3bd4a8c1"),
                          NameOfFile);
 
 using ReleasedBackupTest = ReleasedFileTest;
@@ -78,7 +78,8 @@ TEST_P(ReleasedBackupTest, RestoreKeepsOutcomesLimitsQuotasAndHistory) {
   EXPECT_THAT(RunTenure({"history", "led"}, address_).out, ::testing::HasSubstr("granted"));
 }
 INSTANTIATE_TEST_SUITE_P(Releases, ReleasedBackupTest,
-                         ::testing::Values("format_1", "16244d8e", "0df26f51", "e452658c"),
+                         ::testing::Values("format_1", "16244d8e", "0df26f51", "e452658c",
+                                           "3bd4a8c1"),
                          NameOfFile);
 
 }  // namespace

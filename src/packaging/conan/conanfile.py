@@ -104,9 +104,6 @@ class TenureRecipe(ConanFile):
             "TENURE_BUILD_TESTS": False,
             "TENURE_BUILD_BENCH": False,
             "TENURE_BUILD_EXAMPLES": False,
-            # Each layer is one translation unit, as in the presets.
-            "CMAKE_UNITY_BUILD": True,
-            "CMAKE_UNITY_BUILD_BATCH_SIZE": 0,
         })
         toolchain.generate()
 

@@ -12,7 +12,7 @@ from processes import PATIENCE
 
 HERE = pathlib.Path(__file__).resolve().parent
 ROOT = HERE.parents[2]
-COMMITS = {'0.3.0': '0df26f51', '0.4.0': 'e452658c'}
+COMMITS = {'0.3.0': '0df26f51', '0.4.0': 'e452658c', '0.5.0': '3bd4a8c1'}
 
 
 class Released(OnCluster):
@@ -50,19 +50,24 @@ class Released(OnCluster):
             self.assert_both_directions('plain', release)
 
     def test_types_and_methods(self):
-        self.assert_both_directions('typed', '0.4.0')
+        for release in '0.4.0', '0.5.0':
+            self.assert_both_directions('typed', release)
 
     def test_empty_list_in_the_place_of_a_default(self):
         self.assert_replay('emptied', writer='0.4.0', reader='current')
+        self.assert_both_directions('emptied', '0.5.0')
 
     @needs('pydantic_core')
     def test_models(self):
-        self.assert_both_directions('models', '0.4.0')
+        for release in '0.4.0', '0.5.0':
+            self.assert_both_directions('models', release)
 
     @needs('sqlmodel')
     def test_rows_whose_fields_are_loaded(self):
-        self.assert_both_directions('rows', '0.4.0')
+        for release in '0.4.0', '0.5.0':
+            self.assert_both_directions('rows', release)
         self.assert_replay('rows_with_none', writer='0.4.0', reader='current')
+        self.assert_both_directions('rows_with_none', '0.5.0')
 
 
 unittest.main()
