@@ -3,7 +3,6 @@
 #
 #   tests/mutants/run.sh                 all mutants
 #   tests/mutants/run.sh NAME...         the mutants whose names contain NAME
-#   tests/mutants/run.sh --part K/N      every Nth mutant, from the Kth on
 #   tests/mutants/run.sh --list          only prints the names of the chosen mutants
 #
 # A patch begins with lines that describe the bug and name the tests that must catch it:
@@ -18,12 +17,11 @@ set -uo pipefail
 cd "$(dirname "$0")/../.." || exit 1
 root=$PWD
 
-part=1/1 list= chosen=()
+list= chosen=()
 while [ $# -gt 0 ]; do
   case $1 in
-    --part) part=${2:-}; shift ;;
     --list) list=1 ;;
-    --help|-h) sed -n '2,16s/^# \{0,1\}//p' "$0"; exit 0 ;;
+    --help|-h) sed -n '2,15s/^# \{0,1\}//p' "$0"; exit 0 ;;
     -*) echo "tests/mutants/run.sh: unknown option '$1'; see --help" >&2; exit 64 ;;
     *) chosen+=("$1") ;;
   esac
@@ -31,14 +29,13 @@ while [ $# -gt 0 ]; do
 done
 
 all=(tests/mutants/*.patch)
-[[ $part =~ ^[1-9][0-9]*/[1-9][0-9]*$ ]] || { echo "tests/mutants/run.sh: give --part as K/N, such as 1/12" >&2; exit 64; }
 patches=()
 if [ ${#chosen[@]} -gt 0 ]; then
   for name in "${chosen[@]}"; do
     for patch in "${all[@]}"; do [[ $patch != *"$name"* ]] || patches+=("$patch"); done
   done
 else
-  for ((i = ${part%/*} - 1; i < ${#all[@]}; i += ${part#*/})); do patches+=("${all[i]}"); done
+  patches=("${all[@]}")
 fi
 [ ${#patches[@]} -gt 0 ] || { echo "tests/mutants/run.sh: no such mutant; see --list" >&2; exit 64; }
 [ -z "$list" ] || { basename -s .patch "${patches[@]}"; exit 0; }
