@@ -20,6 +20,7 @@
 #include "base/host_port.h"
 #include "gmock/gmock.h"
 #include "tenure/start_member.h"
+#include "tenure/tenure.h"
 #include "tests/cli/serve/health/notify_socket.h"
 #include "tests/manual/block.h"
 #include "tests/process/cluster.h"

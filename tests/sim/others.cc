@@ -6,6 +6,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "tenure/semaphore.h"
+#include "tests/sim/clients.h"
 
 namespace tenure::sim {
 namespace {
