@@ -9,7 +9,7 @@ trap 'rm -rf "$build"' EXIT
 units() {  # CMAKE_ARGUMENT...
   cmake "$@" -B "$build/tree" -DCMAKE_EXPORT_COMPILE_COMMANDS=ON >/dev/null
   for target in tenure_member member_test; do
-    grep -cE "\"command\".* -o [^ ]*/$target[.]dir/" "$build/tree/compile_commands.json"
+    grep -cE "\"command\".* -o [^ ]*/${target}[.]dir/" "$build/tree/compile_commands.json"
   done | paste -s
   rm -r "$build/tree"
 }
