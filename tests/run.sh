@@ -96,7 +96,9 @@ run_tests() {  # LABEL JOBS CTEST_ARGUMENT...
   ctest_pid=
 }
 run_tests cpu "$(nproc)" "$@"
-run_tests clock $((2 * $(nproc))) "$@"
+# With these numbers, the cores are idle for a third of the time or more.
+if [[ $preset = [at]san ]]; then per_core=2; else per_core=3; fi
+run_tests clock $((per_core * $(nproc))) "$@"
 
 # The last test's processes may need a moment to exit.
 for _ in {1..100}; do

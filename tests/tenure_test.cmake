@@ -17,7 +17,7 @@
 # Both kinds take these options:
 #       MAIN               It runs in the preset `trial`, where all other tests are slow.
 #       CLOCK              It needs the real clock, for example for leases or elections, and mostly waits.
-#       PROCESS            Like CLOCK, for a test that starts several processes. It is slow with a sanitizer.
+#       PROCESS            Like CLOCK, for a test that starts several processes. It counts as two, and is slow with a sanitizer.
 #       RUN_SERIAL         It runs alone. That is for a test that needs the real clock and also computes or compiles.
 #       TIMEOUT <seconds>  For each process, if the default of 600 is too short.
 #
@@ -52,6 +52,8 @@ macro(_tenure_read_test_options)
   set(properties TIMEOUT ${TEST_TIMEOUT})
   if(TEST_RUN_SERIAL)
     list(APPEND properties RUN_SERIAL ON)
+  elseif(TEST_PROCESS)
+    list(APPEND properties PROCESSORS 2)
   elseif(TEST_SHARDS)
     # Shards are long, so they start first.
     list(APPEND properties COST 30)

@@ -38,18 +38,18 @@ endif()
 
 if(TARGET tenure_program AND TENURE_INSTALL AND NOT TENURE_SANITIZE)
   tenure_script_test(manual_scripts.tutorial COMMAND bash tutorial.sh ${PROJECT_BINARY_DIR}
-    DEPS installed_targets CLOCK RUN_SERIAL SLOW TIMEOUT 1200)
+    DEPS installed_targets PROCESS RUN_SERIAL SLOW TIMEOUT 1200)
   tenure_script_test(manual_scripts.commands COMMAND python3 -B commands_test.py ${PROJECT_BINARY_DIR}/bin
-    DEPS installed_targets CLOCK SLOW)
+    DEPS installed_targets PROCESS SLOW)
 endif()
 
 if(TARGET tenure_program AND NOT TENURE_SANITIZE)
   foreach(page backup recovering runbook)
     tenure_script_test(manual_scripts.${page} COMMAND python3 -B procedures/${page}_test.py ${PROJECT_BINARY_DIR}/bin
-      DEPS tenure_program CLOCK SLOW TIMEOUT 1200)
+      DEPS tenure_program PROCESS SLOW TIMEOUT 1200)
   endforeach()
   if(TARGET replica_program)
     tenure_script_test(manual_scripts.deploying COMMAND python3 -B procedures/deploying_test.py ${PROJECT_BINARY_DIR}/bin
-      DEPS tenure_program replica_program CLOCK SLOW TIMEOUT 1200)
+      DEPS tenure_program replica_program PROCESS SLOW TIMEOUT 1200)
   endif()
 endif()

@@ -9,5 +9,5 @@ tenure_test(thread_limit_test SOURCES thread_limit_test.cc
   DEPS process_harness tenure::all ${CMAKE_DL_LIBS} PROCESS)
 if(TENURE_BUILD_GRPC AND TENURE_BUILD_SQLITE AND NOT TENURE_SANITIZE)
   tenure_script_test(network_scripts.dns COMMAND python3 -B dns_test.py ${PROJECT_BINARY_DIR}/bin
-    DEPS tenure_program CLOCK SLOW)
+    DEPS tenure_program PROCESS SLOW)
 endif()

@@ -13,9 +13,9 @@ if(TARGET tenure_k8s_curl)
   add_executable(lease_holder EXCLUDE_FROM_ALL lease_holder.cc)
   target_link_libraries(lease_holder PRIVATE tenure::k8s)
   add_dependencies(leases_test replica_program lease_holder)
-  tenure_script_test(leases_test.libcurl_on_openssl DEPS leases_test CLOCK SLOW
+  tenure_script_test(leases_test.libcurl_on_openssl DEPS leases_test PROCESS SLOW
     COMMAND bash with_libcurl.sh /usr/lib/${CMAKE_LIBRARY_ARCHITECTURE}/libcurl.so.4 $<TARGET_FILE:leases_test>)
-  tenure_script_test(leases_test.old_libcurl DEPS leases_test CLOCK SLOW
+  tenure_script_test(leases_test.old_libcurl DEPS leases_test PROCESS SLOW
     COMMAND bash with_libcurl.sh ${PROJECT_SOURCE_DIR}/build/tools/old_curl/lib/libcurl.so.4 $<TARGET_FILE:leases_test>
       --gtest_filter=Curl*:*Host*:*File*)
 endif()

@@ -3,7 +3,7 @@ if(NOT TARGET tenure::c OR NOT TARGET tenure_program)
   return()
 endif()
 function(postgres_test name)
-  tenure_script_test(postgres_scripts.${name} COMMAND /usr/bin/python3 -B ${name}_test.py CLOCK
+  tenure_script_test(postgres_scripts.${name} COMMAND /usr/bin/python3 -B ${name}_test.py PROCESS
     DEPS tenure_part_c tenure_program ${ARGN}
     ENVIRONMENT LD_LIBRARY_PATH=${PROJECT_BINARY_DIR}/lib PROGRAMS=${PROJECT_BINARY_DIR}/bin
       PYTHONPATH=${PROJECT_SOURCE_DIR}/src/python:${PROJECT_SOURCE_DIR}/tests/support:${PROJECT_SOURCE_DIR}/tests/python)
