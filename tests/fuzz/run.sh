@@ -1,5 +1,5 @@
 #!/bin/bash
-# Feeds random input to every parser, under the address sanitizer.
+# Feeds random input to every parser, under the address sanitizer. One fuzzer runs on each core.
 #
 #   tests/fuzz/run.sh                  uses a fixed seed
 #   tests/fuzz/run.sh --minutes=60     tries new input for this long, starting from the corpus of earlier runs
@@ -20,12 +20,16 @@ mapfile -t targets < <(env -u TENURE_FUZZ "${fuzz[@]}")
 [ ${#targets[@]} -gt 0 ] || exit 1
 
 scratch=$(mktemp -d)
-trap 'rm -rf "$scratch"' EXIT
-failed=0
-for target in "${targets[@]}"; do
+# A job in the background ignores Ctrl-C.
+trap 'for job in $(jobs -rp); do pkill -P "$job"; done; wait; rm -rf "$scratch"' EXIT
+jobs=$(nproc)
+((jobs <= ${#targets[@]})) || jobs=${#targets[@]}
+
+run_fuzzer() {
+  local target=$1
   if [ -n "$minutes" ]; then
     corpus=build/fuzz/$target
-    budget=(-max_total_time=$((minutes * 60 / ${#targets[@]})))
+    budget=(-max_total_time=$((minutes * 60 * jobs / ${#targets[@]})))
   else
     corpus=$scratch/$target
     # With these counts, each target takes a few seconds.
@@ -40,12 +44,17 @@ for target in "${targets[@]}"; do
   fi
   mkdir -p "$corpus" build/fuzz
   if TENURE_FUZZ=$target "${fuzz[@]}" "${budget[@]}" -max_len=4096 -timeout=20 -rss_limit_mb=2048 -verbosity=0 \
-      "-artifact_prefix=build/fuzz/$target-" "$corpus" >"$scratch/log" 2>&1; then
+      "-artifact_prefix=build/fuzz/$target-" "$corpus" >"$scratch/$target.log" 2>&1; then
     echo "ok      $target"
   else
-    failed=1
-    cat "$scratch/log"
+    touch "$scratch/failed"
+    cat "$scratch/$target.log"
     echo "FAILED: $target; to repeat: TENURE_FUZZ=$target ${fuzz[*]} FILE, with the FILE named above"
   fi
+}
+for target in "${targets[@]}"; do
+  while [ "$(jobs -rp | wc -l)" -ge "$jobs" ]; do wait -n; done
+  run_fuzzer "$target" &
 done
-exit $failed
+wait
+[ ! -e "$scratch/failed" ]
