@@ -20,8 +20,12 @@ mapfile -t targets < <(env -u TENURE_FUZZ "${fuzz[@]}")
 [ ${#targets[@]} -gt 0 ] || exit 1
 
 scratch=$(mktemp -d)
-# A job in the background ignores Ctrl-C.
-trap 'for job in $(jobs -rp); do pkill -P "$job"; done; wait; rm -rf "$scratch"' EXIT
+clean_up() {
+  for job in $(jobs -rp); do pkill -P "$job"; done  # in the background, they may ignore Ctrl-C
+  wait
+  rm -rf "$scratch"
+}
+trap clean_up EXIT
 jobs=$(nproc)
 ((jobs <= ${#targets[@]})) || jobs=${#targets[@]}
 
