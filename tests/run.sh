@@ -96,7 +96,7 @@ run_tests() {  # LABEL JOBS CTEST_ARGUMENT...
   ctest_pid=
 }
 run_tests cpu "$(nproc)" "$@"
-# With these numbers, the cores are idle for a third of the time or more.
+# These numbers leave the cores some idle time.
 if [[ $preset = [at]san ]]; then per_core=2; else per_core=3; fi
 run_tests clock $((per_core * $(nproc))) "$@"
 
