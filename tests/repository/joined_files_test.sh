@@ -5,20 +5,21 @@ cd "$(dirname "$0")/../.."
 build=$(mktemp -d)
 trap 'rm -rf "$build"' EXIT
 
-# Prints the numbers of units of the layer `member` and of its tests.
-units() {  # CMAKE_ARGUMENT...
-  cmake "$@" -B "$build/tree" -DCMAKE_EXPORT_COMPILE_COMMANDS=ON >/dev/null
-  for target in tenure_member member_test; do
-    grep -cE "\"command\".* -o [^ ]*/${target}[.]dir/" "$build/tree/compile_commands.json"
-  done | paste -s
-  rm -r "$build/tree"
+units_of() { grep -cE "\"command\".* -o [^ ]*/$1[.]dir/" "$build/tree/compile_commands.json"; }
+# Sets `layer` and `tests` to the numbers of units of the layer `member` and of its tests.
+configure() {  # CMAKE_ARGUMENT...
+  rm -rf "$build/tree"
+  cmake -S . "$@" -B "$build/tree" -DCMAKE_EXPORT_COMPILE_COMMANDS=ON >/dev/null
+  layer=$(units_of tenure_member)
+  tests=$(units_of member_test)
 }
 fail() { echo "$1: $layer units of the layer, $tests of its tests"; exit 1; }
 files=$(grep -c '^#include' src/member/member_sources.inc)
 
-read -r layer tests < <(units)
+configure
 ((layer == 1 && tests == 1)) || fail "a plain build does not join all files"
-read -r layer tests < <(units --preset quick)
+configure --preset quick
 ((layer >= files / 8 && layer < files && tests > 10)) || fail "the preset quick does not join a few files"
-read -r layer all_tests < <(units --preset debug)
-((layer == files && all_tests > 2 * tests)) || fail "the preset debug joins files"
+batches=$tests
+configure --preset debug
+((layer == files && tests > 2 * batches)) || fail "the preset debug joins files"
