@@ -14,10 +14,16 @@ from pathlib import Path
 BLOCK = re.compile(r'^ *```([^\n]*)\n.*?^ *``` *$', re.M | re.S)
 FENCE = re.compile(r'(\w*)(?: name=([a-z][a-z0-9]*(?:_[a-z0-9]+)+))?')
 RUNNABLE = {'bash', 'c', 'console', 'cpp', 'crontab', 'python', 'sh', 'sql'}
+NOT_RUN = {'cmake', 'diff', 'haproxy', 'hcl', 'ini', 'json', 'nginx', 'text', 'yaml'}  # these need no name
+OTHER_FENCE = re.compile(r'^[ >]*(```|~~~)', re.M)
+INLINE_CODE = re.compile(r'`[^`\n]*`')
+LINK = re.compile(r'\]\(([^)#:\s]*)(?:#([^)\s]*))?(?: "[^"]*")?\)')
 COMMENT = re.compile(r'(^|\s)(//|# ).*')
 EXTRACTOR = Path('tests/manual/block.sh')  # its messages have a name as an example
 # docs/PAGE.md#anchor, (docs/PAGE.md, Heading), or docs/PAGE.md (Heading)
 MENTION = re.compile(r'(?<![\w./-])(docs/[\w/]+\.md)(?:#([\w-]+)|(?:, | \()([A-Z][^)\n]*)\))?')
+# A row of the table in src/base/conditions/kinds.cc, with the heading that the condition's messages name.
+CONDITION = re.compile(r'\{ConditionKind::k\w+, "\w+",\s+"([^"]+)"\}')
 
 
 def anchor_of(heading):
@@ -40,10 +46,12 @@ def check_target(source, file, anchor):
 def check_links(file):
     text = file.read_text(errors='replace')
     if file.suffix == '.md':
-        for path, anchor in re.findall(r'\]\(([^)#:\s]*)(?:#([^)]*))?\)', BLOCK.sub('', text)):
+        for path, anchor in LINK.findall(INLINE_CODE.sub('', BLOCK.sub('', text))):
             yield from check_target(file, Path(os.path.normpath(file.parent / path)) if path else file, anchor)
     for path, anchor, heading in MENTION.findall(re.sub(r'\n *(//|#) ', ' ', text)):
         yield from check_target(file, Path(path), anchor or anchor_of(heading))
+    for heading in CONDITION.findall(text):
+        yield from check_target(file, Path('docs/operate/runbook.md'), anchor_of(heading))
 
 
 def check_index(pages):
@@ -55,11 +63,16 @@ def check_index(pages):
 
 
 def words_of_tests(files):
-    """Leaves out comments, and the CMake files, which only provide a block."""
+    """What can be the name of a block. Leaves out comments, and the CMake files, which only provide a block."""
     words = set()
     for file in files:
-        if file.parts[0] == '.ci' or (file.parts[0] == 'tests' and file.suffix in ('.cc', '.h', '.py', '.sh')):
-            words.update(re.findall(r'\w+', COMMENT.sub('', file.read_text(errors='replace'))))
+        if file.parts[0] not in ('.ci', 'tests'):
+            continue
+        code = COMMENT.sub('', file.read_text(errors='replace'))
+        if file.suffix in ('.cc', '.h', '.py'):
+            words.update(re.findall(r'''(?:["']|"blocks/)(\w+)(?=["']|\.inc")''', code))
+        elif file.suffix in ('', '.sh') and 'block.sh' in code:
+            words.update(re.findall(r'\w+', code))
     return words
 
 
@@ -71,6 +84,8 @@ def check_fence(page, fence):
         language, name = parts.groups()
         if not language:
             yield f'{page}: a block of code has no language'
+        elif language not in RUNNABLE | NOT_RUN:
+            yield f'{page}: for the language {language}, write one of {", ".join(sorted(RUNNABLE | NOT_RUN))}'
         elif language in RUNNABLE and not name:
             yield f'{page}: a block of {language} has no name; add name=... to its fence, and run it in a test'
 
@@ -78,6 +93,8 @@ def check_fence(page, fence):
 def check_blocks(pages, tested):
     places = collections.defaultdict(list)
     for page in pages:
+        if OTHER_FENCE.search(BLOCK.sub('', page.read_text())):
+            yield f'{page}: a block must begin and end with ```, and stand outside a quotation'
         for fence in BLOCK.findall(page.read_text()):
             yield from check_fence(page, fence)
             if name := fence.partition(' name=')[2]:
@@ -90,7 +107,7 @@ def check_blocks(pages, tested):
 
 
 def check_tree():
-    listed = subprocess.check_output(['git', 'ls-files', '-co', '--exclude-standard'], text=True).splitlines()
+    listed = subprocess.check_output(['git', 'ls-files', '-coz', '--exclude-standard'], text=True).split('\0')
     files = [file for file in map(Path, listed) if file.is_file() and not file.name.startswith('check_manual')]
     pages = [file for file in files if file.suffix == '.md']
     for file in files:

@@ -8,7 +8,8 @@ trap 'rm -rf "$scratch"' EXIT
 cd "$scratch"
 git init -q
 mkdir -p docs/use tests/manual
-echo '[a](docs/use/a.md#two-words)' >README.md
+echo '[a](docs/use/a.md#two-words "Title") `f[i](x)`' >README.md
+echo 'bool try_lock();' >tests/a_test.cc
 echo '- [A](use/a.md)' >docs/README.md
 printf '## Two words\n```sh name=first_block\n# No heading\n```\n' >docs/use/a.md
 cp "$here/../manual/block.sh" tests/manual
@@ -24,6 +25,8 @@ reports() {  # file, what is appended, part of the report
   git checkout -q . && git clean -qf
 }
 reports README.md '[b](docs/use/b.md)' 'there is no docs/use/b.md'
+reports README.md '[b](b.md "Title")' 'there is no b.md'
+reports a.h '{ConditionKind::kA, "a", "Heading"},' 'there is no docs/operate/runbook.md'
 reports docs/use/a.md '[b](#no-heading)' 'has no #no-heading'
 reports a.h '"see docs/a.md"' 'there is no docs/a.md'
 reports a.h '// (docs/use/a.md, Three\n// words)' 'has no #three-words'
@@ -32,6 +35,10 @@ reports docs/use/b.md '# B' 'does not list docs/use/b.md'
 reports docs/use/a.md '```\nls\n```' 'has no language'
 reports docs/use/a.md '```sh\nls\n```' 'a block of sh has no name'
 reports docs/use/a.md '- a\n  ```cpp\n  f();\n  ```' 'a block of cpp has no name'
+reports docs/use/a.md '```shell\nls\n```' 'for the language shell'
+reports docs/use/a.md '~~~sh\nls\n~~~' 'must begin and end with'
+reports docs/use/a.md '```sh\nls' 'must begin and end with'
+reports docs/use/a.md '```cpp name=try_lock\nf();\n```' 'no test names the block try_lock'
 reports docs/use/a.md '```sh name=Odd-Name\nls\n```' 'write the fence'
 reports README.md '```sh name=first_block\nls\n```' 'several blocks have the name first_block'
 reports docs/use/a.md '```sh name=second_block\nls\n```' 'no test names the block second_block'

@@ -451,11 +451,12 @@ Condition HasOtherData(Text peer, const ClusterId& other, const ClusterId& own) 
       Kind::kOtherCluster,
       peer,
       {Cluster(other)},
-      StrCat("it holds the data of another cluster, ", own.ToString(),
-             ": the members of its list belong to ", LedBy(other, peer),
-             ". Check the data directory of every member. If clients have used that cluster, "
-             "follow docs/operate/runbook.md, All data is lost. Otherwise give each member its own "
-             "data. Move this member's data aside only if you choose to keep the other cluster")};
+      StrCat(
+          "it holds the data of another cluster, ", own.ToString(),
+          ": the members of its list belong to ", LedBy(other, peer),
+          ". Check the data directory of every member. If clients have used that cluster, "
+          "follow docs/operate/runbook.md (All data is lost). Otherwise give each member its "
+          "own data. Move this member's data aside only if you choose to keep the other cluster")};
 }
 
 Condition ForeignEndpoint(Text endpoint, const ClusterId& other, const ClusterId& own) {
