@@ -155,9 +155,11 @@ endif()
 # ---- The library -----------------------------------------------------------------------------------
 # Each target is one translation unit, because most of a file's time goes to the headers that it shares with the others.
 # These variables hold for Tenure's directories only, so a parent project's targets do not get them.
+if(NOT DEFINED CMAKE_UNITY_BUILD_BATCH_SIZE AND (PROJECT_IS_TOP_LEVEL OR NOT DEFINED CMAKE_UNITY_BUILD))
+  set(CMAKE_UNITY_BUILD_BATCH_SIZE 0)
+endif()
 if(NOT DEFINED CMAKE_UNITY_BUILD)
   set(CMAKE_UNITY_BUILD ON)
-  set(CMAKE_UNITY_BUILD_BATCH_SIZE 0)
 endif()
 include(src/cmake/tenure.cmake)
 

@@ -102,7 +102,8 @@ endif()
 # For code that is not installed, such as tests and tools. It gets TENURE_TEST_OPTIONS and TENURE_TEST_COMPILER.
 function(tenure_test_code target)
   set_target_properties(${target} PROPERTIES CXX_EXTENSIONS OFF TENURE_TEST_CODE ON)
-  target_compile_options(${target} PRIVATE ${TENURE_TEST_OPTIONS})
+  # GoogleTest's macros put __FILE__ into the object. Without the tree's path in it, ccache shares the object between trees.
+  target_compile_options(${target} PRIVATE ${TENURE_TEST_OPTIONS} "-fmacro-prefix-map=${PROJECT_SOURCE_DIR}/=")
   tenure_use_precompiled(${target})
   if(tenure_test_launcher)
     set_target_properties(${target} PROPERTIES CXX_COMPILER_LAUNCHER "${tenure_test_launcher}")

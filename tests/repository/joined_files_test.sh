@@ -18,6 +18,8 @@ files=$(grep -c '^#include' src/member/member_sources.inc)
 
 configure
 ((layer == 1 && tests == 1)) || fail "a plain build does not join all files"
+configure --preset release -DCMAKE_UNITY_BUILD_BATCH_SIZE=2
+((layer >= files / 2)) || fail "the user's size of a batch is ignored"
 configure --preset quick
 ((layer >= files / 8 && layer < files && tests > 10)) || fail "the preset quick does not join a few files"
 batches=$tests
