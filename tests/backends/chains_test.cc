@@ -135,7 +135,7 @@ TEST_F(LocalBackendCallbackTest, ConsecutiveInlineAnswersInsideGrantCallbackAreL
     answers = CallWhileAnsweredAtOnce();
     ended.Set();
   });
-  EXPECT_OK(held->Unlock());
+  EXPECT_OK(held->Unlock(kPatience));
   ASSERT_TRUE(ended.Await());
   EXPECT_LT(answers, kCallsMax);
 }

@@ -15,6 +15,7 @@
 #include "gmock/gmock.h"
 #include "tenure/fencing.h"
 #include "tenure/local.h"
+#include "tests/support/patience.h"
 #include "tests/support/status.h"
 
 namespace tenure::over_grpc {
@@ -119,7 +120,7 @@ TEST_F(IdempotentHandlerTest, ClosedSessionGivesUnavailableWithoutRunningHandler
   absl::StatusOr<Session> session = coordinator_.OpenSession();
   ASSERT_OK(session);
   store_ = session->idempotency("Method");
-  ASSERT_OK(session->Close());
+  ASSERT_OK(session->Close(kPatience));
   const Call call = Invoke("k", "a");
   EXPECT_EQ(call.status.error_code(), ::grpc::StatusCode::UNAVAILABLE);
   EXPECT_THAT(call.status.error_message(), HasSubstr("nothing was done"));

@@ -78,7 +78,7 @@ TEST(LentLoopTest, MemberServesOthersOnTheCallersThreadAndAfterTheCallerHasLeft)
   DrivenMember driven;
   const Coordinator remote = http2::Connect({driven.member->address()}).value();
   EXPECT_OK(remote.mutex("b").TryLock());
-  EXPECT_OK(driven.held.Unlock());
+  EXPECT_OK(driven.held.Unlock(kPatience));
   EXPECT_EQ(driven.Outcome(), absl::OkStatus());
   EXPECT_OK(remote.mutex("a").Lock({.wait = kPatience}));
 }

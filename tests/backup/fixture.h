@@ -15,6 +15,7 @@
 #include "tenure/backup.h"
 #include "tenure/coordinator.h"
 #include "tests/member/cluster.h"
+#include "tests/support/patience.h"
 #include "tests/support/scratch_directory.h"
 #include "tests/support/status.h"
 
@@ -73,7 +74,7 @@ class BackupFixture : public ::testing::Test {
   Revision NextToken() {
     LockGuard guard = ValueOf(client_.mutex("token").Lock({.wait = absl::Minutes(5)}));
     const Revision token = guard.token();
-    EXPECT_OK(guard.Unlock());
+    EXPECT_OK(guard.Unlock(kPatience));
     return token;
   }
   absl::Time WallClock() { return cluster_.options().wall_clock + world_.now(); }

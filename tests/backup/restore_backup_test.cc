@@ -6,6 +6,7 @@
 
 #include "absl/strings/match.h"
 #include "tests/backup/fixture.h"
+#include "tests/support/patience.h"
 #include "tests/support/status.h"
 
 namespace tenure::backup {
@@ -357,7 +358,7 @@ TEST_F(RestoreBackupTest, OldClientLosesItsLockAndCannotFinishItsAttempt) {
 }
 
 TEST_F(RestoreBackupTest, ObserverOfTheOldClusterGetsAGap) {
-  ASSERT_OK(ValueOf(client_.election("known").Campaign()).Resign());
+  ASSERT_OK(ValueOf(client_.election("known").Campaign()).Resign(kPatience));
   ValueOf(TakeBackup(client_, file_));
   const Leadership known = ValueOf(client_.election("known").Campaign());
   const Leadership unknown = ValueOf(client_.election("unknown").Campaign());

@@ -7,6 +7,7 @@
 #include "machine/machine.h"
 #include "member/lead_board.h"
 #include "tests/backup/fixture.h"
+#include "tests/support/patience.h"
 #include "tests/support/status.h"
 
 namespace tenure::backup {
@@ -154,7 +155,7 @@ TEST_P(SuccessionTest, ObserverThatIsAheadOfTheClusterGetsAGap) {
 TEST_P(SuccessionTest, ClientThatAsksOneMemberGetsThatMembersStatus) {
   std::vector<Coordinator> askers;
   for (int i = 0; i < 3; ++i)
-    ASSERT_OK(askers.emplace_back(ConnectTo(cluster_.address(i))).Status());
+    ASSERT_OK(askers.emplace_back(ConnectTo(cluster_.address(i))).Status(kPatience));
   LeaveFirstBehind();
   Succeed();
   AwaitTerm();

@@ -5,6 +5,7 @@
 #include "backends/local/local_backend.h"
 #include "conformance/conformance.h"
 #include "tenure/mutex.h"
+#include "tests/support/patience.h"
 #include "tests/support/status.h"
 
 namespace tenure::conformance {
@@ -45,7 +46,7 @@ TEST(LocalBackend, WorkDeferredByAnEventRunsRightAfterItsDelivery) {
     backend->loop().Defer([&deferred] { deferred = true; });
     EXPECT_FALSE(deferred);
   });
-  ASSERT_OK(held->Unlock());
+  ASSERT_OK(held->Unlock(kPatience));
   EXPECT_TRUE(deferred);
 }
 

@@ -32,7 +32,7 @@ TEST_P(Conformance, GuardIsValidAfterLockAndEmptyAfterUnlock) {
   EXPECT_LT(guard->token(), Revision{1} << 53);
   EXPECT_TRUE(guard->Valid());
   EXPECT_FALSE(guard->lost().stop_requested());
-  EXPECT_OK(guard->Unlock());
+  EXPECT_OK(guard->Unlock(kPatience));
   EXPECT_FALSE(guard->Valid());
   EXPECT_EQ(guard->token(), 0u);
   EXPECT_EQ(guard->Unlock().code(), absl::StatusCode::kFailedPrecondition);
@@ -47,7 +47,7 @@ TEST_P(Conformance, L21_TokensIncreaseAcrossAllLocks) {
     EXPECT_GT(guard->token(), last);
     last = guard->token();
     EXPECT_OK(gate.Admit(last));
-    ASSERT_OK(guard->Unlock());
+    ASSERT_OK(guard->Unlock(kPatience));
   }
 }
 
@@ -75,7 +75,7 @@ TEST_P(Conformance, WaiterIsGrantedTheLockWhenTheHolderUnlocks) {
   const Revision first = held->token();
   Awaited<Guard> waited;
   two().mutex("a").Lock({}, waited.Callback());
-  ASSERT_OK(held->Unlock());
+  ASSERT_OK(held->Unlock(kPatience));
   const Guard next = waited.Get();
   ASSERT_OK(next);
   EXPECT_GT(next->token(), first);
@@ -106,7 +106,7 @@ TEST_P(Conformance, L14_TimedOutWaiterIsNotGrantedTheLock) {
   for (int i = 0; i < 3; ++i) {
     EXPECT_FALSE(two().mutex("a").Lock({.wait = absl::Milliseconds(20)}).ok());
   }
-  ASSERT_OK(held->Unlock());
+  ASSERT_OK(held->Unlock(kPatience));
   EXPECT_OK(one().mutex("a").Lock({.wait = kPatience}));
 }
 
@@ -120,7 +120,7 @@ TEST_P(Conformance, CancelEndsTheWait) {
   EXPECT_EQ(waited.Get().status().code(), absl::StatusCode::kCancelled);
   EXPECT_EQ(two().mutex("a").Lock({.cancel = stop.get_token()}).status().code(),
             absl::StatusCode::kCancelled);
-  ASSERT_OK(held->Unlock());
+  ASSERT_OK(held->Unlock(kPatience));
   EXPECT_OK(one().mutex("a").Lock({.wait = kPatience}));
 }
 
@@ -144,7 +144,7 @@ TEST_P(Conformance, L20_EachUnlockGrantsTheLockOnlyToTheOldestWaiter) {
     }
   }
   Revision last = held->token();
-  ASSERT_OK(held->Unlock());
+  ASSERT_OK(held->Unlock(kPatience));
   for (std::size_t i = 0; i < kWaiters; ++i) {
     Guard next = waits[i].Get();
     ASSERT_OK(next);
@@ -152,7 +152,7 @@ TEST_P(Conformance, L20_EachUnlockGrantsTheLockOnlyToTheOldestWaiter) {
     last = next->token();
     for (std::size_t j = i + 1; j < kWaiters; ++j)
       EXPECT_FALSE(waits[j].IsReady()) << i << " " << j;
-    ASSERT_OK(next->Unlock());
+    ASSERT_OK(next->Unlock(kPatience));
   }
 }
 

@@ -135,7 +135,7 @@ TEST_P(Conformance, CloseReleasesAllLocksAndEndsAllWaits) {
   ASSERT_OK(b);
   Awaited<Guard> waited;
   session->mutex("a").Lock({}, waited.Callback());
-  EXPECT_OK(session->Close());
+  EXPECT_OK(session->Close(kPatience));
   EXPECT_EQ(waited.Get().status().code(), absl::StatusCode::kFailedPrecondition);
   EXPECT_EQ(session->state(), SessionState::kClosed);
   EXPECT_FALSE(session->Valid());
@@ -143,7 +143,7 @@ TEST_P(Conformance, CloseReleasesAllLocksAndEndsAllWaits) {
   EXPECT_FALSE(session->lost().stop_requested()) << "Close() does not fire lost()";
   EXPECT_EQ(session->mutex("a").Lock().status().code(), absl::StatusCode::kFailedPrecondition);
   EXPECT_EQ(a->Unlock().code(), absl::StatusCode::kNotFound);
-  EXPECT_OK(session->Close()) << "a second Close() succeeds";
+  EXPECT_OK(session->Close(kPatience)) << "a second Close() succeeds";
   EXPECT_OK(two().mutex("a").Lock({.wait = kPatience}));
   EXPECT_OK(two().mutex("b").Lock({.wait = kPatience}));
 }
@@ -167,7 +167,7 @@ TEST_P(Conformance, MutexAndGuardStillWorkAfterTheirCoordinatorIsDestroyed) {
   ASSERT_OK(held);
   mutex = Mutex();
   EXPECT_TRUE(held->Valid());
-  EXPECT_OK(held->Unlock());
+  EXPECT_OK(held->Unlock(kPatience));
 }
 
 // A crashed client's lock goes to the next waiter only when its lease has expired.

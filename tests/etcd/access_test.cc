@@ -131,8 +131,8 @@ TEST_F(EtcdAccessTest, ARoleForThePrefixSufficesForEverything) {
   EXPECT_OK(client.idempotency("s").Execute("k", "f", [](Attempt&) { return "result"; }));
   EXPECT_OK(client.ListLocks());
   EXPECT_OK(client.ListSessions());
-  EXPECT_OK(client.Status());
-  EXPECT_OK(client.CheckReady());
+  EXPECT_OK(client.Status(kPatience));
+  EXPECT_OK(client.CheckReady(kPatience));
   EXPECT_OK(client.Shutdown(kPatience));
   EXPECT_EQ(StartTenure({"lock", "b", "--", "true"}, AsAlice()).Wait().status, 0);
 }
@@ -218,7 +218,7 @@ TEST_F(EtcdAccessTest, ARevokedRoleEndsAWaiterAndAnObserver) {
   alice.mutex("a").Lock({}, wait.Callback());
   ASSERT_TRUE(AwaitWaiting(root.mutex("a"), 1));
   Ctl({"user", "revoke-role", "alice", "app"});
-  ASSERT_OK(guard->Unlock());
+  ASSERT_OK(guard->Unlock(kPatience));
   EXPECT_THAT(wait.Get(), FailsWith(absl::StatusCode::kFailedPrecondition, "was lost"));
   EXPECT_THAT(news.Get(), FailsWith(absl::StatusCode::kPermissionDenied, "needs a role"));
   EXPECT_NE(TokenFrom(root, "a"), 0U);

@@ -5,6 +5,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "tests/etcd/etcd_fixture.h"
+#include "tests/support/patience.h"
 #include "tests/support/status.h"
 
 namespace tenure::etcd {
@@ -91,7 +92,7 @@ TEST_F(EtcdctlElectTest, EtcdctlSeesTheLeadersThatPrioritiesAndAHandOverChoose) 
   election.Campaign({.value = "urgent", .priority = 9}, urgent.Callback());
   ASSERT_TRUE(AwaitWaiting(election, 3));
 
-  ASSERT_OK(first->Resign());
+  ASSERT_OK(first->Resign(kPatience));
   absl::StatusOr<Leadership> second = urgent.Get();
   ASSERT_OK(second);
   ASSERT_TRUE(listener.AwaitOut("urgent"));

@@ -5,6 +5,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "tests/etcd/etcd_fixture.h"
+#include "tests/support/patience.h"
 #include "tests/support/status.h"
 
 namespace tenure::etcd {
@@ -42,7 +43,7 @@ TEST_F(EtcdctlLockTest, EachSideWaitsForTheOtherWhateverTheName) {
     ASSERT_TRUE(AwaitWaiting(mutex, 1));
     EXPECT_THAT(Oldest(name), HasSubstr("/tenure.lock."));
     EXPECT_THAT(foreign.out(), IsEmpty());
-    ASSERT_OK(guard->Unlock());
+    ASSERT_OK(guard->Unlock(kPatience));
     ASSERT_TRUE(foreign.AwaitOut("app/" + name));
 
     EXPECT_THAT(mutex.TryLock(), FailsWith(absl::StatusCode::kAborted, "etcd"));
@@ -92,10 +93,10 @@ TEST_F(EtcdctlLockTest, EtcdctlWaitsForTheLastReaderAndLaterReadersWaitForIt) {
   mutex.LockShared({.owner = "fourth"}, fourth.Callback());
   ASSERT_TRUE(AwaitWaiting(client.mutex("a"), 3));
 
-  ASSERT_OK(first->Unlock());
+  ASSERT_OK(first->Unlock(kPatience));
   EXPECT_THAT(Oldest("a"), HasSubstr("/tenure.lock."));
   EXPECT_THAT(foreign.out(), IsEmpty());
-  ASSERT_OK(second->Unlock());
+  ASSERT_OK(second->Unlock(kPatience));
   ASSERT_TRUE(foreign.AwaitOut("app/a/"));
   EXPECT_FALSE(third.IsReady() || fourth.IsReady());
   Release(foreign);
@@ -113,10 +114,10 @@ TEST_F(EtcdctlLockTest, ASemaphoreIsExclusiveTowardsEtcdctl) {
   ASSERT_OK(second);
   Process foreign = Foreign("a");
   ASSERT_TRUE(AwaitKeys("app/a/", 3));
-  ASSERT_OK(first->Unlock());
+  ASSERT_OK(first->Unlock(kPatience));
   EXPECT_THAT(Oldest("a"), HasSubstr("/tenure.lock."));
   EXPECT_THAT(foreign.out(), IsEmpty());
-  ASSERT_OK(second->Unlock());
+  ASSERT_OK(second->Unlock(kPatience));
   ASSERT_TRUE(foreign.AwaitOut("app/a/"));
   EXPECT_THAT(semaphore.TryAcquire(), FailsWith(absl::StatusCode::kAborted, ""));
   Release(foreign);
@@ -185,7 +186,7 @@ TEST_F(EtcdctlLockTest, TokensCanBeTheRevisionsThatEtcdctlSees) {
   ASSERT_OK(guard);
   const Revision first = guard->token();
   EXPECT_EQ(Fields(Keys("app/a/").at(0))["create_revision"], first);
-  ASSERT_OK(guard->Unlock());
+  ASSERT_OK(guard->Unlock(kPatience));
   const Revision foreign =
       std::stoull(Ctl({"lock", "app/a", "--", "sh", "-c", "echo $ETCD_LOCK_REV"}));
   EXPECT_GT(foreign, first);

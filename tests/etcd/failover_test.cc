@@ -189,7 +189,7 @@ TEST_F(EtcdFailoverTest, TwoClustersWithOneIdAndOneRevisionAreRefused) {
   const std::string twice = absl::StrCat("etcd://", one.endpoint(0), ",localhost",
                                          one.endpoint(0).substr(one.endpoint(0).find(':')), "/app");
   EXPECT_OK(tenure::Open(twice)->mutex("a").Lock({.wait = kPatience}));
-  EXPECT_OK(tenure::Open(twice)->Status());
+  EXPECT_OK(tenure::Open(twice)->Status(kPatience));
 }
 
 TEST_F(EtcdFailoverTest, ACandidateSaysWhyItWaitsWhileEtcdIsDown) {

@@ -81,7 +81,7 @@ TEST_F(EtcdSpaceTest, AnObserverBehindACompactionGetsAGapAndTheCurrentHolder) {
   Observer of_prefix = Client().ObservePrefix("a", old);
   EXPECT_TRUE(NextOf(of_prefix).gap);
 
-  ASSERT_OK(guard->Unlock());
+  ASSERT_OK(guard->Unlock(kPatience));
   for (const News& next : {NextOf(observer), NextOf(of_prefix)}) {
     EXPECT_FALSE(next.gap);
     EXPECT_EQ(next.change.kind, ChangeKind::kReleased);
@@ -104,8 +104,8 @@ TEST_F(EtcdSpaceTest, AFullDatabaseRefusesGrantsButRenewsAndReleases) {
 
   EXPECT_THAT(session->mutex("new").TryLock(), IsFullError());
   EXPECT_THAT(Client().OpenSession(), IsFullError());
-  EXPECT_OK(released->Unlock());
-  EXPECT_OK(leadership->Resign());
+  EXPECT_OK(released->Unlock(kPatience));
+  EXPECT_OK(leadership->Resign(kPatience));
   EXPECT_THAT(client.CheckReady(), FailsWith(absl::StatusCode::kUnavailable, "NOSPACE"));
   ASSERT_TRUE(Eventually([&] { return ReadMonotonicClocks().Reached(one_ttl_later); }));
   EXPECT_OK(kept->status());
@@ -113,10 +113,10 @@ TEST_F(EtcdSpaceTest, AFullDatabaseRefusesGrantsButRenewsAndReleases) {
     EXPECT_THAT(Keys(gone), IsEmpty());
 
   MakeRoom();
-  EXPECT_OK(client.CheckReady());
+  EXPECT_OK(client.CheckReady(kPatience));
   EXPECT_OK(session->mutex("new").TryLock());
   EXPECT_OK(Client().mutex("released").TryLock());
-  EXPECT_OK(kept->Unlock());
+  EXPECT_OK(kept->Unlock(kPatience));
 }
 
 TEST_F(EtcdSpaceTest, AWaiterWhoseTurnComesInAFullDatabaseBlocksNobodyAfterwards) {
@@ -130,14 +130,14 @@ TEST_F(EtcdSpaceTest, AWaiterWhoseTurnComesInAFullDatabaseBlocksNobodyAfterwards
   other.Lock({.cancel = cancel.get_token()}, hasty.Callback());
   ASSERT_TRUE(AwaitWaiting(mutex, 2));
   Fill();
-  ASSERT_OK(guard->Unlock());
+  ASSERT_OK(guard->Unlock(kPatience));
   cancel.request_stop();
   EXPECT_THAT(hasty.Get(), FailsWith(absl::StatusCode::kCancelled, ""));
 
   MakeRoom();
   guard = patient.Get();
   ASSERT_OK(guard);
-  ASSERT_OK(guard->Unlock());
+  ASSERT_OK(guard->Unlock(kPatience));
   EXPECT_NE(TokenFrom(Client(), "a"), 0U);
 }
 
@@ -227,7 +227,7 @@ TEST_F(EtcdSpaceTest, WhileTheDatabaseFillsEachAnswerAgreesWithWhatEtcdHolds) {
     }
   }
   EXPECT_TRUE(AwaitKeys("app/n", held.size())) << "etcd has holders that nobody knows of";
-  for (auto& [name, guard] : held) EXPECT_OK(guard.Unlock()) << name;
+  for (auto& [name, guard] : held) EXPECT_OK(guard.Unlock(kPatience)) << name;
   EXPECT_THAT(Keys("app/__tenure/lock/"), IsEmpty());
 
   MakeRoom();

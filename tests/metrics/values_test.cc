@@ -12,6 +12,7 @@
 #include "tenure/prometheus/metrics.h"
 #include "tenure/testing/world.h"
 #include "tests/metrics/scrape.h"
+#include "tests/support/patience.h"
 #include "tests/support/status.h"
 
 namespace tenure {
@@ -110,7 +111,7 @@ TEST_F(MetricsTest, WaitsAndHoldsAreCountedOnceByTheClusterAndOnceByTheClients) 
   EXPECT_EQ(Get("tenure_waiters", {{"member", "n1"}, {"kind", "lock"}}), 1);
   EXPECT_EQ(Get("tenure_objects", {{"member", "n1"}, {"kind", "lock"}}), 1);
   EXPECT_EQ(Get("tenure_sessions", Of(0)), 2);
-  ASSERT_OK(first.Unlock());
+  ASSERT_OK(first.Unlock(kPatience));
   world_.RunFor(absl::Seconds(4));
   second = {};
   Settle();
@@ -241,12 +242,12 @@ TEST_F(MetricsTest, ClientCountsWaitsThatEndWithoutAGrant) {
 }
 
 TEST_F(MetricsTest, RestartsOnOneRegistryCountNothingTwice) {
-  for (int i = 0; i < 5; ++i) ASSERT_OK(client_.mutex("a").Lock()->Unlock());
+  for (int i = 0; i < 5; ++i) ASSERT_OK(client_.mutex("a").Lock()->Unlock(kPatience));
   Settle();
   for (int i = 0; i < 3; ++i) Kill(i);
   EXPECT_EQ(Get("tenure_has_leader"), std::nullopt);
   for (int i = 0; i < 3; ++i) Restart(i);
-  ASSERT_OK(client_.mutex("a").Lock()->Unlock());
+  ASSERT_OK(client_.mutex("a").Lock()->Unlock(kPatience));
   Settle();
   EXPECT_EQ(Get("tenure_has_leader"), 3);
   EXPECT_EQ(Get("tenure_wait_seconds_count"), 6);
@@ -299,7 +300,7 @@ TEST_F(MetricsTest, DeadPeerLagsAndItsGaugesGoWhenItIsRemoved) {
   Settle();
   const double before = Get("tenure_commit_index", Of(dead)).value();
   Kill(dead);
-  for (int i = 0; i < 5; ++i) ASSERT_OK(client_.mutex("a").Lock()->Unlock());
+  for (int i = 0; i < 5; ++i) ASSERT_OK(client_.mutex("a").Lock()->Unlock(kPatience));
   ASSERT_OK(client_.Shutdown());
   Settle();
   EXPECT_EQ(Get("tenure_peer_up", peer), 0);
@@ -327,7 +328,7 @@ TEST_F(MetricsTest, LeaderWhoseDiskFailsReportsThatAtOnce) {
 }
 
 TEST_F(MetricsTest, LatenciesFollowTheDisksAndAStalledDiskShows) {
-  for (int i = 0; i < 20; ++i) ASSERT_OK(client_.mutex("a").Lock()->Unlock());
+  for (int i = 0; i < 20; ++i) ASSERT_OK(client_.mutex("a").Lock()->Unlock(kPatience));
   Settle();
   EXPECT_NEAR(Mean("tenure_sync_seconds"), 0.002, 0.0001);
   EXPECT_GT(Get("tenure_commit_seconds_count"), 40);
@@ -350,7 +351,7 @@ TEST_F(MetricsTest, MemberThatInstalledASnapshotReportsItsStateAndCountsAsLeader
   Coordinator other = Open(world_.AddNode("other"));
   other.mutex("held").Lock({}, [](const absl::StatusOr<LockGuard>& /*got*/) {});
   for (int i = 0; i < 100; ++i)
-    ASSERT_OK(client_.mutex("a").Lock({.value = std::string(4000, 'v')})->Unlock());
+    ASSERT_OK(client_.mutex("a").Lock({.value = std::string(4000, 'v')})->Unlock(kPatience));
   Settle();
   Restart(behind);
   world_.RunFor(absl::Seconds(10));
@@ -386,7 +387,7 @@ TEST_F(MetricsTest, RequestsBeyondAQuotaOfCommandsAreCountedAsOverloaded) {
   ASSERT_OK(client_.SetQuota({.of_names = true, .whose = "a", .commands_per_second = 1}));
   Settle();
   EXPECT_EQ(Get("tenure_requests_refused_total", {{"reason", "overloaded"}}), 0);
-  for (int i = 0; i < 5; ++i) ASSERT_OK(client_.mutex("a").Lock()->Unlock());
+  for (int i = 0; i < 5; ++i) ASSERT_OK(client_.mutex("a").Lock()->Unlock(kPatience));
   Settle();
   EXPECT_GT(Get("tenure_requests_refused_total", {{"reason", "overloaded"}}), 0);
 }
@@ -394,7 +395,7 @@ TEST_F(MetricsTest, RequestsBeyondAQuotaOfCommandsAreCountedAsOverloaded) {
 TEST_F(MetricsTest, CoordinatorReportsItsLastFiguresWhenItIsDestroyed) {
   {
     Coordinator local = client_node_.Open("memory:", {.metrics = sink_}).value();
-    ASSERT_OK(local.mutex("a").Lock()->Unlock());
+    ASSERT_OK(local.mutex("a").Lock()->Unlock(kPatience));
     EXPECT_EQ(Get("tenure_client_hold_seconds_count"), 0);
   }
   EXPECT_EQ(Get("tenure_client_hold_seconds_count"), 1);

@@ -150,7 +150,7 @@ TEST_F(ThreadLimitTest, ClientThatCannotStartThreadsReconnectsByHostNameAfterMem
                           "?transport=" + for_testing::TransportName(for_testing::TransportOf(0));
   EXPECT_EQ(InChild([&] {
               Coordinator coordinator = Open(uri).value();
-              EXPECT_OK(coordinator.Status());
+              EXPECT_OK(coordinator.Status(kPatience));
               threads_max = 0;
               kill(cluster.member(0).pid(), SIGKILL);
               EXPECT_TRUE(Eventually([&] { return !Alive(cluster.member(0).pid()); }));

@@ -99,7 +99,7 @@ TEST_F(Leases, RoleOfTheExampleAdmitsItsElectionAlone) {
   EXPECT_THAT(server_->Must("PATH='" TENURE_BIN_DIR "':$PATH\n" + commands),
               ::testing::ContainsRegex("replica-job +pod-1[^\n]*\n.*pod-1"));
   const Coordinator other = Connect(uri);
-  EXPECT_OK(other.CheckReady());
+  EXPECT_OK(other.CheckReady(kPatience));
   EXPECT_THAT(other.election("another").Campaign(),
               FailsWith(absl::StatusCode::kPermissionDenied, "`get`"));
   const Elector elector(other, "job");
@@ -252,7 +252,7 @@ TEST_F(Leases, SchedulerAndTenureTakeOverFromEachOther) {
   go = scheduler();
   ASSERT_TRUE(go.AwaitErr("ttempting to acquire leader lease")) << go.err();
   EXPECT_FALSE(term->AwaitStop(absl::Seconds(7))) << term->status();
-  ASSERT_OK(term->Resign());
+  ASSERT_OK(term->Resign(kPatience));
   EXPECT_TRUE(go.AwaitErr("uccessfully acquired lease")) << go.err();
 }
 

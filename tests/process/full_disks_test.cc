@@ -13,6 +13,7 @@
 #include "tenure/replica.h"
 #include "tenure/tenure.h"
 #include "tests/process/cluster.h"
+#include "tests/support/patience.h"
 #include "tests/support/small_disk.h"
 #include "tests/support/status.h"
 #include "tests/support/watch.h"
@@ -75,7 +76,7 @@ TEST_F(FullDisksTest, KeysStopBeforeTheDisksAreFullAndAllElseGoesOn) {
   for (const SmallDisk& disk : disks_) disk.Resize(512);
   EXPECT_TRUE(Eventually([&] { return Store(*client, keys).ok(); }));
   EXPECT_TRUE(Eventually([&] { return !says("disk"); }));
-  EXPECT_OK(held->Unlock());
+  EXPECT_OK(held->Unlock(kPatience));
   for (int i = 0; i < 3; ++i) {
     EXPECT_TRUE(cluster.member(i).running()) << cluster.member(i).err();
     EXPECT_THAT(cluster.member(i).err(), HasSubstr("its disk is too full for new keys"));

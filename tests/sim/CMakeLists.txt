@@ -37,7 +37,7 @@ if(TARGET CLI11::CLI11)
   _tenure_executable(tenure_sim TEST SOURCES main.cc DEPS tenure_sim_kit tenure_sim_scenarios CLI11::CLI11
     absl::failure_signal_handler absl::symbolize)
   set_target_properties(tenure_sim PROPERTIES EXCLUDE_FROM_ALL ON)
-  tenure_script_test(tenure_sim.program COMMAND bash program_test.sh $<TARGET_FILE:tenure_sim> DEPS tenure_sim PROCESS)
+  tenure_script_test(tenure_sim.program COMMAND bash program_test.sh $<TARGET_FILE:tenure_sim> DEPS tenure_sim)
 endif()
 tenure_test(sim_test SOURCES sim_test.cc DEPS tenure_sim_kit tenure_sim_scenarios NO_THREADS)
 set_target_properties(tenure_sim_kit PROPERTIES EXCLUDE_FROM_ALL ON)
