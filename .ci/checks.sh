@@ -9,7 +9,7 @@ declare -A parts_of=(
   [neighbours]="integration kubernetes http2 python compat models benchmarks"
   [packages]="installed embedding without_cmake site wheel"
   [platforms]="debian13 newest"
-  [weekly]="coverage mutants includes debian12 debian13_all newest_all from_source"
+  [weekly]="grpc coverage includes debian12 debian13_all newest_all from_source mutants"
 )
 
 step() {
@@ -17,6 +17,11 @@ step() {
   "$@"
 }
 run_block() { bash -ec "$(tests/manual/block.sh "$1" || echo false)"; }
+# Runs the tests whose members follow TENURE_TEST_TRANSPORT.
+repeat_with_transport() {  # TRANSPORT --all|--slow
+  export TENURE_TEST_TRANSPORT=$1
+  step tests/run.sh --preset release "$2" tenure_stress {backends,commands,examples,flood,process,process_fork,thread_limit}_test
+}
 
 # ---- Every change ----------------------------------------------------------------------------------
 part_always() {
@@ -45,23 +50,20 @@ part_tsan() {
 
 # ---- neighbours ------------------------------------------------------------------------------------
 part_integration() {
-  export TENURE_TEST_TRANSPORT=grpc
   step tests/setup.sh tools
   step tests/run.sh --preset release --slow -- -E '^(platform|leases)_'
   # These cases now find the newer etcd.
   step tests/run.sh --preset release etcd_process_test -- -R '^etcd_process_test.*AUserKeepsThousandsOfLocks'
-  step build/release/bin/conformance_test --gtest_filter='Etcd/*/one'
+  step tests/cases.sh conformance_test 'Etcd/*/one'
 }
 part_kubernetes() {
   step tests/setup.sh tools
   step tests/run.sh --preset release --slow platform_test platform_scripts leases_test
 }
-# Repeats the tests whose members follow the variable.
 part_http2() {
-  export TENURE_TEST_TRANSPORT=http2
-  step tests/run.sh --preset release --all tenure_stress {backends,commands,examples,flood,process,process_fork,thread_limit}_test
+  repeat_with_transport http2 --all
   step tests/build.sh release conformance_test
-  step build/release/bin/conformance_test --gtest_filter='Remote/*'
+  step tests/cases.sh conformance_test 'Remote/*'
 }
 part_python() {
   step tests/build.sh release tenure_part_c tenure_program http_service_program
@@ -78,6 +80,9 @@ part_benchmarks() {
 # ---- packages --------------------------------------------------------------------------------------
 part_installed() {
   step tests/setup.sh tools
+  # ccache ignores -Werror here. Only a build that has it may store objects, or else a warning would pass the next time.
+  step tests/build.sh release installed_targets
+  export CCACHE_READONLY=1
   step tests/package/from_source.sh
   for test in run debian conan warnings; do step "tests/package/$test.sh" build/package; done
 }
@@ -103,6 +108,7 @@ part_debian13() { step .ci/debian trixie '.ci/readme && .ci/arm64'; }
 part_newest() { step .ci/newest; }
 
 # ---- weekly ----------------------------------------------------------------------------------------
+part_grpc() { repeat_with_transport grpc --slow; }
 part_coverage() { step .ci/coverage; }
 part_mutants() { step tests/mutants/run.sh; }
 part_includes() { step .ci/includes; }

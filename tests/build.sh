@@ -4,11 +4,13 @@
 #   tests/build.sh PRESET [-DNAME=VALUE...] TARGET...
 set -uo pipefail
 cd "$(dirname "$0")/.." || exit 1
-preset=${1:?a preset is missing}
+usage() { sed -n '2,4s/^# \{0,1\}//p' tests/build.sh >&2; exit 64; }
+[[ ${1:--} != -* ]] || usage
+preset=$1
 shift
 settings=()
 while [[ ${1:-} = -* ]]; do settings+=("$1"); shift; done
-[ $# -gt 0 ] || { echo "tests/build.sh: a target is missing" >&2; exit 64; }
+[ $# -gt 0 ] || usage
 
 log=$(mktemp)
 trap 'rm -f "$log"' EXIT

@@ -18,16 +18,16 @@ unset CTEST_PARALLEL_LEVEL CTEST_OUTPUT_ON_FAILURE "${!GTEST_@}"
 
 cd "$(dirname "$0")/.." || exit 1
 
-preset=trial targets=(quick_tests) chosen=(-LE slow) named=() settings=(-DTENURE_BUILD_TESTS=ON)
+preset=trial targets=(quick_tests) speed= chosen=() named=() settings=(-DTENURE_BUILD_TESTS=ON)
 hint=
 [ $# -gt 0 ] || hint='These were the main tests. `tests/run.sh --preset release` runs more, on the optimised library.'
 while [ $# -gt 0 ]; do
   case $1 in
     --preset) preset=${2:?--preset needs a name}; shift ;;
-    --slow) targets=(slow_tests) chosen=(-L slow) ;;
-    --all) targets=(quick_tests slow_tests) chosen=() ;;
+    --slow) targets=(slow_tests) speed=slow- ;;
+    --all) targets=(quick_tests slow_tests) speed='(slow-)?' ;;
     -D*|-W*) settings+=("$1") ;;
-    --help|-h) sed -n '2,14s/^# \{0,1\}//p' "$0"; exit 0 ;;
+    --help|-h) sed -n '2,14s/^# \{0,1\}//p' tests/run.sh; exit 0 ;;
     --) shift; break ;;
     -*) echo "tests/run.sh: unknown option '$1'; put arguments for ctest after --, or see --help" >&2; exit 64 ;;
     *) named+=("$1") ;;
@@ -35,7 +35,7 @@ while [ $# -gt 0 ]; do
   shift
 done
 if [ ${#named[@]} -gt 0 ]; then
-  targets=("${named[@]}") chosen+=(-R "^($(IFS='|'; echo "${named[*]}"))[.]")
+  targets=("${named[@]}") chosen=(-R "^($(IFS='|'; echo "${named[*]}"))[.]")
 elif [ "$preset" = release ] && [ "${targets[0]}" = quick_tests ]; then
   targets+=(all)  # also the examples that no test runs
 fi
@@ -87,18 +87,27 @@ if [[ $preset = [at]san ]] && setarch "$(uname -m)" -R true 2>/dev/null; then
 fi
 
 status=0
+last_failed=build/$preset/Testing/Temporary/LastTestsFailed.log
 run_tests() {  # LABEL JOBS CTEST_ARGUMENT...
-  env "$mark" "${launcher[@]}" ctest --test-dir "build/$preset" -L "$1" \
+  env "$mark" "${launcher[@]}" ctest --test-dir "build/$preset" -L "^$speed$1\$" \
     --parallel "${TENURE_TEST_JOBS:-$2}" --output-on-failure --progress --no-tests=ignore \
     --output-junit "$reports/$1" --test-output-size-passed 1000000 "${chosen[@]}" "${@:3}" </dev/null &
   ctest_pid=$!
   wait "$ctest_pid" || status=$?
   ctest_pid=
+  [ ! -e "$last_failed" ] || mv "$last_failed" "$reports/.failed_$1"
 }
-run_tests cpu "$(nproc)" "$@"
 # These numbers leave the cores some idle time.
 if [[ $preset = [at]san ]]; then per_core=2; else per_core=3; fi
-run_tests clock $((per_core * $(nproc))) "$@"
+if [[ " $* " = *" --rerun-failed "* ]]; then
+  run_tests all 1 "$@"  # that option ignores labels
+else
+  rm -f "$last_failed"
+  run_tests cpu "$(nproc)" "$@"
+  run_tests clock $((per_core * $(nproc))) "$@"
+fi
+# Each call of ctest writes only its own failures.
+cat "$reports"/.failed_* >"$last_failed" 2>/dev/null || rm -f "$last_failed"
 
 # The last test's processes may need a moment to exit.
 for _ in {1..100}; do

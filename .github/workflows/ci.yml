@@ -19,7 +19,6 @@ jobs:
           ${{ fromJSON(github.event_name == 'pull_request' && '["always"]' || github.event_name == 'schedule' && '["weekly"]' ||
           '["main", "sanitizers", "neighbours", "packages", "platforms"]') }}
     runs-on: ubuntu-latest
-    timeout-minutes: ${{ matrix.name == 'weekly' && 360 || 120 }}
     container:
       image: debian:12
       options: --init --privileged  # tests make namespaces and mounts
@@ -46,7 +45,9 @@ jobs:
           restore-keys: |
             compiled-${{ matrix.name }}-
             compiled-main-
+      # A job ends after 360 minutes. This earlier limit lets the next steps run.
       - run: .ci/run ${{ matrix.name }}
+        timeout-minutes: ${{ matrix.name == 'weekly' && 340 || 180 }}
       - if: ${{ !cancelled() && steps.cache.outputs.cache-hit != 'true' }}
         uses: actions/cache/save@v4
         with:
@@ -54,8 +55,7 @@ jobs:
             /root/ccache
             build/releases
           key: ${{ steps.cache.outputs.cache-primary-key }}
-      # A job that reaches its time limit counts as cancelled.
-      - if: failure() || cancelled()
+      - if: failure()
         uses: actions/upload-artifact@v4
         with:
           name: logs-${{ matrix.name }}

@@ -9,7 +9,7 @@ minutes=
 case ${1:-} in
   "") ;;
   --minutes=[1-9]*) minutes=${1#*=} ;;
-  *) sed -n '2,5s/^# \{0,1\}//p' "$0" >&2; exit 64 ;;
+  *) sed -n '2,5s/^# \{0,1\}//p' tests/fuzz/run.sh >&2; exit 64 ;;
 esac
 
 tests/build.sh asan tenure_fuzz || exit 1
@@ -49,9 +49,9 @@ run_fuzzer() {
   mkdir -p "$corpus" build/fuzz
   if TENURE_FUZZ=$target "${fuzz[@]}" "${budget[@]}" -max_len=4096 -timeout=20 -rss_limit_mb=2048 -verbosity=0 \
       "-artifact_prefix=build/fuzz/$target-" "$corpus" >"$scratch/$target.log" 2>&1; then
+    touch "$scratch/$target.passed"
     echo "ok      $target"
   else
-    touch "$scratch/failed"
     cat "$scratch/$target.log"
     echo "FAILED: $target; to repeat: TENURE_FUZZ=$target ${fuzz[*]} FILE, with the FILE named above"
   fi
@@ -61,4 +61,6 @@ for target in "${targets[@]}"; do
   run_fuzzer "$target" &
 done
 wait
-[ ! -e "$scratch/failed" ]
+for target in "${targets[@]}"; do
+  [ -e "$scratch/$target.passed" ] || { echo "The fuzzer $target has not passed"; exit 1; }
+done

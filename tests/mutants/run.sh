@@ -21,7 +21,7 @@ list= chosen=()
 while [ $# -gt 0 ]; do
   case $1 in
     --list) list=1 ;;
-    --help|-h) sed -n '2,15s/^# \{0,1\}//p' "$0"; exit 0 ;;
+    --help|-h) sed -n '2,15s/^# \{0,1\}//p' tests/mutants/run.sh; exit 0 ;;
     -*) echo "tests/mutants/run.sh: unknown option '$1'; see --help" >&2; exit 64 ;;
     *) chosen+=("$1") ;;
   esac

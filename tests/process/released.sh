@@ -6,7 +6,7 @@
 #   tests/process/released.sh [COMMIT...]     those of releases/commits.txt, unless others are named
 set -euo pipefail
 cd "$(dirname "$0")/../.."
-case ${1:-} in --help|-h) sed -n '2,6s/^# \{0,1\}//p' "$0"; exit 0 ;; esac
+case ${1:-} in --help|-h) sed -n '2,6s/^# \{0,1\}//p' tests/process/released.sh; exit 0 ;; esac
 commits=("$@")
 [ $# -gt 0 ] || mapfile -t commits <tests/process/releases/commits.txt
 
@@ -15,10 +15,7 @@ trap 'rm -rf "$scratch"' EXIT
 trap 'exit 130' INT
 trap 'exit 143' TERM
 quietly() { "$@" >"$scratch/log" 2>&1 || { tail -n 40 "$scratch/log"; echo "FAILED: $*"; exit 1; }; }
-with_release() {  # PROGRAM FILTER
-  TENURE_RELEASED=$released "build/release/bin/$1" --gtest_filter="$2" | tee "$scratch/log"
-  grep -q '^\[  PASSED  \] [1-9]' "$scratch/log" || { echo "FAILED: no test ran"; exit 1; }
-}
+with_release() { TENURE_RELEASED=$released tests/cases.sh "$@"; }
 
 tests/setup.sh
 tests/build.sh release installed_targets replica_program process_test etcd_process_test

@@ -42,7 +42,13 @@ echo "A part ends at its first failure, and the next one runs"
 echo false >build/before_a
 expect 1 "a b" .ci/run first
 expect_last_line "3 passed, 1 failed, 0 skipped"
+echo 'rm build/logs/a.log; false' >build/before_a
+expect 1 "a b" .ci/run first
 expect 64 "" .ci/run third
+
+echo "One check runs at a time"
+expect 75 "" flock build/logs/lock .ci/release
+expect_results ""
 
 echo "A release continues after an interruption"
 echo 'kill -TERM 0' >build/before_b
@@ -65,3 +71,6 @@ commit
 echo 'touch changed_meanwhile' >build/before_b
 expect 65 "a b" .ci/release
 expect_results "a passed"
+commit
+echo 'touch -d "1 minute" changed' >build/before_a
+expect 65 a .ci/release
