@@ -126,8 +126,7 @@ def build(site: Path) -> None:
         Stage(folder, headers).add(ROOT / 'README.md')
         settings = Path(scratch, 'mkdocs.yml')
         settings.write_text(f'{(HERE / "mkdocs.yml").read_text()}docs_dir: pages\nnav: {json.dumps(menu())}\n')
-        subprocess.run([sys.executable, '-m', 'mkdocs', 'build', '--quiet', '--strict', '-f', settings, '-d', site],
-                       check=True)
+        subprocess.run([sys.executable, '-m', 'mkdocs', 'build', '--strict', '-f', settings, '-d', site], check=True)
     add_to_search(site, reference)
     print(f'The site is in {site}')
 
