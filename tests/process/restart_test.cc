@@ -2,6 +2,7 @@
 // second process that uses a member's id.
 #include <signal.h>
 
+#include <algorithm>
 #include <string>
 
 #include "absl/strings/match.h"
@@ -165,14 +166,21 @@ TEST_F(RestartTest, RecoverSubcommandStartsNewClusterFromSurvivorAfterMajorityLo
 
   for (const int i : cluster.AllBut(survivor)) cluster.member(i).Kill();
   for (const int i : cluster.AllBut(survivor)) cluster.Restart(i);
-  // The status message advises which member to recover from. That is the survivor, or a member that
-  // received the survivor's log just before the last leader stepped down.
+  // The status advises which member to recover from. That is the survivor, or a member that
+  // received the survivor's log just before the last leader stepped down. The advice is final once
+  // that member has heard that both others lost their state.
+  const auto advises_itself = [&](int member) {
+    const nlohmann::json all = cluster.Status(member).value("conditions", nlohmann::json::array());
+    return std::ranges::any_of(all, [&](const nlohmann::json& condition) {
+      return condition["kind"] == "recovery_needed" && !condition["details"].contains("silent") &&
+             condition["details"].value("recover", "") == Cluster::Name(member);
+    });
+  };
   std::string advised;
   ASSERT_TRUE(Eventually([&] {
-    const std::string message = cluster.Status(survivor)["message"];
-    const std::string advice = "tenure member recover ";
-    const std::size_t at = message.find(advice);
-    if (at != std::string::npos) advised = message.substr(at + advice.size(), 2);
+    for (const int i : cluster.AllBut(-1)) {
+      if (advises_itself(i)) advised = Cluster::Name(i);
+    }
     return !advised.empty();
   })) << cluster.Status(survivor);
   const Result recovered =
