@@ -100,6 +100,7 @@ run_tests() {  # LABEL JOBS CTEST_ARGUMENT...
 # These numbers leave the cores some idle time.
 if [[ $preset = [at]san ]]; then per_core=2; else per_core=3; fi
 if [[ " $* " = *" --rerun-failed "* ]]; then
+  [ -s "$last_failed" ] || fail "no test failed in the last run, so there is none to repeat"  # ctest would run all
   run_tests all 1 "$@"  # that option ignores labels
 else
   rm -f "$last_failed"

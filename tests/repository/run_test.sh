@@ -29,6 +29,7 @@ expect 0 cpu tests/run.sh -- -LE clock
 expect 1 "" tests/run.sh -- -R none
 
 echo "The failures of both kinds are repeated"
+expect 1 "" tests/run.sh -- --rerun-failed
 touch fails_cpu fails_clock
 expect 1 "cpu clock" tests/run.sh
 rm fails_clock
