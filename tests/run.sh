@@ -101,6 +101,9 @@ run_tests() {  # LABEL JOBS CTEST_ARGUMENT...
 if [[ $preset = [at]san ]]; then per_core=2; else per_core=3; fi
 if [[ " $* " = *" --rerun-failed "* ]]; then
   [ -s "$last_failed" ] || fail "no test failed in the last run, so there is none to repeat"  # ctest would run all
+  # ctest repeats tests by their numbers, which change with a new test or with -E.
+  repeated=$("${launcher[@]}" ctest --test-dir "build/$preset" -N "${chosen[@]}" "$@" | sed -n 's/^ *Test *#\([0-9]*\): /\1:/p' | sort)
+  [ "$repeated" = "$(sort "$last_failed")" ] || fail "the list of tests has changed since the last run; run them without --rerun-failed"
   run_tests all 1 "$@"  # that option ignores labels
 else
   rm -f "$last_failed"

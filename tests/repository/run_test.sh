@@ -37,6 +37,15 @@ expect 1 "clock cpu" tests/run.sh -- --rerun-failed
 rm fails_cpu
 expect 0 cpu tests/run.sh -- --rerun-failed
 
+echo "No other test is repeated in the place of a failed one"
+touch fails_cpu
+expect 1 cpu tests/run.sh -- -E "^clock"
+expect 1 "" tests/run.sh -- --rerun-failed
+expect 1 cpu tests/run.sh -- -E "^clock" --rerun-failed
+expect 1 "cpu clock" tests/run.sh
+sed -i "1i add_test(new true)" build/trial/CTestTestfile.cmake
+expect 1 "" tests/run.sh -- --rerun-failed
+
 echo "Cases pass only if some have run, and none is skipped"
 printf '#!/bin/sh\ncat summary\n' | install /dev/stdin build/release/bin/program
 expect_summary() { printf '%s\n' "${@:2}" >summary; expect "$1" "" tests/cases.sh program '*'; }
