@@ -17,7 +17,9 @@ RUNNABLE = {'bash', 'c', 'console', 'cpp', 'crontab', 'python', 'sh', 'sql'}
 NOT_RUN = {'cmake', 'diff', 'haproxy', 'hcl', 'ini', 'json', 'nginx', 'text', 'yaml'}  # these need no name
 OTHER_FENCE = re.compile(r'^[ >]*(```|~~~)', re.M)
 INLINE_CODE = re.compile(r'`[^`\n]*`')
-LINK = re.compile(r'\]\(([^)#:\s]*)(?:#([^)\s]*))?(?: "[^"]*")?\)')
+TARGET = r'([^)#:\s]*)(?:#([^)\s]*))?(?: "[^"]*")?'
+LINK = re.compile(rf'\]\({TARGET}\)')
+LINK_DEFINITION = re.compile(rf'^ *\[[^]^\n]+\]: *{TARGET} *$', re.M)
 COMMENT = re.compile(r'(^|\s)(//|# ).*')
 EXTRACTOR = Path('tests/manual/block.sh')  # its messages have a name as an example
 # docs/PAGE.md#anchor, (docs/PAGE.md, Heading), or docs/PAGE.md (Heading)
@@ -46,7 +48,8 @@ def check_target(source, file, anchor):
 def check_links(file):
     text = file.read_text(errors='replace')
     if file.suffix == '.md':
-        for path, anchor in LINK.findall(INLINE_CODE.sub('', BLOCK.sub('', text))):
+        prose = INLINE_CODE.sub('', BLOCK.sub('', text))
+        for path, anchor in LINK.findall(prose) + LINK_DEFINITION.findall(prose):
             yield from check_target(file, Path(os.path.normpath(file.parent / path)) if path else file, anchor)
     for path, anchor, heading in MENTION.findall(re.sub(r'\n *(//|#) ', ' ', text)):
         yield from check_target(file, Path(path), anchor or anchor_of(heading))

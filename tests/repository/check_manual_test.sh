@@ -9,6 +9,7 @@ cd "$scratch"
 git init -q
 mkdir -p docs/use tests/manual
 echo '[a](docs/use/a.md#two-words "Title") `f[i](x)`' >README.md
+printf '%s\n' '[a]: docs/use/a.md#two-words' '[site]: https://example.org/a#b' '[^1]: Footnote' >>README.md
 echo 'bool try_lock();' >tests/a_test.cc
 echo '- [A](use/a.md)' >docs/README.md
 printf '## Two words\n```sh name=first_block\n# No heading\n```\n' >docs/use/a.md
@@ -26,6 +27,8 @@ reports() {  # file, what is appended, part of the report
 }
 reports README.md '[b](docs/use/b.md)' 'there is no docs/use/b.md'
 reports README.md '[b](b.md "Title")' 'there is no b.md'
+reports README.md '[b][c]\n\n[c]: b.md' 'there is no b.md'
+reports README.md '[c]: docs/use/a.md#three "Title"' 'has no #three'
 reports a.h '{ConditionKind::kA, "a", "Heading"},' 'there is no docs/operate/runbook.md'
 reports docs/use/a.md '[b](#no-heading)' 'has no #no-heading'
 reports a.h '"see docs/a.md"' 'there is no docs/a.md'
