@@ -1,5 +1,5 @@
 #!/bin/bash
-# Checks that every patch in tests/mutants still applies. CI runs only a few mutants at a time, so it would notice late.
+# Checks that every patch in tests/mutants still applies. Only the weekly run builds them, so it would notice late.
 #
 #   tests/repository/check_mutants.sh [TREE]
 set -uo pipefail
