@@ -205,6 +205,19 @@ class StartAndStop(OnMemory):
         for ended in elector, term:
             self.assertRaises(tenure.FailedPrecondition, ended.extend)
 
+    def test_both_run_on_one_thread_that_ends_with_the_term(self):
+        threads, local, seen = queue.Queue(), threading.local(), []
+
+        def on_start(term):
+            local.connection = 'open'
+            threads.put(threading.current_thread())
+
+        with self.c.elector('e', on_start=on_start, on_stop=lambda: seen.append(dict(vars(local)))):
+            thread = threads.get(timeout=PATIENCE)
+        self.assertEqual(seen, [{'connection': 'open'}])
+        thread.join(PATIENCE)
+        self.assertFalse(thread.is_alive())
+
     def test_failed_start_gets_its_stop_and_both_are_reported(self):
         errors = queue.Queue()
         with self.assertLogs('tenure'), self.c.elector('e', on_start=lambda _: 1 / 0, on_stop=sys.exit,

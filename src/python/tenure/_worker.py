@@ -13,6 +13,7 @@ import time
 from typing import Any, Callable, Collection, Iterator, Sequence, TypeVar, cast
 
 from . import _c, errors
+from ._call_thread import CallThread, on_new_thread
 from ._log import log
 from ._pool_jobs import PoolJobs
 from .guard import Guard
@@ -25,7 +26,6 @@ _contexts = itertools.count(1)
 calling: contextvars.ContextVar[Worker | None] = contextvars.ContextVar("tenure", default=None)
 
 Self = TypeVar("Self", bound="Worker")
-Result = TypeVar("Result")
 
 
 def is_async(function: object) -> bool:
@@ -196,8 +196,11 @@ class Worker:
         finally:
             self._calls.discard(call)
 
-    def _run(self, function: _c.Function, *arguments: object, under: Guard | None = None) -> errors.Error | None:
+    def _run(self, function: _c.Function, *arguments: object, under: Guard | None = None,
+             thread: CallThread | None = None) -> errors.Error | None:
         """No exception may reach C. `under` is the term or the partition whose work the function does."""
+        if thread is not None:
+            return thread.submit(lambda: self._run_here(function, arguments, under)).result()
         if sys.version_info < (3, 13):
             # A child that a thread of C forks fails at its exit (https://github.com/python/cpython/issues/102512).
             with contextlib.suppress(RuntimeError):  # no thread can be started
@@ -272,18 +275,3 @@ def _on_error(context: int, error: int) -> None:
 
 
 ON_ERROR = _c.Notify(_on_error)
-
-
-def on_new_thread(function: Callable[[], Result]) -> concurrent.futures.Future[Result]:
-    """Not on the loop's executor, which the work that is awaited may need."""
-    future: concurrent.futures.Future[Result] = concurrent.futures.Future()
-    future.set_running_or_notify_cancel()
-
-    def run() -> None:
-        try:
-            future.set_result(function())
-        except BaseException as thrown:
-            future.set_exception(thrown)
-
-    threading.Thread(target=contextvars.Context().run, args=(run,), daemon=True).start()
-    return future

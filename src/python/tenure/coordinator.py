@@ -12,6 +12,7 @@ from typing import Any, Callable, Mapping
 
 from . import _c, _hold, _worker, errors
 from ._c import Duration, Text, lib
+from ._call_thread import on_new_thread
 from ._call import Call
 from ._scopes import Scopes
 from ._log import SINK, log
@@ -174,7 +175,7 @@ class Coordinator:
                 self._handle = None
             return
         if self._is_called_back():
-            _worker.on_new_thread(functools.partial(self.close, limit))
+            on_new_thread(functools.partial(self.close, limit))
             return
         _worker.close_all(_worker.workers_of(handle))
         with self._closing():
@@ -188,7 +189,7 @@ class Coordinator:
             _hold.held -= {each for each in _hold.held.copy() if each.coordinator is handle and each.thread is None}
 
     async def close_async(self, limit: Duration = 10) -> None:
-        ended = _worker.on_new_thread(functools.partial(self.close, limit))
+        ended = on_new_thread(functools.partial(self.close, limit))
         if not self._is_called_back():
             await asyncio.wrap_future(ended)
 

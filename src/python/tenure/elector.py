@@ -8,6 +8,7 @@ from typing import Callable, Iterator
 
 from . import _c, _worker, errors
 from ._c import Duration, Text, lib
+from ._call_thread import CallThread
 from .guard import Guard
 from .observer import Leader, leader_of
 
@@ -27,6 +28,7 @@ class Elector(_worker.Worker):
         self._lead, self._on_leader = lead, on_leader
         self._on_start, self._on_stop = on_start, on_stop
         self._started: Guard | None = None  # the term of the last `on_start`
+        self._thread: CallThread | None = None  # runs `on_start` and `on_stop` of that term
         self._until_stopped = contextlib.ExitStack()
         self._handle: _c.Handle | None = _c.Handle(lib.tenure_elector_free)
         self._mutex = _c.Mutex()  # held during each use of the handle
@@ -142,9 +144,14 @@ def _on_start(context: int, term: int, error: int) -> int:
     elector._until_stopped.enter_context(elector._busy())
     guard = elector._started = Guard(term)
     elector._until_stopped.callback(guard._give_back)
+    # Each callback is a new thread for Python (https://docs.python.org/3/library/ctypes.html#callback-functions).
+    try:
+        elector._thread = elector._until_stopped.enter_context(contextlib.closing(CallThread()))
+    except RuntimeError:  # no thread can be started
+        elector._thread = None
     if elector._on_start is None:
         return 0
-    return _worker.code_for_c(elector._run(elector._on_start, guard, under=guard), error)
+    return _worker.code_for_c(elector._run(elector._on_start, guard, under=guard, thread=elector._thread), error)
 
 
 def _on_stop(context: int, error: int) -> int:
@@ -154,7 +161,7 @@ def _on_stop(context: int, error: int) -> int:
     with contextlib.closing(elector._until_stopped):
         if elector._on_stop is None:
             return 0
-        return _worker.code_for_c(elector._run(elector._on_stop, under=elector._started), error)
+        return _worker.code_for_c(elector._run(elector._on_stop, under=elector._started, thread=elector._thread), error)
 
 
 def _on_leader(context: int, leader: int | None) -> None:
