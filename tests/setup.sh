@@ -10,6 +10,7 @@
 #             Python's tools, gunicorn, Go, libc++ and BoringSSL, for the tests of the C library; Spin, for the models
 #     tools   Kubernetes' servers, Compose, Conan, actionlint, an old libcurl and a current Abseil, which Debian lacks. micromamba installs them from
 #             conda-forge into build/tools. Also the etcd of Debian's suite forky, which is only unpacked there
+#     postgres  PostgreSQL and its clients for C++. `ci` includes it
 #     site    MkDocs and Doxygen, which build the site of the manual. `ci` includes it
 #     bench   Redis, etcd, ZooKeeper and PostgreSQL, which the benchmarks measure against
 #   tests/setup.sh --trial        installs only what examples/local_cluster.sh needs
@@ -34,13 +35,14 @@ for group in "$@"; do
       etcd-server etcd-client meson flake8 mypy python3-pip python3-setuptools python3-wheel python3-venv gunicorn golang-go
       python3-gevent python3-eventlet python3-pytest python3-celery python3-fastapi python3-uvicorn
       python3-django python3-psycopg python3-psycopg2 python3-asyncpg python3-sqlalchemy python3-flask python3-httpx
-      pgbouncer libcpp-httplib-dev
+      pgbouncer libcpp-httplib-dev libpqxx-dev python3-grpcio python3-protobuf python3-wrapt
       libc++-dev libc++abi-dev android-libboringssl-dev jq time spin shellcheck mmdebstrap $site" ;;
+    postgres) packages="$packages postgresql libpq-dev libpqxx-dev" ;;
     site) packages="$packages $site" ;;
     tools) tools=$(cd "$(dirname "$0")/.." && pwd)/build/tools ;;
     bench) packages="$packages redis-server python3-redis etcd-server zookeeper libzookeeper-mt-dev valgrind
       postgresql libpq-dev pgbouncer python3-psycopg" ;;
-    *) echo "tests/setup.sh: unknown group '$group'; use ci, tools, site or bench" >&2; exit 64 ;;
+    *) echo "tests/setup.sh: unknown group '$group'; use ci, tools, postgres, site or bench" >&2; exit 64 ;;
   esac
 done
 

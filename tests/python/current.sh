@@ -31,7 +31,7 @@ run_tests() {  # VERSION LACKS [FILE...]
 }
 
 pure=(starlette httpx uvicorn flask django)
-compiled=(fastapi-core pydantic greenlet asyncpg psycopg psycopg-pool psycopg2 gevent eventlet celery)  # or their dependencies are
+compiled=(fastapi-core pydantic greenlet asyncpg psycopg psycopg-pool psycopg2 gevent eventlet celery wrapt)  # or their dependencies are
 create 3.10 "${pure[@]}" "${compiled[@]}" sqlalchemy sqlmodel
 # The newest pydantic and SQLAlchemy have builds for neither 3.10 nor 3.15. SQLModel needs SQLAlchemy 2.0.
 create 3.11 "${pure[@]}" "${compiled[@]}" 'sqlalchemy>=2.1'
@@ -44,5 +44,5 @@ export CI=true PROGRAMS=$build/bin LD_LIBRARY_PATH=$build/lib
 export PYTHONPATH=$PWD/src/python:$PWD/tests/python:$PWD/tests/support
 run_tests 3.10 ""
 run_tests 3.11 sqlmodel
-run_tests 3.15 "asyncpg celery eventlet fastapi gevent greenlet psycopg2 pydantic pydantic_core sqlmodel" \
+run_tests 3.15 "asyncpg celery eventlet fastapi gevent greenlet psycopg2 pydantic pydantic_core sqlmodel wrapt" \
   tests/python/neighbours_test.py tests/postgres/kit_test.py

@@ -1,8 +1,10 @@
 """Which jobs of thread pools the retry of a cancelled idempotent coroutine waits for."""
 import asyncio
 import concurrent.futures
+import sys
 import threading
 import unittest
+from unittest import mock
 
 import tenure
 from fixtures import OnMemory, needs
@@ -83,6 +85,20 @@ class Jobs(OnMemory):
     async def test_waits_for_the_pool_of_fastapi(self):
         from starlette.concurrency import run_in_threadpool
         await self.assert_retry_waits(run_in_threadpool, self.job)
+
+    @needs('anyio')
+    async def test_waits_for_run_sync_of_an_anyio_with_other_internals(self):
+        import anyio.to_thread
+
+        async def run_sync(func):
+            threading.Thread(target=func).start()
+            await asyncio.Future()
+
+        tenure._pool_jobs._wrap_anyio.cache_clear()
+        self.addCleanup(tenure._pool_jobs._wrap_anyio.cache_clear)
+        with mock.patch.dict(sys.modules, {'anyio._backends._asyncio': None}):
+            with mock.patch.object(anyio.to_thread, 'run_sync', run_sync):
+                await self.assert_retry_waits(lambda: anyio.to_thread.run_sync(self.job))
 
     @needs('asgiref')
     async def test_waits_for_the_pool_of_django(self):

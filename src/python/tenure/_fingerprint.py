@@ -135,6 +135,12 @@ class _Form:
 class _Form040(_Form):
     """What release 0.4.0 stores, unless that lacks values of a row."""
 
+    def _counts(self, record: object, name: str, field: Field | None, value: object) -> bool:
+        is_new_row = _records.is_model(type(record)) and _rows.is_mapped(type(record)) and not _rows.is_saved(record)
+        if is_new_row and field is not None and value is None and name not in vars(record):
+            return False  # such as an id that the database will fill in
+        return super()._counts(record, name, field, value)
+
     def _none_counts(self, record: object, name: str) -> bool:
         return _is_set(record, name)
 

@@ -6,6 +6,7 @@ from __future__ import annotations
 
 import asyncio
 import concurrent.futures
+import contextlib
 import contextvars
 import functools
 import importlib
@@ -33,7 +34,6 @@ class PoolJobs:
         self._jobs: set[Future[Any]] = set()
 
     def __enter__(self) -> None:
-        _wrap_concurrent_futures()
         if "anyio" in sys.modules:
             _wrap_anyio()
         _collectors.set((*_current_collectors(), self))
@@ -82,7 +82,6 @@ def _collect(job: Future[Any]) -> None:
         collector.add(job)
 
 
-@functools.cache
 def _wrap_concurrent_futures() -> None:
     """asyncio.to_thread() and run_in_executor() begin a job by submit(). wrap_future() awaits one by a callback."""
     submit = ThreadPoolExecutor.submit
@@ -106,8 +105,8 @@ def _wrap_concurrent_futures() -> None:
 @functools.cache
 def _wrap_anyio() -> None:
     """AnyIO has a pool of its own, which FastAPI uses. See https://anyio.readthedocs.io/en/stable/threads.html"""
-    to_thread = importlib.import_module("anyio.to_thread")
-    run_sync = to_thread.run_sync
+    owner, name = _entry_of_anyio()
+    run_sync = getattr(owner, name)
 
     @functools.wraps(run_sync)
     async def collecting_run_sync(func: Callable[..., Any], *arguments: Any, **options: Any) -> Any:
@@ -116,11 +115,25 @@ def _wrap_anyio() -> None:
         job: Future[None] = Future()
         _collect(job)
         try:
-            return await run_sync(_run_as, job, func, *arguments, **options)
+            return await run_sync(functools.partial(_run_as, job, func), *arguments, **options)
         finally:
             job.cancel()  # it has an effect only if no thread has begun the job
 
-    setattr(to_thread, "run_sync", collecting_run_sync)
+    setattr(owner, name, staticmethod(collecting_run_sync) if isinstance(owner, type) else collecting_run_sync)
+
+
+def _entry_of_anyio() -> tuple[object, str]:
+    """The owner and the name of a function that each job passes.
+
+    A program may have imported run_sync itself, so this prefers the internal function that run_sync calls. In version 3
+    that belongs to the module, and in 4 to a class (https://github.com/agronholm/anyio, src/anyio/to_thread.py).
+    """
+    with contextlib.suppress(ImportError):
+        module = importlib.import_module("anyio._backends._asyncio")
+        backend = getattr(module, "AsyncIOBackend", module)
+        if hasattr(backend, "run_sync_in_worker_thread"):
+            return backend, "run_sync_in_worker_thread"
+    return importlib.import_module("anyio.to_thread"), "run_sync"
 
 
 def _run_as(job: Future[None], function: Callable[..., Any], *arguments: Any) -> Any:
@@ -130,3 +143,7 @@ def _run_as(job: Future[None], function: Callable[..., Any], *arguments: Any) ->
         return function(*arguments)
     finally:
         job.set_result(None)
+
+
+# Not at the first attempt, when a test's mock may be in place. The end of that mock would also remove the wrapper.
+_wrap_concurrent_futures()

@@ -5,8 +5,7 @@ import asyncio
 import concurrent.futures
 import contextlib
 import contextvars
-import inspect
-from typing import Any, AsyncIterator, Callable, Coroutine
+from typing import Any, AsyncIterator, Awaitable, Callable, Coroutine
 
 from .. import _sql_errors
 from .._blocking import run_blocking
@@ -72,7 +71,15 @@ class LoopDatabase(Database):
 def _is_async(manager: object) -> bool:
     if isinstance(manager, contextlib.nullcontext):  # it serves both
         return driver_of(manager.__enter__()).is_async
-    return isinstance(manager, contextlib.AbstractAsyncContextManager) or inspect.isawaitable(manager)
+    return _stands_for(manager, contextlib.AbstractAsyncContextManager, Awaitable)
+
+
+def _stands_for(value: object, *kinds: type) -> bool:
+    """isinstance() would also ask the type of a tracer's proxy, which has the methods of all kinds.
+
+    https://wrapt.readthedocs.io/en/latest/wrappers.html#type-comparison
+    """
+    return issubclass(value.__class__, kinds)
 
 
 def _run_in(manager: Any, step: Step) -> bytes | None:
@@ -85,7 +92,7 @@ def _run_in(manager: Any, step: Step) -> bytes | None:
 
 @contextlib.asynccontextmanager
 async def _entered(manager: Any) -> AsyncIterator[Any]:
-    if isinstance(manager, contextlib.AbstractAsyncContextManager):
+    if _stands_for(manager, contextlib.AbstractAsyncContextManager):
         async with manager as connection:
             yield connection
     else:  # such as asyncpg.connect()
