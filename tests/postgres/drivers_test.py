@@ -88,6 +88,16 @@ class AnyDriver:
         await self.commit()
         self.assertEqual(cards(), [])
 
+    async def test_serializable_runs_of_neighbouring_keys_do_not_conflict(self):
+        server.query('ALTER USER app SET default_transaction_isolation = serializable')
+        self.addCleanup(server.query, 'ALTER USER app RESET default_transaction_isolation')
+        self.handle = await self.open(autocommit=False)
+
+        def neighbour():
+            server.query("SELECT tenure_kit.outcome('s', 'l', ''), tenure_kit.complete('s', 'l', '', '')")
+        self.assertEqual(await self.execute('visa', first=neighbour), b'visa')
+        self.assertEqual(cards(), ['visa'])
+
     async def test_lost_connection_invites_a_retry(self):
         def disconnect():
             server.query("SELECT pg_terminate_backend(pid, 60000) FROM pg_stat_activity WHERE state LIKE 'idle in%'")
@@ -140,6 +150,12 @@ class Psycopg(AnyDriver, unittest.IsolatedAsyncioTestCase):
 
     def write(self, card):
         return self.handle.execute('INSERT INTO payments (card) VALUES (%s)', [card])
+
+    async def test_earlier_write_of_a_serializable_transaction_commits_with_the_key(self):
+        self.handle.isolation_level = psycopg.IsolationLevel.SERIALIZABLE
+        self.write('before')
+        await self.execute('visa')
+        self.assertEqual(cards(), ['before', 'visa'])
 
     def test_exception_of_the_operation_keeps_its_class(self):
         for kind in StopIteration, ConnectionError:
@@ -223,7 +239,7 @@ class AsyncSession(AnyAsyncDriver, unittest.IsolatedAsyncioTestCase):
     write = Session.write
 
     def connect(self, autocommit):
-        return server.async_sessions(isolation_level='AUTOCOMMIT' if autocommit else 'READ COMMITTED')()
+        return server.async_sessions(isolation_level='AUTOCOMMIT' if autocommit else 'SERIALIZABLE')()
 
 
 unittest.main()

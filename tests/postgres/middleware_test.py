@@ -120,6 +120,19 @@ class Wsgi(Fixture):
         self.assertEqual(self.call(self.app(), '//payments', key=None).status, 400)
         self.assertEqual(self.call(self.app(), '/login', root='/pay', key=None).status, 201)
 
+    def test_success_needs_no_complete_if_only_a_mount_of_the_same_name_covers_it(self):
+        self.options.update(database=connect, paths=['/pay', '/api/pay/orders'])
+        app = self.app()
+        with self.assertLogs('tenure') as logged:
+            for _ in range(2):
+                self.assertEqual(self.call(app, '/refunds', root='/api/pay').status, 201)
+        [warning] = logged.output
+        self.assertIn("'POST /api/pay/refunds'", warning)
+        for target in '/pay', '//pay', '/orders':
+            self.assertEqual(self.call(app, target, root='/api/pay', key=target).status, 500)
+        for handle in pay, bug:
+            self.assertEqual(self.call(self.app(handle), '/refunds', root='/api/pay').status, 201)
+
     def test_request_that_follows_a_redirect_keeps_its_key(self):
         for status, target in (308, '//payments/'), (307, '/payments/'), (201, '/payments'):
             self.assertEqual(self.call(self.app(lambda: status), target).status, status)
@@ -170,6 +183,39 @@ class Wsgi(Fixture):
             self.assertEqual(self.call(self.app(lambda: status)).status, 500)
         self.assertEqual(self.call(self.app(handle, after=connection.rollback)).status, 503)
         self.assertEqual(self.call(self.app(handle, after=connection.commit)).status, 201)
+
+    def test_commit_before_complete_gives_a_warning_and_invites_no_retry(self):
+        self.options['database'] = connect
+        payment = server.payment_class()
+
+        def app_with(before, after, status=201):
+            def handle():
+                with server.sessions()() as session:
+                    session.add(payment())
+                    getattr(session, before)()
+                    tenure.http.complete(session, status, {}, b'1')
+                    getattr(session, after)()
+                return status
+            return self.app(handle)
+
+        with self.assertNoLogs('tenure'):
+            self.assertEqual(self.call(app_with('connection', 'commit'), key='pending').status, 201)
+            self.assertEqual(self.call(app_with('rollback', 'commit', 402), key='declined').status, 402)
+        app = app_with('commit', 'commit')
+        with self.assertLogs('tenure') as logged:
+            self.assertEqual([self.call(app, key=key).status for key in 'ab'], [201, 201])
+        [warning] = logged.output
+        self.assertIn('without writes', warning)
+        self.assertEqual(self.call(app_with('commit', 'close')).status, 500)
+        self.assertEqual(self.call(app_with('flush', 'close')).status, 503)
+
+    def test_lost_connection_of_a_handler_without_writes_invites_a_retry(self):
+        def handle():
+            with psycopg.connect(server.direct) as connection:
+                tenure.http.complete(connection, 201, {}, b'1')
+                connection.execute('SELECT pg_terminate_backend(pg_backend_pid())')
+        self.options['database'] = connect
+        self.assertEqual(self.call(self.app(handle)).status, 503)
 
     def test_handlers_own_open_transaction_is_no_commit_and_gets_none(self):
         handle, connection = self.transaction()
@@ -314,6 +360,13 @@ class Asgi(Wsgi):
             self.assertTrue(await occupant)
         asyncio.run(scene())
 
+    @needs('wrapt')
+    @needs('asyncpg')
+    def test_asynchronous_database_can_be_in_a_tracers_proxy(self):
+        from proxy import Proxy
+        self.options['database'] = lambda: Proxy(server.async_sessions()())
+        self.assertEqual(self.call(self.app(lambda: 402)).status, 402)
+
     @needs('asyncpg')
     def test_database_that_is_down_gives_503(self):
         import asyncpg
@@ -400,7 +453,13 @@ class Flask(Fixture):
                 self.assertRaises(sqlalchemy.exc.IntegrityError, tenure.http.complete, session, 201, {}, b'paid')
                 tenure.http.complete(session, 402, {}, 'declined')
             return 'declined', 402
-        for block in sessions, sessions.begin:
+
+        @contextlib.contextmanager
+        def committing():  # as a dependency of FastAPI does
+            with sessions() as session:
+                yield session
+                session.commit()
+        for block in sessions, sessions.begin, committing:
             server.query('TRUNCATE tenure_kit.keys')
             self.assertEqual(self.post(handler).status_code, 402)
             self.assertEqual(self.post(bug).data, b'declined')

@@ -5,10 +5,13 @@ import abc
 import asyncio
 import inspect
 import sys
-from typing import Any, Mapping, Sequence
+from typing import Any, Callable, Mapping, Sequence
 
 from . import errors
 from ._blocking import resolved
+from ._reload import reload_unchanged
+
+_PQTRANS_IDLE = 0  # of libpq
 
 
 class Driver(abc.ABC):
@@ -27,6 +30,14 @@ class Driver(abc.ABC):
     @abc.abstractmethod
     async def roll_back(self) -> None: ...
 
+    @abc.abstractmethod
+    def is_idle(self) -> bool:
+        """Whether surely no transaction is open, and no write is held back."""
+
+    async def end_read(self) -> None:
+        """Ends a transaction in which only the kit has read. The rows of an ORM stay loaded."""
+        await self.roll_back()
+
     def is_surely_in_transaction(self) -> bool:
         """Whether the next statement belongs to a transaction. False if only the server can tell."""
         return False
@@ -39,6 +50,12 @@ class Driver(abc.ABC):
 
     async def flush(self) -> None:
         """Sends the writes that an ORM still holds back."""
+
+    async def reload(self) -> None:
+        """Reads the rows again that an ORM has loaded."""
+
+    async def forget_failed_flush(self) -> None:
+        """Lets the application's commit of a failed transaction do nothing, as the server's does."""
 
 
 class _DbApi(Driver):
@@ -75,6 +92,10 @@ class _DbApi(Driver):
 
     async def roll_back(self) -> None:
         await resolved(self._connection.rollback())
+
+    def is_idle(self) -> bool:
+        """https://www.psycopg.org/docs/extensions.html#psycopg2.extensions.ConnectionInfo. psycopg 3 has the same."""
+        return getattr(getattr(self._connection, "info", None), "transaction_status", None) == _PQTRANS_IDLE
 
     def is_surely_in_transaction(self) -> bool:
         # Django's connection says False until it has connected. Its cursor leads to the driver's connection.
@@ -123,6 +144,9 @@ class _Asyncpg(Driver):
         if begun is not None:
             transaction = await begun
             await transaction.rollback()
+
+    def is_idle(self) -> bool:
+        return not self._connection.is_in_transaction()
 
     def is_surely_in_transaction(self) -> bool:
         return bool(self._connection.is_in_transaction())
@@ -175,11 +199,36 @@ class _Session(Driver):
     async def roll_back(self) -> None:
         await resolved(self._session.rollback())
 
+    def is_idle(self) -> bool:
+        session = self._session
+        return not (session.in_transaction() or session.new or session.dirty or session.deleted)
+
+    async def end_read(self) -> None:
+        """rollback() would expire the rows, and commit() would call the application's listeners of after_commit."""
+        await self._run_sync(lambda session: session.get_transaction().close())
+
+    async def reload(self) -> None:
+        await self._run_sync(reload_unchanged)
+
+    async def forget_failed_flush(self) -> None:
+        """https://docs.sqlalchemy.org/en/20/orm/session_api.html#sqlalchemy.orm.Session.is_active"""
+        if not self._session.is_active:
+            await self.roll_back()
+
+    async def _run_sync(self, function: Callable[[Any], object]) -> None:
+        if self.is_async:
+            await self._session.run_sync(function)
+        else:
+            function(self._session)
+
 
 def driver_of(handle: Any) -> Driver:
-    if _is_instance(handle, "sqlalchemy.orm", "Session", "scoped_session"):
+    if (_is_instance(handle, "sqlalchemy.orm", "scoped_session")
+            or _is_instance(handle, "sqlalchemy.ext.asyncio", "async_scoped_session")):
+        handle = handle()  # the current session
+    if _is_instance(handle, "sqlalchemy.orm", "Session"):
         return _Session(handle, is_async=False)
-    if _is_instance(handle, "sqlalchemy.ext.asyncio", "AsyncSession", "async_scoped_session"):
+    if _is_instance(handle, "sqlalchemy.ext.asyncio", "AsyncSession"):
         return _Session(handle, is_async=True)
     if _is_instance(handle, "asyncpg", "Connection"):
         return _Asyncpg(handle)

@@ -39,6 +39,8 @@ class Kit:
             idle_ms = 0  # no limit
         await self._require_transaction()
         await self._select("tenure_kit.fence({}, {}, CAST({} AS text)::interval)", name, token, f"{idle_ms}ms")
+        with _sql_errors.translated():
+            await self._driver.reload()
 
     async def outcome(self, key: Key) -> bytes | None:
         await self._require_transaction()
@@ -46,9 +48,25 @@ class Kit:
         return None if stored is None else bytes(stored)
 
     async def complete(self, key: Key, response: bytes) -> None:
+        await self.send_writes()
+        await self.store(key, response)
+
+    async def send_writes(self) -> None:
         await self._require_transaction(after_writes=True)
         await self._flush()
-        await self._store(key, response)
+
+    async def has_writes(self) -> bool:
+        """The first write assigns the id (https://www.postgresql.org/docs/current/transaction-id.html)."""
+        return await self._select("txid_current_if_assigned()") != [None]
+
+    async def store(self, key: Key, response: bytes) -> None:
+        if not isinstance(response, bytes):
+            raise TypeError(f"the response must be bytes, not {type(response).__name__}")
+        await self._select("tenure_kit.complete({}, {}, {}, {})", *key, response)
+
+    async def forget_failed_flush(self) -> None:
+        with _sql_errors.translated():
+            await self._driver.forget_failed_flush()
 
     # ---- On a connection that has no writes
 
@@ -68,7 +86,7 @@ class Kit:
         """
         async with self._ending():
             await self._select_without_writes("NULL")
-            await self._store(key, response)
+            await self.store(key, response)
 
     async def _select_without_writes(self, column: str, *parameters: object) -> Any:
         """A transaction with writes is the application's. It sees its own key, and the kit must not commit it."""
@@ -95,9 +113,7 @@ class Kit:
 
     async def run_once(self, key: Key, operation: Operation) -> bytes:
         """Commits the operation's writes with its response, unless the key has an outcome. Then call roll_back()."""
-        with _sql_errors.translated():
-            await self._driver.begin()
-        stored = await self.outcome(key)
+        stored = await self._outcome_or_begin(key)
         if stored is not None:
             return stored
         transaction = await self._transaction_id()
@@ -106,7 +122,7 @@ class Kit:
             # After a commit or a rollback, a driver begins the next transaction silently.
             if await self._transaction_id() == transaction:
                 await self._flush()
-                await self._store(key, response)
+                await self.store(key, response)
                 if not await self._commit():
                     raise errors.FailedPrecondition(_NOT_COMMITTED)
                 return response
@@ -121,6 +137,25 @@ class Kit:
             return stored
         raise errors.FailedPrecondition("the operation has ended its transaction: leave that to execute()")
 
+    async def _outcome_or_begin(self, key: Key) -> bytes | None:
+        """A serializable read locks a page of the index, and so conflicts with the transactions of other keys.
+
+        So it gets a transaction of its own, unless the application has begun one. An outcome that it misses makes
+        store() fail. See https://www.postgresql.org/docs/current/transaction-iso.html#XACT-SERIALIZABLE
+        """
+        with _sql_errors.translated():
+            was_idle = self._driver.is_idle()
+            await self._driver.begin()
+            await self._require_transaction()
+            stored, is_serializable = await self._select(
+                "tenure_kit.outcome({}, {}, {}), current_setting('transaction_isolation') = 'serializable'", *key)
+            if stored is not None:
+                return bytes(stored)
+            if was_idle and is_serializable:
+                await self._driver.end_read()
+                await self._driver.begin()
+        return None
+
     async def roll_back(self) -> None:
         """The server rolls back by itself if the connection is lost."""
         with contextlib.suppress(errors.Unavailable), _sql_errors.translated():
@@ -132,11 +167,6 @@ class Kit:
         with _sql_errors.translated():
             return await self._driver.fetch_row(f"SELECT {columns}", parameters)
 
-    async def _store(self, key: Key, response: bytes) -> None:
-        if not isinstance(response, bytes):
-            raise TypeError(f"the response must be bytes, not {type(response).__name__}")
-        await self._select("tenure_kit.complete({}, {}, {}, {})", *key, response)
-
     async def _transaction_id(self) -> int:
         [number] = await self._select("txid_current()")
         return int(number)
@@ -146,8 +176,9 @@ class Kit:
         with _sql_errors.translated():
             if self._driver.is_surely_in_transaction():
                 return
-        first = await self._transaction_id()
-        if await self._transaction_id() != first:
+        # This setting ends with its transaction. To compare ids would assign one, which has_writes() would see.
+        await self._select("set_config('tenure_kit.in_transaction', 'on', true)")
+        if await self._select("current_setting('tenure_kit.in_transaction', true) = 'on'") != [True]:
             error = errors.FailedPrecondition("under autocommit, the kit protects no write: begin a transaction first")
             raise error if after_writes else errors.misplaced(error)
 

@@ -28,7 +28,10 @@ def fence(cursor: Any, name: str, token: int, idle: Duration = 10) -> None:
     """Call it before the first read that the lock `name` protects.
 
     If a higher token has been here, the transaction cannot commit, and the error has `ownership_lost`. From now on,
-    the server closes the connection if the transaction sends nothing for `idle`.
+    the server closes the connection if the transaction is idle for `idle`.
+
+    A session then reads its loaded rows again, except those with a pending change or a version counter. That takes one
+    query for each class, and one for each of its loaded relationships.
     """
     run_blocking(Kit(cursor, is_async=False).fence(name, token, idle))
 

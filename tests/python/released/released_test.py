@@ -69,5 +69,10 @@ class Released(OnCluster):
         self.assert_replay('rows_with_none', writer='0.4.0', reader='current')
         self.assert_both_directions('rows_with_none', '0.5.0')
 
+    def test_programs_of_040_work_with_that_release(self):
+        path = f"{self.trees['0.4.0']}/src/python:{os.environ['PYTHONPATH']}"
+        subprocess.run([sys.executable, '-B', ROOT / 'tests/postgres/released_programs_test.py'],
+                       env={**os.environ, 'PYTHONPATH': path}, check=True)
+
 
 unittest.main()

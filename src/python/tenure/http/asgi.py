@@ -7,7 +7,7 @@ from typing import Any, Awaitable, Callable, MutableMapping
 from .. import errors
 from .._blocking import resolved
 from .answer import Answer
-from .coverage import below
+from .coverage import Route, below
 from .exchange import Exchange
 from .handling import Handling
 from .middleware import COVERED, Middleware
@@ -39,8 +39,8 @@ class AsgiMiddleware(Middleware):
         keys = [value.decode("latin-1") for name, value in scope["headers"] if name.lower() == b"idempotency-key"]
         has_key = bool(keys)
         root = scope.get("root_path", "")
-        path = self._coverage.path_of(scope["method"], root, below(root, scope["path"]), has_key, self._inner_root())
-        if path is None:
+        route = self._coverage.route_of(scope["method"], root, below(root, scope["path"]), has_key, self._inner_root())
+        if route is None:
             await self.app(scope, receive, send)
             if has_key and COVERED not in scope:
                 self._coverage.warn_of_ignored_key(scope["method"], scope["path"])
@@ -49,7 +49,7 @@ class AsgiMiddleware(Middleware):
                 await self.app(scope, receive, send)
         else:
             scope[COVERED] = True
-            await self._protect(scope, receive, send, ",".join(keys), path)
+            await self._protect(scope, receive, send, ",".join(keys), route)
 
     def _inner_root(self) -> str:
         """FastAPI(root_path=...) enters the scope only inside the application, which other middleware may wrap."""
@@ -63,12 +63,12 @@ class AsgiMiddleware(Middleware):
                 break
         return ""
 
-    async def _protect(self, scope: Scope, receive: Receive, send: Send, key_header: str, path: str) -> None:
+    async def _protect(self, scope: Scope, receive: Receive, send: Send, key_header: str, route: Route) -> None:
         body = await self._read_body(receive)
         if body is None:
             return
         caller = await resolved(self._caller(scope))
-        request = Request(caller, key_header, scope["method"], path.encode(), scope["query_string"], body)
+        request = Request(caller, key_header, scope["method"], route, scope["query_string"], body)
         application = functools.partial(self._run_application, scope, body, send)
 
         # Some servers cancel a request whose client has left. The handler goes on.

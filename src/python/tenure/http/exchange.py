@@ -15,6 +15,7 @@ from .database import Database
 from .handling import Handling
 from .origin import Origin
 from .request import Request
+from .warning_log import WarningLog
 
 Application = Callable[[Handling], Awaitable[None]]  # fills in the answer and its origin
 
@@ -29,6 +30,7 @@ class Settings:
     request_bytes_max: int
     begin_options: _c.BeginOptions
     is_async: bool  # False: the coroutines block, and never suspend
+    warnings: WarningLog = dataclasses.field(default_factory=WarningLog)
 
     def new_handling(self, key: Key | None) -> Handling:
         return Handling(key, self.database is not None, self.replayed_headers)
@@ -107,6 +109,9 @@ class Exchange:
     async def _end_with_database(self, execution: Execution, database: Database) -> Answer:
         own = self._own_answer()
         offered = self._handling.offered
+        if self._handling.is_key_alone:
+            self._warn("has called complete() in a transaction without writes. If the handler commits before that, a "
+                       "crash lets the retry write again: flush instead, and commit once, after complete()")
         stored = await database.look_up(self._key)
         if stored is None and self._must_record(own):
             offered = own
@@ -119,11 +124,19 @@ class Exchange:
         if own.is_temporary:
             return own
         if offered is not None:
-            raise errors.Unavailable("the transaction of complete() was not committed. A handler must commit after "
-                                     "complete(), and not before it")
+            # If the key was alone, the handler may have committed its writes earlier. A retry would repeat them.
+            error = errors.FailedPrecondition if self._handling.is_key_alone else errors.Unavailable
+            raise error("the transaction of complete() was not committed. A handler must commit after complete(), and "
+                        "not before it")
         if own.is_success:
-            raise errors.FailedPrecondition("the handler has not called complete() or awaited complete_async()")
+            if self._request.route.is_certain:
+                raise errors.FailedPrecondition("the handler has not called complete() or awaited complete_async()")
+            self._warn("has an Idempotency-Key, but each retry runs it again, because its handler does not call "
+                       "complete(). The middleware covers it because one of `paths` equals the end of the root path")
         return own
+
+    def _warn(self, finding: str) -> None:
+        self._settings.warnings.warn(self._request.method, self._request.route.path, finding)
 
     def _own_answer(self) -> Answer:
         """The application's answer, or what its exception means for the client."""

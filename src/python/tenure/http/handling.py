@@ -25,6 +25,7 @@ class Handling:
     answer: Answer = dataclasses.field(default_factory=Answer)
     origin: Origin = Origin.UNKNOWN
     offered: Answer | None = None  # to complete()
+    is_key_alone: bool = False  # complete() has stored a success in a transaction that had no writes
     raised: Exception | None = None  # has left the application
     caught: BaseException | None = None  # Django has reported it, and answered 500
 
@@ -91,11 +92,15 @@ async def _complete(cursor: Any, answer: Answer, *, is_async: bool) -> None:
         return
     handling.offered = answer
     try:
-        await kit.complete(handling.key, answer.encode(handling.replayed_headers))
+        await kit.send_writes()
+        is_key_alone = answer.is_success and not await kit.has_writes()
+        await kit.store(handling.key, answer.encode(handling.replayed_headers))
+        handling.is_key_alone = is_key_alone
     except Exception as error:
         # A failed transaction has no writes that a decline could lose. The middleware records it in a new one.
         if not (answer.is_decline and _sql_errors.is_in_failed_transaction(error)):
             raise
+        await kit.forget_failed_flush()
 
 
 def _note_caught(**_: object) -> None:

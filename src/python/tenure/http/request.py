@@ -7,6 +7,7 @@ import uuid
 
 from .._kit import Key
 from .answer import Answer
+from .coverage import Route
 
 _KEY = re.compile("[ -~]{1,255}")
 
@@ -18,7 +19,7 @@ class Request:
     caller: object
     key_header: str
     method: str
-    path: bytes
+    route: Route
     query: bytes
     body: bytes
 
@@ -32,7 +33,8 @@ class Request:
         return None
 
     def key_in(self, scope: str) -> Key:
-        target = self.path.removesuffix(b"/")  # routers redirect between /pay/ and /pay
+        path = self.route.path.encode(errors="surrogateescape")
+        target = path.removesuffix(b"/")  # routers redirect between /pay/ and /pay
         if self.query:
             target += b"?" + self.query
         fingerprint = hashlib.sha256(self.method.encode() + b" " + target + b"\n" + self.body)

@@ -7,6 +7,7 @@ from typing import Any, Callable, Iterable, Iterator
 
 from .._blocking import run_blocking
 from .answer import Answer
+from .coverage import Route
 from .exchange import Exchange
 from .handling import Handling
 from .middleware import COVERED, Middleware
@@ -27,8 +28,8 @@ class WsgiMiddleware(Middleware):
         has_key = "HTTP_IDEMPOTENCY_KEY" in environ
         root = _text_of(environ, "SCRIPT_NAME")
         below_root = _text_of(environ, "PATH_INFO")
-        path = self._coverage.path_of(method, root, below_root, has_key)
-        if path is None:
+        route = self._coverage.route_of(method, root, below_root, has_key)
+        if route is None:
             parts: Iterable[bytes] = self.app(environ, start_response)
             if has_key and COVERED not in environ:
                 self._coverage.warn_of_ignored_key(method, root + below_root)
@@ -39,7 +40,7 @@ class WsgiMiddleware(Middleware):
                 return _BodyWithoutKey(self.app(environ, start_response), handling)
 
         environ[COVERED] = True
-        answer, unreported = self._protect(environ, path)
+        answer, unreported = self._protect(environ, route)
         status = f"{answer.status} {http.client.responses.get(answer.status, 'Unknown')}"
         if unreported is None:
             start_response(status, answer.headers)
@@ -48,7 +49,7 @@ class WsgiMiddleware(Middleware):
         start_response(status, answer.headers, (type(unreported), unreported, unreported.__traceback__))
         return _BodyBeforeException(bytes(answer.body), unreported)
 
-    def _protect(self, environ: Environ, path: str) -> tuple[Answer, Exception | None]:
+    def _protect(self, environ: Environ, route: Route) -> tuple[Answer, Exception | None]:
         body = self._read_body(environ)
         if body is None:
             return Answer.problem(400, "The body is shorter than its Content-Length"), None
@@ -57,7 +58,7 @@ class WsgiMiddleware(Middleware):
         caller = self._caller(environ)
         environ["wsgi.input"] = io.BytesIO(body)  # `caller` may have read it, to check a signature
         request = Request(caller, environ.get("HTTP_IDEMPOTENCY_KEY", ""), environ["REQUEST_METHOD"],
-                          path.encode(errors="surrogateescape"), _bytes_of(environ, "QUERY_STRING"), body)
+                          route, _bytes_of(environ, "QUERY_STRING"), body)
         application = functools.partial(self._run_application, environ)
         return run_blocking(Exchange(self._settings, request).run(application))
 

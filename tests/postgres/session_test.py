@@ -1,0 +1,173 @@
+"""What tenure.postgres does to the rows that a session of SQLAlchemy has loaded."""
+import os
+import unittest
+
+import sqlalchemy
+import tenure.postgres
+from fixtures import needs
+from postgres import Postgres
+from sqlalchemy import JSON, Column, ForeignKey, Integer, Text, orm
+from sqlalchemy.ext.mutable import MutableDict
+
+Base = orm.declarative_base()
+
+
+class Account(Base):
+    __tablename__ = 'accounts'
+    id = Column(Integer, primary_key=True)
+    kind = Column(Text)
+    cents = Column(Integer)
+    settings = Column(MutableDict.as_mutable(JSON))
+    note = orm.deferred(Column(Text))
+    rank = orm.query_expression()
+    cards = orm.relationship('Card', cascade='all', back_populates='account', order_by='Card.name')
+    __mapper_args__ = {'polymorphic_on': kind, 'polymorphic_identity': 'plain'}
+
+
+class Loan(Account):
+    __tablename__ = 'loans'
+    id = Column(ForeignKey('accounts.id', ondelete='CASCADE'), primary_key=True)
+    rate = Column(Integer)
+    __mapper_args__ = {'polymorphic_identity': 'loan'}
+
+
+class Card(Base):
+    __tablename__ = 'cards'
+    name = Column(Text, primary_key=True)
+    number = Column(Integer, primary_key=True)
+    account_id = Column(ForeignKey('accounts.id', ondelete='CASCADE'))
+    cents = Column(Integer)
+    account = orm.relationship(Account, back_populates='cards')
+
+
+class Document(Base):
+    __tablename__ = 'documents'
+    id = Column(Integer, primary_key=True)
+    version = Column(Integer)
+    text = Column(Text)
+    __mapper_args__ = {'version_id_col': version}
+
+
+def setUpModule():
+    global server
+    server = Postgres(os.environ['PROGRAMS'])
+    unittest.addModuleCleanup(server.close)
+    Base.metadata.create_all(server.sessions()().get_bind())
+
+
+class Fixture(unittest.IsolatedAsyncioTestCase):
+    def setUp(self):
+        server.query("""
+            TRUNCATE accounts, loans, cards, documents, tenure_kit.keys, tenure_kit.fences;
+            INSERT INTO accounts (id, kind, cents, settings) VALUES (1, 'plain', 0, '{}'), (2, 'plain', 0, '{}'),
+              (3, 'loan', 0, '{}');
+            INSERT INTO loans VALUES (3, 0);
+            INSERT INTO cards VALUES ('visa', 1, 1, 0);
+            INSERT INTO documents VALUES (1, 1, '')""")
+
+
+class Fence(Fixture):
+    def setUp(self):
+        super().setUp()
+        self.session = orm.scoped_session(server.sessions())
+        self.addCleanup(self.session.remove)
+
+    def fence(self):
+        """Returns the first word of each statement that it sends about the application's tables."""
+        sent = []
+        sqlalchemy.event.listen(self.session.connection(), 'before_cursor_execute', lambda *call: sent.append(call[2]))
+        tenure.postgres.fence(self.session, 'x', 1)
+        return [each.split()[0] for each in sent if 'tenure_kit' not in each]
+
+    def test_each_class_is_read_again_by_one_query(self):
+        self.assertEqual(self.fence(), [])
+        loan = self.session.get(Loan, 3)
+        rows = self.session.query(Account).options(orm.undefer(Account.note)).all() + self.session.query(Card).all()
+        server.query("UPDATE accounts SET cents = 7, note = 'new'; UPDATE cards SET cents = 7")
+        server.query('UPDATE loans SET rate = 5')
+        self.assertEqual(self.fence(), ['SELECT'] * 3)
+        self.assertFalse(self.session.dirty)
+        self.session.close()
+        self.assertEqual(([row.cents for row in rows], rows[0].note, loan.rate), ([7] * 4, 'new', 5))
+
+    def test_loaded_relationships_are_read_again(self):
+        account = self.session.get(Account, 1)
+        [card] = account.cards
+        self.assertIs(card.account, account)
+        server.query("UPDATE cards SET account_id = 2; INSERT INTO cards VALUES ('b', 1, 1, 0), ('a', 1, 1, 0)")
+        self.fence()
+        self.session.close()
+        self.assertEqual(([each.name for each in account.cards], card.account.id), (['a', 'b'], 2))
+
+    def test_pending_changes_are_neither_flushed_nor_discarded(self):
+        first, second = self.session.get(Account, 1), self.session.get(Account, 2)
+        [card] = first.cards
+        self.session.delete(self.session.get(Loan, 3))
+        card.cents = second.settings['limit'] = 5
+        self.session.add(Card(name='new', number=1, cents=6))
+        self.assertEqual(set(self.fence()), {'SELECT'})
+        first.settings['limit'] = 4
+        self.session.commit()
+        self.assertCountEqual(server.query('SELECT cents FROM cards'), [(5,), (6,)])
+        self.assertCountEqual(server.query("SELECT settings->'limit' FROM accounts"), [(4,), (5,)])
+
+    def test_version_counter_still_notices_another_writer(self):
+        document = self.session.get(Document, 1)
+        server.query('UPDATE documents SET version = 2')
+        self.fence()
+        document.text = 'mine'
+        self.assertRaises(orm.exc.StaleDataError, self.session.commit)
+
+    def test_value_of_a_querys_own_expression_stays(self):
+        account = self.session.get(Account, 1, options=[orm.with_expression(Account.rank, Account.id + 6)])
+        self.fence()
+        self.assertEqual(account.rank, 7)
+
+    def test_more_rows_than_one_query_takes(self):
+        server.query("INSERT INTO cards SELECT 'amex', generate_series(1, 4001), 1, 0")
+        cards = self.session.query(Card).all()
+        server.query('UPDATE cards SET cents = 7')
+        self.assertEqual(self.fence(), ['SELECT'] * 2)
+        self.assertEqual({card.cents for card in cards}, {7})
+
+    @needs('asyncpg')
+    async def test_rows_of_an_async_session_stay_readable_even_if_deleted(self):
+        async with server.async_sessions()() as session:
+            deleted = await session.get(Account, 1, options=[orm.selectinload(Account.cards)])
+            changed = await session.get(Account, 2, options=[orm.selectinload(Account.cards)])
+            server.query('DELETE FROM accounts WHERE id = 1; UPDATE accounts SET cents = 7')
+            await tenure.postgres.fence_async(session, 'x', 1)
+            self.assertEqual((changed.cents, changed.cards), (7, []))
+            self.assertEqual((deleted.cents, deleted.cards[0].cents), (0, 0))
+            deleted.cents = 1
+            with self.assertRaises(orm.exc.StaleDataError):
+                await session.flush()
+
+
+class SerializableExecute(Fixture):
+    def test_pending_change_commits_with_the_key(self):
+        with server.sessions(isolation_level='SERIALIZABLE')(expire_on_commit=False) as session:
+            account = session.get(Account, 1)
+            session.commit()
+            account.cents = 5
+            tenure.postgres.execute(session, 's', 'k', '', bytes)
+        self.assertEqual(server.query('SELECT cents FROM accounts WHERE id = 1'), [(5,)])
+
+    @needs('asyncpg')
+    async def test_earlier_read_expires_no_row_and_is_no_commit_for_listeners(self):
+        async def deposit():
+            events.append('deposit')
+            account.cents += 5
+            return b''
+
+        async with server.async_sessions(isolation_level='SERIALIZABLE')(expire_on_commit=False) as session:
+            account, events = await session.get(Account, 1), []
+            await session.commit()
+            for name in 'after_begin', 'after_commit', 'after_rollback':
+                sqlalchemy.event.listen(session.sync_session, name, lambda *_, name=name: events.append(name))
+            await tenure.postgres.execute_async(session, 's', 'k', '', deposit)
+        self.assertEqual(events, ['after_begin', 'after_begin', 'deposit', 'after_commit'])
+        self.assertEqual(server.query('SELECT cents FROM accounts WHERE id = 1'), [(5,)])
+
+
+unittest.main()
