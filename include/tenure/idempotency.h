@@ -298,6 +298,10 @@ class IdempotencyStore {
   // The backend that this store uses, as in Coordinator::backend.
   std::shared_ptr<Backend> backend() const;
 
+  // The store of one caller's keys, on the same session. Its scope is this one, a slash, and the
+  // Fingerprint of `caller`. The handlers for HTTP and gRPC use those scopes. Needs no network.
+  IdempotencyStore ForCaller(TextArg caller) const;
+
   // The same calls on a const handle (docs/reference/headers.md, Const handles).
   absl::StatusOr<Begun> Begin(TextArg key, TextArg fingerprint, BeginOptions options = {}) const {
     return IdempotencyStore(*this).Begin(key, fingerprint, std::move(options));

@@ -564,6 +564,10 @@ void IdempotencyStore::List(TextArg after, std::uint32_t limit, DurationArg time
                         std::move(done));
 }
 
+IdempotencyStore IdempotencyStore::ForCaller(TextArg caller) const {
+  return IdempotencyStore(HandleCore::Of(core_)->WithName(scope() + "/" + Fingerprint(caller)));
+}
+
 std::shared_ptr<Backend> IdempotencyStore::backend() const {
   return HandleCore::Of(core_)->shared_backend();
 }

@@ -174,6 +174,34 @@ TEST_P(IdempotentServerTest, RepeatedCallGetsStoredResponseOrFailureWithoutRunni
   EXPECT_EQ(runs_, 2);
 }
 
+TEST_P(IdempotentServerTest, EachCallerHasItsOwnKeysAndAnEmptyOneIsRefused) {
+  EXPECT_OK(Invoke("without a caller").status);
+  for (const bool again : {false, true}) {
+    for (const std::string caller : {"alice", "bob"}) {
+      options_.caller = caller;
+      const Call call = Invoke(caller);
+      EXPECT_EQ(call.response, "did " + caller);
+      EXPECT_EQ(call.replayed, again);
+    }
+  }
+  EXPECT_OK(OutcomeOf(*coordinator_.idempotency("Method/" + Fingerprint("bob")).Get("k")));
+  options_.caller = "";
+  EXPECT_EQ(Invoke("a").status.error_code(), ::grpc::StatusCode::UNAUTHENTICATED);
+  EXPECT_EQ(runs_, 3);
+}
+
+TEST_P(IdempotentServerTest, OnlyTheBlockingFormTakesADatabase) {
+  std::atomic<int> transactions{0};
+  options_.database = [&](const auto&, const auto&, const auto&, auto operation) {
+    ++transactions;
+    return operation();
+  };
+  const bool blocks = GetParam() == kBlocking;
+  EXPECT_EQ(Invoke("a").status.error_code(), blocks ? ::grpc::OK : ::grpc::INTERNAL);
+  EXPECT_EQ(transactions, blocks ? 1 : 0);
+  EXPECT_EQ(runs_, transactions);
+}
+
 // Metadata that the method adds before RunIdempotent belongs to that call, and is not stored.
 TEST_P(IdempotentServerTest, RepeatedCallGetsStoredErrorDetailsAndHandlersTrailers) {
   for (const std::string request : {"a", ""}) {

@@ -14,6 +14,8 @@ namespace {
 
 using client_internal::DecodeFailure;
 using client_internal::EncodeFailure;
+using over_grpc::internal::DecodeRow;
+using over_grpc::internal::EncodeRow;
 using over_grpc::internal::SplitResponse;
 using over_grpc::internal::Trailers;
 using over_grpc::internal::TrailersOf;
@@ -22,7 +24,12 @@ using over_grpc::internal::WithTrailers;
 std::vector<std::string> AnswerSeeds() {
   const Trailers trailers{.details = "card", .metadata = {{"a", "1"}, {"a", ""}, {"b-bin", "\n"}}};
   const std::string response = WithTrailers("\x0a\x02hi", trailers);
-  return {response, WithTrailers(response, {}), "5 no such", "201\nETag:a\n\nbody",
+  return {response,
+          WithTrailers(response, {}),
+          "5 no such",
+          EncodeRow(response),
+          EncodeRow(absl::NotFoundError("no such")),
+          "201\nETag:a\n\nbody",
           EncodeFailure(WithTrailers(absl::NotFoundError("no such"), trailers))};
 }
 
@@ -42,6 +49,8 @@ void ReadAnswer(absl::string_view stored) {
   trailers = TrailersOf(failure);
   Require(TrailersOf(DecodeFailure(EncodeFailure(WithTrailers(failure, trailers)))) == trailers,
           "a failure's trailers round-trip");
+
+  Require(DecodeRow(EncodeRow(DecodeRow(stored))) == DecodeRow(stored), "a row round-trips");
 
   Require(http::internal::KeyIn(stored).size() <= 255, "a key is short");
   const http::Response first = http::internal::Replay(std::string(stored));

@@ -17,6 +17,7 @@
 #include "absl/status/statusor.h"
 #include "absl/strings/string_view.h"
 #include "absl/time/time.h"
+#include "tenure/internal/database_keys.h"
 
 namespace tenure::http {
 
@@ -58,12 +59,13 @@ inline std::string OmittedScope() {
 struct Options {
   using Operation = absl::FunctionRef<absl::StatusOr<std::string>()>;
 
-  // postgres::KeysIn(connection): the handler runs in a transaction, which also stores its answer.
-  // A function of yours must act as postgres::RunOnce does, and one request can call it twice.
-  // Empty: the cluster stores the answer afterwards, so a crash in between repeats the handler.
-  std::function<absl::StatusOr<std::string>(const std::string& scope, const std::string& key,
-                                            const std::string& fingerprint, Operation)>
-      database = {};
+  // postgres::KeysIn(connection), or a postgres::Driver's keys(): the handler runs in a
+  // transaction, which also stores its answer. Empty: the cluster stores the answer afterwards, so
+  // a crash in between repeats the handler.
+  //
+  // It is a std::function of (scope, key, fingerprint, Operation). One of yours must act as
+  // postgres::RunOnce does, and one request can call it twice.
+  client_internal::DatabaseOption database = {};
   bool also_in_cluster = false;  // for as long as some copies run without `database`
   // The name of your service. It separates services that share a cluster or a database. Without it,
   // the process warns once and uses "http". Another scope has other keys, so never change that of a

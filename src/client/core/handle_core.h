@@ -70,6 +70,11 @@ class HandleCore {
   std::shared_ptr<HandleCore> WithTtl(absl::Duration ttl) const {
     return std::make_shared<HandleCore>(name_, coordinator_->WithTtl(ttl));
   }
+  // A handle of another name, on the same session.
+  std::shared_ptr<HandleCore> WithName(absl::string_view name) const {
+    if (session_ != nullptr) return std::make_shared<HandleCore>(name, session_);
+    return std::make_shared<HandleCore>(name, coordinator_);
+  }
 
   // Starts the call. Opens the implicit session if necessary, within the call's timeout.
   void Start(const CallPtr& call, std::stop_token cancel = {}) const;

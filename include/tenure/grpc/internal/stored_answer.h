@@ -14,10 +14,12 @@
 #include <utility>
 
 #include "absl/status/status.h"
+#include "absl/status/statusor.h"
 #include "absl/strings/ascii.h"
 #include "absl/strings/cord.h"
 #include "absl/strings/match.h"
 #include "absl/strings/string_view.h"
+#include "absl/strings/strip.h"
 #include "tenure/internal/stored_failure.h"
 
 namespace tenure::over_grpc::internal {
@@ -135,6 +137,19 @@ inline absl::Status WithTrailers(absl::Status failure, const Trailers& trailers)
 inline Trailers TrailersOf(const absl::Status& failure) {
   return DecodeTrailers(
       std::string(failure.GetPayload(client_internal::kStoredPayloadUrl).value_or(absl::Cord())));
+}
+
+// The kit for PostgreSQL stores only bytes. So a first line says whether they are a failure.
+inline constexpr char kReplyLine[] = "reply\n", kFailureLine[] = "failure\n";
+
+inline std::string EncodeRow(const absl::StatusOr<std::string>& result) {
+  if (result.ok()) return kReplyLine + *result;
+  return kFailureLine + client_internal::EncodeFailure(result.status());
+}
+inline absl::StatusOr<std::string> DecodeRow(absl::string_view row) {
+  if (absl::ConsumePrefix(&row, kReplyLine)) return std::string(row);
+  if (absl::ConsumePrefix(&row, kFailureLine)) return client_internal::DecodeFailure(row);
+  return absl::InternalError("what is stored is no answer of gRPC: use another scope");
 }
 
 }  // namespace tenure::over_grpc::internal

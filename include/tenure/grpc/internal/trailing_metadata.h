@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// Part of idempotent_handler.h: reads the trailing metadata that a handler has added. Programs do
+// Part of idempotent_handler.h: reaches the trailing metadata that a handler has added. Programs do
 // not include it.
 #ifndef TENURE_GRPC_INTERNAL_TRAILING_METADATA_H_
 #define TENURE_GRPC_INTERNAL_TRAILING_METADATA_H_
@@ -20,16 +20,14 @@ namespace grpc {
 template <>
 class ServerReader<::tenure::over_grpc::internal::TrailingMetadataAccess> {
  public:
-  static const auto& Of(const ::grpc::ServerContextBase& context) {
-    return context.trailing_metadata_;
-  }
+  static auto& Of(::grpc::ServerContextBase& context) { return context.trailing_metadata_; }
 };
 
 }  // namespace grpc
 
 namespace tenure::over_grpc::internal {
 
-inline const Metadata& TrailingMetadataOf(const ::grpc::ServerContextBase& context) {
+inline Metadata& TrailingMetadataOf(::grpc::ServerContextBase& context) {
   return ::grpc::ServerReader<TrailingMetadataAccess>::Of(context);
 }
 

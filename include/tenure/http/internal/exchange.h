@@ -5,13 +5,11 @@
 #define TENURE_HTTP_INTERNAL_EXCHANGE_H_
 
 #include <optional>
-#include <random>
 #include <string>
 #include <utility>
 
 #include "absl/functional/function_ref.h"
 #include "absl/status/statusor.h"
-#include "absl/strings/str_cat.h"
 #include "absl/time/time.h"
 #include "tenure/coordinator.h"
 #include "tenure/http/internal/answers.h"
@@ -21,6 +19,7 @@
 
 namespace tenure::http::internal {
 
+using client_internal::NothingToStore;
 using Handler = absl::FunctionRef<absl::StatusOr<Response>()>;
 
 // These two are in src/client/http.cc. The first logs once in a process, and the second once for
@@ -102,7 +101,8 @@ class Exchange {
   Response Run(const Coordinator& coordinator, Handler handler) {
     if (!has_key()) return RunWithoutKey(handler);
     if (!in_cluster()) {
-      const absl::StatusOr<std::optional<std::string>> committed = LookUp();
+      const absl::StatusOr<std::optional<std::string>> committed =
+          options_.database.LookUp(scope_, key_, fingerprint_);
       if (!committed.ok()) return Replay(committed.status());
       if (committed->has_value()) return Replay(**committed);
     }
@@ -120,19 +120,8 @@ class Exchange {
   bool in_cluster() const { return !options_.database || options_.also_in_cluster; }
 
   Response RunWithoutKey(Handler handler) {
-    // No client's key has a comma.
-    std::random_device random;
-    key_ = absl::StrCat(random(), ",", random(), ",", random(), ",", random());
+    key_ = client_internal::RandomKey();
     return AnswerWithoutKey(HandleOnce(handler));
-  }
-
-  // Spares a replay the wait for the cluster. An answer that this misses is found later.
-  absl::StatusOr<std::optional<std::string>> LookUp() const {
-#ifdef __cpp_rtti
-    if (const auto* const keys = options_.database.target<client_internal::DatabaseKeys>())
-      return keys->look_up(scope_, key_, fingerprint_);
-#endif
-    return std::optional<std::string>();
   }
 
   // Returns the key's answer, which may be that of another run.
@@ -157,8 +146,6 @@ class Exchange {
     return options_.database(scope_, key_, fingerprint_, operation);
   }
   bool IsOwn(const Stored& stored) const { return offered_.has_value() && *offered_ == stored; }
-  // An operation that returns this has its transaction rolled back.
-  static absl::Status NothingToStore() { return absl::UnavailableError("a temporary answer"); }
 
   const Options& options_;
   const std::string scope_;

@@ -1,0 +1,136 @@
+// SPDX-License-Identifier: Apache-2.0
+// The kit for PostgreSQL on libpqxx 6.4 or 7.10, which you link yourself (docs/use/postgres.md).
+#ifndef TENURE_POSTGRES_PQXX_H_
+#define TENURE_POSTGRES_PQXX_H_
+
+#include <optional>
+#include <pqxx/pqxx>
+#include <string>
+#include <type_traits>
+#include <utility>
+#include <vector>
+
+#include "absl/cleanup/cleanup.h"
+#include "absl/status/statusor.h"
+#include "absl/strings/str_cat.h"
+#include "tenure/postgres/driver.h"
+
+namespace tenure::postgres {
+
+// A Driver whose transactions have this isolation level. It is cheap, so make one for each request.
+//
+// An operation writes through transaction(), and does not commit. If it throws an error of the
+// server or the connection, RunOnce and Execute return the status that driver.h lists. Other
+// exceptions pass.
+template <pqxx::isolation_level kLevel>
+class BasicPqxxDriver final : public Driver {
+ public:
+  using Transaction = pqxx::transaction<kLevel>;
+
+  // The connection must have no open transaction. RunOnce and Execute begin their own.
+  explicit BasicPqxxDriver(pqxx::connection& connection) : connection_(connection) {}
+  // Works in your transaction, for example for Fence. RunOnce and Execute end it.
+  explicit BasicPqxxDriver(Transaction& open) : connection_(open.conn()), transaction_(&open) {}
+
+  // The running operation's transaction. Throws pqxx::usage_error if there is none.
+  Transaction& transaction() {
+    if (transaction_ == nullptr)
+      throw pqxx::usage_error("call transaction() inside the operation, or inside the handler");
+    return *transaction_;
+  }
+
+ private:
+  Cell Run(const char* sql, const std::vector<std::string>& parameters) override {
+    return Catching([&]() -> Cell {
+      if (transaction_ == nullptr) {
+        pqxx::nontransaction alone(connection_);
+        return FirstCell(Send(alone, sql, parameters));
+      }
+      // The key must not commit without the writes. libpqxx sends a statement with parameters even
+      // if its transaction has ended, and version 6 connects again by itself. A savepoint fails
+      // outside a transaction (https://www.postgresql.org/docs/current/sql-savepoint.html).
+      transaction_->exec("SAVEPOINT tenure_kit; RELEASE tenure_kit");
+      return FirstCell(Send(*transaction_, sql, parameters));
+    });
+  }
+
+  bool InTransaction() override { return transaction_ != nullptr; }
+
+  absl::Status Begin() override {
+    return Catching([this] {
+      transaction_ = &own_.emplace(connection_);
+      return absl::OkStatus();
+    });
+  }
+
+  absl::Status Commit() override {
+    return End([](Transaction& open) { open.commit(); });
+  }
+
+  void RollBack() override {
+    if (InTransaction()) End([](Transaction& open) { open.abort(); }).IgnoreError();
+  }
+
+  absl::StatusOr<std::string> RunOperation(Operation operation) override {
+    return Catching(operation);
+  }
+
+  absl::Status End(void (*end)(Transaction&)) {
+    const absl::Cleanup destroy = [this] { own_.reset(); };
+    return Catching([&] {
+      end(*std::exchange(transaction_, nullptr));
+      return absl::OkStatus();
+    });
+  }
+
+  static pqxx::result Send(pqxx::transaction_base& in, const char* sql,
+                           const std::vector<std::string>& parameters) {
+#if PQXX_VERSION_MAJOR < 7
+    return in.exec_params(sql, pqxx::prepare::make_dynamic_params(parameters));
+#else
+    pqxx::params values;
+    for (const std::string& each : parameters) values.append(each);
+#if PQXX_VERSION_MAJOR == 7 && PQXX_VERSION_MINOR < 10
+    return in.exec_params(sql, values);
+#else
+    return in.exec(sql, values);
+#endif
+#endif
+  }
+
+  static std::optional<std::string> FirstCell(const pqxx::result& rows) {
+    if (rows.empty() || rows.columns() == 0 || rows[0][0].is_null()) return std::nullopt;
+    return rows[0][0].c_str();
+  }
+
+  // Some of libpqxx's exceptions lack their SQLSTATE (its src/result.cxx).
+  template <typename Code>
+  static std::invoke_result_t<Code> Catching(Code code) {
+    try {
+      return code();
+    } catch (const pqxx::in_doubt_error& error) {
+      return InDoubt(error.what());
+    } catch (const pqxx::insufficient_privilege& error) {
+      return ErrorOf("42501", error.what());
+    } catch (const pqxx::sql_error& error) {
+      return ErrorOf(error.sqlstate(), error.what());
+    } catch (const pqxx::usage_error& error) {
+      return absl::FailedPreconditionError(
+          absl::StrCat("write through the driver's transaction(), and leave its end to the kit: ",
+                       error.what()));
+    } catch (const pqxx::failure& error) {  // a lost connection, or a conflict in version 6
+      return ErrorOf("", error.what());
+    }
+  }
+
+  decltype(std::declval<Transaction&>().conn()) connection_;  // version 6 gives a base class
+  std::optional<Transaction> own_;
+  Transaction* transaction_ = nullptr;  // own_, or the caller's
+};
+
+// Its transaction() is a pqxx::work.
+using PqxxDriver = BasicPqxxDriver<pqxx::isolation_level::read_committed>;
+
+}  // namespace tenure::postgres
+
+#endif  // TENURE_POSTGRES_PQXX_H_
