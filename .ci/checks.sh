@@ -104,7 +104,7 @@ part_wheel() {
 }
 
 # ---- platforms -------------------------------------------------------------------------------------
-part_debian13() { step .ci/debian trixie '.ci/readme && .ci/arm64'; }
+part_debian13() { step .ci/debian trixie '.ci/readme && .ci/pqxx && .ci/arm64'; }
 part_newest() { step .ci/newest; }
 
 # ---- weekly ----------------------------------------------------------------------------------------

@@ -30,6 +30,7 @@ find_library(libpq_library pq)
 find_package(PkgConfig QUIET)
 if(PKG_CONFIG_FOUND AND NOT CMAKE_CROSSCOMPILING)
   pkg_check_modules(httplib QUIET IMPORTED_TARGET cpp-httplib)
+  pkg_check_modules(pqxx QUIET IMPORTED_TARGET GLOBAL libpqxx>=6.4)
 endif()
 if(libpq_headers AND libpq_library AND httplib_FOUND)
   tenure_program(bank SOURCES bank/bank.cc DEPS tenure::replica PkgConfig::httplib ${libpq_library})
@@ -49,28 +50,35 @@ if(TARGET tenure_program)
   add_dependencies(local_cluster_programs tenure_program)
 endif()
 
-# The payments service has its own protobuf schema. A cross build's gRPC may come without the generators.
+# A cross build's gRPC may come without the generators.
 if(NOT TARGET protobuf::protoc OR NOT TARGET gRPC::grpc_cpp_plugin)
-  message(STATUS "No example `payments`: it needs protoc and grpc_cpp_plugin")
+  message(STATUS "No example `orders`: it needs protoc and grpc_cpp_plugin")
   return()
 endif()
-set(payments_generated ${CMAKE_CURRENT_BINARY_DIR}/generated)
-file(MAKE_DIRECTORY ${payments_generated})
-add_custom_command(
-  OUTPUT ${payments_generated}/examples/payments.pb.cc ${payments_generated}/examples/payments.pb.h
-    ${payments_generated}/examples/payments.grpc.pb.cc ${payments_generated}/examples/payments.grpc.pb.h
-  COMMAND protobuf::protoc --cpp_out=${payments_generated} --grpc_out=${payments_generated}
-    --plugin=protoc-gen-grpc=$<TARGET_FILE:gRPC::grpc_cpp_plugin> -I${PROJECT_SOURCE_DIR}
-    ${CMAKE_CURRENT_SOURCE_DIR}/payments.proto
-  DEPENDS payments.proto protobuf::protoc
-  VERBATIM)
-add_library(payments_schema STATIC ${payments_generated}/examples/payments.pb.cc
-  ${payments_generated}/examples/payments.grpc.pb.cc)
-target_include_directories(payments_schema SYSTEM PUBLIC ${payments_generated})
-target_compile_features(payments_schema PUBLIC cxx_std_20)
-# Generated code: ignore its warnings.
-target_compile_options(payments_schema PRIVATE -w)
-target_link_libraries(payments_schema PUBLIC gRPC::grpc++ protobuf::libprotobuf)
-if(TENURE_BUILD_SQLITE)
-  tenure_program(payments SOURCES payments.cc DEPS payments_schema tenure::all ${tenure_sqlite_target})
+
+# Makes the library <name>_schema from <name>/<name>.proto.
+function(tenure_service_schema name)
+  set(generated ${CMAKE_CURRENT_BINARY_DIR}/generated)
+  file(MAKE_DIRECTORY ${generated})
+  file(RELATIVE_PATH path ${PROJECT_SOURCE_DIR} ${CMAKE_CURRENT_SOURCE_DIR}/${name}/${name})
+  set(stem ${generated}/${path})
+  add_custom_command(
+    OUTPUT ${stem}.pb.cc ${stem}.pb.h ${stem}.grpc.pb.cc ${stem}.grpc.pb.h
+    COMMAND protobuf::protoc --cpp_out=${generated} --grpc_out=${generated}
+      --plugin=protoc-gen-grpc=$<TARGET_FILE:gRPC::grpc_cpp_plugin> -I${PROJECT_SOURCE_DIR} ${PROJECT_SOURCE_DIR}/${path}.proto
+    DEPENDS ${name}/${name}.proto protobuf::protoc
+    VERBATIM)
+  add_library(${name}_schema STATIC ${stem}.pb.cc ${stem}.grpc.pb.cc)
+  target_include_directories(${name}_schema SYSTEM PUBLIC ${generated})
+  target_compile_features(${name}_schema PUBLIC cxx_std_20)
+  # Generated code: ignore its warnings.
+  target_compile_options(${name}_schema PRIVATE -w ${TENURE_TEST_OPTIONS})
+  target_link_libraries(${name}_schema PUBLIC gRPC::grpc++ protobuf::libprotobuf)
+endfunction()
+
+if(pqxx_FOUND)
+  tenure_service_schema(orders)
+  tenure_program(orders SOURCES orders/orders.cc DEPS orders_schema tenure::all PkgConfig::pqxx)
+  # libpqxx 7.10 deprecates exec_params, and 6.4 lacks its successor.
+  target_compile_options(orders_program PRIVATE -Wno-deprecated-declarations)
 endif()

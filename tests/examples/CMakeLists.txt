@@ -1,7 +1,13 @@
 # Runs the examples as the README describes.
-if(NOT TARGET tenure_program OR NOT TARGET payments_program)
+if(NOT TARGET tenure_program OR NOT COMMAND tenure_service_schema OR NOT TENURE_BUILD_SQLITE)
   return()
 endif()
+
+# A gRPC service whose replicas are the cluster, and which needs no database server.
+tenure_service_schema(payments)
+tenure_program(payments SOURCES payments/payments.cc DEPS payments_schema tenure::all ${tenure_sqlite_target})
+tenure_test_code(payments_program)
+
 tenure_test(examples_test SOURCES examples_test.cc first_lock_test.cc services_test.cc
   DEPS process_harness payments_schema gRPC::grpc++ ${tenure_sqlite_target} PROCESS USES_TREE
   SLOW EventConsumerTest.* */PostgreSQL IncidentTest.* MonitoringTest.*)

@@ -1,6 +1,6 @@
-// Runs three replicas of examples/payments.h in virtual time. Shows how a service can test its use
-// of Tenure without ports, processes or sleeps.
-#include "examples/payments.h"
+// Runs three replicas of tests/examples/payments/payments.h in virtual time. Shows how a service
+// can test its use of Tenure without ports, processes or sleeps.
+#include "tests/examples/payments/payments.h"
 
 #include <grpcpp/test/server_context_test_spouse.h>
 

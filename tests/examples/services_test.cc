@@ -18,9 +18,9 @@
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
-#include "examples/ledger.h"
-#include "examples/payments.grpc.pb.h"
 #include "gmock/gmock.h"
+#include "tests/examples/payments/ledger.h"
+#include "tests/examples/payments/payments.grpc.pb.h"
 #include "tests/process/cluster.h"
 #include "tests/support/watch.h"
 

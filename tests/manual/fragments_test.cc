@@ -9,10 +9,10 @@
 #include <vector>
 
 #include "absl/time/clock.h"
-#include "examples/payments.grpc.pb.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
 #include "tenure/tenure.h"
+#include "tests/examples/payments/payments.grpc.pb.h"
 #include "tests/support/awaited.h"
 #include "tests/support/status.h"
 #if __has_include(<asio.hpp>)

@@ -1,4 +1,4 @@
-"""The services of examples/bank book and decline transfers through retries and faults. TRANSFERS sets how many."""
+"""The services of examples/bank and examples/orders book and decline through faults. TRANSFERS sets how often."""
 import collections
 import concurrent.futures
 import contextlib
@@ -11,6 +11,7 @@ import sys
 import tempfile
 import unittest
 
+import orders_client
 import processes
 import psycopg
 from cluster import Cluster
@@ -37,6 +38,10 @@ CREATE TRIGGER two AFTER INSERT ON transfers FOR EACH ROW EXECUTE FUNCTION gate(
 
 def cxx(port):
     return [f'{PROGRAMS}/bank', HOST, str(port)]
+
+
+def orders(port):
+    return [f'{PROGRAMS}/orders', f'{HOST}:{port}']
 
 
 def fastapi(port, first='', module='on_fastapi'):
@@ -72,10 +77,16 @@ def post(port, number, **options):
                    {'X-Customer': f'c{number % 20}', 'Idempotency-Key': f'k{number}'}, **options)
 
 
+def call_orders(port, number, timeout_s=3):
+    return orders_client.book(f'{HOST}:{port}', f'c{number % 20}', f'k{number}', cents_of(number), timeout_s)
+
+
 class Bank(unittest.TestCase):
     def setUp(self):
         self.database = self.enterContext(Postgres(PROGRAMS))
         self.database.query((ROOT / 'examples/bank/schema.sql').read_text() + GATES)
+        self.database.query((ROOT / 'examples/orders/schema.sql').read_text())
+        self.send = post
         self.cluster = Cluster(PROGRAMS, self.enterContext(tempfile.TemporaryDirectory()))
         self.addCleanup(self.cluster.close)
         self.cluster.tenure('limit', 'ttl_max_ns=3s')
@@ -99,12 +110,15 @@ class Bank(unittest.TestCase):
             service(port), cwd=ROOT / 'examples/bank', stderr=self.log,
             env={**os.environ, 'TENURE_CLUSTER': self.cluster.uri, 'DATABASE': database})
         self.addCleanup(processes.kill, self.workers[port])
-        self.until(lambda: request(port, 'GET', '/readyz')[0] in (200, 404))
+        if service is orders:
+            self.until(lambda: orders_client.is_serving(f'{HOST}:{port}'))
+        else:
+            self.until(lambda: request(port, 'GET', '/readyz')[0] in (200, 404))
         return port
 
     def transfer(self, number):
         def answered():
-            answer = post(random.choice(list(self.workers)), number)
+            answer = self.send(random.choice(list(self.workers)), number)
             return answer[0] not in (None, 409, 503) and answer
         status, receipt = self.until(answered)
         self.assertIn(status, (201, 402), receipt)
@@ -160,6 +174,12 @@ class Bank(unittest.TestCase):
     def test_cxx(self):
         self.book(cxx)
 
+    def test_grpc_and_libpqxx(self):
+        self.send = call_orders
+        self.book(orders)
+        self.assertCountEqual(self.database.query('SELECT receipt, quantity FROM orders'),
+                              self.database.query('SELECT receipt, -cents FROM transfers WHERE cents < 0'))
+
     def test_fastapi(self):
         self.book(fastapi)
 
@@ -188,6 +208,16 @@ class Bank(unittest.TestCase):
         self.assertEqual((running.result(), self.workers[port].wait()), ((201, b'1'), 0))
         for service in fastapi, sqlalchemy, django:
             self.assertEqual(post(self.start(service), 5, timeout_s=processes.PATIENCE), (201, b'1'))
+
+    def test_orders_sweeps_and_drains(self):
+        self.database.query("INSERT INTO tenure_kit.keys VALUES ('epoch', 's', 'k', '', '')")
+        port = self.start(orders)
+        self.until(lambda: not self.database.query('SELECT 1 FROM tenure_kit.keys'))
+        with self.closed_gate(2) as waiter:
+            running = self.clients.submit(call_orders, port, 5, timeout_s=processes.PATIENCE)
+            self.workers[waiter()].terminate()
+            self.until(lambda: not orders_client.is_serving(f'{HOST}:{port}'))
+        self.assertEqual((running.result(), self.workers[port].wait()), ((201, 1), 0))
 
 
 unittest.main()

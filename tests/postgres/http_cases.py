@@ -130,6 +130,9 @@ CASES = [
     # ---- A committed answer is always replayed
     Case('replay_needs_no_cluster', [
         paid(), CLUSTER_STOPS, replay(201), Post(422, body=b'501')], booked=1, stores=DATABASE),
+    Case('replay_does_not_ask_the_cluster', [
+        paid(), CLUSTER_FORGETS, Deploy({'database': False}), Post(202, Handler(202)),
+        Deploy({'database': True}), replay(201)], booked=1, stores=DATABASE),
     Case('replay_does_not_wait_for_a_run_that_holds_the_key', [
         paid(), Sql("UPDATE tenure_kit.keys SET key = 'unseen'"),
         replay(201, handler=Handler(202, meanwhile=(Sql("UPDATE tenure_kit.keys SET key = 'k'"), replay(201))))],

@@ -1,6 +1,6 @@
-// The database of examples/payments.cc, in SQLite.
-#ifndef TENURE_EXAMPLES_LEDGER_H_
-#define TENURE_EXAMPLES_LEDGER_H_
+// The database of tests/examples/payments/payments.cc, in SQLite.
+#ifndef TENURE_TESTS_EXAMPLES_PAYMENTS_LEDGER_H_
+#define TENURE_TESTS_EXAMPLES_PAYMENTS_LEDGER_H_
 
 #include <sqlite3.h>
 
@@ -81,4 +81,4 @@ class Ledger {
 
 }  // namespace payments
 
-#endif  // TENURE_EXAMPLES_LEDGER_H_
+#endif  // TENURE_TESTS_EXAMPLES_PAYMENTS_LEDGER_H_

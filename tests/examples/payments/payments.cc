@@ -8,7 +8,7 @@
 //
 // All replicas share the file LEDGER. SIGTERM ends a replica within 15 seconds. gRPC's health
 // service reports whether it accepts requests, for example to Kubernetes.
-#include "examples/payments.h"
+#include "tests/examples/payments/payments.h"
 
 #include <grpcpp/grpcpp.h>
 #include <grpcpp/health_check_service_interface.h>

@@ -1,17 +1,17 @@
-// The logic of one replica of examples/payments.cc, without the gRPC server. So
+// The logic of one replica of tests/examples/payments/payments.cc, without the gRPC server. So
 // tests/examples/payments_test.cc can run three replicas in virtual time.
-#ifndef TENURE_EXAMPLES_PAYMENTS_H_
-#define TENURE_EXAMPLES_PAYMENTS_H_
+#ifndef TENURE_TESTS_EXAMPLES_PAYMENTS_PAYMENTS_H_
+#define TENURE_TESTS_EXAMPLES_PAYMENTS_PAYMENTS_H_
 
 #include <functional>
 #include <stop_token>
 #include <string>
 #include <utility>
 
-#include "examples/ledger.h"
-#include "examples/payments.grpc.pb.h"
 #include "tenure/grpc/idempotent_handler.h"
 #include "tenure/tenure.h"
+#include "tests/examples/payments/ledger.h"
+#include "tests/examples/payments/payments.grpc.pb.h"
 
 namespace payments {
 
@@ -69,4 +69,4 @@ class Replica final : public Payments::Service {
 
 }  // namespace payments
 
-#endif  // TENURE_EXAMPLES_PAYMENTS_H_
+#endif  // TENURE_TESTS_EXAMPLES_PAYMENTS_PAYMENTS_H_
