@@ -90,14 +90,39 @@ class Fence(Fixture):
         self.session.close()
         self.assertEqual(([row.cents for row in rows], rows[0].note, loan.rate), ([7] * 4, 'new', 5))
 
-    def test_loaded_relationships_are_read_again(self):
+    def test_relationship_keeps_its_filter_and_its_members_are_read_again(self):
+        account = self.session.get(Account, 1, options=[orm.selectinload(Account.cards.and_(Card.name == 'visa'))])
+        server.query("UPDATE cards SET cents = 7; INSERT INTO cards VALUES ('amex', 1, 1, 0)")
+        self.assertEqual(self.fence(), ['SELECT'] * 2)
+        self.assertEqual([(each.name, each.cents) for each in account.cards], [('visa', 7)])
+
+    def test_parent_of_a_new_child_is_read_again(self):
         account = self.session.get(Account, 1)
-        [card] = account.cards
-        self.assertIs(card.account, account)
-        server.query("UPDATE cards SET account_id = 2; INSERT INTO cards VALUES ('b', 1, 1, 0), ('a', 1, 1, 0)")
+        account.cards.append(Card(name='new', number=1))
+        server.query('UPDATE accounts SET cents = 7')
+        self.assertEqual(set(self.fence()), {'SELECT'})
+        self.assertEqual(account.cents, 7)
+        self.session.commit()
+        self.assertEqual(server.query('SELECT account_id FROM cards'), [(1,), (1,)])
+
+    def test_mutable_values_stay_tracked(self):
+        same, changed = self.session.get(Account, 1), self.session.get(Account, 2)
+        held = same.settings
+        server.query("""UPDATE accounts SET settings = '{"a": 1}' WHERE id = 2""")
         self.fence()
-        self.session.close()
-        self.assertEqual(([each.name for each in account.cards], card.account.id), (['a', 'b'], 2))
+        held['b'] = changed.settings['b'] = 2
+        self.session.commit()
+        self.assertEqual((same.settings, changed.settings), ({'b': 2}, {'a': 1, 'b': 2}))
+
+    def test_row_that_a_soft_delete_hides_is_read_again(self):
+        def hide_closed(query):
+            if not query.is_column_load:
+                query.statement = query.statement.options(orm.with_loader_criteria(Account, Account.cents >= 0))
+        sqlalchemy.event.listen(self.session(), 'do_orm_execute', hide_closed)
+        account = self.session.get(Account, 1)
+        server.query('UPDATE accounts SET cents = -1')
+        self.fence()
+        self.assertEqual(account.cents, -1)
 
     def test_pending_changes_are_neither_flushed_nor_discarded(self):
         first, second = self.session.get(Account, 1), self.session.get(Account, 2)
