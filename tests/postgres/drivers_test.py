@@ -186,6 +186,14 @@ class Asyncpg(AnyAsyncDriver, unittest.IsolatedAsyncioTestCase):
     async def commit(self):
         await self.handle.execute('COMMIT')
 
+    @needs('wrapt')
+    async def test_connection_can_be_of_a_pool_and_in_a_tracers_proxy(self):
+        import asyncpg
+        from proxy import Proxy
+        async with asyncpg.create_pool(host=server.folder, user='app', min_size=1) as pool, pool.acquire() as pooled:
+            for self.handle in Proxy(self.handle), pooled, Proxy(pooled):
+                self.assertEqual(await self.execute('visa'), b'visa')
+
     async def test_retry_commits_after_a_cancelled_begin(self):
         for turns in range(1, 5):
             server.query('TRUNCATE payments, tenure_kit.keys')

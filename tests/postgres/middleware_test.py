@@ -209,6 +209,16 @@ class Wsgi(Fixture):
         self.assertEqual(self.call(app_with('commit', 'close')).status, 500)
         self.assertEqual(self.call(app_with('flush', 'close')).status, 503)
 
+    def test_decline_is_recorded_although_a_later_commit_meets_its_failed_flush(self):
+        self.options['database'] = connect
+        payment = server.payment_class()
+        with server.sessions()() as session:
+            session.add_all([payment(card='visa'), payment(card='visa')])
+            self.assertRaisesRegex(Exception, 'unique', session.flush)
+            self.assertEqual(self.call(self.app(after=session.commit)).status, 500)
+            self.assertEqual(self.call(self.app(lambda: 403, after=session.commit)).status, 403)
+        self.assertEqual(self.call(self.app(bug)).status, 403)
+
     def test_lost_connection_of_a_handler_without_writes_invites_a_retry(self):
         def handle():
             with psycopg.connect(server.direct) as connection:

@@ -230,7 +230,7 @@ def driver_of(handle: Any) -> Driver:
         return _Session(handle, is_async=False)
     if _is_instance(handle, "sqlalchemy.ext.asyncio", "AsyncSession"):
         return _Session(handle, is_async=True)
-    if _is_instance(handle, "asyncpg", "Connection"):
+    if _is_instance(handle, "asyncpg", "Connection") or _is_instance(handle, "asyncpg.pool", "PoolConnectionProxy"):
         return _Asyncpg(handle)
     if hasattr(handle, "fetchone"):
         return _DbApi(handle.connection, cursor=handle)
@@ -247,4 +247,5 @@ def _numbered(parameters: Sequence[object]) -> list[str]:
 def _is_instance(value: object, module_name: str, *class_names: str) -> bool:
     """Imports nothing: a module that is not loaded has no instances."""
     module = sys.modules.get(module_name)
-    return any(isinstance(value, getattr(module, name, ())) for name in class_names)
+    # asyncpg's own isinstance() does not see through a tracer's proxy.
+    return any(issubclass(value.__class__, getattr(module, name, ())) for name in class_names)

@@ -145,6 +145,8 @@ class Exchange:
             return self._handling.answer
         log.warning("a request with an Idempotency-Key has failed: %r", failure, exc_info=self._handling.unreported)
         if self._settings.database is not None:  # then a retry repeats no write
+            if self._handling.has_declined_a_failed_write:
+                return self._handling.answer
             if isinstance(failure, ConnectionError) or _sql_errors.is_timeout(failure):
                 return Answer.failure(may_retry=True)
             failure = _sql_errors.translate(failure) or failure
@@ -154,7 +156,8 @@ class Exchange:
         """A decline must close its key. Otherwise a paused run could still book what the client has given up."""
         if not own.is_decline or own.is_cut:
             return False
-        if self._handling.origin is Origin.HANDLER or self._handling.offered is not None:
+        handling = self._handling
+        if handling.origin is Origin.HANDLER or handling.offered is not None or handling.has_declined_a_failed_write:
             return True
         return own.status in (400, 402, 422)  # no router gives these
 

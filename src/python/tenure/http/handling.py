@@ -52,6 +52,12 @@ class Handling:
         return error
 
     @property
+    def has_declined_a_failed_write(self) -> bool:
+        """Whether the exception only repeats the reason for a decline, as the commit of a dependency does."""
+        failure = self.failure
+        return self.answer.is_decline and failure is not None and _sql_errors.is_in_failed_transaction(failure)
+
+    @property
     def unreported(self) -> Exception | None:
         """The exception for the server. The middleware handles only Tenure's own errors that a retry can mend."""
         if isinstance(self.failure, errors.Error) and errors.may_retry(self.failure):
