@@ -58,6 +58,8 @@ class OrderService final : public Orders::Service {
   grpc::Status Place(grpc::ServerContext* context, const PlaceRequest* request,
                      Receipt* receipt) override {
     if (request->quantity() <= 0) return {grpc::INVALID_ARGUMENT, "order at least one piece"};
+    if (request->item().find('\0') != std::string::npos)  // libpqxx would cut it there
+      return {grpc::INVALID_ARGUMENT, "the name of an item has no NUL"};
     return Once("orders.Place", context, *request, receipt, [&](PqxxDriver& database) {
       pqxx::work& work = database.transaction();
       const pqxx::result price =

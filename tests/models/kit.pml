@@ -6,7 +6,9 @@
  * is sent only from a committed row. A decline takes that row too, in a transaction without the write.
  *
  * Three runs of one request. The cluster is left out, because a lease can end at any step. A read
- * may miss the key, as an old snapshot does. The server can end a transaction at any time, and a
+ * may miss the key, as an old snapshot or an earlier transaction does.
+ * A lasting failure of a gRPC handler is a decline.
+ * The server can end a transaction at any time, and a
  * COMMIT can arrive after its sender has given up.
  *
  * Assumed: the write and the key are undone only together, and a committed key stays. SAVEPOINT,

@@ -62,6 +62,30 @@ TEST_F(PqxxTest, SuccessAfterASwallowedExceptionIsNotStored) {
   EXPECT_EQ(KeyCount(), "0");
 }
 
+TEST_F(PqxxTest, NoWriteCommitsByItselfAfterALostConnection) {
+  const auto go_on = [&](pqxx::work& work) {
+    work.conn().prepare("pay", kInsert);
+    {
+      pqxx::subtransaction optional(work);
+      optional.exec("SELECT 1");
+      Disconnect();
+      EXPECT_ANY_THROW(optional.exec("SELECT 1"));
+    }
+    work.exec_prepared("pay");
+  };
+  EXPECT_EQ(Once(go_on).status().code(), absl::StatusCode::kUnavailable);
+  EXPECT_EQ(Cards(), "");
+}
+
+TEST_F(PqxxTest, OperationGoesOnAfterAFailedSubtransaction) {
+  const auto go_on = [](pqxx::work& work) {
+    EXPECT_ANY_THROW(pqxx::subtransaction(work).exec("SELECT 1 / 0"));
+    work.exec(kInsert);
+  };
+  EXPECT_OK(Once(go_on));
+  EXPECT_EQ(Cards(), "visa");
+}
+
 TEST_F(PqxxTest, OperationThatEndsOrBeginsATransactionGetsAdvice) {
   for (const Text& result :
        {Once([](pqxx::work& work) { work.commit(); }), Once([](pqxx::work& work) { work.abort(); }),

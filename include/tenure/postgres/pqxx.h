@@ -29,7 +29,8 @@ class BasicPqxxDriver final : public Driver {
 
   // The connection must have no open transaction. RunOnce and Execute begin their own.
   explicit BasicPqxxDriver(pqxx::connection& connection) : connection_(connection) {}
-  // Works in your transaction, for example for Fence. RunOnce and Execute end it.
+  // Works in your transaction, for example for Fence. RunOnce, Execute and a handler with keys()
+  // end it, so do not commit it after those.
   explicit BasicPqxxDriver(Transaction& open) : connection_(open.conn()), transaction_(&open) {}
 
   // The running operation's transaction. Throws pqxx::usage_error if there is none.
@@ -72,6 +73,14 @@ class BasicPqxxDriver final : public Driver {
   }
 
   absl::StatusOr<std::string> RunOperation(Operation operation) override {
+#if PQXX_VERSION_MAJOR < 7
+    // After a lost connection, version 6 would connect again, and commit each further write.
+#pragma GCC diagnostic push
+#pragma GCC diagnostic ignored "-Wdeprecated-declarations"
+    connection_.inhibit_reactivation(true);
+    const absl::Cleanup allow = [this] { connection_.inhibit_reactivation(false); };
+#pragma GCC diagnostic pop
+#endif
     return Catching(operation);
   }
 
@@ -116,7 +125,9 @@ class BasicPqxxDriver final : public Driver {
       return ErrorOf(error.sqlstate(), error.what());
     } catch (const pqxx::usage_error& error) {
       return absl::FailedPreconditionError(
-          absl::StrCat("write through the driver's transaction(), and leave its end to the kit: ",
+          absl::StrCat("writes may have committed without their key. Use only the driver's "
+                       "transaction(), do not "
+                       "commit it, and stop after a failed statement: ",
                        error.what()));
     } catch (const pqxx::failure& error) {  // a lost connection, or a conflict in version 6
       return ErrorOf("", error.what());
