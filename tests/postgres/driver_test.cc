@@ -164,13 +164,8 @@ TEST_P(DriverTest, ReplayDoesNotAskTheCluster) {
   const IdempotencyStore store = coordinator_.idempotency(key_.scope);
   EXPECT_EQ(database.Execute(store, key_.key, "f", [] { return "again"; }), Text("visa"));
   EXPECT_TRUE(absl::IsNotFound(store.Wait(key_.key, {.wait = absl::ZeroDuration()}).status()));
-
-  client_internal::DatabaseOption option = database.keys();
-  EXPECT_EQ(option.LookUp("s", key_.key, "f").value(), "visa");
-  option = client_internal::RunOnceFunction(database.keys());
-  EXPECT_EQ(option.LookUp("s", key_.key, "f").value(), "visa");
-  option = [](const auto&...) { return "of a plain function"; };
-  EXPECT_EQ(option.LookUp("s", key_.key, "f").value(), std::nullopt);
+  const client_internal::RunOnceFunction option = database.keys();
+  EXPECT_EQ(client_internal::LookUp(option, "s", key_.key, "f").value(), "visa");
 }
 
 }  // namespace

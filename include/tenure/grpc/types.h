@@ -50,7 +50,7 @@ struct IdempotentOptions {
   // transaction, which also stores its reply. Each failure undoes the handler's writes. The cluster
   // then keeps neither answers nor recovery points. Only the blocking form takes this option.
   // Empty: the cluster stores the answer afterwards, so a crash in between repeats the handler.
-  client_internal::DatabaseOption database = {};
+  client_internal::RunOnceFunction database = {};
   // The customer that you have authenticated. Each has keys of its own
   // (IdempotencyStore::ForCaller). If it is "", a call with a key fails with UNAUTHENTICATED. Do
   // not add it to a running service, because retries would miss the keys from before.

@@ -65,7 +65,7 @@ struct Options {
   //
   // It is a std::function of (scope, key, fingerprint, Operation). One of yours must act as
   // postgres::RunOnce does, and one request can call it twice.
-  client_internal::DatabaseOption database = {};
+  client_internal::RunOnceFunction database = {};
   bool also_in_cluster = false;  // for as long as some copies run without `database`
   // The name of your service. It separates services that share a cluster or a database. Without it,
   // the process warns once and uses "http". Another scope has other keys, so never change that of a

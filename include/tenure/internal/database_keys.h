@@ -3,12 +3,11 @@
 #ifndef TENURE_INTERNAL_DATABASE_KEYS_H_
 #define TENURE_INTERNAL_DATABASE_KEYS_H_
 
+#include <concepts>
 #include <functional>
 #include <optional>
 #include <random>
 #include <string>
-#include <type_traits>
-#include <utility>
 
 #include "absl/functional/function_ref.h"
 #include "absl/status/statusor.h"
@@ -36,33 +35,19 @@ struct DatabaseKeys {
   LookUpFunction look_up;
 };
 
-// A std::function that keeps the `look_up` of DatabaseKeys within reach, also without RTTI.
-class DatabaseOption : public RunOnceFunction {
- public:
-  DatabaseOption() = default;
-  DatabaseOption(DatabaseKeys keys)  // NOLINT(google-explicit-constructor)
-      : RunOnceFunction(keys), look_up_(std::move(keys.look_up)) {}
-  template <typename Function,
-            typename = std::enable_if_t<std::is_convertible_v<Function, RunOnceFunction>>>
-  DatabaseOption(Function callable)  // NOLINT(google-explicit-constructor)
-      : RunOnceFunction(std::move(callable)) {
-#ifdef __cpp_rtti
-    // The program may have kept the keys in a std::function of its own.
-    if (const auto* const keys = target<DatabaseKeys>()) look_up_ = keys->look_up;
-#endif
+// Spares a replay the wait for the cluster, if `database` holds DatabaseKeys. An answer that this
+// misses is found later.
+template <std::same_as<RunOnceFunction> Function>
+absl::StatusOr<std::optional<std::string>> LookUp(const Function& database,
+                                                  const std::string& scope, const std::string& key,
+                                                  const std::string& fingerprint) {
+  // libstdc++ has target() without RTTI too (bits/std_function.h). Another library may lack it.
+  if constexpr (requires { database.template target<DatabaseKeys>(); }) {
+    if (const DatabaseKeys* const keys = database.template target<DatabaseKeys>())
+      return keys->look_up(scope, key, fingerprint);
   }
-
-  // Spares a replay the wait for the cluster. An answer that this misses is found later.
-  absl::StatusOr<std::optional<std::string>> LookUp(const std::string& scope,
-                                                    const std::string& key,
-                                                    const std::string& fingerprint) const {
-    if (!look_up_) return std::optional<std::string>();
-    return look_up_(scope, key, fingerprint);
-  }
-
- private:
-  LookUpFunction look_up_;
-};
+  return std::nullopt;
+}
 
 // An operation that returns this has its transaction rolled back.
 inline absl::Status NothingToStore() { return absl::UnavailableError("a temporary answer"); }

@@ -41,7 +41,8 @@ class DatabaseCall {
       return Answer(HandleOnce(handler, none));
     }
     if (!call_.in_cluster()) {
-      const auto committed = call_.options().database.LookUp(store_.scope(), key_, fingerprint_);
+      const auto committed =
+          client_internal::LookUp(call_.options().database, store_.scope(), key_, fingerprint_);
       if (!committed.ok()) return Answer(committed.status());
       if (committed->has_value()) return Answer(**committed);
     }

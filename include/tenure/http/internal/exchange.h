@@ -102,7 +102,7 @@ class Exchange {
     if (!has_key()) return RunWithoutKey(handler);
     if (!in_cluster()) {
       const absl::StatusOr<std::optional<std::string>> committed =
-          options_.database.LookUp(scope_, key_, fingerprint_);
+          client_internal::LookUp(options_.database, scope_, key_, fingerprint_);
       if (!committed.ok()) return Replay(committed.status());
       if (committed->has_value()) return Replay(**committed);
     }
