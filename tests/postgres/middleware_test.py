@@ -209,16 +209,6 @@ class Wsgi(Fixture):
         self.assertEqual(self.call(app_with('commit', 'close')).status, 500)
         self.assertEqual(self.call(app_with('flush', 'close')).status, 503)
 
-    def test_decline_is_recorded_although_a_later_commit_meets_its_failed_flush(self):
-        self.options['database'] = connect
-        payment = server.payment_class()
-        with server.sessions()() as session:
-            session.add_all([payment(card='visa'), payment(card='visa')])
-            self.assertRaisesRegex(Exception, 'unique', session.flush)
-            self.assertEqual(self.call(self.app(after=session.commit)).status, 500)
-            self.assertEqual(self.call(self.app(lambda: 403, after=session.commit)).status, 403)
-        self.assertEqual(self.call(self.app(bug)).status, 403)
-
     def test_lost_connection_of_a_handler_without_writes_invites_a_retry(self):
         def handle():
             with psycopg.connect(server.direct) as connection:
@@ -357,6 +347,21 @@ class Asgi(Wsgi):
             return reply
         reply = asyncio.run(scene())
         self.assertEqual((reply.status, reply.headers), (201, {'idempotent-replayed': 'true'}))
+
+    def test_whole_decline_is_recorded_although_a_later_commit_meets_its_failed_flush(self):
+        self.options['database'] = connect
+        payment = server.payment_class()
+
+        async def app(scope, receive, send):
+            with server.sessions()() as session:
+                session.add_all([payment(card='visa'), payment(card='visa')])
+                self.assertRaisesRegex(Exception, 'unique', session.flush)
+                await send({'type': 'http.response.start', 'status': status, 'headers': [(b'content-length', b'2')]})
+                await send({'type': 'http.response.body', 'body': body, 'more_body': len(body) < 2})
+                session.commit()
+        for status, body, sent in (201, b'ok', 500), (403, b'n', 500), (403, b'no', 403):
+            self.assertEqual(self.call(self.middleware(app, **self.options)).status, sent)
+        self.assertEqual(self.call(self.app(bug)).body, b'no')
 
     def test_middleware_needs_no_thread_of_the_applications_pool(self):
         async def scene():

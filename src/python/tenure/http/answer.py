@@ -62,6 +62,10 @@ class Answer:
     def is_cut(self) -> bool:
         return len(self.body) > _BODY_BYTES_MAX
 
+    @property
+    def has_its_announced_length(self) -> bool:
+        return any(name.lower() == "content-length" and value == str(len(self.body)) for name, value in self.headers)
+
     def write(self, more: bytes) -> None:
         if not self.is_cut:
             self.body += more

@@ -55,7 +55,8 @@ class Handling:
     def has_declined_a_failed_write(self) -> bool:
         """Whether the exception only repeats the reason for a decline, as the commit of a dependency does."""
         failure = self.failure
-        return self.answer.is_decline and failure is not None and _sql_errors.is_in_failed_transaction(failure)
+        is_whole_decline = self.answer.is_decline and self.answer.has_its_announced_length
+        return is_whole_decline and failure is not None and _sql_errors.is_in_failed_transaction(failure)
 
     @property
     def unreported(self) -> Exception | None:
