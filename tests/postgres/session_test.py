@@ -1,4 +1,5 @@
 """What tenure.postgres does to the rows that a session of SQLAlchemy has loaded."""
+import dataclasses
 import os
 import unittest
 
@@ -7,7 +8,7 @@ import tenure.postgres
 from fixtures import needs
 from postgres import Postgres
 from sqlalchemy import JSON, Column, ForeignKey, Integer, Text, orm
-from sqlalchemy.ext.mutable import MutableDict
+from sqlalchemy.ext.mutable import MutableComposite, MutableDict
 
 Base = orm.declarative_base()
 
@@ -24,10 +25,19 @@ class Account(Base):
     __mapper_args__ = {'polymorphic_on': kind, 'polymorphic_identity': 'plain'}
 
 
+@dataclasses.dataclass
+class Terms(MutableComposite):
+    rate: int
+
+    def __composite_values__(self):
+        return self.rate,
+
+
 class Loan(Account):
     __tablename__ = 'loans'
     id = Column(ForeignKey('accounts.id', ondelete='CASCADE'), primary_key=True)
     rate = Column(Integer)
+    terms = orm.composite(Terms, rate)
     __mapper_args__ = {'polymorphic_identity': 'loan'}
 
 
@@ -88,7 +98,7 @@ class Fence(Fixture):
         self.assertEqual(self.fence(), ['SELECT'] * 3)
         self.assertFalse(self.session.dirty)
         self.session.close()
-        self.assertEqual(([row.cents for row in rows], rows[0].note, loan.rate), ([7] * 4, 'new', 5))
+        self.assertEqual(([row.cents for row in rows], rows[0].note, loan.terms.rate), ([7] * 4, 'new', 5))
 
     def test_relationship_keeps_its_filter_and_its_members_are_read_again(self):
         account = self.session.get(Account, 1, options=[orm.selectinload(Account.cards.and_(Card.name == 'visa'))])
@@ -113,6 +123,20 @@ class Fence(Fixture):
         held['b'] = changed.settings['b'] = 2
         self.session.commit()
         self.assertEqual((same.settings, changed.settings), ({'b': 2}, {'a': 1, 'b': 2}))
+
+    def test_unchanged_composite_stays_the_same_object(self):
+        loan = self.session.get(Loan, 3)
+        held = loan.terms
+        self.fence()
+        self.assertIs(loan.terms, held)
+
+    def test_column_that_a_new_row_never_got_stays_readable(self):
+        account = Account(id=4)
+        self.session.add(account)
+        self.session.flush()
+        self.fence()
+        self.session.close()
+        self.assertIsNone(account.cents)
 
     def test_row_that_a_soft_delete_hides_is_read_again(self):
         def hide_closed(query):

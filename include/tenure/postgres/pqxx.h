@@ -21,7 +21,7 @@ namespace tenure::postgres {
 //
 // An operation writes through transaction(), and does not commit. If it throws an error of the
 // server or the connection, RunOnce and Execute return the status that driver.h lists. Other
-// exceptions pass.
+// exceptions pass. With version 6, each operation leaves inhibit_reactivation off.
 template <pqxx::isolation_level kLevel>
 class BasicPqxxDriver final : public Driver {
  public:

@@ -45,6 +45,7 @@ def _reload(session: Any, mapper: Any, rows: list[Any]) -> None:
         return
 
     query = _query_of(mapper, [row for row, _ in before], {name for _, loaded in before for name in loaded})
+    composites = [(row, name, vars(row)[name]) for row in rows for name in vars(row).keys() & mapper.composites.keys()]
     try:
         for row, loaded in before:
             session.expire(row, list(loaded))
@@ -57,6 +58,9 @@ def _reload(session: Any, mapper: Any, rows: list[Any]) -> None:
     finally:
         for row, loaded in before:
             _put_back(row, loaded)
+        for row, name, old in composites:
+            if name in vars(row) and _is_unchanged_mutable(old, vars(row)[name]):
+                vars(row)[name] = old  # set_committed_value() takes no composite
 
 
 def _query_of(mapper: Any, rows: list[Any], names: set[str]) -> Any:
@@ -67,15 +71,21 @@ def _query_of(mapper: Any, rows: list[Any], names: set[str]) -> Any:
         is_wanted = key[0].in_([value for value, in identities])
     else:
         is_wanted = sqlalchemy.tuple_(*key).in_(identities)
-    columns = [getattr(mapper.class_, name) for name in sorted(names)]
-    return sqlalchemy.select(mapper).where(is_wanted).options(orm.load_only(*columns), orm.lazyload("*"))
+    # No option leaves anything out, because it would stay with the rows, and change how they load later.
+    columns = [orm.undefer(getattr(mapper.class_, name)) for name in sorted(names)]
+    return sqlalchemy.select(mapper).where(is_wanted).options(*columns)
 
 
 def _put_back(row: object, loaded: dict[str, object]) -> None:
-    """A value that is missing must stay readable. An unchanged collection stays the object that its user may hold."""
+    """A value that is missing must stay readable. An unchanged one stays the object that its user may hold."""
     for name, old in loaded.items():
-        if name not in vars(row) or (isinstance(old, (dict, list, set)) and (old == vars(row)[name]) is True):
+        if name not in vars(row) or _is_unchanged_mutable(old, vars(row)[name]):
             sys.modules["sqlalchemy.orm.attributes"].set_committed_value(row, name, old)
+
+
+def _is_unchanged_mutable(old: object, new: object) -> bool:
+    tracked = getattr(sys.modules.get("sqlalchemy.ext.mutable"), "MutableBase", ())
+    return isinstance(old, (dict, list, set, tracked)) and (old == new) is True
 
 
 def _key_names(mapper: Any) -> list[str]:
