@@ -109,7 +109,7 @@ TEST_F(PqxxTest, SingleStepsWorkInTheCallersTransaction) {
 
 TEST_F(PqxxTest, RunOnceEndsTheCallersTransaction) {
   pqxx::connection connection(Address());
-  for (const std::string card : {"first", "second"}) {
+  for (const char* const card : {"first", "second"}) {
     pqxx::work work(connection);
     PqxxDriver database(work);
     ASSERT_OK(Pay(database, card));
