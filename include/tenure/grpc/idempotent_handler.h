@@ -67,8 +67,7 @@ namespace tenure::over_grpc {
 //
 //   UNAVAILABLE  This run has written nothing, as after a conflict or a lost connection: ask again
 //   UNKNOWN      The answer to COMMIT was lost: ask again
-//   INTERNAL     Any other error, such as a missing kit or a constraint that `handler` did not
-//   catch
+//   INTERNAL     Any other error, such as a missing kit or a failed constraint
 //
 // If `handler` or `stores` throws, RunIdempotent abandons the attempt and rethrows.
 template <typename Request, typename Response, typename Handler>
