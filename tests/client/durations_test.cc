@@ -557,9 +557,9 @@ constexpr const char* kElsewhere[] = {
     "WithRetryAfter(after)",
     // Only passed on to Observer::Next and BeginOptions, which have rows above
     "Next(wait)", "IdempotentOptions::deadline", "IdempotentOptions::retention",
-    "IdempotentOptions::wait", "Execute(wait)", "Options::retention",
+    "IdempotentOptions::wait", "Execute(wait)", "Driver::Execute(wait)", "Options::retention",
     // In tests/manual/kit_test.cc
-    "Fence(idle)",
+    "Fence(idle)", "Driver::Fence(idle)",
     // Only passed on to CallOptions::timeout, which has a row above
     "BackupOptions::timeout",
     // Only passed on to Observer::Next and Coordinator::ListHolders
