@@ -479,6 +479,22 @@ class Flask(Fixture):
             self.assertEqual(self.post(handler).status_code, 402)
             self.assertEqual(self.post(bug).data, b'declined')
 
+    def test_decline_after_a_failed_flush_in_a_savepoint_commits_no_write_without_its_key(self):
+        sessions = self.options['database'] = server.sessions()
+        payment = server.payment_class()
+
+        def handler():
+            with sessions() as session:
+                session.add(payment(card='before the savepoint'))
+                session.begin_nested()
+                session.add_all([payment(card='visa'), payment(card='visa')])
+                self.assertRaisesRegex(Exception, 'unique', session.flush)
+                tenure.http.complete(session, 402, {}, 'declined')
+                session.commit()
+            return 'declined', 402
+        self.assertEqual(self.post(handler).status_code, 402)
+        self.assertEqual(server.query("SELECT card FROM payments WHERE card LIKE 'before%'"), [])
+
 
 class Stored(unittest.TestCase):
     def test_random_bytes_are_refused_or_round_trip(self):

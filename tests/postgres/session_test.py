@@ -21,6 +21,9 @@ class Account(Base):
     settings = Column(MutableDict.as_mutable(JSON))
     note = orm.deferred(Column(Text))
     rank = orm.query_expression()
+    doubled = orm.column_property(sqlalchemy.literal_column('2 * accounts.cents'))
+    documents = orm.column_property(
+        sqlalchemy.select(sqlalchemy.func.count()).select_from(sqlalchemy.table('documents')).scalar_subquery())
     cards = orm.relationship('Card', cascade='all', back_populates='account', order_by='Card.name')
     __mapper_args__ = {'polymorphic_on': kind, 'polymorphic_identity': 'plain'}
 
@@ -58,6 +61,46 @@ class Document(Base):
     __mapper_args__ = {'version_id_col': version}
 
 
+class Cart(Base):
+    __tablename__ = 'carts'
+    id = Column(Integer, primary_key=True)
+    cents = Column(Integer)
+    items = orm.relationship('Item', lazy='selectin')
+    __mapper_args__ = {'always_refresh': True}
+
+
+class Item(Base):
+    __tablename__ = 'items'
+    id = Column(Integer, primary_key=True)
+    cart_id = Column(ForeignKey('carts.id'))
+
+
+class Epoch(sqlalchemy.types.UserDefinedType):
+    cache_ok = True
+
+    def get_col_spec(self):
+        return 'timestamptz'
+
+    def bind_expression(self, seconds):
+        return sqlalchemy.func.to_timestamp(seconds)
+
+    def column_expression(self, column):
+        return sqlalchemy.cast(sqlalchemy.extract('epoch', column), Integer)
+
+
+class Array:
+    def __eq__(self, other):
+        raise ValueError('The truth value of an array is ambiguous')
+
+
+class Sample(Base):
+    __tablename__ = 'samples'
+    id = Column(Integer, primary_key=True)
+    taken = Column(Epoch, primary_key=True)
+    count = Column(Integer)
+    data = Column(sqlalchemy.PickleType)
+
+
 def setUpModule():
     global server
     server = Postgres(os.environ['PROGRAMS'])
@@ -68,7 +111,7 @@ def setUpModule():
 class Fixture(unittest.IsolatedAsyncioTestCase):
     def setUp(self):
         server.query("""
-            TRUNCATE accounts, loans, cards, documents, tenure_kit.keys, tenure_kit.fences;
+            TRUNCATE accounts, loans, cards, documents, carts, items, samples, tenure_kit.keys, tenure_kit.fences;
             INSERT INTO accounts (id, kind, cents, settings) VALUES (1, 'plain', 0, '{}'), (2, 'plain', 0, '{}'),
               (3, 'loan', 0, '{}');
             INSERT INTO loans VALUES (3, 0);
@@ -95,7 +138,7 @@ class Fence(Fixture):
         rows = self.session.query(Account).options(orm.undefer(Account.note)).all() + self.session.query(Card).all()
         server.query("UPDATE accounts SET cents = 7, note = 'new'; UPDATE cards SET cents = 7")
         server.query('UPDATE loans SET rate = 5')
-        self.assertEqual(self.fence(), ['SELECT'] * 3)
+        self.assertEqual(self.fence(), ['SELECT'] * 4)  # one is for the changed row with a composite
         self.assertFalse(self.session.dirty)
         self.session.close()
         self.assertEqual(([row.cents for row in rows], rows[0].note, loan.terms.rate), ([7] * 4, 'new', 5))
@@ -105,6 +148,47 @@ class Fence(Fixture):
         server.query("UPDATE cards SET cents = 7; INSERT INTO cards VALUES ('amex', 1, 1, 0)")
         self.assertEqual(self.fence(), ['SELECT'] * 2)
         self.assertEqual([(each.name, each.cents) for each in account.cards], [('visa', 7)])
+
+    def test_reference_to_a_parent_follows_its_foreign_key(self):
+        card = self.session.query(Card).options(orm.selectinload(Card.account)).one()
+        self.assertEqual(self.fence(), ['SELECT'] * 2)
+        for parent in 2, None, 1:
+            server.query(f"UPDATE cards SET account_id = {parent or 'NULL'}")
+            self.fence()
+            self.assertFalse(self.session.dirty)
+            self.assertEqual(vars(card)['account'] and card.account.id, parent)
+
+    def test_eager_collection_is_neither_loaded_nor_replaced(self):
+        cart = Cart(id=1, cents=0)
+        self.session.add(cart)
+        self.session.flush()
+        self.session.add(Item(id=1, cart_id=1))
+        self.assertEqual(self.fence(), ['SELECT'])
+        self.assertEqual(len(cart.items), 1)
+        cart.items.append(Item(id=2))
+        self.fence()
+        self.assertEqual(len(cart.items), 2)
+
+    def test_computed_columns_are_read_again(self):
+        account = self.session.get(Account, 1)
+        server.query('UPDATE accounts SET cents = 7; DELETE FROM documents')
+        self.fence()
+        self.assertEqual((account.doubled, account.documents), (14, 0))
+
+    def test_key_may_need_a_conversion_and_a_value_may_refuse_a_comparison(self):
+        self.session.add(Sample(id=1, taken=60, data={'weights': Array()}))
+        self.session.commit()
+        sample = self.session.query(Sample).one()
+        server.query('UPDATE samples SET count = 7')
+        self.fence()
+        self.assertEqual((sample.count, list(sample.data)), (7, ['weights']))
+
+    def test_row_of_another_shard_or_schema_is_left_alone(self):
+        account = Account(id=4, cents=5)
+        sqlalchemy.inspect(account).identity_token = 'tenant'
+        self.session.add(account)
+        self.session.flush()
+        self.assertEqual(self.fence(), [])
 
     def test_parent_of_a_new_child_is_read_again(self):
         account = self.session.get(Account, 1)
@@ -171,6 +255,13 @@ class Fence(Fixture):
         account = self.session.get(Account, 1, options=[orm.with_expression(Account.rank, Account.id + 6)])
         self.fence()
         self.assertEqual(account.rank, 7)
+
+    @needs('wrapt')
+    def test_scoped_session_can_be_in_a_tracers_proxy(self):
+        from proxy import Proxy
+        tenure.postgres.fence(Proxy(self.session), 'x', 7)
+        self.session.commit()
+        self.assertEqual(server.query('SELECT token FROM tenure_kit.fences'), [(7,)])
 
     def test_more_rows_than_one_query_takes(self):
         server.query("INSERT INTO cards SELECT 'amex', generate_series(1, 4001), 1, 0")

@@ -214,6 +214,8 @@ class _Session(Driver):
         """https://docs.sqlalchemy.org/en/20/orm/session_api.html#sqlalchemy.orm.Session.is_active"""
         if not self._session.is_active:
             await self.roll_back()
+            if self._session.in_transaction():  # version 1.4 has undone only the innermost savepoint
+                await self._run_sync(lambda session: session.get_transaction().rollback())
 
     async def _run_sync(self, function: Callable[[Any], object]) -> None:
         if self.is_async:
@@ -225,7 +227,7 @@ class _Session(Driver):
 def driver_of(handle: Any) -> Driver:
     if (_is_instance(handle, "sqlalchemy.orm", "scoped_session")
             or _is_instance(handle, "sqlalchemy.ext.asyncio", "async_scoped_session")):
-        handle = handle()  # the current session
+        handle = handle.registry()  # the current session
     if _is_instance(handle, "sqlalchemy.orm", "Session"):
         return _Session(handle, is_async=False)
     if _is_instance(handle, "sqlalchemy.ext.asyncio", "AsyncSession"):
