@@ -77,6 +77,27 @@ TEST_F(PqxxTest, NoWriteCommitsByItselfAfterALostConnection) {
   EXPECT_EQ(Cards(), "");
 }
 
+TEST_F(PqxxTest, StaleHolderThatIgnoresItsFencesCommitsNothing) {
+  Sql("SELECT tenure_kit.fence('x', 8)");
+  const auto ignore_fences = [](pqxx::work& work) {
+    PqxxDriver(work).Fence("x", 7).IgnoreError();
+    PqxxDriver(work).Fence("y", 7).IgnoreError();
+    work.exec_params("INSERT INTO payments (card) VALUES ($1)", "visa");
+  };
+  EXPECT_FALSE(Once(ignore_fences).ok());
+  EXPECT_EQ(Cards(), "");
+}
+
+TEST_F(PqxxTest, KeptConnectionRecoversAsItDoesWithoutTheKit) {
+  pqxx::connection connection(Address());
+  Sql(absl::StrCat("SELECT pg_terminate_backend(", connection.backendpid(), ", 600000)"));
+  EXPECT_TRUE(MayRetry(PqxxDriver(connection).Query("SELECT 1").status()));
+  const bool connects_again = PQXX_VERSION_MAJOR < 7;
+  const Text result = Charge(coordinator_, connection, "k", "visa");
+  EXPECT_EQ(result.status().code(),
+            connects_again ? absl::StatusCode::kOk : absl::StatusCode::kUnavailable);
+}
+
 TEST_F(PqxxTest, OperationGoesOnAfterAFailedSubtransaction) {
   const auto go_on = [](pqxx::work& work) {
     EXPECT_ANY_THROW(pqxx::subtransaction(work).exec("SELECT 1 / 0"));

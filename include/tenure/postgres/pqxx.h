@@ -44,13 +44,17 @@ class BasicPqxxDriver final : public Driver {
   Cell Run(const char* sql, const std::vector<std::string>& parameters) override {
     return Catching([&]() -> Cell {
       if (transaction_ == nullptr) {
+        // Version 6 connects again at BEGIN, but not for a statement with parameters.
+        if (!connection_.is_open()) Transaction(connection_).abort();
         pqxx::nontransaction alone(connection_);
         return FirstCell(Send(alone, sql, parameters));
       }
       // The key must not commit without the writes. libpqxx sends a statement with parameters even
       // if its transaction has ended, and version 6 connects again by itself. A savepoint fails
       // outside a transaction (https://www.postgresql.org/docs/current/sql-savepoint.html).
-      transaction_->exec("SAVEPOINT tenure_kit; RELEASE tenure_kit");
+      // Not by exec(): if that fails, version 6 ends the transaction, and later writes commit.
+      Send(*transaction_, "SAVEPOINT tenure_kit", {});
+      Send(*transaction_, "RELEASE tenure_kit", {});
       return FirstCell(Send(*transaction_, sql, parameters));
     });
   }
@@ -112,6 +116,13 @@ class BasicPqxxDriver final : public Driver {
     return rows[0][0].c_str();
   }
 
+  static absl::Status Misused(absl::string_view message) {
+    return absl::FailedPreconditionError(
+        absl::StrCat("writes may have committed without their key. Use only the driver's "
+                     "transaction(), do not commit it, and stop after a failed statement: ",
+                     message));
+  }
+
   // Some of libpqxx's exceptions lack their SQLSTATE (its src/result.cxx).
   template <typename Code>
   static std::invoke_result_t<Code> Catching(Code code) {
@@ -122,13 +133,10 @@ class BasicPqxxDriver final : public Driver {
     } catch (const pqxx::insufficient_privilege& error) {
       return ErrorOf("42501", error.what());
     } catch (const pqxx::sql_error& error) {
+      if (error.sqlstate() == "25P01") return Misused(error.what());  // no transaction is open
       return ErrorOf(error.sqlstate(), error.what());
     } catch (const pqxx::usage_error& error) {
-      return absl::FailedPreconditionError(
-          absl::StrCat("writes may have committed without their key. Use only the driver's "
-                       "transaction(), do not "
-                       "commit it, and stop after a failed statement: ",
-                       error.what()));
+      return Misused(error.what());
     } catch (const pqxx::failure& error) {  // a lost connection, or a conflict in version 6
       return ErrorOf("", error.what());
     }
