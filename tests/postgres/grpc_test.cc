@@ -125,6 +125,12 @@ TEST_F(GrpcDatabaseTest, FailureOfTheDatabaseLooksLikeNoLastingOne) {
   EXPECT_THAT(last_.ToString(), ::testing::HasSubstr("tenure schema"));
 }
 
+TEST_F(GrpcDatabaseTest, LongMessageOfTheDatabaseFitsIntoTheMetadata) {
+  AtCommit("RAISE USING MESSAGE = repeat(chr(120), 20000)");
+  EXPECT_EQ(Call("a"), "INTERNAL");
+  EXPECT_EQ(last_.message().size(), 1000);
+}
+
 TEST_F(GrpcDatabaseTest, CallWithoutAKeyGetsATransactionUnlessAKeyIsRequired) {
   ASSERT_OK(coordinator_.Shutdown());
   EXPECT_EQ(Call("a", {.key = ""}), "a a");
@@ -145,6 +151,15 @@ TEST_F(GrpcDatabaseTest, CopiesWithAndWithoutADatabaseReplayEachOther) {
   EXPECT_EQ(Call("f", {.key = "l", .has_database = false}), "ALREADY_EXISTS e replayed");
   ASSERT_OK(coordinator_.Shutdown());
   EXPECT_EQ(Call("g"), "c c replayed");
+}
+
+TEST_F(GrpcDatabaseTest, ReplyThatIsTooLongForTheClusterIsReplayedFromTheDatabase) {
+  options_.also_in_cluster = true;
+  Sql("ALTER TABLE payments DROP CONSTRAINT payments_card_key");
+  const std::string card(70'000, 'x');
+  Call(card);
+  ASSERT_OK(last_);
+  EXPECT_TRUE(Call("b") == card + " replayed") << last_;
 }
 
 TEST_F(GrpcDatabaseTest, CallOfThePageStoresARowOfTheDescribedFormat) {

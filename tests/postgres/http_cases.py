@@ -155,4 +155,7 @@ CASES = [
     Case('answer_is_sent_although_the_cluster_stops', [Post(201, Handler(meanwhile=(CLUSTER_STOPS,)))], booked=1),
     Case('long_answer_is_sent_once', [Post(201, Handler(body=b'x' * 70_000)), Post(500)], booked=0, stores=CLUSTER),
     Case('long_answer_is_replayed', [Post(201, Handler(body=b'x' * 70_000)), replay(201)], booked=1, stores=DATABASE),
+    Case('long_answer_is_replayed_beside_copies_without_a_database', [
+        Deploy({'also_in_cluster': True}), Post(201, Handler(body=b'x' * 70_000)), replay(201)],
+        booked=1, stores=DATABASE),
 ]

@@ -48,8 +48,8 @@ class DatabaseCall {
     }
 
     absl::StatusOr<Begun> begun = call_.Begin(store_, fingerprint_);
-    if (!begun.ok() || begun->state == Begun::State::kInProgress) {
-      // A committed answer counts for more than what the cluster says.
+    if (!begun.ok() || begun->state == Begun::State::kInProgress || HasFailed(*begun)) {
+      // A committed answer counts for more than what the cluster says. It may be too long for that.
       const Row row = InDatabase([] { return client_internal::NothingToStore(); });
       if (row.status() != client_internal::NothingToStore()) return Answer(row);
     }
@@ -61,6 +61,10 @@ class DatabaseCall {
 
  private:
   using Row = absl::StatusOr<std::string>;  // of EncodeRow, or the reason why there is none
+
+  static bool HasFailed(const Begun& begun) {
+    return begun.state == Begun::State::kDone && !begun.outcome.result.ok();
+  }
 
   // Returns the key's answer, which may be that of another run.
   Row HandleOnce(Handler handler, Attempt& attempt) {
@@ -85,8 +89,9 @@ class DatabaseCall {
     call_.DropTrailersOfHandler();
     if (row.ok()) return call_.Replay(DecodeRow(*row));
 
-    // The further lines of PostgreSQL's message can show rows and statements.
-    const absl::string_view message = row.status().message();
+    // The further lines of PostgreSQL's message can show rows and statements. A client takes 8 KiB
+    // of trailers by default (https://grpc.io/docs/guides/metadata/).
+    const absl::string_view message = row.status().message().substr(0, 1000);
     const std::string first_line(message.substr(0, message.find('\n')));
     if (absl::IsAlreadyExists(row.status())) return KeyWasReused(first_line);
     if (absl::IsUnknown(row.status())) return {::grpc::StatusCode::UNKNOWN, first_line};

@@ -64,7 +64,10 @@ class Exchange {
   // Empty if the handler must run.
   std::optional<Response> AnswerWithoutHandler(const absl::StatusOr<Begun>& begun) const {
     if (!begun.ok()) return CommittedOr(Replay(begun.status()));
-    if (begun->state == Begun::State::kDone) return Replay(begun->outcome.result);
+    if (begun->state == Begun::State::kDone) {
+      const Stored& stored = begun->outcome.result;  // a failure if the answer was too long
+      return stored.ok() ? Replay(stored) : CommittedOr(Replay(stored));
+    }
     if (begun->state == Begun::State::kInProgress)
       return CommittedOr(Problem(409, "A request with this Idempotency-Key is under way"));
     return std::nullopt;
