@@ -8,6 +8,7 @@ import tenure.postgres
 from fixtures import needs
 from postgres import Postgres
 from sqlalchemy import JSON, Column, ForeignKey, Integer, Text, orm
+from sqlalchemy.ext.declarative import ConcreteBase
 from sqlalchemy.ext.mutable import MutableComposite, MutableDict
 
 Base = orm.declarative_base()
@@ -75,6 +76,27 @@ class Item(Base):
     cart_id = Column(ForeignKey('carts.id'))
 
 
+class Price(Base):
+    __tablename__ = 'prices'
+    id = Column(Integer, primary_key=True)
+    cents = Column(Integer)
+    scaled = orm.column_property(cents * sqlalchemy.bindparam('factor'))
+
+
+class Shape(ConcreteBase, Base):
+    __tablename__ = 'shapes'
+    id = Column(Integer, primary_key=True)
+    size = Column(Integer)
+    __mapper_args__ = {'polymorphic_identity': 'shape', 'concrete': True}
+
+
+class Circle(Shape):
+    __tablename__ = 'circles'
+    id = Column(Integer, primary_key=True)
+    size = Column(Integer)
+    __mapper_args__ = {'polymorphic_identity': 'circle', 'concrete': True}
+
+
 class Epoch(sqlalchemy.types.UserDefinedType):
     cache_ok = True
 
@@ -90,7 +112,7 @@ class Epoch(sqlalchemy.types.UserDefinedType):
 
 class Array:
     def __eq__(self, other):
-        raise ValueError('The truth value of an array is ambiguous')
+        raise RuntimeError('The truth value of an array is ambiguous')
 
 
 class Sample(Base):
@@ -111,7 +133,8 @@ def setUpModule():
 class Fixture(unittest.IsolatedAsyncioTestCase):
     def setUp(self):
         server.query("""
-            TRUNCATE accounts, loans, cards, documents, carts, items, samples, tenure_kit.keys, tenure_kit.fences;
+            TRUNCATE accounts, loans, cards, documents, carts, items, prices, samples;
+            TRUNCATE tenure_kit.keys, tenure_kit.fences;
             INSERT INTO accounts (id, kind, cents, settings) VALUES (1, 'plain', 0, '{}'), (2, 'plain', 0, '{}'),
               (3, 'loan', 0, '{}');
             INSERT INTO loans VALUES (3, 0);
@@ -132,13 +155,14 @@ class Fence(Fixture):
         tenure.postgres.fence(self.session, 'x', 1)
         return [each.split()[0] for each in sent if 'tenure_kit' not in each]
 
-    def test_each_class_is_read_again_by_one_query(self):
+    def test_each_class_takes_one_query_and_each_changed_row_with_a_listener_one_more(self):
         self.assertEqual(self.fence(), [])
         loan = self.session.get(Loan, 3)
         rows = self.session.query(Account).options(orm.undefer(Account.note)).all() + self.session.query(Card).all()
+        self.assertEqual(self.fence(), ['SELECT'] * 3)
         server.query("UPDATE accounts SET cents = 7, note = 'new'; UPDATE cards SET cents = 7")
         server.query('UPDATE loans SET rate = 5')
-        self.assertEqual(self.fence(), ['SELECT'] * 4)  # one is for the changed row with a composite
+        self.assertEqual(self.fence(), ['SELECT'] * 6)  # Mutable listens to the refresh of the three accounts
         self.assertFalse(self.session.dirty)
         self.session.close()
         self.assertEqual(([row.cents for row in rows], rows[0].note, loan.terms.rate), ([7] * 4, 'new', 5))
@@ -214,13 +238,39 @@ class Fence(Fixture):
         self.fence()
         self.assertIs(loan.terms, held)
 
-    def test_column_that_a_new_row_never_got_stays_readable(self):
-        account = Account(id=4)
-        self.session.add(account)
-        self.session.flush()
+    def test_column_that_a_new_row_never_got_is_read_too(self):
+        self.session().expire_on_commit = False
+        same, changed = Account(id=4), Account(id=5)
+        self.session.add_all([same, changed])
+        self.session.commit()
+        server.query('UPDATE accounts SET cents = 7 WHERE id = 5')
         self.fence()
         self.session.close()
-        self.assertIsNone(account.cents)
+        self.assertEqual((same.cents, changed.cents), (None, 7))
+
+    def test_listener_of_a_refresh_sees_the_new_value(self):
+        def derive(card, *_):
+            card.euros = card.cents // 100
+        sqlalchemy.event.listen(Card, 'refresh', derive)
+        self.addCleanup(sqlalchemy.event.remove, Card, 'refresh', derive)
+        card = self.session.query(Card).one()
+        server.query('UPDATE cards SET cents = 700')
+        self.fence()
+        self.assertEqual(card.euros, 7)
+
+    def test_row_gets_no_values_of_another_table_of_its_union(self):
+        rows = [Shape(id=1, size=10), Circle(id=1, size=20)]
+        self.session.add_all(rows)
+        self.session.flush()
+        self.fence()
+        self.assertEqual([row.size for row in rows], [10, 20])
+
+    def test_column_that_needs_a_parameter_of_its_query_stays(self):
+        server.query('INSERT INTO prices VALUES (1, 5)')
+        price = self.session.query(Price).params(factor=2).one()
+        server.query('UPDATE prices SET cents = 7')
+        self.fence()
+        self.assertEqual((price.cents, price.scaled), (7, 10))
 
     def test_row_that_a_soft_delete_hides_is_read_again(self):
         def hide_closed(query):

@@ -9,13 +9,13 @@ from __future__ import annotations
 import collections
 import contextlib
 import sys
-from typing import Any, Hashable
+from typing import Any
 
 _PARAMETERS_MAX = 8000  # in one query. asyncpg takes 32,767
 
 
 def reload_unchanged(session: Any) -> None:
-    """Takes one query for each class, and one for each row whose change is not plain. Does not flush."""
+    """Takes one query for each class, and one for each row that needs _refresh(). Does not flush."""
     with session.no_autoflush:
         for mapper, rows in _unchanged_by_mapper(session).items():
             rows_max = _PARAMETERS_MAX // len(mapper.primary_key)
@@ -26,37 +26,45 @@ def reload_unchanged(session: Any) -> None:
 def _unchanged_by_mapper(session: Any) -> dict[Any, list[Any]]:
     """A new value of a version counter would hide a StaleDataError. A new child is no change of its parent's row.
 
-    A row with an identity token is from another shard or schema than a query here would read.
+    A query here could read another table's row in place of one with an identity token, or one of a polymorphic union.
     """
     deleted = session.deleted
     rows = collections.defaultdict(list)
     for row in session.identity_map.values():
         state = sys.modules["sqlalchemy"].inspect(row)
         is_changed = row in deleted or session.is_modified(row, include_collections=False)
-        if state.mapper.version_id_col is None and state.identity_token is None and not is_changed:
+        is_ambiguous = state.identity_token is not None or (state.mapper.concrete and state.mapper.with_polymorphic)
+        if state.mapper.version_id_col is None and not is_changed and not is_ambiguous:
             rows[state.mapper].append(row)
     return rows
 
 
 def _reload(session: Any, mapper: Any, rows: list[Any]) -> None:
-    columns = {each.key for each in mapper.column_attrs if _reads_a_table(each)} - set(_key_names(mapper))
-    names = sorted({name for row in rows for name in columns & vars(row).keys()})
+    columns = {each.key for each in mapper.column_attrs if _can_be_selected(each)} - set(_key_names(mapper))
+    loaded = [_loaded_values(row, columns) for row in rows]
+    names = sorted({name for values in loaded for name in values})
     if not names:
         return
     current = _select(session, mapper, rows, names)
-    for row in rows:
-        old = {name: vars(row)[name] for name in names if name in vars(row)}
+    for row, old in zip(rows, loaded):
         new = current.get(sys.modules["sqlalchemy"].inspect(row).identity)
         if new is None:  # the row is deleted, or a listener hides it from queries, as after a soft delete
             _refresh(session, mapper, row, list(old))
             continue
         changed = [name for name in old if not _are_equal(old[name], new[name])]
-        are_plain = all(_is_plain(old[name]) and _is_plain(new[name]) for name in changed)
-        if are_plain and not mapper.composites and not _references_by(mapper, row, changed):
+        if _may_have_listeners(mapper) or _references_by(mapper, row, changed):
+            _refresh(session, mapper, row, changed)
+        else:
             for name in changed:
                 _set_loaded(row, name, new[name])
-        else:
-            _refresh(session, mapper, row, changed)
+
+
+def _loaded_values(row: Any, columns: set[str]) -> dict[str, object]:
+    """A column that a new row never got is absent, but reads as None without a query."""
+    state = sys.modules["sqlalchemy"].inspect(row)
+    deferred = {name for name in columns if state.mapper.column_attrs[name].deferred or name in state.callables}
+    unloaded = (deferred | state.expired_attributes) - vars(row).keys()
+    return {name: vars(row).get(name) for name in columns - unloaded}
 
 
 def _select(session: Any, mapper: Any, rows: list[Any], names: list[str]) -> dict[tuple[Any, ...], dict[str, Any]]:
@@ -74,15 +82,14 @@ def _select(session: Any, mapper: Any, rows: list[Any], names: list[str]) -> dic
 
 
 def _refresh(session: Any, mapper: Any, row: Any, columns: list[str]) -> None:
-    """Only SQLAlchemy's own refresh tracks a mutable value, and builds a composite. A deleted row stays readable."""
+    """Only SQLAlchemy's own refresh calls listeners, and follows a foreign key. A deleted row stays readable."""
     if not columns:
         return
     references = _references_by(mapper, row, columns)
-    old = {name: vars(row)[name] for name in columns + references}
+    old = {name: vars(row).get(name) for name in columns + references}
     try:
         with contextlib.suppress(sys.modules["sqlalchemy.exc"].InvalidRequestError):
             session.refresh(row, list(old))
-            old.clear()
             for name in references:
                 getattr(row, name)  # version 1.4 has only expired it
     finally:
@@ -105,21 +112,23 @@ def _set_loaded(row: object, name: str, value: object) -> None:
 def _are_equal(old: object, new: object) -> bool:
     try:
         return bool(old == new)
-    except ValueError:  # NumPy's arrays have no truth value
+    except Exception:  # such as for NumPy's arrays, which have no truth value
         return False
 
 
-def _is_plain(value: object) -> bool:
-    tracked = getattr(sys.modules.get("sqlalchemy.ext.mutable"), "MutableBase", ())
-    return isinstance(value, Hashable) and not isinstance(value, tracked)
+def _may_have_listeners(mapper: Any) -> bool:
+    """Mutable values and composites listen to the event `refresh` too. True if SQLAlchemy does not tell."""
+    return bool(getattr(getattr(mapper.class_manager, "dispatch", None), "refresh", True))
 
 
 def _key_names(mapper: Any) -> list[str]:
     return [mapper.get_property_by_column(each).key for each in mapper.primary_key]
 
 
-def _reads_a_table(attribute: Any) -> bool:
-    """A query_expression() does not. Only the application's query knows its value."""
+def _can_be_selected(attribute: Any) -> bool:
+    """Only the application's query knows the value of a parameter, or of a query_expression(), which has no column."""
     expression = sys.modules["sqlalchemy.sql.expression"]
-    parts = sys.modules["sqlalchemy.sql.visitors"].iterate(attribute.expression)
+    parts = list(sys.modules["sqlalchemy.sql.visitors"].iterate(attribute.expression))
+    if any(isinstance(each, expression.BindParameter) and each.required for each in parts):
+        return False
     return any(isinstance(each, (expression.ColumnClause, expression.TextClause)) for each in parts)
