@@ -23,6 +23,7 @@
 #include "errors/stored_failure.cc"
 #include "session/call.cc"
 #include "session/client_metrics.cc"
+#include "session/command_window.cc"
 #include "session/grant.cc"
 #include "session/grant_list.cc"
 #include "session/hold_limit.cc"

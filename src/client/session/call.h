@@ -108,6 +108,7 @@ class Call {
   virtual void NotifyCaller(const SessionPtr& session, absl::StatusOr<Reply>& answer) noexcept = 0;
 
  private:
+  friend class CommandWindow;
   friend class NameOrder;
   friend class PendingCancel;
   friend class SessionCore;

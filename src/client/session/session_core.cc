@@ -59,9 +59,9 @@ SessionCore::SessionCore(std::shared_ptr<Backend> backend,
       metrics_(std::move(metrics)),
       options_(WithDefaults(std::move(options))),
       key_(key),
-      window_(window),
       closer_(std::make_shared<SessionCloser>(backend_, key, group_->journal())),
-      lease_(options_.clock_drift_max) {}
+      lease_(options_.clock_drift_max),
+      window_(window, [this](const Call& call) { OnHeldBack(call); }) {}
 
 SessionCore::~SessionCore() { End(Cause::kClosed, ClosedStatus()); }
 
@@ -257,7 +257,7 @@ void SessionCore::End(Cause cause, const absl::Status& reason, absl::Duration ti
       earlier.push_back(call);
       // One that still waited for its turn is sent now or never.
       ScopedLock lock(mutex_);
-      if (call->sequence() != 0 || !HasRoomFor(*call)) continue;
+      if (call->sequence() != 0 || !MaySend(*call)) continue;
       Number(*call);
       lock.unlock();
       PassToBackend(call);

@@ -3,11 +3,9 @@
 #ifndef TENURE_CLIENT_SESSION_SESSION_CORE_H_
 #define TENURE_CLIENT_SESSION_SESSION_CORE_H_
 
-#include <array>
 #include <atomic>
 #include <cstddef>
 #include <cstdint>
-#include <deque>
 #include <memory>
 #include <stop_token>
 #include <string>
@@ -20,15 +18,13 @@
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
 #include "base/adaptive_mutex.h"
-#include "base/numbered_table.h"
 #include "base/scoped_lock.h"
 #include "client/session/call.h"
 #include "client/session/client_metrics.h"
+#include "client/session/command_window.h"
 #include "client/session/grant_list.h"
 #include "client/session/inline_backend.h"
 #include "client/session/lease.h"
-#include "client/session/name_order.h"
-#include "client/session/sequences.h"
 #include "client/session/session_closer.h"
 #include "client/session/session_group.h"
 #include "tenure/backend.h"
@@ -196,9 +192,14 @@ class SessionCore : public std::enable_shared_from_this<SessionCore> {
   // ---- calls and events (session_core_calls.cc)
   // Adds the session's id, key and acknowledgements.
   void FillHeader(Command& command) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
-  // True if `call` may be sent now. The state machine keeps replies for a limited number of
-  // unacknowledged commands (the window), so further calls wait in held_back_.
-  bool HasRoomFor(const Call& call) const ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
+  // False if the new call would overtake a held-back one. Callers rely on the order of their calls.
+  bool IsNext(const Call& call) const ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) {
+    if (!holds_back_.load(std::memory_order_relaxed)) return true;
+    return call.is_reserved_ && !sends_held_back_ && !window_.holds_back_reserved();
+  }
+  bool MaySend(const Call& call) const ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) {
+    return !AwaitsErasure(call) && window_.HasRoomFor(call);
+  }
   void WatchDeadline(Instant deadline) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   void SetTimer(const CallPtr& call) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   void SetTimers();
@@ -214,17 +215,7 @@ class SessionCore : public std::enable_shared_from_this<SessionCore> {
   void RunInline(const SessionPtr& self, const CallPtr& call, ScopedLock<AdaptiveMutex>& lock)
       ABSL_UNLOCK_FUNCTION(mutex_) ABSL_NO_THREAD_SAFETY_ANALYSIS;
   void SendHeldBack();
-  void HoldBack(const CallPtr& call) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
-  // Null if no call of held_back_ has room.
-  CallPtr PopSendable() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
-  // Sent ones first.
-  void ForEachCall(NameOrder::Visit visit) const ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
-  // Moves the calls that waited for it to held_back_.
-  void Unblock(const Call& change) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
-  // Finishes its sequence, frees its name, and drops it.
-  void Remove(const Call& call) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
-  // The backend has given up `wait` or its cancel. After both, no answer will finish the wait.
-  void CountFailure(Call& wait) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
+  void OnHeldBack(const Call& call);
   void OnAnswer(const SessionPtr& self, const CallPtr& call, absl::StatusOr<Reply>& answer);
   // Sends a CancelWait for the wait `abandoned`, and releases a grant that came first. Keeps
   // `pending_cancel` (may be null) alive until the CancelWait is answered, which delays the
@@ -242,7 +233,6 @@ class SessionCore : public std::enable_shared_from_this<SessionCore> {
   const std::shared_ptr<ClientMetrics> metrics_;
   const SessionOptions options_;
   const InstanceKey key_;
-  const std::size_t window_;
   const std::shared_ptr<SessionCloser> closer_;
   std::atomic<SessionId> id_{0};
   std::atomic<SessionState> state_{SessionState::kSafe};
@@ -261,20 +251,14 @@ class SessionCore : public std::enable_shared_from_this<SessionCore> {
   absl::Status end_status_ ABSL_GUARDED_BY(mutex_);  // why the session ended
   // Set if the last renewal failed for a reason that names its cure.
   absl::Status renewal_refusal_ ABSL_GUARDED_BY(mutex_);
-  Sequences sequences_ ABSL_GUARDED_BY(mutex_);
   Revision events_seen_ ABSL_GUARDED_BY(mutex_) = 0;
-  // Calls that were sent and await their final answer, or the answer to their CancelWait.
-  NumberedTable<CallPtr> calls_ ABSL_GUARDED_BY(mutex_);
+  CommandWindow window_ ABSL_GUARDED_BY(mutex_);
   // Calls up to this sequence have their own timeout timers. Later calls share deadlines_timer_.
   Sequence timed_through_ ABSL_GUARDED_BY(mutex_) = 0;
   // Of the calls above timed_through_.
   Instant earliest_deadline_ ABSL_GUARDED_BY(mutex_) = Instant::InfiniteFuture();
   TimerHandle deadlines_timer_ ABSL_GUARDED_BY(mutex_);
-  // Calls that are not sent yet, because the window of unacknowledged commands is full. [0] holds
-  // ordinary calls, [1] those that may use the reserved share (Call::is_reserved_).
-  std::array<std::deque<CallPtr>, 2> held_back_ ABSL_GUARDED_BY(mutex_);
-  NameOrder order_ ABSL_GUARDED_BY(mutex_);  // a call passes it before it asks for room
-  std::atomic<bool> holds_back_{false};      // held_back_ has calls, or they are being sent
+  std::atomic<bool> holds_back_{false};  // window_ holds calls back, or they are being sent
   bool sends_held_back_ ABSL_GUARDED_BY(mutex_) = false;
   bool loop_stopped_ ABSL_GUARDED_BY(mutex_) = false;
   // Some request of this session had a lock_delay.

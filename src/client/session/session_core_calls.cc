@@ -31,7 +31,7 @@ void SessionCore::FillHeader(Command& command) {
   command.session = id();
   command.key = key_;
   command.events_seen_through = events_seen_;
-  sequences_.Acknowledge(command);
+  window_.Acknowledge(command);
 }
 
 void SessionCore::Start(const CallPtr& call, std::stop_token cancel) {
@@ -54,27 +54,22 @@ void SessionCore::Start(const CallPtr& call, std::stop_token cancel) {
   if (timeout != absl::InfiniteDuration()) call->deadline_ = loop().Now() + timeout;
   ScopedLock lock(mutex_);
   if (call->KeepsSession() && !loop_stopped_) call->kept_session_ = self;
-  const bool holds_back = holds_back_.load(std::memory_order_relaxed);
   absl::Status refused;
   if (!usable() || MustExpireForLockDelay()) {
     refused = NotDoneStatus(call->operation(), WhyOver());
   } else if (call->is_wait_ && group_->is_ending()) {
     refused = ShutDownStatus();
-  } else if (!call->is_reserved_ &&
-             order_.size() + (holds_back ? held_back_[0].size() : 0) >= kHeldBackMax) {
+  } else if (!call->is_reserved_ && window_.unsent_count() >= kHeldBackMax) {
     refused = absl::ResourceExhaustedError(absl::StrCat(
         kHeldBackMax,
         " calls of this session are waiting to be sent; try again when some are answered"));
-  } else if (!order_.Admit(call)) {
+  } else if (!window_.Admit(call)) {
     SetTimer(call);
-  } else if ((!holds_back || (call->is_reserved_ && !sends_held_back_ && held_back_[1].empty())) &&
-             HasRoomFor(*call)) {
-    // Send at once only if no held-back call is queued or being sent. Callers rely on calls being
-    // sent in the order in which they were made.
+  } else if (IsNext(*call) && MaySend(*call)) {
     WatchDeadline(call->deadline_);
     Send(self, call, lock);
   } else {
-    HoldBack(call);
+    window_.HoldBack(call);
     SetTimer(call);
   }
   lock.UnlockIfHeld();
@@ -101,7 +96,7 @@ void SessionCore::OnLoopStopped() {
   };
   Locked([&]() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) {
     loop_stopped_ = true;
-    ForEachCall(let_go);
+    window_.ForEach(let_go);
   });
 }
 
@@ -119,9 +114,9 @@ void SessionCore::WatchDeadline(Instant deadline) {
 void SessionCore::SetTimers() {
   const ScopedLock lock(mutex_);
   earliest_deadline_ = Instant::InfiniteFuture();
-  for (timed_through_ = std::max(timed_through_, sequences_.through());
-       timed_through_ < sequences_.last();) {
-    if (const CallPtr& call = calls_.Find(++timed_through_)) SetTimer(call);
+  timed_through_ = std::max(timed_through_, window_.sequences().through());
+  while (timed_through_ < window_.sequences().last()) {
+    if (const CallPtr& call = window_.Find(++timed_through_)) SetTimer(call);
   }
 }
 
@@ -136,67 +131,14 @@ void SessionCore::SetTimer(const CallPtr& call) {
       });
 }
 
-bool SessionCore::HasRoomFor(const Call& call) const {
+void SessionCore::OnHeldBack(const Call& call) {
   mutex_.RequireHeld();
-  if (AwaitsErasure(call)) return false;
-  // Ordinary calls leave half for reserved ones, which leave the last place to PopSendable().
-  return sequences_.ahead() < (call.is_reserved_ ? window_ - 1 : window_ / 2);
-}
-
-void SessionCore::HoldBack(const CallPtr& call) {
-  mutex_.RequireHeld();
-  held_back_[call->is_reserved_ ? 1 : 0].push_back(call);
   holds_back_.store(true, std::memory_order_relaxed);
-  if (AwaitsErasure(*call)) EraseRecord();
-}
-
-CallPtr SessionCore::PopSendable() {
-  mutex_.RequireHeld();
-  const auto pop = [](std::deque<CallPtr>& queue, const auto& place) {
-    CallPtr call = std::move(*place);
-    queue.erase(place);
-    return call;
-  };
-  auto& [ordinary, reserved] = held_back_;
-  for (std::deque<CallPtr>* queue : {&reserved, &ordinary}) {
-    if (!queue->empty() && HasRoomFor(*queue->front())) return pop(*queue, queue->begin());
-  }
-  // If the backend has given up the oldest command, only the answer to its cancel makes room.
-  const CallPtr& oldest = calls_.Find(sequences_.through() + 1);
-  if (oldest == nullptr || oldest->failures_ == 0) return nullptr;
-  const auto place = std::ranges::find_if(reserved, [&oldest](const CallPtr& call) {
-    const auto* cancel = std::get_if<CancelWait>(&call->operation());
-    return cancel != nullptr && cancel->acquire == oldest->sequence();
-  });
-  return place == reserved.end() ? nullptr : pop(reserved, place);
-}
-
-void SessionCore::ForEachCall(NameOrder::Visit visit) const {
-  mutex_.RequireHeld();
-  calls_.ForEach(visit);
-  for (const std::deque<CallPtr>& queue : held_back_) std::ranges::for_each(queue, visit);
-  order_.ForEach(visit);
-}
-
-void SessionCore::Unblock(const Call& change) {
-  order_.Finish(change, [this](const CallPtr& next)
-                            ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) { HoldBack(next); });
-}
-
-void SessionCore::Remove(const Call& call) {
-  mutex_.RequireHeld();
-  sequences_.Finish(call.sequence());
-  if (call.blocks_name_) Unblock(call);
-  calls_.Extract(call.sequence());
-}
-
-void SessionCore::CountFailure(Call& wait) {
-  mutex_.RequireHeld();
-  if (++wait.failures_ == 2) sequences_.Finish(wait.sequence());
+  if (AwaitsErasure(call)) EraseRecord();
 }
 
 void SessionCore::Number(Call& call) {
-  call.command_.sequence = sequences_.Next();
+  window_.Number(call);
   FillHeader(call.command_);
 }
 
@@ -208,7 +150,7 @@ void SessionCore::Send(const SessionPtr& self, const CallPtr& call,
   if (inline_backend_ != nullptr && inline_backend_->MayAnswerInline()) {
     return RunInline(self, call, lock);
   }
-  calls_.Add(call->sequence(), call);
+  window_.Open(call);
   lock.unlock();
   PassToBackend(call);
 }
@@ -233,14 +175,14 @@ void SessionCore::RunInline(const SessionPtr& self, const CallPtr& call,
                             ScopedLock<AdaptiveMutex>& lock) {
   bool has_events = false;
   absl::StatusOr<Reply> answer = inline_backend_->Execute(call->command_, &has_events);
-  if (answer.ok()) sequences_.Finish(call->sequence());
   if (!answer.ok() || EndsSession(*answer) || call->IsQueuedReply(*answer)) {
-    calls_.Add(call->sequence(), call);
+    window_.Open(call);
+    if (answer.ok()) window_.OnFirstReply(*call);
     lock.unlock();
     return inline_backend_->AnswerInline(has_events, [&] { OnAnswer(self, call, answer); });
   }
   const bool caller_notified = !call->ClaimCaller();
-  if (call->blocks_name_) Unblock(*call);  // others can wait for it only within SendHeldBack()
+  window_.Finish(*call);  // others can wait for its name only within SendHeldBack()
   // The events' callbacks run before the caller gets its grant. They may revoke that grant.
   const bool delays_grant = has_events && call->is_wait_;
   if (delays_grant) grants_.BeginDelayedGrant();
@@ -252,7 +194,7 @@ void SessionCore::RunInline(const SessionPtr& self, const CallPtr& call,
 
 bool SessionCore::HasCalls() const {
   const ScopedLock lock(mutex_);
-  return open_done_ != nullptr || !calls_.empty();
+  return open_done_ != nullptr || window_.has_open_calls();
 }
 
 void SessionCore::SendHeldBack() {
@@ -260,40 +202,37 @@ void SessionCore::SendHeldBack() {
   const SessionPtr self = shared_from_this();
   ScopedLock lock(mutex_);
   if (std::exchange(sends_held_back_, true)) return;  // an active SendHeldBack() will send them
-  while (const CallPtr next = PopSendable()) {
+  const auto must_wait = [this](const Call& call)
+                             ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) { return AwaitsErasure(call); };
+  while (const CallPtr next = window_.PopSendable(must_wait)) {
     if (next->is_wait_ && next->caller_notified_) continue;  // its caller gave up: never send it
     Send(self, next, lock);
     lock.lock();
   }
   sends_held_back_ = false;
-  holds_back_.store(!held_back_[0].empty() || !held_back_[1].empty(), std::memory_order_relaxed);
+  holds_back_.store(window_.holds_back(), std::memory_order_relaxed);
 }
 
 void SessionCore::OnAnswer(const SessionPtr& self, const CallPtr& call,
                            absl::StatusOr<Reply>& answer) {
   ScopedLock lock(mutex_);
-  if (!answer.ok()) sequences_.ResendAcks(call->command_.acknowledged);
   if (answer.ok() && EndsSession(*answer)) {
-    const bool open = calls_.Extract(call->sequence()) != nullptr;
+    const bool open = window_.Drop(*call);
     const bool caller_notified = !call->ClaimCaller();
     lock.unlock();
     End(Cause::kEndedByCluster, RefusalStatus(*answer));
     if (open) call->End(self, answer, caller_notified);
     return;
   }
-  if (calls_.Find(call->sequence()) == nullptr) return;  // an event has already answered the call
-  const bool in_doubt = !answer.ok() && KindOf(answer.status()) == ErrorKind::kUncertain;
-  if (in_doubt) call->is_wait_ ? CountFailure(*call) : sequences_.Revoke(call->sequence());
-  if (call->is_wait_ && call->caller_notified_) {
-    // The caller gave up. The wait leaves the window now, because its cancel may need that room.
-    // The cluster then forgets this reply, so the cancel's answer may not report its grant.
-    if (!in_doubt) sequences_.Finish(call->sequence());
+  using Step = CommandWindow::Step;
+  const Step step = window_.OnAnswer(*call, answer);
+  if (step == Step::kNone) return;
+  if (step == Step::kAbandoned) {
     lock.unlock();
     if (answer.ok()) ReleaseLateGrant(*call, *answer);
     return SendHeldBack();
   }
-  if (answer.ok() && call->IsQueuedReply(*answer)) {
-    sequences_.Finish(call->sequence());
+  if (step == Step::kQueued) {
     const bool ahead = call->ObservesAhead(*answer);
     call->queued_ = std::make_unique<const Reply>(*std::move(answer));
     SetTimer(call);
@@ -305,14 +244,8 @@ void SessionCore::OnAnswer(const SessionPtr& self, const CallPtr& call,
     return;
   }
   const bool caller_notified = !call->ClaimCaller();
-  if (call->is_wait_ && in_doubt) {
-    lock.unlock();
-    Cancel(call, nullptr);
-  } else {
-    Remove(*call);
-    lock.unlock();
-    SendHeldBack();
-  }
+  lock.unlock();
+  step == Step::kInDoubt ? Cancel(call, nullptr) : SendHeldBack();
   if (!answer.ok()) answer = call->StatusAfterFailure(answer.status());
   call->End(self, answer, caller_notified);
 }
@@ -332,7 +265,7 @@ void SessionCore::StopWaiting(const CallPtr& call, bool cancelled) {
   {
     const ScopedLock lock(mutex_);
     if (!call->ClaimCaller()) return;
-    if (std::holds_alternative<ReleaseLock>(call->operation())) order_.Block(*call);
+    if (std::holds_alternative<ReleaseLock>(call->operation())) window_.Block(*call);
     pending_cancel = std::make_shared<PendingCancel>(call);
     sent = call->is_wait_ && call->sequence() != 0;
     awaited = sent && !silent && call->MayBlockOthers(cancelled);
@@ -354,7 +287,7 @@ void SessionCore::EndWaits() {
   const auto note = [&waits](const CallPtr& call) {
     if (call->is_wait_) waits.push_back(call);
   };
-  Locked([&]() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) { ForEachCall(note); });
+  Locked([&]() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) { window_.ForEach(note); });
   for (const CallPtr& call : waits) StopWaiting(call, /*cancelled=*/true);
 }
 
@@ -370,7 +303,7 @@ void SessionCore::Cancel(const CallPtr& abandoned, std::shared_ptr<PendingCancel
                     if (self == nullptr) return;
                     self->Locked([&] {
                       self->mutex_.RequireHeld();
-                      answer.ok() ? self->Remove(*abandoned) : self->CountFailure(*abandoned);
+                      self->window_.OnCancelAnswer(*abandoned, answer.ok());
                     });
                     self->SendHeldBack();
                     if (answer.ok()) self->ReleaseLateGrant(*abandoned, *answer);
@@ -412,10 +345,8 @@ std::vector<SessionCore::Ended> SessionCore::DrainCalls() {
   const auto take = [&taken](const CallPtr& call) {
     taken.emplace_back(call, !call->ClaimCaller());
   };
-  ForEachCall(take);
-  calls_ = {};
-  held_back_ = {};
-  order_ = {};
+  window_.ForEach(take);
+  window_.DropAll();
   return taken;
 }
 
@@ -445,12 +376,12 @@ void SessionCore::OnEvent(SessionEvent event) {
     if (event.session != id() || event.revision <= events_seen_ || !usable()) return;
     events_seen_ = event.revision;
     if (const auto* lost = std::get_if<LockLostEvent>(&event.body)) {
-      broken = grants_.Break(event.revision, *lost, sequences_);
-    } else if (call = calls_.Find(std::visit(EndedWait(), event.body)); call != nullptr) {
+      broken = grants_.Break(event.revision, *lost, window_.sequences());
+    } else if (call = window_.Find(std::visit(EndedWait(), event.body)); call != nullptr) {
       caller_notified = !call->ClaimCaller();
       // The event answers the command, even if its reply has not arrived. A call whose caller gave
-      // up stays in calls_ until its CancelWait is answered.
-      if (!caller_notified) Remove(*call);
+      // up stays open until its CancelWait is answered.
+      if (!caller_notified) window_.Finish(*call);
     }
   }
   if (std::holds_alternative<SessionEndedEvent>(event.body)) {

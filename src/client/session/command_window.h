@@ -1,0 +1,106 @@
+// Holds a session's calls from their start to their final answer, and decides when each may be sent
+// (docs/internals/commands.md). It has no mutex and no timers: the session's mutex guards it.
+#ifndef TENURE_CLIENT_SESSION_COMMAND_WINDOW_H_
+#define TENURE_CLIENT_SESSION_COMMAND_WINDOW_H_
+
+#include <cstddef>
+#include <cstdint>
+#include <deque>
+#include <utility>
+#include <vector>
+
+#include "absl/functional/any_invocable.h"
+#include "absl/functional/function_ref.h"
+#include "absl/status/statusor.h"
+#include "base/numbered_table.h"
+#include "client/session/call.h"
+#include "client/session/name_order.h"
+#include "client/session/sequences.h"
+#include "tenure/command.h"
+#include "tenure/types.h"
+
+namespace tenure::client_internal {
+
+// A call passes three stages. It waits for earlier changes of its names. It is *held back* until
+// the window has room. Then it gets a sequence number, and is *open* until its final answer.
+class CommandWindow {
+ public:
+  using Visit = NameOrder::Visit;
+
+  // What the backend's answer means for its call.
+  enum class Step : std::uint8_t {
+    kNone,       // an event has already answered the call
+    kAbandoned,  // a wait whose caller has given up; it stays open until its cancel is answered
+    kQueued,     // a wait that stays open until an event answers it
+    kInDoubt,    // a wait that the backend has given up; it needs a cancel
+    kFinished,
+  };
+
+  // `size` is at least 2. `on_held_back` learns of each call that enters that stage.
+  CommandWindow(std::size_t size, absl::AnyInvocable<void(const Call&)> on_held_back)
+      : size_(size), on_held_back_(std::move(on_held_back)) {}
+
+  // ---- calls without a number
+
+  // False if the call must wait for a change of its names. Afterwards it is held back.
+  bool Admit(const CallPtr& call) { return order_.Admit(call); }
+  // Makes later calls of its name wait for this unanswered change.
+  void Block(Call& change) { order_.Block(change); }
+  // Ordinary calls leave half for reserved ones, which leave the last place to PopSendable().
+  bool HasRoomFor(const Call& call) const {
+    return sequences_.ahead() < (call.is_reserved_ ? size_ - 1 : size_ / 2);
+  }
+  void HoldBack(const CallPtr& call);
+  // The next held-back call that has room, or null. One that `must_wait` keeps later ones back too.
+  CallPtr PopSendable(absl::FunctionRef<bool(const Call&)> must_wait);
+
+  const std::deque<CallPtr>& held_back_ordinary() const { return ordinary_; }
+  bool holds_back_reserved() const { return !reserved_.empty(); }
+  bool holds_back() const { return !ordinary_.empty() || !reserved_.empty(); }
+  // Leaves out the reserved calls that are held back.
+  std::size_t unsent_count() const { return order_.size() + ordinary_.size(); }
+
+  // ---- numbered calls
+
+  void Number(Call& call) { call.command_.sequence = sequences_.Next(); }
+  void Open(const CallPtr& call) { open_.Add(call->sequence(), call); }
+  // Null if no open call has that number. Valid until the window changes.
+  const CallPtr& Find(Sequence sequence) const { return open_.Find(sequence); }
+  bool has_open_calls() const { return !open_.empty(); }
+
+  Step OnAnswer(Call& call, const absl::StatusOr<Reply>& answer);
+  // The command needs no further reply, but its call stays open.
+  void OnFirstReply(const Call& call) { sequences_.Finish(call.sequence()); }
+  void OnCancelAnswer(Call& wait, bool is_answered);
+  // The call has its final answer: finishes its sequence, frees its name, and drops it.
+  void Finish(const Call& call);
+  // Drops a call of a session that ends. False if it was not open.
+  bool Drop(const Call& call) { return open_.Extract(call.sequence()) != nullptr; }
+
+  // ---- acknowledgements, as in Sequences
+
+  void Acknowledge(Command& command) { sequences_.Acknowledge(command); }
+  void ResendAcks(const std::vector<Sequence>& acks) { sequences_.ResendAcks(acks); }
+  const Sequences& sequences() const { return sequences_; }
+
+  // ---- all calls
+
+  void ForEach(Visit visit) const;  // open ones first
+  void DropAll();                   // the numbers go on
+
+ private:
+  // The backend has given up `wait` or its cancel. After both, no answer will finish the wait.
+  void CountFailure(Call& wait);
+
+  const std::size_t size_;
+  absl::AnyInvocable<void(const Call&)> on_held_back_;
+  NameOrder order_;
+  std::deque<CallPtr> ordinary_;  // held back
+  std::deque<CallPtr> reserved_;  // held back, and Call::is_reserved_
+  Sequences sequences_;
+  NumberedTable<CallPtr> open_;
+};
+
+}  // namespace tenure::client_internal
+
+#endif  // TENURE_CLIENT_SESSION_COMMAND_WINDOW_H_
