@@ -110,14 +110,16 @@ struct LockOptions {
   // wait needs no thread and no polling.
   //
   // A call that fails leaves the lock's queue before it returns, so it blocks no other waiter. That
-  // takes one more round trip, or two if the lock was granted at the last moment. If the cluster
-  // does not answer, the call returns after 2 s, and the client leaves the queue in the background.
+  // takes one more round trip. If the lock was granted at the last moment, the call succeeds after
+  // that round trip. If the cluster does not answer, the call returns after 2 s, and the client
+  // leaves the queue in the background.
   //
   // Both limits, 5 s and 2 s, grow by twice the duration of the session's last renewal.
   absl::Duration wait = absl::InfiniteDuration();
   // Text for people who inspect the lock, by default up to 4 KiB.
   std::string value = {};
-  // A stop request on this token ends the wait with kCancelled. The call leaves the queue as above.
+  // A stop request on this token ends the wait with kCancelled. The call leaves the queue as above,
+  // but releases a lock that was granted at the last moment, which takes a second round trip.
   std::stop_token cancel = {};
   // How long the lock stays unavailable after this holder's session expired, or after an
   // administrator broke the lock. The delay lets the lost holder's last writes finish, for

@@ -18,14 +18,16 @@ class CallEndTest : public ClientTest {
   Captured<Guard> wait_;
 };
 
-TEST_F(CallEndTest, LockThatTimesOutBeforeItsGrantReplyReleasesTheLockBeforeReturning) {
+TEST_F(CallEndTest, LockThatTimesOutBeforeItsGrantReplyGetsTheLockFromItsCancel) {
   net_->fate = [](const Command& command) {
     return Is<AcquireLock>(command) ? Fate::kHoldReply : Fate::kSlow;
   };
   net_->latency = absl::Milliseconds(100);
-  EXPECT_EQ(Lock(session_, "a", {.wait = absl::Seconds(1)}).status().code(),
-            absl::StatusCode::kUnavailable);
-  EXPECT_TRUE(IsFree(rival_, "a"));
+  const Guard guard = Lock(session_, "a", {.wait = absl::Seconds(1)});
+  ASSERT_OK(guard);
+  net_->Release();  // the first reply
+  world_.RunFor(absl::Seconds(1));
+  EXPECT_FALSE(IsFree(rival_, "a"));
 }
 
 TEST_F(CallEndTest, LockWaitTimedOutByTheClusterReturnsAbortedAndNamesTheHolder) {

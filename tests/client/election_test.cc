@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "client/fixture.h"
+#include "client/session/call.h"
 #include "gmock/gmock.h"
 #include "tests/support/status.h"
 
@@ -277,7 +278,7 @@ TEST_F(ElectionTest, E2_ResentResignationDoesNotEndALaterLeadership) {
   EXPECT_EQ(Describe().leader.token, second->term());
 }
 
-TEST_F(ElectionTest, LeadershipGrantedAfterTheCampaignTimedOutIsResignedAutomatically) {
+TEST_F(ElectionTest, LeadershipGrantedAfterTheCampaignHasFailedIsResignedAutomatically) {
   server_.SetClockDrift(tenure::testing::Clock::kBoottime, -0.005);
   server_.SetClockDrift(tenure::testing::Clock::kMonotonicRaw, -0.005);
   Lead leader = Campaign(rival_);
@@ -288,6 +289,7 @@ TEST_F(ElectionTest, LeadershipGrantedAfterTheCampaignTimedOutIsResignedAutomati
   session.election("e").Campaign({.wait = absl::Seconds(2)}, late.Callback());
   world_.RunFor(absl::Seconds(2));
   *leader = Leadership();  // the cluster elects the candidate that has timed out
+  world_.RunFor(kCancelTimeout);
   EXPECT_NE(Describe().leader.session, 0u);
   Heal();
   net_->ReleaseEvents();

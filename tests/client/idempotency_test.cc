@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "client/fixture.h"
+#include "client/session/call.h"
 #include "gmock/gmock.h"
 #include "tenure/errors.h"
 #include "tests/support/status.h"
@@ -84,9 +85,9 @@ TEST_F(AttemptTest, I2_KeyOfACrashedExecutorStaysInProgressUntilItsTtlEnds) {
   EXPECT_NE(State(), OperationState::kInProgress);
 }
 
-// The attempt starts after its caller has timed out. The client abandons it as soon as the event
-// arrives, before the cancel is answered.
-TEST_F(AttemptTest, AttemptGrantedAfterItsBeginTimedOutIsAbandonedAutomatically) {
+// The attempt's event arrives after its caller has got an answer. The client abandons it at once,
+// before the cancel is answered.
+TEST_F(AttemptTest, AttemptGrantedAfterItsBeginHasReturnedIsAbandonedAutomatically) {
   // The cluster's clock is slower, so that the client times out first.
   server_.SetClockDrift(tenure::testing::Clock::kBoottime, -0.005);
   server_.SetClockDrift(tenure::testing::Clock::kMonotonicRaw, -0.005);
@@ -100,6 +101,7 @@ TEST_F(AttemptTest, AttemptGrantedAfterItsBeginTimedOutIsAbandonedAutomatically)
   session.idempotency("s").Begin("k", "f", {.wait = absl::Seconds(2)}, late.Callback());
   world_.RunFor(absl::Seconds(2));
   *held = absl::UnknownError("given up");  // abandons the attempt; the cluster starts the waiter's
+  world_.RunFor(kCancelTimeout);
   EXPECT_EQ(State(), OperationState::kInProgress);
   Heal();
   net_->ReleaseEvents();

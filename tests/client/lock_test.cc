@@ -192,7 +192,7 @@ TEST_F(ClientTest, L13_NewImplicitSessionDoesNotInheritTheOldSessionsLock) {
   EXPECT_GT(next->token(), token);
 }
 
-TEST_F(ClientTest, L14_LockGrantedAfterTheCallerTimedOutIsReleased) {
+TEST_F(ClientTest, L14_LockGrantedAfterTheCallerGotItsErrorIsReleased) {
   // The cluster's clock is slower, so that the client times out first.
   server_.SetClockDrift(tenure::testing::Clock::kBoottime, -0.005);
   server_.SetClockDrift(tenure::testing::Clock::kMonotonicRaw, -0.005);
@@ -204,15 +204,15 @@ TEST_F(ClientTest, L14_LockGrantedAfterTheCallerTimedOutIsReleased) {
   session.mutex("a").Lock({.wait = absl::Seconds(2)}, late.Callback());
   world_.RunFor(absl::Seconds(2));
   *held = LockGuard();  // the cluster grants the lock to the waiter
+  world_.RunFor(kCancelTimeout);
+  EXPECT_EQ(late->status().code(), absl::StatusCode::kAborted);
   EXPECT_FALSE(IsFree(rival_, "a"));
   Heal();
   net_->ReleaseEvents();
   EXPECT_EQ(net_->Count<ReleaseLock>(), 1u) << "the late grant must be released";
   EXPECT_TRUE(IsFree(rival_, "a")) << "released before the cancel is answered";
-  EXPECT_FALSE(late.ready());
   ASSERT_EQ(net_->held(), 1u);
   net_->Release();
-  EXPECT_EQ(late->status().code(), absl::StatusCode::kAborted);
   world_.RunFor(absl::Milliseconds(1));
   EXPECT_TRUE(IsFree(rival_, "a"));
 }
@@ -248,6 +248,7 @@ TEST_F(ClientTest, TimedOutOrCancelledLockReturnsOnlyAfterItsWaitOrGrantIsRemove
   Session session = Open();
   for (const bool cancelled : {false, true}) {
     for (const bool granted : {false, true}) {
+      if (granted && !cancelled) continue;  // that call succeeds
       Guard held = Lock(rival_, "a");
       std::stop_source stop;
       Captured<Guard> waiting;

@@ -1,6 +1,7 @@
 /* The commands of one session (docs/internals/commands.md), on one reentrant lock, beside a rival.
  * The store may run a copy of any sent command at any time, any number of times. Replies and
  * acknowledgements arrive at any time, events in order. The session lives for ever.
+ * A caller that has given up may want a late grant, or not, at each step.
  * Checked: a guard's lock is held in its mode. At rest, holds equal guards and no command is held back.
  *
  * Scenes:
@@ -11,6 +12,8 @@
  *   KEY        one idempotency key in place of the lock
  * Loosened rules:
  *   RELEASE_TWICE  each report of a late grant releases it
+ *   TAKE_RELEASED  the caller gets a late grant although an earlier report has released it
+ *   ONLY_CANCEL    a late grant that was kept for the caller is released only if the cancel reports it
  *   NO_TOMBSTONE   a cancel that overtakes its request does not stop it
  *   EARLY_ACK      the reply to an abandoned wait is acknowledged, but its grant is not released
  *   LATE_ACK       an abandoned wait stays in the window until its cancel is answered
@@ -25,6 +28,8 @@
  * holds: KEY
  * holds slowly: WINDOW=4 DOUBT
  * fails: RELEASE_TWICE
+ * fails: TAKE_RELEASED
+ * fails: ONLY_CANCEL
  * fails: NO_TOMBSTONE
  * fails: EARLY_ACK
  * fails: CALLS=1 WINDOW=4 LATE_ACK
@@ -94,6 +99,16 @@ inline late(which) {
   fi
 }
 inline own(which) { guard[i] = which; token_of[i] = which; guards++; DEL(open, i); ADD(finished, ACQ) }
+#ifdef TAKE_RELEASED
+#define MAY_TAKE true
+#else
+#define MAY_TAKE !HAS(released, i)
+#endif
+#ifdef ONLY_CANCEL
+#define KEPT false
+#else
+#define KEPT (token_of[i] && !HAS(released, i))
+#endif
 #define NEW(c) (HAS(sent, c) && !HAS(ran, c) && !HAS(forgotten, c))
 #define ANSWERED(c) (HAS(ran, c) && !HAS(heard, c))
 #define HEAR(c) ADD(heard, c); ADD(finished, c)
@@ -125,14 +140,26 @@ active [CALLS] proctype call() {
 #if defined(EARLY_ACK)
           ADD(finished, ACQ)
 #elif !defined(LATE_ACK)
-          ADD(finished, ACQ); if :: HAS(open, i) && first_reply[i] < QUEUED -> late(first_reply[i]) :: else fi
+          ADD(finished, ACQ);
+          if
+          :: HAS(open, i) && first_reply[i] < QUEUED -> late(first_reply[i])
+          :: HAS(open, i) && first_reply[i] < QUEUED && !HAS(released, i) -> token_of[i] = first_reply[i]
+          :: else
+          fi
 #endif
        fi }
+  :: d_step { ANSWERED(CAN) && cancel_reply[i] < QUEUED && MAY_TAKE -> HEAR(CAN); ADD(released, i);
+       own(cancel_reply[i]); cancel_reply[i] = 0 }
   :: d_step { ANSWERED(CAN) -> HEAR(CAN); DEL(open, i); ADD(finished, ACQ);
-       if :: cancel_reply[i] < QUEUED -> late(cancel_reply[i]) :: else fi; cancel_reply[i] = 0 }
+       if
+       :: cancel_reply[i] < QUEUED -> late(cancel_reply[i])
+       :: cancel_reply[i] >= QUEUED && KEPT -> late(token_of[i])
+       :: else
+       fi; cancel_reply[i] = 0 }
   :: d_step { ANSWERED(REL) -> HEAR(REL) }
   :: d_step { events ? [eval(i), _] -> events ? _, t;
        if :: !HAS(open, i) :: HAS(open, i) && HAS(gave_up, i) -> late(t) :: else -> own(t) fi; skip }
+  :: d_step { events ? [eval(i), _] && HAS(open, i) && HAS(gave_up, i) && !HAS(released, i) -> events ? _, token_of[i] }
   /* the store; a copy of a command that ran or was acknowledged changes nothing */
   :: d_step { HAS(finished, ACQ) && !HAS(forgotten, ACQ) -> ADD(forgotten, ACQ); ADD(heard, ACQ); kept[i] = 0; first_reply[i] = 0 }
   :: d_step { NEW(ACQ) -> ADD(ran, ACQ);

@@ -220,12 +220,19 @@ void PendingCancel::Limit(const std::shared_ptr<PendingCancel>& pending_cancel,
   Loop& loop = callbacks->loop();
   pending_cancel->callbacks_ = std::move(callbacks);
   pending_cancel->timer_ = loop.At(loop.Now() + limit, [weak = std::weak_ptr(pending_cancel)] {
-    if (const auto late = weak.lock()) late->callbacks_->RunLater([late] { late->NotifyCaller(); });
+    if (const auto late = weak.lock())
+      late->callbacks_->RunLater([late] { late->NotifyOfFailure(); });
   });
 }
 
-void PendingCancel::NotifyCaller() {
-  if (caller_notified_.exchange(true)) return;
+void PendingCancel::NotifyOfGrant(const SessionPtr& session, absl::StatusOr<Reply> granted) {
+  call_->waited_ = true;
+  call_->CountAnswer(granted);
+  call_->NotifyCaller(session, granted);
+}
+
+void PendingCancel::NotifyOfFailure() {
+  if (!ClaimCaller()) return;
   const SessionPtr kept =
       call_->keeps_ == Call::Keeps::kUntilNotified ? std::move(call_->kept_session_) : nullptr;
   call_->CountAnswer(answer_);

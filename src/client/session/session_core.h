@@ -217,12 +217,14 @@ class SessionCore : public std::enable_shared_from_this<SessionCore> {
   void SendHeldBack();
   void OnHeldBack(const Call& call);
   void OnAnswer(const SessionPtr& self, const CallPtr& call, absl::StatusOr<Reply>& answer);
-  // Sends a CancelWait for the wait `abandoned`, and releases a grant that came first. Keeps
-  // `pending_cancel` (may be null) alive until the CancelWait is answered, which delays the
-  // callback of `abandoned` until then.
+  // Sends a CancelWait for the wait `abandoned`. Keeps `pending_cancel` (may be null) alive until
+  // the CancelWait is answered, which delays the callback of `abandoned` until then.
   void Cancel(const CallPtr& abandoned, std::shared_ptr<PendingCancel> pending_cancel);
-  // Releases a grant that arrived after the caller gave up the wait.
-  void ReleaseLateGrant(Call& abandoned, const Reply& granted);
+  // Gives a grant that came first to the caller, or releases it (docs/internals/commands.md).
+  void OnCancelAnswer(const SessionPtr& self, Call& abandoned, PendingCancel* pending_cancel,
+                      const absl::StatusOr<Reply>& answer);
+  // Releases the grant with this token, unless the caller may still get it. Ignores the token 0.
+  void OnLateGrant(Call& abandoned, Revision token);
   // Removes all calls, sent ones first.
   std::vector<Ended> DrainCalls() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
 

@@ -23,6 +23,14 @@ bool EndsSession(const Reply& reply) {
   return reply.code == ReplyCode::kSessionEnded || reply.code == ReplyCode::kWrongKey;
 }
 
+// 0 if the answer is no grant.
+Revision TokenOf(const absl::StatusOr<Reply>& answer) {
+  if (!answer.ok()) return 0;
+  if (const auto* lock = std::get_if<LockGranted>(&answer->result)) return lock->token;
+  const auto* attempt = std::get_if<AttemptStarted>(&answer->result);
+  return attempt == nullptr ? 0 : attempt->token;
+}
+
 }  // namespace
 
 void SessionCore::FillHeader(Command& command) {
@@ -229,7 +237,7 @@ void SessionCore::OnAnswer(const SessionPtr& self, const CallPtr& call,
   if (step == Step::kNone) return;
   if (step == Step::kAbandoned) {
     lock.unlock();
-    if (answer.ok()) ReleaseLateGrant(*call, *answer);
+    OnLateGrant(*call, TokenOf(answer));
     return SendHeldBack();
   }
   if (step == Step::kQueued) {
@@ -264,12 +272,15 @@ void SessionCore::StopWaiting(const CallPtr& call, bool cancelled) {
   bool awaited = false;
   {
     const ScopedLock lock(mutex_);
+    if (cancelled && call->late_grant_ == Call::LateGrant::kWanted)
+      call->late_grant_ = Call::LateGrant::kUnwanted;
     if (!call->ClaimCaller()) return;
     if (std::holds_alternative<ReleaseLock>(call->operation())) window_.Block(*call);
     pending_cancel = std::make_shared<PendingCancel>(call);
     sent = call->is_wait_ && call->sequence() != 0;
     awaited = sent && !silent && call->MayBlockOthers(cancelled);
     if (awaited) call->pending_cancel_ = pending_cancel;
+    if (awaited && !cancelled) call->late_grant_ = Call::LateGrant::kWanted;
   }
   if (cancelled) {
     pending_cancel->set_answer(
@@ -300,27 +311,52 @@ void SessionCore::Cancel(const CallPtr& abandoned, std::shared_ptr<PendingCancel
   Start(NewChange(CancelWait{abandoned->sequence()}, absl::InfiniteDuration(), nullptr,
                   [abandoned, pending_cancel = std::move(pending_cancel)](
                       const SessionPtr& self, const absl::StatusOr<Reply>& answer) {
-                    if (self == nullptr) return;
-                    self->Locked([&] {
-                      self->mutex_.RequireHeld();
-                      self->window_.OnCancelAnswer(*abandoned, answer.ok());
-                    });
-                    self->SendHeldBack();
-                    if (answer.ok()) self->ReleaseLateGrant(*abandoned, *answer);
+                    if (self != nullptr && !self->InForkedChild())
+                      self->OnCancelAnswer(self, *abandoned, pending_cancel.get(), answer);
                   }));
   SendHeldBack();  // the cancel may get the window's last place
 }
 
-void SessionCore::ReleaseLateGrant(Call& abandoned, const Reply& granted) {
-  const auto* lock = std::get_if<LockGranted>(&granted.result);
-  const auto* attempt = std::get_if<AttemptStarted>(&granted.result);
-  if (lock == nullptr && attempt == nullptr) return;
-  // The wait's reply, its event and the reply to CancelWait may report the grant. Release only
-  // once: a second release could drop a hold that the same owner has acquired since.
-  if (abandoned.late_grant_released_.exchange(true)) return;
-  const Revision token = lock != nullptr ? lock->token : attempt->token;
-  const auto release = [this,
-                        pending_cancel = abandoned.pending_cancel_.lock()](Operation&& operation) {
+void SessionCore::OnCancelAnswer(const SessionPtr& self, Call& abandoned,
+                                 PendingCancel* pending_cancel,
+                                 const absl::StatusOr<Reply>& answer) {
+  const Revision token = TokenOf(answer);
+  ScopedLock lock(mutex_);
+  window_.OnCancelAnswer(abandoned, answer.ok());
+  const Revision reported = std::exchange(abandoned.late_token_, 0);
+  bool hands_over = false;
+  if (abandoned.late_grant_ == Call::LateGrant::kWanted) {
+    Require(pending_cancel != nullptr, "a caller that wants a late grant awaits the cancel");
+    hands_over = token != 0 && pending_cancel->ClaimCaller();
+    abandoned.late_grant_ = hands_over ? Call::LateGrant::kSettled : Call::LateGrant::kUnwanted;
+  }
+  lock.unlock();
+  SendHeldBack();
+  if (hands_over) {
+    pending_cancel->NotifyOfGrant(self, answer);
+  } else {
+    OnLateGrant(abandoned, token != 0 ? token : reported);
+  }
+  if (reported != 0) WithGrants([](GrantList& grants) { grants.EndDelayedGrant(); });
+}
+
+void SessionCore::OnLateGrant(Call& abandoned, Revision token) {
+  if (token == 0) return;
+  // Its destructor may run the caller's callback, so it outlives the lock.
+  const std::shared_ptr<PendingCancel> pending_cancel = abandoned.pending_cancel_.lock();
+  {
+    const ScopedLock lock(mutex_);
+    if (abandoned.late_grant_ == Call::LateGrant::kWanted && pending_cancel != nullptr &&
+        !pending_cancel->caller_notified()) {
+      if (std::exchange(abandoned.late_token_, token) == 0) grants_.BeginDelayedGrant();
+      return;
+    }
+    // The wait's reply, its event and the reply to CancelWait may report the grant. Release only
+    // once: a second release could drop a hold that the same owner has acquired since.
+    constexpr Call::LateGrant kSettled = Call::LateGrant::kSettled;
+    if (std::exchange(abandoned.late_grant_, kSettled) == kSettled) return;
+  }
+  const auto release = [&](Operation&& operation) {
     Start(NewChange(std::move(operation), absl::InfiniteDuration(), nullptr,
                     [pending_cancel](const SessionPtr&, const absl::StatusOr<Reply>&) {}));
   };
@@ -400,7 +436,7 @@ void SessionCore::OnEvent(SessionEvent event) {
     call->waited_ = true;
     return call->End(shared_from_this(), answer, caller_notified);
   }
-  if (answer.ok()) ReleaseLateGrant(*call, *answer);
+  OnLateGrant(*call, TokenOf(answer));
 }
 
 void SessionCore::OnHint(Revision token) {

@@ -1,0 +1,132 @@
+// A grant that comes after a wait's timeout, and before its cancel (docs/internals/commands.md).
+#include <functional>
+#include <stop_token>
+#include <string>
+#include <vector>
+
+#include "absl/strings/str_cat.h"
+#include "client/fixture.h"
+#include "client/session/call.h"
+#include "gmock/gmock.h"
+#include "tenure/idempotency.h"
+#include "tenure/semaphore.h"
+#include "tests/support/status.h"
+
+namespace tenure::client_internal {
+namespace {
+
+class LastMomentTest : public ClientTest {
+ protected:
+  static constexpr absl::Duration kWait = absl::Seconds(1);
+
+  // Runs `grant` just before the client's timeout. Then the cancel is on its way, and the events.
+  void GrantAndTimeOut(const std::function<void()>& grant) {
+    net_->hold_events = true;
+    SetFate<CancelWait>(Fate::kHold);
+    world_.RunFor(kWait - absl::Milliseconds(1));
+    grant();
+    world_.RunFor(absl::Milliseconds(1));
+    ASSERT_EQ(net_->held(), 1u);
+  }
+  void LockAndTimeOut() {
+    Guard held = Lock(rival_, "a");
+    session_.mutex("a").Lock({.wait = kWait, .cancel = stop_.get_token()}, waiting_.Callback());
+    GrantAndTimeOut([&] { *held = LockGuard(); });
+  }
+
+  Session session_ = Open();
+  std::stop_source stop_;
+  Captured<Guard> waiting_;
+};
+
+TEST_F(LastMomentTest, CallerGetsTheLockWithTheCancelsAnswerWheneverTheEventArrives) {
+  for (const bool event_is_first : {true, false}) {
+    waiting_ = {};
+    LockAndTimeOut();
+    if (event_is_first) net_->ReleaseEvents();
+    EXPECT_FALSE(waiting_.ready());
+    net_->Release();
+    net_->ReleaseEvents();
+    world_.RunFor(2 * kCancelTimeout);
+    ASSERT_OK(*waiting_);
+    EXPECT_FALSE(IsFree(rival_, "a"));
+    EXPECT_OK((*waiting_)->Unlock());
+    EXPECT_TRUE(IsFree(rival_, "a"));
+  }
+}
+
+TEST_F(LastMomentTest, StopRequestAfterTheTimeoutReleasesTheGrant) {
+  LockAndTimeOut();
+  net_->ReleaseEvents();
+  stop_.request_stop();
+  net_->Release();
+  EXPECT_EQ(waiting_->status().code(), absl::StatusCode::kAborted);
+  EXPECT_TRUE(IsFree(rival_, "a"));
+}
+
+TEST_F(LastMomentTest, CancelsAnswerAfterTheCallersErrorReleasesTheGrant) {
+  LockAndTimeOut();
+  net_->ReleaseEvents();
+  world_.RunFor(kCancelTimeout);
+  EXPECT_EQ(waiting_->status().code(), absl::StatusCode::kAborted);
+  net_->Release();
+  EXPECT_TRUE(IsFree(rival_, "a"));
+}
+
+// The cancel arrives after the first reply's acknowledgement, and so finds no second hold.
+TEST_F(LastMomentTest, HoldThatOnlyTheFirstReplyReportsIsReleased) {
+  Guard outer = Lock(session_, "a", {.owner = "job", .reentrant = true});
+  SetFate<AcquireLock>(Fate::kHoldReply);
+  session_.mutex("a").Lock({.wait = kWait, .owner = "job", .reentrant = true}, waiting_.Callback());
+  SetFate<CancelWait>(Fate::kHold);
+  world_.RunFor(kWait);
+  net_->Release();
+  EXPECT_TRUE(IsFree(session_, "b"));
+  net_->Release();
+  EXPECT_EQ(waiting_->status().code(), absl::StatusCode::kUnavailable);
+  EXPECT_FALSE(IsFree(rival_, "a"));
+  EXPECT_OK(outer->Unlock());
+  EXPECT_TRUE(IsFree(rival_, "a"));
+}
+
+TEST_F(LastMomentTest, GrantThatIsBrokenBeforeTheCallerGetsItIsNotValid) {
+  const auto break_lock = [this](const std::string& name) {
+    EXPECT_OK(rival_.BreakLock(name, rival_.mutex(name).Inspect()->holder.token, "stuck"));
+  };
+  std::vector<Guard> others;
+  for (int i = 0; i < 100; ++i) others.push_back(Lock(session_, absl::StrCat(i)));
+  SetFate<AcquireLock>(Fate::kHoldReply);
+  session_.mutex("a").Lock({.wait = kWait}, waiting_.Callback());
+  break_lock("a");
+  SetFate<CancelWait>(Fate::kHoldReply);
+  world_.RunFor(kWait);
+  net_->Release();
+  for (const Guard& each : others) break_lock(each->name());  // more than the client remembers
+  net_->Release();
+  ASSERT_OK(*waiting_);
+  EXPECT_FALSE((*waiting_)->Valid());
+}
+
+TEST_F(LastMomentTest, SemaphoreGivesItsSeat) {
+  const Guard first = rival_.semaphore("s", 2).Acquire();
+  Guard second = rival_.semaphore("s", 2).Acquire();
+  session_.semaphore("s", 2).Acquire({.wait = kWait}, waiting_.Callback());
+  GrantAndTimeOut([&] { *second = LockGuard(); });
+  net_->Release();
+  ASSERT_OK(*waiting_);
+  EXPECT_EQ((*waiting_)->seats()[0].first, 1u);
+}
+
+TEST_F(LastMomentTest, BeginGivesItsAttempt) {
+  absl::StatusOr<Begun> first = rival_.idempotency("s").Begin("k", "");
+  Captured<absl::StatusOr<Begun>> second;
+  session_.idempotency("s").Begin("k", "", {.wait = kWait}, second.Callback());
+  GrantAndTimeOut([&] { EXPECT_OK(first->attempt.Abandon()); });
+  net_->Release();
+  ASSERT_OK(*second);
+  ASSERT_EQ((*second)->state, Begun::State::kStarted);
+  EXPECT_OK((*second)->attempt.Complete("done"));
+}
+
+}  // namespace
+}  // namespace tenure::client_internal
