@@ -74,6 +74,7 @@ class Item(Base):
     __tablename__ = 'items'
     id = Column(Integer, primary_key=True)
     cart_id = Column(ForeignKey('carts.id'))
+    cart = orm.relationship(Cart, lazy='joined', viewonly=True)
 
 
 class Price(Base):
@@ -192,6 +193,14 @@ class Fence(Fixture):
         cart.items.append(Item(id=2))
         self.fence()
         self.assertEqual(len(cart.items), 2)
+
+    def test_new_parent_keeps_its_pending_change(self):
+        server.query('INSERT INTO carts VALUES (1, 0), (2, 0); INSERT INTO items VALUES (1, 1)')
+        item, cart = self.session.get(Item, 1), self.session.get(Cart, 2)
+        cart.cents = 5
+        server.query('UPDATE items SET cart_id = 2')
+        self.fence()
+        self.assertEqual((item.cart, cart.cents), (cart, 5))
 
     def test_computed_columns_are_read_again(self):
         account = self.session.get(Account, 1)

@@ -87,11 +87,16 @@ def _refresh(session: Any, mapper: Any, row: Any, columns: list[str]) -> None:
         return
     references = _references_by(mapper, row, columns)
     old = {name: vars(row).get(name) for name in columns + references}
+    # Under always_refresh, a joined load would overwrite a changed parent. A lazy one takes it from the session.
+    lazy = [name for name in references
+            if any(isinstance(each, mapper.relationships[name].mapper.class_) for each in session.dirty)]
     try:
         with contextlib.suppress(sys.modules["sqlalchemy.exc"].InvalidRequestError):
-            session.refresh(row, list(old))
+            if lazy:
+                session.expire(row, lazy)
+            session.refresh(row, [name for name in old if name not in lazy])
             for name in references:
-                getattr(row, name)  # version 1.4 has only expired it
+                getattr(row, name)  # the refresh of version 1.4 only expires it, too
     finally:
         for name in old.keys() - vars(row).keys():
             _set_loaded(row, name, old[name])

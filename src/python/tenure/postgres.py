@@ -31,7 +31,7 @@ def fence(cursor: Any, name: str, token: int, idle: Duration = 10) -> None:
     the server closes the connection if the transaction is idle for `idle`.
 
     A session then reads its loaded rows again, except those with a pending change or a version counter. That takes one
-    query for each class. A loaded collection keeps its members.
+    query for each class, and one for some changed rows (docs/use/postgres.md). A loaded collection keeps its members.
     """
     run_blocking(Kit(cursor, is_async=False).fence(name, token, idle))
 
