@@ -110,9 +110,9 @@ struct LockOptions {
   // wait needs no thread and no polling.
   //
   // A call that fails leaves the lock's queue before it returns, so it blocks no other waiter. That
-  // takes one more round trip. If the lock was granted at the last moment, the call can succeed
-  // after that round trip. If the cluster does not answer, the call returns after 2 s, and the
-  // client leaves the queue in the background.
+  // takes one more round trip. If the lock was granted at the last moment, the call can still
+  // succeed during that round trip. If the cluster does not answer, the call returns after 2 s, and
+  // the client leaves the queue in the background.
   //
   // Both limits, 5 s and 2 s, grow by twice the duration of the session's last renewal.
   absl::Duration wait = absl::InfiniteDuration();

@@ -1,10 +1,7 @@
 // A grant that comes after a wait's timeout, and before its cancel (docs/internals/commands.md).
 #include <functional>
 #include <stop_token>
-#include <string>
-#include <vector>
 
-#include "absl/strings/str_cat.h"
 #include "client/fixture.h"
 #include "client/session/call.h"
 #include "gmock/gmock.h"
@@ -39,14 +36,14 @@ class LastMomentTest : public ClientTest {
   Captured<Guard> waiting_;
 };
 
-TEST_F(LastMomentTest, CallerGetsTheLockWithTheCancelsAnswerWheneverTheEventArrives) {
+TEST_F(LastMomentTest, CallerGetsTheLockWithItsFirstReport) {
   for (const bool event_is_first : {true, false}) {
     waiting_ = {};
     LockAndTimeOut();
-    if (event_is_first) net_->ReleaseEvents();
     EXPECT_FALSE(waiting_.ready());
-    net_->Release();
-    net_->ReleaseEvents();
+    event_is_first ? net_->ReleaseEvents() : net_->Release();
+    EXPECT_TRUE(waiting_.ready());
+    event_is_first ? net_->Release() : net_->ReleaseEvents();
     world_.RunFor(2 * kCancelTimeout);
     ASSERT_OK(*waiting_);
     EXPECT_FALSE(IsFree(rival_, "a"));
@@ -57,16 +54,15 @@ TEST_F(LastMomentTest, CallerGetsTheLockWithTheCancelsAnswerWheneverTheEventArri
 
 TEST_F(LastMomentTest, StopRequestAfterTheTimeoutReleasesTheGrant) {
   LockAndTimeOut();
-  net_->ReleaseEvents();
   stop_.request_stop();
+  net_->ReleaseEvents();
   net_->Release();
   EXPECT_EQ(waiting_->status().code(), absl::StatusCode::kAborted);
   EXPECT_TRUE(IsFree(rival_, "a"));
 }
 
-TEST_F(LastMomentTest, CancelsAnswerAfterTheCallersErrorReleasesTheGrant) {
+TEST_F(LastMomentTest, ReportAfterTheCallersErrorReleasesTheGrant) {
   LockAndTimeOut();
-  net_->ReleaseEvents();
   world_.RunFor(kCancelTimeout);
   EXPECT_EQ(waiting_->status().code(), absl::StatusCode::kAborted);
   net_->Release();
@@ -74,7 +70,7 @@ TEST_F(LastMomentTest, CancelsAnswerAfterTheCallersErrorReleasesTheGrant) {
 }
 
 // The cancel arrives after the first reply's acknowledgement, and so finds no second hold.
-TEST_F(LastMomentTest, HoldThatOnlyTheFirstReplyReportsIsReleased) {
+TEST_F(LastMomentTest, CallerGetsAHoldThatOnlyTheFirstReplyReports) {
   Guard outer = Lock(session_, "a", {.owner = "job", .reentrant = true});
   SetFate<AcquireLock>(Fate::kHoldReply);
   session_.mutex("a").Lock({.wait = kWait, .owner = "job", .reentrant = true}, waiting_.Callback());
@@ -83,28 +79,32 @@ TEST_F(LastMomentTest, HoldThatOnlyTheFirstReplyReportsIsReleased) {
   net_->Release();
   EXPECT_TRUE(IsFree(session_, "b"));
   net_->Release();
-  EXPECT_EQ(waiting_->status().code(), absl::StatusCode::kUnavailable);
-  EXPECT_FALSE(IsFree(rival_, "a"));
+  ASSERT_OK(*waiting_);
   EXPECT_OK(outer->Unlock());
+  EXPECT_FALSE(IsFree(rival_, "a"));
+  EXPECT_OK((*waiting_)->Unlock());
   EXPECT_TRUE(IsFree(rival_, "a"));
 }
 
 TEST_F(LastMomentTest, GrantThatIsBrokenBeforeTheCallerGetsItIsNotValid) {
-  const auto break_lock = [this](const std::string& name) {
-    EXPECT_OK(rival_.BreakLock(name, rival_.mutex(name).Inspect()->holder.token, "stuck"));
-  };
-  std::vector<Guard> others;
-  for (int i = 0; i < 100; ++i) others.push_back(Lock(session_, absl::StrCat(i)));
   SetFate<AcquireLock>(Fate::kHoldReply);
   session_.mutex("a").Lock({.wait = kWait}, waiting_.Callback());
-  break_lock("a");
+  EXPECT_OK(rival_.BreakLock("a", rival_.mutex("a").Inspect()->holder.token, "stuck"));
   SetFate<CancelWait>(Fate::kHoldReply);
   world_.RunFor(kWait);
   net_->Release();
-  for (const Guard& each : others) break_lock(each->name());  // more than the client remembers
-  net_->Release();
   ASSERT_OK(*waiting_);
   EXPECT_FALSE((*waiting_)->Valid());
+}
+
+TEST_F(LastMomentTest, CancelThatComesAfterTheCallersReleaseLeavesItsNextGrantAlone) {
+  LockAndTimeOut();
+  net_->ReleaseEvents();
+  ASSERT_OK(*waiting_);
+  EXPECT_OK((*waiting_)->Unlock());
+  const Guard next = Lock(session_, "a");
+  net_->Release();
+  EXPECT_FALSE(IsFree(rival_, "a"));
 }
 
 TEST_F(LastMomentTest, SemaphoreGivesItsSeat) {

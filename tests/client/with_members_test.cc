@@ -79,7 +79,7 @@ TEST(Overload, BusyLockGoesOnServingCallersWithDeadlines) {
   const int capacity = ServedOfABusyLock(500, absl::InfiniteDuration());
   ASSERT_NEAR(capacity, 250, 25);
   for (const int times : {2, 10})
-    EXPECT_GE(ServedOfABusyLock(times * capacity, absl::Milliseconds(100)), 0.75 * capacity)
+    EXPECT_GE(ServedOfABusyLock(times * capacity, absl::Milliseconds(100)), 0.8 * capacity)
         << times;
 }
 

@@ -13,7 +13,7 @@
  * Loosened rules:
  *   RELEASE_TWICE  each report of a late grant releases it
  *   TAKE_RELEASED  the caller gets a late grant although an earlier report has released it
- *   ONLY_CANCEL    a late grant that was kept for the caller is released only if the cancel reports it
+ *   CANCEL_ENDS    a cancel that comes after the grant ends that grant
  *   NO_TOMBSTONE   a cancel that overtakes its request does not stop it
  *   EARLY_ACK      the reply to an abandoned wait is acknowledged, but its grant is not released
  *   LATE_ACK       an abandoned wait stays in the window until its cancel is answered
@@ -29,7 +29,7 @@
  * holds slowly: WINDOW=4 DOUBT
  * fails: RELEASE_TWICE
  * fails: TAKE_RELEASED
- * fails: ONLY_CANCEL
+ * fails: CANCEL_ENDS
  * fails: NO_TOMBSTONE
  * fails: EARLY_ACK
  * fails: CALLS=1 WINDOW=4 LATE_ACK
@@ -53,7 +53,7 @@
 #define DEL(set, c) set = set & ~BIT(c)
 #define QUEUED 8
 #define CANCELLED 9   /* replies 1 to 7 are tokens */
-short sent, heard, finished, held_back, gave_up, released, open;   /* client */
+short sent, heard, finished, held_back, gave_up, settled, open;   /* client */
 short in_doubt;
 byte guard[CALLS], token_of[CALLS], guards;
 short ran, forgotten;                                              /* store */
@@ -61,7 +61,8 @@ byte kept[CALLS], first_reply[CALLS], cancel_reply[CALLS], token, holds, held_by
 bool rival, shared;
 chan queue = [CALLS] of {byte};
 chan events = [CALLS] of {byte, byte};
-hidden byte j, t;
+byte t;
+hidden byte j;
 
 #ifdef WINDOW
 byte last, number[8], others = WINDOW - 1;
@@ -89,26 +90,21 @@ inline next() { if :: nempty(queue) -> queue ? j; grant(j); events ! j, token ::
 inline release(which) {
   if :: holds > 0 && token == which -> holds--; if :: holds == 0 -> shared = false; next() :: else fi :: else fi
 }
+inline own(which) { guard[i] = which; token_of[i] = which; guards++ }
+inline answer(which) { own(which); DEL(open, i); ADD(finished, ACQ) }
 inline late(which) {
   if
-  :: !HAS(released, i) -> ADD(released, i); token_of[i] = which; ADD(held_back, REL)
-  :: else ->
+  :: !HAS(settled, i) -> ADD(settled, i); token_of[i] = which; ADD(held_back, REL)
+  :: !HAS(settled, i) -> ADD(settled, i); own(which)
 #ifdef RELEASE_TWICE
-     release(which)
+  :: HAS(settled, i) -> release(which)
 #endif
+#ifdef TAKE_RELEASED
+  :: HAS(settled, i) && !guard[i] -> own(which)
+#endif
+  :: HAS(settled, i)
   fi
 }
-inline own(which) { guard[i] = which; token_of[i] = which; guards++; DEL(open, i); ADD(finished, ACQ) }
-#ifdef TAKE_RELEASED
-#define MAY_TAKE true
-#else
-#define MAY_TAKE !HAS(released, i)
-#endif
-#ifdef ONLY_CANCEL
-#define KEPT false
-#else
-#define KEPT (token_of[i] && !HAS(released, i))
-#endif
 #define NEW(c) (HAS(sent, c) && !HAS(ran, c) && !HAS(forgotten, c))
 #define ANSWERED(c) (HAS(ran, c) && !HAS(heard, c))
 #define HEAR(c) ADD(heard, c); ADD(finished, c)
@@ -135,7 +131,7 @@ active [CALLS] proctype call() {
        if
        :: HAS(open, i) && !HAS(gave_up, i) ->
           assert(first_reply[i] != CANCELLED);
-          if :: first_reply[i] == QUEUED -> ADD(finished, ACQ) :: else -> own(first_reply[i]) fi
+          if :: first_reply[i] == QUEUED -> ADD(finished, ACQ) :: else -> answer(first_reply[i]) fi
        :: else ->
 #if defined(EARLY_ACK)
           ADD(finished, ACQ)
@@ -143,23 +139,15 @@ active [CALLS] proctype call() {
           ADD(finished, ACQ);
           if
           :: HAS(open, i) && first_reply[i] < QUEUED -> late(first_reply[i])
-          :: HAS(open, i) && first_reply[i] < QUEUED && !HAS(released, i) -> token_of[i] = first_reply[i]
           :: else
           fi
 #endif
        fi }
-  :: d_step { ANSWERED(CAN) && cancel_reply[i] < QUEUED && MAY_TAKE -> HEAR(CAN); ADD(released, i);
-       own(cancel_reply[i]); cancel_reply[i] = 0 }
-  :: d_step { ANSWERED(CAN) -> HEAR(CAN); DEL(open, i); ADD(finished, ACQ);
-       if
-       :: cancel_reply[i] < QUEUED -> late(cancel_reply[i])
-       :: cancel_reply[i] >= QUEUED && KEPT -> late(token_of[i])
-       :: else
-       fi; cancel_reply[i] = 0 }
+  :: atomic { ANSWERED(CAN) -> HEAR(CAN); DEL(open, i); ADD(finished, ACQ);
+       if :: cancel_reply[i] < QUEUED -> late(cancel_reply[i]) :: else fi; cancel_reply[i] = 0 }
   :: d_step { ANSWERED(REL) -> HEAR(REL) }
-  :: d_step { events ? [eval(i), _] -> events ? _, t;
-       if :: !HAS(open, i) :: HAS(open, i) && HAS(gave_up, i) -> late(t) :: else -> own(t) fi; skip }
-  :: d_step { events ? [eval(i), _] && HAS(open, i) && HAS(gave_up, i) && !HAS(released, i) -> events ? _, token_of[i] }
+  :: atomic { events ? [eval(i), _] -> events ? _, t;
+       if :: !HAS(open, i) :: HAS(open, i) && HAS(gave_up, i) -> late(t) :: else -> answer(t) fi; t = 0 }
   /* the store; a copy of a command that ran or was acknowledged changes nothing */
   :: d_step { HAS(finished, ACQ) && !HAS(forgotten, ACQ) -> ADD(forgotten, ACQ); ADD(heard, ACQ); kept[i] = 0; first_reply[i] = 0 }
   :: d_step { NEW(ACQ) -> ADD(ran, ACQ);
@@ -176,6 +164,9 @@ active [CALLS] proctype call() {
 #endif
        :: kept[i] > 0 && kept[i] < QUEUED -> cancel_reply[i] = kept[i]
        :: queue ?? [eval(i)] -> queue ?? eval(i)
+#ifdef CANCEL_ENDS
+       :: holds > 0 && held_by == i -> release(token)
+#endif
        :: holds > 0 && held_by == i -> cancel_reply[i] = token
        :: true
        fi; skip }

@@ -45,9 +45,9 @@ inline constexpr absl::Duration kCancelTimeout = absl::Seconds(2);
 
 // The caller is "notified" (its callback runs) exactly once, with the answer or at its timeout.
 // What happens at the timeout depends on the operation:
-//  - A wait (AcquireLock, Campaign, Begin, Observe ...) is cancelled. If the cancel's answer
-//    says that the grant came first, the caller gets that grant. After a stop request, the client
-//    releases it instead, and the caller is notified after that (PendingCancel).
+//  - A wait (AcquireLock, Campaign, Begin, Observe ...) is cancelled. If the grant came first, the
+//    caller gets it. After a stop request, the client releases it instead, and the caller is
+//    notified after that (PendingCancel).
 //  - Any other operation (a "change") continues in the background until the cluster answers or the
 //    session ends.
 //
@@ -126,7 +126,7 @@ class Call {
   // What becomes of a grant that came before the cancel of this wait.
   enum class LateGrant : std::uint8_t {
     kUnwanted,  // its first report releases it
-    kWanted,    // the wait has timed out, and the answer to its cancel decides
+    kWanted,    // the wait has timed out, and its caller gets it if it is still unanswered
     kSettled,   // it is released, or the caller has it
   };
 
@@ -187,7 +187,7 @@ class Call {
   std::weak_ptr<SessionCore> session_;
   Instant deadline_ = Instant::InfiniteFuture();
 
-  // The session's mutex guards the next ten fields.
+  // The session's mutex guards the next nine fields.
   bool caller_notified_;       // also true if there is no caller
   bool blocks_name_;           // later calls on its name wait for its answer
   bool in_line_ = false;       // it waits in NameOrder
@@ -197,7 +197,6 @@ class Call {
   std::unique_ptr<const Reply> queued_;          // the reply that said the request is queued
   TimerHandle timer_;                            // the timeout; ClaimCaller() cancels it
   std::weak_ptr<PendingCancel> pending_cancel_;  // set after a timeout or a cancel
-  Revision late_token_ = 0;                      // of a grant that was reported while it was wanted
 
   // Keeps the session alive, as keeps_ says. The session's mutex guards it for as long as the call
   // keeps the session. It then belongs to the thread that has removed or claimed the call.
@@ -222,7 +221,6 @@ class PendingCancel {
   static void Limit(const std::shared_ptr<PendingCancel>& pending_cancel,
                     std::shared_ptr<CallbackRunner> callbacks, absl::Duration limit);
 
-  bool caller_notified() const { return caller_notified_.load(); }
   // Claims the right to run the caller's callback. False if that right was claimed before.
   bool ClaimCaller() { return !caller_notified_.exchange(true); }
   // Gives the caller the grant that came before the cancel. Requires a successful ClaimCaller().

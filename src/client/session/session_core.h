@@ -220,11 +220,9 @@ class SessionCore : public std::enable_shared_from_this<SessionCore> {
   // Sends a CancelWait for the wait `abandoned`. Keeps `pending_cancel` (may be null) alive until
   // the CancelWait is answered, which delays the callback of `abandoned` until then.
   void Cancel(const CallPtr& abandoned, std::shared_ptr<PendingCancel> pending_cancel);
-  // Gives a grant that came first to the caller, or releases it (docs/internals/commands.md).
-  void OnCancelAnswer(const SessionPtr& self, Call& abandoned, PendingCancel* pending_cancel,
-                      const absl::StatusOr<Reply>& answer);
-  // Releases the grant with this token, unless the caller may still get it. Ignores the token 0.
-  void OnLateGrant(Call& abandoned, Revision token);
+  void OnCancelAnswer(Call& abandoned, const absl::StatusOr<Reply>& answer);
+  // If `answer` is a grant, gives it to the caller or releases it (docs/internals/commands.md).
+  void OnLateGrant(Call& abandoned, const absl::StatusOr<Reply>& answer);
   // Removes all calls, sent ones first.
   std::vector<Ended> DrainCalls() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
 

@@ -237,7 +237,7 @@ void SessionCore::OnAnswer(const SessionPtr& self, const CallPtr& call,
   if (step == Step::kNone) return;
   if (step == Step::kAbandoned) {
     lock.unlock();
-    OnLateGrant(*call, TokenOf(answer));
+    OnLateGrant(*call, answer);
     return SendHeldBack();
   }
   if (step == Step::kQueued) {
@@ -312,50 +312,31 @@ void SessionCore::Cancel(const CallPtr& abandoned, std::shared_ptr<PendingCancel
                   [abandoned, pending_cancel = std::move(pending_cancel)](
                       const SessionPtr& self, const absl::StatusOr<Reply>& answer) {
                     if (self != nullptr && !self->InForkedChild())
-                      self->OnCancelAnswer(self, *abandoned, pending_cancel.get(), answer);
+                      self->OnCancelAnswer(*abandoned, answer);
                   }));
   SendHeldBack();  // the cancel may get the window's last place
 }
 
-void SessionCore::OnCancelAnswer(const SessionPtr& self, Call& abandoned,
-                                 PendingCancel* pending_cancel,
-                                 const absl::StatusOr<Reply>& answer) {
-  const Revision token = TokenOf(answer);
-  ScopedLock lock(mutex_);
-  window_.OnCancelAnswer(abandoned, answer.ok());
-  const Revision reported = std::exchange(abandoned.late_token_, 0);
-  bool hands_over = false;
-  if (abandoned.late_grant_ == Call::LateGrant::kWanted) {
-    Require(pending_cancel != nullptr, "a caller that wants a late grant awaits the cancel");
-    hands_over = token != 0 && pending_cancel->ClaimCaller();
-    abandoned.late_grant_ = hands_over ? Call::LateGrant::kSettled : Call::LateGrant::kUnwanted;
-  }
-  lock.unlock();
+void SessionCore::OnCancelAnswer(Call& abandoned, const absl::StatusOr<Reply>& answer) {
+  Locked([&]() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) {
+    window_.OnCancelAnswer(abandoned, answer.ok());
+  });
   SendHeldBack();
-  if (hands_over) {
-    pending_cancel->NotifyOfGrant(self, answer);
-  } else {
-    OnLateGrant(abandoned, token != 0 ? token : reported);
-  }
-  if (reported != 0) WithGrants([](GrantList& grants) { grants.EndDelayedGrant(); });
+  OnLateGrant(abandoned, answer);
 }
 
-void SessionCore::OnLateGrant(Call& abandoned, Revision token) {
+void SessionCore::OnLateGrant(Call& abandoned, const absl::StatusOr<Reply>& answer) {
+  const Revision token = TokenOf(answer);
   if (token == 0) return;
-  // Its destructor may run the caller's callback, so it outlives the lock.
+  // The wait's reply, its event and the reply to CancelWait may report the grant. Only the first
+  // report counts: a second release could drop a hold that the same owner has acquired since.
+  using enum Call::LateGrant;
+  const Call::LateGrant fate =
+      Locked([&] { return std::exchange(abandoned.late_grant_, kSettled); });
+  if (fate == kSettled) return;
   const std::shared_ptr<PendingCancel> pending_cancel = abandoned.pending_cancel_.lock();
-  {
-    const ScopedLock lock(mutex_);
-    if (abandoned.late_grant_ == Call::LateGrant::kWanted && pending_cancel != nullptr &&
-        !pending_cancel->caller_notified()) {
-      if (std::exchange(abandoned.late_token_, token) == 0) grants_.BeginDelayedGrant();
-      return;
-    }
-    // The wait's reply, its event and the reply to CancelWait may report the grant. Release only
-    // once: a second release could drop a hold that the same owner has acquired since.
-    constexpr Call::LateGrant kSettled = Call::LateGrant::kSettled;
-    if (std::exchange(abandoned.late_grant_, kSettled) == kSettled) return;
-  }
+  if (fate == kWanted && pending_cancel != nullptr && pending_cancel->ClaimCaller())
+    return pending_cancel->NotifyOfGrant(shared_from_this(), answer);
   const auto release = [&](Operation&& operation) {
     Start(NewChange(std::move(operation), absl::InfiniteDuration(), nullptr,
                     [pending_cancel](const SessionPtr&, const absl::StatusOr<Reply>&) {}));
@@ -436,7 +417,7 @@ void SessionCore::OnEvent(SessionEvent event) {
     call->waited_ = true;
     return call->End(shared_from_this(), answer, caller_notified);
   }
-  OnLateGrant(*call, TokenOf(answer));
+  OnLateGrant(*call, answer);
 }
 
 void SessionCore::OnHint(Revision token) {
