@@ -7,7 +7,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "bench/compare/loopback.h"
-#include "bench/load/histogram.h"
+#include "src/cli/bench/histogram.h"
 
 namespace tenure::bench {
 namespace {

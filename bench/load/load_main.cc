@@ -24,8 +24,8 @@
 #include "absl/strings/str_cat.h"
 #include "absl/synchronization/mutex.h"
 #include "bench/load/client.h"
-#include "bench/load/histogram.h"
 #include "bench/load/routing.h"
+#include "src/cli/bench/histogram.h"
 
 ABSL_FLAG(std::string, system, "tenure",
           "tenure, on-etcd, redis, redlock, wait, etcd or zookeeper");

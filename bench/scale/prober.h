@@ -12,8 +12,8 @@
 #include <stop_token>
 #include <thread>
 
-#include "bench/load/histogram.h"
 #include "bench/scale/keys.h"
+#include "src/cli/bench/histogram.h"
 #include "tenure/coordinator.h"
 
 namespace tenure::bench {

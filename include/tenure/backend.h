@@ -44,6 +44,8 @@ struct CallOptions {
   // Nobody waits for the answer. So the backend may hold the command back, to send it with the next
   // one. The limit is 200 microseconds, which the timers of gRPC's library round up to about 2 ms.
   bool may_wait = false;
+  // The command may pass others that wait in the client, as one does for which IsReserved is true.
+  bool urgent = false;
 };
 
 // Receives a session's events on the backend's Loop, one at a time, in the order of their
@@ -66,6 +68,16 @@ class EventSink {
   // after each new connection, the sink hears of the waiters that are already there. A hint can be
   // lost, come twice, or overtake its grant. A backend need not send any.
   virtual void OnHint(Revision /*token*/) {}
+
+  // If BackendFeatures::members is set, a session takes late replies for a sign of overload. The
+  // next calls correct that judgement. A backend need not make any.
+  //
+  // The backend has connected to a leader, and sends all unanswered commands to it now.
+  virtual void OnLeaderReached() {}
+  // The reply to this command will be late for a reason of its own, such as a quota.
+  virtual void OnPostponed(Sequence /*sequence*/) {}
+  // A member has refused one of the session's commands, because its queue is full.
+  virtual void OnQueueFull() {}
 };
 
 // What a backend can do besides exclusive locks, elections and the observers of both. It refuses

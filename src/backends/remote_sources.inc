@@ -9,3 +9,4 @@
 #include "remote/replicated_engine.cc"
 #include "remote/route.cc"
 #include "remote/search_pace.cc"
+#include "remote/send_queue.cc"

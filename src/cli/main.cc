@@ -45,6 +45,7 @@ struct Dispatch {
   int operator()(const LimitFlags& flags) const { return RunLimit(flags); }
   int operator()(const BackupFlags& flags) const { return RunBackup(flags); }
   int operator()(const RestoreFlags& flags) const { return RunRestore(flags); }
+  int operator()(const BenchFlags& flags) const { return RunBench(flags); }
 };
 
 // Bash ends a loop after ^C only if its child has died of the signal (bash(1), SIGNALS). Returns

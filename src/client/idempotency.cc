@@ -349,6 +349,7 @@ struct DeliverBegun {
       const client_internal::CallPtr again = client_internal::NewWait(
           Operation(call.operation()), call.timeout(), DeliverBegun{std::move(done), cancel});
       if (session->metrics() != nullptr) again->Measure(session->metrics());
+      again->MarkAsFetch();
       again->set_time_left(call.TimeLeft(session->loop().Now()));
       return session->Start(again, cancel);
     } else {

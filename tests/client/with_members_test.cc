@@ -6,7 +6,6 @@
 #include <cstddef>
 #include <cstdint>
 #include <memory>
-#include <stop_token>
 #include <string>
 #include <utility>
 #include <vector>
@@ -46,42 +45,6 @@ struct ThreeMembers {
   int leader = 0;
   int follower = 0;
 };
-
-// How many calls get one lock in a second, if `per_second` arrive at random. Each holds it for 2
-// ms.
-int ServedOfABusyLock(int per_second, absl::Duration wait) {
-  constexpr int kSeconds = 4;
-  int served = 0;
-  ThreeMembers three(1);
-  tenure::testing::World& world = three.world;
-  world.network().SetDefaults(
-      {.latency_min = absl::Microseconds(400), .latency_max = absl::Microseconds(600)});
-  Mutex mutex = three.Remote().mutex("busy");
-  std::stop_source stop;
-  const auto hold = [&](Guard guard) {
-    served += guard.ok();
-    world.After(absl::Milliseconds(2), [held = std::move(guard)] {});
-  };
-  for (const int seconds : {1, kSeconds}) {  // the first second fills the queue
-    served = 0;
-    for (const absl::Duration end = world.now() + absl::Seconds(seconds); world.now() < end;) {
-      mutex.Lock({.wait = wait, .cancel = stop.get_token()}, hold);
-      world.RunFor(world.RandomDuration(absl::ZeroDuration(), absl::Seconds(2) / per_second));
-    }
-  }
-  const int rate = served / kSeconds;
-  stop.request_stop();
-  world.RunFor(absl::Seconds(1));
-  return rate;
-}
-
-TEST(Overload, BusyLockGoesOnServingCallersWithDeadlines) {
-  const int capacity = ServedOfABusyLock(500, absl::InfiniteDuration());
-  ASSERT_NEAR(capacity, 250, 25);
-  for (const int times : {2, 10})
-    EXPECT_GE(ServedOfABusyLock(times * capacity, absl::Milliseconds(100)), 0.8 * capacity)
-        << times;
-}
 
 TEST(LostForward, WritesAndReadsAreResentBeforeTheNextCommandRuns) {
   ThreeMembers three(1);

@@ -89,7 +89,7 @@ top_down client core session errors waiting
 top_down member actor snapshots reports metrics upkeep membership access replies bootstrap
 files src/member/reports src/member/metrics |
   ban_include "reports and metrics get a MemberView, which cannot change the member" "member/(host|life_control|node)\\.h"
-top_down cli serve commands output supervisor io flags
+top_down cli serve commands output supervisor io flags bench
 top_down cli/serve http page health
 top_down transport grpc http2 streams tls net
 top_down backends/etcd backend rpc rules schema

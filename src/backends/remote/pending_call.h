@@ -13,7 +13,15 @@
 
 namespace tenure::backends {
 
+// Where a call waits if it has no room in flight.
+enum class Lane : std::uint8_t {
+  kUrgent,     // reserved, or CallOptions::urgent
+  kLongReply,  // a member had no room for its reply, so few such calls are resent at a time
+  kOrdinary,
+};
+
 struct CallState {
+  Lane lane = Lane::kOrdinary;
   bool changes = true;            // the command changes the cluster's state
   bool outlives_session = false;  // the command's effect remains after its session ends
   bool renews = false;            // a renewal, which overtakes queued calls
@@ -29,6 +37,8 @@ struct CallState {
   int resend_in_ticks = 0;   // after an overload refusal: the engine's ticks until it is sent again
   absl::Status own_refusal;  // its last refusal, if that concerns only this call
   std::weak_ptr<const void> owner;
+  SessionId session = 0;
+  Sequence sequence = 0;
   Instant deadline = Instant::InfiniteFuture();
   Backend::Done done;
 

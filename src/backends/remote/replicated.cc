@@ -68,6 +68,9 @@ class ReplicatedBackend final : public Backend {
     call.renews = std::holds_alternative<RenewSession>(command.operation);
     call.administers = Administers(command.operation);
     call.outlives_session = command.sequence != 0 && !client_internal::IsWait(command.operation);
+    call.lane = call.request.reserved || options.urgent ? Lane::kUrgent : Lane::kOrdinary;
+    call.session = command.session;
+    call.sequence = command.sequence;
     call.retry = options.retry;
     call.settles = options.settles;
     call.insist = options.insist || call.request.reserved;

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "base/refusals.h"
 #include "machine/codec.h"
 #include "tenure/errors.h"
 
@@ -22,12 +23,6 @@ constexpr absl::Duration kOverloadRetryAfter = absl::Nanoseconds(kOverloadTicks 
 // to keep a member busy. With larger batches, client and members would take turns instead of
 // working in parallel.
 constexpr std::size_t kBatchRequestsMax = 256;
-
-// The limits on calls that are sent and not answered. They bound how long a renewal waits behind
-// other calls, in the socket and at the member. kInFlightMax equals the requests that a member
-// handles in one turn, and the commands that one session may have unanswered.
-constexpr std::size_t kInFlightMax = 8192;
-constexpr std::size_t kInFlightBytesMax = 4 << 20;
 
 // A client sends its batch once the batch holds half of all unanswered requests. Batching pays
 // because a network message costs about the same, whatever its size. With two messages in flight,
@@ -173,13 +168,27 @@ void ReplicatedEngine::OnConnected() {
   ForEachCall([this](PendingCall& call) {
     if (CanSend(call) && !call.in_flight && !call.queued && !call.abandoned()) Submit(call);
   });
+  if (!cluster_.reaches_leader()) return;
+  for (const auto& [session, listener] : listeners_) Report(session, &EventSink::OnLeaderReached);
+}
+
+// A report waits behind the callbacks before it, and the replies after it wait for the report.
+void ReplicatedEngine::Report(SessionId session, absl::AnyInvocable<void(EventSink&)> report) {
+  const auto it = listeners_.find(session);
+  if (it == listeners_.end()) return;
+  callbacks_.Add(*loop_,
+                 [sink = it->second.sink, report = std::move(report)]() mutable { report(*sink); });
+}
+
+void ReplicatedEngine::ReportPostponed(const PendingCall& call) {
+  Report(call.session, [sequence = call.sequence](EventSink& sink) { sink.OnPostponed(sequence); });
 }
 
 // Marks the calls in flight as possibly executed, unless `none_ran`. They are resent on the next
 // connection, which may reveal the outcome. Those that must not be retried fail with kUnknown.
 void ReplicatedEngine::OnDisconnected(bool none_ran) {
   unsent_ = 0;
-  queued_.clear();
+  queue_.Clear();
   listen_requests_.clear();
   for (auto& [session, listener] : listeners_) {
     listener.confirmed = false;
@@ -187,9 +196,10 @@ void ReplicatedEngine::OnDisconnected(bool none_ran) {
   }
   ForEachCall([this, none_ran](PendingCall& call) {
     call.queued = false;
-    if (!call.in_flight) return;
-    ClearInFlight(call);
-    if (none_ran) return;
+    const bool was_in_flight = call.in_flight;
+    if (was_in_flight) queue_.OnReturned(call);
+    if (call.lane == Lane::kLongReply) call.lane = Lane::kOrdinary;
+    if (!was_in_flight || none_ran) return;
     call.unresolved = true;
     if (!call.retry) {
       Finish(call,
@@ -241,8 +251,9 @@ void ReplicatedEngine::OnReply(const ClientReply& reply, TurnBudget& budget) {
   // Ignores a late reply, such as to a call that has timed out.
   if (found == nullptr || !found->in_flight) return;
   PendingCall& call = *found;
-  ClearInFlight(call);
+  queue_.OnReturned(call);
   if (reply.refusal != Refusal::kNone) return OnRefusal(call, reply);
+  if (reply.reply.size() >= kLongReplyBytes) queue_.OnLongReply(reply.reply.size());
   if (IsForLeader(call.request.kind)) {
     cluster_.OnServed();
     // An earlier refusal no longer explains a timeout, unless another refused call still waits.
@@ -282,6 +293,11 @@ void ReplicatedEngine::OnRefusal(PendingCall& call, const ClientReply& reply) {
     case Refusal::kNotLeader:  // the link reconnects, which resends the call
       return;
     case Refusal::kOverloaded:
+      if (reply.message == kTooManyCommands || reply.message == kTooManyRequests) {
+        Report(call.session, &EventSink::OnQueueFull);
+      } else {
+        ReportPostponed(call);
+      }
       // A later tick resends the call if it has CallOptions::insist or is reserved. It also resends
       // a call whose earlier send may have taken effect, because this refusal does not reveal that
       // outcome.
@@ -293,8 +309,11 @@ void ReplicatedEngine::OnRefusal(PendingCall& call, const ClientReply& reply) {
       return Finish(
           call, WithRetryAfter(absl::ResourceExhaustedError(reply.message), kOverloadRetryAfter));
     case Refusal::kUncertain:
+      // A change of the leader refuses a call once, and should not slow its resend. A member that
+      // has no room for long replies refuses most of them again and again.
+      if (call.unresolved && !call.request.reserved) call.lane = Lane::kLongReply;
       call.unresolved = true;
-      if (call.retry) return;  // the next tick resends the call
+      if (call.retry) return ReportPostponed(call);  // the next tick resends the call
       return Finish(call, absl::UnknownError(reply.message));
     case Refusal::kVersion:
       if (call.may_have_happened()) return Finish(call, absl::UnknownError(reply.message));
@@ -347,7 +366,7 @@ void ReplicatedEngine::OnHint(const machine::Hint& hint, TurnBudget& budget) {
 
 void ReplicatedEngine::Finish(const PendingCall& call, absl::Status why) {
   PendingPtr finished = Extract(call.request.id);
-  if (finished->in_flight) ClearInFlight(*finished);
+  if (finished->in_flight) queue_.OnReturned(*finished);
   std::move(finished->done)(std::move(why));
   OnFinished(std::move(finished));
 }
@@ -485,45 +504,23 @@ bool ReplicatedEngine::CanSend(const PendingCall& call) const {
 }
 
 void ReplicatedEngine::Submit(PendingCall& call) {
-  if (queued_.empty() && HasRoom()) return SendCall(call);
-  if (call.renews) {
-    SendCall(call);
-    return Flush();
-  }
-  call.queued = true;
-  queued_.push_back(call.request.id);
-}
-
-bool ReplicatedEngine::HasRoom() const {
-  return in_flight_ < kInFlightMax && in_flight_bytes_ < kInFlightBytesMax;
+  if (queue_.IsNext(call)) return SendCall(call);
+  if (!call.renews) return queue_.Add(call);
+  SendCall(call);
+  Flush();
 }
 
 void ReplicatedEngine::SendQueued() {
-  while (!queued_.empty() && cluster_.connected()) {
-    PendingCall* const call = calls_.Find(queued_.front()).get();
-    if (call != nullptr && !HasRoom()) return;
-    queued_.pop_front();
-    if (call == nullptr) continue;
-    call->queued = false;
+  while (cluster_.connected()) {
+    PendingCall* const call = queue_.Pop(calls_);
+    if (call == nullptr) return;
     if (!call->abandoned()) SendCall(*call);
   }
 }
 
-void ReplicatedEngine::ClearInFlight(PendingCall& call) {
-  const std::size_t bytes = call.request.command.size();
-  Require(call.in_flight && in_flight_ > 0 && in_flight_bytes_ >= bytes,
-          "each call in flight is counted");
-  call.in_flight = false;
-  --in_flight_;
-  in_flight_bytes_ -= bytes;
-}
-
 void ReplicatedEngine::SendCall(PendingCall& call) {
-  Require(!call.in_flight && !call.queued, "a call to send is neither in flight nor queued");
   if (!AwaitsAnswer()) cluster_.StartWaiting();
-  call.in_flight = true;
-  ++in_flight_;
-  in_flight_bytes_ += call.request.command.size();
+  queue_.OnSent(call);
   call.request.forward = cluster_.forwards();
   QueueRequest(call.request);
 }
@@ -556,7 +553,7 @@ void ReplicatedEngine::FlushSoon() {
   // Post, not Defer: the link writes at the end of the turn, and needs the requests before then.
   loop_->Post([self = shared_from_this()] {
     self->flush_deferred_ = false;
-    const bool few = kFramesUnderWay * self->unsent_ < self->in_flight_;
+    const bool few = kFramesUnderWay * self->unsent_ < self->queue_.in_flight();
     if (few) return self->DelayBatch();
     self->Flush();
   });

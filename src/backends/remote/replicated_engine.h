@@ -5,7 +5,6 @@
 
 #include <cstddef>
 #include <cstdint>
-#include <deque>
 #include <memory>
 #include <string>
 #include <vector>
@@ -15,6 +14,7 @@
 #include "backends/remote/cluster_link.h"
 #include "backends/remote/pending_call.h"
 #include "backends/remote/replicated.h"
+#include "backends/remote/send_queue.h"
 #include "base/numbered_table.h"
 #include "base/require_thread.h"
 #include "base/work_chain.h"
@@ -32,9 +32,9 @@ constexpr inline std::uint64_t kListenBit = std::uint64_t{1} << 63;
 // Use only on the Loop; another thread may call Stop() once the Loop has stopped. Held by
 // shared_ptr, because a callback may destroy the owning backend.
 //
-// Calls are sent in order, and only a limited number are in flight. The others are queued here,
-// where a renewal can overtake them. That is safe: a renewal has no sequence number, and
-// acknowledges only commands that are answered or will not be sent again.
+// Only a limited number of calls are in flight, and the others wait in the SendQueue. A renewal
+// never waits there. That is safe: a renewal has no sequence number, and acknowledges only commands
+// that are answered or will not be sent again.
 class ReplicatedEngine final : private ClusterLink::User,
                                public std::enable_shared_from_this<ReplicatedEngine> {
  public:
@@ -76,7 +76,7 @@ class ReplicatedEngine final : private ClusterLink::User,
 
   Route::Demand::Needs needs() const override;
   bool HasReservedRequest() const override { return reserved_calls_ > 0; }
-  bool AwaitsAnswer() const override { return in_flight_ > 0 || !listen_requests_.empty(); }
+  bool AwaitsAnswer() const override { return queue_.in_flight() > 0 || !listen_requests_.empty(); }
   bool HasUnrepeatableRequest() override;
   bool HasInheritedRequest() override;
   bool MayUseReserve() override;
@@ -96,6 +96,8 @@ class ReplicatedEngine final : private ClusterLink::User,
   void OnListenReply(const ClientReply& reply);
   void NoteRefusal(PendingCall& call, const ClientReply& reply);
   void OnRefusal(PendingCall& call, const ClientReply& reply);
+  void Report(SessionId session, absl::AnyInvocable<void(EventSink&)> report);
+  void ReportPostponed(const PendingCall& call);
   void Finish(const PendingCall& call, absl::Status why);
   PendingPtr Extract(std::uint64_t id);
   void OnFinished(PendingPtr call);
@@ -109,11 +111,8 @@ class ReplicatedEngine final : private ClusterLink::User,
   bool CanSend(const PendingCall& call) const;
   // Sends the call, or queues it if too many are in flight. Requires CanSend().
   void Submit(PendingCall& call);
-  bool HasRoom() const;
   void SendQueued();
   void SendCall(PendingCall& call);
-  // Marks the call as no longer in flight.
-  void ClearInFlight(PendingCall& call);
   void SendListen(SessionId session, Listener* listener);
   void QueueRequest(const ClientRequest& request);
   void FlushSoon();
@@ -139,10 +138,7 @@ class ReplicatedEngine final : private ClusterLink::User,
   absl::btree_map<std::uint64_t, SessionId> listen_requests_;
 
   ClusterLink cluster_;
-  std::size_t in_flight_ = 0;  // calls sent on the present connection and not answered yet
-  std::size_t in_flight_bytes_ = 0;
-  // The ids of calls that wait for room in flight, oldest first; some may have ended.
-  std::deque<std::uint64_t> queued_;
+  SendQueue queue_;
 
   std::size_t unsent_ = 0;  // requests added to the link and not flushed yet
   bool flush_deferred_ = false;

@@ -31,6 +31,7 @@ int RunMember(const MemberFlags& flags);
 int RunQuota(const QuotaFlags& flags);
 int RunInit(const InitFlags& flags);
 int RunLimit(const LimitFlags& flags);
+int RunBench(const BenchFlags& flags);
 
 // Both are in backup.cc.
 int RunBackup(const BackupFlags& flags);

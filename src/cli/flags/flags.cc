@@ -231,7 +231,7 @@ Invocation ParseArguments(const std::vector<std::string>& arguments,
   std::vector<std::unique_ptr<Subcommand>> subcommands;
   for (const auto make : {MakeServe, MakeInit, MakeLock, MakeElect, MakeOnce, MakeWork, MakeWatch,
                           MakeBreak, MakeForget, MakeStatus, MakeInspect, MakeHistory, MakeMembers,
-                          MakeQuota, MakeLimit, MakeBackup, MakeRestore}) {
+                          MakeQuota, MakeLimit, MakeBackup, MakeRestore, MakeBench}) {
     subcommands.push_back(make(app, &endpoints));
   }
 

@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "absl/time/time.h"
+#include "cli/bench/load.h"
 #include "cli/flags/exit_status.h"
 #include "config/setting.h"
 #include "tenure/limits.h"
@@ -142,6 +143,14 @@ struct BackupFlags {
   absl::Duration timeout = absl::Seconds(30);  // for each answer
 };
 
+struct BenchFlags {
+  std::string work = "locks";  // the name of load.work
+  bench::LoadOptions load;
+  bool json = false;
+  std::string endpoints;
+  absl::Duration timeout = absl::Seconds(5);  // for the first call
+};
+
 struct RestoreFlags {
   std::string file;    // "-": standard input
   bool check = false;  // only check the file; the other fields are empty then
@@ -219,7 +228,7 @@ struct Ending {
 using Invocation =
     std::variant<Ending, BackupFlags, RestoreFlags, ServeFlags, LockFlags, OnceFlags, ElectFlags,
                  WatchFlags, BreakFlags, ForgetFlags, StatusFlags, InspectFlags, HistoryFlags,
-                 MemberFlags, QuotaFlags, LimitFlags, InitFlags, WorkFlags>;
+                 MemberFlags, QuotaFlags, LimitFlags, InitFlags, WorkFlags, BenchFlags>;
 
 // `arguments` are those after the program's name. `environment_endpoints` is the value of
 // TENURE_ENDPOINTS. If `client` is not null, it receives the settings of the connection, such as

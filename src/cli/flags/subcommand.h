@@ -66,6 +66,7 @@ std::unique_ptr<Subcommand> MakeLimit(CLI::App& program, std::string* endpoints)
 std::unique_ptr<Subcommand> MakeInit(CLI::App& program, std::string* endpoints);
 std::unique_ptr<Subcommand> MakeBackup(CLI::App& program, std::string* endpoints);
 std::unique_ptr<Subcommand> MakeRestore(CLI::App& program, std::string* endpoints);
+std::unique_ptr<Subcommand> MakeBench(CLI::App& program, std::string* endpoints);
 
 // Adds an option with a duration. The help shows its default in a readable form.
 CLI::Option* AddDuration(CLI::App* app, const std::string& flag, absl::Duration* value,

@@ -230,6 +230,19 @@ absl::Status NoAnswerStatus(absl::string_view name, absl::Duration wait, const a
   return absl::UnavailableError(message);
 }
 
+absl::Status OverloadStatus(absl::string_view name, absl::Duration wait,
+                            absl::Duration retry_after) {
+  return WithRetryAfter(
+      absl::UnavailableError(absl::StrCat(
+          "the request for ", name, " failed: the cluster or this client is overloaded, and ",
+          "cannot answer within ", absl::FormatDuration(wait), "; send fewer calls, or try later")),
+      retry_after);
+}
+
+bool IsOverload(const absl::Status& status) {
+  return absl::IsUnavailable(status) && RetryAfter(status) > absl::ZeroDuration();
+}
+
 std::string DescribeAttempt(const AttemptInProgress& progress) {
   if (progress.held_back_ns > 0) {
     return absl::StrCat("no attempt can start for another ", Seconds(progress.held_back_ns),

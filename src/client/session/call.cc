@@ -58,7 +58,7 @@ Call::Call(Operation&& operation, absl::Duration timeout, Outcome&& outcome, boo
       timeout_(timeout),
       time_left_(timeout),
       is_wait_(IsWait(command_.operation)),
-      is_reserved_(IsReserved(command_.operation)),
+      rank_(IsReserved(command_.operation) ? Rank::kReserved : Rank::kNew),
       keeps_(KeepsFor(command_.operation, /*has_caller=*/!caller_notified)),
       caller_notified_(caller_notified),
       blocks_name_(!is_wait_ && !MayBeOvertaken(command_.operation)),
@@ -190,9 +190,7 @@ absl::StatusOr<Reply> Call::ReplyFromEvent(EventBody& event, const absl::Status&
 
 absl::StatusOr<Reply> Call::ResultAtTimeout(bool silent, const absl::Status& trouble) const {
   if (!is_wait_) return TimedOutStatus(operation(), timeout_, trouble);
-  if (queued_ == nullptr) {
-    return NoAnswerStatus(NameOf(operation()), is_try() ? kTryTimeout : timeout_, trouble);
-  }
+  if (queued_ == nullptr) return NoAnswerStatus(NameOf(operation()), patience(), trouble);
   if (!silent && (is_try() || !absl::IsUnavailable(trouble))) return *queued_;
   return absl::UnavailableError(absl::StrCat(
       "the wait for ", NameOf(operation()), " timed out after ", absl::FormatDuration(timeout_),

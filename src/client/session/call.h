@@ -13,6 +13,7 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
+#include "client/session/concurrency_limit.h"
 #include "client/waiting/callback_runner.h"
 #include "client/waiting/stop_hook.h"
 #include "tenure/command.h"
@@ -80,6 +81,9 @@ class Call {
 
   // True if the grant that answers this wait came from the lock's queue.
   bool waited() const { return waited_; }
+  // For a wait that only fetches an outcome, for which its caller has already waited. Call it
+  // before the call is started.
+  void MarkAsFetch() { rank_ = Rank::kFetch; }
   // Sets CallOptions::may_wait. Call it before the call is started.
   void set_may_wait(bool may_wait) { may_wait_ = may_wait; }
 
@@ -123,6 +127,13 @@ class Call {
   };
   static Keeps KeepsFor(const Operation& operation, bool has_caller);
 
+  // Which held-back calls leave first. Only new calls are limited or refused under overload.
+  enum class Rank : std::uint8_t {
+    kReserved,  // IsReserved(): may use the reserved share of the session's window
+    kFetch,
+    kNew,
+  };
+
   // What becomes of a grant that came before the cancel of this wait.
   enum class LateGrant : std::uint8_t {
     kUnwanted,  // its first report releases it
@@ -139,6 +150,8 @@ class Call {
   void CountAnswer(const absl::StatusOr<Reply>& answer);
 
   Sequence sequence() const { return command_.sequence; }
+  // How long the caller waits for an answer in all.
+  absl::Duration patience() const { return is_try() ? kTryTimeout : timeout_; }
   // Claims the right to run the caller's callback. Returns false if that right was claimed before.
   // Requires the session's mutex.
   // Also cancels the call's timer. A call can outlive its session, but its timer must not: the
@@ -174,7 +187,7 @@ class Call {
   absl::Duration time_left_;  // the rest of timeout_ when the session got the call
   absl::Duration hold_limit_ = absl::InfiniteDuration();
   const bool is_wait_;
-  const bool is_reserved_;  // IsReserved(): may use the reserved share of the session's window
+  Rank rank_;
   const Keeps keeps_;
   bool may_wait_ = false;
   bool waited_ = false;                   // written by the thread that then ends the call
@@ -187,7 +200,7 @@ class Call {
   std::weak_ptr<SessionCore> session_;
   Instant deadline_ = Instant::InfiniteFuture();
 
-  // The session's mutex guards the next nine fields.
+  // The session's mutex guards the next ten fields.
   bool caller_notified_;       // also true if there is no caller
   bool blocks_name_;           // later calls on its name wait for its answer
   bool in_line_ = false;       // it waits in NameOrder
@@ -197,6 +210,7 @@ class Call {
   std::unique_ptr<const Reply> queued_;          // the reply that said the request is queued
   TimerHandle timer_;                            // the timeout; ClaimCaller() cancels it
   std::weak_ptr<PendingCancel> pending_cancel_;  // set after a timeout or a cancel
+  ConcurrencyLimit::Ticket ticket_;
 
   // Keeps the session alive, as keeps_ says. The session's mutex guards it for as long as the call
   // keeps the session. It then belongs to the thread that has removed or claimed the call.

@@ -9,6 +9,7 @@
 
 #include "absl/status/status.h"
 #include "base/scoped_lock.h"
+#include "client/errors/describe.h"
 
 namespace tenure::client_internal {
 namespace {
@@ -39,9 +40,17 @@ constexpr MetricInfo kRenewalsFailed = {kCounter, "tenure_client_renewals_failed
 
 constexpr const char* kLossLabels[] = {"lapsed", "ended_by_cluster", "revoked", "hold_limit"};
 
-enum Reason : std::uint8_t { kBusy, kMismatch, kLimit, kCancelled, kUnavailable, kOther };
-constexpr const char* kReasonLabels[] = {"busy",      "mismatch",    "limit",
-                                         "cancelled", "unavailable", "other"};
+enum Reason : std::uint8_t {
+  kBusy,
+  kMismatch,
+  kLimit,
+  kCancelled,
+  kUnavailable,
+  kOverloaded,
+  kOther
+};
+constexpr const char* kReasonLabels[] = {"busy",        "mismatch",   "limit", "cancelled",
+                                         "unavailable", "overloaded", "other"};
 
 }  // namespace metric
 
@@ -60,6 +69,7 @@ metric::Reason ReasonOfRefusal(const absl::StatusOr<Reply>& answer) {
   if (absl::IsAlreadyExists(why)) return metric::kMismatch;
   if (absl::IsResourceExhausted(why)) return metric::kLimit;
   if (absl::IsCancelled(why)) return metric::kCancelled;
+  if (IsOverload(why)) return metric::kOverloaded;
   return absl::IsUnavailable(why) ? metric::kUnavailable : metric::kOther;
 }
 

@@ -56,7 +56,7 @@ class ClientMetrics : public std::enable_shared_from_this<ClientMetrics> {
     Tallies::Histogram* wait = nullptr;
     Tallies::Histogram* hold = nullptr;
     std::array<Tallies::Counter*, 4> lost = {};     // by Loss
-    std::array<Tallies::Counter*, 6> refused = {};  // by the reasons in client_metrics.cc
+    std::array<Tallies::Counter*, 7> refused = {};  // by the reasons in client_metrics.cc
   };
 
   // Call after each measurement.

@@ -9,8 +9,13 @@
 namespace tenure::client_internal {
 
 void CommandWindow::HoldBack(const CallPtr& call) {
-  (call->is_reserved_ ? reserved_ : ordinary_).push_back(call);
+  held_back_[static_cast<std::size_t>(call->rank_)].push_back(call);
   on_held_back_(*call);
+}
+
+bool CommandWindow::HoldsBack(Call::Rank through) const {
+  const auto end = held_back_.begin() + static_cast<std::ptrdiff_t>(through) + 1;
+  return std::any_of(held_back_.begin(), end, [](const auto& queue) { return !queue.empty(); });
 }
 
 CallPtr CommandWindow::PopSendable(absl::FunctionRef<bool(const Call&)> must_wait) {
@@ -19,21 +24,23 @@ CallPtr CommandWindow::PopSendable(absl::FunctionRef<bool(const Call&)> must_wai
     queue.erase(place);
     return call;
   };
-  for (std::deque<CallPtr>* queue : {&reserved_, &ordinary_}) {
-    if (!queue->empty() && !must_wait(*queue->front()) && HasRoomFor(*queue->front()))
-      return pop(*queue, queue->begin());
+  for (std::deque<CallPtr>& queue : held_back_) {
+    if (!queue.empty() && !must_wait(*queue.front()) && HasRoomFor(*queue.front()))
+      return pop(queue, queue.begin());
   }
   // If the backend has given up the oldest command, only the answer to its cancel makes room.
   const CallPtr& oldest = open_.Find(sequences_.through() + 1);
   if (oldest == nullptr || oldest->failures_ == 0) return nullptr;
-  const auto place = std::ranges::find_if(reserved_, [&oldest](const CallPtr& call) {
+  std::deque<CallPtr>& reserved = held_back_[static_cast<std::size_t>(Call::Rank::kReserved)];
+  const auto place = std::ranges::find_if(reserved, [&oldest](const CallPtr& call) {
     const auto* cancel = std::get_if<CancelWait>(&call->operation());
     return cancel != nullptr && cancel->acquire == oldest->sequence();
   });
-  return place == reserved_.end() ? nullptr : pop(reserved_, place);
+  return place == reserved.end() ? nullptr : pop(reserved, place);
 }
 
 CommandWindow::Step CommandWindow::OnAnswer(Call& call, const absl::StatusOr<Reply>& answer) {
+  Discount(call);
   if (!answer.ok()) sequences_.ResendAcks(call.command_.acknowledged);
   if (open_.Find(call.sequence()) == nullptr) return Step::kNone;
   const bool in_doubt = !answer.ok() && KindOf(answer.status()) == ErrorKind::kUncertain;
@@ -60,7 +67,18 @@ void CommandWindow::OnCancelAnswer(Call& wait, bool is_answered) {
   is_answered ? Finish(wait) : CountFailure(wait);
 }
 
-void CommandWindow::Finish(const Call& call) {
+void CommandWindow::Measure(Call& call, Instant now) {
+  limit_.OnFirstReply(call.ticket_, call.patience(),
+                      /*has_backlog=*/!held_back(Call::Rank::kNew).empty(), now);
+}
+
+void CommandWindow::OnLeaderReached(Instant now) {
+  open_.ForEach([this](const CallPtr& call) { Discount(*call); });
+  limit_.OnLeaderReached(now);
+}
+
+void CommandWindow::Finish(Call& call) {
+  Discount(call);
   sequences_.Finish(call.sequence());
   if (call.blocks_name_) order_.Finish(call, [this](const CallPtr& next) { HoldBack(next); });
   open_.Extract(call.sequence());
@@ -72,15 +90,13 @@ void CommandWindow::CountFailure(Call& wait) {
 
 void CommandWindow::ForEach(Visit visit) const {
   open_.ForEach(visit);
-  std::ranges::for_each(ordinary_, visit);
-  std::ranges::for_each(reserved_, visit);
+  for (const std::deque<CallPtr>& queue : held_back_) std::ranges::for_each(queue, visit);
   order_.ForEach(visit);
 }
 
 void CommandWindow::DropAll() {
   open_ = {};
-  ordinary_ = {};
-  reserved_ = {};
+  held_back_ = {};
   order_ = {};
 }
 

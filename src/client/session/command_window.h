@@ -3,6 +3,7 @@
 #ifndef TENURE_CLIENT_SESSION_COMMAND_WINDOW_H_
 #define TENURE_CLIENT_SESSION_COMMAND_WINDOW_H_
 
+#include <array>
 #include <cstddef>
 #include <cstdint>
 #include <deque>
@@ -14,6 +15,7 @@
 #include "absl/status/statusor.h"
 #include "base/numbered_table.h"
 #include "client/session/call.h"
+#include "client/session/concurrency_limit.h"
 #include "client/session/name_order.h"
 #include "client/session/sequences.h"
 #include "tenure/command.h"
@@ -22,7 +24,8 @@
 namespace tenure::client_internal {
 
 // A call passes three stages. It waits for earlier changes of its names. It is *held back* until
-// the window has room. Then it gets a sequence number, and is *open* until its final answer.
+// the window has room, and for a new call also the ConcurrencyLimit. Then it gets a sequence
+// number, and is *open* until its final answer.
 class CommandWindow {
  public:
   using Visit = NameOrder::Visit;
@@ -46,19 +49,22 @@ class CommandWindow {
   bool Admit(const CallPtr& call) { return order_.Admit(call); }
   // Makes later calls of its name wait for this unanswered change.
   void Block(Call& change) { order_.Block(change); }
-  // Ordinary calls leave half for reserved ones, which leave the last place to PopSendable().
+  // Other calls leave half for reserved ones, which leave the last place to PopSendable().
   bool HasRoomFor(const Call& call) const {
-    return sequences_.ahead() < (call.is_reserved_ ? size_ - 1 : size_ / 2);
+    if (call.rank_ == Call::Rank::kReserved) return sequences_.ahead() < size_ - 1;
+    return sequences_.ahead() < size_ / 2 && (call.rank_ == Call::Rank::kFetch || limit_.HasRoom());
   }
   void HoldBack(const CallPtr& call);
   // The next held-back call that has room, or null. One that `must_wait` keeps later ones back too.
   CallPtr PopSendable(absl::FunctionRef<bool(const Call&)> must_wait);
 
-  const std::deque<CallPtr>& held_back_ordinary() const { return ordinary_; }
-  bool holds_back_reserved() const { return !reserved_.empty(); }
-  bool holds_back() const { return !ordinary_.empty() || !reserved_.empty(); }
-  // Leaves out the reserved calls that are held back.
-  std::size_t unsent_count() const { return order_.size() + ordinary_.size(); }
+  const std::deque<CallPtr>& held_back(Call::Rank rank) const {
+    return held_back_[static_cast<std::size_t>(rank)];
+  }
+  // Whether a call of that rank or of an earlier one is held back.
+  bool HoldsBack(Call::Rank through = Call::Rank::kNew) const;
+  // Leaves out the held-back calls that are not new.
+  std::size_t unsent_count() const { return order_.size() + held_back(Call::Rank::kNew).size(); }
 
   // ---- numbered calls
 
@@ -73,9 +79,21 @@ class CommandWindow {
   void OnFirstReply(const Call& call) { sequences_.Finish(call.sequence()); }
   void OnCancelAnswer(Call& wait, bool is_answered);
   // The call has its final answer: finishes its sequence, frees its name, and drops it.
-  void Finish(const Call& call);
+  void Finish(Call& call);
   // Drops a call of a session that ends. False if it was not open.
   bool Drop(const Call& call) { return open_.Extract(call.sequence()) != nullptr; }
+
+  // ---- the limit on new calls
+
+  const ConcurrencyLimit& limit() const { return limit_; }
+  // Counts a call until its first reply. A session that counts no calls has no limit.
+  void Count(Call& call, Instant now) {
+    call.ticket_ = limit_.OnSent(/*is_new=*/call.rank_ == Call::Rank::kNew, now);
+  }
+  void Measure(Call& call, Instant now);  // at its first reply
+  void Discount(Call& call) { limit_.Discount(call.ticket_); }
+  void OnLeaderReached(Instant now);
+  void OnQueueFull(Instant now) { limit_.OnQueueFull(now); }
 
   // ---- acknowledgements, as in Sequences
 
@@ -95,8 +113,8 @@ class CommandWindow {
   const std::size_t size_;
   absl::AnyInvocable<void(const Call&)> on_held_back_;
   NameOrder order_;
-  std::deque<CallPtr> ordinary_;  // held back
-  std::deque<CallPtr> reserved_;  // held back, and Call::is_reserved_
+  std::array<std::deque<CallPtr>, 3> held_back_;  // by Call::Rank
+  ConcurrencyLimit limit_;
   Sequences sequences_;
   NumberedTable<CallPtr> open_;
 };

@@ -38,6 +38,15 @@ class Sink final : public EventSink {
   void OnHint(Revision token) override {
     if (const SessionPtr core = core_.lock()) core->OnHint(token);
   }
+  void OnLeaderReached() override {
+    if (const SessionPtr core = core_.lock()) core->OnLeaderReached();
+  }
+  void OnPostponed(Sequence sequence) override {
+    if (const SessionPtr core = core_.lock()) core->OnPostponed(sequence);
+  }
+  void OnQueueFull() override {
+    if (const SessionPtr core = core_.lock()) core->OnQueueFull();
+  }
 
  private:
   const std::weak_ptr<SessionCore> core_;
@@ -54,6 +63,7 @@ SessionCore::SessionCore(std::shared_ptr<Backend> backend,
                          InstanceKey key, std::size_t window)
     : backend_(std::move(backend)),
       inline_backend_(backend_->inline_backend()),
+      limits_calls_(inline_backend_ == nullptr && backend_->features().members),
       callbacks_(std::move(callbacks)),
       group_(std::move(group)),
       metrics_(std::move(metrics)),
@@ -253,7 +263,7 @@ void SessionCore::End(Cause cause, const absl::Status& reason, absl::Duration ti
     // close. The outcomes are then stored, and observers see a release instead of a lost session.
     std::vector<CallPtr> earlier;
     for (const auto& [call, caller_notified] : calls) {
-      if (!call->is_reserved_ || lost) continue;
+      if (call->rank_ != Call::Rank::kReserved || lost) continue;
       earlier.push_back(call);
       // One that still waited for its turn is sent now or never.
       ScopedLock lock(mutex_);

@@ -112,6 +112,9 @@ class SessionCore : public std::enable_shared_from_this<SessionCore> {
   void Listen(bool hints);
   void OnEvent(SessionEvent event);
   void OnHint(Revision token);
+  void OnLeaderReached();
+  void OnPostponed(Sequence sequence);
+  void OnQueueFull();
   // Runs `function` on the session's grants, under the session's mutex. Does nothing in a forked
   // child.
   void WithGrants(absl::FunctionRef<void(GrantList&)> function);
@@ -195,7 +198,7 @@ class SessionCore : public std::enable_shared_from_this<SessionCore> {
   // False if the new call would overtake a held-back one. Callers rely on the order of their calls.
   bool IsNext(const Call& call) const ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) {
     if (!holds_back_.load(std::memory_order_relaxed)) return true;
-    return call.is_reserved_ && !sends_held_back_ && !window_.holds_back_reserved();
+    return !sends_held_back_ && !window_.HoldsBack(call.rank_);
   }
   bool MaySend(const Call& call) const ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) {
     return !AwaitsErasure(call) && window_.HasRoomFor(call);
@@ -226,8 +229,20 @@ class SessionCore : public std::enable_shared_from_this<SessionCore> {
   // Removes all calls, sent ones first.
   std::vector<Ended> DrainCalls() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
 
+  // ---- overload (session_core_overload.cc)
+  // True for a held-back wait whose answer would come after its deadline.
+  bool IsTooLate(const Call& call) const ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
+  // Fails such a wait. Releases `lock`.
+  void Shed(const SessionPtr& self, const CallPtr& call, ScopedLock<AdaptiveMutex>& lock)
+      ABSL_UNLOCK_FUNCTION(mutex_) ABSL_NO_THREAD_SAFETY_ANALYSIS;
+  // What the caller gets when its time is up. `silent` is as for Call::ResultAtTimeout.
+  absl::StatusOr<Reply> ResultAtTimeout(const Call& call, bool silent);
+
   const std::shared_ptr<Backend> backend_;
   InlineBackend* const inline_backend_;  // backend_ if it has that type, otherwise null
+  // Only a cluster answers commands in the order in which they come. Other stores take turns for
+  // each name, so a late reply from them is no sign of overload.
+  const bool limits_calls_;
   const std::shared_ptr<CallbackRunner> callbacks_;
   const std::shared_ptr<SessionGroup> group_;
   const std::shared_ptr<ClientMetrics> metrics_;

@@ -15,8 +15,8 @@
 namespace tenure::client_internal {
 namespace {
 
-// At most this many ordinary calls may wait to be sent. Reserved calls, such as
-// releases and cancels, need no limit, because each belongs to an earlier grant or command.
+// At most this many new calls may wait to be sent. Other calls, such as releases and cancels, need
+// no limit, because each belongs to an earlier grant or command.
 constexpr std::size_t kHeldBackMax = 100'000;
 
 bool EndsSession(const Reply& reply) {
@@ -67,7 +67,7 @@ void SessionCore::Start(const CallPtr& call, std::stop_token cancel) {
     refused = NotDoneStatus(call->operation(), WhyOver());
   } else if (call->is_wait_ && group_->is_ending()) {
     refused = ShutDownStatus();
-  } else if (!call->is_reserved_ && window_.unsent_count() >= kHeldBackMax) {
+  } else if (call->rank_ == Call::Rank::kNew && window_.unsent_count() >= kHeldBackMax) {
     refused = absl::ResourceExhaustedError(absl::StrCat(
         kHeldBackMax,
         " calls of this session are waiting to be sent; try again when some are answered"));
@@ -159,6 +159,7 @@ void SessionCore::Send(const SessionPtr& self, const CallPtr& call,
     return RunInline(self, call, lock);
   }
   window_.Open(call);
+  if (limits_calls_) window_.Count(*call, loop().Now());
   lock.unlock();
   PassToBackend(call);
 }
@@ -170,7 +171,8 @@ void SessionCore::PassToBackend(const CallPtr& call) {
                              .insist = !call->is_try(),
                              .wanted = call,
                              .settles = call->keeps_ != Call::Keeps::kNever,
-                             .may_wait = call->may_wait_},
+                             .may_wait = call->may_wait_,
+                             .urgent = call->rank_ == Call::Rank::kFetch},
                             [weak = std::weak_ptr<Call>(call)](absl::StatusOr<Reply>&& answer) {
                               const CallPtr answered = weak.lock();
                               const SessionPtr session =
@@ -214,11 +216,11 @@ void SessionCore::SendHeldBack() {
                              ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) { return AwaitsErasure(call); };
   while (const CallPtr next = window_.PopSendable(must_wait)) {
     if (next->is_wait_ && next->caller_notified_) continue;  // its caller gave up: never send it
-    Send(self, next, lock);
+    IsTooLate(*next) ? Shed(self, next, lock) : Send(self, next, lock);
     lock.lock();
   }
   sends_held_back_ = false;
-  holds_back_.store(window_.holds_back(), std::memory_order_relaxed);
+  holds_back_.store(window_.HoldsBack(), std::memory_order_relaxed);
 }
 
 void SessionCore::OnAnswer(const SessionPtr& self, const CallPtr& call,
@@ -232,6 +234,7 @@ void SessionCore::OnAnswer(const SessionPtr& self, const CallPtr& call,
     if (open) call->End(self, answer, caller_notified);
     return;
   }
+  if (answer.ok() && call->ticket_.counts) window_.Measure(*call, loop().Now());
   using Step = CommandWindow::Step;
   const Step step = window_.OnAnswer(*call, answer);
   if (step == Step::kNone) return;
@@ -286,8 +289,7 @@ void SessionCore::StopWaiting(const CallPtr& call, bool cancelled) {
     pending_cancel->set_answer(
         absl::CancelledError("the wait for " + NameOf(call->operation()) + " was cancelled"));
   } else {
-    pending_cancel->set_answer(
-        call->ResultAtTimeout(silent, backend_->TroubleOf(call->operation())));
+    pending_cancel->set_answer(ResultAtTimeout(*call, silent));
   }
   if (awaited) PendingCancel::Limit(pending_cancel, callbacks_, PlusRoundTrips(kCancelTimeout));
   if (sent) Cancel(call, awaited ? std::move(pending_cancel) : nullptr);

@@ -55,7 +55,7 @@ void SessionCore::OnErased(const absl::Status& erased) {
     const ScopedLock lock(mutex_);
     erasing_ = false;
     recorded_ = !erased.ok();
-    for (const CallPtr& call : window_.held_back_ordinary()) {
+    for (const CallPtr& call : window_.held_back(Call::Rank::kNew)) {
       if (AwaitsErasure(*call) && call->ClaimCaller()) refused.push_back(call);
     }
   }

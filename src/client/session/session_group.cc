@@ -44,6 +44,21 @@ void SessionGroup::WarnOfMisplacedCall(const char* call, absl::string_view why) 
   log_ ? log_(record) : standard_error().Write(record);
 }
 
+void SessionGroup::WarnOfOverload(Loop& loop) const {
+  const Instant now = loop.Now();
+  {
+    const ScopedLock lock(mutex_);
+    if (!now.Reached(next_overload_warning_)) return;
+    next_overload_warning_ = now + absl::Minutes(1);
+  }
+  Warn(
+      {.level = LogLevel::kWarning,
+       .message = "calls are refused, because the cluster or this client is overloaded: send fewer "
+                  "calls, or give the members faster machines",
+       .fields = {{"event", "calls_refused"}}},
+      loop);
+}
+
 void SessionGroup::Add(const SessionPtr& session) {
   if (parent_ != nullptr) parent_->Add(session);
   const ScopedLock lock(mutex_);

@@ -50,6 +50,8 @@ class SessionGroup : public std::enable_shared_from_this<SessionGroup> {
   // Logs the refusal of a misplaced call that cannot return a status, once for each `call`, which
   // is a literal. It also writes if HasLog() is false. In a forked child, it takes no lock.
   void WarnOfMisplacedCall(const char* call, absl::string_view why) const;
+  // Logs that calls are refused for overload, at most once a minute. Call it without a mutex held.
+  void WarnOfOverload(Loop& loop) const;
   LocalWins& wins() const { return wins_; }
   Keepers& keepers() const { return keepers_; }
 
@@ -114,6 +116,7 @@ class SessionGroup : public std::enable_shared_from_this<SessionGroup> {
   mutable AnnotatedMutex mutex_;
   mutable std::weak_ptr<WaitWatch> wait_watch_ ABSL_GUARDED_BY(mutex_);
   mutable std::optional<StandardErrorLog> standard_error_ ABSL_GUARDED_BY(mutex_);
+  mutable Instant next_overload_warning_ ABSL_GUARDED_BY(mutex_);
   std::vector<Entry> entries_ ABSL_GUARDED_BY(mutex_);
   // Add() drops ended sessions when entries_ reaches this size.
   std::size_t clean_at_ ABSL_GUARDED_BY(mutex_) = 64;

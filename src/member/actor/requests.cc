@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
+#include "base/refusals.h"
 #include "machine/codec.h"
 #include "machine/quotas.h"
 #include "member/bootstrap/genesis.h"
@@ -60,7 +61,7 @@ void Requests::AdmitQueued() {
   // being decoded.
   while (queue_.size() > host_.options().commands_pending_max) {
     const auto [requester, id] = queue_.DropLast();
-    Refuse({requester, id}, Refusal::kOverloaded, "too many requests at once");
+    Refuse({requester, id}, Refusal::kOverloaded, kTooManyRequests);
   }
 }
 
@@ -240,7 +241,7 @@ void Requests::AdmitRead(RequesterRef ref, ClientRequest& request) {
   const RequestRef asked{ref, request.id};
   if (in_flight_ >=
       host_.options().commands_pending_max - host_.options().commands_pending_max / 10) {
-    return Refuse(asked, Refusal::kOverloaded, "too many commands under way");
+    return Refuse(asked, Refusal::kOverloaded, kTooManyCommands);
   }
   PendingRead read;
   read.asked = asked;
@@ -288,7 +289,7 @@ const char* Requests::NoRoom(bool reserved) const {
     return used < (reserved ? max : max - max / 10);
   };
   const MemberOptions& options = host_.options();
-  if (!room(in_flight_, options.commands_pending_max)) return "too many commands under way";
+  if (!room(in_flight_, options.commands_pending_max)) return kTooManyCommands;
   if (room(core().log_bytes(), options.log_bytes_max)) return nullptr;
   return "the log is full: it grows faster than snapshots are taken and sent";
 }

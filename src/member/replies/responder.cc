@@ -8,17 +8,13 @@
 #include <variant>
 #include <vector>
 
+#include "base/refusals.h"
 #include "base/reset_in_place.h"
 #include "machine/codec.h"
 #include "tenure/session.h"
 
 namespace tenure::member {
 namespace {
-
-// The limit for one requester's long replies and missed events in one message. Without the limit,
-// thousands of waiters for one outcome could overflow their process's stream. The client asks again
-// for the rest. Short replies are always sent.
-constexpr std::size_t kLongRepliesBytesMax = 2 << 20;
 
 // Replaces the requester's newest reply with a kUncertain refusal if it is long and would exceed
 // kLongRepliesBytesMax.

@@ -9,6 +9,7 @@
 #include <variant>
 #include <vector>
 
+#include "base/refusals.h"
 #include "machine/codec.h"
 #include "member/replies/responder.h"
 
@@ -50,7 +51,7 @@ bool Responder::ForwardToLeader(RequesterRef ref, ClientRequest& request) {
   // Reserved requests, such as releases, may exceed the limit by a tenth.
   if (requester.forwarded.size() >= pending_max_ + (request.reserved ? pending_max_ / 10 : 0)) {
     if (request.kind != RequestKind::kUnlisten)
-      Refuse({ref, request.id}, Refusal::kOverloaded, "too many commands under way");
+      Refuse({ref, request.id}, Refusal::kOverloaded, kTooManyCommands);
     return true;
   }
   requesters_.GiveOrigin(ref);

@@ -1,7 +1,8 @@
 // A histogram of latencies. Each bucket is at most a 64th as wide as the values in it.
-#ifndef TENURE_BENCH_LOAD_HISTOGRAM_H_
-#define TENURE_BENCH_LOAD_HISTOGRAM_H_
+#ifndef TENURE_CLI_BENCH_HISTOGRAM_H_
+#define TENURE_CLI_BENCH_HISTOGRAM_H_
 
+#include <algorithm>
 #include <array>
 #include <bit>
 #include <chrono>
@@ -42,9 +43,11 @@ class Histogram {
 
   uint64_t total() const { return total_; }
 
-  // The latency in microseconds below which `fraction` of all operations lie.
+  // The latency in microseconds below which `fraction` of all operations lie. Zero if there is
+  // none.
   double Quantile(double fraction) const {
-    uint64_t rank = static_cast<uint64_t>(fraction * static_cast<double>(total_));
+    uint64_t rank =
+        std::min(static_cast<uint64_t>(fraction * static_cast<double>(total_)), total_ - 1);
     for (size_t i = 0; i < counts_.size(); ++i) {
       if (rank < counts_[i]) return static_cast<double>(MiddleOf(i)) / 1000;
       rank -= counts_[i];
@@ -74,4 +77,4 @@ class Histogram {
 
 }  // namespace tenure::bench
 
-#endif  // TENURE_BENCH_LOAD_HISTOGRAM_H_
+#endif  // TENURE_CLI_BENCH_HISTOGRAM_H_

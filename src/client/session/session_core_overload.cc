@@ -1,0 +1,65 @@
+// SessionCore: refuses the calls that an overloaded cluster cannot answer in time.
+#include <algorithm>
+#include <utility>
+
+#include "base/scoped_lock.h"
+#include "client/errors/describe.h"
+#include "client/session/session_core.h"
+
+namespace tenure::client_internal {
+namespace {
+
+constexpr absl::Duration kRetryAfterMin = absl::Milliseconds(100);
+
+}  // namespace
+
+bool SessionCore::IsTooLate(const Call& call) const {
+  mutex_.RequireHeld();
+  if (!limits_calls_ || !call.is_wait_ || call.rank_ != Call::Rank::kNew) return false;
+  const Instant now = loop().Now();
+  return call.TimeLeft(now) < window_.limit().TimeNeeded(now);
+}
+
+void SessionCore::Shed(const SessionPtr& self, const CallPtr& call,
+                       ScopedLock<AdaptiveMutex>& lock) {
+  call->ClaimCaller();
+  lock.unlock();
+  // Only the Loop may ask the backend for its trouble.
+  callbacks_->RunLater([self, call] {
+    call->End(self, self->ResultAtTimeout(*call, /*silent=*/false).status(),
+              /*caller_notified=*/false);
+  });
+}
+
+absl::StatusOr<Reply> SessionCore::ResultAtTimeout(const Call& call, bool silent) {
+  const absl::Status trouble = backend_->TroubleOf(call.operation());
+  if (!call.is_wait_ || call.queued_ != nullptr || !trouble.ok())
+    return call.ResultAtTimeout(silent, trouble);
+  const Instant now = loop().Now();
+  ScopedLock lock(mutex_);
+  const ConcurrencyLimit& limit = window_.limit();
+  const bool is_overloaded = limit.IsOverloaded(call.patience() - call.TimeLeft(now), now);
+  const absl::Duration retry_after = std::max(limit.TimeNeeded(now), kRetryAfterMin);
+  lock.unlock();
+  if (!is_overloaded) return call.ResultAtTimeout(silent, trouble);
+  if (call.sequence() == 0) group_->WarnOfOverload(loop());
+  return OverloadStatus(NameOf(call.operation()), call.patience(), retry_after);
+}
+
+void SessionCore::OnLeaderReached() {
+  Locked([this]() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) { window_.OnLeaderReached(loop().Now()); });
+  SendHeldBack();
+}
+
+void SessionCore::OnPostponed(Sequence sequence) {
+  Locked([&]() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) {
+    if (const CallPtr& call = window_.Find(sequence)) window_.Discount(*call);
+  });
+  SendHeldBack();
+}
+
+void SessionCore::OnQueueFull() {
+  Locked([this]() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) { window_.OnQueueFull(loop().Now()); });
+}
+
+}  // namespace tenure::client_internal
