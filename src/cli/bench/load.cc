@@ -32,6 +32,8 @@ constexpr absl::Duration kRetention = absl::Seconds(2);
 constexpr absl::Duration kUnlockTimeout = absl::Seconds(5);
 constexpr auto kProgressEvery = std::chrono::seconds(1);
 constexpr auto kDrainLookEvery = std::chrono::milliseconds(10);
+// At high rates, waking for each call would cost more than the call.
+constexpr auto kWakeEveryMin = std::chrono::microseconds(200);
 constexpr int kCallsBetweenPausesMax = 1024;
 
 std::uint64_t RandomSeed() {
@@ -168,7 +170,7 @@ Results RunLoad(const Coordinator& coordinator, const LoadOptions& options,
         caller->Start(schedule->due());
         schedule->Advance();
       }
-      next = std::min(next, schedule->due());
+      next = std::min(next, std::max(schedule->due(), now + kWakeEveryMin));
     }
     if (!pause(std::max(std::min(next, next_progress) - Clock::now(), Clock::duration()))) break;
   }

@@ -152,6 +152,10 @@ class Call {
   Sequence sequence() const { return command_.sequence; }
   // How long the caller waits for an answer in all.
   absl::Duration patience() const { return is_try() ? kTryTimeout : timeout_; }
+  // Whether the client refuses the call under overload, once its time no longer suffices.
+  bool may_be_shed() const {
+    return is_wait_ && rank_ == Rank::kNew && timeout_ != absl::InfiniteDuration();
+  }
   // Claims the right to run the caller's callback. Returns false if that right was claimed before.
   // Requires the session's mutex.
   // Also cancels the call's timer. A call can outlive its session, but its timer must not: the
@@ -200,7 +204,7 @@ class Call {
   std::weak_ptr<SessionCore> session_;
   Instant deadline_ = Instant::InfiniteFuture();
 
-  // The session's mutex guards the next ten fields.
+  // The session's mutex guards the next eleven fields.
   bool caller_notified_;       // also true if there is no caller
   bool blocks_name_;           // later calls on its name wait for its answer
   bool in_line_ = false;       // it waits in NameOrder
@@ -211,6 +215,7 @@ class Call {
   TimerHandle timer_;                            // the timeout; ClaimCaller() cancels it
   std::weak_ptr<PendingCancel> pending_cancel_;  // set after a timeout or a cancel
   ConcurrencyLimit::Ticket ticket_;
+  std::uint32_t backlog_mark_ = 0;  // see BacklogPace
 
   // Keeps the session alive, as keeps_ says. The session's mutex guards it for as long as the call
   // keeps the session. It then belongs to the thread that has removed or claimed the call.

@@ -9,6 +9,7 @@
 namespace tenure::client_internal {
 
 void CommandWindow::HoldBack(const CallPtr& call) {
+  call->backlog_mark_ = pace_.mark();
   held_back_[static_cast<std::size_t>(call->rank_)].push_back(call);
   on_held_back_(*call);
 }
@@ -70,6 +71,29 @@ void CommandWindow::OnCancelAnswer(Call& wait, bool is_answered) {
 void CommandWindow::Measure(Call& call, Instant now) {
   limit_.OnFirstReply(call.ticket_, call.patience(),
                       /*has_backlog=*/!held_back(Call::Rank::kNew).empty(), now);
+}
+
+bool CommandWindow::MayJoinBacklog(const Call& call, Instant now) {
+  if (!call.may_be_shed()) return true;
+  const absl::Duration wait = pace_.WaitBehind(held_back(Call::Rank::kNew).size(), now);
+  if (wait == absl::ZeroDuration() || !limit_.IsOverloaded(absl::ZeroDuration(), now)) return true;
+  // The pace varies, and half the backlog keeps the cluster as busy.
+  if (call.TimeLeft(now) >= 2 * wait + limit_.TimeNeeded(now)) return true;
+  pace_.OnRefused(now);
+  return false;
+}
+
+bool CommandWindow::MayLeaveBacklog(const Call& call, Instant now) {
+  if (call.may_be_shed()) {
+    const absl::Duration left = call.TimeLeft(now);
+    pace_.OnFront(call.backlog_mark_, std::max(call.patience() - left, absl::ZeroDuration()));
+    if (left < limit_.TimeNeeded(now)) {
+      pace_.OnRefused(now);
+      return false;
+    }
+  }
+  if (call.rank_ == Call::Rank::kNew) pace_.OnSent();
+  return true;
 }
 
 void CommandWindow::OnLeaderReached(Instant now) {

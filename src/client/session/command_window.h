@@ -14,6 +14,7 @@
 #include "absl/functional/function_ref.h"
 #include "absl/status/statusor.h"
 #include "base/numbered_table.h"
+#include "client/session/backlog_pace.h"
 #include "client/session/call.h"
 #include "client/session/concurrency_limit.h"
 #include "client/session/name_order.h"
@@ -94,6 +95,10 @@ class CommandWindow {
   void Discount(Call& call) { limit_.Discount(call.ticket_); }
   void OnLeaderReached(Instant now);
   void OnQueueFull(Instant now) { limit_.OnQueueFull(now); }
+  // False if the call's time does not suffice, so that it must be refused. The *backlog* is the new
+  // calls that are held back. Ask the first before HoldBack(), and the second after PopSendable().
+  bool MayJoinBacklog(const Call& call, Instant now);
+  bool MayLeaveBacklog(const Call& call, Instant now);
 
   // ---- acknowledgements, as in Sequences
 
@@ -115,6 +120,7 @@ class CommandWindow {
   NameOrder order_;
   std::array<std::deque<CallPtr>, 3> held_back_;  // by Call::Rank
   ConcurrencyLimit limit_;
+  BacklogPace pace_;
   Sequences sequences_;
   NumberedTable<CallPtr> open_;
 };

@@ -206,6 +206,7 @@ class SessionCore : public std::enable_shared_from_this<SessionCore> {
   void WatchDeadline(Instant deadline) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   void SetTimer(const CallPtr& call) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   void SetTimers();
+  void WatchInBacklog(const CallPtr& call, Instant now) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   void WatchLoop();
   void OnLoopStopped();  // from now on, no call keeps the session alive
   static void StopWaitingIfAlive(const std::weak_ptr<Call>& weak, bool cancelled);
@@ -230,11 +231,13 @@ class SessionCore : public std::enable_shared_from_this<SessionCore> {
   std::vector<Ended> DrainCalls() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
 
   // ---- overload (session_core_overload.cc)
-  // True for a held-back wait whose answer would come after its deadline.
-  bool IsTooLate(const Call& call) const ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
-  // Fails such a wait. Releases `lock`.
-  void Shed(const SessionPtr& self, const CallPtr& call, ScopedLock<AdaptiveMutex>& lock)
+  // These two fail a wait whose answer would come too late, and release `lock`.
+  void RefuseAtStart(const SessionPtr& self, const CallPtr& call, Instant now,
+                     ScopedLock<AdaptiveMutex>& lock)
       ABSL_UNLOCK_FUNCTION(mutex_) ABSL_NO_THREAD_SAFETY_ANALYSIS;
+  void RefuseAtFront(const SessionPtr& self, const CallPtr& call, ScopedLock<AdaptiveMutex>& lock)
+      ABSL_UNLOCK_FUNCTION(mutex_) ABSL_NO_THREAD_SAFETY_ANALYSIS;
+  absl::Duration RetryAfterOverload(Instant now) const ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   // What the caller gets when its time is up. `silent` is as for Call::ResultAtTimeout.
   absl::StatusOr<Reply> ResultAtTimeout(const Call& call, bool silent);
 
@@ -270,7 +273,7 @@ class SessionCore : public std::enable_shared_from_this<SessionCore> {
   CommandWindow window_ ABSL_GUARDED_BY(mutex_);
   // Calls up to this sequence have their own timeout timers. Later calls share deadlines_timer_.
   Sequence timed_through_ ABSL_GUARDED_BY(mutex_) = 0;
-  // Of the calls above timed_through_.
+  // Of the calls above timed_through_, and of the backlog.
   Instant earliest_deadline_ ABSL_GUARDED_BY(mutex_) = Instant::InfiniteFuture();
   TimerHandle deadlines_timer_ ABSL_GUARDED_BY(mutex_);
   std::atomic<bool> holds_back_{false};  // window_ holds calls back, or they are being sent

@@ -19,6 +19,8 @@ namespace {
 // no limit, because each belongs to an earlier grant or command.
 constexpr std::size_t kHeldBackMax = 100'000;
 
+constexpr absl::Duration kBacklogScanEveryMin = absl::Milliseconds(100);
+
 bool EndsSession(const Reply& reply) {
   return reply.code == ReplyCode::kSessionEnded || reply.code == ReplyCode::kWrongKey;
 }
@@ -76,9 +78,11 @@ void SessionCore::Start(const CallPtr& call, std::stop_token cancel) {
   } else if (IsNext(*call) && MaySend(*call)) {
     WatchDeadline(call->deadline_);
     Send(self, call, lock);
+  } else if (const Instant now = loop().Now(); !window_.MayJoinBacklog(*call, now)) {
+    return RefuseAtStart(self, call, now, lock);
   } else {
     window_.HoldBack(call);
-    SetTimer(call);
+    call->rank_ == Call::Rank::kNew ? WatchInBacklog(call, now) : SetTimer(call);
   }
   lock.UnlockIfHeld();
   if (!refused.ok())
@@ -126,6 +130,16 @@ void SessionCore::SetTimers() {
   while (timed_through_ < window_.sequences().last()) {
     if (const CallPtr& call = window_.Find(++timed_through_)) SetTimer(call);
   }
+  const Instant now = loop().Now();
+  for (const CallPtr& call : window_.held_back(Call::Rank::kNew)) WatchInBacklog(call, now);
+}
+
+// Under overload, a timer for each call of the backlog would cost a quarter of the Loop's time.
+void SessionCore::WatchInBacklog(const CallPtr& call, Instant now) {
+  mutex_.RequireHeld();
+  if (call->caller_notified_) return;
+  (now + kBacklogScanEveryMin).Reached(call->deadline_) ? SetTimer(call)
+                                                        : WatchDeadline(call->deadline_);
 }
 
 void SessionCore::SetTimer(const CallPtr& call) {
@@ -216,7 +230,8 @@ void SessionCore::SendHeldBack() {
                              ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) { return AwaitsErasure(call); };
   while (const CallPtr next = window_.PopSendable(must_wait)) {
     if (next->is_wait_ && next->caller_notified_) continue;  // its caller gave up: never send it
-    IsTooLate(*next) ? Shed(self, next, lock) : Send(self, next, lock);
+    const bool is_late = limits_calls_ && !window_.MayLeaveBacklog(*next, loop().Now());
+    is_late ? RefuseAtFront(self, next, lock) : Send(self, next, lock);
     lock.lock();
   }
   sends_held_back_ = false;

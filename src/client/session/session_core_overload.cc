@@ -13,15 +13,23 @@ constexpr absl::Duration kRetryAfterMin = absl::Milliseconds(100);
 
 }  // namespace
 
-bool SessionCore::IsTooLate(const Call& call) const {
+absl::Duration SessionCore::RetryAfterOverload(Instant now) const {
   mutex_.RequireHeld();
-  if (!limits_calls_ || !call.is_wait_ || call.rank_ != Call::Rank::kNew) return false;
-  const Instant now = loop().Now();
-  return call.TimeLeft(now) < window_.limit().TimeNeeded(now);
+  return std::max(window_.limit().TimeNeeded(now), kRetryAfterMin);
 }
 
-void SessionCore::Shed(const SessionPtr& self, const CallPtr& call,
-                       ScopedLock<AdaptiveMutex>& lock) {
+void SessionCore::RefuseAtStart(const SessionPtr& self, const CallPtr& call, Instant now,
+                                ScopedLock<AdaptiveMutex>& lock) {
+  const absl::Duration retry_after = RetryAfterOverload(now);
+  lock.unlock();
+  group_->WarnOfOverload(now, loop());
+  Call::Fail(*callbacks_, call, self,
+             OverloadStatus(NameOf(call->operation()), call->patience(), retry_after),
+             /*caller_notified=*/false);
+}
+
+void SessionCore::RefuseAtFront(const SessionPtr& self, const CallPtr& call,
+                                ScopedLock<AdaptiveMutex>& lock) {
   call->ClaimCaller();
   lock.unlock();
   // Only the Loop may ask the backend for its trouble.
@@ -37,12 +45,12 @@ absl::StatusOr<Reply> SessionCore::ResultAtTimeout(const Call& call, bool silent
     return call.ResultAtTimeout(silent, trouble);
   const Instant now = loop().Now();
   ScopedLock lock(mutex_);
-  const ConcurrencyLimit& limit = window_.limit();
-  const bool is_overloaded = limit.IsOverloaded(call.patience() - call.TimeLeft(now), now);
-  const absl::Duration retry_after = std::max(limit.TimeNeeded(now), kRetryAfterMin);
+  const bool is_overloaded =
+      window_.limit().IsOverloaded(call.patience() - call.TimeLeft(now), now);
+  const absl::Duration retry_after = RetryAfterOverload(now);
   lock.unlock();
   if (!is_overloaded) return call.ResultAtTimeout(silent, trouble);
-  if (call.sequence() == 0) group_->WarnOfOverload(loop());
+  if (call.sequence() == 0) group_->WarnOfOverload(now, loop());
   return OverloadStatus(NameOf(call.operation()), call.patience(), retry_after);
 }
 

@@ -44,8 +44,7 @@ void SessionGroup::WarnOfMisplacedCall(const char* call, absl::string_view why) 
   log_ ? log_(record) : standard_error().Write(record);
 }
 
-void SessionGroup::WarnOfOverload(Loop& loop) const {
-  const Instant now = loop.Now();
+void SessionGroup::WarnOfOverload(Instant now, const Loop& loop) const {
   {
     const ScopedLock lock(mutex_);
     if (!now.Reached(next_overload_warning_)) return;

@@ -51,7 +51,7 @@ class SessionGroup : public std::enable_shared_from_this<SessionGroup> {
   // is a literal. It also writes if HasLog() is false. In a forked child, it takes no lock.
   void WarnOfMisplacedCall(const char* call, absl::string_view why) const;
   // Logs that calls are refused for overload, at most once a minute. Call it without a mutex held.
-  void WarnOfOverload(Loop& loop) const;
+  void WarnOfOverload(Instant now, const Loop& loop) const;
   LocalWins& wins() const { return wins_; }
   Keepers& keepers() const { return keepers_; }
 
