@@ -56,6 +56,10 @@ tenure_test_code(tenure_takeover_program)
 tenure_program(tenure_driven_replica SOURCES load/replica_main.cc DEPS tenure::all)
 tenure_test_code(tenure_driven_replica_program)
 
+tenure_program(tenure_offer SOURCES overload/offer_main.cc ../src/cli/bench/load.cc DEPS tenure::all)
+target_include_directories(tenure_offer_program PRIVATE ${PROJECT_SOURCE_DIR}/src)
+tenure_test_code(tenure_offer_program)
+
 tenure_program(tenure_rebalance
   SOURCES compare/rebalance_main.cc
   DEPS tenure_bench_servers tenure::all Threads::Threads)

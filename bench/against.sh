@@ -1,6 +1,6 @@
 #!/bin/bash
 # Prepares another build of Tenure for `bench/run.sh --against`, and prints the directory of its programs. That directory
-# has the other build's `tenure`, and today's programs of bench/load linked with the other build's library.
+# has the other build's `tenure`, and today's load programs linked with the other build's library.
 #
 #   bench/against.sh COMMIT      builds and installs that commit with the preset `package`, unless it has done so before
 #   bench/against.sh DIRECTORY   uses the package that is installed with this prefix
@@ -43,6 +43,8 @@ done
 "${CXX:-c++}" "$out/load_main.o" "$out/tenure_client.o" -o "$out/tenure_load" "${link_flags[@]}"
 if [ -e "$prefix/include/tenure/elector.h" ]; then  # the first releases have no Elector
   "${CXX:-c++}" -std=c++20 -O3 -DNDEBUG "${compile_flags[@]}" bench/load/replica_main.cc -o "$out/tenure_driven_replica" "${link_flags[@]}"
+  "${CXX:-c++}" -std=c++20 -O3 -DNDEBUG -Isrc "${compile_flags[@]}" bench/overload/offer_main.cc src/cli/bench/load.cc \
+    -o "$out/tenure_offer" "${link_flags[@]}"
 fi
 rm -f "$out/has_http2"
 [ ! -e "$prefix/include/tenure/network_options.h" ] || touch "$out/has_http2"  # for tenure_compare

@@ -11,6 +11,8 @@
 #   bench/run.sh --restart        kills and restarts the copy that leads an Elector, with and without a session file, and measures
 #                                 the time until another copy leads (--times=N, default 30)
 #   bench/run.sh --rebalance      measures joins and leaves of work groups (--times=N, default 10); writes no file
+#   bench/run.sh --overload       offers up to four times the capacity (--seconds=8, --rounds=3), and writes only overload.svg;
+#                                 --against=COMMIT adds that commit's members and client
 #   bench/run.sh --languages      times a lock cycle in C++20, C, C++17 and Python (--rounds=N, default 15); writes no file
 #   bench/run.sh --postgres       compares the kit for PostgreSQL with a plain table of keys, with its data in /var/tmp; writes no file
 #   bench/run.sh --keys=N         fills three members with disks with N idempotency keys, and disturbs them; writes no file
@@ -43,7 +45,7 @@ mode= quick= transport= against= compares= directory= preset=bench passed=()
 for argument in "$@"; do
   case $argument in
     --help | -h) sed -n '2,/^set /s/^# \{0,1\}//p' "$0"; exit 0 ;;
-    --peers | --tls | --instructions | --takeover | --restart | --rebalance | --languages | --postgres)
+    --peers | --tls | --instructions | --takeover | --restart | --rebalance | --overload | --languages | --postgres)
       [ -z "$mode" ] || usage "give only one of --$mode and $argument"
       mode=${argument#--} ;;
     --keys=*)
@@ -65,6 +67,7 @@ cd "$(dirname "$0")/.."
 case $mode in
   "" | peers) [ -z "$transport" ] || usage "choose the transport with --systems or --benchmark_filter" ;;
   restart | rebalance | keys | languages | postgres) [ -z "$compares" ] || usage "--$mode measures one cluster of this build" ;;
+  overload) [ -z "$transport" ] || usage "--overload uses the default transports" ;;
 esac
 [ -z "$directory" ] || [ "$mode" = keys ] || usage "--directory needs --keys"
 
@@ -116,6 +119,10 @@ case $mode in
     targets=(tenure_rebalance_program tenure_program)
     command=("$bin/tenure_rebalance" --bin="$bin" --transport="${transport:-grpc}")
     short=(--times=2) ;;
+  overload)
+    targets=(tenure_offer_program tenure_program)
+    command=(env PYTHONPATH=bench python3 -B bench/overload/run.py --bin="$bin" --svg=build/release/overload.svg)
+    short=(--seconds=0.5 --rounds=1) ;;
   postgres)
     tests/setup.sh bench
     targets=(tenure_keys_program tenure_program)
