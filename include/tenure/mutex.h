@@ -161,8 +161,9 @@ struct LockOptions {
 //                        holds it, since when, and how many wait. Or the wait would deadlock: see
 //                        LockOptions::detect_deadlock
 //   kCancelled           `cancel` was stopped, or the backend was shut down
-//   kUnavailable         No cluster answered within the wait (retry-safe)
-//   kResourceExhausted   The cluster is overloaded, or a limit or quota is reached (retry-safe)
+//   kUnavailable         No cluster answered within the wait (retry-safe). Under overload, a call
+//                        whose wait cannot suffice fails early, and has a RetryAfter
+//   kResourceExhausted   A member's queue is full, or a limit or quota is reached (retry-safe)
 //   kFailedPrecondition  The session has ended: open a new one
 //   kInvalidArgument     The name is empty, or the name or value is too long
 //   kPermissionDenied    The cluster rejects this client, or no rule allows the call

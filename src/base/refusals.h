@@ -3,6 +3,7 @@
 #define TENURE_BASE_REFUSALS_H_
 
 #include <cstddef>
+#include <string_view>
 
 namespace tenure {
 
@@ -10,6 +11,13 @@ namespace tenure {
 // clients tell the two apart by these words. All releases send them, so they must not change.
 inline constexpr char kTooManyCommands[] = "too many commands under way";
 inline constexpr char kTooManyRequests[] = "too many requests at once";
+inline constexpr char kTooManyUnanswered[] =
+    "too many requests of this connection have no answer yet";
+
+inline bool MeansFullQueue(std::string_view message) {
+  return message == kTooManyCommands || message == kTooManyRequests ||
+         message == kTooManyUnanswered;
+}
 
 // The limit for one requester's long replies and missed events in one message. Without the limit,
 // thousands of waiters for one outcome could overflow their process's stream. The client asks again

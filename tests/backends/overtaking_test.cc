@@ -1,4 +1,5 @@
-// In the replicated backend, renewals overtake queued calls. All other calls keep their order.
+// In the replicated backend, renewals and releases overtake queued calls. Other calls keep their
+// order.
 #include <gtest/gtest.h>
 
 #include <cstddef>
@@ -29,11 +30,9 @@ class CallQueueTest : public ReplicatedTest {
     backend_->Call({.sequence = sequence, .operation = std::move(operation)}, {.timeout = timeout},
                    [this](const absl::StatusOr<Reply>& answer) { last_ = answer.status(); });
   }
-  // Starts 100 calls more than may be in flight. The last is a release, which is exempt from
-  // overload limits like a renewal, but must not overtake.
+  // Starts 100 calls more than may be in flight.
   void StartMany() {
-    for (Sequence sequence = 1; sequence < kCalls; ++sequence) Start(AcquireLock{"x"}, sequence);
-    Start(ReleaseLock{"x"}, kCalls);
+    for (Sequence sequence = 1; sequence <= kCalls; ++sequence) Start(AcquireLock{"x"}, sequence);
   }
   void Renew() { Start(RenewSession{1}, /*sequence=*/0); }
   void AnswerAll() {
@@ -79,6 +78,34 @@ TEST_F(CallQueueTest, RenewalOvertakesCallsQueuedByTheInFlightLimit) {
   EXPECT_TRUE(IsRenewal(kInFlightMax));
   AnswerAll();
   ExpectTheRestInOrder();
+}
+
+TEST_F(CallQueueTest, ReleaseAndUrgentCallWaitForRoomAndThenGoFirst) {
+  StartMany();
+  Start(ReleaseLock{"y"}, kCalls + 1);
+  backend_->Call({.sequence = kCalls + 2, .operation = AwaitOperation{"s", "k"}}, {.urgent = true},
+                 [](const absl::StatusOr<Reply>&) {});
+  Settle();
+  ASSERT_EQ(link_->sent.size(), kInFlightMax);
+  AnswerAll();
+  EXPECT_EQ(Sent(0).sequence, kCalls + 1);
+  EXPECT_EQ(Sent(1).sequence, kCalls + 2);
+  EXPECT_EQ(Sent(2).sequence, kInFlightMax + 1);
+}
+
+TEST_F(CallQueueTest, FirstUncertainRefusalResendsAllCallsAndTheSecondOnlyAFew) {
+  for (Sequence sequence = 1; sequence <= 1000; ++sequence) Start(Begin{"s", "k"}, sequence);
+  Settle();
+  for (const std::size_t resent : {1000, 32}) {
+    ServerMessage refusals;
+    for (const ClientRequest& request : std::exchange(link_->sent, {}))
+      refusals.replies.push_back({.id = request.id, .refusal = Refusal::kUncertain});
+    Send(link_, std::move(refusals));
+    world_.RunFor(absl::Milliseconds(50));
+    EXPECT_EQ(link_->sent.size(), resent);
+  }
+  Close(link_, absl::UnavailableError("gone"));
+  EXPECT_EQ(AwaitConnected("b:1")->sent.size(), 1000u);
 }
 
 TEST_F(CallQueueTest, ReconnectResendsUpToInFlightLimitPlusRenewalAndKeepsOrder) {

@@ -3,7 +3,7 @@ if(NOT TARGET tenure_cli)
   return()
 endif()
 tenure_test(cli_test
-  SOURCES flags/flags_test.cc flags/help_test.cc flags/moment_test.cc flags/serve_options_test.cc
+  SOURCES bench/schedule_test.cc flags/flags_test.cc flags/help_test.cc flags/moment_test.cc flags/serve_options_test.cc
     io/log_format_test.cc output/json_test.cc output/table_test.cc supervisor/inbox_test.cc supervisor/kept_output_test.cc
     supervisor/system_calls_test.cc
   DEPS tenure_cli_flags tenure::tenure nlohmann_json::nlohmann_json CLOCK SHARDS 1)

@@ -123,6 +123,20 @@ TEST(Overload, MembersThatRefuseForAFullQueueServeAtCapacity) {
   EXPECT_TRUE(scene.HoldersKeptTheirLocks());
 }
 
+TEST(Overload, SurplusIsRefusedAtItsStartAndPatientCallsStillWait) {
+  OverloadScene scene({.command_cost = kCommandCost});
+  scene.Offer({}, 10 * kCapacity, Seconds(5));
+  Captured<Guard> hasty;
+  Captured<Guard> patient;
+  scene.clients[0].mutex("hasty").Lock({.wait = Milliseconds(500)}, hasty.Callback());
+  scene.clients[0].mutex("patient").Lock({.wait = Seconds(5)}, patient.Callback());
+  ASSERT_TRUE(hasty.ready());
+  EXPECT_EQ(CauseOf(hasty->status()), "overload");
+  scene.Offer({}, 10 * kCapacity, Seconds(2));
+  ASSERT_TRUE(patient.ready());
+  EXPECT_OK(*patient);
+}
+
 TEST(Overload, ClientLogsOnceAMinute) {
   std::vector<std::string> events;
   const auto log = [&events](const LogRecord& record) {

@@ -224,6 +224,19 @@ TEST_F(MetricsTest, OperationsAreCountedAsReplayedOrRefused) {
   EXPECT_EQ(Get("tenure_client_hold_seconds_count", {{"kind", "operation"}}), 1);
 }
 
+TEST_F(MetricsTest, ClientCountsTheCallsThatItRefusesForOverload) {
+  ASSERT_OK(client_.mutex("first").Lock());
+  int overloaded = 0;
+  for (int i = 0; i < 10'000; ++i) {  // more than two windows, with time for one
+    client_.mutex(absl::StrCat(i)).Lock({.wait = 2 * kSyncTime}, [&](const auto& guard) {
+      overloaded += RetryAfter(guard.status()) > absl::ZeroDuration();
+    });
+  }
+  Settle();
+  EXPECT_GT(overloaded, 0);
+  EXPECT_EQ(Get("tenure_client_requests_refused_total", Of("lock", "overloaded")), overloaded);
+}
+
 TEST_F(MetricsTest, ClientCountsWaitsThatEndWithoutAGrant) {
   Mutex wanted = Open(world_.AddNode("other")).mutex("a");
   const LockGuard guard = client_.mutex("a").Lock().value();

@@ -293,7 +293,7 @@ void ReplicatedEngine::OnRefusal(PendingCall& call, const ClientReply& reply) {
     case Refusal::kNotLeader:  // the link reconnects, which resends the call
       return;
     case Refusal::kOverloaded:
-      if (reply.message == kTooManyCommands || reply.message == kTooManyRequests) {
+      if (MeansFullQueue(reply.message)) {
         Report(call.session, &EventSink::OnQueueFull);
       } else {
         ReportPostponed(call);

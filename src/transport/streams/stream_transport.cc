@@ -11,6 +11,7 @@
 #include "absl/strings/str_cat.h"
 #include "base/conditions/lists.h"
 #include "base/conditions/texts.h"
+#include "base/refusals.h"
 #include "base/require.h"
 #include "tenure/wire.h"
 #include "transport/net/resolver.h"
@@ -551,9 +552,8 @@ void StreamTransport::RefuseUnknownAndExcess(Client& client, std::vector<ClientR
       return true;
     }
     if (room == 0 && request.kind != RequestKind::kUnlisten) {
-      Reply(client, {.id = request.id,
-                     .refusal = Refusal::kOverloaded,
-                     .message = "too many requests of this connection have no answer yet"});
+      Reply(client,
+            {.id = request.id, .refusal = Refusal::kOverloaded, .message = kTooManyUnanswered});
       return true;
     }
     if (request.kind != RequestKind::kUnlisten) --room;

@@ -36,6 +36,15 @@ std::string UsageError(const std::vector<std::string>& arguments) {
   return ending->text;
 }
 
+TEST(Flags, BenchRefusesARunThatWouldNotEndOrCouldTouchOthersNames) {
+  EXPECT_EQ(std::get<BenchFlags>(Parse({"bench", "keys", "--rate=010"})).load.per_second, 10u);
+  for (const char* flag : {"--duration=inf", "--duration=0", "--wait=inf", "--timeout=inf",
+                           "--rate=0", "--rate=-1", "--concurrency=0", "--names=", "semaphores"}) {
+    EXPECT_THAT(UsageError({"bench", flag}), HasSubstr("tenure bench: ")) << flag;
+  }
+  EXPECT_THAT(UsageError({"bench", "--rate=1", "--concurrency=1"}), HasSubstr("excludes"));
+}
+
 TEST(Flags, LockParsesFlagsAndPassesArgumentsAfterDoubleDashUnchanged) {
   const Invocation invocation = Parse({"lock", "a,b", "--wait=500ms", "--ttl=1m", "--value=[x]",
                                        "--", "sh", "-c", "[a,b]", "--", "--wait=1s", ""});
