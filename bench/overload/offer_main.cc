@@ -34,6 +34,5 @@ int main(int argc, char** argv) {
         std::this_thread::sleep_for(pause);
         return true;
       });
-  std::printf("%.0f\n",
-              static_cast<double>(results.succeeded()) / absl::ToDoubleSeconds(results.elapsed));
+  std::printf("%.0f\n", results.per_second);
 }

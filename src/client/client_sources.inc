@@ -21,6 +21,7 @@
 #include "errors/durations.cc"
 #include "errors/fork_check.cc"
 #include "errors/stored_failure.cc"
+#include "session/busy_locks.cc"
 #include "session/call.cc"
 #include "session/client_metrics.cc"
 #include "session/command_window.cc"

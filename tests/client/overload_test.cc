@@ -43,7 +43,7 @@ TEST_P(OverloadTest, MembersServeAtCapacityAtTwiceTheLoadAlsoUnderANewLeader) {
   OverloadScene scene({.coordinators = coordinators(), .command_cost = kCommandCost});
   const Calls calls = {.work = work()};
   auto& first_leader = scene.Leader();
-  scene.Offer(calls, 2 * kCapacity, Seconds(2));
+  scene.Offer(calls, 2 * kCapacity, Seconds(4));
   const Tally before = scene.Offer(calls, 2 * kCapacity, Seconds(4));
   EXPECT_GE(before.Per(Seconds(4)), 0.8 * kCapacity);
   EXPECT_LE(before.Per(Seconds(4)), 1.1 * kCapacity);
@@ -82,6 +82,19 @@ TEST_P(OverloadTest, BusyLockServesAtCapacity) {
   ExpectRecovery(scene, calls, capacity);
 }
 
+TEST_P(OverloadTest, BusyLockServesAlthoughItsWaitsWouldOverloadTheMembers) {
+  OverloadScene scene({.coordinators = coordinators(), .command_cost = kCommandCost / 5});
+  const absl::Duration start = scene.world.now();
+  const Tally patient = scene.Burst({.work = work(), .contended = true, .wait = Seconds(60)}, 200);
+  const double capacity = patient.Per(scene.world.now() - start);
+  const Calls calls = {.work = work(), .contended = true};
+  scene.Offer(calls, 5000, Seconds(8));
+  const Tally tally = scene.Offer(calls, 5000, Seconds(2));
+  EXPECT_GE(tally.Per(Seconds(2)), 0.8 * capacity);
+  EXPECT_THAT(tally.failed, ElementsAre(Key("ABORTED")));
+  ExpectRecovery(scene, calls, capacity);
+}
+
 std::string NameOfCase(const ::testing::TestParamInfo<OverloadTest::ParamType>& info) {
   constexpr const char* kNames[] = {"Mutex", "Semaphore", "Execute"};
   const auto [work, coordinators] = info.param;
@@ -110,6 +123,12 @@ TEST(Overload, CallsWithoutADeadlineWaitAndCostNoHolderItsLock) {
   const Calls calls = {.wait = absl::InfiniteDuration()};
   EXPECT_THAT(scene.Offer(calls, 2 * kCapacity, Seconds(20)).failed, IsEmpty());
   EXPECT_THAT(scene.Burst(calls, 0).failed, IsEmpty());
+  EXPECT_TRUE(scene.HoldersKeptTheirLocks());
+}
+
+TEST(Overload, SmallLastingExcessKeepsTheQueueShortToo) {
+  OverloadScene scene({.coordinators = 3, .command_cost = 10 * kCommandCost});
+  scene.Offer({.wait = absl::InfiniteDuration()}, 1.03 * kCapacity / 10, Seconds(400));
   EXPECT_TRUE(scene.HoldersKeptTheirLocks());
 }
 
@@ -204,6 +223,34 @@ TEST(NoOverload, BurstThatIsServedInTime) {
   }
 }
 
+TEST(NoOverload, CallsBehindABurst) {
+  OverloadScene scene({.command_cost = kCommandCost});
+  scene.Offer({}, 100, Seconds(1));
+  scene.Offer({}, 600'000, Milliseconds(1));
+  EXPECT_THAT(scene.Offer({}, 100, Seconds(3)).failed, IsEmpty());
+}
+
+TEST(NoOverload, JitterOfADistantClient) {
+  OverloadScene scene({});
+  for (const char* member : {"n0:1", "n1:1", "n2:1"}) {
+    scene.world.network().SetLinkOptions("c0", member, {Milliseconds(20), Milliseconds(200)});
+    scene.world.network().SetLinkOptions(member, "c0", {Milliseconds(20), Milliseconds(200)});
+  }
+  const Tally tally = scene.Offer({.wait = Milliseconds(500)}, 200, Seconds(20));
+  EXPECT_THAT(tally.failed, IsEmpty());
+  EXPECT_GT(tally.slowest, Milliseconds(350));
+}
+
+TEST(NoOverload, ShortStall) {
+  OverloadScene scene({});
+  auto& leader = scene.Leader();
+  const Calls calls = {.wait = Milliseconds(100)};
+  scene.Offer(calls, 1000, Seconds(1));
+  leader.Pause();
+  scene.world.After(Milliseconds(250), [&leader] { leader.Resume(); });
+  EXPECT_FALSE(scene.Offer(calls, 1000, Seconds(2)).failed.contains("overload"));
+}
+
 TEST(NoOverload, SlowDisks) {
   OverloadScene scene({});
   for (auto* host : scene.hosts) host->disk().SetLatency(Milliseconds(10), Milliseconds(200));
@@ -230,7 +277,7 @@ TEST(NoOverload, QuotaOfOtherNames) {
 // ---- Long replies
 
 TEST(LongReplays, AreResentAFewAtATimeAndLetOtherLocksPass) {
-  constexpr int kReplays = 2000;
+  constexpr int kReplays = 8000;
   OverloadScene scene({.latency = Milliseconds(5)});
   IdempotencyStore store = scene.clients[0].idempotency("s");
   ASSERT_OK(store.Begin("k", "")->attempt.Complete(std::string(60'000, 'x')));
@@ -242,7 +289,7 @@ TEST(LongReplays, AreResentAFewAtATimeAndLetOtherLocksPass) {
   }
   int locks = 0;
   for (; replayed < kReplays && locks < 1000; ++locks)
-    ASSERT_OK(scene.clients[0].mutex(absl::StrCat(locks)).Lock({.wait = Milliseconds(50)}));
+    ASSERT_OK(scene.clients[0].mutex(absl::StrCat(locks)).Lock({.wait = Milliseconds(100)}));
   EXPECT_EQ(replayed, kReplays);
   EXPECT_LT(scene.requests() - requests_before, 4u * kReplays);
 }

@@ -10,6 +10,7 @@
 #include "tests/process/cluster.h"
 #include "tests/support/matchers.h"
 #include "tests/support/status.h"
+#include "tests/support/watch.h"
 
 namespace tenure::process {
 namespace {
@@ -55,15 +56,25 @@ TEST_F(BenchCommandTest, FixedRateGoesOnWhileCallsWaitAndCountsTheirFailures) {
 }
 
 TEST_F(BenchCommandTest, KeysStayUnderTheirPrefixAndExpireWithinSeconds) {
-  ASSERT_OK(Client().SetQuota({.of_names = true, .whose = "small/", .bytes = 1}));
-  const Result refused = RunTenure({"bench", "keys", "--names=small/"}, cluster_.endpoints());
-  EXPECT_EQ(refused.status, 75);
-  EXPECT_THAT(refused.err, AllOf(IsOneLine(), HasSubstr("quota")));
+  const Process bench =
+      Tenure({"bench", "keys", "--duration=1h", "--rate=100"}, cluster_.endpoints());
+  const IdempotencyStore keys = Client().idempotency("tenure-bench/keys");
+  OperationDescription done;
+  ASSERT_TRUE(Eventually([&] {
+    const OperationList list = keys.List().value();
+    for (const OperationDescription& key : list.operations) {
+      if (key.state == OperationState::kDone) done = key;
+    }
+    return done.state == OperationState::kDone;
+  }));
+  EXPECT_LE(done.expires_in_ns, 2e9);
+}
 
-  Bench({"keys", "--rate=100", "--wait=1m"});
-  const absl::StatusOr<OperationList> list = Client().idempotency("tenure-bench/keys").List();
-  ASSERT_OK(list);
-  for (const OperationDescription& key : list->operations) EXPECT_LE(key.expires_in_ns, 2e9);
+TEST_F(BenchCommandTest, RefusedFirstCallEndsTheRun) {
+  const Result refused =
+      RunTenure({"bench", "--names=" + std::string(5000, 'x')}, cluster_.endpoints());
+  EXPECT_EQ(refused.status, 64);
+  EXPECT_THAT(refused.err, AllOf(IsOneLine(), HasSubstr("name")));
 }
 
 TEST_F(BenchCommandTest, ShowsProgressAndPrintsItsResultsAfterASignal) {

@@ -143,10 +143,13 @@ Results RunLoad(const Coordinator& coordinator, const LoadOptions& options,
   const Clock::time_point begin = Clock::now();
   const Clock::time_point end = begin + absl::ToChronoNanoseconds(options.duration);
   Clock::duration behind = {};
+  std::optional<double> per_second;  // set at `end`
   const auto results = [&] {
     Results so_far = caller->results();
     so_far.elapsed = absl::FromChrono(Clock::now() - begin);
     so_far.behind = absl::FromChrono(behind);
+    so_far.per_second = per_second.value_or(static_cast<double>(so_far.succeeded()) /
+                                            absl::ToDoubleSeconds(so_far.elapsed));
     return so_far;
   };
 
@@ -159,6 +162,7 @@ Results RunLoad(const Coordinator& coordinator, const LoadOptions& options,
 
   Clock::time_point next_progress = begin + kProgressEvery;
   for (Clock::time_point now = begin; now < end || caller->has_calls(); now = Clock::now()) {
+    if (now >= end && !per_second.has_value()) per_second = results().per_second;
     if (now >= next_progress) {
       progress(results());
       next_progress = now + kProgressEvery;

@@ -46,7 +46,8 @@ struct Results {
   std::uint64_t failed() const;
 
   absl::Duration elapsed;
-  Histogram latencies;                       // of the successes, from when each was due
+  double per_second = 0;  // the successes while calls were made; the last ones end later
+  Histogram latencies;    // of the successes, from when each was due
   std::map<std::string, Failures> failures;  // by "overloaded", "busy" or a status code
   absl::Duration behind;                     // how late the last call of a fixed rate was made
 };

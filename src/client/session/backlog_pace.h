@@ -4,7 +4,6 @@
 #ifndef TENURE_CLIENT_SESSION_BACKLOG_PACE_H_
 #define TENURE_CLIENT_SESSION_BACKLOG_PACE_H_
 
-#include <algorithm>
 #include <cstddef>
 #include <cstdint>
 
@@ -17,25 +16,25 @@ namespace tenure::client_internal {
 class BacklogPace {
  public:
   // What a call remembers when it joins the backlog.
-  std::uint32_t mark() const { return sent_; }
+  struct Mark {
+    Instant joined_at = Instant::InfiniteFuture();
+    std::uint32_t sent_before = 0;
+  };
 
-  void OnSent() { ++sent_; }
-  // The call with that mark has reached the front of the backlog after `waited`.
-  void OnFront(std::uint32_t mark, absl::Duration waited) {
-    ns_per_call_ = absl::ToInt64Nanoseconds(waited) / std::max<std::uint32_t>(sent_ - mark, 1);
+  Mark OnJoined(Instant now) const { return {now, sent_}; }
+  void OnSent(const Mark& mark, Instant now) {
+    ++sent_;
+    if (mark.joined_at == Instant::InfiniteFuture()) return;
+    ns_per_call_ = now.HolderElapsedNs(mark.joined_at) / (sent_ - mark.sent_before);
   }
-  void OnRefused(Instant now) { foresees_until_ = now + absl::Seconds(1); }
 
-  // Zero unless calls are being refused already. So a wrong forecast cannot hurt a mere burst.
-  absl::Duration WaitBehind(std::size_t calls, Instant now) const {
-    if (now.Reached(foresees_until_)) return absl::ZeroDuration();
+  absl::Duration WaitBehind(std::size_t calls) const {
     return absl::Nanoseconds(ns_per_call_) * static_cast<std::int64_t>(calls);
   }
 
  private:
   std::uint32_t sent_ = 0;  // wraps around
   std::int64_t ns_per_call_ = 0;
-  Instant foresees_until_;
 };
 
 }  // namespace tenure::client_internal

@@ -19,12 +19,12 @@ bool MayBeOvertaken(const Operation& change) {
          std::holds_alternative<CancelWait>(change) || std::holds_alternative<Proclaim>(change);
 }
 
+}  // namespace
+
 bool ReadsOutcome(const Operation& operation) {
   return std::holds_alternative<Begin>(operation) ||
          std::holds_alternative<AwaitOperation>(operation);
 }
-
-}  // namespace
 
 bool IsWait(const Operation& operation) {
   return std::visit(

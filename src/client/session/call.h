@@ -13,6 +13,7 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
+#include "client/session/backlog_pace.h"
 #include "client/session/concurrency_limit.h"
 #include "client/waiting/callback_runner.h"
 #include "client/waiting/stop_hook.h"
@@ -30,6 +31,8 @@ class SessionCore;
 // True for a "wait": an operation that the cluster may queue, such as AcquireLock or Observe.
 // Whatever a wait is granted ends with its session.
 bool IsWait(const Operation& operation);
+// True if the reply can carry the outcome of an idempotent operation, and so be long.
+bool ReadsOutcome(const Operation& operation);
 // True for a request with a lock_delay.
 bool AsksForDelay(const Operation& operation);
 
@@ -113,6 +116,7 @@ class Call {
   virtual void NotifyCaller(const SessionPtr& session, absl::StatusOr<Reply>& answer) noexcept = 0;
 
  private:
+  friend class BusyLocks;
   friend class CommandWindow;
   friend class NameOrder;
   friend class PendingCancel;
@@ -204,18 +208,21 @@ class Call {
   std::weak_ptr<SessionCore> session_;
   Instant deadline_ = Instant::InfiniteFuture();
 
-  // The session's mutex guards the next eleven fields.
+  // The session's mutex guards the next block of fields.
   bool caller_notified_;       // also true if there is no caller
   bool blocks_name_;           // later calls on its name wait for its answer
   bool in_line_ = false;       // it waits in NameOrder
   std::uint8_t failures_ = 0;  // how many of a wait and its cancel ended in doubt
+  bool gave_up_ = false;       // it timed out, was cancelled, or was shed
+  bool is_admitted_ = false;   // by BusyLocks
+  bool is_postponed_ = false;  // see EventSink::OnPostponed
   LateGrant late_grant_ = LateGrant::kUnwanted;
   std::uint32_t names_passed_ = 0;               // how many of its names NameOrder has checked
-  std::unique_ptr<const Reply> queued_;          // the reply that said the request is queued
+  std::shared_ptr<const Reply> queued_;          // the reply that said the request is queued
   TimerHandle timer_;                            // the timeout; ClaimCaller() cancels it
   std::weak_ptr<PendingCancel> pending_cancel_;  // set after a timeout or a cancel
   ConcurrencyLimit::Ticket ticket_;
-  std::uint32_t backlog_mark_ = 0;  // see BacklogPace
+  BacklogPace::Mark backlog_mark_;
 
   // Keeps the session alive, as keeps_ says. The session's mutex guards it for as long as the call
   // keeps the session. It then belongs to the thread that has removed or claimed the call.

@@ -8,23 +8,41 @@
 
 namespace tenure::client_internal {
 
+bool CommandWindow::HasRoomBesideReplays() const {
+  if (sequences_.ahead() < size_ / 2 || sequences_.ahead() >= size_ / 4 * 3) return false;
+  const CallPtr& oldest = open_.Find(sequences_.through() + 1);
+  return oldest != nullptr && oldest->is_postponed_ && ReadsOutcome(oldest->operation());
+}
+
+bool CommandWindow::IsNext(const Call& call) const {
+  using enum Call::Rank;
+  if (!held_back(kReserved).empty()) return false;
+  if (call.rank_ == kReserved) return true;
+  if (MayPassReplays(call) && passing_count_ == 0 && HasRoomBesideReplays()) return true;
+  return held_back(kFetch).empty() && (call.rank_ == kFetch || held_back(kNew).empty());
+}
+
 void CommandWindow::HoldBack(const CallPtr& call) {
-  call->backlog_mark_ = pace_.mark();
+  if (MayPassReplays(*call)) ++passing_count_;
   held_back_[static_cast<std::size_t>(call->rank_)].push_back(call);
   on_held_back_(*call);
 }
 
-bool CommandWindow::HoldsBack(Call::Rank through) const {
-  const auto end = held_back_.begin() + static_cast<std::ptrdiff_t>(through) + 1;
-  return std::any_of(held_back_.begin(), end, [](const auto& queue) { return !queue.empty(); });
+bool CommandWindow::holds_back() const {
+  return std::ranges::any_of(held_back_, [](const auto& queue) { return !queue.empty(); });
 }
 
 CallPtr CommandWindow::PopSendable(absl::FunctionRef<bool(const Call&)> must_wait) {
-  const auto pop = [](std::deque<CallPtr>& queue, const auto& place) {
+  const auto pop = [this](std::deque<CallPtr>& queue, const auto& place) {
     CallPtr call = std::move(*place);
     queue.erase(place);
+    if (MayPassReplays(*call)) --passing_count_;
     return call;
   };
+  std::deque<CallPtr>& backlog = held_back_[static_cast<std::size_t>(Call::Rank::kNew)];
+  if (passing_count_ > 0 && !MayPassReplays(*backlog.front()) && HasRoomBesideReplays())
+    std::ranges::stable_partition(backlog,
+                                  [](const CallPtr& call) { return MayPassReplays(*call); });
   for (std::deque<CallPtr>& queue : held_back_) {
     if (!queue.empty() && !must_wait(*queue.front()) && HasRoomFor(*queue.front()))
       return pop(queue, queue.begin());
@@ -73,27 +91,45 @@ void CommandWindow::Measure(Call& call, Instant now) {
                       /*has_backlog=*/!held_back(Call::Rank::kNew).empty(), now);
 }
 
-bool CommandWindow::MayJoinBacklog(const Call& call, Instant now) {
-  if (!call.may_be_shed()) return true;
-  const absl::Duration wait = pace_.WaitBehind(held_back(Call::Rank::kNew).size(), now);
-  if (wait == absl::ZeroDuration() || !limit_.IsOverloaded(absl::ZeroDuration(), now)) return true;
-  // The pace varies, and half the backlog keeps the cluster as busy.
-  if (call.TimeLeft(now) >= 2 * wait + limit_.TimeNeeded(now)) return true;
-  pace_.OnRefused(now);
+void CommandWindow::OnPostponed(Call& call) {
+  call.is_postponed_ = true;
+  Discount(call);
+}
+
+bool CommandWindow::OnGaveUp(Call& wait, bool timed_out, Instant now) {
+  wait.gave_up_ = true;
+  const bool is_queued = wait.queued_ != nullptr;
+  if (timed_out && is_queued) busy_.OnTimeout(wait, limit_.Sheds(now), now);
+  AdvanceLine(wait, now);
+  return timed_out && !is_queued && limit_.OnDeadlineMissed(wait.patience(), now);
+}
+
+bool CommandWindow::MayJoinBacklog(Call& call, bool may_refuse, Instant now) {
+  call.backlog_mark_ = pace_.OnJoined(now);
+  if (!may_refuse || !call.may_be_shed() || !limit_.Sheds(now)) return true;
+  const absl::Duration wait = pace_.WaitBehind(held_back(Call::Rank::kNew).size());
+  if (call.TimeLeft(now) >= wait + limit_.TimeNeeded()) return true;
+  Refuse(call, now);
   return false;
 }
 
-bool CommandWindow::MayLeaveBacklog(const Call& call, Instant now) {
-  if (call.may_be_shed()) {
-    const absl::Duration left = call.TimeLeft(now);
-    pace_.OnFront(call.backlog_mark_, std::max(call.patience() - left, absl::ZeroDuration()));
-    if (left < limit_.TimeNeeded(now)) {
-      pace_.OnRefused(now);
-      return false;
-    }
+bool CommandWindow::MayLeaveBacklog(Call& call, Instant now) {
+  if (call.may_be_shed() && limit_.Sheds(now) && call.TimeLeft(now) < limit_.TimeNeeded()) {
+    Refuse(call, now);
+    return false;
   }
-  if (call.rank_ == Call::Rank::kNew) pace_.OnSent();
+  if (call.rank_ == Call::Rank::kNew) pace_.OnSent(call.backlog_mark_, now);
   return true;
+}
+
+void CommandWindow::Refuse(Call& call, Instant now) {
+  call.gave_up_ = true;
+  call.ClaimCaller();
+  limit_.OnRefused(now);
+}
+
+void CommandWindow::AdvanceLine(const Call& ended, Instant now) {
+  busy_.Advance(ended, now, [this](const CallPtr& next) { HoldBack(next); });
 }
 
 void CommandWindow::OnLeaderReached(Instant now) {
@@ -115,12 +151,15 @@ void CommandWindow::CountFailure(Call& wait) {
 void CommandWindow::ForEach(Visit visit) const {
   open_.ForEach(visit);
   for (const std::deque<CallPtr>& queue : held_back_) std::ranges::for_each(queue, visit);
+  busy_.ForEach(visit);
   order_.ForEach(visit);
 }
 
 void CommandWindow::DropAll() {
   open_ = {};
   held_back_ = {};
+  passing_count_ = 0;
+  busy_ = {};
   order_ = {};
 }
 

@@ -15,6 +15,7 @@
 #include "absl/status/statusor.h"
 #include "base/numbered_table.h"
 #include "client/session/backlog_pace.h"
+#include "client/session/busy_locks.h"
 #include "client/session/call.h"
 #include "client/session/concurrency_limit.h"
 #include "client/session/name_order.h"
@@ -53,8 +54,12 @@ class CommandWindow {
   // Other calls leave half for reserved ones, which leave the last place to PopSendable().
   bool HasRoomFor(const Call& call) const {
     if (call.rank_ == Call::Rank::kReserved) return sequences_.ahead() < size_ - 1;
-    return sequences_.ahead() < size_ / 2 && (call.rank_ == Call::Rank::kFetch || limit_.HasRoom());
+    const bool fits =
+        sequences_.ahead() < size_ / 2 || (MayPassReplays(call) && HasRoomBesideReplays());
+    return fits && (call.rank_ == Call::Rank::kFetch || limit_.HasRoom());
   }
+  // False if the call would overtake a held-back one that must go first.
+  bool IsNext(const Call& call) const;
   void HoldBack(const CallPtr& call);
   // The next held-back call that has room, or null. One that `must_wait` keeps later ones back too.
   CallPtr PopSendable(absl::FunctionRef<bool(const Call&)> must_wait);
@@ -62,10 +67,11 @@ class CommandWindow {
   const std::deque<CallPtr>& held_back(Call::Rank rank) const {
     return held_back_[static_cast<std::size_t>(rank)];
   }
-  // Whether a call of that rank or of an earlier one is held back.
-  bool HoldsBack(Call::Rank through = Call::Rank::kNew) const;
+  bool holds_back() const;
   // Leaves out the held-back calls that are not new.
-  std::size_t unsent_count() const { return order_.size() + held_back(Call::Rank::kNew).size(); }
+  std::size_t unsent_count() const {
+    return order_.size() + held_back(Call::Rank::kNew).size() + busy_.parked_count();
+  }
 
   // ---- numbered calls
 
@@ -92,13 +98,22 @@ class CommandWindow {
     call.ticket_ = limit_.OnSent(/*is_new=*/call.rank_ == Call::Rank::kNew, now);
   }
   void Measure(Call& call, Instant now);  // at its first reply
-  void Discount(Call& call) { limit_.Discount(call.ticket_); }
+  void OnPostponed(Call& call);
   void OnLeaderReached(Instant now);
   void OnQueueFull(Instant now) { limit_.OnQueueFull(now); }
-  // False if the call's time does not suffice, so that it must be refused. The *backlog* is the new
-  // calls that are held back. Ask the first before HoldBack(), and the second after PopSendable().
-  bool MayJoinBacklog(const Call& call, Instant now);
-  bool MayLeaveBacklog(const Call& call, Instant now);
+  // The caller of a wait has given up. True if it has timed out unanswered, because of overload.
+  bool OnGaveUp(Call& wait, bool timed_out, Instant now);
+  // False if the call's time does not suffice, and it has claimed the caller. The *backlog* is the
+  // new calls that are held back. Ask the first before HoldBack(), and the second after
+  // PopSendable().
+  bool MayJoinBacklog(Call& call, bool may_refuse, Instant now);
+  bool MayLeaveBacklog(Call& call, Instant now);
+
+  // ---- as in BusyLocks. Admitted calls are held back
+
+  bool has_busy_locks() const { return !busy_.empty(); }
+  bool Park(const CallPtr& call, Instant now) { return busy_.Park(call, now); }
+  void AdvanceLine(const Call& ended, Instant now);
 
   // ---- acknowledgements, as in Sequences
 
@@ -114,11 +129,21 @@ class CommandWindow {
  private:
   // The backend has given up `wait` or its cancel. After both, no answer will finish the wait.
   void CountFailure(Call& wait);
+  void Refuse(Call& call, Instant now);
+  void Discount(Call& call) { limit_.Discount(call.ticket_); }
+  // Thousands of replays hold the window for seconds, while their long replies are resent. Other
+  // calls may then use its third quarter.
+  bool HasRoomBesideReplays() const;
+  static bool MayPassReplays(const Call& call) {
+    return call.rank_ == Call::Rank::kNew && !ReadsOutcome(call.operation());
+  }
 
   const std::size_t size_;
   absl::AnyInvocable<void(const Call&)> on_held_back_;
   NameOrder order_;
   std::array<std::deque<CallPtr>, 3> held_back_;  // by Call::Rank
+  std::size_t passing_count_ = 0;  // the held-back calls for which MayPassReplays() is true
+  BusyLocks busy_;
   ConcurrencyLimit limit_;
   BacklogPace pace_;
   Sequences sequences_;

@@ -32,17 +32,20 @@ class ConcurrencyLimit {
   Ticket OnSent(bool is_new, Instant now);
   // `patience`: how long the call's caller waits in all. `has_backlog`: new calls wait unsent.
   void OnFirstReply(Ticket& ticket, absl::Duration patience, bool has_backlog, Instant now);
-  // Frees the call's place without a measurement. Idempotent.
+  // Frees the call's place, and leaves its delay unmeasured. Idempotent.
   void Discount(Ticket& ticket);
   // The client has reached a leader anew. Discount() the calls in flight too.
-  void OnLeaderReached(Instant now) { leader_reached_at_ = now; }
+  void OnLeaderReached(Instant now);
   // A member has refused a call for its full queue, so the target lies beyond that queue.
   void OnQueueFull(Instant now);
 
-  // The time that a call needs if it leaves the backlog now. Zero if no reply has met a backlog.
-  absl::Duration TimeNeeded(Instant now) const;
-  // Whether load, and not an outage, explains why a call has had no reply for `waited`.
-  bool IsOverloaded(absl::Duration waited, Instant now) const;
+  // A call has timed out without any reply. True if load explains that, and not an outage or a
+  // stall. The session then *sheds*, for as long as it refuses calls.
+  bool OnDeadlineMissed(absl::Duration waited, Instant now);
+  void OnRefused(Instant now) { shed_at_ = now; }
+  bool Sheds(Instant now) const { return IsRecent(shed_at_, now) && IsRecent(heard_at_, now); }
+  // The time that a call needs if it is sent now.
+  absl::Duration TimeNeeded() const;
 
  private:
   static constexpr std::uint32_t kNoLimit = std::numeric_limits<std::uint32_t>::max();
@@ -50,7 +53,7 @@ class ConcurrencyLimit {
 
   void UpdateBase(Instant now);
   void UpdateLimit(Instant now);
-  std::int64_t AllowanceNs(Instant now) const;
+  std::int64_t AllowanceNs(double share, Instant now) const;
   bool IsRecent(Instant event, Instant now) const;
 
   std::uint32_t limit_ = kNoLimit;
@@ -63,10 +66,11 @@ class ConcurrencyLimit {
   // queue.
   std::uint32_t served_ = 0;
   std::int64_t delay_ns_ = 0;
-  Instant replied_at_ = kNever;
 
+  Instant heard_at_ = kNever;  // of the latest first reply, measured or not
+  Instant shed_at_ = kNever;
   absl::Duration patience_ = absl::InfiniteDuration();  // of the latest new call that was measured
-  Instant backlog_at_ = kNever;                         // the latest measurement with a backlog
+  Instant backlog_at_ = kNever;                         // of the latest one that met a backlog
   Instant leader_reached_at_;
   Instant queue_full_at_ = kNever;
   std::int64_t full_queueing_ns_ = 0;  // the delay above the base at that time

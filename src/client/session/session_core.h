@@ -198,7 +198,7 @@ class SessionCore : public std::enable_shared_from_this<SessionCore> {
   // False if the new call would overtake a held-back one. Callers rely on the order of their calls.
   bool IsNext(const Call& call) const ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) {
     if (!holds_back_.load(std::memory_order_relaxed)) return true;
-    return !sends_held_back_ && !window_.HoldsBack(call.rank_);
+    return !sends_held_back_ && window_.IsNext(call);
   }
   bool MaySend(const Call& call) const ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) {
     return !AwaitsErasure(call) && window_.HasRoomFor(call);
@@ -231,15 +231,21 @@ class SessionCore : public std::enable_shared_from_this<SessionCore> {
   std::vector<Ended> DrainCalls() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
 
   // ---- overload (session_core_overload.cc)
-  // These two fail a wait whose answer would come too late, and release `lock`.
-  void RefuseAtStart(const SessionPtr& self, const CallPtr& call, Instant now,
-                     ScopedLock<AdaptiveMutex>& lock)
+  // For a wait whose answer would come too late. Releases `lock`, and returns the work that fails
+  // it.
+  WorkChain::Work Shed(const SessionPtr& self, const CallPtr& call, Instant now,
+                       ScopedLock<AdaptiveMutex>& lock)
       ABSL_UNLOCK_FUNCTION(mutex_) ABSL_NO_THREAD_SAFETY_ANALYSIS;
-  void RefuseAtFront(const SessionPtr& self, const CallPtr& call, ScopedLock<AdaptiveMutex>& lock)
-      ABSL_UNLOCK_FUNCTION(mutex_) ABSL_NO_THREAD_SAFETY_ANALYSIS;
-  absl::Duration RetryAfterOverload(Instant now) const ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
-  // What the caller gets when its time is up. `silent` is as for Call::ResultAtTimeout.
-  absl::StatusOr<Reply> ResultAtTimeout(const Call& call, bool silent);
+  absl::Status OverloadStatusOf(const Call& call) const ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
+  // True if BusyLocks keeps the call.
+  bool Park(const CallPtr& call) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) {
+    if (!window_.has_busy_locks() || !window_.Park(call, loop().Now())) return false;
+    SetTimer(call);
+    return true;
+  }
+  void AdvanceLine(const Call& ended) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) {
+    if (window_.has_busy_locks()) window_.AdvanceLine(ended, loop().Now());
+  }
 
   const std::shared_ptr<Backend> backend_;
   InlineBackend* const inline_backend_;  // backend_ if it has that type, otherwise null

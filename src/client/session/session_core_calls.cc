@@ -75,11 +75,15 @@ void SessionCore::Start(const CallPtr& call, std::stop_token cancel) {
         " calls of this session are waiting to be sent; try again when some are answered"));
   } else if (!window_.Admit(call)) {
     SetTimer(call);
+  } else if (Park(call)) {
+    // Its lock's line admits it later.
   } else if (IsNext(*call) && MaySend(*call)) {
     WatchDeadline(call->deadline_);
     Send(self, call, lock);
-  } else if (const Instant now = loop().Now(); !window_.MayJoinBacklog(*call, now)) {
-    return RefuseAtStart(self, call, now, lock);
+  } else if (const Instant now = loop().Now();
+             // A callback that retries at once would keep the Loop busy with refusals.
+             !window_.MayJoinBacklog(*call, /*may_refuse=*/!loop().OnLoop(), now)) {
+    return callbacks_->Run(Shed(self, call, now, lock));
   } else {
     window_.HoldBack(call);
     call->rank_ == Call::Rank::kNew ? WatchInBacklog(call, now) : SetTimer(call);
@@ -230,12 +234,17 @@ void SessionCore::SendHeldBack() {
                              ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) { return AwaitsErasure(call); };
   while (const CallPtr next = window_.PopSendable(must_wait)) {
     if (next->is_wait_ && next->caller_notified_) continue;  // its caller gave up: never send it
-    const bool is_late = limits_calls_ && !window_.MayLeaveBacklog(*next, loop().Now());
-    is_late ? RefuseAtFront(self, next, lock) : Send(self, next, lock);
+    if (Park(next)) continue;
+    const Instant now = loop().Now();
+    if (window_.MayLeaveBacklog(*next, now)) {
+      Send(self, next, lock);
+    } else {
+      callbacks_->RunLater(Shed(self, next, now, lock));
+    }
     lock.lock();
   }
   sends_held_back_ = false;
-  holds_back_.store(window_.HoldsBack(), std::memory_order_relaxed);
+  holds_back_.store(window_.holds_back(), std::memory_order_relaxed);
 }
 
 void SessionCore::OnAnswer(const SessionPtr& self, const CallPtr& call,
@@ -249,7 +258,7 @@ void SessionCore::OnAnswer(const SessionPtr& self, const CallPtr& call,
     if (open) call->End(self, answer, caller_notified);
     return;
   }
-  if (answer.ok() && call->ticket_.counts) window_.Measure(*call, loop().Now());
+  if (answer.ok() && limits_calls_) window_.Measure(*call, loop().Now());
   using Step = CommandWindow::Step;
   const Step step = window_.OnAnswer(*call, answer);
   if (step == Step::kNone) return;
@@ -260,7 +269,7 @@ void SessionCore::OnAnswer(const SessionPtr& self, const CallPtr& call,
   }
   if (step == Step::kQueued) {
     const bool ahead = call->ObservesAhead(*answer);
-    call->queued_ = std::make_unique<const Reply>(*std::move(answer));
+    call->queued_ = std::make_shared<const Reply>(*std::move(answer));
     SetTimer(call);
     lock.unlock();
     SendHeldBack();
@@ -270,6 +279,7 @@ void SessionCore::OnAnswer(const SessionPtr& self, const CallPtr& call,
     return;
   }
   const bool caller_notified = !call->ClaimCaller();
+  AdvanceLine(*call);
   lock.unlock();
   step == Step::kInDoubt ? Cancel(call, nullptr) : SendHeldBack();
   if (!answer.ok()) answer = call->StatusAfterFailure(answer.status());
@@ -288,12 +298,15 @@ void SessionCore::StopWaiting(const CallPtr& call, bool cancelled) {
   std::shared_ptr<PendingCancel> pending_cancel;
   bool sent = false;
   bool awaited = false;
+  absl::Status overload;
   {
     const ScopedLock lock(mutex_);
     if (cancelled && call->late_grant_ == Call::LateGrant::kWanted)
       call->late_grant_ = Call::LateGrant::kUnwanted;
     if (!call->ClaimCaller()) return;
     if (std::holds_alternative<ReleaseLock>(call->operation())) window_.Block(*call);
+    if (call->is_wait_ && limits_calls_ && window_.OnGaveUp(*call, !cancelled, loop().Now()))
+      overload = OverloadStatusOf(*call);
     pending_cancel = std::make_shared<PendingCancel>(call);
     sent = call->is_wait_ && call->sequence() != 0;
     awaited = sent && !silent && call->MayBlockOthers(cancelled);
@@ -303,11 +316,16 @@ void SessionCore::StopWaiting(const CallPtr& call, bool cancelled) {
   if (cancelled) {
     pending_cancel->set_answer(
         absl::CancelledError("the wait for " + NameOf(call->operation()) + " was cancelled"));
+  } else if (const absl::Status trouble = backend_->TroubleOf(call->operation());
+             !overload.ok() && trouble.ok()) {
+    group_->WarnOfOverload(loop().Now(), loop());
+    pending_cancel->set_answer(overload);
   } else {
-    pending_cancel->set_answer(ResultAtTimeout(*call, silent));
+    pending_cancel->set_answer(call->ResultAtTimeout(silent, trouble));
   }
   if (awaited) PendingCancel::Limit(pending_cancel, callbacks_, PlusRoundTrips(kCancelTimeout));
   if (sent) Cancel(call, awaited ? std::move(pending_cancel) : nullptr);
+  SendHeldBack();  // its lock's line may have admitted another call
 }
 
 void SessionCore::EndWaits() {
@@ -416,6 +434,7 @@ void SessionCore::OnEvent(SessionEvent event) {
       // The event answers the command, even if its reply has not arrived. A call whose caller gave
       // up stays open until its CancelWait is answered.
       if (!caller_notified) window_.Finish(*call);
+      AdvanceLine(*call);
     }
   }
   if (std::holds_alternative<SessionEndedEvent>(event.body)) {

@@ -1,6 +1,5 @@
 // SessionCore: refuses the calls that an overloaded cluster cannot answer in time.
 #include <algorithm>
-#include <utility>
 
 #include "base/scoped_lock.h"
 #include "client/errors/describe.h"
@@ -10,48 +9,28 @@ namespace tenure::client_internal {
 namespace {
 
 constexpr absl::Duration kRetryAfterMin = absl::Milliseconds(100);
+constexpr absl::Duration kRetryAfterMax = absl::Seconds(1);
+
+absl::Duration RetryAfterOf(const ConcurrencyLimit& limit) {
+  return std::clamp(limit.TimeNeeded(), kRetryAfterMin, kRetryAfterMax);
+}
 
 }  // namespace
 
-absl::Duration SessionCore::RetryAfterOverload(Instant now) const {
+absl::Status SessionCore::OverloadStatusOf(const Call& call) const {
   mutex_.RequireHeld();
-  return std::max(window_.limit().TimeNeeded(now), kRetryAfterMin);
+  return OverloadStatus(NameOf(call.operation()), call.patience(), RetryAfterOf(window_.limit()));
 }
 
-void SessionCore::RefuseAtStart(const SessionPtr& self, const CallPtr& call, Instant now,
-                                ScopedLock<AdaptiveMutex>& lock) {
-  const absl::Duration retry_after = RetryAfterOverload(now);
+WorkChain::Work SessionCore::Shed(const SessionPtr& self, const CallPtr& call, Instant now,
+                                  ScopedLock<AdaptiveMutex>& lock) {
+  const absl::Duration retry_after = RetryAfterOf(window_.limit());
   lock.unlock();
   group_->WarnOfOverload(now, loop());
-  Call::Fail(*callbacks_, call, self,
-             OverloadStatus(NameOf(call->operation()), call->patience(), retry_after),
-             /*caller_notified=*/false);
-}
-
-void SessionCore::RefuseAtFront(const SessionPtr& self, const CallPtr& call,
-                                ScopedLock<AdaptiveMutex>& lock) {
-  call->ClaimCaller();
-  lock.unlock();
-  // Only the Loop may ask the backend for its trouble.
-  callbacks_->RunLater([self, call] {
-    call->End(self, self->ResultAtTimeout(*call, /*silent=*/false).status(),
+  return [self, call, retry_after] {
+    call->End(self, OverloadStatus(NameOf(call->operation()), call->patience(), retry_after),
               /*caller_notified=*/false);
-  });
-}
-
-absl::StatusOr<Reply> SessionCore::ResultAtTimeout(const Call& call, bool silent) {
-  const absl::Status trouble = backend_->TroubleOf(call.operation());
-  if (!call.is_wait_ || call.queued_ != nullptr || !trouble.ok())
-    return call.ResultAtTimeout(silent, trouble);
-  const Instant now = loop().Now();
-  ScopedLock lock(mutex_);
-  const bool is_overloaded =
-      window_.limit().IsOverloaded(call.patience() - call.TimeLeft(now), now);
-  const absl::Duration retry_after = RetryAfterOverload(now);
-  lock.unlock();
-  if (!is_overloaded) return call.ResultAtTimeout(silent, trouble);
-  if (call.sequence() == 0) group_->WarnOfOverload(now, loop());
-  return OverloadStatus(NameOf(call.operation()), call.patience(), retry_after);
+  };
 }
 
 void SessionCore::OnLeaderReached() {
@@ -61,7 +40,7 @@ void SessionCore::OnLeaderReached() {
 
 void SessionCore::OnPostponed(Sequence sequence) {
   Locked([&]() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) {
-    if (const CallPtr& call = window_.Find(sequence)) window_.Discount(*call);
+    if (const CallPtr& call = window_.Find(sequence)) window_.OnPostponed(*call);
   });
   SendHeldBack();
 }

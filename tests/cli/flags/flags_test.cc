@@ -268,10 +268,11 @@ TEST(Flags, BreakParsesLockElectionAndKey) {
 }
 
 TEST(Flags, InvalidArgumentsGiveOneLineErrorWithAdvice) {
-  EXPECT_THAT(UsageError({}),
-              HasSubstr("serve, init, lock, elect, once, work, watch, break, forget, status, "
-                        "inspect, history, member, quota, limit, backup, restore, completion, "
-                        "manual and schema"));
+  EXPECT_THAT(
+      UsageError({}),
+      HasSubstr("serve, init, lock, elect, once, work, watch, break, forget, status, "
+                "inspect, history, member, quota, limit, backup, restore, bench, completion, "
+                "manual and schema"));
   EXPECT_THAT(UsageError({"lokc", "x", "--", "true"}),
               HasSubstr("there is no subcommand 'lokc'; there are serve, init"));
   EXPECT_THAT(UsageError({"--endpoints=a:1", "status"}),
