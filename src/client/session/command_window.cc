@@ -108,7 +108,9 @@ bool CommandWindow::MayJoinBacklog(Call& call, bool may_refuse, Instant now) {
   call.backlog_mark_ = pace_.OnJoined(now);
   if (!may_refuse || !call.may_be_shed() || !limit_.Sheds(now)) return true;
   const absl::Duration wait = pace_.WaitBehind(held_back(Call::Rank::kNew).size());
-  if (call.TimeLeft(now) >= wait + limit_.TimeNeeded()) return true;
+  // The pace varies, and a call that is refused at the front has cost as much as a success.
+  const absl::Duration margin = std::min(wait / 2, absl::Milliseconds(300));
+  if (call.TimeLeft(now) >= wait + margin + limit_.TimeNeeded()) return true;
   Refuse(call, now);
   return false;
 }
