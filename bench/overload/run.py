@@ -1,4 +1,7 @@
-"""Offers three members up to four times the calls that they can serve, and draws the successes. bench/run.sh calls it."""
+"""Offers three members up to four times the calls that they can serve, and draws the successes.
+
+bench/run.sh calls it.
+"""
 import argparse
 import contextlib
 import html

@@ -227,8 +227,8 @@ TEST_F(MetricsTest, OperationsAreCountedAsReplayedOrRefused) {
 TEST_F(MetricsTest, ClientCountsTheCallsThatItRefusesForOverload) {
   ASSERT_OK(client_.mutex("first").Lock());
   int overloaded = 0;
-  for (int i = 0; i < 10'000; ++i) {  // more than two windows, with time for one
-    client_.mutex(absl::StrCat(i)).Lock({.wait = 2 * kSyncTime}, [&](const auto& guard) {
+  for (int i = 0; i < 50'000; ++i) {  // many windows, with time for a few
+    client_.mutex(absl::StrCat(i)).Lock({.wait = 10 * kSyncTime}, [&](const auto& guard) {
       overloaded += RetryAfter(guard.status()) > absl::ZeroDuration();
     });
   }
