@@ -118,6 +118,12 @@ bool tenure_error_misplaced_call(const tenure_error* error);
 // to pass such an error back.
 tenure_code tenure_error_new_misplaced_call(tenure_code code, tenure_slice message,
                                             bool ownership_lost, tenure_error** error);
+// Whether a request was refused because of how its lock is held just now, such as by the caller's
+// own share. Such a failure is never stored either.
+bool tenure_error_transient_conflict(const tenure_error* error);
+// Like tenure_error_new, but tenure_error_transient_conflict is true of the error.
+tenure_code tenure_error_new_transient_conflict(tenure_code code, tenure_slice message,
+                                                bool ownership_lost, tenure_error** error);
 void tenure_error_free(tenure_error* error);
 
 // ---- Signals
@@ -269,7 +275,7 @@ typedef struct tenure_lock_options {
   const tenure_signal* cancel;  // ends the wait with TENURE_CANCELLED
   tenure_slice value;           // text for people who inspect the lock
   // Names one user of the coordinator, such as a thread. An owner that shares a lock cannot also
-  // ask for it exclusively. So threads that use both modes need different owners.
+  // ask for it exclusively.
   tenure_slice owner;
   int64_t lock_delay_ms;  // how long the lock stays closed after this holder has lost it; 0
   // tenure_lock_start waits this long for the call's end, before it returns; 0. That costs less

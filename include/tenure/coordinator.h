@@ -79,7 +79,7 @@ struct RecoverOptions {
 // process (std::terminate), unless the call's comment says otherwise. See docs/use/callbacks.md.
 //
 // A negative `timeout` or `limit` counts as zero: the call returns without waiting for its answer.
-// A negative `wait` is refused. See docs/reference/durations.md.
+// A negative `wait` tries once. See docs/reference/durations.md.
 //
 // Reads (Status, Inspect, Describe, Get, the lists), Forget and the calls for administrators have
 // these errors, besides their own:

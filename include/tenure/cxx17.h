@@ -60,11 +60,12 @@ class [[nodiscard]] Status {
  public:
   Status() = default;
   Status(tenure_code code, std::string message, bool ownership_lost = false,
-         bool misplaced_call = false)
+         bool misplaced_call = false, bool transient_conflict = false)
       : code_(code),
         message_(std::move(message)),
         ownership_lost_(ownership_lost),
-        misplaced_call_(misplaced_call) {}
+        misplaced_call_(misplaced_call),
+        transient_conflict_(transient_conflict) {}
 
   bool ok() const { return code_ == TENURE_OK; }
   tenure_code code() const { return code_; }
@@ -73,12 +74,15 @@ class [[nodiscard]] Status {
   bool ownership_lost() const { return ownership_lost_; }
   // Whether a call was refused because of where it was made. Execute never stores that either.
   bool misplaced_call() const { return misplaced_call_; }
+  // Whether a request was refused because of how its lock is held just now. Nor is that stored.
+  bool transient_conflict() const { return transient_conflict_; }
 
  private:
   tenure_code code_ = TENURE_OK;
   std::string message_;
   bool ownership_lost_ = false;
   bool misplaced_call_ = false;
+  bool transient_conflict_ = false;
 };
 
 // A value, or an error. To use the value of an error aborts the process.
@@ -150,11 +154,13 @@ inline std::string ThreadOwner() {
 
 inline Status StatusOf(tenure_code code, const tenure_error* error) {
   return {code, Text(tenure_error_message(error)), tenure_error_ownership_lost(error),
-          tenure_error_misplaced_call(error)};
+          tenure_error_misplaced_call(error), tenure_error_transient_conflict(error)};
 }
 inline tenure_code ToC(const Status& status, tenure_error** error) {
   if (status.ok()) return TENURE_OK;
-  const auto make = status.misplaced_call() ? tenure_error_new_misplaced_call : tenure_error_new;
+  const auto make = status.misplaced_call()       ? tenure_error_new_misplaced_call
+                    : status.transient_conflict() ? tenure_error_new_transient_conflict
+                                                  : tenure_error_new;
   return make(status.code(), Slice(status.message()), status.ownership_lost(), error);
 }
 

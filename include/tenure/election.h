@@ -131,7 +131,7 @@ struct CampaignOptions {
   // What observers see of the leader, such as its address. By default up to 4 KiB.
   std::string value = {};
   // How long to stay a candidate, from the start of the call. With zero, the call wins at once or
-  // fails. A negative wait is refused. A wait needs no thread and no polling.
+  // fails. So does a negative wait. A wait needs no thread and no polling.
   absl::Duration wait = absl::InfiniteDuration();
   // From 0 to 255. The candidate with the highest priority is elected first. Among equal
   // priorities, the earliest candidate wins. A higher priority never deposes a current leader.

@@ -70,8 +70,8 @@ class Elector {
   //
   // `lead` may begin before the constructor returns. So declare an Elector after all members that
   // your functions use.
-  Elector(Coordinator coordinator, TextArg name, ElectorOptions options = {},
-          absl::AnyInvocable<void(Leadership&)> lead = nullptr);
+  [[nodiscard]] Elector(Coordinator coordinator, TextArg name, ElectorOptions options = {},
+                        absl::AnyInvocable<void(Leadership&)> lead = nullptr);
   Elector(const Elector&) = delete;
   Elector& operator=(const Elector&) = delete;
   // Calls Stop().

@@ -69,6 +69,20 @@ inline absl::Status WithMisplacedCall(absl::Status status) {
   return status;
 }
 
+// The type URL of an empty payload, which makes IsTransientConflict true.
+inline constexpr char kTransientConflictUrl[] = "tenure/transient-conflict";
+// Whether a request was refused because of how its name is held just now. For example, a semaphore
+// is in use with another total, or the caller itself shares the lock. The code is
+// kFailedPrecondition. A later request may succeed, so IsLastingFailure is false.
+inline bool IsTransientConflict(const absl::Status& status) {
+  return status.GetPayload(kTransientConflictUrl).has_value();
+}
+// `status`, marked so that IsTransientConflict returns true. An OK status stays unmarked.
+inline absl::Status WithTransientConflict(absl::Status status) {
+  status.SetPayload(kTransientConflictUrl, absl::Cord());
+  return status;
+}
+
 // Whether a plain restart can help a member that stopped with `status`. If false, the status's
 // message says what to do first.
 bool RestartHelps(const absl::Status& status);

@@ -49,14 +49,15 @@ class HandleCore;   // src/client/core/handle_core.h
 // kNotFound, kAlreadyExists, kPermissionDenied, kFailedPrecondition, kOutOfRange, kUnimplemented.
 // False for transient failures, such as kUnavailable, kAborted and kUnauthenticated.
 //
-// Also false if IsOwnershipLost(failure) or IsMisplacedCall(failure). So your operation may return
-// the status of a lost guard or of a FencingGate as it is. A status that you rebuild from that code
-// and message is stored.
+// Also false for IsOwnershipLost, IsMisplacedCall and IsTransientConflict. So your operation may
+// return the status of a lost guard or of a FencingGate as it is. A status that you rebuild from
+// that code and message is stored.
 bool IsLastingFailure(const absl::Status& failure);
 
 // Whether a call that has failed may succeed if it is repeated, with the same idempotency key. True
-// for a lost lease or token (IsOwnershipLost), and for kAborted, kCancelled, kDeadlineExceeded,
-// kResourceExhausted, kUnavailable and kUnknown. Without a key, ask KindOf whether it took effect.
+// for a lost lease or token (IsOwnershipLost), for IsTransientConflict, and for kAborted,
+// kCancelled, kDeadlineExceeded, kResourceExhausted, kUnavailable and kUnknown. Without a key, ask
+// KindOf whether it took effect.
 bool MayRetry(const absl::Status& failure);
 
 // The outcome of an operation.

@@ -13,10 +13,14 @@
 #ifndef TENURE_LOCKABLE_H_
 #define TENURE_LOCKABLE_H_
 
+#include <chrono>
+#include <cstdint>
+#include <mutex>
 #include <stdexcept>
 #include <stop_token>
 #include <string>
 #include <utility>
+#include <vector>
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
@@ -38,9 +42,11 @@ class LockError : public std::runtime_error {
 
 // A Mutex for std::unique_lock and std::scoped_lock.
 //
-// Meets the standard's Lockable requirements. An object stores the guard of one holder. So it is
-// not thread-safe, except for lost(): give each thread its own object. It cannot be copied or
-// moved, like std::mutex.
+// Meets the standard's TimedLockable requirements. Threads may share an object, as they would a
+// std::mutex. If the holder loses the lock, the next thread still waits for its unlock(). A wait in
+// a session that is lost fails, as in Mutex. The holder itself may lock again after a loss, and
+// then unlocks once. With LockOptions::reentrant, each lock() needs its own unlock(). Any thread
+// may unlock. It cannot be copied or moved.
 class StdLockable {
  public:
   // `options` apply to each lock(). All of them except `wait` also apply to try_lock().
@@ -51,42 +57,61 @@ class StdLockable {
 
   // Throws a LockError if the lock is not acquired, for any reason: see Mutex.
   void lock() {
-    if (absl::Status status = Take(options_); !status.ok()) throw LockError(std::move(status));
+    if (absl::Status status = Take(options_.wait); !status.ok()) throw LockError(std::move(status));
   }
   // Returns false if another owner holds the lock or waits for it. Throws a LockError for any other
   // failure.
-  bool try_lock() {
-    LockOptions once = options_;
-    once.wait = absl::ZeroDuration();
-    absl::Status status = Take(std::move(once));
+  bool try_lock() { return try_lock_for(std::chrono::seconds(0)); }
+  // The same with a wait. They also return false if the cluster does not answer within that wait.
+  template <typename Count, typename Period>
+  bool try_lock_for(const std::chrono::duration<Count, Period>& duration) {
+    const absl::Duration wait = DurationArg(duration);
+    absl::Status status = Take(wait);
     if (status.ok()) return true;
-    if (status.code() == absl::StatusCode::kAborted) return false;
+    if (absl::IsAborted(status) || (absl::IsUnavailable(status) && wait > absl::ZeroDuration()))
+      return false;
     throw LockError(std::move(status));
   }
+  template <typename Clock, typename Duration>
+  bool try_lock_until(const std::chrono::time_point<Clock, Duration>& deadline) {
+    // In floating point, because the difference of far time points overflows.
+    using Seconds = std::chrono::duration<long double>;
+    return try_lock_for(std::chrono::duration<double>(Seconds(deadline.time_since_epoch()) -
+                                                      Seconds(Clock::now().time_since_epoch())));
+  }
   // Releases the lock in the background. Returns at once and does not fail.
-  void unlock() noexcept { guard_ = LockGuard(); }
+  void unlock() noexcept;
 
   // As in LockGuard. While the lock is not held, they return 0, false and an empty stop token.
-  Revision token() const { return guard_.token(); }
-  bool Valid() const { return guard_.Valid(); }
-  std::stop_token lost() const { return guard_.lost(); }
+  Revision token() const { return OfGuard(&LockGuard::token); }
+  bool Valid() const { return OfGuard(&LockGuard::Valid); }
+  std::stop_token lost() const { return OfGuard(&LockGuard::lost); }
   // As in LockGuard.
-  absl::Duration remaining() const { return guard_.remaining(); }
+  absl::Duration remaining() const { return OfGuard(&LockGuard::remaining); }
   absl::Status Extend(DurationArg at_least = absl::ZeroDuration()) const {
-    return guard_.Extend(at_least);
+    return OfGuard(&LockGuard::Extend, at_least);
   }
 
  private:
-  absl::Status Take(LockOptions options) {
-    absl::StatusOr<LockGuard> guard = mutex_.Lock(std::move(options));
-    if (!guard.ok()) return guard.status();
-    guard_ = *std::move(guard);
-    return absl::OkStatus();
+  absl::Status Take(absl::Duration wait);
+  // Makes `guard` the holder's, and leaves the guard that it replaces there. If another thread is
+  // the holder, returns a token that fires at its unlock().
+  std::stop_token Enter(LockGuard& guard);
+
+  template <typename Result, typename... Arguments>
+  Result OfGuard(Result (LockGuard::*method)(Arguments...) const, Arguments... arguments) const {
+    const LockGuard none;
+    const std::lock_guard lock(state_mutex_);
+    return ((guards_.empty() ? none : guards_.back()).*method)(arguments...);
   }
 
   Mutex mutex_;
   const LockOptions options_;
-  LockGuard guard_;
+
+  mutable std::mutex state_mutex_;  // guards the fields below
+  std::vector<LockGuard> guards_;   // one for each unlock() that is due
+  std::uint64_t holder_ = 0;        // the thread that has locked
+  std::stop_source unlocked_{std::nostopstate};
 };
 
 }  // namespace tenure

@@ -17,6 +17,7 @@
 #include "absl/time/time.h"
 #include "tenure/arguments.h"
 #include "tenure/command.h"
+#include "tenure/internal/under_lock.h"
 #include "tenure/observer.h"
 #include "tenure/session.h"
 #include "tenure/types.h"
@@ -106,7 +107,7 @@ class LockGuard {
 struct LockOptions {
   // How long to wait for the lock, from the start of the call. The default is for ever, whereas
   // `tenure lock` gives up after 30 s. Zero tries once, and fails with kUnavailable if no cluster
-  // answers for 5 s. A negative wait is refused. Waiters are served first come, first served. A
+  // answers for 5 s. So does a negative wait. Waiters are served first come, first served. A
   // wait needs no thread and no polling.
   //
   // A call that fails leaves the lock's queue before it returns, so it blocks no other waiter. That
@@ -164,7 +165,8 @@ struct LockOptions {
 //   kUnavailable         No cluster answered within the wait (retry-safe). Under overload, a call
 //                        whose wait cannot suffice fails early, and has a RetryAfter
 //   kResourceExhausted   A member's queue is full, or a limit or quota is reached (retry-safe)
-//   kFailedPrecondition  The session has ended: open a new one
+//   kFailedPrecondition  The session has ended. A wait goes on in the next implicit session
+//                        instead, if none of the coordinator's sessions held anything meanwhile
 //   kInvalidArgument     The name is empty, or the name or value is too long
 //   kPermissionDenied    The cluster rejects this client, or no rule allows the call
 class Mutex {
@@ -188,6 +190,19 @@ class Mutex {
   // Like Lock with a wait of zero: fails with kAborted if the lock is not available.
   absl::StatusOr<LockGuard> TryLock();
   void TryLock(LockCallback done);
+  // Lock with this `wait`, such as 5s.
+  absl::StatusOr<LockGuard> TryLockFor(DurationArg wait) const { return Lock({.wait = wait}); }
+
+  // Acquires the lock, runs `function` on this thread, and awaits the release. `function` takes a
+  // `const LockGuard&`, or nothing. The result is its absl::Status or absl::StatusOr, its value in
+  // a StatusOr, or OK if it returns nothing. An exception releases the lock, and passes.
+  //   The errors of Lock  `function` did not run
+  //   kUnknown            It succeeded, but the lock was lost meanwhile. IsOwnershipLost is true,
+  //                       as it then is for the function's own failure
+  template <typename Function>
+  [[nodiscard]] auto WithLock(Function&& function, LockOptions options = {}) const {
+    return client_internal::RunUnderLock(Lock(std::move(options)), function);
+  }
 
   // The holder and the waiters: a linearizable read.
   absl::StatusOr<LockDescription> Inspect(DurationArg timeout = absl::Seconds(5));
@@ -217,6 +232,8 @@ class Mutex {
   }
 
  private:
+  friend class StdLockable;
+
   std::shared_ptr<client_internal::HandleCore> core_;
 };
 
@@ -225,9 +242,8 @@ class Mutex {
 //
 // Waiters of both modes are served first come, first served. So a stream of readers cannot starve a
 // writer. Errors are those of Mutex, and
-//   kFailedPrecondition  The same session and owner holds the lock shared, and asks for it
-//                        exclusively. That would deadlock, so release the share first. Threads
-//                        that contend in one session each need their own LockOptions::owner
+//   kFailedPrecondition  The caller asks for the exclusive lock, and has a share: either under the
+//                        same `owner`, or from a blocking call of the same thread. Release it first
 class SharedMutex {
  public:
   using LockCallback = Mutex::LockCallback;
@@ -249,6 +265,20 @@ class SharedMutex {
   void TryLock(LockCallback done);
   absl::StatusOr<LockGuard> TryLockShared();
   void TryLockShared(LockCallback done);
+
+  // As in Mutex.
+  absl::StatusOr<LockGuard> TryLockFor(DurationArg wait) const { return Lock({.wait = wait}); }
+  absl::StatusOr<LockGuard> TryLockSharedFor(DurationArg wait) const {
+    return LockShared({.wait = wait});
+  }
+  template <typename Function>
+  [[nodiscard]] auto WithLock(Function&& function, LockOptions options = {}) const {
+    return client_internal::RunUnderLock(Lock(std::move(options)), function);
+  }
+  template <typename Function>
+  [[nodiscard]] auto WithSharedLock(Function&& function, LockOptions options = {}) const {
+    return client_internal::RunUnderLock(LockShared(std::move(options)), function);
+  }
 
   // Turns an exclusive guard of this lock into a shared guard with the same token. No writer gets
   // the lock in between, and waiting readers are admitted. Also OK if the guard is already shared,

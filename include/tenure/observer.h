@@ -59,7 +59,7 @@ class Observer {
   //                        the Observer was destroyed, or the backend was shut down
   //   kFailedPrecondition  Another Next is pending, or the session has ended. The implicit session
   //                        reopens instead
-  //   kInvalidArgument     The name is empty or too long, or the wait is negative
+  //   kInvalidArgument     The name is empty or too long
   //   kUnavailable         No cluster answered within `wait` (retry-safe)
   //   kResourceExhausted   The cluster is overloaded, or a limit or quota is reached (retry-safe)
   absl::StatusOr<News> Next(DurationArg wait = absl::InfiniteDuration(),

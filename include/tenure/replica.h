@@ -81,6 +81,12 @@ struct Readiness {
   std::string reason;
 };
 
+class Replica;
+namespace client_internal {
+// For the C library: the replica's member does not leave when it is destroyed.
+void StopAtOnce(Replica& replica);
+}  // namespace client_internal
+
 // One copy of a service, with its coordinator and perhaps a member.
 //
 // Every replica is a client of the listed members. A replica whose name is in the list also runs
@@ -98,7 +104,8 @@ class Replica {
   explicit Replica(std::unique_ptr<Impl> impl);
   Replica(Replica&&) noexcept;
   Replica& operator=(Replica&&) noexcept;
-  // Stops the member without waiting for the others. Call Shutdown first for an orderly stop.
+  // Stops the member. A member in memory first tries to leave for up to 5 s (Member::Leave), except
+  // in a callback of its coordinator or a log sink. The coordinator stays a client with its locks.
   ~Replica();
 
   std::string name() const;
@@ -138,6 +145,8 @@ class Replica {
       DurationArg limit = absl::Seconds(20), absl::FunctionRef<void()> finish = [] {});
 
  private:
+  friend void client_internal::StopAtOnce(Replica& replica);
+
   std::unique_ptr<Impl> impl_;
 };
 

@@ -40,7 +40,7 @@ struct AcquireOptions {
 // one namespace. The total cannot change while any session holds or waits for permits.
 //
 // A guard releases all its permits at once. Errors are those of Mutex, and
-//   kFailedPrecondition  The name is in use with another total, or as a lock
+//   kFailedPrecondition  The name is in use with another total, or as a lock (IsTransientConflict)
 //   kInvalidArgument     No permits, more permits than the total, or a total above 1,000,000
 class Semaphore {
  public:
@@ -57,6 +57,14 @@ class Semaphore {
   // Like Acquire with a wait of zero: fails with kAborted if the permits are not available.
   absl::StatusOr<LockGuard> TryAcquire(std::uint64_t permits = 1);
   void TryAcquire(std::uint64_t permits, Mutex::LockCallback done);
+  // As Mutex::TryLockFor and Mutex::WithLock.
+  absl::StatusOr<LockGuard> TryAcquireFor(DurationArg wait) const {
+    return Acquire({.wait = wait});
+  }
+  template <typename Function>
+  [[nodiscard]] auto WithPermits(Function&& function, AcquireOptions options = {}) const {
+    return client_internal::RunUnderLock(Acquire(std::move(options)), function);
+  }
 
   // The holders and the waiters: a linearizable read.
   absl::StatusOr<LockDescription> Inspect(DurationArg timeout = absl::Seconds(5));

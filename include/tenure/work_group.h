@@ -216,7 +216,7 @@ class GroupObserver {
 class WorkGroup {
  public:
   WorkGroup() = default;  // creates an empty handle, whose calls fail with kFailedPrecondition
-  WorkGroup(Coordinator coordinator, TextArg name)
+  [[nodiscard]] WorkGroup(Coordinator coordinator, TextArg name)
       : coordinator_(std::move(coordinator)), name_(name) {}
 
   const std::string& name() const { return name_; }

@@ -19,6 +19,10 @@ inline bool MeansFullQueue(std::string_view message) {
          message == kTooManyUnanswered;
 }
 
+// Begins the message of a ReplyCode::kConflict that ends with the session's shares of that lock.
+// All releases send it, so it must not change.
+inline constexpr char kSessionSharesLock[] = "this session shares the lock '";
+
 // The limit for one requester's long replies and missed events in one message. Without the limit,
 // thousands of waiters for one outcome could overflow their process's stream. The client asks again
 // for the rest. Short replies are always sent.

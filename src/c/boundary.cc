@@ -132,6 +132,12 @@ tenure_code tenure_error_new_misplaced_call(tenure_code code, tenure_slice messa
     return tenure::WithMisplacedCall(c::UsersError(code, message, ownership_lost));
   });
 }
+tenure_code tenure_error_new_transient_conflict(tenure_code code, tenure_slice message,
+                                                bool ownership_lost, tenure_error** error) {
+  return c::Run(error, [&] {
+    return tenure::WithTransientConflict(c::UsersError(code, message, ownership_lost));
+  });
+}
 tenure_code tenure_error_code(const tenure_error* error) {
   return error == nullptr ? TENURE_OK : static_cast<tenure_code>(error->status.code());
 }
@@ -143,5 +149,8 @@ bool tenure_error_ownership_lost(const tenure_error* error) {
 }
 bool tenure_error_misplaced_call(const tenure_error* error) {
   return error != nullptr && tenure::IsMisplacedCall(error->status);
+}
+bool tenure_error_transient_conflict(const tenure_error* error) {
+  return error != nullptr && tenure::IsTransientConflict(error->status);
 }
 void tenure_error_free(tenure_error* error) { delete error; }

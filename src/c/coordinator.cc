@@ -74,6 +74,7 @@ absl::Status Start(const tenure_replica_options& given, tenure_coordinator& made
   }
   absl::StatusOr<Replica> replica = StartReplica(std::move(options));
   if (!replica.ok()) return replica.status();
+  client_internal::StopAtOnce(*replica);  // a binding's finalizer must not block
   made.coordinator = replica->coordinator();
   made.replica = *std::move(replica);
   return absl::OkStatus();

@@ -21,6 +21,7 @@
 #include "client/session/grant.h"
 #include "tenure/errors.h"
 #include "tenure/internal/stored_failure.h"
+#include "tenure/mutex.h"
 
 namespace tenure {
 
@@ -107,8 +108,8 @@ const client_internal::SessionGroup* GroupOf(const client_internal::AttemptCore*
 }  // namespace
 
 bool IsLastingFailure(const absl::Status& failure) {
-  if (IsOwnershipLost(failure)) return false;
-  if (IsMisplacedCall(failure)) return false;
+  if (IsOwnershipLost(failure) || IsMisplacedCall(failure) || IsTransientConflict(failure))
+    return false;
   switch (failure.code()) {
     case absl::StatusCode::kInvalidArgument:
     case absl::StatusCode::kNotFound:
@@ -324,7 +325,85 @@ using BegunDone = absl::AnyInvocable<void(absl::StatusOr<Begun>) &&>;
 // Converts the answer to a Begin or an AwaitOperation into a Begun, and passes that to `done`.
 struct DeliverBegun {
   BegunDone done;
-  std::stop_token cancel;
+  client_internal::WaitOrigin origin;
+
+  bool AsksAgain(const client_internal::SessionPtr& session, const client_internal::Call& call,
+                 const absl::Status& why) {
+    const auto* const begin = std::get_if<Begin>(&call.operation());
+    if (session == nullptr || begin == nullptr ||
+        !origin.MetOthersShare(*session, begin->lock, why)) {
+      return client_internal::WaitOrigin::AskAgain(*this, session, call, why);
+    }
+    WaitForShares(session, call);
+    return true;
+  }
+
+  // A Begin has no owner, so the cluster refuses it while its session shares the lock. A plain
+  // request for the lock waits in its place, and holds the lock until the next Begin has queued.
+  void WaitForShares(const client_internal::SessionPtr& session,
+                     const client_internal::Call& call) {
+    const Instant now = session->loop().Now();
+    const absl::Duration left = call.is_try() ? absl::ZeroDuration() : call.TimeLeft(now);
+    const client_internal::WaitOrigin from = origin;
+    auto on_turn = [self = std::move(*this), begin = std::get<Begin>(call.operation()),
+                    wait = call.timeout(), now, left, &loop = session->loop(),
+                    weak = std::weak_ptr(session)](absl::StatusOr<LockGuard> turn) mutable {
+      const client_internal::SessionPtr own = weak.lock();
+      const bool is_try = wait == absl::ZeroDuration();
+      if (absl::IsAborted(turn.status())) {
+        if (is_try || own == nullptr) return std::move(self.done)(Begun());
+        return self.LookForOutcome(own, begin, client_internal::kCancelTimeout, Begun());
+      }
+      if (!turn.ok()) return std::move(self.done)(turn.status());
+      const absl::Duration spent = absl::Nanoseconds(loop.Now().HolderElapsedNs(now));
+      if (is_try) *turn = LockGuard();
+      const client_internal::WaitOrigin again_from = self.origin;
+      const auto again = client_internal::NewWait(std::move(begin), wait, std::move(self));
+      again->set_time_left(left - spent);
+      again_from.Start(again, own);
+    };
+    from.Start(client_internal::NewWait(
+                   AcquireLock{.name = std::get<Begin>(call.operation()).lock}, left,
+                   client_internal::DeliverGrant<LockGuard>{std::move(on_turn), from}),
+               session);
+  }
+
+  // A Begin that waits for its lock hears nothing of its key's outcome. The look ends when the
+  // answer to the cancel would have.
+  bool LooksOnceMore(const client_internal::Call& call, Begun& in_progress) {
+    const auto* const begin = std::get_if<Begin>(&call.operation());
+    const client_internal::SessionPtr session = call.session();
+    if (begin == nullptr || begin->lock.empty() || call.is_try() || call.sequence() == 0 ||
+        session == nullptr) {
+      return false;
+    }
+    const absl::Duration left =
+        client_internal::kCancelTimeout + call.TimeLeft(session->loop().Now());
+    if (left <= absl::ZeroDuration()) return false;
+    LookForOutcome(session, *begin, left, std::move(in_progress));
+    return true;
+  }
+
+  void LookForOutcome(const client_internal::SessionPtr& session, const Begin& begin,
+                      absl::Duration timeout, Begun in_progress) {
+    client_internal::Read<OperationDescription>(
+        HandleCore("", session), GetOperation{begin.scope, begin.key}, timeout,
+        [done = std::move(done), begun = std::move(in_progress),
+         fingerprint = begin.fingerprint](const absl::StatusOr<OperationDescription>& key) mutable {
+          if (key.ok() &&
+              (key->state == OperationState::kDone || key->state == OperationState::kFailed)) {
+            if (key->fingerprint != fingerprint) {
+              return std::move(done)(absl::AlreadyExistsError(
+                  absl::StrCat("the key '", key->key, "' was begun with another fingerprint")));
+            }
+            begun = {};
+            begun.state = Begun::State::kDone;
+            begun.outcome.result = OutcomeOf(*key);
+            begun.outcome.expires_in = absl::Nanoseconds(key->expires_in_ns);
+          }
+          std::move(done)(std::move(begun));
+        });
+  }
 
   void operator()(const client_internal::SessionPtr& session, const client_internal::Call& call,
                   absl::StatusOr<Reply>& answer) {
@@ -342,12 +421,14 @@ struct DeliverBegun {
       if (outcome->failed) begun.outcome.result = DecodeFailure(*begun.outcome.result);
     } else if (auto* progress = std::get_if<AttemptInProgress>(&answer->result)) {
       begun.progress = std::move(*progress);
+      if (LooksOnceMore(call, begun)) return;
     } else if (answer->code == ReplyCode::kOk &&
                std::holds_alternative<std::monostate>(answer->result)) {
       // An OperationEndedEvent does not carry the outcome, so repeat the command to fetch it. If
       // the key was forgotten meanwhile, a repeated Begin starts a new attempt.
-      const client_internal::CallPtr again = client_internal::NewWait(
-          Operation(call.operation()), call.timeout(), DeliverBegun{std::move(done), cancel});
+      const std::stop_token cancel = origin.cancel();
+      const client_internal::CallPtr again =
+          client_internal::NewWait(Operation(call.operation()), call.timeout(), std::move(*this));
       if (session->metrics() != nullptr) again->Measure(session->metrics());
       again->MarkAsFetch();
       again->set_time_left(call.TimeLeft(session->loop().Now()));
@@ -361,8 +442,9 @@ struct DeliverBegun {
 
 void Ask(const std::shared_ptr<HandleCore>& core, Operation asked, absl::Duration wait,
          std::stop_token cancel, BegunDone done) {
-  const client_internal::CallPtr call =
-      client_internal::NewWait(std::move(asked), wait, DeliverBegun{std::move(done), cancel});
+  const client_internal::CallPtr call = client_internal::NewWait(
+      std::move(asked), wait,
+      DeliverBegun{std::move(done), HandleCore::Of(core)->NewOrigin(cancel)});
   HandleCore::Of(core)->Start(call, std::move(cancel));
 }
 
@@ -476,7 +558,8 @@ const std::string& IdempotencyStore::scope() const { return HandleCore::Of(core_
 absl::StatusOr<Begun> IdempotencyStore::Begin(TextArg key, TextArg fingerprint,
                                               BeginOptions options) {
   return client_internal::Await<Begun>(
-      core_, [&](auto done) { Begin(key, fingerprint, std::move(options), std::move(done)); });
+      core_, client_internal::BlockingCaller::Around(
+                 [&](auto done) { Begin(key, fingerprint, std::move(options), std::move(done)); }));
 }
 void IdempotencyStore::Begin(TextArg key, TextArg fingerprint, BeginOptions options,
                              BegunDone done) {

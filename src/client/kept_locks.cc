@@ -4,9 +4,11 @@
 #include <string>
 #include <utility>
 
+#include "client/core/handle_core.h"
 #include "client/core/idle_lock_cache.h"
 #include "client/errors/fork_check.h"
 #include "client/waiting/blocking.h"
+#include "client/waiting/blocking_caller.h"
 #include "client/waiting/user_code.h"
 
 namespace tenure {
@@ -39,6 +41,9 @@ class KeptLocks::Core : public std::enable_shared_from_this<Core> {
   // Null in a forked child.
   IdleLockCache* cache() const { return group_->InForkedChild() ? nullptr : cache_.get(); }
   Loop& loop() const { return backend_->loop(); }
+  void WarnOfBlockingInCallback() const {
+    client_internal::WarnOfBlockingInCallback(*backend_, *group_);
+  }
 
   // Simulated time passes only while all threads wait, so a loop of reuses would stop it.
   absl::Status LetSimulatedTimePass() {
@@ -80,9 +85,7 @@ class KeptLocks::Core : public std::enable_shared_from_this<Core> {
 
  private:
   // Mutex::Lock fails with such options, and sends nothing.
-  static bool IsRefused(const LockOptions& options) {
-    return options.wait < absl::ZeroDuration() || options.cancel.stop_requested();
-  }
+  static bool IsRefused(const LockOptions& options) { return options.cancel.stop_requested(); }
   bool IsKeepable(const LockOptions& options) const {
     return options_.keep > absl::ZeroDuration() && options.value.empty() && options.owner.empty() &&
            options.lock_delay == absl::ZeroDuration() && !options.reentrant &&
@@ -108,13 +111,15 @@ absl::StatusOr<LockGuard> KeptLocks::Lock(TextArg name, LockOptions options) con
   // Also for a kept lock, so that a call in a callback does not fail only now and then.
   if (absl::Status refusal = client_internal::MayBlock(core_->loop()); !refusal.ok())
     return refusal;
+  if (client_internal::InlineBackend::IsInCallback()) core_->WarnOfBlockingInCallback();
   if (!HasThread(core_->loop())) {
     if (absl::Status killed = core_->LetSimulatedTimePass(); !killed.ok()) return killed;
   }
   if (LockGuard kept = core_->Reuse(name, options); kept.token() != 0) return kept;
-  return client_internal::Block<absl::StatusOr<LockGuard>>(core_->loop(), [&](auto done) {
-    core_->Ask(std::string(name), std::move(options), std::move(done));
-  });
+  return client_internal::Block<absl::StatusOr<LockGuard>>(
+      core_->loop(), client_internal::BlockingCaller::Around([&](auto done) {
+        core_->Ask(std::string(name), std::move(options), std::move(done));
+      }));
 }
 
 void KeptLocks::Lock(TextArg name, LockOptions options, Mutex::LockCallback done) const {

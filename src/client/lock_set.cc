@@ -148,9 +148,10 @@ void Ask(const client_internal::HandleCore& handle, std::vector<LockInSet> locks
 
 absl::StatusOr<LockSetGuard> Ask(const client_internal::HandleCore& handle,
                                  std::vector<LockInSet> locks, AcquireAllOptions options) {
-  return client_internal::Await<LockSetGuard>(handle, [&](auto done) {
-    Ask(handle, std::move(locks), std::move(options), std::move(done));
-  });
+  return client_internal::Await<LockSetGuard>(
+      handle, client_internal::BlockingCaller::Around([&](auto done) {
+        Ask(handle, std::move(locks), std::move(options), std::move(done));
+      }));
 }
 
 }  // namespace

@@ -14,6 +14,7 @@
 
 namespace tenure {
 
+using client_internal::BlockingCaller;
 using client_internal::HandleCore;
 using client_internal::RunCallback;
 
@@ -92,13 +93,23 @@ void LockGuard::Unlock(DurationArg timeout, absl::AnyInvocable<void(absl::Status
   grant_->Release(timeout, std::move(done));
 }
 
+// An unanswered release changes nothing for the function, which has ended under a valid guard.
+absl::Status client_internal::UnlockAfterFunction(LockGuard& guard) {
+  const std::string name = guard.name();
+  absl::Status lost = guard.status();
+  if (lost.ok()) lost = guard.Unlock();
+  if (!IsOwnershipLost(lost)) return absl::OkStatus();
+  return WithOwnershipLost(absl::UnknownError(
+      absl::StrCat("the function has run, but ", name, " was lost meanwhile: ", lost.message())));
+}
+
 // ---- Mutex
 
 const std::string& Mutex::name() const { return HandleCore::Of(core_)->name(); }
 
 Guard Mutex::Lock(LockOptions options) {
   return client_internal::Await<LockGuard>(
-      core_, [&](auto done) { Lock(std::move(options), std::move(done)); });
+      core_, BlockingCaller::Around([&](auto done) { Lock(std::move(options), std::move(done)); }));
 }
 void Mutex::Lock(LockOptions options, LockCallback done) {
   Acquire(core_, LockMode::kExclusive, std::move(options), std::move(done));
@@ -130,8 +141,9 @@ void SharedMutex::Lock(LockOptions options, LockCallback done) {
 }
 
 Guard SharedMutex::LockShared(LockOptions options) {
-  return client_internal::Await<LockGuard>(
-      core_, [&](auto done) { LockShared(std::move(options), std::move(done)); });
+  return client_internal::Await<LockGuard>(core_, BlockingCaller::Around([&](auto done) {
+                                             LockShared(std::move(options), std::move(done));
+                                           }));
 }
 void SharedMutex::LockShared(LockOptions options, LockCallback done) {
   Acquire(core_, LockMode::kShared, std::move(options), std::move(done));

@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <cstdlib>
+#include <set>
 #include <utility>
 #include <vector>
 
@@ -11,6 +12,7 @@
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_replace.h"
+#include "absl/strings/str_split.h"
 #include "absl/strings/strip.h"
 #include "base/text.h"
 #include "config/edit_distance.h"
@@ -30,11 +32,18 @@ std::string StemOf(absl::string_view name) {
   return std::string(stem == "cacert" ? "ca" : stem);
 }
 
+// Whether `given` has several words of `setting` in any order, and lacks one at most.
+bool HasWordsOf(absl::string_view given, absl::string_view setting) {
+  const std::multiset<absl::string_view> own = absl::StrSplit(given, '-');
+  const std::multiset<absl::string_view> wanted = absl::StrSplit(setting, '-');
+  return own.size() >= 2 && own.size() + 1 >= wanted.size() && std::ranges::includes(wanted, own);
+}
+
 // Both are names as in a file, such as "data-dir" and "data".
 bool NearlyNames(absl::string_view given, absl::string_view setting) {
   constexpr std::size_t kComparedBytesMax = 64;
   if (given.size() > kComparedBytesMax) return false;
-  return StemOf(given) == StemOf(setting) ||
+  return StemOf(given) == StemOf(setting) || HasWordsOf(given, setting) ||
          EditDistance(given, setting) <= (setting.size() < 4   ? 0
                                           : setting.size() < 7 ? 1
                                                                : 2);
@@ -85,6 +94,19 @@ std::vector<std::string> WarningsOfVariables(std::vector<std::string> more) {
     warnings.push_back(absl::StrCat("ignores the variable ", Shown(variable), ": did you mean ",
                                     VariableOf(std::ranges::min(near, {}, distance)), "?"));
   }
+  return warnings;
+}
+
+std::vector<std::string> WarningsOfReplicaVariables(absl::string_view cluster) {
+  std::vector<std::string> warnings = WarningsOfVariables();
+  const auto warn_of = [&warnings](const char* variable, const char* why) {
+    const char* const value = std::getenv(variable);
+    if (value != nullptr && *value != '\0')
+      warnings.push_back(absl::StrCat("ignores the variable ", variable, ": ", why));
+  };
+  if (cluster == "memory:") warn_of("TENURE_DATA", "memory: stores nothing. List a member instead");
+  warn_of("TENURE_HTTP", "only `tenure serve` has the HTTP server");
+  warn_of("TENURE_AUDIT_LOG", "only `tenure serve` writes that file. Set MemberOptions::audit");
   return warnings;
 }
 

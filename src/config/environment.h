@@ -26,6 +26,8 @@ Values EnvironmentValues(absl::Span<const Setting> settings);
 // A warning for each variable that is ignored, but is nearly that of a setting. `more`: the names
 // of the caller's settings besides those of a replica.
 std::vector<std::string> WarningsOfVariables(std::vector<std::string> more = {});
+// The same, and a line for each variable that has no effect on a replica of `cluster`.
+std::vector<std::string> WarningsOfReplicaVariables(absl::string_view cluster);
 
 // Overrides `options` with the variables that are set. kInvalidArgument names the variable, and
 // says what to write.

@@ -53,8 +53,9 @@ class Replica::Impl {
   }
 
   std::string name;
-  std::string role;           // a sentence that says what this replica is, and why
-  bool uses_members = false;  // and not memory: or another store
+  std::string role;            // a sentence that says what this replica is, and why
+  bool uses_members = false;   // and not memory: or another store
+  bool leaves_at_end = false;  // its member is in memory, so a stop would count as a crash
   std::shared_ptr<ReplicaLog> log;
   const std::shared_ptr<ReadinessCheck::Client> client = std::make_shared<ReadinessCheck::Client>();
   Coordinator& coordinator = client->coordinator;
@@ -66,6 +67,8 @@ class Replica::Impl {
 };
 
 namespace {
+
+constexpr absl::Duration kLeaveAtEndMax = absl::Seconds(5);
 
 // Fills the client's empty settings from those of the member.
 ConnectOptions ClientOptionsOf(const ReplicaOptions& options) {
@@ -159,6 +162,7 @@ absl::Status JoinList(ReplicaOptions options, Replica::Impl& replica) {
                         warning,
                         {{"event", "data_path_doubtful"}, {"path", options.member.data}}});
   }
+  replica.leaves_at_end = options.member.data.empty();
   options.member.wait_if_removed = true;
   options.member.on_new_leader =
       [client = std::weak_ptr(replica.coordinator.backend()),
@@ -294,7 +298,7 @@ absl::StatusOr<Replica> StartReplica(ReplicaOptions options) {
   if (!doubt->empty())
     replica->log->Write({LogLevel::kWarning, replica->name, *doubt, {{"event", "name_doubtful"}}});
   if (options.read_environment) {
-    for (std::string& warning : config::WarningsOfVariables()) {
+    for (std::string& warning : config::WarningsOfReplicaVariables(cluster)) {
       replica->log->Write({LogLevel::kWarning,
                            options.member.id,
                            std::move(warning),
@@ -334,9 +338,26 @@ Replica& Replica::operator=(Replica&& other) noexcept {
 }
 
 Replica::~Replica() {
+  if (impl_ == nullptr) return;
+  client_internal::SessionGroup& sessions = *impl_->coordinator.sessions();
   // The threads, sockets and files belong to the parent.
-  if (impl_ != nullptr && impl_->coordinator.sessions()->InForkedChild())
+  if (sessions.InForkedChild()) {
     static_cast<void>(impl_.release());
+    return;
+  }
+  if (!is_member() || impl_->client->stopping.exchange(true)) return;
+  if (impl_->leaves_at_end && impl_->CheckMayBlock().ok() && !impl_->log->IsInSink()) {
+    if (const absl::Status left = impl_->member->LeaveAndStop(kLeaveAtEndMax); !left.ok()) {
+      impl_->log->Write({.level = LogLevel::kWarning,
+                         .message = std::string(left.message()),
+                         .fields = {{"event", "leave_trouble"}}});
+    }
+  }
+  sessions.set_lacks_member();
+}
+
+void client_internal::StopAtOnce(Replica& replica) {
+  if (replica.impl_ != nullptr) replica.impl_->leaves_at_end = false;
 }
 
 std::string Replica::name() const { return impl_ == nullptr ? "" : impl_->name; }

@@ -48,6 +48,11 @@ void ReplicaLog::Close(bool flush) {
   if (flush && standard_error_.has_value()) standard_error_->Flush();
 }
 
+bool ReplicaLog::IsInSink() {
+  const std::lock_guard lock(mutex_);
+  return in_sink_ == std::this_thread::get_id();
+}
+
 void ReplicaLog::CloseIfInSink() {
   const std::lock_guard lock(mutex_);
   closed_ |= in_sink_ == std::this_thread::get_id();

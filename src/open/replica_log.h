@@ -26,6 +26,7 @@ class ReplicaLog {
   // Call it before waiting for a thread that logs, because that thread may wait for this one's
   // sink.
   void CloseIfInSink();
+  bool IsInSink();  // whether this thread is
 
  private:
   bool AnotherThreadIsInSink() const {

@@ -244,11 +244,19 @@ TEST_F(IdempotentHandlerTest, MisplacedCallIsNotStored) {
   EXPECT_EQ(FromGrpcStatus(ToGrpcStatus(with_both_marks)), with_both_marks);
 }
 
+TEST_F(IdempotentHandlerTest, TransientConflictIsNotStored) {
+  const absl::Status refusal = WithTransientConflict(absl::FailedPreconditionError("not now"));
+  EXPECT_EQ(FromGrpcStatus(Invoke("k", "a", ToGrpcStatus(refusal)).status), refusal);
+  EXPECT_OK(Invoke("k", "a").status);
+}
+
 TEST_F(IdempotentHandlerTest, StaleTokenIsNotStored) {
   const absl::Status stale = FencingGate(100).Admit(99);
   const ::grpc::Status answer = Invoke("k", "a", ToGrpcStatus(stale)).status;
-  EXPECT_EQ(answer.error_code(), ::grpc::StatusCode::FAILED_PRECONDITION);
-  EXPECT_EQ(FromGrpcStatus(answer), stale);
+  const ::grpc::Status retry =
+      ToGrpcStatus(WithOwnershipLost(absl::UnavailableError(stale.message())));
+  EXPECT_EQ(answer.error_code(), ::grpc::StatusCode::UNAVAILABLE);
+  EXPECT_EQ(answer.error_details(), retry.error_details());
   EXPECT_OK(Invoke("k", "a").status);
   Invoke("j", "a", ToGrpcStatus(absl::FailedPreconditionError("the account is closed")));
   EXPECT_EQ(Invoke("j", "a").status.error_message(), "the account is closed");

@@ -48,6 +48,15 @@ TEST_F(Cxx17, MisplacedCallIsNotStored) {
   EXPECT_TRUE(c_.Execute("s", "k", "", [](tc::Attempt&) { return "booked"; }).ok());
 }
 
+TEST_F(Cxx17, RefusalForTheOwnShareIsNotStored) {
+  const auto share = c_.LockShared("a");
+  const tc::Status refusal =
+      c_.Execute("s", "k", "", [&](tc::Attempt&) { return c_.Lock("a").status(); }).status();
+  EXPECT_EQ(refusal.code(), TENURE_FAILED_PRECONDITION);
+  EXPECT_TRUE(refusal.transient_conflict());
+  EXPECT_TRUE(c_.Execute("s", "k", "", [](tc::Attempt&) { return "booked"; }).ok());
+}
+
 TEST_F(Cxx17, DefaultsAreThoseOfTheLibrary) {
   tenure_group_options group;
   tenure_group_options_init(&group, sizeof(group));

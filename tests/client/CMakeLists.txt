@@ -3,8 +3,8 @@ tenure_test(client_test
     call_test.cc callbacks_test.cc campaigning_test.cc describe_test.cc durations_test.cc election_test.cc elector_test.cc
     every_message_test.cc fork_test.cc idempotency_test.cc kept_locks_test.cc last_moment_test.cc lease_test.cc lifetime_test.cc
     lock_test.cc observer_test.cc ownership_lost_test.cc request_test.cc session_test.cc shutdown_test.cc slow_cluster_test.cc user_code_test.cc
-    commands_test.cc hold_limit_test.cc http_test.cc misplaced_call_test.cc overload_test.cc session_journal_test.cc
-    with_members_test.cc
+    commands_test.cc habits_test.cc hold_limit_test.cc http_test.cc misplaced_call_test.cc overload_test.cc
+    session_journal_test.cc with_members_test.cc
   DEPS tenure_groups tenure_local tenure_member tenure_testing MAIN SHARDS 4 USES_TREE
   # These cases make thousands of calls.
   HEAVY ClientTest.CallsBeyondTheSessionsLimitOfUnsent* ClientTest.ThousandsOfUnansweredTryLocks*)

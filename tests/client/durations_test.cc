@@ -53,7 +53,7 @@ struct Meaning {
 };
 constexpr Meaning kTimeout = {kNoWait, kNoWait, kNoWait, kNoWait, kEndless, kEndless};
 constexpr Meaning kChange = {kOpens, kOpens, kNoWait, kNoWait, kEndless, kEndless};
-constexpr Meaning kWait = {kRefused, kTry, kShortWait, kShortWait, kEndless, kEndless};
+constexpr Meaning kWait = {kTry, kTry, kShortWait, kShortWait, kEndless, kEndless};
 constexpr Meaning kPeriod = {kRefused, kRefused, kRefused, kAccepted, kAccepted, kAccepted};
 constexpr Meaning kTtl = {kRefused, kRefused, kRefused, kAccepted, kAccepted, kRefused};
 constexpr Meaning kDelay = {kRefused, kAccepted, kAccepted, kAccepted, kRefused, kRefused};
@@ -374,11 +374,6 @@ TEST_F(DurationTest, UnlockWithANegativeTimeoutReturnsAtOnceAndFinishesInTheBack
   EXPECT_OK(Lock(rival_, "a", {.wait = absl::Seconds(1)}));
 }
 
-TEST_F(DurationTest, NegativeWaitIsRefusedWithAdviceToPassZero) {
-  EXPECT_THAT(std::string(Lock(client_, "a", {.wait = kLate}).status().message()),
-              HasSubstr("zero tries once"));
-}
-
 TEST_F(DurationTest, LockDelayOfExactlyOneHourIsAccepted) {
   EXPECT_OK(Lock(client_, "a", {.lock_delay = absl::Hours(1)}));
 }
@@ -578,6 +573,9 @@ constexpr const char* kElsewhere[] = {
     // Only passed on to the same function as LockGuard::Extend's
     "LockSetGuard::Extend(at_least)", "StdLockable::Extend(at_least)",
     "Leadership::Extend(at_least)", "Elector::Extend(at_least)", "Partition::Extend(at_least)",
+    // Only passed on as the option `wait`
+    "Mutex::TryLockFor(wait)", "SharedMutex::TryLockFor(wait)",
+    "SharedMutex::TryLockSharedFor(wait)", "Semaphore::TryAcquireFor(wait)",
     // In kept_locks_test.cc
     "KeptLocksOptions::keep",
     // Only passed on to Election::Describe

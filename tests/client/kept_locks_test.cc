@@ -260,7 +260,6 @@ TEST_F(KeptLocksTest, CallsThatAMutexRefusesFailAlsoForAKeptLock) {
   std::stop_source stopped;
   stopped.request_stop();
   EXPECT_TRUE(absl::IsCancelled(locks_.Lock("a", {.cancel = stopped.get_token()}).status()));
-  EXPECT_TRUE(absl::IsInvalidArgument(locks_.Lock("a", {.wait = absl::Seconds(-1)}).status()));
   node_.loop().Post([&] { EXPECT_TRUE(absl::IsFailedPrecondition(locks_.Lock("a").status())); });
   world_.RunFor(absl::Seconds(1));
   EXPECT_EQ(Use(locks_, "a"), token);

@@ -163,16 +163,17 @@ TEST_F(UserCodeTest, RetryingARefusalFromItsCallbackDoesNotRecurse) {
   Session closed = Open();
   EXPECT_EQ(closed.Close(), absl::OkStatus());
   EXPECT_EQ(rival_.Shutdown(), absl::OkStatus());
-  const std::pair<Mutex, absl::Duration> refused[] = {{closed.mutex("a"), absl::Seconds(1)},
-                                                      {rival_.mutex("a"), absl::Seconds(1)},
-                                                      {client_.mutex("a"), absl::Seconds(-1)}};
-  for (std::pair<Mutex, absl::Duration> call : refused) {
+  const std::pair<Mutex, LockOptions> refused[] = {
+      {closed.mutex("a"), {}},
+      {rival_.mutex("a"), {}},
+      {client_.mutex("a"), {.hold_limit = absl::Seconds(-1)}}};
+  for (std::pair<Mutex, LockOptions> call : refused) {
     int left = 100;
     int depth = 0;
     int deepest = 0;
     std::function<void()> retry = [&] {
       deepest = std::max(deepest, ++depth);
-      if (--left > 0) call.first.Lock({.wait = call.second}, [&](const Guard&) { retry(); });
+      if (--left > 0) call.first.Lock(call.second, [&](const Guard&) { retry(); });
       --depth;
     };
     retry();

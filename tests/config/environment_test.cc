@@ -35,6 +35,8 @@ TEST(Environment, WarnsOnlyOfAVariableThatIsNearlyOneOfOurs) {
   EXPECT_THAT(warnings("TENURE_INITIAL_CLUSTER"), ::testing::EndsWith("TENURE_CLUSTER?"));
   EXPECT_THAT(warnings("TENURE_TRUSTED_CA_FILE"), ::testing::EndsWith("TENURE_TLS_CA?"));
   EXPECT_THAT(warnings("TENURE_TLS_CERT_FILE"), ::testing::EndsWith("TENURE_TLS_CERT?"));
+  EXPECT_THAT(warnings("TENURE_VERSION_HOLD"), ::testing::EndsWith("MACHINE_VERSION_HOLD?"));
+  EXPECT_THAT(warnings("TENURE_MAX_TTL"), ::testing::EndsWith("TENURE_TTL_MAX?"));
   // Kubernetes sets some of these, and `tenure lock` others.
   for (const char* const other :
        {"TENURE_DATA", "TENURE_PORT", "TENURE_SERVICE_HOST", "TENURE_CLIENT_PORT", "TENURE_NAME",
@@ -42,6 +44,17 @@ TEST(Environment, WarnsOnlyOfAVariableThatIsNearlyOneOfOurs) {
         "TENURE_PARTITIONS"}) {
     EXPECT_EQ(warnings(other), "");
   }
+}
+
+TEST(Environment, WarnsOfVariablesWithoutAnEffectOnAReplica) {
+  const auto warnings = [](const char* variable, const char* cluster) {
+    const for_testing::ScopedVariable set(variable, "x");
+    return WarningsOfReplicaVariables(cluster).size();
+  };
+  EXPECT_EQ(warnings("TENURE_DATA", "memory:"), 1u);
+  EXPECT_EQ(warnings("TENURE_DATA", "a=a:1"), 0u);
+  EXPECT_EQ(warnings("TENURE_HTTP", "a=a:1"), 1u);
+  EXPECT_EQ(warnings("TENURE_AUDIT_LOG", "a=a:1"), 1u);
 }
 
 TEST(Environment, EachVariableSetsItsOwnOption) {

@@ -125,7 +125,7 @@ TEST_P(Conformance, CampaignEndsOnCancelTimeoutOrInvalidArgument) {
   const Lead late = two().election("e").Campaign({.wait = absl::Milliseconds(1)});
   EXPECT_FALSE(late.ok());
   EXPECT_EQ(two().election("e").Campaign({.wait = -kPatience}).status().code(),
-            absl::StatusCode::kInvalidArgument);
+            absl::StatusCode::kAborted);
   EXPECT_EQ(two().election("e").Campaign({.wait = kPatience, .priority = 256}).status().code(),
             absl::StatusCode::kInvalidArgument);
   EXPECT_EQ(two().election("").Campaign({.wait = kPatience}).status().code(),

@@ -131,12 +131,10 @@ TEST_P(Conformance, OversizedNamesValuesAndLabelsAreRefused) {
   for (const LockDescription& lock : locks->locks) EXPECT_LE(lock.name.size(), 512u);
 }
 
-TEST_P(Conformance, InvalidWaitsAndTtlsAreRefused) {
+TEST_P(Conformance, InvalidTtlsAreRefused) {
   const auto code = [this](absl::Duration ttl) {
     return one().OpenSession({.ttl = ttl}).status().code();
   };
-  EXPECT_EQ(one().mutex("a").Lock({.wait = -absl::Seconds(1)}).status().code(),
-            absl::StatusCode::kInvalidArgument);
   EXPECT_EQ(code(absl::ZeroDuration()), absl::StatusCode::kInvalidArgument);
   EXPECT_EQ(code(-absl::Seconds(1)), absl::StatusCode::kInvalidArgument);
   EXPECT_EQ(code(absl::InfiniteDuration()), absl::StatusCode::kInvalidArgument);

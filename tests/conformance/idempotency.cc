@@ -301,7 +301,6 @@ TEST_P(Conformance, BeginRefusesInvalidKeysFingerprintsScopesAndDurations) {
         store.Begin(std::string(1000, 'k'), "f", {.wait = kPatience}).status(),
         store.Begin("k", std::string(1000, 'f'), {.wait = kPatience}).status(),
         store.Begin("k", "f", {.deadline = absl::ZeroDuration()}).status(),
-        store.Begin("k", "f", {.wait = -kPatience}).status(),
         store.Begin("k", "f", {.wait = kPatience, .retention = absl::ZeroDuration()}).status(),
         one().idempotency(std::string("a\0b", 3)).Begin("k", "f", {.wait = kPatience}).status(),
         one().idempotency(std::string(1000, 's')).Begin("k", "f", {.wait = kPatience}).status()}) {

@@ -140,8 +140,6 @@ TEST_P(Conformance, InvalidLockSetsAreRefused) {
   EXPECT_EQ(code({}), absl::StatusCode::kInvalidArgument);
   EXPECT_EQ(code({{"a"}, {"a"}}), absl::StatusCode::kInvalidArgument);
   EXPECT_EQ(code({{"a", LockMode::kPermits}}), absl::StatusCode::kInvalidArgument);
-  EXPECT_EQ(one().AcquireAll({{"a"}}, {.wait = -kPatience}).status().code(),
-            absl::StatusCode::kInvalidArgument);
   EXPECT_EQ(Coordinator().AcquireAll({{"a"}}).status().code(),
             absl::StatusCode::kFailedPrecondition);
   EXPECT_EQ(Session().AcquireAll({{"a"}}, {}).status().code(),

@@ -48,8 +48,14 @@ TEST(ManualFragment, LockIsHeldDuringTheUpdateAndFreeAfterwards) {
   const auto run = [&]() -> absl::Status {
 #include "blocks/lock_update_invoice.inc"
   };
+  const auto run_function = [&]() -> absl::Status {
+#include "blocks/lock_with_function.inc"
+  };
   EXPECT_OK(run());
-  EXPECT_NE(used, 0u);
+  const Revision first = used;
+  EXPECT_NE(first, 0u);
+  EXPECT_OK(run_function());
+  EXPECT_GT(used, first);
   EXPECT_OK(coordinator->mutex("invoices/42").TryLock());
 }
 

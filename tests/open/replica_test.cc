@@ -79,6 +79,7 @@ class ReplicaTest : public ::testing::Test {
     replicas_.erase(i);
     absl::StatusOr<Replica> replica = StartReplica(std::move(options));
     EXPECT_OK(replica);
+    if (replica.ok()) client_internal::StopAtOnce(*replica);  // so that its end is a crash
     return replicas_[i] = std::move(replica).value_or(Replica());
   }
   Replica& Start(int i) { return Start(i, Options(i)); }
@@ -186,6 +187,33 @@ TEST_F(ReplicaTest, OwnSinkGetsTheClientsLinesUntilTheReplicaIsGone) {
   fail("late");
   EXPECT_FALSE(Logged("'late'"));
   EXPECT_EQ(output.End(), "");
+}
+
+TEST_F(ReplicaTest, DestroyedMemberInMemoryGivesUpItsVoteAndItsCoordinatorWarnsOnce) {
+  for_testing::RedirectedOutput output;
+  Start(0);
+  Start(1);
+  Coordinator coordinator;
+  LockGuard guard;
+  {
+    const Replica& leaving = replicas_[2] = StartReplica(Options(2)).value();
+    for (int i = 0; i < 3; ++i) AwaitWell(i);
+    coordinator = leaving.coordinator();
+    guard = coordinator.mutex("a").Lock().value();
+    replicas_.erase(2);
+  }
+  EXPECT_TRUE(Eventually([&] {
+    const absl::StatusOr<ClusterStatus> status = coordinator.Status();
+    return status.ok() && std::ranges::any_of(status->members, [](const MemberStatus& member) {
+             return member.id.name == "r2" && member.role == "learner";
+           });
+  }));
+  EXPECT_OK(guard.Unlock(kPatience));
+  for (int i = 0; i < 2; ++i) EXPECT_OK(coordinator.mutex("b").Lock());
+  coordinator = Coordinator();
+  const std::string warnings = output.End();
+  EXPECT_THAT(warnings, HasSubstr("after its Replica was destroyed"));
+  EXPECT_EQ(std::ranges::count(warnings, '\n'), 1);
 }
 
 TEST_F(ReplicaTest, SinkMayDestroyItsReplicaWhileTheMemberLogs) {

@@ -23,6 +23,13 @@ class InProcess(OnMemory):
         self.assertTrue(refused.exception.misplaced_call)
         self.assertFalse(refused.exception.ownership_lost)
 
+    def test_refusal_for_the_own_share_is_not_stored(self):
+        store = self.c.idempotent('s')
+        with self.c.lock('a', shared=True), self.assertRaises(tenure.FailedPrecondition) as refused:
+            store.execute('k', '', lambda attempt: self.c.lock('a', wait=1).acquire())
+        self.assertTrue(refused.exception.transient_conflict)
+        self.assertEqual(store.execute('k', '', lambda attempt: b'booked'), b'booked')
+
     async def test_refusal_in_a_coroutine_is_not_stored(self):
         async def block_the_loop(attempt):
             elector.close()

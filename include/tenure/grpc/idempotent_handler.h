@@ -49,7 +49,8 @@ namespace tenure::over_grpc {
 //   ABORTED                     Another call with this key is under way, and kRetryPushback says
 //                               when to ask again. Or another process took this attempt over
 //   INVALID_ARGUMENT            The key was used for another request, or a required key is missing
-//   UNAVAILABLE                 The cluster did not answer, and `handler` did not run
+//   UNAVAILABLE                 The cluster did not answer, and `handler` did not run. Or its
+//                               status is marked IsOwnershipLost, and was not stored
 //   RESOURCE_EXHAUSTED          The cluster is full or overloaded, and `handler` did not run
 //   DEADLINE_EXCEEDED, UNKNOWN  `handler` ran, but its result may not be stored: ask again
 //   what `handler` returned     Stored if it is OK or a lasting failure. See ToGrpcStatus
@@ -94,7 +95,7 @@ template <typename Request, typename Response, typename Handler>
   ::grpc::Status status = std::forward<Handler>(handler)(attempt);
   if (!call.Stores(status)) {
     attempt.Abandon(absl::ZeroDuration(), [](const absl::Status&) {});
-    return status;
+    return call.Unstored(status);
   }
   return call.AnswerOf(status, call.Store(attempt, status));
 }
@@ -188,7 +189,7 @@ class IdempotentReactor final : public ::grpc::ServerUnaryReactor {
     if (!RunsWithoutThrow([&] { stores = call_.Stores(*status); })) return FinishWithoutResult();
     if (!stores) {
       Abandon();
-      return Finish(*status);
+      return Finish(call_.Unstored(*status));
     }
     call_.Store(attempt_, *status, [this, answer = *status](const absl::Status& stored) {
       Finish(call_.AnswerOf(answer, stored));

@@ -77,11 +77,12 @@ inline std::string DetailOfMark(const char* url) {
 
 }  // namespace internal
 
-// Converts the code and the message, and keeps the marks of IsOwnershipLost and IsMisplacedCall.
+// Converts the code and the message, and keeps the marks of errors.h, such as IsOwnershipLost.
 // Use it for each status of Tenure that your handler returns. The marks are in the error details,
 // which are a google.rpc.Status. So they also reach the RPC's client.
 inline ::grpc::Status ToGrpcStatus(const absl::Status& status) {
   std::string marks;
+  if (IsTransientConflict(status)) marks += internal::DetailOfMark(kTransientConflictUrl);
   if (IsMisplacedCall(status)) marks += internal::DetailOfMark(kMisplacedCallUrl);
   if (IsOwnershipLost(status)) marks += internal::DetailOfMark(kOwnershipLostUrl);
   if (marks.empty()) return internal::WithDetails(status, "");
@@ -95,7 +96,7 @@ inline absl::Status FromGrpcStatus(const ::grpc::Status& status) {
                          status.error_message());
   const std::string details = status.error_details();
   absl::string_view rest = details;
-  for (const char* const url : {kOwnershipLostUrl, kMisplacedCallUrl}) {
+  for (const char* const url : {kOwnershipLostUrl, kMisplacedCallUrl, kTransientConflictUrl}) {
     if (absl::ConsumeSuffix(&rest, internal::DetailOfMark(url)))
       converted.SetPayload(url, absl::Cord());
   }

@@ -4,6 +4,7 @@
 #define TENURE_HTTP_TYPES_H_
 
 #include <atomic>
+#include <concepts>
 #include <cstddef>
 #include <functional>
 #include <stop_token>
@@ -17,6 +18,7 @@
 #include "absl/status/statusor.h"
 #include "absl/strings/string_view.h"
 #include "absl/time/time.h"
+#include "tenure/arguments.h"
 #include "tenure/internal/database_keys.h"
 
 namespace tenure::http {
@@ -27,8 +29,13 @@ struct Request {
   std::string caller;
   std::string key;  // the value of Idempotency-Key; empty if there is none
   std::string method;
-  std::string target;  // the path and the query
-  absl::string_view body;
+  std::string target;      // the path and the query
+  absl::string_view body;  // the text must outlive the request
+
+  // Sets `body` from a std::string_view, an absl::string_view or a std::string that stays alive.
+  void set_body(TextArg text) { body = text; }
+  template <std::same_as<std::string> Temporary>
+  void set_body(const Temporary&& text) = delete;  // `body` would dangle
 };
 
 struct Response {

@@ -177,7 +177,9 @@ void LocalBackend::AnswerInline(bool has_events, absl::FunctionRef<void()> answe
   if (has_events) Deliver();
   if (int* const in_a_row = AnswersInARow()) ++*in_a_row;
   ++nested_answers;
+  const Backend* const outer = std::exchange(answering_, this);
   answer();  // may destroy this backend
+  answering_ = outer;
   --nested_answers;
 }
 

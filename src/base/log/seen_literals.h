@@ -23,7 +23,7 @@ class SeenLiterals {
   }
 
  private:
-  std::array<std::atomic<const char*>, 8> slots_ = {};
+  std::array<std::atomic<const char*>, 16> slots_ = {};
 };
 
 }  // namespace tenure

@@ -12,19 +12,28 @@ const std::shared_ptr<HandleCore>& HandleCore::Of(const std::shared_ptr<HandleCo
   return *refuses;
 }
 
+void WarnOfBlockingInCallback(Backend& backend, const SessionGroup& group) {
+  if (!InlineBackend::IsInCallbackOf(backend) || backend.loop().OnLoop()) return;
+  group.WarnOnce("blocking call",
+                 {.level = LogLevel::kWarning,
+                  .message = "a callback makes a blocking call. That works on memory:, but fails "
+                             "on a cluster: use the callback form of the call",
+                  .fields = {{"event", "misplaced_call"}, {"call", "a blocking call"}}});
+}
+
 void HandleCore::Start(const CallPtr& call, std::stop_token cancel) const {
   absl::Status refusal = Refusal();
   if (!refusal.ok()) return call->End(nullptr, std::move(refusal), /*caller_notified=*/false);
   const std::shared_ptr<ClientMetrics>& metrics =
       session_ != nullptr ? session_->metrics() : coordinator_->metrics();
   if (metrics != nullptr) call->Measure(metrics);
-  refusal = CheckWait(call->timeout());
-  if (refusal.ok()) refusal = CheckDurations(call->operation());
+  refusal = CheckDurations(call->operation());
   if (call->has_hold_limit())
     refusal.Update(HoldLimit::Check(call->hold_limit(), call->operation()));
   if (!refusal.ok()) {
     return Call::Fail(callbacks(), call, nullptr, std::move(refusal), /*caller_notified=*/false);
   }
+  if (group()->lacks_member() && IsWait(call->operation())) group()->WarnOfMissingMember();
   if (!cancel.stop_requested()) group()->keepers().YieldTo(call->operation());
   if (session_ != nullptr) return session_->Start(call, std::move(cancel));
   if (const SessionPtr session = coordinator_->UsableSession()) {
@@ -33,12 +42,13 @@ void HandleCore::Start(const CallPtr& call, std::stop_token cancel) const {
   // A try has a timeout of zero, in which no session can be opened. So allow kTryTimeout for
   // opening.
   const absl::Duration limit =
-      call->timeout() == absl::ZeroDuration() ? kTryTimeout : call->timeout();
+      call->timeout() == absl::ZeroDuration() ? kTryTimeout : call->time_left();
   coordinator_->WithSession(
       limit, cancel,
       [call, cancel, start = loop().Now(), &loop = loop()](absl::StatusOr<SessionPtr> session) {
         if (!session.ok()) return call->End(nullptr, session.status(), /*caller_notified=*/false);
-        call->set_time_left(call->timeout() - absl::Nanoseconds(loop.Now().HolderElapsedNs(start)));
+        call->set_time_left(call->time_left() -
+                            absl::Nanoseconds(loop.Now().HolderElapsedNs(start)));
         (*session)->Start(call, cancel);
       });
 }

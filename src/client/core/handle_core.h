@@ -9,12 +9,14 @@
 #include <type_traits>
 #include <utility>
 #include <variant>
+#include <vector>
 
 #include "absl/functional/any_invocable.h"
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
 #include "client/core/coordinator_core.h"
+#include "client/core/wait_origin.h"
 #include "client/errors/describe.h"
 #include "client/session/call.h"
 #include "client/session/grant.h"
@@ -23,6 +25,31 @@
 #include "tenure/backend.h"
 
 namespace tenure::client_internal {
+
+// Converts the answer to a request for a grant into a Guard, and passes that to `done`.
+template <typename Guard>
+struct DeliverGrant {
+  absl::AnyInvocable<void(absl::StatusOr<Guard>) &&> done;
+  WaitOrigin origin;
+
+  bool AsksAgain(const SessionPtr& session, const Call& call, const absl::Status& why) {
+    return WaitOrigin::AskAgain(*this, session, call, why);
+  }
+  void operator()(const SessionPtr& session, const Call& call,
+                  const absl::StatusOr<Reply>& answer) {
+    absl::Status why_not = WhyNotGranted(call, answer);
+    if (!why_not.ok()) return std::move(done)(std::move(why_not));
+    if constexpr (std::is_constructible_v<Guard, std::unique_ptr<Grant>>) {
+      std::unique_ptr<Grant> grant = MakeGrant(session, call, *answer);
+      grant->set_thread(origin.thread());
+      std::move(done)(Guard(std::move(grant)));
+    } else {
+      std::vector<std::unique_ptr<Grant>> grants = MakeGrants(session, call, *answer);
+      for (const std::unique_ptr<Grant>& grant : grants) grant->set_thread(origin.thread());
+      std::move(done)(Guard(std::move(grants)));
+    }
+  }
+};
 
 // A handle uses an explicit session or its coordinator's implicit session. The handle refuses every
 // call if it has neither a session nor a coordinator, and also in a forked child.
@@ -79,6 +106,8 @@ class HandleCore {
   // Starts the call. Opens the implicit session if necessary, within the call's timeout.
   void Start(const CallPtr& call, std::stop_token cancel = {}) const;
 
+  WaitOrigin NewOrigin(std::stop_token cancel) const { return {coordinator_, std::move(cancel)}; }
+
   // Sends the request `wanted`, such as an AcquireLock. `done` gets the grant wrapped in a Guard,
   // or an error.
   template <typename Guard>
@@ -86,17 +115,7 @@ class HandleCore {
            const std::stop_token& cancel,
            absl::AnyInvocable<void(absl::StatusOr<Guard>) &&>&& done) const {
     const CallPtr request =
-        NewWait(std::move(wanted), wait,
-                [done = std::move(done)](const SessionPtr& session, const Call& call,
-                                         const absl::StatusOr<Reply>& answer) mutable {
-                  absl::Status why_not = WhyNotGranted(call, answer);
-                  if (!why_not.ok()) return std::move(done)(std::move(why_not));
-                  if constexpr (std::is_constructible_v<Guard, std::unique_ptr<Grant>>) {
-                    std::move(done)(Guard(MakeGrant(session, call, *answer)));
-                  } else {
-                    std::move(done)(Guard(MakeGrants(session, call, *answer)));
-                  }
-                });
+        NewWait(std::move(wanted), wait, DeliverGrant<Guard>{std::move(done), NewOrigin(cancel)});
     request->set_hold_limit(hold_limit);
     Start(request, cancel);
   }
@@ -107,6 +126,9 @@ class HandleCore {
   const std::shared_ptr<CoordinatorCore> coordinator_;
 };
 
+// `memory:` runs callbacks on the caller's thread, where a blocking call works by chance.
+void WarnOfBlockingInCallback(Backend& backend, const SessionGroup& group);
+
 template <typename T>
 using Result = std::conditional_t<std::is_void_v<T>, absl::Status, absl::StatusOr<T>>;
 
@@ -114,6 +136,7 @@ using Result = std::conditional_t<std::is_void_v<T>, absl::Status, absl::StatusO
 template <typename T, typename Start>
 Result<T> Await(const HandleCore& core, Start&& start) {
   if (absl::Status refusal = core.Refusal(); !refusal.ok()) return refusal;
+  if (InlineBackend::IsInCallback()) WarnOfBlockingInCallback(core.backend(), *core.group());
   return Block<Result<T>>(core.loop(), std::forward<Start>(start));
 }
 template <typename T, typename Start>

@@ -35,6 +35,7 @@ LockGuard IdleLockCache::Take(absl::string_view name) {
   ++entry.reuses;
   ++counts_.reused;
   --counts_.idle;
+  entry.idle.grant_->set_is_idle(false);
   return std::move(entry.idle);
 }
 
@@ -88,6 +89,8 @@ void IdleLockCache::Put(LockGuard guard) {
   const ScopedLock lock(mutex_);
   const auto found = by_name_.find(grant->name());
   if (found == by_name_.end() || found->second->grant != grant) return;
+  guard.grant_->set_is_idle(true);
+  guard.grant_->set_thread(0);
   found->second->idle.grant_.swap(guard.grant_);
   ++counts_.idle;
   while (counts_.idle > options_.locks_max) Drop(entries_.begin(), dropped);

@@ -35,13 +35,6 @@ absl::Status CheckFields(const T& command) {
 
 }  // namespace
 
-absl::Status CheckWait(absl::Duration wait) {
-  if (wait >= absl::ZeroDuration()) return absl::OkStatus();
-  return absl::InvalidArgumentError(
-      absl::StrCat("a wait must not be negative: ", absl::FormatDuration(wait),
-                   "; zero tries once, so pass zero if no time is left"));
-}
-
 absl::Status CheckDurations(const Operation& operation) {
   return std::visit([](const auto& command) { return CheckFields(command); }, operation);
 }

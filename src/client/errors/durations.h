@@ -11,7 +11,6 @@
 namespace tenure::client_internal {
 
 // Each returns OK, or kInvalidArgument with a message that says what to correct.
-absl::Status CheckWait(absl::Duration wait);
 absl::Status CheckDurations(const Operation& operation);
 absl::Status CheckDurations(const SessionOptions& options);
 

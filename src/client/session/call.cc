@@ -49,14 +49,13 @@ CallPtr NewChange(Operation&& operation, absl::Duration timeout, StatusDone&& do
     std::move(done)(answer.status());
   };
   return std::make_shared<CallWith<decltype(notify)>>(std::move(notify), std::move(operation),
-                                                      std::max(timeout, absl::ZeroDuration()),
-                                                      std::move(outcome), caller_notified);
+                                                      timeout, std::move(outcome), caller_notified);
 }
 
 Call::Call(Operation&& operation, absl::Duration timeout, Outcome&& outcome, bool caller_notified)
     : command_{.operation = std::move(operation)},
-      timeout_(timeout),
-      time_left_(timeout),
+      timeout_(std::max(timeout, absl::ZeroDuration())),
+      time_left_(timeout_),
       is_wait_(IsWait(command_.operation)),
       rank_(IsReserved(command_.operation) ? Rank::kReserved : Rank::kNew),
       keeps_(KeepsFor(command_.operation, /*has_caller=*/!caller_notified)),
@@ -77,7 +76,15 @@ Call::Keeps Call::KeepsFor(const Operation& operation, bool has_caller) {
   return has_caller ? Keeps::kUntilNotified : Keeps::kNever;
 }
 
+void Call::Continue(const Call& earlier, Instant now) {
+  time_left_ = earlier.TimeLeft(now);
+  hold_limit_ = earlier.hold_limit_;
+  metrics_ = earlier.metrics_;
+  measured_at_ = earlier.measured_at_;
+}
+
 void Call::Measure(const std::shared_ptr<ClientMetrics>& metrics) {
+  if (!metrics_.expired()) return;  // it continues another call
   metrics_ = metrics;
   measured_at_ = metrics->Now();
 }
@@ -129,6 +136,7 @@ void Call::End(const SessionPtr& session, absl::StatusOr<Reply>& answer, bool ca
       answer = RefusalStatus(operation(), *answer);
     }
   }
+  if (!answer.ok() && started_ && AsksAgain(session, answer.status())) return;
   if (is_wait_) CountAnswer(answer);
   NotifyCaller(session, answer);
 }

@@ -63,7 +63,8 @@ class Call {
   // notified, and also if the caller has already timed out.
   using Outcome = absl::AnyInvocable<void(const SessionPtr&, const absl::StatusOr<Reply>&) &&>;
 
-  // `timeout`: how long the caller waits. An IsWait() operation with a timeout of zero is a "try".
+  // `timeout`: how long the caller waits; a negative one counts as zero. An IsWait() operation with
+  // a timeout of zero is a "try".
   Call(Operation&& operation, absl::Duration timeout, Outcome&& outcome = nullptr,
        bool caller_notified = false);
   virtual ~Call() = default;
@@ -74,6 +75,9 @@ class Call {
   // Shortens the call's time limit to `left`. Used if part of `timeout` was spent before the
   // session got the call, for example on opening the session.
   void set_time_left(absl::Duration left) { time_left_ = left; }
+  absl::Duration time_left() const { return time_left_; }
+  // Takes the remaining time and the settings of a call that this one replaces.
+  void Continue(const Call& earlier, Instant now);
   // The time until the deadline. Valid only after SessionCore::Start().
   absl::Duration TimeLeft(Instant now) const;
 
@@ -96,6 +100,10 @@ class Call {
   absl::Duration hold_limit() const { return hold_limit_; }
   bool has_hold_limit() const { return hold_limit_ != absl::InfiniteDuration(); }
 
+  // These three are for a call that has ended.
+  Sequence sequence() const { return command_.sequence; }  // 0 if it was never sent
+  SessionPtr session() const { return session_.lock(); }
+  bool session_was_closed() const { return session_was_closed_; }  // and not lost
   // True if the call was started on a session, and that session has ended since.
   bool SessionIsOver() const;
 
@@ -114,6 +122,9 @@ class Call {
   // Destroys the callback afterwards. The call may stay in its session for much longer, and a
   // callback that owns a handle would keep that session open. An exception ends the process.
   virtual void NotifyCaller(const SessionPtr& session, absl::StatusOr<Reply>& answer) noexcept = 0;
+  // True if the caller's callback has passed to another call, so that the caller does not get
+  // `why`.
+  virtual bool AsksAgain(const SessionPtr& session, const absl::Status& why) = 0;
 
  private:
   friend class BusyLocks;
@@ -153,7 +164,6 @@ class Call {
 
   void CountAnswer(const absl::StatusOr<Reply>& answer);
 
-  Sequence sequence() const { return command_.sequence; }
   // How long the caller waits for an answer in all.
   absl::Duration patience() const { return is_try() ? kTryTimeout : timeout_; }
   // Whether the client refuses the call under overload, once its time no longer suffices.
@@ -214,6 +224,7 @@ class Call {
   bool in_line_ = false;       // it waits in NameOrder
   std::uint8_t failures_ = 0;  // how many of a wait and its cancel ended in doubt
   bool gave_up_ = false;       // it timed out, was cancelled, or was shed
+  bool session_was_closed_ = false;
   bool is_admitted_ = false;   // by BusyLocks
   bool is_postponed_ = false;  // see EventSink::OnPostponed
   LateGrant late_grant_ = LateGrant::kUnwanted;
@@ -276,6 +287,13 @@ class CallWith final : public Call {
   void NotifyCaller(const SessionPtr& session, absl::StatusOr<Reply>& answer) noexcept override {
     (*notify_)(session, *this, answer);
     notify_.reset();
+  }
+  bool AsksAgain(const SessionPtr& session, const absl::Status& why) override {
+    if constexpr (requires { &Notifier::AsksAgain; }) {
+      return notify_->AsksAgain(session, *this, why);
+    } else {
+      return false;
+    }
   }
   std::optional<Notifier> notify_;
 };

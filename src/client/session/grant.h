@@ -14,6 +14,7 @@
 #include "absl/status/status.h"
 #include "client/session/hold_limit.h"
 #include "client/session/session_core.h"
+#include "client/waiting/blocking_caller.h"
 #include "tenure/command.h"
 #include "tenure/types.h"
 
@@ -66,6 +67,9 @@ class Grant {
   // True before the callbacks of contended() run.
   bool is_contended() const { return contended_.load(std::memory_order_acquire); }
   bool waited() const { return waited_; }
+  // The thread whose blocking call got the grant, or 0.
+  ThreadNumber thread() const { return thread_.load(std::memory_order_relaxed); }
+  void set_thread(ThreadNumber thread) { thread_.store(thread, std::memory_order_relaxed); }
 
   // Call it when the grant has gone to another holder without a release.
   void OnHandedOver();
@@ -73,6 +77,8 @@ class Grant {
   // The IdleLockCache that may keep this grant, or null.
   const void* keeper() const { return keeper_.load(std::memory_order_relaxed); }
   void set_keeper(const void* keeper) { keeper_.store(keeper, std::memory_order_relaxed); }
+  // That cache has the guard, and no caller.
+  void set_is_idle(bool is_idle) { is_idle_ = is_idle; }
   // Valid(), with a third of the TTL left. So the next user has about as long as with a new grant.
   bool HasTimeForReuse() const {
     return !broken_.load(std::memory_order_acquire) && core_->HasThirdOfTtlLeft();
@@ -85,6 +91,7 @@ class Grant {
     if (core_->metrics() != nullptr) CountHold();
     return true;
   }
+  bool is_broken() const { return broken_.load(std::memory_order_acquire); }
   bool released() const { return released_.load(std::memory_order_acquire); }
 
  private:
@@ -114,7 +121,9 @@ class Grant {
   std::atomic<bool> contended_{false};
   std::atomic<bool> broken_{false};
   std::atomic<bool> released_{false};
+  std::atomic<bool> is_idle_{false};
   std::atomic<const void*> keeper_{nullptr};
+  std::atomic<ThreadNumber> thread_{0};
   // The session's mutex guards the fields below, except listed_. The first call of lost() creates
   // lost_, because most holders never call lost(). The same goes for contention_.
   std::optional<std::stop_source> lost_;

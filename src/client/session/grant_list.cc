@@ -96,6 +96,17 @@ void GrantList::CountLosses(Loss loss) const {
   for (const Grant* grant = first_; grant != nullptr; grant = grant->next_) grant->CountLoss(loss);
 }
 
+bool GrantList::HoldsAnything() const {
+  for (const Grant* grant = first_; grant != nullptr; grant = grant->next_) {
+    if (!grant->released() && !grant->is_idle_) return true;
+  }
+  return false;
+}
+
+void GrantList::ForEach(absl::FunctionRef<void(const Grant&)> visit) const {
+  for (const Grant* grant = first_; grant != nullptr; grant = grant->next_) visit(*grant);
+}
+
 std::vector<std::stop_source> GrantList::LoseAll() {
   all_lost_ = true;
   std::vector<std::stop_source> holders;

@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "absl/container/btree_set.h"
+#include "absl/functional/function_ref.h"
 #include "client/session/client_metrics.h"
 #include "client/session/sequences.h"
 #include "tenure/command.h"
@@ -41,6 +42,9 @@ class GrantList {
   std::vector<std::stop_source> LoseAll();
   // Counts the grants that are still held as lost, in the metrics.
   void CountLosses(Loss loss) const;
+  // Leaves out idle kept locks.
+  bool HoldsAnything() const;
+  void ForEach(absl::FunctionRef<void(const Grant&)> visit) const;
   bool all_lost() const { return all_lost_; }
 
   // Makes OnHint work from now on. False if it did before.

@@ -28,6 +28,13 @@ class InlineBackend : public Backend {
   // Delivers the events if `has_events`, and then runs `answer`. Call it after each Execute, on the
   // same thread and without a mutex. The caller must keep the backend alive meanwhile.
   virtual void AnswerInline(bool has_events, absl::FunctionRef<void()> answer) noexcept = 0;
+
+  // Whether this thread is inside the `answer` of any such backend, or most recently of that one.
+  static bool IsInCallback() { return answering_ != nullptr; }
+  static bool IsInCallbackOf(const Backend& backend) { return answering_ == &backend; }
+
+ protected:
+  static constinit inline thread_local const Backend* answering_ = nullptr;
 };
 
 }  // namespace tenure::client_internal

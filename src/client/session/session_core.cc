@@ -244,12 +244,14 @@ void SessionCore::End(Cause cause, const absl::Status& reason, absl::Duration ti
       metrics_->OnSessionLost(loss);
       grants_.CountLosses(loss);
     }
+    if (lost && grants_.HoldsAnything()) group_->CountLostHolder();
     watchers = watchers_;
     SetState(lost ? SessionState::kExpired : SessionState::kClosed);
     end_status_ = why;
     renewing_ = nullptr;
     timer_.Cancel();  // renewals stop here
     calls = DrainCalls();
+    for (const auto& [call, caller_notified] : calls) call->session_was_closed_ = !lost;
     if (cause != Cause::kClosed) holders = grants_.LoseAll();
   }
   // lost() fires before the close is sent, so that holders learn of the loss before others get
@@ -313,6 +315,12 @@ bool SessionCore::HasThirdOfTtlLeft() const {
   return usable() && Locked([this]() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) {
            return lease_.RemainingNs(loop().Now()) > lease_.ttl_ns() / 3;
          });
+}
+
+bool SessionCore::HoldsAnything() const {
+  return Locked([this]() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) {
+    return usable() && grants_.HoldsAnything();
+  });
 }
 
 absl::Duration SessionCore::ttl() const {

@@ -75,7 +75,8 @@ class SessionCore : public std::enable_shared_from_this<SessionCore> {
   absl::Duration remaining() const;
   absl::Duration ttl() const;
   bool HasThirdOfTtlLeft() const;
-  bool HasCalls() const;  // unfinished ones; the opening counts as one
+  bool HoldsAnything() const;  // false once it has ended
+  bool HasCalls() const;       // unfinished ones; the opening counts as one
   std::stop_token lost() const { return lost_.get_token(); }
   // Fires after lost(), and also after Close.
   std::stop_token ended() const { return ended_.get_token(); }
@@ -108,6 +109,10 @@ class SessionCore : public std::enable_shared_from_this<SessionCore> {
   // Handles a call's timeout or cancellation, and notifies the caller if that has not happened yet.
   // A wait is cancelled in the cluster. Any other command continues in the background.
   void StopWaiting(const CallPtr& call, bool cancelled);
+  // Runs `reminder` on the Loop, if the started call is still unanswered after `delay`. The call
+  // must have no deadline.
+  void RemindOf(const CallPtr& call, absl::Duration delay,
+                absl::AnyInvocable<void(SessionCore&) &&> reminder);
   // Subscribes to the session's events, in place of an earlier subscription.
   void Listen(bool hints);
   void OnEvent(SessionEvent event);

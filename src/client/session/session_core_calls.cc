@@ -157,6 +157,17 @@ void SessionCore::SetTimer(const CallPtr& call) {
       });
 }
 
+void SessionCore::RemindOf(const CallPtr& call, absl::Duration delay,
+                           absl::AnyInvocable<void(SessionCore&) &&> reminder) {
+  Require(call->timeout() == absl::InfiniteDuration(), "a call has one timer");
+  const ScopedLock lock(mutex_);
+  if (call->caller_notified_ || !usable() || group_->is_ending()) return;
+  call->timer_ = loop().At(loop().Now() + delay,
+                           [weak = weak_from_this(), reminder = std::move(reminder)]() mutable {
+                             if (const SessionPtr self = weak.lock()) std::move(reminder)(*self);
+                           });
+}
+
 void SessionCore::OnHeldBack(const Call& call) {
   mutex_.RequireHeld();
   holds_back_.store(true, std::memory_order_relaxed);
@@ -333,7 +344,11 @@ void SessionCore::EndWaits() {
   const auto note = [&waits](const CallPtr& call) {
     if (call->is_wait_) waits.push_back(call);
   };
-  Locked([&]() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) { window_.ForEach(note); });
+  Locked([&]() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) {
+    window_.ForEach(note);
+    // The end of a sent wait makes room for an unsent one, which would then need a cancel too.
+    std::ranges::stable_partition(waits, [](const CallPtr& call) { return call->sequence() == 0; });
+  });
   for (const CallPtr& call : waits) StopWaiting(call, /*cancelled=*/true);
 }
 

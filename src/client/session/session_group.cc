@@ -44,6 +44,19 @@ void SessionGroup::WarnOfMisplacedCall(const char* call, absl::string_view why) 
   log_ ? log_(record) : standard_error().Write(record);
 }
 
+void SessionGroup::WarnOnce(const char* key, const LogRecord& record) const {
+  if (misplaced_calls_.Add(key)) log_ ? log_(record) : standard_error().Write(record);
+}
+
+void SessionGroup::WarnOfMissingMember() const {
+  if (!lacks_member_.exchange(false)) return;
+  standard_error().Write(
+      {.level = LogLevel::kWarning,
+       .message = "a coordinator is used after its Replica was destroyed, which has stopped its "
+                  "member and its log: keep the Replica for as long as you use its coordinator",
+       .fields = {{"event", "replica_destroyed"}}});
+}
+
 void SessionGroup::WarnOfOverload(Instant now, const Loop& loop) const {
   {
     const ScopedLock lock(mutex_);
@@ -77,6 +90,13 @@ void SessionGroup::Add(const SessionPtr& session) {
 std::vector<SessionGroup::Entry> SessionGroup::Entries() const {
   const ScopedLock lock(mutex_);
   return entries_;
+}
+
+bool SessionGroup::HoldsAnything() const {
+  return std::ranges::any_of(Entries(), [](const Entry& entry) {
+    const SessionPtr session = entry.session.lock();
+    return session != nullptr && session->HoldsAnything();
+  });
 }
 
 bool SessionGroup::Has(SessionId id) {

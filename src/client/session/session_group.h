@@ -5,6 +5,7 @@
 
 #include <atomic>
 #include <cstddef>
+#include <cstdint>
 #include <functional>
 #include <memory>
 #include <optional>
@@ -50,6 +51,12 @@ class SessionGroup : public std::enable_shared_from_this<SessionGroup> {
   // Logs the refusal of a misplaced call that cannot return a status, once for each `call`, which
   // is a literal. It also writes if HasLog() is false. In a forked child, it takes no lock.
   void WarnOfMisplacedCall(const char* call, absl::string_view why) const;
+  // The same for any warning. `key` is a literal. Do not call it in a forked child.
+  void WarnOnce(const char* key, const LogRecord& record) const;
+  // For a coordinator whose Replica has stopped its member and its log.
+  bool lacks_member() const { return lacks_member_.load(std::memory_order_relaxed); }
+  void set_lacks_member() { lacks_member_ = true; }
+  void WarnOfMissingMember() const;
   // Logs that calls are refused for overload, at most once a minute. Call it without a mutex held.
   void WarnOfOverload(Instant now, const Loop& loop) const;
   LocalWins& wins() const { return wins_; }
@@ -70,6 +77,11 @@ class SessionGroup : public std::enable_shared_from_this<SessionGroup> {
   bool Has(SessionId id);
   // Whether a session is being opened, or has an unfinished call. Takes O(sessions).
   bool HasCalls() const;
+  // Whether a session that has not ended holds a grant, except for idle kept locks.
+  bool HoldsAnything() const;
+  // Counts the sessions that were lost while they held such a grant.
+  std::uint32_t holders_lost() const { return holders_lost_; }
+  void CountLostHolder() { ++holders_lost_; }
 
   // Returns the group's watch. If nobody holds one, `make` makes it.
   std::shared_ptr<WaitWatch> ShareWaitWatch(
@@ -110,6 +122,8 @@ class SessionGroup : public std::enable_shared_from_this<SessionGroup> {
   std::stop_source ending_;
   StopHook on_parent_ending_;
 
+  std::atomic<std::uint32_t> holders_lost_ = 0;
+  mutable std::atomic<bool> lacks_member_ = false;
   mutable std::atomic<bool> outage_is_logged_ = false;
   mutable SeenLiterals misplaced_calls_;
   mutable SeenLiterals misplaced_calls_in_child_;

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "base/refusals.h"
 #include "base/require.h"
 
 namespace tenure::machine {
@@ -359,7 +360,7 @@ bool LockCommand::CheckFits(const Lock& lock, const AcquireLock& asked) const {
   // The owner already shares the lock. An exclusive request is refused, because it would wait for
   // ever for that share to end.
   return asked.mode != LockMode::kExclusive ||
-         conflict("this session shares the lock '", lock.name,
+         conflict(kSessionSharesLock, lock.name,
                   "' and cannot wait for it to be free of itself: release it first");
 }
 

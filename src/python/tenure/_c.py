@@ -112,6 +112,7 @@ SIGNATURES = {
     "call_take_holders": "pp", "elector_extend": "cpmp", "elector_remaining_ms": "mp", "get_holders_start": "cpsmpp",
     "guard_extend": "cpmp", "guard_remaining_ms": "mp",
     "holders_count": "Up", "holders_free": "-p", "holders_label": "spU", "holders_token": "UpU", "holders_value": "spU",
+    "error_transient_conflict": "bp", "error_new_transient_conflict": "ccsbp",
 }
 for _name, _signature in SIGNATURES.items():
     _function = getattr(lib, f"tenure_{_name}")
@@ -196,13 +197,16 @@ def error_of(pointer: object) -> errors.Error:
     kind = errors.BY_CODE.get(lib.tenure_error_code(pointer), errors.Internal)
     error = kind(lib.tenure_error_message(pointer).read().decode(errors="backslashreplace"),
                  lib.tenure_error_ownership_lost(pointer))
+    if lib.tenure_error_transient_conflict(pointer):
+        error.transient_conflict = True
     return errors.misplaced(error) if lib.tenure_error_misplaced_call(pointer) else error
 
 
 def new_error(error: errors.Error, into: object) -> int:
     """Makes a C error where `into` points, and returns its code."""
     message = errors.message_of(error).encode(errors="backslashreplace")
-    new = lib.tenure_error_new_misplaced_call if error.misplaced_call else lib.tenure_error_new
+    new = (lib.tenure_error_new_misplaced_call if error.misplaced_call else
+           lib.tenure_error_new_transient_conflict if error.transient_conflict else lib.tenure_error_new)
     return int(new(errors.code_of(error), slice_of(message), bool(error.ownership_lost), into))
 
 

@@ -7,11 +7,13 @@ class Error(Exception):
 
     `ownership_lost` says that a lease is lost or a token is stale. Such a failure is never stored.
     `misplaced_call` says that a call was refused because of where it was made. That is never stored either.
+    Nor is a `transient_conflict`: a refusal because of how the lock is held just now, as by the caller's own share.
     """
 
     code = 2  # the number that gRPC has for it
     ownership_lost = False
     misplaced_call = False
+    transient_conflict = False
 
     def __init__(self, message: str = "", ownership_lost: bool = False) -> None:
         super().__init__(message)
@@ -113,7 +115,8 @@ def message_of(error: Error) -> str:
 
 def is_stored(error: Error) -> bool:
     lasting = InvalidArgument, NotFound, AlreadyExists, PermissionDenied, FailedPrecondition, OutOfRange, Unimplemented
-    return not error.ownership_lost and not error.misplaced_call and BY_CODE[code_of(error)] in lasting
+    marked = error.ownership_lost or error.misplaced_call or error.transient_conflict
+    return not marked and BY_CODE[code_of(error)] in lasting
 
 
 def may_retry(error: Error) -> bool:

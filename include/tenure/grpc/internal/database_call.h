@@ -85,7 +85,7 @@ class DatabaseCall {
   }
 
   ::grpc::Status Answer(const Row& row) {
-    if (IsOwn(row)) return own_;
+    if (IsOwn(row)) return row.ok() ? own_ : call_.Unstored(own_);
     call_.DropTrailersOfHandler();
     if (row.ok()) return call_.Replay(DecodeRow(*row));
 

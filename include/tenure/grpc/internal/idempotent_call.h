@@ -124,6 +124,14 @@ class IdempotentCall {
     if (options_.database && IsMisplacedCall(failure)) return false;  // as Attempt::Fail does
     return options_.stores ? options_.stores(failure) : IsLastingFailure(failure);
   }
+  // The answer for a status that is not stored. After a lost lease, the client should ask again.
+  ::grpc::Status Unstored(const ::grpc::Status& status) const {
+    if (!has_key() || !IsOwnershipLost(FromGrpcStatus(status))) return status;
+    // ToGrpcStatus begins the details with the code, as a varint of one byte.
+    std::string details = status.error_details();
+    if (details[0] == '\x08') details[1] = static_cast<char>(::grpc::StatusCode::UNAVAILABLE);
+    return {::grpc::StatusCode::UNAVAILABLE, status.error_message(), details};
+  }
   // What to store for the handler's status: the response or the failure, with its trailers.
   absl::StatusOr<std::string> ResultOf(const ::grpc::Status& status) const {
     Trailers trailers{.metadata = AddedSince(metadata_before_, TrailingMetadataOf(*context_))};

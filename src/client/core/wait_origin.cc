@@ -1,0 +1,125 @@
+#include "client/core/wait_origin.h"
+
+#include <algorithm>
+#include <string>
+#include <utility>
+#include <variant>
+#include <vector>
+
+#include "absl/strings/match.h"
+#include "absl/strings/str_cat.h"
+#include "base/refusals.h"
+#include "client/core/handle_core.h"
+#include "client/errors/describe.h"
+#include "tenure/errors.h"
+
+namespace tenure::client_internal {
+namespace {
+
+constexpr absl::Duration kUpgradeWarnsAfter = absl::Seconds(5);
+
+// The locks that a request without an owner wants exclusively.
+std::vector<std::string> OwnerlessExclusiveNames(const Operation& request) {
+  std::vector<std::string> names;
+  if (const auto* one = std::get_if<AcquireLock>(&request); one != nullptr && one->owner.empty()) {
+    if (one->mode == LockMode::kExclusive) names.push_back(one->name);
+  } else if (const auto* all = std::get_if<AcquireAll>(&request); all && all->owner.empty()) {
+    for (const LockInSet& lock : all->locks) {
+      if (lock.mode == LockMode::kExclusive) names.push_back(lock.name);
+    }
+  }
+  return names;
+}
+
+// The tokens of the session's live grants of these locks. `thread` is 0 for those of all threads.
+std::vector<Revision> TokensOf(SessionCore& session, const std::vector<std::string>& names,
+                               ThreadNumber thread = 0) {
+  std::vector<Revision> tokens;
+  session.WithGrants([&](const GrantList& grants) {
+    grants.ForEach([&](const Grant& grant) {
+      if (grant.kind() != GrantKind::kLock || grant.is_broken() || grant.released()) return;
+      if (std::ranges::count(names, grant.name()) > 0 && (thread == 0 || grant.thread() == thread))
+        tokens.push_back(grant.token());
+    });
+  });
+  return tokens;
+}
+
+bool ThreadHolds(ThreadNumber thread, SessionCore& session, const std::vector<std::string>& names) {
+  return thread != 0 && !TokensOf(session, names, thread).empty();
+}
+
+void WarnOfUpgrade(SessionCore& session, const std::string& name) {
+  session.group()->WarnOnce(
+      "upgrade_waits",
+      {.level = LogLevel::kWarning,
+       .message = absl::StrCat("a call without a time limit has waited 5 s for ", name,
+                               ", which its own session shares. If its caller holds that share, it "
+                               "waits for ever: release the share first"),
+       .fields = {{"event", "upgrade_waits"}, {"name", name}}});
+}
+
+}  // namespace
+
+bool WaitOrigin::MetOthersShare(SessionCore& session, const std::string& name,
+                                const absl::Status& why) const {
+  return IsTransientConflict(why) && absl::StrContains(why.message(), kSessionSharesLock) &&
+         !ThreadHolds(thread_, session, {name});
+}
+
+void WaitOrigin::Start(const CallPtr& call, const SessionPtr& session) const {
+  const std::shared_ptr<CoordinatorCore> coordinator = coordinator_.lock();
+  (coordinator != nullptr ? HandleCore("", coordinator) : HandleCore("", session))
+      .Start(call, cancel_);
+}
+
+bool WaitOrigin::AskAgain(const SessionPtr& session, const Call& failed, const absl::Status& why,
+                          Remake remake) const {
+  if (IsOwnershipLost(why)) return AskInNextSession(failed, remake);
+  return session != nullptr && IsTransientConflict(why) &&
+         AskAsAnotherOwner(session, failed, remake);
+}
+
+// A caller may rely on whatever its coordinator held during the wait, also in another session. Its
+// wait must then fail, so that it learns of the loss.
+bool WaitOrigin::AskInNextSession(const Call& failed, Remake remake) const {
+  const Operation& request = failed.operation();
+  if (std::holds_alternative<Campaign>(request) || std::holds_alternative<AwaitOperation>(request))
+    return false;
+  const std::shared_ptr<CoordinatorCore> coordinator = coordinator_.lock();
+  if (coordinator == nullptr || failed.is_try() || failed.session_was_closed()) return false;
+  // In this order, because a session that ends counts its loss before it stops holding.
+  const SessionGroup& sessions = *coordinator->sessions();
+  if (sessions.HoldsAnything() || sessions.holders_lost() != holders_lost_) return false;
+  const CallPtr again = remake(Operation(request));
+  again->Continue(failed, coordinator->backend().loop().Now());
+  HandleCore("", coordinator).Start(again, cancel_);
+  return true;
+}
+
+// To the cluster, all of a session's callers without an owner are one owner, which may not wait for
+// its own share. Any other conflict recurs under the new owner, and then reaches the caller.
+bool WaitOrigin::AskAsAnotherOwner(const SessionPtr& session, const Call& failed,
+                                   Remake remake) const {
+  const std::vector<std::string> names = OwnerlessExclusiveNames(failed.operation());
+  if (names.empty() || ThreadHolds(thread_, *session, names)) return false;
+  Operation request = failed.operation();
+  std::string& owner = std::holds_alternative<AcquireLock>(request)
+                           ? std::get<AcquireLock>(request).owner
+                           : std::get<AcquireAll>(request).owner;
+  owner = absl::StrCat("call ", failed.sequence(), " of session ", session->id());
+  const CallPtr again = remake(std::move(request));
+  again->Continue(failed, session->loop().Now());
+  std::vector<Revision> shares = TokensOf(*session, names);
+  session->Start(again, cancel_);
+  if (shares.empty() || again->timeout() != absl::InfiniteDuration()) return true;
+  session->RemindOf(
+      again, kUpgradeWarnsAfter,
+      [names, shares = std::move(shares), name = NameOf(again->operation())](SessionCore& later) {
+        const std::vector<Revision> held = TokensOf(later, names);
+        if (std::ranges::find_first_of(held, shares) != held.end()) WarnOfUpgrade(later, name);
+      });
+  return true;
+}
+
+}  // namespace tenure::client_internal

@@ -1,0 +1,62 @@
+// What a request for a lock or an attempt needs to be made again for its caller, after a refusal
+// that the caller could not have avoided.
+#ifndef TENURE_CLIENT_CORE_WAIT_ORIGIN_H_
+#define TENURE_CLIENT_CORE_WAIT_ORIGIN_H_
+
+#include <cstdint>
+#include <memory>
+#include <stop_token>
+#include <string>
+#include <utility>
+
+#include "absl/functional/function_ref.h"
+#include "absl/status/status.h"
+#include "client/core/coordinator_core.h"
+#include "client/session/call.h"
+#include "client/waiting/blocking_caller.h"
+
+namespace tenure::client_internal {
+
+class WaitOrigin {
+ public:
+  // `coordinator` is null for an explicit session.
+  WaitOrigin(const std::shared_ptr<CoordinatorCore>& coordinator, std::stop_token cancel)
+      : coordinator_(coordinator),
+        cancel_(std::move(cancel)),
+        holders_lost_(coordinator == nullptr ? 0 : coordinator->sessions()->holders_lost()) {}
+
+  const std::stop_token& cancel() const { return cancel_; }
+  ThreadNumber thread() const { return thread_; }
+
+  // For Call::AsksAgain. If it returns true, it has moved `notifier` into a new call, and started
+  // that. `notifier.origin` is this object.
+  template <typename Notifier>
+  static bool AskAgain(Notifier& notifier, const SessionPtr& session, const Call& failed,
+                       const absl::Status& why) {
+    return WaitOrigin(notifier.origin).AskAgain(session, failed, why, [&](Operation&& operation) {
+      return NewWait(std::move(operation), failed.timeout(), std::move(notifier));
+    });
+  }
+  // Whether `why` refuses a request for the lock `name` because another caller in the session
+  // shared it.
+  bool MetOthersShare(SessionCore& session, const std::string& name, const absl::Status& why) const;
+  // Starts a further call of the request: in the current implicit session, or else in `session`.
+  void Start(const CallPtr& call, const SessionPtr& session) const;
+
+ private:
+  using Remake = absl::FunctionRef<CallPtr(Operation&&)>;
+
+  bool AskAgain(const SessionPtr& session, const Call& failed, const absl::Status& why,
+                Remake remake) const;
+  bool AskInNextSession(const Call& failed, Remake remake) const;
+  bool AskAsAnotherOwner(const SessionPtr& session, const Call& failed, Remake remake) const;
+
+  std::weak_ptr<CoordinatorCore> coordinator_;  // a wait keeps nothing alive
+  std::stop_token cancel_;
+  std::uint32_t holders_lost_;  // SessionGroup::holders_lost() when the caller asked
+  ThreadNumber thread_ = BlockingCaller::Take();
+};
+
+}  // namespace tenure::client_internal
+
+#endif  // TENURE_CLIENT_CORE_WAIT_ORIGIN_H_

@@ -1,0 +1,373 @@
+// What a C++ programmer writes first: functions under a lock, threads that share a StdLockable,
+// waits through an outage, and errors that a key must not store.
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+#include <chrono>
+#include <stdexcept>
+#include <stop_token>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "client/fixture.h"
+#include "tenure/errors.h"
+#include "tenure/http/types.h"
+#include "tenure/idempotency.h"
+#include "tenure/kept_locks.h"
+#include "tenure/lock_set.h"
+#include "tenure/lockable.h"
+#include "tenure/semaphore.h"
+
+namespace tenure::client_internal {
+namespace {
+
+using namespace std::chrono_literals;
+using absl::Seconds;
+using ::testing::ElementsAre;
+using ::testing::IsEmpty;
+using Text = absl::StatusOr<std::string>;
+
+class HabitsTest : public ClientTest {
+ protected:
+  HabitsTest() {
+    client_ = Coordinator(net_, {.log_record = [this](const LogRecord& record) { Note(record); }});
+  }
+  void Note(const LogRecord& record) {
+    const std::string& event = record.fields.at(0).value;
+    if (event != "calls_wait" && event != "calls_served") events_.push_back(event);
+  }
+  void Break(const std::string& name) {
+    ASSERT_OK(rival_.BreakLock(name, rival_.mutex(name).Inspect()->holder.token, "stuck"));
+  }
+  void Outage() {
+    CutOff();
+    world_.RunFor(Seconds(15));
+    Heal();
+    world_.RunFor(Seconds(5));
+  }
+
+  std::vector<std::string> events_;
+};
+
+// ---- WithLock
+
+TEST_F(HabitsTest, WithLockRunsItsFunctionOnlyUnderTheLock) {
+  const Mutex mutex = client_.mutex("a");
+  EXPECT_EQ(mutex.WithLock([&] { return IsFree(rival_, "a"); }), absl::StatusOr<bool>(false));
+  EXPECT_OK(mutex.WithLock([](const LockGuard& guard) { EXPECT_TRUE(guard.Valid()); }));
+  EXPECT_EQ(mutex.WithLock([] { return absl::NotFoundError("own"); }), absl::NotFoundError("own"));
+  EXPECT_THROW(mutex.WithLock([] { throw std::runtime_error(""); }).IgnoreError(),
+               std::runtime_error);
+  const Guard held = Lock(rival_, "a");
+  const absl::Status busy = mutex.WithLock([] { ADD_FAILURE(); }, {.wait = Seconds(1)});
+  EXPECT_EQ(busy.code(), absl::StatusCode::kAborted);
+  EXPECT_EQ(mutex.TryLockFor(1s).status().code(), absl::StatusCode::kAborted);
+}
+
+TEST_F(HabitsTest, WithLockMarksAFailureAfterALoss) {
+  const absl::Status failure = client_.mutex("a").WithLock([&] {
+    Break("a");
+    return absl::NotFoundError("own");
+  });
+  EXPECT_TRUE(absl::IsNotFound(failure));
+  EXPECT_TRUE(IsOwnershipLost(failure));
+}
+
+TEST_F(HabitsTest, WithLockReportsALossAlsoIfItsEventIsLate) {
+  for (const bool is_late : {false, true}) {
+    net_->hold_events = is_late;
+    const Text result = client_.mutex("a").WithLock([&]() -> Text {
+      Break("a");
+      return "done";
+    });
+    EXPECT_EQ(result.status().code(), absl::StatusCode::kUnknown);
+    EXPECT_TRUE(IsOwnershipLost(result.status()));
+  }
+}
+
+// ---- Shares
+
+TEST_F(HabitsTest, CallbackThatUpgradesItsOwnShareWaitsAndIsWarnedOfOnce) {
+  const SharedMutex mutex = client_.shared_mutex("a");
+  Captured<Guard> share, first, second;
+  mutex.LockShared({}, share.Callback());
+  mutex.Lock({}, first.Callback());
+  mutex.Lock({}, second.Callback());
+  world_.RunFor(Seconds(4));
+  EXPECT_THAT(events_, IsEmpty());
+  world_.RunFor(Seconds(20));
+  EXPECT_THAT(events_, ElementsAre("upgrade_waits"));
+  EXPECT_FALSE(first.ready());
+  *share = LockGuard();
+  ASSERT_TRUE(first.ready());
+  EXPECT_OK(*first);
+}
+
+TEST_F(HabitsTest, UncontendedMutexSendsNoOwner) {
+  ASSERT_OK(client_.mutex("a").Lock());
+  for (const Command& command : net_->sent) {
+    const auto* const lock = std::get_if<AcquireLock>(&command.operation);
+    EXPECT_TRUE(lock == nullptr || lock->owner.empty());
+  }
+}
+
+// ---- StdLockable
+
+TEST_F(HabitsTest, NextThreadWaitsForTheUnlockOfAHolderThatHasLostTheLock) {
+  StdLockable lockable(client_.mutex("a"));
+  lockable.lock();
+  const Revision first = lockable.token();
+  Revision second = 0;
+  bool has_tried = false;
+  node_.Run([&] {
+    has_tried = !lockable.try_lock_for(2s);
+    lockable.lock();
+    second = lockable.token();
+  });
+  world_.RunFor(Seconds(1));
+  Break("a");
+  world_.RunFor(Seconds(10));
+  EXPECT_TRUE(has_tried);
+  EXPECT_EQ(second, 0u);
+  EXPECT_EQ(lockable.token(), first);
+  EXPECT_FALSE(lockable.Valid());
+  EXPECT_TRUE(IsFree(rival_, "a"));
+  lockable.unlock();
+  world_.RunFor(Seconds(1));
+  EXPECT_GT(second, first);
+  EXPECT_TRUE(lockable.Valid());
+}
+
+TEST_F(HabitsTest, StopRequestEndsTheWaitForAnOldHolder) {
+  std::stop_source stop;
+  StdLockable lockable(client_.mutex("a"), {.cancel = stop.get_token()});
+  lockable.lock();
+  Break("a");
+  absl::Status error;
+  node_.Run([&] {
+    try {
+      lockable.lock();
+    } catch (const LockError& thrown) {
+      error = thrown.status();
+    }
+  });
+  world_.RunFor(Seconds(1));
+  stop.request_stop();
+  world_.RunFor(Seconds(1));
+  EXPECT_EQ(error.code(), absl::StatusCode::kCancelled);
+}
+
+TEST_F(HabitsTest, HolderLocksAgainAfterALossAlsoBehindAReader) {
+  StdLockable lockable(client_.mutex("a"));
+  lockable.lock();
+  Break("a");
+  Captured<Guard> share;
+  client_.shared_mutex("a").LockShared({}, share.Callback());
+  world_.After(Seconds(1), [&] { *share = LockGuard(); });
+  lockable.lock();
+  EXPECT_TRUE(lockable.Valid());
+  lockable.unlock();
+  EXPECT_TRUE(IsFree(rival_, "a"));
+}
+
+TEST_F(HabitsTest, InnerUnlockAfterALossLetsNoOtherThreadIn) {
+  StdLockable lockable(client_.mutex("a"), {.owner = "job", .reentrant = true});
+  lockable.lock();
+  const Revision outer = lockable.token();
+  Break("a");
+  lockable.lock();
+  EXPECT_TRUE(lockable.Valid());
+  lockable.unlock();
+  EXPECT_EQ(lockable.token(), outer);
+  EXPECT_FALSE(lockable.Valid());
+  lockable.unlock();
+  EXPECT_EQ(lockable.token(), 0u);
+}
+
+// ---- An outage
+
+TEST_F(HabitsTest, WaitsGoOnInTheNextImplicitSessionWithTheirRemainingTime) {
+  Guard held = Lock(rival_, "a");
+  Guard permit = rival_.semaphore("s", 1).Acquire();
+  absl::StatusOr<Begun> attempt = rival_.idempotency("s").Begin("k", "");
+  const KeptLocks kept(client_, {.keep = absl::Hours(1)});
+  kept.Keep(*kept.Lock("idle"));
+  ASSERT_EQ(kept.counts().idle, 1u);
+  Captured<Guard> lock, acquired, timed;
+  Captured<absl::StatusOr<LockSetGuard>> set;
+  Captured<absl::StatusOr<Begun>> begun;
+  client_.mutex("a").Lock({}, lock.Callback());
+  client_.mutex("a").Lock({.wait = Seconds(25)}, timed.Callback());
+  client_.semaphore("s", 1).Acquire({}, acquired.Callback());
+  client_.AcquireAll({{"a"}, {"b"}}, {}, set.Callback());
+  client_.idempotency("s").Begin("k", "", {.wait = absl::Hours(1)}, begun.Callback());
+  Outage();
+  EXPECT_FALSE(timed.ready());
+  world_.RunFor(Seconds(6));
+  ASSERT_TRUE(timed.ready());
+  EXPECT_EQ(timed->status().code(), absl::StatusCode::kAborted);
+
+  held = absl::CancelledError();
+  permit = absl::CancelledError();
+  attempt = absl::CancelledError();
+  world_.RunFor(Seconds(1));
+  ASSERT_TRUE(lock.ready() && acquired.ready() && begun.ready());
+  EXPECT_OK(*lock);
+  EXPECT_OK(*acquired);
+  EXPECT_OK(*begun);
+  *lock = LockGuard();
+  world_.RunFor(Seconds(1));
+  ASSERT_TRUE(set.ready());
+  EXPECT_OK(*set);
+}
+
+TEST_F(HabitsTest, WaitFailsIfAnySessionOfItsCoordinatorHeldSomething) {
+  const Guard held = Lock(rival_, "a");
+  for (const int ttl_s :
+       {0, 2, 60}) {  // the implicit session, one that ends sooner, one that lasts
+    Session other = Open({.ttl = Seconds(ttl_s == 0 ? 1 : ttl_s)});
+    Guard relied_on = ttl_s == 0 ? Lock(client_, "b") : Lock(other, "b");
+    Captured<Guard> lock;
+    client_.mutex("a").Lock({}, lock.Callback());
+    world_.After(Seconds(5), [&] {
+      if (!relied_on->Valid()) relied_on = LockGuard();
+    });
+    Outage();
+    ASSERT_TRUE(lock.ready()) << ttl_s;
+    EXPECT_TRUE(IsOwnershipLost(lock->status())) << ttl_s;
+  }
+}
+
+TEST_F(HabitsTest, ExplicitSessionStillEndsItsWaits) {
+  const Guard held = Lock(rival_, "a");
+  Session session = Open();
+  Captured<Guard> lock;
+  session.mutex("a").Lock({}, lock.Callback());
+  Outage();
+  ASSERT_TRUE(lock.ready());
+  EXPECT_TRUE(IsOwnershipLost(lock->status()));
+}
+
+// ---- Keys
+
+TEST_F(HabitsTest, ConflictsThatPassAreNotStored) {
+  const auto execute = [&](const char* key, auto acquire) {
+    return client_.idempotency("s").Execute(key, "", [&](Attempt&) -> Text {
+      const Guard guard = acquire();
+      return guard.ok() ? Text("done") : guard.status();
+    });
+  };
+  const auto other_total = [&] { return client_.semaphore("s", 3).Acquire(); };
+  const auto upgrade = [&] { return client_.mutex("a").Lock(); };
+  {
+    const Guard permit = rival_.semaphore("s", 2).Acquire();
+    const Guard share = client_.shared_mutex("a").LockShared();
+    for (const Text& refused : {execute("total", other_total), execute("share", upgrade)}) {
+      EXPECT_EQ(refused.status().code(), absl::StatusCode::kFailedPrecondition);
+      EXPECT_TRUE(IsTransientConflict(refused.status()));
+      EXPECT_FALSE(MayRetry(refused.status()));
+    }
+  }
+  EXPECT_OK(execute("total", other_total));
+  EXPECT_OK(execute("share", upgrade));
+}
+
+class BeginBehindShareTest : public HabitsTest {
+ protected:
+  BeginBehindShareTest() {
+    client_.shared_mutex("a").LockShared({}, share_.Callback());
+    world_.RunFor(Seconds(1));
+  }
+  void BeginWithLock(absl::Duration wait) {
+    client_.idempotency("s").Begin("k", "", {.wait = wait, .lock = "a"}, begun_.Callback());
+  }
+  void ReleaseShare() {
+    *share_ = LockGuard();
+    world_.RunFor(Seconds(1));
+  }
+
+  Captured<Guard> share_;
+  Captured<absl::StatusOr<Begun>> begun_;
+};
+
+TEST_F(BeginBehindShareTest, ShareEndsWhileTheRefusalIsUnderWay) {
+  SetFateOfFirst<Begin>(1, Fate::kHoldReply);
+  BeginWithLock(Seconds(30));
+  ReleaseShare();
+  net_->Release();
+  world_.RunFor(Seconds(1));
+  ASSERT_TRUE(begun_.ready());
+  EXPECT_OK(begun_->status());
+}
+
+TEST_F(BeginBehindShareTest, WaitGoesOnAfterAnOutage) {
+  Guard other = rival_.shared_mutex("a").LockShared();
+  BeginWithLock(absl::Hours(1));
+  world_.RunFor(Seconds(1));
+  ReleaseShare();
+  Outage();
+  EXPECT_FALSE(begun_.ready());
+  other = LockGuard();
+  world_.RunFor(Seconds(1));
+  ASSERT_TRUE(begun_.ready());
+  EXPECT_OK(begun_->status());
+}
+
+TEST_F(BeginBehindShareTest, WaitThatEndsLooksForTheOutcome) {
+  BeginWithLock(Seconds(5));
+  world_.RunFor(Seconds(1));
+  ASSERT_OK(rival_.idempotency("s").Begin("k", "")->attempt.Complete("booked"));
+  world_.RunFor(Seconds(5));
+  ASSERT_TRUE(begun_.ready());
+  EXPECT_EQ(begun_->value().state, Begun::State::kDone);
+}
+
+TEST_F(HabitsTest, KeyThatIsAttemptedWithoutTheLockIsRefusedAtOnce) {
+  const absl::StatusOr<Begun> plain = client_.idempotency("s").Begin("k", "");
+  Captured<Guard> held;
+  client_.mutex("a").Lock({}, held.Callback());
+  world_.RunFor(Seconds(1));
+  EXPECT_TRUE(absl::IsFailedPrecondition(
+      client_.idempotency("s").Begin("k", "", {.wait = Seconds(30), .lock = "a"}).status()));
+}
+
+TEST_F(HabitsTest, DuplicateBehindAnotherOrderLooksForItsOutcomeOnceMore) {
+  const IdempotencyStore store = client_.idempotency("s");
+  Guard gate = Lock(rival_, "user");
+  Captured<absl::StatusOr<Begun>> first, other, duplicate, reused;
+  const BeginOptions options = {.wait = Seconds(5), .lock = "user"};
+  store.Begin("1", "f", options, first.Callback());
+  store.Begin("2", "f", options, other.Callback());
+  store.Begin("1", "f", options, duplicate.Callback());
+  store.Begin("1", "another", options, reused.Callback());
+  world_.RunFor(Seconds(1));
+  gate = LockGuard();
+  ASSERT_OK((*first)->attempt.Complete("booked"));
+  world_.RunFor(Seconds(5));
+  ASSERT_OK(*duplicate);
+  EXPECT_EQ((*duplicate)->outcome.result, Text("booked"));
+  EXPECT_EQ(reused->status().code(), absl::StatusCode::kAlreadyExists);
+}
+
+// ---- Others
+
+TEST_F(HabitsTest, MemoryWarnsOnceOfABlockingCallInACallback) {
+  const Coordinator memory(machine_, {.log_record = [this](const LogRecord& each) { Note(each); }});
+  ASSERT_OK(memory.mutex("a").Lock());
+  EXPECT_THAT(events_, IsEmpty());
+  for (int i = 0; i < 2; ++i)
+    memory.mutex("a").Lock({}, [&](const Guard&) { EXPECT_OK(memory.mutex("b").Lock()); });
+  EXPECT_THAT(events_, ElementsAre("misplaced_call"));
+}
+
+template <typename Body>
+constexpr bool kIsBody = requires(http::Request request) {
+  request.set_body(std::declval<Body>());
+};
+static_assert(kIsBody<std::string_view> && kIsBody<absl::string_view> && kIsBody<std::string&> &&
+              kIsBody<const std::string&> && kIsBody<const char*>);
+static_assert(!kIsBody<std::string> && !kIsBody<const std::string>);
+
+}  // namespace
+}  // namespace tenure::client_internal
