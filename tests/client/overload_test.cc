@@ -3,6 +3,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include <memory>
 #include <string>
 #include <tuple>
 #include <vector>
@@ -16,6 +17,8 @@ namespace {
 
 using absl::Milliseconds;
 using absl::Seconds;
+using ::testing::AnyOf;
+using ::testing::Each;
 using ::testing::ElementsAre;
 using ::testing::IsEmpty;
 using ::testing::Key;
@@ -91,7 +94,7 @@ TEST_P(OverloadTest, BusyLockServesAlthoughItsWaitsWouldOverloadTheMembers) {
   scene.Offer(calls, 5000, Seconds(8));
   const Tally tally = scene.Offer(calls, 5000, Seconds(2));
   EXPECT_GE(tally.Per(Seconds(2)), 0.8 * capacity);
-  EXPECT_THAT(tally.failed, ElementsAre(Key("ABORTED")));
+  EXPECT_THAT(tally.failed, Each(Key(AnyOf("ABORTED", "overload"))));
   ExpectRecovery(scene, calls, capacity);
 }
 
@@ -106,6 +109,60 @@ INSTANTIATE_TEST_SUITE_P(All, OverloadTest,
                                                               Work::kExecute),
                                             ::testing::Values(1, 50)),
                          NameOfCase);
+
+// One client has waited in vain for a rival's lock, while it overloaded the cluster.
+class BusyLockTest : public ::testing::Test {
+ protected:
+  BusyLockTest() {
+    rival_ = scene_.clients.back();
+    scene_.clients.pop_back();
+    held_ = rival_.mutex("busy").Lock().value();
+    for (int i = 0; i < 40; ++i) {
+      Wait(Seconds(1));
+      scene_.Offer({}, 700, Milliseconds(100));
+    }
+  }
+
+  std::shared_ptr<std::string> Wait(absl::Duration wait) {
+    auto outcome = std::make_shared<std::string>();
+    scene_.clients[0].mutex("busy").Lock(
+        {.wait = wait}, [outcome](const Guard& guard) { *outcome = CauseOf(guard.status()); });
+    return outcome;
+  }
+
+  OverloadScene scene_{{.coordinators = 2, .command_cost = Milliseconds(2), .seed = 2}};
+  Coordinator rival_;
+  LockGuard held_;
+};
+
+TEST_F(BusyLockTest, WaitBehindARefusedOneGetsTheLock) {
+  scene_.Offer({}, 700, Milliseconds(1100));
+  Wait(Seconds(1));
+  const std::shared_ptr<std::string> patient = Wait(Seconds(30));
+  held_ = LockGuard();
+  scene_.Offer({}, 700, Seconds(1.5));
+  scene_.world.RunFor(Seconds(5));
+  EXPECT_EQ(*patient, "OK");
+}
+
+TEST_F(BusyLockTest, OrderOfWaitersReturnsAlthoughSomeWaitsStillTimeOut) {
+  for (int i = 0; i < 50; ++i) {
+    Wait(Seconds(1));
+    scene_.world.RunFor(Milliseconds(100));
+  }
+  const std::shared_ptr<std::string> early = Wait(Seconds(60));
+  scene_.world.RunFor(Milliseconds(500));
+  held_ = LockGuard();
+  EXPECT_OK(rival_.mutex("busy").Lock());
+  EXPECT_EQ(*early, "OK");
+}
+
+TEST_F(BusyLockTest, ShutdownSendsNoParkedWait) {
+  for (int i = 0; i < 500; ++i) Wait(Seconds(30));
+  const auto before = scene_.requests();
+  EXPECT_OK(scene_.clients[0].Shutdown(Seconds(10)));
+  EXPECT_LT(scene_.requests() - before, 500);
+}
 
 TEST(Overload, TriesAreServedAtCapacity) {
   OverloadScene scene({.coordinators = 5, .command_cost = kCommandCost});

@@ -10,7 +10,9 @@ namespace tenure::client_internal {
 namespace {
 
 constexpr std::size_t kLinesMax = 256;
-constexpr absl::Duration kLineLasts = absl::Seconds(1);  // after its last timeout
+// A line ends the shedding that began it. It lasts while its timeouts would load the cluster.
+constexpr absl::Duration kLineLasts = absl::Seconds(1);
+constexpr int kTimeoutsToLast = 20;
 // A timeout takes one place from the line. So there is one for four grants, and the lock never
 // idles.
 constexpr double kPlacesPerGrant = 0.25;
@@ -42,6 +44,8 @@ void BusyLocks::OnTimeout(const Call& wait, bool is_overloaded, Instant now) {
   }
   Line& line = lines_[*key];
   line.queued = wait.queued_;
+  if (!is_overloaded && ++line.timeouts < kTimeoutsToLast) return;
+  line.timeouts = 0;
   line.ends_at = now + kLineLasts;
 }
 
@@ -65,20 +69,30 @@ bool BusyLocks::Park(const CallPtr& call, Instant now) {
   return true;
 }
 
-void BusyLocks::Advance(const Call& ended, Instant now, Visit admit) {
+void BusyLocks::Advance(const Call& ended, absl::Duration time_needed, Instant now, Visit admit) {
   const std::optional<Key> key = KeyOf(ended);
   const auto found = key.has_value() ? lines_.find(*key) : lines_.end();
   if (found == lines_.end()) return;
   Line& line = found->second;
+  const auto let_in = [&line, admit](const CallPtr& call) {
+    if (call->caller_notified_) return;
+    call->queued_ = nullptr;
+    call->is_admitted_ = true;
+    line.admitted.push_back(call);
+    admit(call);
+  };
+  if (now.Reached(line.ends_at)) {
+    std::ranges::for_each(line.passed, let_in);
+    std::ranges::for_each(line.parked, let_in);
+    parked_count_ -= line.passed.size() + line.parked.size();
+    lines_.erase(found);
+    return;
+  }
   DropAnswered(line);
   while (static_cast<double>(line.admitted.size()) < line.admitted_max) {
-    const CallPtr next = PopParked(line, now);
+    const CallPtr next = PopParked(line, time_needed, now);
     if (next == nullptr) return;
-    if (next->caller_notified_) continue;
-    next->queued_ = nullptr;
-    next->is_admitted_ = true;
-    line.admitted.push_back(next);
-    admit(next);
+    let_in(next);
   }
 }
 
@@ -100,8 +114,8 @@ void BusyLocks::DropAnswered(Line& line) {
 }
 
 // The oldest call would time out just after it was sent. So one with half of its wait left goes
-// first.
-CallPtr BusyLocks::PopParked(Line& line, Instant now) {
+// first. A call without time for a round trip stays parked, and its timeout advances the line.
+CallPtr BusyLocks::PopParked(Line& line, absl::Duration time_needed, Instant now) {
   while (line.parked.size() > 1 &&
          line.parked.front()->TimeLeft(now) < line.parked.front()->timeout() / 2) {
     line.passed.push_back(std::move(line.parked.front()));
@@ -109,7 +123,9 @@ CallPtr BusyLocks::PopParked(Line& line, Instant now) {
   }
   if (line.parked.empty() && line.passed.empty()) return nullptr;
   const bool is_passed = line.parked.empty();
-  CallPtr next = std::move(is_passed ? line.passed.back() : line.parked.front());
+  CallPtr next = is_passed ? line.passed.back() : line.parked.front();
+  if (!next->caller_notified_ && next->TimeLeft(now) < std::min(time_needed, next->timeout() / 8))
+    return nullptr;
   is_passed ? line.passed.pop_back() : line.parked.pop_front();
   --parked_count_;
   return next;

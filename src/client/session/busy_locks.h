@@ -12,6 +12,7 @@
 #include <utility>
 
 #include "absl/functional/function_ref.h"
+#include "absl/time/time.h"
 #include "client/session/call.h"
 #include "tenure/types.h"
 
@@ -31,7 +32,7 @@ class BusyLocks {
   // Keeps the unsent call and returns true, if its lock's line is full.
   bool Park(const CallPtr& call, Instant now);
   // Call it when a wait's caller is answered. `admit` gets the parked calls that may now be sent.
-  void Advance(const Call& ended, Instant now, Visit admit);
+  void Advance(const Call& ended, absl::Duration time_needed, Instant now, Visit admit);
 
   void ForEach(Visit visit) const;  // the parked calls
 
@@ -40,7 +41,8 @@ class BusyLocks {
   using Key = std::pair<std::size_t, std::string>;
   struct Line {
     std::shared_ptr<const Reply> queued;  // of the latest wait that has timed out
-    Instant ends_at;                      // unless calls are parked then
+    Instant ends_at;
+    int timeouts = 0;  // since `ends_at` was set
     double admitted_max = 1;
     std::deque<CallPtr> admitted;
     std::deque<CallPtr> passed;  // parked for more than half of their wait
@@ -50,7 +52,7 @@ class BusyLocks {
   static std::optional<Key> KeyOf(const Call& call);
   bool HasEnded(Line& line, Instant now);  // also calls DropAnswered()
   void DropAnswered(Line& line);
-  CallPtr PopParked(Line& line, Instant now);
+  CallPtr PopParked(Line& line, absl::Duration time_needed, Instant now);
 
   std::map<Key, Line> lines_;
   std::size_t parked_count_ = 0;

@@ -101,7 +101,10 @@ bool CommandWindow::OnGaveUp(Call& wait, bool timed_out, Instant now) {
   const bool is_queued = wait.queued_ != nullptr;
   if (timed_out && is_queued) busy_.OnTimeout(wait, limit_.Sheds(now), now);
   AdvanceLine(wait, now);
-  return timed_out && !is_queued && limit_.OnDeadlineMissed(wait.patience(), now);
+  if (!timed_out) return false;
+  if (!is_queued) return limit_.OnDeadlineMissed(wait.patience(), now);
+  // The reply that a parked Begin has borrowed says nothing about its own key.
+  return wait.sequence() == 0 && std::holds_alternative<Begin>(wait.operation());
 }
 
 bool CommandWindow::MayJoinBacklog(Call& call, bool may_refuse, Instant now) {
@@ -128,10 +131,11 @@ void CommandWindow::Refuse(Call& call, Instant now) {
   call.gave_up_ = true;
   call.ClaimCaller();
   limit_.OnRefused(now);
+  AdvanceLine(call, now);
 }
 
 void CommandWindow::AdvanceLine(const Call& ended, Instant now) {
-  busy_.Advance(ended, now, [this](const CallPtr& next) { HoldBack(next); });
+  busy_.Advance(ended, limit_.TimeNeeded(), now, [this](const CallPtr& next) { HoldBack(next); });
 }
 
 void CommandWindow::OnLeaderReached(Instant now) {

@@ -101,7 +101,7 @@ class CommandWindow {
   void OnPostponed(Call& call);
   void OnLeaderReached(Instant now);
   void OnQueueFull(Instant now) { limit_.OnQueueFull(now); }
-  // The caller of a wait has given up. True if it has timed out unanswered, because of overload.
+  // The caller of a wait has given up. True if its caller is to be told of overload.
   bool OnGaveUp(Call& wait, bool timed_out, Instant now);
   // False if the call's time does not suffice, and it has claimed the caller. The *backlog* is the
   // new calls that are held back. Ask the first before HoldBack(), and the second after
