@@ -219,7 +219,7 @@ TEST_F(EtcdAccessTest, ARevokedRoleEndsAWaiterAndAnObserver) {
   ASSERT_TRUE(AwaitWaiting(root.mutex("a"), 1));
   Ctl({"user", "revoke-role", "alice", "app"});
   ASSERT_OK(guard->Unlock(kPatience));
-  EXPECT_THAT(wait.Get(), FailsWith(absl::StatusCode::kFailedPrecondition, "was lost"));
+  EXPECT_THAT(wait.Get(), FailsWith(absl::StatusCode::kPermissionDenied, "needs a role"));
   EXPECT_THAT(news.Get(), FailsWith(absl::StatusCode::kPermissionDenied, "needs a role"));
   EXPECT_NE(TokenFrom(root, "a"), 0U);
 }

@@ -81,7 +81,7 @@ TEST_F(GrpcDatabaseTest, ReplyThatTheDatabaseHasLostIsNotReplayed) {
 
 TEST_F(GrpcDatabaseTest, EachFailureUndoesItsWritesAndOnlyALastingOneIsStored) {
   EXPECT_EQ(Call("a", {.returns = absl::InternalError("")}), "INTERNAL a");
-  EXPECT_EQ(Call("b", {.returns = WithOwnershipLost(decline_)}), "ALREADY_EXISTS b");
+  EXPECT_EQ(Call("b", {.returns = WithOwnershipLost(decline_)}), "UNAVAILABLE b");
   EXPECT_EQ(Call("c", {.returns = decline_}), "ALREADY_EXISTS c");
   EXPECT_EQ(Call("d"), "ALREADY_EXISTS c replayed");
   EXPECT_EQ(last_, decline_);

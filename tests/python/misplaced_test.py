@@ -23,10 +23,10 @@ class InProcess(OnMemory):
         self.assertTrue(refused.exception.misplaced_call)
         self.assertFalse(refused.exception.ownership_lost)
 
-    def test_refusal_for_the_own_share_is_not_stored(self):
+    def test_transient_conflict_is_not_stored(self):
         store = self.c.idempotent('s')
-        with self.c.lock('a', shared=True), self.assertRaises(tenure.FailedPrecondition) as refused:
-            store.execute('k', '', lambda attempt: self.c.lock('a', wait=1).acquire())
+        with self.assertRaises(tenure.FailedPrecondition) as refused:  # the key is attempted without the lock
+            store.execute('k', '', lambda attempt: store.execute('k', '', lambda inner: b'', lock='a'))
         self.assertTrue(refused.exception.transient_conflict)
         self.assertEqual(store.execute('k', '', lambda attempt: b'booked'), b'booked')
 

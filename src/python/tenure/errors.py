@@ -7,7 +7,7 @@ class Error(Exception):
 
     `ownership_lost` says that a lease is lost or a token is stale. Such a failure is never stored.
     `misplaced_call` says that a call was refused because of where it was made. That is never stored either.
-    Nor is a `transient_conflict`: a refusal because of how the lock is held just now, as by the caller's own share.
+    Nor is a `transient_conflict`: a refusal because of how the lock or key is held just now.
     """
 
     code = 2  # the number that gRPC has for it

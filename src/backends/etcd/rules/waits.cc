@@ -12,7 +12,6 @@
 #include "backends/etcd/rules/room.h"
 #include "backends/etcd/schema/coding.h"
 #include "backends/etcd/schema/txn.h"
-#include "base/refusals.h"
 #include "tenure/reply_bytes.h"
 
 namespace tenure::etcd {
@@ -64,7 +63,7 @@ std::optional<Reply> WhyConflict(const Queue& queue, const Claim& asked, bool re
     return conflict("this owner shares the lock '", name,
                     "', and somebody waits for that to end: release it first");
   if (own->mode != LockMode::kShared || asked.mode != LockMode::kExclusive) return std::nullopt;
-  return conflict(kSessionSharesLock, name,
+  return conflict("this session shares the lock '", name,
                   "' and cannot wait for it to be free of itself: release it first");
 }
 
