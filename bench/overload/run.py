@@ -20,7 +20,8 @@ def successes(programs: str, per_second: int, seconds: float) -> int:
     with contextlib.ExitStack() as stack:
         uri, _ = members.start_cluster(stack, programs, "grpc")
         command = [f"{programs}/tenure_offer", uri, str(per_second), str(seconds)]
-        return int(subprocess.check_output(command, stderr=subprocess.DEVNULL))
+        served = subprocess.check_output(command, stderr=subprocess.DEVNULL)
+    return int(served)
 
 
 def capacity(programs: str, seconds: float) -> int:
@@ -31,7 +32,7 @@ def capacity(programs: str, seconds: float) -> int:
 
 def chart(rates: list[int], lines: dict[str, list[float]]) -> str:
     highest = max(max(line) for line in lines.values())
-    step = 10 ** (len(str(int(highest))) - 1)
+    step: int = 10 ** (len(str(int(highest))) - 1)
     step //= 2 if highest < 3 * step else 1
     top = (int(highest) // step + 1) * step
 
