@@ -35,7 +35,7 @@ struct Calls {
   // waits for another.
   bool contended = false;
   absl::Duration wait = absl::Seconds(1);
-  std::string prefix = "";
+  std::string prefix = {};
 };
 
 // Of the calls that ended in some period.
