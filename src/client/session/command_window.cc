@@ -41,8 +41,8 @@ CallPtr CommandWindow::PopSendable(absl::FunctionRef<bool(const Call&)> must_wai
   };
   std::deque<CallPtr>& backlog = held_back_[static_cast<std::size_t>(Call::Rank::kNew)];
   if (passing_count_ > 0 && !MayPassReplays(*backlog.front()) && HasRoomBesideReplays())
-    std::ranges::stable_partition(backlog,
-                                  [](const CallPtr& call) { return MayPassReplays(*call); });
+    std::stable_partition(backlog.begin(), backlog.end(),
+                          [](const CallPtr& call) { return MayPassReplays(*call); });
   for (std::deque<CallPtr>& queue : held_back_) {
     if (!queue.empty() && !must_wait(*queue.front()) && HasRoomFor(*queue.front()))
       return pop(queue, queue.begin());

@@ -347,7 +347,8 @@ void SessionCore::EndWaits() {
   Locked([&]() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) {
     window_.ForEach(note);
     // The end of a sent wait makes room for an unsent one, which would then need a cancel too.
-    std::ranges::stable_partition(waits, [](const CallPtr& call) { return call->sequence() == 0; });
+    std::stable_partition(waits.begin(), waits.end(),
+                          [](const CallPtr& call) { return call->sequence() == 0; });
   });
   for (const CallPtr& call : waits) StopWaiting(call, /*cancelled=*/true);
 }
