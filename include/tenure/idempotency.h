@@ -55,9 +55,8 @@ class HandleCore;   // src/client/core/handle_core.h
 bool IsLastingFailure(const absl::Status& failure);
 
 // Whether a call that has failed may succeed if it is repeated, with the same idempotency key. True
-// for a lost lease or token (IsOwnershipLost), for IsTransientConflict, and for kAborted,
-// kCancelled, kDeadlineExceeded, kResourceExhausted, kUnavailable and kUnknown. Without a key, ask
-// KindOf whether it took effect.
+// for a lost lease or token (IsOwnershipLost), and for kAborted, kCancelled, kDeadlineExceeded,
+// kResourceExhausted, kUnavailable and kUnknown. Without a key, ask KindOf whether it took effect.
 bool MayRetry(const absl::Status& failure);
 
 // The outcome of an operation.
