@@ -19,11 +19,13 @@
 #include <stdexcept>
 #include <stop_token>
 #include <string>
+#include <type_traits>
 #include <utility>
 #include <vector>
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
+#include "tenure/errors.h"
 #include "tenure/mutex.h"
 #include "tenure/types.h"
 
@@ -46,7 +48,8 @@ class LockError : public std::runtime_error {
 // std::mutex. If the holder loses the lock, the next thread still waits for its unlock(). A wait in
 // a session that is lost fails, as in Mutex. The holder itself may lock again after a loss, and
 // then unlocks once. With LockOptions::reentrant, each lock() needs its own unlock(). Any thread
-// may unlock. It cannot be copied or moved.
+// may unlock, but the thread that has locked stays the holder. So do not pass a hold to a worker
+// and lock again: pass a LockGuard instead. It cannot be copied or moved.
 class StdLockable {
  public:
   // `options` apply to each lock(). All of them except `wait` also apply to try_lock().
@@ -60,24 +63,34 @@ class StdLockable {
     if (absl::Status status = Take(options_.wait); !status.ok()) throw LockError(std::move(status));
   }
   // Returns false if another owner holds the lock or waits for it. Throws a LockError for any other
-  // failure.
-  bool try_lock() { return try_lock_for(std::chrono::seconds(0)); }
-  // The same with a wait. They also return false if the cluster does not answer within that wait.
+  // failure. If this thread has just locked another StdLockable, a refusal takes up to 18 round
+  // trips. Otherwise threads in std::scoped_lock would refuse each other in turn for ever.
+  bool try_lock() {
+    absl::Status status = Take(absl::ZeroDuration());
+    if (status.ok() || absl::IsAborted(status)) return status.ok();
+    throw LockError(std::move(status));
+  }
+  // The same with a wait. They also return false if the cluster is silent or overloaded.
   template <typename Count, typename Period>
   bool try_lock_for(const std::chrono::duration<Count, Period>& duration) {
-    const absl::Duration wait = DurationArg(duration);
-    absl::Status status = Take(wait);
-    if (status.ok()) return true;
-    if (absl::IsAborted(status) || (absl::IsUnavailable(status) && wait > absl::ZeroDuration()))
-      return false;
-    throw LockError(std::move(status));
+    return TakeInTime(DurationArg(duration)).ok();
   }
   template <typename Clock, typename Duration>
   bool try_lock_until(const std::chrono::time_point<Clock, Duration>& deadline) {
     // In floating point, because the difference of far time points overflows.
     using Seconds = std::chrono::duration<long double>;
-    return try_lock_for(std::chrono::duration<double>(Seconds(deadline.time_since_epoch()) -
-                                                      Seconds(Clock::now().time_since_epoch())));
+    const auto left = [&deadline] {
+      return std::chrono::duration<double>(Seconds(deadline.time_since_epoch()) -
+                                           Seconds(Clock::now().time_since_epoch()));
+    };
+    while (true) {
+      const absl::Status status = TakeInTime(DurationArg(left()));
+      // Another clock may have been set back meanwhile.
+      if (status.ok() || std::is_same_v<Clock, std::chrono::steady_clock> || left().count() <= 0 ||
+          !DeadlockOf(status).empty()) {
+        return status.ok();
+      }
+    }
   }
   // Releases the lock in the background. Returns at once and does not fail.
   void unlock() noexcept;
@@ -94,6 +107,13 @@ class StdLockable {
 
  private:
   absl::Status Take(absl::Duration wait);
+  // Throws for an error that more time would not have helped.
+  absl::Status TakeInTime(absl::Duration wait) {
+    absl::Status status = Take(wait);
+    if (status.ok() || absl::IsAborted(status) || absl::IsUnavailable(status)) return status;
+    throw LockError(std::move(status));
+  }
+  absl::StatusOr<LockGuard> Acquire(LockOptions options) const;
   // Makes `guard` the holder's, and leaves the guard that it replaces there. If another thread is
   // the holder, returns a token that fires at its unlock().
   std::stop_token Enter(LockGuard& guard);

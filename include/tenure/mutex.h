@@ -158,7 +158,7 @@ struct LockOptions {
 //
 // Errors of Lock and TryLock. After an error the caller holds no lock: the client releases a grant
 // that arrives too late.
-//   kAborted             The wait is over, and another session holds the lock. The message says who
+//   kAborted             The wait is over, and another caller holds the lock. The message says who
 //                        holds it, since when, and how many wait. Or the wait would deadlock: see
 //                        LockOptions::detect_deadlock
 //   kCancelled           `cancel` was stopped, or the backend was shut down

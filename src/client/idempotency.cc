@@ -351,7 +351,7 @@ struct DeliverBegun {
       const client_internal::SessionPtr own = weak.lock();
       const bool is_try = wait == absl::ZeroDuration();
       if (absl::IsAborted(turn.status())) {
-        if (is_try || own == nullptr) return std::move(self.done)(Begun());
+        if (is_try) return std::move(self.done)(Begun());
         return self.LookForOutcome(own, begin, client_internal::kCancelTimeout, Begun());
       }
       if (!turn.ok()) return std::move(self.done)(turn.status());
@@ -387,7 +387,7 @@ struct DeliverBegun {
   void LookForOutcome(const client_internal::SessionPtr& session, const Begin& begin,
                       absl::Duration timeout, Begun in_progress) {
     client_internal::Read<OperationDescription>(
-        HandleCore("", session), GetOperation{begin.scope, begin.key}, timeout,
+        origin.Handle(session), GetOperation{begin.scope, begin.key}, timeout,
         [done = std::move(done), begun = std::move(in_progress),
          fingerprint = begin.fingerprint](const absl::StatusOr<OperationDescription>& key) mutable {
           if (key.ok() &&

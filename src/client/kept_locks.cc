@@ -57,9 +57,10 @@ class KeptLocks::Core : public std::enable_shared_from_this<Core> {
   }
 
   // The kept guard, or an empty one.
-  LockGuard Reuse(absl::string_view name, const LockOptions& options) const {
+  LockGuard Reuse(absl::string_view name, const LockOptions& options,
+                  client_internal::ThreadNumber blocking_thread = 0) const {
     const bool may = IsKeepable(options) && !IsRefused(options) && !group_->is_ending();
-    return may ? cache_->Take(name) : LockGuard();
+    return may ? cache_->Take(name, blocking_thread) : LockGuard();
   }
 
   void Ask(std::string name, LockOptions options, Mutex::LockCallback done,
@@ -115,7 +116,9 @@ absl::StatusOr<LockGuard> KeptLocks::Lock(TextArg name, LockOptions options) con
   if (!HasThread(core_->loop())) {
     if (absl::Status killed = core_->LetSimulatedTimePass(); !killed.ok()) return killed;
   }
-  if (LockGuard kept = core_->Reuse(name, options); kept.token() != 0) return kept;
+  if (LockGuard kept = core_->Reuse(name, options, client_internal::ThisThreadNumber());
+      kept.token() != 0)
+    return kept;
   return client_internal::Block<absl::StatusOr<LockGuard>>(
       core_->loop(), client_internal::BlockingCaller::Around([&](auto done) {
         core_->Ask(std::string(name), std::move(options), std::move(done));

@@ -2,18 +2,49 @@
 #include "tenure/lockable.h"
 
 #include <algorithm>
+#include <cstdint>
 #include <mutex>
+#include <random>
 #include <stop_token>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "base/digest.h"
 #include "base/user_threads.h"
 #include "client/core/handle_core.h"
 #include "client/errors/describe.h"
 #include "client/waiting/blocking_caller.h"
 #include "client/waiting/stop_hook.h"
+#include "tenure/errors.h"
 
 namespace tenure {
+namespace {
+
+// The lockable that this thread has locked last, unless it has unlocked it. Only compared.
+constinit thread_local const StdLockable* last_locked = nullptr;
+
+}  // namespace
+
+// std::lock holds one lock, tries the next, and then waits for that one. Grants are first come,
+// first served, so two threads would only exchange their locks in each round. With waits of random
+// length, one of them gives up first.
+absl::StatusOr<LockGuard> StdLockable::Acquire(LockOptions options) const {
+  Loop& loop = client_internal::HandleCore::Of(mutex_.core_)->loop();
+  const bool is_nested_try =
+      options.wait <= absl::ZeroDuration() && last_locked != nullptr && last_locked != this;
+  if (!is_nested_try) return mutex_.Lock(std::move(options));
+  const Instant start = loop.Now();
+  absl::StatusOr<LockGuard> tried = mutex_.Lock(options);
+  if (!absl::IsAborted(tried.status())) return tried;
+  const std::int64_t round_trip_ns = loop.Now().HolderElapsedNs(start);
+  Digest name;
+  name.Add(mutex_.name());
+  std::mt19937_64 random(name.value() ^ static_cast<std::uint64_t>(start.boottime_ns()));
+  const auto sixty_fourths = static_cast<std::int64_t>(random() % 1024);
+  options.wait = absl::Nanoseconds(round_trip_ns * sixty_fourths / 64);
+  absl::StatusOr<LockGuard> waited = mutex_.Lock(std::move(options));
+  return absl::IsUnavailable(waited.status()) ? std::move(tried) : std::move(waited);
+}
 
 // The cluster orders the threads. It can grant the lock while another thread has not unlocked yet:
 // after a loss, or to a reentrant owner. That grant is given back, because others may be waiting.
@@ -26,7 +57,13 @@ absl::Status StdLockable::Take(absl::Duration wait) {
   };
   LockOptions options = options_;
   for (options.wait = wait;; options.wait = time_left()) {
-    absl::StatusOr<LockGuard> guard = mutex_.Lock(options);
+    absl::StatusOr<LockGuard> guard = Acquire(options);
+    if (client_internal::IsOverload(guard.status()) && time_left() > absl::ZeroDuration()) {
+      // The standard's timed waits do not end early, so their callers loop without a pause.
+      const client_internal::EitherStop ended(options.cancel, handle.group()->ending());
+      SleepUnlessStopped(loop, std::min(RetryAfter(guard.status()), time_left()), ended.token());
+      if (time_left() > absl::ZeroDuration()) continue;
+    }
     if (!guard.ok()) return guard.status();
     const std::stop_token unlocked = Enter(*guard);
     if (!unlocked.stop_possible()) return absl::OkStatus();
@@ -51,12 +88,14 @@ std::stop_token StdLockable::Enter(LockGuard& guard) {
     return unlocked_.get_token();
   }
   holder_ = thread;
+  last_locked = this;
   if (guards_.empty() || options_.reentrant) guards_.emplace_back();
   std::swap(guards_.back(), guard);
   return {};
 }
 
 void StdLockable::unlock() noexcept {
+  if (last_locked == this) last_locked = nullptr;
   std::stop_source unlocked(std::nostopstate);
   LockGuard released;  // outside the mutex, because a release can run callbacks
   {

@@ -14,6 +14,7 @@
 #include "absl/strings/str_replace.h"
 #include "absl/strings/str_split.h"
 #include "absl/strings/strip.h"
+#include "base/cluster_list.h"
 #include "base/text.h"
 #include "config/edit_distance.h"
 #include "config/settings.h"
@@ -98,13 +99,16 @@ std::vector<std::string> WarningsOfVariables(std::vector<std::string> more) {
 }
 
 std::vector<std::string> WarningsOfReplicaVariables(absl::string_view cluster) {
-  std::vector<std::string> warnings = WarningsOfVariables();
+  std::vector<std::string> warnings = WarningsOfVariables({"log-level", "log-format"});
   const auto warn_of = [&warnings](const char* variable, const char* why) {
     const char* const value = std::getenv(variable);
     if (value != nullptr && *value != '\0')
       warnings.push_back(absl::StrCat("ignores the variable ", variable, ": ", why));
   };
-  if (cluster == "memory:") warn_of("TENURE_DATA", "memory: stores nothing. List a member instead");
+  if (!ParseClusterList(cluster).ok())
+    warn_of("TENURE_DATA", "only a member stores data. List the members in TENURE_CLUSTER");
+  warn_of("TENURE_CONFIG", "only `tenure` reads that file. Set a variable for each setting");
+  warn_of("TENURE_LEAVE_TIMEOUT", "only `tenure serve` reads it. Pass a limit to Shutdown");
   warn_of("TENURE_HTTP", "only `tenure serve` has the HTTP server");
   warn_of("TENURE_AUDIT_LOG", "only `tenure serve` writes that file. Set MemberOptions::audit");
   return warnings;

@@ -104,6 +104,26 @@ TEST_F(HabitsTest, CallbackThatUpgradesItsOwnShareWaitsAndIsWarnedOfOnce) {
   EXPECT_OK(*first);
 }
 
+TEST_F(HabitsTest, WriterBehindAnotherSessionsShareGetsNoWarning) {
+  const Guard other = rival_.shared_mutex("a").LockShared();
+  Captured<Guard> share, writer;
+  client_.shared_mutex("a").LockShared({}, share.Callback());
+  client_.mutex("a").Lock({}, writer.Callback());
+  world_.RunFor(Seconds(1));
+  *share = LockGuard();
+  world_.RunFor(Seconds(20));
+  EXPECT_FALSE(writer.ready());
+  EXPECT_THAT(events_, IsEmpty());
+}
+
+TEST_F(HabitsTest, ThreadThatHasDowngradedAKeptLockIsRefusedTheExclusiveLock) {
+  const KeptLocks kept(client_, {.keep = absl::Hours(1)});
+  kept.Keep(*kept.Lock("a"));
+  Guard reused = kept.Lock("a");
+  ASSERT_OK(client_.shared_mutex("a").Downgrade(*reused));
+  EXPECT_TRUE(IsTransientConflict(client_.mutex("a").TryLockFor(1s).status()));
+}
+
 TEST_F(HabitsTest, UncontendedMutexSendsNoOwner) {
   ASSERT_OK(client_.mutex("a").Lock());
   for (const Command& command : net_->sent) {
@@ -183,6 +203,34 @@ TEST_F(HabitsTest, InnerUnlockAfterALossLetsNoOtherThreadIn) {
   EXPECT_FALSE(lockable.Valid());
   lockable.unlock();
   EXPECT_EQ(lockable.token(), 0u);
+}
+
+TEST_F(HabitsTest, TimedTryAfterItsDeadlineDoesNotThrowInAnOutage) {
+  StdLockable lockable(client_.mutex("a"));
+  CutOff();
+  EXPECT_FALSE(lockable.try_lock_for(-1ms));
+  EXPECT_THROW(lockable.try_lock(), LockError);
+}
+
+TEST_F(HabitsTest, TimedTryFollowsAClockThatIsSetBack) {
+  struct SlowClock : std::chrono::system_clock {
+    using time_point = std::chrono::time_point<SlowClock, duration>;
+    static time_point now() {
+      return time_point(
+          absl::ToChronoNanoseconds(std::min(world()->now() / 2, Seconds(5)) +
+                                    std::max(world()->now() - Seconds(10), absl::ZeroDuration())) +
+          1h);
+    }
+    static testing::World*& world() {
+      static testing::World* world = nullptr;
+      return world;
+    }
+  };
+  SlowClock::world() = &world_;
+  const Guard held = Lock(rival_, "a");
+  const SlowClock::time_point deadline = SlowClock::now() + 10s;
+  EXPECT_FALSE(StdLockable(client_.mutex("a")).try_lock_until(deadline));
+  EXPECT_GE(SlowClock::now(), deadline);
 }
 
 // ---- An outage
@@ -321,6 +369,23 @@ TEST_F(BeginBehindShareTest, WaitThatEndsLooksForTheOutcome) {
   world_.RunFor(Seconds(5));
   ASSERT_TRUE(begun_.ready());
   EXPECT_EQ(begun_->value().state, Begun::State::kDone);
+}
+
+TEST_F(BeginBehindShareTest, WaitThatOutlastsItsSessionLooksForTheOutcome) {
+  const Guard other = rival_.shared_mutex("a").LockShared();
+  BeginWithLock(Seconds(40));
+  world_.RunFor(Seconds(1));
+  ReleaseShare();
+  Outage();
+  ASSERT_OK(rival_.idempotency("s").Begin("k", "")->attempt.Complete("booked"));
+  world_.RunFor(Seconds(25));
+  ASSERT_TRUE(begun_.ready());
+  EXPECT_EQ(begun_->value().state, Begun::State::kDone);
+}
+
+TEST_F(HabitsTest, RefusalToForgetARunningKeyIsTransient) {
+  const absl::StatusOr<Begun> running = rival_.idempotency("s").Begin("k", "");
+  EXPECT_TRUE(IsTransientConflict(client_.idempotency("s").Forget("k")));
 }
 
 TEST_F(HabitsTest, KeyThatIsAttemptedWithoutTheLockIsRefusedAtOnce) {

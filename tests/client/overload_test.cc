@@ -3,7 +3,10 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include <chrono>
 #include <memory>
+#include <mutex>
+#include <optional>
 #include <string>
 #include <tuple>
 #include <vector>
@@ -11,6 +14,7 @@
 #include "absl/strings/str_cat.h"
 #include "client/overload_scene.h"
 #include "client/session/call.h"
+#include "tenure/lockable.h"
 
 namespace tenure::client_internal {
 namespace {
@@ -162,6 +166,39 @@ TEST_F(BusyLockTest, ShutdownSendsNoParkedWait) {
   const auto before = scene_.requests();
   EXPECT_OK(scene_.clients[0].Shutdown(Seconds(10)));
   EXPECT_LT(scene_.requests() - before, 500);
+}
+
+TEST(Overload, TimedTryOfAStdLockableDoesNotFailEarly) {
+  OverloadScene scene({.command_cost = kCommandCost});
+  scene.Offer({}, 4 * kCapacity, Seconds(4));
+  StdLockable lockable(scene.clients[0].mutex("free"));
+  std::optional<absl::Duration> failed_after;
+  scene.hosts[0]->Run([&] {
+    const absl::Duration start = scene.world.now();
+    if (!lockable.try_lock_for(std::chrono::milliseconds(200)))
+      failed_after = scene.world.now() - start;
+  });
+  scene.Offer({}, 4 * kCapacity, Seconds(2));
+  EXPECT_GE(failed_after, Milliseconds(199));
+}
+
+TEST(StdLockableOnACluster, ScopedLocksInOppositeOrdersMakeProgress) {
+  OverloadScene scene({});
+  const Coordinator& client = scene.clients[0];
+  StdLockable accounts[] = {StdLockable(client.mutex("a")), StdLockable(client.mutex("b")),
+                            StdLockable(client.mutex("c"))};
+  int transfers = 0;
+  for (int thread = 0; thread < 6; ++thread) {
+    scene.hosts[0]->Run([&, from = thread % 3, to = (thread + 1 + thread / 3) % 3] {
+      for (int i = 0; i < 10; ++i) {
+        const std::scoped_lock both(accounts[from], accounts[to]);
+        ++transfers;
+      }
+    });
+  }
+  scene.world.RunFor(Seconds(3));
+  EXPECT_EQ(transfers, 60);
+  scene.world.RunUntil([&] { return transfers == 60; }, absl::Minutes(10));
 }
 
 TEST(Overload, TriesAreServedAtCapacity) {

@@ -53,6 +53,10 @@ TEST(Environment, WarnsOfVariablesWithoutAnEffectOnAReplica) {
   };
   EXPECT_EQ(warnings("TENURE_DATA", "memory:"), 1u);
   EXPECT_EQ(warnings("TENURE_DATA", "a=a:1"), 0u);
+  EXPECT_EQ(warnings("TENURE_DATA", "tenure://a:1"), 1u);
+  EXPECT_EQ(warnings("TENURE_CONFIG", "a=a:1"), 1u);
+  EXPECT_EQ(warnings("TENURE_LOGLEVEL", "a=a:1"), 1u);
+  EXPECT_EQ(warnings("TENURE_LOG_LEVEL", "a=a:1"), 0u);
   EXPECT_EQ(warnings("TENURE_HTTP", "a=a:1"), 1u);
   EXPECT_EQ(warnings("TENURE_AUDIT_LOG", "a=a:1"), 1u);
 }

@@ -25,7 +25,7 @@ IdleLockCache::IdleLockCache(std::shared_ptr<Backend> backend,
       options_(options),
       policy_(4 * std::clamp(options.locks_max, kNamesRememberedMin, kNamesRememberedMax)) {}
 
-LockGuard IdleLockCache::Take(absl::string_view name) {
+LockGuard IdleLockCache::Take(absl::string_view name, ThreadNumber thread) {
   const ScopedLock lock(mutex_);
   const auto found = by_name_.find(name);
   if (found == by_name_.end()) return {};
@@ -36,6 +36,7 @@ LockGuard IdleLockCache::Take(absl::string_view name) {
   ++counts_.reused;
   --counts_.idle;
   entry.idle.grant_->set_is_idle(false);
+  entry.idle.grant_->set_thread(thread);
   return std::move(entry.idle);
 }
 

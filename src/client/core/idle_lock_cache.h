@@ -15,6 +15,7 @@
 #include "client/core/keep_policy.h"
 #include "client/session/grant.h"
 #include "client/session/session_group.h"
+#include "client/waiting/blocking_caller.h"
 #include "client/waiting/stop_hook.h"
 #include "tenure/backend.h"
 #include "tenure/kept_locks.h"
@@ -34,7 +35,7 @@ class IdleLockCache final : public Keeper, public std::enable_shared_from_this<I
   bool InForkedChild() const { return group_->InForkedChild(); }
 
   // The kept guard of `name` if it is fit for use, and otherwise an empty one.
-  LockGuard Take(absl::string_view name);
+  LockGuard Take(absl::string_view name, ThreadNumber thread);
   void Put(LockGuard guard);
   // A caller is about to ask the cluster. No grant of `name` has an entry until its answer, so
   // callers of one cache need no hints from each other.

@@ -67,10 +67,13 @@ bool WaitOrigin::MetOthersShare(SessionCore& session, const std::string& name,
          !ThreadHolds(thread_, session, {name});
 }
 
-void WaitOrigin::Start(const CallPtr& call, const SessionPtr& session) const {
+HandleCore WaitOrigin::Handle(const SessionPtr& session) const {
   const std::shared_ptr<CoordinatorCore> coordinator = coordinator_.lock();
-  (coordinator != nullptr ? HandleCore("", coordinator) : HandleCore("", session))
-      .Start(call, cancel_);
+  return coordinator != nullptr ? HandleCore("", coordinator) : HandleCore("", session);
+}
+
+void WaitOrigin::Start(const CallPtr& call, const SessionPtr& session) const {
+  Handle(session).Start(call, cancel_);
 }
 
 bool WaitOrigin::AskAgain(const SessionPtr& session, const Call& failed, const absl::Status& why,

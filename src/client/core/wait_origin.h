@@ -17,6 +17,8 @@
 
 namespace tenure::client_internal {
 
+class HandleCore;
+
 class WaitOrigin {
  public:
   // `coordinator` is null for an explicit session.
@@ -40,7 +42,8 @@ class WaitOrigin {
   // Whether `why` refuses a request for the lock `name` because another caller in the session
   // shared it.
   bool MetOthersShare(SessionCore& session, const std::string& name, const absl::Status& why) const;
-  // Starts a further call of the request: in the current implicit session, or else in `session`.
+  // For a further call of the request: the current implicit session, or else `session`.
+  HandleCore Handle(const SessionPtr& session) const;
   void Start(const CallPtr& call, const SessionPtr& session) const;
 
  private:

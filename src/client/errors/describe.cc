@@ -110,7 +110,8 @@ absl::Status RefusalStatus(const Operation& operation, const Reply& reply) {
   const bool asks_for_grant = std::holds_alternative<AcquireLock>(operation) ||
                               std::holds_alternative<AcquireAll>(operation) ||
                               std::holds_alternative<Begin>(operation);
-  if (reply.code == ReplyCode::kConflict && asks_for_grant)
+  if (reply.code == ReplyCode::kConflict &&
+      (asks_for_grant || std::holds_alternative<Forget>(operation)))
     return WithTransientConflict(RefusalStatus(reply));
   if (reply.code != ReplyCode::kNotHeld && reply.code != ReplyCode::kAbsent) {
     return RefusalStatus(reply);

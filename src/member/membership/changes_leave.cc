@@ -99,7 +99,10 @@ bool Changes::AdvanceLeave(const PendingChange& change) {
       Demote(server, next);
     }
   }
-  if (!now.learners.empty() || ready + 1 < now.voters.size()) {
+  // The next leader waits for the same members, so a leader that can hand over does not wait too.
+  const bool hands_over = who == self() && ready > next.voters.size() / 2 &&
+                          std::ranges::count_if(now.voters, leaves) == 1;
+  if (!hands_over && (!now.learners.empty() || ready + 1 < now.voters.size())) {
     const absl::Duration timeout = kLeaveWaitHeartbeats * heartbeat();
     // Counts from the first request, because the leaving member retries when it gets no answer.
     if (!Now().Reached(leaving_.at(who) + timeout)) return false;

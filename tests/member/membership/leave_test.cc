@@ -126,6 +126,18 @@ TEST_F(MemberLeaveTest, LastMemberServesAloneAfterTwoLeaveAndMayLeaveOnlyOnceOne
 }
 
 // The cluster is idle, and the member retries after each second without an answer.
+TEST_F(MemberLeaveTest, LeaderWaitsOnlyOnceForAMemberThatHasLeft) {
+  ASSERT_NO_FATAL_FAILURE(Begin());
+  const int first = Other(*cluster_, cluster_->Leader());
+  ASSERT_TRUE(Leave(first));
+  cluster_->Kill(first);
+  world_.RunFor(absl::Seconds(1));
+  const int leader = cluster_->Leader();
+  ASSERT_TRUE(Leave(leader, absl::Seconds(4)));
+  cluster_->Kill(leader);
+  ExpectHeld();
+}
+
 TEST_F(MemberLeaveTest, LastMembersLeaveFailsBecauseNoOtherMemberRuns) {
   cluster_.emplace(world_, ClusterOptions{.size = 2});
   cluster_->StartAll();
