@@ -11,8 +11,8 @@
 #include "absl/functional/any_invocable.h"
 #include "absl/time/time.h"
 #include "base/require.h"
-#include "base/start_thread.h"
 #include "base/threadless_loop.h"
+#include "base/threads/start_thread.h"
 
 namespace tenure {
 

@@ -10,7 +10,7 @@
 #include <utility>
 
 #include "absl/cleanup/cleanup.h"
-#include "base/start_thread.h"
+#include "base/threads/start_thread.h"
 #include "c/arguments.h"
 #include "c/boundary.h"
 #include "c/coordinator.h"

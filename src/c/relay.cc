@@ -7,7 +7,7 @@
 #include <thread>
 #include <utility>
 
-#include "base/start_thread.h"
+#include "base/threads/start_thread.h"
 #include "client/errors/fork_check.h"
 
 namespace tenure::c {

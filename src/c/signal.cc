@@ -3,7 +3,7 @@
 #include <sys/eventfd.h>
 #include <unistd.h>
 
-#include "base/steady_condition.h"
+#include "base/threads/steady_condition.h"
 #include "c/arguments.h"
 #include "c/boundary.h"
 

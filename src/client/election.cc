@@ -8,7 +8,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/time/time.h"
-#include "base/user_threads.h"
+#include "base/threads/user_threads.h"
 #include "client/core/campaign_rules.h"
 #include "client/core/campaigning.h"
 #include "client/core/handle_core.h"

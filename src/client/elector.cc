@@ -6,8 +6,8 @@
 #include <stop_token>
 #include <utility>
 
-#include "base/scoped_lock.h"
-#include "base/user_threads.h"
+#include "base/threads/scoped_lock.h"
+#include "base/threads/user_threads.h"
 #include "client/core/error_log.h"
 #include "client/core/handle_core.h"
 #include "client/core/lead_state.h"

@@ -10,7 +10,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "base/digest.h"
-#include "base/user_threads.h"
+#include "base/threads/user_threads.h"
 #include "client/core/handle_core.h"
 #include "client/errors/describe.h"
 #include "client/waiting/blocking_caller.h"

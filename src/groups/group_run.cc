@@ -6,7 +6,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "base/require_thread.h"
+#include "base/threads/require_thread.h"
 #include "tenure/errors.h"
 
 namespace tenure::groups_internal {

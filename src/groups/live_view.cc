@@ -2,7 +2,7 @@
 
 #include <utility>
 
-#include "base/require_thread.h"
+#include "base/threads/require_thread.h"
 #include "tenure/errors.h"
 
 namespace tenure::groups_internal {

@@ -9,7 +9,7 @@
 #include <utility>
 
 #include "absl/time/time.h"
-#include "base/require_thread.h"
+#include "base/threads/require_thread.h"
 #include "tenure/backend.h"
 #include "tenure/loop.h"
 

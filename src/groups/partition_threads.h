@@ -11,7 +11,7 @@
 
 #include "absl/functional/function_ref.h"
 #include "absl/status/status.h"
-#include "base/user_threads.h"
+#include "base/threads/user_threads.h"
 #include "tenure/work_group.h"
 
 namespace tenure::groups_internal {

@@ -5,8 +5,8 @@
 #include <thread>
 #include <utility>
 
-#include "base/start_thread.h"
-#include "base/steady_condition.h"
+#include "base/threads/start_thread.h"
+#include "base/threads/steady_condition.h"
 #include "loop/work_queue.h"
 #include "tenure/loop.h"
 

@@ -11,7 +11,7 @@
 #include <vector>
 
 #include "absl/functional/any_invocable.h"
-#include "base/require_thread.h"
+#include "base/threads/require_thread.h"
 #include "loop/timer_queue.h"
 #include "tenure/loop.h"
 

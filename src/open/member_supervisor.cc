@@ -6,7 +6,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/string_view.h"
 #include "base/backoff.h"
-#include "base/start_thread.h"
+#include "base/threads/start_thread.h"
 #include "tenure/errors.h"
 #include "tenure/loop.h"
 #include "tenure/start_member.h"

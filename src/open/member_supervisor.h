@@ -13,7 +13,7 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
-#include "base/steady_condition.h"
+#include "base/threads/steady_condition.h"
 #include "tenure/member.h"
 #include "tenure/member_options.h"
 #include "tenure/network_options.h"

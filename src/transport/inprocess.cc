@@ -15,7 +15,7 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
-#include "base/require_thread.h"
+#include "base/threads/require_thread.h"
 #include "tenure/transport.h"
 #include "tenure/wire.h"
 

@@ -12,9 +12,9 @@
 #include <thread>
 #include <vector>
 
-#include "base/adaptive_mutex.h"
 #include "base/numbered_table.h"
 #include "base/read_file.h"
+#include "base/threads/adaptive_mutex.h"
 #include "tenure/buffer_pool.h"
 #include "tests/support/scratch_directory.h"
 #include "tests/support/status.h"

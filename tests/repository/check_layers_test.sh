@@ -16,7 +16,7 @@ plant() {  # breach|ok, file, text
 }
 
 plant breach src/groups/a.cc '#include "base/on_loop.h"'
-plant ok src/groups/a.cc '#include "base/require.h"\n#include "base/require_thread.h"'
+plant ok src/groups/a.cc '#include "base/require.h"\n#include "base/threads/require_thread.h"'
 plant breach src/raft/a.cc '#include "machine/machine.h"'
 plant breach src/raft/a.cc '#include "tenure/v1/log.pb.h"'
 plant breach src/raft/a.cc '#include "tenure/loop.h"'

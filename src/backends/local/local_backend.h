@@ -14,7 +14,7 @@
 #include "absl/container/flat_hash_map.h"
 #include "absl/functional/function_ref.h"
 #include "absl/status/statusor.h"
-#include "base/require_thread.h"
+#include "base/threads/require_thread.h"
 #include "client/session/inline_backend.h"
 #include "machine/machine.h"
 #include "tenure/backend.h"

@@ -14,7 +14,7 @@
 
 #include "absl/functional/function_ref.h"
 #include "backends/remote/pending_call.h"
-#include "base/adaptive_mutex.h"
+#include "base/threads/adaptive_mutex.h"
 #include "client/waiting/waking_group.h"
 #include "tenure/loop.h"
 

@@ -15,7 +15,7 @@
 #include "backends/remote/member_connection.h"
 #include "backends/remote/replicated.h"
 #include "backends/remote/route.h"
-#include "base/require_thread.h"
+#include "base/threads/require_thread.h"
 #include "tenure/buffer_pool.h"
 #include "tenure/link.h"
 #include "tenure/loop.h"

@@ -5,7 +5,7 @@
 #include <variant>
 
 #include "absl/status/statusor.h"
-#include "base/require_thread.h"
+#include "base/threads/require_thread.h"
 #include "machine/codec.h"
 
 namespace tenure::backends {

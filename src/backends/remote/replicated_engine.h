@@ -16,7 +16,7 @@
 #include "backends/remote/replicated.h"
 #include "backends/remote/send_queue.h"
 #include "base/numbered_table.h"
-#include "base/require_thread.h"
+#include "base/threads/require_thread.h"
 #include "base/work_chain.h"
 #include "loop/turn_budget.h"
 #include "machine/machine.h"

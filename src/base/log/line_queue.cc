@@ -8,8 +8,8 @@
 #include <mutex>
 #include <utility>
 
-#include "base/start_thread.h"
-#include "base/steady_condition.h"
+#include "base/threads/start_thread.h"
+#include "base/threads/steady_condition.h"
 
 namespace tenure {
 

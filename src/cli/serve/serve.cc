@@ -16,7 +16,7 @@
 #include "absl/strings/str_cat.h"
 #include "base/file_limit.h"
 #include "base/log/line_queue.h"
-#include "base/start_thread.h"
+#include "base/threads/start_thread.h"
 #include "cli/commands/commands.h"
 #include "cli/commands/connection.h"
 #include "cli/flags/exit_status.h"

@@ -4,7 +4,7 @@
 #include <utility>
 
 #include "base/require.h"
-#include "base/scoped_lock.h"
+#include "base/threads/scoped_lock.h"
 #include "client/waiting/user_code.h"
 
 namespace tenure::client_internal {

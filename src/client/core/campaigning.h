@@ -8,7 +8,7 @@
 #include "absl/functional/any_invocable.h"
 #include "absl/status/status.h"
 #include "absl/time/time.h"
-#include "base/scoped_lock.h"
+#include "base/threads/scoped_lock.h"
 #include "client/core/campaign_rules.h"
 #include "client/core/handle_core.h"
 #include "client/waiting/stop_hook.h"

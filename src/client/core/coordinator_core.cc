@@ -4,7 +4,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "base/scoped_lock.h"
+#include "base/threads/scoped_lock.h"
 #include "client/core/wait_watch.h"
 #include "client/errors/describe.h"
 

@@ -6,7 +6,7 @@
 #include "absl/strings/str_cat.h"
 #include "base/log/repeat_filter.h"
 #include "base/log/standard_error_log.h"
-#include "base/scoped_lock.h"
+#include "base/threads/scoped_lock.h"
 #include "client/session/session_group.h"
 
 namespace tenure::client_internal {

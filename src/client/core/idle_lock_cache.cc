@@ -5,7 +5,7 @@
 #include <utility>
 
 #include "base/require.h"
-#include "base/scoped_lock.h"
+#include "base/threads/scoped_lock.h"
 
 namespace tenure::client_internal {
 namespace {

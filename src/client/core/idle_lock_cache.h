@@ -10,8 +10,8 @@
 
 #include "absl/container/flat_hash_map.h"
 #include "absl/strings/string_view.h"
-#include "base/adaptive_mutex.h"
-#include "base/scoped_lock.h"
+#include "base/threads/adaptive_mutex.h"
+#include "base/threads/scoped_lock.h"
 #include "client/core/keep_policy.h"
 #include "client/session/grant.h"
 #include "client/session/session_group.h"

@@ -9,7 +9,7 @@
 #include <utility>
 #include <vector>
 
-#include "base/scoped_lock.h"
+#include "base/threads/scoped_lock.h"
 #include "client/core/ownership.h"
 #include "client/session/grant.h"
 #include "client/waiting/stop_hook.h"

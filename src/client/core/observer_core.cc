@@ -6,7 +6,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "base/require.h"
-#include "base/scoped_lock.h"
+#include "base/threads/scoped_lock.h"
 #include "client/errors/describe.h"
 #include "tenure/errors.h"
 

@@ -15,7 +15,7 @@
 #include "absl/functional/any_invocable.h"
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
-#include "base/scoped_lock.h"
+#include "base/threads/scoped_lock.h"
 #include "client/core/handle_core.h"
 #include "client/waiting/stop_hook.h"
 #include "tenure/command.h"

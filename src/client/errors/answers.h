@@ -8,7 +8,7 @@
 #include "absl/functional/any_invocable.h"
 #include "absl/status/status.h"
 #include "base/require.h"
-#include "base/scoped_lock.h"
+#include "base/threads/scoped_lock.h"
 
 namespace tenure::client_internal {
 

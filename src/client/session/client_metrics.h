@@ -10,8 +10,8 @@
 #include <memory>
 
 #include "absl/status/statusor.h"
-#include "base/scoped_lock.h"
 #include "base/tallies.h"
+#include "base/threads/scoped_lock.h"
 #include "client/session/session_group.h"
 #include "tenure/backend.h"
 #include "tenure/command.h"

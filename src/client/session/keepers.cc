@@ -3,7 +3,7 @@
 #include <utility>
 #include <variant>
 
-#include "base/scoped_lock.h"
+#include "base/threads/scoped_lock.h"
 
 namespace tenure::client_internal {
 

@@ -7,7 +7,7 @@
 #include <vector>
 
 #include "absl/strings/string_view.h"
-#include "base/scoped_lock.h"
+#include "base/threads/scoped_lock.h"
 #include "tenure/command.h"
 
 namespace tenure::client_internal {

@@ -10,7 +10,7 @@
 #include <string>
 #include <utility>
 
-#include "base/scoped_lock.h"
+#include "base/threads/scoped_lock.h"
 #include "tenure/types.h"
 
 namespace tenure::client_internal {

@@ -7,7 +7,7 @@
 #include "absl/cleanup/cleanup.h"
 #include "absl/strings/str_cat.h"
 #include "base/require.h"
-#include "base/scoped_lock.h"
+#include "base/threads/scoped_lock.h"
 #include "client/errors/describe.h"
 #include "client/session/session_core.h"
 #include "tenure/errors.h"

@@ -1,7 +1,7 @@
 // SessionCore: refuses the calls that an overloaded cluster cannot answer in time.
 #include <algorithm>
 
-#include "base/scoped_lock.h"
+#include "base/threads/scoped_lock.h"
 #include "client/errors/describe.h"
 #include "client/session/session_core.h"
 

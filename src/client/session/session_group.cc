@@ -4,9 +4,9 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "base/scoped_lock.h"
 #include "base/threadless_loop.h"
-#include "base/user_threads.h"
+#include "base/threads/scoped_lock.h"
+#include "base/threads/user_threads.h"
 #include "client/errors/answers.h"
 #include "client/session/session_core.h"
 

@@ -18,7 +18,7 @@
 #include "absl/time/time.h"
 #include "base/log/seen_literals.h"
 #include "base/log/standard_error_log.h"
-#include "base/scoped_lock.h"
+#include "base/threads/scoped_lock.h"
 #include "client/errors/describe.h"
 #include "client/errors/fork_check.h"
 #include "client/session/call.h"

@@ -6,7 +6,7 @@
 #include <utility>
 
 #include "absl/status/status.h"
-#include "base/scoped_lock.h"
+#include "base/threads/scoped_lock.h"
 
 namespace tenure::client_internal {
 

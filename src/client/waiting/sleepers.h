@@ -15,7 +15,7 @@
 #include <cstdint>
 #include <memory>
 
-#include "base/per_thread.h"
+#include "base/threads/per_thread.h"
 #include "client/waiting/waking_group.h"
 #include "tenure/loop.h"
 

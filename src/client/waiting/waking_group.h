@@ -13,7 +13,7 @@
 #include <vector>
 
 #include "absl/functional/any_invocable.h"
-#include "base/per_thread.h"
+#include "base/threads/per_thread.h"
 #include "tenure/loop.h"
 
 namespace tenure::client_internal {

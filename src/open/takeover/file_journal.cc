@@ -7,7 +7,7 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
-#include "base/start_thread.h"
+#include "base/threads/start_thread.h"
 
 namespace tenure::takeover {
 

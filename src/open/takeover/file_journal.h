@@ -11,7 +11,7 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
-#include "base/steady_condition.h"
+#include "base/threads/steady_condition.h"
 #include "client/errors/fork_check.h"
 #include "client/session/session_journal.h"
 #include "open/takeover/session_file.h"

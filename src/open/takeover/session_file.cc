@@ -19,7 +19,7 @@
 #include "absl/status/statusor.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/string_view.h"
-#include "base/close_on_fork.h"
+#include "base/threads/close_on_fork.h"
 #include "open/takeover/processes.h"
 
 namespace tenure::takeover {

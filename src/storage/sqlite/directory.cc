@@ -16,9 +16,9 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "base/close_on_fork.h"
 #include "base/descriptor.h"
 #include "base/require.h"
+#include "base/threads/close_on_fork.h"
 #include "tenure/errors.h"
 
 namespace tenure::sqlite {

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "base/start_thread.h"
+#include "base/threads/start_thread.h"
 
 namespace tenure::sqlite {
 namespace {

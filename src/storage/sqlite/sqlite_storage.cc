@@ -11,9 +11,9 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
-#include "base/require_thread.h"
-#include "base/start_thread.h"
-#include "base/steady_condition.h"
+#include "base/threads/require_thread.h"
+#include "base/threads/start_thread.h"
+#include "base/threads/steady_condition.h"
 #include "storage/log_image.h"
 #include "storage/sqlite/database.h"
 #include "storage/sqlite/piece_reader.h"

@@ -14,8 +14,8 @@
 
 #include "absl/strings/str_cat.h"
 #include "base/on_loop.h"
-#include "base/start_thread.h"
 #include "base/threadless_loop.h"
+#include "base/threads/start_thread.h"
 
 namespace tenure::for_testing::transport_contract {
 

@@ -11,7 +11,7 @@
 #include "absl/status/status.h"
 #include "absl/strings/string_view.h"
 #include "absl/time/time.h"
-#include "base/steady_condition.h"
+#include "base/threads/steady_condition.h"
 #include "tenure/testing/transport_contract.h"
 
 namespace tenure::for_testing::transport_contract {

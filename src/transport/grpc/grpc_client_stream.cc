@@ -10,8 +10,8 @@
 
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
-#include "base/drop_on_fork.h"
 #include "base/host_port.h"
+#include "base/threads/drop_on_fork.h"
 #include "transport/grpc/credentials.h"
 #include "transport/net/resolver.h"
 

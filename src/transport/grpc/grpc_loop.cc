@@ -6,7 +6,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "base/start_thread.h"
+#include "base/threads/start_thread.h"
 #include "loop/turn_budget.h"
 #include "transport/grpc/grpc_client_stream.h"
 

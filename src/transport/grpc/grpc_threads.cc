@@ -7,7 +7,7 @@
 #include <memory>
 #include <mutex>
 
-#include "base/start_thread.h"
+#include "base/threads/start_thread.h"
 
 namespace tenure::net {
 

@@ -16,7 +16,7 @@
 #include <optional>
 #include <string>
 
-#include "base/drop_on_fork.h"
+#include "base/threads/drop_on_fork.h"
 
 namespace tenure::net {
 

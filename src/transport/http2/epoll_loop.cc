@@ -12,7 +12,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "base/require.h"
-#include "base/start_thread.h"
+#include "base/threads/start_thread.h"
 #include "loop/turn_budget.h"
 #include "transport/http2/http2_client_stream.h"
 #include "transport/http2/thread_priority.h"

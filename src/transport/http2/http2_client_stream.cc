@@ -13,8 +13,8 @@
 #include "absl/status/statusor.h"
 #include "absl/strings/str_cat.h"
 #include "base/descriptor.h"
-#include "base/drop_on_fork.h"
 #include "base/host_port.h"
+#include "base/threads/drop_on_fork.h"
 #include "transport/net/resolver.h"
 #include "transport/tls/tls_channel.h"
 

@@ -19,9 +19,9 @@
 
 #include "absl/strings/str_cat.h"
 #include "base/descriptor.h"
-#include "base/drop_on_fork.h"
 #include "base/require.h"
-#include "base/start_thread.h"
+#include "base/threads/drop_on_fork.h"
+#include "base/threads/start_thread.h"
 #include "tenure/loop.h"
 #include "transport/net/first_bytes.h"
 #include "transport/net/peer_name.h"

@@ -12,9 +12,9 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
-#include "base/close_on_fork.h"
 #include "base/descriptor.h"
 #include "base/host_port.h"
+#include "base/threads/close_on_fork.h"
 
 namespace tenure::net {
 namespace {

@@ -19,8 +19,8 @@
 #include "absl/strings/string_view.h"
 #include "absl/time/time.h"
 #include "base/host_port.h"
-#include "base/require_thread.h"
-#include "base/start_thread.h"
+#include "base/threads/require_thread.h"
+#include "base/threads/start_thread.h"
 #include "transport/net/own_stack.h"
 
 namespace tenure::net {

@@ -14,7 +14,7 @@
 #include "absl/functional/any_invocable.h"
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
-#include "base/start_thread.h"
+#include "base/threads/start_thread.h"
 #include "tenure/loop.h"
 
 namespace tenure::net {

@@ -20,7 +20,7 @@
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
-#include "base/require_thread.h"
+#include "base/threads/require_thread.h"
 #include "transport/tls/certificate.h"
 #include "transport/tls/trust.h"
 

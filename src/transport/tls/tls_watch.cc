@@ -4,8 +4,8 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "base/start_thread.h"
-#include "base/steady_condition.h"
+#include "base/threads/start_thread.h"
+#include "base/threads/steady_condition.h"
 
 namespace tenure::net {
 

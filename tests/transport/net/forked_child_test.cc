@@ -14,10 +14,10 @@
 #include <string>
 #include <vector>
 
-#include "base/close_on_fork.h"
 #include "base/descriptor.h"
-#include "base/drop_on_fork.h"
 #include "base/host_port.h"
+#include "base/threads/close_on_fork.h"
+#include "base/threads/drop_on_fork.h"
 #include "tests/support/status.h"
 #include "tests/support/watch.h"
 #include "tests/transport/net/stranger.h"

@@ -19,7 +19,7 @@
 #include "backends/etcd/rpc/signal.h"
 #include "backends/etcd/rpc/tasks.h"
 #include "backends/etcd/rules/checks.h"
-#include "base/require_thread.h"
+#include "base/threads/require_thread.h"
 
 namespace tenure::etcd {
 namespace {

@@ -12,7 +12,7 @@
 
 #include "backends/etcd/rpc/channel.h"
 #include "backends/etcd/rpc/signal.h"
-#include "base/require_thread.h"
+#include "base/threads/require_thread.h"
 
 namespace tenure::etcd {
 

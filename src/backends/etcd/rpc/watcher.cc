@@ -4,7 +4,7 @@
 #include <utility>
 
 #include "backends/etcd/schema/coding.h"
-#include "base/require_thread.h"
+#include "base/threads/require_thread.h"
 
 namespace tenure::etcd {
 namespace {

@@ -8,7 +8,7 @@
 #include "absl/status/statusor.h"
 #include "absl/strings/str_cat.h"
 #include "base/conditions/readiness.h"
-#include "base/start_thread.h"
+#include "base/threads/start_thread.h"
 
 namespace tenure::cli {
 namespace {

@@ -16,7 +16,7 @@
 #include "absl/functional/function_ref.h"
 #include "absl/status/status.h"
 #include "absl/time/time.h"
-#include "base/steady_condition.h"
+#include "base/threads/steady_condition.h"
 #include "tenure/member.h"
 
 namespace tenure::cli {

@@ -15,7 +15,7 @@
 #include "absl/strings/match.h"
 #include "base/descriptor.h"
 #include "base/require.h"
-#include "base/start_thread.h"
+#include "base/threads/start_thread.h"
 #include "transport/net/peer_name.h"
 
 namespace tenure::cli {

@@ -1,4 +1,4 @@
-#include "base/close_on_fork.h"
+#include "base/threads/close_on_fork.h"
 
 #include <pthread.h>
 #include <sys/stat.h>

@@ -1,6 +1,6 @@
 // Assertions that the calling thread is a Loop's thread, or that it holds a given mutex.
-#ifndef TENURE_BASE_REQUIRE_THREAD_H_
-#define TENURE_BASE_REQUIRE_THREAD_H_
+#ifndef TENURE_BASE_THREADS_REQUIRE_THREAD_H_
+#define TENURE_BASE_THREADS_REQUIRE_THREAD_H_
 
 #include <mutex>
 
@@ -22,4 +22,4 @@ inline void RequireHeld(const MutexLock& lock, const std::mutex& mutex) {
 
 }  // namespace tenure
 
-#endif  // TENURE_BASE_REQUIRE_THREAD_H_
+#endif  // TENURE_BASE_THREADS_REQUIRE_THREAD_H_

@@ -8,8 +8,8 @@
 //
 // All functions are thread-safe, and take no lock. The host's own handlers of fork() may wait for a
 // Loop, so a Loop must never wait for a fork.
-#ifndef TENURE_BASE_DROP_ON_FORK_H_
-#define TENURE_BASE_DROP_ON_FORK_H_
+#ifndef TENURE_BASE_THREADS_DROP_ON_FORK_H_
+#define TENURE_BASE_THREADS_DROP_ON_FORK_H_
 
 #include <cstdint>
 
@@ -34,4 +34,4 @@ bool IsDroppedOnFork(SocketId socket);
 
 }  // namespace tenure
 
-#endif  // TENURE_BASE_DROP_ON_FORK_H_
+#endif  // TENURE_BASE_THREADS_DROP_ON_FORK_H_

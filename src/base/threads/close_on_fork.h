@@ -1,8 +1,8 @@
 // File descriptors that are closed in forked children. fork() copies all descriptors, and a
 // flock(2) lock or a listening port is in use as long as one copy is open. Linux has no O_CLOFORK
 // (POSIX.1-2024).
-#ifndef TENURE_BASE_CLOSE_ON_FORK_H_
-#define TENURE_BASE_CLOSE_ON_FORK_H_
+#ifndef TENURE_BASE_THREADS_CLOSE_ON_FORK_H_
+#define TENURE_BASE_THREADS_CLOSE_ON_FORK_H_
 
 #include "absl/functional/function_ref.h"
 
@@ -18,4 +18,4 @@ void CloseCloseOnFork(int descriptor);
 
 }  // namespace tenure
 
-#endif  // TENURE_BASE_CLOSE_ON_FORK_H_
+#endif  // TENURE_BASE_THREADS_CLOSE_ON_FORK_H_

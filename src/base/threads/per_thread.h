@@ -1,6 +1,6 @@
 // A thread-local object that is safe to ask for while the process ends.
-#ifndef TENURE_BASE_PER_THREAD_H_
-#define TENURE_BASE_PER_THREAD_H_
+#ifndef TENURE_BASE_THREADS_PER_THREAD_H_
+#define TENURE_BASE_THREADS_PER_THREAD_H_
 
 namespace tenure {
 
@@ -20,4 +20,4 @@ T* PerThread() {
 
 }  // namespace tenure
 
-#endif  // TENURE_BASE_PER_THREAD_H_
+#endif  // TENURE_BASE_THREADS_PER_THREAD_H_

@@ -1,6 +1,6 @@
 // A mutex for short critical sections that many threads enter.
-#ifndef TENURE_BASE_ADAPTIVE_MUTEX_H_
-#define TENURE_BASE_ADAPTIVE_MUTEX_H_
+#ifndef TENURE_BASE_THREADS_ADAPTIVE_MUTEX_H_
+#define TENURE_BASE_THREADS_ADAPTIVE_MUTEX_H_
 
 #include <atomic>
 #include <cstdint>
@@ -43,4 +43,4 @@ class ABSL_LOCKABLE AdaptiveMutex {
 
 }  // namespace tenure
 
-#endif  // TENURE_BASE_ADAPTIVE_MUTEX_H_
+#endif  // TENURE_BASE_THREADS_ADAPTIVE_MUTEX_H_

@@ -1,4 +1,4 @@
-#include "base/adaptive_mutex.h"
+#include "base/threads/adaptive_mutex.h"
 
 #include <linux/futex.h>
 #include <sys/syscall.h>

@@ -1,7 +1,7 @@
 // Locking that Clang's -Wthread-safety can follow. libstdc++ annotates neither its mutexes nor its
 // guards (https://clang.llvm.org/docs/ThreadSafetyAnalysis.html).
-#ifndef TENURE_BASE_SCOPED_LOCK_H_
-#define TENURE_BASE_SCOPED_LOCK_H_
+#ifndef TENURE_BASE_THREADS_SCOPED_LOCK_H_
+#define TENURE_BASE_THREADS_SCOPED_LOCK_H_
 
 #include <mutex>
 
@@ -32,4 +32,4 @@ class ABSL_SCOPED_LOCKABLE ScopedLock {
 
 }  // namespace tenure
 
-#endif  // TENURE_BASE_SCOPED_LOCK_H_
+#endif  // TENURE_BASE_THREADS_SCOPED_LOCK_H_

@@ -1,7 +1,7 @@
 // Threads for users' code that blocks, and ways to wait for them. On a Loop of the test kit, the
 // threads and the time are simulated.
-#ifndef TENURE_BASE_USER_THREADS_H_
-#define TENURE_BASE_USER_THREADS_H_
+#ifndef TENURE_BASE_THREADS_USER_THREADS_H_
+#define TENURE_BASE_THREADS_USER_THREADS_H_
 
 #include <condition_variable>
 #include <memory>
@@ -59,4 +59,4 @@ void SleepUnlessStopped(Loop& loop, absl::Duration duration, const std::stop_tok
 
 }  // namespace tenure
 
-#endif  // TENURE_BASE_USER_THREADS_H_
+#endif  // TENURE_BASE_THREADS_USER_THREADS_H_

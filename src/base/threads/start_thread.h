@@ -1,6 +1,6 @@
 // Starts threads. A limit on threads or on memory gives an error, where std::thread would throw.
-#ifndef TENURE_BASE_START_THREAD_H_
-#define TENURE_BASE_START_THREAD_H_
+#ifndef TENURE_BASE_THREADS_START_THREAD_H_
+#define TENURE_BASE_THREADS_START_THREAD_H_
 
 #include <thread>
 
@@ -31,4 +31,4 @@ absl::Status CheckRoomForThreads(int count);
 
 }  // namespace tenure
 
-#endif  // TENURE_BASE_START_THREAD_H_
+#endif  // TENURE_BASE_THREADS_START_THREAD_H_

@@ -1,8 +1,8 @@
 // A condition variable whose timeouts do not follow the wall clock. Those of
 // std::condition_variable do if the C library lacks pthread_cond_clockwait, as glibc before 2.30
 // does (GCC bug 41861). A step back of that clock would then stop a Loop's timers.
-#ifndef TENURE_BASE_STEADY_CONDITION_H_
-#define TENURE_BASE_STEADY_CONDITION_H_
+#ifndef TENURE_BASE_THREADS_STEADY_CONDITION_H_
+#define TENURE_BASE_THREADS_STEADY_CONDITION_H_
 
 #include <pthread.h>
 #include <time.h>
@@ -76,4 +76,4 @@ inline bool AwaitStop(const std::stop_token& stop, absl::Duration timeout) {
 
 }  // namespace tenure
 
-#endif  // TENURE_BASE_STEADY_CONDITION_H_
+#endif  // TENURE_BASE_THREADS_STEADY_CONDITION_H_

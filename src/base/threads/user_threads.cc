@@ -1,11 +1,11 @@
-#include "base/user_threads.h"
+#include "base/threads/user_threads.h"
 
 #include <algorithm>
 #include <utility>
 
-#include "base/start_thread.h"
-#include "base/steady_condition.h"
 #include "base/threadless_loop.h"
+#include "base/threads/start_thread.h"
+#include "base/threads/steady_condition.h"
 
 namespace tenure {
 namespace {

@@ -1,4 +1,4 @@
-#include "base/drop_on_fork.h"
+#include "base/threads/drop_on_fork.h"
 
 #include <fcntl.h>
 #include <pthread.h>
