@@ -83,22 +83,12 @@ SocketId SocketId::Of(int descriptor) {
   return id;
 }
 
-void DropOnFork(SocketId socket) {
-  RecordedSocket* const recorded = RecordOfSocket(socket.descriptor);
-  // A socket that is closed by now must not replace the record of its successor.
-  if (recorded == nullptr || SocketId::Of(socket.descriptor) != socket) return;
-  recorded->process = getpid();
-  recorded->cookie = socket.cookie;
-}
-
 int DropOnFork(int descriptor) {
-  if (descriptor >= 0) DropOnFork(SocketId::Of(descriptor));
+  if (RecordedSocket* const recorded = RecordOfSocket(descriptor)) {
+    recorded->process = getpid();
+    recorded->cookie = SocketId::Of(descriptor).cookie;
+  }
   return descriptor;
-}
-
-bool IsDroppedOnFork(SocketId socket) {
-  const RecordedSocket* const recorded = RecordOfSocket(socket.descriptor);
-  return recorded != nullptr && recorded->cookie == socket.cookie;
 }
 
 }  // namespace tenure

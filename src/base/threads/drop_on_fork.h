@@ -26,11 +26,9 @@ struct SocketId {
   std::uint64_t cookie = 0;
 };
 
-// Every child forked from now on drops that socket.
-void DropOnFork(SocketId socket);
-// Does that for a new socket, and returns it. For -1, it leaves errno as it is.
+// Every child forked from now on drops that new socket. Returns `descriptor`. For -1, it leaves
+// errno as it is.
 int DropOnFork(int descriptor);
-bool IsDroppedOnFork(SocketId socket);
 
 }  // namespace tenure
 

@@ -6,12 +6,10 @@
 
 #include <algorithm>
 #include <cstddef>
-#include <optional>
 
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "base/host_port.h"
-#include "base/threads/drop_on_fork.h"
 #include "transport/grpc/credentials.h"
 #include "transport/net/resolver.h"
 
@@ -24,8 +22,8 @@ int ArgumentMs(absl::Duration time) {
   return static_cast<int>(absl::ToInt64Milliseconds(std::min(time, absl::Hours(24 * 24))));
 }
 
-::grpc::ChannelArguments Arguments(const std::string& address, const ClientStream::Options& options,
-                                   const SocketMark& mark) {
+::grpc::ChannelArguments Arguments(const std::string& address,
+                                   const ClientStream::Options& options) {
   const int dead_ms = ArgumentMs(options.dead_after);
   const int connect_ms = ArgumentMs(options.connect_timeout);
   ::grpc::ChannelArguments arguments;
@@ -54,7 +52,7 @@ int ArgumentMs(absl::Duration time) {
   // live member: gRPC pings only after `keepalive_time_ms` without a received byte
   // (read_action_locked in chttp2_transport.cc), and members send more often than that.
   arguments.SetInt("grpc.keepalive_time_ms", dead_ms / 10 * 7);
-  arguments.SetInt("grpc.keepalive_timeout_ms", mark.timeout_ms());
+  arguments.SetInt("grpc.keepalive_timeout_ms", dead_ms);
   arguments.SetInt("grpc.http2.max_pings_without_data", 0);
   return arguments;
 }
@@ -90,31 +88,18 @@ std::string CauseOf(const std::string& message) {
 void GrpcClientStream::Dial(const std::string& target) {
   starting_ = true;
   finishing_ = false;
-  next_search_ = {};
-  mark_ = SocketMark(target, ArgumentMs(settings().options.dead_after));
   context_ = std::make_unique<::grpc::ClientContext>();
   stub_ = std::make_unique<::grpc::GenericStub>(::grpc::CreateCustomChannel(
       target,
       dial() == nullptr ? ::grpc::InsecureChannelCredentials() : ChannelCredentialsOf(dial()),
-      Arguments(settings().address, settings().options, mark_)));
+      Arguments(settings().address, settings().options)));
   call_ = stub_->PrepareCall(context_.get(), settings().method, grpc_loop()->queue());
   call_->StartCall(&started_);
-}
-
-void GrpcClientStream::SearchSocket() {
-  if (finishing_) return;  // its own socket may be closed, so the only fit could be another
-  if (!mark_.SearchOn()) {
-    next_search_ =
-        grpc_loop()->At(grpc_loop()->Now() + absl::Milliseconds(1), [this] { SearchSocket(); });
-  } else if (const std::optional<SocketId> socket = mark_.found()) {
-    DropOnFork(*socket);
-  }
 }
 
 void GrpcClientStream::OnStarted(bool ok) {
   starting_ = false;
   if (!ok || cancelled()) return OnBroken();
-  SearchSocket();
   Open(call_.get());
   OnOpened();
 }

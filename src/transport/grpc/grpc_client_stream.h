@@ -10,7 +10,6 @@
 #include <utility>
 
 #include "transport/grpc/rpc_stream.h"
-#include "transport/grpc/socket_mark.h"
 #include "transport/streams/client_stream.h"
 
 namespace tenure::net {
@@ -26,7 +25,6 @@ class GrpcClientStream final
   void Dial(const std::string& target) override;
   void Cancel() override;
   void OnBroken() override;
-  void SearchSocket();
   void OnStarted(bool ok);
   // Reads and drops the unread incoming frames, and then asks gRPC for the call's final status.
   void Drain();
@@ -36,8 +34,6 @@ class GrpcClientStream final
   std::unique_ptr<::grpc::ClientContext> context_;
   std::unique_ptr<::grpc::GenericStub> stub_;
   std::unique_ptr<::grpc::GenericClientAsyncReaderWriter> call_;
-  SocketMark mark_;
-  TimerHandle next_search_;
   ::grpc::Status status_;
   bool starting_ = false;  // an attempt to connect is under way
   bool finishing_ = false;

@@ -9,5 +9,4 @@
 #include "grpc_threads.cc"
 #include "new_transport.cc"
 #include "process.cc"
-#include "socket_mark.cc"
 #include "tls_listener.cc"

@@ -2,7 +2,6 @@
 #include <fcntl.h>
 #include <gtest/gtest.h>
 #include <netinet/in.h>
-#include <netinet/tcp.h>
 #include <pthread.h>
 #include <sys/resource.h>
 #include <sys/socket.h>
@@ -10,9 +9,7 @@
 #include <unistd.h>
 
 #include <functional>
-#include <optional>
 #include <string>
-#include <vector>
 
 #include "base/descriptor.h"
 #include "base/host_port.h"
@@ -22,8 +19,6 @@
 #include "tests/support/watch.h"
 #include "tests/transport/net/stranger.h"
 #include "tests/transport/tls/fixture.h"
-#include "transport/grpc/socket_mark.h"
-#include "transport/net/listening_socket.h"
 
 namespace tenure::net {
 namespace {
@@ -58,17 +53,6 @@ int DescriptorsWithPort(int port) {
 
 int NewTcpSocket() { return socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0); }
 
-std::optional<SocketId> Search(SocketMark& mark) {
-  while (!mark.SearchOn()) continue;
-  return mark.found();
-}
-
-std::vector<Descriptor> ManyOpenFiles() {
-  std::vector<Descriptor> files(600);
-  for (Descriptor& file : files) file = Descriptor(NewTcpSocket());
-  return files;
-}
-
 class ForkedChildTest : public TlsPairTest {
  protected:
   void CheckChildOfTwoMembers(TransportOptions of_n1, const TransportOptions& of_n2) {
@@ -86,7 +70,8 @@ class ForkedChildTest : public TlsPairTest {
     ASSERT_TRUE(process::Eventually([port] { return DescriptorsWithPort(port) == 7; }));
 
     const auto count = [port] { return DescriptorsWithPort(port); };
-    EXPECT_TRUE(process::Eventually([&] { return ResultInChild(count) == 1; }));
+    const int dialled_by_grpc = other_kind_ == TransportKind::kGrpc ? 1 : 0;
+    EXPECT_EQ(ResultInChild(count), 1 + dialled_by_grpc);
     EXPECT_TRUE(ChildKeeps(of_host.descriptor()));
 
     SendUntilReceived(n2, n1, kN2, kN1, 2);
@@ -100,11 +85,6 @@ TEST_P(ForkedChildTest, KeepsOnlyTheHostsConnection) { CheckChildOfTwoMembers({}
 TEST_P(ForkedChildTest, KeepsOnlyTheHostsConnectionWithTls) {
   CheckChildOfTwoMembers(Options(Files("n1", authority_.Issue(kOfN1))),
                          Options(Files("n2", authority_.Issue(kOfN2))));
-}
-
-TEST_P(ForkedChildTest, KeepsOnlyTheHostsConnectionAmongManyFiles) {
-  const std::vector<Descriptor> files = ManyOpenFiles();
-  CheckChildOfTwoMembers({}, {});
 }
 
 TEST(DropOnForkTest, NumberOfDroppedSocketStaysTakenUntilExec) {
@@ -154,37 +134,15 @@ int* opened_by_handler = nullptr;
 TEST(DropOnForkTest, HostsOwnHandlersOfForkMayConnect) {
   int opened = -1;
   opened_by_handler = &opened;
-  const auto is_still_ours = [&] { return IsDroppedOnFork(SocketId::Of(opened)) ? 1 : 0; };
+  const auto is_still_ours = [&] {
+    sockaddr_in name = {};
+    socklen_t size = sizeof(name);
+    getsockname(opened, reinterpret_cast<sockaddr*>(&name), &size);
+    return name.sin_family == AF_INET ? 1 : 0;
+  };
   EXPECT_EQ(ResultInChild(is_still_ours), 1);
   opened_by_handler = nullptr;
   close(opened);
-}
-
-TEST(SocketMarkTest, FindsASocketOnlyIfItAloneHasMarkAndAddress) {
-  const auto target = ListeningSocket::Open("127.0.0.1:0", "--listen");
-  const auto other = ListeningSocket::Open("127.0.0.1:0", "--listen");
-  ASSERT_OK(target);
-  ASSERT_OK(other);
-  SocketMark mark(target->address(), 5000);
-  const auto put_mark = [ms = mark.timeout_ms()](const Stranger& on) {
-    EXPECT_EQ(setsockopt(on.descriptor(), IPPROTO_TCP, TCP_USER_TIMEOUT, &ms, sizeof(ms)), 0);
-  };
-  const Stranger first(target->address());
-  const Stranger second(target->address());
-  const Stranger elsewhere(other->address());
-  put_mark(elsewhere);
-  EXPECT_EQ(Search(mark), std::nullopt);
-  put_mark(first);
-  EXPECT_EQ(Search(mark), SocketId::Of(first.descriptor()));
-  put_mark(second);
-  EXPECT_EQ(Search(mark), std::nullopt);
-  DropOnFork(SocketId::Of(first.descriptor()));
-  EXPECT_EQ(Search(mark), SocketId::Of(second.descriptor()));
-}
-
-TEST(SocketMarkTest, SearchAmongManyFilesTakesSeveralSteps) {
-  const std::vector<Descriptor> files = ManyOpenFiles();
-  EXPECT_FALSE(SocketMark("127.0.0.1:1", 5000).SearchOn());
 }
 
 }  // namespace
