@@ -63,8 +63,9 @@ struct ReplicaOptions {
   // A file on a local file system, which only this replica and its restarts use
   // (TENURE_SESSION_FILE). The replica records its sessions there. After a crash, the next process
   // ends them, so that others need not wait for their TTL. It needs fencing (docs/use/takeover.md).
-  // If the file cannot be used, the replica warns and goes on without it. Costs one thread. Only a
-  // cluster of Tenure's members uses it.
+  // StartReplica waits up to 2 s for the end of the process that has the file. If the file cannot
+  // be used, the replica warns and goes on without it. Costs one thread. Only a cluster of Tenure's
+  // members uses it.
   std::string session_file = {};
 };
 

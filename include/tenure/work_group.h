@@ -139,8 +139,9 @@ struct WorkOptions {
   // spread over the hosts. If all members give InfiniteDuration(), the earlier member always wins.
   absl::Duration tie_delay = absl::Minutes(1);
   // Takes a partition from work that hangs. If this much time passes after the grant, or after the
-  // last Partition::Extend, the partition is lost, and moves to another member. With a limit, this
-  // member takes a lost partition again only when its earlier work has ended. Above zero.
+  // last Partition::Extend, the partition is lost, and moves to another member. That counts as a
+  // Partition::Fail. With a limit, this member takes a lost partition again only when its earlier
+  // work has ended. Above zero.
   absl::Duration hold_limit = absl::InfiniteDuration();
 };
 

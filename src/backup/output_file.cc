@@ -13,6 +13,7 @@
 #include <random>
 
 #include "absl/strings/str_cat.h"
+#include "base/descriptor.h"
 #include "base/require.h"
 
 namespace tenure::backup {
@@ -77,7 +78,7 @@ absl::Status OutputFile::Open(const std::string& path) {
 // some file systems cannot make one (open(2), O_TMPFILE).
 absl::Status OutputFile::CreateTemporary() {
   const auto create = [](const std::string& name, int flags) {
-    return Descriptor(AboveStandardStreams(open(name.c_str(), flags | O_WRONLY | O_CLOEXEC, 0600)));
+    return Descriptor(OpenDescriptor(name, flags | O_WRONLY, 0600));
   };
   file_ = create(directory_, O_TMPFILE);
   if (file_.open() && access(LinkTo(file_).c_str(), F_OK) == 0) return absl::OkStatus();
@@ -150,7 +151,7 @@ absl::Status OutputFile::Replace() {
   if (std::rename(temporary_.c_str(), path_.c_str()) != 0) return FileError("create", path_);
   temporary_.clear();
   // A directory that may only be written cannot be opened. Its file system is synced instead.
-  const Descriptor directory(open(directory_.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC));
+  const Descriptor directory(OpenDescriptor(directory_, O_RDONLY | O_DIRECTORY));
   const int synced = directory.open() ? fsync(directory.get()) : syncfs(file_.get());
   return synced == 0 ? absl::OkStatus() : FileError("sync", directory_);
 }

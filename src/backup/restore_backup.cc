@@ -48,7 +48,7 @@ std::uint64_t DrawId(raft::Prng* seeded) {
 absl::StatusOr<LoadedBackup> Load(const std::string& path, const BackupProgressCallback& progress) {
   const std::string name = path == "-" ? "standard input" : path;
   const Descriptor file(path == "-" ? fcntl(STDIN_FILENO, F_DUPFD_CLOEXEC, 0)
-                                    : open(path.c_str(), O_RDONLY | O_CLOEXEC));
+                                    : OpenDescriptor(path, O_RDONLY));
   if (!file.open()) return FileError("read", name);
   const auto named = [&name](const absl::Status& why) {
     return absl::Status(why.code(), absl::StrCat(name, " ", why.message()));

@@ -13,6 +13,7 @@
 #include "absl/strings/str_cat.h"
 #include "backup/backup_file.h"
 #include "backup/output_file.h"
+#include "base/descriptor.h"
 #include "client/errors/describe.h"
 #include "client/session/session_group.h"
 #include "client/waiting/blocking.h"
@@ -27,7 +28,7 @@ constexpr int kRestartsMax = 10;
 
 // The cluster whose backup is at `path`. Absent: there is no backup. Empty: there may be one.
 std::optional<ClusterId> ClusterOfFile(const std::string& path) {
-  const Descriptor file(open(path.c_str(), O_RDONLY | O_NONBLOCK | O_CLOEXEC));
+  const Descriptor file(OpenDescriptor(path, O_RDONLY | O_NONBLOCK));
   if (!file.open() && errno == ENOENT) return std::nullopt;
   char header[kHeaderBytes];
   const ssize_t size = file.open() ? pread(file.get(), header, sizeof header, 0) : -1;

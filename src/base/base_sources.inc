@@ -16,5 +16,6 @@
 #include "threads/adaptive_mutex.cc"
 #include "threads/close_on_fork.cc"
 #include "threads/drop_on_fork.cc"
+#include "threads/fork_delay.cc"
 #include "threads/start_thread.cc"
 #include "threads/user_threads.cc"

@@ -6,6 +6,7 @@
 #include <unistd.h>
 
 #include <cerrno>
+#include <string>
 #include <utility>
 
 namespace tenure {
@@ -20,6 +21,11 @@ inline int AboveStandardStreams(int fd) {
   close(fd);
   errno = error;
   return moved;
+}
+
+// open(2) with O_CLOEXEC, at a number above 2.
+inline int OpenDescriptor(const std::string& path, int flags, mode_t mode = 0) {
+  return AboveStandardStreams(open(path.c_str(), flags | O_CLOEXEC, mode));
 }
 
 class Descriptor {

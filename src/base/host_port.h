@@ -6,10 +6,13 @@
 #include <cstddef>
 #include <cstdint>
 #include <optional>
+#include <string>
 
 #include "absl/strings/ascii.h"
 #include "absl/strings/numbers.h"
+#include "absl/strings/str_cat.h"
 #include "absl/strings/string_view.h"
+#include "absl/strings/strip.h"
 
 namespace tenure {
 
@@ -48,6 +51,15 @@ struct HostPort {
   absl::string_view port;
   bool bracketed = false;
 };
+
+// TLS leaves the final dot out of a host's name (RFC 6066, section 3).
+inline std::string TlsNameOf(absl::string_view host) {
+  return std::string(absl::StripSuffix(host, "."));
+}
+inline std::string TlsAuthorityOf(absl::string_view address) {
+  const HostPort parts(address);
+  return absl::StrCat(TlsNameOf(parts.host_as_written), ":", parts.port);
+}
 
 }  // namespace tenure
 

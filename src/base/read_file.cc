@@ -14,8 +14,7 @@ namespace tenure {
 
 absl::StatusOr<std::string> ReadFile(const std::string& path, std::size_t bytes_max, bool wait) {
   const auto failed = [] { return absl::UnavailableError(std::generic_category().message(errno)); };
-  const Descriptor file(
-      open(path.c_str(), O_RDONLY | O_CLOEXEC | O_NOCTTY | (wait ? 0 : O_NONBLOCK)));
+  const Descriptor file(OpenDescriptor(path, O_RDONLY | O_NOCTTY | (wait ? 0 : O_NONBLOCK)));
   if (!file.open()) return failed();
   std::string bytes;
   while (bytes.size() <= bytes_max) {

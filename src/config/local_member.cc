@@ -13,6 +13,7 @@
 #include "absl/time/clock.h"
 #include "base/descriptor.h"
 #include "base/host_port.h"
+#include "base/threads/fork_delay.h"
 
 namespace tenure::config {
 namespace {
@@ -45,7 +46,7 @@ bool IsOfAnInterface(const addrinfo& address) {
 bool IsOfThisHost(const addrinfo& to) {
   const std::string host = NumericHost(to.ai_addr, to.ai_addrlen);
   if (host.starts_with("127.") || IsOfAnInterface(to)) return true;
-  const Descriptor probe(socket(to.ai_family, SOCK_DGRAM | SOCK_CLOEXEC, 0));
+  const Descriptor probe(AboveStandardStreams(socket(to.ai_family, SOCK_DGRAM | SOCK_CLOEXEC, 0)));
   sockaddr_storage storage = {};
   auto* const from = reinterpret_cast<sockaddr*>(&storage);
   socklen_t bytes = sizeof(storage);
@@ -56,6 +57,7 @@ bool IsOfThisHost(const addrinfo& to) {
 enum class Place : std::uint8_t { kHere, kElsewhere, kUnresolved };
 
 Place PlaceOf(const Peer& member) {
+  const ForkDelay delay;  // a replica also asks in the background
   const HostPort parts(member.address);
   addrinfo hints = {};
   hints.ai_socktype = SOCK_DGRAM;

@@ -389,6 +389,10 @@ void Membership::OnLost(std::uint32_t number, Revision token) {
   slot->ownership->Lose(absl::OkStatus());
   if (HasHoldLimit() && !slot->idle) {
     if (absl::IsAborted(why)) Report(why);  // a lost session is reported once
+    if (absl::IsAborted(why) && working_.contains(token)) {
+      CountRun(number, why);
+      UpdateNote();  // while the partition counts as idle
+    }
     return Abandon(number);
   }
   Stop(number);
@@ -401,10 +405,19 @@ void Membership::OnWorkEnded(std::uint32_t number, Revision token) {
   slot->ownership->Stop();
   if (!working_.contains(token)) return Release(number);
   // The member keeps the lock meanwhile. Otherwise another member would start the work at once.
-  slot->idle = true;
   slot->timer = After(options_.restart_delay, [this, number] { Restart(number); });
-  const absl::Status result = slot->ownership->failure();
-  if (rules_.OnRunEnded(Since(joined_), number, result.code(), Since(slot->since))) {
+  absl::Status result = slot->ownership->failure();
+  // The work may have seen its limit pass before the timer has.
+  if (const absl::Status lock = slot->ownership->lock_status();
+      HasHoldLimit() && absl::IsAborted(lock))
+    result.Update(lock);
+  CountRun(number, result);
+}
+
+void Membership::CountRun(std::uint32_t number, const absl::Status& result) {
+  Slot& slot = slots_.at(number);
+  slot.idle = true;
+  if (rules_.OnRunEnded(Since(joined_), number, result.code(), Since(slot.since))) {
     Report({result.code(),
             absl::StrCat("this member cannot run partition ", number, " of '", names_.group(),
                          "', which moves if another member does better: ", result.message())});

@@ -127,6 +127,8 @@ class Membership : public LoopObject<Membership> {
   void WatchLoss(std::uint32_t number);
   void OnLost(std::uint32_t number, Revision token);
   void OnWorkEnded(std::uint32_t number, Revision token);
+  // Tells the rules of a run that has ended by itself, or by its hold limit.
+  void CountRun(std::uint32_t number, const absl::Status& result);
   void Restart(std::uint32_t number);
   // Lets the others see what the rules say now.
   void UpdateNote();

@@ -256,6 +256,7 @@ void UseSessionFile(const std::string& path, Replica::Impl& replica) {
   absl::StatusOr<std::unique_ptr<takeover::SessionFile>> file = takeover::SessionFile::Open(path);
   if (!file.ok()) return warn(file.status());
   const std::vector<takeover::SessionRecord> records = (*file)->inherited();
+  const bool is_in_crash_loop = (*file)->is_in_crash_loop();
   const auto journal = takeover::FileJournal::Start(*std::move(file), warn);
   if (!journal.ok()) return warn(journal.status());
   replica.journal = *journal;
@@ -265,7 +266,8 @@ void UseSessionFile(const std::string& path, Replica::Impl& replica) {
                 .journal = *journal,
                 .own_member = replica.member != nullptr ? replica.member->IdSource()
                                                         : [] { return std::nullopt; },
-                .log = log});
+                .log = log,
+                .is_in_crash_loop = is_in_crash_loop});
 }
 
 absl::Status EmptyReplica() {

@@ -33,9 +33,13 @@ class HangingScene : public GroupScene {
     job.on_stop.reset();
     return job.partition;
   }
-  void Run(int seconds) {
+  // No work of `stuck` makes progress.
+  void Run(int seconds, Worker* stuck = nullptr) {
     for (int step = 0; step < 4 * seconds; ++step) {
       world.RunFor(absl::Milliseconds(250));
+      if (stuck != nullptr) {
+        for (Worker::Job& job : stuck->jobs) job.on_stop.reset();
+      }
       for (const Worker& worker : workers()) {
         for (const Worker::Job& job : worker.jobs) {
           if (job.on_stop.has_value()) job.partition.Extend().IgnoreError();
@@ -74,6 +78,25 @@ TEST(GroupHoldLimitTest, HungPartitionMovesAfterItsSessionWasClosed) {
   other.node->Resume();
   scene.Run(3);
   EXPECT_THAT(other.Owned(), Contains(hung.number()));
+}
+
+TEST(GroupHoldLimitTest, PartitionsLeaveAMemberWhoseWorkAlwaysPassesItsLimit) {
+  for (const bool ends_when_lost : {true, false}) {
+    HangingScene scene(4);
+    Worker &sick = scene.Add(), &other = scene.Add();
+    const auto run = [&](int seconds) {
+      for (int second = 0; second < seconds; ++second) {
+        scene.Run(1, &sick);
+        if (ends_when_lost || second % 3 == 0)
+          sick.jobs.remove_if([](const Worker::Job& job) { return !job.partition.Valid(); });
+      }
+    };
+    run(25);
+    scene.TakeGrants();
+    run(10);
+    EXPECT_THAT(other.Owned(), SizeIs(4)) << ends_when_lost;
+    EXPECT_THAT(scene.TakeGrants(), Each(0)) << ends_when_lost;
+  }
 }
 
 TEST(GroupHoldLimitTest, WorkThatHasEndedDoesNotHang) {

@@ -122,6 +122,12 @@ class DnsTest(unittest.TestCase):
     def test_locks_outlast_the_leader_while_the_name_server_is_silent(self):
         self.assert_locks_outlast_leader(self.start_holders(), name_server.SILENT)
 
+    def test_certificate_is_valid_for_its_name_with_a_final_dot(self):
+        for transport in ('grpc', 'http2'):
+            client = self.spawn(f'tenure lock job --endpoints=tenure://{host("n1")}.:7400?transport={transport} -- true')
+            output = client.communicate()[0]
+            self.assertEqual(client.returncode, 0, output)
+
     def test_client_knows_where_the_followers_have_moved_before_the_name_server_fails(self):
         holders = self.start_holders()
         moves = {'n2': '127.0.3.2', 'n3': '127.0.3.3'}

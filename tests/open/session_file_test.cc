@@ -7,6 +7,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include <cstdint>
 #include <filesystem>
 #include <fstream>
 #include <functional>
@@ -15,9 +16,12 @@
 #include <string>
 
 #include "absl/strings/str_cat.h"
+#include "base/descriptor.h"
 #include "base/read_file.h"
 #include "open/takeover/inherited_sessions.h"
 #include "open/takeover/processes.h"
+#include "tenure/loop.h"
+#include "tests/support/patience.h"
 #include "tests/support/scratch_directory.h"
 #include "tests/support/status.h"
 
@@ -32,7 +36,9 @@ using ::testing::SizeIs;
 class SessionFileTest : public ::testing::Test {
  protected:
   std::unique_ptr<SessionFile> Open() const { return SessionFile::Open(path_).value(); }
-  std::string Refusal() const { return SessionFile::Open(path_).status().ToString(); }
+  std::string Refusal() const {
+    return SessionFile::Open(path_, absl::ZeroDuration()).status().ToString();
+  }
   std::string Bytes() const { return ReadFile(path_, 1 << 20).value(); }
   // Gives the file to a writer that has ended, and whose pid this process has now.
   void EndWriter(const std::function<void(FileContent&)>& change = [](FileContent&) {}) const {
@@ -59,7 +65,7 @@ TEST_F(SessionFileTest, RecordsOutlastRestartsUntilTheyAreErased) {
   const std::unique_ptr<SessionFile> last = Open();
   EXPECT_THAT(last->inherited(), ElementsAre(two_));
   EXPECT_OK(last->Add(one_));
-  EXPECT_THAT(Bytes(), SizeIs(kHeaderBytes + 2 * kSlotBytes));
+  EXPECT_THAT(Bytes(), SizeIs(kHeaderBytes + 3 * kSlotBytes));
 }
 
 TEST_F(SessionFileTest, RecordsOfAnotherPlaceOrALivingWriterAreDroppedForGood) {
@@ -75,6 +81,42 @@ TEST_F(SessionFileTest, RecordsOfAnotherPlaceOrALivingWriterAreDroppedForGood) {
     EndWriter();
     EXPECT_THAT(Open()->inherited(), IsEmpty());
   }
+}
+
+TEST_F(SessionFileTest, SecondInheritanceWithinAMinuteIsACrashLoop) {
+  for (const bool is_loop : {false, false, true, true}) {
+    std::unique_ptr<SessionFile> file = Open();
+    EXPECT_EQ(file->is_in_crash_loop(), is_loop);
+    EXPECT_OK(file->Add(one_));
+    EndWriter();
+  }
+  const auto now_ns = static_cast<std::uint64_t>(ReadMonotonicClocks().boottime_ns());
+  EXPECT_OK(Open()->Add({0, {now_ns - 61'000'000'000, 0}}));
+  EndWriter();
+  EXPECT_FALSE(Open()->is_in_crash_loop());
+}
+
+TEST_F(SessionFileTest, SuccessorOfAProcessThatIsJustBeingKilledInherits) {
+  const pid_t child = fork();
+  if (child == 0) {
+    const std::unique_ptr<SessionFile> file = Open();
+    const std::string slow_to_free(200 << 20, 'x');
+    _exit(file->Add(one_).ok() ? raise(SIGSTOP) : 1);
+  }
+  siginfo_t info;
+  waitid(P_PID, child, &info, WSTOPPED);
+  kill(child, SIGKILL);
+  const auto file = SessionFile::Open(path_, kPatience);
+  waitpid(child, nullptr, 0);
+  ASSERT_OK(file);
+  EXPECT_THAT((*file)->inherited(), ElementsAre(one_));
+}
+
+TEST_F(SessionFileTest, FileTakesNoNumberOfAStandardStream) {
+  const Descriptor input(dup(STDIN_FILENO));
+  close(STDIN_FILENO);
+  const std::unique_ptr<SessionFile> file = Open();
+  EXPECT_EQ(dup(input.get()), STDIN_FILENO);
 }
 
 TEST_F(SessionFileTest, OtherReleasesAreIgnoredAndOtherDataIsLeftAlone) {
@@ -125,6 +167,8 @@ TEST(InheritedSessionsTest, VoterInMemoryNeedsASpareVoteAndThatOfTheOwnMember) {
   status.members = {{leader, "", "leader", true, 0, {"disk"}},
                     {own, "", "follower", true, 0, {"disk"}}};
   EXPECT_TRUE(SurvivesAnotherCrash(status, MemberId()));
+  EXPECT_FALSE(SurvivesAnotherCrash(status, own, /*is_in_crash_loop=*/true));
+  EXPECT_TRUE(SurvivesAnotherCrash(status, std::nullopt, /*is_in_crash_loop=*/true));
   for (const char* medium : {"memory", ""}) {
     status.members[0].storage.medium = medium;
     status.may_stop_one = false;

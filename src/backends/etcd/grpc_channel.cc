@@ -7,6 +7,7 @@
 #include <deque>
 #include <utility>
 
+#include "base/host_port.h"
 #include "transport/grpc/byte_buffers.h"
 
 namespace tenure::etcd {
@@ -181,7 +182,7 @@ std::unique_ptr<Channel> NewGrpcChannel(
   // gRPC sends this as :authority and as TLS's server name, and checks the certificate against it
   // (Chttp2SecureClientChannelFactory in chttp2_connector.cc).
   if (target.address != target.endpoint)
-    arguments.SetString(GRPC_ARG_DEFAULT_AUTHORITY, target.endpoint);
+    arguments.SetString(GRPC_ARG_DEFAULT_AUTHORITY, TlsAuthorityOf(target.endpoint));
   return std::make_unique<GrpcChannel>(
       loop, ::grpc::CreateCustomChannel("dns:///" + target.address, credentials, arguments));
 }

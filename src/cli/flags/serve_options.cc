@@ -102,7 +102,8 @@ absl::Status AddNameByAddress(const std::vector<Peer>& members, config::Values& 
   const absl::StatusOr<config::NameByAddress> found = config::FindNameByAddress(members);
   if (!found.ok()) return found.status();
   if (found->name.empty()) {
-    return absl::InvalidArgumentError(
+    // DNS may just be late, so a restart can help.
+    return absl::UnavailableError(
         absl::StrCat("id-from-address: no address in ", values["cluster"].text,
                      " is this host's: check the list and its DNS names, or give --id"));
   }

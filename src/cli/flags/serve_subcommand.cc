@@ -7,6 +7,7 @@
 
 #include "CLI/CLI.hpp"
 #include "absl/strings/str_join.h"
+#include "cli/flags/exit_status.h"
 #include "cli/flags/serve_options.h"
 #include "cli/flags/subcommand.h"
 #include "config/setting.h"
@@ -42,6 +43,8 @@ class Serve final : public Subcommand {
       values[flag.name] = {flag.Text(), "--" + flag.name};
     }
     absl::StatusOr<ServeFlags> flags = ResolveServeFlags(std::move(values));
+    if (absl::IsUnavailable(flags.status()))
+      return Ending{kExitUnavailable, Usage("serve", flags.status().message()).text};
     if (!flags.ok()) return Usage("serve", flags.status().message());
     flags->show_config = show_config_;
     return *std::move(flags);

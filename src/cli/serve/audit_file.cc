@@ -25,8 +25,7 @@ constexpr absl::string_view kReopenMark;
 // Creates the file with mode 0640, not world-readable, because the audit log contains the names of
 // clients and locks.
 Descriptor OpenToAppend(const std::string& path, int flags = 0) {
-  return Descriptor(
-      open(path.c_str(), O_WRONLY | O_APPEND | O_CREAT | O_CLOEXEC | O_NOCTTY | flags, 0640));
+  return Descriptor(OpenDescriptor(path, O_WRONLY | O_APPEND | O_CREAT | O_NOCTTY | flags, 0640));
 }
 
 std::string CannotWrite(const std::string& path) {

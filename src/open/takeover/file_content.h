@@ -1,4 +1,4 @@
-// The bytes of a session file: a header, and then slots of one size. Only this release reads them.
+// The bytes of a session file: a header, and then slots of one size.
 #ifndef TENURE_OPEN_TAKEOVER_FILE_CONTENT_H_
 #define TENURE_OPEN_TAKEOVER_FILE_CONTENT_H_
 

@@ -24,12 +24,14 @@ constexpr std::size_t kClosingMax = 256;
 
 }  // namespace
 
-bool SurvivesAnotherCrash(const ClusterStatus& of_leader, const std::optional<MemberId>& own) {
+bool SurvivesAnotherCrash(const ClusterStatus& of_leader, const std::optional<MemberId>& own,
+                          bool is_in_crash_loop) {
   if (of_leader.leader.empty() || of_leader.leader != of_leader.answered_by) return false;
   const auto keeps_vote = [](const MemberStatus& each) {
     return each.storage.medium == "disk" || each.role == "learner";
   };
-  if (std::ranges::all_of(of_leader.members, keeps_vote)) return true;
+  const bool member_loops = is_in_crash_loop && own.has_value();
+  if (!member_loops && std::ranges::all_of(of_leader.members, keeps_vote)) return true;
   return of_leader.may_stop_one && (!own.has_value() || member::IsVoter(of_leader, *own));
 }
 
@@ -74,12 +76,12 @@ void InheritedSessions::OnStatus(const absl::StatusOr<Reply>& answer) {
   if (absl::IsCancelled(answer.status())) return;
   const auto* const status = answer.ok() ? std::get_if<ClusterStatus>(&answer->result) : nullptr;
   if (status == nullptr) return AskLeaderLater();
-  if (!SurvivesAnotherCrash(*status, parts_.own_member())) {
+  if (!SurvivesAnotherCrash(*status, parts_.own_member(), parts_.is_in_crash_loop)) {
     if (Age() > absl::Seconds(3) && !std::exchange(wait_is_logged_, true)) {
       parts_.log({.level = LogRecord::Level::kWarning,
                   .message = "leaves the sessions of its earlier process to their TTL for now, "
                              "because another crash could cost the cluster its quorum: run all of "
-                             "three or more members, or give each a disk",
+                             "three or more members, or give each a disk and end repeated crashes",
                   .fields = {{"event", "takeover_waits"}}});
     }
     return AskLeaderLater();

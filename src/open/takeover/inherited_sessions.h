@@ -22,8 +22,10 @@
 namespace tenure::takeover {
 
 // Whether the cluster survives if the next holder crashes at once too. `own` is this replica's
-// member, if it has one.
-bool SurvivesAnotherCrash(const ClusterStatus& of_leader, const std::optional<MemberId>& own);
+// member, if it has one. Voters with disks survive any crash, but a loop of crashes must still
+// leave them a quorum.
+bool SurvivesAnotherCrash(const ClusterStatus& of_leader, const std::optional<MemberId>& own,
+                          bool is_in_crash_loop = false);
 
 // Works on the backend's Loop until it is done or destroyed.
 class InheritedSessions : public std::enable_shared_from_this<InheritedSessions> {
@@ -33,6 +35,7 @@ class InheritedSessions : public std::enable_shared_from_this<InheritedSessions>
     std::weak_ptr<client_internal::SessionJournal> journal;
     std::function<std::optional<MemberId>()> own_member;
     std::function<void(const LogRecord&)> log;
+    bool is_in_crash_loop = false;
   };
 
   static std::shared_ptr<InheritedSessions> End(const std::vector<SessionRecord>& records,

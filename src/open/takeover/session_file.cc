@@ -15,15 +15,30 @@
 #include <string>
 #include <system_error>
 
+#include "absl/functional/function_ref.h"
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/string_view.h"
+#include "absl/time/clock.h"
+#include "base/descriptor.h"
 #include "base/threads/close_on_fork.h"
 #include "open/takeover/processes.h"
+#include "tenure/loop.h"
 
 namespace tenure::takeover {
 namespace {
+
+constexpr absl::Duration kCrashLoopWithin = absl::Minutes(1);
+
+// Neither flock(2) nor /proc offers a wait with a timeout.
+bool PollUntil(Instant give_up_at, absl::FunctionRef<bool()> is_done) {
+  while (!is_done()) {
+    if (ReadMonotonicClocks().Reached(give_up_at)) return false;
+    absl::SleepFor(absl::Milliseconds(5));
+  }
+  return true;
+}
 
 absl::Status FileError(absl::string_view action) {
   return absl::UnavailableError(
@@ -50,23 +65,24 @@ bool IsOfNetwork(const struct statfs& system) {
 
 }  // namespace
 
-absl::StatusOr<std::unique_ptr<SessionFile>> SessionFile::Open(const std::string& path) {
+absl::StatusOr<std::unique_ptr<SessionFile>> SessionFile::Open(const std::string& path,
+                                                               absl::Duration patience) {
+  const Instant give_up_at = ReadMonotonicClocks() + patience;
   const int descriptor = OpenCloseOnFork([&path] {
-    return open(path.c_str(), O_RDWR | O_CREAT | O_CLOEXEC | O_NOFOLLOW | O_NOCTTY | O_NONBLOCK,
-                0600);
+    return OpenDescriptor(path, O_RDWR | O_CREAT | O_NOFOLLOW | O_NOCTTY | O_NONBLOCK, 0600);
   });
   if (descriptor < 0 && errno == ELOOP)
     return absl::FailedPreconditionError("it is a symbolic link: name the file itself");
   if (descriptor < 0) return FileError("open");
   std::unique_ptr<SessionFile> file(new SessionFile(descriptor));
-  if (absl::Status locked = file->Lock(); !locked.ok()) return locked;
-  if (absl::Status taken = file->TakeOver(); !taken.ok()) return taken;
+  if (absl::Status locked = file->Lock(give_up_at); !locked.ok()) return locked;
+  if (absl::Status taken = file->TakeOver(give_up_at); !taken.ok()) return taken;
   return file;
 }
 
 SessionFile::~SessionFile() { CloseCloseOnFork(descriptor_); }
 
-absl::Status SessionFile::Lock() {
+absl::Status SessionFile::Lock(Instant give_up_at) {
   struct stat file = {};
   struct statfs system = {};
   if (fstat(descriptor_, &file) != 0 || fstatfs(descriptor_, &system) != 0)
@@ -78,14 +94,19 @@ absl::Status SessionFile::Lock() {
   const absl::StatusOr<std::string> boot_id = BootId();
   if (!boot_id.ok()) return boot_id.status();
   place_ = {*boot_id, file.st_dev, file.st_ino};
-  if (flock(descriptor_, LOCK_EX | LOCK_NB) == 0) return absl::OkStatus();
-  if (errno != EWOULDBLOCK) return FileError("lock");
+  absl::Status locked;
+  const auto tries = [&] {
+    if (flock(descriptor_, LOCK_EX | LOCK_NB) == 0) return true;
+    if (errno != EWOULDBLOCK) locked = FileError("lock");
+    return !locked.ok();
+  };
+  if (PollUntil(give_up_at, tries)) return locked;
   return absl::FailedPreconditionError(
       "another replica has its lock: give each replica a file of its own, and let each process end "
       "before its successor starts");
 }
 
-absl::Status SessionFile::TakeOver() {
+absl::Status SessionFile::TakeOver(Instant give_up_at) {
   const absl::StatusOr<ProcessId> self = ThisProcess();
   if (!self.ok()) return self.status();
   const absl::StatusOr<std::string> bytes = ReadAll();
@@ -95,17 +116,33 @@ absl::Status SessionFile::TakeOver() {
   if (fchmod(descriptor_, 0600) != 0) return FileError("protect");
 
   const std::optional<FileContent> content = DecodeContent(*bytes);
-  if (content.has_value() && content->place == place_ && !MayRun(content->writer)) {
-    for (std::size_t slot = 0; slot < content->slots.size(); ++slot) {
-      const SessionRecord& record = content->slots[slot];
-      const bool used = record.session != 0 && slot_of_.try_emplace(record.session, slot).second;
-      used ? inherited_.push_back(record) : free_slots_.push_back(slot);
-    }
-  } else if (ftruncate(descriptor_, 0) !=
-             0) {  // first, because the header would vouch for the records
-    return FileError("empty");
-  }
+  const auto has_ended = [&] { return !MayRun(content->writer); };
+  // A dying process frees its lock before /proc shows its end.
+  const bool inherits = content.has_value() && content->place == place_ &&
+                        content->writer != *self &&
+                        std::ranges::any_of(content->slots, &SessionRecord::session) &&
+                        PollUntil(give_up_at, has_ended);
+  // First, because the header would vouch for the records.
+  if (!inherits && ftruncate(descriptor_, 0) != 0) return FileError("empty");
+  if (inherits) Inherit(content->slots);
   return Write(0, EncodeHeader(place_, *self));
+}
+
+// The slot of the session 0 has the time of the last inheritance. To 0.5.0, that slot is free.
+void SessionFile::Inherit(const std::vector<SessionRecord>& slots) {
+  const auto now_ns = static_cast<std::uint64_t>(ReadMonotonicClocks().boottime_ns());
+  for (std::size_t slot = 0; slot < slots.size(); ++slot) {
+    const SessionRecord& record = slots[slot];
+    if (record == SessionRecord() || !slot_of_.try_emplace(record.session, slot).second) {
+      free_slots_.push_back(slot);
+    } else if (record.session == 0) {
+      is_in_crash_loop_ = absl::Nanoseconds(now_ns - record.key.high) < kCrashLoopWithin &&
+                          record.key.high <= now_ns;
+    } else {
+      inherited_.push_back(record);
+    }
+  }
+  Add({.session = 0, .key = {.high = now_ns}}).IgnoreError();  // then a loop is only not damped
 }
 
 absl::StatusOr<std::string> SessionFile::ReadAll() const {

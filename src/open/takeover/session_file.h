@@ -11,6 +11,7 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "absl/strings/string_view.h"
+#include "absl/time/time.h"
 #include "open/takeover/file_content.h"
 
 namespace tenure::takeover {
@@ -18,9 +19,11 @@ namespace tenure::takeover {
 // Each call blocks on the file. Not thread-safe. An error's message lacks the path.
 class SessionFile {
  public:
-  // Makes the file if it is missing, and takes its lock without waiting. Keeps the records of a
-  // process that has certainly ended, and drops all others.
-  static absl::StatusOr<std::unique_ptr<SessionFile>> Open(const std::string& path);
+  // Makes the file if it is missing, and takes its lock. Keeps the records of a process that has
+  // certainly ended, and drops all others. A process that was just killed takes a moment to end, so
+  // this waits for at most `patience`.
+  static absl::StatusOr<std::unique_ptr<SessionFile>> Open(
+      const std::string& path, absl::Duration patience = absl::Seconds(2));
   SessionFile(const SessionFile&) = delete;
   SessionFile& operator=(const SessionFile&) = delete;
   // Lets the next process have the lock. No guard of a recorded session may be valid any more.
@@ -28,6 +31,8 @@ class SessionFile {
 
   // The sessions of earlier processes, as Open found them.
   const std::vector<SessionRecord>& inherited() const { return inherited_; }
+  // Whether an earlier process has inherited sessions too, within the last minute.
+  bool is_in_crash_loop() const { return is_in_crash_loop_; }
 
   absl::Status Add(const SessionRecord& record);
   // OK if the session has no record. With `sync`, a later failure of the disk cannot bring it back.
@@ -36,8 +41,9 @@ class SessionFile {
  private:
   explicit SessionFile(int descriptor) : descriptor_(descriptor) {}
 
-  absl::Status Lock();
-  absl::Status TakeOver();
+  absl::Status Lock(Instant give_up_at);
+  absl::Status TakeOver(Instant give_up_at);
+  void Inherit(const std::vector<SessionRecord>& slots);
   absl::StatusOr<std::string> ReadAll() const;
   absl::Status WriteSlot(std::size_t slot, const SessionRecord& record) const;
   absl::Status Write(std::size_t offset, absl::string_view bytes) const;
@@ -47,6 +53,7 @@ class SessionFile {
   const int descriptor_;
   FilePlace place_;
   std::vector<SessionRecord> inherited_;
+  bool is_in_crash_loop_ = false;
   absl::flat_hash_map<SessionId, std::size_t> slot_of_;
   std::vector<std::size_t> free_slots_;
 };

@@ -35,7 +35,7 @@ absl::Status Errno(absl::string_view what, const std::string& path) {
 }
 
 absl::Status SyncDirectory(const std::string& path) {
-  const Descriptor directory(open(path.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC));
+  const Descriptor directory(OpenDescriptor(path, O_RDONLY | O_DIRECTORY));
   if (!directory.open()) return Errno("open", path);
   if (fsync(directory.get()) != 0) return Errno("sync", path);
   return absl::OkStatus();
@@ -138,7 +138,7 @@ void SystemDirectory::KeepReserve() {
   if (!disk.has_value() || disk->free_bytes < 3 * ReserveBytes(*disk)) return;
   reserve_tried_ = true;
   const auto bytes = static_cast<off_t>(ReserveBytes(*disk));
-  const Descriptor file(open((path_ + kReserveFile).c_str(), O_WRONLY | O_CREAT | O_CLOEXEC, 0600));
+  const Descriptor file(OpenDescriptor(path_ + kReserveFile, O_WRONLY | O_CREAT, 0600));
   // Without FALLOC_FL_KEEP_SIZE, a limit on the size of files would raise SIGXFSZ. A file system
   // that lacks the call, such as ZFS, gets no reserve (fallocate(2)).
   if (file.open() && fallocate(file.get(), FALLOC_FL_KEEP_SIZE, 0, bytes) != 0)
@@ -147,8 +147,8 @@ void SystemDirectory::KeepReserve() {
 
 void SystemDirectory::EnablePrefetch() {
   Require(!for_prefetch_.open(), "no descriptor of an open database is closed");
-  // SQLite holds no lock yet, so AboveStandardStreams may close a descriptor.
-  for_prefetch_ = Descriptor(AboveStandardStreams(open(database().c_str(), O_RDONLY | O_CLOEXEC)));
+  // SQLite holds no lock yet, so OpenDescriptor may close a descriptor.
+  for_prefetch_ = Descriptor(OpenDescriptor(database(), O_RDONLY));
 }
 
 void SystemDirectory::Prefetch(std::uint64_t offset, std::uint64_t bytes) const {
@@ -172,7 +172,7 @@ absl::StatusOr<std::uint64_t> SystemDirectory::FileBytes(const std::string& file
 
 absl::Status SystemDirectory::Scan(const std::string& file,
                                    absl::FunctionRef<void(absl::string_view)> consume) const {
-  const Descriptor opened(open(file.c_str(), O_RDONLY | O_CLOEXEC));
+  const Descriptor opened(OpenDescriptor(file, O_RDONLY));
   if (!opened.open()) return errno == ENOENT ? absl::OkStatus() : Errno("open", file);
   std::string bytes(std::size_t{1} << 20, '\0');
   while (true) {
@@ -206,7 +206,7 @@ absl::StatusOr<std::unique_ptr<Directory>> LockDirectory(const std::string& path
   }
   const std::string name = path + "/lock";
   const int lock =
-      OpenCloseOnFork([&name] { return open(name.c_str(), O_RDWR | O_CREAT | O_CLOEXEC, 0600); });
+      OpenCloseOnFork([&name] { return OpenDescriptor(name, O_RDWR | O_CREAT, 0600); });
   if (lock < 0) return Errno("open", name);
   if (flock(lock, LOCK_EX | LOCK_NB) != 0) {
     const bool in_use = errno == EWOULDBLOCK;

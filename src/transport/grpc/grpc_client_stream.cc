@@ -31,7 +31,8 @@ int ArgumentMs(absl::Duration time) {
   // this as :authority, and its host as TLS's server name (Chttp2SecureClientChannelFactory in
   // chttp2_connector.cc).
   if (const HostPort parts(address); !IsIpAddress(std::string(parts.host)) && !parts.bracketed)
-    arguments.SetString(GRPC_ARG_DEFAULT_AUTHORITY, address);
+    arguments.SetString(GRPC_ARG_DEFAULT_AUTHORITY,
+                        options.tls == nullptr ? address : TlsAuthorityOf(address));
   // Turns off bandwidth probes, because they send pings. Uses a large HTTP/2 flow-control window,
   // because it needs fewer window updates.
   arguments.SetInt("grpc.http2.bdp_probe", 0);

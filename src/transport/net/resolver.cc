@@ -1,13 +1,10 @@
 #include "transport/net/resolver.h"
 
 #include <arpa/inet.h>
-#include <netdb.h>
 #include <netinet/in.h>
-#include <resolv.h>
 #include <sys/socket.h>
 
 #include <algorithm>
-#include <array>
 #include <cmath>
 #include <mutex>
 #include <utility>
@@ -19,6 +16,7 @@
 #include "absl/strings/string_view.h"
 #include "absl/time/time.h"
 #include "base/host_port.h"
+#include "base/threads/fork_delay.h"
 #include "base/threads/require_thread.h"
 #include "base/threads/start_thread.h"
 #include "transport/net/own_stack.h"
@@ -37,14 +35,6 @@ constexpr absl::Duration kLookupTimeout = absl::Seconds(10);
 // RFC 8767. It is short, because a fail-over may need several names in a row.
 constexpr absl::Duration kStaleAfter = absl::Milliseconds(100);
 
-// getaddrinfo reports the result of the last source in nsswitch.conf(5). So with "dns myhostname",
-// a failed name server looks like an unknown name. This asks DNS alone (resolver(3)).
-bool DnsDenies(const std::string& host) {
-  std::array<unsigned char, NS_PACKETSZ> answer = {};
-  if (res_search(host.c_str(), ns_c_in, ns_t_a, answer.data(), NS_PACKETSZ) >= 0) return false;
-  return h_errno == HOST_NOT_FOUND || h_errno == NO_DATA;
-}
-
 // True for a host name. False for IP addresses and gRPC's own forms ("unix:/...", "dns:///...").
 bool IsName(const std::string& address) {
   const HostPort parts(address);
@@ -59,17 +49,6 @@ std::string WithoutNeedlessBrackets(const std::string& address) {
   const HostPort parts(address);
   if (!parts.bracketed || absl::StrContains(parts.host, ":")) return address;
   return absl::StrCat(parts.host, ":", parts.port);
-}
-
-std::string NumericAddress(const addrinfo& info) {
-  char host[NI_MAXHOST];
-  char port[NI_MAXSERV];
-  if (getnameinfo(info.ai_addr, info.ai_addrlen, host, sizeof(host), port, sizeof(port),
-                  NI_NUMERICHOST | NI_NUMERICSERV) != 0) {
-    return "";
-  }
-  return info.ai_family == AF_INET6 ? absl::StrCat("[", host, "]:", port)
-                                    : absl::StrCat(host, ":", port);
 }
 
 absl::string_view FirstLabel(absl::string_view host) { return host.substr(0, host.find('.')); }
@@ -91,32 +70,6 @@ bool IsLoopback(const std::string& address) {
   in6_addr ipv6 = {};
   if (inet_pton(AF_INET6, host.c_str(), &ipv6) == 1) return IN6_IS_ADDR_LOOPBACK(&ipv6);
   return host == "localhost";
-}
-
-Addresses LookUp(const std::string& address) {
-  addrinfo hints = {};
-  hints.ai_flags = AI_NUMERICSERV;
-  hints.ai_socktype = SOCK_STREAM;
-  addrinfo* all = nullptr;
-  const std::string port(HostPort(address).port);
-  const int error = getaddrinfo(HostOf(address).c_str(), port.c_str(), &hints, &all);
-  if (error != 0) {
-    // Of the errors in getaddrinfo(3), only these two can be answers about the name.
-    const bool denied = (error == EAI_NONAME || error == EAI_NODATA) && DnsDenies(HostOf(address));
-    return absl::Status(
-        denied ? absl::StatusCode::kNotFound : absl::StatusCode::kUnavailable,
-        absl::StrCat(address, ": no address is known for this host: ", gai_strerror(error)));
-  }
-  std::vector<std::string> found;
-  for (const addrinfo* info = all; info != nullptr; info = info->ai_next) {
-    std::string number = NumericAddress(*info);
-    if (!number.empty() && std::find(found.begin(), found.end(), number) == found.end())
-      found.push_back(std::move(number));
-  }
-  freeaddrinfo(all);
-  if (found.empty())
-    return absl::NotFoundError(absl::StrCat(address, ": no address is known for this host"));
-  return found;
 }
 
 std::string ListenAddress(const std::string& address, const std::string& host_name,
@@ -220,10 +173,13 @@ void Resolver::EvictLeastRecentlyUsed() {
 absl::Status Resolver::StartLookup(const std::string& address, Name& name) {
   if (threads_ >= kThreadsMax)
     return absl::UnavailableError("too many lookups wait for the name server");
-  absl::Status spawned = spawn_([anchor = anchor_, lookup = lookup_, address,
+  absl::Status spawned = spawn_([anchor = anchor_, lookup = lookup_, host = name.host, address,
                                  number = name.started + 1] {
     Addresses found;
-    RunOnOwnStack([&] { found = lookup(address); });
+    {
+      const ForkDelay delay;
+      RunOnOwnStack([&] { found = lookup ? lookup(address) : host->Run(address); });
+    }
     const std::lock_guard<std::mutex> lock(anchor->mutex);
     if (anchor->resolver == nullptr) return;
     anchor->resolver->loop_->Post([anchor, address, number, found = std::move(found)]() mutable {

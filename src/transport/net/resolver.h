@@ -16,6 +16,7 @@
 #include "absl/status/statusor.h"
 #include "base/threads/start_thread.h"
 #include "tenure/loop.h"
+#include "transport/net/host_lookup.h"
 
 namespace tenure::net {
 
@@ -27,14 +28,6 @@ std::string HostOf(const std::string& address);
 
 // True if the host in `address` ("host:port") is a loopback IP address or `localhost`.
 bool IsLoopback(const std::string& address);
-
-// The IP addresses of a name, in the order in which to try them. Never empty. For example,
-// "10.0.0.1:7400" and "[fd00::1]:7400" for "alpha:7400".
-using Addresses = absl::StatusOr<std::vector<std::string>>;
-
-// Resolves `address` with getaddrinfo, which blocks. kNotFound: the name has no address.
-// kUnavailable: the lookup has failed, so the name may well have one.
-Addresses LookUp(const std::string& address);
 
 // The address to bind if others reach this machine at `address`. That is usually `address` itself.
 // But a machine often resolves its own name, `host_name`, to a loopback address: Debian writes
@@ -60,7 +53,8 @@ class Resolver {
   static constexpr std::size_t kNamesMax = 256;
   static constexpr std::size_t kThreadsMax = 64;
 
-  explicit Resolver(Loop* loop, Lookup lookup = LookUp,
+  // Without a `lookup`, each name has a HostLookup.
+  explicit Resolver(Loop* loop, Lookup lookup = nullptr,
                     Spawn spawn = std::bind_front(StartDetachedThread, "dns"));
   ~Resolver() { Stop(); }
   Resolver(const Resolver&) = delete;
@@ -87,6 +81,7 @@ class Resolver {
 
  private:
   struct Name {
+    std::shared_ptr<HostLookup> host = std::make_shared<HostLookup>();
     std::vector<std::string> known;  // the last known addresses
     absl::Status error;              // of the last lookup that ended
     Instant until;                   // when the result of that lookup expires

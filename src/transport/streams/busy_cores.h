@@ -24,7 +24,7 @@ inline long RunnableThreads(absl::string_view loadavg) {
 inline bool CoresAreBusy() {
   constexpr long kPollers = 4;  // three members and a client on one machine gain from polling
   static const long cores = sysconf(_SC_NPROCESSORS_ONLN);
-  const Descriptor file(open("/proc/loadavg", O_RDONLY | O_CLOEXEC));
+  const Descriptor file(OpenDescriptor("/proc/loadavg", O_RDONLY));
   char text[128];
   const ssize_t size = file.open() ? read(file.get(), text, sizeof text) : 0;
   return size > 0 && RunnableThreads({text, static_cast<std::size_t>(size)}) > cores + kPollers;

@@ -14,6 +14,7 @@
 #include "../net/acceptor.cc"
 #include "../net/first_bytes.cc"
 #include "../net/handshake_queue.cc"
+#include "../net/host_lookup.cc"
 #include "../net/listening_socket.cc"
 #include "../net/own_stack.cc"
 #include "../net/peer_name.cc"

@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "base/host_port.h"
 #include "base/require.h"
 #include "transport/net/resolver.h"
 
@@ -98,7 +99,7 @@ absl::StatusOr<std::unique_ptr<TlsChannel>> TlsChannel::ForClient(std::shared_pt
   channel->dial_ = std::move(dial);
   SSL* const ssl = channel->ssl_.get();
   SSL_set_alpn_protos(ssl, kProtocols, sizeof(kProtocols));
-  if (!IsIpAddress(host)) SSL_set_tlsext_host_name(ssl, host.c_str());
+  if (!IsIpAddress(host)) SSL_set_tlsext_host_name(ssl, TlsNameOf(host).c_str());
   SSL_set_connect_state(ssl);
   return channel;
 }

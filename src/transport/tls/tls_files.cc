@@ -10,6 +10,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
+#include "base/descriptor.h"
 #include "base/read_file.h"
 #include "transport/tls/pem.h"
 #include "transport/tls/trial_handshake.h"
@@ -216,7 +217,7 @@ std::string CheckedFiles::PathOfOwn() {
 // (dup(2)), so readers always see a whole file.
 bool CheckedFiles::WriteCopy(const MutexLock& refreshing, const std::string& pem) {
   RequireHeld(refreshing, refresh_mutex_);
-  const int file = memfd_create("tenure-tls", MFD_CLOEXEC);
+  const int file = AboveStandardStreams(memfd_create("tenure-tls", MFD_CLOEXEC));
   if (file < 0) return false;
   bool done = write(file, pem.data(), pem.size()) == std::ssize(pem);
   if (done && copy_ < 0) {

@@ -8,6 +8,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/time/clock.h"
+#include "base/host_port.h"
 #include "transport/net/resolver.h"
 
 namespace tenure::net {
@@ -48,8 +49,11 @@ absl::StatusOr<Chain> BuildChain(X509_STORE* authorities, const Chain& intermedi
 
 bool IsValidForHost(X509* certificate, const std::string& host) {
   if (IsIpAddress(host)) return X509_check_ip_asc(certificate, host.c_str(), 0) == 1;
-  return X509_check_host(certificate, host.data(), host.size(),
-                         X509_CHECK_FLAG_NO_PARTIAL_WILDCARDS, nullptr) == 1;
+  const auto has = [certificate](const std::string& name) {
+    return X509_check_host(certificate, name.data(), name.size(),
+                           X509_CHECK_FLAG_NO_PARTIAL_WILDCARDS, nullptr) == 1;
+  };
+  return has(TlsNameOf(host)) || has(host);
 }
 
 // Ignores wildcards and the subject's common name, so "*.DOMAIN" matches no member.

@@ -220,7 +220,7 @@ class DeployingTest(Deployments):
         self.assertIn('both n1 and n2', service.is_refused('n1', status=1))
         service.program = SERVE
         self.assertIn('both n1 and n2', service.is_refused('n1', status=64))
-        self.assertIn('no address in', service.is_refused('n2', status=64))
+        self.assertIn('no address in', service.is_refused('n2', status=69))
 
     def test_compose_file_is_valid_and_its_services_run(self):
         if not COMPOSE.exists() and 'CI' not in os.environ:
