@@ -36,6 +36,7 @@
 #include "membership/recovery_agreement.cc"
 #include "membership/recovery_following.cc"
 #include "membership/recovery_start_anew.cc"
+#include "membership/removal.cc"
 #include "membership/restart_check.cc"
 #include "membership/restored_start.cc"
 #include "membership/roster.cc"

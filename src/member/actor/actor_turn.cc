@@ -102,7 +102,7 @@ void Actor::HandlePeerMessage(Envelope& envelope) {
   if (core_->lost(envelope.from) && !members_.TakeBack(envelope.from))
     return members_.SendLost(envelope.from);
   if (IsVoteRequestOfRemovedMember(envelope)) {
-    members_.SendRemoved(envelope.from);
+    members_.removal().Tell(envelope.from);
   }
   if (!roster_.Admit(envelope)) return;
   if (Forward* forward = std::get_if<Forward>(&envelope.body)) {
@@ -119,7 +119,7 @@ void Actor::HandlePeerMessage(Envelope& envelope) {
 void Actor::HandleHandshake(const ClusterId& of_sender, const MemberId& from,
                             DecodedHandshake handshake) {
   // A removed member does not speak for its cluster, or it could keep a new one from forming.
-  if (of_sender.empty() && members_.IsOutside()) return;
+  if (of_sender.empty() && members_.removal().IsOutside()) return;
   if (!roster_.Admit(of_sender, from, handshake)) return;
   if (const auto* const query = std::get_if<AttestationQuery>(&handshake)) {
     restart_check_.OnQuery(of_sender, from, *query);
@@ -142,7 +142,7 @@ void Actor::ActOn(Findings findings) {
   if (findings.successor.has_value()) recovery_.OnSuccessor(*findings.successor);
   if (findings.foreign_cluster.has_value()) recovery_.OnForeignCluster(*findings.foreign_cluster);
   if (findings.removed && options_.wait_if_removed) {
-    members_.OnToldRemoved();
+    members_.removal().OnTold();
   } else if (findings.removed) {
     FailAndStop(absl::PermissionDeniedError(kRemoved));
   }
@@ -192,8 +192,8 @@ void Actor::OnHeartbeat() {
   members_.NoteLogEnd();
   history_reporter_.LogOmitted();
   reporter_.NoteUnelectable();
-  members_.ForgetRemovalIfLed();
-  if (members_.IsOutside()) return;
+  members_.removal().ForgetIfLed();
+  if (members_.removal().IsOutside()) return;
   state_check_.Advance();
   members_.TellDeparted();
   recovery_.MaybeVoteAgain();
@@ -287,7 +287,8 @@ absl::Status Actor::BeginTransfer(const MemberId& target) {
 void Actor::ReportProgress() {
   while (!closed()) {
     if (ReportDurable()) continue;
-    if (members_.removed() && !options_.wait_if_removed && members_.IsOutside())
+    if (members_.removal().is_in_log() && !options_.wait_if_removed &&
+        members_.removal().IsOutside())
       return FailAndStop(absl::PermissionDeniedError(kRemoved));
     if (core_.has_value() && !members_.PeersAreCurrent()) members_.UpdatePeers();
     if (!core_.has_value() || failed() || applied_reported_ >= applied_) return;

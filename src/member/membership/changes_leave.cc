@@ -32,7 +32,7 @@ MemberId Changes::LeavingMember(const PendingChange& change) {
 }
 
 bool Changes::AnswerIfOutside(const RequestRef& asked, const ClientRequest& request) {
-  if (request.kind != RequestKind::kRead || !members_.IsOutside()) return false;
+  if (request.kind != RequestKind::kRead || !members_.removal().IsOutside()) return false;
   const absl::StatusOr<Command> command =
       machine::DecodeCommand(request.command, kNewestMachineVersion);
   const auto* const change =

@@ -21,9 +21,6 @@ namespace {
 // It then keeps pace, and lags only by disk and network latency (Ongaro's dissertation, section
 // 4.2.1).
 constexpr Index kCaughtUpEntries = 64;
-// How often, and for how long, a member tells a removed one of its removal.
-constexpr int kTellEveryHeartbeats = 5;
-constexpr absl::Duration kTellDepartedFor = absl::Hours(7 * 24);
 
 }  // namespace
 
@@ -180,7 +177,7 @@ void Members::OnStranger(const Stranger& stranger) {
   }
   if (address.empty()) {
     if (stranger.in && stranger.has_log) {
-      SendRemoved(stranger.id, stranger.number);
+      removal_.Tell(stranger.id, stranger.number);
     }
     return;
   }
@@ -342,28 +339,9 @@ void Members::OnConfiguration(std::shared_ptr<const raft::Configuration> configu
   const std::shared_ptr<const raft::Configuration> before =
       std::exchange(committed_, std::move(configuration));
   directory_.SetConfiguration(committed_);
-  if (committed_->Find(self()) != nullptr) {
-    named_once_ = true;
-    removed_ = false;
-  } else if (named_once_ && !committed_->joint()) {
-    removed_ = true;
-  }
-  if (before == nullptr) return;
-  // During log replay, a member that this entry removes may have been added again since.
-  const raft::Configuration& newest = core().configuration();
-  for (const auto* servers : {&before->voters, &before->voters_outgoing, &before->learners}) {
-    for (const raft::Server& server : *servers) {
-      if (server.id != self() && committed_->Find(server.id) == nullptr &&
-          newest.Find(server.id) == nullptr) {
-        std::erase_if(departed_,
-                      [&](const Departed& each) { return each.peer.name == server.id.name; });
-        if (departed_.size() == kMembersMax) departed_.erase(departed_.begin());
-        // Stays a peer, because this member may lead later and must then report the removal.
-        departed_.push_back({{server.id.name, server.address}, Now() + kTellDepartedFor});
-        UpdatePeers();
-        if (leading()) SendRemoved(server.id);
-      }
-    }
+  for (const MemberId& removed : removal_.OnConfiguration(before.get(), *committed_)) {
+    UpdatePeers();
+    if (leading()) removal_.Tell(removed);
   }
 }
 
@@ -373,39 +351,15 @@ bool Members::IsSucceeded(const Peer& peer) const {
   return std::ranges::find(voters, peer.address, &raft::Server::address) != voters.end();
 }
 
-// Followers tell them too, because a leader that joined later may not know of the removal.
 void Members::TellDeparted() {
-  if (leader().empty() || !Now().Reached(tell_at_)) return;
-  tell_at_ = Now() + kTellEveryHeartbeats * heartbeat();
-  for (const auto& [peer, tell_until] : departed_) {
-    if (!Now().Reached(tell_until) && !HasName(peer.name) && !IsToBeAdded(peer.name))
-      SendRemoved({peer.name, 0});
-  }
-}
-
-// A removed member forgets its leader within an election timeout. So a leader that it knows much
-// later has added it again.
-void Members::ForgetRemovalIfLed() {
-  if (told_removed_.has_value() && !leader().empty() &&
-      Now().Reached(*told_removed_ + 2 * host_.options().election_timeout_max)) {
-    told_removed_.reset();
-  }
-}
-
-// A leader that still sends to this member has added it again. So may a committed entry that is not
-// applied yet.
-bool Members::IsOutside() const {
-  if (!has_core() || host_.failed() || !leader().empty()) return false;
-  if (told_removed_.has_value()) return true;
-  return removed_ && host_.applied() >= core().commit_known_index();
+  removal_.TellDeparted(
+      [this](const std::string& name) { return HasName(name) || IsToBeAdded(name); });
 }
 
 void Members::Follow(std::shared_ptr<const raft::Configuration> configuration) {
-  LeaveCluster();
-  // The new cluster's configuration may lack this incarnation. That does not count as a removal.
+  removal_.Follow();
   committed_ = std::move(configuration);
   directory_.SetConfiguration(committed_);
-  named_once_ = removed_ = false;
 }
 
 void Members::SendLost(const MemberId& id) {
@@ -413,12 +367,6 @@ void Members::SendLost(const MemberId& id) {
   host_.Send(
       id, Handshake(NotAMember{
               .reason = replaced ? kReplaced : kReportedLost, .lost = true, .replaced = replaced}));
-}
-
-void Members::SendRemoved(const MemberId& id, std::uint64_t number) {
-  // The removed member will ask to confirm the notice, so its Hellos must still be answered.
-  directory_.Welcome(id.name);
-  host_.Send(id, Handshake(NotAMember{.reason = kRemoved, .removed = true, .number = number}));
 }
 
 void Members::UpdatePeers() {
@@ -448,7 +396,7 @@ void Members::UpdatePeers() {
   const auto hint_other = [&](const Peer& peer) {
     if (!IsSucceeded(peer)) hint(peer.name, peer.address);
   };
-  for (const Departed& departed : departed_) hint_other(departed.peer);
+  for (const Removal::Departed& departed : removal_.departed()) hint_other(departed.peer);
   for (const Peer& peer : listed_) hint_other(peer);
   for (const Peer& peer : directory_.introduced()) hint(peer.name, peer.address);
   for (const Peer& added : host_.ToBeAdded()) {

@@ -1,6 +1,5 @@
 // Tracks the cluster's members and their addresses. A leader adds and promotes learners, and
-// replaces members that restarted without their data. A member finds out here that the cluster has
-// replaced or removed it.
+// replaces members that restarted without their data.
 #ifndef TENURE_MEMBER_MEMBERSHIP_MEMBERS_H_
 #define TENURE_MEMBER_MEMBERSHIP_MEMBERS_H_
 
@@ -17,14 +16,11 @@
 #include "member/bootstrap/peer_directory.h"
 #include "member/host.h"
 #include "member/membership/address_book.h"
+#include "member/membership/removal.h"
 #include "tenure/raft_types.h"
 #include "tenure/transport.h"
 
 namespace tenure::member {
-
-inline constexpr char kRemoved[] =
-    "it was removed from the cluster. To let it return, start it with --wait-if-removed "
-    "(MemberOptions::wait_if_removed), and run `tenure member add`";
 
 // A leader has every committed entry. Without one, this member's data may be needed.
 inline constexpr char kReportedLost[] =
@@ -48,7 +44,8 @@ class Members final : private Part {
         directory_(*directory),
         admission_(*admission),
         listed_(std::move(listed)),
-        book_(listed_) {}
+        book_(listed_),
+        removal_(host, directory) {}
 
   // ---- What a leader knows of the members
 
@@ -71,6 +68,8 @@ class Members final : private Part {
   // By the configuration, or else by that member's Hello.
   raft::Server::Medium MediumOf(const raft::Server& server) const;
   PeerDirectory& directory() { return directory_; }
+  Removal& removal() { return removal_; }
+  const Removal& removal() const { return removal_; }
   const AddressBook& book() const { return book_; }
   const std::vector<Peer>& listed() const { return listed_; }
 
@@ -103,26 +102,16 @@ class Members final : private Part {
   // members missing from a recovered cluster's first entry do not count as removed.
   void BeginCluster() {
     committed_ = nullptr;
-    named_once_ = false;
+    removal_.BeginCluster();
   }
-  // Both reset state of the old cluster in a disaster recovery. LeaveCluster(): this member's data
-  // begins the new cluster. Follow(): another member's data does.
-  void LeaveCluster() { departed_.clear(); }
+  // Call when another member's data begins a new cluster in a disaster recovery.
   void Follow(std::shared_ptr<const raft::Configuration> configuration);
-  // Whether the last committed configuration has removed this incarnation.
-  bool removed() const { return removed_; }
-  // Call when a leader has confirmed this member's removal, which its own log may lack.
-  void OnToldRemoved() { told_removed_ = Now(); }
-  void ForgetRemovalIfLed();  // called once a heartbeat
-  // Whether this member was removed, and no leader has taken it back since.
-  bool IsOutside() const;
   bool has_committed() const { return committed_ != nullptr; }
 
   // ---- Contacting members that do not answer
 
   void AskForLosses();
   void GreetTheAdded();
-  // Tells removed members so again, because they forget it if they restart without data.
   void TellDeparted();
   // True for a learner without a leader. A learner does not campaign, so it has to ask whether it
   // was removed.
@@ -130,8 +119,6 @@ class Members final : private Part {
   void AskWhetherRemoved();
   bool IsToBeAdded(const std::string& name) const;
   void SendLost(const MemberId& id);
-  // `number`: the question from `id` that this answers, or 0.
-  void SendRemoved(const MemberId& id, std::uint64_t number = 0);
 
   // Gives the transport the peers' names and addresses.
   void UpdatePeers();
@@ -149,19 +136,8 @@ class Members final : private Part {
   Admission& admission_;
   const std::vector<Peer> listed_;
   AddressBook book_;
+  Removal removal_;
   std::shared_ptr<const raft::Configuration> committed_;  // the last committed configuration
-  // Some committed configuration has named this incarnation. Only then can it count as removed.
-  bool named_once_ = false;
-  bool removed_ = false;
-  std::optional<Instant> told_removed_;  // the time of the last OnToldRemoved()
-  // Recently removed members. They stay peers of the transport, so that they can be told of their
-  // removal.
-  struct Departed {
-    Peer peer;
-    Instant tell_until;
-  };
-  std::vector<Departed> departed_;
-  Instant tell_at_;
   // The log index of the configuration that UpdatePeers() last gave to the transport.
   Index peers_since_ = 0;
   Index ended_ = 0;         // the last log index at the latest heartbeat

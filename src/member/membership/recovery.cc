@@ -160,7 +160,7 @@ absl::Status Recovery::Recover(std::vector<raft::Ancestor> ancestors, bool asser
                    ": this member's data begins cluster ", recover.cluster.ToString()),
       {{"event", "recovered"}, {"cluster", recover.cluster.ToString()}});
   recovered_at_ = Now();
-  members_.LeaveCluster();
+  members_.removal().LeaveCluster();
   left_.clear();
   host_.Step(std::move(recover));
   // Sets the configuration before its commit, because summoned members learn the ancestors from it.

@@ -134,19 +134,24 @@ class Recovery final : private Part {
 
   struct Asking {
     Asking() {}  // NOLINT(*-use-equals-default): Clang 14 needs it for std::optional
+    // Either of the last two can follow the other.
+    enum class Stage : std::uint8_t { kWaits, kAsksWhoRuns, kAsksToAgree };
+    Stage stage = Stage::kWaits;
     // The operators' pending requests to recover. The first one's options apply to all.
     std::vector<PendingChange> changes;
     // When this member starts to ask the others. In the future while it first waits for a leader.
     Instant since;
-    std::uint64_t question = 0;  // the current question's number; 0: none yet
+    std::uint64_t question = 0;  // the current question's number
     std::uint64_t who_runs = 0;  // the number of the last AskWhoRuns()
     Instant asked_since;         // when that question was first asked
     Instant ask_at;
     // The incarnations asked to agree to the recovery, and where this member's log ended at that
-    // time. `all` is absent until AskToAgree().
-    std::optional<std::vector<MemberId>> all;
+    // time. They count only in kAsksToAgree.
+    std::vector<MemberId> all;
     LogEnd end;
   };
+  bool IsAt(Asking::Stage stage) const { return asking_.has_value() && asking_->stage == stage; }
+
   std::optional<Asking> asking_;
   std::optional<Instant> recovered_at_;  // when this member's data last began a new cluster
   // The clusters that this member left in OnSuccessor(). Its log may not list them as ancestors

@@ -47,17 +47,21 @@ bool Recovery::CameFrom(const ClusterId& cluster) const {
 
 // Each question has a new number, so that earlier answers do not count.
 void Recovery::AskWhoRuns() {
-  asking_->all.reset();
+  Require(asking_.has_value() && Now().Reached(asking_->since), "a recovery asks after its wait");
+  asking_->stage = Asking::Stage::kAsksWhoRuns;
+  asking_->all.clear();
   asking_->who_runs = asking_->question = host_.hellos().NewQuestion();
   asking_->asked_since = asking_->ask_at = Now();
 }
 
 void Recovery::AskToAgree() {
-  asking_->all.emplace();
+  Require(IsAt(Asking::Stage::kAsksWhoRuns) && NotHeardYet().empty(),
+          "a recovery asks for agreement once it knows who runs");
+  asking_->stage = Asking::Stage::kAsksToAgree;
   for (const std::string& name : members_.NamesInLog()) {
     if (name == self().name) continue;
     if (const auto answer = peers().AnswerOf(name, Now(), asking_->question))
-      asking_->all->push_back(answer->who);
+      asking_->all.push_back(answer->who);
   }
   asking_->end = host_.log_end();
   asking_->question = host_.hellos().NewQuestion();
@@ -74,9 +78,10 @@ std::string Recovery::AdviceToLookAt(const std::string& name) const {
 }
 
 std::vector<std::string> Recovery::NotHeardYet() const {
+  Require(asking_.has_value() && !IsAt(Asking::Stage::kWaits), "only a question has answers");
   std::vector<std::string> silent;
-  if (asking_->all.has_value()) {
-    for (const MemberId& id : *asking_->all) {
+  if (IsAt(Asking::Stage::kAsksToAgree)) {
+    for (const MemberId& id : asking_->all) {
       const auto answer = peers().AgreementOf(id, asking_->question);
       const bool led = answer.has_value() && answer->cluster == host_.cluster() && answer->says.led;
       if (!answer.has_value() || led) silent.push_back(id.name);
@@ -225,15 +230,16 @@ void Recovery::Advance() {
   if (std::string why = WhyNotRecover(asking.changes.front().change); !why.empty())
     return EndRecovery(why);
   if (!Now().Reached(asking.since)) return;
-  if (asking.question == 0) AskWhoRuns();
+  if (IsAt(Asking::Stage::kWaits)) AskWhoRuns();
   if (std::string why = WhyLogIsStale(); !why.empty()) return EndRecovery(why);
   const std::optional<HeardLog> newer = ForbiddingHearsay();
   if (newer.has_value() && Now().Reached(asking.since + kHearsayHeartbeats * heartbeat()))
     return EndRecovery(AdviceOn(*newer));
-  if (!asking.all.has_value() && !newer.has_value() && NotHeardYet().empty()) AskToAgree();
+  if (IsAt(Asking::Stage::kAsksWhoRuns) && !newer.has_value() && NotHeardYet().empty())
+    AskToAgree();
   const std::vector<std::string> silent = NotHeardYet();
-  if (asking.all.has_value()) {
-    for (const MemberId& id : *asking.all) {
+  if (IsAt(Asking::Stage::kAsksToAgree)) {
+    for (const MemberId& id : asking.all) {
       const auto answer = peers().AgreementOf(id, asking.question);
       if (!answer.has_value()) continue;
       if (std::string why = WhyNotAgreed(*answer); !why.empty()) return EndRecovery(why);
@@ -259,8 +265,8 @@ void Recovery::Advance() {
     return EndRecovery(WhySilent(silent));
   if (!Now().Reached(asking.ask_at)) return;
   asking.ask_at = Now() + heartbeat();
-  if (asking.all.has_value()) {
-    host_.hellos().AskToAgree(asking.question, *asking.all);
+  if (IsAt(Asking::Stage::kAsksToAgree)) {
+    host_.hellos().AskToAgree(asking.question, asking.all);
   } else {
     host_.hellos().AskAll(asking.question, members_.NamesInLog());
   }
@@ -272,13 +278,13 @@ void Recovery::Advance() {
 // all members answered and can commit nothing without this member, because further entries of an
 // old leader then stay uncommitted. But a lost disk may return with committed entries.
 std::vector<raft::Ancestor> Recovery::NextAncestors() const {
-  Require(asking_.has_value() && asking_->all.has_value() && asking_->end == host_.log_end(),
+  Require(IsAt(Asking::Stage::kAsksToAgree) && asking_->end == host_.log_end(),
           "the others have agreed to a recovery from this very log");
   std::vector<raft::Ancestor> ancestors = core().configuration().line;
   LogEnd end = host_.log_end();
   const std::set<std::string> names = members_.NamesInLog();
   const std::size_t others = names.size() - names.count(self().name);
-  if (asking_->all->size() == others && MayStillDecide({}).empty() && !LostVoterHadDisk()) {
+  if (asking_->all.size() == others && MayStillDecide({}).empty() && !LostVoterHadDisk()) {
     end.term = std::numeric_limits<Term>::max();
     end.index = std::numeric_limits<Index>::max();
   }

@@ -74,7 +74,7 @@ ClusterStatus Reporter::Status(absl::Span<const MemberStatus> of_leader) const {
     if (told != of_leader.end() && member.id != self()) member = *told;
   }
   status.may_stop_one = MayStopOne();
-  if (members_.IsOutside()) {
+  if (members_.removal().IsOutside()) {
     std::erase_if(status.members, [this](const auto& each) { return each.id == self(); });
     status.members.push_back(
         {self(), host_.address(), "removed", true, host_.applied(), disks_.Of(self())});
@@ -110,7 +110,7 @@ void Reporter::Explain(ClusterStatus& status) const {
   const bool lacks_members =
       leader().empty() || (leading() && core().short_handed()) ||
       (host_.RestoredAndWaiting() && !peers().AnswerOfLivingCluster(loop_.Now()));
-  status.waits_for_start = lacks_members && !host_.failed() && !members_.IsOutside() &&
+  status.waits_for_start = lacks_members && !host_.failed() && !members_.removal().IsOutside() &&
                            peer_liveness_.AwaitsLaterMember();
 }
 
@@ -133,7 +133,7 @@ std::optional<Condition> Reporter::WhyGrantsWait() const {
 std::vector<Condition> Reporter::WhyNoLeader() const {
   if (!has_core()) return peer_liveness_.WhyNoCluster();
   if (auto why = recovery_.WhyAbstains()) return {*std::move(why)};
-  if (members_.IsOutside())
+  if (members_.removal().IsOutside())
     return {conditions::Removed(self().name, AddCommand(self().name, host_.address()))};
   if (auto why = recovery_.WhyNeeded()) return {*std::move(why)};
   if (auto why = peer_liveness_.WhyNoMajority()) return {*std::move(why)};
@@ -223,7 +223,7 @@ std::optional<Condition> Reporter::HeldBack() const {
 // ---- The conditions of a status
 
 std::vector<Condition> Reporter::Conditions(absl::Span<const MemberStatus> members) const {
-  if (members_.IsOutside()) return WhyNoLeader();
+  if (members_.removal().IsOutside()) return WhyNoLeader();
   std::vector<Condition> all = OfProcess();
   if (!has_core()) {
     for (const Peer& peer : members_.listed())

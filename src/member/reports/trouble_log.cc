@@ -58,7 +58,7 @@ void TroubleLog::LogLeaderless(std::vector<Condition> why) {
   if (leaderless_.Update(why, Now()) != CauseTracker::News::kReport) return;
   leaderless_due_ = Now() + kDelay;
   const std::string line = conditions::MessageOf(why);
-  if (has_core() && members_.IsOutside()) {
+  if (has_core() && members_.removal().IsOutside()) {
     Log(LogLevel::kError, line, {{"event", "removed"}});
   } else if (conditions::Has(why, ConditionKind::kRecoveryNeeded) ||
              peer_liveness_.MayHaveLastCopy()) {

@@ -159,10 +159,10 @@ TEST(MembershipRules, NonMemberIsToldThatItWasRemovedOnlyIfItHasALog) {
 TEST(MembershipRules, MemberCountsAsRemovedOnlyIfAnEarlierConfigurationIncludedIt) {
   ChangeBench n1("n2 n3");
   n1.members.OnConfiguration(BenchMembers("n2 n3"));
-  EXPECT_FALSE(n1.members.removed());
+  EXPECT_FALSE(n1.members.removal().is_in_log());
   n1.members.OnConfiguration(BenchMembers("n2 n3", "n1"));
   n1.members.OnConfiguration(BenchMembers("n2 n3"));
-  EXPECT_TRUE(n1.members.removed());
+  EXPECT_TRUE(n1.members.removal().is_in_log());
 }
 
 TEST(MembershipRules, LeaderNotifiesOnlyTheMemberThatItRemoved) {
@@ -189,7 +189,7 @@ TEST(MembershipRules, FollowingAnotherClusterForgetsEarlierRemovals) {
   n1.members.UpdatePeers();
   EXPECT_EQ(n1.addresses, "n2:1 n4:1");
   n1.members.OnConfiguration(BenchMembers("n4"));
-  EXPECT_FALSE(n1.members.removed());
+  EXPECT_FALSE(n1.members.removal().is_in_log());
 }
 
 }  // namespace
