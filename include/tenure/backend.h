@@ -17,6 +17,8 @@
 
 namespace tenure {
 
+struct ClusterView;  // transport.h
+
 namespace client_internal {
 class InlineBackend;
 }
@@ -159,6 +161,10 @@ class Backend {
   // that member, and changes over if it does. So it need not first notice that the earlier leader
   // hangs. A wrong address costs one connection. Other backends ignore the call.
   virtual void SuggestLeader(const std::string& /*address*/) {}
+  // Tells a client of a cluster which cluster the member of its process has on its disk. The client
+  // keeps to that one, unless another has a leader and answers at most of its endpoints. Call it
+  // before the first session opens. A pinned client and other backends ignore the call.
+  virtual void SuggestCluster(const ClusterView& /*view*/) {}
 };
 
 }  // namespace tenure

@@ -55,8 +55,9 @@ enum class ConditionKind : std::uint8_t {
   kRequestsFail = 40,
   kAwaitsOrder = 41,
   kAddressTaken = 42,
+  kLinkMissing = 43,
 };
-inline constexpr ConditionKind kLastConditionKind = ConditionKind::kAddressTaken;
+inline constexpr ConditionKind kLastConditionKind = ConditionKind::kLinkMissing;
 
 struct ConditionDetail {
   std::string name;

@@ -61,6 +61,8 @@ struct Hello {
   // In an answer to a member without a leader: the others that have a newer log of its cluster.
   std::vector<HeardLog> newer_logs = {};
   std::uint32_t machine_version_hold = 0;  // as in MemberOptions
+  // The voters that have answered no Hello of the sender, if that has just started.
+  std::vector<std::string> unlinked = {};
 };
 // Proposes a new cluster to the receiver, or invites it to an existing one. `proposal` is the
 // cluster's id. In a proposal, `first` is log entry 1, which names every voter's incarnation. An

@@ -75,8 +75,8 @@ struct Readiness {
   // The answer for a platform's readiness probe. It differs from `can_grant` in two cases:
   // - True while this replica's member waits for members that the platform starts only after this
   //   one is ready (ClusterStatus::waits_for_start).
-  // - False while this replica's member belongs to the cluster, but is catching up or has failed.
-  //   So a rolling update does not stop the next member too early.
+  // - False while this replica's member belongs to the cluster, but is catching up, has failed, or
+  //   has no link with a running voter yet. So a rolling update does not go on too early.
   bool passes_probe = false;
   // What is missing, and what helps. Empty if all is well.
   std::string reason;

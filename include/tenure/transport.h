@@ -331,6 +331,11 @@ class Transport {
 
   // Closes the address and all connections. It need not call OnClientClosed for them.
   virtual void Stop() = 0;
+
+  // Optional: like Send, but only on the connection that this very incarnation `envelope.to` has
+  // opened. The member uses it to tell a member of an earlier cluster of the recovery, before DNS
+  // leads there.
+  virtual void SendBack(const Envelope& /*envelope*/) {}
 };
 
 // A network inside this process. Its transports reach each other by address, without sockets. It

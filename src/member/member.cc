@@ -175,6 +175,14 @@ class MemberImpl final : public Member {
     return GroupLeadership(node_->lead(), shared_);
   }
 
+  ClusterView View() {
+    ClusterView view;
+    RunOnLoop(loop(), [&] {
+      if (shared_->node != nullptr) view = shared_->node->View();
+    });
+    return view;
+  }
+
   MemberId id() const override { return node_->id(); }
   std::string address() const override { return shared_->transport->bound_address(); }
 
@@ -393,6 +401,8 @@ std::stop_token GroupLeadership::lost() const {
   over.request_stop();
   return over.get_token();
 }
+
+ClusterView member::ViewOf(Member& member) { return static_cast<MemberImpl&>(member).View(); }
 
 absl::StatusOr<std::unique_ptr<Member>> Member::Start(MemberOptions options,
                                                       std::unique_ptr<Transport> transport,

@@ -16,6 +16,10 @@ absl::StatusOr<std::unique_ptr<Member>> StartMember(MemberOptions options,
                                                     std::unique_ptr<Storage> storage,
                                                     NodeEnvironment environment);
 
+// What `member` knows of its cluster, also before it has heard anybody. `member` must come from
+// Member::Start. Waits for its Loop.
+ClusterView ViewOf(Member& member);
+
 }  // namespace tenure::member
 
 #endif  // TENURE_MEMBER_MEMBER_H_

@@ -50,6 +50,7 @@
 #include "replies/responder.cc"
 #include "replies/responder_forward.cc"
 #include "reports/limit_warnings.cc"
+#include "reports/link_check.cc"
 #include "reports/peer_liveness.cc"
 #include "reports/reporter.cc"
 #include "reports/snapshot_log.cc"

@@ -94,6 +94,8 @@ class Node {
 
   // The cluster's status as this member knows it now. Call it only on the Loop.
   virtual ClusterStatus Status() const = 0;
+  // What a client would hear in a greeting. Call it only on the Loop.
+  virtual ClusterView View() const = 0;
   using StatusCallback = absl::AnyInvocable<void(ClusterStatus) &&>;
   // Like Status(), but a leader first contacts the others, to notice a member that has just
   // stopped. A follower asks the leader whether a member may be stopped. `done` runs on the Loop,

@@ -7,6 +7,7 @@
 #include "absl/strings/string_view.h"
 #include "base/backoff.h"
 #include "base/threads/start_thread.h"
+#include "member/member.h"
 #include "tenure/errors.h"
 #include "tenure/loop.h"
 #include "tenure/start_member.h"
@@ -83,12 +84,16 @@ MemberSupervisor::MemberSupervisor(MemberOptions options, TransportOptions trans
   state_->find_name = std::move(find_name);
 }
 
-absl::Status MemberSupervisor::Start() {
+absl::StatusOr<ClusterView> MemberSupervisor::Start() {
+  ClusterView stored;
   if (has_name()) {
     if (absl::Status started = state_->StartMember(); !started.ok()) return started;
+    if (!state_->options.data.empty()) stored = member::ViewOf(*state_->member);
   }
   const std::lock_guard lock(state_->mutex);
-  return StartThread("keeper", &keeper_, [state = state_] { state->Keep(); });
+  const absl::Status keeps = StartThread("keeper", &keeper_, [state = state_] { state->Keep(); });
+  if (!keeps.ok()) return keeps;
+  return stored;
 }
 
 MemberSupervisor::~MemberSupervisor() {

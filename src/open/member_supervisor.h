@@ -17,6 +17,7 @@
 #include "tenure/member.h"
 #include "tenure/member_options.h"
 #include "tenure/network_options.h"
+#include "tenure/transport.h"
 
 namespace tenure {
 
@@ -34,8 +35,9 @@ class MemberSupervisor {
   MemberSupervisor(MemberOptions options, TransportOptions transport, FindName find_name);
   ~MemberSupervisor();
 
-  // Call it once. The errors are those of StartMember.
-  absl::Status Start();
+  // Call it once. Returns the cluster that the member has on its disk, if any. The errors are those
+  // of StartMember.
+  absl::StatusOr<ClusterView> Start();
 
   bool has_name() const { return state_->has_name; }
   // Empty until `find_name` has found one.

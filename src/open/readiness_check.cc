@@ -146,7 +146,8 @@ absl::Duration ReadinessCheck::time_left() const {
 
 std::string ReadinessCheck::WhyMemberIsNotReady() const {
   if (subject_.member == nullptr) return "";
-  const std::string why = own_.ok() ? WhyNotReady(*own_) : std::string(own_.status().message());
+  const std::string why =
+      own_.ok() ? WhyNotFullyReady(*own_) : std::string(own_.status().message());
   return why.empty() ? "" : absl::StrCat(subject_.name, ": ", why);
 }
 

@@ -319,7 +319,9 @@ absl::StatusOr<Replica> StartReplica(ReplicaOptions options) {
   const bool file_exists = access(session_file.c_str(), F_OK) == 0;
   if (file_exists) UseSessionFile(session_file, *replica);
   if (replica->member != nullptr) {
-    if (absl::Status started = replica->member->Start(); !started.ok()) return started;
+    const absl::StatusOr<ClusterView> stored = replica->member->Start();
+    if (!stored.ok()) return stored.status();
+    replica->coordinator.backend()->SuggestCluster(*stored);
   }
   if (!file_exists && !session_file.empty()) UseSessionFile(session_file, *replica);
   const Coordinator& coordinator = replica->coordinator;

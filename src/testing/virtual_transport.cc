@@ -40,10 +40,14 @@ void VirtualTransport::Send(Envelope envelope) {
       return;
     }
   }
-  if (!wire::IsAnswer(envelope.body)) return;
+  if (wire::IsAnswer(envelope.body)) SendBack(envelope);
+}
+
+void VirtualTransport::SendBack(const Envelope& envelope) {
+  if (!started() || envelope.from != endpoint_->self.id) return;
   const auto back = endpoint_->reply_routes.find(envelope.to.name);
   if (back == endpoint_->reply_routes.end() || back->second.peer != envelope.to) return;
-  network_.Send(address_, back->second.address, std::move(envelope));
+  network_.Send(address_, back->second.address, envelope);
 }
 
 void VirtualTransport::SendToClient(ConnectionId connection, ServerMessage message) {

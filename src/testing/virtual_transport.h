@@ -22,6 +22,7 @@ class VirtualTransport final : public Transport {
   std::string bound_address() const override;
   void SetPeers(absl::Span<const Peer> peers) override;
   void Send(Envelope envelope) override;
+  void SendBack(const Envelope& envelope) override;
   void SendToClient(ConnectionId connection, ServerMessage message) override;
   void CloseClient(ConnectionId connection, absl::Status why) override;
   void Stop() override;

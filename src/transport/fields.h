@@ -111,7 +111,7 @@ TENURE_FIELDS(Hello, 32, r.in, r.asserts_new, r.answer_wanted, r.accepted_number
               r.storage.medium, r.storage.disk_bytes, r.storage.disk_free_bytes,
               r.storage.key_room_bytes, r.state_index, Fixed(r.state_hash), r.state_diverged,
               r.abstains, r.floor_term, r.storage.files_missing, r.storage.hangs, r.newer_logs,
-              r.machine_version_hold);
+              r.machine_version_hold, r.unlinked);
 TENURE_FIELDS(BootstrapPropose, 33, Fixed(r.proposal.high), Fixed(r.proposal.low), r.first,
               r.invitation, r.led, r.ordered);
 TENURE_FIELDS(BootstrapAccept, 34, Fixed(r.proposal.high), Fixed(r.proposal.low), r.number);

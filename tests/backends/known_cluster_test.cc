@@ -48,6 +48,30 @@ TEST_F(KnownClusterTest, ClientThatHasSeenNoLeaderGoesToASuccessorButNotToAStran
   EXPECT_OK(cluster.Admit("b:1", successor, now_));
 }
 
+TEST_F(KnownClusterTest, StoredClusterYieldsOnlyToALeadersClusterAtMostEndpoints) {
+  const auto of_stranger = [](const std::string& name, const std::string& leader) {
+    ClusterView view = ViewOf(name, leader, kOtherCluster);
+    view.members = {{{"x", 1}, "a:1"}, {{"y", 1}, "b:1"}, {{"z", 1}, "z:1"}};
+    return view;
+  };
+  ASSERT_TRUE(Admits("a:1", of_stranger("x", "x")));
+  cluster_.BeginWith(ViewOf("c", ""));
+  for (int hour = 0; hour < 2; ++hour) {
+    EXPECT_FALSE(Admits("a:1", of_stranger("x", "x")));
+    EXPECT_TRUE(Admits("c:1", ViewOf("c", "")));
+    now_ = now_ + absl::Hours(1);
+  }
+  EXPECT_FALSE(Admits("b:1", of_stranger("y", "")));
+  EXPECT_TRUE(Admits("b:1", of_stranger("y", "x")));
+}
+
+TEST_F(KnownClusterTest, RestoredClusterThatWaitsIsNoStoredChoice) {
+  ClusterView restored = ViewOf("c", "");
+  restored.restored_and_waiting = true;
+  cluster_.BeginWith(restored);
+  EXPECT_TRUE(Admits("a:1", ViewOf("a", "a", kOtherCluster)));
+}
+
 TEST_F(KnownClusterTest, ForeignClusterAtOneAddressIsRefusedWhileOthersAreDown) {
   ASSERT_TRUE(Admits("a:1", ViewOf("a", "a")));
   Fail("a:1");

@@ -14,7 +14,8 @@ namespace {
 
 class ObservedTransport final : public Transport {
  public:
-  ObservedTransport(std::unique_ptr<Transport> below, std::function<void(const Envelope&)> on_send)
+  // `on_send` returns false to drop the message.
+  ObservedTransport(std::unique_ptr<Transport> below, std::function<bool(const Envelope&)> on_send)
       : below_(std::move(below)), on_send_(std::move(on_send)) {}
 
   Loop& loop() override { return below_->loop(); }
@@ -24,9 +25,9 @@ class ObservedTransport final : public Transport {
   std::string bound_address() const override { return below_->bound_address(); }
   void SetPeers(absl::Span<const Peer> peers) override { below_->SetPeers(peers); }
   void Send(Envelope envelope) override {
-    on_send_(envelope);
-    below_->Send(std::move(envelope));
+    if (on_send_(envelope)) below_->Send(std::move(envelope));
   }
+  void SendBack(const Envelope& envelope) override { below_->SendBack(envelope); }
   void SendToClient(ConnectionId connection, ServerMessage message) override {
     below_->SendToClient(connection, std::move(message));
   }
@@ -37,7 +38,7 @@ class ObservedTransport final : public Transport {
 
  private:
   const std::unique_ptr<Transport> below_;
-  const std::function<void(const Envelope&)> on_send_;
+  const std::function<bool(const Envelope&)> on_send_;
 };
 
 }  // namespace
@@ -86,10 +87,12 @@ void Cluster::Start(int i, bool must_succeed) {
   process.stopped = absl::OkStatus();
   process.machine->Restart();
   process.transport = process.machine->NewTransport();
-  if (options_.on_send) {
+  if (options_.on_send || options_.stale_caches.contains(i)) {
     process.transport = std::make_unique<ObservedTransport>(
-        std::move(process.transport),
-        [this, i](const Envelope& envelope) { options_.on_send(i, envelope); });
+        std::move(process.transport), [this, i](const Envelope& envelope) {
+          if (options_.on_send) options_.on_send(i, envelope);
+          return !options_.stale_caches.contains(i);
+        });
   }
   process.storage = process.machine->NewStorage();
   if (options_.storage) process.storage = options_.storage(i, std::move(process.storage));

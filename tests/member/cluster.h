@@ -29,6 +29,9 @@ struct ClusterOptions {
   std::function<void(MemberOptions&)> change;  // adjusts every member's options
   // Called for each message that member `i` sends to another member, in the turn that sends it.
   std::function<void(int i, const Envelope&)> on_send;
+  // The DNS caches of these members lag, so their own links lead nowhere. Set it before their
+  // start.
+  std::set<int> stale_caches;
   // Wraps the storage of member `i`, from its next start on.
   std::function<std::unique_ptr<Storage>(int i, std::unique_ptr<Storage>)> storage;
   absl::Time wall_clock = absl::FromUnixSeconds(1'790'000'000);  // when the world began

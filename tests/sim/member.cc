@@ -11,6 +11,7 @@
 #include "machine/codec.h"
 #include "machine/machine.h"
 #include "raft/core.h"
+#include "tenure/wire.h"
 #include "tests/sim/excuses.h"
 
 namespace tenure::sim {
@@ -68,8 +69,11 @@ class Member::ObservedTransport final : public Transport {
   void SetPeers(absl::Span<const Peer> peers) override { under_->SetPeers(peers); }
   void Send(Envelope envelope) override {
     if (member_.alive()) member_.OnSend(envelope);
-    under_->Send(std::move(envelope));
+    if (!HasOldAddressOf(envelope.to.name)) return under_->Send(std::move(envelope));
+    member_.scene_.marks.Visit("a stale cache hid a member");
+    if (wire::IsAnswer(envelope.body)) under_->SendBack(envelope);
   }
+  void SendBack(const Envelope& envelope) override { under_->SendBack(envelope); }
   void SendToClient(ConnectionId connection, ServerMessage message) override {
     under_->SendToClient(connection, std::move(message));
   }
@@ -82,6 +86,11 @@ class Member::ObservedTransport final : public Transport {
   }
 
  private:
+  bool HasOldAddressOf(const std::string& peer) const {
+    const Scene& scene = member_.scene_;
+    const auto found = scene.stale_until.find({member_.name_, peer});
+    return scene.faulty && found != scene.stale_until.end() && scene.world.now() < found->second;
+  }
   void ReportLater(TransportSink& sink) {
     next_report_ = loop().At(loop().Now() + absl::Milliseconds(40), [this, &sink] {
       ReportLater(sink);
@@ -364,6 +373,11 @@ void Member::Start() {
   absl::StatusOr<std::unique_ptr<member::Node>> node = Run();
   if (!node.ok()) return OnStartFailed(node.status());
   node_ = *std::move(node);
+  for (int i = 0; scene_.plan.stale_caches && i < all_.size(); ++i) {
+    const absl::Duration lag = absl::Milliseconds(scene_.world.RandomBelow(6000));
+    if (scene_.world.Chance(0.4))
+      scene_.stale_until[{all_.name(i), name_}] = scene_.world.now() + lag;
+  }
   if (!scene_.plan.peer_reports) node_->WatchLead();
   scene_.leads[name_] = node_->lead();
 }

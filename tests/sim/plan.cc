@@ -207,6 +207,7 @@ Plan DrawPlan(std::uint64_t seed) {
   plan.lease_reads = chance(0.3) && !plan.wild_clocks;
   // The planted bugs are found within lower seeds, and many of them need a lease.
   plan.peer_reports = seed > 10'000 && seed % 4 != 0;
+  plan.stale_caches = seed > 10'000 && seed % 3 == 0;
   // Wild clocks are meant to produce a stale holder. That needs a client that is cut off while its
   // clock is wrong, so these faults are enabled too.
   for (const Fault fault : {Fault::kCutClient, Fault::kClockDrift, Fault::kClockJump}) {
@@ -268,9 +269,9 @@ std::string Plan::Describe() const {
       program > kMachineVersion ? ", seats" : "", rough_start ? ", a rough start" : "",
       initial_members < members ? ", one added later" : "", wild_clocks ? ", wild clocks" : "",
       priorities ? ", priorities" : "", peer_reports ? ", reports of lost peers" : "",
-      lease_reads ? ", reads by lease" : "", "), ", clients, " clients with ", sessions,
-      " sessions on ", locks, " locks", varied ? " and all else, " : ", ",
-      absl::FormatDuration(chaos), bursts ? " of bursts" : "",
+      stale_caches ? ", stale DNS caches" : "", lease_reads ? ", reads by lease" : "", "), ",
+      clients, " clients with ", sessions, " sessions on ", locks, " locks",
+      varied ? " and all else, " : ", ", absl::FormatDuration(chaos), bursts ? " of bursts" : "",
       " of: ", faults.empty() ? "no faults" : absl::StrJoin(faults, ", "),
       rolling ? "; then a rolling restart" : "",
       split_brain ? "; then recoveries on both sides of a partition" : "",

@@ -93,6 +93,8 @@ struct Plan {
   bool priorities = false;  // members have priorities for leadership
   // Transports report peers as down, also wrongly, and members want their lease only after a while.
   bool peer_reports = false;
+  // Each start gives a member a new address behind its name, which the others learn late.
+  bool stale_caches = false;
   bool lease_reads = false;  // MemberOptions::lease_reads; never set together with `wild_clocks`
   testing::LinkOptions link;
 

@@ -8,6 +8,7 @@
 #include <map>
 #include <memory>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "absl/strings/str_cat.h"
@@ -72,6 +73,8 @@ struct Scene {
   std::function<void()> on_recovery = [] {};
   // Each member's own view of whether it is the Raft leader, by member name.
   std::map<std::string, std::shared_ptr<LeadBoard>> leads;
+  // By the names of two members: until when the first one has an old address of the second.
+  std::map<std::pair<std::string, std::string>, absl::Duration> stale_until;
   bool partitioned = false;  // a partition separates some members from the others
   // True during the fault phase. Guarantees that hold only without faults are not checked then.
   bool faulty = true;

@@ -112,6 +112,7 @@ std::vector<PeerBody> AllBodies() {
                       17,
                       18,
                       true}),
+      Handshake(Hello{.unlinked = {"n2", "n3"}}),
       Handshake(Hello{.newer_logs = {{"n4", "h:4", 2, 9, true}, {"n5", "h:5", 1, 8}}}),
       Handshake(BootstrapPropose{id, ConfigurationEntry(), true}),
       Handshake(BootstrapAccept{id, 3}),

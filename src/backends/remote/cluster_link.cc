@@ -53,6 +53,15 @@ void ClusterLink::SuggestLeader(const std::string& address) {
   Advance();
 }
 
+void ClusterLink::SuggestCluster(const ClusterView& view) {
+  RequireOnLoop(*loop_);
+  const ClusterId before = cluster_.id();
+  cluster_.BeginWith(view);
+  if (cluster_.id() == before) return;
+  EndUnchecked(nullptr);
+  Advance();
+}
+
 void ClusterLink::Reconnect(const absl::Status& why) {
   RequireOnLoop(*loop_);
   if (!connected()) return;
@@ -157,17 +166,19 @@ absl::Status ClusterLink::Admit(const MemberConnection& connection, const Cluste
   }
   if (cluster_.AnyRefusal().ok()) errors_.Forget(Cause::kRejected);
   endpoint_check_.OnOwnView(loop_, factory_, connection.address(), view);
-  if (cluster_.id() == before) return own;
+  if (cluster_.id() != before) EndUnchecked(&connection);
+  return own;
+}
 
-  // The other members were checked against the earlier cluster.
+// The other members were checked against the earlier cluster.
+void ClusterLink::EndUnchecked(const MemberConnection* checked) {
   std::vector<Route::Id> unchecked;
   for (const auto& [id, other] : connections_) {
-    if (other.get() != &connection && other->greeted()) unchecked.push_back(id);
+    if (other.get() != checked && other->greeted()) unchecked.push_back(id);
   }
   for (const Route::Id id : unchecked) {
     if (!stopped_) End(*connections_.at(id), Route::Ending::kFailed);
   }
-  return own;
 }
 
 void ClusterLink::Deliver(ServerMessage message) {

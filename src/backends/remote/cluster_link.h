@@ -74,8 +74,9 @@ class ClusterLink final : private MemberConnection::Owner {
   // Pings a silent member, and looks for another if it stays silent. Call this several times a
   // second while requests are pending.
   void Tick(Instant now);
-  // See Backend::SuggestLeader.
+  // As in Backend.
   void SuggestLeader(const std::string& address);
+  void SuggestCluster(const ClusterView& view);
   // Closes the connection in use, and looks for another. Does nothing while there is no connection.
   void Reconnect(const absl::Status& why);
   // Call this when a leader has answered a request.
@@ -111,6 +112,8 @@ class ClusterLink final : private MemberConnection::Owner {
   void Fail(MemberConnection& connection, const absl::Status& why, Route::Ending how);
   void End(MemberConnection& connection, Route::Ending how);
   absl::Status Admit(const MemberConnection& connection, const ClusterView& view);
+  // Call it when the client has changed its cluster. `checked` may be null.
+  void EndUnchecked(const MemberConnection* checked);
 
   // ---- Carrying out its steps
   void Advance();

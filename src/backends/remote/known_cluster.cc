@@ -74,6 +74,13 @@ KnownCluster::Answer* KnownCluster::AnswerAt(const std::string& address) {
 
 // ---- Identity
 
+void KnownCluster::BeginWith(const ClusterView& stored) {
+  if (!pinned_.empty() || stored.members.empty() || stored.restored_and_waiting) return;
+  if (stored.cluster == id_ && choice_ == Choice::kSettled) return;
+  choice_ = Choice::kStored;
+  Learn(stored);
+}
+
 absl::Status KnownCluster::Admit(const std::string& address, const ClusterView& view, Instant now) {
   // The earlier cluster may still serve. Only a client without a cluster talks to such a member, so
   // that an operator can remove members there.
@@ -119,7 +126,14 @@ absl::Status KnownCluster::Admit(const std::string& address, const ClusterView& 
 // The first cluster that answered may be an old member that was left running. But it may also be in
 // an election, and the one in `view` may be a stranger at a single endpoint.
 bool KnownCluster::IsBetterChoice(const ClusterView& view, bool waited) const {
-  if (settled_ || view.leader.empty()) return false;
+  if (choice_ == Choice::kSettled || view.leader.empty()) return false;
+  if (choice_ == Choice::kStored) {
+    std::set<std::string> answering;
+    for (const auto& [address, answer] : answers_) {
+      if (answer.foreign == view.cluster && IsEndpoint(address)) answering.insert(answer.member);
+    }
+    return IsMajority(std::ssize(answering), endpoints_.size());
+  }
   const auto is_endpoint = [this](const raft::Server& each) { return IsEndpoint(each.address); };
   const auto more_endpoints = std::ranges::count_if(view.members, is_endpoint) -
                               std::ranges::count_if(members_, is_endpoint);
@@ -185,7 +199,7 @@ bool KnownCluster::IsRestartedCluster(const ClusterView& view, Instant now) cons
 
 void KnownCluster::Learn(const ClusterView& view) {
   if (view.cluster.empty() || view.members.empty()) return;
-  settled_ |= !view.leader.empty();
+  if (!view.leader.empty()) Settle();
   const bool same_cluster = view.cluster == id_;
   if (!same_cluster || !view.leader.empty()) answers_.clear();
   // Ignores an older member list from a follower, which may lag. A leader's list counts even if it

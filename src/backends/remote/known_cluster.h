@@ -30,7 +30,9 @@ class KnownCluster {
   bool identified() const { return !id_.empty(); }
   const ClusterId& id() const { return id_; }
   // The cluster has had a leader, so the client may have a session there, and keeps to it.
-  void Settle() { settled_ = true; }
+  void Settle() { choice_ = Choice::kSettled; }
+  // See Backend::SuggestCluster.
+  void BeginWith(const ClusterView& stored);
   const std::vector<std::string>& endpoints() const { return endpoints_; }
   bool IsEndpoint(const std::string& address) const;
   bool IsMemberAddress(const std::string& address) const;
@@ -60,6 +62,8 @@ class KnownCluster {
   std::string NextAddress(absl::FunctionRef<bool(const std::string&)> wanted);
 
  private:
+  // Why the client has taken `id_`.
+  enum class Choice : std::uint8_t { kFirstAnswer, kStored, kSettled };
   // The latest result of connecting to one address. All results are cleared when a member of the
   // client's cluster names a leader.
   struct Answer {
@@ -88,7 +92,7 @@ class KnownCluster {
   const std::vector<std::string> endpoints_;
   const ClusterId pinned_;
   ClusterId id_;
-  bool settled_ = false;
+  Choice choice_ = Choice::kFirstAnswer;
   std::vector<raft::Server> members_;
   Index members_index_ = 0;
   std::vector<std::string> addresses_;  // the endpoints, then the other addresses of members

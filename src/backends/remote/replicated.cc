@@ -108,6 +108,10 @@ class ReplicatedBackend final : public Backend {
     loop_->Post([engine = engine_, address] { engine->SuggestLeader(address); });
   }
 
+  void SuggestCluster(const ClusterView& view) override {
+    loop_->Post([engine = engine_, view] { engine->SuggestCluster(view); });
+  }
+
   absl::Status Trouble() override { return engine_->last_error(); }
   Loop& loop() override { return *loop_; }
 

@@ -50,6 +50,7 @@ class ReplicatedEngine final : private ClusterLink::User,
   void Listen(SessionId session, Revision after, std::shared_ptr<EventSink> sink);
   void Unlisten(SessionId session);
   void SuggestLeader(const std::string& address) { cluster_.SuggestLeader(address); }
+  void SuggestCluster(const ClusterView& view) { cluster_.SuggestCluster(view); }
 
   // Runs `settled` once all calls with CallOptions::settles have ended and their callbacks have
   // returned. Without a connection, it does not wait for those calls.

@@ -57,6 +57,7 @@ constexpr KindNames kKindNames[] = {
     {ConditionKind::kRequestsFail, "requests_fail", "There is no leader"},
     {ConditionKind::kAwaitsOrder, "awaits_order", "A deployment hangs"},
     {ConditionKind::kAddressTaken, "address_taken", "A deployment hangs"},
+    {ConditionKind::kLinkMissing, "link_missing", "A deployment hangs"},
 };
 static_assert(std::size(kKindNames) == static_cast<std::size_t>(kLastConditionKind) + 1);
 

@@ -16,6 +16,7 @@ namespace tenure {
 
 enum class MemberReadiness : std::uint8_t {
   kGrants,              // it could get a lock granted
+  kLacksLink,           // it could too, but a deployment must not stop the next member yet
   kAwaitsLaterMembers,  // ClusterStatus::waits_for_start
   kOutside,             // it was removed, or is not added yet
   kNotReady,
@@ -23,7 +24,21 @@ enum class MemberReadiness : std::uint8_t {
 
 // A member that only the platform's next step can help must not hold that step up.
 inline bool PassesProbe(MemberReadiness readiness) {
-  return readiness != MemberReadiness::kNotReady;
+  return readiness != MemberReadiness::kNotReady && readiness != MemberReadiness::kLacksLink;
+}
+inline bool CanGrant(MemberReadiness readiness) {
+  return readiness == MemberReadiness::kGrants || readiness == MemberReadiness::kLacksLink;
+}
+
+// Empty for kGrants.
+inline std::string WhyNotFullyReady(const ClusterStatus& own) {
+  std::string why = WhyNotReady(own);
+  for (const Condition& each : own.conditions) {
+    if (why.empty() && each.kind == ConditionKind::kLinkMissing &&
+        each.member == own.answered_by.name)
+      why = each.message;
+  }
+  return why;
 }
 
 // Whether `of_others` shows a cluster with a leader, and without a member of that name.
@@ -37,7 +52,8 @@ inline bool RunsWithout(const absl::StatusOr<ClusterStatus>& of_others, const st
 // asks them, and is called only if its answer matters.
 inline MemberReadiness ReadinessOf(const ClusterStatus& own,
                                    absl::FunctionRef<bool()> runs_without) {
-  if (WhyNotReady(own).empty()) return MemberReadiness::kGrants;
+  if (WhyNotFullyReady(own).empty()) return MemberReadiness::kGrants;
+  if (WhyNotReady(own).empty()) return MemberReadiness::kLacksLink;
   if (own.waits_for_start) return MemberReadiness::kAwaitsLaterMembers;
   const bool is_removed = std::ranges::count(own.members, "removed", &MemberStatus::role) > 0;
   return is_removed || (own.leader.empty() && runs_without()) ? MemberReadiness::kOutside

@@ -347,6 +347,15 @@ Condition AnswersLate(Text peer) {
   return {Kind::kAnswersLate, peer, {}, StrCat(peer, " answers late: check its link and its load")};
 }
 
+Condition LinkMissing(Text started, Text peer) {
+  return {Kind::kLinkMissing,
+          started,
+          {{"peer", peer}},
+          StrCat(started, " has just started, and its link with ", peer,
+                 " does not work in both directions yet: a DNS cache may have an old address. Stop "
+                 "no other member now")};
+}
+
 Condition PeerLost(const MemberId& peer, bool is_silent) {
   const std::string incarnation = StrCat(absl::Hex(peer.incarnation, absl::kZeroPad16));
   return {

@@ -84,6 +84,7 @@ Condition LeaderChangesOften(std::size_t terms, absl::Duration within);
 Condition OutOfReach(Text peer, const absl::Status& why);
 Condition DoesNotAnswer(Text peer, Text address, const absl::Status& why, bool accepts_connections);
 Condition AnswersLate(Text peer);
+Condition LinkMissing(Text started, Text peer);
 Condition PeerLost(const MemberId& peer, bool is_silent);
 Condition PeerAbstains(Text peer, Text address);
 Condition PeerNotElectable(Text peer, Text address);

@@ -225,13 +225,14 @@ int ProbeExitStatus(const StatusFlags& flags, const ClusterStatus& status) {
   const bool for_platform = !flags.ready && !flags.may_stop_one;
   const MemberReadiness readiness =
       ReadinessOf(status, [&] { return for_platform && OthersRunWithout(status, flags.timeout); });
-  if (needs_grants && readiness != MemberReadiness::kGrants) {
+  if (needs_grants &&
+      (flags.probe ? readiness != MemberReadiness::kGrants : !CanGrant(readiness))) {
     const bool outside = readiness == MemberReadiness::kOutside;
     const bool passes = for_platform && PassesProbe(readiness);
     const char* const verdict =
         passes ? " passes the probe, but cannot grant: " : " is not ready: ";
     Complain("status", absl::StrCat(status.answered_by.name, verdict,
-                                    outside ? WhyOutside(status) : WhyNotReady(status)));
+                                    outside ? WhyOutside(status) : WhyNotFullyReady(status)));
     return passes ? kExitOk : kExitUnavailable;
   }
   if (flags.may_stop_one && !status.may_stop_one) {

@@ -204,7 +204,8 @@ OwnState Actor::DescribeSelf() const {
           .restored_and_waiting = RestoredAndWaiting(),
           .required_version = versions_.required(),
           .permissions_digest = gate_.digest(),
-          .storage = disks_.Of(self_)};
+          .storage = disks_.Of(self_),
+          .unlinked = reporter_.links().unlinked()};
 }
 
 std::optional<std::pair<std::string, absl::Status>> Actor::StrangerInList() const {

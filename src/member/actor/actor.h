@@ -82,6 +82,7 @@ class Actor final : public Node,
   void SendOnPort(PortId port, std::vector<ClientRequest> requests) override;
   void ClosePort(PortId port) override;
   ClusterStatus Status() const override { return reporter_.Status(); }
+  ClusterView View() const override { return requests_.greeter().View(); }
   void AskStatus(StatusCallback done) override;
   void NoteStopping() override { stopping_ = true; }
   absl::StatusOr<Reply> ReadLocally(const Operation& read,
@@ -163,6 +164,9 @@ class Actor final : public Node,
   }
   std::optional<Condition> WhyRecoveryIsNeeded() const override { return recovery_.WhyNeeded(); }
   void SendToPeer(Envelope&& envelope) override;
+  void SendBack(const Envelope& envelope) override {
+    if (!writes_.muted()) transport_->SendBack(envelope);
+  }
   void OnIntroduced() override { members_.UpdatePeers(); }
 
   // ---- actor.cc

@@ -134,6 +134,7 @@ void Actor::HandleHandshake(const ClusterId& of_sender, const MemberId& from,
 }
 
 void Actor::ActOn(Findings findings) {
+  if (!findings.answered.empty()) reporter_.links().OnAnswer(findings.answered);
   if (findings.stranger.has_value()) members_.OnStranger(*findings.stranger);
   if (findings.lost.has_value()) members_.OnLost(*findings.lost);
   if (findings.moved.has_value()) members_.OnMoved(*findings.moved);
@@ -195,6 +196,7 @@ void Actor::OnHeartbeat() {
   members_.removal().ForgetIfLed();
   if (members_.removal().IsOutside()) return;
   state_check_.Advance();
+  for (const std::string& name : reporter_.links().Advance()) hellos().Ask(name);
   members_.TellDeparted();
   recovery_.MaybeVoteAgain();
   if ((leading() || leader_.empty()) && now_.Reached(ask_at_)) {

@@ -53,6 +53,8 @@ class Requests final : private Part {
         newest_version_(newest_version),
         greeter_(host, responder) {}
 
+  const Greeter& greeter() const { return greeter_; }
+
   void Enqueue(RequesterRef ref, std::vector<ClientRequest> requests) {
     queue_.Add(ref, std::move(requests));
   }

@@ -10,6 +10,7 @@
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
 #include "base/conditions/lists.h"
+#include "base/conditions/readiness.h"
 #include "base/conditions/texts.h"
 #include "machine/codec.h"
 
@@ -30,7 +31,7 @@ void StatusRequests::Ask(Node::StatusCallback done) {
   if (host_.closed() || leader().empty() || statuses_.size() >= kStatusesMax) {
     ClusterStatus status = reporter_.Status();
     status.may_stop_one = false;  // no voter was heard since the question
-    return std::move(done)(std::move(status));
+    return Answer(std::move(done), std::move(status));
   }
   // Only the leader knows which members it reaches, and so whether a member may be stopped.
   const std::uint64_t question = leading() ? 0 : AskTheLeader();
@@ -117,9 +118,15 @@ void StatusRequests::AnswerDue() {
   while (!statuses_.empty() && IsOver(statuses_.front())) {
     PendingStatus asked = std::move(statuses_.front());
     statuses_.pop_front();
-    ClusterStatus status = AnswerTo(asked);
-    std::move(asked.done)(std::move(status));
+    Answer(std::move(asked.done), AnswerTo(asked));
   }
+}
+
+void StatusRequests::Answer(Node::StatusCallback done, ClusterStatus status) {
+  const MemberReadiness readiness = ReadinessOf(status);
+  if (readiness == MemberReadiness::kGrants || readiness == MemberReadiness::kAwaitsLaterMembers)
+    reporter_.links().End();
+  std::move(done)(std::move(status));
 }
 
 ClusterStatus StatusRequests::AnswerTo(const PendingStatus& asked) const {

@@ -18,7 +18,7 @@ namespace tenure::member {
 
 class StatusRequests final : private Part, private PortSink {
  public:
-  StatusRequests(Host* host, Node* node, Loop* loop, const Reporter* reporter)
+  StatusRequests(Host* host, Node* node, Loop* loop, Reporter* reporter)
       : Part(host), node_(*node), loop_(*loop), reporter_(*reporter) {}
 
   // Like Reporter::Status(), but fresher. A leader first waits until a quorum has answered a round
@@ -49,13 +49,14 @@ class StatusRequests final : private Part, private PortSink {
   // When a confirmed status stops waiting for such voters.
   Instant GraceEnd(const PendingStatus& status) const;
   ClusterStatus AnswerTo(const PendingStatus& asked) const;
+  void Answer(Node::StatusCallback done, ClusterStatus status);
   // Sends a status request to the leader. Returns the request's id.
   std::uint64_t AskTheLeader();
   void OnMessage(ServerMessage message) override;  // receives the answer to AskTheLeader()
 
   Node& node_;
   Loop& loop_;
-  const Reporter& reporter_;
+  Reporter& reporter_;
 
   std::deque<PendingStatus> statuses_;
   bool wants_round_ = false;

@@ -29,7 +29,9 @@ void Admission::OnAccept(const MemberId& from, const BootstrapAccept& accept) {
     context_.Send(from, BootstrapStart{context_.cluster(), accept.number});
 }
 
-void Admission::Summon(const Peer& who) {
+void Admission::Summon(const Peer& who) { context_.Send({who.name, 0}, SummonsFor(who)); }
+
+Handshake Admission::SummonsFor(const Peer& who) const {
   Require(context_.has_cluster(), "only a member of a cluster summons");
   auto all = std::make_shared<raft::Configuration>(directory_.configuration());
   // Puts in the address from each member's last Hello. Otherwise two members that have both moved
@@ -49,9 +51,8 @@ void Admission::Summon(const Peer& who) {
       if (learner.id.incarnation == kNotJoined) learner.id.incarnation = 0;
     }
   }
-  const MemberId any_incarnation{who.name, 0};
-  all->learners.push_back({any_incarnation, who.address});
-  context_.Send(any_incarnation, HandshakeOf(Summons{context_.cluster(), std::move(all), own.led}));
+  all->learners.push_back({{who.name, 0}, who.address});
+  return HandshakeOf(Summons{context_.cluster(), std::move(all), own.led});
 }
 
 // ---- Hellos
@@ -76,8 +77,14 @@ std::optional<Stranger> Admission::OnHelloFromInside(const Statement& hello) {
 void Admission::OnHelloFromOtherCluster(const Statement& hello) {
   const MemberId& from = hello.who;
   // A member of an ancestor switches over when it gets a summons. It gets one even after its
-  // removal, or it could help that ancestor to a majority.
-  if (directory_.CameFrom(hello.cluster)) return Summon({from.name, hello.says.address});
+  // removal, or it could help that ancestor to a majority. The own link may still dial its old
+  // address. No other message may take the way back, or a copy of a disk could vote by opening a
+  // stream.
+  if (directory_.CameFrom(hello.cluster)) {
+    const Peer peer = {from.name, hello.says.address};
+    context_.host().SendBack({context_.cluster(), context_.self(), from, SummonsFor(peer)});
+    return Summon(peer);
+  }
   if (peers_.FirstWarningOf(from.name)) {
     context_.host().Log(
         LogLevel::kWarning,

@@ -45,6 +45,7 @@ class Admission {
   void OnAccept(const MemberId& from, const BootstrapAccept& accept);
 
  private:
+  Handshake SummonsFor(const Peer& who) const;
   std::optional<Stranger> OnHelloFromInside(const Statement& hello);
   void OnHelloFromOtherCluster(const Statement& hello);
   std::optional<Stranger> OnHelloOfFree(const Statement& hello);

@@ -112,6 +112,8 @@ void Bootstrap::On(const Sender& sender, const Hello& hello) {
   if (hello.answer_wanted) {
     const bool recovers = context_.host().DescribeSelf().recovers && findings_.yields_to.empty();
     hellos_.Answer(statement, recovers);
+  } else {
+    findings_.answered = sender.id.name;
   }
   if (formation_.has_value()) {
     formation_->OnHello(statement);

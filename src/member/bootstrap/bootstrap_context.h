@@ -75,6 +75,7 @@ struct OwnState {
   std::uint32_t required_version = 0;    // the lowest machine version with which another may join
   std::uint64_t permissions_digest = 0;  // 0: no rule file
   StorageStatus storage = {};
+  std::vector<std::string> unlinked = {};  // as in Hello
 };
 
 class BootstrapHost {
@@ -89,6 +90,7 @@ class BootstrapHost {
   virtual void Log(LogLevel level, absl::string_view line,
                    std::vector<LogRecord::Field> fields) const = 0;
   virtual void SendToPeer(Envelope&& envelope) = 0;
+  virtual void SendBack(const Envelope& /*envelope*/) {}  // as in Transport
   // PeerDirectory::introduced() has grown, so the transport needs the new address.
   virtual void OnIntroduced() = 0;
 

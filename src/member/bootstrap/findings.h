@@ -25,6 +25,7 @@ struct Findings {
   std::optional<Entering> entering;
 
   // ---- Other members
+  std::string answered;  // the sender of a Hello that is no question
   std::optional<Stranger> stranger;
   // The sender, with the address that it gave: if that has changed, or if the configuration does
   // not name this incarnation.

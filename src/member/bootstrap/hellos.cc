@@ -37,6 +37,7 @@ Hello Hellos::Own(std::uint64_t question) const {
   hello.abstains = state.abstains;
   hello.permissions_digest = state.permissions_digest;
   hello.storage = std::move(state.storage);
+  hello.unlinked = std::move(state.unlinked);
   return hello;
 }
 

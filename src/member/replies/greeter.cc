@@ -57,7 +57,7 @@ bool Greeter::ExpectsAnotherCluster(RequesterRef ref) {
          requester->view_number != 0 && requester->greeted_cluster != BegunCluster();
 }
 
-void Greeter::UpdateView() {
+ClusterView Greeter::View() const {
   ClusterView view{.member = self().name,
                    .leader = leader().name,
                    .leader_address = host_.LeaderAddress(),
@@ -76,6 +76,11 @@ void Greeter::UpdateView() {
       }
     }
   }
+  return view;
+}
+
+void Greeter::UpdateView() {
+  ClusterView view = View();
   if (view_ != nullptr && *view_ == view) return;
   view_ = std::make_shared<const ClusterView>(std::move(view));
   ++view_number_;

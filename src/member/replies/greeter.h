@@ -28,6 +28,7 @@ class Greeter : private ReadingPart {
   // another cluster, or in none. Such a client has not checked the present cluster, so its commands
   // must not run here.
   bool ExpectsAnotherCluster(RequesterRef ref);
+  ClusterView View() const;
 
  private:
   void SendView(const RequestRef& asked);

@@ -89,6 +89,9 @@ ClusterStatus Reporter::Status(absl::Span<const MemberStatus> of_leader) const {
 bool Reporter::MayStopOne(absl::Span<const MemberId> unheard) const {
   if (!members_.MayConfigure() || commits_.stalled()) return false;
   const std::vector<raft::Server>& voters = core().configuration().voters;
+  std::vector<MemberStatus> statuses;
+  for (const raft::Server& voter : voters) statuses.push_back(StatusOf(voter));
+  if (!links_.Missing(statuses).empty()) return false;
   const auto ready = std::ranges::count_if(voters, [&](const raft::Server& voter) {
     return members_.MayTakeOver(voter.id) && !disks_.Of(voter.id).hangs &&
            std::ranges::count(unheard, voter.id) == 0;
@@ -239,6 +242,7 @@ std::vector<Condition> Reporter::Conditions(absl::Span<const MemberStatus> membe
     all.push_back(*std::move(conflict));
   } else if (!core().abstains()) {
     for (const MemberStatus& member : members) conditions::Append(all, OfMember(member));
+    if (!leader().empty()) conditions::Append(all, links_.Missing(members));
   }
   conditions::Append(all, OfCluster());
   conditions::Append(all, disks_.Warnings(members));

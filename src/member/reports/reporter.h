@@ -18,6 +18,7 @@
 #include "member/membership/versions.h"
 #include "member/reports/commit_watch.h"
 #include "member/reports/limit_warnings.h"
+#include "member/reports/link_check.h"
 #include "member/reports/peer_liveness.h"
 #include "member/reports/trouble_log.h"
 #include "member/upkeep/disks.h"
@@ -54,6 +55,9 @@ class Reporter final : private ReadingPart {
   std::vector<Condition> WhyNoLeader() const;
   // Why a new or restored cluster delays all grants, while it does.
   std::optional<Condition> HeldBack() const;
+
+  LinkCheck& links() { return links_; }
+  const LinkCheck& links() const { return links_; }
 
   void OnFirstStart() { trouble_log_.OnFirstStart(); }
   void OnLeader(Term term) { trouble_log_.OnLeader(term); }
@@ -98,6 +102,7 @@ class Reporter final : private ReadingPart {
   const Disks& disks_;
   const StateCheck& state_check_;
   const PeerLiveness peer_liveness_;
+  LinkCheck links_{&host_, &peer_liveness_, loop_.Now()};
   TroubleLog trouble_log_{&host_, &members_, &peer_liveness_};
   LimitWarnings limit_warnings_;
   CommitWatch commits_{&host_};

@@ -84,7 +84,7 @@ void HealthService::OnStatus(const ClusterStatus& status) {
   const MemberReadiness readiness = ReadinessOf(status);
   for (const auto& [stream, question] : std::exchange(waiting_, {})) {
     AnswerCheck(stream, question == Question::kLiveness ? !HasFailed(status)
-                        : question == Question::kGrants ? readiness == MemberReadiness::kGrants
+                        : question == Question::kGrants ? CanGrant(readiness)
                                                         : PassesProbe(readiness));
   }
 }

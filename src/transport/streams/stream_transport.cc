@@ -422,7 +422,7 @@ void StreamTransport::Send(Envelope envelope) {
   if (CarriesOperations(envelope.body)) loop_->pacing().MarkActive();
   // Answers go back on the stream that the peer opened. There a single write carries the answer,
   // the TCP acknowledgement and the window update.
-  if (answers && SendBack(envelope)) return;
+  if (answers && TrySendBack(envelope)) return;
   if (link != peers_.end()) link->second->Send(envelope);
 }
 
@@ -432,7 +432,12 @@ void StreamTransport::ReportIfDown(const std::string& name) {
     sink_->OnPeerDown(name);
 }
 
-bool StreamTransport::SendBack(const Envelope& envelope) {
+void StreamTransport::SendBack(const Envelope& envelope) {
+  loop_->RequireOnLoop();
+  if (sink_ != nullptr && envelope.from == self_.id) TrySendBack(envelope);
+}
+
+bool StreamTransport::TrySendBack(const Envelope& envelope) {
   const auto back = return_paths_.find(envelope.to.name);
   if (back == return_paths_.end() || back->second.peer != envelope.to) return false;
   ServerStream& stream = *back->second.stream;

@@ -43,6 +43,7 @@ class StreamTransport final : public Transport, private ServerStream::Owner {
   std::string bound_address() const override;
   void SetPeers(absl::Span<const Peer> peers) override;
   void Send(Envelope envelope) override;
+  void SendBack(const Envelope& envelope) override;
   absl::Status Trouble(absl::string_view peer) const override;
   bool Reaches(absl::string_view peer) const override;
   std::string Warning() const override;
@@ -86,7 +87,7 @@ class StreamTransport final : public Transport, private ServerStream::Owner {
   void DeliverEnvelopes(const MemberId& from, std::vector<Envelope> envelopes);
   // Sends `envelope` on the incoming stream that its addressee opened to this member. False if that
   // incarnation has no such stream, or the stream is closed, or its send queue is full.
-  bool SendBack(const Envelope& envelope);
+  bool TrySendBack(const Envelope& envelope);
   void ReportIfDown(const std::string& name);
   absl::Status OnPeerHello(Incoming& incoming, const wire::PeerHello& hello);
   absl::Status OnClientFrame(Incoming& incoming, absl::string_view frame);

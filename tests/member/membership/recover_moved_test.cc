@@ -76,6 +76,18 @@ TEST_P(RecoveryWithMoves, MovedMajorityJoinsInsteadOfElecting) {
   EXPECT_TRUE(Joins(2));
 }
 
+TEST_P(RecoveryWithMoves, MajorityThatTheSurvivorCannotDialYetElectsNobody) {
+  cluster_.options().stale_caches = {1};
+  ASSERT_NO_FATAL_FAILURE(RecoverSurvivor());
+  cluster_.Start(0);
+  cluster_.Start(2);
+  EXPECT_FALSE(OldClusterElects());
+  EXPECT_FALSE(IsVoter(cluster_.Status(1), cluster_.id(0)));
+  cluster_.options().stale_caches.clear();
+  EXPECT_TRUE(Joins(0));
+  EXPECT_TRUE(Joins(2));
+}
+
 TEST_P(RecoveryWithMoves, MovedMajorityWithNewerDataAbstains) {
   cluster_.Kill(1);
   ASSERT_TRUE(cluster_.AwaitLeader());

@@ -109,11 +109,11 @@ void Health::AskReadiness(bool for_platform, Done done) {
 
 void Health::AnswerWaiters(const ClusterStatus& status, std::vector<Waiter> waiters) {
   ProbeAnswer answer = {.details = WhyNotReady(status)};
-  answer.passes = ReadinessOf(status) == MemberReadiness::kGrants;
+  answer.passes = CanGrant(ReadinessOf(status));
   if (!answer.passes)
     answer.reason = status.leader.empty() ? "no leader is known" : "the cluster grants nothing now";
   std::erase_if(waiters, [&answer](Waiter& waiter) {
-    if (waiter.for_platform && !answer.passes) return false;
+    if (waiter.for_platform) return false;
     std::move(waiter.done)(answer);
     return true;
   });
@@ -121,6 +121,9 @@ void Health::AnswerWaiters(const ClusterStatus& status, std::vector<Waiter> wait
   const MemberReadiness readiness =
       ReadinessOf(status, [&] { return options_.is_outside(status); });
   answer.passes = PassesProbe(readiness);
+  answer.details = WhyNotFullyReady(status);
+  if (readiness == MemberReadiness::kLacksLink)
+    answer.reason = "the member has no link with another one yet";
   if (readiness == MemberReadiness::kAwaitsLaterMembers)
     answer.reason = "the member waits for later members";
   if (readiness == MemberReadiness::kOutside)
