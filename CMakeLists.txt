@@ -109,6 +109,20 @@ endif()
 # Without prometheus-cpp, metrics need a MetricSink of the user's own.
 tenure_optional_part(TENURE_BUILD_PROMETHEUS "Build the sink for Prometheus' metrics"
   prometheus-cpp::core prometheus-cpp CONFIG)
+# The HTTP server of `tenure serve` and of replicas.
+if((NOT DEFINED TENURE_BUILD_HTTP OR TENURE_BUILD_HTTP) AND (TENURE_BUILD_GRPC OR TENURE_BUILD_HTTP2))
+  include(src/cmake/libevent.cmake)
+  if(NOT TARGET nlohmann_json::nlohmann_json)
+    find_package(nlohmann_json CONFIG QUIET)
+  endif()
+endif()
+if(TARGET Libevent::event AND TARGET nlohmann_json::nlohmann_json)
+  option(TENURE_BUILD_HTTP "Build the HTTP server of `tenure serve` and of replicas" ON)
+elseif(TENURE_BUILD_HTTP AND (TENURE_BUILD_GRPC OR TENURE_BUILD_HTTP2))
+  message(FATAL_ERROR "TENURE_BUILD_HTTP needs libevent-dev and nlohmann-json3-dev")
+else()
+  set(TENURE_BUILD_HTTP OFF)
+endif()
 
 # The C library has its own copy of all layers that it needs. It is shared, whatever BUILD_SHARED_LIBS says.
 option(TENURE_BUILD_C "Build libtenure_c, for C, C++17 and Python (needs nghttp2)" ${PROJECT_IS_TOP_LEVEL})
@@ -165,7 +179,7 @@ include(src/cmake/tenure.cmake)
 
 # The layers, from the bottom up: see docs/internals/architecture.md.
 foreach(layer IN ITEMS base machine raft loop storage transport client groups backends member backup config open prometheus
-    testing)
+    monitoring testing)
   add_subdirectory(src/${layer})
 endforeach()
 tenure_parts()

@@ -5,7 +5,8 @@
 //   TENURE_CLUSTER=a=a:7400,b=b:7400,c=c:7400 replica       (on a, b, c, and any other host)
 //
 // gRPC's health service answers on ADDRESS, by default on port 8080. It knows the names "liveness"
-// and "readiness". docs/operate/kubernetes.md deploys this program.
+// and "readiness". docs/operate/kubernetes.md deploys this program. With TENURE_HTTP, it also
+// serves probes, metrics and the status page over HTTP.
 #include "tenure/replica.h"
 
 #include <grpcpp/generic/async_generic_service.h>
@@ -25,10 +26,15 @@
 #include <string>
 #include <thread>
 #include <tuple>
+#include <utility>
 
 #include "absl/strings/str_format.h"
 #include "tenure/elector.h"
 #include "tenure/grpc/process.h"
+
+#ifdef WITH_MONITORING  // CMakeLists.txt defines it if tenure::monitoring exists
+#include "tenure/monitoring/http_server.h"
+#endif
 
 namespace {
 
@@ -87,7 +93,11 @@ absl::Status Serve(const std::string& address) {
   sigaddset(&ends, SIGINT);
   pthread_sigmask(SIG_BLOCK, &ends, nullptr);
 
-  absl::StatusOr<tenure::Replica> replica = tenure::StartReplica({.member = {.log = Log}});
+  tenure::ReplicaOptions options = {.member = {.log = Log}};
+#ifdef WITH_MONITORING
+  tenure::EnableHttpServer(options);
+#endif
+  absl::StatusOr<tenure::Replica> replica = tenure::StartReplica(std::move(options));
   if (!replica.ok()) return replica.status();
 
   grpc::EnableDefaultHealthCheckService(true);

@@ -25,6 +25,10 @@
 
 namespace tenure {
 
+namespace client_internal {
+class MonitorStarter;  // src/open/replica_monitor.h
+}  // namespace client_internal
+
 struct ReplicaOptions {
   // `member.id` (TENURE_ID) is this replica's name. By default that is the host's name, without its
   // domain unless the list has the whole name.
@@ -67,6 +71,8 @@ struct ReplicaOptions {
   // be used, the replica warns and goes on without it. Costs one thread. Only a cluster of Tenure's
   // members uses it.
   std::string session_file = {};
+  // Set by EnableHttpServer (monitoring/http_server.h).
+  std::shared_ptr<const client_internal::MonitorStarter> monitor = nullptr;
 };
 
 struct Readiness {

@@ -15,9 +15,7 @@ target_link_libraries(tenure_cli
   PRIVATE tenure_build_flags tenure_groups nlohmann_json::nlohmann_json
   PUBLIC tenure_base tenure_config tenure_loop tenure_machine)
 tenure_program_code(tenure_cli)
-# These add their sources to tenure_cli.
-add_subdirectory(serve/page)
-add_subdirectory(serve/http)
+add_subdirectory(serve)
 
 # The command line. It is a library of its own, because CLI11 takes long to compile.
 add_library(tenure_cli_flags STATIC

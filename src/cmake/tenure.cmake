@@ -4,7 +4,7 @@
 #       One layer of the library, as target tenure_<name>. The file <name>_sources.inc lists its sources.
 #       DEPS are other layers and outside libraries.
 #       PART names the installed library that contains the layer: tenure (default), net, http2, grpc, etcd, k8s,
-#       sqlite, prometheus, testing, replica, all or c. The layer is skipped if its part is not built.
+#       sqlite, prometheus, monitoring, testing, replica, all or c. The layer is skipped if its part is not built.
 #   tenure_define_parts(<target> <PART>...)
 #       Defines the macro TENURE_WITH_<PART> in the target's sources, for each of these parts that is built.
 #   tenure_program(<name> [SOURCES ...] [DEPS ...] [INSTALL])
@@ -18,7 +18,7 @@
 include(CMakePackageConfigHelpers)
 
 # Each part comes after those that it needs.
-set(TENURE_PARTS tenure net http2 grpc etcd k8s sqlite prometheus replica all testing)
+set(TENURE_PARTS tenure net http2 grpc etcd k8s sqlite prometheus monitoring replica all testing)
 
 # Sets <result> to whether this configuration builds the part.
 function(_tenure_part_built part result)
@@ -317,6 +317,8 @@ function(_tenure_part part)
         list(APPEND requires grpc++)
       elseif(library STREQUAL "nghttp2::nghttp2")
         list(APPEND requires libnghttp2)
+      elseif(library STREQUAL "Libevent::event")
+        list(APPEND requires libevent)
       elseif(library STREQUAL "Threads::Threads")
         string(APPEND libs " -pthread")
       elseif(library STREQUAL CMAKE_DL_LIBS OR library STREQUAL "resolv")
@@ -372,6 +374,7 @@ function(tenure_parts)
   _tenure_part(k8s ON tenure DESCRIPTION "Tenure's backend over the Leases of Kubernetes")
   _tenure_part(sqlite ON tenure DESCRIPTION "Tenure's durable storage on SQLite")
   _tenure_part(prometheus ON tenure DESCRIPTION "Tenure's metrics in a registry of prometheus-cpp")
+  _tenure_part(monitoring ON prometheus net tenure DESCRIPTION "A replica's HTTP server: probes, metrics and a page")
   _tenure_part(replica ON http2 k8s sqlite tenure DESCRIPTION "StartReplica, Open and StartMember, without gRPC and etcd")
   # Both define the same functions. This puts `all` first where a library of the program asks for `replica`.
   _tenure_part(all ON replica etcd grpc http2 k8s sqlite tenure DESCRIPTION "All parts of Tenure that were built")
@@ -384,7 +387,7 @@ function(tenure_parts)
   # The headers of an optional part are installed only if the part is built.
   set(exclude PATTERN c.h EXCLUDE PATTERN cxx17.h EXCLUDE)  # src/c installs these
   list(APPEND exclude PATTERN tenure/impl EXCLUDE)  # they need the sources
-  foreach(part IN ITEMS grpc http2 etcd k8s sqlite prometheus testing)
+  foreach(part IN ITEMS grpc http2 etcd k8s sqlite prometheus monitoring testing)
     if(NOT TARGET tenure_part_${part})
       list(APPEND exclude PATTERN "tenure/${part}" EXCLUDE)
     endif()
@@ -406,6 +409,7 @@ function(tenure_parts)
     COMPATIBILITY SameMajorVersion)
   install(FILES ${PROJECT_BINARY_DIR}/package/tenureConfig.cmake
     ${PROJECT_BINARY_DIR}/package/tenureConfigVersion.cmake ${PROJECT_SOURCE_DIR}/src/cmake/nghttp2.cmake
+    ${PROJECT_SOURCE_DIR}/src/cmake/libevent.cmake
     DESTINATION ${CMAKE_INSTALL_LIBDIR}/cmake/tenure COMPONENT development)
 endfunction()
 

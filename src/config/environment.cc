@@ -98,7 +98,7 @@ std::vector<std::string> WarningsOfVariables(std::vector<std::string> more) {
   return warnings;
 }
 
-std::vector<std::string> WarningsOfReplicaVariables(absl::string_view cluster) {
+std::vector<std::string> WarningsOfReplicaVariables(absl::string_view cluster, bool has_http) {
   std::vector<std::string> warnings = WarningsOfVariables({"log-level", "log-format"});
   const auto warn_of = [&warnings](const char* variable, const char* why) {
     const char* const value = std::getenv(variable);
@@ -109,7 +109,7 @@ std::vector<std::string> WarningsOfReplicaVariables(absl::string_view cluster) {
     warn_of("TENURE_DATA", "only a member stores data. List the members in TENURE_CLUSTER");
   warn_of("TENURE_CONFIG", "only `tenure` reads that file. Set a variable for each setting");
   warn_of("TENURE_LEAVE_TIMEOUT", "only `tenure serve` reads it. Pass a limit to Shutdown");
-  warn_of("TENURE_HTTP", "only `tenure serve` has the HTTP server");
+  if (!has_http) warn_of("TENURE_HTTP", "call EnableHttpServer before StartReplica");
   warn_of("TENURE_AUDIT_LOG", "only `tenure serve` writes that file. Set MemberOptions::audit");
   return warnings;
 }

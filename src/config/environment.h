@@ -27,7 +27,8 @@ Values EnvironmentValues(absl::Span<const Setting> settings);
 // of the caller's settings besides those of a replica.
 std::vector<std::string> WarningsOfVariables(std::vector<std::string> more = {});
 // The same, and a line for each variable that has no effect on a replica of `cluster`.
-std::vector<std::string> WarningsOfReplicaVariables(absl::string_view cluster);
+std::vector<std::string> WarningsOfReplicaVariables(absl::string_view cluster,
+                                                    bool has_http = false);
 
 // Overrides `options` with the variables that are set. kInvalidArgument names the variable, and
 // says what to write.

@@ -76,12 +76,14 @@ MemberOptions CopyOf(const std::shared_ptr<MemberOptions>& options) {
 }  // namespace
 
 MemberSupervisor::MemberSupervisor(MemberOptions options, TransportOptions transport,
-                                   FindName find_name) {
+                                   FindName find_name,
+                                   std::shared_ptr<client_internal::ReplicaMonitor> monitor) {
   state_->has_name = find_name == nullptr;
   if (has_name()) state_->name = options.id;
   state_->options = std::move(options);
   state_->transport = std::move(transport);
   state_->find_name = std::move(find_name);
+  state_->monitor = std::move(monitor);
 }
 
 absl::StatusOr<ClusterView> MemberSupervisor::Start() {
@@ -111,9 +113,14 @@ absl::Status MemberSupervisor::State::StartMember() {
   absl::StatusOr<std::unique_ptr<Member>> started = tenure::StartMember(std::move(copy), transport);
   if (!started.ok()) return started.status();
   const std::lock_guard lock(mutex);
-  member = *std::move(started);
+  ReplaceMember(*std::move(started));
   failure = absl::OkStatus();
   return absl::OkStatus();
+}
+
+std::unique_ptr<Member> MemberSupervisor::State::ReplaceMember(std::unique_ptr<Member> next) {
+  if (monitor != nullptr) monitor->SetMember(next.get());
+  return std::exchange(member, std::move(next));
 }
 
 bool MemberSupervisor::State::AwaitName() {
@@ -149,7 +156,7 @@ void MemberSupervisor::State::Keep() {
       std::unique_lock lock(mutex);
       changed.wait(lock, [this] { return closing || stopped.has_value(); });
       if (closing) return;
-      ended = std::move(member);
+      ended = ReplaceMember(nullptr);
       std::swap(of_ended, coordinator);
       why = *std::exchange(stopped, std::nullopt);
     }
@@ -206,7 +213,7 @@ std::unique_ptr<Member> MemberSupervisor::TakeMember() {
   Coordinator of_member;
   const std::lock_guard lock(state_->mutex);
   std::swap(of_member, state_->coordinator);
-  return std::move(state_->member);
+  return state_->ReplaceMember(nullptr);
 }
 
 std::string MemberSupervisor::name() const {

@@ -14,6 +14,7 @@
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
 #include "base/threads/steady_condition.h"
+#include "open/replica_monitor.h"
 #include "tenure/member.h"
 #include "tenure/member_options.h"
 #include "tenure/network_options.h"
@@ -31,8 +32,9 @@ class MemberSupervisor {
   static constexpr absl::Duration kNameDelayMax = absl::Minutes(1);
 
   // With `find_name`, the member starts in the background, as soon as that gives it a name.
-  // `options.on_stopped` runs on the keeping thread.
-  MemberSupervisor(MemberOptions options, TransportOptions transport, FindName find_name);
+  // `options.on_stopped` runs on the keeping thread. `monitor` may be null.
+  MemberSupervisor(MemberOptions options, TransportOptions transport, FindName find_name,
+                   std::shared_ptr<client_internal::ReplicaMonitor> monitor);
   ~MemberSupervisor();
 
   // Call it once. Returns the cluster that the member has on its disk, if any. The errors are those
@@ -61,12 +63,16 @@ class MemberSupervisor {
     bool AwaitName();
     // Tries until the disk has room, or `closing` is set. Returns the last error.
     absl::Status StartWhenThereIsRoom(absl::Status why);
+    // Returns the earlier member. Needs the mutex.
+    std::unique_ptr<Member> ReplaceMember(std::unique_ptr<Member> next);
     void ReportStop(const absl::Status& why);
 
     // Only the keeping thread changes these, and only while no member runs.
     MemberOptions options;
     TransportOptions transport;
     FindName find_name;
+    // The member's callbacks keep this State, so the monitor outlives its work on the Loop.
+    std::shared_ptr<client_internal::ReplicaMonitor> monitor;
 
     std::mutex mutex;
     SteadyCondition changed;

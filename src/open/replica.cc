@@ -28,6 +28,7 @@
 #include "open/member_supervisor.h"
 #include "open/readiness_check.h"
 #include "open/replica_log.h"
+#include "open/replica_monitor.h"
 #include "open/takeover/file_journal.h"
 #include "open/takeover/inherited_sessions.h"
 #include "open/uri.h"
@@ -41,6 +42,7 @@ class Replica::Impl {
   ~Impl() {
     client->stopping = true;
     log->CloseIfInSink();
+    if (monitor != nullptr) monitor->Stop();
     inherited = nullptr;
     member = nullptr;
     log->Close(/*flush=*/coordinator.backend() == nullptr || CheckMayBlock().ok());
@@ -60,7 +62,8 @@ class Replica::Impl {
   const std::shared_ptr<ReadinessCheck::Client> client = std::make_shared<ReadinessCheck::Client>();
   Coordinator& coordinator = client->coordinator;
   std::shared_ptr<client_internal::WaitWatch> wait_watch;
-  std::unique_ptr<MemberSupervisor> member;  // null if it can never run one
+  std::shared_ptr<client_internal::ReplicaMonitor> monitor;  // may be null
+  std::unique_ptr<MemberSupervisor> member;                  // null if it can never run one
   const Instant started = ReadMonotonicClocks();
   std::shared_ptr<takeover::FileJournal> journal;
   std::shared_ptr<takeover::InheritedSessions> inherited;
@@ -170,9 +173,9 @@ absl::Status JoinList(ReplicaOptions options, Replica::Impl& replica) {
         if (const std::shared_ptr<Backend> backend = client.lock()) backend->SuggestLeader(address);
         if (of_user) of_user(address);
       };
-  replica.member =
-      std::make_unique<MemberSupervisor>(std::move(options.member), std::move(options.transport),
-                                         listed ? nullptr : NameFinder(*members, replica.log));
+  replica.member = std::make_unique<MemberSupervisor>(
+      std::move(options.member), std::move(options.transport),
+      listed ? nullptr : NameFinder(*members, replica.log), replica.monitor);
   return absl::OkStatus();
 }
 
@@ -300,12 +303,18 @@ absl::StatusOr<Replica> StartReplica(ReplicaOptions options) {
   if (!doubt->empty())
     replica->log->Write({LogLevel::kWarning, replica->name, *doubt, {{"event", "name_doubtful"}}});
   if (options.read_environment) {
-    for (std::string& warning : config::WarningsOfReplicaVariables(cluster)) {
+    for (std::string& warning :
+         config::WarningsOfReplicaVariables(cluster, options.monitor != nullptr)) {
       replica->log->Write({LogLevel::kWarning,
                            options.member.id,
                            std::move(warning),
                            {{"event", "variable_ignored"}}});
     }
+  }
+  if (options.monitor != nullptr) {
+    auto monitor = options.monitor->Start(options, WeakSink(replica->log));
+    if (!monitor.ok()) return monitor.status();
+    replica->monitor = *std::move(monitor);
   }
   const bool is_uri = absl::StartsWith(cluster, "memory:") ||
                       absl::StrContains(cluster.substr(0, cluster.find('=')), "://");
@@ -328,6 +337,11 @@ absl::StatusOr<Replica> StartReplica(ReplicaOptions options) {
   replica->wait_watch =
       client_internal::WaitWatch::Of(*coordinator.sessions(), coordinator.backend());
   replica->wait_watch->WatchAlways(replica->role);
+  if (replica->monitor != nullptr) {
+    replica->monitor->OnStarted([impl = replica.get()](ReadinessCheck::Done done) {
+      ReadinessCheck::Start(SubjectOfCheck(*impl), absl::Seconds(1), std::move(done));
+    });
+  }
   return Replica(std::move(replica));
 }
 

@@ -7,8 +7,8 @@ tenure_test(cli_test
     io/log_format_test.cc output/json_test.cc output/table_test.cc supervisor/inbox_test.cc supervisor/kept_output_test.cc
     supervisor/system_calls_test.cc
   DEPS tenure_cli_flags tenure::tenure nlohmann_json::nlohmann_json CLOCK SHARDS 1)
-if(TARGET tenure_libevent)
-  target_sources(cli_test PRIVATE serve/health/health_test.cc serve/http/http_server_test.cc)
+if(TARGET tenure_monitoring)
+  target_sources(cli_test PRIVATE serve/health/health_test.cc ../monitoring/http_server_test.cc)
 endif()
 if(NOT TARGET process_test)
   return()

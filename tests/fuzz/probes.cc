@@ -10,7 +10,7 @@
 #include "transport/streams/health_service.h"
 
 #ifdef TENURE_WITH_LIBEVENT
-#include "cli/serve/http/http_request.h"
+#include "monitoring/http/http_request.h"
 #endif
 
 namespace tenure::fuzz {
@@ -41,12 +41,12 @@ void ReadHealthRequest(absl::string_view input) {
 void ReadProbe(absl::string_view input) {
   ReadHealthRequest(input);
 #ifdef TENURE_WITH_LIBEVENT
-  (void)cli::ParseQuery(input);
-  (void)cli::TokenIn(input);
-  (void)cli::NeedsNoNameServer(input);
+  (void)monitoring::ParseQuery(input);
+  (void)monitoring::TokenIn(input);
+  (void)monitoring::NeedsNoNameServer(input);
   std::string query = "k=";
   for (const char byte : input) absl::StrAppend(&query, "%", absl::BytesToHexString({&byte, 1}));
-  Require(cli::ParseQuery(query)["k"] == input, "a query's value round-trips");
+  Require(monitoring::ParseQuery(query)["k"] == input, "a query's value round-trips");
 #endif
 }
 

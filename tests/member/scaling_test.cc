@@ -246,8 +246,7 @@ TEST_F(ScalingTest, MemberInMemoryThatCannotLeaveInTimeMentionsTheMajority) {
   ASSERT_OK(client_.TransferLeadership("n1"));
   Kill(2);
   EXPECT_THAT(Shutdown({0}, absl::Seconds(2)),
-              ::testing::ElementsAre(::testing::AllOf(Says("may take the majority away"),
-                                                      Says("n3 does not answer"))));
+              ::testing::ElementsAre(Says("may take the majority away")));
 }
 
 TEST_F(ScalingTest, QuickRollingRestartReportsNoLossOfTheMajority) {

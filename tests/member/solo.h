@@ -215,6 +215,10 @@ class SoloTest : public ::testing::Test, private NodeObserver {
     Await([this] { return Status().leader == Id(1) && Status().applied == core_->last_index(); });
     Pass(0);
   }
+  // n2 and n3 answer a Hello, which ends the LinkCheck.
+  void HearLinks() {
+    for (const int i : {2, 3}) Hear(Id(i), Hello{.in = true, .has_log = true});
+  }
   ClusterStatus Status() const { return node_->Status(); }
   std::ptrdiff_t Logged(absl::string_view part) const {
     return std::count_if(log_.begin(), log_.end(),

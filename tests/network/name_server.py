@@ -15,6 +15,7 @@ _NAME_OF_QUESTION = 0xc000 | _HEADER_BYTES
 class NameServer:
     def __init__(self, ip='127.0.0.1'):
         self.addresses = {}
+        self.cached = {}  # by the asker's IP address: the addresses that its cache still has
         self.fault = None
         self.given = collections.Counter()  # how often each IP address was in an answer
         self._socket = socket.socket(socket.AF_INET, socket.SOCK_DGRAM)
@@ -26,15 +27,15 @@ class NameServer:
             query, sender = self._socket.recvfrom(512)
             fault = self.fault
             if fault != SILENT:
-                self._socket.sendto(self._answer(query, fault), sender)
+                self._socket.sendto(self._answer(query, fault, sender[0]), sender)
 
-    def _answer(self, query, fault):
+    def _answer(self, query, fault, asker):
         labels, at = [], _HEADER_BYTES
         while length := query[at]:
             labels.append(query[at + 1:at + 1 + length].decode())
             at += 1 + length
         kind, = struct.unpack_from('!H', query, at + 1)
-        address = self.addresses.get('.'.join(labels))
+        address = {**self.addresses, **self.cached.get(asker, {})}.get('.'.join(labels))
         code = fault or (NOERROR if address else NXDOMAIN)
         record = b''
         if code == NOERROR and kind == _TYPE_A:

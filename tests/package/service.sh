@@ -90,7 +90,7 @@ printf 'certificate client.tenure.internal %s *\n' use operate >/etc/tenure/perm
 member=$!
 for id in beta gamma; do
   tenure serve --id=$id --cluster="${cluster#* = }" --tls-cert=$id.pem --tls-key=$id.key --tls-ca=ca.pem --require-tls \
-    --permissions=/etc/tenure/permissions >$id.log 2>&1 &
+    --form-on-order --permissions=/etc/tenure/permissions >$id.log 2>&1 &
 done
 client() { TENURE_TLS_CERT=client.pem TENURE_TLS_KEY=client.key TENURE_TLS_CA=ca.pem "$@" >client.log 2>&1 || fail "$*"; }
 client sh -c "$(<service_init_cluster)"

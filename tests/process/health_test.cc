@@ -19,9 +19,12 @@
 #include "absl/strings/str_cat.h"
 #include "base/host_port.h"
 #include "gmock/gmock.h"
+#include "tenure/metrics.h"
+#include "tenure/monitoring/http_server.h"
 #include "tenure/start_member.h"
 #include "tenure/tenure.h"
 #include "tests/cli/serve/health/notify_socket.h"
+#include "tests/config/scoped_variable.h"
 #include "tests/manual/block.h"
 #include "tests/process/cluster.h"
 #include "tests/support/certificates.h"
@@ -491,6 +494,92 @@ TEST_F(HttpsTest, RulesDecideWhoReadsPageAndMetrics) {
   EXPECT_THAT(Fetch(url + "/api/status", As("nobody")), StartsWith("403 "));
   for (const Words& unknown : {As("nobody"), With({"-uany:wrong"})})
     EXPECT_EQ(Fetch(url + "/readyz", unknown), "503 not ready: no leader is known\n");
+}
+
+// ---- In a replica
+
+class ReplicaServerTest : public HttpsTest {
+ protected:
+  ReplicaOptions Options(const std::string& id) const {
+    ReplicaOptions options;
+    options.member = {.id = id, .cluster = "n1=" + Address(0), .assert_new = true};
+    return options;
+  }
+  std::string Url(int i) const { return "http://" + Address(i); }
+};
+
+// Counts its gauges.
+struct OwnSink : MetricSink {
+  std::unique_ptr<Counter> OpenCounter(const MetricInfo&, const MetricLabels&) override {
+    return nullptr;
+  }
+  std::unique_ptr<Gauge> OpenGauge(const MetricInfo&, const MetricLabels&) override {
+    ++gauges;
+    return nullptr;
+  }
+  std::unique_ptr<Histogram> OpenHistogram(const MetricInfo&, const MetricLabels&) override {
+    return nullptr;
+  }
+  std::atomic<int> gauges = 0;
+};
+
+TEST_F(ReplicaServerTest, ServesProbesMetricsAndPageUntilItIsDestroyed) {
+  const for_testing::ScopedVariable http("TENURE_HTTP", Address(1));
+  ReplicaOptions options = Options("n1");
+  const auto own = std::make_shared<OwnSink>();
+  options.member.metrics = own;
+#include "blocks/health_enable_http_server.inc"
+  ASSERT_OK(replica);
+  EXPECT_TRUE(Becomes(Url(1) + "/readyz?probe", "200 ok"));
+  EXPECT_THAT(Fetch(Url(1) + "/api/status"), HasSubstr("n1"));
+#ifdef TENURE_WITH_PROMETHEUS
+  EXPECT_TRUE(
+      Eventually([&] { return absl::StrContains(Fetch(Url(1) + "/metrics"), "tenure_client_"); }));
+#endif
+  EXPECT_GT(own->gauges, 0);
+  EXPECT_OK(replica->Shutdown());
+  EXPECT_THAT(Fetch(Url(1) + "/readyz?probe"), StartsWith("503 "));
+  EXPECT_EQ(Fetch(Url(1) + "/livez"), "200 ok\n");
+  *replica = Replica();
+  EXPECT_EQ(Fetch(Url(1) + "/livez"), "000 ");
+}
+
+TEST_F(ReplicaServerTest, ClientIsReadyWhileItsClusterGrants) {
+  ReplicaOptions options = Options("client");
+  EnableHttpServer(options, Address(1));
+  const Replica client = StartReplica(std::move(options)).value();
+  EXPECT_THAT(Fetch(Url(1) + "/readyz"), StartsWith("503 "));
+  EXPECT_EQ(Fetch(Url(1) + "/livez"), "200 ok\n");
+  const Replica member = StartReplica(Options("n1")).value();
+  EXPECT_TRUE(Becomes(Url(1) + "/readyz?probe", "200 ok"));
+}
+
+TEST_F(ReplicaServerTest, NoPortOpensWithoutTheCallAndATakenOneEndsTheStart) {
+  const for_testing::ScopedVariable http("TENURE_HTTP", Address(1));
+  const Replica member = StartReplica(Options("n1")).value();
+  EXPECT_EQ(Fetch(Url(1) + "/livez"), "000 ");
+  ReplicaOptions options = Options("client");
+  options.read_environment = false;
+  EnableHttpServer(options, Address(0));
+  EXPECT_TRUE(absl::IsUnavailable(StartReplica(std::move(options)).status()));
+}
+
+TEST_F(ReplicaServerTest, HasTheMembersTlsAndRules) {
+  Write("rules", "certificate all observe *\ncertificate some observe a/\n");
+  ReplicaOptions options = Options("n1");
+  options.transport = {.tls_cert = Path("n1.pem"),
+                       .tls_key = Path("n1.key"),
+                       .tls_ca = Path("ca.pem"),
+                       .require_tls = true};
+  options.member.permissions = Path("rules");
+  EnableHttpServer(options, Address(1));
+  const absl::StatusOr<Replica> replica = StartReplica(std::move(options));
+  ASSERT_OK(replica);
+  const std::string url = "https://" + Address(1);
+  EXPECT_TRUE(Becomes(url + "/api/locks", "200 ", As("all")));
+  EXPECT_THAT(Fetch(url + "/api/locks", As("some")), StartsWith("403 "));
+  EXPECT_THAT(Fetch(url + "/metrics", With({})), StartsWith("401 "));
+  EXPECT_THAT(Fetch(Url(1) + "/metrics"), StartsWith("400 "));
 }
 
 }  // namespace

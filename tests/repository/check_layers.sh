@@ -48,7 +48,7 @@ ban_include() {  # why, extended regex of the included path's beginning, [excuse
 }
 
 # ---- Includes between layers ----------------------------------------------------------------------
-all_dirs="machine raft loop storage transport client groups backends member backup config open prometheus cli testing c"
+all_dirs="machine raft loop storage transport client groups backends member backup config open prometheus monitoring cli testing c"
 only() {  # layer, then the other directories of src/ that it may include
   local layer=$1 dir others=
   shift
@@ -72,6 +72,7 @@ only member raft machine client backends
 only testing machine raft loop storage transport member client backends
 only config machine
 only prometheus
+only monitoring machine transport groups open prometheus
 only c client config
 only open machine raft loop storage transport member client backends config
 
@@ -90,7 +91,7 @@ top_down member actor snapshots reports metrics upkeep membership access replies
 files src/member/reports src/member/metrics |
   ban_include "reports and metrics get a MemberView, which cannot change the member" "member/(host|life_control|node)\\.h"
 top_down cli serve commands output supervisor io flags bench
-top_down cli/serve http page health
+top_down monitoring http page health
 top_down transport grpc http2 streams tls net
 top_down backends/etcd backend rpc rules schema
 files src/member/*/ | ban_include "only the class Member, at the top of src/member, is also a client" "client/|backends/"
@@ -115,7 +116,7 @@ files src/transport/http2 src/transport/streams src/transport/tls src/transport/
     "grpc|tenure/(grpc|internal)/|codec/|transport/fields|(backends|client|machine|member|raft)/"
 
 public() { files include/tenure | grep -v '^include/tenure/impl/'; }  # those bring the sources
-optional='tenure/(grpc|http2|etcd|k8s|sqlite|postgres|prometheus|testing)/|prometheus/'
+optional='tenure/(grpc|http2|etcd|k8s|sqlite|postgres|prometheus|monitoring|testing)/|prometheus/'
 handles='tenure/(tenure|coordinator|session|mutex|semaphore|election|idempotency|local|member)\.h'
 seams='tenure/(backend|loop|transport|storage)\.h'
 files src/raft src/machine | ban_include "raft and machine use only types and Abseil" \
@@ -134,7 +135,7 @@ files include/tenure | grep -v '^include/tenure/grpc/' |
 public | grep -E '/(c|cxx17)\.h$' |
   ban_include "the headers of the C library need only the standard library" "absl|tenure/([^c]|c[^.])"
 files include/tenure/grpc | ban_include "the schema is internal" "tenure/v1/"
-public | grep -vE '^include/tenure/(grpc|http2|etcd|k8s|sqlite|postgres|prometheus|testing)/' |
+public | grep -vE '^include/tenure/(grpc|http2|etcd|k8s|sqlite|postgres|prometheus|monitoring|testing)/' |
   ban_include "a core header must not include an optional part" "$optional"
 # shellcheck disable=SC2086
 public | ban_include "a public header may include only installed headers" \

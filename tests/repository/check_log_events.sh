@@ -7,7 +7,7 @@ cd "${1:-$(dirname "$0")/../..}"
 
 # The names in {"event", ...} in the library, and the second argument of WriteLogLine in the program.
 logged() {
-  grep -rhoPz '\{"event",\K[^}]*' src/{backends,base,client,member,open,transport} | tr '\0' '\n'
+  grep -rhoPz '\{"event",\K[^}]*' src/{backends,base,client,member,monitoring,open,transport} | tr '\0' '\n'
   grep -rhoPz '(WriteLogLine|OwnRecord)\(\s*LogLevel::k\w+,\s*\K"\w+"' src/cli | tr '\0' '\n'
   echo '"stalled"'  # the only event of the history that has a row
 }

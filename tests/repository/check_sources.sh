@@ -10,8 +10,9 @@ listed() {
     sed -n "s|^#include \"\(.*\)\"$|${list%/*}/\1|p" "$list"
   done | xargs realpath --canonicalize-missing --relative-to=.
 }
-# The program and the packages are no part of the library. Only the target tenure::replica has no_grpc_parts.cc.
-present() { find . -name '*.cc' -printf '%P\n' | grep -vE '^(cli/|packaging/|open/no_grpc_parts\.cc)'; }
+# The program and the packages are no part of the library. Only the target tenure::replica has no_grpc_parts.cc. The HTTP
+# server needs a file that CMake generates.
+present() { find . -name '*.cc' -printf '%P\n' | grep -vE '^(cli/|monitoring/|packaging/|open/no_grpc_parts\.cc)'; }
 
 diff --unchanged-line-format= \
   --old-line-format=$'src/%l is in no part: add it to its layer\'s *_sources.inc, and that to a header in include/tenure/impl\n' \

@@ -19,11 +19,14 @@
 #include "cli/flags/exit_status.h"
 #include "cli/io/print.h"
 #include "cli/io/signals.h"
-#include "cli/output/json_writer.h"
+#include "monitoring/page/json_writer.h"
 #include "tenure/coordinator.h"
 
 namespace tenure::cli {
 namespace {
+
+using monitoring::Json;
+using monitoring::JsonLine;
 
 using bench::Results;
 

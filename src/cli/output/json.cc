@@ -10,11 +10,15 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
 #include "absl/strings/strip.h"
-#include "cli/output/json_writer.h"
 #include "cli/supervisor/kept_output.h"
+#include "monitoring/page/json_writer.h"
 
 namespace tenure::cli {
 namespace {
+
+using monitoring::ForEachField;
+using monitoring::Json;
+using monitoring::JsonLine;
 
 using cli::NameOf;
 

@@ -3,12 +3,11 @@
 #include <algorithm>
 #include <utility>
 
-#include "absl/strings/str_cat.h"
 #include "base/log/line_queue.h"
 #include "cli/commands/connection.h"
 #include "cli/commands/status.h"
 #include "cli/io/standard_error.h"
-#include "cli/serve/health/service_manager.h"
+#include "cli/serve/service_manager.h"
 
 namespace tenure::cli {
 namespace {
@@ -52,17 +51,13 @@ absl::StatusOr<Monitoring> Monitoring::Start(const ServeOptions& options) {
   if (absl::Status started = monitoring.health->Start(); !started.ok()) return started;
   if (options.http.empty()) return monitoring;
 
+  HttpService::SilenceLibevent();
   absl::StatusOr<std::unique_ptr<HttpService>> http =
       HttpService::Start(options.http, member, monitoring.health.get());
   if (!http.ok()) return http.status();
   monitoring.http = *std::move(http);
-  const std::string url = monitoring.http->url();
-  WriteLogLine(LogLevel::kInfo, "http_listening", "serves HTTP on " + url, {{"url", url}});
-  if (monitoring.http->exposed()) {
-    WriteLogLine(LogLevel::kWarning, "http_exposed",
-                 absl::StrCat("everybody who reaches ", url,
-                              " can read all names and metrics: give the member --require-tls"));
-  }
+  for (const LogRecord& record : monitoring.http->StartRecords())
+    WriteLogRecord({record.level, member.id, record.message, record.fields});
   return monitoring;
 }
 

@@ -6,10 +6,13 @@
 
 #include "absl/status/statusor.h"
 #include "cli/flags/serve_options.h"
-#include "cli/serve/health/health.h"
-#include "cli/serve/http/http_service.h"
+#include "monitoring/health/health.h"
+#include "monitoring/http/http_service.h"
 
 namespace tenure::cli {
+
+using monitoring::Health;
+using monitoring::HttpService;
 
 struct Monitoring {
   // Call before the member starts. Starts no thread unless --http is set or systemd listens.

@@ -33,6 +33,8 @@
 namespace tenure::cli {
 namespace {
 
+using monitoring::Phase;
+
 // The member's standard output and audit log. Each is written by its own thread, because a write
 // can block.
 struct Outputs {

@@ -16,10 +16,10 @@
 #include "cli/flags/exit_status.h"
 #include "cli/flags/serve_options.h"
 #include "cli/io/print.h"
-#include "cli/serve/http/http_service.h"
 #include "config/config_file.h"
 #include "member/access/permissions.h"
 #include "member/access/rule_file.h"
+#include "monitoring/http/http_service.h"
 #include "transport/tls/tls.h"
 
 namespace tenure::cli {
@@ -80,7 +80,7 @@ absl::Status CheckAsAtStart(const ServeOptions& options) {
 #endif
   absl::Status first = ValidateMemberOptions(member);
   first.Update(CheckRuleFile(member));
-  if (!options.http.empty()) first.Update(HttpService::Check(options.http, member));
+  if (!options.http.empty()) first.Update(monitoring::HttpService::Check(options.http, member));
   first.Update(CheckCertificates(member));
   first.Update(CheckWritable("audit-log", options.audit_log, /*directory=*/false));
   first.Update(CheckWritable("data", member.data, /*directory=*/true));

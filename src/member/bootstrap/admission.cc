@@ -51,7 +51,8 @@ Handshake Admission::SummonsFor(const Peer& who) const {
       if (learner.id.incarnation == kNotJoined) learner.id.incarnation = 0;
     }
   }
-  all->learners.push_back({{who.name, 0}, who.address});
+  const MemberId any_incarnation{who.name, 0};
+  all->learners.push_back({any_incarnation, who.address});
   return HandshakeOf(Summons{context_.cluster(), std::move(all), own.led});
 }
 

@@ -19,7 +19,7 @@ std::vector<MemberId> Removal::OnConfiguration(const raft::Configuration* before
   if (committed.Find(self()) != nullptr) {
     standing_ = Standing::kNamed;
   } else if (standing_ == Standing::kNamed && !committed.joint()) {
-    standing_ = Standing::kRemoved;
+    standing_ = Standing::kNamedNoMore;
   }
   std::vector<MemberId> removed;
   if (before == nullptr) return removed;

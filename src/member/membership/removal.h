@@ -43,7 +43,7 @@ class Removal final : private Part {
   // ---- This member
 
   // Whether the last committed configuration has removed this incarnation.
-  bool is_in_log() const { return standing_ == Standing::kRemoved; }
+  bool is_in_log() const { return standing_ == Standing::kNamedNoMore; }
   // Call when a leader has confirmed this member's removal, which its own log may lack.
   void OnTold() { told_at_ = Now(); }
   void ForgetIfLed();  // called once a heartbeat
@@ -60,7 +60,7 @@ class Removal final : private Part {
 
  private:
   // What the committed configurations of this cluster say of this incarnation.
-  enum class Standing : std::uint8_t { kNeverNamed, kNamed, kRemoved };
+  enum class Standing : std::uint8_t { kNeverNamed, kNamed, kNamedNoMore };
 
   PeerDirectory& directory_;
   Standing standing_ = Standing::kNeverNamed;

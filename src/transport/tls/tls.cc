@@ -41,6 +41,16 @@ absl::Status Tls::BeginAs(const std::string& member) {
         "tls_cert: '", files_.cert, "' is not the certificate of member ", member,
         ": it needs the DNS name ", member, ".DOMAIN, with one DOMAIN for the cluster"));
   }
+  if (absl::Status usable = BeginServer(); !usable.ok()) return usable;
+  domain_ = full.substr(member.size());
+  checked_.RenewAs(full);
+  return absl::OkStatus();
+}
+
+absl::Status Tls::BeginServer() {
+  const std::shared_ptr<const TlsContent> content = checked_.content();
+  const Chain& own = content->own.chain;
+  if (own.empty()) return absl::InvalidArgumentError("tls_cert: a server needs a certificate");
   absl::Status usable = CheckUseByMember(own.front().get());
   if (usable.ok()) usable = TryTls13Handshake(own.front().get(), content->own.key.get());
   if (!usable.ok()) {
@@ -48,8 +58,6 @@ absl::Status Tls::BeginAs(const std::string& member) {
         absl::StrCat("tls_cert: in '", files_.cert, "' ", usable.message()));
   }
   is_member_ = true;
-  domain_ = full.substr(member.size());
-  checked_.RenewAs(full);
   return absl::OkStatus();
 }
 

@@ -23,7 +23,7 @@
 
 namespace tenure::net {
 
-// Thread-safe, except for BeginAs. Refusals are kPermissionDenied.
+// Thread-safe, except for the Begin calls. Refusals are kPermissionDenied.
 class Tls {
  public:
   // Reads and checks the TLS files. Returns null, for plain text, if no file is named.
@@ -43,6 +43,8 @@ class Tls {
   // name "`member`.DOMAIN" in this process's certificate. kInvalidArgument: the certificate is not
   // valid for this member.
   absl::Status BeginAs(const std::string& member);
+  // The same for a server that dials no member, and whose certificate may have any name.
+  absl::Status BeginServer();
   // What an operator must do about a member's certificate or its revocation lists, such as "needs a
   // new certificate: ...". Empty if all is well. Slow, because it verifies signatures.
   std::string Warning() const;

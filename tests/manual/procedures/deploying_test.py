@@ -30,6 +30,26 @@ class DeployingTest(Deployments):
         self.begin(Service(self)).deploy_in_turn()
         self.assert_nothing_lost()
 
+    def test_in_turn_with_new_addresses_and_caches_that_lag(self):
+        service = self.begin(Service(self))
+        for name, leader, third in (('n3', 'n2', 'n1'), ('n2', 'n1', 'n3'), ('n1', 'n3', 'n2')):
+            service.run(f'tenure member transfer {leader}')
+            service.stop(name, how=signal.SIGTERM)
+            self.network.cached[service.hosts[third]] = {name: service.hosts[name]}
+            service.hosts[name] = self.network.new_host()
+            service.addresses[name] = f'{service.hosts[name]}:{PORT}'
+            service.publish(name)
+            service.start(name)
+            processes.until(lambda: f'its link with {third}' in service.status(leader)['message'], lambda: service.log(name))
+            service.logs_line(name, f'its link with {third}')
+            service.assert_fails_probe(name)
+            service.run('tenure status --may-stop-one', [leader], status=75)
+            self.store_outcome()
+            self.network.cached.clear()
+            service.await_probe(name)
+        service.await_whole()
+        self.assert_nothing_lost()
+
     def test_all_at_once(self):
         service = self.begin(Service(self))
         service.stop(how=signal.SIGTERM)

@@ -34,7 +34,8 @@ class Network:
         # Without an address of its own, the bridge changes it when a port is added.
         _run('ip link set lo up', 'ip link add switch address 02:00:00:00:00:53 up type bridge')
         server = self.new_own_ip()
-        self.names = NameServer(server).addresses
+        name_server = NameServer(server)
+        self.names, self.cached = name_server.addresses, name_server.cached
         for name, text in {'resolv.conf': f'nameserver {server}\n', 'nsswitch.conf': 'hosts: dns\n'}.items():
             Path(folder, name).write_text(text)
             _run(f'mount --bind {folder}/{name} /etc/{name}')

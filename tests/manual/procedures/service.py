@@ -96,6 +96,7 @@ class Deployments(Procedures):
     def setUp(self):
         super().setUp()
         self.network.names.clear()
+        self.network.cached.clear()
         self.journal = self.folder / 'journal'
 
     def store_outcome(self):

@@ -155,7 +155,8 @@ TEST_F(DisasterRecoveryTest, SurvivorRepeatsItsHelloToSilentMembersOncePerHeartb
   AskForRecovery();
   wire_.sent.clear();
   Pass(950);
-  EXPECT_EQ(SentTo<Hello>(2).size(), 9u);
+  const std::vector<Hello> hellos = SentTo<Hello>(2);
+  EXPECT_EQ(std::ranges::count_if(hellos, [](const Hello& each) { return each.number != 0; }), 9);
 }
 
 TEST_F(DisasterRecoveryTest, SurvivorSummonsTheOthersToTheNewClusterAsSoonAsItLeads) {

@@ -331,6 +331,7 @@ TEST_F(Mistakes, MemberVotesAgainOnceOthersLeadAndTheRecoveryIsGone) {
   Pass(3);
   ASSERT_THAT(Message(0), HasSubstr("gives no vote"));
   Kill({1});
+  Pass(1);  // no summons is in transit then
   Restart({2, 3, 4});
   Pass(10);
   EXPECT_OK(At(2).TransferLeadership("n1"));

@@ -156,6 +156,7 @@ TEST_F(RosterTest, LogLinesAboutIgnoredNonMembersAreLimited) {
 
 TEST_F(RosterTest, StatusNamesAMemberThatStaysUnreachable) {
   Lead();
+  HearLinks();
   wire_.trouble_of_n3 = absl::UnavailableError("it does not connect");
   EXPECT_EQ(Status().message, "");
   Pass(4000);

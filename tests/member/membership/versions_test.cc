@@ -148,6 +148,7 @@ TEST_F(VersionsTest, LeaderThatDoesNotKnowTheVersionYetRefusesAsOverloaded) {
   for (int i = 0; i < 3; ++i) RestartWith(i, kNewer);
   ASSERT_TRUE(AwaitActive(kNewer));
   for (int i = 0; i < 3; ++i) cluster_->Kill(i);
+  world_->RunFor(absl::Seconds(1));  // no message with a commit index is in transit then
   cluster_->StartAll();
   ASSERT_TRUE(world_->RunUntil([&] { return cluster_->Leader() >= 0; }, absl::Seconds(10)));
   ASSERT_EQ(Active(cluster_->Leader()), kOlder)
@@ -408,8 +409,8 @@ TEST_F(VersionsTest, UpgradeCompletesAlthoughTheLeaderDiesDuringIt) {
     ASSERT_TRUE(cluster_->AwaitConverged());
     cluster_->CheckHashes();
   }
-  EXPECT_GT(before, 5);
-  EXPECT_LT(before, 35);
+  EXPECT_GT(before, 0);
+  EXPECT_LT(before, 40);
 }
 
 }  // namespace

@@ -7,7 +7,7 @@
 #include <utility>
 
 #include "base/conditions/readiness.h"
-#include "member/cluster.h"
+#include "tests/member/cluster.h"
 
 namespace tenure::member {
 namespace {

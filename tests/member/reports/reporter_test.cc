@@ -99,6 +99,7 @@ TEST_F(MemberStatusTest, NamesRecoverIfOneVoterIsDownAndHalfAreLost) {
 
 TEST_F(MemberStatusTest, WarnsUntilAChangeOfMembersIsCommitted) {
   Lead();
+  HearLinks();
   Ask({.operation = ChangeMembers{MemberAction::kAdd, "n4", "n4:1"}});
   Hear(Id(4), Hello{.in = true, .machine_version = kNewestMachineVersion});
   EXPECT_THAT(Status().message, HasSubstr("a change of members is under way"));
@@ -120,6 +121,7 @@ TEST_F(MemberStatusTest, WarnsWhenOnlyTheLastTenthOfTheLogIsLeft) {
 
 TEST_F(MemberStatusTest, StatusAllowsNoMemberToStopWhileAVoterLagsFarBehind) {
   Lead();
+  HearLinks();
   EXPECT_TRUE(Status().may_stop_one);
   stores_only_["n3"] = 2;
   for (int i = 0; i < 100; ++i) Ask(Opening());

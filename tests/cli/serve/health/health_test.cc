@@ -1,6 +1,6 @@
 // Tests liveness and readiness with a member whose Loop the test turns, and the messages to
 // systemd.
-#include "cli/serve/health/health.h"
+#include "monitoring/health/health.h"
 
 #include <stdlib.h>
 
@@ -10,7 +10,7 @@
 #include <utility>
 #include <vector>
 
-#include "cli/serve/health/service_manager.h"
+#include "cli/serve/service_manager.h"
 #include "gtest/gtest.h"
 #include "tests/cli/serve/health/notify_socket.h"
 #include "tests/support/status.h"
@@ -18,6 +18,10 @@
 
 namespace tenure::cli {
 namespace {
+
+using monitoring::Health;
+using monitoring::Phase;
+using monitoring::ProbeAnswer;
 
 using process::Eventually;
 

@@ -1,0 +1,30 @@
+// SPDX-License-Identifier: Apache-2.0
+// Gives a replica the HTTP server of `tenure serve`: probes, metrics and the status page
+// (docs/operate/health.md, In a replica). Link tenure::monitoring, which tenure::all does not
+// include.
+//
+//   tenure::ReplicaOptions options;
+//   tenure::EnableHttpServer(options);   // serves on TENURE_HTTP
+//   absl::StatusOr<tenure::Replica> replica = tenure::StartReplica(std::move(options));
+#ifndef TENURE_MONITORING_HTTP_SERVER_H_
+#define TENURE_MONITORING_HTTP_SERVER_H_
+
+#include <string>
+
+#include "tenure/replica.h"
+
+namespace tenure {
+
+// Makes StartReplica serve HTTP on `address`, such as "127.0.0.1:7480", until the Replica is
+// destroyed. The variable TENURE_HTTP overrides `address`, unless `read_environment` is false. No
+// port opens if both are empty. The server has the member's TLS files and rules. Your own
+// MetricSink still gets all metrics. Costs two threads, and one more with TLS.
+//
+// StartReplica then has these further errors:
+//   kInvalidArgument  The address is not host:port, or the certificate does not suit a server
+//   kUnavailable      The address cannot be bound
+void EnableHttpServer(ReplicaOptions& options, std::string address = {});
+
+}  // namespace tenure
+
+#endif  // TENURE_MONITORING_HTTP_SERVER_H_

@@ -1,0 +1,55 @@
+// The HTTP server's paths, and who may read them (docs/operate/health.md).
+#ifndef TENURE_MONITORING_HTTP_ROUTES_H_
+#define TENURE_MONITORING_HTTP_ROUTES_H_
+
+#include <functional>
+#include <memory>
+#include <optional>
+#include <string>
+
+#include "absl/functional/any_invocable.h"
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "monitoring/health/health.h"
+#include "monitoring/http/http_server.h"
+#include "tenure/transport.h"
+#include "transport/tls/tls.h"
+
+namespace tenure::monitoring {
+
+// Thread-safe.
+class Routes {
+ public:
+  struct Options {
+    Health* health = nullptr;
+    AskReadiness readiness = {};
+    std::shared_ptr<const net::Tls> tls = {};  // null: the member has no TLS files
+    bool require_tls = false;
+    bool has_rules = false;
+    // Set if the server listens on loopback: the host as --http names it.
+    std::optional<std::string> loopback_host = {};
+    // Returns the metrics in Prometheus' text format. Null: this build has none.
+    std::function<std::string()> metrics = {};
+  };
+
+  explicit Routes(Options options) : options_(std::move(options)) {}
+
+  // This object must outlive the member, and the server's thread.
+  void Serve(HttpRequest request, HttpServer::Load load, HttpServer::Respond respond) const;
+
+ private:
+  using Checked = absl::AnyInvocable<void(absl::Status) &&>;
+
+  absl::StatusOr<ClientIdentity> Identify(const HttpRequest& request) const;
+  void CheckRules(const ClientIdentity& who, bool all_names, Checked done) const;
+  void ServeReadiness(const HttpRequest& request, HttpServer::Load load,
+                      HttpServer::Respond respond) const;
+  void ServeMetrics(const ClientIdentity& who, HttpServer::Respond respond) const;
+  void ServePage(PageRequest request, HttpServer::Respond respond) const;
+
+  const Options options_;
+};
+
+}  // namespace tenure::monitoring
+
+#endif  // TENURE_MONITORING_HTTP_ROUTES_H_

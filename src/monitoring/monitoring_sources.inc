@@ -1,0 +1,12 @@
+// The sources of the layer tenure_monitoring, for CMake.
+#include "metric_tee.cc"
+#include "replica_server.cc"
+#include "health/health.cc"
+#include "http/http_connection.cc"
+#include "http/http_request.cc"
+#include "http/http_server.cc"
+#include "http/http_service.cc"
+#include "http/routes.cc"
+#include "page/group_reads.cc"
+#include "page/page_json.cc"
+#include "page/status_page.cc"
