@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "absl/strings/ascii.h"
+#include "absl/strings/str_cat.h"
 #include "monitoring/health/health.h"
 #include "monitoring/http/http_service.h"
 #include "monitoring/metric_tee.h"
@@ -75,6 +76,9 @@ MemberOptions SecurityOf(const ReplicaOptions& options) {
   };
   inherit(options.member);
   inherit(options.transport);
+  // A client may have only the authority that it trusts.
+  if (security.tls_cert.empty() && !security.require_tls)
+    return {.permissions = security.permissions};
   return security;
 }
 
@@ -118,7 +122,11 @@ class ServerStarter final : public client_internal::MonitorStarter {
         variable == nullptr ? address_ : std::string(absl::StripTrailingAsciiWhitespace(variable));
     if (address.empty()) return std::shared_ptr<client_internal::ReplicaMonitor>();
     const auto server = std::make_shared<ReplicaServer>();
-    if (absl::Status opened = server->Open(address, options); !opened.ok()) return opened;
+    if (const absl::Status opened = server->Open(address, options); !opened.ok()) {
+      return absl::Status(opened.code(), absl::StrCat("the HTTP server (TENURE_HTTP) needs a free "
+                                                      "port, and with TLS a server's certificate: ",
+                                                      opened.message()));
+    }
     for (const LogRecord& record : server->http().StartRecords()) log(record);
     for (auto* sink : {&options.member.metrics, &options.client.coordinator.metrics})
       *sink = NewMetricTee(*sink, server->http().metrics());

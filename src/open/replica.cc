@@ -244,8 +244,15 @@ Readiness RefusedReadiness(const Replica::Impl* replica, const absl::Status& why
   return {.reason = std::string(why.message())};
 }
 
+using OpenedFile = absl::StatusOr<std::unique_ptr<takeover::SessionFile>>;
+
+OpenedFile OpenSessionFile(const std::string& path, const Replica::Impl& replica) {
+  if (replica.uses_members) return takeover::SessionFile::Open(path);
+  return absl::UnimplementedError("only a cluster of Tenure's members uses one");
+}
+
 // The replica works without the file too, so each failure is only a warning.
-void UseSessionFile(const std::string& path, Replica::Impl& replica) {
+void UseSessionFile(const std::string& path, OpenedFile file, Replica::Impl& replica) {
   const auto log = WeakSink(replica.log);
   const auto warn = [log, path](const absl::Status& why) {
     log({.level = LogLevel::kWarning,
@@ -254,9 +261,6 @@ void UseSessionFile(const std::string& path, Replica::Impl& replica) {
                           ", so others wait for the TTL if this replica crashes: ", why.message()),
          .fields = {{"event", "session_file_unused"}, {"path", path}}});
   };
-  if (!replica.uses_members)
-    return warn(absl::UnimplementedError("only a cluster of Tenure's members uses one"));
-  absl::StatusOr<std::unique_ptr<takeover::SessionFile>> file = takeover::SessionFile::Open(path);
   if (!file.ok()) return warn(file.status());
   const std::vector<takeover::SessionRecord> records = (*file)->inherited();
   const bool is_in_crash_loop = (*file)->is_in_crash_loop();
@@ -311,28 +315,30 @@ absl::StatusOr<Replica> StartReplica(ReplicaOptions options) {
                            {{"event", "variable_ignored"}}});
     }
   }
+  const bool is_uri = absl::StartsWith(cluster, "memory:") ||
+                      absl::StrContains(cluster.substr(0, cluster.find('=')), "://");
+  replica->uses_members = !is_uri || absl::StartsWith(cluster, "tenure://");
+  const std::string session_file = options.session_file;
+  // Earlier sessions need not wait until the member has read its data, and the ports are free once
+  // the earlier process has ended. But a new file may lie in a directory that the member makes.
+  std::optional<OpenedFile> file;
+  if (access(session_file.c_str(), F_OK) == 0) file = OpenSessionFile(session_file, *replica);
   if (options.monitor != nullptr) {
     auto monitor = options.monitor->Start(options, WeakSink(replica->log));
     if (!monitor.ok()) return monitor.status();
     replica->monitor = *std::move(monitor);
   }
-  const bool is_uri = absl::StartsWith(cluster, "memory:") ||
-                      absl::StrContains(cluster.substr(0, cluster.find('=')), "://");
-  replica->uses_members = !is_uri || absl::StartsWith(cluster, "tenure://");
-  const std::string session_file = options.session_file;
   const absl::Status joined =
       is_uri ? JoinUri(options, *replica) : JoinList(std::move(options), *replica);
   if (!joined.ok()) return joined;
-  // Earlier sessions need not wait until the member has read its data. But a new file may lie in a
-  // directory that the member makes.
-  const bool file_exists = access(session_file.c_str(), F_OK) == 0;
-  if (file_exists) UseSessionFile(session_file, *replica);
+  if (file.has_value()) UseSessionFile(session_file, *std::move(file), *replica);
   if (replica->member != nullptr) {
     const absl::StatusOr<ClusterView> stored = replica->member->Start();
     if (!stored.ok()) return stored.status();
     replica->coordinator.backend()->SuggestCluster(*stored);
   }
-  if (!file_exists && !session_file.empty()) UseSessionFile(session_file, *replica);
+  if (!file.has_value() && !session_file.empty())
+    UseSessionFile(session_file, OpenSessionFile(session_file, *replica), *replica);
   const Coordinator& coordinator = replica->coordinator;
   replica->wait_watch =
       client_internal::WaitWatch::Of(*coordinator.sessions(), coordinator.backend());

@@ -59,6 +59,10 @@ void StatusRequests::OnMessage(ServerMessage message) {
     leader_lets_stop_one_ = theirs != nullptr && theirs->may_stop_one;
     leader_not_ready_ = theirs != nullptr ? WhyNotReady(*theirs) : "";
     leader_members_ = theirs != nullptr ? theirs->members : std::vector<MemberStatus>();
+    leader_missing_links_ = theirs != nullptr ? theirs->conditions : std::vector<Condition>();
+    std::erase_if(leader_missing_links_, [this](const Condition& each) {
+      return each.kind != ConditionKind::kLinkMissing || each.member == self().name;
+    });
   }
   // The answer may arrive after this turn's AnswerDue(), so another turn is requested.
   host_.ScheduleNext();
@@ -125,7 +129,7 @@ void StatusRequests::AnswerDue() {
 void StatusRequests::Answer(Node::StatusCallback done, ClusterStatus status) {
   const MemberReadiness readiness = ReadinessOf(status);
   if (readiness == MemberReadiness::kGrants || readiness == MemberReadiness::kAwaitsLaterMembers)
-    reporter_.links().End();
+    reporter_.links().OnProbePassed();
   std::move(done)(std::move(status));
 }
 
@@ -141,7 +145,9 @@ ClusterStatus StatusRequests::AnswerTo(const PendingStatus& asked) const {
   }
   if (asked.question == 0 || asked.question > leader_answered_) return reporter_.Status();
   ClusterStatus status = reporter_.Status(leader_members_);
-  status.may_stop_one = leader_lets_stop_one_;
+  // A leader of an earlier release knows of no missing link.
+  status.may_stop_one = leader_lets_stop_one_ && reporter_.links().Missing(status.members).empty();
+  for (const Condition& missing : leader_missing_links_) conditions::AddTo(status, missing);
   if (status.not_ready.empty()) status.not_ready = leader_not_ready_;
   return status;
 }

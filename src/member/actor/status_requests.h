@@ -66,6 +66,7 @@ class StatusRequests final : private Part, private PortSink {
   bool leader_lets_stop_one_ = false;
   std::string leader_not_ready_;
   std::vector<MemberStatus> leader_members_;
+  std::vector<Condition> leader_missing_links_;  // of the other members
 };
 
 }  // namespace tenure::member

@@ -27,8 +27,9 @@ class LinkCheck final : private ReadingPart {
   void OnAnswer(const std::string& name);
   // Call it at each heartbeat. Returns the members to ask for a Hello now.
   std::vector<std::string> Advance();
-  // The member has passed its probe. A voter that starts later checks its links itself.
-  void End() { ends_at_ = Now(); }
+  // The member has passed its probe, and so stays ready if a voter starts later.
+  void OnProbePassed() { has_passed_probe_ = true; }
+  bool has_passed_probe() const { return has_passed_probe_; }
 
   // For Hello::unlinked. Some of these voters may not run.
   const std::vector<std::string>& unlinked() const { return unlinked_; }
@@ -39,7 +40,8 @@ class LinkCheck final : private ReadingPart {
   std::vector<std::string> NotAnswered() const;
 
   const PeerLiveness& liveness_;
-  Instant ends_at_;
+  const Instant ends_at_;
+  bool has_passed_probe_ = false;
   std::set<std::string> answered_;
   std::vector<std::string> unlinked_;  // at the last heartbeat
   int heartbeats_ = 0;                 // since the last questions

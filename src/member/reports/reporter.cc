@@ -242,7 +242,11 @@ std::vector<Condition> Reporter::Conditions(absl::Span<const MemberStatus> membe
     all.push_back(*std::move(conflict));
   } else if (!core().abstains()) {
     for (const MemberStatus& member : members) conditions::Append(all, OfMember(member));
-    if (!leader().empty()) conditions::Append(all, links_.Missing(members));
+    for (Condition& missing : links_.Missing(members)) {
+      // Its own would fail this member's probe.
+      if (!leader().empty() && (missing.member != self().name || !links_.has_passed_probe()))
+        all.push_back(std::move(missing));
+    }
   }
   conditions::Append(all, OfCluster());
   conditions::Append(all, disks_.Warnings(members));

@@ -6,6 +6,7 @@
 #include <sys/eventfd.h>
 #include <sys/socket.h>
 
+#include <array>
 #include <deque>
 #include <mutex>
 #include <optional>
@@ -23,6 +24,13 @@ namespace {
 
 // The listener's error callback gets no pointer of ours, because evhttp uses that argument.
 thread_local event* accept_again_of_thread = nullptr;
+
+// libevent would take the numbers of closed standard streams for its own descriptors.
+event_base* NewEventBase() {
+  std::array<Descriptor, STDERR_FILENO + 1> lowest;
+  for (Descriptor& each : lowest) each = Descriptor(open("/dev/null", O_RDONLY | O_CLOEXEC));
+  return event_base_new();
+}
 
 // accept(2) has failed, usually for lack of a descriptor. Without a pause, the thread would spin.
 void PauseAccepting(evconnlistener* listener, void* /*http*/) {
@@ -100,7 +108,8 @@ class HttpServer::Mailbox {
   }
 
  private:
-  const Descriptor count_{eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK | EFD_SEMAPHORE)};
+  const Descriptor count_{
+      AboveStandardStreams(eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK | EFD_SEMAPHORE))};
   std::mutex mutex_;
   std::deque<Answer> answers_;
   bool ended_ = false;
@@ -139,7 +148,7 @@ absl::Status HttpServer::Prepare() {
     // Without ALPN, a client speaks HTTP/1.1.
     SSL_CTX_set_alpn_select_cb(shared_.tls_context.get(), nullptr, nullptr);
   }
-  event_base* const base = shared_.base = mailbox_->descriptor() < 0 ? nullptr : event_base_new();
+  event_base* const base = shared_.base = mailbox_->descriptor() < 0 ? nullptr : NewEventBase();
   if (base == nullptr)
     return absl::UnavailableError("the HTTP server has no descriptor: raise `ulimit -n`");
   shared_.on_freed = [this](HttpConnection* connection) { OnFreed(connection); };

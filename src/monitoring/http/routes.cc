@@ -9,7 +9,10 @@
 namespace tenure::monitoring {
 namespace {
 
-absl::Status NoMember() { return absl::UnavailableError("no member runs in this process now"); }
+absl::Status NoMember() {
+  return absl::UnavailableError(
+      "only a member has the page and checks rules, and none runs in this process now");
+}
 
 void RespondWith(HttpServer::Respond respond, PageResponse response) {
   std::move(respond)([response = std::move(response)]() mutable { return std::move(response); });

@@ -7,6 +7,7 @@
 
 #include <algorithm>
 #include <array>
+#include <cstring>
 #include <set>
 
 #include "absl/status/status.h"
@@ -51,13 +52,21 @@ absl::StatusOr<NameService::Host> FindInAllSources(const std::string& address) {
   return host;
 }
 
-// res_query does not use the search list (resolver(3)).
+// These calls do not use the search list (resolver(3)).
 NameService::Verdict QueryDns(const std::string& name, bool ipv6) {
+  std::array<unsigned char, NS_PACKETSZ> query = {};
   std::array<unsigned char, NS_PACKETSZ> answer = {};
-  if (res_query(name.c_str(), ns_c_in, ipv6 ? ns_t_aaaa : ns_t_a, answer.data(), NS_PACKETSZ) >= 0)
-    return NameService::Verdict::kExists;
-  return h_errno == HOST_NOT_FOUND || h_errno == NO_DATA ? NameService::Verdict::kDenied
-                                                         : NameService::Verdict::kFailed;
+  const int bytes = res_mkquery(ns_o_query, name.c_str(), ns_c_in, ipv6 ? ns_t_aaaa : ns_t_a,
+                                nullptr, 0, nullptr, query.data(), NS_PACKETSZ);
+  if (bytes < 0 || res_send(query.data(), bytes, answer.data(), NS_PACKETSZ) < NS_HFIXEDSZ)
+    return NameService::Verdict::kFailed;
+  HEADER header = {};
+  std::memcpy(&header, answer.data(), sizeof(header));
+  if (header.rcode == ns_r_nxdomain) return NameService::Verdict::kDenied;
+  if (header.rcode != ns_r_noerror) return NameService::Verdict::kFailed;
+  if (header.ancount != 0 || header.tc) return NameService::Verdict::kExists;
+  // A referral is empty too, and says nothing about the name (RFC 2308, section 2.2).
+  return header.aa || header.ra ? NameService::Verdict::kDenied : NameService::Verdict::kFailed;
 }
 
 std::vector<std::string> ReadSearchList() {
@@ -87,11 +96,17 @@ NameService NameService::OfSystem() { return {FindInAllSources, QueryDns, ReadSe
 
 Addresses HostLookup::Run(const std::string& address) {
   const absl::StatusOr<NameService::Host> found = service_.find(address);
-  const NameService::Host now = found.value_or(NameService::Host());
+  NameService::Host now = found.value_or(NameService::Host());
   std::unique_lock lock(mutex_);
   const NameService::Host lost = Unanswered(known_, now);
   lock.unlock();
   const NameService::Verdict verdict = VerdictOn(std::string(HostPort(address).host), lost);
+  // If the records exist, a query of getaddrinfo may have failed just once.
+  if (found.ok() && verdict == NameService::Verdict::kExists) {
+    absl::StatusOr<NameService::Host> again = service_.find(address);
+    if (!again.ok()) return again.status();
+    now = *std::move(again);
+  }
   lock.lock();
   if (!found.ok() && verdict != NameService::Verdict::kDenied) return found.status();
   if (verdict != NameService::Verdict::kFailed) {
@@ -110,27 +125,32 @@ Addresses HostLookup::Run(const std::string& address) {
 
 NameService::Verdict HostLookup::VerdictOn(const std::string& host,
                                            const NameService::Host& lost) const {
-  NameService::Verdict verdict = NameService::Verdict::kDenied;
-  if (lost.addresses.empty()) return verdict;
-  std::vector<std::string> names = {std::string(absl::StripSuffix(host, "."))};
-  if (!absl::EndsWith(host, ".")) {
-    for (const std::string& domain : service_.search_list())
-      names.push_back(absl::StrCat(host, ".", absl::StripSuffix(domain, ".")));
-  }
-  // The canonical name of an alias does not show which of those names has led to it.
-  const auto is_canonical = [&lost](const std::string& name) {
-    return absl::EqualsIgnoreCase(name, lost.canonical_name);
-  };
-  if (std::ranges::any_of(names, is_canonical)) names = {lost.canonical_name};
   std::set<bool> kinds;
   for (const std::string& address : lost.addresses) kinds.insert(IsIpv6(address));
-  for (const std::string& name : names) {
-    for (const bool ipv6 : kinds) {
-      if (verdict != NameService::Verdict::kFailed)
-        verdict = std::max(verdict, service_.query(name, ipv6));
+  const auto ask = [&](const std::vector<std::string>& names) {
+    NameService::Verdict verdict = NameService::Verdict::kDenied;
+    for (const std::string& name : names) {
+      for (const bool ipv6 : kinds) {
+        if (verdict != NameService::Verdict::kFailed)
+          verdict = std::max(verdict, service_.query(name, ipv6));
+      }
     }
+    return verdict;
+  };
+  const std::string bare(absl::StripSuffix(host, "."));
+  const NameService::Verdict of_records = ask({lost.canonical_name});
+  const bool is_alias = !absl::StartsWithIgnoreCase(lost.canonical_name + ".", bare + ".");
+  if (!is_alias || of_records == NameService::Verdict::kDenied) return of_records;
+
+  // The canonical name of an alias does not show which full name has led to it. systemd-resolved
+  // fails each query for a single label (systemd-resolved.service(8), Protocols and routing).
+  std::vector<std::string> names;
+  if (bare == host) {
+    for (const std::string& domain : service_.search_list())
+      names.push_back(absl::StrCat(bare, ".", absl::StripSuffix(domain, ".")));
   }
-  return verdict;
+  if (names.empty() || absl::StrContains(bare, ".")) names.push_back(bare);
+  return ask(names);
 }
 
 }  // namespace tenure::net

@@ -1,8 +1,8 @@
-# Before glibc 2.34, res_query is in a library of its own. It is a macro there, which check_cxx_symbol_exists would accept.
+# Before glibc 2.34, res_send is in a library of its own. It is a macro there, which check_cxx_symbol_exists would accept.
 include(CheckCXXSourceCompiles)
 check_cxx_source_compiles([[
   #include <resolv.h>
-  int main() { return res_query("", 0, 0, nullptr, 0); }]] TENURE_RESOLVER_IS_IN_LIBC)
+  int main() { return res_send(nullptr, 0, nullptr, 0); }]] TENURE_RESOLVER_IS_IN_LIBC)
 set(resolver_library "")
 if(NOT TENURE_RESOLVER_IS_IN_LIBC)
   set(resolver_library resolv)

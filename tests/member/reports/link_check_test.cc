@@ -84,6 +84,8 @@ TEST_P(LinkCheckTest, MemberThatHangsDelaysNoProbeNorFailsOneLater) {
   cluster_.machine(third_).Resume();
   world_.RunFor(absl::Seconds(2));
   EXPECT_EQ(ReadinessOf(Ask(restarted_)), MemberReadiness::kGrants);
+  EXPECT_FALSE(Ask(third_).may_stop_one);
+  EXPECT_THAT(Ask(third_).message, HasSubstr("its link with"));
 }
 
 }  // namespace

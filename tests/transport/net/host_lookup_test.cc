@@ -4,6 +4,7 @@
 #include <gtest/gtest.h>
 
 #include <map>
+#include <optional>
 #include <string>
 #include <utility>
 #include <vector>
@@ -28,9 +29,11 @@ class HostLookupTest : public ::testing::Test {
   }
 
   absl::StatusOr<NameService::Host> found_;
+  std::optional<absl::StatusOr<NameService::Host>> again_;  // what a second try finds
   std::map<std::string, Verdict> verdicts_;
   HostLookup lookup_{
-      {.find = [this](const std::string&) { return found_; },
+      {.find =
+           [this](const std::string&) { return std::exchange(found_, again_.value_or(found_)); },
        .query = [this](const std::string& name,
                        bool ipv6) { return verdicts_[name + (ipv6 ? " AAAA" : "")]; },
        .search_list =
@@ -75,6 +78,26 @@ TEST_F(HostLookupTest, NameMovesBetweenTheDomains) {
   EXPECT_EQ(Find("n1.b", {"10.0.0.2:1"}), "10.0.0.2:1");
   verdicts_ = {{"n1.b", Verdict::kExists}};
   EXPECT_EQ(Find("n1.a", {"10.0.0.3:1"}), "10.0.0.3:1");
+}
+
+TEST_F(HostLookupTest, QueryThatFailsOnceLosesNoAddress) {
+  Find("n1.a", {"10.0.0.1:1"});
+  verdicts_ = {{"n1.a", Verdict::kExists}};
+  again_ = found_;
+  EXPECT_EQ(Find("n1.b", {"10.0.0.2:1"}), "10.0.0.1:1");
+}
+
+TEST_F(HostLookupTest, NameFromADomainBeyondTheKnownListIsKept) {
+  Find("n1.g", {"10.0.0.1:1"});
+  verdicts_ = {{"n1.g", Verdict::kFailed}};
+  EXPECT_FALSE(ForgetsAfterAnError());
+}
+
+TEST_F(HostLookupTest, AliasMovesAlthoughItsSingleLabelFailsAndEndsWithItsTarget) {
+  Find("host7.c", {"10.0.0.1:1"});
+  verdicts_ = {{"host7.c", Verdict::kExists}, {"n1.a", Verdict::kExists}, {"n1", Verdict::kFailed}};
+  EXPECT_EQ(Find("host8.c", {"10.0.0.2:1"}), "10.0.0.2:1");
+  EXPECT_TRUE(ForgetsAfterAnError());
 }
 
 TEST_F(HostLookupTest, AliasIsDeletedOnceAllItsFullNamesAreDenied) {
