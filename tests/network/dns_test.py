@@ -124,7 +124,8 @@ class DnsTest(unittest.TestCase):
 
     def test_certificate_is_valid_for_its_name_with_a_final_dot(self):
         for transport in ('grpc', 'http2'):
-            client = self.spawn(f'tenure lock job --endpoints=tenure://{host("n1")}.:7400?transport={transport} -- true')
+            uri = f'tenure://{host("n1")}.:7400?transport={transport}'
+            client = self.spawn(f'tenure lock job --endpoints={uri} -- true')
             output = client.communicate()[0]
             self.assertEqual(client.returncode, 0, output)
 

@@ -40,8 +40,9 @@ class DeployingTest(Deployments):
             service.addresses[name] = f'{service.hosts[name]}:{PORT}'
             service.publish(name)
             service.start(name)
-            processes.until(lambda: f'its link with {third}' in service.status(leader)['message'], lambda: service.log(name))
-            service.logs_line(name, f'its link with {third}')
+            missing = f'its link with {third}'
+            processes.until(lambda: missing in service.status(leader)['message'], lambda: service.log(name))
+            service.logs_line(name, missing)
             service.assert_fails_probe(name)
             service.run('tenure status --may-stop-one', [leader], status=75)
             self.store_outcome()
