@@ -33,6 +33,7 @@ namespace tenure {
 class MetricSink;  // metrics.h
 
 namespace client_internal {
+class ClientMetrics;    // src/client/session/client_metrics.h
 class CoordinatorCore;  // src/client/core/coordinator_core.h
 class SessionGroup;     // src/client/session/session_group.h
 }  // namespace client_internal
@@ -48,7 +49,7 @@ struct CoordinatorOptions {
   // measures nothing.
   std::shared_ptr<MetricSink> metrics = {};
   // Receives the warnings of a remote client, such as why its calls wait (docs/reference/logs.md),
-  // and the errors of electors and work groups that have no `on_error`. It may run on several
+  // and the errors of electors, jobs and work groups that have no `on_error`. It may run on several
   // threads at once, and must neither block nor throw.
   std::function<void(const LogRecord& record)> log_record = {};
 };
@@ -291,6 +292,8 @@ class Coordinator {
   std::shared_ptr<Backend> backend() const;
   // Internal, for Member: the sessions that Shutdown ends. Null if this coordinator is empty.
   std::shared_ptr<client_internal::SessionGroup> sessions() const;
+  // Internal, for ScheduledJob. Null without CoordinatorOptions::metrics.
+  std::shared_ptr<client_internal::ClientMetrics> metrics() const;
 
   // The same calls on a const handle (docs/reference/headers.md, Const handles).
   absl::StatusOr<LockSetGuard> AcquireAll(std::vector<LockInSet> locks,

@@ -100,9 +100,9 @@ class Loop {
 };
 
 // Reads both monotonic clocks of this machine (CLOCK_BOOTTIME, CLOCK_MONOTONIC_RAW). Leases and
-// timers use only these clocks. The library reads the wall clock for three other purposes: a new or
-// recovered cluster's first token, the audit log, and the dates in certificates. TimeLeft
-// (request.h) reads it for gRPC's deadlines.
+// timers use only these clocks. The library reads the wall clock for four other purposes: a new or
+// recovered cluster's first token, the audit log, the dates in certificates, and the ticks of a
+// ScheduledJob. TimeLeft (request.h) reads it for gRPC's deadlines.
 Instant ReadMonotonicClocks();
 
 // A Loop with its own thread. The destructor stops and joins that thread, so destroy the Loop on

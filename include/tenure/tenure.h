@@ -13,11 +13,11 @@
 // A Coordinator provides locks (mutex.h, semaphore.h), elections (election.h) and operations that
 // take effect once (idempotency.h). They all belong to sessions (session.h). The receivers of
 // writes should check fencing tokens (fencing.h). Errors are absl::Status values of three kinds
-// (errors.h). Include elector.h to let one copy of a service lead, and work_group.h to share
-// partitions among the copies.
+// (errors.h). Include elector.h to let one copy of a service lead, scheduled_job.h for periodic
+// work, and work_group.h to share partitions among the copies.
 //
-// Replicas, electors and work groups write warnings to standard error, unless you give them a sink
-// (docs/reference/logs.md).
+// Replicas, electors, jobs and work groups write warnings to standard error, unless you give them a
+// sink (docs/reference/logs.md).
 //
 // The library does not throw or install signal handlers. It has some effects on the whole process,
 // such as handlers for fork() (docs/reference/resources.md, What the library changes in your

@@ -2,6 +2,7 @@
 #ifndef TENURE_BASE_THREADLESS_LOOP_H_
 #define TENURE_BASE_THREADLESS_LOOP_H_
 
+#include "absl/time/time.h"
 #include "tenure/loop.h"
 
 namespace tenure {
@@ -19,6 +20,8 @@ class ThreadlessLoop : public Loop {
   virtual void StartThread(absl::AnyInvocable<void() &&> main) = 0;
   // Lets time pass until `done` returns true. False if the process is killed first.
   virtual bool Wait(absl::FunctionRef<bool()> done) = 0;
+  // The simulated wall clock.
+  virtual absl::Time WallTime() const = 0;
 };
 
 // False for a ThreadlessLoop. A dynamic_cast would crash on a user's Loop compiled with -fno-rtti.

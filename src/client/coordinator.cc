@@ -404,5 +404,8 @@ std::shared_ptr<Backend> Coordinator::backend() const {
 std::shared_ptr<client_internal::SessionGroup> Coordinator::sessions() const {
   return core_ == nullptr ? nullptr : core_->sessions();
 }
+std::shared_ptr<client_internal::ClientMetrics> Coordinator::metrics() const {
+  return core_ == nullptr ? nullptr : core_->metrics();
+}
 
 }  // namespace tenure

@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "absl/functional/any_invocable.h"
+#include "absl/time/time.h"
 #include "loop/deadline_heap.h"
 
 namespace tenure::for_testing {
@@ -24,6 +25,10 @@ class EventQueue {
   static constexpr std::int64_t kEndNs = 250 * 365 * std::int64_t{86'400'000'000'000};
 
   std::int64_t now_ns() const { return now_ns_; }
+  // The world begins at 2030-01-01 00:00:00 UTC.
+  absl::Time wall_time() const {
+    return absl::FromUnixSeconds(1'893'456'000) + absl::Nanoseconds(now_ns());
+  }
   // The time `delay_ns` after `from_ns`, or INT64_MAX ("never") if that is past kEndNs. A negative
   // delay counts as zero.
   static std::int64_t Later(std::int64_t from_ns, std::int64_t delay_ns) {

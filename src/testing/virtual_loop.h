@@ -37,6 +37,7 @@ class VirtualLoop final : public ThreadlessLoop {
   bool Wait(absl::FunctionRef<bool()> done) override {
     return threads_.Wait(Threads::ProcessOr(*this), done);
   }
+  absl::Time WallTime() const override { return events_.wall_time(); }
 
   // Pause and Kill take effect between two pieces of work.
   void Pause();

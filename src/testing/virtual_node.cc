@@ -17,9 +17,6 @@
 namespace tenure::for_testing {
 namespace {
 
-// 2030-01-01 00:00:00 UTC.
-constexpr std::int64_t kWorldBeginsUnixSeconds = 1'893'456'000;
-
 // Replaces a seed of 0 with one from `random`. With 0, the library would take a seed from the
 // system, and the run could not be repeated.
 void FillSeed(std::uint64_t* seed, raft::Prng& random) {
@@ -27,9 +24,7 @@ void FillSeed(std::uint64_t* seed, raft::Prng& random) {
 }
 
 absl::AnyInvocable<absl::Time()> WallClockOf(const WorldImpl& world) {
-  return [&events = world.events] {
-    return absl::FromUnixSeconds(kWorldBeginsUnixSeconds) + absl::Nanoseconds(events.now_ns());
-  };
+  return [&events = world.events] { return events.wall_time(); };
 }
 
 }  // namespace

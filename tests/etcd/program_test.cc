@@ -1,16 +1,19 @@
 // The `tenure` program with --endpoints=etcd://...
 #include <signal.h>
 
+#include <atomic>
 #include <string>
 #include <utility>
 #include <vector>
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
+#include "tenure/scheduled_job.h"
 #include "tenure/work_group.h"
 #include "tests/etcd/etcd_fixture.h"
 #include "tests/support/matchers.h"
 #include "tests/support/patience.h"
+#include "tests/support/watch.h"
 
 namespace tenure::etcd {
 namespace {
@@ -151,6 +154,29 @@ TEST_F(EtcdProgramTest, WhatEtcdCannotCarryEndsWithOneLineThatSaysSo) {
                 AllOf(process::IsOneLine(),
                       ::testing::StartsWith("tenure " + command[0] + ": on etcd, Tenure has no ")));
   }
+}
+
+TEST_F(EtcdProgramTest, AScheduledJobPassesATickOnAndInspectShowsItsOutcome) {
+  StartEtcd();
+  std::atomic<int> hour = 0, runs = 0;
+  const JobOptions options = {.schedule = Every(absl::Hours(1)), .wall_clock = [&hour] {
+                                return absl::UnixEpoch() + absl::Hours(hour.load());
+                              }};
+  ScheduledJob first(Client(), "j", options, [&runs](JobRun& run) {
+    ++runs;
+    run.AwaitStop();
+    return absl::CancelledError("stopped");
+  });
+  ASSERT_TRUE(process::Eventually([&] { return runs == 1; }));
+  const ScheduledJob second(Client(), "j", options,
+                            [](JobRun& run) { return absl::StrCat("run ", run.number()); });
+  first.Stop();
+  ASSERT_TRUE(process::Eventually([&] { return second.counts().completed == 1; }));
+  hour = 3;
+  ASSERT_TRUE(process::Eventually([&] { return second.counts().completed == 2; }));
+  EXPECT_EQ(second.counts().skipped, 2);
+  EXPECT_THAT(Out({"inspect", "key", "j@1970-01-01T00:00:00+00:00", "--scope=j:ticks"}),
+              HasSubstr("run 1"));
 }
 
 TEST_F(EtcdProgramTest, AWorkGroupRebalancesOnAJoinADeathAndALeave) {

@@ -88,7 +88,7 @@ std::vector<std::string> CommandLineSeeds() {
        {"lock a --wait=30s --ttl 1m --shared --lock-delay=1h --until-idle -- sh -c x",
         "lock -x --permits=1/4 --try -- true",
         "elect e --priority=7 --value=v --wait=inf -- true",
-        "once k --scope=s --fingerprint=f --outcomes=0,3 --retention=7d -- true",
+        "once k --lock=l --scope=s --fingerprint=f --outcomes=0,3 --retention=7d -- true",
         "serve --new",
         "serve --id=n1 --cluster=n1=h:1 --data=d --listen=:1 --election-timeout=300ms",
         "inspect key k --scope=s --json",

@@ -7,6 +7,7 @@
 #include "gtest/gtest.h"
 #include "tenure/elector.h"
 #include "tenure/errors.h"
+#include "tenure/scheduled_job.h"
 #include "tenure/testing/backend_contract.h"
 #include "tenure/work_group.h"
 #include "tests/k8s_sim/go_candidate.h"
@@ -300,6 +301,14 @@ TEST_F(K8sBackend, WorkGroupIsRefused) {
   const absl::Status status =
       WorkGroup(a_, "g").Run({.partitions = 1}, [](const Partition& /*none*/) {});
   EXPECT_TRUE(absl::IsUnimplemented(status)) << status;
+}
+
+TEST_F(K8sBackend, ScheduledJobFailsAtOnceAndSaysWhy) {
+  const ScheduledJob job(a_, "j", {.schedule = [](absl::Time) { return absl::InfiniteFuture(); }},
+                         [](JobRun&) { return absl::OkStatus(); });
+  world_.RunFor(absl::Milliseconds(1));
+  EXPECT_TRUE(absl::IsUnimplemented(job.status()));
+  EXPECT_THAT(job.status().ToString(), ::testing::HasSubstr("no idempotency keys"));
 }
 
 TEST_F(K8sBackend, ElectorNamesAGoLeaderAlthoughThatHasNoTerm) {

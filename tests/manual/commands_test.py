@@ -144,8 +144,14 @@ class CommandsTest(unittest.TestCase):
         self.program('backup', 'echo ran >>runs')
         self.program('date', 'echo 2026-12-19')  # so that midnight cannot pass
         for _ in range(2):
-            self.run_script(cron_job('idempotency_daily_crontab'))
+            self.run_script(cron_job('jobs_daily_crontab'))
         self.assertEqual((self.folder / 'runs').read_text(), 'ran\n')
+
+    def test_key_of_a_tick_shows_its_outcome(self):
+        self.cluster()
+        inspect = block('jobs_inspect_tick').strip()
+        self.run_script(inspect.replace('inspect key', 'once') + ' -- echo written')
+        self.assertIn('written', self.run_script(inspect))
 
     def test_rolling_restart_keeps_the_state_of_members_in_memory(self):
         self.cluster(wrap='while :; do {0} & echo $! >10.0.0.{1}.pid; wait; done')

@@ -10,6 +10,7 @@
 #include "absl/strings/str_cat.h"
 #include "gtest/gtest.h"
 #include "tenure/prometheus/metrics.h"
+#include "tenure/scheduled_job.h"
 #include "tenure/testing/world.h"
 #include "tests/metrics/scrape.h"
 #include "tests/support/patience.h"
@@ -412,6 +413,21 @@ TEST_F(MetricsTest, CoordinatorReportsItsLastFiguresWhenItIsDestroyed) {
     EXPECT_EQ(Get("tenure_client_hold_seconds_count"), 0);
   }
   EXPECT_EQ(Get("tenure_client_hold_seconds_count"), 1);
+}
+
+TEST_F(MetricsTest, TicksOfAJobAreCountedByTheirResult) {
+  int runs = 0;
+  const ScheduledJob job(client_, "j", {.schedule = Every(absl::Seconds(4)), .runs_max = 1},
+                         [&](JobRun& run) {
+                           if (++runs == 1) return absl::InternalError("fails");
+                           run.AwaitStop(runs == 3 ? absl::Seconds(9) : absl::ZeroDuration());
+                           if (runs == 4) run.AwaitStop();
+                           return absl::OkStatus();
+                         });
+  world_.RunFor(absl::Seconds(30));
+  EXPECT_EQ(Get("tenure_client_job_ticks_total", {{"result", "failed"}}), 1);
+  EXPECT_EQ(Get("tenure_client_job_ticks_total", {{"result", "completed"}}), 2);
+  EXPECT_EQ(Get("tenure_client_job_ticks_total", {{"result", "skipped"}}), 1);
 }
 
 TEST_F(MetricsTest, SinkThatLeavesOutAllSeriesDisturbsNothing) {

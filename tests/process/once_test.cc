@@ -50,6 +50,21 @@ class OnceTest : public ProcessTest {
   }
 };
 
+TEST_F(OnceTest, RunsForDifferentKeysWithOneLockDoNotOverlap) {
+  const Cluster cluster({.members = 1});
+  Process first = Tenure({"once", "monday", "--lock=job", "--", "sh", "-c", "echo runs >&2; cat"},
+                         cluster.endpoints(), {.input_stays_open = true});
+  ASSERT_TRUE(first.AwaitErr("runs"));
+  const Result refused = Run(cluster, "echo early", {"--lock=job", "--wait=100ms"});
+  EXPECT_EQ(refused.status, 75);
+  EXPECT_THAT(refused.err, HasSubstr("the lock job is busy"));
+  Process second = Start(cluster, "echo second", {"--lock=job", "--wait=inf"});
+  first.CloseInput();
+  EXPECT_EQ(first.Wait().status, 0);
+  EXPECT_EQ(second.Wait().out, "second\n");
+  EXPECT_EQ(Run(cluster, "echo again", {"--lock=job"}).out, "second\n");
+}
+
 TEST_F(OnceTest, RepeatedCallReplaysFirstOutputAndExitStatus) {
   const Cluster cluster({.members = 1});
   const Result first = Run(cluster, "echo $TENURE_NAME; echo bad >&2; exit 7");

@@ -40,7 +40,10 @@ class OnceRun final : public LeasedRun {
     session()
         .idempotency(flags_.scope)
         .Begin(flags_.name, flags_.fingerprint,
-               {.wait = Wait(), .cancel = cancel.get_token(), .retention = flags_.retention},
+               {.wait = Wait(),
+                .cancel = cancel.get_token(),
+                .retention = flags_.retention,
+                .lock = flags_.lock},
                begun.callback());
     std::optional<absl::StatusOr<Begun>> answer = Await(begun);
     if (!answer.has_value()) {
@@ -63,6 +66,10 @@ class OnceRun final : public LeasedRun {
           ": this cluster is new, and starts nothing for another ",
           absl::FormatDuration(absl::Ceil(absl::Nanoseconds(held_back_ns), absl::Seconds(1))),
           ", until the attempts of an earlier cluster have expired"));
+    }
+    if (!flags_.lock.empty()) {
+      return absl::AbortedError(absl::StrCat(flags_.name, " has no outcome after ", within,
+                                             ", because the lock ", flags_.lock, " is busy"));
     }
     return absl::AbortedError(
         absl::StrCat(flags_.name, " is under way elsewhere, and was not done within ", within));

@@ -55,6 +55,7 @@ struct LockFlags : LeaseFlags {
 struct OnceFlags : LeaseFlags {  // `name` is the idempotency key
   std::string scope;
   std::string fingerprint;
+  std::string lock;  // as in BeginOptions
   // The exit statuses of COMMAND that are stored as the key's outcome. After any other status, the
   // next caller runs COMMAND again. Empty: every status is stored.
   std::vector<int> outcomes;

@@ -172,6 +172,10 @@ class Once final : public Subcommand {
                      "Identifies the operation's parameters. The same key with another fingerprint "
                      "is refused")
         ->type_name("TEXT");
+    once->add_option("--lock", flags_.lock,
+                     "Also hold this lock, so that runs for different keys do not overlap. All "
+                     "callers of a key must name the same")
+        ->type_name("NAME");
     once->add_option("--outcomes", flags_.outcomes,
                      "Store only these exit statuses of COMMAND, as 0,3; after any other the next "
                      "caller runs it again")

@@ -1,4 +1,4 @@
-// Where the errors of an elector or a work group go if it has no `on_error`.
+// Where the errors of an elector, a job or a work group go if it has no `on_error`.
 #ifndef TENURE_CLIENT_CORE_ERROR_LOG_H_
 #define TENURE_CLIENT_CORE_ERROR_LOG_H_
 
@@ -13,7 +13,7 @@ namespace tenure::client_internal {
 
 // Returns a thread-safe function that never blocks. It logs to the coordinator's sink, or else to
 // standard error. Null for a member's coordinator and in the test kit, unless they have a sink.
-// `subject` is "election", "group" or "scope".
+// `subject` is "election", "job", "group" or "scope".
 std::function<void(const absl::Status&)> ErrorLogOf(const Coordinator& coordinator,
                                                     const char* subject, absl::string_view name);
 

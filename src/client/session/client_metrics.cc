@@ -37,7 +37,10 @@ constexpr MetricInfo kSessionsLost = {kCounter, "tenure_client_sessions_lost_tot
                                       "The sessions that were lost."};
 constexpr MetricInfo kRenewalsFailed = {kCounter, "tenure_client_renewals_failed_total",
                                         "The renewals that ended with an error."};
+constexpr MetricInfo kTicks = {kCounter, "tenure_client_job_ticks_total",
+                               "The ticks of scheduled jobs that have ended."};
 
+constexpr const char* kTickLabels[] = {"completed", "failed", "skipped"};
 constexpr const char* kLossLabels[] = {"lapsed", "ended_by_cluster", "revoked", "hold_limit"};
 
 enum Reason : std::uint8_t {
@@ -101,6 +104,8 @@ ClientMetrics::ClientMetrics(std::shared_ptr<MetricSink> sink, std::shared_ptr<B
     sessions_lost_[loss] =
         tallies_.NewCounter(metric::kSessionsLost, {{"reason", metric::kLossLabels[loss]}});
   }
+  for (std::size_t end = 0; end < ticks_.size(); ++end)
+    ticks_[end] = tallies_.NewCounter(metric::kTicks, {{"result", metric::kTickLabels[end]}});
 }
 
 ClientMetrics::~ClientMetrics() { tallies_.Flush(); }
@@ -162,6 +167,11 @@ void ClientMetrics::OnRenewed(std::int64_t left_ns, std::int64_t ttl_ns) {
 
 void ClientMetrics::OnRenewalFailed() {
   renewals_failed_->Add();
+  FlushLater();
+}
+
+void ClientMetrics::OnTicksEnded(TickEnd end, std::uint64_t ticks) {
+  ticks_.at(static_cast<std::size_t>(end))->Add(ticks);
   FlushLater();
 }
 

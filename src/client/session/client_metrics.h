@@ -27,6 +27,9 @@ enum class Loss : std::uint8_t {
   kHoldLimit,       // its holder made no progress
 };
 
+// How a tick of a ScheduledJob has ended.
+enum class TickEnd : std::uint8_t { kCompleted, kFailed, kSkipped };
+
 // Thread-safe. A measurement reaches the sink a second later, or when this object is destroyed. An
 // idle coordinator has no timer. The methods run no user code, so callers may hold a mutex. Do not
 // call them in a forked child.
@@ -50,6 +53,8 @@ class ClientMetrics : public std::enable_shared_from_this<ClientMetrics> {
   // `left_ns` is what was left of the lease when the renewal's answer arrived.
   void OnRenewed(std::int64_t left_ns, std::int64_t ttl_ns);
   void OnRenewalFailed();
+
+  void OnTicksEnded(TickEnd end, std::uint64_t ticks);
 
  private:
   struct OfKind {
@@ -76,6 +81,7 @@ class ClientMetrics : public std::enable_shared_from_this<ClientMetrics> {
   std::array<Tallies::Counter*, 2> sessions_lost_ = {};  // by Loss
   Tallies::Counter* const renewals_failed_;
   Tallies::Histogram* const lease_left_;
+  std::array<Tallies::Counter*, 3> ticks_ = {};  // by TickEnd
 
   std::atomic<bool> flush_pending_{false};
   AnnotatedMutex mutex_;

@@ -1,0 +1,137 @@
+// A job's start and end, and its way from tick to tick.
+#include "client/jobs/job_core.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "absl/time/clock.h"
+#include "base/threadless_loop.h"
+#include "client/core/error_log.h"
+#include "client/core/lead_state.h"
+#include "client/jobs/run_core.h"
+#include "client/waiting/blocking.h"
+#include "tenure/errors.h"
+
+namespace tenure::client_internal {
+namespace {
+
+// The job whose thread this is.
+thread_local const JobCore* job_of_thread = nullptr;
+
+}  // namespace
+
+JobCore::JobCore(Coordinator coordinator, absl::string_view name, JobOptions options,
+                 ScheduledJob::Function function)
+    : coordinator_(std::move(coordinator)),
+      has_name_(!name.empty()),
+      options_(std::move(options)),
+      function_(std::move(function)),
+      keys_(coordinator_, name),
+      reports_(std::make_shared<JobReports>(
+          options_.on_error ? options_.on_error : ErrorLogOf(coordinator_, "job", name),
+          coordinator_.metrics())) {}
+
+absl::Time JobCore::WallTime() const {
+  if (options_.wall_clock) return options_.wall_clock();
+  return HasThread(loop()) ? absl::Now() : static_cast<ThreadlessLoop&>(loop()).WallTime();
+}
+
+absl::Status JobCore::CheckOptions() const {
+  const auto refuse = absl::InvalidArgumentError;
+  const absl::Duration zero = absl::ZeroDuration();
+  if (!has_name_) return refuse("a job needs a name");
+  if (options_.runs_max == 0) return refuse("a job's runs_max must be at least 1");
+  if (std::min({options_.run_limit, options_.late_limit, options_.retention}) <= zero)
+    return refuse("a job's run_limit, late_limit and retention must be above zero");
+  if (std::min(options_.retry_delay, options_.clock_skew_max) < zero)
+    return refuse("a job's retry_delay and clock_skew_max must not be negative");
+  if (std::max(options_.retention, options_.clock_skew_max) == absl::InfiniteDuration())
+    return refuse("a job's retention and clock_skew_max must be finite, so that its keys expire");
+  return absl::OkStatus();
+}
+
+void JobCore::Start() {
+  absl::Status status = Refusal();
+  if (status.ok()) status = MayBlock(loop());
+  if (IsMisplacedCall(status) && !reports_->has_recipient())
+    sessions()->WarnOfMisplacedCall("a job's start", status.message());
+  if (status.ok()) status = CheckOptions();
+  if (status.ok()) status = options_.schedule.After(started_ = WallTime()).status();
+  if (!status.ok()) return Fail(status);
+  joined_.emplace(loop());
+  on_shutdown_ = {sessions()->ending(), [weak = weak_from_this()] {
+                    if (const auto self = weak.lock())
+                      self->End(absl::CancelledError("the job's coordinator was shut down"));
+                  }};
+  status = thread_.Start(loop(), [self = shared_from_this()] { self->FollowSchedule(); });
+  if (!status.ok()) Fail(status);
+}
+
+void JobCore::Stop() {
+  const bool may_wait = job_of_thread != this && !reports_->IsInReport() && !loop().OnLoop() &&
+                        !RunCore::IsInStopCallback() && !LeadState::IsInStopCallback();
+  End(absl::CancelledError("this job was stopped"));
+  if (may_wait && joined_.has_value()) {
+    if (!is_joining_.exchange(true)) {
+      thread_.Join();
+      joined_->Change([this] { has_joined_ = true; });
+    }
+    joined_->Await([this] { return has_joined_; });
+  }
+  reports_->Close();
+}
+
+absl::Status JobCore::status() const {
+  const ScopedLock lock(mutex_);
+  return status_;
+}
+
+bool JobCore::End(const absl::Status& why) {
+  ScopedLock lock(mutex_);
+  const bool is_first = status_.ok();
+  status_.Update(why);
+  lock.unlock();
+  ending_.request_stop();
+  return is_first;
+}
+
+void JobCore::Fail(const absl::Status& why) {
+  if (End(why)) reports_->Report(why);
+}
+
+void JobCore::FollowSchedule() {
+  constexpr absl::Duration kShortPause = absl::Seconds(1);
+  constexpr absl::Duration kLongPause = absl::Seconds(5);
+  job_of_thread = this;
+  // The first tick may be far away. A backend without keys says so without the network.
+  const absl::Status has_keys = keys_.After(absl::InfinitePast(), 1, kShortPause).status();
+  if (absl::IsUnimplemented(has_keys)) return Fail(has_keys);
+  while (!ending_.stop_requested()) {
+    absl::Status status = FindTick();
+    if (status.ok() && !tick_.is_settled) status = Attend();
+    if (absl::IsCancelled(status) || absl::IsInvalidArgument(status)) return Fail(status);
+    reports_->Report(status);
+    const bool is_urgent = !tick_.is_settled && (status.ok() || MayRetry(status));
+    SleepWithinTick(is_urgent ? kShortPause : kLongPause, ending_.get_token());
+  }
+}
+
+// The clock may have jumped either way, so the latest tick can be an earlier one.
+absl::Status JobCore::FindTick() {
+  const absl::Time now = WallTime();
+  if (tick_.due <= now && now < tick_.next) return absl::OkStatus();
+  const absl::StatusOr<absl::Time> due = options_.schedule.UpTo(now);
+  if (!due.ok()) return due.status();
+  const absl::StatusOr<absl::Time> next = options_.schedule.After(now);
+  if (!next.ok()) return next.status();
+  tick_ = {.due = *due, .next = *next, .is_settled = *due == absl::InfinitePast()};
+  return absl::OkStatus();
+}
+
+void JobCore::SleepWithinTick(absl::Duration duration, const std::stop_token& stop) const {
+  // Rounded up, so that a wall clock that is coarse or stands still causes no busy loop.
+  const absl::Duration until_next = absl::Ceil(tick_.next - WallTime(), absl::Milliseconds(1));
+  SleepUnlessStopped(loop(), std::min(duration, until_next), stop);
+}
+
+}  // namespace tenure::client_internal

@@ -1,0 +1,98 @@
+// The state behind a ScheduledJob, and its thread. The thread shares this object, because it may
+// outlive the ScheduledJob.
+#ifndef TENURE_CLIENT_JOBS_JOB_CORE_H_
+#define TENURE_CLIENT_JOBS_JOB_CORE_H_
+
+#include <atomic>
+#include <cstdint>
+#include <memory>
+#include <optional>
+#include <stop_token>
+#include <vector>
+
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "absl/strings/string_view.h"
+#include "absl/time/time.h"
+#include "base/threads/scoped_lock.h"
+#include "base/threads/user_threads.h"
+#include "client/jobs/job_reports.h"
+#include "client/jobs/tick_keys.h"
+#include "client/session/session_group.h"
+#include "client/waiting/stop_hook.h"
+#include "tenure/scheduled_job.h"
+
+namespace tenure::client_internal {
+
+class JobCore : public std::enable_shared_from_this<JobCore> {
+ public:
+  JobCore(Coordinator coordinator, absl::string_view name, JobOptions options,
+          ScheduledJob::Function function);
+
+  void Start();
+  void Stop();
+
+  // An empty handle or a forked child. No thread runs then, and the mutex may be locked for ever.
+  absl::Status Refusal() const { return HandleRefusal(sessions()); }
+  const SessionGroup* sessions() const { return coordinator_.sessions().get(); }
+  absl::Status status() const;
+  JobCounts counts() const { return reports_->counts(); }
+
+ private:
+  struct Tick {
+    absl::Time due = absl::InfinitePast();
+    absl::Time next = absl::InfinitePast();
+    bool is_settled = false;  // this replica has nothing more to do for it
+  };
+  using AttemptPtr = std::shared_ptr<Attempt>;
+
+  Loop& loop() const { return coordinator_.backend()->loop(); }
+  absl::Time WallTime() const;
+  absl::Status CheckOptions() const;
+  // Returns false if the job has ended before.
+  bool End(const absl::Status& why);
+  void Fail(const absl::Status& why);
+
+  // ---- On the job's thread
+  void FollowSchedule();
+  absl::Status FindTick();
+  void SleepWithinTick(absl::Duration duration, const std::stop_token& stop) const;
+
+  // ---- One tick: job_core_tick.cc
+  absl::Status Attend();
+  absl::Duration Lateness() const { return WallTime() - tick_.due; }
+  absl::Status Hold(const AttemptPtr& attempt);
+  absl::StatusOr<bool> IsSuperseded();
+  absl::Status Store(Attempt& attempt, const absl::StatusOr<std::string>& result);
+  // Absent if the limit has ended the attempt, or if the run does not count and has failed.
+  std::optional<absl::StatusOr<std::string>> Run(const AttemptPtr& attempt, std::uint32_t number);
+  // Reports `last` and the ticks before it, as far back as they lack an outcome.
+  void ReportSkipped(absl::Time last);
+
+  const Coordinator coordinator_;
+  const bool has_name_;
+  const JobOptions options_;
+  ScheduledJob::Function function_;
+  const TickKeys keys_;
+  const std::shared_ptr<JobReports> reports_;
+
+  std::stop_source ending_;
+  StopHook on_shutdown_;
+  UserThread thread_;
+  std::atomic<bool> is_joining_ = false;
+  std::optional<Monitor> joined_;  // for further callers of Stop()
+  bool has_joined_ = false;
+
+  // ---- For the job's thread alone
+  Tick tick_;
+  absl::Time started_;
+  absl::Time last_skipped_ = absl::InfinitePast();
+  std::vector<absl::Time> too_far_ahead_;  // those of the last look, which have had their warning
+
+  mutable AnnotatedMutex mutex_;
+  absl::Status status_ ABSL_GUARDED_BY(mutex_);
+};
+
+}  // namespace tenure::client_internal
+
+#endif  // TENURE_CLIENT_JOBS_JOB_CORE_H_

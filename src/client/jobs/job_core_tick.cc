@@ -1,0 +1,178 @@
+// What a replica does for one tick.
+//
+// Why an old tick has no valid run after a newer one has begun, while clocks differ by less than
+// `clock_skew_max` (tests/models/ticks.pml). Before each run, its replica holds the job's lock,
+// lists the later keys, and then reads its clock. No tick begins while that attempt is valid. If a
+// newer tick has begun before, it was due by some replica's clock, and one of these is true:
+// - Its key is listed. That is less than `clock_skew_max` ahead of this clock, and so counts.
+// - Its key has expired. That took more than `clock_skew_max`, so the tick is due by this clock.
+#include <algorithm>
+#include <string>
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "client/jobs/job_core.h"
+#include "client/jobs/run_core.h"
+#include "client/waiting/user_code.h"
+
+namespace tenure::client_internal {
+namespace {
+
+constexpr std::uint32_t kTicksLookedAtMax = 100;
+
+// It has no marks, so it is always stored.
+absl::Status FailureOfRun(const std::string& key, std::uint32_t number, std::uint32_t runs_max,
+                          const absl::Status& why) {
+  return {why.code(),
+          absl::StrCat("run ", number, " of ", runs_max, " for '", key, "' failed",
+                       number < runs_max ? "" : ", and was the last", ": ", why.message())};
+}
+
+}  // namespace
+
+absl::Status JobCore::Attend() {
+  if (Lateness() > options_.late_limit) {
+    const absl::StatusOr<TickKeys::State> state = keys_.StateOf(tick_.due);
+    if (!state.ok()) return state.status();
+    if (*state == TickKeys::State::kNotBegun) {
+      ReportSkipped(tick_.due);
+      // Until then, a replica with a slower clock can still begin the tick, and die.
+      tick_.is_settled = Lateness() > options_.late_limit + options_.clock_skew_max;
+      return absl::OkStatus();
+    }
+  }
+  // Each replica may ask for the key until the next tick is due by its own clock.
+  const absl::Duration asked_for = std::min(tick_.next - tick_.due, absl::Hours(24 * 366 * 4));
+  absl::StatusOr<Begun> begun =
+      keys_.Begin(tick_.due, tick_.next - WallTime(),
+                  asked_for + options_.clock_skew_max + options_.retention, ending_.get_token());
+  if (!begun.ok()) return begun.status();
+  tick_.is_settled = begun->state == Begun::State::kDone;
+  if (begun->state != Begun::State::kStarted) return absl::OkStatus();
+  const auto attempt = std::make_shared<Attempt>(std::move(begun->attempt));
+  const absl::Status held = Hold(attempt);
+  // The destructor would do it in the background, but the process may be about to exit.
+  if (attempt->Valid()) attempt->Abandon(TickKeys::kTimeout).IgnoreError();
+  return held;
+}
+
+absl::Status JobCore::Hold(const AttemptPtr& attempt) {
+  bool has_begun = !attempt->recovery_point().empty();
+  std::uint32_t runs = TickKeys::RunsIn(attempt->recovery_point());
+  if (runs >= options_.runs_max) {
+    const absl::Status failure =
+        FailureOfRun(attempt->key(), runs, options_.runs_max,
+                     absl::AbortedError("it lost its process, its session or its attempt"));
+    reports_->Report(failure);
+    return Store(*attempt, failure);
+  }
+  if (!has_begun) {
+    const absl::Time just_before = tick_.due - absl::Nanoseconds(1);
+    ReportSkipped(options_.schedule.UpTo(just_before).value_or(absl::InfinitePast()));
+  }
+  const EitherStop stop(ending_.get_token(), attempt->lost());
+  while (!ending_.stop_requested() && attempt->Valid()) {
+    const absl::StatusOr<bool> is_superseded = IsSuperseded();
+    tick_.is_settled = is_superseded.value_or(false);
+    if (tick_.is_settled || (!has_begun && Lateness() > options_.late_limit))
+      return absl::OkStatus();
+    absl::Status may_run = is_superseded.status();
+    if (may_run.ok())
+      may_run = attempt->Checkpoint(TickKeys::PointOf(runs + 1), TickKeys::kTimeout);
+    if (!may_run.ok()) {  // the attempt is kept, because that checkpoint may yet be stored
+      reports_->Report(may_run);
+      SleepWithinTick(absl::Seconds(1), stop.token());
+      continue;
+    }
+    has_begun = true;
+    const std::optional<absl::StatusOr<std::string>> result = Run(attempt, ++runs);
+    if (!result.has_value()) return absl::OkStatus();
+    reports_->Report(result->status());
+    if (result->ok() || runs == options_.runs_max) return Store(*attempt, *result);
+    SleepWithinTick(options_.retry_delay, stop.token());
+  }
+  return absl::OkStatus();
+}
+
+absl::StatusOr<bool> JobCore::IsSuperseded() {
+  absl::StatusOr<std::vector<absl::Time>> later = keys_.After(tick_.due, kTicksLookedAtMax);
+  if (!later.ok()) return later.status();
+  const absl::Time now = WallTime();
+  const std::size_t plausible =
+      std::erase_if(*later, [&](absl::Time tick) { return tick <= now + options_.clock_skew_max; });
+  for (const absl::Time tick : *later) {
+    if (std::ranges::count(too_far_ahead_, tick) > 0) continue;
+    reports_->Report(absl::OutOfRangeError(
+        absl::StrCat("ignores the key '", keys_.KeyOf(tick), "', which is ",
+                     absl::FormatDuration(absl::Trunc(tick - now, absl::Milliseconds(1))),
+                     " ahead of this host's clock: check the clocks of all replicas")));
+  }
+  too_far_ahead_ = *std::move(later);
+  return plausible > 0 || now >= tick_.next;
+}
+
+std::optional<absl::StatusOr<std::string>> JobCore::Run(const AttemptPtr& attempt,
+                                                        std::uint32_t number) {
+  const std::uint32_t runs_max = options_.runs_max;
+  const auto core =
+      std::make_shared<RunCore>(coordinator_, attempt, tick_.due, number, options_.run_limit);
+  // RunCore lives while it calls this.
+  core->Watch(ending_.get_token(), [attempt, reports = reports_, &run = *core,
+                                    runs_max](const absl::Status& why) {
+    const absl::Status failure = FailureOfRun(attempt->key(), run.number(), runs_max, why);
+    reports->Report(failure);
+    if (run.number() < runs_max || !run.counts())
+      return attempt->Abandon(TickKeys::kTimeout, [](const absl::Status& /*lease_ends_it*/) {});
+    attempt->Fail(failure, TickKeys::kTimeout, [reports](const absl::Status& stored) {
+      if (stored.ok()) reports->Count(TickEnd::kFailed);
+    });
+  });
+  absl::StatusOr<std::string> result = absl::CancelledError("it could not start");
+  if (core->status().ok() && !core->stop().stop_requested()) {
+    JobRun run(*core);
+    const absl::Status thrown = RunCatching("the function", [&] { result = function_(run); });
+    if (!thrown.ok()) result = thrown;
+  }
+  if (!core->End()) return std::nullopt;
+  if (const absl::Status limit = core->CheckLimit(); !limit.ok()) result = limit;
+  if (result.ok()) return result;
+  if (!core->counts()) return std::nullopt;
+  return FailureOfRun(attempt->key(), number, runs_max, result.status());
+}
+
+absl::Status JobCore::Store(Attempt& attempt, const absl::StatusOr<std::string>& result) {
+  const absl::Status stored = StoreResult(attempt, result, TickKeys::kTimeout);
+  const bool is_too_long = absl::IsInternal(stored);
+  tick_.is_settled = stored.ok() || is_too_long;
+  if (tick_.is_settled)
+    reports_->Count(stored.ok() && result.ok() ? TickEnd::kCompleted : TickEnd::kFailed);
+  if (stored.ok()) return stored;
+  return {stored.code(), absl::StrCat("the result for '", attempt.key(),
+                                      "' may not be stored: ", stored.message())};
+}
+
+void JobCore::ReportSkipped(absl::Time last) {
+  // A new job has skipped nothing before its start.
+  const auto is_before_job = [this](absl::Time tick) {
+    if (tick >= started_) return false;
+    const absl::StatusOr<std::vector<absl::Time>> first = keys_.After(absl::InfinitePast(), 1);
+    return !first.ok() || first->empty() || tick < first->front();
+  };
+  std::uint32_t ticks = 0;
+  for (absl::Time tick = last; ticks < kTicksLookedAtMax; ++ticks) {
+    if (tick == last_skipped_ || tick == absl::InfinitePast() || ending_.stop_requested()) break;
+    const TickKeys::State state = keys_.StateOf(tick).value_or(TickKeys::State::kHeld);
+    if (state == TickKeys::State::kDone || state == TickKeys::State::kHeld || is_before_job(tick))
+      break;
+    tick = options_.schedule.UpTo(tick - absl::Nanoseconds(1)).value_or(absl::InfinitePast());
+  }
+  if (ticks == 0) return;
+  last_skipped_ = last;
+  reports_->Count(TickEnd::kSkipped, ticks);
+  reports_->Report(absl::AbortedError(absl::StrCat(
+      "skipped '", keys_.KeyOf(last), "'",
+      ticks > 1 ? absl::StrCat(" and the ", ticks - 1, " before it") : "",
+      ": no run has succeeded in time. Look for an outage, or for a long or failing run")));
+}
+
+}  // namespace tenure::client_internal

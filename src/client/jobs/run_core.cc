@@ -1,0 +1,64 @@
+#include "client/jobs/run_core.h"
+
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "client/jobs/tick_keys.h"
+
+namespace tenure::client_internal {
+
+RunCore::RunCore(Coordinator coordinator, std::shared_ptr<Attempt> attempt, absl::Time due,
+                 std::uint32_t number, absl::Duration limit)
+    : coordinator_(std::move(coordinator)),
+      attempt_(std::move(attempt)),
+      due_(due),
+      number_(number),
+      limit_(limit),
+      ends_at_(coordinator_.backend()->loop().Now() + limit) {}
+
+void RunCore::Watch(const std::stop_token& job_stop, OnLimit on_limit) {
+  const std::weak_ptr<RunCore> weak = weak_from_this();
+  on_lost_ = {attempt_->lost(), [weak] {
+                if (const auto self = weak.lock()) self->Fire();
+              }};
+  on_job_stop_ = {job_stop, [weak] {
+                    if (const auto self = weak.lock()) self->OnJobStop();
+                  }};
+  if (limit_ == absl::InfiniteDuration()) return;
+  auto at_limit = [weak, on_limit = std::move(on_limit)]() mutable {
+    const auto self = weak.lock();
+    if (self == nullptr || !self->End()) return;
+    self->Fire();
+    std::move(on_limit)(self->CheckLimit());
+  };
+  timer_ = coordinator_.backend()->loop().At(ends_at_, std::move(at_limit));
+}
+
+absl::Status RunCore::CheckLimit() const {
+  if (!coordinator_.backend()->loop().Now().Reached(ends_at_)) return absl::OkStatus();
+  return absl::DeadlineExceededError(
+      absl::StrCat("the run has passed its run_limit of ", absl::FormatDuration(limit_)));
+}
+
+absl::Status RunCore::status() const {
+  const absl::Status limit = CheckLimit();
+  return limit.ok() ? attempt_->status() : limit;
+}
+
+// The count goes back at once, because a Shutdown or a SIGKILL may not wait for the function.
+void RunCore::OnJobStop() {
+  if (!has_ended_) {
+    counts_ = false;
+    attempt_->Checkpoint(TickKeys::PointOf(number_ - 1), TickKeys::kTimeout,
+                         [](const absl::Status& /*at_worst_it_counts*/) {});
+  }
+  Fire();
+}
+
+void RunCore::Fire() {
+  const bool outer = std::exchange(firing_, true);
+  stop_.request_stop();
+  firing_ = outer;
+}
+
+}  // namespace tenure::client_internal

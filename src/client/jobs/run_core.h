@@ -1,0 +1,68 @@
+// The state behind a JobRun. It fires the run's stop token, and enforces its limit.
+#ifndef TENURE_CLIENT_JOBS_RUN_CORE_H_
+#define TENURE_CLIENT_JOBS_RUN_CORE_H_
+
+#include <atomic>
+#include <cstdint>
+#include <memory>
+#include <stop_token>
+
+#include "absl/functional/any_invocable.h"
+#include "absl/status/status.h"
+#include "absl/time/time.h"
+#include "client/waiting/stop_hook.h"
+#include "tenure/coordinator.h"
+#include "tenure/loop.h"
+
+namespace tenure::client_internal {
+
+// Thread-safe.
+class RunCore : public std::enable_shared_from_this<RunCore> {
+ public:
+  using OnLimit = absl::AnyInvocable<void(const absl::Status& why) &&>;
+
+  RunCore(Coordinator coordinator, std::shared_ptr<Attempt> attempt, absl::Time due,
+          std::uint32_t number, absl::Duration limit);
+
+  // Call it once, before the function. `job_stop` is an orderly stop. `on_limit` runs on the Loop,
+  // after the run has turned invalid and its stop token has fired.
+  void Watch(const std::stop_token& job_stop, OnLimit on_limit);
+  // Call it after the function. False if `on_limit` runs or has run. Otherwise it never will.
+  bool End() { return !has_ended_.exchange(true); }
+  // False if an orderly stop has come before the end.
+  bool counts() const { return counts_; }
+
+  const Coordinator& coordinator() const { return coordinator_; }
+  const Attempt& attempt() const { return *attempt_; }
+  absl::Time due() const { return due_; }
+  std::uint32_t number() const { return number_; }
+  absl::Status CheckLimit() const;
+  absl::Status status() const;
+  std::stop_token stop() const { return stop_.get_token(); }
+
+  // Whether this thread runs a callback of a run's stop token. A function may wait for its end.
+  static bool IsInStopCallback() { return firing_; }
+
+ private:
+  void OnJobStop();
+  void Fire();
+
+  static inline thread_local bool firing_ = false;
+
+  const Coordinator coordinator_;  // keeps the timer's Loop alive
+  const std::shared_ptr<Attempt> attempt_;
+  const absl::Time due_;
+  const std::uint32_t number_;
+  const absl::Duration limit_;
+  const Instant ends_at_;
+  std::atomic<bool> has_ended_ = false;
+  std::atomic<bool> counts_ = true;
+  std::stop_source stop_;
+  TimerHandle timer_;
+  StopHook on_lost_;
+  StopHook on_job_stop_;
+};
+
+}  // namespace tenure::client_internal
+
+#endif  // TENURE_CLIENT_JOBS_RUN_CORE_H_

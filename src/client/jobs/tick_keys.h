@@ -1,0 +1,47 @@
+// A job's keys, one for each tick. Their names, fingerprint and recovery points are a format:
+// replicas of different releases share them.
+#ifndef TENURE_CLIENT_JOBS_TICK_KEYS_H_
+#define TENURE_CLIENT_JOBS_TICK_KEYS_H_
+
+#include <cstdint>
+#include <stop_token>
+#include <string>
+#include <vector>
+
+#include "absl/status/statusor.h"
+#include "absl/strings/string_view.h"
+#include "absl/time/time.h"
+#include "tenure/coordinator.h"
+
+namespace tenure::client_internal {
+
+// The calls that return a status block.
+class TickKeys {
+ public:
+  static constexpr absl::Duration kTimeout = absl::Seconds(5);
+
+  enum class State : std::uint8_t { kNotBegun, kBegun, kHeld, kDone };
+
+  TickKeys(const Coordinator& coordinator, absl::string_view job);
+
+  std::string KeyOf(absl::Time due) const;
+  // The recovery point is the number of runs that count. It is empty until the tick has begun.
+  static std::string PointOf(std::uint32_t runs);
+  static std::uint32_t RunsIn(const std::string& point);
+
+  // Takes the job's lock with the attempt.
+  absl::StatusOr<Begun> Begin(absl::Time due, absl::Duration wait, absl::Duration retention,
+                              std::stop_token cancel) const;
+  absl::StatusOr<State> StateOf(absl::Time due) const;
+  // The first ticks after `due` that have keys, in their order. `due` may be the infinite past.
+  absl::StatusOr<std::vector<absl::Time>> After(absl::Time due, std::uint32_t limit,
+                                                absl::Duration timeout = kTimeout) const;
+
+ private:
+  const std::string prefix_;
+  const IdempotencyStore store_;
+};
+
+}  // namespace tenure::client_internal
+
+#endif  // TENURE_CLIENT_JOBS_TICK_KEYS_H_

@@ -1,0 +1,364 @@
+// Tests each rule of ScheduledJob, with the code of docs/use/jobs.md.
+#include "tenure/scheduled_job.h"
+
+#include <gmock/gmock.h>
+
+#include <chrono>
+#include <future>
+#include <memory>
+#include <optional>
+#include <stdexcept>
+#include <string>
+#include <vector>
+
+#include "absl/strings/str_cat.h"
+#include "tenure/local.h"
+#include "tenure/member.h"
+#include "tenure/testing/world.h"
+#include "tests/support/patience.h"
+#include "tests/support/status.h"
+
+namespace tenure::scheduled_job_test {
+namespace {
+
+using absl::Hours;
+using absl::Minutes;
+using absl::Seconds;
+using ::testing::Contains;
+using ::testing::ElementsAre;
+using ::testing::HasSubstr;
+using ::testing::IsEmpty;
+using ::testing::SizeIs;
+
+const absl::Time kStart = absl::FromUnixSeconds(1'893'456'000);  // of a World
+
+// ---- What the page's code calls
+
+std::vector<absl::Time> reports;
+std::function<absl::StatusOr<std::string>(int)> Migrate;
+
+absl::Status WriteReport(absl::Time due, Revision /*token*/) {
+  reports.push_back(due);
+  return absl::OkStatus();
+}
+
+// The job "j" is due each hour. A run is noted as "REPLICA HOUR/NUMBER".
+class ScheduledJobTest : public ::testing::Test {
+ protected:
+  using Work = std::function<absl::Status(JobRun&)>;
+
+  struct Replica {
+    for_testing::VirtualNode& node;
+    Coordinator coordinator = *node.Open("tenure://n1:1");
+    absl::Duration skew = absl::ZeroDuration();
+    std::optional<ScheduledJob> job = std::nullopt;
+  };
+
+  ScheduledJobTest() { EXPECT_OK(reader_.CheckReady(Minutes(1))); }
+
+  static absl::Status Succeed(JobRun&) { return absl::OkStatus(); }
+  static absl::Status Refuse(JobRun&) { return absl::NotFoundError("no table"); }
+  static absl::Status UntilStopped(JobRun& run) {
+    run.AwaitStop();
+    return absl::CancelledError("gave up");
+  }
+
+  // The replica gets a head start on the next one.
+  void Start(Replica& replica, Work work, JobOptions options = {}) {
+    if (!options.schedule.After(kStart).ok()) options.schedule = Every(Hours(1));
+    options.wall_clock = [this, &replica] { return kStart + world_.now() + replica.skew; };
+    options.on_error = [this](const absl::Status& error) { errors_.push_back(error.ToString()); };
+    replica.job.emplace(replica.coordinator, "j", options, [=, this, &replica](JobRun& run) {
+      runs_.push_back(absl::StrCat(replica.node.name(), " ", absl::ToInt64Hours(run.due() - kStart),
+                                   "/", run.number()));
+      return work(run);
+    });
+    world_.RunFor(absl::Milliseconds(100));
+  }
+  void RunUntil(absl::Duration time) { world_.RunFor(time - world_.now()); }
+  // A paused process loses its session like a dead one, and a test can destroy it afterwards.
+  void Freeze(Replica& replica) { frozen_.push_back(&replica.node), replica.node.Pause(); }
+  void TearDown() override {
+    for (for_testing::VirtualNode* node : frozen_) node->Resume();
+  }
+  absl::StatusOr<std::string> Outcome(int hour) const {
+    const std::string key = absl::StrCat("j@2030-01-01T0", hour, ":00:00+00:00");
+    return OutcomeOf(*reader_.idempotency("j:ticks").Get(key));
+  }
+
+  for_testing::World world_{1};
+  for_testing::VirtualNode& server_ = world_.AddNode("n1");
+  const std::unique_ptr<Member> member_ =
+      *server_.StartMember({.id = "n1", .cluster = "n1=n1:1", .assert_new = true});
+  const Coordinator reader_ = *world_.AddNode("reader").Open("tenure://n1:1");
+  std::vector<std::string> runs_, errors_;
+  std::vector<for_testing::VirtualNode*> frozen_;
+  Replica a_{world_.AddNode("a")}, b_{world_.AddNode("b")}, c_{world_.AddNode("c")};
+};
+
+TEST_F(ScheduledJobTest, JobOfThePageRunsEachTickOnceInVirtualTime) {
+  reports.clear();
+  const Coordinator coordinator = *a_.node.Open("memory:");
+#include "blocks/jobs_hourly_report.inc"
+  const ScheduledJob twin(coordinator, "report", {.schedule = Every(Hours(1))},
+                          [](JobRun& run) { return WriteReport(run.due(), run.token()); });
+  RunUntil(Minutes(61));
+  EXPECT_THAT(reports, ElementsAre(kStart, kStart + Hours(1)));
+  EXPECT_EQ(report.counts().completed + twin.counts().completed, 2);
+  EXPECT_EQ(report.counts().skipped + twin.counts().skipped, 0);
+}
+
+TEST_F(ScheduledJobTest, AllReplicasOutwaitALongMigrationThatFailsOnce) {
+  int migrations = 0, started = 0;
+  Migrate = [&](int) -> absl::StatusOr<std::string> {
+    a_.node.SleepFor(Seconds(45));
+    if (++migrations == 1) return absl::FailedPreconditionError("the table is locked");
+    return "";
+  };
+  for (int i = 0; i < 3; ++i) {
+    a_.node.Run([&started, coordinator = *a_.node.Open("tenure://n1:1")] {
+#include "blocks/jobs_migration.inc"
+      started += migrated.ok();
+    });
+  }
+  RunUntil(Minutes(2));
+  EXPECT_EQ(migrations, 2);
+  EXPECT_EQ(started, 2);
+}
+
+TEST_F(ScheduledJobTest, FailureIsRetriedInPlaceAndThenStored) {
+  Start(a_, [](JobRun& run) -> absl::Status {
+    if (run.number() == 1) throw std::runtime_error("no memory");
+    return Refuse(run);
+  });
+  Start(b_, Succeed);
+  RunUntil(Seconds(15));
+  EXPECT_THAT(runs_, ElementsAre("a 0/1", "a 0/2"));
+  RunUntil(Minutes(2));
+  EXPECT_THAT(runs_, ElementsAre("a 0/1", "a 0/2", "a 0/3"));
+  EXPECT_THAT(errors_, ElementsAre(HasSubstr("no memory"), HasSubstr("run 2 of 3"),
+                                   HasSubstr("was the last: no table")));
+  EXPECT_THAT(Outcome(0).status().ToString(), HasSubstr("no table"));
+  EXPECT_EQ(a_.job->counts().failed, 1);
+}
+
+TEST_F(ScheduledJobTest, CrashesCountAsRuns) {
+  for (Replica* replica : {&a_, &b_, &c_}) Start(*replica, UntilStopped, {.runs_max = 2});
+  Freeze(a_);
+  RunUntil(Seconds(20));
+  Freeze(b_);
+  RunUntil(Seconds(40));
+  EXPECT_THAT(runs_, ElementsAre("a 0/1", "b 0/2"));
+  EXPECT_TRUE(absl::IsAborted(Outcome(0).status()));
+  EXPECT_EQ(c_.job->counts().failed, 1);
+}
+
+TEST_F(ScheduledJobTest, OrderlyStopsDoNotCountAndPassTheTickOnAtOnce) {
+  Start(a_, UntilStopped, {.runs_max = 1});
+  Start(b_, UntilStopped, {.runs_max = 1});
+  Start(c_, Succeed, {.runs_max = 1});
+  a_.job->Stop();
+  world_.RunFor(absl::Milliseconds(100));
+  EXPECT_OK(b_.coordinator.Shutdown());
+  world_.RunFor(absl::Milliseconds(100));
+  EXPECT_THAT(runs_, ElementsAre("a 0/1", "b 0/1", "c 0/1"));
+  EXPECT_OK(Outcome(0));
+  EXPECT_THAT(errors_, IsEmpty());
+  EXPECT_TRUE(absl::IsCancelled(a_.job->status()) && absl::IsCancelled(b_.job->status()));
+}
+
+TEST_F(ScheduledJobTest, RunThatFinishesDuringAStopIsValidAndIsNotRepeated) {
+  Start(a_, [this](JobRun& run) {
+    a_.node.SleepFor(Minutes(1));
+    EXPECT_TRUE(run.stop().stop_requested());
+    return run.status();
+  });
+  Start(b_, Succeed);
+  a_.job.reset();
+  EXPECT_OK(Outcome(0));
+  RunUntil(Minutes(2));
+  EXPECT_THAT(runs_, ElementsAre("a 0/1"));
+}
+
+TEST_F(ScheduledJobTest, HungRunEndsBeforeItsSuccessorStartsAndTheLastOneFailsTheTick) {
+  const JobRun* first = nullptr;
+  const auto hang = [&](JobRun& run) {
+    if (first != nullptr) {
+      EXPECT_TRUE(absl::IsDeadlineExceeded(first->status()) && first->stop().stop_requested());
+      EXPECT_GT(run.token(), first->token());
+    }
+    first = &run;
+    server_.SleepFor(Minutes(1));
+    return absl::OkStatus();
+  };
+  for (Replica* replica : {&a_, &b_})
+    Start(*replica, hang, {.runs_max = 2, .run_limit = Seconds(5)});
+  RunUntil(Seconds(15));
+  EXPECT_TRUE(absl::IsDeadlineExceeded(Outcome(0).status()));
+  RunUntil(Minutes(2));
+  EXPECT_THAT(runs_, ElementsAre("a 0/1", "b 0/2"));
+  EXPECT_EQ(b_.job->counts().failed, 1);
+}
+
+TEST_F(ScheduledJobTest, LateLimitHoldsOnlyForATickThatNeverBegan) {
+  a_.skew = b_.skew = Minutes(-31);
+  Start(a_, Succeed);  // a new job, so it reports nothing
+  world_.RunFor(Minutes(1));
+  EXPECT_THAT(errors_, IsEmpty());
+  a_.job.reset();
+  a_.skew = Minutes(5);
+  Start(a_, UntilStopped);
+  a_.job.reset();
+  b_.skew = Minutes(55);
+  Start(b_, Succeed);
+  EXPECT_THAT(runs_, ElementsAre("a 0/1", "b 0/1"));
+  b_.skew += Minutes(30);
+  world_.RunFor(Minutes(2));
+  EXPECT_THAT(runs_, SizeIs(2));
+  EXPECT_THAT(errors_, ElementsAre(HasSubstr("skipped 'j@2030-01-01T01:00:00+00:00':")));
+}
+
+TEST_F(ScheduledJobTest, OfSeveralMissedTicksOnlyTheLatestRunsAndTheOthersAreCounted) {
+  Start(a_, Succeed);
+  a_.job.reset();
+  b_.skew = Hours(4) + Minutes(10);
+  Start(b_, Succeed);
+  EXPECT_THAT(runs_, ElementsAre("a 0/1", "b 4/1"));
+  EXPECT_EQ(b_.job->counts().skipped, 3);
+  EXPECT_THAT(errors_, ElementsAre(HasSubstr("T03:00:00+00:00' and the 2 before it")));
+}
+
+TEST_F(ScheduledJobTest, RunThatOutlastsItsPeriodDelaysTheLatestTick) {
+  const auto slow_at_first = [this](JobRun& run) {
+    if (run.due() == kStart) server_.SleepFor(Minutes(1));
+    return absl::OkStatus();
+  };
+  Start(a_, slow_at_first);
+  Start(b_, slow_at_first);
+  a_.skew = b_.skew = Hours(2);
+  RunUntil(Seconds(55));
+  EXPECT_THAT(runs_, ElementsAre("a 0/1"));
+  RunUntil(Minutes(2));
+  EXPECT_THAT(runs_, ElementsAre("a 0/1", HasSubstr(" 2/1")));
+  EXPECT_OK(Outcome(0));
+  EXPECT_EQ(a_.job->counts().skipped + b_.job->counts().skipped, 1);
+}
+
+TEST_F(ScheduledJobTest, FailingTickIsSkippedOnceTheNextIsDue) {
+  a_.skew = Hours(1) - Seconds(5) - world_.now();
+  Start(a_, Refuse, {.retry_delay = Minutes(1), .late_limit = Hours(1)});
+  world_.RunFor(Seconds(6));
+  EXPECT_THAT(runs_, ElementsAre("a 0/1", "a 1/1"));
+  EXPECT_EQ(a_.job->counts().skipped, 1);
+}
+
+TEST_F(ScheduledJobTest, SlowClockRunsNoOldTickAfterANewerOneHasBegun) {
+  a_.skew = Hours(1);
+  b_.skew = Hours(1) - Seconds(50);
+  Start(a_, Succeed);
+  Start(b_, Succeed, {.late_limit = Hours(1)});
+  RunUntil(Minutes(2));
+  EXPECT_THAT(runs_, ElementsAre("a 1/1"));
+  EXPECT_THAT(errors_, IsEmpty());
+}
+
+TEST_F(ScheduledJobTest, KeysFromAClockFarAheadGetOneWarningEachAndStopNothing) {
+  a_.skew = Hours(1000);
+  Start(a_, Succeed);
+  a_.skew = Hours(2000);
+  world_.RunFor(Seconds(6));
+  errors_.clear();
+  a_.skew = absl::ZeroDuration();
+  world_.RunFor(Seconds(6));
+  a_.skew = Hours(1);
+  world_.RunFor(Seconds(6));
+  EXPECT_THAT(runs_, ElementsAre("a 1000/1", "a 2000/1", "a 0/1", "a 1/1"));
+  EXPECT_THAT(errors_, ElementsAre(HasSubstr("ignores the key 'j@2030-02-11T16"),
+                                   HasSubstr("ignores the key 'j@2030-03-25T08")));
+}
+
+TEST_F(ScheduledJobTest, KeysExpireButOutliveAJumpBackAndALongPeriod) {
+  const JobOptions options = {.schedule = Every(Seconds(100)),
+                              .late_limit = absl::InfiniteDuration(),
+                              .clock_skew_max = Seconds(1),
+                              .retention = Seconds(30)};
+  Start(a_, Succeed, options);
+  RunUntil(Seconds(428));
+  a_.skew = -Seconds(29);
+  RunUntil(Seconds(500));
+  EXPECT_THAT(runs_, SizeIs(5));
+  EXPECT_THAT(reader_.idempotency("j:ticks").List()->operations, SizeIs(1));
+}
+
+TEST_F(ScheduledJobTest, KeysWithFractionsOfASecondSortByTime) {
+  Start(a_, Succeed, {.schedule = Every(absl::Milliseconds(125))});
+  world_.RunFor(Seconds(2));
+  a_.job->Stop();
+  const OperationList keys = *reader_.idempotency("j:ticks").List();
+  ASSERT_GE(keys.operations.size(), 16);
+  for (std::size_t i = 1; i < keys.operations.size(); ++i)
+    EXPECT_LT(keys.operations[i - 1].finished_unix_ms, keys.operations[i].finished_unix_ms);
+}
+
+TEST_F(ScheduledJobTest, TickOutlastsAnOutageOfTheCluster) {
+  a_.skew = -Seconds(30);
+  Start(a_, Succeed);
+  server_.Pause();
+  RunUntil(Minutes(3));
+  server_.Resume();
+  RunUntil(Minutes(4));
+  EXPECT_THAT(runs_, ElementsAre("a 0/1"));
+  EXPECT_OK(a_.job->status());
+}
+
+TEST_F(ScheduledJobTest, ResultIsTheOutcomeUnlessItIsTooLong) {
+  const ScheduledJob job(a_.coordinator, "j", {.schedule = Every(Hours(1))},
+                         [](JobRun& run) { return run.key(); });
+  const ScheduledJob wordy(a_.coordinator, "k", {.schedule = Every(Hours(1))},
+                           [](JobRun&) { return std::string(70'000, 'x'); });
+  world_.RunFor(Minutes(1));
+  EXPECT_EQ(Outcome(0).value_or(""), "j@2030-01-01T00:00:00+00:00");
+  EXPECT_EQ(wordy.counts().failed, 1);
+}
+
+TEST_F(ScheduledJobTest, BadArgumentsEndTheJobAtOnceAndAreReported) {
+  const Schedule hourly = Every(Hours(1));
+  for (JobOptions options : std::vector<JobOptions>{
+           {},
+           {.schedule = Every(Hours(0))},
+           {.schedule = hourly, .runs_max = 0},
+           {.schedule = hourly, .retry_delay = -Hours(1)},
+           {.schedule = hourly, .run_limit = Hours(0)},
+           {.schedule = hourly, .retention = absl::InfiniteDuration()},
+       }) {
+    absl::Status reported;
+    options.on_error = [&](const absl::Status& error) { reported = error; };
+    const ScheduledJob job(a_.coordinator, "j", options, Succeed);
+    EXPECT_TRUE(absl::IsInvalidArgument(job.status()));
+    EXPECT_EQ(reported, job.status());
+  }
+  const ScheduledJob unnamed(a_.coordinator, "", {.schedule = hourly}, Succeed);
+  EXPECT_TRUE(absl::IsInvalidArgument(unnamed.status()));
+  const ScheduledJob empty(Coordinator(), "j", {.schedule = hourly}, Succeed);
+  EXPECT_TRUE(absl::IsFailedPrecondition(empty.status()));
+}
+
+TEST(ScheduledJobOnThreadsTest, FunctionMayDestroyItsJob) {
+  const Coordinator coordinator = *OpenLocal();
+  std::promise<void> made, destroyed;
+  std::unique_ptr<ScheduledJob> job;
+  job = std::make_unique<ScheduledJob>(
+      coordinator, "j", JobOptions{.schedule = Every(absl::Milliseconds(10))}, [&](JobRun& run) {
+        made.get_future().wait();
+        job = nullptr;
+        EXPECT_TRUE(run.Valid() && run.stop().stop_requested());
+        destroyed.set_value();
+        return absl::OkStatus();
+      });
+  made.set_value();
+  destroyed.get_future().wait();
+  EXPECT_OK(coordinator.mutex("j:ticks").Lock({.wait = kPatience}));
+}
+
+}  // namespace
+}  // namespace tenure::scheduled_job_test
