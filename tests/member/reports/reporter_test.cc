@@ -160,6 +160,7 @@ TEST_F(MemberStatusTest, LeaderReportsASilentMemberAsUnreachableWithinAnElection
 
 TEST_F(MemberStatusTest, FollowersStatusAllowsNoMemberToStopOnceTheLeaderStopsAnswering) {
   Follow();
+  HearLinks();
   AskStatus();
   Pass(0);
   const auto asked = LastTo<ForwardedRequests>(2);
