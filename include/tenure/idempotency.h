@@ -19,6 +19,7 @@
 #ifndef TENURE_IDEMPOTENCY_H_
 #define TENURE_IDEMPOTENCY_H_
 
+#include <concepts>
 #include <cstdint>
 #include <functional>
 #include <memory>
@@ -154,6 +155,11 @@ class Attempt {
 };
 
 namespace client_internal {
+template <typename Function>
+concept ReturnsStatus = requires(Function& function, Attempt& attempt) {
+  { function(attempt) } -> std::convertible_to<absl::Status>;
+};
+
 // Complete or Fail, as Execute does it: a result that is too long gives a stored kInternal.
 // `attempt` must live until `done` runs.
 absl::Status StoreResult(Attempt& attempt, const absl::StatusOr<std::string>& result,
@@ -262,6 +268,17 @@ class IdempotencyStore {
                                       absl::FunctionRef<absl::StatusOr<std::string>(Attempt&)> fn,
                                       ExecuteOptions options = {});
 
+  // The same for a function that returns an absl::Status. OK is stored as an empty response.
+  template <client_internal::ReturnsStatus Function>
+  absl::StatusOr<std::string> Execute(TextArg key, TextArg fingerprint, Function&& fn,
+                                      ExecuteOptions options = {}) {
+    const auto with_response = [&fn](Attempt& attempt) -> absl::StatusOr<std::string> {
+      if (absl::Status status = fn(attempt); !status.ok()) return status;
+      return std::string();
+    };
+    return Execute(key, fingerprint, with_response, std::move(options));
+  }
+
   // Receives the result of an operation. Call it once, from any thread. Destroying `finish` without
   // a call abandons the attempt, and Execute fails with kUnknown.
   using ResultCallback = absl::AnyInvocable<void(absl::StatusOr<std::string>) &&>;
@@ -313,6 +330,12 @@ class IdempotencyStore {
   }
   absl::StatusOr<std::string> Execute(TextArg key, TextArg fingerprint,
                                       absl::FunctionRef<absl::StatusOr<std::string>(Attempt&)> fn,
+                                      ExecuteOptions options = {}) const {
+    return IdempotencyStore(*this).Execute(key, fingerprint, fn, std::move(options));
+  }
+  template <
+      client_internal::ReturnsStatus Function>  // with only one of the two, a call is ambiguous
+  absl::StatusOr<std::string> Execute(TextArg key, TextArg fingerprint, Function&& fn,
                                       ExecuteOptions options = {}) const {
     return IdempotencyStore(*this).Execute(key, fingerprint, fn, std::move(options));
   }

@@ -44,31 +44,32 @@ struct JobOptions {
   // is stored. A run counts if it fails, throws, passes `run_limit`, or loses its process or its
   // session. It does not count if Stop() or Shutdown fires its stop token. At least 1.
   std::uint32_t runs_max = 3;
-  // The pause after a run that has failed or thrown. No other replica starts meanwhile. If the next
-  // tick is due first, the failing tick is skipped.
-  absl::Duration retry_delay = absl::Seconds(10);
+  // The pause after a run that has failed or thrown. This replica keeps the tick meanwhile. If the
+  // next tick is due first, the failing tick is skipped.
+  DurationArg retry_delay = absl::Seconds(10);
   // Ends a run that hangs. After this time the run is no longer Valid(), its stop token fires, and
   // its result is ignored. Then another replica may take over. This replica starts no run until the
   // function has returned. Above zero.
-  absl::Duration run_limit = absl::InfiniteDuration();
+  DurationArg run_limit = absl::InfiniteDuration();
   // A tick that has not begun this long after its due time is skipped. That can follow an outage,
   // or a run that outlasts its period. A tick that has begun is taken over until the next is due.
-  // Of several missed ticks, only the latest runs. Above zero, and may be infinite.
-  absl::Duration late_limit = absl::Minutes(15);
-  // While the replicas' wall clocks differ by less than this, no tick has a valid run after a later
-  // tick has begun. A key that is further ahead gets a warning, and holds no tick back. So a
-  // replica whose clock shows next year does not stop the job.
-  absl::Duration clock_skew_max = absl::Minutes(1);
+  // Of several missed ticks, only the latest runs. Above zero, and below `retention`.
+  DurationArg late_limit = absl::Minutes(15);
+  // While the replicas' wall clocks differ and jump back by less than this, no tick has a valid run
+  // after a later tick has begun. A key that is further ahead gets a warning, and holds no tick
+  // back. So a replica whose clock shows next year does not stop the job.
+  DurationArg clock_skew_max = absl::Minutes(1);
   // A tick's key stays until the next tick is due, and at least this much longer. So a wall clock
   // that jumps back by less repeats no tick. Above zero. The limit of BeginOptions::retention holds
   // for the sum.
-  absl::Duration retention = absl::Hours(24);
+  DurationArg retention = absl::Hours(24);
   // Null: absl::Now, or the virtual time in the test kit. It runs on the job's thread, and must not
-  // throw. The job notices a jump within 5 s, unless it runs.
+  // throw. The job notices a jump within 5 s, unless it runs or waits for its turn.
   std::function<absl::Time()> wall_clock = nullptr;
-  // Gets each failed run, skipped ticks, keys that are too far ahead, the errors of the cluster,
-  // and the error of status(). It runs on any thread, but only once at a time. It must not block or
-  // throw. If it is null, they go to the default log (docs/reference/logs.md).
+  // Gets each failed run, a run that outlasts its period, skipped ticks, keys that are too far
+  // ahead, the errors of the cluster, and the error of status(). It runs on any thread, but only
+  // once at a time. It must not block or throw. If it is null, they go to the default log
+  // (docs/reference/logs.md).
   std::function<void(const absl::Status&)> on_error = nullptr;
 };
 
@@ -108,14 +109,15 @@ struct JobCounts {
   std::uint64_t completed = 0;  // this replica has stored their success
   std::uint64_t failed = 0;     // this replica has stored their failure
   // They are over, and have no outcome. Several replicas may count the same tick. After an outage,
-  // at most 100 are counted.
+  // at most 100 are counted, as far back as keys are left. A changed schedule can count once, for
+  // the ticks that it would have had.
   std::uint64_t skipped = 0;
 };
 
 // Takes part in a job for as long as it lives. Each replica makes one, with the same name.
 //
 // Thread-safe. Has one thread, and uses the coordinator's implicit session. A tick costs each
-// replica one command, and the one that runs it two more commands and two reads.
+// replica a command and a read. The replica that runs it needs two more of each.
 class ScheduledJob {
  public:
   using Function = absl::AnyInvocable<absl::StatusOr<std::string>(JobRun&)>;
@@ -141,11 +143,11 @@ class ScheduledJob {
 
   // Ends this replica's part for good. Fires JobRun::stop(), and waits for the function to return.
   // Then stores a success, or else leaves the tick to another replica. Waits up to 5 s for each
-  // answer of the cluster. Call it before Shutdown, or in its `finish` function, because Shutdown
-  // ends the attempt even if the function still runs.
+  // answer of the cluster, and up to a TTL if a run was about to start. Call it before Shutdown, or
+  // in its `finish` function, because Shutdown ends the attempt even if the function still runs.
   //
-  // Inside one of your functions, or in another callback, it cannot wait. The run then ends in the
-  // background, and a later call from elsewhere waits for it.
+  // Inside one of this job's functions, or in another callback, it cannot wait. The run then ends
+  // in the background, and a later call from elsewhere waits for it.
   void Stop();
 
   // OK while the job goes on, also in an outage. Otherwise it has ended:

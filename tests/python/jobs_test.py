@@ -3,7 +3,6 @@ import logging
 import unittest
 from unittest import mock
 
-import tenure
 from fixtures import OnMemory
 from manual import block
 
@@ -14,7 +13,7 @@ class HourlyReport(OnMemory):
         stopping.is_set = lambda: clock.time() >= 3 * 3600
         stopping.wait = lambda seconds: clock.configure_mock(**{'time.return_value': clock.time() + seconds})
         write = mock.Mock(side_effect=[b'', OSError('the disk is full'), b'', b''])
-        page = {'time': clock, 'tenure': tenure, 'logging': logging, 'write_report': write}
+        page = {'time': clock, 'logging': logging, 'write_report': write}
         exec(block('jobs_python_hourly'), page)
         with self.assertLogs(level='ERROR') as log:
             for clock.time.return_value in 100, 101:

@@ -175,6 +175,9 @@ class Once final : public Subcommand {
     once->add_option("--lock", flags_.lock,
                      "Also hold this lock, so that runs for different keys do not overlap. All "
                      "callers of a key must name the same")
+        ->check(CLI::Validator(
+            [](const std::string& name) { return name.empty() ? "name a lock" : std::string(); },
+            "", ""))
         ->type_name("NAME");
     once->add_option("--outcomes", flags_.outcomes,
                      "Store only these exit statuses of COMMAND, as 0,3; after any other the next "

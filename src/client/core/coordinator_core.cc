@@ -107,7 +107,8 @@ std::shared_ptr<CoordinatorCore::Waiter> CoordinatorCore::AddWaiter(const Openin
         const absl::Status trouble = self->backend_->Trouble();
         self->FailWaiter(pending, weak_waiter.lock(),
                          absl::UnavailableError(absl::StrCat(
-                             "no session was opened within ", absl::FormatDuration(limit),
+                             "no session was opened within ",
+                             absl::FormatDuration(std::max(limit, absl::ZeroDuration())),
                              trouble.ok() ? "" : ": ", trouble.message())));
       });
   return waiter;

@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "absl/strings/str_cat.h"
 #include "absl/time/clock.h"
 #include "base/threadless_loop.h"
 #include "client/core/error_log.h"
@@ -14,6 +15,9 @@
 
 namespace tenure::client_internal {
 namespace {
+
+constexpr absl::Duration kJobShortPause = absl::Seconds(1);
+constexpr absl::Duration kJobLongPause = absl::Seconds(5);
 
 // The job whose thread this is.
 thread_local const JobCore* job_of_thread = nullptr;
@@ -41,8 +45,14 @@ absl::Status JobCore::CheckOptions() const {
   const absl::Duration zero = absl::ZeroDuration();
   if (!has_name_) return refuse("a job needs a name");
   if (options_.runs_max == 0) return refuse("a job's runs_max must be at least 1");
-  if (std::min({options_.run_limit, options_.late_limit, options_.retention}) <= zero)
-    return refuse("a job's run_limit, late_limit and retention must be above zero");
+  if (std::min(options_.run_limit, options_.late_limit) <= zero)
+    return refuse("a job's run_limit and late_limit must be above zero");
+  // A later schedule may ask for a tick that was stored when the period was shorter.
+  if (options_.late_limit >= options_.retention) {
+    return refuse(absl::StrCat("a job's retention must be above its late_limit of ",
+                               absl::FormatDuration(options_.late_limit),
+                               ", so that a late tick is not repeated"));
+  }
   if (std::min(options_.retry_delay, options_.clock_skew_max) < zero)
     return refuse("a job's retry_delay and clock_skew_max must not be negative");
   if (std::max(options_.retention, options_.clock_skew_max) == absl::InfiniteDuration())
@@ -100,19 +110,18 @@ void JobCore::Fail(const absl::Status& why) {
 }
 
 void JobCore::FollowSchedule() {
-  constexpr absl::Duration kShortPause = absl::Seconds(1);
-  constexpr absl::Duration kLongPause = absl::Seconds(5);
   job_of_thread = this;
   // The first tick may be far away. A backend without keys says so without the network.
-  const absl::Status has_keys = keys_.After(absl::InfinitePast(), 1, kShortPause).status();
+  const absl::Status has_keys = keys_.After(absl::InfinitePast(), 1, kJobShortPause).status();
   if (absl::IsUnimplemented(has_keys)) return Fail(has_keys);
   while (!ending_.stop_requested()) {
     absl::Status status = FindTick();
     if (status.ok() && !tick_.is_settled) status = Attend();
+    if (status.ok() && tick_.is_settled) status = LookAhead();
     if (absl::IsCancelled(status) || absl::IsInvalidArgument(status)) return Fail(status);
     reports_->Report(status);
     const bool is_urgent = !tick_.is_settled && (status.ok() || MayRetry(status));
-    SleepWithinTick(is_urgent ? kShortPause : kLongPause, ending_.get_token());
+    SleepWithinTick(is_urgent ? kJobShortPause : kJobLongPause, ending_.get_token());
   }
 }
 
@@ -124,8 +133,20 @@ absl::Status JobCore::FindTick() {
   if (!due.ok()) return due.status();
   const absl::StatusOr<absl::Time> next = options_.schedule.After(now);
   if (!next.ok()) return next.status();
+  if (tick_.next <= now && *due < tick_.next) {
+    return absl::InvalidArgumentError(
+        "the schedule has forgotten a tick: its function must use its argument, and not the clock");
+  }
   tick_ = {.due = *due, .next = *next, .is_settled = *due == absl::InfinitePast()};
   return absl::OkStatus();
+}
+
+// A replica whose clock is ahead runs each tick first, so only such a look finds its keys early.
+absl::Status JobCore::LookAhead() {
+  const bool is_near = tick_.next - WallTime() <= options_.clock_skew_max + 2 * kJobLongPause;
+  if (!is_near || ending_.stop_requested() || std::exchange(tick_.has_looked_ahead, true))
+    return absl::OkStatus();
+  return IsSuperseded().status();
 }
 
 void JobCore::SleepWithinTick(absl::Duration duration, const std::stop_token& stop) const {

@@ -43,6 +43,7 @@ class JobCore : public std::enable_shared_from_this<JobCore> {
     absl::Time due = absl::InfinitePast();
     absl::Time next = absl::InfinitePast();
     bool is_settled = false;  // this replica has nothing more to do for it
+    bool has_looked_ahead = false;
   };
   using AttemptPtr = std::shared_ptr<Attempt>;
 
@@ -56,6 +57,7 @@ class JobCore : public std::enable_shared_from_this<JobCore> {
   // ---- On the job's thread
   void FollowSchedule();
   absl::Status FindTick();
+  absl::Status LookAhead();
   void SleepWithinTick(absl::Duration duration, const std::stop_token& stop) const;
 
   // ---- One tick: job_core_tick.cc
@@ -86,7 +88,7 @@ class JobCore : public std::enable_shared_from_this<JobCore> {
   // ---- For the job's thread alone
   Tick tick_;
   absl::Time started_;
-  absl::Time last_skipped_ = absl::InfinitePast();
+  absl::Time accounted_for_ = absl::InfinitePast();  // the last tick that was done or reported
   std::vector<absl::Time> too_far_ahead_;  // those of the last look, which have had their warning
 
   mutable AnnotatedMutex mutex_;

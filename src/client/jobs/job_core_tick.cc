@@ -47,7 +47,13 @@ absl::Status JobCore::Attend() {
       keys_.Begin(tick_.due, tick_.next - WallTime(),
                   asked_for + options_.clock_skew_max + options_.retention, ending_.get_token());
   if (!begun.ok()) return begun.status();
-  tick_.is_settled = begun->state == Begun::State::kDone;
+  if (begun->state == Begun::State::kDone) {
+    tick_.is_settled = true;
+    accounted_for_ = tick_.due;
+  }
+  // An earlier run may hang, so there may be no next run to report it.
+  if (begun->state == Begun::State::kInProgress && WallTime() >= tick_.next)
+    ReportSkipped(tick_.due);
   if (begun->state != Begun::State::kStarted) return absl::OkStatus();
   const auto attempt = std::make_shared<Attempt>(std::move(begun->attempt));
   const absl::Status held = Hold(attempt);
@@ -77,9 +83,10 @@ absl::Status JobCore::Hold(const AttemptPtr& attempt) {
     if (tick_.is_settled || (!has_begun && Lateness() > options_.late_limit))
       return absl::OkStatus();
     absl::Status may_run = is_superseded.status();
+    // The lease limits this wait. After a timeout, a run might count that never starts.
     if (may_run.ok())
-      may_run = attempt->Checkpoint(TickKeys::PointOf(runs + 1), TickKeys::kTimeout);
-    if (!may_run.ok()) {  // the attempt is kept, because that checkpoint may yet be stored
+      may_run = attempt->Checkpoint(TickKeys::PointOf(runs + 1), absl::InfiniteDuration());
+    if (!may_run.ok()) {
       reports_->Report(may_run);
       SleepWithinTick(absl::Seconds(1), stop.token());
       continue;
@@ -127,6 +134,12 @@ std::optional<absl::StatusOr<std::string>> JobCore::Run(const AttemptPtr& attemp
       if (stored.ok()) reports->Count(TickEnd::kFailed);
     });
   });
+  const TimerHandle overrun = loop().At(
+      loop().Now() + (tick_.next - WallTime()), [reports = reports_, key = attempt->key()] {
+        reports->Report(absl::DeadlineExceededError(
+            absl::StrCat("the run for '", key, "' still goes on, and delays the next tick. ",
+                         "If it can hang, set a run_limit")));
+      });
   absl::StatusOr<std::string> result = absl::CancelledError("it could not start");
   if (core->status().ok() && !core->stop().stop_requested()) {
     JobRun run(*core);
@@ -134,6 +147,11 @@ std::optional<absl::StatusOr<std::string>> JobCore::Run(const AttemptPtr& attemp
     if (!thrown.ok()) result = thrown;
   }
   if (!core->End()) return std::nullopt;
+  if (result.ok() && sessions()->is_ending() && !attempt->Valid()) {
+    sessions()->WarnOfMisplacedCall(
+        "the result of a job's run",
+        "Shutdown has passed its tick to another replica: stop the ScheduledJob first");
+  }
   if (const absl::Status limit = core->CheckLimit(); !limit.ok()) result = limit;
   if (result.ok()) return result;
   if (!core->counts()) return std::nullopt;
@@ -143,10 +161,13 @@ std::optional<absl::StatusOr<std::string>> JobCore::Run(const AttemptPtr& attemp
 absl::Status JobCore::Store(Attempt& attempt, const absl::StatusOr<std::string>& result) {
   const absl::Status stored = StoreResult(attempt, result, TickKeys::kTimeout);
   const bool is_too_long = absl::IsInternal(stored);
-  tick_.is_settled = stored.ok() || is_too_long;
-  if (tick_.is_settled)
+  if (stored.ok() || is_too_long)
     reports_->Count(stored.ok() && result.ok() ? TickEnd::kCompleted : TickEnd::kFailed);
-  if (stored.ok()) return stored;
+  if (stored.ok()) {
+    tick_.is_settled = true;
+    accounted_for_ = tick_.due;
+    return stored;
+  }
   return {stored.code(), absl::StrCat("the result for '", attempt.key(),
                                       "' may not be stored: ", stored.message())};
 }
@@ -160,19 +181,20 @@ void JobCore::ReportSkipped(absl::Time last) {
   };
   std::uint32_t ticks = 0;
   for (absl::Time tick = last; ticks < kTicksLookedAtMax; ++ticks) {
-    if (tick == last_skipped_ || tick == absl::InfinitePast() || ending_.stop_requested()) break;
+    if (tick == accounted_for_ || tick == absl::InfinitePast() || ending_.stop_requested()) break;
     const TickKeys::State state = keys_.StateOf(tick).value_or(TickKeys::State::kHeld);
     if (state == TickKeys::State::kDone || state == TickKeys::State::kHeld || is_before_job(tick))
       break;
     tick = options_.schedule.UpTo(tick - absl::Nanoseconds(1)).value_or(absl::InfinitePast());
   }
   if (ticks == 0) return;
-  last_skipped_ = last;
+  accounted_for_ = last;
   reports_->Count(TickEnd::kSkipped, ticks);
   reports_->Report(absl::AbortedError(absl::StrCat(
       "skipped '", keys_.KeyOf(last), "'",
       ticks > 1 ? absl::StrCat(" and the ", ticks - 1, " before it") : "",
-      ": no run has succeeded in time. Look for an outage, or for a long or failing run")));
+      ": no run has succeeded in time. Look for an outage, a long or failing run, a wrong clock "
+      "or a changed schedule")));
 }
 
 }  // namespace tenure::client_internal

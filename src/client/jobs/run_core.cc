@@ -27,11 +27,18 @@ void RunCore::Watch(const std::stop_token& job_stop, OnLimit on_limit) {
   if (limit_ == absl::InfiniteDuration()) return;
   auto at_limit = [weak, on_limit = std::move(on_limit)]() mutable {
     const auto self = weak.lock();
-    if (self == nullptr || !self->End()) return;
+    if (self == nullptr) return;
+    const std::lock_guard lock(self->ending_);
+    if (self->has_ended_.exchange(true)) return;
     self->Fire();
     std::move(on_limit)(self->CheckLimit());
   };
   timer_ = coordinator_.backend()->loop().At(ends_at_, std::move(at_limit));
+}
+
+bool RunCore::End() {
+  const std::lock_guard lock(ending_);
+  return !has_ended_.exchange(true);
 }
 
 absl::Status RunCore::CheckLimit() const {

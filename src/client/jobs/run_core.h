@@ -5,6 +5,7 @@
 #include <atomic>
 #include <cstdint>
 #include <memory>
+#include <mutex>
 #include <stop_token>
 
 #include "absl/functional/any_invocable.h"
@@ -27,8 +28,8 @@ class RunCore : public std::enable_shared_from_this<RunCore> {
   // Call it once, before the function. `job_stop` is an orderly stop. `on_limit` runs on the Loop,
   // after the run has turned invalid and its stop token has fired.
   void Watch(const std::stop_token& job_stop, OnLimit on_limit);
-  // Call it after the function. False if `on_limit` runs or has run. Otherwise it never will.
-  bool End() { return !has_ended_.exchange(true); }
+  // Call it after the function. False if `on_limit` has run. Otherwise it never will.
+  bool End();
   // False if an orderly stop has come before the end.
   bool counts() const { return counts_; }
 
@@ -55,6 +56,7 @@ class RunCore : public std::enable_shared_from_this<RunCore> {
   const std::uint32_t number_;
   const absl::Duration limit_;
   const Instant ends_at_;
+  std::mutex ending_;  // held until `on_limit` has returned
   std::atomic<bool> has_ended_ = false;
   std::atomic<bool> counts_ = true;
   std::stop_source stop_;

@@ -15,6 +15,8 @@ constexpr absl::Duration kScheduleLooksBack = absl::Hours(24 * 366 * 4);
 absl::StatusOr<absl::Time> Schedule::After(absl::Time time) const {
   if (next_ == nullptr)
     return absl::InvalidArgumentError("the job has no schedule: give it one, such as Every(1h)");
+  if (time == absl::InfinitePast() || time == absl::InfiniteFuture())
+    return absl::InvalidArgumentError("a schedule needs a finite time");
   absl::StatusOr<absl::Time> tick;
   bool is_fixed = true;
   absl::Status status = client_internal::RunCatching("the schedule", [&] {

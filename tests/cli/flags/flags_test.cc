@@ -299,6 +299,7 @@ TEST(Flags, InvalidArgumentsGiveOneLineErrorWithAdvice) {
   EXPECT_THAT(UsageError({"once", "--", "true"}), HasSubstr("KEY"));
   EXPECT_THAT(UsageError({"once", "k"}), HasSubstr("-- COMMAND"));
   EXPECT_THAT(UsageError({"once", "k", "--retention=0", "--", "true"}), HasSubstr("--retention"));
+  EXPECT_THAT(UsageError({"once", "k", "--lock=", "--", "true"}), HasSubstr("--lock"));
   EXPECT_THAT(UsageError({"once", "k", "--outcomes=", "--", "true"}), HasSubstr("--outcomes"));
   EXPECT_THAT(UsageError({"break"}), HasSubstr("lock NAME"));
   EXPECT_THAT(UsageError({"break", "lock"}), HasSubstr("NAME"));

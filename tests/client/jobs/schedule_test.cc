@@ -76,6 +76,11 @@ TEST(ScheduleTest, LastTickIsFoundWithFewCallsAmongBurstsAndGaps) {
   }
 }
 
+TEST(ScheduleTest, InfiniteTimeIsRefused) {
+  for (const absl::Time time : {absl::InfinitePast(), absl::InfiniteFuture()})
+    EXPECT_TRUE(absl::IsInvalidArgument(DailyAt(Hours(3)).After(time).status()));
+}
+
 TEST(ScheduleTest, WhatIsNoScheduleIsRefused) {
   for (const Schedule& schedule : {
            Schedule(),

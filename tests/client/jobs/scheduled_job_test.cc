@@ -9,6 +9,7 @@
 #include <optional>
 #include <stdexcept>
 #include <string>
+#include <thread>
 #include <vector>
 
 #include "absl/strings/str_cat.h"
@@ -24,7 +25,6 @@ namespace {
 using absl::Hours;
 using absl::Minutes;
 using absl::Seconds;
-using ::testing::Contains;
 using ::testing::ElementsAre;
 using ::testing::HasSubstr;
 using ::testing::IsEmpty;
@@ -35,7 +35,7 @@ const absl::Time kStart = absl::FromUnixSeconds(1'893'456'000);  // of a World
 // ---- What the page's code calls
 
 std::vector<absl::Time> reports;
-std::function<absl::StatusOr<std::string>(int)> Migrate;
+std::function<absl::Status(int)> Migrate;
 
 absl::Status WriteReport(absl::Time due, Revision /*token*/) {
   reports.push_back(due);
@@ -110,10 +110,10 @@ TEST_F(ScheduledJobTest, JobOfThePageRunsEachTickOnceInVirtualTime) {
 
 TEST_F(ScheduledJobTest, AllReplicasOutwaitALongMigrationThatFailsOnce) {
   int migrations = 0, started = 0;
-  Migrate = [&](int) -> absl::StatusOr<std::string> {
+  Migrate = [&](int) {
     a_.node.SleepFor(Seconds(45));
     if (++migrations == 1) return absl::FailedPreconditionError("the table is locked");
-    return "";
+    return absl::OkStatus();
   };
   for (int i = 0; i < 3; ++i) {
     a_.node.Run([&started, coordinator = *a_.node.Open("tenure://n1:1")] {
@@ -244,9 +244,68 @@ TEST_F(ScheduledJobTest, RunThatOutlastsItsPeriodDelaysTheLatestTick) {
   EXPECT_EQ(a_.job->counts().skipped + b_.job->counts().skipped, 1);
 }
 
+TEST_F(ScheduledJobTest, RunThatHangsIsReportedAndSoAreTheTicksThatItCosts) {
+  Start(a_, UntilStopped, {.schedule = Every(Seconds(10))});
+  Start(b_, Succeed, {.schedule = Every(Seconds(10))});
+  RunUntil(Seconds(35));
+  EXPECT_THAT(errors_, ElementsAre(HasSubstr("still goes on"), HasSubstr("skipped 'j@"),
+                                   HasSubstr("skipped 'j@")));
+  EXPECT_EQ(b_.job->counts().skipped, 2);
+  b_.job.reset();
+}
+
+TEST_F(ScheduledJobTest, ExpiredKeysOfDoneTicksCountAsNoSkips) {
+  Start(a_, Succeed,
+        {.schedule = Every(Seconds(10)),
+         .late_limit = Seconds(9),
+         .clock_skew_max = Seconds(1),
+         .retention = Seconds(10)});
+  RunUntil(Seconds(35));
+  a_.node.Pause();
+  RunUntil(Seconds(71));
+  a_.node.Resume();
+  RunUntil(Seconds(79));
+  EXPECT_EQ(a_.job->counts().skipped, 3);
+}
+
+TEST_F(ScheduledJobTest, StopWhileTheCountIsBeingStoredUsesUpNoRun) {
+  bool has_paused = false;
+  a_.job.emplace(
+      a_.coordinator, "j",
+      JobOptions{.schedule = Every(Hours(1)),
+                 .runs_max = 1,
+                 // Under the lock, the job reads it just before its checkpoint.
+                 .wall_clock =
+                     [&] {
+                       if (!has_paused && reader_.mutex("j:ticks").Inspect()->holder.session != 0) {
+                         has_paused = true;
+                         server_.Pause();
+                         world_.After(Seconds(5.5), [this] { server_.Resume(); });
+                       }
+                       return kStart + world_.now();
+                     }},
+      UntilStopped);
+  ASSERT_TRUE(world_.RunUntil([&] { return has_paused; }, Minutes(1)));
+  world_.RunFor(Seconds(1));
+  a_.job.reset();
+  Start(b_, Succeed, {.runs_max = 1});
+  world_.RunFor(Seconds(20));
+  EXPECT_OK(Outcome(0));
+}
+
+TEST_F(ScheduledJobTest, ReplicaThatRunsEachTickEarlyIsWarnedOf) {
+  b_.skew = Minutes(58);
+  a_.skew = b_.skew + Minutes(10);
+  Start(a_, Succeed);
+  Start(b_, Succeed);
+  RunUntil(Minutes(3));
+  EXPECT_THAT(runs_, ElementsAre("a 1/1"));
+  EXPECT_THAT(errors_, ElementsAre(HasSubstr("ignores the key 'j@2030-01-01T01")));
+}
+
 TEST_F(ScheduledJobTest, FailingTickIsSkippedOnceTheNextIsDue) {
   a_.skew = Hours(1) - Seconds(5) - world_.now();
-  Start(a_, Refuse, {.retry_delay = Minutes(1), .late_limit = Hours(1)});
+  Start(a_, Refuse, {.retry_delay = std::chrono::minutes(1), .late_limit = Hours(1)});
   world_.RunFor(Seconds(6));
   EXPECT_THAT(runs_, ElementsAre("a 0/1", "a 1/1"));
   EXPECT_EQ(a_.job->counts().skipped, 1);
@@ -279,7 +338,7 @@ TEST_F(ScheduledJobTest, KeysFromAClockFarAheadGetOneWarningEachAndStopNothing) 
 
 TEST_F(ScheduledJobTest, KeysExpireButOutliveAJumpBackAndALongPeriod) {
   const JobOptions options = {.schedule = Every(Seconds(100)),
-                              .late_limit = absl::InfiniteDuration(),
+                              .late_limit = Seconds(29),
                               .clock_skew_max = Seconds(1),
                               .retention = Seconds(30)};
   Start(a_, Succeed, options);
@@ -329,6 +388,7 @@ TEST_F(ScheduledJobTest, BadArgumentsEndTheJobAtOnceAndAreReported) {
            {.schedule = hourly, .runs_max = 0},
            {.schedule = hourly, .retry_delay = -Hours(1)},
            {.schedule = hourly, .run_limit = Hours(0)},
+           {.schedule = hourly, .late_limit = Hours(24)},
            {.schedule = hourly, .retention = absl::InfiniteDuration()},
        }) {
     absl::Status reported;
@@ -341,6 +401,34 @@ TEST_F(ScheduledJobTest, BadArgumentsEndTheJobAtOnceAndAreReported) {
   EXPECT_TRUE(absl::IsInvalidArgument(unnamed.status()));
   const ScheduledJob empty(Coordinator(), "j", {.schedule = hourly}, Succeed);
   EXPECT_TRUE(absl::IsFailedPrecondition(empty.status()));
+}
+
+TEST_F(ScheduledJobTest, ScheduleThatReadsTheClockEndsTheJobAtItsFirstTick) {
+  Start(a_, Succeed, {.schedule = [this](absl::Time) {
+          return kStart + absl::Floor(world_.now(), Minutes(1)) + Minutes(1);
+        }});
+  RunUntil(Seconds(61));
+  EXPECT_THAT(errors_, ElementsAre(HasSubstr("must use its argument")));
+}
+
+TEST(ScheduledJobOnThreadsTest, FailureAtTheLimitIsStoredAlthoughTheFunctionReturnsAtOnce) {
+  const Coordinator coordinator = *OpenLocal();
+  std::promise<void> fired;
+  // The job's thread gets a head start on the timer's.
+  const auto slow_log = [&](const absl::Status&) {
+    fired.set_value();
+    for (int i = 0; i < 1000; ++i) std::this_thread::yield();
+  };
+  ScheduledJob job(coordinator, "j",
+                   {.schedule = Every(Hours(1)),
+                    .runs_max = 1,
+                    .run_limit = absl::Milliseconds(1),
+                    .wall_clock = [] { return kStart; },
+                    .on_error = slow_log},
+                   [](JobRun& run) { return run.AwaitStop(), absl::OkStatus(); });
+  fired.get_future().wait();
+  const auto outcome = coordinator.idempotency("j:ticks").Wait("j@2030-01-01T00:00:00+00:00");
+  EXPECT_THAT(outcome->result.status().ToString(), HasSubstr("run_limit"));
 }
 
 TEST(ScheduledJobOnThreadsTest, FunctionMayDestroyItsJob) {
