@@ -147,7 +147,7 @@ std::optional<absl::StatusOr<std::string>> JobCore::Run(const AttemptPtr& attemp
     if (!thrown.ok()) result = thrown;
   }
   if (!core->End()) return std::nullopt;
-  if (result.ok() && sessions()->is_ending() && !attempt->Valid()) {
+  if (sessions()->is_ending() && !attempt->Valid()) {
     sessions()->WarnOfMisplacedCall(
         "the result of a job's run",
         "Shutdown has passed its tick to another replica: stop the ScheduledJob first");
