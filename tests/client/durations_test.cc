@@ -566,6 +566,10 @@ constexpr const char* kElsewhere[] = {
     "CampaignOptions::drain_timeout", "CampaignOptions::restart_delay",
     "ElectorOptions::drain_timeout", "ElectorOptions::restart_delay", "Elector::StepDown(stay_out)",
     "Leadership::AwaitStop(timeout)", "ElectorOptions::ttl",
+    // In tests/client/jobs
+    "DailyAt(time_of_day)", "Every(offset)", "Every(period)", "JobOptions::clock_skew_max",
+    "JobOptions::late_limit", "JobOptions::retention", "JobOptions::retry_delay",
+    "JobOptions::run_limit", "JobRun::AwaitStop(timeout)",
     // In hold_limit_test.cc, here and in tests/groups
     "LockOptions::hold_limit", "AcquireOptions::hold_limit", "AcquireAllOptions::hold_limit",
     "CampaignOptions::hold_limit", "ElectorOptions::hold_limit", "WorkOptions::hold_limit",

@@ -37,6 +37,7 @@ JobCore::JobCore(Coordinator coordinator, absl::string_view name, JobOptions opt
 
 absl::Time JobCore::WallTime() const {
   if (options_.wall_clock) return options_.wall_clock();
+  // wall-clock: ticks are times of day
   return HasThread(loop()) ? absl::Now() : static_cast<ThreadlessLoop&>(loop()).WallTime();
 }
 
@@ -45,7 +46,7 @@ absl::Status JobCore::CheckOptions() const {
   const absl::Duration zero = absl::ZeroDuration();
   if (!has_name_) return refuse("a job needs a name");
   if (options_.runs_max == 0) return refuse("a job's runs_max must be at least 1");
-  if (std::min(options_.run_limit, options_.late_limit) <= zero)
+  if (std::min(options_.run_limit, options_.late_limit) < absl::Nanoseconds(1))
     return refuse("a job's run_limit and late_limit must be above zero");
   // A later schedule may ask for a tick that was stored when the period was shorter.
   if (options_.late_limit >= options_.retention) {

@@ -56,7 +56,7 @@ absl::StatusOr<absl::Time> Schedule::UpTo(absl::Time time) const {
 
 Schedule Every(DurationArg period, DurationArg offset) {
   return [period, offset](absl::Time time) -> absl::StatusOr<absl::Time> {
-    if (period <= absl::ZeroDuration() || period == absl::InfiniteDuration() ||
+    if (period < absl::Nanoseconds(1) || period == absl::InfiniteDuration() ||
         absl::AbsDuration(offset) == absl::InfiniteDuration()) {
       return absl::InvalidArgumentError(
           absl::StrCat("Every needs a finite period above zero and a finite offset, and got ",

@@ -85,6 +85,7 @@ TEST(ScheduleTest, WhatIsNoScheduleIsRefused) {
   for (const Schedule& schedule : {
            Schedule(),
            Every(absl::ZeroDuration()),
+           Every(absl::Nanoseconds(0.25)),
            Every(-Hours(1)),
            Every(absl::InfiniteDuration()),
            Every(Hours(1), -absl::InfiniteDuration()),

@@ -388,7 +388,10 @@ TEST_F(ScheduledJobTest, BadArgumentsEndTheJobAtOnceAndAreReported) {
            {.schedule = hourly, .runs_max = 0},
            {.schedule = hourly, .retry_delay = -Hours(1)},
            {.schedule = hourly, .run_limit = Hours(0)},
+           {.schedule = hourly, .late_limit = absl::Nanoseconds(0.25)},
            {.schedule = hourly, .late_limit = Hours(24)},
+           {.schedule = hourly, .clock_skew_max = -Hours(1)},
+           {.schedule = hourly, .clock_skew_max = absl::InfiniteDuration()},
            {.schedule = hourly, .retention = absl::InfiniteDuration()},
        }) {
     absl::Status reported;
@@ -401,6 +404,25 @@ TEST_F(ScheduledJobTest, BadArgumentsEndTheJobAtOnceAndAreReported) {
   EXPECT_TRUE(absl::IsInvalidArgument(unnamed.status()));
   const ScheduledJob empty(Coordinator(), "j", {.schedule = hourly}, Succeed);
   EXPECT_TRUE(absl::IsFailedPrecondition(empty.status()));
+}
+
+TEST_F(ScheduledJobTest, HugeDurationsEndNothingEarly) {
+  const absl::Duration huge = Hours(24) * 365e9;
+  Start(a_,
+        [](JobRun& run) {
+          EXPECT_FALSE(run.AwaitStop(-Hours(1)) || run.AwaitStop(Seconds(1)));
+          EXPECT_OK(run.status());
+          return Refuse(run);
+        },
+        {.schedule = Every(huge, kStart - absl::UnixEpoch()),
+         .retry_delay = huge,
+         .run_limit = huge,
+         .late_limit = huge,
+         .clock_skew_max = huge,
+         .retention = 2 * huge});
+  RunUntil(Minutes(1));
+  EXPECT_THAT(runs_, ElementsAre("a 0/1"));
+  EXPECT_THAT(errors_, ElementsAre(HasSubstr("no table")));
 }
 
 TEST_F(ScheduledJobTest, ScheduleThatReadsTheClockEndsTheJobAtItsFirstTick) {
