@@ -121,7 +121,7 @@ class ServerStarter final : public client_internal::MonitorStarter {
     const std::string address =
         variable == nullptr ? address_ : std::string(absl::StripTrailingAsciiWhitespace(variable));
     if (address.empty()) return std::shared_ptr<client_internal::ReplicaMonitor>();
-    const auto server = std::make_shared<ReplicaServer>();
+    auto server = std::make_shared<ReplicaServer>();
     if (const absl::Status opened = server->Open(address, options); !opened.ok()) {
       return absl::Status(opened.code(), absl::StrCat("the HTTP server (TENURE_HTTP) needs a free "
                                                       "port, and with TLS a server's certificate: ",

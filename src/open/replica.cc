@@ -331,7 +331,7 @@ absl::StatusOr<Replica> StartReplica(ReplicaOptions options) {
   const absl::Status joined =
       is_uri ? JoinUri(options, *replica) : JoinList(std::move(options), *replica);
   if (!joined.ok()) return joined;
-  if (file.has_value()) UseSessionFile(session_file, *std::move(file), *replica);
+  if (file.has_value()) UseSessionFile(session_file, std::move(*file), *replica);
   if (replica->member != nullptr) {
     const absl::StatusOr<ClusterView> stored = replica->member->Start();
     if (!stored.ok()) return stored.status();

@@ -100,7 +100,7 @@ TEST_F(SessionFileTest, SuccessorOfAProcessThatIsJustBeingKilledInherits) {
   const pid_t child = fork();
   if (child == 0) {
     const std::unique_ptr<SessionFile> file = Open();
-    const std::string slow_to_free(200 << 20, 'x');
+    [[maybe_unused]] const std::string slow_to_free(200 << 20, 'x');
     _exit(file->Add(one_).ok() ? raise(SIGSTOP) : 1);
   }
   siginfo_t info;

@@ -64,7 +64,7 @@ class ScheduledJobTest : public ::testing::Test {
   }
 
   // The replica gets a head start on the next one.
-  void Start(Replica& replica, Work work, JobOptions options = {}) {
+  void Start(Replica& replica, const Work& work, JobOptions options = {}) {
     if (!options.schedule.After(kStart).ok()) options.schedule = Every(Hours(1));
     options.wall_clock = [this, &replica] { return kStart + world_.now() + replica.skew; };
     options.on_error = [this](const absl::Status& error) { errors_.push_back(error.ToString()); };
