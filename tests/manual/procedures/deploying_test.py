@@ -41,8 +41,8 @@ class DeployingTest(Deployments):
             service.publish(name)
             service.start(name)
             missing = f'its link with {third}'
-            processes.until(lambda: missing in service.status(leader)['message'], lambda: service.log(name))
-            service.logs_line(name, missing)
+            for asked in leader, name:
+                processes.until(lambda: missing in service.status(asked)['message'], lambda: service.log(name))
             service.assert_fails_probe(name)
             service.run('tenure status --may-stop-one', [leader], status=75)
             self.store_outcome()
