@@ -5,6 +5,7 @@
 #include <stop_token>
 #include <utility>
 
+#include "client/core/handle_core.h"
 #include "client/fixture.h"
 #include "tests/support/status.h"
 
@@ -157,6 +158,12 @@ TEST_F(StuckCallTest, AcknowledgementsCarriedByALostRenewalAreResentWithTheNextR
   SetFateOfFirst<RenewSession>(1, Fate::kLoseRequest);
   ASSERT_TRUE(world_.RunUntil([&] { return net_->Count<RenewSession>() == 2; }, absl::Seconds(9)));
   EXPECT_THAT(net_->sent.back().acknowledged, ::testing::ElementsAre(2));
+}
+
+TEST(CallSizeTest, LockAndUnlockCanReuseEachOthersMemory) {
+  using client_internal::CallWith;
+  EXPECT_EQ(sizeof(CallWith<client_internal::DeliverGrant<LockGuard>>),
+            sizeof(CallWith<client_internal::StatusDone>));
 }
 
 }  // namespace

@@ -2,7 +2,9 @@
 #ifndef TENURE_CLIENT_SESSION_CALL_H_
 #define TENURE_CLIENT_SESSION_CALL_H_
 
+#include <algorithm>
 #include <atomic>
+#include <cstddef>
 #include <cstdint>
 #include <memory>
 #include <optional>
@@ -273,8 +275,11 @@ class PendingCancel {
   TimerHandle timer_;
 };
 
-// A Call whose NotifyCaller() runs `notify(session, call, answer)`. The objects for a lock and for
-// an unlock have the same size, so that the allocator reuses the memory of one for the other.
+// The room for a lock's notifier. An unlock gets as much, so that the allocator reuses the memory
+// of one call for the other.
+inline constexpr std::size_t kNotifierBytes = 96;
+
+// A Call whose NotifyCaller() runs `notify(session, call, answer)`.
 template <typename Notifier>
 class CallWith final : public Call {
  public:
@@ -296,6 +301,7 @@ class CallWith final : public Call {
     }
   }
   std::optional<Notifier> notify_;
+  [[maybe_unused]] char padding_[1 + kNotifierBytes - std::min(kNotifierBytes, sizeof(notify_))];
 };
 
 // Makes a call for a wait (see IsWait).

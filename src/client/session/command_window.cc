@@ -86,9 +86,9 @@ void CommandWindow::OnCancelAnswer(Call& wait, bool is_answered) {
   is_answered ? Finish(wait) : CountFailure(wait);
 }
 
-void CommandWindow::Measure(Call& call, Instant now) {
+void CommandWindow::Measure(Call& call, ConcurrencyLimit::Clock clock) {
   limit_.OnFirstReply(call.ticket_, call.patience(),
-                      /*has_backlog=*/!held_back(Call::Rank::kNew).empty(), now);
+                      /*has_backlog=*/!held_back(Call::Rank::kNew).empty(), clock);
 }
 
 void CommandWindow::OnPostponed(Call& call) {

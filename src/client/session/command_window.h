@@ -94,10 +94,10 @@ class CommandWindow {
 
   const ConcurrencyLimit& limit() const { return limit_; }
   // Counts a call until its first reply. A session that counts no calls has no limit.
-  void Count(Call& call, Instant now) {
-    call.ticket_ = limit_.OnSent(/*is_new=*/call.rank_ == Call::Rank::kNew, now);
+  void Count(Call& call, ConcurrencyLimit::Clock clock) {
+    call.ticket_ = limit_.OnSent(/*is_new=*/call.rank_ == Call::Rank::kNew, clock);
   }
-  void Measure(Call& call, Instant now);  // at its first reply
+  void Measure(Call& call, ConcurrencyLimit::Clock clock);  // at its first reply
   void OnPostponed(Call& call);
   void OnLeaderReached(Instant now);
   void OnQueueFull(Instant now) { limit_.OnQueueFull(now); }

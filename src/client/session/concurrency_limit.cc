@@ -24,6 +24,10 @@ constexpr std::int64_t kBasePeriodNs = 3'000'000'000;
 // So few calls do not cause their own delay.
 constexpr std::uint32_t kInFlightForBaseMax = 2;
 
+// The number is odd, so that requests and releases that alternate are both timed.
+constexpr std::uint32_t kSampleEvery = 7;
+constexpr std::uint32_t kInFlightForSamples = 256;
+
 // How long a measurement says something about the load, besides its own delay.
 constexpr std::int64_t kMemoryNs = 1'000'000'000;
 
@@ -36,11 +40,18 @@ bool ConcurrencyLimit::IsRecent(Instant event, Instant now) const {
   return event != kNever && now.HolderElapsedNs(event) < kMemoryNs + delay_ns_;
 }
 
-ConcurrencyLimit::Ticket ConcurrencyLimit::OnSent(bool is_new, Instant now) {
-  if (limit_ != kNoLimit && in_flight_ == 0 && !IsRecent(heard_at_, now)) limit_ = kNoLimit;
+ConcurrencyLimit::Ticket ConcurrencyLimit::OnSent(bool is_new, Clock clock) {
+  Ticket ticket = {.replies_before = replies_, .counts = true, .is_new = is_new};
+  if (limit_ != kNoLimit || in_flight_ < kInFlightForSamples ||
+      ++untimed_in_a_row_ == kSampleEvery) {
+    untimed_in_a_row_ = 0;
+    ticket.is_timed = true;
+    ticket.sent_at = clock();
+    if (in_flight_ == 0 && !IsRecent(heard_at_, ticket.sent_at)) limit_ = kNoLimit;
+  }
   if (is_new) ++new_in_flight_;
   ++in_flight_;
-  return {.sent_at = now, .replies_before = replies_, .counts = true, .is_new = is_new};
+  return ticket;
 }
 
 void ConcurrencyLimit::Discount(Ticket& ticket) {
@@ -51,7 +62,13 @@ void ConcurrencyLimit::Discount(Ticket& ticket) {
 }
 
 void ConcurrencyLimit::OnFirstReply(Ticket& ticket, absl::Duration patience, bool has_backlog,
-                                    Instant now) {
+                                    Clock clock) {
+  if (ticket.counts && !ticket.is_timed) {
+    ++replies_;
+    Discount(ticket);
+    if (limit_ == kNoLimit) return;
+  }
+  const Instant now = clock();
   heard_at_ = now;
   if (has_backlog) backlog_at_ = now;
   if (!ticket.counts) return;

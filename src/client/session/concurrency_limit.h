@@ -11,13 +11,14 @@
 #include <cstdint>
 #include <limits>
 
+#include "absl/functional/function_ref.h"
 #include "absl/time/time.h"
 #include "tenure/types.h"
 
 namespace tenure::client_internal {
 
 // All calls count, because they share the members' queue. Only new calls have to wait for room, and
-// one of them always has it. Reads no clock. Not thread-safe.
+// one of them always has it. Not thread-safe.
 class ConcurrencyLimit {
  public:
   // What a call remembers of its sending.
@@ -26,12 +27,16 @@ class ConcurrencyLimit {
     std::uint32_t replies_before = 0;
     bool counts = false;
     bool is_new = false;
+    bool is_timed = false;  // else it has no `sent_at`
   };
+  // Four readings for each lock cycle would cost a busy client a twentieth of its time. So while
+  // many calls are in flight without a limit, only a sample is timed.
+  using Clock = absl::FunctionRef<Instant()>;
 
   bool HasRoom() const { return in_flight_ < limit_ || new_in_flight_ == 0; }
-  Ticket OnSent(bool is_new, Instant now);
+  Ticket OnSent(bool is_new, Clock clock);
   // `patience`: how long the call's caller waits in all. `has_backlog`: new calls wait unsent.
-  void OnFirstReply(Ticket& ticket, absl::Duration patience, bool has_backlog, Instant now);
+  void OnFirstReply(Ticket& ticket, absl::Duration patience, bool has_backlog, Clock clock);
   // Frees the call's place, and leaves its delay unmeasured. Idempotent.
   void Discount(Ticket& ticket);
   // The client has reached a leader anew. Discount() the calls in flight too.
@@ -60,6 +65,7 @@ class ConcurrencyLimit {
   std::uint32_t in_flight_ = 0;
   std::uint32_t new_in_flight_ = 0;
   std::uint32_t replies_ = 0;  // wraps around
+  std::uint32_t untimed_in_a_row_ = 0;
 
   // The latest measurement. The replies that came during its delay stand for the calls in flight,
   // as in BBR's delivery rate. That leaves out the calls that a member has refused for a full

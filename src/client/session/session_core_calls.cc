@@ -188,7 +188,7 @@ void SessionCore::Send(const SessionPtr& self, const CallPtr& call,
     return RunInline(self, call, lock);
   }
   window_.Open(call);
-  if (limits_calls_) window_.Count(*call, loop().Now());
+  if (limits_calls_) window_.Count(*call, [this] { return loop().Now(); });
   lock.unlock();
   PassToBackend(call);
 }
@@ -269,7 +269,7 @@ void SessionCore::OnAnswer(const SessionPtr& self, const CallPtr& call,
     if (open) call->End(self, answer, caller_notified);
     return;
   }
-  if (answer.ok() && limits_calls_) window_.Measure(*call, loop().Now());
+  if (answer.ok() && limits_calls_) window_.Measure(*call, [this] { return loop().Now(); });
   using Step = CommandWindow::Step;
   const Step step = window_.OnAnswer(*call, answer);
   if (step == Step::kNone) return;
