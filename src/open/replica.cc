@@ -244,15 +244,15 @@ Readiness RefusedReadiness(const Replica::Impl* replica, const absl::Status& why
   return {.reason = std::string(why.message())};
 }
 
-using OpenedFile = absl::StatusOr<std::unique_ptr<takeover::SessionFile>>;
+using SessionFileOr = absl::StatusOr<std::unique_ptr<takeover::SessionFile>>;
 
-OpenedFile OpenSessionFile(const std::string& path, const Replica::Impl& replica) {
+SessionFileOr OpenSessionFile(const std::string& path, const Replica::Impl& replica) {
   if (replica.uses_members) return takeover::SessionFile::Open(path);
   return absl::UnimplementedError("only a cluster of Tenure's members uses one");
 }
 
 // The replica works without the file too, so each failure is only a warning.
-void UseSessionFile(const std::string& path, OpenedFile file, Replica::Impl& replica) {
+void UseSessionFile(const std::string& path, SessionFileOr file, Replica::Impl& replica) {
   const auto log = WeakSink(replica.log);
   const auto warn = [log, path](const absl::Status& why) {
     log({.level = LogLevel::kWarning,
@@ -321,7 +321,7 @@ absl::StatusOr<Replica> StartReplica(ReplicaOptions options) {
   const std::string session_file = options.session_file;
   // Earlier sessions need not wait until the member has read its data, and the ports are free once
   // the earlier process has ended. But a new file may lie in a directory that the member makes.
-  std::optional<OpenedFile> file;
+  std::optional<SessionFileOr> file;
   if (access(session_file.c_str(), F_OK) == 0) file = OpenSessionFile(session_file, *replica);
   if (options.monitor != nullptr) {
     auto monitor = options.monitor->Start(options, WeakSink(replica->log));
