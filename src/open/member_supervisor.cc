@@ -90,7 +90,9 @@ absl::StatusOr<ClusterView> MemberSupervisor::Start() {
   ClusterView stored;
   if (has_name()) {
     if (absl::Status started = state_->StartMember(); !started.ok()) return started;
+#if defined(TENURE_WITH_GRPC) || defined(TENURE_WITH_HTTP2)  // else no member is linked
     if (!state_->options.data.empty()) stored = member::ViewOf(*state_->member);
+#endif
   }
   const std::lock_guard lock(state_->mutex);
   const absl::Status keeps = StartThread("keeper", &keeper_, [state = state_] { state->Keep(); });
