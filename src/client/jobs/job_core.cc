@@ -42,22 +42,24 @@ absl::Time JobCore::WallTime() const {
 }
 
 absl::Status JobCore::CheckOptions() const {
-  const auto refuse = absl::InvalidArgumentError;
   const absl::Duration zero = absl::ZeroDuration();
-  if (!has_name_) return refuse("a job needs a name");
-  if (options_.runs_max == 0) return refuse("a job's runs_max must be at least 1");
+  if (!has_name_) return absl::InvalidArgumentError("a job needs a name");
+  if (options_.runs_max == 0)
+    return absl::InvalidArgumentError("a job's runs_max must be at least 1");
   if (std::min(options_.run_limit, options_.late_limit) < absl::Nanoseconds(1))
-    return refuse("a job's run_limit and late_limit must be above zero");
+    return absl::InvalidArgumentError("a job's run_limit and late_limit must be above zero");
   // A later schedule may ask for a tick that was stored when the period was shorter.
   if (options_.late_limit >= options_.retention) {
-    return refuse(absl::StrCat("a job's retention must be above its late_limit of ",
-                               absl::FormatDuration(options_.late_limit),
-                               ", so that a late tick is not repeated"));
+    return absl::InvalidArgumentError(absl::StrCat(
+        "a job's retention must be above its late_limit of ",
+        absl::FormatDuration(options_.late_limit), ", so that a late tick is not repeated"));
   }
   if (std::min(options_.retry_delay, options_.clock_skew_max) < zero)
-    return refuse("a job's retry_delay and clock_skew_max must not be negative");
+    return absl::InvalidArgumentError(
+        "a job's retry_delay and clock_skew_max must not be negative");
   if (std::max(options_.retention, options_.clock_skew_max) == absl::InfiniteDuration())
-    return refuse("a job's retention and clock_skew_max must be finite, so that its keys expire");
+    return absl::InvalidArgumentError(
+        "a job's retention and clock_skew_max must be finite, so that its keys expire");
   return absl::OkStatus();
 }
 
