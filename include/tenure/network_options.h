@@ -17,10 +17,11 @@ namespace tenure::over_grpc {
 // Each limit bounds the memory or time that an unknown sender, a slow client or an unreachable peer
 // can use up.
 struct TransportOptions {
-  // How long to poll before sleeping, while operations follow each other closely. The process does
-  // not poll when idle, or after an isolated operation. Polling saves the time to wake a processor,
-  // but costs CPU time. Zero turns polling off. At most 10 ms.
-  absl::Duration spin = absl::Microseconds(300);
+  // How long to poll before sleeping, while operations follow each other closely. Zero: no polling.
+  // At most 10 ms. On idle cores, about 300 us save the time to wake a processor, for more CPU
+  // time. Leave it at zero if other threads keep the cores busy, because polling then adds
+  // milliseconds.
+  absl::Duration spin = absl::ZeroDuration();
 
   // The largest frame, which is one gRPC message of this transport and not an HTTP/2 frame. The
   // transport closes a connection that sends a larger one.
@@ -75,7 +76,7 @@ struct TransportOptions {
 struct ConnectOptions {
   CoordinatorOptions coordinator = {};
   // How long to poll before sleeping, as in TransportOptions::spin.
-  absl::Duration spin = absl::Microseconds(300);
+  absl::Duration spin = absl::ZeroDuration();
 
   // Paths of the files for mutual TLS, as in MemberOptions (member_options.h). The client reads
   // them again for each connection.

@@ -3,6 +3,7 @@
 #include "command.cc"
 #include "errors.cc"
 #include "history.cc"
+#include "pacing_switches.cc"
 #include "read_file.cc"
 #include "require.cc"
 #include "tallies.cc"

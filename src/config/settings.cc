@@ -134,7 +134,8 @@ void AddTuning(ReplicaOptions& options, std::vector<Setting>& settings) {
   add("spin",
       Then(DurationField(transport.spin),
            [&options] { options.client.spin = options.transport.spin; }),
-      "How long a busy member polls before it sleeps. 0 saves CPU time, and costs latency");
+      "How long a busy member polls before it sleeps. 300us saves latency on idle cores, and adds "
+      "latency on busy ones");
   add("lease-reads", SwitchField(member.lease_reads),
       "The leader answers reads under its lease, without asking the followers");
   // A holder's deadline relies on the same bound as the members do.

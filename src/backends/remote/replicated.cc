@@ -12,6 +12,7 @@
 #include "backends/remote/replicated_engine.h"
 #include "base/close_down.h"
 #include "base/on_loop.h"
+#include "base/pacing_switches.h"
 #include "client/session/call.h"
 #include "client/waiting/waking_group.h"
 #include "machine/codec.h"
@@ -20,9 +21,11 @@
 namespace tenure::backends {
 namespace {
 
-// For CallOptions::may_wait.
+// For CallOptions::may_wait. Without parked releases, 32 processes that drop their guards lose 27 %
+// of their cycles on `grpc`, and 11 % on `http2` (bench/README.md, Compare two versions of Tenure).
 constexpr absl::Duration kParkedMax = absl::Microseconds(200);
-// The longest wait for a thread of a WakingGroup that gets no core.
+// The longest wait for a thread of a WakingGroup that gets no core. Without that wait, 16 threads
+// in each of three replicas lose 27 % of their cycles on `grpc`, and 6 % on `http2`.
 constexpr absl::Duration kWakingMax = absl::Milliseconds(1);
 
 RequestKind KindOfOperation(const Operation& operation, const CallOptions& options) {
@@ -83,8 +86,8 @@ class ReplicatedBackend final : public Backend {
     call.done = std::move(done);
     // Parking also saves waking the Loop. On the Loop, the calls of a turn share a message anyway.
     if (!on_loop) {
-      const bool parked =
-          options.may_wait ? TryPark(pending, kParkedMax) : TryParkUntilAllAwake(pending);
+      const bool parked = options.may_wait ? parks_releases_ && TryPark(pending, kParkedMax)
+                                           : parks_waking_ && TryParkUntilAllAwake(pending);
       if (parked) return;
     }
     if (on_loop && inbox_->has_parked()) StartParked()();
@@ -165,6 +168,8 @@ class ReplicatedBackend final : public Backend {
   std::shared_ptr<ReplicatedEngine> engine_;
   const std::shared_ptr<CallInbox> inbox_;
   const absl::Duration linger_;
+  const bool parks_releases_ = PacingRuleIsOn("park_releases");
+  const bool parks_waking_ = PacingRuleIsOn("park_waking");
 };
 
 }  // namespace

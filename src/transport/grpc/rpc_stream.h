@@ -4,6 +4,7 @@
 #define TENURE_TRANSPORT_GRPC_RPC_STREAM_H_
 
 #include <grpcpp/support/byte_buffer.h>
+#include <grpcpp/version_info.h>
 
 #include <algorithm>
 #include <cstddef>
@@ -21,12 +22,18 @@ namespace tenure::net {
 // because a frame that crosses the end of a buffer costs a second read and a window update.
 inline constexpr int kReadChunkBytes = 32 << 10;
 
+// Later versions update a window only when it is half used (StreamFlowControl::UpdateAction, after
+// https://github.com/grpc/grpc/pull/34265). On gRPC 1.83, late Reads cost a tenth more CPU time.
+inline constexpr bool kReadUpdatesWindow =
+    GRPC_CPP_VERSION_MAJOR == 1 && GRPC_CPP_VERSION_MINOR < 65;
+
 // `Base` is ClientStream or ServerStream. `Rpc` is one of gRPC's generic asynchronous
 // reader-writers.
 //
-// The stream tries to start a Write before its next Read. In the other order gRPC sends a separate
-// window update for every message, which doubles the system calls. But the next Read must not wait
-// long, because only a pending Read receives further frames and detects a broken connection.
+// With an older gRPC, the stream tries to start a Write before its next Read. In the other order
+// gRPC sends a separate window update for every message, which doubles the system calls. But the
+// next Read must not wait long, because only a pending Read receives further frames and detects a
+// broken connection.
 template <typename Base, typename Rpc>
 class RpcStream : public Base {
  public:
@@ -102,8 +109,7 @@ class RpcStream : public Base {
   // Schedules the Read that follows a frame of `bytes`. If a Write comes sooner, that Write starts
   // the Read.
   void ReadSoon(std::size_t bytes) {
-    const Pacing& pacing = grpc_loop_->pacing();
-    if (!pacing.rules().read_late) return ReadOn();
+    if (!kReadUpdatesWindow || !grpc_loop_->pacing().rules().read_late) return ReadOn();
     auto read = [this, frame = reads_, alive = this->weak_from_this()] {
       if (!alive.expired() && read_pending_ && reads_ == frame) ReadOn();
     };
@@ -114,7 +120,7 @@ class RpcStream : public Base {
     // A second thread of the client must not wait for the first one's write to a disk.
     const bool takes_turns =
         reads_ > overlapped_read_ + kFramesInTurn && read_at_.LeaderElapsedNs(before) <= kBusyGapNs;
-    if (!pacing.InBurst() && !takes_turns) return grpc_loop_->DeferBriefly(std::move(read));
+    if (!takes_turns) return grpc_loop_->DeferBriefly(std::move(read));
     // The next Write probably takes about as long as the last one did, which grows with the load.
     awaits_write_ = true;
     const std::int64_t delay_ns = std::clamp(2 * write_after_ns_, kReadDelayMinNs, kReadDelayMaxNs);

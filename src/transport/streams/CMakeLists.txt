@@ -12,8 +12,5 @@ endif()
 tenure_layer(transport_streams PART net
   DEPS tenure_transport tenure_loop tenure_base absl::strings OpenSSL::Crypto OpenSSL::SSL Threads::Threads
     ${resolver_library})
-if(TENURE_PACING_SWITCHES)
-  target_compile_definitions(tenure_transport_streams PRIVATE TENURE_PACING_SWITCHES)
-endif()
 # OpenSSL's macros put __FILE__ into the object. Without the tree's path in it, ccache shares the object between trees.
 target_compile_options(tenure_transport_streams PRIVATE "-fmacro-prefix-map=${PROJECT_SOURCE_DIR}/=")

@@ -1,6 +1,6 @@
 // Decides when a loop polls, sleeps, reads, writes, or lets a caller's thread run it. Each rule
-// saves system calls or thread wake-ups. Each can be switched off to measure its effect
-// (bench/README.md, Compare two versions of Tenure).
+// saves system calls or thread wake-ups. Its comment gives what the loads of the benchmarks lose
+// without it, on two cores (bench/README.md, Compare two versions of Tenure).
 #ifndef TENURE_TRANSPORT_STREAMS_PACING_H_
 #define TENURE_TRANSPORT_STREAMS_PACING_H_
 
@@ -8,7 +8,6 @@
 #include <cstdint>
 #include <utility>
 
-#include "absl/strings/string_view.h"
 #include "absl/time/time.h"
 #include "base/require.h"
 #include "tenure/types.h"
@@ -20,31 +19,24 @@ class Pacing {
  public:
   struct Rules {
     // How long the loop busy-polls at most, instead of sleeping, while operations follow each other
-    // closely. Polling keeps the thread awake for an answer that is microseconds away. An idle loop
-    // never polls. Zero: no polling.
-    absl::Duration poll = absl::Microseconds(300);
-    // Do not poll while this returns true, because other threads would lose what the loop gains.
-    // May be null.
-    bool (*make_way)() = nullptr;
+    // closely. Zero: no polling. On idle cores, 300 us keep the thread awake for an answer that is
+    // microseconds away, and a lone client does up to 60 % more cycles. On busy cores, the loop
+    // waits a time slice for each core that it yields, which doubles the median cycle.
+    absl::Duration poll = absl::ZeroDuration();
     // Write a frame before the loop's turn ends if the frame has many messages, so that the
     // receiver starts sooner. Also do so with at most one unanswered request, when there is nothing
-    // to batch.
+    // to batch. Without it, 1,024 calls in flight lose 25 to 30 % of their cycles.
     bool write_early = true;
     // EpollLoop only: let a lone blocking caller run the loop on the caller's thread, which saves
-    // two wake-ups.
+    // two wake-ups. Without it, 32 client processes lose 20 % of their cycles.
     bool lend = true;
-    // gRPC's library only: delay a stream's next read until its next write. The write then carries
-    // the HTTP/2 window update, which saves a packet.
+    // Older versions of gRPC's library only: delay a stream's next read until its next write
+    // (RpcStream). Without it, 32 client processes lose 23 % of their cycles on gRPC 1.51.
     bool read_late = true;
-
-    // Returns a copy with the rules in `names` switched off. `names` is a comma-separated list of
-    // the fields above.
-    Rules Without(absl::string_view names) const;
   };
 
   // The rules for the user's option `spin`. Caps the polling at 10 ms, because timers have to wait
-  // while the loop busy-polls. A build with the CMake preset `bench` also switches off the rules
-  // that the environment variable TENURE_PACING_OFF lists.
+  // while the loop busy-polls.
   static Rules RulesFor(absl::Duration spin);
 
   explicit Pacing(const Rules& rules);
@@ -90,8 +82,6 @@ class Pacing {
   bool active_ = false;  // this turn carried operations
   int burst_turns_ = 0;  // active turns in quick succession; at most kBurstTurns
   Instant last_active_;
-  bool makes_way_ = false;  // the last answer of Rules::make_way
-  Instant ask_at_;          // when to call that again
 };
 
 }  // namespace tenure::net

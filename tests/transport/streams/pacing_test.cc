@@ -1,12 +1,15 @@
-// Each pacing rule works as pacing.h states, and can be switched off separately. Also tests how
-// SlowClients throttles clients whose requests are refused again and again.
+// Each pacing rule works as pacing.h states. Also tests how SlowClients throttles clients whose
+// requests are refused again and again.
 #include "transport/streams/pacing.h"
 
+#include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
 #include <vector>
 
-#include "transport/streams/busy_cores.h"
+#include "base/pacing_switches.h"
+#include "tenure/network_options.h"
+#include "tests/support/status.h"
 #include "transport/streams/slow_clients.h"
 
 namespace tenure::net {
@@ -82,7 +85,7 @@ TEST(PacingTest, TurnsWithoutOperationsDoNotProlongThePolling) {
 }
 
 TEST(PacingTest, SpinIsCappedAtTenMillisecondsAndZeroOrLessNeverPolls) {
-  PacedLoop longest(Pacing::RulesFor(absl::InfiniteDuration()).Without("make_way"));
+  PacedLoop longest(Pacing::RulesFor(absl::InfiniteDuration()));
   ASSERT_GT(longest.PollingTurns(20, kQuickGap), 0);
   EXPECT_EQ(longest.TurnAfter(absl::Seconds(1)), absl::Microseconds(10'001));
   for (const absl::Duration spin : {absl::ZeroDuration(), -absl::InfiniteDuration()}) {
@@ -91,7 +94,7 @@ TEST(PacingTest, SpinIsCappedAtTenMillisecondsAndZeroOrLessNeverPolls) {
 }
 
 TEST(PacingTest, ReadsTheClocksOnlyAfterAnActiveTurn) {
-  Pacing pacing(Pacing::Rules{});
+  Pacing pacing({.poll = absl::Microseconds(300)});
   int readings = 0;
   const auto clocks = [&] { return Instant().PlusNs(++readings); };
   pacing.EndTurn(clocks);
@@ -102,15 +105,17 @@ TEST(PacingTest, ReadsTheClocksOnlyAfterAnActiveTurn) {
   EXPECT_EQ(readings, 1);
 }
 
-TEST(PacingTest, RuleIsSwitchedOffOnlyIfItsNameIsListed) {
-  const Pacing::Rules rest = Pacing::Rules().Without("poll,lend");
-  EXPECT_EQ(rest.poll, absl::ZeroDuration());
-  EXPECT_FALSE(rest.lend);
-  EXPECT_TRUE(rest.read_late);
-  const Pacing::Rules others = Pacing::Rules().Without("read_late,polling");
-  EXPECT_GT(others.poll, absl::ZeroDuration());
-  EXPECT_TRUE(others.lend);
-  EXPECT_FALSE(others.read_late);
+TEST(PacingTest, NeitherMemberNorClientPollsByDefault) {
+  for (const absl::Duration spin : {TransportOptions().spin, ConnectOptions().spin}) {
+    EXPECT_EQ(PacedLoop(Pacing::RulesFor(spin)).PollingTurns(100, kQuickGap), 0);
+  }
+}
+
+TEST(PacingTest, SwitchRefusesAnUnknownRuleAndListsTheKnownOnes) {
+  EXPECT_OK(CheckPacingRules("lend,park_releases,park_waking,"));
+  const absl::Status refused = CheckPacingRules("lend,parking");
+  EXPECT_TRUE(absl::IsInvalidArgument(refused)) << refused;
+  EXPECT_THAT(refused.message(), ::testing::ContainsRegex("'parking' .* park_releases"));
 }
 
 TEST(PacingTest, WritesManyMessagesAtOnceAndATurnsFirstMessageIfOnlyOneRequestIsInFlight) {
@@ -121,7 +126,7 @@ TEST(PacingTest, WritesManyMessagesAtOnceAndATurnsFirstMessageIfOnlyOneRequestIs
   pacing.AddInFlight(1);
   EXPECT_FALSE(pacing.ShouldWriteNow(255, true));
   EXPECT_TRUE(pacing.ShouldWriteNow(256, false));
-  EXPECT_FALSE(Pacing(Pacing::Rules().Without("write_early")).ShouldWriteNow(1'000'000, true));
+  EXPECT_FALSE(Pacing({.write_early = false}).ShouldWriteNow(1'000'000, true));
 }
 
 TEST(SlowClients, RepeatedlyRefusedClientsAreReadRoundRobinUntilARequestSucceeds) {
@@ -152,19 +157,6 @@ TEST(SlowClients, ThousandsOfThrottledClientsAreAllReadInSmallGroupsWithinHalfAS
     read += in_turn;
   }
   EXPECT_EQ(read, 4096u);
-}
-
-TEST(PacingTest, DoesNotPollWhileOtherThreadsWaitForTheCores) {
-  static bool busy = true;
-  static int asked = 0;
-  PacedLoop loop({.make_way = [] { return ++asked, busy; }});
-  EXPECT_EQ(loop.PollingTurns(2000, kQuickGap), 0);
-  EXPECT_EQ(asked, 2);
-  busy = false;
-  loop.PollingTurns(1000, kQuickGap);
-  EXPECT_EQ(loop.PollingTurns(100, kQuickGap), 100);
-  EXPECT_EQ(RunnableThreads("0.52 0.58 0.59 17/1234 99\n"), 17);
-  EXPECT_EQ(RunnableThreads(""), 0);
 }
 
 }  // namespace
