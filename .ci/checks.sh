@@ -74,6 +74,7 @@ part_models() { step tests/models/run.sh --slow tests/models/*.pml; }
 part_benchmarks() {
   step tests/build.sh release bench/all
   step python3 tests/bench/redis_clients_test.py build/release/bin/tenure_load
+  step build/release/bin/tenure_compare --bin=build/release/bin --shapes=rate-busy --systems=http2 --rounds=1
   step bench/instructions/run.sh
 }
 

@@ -16,7 +16,7 @@ tenure_test_code(tenure_load_program)
 tenure_program(tenure_compare
   SOURCES compare/callgrind.cc compare/compare_main.cc compare/plan.cc compare/plot.cc compare/report.cc
     compare/trial.cc
-  DEPS tenure_bench_servers absl::str_format)
+  DEPS tenure_bench_servers tenure_base absl::str_format)
 tenure_test_code(tenure_compare_program)
 
 # Adds a peer's client to tenure_load, and tells tenure_compare that it is there.

@@ -23,13 +23,16 @@
 #   --preset=NAME       builds another preset; `quick` shows soonest whether the benchmarks work
 #
 # For --peers, --tls and --instructions; alone, each implies --peers:
-#   --shapes=A,B        of processes, one, leader, threads, members, replicas, replica-threads, handover, dropped, dropped-processes,
-#                       routed-100, routed-90, routed-50, routed-0, pair, once, once-processes, callbacks, memory and memory-threads
+#   --shapes=A,B        of processes, one, leader, threads, members, replicas, replica-threads, rate, handover, dropped,
+#                       dropped-processes, routed-100, routed-90, routed-50, routed-0, pair, once, once-processes, callbacks, memory
+#                       and memory-threads. With -busy, as in rate-busy, a shape runs beside one spinning process for each core
+#   --per-second=N      the cycles a second of the shape `rate` (default 1000)
 #   --systems=A,B       of grpc, http2, redlock, wait (Redis with WAIT), redis, grpc-disk, http2-disk, redlock-disk, wait-disk,
 #                       on-etcd (Tenure on etcd), etcd, new-etcd and zookeeper
 #   --against=COMMIT    adds that commit's Tenure; or give the prefix of an installed one
 #   --against-name=NAME that build's name in the tables
-#   --pacing-off=A,B    for each of these rules, adds each Tenure system without it
+#   --new-grpc          adds each system on gRPC with conda-forge's current version of that library; needs micromamba
+#   --pacing-off=A,B    for each of these rules, adds each Tenure system without it; A+B switches both off together
 #   --own-groups        adds Tenure and Redis with a scheduling group for each server
 # These three also take --seconds=S, --warmup=S, --java-warmup=S, --rounds=N, --processes=N, --threads=N and --json=FILE.
 #
@@ -41,7 +44,7 @@
 set -euo pipefail
 usage() { echo "bench/run.sh: $1; see --help" >&2; exit 64; }
 
-mode= quick= transport= against= compares= directory= preset=bench passed=()
+mode= quick= transport= against= new_grpc= compares= directory= preset=bench passed=()
 for argument in "$@"; do
   case $argument in
     --help | -h) sed -n '2,/^set /s/^# \{0,1\}//p' "$0"; exit 0 ;;
@@ -57,7 +60,8 @@ for argument in "$@"; do
     --transport*) usage "give --transport=grpc or --transport=http2" ;;
     --preset=?*) preset=${argument#*=} ;;
     --against=?*) against=${argument#*=} compares=1 ;;
-    --shapes=* | --systems=* | --pacing-off=* | --own-groups) passed+=("$argument"); compares=1 ;;
+    --new-grpc) new_grpc=1 compares=1 ;;
+    --shapes=* | --systems=* | --per-second=* | --pacing-off=* | --own-groups) passed+=("$argument"); compares=1 ;;
     *) passed+=("$argument") ;;
   esac
 done
@@ -69,6 +73,7 @@ case $mode in
   restart | rebalance | keys | languages | postgres) [ -z "$compares" ] || usage "--$mode measures one cluster of this build" ;;
   overload) [ -z "$transport" ] || usage "--overload uses the default transports" ;;
 esac
+[[ -z $new_grpc || $mode =~ ^(peers|tls|instructions)$ ]] || usage "--$mode does not take --new-grpc"
 [ -z "$directory" ] || [ "$mode" = keys ] || usage "--directory needs --keys"
 
 # The servers' data goes here, because /tmp may be in memory.
@@ -139,6 +144,10 @@ esac
 if [ -n "$against" ]; then
   other=$(bench/against.sh "$against")
   command+=(--against="$other" --against-name="$(basename "$against")")
+fi
+if [ -n "$new_grpc" ]; then
+  newer=$(bench/new_grpc.sh)
+  command+=(--new-grpc="$newer")
 fi
 tests/build.sh "$preset" "${targets[@]}" >&2
 "${command[@]}" "${passed[@]}"

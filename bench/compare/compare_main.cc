@@ -88,19 +88,24 @@ int Main(int argc, char** argv) {
   app.add_option("--shapes", plan.shapes, "Shapes of load, separated by commas");
   app.add_option("--systems", plan.systems, "Systems, separated by commas");
   app.add_option("--pacing-off", plan.pacing_off,
-                 "For each of these rules, add each Tenure system without it");
+                 "For each of these rules, add each Tenure system without it. A+B is both at once");
   app.add_option(
       "--certificates", plan.certificates,
       "Add each Tenure system with TLS. The directory has the files of n1, n2, n3 and client");
   app.add_option("--against", plan.against,
                  "Add the build whose tenure and tenure_load are in this directory");
   app.add_option("--against-name", plan.against_name, "That build's name in the tables");
+  app.add_option(
+      "--new-grpc", plan.new_grpc,
+      "Add each system on gRPC from the build in this directory, which has a current gRPC");
   app.add_flag("--own-groups", plan.own_groups,
                "Add Tenure and Redis with a scheduling group for each server");
   app.add_option("--processes", plan.processes, "Clients of the shapes with many processes")
       ->check(CLI::Range(2, 500));
   app.add_option("--threads", plan.threads, "Threads of the shapes with many threads")
       ->check(CLI::Range(2, 1000));
+  app.add_option("--per-second", plan.per_second, "Cycles a second of the shape `rate`")
+      ->check(CLI::Range(1, 100'000));
   app.add_option("--seconds", run.seconds, "Duration of each run")->check(CLI::Range(0.01, 3600.0));
   app.add_option("--warmup", run.warmup, "Seconds of work before each run")
       ->check(CLI::Range(0.0, 3600.0));

@@ -8,7 +8,9 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_replace.h"
 #include "absl/strings/str_split.h"
+#include "src/base/pacing_switches.h"
 
 namespace tenure::bench {
 namespace {
@@ -35,8 +37,12 @@ std::vector<T> Choose(std::vector<T> all, const std::string& list) {
   return all;
 }
 
-std::vector<Shape> AllShapes(int processes, int threads) {
+std::vector<Shape> IdleShapes(const PlanOptions& options) {
   using enum Shape::Members;
+  const int processes = options.processes;
+  const int threads = options.threads;
+  // So many threads keep a fixed rate while a cycle takes up to 12 ms.
+  const int callers = std::max(4, options.per_second / 250);
   const int waiters = std::min(processes, 8);
   const auto routed = [processes](int percent) {
     return Shape{
@@ -60,6 +66,13 @@ std::vector<Shape> AllShapes(int processes, int threads) {
        kReplicas},
       {"replica-threads", "16 threads in each of three replicas, or of three clients", "own_lock",
        3, 16, kReplicas},
+      {.name = "rate",
+       .title = StrCat(options.per_second, " cycles a second, from ", callers,
+                       " threads in each of three replicas or clients"),
+       .processes = 3,
+       .workers = callers,
+       .members = kReplicas,
+       .per_second = options.per_second},
       {"handover", StrCat(waiters, " client processes hand one lock over"), "shared_lock", waiters},
       {"dropped", "one client that does not wait for its releases", "dropped_lock"},
       {"dropped-processes",
@@ -82,6 +95,19 @@ std::vector<Shape> AllShapes(int processes, int threads) {
       {"memory-threads", StrCat("memory:, ", threads, " threads, a lock each"), "own_lock", 1,
        threads, kNone},
   };
+}
+
+// Each shape on idle cores, and then on busy ones.
+std::vector<Shape> AllShapes(const PlanOptions& options) {
+  std::vector<Shape> shapes;
+  for (Shape shape : IdleShapes(options)) {
+    shapes.push_back(shape);
+    shape.name += "-busy";
+    shape.title += "; busy cores";
+    shape.busy_cores = true;
+    shapes.push_back(shape);
+  }
+  return shapes;
 }
 
 System Tenure(const std::string& bin, bool http2, bool disk) {
@@ -153,11 +179,20 @@ System Variant(const System& system, const std::string& name, const std::string&
 
 void AddVariants(const System& system, const PlanOptions& options, std::vector<System>& systems) {
   const char* const off_everywhere = std::getenv("TENURE_PACING_OFF");
-  for (const std::string& rule : Names(options.pacing_off)) {
-    systems.push_back(Variant(system, "no-" + rule, "without " + rule));
-    systems.back().options.prefix = {
-        "/usr/bin/env", StrCat("TENURE_PACING_OFF=", rule,
-                               off_everywhere != nullptr ? StrCat(",", off_everywhere) : "")};
+  for (const std::string& together : Names(options.pacing_off)) {
+    const std::string rules = StrCat(absl::StrReplaceAll(together, {{"+", ","}}), ",",
+                                     off_everywhere ? off_everywhere : "");
+    if (const absl::Status known = CheckPacingRules(rules); !known.ok())
+      Abort(std::string(known.message()));
+    systems.push_back(Variant(system, "no-" + together, "without " + together));
+    systems.back().options.prefix = {"/usr/bin/env", "TENURE_PACING_OFF=" + rules};
+  }
+  if (!options.new_grpc.empty() && !system.options.http2) {
+    systems.push_back(Variant(system, "new", "current gRPC"));
+    System& added = systems.back();
+    added.options.bin = options.new_grpc;
+    added.references.insert(added.references.end(), system.references.begin(),
+                            system.references.end());
   }
   if (options.certificates.empty()) return;
   systems.push_back(Variant(system, "tls", "TLS"));
@@ -242,7 +277,7 @@ std::vector<System> MemorySystems(const PlanOptions& options) {
 std::vector<Comparison> Plan(const PlanOptions& options) {
   const std::vector<System> network = NetworkSystems(options);
   std::vector<Comparison> plan;
-  for (const Shape& shape : Choose(AllShapes(options.processes, options.threads), options.shapes)) {
+  for (const Shape& shape : Choose(AllShapes(options), options.shapes)) {
     std::vector<System> systems =
         shape.members == Shape::Members::kNone ? MemorySystems(options) : network;
     std::erase_if(systems, [&](const System& system) { return !CanDo(system, shape.work); });

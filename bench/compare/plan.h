@@ -25,6 +25,8 @@ struct Shape {
   Members members = Members::kApart;
   int names = 0;  // this and the next are for the work `routed`
   int affinity_percent = 0;
+  int per_second = 0;       // the fixed rate of all threads together; 0: as fast as they can
+  bool busy_cores = false;  // beside one spinning process for each core
 
   bool is_embedded() const {
     return members == Members::kEmbedded || members == Members::kReplicas;
@@ -51,8 +53,8 @@ struct Comparison {
 struct PlanOptions {
   std::string bin;
   std::string shapes =
-      "processes,one,leader,threads,members,replicas,replica-threads,handover,dropped,"
-      "dropped-processes,routed-100,"
+      "processes,one,leader,threads,members,replicas,replicas-busy,replica-threads,rate,rate-busy,"
+      "handover,dropped,dropped-processes,routed-100,"
       "routed-90,routed-50,routed-0,pair,once,once-processes,callbacks,memory,memory-threads";
   std::string systems =
       "grpc,http2,redlock,wait,redis,grpc-disk,http2-disk,redlock-disk,wait-disk,"
@@ -61,9 +63,11 @@ struct PlanOptions {
   std::string certificates;
   std::string against;
   std::string against_name = "base";
+  std::string new_grpc;
   bool own_groups = false;
   int processes = 32;
   int threads = 64;
+  int per_second = 1000;
 };
 
 // Skips a peer that is not installed, and says so. Calls Abort if a name is unknown.

@@ -46,20 +46,58 @@ Json Row(const System& system, const std::vector<Figures>& rounds) {
   return row;
 }
 
-Json Ratio(const std::vector<Figures>& ours, const std::vector<Figures>& theirs,
-           double (*figure)(const Figures&)) {
-  std::vector<double> ratios;
-  for (std::size_t r = 0; r < ours.size(); ++r)
-    ratios.push_back(figure(ours[r]) / figure(theirs[r]));
-  return Spread(std::move(ratios));
-}
+// The figures of which the report gives ratios.
+struct Compared {
+  const char* name;
+  const char* label;
+  double (*of)(const Figures&);
+};
+constexpr Compared kCompared[] = {
+    {"cycles_per_second", "cycles/s", [](const Figures& run) { return run.cycles_per_second; }},
+    {"cpu", "CPU", [](const Figures& run) { return run.client_cpu_us + run.server_cpu_us; }},
+    {"p50", "p50", [](const Figures& run) { return run.p50_us; }},
+    {"p99", "p99", [](const Figures& run) { return run.p99_us; }}};
 
-double Throughput(const Figures& figures) { return figures.cycles_per_second; }
-double TotalCpu(const Figures& figures) { return figures.client_cpu_us + figures.server_cpu_us; }
+Json Ratios(const std::vector<Figures>& ours, const std::vector<Figures>& theirs) {
+  Json all;
+  for (const Compared& figure : kCompared) {
+    std::vector<double> ratios;
+    for (std::size_t r = 0; r < ours.size(); ++r)
+      ratios.push_back(figure.of(ours[r]) / figure.of(theirs[r]));
+    all[figure.name] = Spread(std::move(ratios));
+  }
+  return all;
+}
 
 // For example "grpc / redlock".
 std::string NameOfRatio(const Json& row, const Json& ratio) {
   return row["system"].get<std::string>() + " / " + ratio["to"].get<std::string>();
+}
+
+void PrintRatiosOf(const Json& summaries, const char* figure, const char* title, bool fixed_rate) {
+  std::vector<std::string> shapes;
+  Json lines = Json::object();  // by the ratio's name, and then by shape
+  for (const Json& summary : summaries) {
+    if ((summary["per_second"] != 0) != fixed_rate) continue;
+    shapes.push_back(summary["shape"]);
+    for (const Json& row : summary["systems"]) {
+      for (const Json& ratio : row["ratios"]) {
+        const double median = ratio[figure]["median"];
+        lines[NameOfRatio(row, ratio)][shapes.back()] = absl::StrFormat("%.2f", median);
+      }
+    }
+  }
+  if (lines.empty()) return;
+  const auto print_cell = [](const std::string& shape, const std::string& text) {
+    std::printf("  %*s", std::max(6, static_cast<int>(shape.size())), text.c_str());
+  };
+  std::printf("\n%-42s", title);
+  for (const std::string& shape : shapes) print_cell(shape, shape);
+  for (const auto& line : lines.items()) {
+    std::printf("\n  %-40s", line.key().c_str());
+    for (const std::string& shape : shapes) print_cell(shape, line.value().value(shape, "-"));
+  }
+  std::printf("\n");
 }
 
 }  // namespace
@@ -69,15 +107,15 @@ Json Summarize(const Comparison& comparison, const std::vector<std::vector<Figur
   Json summary{{"shape", shape.name},
                {"title", shape.title},
                {"processes", shape.processes},
-               {"workers", shape.workers}};
+               {"workers", shape.workers},
+               {"per_second", shape.per_second}};
   for (std::size_t s = 0; s < systems.size(); ++s) {
     Json row = Row(systems[s], rounds[s]);
     const std::vector<std::string>& references = systems[s].references;
     for (std::size_t other = 0; other < systems.size(); ++other) {
       if (std::count(references.begin(), references.end(), systems[other].name) == 0) continue;
-      row["ratios"].push_back({{"to", systems[other].name},
-                               {"cycles_per_second", Ratio(rounds[s], rounds[other], Throughput)},
-                               {"cpu", Ratio(rounds[s], rounds[other], TotalCpu)}});
+      row["ratios"].push_back(Ratios(rounds[s], rounds[other]));
+      row["ratios"].back()["to"] = systems[other].name;
     }
     summary["systems"].push_back(std::move(row));
   }
@@ -100,39 +138,20 @@ void PrintTable(const Json& summary) {
   for (const Json& row : summary["systems"]) {
     for (const Json& ratio : row["ratios"]) {
       std::printf("    %-40s", NameOfRatio(row, ratio).c_str());
-      for (const auto& [label, name] :
-           {std::pair{"cycles/s", "cycles_per_second"}, {"CPU", "cpu"}}) {
-        std::printf("   %s %5.2f (%.2f to %.2f)", label, ratio[name]["median"].get<double>(),
-                    ratio[name]["min"].get<double>(), ratio[name]["max"].get<double>());
+      for (const Compared& figure : kCompared) {
+        const Json& spread = ratio[figure.name];
+        std::printf("   %s %5.2f (%.2f to %.2f)", figure.label, spread["median"].get<double>(),
+                    spread["min"].get<double>(), spread["max"].get<double>());
       }
       std::printf("\n");
     }
   }
 }
 
+// At a fixed rate all systems do the same cycles, so those shapes get a table of their latencies.
 void PrintRatios(const Json& summaries) {
-  std::vector<std::string> shapes;
-  Json lines = Json::object();  // by the ratio's name, and then by shape
-  for (const Json& summary : summaries) {
-    shapes.push_back(summary["shape"]);
-    for (const Json& row : summary["systems"]) {
-      for (const Json& ratio : row["ratios"]) {
-        const double median = ratio["cycles_per_second"]["median"];
-        lines[NameOfRatio(row, ratio)][shapes.back()] = absl::StrFormat("%.2f", median);
-      }
-    }
-  }
-  if (lines.empty()) return;
-  const auto print_cell = [](const std::string& shape, const std::string& text) {
-    std::printf("  %*s", std::max(6, static_cast<int>(shape.size())), text.c_str());
-  };
-  std::printf("\n%-42s", "Ratios of cycles a second");
-  for (const std::string& shape : shapes) print_cell(shape, shape);
-  for (const auto& line : lines.items()) {
-    std::printf("\n  %-40s", line.key().c_str());
-    for (const std::string& shape : shapes) print_cell(shape, line.value().value(shape, "-"));
-  }
-  std::printf("\n");
+  PrintRatiosOf(summaries, "cycles_per_second", "Ratios of cycles a second", /*fixed_rate=*/false);
+  PrintRatiosOf(summaries, "p50", "Ratios of the median latency", /*fixed_rate=*/true);
 }
 
 }  // namespace tenure::bench

@@ -1,5 +1,7 @@
 #include "bench/compare/trial.h"
 
+#include <sched.h>
+
 #include <algorithm>
 #include <chrono>
 #include <thread>
@@ -46,6 +48,17 @@ void SendWindow(Process& load, Clock::time_point begin, Clock::time_point end) {
                         std::chrono::nanoseconds(end.time_since_epoch()).count()));
 }
 
+// The processes have this one's priority and scheduling group, as the servers and clients do.
+Processes SpinOnEachCore() {
+  cpu_set_t cores;
+  if (sched_getaffinity(0, sizeof cores, &cores) != 0) Abort("cannot count the cores");
+  Processes spinners;
+  for (int i = 0; i < CPU_COUNT(&cores); ++i)
+    spinners.push_back(
+        std::make_unique<Process>(CommandLine{"/bin/sh", "-c", "while :; do :; done"}));
+  return spinners;
+}
+
 // A counter's value at one moment.
 struct Reading {
   // Divides by the time between the readings, because this process may have woken late for either.
@@ -67,7 +80,8 @@ Reading ReadMessages() { return {.value = static_cast<double>(TcpMessagesSent())
 
 }  // namespace
 
-Trial::Trial(const Shape& shape, const System& system) : working_(shape.processes) {
+Trial::Trial(const Shape& shape, const System& system)
+    : working_(shape.processes), busy_cores_(shape.busy_cores) {
   ForgetChildErrors();
   servers_ = StartServers(shape, system);
   const TenureServers::Options& options = system.options;
@@ -78,6 +92,10 @@ Trial::Trial(const Shape& shape, const System& system) : working_(shape.processe
     command.insert(command.end(), {options.bin + "/tenure_load", "--system=" + system.client,
                                    "--work=" + shape.work,
                                    StrCat("--workers=", i < shape.processes ? shape.workers : 0)});
+    if (shape.per_second > 0) {
+      command.push_back(
+          StrCat("--per_second=", 1.0 * shape.per_second / (shape.processes * shape.workers)));
+    }
     if (shape.work == "routed") {
       command.insert(
           command.end(),
@@ -112,6 +130,7 @@ void Trial::WarmUpServers(double seconds) {
 }
 
 Figures Trial::Measure(double warmup_seconds, double seconds) {
+  const Processes spinners = busy_cores_ ? SpinOnEachCore() : Processes();
   const Clock::time_point begin = Clock::now() + Seconds(warmup_seconds);
   const Clock::time_point end = begin + Seconds(seconds);
   for (const auto& load : loads_) SendWindow(*load, begin, end);

@@ -46,6 +46,7 @@ class Trial {
 
  private:
   const std::size_t working_;  // the first so many of `loads_` have working threads
+  const bool busy_cores_;
   std::unique_ptr<Servers> servers_;
   Processes loads_;
   CommandLine last_load_;

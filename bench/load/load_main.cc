@@ -14,6 +14,7 @@
 #include <iostream>
 #include <limits>
 #include <memory>
+#include <random>
 #include <string>
 #include <thread>
 #include <utility>
@@ -26,6 +27,7 @@
 #include "bench/load/client.h"
 #include "bench/load/routing.h"
 #include "src/cli/bench/histogram.h"
+#include "src/cli/bench/schedule.h"
 
 ABSL_FLAG(std::string, system, "tenure",
           "tenure, on-etcd, redis, redlock, wait, etcd or zookeeper");
@@ -40,6 +42,8 @@ ABSL_FLAG(int, process, 0, "For --work=routed: this process's number, from 0");
 ABSL_FLAG(int, processes, 1, "For --work=routed: the number of processes");
 ABSL_FLAG(int, keep_ms, 0, "For --work=routed: how long Tenure keeps a lock");
 ABSL_FLAG(int, workers, 1, "Threads, or with --work=callbacks the cycles in flight");
+ABSL_FLAG(double, per_second, 0,
+          "The cycles that each thread begins in a second, at random times. 0: as many as it can");
 ABSL_FLAG(std::string, member, "", "Embed the member of this name, instead of using --address");
 ABSL_FLAG(std::string, cluster, "", "The member's cluster");
 ABSL_FLAG(std::string, data, "", "The member's directory");
@@ -127,18 +131,36 @@ bool EndCycle(const Window& window, Clock::time_point& start, Histogram& latenci
   return true;
 }
 
+void RunAtFullSpeed(const Client::Cycle& cycle, const Window& window, Histogram& latencies) {
+  Clock::time_point start = Clock::now();
+  do {
+    cycle();
+  } while (EndCycle(window, start, latencies));
+}
+
+// A latency counts from when the cycle was due, as in `tenure bench`.
+void RunAtFixedRate(const Client::Cycle& cycle, double per_second, const Window& window,
+                    Histogram& latencies) {
+  for (Schedule schedule(per_second, Clock::now(), std::random_device()());
+       schedule.due() < window.end; schedule.Advance()) {
+    Clock::time_point start = schedule.due();
+    std::this_thread::sleep_until(start);
+    cycle();
+    if (!EndCycle(window, start, latencies)) return;
+  }
+}
+
 Histogram RunThreads(Client& client, const std::string& work, int count) {
   std::vector<Client::Cycle> cycles;
   for (int i = 0; i < count; ++i) cycles.emplace_back(CycleOf(client, work, i))();
   const Window window = AwaitWindow();
+  const double per_second = absl::GetFlag(FLAGS_per_second);
   std::vector<Histogram> latencies(count);
   std::vector<std::thread> threads;
   for (int i = 0; i < count; ++i) {
     threads.emplace_back([&, i] {
-      Clock::time_point start = Clock::now();
-      do {
-        cycles[i]();
-      } while (EndCycle(window, start, latencies[i]));
+      if (per_second == 0) return RunAtFullSpeed(cycles[i], window, latencies[i]);
+      RunAtFixedRate(cycles[i], per_second, window, latencies[i]);
     });
   }
   for (std::thread& thread : threads) thread.join();
@@ -177,6 +199,7 @@ int main(int argc, char** argv) {
   const std::string work = absl::GetFlag(FLAGS_work);
   const int workers = absl::GetFlag(FLAGS_workers);
   if (workers < 0) bench::Fail("--workers must not be negative");
+  if (absl::GetFlag(FLAGS_per_second) < 0) bench::Fail("--per_second must not be negative");
   const std::unique_ptr<bench::Client> client = bench::Connect();
   const bench::Histogram latencies = work == "callbacks"
                                          ? bench::RunChains(*client, workers)
