@@ -23,7 +23,7 @@ struct StorageOptions {
   // Open fills the write-ahead log with 17 MiB of zeros, if the disk has ample room. That makes the
   // first syncs faster, and Open slower.
   bool fill_log = true;
-  // The storage deletes old snapshots while it is idle, and not with each write. Its destructor
+  // The storage deletes most stale data while it is idle, and not with each write. Its destructor
   // merges the write-ahead log into the database, so that an incomplete copy of that log loses
   // nothing.
   bool tidy = true;

@@ -16,9 +16,10 @@ namespace {
 
 // To delete a row, SQLite reads all its pages, because each overflow page names the next one
 // (https://sqlite.org/fileformat2.html#ovflpgs). So a transaction deletes only as many stale bytes
-// of a table as it writes to that table, plus kDropBytes of the log. No write then waits for a
-// large deletion, and a table does not grow while it has stale rows. An old snapshot is seldom in
-// the system's cache, so its rest waits for Tidy, unless room is short.
+// of a table as it writes to that table, plus kLogDropBytes of the log. No write then waits for a
+// large deletion, and a table does not grow while it has stale rows. The rest waits for Tidy.
+constexpr std::uint64_t kLogDropBytes = 32 << 10;
+// What Tidy deletes of each table, in about 10 ms. So does each write while room is short.
 constexpr std::uint64_t kDropBytes = 1 << 20;
 // The same for Clear, for which no write waits.
 constexpr std::uint64_t kClearBytes = 16 << 20;
@@ -166,7 +167,8 @@ absl::Status Database::Drop(Table& table, Rows rows) {
 
 absl::Status Database::DropStale(std::uint64_t drop_bytes) {
   trimmed_.beyond = trimmed_through_ + 1;
-  std::uint64_t budget_bytes = kDropBytes + std::exchange(log_.written_bytes, 0);
+  std::uint64_t budget_bytes =
+      std::max(drop_bytes, kLogDropBytes) + std::exchange(log_.written_bytes, 0);
   absl::Status done = DropSome(log_, &trimmed_, &budget_bytes);
   budget_bytes = drop_bytes + std::exchange(pieces_.written_bytes, 0);
   if (done.ok()) done = DropSome(pieces_, &replaced_, &budget_bytes);

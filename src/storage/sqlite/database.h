@@ -50,8 +50,9 @@ class Database {
   // these changes are applied. After an error the database cannot be used any more.
   absl::Status Commit(absl::Span<const Change* const> changes, Head after, bool will_tidy = false);
 
-  // Whether parts of old snapshots are left. Tidy deletes some, in a transaction like Commit's.
-  bool untidy() const { return !replaced_.empty() || !abandoned_.empty(); }
+  // Whether trimmed entries or parts of old snapshots are left. Tidy deletes some, in a transaction
+  // like Commit's.
+  bool untidy() const { return !trimmed_.empty() || !replaced_.empty() || !abandoned_.empty(); }
   absl::Status Tidy(Head head);
   // Empties the write-ahead log into the database. No write may follow.
   absl::Status MergeLog() { return writer_.QueryText("PRAGMA wal_checkpoint(TRUNCATE)").status(); }

@@ -23,7 +23,7 @@
 namespace tenure::sqlite {
 namespace {
 
-// The writer deletes parts of old snapshots when no write has come for this long.
+// The writer deletes stale rows when no write has come for this long.
 constexpr absl::Duration kIdleAfter = absl::Milliseconds(20);
 
 // The memory that a batch needs until it is durable.

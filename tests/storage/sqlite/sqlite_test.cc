@@ -436,6 +436,24 @@ TEST_F(SqliteTest, LargeTrimmedEntriesAreDeletedAFewAtATime) {
   EXPECT_THAT(RowsAfterEachWrite(*storage, directory_, "log", 3), ElementsAre(7, 3, 1, 1));
 }
 
+// All members trim at about the same time, so long transactions would stall the cluster.
+TEST_F(SqliteTest, WriteDeletesFewTrimmedEntriesAndLeavesTheRestToIdleTime) {
+  LogImage image;
+  const auto database = Database::Open(LockDirectory(directory_).value(), &image).value();
+  ASSERT_OK(image.Open({"n1", 7}));
+  ASSERT_OK(database->Begin(image));
+  const auto write = [&](raft::WriteBatch batch) {
+    Change change{std::move(batch), {}};
+    ASSERT_OK(image.Apply(change.batch, &change.effect));
+    ASSERT_OK(database->Commit({&change}, HeadOf(image), /*will_tidy=*/true));
+  };
+  write(Entering(10'000));
+  write({.trim_through = 9'990});
+  EXPECT_EQ(Count(directory_, "log"), "9872");
+  while (database->untidy()) ASSERT_OK(database->Tidy(HeadOf(image)));
+  EXPECT_EQ(Count(directory_, "log"), "10");
+}
+
 TEST_F(SqliteTest, LargeTransfersThatStartOverKeepTheFileNearTwoSnapshots) {
   constexpr std::uint64_t kParts = 16;
   const std::unique_ptr<Storage> storage = Opened();
