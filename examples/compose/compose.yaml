@@ -7,6 +7,7 @@ x-settings: &settings
   TENURE_DATA: /var/lib/tenure/data
   TENURE_FORM_ON_ORDER: "true"
   TENURE_MACHINE_VERSION_HOLD: "5"
+  TENURE_TRANSPORT: http2
 
 x-replica: &replica
   image: registry.example.com/tenure:1  # from examples/kubernetes/Containerfile
