@@ -24,6 +24,8 @@ enum class HistorySubject : std::uint8_t {
 };
 
 enum class HistoryEvent : std::uint8_t {
+  // Recorded after a loss or kClosed, and for each new leader of an election. All grants and
+  // releases are recorded in work groups, and under HistorySettings::prefixes.
   kGranted = 0,
   kReleased = 1,    // released, resigned or finished by its holder
   kHandedOver = 2,  // resigned in favour of a candidate
@@ -31,7 +33,7 @@ enum class HistoryEvent : std::uint8_t {
 
   // ---- Losses
   kExpired = 4,          // the cluster got no renewal for the session's TTL
-  kLapsed = 5,           // the holder got no answer to a renewal in time, and gave its session up
+  kLapsed = 5,           // the holder gave its session up, or its restart ended the session
   kBroken = 6,           // by an administrator
   kTakenOver = 7,        // the attempt had passed its deadline
   kEndedByRecovery = 8,  // a recovery or a restore ends all sessions
@@ -39,11 +41,13 @@ enum class HistoryEvent : std::uint8_t {
   kDelayEnded = 9,  // an administrator ended a lock delay
 
   // ---- Changes of the cluster
-  kStarted = 10,
+  kStarted = 10,    // began without data
   kRecovered = 11,  // recovered, or restored from a backup
   kLeaderElected = 12,
-  kStalled = 13,  // the cluster had no working leader for a while
-  kMembersChanged = 14,
+  // Sessions were open, but no leader worked for 2 s or more, or the leader could commit nothing
+  // for 5 s. A wall clock that jumps ahead looks the same.
+  kStalled = 13,
+  kMembersChanged = 14,  // a member joined, left, moved, or returned without its data
   kSettingChanged = 15,  // a limit, a quota, the history's settings, the machine version, or init
 };
 
@@ -76,11 +80,16 @@ struct HistoryRecord {
 
 struct HistorySettings {
   // Every grant and release is recorded for names that begin with one of these. The empty prefix
-  // covers all names. At most 64 prefixes.
+  // covers all names, and "billing/" also covers the operations of the scope "billing". At most 64
+  // prefixes.
   std::vector<std::string> prefixes = {};
   // The memory for the history in each member, from 256 KiB to 1 GiB. Half of it is for *ordinary*
   // records, so they never displace a loss: grants and releases that involve no loss, and lost
-  // sessions that held nothing. 0 erases the history and records nothing.
+  // sessions that held nothing. 0 erases the history and records nothing. A record has about 100
+  // bytes.
+  //
+  // If a session loses more than 1,000 locks, the rest count as ordinary records. If more than
+  // 16,384 lost locks still have no next holder, the history can miss the next grant of the oldest.
   std::uint64_t bytes_max = 16 << 20;
 
   friend bool operator==(const HistorySettings&, const HistorySettings&) = default;
@@ -96,6 +105,7 @@ struct HistoryChange {
 // Selects records. A record must meet all conditions.
 struct HistoryQuery {
   // A client needs the role `observe` for this name. Empty: all records, also those without a name.
+  // The names of a work group begin with "groups/NAME:".
   std::string name = {};
   bool by_prefix = false;     // `name` is the beginning of the names, and not a whole name
   std::string contains = {};  // the record's name or label contains this text

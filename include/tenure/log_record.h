@@ -9,6 +9,8 @@
 
 namespace tenure {
 
+// A record has no time, so let your logger add it. `message` and the fields can have any bytes, so
+// escape them before you write them.
 struct LogRecord {
   enum class Level : std::uint8_t {
     kDebug = 0,    // details that help to find a fault

@@ -37,6 +37,9 @@ using MetricLabels = std::map<std::string, std::string>;
 //
 // Several members and coordinators may share a sink. So a series can be open several times at once,
 // or be opened again after it was destroyed.
+//
+// If a member stops while its process goes on, its counters and histograms stay, but its gauges
+// disappear. If a leader dies, the changes that it had not yet applied go uncounted.
 class MetricSink {
  public:
   // Starts at 0. What was added stays when this object is destroyed.

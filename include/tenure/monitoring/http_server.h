@@ -20,6 +20,17 @@ namespace tenure {
 // port opens if both are empty. The server has the member's TLS files and rules. Your own
 // MetricSink still gets all metrics. Costs two threads, and one more with TLS.
 //
+// /readyz gives the replica's `can_grant`, and /readyz?probe its `passes_probe`. /livez fails only
+// while the member's Loop is stuck, because a replica keeps its locks when its member fails.
+//
+// A replica that runs no member has no status page. If it has TENURE_PERMISSIONS, it refuses
+// /metrics too, because only a member checks rules.
+//
+// The server has its own thread, so a slow reader delays no renewal. It serves GET and HEAD, on up
+// to 128 connections, and at most a sixteenth of the limit of open files. It closes a connection
+// that has sent no whole request for 10 s. It responds with 503 if the member takes 10 s. It also
+// does so if 32 requests wait for the member, except for /livez and /readyz.
+//
 // StartReplica then has these further errors:
 //   kInvalidArgument  The address is not host:port, or the certificate does not suit a server
 //   kUnavailable      The address cannot be bound
