@@ -22,8 +22,16 @@ namespace tenure {
 // The machine version that a command needs by default. The machine version names the rules of the
 // state machine. A leader refuses a command that needs a newer version than the one in force.
 inline constexpr std::uint32_t kMachineVersion = 1;
-// The newest machine version that this program supports. docs/reference/compatibility.md (Machine
-// versions) lists what each version adds.
+// The newest machine version that this program supports (docs/reference/compatibility.md, Machine
+// versions). The versions add these features:
+//   2  Quotas, and retentions of more than 30 days.
+//   3  Work groups, lists and observers by prefix, the history, the record of who stored an
+//      outcome, `tenure init`, and limits that you can change.
+//   4  A gap for observers after a new start or a recovery, and the refusal of new keys for which
+//      the disks have no room. A data directory changes to format 2.
+//   5  The comparison of the members' states, a revision floor for a cluster that exists, a reserve
+//      of sessions for administrators, and the last restore and recovery in the status. A data
+//      directory changes to format 3.
 inline constexpr std::uint32_t kNewestMachineVersion = 5;
 
 // ---- Commands

@@ -71,8 +71,15 @@ struct DiskSpace {
 // S2   Open returns what earlier batches have written, with every field. A new storage returns an
 //      empty Recovered, and remembers `self`. Later calls return that first `self`, although the
 //      caller passes a new incarnation. Only raft::Server::medium, and the fields of
-//      raft::HardState after `vote`, may be dropped. That weakens some guarantees
-//      (docs/internals/own_storage.md).
+//      raft::HardState after `vote`, may be dropped. That weakens some guarantees:
+//      - Without `medium`, half of the voters may go on without the others' disks. If those disks
+//        return, the cluster can go back in time.
+//      - Without `promise_max_ns`, keep a member stopped for its old `election_timeout_max` before
+//        you start it with a lower election timeout. Otherwise two members can have leadership().
+//      - Without `diverged_at`, a member whose state differs can lead until a majority contradicts
+//        it again.
+//      - Without `abstains`, members that refused a recovery can elect a leader, unless they reach
+//        the recovered cluster.
 // S3   If the data belongs to a member with another name, Open fails with kFailedPrecondition and
 //      changes nothing. The message names that member.
 // S4   If no batch has set `entered`, Open discards all data, and acts as on a new storage.
