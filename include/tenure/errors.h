@@ -35,7 +35,8 @@ ErrorKind KindOf(const absl::Status& status);
 // How long an overloaded cluster asks the caller to wait before a retry. Zero if `status` has no
 // such hint.
 absl::Duration RetryAfter(const absl::Status& status);
-// Returns `status` with the delay `after` attached, for RetryAfter to read.
+// Returns `status` with the delay `after` attached, for RetryAfter to read. A delay of zero or less
+// attaches no hint.
 absl::Status WithRetryAfter(absl::Status status, absl::Duration after);
 
 // The type URL of an empty payload, which makes IsOwnershipLost true.

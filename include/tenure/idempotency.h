@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// Operations that take effect once. All callers get the same answer, however often they retry.
+// Operations that take effect once. All callers get the same outcome, however often they retry.
 //
 //   absl::StatusOr<std::string> receipt =
 //       coordinator.idempotency("payments").Execute(
@@ -126,7 +126,7 @@ class Attempt {
   absl::Status Checkpoint(TextArg point, DurationArg timeout = absl::Seconds(5));
   void Checkpoint(TextArg point, DurationArg timeout,
                   absl::AnyInvocable<void(absl::Status) &&> done);
-  // Sets a new deadline, counted from now. Errors as for Checkpoint.
+  // Sets a new deadline, counted from now. It must be above zero. Errors as for Checkpoint.
   absl::Status Extend(DurationArg deadline, DurationArg timeout = absl::Seconds(5));
   void Extend(DurationArg deadline, DurationArg timeout,
               absl::AnyInvocable<void(absl::Status) &&> done);
@@ -177,11 +177,12 @@ struct BeginOptions {
   // After this time another process may take over, even if this process is alive. Counts from the
   // start of the attempt, in cluster time. Until another process takes over, this one can still
   // complete the operation. There is no deadline by default: the session's lease detects a dead
-  // process, and only you know how long a live one may take.
+  // process, and only you know how long a live one may take. A deadline must be above zero.
   absl::Duration deadline = absl::InfiniteDuration();
   // How long the cluster keeps the outcome, or a recovery point without an outcome. At most 100
   // years, or 30 days at machine version 1 (docs/reference/compatibility.md, Machine versions). The
-  // caller that runs the attempt sets the retention. A caller that waits can only lengthen it.
+  // caller that runs the attempt sets the retention. A caller that waits can only lengthen it. The
+  // retention must be above zero. More than 100 years count as 100.
   absl::Duration retention = absl::Hours(24);
   // The name of a lock to take together with the attempt, in one command. Empty: no lock.
   //

@@ -15,7 +15,7 @@
 
 namespace tenure::co {
 
-// Gives the answer to send. `request`, `handler` and `options` must be named variables. They are
+// Gives the response to send. `request`, `handler` and `options` must be named variables. They are
 // copied, and so is the body. Cancelling acts as http::Options::cancel does.
 //
 // `handler(finish)` typically starts a coroutine on your executor. Via and With do not change where

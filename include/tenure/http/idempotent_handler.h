@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // Makes a handler of any HTTP library idempotent, by the header Idempotency-Key. docs/use/http.md
-// lists the answers, which follow draft-ietf-httpapi-idempotency-key-header.
+// lists the responses, which follow draft-ietf-httpapi-idempotency-key-header.
 #ifndef TENURE_HTTP_IDEMPOTENT_HANDLER_H_
 #define TENURE_HTTP_IDEMPOTENT_HANDLER_H_
 
@@ -17,13 +17,20 @@
 
 namespace tenure::http {
 
-// Returns the answer to send. It runs `handler` on this thread, unless the key has an answer or
+// Returns the response to send. It runs `handler` on this thread, unless the key has a response or
 // another request runs it. Blocks for up to two round trips to the cluster. Thread-safe.
 //
 // A failed Status of the handler gives 503 if MayRetry, and otherwise 500. Neither that, nor a
-// temporary answer such as 429, nor an exception is stored. With a `database`, they undo the
+// temporary response such as 429, nor an exception is stored. With a `database`, they undo the
 // handler's writes. The exception passes on. A decline such as 402 is stored also if a failed
 // statement has ended the handler's transaction.
+//
+// Without a `database`, a response above 64 KiB is sent once, and its retries get 500. The client
+// gets its response even if the cluster cannot store it, as after Shutdown or a long outage. A
+// retry then runs `handler` again, and Response::cause says why.
+//
+// If the cluster is down, the call blocks for 5 s. A replay from the `database` does not wait,
+// unless `also_in_cluster` is set.
 //
 // In a callback of Tenure, and in a child of fork(), it cannot ask the cluster. It then gives 500,
 // logs a warning, and stores nothing.
@@ -35,13 +42,15 @@ inline Response RunIdempotent(const Coordinator& coordinator, const Request& req
   return internal::Exchange(request, options).Run(coordinator, handler);
 }
 
-// The form of RunIdempotent that does not block, and occupies no thread. `done` gets the answer to
-// send. `request` and its body need to live only during this call. Thread-safe.
+// The form of RunIdempotent that does not block, and occupies no thread. `done` gets the response
+// to send. `request` and its body need to live only during this call. Thread-safe.
 //
 // `handler(finish)` starts the work, and passes its result to `finish`. `handler` runs at most once
 // and `done` exactly once: on the backend's Loop, inside this call, inside `finish`, or on the
 // thread that cancels. They must not block. A `finish` that is destroyed without a call counts as
 // the failure kUnknown. So does an exception of `handler` before that call.
+//
+// `handler` can run after this call has returned, so give it its own copy of the body.
 //
 // Options::database blocks. With it, each request gets 500, and Tenure logs why.
 void RunIdempotentAsync(const Coordinator& coordinator, const Request& request,

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// The requests, answers and options of http::RunIdempotent (idempotent_handler.h).
+// The requests, responses and options of http::RunIdempotent (idempotent_handler.h).
 #ifndef TENURE_HTTP_TYPES_H_
 #define TENURE_HTTP_TYPES_H_
 
@@ -67,22 +67,22 @@ struct Options {
   using Operation = absl::FunctionRef<absl::StatusOr<std::string>()>;
 
   // postgres::KeysIn(connection), or a postgres::Driver's keys(): the handler runs in a
-  // transaction, which also stores its answer. Empty: the cluster stores the answer afterwards, so
-  // a crash in between repeats the handler.
+  // transaction, which also stores its response. Empty: the cluster stores the response afterwards,
+  // so a crash in between repeats the handler.
   //
   // It is a std::function of (scope, key, fingerprint, Operation). One of yours must act as
   // postgres::RunOnce does, and one request can call it twice.
   client_internal::RunOnceFunction database = {};
-  bool also_in_cluster = false;  // for as long as some copies run without `database`
+  bool also_in_cluster = false;  // for as long as some replicas run without `database`
   // The name of your service. It separates services that share a cluster or a database. Without it,
   // the process warns once and uses "http". Another scope has other keys, so never change that of a
   // running service.
   std::string scope = internal::OmittedScope();
-  // A replay has these headers of the first answer, but never Set-Cookie.
+  // A replay has these headers of the first response, but never Set-Cookie.
   std::vector<std::string> replayed_headers = {"Content-Type", "Content-Encoding", "Location",
                                                "ETag"};
   std::size_t request_bytes_max = 1 << 20;
-  absl::Duration retention = absl::Hours(24);  // of answers in the cluster
+  absl::Duration retention = absl::Hours(24);  // of responses in the cluster
   // A request without a key runs the handler each time, and needs neither a caller nor the cluster.
   // With `database`, it gets its transaction under a random key.
   bool admit_without_key = false;

@@ -55,7 +55,8 @@ class Driver {
 
   // Call it before the first read that the lock `name` protects. If a higher token has been here,
   // the transaction cannot commit, and IsOwnershipLost is true of the result. From now on, the
-  // server closes the connection if the transaction is idle for `idle`. Zero adds no such limit.
+  // server closes the connection if the transaction is idle for `idle`. Zero adds no such limit,
+  // and neither does a time above 24 days. A negative `idle` is refused.
   absl::Status Fence(std::string name, Revision token, DurationArg idle = absl::Seconds(10));
 
   // The stored response, if there is one.
@@ -69,7 +70,7 @@ class Driver {
   // response. It uses the open transaction, or begins one, and always ends it. After a replay, a
   // lost race, a failure or an exception, all writes of that transaction are undone. No failure is
   // stored.
-  //   kUnknown  The answer to COMMIT was lost. Connect again, and repeat the call
+  //   kUnknown  The response to COMMIT was lost. Connect again, and repeat the call
   absl::StatusOr<std::string> RunOnce(const Key& key, Operation operation);
 
   // RunOnce, while the cluster lets other callers of the key wait, each for `wait` at most. The

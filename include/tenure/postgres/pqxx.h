@@ -22,6 +22,10 @@ namespace tenure::postgres {
 // An operation writes through transaction(), and does not commit. If it throws an error of the
 // server or the connection, RunOnce and Execute return the status that driver.h lists. Other
 // exceptions pass. With version 6, each operation leaves inhibit_reactivation off.
+//
+// If the operation catches an exception of libpqxx, it must return at once, or have used a
+// pqxx::subtransaction. Version 6 ends the transaction after a failed exec(), and a later
+// exec_params() then commits by itself.
 template <pqxx::isolation_level kLevel>
 class BasicPqxxDriver final : public Driver {
  public:

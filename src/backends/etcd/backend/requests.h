@@ -53,7 +53,8 @@ class Requests {
   Mirrors& mirrors_;
   Transactor& transactor_;
   Deadlines& deadlines_;
-  // A queued Wait is erased only in the turn of its names.
+  // A task erases a queued Wait only while it holds the turn (SharedSession::Enter) for the names
+  // of that request. So a task that holds this turn may keep a pointer to the Wait across co_await.
   std::map<Sequence, Wait> waits_;
   Tasks tasks_;
 };

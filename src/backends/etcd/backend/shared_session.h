@@ -18,7 +18,7 @@
 
 namespace tenure::etcd {
 
-// Its parts (LeaseKeeper, Transactor, Waits, Deadlines) share this.
+// The state that a session's LeaseKeeper, Transactor, Requests and Deadlines share.
 class SharedSession {
  public:
   SharedSession(Context& context, const OpenedSession& opened);
@@ -35,7 +35,8 @@ class SharedSession {
   std::unique_ptr<KeyedMutex::Turn> EnterLeases(bool urgent) {
     return leases_mutex_.Enter({"leases"}, urgent);
   }
-  // Gives `retry` the haste of a renewal.
+  // Sets `retry` up for work that must end before the lease does, such as a renewal. Its requests
+  // overtake queued ones, and its first tries wait at most an eighth of the TTL for a member.
   void Hurry(RetryState& retry) const;
 
   // The compare that each write of the session has.
