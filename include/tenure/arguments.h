@@ -36,6 +36,12 @@ class TextArg : public absl::string_view {
 // An absl::Duration that also converts from any std::chrono::duration. A value that is too long for
 // absl::Duration becomes infinite. NaN becomes -absl::InfiniteDuration(), so it never means "for
 // ever".
+//
+// These rules hold for the durations of a coordinator and its handles, also in their options:
+// - More than 292 years count as infinite.
+// - A negative `wait`, `timeout`, `limit` or `at_least` counts as zero.
+// - Other negative durations are refused with kInvalidArgument, even without a cluster, unless
+//   their comments say otherwise. "Above zero" means at least a nanosecond.
 class DurationArg : public absl::Duration {
  public:
   constexpr DurationArg() = default;

@@ -79,8 +79,13 @@ struct RecoverOptions {
 // mutex during a blocking call if a callback locks the same mutex. A callback that throws ends the
 // process (std::terminate), unless the call's comment says otherwise. See docs/use/callbacks.md.
 //
-// A negative `timeout` or `limit` counts as zero: the call returns without waiting for its answer.
-// A negative `wait` tries once. See docs/reference/durations.md.
+// A negative `timeout` or `limit` counts as zero: the call returns within some tens of
+// milliseconds, with or without its answer. Only Forget, SetQuota and the Break calls first wait up
+// to 5 s for the implicit session, if that is not open yet. With an infinite `timeout`, a change
+// also returns when its session is lost. Close, Shutdown and reads keep waiting.
+//
+// A coordinator allows 65,536 unanswered commands, and a session 100,000 calls that wait to be
+// sent. Further calls fail with kResourceExhausted, except those that renew or free something.
 //
 // Reads (Status, Inspect, Describe, Get, the lists), Forget and the calls for administrators have
 // these errors, besides their own:
@@ -125,6 +130,9 @@ class Coordinator {
   // `prefix`. Change::lock has the name. Works like Mutex::Observe, except that the first result
   // has only a revision: call ListHolders after it for the current state. Needs the role `observe`
   // for the prefix, which must not be empty, and machine version 3.
+  //
+  // The cluster keeps about 300 changes of an observed prefix, in up to 100 KB of memory. The limit
+  // `locks` also bounds the number of such prefixes, and quotas count their observers.
   Observer ObservePrefix(TextArg prefix, Revision after = 0) const;
 
   // Opens another session. Blocks for one round trip. Errors: kUnavailable if no cluster answered
@@ -147,6 +155,9 @@ class Coordinator {
   // or lost earlier. After an error, other processes may have to wait until the leases end. The
   // errors are kUnavailable, kDeadlineExceeded, kUnknown, and kCancelled if the backend was shut
   // down.
+  //
+  // The client does not close a lost session that has asked for a lock with a `lock_delay`, because
+  // that would skip the delay. Shutdown waits until the cluster lets that session expire.
   //
   // Safe to call again. Do not call it from a callback or elsewhere on a Loop.
   absl::Status Shutdown(

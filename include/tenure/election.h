@@ -144,9 +144,10 @@ struct CampaignOptions {
   // How long `lead` may go on after `cancel` is stopped or the coordinator's shutdown has begun.
   // Then Valid() turns false, and lost() fires. Run still resigns only when `lead` has returned.
   // With InfiniteDuration(), the leadership stays valid until then.
+  // Leadership::Extend still postpones `hold_limit` afterwards, although it returns an error.
   absl::Duration drain_timeout = absl::Seconds(10);
   // Run campaigns again no sooner than this after its last term began. So a `lead` that fails at
-  // once does not flood the cluster.
+  // once does not flood the cluster. With InfiniteDuration(), the candidate leads only once.
   absl::Duration restart_delay = absl::Seconds(1);
   // Gets each error that does not end Run: a failed campaign, a lost leadership, and each new
   // reason why the cluster does not answer in an outage. It also hears if a new cluster grants

@@ -46,7 +46,8 @@ struct ElectorOptions {
   // begins, and should return once it has started the work. `on_stop` runs when Leadership::stop()
   // has fired, or `on_start` has thrown. It should return once the work has ended, because the
   // Elector then resigns. The Leadership lives until then. The two take turns on one thread of the
-  // Elector, and may block. Either may be null.
+  // Elector, and may block. Each `on_start` is followed by one `on_stop`, at the latest in the
+  // destructor. Either may be null.
   std::function<void(Leadership&)> on_start = nullptr;
   std::function<void()> on_stop = nullptr;
   // As in CampaignOptions. It needs `lead` or `on_stop`.

@@ -24,10 +24,12 @@ namespace tenure {
 
 struct KeptLocksOptions {
   // The longest time for which a lock is kept, counted from its grant. Another process waits this
-  // long where LockGuard::contended() does not fire, such as on etcd. Zero keeps nothing. With a
-  // negative time, Lock fails with kInvalidArgument.
+  // long where LockGuard::contended() does not fire, such as on etcd and Leases. Choose 10 to
+  // 100 ms there, and avoid TryLock. Zero keeps nothing. With a negative time, Lock fails with
+  // kInvalidArgument.
   absl::Duration keep = absl::Seconds(1);
-  // The most locks that are kept. Beyond that, the oldest grants are released.
+  // The most locks that are kept. Beyond that, the oldest grants are released. Set it well below
+  // the cluster's limits and quotas, because this process does not learn that others are refused.
   std::size_t locks_max = 10'000;
 };
 
@@ -42,6 +44,13 @@ struct KeptLockCounts {
 // A kept lock is an ordinary lock of the coordinator's implicit session, whose guard waits here.
 // Any other request of that coordinator for the lock releases it first.
 //
+// Another process's first TryLock fails on a kept lock. This process then stops keeping that name
+// for 3 s, so the next tries succeed. Each time that this repeats, the pause doubles, up to 10 min.
+//
+// If the cluster's leader hangs, an idle keeper finds the new leader only at its next renewal. A
+// waiter can then wait for a third of the TTL, plus about a second. After a break, the keeper can
+// reuse the lock until it hears of the break. Its token is below that of the next holder.
+//
 // Cheap to copy, thread-safe. The destructor of the last copy releases the kept locks in the
 // background. Guards may outlive it.
 class KeptLocks {
@@ -52,9 +61,12 @@ class KeptLocks {
   // Returns the kept guard of `name`, if there is one and a third of its lease remains. That needs
   // no network, and the token is the same as before. Otherwise this is Mutex::Lock, with its costs
   // and errors. So a second thread that wants the lock of a first one waits in the cluster's queue.
+  // A lock with waiters is not kept. So let many threads that want one name take turns first, for
+  // example with a std::mutex.
   //
   // After kResourceExhausted, the call releases all kept locks and tries again. A lock with a
-  // `value`, an `owner`, a `lock_delay` or a `hold_limit` is never kept.
+  // `value`, an `owner`, a `lock_delay`, a `hold_limit`, `reentrant` or `detect_deadlock` is never
+  // kept.
   absl::StatusOr<LockGuard> Lock(TextArg name, LockOptions options = {}) const;
   // The same without blocking. `done` runs once and must not block, as for Mutex::Lock.
   void Lock(TextArg name, LockOptions options, Mutex::LockCallback done) const;

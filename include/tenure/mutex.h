@@ -42,8 +42,8 @@ class LockGuard {
   explicit LockGuard(std::unique_ptr<client_internal::Grant> grant);
   LockGuard(LockGuard&&) noexcept;
   LockGuard& operator=(LockGuard&&) noexcept;
-  // Releases the lock in the background, and returns at once. Does not wait for a callback on
-  // lost() that runs on another thread.
+  // Releases the lock in the background, and returns at once. So an Inspect right afterwards can
+  // still show the holder. Does not wait for a callback on lost() that runs on another thread.
   ~LockGuard();
 
   const std::string& name() const;
@@ -75,6 +75,11 @@ class LockGuard {
   //
   // It is only a hint, and never fires on etcd or on Leases (docs/use/locks.md,
   // Making room for a waiter). The first call in a session costs one request in the background.
+  // - It misses a failed try from before that call, or from before a reconnection.
+  // - Of a shared lock or a semaphore, only the 64 oldest holders get it.
+  // - It fires for all locks of one AcquireAll together.
+  // - If a session has more than 16,384 locks when it first asks or reconnects, any waiter in the
+  //   cluster fires it for all of them.
   std::stop_token contended() const;
   // OK while Valid() is true. Otherwise it says why not, and costs as little as Valid():
   //   kAborted             An administrator broke the lock. The message says who and why:
@@ -109,6 +114,9 @@ struct LockOptions {
   // `tenure lock` gives up after 30 s. Zero tries once, and fails with kUnavailable if no cluster
   // answers for 5 s. So does a negative wait. Waiters are served first come, first served. A
   // wait needs no thread and no polling.
+  //
+  // A wait above zero includes the time to reach the cluster. So a wait of 1 ms can fail with
+  // kUnavailable although the lock is free.
   //
   // A call that fails leaves the lock's queue before it returns, so it blocks no other waiter. That
   // takes one more round trip. If the lock was granted at the last moment, the call can still
@@ -149,7 +157,8 @@ struct LockOptions {
   // Ends the lock of a holder that hangs. If this much time passes after the grant, or after the
   // last LockGuard::Extend, Valid() turns false and lost() fires. The client then releases the
   // lock. It must be above zero, and is refused together with `lock_delay` or `reentrant`
-  // (docs/use/takeover.md, A holder that hangs).
+  // (docs/use/takeover.md, A holder that hangs). If the same owner later takes the lock again with
+  // `reentrant`, the limit ends only the first guard.
   absl::Duration hold_limit = absl::InfiniteDuration();
 };
 

@@ -26,7 +26,8 @@ struct News {
   // `revision` is set then.
   bool initial = false;
   // True if changes before this one were missed. The cluster keeps only the last 32 of a lock
-  // or election, and about 32 KiB of a prefix. Also true after a new start, recovery or restore.
+  // or election, and about 32 KiB of a prefix. It keeps the changes of only 1,024 names that nobody
+  // uses any more. Also true after a new start, recovery or restore.
   bool gap = false;
   Change change;
   // The holder or leader after this change. Session 0 means that there is none. For a shared lock,

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// One copy of a service, where all copies have the same program and the same configuration
+// One replica of a service, where all replicas have the same program and the same configuration
 // (docs/use/replicas.md). Includes tenure.h. Link tenure::all, or tenure::replica to do without
 // gRPC and etcd.
 //
@@ -69,7 +69,20 @@ struct ReplicaOptions {
   // ends them, so that others need not wait for their TTL. It needs fencing (docs/use/takeover.md).
   // StartReplica waits up to 2 s for the end of the process that has the file. If the file cannot
   // be used, the replica warns and goes on without it. Costs one thread. Only a cluster of Tenure's
-  // members uses it.
+  // members uses it. Tenure creates the file, and accepts no symbolic link.
+  //
+  // Others still wait for the lease in these cases:
+  // - The host has rebooted, or the file was deleted or copied. Its lock then proves nothing.
+  // - The old and the new process overlap, as in a graceful reload.
+  // - The process calls exec. Call Shutdown first.
+  // - The session has ever asked for a `lock_delay`, which an early close would skip. The replica
+  //   erases such a session from the file, and Lock fails with kUnavailable if it cannot. Take
+  //   those locks in a session of their own.
+  //
+  // If any member is in memory, the replica first waits until the cluster could survive another
+  // crash. Otherwise a bad job could crash one leader after another, and destroy the quorum. With
+  // one or two members, it never could. With disks, a replica that runs a member waits in the same
+  // way after its second crash within a minute.
   std::string session_file = {};
   // Set by EnableHttpServer (monitoring/http_server.h).
   std::shared_ptr<const client_internal::MonitorStarter> monitor = nullptr;
@@ -94,7 +107,7 @@ namespace client_internal {
 void StopAtOnce(Replica& replica);
 }  // namespace client_internal
 
-// One copy of a service, with its coordinator and perhaps a member.
+// One replica of a service, with its coordinator and perhaps a member.
 //
 // Every replica is a client of the listed members. A replica whose name is in the list also runs
 // that member. So calls and permissions work alike in all replicas, and a replica keeps its locks
@@ -140,6 +153,7 @@ class Replica {
   // First does what Coordinator::Shutdown does, so other replicas get this one's locks at once.
   // Then the member leaves (Member::Leave) and stops. Returns at most `limit` after `finish` has
   // returned, plus one election timeout to hand leadership over, plus 250 ms for standard error.
+  // It also waits for a member that is just opening its data directory.
   //
   // An error means that others may have to wait until leases end, or that this stop takes data or
   // the majority away from the cluster. The replica has stopped in any case.

@@ -37,7 +37,8 @@ class Schedule {
 };
 
 // Each multiple of `period` since 1970-01-01 00:00 UTC, plus `offset`. Every(1h, 5min) is due five
-// minutes after each full hour. `period` must be above zero, and both must be finite.
+// minutes after each full hour. `period` must be above zero, and both must be finite. `offset` may
+// be negative.
 Schedule Every(DurationArg period, DurationArg offset = absl::ZeroDuration());
 
 // Once a day, when the clocks of `zone` show `time_of_day`, such as 2h + 30min. That must be whole

@@ -45,7 +45,8 @@ struct JobOptions {
   // session. It does not count if Stop() or Shutdown fires its stop token. At least 1.
   std::uint32_t runs_max = 3;
   // The pause after a run that has failed or thrown. This replica keeps the tick meanwhile. If the
-  // next tick is due first, the failing tick is skipped.
+  // next tick is due first, the failing tick is skipped. If it is infinite, this replica does not
+  // retry.
   DurationArg retry_delay = absl::Seconds(10);
   // Ends a run that hangs. After this time the run is no longer Valid(), its stop token fires, and
   // its result is ignored. Then another replica may take over. This replica starts no run until the
@@ -57,11 +58,11 @@ struct JobOptions {
   DurationArg late_limit = absl::Minutes(15);
   // While the replicas' wall clocks differ and jump back by less than this, no tick has a valid run
   // after a later tick has begun. A key that is further ahead gets a warning, and holds no tick
-  // back. So a replica whose clock shows next year does not stop the job.
+  // back. So a replica whose clock shows next year does not stop the job. It must be finite.
   DurationArg clock_skew_max = absl::Minutes(1);
   // A tick's key stays until the next tick is due, and at least this much longer. So a wall clock
-  // that jumps back by less repeats no tick. Above zero. The limit of BeginOptions::retention holds
-  // for the sum.
+  // that jumps back by less repeats no tick. Finite, and above zero. The limit of
+  // BeginOptions::retention holds for the sum.
   DurationArg retention = absl::Hours(24);
   // Null: absl::Now, or the virtual time in the test kit. It runs on the job's thread, and must not
   // throw. The job notices a jump within 5 s, unless it runs or waits for its turn.

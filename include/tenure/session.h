@@ -41,7 +41,7 @@ class SessionCore;  // src/client/session/session_core.h
 
 enum class SessionState {
   kSafe,      // the cluster answers renewals
-  kJeopardy,  // renewals fail, but the deadline has not passed: locks are still held
+  kJeopardy,  // a renewal is unanswered after an eighth of the TTL: locks are still held
   kExpired,   // the deadline passed, or the cluster ended the session. Final.
   kClosed,    // closed by its owner. Final.
 };
@@ -50,13 +50,15 @@ struct SessionOptions {
   // The length of the lease: how long others wait for the locks of a dead process. The default is
   // longer than a change of leader (about 1 s), and longer than most pauses of a process. The
   // cluster clamps the value to between its limits (limits.h), which are 1 s and 60 s by default.
+  // It must be finite, and above zero.
   absl::Duration ttl = absl::Seconds(10);
   // Identifies this process to people who inspect a lock. By default up to 256 bytes.
   // Empty: "host:pid".
   std::string label = {};
   // The largest relative error of a clock's speed, on this machine and on the members. The default
   // of 1 % is a hundred times the error of an ordinary quartz. If the coordinator's options or the
-  // cluster's leader have a value above the default, the session uses at least that.
+  // cluster's leader have a value above the default, the session uses at least that. It is
+  // clamped to between 0 and 0.5, and NaN is refused.
   double clock_drift_max = 0.01;
   // How long to wait for the cluster to open the session.
   absl::Duration open_timeout = absl::Seconds(10);

@@ -4,7 +4,7 @@
 //
 // Start here. One of three calls gives you a Coordinator:
 //
-//   tenure::StartReplica()      one copy of a service, set up by its environment: include replica.h
+//   tenure::StartReplica()      a replica, set up by its environment: include replica.h
 //   tenure::Open(uri)           "memory:", "tenure://...", "etcd://..." or "k8s://..."
 //   tenure::StartMember({...})  this process is a member: (*member)->coordinator()
 //
@@ -13,8 +13,8 @@
 // A Coordinator provides locks (mutex.h, semaphore.h), elections (election.h) and operations that
 // take effect once (idempotency.h). They all belong to sessions (session.h). The receivers of
 // writes should check fencing tokens (fencing.h). Errors are absl::Status values of three kinds
-// (errors.h). Include elector.h to let one copy of a service lead, scheduled_job.h for periodic
-// work, and work_group.h to share partitions among the copies.
+// (errors.h). Include elector.h to let one replica lead, scheduled_job.h for periodic work,
+// and work_group.h to share partitions among the replicas.
 //
 // Replicas, electors, jobs and work groups write warnings to standard error, unless you give them a
 // sink (docs/reference/logs.md).

@@ -45,7 +45,7 @@ inline constexpr std::uint32_t kWeightMax = 1000;
 
 // The partition of `key`, below `partitions`; 0 if `partitions` is 0. It is the first 8 bytes of
 // the key's SHA-256, as a big-endian number, modulo `partitions`. No release will change that.
-// Costs one SHA-256. Thread-safe.
+// For example, "customer-42" is in partition 53 of 64. Costs one SHA-256. Thread-safe.
 std::uint32_t PartitionOf(TextArg key, std::uint32_t partitions);
 
 // The ownership of one partition. Destroying the object says that the work has ended, and lets the
@@ -77,6 +77,8 @@ class Partition {
   // while, so that another member tries (docs/use/groups.md, A member that cannot work):
   //   kResourceExhausted  At once. The member has no room for more than those that it runs
   //   others              After three failures in a row, if the work does better on another member
+  // After 30 s to 16 min, the member takes its share back to try again. That interrupts the work on
+  // those partitions. Until then, GroupMember::failing is true.
   void Fail(absl::Status why) const;
   // Fires when the partition is lost: the session ended, an administrator broke the lock, or
   // WorkOptions::drain_timeout or `hold_limit` has passed.
@@ -118,10 +120,12 @@ struct WorkOptions {
   // With InfiniteDuration(), it moves only when the work has ended.
   absl::Duration drain_timeout = absl::Seconds(10);
   // Partitions move to a new member only when no other member has joined for this long, but at the
-  // latest after ten times as long. So members that start together cause one rebalance.
+  // latest after ten times as long. So members that start together cause one rebalance. At most
+  // an hour.
   absl::Duration join_delay = absl::Milliseconds(100);
   // If the work ends before Partition::stop() has fired, the member keeps the partition idle for
-  // this long. Then the work runs again, with a new token.
+  // this long. Then the work runs again, with a new token. With InfiniteDuration(), the partition
+  // stays idle until it moves.
   absl::Duration restart_delay = absl::Seconds(1);
   // A stop request on this token makes the member leave the group.
   std::stop_token cancel = {};
@@ -214,6 +218,9 @@ class GroupObserver {
 // A handle for the group of one name. Cheap to copy, thread-safe. The name must not be empty or
 // contain a colon. The group's locks are named "groups/NAME:...", so a member needs the role `use`
 // for that prefix, and an observer the role `observe`.
+//
+// Those locks count towards limits and quotas. A member holds up to four besides its partitions.
+// The cluster's limit `permits` must stay at 1,000,000 or more.
 class WorkGroup {
  public:
   WorkGroup() = default;  // creates an empty handle, whose calls fail with kFailedPrecondition
