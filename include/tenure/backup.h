@@ -61,6 +61,12 @@ struct BackupOptions {
 // The file appears, or replaces an earlier one, only when it is complete and synced. After an error
 // the earlier file is still there. An earlier backup of another cluster is kept as `path`.ID, with
 // the id of that cluster, because the present one may have lost its data.
+// A file that the call may not read, or a backup of a later format, is kept as `path`.earlier. On a
+// file system without O_TMPFILE, such as NFS, a killed process leaves `path`.partial-* behind.
+//
+// The file has all outcomes in plain text, but no secret with which a reader could act for a
+// session.
+//
 //   kFailedPrecondition  The file cannot be written, for example because the disk is full
 //   kUnavailable         No leader answers, or the call cannot start over: it has done so
 //                        ten times, it has written to standard output, or another cluster
@@ -83,7 +89,8 @@ struct RestoreOptions {
   std::string id = {};
   std::string cluster = {};
   // The highest token that the earlier cluster may have given, if this machine's wall clock may be
-  // behind. 0: the clock is right.
+  // behind. 0: the clock is right. If the backup's tokens were ahead of the clock, the restored
+  // cluster keeps that lead, and adds the equivalent of 36 hours.
   Revision revision_floor = 0;
   // The time of day. Set it only in simulations. By default it is this machine's wall clock.
   absl::Time now = absl::InfinitePast();

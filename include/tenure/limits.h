@@ -15,11 +15,15 @@ inline constexpr std::uint64_t kNoLimit = (std::uint64_t{1} << 53) - 1;
 // New values for limits. 0 leaves a limit as it is. A limit that is set below the current use takes
 // nothing away: it refuses further use. Each comment gives the default, and then the allowed range
 // if it is not 1 to kNoLimit.
+//
+// Beyond a limit, a call fails with kResourceExhausted. For `locks_at_once`, `permits` and the
+// sizes of one item, it fails with kInvalidArgument.
 struct ClusterLimits {
   // ---- Idempotency keys. At one of these limits, only new keys are refused.
 
   // The memory for keys in each member: 4 GiB. A key counts 128 bytes, plus its scope, name,
-  // fingerprint, recovery point, outcome and the name of the client that began it.
+  // fingerprint, recovery point and outcome, the name of the client that began it, and the label of
+  // the session that finished it.
   std::uint64_t key_memory_bytes = 0;
   std::uint64_t keys = 0;           // kNoLimit
   std::uint64_t outcome_bytes = 0;  // all outcomes and recovery points together: kNoLimit
@@ -38,7 +42,8 @@ struct ClusterLimits {
   std::uint64_t locks_per_session = 0;   // held or waited for: 4,000,000
   std::uint64_t locks_at_once = 0;       // in one AcquireAll: 64; 1 to 256
   std::uint64_t permits = 0;             // a semaphore's total: 1,000,000
-  std::uint64_t changes_kept = 0;        // for the observers of one name: 32; 1 to 64
+  // The changes of one name that are kept for observers: 32; 1 to 64. A slower observer sees a gap.
+  std::uint64_t changes_kept = 0;
 
   // ---- Sizes of one item
 
@@ -59,7 +64,7 @@ struct ClusterLimits {
   friend bool operator==(const ClusterLimits&, const ClusterLimits&) = default;
 };
 
-// One limit, and how much of it is in use.
+// One limit, and how much of it is in use. `tenure limit --json` prints the same fields.
 struct LimitUse {
   std::string name;  // the name of its field in ClusterLimits, such as "sessions"
   std::uint64_t limit = 0;

@@ -118,7 +118,7 @@ class Member {
   // it before Stop, and not on the Loop. From then on, GetStatus and gRPC's health service report
   // that the member is not ready.
   // - A member with a disk waits until the others can serve without it, for at most 30 heartbeat
-  //   intervals. Then it hands leadership over.
+  //   intervals. Then it hands leadership over, even with a `limit` of zero.
   // - A member in memory waits until the others have all its data. Then it gives up its vote.
   // kUnavailable: stopping now may lose data that only this member has, or takes the majority away
   // from a cluster of three or more. The message says which.

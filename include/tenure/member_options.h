@@ -37,6 +37,8 @@ struct MemberOptions {
   // needs all of them.
   std::string cluster = {};
   // The address to bind, if it is not this member's address in `cluster`: "0.0.0.0:7400".
+  // If it is empty and the host's own name resolves to a loopback address, as on Debian, the member
+  // listens on the name's other address, or else on all IPv4 addresses.
   std::string listen = {};
   // The directory for this member's data (docs/operate/storage.md). Each member needs its own.
   // Empty keeps the data in memory. Used by StartMember only, because Member::Start takes a
@@ -63,14 +65,15 @@ struct MemberOptions {
 
   // The leader sends a heartbeat at this interval. A follower that hears no leader starts an
   // election after a random time between the two timeouts. With the defaults, a new leader is
-  // elected in about half a second.
+  // elected in about half a second. The interval is at least 100 us. election_timeout_min must be
+  // at least two intervals, and below election_timeout_max. That is at most 10 min.
   absl::Duration heartbeat_interval = absl::Milliseconds(100);
   absl::Duration election_timeout_min = absl::Milliseconds(300);
   absl::Duration election_timeout_max = absl::Milliseconds(600);
 
   // The longest lease that a new cluster grants, and the most that ClusterLimits::ttl_max_ns may
   // be. A new cluster waits this long for earlier holders. So lower that limit before you lower
-  // this option (docs/operate/changing.md).
+  // this option (docs/operate/changing.md). From 1 s to 1 day.
   absl::Duration ttl_max = absl::Seconds(60);
   // The largest relative error of any member's clock speed: 0.01 is 1 %. From 0 to 0.2. Give every
   // member the same. Sessions inherit a value above the default.
@@ -93,6 +96,9 @@ struct MemberOptions {
   //   tls_cert  This process's certificate, and any intermediate certificates
   //   tls_key   The private key of that certificate
   //   tls_ca    The certificate authorities (CAs) to trust
+  // The files can be PEM or DER, and a chain may have the root first. A member keeps its current
+  // certificate while the other members would reject the new one, for example because it is not yet
+  // valid.
   // Member::Start fails if its Transport lacks a TLS option that is set here.
   std::string tls_cert = {};
   std::string tls_key = {};
@@ -125,6 +131,9 @@ struct MemberOptions {
   // heartbeat and answers no request. A write to standard error or to a file can block. So put the
   // line into a bounded queue, and let another thread write it. gRPC writes its own errors to
   // standard error, even on the Loop, unless you call SilenceGrpc (grpc/process.h).
+  //
+  // With the transport http2, these three callbacks may run on a thread that waits in a blocking
+  // call. So do not hold a mutex during Lock() if they lock that mutex.
   absl::AnyInvocable<void(absl::string_view line)> log = {};
   // Called on the member's Loop with each line for the audit log, a JSON object without a newline
   // (docs/operate/permissions.md, Audit log). It must not block.

@@ -33,7 +33,7 @@ struct TransportOptions {
   std::size_t peer_queue_messages = 16384;
 
   // The most bytes that may wait for a client that does not read. Beyond this limit, the transport
-  // closes the connection.
+  // closes the connection. From half of the limit on, long responses wait.
   std::size_t client_queue_bytes = 16 << 20;
   // The most unanswered requests of one client. Further requests are refused with kOverloaded.
   std::size_t client_requests = 65536;
@@ -47,7 +47,8 @@ struct TransportOptions {
   std::size_t max_peer_streams = 256;
 
   // The transport closes an incoming connection that has not sent its first message after this
-  // time. A TLS handshake that makes progress may take four times as long.
+  // time. A TLS handshake that makes progress may take four times as long. This and the three
+  // other timeouts are at least 1 ms. An infinite one sets no limit.
   absl::Duration hello_timeout = absl::Seconds(5);
   // The transport closes a connection that has sent no whole frame for this time, unless bytes
   // still arrive at 4 kB/s or more. Each side sends an empty frame when it has been idle for about
@@ -55,11 +56,14 @@ struct TransportOptions {
   absl::Duration silence_timeout = absl::Seconds(15);
   // The transport closes a stream to a peer that stays silent for this time while a frame, a ping
   // or the first message waits for it. This limit and `connect_timeout` double each time they
-  // expire, up to four times their values.
+  // expire, up to four times their values. With gRPC's library, a member's Stop can take this
+  // long if a peer is stuck.
   absl::Duration stall_timeout = absl::Seconds(5);
 
   // The pause between attempts to reach a peer doubles from `first_retry` to `last_retry`, with
-  // jitter. `connect_timeout` limits the look-up of the peer's name, and each attempt to connect.
+  // jitter. Less than 1 ms counts as 1 ms. With an infinite `last_retry`, the pause grows to 256
+  // times `first_retry`. `connect_timeout` limits the look-up of the peer's name, and each attempt
+  // to connect.
   absl::Duration first_retry = absl::Milliseconds(50);
   absl::Duration last_retry = absl::Seconds(1);
   absl::Duration connect_timeout = absl::Seconds(2);
@@ -87,7 +91,8 @@ struct ConnectOptions {
   bool require_tls = false;
   // The path of a file with a secret that identifies this client to the cluster's rules
   // (docs/operate/permissions.md, Bearer tokens). Such a client needs no certificate, only
-  // `tls_ca`. The file is read again for each connection.
+  // `tls_ca`. The file is read again for each connection, so it cannot be a pipe. White space at
+  // its end is not part of the token.
   std::string bearer_token_file = {};
   // The path of a file with certificate revocation lists. The client rejects a member whose
   // certificate is revoked, and closes an open connection to it.

@@ -57,14 +57,16 @@ namespace tenure::over_grpc {
 //
 // A retry gets the reply, or the failure's code, message and details. It also gets the trailing
 // metadata that `handler` added to `context`, but not the initial metadata. Details and metadata
-// are left out if the record has no room for them (docs/use/idempotency.md). A reply above the
-// limit (limits.h) ends the call with INTERNAL. A retry gets that too, and runs nothing.
+// are left out if they exceed 64 KiB together with the reply, or a quarter of that with a failure.
+// A reply above the limit (limits.h) ends the call with INTERNAL. A retry gets that too, and runs
+// nothing.
 //
 // The call waits for its result to be stored until the call's deadline, but at least 5 s. If the
 // cluster is unreachable, the end of the session's lease ends that wait.
 //
-// With `database`, a replay needs no cluster, and that limit does not apply. If the database fails,
-// the call has the first line of its message, and one of these codes:
+// With `database`, a replay needs no cluster, and that limit does not apply. A lasting failure,
+// such as NOT_FOUND, is stored in a new transaction before it is sent. If the database fails, the
+// call has the first line of its message, and one of these codes:
 //
 //   UNAVAILABLE  This run has written nothing, as after a conflict or a lost connection: ask again
 //   UNKNOWN      The answer to COMMIT was lost: ask again

@@ -5,6 +5,10 @@
 // Without TLS, anyone who reaches the port can read and change everything. In that case, bind the
 // port to a private network.
 //
+// Once Tenure has used gRPC, it keeps gRPC's threads and descriptors until the process ends. A
+// member's port serves none of the services that you add to all gRPC servers, such as reflection.
+// Your global client interceptors do run on this transport's channels.
+//
 // grpc/process.h has settings for the whole process that a program may want. docs/start/building.md
 // (At run time) has more.
 #ifndef TENURE_GRPC_TRANSPORT_H_

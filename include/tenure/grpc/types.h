@@ -37,6 +37,7 @@ struct IdempotentOptions {
   // ABORTED at once.
   absl::Duration wait = absl::ZeroDuration();
   // How long the client of an ABORTED call should wait before it retries (kRetryPushback).
+  // A negative time tells clients not to retry. gRPC's hint allows up to 24 days.
   absl::Duration retry_after = absl::Milliseconds(200);
   // The attempt's deadline and the stored answer's retention, as in BeginOptions.
   absl::Duration deadline = absl::InfiniteDuration();

@@ -5,6 +5,9 @@
 //
 // Without TLS, anyone who reaches the port can read and change everything. In that case, bind the
 // port to a private network.
+//
+// Each connection may have 4 open streams, and 16 KiB of headers. It may send 2,000 HTTP/2 frames
+// without data at once, and then 200 a second.
 #ifndef TENURE_HTTP2_TRANSPORT_H_
 #define TENURE_HTTP2_TRANSPORT_H_
 

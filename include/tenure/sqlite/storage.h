@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-// A storage on disk, with SQLite. Target tenure::sqlite. docs/operate/storage.md describes its
-// guarantees, its cost and what to do with damaged data.
+// A storage on disk, with SQLite. Target tenure::sqlite. docs/operate/storage.md says how much
+// disk a member needs, and what to do with damaged data.
 #ifndef TENURE_SQLITE_STORAGE_H_
 #define TENURE_SQLITE_STORAGE_H_
 
@@ -15,6 +15,11 @@ namespace tenure::sqlite {
 struct StorageOptions {
   // The directory for the files, on a local disk. Each member needs its own. Open creates the
   // directory, accessible to its owner only. The parent directory must exist.
+  //   tenure.db      An SQLite database
+  //   tenure.db-wal  The latest writes, until a clean stop. Always move it together with tenure.db
+  //   tenure.db-shm  An index of SQLite, without data
+  //   lock           Keeps other processes out
+  //   reserve        Spare room for a start on a full disk: 32 MiB, or an eighth of a small disk
   std::string directory = {};
   // The most bytes that may wait for the disk. Beyond this limit, the storage fails and the member
   // stops, because Write must not block the Loop. Keep it above MemberOptions::log_bytes_max, so

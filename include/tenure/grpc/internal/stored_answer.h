@@ -1,6 +1,18 @@
 // SPDX-License-Identifier: Apache-2.0
 // Part of idempotent_handler.h: how a call's trailers are stored with its response or failure.
-// Programs do not include it. docs/internals/formats.md describes the format.
+// Programs do not include it.
+//
+// Every later release must read this format. Error details and trailing metadata are the call's
+// trailers, which are encoded as protobuf fields. Field 1 holds the details, field 2 a metadata
+// key, and field 3 that key's value.
+// - A response is stored as field 19840 with the trailers, and then the serialised response. The
+//   trailers have room for 64 KiB, less the response.
+// - A failure is stored as the code's number, the trailers as white space, a space, and the
+//   message. Each white-space character encodes two bits: tab, line feed, vertical tab or form
+//   feed. The trailers have room for a quarter of (64 KiB less the message).
+// - In PostgreSQL, the word `reply` or `failure` and a line feed precede these bytes.
+// That room does not change with the limit `response_bytes`. Trailers that do not fit are left out.
+// A record without trailers has neither field 19840 nor the white space.
 #ifndef TENURE_GRPC_INTERNAL_STORED_ANSWER_H_
 #define TENURE_GRPC_INTERNAL_STORED_ANSWER_H_
 
