@@ -23,6 +23,10 @@
 // fork(), the parent's handles hold nothing, release nothing, and do not reach the cluster. Open a
 // new coordinator there.
 //
+// Your own libraries. libtenure_c exports only tenure_*, and loads neither gRPC nor protobuf. Your
+// program can have another Abseil, OpenSSL or C++ library. If it exports the functions of its own
+// SQLite or nghttp2, libtenure_c calls those. They must then be of a version that Tenure supports.
+//
 // The C++ header that each section names has the details and all errors.
 #ifndef TENURE_C_H_
 #define TENURE_C_H_
@@ -41,7 +45,7 @@ extern "C" {
 // The release of the loaded library, such as "0.3.0".
 const char* tenure_version(void);
 
-// A wait or a timeout without a limit.
+// A wait or a timeout without a limit. Unlike in C++20, a negative wait is refused.
 #define TENURE_FOREVER INT64_MAX
 
 // ---- Bytes
@@ -151,7 +155,8 @@ tenure_code tenure_signal_fd(const tenure_signal* signal, int* fd, tenure_error*
 // another thread. The callback does not begin afterwards.
 //
 // The callback usually runs on the thread that renews the leases, so it must not block. It may
-// free the signal or that handle.
+// free the signal or that handle. An interpreter lock or a garbage collector can block that thread
+// too, so use tenure_signal_fd in such languages.
 tenure_code tenure_signal_on_fire(const tenure_signal* signal, void (*callback)(void* context),
                                   void* context, tenure_error** error);
 void tenure_signal_free(tenure_signal* signal);
@@ -159,7 +164,8 @@ void tenure_signal_free(tenure_signal* signal);
 // ---- Coordinators (tenure.h, replica.h)
 //
 // Each struct of options begins with its size, so that later releases can add fields. Set it up
-// with its init function, and then change what you need. NULL stands for the defaults.
+// with its init function, and then change what you need. NULL stands for the defaults. If you
+// set an option that the loaded library is too old for, the call gives TENURE_INVALID_ARGUMENT.
 //
 //   tenure_open_options options;
 //   tenure_open_options_init(&options, sizeof options);
@@ -211,7 +217,7 @@ typedef struct tenure_replica_options {
 } tenure_replica_options;
 void tenure_replica_options_init(tenure_replica_options* options, size_t size);
 
-// Starts one copy of a service. If its name is in the setting "cluster", this process also runs
+// Starts one replica of a service. If its name is in the setting "cluster", this process also runs
 // that member. Returns without waiting for the other members.
 tenure_code tenure_start_replica(const tenure_replica_options* options,
                                  tenure_coordinator** coordinator, tenure_error** error);

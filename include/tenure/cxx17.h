@@ -34,7 +34,7 @@
 namespace tenure::cxx17 {
 
 // Any std::chrono::duration, rounded up to milliseconds. Beyond 100,000 years, it is
-// kForever.
+// kForever. Unlike in C++20, a negative `wait` is refused.
 class Duration {
  public:
   template <typename Rep, typename Period>
@@ -673,7 +673,7 @@ inline Result<Coordinator> Open(std::string_view uri, const OpenOptions& options
   return Coordinator({made, tenure_coordinator_free});
 }
 
-// Starts one copy of a service, by its settings and by variables such as TENURE_CLUSTER.
+// Starts one replica of a service, by its settings and by variables such as TENURE_CLUSTER.
 inline Result<Coordinator> StartReplica(const ReplicaOptions& options = {}) {
   std::vector<tenure_setting> settings;
   for (const auto& [name, value] : options.settings)

@@ -38,7 +38,7 @@ struct StorageContractOptions {
   std::function<std::unique_ptr<Storage>(const std::string& directory)> create = {};
   // Where the suite creates those directories, and removes them again. Empty: $TMPDIR or /tmp.
   std::string parent_directory = {};
-  // The suite kills a child process after this time, and its rule is broken.
+  // The suite kills a child process after this time, and its rule is broken. At least 1 ms.
   absl::Duration timeout = absl::Seconds(30);
 };
 

@@ -47,9 +47,9 @@ struct TransportContractOptions {
   std::function<std::string()> new_address = {};
 
   // The longest time for each call, and for each event that must happen. Only a broken rule takes
-  // this long.
+  // this long. At least 1 ms.
   absl::Duration timeout = absl::Seconds(20);
-  // How long the suite watches for a call that must not happen.
+  // How long the suite watches for a call that must not happen. From 1 ms to 1 h.
   absl::Duration quiet_time = absl::Milliseconds(50);
   // The number of messages of 16 KiB that the suite sends to a receiver that does not read: 128 MiB
   // by default. Raise it if your queues and the network's buffers together hold that much.

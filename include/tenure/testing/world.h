@@ -20,6 +20,9 @@
 // were the same. For that, code in the world must take its time from its Loop, and its random
 // numbers from the seed.
 //
+// A negative delay, latency or limit counts as zero. Virtual time ends after 250 years. With an
+// infinite limit, RunFor and RunUntil return when no event is left.
+//
 // The test's own code does not run on a Loop: OnLoop() is false there, but Post and At work. A
 // blocking call runs the world until its answer arrives. After two virtual hours without an answer,
 // it aborts the test.
@@ -82,7 +85,9 @@ class VirtualNode {
   // such as "n1:1". The node's disk takes the place of MemberOptions::data. The wall clock shows
   // 2030-01-01 when the world begins.
   absl::StatusOr<std::unique_ptr<Member>> StartMember(MemberOptions options);
-  // tenure::Open in this process, for "memory:" and "tenure://n1:1,n2:1".
+  // tenure::Open in this process, for "memory:" and "tenure://n1:1,n2:1". Each "memory:" has its
+  // own state. To share it between processes, open it once as `first`, and give the others
+  // Coordinator(first.backend()).
   absl::StatusOr<Coordinator> Open(TextArg uri, CoordinatorOptions options = {});
 
   // Runs `main` on a thread of this process, so that one test can run the blocking code of several
@@ -122,7 +127,7 @@ class VirtualNode {
   VirtualDisk& disk();
   // Sets how much faster than the world's time a clock runs: 0.01 is 1 % fast, and -1 stops it.
   void SetClockDrift(Clock clock, double drift);
-  // Moves a clock forward or back. Real monotonic clocks never move back.
+  // Moves a clock forward, or back if `by` is negative. Real monotonic clocks never move back.
   void JumpClock(Clock clock, DurationArg by);
   void SetTurnCost(DurationArg cost);
 

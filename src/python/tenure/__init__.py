@@ -3,7 +3,11 @@
     with tenure.open("tenure://10.0.0.1:7400") as coordinator, coordinator.lock("printer/3") as guard:
         print_page(guard.token)
 
-Durations are seconds or a timedelta, and None means no limit. All objects are thread-safe.
+Durations are seconds or a timedelta, and None means no limit. A negative `wait` is refused. All objects are
+thread-safe.
+
+The package wraps ThreadPoolExecutor.submit, Future.add_done_callback and one function of AnyIO for the whole process.
+So it knows the jobs of a cancelled coroutine (_pool_jobs.py).
 """
 from .attempt import Attempt
 from .coordinator import Coordinator, Readiness, open, start_replica

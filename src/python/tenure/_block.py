@@ -1,4 +1,21 @@
-"""Finds out which `with` block of a shared Lock ends (docs/internals/python.md)."""
+"""Finds out which `with` block of a shared Lock ends.
+
+__exit__ must release the hold of the block that ends, but it gets only the Lock. The current thread does not identify
+the block, because a generator can move between threads.
+
+Rule. Each lookup of __exit__ gives a new callable. The next call of __enter__ attaches its hold to that callable, if it
+comes from the same frame and line. For ExitStack, the same frame of enter_context is enough, also if it looks __exit__
+up through helpers, as in Python 3.15. All other blocks are "entered by hand", and their holds end when the last of them
+does.
+
+Argument. A `with` statement looks up __exit__ before it calls __enter__, and keeps it until the block ends
+(https://docs.python.org/3/reference/compound_stmts.html#the-with-statement). So a callable ends only its own block. If
+the two calls are not paired, the block counts as entered by hand, which can only delay a release.
+
+Blocks of a shared lock that are entered by hand can overlap for ever, so their holds would pile up. Once more than 64
+such blocks have ended, the Lock releases a hold whose guard has been garbage-collected. It still keeps more holds than
+there are open blocks.
+"""
 from __future__ import annotations
 
 import asyncio

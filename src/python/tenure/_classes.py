@@ -1,4 +1,9 @@
-"""Finds the class that a stored result names (docs/internals/python.md). It loads no module."""
+"""Finds the class that a stored result names, by the rules in the docstring of Idempotent. It loads no module.
+
+A module that exists but is not loaded may still have the class. So a class of that name in another module does not
+prove that the class has moved. importlib.util.find_spec tells whether the module exists, without running it. If another
+thread is importing the module, the replay waits for that thread.
+"""
 from __future__ import annotations
 
 import functools

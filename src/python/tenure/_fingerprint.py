@@ -1,6 +1,26 @@
-"""The default fingerprint of a call (docs/internals/python.md).
+"""The default fingerprint of a call.
 
-Its first form must never change, or retries fail during a deployment.
+A retry must match the fingerprint of the first call's arguments, even if a deployment has added a field to their class
+meanwhile. So a call can have several forms of its fingerprint. Arguments that are plain JSON have only one.
+
+Each new key gets the first form, which must never change, or retries fail during a deployment. It leaves out plain
+defaults, empty collections that are the default, and immutable values from a model's factories. Other values from a
+factory count, such as ["web"]. To leave them out, each call would have to run the factory, whose result can change
+between a call and its retry.
+
+Rule. Only after a mismatch, the call tries the forms that earlier code can have stored:
+
+- The form of a class that lacked some fields. Each of those must have its default, and the caller of a model must not
+  have given it. If two calls of a factory differ, as with uuid4, any value passes.
+- The form of release 0.4.0. It leaves out each empty collection of a field with a factory, and each field that a new
+  row lacks. It counts an explicit None in a saved row.
+
+No such form leaves out a value of a saved row, or a relationship of a new one. Release 0.4.0 gives all expired rows of
+a table one fingerprint, so that key may belong to any of them.
+
+Argument. A first form lacks a field only if the field has its default, or the class does not have it. So a form that
+leaves out defaults matches only the same call. There is one ambiguity. If `tags` defaults to ["web"], a key of 0.4.0
+for `tags=[]` equals a key from before `tags` existed. Such a key answers both calls.
 """
 from __future__ import annotations
 

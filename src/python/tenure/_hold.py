@@ -1,3 +1,13 @@
+"""Ends each hold although a signal handler can raise between any two bytecodes, also before the first of __exit__.
+
+- A Hold or an Execution exists before it asks the cluster, and an exception undoes it. No release waits for the garbage
+  collector, because a traceback keeps its frames alive.
+- A pointer enters and leaves its Handle without a bytecode in between.
+- A `with` statement drops its __exit__ when it ends. If the hold is still attached then, a weak reference releases it.
+
+A second exception during that clean-up can still leave a lock held. So can a single exception while an ExitStack enters
+or ends the block, or between acquire() and the caller's `try`.
+"""
 from __future__ import annotations
 
 import asyncio

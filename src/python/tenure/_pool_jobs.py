@@ -1,6 +1,23 @@
-"""Knows the jobs that an attempt, a term or a partition has in thread pools (docs/internals/python.md).
+"""Knows the jobs that an attempt, a term or a partition has in thread pools.
 
-A coroutine that is cancelled stops waiting for its job, which goes on.
+A coroutine that is cancelled stops waiting for its job, which goes on. asyncio does not tell which jobs a task has
+given to a thread pool. So an attempt puts a PoolJobs into a context variable, which its child tasks inherit. Within an
+attempt, three wrapped functions report each job to the PoolJobs. Elsewhere they only pass the call on.
+
+- ThreadPoolExecutor.submit reports asyncio.to_thread, run_in_executor, Django's sync_to_async, and the application's
+  own pools.
+- concurrent.futures.Future.add_done_callback reports asyncio.wrap_future, also if another task began the job.
+- AnyIO's internal run_sync_in_worker_thread reports anyio.to_thread.run_sync, and FastAPI's run_in_threadpool. It is
+  wrapped at the first attempt after AnyIO's import. If AnyIO lacks that function, the package wraps run_sync itself,
+  and misses calls through an earlier `from anyio.to_thread import run_sync`.
+
+After a cancellation or a timeout, the attempt is abandoned when its running jobs have ended. The package does not see a
+plain Thread, or a job behind an asyncio future that was made outside the attempt.
+
+An async `lead` or `work` with a `hold_limit` has a PoolJobs too. If its guard is lost, its thread of the C library
+waits for those jobs. Otherwise each new term could leave one more thread hanging. That thread also waits while the
+event loop is blocked or stopped, so the process seeks no work that it cannot do. It gives up a coroutine on a stopped
+loop only after close(), once the guard is invalid.
 """
 from __future__ import annotations
 

@@ -58,7 +58,8 @@ class Coordinator:
         value: Text for people who inspect the lock.
         lock_delay: How long the lock stays closed after this holder has lost it.
         hold_limit: The lock is lost and released if this much time passes after the grant, or after the guard's last
-            extend(). It is refused together with `lock_delay`.
+            extend(). It is refused together with `lock_delay`. The time also passes while the event loop is blocked, or
+            while another thread holds the GIL.
         """
         return Lock(self._get, name, shared=shared, wait=wait, cancel=cancel, value=value, lock_delay=lock_delay,
                     hold_limit=hold_limit)
@@ -95,6 +96,7 @@ class Coordinator:
         on_error: Gets each error, such as an unreachable cluster. By default they go to the logger "tenure".
 
         An `async def` runs on the caller's event loop instead. `lead` is then cancelled when its term is lost.
+        `on_start` and `on_stop` are not cancelled.
         """
         return Elector(self._get(), election, lead, value=value, priority=priority, drain_timeout=drain_timeout,
                        restart_delay=restart_delay, hold_limit=hold_limit, ttl=ttl, on_start=on_start, on_stop=on_stop,
@@ -152,7 +154,10 @@ class Coordinator:
                           serializer=serializer, scopes=self._scopes)
 
     def readiness(self, timeout: Duration = 1) -> Readiness:
-        """Asks the cluster, and blocks for up to twice `timeout`. Ctrl-C waits that long too."""
+        """Asks the cluster, and blocks for up to twice `timeout`. Ctrl-C waits that long too.
+
+        It has no async form, so a coroutine calls it through asyncio.to_thread.
+        """
         can_grant, passes, reason, timeout_ms = ctypes.c_bool(), ctypes.c_bool(), "", _c.milliseconds(timeout)
         try:
             _c.call(lib.tenure_check_ready, self._get(), timeout_ms, ctypes.byref(can_grant), ctypes.byref(passes))
@@ -240,6 +245,7 @@ def open(uri: Text, *, ttl: Duration = 10, label: Text = "") -> Coordinator:
     """Opens "tenure://host:7400,...?tls_ca=FILE&..." or "memory:". Returns at once, without waiting for a cluster.
 
     In a child of fork(), a tenure:// coordinator connects anew at its first use. The parent keeps what it holds.
+    Python 3.12 and later give a DeprecationWarning at the fork, because the library has a thread.
 
     ttl: How long others wait for the locks of this process if it dies. The cluster clamps it, by default to between 1
         and 60 seconds.
@@ -255,7 +261,7 @@ def open(uri: Text, *, ttl: Duration = 10, label: Text = "") -> Coordinator:
 
 
 def start_replica(settings: Mapping[str, Text] = {}, *, read_environment: bool = True) -> Coordinator:
-    """Starts one copy of a service. If its name is in the setting "cluster", this process also runs that member.
+    """Starts one replica of a service. If its name is in the setting "cluster", this process also runs that member.
 
     The settings are those of docs/reference/configuration.md, and variables such as TENURE_CLUSTER override them.
     The member's log goes to the logger "tenure".

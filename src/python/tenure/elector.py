@@ -14,7 +14,11 @@ from .observer import Leader, leader_of
 
 
 class Elector(_worker.Worker):
-    """From Coordinator.elector(). It campaigns from its creation until close(), whose other name is stop()."""
+    """From Coordinator.elector(). It campaigns from its creation until close(), whose other name is stop().
+
+    close() waits for `on_stop`, so it would deadlock on a thread that `on_stop` joins. On such a thread, call
+    step_down(None), which returns at once.
+    """
 
     def __init__(self, coordinator: _c.Handle, election: Text, lead: Callable[[Guard], object] | None, *, value: Text,
                  priority: int, drain_timeout: Duration, restart_delay: Duration, hold_limit: Duration, ttl: Duration,

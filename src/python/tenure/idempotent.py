@@ -24,7 +24,48 @@ Result = TypeVar("Result")
 
 
 class Idempotent:
-    """From Coordinator.idempotent(). A decorator, whose methods also run operations that return bytes."""
+    """From Coordinator.idempotent(). A decorator, whose methods also run operations that return bytes.
+
+    Results. A result that json.dumps accepts comes back as plain JSON, so a tuple becomes a list, and an IntEnum a
+    number. Any other result keeps its types. If the result cannot be stored, an error is stored in its place:
+    FailedPrecondition for an unsupported type, and Internal for more than 64 KiB. A retry raises a stored error as
+    Tenure's own class, even if you raised a subclass.
+
+    Arguments. The package stores a fingerprint of the arguments with each key, and a retry must match it. The
+    fingerprint covers an object's declared fields. So a dataclass with a random id needs the same id in a retry. In a
+    pydantic model, an explicit None differs from an unset field. So send a model through a queue as
+    `order.model_dump(exclude_unset=True)`. Two functions with `fingerprint=` may share a scope, and then replay each
+    other's results.
+
+    Rows of SQLModel. The fingerprint of an unsaved row also covers the rows in its relationships. If your function
+    changes or saves a row, a retry no longer matches, so pass the row's id or values instead. A returned row has its
+    stored fields, but no relationships and no session. The package must read those fields, and after a commit that runs
+    a query. So if the session is async, or is closed by then, call `session.refresh(row)` after the commit, or use
+    `expire_on_commit=False`.
+
+    A new field. Give it a default. A retry then gets the earlier result, with that default filled in. Prefer a plain
+    default or an empty collection, which change no fingerprint. Any other `default_factory` has these limits:
+
+    - Tenure may call the factory to compare an argument with the default.
+    - A replica with the old class may raise AlreadyExists for a key that the new class has stored.
+    - If a call's arguments have more than six such fields, a retry across the deployment may raise AlreadyExists.
+    - In a saved row, such a field always changes the fingerprint. So give a new column a plain default.
+
+    A result's class. Import it at the top of your module, and do not give two classes of a module the same name. A
+    replay looks for it under its stored module and name, such as `billing.Status`, and never imports a module. If the
+    class has moved, the replay accepts it in three cases:
+
+    - `billing` is imported, and keeps `Status` as an alias.
+    - The function's return annotation names the class, as in `-> list[Status]`.
+    - Only one loaded class is named `Status`. In addition, `billing` no longer exists, or is imported and has no
+      `Status`.
+
+    Otherwise the call raises Internal, which names the module to import. The result stays stored.
+
+    Cancellation. A cancelled coroutine stores no result. The retry waits for the attempt's running jobs in thread
+    pools, and then runs the function again. That prevents an overlap, but not a second effect. So put asyncio.shield
+    around the whole call.
+    """
 
     def __init__(self, coordinator: Callable[[], _c.Handle], scope: Text | Callable[[Any], Text], *, wait: Duration,
                  deadline: Duration, retention: Duration, fingerprint: Callable[..., Text] | None,

@@ -62,6 +62,12 @@ class Lock:
     The end of the block releases the lock. It raises an Error with `ownership_lost` if the lock was lost meanwhile,
     unless the block has raised an exception of its own. Threads and tasks may share a Lock. Their blocks contend like
     processes.
+
+    Ctrl-C ends a wait, and the process leaves the lock's queue. Such an exception from a signal handler can arrive at
+    any point, and a `with` statement still releases its lock.
+
+    In your own context managers, call acquire() and the guard's unlock(), instead of __enter__() and __exit__(). A Lock
+    cannot tell such blocks apart, so it releases none of them until all have ended.
     """
 
     def __init__(self, coordinator: Callable[[], _c.Handle], name: Text, *, shared: bool, wait: Duration,

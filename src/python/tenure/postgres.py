@@ -7,7 +7,7 @@
   AsyncSession.
 
 Each function raises FailedPrecondition under autocommit, and Unavailable if the connection is lost or the server asks
-for a retry.
+for a retry. With asyncpg, call fence_async, outcome_async and complete_async inside `connection.transaction()`.
 """
 from __future__ import annotations
 
@@ -30,8 +30,10 @@ def fence(cursor: Any, name: str, token: int, idle: Duration = 10) -> None:
     If a higher token has been here, the transaction cannot commit, and the error has `ownership_lost`. From now on,
     the server closes the connection if the transaction is idle for `idle`.
 
-    A session then reads its loaded rows again, except those with a pending change or a version counter. That takes one
-    query for each class, and one for some changed rows (docs/use/postgres.md). A loaded collection keeps its members.
+    A session then reads its loaded rows again, with one query for each class, and one for some changed rows. A row
+    keeps its old values if it has a pending change, a version counter, an identity token or a polymorphic union, or was
+    deleted meanwhile. A loaded collection keeps its members, so query their class after the fence. The reload lacks the
+    options of your queries, so set a `schema_translate_map` on the engine or the connection.
     """
     run_blocking(Kit(cursor, is_async=False).fence(name, token, idle))
 
@@ -68,7 +70,8 @@ def execute(cursor: Any, scope: str, key: str, fingerprint: str, operation: Call
     It always ends the cursor's transaction. After a replay, a lost race or an exception, all writes of that transaction
     are undone. No failure is stored. Unknown says that the answer to COMMIT was lost: repeat the call.
 
-    coordinator: Lets other callers of the key wait, each for `wait` at most. The cluster stores no outcome.
+    coordinator: Lets other callers of the key wait, each for `wait` at most. The cluster stores no outcome. If the
+        cluster is down, the call uses up `wait`, and then still returns a committed outcome.
     """
     async def run() -> bytes:
         return operation()
@@ -78,7 +81,10 @@ def execute(cursor: Any, scope: str, key: str, fingerprint: str, operation: Call
 
 async def execute_async(cursor: Any, scope: str, key: str, fingerprint: str, operation: Callable[[], Awaitable[bytes]],
                         *, coordinator: Coordinator | None = None, wait: Duration = 30) -> bytes:
-    """Like execute(). On a connection of asyncpg, it also begins the transaction."""
+    """Like execute(). On a connection of asyncpg, it also begins the transaction.
+
+    Cancelling the task can also cancel its rollback, so return the connection to its pool before you retry.
+    """
     return await _execute(cursor, Key(scope, key, fingerprint), operation, coordinator, wait, is_async=True)
 
 

@@ -19,16 +19,38 @@ class Middleware:
 
     caller: Gets the WSGI environ or the ASGI scope, and returns the id of the authenticated customer: text, an int or
         a UUID. Each customer has keys of its own. None gives 401. A replay skips `app`, and so the checks in it.
+        It runs before `app`, so it can use neither FastAPI's dependencies nor `request.user`. It must not raise. 42
+        and "42" are one caller.
     scope: The name of your service. It separates services that share a cluster or a database. Without it, the
         middleware warns and uses "http". Another scope has other keys, so never change that of a running service.
     database: Returns a context manager for a connection to PostgreSQL or for a session, such as `pool.connection` or a
         sessionmaker. For ASGI it may be asynchronous. A handler must then call complete() for each success. Without
-        it, the cluster stores the answer, and a crash can repeat the handler.
-    also_in_cluster: Set it for as long as some copies run without `database`.
-    paths: A POST or PATCH needs a key if its path begins with one of these. Other requests pass.
+        it, the cluster stores the response, and a crash can repeat the handler. A response can have 16 MiB with
+        `database`, and otherwise 64 KiB. The middleware holds no connection while `app` runs, so it can share your
+        pool.
+    also_in_cluster: Set it for as long as some replicas run without `database`.
+    paths: A POST or PATCH needs a key if its path begins with one of these. Other requests pass. "/payments"
+        also covers //payments, and /api/payments if the root path is /api. If the root path ends in a prefix, each
+        other POST and PATCH with a key is covered too. There, a success without complete() only logs a warning.
     admit_without_key: A request without the header passes too, and its complete() does nothing.
-    replayed_headers: A replay has these headers of the first answer, but never Set-Cookie.
-    retention: How long the cluster keeps an answer.
+    replayed_headers: A replay has these headers of the first response, but never Set-Cookie.
+    retention: How long the cluster keeps a response.
+
+    A router's 404 or 405 must not be stored, because a retry could then never reach a route that is just being
+    deployed. FastAPI, Starlette and Flask tell the middleware whether a route has matched. If you mount a plain
+    function that wraps another application, all its responses count as a handler's. Django and other frameworks do not
+    tell. With `database`, the middleware then stores only the declines 400, 402 and 422. Without it, it stores all, so
+    deploy a route before its clients.
+
+    If the handler raises, the client gets 503 if a retry can help, and otherwise 500. Without `database`, only Tenure's
+    own errors give 503. The middleware then raises the exception again, unless it is an error of Tenure that gives 503.
+    FastAPI runs a handler for all of `Exception` outside the middleware, so the client gets Tenure's 500 in place of
+    its response.
+
+    An exception can also follow the handler's response, in a background task or in a dependency that commits. With
+    `database`, the client gets the response if it was committed. Without it, the middleware stores a 500 for all
+    retries. But an error of Tenure that gives 503 is not stored, so the retry would repeat the handler's writes. Let
+    your background tasks catch those errors.
     """
 
     _IS_ASYNC: ClassVar[bool]
