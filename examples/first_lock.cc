@@ -1,4 +1,4 @@
-// The first program of README.md: it takes a lock wherever TENURE_CLUSTER says.
+// A first program: it takes a lock wherever TENURE_CLUSTER says.
 #include <iostream>
 
 #include "tenure/replica.h"

@@ -1,5 +1,5 @@
 # The service of examples/replica.cc: three replicas with members, and any number without.
-# docs/operate/deploying.md has the steps. The members have no TLS, so do not publish port 7400.
+# README.md has the steps. The members have no TLS, so do not publish port 7400.
 name: shop
 
 x-settings: &settings

@@ -306,7 +306,7 @@ class Coordinator {
   // Internal, for ScheduledJob. Null without CoordinatorOptions::metrics.
   std::shared_ptr<client_internal::ClientMetrics> metrics() const;
 
-  // The same calls on a const handle (docs/reference/headers.md, Const handles).
+  // The same calls on a const handle.
   absl::StatusOr<LockSetGuard> AcquireAll(std::vector<LockInSet> locks,
                                           AcquireAllOptions options = {}) const {
     return Coordinator(*this).AcquireAll(std::move(locks), std::move(options));

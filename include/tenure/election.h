@@ -234,7 +234,7 @@ class Election {
   // after that revision instead. Costs nothing until the first Next.
   Observer Observe(Revision after = 0);
 
-  // The same calls on a const handle (docs/reference/headers.md, Const handles).
+  // The same calls on a const handle.
   absl::StatusOr<Leadership> Campaign(CampaignOptions options = {}) const {
     return Election(*this).Campaign(std::move(options));
   }

@@ -321,7 +321,7 @@ class IdempotencyStore {
   // Fingerprint of `caller`. The handlers for HTTP and gRPC use those scopes. Needs no network.
   IdempotencyStore ForCaller(TextArg caller) const;
 
-  // The same calls on a const handle (docs/reference/headers.md, Const handles).
+  // The same calls on a const handle.
   absl::StatusOr<Begun> Begin(TextArg key, TextArg fingerprint, BeginOptions options = {}) const {
     return IdempotencyStore(*this).Begin(key, fingerprint, std::move(options));
   }

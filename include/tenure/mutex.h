@@ -223,7 +223,7 @@ class Mutex {
   // so earlier changes count as a gap.
   Observer Observe(Revision after = 0);
 
-  // The same calls on a const handle (docs/reference/headers.md, Const handles).
+  // The same calls on a const handle.
   absl::StatusOr<LockGuard> Lock(LockOptions options = {}) const {
     return Mutex(*this).Lock(std::move(options));
   }
@@ -306,7 +306,7 @@ class SharedMutex {
                absl::AnyInvocable<void(absl::StatusOr<LockDescription>) &&> done);
   Observer Observe(Revision after = 0);
 
-  // The same calls on a const handle (docs/reference/headers.md, Const handles).
+  // The same calls on a const handle.
   absl::StatusOr<LockGuard> Lock(LockOptions options = {}) const {
     return SharedMutex(*this).Lock(std::move(options));
   }

@@ -73,7 +73,7 @@ class Semaphore {
   // As Mutex::Observe.
   Observer Observe(Revision after = 0);
 
-  // The same calls on a const handle (docs/reference/headers.md, Const handles).
+  // The same calls on a const handle.
   absl::StatusOr<LockGuard> Acquire(AcquireOptions options = {}) const {
     return Semaphore(*this).Acquire(std::move(options));
   }

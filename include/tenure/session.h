@@ -129,7 +129,7 @@ class Session {
   absl::Status Close(DurationArg timeout = absl::Seconds(5));
   void Close(DurationArg timeout, absl::AnyInvocable<void(absl::Status) &&> done);
 
-  // The same calls on a const handle (docs/reference/headers.md, Const handles).
+  // The same calls on a const handle.
   absl::StatusOr<LockSetGuard> AcquireAll(std::vector<LockInSet> locks,
                                           AcquireAllOptions options) const;
   void AcquireAll(std::vector<LockInSet> locks, AcquireAllOptions options,

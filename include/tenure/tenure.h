@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // Tenure: locks, leader election and idempotent operations for the replicas of a service, without a
-// separate server. docs/reference/headers.md lists all headers.
+// separate server.
 //
 // Start here. One of three calls gives you a Coordinator:
 //

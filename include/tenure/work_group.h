@@ -268,7 +268,7 @@ class WorkGroup {
   // implicit session. Costs nothing until the first Next.
   GroupObserver Observe() const;
 
-  // The same calls on a const handle (docs/reference/headers.md, Const handles).
+  // The same calls on a const handle.
   absl::Status Run(WorkOptions options, absl::FunctionRef<void(const Partition&)> work) const {
     return WorkGroup(*this).Run(std::move(options), work);
   }

@@ -1,4 +1,4 @@
-// Checks the table of docs/reference/durations.md: passes each edge value (negative, zero, huge
+// Checks what the public headers say of durations: passes each edge value (negative, zero, huge
 // ...) to each duration parameter of the API, on virtual time. The last test fails if a public
 // header has a duration that this file does not name.
 #include <algorithm>
@@ -609,7 +609,7 @@ TEST(DurationListTest, EveryDurationInThePublicHeadersIsListedInTheEdgeValueTest
   }
   for (const std::string& name : PublicDurations(TENURE_SOURCE_DIR "/include/tenure")) {
     EXPECT_EQ(rows.erase(name), 1u)
-        << name << " needs a row here and in docs/reference/durations.md";
+        << name << " needs a row here, and a comment on its edge values";
   }
   EXPECT_THAT(rows, ::testing::IsEmpty()) << "these rows name durations that no public header has";
 }

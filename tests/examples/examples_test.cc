@@ -1,4 +1,4 @@
-// Tests that the examples behave as README says, and that README's code comes from them.
+// Tests that the examples behave as the manual says, and that its code comes from them.
 #include <signal.h>
 
 #include <algorithm>

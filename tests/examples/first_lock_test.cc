@@ -1,4 +1,4 @@
-// What README's program writes to standard error: nothing when all is well, and the cause of each
+// What examples/first_lock.cc writes to standard error: nothing when all is well, and the cause of each
 // slip.
 #include <string>
 #include <utility>
@@ -18,7 +18,7 @@ class FirstLockTest : public ProcessTest {
     return absl::StrCat("TENURE_CLUSTER=a=", ports_.address(0), ",b=", ports_.address(1),
                         ",c=", ports_.address(port_of_c));
   }
-  // A variable in `more` overrides those of README.
+  // A variable in `more` overrides those of the manual.
   Process Start(const std::string& id, const std::vector<std::string>& more = {}) const {
     std::vector<std::string> command = {"/usr/bin/env", "-uTENURE_TRANSPORT", List(),
                                         "TENURE_ID=" + id, "TENURE_NEW=true"};

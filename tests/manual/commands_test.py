@@ -76,7 +76,7 @@ class CommandsTest(unittest.TestCase):
 
     def cluster(self, **options):
         members = [self.member(n, options.get('flags', '').format(n), options.get('wrap', '{}')) for n in (1, 2, 3)]
-        self.run_script(block('replica_init_cluster').replace('web-0.web', '10.0.0.1'))
+        self.run_script('tenure init --endpoints=10.0.0.1:7400')
         endpoints = self.run_script(block('export_three_endpoints') + 'echo $TENURE_ENDPOINTS')
         self.environment['TENURE_ENDPOINTS'] = endpoints
         self.run_script('tenure once kept -- echo first')

@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <atomic>
+#include <cstdlib>
 #include <memory>
 #include <string>
 #include <vector>
@@ -11,10 +12,14 @@
 #include "absl/time/clock.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
+#include "tenure/elector.h"
+#include "tenure/replica.h"
+#include "tenure/scheduled_job.h"
 #include "tenure/tenure.h"
 #include "tests/examples/payments/payments.grpc.pb.h"
 #include "tests/support/awaited.h"
 #include "tests/support/status.h"
+#include "tests/support/watch.h"
 #if __has_include(<asio.hpp>)
 #include "tenure/awaitable.h"
 #include "tests/support/asio_coroutines.h"
@@ -37,6 +42,30 @@ grpc::Status ChargeCard(const payments::ChargeRequest& /*request*/, const std::s
 
 namespace tenure::manual {
 namespace {
+
+TEST(ManualFragment, ReadmeLocksLeadsChargesAndStartsItsJob) {
+  Revision locked = 0;
+  std::atomic<bool> led = false;
+  const auto UpdateInvoice = [&](int /*id*/, Revision token) { locked = token; };
+  const auto AssignWork = [&](Revision /*term*/) { led = true; };
+  const auto Charge = [](const std::string& key) { return "receipt for " + key; };
+  const auto WriteReport = [](absl::Time /*due*/) { return absl::OkStatus(); };
+  const auto run = [&]() -> absl::Status {
+#include "blocks/readme_start_replica.inc"
+    EXPECT_TRUE(replica->readiness().can_grant);
+#include "blocks/readme_take_lock.inc"
+    EXPECT_EQ(coordinator.mutex("invoices/42").Inspect()->holder.token, locked);
+#include "blocks/readme_elect_leader.inc"
+    EXPECT_TRUE(process::Eventually([&] { return led.load(); }));
+#include "blocks/readme_charge_once.inc"
+    EXPECT_EQ(receipt.value_or("none"), "receipt for order-7");
+#include "blocks/readme_hourly_job.inc"
+    return report.status();
+  };
+  setenv("TENURE_CLUSTER", "memory:", /*overwrite=*/1);
+  EXPECT_OK(run());
+  unsetenv("TENURE_CLUSTER");
+}
 
 TEST(ManualFragment, LockIsHeldDuringTheUpdateAndFreeAfterwards) {
   const absl::StatusOr<Coordinator> coordinator = Open("memory:");

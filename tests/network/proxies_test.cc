@@ -1,4 +1,4 @@
-// Runs clusters behind haproxy and nginx, with the configurations of docs/operate/proxies.md.
+// Runs clusters behind haproxy and nginx, with the configurations of examples/proxies/README.md.
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 #include <netinet/in.h>

@@ -107,16 +107,16 @@ run_block() (
     CMAKE_CXX_COMPILER_LAUNCHER="$launcher" LDFLAGS="$fast_link" sh -ec "$commands"
 )
 
-echo "find_package, the transport of docs/internals/own_transport.md"
+echo "find_package, the transport of examples/own_transport/README.md"
 example=$here/../../examples/own_transport
 run_block own_transport_build_and_check
 excerpts=$(block own_transport_send_frame own_transport_receive_frame own_transport_check_contract \
   own_transport_start_member own_transport_open_client)
 if awk '{ $1 = $1; print }' <<<"$excerpts" | grep -vxFf <(awk '{ $1 = $1; print }' "$example"/*.cc); then
-  fail "docs/internals/own_transport.md has the lines above, which its example lacks"
+  fail "examples/own_transport/README.md has the lines above, which its example lacks"
 fi
 
-echo "find_package, the storage of docs/internals/own_storage.md"
+echo "find_package, the storage of examples/own_storage/README.md"
 run_block own_storage_build_and_check
 
 if [ "$grpc" = ON ]; then

@@ -1,5 +1,5 @@
 #!/bin/bash
-# Follows the recipe for the thread sanitizer in docs/start/building.md. A correct program must get no report, and each
+# Follows the recipe for the thread sanitizer in src/cmake/README.md. A correct program must get no report, and each
 # race of a user must get one.
 set -euo pipefail
 cd "$(dirname "$0")/../.."

@@ -1,5 +1,5 @@
 #!/bin/bash
-# Builds programs from a copy of the sources, with the compiler lines of README.md and docs/start/without_cmake.md.
+# Builds programs from a copy of the sources, with the compiler lines of docs/start/without_cmake.md.
 # No line may give a warning with -Wall -Wextra, and no part may need more than 2.5 GiB. It needs root, for a network of its own.
 # shellcheck disable=SC2046,SC2086,SC2154
 set -euo pipefail
@@ -38,7 +38,7 @@ done
 chmod +x bin/*
 PATH=$scratch/bin:$PATH
 
-echo "--- README, with Clang"
+echo "--- the first lock, with Clang"
 cd tenure
 run_block readme_build_core >output
 expect_tokens 1

@@ -2,15 +2,11 @@
 #include <csignal>
 #include <filesystem>
 #include <fstream>
-#include <sstream>
 #include <string>
 #include <vector>
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
-#include "absl/strings/strip.h"
-#include "cli/flags/serve_options.h"
-#include "config/settings.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
 #include "tests/manual/block.h"
@@ -26,11 +22,6 @@ using ::testing::HasSubstr;
 
 class ConfigTest : public ::testing::Test {
  protected:
-  static std::string Page() {
-    std::ostringstream page;
-    page << std::ifstream(TENURE_SOURCE_DIR "/docs/reference/configuration.md").rdbuf();
-    return page.str();
-  }
   // The lines of a printed configuration, without their comments.
   static std::vector<std::string> WithoutSources(const std::string& printed) {
     std::vector<std::string> lines = absl::StrSplit(printed, '\n');
@@ -136,29 +127,6 @@ TEST_F(ConfigTest, ExamplesOfTheManualPrintWhatItShows) {
     const std::size_t end = block.find('\n');
     EXPECT_EQ(Shell("exec 2>&1 && " + block.substr(2, end - 2)).out, block.substr(end + 1));
   }
-}
-
-TEST_F(ConfigTest, TablesOfTheManualHaveExactlyTheSettingsAndTheirDefaults) {
-  cli::ServeOptions options;
-  std::vector<config::Setting> settings = cli::ServeSettings(options);
-  for (const config::Setting& setting : config::ReplicaSettings(options.replica))
-    settings.push_back(setting);
-  std::vector<std::string> expected, found;
-  for (const config::Setting& setting : settings) {
-    const std::string value = setting.field.print();
-    expected.push_back(
-        absl::StrCat("`", setting.name, "` ", value.empty() ? "" : "`" + value + "`"));
-  }
-  // A setting's row has its key, its default if there is one, and a description.
-  const auto is_setting = ::testing::MatchesRegex("[|] `[a-z0-9-]+` [|]( `[^`]*`)? [|] .*");
-  const std::vector<std::string> lines = absl::StrSplit(Page(), '\n');
-  for (const std::string& line : lines) {
-    if (!::testing::Value(line, is_setting)) continue;
-    const std::vector<absl::string_view> cells = absl::StrSplit(line, '|');
-    found.push_back(absl::StrCat(absl::StripAsciiWhitespace(cells.at(1)), " ",
-                                 absl::StripAsciiWhitespace(cells.at(2))));
-  }
-  EXPECT_THAT(found, ::testing::UnorderedElementsAreArray(expected));
 }
 
 }  // namespace

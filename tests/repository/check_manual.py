@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""Checks the links of all Markdown files, the pages that source files name, the index, and that blocks have tests.
+"""Checks the links of all Markdown files, the pages that source files name, the index, blocks and line lengths.
 
     tests/repository/check_manual.py [TREE]
 """
@@ -109,12 +109,21 @@ def check_blocks(pages, tested):
             yield f'{where[0]}: no test names the block {name}'
 
 
+def check_width(page):
+    """A table, an indented command and a line of one word cannot be wrapped."""
+    for line in BLOCK.sub('', page.read_text()).splitlines():
+        if len(line) > 120 and not line.startswith(('|', '    ')) and ' ' in INLINE_CODE.sub('', line).strip():
+            yield f'{page}: wrap this line at 120 columns: {line[:40]}'
+
+
 def check_tree():
     listed = subprocess.check_output(['git', 'ls-files', '-coz', '--exclude-standard'], text=True).split('\0')
     files = [file for file in map(Path, listed) if file.is_file() and not file.name.startswith('check_manual')]
     pages = [file for file in files if file.suffix == '.md']
     for file in files:
         yield from check_links(file)
+    for page in pages:
+        yield from check_width(page)
     yield from check_index(pages)
     yield from check_blocks(pages, words_of_tests(file for file in files if file != EXTRACTOR))
 

@@ -1,4 +1,4 @@
-// tenure_stress: many threads use the whole public API at random. docs/internals/how_tested.md says
+// tenure_stress: many threads use the whole public API at random. README.md says
 // how to run it.
 #include <algorithm>
 #include <condition_variable>

@@ -276,8 +276,8 @@ class Members final : public Subcommand {
                                 "Add a member, which votes when it has caught up. First start it "
                                 "with a --cluster list that contains it")
                ->fallthrough();
-    add_->add_option("MEMBER,--name", added_, "Its name and its address")
-        ->type_name("ID=HOST:PORT")
+    add_->add_option("MEMBER,--name", added_, "Its name and its address: n4=host:port")
+        ->type_name("ID=ADDR")
         ->required();
     add_->add_option("--replace", flags_.replaced, "Remove this member in the same change")
         ->type_name("ID");

@@ -193,6 +193,25 @@ std::optional<Ending> Parse(CLI::App& app,
   return std::nullopt;
 }
 
+std::vector<std::unique_ptr<Subcommand>> AddSubcommands(CLI::App& app, std::string* endpoints) {
+  app.description(
+      "Distributed locks, leader election and idempotent operations. `tenure SUBCOMMAND --help` "
+      "lists all flags.");
+  app.name("tenure");
+  app.require_subcommand(0, 1);
+  app.set_version_flag(
+      "--version", absl::StrCat("tenure " TENURE_VERSION_STRING "\nwire protocol ",
+                                kWireProtocolVersion, "\nmachine version ", kNewestMachineVersion,
+                                "\ndata format ", kDataFormatVersion));
+  std::vector<std::unique_ptr<Subcommand>> subcommands;
+  for (const auto make : {MakeServe, MakeInit, MakeLock, MakeElect, MakeOnce, MakeWork, MakeWatch,
+                          MakeBreak, MakeForget, MakeStatus, MakeInspect, MakeHistory, MakeMembers,
+                          MakeQuota, MakeLimit, MakeBackup, MakeRestore, MakeBench}) {
+    subcommands.push_back(make(app, endpoints));
+  }
+  return subcommands;
+}
+
 HelpTopic DescribeProgram(const CLI::App& app,
                           const std::vector<std::unique_ptr<Subcommand>>& subcommands) {
   std::set<const CLI::App*> running_commands;
@@ -203,6 +222,14 @@ HelpTopic DescribeProgram(const CLI::App& app,
 }
 
 }  // namespace
+
+HelpTopic DescribeProgram() {
+  CLI::App app;
+  std::string endpoints;
+  const std::vector<std::unique_ptr<Subcommand>> subcommands = AddSubcommands(app, &endpoints);
+  const HelpSubcommands help(app);
+  return DescribeProgram(app, subcommands);
+}
 
 Invocation ParseArguments(const std::vector<std::string>& arguments,
                           const std::string& environment_endpoints, ConnectOptions* client) {
@@ -217,24 +244,9 @@ Invocation ParseArguments(const std::vector<std::string>& arguments,
     own.emplace_back("--help");
   }
 
-  CLI::App app(
-      "Distributed locks, leader election and idempotent operations. `tenure SUBCOMMAND --help` "
-      "lists all flags.",
-      "tenure");
-  app.require_subcommand(0, 1);
-  app.set_version_flag(
-      "--version", absl::StrCat("tenure " TENURE_VERSION_STRING "\nwire protocol ",
-                                kWireProtocolVersion, "\nmachine version ", kNewestMachineVersion,
-                                "\ndata format ", kDataFormatVersion));
+  CLI::App app;
   std::string endpoints;
-
-  std::vector<std::unique_ptr<Subcommand>> subcommands;
-  for (const auto make : {MakeServe, MakeInit, MakeLock, MakeElect, MakeOnce, MakeWork, MakeWatch,
-                          MakeBreak, MakeForget, MakeStatus, MakeInspect, MakeHistory, MakeMembers,
-                          MakeQuota, MakeLimit, MakeBackup, MakeRestore, MakeBench}) {
-    subcommands.push_back(make(app, &endpoints));
-  }
-
+  const std::vector<std::unique_ptr<Subcommand>> subcommands = AddSubcommands(app, &endpoints);
   HelpSubcommands help(app);
   // The words of an unfinished command line must not reach the parser.
   if (!arguments.empty() && arguments[0] == "__complete") {

@@ -13,6 +13,7 @@
 #include "absl/time/time.h"
 #include "cli/bench/load.h"
 #include "cli/flags/exit_status.h"
+#include "cli/flags/help_topic.h"
 #include "config/setting.h"
 #include "tenure/limits.h"
 #include "tenure/network_options.h"
@@ -237,6 +238,9 @@ using Invocation =
 Invocation ParseArguments(const std::vector<std::string>& arguments,
                           const std::string& environment_endpoints,
                           ConnectOptions* client = nullptr);
+
+// What --help says of all subcommands.
+HelpTopic DescribeProgram();
 
 }  // namespace tenure::cli
 

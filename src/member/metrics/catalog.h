@@ -1,4 +1,5 @@
-// The names and descriptions of a member's metrics. docs/reference/metrics.md lists them too.
+// The names and descriptions of a member's metrics. docs/reference/metrics.md is generated from
+// them.
 #ifndef TENURE_MEMBER_METRICS_CATALOG_H_
 #define TENURE_MEMBER_METRICS_CATALOG_H_
 
@@ -24,7 +25,7 @@ inline constexpr MetricInfo kRequestsRefused = {
     kCounter, "tenure_requests_refused_total",
     "The requests that the member did not pass to the state machine."};
 inline constexpr MetricInfo kCommands = {kCounter, "tenure_commands_total",
-                                         "The commands that the cluster has run."};
+                                         "The commands that the cluster has run, including renewals and repeats."};
 inline constexpr MetricInfo kCommandsRefused = {kCounter, "tenure_commands_refused_total",
                                                 "The commands that the state machine has refused."};
 inline constexpr MetricInfo kGrantsLost = {
@@ -49,14 +50,14 @@ inline constexpr MetricInfo kApply = {kHistogram, "tenure_apply_seconds",
                                       "The time to apply a batch of committed entries.",
                                       kLatencyBounds};
 inline constexpr MetricInfo kWait = {kHistogram, "tenure_wait_seconds",
-                                     "The time that a granted request spent in a queue.",
+                                     "The time that a granted request spent in a queue, or 0.",
                                      kWaitAndHoldBounds};
 inline constexpr MetricInfo kHold = {kHistogram, "tenure_hold_seconds",
                                      "The time from a grant to its release or loss.",
                                      kWaitAndHoldBounds};
 inline constexpr MetricInfo kLeaseLeft = {
     kHistogram, "tenure_lease_left_ratio",
-    "The part of a session's TTL that was left when a renewal reached the cluster.",
+    "The part of a session's TTL that was left when a renewal reached the cluster. About 0.66 is normal.",
     kLeaseLeftBounds};
 
 inline constexpr MetricInfo kBuildInfo = {
@@ -78,15 +79,15 @@ inline constexpr MetricInfo kMembers = {kGauge, "tenure_members",
                                         "The members of the cluster, by role."};
 inline constexpr MetricInfo kMayStopOne = {
     kGauge, "tenure_may_stop_one",
-    "1 if the cluster keeps its majority when one more member stops."};
+    "Leader only: 1 if the cluster keeps its majority when one more member stops."};
 inline constexpr MetricInfo kStateMismatches = {
     kGauge, "tenure_state_mismatches",
     "Members whose state differs from this one's after the same entry."};
 inline constexpr MetricInfo kPeerUp = {kGauge, "tenure_peer_up",
-                                       "1 if another member answers this leader."};
+                                       "Leader only: 1 if that member responds."};
 inline constexpr MetricInfo kPeerLag = {
     kGauge, "tenure_peer_lag_entries",
-    "The entries of this leader's log that another member has not acknowledged."};
+    "Leader only: the entries that the peer has not acknowledged."};
 inline constexpr MetricInfo kCommitIndex = {
     kGauge, "tenure_commit_index", "The last entry that the member knows to be committed."};
 inline constexpr MetricInfo kAppliedIndex = {kGauge, "tenure_applied_index",
@@ -110,7 +111,7 @@ inline constexpr MetricInfo kDiskFree = {kGauge, "tenure_disk_free_bytes",
                                          "The free space on the member's disk."};
 inline constexpr MetricInfo kDiskKeyRoom = {
     kGauge, "tenure_disk_key_room_bytes",
-    "The most idempotency keys that fit on the member's disk."};
+    "The most bytes of idempotency keys that fit on the member's disk."};
 inline constexpr MetricInfo kDiskLow = {kGauge, "tenure_disk_low",
                                         "1 if the member's disk is nearly full."};
 inline constexpr MetricInfo kFilesMissing = {
@@ -134,7 +135,7 @@ inline constexpr MetricInfo kWaiters = {
     kGauge, "tenure_waiters", "The requests in the queues of all locks, elections and keys."};
 inline constexpr MetricInfo kLimitUsed = {kGauge, "tenure_limit_used",
                                           "How much of a limit of the cluster is in use."};
-inline constexpr MetricInfo kLimitMax = {kGauge, "tenure_limit_max", "A limit of the cluster."};
+inline constexpr MetricInfo kLimitMax = {kGauge, "tenure_limit_max", "A limit of the cluster, or +Inf for none."};
 inline constexpr MetricInfo kQuotaUsed = {kGauge, "tenure_quota_used",
                                           "How much of a quota is in use."};
 inline constexpr MetricInfo kQuotaMax = {kGauge, "tenure_quota_max",

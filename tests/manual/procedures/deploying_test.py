@@ -5,13 +5,15 @@
 import json
 import os
 import shlex
+import shutil
 import signal
 import time
 
 from harness import PATIENCE, ROOT, main, processes
+from manual import block
 from network import enter_namespaces
 from proxy import Proxy
-from service import FORM_COMMANDS, PORT, SERVE, VARIABLES, Deployments, Service
+from service import FORM_COMMANDS, PORT, SERVE, TLS_VARIABLES, VARIABLES, Deployments, Service
 
 AWAITS_ORDER = 'wait for `tenure init --form`.*wrong if another set'
 ADDRESS_TAKEN = 'leads to another process'
@@ -25,6 +27,25 @@ class DeployingTest(Deployments):
         for name in names:
             service.logs_line(name, cause)
         print(f'the logs said "{cause}" after {time.monotonic() - begin:.1f} s')
+
+    def test_first_deployment_with_tls(self):
+        self.cluster = service = Service(self)
+        service.run(f'{ROOT}/{block("deploy_make_certificates")}')
+        service.publish()
+        for name in service.addresses:
+            folder = self.new_folder()
+            for source, target in (f'{name}.pem', 'member.pem'), (f'{name}.key', 'member.key'), ('ca.pem', 'ca.pem'):
+                shutil.copy(self.folder / 'certs' / source, folder / target)
+            service.variables.update(line.replace('/etc/shop', str(folder)).split('=') for line in TLS_VARIABLES)
+            service.start(name)
+        for name in service.addresses:
+            service.logs_line(name, 'wait for `tenure init --form`')
+        script = block('deploy_admin_shell') + block('deploy_form_cluster') + 'tenure status'
+        output = service.run(shlex.join(['sh', '-ec', script]))
+        self.assertIn('The cluster grants locks.', output)
+        self.assertNotIn('plain text', output)
+        self.await_job()
+        self.assertNotEqual(service.attempt('tenure status')[0], 0, 'a client without TLS was served')
 
     def test_in_turn(self):
         self.begin(Service(self)).deploy_in_turn()

@@ -11,7 +11,8 @@ from network import Network
 
 PORT = 7400
 SERVE = 'tenure serve --spin=0'
-VARIABLES = block('deploy_variables').splitlines()
+TLS_VARIABLES = [line for line in block('deploy_variables').splitlines() if '_TLS' in line]
+VARIABLES = [line for line in block('deploy_variables').splitlines() if line not in TLS_VARIABLES]
 FORM_COMMANDS = block('deploy_form_cluster').splitlines()
 
 

@@ -181,7 +181,7 @@ TEST(SnapshotBytesOfTest, IsALittleMoreThanTheSnapshotOfAClusterThatHasRunForAYe
   EXPECT_LE(SnapshotBytesOf(state), snapshot_bytes + 16 * kKeys);
 }
 
-// The table of docs/operate/storage.md.
+// docs/operate/storage.md gives two of these figures.
 TEST(KeyRoomInTest, GivesTheFiguresOfTheManual) {
   const auto room_mib = [](std::uint64_t disk_mib) {
     return KeyRoomIn({.total_bytes = disk_mib << 20, .free_bytes = disk_mib << 20}, 0, {}) >> 20;

@@ -13,7 +13,7 @@ if(CONSUMER_PART STREQUAL "tenure")
   target_link_libraries(core PRIVATE tenure::tenure)
   add_executable(local local.cc)
   target_link_libraries(local PRIVATE tenure::tenure)
-  # run.sh looks at what GNU ld takes from the archive. docs/start/building.md says why mold takes more.
+  # run.sh looks at what GNU ld takes from the archive. src/cmake/README.md says why mold takes more.
   target_link_options(local PRIVATE -fuse-ld=bfd)
 elseif(CONSUMER_PART STREQUAL "replica")
   find_package(tenure 0.3 CONFIG REQUIRED COMPONENTS replica)
