@@ -74,6 +74,7 @@ case $mode in
   overload) [ -z "$transport" ] || usage "--overload uses the default transports" ;;
 esac
 [[ -z $new_grpc || $mode =~ ^(peers|tls|instructions)$ ]] || usage "--$mode does not take --new-grpc"
+[[ $preset = bench || $* != *--pacing-off=* ]] || usage "only the preset bench can switch pacing rules off"
 [ -z "$directory" ] || [ "$mode" = keys ] || usage "--directory needs --keys"
 
 # The servers' data goes here, because /tmp may be in memory.

@@ -96,8 +96,9 @@ int Main(int argc, char** argv) {
                  "Add the build whose tenure and tenure_load are in this directory");
   app.add_option("--against-name", plan.against_name, "That build's name in the tables");
   app.add_option(
-      "--new-grpc", plan.new_grpc,
-      "Add each system on gRPC from the build in this directory, which has a current gRPC");
+         "--new-grpc", plan.new_grpc,
+         "Add each system on gRPC from the build in this directory, which has a current gRPC")
+      ->check(CLI::ExistingDirectory);
   app.add_flag("--own-groups", plan.own_groups,
                "Add Tenure and Redis with a scheduling group for each server");
   app.add_option("--processes", plan.processes, "Clients of the shapes with many processes")

@@ -69,6 +69,12 @@ Json Ratios(const std::vector<Figures>& ours, const std::vector<Figures>& theirs
   return all;
 }
 
+// The latencies of such a system grow with the length of the run.
+bool MissesRate(const Json& summary, const Json& row) {
+  return row["cycles_per_second"]["median"].get<double>() <
+         0.8 * summary["per_second"].get<double>();
+}
+
 // For example "grpc / redlock".
 std::string NameOfRatio(const Json& row, const Json& ratio) {
   return row["system"].get<std::string>() + " / " + ratio["to"].get<std::string>();
@@ -83,7 +89,8 @@ void PrintRatiosOf(const Json& summaries, const char* figure, const char* title,
     for (const Json& row : summary["systems"]) {
       for (const Json& ratio : row["ratios"]) {
         const double median = ratio[figure]["median"];
-        lines[NameOfRatio(row, ratio)][shapes.back()] = absl::StrFormat("%.2f", median);
+        lines[NameOfRatio(row, ratio)][shapes.back()] =
+            MissesRate(summary, row) ? "missed" : absl::StrFormat("%.2f", median);
       }
     }
   }
@@ -133,7 +140,7 @@ void PrintTable(const Json& summary) {
       const double median = row[name]["median"];
       std::printf(" %10.*f", median < 100 ? 1 : 0, median);
     }
-    std::printf("\n");
+    std::printf("%s\n", MissesRate(summary, row) ? "  misses the rate" : "");
   }
   for (const Json& row : summary["systems"]) {
     for (const Json& ratio : row["ratios"]) {
@@ -148,7 +155,7 @@ void PrintTable(const Json& summary) {
   }
 }
 
-// At a fixed rate all systems do the same cycles, so those shapes get a table of their latencies.
+// At a fixed rate the cycles a second say little, so those shapes get a table of their latencies.
 void PrintRatios(const Json& summaries) {
   PrintRatiosOf(summaries, "cycles_per_second", "Ratios of cycles a second", /*fixed_rate=*/false);
   PrintRatiosOf(summaries, "p50", "Ratios of the median latency", /*fixed_rate=*/true);

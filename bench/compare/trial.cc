@@ -80,8 +80,7 @@ Reading ReadMessages() { return {.value = static_cast<double>(TcpMessagesSent())
 
 }  // namespace
 
-Trial::Trial(const Shape& shape, const System& system)
-    : working_(shape.processes), busy_cores_(shape.busy_cores) {
+Trial::Trial(const Shape& shape, const System& system) : shape_(shape), working_(shape.processes) {
   ForgetChildErrors();
   servers_ = StartServers(shape, system);
   const TenureServers::Options& options = system.options;
@@ -130,7 +129,7 @@ void Trial::WarmUpServers(double seconds) {
 }
 
 Figures Trial::Measure(double warmup_seconds, double seconds) {
-  const Processes spinners = busy_cores_ ? SpinOnEachCore() : Processes();
+  const Processes spinners = shape_.busy_cores ? SpinOnEachCore() : Processes();
   const Clock::time_point begin = Clock::now() + Seconds(warmup_seconds);
   const Clock::time_point end = begin + Seconds(seconds);
   for (const auto& load : loads_) SendWindow(*load, begin, end);
@@ -150,6 +149,8 @@ Figures Trial::Measure(double warmup_seconds, double seconds) {
     latencies.AddEncoded(load->ReadLine(end + kAnswerLimit));
     figures.cycles_of_processes.push_back(latencies.total() - before);
   }
+  // A system that cannot keep a fixed rate works off its backlog after the end.
+  if (shape_.per_second > 0) seconds = std::chrono::duration<double>(Clock::now() - begin).count();
   figures.cycles_of_processes.resize(working_);
   // A cluster goes on without one member, but its figures would then be those of two.
   for (const Process* server : servers()) server->RequireRunning();

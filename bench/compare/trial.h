@@ -45,8 +45,8 @@ class Trial {
   std::vector<const Process*> servers() const;
 
  private:
+  const Shape shape_;
   const std::size_t working_;  // the first so many of `loads_` have working threads
-  const bool busy_cores_;
   std::unique_ptr<Servers> servers_;
   Processes loads_;
   CommandLine last_load_;

@@ -3,7 +3,8 @@
 //
 //   1. It connects, completes one cycle for each thread, and prints "ready".
 //   2. It reads "BEGIN END", two times of the monotonic clock in nanoseconds.
-//   3. It works until END, and prints the latencies of the cycles that ended from BEGIN on.
+//   3. It works until END, and prints the latencies of the cycles that ended from BEGIN on. At a
+//      fixed rate, it prints those that were due from BEGIN to END, when the last one has ended.
 //   4. It ends when its input ends. Until then, its member serves the other processes.
 #include <unistd.h>
 
@@ -138,15 +139,15 @@ void RunAtFullSpeed(const Client::Cycle& cycle, const Window& window, Histogram&
   } while (EndCycle(window, start, latencies));
 }
 
-// A latency counts from when the cycle was due, as in `tenure bench`.
+// Records each cycle that is due within the window, however late it ends. Its latency counts from
+// when it was due, as in `tenure bench`.
 void RunAtFixedRate(const Client::Cycle& cycle, double per_second, const Window& window,
                     Histogram& latencies) {
   for (Schedule schedule(per_second, Clock::now(), std::random_device()());
        schedule.due() < window.end; schedule.Advance()) {
-    Clock::time_point start = schedule.due();
-    std::this_thread::sleep_until(start);
+    std::this_thread::sleep_until(schedule.due());
     cycle();
-    if (!EndCycle(window, start, latencies)) return;
+    if (schedule.due() >= window.begin) latencies.Add(Clock::now() - schedule.due());
   }
 }
 
