@@ -51,8 +51,10 @@ class Database {
   absl::Status Commit(absl::Span<const Change* const> changes, Head after, bool will_tidy = false);
 
   // Whether trimmed entries or parts of old snapshots are left. Tidy deletes some, in a transaction
-  // like Commit's.
-  bool untidy() const { return !trimmed_.empty() || !replaced_.empty() || !abandoned_.empty(); }
+  // like Commit's. That takes room, so on a nearly full disk the entries wait for later writes.
+  bool untidy() const {
+    return (!trimmed_.empty() && !short_of_room_) || !replaced_.empty() || !abandoned_.empty();
+  }
   absl::Status Tidy(Head head);
   // Empties the write-ahead log into the database. No write may follow.
   absl::Status MergeLog() { return writer_.QueryText("PRAGMA wal_checkpoint(TRUNCATE)").status(); }
