@@ -109,7 +109,9 @@ class RpcStream : public Base {
   // Schedules the Read that follows a frame of `bytes`. If a Write comes sooner, that Write starts
   // the Read.
   void ReadSoon(std::size_t bytes) {
-    if (!kReadUpdatesWindow || !grpc_loop_->pacing().rules().read_late) return ReadOn();
+    // The reply to this frame may pause the stream again, which must come before the next Read.
+    const bool reads_late = kReadUpdatesWindow || this->was_paused();
+    if (!reads_late || !grpc_loop_->pacing().rules().read_late) return ReadOn();
     auto read = [this, frame = reads_, alive = this->weak_from_this()] {
       if (!alive.expired() && read_pending_ && reads_ == frame) ReadOn();
     };

@@ -53,7 +53,7 @@ class Stream : public LoopUser, public std::enable_shared_from_this<Stream> {
   void set_answer_expected(AnswerExpected expected) { answer_expected_ = expected; }
 
   // While reading is paused, incoming data fills the buffers and then backs up at the sender.
-  void PauseReading() { paused_ = true; }
+  void PauseReading() { paused_ = was_paused_ = true; }
   void ResumeReading() {
     paused_ = false;
     ReadOn();
@@ -103,6 +103,7 @@ class Stream : public LoopUser, public std::enable_shared_from_this<Stream> {
   }
   bool broken() const { return broken_; }
   bool paused() const { return paused_; }
+  bool was_paused() const { return was_paused_; }
   bool answer_expected() const { return answer_expected_ == AnswerExpected::kMaybe; }
 
  private:
@@ -111,6 +112,7 @@ class Stream : public LoopUser, public std::enable_shared_from_this<Stream> {
   bool open_ = false;
   bool broken_ = false;
   bool paused_ = false;
+  bool was_paused_ = false;
   bool flush_pending_ = false;
   std::optional<std::uint64_t> last_flush_turn_;  // the loop's turns() at the last FlushSoon
   AnswerExpected answer_expected_ = AnswerExpected::kMaybe;
