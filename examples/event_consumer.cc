@@ -1,5 +1,5 @@
 // Consumers that share the partitions of an event stream in Redis, and keep a sum for each account
-// in SQLite. Each event takes effect once, in its partition's order (docs/use/event_streams.md).
+// in SQLite. Each event takes effect once, in its partition's order (examples/event_consumer.md).
 //
 //   event_consumer produce REDIS_HOST REDIS_PORT < EVENTS
 //   event_consumer consume REDIS_HOST REDIS_PORT tenure://127.0.0.1:7401,... DIRECTORY [TTL]

@@ -5,7 +5,7 @@
 //   TENURE_CLUSTER=a=a:7400,b=b:7400,c=c:7400 replica       (on a, b, c, and any other host)
 //
 // gRPC's health service answers on ADDRESS, by default on port 8080. It knows the names "liveness"
-// and "readiness". docs/operate/kubernetes.md deploys this program. With TENURE_HTTP, it also
+// and "readiness". examples/kubernetes/README.md deploys this program. With TENURE_HTTP, it also
 // serves probes, metrics and the status page over HTTP.
 #include "tenure/replica.h"
 

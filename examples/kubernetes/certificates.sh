@@ -1,6 +1,6 @@
 #!/bin/bash
 # Creates or renews the files of the secret tenure-tls, for trials. All pods share one certificate, which has the names
-# of up to seven members. In production your own authority should issue it; docs/operate/kubernetes.md says what it needs.
+# of up to seven members. In production your own authority should issue it; examples/kubernetes/README.md says what it needs.
 #
 #   examples/kubernetes/certificates.sh DIR NAME NAMESPACE [CLIENT]...
 #     DIR     gets the authority, which is reused, and DIR/secret with tls.crt, tls.key and ca.crt.

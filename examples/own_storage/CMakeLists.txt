@@ -1,4 +1,4 @@
-# A project of its own, which needs only the installed package (docs/internals/own_storage.md).
+# A project of its own, which needs only the installed package (docs/internals/own_parts.md).
 cmake_minimum_required(VERSION 3.22)
 project(own_storage LANGUAGES CXX)
 find_package(tenure CONFIG REQUIRED COMPONENTS testing)

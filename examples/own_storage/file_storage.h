@@ -1,4 +1,4 @@
-// A Storage in one file (docs/internals/own_storage.md). The file's first record is an image of the
+// A Storage in one file (docs/internals/own_parts.md). The file's first record is an image of the
 // whole content. Each later record has the batches of one sync.
 #ifndef EXAMPLES_OWN_STORAGE_FILE_STORAGE_H_
 #define EXAMPLES_OWN_STORAGE_FILE_STORAGE_H_

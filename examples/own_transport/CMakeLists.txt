@@ -1,4 +1,4 @@
-# A transport over TCP, built with the installed package alone (docs/internals/own_transport.md).
+# A transport over TCP, built with the installed package alone (docs/internals/own_parts.md).
 cmake_minimum_required(VERSION 3.22)
 project(own_transport LANGUAGES CXX)
 

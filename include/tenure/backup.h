@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// Takes, checks and restores backups (docs/operate/backup.md). The functions block, so do not call
+// Takes, checks and restores backups (docs/operate/storage.md). The functions block, so do not call
 // them in a callback. They are thread-safe. A `path` of "-" means standard output or standard
 // input.
 #ifndef TENURE_BACKUP_H_

@@ -290,7 +290,7 @@ typedef struct tenure_lock_options {
   // Ends the lock of a holder that hangs. If this much time passes after the grant, or after the
   // last tenure_guard_extend, the guard is lost, and the library releases the lock. It is refused
   // together with `lock_delay_ms`. The default is 0, for no limit
-  // (docs/use/takeover.md, A holder that hangs).
+  // (docs/use/sessions.md, A holder that hangs).
   int64_t hold_limit_ms;
 } tenure_lock_options;
 void tenure_lock_options_init(tenure_lock_options* options, size_t size);

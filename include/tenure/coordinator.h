@@ -100,7 +100,7 @@ struct RecoverOptions {
 // Most calls have two forms. The one with `done` runs it once, on the backend's Loop or inside the
 // call. `done` must not block. The blocking form fails on a Loop's thread.
 //
-// The calls that change the members (docs/operate/changing.md) return when the change is done, and
+// The calls that change the members (docs/operate/operating.md) return when the change is done, and
 // are safe to repeat. Any error above can leave such a change begun, and it may still complete.
 class Coordinator {
  public:
@@ -239,7 +239,7 @@ class Coordinator {
                             DurationArg timeout = absl::Seconds(5));
   void BreakAttempt(TextArg scope, TextArg key, Revision token, TextArg reason, DurationArg timeout,
                     absl::AnyInvocable<void(absl::Status) &&> done);
-  // Sets the quota of a client or of a prefix of names (docs/operate/permissions.md). A quota
+  // Sets the quota of a client or of a prefix of names (docs/operate/security.md). A quota
   // without any limit removes that quota. Clients keep what they already hold. kUnimplemented: the
   // coordinator is `memory:`, or the cluster is still at machine version 1.
   absl::Status SetQuota(Quota quota, DurationArg timeout = absl::Seconds(5));
@@ -247,7 +247,7 @@ class Coordinator {
   // All quotas, and how much of them is used.
   absl::StatusOr<QuotaList> ListQuotas(DurationArg timeout = absl::Seconds(5));
   void ListQuotas(DurationArg timeout, absl::AnyInvocable<void(absl::StatusOr<QuotaList>) &&> done);
-  // Changes the cluster's limits (docs/reference/limits.md), all or none, and returns all limits
+  // Changes the cluster's limits (docs/operate/operating.md), all or none, and returns all limits
   // with their use. Status shows them too. Needs no session, and is safe to repeat.
   //   kInvalidArgument  A value is not allowed; the message says why
   //   kUnimplemented    A member still runs a program without machine version 3

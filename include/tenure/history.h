@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // The cluster's history: who lost what, when and why, and who got it next
-// (docs/operate/history.md). Coordinator::ReadHistory reads it. These are plain values, as
+// (docs/operate/metrics.md). Coordinator::ReadHistory reads it. These are plain values, as
 // thread-safe as a std::string.
 #ifndef TENURE_HISTORY_H_
 #define TENURE_HISTORY_H_

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // Locks that stay with this process between two uses, so that most calls need no network
-// (docs/use/kept_locks.md).
+// (docs/use/locks.md).
 //
 //   tenure::KeptLocks accounts(coordinator, {.keep = absl::Seconds(1)});
 //   absl::StatusOr<tenure::LockGuard> guard = accounts.Lock("accounts/7");

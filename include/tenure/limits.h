@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// The limits of a cluster, which its operator sets (docs/reference/limits.md).
+// The limits of a cluster, which its operator sets (docs/operate/operating.md).
 #ifndef TENURE_LIMITS_H_
 #define TENURE_LIMITS_H_
 

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // The client's end of a transport: a Link is a connection from a client to one member.
-// OpenRemote (remote.h) makes a Coordinator that uses such links. docs/internals/own_transport.md
+// OpenRemote (remote.h) makes a Coordinator that uses such links. docs/internals/own_parts.md
 // has an example.
 //
 // A Link only carries messages. It does not reconnect, resend or look for the leader, because the

@@ -22,7 +22,7 @@ namespace tenure {
 class MetricSink;  // metrics.h
 
 // The two implementations of Tenure's protocol, which is gRPC over HTTP/2. Members and clients of
-// both kinds work together (docs/operate/transports.md).
+// both kinds work together (docs/operate/clients.md).
 enum class TransportKind : std::uint8_t {
   kDefault,
   kGrpc,   // gRPC's library: tenure::grpc
@@ -73,7 +73,7 @@ struct MemberOptions {
 
   // The longest lease that a new cluster grants, and the most that ClusterLimits::ttl_max_ns may
   // be. A new cluster waits this long for earlier holders. So lower that limit before you lower
-  // this option (docs/operate/changing.md). From 1 s to 1 day.
+  // this option (docs/operate/operating.md). From 1 s to 1 day.
   absl::Duration ttl_max = absl::Seconds(60);
   // The largest relative error of any member's clock speed: 0.01 is 1 %. From 0 to 0.2. Give every
   // member the same. Sessions inherit a value above the default.
@@ -82,7 +82,7 @@ struct MemberOptions {
   // The member takes a snapshot, and drops the log before it, when the log has grown by this many
   // bytes. With a small state it does so earlier: when the log has grown by four times the last
   // snapshot's size, but at least by 8 MiB. With a snapshot of 256 MiB or more, it can wait for a
-  // longer log (docs/operate/sizing.md, The log).
+  // longer log (docs/operate/storage.md, The log).
   std::size_t snapshot_log_bytes = std::size_t{64} << 20;
   // The largest size of the log. Beyond it, new commands fail with kResourceExhausted.
   std::size_t log_bytes_max = std::size_t{512} << 20;
@@ -106,10 +106,10 @@ struct MemberOptions {
   // Rejects members and clients that use plain text. Leave it off while a cluster moves to TLS.
   bool require_tls = false;
 
-  // The path of the file that says what each client may do (docs/operate/permissions.md, ACL
-  // rules). Other requests fail with kPermissionDenied. The file is read again when it changes, and
-  // must be the same on every member. Empty: every client may do everything. The rules do not apply
-  // to this member's own coordinators. Needs `require_tls`, unless the transport is in-process.
+  // The path of the file that says what each client may do (docs/operate/security.md, ACL rules).
+  // Other requests fail with kPermissionDenied. The file is read again when it changes, and must be
+  // the same on every member. Empty: every client may do everything. The rules do not apply to this
+  // member's own coordinators. Needs `require_tls`, unless the transport is in-process.
   std::string permissions = {};
 
   // Leadership moves to the voter with the highest priority, once that voter has caught up.
@@ -136,7 +136,7 @@ struct MemberOptions {
   // call. So do not hold a mutex during Lock() if they lock that mutex.
   absl::AnyInvocable<void(absl::string_view line)> log = {};
   // Called on the member's Loop with each line for the audit log, a JSON object without a newline
-  // (docs/operate/permissions.md, Audit log). It must not block.
+  // (docs/operate/security.md, Audit log). It must not block.
   absl::AnyInvocable<void(absl::string_view line)> audit = {};
   // Called once, on the Loop, if the member stops by itself. RestartHelps (errors.h) tells whether
   // to start it again, and the code says what to do:
@@ -163,12 +163,12 @@ struct MemberOptions {
   // where it is built. Member::Start ignores this option, because it takes a Transport.
   TransportKind transport = TransportKind::kDefault;
 
-  // The limits of a new cluster (docs/reference/limits.md). They count at its first start only, and
-  // should be the same on every member. Later, Coordinator::SetLimits changes them.
+  // The limits of a new cluster (docs/operate/operating.md). They count at its first start only,
+  // and should be the same on every member. Later, Coordinator::SetLimits changes them.
   ClusterLimits limits = {};
 
   // A member that the cluster has removed keeps running, and does not call `on_stopped`. It serves
-  // nobody until an operator adds it again (docs/operate/changing.md).
+  // nobody until an operator adds it again (docs/operate/operating.md).
   bool wait_if_removed = false;
 
   // Like `log`, but each line comes with its level and fields (docs/reference/logs.md). Set either

@@ -157,7 +157,7 @@ struct LockOptions {
   // Ends the lock of a holder that hangs. If this much time passes after the grant, or after the
   // last LockGuard::Extend, Valid() turns false and lost() fires. The client then releases the
   // lock. It must be above zero, and is refused together with `lock_delay` or `reentrant`
-  // (docs/use/takeover.md, A holder that hangs). If the same owner later takes the lock again with
+  // (docs/use/sessions.md, A holder that hangs). If the same owner later takes the lock again with
   // `reentrant`, the limit ends only the first guard.
   absl::Duration hold_limit = absl::InfiniteDuration();
 };

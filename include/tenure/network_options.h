@@ -90,7 +90,7 @@ struct ConnectOptions {
   // Makes Connect fail if the TLS files are not set.
   bool require_tls = false;
   // The path of a file with a secret that identifies this client to the cluster's rules
-  // (docs/operate/permissions.md, Bearer tokens). Such a client needs no certificate, only
+  // (docs/operate/security.md, Bearer tokens). Such a client needs no certificate, only
   // `tls_ca`. The file is read again for each connection, so it cannot be a pipe. White space at
   // its end is not part of the token.
   std::string bearer_token_file = {};

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// What you need to run Tenure's handles on a store of your own (docs/internals/own_backend.md): a
+// What you need to run Tenure's handles on a store of your own (docs/internals/own_parts.md): a
 // Backend from an object that lives on one Loop, and a scheme for its URIs.
 #ifndef TENURE_OWN_BACKEND_H_
 #define TENURE_OWN_BACKEND_H_

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// A client of a cluster, over a transport of your own (docs/internals/own_transport.md).
+// A client of a cluster, over a transport of your own (docs/internals/own_parts.md).
 #ifndef TENURE_REMOTE_H_
 #define TENURE_REMOTE_H_
 

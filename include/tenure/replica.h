@@ -62,11 +62,11 @@ struct ReplicaOptions {
   // For hosts with random names. If `member.id` is empty, the replica takes the listed name whose
   // address is this host's. StartReplica then blocks on DNS. With several such names, it fails with
   // kInvalidArgument. With none, the replica keeps the host's name, and runs that member as soon as
-  // DNS leads here (docs/operate/deploying.md, Random host names).
+  // DNS leads here (docs/use/replicas.md, Random host names).
   bool id_from_address = false;
   // A file on a local file system, which only this replica and its restarts use
   // (TENURE_SESSION_FILE). The replica records its sessions there. After a crash, the next process
-  // ends them, so that others need not wait for their TTL. It needs fencing (docs/use/takeover.md).
+  // ends them, so that others need not wait for their TTL. It needs fencing (docs/use/sessions.md).
   // StartReplica waits up to 2 s for the end of the process that has the file. If the file cannot
   // be used, the replica warns and goes on without it. Costs one thread. Only a cluster of Tenure's
   // members uses it. Tenure creates the file, and accepts no symbolic link.

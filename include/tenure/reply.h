@@ -314,8 +314,8 @@ struct Quota {
   // True: the quota limits all clients together, on names that begin with `whose`. False: it limits
   // the client `whose`.
   bool of_names = false;
-  // The prefix if `of_names` is true. Otherwise the client's name (docs/operate/permissions.md,
-  // ACL rules), or
+  // The prefix if `of_names` is true. Otherwise the client's name (docs/operate/security.md, ACL
+  // rules), or
   // "*" for each client without a quota of its own.
   std::string whose;
   std::uint64_t sessions = 0;  // only in the quota of a client

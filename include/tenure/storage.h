@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // The Storage interface: it keeps a member's log, vote and snapshot. To write your own, see
-// docs/internals/own_storage.md. tenure/storage_image.h does most of S2 to S13 for you.
+// docs/internals/own_parts.md. tenure/storage_image.h does most of S2 to S13 for you.
 // tenure/testing/storage_contract.h checks the rules S1 to S19 below.
 #ifndef TENURE_STORAGE_H_
 #define TENURE_STORAGE_H_

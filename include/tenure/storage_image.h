@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// The parts from which you build your own Storage (docs/internals/own_storage.md): the content of a
+// The parts from which you build your own Storage (docs/internals/own_parts.md): the content of a
 // storage in memory, and the encoding of that content, of batches and of entries.
 //
 // The encoding is protobuf's, and later versions of Tenure read it. It has no checksum, and does

@@ -20,8 +20,7 @@
 // sink (docs/reference/logs.md).
 //
 // The library does not throw or install signal handlers. It has some effects on the whole process,
-// such as handlers for fork() (docs/reference/resources.md, What the library changes in your
-// process).
+// such as handlers for fork() (docs/use/callbacks.md, What the library changes in your process).
 //
 // Include the adapters separately: awaitable.h for coroutines, request.h for RPC handlers, and
 // lockable.h for std::scoped_lock. Only lockable.h throws.
@@ -48,7 +47,7 @@
 namespace tenure {
 
 // Opens a coordinator by URI, as above. Returns at once, without waiting for a cluster. Starts one
-// thread. A client on gRPC's library also starts gRPC's threads (docs/reference/resources.md). Link
+// thread. A client on gRPC's library also starts gRPC's threads (docs/use/callbacks.md). Link
 // tenure::all, or tenure::replica to do without gRPC and etcd.
 //
 // "tenure://h1:7400,h2:7400?tls_cert=FILE&tls_key=FILE&tls_ca=FILE" uses TLS

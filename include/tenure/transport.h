@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 // The Transport interface: it carries messages between members, and between clients and a member.
 //
-// To write your own, read the rules above `Transport` below, and docs/internals/own_transport.md. A
+// To write your own, read the rules above `Transport` below, and docs/internals/own_parts.md. A
 // transport need not look into the messages, because wire.h encodes them. Clients in other
 // processes also need a Link (link.h).
 #ifndef TENURE_TRANSPORT_H_

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // Encodes and decodes the messages of transport.h, for a Transport or a Link that leaves the
-// process (docs/internals/own_transport.md). The encoding is protobuf's, and later versions of
+// process (docs/internals/own_parts.md). The encoding is protobuf's, and later versions of
 // Tenure read it.
 //
 // A *frame* is a string with any number of elements: append them one after another. An empty frame

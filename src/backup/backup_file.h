@@ -1,4 +1,4 @@
-// The format of a backup file, which docs/internals/formats.md describes: a header, a snapshot, and
+// The format of a backup file, which src/backup/README.md describes: a header, a snapshot, and
 // a checksum.
 #ifndef TENURE_BACKUP_BACKUP_FILE_H_
 #define TENURE_BACKUP_BACKUP_FILE_H_

@@ -1,5 +1,5 @@
 // Derives a member's note from the failures of its work and from the notes of the others.
-// docs/internals/groups_design.md has the rules, by the numbers in these comments.
+// src/groups/README.md has the rules, by the numbers in these comments.
 #ifndef TENURE_GROUPS_FAILURE_RULES_H_
 #define TENURE_GROUPS_FAILURE_RULES_H_
 

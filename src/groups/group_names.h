@@ -1,5 +1,5 @@
 // The locks of a work group. Their names and values are a format: members of different releases
-// share them (docs/use/groups.md, The locks of a group).
+// share them (src/groups/README.md, Locks and shares).
 #ifndef TENURE_GROUPS_GROUP_NAMES_H_
 #define TENURE_GROUPS_GROUP_NAMES_H_
 

@@ -1,5 +1,5 @@
 // What a member tells the others beyond its weight. The text is a format: members of different
-// releases read it (docs/internals/groups_design.md).
+// releases read it (src/groups/README.md).
 #ifndef TENURE_GROUPS_MEMBER_NOTE_H_
 #define TENURE_GROUPS_MEMBER_NOTE_H_
 

@@ -270,7 +270,7 @@ void Membership::Rebalance() {
 }
 
 // A member cannot take a partition whose work hangs here, and the others take only their shares
-// (docs/internals/groups_design.md, Work that hangs).
+// (src/groups/README.md, Work that hangs).
 void Membership::UpdateRoom() {
   std::uint32_t room = kPartitionsMax;
   if (!host_.hung().empty()) {

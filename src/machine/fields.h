@@ -99,7 +99,7 @@ namespace tenure::machine {
 using codec::kFields;
 using codec::WithFields;
 
-// The permission that a client needs for the names in a command (docs/operate/permissions.md).
+// The permission that a client needs for the names in a command (docs/operate/security.md).
 enum class Role : std::uint8_t { kObserve, kUse, kBreak, kOperate };
 
 // A command's name and the Role that it needs. TENURE_COMMAND specialises this for each command.

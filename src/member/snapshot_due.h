@@ -23,7 +23,7 @@ inline std::uint64_t LogBeforeLargeSnapshot(std::uint64_t last_bytes, std::uint6
   // for a full log.
   if (LogRoomOn(disk_bytes) < log_bytes_max) return eighth;
   // A member's memory is sized with `log_bytes_max` for the log. At its peak, the log takes up to
-  // three times the size at which a snapshot is due (docs/operate/sizing.md, The log).
+  // three times the size at which a snapshot is due (docs/operate/storage.md, The log).
   return std::max(eighth, std::min(last_bytes / 2, log_bytes_max / 4));
 }
 

@@ -1,4 +1,4 @@
-// The window and the order of a session's commands (docs/internals/commands.md).
+// The window and the order of a session's commands (src/client/session/README.md).
 #include <gmock/gmock.h>
 
 #include <stop_token>

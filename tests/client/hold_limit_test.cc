@@ -1,4 +1,4 @@
-// Tests the hold limit of locks and terms, with the code of docs/use/takeover.md.
+// Tests the hold limit of locks and terms, with the code of docs/use/sessions.md.
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 

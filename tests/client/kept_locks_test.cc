@@ -1,4 +1,4 @@
-// The rules of KeptLocks and of LockGuard::contended(), with the code of docs/use/kept_locks.md.
+// The rules of KeptLocks and of LockGuard::contended(), with the code of docs/use/locks.md.
 #include "tenure/kept_locks.h"
 
 #include <gmock/gmock.h>

@@ -1,4 +1,4 @@
-// A grant that comes after a wait's timeout, and before its cancel (docs/internals/commands.md).
+// A grant that comes after a wait's timeout, and before its cancel (src/client/session/README.md).
 #include <functional>
 #include <stop_token>
 

@@ -1,5 +1,4 @@
-// What keeps a call, a session, a backend and a Loop alive (docs/internals/architecture.md,
-// Lifetimes).
+// What keeps a call, a session, a backend and a Loop alive (src/client/README.md, Lifetimes).
 #include <gtest/gtest.h>
 #include <unistd.h>
 

@@ -1,5 +1,5 @@
 // More calls than a cluster or one lock can serve, and loads that only look so
-// (docs/internals/commands.md, Overload).
+// (src/client/session/README.md, Overload).
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 

@@ -1,5 +1,5 @@
 // Sessions on real members: overload, lost forwards, the leader's clock drift, and a random search
-// for violations of the rules in docs/internals/commands.md.
+// for violations of the rules in src/client/session/README.md.
 #include <gtest/gtest.h>
 
 #include <array>

@@ -1,4 +1,4 @@
-// Runs the SQL of docs/use/event_streams.md, and checks that the page's code is that of its
+// Runs the SQL of examples/event_consumer.md, and checks that the page's code is that of its
 // example.
 #include <memory>
 #include <string>

@@ -1,5 +1,5 @@
-// What examples/first_lock.cc writes to standard error: nothing when all is well, and the cause of each
-// slip.
+// What examples/first_lock.cc writes to standard error: nothing when all is well, and the cause of
+// each slip.
 #include <string>
 #include <utility>
 #include <vector>

@@ -1,4 +1,4 @@
-// Checks the properties A to E of docs/internals/groups_design.md on real members, in random
+// Checks the properties A to E of src/groups/README.md on real members, in random
 // scenes.
 #include <algorithm>
 #include <cstdint>

@@ -1,4 +1,4 @@
-/* Two candidates share a Lease (docs/internals/k8s_design.md, rules 1, 3, 5, 6, 8 and 11).
+/* Two candidates share a Lease (src/backends/k8s/README.md, rules 1, 3, 5, 6, 8 and 11).
  * Checked: at most one of them is a valid holder.
  *
  * A copy of a write can arrive at any time, also after another copy has failed. Answers are late or

@@ -1,4 +1,4 @@
-/* The commands of one session (docs/internals/commands.md), on one reentrant lock, beside a rival.
+/* The commands of one session (src/client/session/README.md), on one reentrant lock, beside a rival.
  * The store may run a copy of any sent command at any time, any number of times. Replies and
  * acknowledgements arrive at any time, events in order. The session lives for ever.
  * A caller that has given up may want a late grant, or not, at each step.

@@ -206,7 +206,7 @@ class DeploymentTest : public ::testing::Test {
     EXPECT_EQ(Journal().WrongTerms(), 0);
   }
 
-  // "Back up" and "Restore" in docs/operate/kubernetes.md.
+  // "Back up" and "Restore" in examples/kubernetes/README.md.
   void BackUpAndRestore() {
     EXPECT_EQ(Once("saved", "first"), "first\n");
     const process::Result backup =
@@ -281,7 +281,7 @@ class DeploymentTest : public ::testing::Test {
     return voters;
   }
 
-  // The steps of "Change the members" in docs/operate/kubernetes.md.
+  // The steps of "Change the members" in examples/kubernetes/README.md.
   void GoToFiveMembersAndBack() {
     const auto member = [&](const std::string& verb, const std::string& which) {
       const process::Result result = members_->pod(0).Exec({"tenure", "member", verb, which});

@@ -1,5 +1,5 @@
 // `tenure backup` and `tenure restore`, with real members, files and the commands of
-// docs/operate/backup.md.
+// docs/operate/storage.md.
 #include "tenure/backup.h"
 
 #include <signal.h>

@@ -68,7 +68,7 @@ class Probe {
 
 class FloodTest : public TlsTest {
  protected:
-  // Starts members with rules and quotas like those in docs/operate/permissions.md.
+  // Starts members with rules and quotas like those in docs/operate/security.md.
   Cluster StartClusterWithQuotas() const {
     std::ofstream(Path("rules")) << "certificate client.tenure.internal use flood/\n"
                                     "certificate ops.tenure.internal use *\n"

@@ -1,5 +1,5 @@
 // Tests `tenure history`, and the history in `tenure inspect`, with the commands of
-// docs/operate/history.md.
+// docs/operate/metrics.md.
 #include <signal.h>
 
 #include <string>

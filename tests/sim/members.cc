@@ -356,7 +356,7 @@ bool Members::IsUp(const MemberId& voter) const {
 
 // Whether the voter's log has the newest configuration. If not, the voter may not know a member
 // that was added later. It could then discard its log without asking that member, so it counts as
-// lost (docs/operate/changing.md, Add and remove members).
+// lost (docs/operate/operating.md, Add and remove members).
 bool Members::KnowsAllMembers(const MemberId& voter) const {
   const ClusterFacts* const newest = scene_.facts.Newest();
   if (scene_.plan.initial_members == scene_.plan.members || newest == nullptr) return true;

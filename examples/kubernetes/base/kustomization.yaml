@@ -1,4 +1,4 @@
-# What all four variants share. Apply a variant, not this folder: see docs/operate/kubernetes.md.
+# What all four variants share. Apply a variant, not this folder: see examples/kubernetes/README.md.
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
 resources:

@@ -79,7 +79,7 @@ spec:
           ports:
             - {name: tenure, containerPort: 7400}
           resources:
-            # A member needs the memory of the keys, 512 MiB of log, and 100 MiB (docs/operate/sizing.md).
+            # A member needs the memory of the keys, 512 MiB of log, and 100 MiB (docs/operate/storage.md).
             requests: {cpu: 100m, memory: 256Mi}
             limits: {memory: 1Gi}
           securityContext:

@@ -1,4 +1,4 @@
-# The template of a Job that restores a backup into the volume of pod 0 (docs/operate/kubernetes.md). It never runs by itself.
+# The template of a Job that restores a backup into the volume of pod 0 (examples/kubernetes/README.md). It never runs by itself.
 # kustomization.yaml adds the image, the variables, the user and the set's name.
 apiVersion: batch/v1
 kind: CronJob

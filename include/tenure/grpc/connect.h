@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// A client of a remote cluster, over either transport (docs/operate/transports.md). Part of
+// A client of a remote cluster, over either transport (docs/operate/clients.md). Part of
 // tenure::grpc.
 #ifndef TENURE_GRPC_CONNECT_H_
 #define TENURE_GRPC_CONNECT_H_

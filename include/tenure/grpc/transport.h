@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // A member's transport on gRPC's library. It works with members and clients of both transports
-// (docs/operate/transports.md). Part of tenure::grpc.
+// (docs/operate/clients.md). Part of tenure::grpc.
 //
 // Without TLS, anyone who reaches the port can read and change everything. In that case, bind the
 // port to a private network.
@@ -9,8 +9,8 @@
 // member's port serves none of the services that you add to all gRPC servers, such as reflection.
 // Your global client interceptors do run on this transport's channels.
 //
-// grpc/process.h has settings for the whole process that a program may want. docs/start/building.md
-// (At run time) has more.
+// grpc/process.h has settings for the whole process that a program may want.
+// docs/start/installing.md (At run time) has more.
 #ifndef TENURE_GRPC_TRANSPORT_H_
 #define TENURE_GRPC_TRANSPORT_H_
 

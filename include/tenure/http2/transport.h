@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 // A member's transport that speaks gRPC's protocol without gRPC's library: on nghttp2, OpenSSL and
 // one epoll loop. It works with members and clients of both transports
-// (docs/operate/transports.md). Part of tenure::http2.
+// (docs/operate/clients.md). Part of tenure::http2.
 //
 // Without TLS, anyone who reaches the port can read and change everything. In that case, bind the
 // port to a private network.

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // Gives a replica the HTTP server of `tenure serve`: probes, metrics and the status page
-// (docs/operate/health.md, In a replica). Link tenure::monitoring, which tenure::all does not
+// (docs/operate/metrics.md, In a replica). Link tenure::monitoring, which tenure::all does not
 // include.
 //
 //   tenure::ReplicaOptions options;

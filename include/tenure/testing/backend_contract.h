@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// Checks your own Backend against the rules B1 to B14 of docs/internals/own_backend.md. Target
+// Checks your own Backend against the rules B1 to B14 of docs/internals/own_parts.md. Target
 // tenure::testing. It works in any test framework, on a real store or in a World:
 //
 //   const absl::Status status = tenure::testing::Summary(tenure::testing::CheckBackend(

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // Checks your own Storage against the rules S1 to S19 of tenure/storage.h. Target tenure::testing.
-// It works in any test framework (docs/internals/own_storage.md):
+// It works in any test framework (docs/internals/own_parts.md):
 //
 //   const absl::Status status = tenure::testing::Summary(tenure::testing::CheckStorage(
 //       {.create = [](const std::string& directory) { return NewMyStorage(directory); }}));

@@ -4,7 +4,7 @@
 //
 //   absl::Status status = Summary(CheckTransport({.new_transport = NewMyTransport}));
 //
-// docs/internals/own_transport.md has a whole example.
+// docs/internals/own_parts.md has a whole example.
 //
 // A wrong transport does not make a check hang. Each check runs on a thread of its own, and fails
 // if a call takes longer than `timeout`. If the call still does not return, the suite abandons that

@@ -1,4 +1,4 @@
-// The Backend over Kubernetes' Leases. docs/internals/k8s_design.md says how it works.
+// The Backend over Kubernetes' Leases. src/backends/k8s/README.md says how it works.
 #ifndef TENURE_BACKENDS_K8S_ENGINE_H_
 #define TENURE_BACKENDS_K8S_ENGINE_H_
 

@@ -1,5 +1,5 @@
 // One version of a Lease object, and the versions that Tenure writes after it. Reads no clock.
-// docs/internals/k8s_design.md has the rules that the comments name.
+// src/backends/k8s/README.md has the rules that the comments name.
 #ifndef TENURE_BACKENDS_K8S_LEASE_H_
 #define TENURE_BACKENDS_K8S_LEASE_H_
 

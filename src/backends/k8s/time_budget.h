@@ -1,4 +1,4 @@
-// The time limits of requests (docs/internals/k8s_design.md, Time limits, retries and reports).
+// The time limits of requests (src/backends/k8s/README.md, Time limits, retries and reports).
 #ifndef TENURE_BACKENDS_K8S_TIME_BUDGET_H_
 #define TENURE_BACKENDS_K8S_TIME_BUDGET_H_
 

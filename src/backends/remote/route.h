@@ -1,5 +1,5 @@
-// Chooses a client's way to the leader. docs/internals/route.md has the property that it keeps, and
-// the diagram of its states.
+// Chooses a client's way to the leader. src/backends/remote/README.md has the property that it
+// keeps, and the diagram of its states.
 //
 // A *way* is a connection that is known to reach the leader: its member leads, or the leader has
 // answered a ping through it. Requests for the leader go only over a way. Without one, the client

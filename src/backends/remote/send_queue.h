@@ -14,7 +14,7 @@
 namespace tenure::backends {
 
 // The calls of one Lane leave in order. Lanes may pass each other, because a session sends no two
-// commands at a time whose order matters (docs/internals/commands.md, Order). Not thread-safe.
+// commands at a time whose order matters (src/client/session/README.md, Order). Not thread-safe.
 class SendQueue {
  public:
   std::size_t in_flight() const { return in_flight_; }

@@ -1,4 +1,4 @@
-// Decides whether a member is ready (docs/operate/health.md). All probes use this: HTTP, gRPC's
+// Decides whether a member is ready (docs/operate/metrics.md). All probes use this: HTTP, gRPC's
 // health service, `tenure status` and Replica::readiness.
 #ifndef TENURE_BASE_CONDITIONS_READINESS_H_
 #define TENURE_BASE_CONDITIONS_READINESS_H_

@@ -1,4 +1,4 @@
-// Rejects invalid durations (docs/reference/durations.md). The state machine rejects them too, but
+// Rejects invalid durations (include/tenure/arguments.h). The state machine rejects them too, but
 // this check lets the call fail at once, even without a cluster.
 #ifndef TENURE_CLIENT_ERRORS_DURATIONS_H_
 #define TENURE_CLIENT_ERRORS_DURATIONS_H_

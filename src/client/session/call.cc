@@ -13,7 +13,7 @@
 namespace tenure::client_internal {
 namespace {
 
-// docs/internals/commands.md (Order) says why later commands may overtake these changes.
+// src/client/session/README.md (Order) says why later commands may overtake these changes.
 bool MayBeOvertaken(const Operation& change) {
   return std::holds_alternative<ReleaseLock>(change) ||
          std::holds_alternative<CancelWait>(change) || std::holds_alternative<Proclaim>(change);

@@ -57,7 +57,7 @@ inline constexpr absl::Duration kCancelTimeout = absl::Seconds(2);
 //  - Any other operation (a "change") continues in the background until the cluster answers or the
 //    session ends.
 //
-// docs/internals/architecture.md (Lifetimes) says what keeps a call alive, and what a call keeps
+// src/client/README.md (Lifetimes) says what keeps a call alive, and what a call keeps
 // alive.
 class Call {
  public:

@@ -1,5 +1,5 @@
 // Holds a session's calls from their start to their final answer, and decides when each may be sent
-// (docs/internals/commands.md). It has no mutex and no timers: the session's mutex guards it.
+// (src/client/session/README.md). It has no mutex and no timers: the session's mutex guards it.
 #ifndef TENURE_CLIENT_SESSION_COMMAND_WINDOW_H_
 #define TENURE_CLIENT_SESSION_COMMAND_WINDOW_H_
 

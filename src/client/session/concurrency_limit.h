@@ -1,5 +1,5 @@
 // Limits a session's calls in flight by the delay of their first replies. A surplus then waits in
-// the client, where it can be refused cheaply (docs/internals/commands.md, Overload).
+// the client, where it can be refused cheaply (src/client/session/README.md, Overload).
 //
 // The rule is the gradient controller: limit = calls in flight * target / delay + headroom. FAST
 // TCP sets its window so (Wei, Jin, Low and Hegde, IEEE/ACM Transactions on Networking 14(6),

@@ -1,5 +1,5 @@
 // Ends the grants of a holder that makes no progress (LockOptions::hold_limit).
-// docs/internals/takeover_design.md has the argument.
+// docs/internals/raft.md has the argument.
 #ifndef TENURE_CLIENT_SESSION_HOLD_LIMIT_H_
 #define TENURE_CLIENT_SESSION_HOLD_LIMIT_H_
 

@@ -1,5 +1,5 @@
 // Keeps a session's commands behind its unanswered changes of the same name
-// (docs/internals/commands.md, Order). The session's mutex guards it.
+// (src/client/session/README.md, Order). The session's mutex guards it.
 #ifndef TENURE_CLIENT_SESSION_NAME_ORDER_H_
 #define TENURE_CLIENT_SESSION_NAME_ORDER_H_
 

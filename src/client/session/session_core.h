@@ -35,8 +35,7 @@
 namespace tenure::client_internal {
 
 // Thread-safe. Callbacks run outside its mutex. Timers and backend callbacks hold weak references,
-// so the session closes when its last handle is destroyed (docs/internals/architecture.md,
-// Lifetimes).
+// so the session closes when its last handle is destroyed (src/client/README.md, Lifetimes).
 class SessionCore : public std::enable_shared_from_this<SessionCore> {
  public:
   using OpenDone = absl::AnyInvocable<void(absl::StatusOr<SessionPtr>) &&>;
@@ -230,7 +229,7 @@ class SessionCore : public std::enable_shared_from_this<SessionCore> {
   // the CancelWait is answered, which delays the callback of `abandoned` until then.
   void Cancel(const CallPtr& abandoned, std::shared_ptr<PendingCancel> pending_cancel);
   void OnCancelAnswer(Call& abandoned, const absl::StatusOr<Reply>& answer);
-  // If `answer` is a grant, gives it to the caller or releases it (docs/internals/commands.md).
+  // If `answer` is a grant, gives it to the caller or releases it (src/client/session/README.md).
   void OnLateGrant(Call& abandoned, const absl::StatusOr<Reply>& answer);
   // Removes all calls, sent ones first.
   std::vector<Ended> DrainCalls() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);

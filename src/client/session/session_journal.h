@@ -1,5 +1,5 @@
 // Where a coordinator records its sessions for the next process
-// (docs/internals/takeover_design.md).
+// (docs/internals/raft.md).
 #ifndef TENURE_CLIENT_SESSION_SESSION_JOURNAL_H_
 #define TENURE_CLIENT_SESSION_SESSION_JOURNAL_H_
 

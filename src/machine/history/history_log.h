@@ -1,4 +1,4 @@
-// The cluster's history (docs/operate/history.md): dates the records, keeps them, and answers
+// The cluster's history (docs/operate/metrics.md): dates the records, keeps them, and answers
 // queries. Recorder decides what is recorded. No command's outcome depends on the records, so the
 // state hash leaves them out.
 #ifndef TENURE_MACHINE_HISTORY_HISTORY_LOG_H_

@@ -1,4 +1,4 @@
-// Writes the audit log (docs/operate/permissions.md, Audit log). Rate-limits the lines that clients
+// Writes the audit log (docs/operate/security.md, Audit log). Rate-limits the lines that clients
 // can cause at will.
 #ifndef TENURE_MEMBER_ACCESS_AUDIT_LOG_H_
 #define TENURE_MEMBER_ACCESS_AUDIT_LOG_H_

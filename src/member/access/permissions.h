@@ -1,5 +1,5 @@
 // Parses a file of permission rules, and decides whether they allow a client's operation
-// (docs/operate/permissions.md, ACL rules). This code reads no file and no clock.
+// (docs/operate/security.md, ACL rules). This code reads no file and no clock.
 #ifndef TENURE_MEMBER_ACCESS_PERMISSIONS_H_
 #define TENURE_MEMBER_ACCESS_PERMISSIONS_H_
 

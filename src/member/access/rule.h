@@ -1,5 +1,5 @@
 // Parses one line of a rule file. Accepts the variants that people tend to type, such as quotes and
-// lists (docs/operate/permissions.md, ACL rules).
+// lists (docs/operate/security.md, ACL rules).
 #ifndef TENURE_MEMBER_ACCESS_RULE_H_
 #define TENURE_MEMBER_ACCESS_RULE_H_
 

@@ -1,4 +1,4 @@
-// Carries out each transition of a member's LifeCycle (docs/internals/life_cycle.md).
+// Carries out each transition of a member's LifeCycle (docs/internals/architecture.md).
 #include <algorithm>
 #include <cstdint>
 #include <memory>

@@ -1,4 +1,4 @@
-// Starts a cluster that was restored from a backup (docs/operate/backup.md).
+// Starts a cluster that was restored from a backup (docs/operate/storage.md).
 //
 // The restored member is the only voter, and the others join it as learners. The cluster waits:
 //

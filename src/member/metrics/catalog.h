@@ -24,8 +24,9 @@ inline constexpr MetricInfo kSnapshotsInstalled = {
 inline constexpr MetricInfo kRequestsRefused = {
     kCounter, "tenure_requests_refused_total",
     "The requests that the member did not pass to the state machine."};
-inline constexpr MetricInfo kCommands = {kCounter, "tenure_commands_total",
-                                         "The commands that the cluster has run, including renewals and repeats."};
+inline constexpr MetricInfo kCommands = {
+    kCounter, "tenure_commands_total",
+    "The commands that the cluster has run, including renewals and repeats."};
 inline constexpr MetricInfo kCommandsRefused = {kCounter, "tenure_commands_refused_total",
                                                 "The commands that the state machine has refused."};
 inline constexpr MetricInfo kGrantsLost = {
@@ -55,10 +56,10 @@ inline constexpr MetricInfo kWait = {kHistogram, "tenure_wait_seconds",
 inline constexpr MetricInfo kHold = {kHistogram, "tenure_hold_seconds",
                                      "The time from a grant to its release or loss.",
                                      kWaitAndHoldBounds};
-inline constexpr MetricInfo kLeaseLeft = {
-    kHistogram, "tenure_lease_left_ratio",
-    "The part of a session's TTL that was left when a renewal reached the cluster. About 0.66 is normal.",
-    kLeaseLeftBounds};
+inline constexpr MetricInfo kLeaseLeft = {kHistogram, "tenure_lease_left_ratio",
+                                          "The part of a session's TTL that was left when a "
+                                          "renewal reached the cluster. About 0.66 is normal.",
+                                          kLeaseLeftBounds};
 
 inline constexpr MetricInfo kBuildInfo = {
     kGauge, "tenure_build_info", "Always 1. The label has the version of the member's program."};
@@ -135,7 +136,8 @@ inline constexpr MetricInfo kWaiters = {
     kGauge, "tenure_waiters", "The requests in the queues of all locks, elections and keys."};
 inline constexpr MetricInfo kLimitUsed = {kGauge, "tenure_limit_used",
                                           "How much of a limit of the cluster is in use."};
-inline constexpr MetricInfo kLimitMax = {kGauge, "tenure_limit_max", "A limit of the cluster, or +Inf for none."};
+inline constexpr MetricInfo kLimitMax = {kGauge, "tenure_limit_max",
+                                         "A limit of the cluster, or +Inf for none."};
 inline constexpr MetricInfo kQuotaUsed = {kGauge, "tenure_quota_used",
                                           "How much of a quota is in use."};
 inline constexpr MetricInfo kQuotaMax = {kGauge, "tenure_quota_max",

@@ -1,4 +1,4 @@
-// Warns of the cluster's limits, in the status and in the log (docs/reference/limits.md).
+// Warns of the cluster's limits, in the status and in the log (docs/operate/operating.md).
 #ifndef TENURE_MEMBER_REPORTS_LIMIT_WARNINGS_H_
 #define TENURE_MEMBER_REPORTS_LIMIT_WARNINGS_H_
 

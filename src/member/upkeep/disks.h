@@ -21,7 +21,7 @@ namespace tenure::member {
 std::uint64_t KeyRoomIn(const DiskSpace& disk, std::uint64_t other_bytes,
                         const MemberOptions& options);
 
-// About the size of a snapshot of that state (docs/operate/sizing.md).
+// About the size of a snapshot of that state (docs/operate/storage.md).
 std::uint64_t SnapshotBytesOf(const machine::Machine& state);
 
 // Whether an operator should make room on that disk.

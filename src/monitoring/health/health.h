@@ -1,4 +1,4 @@
-// Whether a member is live and ready (docs/operate/health.md). The object
+// Whether a member is live and ready (docs/operate/metrics.md). The object
 // outlives the member, so it also answers while the member starts and stops.
 #ifndef TENURE_MONITORING_HEALTH_HEALTH_H_
 #define TENURE_MONITORING_HEALTH_HEALTH_H_

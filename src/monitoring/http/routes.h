@@ -1,4 +1,4 @@
-// The HTTP server's paths, and who may read them (docs/operate/health.md).
+// The HTTP server's paths, and who may read them (docs/operate/metrics.md).
 #ifndef TENURE_MONITORING_HTTP_ROUTES_H_
 #define TENURE_MONITORING_HTTP_ROUTES_H_
 

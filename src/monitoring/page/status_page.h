@@ -1,5 +1,5 @@
 // The status page: its files, and the JSON that they read
-// (docs/operate/status_page.md).
+// (docs/operate/metrics.md).
 #ifndef TENURE_MONITORING_PAGE_STATUS_PAGE_H_
 #define TENURE_MONITORING_PAGE_STATUS_PAGE_H_
 

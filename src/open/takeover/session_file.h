@@ -1,4 +1,4 @@
-// A replica's session file, under its lock. docs/internals/takeover_design.md has the argument.
+// A replica's session file, under its lock. docs/internals/raft.md has the argument.
 #ifndef TENURE_OPEN_TAKEOVER_SESSION_FILE_H_
 #define TENURE_OPEN_TAKEOVER_SESSION_FILE_H_
 

@@ -1,4 +1,4 @@
-// The method Check of gRPC's health service, on a member's own port (docs/operate/health.md). Its
+// The method Check of gRPC's health service, on a member's own port (docs/operate/metrics.md). Its
 // schema is https://github.com/grpc/grpc-proto/blob/master/grpc/health/v1/health.proto.
 //
 // A check needs neither TLS nor a certificate, because a kubelet's gRPC probe supports neither. The

@@ -1,4 +1,4 @@
-"""Follows docs/operate/backup.md on real members.
+"""Follows docs/operate/storage.md on real members.
 
     backup_test.py PROGRAMS [TEST...]
 """

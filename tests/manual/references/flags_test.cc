@@ -60,7 +60,8 @@ TEST(FlagsReferenceTest, PageHasEachSubcommandAndFlag) {
   const auto status = std::ranges::find(program.subcommands, "status", &HelpTopic::name);
   ASSERT_NE(status, program.subcommands.end());
   std::set<std::string> common = {"--help"};
-  std::string text = "\n## Flags of the connection\n" + TableHead({"Argument", "Default", "Meaning"});
+  std::string text =
+      "\n## Flags of the connection\n" + TableHead({"Argument", "Default", "Meaning"});
   for (const HelpOption& option : status->options) {
     if (option.variable.empty() && NameOfOption(option) != "--endpoints") continue;
     common.insert(NameOfOption(option));
@@ -74,8 +75,8 @@ TEST(FlagsReferenceTest, PageHasEachSubcommandAndFlag) {
     settings.insert("--" + setting.name);
 
   for (const HelpTopic& topic : program.subcommands) {
-    text += SectionOfTopic(topic, "## tenure " + topic.name,
-                           topic.name == "serve" ? settings : common);
+    text +=
+        SectionOfTopic(topic, "## tenure " + topic.name, topic.name == "serve" ? settings : common);
   }
   ExpectGeneratedPart("docs/reference/cli.md", text);
 }

@@ -67,7 +67,8 @@ class CatalogSink final : public MetricSink {
         labels.push_back(CodeOf(label));
         // The values of a gauge's labels depend on the cluster.
         if (metric.info.type == MetricInfo::Type::kGauge || label == "kind") continue;
-        absl::StrAppend(&meaning, " `", label, "` is one of `", absl::StrJoin(values, "`, `"), "`.");
+        absl::StrAppend(&meaning, " `", label, "` is one of `", absl::StrJoin(values, "`, `"),
+                        "`.");
       }
       table += TableRow({CodeOf(name), kTypes[static_cast<int>(metric.info.type)],
                          absl::StrJoin(labels, ", "), meaning});
@@ -103,10 +104,11 @@ TEST_F(MetricsReferenceTest, PageHasEachMetricWithItsLabels) {
   const for_testing::ReservedPorts ports(2);
   std::vector<std::unique_ptr<Member>> members;
   for (const std::string id : {"n1", "n2"}) {
-    MemberOptions options = {.id = id,
-                             .cluster = absl::StrCat("n1=", ports.address(0), ",n2=", ports.address(1)),
-                             .data = Path(id),
-                             .assert_new = true};
+    MemberOptions options = {
+        .id = id,
+        .cluster = absl::StrCat("n1=", ports.address(0), ",n2=", ports.address(1)),
+        .data = Path(id),
+        .assert_new = true};
     options.tls_cert = Path("certificates/" + id + ".pem");
     options.tls_key = Path("certificates/" + id + ".key");
     options.tls_ca = Path("certificates/ca.pem");
@@ -115,8 +117,8 @@ TEST_F(MetricsReferenceTest, PageHasEachMetricWithItsLabels) {
     ASSERT_OK(member);
     members.push_back(*std::move(member));
   }
-  ASSERT_OK(members[0]->coordinator().SetQuota({.of_names = true, .whose = "a/", .locks = 1},
-                                               kPatience));
+  ASSERT_OK(
+      members[0]->coordinator().SetQuota({.of_names = true, .whose = "a/", .locks = 1}, kPatience));
   const absl::StatusOr<Coordinator> client = Open("memory:", {.metrics = sink});
   ASSERT_OK(client);
   ASSERT_TRUE(process::Eventually([&] { return sink->Unopened().empty(); })) << sink->Unopened();

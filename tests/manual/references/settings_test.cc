@@ -38,11 +38,11 @@ TEST(SettingsReferenceTest, PageHasEachSettingWithItsDefault) {
   }
   ExpectGeneratedPart(
       "docs/reference/configuration.md",
-      absl::StrCat(SectionOfSettings("Settings", common), SectionOfSettings("Settings of TLS", tls),
-                   SectionOfSettings("Settings for tuning", tuning),
-                   SectionOfSettings("Settings of tenure serve", of_serve),
-                   SectionOfSettings("Settings of replicas",
-                                     config::ReplicaSettings(options.replica))));
+      absl::StrCat(
+          SectionOfSettings("Settings", common), SectionOfSettings("Settings of TLS", tls),
+          SectionOfSettings("Settings for tuning", tuning),
+          SectionOfSettings("Settings of tenure serve", of_serve),
+          SectionOfSettings("Settings of replicas", config::ReplicaSettings(options.replica))));
 }
 
 }  // namespace

@@ -1,4 +1,4 @@
-// How many commands the quotas let through in a second (docs/operate/permissions.md, Quotas).
+// How many commands the quotas let through in a second (docs/operate/security.md, Quotas).
 #include "member/access/rates.h"
 
 #include <gtest/gtest.h>

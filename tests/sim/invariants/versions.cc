@@ -1,6 +1,6 @@
 // The machine version rises only when all members' programs support it. The leader relies only on
 // recent reports of their versions. A command is refused for its version if, and only if, it needs
-// a newer version than the active one. docs/operate/changing.md, "Upgrade".
+// a newer version than the active one. docs/operate/operating.md, "Upgrade".
 #include <algorithm>
 
 #include "absl/strings/str_cat.h"

@@ -1,4 +1,4 @@
-// Checks each use of a lock against the rules of docs/use/kept_locks.md, and writes the time line.
+// Checks each use of a lock against the rules of docs/use/locks.md, and writes the time line.
 #ifndef TENURE_TESTS_SIM_KEPT_JUDGE_H_
 #define TENURE_TESTS_SIM_KEPT_JUDGE_H_
 

@@ -1,4 +1,4 @@
-// Extreme values for the durations in TransportOptions (docs/reference/durations.md).
+// Extreme values for the durations in TransportOptions (include/tenure/arguments.h).
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 

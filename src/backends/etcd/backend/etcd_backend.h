@@ -1,4 +1,4 @@
-// The Backend over etcd. docs/internals/etcd_design.md says how it works.
+// The Backend over etcd. src/backends/etcd/README.md says how it works.
 #ifndef TENURE_BACKENDS_ETCD_BACKEND_ETCD_BACKEND_H_
 #define TENURE_BACKENDS_ETCD_BACKEND_ETCD_BACKEND_H_
 

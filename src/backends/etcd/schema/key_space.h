@@ -1,4 +1,4 @@
-// Where Tenure's values lie in etcd. docs/internals/etcd_design.md has the table of keys.
+// Where Tenure's values lie in etcd. src/backends/etcd/README.md has the table of keys.
 #ifndef TENURE_BACKENDS_ETCD_SCHEMA_KEY_SPACE_H_
 #define TENURE_BACKENDS_ETCD_SCHEMA_KEY_SPACE_H_
 

@@ -1,4 +1,4 @@
-// Reads the member's JSON (docs/operate/status_page.md).
+// Reads the member's JSON (docs/operate/metrics.md).
 
 const TIMEOUT_MS = 4000;
 
