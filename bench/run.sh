@@ -8,8 +8,8 @@
 #   bench/run.sh --instructions   counts the instructions of real members and clients
 #   bench/run.sh --takeover       measures the clients' wait when the Raft leader is killed, hangs or hands over (--times=N, default 50);
 #                                 --against=COMMIT adds that commit's members and replicas, and --etcd the newer etcd
-#   bench/run.sh --restart        kills and restarts the copy that leads an Elector, with and without a session file, and measures
-#                                 the time until another copy leads (--times=N, default 30)
+#   bench/run.sh --restart        kills and restarts the replica that leads an Elector, with and without a session file, and measures
+#                                 the time until another replica leads (--times=N, default 30)
 #   bench/run.sh --rebalance      measures joins and leaves of work groups (--times=N, default 10); writes no file
 #   bench/run.sh --overload       offers up to four times the capacity (--seconds=8, --rounds=3), and writes only overload.svg;
 #                                 --against=COMMIT adds that commit's members and client

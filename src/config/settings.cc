@@ -54,10 +54,11 @@ void AddCommon(ReplicaOptions& options, std::vector<Setting>& settings) {
       "With --data: after a start, do not vote until all other members have reported what they "
       "know of this member. This detects outdated data before it is used");
   add("existing-cluster", SwitchField(member.existing_cluster),
-      "Without data, only join a cluster that exists, and never form a new one. Set it after the "
+      "Without data, only join a cluster that exists, and never bootstrap a new one. Set it after "
+      "the "
       "first start");
   add("form-on-order", SwitchField(member.form_on_order),
-      "Members without data form a cluster only after `tenure init --form`. Set it on every "
+      "Members without data bootstrap a cluster only after `tenure init --form`. Set it on every "
       "member, from the first start on");
   add("machine-version-hold", NumberField(member.machine_version_hold, "VERSION"),
       "Do not raise the cluster's machine version above this one, so that you can go back to the "

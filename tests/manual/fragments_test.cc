@@ -68,11 +68,11 @@ TEST(ManualFragment, ReadmeLocksLeadsChargesAndStartsItsJob) {
 }
 
 TEST(ManualFragment, LockIsHeldDuringTheUpdateAndFreeAfterwards) {
-  const absl::StatusOr<Coordinator> coordinator = Open("memory:");
+  const Coordinator coordinator = Open("memory:").value();
   const int database = 0;
   Revision used = 0;
   const auto UpdateInvoice = [&](int /*database*/, int /*id*/, Revision token) {
-    EXPECT_EQ(coordinator->mutex("invoices/42").Inspect()->holder.token, used = token);
+    EXPECT_EQ(coordinator.mutex("invoices/42").Inspect()->holder.token, used = token);
   };
   const auto run = [&]() -> absl::Status {
 #include "blocks/lock_update_invoice.inc"
@@ -85,7 +85,7 @@ TEST(ManualFragment, LockIsHeldDuringTheUpdateAndFreeAfterwards) {
   EXPECT_NE(first, 0u);
   EXPECT_OK(run_function());
   EXPECT_GT(used, first);
-  EXPECT_OK(coordinator->mutex("invoices/42").TryLock());
+  EXPECT_OK(coordinator.mutex("invoices/42").TryLock());
 }
 
 #if __has_include(<asio.hpp>)
@@ -167,7 +167,7 @@ TEST(ManualFragment, HistoryIsReadToItsEnd) {
 }
 
 TEST(ManualFragment, ExecuteChargesOnce) {
-  const absl::StatusOr<Coordinator> coordinator = Open("memory:");
+  const Coordinator coordinator = Open("memory:").value();
   const struct {
     static std::string key() { return "order-1"; }
     static std::string body() { return "500 cents"; }

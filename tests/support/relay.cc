@@ -25,10 +25,12 @@ sockaddr_in Loopback(int port) {
           .sin_addr = {htonl(INADDR_LOOPBACK)}};
 }
 
-// On a link with a limited rate, a small receive buffer makes the sender wait.
+// On a link with a limited rate, a small receive buffer makes the sender wait. With less,
+// Linux 6.18 takes the window for closed all along, and the sender's TCP_USER_TIMEOUT ends the
+// connection.
 Descriptor NewSocket(const RelayOptions& options, int flags) {
   Descriptor made(socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC | flags, 0));
-  const int bytes = 8 << 10;
+  const int bytes = 64 << 10;
   if (options.bytes_per_second != 0)
     setsockopt(made.get(), SOL_SOCKET, SO_RCVBUF, &bytes, sizeof(bytes));
   return made;

@@ -434,9 +434,10 @@ class Init final : public Subcommand {
   Init(CLI::App& program, std::string* endpoints)
       : Subcommand(program, "init",
                    "Let a new cluster grant locks at once, as there was no earlier one") {
-    app()->add_flag("--form", flags_.form,
-                    "Instead, order members with --form-on-order to form a cluster, which keeps "
-                    "its wait. Wrong if another set of these members runs");
+    app()->add_flag(
+        "--form", flags_.form,
+        "Instead, order members with --form-on-order to bootstrap a cluster, which keeps "
+        "its wait. Wrong if another set of these members runs");
     AddDuration(app(), "--timeout", &flags_.timeout, "How long to wait for the cluster to form");
     AddEndpoints(app(), endpoints);
     app()->footer(

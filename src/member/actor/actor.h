@@ -328,7 +328,8 @@ class Actor final : public Node,
   Versions versions_;
   Disks disks_{this, storage_};
   StateCheck state_check_{this};
-  // For each member, a snapshot that waits for that check.
+  // Snapshot messages that wait until `state_check_` has confirmed this member's state. At most one
+  // for each receiver.
   std::vector<raft::Outgoing> unconfirmed_;
   Reporter reporter_;
   StatusRequests statuses_{this, this, &loop_, &reporter_};
