@@ -42,15 +42,15 @@ inline std::string TableHead(const std::vector<std::string>& titles) {
 // Fails unless the page ends with the mark and `text`. With the variable TENURE_WRITE_MANUAL, it
 // writes `text` there instead.
 inline void ExpectGeneratedPart(const std::string& page, const std::string& text) {
-  constexpr absl::string_view kMark =
+  const std::string mark_line =
       "<!-- The rest is generated: see docs/internals/contributing.md. -->\n";
   const std::string path = TENURE_SOURCE_DIR "/" + page;
   std::ostringstream file;
   file << std::ifstream(path).rdbuf();
   const std::string whole = file.str();
-  const std::size_t mark = whole.find(kMark);
-  ASSERT_NE(mark, std::string::npos) << page << " lacks the line " << kMark;
-  const std::size_t begin = mark + kMark.size();
+  const std::size_t mark = whole.find(mark_line);
+  ASSERT_NE(mark, std::string::npos) << page << " lacks the line " << mark_line;
+  const std::size_t begin = mark + mark_line.size();
   if (std::getenv("TENURE_WRITE_MANUAL") != nullptr) {
     EXPECT_TRUE(std::ofstream(path) << whole.substr(0, begin) << text << std::flush) << path;
     return;
