@@ -438,7 +438,7 @@ class Init final : public Subcommand {
         "--form", flags_.form,
         "Instead, order members with --form-on-order to bootstrap a cluster, which keeps "
         "its wait. Wrong if another set of these members runs");
-    AddDuration(app(), "--timeout", &flags_.timeout, "How long to wait for the cluster to form");
+    AddDuration(app(), "--timeout", &flags_.timeout, "How long to wait for the cluster");
     AddEndpoints(app(), endpoints);
     app()->footer(
         "A new cluster waits for the longest TTL, because processes may still hold locks of an\n"

@@ -2,15 +2,15 @@
 #include "cli/flags/flags.h"
 
 #include <algorithm>
+#include <cstddef>
 #include <set>
 #include <string>
 #include <vector>
 
-#include "absl/strings/ascii.h"
-#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_replace.h"
+#include "absl/strings/str_split.h"
 #include "cli/flags/help_topic.h"
 #include "cli/flags/serve_options.h"
 #include "gtest/gtest.h"
@@ -33,11 +33,27 @@ std::string RowOfOption(const HelpOption& option) {
                    MarkdownOf(option.description)});
 }
 
+std::string WrappedParagraph(absl::string_view text) {
+  constexpr std::size_t kColumns = 120;
+  std::vector<std::string> lines;
+  for (const absl::string_view word :
+       absl::StrSplit(text, absl::ByAnyChar(" \n"), absl::SkipEmpty())) {
+    if (!lines.empty() && lines.back().size() + 1 + word.size() <= kColumns) {
+      absl::StrAppend(&lines.back(), " ", word);
+    } else {
+      lines.emplace_back(word);
+    }
+  }
+  return absl::StrCat("\n", absl::StrJoin(lines, "\n"), "\n");
+}
+
 // A line break after a full stop begins a paragraph, as in the man page.
 std::string ParagraphsOf(absl::string_view help) {
-  help = absl::StripAsciiWhitespace(help);
-  if (help.empty()) return "";
-  return absl::StrCat("\n", absl::StrReplaceAll(MarkdownOf(help), {{".\n", ".\n\n"}}), "\n");
+  const std::string markdown = absl::StrReplaceAll(MarkdownOf(help), {{".\n", ".\n\n"}});
+  std::string text;
+  for (const absl::string_view paragraph : absl::StrSplit(markdown, "\n\n", absl::SkipWhitespace()))
+    text += WrappedParagraph(paragraph);
+  return text;
 }
 
 std::string SectionOfTopic(const HelpTopic& topic, const std::string& heading,
@@ -46,10 +62,9 @@ std::string SectionOfTopic(const HelpTopic& topic, const std::string& heading,
   for (const HelpOption& option : topic.options) {
     if (!left_out.contains(NameOfOption(option))) rows += RowOfOption(option);
   }
-  std::string text = absl::StrCat(
-      "\n", heading, "\n", ParagraphsOf(absl::StrReplaceAll(topic.description, {{". ", ".\n"}})),
-      rows.empty() ? "" : TableHead({"Argument", "Default", "Meaning"}), rows,
-      ParagraphsOf(topic.footer));
+  std::string text = absl::StrCat("\n", heading, "\n", ParagraphsOf(topic.description),
+                                  rows.empty() ? "" : TableHead({"Argument", "Default", "Meaning"}),
+                                  rows, ParagraphsOf(topic.footer));
   for (const HelpTopic& nested : topic.subcommands)
     text += SectionOfTopic(nested, absl::StrCat("#", heading, " ", nested.name), left_out);
   return text;
