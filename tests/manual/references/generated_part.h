@@ -36,7 +36,8 @@ inline std::string TableRow(std::vector<std::string> cells) {
 }
 
 inline std::string TableHead(const std::vector<std::string>& titles) {
-  return absl::StrCat("\n", TableRow(titles), TableRow({titles.size(), "---"}));
+  const std::vector<std::string> rules(titles.size(), "---");
+  return absl::StrCat("\n", TableRow(titles), "|", absl::StrJoin(rules, "|"), "|\n");
 }
 
 // Fails unless the page ends with the mark and `text`. With the variable TENURE_WRITE_MANUAL, it
