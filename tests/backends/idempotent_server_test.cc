@@ -82,10 +82,21 @@ class IdempotentServerTest : public ::testing::TestWithParam<const char*> {
   }
   ~IdempotentServerTest() override { server_->Shutdown(); }
 
+  // ThreadSanitizer cannot see gRPC's synchronization. So Invoke and Enter each touch an atomic
+  // before and after their work, which orders a handler between the test's earlier and later steps.
+  void Synchronize() { calls_ += 0; }
+
+  // The first step of each handler. Returns the options for RunIdempotent.
+  IdempotentOptions Enter(::grpc::ServerContextBase* context) {
+    Synchronize();
+    context->AddTrailingMetadata("x-step", absl::StrCat("call ", ++calls_));
+    IdempotentOptions options = options_;
+    Synchronize();
+    return options;
+  }
+
   Call Invoke(const std::string& request, ::grpc::ClientContext& context) {
-    // ThreadSanitizer cannot see gRPC's synchronization. Each handler increments the atomic calls_
-    // first, so touching calls_ here orders the test's earlier steps before the handler.
-    calls_ += 0;
+    Synchronize();
     context.AddMetadata(kIdempotencyKey, "k");
     StringValue message;
     message.set_value(request);
@@ -97,6 +108,7 @@ class IdempotentServerTest : public ::testing::TestWithParam<const char*> {
         ::grpc::internal::BlockingUnaryCall<StringValue, StringValue, google::protobuf::MessageLite,
                                             google::protobuf::MessageLite>(
             channel_.get(), method, &context, message, &response);
+    Synchronize();
     call.response = response.value();
     call.replayed = context.GetServerTrailingMetadata().count(kIdempotencyReplayed) > 0;
     for (const auto& [key, value] : context.GetServerTrailingMetadata()) {
@@ -135,14 +147,14 @@ class IdempotentServerTest : public ::testing::TestWithParam<const char*> {
   IdempotencyStore store_ = coordinator_.idempotency("Method");
   Service service_{
       [this](::grpc::ServerContext* context, const StringValue* request, StringValue* response) {
-        context->AddTrailingMetadata("x-step", absl::StrCat("call ", ++calls_));
+        const IdempotentOptions options = Enter(context);
         return RunIdempotent(
             context, store_, *request, response,
-            [&](Attempt& /*attempt*/) { return Answer(context, *request, response); }, options_);
+            [&](Attempt& /*attempt*/) { return Answer(context, *request, response); }, options);
       },
       [this](::grpc::CallbackServerContext* context, const StringValue* request,
              StringValue* response) {
-        context->AddTrailingMetadata("x-step", absl::StrCat("call ", ++calls_));
+        const IdempotentOptions options = Enter(context);
         return RunIdempotent(
             context, store_, *request, response,
             [=, this](Attempt& /*attempt*/, FinishCall finish) {
@@ -150,7 +162,7 @@ class IdempotentServerTest : public ::testing::TestWithParam<const char*> {
               if (handler_override_) return handler_override_(std::move(finish));
               std::move(finish)(Answer(context, *request, response));
             },
-            options_);
+            options);
       }};
   std::unique_ptr<::grpc::Server> server_;
   std::shared_ptr<::grpc::Channel> channel_;
