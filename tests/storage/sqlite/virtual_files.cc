@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <cstddef>
+#include <optional>
 #include <utility>
 
 #include "absl/strings/match.h"
@@ -41,6 +42,7 @@ class VirtualDirectory final : public Directory {
     if (files_.SyncNames() == SQLITE_OK) return absl::OkStatus();
     return absl::UnavailableError(absl::StrCat("cannot sync: ", files_.last_fault()));
   }
+  std::optional<DiskSpace> Measure() const override { return files_.space_; }
   // A few transactions fit, so that power fails both within the zeros and beyond them.
   std::uint64_t RoomForLog(std::uint64_t /*bytes*/) const override { return 32 << 10; }
   absl::StatusOr<Nonce> NewNonce() override {

@@ -8,11 +8,13 @@
 #include <limits>
 #include <map>
 #include <memory>
+#include <optional>
 #include <string>
 #include <utility>
 
 #include "raft/prng.h"
 #include "storage/sqlite/directory.h"
+#include "tenure/storage.h"
 #include "tests/storage/sqlite/virtual_file.h"
 
 namespace tenure::sqlite {
@@ -40,6 +42,8 @@ class VirtualFiles {
   // While the disk is full, writes that would extend a file fail.
   void set_full(bool full) { full_ = full; }
   bool full() const { return full_; }
+  // What the directory's Measure() reports. It does not limit the writes.
+  void set_space(DiskSpace space) { space_ = space; }
   // Simulates a crash: the disk allows `steps` more sector writes, syncs or other changes, and then
   // fails every operation.
   void StopAfter(std::uint64_t steps) { steps_left_ = steps; }
@@ -92,6 +96,7 @@ class VirtualFiles {
   Names synced_names_;
   std::uint64_t steps_left_ = std::numeric_limits<std::uint64_t>::max();
   bool full_ = false;
+  std::optional<DiskSpace> space_;
   bool fail_write_ = false;
   bool fail_sync_ = false;
   std::string last_fault_;

@@ -231,6 +231,21 @@ TEST_F(VirtualFilesTest, RandomCorruptionIsReportedOrLosesAtMostLastTransaction)
   EXPECT_GT(last_lost, 5);
 }
 
+// To delete takes room in the write-ahead log. An idle member must not fail for lack of it.
+TEST_F(VirtualFilesTest, TrimmedEntriesAskForTidyOnlyIfTheDiskHasRoom) {
+  New(1);
+  ASSERT_OK(Open());
+  ASSERT_OK(Write(Entering(10'000)));
+  ASSERT_OK(Write({.trim_through = 9'990}));
+  const auto untidy_with = [&](std::uint64_t free_bytes) {
+    files_->set_space({.total_bytes = 1 << 30, .free_bytes = free_bytes});
+    database_->Measure();
+    return database_->untidy();
+  };
+  EXPECT_FALSE(untidy_with(1 << 20));
+  EXPECT_TRUE(untidy_with(512 << 20));
+}
+
 TEST_F(VirtualFilesTest, FullDiskFailsWriteAndOpenUntilThereIsRoom) {
   ASSERT_NO_FATAL_FAILURE(Fill(1, 5));
   const std::string held = Text(image_);
