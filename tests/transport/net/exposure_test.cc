@@ -19,6 +19,7 @@
 #include "tests/transport/net/stranger.h"
 #include "tests/transport/streams/fixture.h"
 #include "transport/streams/client_stream.h"
+#include "transport/streams/slow_clients.h"
 
 namespace tenure::net {
 namespace {
@@ -298,6 +299,34 @@ TEST_P(ExposedPortTest, ClientThrottledAfterRepeatedRefusalsGetsEveryAnswerAndSt
   }
   EXPECT_EQ(client.replies.back().refusal, Refusal::kNone);
   EXPECT_TRUE(client.closed.empty());
+}
+
+// The answer is posted, as a real member's is, so the stream is paused only after its frame was
+// handled. A stalled loop may read a single request early, so the test counts.
+TEST_P(ExposedPortTest, ThrottledClientIsReadOnlyInItsTurn) {
+  constexpr std::uint64_t kRequests = 60;
+  bool turn_is_due = false;
+  std::uint64_t read_in_turn = 0;
+  Member member(member_kind_, kN1);
+  Loop& loop = member.transport().loop();
+  TimerHandle timer;
+  member.answer = [&](ConnectionId connection, const std::vector<ClientRequest>& asked) {
+    if (std::exchange(turn_is_due, false)) ++read_in_turn;
+    loop.Post([&, connection, id = asked.front().id] {
+      // This timer is older than the turn's, so it runs first.
+      timer = loop.At(loop.Now() + SlowClients::kBetweenTurns, [&] { turn_is_due = true; });
+      member.transport().SendToClient(connection,
+                                      {.replies = {{.id = id, .refusal = Refusal::kOverloaded}}});
+    });
+  };
+  ASSERT_OK(member.Start());
+  Client client(other_kind_, member.address());
+  for (std::uint64_t id = 1; id <= kRequests; ++id) {
+    client.Send({{.id = id}});
+    ASSERT_TRUE(client.log.Await([&] { return client.replies.size() == id; }));
+  }
+  member.Stop();
+  EXPECT_GT(read_in_turn, kRequests / 2);
 }
 
 using IdleConnectionTest = TransportPairTest;
