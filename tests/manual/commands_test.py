@@ -197,7 +197,7 @@ class CommandsTest(unittest.TestCase):
         self.assertIn('leader', self.run_script(block('start_cluster_with_tls')))
         (self.folder / 'backups').mkdir()
         backup = cron_job('backup_nightly_crontab')
-        self.run_script(re.sub(r'10\.0\.0\.(\d):7400', r'127.0.0.1:740\1', backup))
+        self.run_script(re.sub(r'n(\d):7400', r'127.0.0.1:740\1', backup))
         self.assertIn('intact', self.run_script('tenure restore --check backups/*.backup'))
 
     def test_bearer_token(self):

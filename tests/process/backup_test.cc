@@ -94,11 +94,10 @@ TEST_F(BackupTest, CommandsOfTheManualBackUpAndRestoreACluster) {
   Cluster cluster({.assert_new = false, .data = Path("")});
   const auto run = [&](const std::string& name) {
     Result result =
-        Shell(absl::StrReplaceAll(
-                  manual::Block(name),
-                  {{"/var/lib/tenure", cluster.data(0)},
-                   {"n1=10.0.0.1:7400,n2=10.0.0.2:7400,n3=10.0.0.3:7400", ListOf(cluster)},
-                   {"--endpoints=10.0.0.1:7400", "--endpoints=" + cluster.address(0)}}),
+        Shell(absl::StrReplaceAll(manual::Block(name),
+                                  {{"/var/lib/tenure/data", cluster.data(0)},
+                                   {"n1=n1:7400,n2=n2:7400,n3=n3:7400", ListOf(cluster)},
+                                   {"--endpoints=n1:7400", "--endpoints=" + cluster.address(0)}}),
               cluster.endpoints());
     EXPECT_EQ(result.status, 0) << name << ": " << result.err;
     return result;
