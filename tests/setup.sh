@@ -21,7 +21,7 @@ packages="clang cmake ninja-build pkg-config mold libabsl-dev libssl-dev libprot
 clang_tidy=clang-tidy
 ! grep -qsx VERSION_CODENAME=bookworm /etc/os-release || clang_tidy=clang-tidy-22
 if [ "$*" != --trial ]; then
-  packages="$packages g++ git ccache patch procps openssl sqlite3
+  packages="$packages g++ git ccache patch procps openssl sqlite3 xz-utils
     libasio-dev libgtest-dev libgmock-dev libbenchmark-dev libhiredis-dev libsystemd-dev libcurl4-openssl-dev"
 fi
 [ "$*" != --trial ] || shift

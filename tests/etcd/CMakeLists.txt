@@ -11,5 +11,5 @@ set(certificates ${PROJECT_SOURCE_DIR}/tests/support/certificates.cc)
 tenure_add_to_test(api_test SOURCES connect_test.cc ${certificates} DEPS OpenSSL::Crypto)
 tenure_test(etcd_process_test
   SOURCES access_test.cc etcd_fixture.cc etcdctl_elect_test.cc etcdctl_lock_test.cc failover_test.cc lacks_test.cc
-    program_test.cc released_test.cc restore_test.cc space_test.cc ${certificates}
-  DEPS etcd_harness tenure::all tenure_backend_contract tenure_etcd_grpc OpenSSL::Crypto PROCESS)
+    program_test.cc released_data_test.cc released_test.cc restore_test.cc space_test.cc ${certificates}
+  DEPS etcd_harness tenure::all tenure_backend_contract tenure_etcd_grpc OpenSSL::Crypto PROCESS USES_TREE)

@@ -1,5 +1,6 @@
 #include "tests/etcd/etcd_fixture.h"
 
+#include <filesystem>
 #include <fstream>
 
 #include "absl/strings/str_cat.h"
@@ -8,6 +9,16 @@
 #include "tests/support/status.h"
 
 namespace tenure::etcd {
+
+void EtcdTest::RestoreEtcd(const std::string& snapshot) {
+  etcd().Kill(0);
+  std::filesystem::remove_all(etcd().data(0));
+  std::vector<std::string> restore = etcd().IdentityFlags(0);
+  restore.insert(restore.begin(), {"snapshot", "restore", snapshot});
+  Ctl(restore);
+  etcd().Start(0);
+  etcd().Leader();
+}
 
 Coordinator EtcdTest::Client(const std::string& rest, SessionOptions session) {
   absl::StatusOr<Coordinator> opened =

@@ -41,6 +41,8 @@ class EtcdTest : public process::ProcessTest {
 
   void StartEtcd(EtcdOptions options = OneMember()) { etcd_.emplace(std::move(options)); }
   EtcdCluster& etcd() { return *etcd_; }
+  // Restarts the only member from a file of `etcdctl snapshot save`.
+  void RestoreEtcd(const std::string& snapshot);
 
   // A new coordinator. `rest` is the prefix and any settings.
   Coordinator Client(const std::string& rest = "app", SessionOptions session = {});

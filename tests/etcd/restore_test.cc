@@ -1,5 +1,4 @@
 // Tokens rise and outcomes stay when a service moves to etcd, or etcd is restored.
-#include <filesystem>
 #include <string>
 #include <vector>
 
@@ -13,15 +12,7 @@ namespace {
 class EtcdRestoreTest : public EtcdTest {
  protected:
   void Save() { Ctl({"snapshot", "save", Path("snapshot")}); }
-  void Restore() {
-    etcd().Kill(0);
-    std::filesystem::remove_all(etcd().data(0));
-    std::vector<std::string> restore = etcd().IdentityFlags(0);
-    restore.insert(restore.begin(), {"snapshot", "restore", Path("snapshot")});
-    Ctl(restore);
-    etcd().Start(0);
-    etcd().Leader();
-  }
+  void Restore() { RestoreEtcd(Path("snapshot")); }
   void DeleteMeta() { Ctl({"del", "app/__tenure/meta"}); }
   // Returns the last of many tokens.
   static Revision UseALot(const Coordinator& client) {

@@ -22,11 +22,11 @@ tenure_test(process_test
   SOURCES certificates_test.cc clients_test.cc cluster_test.cc crowd_test.cc data_test.cc edges_test.cc elect_test.cc
     history_test.cc lock_test.cc member_test.cc once_test.cc released_test.cc restart_test.cc rolling_restart_test.cc
     serve_test.cc status_test.cc start_options_test.cc strangers_test.cc tls_test.cc limit_test.cc
-    config_test.cc first_start_test.cc released_data_test.cc
+    config_test.cc first_start_test.cc released_cluster_test.cc released_data_test.cc
     ../manual/references/flags_test.cc ../manual/references/metrics_test.cc ../manual/references/settings_test.cc
   DEPS process_harness tenure_cli_flags tenure_checker tenure_remote_grpc tenure::all
   MAIN PROCESS USES_TREE
-  HEAVY MetricsReferenceTest.* FirstStartTest.* SlowLinkTest.* HistoryTest.* OpenFileLimitTest.*
+  HEAVY */ReleasedClusterTest.* MetricsReferenceTest.* FirstStartTest.* SlowLinkTest.* HistoryTest.* OpenFileLimitTest.*
     RollingRestartTest.LastInMemoryMemberDelaysExitAfterSigtermUntilTimeoutOrSecondSigterm LockTest.LockDelayAppliesAlthoughHolderGaveUpBeforeClusterExpiredItsLease
     ClusterTest.L1_RaftLeaderPausedLongerThanLeaseRevokesNoLockWhenItResumes MemberCommandTest.InvalidOrTimedOutMembershipChangesGiveOneLineError
     RestartTest.T10_L22_ClusterRestartedWithoutStateDelaysGrantsAndIssuesHigherTokens

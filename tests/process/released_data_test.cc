@@ -58,7 +58,7 @@ TEST_P(ReleasedDataTest, OutcomesAreReplayedAndTokensRise) {
 }
 INSTANTIATE_TEST_SUITE_P(Releases, ReleasedDataTest,
                          ::testing::Values("ff9c2bd", "e97468a", "16244d8e", "0df26f51", "e452658c",
-                                           "e452658c_restarted", "3bd4a8c1"),
+                                           "e452658c_restarted", "3bd4a8c1", "1a3f9fbd"),
                          NameOfFile);
 
 using ReleasedBackupTest = ReleasedFileTest;
@@ -79,7 +79,7 @@ TEST_P(ReleasedBackupTest, RestoreKeepsOutcomesLimitsQuotasAndHistory) {
 }
 INSTANTIATE_TEST_SUITE_P(Releases, ReleasedBackupTest,
                          ::testing::Values("format_1", "16244d8e", "0df26f51", "e452658c",
-                                           "3bd4a8c1"),
+                                           "3bd4a8c1", "1a3f9fbd"),
                          NameOfFile);
 
 }  // namespace
