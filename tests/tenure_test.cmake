@@ -25,7 +25,7 @@
 # two kinds in turn, so that no lease expires because another test has the processor.
 include(GoogleTest)
 
-# The cases that ctest does not get. tests/process/released.sh runs those that need an earlier release.
+# The cases that ctest does not get. tests/process/released.sh runs those that need the last release.
 set(tenure_unregistered_cases "*ReleasedTest.*:*.DISABLED_*")
 if(TENURE_SANITIZE)
   string(APPEND tenure_unregistered_cases ":*_NoSanitizer")

@@ -31,7 +31,7 @@ jobs:
           git config --system safe.directory '*'
       - uses: actions/checkout@v4
         with:
-          fetch-depth: 0  # `compat` builds the earlier releases
+          fetch-depth: 0  # `compat` builds the last release
       - if: matrix.name != 'always'
         uses: mamba-org/setup-micromamba@v2
       # A check without a cache of its own begins with that of `main`, which has the optimised library.

@@ -1,13 +1,11 @@
-// Clients of an earlier release and of this build on one prefix. TENURE_RELEASED is the path of the
-// earlier `tenure` program. tests/process/released.sh builds that program and runs these tests.
+// Clients of the last release and of this build on one prefix. TENURE_RELEASED is the path of its
+// `tenure` program. tests/process/released.sh builds that program and runs these tests.
 #include <cstdlib>
 #include <optional>
 #include <string>
 #include <vector>
 
-#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
-#include "absl/strings/str_split.h"
 #include "base/host_port.h"
 #include "tests/etcd/etcd_fixture.h"
 #include "tests/support/relay.h"
@@ -27,30 +25,15 @@ class EtcdReleasedTest : public EtcdTest {
   std::string Once(const std::string& program, const std::string& key, const std::string& output) {
     return process::RunTenure({"once", key, "--", "echo", output}, etcd().Uri(), program).out;
   }
-  // What etcdctl says about each lease.
-  std::string Leases() {
-    std::string all;
-    for (const absl::string_view id :
-         absl::StrSplit(Ctl({"lease", "list"}), '\n', absl::SkipEmpty())) {
-      if (!absl::StartsWith(id, "found")) all += Ctl({"lease", "timetolive", std::string(id)});
-    }
-    return all;
-  }
 
   std::string released_;
 };
 
-TEST_F(EtcdReleasedTest, OutcomesOutlastTheReplacementOfTheClocksLease) {
-  const auto has_long_lease = ::testing::HasSubstr("TTL(9000000000s)");
+TEST_F(EtcdReleasedTest, EachReplaysTheOutcomesOfTheOther) {
   EXPECT_EQ(Once(released_, "old", "first"), "first\n");
-  // Later releases grant no such lease.
-  if (absl::StartsWith(process::RunTenure({"--version"}, "", released_).out, "tenure 0.2.")) {
-    ASSERT_THAT(Leases(), has_long_lease);
-  }
   EXPECT_EQ(Once(process::kProgram, "old", "second"), "first\n");
   EXPECT_EQ(Once(process::kProgram, "new", "first"), "first\n");
-  for (const char* const key : {"old", "new"}) EXPECT_EQ(Once(released_, key, "second"), "first\n");
-  EXPECT_THAT(Leases(), ::testing::Not(has_long_lease));
+  EXPECT_EQ(Once(released_, "new", "second"), "first\n");
 }
 
 TEST_F(EtcdReleasedTest, ALockOnAFurtherLeaseKeepsItOutAndIsObservedAsLost) {

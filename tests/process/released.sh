@@ -1,14 +1,13 @@
 #!/bin/bash
-# Checks this tree against the released commits (docs/reference/compatibility.md). For each commit, it builds that commit's
-# example programs with the current library, and runs some of them. Then it tests that commit's members, clients and
-# data together with the current ones, on each transport, and raises a limit of a cluster that the commit began.
+# Checks this tree against the last release (docs/reference/compatibility.md). It builds that release's example programs
+# with the current library, and runs some of them. Then it tests that release's members, clients and data together with
+# the current ones, on each transport.
 #
-#   tests/process/released.sh [COMMIT...]     those of releases/commits.txt, unless others are named
+#   tests/process/released.sh [COMMIT]     by default the one in releases/commits.txt
 set -euo pipefail
 cd "$(dirname "$0")/../.."
 case ${1:-} in --help|-h) sed -n '2,6s/^# \{0,1\}//p' tests/process/released.sh; exit 0 ;; esac
-commits=("$@")
-[ $# -gt 0 ] || mapfile -t commits <tests/process/releases/commits.txt
+commit=${1:-$(tail -n 1 tests/process/releases/commits.txt)}
 
 scratch=$(mktemp -d)
 trap 'rm -rf "$scratch"' EXIT
@@ -27,40 +26,45 @@ export CCACHE_BASEDIR=$scratch CCACHE_NOHASHDIR=1
 # Clang takes half as long.
 compiler=$(command -v clang++ || echo g++)
 
-for commit in "${commits[@]}"; do
-  echo "== $commit"
-  tree=$scratch/$commit
-  mkdir "$tree"
-  released=$(tests/process/releases/build.sh "$commit")
-  git archive "$commit" examples tests/package | tar -x -C "$tree"
+released=$(tests/process/releases/build.sh "$commit")
+tree=$scratch/$commit
+mkdir "$tree"
+git archive "$commit" examples include/tenure/c.h tests/languages tests/package | tar -x -C "$tree"
 
-  for source in "$tree"/examples/{consumer,replica,scheduler,shard_worker,twenty_lines}.cc \
-      "$tree"/tests/package/consumer/{core,disk,all}.cc; do
-    [ -e "$source" ] || continue  # not every release has each
-    program=$tree/$(basename "$source" .cc)
+build_program() {  # SOURCE...: the program gets the name of the first
+  local source
+  for source in "$@"; do
     # shellcheck disable=SC2046
-    (cd "$tree" && ccache "$compiler" -std=c++20 -I. -c "$source" -o "$program.o" $(pkg-config --cflags tenure-all))
-    # shellcheck disable=SC2046
-    g++ -fuse-ld=mold "$program.o" -o "$program" $(pkg-config --libs tenure-all)
-    echo "${source#"$tree"/} compiles and links"
+    ccache "$compiler" -std=c++20 -I. -c "$source" -o "$source.o" $(pkg-config --cflags tenure-all tenure-testing)
   done
-  "$tree/core"
-  "$tree/disk" "$tree/data"
-  "$tree/all"
-  TENURE_CLUSTER=memory: "$tree/twenty_lines"
-  inapplicable='*.ReleaseWithTodaysFormats*'
-  if git merge-base --is-ancestor e452658c "$commit"; then inapplicable='*.OldReleaseAsksForANewerOne*'; fi
-  git cat-file -e "$commit:include/tenure/work_group.h" 2>/dev/null || inapplicable+=':*.AGroupOf*'
-  for transport in grpc http2; do
-    echo "== $commit, with current members on $transport"
-    TENURE_TEST_TRANSPORT=$transport with_release process_test "ReleasedTest.*-$inapplicable"
+  # shellcheck disable=SC2046
+  g++ -fuse-ld=mold "${@/%/.o}" -o "$(basename "$1" .cc)" $(pkg-config --libs tenure-all tenure-testing)
+  echo "$1 compiles and links"
+}
+(
+  cd "$tree"
+  for source in examples/{consumer,first_lock,replica,routed_accounts,scheduler,twenty_lines}.cc \
+      examples/own_storage/check_file_storage.cc tests/package/consumer/{core,disk,all}.cc; do
+    build_program "$source"
   done
-  if git merge-base --is-ancestor 0df26f51 "$commit"; then
-    echo "== $commit, as the target of a rollback"
-    TENURE_RELEASED=$released python3 -B tests/manual/procedures/rollback_test.py build/release/bin || [ $? = 77 ]
-  fi
-  if git cat-file -e "$commit:include/tenure/etcd" 2>/dev/null; then
-    echo "== $commit, with current clients on one etcd"
-    with_release etcd_process_test 'EtcdReleasedTest.*'
-  fi
+  build_program examples/own_transport/{three_members,frame_socket,socket_loop,tcp_link,tcp_transport}.cc
+  ./core
+  ./disk data
+  ./all
+  TENURE_CLUSTER=memory: ./twenty_lines
+
+  # A C program keeps the structs and constants of the header that it was compiled with.
+  # shellcheck disable=SC2046
+  cc -Iinclude tests/languages/counters/count.c -o count $(pkg-config --libs tenure-c)
+  counted=$(echo 41 | LD_LIBRARY_PATH=$(pkg-config --variable=libdir tenure-c) ./count memory:)
+  [[ $counted = *$'write 42\nvalid 1' ]] || { echo "FAILED: the C program printed $counted"; exit 1; }
+)
+
+for transport in grpc http2; do
+  echo "== $commit, with current members on $transport"
+  TENURE_TEST_TRANSPORT=$transport with_release process_test 'ReleasedTest.*'
 done
+echo "== $commit, as the target of a rollback"
+TENURE_RELEASED=$released python3 -B tests/manual/procedures/rollback_test.py build/release/bin || [ $? = 77 ]
+echo "== $commit, with current clients on one etcd"
+with_release etcd_process_test 'EtcdReleasedTest.*'

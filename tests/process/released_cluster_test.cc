@@ -40,8 +40,9 @@ class ReleasedClusterTest
       running.push_back(absl::StrCat("127.0.0.1:", ports[number - '1']));
     }
     endpoints_ = absl::StrJoin(running, ",");
-    ASSERT_TRUE(Eventually([&] { return Run({"status", "--ready"}).status == 0; }))
-        << members_.front().err();
+    ASSERT_TRUE(Eventually([&] {
+      return Run({"status", "--ready"}).status == 0;
+    })) << members_.front().err();
   }
   Result Run(std::vector<std::string> arguments) const {
     return RunTenure(std::move(arguments), endpoints_);

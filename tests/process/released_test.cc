@@ -1,18 +1,20 @@
-// Tests members and clients of an earlier release together with those of this build.
-// TENURE_RELEASED is the path of the earlier `tenure` program. tests/process/released.sh builds
+// Tests members and clients of the last release together with those of this build.
+// TENURE_RELEASED is the path of its `tenure` program. tests/process/released.sh builds
 // that program and runs these tests.
 #include <signal.h>
 
+#include <algorithm>
 #include <cstdint>
 #include <cstdlib>
 #include <filesystem>
+#include <fstream>
+#include <functional>
 #include <string>
 #include <vector>
 
-#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_split.h"
 #include "gmock/gmock.h"
-#include "tenure/command.h"
 #include "tenure/version.h"
 #include "tests/process/cluster.h"
 #include "tests/support/matchers.h"
@@ -35,12 +37,6 @@ class ReleasedTest : public ProcessTest {
         RunTenure({"once", key, "--", "echo", output}, cluster.endpoints(), program);
     EXPECT_EQ(result.status, 0) << result.err;
     return result.out;
-  }
-  // Whether the release has the machine version and the data format of this build.
-  bool ReadsTodaysData() const {
-    return absl::StrContains(RunTenure({"--version"}, "", released_).out,
-                             absl::StrCat("machine version ", kNewestMachineVersion,
-                                          "\ndata format ", kDataFormatVersion, "\n"));
   }
 
   std::string released_;
@@ -101,9 +97,7 @@ TEST_F(ReleasedTest, RollingUpgradeKeepsHeldLockAndStoredOutcomeAndRaisesMachine
   EXPECT_EQ(Once(cluster, kProgram, "k", "twice"), "charged\n");
   EXPECT_GT(TokenOf(cluster, "x"), token);
 
-  // The upgrade has lifted the old limit of keys, and an operator can now raise other limits.
-  EXPECT_THAT(RunTenure({"limit"}, cluster.endpoints()).out,
-              ::testing::ContainsRegex("keys +none +1\n"));
+  // An operator can raise a limit of a cluster that the release has begun.
   const std::vector<std::string> lock = {"lock", std::string(600, 'n'), "--", "true"};
   EXPECT_EQ(RunTenure(lock, cluster.endpoints(), released_).status, 64);
   const Result raised = RunTenure({"limit", "name_bytes=1KiB"}, cluster.endpoints());
@@ -114,21 +108,61 @@ TEST_F(ReleasedTest, RollingUpgradeKeepsHeldLockAndStoredOutcomeAndRaisesMachine
   EXPECT_EQ(holder.Wait().status, 0);
 }
 
-TEST_F(ReleasedTest, OperatorCanGoBackUntilTheMachineVersionRises) {
-  Cluster cluster({.data = Path("."), .programs = {released_, released_, released_}});
-  EXPECT_EQ(Once(cluster, released_, "k", "charged"), "charged\n");
-  for (const std::string& program : {std::string(kProgram), released_}) {
-    cluster.SetProgram(0, program);
-    cluster.Restart(0);
-    ASSERT_TRUE(Eventually([&] {
-      return RunTenure({"member", "transfer", "n1"}, cluster.endpoints()).status == 0;
-    })) << cluster.member(0).err();
-    EXPECT_EQ(Once(cluster, kProgram, "k", "twice"), "charged\n");
+// Increments the file `count` under a lock, and appends the token to the file `tokens`. Then stores
+// an outcome under a new key. $1 is the program, and $2 the directory. Prints only failures.
+constexpr char kLoad[] = R"(
+  cd "$2"
+  while [ ! -e stop ]; do
+    "$1" lock counter -- sh -c '
+      echo $(($(cat count) + 1)) >count
+      echo $TENURE_FENCING_TOKEN >>tokens' || echo "lock: $?"
+    key=$$-$((i = i + 1))
+    "$1" once $key -- echo $key >>keys || echo "once: $?"
+  done)";
+
+TEST_F(ReleasedTest, ClientsOfBothLoseNothingWhileMembersRollToThisBuildAndBack) {
+  for (const bool disks : {true, false}) {
+    const std::string name = disks ? "disks" : "memory";
+    SCOPED_TRACE(name);
+    std::filesystem::create_directory(Path(name));
+    std::ofstream(Path(name + "/count")) << 0;
+    const auto lines_of = [&](const char* file) -> std::vector<std::string> {
+      return absl::StrSplit(Text(absl::StrCat(name, "/", file)), '\n', absl::SkipEmpty());
+    };
+    Cluster cluster(
+        {.data = disks ? Path(name) : "", .programs = {released_, released_, released_}});
+    std::vector<Process> clients;
+    for (const std::string& program : {released_, std::string(kProgram)}) {
+      clients.emplace_back(
+          std::vector<std::string>{"/bin/sh", "-c", kLoad, "-", program, Path(name)},
+          ProcessOptions{.environment = {"TENURE_ENDPOINTS=" + cluster.endpoints()}});
+    }
+
+    for (const std::string& program : {std::string(kProgram), released_}) {
+      for (int i = 0; i < 3; ++i) {
+        const std::size_t grants = lines_of("tokens").size();
+        ASSERT_TRUE(Eventually([&] {
+          return cluster.Status()["may_stop_one"] == true && lines_of("tokens").size() > grants + 5;
+        })) << cluster.Status();
+        cluster.member(i).Signal(SIGTERM);
+        EXPECT_EQ(cluster.member(i).Wait().status, 0);
+        cluster.SetProgram(i, program);
+        cluster.Restart(i);
+      }
+    }
+    std::ofstream(Path(name + "/stop")).close();
+    for (Process& client : clients) EXPECT_EQ(client.Wait().out, "") << client.err();
+
+    std::vector<std::int64_t> tokens;
+    for (const std::string& token : lines_of("tokens")) tokens.push_back(std::stoll(token));
+    EXPECT_EQ(std::ranges::adjacent_find(tokens, std::greater_equal()), tokens.end());
+    EXPECT_THAT(lines_of("count"), ::testing::ElementsAre(absl::StrCat(tokens.size())));
+    for (const std::string& key : lines_of("keys"))
+      EXPECT_EQ(Once(cluster, kProgram, key, "twice"), key + "\n");
   }
 }
 
-TEST_F(ReleasedTest, ReleaseWithTodaysFormatsOpensTodaysDirectories) {
-  ASSERT_TRUE(ReadsTodaysData()) << "that release has older formats";
+TEST_F(ReleasedTest, ReleaseOpensTodaysDirectories) {
   Cluster cluster({.data = Path("."),
                    .flags = {"--snapshot-log-bytes=4096"},
                    .programs = {kProgram, kProgram, kProgram}});
@@ -154,8 +188,7 @@ TEST_F(ReleasedTest, ReleaseWithTodaysFormatsOpensTodaysDirectories) {
   }
 }
 
-TEST_F(ReleasedTest, ReleaseWithTodaysFormatsRestoresTodaysBackup) {
-  ASSERT_TRUE(ReadsTodaysData()) << "that release has older formats";
+TEST_F(ReleasedTest, ReleaseRestoresTodaysBackup) {
   Cluster cluster({.members = 1, .data = Path("."), .programs = {kProgram}});
   EXPECT_EQ(Once(cluster, kProgram, "k", "charged"), "charged\n");
   ASSERT_EQ(RunTenure({"backup", Path("backup")}, cluster.endpoints()).status, 0);
@@ -171,64 +204,14 @@ TEST_F(ReleasedTest, ReleaseWithTodaysFormatsRestoresTodaysBackup) {
   EXPECT_EQ(Once(cluster, released_, "k", "twice"), "charged\n");
 }
 
-TEST_F(ReleasedTest, OldReleaseAsksForANewerOneOnTodaysDataAndBackups) {
-  ASSERT_FALSE(ReadsTodaysData()) << "that release has today's formats";
-  Cluster upgraded({.members = 1, .data = Path("."), .programs = {released_}});
-  EXPECT_EQ(Once(upgraded, released_, "k", "charged"), "charged\n");
-  const auto expect_refusal = [&](const std::string& data) {
-    const Result old =
-        RunTenure({"serve", "--id=n1", "--cluster=n1=" + upgraded.address(0), "--data=" + data}, "",
-                  released_);
-    EXPECT_NE(old.status, 0) << data;
-    EXPECT_THAT(old.err, ::testing::HasSubstr("written by a newer version of Tenure")) << data;
-  };
-  upgraded.SetProgram(0, kProgram);
-  upgraded.Restart(0);
-  ASSERT_TRUE(
-      Eventually([&] { return upgraded.Status()["machine_version"] == kNewestMachineVersion; }));
-  ASSERT_EQ(RunTenure({"backup", Path("backup")}, upgraded.endpoints()).status, 0);
-  upgraded.member(0).Kill();
-  expect_refusal(upgraded.data(0));
-  upgraded.Restart(0);
-  EXPECT_EQ(Once(upgraded, kProgram, "k", "twice"), "charged\n");
-  upgraded.member(0).Kill();
-
-  const Result restored = RunTenure(
-      {"restore", Path("backup"), "--data=" + Path("restored"), "--id=n1", "--cluster=n1=h:1"});
-  ASSERT_EQ(restored.status, 0) << restored.err;
-  expect_refusal(Path("restored"));
-  std::filesystem::create_directory(Path("new"));
-  const std::string begun = Cluster({.members = 1, .data = Path("new")}).data(0);
-  expect_refusal(begun);
-  // 0.1.0 has no backups.
-  if (RunTenure({"--help"}, "", released_).out.find("  restore") == std::string::npos) return;
-  EXPECT_THAT(RunTenure({"restore", "--check", Path("backup")}, "", released_).err,
-              ::testing::HasSubstr("needs a later release"));
-}
-
-TEST_F(ReleasedTest, TermsOfANewClusterRiseAlsoUnderALeaderOfTheOldRelease) {
-  const std::uint64_t earlier = Cluster({.members = 1}).Status()["term"];
-  const Cluster cluster({.programs = {released_, released_, kProgram}});
-  for (const char* const name : {"n3", "n1"}) {
-    ASSERT_TRUE(Eventually([&] {
-      return RunTenure({"member", "transfer", name}, cluster.endpoints()).status == 0;
-    }));
-  }
-  ASSERT_EQ(cluster.AwaitLeader(), 0);
-  EXPECT_GT(cluster.Status()["term"], earlier);
-}
-
-// Seven partitions, so that ties decide. The new members would decide those differently.
+// Seven partitions, so that ties decide.
 TEST_F(ReleasedTest, AGroupOfOldAndNewMembersGivesEachPartitionOneOwner) {
   const Cluster cluster({.members = 1});
   const auto join = [&](const std::string& program) {
-    std::vector<std::string> words = {"work", "g", "--partitions=7", "--ttl=2s"};
-    if (program == kProgram) words.insert(words.end(), {"--tie-delay=0", "--partitions-max=4"});
-    words.insert(
-        words.end(),
-        {"--", "sh", "-c",
-         R"(exec 9>"$DIR/$TENURE_PARTITION"; flock -n 9 || echo two; exec tail -f /dev/null)"});
-    return Tenure(words, cluster.endpoints(), {.environment = {"DIR=" + Path("")}}, program);
+    return Tenure(
+        {"work", "g", "--partitions=7", "--ttl=2s", "--tie-delay=0", "--", "sh", "-c",
+         R"(exec 9>"$DIR/$TENURE_PARTITION"; flock -n 9 || echo two; exec tail -f /dev/null)"},
+        cluster.endpoints(), {.environment = {"DIR=" + Path("")}}, program);
   };
   std::vector<Process> members;
   const auto settles = [&](std::size_t count) {

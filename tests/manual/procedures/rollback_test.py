@@ -1,6 +1,6 @@
 """Follows "Roll back" of docs/operate/deploying.md. The `tenure serve` of a release stands for the old build.
 
-    TENURE_RELEASED=PROGRAM rollback_test.py PROGRAMS [TEST...]     PROGRAM is `tenure` of 0.3.0 or later
+    TENURE_RELEASED=PROGRAM rollback_test.py PROGRAMS [TEST...]     PROGRAM is `tenure` of the last release
 """
 import os
 import re

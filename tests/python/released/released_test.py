@@ -1,4 +1,7 @@
-"""This package and the released ones replay each other's keys, on a real cluster. It needs the history of git."""
+"""This package replays the keys of all released ones, and the last release replays this one's.
+
+It runs on a real cluster, and needs the history of git.
+"""
 import os
 import pathlib
 import subprocess
@@ -12,7 +15,8 @@ from processes import PATIENCE
 
 HERE = pathlib.Path(__file__).resolve().parent
 ROOT = HERE.parents[2]
-COMMITS = {'0.3.0': '0df26f51', '0.4.0': 'e452658c', '0.5.0': '3bd4a8c1'}
+COMMITS = {'0.3.0': '0df26f51', '0.4.0': 'e452658c', '0.5.0': '3bd4a8c1', '0.6.0': '1a3f9fbd'}
+LAST = list(COMMITS)[-1]
 
 
 class Released(OnCluster):
@@ -41,38 +45,28 @@ class Released(OnCluster):
         stored = self.results_of(writer, scope, group)
         self.assertEqual(self.results_of(reader, scope, group), stored)
 
-    def assert_both_directions(self, group, release):
-        self.assert_replay(group, writer=release, reader='current')
-        self.assert_replay(group, writer='current', reader=release)
+    def assert_keys_stay(self, group, since):
+        for release in list(COMMITS)[list(COMMITS).index(since):]:
+            self.assert_replay(group, writer=release, reader='current')
+        self.assert_replay(group, writer='current', reader=LAST)
 
     def test_plain_json(self):
-        for release in COMMITS:
-            self.assert_both_directions('plain', release)
+        self.assert_keys_stay('plain', since='0.3.0')
 
     def test_types_and_methods(self):
-        for release in '0.4.0', '0.5.0':
-            self.assert_both_directions('typed', release)
+        self.assert_keys_stay('typed', since='0.4.0')
 
     def test_empty_list_in_the_place_of_a_default(self):
-        self.assert_replay('emptied', writer='0.4.0', reader='current')
-        self.assert_both_directions('emptied', '0.5.0')
+        self.assert_keys_stay('emptied', since='0.4.0')
 
     @needs('pydantic_core')
     def test_models(self):
-        for release in '0.4.0', '0.5.0':
-            self.assert_both_directions('models', release)
+        self.assert_keys_stay('models', since='0.4.0')
 
     @needs('sqlmodel')
     def test_rows_whose_fields_are_loaded(self):
-        for release in '0.4.0', '0.5.0':
-            self.assert_both_directions('rows', release)
-        self.assert_replay('rows_with_none', writer='0.4.0', reader='current')
-        self.assert_both_directions('rows_with_none', '0.5.0')
-
-    def test_programs_of_040_work_with_that_release(self):
-        path = f"{self.trees['0.4.0']}/src/python:{os.environ['PYTHONPATH']}"
-        subprocess.run([sys.executable, '-B', ROOT / 'tests/postgres/released_programs_test.py'],
-                       env={**os.environ, 'PYTHONPATH': path}, check=True)
+        self.assert_keys_stay('rows', since='0.4.0')
+        self.assert_keys_stay('rows_with_none', since='0.4.0')
 
 
 unittest.main()

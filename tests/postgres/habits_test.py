@@ -1,4 +1,4 @@
-"""Programs that work with release 0.4.0. tests/python/released also runs this file with that release's package."""
+"""Programs with proxies, mocks, imported helpers and unusual routes, as people write them by habit."""
 import asyncio
 import functools
 import logging
