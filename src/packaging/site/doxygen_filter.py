@@ -48,7 +48,6 @@ def convert(path: Path) -> str:
     header = path.read_text().replace('over_grpc', 'grpc').replace('for_testing', 'testing')
     header = re.sub(r'\A// SPDX.*\n', '', header)
     header = re.sub(r'^ *friend (class|struct) .*\n', '', header, flags=re.M)
-    header = re.sub(r'^  // The same calls on a const handle.*\n(  .*\n)+', '', header, flags=re.M)
     # An example often stands at the top of the header.
     name = '/'.join(path.parts[path.parts.index('include', -4) + 1:])
     header = re.sub(r'^(//.*\n)(?=(template.*\n)?class )', rf'\1//\n// See also the top of {name}.\n', header,
