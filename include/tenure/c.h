@@ -40,9 +40,9 @@
 extern "C" {
 #endif
 
-// The release of this header: 600 for 0.6.0, 10203 for 1.2.3. That of 0.3.0 lacks the macro.
+// The release of this header: 600 for 0.6.0, 10203 for 1.2.3.
 #define TENURE_C_VERSION 600
-// The release of the loaded library, such as "0.3.0".
+// The release of the loaded library, such as "0.7.0".
 const char* tenure_version(void);
 
 // A wait or a timeout without a limit. Unlike in C++20, a negative wait is refused.

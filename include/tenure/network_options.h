@@ -11,7 +11,7 @@
 #include "tenure/coordinator.h"
 #include "tenure/member_options.h"
 
-// 0.1.0 declared both structs in this namespace. They need nothing of gRPC.
+// Both structs are visible in `tenure` and in `tenure::grpc`. They need nothing of gRPC.
 namespace tenure::over_grpc {
 
 // Each limit bounds the memory or time that an unknown sender, a slow client or an unreachable peer

@@ -202,7 +202,7 @@ struct AppendResponse {
   // responder cannot vote or campaign at the moment.
   std::uint64_t candidacy = 0;
   // The responder promises to vote for no other candidate for this long after the request arrived.
-  // 0: its configured election_timeout_min.
+  // 0: it makes no promise, so the answer confirms neither a read nor the leader's lease.
   std::int64_t promise_ns = 0;
   bool only_votes = false;  // `candidacy` is 0, but the responder can vote
 };

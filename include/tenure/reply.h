@@ -300,7 +300,7 @@ struct SessionDescription {
   std::int64_t expires_in_ns = 0;
   std::uint64_t locks = 0;  // held locks, elections led and attempts in progress
   std::uint64_t waits = 0;
-  // Up to five of `locks`, the oldest first. Empty on etcd, and from members before 0.3.0.
+  // Up to five of `locks`, the oldest first. Empty on etcd.
   std::vector<HeldName> held = {};
 };
 struct SessionList {
@@ -351,7 +351,7 @@ struct BackupPart {
 // Where a member keeps its data (docs/operate/storage.md, Key capacity). The figures can be two
 // seconds old.
 struct StorageStatus {
-  std::string medium = {};  // "disk" or "memory". Empty: unknown, as for programs before 0.3.0
+  std::string medium = {};  // "disk" or "memory". Empty: unknown
   // The other fields are 0 unless the storage measures its disk.
   std::uint64_t disk_bytes = 0;
   std::uint64_t disk_free_bytes = 0;
@@ -392,14 +392,13 @@ struct ClusterStatus {
   bool may_stop_one = false;  // one member may be stopped without losing the quorum
   std::string message;        // what an operator should know; empty when all is well
   std::vector<MemberStatus> members;
-  // The answering member's program: see version.h. Empty and 0 if that program is 0.1.0.
+  // The answering member's program: see version.h.
   std::string version;
   std::uint32_t wire_protocol = 0;
   std::uint32_t data_format = 0;
-  // The cluster's limits and their use. Empty if the member has no state yet, or an older program.
+  // The cluster's limits and their use. Empty if the member has no state yet.
   std::vector<LimitUse> limits = {};
-  // Why `answered_by` could not get a lock granted now. Empty if it could, or if its program is
-  // 0.1.0. WhyNotReady() covers both.
+  // Why `answered_by` could not get a lock granted now. Empty if it could.
   std::string not_ready = {};
   // `answered_by` is not ready, and members that come after it in its list, sorted by name, do not
   // run. All other members run and lack a leader too, or the cluster was restored and waits. So a
@@ -411,8 +410,7 @@ struct ClusterStatus {
   // When the data was last recovered, and last restored. 0: never, or before machine version 5.
   std::int64_t recovered_unix_ms = 0;
   std::int64_t restored_unix_ms = 0;
-  // The parts of `message` as data, and notices that `message` leaves out. Empty from members
-  // before 0.5.0.
+  // The parts of `message` as data, and notices that `message` leaves out.
   std::vector<Condition> conditions = {};
   // MemberOptions::machine_version_hold of `answered_by`. A leader gives the lowest that it knows
   // of any member. 0: none.
@@ -491,7 +489,7 @@ struct LockLostEvent {
 };
 enum class WaitEnd : std::uint8_t {
   kDeadline = 0,
-  kDenied = 1,  // no rule allows the wait any more; clients of 0.1.0 read kDeadline
+  kDenied = 1,  // no rule allows the wait any more
 };
 // Ends a wait of any kind without a grant or an outcome.
 struct WaitEndedEvent {

@@ -40,7 +40,7 @@ enum class RequestKind : std::uint8_t {
   kUnlisten = 4,  // no answer
   kMember = 5,    // for the receiving member itself, also without a leader
   // Answered at once with ClientReply::view. The member answers again, with the same id, whenever
-  // the members change. Members of 0.1.0 refuse it with kInvalid.
+  // the members change.
   kGreet = 6,
 };
 inline constexpr RequestKind kLastRequestKind = RequestKind::kGreet;
@@ -56,15 +56,14 @@ struct ClientRequest {
   Revision after = 0;     // for kListen
   // The client cannot reach the leader, so a follower should forward this request.
   bool forward = false;
-  // For kListen: proves that the session belongs to the client. Clients of 0.1.0 with machine
-  // version 1 do not send it.
+  // For kListen: proves that the session belongs to the client.
   InstanceKey key = {};
   // The client's name, set by a member that forwards the request. Ignored if a client sets it.
   std::string client = {};
   bool hints = false;  // for kListen: EventSink::wants_hints
 
   // A kListen for no session with `forward` is a ping of the leader, through the receiving member.
-  // The leader answers at once. Up to 0.4.0 it answers with kInvalid, which proves the same.
+  // The leader answers at once.
   bool pings_leader() const { return kind == RequestKind::kListen && session == 0 && forward; }
 };
 
@@ -79,7 +78,7 @@ enum class Refusal : std::uint8_t {
   // had no room for the answer. If the client resends the command, it gets the stored answer.
   kUncertain = 4,
   kVersion = 5,  // the command needs a newer machine version
-  kDenied = 6,   // no rule allows it; 0.1.0 with machine version 1 reads kInvalid
+  kDenied = 6,   // no rule allows it
 };
 
 // Replies of at least this length may be dropped (Refusal::kUncertain) if too much waits to be

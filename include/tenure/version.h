@@ -13,7 +13,6 @@
 #define TENURE_VERSION_STRING "0.6.0"
 
 // One number for comparisons: 600 for 0.6.0, 10203 for 1.2.3. tenure.h and types.h include it.
-// The headers of 0.1.0 do not, so `#if TENURE_VERSION >= 200` is false with them.
 #define TENURE_VERSION \
   (TENURE_VERSION_MAJOR * 10000 + TENURE_VERSION_MINOR * 100 + TENURE_VERSION_PATCH)
 

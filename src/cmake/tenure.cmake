@@ -286,10 +286,6 @@ function(_tenure_part part)
     $<BUILD_INTERFACE:${PROJECT_SOURCE_DIR}/include>
     $<INSTALL_INTERFACE:${CMAKE_INSTALL_INCLUDEDIR}>)
   add_library(tenure::${part} ALIAS ${target})
-  # The library's file name becomes an alias target, unless a layer or a program has that name.
-  if(NOT TARGET ${file})
-    add_library(${file} ALIAS ${target})
-  endif()
 
   # External libraries that public headers use (Abseil, prometheus-cpp) are linked PUBLIC, the others PRIVATE.
   set(requires)

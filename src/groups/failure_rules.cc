@@ -34,7 +34,7 @@ FailureRules::FailureRules(const WorkOptions& options)
       limit_(std::min(options.partitions_max, kPartitionsMax)),
       restart_delay_(options.restart_delay),
       tie_delay_(options.tie_delay),
-      note_{.limit = limit_, .steady = tie_delay_ == absl::ZeroDuration(), .sound_s = 0},
+      note_{.limit = limit_, .steady = tie_delay_ == absl::ZeroDuration()},
       proof_(kProofMin) {}
 
 void FailureRules::OnGroup(absl::Duration now, std::uint32_t share,
@@ -101,7 +101,7 @@ void FailureRules::CountAgainstSoundness(absl::Duration now, std::uint32_t numbe
 FailureRules::End FailureRules::UpdateSoundness(absl::Duration now) {
   const bool needed = std::ranges::any_of(
       others_, [](const OtherMember& other) { return other.note.failed || HasWish(other.note); });
-  const absl::Duration most = needed ? kProofMax : absl::Seconds(note_.sound_s.value_or(0));
+  const absl::Duration most = needed ? kProofMax : absl::Seconds(note_.sound_s);
   note_.sound_s = 0;
   if (share_ == 0) return std::nullopt;
   if (now < proves_from_) return proves_from_;
@@ -113,15 +113,13 @@ FailureRules::End FailureRules::UpdateSoundness(absl::Duration now) {
 }
 
 bool FailureRules::IsSound(const OtherMember& other) const {
-  return other.note.sound_s.has_value() ? absl::Seconds(*other.note.sound_s) >= proof_
-                                        : other.note.steady;
+  return absl::Seconds(other.note.sound_s) >= proof_;
 }
 
 // Rule 4.
 bool FailureRules::HasWitness() const {
-  return std::ranges::any_of(others_, [this](const OtherMember& other) {
-    return !other.note.sound_s.has_value() || (IsSound(other) && !HasWish(other.note));
-  });
+  return std::ranges::any_of(
+      others_, [this](const OtherMember& other) { return IsSound(other) && !HasWish(other.note); });
 }
 
 // A member that is too light to have a share can prove nothing until it gets a partition.

@@ -88,8 +88,8 @@ void GroupView::ApplyToPartition(std::uint32_t number, Change& change) {
   ++owned_[owner.session];
 }
 
-// A member of 0.2.0 has no note, and reads none. It gives ties to the lowest seat. While one is
-// present, all must do the same, or each could leave a partition to the other.
+// All members must compute the same shares, or each could leave a partition to another. So while
+// any member lacks a note, no note counts, and ties go to the lowest seat.
 void GroupView::UpdateShares() {
   absl::flat_hash_map<SessionId, MemberNote> latest;
   for (const auto& [token, note] : notes_) latest[note.first] = note.second;
@@ -175,7 +175,7 @@ GroupDescription GroupView::Describe() const {
     // Without a witness, a failing member has no wish. A standby's `failed` can be old.
     const MemberNote note = entry.note.value_or(MemberNote());
     description.members.back().failing |=
-        note.failed && note.sound_s.has_value() && (entry.member.share > 0 || note.limit == 0);
+        note.failed && (entry.member.share > 0 || note.limit == 0);
   }
   description.why_unowned = WhyUnowned(description);
   return description;

@@ -5,7 +5,6 @@
 
 #include <algorithm>
 #include <cstdint>
-#include <optional>
 #include <string>
 #include <utility>
 
@@ -22,14 +21,12 @@ struct MemberNote {
   std::uint32_t wish = kPartitionsMax;   // it takes more only if no other member can
   bool steady = false;                   // it has been a member for its tie_delay
   bool failed = false;                   // it has given a partition up, so it loses each tie
-  // For so many seconds, at most half of its share has failed. 0.3.0 does not say it, and shares do
-  // not depend on it.
-  std::optional<std::uint32_t> sound_s = {};
+  // For so many seconds, at most half of its share has failed. Shares do not depend on it.
+  std::uint32_t sound_s = 0;
 
   std::string ToString() const {
     return absl::StrCat("limit=", limit, " wish=", wish, " steady=", steady ? 1 : 0,
-                        " failed=", failed ? 1 : 0,
-                        sound_s.has_value() ? absl::StrCat(" sound=", *sound_s) : "");
+                        " failed=", failed ? 1 : 0, " sound=", sound_s);
   }
   // Ignores the words that it does not understand.
   static MemberNote Parse(absl::string_view text) {

@@ -212,7 +212,7 @@ TEST_F(ClusterLinkTest, OnlyAFollowerThroughWhichTheLeaderAnswersGetsRequests) {
     AnswerPing(cut_off, leader_of_a.empty() ? Refusal::kNotLeader : Refusal::kUncertain);
     world_.RunFor(absl::Seconds(2));
     EXPECT_TRUE(cut_off->sent.empty());
-    AnswerPing(healthy, Refusal::kInvalid);  // the answer of a leader of 0.4.0
+    AnswerPing(healthy);
     EXPECT_TRUE(healthy->sent.at(0).forward);
     ExpectServedOn(healthy);
   }
@@ -380,24 +380,13 @@ TEST_F(ClusterLinkTest, MemberOfForeignClusterGetsNoRequest) {
   ExpectServedOn(GreetAs("c:1", "c", "c"));
 }
 
-TEST_F(ClusterLinkTest, ClientChecksClusterIdByStatusIfOldMemberRefusesGreeting) {
+// The refusal has no view, so the client cannot know which cluster that member belongs to.
+TEST_F(ClusterLinkTest, ClientLeavesAnOverloadedMemberThatRefusesTheGreeting) {
   Acquire(&outcome_);
-  Close(GreetAs("a:1", "a", "a"), absl::UnavailableError("gone"));
-  const auto answer_as_of = [&](FakeLink* link, const ClusterId& cluster) {
-    Refuse(link, {.id = kGreetingId}, Refusal::kInvalid);
-    ASSERT_EQ(link->greetings.back(), RequestKind::kStatus);
-    ClusterStatus status;
-    status.cluster = cluster;
-    Reply reply;
-    reply.result = status;
-    Send(link, {.replies = {{.id = kGreetingId, .reply = machine::EncodeReply(reply)}}});
-  };
-  answer_as_of(AwaitLink("b:1"), kOtherCluster);
-  EXPECT_EQ(LinkTo("b:1"), nullptr);
-  FakeLink* const own = AwaitLink("c:1");
-  answer_as_of(own, kOwnCluster);
-  AnswerPing(own, Refusal::kInvalid);  // it has been elected since
-  ExpectServedOn(own);
+  Refuse(AwaitLink("a:1"), {.id = kGreetingId}, Refusal::kOverloaded);
+  EXPECT_EQ(LinkTo("a:1"), nullptr);
+  EXPECT_FALSE(outcome_.has_value());
+  ExpectServedOn(GreetAs("b:1", "b", "b"));
 }
 
 TEST_F(ClusterLinkTest, ClientReconnectsToMemberThatItLearnedFromMemberList) {

@@ -45,11 +45,10 @@ class FakeMemberLink final : public Link {
         reply.result = SessionClosed{};
         ++*closes_;
       }
-      const auto answer = [id = request.id, bytes = machine::EncodeReply(reply)](LinkSink* to) {
-        ServerMessage message;
-        message.replies.push_back({.id = id, .reply = bytes});
-        to->OnMessage(std::move(message));
-      };
+      ClientReply encoded = {.id = request.id, .reply = machine::EncodeReply(reply)};
+      if (request.kind == RequestKind::kGreet)
+        encoded.view = std::make_shared<ClusterView>(ClusterView{.member = "a", .leader = "a"});
+      const auto answer = [encoded](LinkSink* to) { to->OnMessage({.replies = {encoded}}); };
       if (command.ok() && std::holds_alternative<Forget>(command->operation)) {
         slow_ = loop_->At(loop_->Now() + absl::Milliseconds(50), [this, answer] { Later(answer); });
       } else {

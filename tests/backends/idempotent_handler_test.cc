@@ -193,27 +193,6 @@ TEST_F(IdempotentHandlerTest, RecordWithoutTrailersIsStoredInFormatOfEarlierRele
   EXPECT_EQ(Invoke("j", "a").status.error_message(), "\tno such\n");
 }
 
-// The test parses the stored records as earlier releases do, which know no trailing metadata. They
-// must still get the response, or the error's code and message.
-TEST_F(IdempotentHandlerTest, RecordWithTrailersCanBeParsedByEarlierReleases) {
-  handler_trailers_ = {{"x-receipt", "17"}};
-  Invoke("k", "a");
-  ASSERT_EQ(Invoke("k", "a").trailing["x-receipt"], "17");
-  StringValue response;
-  ASSERT_TRUE(response.ParseFromString(store_.Get("k")->response));
-  EXPECT_EQ(response.value(), "did a");
-
-  std::string details;
-  for (int byte = 0; byte < 256; ++byte) details += static_cast<char>(byte);
-  Invoke("j", "a", {::grpc::StatusCode::UNIMPLEMENTED, "no such", details});
-  ASSERT_EQ(Invoke("j", "a").status.error_details(), details);
-  const std::string stored = store_.Get("j")->response;
-  int code = 0;
-  ASSERT_TRUE(absl::SimpleAtoi(stored.substr(0, stored.find(' ')), &code));
-  EXPECT_EQ(code, ::grpc::StatusCode::UNIMPLEMENTED);
-  EXPECT_EQ(stored.substr(stored.find(' ') + 1), "no such");
-}
-
 TEST_F(IdempotentHandlerTest, OversizedTrailersAreOmittedAndTheRestIsStored) {
   handler_trailers_ = {{"x-long", std::string(20'000, 'x')}};
   const std::string large(50'000, 'x');

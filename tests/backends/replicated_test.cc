@@ -111,11 +111,11 @@ TEST_F(ReplicatedTest, ClientRejectedByLeaderAtClientLimitBacksOffAndGetsReason)
            !outcome.has_value()) {
       FakeLink* const link = links_.back();
       LinkSink* const sink = link->sink;
-      Refuse(link, {.id = kGreetingId}, Refusal::kInvalid);  // as a member of 0.1.0 does
+      const bool leads = link->address == "a:1";
+      Greet(link, ViewOf(link->address.substr(0, 1), "a"));
+      if (!leads) continue;
       ASSERT_EQ(link->sent.size(), 1u);
-      if (link->address != "a:1") {
-        Refuse(link, link->sent[0], Refusal::kNotLeader, "a:1");
-      } else if (full) {
+      if (full) {
         ++refused;
         OnLoop([sink] { sink->OnClosed(absl::FailedPreconditionError("no room")); });
       } else {

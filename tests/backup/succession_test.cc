@@ -138,7 +138,7 @@ TEST_P(SuccessionTest, ObserverThatIsAheadOfTheClusterGetsAGap) {
   EXPECT_FALSE(news.gap);
   EXPECT_EQ(news.holder.token, lead.term());
 
-  // A client of 0.1.0 would repeat its command without end if that were answered at once.
+  // A client could repeat its command without end if that were answered at once.
   machine::Machine machine;
   ASSERT_OK(machine.Start({.machine_version = kNewestMachineVersion, .limits = {}}, 0));
   const InstanceKey key = {1, 2};

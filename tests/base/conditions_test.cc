@@ -1,10 +1,9 @@
-// Conditions as data: when they are reported, and what stands for them in earlier releases.
+// Conditions as data: when they are reported, and what they mean for readiness.
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
 #include "absl/strings/str_cat.h"
 #include "base/conditions/cause_tracker.h"
-#include "base/conditions/earlier_releases.h"
 #include "base/conditions/readiness.h"
 #include "base/conditions/texts.h"
 #include "base/log/repeat_filter.h"
@@ -59,22 +58,6 @@ TEST(RepeatFilterTest, IgnoresNumbersButNotTheDigitsOfNames) {
   EXPECT_FALSE(filter.Admit("n2 and pod-1 are 20.1s late", AtSecond(0)));
   EXPECT_TRUE(filter.Admit("n3 and pod-1 are 1.5s late", AtSecond(0)));
   EXPECT_TRUE(filter.Admit("n2 and pod-2 are 1.5s late", AtSecond(0)));
-}
-
-TEST(EarlierReleasesTest, MessageWithoutConditionsIsSplitOutsideParentheses) {
-  ClusterStatus status = {.message = "n2 is full (1; 2); a leader needs 2 of 3 voters"};
-  conditions::FillFromMessage(status);
-  conditions::FillFromMessage(status);
-  EXPECT_THAT(status.conditions, ElementsAre(Condition{.message = "n2 is full (1; 2)"},
-                                             Condition{.kind = ConditionKind::kNoMajority,
-                                                       .message = "a leader needs 2 of 3 voters"}));
-}
-
-TEST(EarlierReleasesTest, WordsThatTheyReadStay) {
-  EXPECT_EQ(conditions::NotLeaderText("n1", "n2"), "n1 leads, not n2");
-  EXPECT_EQ(conditions::LeaderNamedIn("n1 leads, not n2", "n2"), "n1");
-  EXPECT_EQ(conditions::LeaderNamedIn("no leader is known", "n2"), "");
-  EXPECT_THAT(conditions::NoMajority("n1", {"n2", "n3"}, 3).message, HasSubstr("a leader needs"));
 }
 
 TEST(ReadinessOfTest, AsksTheOthersOnlyForAMemberWithoutALeaderThatCannotTell) {

@@ -159,7 +159,7 @@ TEST(FailuresTest, TheOlderOfTwoMembersWithOneIdSaysWhyItIsIdle) {
   EXPECT_THAT(newer.errors, IsEmpty());
 }
 
-// A member of 0.2.0 holds a permit of `members`, and no note.
+// All members must compute the same shares, also beside a permit of `members` without a note.
 TEST(FailuresTest, LimitsDoNotApplyBesideAMemberWithoutANote) {
   GroupScene scene(9, /*seed=*/1, /*members=*/1);
   const Worker& limited = scene.Join({.partitions_max = 2});
@@ -168,7 +168,6 @@ TEST(FailuresTest, LimitsDoNotApplyBesideAMemberWithoutANote) {
       scene.admin().semaphore("groups/g:members", groups_internal::kWeightsTotal).Acquire();
   scene.Settle();
   EXPECT_THAT(limited.Owned(), SizeIs(5));
-  EXPECT_THAT(limited.errors, ElementsAre(Says("despite its limit of 2")));
   EXPECT_OK(old->Unlock());
   scene.Settle();
   EXPECT_THAT(limited.Owned(), SizeIs(2));

@@ -347,7 +347,8 @@ class SoloTest : public ::testing::Test, private NodeObserver {
                                   .applied = std::min(match, append->commit),
                                   .round = append->round,
                                   .transfer = append->transfer,
-                                  .candidacy = 1});
+                                  .candidacy = 1,
+                                  .promise_ns = 300'000'000});
     }
   }
   void OnStep(const ClusterId&, const raft::Core& core, const raft::Output&) override {

@@ -153,36 +153,5 @@ TEST_P(SlowLinkTest, LargeRequestAndReplyArriveAlthoughEachTakesLongerThanTheTim
   client.log.Change([&] { EXPECT_THAT(client.closed, ::testing::IsEmpty()); });
 }
 
-// Such a member sends nothing after its hello, and only answers pings.
-TEST_P(SlowLinkTest, PeerOfTheFirstReleaseIsNotTakenForDead) {
-  using namespace frames;  // NOLINT(google-build-using-namespace)
-  const Socket listener = Socket::Listen();
-  Member n1(member_kind_, kN1, {.stall_timeout = absl::Seconds(3)});
-  ASSERT_OK(n1.Start());
-  n1.SetPeers({{"n2", listener.address()}});
-  const Socket n2 = listener.Accept();
-  n2.Write(Settings());
-  std::string unparsed, hello;
-  wire::AppendHello(wire::PeerHello{.from_name = "n2", .from_incarnation = 22, .to_name = "n1"},
-                    &hello);
-  while (unparsed.size() < NGHTTP2_CLIENT_MAGIC_LEN) unparsed += n2.Read();
-  unparsed.erase(0, NGHTTP2_CLIENT_MAGIC_LEN);
-  // Three pings take longer than any limit for silence.
-  for (int pings = 0; pings < 3;) {
-    for (const Frame& frame : TakeFrames(&unparsed)) {
-      if (frame.type == NGHTTP2_HEADERS)
-        n2.Write(SettingsAck() + Response() + Data(Message(hello)));
-      if (frame.type != NGHTTP2_PING) continue;
-      n2.Write(Http2Frame(NGHTTP2_PING, NGHTTP2_FLAG_ACK, 0, frame.payload));
-      ++pings;
-    }
-    if (pings >= 3) break;
-    const std::string more = n2.Read();
-    ASSERT_FALSE(more.empty()) << TroubleOf(n1, "n2");
-    unparsed += more;
-  }
-  n1.OnLoop([&] { EXPECT_TRUE(n1.transport().Reaches("n2")); });
-}
-
 }  // namespace
 }  // namespace tenure::net

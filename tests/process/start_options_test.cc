@@ -7,8 +7,9 @@
 
 #include "absl/strings/str_cat.h"
 #include "gmock/gmock.h"
-#include "tenure/grpc/start_member.h"
+#include "tenure/grpc/transport.h"
 #include "tenure/sqlite/storage.h"
+#include "tenure/start_member.h"
 #include "tenure/tenure.h"
 #include "tests/process/cluster.h"
 #include "tests/process/tls_fixture.h"

@@ -12,6 +12,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_split.h"
+#include "raft/core.h"
 
 namespace tenure::raft {
 namespace {
@@ -195,6 +196,7 @@ Message MessageFromText(const std::vector<std::string>& words) {
     std::tie(m.match_index, m.hint_term) = fields.GetPlace("hint");
     if (m.accepted) m.match_index = fields.Get("match");
     m.applied = fields.Get("applied");
+    m.promise_ns = absl::ToInt64Nanoseconds(Options().election_timeout_min);
     m.round = fields.Get("round");
     m.transfer = fields.Get("transfer");
     return m;

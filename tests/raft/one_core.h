@@ -59,6 +59,7 @@ inline AppendResponse Accept(Term term, Index match, std::uint64_t round) {
   response.accepted = true;
   response.match_index = match;
   response.round = round;
+  response.promise_ns = absl::ToInt64Nanoseconds(Options().election_timeout_min);
   return response;
 }
 
@@ -133,6 +134,7 @@ class OneCoreTest : public ::testing::Test {
     AppendResponse response = Accept(core_->term(), core_->last_index(), round_);
     response.priority = priority;
     response.candidacy = 1;
+    response.promise_ns = absl::ToInt64Nanoseconds(options_.election_timeout_min);
     return response;
   }
   // Builds a follower's refusal of the append with prev_index `prev`. It says that the logs may

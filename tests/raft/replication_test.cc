@@ -82,14 +82,13 @@ TEST_F(AppendingTest, RefusalOfEarlierTermsAppendConfirmsNoReadAndNoLease) {
   EXPECT_FALSE(core_->HasLease(now_));
 }
 
-// A follower of version 0.1.0 with machine version 1 sends no promise_ns. Its refusal could be the
-// answer to an earlier term's append, so the refusal must not confirm a read.
-TEST_F(AppendingTest, OldVersionFollowerConfirmsReadByAcceptingButNotByRefusing) {
+TEST_F(AppendingTest, OnlyAnAnswerWithAPromiseConfirmsARead) {
   Lead();
   Step(Read{7});
-  AppendResponse refusal = Refusal(1, 1);
-  refusal.promise_ns = 0;
-  EXPECT_TRUE(From(kB, refusal).reads_ready.empty());
+  for (AppendResponse answer : {Refusal(1, 1), Ack()}) {
+    answer.promise_ns = 0;
+    EXPECT_TRUE(From(kB, answer).reads_ready.empty());
+  }
   EXPECT_EQ(From(kB, Ack()).reads_ready.size(), 1u);
 }
 

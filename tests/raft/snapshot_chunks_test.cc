@@ -111,12 +111,7 @@ TEST(SnapshotChunksTest, HeartbeatsForReadsDoNotResendChunkToSilentFollower) {
     }
   };
   const auto answer = [&] {
-    AppendResponse response;
-    response.term = term;
-    response.accepted = true;
-    response.match_index = core.last_index();
-    response.round = round;
-    return core.Step(At(701), Received{kB, response});
+    return core.Step(At(701), Received{kB, Accept(term, core.last_index(), round)});
   };
   look(answer());
   // c reports an empty log once, and is silent afterwards.

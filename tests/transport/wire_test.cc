@@ -238,7 +238,6 @@ TEST(Wire, ServerFramesRoundTrip) {
   EXPECT_EQ(frame->message.events, std::vector<std::string>{"e1"});
 }
 
-// Older clients do not know kDenied. They read kInvalid, so they do not retry.
 TEST(Wire, DeniedRefusalReadsAsInvalidForOlderClientsAndAsDeniedForNewOnes) {
   std::string bytes;
   AppendReply({.id = 9, .refusal = Refusal::kDenied}, &bytes);

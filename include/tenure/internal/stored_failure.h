@@ -18,9 +18,8 @@ inline constexpr std::size_t kOutcomeBytesMax = 64 << 10;
 inline constexpr char kStoredPayloadUrl[] = "tenure/stored-with-failure";
 
 // Returns "<code><payload> <message>", where <code> is the number of the absl (and gRPC) status
-// code. The payload is encoded as white space, four characters for a byte. Version 0.1.0 reads the
-// code with absl::SimpleAtoi, which skips white space (absl/strings/numbers.h). So 0.1.0 still gets
-// the same code and message. The payload is left out if the result would be too long to store.
+// code. The payload is encoded as white space, four characters for a byte. The payload is left out
+// if the result would be too long to store.
 std::string EncodeFailure(const absl::Status& failure);
 
 // The reverse of EncodeFailure. Never returns OK. Returns kUnknown if `stored` has another format.

@@ -24,8 +24,7 @@ constexpr absl::string_view kHead = "tenure once 1 ";
 }  // namespace
 
 // The encoding is one readable line with the exit status and the output's size, followed by the
-// output. Version 0.1.0 knows only the cut at kKeptOutputDefault, and no third field. So that field
-// is written only for another cut.
+// output. The line has a third field, `kept`, only if the output was not cut at kKeptOutputDefault.
 std::string EncodeOutcome(const CommandOutcome& outcome) {
   const std::size_t kept = outcome.output.size();
   const bool usual = kept == std::min<std::uint64_t>(outcome.written, kKeptOutputDefault);

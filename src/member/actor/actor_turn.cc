@@ -148,7 +148,6 @@ void Actor::ActOn(Findings findings) {
     FailAndStop(absl::PermissionDeniedError(kRemoved));
   }
   if (findings.counted_as_lost.has_value()) {
-    // Not just the sender's text, because earlier releases advise to discard the data.
     const bool replaced = findings.counted_as_lost->replaced;
     FailAndStop(absl::PermissionDeniedError(replaced ? kReplaced : kReportedLost));
   }

@@ -145,7 +145,6 @@ ClusterStatus StatusRequests::AnswerTo(const PendingStatus& asked) const {
   }
   if (asked.question == 0 || asked.question > leader_answered_) return reporter_.Status();
   ClusterStatus status = reporter_.Status(leader_members_);
-  // A leader of an earlier release knows of no missing link.
   status.may_stop_one = leader_lets_stop_one_ && reporter_.links().Missing(status.members).empty();
   for (const Condition& missing : leader_missing_links_) conditions::AddTo(status, missing);
   if (status.not_ready.empty()) status.not_ready = leader_not_ready_;

@@ -28,7 +28,6 @@ inline constexpr char kReportedLost[] =
     "process if it runs. If `tenure status` shows a leader, move this member's data aside, and "
     "start it. Otherwise keep the data, and restart each member that has a disk on its own data";
 
-// Members of 0.4.0 compare this text, so it must not change.
 inline constexpr char kReplaced[] =
     "another process has run under its name with other data, and has taken its place. If `tenure "
     "status` shows a leader, move this member's data aside, and start it. Otherwise start it on "

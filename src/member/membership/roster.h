@@ -60,7 +60,7 @@ class Roster final : private Part {
   void Vouch(const std::string& name);
   void AskWhoLeads();
   void AnswerWhoLeads(const MemberId& asker);
-  void HandleAnswer(const MemberId& from, const ForwardedReplies& answer);
+  void HandleAnswer(const ForwardedReplies& answer);
   void NoteStranger(const ClusterId& cluster, const std::string& name);
   void NoteConfiguration();
   void Report(const std::string& who);

@@ -128,7 +128,7 @@ absl::Status SessionFile::TakeOver(Instant give_up_at) {
   return Write(0, EncodeHeader(place_, *self));
 }
 
-// The slot of the session 0 has the time of the last inheritance. To 0.5.0, that slot is free.
+// The slot of the session 0 has the time of the last inheritance.
 void SessionFile::Inherit(const std::vector<SessionRecord>& slots) {
   const auto now_ns = static_cast<std::uint64_t>(ReadMonotonicClocks().boottime_ns());
   for (std::size_t slot = 0; slot < slots.size(); ++slot) {

@@ -68,8 +68,8 @@ void Http2ClientStream::Cancel() {
   if (connection() != nullptr) connection()->Close(absl::CancelledError("closed"));
 }
 
-// Detects a host that has vanished, or a process that is stopped. Members of 0.1.0 send no
-// keep-alives, and only answer pings. The times are those that gRPC's library gets.
+// Detects a host that has vanished, or a process that is stopped. A client's link sets no limit
+// on silence, so it relies on these pings. The times are those that gRPC's library gets.
 void Http2ClientStream::OnWatch(absl::Duration interval) {
   if (!open()) return;
   const std::uint64_t bytes = connection()->bytes_received();

@@ -561,7 +561,8 @@ TEST_F(GateTest, UseOfAnotherClientsSessionIsAudited) {
   Begin();
   auto owner = Caller::Connect(cluster_, world_.AddNode("a.x"), leader_);
   const Session session = OpenSessionOn(*owner, absl::Seconds(30), 5);
-  owner->Await(owner->Listen(session.id));  // without its key, as older clients do
+  owner->Await(
+      owner->Send({.kind = RequestKind::kListen, .session = session.id, .key = session.key}));
   ASSERT_THAT(audit_, IsEmpty());
 
   auto client = Caller::Connect(cluster_, world_.AddNode("b.x"), leader_);

@@ -15,14 +15,11 @@
 namespace tenure::member {
 namespace {
 
-TEST(HandshakeTest, ReplacementIsKnownByItsFlagOrByTheTextOfRelease4) {
-  const auto replaced = [](const char* reason, bool flag) {
-    const NotAMember notice{.reason = reason, .lost = true, .replaced = flag};
-    return std::get<LossNotice>(DecodeHandshake(notice)).replaced;
-  };
-  EXPECT_TRUE(replaced("in other words", true));
-  EXPECT_TRUE(replaced(kReplaced, false));
-  EXPECT_FALSE(replaced(kReportedLost, false));
+TEST(HandshakeTest, ReplacementIsKnownByItsFlag) {
+  for (const bool replaced : {false, true}) {
+    const NotAMember notice{.reason = kReplaced, .lost = true, .replaced = replaced};
+    EXPECT_EQ(std::get<LossNotice>(DecodeHandshake(notice)).replaced, replaced);
+  }
 }
 
 TEST(LifeCycleDeathTest, PhaseCannotBeSkippedOrRepeated) {

@@ -54,16 +54,14 @@ TEST_F(QuestionsTest, PeersLastAnswerToARepeatedQuestionDecidesWhetherItIsInThis
   }
 }
 
-TEST_F(QuestionsTest, OtherClusterLivesIfItHasALeaderOrCannotSay) {
-  const auto lives = [&](std::uint32_t machine_version, bool led) {
+TEST_F(QuestionsTest, OtherClusterLivesIfItHasALeader) {
+  const auto lives = [&](bool led) {
     boot_->hellos().Ask("n2", 1);
-    Hear(n2_, Hello{.in = true, .machine_version = machine_version, .number = 1, .led = led},
-         kForeign);
+    Hear(n2_, Hello{.in = true, .number = 1, .led = led}, kForeign);
     return boot_->peers().AnswerOfLivingCluster(now_).has_value();
   };
-  EXPECT_TRUE(lives(2, true));
-  EXPECT_FALSE(lives(2, false));
-  EXPECT_TRUE(lives(1, false));
+  EXPECT_TRUE(lives(true));
+  EXPECT_FALSE(lives(false));
 }
 
 TEST_F(QuestionsTest, RecoveryAgreementFromAnotherIncarnationThanTheAskedOneIsIgnored) {

@@ -162,7 +162,8 @@ class ChangeBench final : public Host, public LifeControl, private Transport, pr
                                                                  .accepted = true,
                                                                  .match_index = match,
                                                                  .round = append->round,
-                                                                 .candidacy = 1}});
+                                                                 .candidacy = 1,
+                                                                 .promise_ns = 300'000'000}});
     }
   }
   void OnMessage(ServerMessage message) override {

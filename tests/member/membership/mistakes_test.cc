@@ -348,17 +348,6 @@ TEST_F(Mistakes, AbandonedMembersThatRestartKeepTheirLowTokensAndTerms) {
   EXPECT_LT(cluster_.Status(0).term - term, 10U);
 }
 
-using ClockTermTest = SoloTest;
-
-TEST_F(ClockTermTest, MemberSendsNoClockAndIgnoresThoseOfRelease4) {
-  Resume();
-  for (const int i : {2, 3}) Hear(Id(i), AttestationQuery{.process = 1, .clock_term = 1'000'000});
-  EXPECT_EQ(LastTo<AttestationQuery>(2).clock_term, 0U);
-  EXPECT_EQ(LastTo<Attestation>(2).clock_term, 0U);
-  Elect();
-  EXPECT_LT(Status().term, 10U);
-}
-
 TEST_F(Mistakes, RevisionFloorOfOneFollowerRaisesAnExistingClusterOnce) {
   Form();
   const Revision floor = Token(0) + (Revision{1} << 40);

@@ -30,12 +30,13 @@ class RosterTest : public SoloTest {
   void LoseLeader() {
     Await([this] { return Status().leader.empty(); });
   }
-  // Member `i` answers n1's last question about who leads, and names `leader`. It uses the text
-  // that all releases use.
+  // Member `i` answers n1's last question about who leads, and names `leader`.
   void SayWhoLeads(int i, const std::string& leader) {
     ServerMessage answer;
-    answer.replies.push_back(
-        {.id = 1, .refusal = Refusal::kNotLeader, .message = leader + " leads, not " + Id(i).name});
+    answer.replies.push_back({.id = 1,
+                              .refusal = Refusal::kNotLeader,
+                              .view = std::make_shared<ClusterView>(
+                                  ClusterView{.member = Id(i).name, .leader = leader})});
     Hear(Id(i), ForwardedReplies{LastTo<ForwardedRequests>(2).origin, answer});
   }
   static BootstrapPropose Summons(const std::vector<int>& voters, ClusterId cluster = kOurs) {

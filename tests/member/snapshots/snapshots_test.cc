@@ -199,8 +199,10 @@ TEST_F(MemberSnapshotTest, ReadErrorIsLoggedOnceForADamagedSnapshotButNotForARep
   disk_.stalled = true;          // so the next snapshot takes a while
   for (int i = 0; i < 4; ++i) {  // n3 answers heartbeats, so the leader tries the chunk again
     Pass(100);
-    Hear(Id(3), raft::AppendResponse{
-                    .term = 3, .accepted = true, .round = LastTo<raft::AppendRequest>(3).round});
+    Hear(Id(3), raft::AppendResponse{.term = 3,
+                                     .accepted = true,
+                                     .round = LastTo<raft::AppendRequest>(3).round,
+                                     .promise_ns = 1});
   }
   EXPECT_EQ(Logged("cannot read its snapshot"), 1);
 }

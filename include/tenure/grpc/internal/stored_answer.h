@@ -125,10 +125,9 @@ inline absl::string_view SplitResponse(absl::string_view stored, Trailers* trail
 }
 
 // The bytes to store for a serialised response. They are still a valid message of the response's
-// type, so version 0.1.0 can replay them. The trailers are left out if the result would be too
-// long.
+// type. The trailers are left out if the result would be too long.
 inline std::string WithTrailers(const std::string& response, const Trailers& trailers) {
-  // A response can already begin with kTrailersField, if it came from a replay by version 0.1.0.
+  // A response can already begin with kTrailersField, as one of its unknown fields.
   // Then even empty trailers are written, so that SplitResponse removes the right field.
   Trailers foreign;
   const bool ambiguous = SplitResponse(response, &foreign).size() != response.size();
