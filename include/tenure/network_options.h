@@ -91,8 +91,8 @@ struct ConnectOptions {
   bool require_tls = false;
   // The path of a file with a secret that identifies this client to the cluster's rules
   // (docs/operate/security.md, Bearer tokens). Such a client needs no certificate, only
-  // `tls_ca`. The file is read again for each connection, so it cannot be a pipe. White space at
-  // its end is not part of the token.
+  // `tls_ca`. The file is read again for each connection, so it cannot be a pipe. It is text in
+  // UTF-8. A byte-order mark, and white space at its end, are not part of the token.
   std::string bearer_token_file = {};
   // The path of a file with certificate revocation lists. The client rejects a member whose
   // certificate is revoked, and closes an open connection to it.

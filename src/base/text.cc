@@ -1,7 +1,6 @@
 #include "base/text.h"
 
-#include <cstdint>
-
+#include "absl/strings/match.h"
 #include "absl/strings/str_format.h"
 #include "absl/strings/str_replace.h"
 #include "absl/strings/strip.h"
@@ -9,28 +8,7 @@
 namespace tenure {
 namespace {
 
-constexpr std::uint32_t kReplacement = 0xfffd;
-
-void AppendUtf8(std::uint32_t character, std::string* out) {
-  const auto more = [&](int shift) {
-    out->push_back(static_cast<char>(0x80 | ((character >> shift) & 0x3f)));
-  };
-  if (character < 0x80) {
-    out->push_back(static_cast<char>(character));
-  } else if (character < 0x800) {
-    out->push_back(static_cast<char>(0xc0 | (character >> 6)));
-    more(0);
-  } else if (character < 0x10000) {
-    out->push_back(static_cast<char>(0xe0 | (character >> 12)));
-    more(6);
-    more(0);
-  } else {
-    out->push_back(static_cast<char>(0xf0 | (character >> 18)));
-    more(12);
-    more(6);
-    more(0);
-  }
-}
+constexpr absl::string_view kByteOrderMark = "\ufeff";
 
 }  // namespace
 
@@ -52,40 +30,20 @@ std::size_t CharacterBytes(absl::string_view text) {
   return size;
 }
 
-std::string FromUtf16(absl::string_view bytes, bool big_endian) {
-  std::string out;
-  const auto unit = [&](std::size_t i) -> std::uint32_t {
-    if (i + 1 >= bytes.size()) return 0;
-    const auto low = static_cast<unsigned char>(bytes[big_endian ? i + 1 : i]);
-    const auto high = static_cast<unsigned char>(bytes[big_endian ? i : i + 1]);
-    return std::uint32_t{high} << 8 | low;
-  };
-  for (std::size_t i = 0; i + 1 < bytes.size(); i += 2) {
-    std::uint32_t character = unit(i);
-    const std::uint32_t next = unit(i + 2);
-    if (character >= 0xd800 && character < 0xdc00 && next >= 0xdc00 && next < 0xe000) {
-      character = 0x10000 + ((character - 0xd800) << 10) + (next - 0xdc00);
-      i += 2;
-    } else if (character >= 0xd800 && character < 0xe000) {
-      character = kReplacement;
-    }
-    AppendUtf8(character, &out);
-  }
-  if (bytes.size() % 2 != 0) AppendUtf8(kReplacement, &out);
-  return out;
+bool IsUtf8(absl::string_view text) {
+  while (const std::size_t bytes = CharacterBytes(text)) text.remove_prefix(bytes);
+  return text.empty();
 }
 
 std::string NormalizeText(absl::string_view file) {
-  std::string text;
-  if (absl::ConsumePrefix(&file, "\xff\xfe")) {
-    text = FromUtf16(file, /*big_endian=*/false);
-  } else if (absl::ConsumePrefix(&file, "\xfe\xff")) {
-    text = FromUtf16(file, /*big_endian=*/true);
-  } else {
-    absl::ConsumePrefix(&file, "\xef\xbb\xbf");
-    text = std::string(file);
-  }
-  return absl::StrReplaceAll(text, {{"\r\n", "\n"}, {"\r", "\n"}});
+  return absl::StrReplaceAll(absl::StripPrefix(file, kByteOrderMark),
+                             {{"\r\n", "\n"}, {"\r", "\n"}});
+}
+
+absl::StatusOr<absl::string_view> TextOfFile(absl::string_view file) {
+  if (IsUtf8(file) && !absl::StrContains(file, '\0'))
+    return absl::StripPrefix(file, kByteOrderMark);
+  return absl::InvalidArgumentError("is not text in UTF-8: save the file as UTF-8");
 }
 
 std::string Shown(absl::string_view text) {
@@ -100,7 +58,7 @@ std::string JsonString(absl::string_view text) {
     const std::size_t size = CharacterBytes(text);
     const char first = text.front();
     if (size == 0) {
-      AppendUtf8(kReplacement, &out);
+      out += "\ufffd";
     } else if (first == '"' || first == '\\') {
       out.push_back('\\');
       out.push_back(first);

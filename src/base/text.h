@@ -1,10 +1,11 @@
-// Helpers for UTF-8, UTF-16 and JSON strings.
+// Helpers for UTF-8 and JSON strings.
 #ifndef TENURE_BASE_TEXT_H_
 #define TENURE_BASE_TEXT_H_
 
 #include <cstddef>
 #include <string>
 
+#include "absl/status/statusor.h"
 #include "absl/strings/string_view.h"
 
 namespace tenure {
@@ -13,12 +14,15 @@ namespace tenure {
 // invalid or `text` is empty.
 std::size_t CharacterBytes(absl::string_view text);
 
-// Converts UTF-16 without a byte-order mark to UTF-8. Invalid sequences become U+FFFD.
-std::string FromUtf16(absl::string_view bytes, bool big_endian);
+bool IsUtf8(absl::string_view text);
 
-// Converts a file that an editor saved to UTF-8 without a byte-order mark, and all its line ends to
-// line feeds. Takes the file as UTF-16 if it has that byte-order mark.
+// Removes UTF-8's byte-order mark from the content of a file, and turns all line ends into line
+// feeds. It checks nothing, so that a parser can name the line that is not UTF-8.
 std::string NormalizeText(absl::string_view file);
+
+// The content of a file without UTF-8's byte-order mark. kInvalidArgument if it is not UTF-8, or
+// has NUL bytes. The message continues a sentence that begins with the file's name.
+absl::StatusOr<absl::string_view> TextOfFile(absl::string_view file);
 
 // Shortens a user's text for a message. Control characters are escaped as in JSON.
 std::string Shown(absl::string_view text);

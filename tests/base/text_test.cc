@@ -29,32 +29,12 @@ TEST(Text, JsonStringEscapesAndReplacesInvalidBytes) {
   EXPECT_EQ(JsonString("\x80\xc3\xa9"), "\"\xef\xbf\xbd\xc3\xa9\"");
 }
 
-TEST(Text, Utf16IsDecodedInBothByteOrders) {
+TEST(Text, TextOfAFileIsUtf8WithOrWithoutItsMark) {
   using std::string_literals::operator""s;
-  const std::string all =
-      "a\xc3\xa9\xe2\x82\xac\xf0\x9f\x98\x80";  // characters of one to four bytes
-  EXPECT_EQ(FromUtf16("a\0\xe9\0\xac \x3d\xd8\0\xde"s, /*big_endian=*/false), all);
-  EXPECT_EQ(FromUtf16("\0a\0\xe9 \xac\xd8\x3d\xde\0"s, /*big_endian=*/true), all);
-  EXPECT_EQ(FromUtf16("\x00\xd8z\0"s, /*big_endian=*/false), "\xef\xbf\xbdz")
-      << "an unpaired surrogate";
-  EXPECT_EQ(FromUtf16("z\0?"s, /*big_endian=*/false), "z\xef\xbf\xbd") << "an odd number of bytes";
-}
-
-// The first character of each UTF-8 length, and the bounds of the surrogates (RFC 2781, 2.2).
-TEST(Text, Utf16IsDecodedAtTheBoundsOfItsRanges) {
-  const std::vector<std::pair<std::vector<int>, std::string>> cases = {
-      {{0x80}, "\u0080"},
-      {{0x800}, "\u0800"},
-      {{0xd800, 0xdc00}, "\U00010000"},
-      {{0xdbff, 0xdfff}, "\U0010ffff"},
-      {{0xdc00, 0xdc00}, "\ufffd\ufffd"},
-      {{0xd800, 0xe000}, "\ufffd\ue000"},
-  };
-  for (const auto& [units, text] : cases) {
-    std::string bytes;
-    for (const int unit : units) bytes += {static_cast<char>(unit >> 8), static_cast<char>(unit)};
-    EXPECT_EQ(FromUtf16(bytes, /*big_endian=*/true), text);
-  }
+  EXPECT_EQ(TextOfFile("caf\u00e9\r\n").value(), "caf\u00e9\r\n");
+  EXPECT_EQ(TextOfFile("\ufeffcaf\u00e9").value(), "caf\u00e9");
+  for (const std::string& other : {"caf\xe9"s, "\xff\xfez\0"s, "z\0"s, "\0z"s})
+    EXPECT_TRUE(absl::IsInvalidArgument(TextOfFile(other).status())) << other;
 }
 
 }  // namespace

@@ -53,7 +53,6 @@ TEST(ConfigFile, ReadsAlikeHoweverItWasSavedOrTyped) {
       {{"\n", "\r"}},
       {{"\n", " \t\n  "}},
       {{"grpc\n", "grpc"}},
-      {{"grpc\n", "grpc\n\x1a"}},
       {{"# one", "\ufeff# one"}, {"ttl", "\ufeffttl"}},
       {{"# one", "; caf\xe9"}, {"two", "caf\xe9's"}},
       {{" ", "\u00a0"}},
@@ -70,11 +69,16 @@ TEST(ConfigFile, ReadsAlikeHoweverItWasSavedOrTyped) {
   }
 }
 
-TEST(ConfigFile, Utf16IsReadWithAndWithoutByteOrderMark) {
-  const std::u16string text = u"new = on\r\ndata = /\u00e4\U0001f512\r\n";
+TEST(ConfigFile, Utf16IsReadOnlyWithItsByteOrderMark) {
+  const std::u16string text = u"new = on\r\ndata = /\u00e4\u20ac\U0001f512\r\n";
   for (const bool big_endian : {false, true}) {
-    for (const std::u16string& file : {text, u"\ufeff" + text}) {
-      EXPECT_EQ(Read(AsUtf16(file, big_endian)), "new=true\ndata=/\u00e4\U0001f512\n");
+    const std::string marked = AsUtf16(u"\ufeff" + text, big_endian);
+    EXPECT_EQ(Read(marked), "new=true\ndata=/\u00e4\u20ac\U0001f512\n");
+    EXPECT_THAT(Read(AsUtf16(text, big_endian)), HasSubstr("UTF-16 without a byte-order mark"));
+    // The file ends inside a unit, and after the first half of a surrogate pair.
+    for (const std::size_t cut : {1, 6}) {
+      EXPECT_THAT(Read(marked.substr(0, marked.size() - cut)),
+                  StartsWith("/etc/t.conf: the UTF-16 is damaged at byte"));
     }
   }
 }

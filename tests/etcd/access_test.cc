@@ -168,15 +168,17 @@ TEST_F(EtcdAccessTest, AUserKeepsThousandsOfLocksThroughARestart) {
   EXPECT_THAT(Keys("app/__tenure/lock/"), ::testing::IsEmpty());
 }
 
-TEST_F(EtcdAccessTest, APasswordFileMayComeFromAnyEditor) {
+TEST_F(EtcdAccessTest, APasswordFileIsUtf8WithAnyLineEnds) {
   using namespace std::string_literals;
   StartWithUsers();
   for (const std::string& saved :
-       {"secret"s, "secret\r\n"s, "secret\n\n"s, "secret\r\n \r\n"s, "\xef\xbb\xbfsecret\n"s,
-        "\xff\xfes\0e\0c\0r\0e\0t\0\r\0\n\0"s}) {
+       {"secret"s, "secret\r\n"s, "secret\n\n"s, "secret\r\n \r\n"s, "\xef\xbb\xbfsecret\n"s}) {
     Coordinator client = Client("app?user=alice&password_file=" + WriteFile("saved", saved));
     EXPECT_OK(client.ListLocks("", 1, kPatience));
   }
+  const std::string utf16 = WriteFile("utf16", "\xff\xfes\0e\0c\0r\0e\0t\0"s);
+  EXPECT_THAT(tenure::Open(etcd().Uri("app?user=alice&password_file=" + utf16)),
+              FailsWith(absl::StatusCode::kInvalidArgument, "save the file as UTF-8"));
 }
 
 TEST_F(EtcdAccessTest, AWrongLoginOrRoleIsRefusedWithAdvice) {

@@ -54,17 +54,8 @@ std::vector<std::string> RuleSeeds() {
   const std::string rules =
       absl::StrCat("certificate orders use orders/ # a\r\ncertificate ops\toperate *\n", "token ",
                    std::string(64, 'a'), " break \xc3\xa4/");
-  std::string little = "\xff\xfe", big = "\xfe\xff";
-  for (const char c : rules) {
-    little += {c, '\0'};
-    big += {'\0', c};
-  }
-  return {"certificate DNS:A.b, \"c d\" use,break a/*,'b/'\u00a0\ncertificate *.b use a,b",
-          rules,
-          "\xef\xbb\xbf" + rules,
-          little,
-          big,
-          little + "\x3d\xd8\x12\xdd"};
+  return {"certificate DNS:A.b, \"c d\" use,break a/*,'b/'\u00a0\ncertificate *.b use a,b", rules,
+          "\xef\xbb\xbf" + rules};
 }
 
 void ReadRules(absl::string_view file) {
@@ -136,7 +127,7 @@ std::vector<std::string> ConfigFileSeeds() {
       "# a\r\nID = n1\ncluster = 'n1=h:1, n2=[::1]:2' # b\ndata=\u201ca \"\"b\u201d\u00a0\nnew = "
       "Yes\n"
       "ttl_max = 1d2H\nlimits = keys=none,value_bytes=8KiB\nclock-drift-max = 1e-3\npriority=0x7\n";
-  std::string little = "\xff\xfe", big;
+  std::string little = "\xff\xfe", big = "\xfe\xff";
   for (const char c : absl::string_view("spin = 0\r\nlog-bytes-max = \"1GiB\"\r\n")) {
     little += {c, '\0'};
     big += {'\0', c};

@@ -106,8 +106,8 @@ only_public() {  # a backend, and the helpers that it may include too
   xargs -r grep -Hn '^#include "' | grep -vP "\"(absl/|tenure/(?!internal/|v1/)|backends/$1/${2:+|$2})" |
     sed -E 's/^([^:]*:[0-9]+):.*/\1: a backend over another store uses only what the backend of a user can/' >>"$found"
 }
-# Pauses, assertions and the encoding of protobuf know nothing of locks or sessions.
-files src/backends/k8s | only_public k8s 'base/backoff\.h'
+# Pauses, assertions and the encodings of text and protobuf know nothing of locks or sessions.
+files src/backends/k8s | only_public k8s 'base/(backoff|text)\.h'
 files src/backends/etcd/*/ | only_public etcd 'base/(backoff|require|threads/require_thread|keep_openssl)\.h|codec/(decoder|encoder|fields)\.h'
 files src/backends/etcd/rules src/backends/etcd/schema | ban_include "etcd's rules are pure" "tenure/(backend|loop)\.h|absl/time/clock|random>"
 files src/transport/grpc | ban_include "the two network transports share only src/transport/streams" "transport/http2/"

@@ -238,7 +238,7 @@ TEST(Wire, ServerFramesRoundTrip) {
   EXPECT_EQ(frame->message.events, std::vector<std::string>{"e1"});
 }
 
-TEST(Wire, DeniedRefusalReadsAsInvalidForOlderClientsAndAsDeniedForNewOnes) {
+TEST(Wire, DeniedRefusalIsSentAsInvalidWithAFlag) {
   std::string bytes;
   AppendReply({.id = 9, .refusal = Refusal::kDenied}, &bytes);
   v1::ServerFrame schema;

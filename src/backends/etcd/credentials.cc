@@ -103,6 +103,10 @@ absl::Status Credentials::LoadPassword(bool first) {
   const absl::StatusOr<std::string> bytes =
       net::ReadOptionFile("password_file", options_.password_file, first);
   if (!bytes.ok()) return bytes.status();
+  if (const absl::Status valid = TextOfFile(*bytes).status(); !valid.ok()) {
+    return absl::InvalidArgumentError(
+        absl::StrCat("password_file: '", options_.password_file, "' ", valid.message()));
+  }
   // Drops the line end and blank last lines. A space in the password's own line may belong to it.
   const std::string text = NormalizeText(*bytes);
   const std::size_t last = text.find_last_not_of(" \t\n");

@@ -16,6 +16,7 @@
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
 #include "backends/k8s/curl_library.h"
+#include "base/text.h"
 #include "tenure/version.h"
 
 namespace tenure::k8s {
@@ -304,11 +305,15 @@ class CurlHttp final : public Http {
 }  // namespace
 
 absl::StatusOr<std::string> ReadWord(const std::string& path) {
-  std::string text(64 << 10, '\0');
+  std::string bytes(64 << 10, '\0');
   std::ifstream file(path, std::ios::binary);
-  text.resize(file.read(text.data(), static_cast<std::streamsize>(text.size())).gcount());
-  absl::StripAsciiWhitespace(&text);
-  if (!text.empty() && std::ranges::all_of(text, absl::ascii_isgraph)) return text;
+  bytes.resize(file.read(bytes.data(), static_cast<std::streamsize>(bytes.size())).gcount());
+  const absl::StatusOr<absl::string_view> text = TextOfFile(bytes);
+  if (!text.ok())
+    return absl::InvalidArgumentError(
+        absl::StrCat("the file ", path, " ", text.status().message()));
+  const absl::string_view word = absl::StripAsciiWhitespace(*text);
+  if (!word.empty() && std::ranges::all_of(word, absl::ascii_isgraph)) return std::string(word);
   return absl::InvalidArgumentError(absl::StrCat(
       "the file ", path, file.is_open() ? " must have one word" : " cannot be opened"));
 }

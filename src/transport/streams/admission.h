@@ -38,7 +38,6 @@ class Admission {
  private:
   absl::Status CheckClient(ServerStream& stream, ClientIdentity* client);
   absl::Status CheckPlainText() const;
-  std::string DigestFor(const std::string& bearer_token) const;
   absl::Status Report(const ServerStream& stream, absl::string_view role, absl::Status verdict);
 
   const std::shared_ptr<const Tls> tls_;

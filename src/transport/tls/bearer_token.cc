@@ -10,6 +10,7 @@
 #include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
 #include "base/read_file.h"
+#include "base/text.h"
 #include "transport/net/resolver.h"
 
 namespace tenure::net {
@@ -34,8 +35,14 @@ absl::StatusOr<std::string> BearerTokenFor(const std::string& address, const std
                      "' is a pipe, but each connection reads the token anew: give a regular file"));
   }
   const absl::StatusOr<std::string> bytes = ReadFile(file, kMaxBytes, /*wait=*/false);
+  const std::string content = bytes.value_or("");
+  const absl::StatusOr<absl::string_view> text = TextOfFile(content);
+  if (!text.ok()) {
+    return absl::InvalidArgumentError(
+        absl::StrCat("bearer_token_file: '", file, "' ", text.status().message()));
+  }
   // Editors and environment variables add or drop a final newline, which must not change the token.
-  std::string token(absl::StripTrailingAsciiWhitespace(bytes.value_or("")));
+  std::string token(absl::StripTrailingAsciiWhitespace(*text));
   if (!token.empty()) return token;
   return absl::InvalidArgumentError(absl::StrCat("bearer_token_file: '", file,
                                                  absl::IsOutOfRange(bytes.status())

@@ -9,9 +9,10 @@
 
 namespace tenure::net {
 
-// Reads from `file` the token to send to the member at `address`, without trailing white space.
-// Empty if `file` is empty. kInvalidArgument: the file holds no token, or `tls` is false and
-// `address` is not loopback. Error messages never contain the token.
+// Reads from `file` the token to send to the member at `address`, without a byte-order mark and
+// trailing white space. Empty if `file` is empty. kInvalidArgument: the file holds no token in
+// UTF-8, or `tls` is false and `address` is not loopback.
+// Error messages never contain the token.
 absl::StatusOr<std::string> BearerTokenFor(const std::string& address, const std::string& file,
                                            bool tls);
 

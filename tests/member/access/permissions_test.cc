@@ -66,8 +66,8 @@ TEST(Permissions, EncodingLineEndsAndOrderDoNotChangeTheDigest) {
   ASSERT_OK(plain);
   const std::string windows = WithLineEnds(kRules, "\r\n");
   for (const std::string& saved :
-       {windows, WithLineEnds(kRules, "\r"), "\xef\xbb\xbf" + windows, Utf16(windows, false),
-        Utf16(kRules, true), std::string(kRules, sizeof(kRules) - 2),
+       {windows, WithLineEnds(kRules, "\r"), "\xef\xbb\xbf" + windows,
+        std::string(kRules, sizeof(kRules) - 2),
         std::string("certificate ops.prod operate *\ncertificate orders.prod use orders/")}) {
     const auto parsed = Permissions::Parse(saved);
     ASSERT_OK(parsed);
@@ -85,8 +85,12 @@ TEST(Permissions, ParseErrorNamesItsLine) {
   EXPECT_THAT(ParseError(good + "certificate b operate x/"), HasSubstr("write * in place of 'x/'"));
   EXPECT_THAT(ParseError(good + "certificate b use auftr\xe4ge/"),
               StartsWith("line 2: this is not"));
-  // A file in UTF-16 without a byte-order mark is rejected with advice.
-  EXPECT_THAT(ParseError(Utf16(good, false).substr(2)), HasSubstr("save the file as UTF-8"));
+  for (const bool big_endian : {false, true}) {
+    for (const std::string& file : {Utf16(good, big_endian), Utf16("# a\n" + good, big_endian)}) {
+      EXPECT_THAT(ParseError(file), HasSubstr("save the file as UTF-8"));
+      EXPECT_THAT(ParseError(file.substr(2)), HasSubstr("save the file as UTF-8"));
+    }
+  }
   for (const char* const empty : {"", "\n", "# certificate a use *\n"}) {
     EXPECT_THAT(ParseError(empty), HasSubstr("no rule")) << empty;
   }

@@ -6,6 +6,7 @@
 #include <sys/stat.h>
 
 #include <algorithm>
+#include <fstream>
 #include <string>
 #include <vector>
 
@@ -13,6 +14,7 @@
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "tests/support/patience.h"
+#include "tests/support/scratch_directory.h"
 #include "tests/support/status.h"
 #include "tests/transport/tls/fixture.h"
 #include "transport/tls/bearer_token.h"
@@ -62,7 +64,7 @@ std::string InUtf16(const std::string& ascii, bool big_endian = false) {
 
 // ---- Files
 
-TEST_P(TlsPairTest, ConnectsWithTlsFilesInDerInUtf16OrWithAByteOrderMark) {
+TEST_P(TlsPairTest, ConnectsWithTlsFilesInDerOrWithAByteOrderMark) {
   const auto der = [](const std::string& pem) {
     return BytesFrom([&](BIO* out) {
       if (const auto key = KeyIn(pem); key.ok()) i2d_PrivateKey_bio(out, key->get());
@@ -70,15 +72,23 @@ TEST_P(TlsPairTest, ConnectsWithTlsFilesInDerInUtf16OrWithAByteOrderMark) {
     });
   };
   const std::function<std::string(const std::string&)> forms[] = {
-      der, [](const std::string& pem) { return InUtf16(pem); },
-      [](const std::string& pem) { return InUtf16(pem, /*big_endian=*/true); },
-      [](const std::string& pem) { return "\xef\xbb\xbf" + pem; }};
+      der, [](const std::string& pem) { return "\xef\xbb\xbf" + pem; }};
   const Certificate own = authority_.Issue(kOfN1);
   for (const auto& form : forms) {
     const TlsFiles files = Files("n1", {form(own.cert), form(own.key)}, form(authority_.pem()));
     Member n1(member_kind_, kN1, Options(files));
     ASSERT_EQ(n1.Start(), absl::OkStatus());
     EXPECT_EQ(Connect(n1.address(), files), absl::OkStatus());
+  }
+}
+
+TEST_F(TlsFilesTest, JoinedFilesKeepAllBlocksUnlessOneIsInUtf16) {
+  const std::string pem = authority_.pem();
+  EXPECT_EQ(CertificatesIn("\ufeff" + pem + "\ufeff" + pem).intact.size(), 2u);
+  for (const std::string& file : {InUtf16(pem), InUtf16(pem, /*big_endian=*/true),
+                                  InUtf16(pem).substr(2), pem + InUtf16(pem)}) {
+    EXPECT_THAT(Tls::Load(Files("n1", authority_.Issue(kOfN1), file)).status().ToString(),
+                HasSubstr("is in UTF-16: save the file as UTF-8"));
   }
 }
 
@@ -138,18 +148,15 @@ TEST_P(TlsMemberTest, CaFileWithADamagedCertificateStillWorksAndTheLineIsReporte
   EXPECT_THAT(WarningOf(n1), HasSubstr("damaged certificate at line 2"));
 }
 
-TEST_P(TlsPairTest, BearerTokenIsAcceptedIfItsFileHasAByteOrderMarkOrIsUtf16) {
-  const TlsFiles files = Files("n1", authority_.Issue(kOfN1));
-  const std::string marked = "\xef\xbb\xbfs3cret";
-  const std::pair<std::string, std::string> rules_and_files[] = {
-      {"s3cret", marked + "\r\n"}, {"s3cret", InUtf16("s3cret\r\n")}, {marked, marked}};
-  for (const auto& [in_rule, in_file] : rules_and_files) {
-    Member n1(member_kind_, kN1, Options(files));
-    n1.known_token = DigestOf(in_rule);
-    ASSERT_OK(n1.Start());
-    ASSERT_EQ(Connect(n1.address(), {.ca = files.ca, .by_token = true}, in_file), absl::OkStatus());
-    EXPECT_EQ(n1.Get(&Member::opened).back().token_digest, n1.known_token);
-  }
+TEST_F(TlsFilesTest, BearerTokenIsUtf8WithOrWithoutItsMark) {
+  const for_testing::ScratchDirectory directory;
+  const auto token_in = [&](const std::string& content) {
+    std::ofstream(directory / "token") << content;
+    return BearerTokenFor("127.0.0.1:1", directory / "token", /*tls=*/true);
+  };
+  EXPECT_EQ(token_in("s3cret").value(), "s3cret");
+  EXPECT_EQ(token_in("\ufeffs3cret\r\n").value(), "s3cret");
+  EXPECT_THAT(token_in(InUtf16("s3cret")).status().ToString(), HasSubstr("save the file as UTF-8"));
 }
 
 // The test replaces the CA file by a named pipe without a writer. A blocking read of that file
