@@ -82,11 +82,6 @@ class PrometheusGauge final : public MetricSink::Gauge {
   prometheus::Gauge* gauge_ = nullptr;
 };
 
-bool IsUtf8(absl::string_view text) {
-  while (const std::size_t bytes = CharacterBytes(text)) text.remove_prefix(bytes);
-  return text.empty();
-}
-
 class PrometheusSink final : public MetricSink {
  public:
   PrometheusSink(std::shared_ptr<prometheus::Registry> registry, MetricLabels labels)

@@ -7,7 +7,7 @@
 #include "absl/strings/str_cat.h"
 #include "google/protobuf/unknown_field_set.h"
 #include "tests/fuzz/target.h"
-#include "transport/streams/health_service.h"
+#include "transport/health_request.h"
 
 #ifdef TENURE_WITH_LIBEVENT
 #include "monitoring/http/http_request.h"

@@ -128,7 +128,7 @@ TEST_F(HistoryCommandTest, ChangesAtTheSameTimeAllCount) {
             8u);
 }
 
-TEST_F(HistoryCommandTest, NameOfAGroupFindsItsRecordsInAPosixZoneAndNoLimitIsAWord) {
+TEST_F(HistoryCommandTest, NameOfAGroupFindsItsRecordsInANamedZoneAndNoLimitIsAWord) {
   Process worker = Tenure(
       {"work", "orders", "--partitions=1", "--", "sh", "-c", "echo owns; exec tail -f /dev/null"},
       cluster_.endpoints());
@@ -136,7 +136,7 @@ TEST_F(HistoryCommandTest, NameOfAGroupFindsItsRecordsInAPosixZoneAndNoLimitIsAW
   const std::string since = absl::FormatTime("--since=%Y-%m-%d %H:%M", absl::Now() - absl::Hours(1),
                                              absl::FixedTimeZone(9 * 3600));
   EXPECT_THAT(
-      Tenure({"history", "orders", since}, cluster_.endpoints(), {.environment = {"TZ=JST-9"}})
+      Tenure({"history", "orders", since}, cluster_.endpoints(), {.environment = {"TZ=Asia/Tokyo"}})
           .Wait()
           .out,
       HasSubstr("+09:00  lock groups/orders:0"));

@@ -10,6 +10,7 @@
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
+#include "base/text.h"
 #include "tenure/idempotency.h"
 
 namespace tenure::k8s {
@@ -56,11 +57,6 @@ std::string Bytes(const Json& object, const char* name) {
 Json& ObjectIn(Json& object, const char* name) {
   if (!object[name].is_object()) object[name] = Json::object();
   return object[name];
-}
-
-bool IsUtf8(const std::string& bytes) {
-  const auto with = [&](auto handler) { return Json(bytes).dump(-1, ' ', false, handler); };
-  return with(Json::error_handler_t::ignore) == with(Json::error_handler_t::replace);
 }
 
 std::string IdentityOf(const LockHolder& holder) {

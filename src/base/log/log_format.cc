@@ -7,7 +7,6 @@
 #include "absl/strings/string_view.h"
 #include "absl/time/clock.h"
 #include "base/escape.h"
-#include "base/log/local_zone.h"
 #include "base/text.h"
 
 namespace tenure {
@@ -22,6 +21,11 @@ std::string CutForLog(absl::string_view text) {
 }
 
 }  // namespace
+
+absl::TimeZone LocalZone() {
+  static const absl::TimeZone zone = absl::LocalTimeZone();
+  return zone;
+}
 
 std::string FormatLogLine(LogFormat format, absl::Time time, absl::TimeZone zone,
                           const LogRecord& record) {
@@ -39,7 +43,7 @@ std::string FormatLogLine(LogFormat format, absl::Time time, absl::TimeZone zone
 
 std::string FormatLogLineNow(LogFormat format, const LogRecord& record) {
   const absl::Time now = absl::Now();  // wall-clock: for the people who read the log
-  return FormatLogLine(format, now, LocalZoneAt(now), record);
+  return FormatLogLine(format, now, LocalZone(), record);
 }
 
 LogRecord RecordOfDroppedLines(std::string member, std::uint64_t lines) {

@@ -13,7 +13,7 @@
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
 #include "base/descriptor.h"
-#include "base/log/local_zone.h"
+#include "base/log/log_format.h"
 #include "base/parse_choice.h"
 
 namespace tenure {
@@ -89,7 +89,7 @@ void StandardErrorLog::ReadChoice(const char* variable, const char* const (&name
 
 StandardErrorLog::StandardErrorLog(std::string name, bool read_environment)
     : name_(std::move(name)) {
-  LocalZoneAt(absl::UnixEpoch());  // reads a file, which Write must not do
+  LocalZone();  // reads a file, which Write must not do
   if (!read_environment) return;
   ReadChoice("TENURE_LOG_FORMAT", kLogFormatNames, format_);
   ReadChoice("TENURE_LOG_LEVEL", kLogLevelNames, level_min_);

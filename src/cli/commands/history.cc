@@ -10,7 +10,7 @@
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/time/clock.h"
-#include "base/log/local_zone.h"
+#include "base/log/log_format.h"
 #include "cli/commands/commands.h"
 #include "cli/commands/connection.h"
 #include "cli/commands/history_cursor.h"
@@ -88,8 +88,7 @@ absl::StatusOr<HistoryQuery> QueryOf(const HistoryFlags& flags) {
   const absl::Time now = absl::Now();  // wall-clock: the history has wall-clock times
   const auto ms_of = [](const std::string& text, absl::Time latest,
                         absl::Time Moment::*end) -> std::int64_t {
-    absl::StatusOr<Moment> moment = ParseMoment(text, latest, LocalZoneAt(latest));
-    if (moment.ok()) moment = ParseMoment(text, latest, LocalZoneAt(moment->first));
+    const absl::StatusOr<Moment> moment = ParseMoment(text, latest, LocalZone());
     return moment.ok() ? std::max<std::int64_t>(absl::ToUnixMillis(*moment.*end), 1) : 0;
   };
   query.since_unix_ms = ms_of(flags.since, now, &Moment::first);
@@ -200,7 +199,7 @@ absl::StatusOr<int> ShowHistory(const HistoryFlags& flags) {
 
 std::string LocalTimeText(std::int64_t unix_ms) {
   const absl::Time time = absl::FromUnixMillis(unix_ms);
-  return absl::FormatTime("%Y-%m-%d %H:%M:%E3S %Ez", time, LocalZoneAt(time));
+  return absl::FormatTime("%Y-%m-%d %H:%M:%E3S %Ez", time, LocalZone());
 }
 
 std::string RecentHistory(Coordinator& coordinator, HistorySubject subject, const std::string& name,

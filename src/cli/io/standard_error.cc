@@ -11,7 +11,7 @@
 #include "absl/strings/str_cat.h"
 #include "base/assertion_writer.h"
 #include "base/log/line_queue.h"
-#include "base/log/local_zone.h"
+#include "base/log/log_format.h"
 #include "base/require.h"
 
 namespace tenure::cli {
@@ -59,7 +59,7 @@ void StartLog(std::string member, LogLevel level_min, LogFormat format) {
   Require(error_queue == nullptr, "StartLog must be called before QueueStandardError");
   TheLog() = {
       .started = true, .member = std::move(member), .level_min = level_min, .format = format};
-  LocalZoneAt(absl::UnixEpoch());  // reads a file, which the Loop must not do
+  LocalZone();  // reads a file, which the Loop must not do
   SetAssertionWriter([](const char* message) {
     WriteErrorNow(LineOfNow(OwnRecord(LogLevel::kError, "assertion_failed", message)));
   });

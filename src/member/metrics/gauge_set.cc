@@ -1,34 +1,15 @@
 #include "member/metrics/gauge_set.h"
 
 #include <algorithm>
-#include <cstddef>
 #include <memory>
 #include <string>
 #include <utility>
 #include <vector>
 
-#include "absl/strings/escaping.h"
+#include "base/escape.h"
 #include "base/require.h"
-#include "base/text.h"
 
 namespace tenure::member {
-namespace {
-
-// A label's value must be UTF-8, or Prometheus rejects the whole scrape. Backslashes are escaped
-// too, so that different values stay different.
-std::string AsLabelValue(absl::string_view bytes) {
-  std::string value;
-  while (!bytes.empty()) {
-    const std::size_t length = CharacterBytes(bytes);
-    const absl::string_view next = bytes.substr(0, std::max<std::size_t>(length, 1));
-    const bool plain = length > 1 || (length == 1 && next[0] >= ' ' && next[0] != '\\');
-    value += plain ? std::string(next) : absl::CHexEscape(next);
-    bytes.remove_prefix(next.size());
-  }
-  return value;
-}
-
-}  // namespace
 
 GaugeSet::GaugeSet(std::shared_ptr<MetricSink> sink, MetricLabels common,
                    absl::Span<const MetricInfo* const> metrics)
@@ -61,7 +42,8 @@ GaugeSet::Series& GaugeSet::FindOrOpen(Family& family, Labels labels) {
   MetricLabels all = common_;
   for (const auto& [name, value] : labels) {
     series.label_values.emplace_back(value);
-    all[name] = AsLabelValue(value);
+    // A label's value must be UTF-8, or Prometheus rejects the whole scrape.
+    all[name] = Escaped(value);
   }
   series.gauge = sink_->OpenGauge(*family.metric, all);
   return series;

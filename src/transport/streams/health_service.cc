@@ -1,11 +1,13 @@
 #include "transport/streams/health_service.h"
 
 #include <algorithm>
-#include <cstdint>
+#include <optional>
+#include <string>
 #include <utility>
 
 #include "absl/status/status.h"
 #include "base/conditions/readiness.h"
+#include "transport/health_request.h"
 
 namespace tenure::net {
 namespace {
@@ -13,18 +15,6 @@ namespace {
 // HealthCheckResponse has one field, with the number 1. SERVING is 1, and NOT_SERVING is 2.
 void AnswerCheck(ServerStream* stream, bool serving) {
   stream->Answer(serving ? "\x08\x01" : "\x08\x02");
-}
-
-// https://protobuf.dev/programming-guides/encoding/
-std::optional<std::uint64_t> TakeVarint(absl::string_view& bytes) {
-  std::uint64_t value = 0;
-  for (int shift = 0; shift < 64 && !bytes.empty(); shift += 7) {
-    const auto byte = static_cast<std::uint8_t>(bytes.front());
-    bytes.remove_prefix(1);
-    value |= std::uint64_t{byte & 0x7fU} << shift;
-    if (byte < 0x80) return value;
-  }
-  return std::nullopt;
 }
 
 // A member reports itself as unreachable once it has failed.
@@ -36,28 +26,9 @@ bool HasFailed(const ClusterStatus& status) {
 
 }  // namespace
 
-std::optional<absl::string_view> HealthServiceIn(absl::string_view request) {
-  enum WireType : std::uint8_t { kVarint = 0, kFixed64 = 1, kBytes = 2, kFixed32 = 5 };
-  absl::string_view service;
-  while (!request.empty()) {
-    const std::optional<std::uint64_t> tag = TakeVarint(request);
-    if (!tag.has_value()) return std::nullopt;
-    const std::uint64_t type = *tag & 7;
-    std::optional<std::uint64_t> size;
-    if (type == kBytes) size = TakeVarint(request);
-    if (type == kVarint && TakeVarint(request).has_value()) size = 0;
-    if (type == kFixed64) size = 8;
-    if (type == kFixed32) size = 4;
-    if (!size.has_value() || *size > request.size()) return std::nullopt;
-    if (*tag == (1 << 3 | kBytes)) service = request.substr(0, *size);
-    request.remove_prefix(*size);
-  }
-  return service;
-}
-
 absl::Status HealthService::Check(ServerStream* stream, absl::string_view request,
                                   TransportSink& sink) {
-  const std::optional<absl::string_view> service = HealthServiceIn(request);
+  const std::optional<std::string> service = HealthServiceIn(request);
   if (!service.has_value())
     return absl::InvalidArgumentError("the request is no HealthCheckRequest");
   const bool liveness = *service == "liveness";

@@ -7,7 +7,6 @@
 #define TENURE_TRANSPORT_STREAMS_HEALTH_SERVICE_H_
 
 #include <memory>
-#include <optional>
 #include <unordered_map>
 
 #include "absl/status/status.h"
@@ -18,10 +17,6 @@
 namespace tenure::net {
 
 inline constexpr char kHealthMethod[] = "/grpc.health.v1.Health/Check";
-
-// The field `service` of an encoded HealthCheckRequest, as a view into it. Nullopt if the message
-// is malformed.
-std::optional<absl::string_view> HealthServiceIn(absl::string_view request);
 
 // Create it with std::make_shared. Used on the transport's loop only.
 class HealthService : public std::enable_shared_from_this<HealthService> {
