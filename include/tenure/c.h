@@ -513,7 +513,7 @@ tenure_code tenure_group_run(tenure_coordinator* coordinator, tenure_slice group
 tenure_code tenure_partition_of(tenure_slice key, uint32_t partitions, uint32_t* number,
                                 tenure_error** error);
 
-// ---- For administrators and tests (coordinator.h)
+// ---- For administrators and tests (admin.h)
 //
 // Each blocks for one round trip.
 

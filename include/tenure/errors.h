@@ -13,7 +13,7 @@
 //               answer), kDataLoss, kInternal
 //
 // A change of members has several steps, so an error of any kind can leave it begun. Such a call is
-// safe to repeat (coordinator.h).
+// safe to repeat (admin.h).
 #ifndef TENURE_ERRORS_H_
 #define TENURE_ERRORS_H_
 

@@ -7,9 +7,9 @@
 #include <memory>
 
 #include "absl/status/statusor.h"
-#include "tenure/member.h"
 #include "tenure/member_options.h"
 #include "tenure/network_options.h"
+#include "tenure/running_member.h"
 
 namespace tenure {
 

@@ -14,7 +14,7 @@
 // take effect once (idempotency.h). They all belong to sessions (session.h). The receivers of
 // writes should check fencing tokens (fencing.h). Errors are absl::Status values of three kinds
 // (errors.h). Include elector.h to let one replica lead, scheduled_job.h for periodic work,
-// and work_group.h to share partitions among the replicas.
+// and work_group.h to share partitions among the replicas. admin.h has the calls for operators.
 //
 // Replicas, electors, jobs and work groups write warnings to standard error, unless you give them a
 // sink (docs/reference/logs.md).
@@ -39,8 +39,8 @@
 #include "tenure/idempotency.h"
 #include "tenure/local.h"
 #include "tenure/lock_set.h"
-#include "tenure/member.h"
 #include "tenure/mutex.h"
+#include "tenure/running_member.h"
 #include "tenure/semaphore.h"
 #include "tenure/session.h"
 

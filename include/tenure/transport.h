@@ -20,6 +20,7 @@
 #include "absl/strings/string_view.h"
 #include "absl/time/time.h"
 #include "absl/types/span.h"
+#include "tenure/client_identity.h"
 #include "tenure/command.h"
 #include "tenure/condition.h"
 #include "tenure/handshake.h"
@@ -179,13 +180,6 @@ struct Peer {
 
 // The connection of a client to this member. Numbers are never reused.
 using ConnectionId = std::uint64_t;
-
-// The identity that a client has proved, and its address.
-struct ClientIdentity {
-  std::vector<std::string> names = {};  // from its certificate; empty over plain text
-  std::string token_digest = {};  // the SHA-256 of its bearer token in hex; empty: it has none
-  std::string address = {};       // the client's end of the connection, for logs
-};
 
 // How a transport protects its connections. The `tls` fields are those of MemberOptions.
 struct TransportSecurity {

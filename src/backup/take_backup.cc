@@ -160,7 +160,8 @@ class Download {
 
 absl::StatusOr<BackupInfo> TakeBackup(const Coordinator& coordinator, TextArg path,
                                       const BackupOptions& options) {
-  if (absl::Status refusal = client_internal::HandleRefusal(coordinator.sessions().get());
+  if (absl::Status refusal =
+          client_internal::HandleRefusal(client_internal::SessionsOf(coordinator).get());
       !refusal.ok()) {
     return refusal;
   }

@@ -81,7 +81,7 @@ absl::Status Start(const tenure_replica_options& given, tenure_coordinator& made
 }
 
 absl::Status CheckReady(tenure_coordinator& of, absl::Duration timeout, Readiness& readiness) {
-  const auto sessions = of.coordinator.sessions();
+  const auto sessions = tenure::client_internal::SessionsOf(of.coordinator);
   absl::Status status = client_internal::HandleRefusal(sessions.get());
   if (!status.ok()) return status;
   if (sessions->is_ending()) return absl::CancelledError("the coordinator was shut down");
@@ -130,7 +130,8 @@ tenure_code tenure_open_beside(tenure_coordinator* other, const tenure_open_opti
     arguments.Output(coordinator, "coordinator");
     if (!arguments.ok()) return arguments.status();
     const tenure::Coordinator& first = other->coordinator;
-    absl::Status refusal = tenure::client_internal::HandleRefusal(first.sessions().get());
+    absl::Status refusal =
+        tenure::client_internal::HandleRefusal(tenure::client_internal::SessionsOf(first).get());
     if (!refusal.ok()) return refusal;
     made->coordinator = tenure::Coordinator(first.backend(), given);
     *coordinator = made.release();

@@ -130,7 +130,8 @@ struct tenure_elector {
   }
 
   absl::Status StepDown(absl::Duration stay_out) {
-    if (RefusesAloud(coordinator_.sessions().get(), "an elector's step down"))
+    if (RefusesAloud(tenure::client_internal::SessionsOf(coordinator_).get(),
+                     "an elector's step down"))
       return absl::OkStatus();
     return Use([&](tenure::Elector& elector) {
       if (!callbacks_->stopped()) elector.StepDown(stay_out);
@@ -140,7 +141,8 @@ struct tenure_elector {
   // Elector::Stop would wait in `on_error` and in a signal's callback, whose threads it does not
   // know. So a callback only makes the Elector stay out for good.
   absl::Status Stop() {
-    if (RefusesAloud(coordinator_.sessions().get(), "an elector's stop")) return absl::OkStatus();
+    if (RefusesAloud(tenure::client_internal::SessionsOf(coordinator_).get(), "an elector's stop"))
+      return absl::OkStatus();
     tenure::Elector* to_await = nullptr;
     absl::Status status = Use([&](tenure::Elector& elector) {
       callbacks_->MarkStopped();
@@ -169,7 +171,8 @@ struct tenure_elector {
 
   // Runs `use`, or says why it cannot.
   absl::Status Use(absl::FunctionRef<void(tenure::Elector&)> use) const {
-    absl::Status refusal = tenure::client_internal::HandleRefusal(coordinator_.sessions().get());
+    absl::Status refusal = tenure::client_internal::HandleRefusal(
+        tenure::client_internal::SessionsOf(coordinator_).get());
     if (!refusal.ok()) return refusal;
     const std::lock_guard lock(mutex_);
     if (elector_ == nullptr) return absl::CancelledError("the elector is being freed");

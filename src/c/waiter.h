@@ -16,7 +16,8 @@ namespace tenure::c {
 class Waiter {
  public:
   explicit Waiter(const Coordinator& coordinator)
-      : sessions_(coordinator.sessions()), backend_(coordinator.backend()) {}
+      : sessions_(tenure::client_internal::SessionsOf(coordinator)),
+        backend_(coordinator.backend()) {}
 
   absl::StatusOr<Result> Block(absl::FunctionRef<void(Done)> start) const {
     const absl::Status refusal = client_internal::HandleRefusal(sessions_.get());

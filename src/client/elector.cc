@@ -62,7 +62,9 @@ class Elector::Core : public std::enable_shared_from_this<Core> {
 
   // An empty handle or a forked child. No thread runs then, and the mutex may be locked for ever.
   absl::Status Refusal() const { return client_internal::HandleRefusal(sessions()); }
-  const client_internal::SessionGroup* sessions() const { return coordinator_.sessions().get(); }
+  const client_internal::SessionGroup* sessions() const {
+    return client_internal::SessionsOf(coordinator_).get();
+  }
 
   Revision term() const {
     const ScopedLock lock(mutex_);
@@ -191,7 +193,8 @@ class Elector::Core : public std::enable_shared_from_this<Core> {
   }
 
   void Sleep(absl::Duration duration, const std::stop_token& stop) const {
-    const client_internal::EitherStop either(stop, coordinator_.sessions()->ending());
+    const client_internal::EitherStop either(stop,
+                                             client_internal::SessionsOf(coordinator_)->ending());
     SleepUnlessStopped(loop(), duration, either.token());
   }
 
@@ -266,8 +269,8 @@ class Elector::Core : public std::enable_shared_from_this<Core> {
   void OnNews(const absl::StatusOr<News>& news, bool repeats) {
     if (news.ok()) {
       const LockHolder& holder = news->holder;
-      const bool own =
-          holder.value == options_.value && coordinator_.sessions()->Has(holder.session);
+      const bool own = holder.value == options_.value &&
+                       client_internal::SessionsOf(coordinator_)->Has(holder.session);
       const ScopedLock lock(mutex_);
       view_.OnHeard(client_internal::LeaderOf(holder), own, news->gap);
     } else if (absl::IsCancelled(news.status())) {
@@ -280,7 +283,7 @@ class Elector::Core : public std::enable_shared_from_this<Core> {
 
   // Returns a token that fires when another look may tell more.
   std::stop_token LookAtLocalWins() {
-    const client_internal::LocalWins& wins = coordinator_.sessions()->wins();
+    const client_internal::LocalWins& wins = client_internal::SessionsOf(coordinator_)->wins();
     const std::stop_token next = wins.next();
     const client_internal::LocalWins::Win win = wins.LatestOf(election_.name());
     const bool own = win.handle.lock().get() == client_internal::Term::HandleOf(election_);

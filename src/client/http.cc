@@ -20,7 +20,7 @@ namespace internal {
 void WarnOfOmittedScope(const Coordinator& coordinator) {
   static std::atomic<bool> has_warned{false};
   // The log may need a mutex of the parent process.
-  if (!client_internal::HandleRefusal(coordinator.sessions().get()).ok()) return;
+  if (!client_internal::HandleRefusal(client_internal::SessionsOf(coordinator).get()).ok()) return;
   if (has_warned.exchange(true)) return;
   const auto log = client_internal::ErrorLogOf(coordinator, "scope", kDefaultScope);
   if (log == nullptr) return;
@@ -32,8 +32,9 @@ void WarnOfOmittedScope(const Coordinator& coordinator) {
 }
 
 void WarnIfMisplaced(const Coordinator& coordinator, const absl::Status& status) {
-  if (IsMisplacedCall(status) && coordinator.sessions() != nullptr)
-    coordinator.sessions()->WarnOfMisplacedCall("http::RunIdempotent", status.message());
+  if (IsMisplacedCall(status) && client_internal::SessionsOf(coordinator) != nullptr)
+    client_internal::SessionsOf(coordinator)
+        ->WarnOfMisplacedCall("http::RunIdempotent", status.message());
 }
 
 }  // namespace internal
@@ -82,8 +83,8 @@ class AsyncExchange : public std::enable_shared_from_this<AsyncExchange> {
 
   void Start(const Coordinator& coordinator) {
     if (!exchange_.has_key()) return Handle();
-    internal::WarnIfMisplaced(coordinator,
-                              client_internal::HandleRefusal(coordinator.sessions().get()));
+    internal::WarnIfMisplaced(coordinator, client_internal::HandleRefusal(
+                                               client_internal::SessionsOf(coordinator).get()));
     exchange_.Begin(coordinator, [self = shared_from_this()](absl::StatusOr<Begun> begun) {
       self->OnBegun(std::move(begun));
     });
@@ -132,7 +133,7 @@ class AsyncExchange : public std::enable_shared_from_this<AsyncExchange> {
 Response RefuseDatabase(const Coordinator& coordinator) {
   const absl::Status why = absl::InvalidArgumentError(
       "Options::database blocks: call http::RunIdempotent on a worker thread instead");
-  if (const auto sessions = coordinator.sessions())
+  if (const auto sessions = client_internal::SessionsOf(coordinator))
     sessions->WarnOfMisplacedCall("http::RunIdempotentAsync", why.message());
   return internal::Failure(why);
 }

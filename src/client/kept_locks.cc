@@ -22,7 +22,7 @@ class KeptLocks::Core : public std::enable_shared_from_this<Core> {
   Core(Coordinator coordinator, const KeptLocksOptions& options)
       : coordinator_(std::move(coordinator)),
         backend_(coordinator_.backend()),
-        group_(coordinator_.sessions()),
+        group_(client_internal::SessionsOf(coordinator_)),
         options_(options),
         cache_(client_internal::MakeForThisProcess<IdleLockCache>(backend_, group_, options)) {
     if (!group_->InForkedChild()) group_->keepers().Add(cache_);
@@ -103,7 +103,7 @@ class KeptLocks::Core : public std::enable_shared_from_this<Core> {
 };
 
 KeptLocks::KeptLocks(Coordinator coordinator, KeptLocksOptions options) {
-  if (coordinator.sessions() != nullptr)
+  if (client_internal::SessionsOf(coordinator) != nullptr)
     core_ = std::make_shared<Core>(std::move(coordinator), options);
 }
 

@@ -26,7 +26,7 @@ class Ownership {
       : number_(number),
         token_(guard.token()),
         backend_(coordinator.backend()),
-        sessions_(coordinator.sessions()),
+        sessions_(client_internal::SessionsOf(coordinator)),
         session_(std::move(session)),
         guard_(std::move(guard)),
         on_work_ended_(std::move(on_work_ended)) {}

@@ -163,7 +163,7 @@ class MemberImpl final : public Member {
   Coordinator coordinator(CoordinatorOptions options) override {
     Coordinator made(InForkedChild() ? std::make_shared<ForkedBackend>() : NewBackend(),
                      std::move(options));
-    made.sessions()->Join(shared_->sessions);
+    client_internal::SessionsOf(made)->Join(shared_->sessions);
     return made;
   }
 

@@ -46,7 +46,7 @@ void ReadinessCheck::Begin() {
 
 void ReadinessCheck::AskLeader() {
   if (IsMisplacedCall(own_.status())) {  // readiness() was called on the member's Loop
-    if (const auto sessions = cluster().sessions())
+    if (const auto sessions = client_internal::SessionsOf(cluster()))
       sessions->WarnOfMisplacedCall("Replica::readiness", own_.status().message());
     return Return({.reason = WhyMemberIsNotReady()});
   }

@@ -50,7 +50,8 @@ class Replica::Impl {
 
   // An error in a forked child, and on the Loop, where nothing may block.
   absl::Status CheckMayBlock() const {
-    absl::Status refusal = client_internal::HandleRefusal(coordinator.sessions().get());
+    absl::Status refusal =
+        client_internal::HandleRefusal(client_internal::SessionsOf(coordinator).get());
     return refusal.ok() ? client_internal::MayBlock(coordinator.backend()->loop()) : refusal;
   }
 
@@ -240,7 +241,8 @@ ReadinessCheck::Subject SubjectOfCheck(const Replica::Impl& replica) {
 // It also logs, because many callers read only `passes_probe`.
 Readiness RefusedReadiness(const Replica::Impl* replica, const absl::Status& why) {
   if (replica != nullptr)
-    replica->coordinator.sessions()->WarnOfMisplacedCall("Replica::readiness", why.message());
+    client_internal::SessionsOf(replica->coordinator)
+        ->WarnOfMisplacedCall("Replica::readiness", why.message());
   return {.reason = std::string(why.message())};
 }
 
@@ -267,7 +269,7 @@ void UseSessionFile(const std::string& path, SessionFileOr file, Replica::Impl& 
   const auto journal = takeover::FileJournal::Start(*std::move(file), warn);
   if (!journal.ok()) return warn(journal.status());
   replica.journal = *journal;
-  replica.coordinator.sessions()->set_journal(*journal);
+  client_internal::SessionsOf(replica.coordinator)->set_journal(*journal);
   replica.inherited = takeover::InheritedSessions::End(
       records, {.backend = replica.coordinator.backend(),
                 .journal = *journal,
@@ -340,8 +342,8 @@ absl::StatusOr<Replica> StartReplica(ReplicaOptions options) {
   if (!file.has_value() && !session_file.empty())
     UseSessionFile(session_file, OpenSessionFile(session_file, *replica), *replica);
   const Coordinator& coordinator = replica->coordinator;
-  replica->wait_watch =
-      client_internal::WaitWatch::Of(*coordinator.sessions(), coordinator.backend());
+  replica->wait_watch = client_internal::WaitWatch::Of(*client_internal::SessionsOf(coordinator),
+                                                       coordinator.backend());
   replica->wait_watch->WatchAlways(replica->role);
   if (replica->monitor != nullptr) {
     replica->monitor->OnStarted([impl = replica.get()](ReadinessCheck::Done done) {
@@ -363,7 +365,7 @@ Replica& Replica::operator=(Replica&& other) noexcept {
 
 Replica::~Replica() {
   if (impl_ == nullptr) return;
-  client_internal::SessionGroup& sessions = *impl_->coordinator.sessions();
+  client_internal::SessionGroup& sessions = *client_internal::SessionsOf(impl_->coordinator);
   // The threads, sockets and files belong to the parent.
   if (sessions.InForkedChild()) {
     static_cast<void>(impl_.release());
@@ -400,8 +402,9 @@ Readiness Replica::readiness(DurationArg timeout) const {
 
 void Replica::CheckReadiness(DurationArg timeout, ReadinessCheck::Done done) const {
   const absl::Status refusal =
-      impl_ == nullptr ? EmptyReplica()
-                       : client_internal::HandleRefusal(impl_->coordinator.sessions().get());
+      impl_ == nullptr
+          ? EmptyReplica()
+          : client_internal::HandleRefusal(client_internal::SessionsOf(impl_->coordinator).get());
   if (!refusal.ok())
     return client_internal::RunCallback(done, RefusedReadiness(impl_.get(), refusal));
   ReadinessCheck::Start(SubjectOfCheck(*impl_), timeout, std::move(done));

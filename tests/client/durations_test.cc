@@ -130,56 +130,56 @@ constexpr Row kRows[] = {
                            [&] { return status.has_value(); });
      return *status;
    }},
-  {"Coordinator::AddMember(timeout)", kTimeout,
+  {"Admin::AddMember(timeout)", kTimeout,
    [](Scene& s) { return Answered(s.c.AddMember("n1", "n1:1", s.Edge())); }},
-  {"Coordinator::BreakAttempt(timeout)", kTimeout, [](Scene& s) {
+  {"Admin::BreakAttempt(timeout)", kTimeout, [](Scene& s) {
      const Attempt attempt = s.Begin();
      return s.c.BreakAttempt(attempt.scope(), "k", attempt.token(), "why", s.Edge());
    }},
-  {"Coordinator::BreakLeadership(timeout)", kTimeout, [](Scene& s) {
+  {"Admin::BreakLeadership(timeout)", kTimeout, [](Scene& s) {
      const Leadership lead = *s.c.election("e").Campaign();
      return s.c.BreakLeadership("e", lead.term(), "why", s.Edge());
    }},
-  {"Coordinator::BreakLock(timeout)", kTimeout, [](Scene& s) {
+  {"Admin::BreakLock(timeout)", kTimeout, [](Scene& s) {
      const LockGuard guard = *s.c.mutex("a").Lock();
      return s.c.BreakLock("a", guard.token(), "why", s.Edge());
    }},
-  {"Coordinator::ListElections(timeout)", kTimeout,
+  {"Admin::ListElections(timeout)", kTimeout,
    [](Scene& s) { return s.c.ListElections("", 9, s.Edge()).status(); }},
-  {"Coordinator::ListHolders(timeout)", kTimeout,
+  {"Admin::ListHolders(timeout)", kTimeout,
    [](Scene& s) { return s.c.ListHolders({.name = "a"}, s.Edge()).status(); }},
-  {"Coordinator::ListLocks(timeout)", kTimeout,
+  {"Admin::ListLocks(timeout)", kTimeout,
    [](Scene& s) { return s.c.ListLocks("", 9, s.Edge()).status(); }},
-  {"Coordinator::CheckReady(timeout)", kTimeout, [](Scene& s) { return s.c.CheckReady(s.Edge()); }},
-  {"Coordinator::InitCluster(timeout)", kTimeout,
+  {"Admin::CheckReady(timeout)", kTimeout, [](Scene& s) { return s.c.CheckReady(s.Edge()); }},
+  {"Admin::InitCluster(timeout)", kTimeout,
    [](Scene& s) { return s.c.InitCluster(s.Edge()); }},
-  {"Coordinator::ListQuotas(timeout)", kTimeout,
+  {"Admin::ListQuotas(timeout)", kTimeout,
    [](Scene& s) { return s.c.ListQuotas(s.Edge()).status(); }},
-  {"Coordinator::ListSessions(timeout)", kTimeout,
+  {"Admin::ListSessions(timeout)", kTimeout,
    [](Scene& s) { return s.c.ListSessions(0, 9, s.Edge()).status(); }},
-  {"Coordinator::PromoteMember(timeout)", kTimeout,
+  {"Admin::PromoteMember(timeout)", kTimeout,
    [](Scene& s) { return Answered(s.c.PromoteMember("n1", s.Edge())); }},
-  {"Coordinator::RemoveMember(timeout)", kTimeout,
+  {"Admin::RemoveMember(timeout)", kTimeout,
    [](Scene& s) { return Answered(s.c.RemoveMember("n2", s.Edge())); }},
-  {"Coordinator::ReplaceMember(timeout)", kTimeout,
+  {"Admin::ReplaceMember(timeout)", kTimeout,
    [](Scene& s) { return Answered(s.c.ReplaceMember("n2", "n1", "n1:1", s.Edge())); }},
-  {"Coordinator::ReadHistory(timeout)", kTimeout,
+  {"Admin::ReadHistory(timeout)", kTimeout,
    [](Scene& s) { return s.c.ReadHistory({}, s.Edge()).status(); }},
-  {"Coordinator::ChangeHistory(timeout)", kTimeout,
+  {"Admin::ChangeHistory(timeout)", kTimeout,
    [](Scene& s) { return s.c.ChangeHistory({}, s.Edge()).status(); }},
-  {"Coordinator::SetHistory(timeout)", kTimeout,
+  {"Admin::SetHistory(timeout)", kTimeout,
    [](Scene& s) { return s.c.SetHistory({}, s.Edge()).status(); }},
-  {"Coordinator::SetLimits(timeout)", kTimeout,
+  {"Admin::SetLimits(timeout)", kTimeout,
    [](Scene& s) { return s.c.SetLimits({.sessions = 99}, s.Edge()).status(); }},
-  {"Coordinator::SetQuota(timeout)", kChange,
+  {"Admin::SetQuota(timeout)", kChange,
    [](Scene& s) { return Answered(s.c.SetQuota({.whose = "b", .locks = 9}, s.Edge())); }},
   {"Coordinator::Shutdown(limit)", kTimeout, [](Scene& s) {
      const LockGuard guard = *s.c.mutex("a").Lock();
      return s.c.Shutdown(s.Edge());
    }},
-  {"Coordinator::Status(timeout)", kTimeout,
+  {"Admin::Status(timeout)", kTimeout,
    [](Scene& s) { return Answered(s.c.Status(s.Edge())); }},
-  {"Coordinator::TransferLeadership(timeout)", kTimeout,
+  {"Admin::TransferLeadership(timeout)", kTimeout,
    [](Scene& s) { return Answered(s.c.TransferLeadership("n1", s.Edge())); }},
   {"Election::Describe(timeout)", kTimeout,
    [](Scene& s) { return s.c.election("e").Describe(s.Edge()).status(); }},

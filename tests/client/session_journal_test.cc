@@ -39,7 +39,7 @@ struct FakeJournal final : SessionJournal {
 
 class SessionJournalTest : public ClientTest {
  protected:
-  SessionJournalTest() { client_.sessions()->set_journal(journal_); }
+  SessionJournalTest() { client_internal::SessionsOf(client_)->set_journal(journal_); }
 
   const std::shared_ptr<FakeJournal> journal_ = std::make_shared<FakeJournal>();
 };

@@ -19,7 +19,7 @@ namespace {
 
 class ShutdownTest : public ClientTest {
  protected:
-  SessionGroup& group() { return *client_.sessions(); }
+  SessionGroup& group() { return *SessionsOf(client_); }
 };
 
 TEST_F(ShutdownTest, EndWaitsCancelsWaitsAndKeepsHeldLocks) {

@@ -115,8 +115,8 @@ class Simulation {
     int reports = 0;
     std::vector<std::shared_ptr<void>> watches;
     for (const Player& player : players_) {
-      const auto watch = client_internal::WaitWatch::Of(*player.coordinator.sessions(),
-                                                        player.coordinator.backend());
+      const auto watch = client_internal::WaitWatch::Of(
+          *client_internal::SessionsOf(player.coordinator), player.coordinator.backend());
       watches.push_back(watch->Subscribe([&](const Condition*) { ++reports; }));
     }
     Pass(2 * kLongestTtl);

@@ -13,6 +13,7 @@
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
 #include "tenure/elector.h"
+#include "tenure/member.h"
 #include "tenure/replica.h"
 #include "tenure/scheduled_job.h"
 #include "tenure/tenure.h"

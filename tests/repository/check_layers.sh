@@ -117,13 +117,13 @@ files src/transport/http2 src/transport/streams src/transport/tls src/transport/
 
 public() { files include/tenure | grep -v '^include/tenure/impl/'; }  # those bring the sources
 optional='tenure/(grpc|http2|etcd|k8s|sqlite|postgres|prometheus|monitoring|testing)/|prometheus/'
-handles='tenure/(tenure|coordinator|session|mutex|semaphore|election|idempotency|local|member)\.h'
+handles='tenure/(tenure|admin|coordinator|session|mutex|semaphore|election|idempotency|local|(running_)?member)\.h'
 seams='tenure/(backend|loop|transport|storage)\.h'
 files src/raft src/machine | ban_include "raft and machine use only types and Abseil" \
   "$optional|$handles|$seams|grpc|hiredis|nghttp2|sqlite3"
 files src | ban_include "the library uses src/codec, not protobuf" "tenure/v1/|google/protobuf"
 files src/client | ban_include "client may use backend.h, loop.h and types.h, but not their implementations" \
-  "$optional|tenure/(tenure|transport|storage|member|link|remote|wire)\.h|grpc"
+  "$optional|tenure/(tenure|transport|storage|(running_)?member|link|remote|wire)\.h|grpc"
 files src/groups | grep -v '/work_group\.cc$' |
   ban_include "a recipe uses only the public handles, as a user's own would" "client/|tenure/internal/"
 files src/groups | grep -vE '/(work_group\.cc|partition_threads\.h)$' | xargs -r grep -Hn '^[ \t]*#[ \t]*include[ \t]*[<"]base/' |

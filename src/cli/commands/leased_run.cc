@@ -88,7 +88,7 @@ RunResult LeasedRun::RunUnderLease(std::vector<std::string> environment,
   watchdog_.reset();
   // The watchdog ends COMMAND before the lease ends, so the session may still be valid.
   if (result.lost && !result.unwatched && !absl::IsAborted(held()))
-    coordinator_.sessions()->ReportLapses();
+    client_internal::SessionsOf(coordinator_)->ReportLapses();
   return result_ = result;
 }
 

@@ -23,7 +23,8 @@ WaitNotice::WaitNotice(Coordinator coordinator, const char* subcommand, std::str
     Complain(subcommand, Escaped(absl::StrCat("waits for ", what,
                                               cause == nullptr ? "" : ": " + cause->message)));
   };
-  causes_ = client_internal::WaitWatch::Of(*coordinator_.sessions(), coordinator_.backend())
+  causes_ = client_internal::WaitWatch::Of(*client_internal::SessionsOf(coordinator_),
+                                           coordinator_.backend())
                 ->Subscribe(say);
   Loop& loop = coordinator_.backend()->loop();
   timer_ = loop.At(loop.Now() + kNoticeAfter, [say, has_said] {

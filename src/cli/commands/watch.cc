@@ -68,8 +68,8 @@ class WatchRun {
     Observer observer = election ? session_.election(flags_.name).Observe(after_)
                         : prefix ? session_.ObservePrefix(flags_.name, after_)
                                  : session_.mutex(flags_.name).Observe(after_);
-    const auto watch =
-        client_internal::WaitWatch::Of(*coordinator_.sessions(), coordinator_.backend());
+    const auto watch = client_internal::WaitWatch::Of(*client_internal::SessionsOf(coordinator_),
+                                                      coordinator_.backend());
     const auto causes = watch->Subscribe([](const Condition* cause) {
       if (cause != nullptr && cause->kind == ConditionKind::kRequestsFail)
         Complain("watch", absl::StrCat("keeps trying: ", cause->message));

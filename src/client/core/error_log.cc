@@ -16,7 +16,7 @@ class ErrorLog {
  public:
   ErrorLog(const Coordinator& coordinator, const char* subject, absl::string_view name)
       : backend_(coordinator.backend()),
-        group_(coordinator.sessions()),
+        group_(SessionsOf(coordinator)),
         subject_(subject),
         name_(name) {
     if (!group_->log()) standard_error_.emplace("tenure", /*read_environment=*/true);
@@ -60,7 +60,7 @@ class ErrorLog {
 
 std::function<void(const absl::Status&)> ErrorLogOf(const Coordinator& coordinator,
                                                     const char* subject, absl::string_view name) {
-  const std::shared_ptr<SessionGroup> group = coordinator.sessions();
+  const std::shared_ptr<SessionGroup> group = SessionsOf(coordinator);
   if (!HandleRefusal(group.get()).ok()) return nullptr;
   if (!group->HasLog(coordinator.backend()->loop())) return nullptr;
   return std::bind_front(&ErrorLog::Report,

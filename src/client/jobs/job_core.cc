@@ -7,6 +7,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/time/clock.h"
 #include "base/threadless_loop.h"
+#include "client/core/coordinator_core.h"
 #include "client/core/error_log.h"
 #include "client/core/lead_state.h"
 #include "client/jobs/run_core.h"
@@ -33,7 +34,7 @@ JobCore::JobCore(Coordinator coordinator, absl::string_view name, JobOptions opt
       keys_(coordinator_, name),
       reports_(std::make_shared<JobReports>(
           options_.on_error ? options_.on_error : ErrorLogOf(coordinator_, "job", name),
-          coordinator_.metrics())) {}
+          CoreOf(coordinator_) == nullptr ? nullptr : CoreOf(coordinator_)->metrics())) {}
 
 absl::Time JobCore::WallTime() const {
   if (options_.wall_clock) return options_.wall_clock();

@@ -34,7 +34,7 @@ class JobCore : public std::enable_shared_from_this<JobCore> {
 
   // An empty handle or a forked child. No thread runs then, and the mutex may be locked for ever.
   absl::Status Refusal() const { return HandleRefusal(sessions()); }
-  const SessionGroup* sessions() const { return coordinator_.sessions().get(); }
+  const SessionGroup* sessions() const { return SessionsOf(coordinator_).get(); }
   absl::Status status() const;
   JobCounts counts() const { return reports_->counts(); }
 

@@ -15,8 +15,8 @@ std::stop_token JobRun::stop() const { return core_.stop(); }
 
 bool JobRun::AwaitStop(DurationArg timeout) const {
   const Coordinator& coordinator = core_.coordinator();
-  client_internal::SleepOrWarn(*coordinator.sessions(), coordinator.backend()->loop(), timeout,
-                               stop());
+  client_internal::SleepOrWarn(*client_internal::SessionsOf(coordinator),
+                               coordinator.backend()->loop(), timeout, stop());
   return stop().stop_requested();
 }
 

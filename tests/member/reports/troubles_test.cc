@@ -146,8 +146,8 @@ TEST_F(TroublesTest, ClientAsksANewClusterWhyItGrantsNothing) {
 TEST_F(TroublesTest, SubscriberHearsOfAnOutageAndOfItsEndButTheLogHasItOnce) {
   const auto log_of_elector = client_internal::ErrorLogOf(coordinator_, "election", "e");
   std::vector<bool> has_cause;
-  const auto watch =
-      client_internal::WaitWatch::Of(*coordinator_.sessions(), coordinator_.backend());
+  const auto watch = client_internal::WaitWatch::Of(*client_internal::SessionsOf(coordinator_),
+                                                    coordinator_.backend());
   const auto subscription = watch->Subscribe([&](const Condition* cause) {
     has_cause.push_back(cause != nullptr);
     if (cause != nullptr) log_of_elector(absl::UnavailableError(cause->message));

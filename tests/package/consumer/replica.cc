@@ -1,6 +1,10 @@
 // Takes a lock wherever TENURE_CLUSTER says.
 #include "tenure/replica.h"
 
+#if defined(TENURE_RAFT_TYPES_H_) || defined(TENURE_HANDSHAKE_H_)
+#error "replica.h must not bring in the messages between members"
+#endif
+
 #include <cstdio>
 
 int main() {
