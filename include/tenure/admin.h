@@ -38,7 +38,7 @@ struct RecoverOptions {
   // Asserts that no process still holds a lock, a leadership or an attempt of the earlier cluster.
   // Without this assertion, the cluster grants nothing for the longest TTL.
   bool assert_new = false;
-  absl::Duration timeout = absl::Seconds(30);
+  DurationArg timeout = absl::Seconds(30);
 };
 
 // The base class of Coordinator: status, members, breaks, quotas, limits, lists and history.

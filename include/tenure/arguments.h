@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-// The types of parameters that take text or a duration. They let a program use either Abseil's
-// types or those of the standard library.
+// The types of parameters and options that take text or a duration. They let a program use either
+// Abseil's types or those of the standard library.
 #ifndef TENURE_ARGUMENTS_H_
 #define TENURE_ARGUMENTS_H_
 
@@ -35,7 +35,8 @@ class TextArg : public absl::string_view {
 
 // An absl::Duration that also converts from any std::chrono::duration. A value that is too long for
 // absl::Duration becomes infinite. NaN becomes -absl::InfiniteDuration(), so it never means "for
-// ever".
+// ever". A template that needs one type for two arguments must be told which:
+// `std::min<absl::Duration>(options.wait, absl::Seconds(1))`.
 //
 // These rules hold for the durations of a coordinator and its handles, also in their options:
 // - More than 292 years count as infinite.

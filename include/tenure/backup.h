@@ -47,7 +47,7 @@ using BackupProgressCallback = std::function<void(const BackupProgress&)>;
 
 struct BackupOptions {
   // How long to wait for each answer of the cluster. The whole backup has no time limit.
-  absl::Duration timeout = absl::Seconds(30);
+  DurationArg timeout = absl::Seconds(30);
   std::stop_token cancel = {};  // takes effect at the next answer
   BackupProgressCallback progress = {};
   // Gets the new path of an earlier file that was kept: see TakeBackup. May be empty.

@@ -40,8 +40,8 @@
 extern "C" {
 #endif
 
-// The release of this header: 600 for 0.6.0, 10203 for 1.2.3.
-#define TENURE_C_VERSION 600
+// The release of this header: 700 for 0.7.0, 10203 for 1.2.3.
+#define TENURE_C_VERSION 700
 // The release of the loaded library, such as "0.7.0".
 const char* tenure_version(void);
 

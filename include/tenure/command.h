@@ -125,7 +125,7 @@ struct LockRequest {
 // Refused with kInvalid: an empty list, too many locks (limits.h), a duplicate name, or permits.
 // Refused with kConflict if an AcquireLock of any of the names would be.
 struct LockInSet {
-  std::string name;
+  std::string name = {};
   LockMode mode = LockMode::kExclusive;  // or kShared
 };
 struct AcquireAll {

@@ -29,8 +29,8 @@ struct ElectorOptions {
   // These four fields mean the same as in CampaignOptions.
   std::string value = {};
   std::uint32_t priority = 0;
-  absl::Duration drain_timeout = absl::Seconds(10);
-  absl::Duration restart_delay = absl::Seconds(1);
+  DurationArg drain_timeout = absl::Seconds(10);
+  DurationArg restart_delay = absl::Seconds(1);
   // Gets each change of leader(): each new leader, and each new value. It gets std::nullopt when a
   // term ends, even if the next one begins at once. So a call follows each change of IsLeader(),
   // also in an outage, but not in Stop(). Inside a call, IsLeader() is true only if that
@@ -51,10 +51,10 @@ struct ElectorOptions {
   std::function<void(Leadership&)> on_start = nullptr;
   std::function<void()> on_stop = nullptr;
   // As in CampaignOptions. It needs `lead` or `on_stop`.
-  absl::Duration hold_limit = absl::InfiniteDuration();
+  DurationArg hold_limit = absl::InfiniteDuration();
   // The TTL of a session that only this Elector uses, and opens again after a loss. Its other
   // options are those of the implicit session. With zero, the Elector uses the implicit session.
-  absl::Duration ttl = absl::ZeroDuration();
+  DurationArg ttl = absl::ZeroDuration();
 };
 
 // Campaigns for as long as it lives, and runs your function in each of its terms.

@@ -27,7 +27,7 @@ struct KeptLocksOptions {
   // long where LockGuard::contended() does not fire, such as on etcd and Leases. Choose 10 to
   // 100 ms there, and avoid TryLock. Zero keeps nothing. With a negative time, Lock fails with
   // kInvalidArgument.
-  absl::Duration keep = absl::Seconds(1);
+  DurationArg keep = absl::Seconds(1);
   // The most locks that are kept. Beyond that, the oldest grants are released. Set it well below
   // the cluster's limits and quotas, because this process does not learn that others are refused.
   std::size_t locks_max = 10'000;

@@ -37,15 +37,15 @@ namespace tenure {
 // until `wait` is over. With `detect_deadlock`, it fails at once.
 struct AcquireAllOptions {
   // As in LockOptions, for all locks together.
-  absl::Duration wait = absl::InfiniteDuration();
+  DurationArg wait = absl::InfiniteDuration();
   std::string value = {};
   std::stop_token cancel = {};
   std::string owner = {};
   bool detect_deadlock = false;  // see LockOptions
   // As in LockOptions, for each exclusive lock. kInvalidArgument if all are shared.
-  absl::Duration lock_delay = absl::ZeroDuration();
+  DurationArg lock_delay = absl::ZeroDuration();
   // As in LockOptions. The locks share one limit, so they end together.
-  absl::Duration hold_limit = absl::InfiniteDuration();
+  DurationArg hold_limit = absl::InfiniteDuration();
 };
 
 // Holds several locks, with one token for all. Move-only. Thread-safe except for moves, destruction

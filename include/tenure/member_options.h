@@ -67,14 +67,14 @@ struct MemberOptions {
   // election after a random time between the two timeouts. With the defaults, a new leader is
   // elected in about half a second. The interval is at least 100 us. election_timeout_min must be
   // at least two intervals, and below election_timeout_max. That is at most 10 min.
-  absl::Duration heartbeat_interval = absl::Milliseconds(100);
-  absl::Duration election_timeout_min = absl::Milliseconds(300);
-  absl::Duration election_timeout_max = absl::Milliseconds(600);
+  DurationArg heartbeat_interval = absl::Milliseconds(100);
+  DurationArg election_timeout_min = absl::Milliseconds(300);
+  DurationArg election_timeout_max = absl::Milliseconds(600);
 
   // The longest lease that a new cluster grants, and the most that ClusterLimits::ttl_max_ns may
   // be. A new cluster waits this long for earlier holders. So lower that limit before you lower
   // this option (docs/operate/operating.md). From 1 s to 1 day.
-  absl::Duration ttl_max = absl::Seconds(60);
+  DurationArg ttl_max = absl::Seconds(60);
   // The largest relative error of any member's clock speed: 0.01 is 1 %. From 0 to 0.2. Give every
   // member the same. Sessions inherit a value above the default.
   double clock_drift_max = 0.01;
@@ -124,7 +124,7 @@ struct MemberOptions {
   std::uint64_t incarnation = 0;
 
   // Called on the member's Loop with each line for the log, without a newline. The member prints
-  // nothing itself. The Loop may run on a blocking caller's thread (member.h). While a slow
+  // nothing itself. The Loop may run on a blocking caller's thread (running_member.h). While a slow
   // storage is opened, Member::Start itself calls this with lines of progress.
   //
   // `log`, `audit` and `on_stopped` must not block: until they return, the member sends no

@@ -8,6 +8,7 @@
 #include <string>
 
 #include "absl/time/time.h"
+#include "tenure/arguments.h"
 #include "tenure/coordinator.h"
 #include "tenure/member_options.h"
 
@@ -21,7 +22,7 @@ struct TransportOptions {
   // At most 10 ms. On idle cores, about 300 us save the time to wake a processor, for more CPU
   // time. Leave it at zero if other threads keep the cores busy, because polling then adds
   // milliseconds.
-  absl::Duration spin = absl::ZeroDuration();
+  DurationArg spin = absl::ZeroDuration();
 
   // The largest frame, which is one gRPC message of this transport and not an HTTP/2 frame. The
   // transport closes a connection that sends a larger one.
@@ -49,24 +50,24 @@ struct TransportOptions {
   // The transport closes an incoming connection that has not sent its first message after this
   // time. A TLS handshake that makes progress may take four times as long. This and the three
   // other timeouts are at least 1 ms. An infinite one sets no limit.
-  absl::Duration hello_timeout = absl::Seconds(5);
+  DurationArg hello_timeout = absl::Seconds(5);
   // The transport closes a connection that has sent no whole frame for this time, unless bytes
   // still arrive at 4 kB/s or more. Each side sends an empty frame when it has been idle for about
   // 3 s.
-  absl::Duration silence_timeout = absl::Seconds(15);
+  DurationArg silence_timeout = absl::Seconds(15);
   // The transport closes a stream to a peer that stays silent for this time while a frame, a ping
   // or the first message waits for it. This limit and `connect_timeout` double each time they
   // expire, up to four times their values. With gRPC's library, a member's Stop can take this
   // long if a peer is stuck.
-  absl::Duration stall_timeout = absl::Seconds(5);
+  DurationArg stall_timeout = absl::Seconds(5);
 
   // The pause between attempts to reach a peer doubles from `first_retry` to `last_retry`, with
   // jitter. Less than 1 ms counts as 1 ms. With an infinite `last_retry`, the pause grows to 256
   // times `first_retry`. `connect_timeout` limits the look-up of the peer's name, and each attempt
   // to connect.
-  absl::Duration first_retry = absl::Milliseconds(50);
-  absl::Duration last_retry = absl::Seconds(1);
-  absl::Duration connect_timeout = absl::Seconds(2);
+  DurationArg first_retry = absl::Milliseconds(50);
+  DurationArg last_retry = absl::Seconds(1);
+  DurationArg connect_timeout = absl::Seconds(2);
 
   // The TLS options. They mean the same as in MemberOptions (member_options.h).
   std::string tls_cert = {};
@@ -80,7 +81,7 @@ struct TransportOptions {
 struct ConnectOptions {
   CoordinatorOptions coordinator = {};
   // How long to poll before sleeping, as in TransportOptions::spin.
-  absl::Duration spin = absl::ZeroDuration();
+  DurationArg spin = absl::ZeroDuration();
 
   // Paths of the files for mutual TLS, as in MemberOptions (member_options.h). The client reads
   // them again for each connection.

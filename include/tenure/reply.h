@@ -317,7 +317,7 @@ struct Quota {
   // The prefix if `of_names` is true. Otherwise the client's name (docs/operate/security.md, ACL
   // rules), or
   // "*" for each client without a quota of its own.
-  std::string whose;
+  std::string whose = {};
   std::uint64_t sessions = 0;  // only in the quota of a client
   std::uint64_t locks = 0;  // locks, elections and attempts that are held, waited for or observed
   std::uint64_t bytes = 0;  // of idempotency keys and their data, for the client that began them

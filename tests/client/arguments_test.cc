@@ -62,20 +62,21 @@ TEST(ArgumentsTest, OverflowingDurationsBecomeInfiniteAndNanBecomesNegativeInfin
 TEST(ArgumentsTest, CallsAcceptStdStringViewAndChronoDurations) {
   Coordinator coordinator = *OpenLocal();
   const std::string_view name = "a";
-  absl::StatusOr<LockGuard> guard = coordinator.mutex(name).Lock({.wait = absl::FromChrono(1s)});
+  absl::StatusOr<LockGuard> guard = coordinator.mutex(name).Lock({.wait = 1s});
   ASSERT_OK(guard);
   EXPECT_OK(guard->Unlock(1s));
   absl::StatusOr<Leadership> leadership = coordinator.election(name).Campaign(name);
   ASSERT_OK(leadership);
   EXPECT_EQ(leadership->value(), name);
-  EXPECT_OK(coordinator.idempotency(name).Begin(name, name, {.wait = absl::FromChrono(1s)}));
+  EXPECT_OK(coordinator.idempotency(name).Begin(name, name, {.wait = 1s}));
 }
 
-// Option fields must stay absl::Duration, because existing programs may rely on the exact type, as
-// std::min does here.
-TEST(ArgumentsTest, OptionFieldsAreOfTypeAbslDuration) {
-  const LockOptions options{.wait = absl::Seconds(3)};
-  EXPECT_EQ(std::min(options.wait, absl::Seconds(1)), absl::Seconds(1));
+TEST(ArgumentsTest, OptionsTakeChronoDurationsAndGiveAbseilDurations) {
+  LockOptions options{.wait = 3s, .lock_delay = absl::Seconds(2)};
+  options.hold_limit = 1500ms;
+  EXPECT_EQ(options.wait + options.lock_delay + options.hold_limit, absl::Milliseconds(6500));
+  EXPECT_EQ(std::min<absl::Duration>(options.wait, absl::Seconds(1)), absl::Seconds(1));
+  EXPECT_EQ(OpenLocal()->OpenSession({.ttl = 7s})->ttl(), absl::Seconds(7));
 }
 
 }  // namespace

@@ -31,8 +31,8 @@ void Clients::Start(int i) {
 
 void Clients::SetDistance(int i, absl::Duration round_trip, int set_up_trips) {
   testing::LinkOptions link = scene_.plan.link;
-  link.latency_min = std::max(link.latency_min, 0.45 * round_trip);
-  link.latency_max = std::max(link.latency_max, 0.5 * round_trip);
+  link.latency_min = std::max<absl::Duration>(link.latency_min, 0.45 * round_trip);
+  link.latency_max = std::max<absl::Duration>(link.latency_max, 0.5 * round_trip);
   for (int member = 0; member < members_.size(); ++member) {
     scene_.world.network().SetLinkOptions(name(i), members_.address(member), link);
     scene_.world.network().SetLinkOptions(members_.address(member), name(i), link);

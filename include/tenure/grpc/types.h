@@ -14,6 +14,7 @@
 #include "absl/status/status.h"
 #include "absl/strings/strip.h"
 #include "absl/time/time.h"
+#include "tenure/arguments.h"
 #include "tenure/errors.h"
 #include "tenure/grpc/internal/stored_answer.h"
 #include "tenure/grpc/namespace.h"
@@ -35,13 +36,13 @@ struct IdempotentOptions {
   // How long a call waits while another call with the same key is in progress. The call's own
   // deadline also ends the wait. The blocking form occupies a server thread meanwhile. Zero returns
   // ABORTED at once.
-  absl::Duration wait = absl::ZeroDuration();
+  DurationArg wait = absl::ZeroDuration();
   // How long the client of an ABORTED call should wait before it retries (kRetryPushback).
   // A negative time tells clients not to retry. gRPC's hint allows up to 24 days.
-  absl::Duration retry_after = absl::Milliseconds(200);
+  DurationArg retry_after = absl::Milliseconds(200);
   // The attempt's deadline and the stored answer's retention, as in BeginOptions.
-  absl::Duration deadline = absl::InfiniteDuration();
-  absl::Duration retention = absl::Hours(24);
+  DurationArg deadline = absl::InfiniteDuration();
+  DurationArg retention = absl::Hours(24);
   // Decides which failures of the handler are stored. Empty: IsLastingFailure.
   std::function<bool(const absl::Status&)> stores = {};
   // A stop request on this token ends the wait with UNAVAILABLE, so that the client asks another

@@ -26,11 +26,11 @@ namespace tenure::http {
 struct Request {
   // The customer that you have authenticated. Each has keys of its own. Empty gives 401. Give a
   // number in decimal, as Python does.
-  std::string caller;
-  std::string key;  // the value of Idempotency-Key; empty if there is none
-  std::string method;
-  std::string target;      // the path and the query
-  absl::string_view body;  // the text must outlive the request
+  std::string caller = {};
+  std::string key = {};  // the value of Idempotency-Key; empty if there is none
+  std::string method = {};
+  std::string target = {};      // the path and the query
+  absl::string_view body = {};  // the text must outlive the request
 
   // Sets `body` from a std::string_view, an absl::string_view or a std::string that stays alive.
   void set_body(TextArg text) { body = text; }
@@ -82,7 +82,7 @@ struct Options {
   std::vector<std::string> replayed_headers = {"Content-Type", "Content-Encoding", "Location",
                                                "ETag"};
   std::size_t request_bytes_max = 1 << 20;
-  absl::Duration retention = absl::Hours(24);  // of responses in the cluster
+  DurationArg retention = absl::Hours(24);  // of responses in the cluster
   // A request without a key runs the handler each time, and needs neither a caller nor the cluster.
   // With `database`, it gets its transaction under a random key.
   bool admit_without_key = false;

@@ -25,9 +25,9 @@ namespace tenure::postgres {
 
 // One operation. The fields are text, and mean the same as for IdempotencyStore.
 struct Key {
-  std::string scope;
-  std::string key;
-  std::string fingerprint;
+  std::string scope = {};
+  std::string key = {};
+  std::string fingerprint = {};
 };
 
 // The first column of the first row. Empty for NULL, and if there is no row.

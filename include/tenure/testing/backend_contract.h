@@ -17,6 +17,7 @@
 #include <vector>
 
 #include "absl/time/time.h"
+#include "tenure/arguments.h"
 #include "tenure/backend.h"
 #include "tenure/testing/contract.h"
 
@@ -28,7 +29,7 @@ struct BackendContractOptions {
   // Each name begins with this. No other client may use such names.
   std::string prefix = "contract-";
   // How long each step may take. It must be above the store's shortest TTL.
-  absl::Duration timeout = absl::Seconds(30);
+  DurationArg timeout = absl::Seconds(30);
   // Chooses the random commands of B14.
   std::uint64_t seed = 1;
 };

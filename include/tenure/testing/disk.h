@@ -23,8 +23,8 @@ struct DiskOptions {
   bool durable = false;
   // The range of the time from a Write to the call of its `done`. With zero, `done` runs before
   // Write returns, as it does in memory.
-  absl::Duration latency_min = absl::ZeroDuration();
-  absl::Duration latency_max = absl::ZeroDuration();
+  DurationArg latency_min = absl::ZeroDuration();
+  DurationArg latency_max = absl::ZeroDuration();
 };
 
 // A simulated disk.

@@ -25,12 +25,12 @@ class VirtualNode;
 // How a one-way link treats messages between members. `loss`, `duplication` and `reordering` are
 // probabilities from 0 to 1. Client connections are streams, so only the latency applies to them.
 struct LinkOptions {
-  absl::Duration latency_min = absl::Microseconds(50);
-  absl::Duration latency_max = absl::Microseconds(500);
+  DurationArg latency_min = absl::Microseconds(50);
+  DurationArg latency_max = absl::Microseconds(500);
   double loss = 0;
   double duplication = 0;
   // A duplicate arrives up to this much later than its original.
-  absl::Duration duplicate_delay = absl::Milliseconds(10);
+  DurationArg duplicate_delay = absl::Milliseconds(10);
   // The chance that later messages may overtake a message.
   double reordering = 0;
   // The most messages in flight or waiting at the receiver. The link drops further messages.

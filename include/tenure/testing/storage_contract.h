@@ -25,6 +25,7 @@
 
 #include "absl/strings/string_view.h"
 #include "absl/time/time.h"
+#include "tenure/arguments.h"
 #include "tenure/storage.h"
 #include "tenure/testing/contract.h"
 #include "tenure/testing/namespace.h"
@@ -39,7 +40,7 @@ struct StorageContractOptions {
   // Where the suite creates those directories, and removes them again. Empty: $TMPDIR or /tmp.
   std::string parent_directory = {};
   // The suite kills a child process after this time, and its rule is broken. At least 1 ms.
-  absl::Duration timeout = absl::Seconds(30);
+  DurationArg timeout = absl::Seconds(30);
 };
 
 // Checks all rules, and returns one result for each, in order. It starts about 70 processes, one at

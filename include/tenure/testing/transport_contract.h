@@ -21,6 +21,7 @@
 
 #include "absl/strings/string_view.h"
 #include "absl/time/time.h"
+#include "tenure/arguments.h"
 #include "tenure/link.h"
 #include "tenure/loop.h"
 #include "tenure/testing/contract.h"
@@ -31,8 +32,8 @@ namespace tenure::for_testing {
 
 // The client's end of a transport, as OpenRemote (remote.h) takes it.
 struct ClientSide {
-  std::shared_ptr<Loop> loop;
-  LinkFactory links;
+  std::shared_ptr<Loop> loop = {};
+  LinkFactory links = {};
 };
 
 // The suite calls the three functions on its own threads, one call at a time.
@@ -48,9 +49,9 @@ struct TransportContractOptions {
 
   // The longest time for each call, and for each event that must happen. Only a broken rule takes
   // this long. At least 1 ms.
-  absl::Duration timeout = absl::Seconds(20);
+  DurationArg timeout = absl::Seconds(20);
   // How long the suite watches for a call that must not happen. From 1 ms to 1 h.
-  absl::Duration quiet_time = absl::Milliseconds(50);
+  DurationArg quiet_time = absl::Milliseconds(50);
   // The number of messages of 16 KiB that the suite sends to a receiver that does not read: 128 MiB
   // by default. Raise it if your queues and the network's buffers together hold that much.
   std::size_t flood_messages = 8192;

@@ -68,7 +68,7 @@ struct NodeOptions {
   // The virtual time that each turn of the loop takes. Work that arrives meanwhile belongs to the
   // next turn. Even with zero, a process that is never idle uses a millisecond for every 4,096
   // pieces of work.
-  absl::Duration turn_cost = absl::ZeroDuration();
+  DurationArg turn_cost = absl::ZeroDuration();
   DiskOptions disk = {};
 };
 

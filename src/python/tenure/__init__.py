@@ -24,7 +24,7 @@ from .observer import Leader, Observer
 from .serializer import Serializer
 from .signal import Signal
 
-__version__ = "0.6.0"
+__version__ = "0.7.0"
 
 __all__ = [
     "Aborted", "AlreadyExists", "Attempt", "Cancelled", "Coordinator", "DataLoss", "DeadlineExceeded", "Elector",

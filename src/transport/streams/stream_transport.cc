@@ -273,9 +273,10 @@ void StreamTransport::WatchStreams() {
   // must run, and send keep-alives, more often than that, however long this member's own timeouts
   // are.
   constexpr absl::Duration kRemoteTimeout = absl::Seconds(5);
-  const absl::Duration interval = std::min({options_.hello_timeout, options_.silence_timeout,
-                                            options_.stall_timeout, kRemoteTimeout}) /
-                                  4;
+  const absl::Duration interval =
+      std::min<absl::Duration>({options_.hello_timeout, options_.silence_timeout,
+                                options_.stall_timeout, kRemoteTimeout}) /
+      4;
   const Instant now = loop_->Now();
   std::vector<std::shared_ptr<ServerStream>> late;
   for (auto& [stream, incoming] : incoming_) {

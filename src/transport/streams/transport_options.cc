@@ -34,8 +34,8 @@ PeerLink::Options PeerLinkOptionsOf(const TransportOptions& options, std::shared
                      .dead_after = options.stall_timeout,
                      .max_frame_bytes = options.max_frame_bytes,
                      .tls = std::move(tls)},
-          .first_retry = std::max(options.first_retry, kShortestTime),
-          .last_retry = std::max(options.last_retry, kShortestTime),
+          .first_retry = std::max<absl::Duration>(options.first_retry, kShortestTime),
+          .last_retry = std::max<absl::Duration>(options.last_retry, kShortestTime),
           .queue_bytes = options.peer_queue_bytes,
           .queue_messages = options.peer_queue_messages,
           .max_message_bytes =

@@ -5,6 +5,7 @@
 #include <memory>
 #include <string_view>
 
+#include "tenure/elector.h"
 #include "tenure/grpc/connect.h"
 #include "tenure/grpc/transport.h"
 #include "tenure/http2/connect.h"
@@ -21,8 +22,13 @@ void Use(tenure::Coordinator& coordinator) {
 }
 void UseStandardTypes(tenure::Coordinator& coordinator, std::string_view name) {
   using std::chrono_literals::operator""s;
-  auto guard = coordinator.mutex(name).Lock();
+  auto guard = coordinator.mutex(name).Lock({.wait = 5s});
   auto unlocked = guard->Unlock(5s);
+  auto both = coordinator.AcquireAll({{.name = "a"}, {.name = "b"}}, {.hold_limit = 5s});
+  auto limited = coordinator.SetQuota({.of_names = true, .locks = 1});
+  auto opened = tenure::Open("memory:", {.session = {.ttl = 3s}});
+  auto member = tenure::StartMember({.id = "n1", .ttl_max = 30s});
+  const tenure::Elector elector(coordinator, name, {.ttl = 5s});
 }
 auto Start() { return tenure::StartMember({.id = "n1", .cluster = "n1=127.0.0.1:7400"}); }
 auto Open() { return tenure::Open("memory:", {.session = {.ttl = absl::Seconds(3)}}); }

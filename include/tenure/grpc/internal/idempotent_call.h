@@ -91,10 +91,10 @@ class IdempotentCall {
   }
 
   BeginOptions HowToBegin(std::stop_token cancel) const {
-    return {.wait = std::min(options_.wait, TimeLeft(*context_)),
+    return {.wait = std::min<absl::Duration>(options_.wait, TimeLeft(*context_)),
             .cancel = std::move(cancel),
             .deadline = options_.deadline,
-            .retention = in_cluster() ? options_.retention : absl::Seconds(1)};
+            .retention = in_cluster() ? absl::Duration(options_.retention) : absl::Seconds(1)};
   }
   // Blocks, at most until the client is gone.
   absl::StatusOr<Begun> Begin(const IdempotencyStore& store, const std::string& fingerprint) const {

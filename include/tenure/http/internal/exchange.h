@@ -55,7 +55,8 @@ class Exchange {
   // Begin and End block, unless they get a callback.
   template <typename... Done>
   auto Begin(const Coordinator& coordinator, Done... done) const {
-    const absl::Duration retention = in_cluster() ? options_.retention : absl::Seconds(1);
+    const absl::Duration retention =
+        in_cluster() ? absl::Duration(options_.retention) : absl::Seconds(1);
     return coordinator.idempotency(scope_).Begin(
         key_, fingerprint_, {.cancel = options_.cancel, .retention = retention},
         std::move(done)...);
