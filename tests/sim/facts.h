@@ -143,6 +143,9 @@ struct Facts {
   // The clusters by their first revision. All revisions of a cluster, and so its sessions and
   // tokens, are below those of the next cluster.
   std::map<Revision, ClusterId> beginnings;
+  // The first revision of the latest cluster that was born with machine version 1, also if it has
+  // committed nothing. 0: there is none.
+  Revision last_birth_at_version_1 = 0;
   Revision revision = 0;  // the highest revision that any state machine has reached
   std::map<SessionId, absl::Duration> ended;  // when an applied entry first ended each session
   // Over all clusters: the real time of the latest new commit, and the number of elections won.

@@ -206,6 +206,12 @@ void Member::OnWrite(const raft::WriteBatch& batch) {
   if (batch.forget) facts_->kept = false;
   NotifyInvariants([&](Invariant& each, const Actor& self) { each.OnWrite(self, batch); });
   facts_->written.Apply(batch);
+  if (batch.entries.empty() || batch.entries.front().index != 1) return;
+  const auto genesis = machine::DecodeGenesis(*batch.entries.front().payload, kNewestProgram);
+  if (genesis.ok() && genesis->machine_version == 1) {
+    Revision& last = scene_.facts.last_birth_at_version_1;
+    last = std::max(last, genesis->first_revision);
+  }
 }
 
 void Member::OnDurable(const raft::WriteBatch& batch) {

@@ -7,13 +7,27 @@
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
+#include "base/first_revision.h"
 
 namespace tenure::sim {
 
 // ---- The recover command
 
+// At machine version 1, a recovery within 16 s of the cluster's birth puts the tokens ahead of the
+// wall clock (kWallClockLeadMinV1 in machine.cc). A later new start would have lower ones. Only
+// 0.1.0 began clusters at that version, so today's program meets none that is so young.
+bool Recoveries::WouldLeapAheadOfTheClock(int member) const {
+  const Revision recently = FirstRevisionAt(scene_.WallClock() - absl::Seconds(16)).value();
+  if (scene_.facts.last_birth_at_version_1 <= recently) return false;
+  const ClusterStatus status = members_.Status(member);
+  const auto cluster = scene_.facts.clusters.find(status.cluster);
+  const bool was_raised =
+      cluster != scene_.facts.clusters.end() && cluster->second.machine_version > 1;
+  return !was_raised && status.leader.empty();  // a member that has a leader refuses a recovery
+}
+
 void Recoveries::Recover(int member, std::vector<std::string> lost) {
-  if (!members_.healthy(member)) return;
+  if (!members_.healthy(member) || WouldLeapAheadOfTheClock(member)) return;
   const std::string name = members_.name(member);
   scene_.timeline.Log(absl::StrCat("the operator recovers ", name, lost.empty() ? "" : " without ",
                                    absl::StrJoin(lost, ", ")));

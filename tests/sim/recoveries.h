@@ -45,6 +45,7 @@ class Recoveries {
   void Act();
   bool AllReplaced(int leader) const;
   void ScheduleAct(absl::Duration longest);
+  bool WouldLeapAheadOfTheClock(int member) const;
   void Recover(int member, std::vector<std::string> lost);
   std::vector<std::string> LostMembers() const;
   // The member that any member's `status` advises to recover; -1 if there is none.
