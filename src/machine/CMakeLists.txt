@@ -1,4 +1,4 @@
 tenure_layer(machine PART tenure
   DEPS
     tenure_base absl::btree absl::flat_hash_map absl::flat_hash_set absl::function_ref absl::status absl::statusor
-    absl::strings absl::span absl::compare)
+    absl::inlined_vector absl::strings absl::span absl::compare)

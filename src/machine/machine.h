@@ -85,6 +85,7 @@ inline bool IsBlocked(const Reply& reply) {
 }
 
 class SnapshotEncoder;
+struct OwnedRequest;  // locks/deadlocks.h
 
 // Not thread-safe. Apply costs O(commands + sessions due + clean-up allowed), whatever the state's
 // size. Only a SetQuota that adds or removes a quota counts all sessions, holds and waits
@@ -174,6 +175,11 @@ class Machine {
   // The session's grants that others wait for now. Visits each of its holds and waits, or gives
   // kEveryGrant if it has more than 16,384.
   std::vector<Hint> HintsFor(SessionId session) const;
+  // These three let the leader estimate a request's search for a deadlock. The first two are O(1)
+  // for each lock, and the third costs as much as the search.
+  bool OwnerHasClaims(const OwnedRequest& request) const;  // it holds or waits for a lock
+  bool WouldWait(const OwnedRequest& request) const;
+  std::size_t SearchSteps(const OwnedRequest& request) const;
   // Whether the session exists and was opened with a different instance key than `key`.
   bool HasAnotherKey(SessionId session, const InstanceKey& key) const;
   // Identifies the client that opened a live or recently ended session. `client` points into the

@@ -6,6 +6,7 @@
 #include "machine_hints.cc"
 #include "machine_history.cc"
 #include "machine_limits.cc"
+#include "machine_searches.cc"
 #include "quotas.cc"
 #include "reply_bytes.cc"
 #include "reply_hash.cc"

@@ -81,6 +81,8 @@ struct KeptEvent {
 struct Session : SessionState {
   absl::btree_map<Revision, KeptEvent> events;
   absl::btree_set<Claim*, ClaimOrder> claims;
+  // How many of `claims` each named owner has. Never iterated.
+  absl::flat_hash_map<std::string, std::uint64_t> claims_by_owner;
   std::uint64_t waits = 0;          // how many of `claims` are waits
   std::uint64_t changes_bytes = 0;  // the sum of ChangeBytes() over `events`
 };

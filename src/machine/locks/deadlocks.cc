@@ -3,14 +3,13 @@
 #include <algorithm>
 #include <map>
 #include <utility>
+#include <variant>
 
 #include "machine/locks/lock.h"
 #include "machine/sessions.h"
 
 namespace tenure::machine {
 namespace {
-
-constexpr std::size_t kStepsMax = 8'192;
 
 // Searches the wait-for graph, starting from a new wait.
 //
@@ -27,13 +26,13 @@ class DeadlockSearch {
     nodes_[0].named = true;
   }
 
-  // Call at most once.
-  std::vector<WaitingOwner> Run(const std::vector<WantedLock>& wanted) {
+  // Builds the graph, and returns the steps that it took. Call it once.
+  std::size_t Explore(const std::vector<WantedLock>& wanted) {
     for (const WantedLock& part : wanted) {
       if (part.lock != nullptr) Expand(0, part, nullptr);
     }
     for (std::size_t i = 1; i < nodes_.size(); ++i) {
-      if (steps_ > kStepsMax) {
+      if (steps_ > kSearchStepsMax) {
         // The search budget is used up. Unexplored waits count as not stuck, because they may well
         // be granted. If that misses a deadlock, the new wait still ends at its deadline.
         SetFree(nodes_[i]);
@@ -50,7 +49,11 @@ class DeadlockSearch {
         std::for_each(wait->set->begin(), wait->set->end(), expand);
       }
     }
-    steps_ = 0;
+    return std::exchange(steps_, 0);
+  }
+
+  // Call it once, after Explore().
+  std::vector<WaitingOwner> Cycle() {
     return FindStuck() ? FindCycle() : std::vector<WaitingOwner>();
   }
 
@@ -84,7 +87,7 @@ class DeadlockSearch {
   // ---- Building the wait-for graph
 
   // Counts one step of the search. Returns false once the step budget is used up.
-  bool Step() { return ++steps_ <= kStepsMax; }
+  bool Step() { return ++steps_ <= kSearchStepsMax; }
   // The nearest wait of a live session ahead of `wait` in the queue. A null `wait` means the end of
   // the queue. Returns null if there is none or the steps run out. Dead sessions cause no deadlock,
   // because clean-up removes their holds and waits.
@@ -224,7 +227,7 @@ class DeadlockSearch {
         SetFree(node);
         changed = true;
       }
-      if (!nodes_[0].stuck || steps_ > 8 * kStepsMax) return false;
+      if (!nodes_[0].stuck || steps_ > 8 * kSearchStepsMax) return false;
     }
     return true;
   }
@@ -291,7 +294,31 @@ class DeadlockSearch {
 std::vector<WaitingOwner> FindDeadlock(const NamedWaits& waits, const Session& session,
                                        const std::string& owner,
                                        const std::vector<WantedLock>& wanted) {
-  return DeadlockSearch(waits, session, owner).Run(wanted);
+  // A cycle returns to the owner through one of its holds or earlier waits.
+  if (!session.claims_by_owner.contains(owner)) return {};
+  DeadlockSearch search(waits, session, owner);
+  search.Explore(wanted);
+  return search.Cycle();
+}
+
+std::size_t CountSearchSteps(const NamedWaits& waits, const Session& session,
+                             const std::string& owner, const std::vector<WantedLock>& wanted) {
+  return DeadlockSearch(waits, session, owner).Explore(wanted);
+}
+
+std::optional<OwnedRequest> OwnedRequestOf(const Command& command) {
+  if (const auto* const one = std::get_if<AcquireLock>(&command.operation)) {
+    if (one->owner.empty()) return std::nullopt;
+    return OwnedRequest{command.session,
+                        one->owner,
+                        one->detect_deadlock && one->wait_ns != 0,
+                        {{one->name, one->mode, one->permits}}};
+  }
+  const auto* const all = std::get_if<AcquireAll>(&command.operation);
+  if (all == nullptr || all->owner.empty()) return std::nullopt;
+  OwnedRequest request{command.session, all->owner, all->detect_deadlock && all->wait_ns != 0, {}};
+  for (const LockInSet& lock : all->locks) request.locks.push_back({lock.name, lock.mode});
+  return request;
 }
 
 }  // namespace tenure::machine

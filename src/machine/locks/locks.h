@@ -77,6 +77,7 @@ class Locks {
   std::uint64_t waiter_count(ObjectKind kind) const {
     return waiters_[static_cast<std::size_t>(kind)];
   }
+  const NamedWaits& named_waits() const { return named_; }
   const Reads& reads() const { return reads_; }
   const KeyUsage& key_usage() const { return key_usage_; }
   // See the functions of Machine.
@@ -129,6 +130,7 @@ class Locks {
   void EndWaits(Wait* wait, std::uint64_t& steps);
   void AddClaim(Claim& claim);
   void DropClaim(Claim& claim);
+  void IndexClaim(const Claim& claim);  // counts it by its key and its owner
   // Adds (`sign` 1) or subtracts (-1) an idempotency key's bytes, for the limits and the quotas.
   void CountKey(const Lock& key, std::int64_t sign);
   // Replaces a text of the key's record, and updates the byte counts for limits and

@@ -115,8 +115,13 @@ void Locks::EndWaits(Wait* wait, std::uint64_t& steps) {
 
 void Locks::AddClaim(Claim& claim) {
   claim.session->claims.insert(claim.session->claims.end(), &claim);
-  if (claim.lock->kind == ObjectKind::kOperation) ++key_claims_[claim.lock];
+  IndexClaim(claim);
   Count(claim, 1);
+}
+
+void Locks::IndexClaim(const Claim& claim) {
+  if (claim.lock->kind == ObjectKind::kOperation) ++key_claims_[claim.lock];
+  if (!claim.owner.empty()) ++claim.session->claims_by_owner[claim.owner];
 }
 
 void Locks::Count(const Claim& claim, std::int64_t change) {
@@ -130,6 +135,12 @@ void Locks::DropClaim(Claim& claim) {
     const auto counted = key_claims_.find(claim.lock);
     Require(counted != key_claims_.end(), "each claim of a key is counted");
     if (--counted->second == 0) key_claims_.erase(counted);
+  }
+  if (!claim.owner.empty()) {
+    auto& by_owner = claim.session->claims_by_owner;
+    const auto counted = by_owner.find(claim.owner);
+    Require(counted != by_owner.end(), "each claim of an owner is counted");
+    if (--counted->second == 0) by_owner.erase(counted);
   }
   Count(claim, -1);
   auto& claims = claim.session->claims;

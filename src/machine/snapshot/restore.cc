@@ -80,7 +80,7 @@ bool Locks::RestorePacked(const Lock& key, const Locks* similar) {
 bool Locks::RestoreHolder(Lock& lock, Session& session) {
   lock.held.session = &session;
   lock.held.lock = &lock;
-  if (lock.kind == ObjectKind::kOperation) ++key_claims_[&lock];
+  IndexClaim(lock.held);
   return session.claims.insert(&lock.held).second;
 }
 
@@ -98,7 +98,7 @@ bool Locks::RestoreWait(std::unique_ptr<Wait> wait, std::uint32_t parts) {
   auto& claims = wait->session->claims;
   const auto [place, added] = claims.insert(wait.get());
   if (!added) return false;
-  if (wait->lock->kind == ObjectKind::kOperation) ++key_claims_[wait->lock];
+  IndexClaim(*wait);
   if (wait->token == 0) {
     if (parts != 0) {
       // Joins the set of another part of the same AcquireAll, if one is restored already.
