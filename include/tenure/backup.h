@@ -68,10 +68,10 @@ struct BackupOptions {
 // session.
 //
 //   kFailedPrecondition  The file cannot be written, for example because the disk is full
-//   kUnavailable         No leader answers, or the call cannot start over: it has done so
-//                        ten times, it has written to standard output, or another cluster
-//                        answers now
-//   kResourceExhausted   Four backups are under way, or the cluster is overloaded
+//   kUnavailable         No leader answers, or it is overloaded. Or the call cannot start over: it
+//                        has done so ten times, it has written to standard output, or another
+//                        cluster answers now
+//   kResourceExhausted   Four backups are under way
 //   kPermissionDenied    No rule allows it
 //   kUnimplemented       The leader's program is too old, or the backend is `memory:`
 //   kCancelled           `cancel` was requested, or the coordinator is closed

@@ -6,7 +6,7 @@
 //               kFailedPrecondition, kAborted, kCancelled, kUnimplemented. kAborted includes a
 //               lock that another session holds, and a deadlock (DeadlockOf)
 //   retry-safe  Nothing happened, so try again: kUnavailable (no member answers, there is no
-//               leader, or overload, see RetryAfter), kResourceExhausted (a queue is full, or a
+//               leader, or overload, see RetryAfter), kResourceExhausted (the log is full, or a
 //               quota or a limit such as the number of locks is reached, until some are freed)
 //   uncertain   The call may have taken effect: kDeadlineExceeded (sent, but not answered in
 //               time), kUnknown (sent, but the session or the connection ended before an

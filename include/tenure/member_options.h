@@ -86,9 +86,9 @@ struct MemberOptions {
   std::size_t snapshot_log_bytes = std::size_t{64} << 20;
   // The largest size of the log. Beyond it, new commands fail with kResourceExhausted.
   std::size_t log_bytes_max = std::size_t{512} << 20;
-  // The largest number of unanswered commands. Beyond it, new commands fail with
-  // kResourceExhausted. The last tenth is reserved for renewals and for commands that free
-  // something.
+  // The largest number of unanswered commands. Beyond it, new commands wait in their clients. The
+  // last tenth is reserved for renewals and for commands that free something. The member admits a
+  // 64th of this number at a time, so a small number also means small log entries.
   std::size_t commands_pending_max = 65536;
 
   // Paths of the files for mutual TLS (docs/operate/security.md). The files are read again when

@@ -61,8 +61,8 @@ class Observer {
   //   kFailedPrecondition  Another Next is pending, or the session has ended. The implicit session
   //                        reopens instead
   //   kInvalidArgument     The name is empty or too long
-  //   kUnavailable         No cluster answered within `wait` (retry-safe)
-  //   kResourceExhausted   The cluster is overloaded, or a limit or quota is reached (retry-safe)
+  //   kUnavailable         No cluster answered within `wait`, or it is overloaded (retry-safe)
+  //   kResourceExhausted   A limit or quota is reached (retry-safe)
   absl::StatusOr<News> Next(DurationArg wait = absl::InfiniteDuration(),
                             const std::stop_token& cancel = {});
   void Next(DurationArg wait, absl::AnyInvocable<void(absl::StatusOr<News>) &&> done);

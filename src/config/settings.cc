@@ -147,7 +147,7 @@ void AddTuning(ReplicaOptions& options, std::vector<Setting>& settings) {
            }),
       "The largest relative error of any clock's speed: 0.01 is 1 %");
   add("commands-pending-max", NumberField(member.commands_pending_max, "COUNT", 10, 1 << 30),
-      "The most unanswered commands. Beyond it, new commands are refused");
+      "The most unanswered commands. Beyond it, new commands wait in their clients");
   add("max-frame-bytes", SizeField(transport.max_frame_bytes, 4 << 20, 1 << 30),
       "The largest message. The member closes a connection that sends a larger one");
   add("peer-queue-bytes", SizeField(transport.peer_queue_bytes),

@@ -2,6 +2,10 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include <algorithm>
+#include <utility>
+
+#include "base/refusals.h"
 #include "tests/backends/replicated_fixture.h"
 #include "tests/support/status.h"
 
@@ -70,6 +74,55 @@ TEST_F(ReplicatedTest, ReleaseIsResentWhenLeaderIsOverloaded) {
   Answer(link, link->sent[2], 1);
   ASSERT_TRUE(release.has_value());
   EXPECT_OK(*release);
+}
+
+TEST_F(ReplicatedTest, EachReplyResendsOneCallThatWasPushedBackAndAReleaseGoesFirst) {
+  std::vector<std::optional<absl::StatusOr<Reply>>> outcomes(51);
+  for (int i = 0; i < 50; ++i) Call(GetLock{"x"}, &outcomes[i]);
+  Call(ReleaseLock{.name = "x", .token = 1}, &outcomes[50]);
+  FakeLink* const link = AwaitConnected("a:1");
+  const std::vector<ClientRequest> first = std::exchange(link->sent, {});
+  ASSERT_EQ(first.size(), outcomes.size());
+  ServerMessage refusals;
+  for (std::size_t i = 1; i < first.size(); ++i) {
+    refusals.replies.push_back(
+        {.id = first[i].id, .refusal = Refusal::kOverloaded, .message = kTooManyRequests});
+  }
+  Send(link, std::move(refusals));
+  Answer(link, first[0], 1);
+  world_.RunFor(absl::Milliseconds(5));
+  ASSERT_EQ(link->sent.size(), 1u);
+  EXPECT_EQ(link->sent[0].id, first.back().id);
+  Answer(link, first.back(), 2);
+  world_.RunFor(absl::Milliseconds(5));
+  ASSERT_EQ(link->sent.size(), 2u);
+  EXPECT_EQ(link->sent[1].id, first[1].id);
+
+  // Without replies, each tick resends one.
+  ASSERT_TRUE(world_.RunUntil([&] { return link->sent.size() > 2; }, absl::Seconds(1)));
+  EXPECT_EQ(link->sent.size(), 3u);
+  for (std::size_t i = 1; i < 50; ++i) EXPECT_FALSE(outcomes[i].has_value());
+  backend_->Shutdown();
+  Settle();
+}
+
+TEST_F(ReplicatedTest, RenewalThatWasPushedBackIsResentBeforeEarlierReleases) {
+  std::vector<std::optional<absl::StatusOr<Reply>>> outcomes(21);
+  for (int i = 0; i < 20; ++i) Call(ReleaseLock{.name = "x", .token = 1}, &outcomes[i]);
+  Call(RenewSession{1}, &outcomes[20], {.retry = false});
+  FakeLink* const link = AwaitConnected("a:1");
+  ServerMessage refusals;
+  for (const ClientRequest& request : std::exchange(link->sent, {})) {
+    refusals.replies.push_back(
+        {.id = request.id, .refusal = Refusal::kOverloaded, .message = kTooManyRequests});
+  }
+  const std::uint64_t renewal = refusals.replies.back().id;
+  Send(link, std::move(refusals));
+  ASSERT_TRUE(world_.RunUntil([&] { return !link->sent.empty(); }, absl::Seconds(1)));
+  EXPECT_EQ(link->sent[0].id, renewal);
+  EXPECT_FALSE(outcomes[20].has_value());
+  backend_->Shutdown();
+  world_.RunFor(absl::Seconds(10));
 }
 
 TEST_F(ReplicatedTest, CallWithInsistOptionIsResentOnOverloadUntilItsDeadline) {

@@ -6,12 +6,14 @@
 #include <cstddef>
 #include <cstdint>
 #include <memory>
+#include <stop_token>
 #include <string>
 #include <utility>
 #include <vector>
 
 #include "absl/strings/str_cat.h"
 #include "client/small_window.h"
+#include "tenure/errors.h"
 #include "tenure/idempotency.h"
 #include "tenure/member.h"
 
@@ -21,12 +23,12 @@ namespace {
 struct ThreeMembers {
   explicit ThreeMembers(std::uint64_t seed, const MemberOptions& like = {}) : world(seed) {
     for (const char* id : {"n0", "n1", "n2"}) {
-      members.push_back(
-          *world.AddNode(id).StartMember({.id = id,
-                                          .cluster = "n0=n0:1,n1=n1:1,n2=n2:1",
-                                          .assert_new = true,
-                                          .clock_drift_max = like.clock_drift_max,
-                                          .commands_pending_max = like.commands_pending_max}));
+      members.push_back(*nodes.emplace_back(&world.AddNode(id))
+                             ->StartMember({.id = id,
+                                            .cluster = "n0=n0:1,n1=n1:1,n2=n2:1",
+                                            .assert_new = true,
+                                            .clock_drift_max = like.clock_drift_max,
+                                            .commands_pending_max = like.commands_pending_max}));
     }
     EXPECT_OK(members[0]->coordinator().mutex("start").Lock());
     leader = members[0]->coordinator().Status()->leader.name.at(1) - '0';
@@ -41,6 +43,7 @@ struct ThreeMembers {
   }
 
   tenure::testing::World world;
+  std::vector<tenure::testing::VirtualNode*> nodes;
   std::vector<std::unique_ptr<Member>> members;
   int leader = 0;
   int follower = 0;
@@ -105,6 +108,32 @@ TEST_F(InheritedDriftTest, RenewalBringsTheDriftOfANewLeader) {
   EXPECT_LE(session.remaining(), absl::Seconds(2));
 }
 
+// The leader admits a few of their searches at a time, and pushes the others back.
+TEST(DeadlockSearches, WaitersThatHoldOtherLocksAllQueueAndADeadlockIsStillFound) {
+  constexpr int kWaiters = 400;
+  ThreeMembers three(1);
+  const Coordinator client = three.Remote();
+  const Guard hot = client.mutex("hot").Lock({.owner = "holder"});
+  std::vector<Guard> rows;
+  for (int i = 0; i < kWaiters; ++i)
+    rows.push_back(client.mutex(absl::StrCat(i)).Lock({.owner = absl::StrCat(i)}));
+  std::stop_source stop;
+  for (int i = 0; i < kWaiters; ++i) {
+    client.mutex("hot").Lock(
+        {.cancel = stop.get_token(), .owner = absl::StrCat(i), .detect_deadlock = true},
+        [](const Guard& guard) { EXPECT_TRUE(absl::IsCancelled(guard.status())); });
+  }
+  const auto waiting = [&] { return three.At(three.leader).mutex("hot").Inspect()->waiting; };
+  three.world.RunFor(absl::Milliseconds(2));
+  EXPECT_LT(waiting(), kWaiters);
+  three.world.RunFor(absl::Seconds(2));
+  EXPECT_EQ(waiting(), kWaiters);
+  const Guard refused = client.mutex("7").Lock({.owner = "holder", .detect_deadlock = true});
+  EXPECT_EQ(DeadlockOf(refused.status()).size(), 2u);
+  stop.request_stop();
+  three.world.RunFor(absl::Seconds(3));
+}
+
 // One session makes impatient calls on a few names, beside a rival, short losses and overload.
 class CommandSearchTest : public ::testing::TestWithParam<int> {
  protected:
@@ -165,7 +194,12 @@ class CommandSearchTest : public ::testing::TestWithParam<int> {
     const std::string own = remote_ ? "remote" : three_.Address(three_.follower);
     if (world_.Chance(0.3)) return three_.Cut(own, leader, UpToMs(30));
     if (world_.Chance(0.1)) return three_.Cut(leader, own, UpToMs(30));
-    for (int i = 0; i < 10; ++i) rival_.mutex("load").Inspect(absl::Seconds(1), [](const auto&) {});
+    Flood(world_.Chance(0.8) ? 10 : 200);
+  }
+  // The reads form a surplus at the leader, which reserved commands pass.
+  void Flood(int reads) {
+    for (int i = 0; i < reads; ++i)
+      rival_.mutex("load").Inspect(absl::Seconds(1), [](const auto&) {});
   }
   // Calls on the names of one round. They end with a pause, in which late commands arrive.
   void RunRound(const std::string& name, Key& key) {
@@ -200,6 +234,8 @@ TEST_P(CommandSearchTest, NothingIsLostOrHeldForNobodyAndTheSessionGoesOn) {
   world_.network().SetDefaults({.duplication = 0.2 * static_cast<double>(Below(2)),
                                 .duplicate_delay = UpToMs(50),
                                 .reordering = 0.05 * static_cast<double>(Below(2))});
+  // A slow leader's surplus stands, so the leader also pushes commands back.
+  three_.nodes[three_.leader]->SetTurnCost(UpToMs(2) / 2);
   for (std::size_t i = 0; i < keys_.size(); ++i) RunRound(absl::StrCat(i), keys_[i]);
   world_.network().SetDefaults({});
   world_.RunFor(absl::Seconds(3));
@@ -218,6 +254,29 @@ TEST_P(CommandSearchTest, NothingIsLostOrHeldForNobodyAndTheSessionGoesOn) {
     EXPECT_NE(begun->state, Begun::State::kInProgress) << "a key is held for nobody";
     EXPECT_TRUE(!keys_[i].stored || begun->state == Begun::State::kDone) << "an outcome was lost";
   }
+}
+
+// The close passes the waits and the Forget, but not the outcomes, even if those are pushed back.
+TEST_P(CommandSearchTest, CloseBehindNewWorkLosesNoOutcomeAndLeavesNothingHeld) {
+  const Session session = own_.OpenSession().value();
+  const IdempotencyStore store = session.idempotency("s");
+  std::vector<Attempt> attempts;
+  for (int i = 0; i < 3; ++i) attempts.push_back(store.Begin(absl::StrCat(i), "").value().attempt);
+  three_.nodes[three_.leader]->SetTurnCost(UpToMs(2) / 2);
+  Flood(static_cast<int>(Below(200)));
+  for (Attempt& attempt : attempts) {
+    session.mutex(absl::StrCat(Below(kNames))).Lock({}, [this](Guard guard) {
+      if (guard.ok()) holds_.push_back({*std::move(guard)});
+    });
+    if (world_.Chance(0.3)) store.Forget("other", UpToMs(5), [](const absl::Status&) {});
+    attempt.Complete("paid", UpToMs(5), [](const absl::Status&) {});
+    if (world_.Chance(0.3)) world_.RunFor(UpToMs(2));
+  }
+  ASSERT_OK(session.Close(absl::Seconds(5)));
+  world_.RunFor(absl::Seconds(2));
+  for (int i = 0; i < 3; ++i)
+    EXPECT_EQ(rival_.idempotency("s").Get(absl::StrCat(i))->response, "paid") << i;
+  for (int i = 0; i < kNames; ++i) EXPECT_OK(rival_.mutex(absl::StrCat(i)).TryLock());
 }
 
 // --gtest_random_seed=N tries other seeds.

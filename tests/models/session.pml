@@ -1,6 +1,7 @@
 /* The commands of one session (src/client/session/README.md), on one reentrant lock, beside a rival.
  * The store may run a copy of any sent command at any time, any number of times. Replies and
- * acknowledgements arrive at any time, events in order. The session lives for ever.
+ * acknowledgements arrive at any time, events in order. That includes each order in which a member admits commands or
+ * pushes them back. The session lives for ever, except in the scene CLOSE.
  * A caller that has given up may want a late grant, or not, at each step.
  * Checked: a guard's lock is held in its mode. At rest, holds equal guards and no command is held back.
  *
@@ -10,6 +11,7 @@
  *   WINDOW=n   the window has n places, and the session releases n-1 other locks
  *   DOUBT      the backend may give up a request, and drop its reply
  *   KEY        one idempotency key in place of the lock
+ *   CLOSE      a close behind an outcome and a wait, in the two queues of an overloaded member
  * Loosened rules:
  *   RELEASE_TWICE  each report of a late grant releases it
  *   TAKE_RELEASED  the caller gets a late grant although an earlier report has released it
@@ -20,12 +22,15 @@
  *   NO_LAST_PLACE  no place is kept for the cancel of the oldest command
  *   UNORDERED      later commands overtake a Downgrade or a Forget
  *   RUN_AGAIN      the store does not remember a Begin that got an outcome
+ *   CLOSE_AT_ONCE  a close is sent before the session's outcome is answered
+ *   RUN_AFTER_CLOSE  the store runs a command that its session's close has passed
  *
  * holds:
  * holds: DOWNGRADE DOUBT
  * holds: CALLS=1 WINDOW=4 DOUBT
  * holds: WINDOW=2 DOUBT
  * holds: KEY
+ * holds: CLOSE
  * holds slowly: WINDOW=4 DOUBT
  * fails: RELEASE_TWICE
  * fails: TAKE_RELEASED
@@ -37,8 +42,67 @@
  * fails: DOWNGRADE UNORDERED
  * fails: KEY UNORDERED
  * fails: KEY RUN_AGAIN
+ * fails: CLOSE CLOSE_AT_ONCE
+ * fails: CLOSE RUN_AFTER_CLOSE
  */
-#ifndef KEY
+#if defined(CLOSE)
+/* The session sends a wait, its cancel and an outcome, in any order that it can, and then closes. The member may put new
+   work into its surplus, and push any command back. Checked: the close finds the outcome stored, and leaves no lock held. */
+mtype = {WAIT, CANCEL, OUTCOME, CLOSING};
+chan next = [4] of {mtype};
+chan surplus = [2] of {mtype};
+mtype command;
+bool wait_sent, cancel_sent, outcome_sent, close_sent, pushed_back[5];
+bool cancelled, held, stored, closed;
+
+#ifdef CLOSE_AT_ONCE
+#define MAY_CLOSE outcome_sent
+#else
+#define MAY_CLOSE stored
+#endif
+#ifdef RUN_AFTER_CLOSE
+#define MAY_RUN true
+#else
+#define MAY_RUN !closed
+#endif
+
+inline send(c) {
+  if
+  :: c == WAIT -> surplus ! c
+  :: c != WAIT || len(surplus) == 0 -> next ! c
+  fi
+}
+inline run_command() {
+  if
+  :: command == WAIT -> held = MAY_RUN && !cancelled
+  :: command == CANCEL -> cancelled = true
+  :: command == OUTCOME -> stored = MAY_RUN
+  :: command == CLOSING -> closed = true; held = false
+  fi;
+  command = 0
+}
+
+active proctype closing() {
+  do
+  /* the client */
+  :: atomic { !close_sent && !wait_sent -> wait_sent = true; send(WAIT) }
+  :: atomic { !close_sent && wait_sent && !cancel_sent -> cancel_sent = true; send(CANCEL) }
+  :: atomic { !close_sent && !outcome_sent -> outcome_sent = true; send(OUTCOME) }
+  :: atomic { !close_sent && MAY_CLOSE -> close_sent = true; send(CLOSING) }
+  :: atomic { pushed_back[WAIT] -> pushed_back[WAIT] = false; send(WAIT) }
+  :: atomic { pushed_back[CANCEL] -> pushed_back[CANCEL] = false; send(CANCEL) }
+  :: atomic { pushed_back[CLOSING] -> pushed_back[CLOSING] = false; send(CLOSING) }
+  :: atomic { pushed_back[OUTCOME] -> pushed_back[OUTCOME] = false; send(OUTCOME) }
+  /* the member */
+  :: atomic { nempty(next) -> next ? command; run_command() }
+  :: atomic { nempty(next) -> next ? command; pushed_back[command] = true; command = 0 }
+  :: atomic { empty(next) && nempty(surplus) -> surplus ? command; run_command() }
+  :: atomic { nempty(surplus) -> surplus ? command; pushed_back[command] = true; command = 0 }
+  :: closed -> assert(stored && !held)
+  od
+}
+
+#elif !defined(KEY)
 #ifndef CALLS
 #define CALLS 2
 #endif

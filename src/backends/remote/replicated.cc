@@ -41,6 +41,12 @@ bool Administers(const Operation& operation) {
          std::holds_alternative<ReadBackup>(operation);
 }
 
+bool StoresProgress(const Operation& operation) {
+  const auto* finish = std::get_if<FinishAttempt>(&operation);
+  return finish != nullptr ? finish->outcome != Outcome::kAbandoned
+                           : std::holds_alternative<Checkpoint>(operation);
+}
+
 // Accepts calls from any thread, and passes them to the engine in batches.
 class ReplicatedBackend final : public Backend {
  public:
@@ -69,6 +75,8 @@ class ReplicatedBackend final : public Backend {
                    std::holds_alternative<ChangeMembers>(command.operation);
     call.request.reserved = IsReserved(command.operation);
     call.renews = std::holds_alternative<RenewSession>(command.operation);
+    call.stores_progress = StoresProgress(command.operation);
+    call.closes = std::holds_alternative<CloseSession>(command.operation);
     call.administers = Administers(command.operation);
     call.outlives_session = command.sequence != 0 && !client_internal::IsWait(command.operation);
     call.lane = call.request.reserved || options.urgent ? Lane::kUrgent : Lane::kOrdinary;

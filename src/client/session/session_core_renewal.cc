@@ -76,8 +76,8 @@ void SessionCore::SendRenewal(ScopedLock<AdaptiveMutex>& lock) {
   std::vector<Sequence> sent_acks = command.acknowledged;
   ArmTimer();
   lock.unlock();
-  // Each renewal is a new command and is never resent. So a late answer cannot be mistaken for the
-  // answer to a later renewal.
+  // Each renewal is a new command, and is resent only if it has certainly not run. So a late answer
+  // cannot be mistaken for the answer to a later renewal.
   backend_->Call(std::move(command), std::move(options),
                  [weak = weak_from_this(), attempt,
                   sent_acks = std::move(sent_acks)](absl::StatusOr<Reply> answer) mutable {

@@ -63,12 +63,11 @@ void SessionGroup::WarnOfOverload(Instant now, const Loop& loop) const {
     if (!now.Reached(next_overload_warning_)) return;
     next_overload_warning_ = now + absl::Minutes(1);
   }
-  Warn(
-      {.level = LogLevel::kWarning,
-       .message = "calls are refused, because the cluster or this client is overloaded: send fewer "
-                  "calls, or give the members faster machines",
-       .fields = {{"event", "calls_refused"}}},
-      loop);
+  Warn({.level = LogLevel::kWarning,
+        .message = "calls time out, because the cluster or this client is overloaded: send fewer "
+                   "calls, or give the members faster machines",
+        .fields = {{"event", "calls_refused"}}},
+       loop);
 }
 
 void SessionGroup::Add(const SessionPtr& session) {
