@@ -236,13 +236,12 @@ absl::Status NoAnswerStatus(absl::string_view name, absl::Duration wait, const a
   return absl::UnavailableError(message);
 }
 
-absl::Status OverloadStatus(absl::string_view name, absl::Duration wait,
-                            absl::Duration retry_after) {
-  return WithRetryAfter(
-      absl::UnavailableError(absl::StrCat(
-          "the request for ", name, " failed: the cluster or this client is overloaded, and ",
-          "cannot answer within ", absl::FormatDuration(wait), "; send fewer calls, or try later")),
-      retry_after);
+absl::Status OverloadStatus() {
+  static const absl::Status* const status = new absl::Status(WithRetryAfter(
+      absl::UnavailableError("the request timed out, because the cluster or this client is "
+                             "overloaded; send fewer calls, or try later"),
+      absl::Milliseconds(100)));
+  return *status;
 }
 
 bool IsOverload(const absl::Status& status) {

@@ -43,9 +43,9 @@ absl::Status WaitTimedOutStatus(absl::string_view name, bool is_election, absl::
 // The status for a request, such as AcquireLock, that got no reply at all within `wait`. `last` is
 // the backend's last error, or OK.
 absl::Status NoAnswerStatus(absl::string_view name, absl::Duration wait, const absl::Status& last);
-// The same if the cluster answers, but too slowly for all calls. `retry_after` is above zero.
-absl::Status OverloadStatus(absl::string_view name, absl::Duration wait,
-                            absl::Duration retry_after);
+// The same if the cluster answers, but too slowly for all calls. It has a RetryAfter. It names no
+// call, so that hundreds of thousands of calls a second can share it.
+absl::Status OverloadStatus();
 bool IsOverload(const absl::Status& status);  // for the answer to such a request
 
 // Describes why no new attempt at an idempotency key can start, such as "it is being run by host-3
