@@ -27,6 +27,12 @@ constexpr std::int64_t kShortestBackstopNs = 10'000'000;
 // event may be a slow TLS handshake.
 constexpr int kMaxEventsPerTurn = 256;
 
+// One poll reads from one socket, and may yield no event although more has arrived. If such a poll
+// always ended the reading, a busy member's queue would form before it, where it cannot see it. So
+// the loop polls once more for each such period of the last turn's work, which costs under 1 %.
+constexpr std::int64_t kWorkPerPollNs = 250'000;
+constexpr std::int64_t kFurtherPollsMax = 16;
+
 }  // namespace
 
 GrpcLoop::GrpcLoop(const Pacing::Rules& rules, std::unique_ptr<::grpc::CompletionQueue> queue)
@@ -111,7 +117,9 @@ void GrpcLoop::RunTurn() {
     static_cast<Tag*>(tag)->Fire(ok);
     event = further.TrySpend() && Poll(&tag, &ok);
   }
+  const Instant before_work = Now();
   RunWork();
+  further_polls_ = std::min(Now().LeaderElapsedNs(before_work) / kWorkPerPollNs, kFurtherPollsMax);
   // Postpones the delayed Reads by one turn if other threads have posted work. That work is likely
   // to Write, and a Write before the Read saves a window update.
   reads_postponed_ = !reads_postponed_ && !delayed_.empty() && work_.has_inbox();
@@ -119,8 +127,12 @@ void GrpcLoop::RunTurn() {
 }
 
 bool GrpcLoop::Poll(void** tag, bool* ok) {
-  // A deadline in the past polls the sockets once and returns without blocking.
-  return queue_->AsyncNext(tag, ok, gpr_inf_past(GPR_CLOCK_MONOTONIC)) == Next::GOT_EVENT;
+  for (std::int64_t polls = 0; polls <= further_polls_; ++polls) {
+    // A deadline in the past polls the sockets once and returns without blocking.
+    if (queue_->AsyncNext(tag, ok, gpr_inf_past(GPR_CLOCK_MONOTONIC)) == Next::GOT_EVENT) return true;
+  }
+  further_polls_ = 0;
+  return false;
 }
 
 // Waits for a gRPC event, and returns true if one arrived. False if other work or a timer is due.

@@ -86,6 +86,7 @@ class GrpcLoop final : public StreamLoop {
   std::deque<DelayedWork> delayed_;
   // The previous turn skipped the work in `delayed_`, so this turn must not skip it again.
   bool reads_postponed_ = false;
+  std::int64_t further_polls_ = 0;  // how often Poll() tries again, if it gets no event
   // An alarm that wakes the loop if Unix signals keep restarting the timeout of its sleep (see
   // SetBackstop). The alarm must live until its event has returned: gRPC 1.51 has a use-after-free
   // if an alarm is destroyed while it fires.

@@ -33,7 +33,8 @@ inline constexpr bool kReadUpdatesWindow =
 // With an older gRPC, the stream tries to start a Write before its next Read. In the other order
 // gRPC sends a separate window update for every message, which doubles the system calls. But the
 // next Read must not wait long, because only a pending Read receives further frames and detects a
-// broken connection.
+// broken connection. A late Read also yields only one frame in a turn. So a stream that has more
+// frames waiting reads at once, or else a member would not see that it is overloaded.
 template <typename Base, typename Rpc>
 class RpcStream : public Base {
  public:
@@ -67,6 +68,7 @@ class RpcStream : public Base {
   // A stream is busy while its frames are at most this far apart. Heartbeats are further apart.
   static constexpr std::int64_t kBusyGapNs = 50'000'000;
   static constexpr std::uint64_t kFramesInTurn = 4;
+  static constexpr std::uint64_t kFramesPerProbe = 16;  // see MayHaveMoreFrames()
 
   void Flush() final {
     if (!this->open() || writing_ || this->outgoing().empty()) return;
@@ -95,6 +97,8 @@ class RpcStream : public Base {
     const ReceivedFrame frame(&incoming_);
     if (!frame.ok()) return OnFailure();
     ++reads_;
+    if (std::exchange(read_in_turn_, grpc_loop_->turns()) == grpc_loop_->turns())
+      backlog_read_ = reads_;
     // If this frame came before the awaited Write, or in the turn right after it, the other side
     // may not wait for answers. Its next frame must not be held up for long.
     const bool follows_write = grpc_loop_->turns() <= written_in_turn_ + 1;
@@ -106,11 +110,18 @@ class RpcStream : public Base {
     if (read_pending_ && this->open()) ReadSoon(frame.view().size());
   }
 
+  // True if this frame or the one before it was not the first of its turn. Only an early Read can
+  // show that, so some frames of a sender that does not wait for answers serve as probes.
+  bool MayHaveMoreFrames() const {
+    return (backlog_read_ != 0 && reads_ <= backlog_read_ + 1) ||
+           (overlapped_read_ == reads_ && reads_ % kFramesPerProbe == 0);
+  }
+
   // Schedules the Read that follows a frame of `bytes`. If a Write comes sooner, that Write starts
   // the Read.
   void ReadSoon(std::size_t bytes) {
     // The reply to this frame may pause the stream again, which must come before the next Read.
-    const bool reads_late = kReadUpdatesWindow || this->was_paused();
+    const bool reads_late = (kReadUpdatesWindow && !MayHaveMoreFrames()) || this->was_paused();
     if (!reads_late || !grpc_loop_->pacing().rules().read_late) return ReadOn();
     auto read = [this, frame = reads_, alive = this->weak_from_this()] {
       if (!alive.expired() && read_pending_ && reads_ == frame) ReadOn();
@@ -148,6 +159,8 @@ class RpcStream : public Base {
   bool writing_ = false;
   bool read_pending_ = false;  // a frame was received, and the next Read is postponed
   std::uint64_t reads_ = 0;
+  std::uint64_t read_in_turn_ = 0;  // the Loop's turn in which the last frame came
+  std::uint64_t backlog_read_ = 0;  // the last frame that was not the first of its turn
   bool answered_ = false;              // a Write has followed the last frame
   std::uint64_t overlapped_read_ = 0;  // the last frame that has not waited for an answer
   // No Write has followed the frame that arrived at `read_at_`.
