@@ -15,8 +15,8 @@ inline constexpr char kTooManyUnanswered[] =
     "too many requests of this connection have no answer yet";
 
 inline bool MeansFullQueue(std::string_view message) {
-  return message == kTooManyCommands || message == kTooManyRequests ||
-         message == kTooManyUnanswered;
+  return message.ends_with(kTooManyCommands) || message.ends_with(kTooManyRequests) ||
+         message.ends_with(kTooManyUnanswered);
 }
 
 // Begins the message of a ReplyCode::kConflict that ends with the session's shares of that lock.

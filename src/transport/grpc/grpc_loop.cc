@@ -129,7 +129,8 @@ void GrpcLoop::RunTurn() {
 bool GrpcLoop::Poll(void** tag, bool* ok) {
   for (std::int64_t polls = 0; polls <= further_polls_; ++polls) {
     // A deadline in the past polls the sockets once and returns without blocking.
-    if (queue_->AsyncNext(tag, ok, gpr_inf_past(GPR_CLOCK_MONOTONIC)) == Next::GOT_EVENT) return true;
+    if (queue_->AsyncNext(tag, ok, gpr_inf_past(GPR_CLOCK_MONOTONIC)) == Next::GOT_EVENT)
+      return true;
   }
   further_polls_ = 0;
   return false;

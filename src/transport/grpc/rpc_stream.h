@@ -159,8 +159,8 @@ class RpcStream : public Base {
   bool writing_ = false;
   bool read_pending_ = false;  // a frame was received, and the next Read is postponed
   std::uint64_t reads_ = 0;
-  std::uint64_t read_in_turn_ = 0;  // the Loop's turn in which the last frame came
-  std::uint64_t backlog_read_ = 0;  // the last frame that was not the first of its turn
+  std::uint64_t read_in_turn_ = 0;     // the Loop's turn in which the last frame came
+  std::uint64_t backlog_read_ = 0;     // the last frame that was not the first of its turn
   bool answered_ = false;              // a Write has followed the last frame
   std::uint64_t overlapped_read_ = 0;  // the last frame that has not waited for an answer
   // No Write has followed the frame that arrived at `read_at_`.
