@@ -14,7 +14,11 @@ export TENURE_ENDPOINTS=127.0.0.1:$(($2 + 2))
 scratch=$(mktemp -d)
 cd "$scratch"
 set -m  # each job gets a process group, so that its children can be killed with it
-trap 'for job in $(jobs -p); do kill -KILL -- "-$job" || true; done; rm -rf "$scratch"' EXIT
+clean_up() {
+  for job in $(jobs -p); do kill -KILL -- "-$job" || true; done
+  rm -rf "$scratch"
+}
+trap clean_up EXIT
 has() { [[ $("$tenure" "${@:2}" --help) = *"  $1"* ]]; }  # whether the help lists that subcommand or flag
 
 snapshots=()
