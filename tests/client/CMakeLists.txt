@@ -1,6 +1,6 @@
 tenure_test(client_test
   SOURCES administration_test.cc api_test.cc arguments_test.cc attempt_end_test.cc awaitable_test.cc blocking_test.cc
-    call_test.cc callbacks_test.cc campaigning_test.cc describe_test.cc durations_test.cc election_test.cc elector_test.cc
+    call_table_test.cc call_test.cc callbacks_test.cc campaigning_test.cc describe_test.cc durations_test.cc election_test.cc elector_test.cc
     every_message_test.cc fork_test.cc idempotency_test.cc kept_locks_test.cc last_moment_test.cc lease_test.cc lifetime_test.cc
     lock_test.cc observer_test.cc ownership_lost_test.cc request_test.cc session_test.cc shutdown_test.cc slow_cluster_test.cc user_code_test.cc
     commands_test.cc habits_test.cc hold_limit_test.cc http_test.cc misplaced_call_test.cc overload_test.cc

@@ -13,7 +13,7 @@
 #include "base/close_down.h"
 #include "base/on_loop.h"
 #include "base/pacing_switches.h"
-#include "client/session/call.h"
+#include "client/session/call_state.h"
 #include "client/waiting/waking_group.h"
 #include "machine/codec.h"
 #include "tenure/errors.h"

@@ -23,15 +23,14 @@ void WarnOfBlockingInCallback(Backend& backend, const SessionGroup& group) {
 
 void HandleCore::Start(const CallPtr& call, std::stop_token cancel) const {
   absl::Status refusal = Refusal();
-  if (!refusal.ok()) return call->End(nullptr, std::move(refusal), /*caller_notified=*/false);
+  if (!refusal.ok()) return call->Fail(nullptr, std::move(refusal));
   const std::shared_ptr<ClientMetrics>& metrics =
       session_ != nullptr ? session_->metrics() : coordinator_->metrics();
   if (metrics != nullptr) call->Measure(metrics);
   refusal = CheckDurations(call->operation());
-  if (call->has_hold_limit())
-    refusal.Update(HoldLimit::Check(call->hold_limit(), call->operation()));
+  if (call->has_hold_limit()) refusal.Update(HoldLimit::Check(call->hold_limit, call->operation()));
   if (!refusal.ok()) {
-    return Call::Fail(callbacks(), call, nullptr, std::move(refusal), /*caller_notified=*/false);
+    return Call::Fail(callbacks(), call, nullptr, std::move(refusal));
   }
   if (group()->lacks_member() && IsWait(call->operation())) group()->WarnOfMissingMember();
   if (!cancel.stop_requested()) group()->keepers().YieldTo(call->operation());
@@ -42,13 +41,12 @@ void HandleCore::Start(const CallPtr& call, std::stop_token cancel) const {
   // A try has a timeout of zero, in which no session can be opened. So allow kTryTimeout for
   // opening.
   const absl::Duration limit =
-      call->timeout() == absl::ZeroDuration() ? kTryTimeout : call->time_left();
+      call->timeout == absl::ZeroDuration() ? kTryTimeout : call->time_left;
   coordinator_->WithSession(
       limit, cancel,
       [call, cancel, start = loop().Now(), &loop = loop()](absl::StatusOr<SessionPtr> session) {
-        if (!session.ok()) return call->End(nullptr, session.status(), /*caller_notified=*/false);
-        call->set_time_left(call->time_left() -
-                            absl::Nanoseconds(loop.Now().HolderElapsedNs(start)));
+        if (!session.ok()) return call->Fail(nullptr, session.status());
+        call->time_left -= absl::Nanoseconds(loop.Now().HolderElapsedNs(start));
         (*session)->Start(call, cancel);
       });
 }

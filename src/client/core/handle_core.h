@@ -116,7 +116,7 @@ class HandleCore {
            absl::AnyInvocable<void(absl::StatusOr<Guard>) &&>&& done) const {
     const CallPtr request =
         NewWait(std::move(wanted), wait, DeliverGrant<Guard>{std::move(done), NewOrigin(cancel)});
-    request->set_hold_limit(hold_limit);
+    request->hold_limit = hold_limit;
     Start(request, cancel);
   }
 

@@ -104,7 +104,7 @@ void ObserverCore::OnAnswer(const Call& call, absl::StatusOr<Reply>& answer, Req
       return Ask(left, std::move(request));
     }
     why = absl::AbortedError(absl::StrCat(handle_->name(), " did not change within ",
-                                          absl::FormatDuration(call.timeout())));
+                                          absl::FormatDuration(call.timeout)));
   }
   // If the implicit session was lost, resume on a new session from the same revision. A caller with
   // no time left still gets the changes that have already happened.

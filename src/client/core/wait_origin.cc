@@ -90,7 +90,7 @@ bool WaitOrigin::AskInNextSession(const Call& failed, Remake remake) const {
   if (std::holds_alternative<Campaign>(request) || std::holds_alternative<AwaitOperation>(request))
     return false;
   const std::shared_ptr<CoordinatorCore> coordinator = coordinator_.lock();
-  if (coordinator == nullptr || failed.is_try() || failed.session_was_closed()) return false;
+  if (coordinator == nullptr || failed.is_try() || failed.session_was_closed) return false;
   // In this order, because a session that ends counts its loss before it stops holding.
   const SessionGroup& sessions = *coordinator->sessions();
   if (sessions.HoldsAnything() || sessions.holders_lost() != holders_lost_) return false;
@@ -115,7 +115,7 @@ bool WaitOrigin::AskAsAnotherOwner(const SessionPtr& session, const Call& failed
   again->Continue(failed, session->loop().Now());
   std::vector<Revision> shares = TokensOf(*session, names);
   session->Start(again, cancel_);
-  if (shares.empty() || again->timeout() != absl::InfiniteDuration()) return true;
+  if (shares.empty() || again->timeout != absl::InfiniteDuration()) return true;
   session->RemindOf(
       again, kUpgradeWarnsAfter,
       [names, shares = std::move(shares), name = NameOf(again->operation())](SessionCore& later) {

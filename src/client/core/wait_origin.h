@@ -36,7 +36,7 @@ class WaitOrigin {
   static bool AskAgain(Notifier& notifier, const SessionPtr& session, const Call& failed,
                        const absl::Status& why) {
     return WaitOrigin(notifier.origin).AskAgain(session, failed, why, [&](Operation&& operation) {
-      return NewWait(std::move(operation), failed.timeout(), std::move(notifier));
+      return NewWait(std::move(operation), failed.timeout, std::move(notifier));
     });
   }
   // Whether `why` refuses a request for the lock `name` because another caller in the session

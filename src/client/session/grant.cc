@@ -79,7 +79,7 @@ void Grant::Release(absl::Duration timeout, StatusDone&& done) {
   if (others_wait) WakingGroup::Leave();
   const bool urgent = done != nullptr || others_wait;
   const CallPtr call = NewChange(ReleaseCommand(), timeout, std::move(done));
-  call->set_may_wait(!urgent);
+  call->may_wait = !urgent;
   core_->Start(call);
 }
 
@@ -179,15 +179,15 @@ absl::Status WhyNotGranted(const Call& call, const absl::StatusOr<Reply>& answer
   }
   const auto* queued = std::get_if<LockQueued>(&answer->result);
   if (queued == nullptr) return RefusalStatus(*answer);
-  return WaitTimedOutStatus(name, is_election, call.timeout(), *queued);
+  return WaitTimedOutStatus(name, is_election, call.timeout, *queued);
 }
 
 std::unique_ptr<Grant> MakeGrant(const SessionPtr& core, const Call& call, const Reply& granted) {
   const bool is_election = std::holds_alternative<Campaign>(call.operation());
   auto grant = std::make_unique<Grant>(
       core, is_election ? GrantKind::kElection : GrantKind::kLock, NameOf(call.operation()),
-      std::get<LockGranted>(granted.result), call.answered_at(), call.waited());
-  if (call.has_hold_limit()) HoldLimit::Start({&grant, 1}, call.hold_limit());
+      std::get<LockGranted>(granted.result), call.answered_at(), call.waited);
+  if (call.has_hold_limit()) HoldLimit::Start({&grant, 1}, call.hold_limit);
   return grant;
 }
 
@@ -199,9 +199,9 @@ std::vector<std::unique_ptr<Grant>> MakeGrants(const SessionPtr& core, const Cal
     LockGranted one{.token = all.token, .fence = all.fence};
     if (grants.size() < all.fences.size()) one.fence = all.fences[grants.size()];
     grants.push_back(std::make_unique<Grant>(core, GrantKind::kLock, lock.name, one,
-                                             call.answered_at(), call.waited()));
+                                             call.answered_at(), call.waited));
   }
-  if (call.has_hold_limit()) HoldLimit::Start(grants, call.hold_limit());
+  if (call.has_hold_limit()) HoldLimit::Start(grants, call.hold_limit);
   return grants;
 }
 

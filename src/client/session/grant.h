@@ -26,7 +26,7 @@ enum class GrantKind : std::uint8_t { kLock, kElection, kOperation };
 // it. So a Grant is not movable.
 class Grant {
  public:
-  // `since` is Call::answered_at() of the request, and `waited` is Call::waited().
+  // `since` is Call::answered_at() of the request, and `waited` is Call::waited.
   Grant(SessionPtr core, GrantKind kind, std::string name, const LockGranted& granted,
         Instant since, bool waited = false);
   Grant(const Grant&) = delete;

@@ -40,7 +40,7 @@ std::optional<std::size_t> NameAt(const Operation& operation, std::size_t index)
         } else if constexpr (requires { one.name; }) {
           return HashName(ObjectKind::kLock, one.name);
         } else {
-          return 0;  // all settings, such as quotas, share one line
+          return 0;  // all settings, such as quotas, share one queue
         }
       },
       operation);
@@ -49,39 +49,37 @@ std::optional<std::size_t> NameAt(const Operation& operation, std::size_t index)
 }  // namespace
 
 bool NameOrder::Advance(const CallPtr& call) {
-  while (const auto name = NameAt(call->operation(), call->names_passed_++)) {
-    const auto line = lines_.find(*name);
-    if (line == lines_.end() || line->second.blockers == 0) continue;
-    line->second.waiting.push_back(call);
-    call->in_line_ = true;
+  while (const auto name = NameAt(call->operation(), call->names_passed++)) {
+    const auto queue = queues_.find(*name);
+    if (queue == queues_.end() || queue->second.blockers == 0) continue;
+    queue->second.waiting.push_back(call);
     ++size_;
     return false;
   }
-  if (call->blocks_name_) ++lines_[*NameAt(call->operation(), 0)].blockers;
+  if (call->blocks_name) ++queues_[*NameAt(call->operation(), 0)].blockers;
   return true;
 }
 
 void NameOrder::Block(Call& change) {
-  if (std::exchange(change.blocks_name_, true) || change.in_line_) return;
-  ++lines_[*NameAt(change.operation(), 0)].blockers;
+  if (std::exchange(change.blocks_name, true) || change.stage == Stage::kBehindName) return;
+  ++queues_[*NameAt(change.operation(), 0)].blockers;
 }
 
 void NameOrder::Finish(const Call& change, Visit admit) {
-  const auto found = lines_.find(*NameAt(change.operation(), 0));
-  Require(found != lines_.end(), "a change blocks its name until it ends");
-  Line& line = found->second;
-  for (--line.blockers; line.blockers == 0 && !line.waiting.empty(); line.waiting.pop_front()) {
-    const CallPtr& next = line.waiting.front();
-    next->in_line_ = false;
+  const auto found = queues_.find(*NameAt(change.operation(), 0));
+  Require(found != queues_.end(), "a change blocks its name until it ends");
+  Queue& queue = found->second;
+  for (--queue.blockers; queue.blockers == 0 && !queue.waiting.empty(); queue.waiting.pop_front()) {
+    const CallPtr& next = queue.waiting.front();
     --size_;
-    if (Advance(next)) admit(next);
+    if (next->stage != Stage::kDone && Advance(next)) admit(next);
   }
-  if (line.blockers == 0) lines_.erase(found);
+  if (queue.blockers == 0) queues_.erase(found);
 }
 
 void NameOrder::ForEach(Visit visit) const {
-  for (const auto& [name, line] : lines_) {
-    for (const CallPtr& call : line.waiting) visit(call);
+  for (const auto& [name, queue] : queues_) {
+    for (const CallPtr& call : queue.waiting) visit(call);
   }
 }
 

@@ -1,5 +1,5 @@
 // Keeps a session's commands behind its unanswered changes of the same name
-// (src/client/session/README.md, Order). The session's mutex guards it.
+// (src/client/session/README.md, Order). Not thread-safe.
 #ifndef TENURE_CLIENT_SESSION_NAME_ORDER_H_
 #define TENURE_CLIENT_SESSION_NAME_ORDER_H_
 
@@ -16,13 +16,15 @@ class NameOrder {
  public:
   using Visit = absl::FunctionRef<void(const CallPtr&)>;
 
-  // True if the new call may be sent. Otherwise keeps it, until Finish() passes it on.
+  // True if no change blocks the names of this new call. Otherwise keeps the call, until Finish()
+  // passes it on.
   bool Admit(const CallPtr& call) {
-    return (lines_.empty() && !call->blocks_name_) || Advance(call);
+    return (queues_.empty() && !call->blocks_name) || Advance(call);
   }
   // Makes later calls wait for a change that has been given to Admit(), and has not ended.
   void Block(Call& change);
   // Ends a call that blocks its name. `admit` gets the calls that may now be sent, oldest first.
+  // Drops the calls that are done meanwhile.
   void Finish(const Call& change, Visit admit);
 
   // The calls that wait here.
@@ -30,16 +32,16 @@ class NameOrder {
   void ForEach(Visit visit) const;
 
  private:
-  struct Line {
-    std::size_t blockers = 0;  // admitted and unanswered
+  struct Queue {
+    std::size_t blockers = 0;  // the admitted changes of this name that are unanswered
     std::list<CallPtr> waiting;
   };
 
-  // Passes the call's remaining names, and queues it at the first that is blocked. True if none is.
+  // Checks the call's remaining names, and queues it at the first that is blocked. True if none is.
   bool Advance(const CallPtr& call);
 
   // By the hash of the name. A collision only orders more calls than necessary.
-  std::map<std::size_t, Line> lines_;
+  std::map<std::size_t, Queue> queues_;
   std::size_t size_ = 0;
 };
 

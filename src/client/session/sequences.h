@@ -20,23 +20,23 @@ class Sequences {
  public:
   Sequence Next() {
     finished_.push_back(false);
-    return through_ + finished_.size();
+    return ++last_;
   }
 
   // Marks a command as finished: its reply has arrived, or it will never be sent again. Later
   // commands acknowledge it. Idempotent.
   void Finish(Sequence sequence) {
+    if (sequence <= through_) return;
     Require(sequence <= last(), "only a sequence that was assigned is finished");
-    if (sequence <= through_ || finished_[sequence - through_ - 1]) return;
-    finished_[sequence - through_ - 1] = true;
-    if (sequence != through_ + 1) {
-      unsent_acks_.push_back(sequence);
+    if (sequence > through_ + 1) {
+      if (!std::exchange(finished_[sequence - through_ - 1], true))
+        unsent_acks_.push_back(sequence);
       return;
     }
-    while (!finished_.empty() && finished_.front()) {
+    do {
       finished_.pop_front();
       ++through_;
-    }
+    } while (!finished_.empty() && finished_.front());
   }
 
   // For a finished command that may still be on its way. Every later command acknowledges it, so it
@@ -67,15 +67,16 @@ class Sequences {
   // All sequences up to this one are finished.
   Sequence through() const { return through_; }
   // The latest result of Next().
-  Sequence last() const { return through_ + finished_.size(); }
+  Sequence last() const { return last_; }
   // The number of assigned sequences above through(), finished or not. They fill the session's
   // window.
-  std::size_t ahead() const { return finished_.size(); }
+  std::size_t ahead() const { return last_ - through_; }
 
  private:
   static constexpr std::size_t kAcksPerCommandMax = 256;
 
   Sequence through_ = 0;
+  Sequence last_ = 0;
   std::deque<bool> finished_;          // index 0 is sequence through_ + 1
   std::vector<Sequence> unsent_acks_;  // finished out of order, and not acknowledged yet
   std::vector<Sequence> revoked_;

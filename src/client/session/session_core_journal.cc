@@ -38,7 +38,7 @@ SessionJournal::Done SessionCore::AwaitJournal(absl::Duration timeout,
 }
 
 void SessionCore::Record() {
-  recorded_ = true;
+  calls_.OnRecorded();
   const auto then = [](SessionCore& self, const absl::Status& /*recorded*/) { self.BeginUse(); };
   group_->journal()->Record(id(), key_, AwaitJournal(kRecordTimeout, then));
 }
@@ -50,24 +50,15 @@ void SessionCore::EraseRecord() {
 }
 
 void SessionCore::OnErased(const absl::Status& erased) {
-  std::vector<CallPtr> refused;
-  {
-    const ScopedLock lock(mutex_);
-    erasing_ = false;
-    recorded_ = !erased.ok();
-    for (const CallPtr& call : window_.held_back(Call::Rank::kNew)) {
-      if (AwaitsErasure(*call) && call->ClaimCaller()) refused.push_back(call);
-    }
-  }
-  SendHeldBack();
-  for (const CallPtr& call : refused) {
-    Call::Fail(
-        *callbacks_, call, shared_from_this(),
-        absl::UnavailableError(absl::StrCat(
-            "a lock_delay needs the session's record erased from the session file, which failed (",
-            erased.message(), "): try again, or start without TENURE_SESSION_FILE")),
-        /*caller_notified=*/false);
-  }
+  ScopedLock lock(mutex_);
+  erasing_ = false;
+  const std::vector<CallTable::Step> steps = calls_.OnErasureEnded(erased.ok());
+  for (const auto& [call, actions] : steps) ApplyLocked(call, actions);
+  lock.unlock();
+  absl::StatusOr<Reply> error(absl::UnavailableError(absl::StrCat(
+      "a lock_delay needs the session's record erased from the session file, which failed (",
+      erased.message(), "): try again, or start without TENURE_SESSION_FILE")));
+  for (const auto& [call, actions] : steps) CarryOut(shared_from_this(), call, actions, &error);
 }
 
 }  // namespace tenure::client_internal

@@ -93,7 +93,7 @@ void SessionCore::OnRenewalAnswer(std::uint64_t attempt, const std::vector<Seque
   if (!usable()) return;  // a late answer must not revive the session
   const Instant now = loop().Now();
   const bool opening = open_done_ != nullptr;
-  if (!answer.ok()) window_.ResendAcks(sent_acks);
+  if (!answer.ok()) calls_.sequences().ResendAcks(sent_acks);
   if (!opening && lease_.Over(now)) {
     lock.unlock();
     return OnTimer();

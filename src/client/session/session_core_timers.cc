@@ -1,0 +1,100 @@
+// SessionCore: the timers of its calls.
+#include <algorithm>
+#include <utility>
+
+#include "absl/cleanup/cleanup.h"
+#include "base/require.h"
+#include "base/threads/scoped_lock.h"
+#include "client/session/session_core.h"
+
+namespace tenure::client_internal {
+namespace {
+
+constexpr absl::Duration kBacklogScanEveryMin = absl::Milliseconds(100);
+
+}  // namespace
+
+void SessionCore::SetTimer(const CallPtr& call, CallActions::Timer timer) {
+  switch (timer) {
+    case CallActions::Timer::kUnchanged:
+      return;
+    case CallActions::Timer::kShared:
+      return WatchDeadline(call->deadline);
+    case CallActions::Timer::kInBacklog:
+      return WatchInBacklog(call, call->unsent_since + kBacklogScanEveryMin);
+    case CallActions::Timer::kOwn:
+      return SetOwnTimer(call);
+    case CallActions::Timer::kUndo:
+      return SetEventTimer(call, loop().Now() + PlusRoundTrips(kCancelTimeout),
+                           &SessionCore::OnUndoOverdue);
+  }
+}
+
+void SessionCore::SetEventTimer(const CallPtr& call, Instant when, CallEvent event) {
+  call->timer = loop().At(when, [session = weak_from_this(), weak = std::weak_ptr(call), event] {
+    if (const SessionPtr self = session.lock())
+      self->callbacks_->RunLater([weak, event] { IfAlive(weak, event); });
+  });
+}
+
+void SessionCore::SetOwnTimer(const CallPtr& call) {
+  if (call->caller == Caller::kWaiting && call->deadline != Instant::InfiniteFuture())
+    SetEventTimer(call, call->deadline, &SessionCore::OnTimeout);
+}
+
+// Most calls are answered long before their deadlines. So they share one timer, for the earliest
+// deadline. When it fires, the calls that are still open get timers of their own.
+void SessionCore::WatchDeadline(Instant deadline) {
+  const Instant earliest = Instant::Earlier(deadline, earliest_deadline_);
+  if (std::exchange(earliest_deadline_, earliest) == earliest) return;
+  deadlines_timer_ = loop().At(earliest, [weak = weak_from_this()] {
+    if (const SessionPtr self = weak.lock()) self->OnSharedTimer();
+  });
+}
+
+void SessionCore::OnSharedTimer() {
+  const ScopedLock lock(mutex_);
+  earliest_deadline_ = Instant::InfiniteFuture();
+  timed_through_ = std::max(timed_through_, calls_.sequences().through());
+  while (timed_through_ < calls_.sequences().last()) {
+    if (const CallPtr& call = calls_.window().open.Find(++timed_through_)) SetOwnTimer(call);
+  }
+  const Instant next_scan = loop().Now() + kBacklogScanEveryMin;
+  for (const CallPtr& call : calls_.backlog().queue(Rank::kNew)) WatchInBacklog(call, next_scan);
+}
+
+// Under overload, a timer for each call of the backlog would cost a quarter of the Loop's time.
+// So a call gets its own timer only if its deadline is before `next_scan`.
+void SessionCore::WatchInBacklog(const CallPtr& call, Instant next_scan) {
+  if (call->caller != Caller::kWaiting) return;
+  next_scan.Reached(call->deadline) ? SetOwnTimer(call) : WatchDeadline(call->deadline);
+}
+
+void SessionCore::RemindOf(const CallPtr& call, absl::Duration delay,
+                           absl::AnyInvocable<void(SessionCore&) &&> reminder) {
+  Require(call->timeout == absl::InfiniteDuration(), "a call has one timer");
+  const ScopedLock lock(mutex_);
+  if (call->caller != Caller::kWaiting || !usable() || group_->is_ending()) return;
+  call->timer = loop().At(loop().Now() + delay,
+                          [weak = weak_from_this(), reminder = std::move(reminder)]() mutable {
+                            if (const SessionPtr self = weak.lock()) std::move(reminder)(*self);
+                          });
+}
+
+// A Loop that stops destroys the work of its timers, which this function uses to notice the stop.
+// A stopped Loop brings no answers, so a call that kept its session alive would do so for ever.
+void SessionCore::WatchLoop() {
+  absl::Cleanup on_destruction = [weak = weak_from_this()] {
+    if (const SessionPtr self = weak.lock()) self->OnLoopStopped();
+  };
+  loop_watch_ = loop().At(Instant::InfiniteFuture(), [kept = std::move(on_destruction)] {});
+}
+
+void SessionCore::OnLoopStopped() {
+  Locked([this]() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) {
+    loop_stopped_ = true;
+    for (const CallPtr& call : calls_.AllCalls()) call->kept_session = nullptr;
+  });
+}
+
+}  // namespace tenure::client_internal

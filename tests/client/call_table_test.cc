@@ -1,0 +1,337 @@
+// CallTable by itself: each event in each stage, and the sequences of events that undo a wait.
+#include "client/session/call_table.h"
+
+#include <gtest/gtest.h>
+
+#include <algorithm>
+#include <array>
+#include <string>
+#include <utility>
+#include <variant>
+#include <vector>
+
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
+
+namespace tenure::client_internal {
+namespace {
+
+// Drives one call through a table whose window has room for two new calls.
+class CallScene {
+ public:
+  enum Event {
+    kStart,
+    kRefuse,
+    kTurn,
+    kTimeout,
+    kSilentTimeout,
+    kStop,
+    kUndoOverdue,
+    kReply,
+    kQueuedReply,
+    kSessionEndedReply,
+    kRefusal,
+    kDoubt,
+    kGrantEvent,
+    kPostponed,
+    kSessionEnd,
+  };
+
+  // The call is a wait for the lock "a", or a Downgrade of it.
+  CallScene(bool is_wait, Stage stage)
+      : call_(is_wait ? Wait("a") : NewChange(Downgrade{"a", 1}, absl::Seconds(1), Ignore())) {
+    if (stage == Stage::kNew) return;
+    if (stage == Stage::kBehindName) Start(NewChange(Downgrade{"a", 1}));
+    if (stage == Stage::kBacklog) {
+      for (int i = 0; i < (is_wait ? 2 : 3); ++i) Start(NewChange(ReleaseLock{"other", 1}));
+    }
+    On(kStart);
+    if (stage == Stage::kQueued) On(kQueuedReply);
+    if (stage == Stage::kCancelling) On(kTimeout);
+    if (stage == Stage::kDone) On(is_wait ? kGrantEvent : kReply);
+    EXPECT_EQ(call_->stage, stage);
+  }
+
+  // Returns the call's stage and caller after the event, and then the actions.
+  std::string On(Event event) { return Describe(Apply(event)); }
+  // Starts the oldest cancel or release that an event has asked for, and answers it.
+  std::string AnswerUndo(absl::StatusOr<Reply> answer) {
+    const CallPtr undo = undos_.at(answered_undos_++);
+    Start(undo);
+    return Describe(table_.OnAnswer(undo, answer, Now));
+  }
+  std::string RefuseUndo() { return Describe(table_.Refuse(*undos_.at(answered_undos_++))); }
+  Sequence finished_through() const { return table_.window().sequences.through(); }
+
+  static Reply Granted() { return {.result = LockGranted{.token = 7}}; }
+
+ private:
+  static Instant Now() { return {}; }
+  static StatusDone Ignore() {
+    return [](const absl::Status&) {};
+  }
+  static CallPtr Wait(std::string name) {
+    return NewWait(AcquireLock{.name = std::move(name)}, absl::Seconds(1),
+                   [](const SessionPtr&, const Call&, const absl::StatusOr<Reply>&) {});
+  }
+  CallActions Start(const CallPtr& call) { return table_.Start(call, Now); }
+  CallActions Answer(absl::StatusOr<Reply> answer) { return table_.OnAnswer(call_, answer, Now); }
+
+  CallActions Apply(Event event) {
+    switch (event) {
+      case kStart:
+        return Start(call_);
+      case kRefuse:
+        return table_.Refuse(*call_);
+      case kTurn:
+        return table_.OnTurn(call_, Now());
+      case kTimeout:
+      case kSilentTimeout:
+        return table_.OnTimeout(call_, event == kSilentTimeout, absl::OkStatus(),
+                                Now() + absl::Seconds(1));
+      case kStop:
+        return table_.OnStop(call_, /*is_silent=*/false, Now());
+      case kUndoOverdue:
+        return table_.OnUndoOverdue(*call_);
+      case kReply:
+        return Answer(call_->is_wait ? Granted() : Reply());
+      case kQueuedReply:
+        return Answer(Reply{.result = LockQueued{}});
+      case kSessionEndedReply:
+        return Answer(Reply{.code = ReplyCode::kSessionEnded});
+      case kRefusal:
+        return Answer(absl::PermissionDeniedError("no"));
+      case kDoubt:
+        return Answer(absl::UnknownError("reset"));
+      case kGrantEvent:
+        return table_.OnWaitEnded(call_, Granted());
+      case kPostponed:
+        return table_.OnPostponed(*call_);
+      case kSessionEnd:
+        for (CallTable::Step& step : table_.OnSessionEnd(/*sends_reserved=*/true)) {
+          if (step.call == call_) return std::move(step.actions);
+        }
+    }
+    return {};
+  }
+
+  std::string Describe(const CallActions& actions) {
+    constexpr std::array kStages = {"new",    "behind",     "backlog", "sent",
+                                    "queued", "cancelling", "done"};
+    constexpr std::array kCallers = {"waiting", "wants-grant", "awaits-undo", "answered"};
+    constexpr std::array kTimers = {"", "shared-timer", "backlog-timer", "own-timer", "undo-timer"};
+    constexpr std::array kAnswers = {"", "answer", "fail", "give-up"};
+    std::vector<std::string> words = {kStages.at(static_cast<std::size_t>(call_->stage)),
+                                      kCallers.at(static_cast<std::size_t>(call_->caller)),
+                                      kTimers.at(static_cast<std::size_t>(actions.timer)),
+                                      actions.send ? "send" : "",
+                                      actions.end_session.ok() ? "" : "end-session"};
+    for (const CallPtr& undo : actions.start) {
+      words.emplace_back(std::holds_alternative<CancelWait>(undo->operation()) ? "cancel"
+                                                                               : "release");
+      undos_.push_back(undo);
+    }
+    words.emplace_back(actions.send_backlog ? "send-backlog" : "");
+    words.emplace_back(kAnswers.at(static_cast<std::size_t>(actions.answer)));
+    EXPECT_EQ(actions.answered,
+              actions.answer == CallActions::Answer::kNone ? nullptr : call_.get());
+    std::erase(words, "");
+    return absl::StrJoin(words, " ");
+  }
+
+  CallTable table_{4};
+  const CallPtr call_;
+  std::vector<CallPtr> undos_;
+  std::size_t answered_undos_ = 0;
+};
+
+struct Transition {
+  Stage from;
+  CallScene::Event event;
+  const char* expected;
+};
+
+// Each pair of a stage and an event that is not among `rows` must break an assertion.
+void ExpectTransitions(bool is_wait, const std::vector<Stage>& stages,
+                       const std::vector<Transition>& rows) {
+  for (const Stage stage : stages) {
+    for (int number = CallScene::kStart; number <= CallScene::kSessionEnd; ++number) {
+      const auto event = static_cast<CallScene::Event>(number);
+      SCOPED_TRACE(absl::StrCat("stage ", static_cast<int>(stage), ", event ", number));
+      const auto row = std::ranges::find_if(
+          rows, [&](const Transition& one) { return one.from == stage && one.event == event; });
+      CallScene scene(is_wait, stage);
+      if (row == rows.end()) {
+        EXPECT_DEATH(scene.On(event), "");
+      } else {
+        EXPECT_EQ(scene.On(event), row->expected);
+      }
+    }
+  }
+}
+
+TEST(CallTableDeathTest, EachEventInEachStageOfAWait) {
+  using enum Stage;
+  using On = CallScene;
+  ExpectTransitions(
+      /*is_wait=*/true, {kNew, kBehindName, kBacklog, kSent, kQueued, kCancelling, kDone},
+      {
+          {kNew, On::kStart, "sent waiting send"},
+          {kNew, On::kRefuse, "done answered fail"},
+          {kNew, On::kSessionEnd, "new waiting"},
+
+          {kBehindName, On::kTimeout, "done answered give-up"},
+          {kBehindName, On::kSilentTimeout, "done answered give-up"},
+          {kBehindName, On::kStop, "done answered give-up"},
+          {kBehindName, On::kSessionEnd, "done answered fail"},
+
+          {kBacklog, On::kTurn, "sent waiting send"},
+          {kBacklog, On::kTimeout, "done answered send-backlog give-up"},
+          {kBacklog, On::kSilentTimeout, "done answered send-backlog give-up"},
+          {kBacklog, On::kStop, "done answered send-backlog give-up"},
+          {kBacklog, On::kSessionEnd, "done answered fail"},
+
+          {kSent, On::kTimeout, "cancelling wants-grant undo-timer cancel"},
+          {kSent, On::kSilentTimeout, "cancelling answered cancel give-up"},
+          {kSent, On::kStop, "cancelling awaits-undo undo-timer cancel"},
+          {kSent, On::kReply, "done answered answer"},
+          {kSent, On::kQueuedReply, "queued waiting own-timer"},
+          {kSent, On::kSessionEndedReply, "done answered end-session answer"},
+          {kSent, On::kRefusal, "done answered answer"},
+          {kSent, On::kDoubt, "cancelling answered cancel answer"},
+          {kSent, On::kGrantEvent, "done answered answer"},
+          {kSent, On::kPostponed, "sent waiting"},
+          {kSent, On::kSessionEnd, "done answered fail"},
+
+          {kQueued, On::kTimeout, "cancelling wants-grant undo-timer cancel"},
+          {kQueued, On::kSilentTimeout, "cancelling answered cancel give-up"},
+          {kQueued, On::kStop, "cancelling awaits-undo undo-timer cancel"},
+          {kQueued, On::kGrantEvent, "done answered answer"},
+          {kQueued, On::kPostponed, "queued waiting"},
+          {kQueued, On::kSessionEnd, "done answered fail"},
+
+          {kCancelling, On::kTimeout, "cancelling wants-grant"},
+          {kCancelling, On::kSilentTimeout, "cancelling wants-grant"},
+          {kCancelling, On::kStop, "cancelling awaits-undo"},
+          {kCancelling, On::kUndoOverdue, "cancelling answered give-up"},
+          {kCancelling, On::kReply, "cancelling answered answer"},
+          {kCancelling, On::kQueuedReply, "cancelling wants-grant"},
+          {kCancelling, On::kSessionEndedReply, "cancelling wants-grant end-session"},
+          {kCancelling, On::kRefusal, "cancelling wants-grant"},
+          {kCancelling, On::kDoubt, "cancelling wants-grant"},
+          {kCancelling, On::kGrantEvent, "cancelling answered answer"},
+          {kCancelling, On::kPostponed, "cancelling wants-grant"},
+          {kCancelling, On::kSessionEnd, "done wants-grant"},  // its cancel's end answers it
+
+          {kDone, On::kTimeout, "done answered"},
+          {kDone, On::kSilentTimeout, "done answered"},
+          {kDone, On::kStop, "done answered"},
+          {kDone, On::kUndoOverdue, "done answered"},
+          {kDone, On::kReply, "done answered"},
+          {kDone, On::kQueuedReply, "done answered"},
+          {kDone, On::kSessionEndedReply, "done answered end-session"},
+          {kDone, On::kRefusal, "done answered"},
+          {kDone, On::kDoubt, "done answered"},
+          {kDone, On::kSessionEnd, "done answered"},
+      });
+}
+
+// A change keeps its stage when its caller gives up.
+TEST(CallTableDeathTest, EachEventInEachStageOfAChange) {
+  using enum Stage;
+  using On = CallScene;
+  ExpectTransitions(/*is_wait=*/false, {kNew, kBehindName, kBacklog, kSent, kDone},
+                    {
+                        {kNew, On::kStart, "sent waiting send"},
+                        {kNew, On::kRefuse, "done answered fail"},
+                        {kNew, On::kSessionEnd, "new waiting"},
+
+                        {kBehindName, On::kTimeout, "behind answered give-up"},
+                        {kBehindName, On::kSilentTimeout, "behind answered give-up"},
+                        {kBehindName, On::kStop, "behind answered give-up"},
+                        {kBehindName, On::kSessionEnd, "done answered send fail"},
+
+                        {kBacklog, On::kTurn, "sent waiting send"},
+                        {kBacklog, On::kTimeout, "backlog answered send-backlog give-up"},
+                        {kBacklog, On::kSilentTimeout, "backlog answered send-backlog give-up"},
+                        {kBacklog, On::kStop, "backlog answered send-backlog give-up"},
+                        {kBacklog, On::kSessionEnd, "done answered fail"},
+
+                        {kSent, On::kTimeout, "sent answered give-up"},
+                        {kSent, On::kSilentTimeout, "sent answered give-up"},
+                        {kSent, On::kStop, "sent answered give-up"},
+                        {kSent, On::kReply, "done answered answer"},
+                        {kSent, On::kQueuedReply, "done answered answer"},
+                        {kSent, On::kSessionEndedReply, "done answered end-session answer"},
+                        {kSent, On::kRefusal, "done answered answer"},
+                        {kSent, On::kDoubt, "done answered answer"},
+                        {kSent, On::kPostponed, "sent waiting"},
+                        {kSent, On::kSessionEnd, "done answered fail"},
+
+                        {kDone, On::kTimeout, "done answered"},
+                        {kDone, On::kSilentTimeout, "done answered"},
+                        {kDone, On::kStop, "done answered"},
+                        {kDone, On::kUndoOverdue, "done answered"},
+                        {kDone, On::kReply, "done answered"},
+                        {kDone, On::kQueuedReply, "done answered"},
+                        {kDone, On::kSessionEndedReply, "done answered end-session"},
+                        {kDone, On::kRefusal, "done answered"},
+                        {kDone, On::kDoubt, "done answered"},
+                        {kDone, On::kSessionEnd, "done answered"},
+                    });
+}
+
+TEST(CallTableTest, CallerThatTimedOutGetsItsErrorWithTheCancelsAnswer) {
+  CallScene scene(/*is_wait=*/true, Stage::kCancelling);
+  EXPECT_EQ(scene.AnswerUndo(Reply()), "done answered give-up");
+  EXPECT_EQ(scene.finished_through(), 2u);
+}
+
+TEST(CallTableTest, CallerThatTimedOutGetsAGrantThatTheCancelReports) {
+  CallScene scene(/*is_wait=*/true, Stage::kCancelling);
+  EXPECT_EQ(scene.AnswerUndo(CallScene::Granted()), "done answered answer");
+}
+
+TEST(CallTableTest, CallerThatStoppedGetsItsErrorOnlyAfterTheLateGrantIsReleased) {
+  CallScene scene(/*is_wait=*/true, Stage::kCancelling);
+  scene.On(CallScene::kStop);
+  EXPECT_EQ(scene.AnswerUndo(CallScene::Granted()), "done awaits-undo release");
+  EXPECT_EQ(scene.AnswerUndo(Reply()), "done answered give-up");
+}
+
+TEST(CallTableTest, GrantThatIsReportedThreeTimesIsReleasedOnce) {
+  CallScene scene(/*is_wait=*/true, Stage::kCancelling);
+  scene.On(CallScene::kUndoOverdue);
+  EXPECT_EQ(scene.On(CallScene::kGrantEvent), "cancelling answered release");
+  EXPECT_EQ(scene.On(CallScene::kReply), "cancelling answered");
+  EXPECT_EQ(scene.AnswerUndo(CallScene::Granted()), "done answered");
+}
+
+TEST(CallTableTest, GrantThatTheCallerHasIsNotReleasedAtItsNextReport) {
+  CallScene scene(/*is_wait=*/true, Stage::kCancelling);
+  EXPECT_EQ(scene.On(CallScene::kGrantEvent), "cancelling answered answer");
+  EXPECT_EQ(scene.AnswerUndo(CallScene::Granted()), "done answered");
+}
+
+TEST(CallTableTest, RefusedCancelAnswersTheCaller) {
+  CallScene scene(/*is_wait=*/true, Stage::kCancelling);
+  EXPECT_EQ(scene.RefuseUndo(), "cancelling answered give-up");
+}
+
+TEST(CallTableTest, WaitLeavesTheWindowOnceTheBackendHasGivenUpItAndItsCancel) {
+  CallScene scene(/*is_wait=*/true, Stage::kSent);
+  scene.On(CallScene::kDoubt);
+  EXPECT_EQ(scene.finished_through(), 0u);
+  EXPECT_EQ(scene.AnswerUndo(absl::UnknownError("reset")), "cancelling answered");
+  EXPECT_EQ(scene.finished_through(), 2u);
+}
+
+// An acknowledgement would keep the change from running.
+TEST(CallTableTest, SessionsEndFinishesNoSequenceNumber) {
+  CallScene scene(/*is_wait=*/false, Stage::kSent);
+  scene.On(CallScene::kSessionEnd);
+  EXPECT_EQ(scene.finished_through(), 0u);
+}
+
+}  // namespace
+}  // namespace tenure::client_internal
