@@ -108,7 +108,7 @@ TEST_F(InheritedDriftTest, RenewalBringsTheDriftOfANewLeader) {
   EXPECT_LE(session.remaining(), absl::Seconds(2));
 }
 
-// The leader admits a few of their searches at a time, and pushes the others back.
+// The leader admits a few of their searches at a time, and the others wait in the leader.
 TEST(DeadlockSearches, WaitersThatHoldOtherLocksAllQueueAndADeadlockIsStillFound) {
   constexpr int kWaiters = 400;
   ThreeMembers three(1);
@@ -132,6 +132,50 @@ TEST(DeadlockSearches, WaitersThatHoldOtherLocksAllQueueAndADeadlockIsStillFound
   EXPECT_EQ(DeadlockOf(refused.status()).size(), 2u);
   stop.request_stop();
   three.world.RunFor(absl::Seconds(3));
+}
+
+// Each owner holds one lock, and waits for that of the owner before it.
+TEST(DeadlockSearches, ChainOfWaitsInOneBurstEntersTheLogInParts) {
+  constexpr int kOwners = 1000;
+  ThreeMembers three(1);
+  Coordinator client = three.Remote();
+  std::vector<Guard> rows;
+  for (int i = 0; i <= kOwners; ++i)
+    rows.push_back(client.mutex(absl::StrCat(i)).Lock({.owner = absl::StrCat(i)}));
+  const Index before = three.At(three.leader).Status()->commit;
+  for (int i = 1; i <= kOwners; ++i) {
+    client.mutex(absl::StrCat(i - 1))
+        .Lock({.owner = absl::StrCat(i), .detect_deadlock = true}, [](const Guard&) {});
+  }
+  three.world.RunFor(absl::Seconds(1));
+  EXPECT_GT(three.At(three.leader).Status()->commit - before, 5u);
+  EXPECT_EQ(client.mutex(absl::StrCat(kOwners - 1)).Inspect()->waiting, 1u);
+  EXPECT_OK(client.Shutdown(absl::Seconds(5)));
+}
+
+TEST(DeadlockSearches, OthersSearchesDelayASessionsOwnSearchBrieflyAndNoneOfItsOtherCalls) {
+  constexpr int kWaiters = 800;
+  ThreeMembers three(1);
+  Coordinator busy = three.Remote();
+  const Session other = busy.OpenSession().value();
+  const Guard hot = busy.mutex("hot").Lock({.owner = "holder"});
+  const Guard own = other.mutex("own").Lock({.owner = "a"});
+  Guard wanted = other.mutex("wanted").Lock({.owner = "b"});
+  std::vector<Guard> rows;
+  for (int i = 0; i < kWaiters; ++i)
+    rows.push_back(busy.mutex(absl::StrCat(i)).Lock({.owner = absl::StrCat(i)}));
+  for (auto* node : three.nodes)
+    node->disk().SetLatency(absl::Milliseconds(50), absl::Milliseconds(50));
+  for (int i = 0; i < kWaiters; ++i)
+    busy.mutex("hot").Lock({.owner = absl::StrCat(i), .detect_deadlock = true},
+                           [](const Guard&) {});
+  three.world.RunFor(absl::Milliseconds(200));
+  other.mutex("wanted").Lock({.owner = "a", .detect_deadlock = true}, [](const Guard&) {});
+  for (const Mutex& free : {other.mutex("free"), busy.mutex("free")})
+    EXPECT_OK(free.Lock({.wait = absl::Milliseconds(300)}));
+  EXPECT_EQ(other.mutex("wanted").Inspect()->waiting, 1u);
+  EXPECT_LT(other.mutex("hot").Inspect()->waiting, kWaiters);
+  EXPECT_OK(busy.Shutdown(absl::Seconds(5)));
 }
 
 // One session makes impatient calls on a few names, beside a rival, short losses and overload.

@@ -17,21 +17,24 @@ constexpr std::size_t kSearchStepsUnderWayMax = 8 * machine::kSearchStepsMax;
 
 }  // namespace
 
+bool SearchBudget::is_used_up() const { return steps_ >= kSearchStepsUnderWayMax; }
+
 bool SearchBudget::Admit(const machine::Machine& state, const Command& command) {
   const std::optional<machine::OwnedRequest> request = machine::OwnedRequestOf(command);
   if (!request.has_value()) return true;
   const std::size_t owner = absl::HashOf(request->session, request->owner);
-  if (request->may_search && (CountOf(owner) > 0 || state.OwnerHasClaims(*request))) {
-    std::size_t ahead = 0;
-    for (const auto& lock : request->locks) ahead += CountOf(absl::HashOf(lock.name));
-    if (ahead > 0 || state.WouldWait(*request)) {
-      if (steps_ >= kSearchStepsUnderWayMax) return false;
+  const auto is_wanted = [this](const auto& lock) { return CountOf(absl::HashOf(lock.name)) > 0; };
+  if (std::ranges::any_of(request->locks, is_wanted) || state.WouldWait(*request)) {
+    if (request->may_search && (CountOf(owner) > 0 || state.OwnerHasClaims(*request))) {
+      if (is_used_up()) return false;
       const std::size_t steps =
-          std::min(state.SearchSteps(*request) + ahead * machine::kSearchStepsPerWait,
+          std::min(state.SearchSteps(*request) + waits_ * machine::kSearchStepsPerWait,
                    machine::kSearchStepsMax);
       present_.steps += steps;
       steps_ += steps;
     }
+    ++present_.waits;
+    ++waits_;
   }
   Add(owner);
   for (const auto& lock : request->locks) Add(absl::HashOf(lock.name));
@@ -45,6 +48,7 @@ void SearchBudget::BeginTurn(Index last_index, Index applied) {
   }
   for (; !earlier_.empty() && earlier_.front().last_index <= applied; earlier_.pop_front()) {
     steps_ -= earlier_.front().steps;
+    waits_ -= earlier_.front().waits;
     for (const std::size_t key : earlier_.front().keys) {
       const auto counted = under_way_.find(key);
       Require(counted != under_way_.end(), "each request under way is counted");

@@ -19,13 +19,15 @@ namespace tenure::member {
 // under way exceed a budget. The estimate decides only when a command enters the log, and so
 // changes no outcome.
 //
-// The estimate explores the applied state as the search would. It adds the requests with an owner
-// that are under way for the same locks. It misses those without an owner. Not thread-safe.
+// The estimate explores the applied state as the search would. It adds the waits with an owner that
+// are under way, because the search may meet any of them. It misses the waits under way without an
+// owner, and a part of the applied state that only a wait under way leads to. Not thread-safe.
 class SearchBudget {
  public:
   // False if `command` would search, and the budget is used up. Otherwise counts the command as
   // under way, so the caller must put it into the log.
   bool Admit(const machine::Machine& state, const Command& command);
+  bool is_used_up() const;
   // Call it before each turn's commands. Those of earlier turns are in the log by `last_index`.
   void BeginTurn(Index last_index, Index applied);
 
@@ -34,6 +36,7 @@ class SearchBudget {
   struct Turn {
     Index last_index = 0;
     std::size_t steps = 0;
+    std::size_t waits = 0;
     std::vector<std::size_t> keys;  // of `under_way_`
   };
 
@@ -43,6 +46,7 @@ class SearchBudget {
   Turn present_;
   std::deque<Turn> earlier_;
   std::size_t steps_ = 0;  // of all turns
+  std::size_t waits_ = 0;  // of all turns: the requests with an owner that may have to wait
   // The number of requests under way, by the hash of their owner, and by that of each lock's name.
   absl::flat_hash_map<std::size_t, std::size_t> under_way_;
 };

@@ -98,10 +98,18 @@ TEST_F(SearchBudgetTest, LongQueueBehindALocksHolderCounts) {
   EXPECT_EQ(admitted, 8);
 }
 
-TEST_F(SearchBudgetTest, ThousandsOfShortSearchesAreAdmitted) {
+// Any of the waits under way may lie on a search's path.
+TEST_F(SearchBudgetTest, WaitsUnderWayForOtherLocksCount) {
   for (int i = 0; i < 3000; ++i) ASSERT_TRUE(Ask("holder", absl::StrCat("row-", i)));
   Commit();
-  for (int i = 0; i < 3000; ++i) ASSERT_EQ(AskAsHolders(1, absl::StrCat("row-", i)), 1);
+  for (int round = 0; round < 2; ++round) {
+    int admitted = 0;
+    for (int i = 0; i < 1000; ++i)
+      admitted += AskAsHolders(1, absl::StrCat("row-", 1000 * round + i));
+    EXPECT_GT(admitted, 100);
+    EXPECT_LT(admitted, 200);
+    Commit();
+  }
 }
 
 TEST_F(SearchBudgetTest, UsedBudgetHoldsUpNoRequestThatNeedsNoSearch) {
