@@ -3,6 +3,7 @@
 #ifndef TENURE_MEMBER_ACTOR_ADMISSION_QUEUE_H_
 #define TENURE_MEMBER_ACTOR_ADMISSION_QUEUE_H_
 
+#include <algorithm>
 #include <cstddef>
 #include <optional>
 #include <vector>
@@ -35,8 +36,12 @@ class AdmissionQueue {
   // Removes one turn's requests, and calls `admit(requester, request)` with each. `admit` may add
   // more requests.
   void PopTurn(auto admit) {
-    for (std::size_t left = per_turn_; left > 0 && !empty(); --left)
-      (next_.empty() ? surplus_ : next_).PopFirst(admit);
+    std::size_t left = per_turn_;
+    for (; left > 0 && !next_.empty(); --left) next_.PopFirst(admit);
+    passed_ = surplus_.empty() ? 0 : passed_ + per_turn_ - left;
+    left = std::max(left, passed_ / kPassesPerNewWork);
+    if (left > 0) passed_ = 0;
+    for (; left > 0 && !surplus_.empty(); --left) surplus_.PopFirst(admit);
   }
 
   // Call it after each turn. Removes the newest requests beyond `size_max`, new work first. If each
@@ -44,10 +49,15 @@ class AdmissionQueue {
   void DropExcess(Instant now, absl::FunctionRef<void(const RequestRef&)> push_back);
 
  private:
+  // After so many requests have passed the surplus, one of its requests is admitted too. So
+  // an endless stream of reserved commands, such as checkpoints, cannot starve new work.
+  static constexpr std::size_t kPassesPerNewWork = 8;
+
   const std::size_t size_max_;
   const std::size_t per_turn_;
   RequestQueue next_;
-  RequestQueue surplus_;                  // waits until `next_` is empty
+  RequestQueue surplus_;
+  std::size_t passed_ = 0;  // the requests that have passed the surplus since it last moved
   std::optional<Instant> surplus_since_;  // since when each turn has left a surplus
 };
 

@@ -58,6 +58,15 @@ TEST_F(AdmissionQueueTest, ReservedRequestsPassTheSurplusButNotEachOther) {
   EXPECT_THAT(Turn(), ElementsAre(6));
 }
 
+TEST_F(AdmissionQueueTest, SurplusMovesAfterEightRequestsHavePassedIt) {
+  Add({1, 2, 3, 4});
+  Add(Ids(20, 100));
+  EXPECT_THAT(Turn(), ElementsAre(100, 100, 100));
+  EXPECT_THAT(Turn(), ElementsAre(100, 100, 100));
+  EXPECT_THAT(Turn(), ElementsAre(100, 100, 100, 1));
+  EXPECT_THAT(Turn(), ElementsAre(100, 100, 100));
+}
+
 TEST_F(AdmissionQueueTest, OnlyASurplusThatStandsIsPushedBack) {
   Add({1, 2, 3, 4, 5});
   EXPECT_THAT(PushedBackAt(0), IsEmpty());
