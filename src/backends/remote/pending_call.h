@@ -28,6 +28,7 @@ struct CallState {
   bool renews = false;            // a renewal, which overtakes queued calls
   bool stores_progress = false;   // an attempt's outcome or checkpoint
   bool closes = false;            // a CloseSession
+  bool is_held = false;           // a close that waits for its session's outcomes
   bool administers = false;       // members can be too busy for this call, and still serve others
   bool retry = true;
   bool settles = false;     // Backend::Settle() waits for this call

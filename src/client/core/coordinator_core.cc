@@ -17,6 +17,13 @@ std::uint64_t Seed(std::uint64_t wanted) {
   return (static_cast<std::uint64_t>(device()) << 32) ^ device();
 }
 
+absl::Status NotOpenedStatus(absl::Duration limit, const absl::Status& trouble) {
+  if (IsFullQueue(trouble)) return OverloadStatus();
+  return absl::UnavailableError(absl::StrCat(
+      "no session was opened within ", absl::FormatDuration(std::max(limit, absl::ZeroDuration())),
+      trouble.ok() ? "" : ": ", trouble.message()));
+}
+
 }  // namespace
 
 CoordinatorCore::CoordinatorCore(std::shared_ptr<Backend> backend, CoordinatorOptions options)
@@ -104,12 +111,8 @@ std::shared_ptr<CoordinatorCore::Waiter> CoordinatorCore::AddWaiter(const Openin
         const auto self = weak.lock();
         const OpeningPtr pending = weak_opening.lock();
         if (self == nullptr || pending == nullptr) return;
-        const absl::Status trouble = self->backend_->Trouble();
         self->FailWaiter(pending, weak_waiter.lock(),
-                         absl::UnavailableError(absl::StrCat(
-                             "no session was opened within ",
-                             absl::FormatDuration(std::max(limit, absl::ZeroDuration())),
-                             trouble.ok() ? "" : ": ", trouble.message())));
+                         NotOpenedStatus(limit, self->backend_->Trouble()));
       });
   return waiter;
 }

@@ -8,6 +8,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
 #include "absl/strings/strip.h"
+#include "base/refusals.h"
 #include "tenure/errors.h"
 
 namespace tenure::client_internal {
@@ -246,6 +247,10 @@ absl::Status OverloadStatus() {
 
 bool IsOverload(const absl::Status& status) {
   return absl::IsUnavailable(status) && RetryAfter(status) > absl::ZeroDuration();
+}
+
+bool IsFullQueue(const absl::Status& trouble) {
+  return MeansFullQueue({trouble.message().data(), trouble.message().size()});
 }
 
 std::string DescribeAttempt(const AttemptInProgress& progress) {

@@ -47,6 +47,8 @@ absl::Status NoAnswerStatus(absl::string_view name, absl::Duration wait, const a
 // call, so that hundreds of thousands of calls a second can share it.
 absl::Status OverloadStatus();
 bool IsOverload(const absl::Status& status);  // for the answer to such a request
+// True if `trouble`, as from Backend::Trouble(), is a member's refusal for its full queue.
+bool IsFullQueue(const absl::Status& trouble);
 
 // Describes why no new attempt at an idempotency key can start, such as "it is being run by host-3
 // (session 7340041, token 1841) for 12.4 s; 3 waiters ahead of you".
