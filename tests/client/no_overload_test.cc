@@ -3,10 +3,14 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include <algorithm>
+#include <stop_token>
 #include <string>
+#include <vector>
 
 #include "absl/strings/str_cat.h"
 #include "client/overload_scene.h"
+#include "client/session/session_core.h"
 
 namespace tenure::client_internal {
 namespace {
@@ -141,6 +145,51 @@ TEST(NoOverload, PatientBatchBesideHastyCalls) {
   }
   EXPECT_FALSE(scene.Offer(hasty, 200, Seconds(8)).failed.contains("overload"));
   EXPECT_EQ(served, kBatch);
+}
+
+// The waiters beyond half the window are in the backlog, where the hasty call times out.
+TEST(NoOverload, WaitersKeepTheirOrderAlthoughAHastyCallTimesOutBehindThem) {
+  constexpr int kWaiters = SessionCore::kWindow / 2 + 100;
+  OverloadScene scene({});
+  const Coordinator& client = scene.clients[0];
+  Guard held = client.mutex("busy").Lock();
+  scene.SetDisks(Milliseconds(600), Milliseconds(600));
+  const std::stop_source never;
+  std::vector<int> order;
+  for (int i = 0; i < kWaiters; ++i) {
+    client.mutex("busy").Lock(
+        {.wait = i % 2 == 0 ? absl::InfiniteDuration() : Seconds(100), .cancel = never.get_token()},
+        [&order, i](const Guard& guard) { order.push_back(guard.ok() ? i : -1); });
+  }
+  EXPECT_FALSE(client.mutex("hasty").Lock({.wait = Milliseconds(500)}).ok());
+  scene.world.RunFor(Seconds(3));
+  scene.SetDisks(absl::ZeroDuration(), absl::ZeroDuration());
+  held = LockGuard();
+  ASSERT_TRUE(scene.world.RunUntil([&] { return order.size() == kWaiters; }, Seconds(60)));
+  EXPECT_TRUE(std::ranges::is_sorted(order));
+}
+
+TEST(NoOverload, CloseBehindAnOutcomeTakesNoTickOnAFastCluster) {
+  OverloadScene scene({});
+  const Session session = scene.clients[0].OpenSession().value();
+  Attempt attempt = session.idempotency("s").Begin("k", "").value().attempt;
+  attempt.Complete("paid", Seconds(5), [](const absl::Status&) {});
+  EXPECT_OK(session.Close(absl::ZeroDuration()));
+}
+
+TEST(NoOverload, CloseBehindAnOutcomeLeavesBeforeItsProcessExitsAlthoughSyncsAreSlow) {
+  OverloadScene scene({});
+  auto& node = scene.world.AddNode("exits");
+  Coordinator exits = *node.Open("tenure://n0:1,n1:1,n2:1");
+  const Guard held = exits.mutex("a").Lock();
+  Attempt attempt = exits.idempotency("s").Begin("k", "").value().attempt;
+  scene.SetDisks(Milliseconds(1200), Milliseconds(1200));
+  attempt.Complete("paid", Seconds(5), [](const absl::Status&) {});
+  exits.Shutdown(Seconds(1)).IgnoreError();
+  node.Kill();
+  scene.SetDisks(absl::ZeroDuration(), absl::ZeroDuration());
+  EXPECT_OK(scene.clients[0].mutex("a").Lock({.wait = Seconds(3)}));
+  EXPECT_EQ(scene.clients[0].idempotency("s").Get("k")->response, "paid");
 }
 
 // The lock serves about 330 of the 800 calls a second. A replay does not need it.

@@ -4,7 +4,7 @@
 #include <utility>
 #include <variant>
 
-#include "base/refusals.h"
+#include "client/errors/describe.h"
 
 namespace tenure::client_internal {
 
@@ -16,7 +16,10 @@ bool Backlog::WouldOvertake(const CallState& call) const {
 }
 
 void Backlog::Add(const CallPtr& call) {
-  if (queue(Rank::kNew).empty()) gave_up_after_ns_ = 0;
+  if (queue(Rank::kNew).empty()) {
+    gave_up_after_ns_ = 0;
+    has_seen_stop_ = false;
+  }
   if (MayPassReplays(*call)) ++passing_count_;
   ++size_;
   MutableQueue(call->rank).push_back(call);
@@ -24,17 +27,33 @@ void Backlog::Add(const CallPtr& call) {
 
 CallPtr Backlog::Pop(Queue& queue, const Queue::iterator& position) {
   CallPtr call = std::move(*position);
+  if (call->rank == Rank::kNew && position - queue.begin() < impatient_count_) --impatient_count_;
   queue.erase(position);
   if (MayPassReplays(*call)) --passing_count_;
   --size_;
   return call;
 }
 
-// If callers time out in the backlog, its oldest call will probably do so next, and a reply to it
-// would come too late. But a call that has already waited twice as long as those callers has a
-// later deadline, or none.
-bool Backlog::IsAboutToGiveUp(const CallState& oldest, Instant now) const {
-  return gave_up_after_ns_ > 0 && now.HolderElapsedNs(oldest.unsent_since) < 2 * gave_up_after_ns_;
+bool Backlog::IsPatient(const CallState& call) const {
+  return !(call.is_stoppable && has_seen_stop_) &&
+         !call.unsent_since.PlusNs(2 * gave_up_after_ns_).Reached(call.deadline);
+}
+
+// If callers give up in the backlog, its oldest call will probably be next, and a reply to it would
+// come too late. So the newest call goes first. Patient calls keep their order among themselves.
+Backlog::Queue::iterator Backlog::ChooseNewCall(Instant now) {
+  Queue& calls = MutableQueue(Rank::kNew);
+  // A call that has outlasted twice the others' time has a stop token that fires later, or never.
+  const CallState& oldest = *calls.front();
+  if (IsPatient(oldest) || now.HolderElapsedNs(oldest.unsent_since) >= 2 * gave_up_after_ns_)
+    return calls.begin();
+  auto chosen = calls.end() - 1;
+  if (IsPatient(**chosen)) {
+    chosen = std::find_if(calls.begin() + impatient_count_, chosen,
+                          [this](const CallPtr& call) { return IsPatient(*call); });
+    impatient_count_ = chosen - calls.begin();
+  }
+  return MaySend(**chosen) ? chosen : calls.begin();
 }
 
 CallPtr Backlog::PopSendable(Instant now) {
@@ -44,13 +63,13 @@ CallPtr Backlog::PopSendable(Instant now) {
   if (passing_count_ > 0 && !MayPassReplays(*new_calls.front()) && window_.HasRoomBesideReplays()) {
     std::stable_partition(new_calls.begin(), new_calls.end(),
                           [](const CallPtr& call) { return MayPassReplays(*call); });
+    impatient_count_ = 0;
   }
   for (Queue& queue : queues_) {
     if (queue.empty() || !MaySend(*queue.front())) continue;
     if (&queue != &new_calls) return Pop(queue, queue.begin());
     moved_at_ = now;
-    const bool takes_newest = IsAboutToGiveUp(*queue.front(), now) && MaySend(*queue.back());
-    return Pop(queue, takes_newest ? queue.end() - 1 : queue.begin());
+    return Pop(queue, ChooseNewCall(now));
   }
   return PopCancelOfOldest();
 }
@@ -70,17 +89,19 @@ CallPtr Backlog::PopCancelOfOldest() {
 void Backlog::Clear() {
   queues_ = {};
   size_ = passing_count_ = 0;
+  impatient_count_ = 0;
 }
 
 void Backlog::OnGaveUp(const CallState& wait, Instant now) {
   if (wait.rank != Rank::kNew) return;
+  has_seen_stop_ |= !now.Reached(wait.deadline);
   gave_up_after_ns_ = std::max(gave_up_after_ns_, now.HolderElapsedNs(wait.unsent_since));
 }
 
 bool Backlog::WasCrowdedOut(const CallState& wait, const absl::Status& trouble, Instant now) const {
-  if (wait.stage == Stage::kQueued || wait.is_postponed) return false;
-  const absl::string_view why = trouble.message();
-  if (MeansFullQueue({why.data(), why.size()})) return true;
+  if (wait.stage == Stage::kQueued) return false;
+  if (IsFullQueue(trouble)) return true;
+  if (wait.is_postponed) return false;
   if (limit_.HasHeldBackWithin(wait.total_timeout(), now))
     return trouble.ok() || absl::IsResourceExhausted(trouble);
   // A full window means overload while the backlog moves, and an outage otherwise.

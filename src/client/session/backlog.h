@@ -58,7 +58,9 @@ class Backlog {
   Queue& MutableQueue(Rank rank) { return queues_[static_cast<std::size_t>(rank)]; }
   CallPtr Pop(Queue& queue, const Queue::iterator& position);
   CallPtr PopCancelOfOldest();
-  bool IsAboutToGiveUp(const CallState& oldest, Instant now) const;
+  // True if the call's caller will wait at least twice as long as those that have given up here.
+  bool IsPatient(const CallState& call) const;
+  Queue::iterator ChooseNewCall(Instant now);
 
   const CommandWindow& window_;
   const SendLimit& limit_;
@@ -68,7 +70,9 @@ class Backlog {
   bool is_recorded_ = false;
   // The longest time for which a caller has waited here in vain, since no new call waited.
   std::int64_t gave_up_after_ns_ = 0;
-  Instant moved_at_;  // when a new call last left
+  bool has_seen_stop_ = false;          // one of those callers gave up before its deadline
+  std::ptrdiff_t impatient_count_ = 0;  // at least so many of the oldest new calls are not patient
+  Instant moved_at_;                    // when a new call last left
 };
 
 }  // namespace tenure::client_internal

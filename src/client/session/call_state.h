@@ -84,6 +84,7 @@ struct CallState {
   const absl::Duration timeout;  // of the caller; a wait with a timeout of zero is a "try"
   Instant deadline = Instant::InfiniteFuture();
   const bool is_wait;
+  bool is_stoppable = false;  // its caller has passed a stop token
   Rank rank;
 
   // ---- Guarded by the session's mutex.
