@@ -115,7 +115,7 @@ class Elector {
   absl::Status status() const;
 
  private:
-  class Core;  // src/client/elector.cc
+  class Core;  // src/client/elections/elector.cc
 
   std::shared_ptr<Core> core_;
 };

@@ -85,7 +85,7 @@ class KeptLocks {
   KeptLockCounts counts() const;
 
  private:
-  class Core;  // src/client/kept_locks.cc
+  class Core;  // src/client/locks/kept_locks.cc
 
   std::shared_ptr<Core> core_;
 };

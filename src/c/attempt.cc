@@ -26,7 +26,7 @@ struct tenure_attempt {
   const c::Waiter waiter;
   // The caller who waits for Execute: first that of tenure_begin, then that of tenure_finish.
   const std::shared_ptr<c::Recipient> recipient;
-  // Owns `attempt`, also after its call (Execution in src/client/idempotency.cc).
+  // Owns `attempt`, also after its call (Execution in src/client/keys/idempotency.cc).
   tenure::IdempotencyStore::ResultCallback finish;
   tenure::Attempt& attempt;
   const tenure_guard guard{attempt};

@@ -18,8 +18,8 @@
 #include "c/leader.h"
 #include "c/relay.h"
 #include "client/core/error_log.h"
-#include "client/core/lead_state.h"
-#include "client/core/term.h"
+#include "client/elections/lead_state.h"
+#include "client/elections/leader_term.h"
 #include "client/session/session_group.h"
 
 namespace tenure::c {
@@ -50,7 +50,7 @@ class ElectorCallbacks : public std::enable_shared_from_this<ElectorCallbacks> {
     const tenure_guard term(leadership);
     if (given_.lead != nullptr) return void(RunAndReport(given_.lead, &term));
     if (RunAndReport(given_.on_start, &term)) leadership.AwaitStop();
-    client_internal::Term::StateOf(leadership).Stop();  // `on_start` may have failed
+    client_internal::LeaderTerm::StateOf(leadership).Stop();  // `on_start` may have failed
     RunAndReport(given_.on_stop);
   }
   void OnLeader(const std::optional<ElectedLeader>& elected) const {
@@ -130,8 +130,8 @@ struct tenure_elector {
   }
 
   absl::Status StepDown(absl::Duration stay_out) {
-    if (RefusesAloud(tenure::client_internal::SessionsOf(coordinator_).get(),
-                     "an elector's step down"))
+    if (LogIfUnusable(tenure::client_internal::SessionsOf(coordinator_).get(),
+                      "an elector's step down"))
       return absl::OkStatus();
     return Use([&](tenure::Elector& elector) {
       if (!callbacks_->stopped()) elector.StepDown(stay_out);
@@ -141,7 +141,7 @@ struct tenure_elector {
   // Elector::Stop would wait in `on_error` and in a signal's callback, whose threads it does not
   // know. So a callback only makes the Elector stay out for good.
   absl::Status Stop() {
-    if (RefusesAloud(tenure::client_internal::SessionsOf(coordinator_).get(), "an elector's stop"))
+    if (LogIfUnusable(tenure::client_internal::SessionsOf(coordinator_).get(), "an elector's stop"))
       return absl::OkStatus();
     tenure::Elector* to_await = nullptr;
     absl::Status status = Use([&](tenure::Elector& elector) {

@@ -10,7 +10,7 @@
 #include "c/coordinator.h"
 #include "c/leader.h"
 #include "c/waiter.h"
-#include "client/core/lead_state.h"
+#include "client/elections/lead_state.h"
 
 namespace c = tenure::c;
 

@@ -168,7 +168,7 @@ class MemberImpl final : public Member {
   }
 
   GroupLeadership leadership() override {
-    if (RefusesAloud(shared_->sessions.get(), "Member::leadership")) return {};
+    if (LogIfUnusable(shared_->sessions.get(), "Member::leadership")) return {};
     loop().Post([shared = shared_] {
       if (shared->node != nullptr) shared->node->WatchLead();
     });
@@ -260,7 +260,7 @@ class MemberImpl final : public Member {
   }
 
   void Stop() override {
-    if (RefusesAloud(shared_->sessions.get(), "Member::Stop")) return;
+    if (LogIfUnusable(shared_->sessions.get(), "Member::Stop")) return;
     std::vector<std::weak_ptr<Backend>> backends;
     {
       const std::lock_guard lock(mutex_);

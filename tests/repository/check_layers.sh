@@ -86,7 +86,7 @@ top_down() {  # layer, its folders...
     above="$above${above:+|}$layer/$folder/"
   done
 }
-top_down client jobs core session errors waiting
+top_down client jobs keys elections locks core session metrics errors waiting
 top_down member actor snapshots reports metrics upkeep membership access replies bootstrap
 files src/member/reports src/member/metrics |
   ban_include "reports and metrics get a MemberView, which cannot change the member" "member/(host|life_control|node)\\.h"

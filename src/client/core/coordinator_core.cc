@@ -33,7 +33,7 @@ CoordinatorCore::CoordinatorCore(std::shared_ptr<Backend> backend, CoordinatorOp
       options_(std::move(options)),
       metrics_(options_.metrics == nullptr
                    ? nullptr
-                   : MakeForThisProcess<ClientMetrics>(options_.metrics, backend_, group_)),
+                   : MakeForThisProcess<ClientMetrics>(options_.metrics, backend_)),
       random_(Seed(options_.seed)) {}
 
 CoordinatorCore::CoordinatorCore(const CoordinatorCore& shared, CoordinatorOptions options)

@@ -9,8 +9,6 @@
 #include "base/threadless_loop.h"
 #include "client/core/coordinator_core.h"
 #include "client/core/error_log.h"
-#include "client/core/lead_state.h"
-#include "client/jobs/run_core.h"
 #include "client/waiting/blocking.h"
 #include "tenure/errors.h"
 
@@ -19,9 +17,6 @@ namespace {
 
 constexpr absl::Duration kJobShortPause = absl::Seconds(1);
 constexpr absl::Duration kJobLongPause = absl::Seconds(5);
-
-// The job whose thread this is.
-thread_local const JobCore* job_of_thread = nullptr;
 
 }  // namespace
 
@@ -32,8 +27,9 @@ JobCore::JobCore(Coordinator coordinator, absl::string_view name, JobOptions opt
       options_(std::move(options)),
       function_(std::move(function)),
       keys_(coordinator_, name),
-      reports_(std::make_shared<JobReports>(
-          options_.on_error ? options_.on_error : ErrorLogOf(coordinator_, "job", name),
+      worker_(std::make_shared<Worker>(options_.on_error ? options_.on_error
+                                                         : ErrorLogOf(coordinator_, "job", name))),
+      counts_(std::make_shared<TickCounts>(
           CoreOf(coordinator_) == nullptr ? nullptr : CoreOf(coordinator_)->metrics())) {}
 
 absl::Time JobCore::WallTime() const {
@@ -67,65 +63,36 @@ absl::Status JobCore::CheckOptions() const {
 void JobCore::Start() {
   absl::Status status = Refusal();
   if (status.ok()) status = MayBlock(loop());
-  if (IsMisplacedCall(status) && !reports_->has_recipient())
+  if (IsMisplacedCall(status) && !worker_->has_recipient())
     sessions()->WarnOfMisplacedCall("a job's start", status.message());
   if (status.ok()) status = CheckOptions();
   if (status.ok()) status = options_.schedule.After(started_ = WallTime()).status();
-  if (!status.ok()) return Fail(status);
-  joined_.emplace(loop());
-  on_shutdown_ = {sessions()->ending(), [weak = weak_from_this()] {
-                    if (const auto self = weak.lock())
-                      self->End(absl::CancelledError("the job's coordinator was shut down"));
-                  }};
-  status = thread_.Start(loop(), [self = shared_from_this()] { self->FollowSchedule(); });
-  if (!status.ok()) Fail(status);
+  if (!status.ok()) return worker_->Fail(status);
+  on_shutdown_ = {
+      sessions()->ending(), [weak = weak_from_this()] {
+        if (const auto self = weak.lock())
+          self->worker_->End(absl::CancelledError("the job's coordinator was shut down"));
+      }};
+  status = worker_->StartThread(loop(), [self = shared_from_this()] { self->FollowSchedule(); });
+  if (!status.ok()) worker_->Fail(status);
 }
 
 void JobCore::Stop() {
-  const bool may_wait = job_of_thread != this && !reports_->IsInReport() && !loop().OnLoop() &&
-                        !RunCore::IsInStopCallback() && !LeadState::IsInStopCallback();
-  End(absl::CancelledError("this job was stopped"));
-  if (may_wait && joined_.has_value()) {
-    if (!is_joining_.exchange(true)) {
-      thread_.Join();
-      joined_->Change([this] { has_joined_ = true; });
-    }
-    joined_->Await([this] { return has_joined_; });
-  }
-  reports_->Close();
-}
-
-absl::Status JobCore::status() const {
-  const ScopedLock lock(mutex_);
-  return status_;
-}
-
-bool JobCore::End(const absl::Status& why) {
-  ScopedLock lock(mutex_);
-  const bool is_first = status_.ok();
-  status_.Update(why);
-  lock.unlock();
-  ending_.request_stop();
-  return is_first;
-}
-
-void JobCore::Fail(const absl::Status& why) {
-  if (End(why)) reports_->Report(why);
+  worker_->Stop(absl::CancelledError("this job was stopped"), [] {});
 }
 
 void JobCore::FollowSchedule() {
-  job_of_thread = this;
   // The first tick may be far away. A backend without keys says so without the network.
   const absl::Status has_keys = keys_.After(absl::InfinitePast(), 1, kJobShortPause).status();
-  if (absl::IsUnimplemented(has_keys)) return Fail(has_keys);
-  while (!ending_.stop_requested()) {
+  if (absl::IsUnimplemented(has_keys)) return worker_->Fail(has_keys);
+  while (!worker_->is_ending()) {
     absl::Status status = FindTick();
-    if (status.ok() && !tick_.is_settled) status = Attend();
+    if (status.ok() && !tick_.is_settled) status = RunTick();
     if (status.ok() && tick_.is_settled) status = LookAhead();
-    if (absl::IsCancelled(status) || absl::IsInvalidArgument(status)) return Fail(status);
-    reports_->Report(status);
+    if (absl::IsCancelled(status) || absl::IsInvalidArgument(status)) return worker_->Fail(status);
+    worker_->Report(status);
     const bool is_urgent = !tick_.is_settled && (status.ok() || MayRetry(status));
-    SleepWithinTick(is_urgent ? kJobShortPause : kJobLongPause, ending_.get_token());
+    SleepWithinTick(is_urgent ? kJobShortPause : kJobLongPause, worker_->ending());
   }
 }
 
@@ -148,7 +115,7 @@ absl::Status JobCore::FindTick() {
 // A replica whose clock is ahead runs each tick first, so only such a look finds its keys early.
 absl::Status JobCore::LookAhead() {
   const bool is_near = tick_.next - WallTime() <= options_.clock_skew_max + 2 * kJobLongPause;
-  if (!is_near || ending_.stop_requested() || std::exchange(tick_.has_looked_ahead, true))
+  if (!is_near || worker_->is_ending() || std::exchange(tick_.has_looked_ahead, true))
     return absl::OkStatus();
   return IsSuperseded().status();
 }

@@ -3,7 +3,6 @@
 #ifndef TENURE_CLIENT_JOBS_JOB_CORE_H_
 #define TENURE_CLIENT_JOBS_JOB_CORE_H_
 
-#include <atomic>
 #include <cstdint>
 #include <memory>
 #include <optional>
@@ -14,12 +13,11 @@
 #include "absl/status/statusor.h"
 #include "absl/strings/string_view.h"
 #include "absl/time/time.h"
-#include "base/threads/scoped_lock.h"
-#include "base/threads/user_threads.h"
-#include "client/jobs/job_reports.h"
+#include "client/jobs/tick_counts.h"
 #include "client/jobs/tick_keys.h"
 #include "client/session/session_group.h"
 #include "client/waiting/stop_hook.h"
+#include "client/waiting/worker.h"
 #include "tenure/scheduled_job.h"
 
 namespace tenure::client_internal {
@@ -35,8 +33,8 @@ class JobCore : public std::enable_shared_from_this<JobCore> {
   // An empty handle or a forked child. No thread runs then, and the mutex may be locked for ever.
   absl::Status Refusal() const { return HandleRefusal(sessions()); }
   const SessionGroup* sessions() const { return SessionsOf(coordinator_).get(); }
-  absl::Status status() const;
-  JobCounts counts() const { return reports_->counts(); }
+  absl::Status status() const { return worker_->status(); }
+  JobCounts counts() const { return counts_->counts(); }
 
  private:
   struct Tick {
@@ -50,9 +48,6 @@ class JobCore : public std::enable_shared_from_this<JobCore> {
   Loop& loop() const { return coordinator_.backend()->loop(); }
   absl::Time WallTime() const;
   absl::Status CheckOptions() const;
-  // Returns false if the job has ended before.
-  bool End(const absl::Status& why);
-  void Fail(const absl::Status& why);
 
   // ---- On the job's thread
   void FollowSchedule();
@@ -61,7 +56,7 @@ class JobCore : public std::enable_shared_from_this<JobCore> {
   void SleepWithinTick(absl::Duration duration, const std::stop_token& stop) const;
 
   // ---- One tick: job_core_tick.cc
-  absl::Status Attend();
+  absl::Status RunTick();
   absl::Duration Lateness() const { return WallTime() - tick_.due; }
   absl::Status Hold(const AttemptPtr& attempt);
   absl::StatusOr<bool> IsSuperseded();
@@ -76,23 +71,16 @@ class JobCore : public std::enable_shared_from_this<JobCore> {
   const JobOptions options_;
   ScheduledJob::Function function_;
   const TickKeys keys_;
-  const std::shared_ptr<JobReports> reports_;
-
-  std::stop_source ending_;
+  // Callbacks on the Loop hold these two, and never the job.
+  const std::shared_ptr<Worker> worker_;
+  const std::shared_ptr<TickCounts> counts_;
   StopHook on_shutdown_;
-  UserThread thread_;
-  std::atomic<bool> is_joining_ = false;
-  std::optional<Monitor> joined_;  // for further callers of Stop()
-  bool has_joined_ = false;
 
   // ---- For the job's thread alone
   Tick tick_;
   absl::Time started_;
   absl::Time accounted_for_ = absl::InfinitePast();  // the last tick that was done or reported
   std::vector<absl::Time> too_far_ahead_;  // those of the last look, which have had their warning
-
-  mutable AnnotatedMutex mutex_;
-  absl::Status status_ ABSL_GUARDED_BY(mutex_);
 };
 
 }  // namespace tenure::client_internal

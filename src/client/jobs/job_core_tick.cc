@@ -30,7 +30,7 @@ absl::Status FailureOfRun(const std::string& key, std::uint32_t number, std::uin
 
 }  // namespace
 
-absl::Status JobCore::Attend() {
+absl::Status JobCore::RunTick() {
   if (Lateness() > options_.late_limit) {
     const absl::StatusOr<TickKeys::State> state = keys_.StateOf(tick_.due);
     if (!state.ok()) return state.status();
@@ -45,7 +45,7 @@ absl::Status JobCore::Attend() {
   const absl::Duration asked_for = std::min(tick_.next - tick_.due, absl::Hours(24 * 366 * 4));
   absl::StatusOr<Begun> begun =
       keys_.Begin(tick_.due, tick_.next - WallTime(),
-                  asked_for + options_.clock_skew_max + options_.retention, ending_.get_token());
+                  asked_for + options_.clock_skew_max + options_.retention, worker_->ending());
   if (!begun.ok()) return begun.status();
   if (begun->state == Begun::State::kDone) {
     tick_.is_settled = true;
@@ -69,15 +69,15 @@ absl::Status JobCore::Hold(const AttemptPtr& attempt) {
     const absl::Status failure =
         FailureOfRun(attempt->key(), runs, options_.runs_max,
                      absl::AbortedError("it lost its process, its session or its attempt"));
-    reports_->Report(failure);
+    worker_->Report(failure);
     return Store(*attempt, failure);
   }
   if (!has_begun) {
     const absl::Time just_before = tick_.due - absl::Nanoseconds(1);
     ReportSkipped(options_.schedule.UpTo(just_before).value_or(absl::InfinitePast()));
   }
-  const EitherStop stop(ending_.get_token(), attempt->lost());
-  while (!ending_.stop_requested() && attempt->Valid()) {
+  const EitherStop stop(worker_->ending(), attempt->lost());
+  while (!worker_->is_ending() && attempt->Valid()) {
     const absl::StatusOr<bool> is_superseded = IsSuperseded();
     tick_.is_settled = is_superseded.value_or(false);
     if (tick_.is_settled || (!has_begun && Lateness() > options_.late_limit))
@@ -87,14 +87,14 @@ absl::Status JobCore::Hold(const AttemptPtr& attempt) {
     if (may_run.ok())
       may_run = attempt->Checkpoint(TickKeys::PointOf(runs + 1), absl::InfiniteDuration());
     if (!may_run.ok()) {
-      reports_->Report(may_run);
+      worker_->Report(may_run);
       SleepWithinTick(absl::Seconds(1), stop.token());
       continue;
     }
     has_begun = true;
     const std::optional<absl::StatusOr<std::string>> result = Run(attempt, ++runs);
     if (!result.has_value()) return absl::OkStatus();
-    reports_->Report(result->status());
+    worker_->Report(result->status());
     if (result->ok() || runs == options_.runs_max) return Store(*attempt, *result);
     SleepWithinTick(options_.retry_delay, stop.token());
   }
@@ -109,7 +109,7 @@ absl::StatusOr<bool> JobCore::IsSuperseded() {
       std::erase_if(*later, [&](absl::Time tick) { return tick <= now + options_.clock_skew_max; });
   for (const absl::Time tick : *later) {
     if (std::ranges::count(too_far_ahead_, tick) > 0) continue;
-    reports_->Report(absl::OutOfRangeError(
+    worker_->Report(absl::OutOfRangeError(
         absl::StrCat("ignores the key '", keys_.KeyOf(tick), "', which is ",
                      absl::FormatDuration(absl::Trunc(tick - now, absl::Milliseconds(1))),
                      " ahead of this host's clock: check the clocks of all replicas")));
@@ -124,19 +124,19 @@ std::optional<absl::StatusOr<std::string>> JobCore::Run(const AttemptPtr& attemp
   const auto core =
       std::make_shared<RunCore>(coordinator_, attempt, tick_.due, number, options_.run_limit);
   // RunCore lives while it calls this.
-  core->Watch(ending_.get_token(), [attempt, reports = reports_, &run = *core,
-                                    runs_max](const absl::Status& why) {
+  core->Watch(worker_->ending(), [attempt, worker = worker_, counts = counts_, &run = *core,
+                                  runs_max](const absl::Status& why) {
     const absl::Status failure = FailureOfRun(attempt->key(), run.number(), runs_max, why);
-    reports->Report(failure);
+    worker->Report(failure);
     if (run.number() < runs_max || !run.counts())
       return attempt->Abandon(TickKeys::kTimeout, [](const absl::Status& /*lease_ends_it*/) {});
-    attempt->Fail(failure, TickKeys::kTimeout, [reports](const absl::Status& stored) {
-      if (stored.ok()) reports->Count(TickEnd::kFailed);
+    attempt->Fail(failure, TickKeys::kTimeout, [counts](const absl::Status& stored) {
+      if (stored.ok()) counts->Count(TickEnd::kFailed);
     });
   });
-  const TimerHandle overrun = loop().At(
-      loop().Now() + (tick_.next - WallTime()), [reports = reports_, key = attempt->key()] {
-        reports->Report(absl::DeadlineExceededError(
+  const TimerHandle overrun =
+      loop().At(loop().Now() + (tick_.next - WallTime()), [worker = worker_, key = attempt->key()] {
+        worker->Report(absl::DeadlineExceededError(
             absl::StrCat("the run for '", key, "' still goes on, and delays the next tick. ",
                          "If it can hang, set a run_limit")));
       });
@@ -162,7 +162,7 @@ absl::Status JobCore::Store(Attempt& attempt, const absl::StatusOr<std::string>&
   const absl::Status stored = StoreResult(attempt, result, TickKeys::kTimeout);
   const bool is_too_long = absl::IsInternal(stored);
   if (stored.ok() || is_too_long)
-    reports_->Count(stored.ok() && result.ok() ? TickEnd::kCompleted : TickEnd::kFailed);
+    counts_->Count(stored.ok() && result.ok() ? TickEnd::kCompleted : TickEnd::kFailed);
   if (stored.ok()) {
     tick_.is_settled = true;
     accounted_for_ = tick_.due;
@@ -181,7 +181,7 @@ void JobCore::ReportSkipped(absl::Time last) {
   };
   std::uint32_t ticks = 0;
   for (absl::Time tick = last; ticks < kTicksLookedAtMax; ++ticks) {
-    if (tick == accounted_for_ || tick == absl::InfinitePast() || ending_.stop_requested()) break;
+    if (tick == accounted_for_ || tick == absl::InfinitePast() || worker_->is_ending()) break;
     const TickKeys::State state = keys_.StateOf(tick).value_or(TickKeys::State::kHeld);
     if (state == TickKeys::State::kDone || state == TickKeys::State::kHeld || is_before_job(tick))
       break;
@@ -189,8 +189,8 @@ void JobCore::ReportSkipped(absl::Time last) {
   }
   if (ticks == 0) return;
   accounted_for_ = last;
-  reports_->Count(TickEnd::kSkipped, ticks);
-  reports_->Report(absl::AbortedError(absl::StrCat(
+  counts_->Count(TickEnd::kSkipped, ticks);
+  worker_->Report(absl::AbortedError(absl::StrCat(
       "skipped '", keys_.KeyOf(last), "'",
       ticks > 1 ? absl::StrCat(" and the ", ticks - 1, " before it") : "",
       ": no run has succeeded in time. Look for an outage, a long or failing run, a wrong clock "

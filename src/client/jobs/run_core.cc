@@ -4,6 +4,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "client/jobs/tick_keys.h"
+#include "client/waiting/worker.h"
 
 namespace tenure::client_internal {
 
@@ -19,7 +20,7 @@ RunCore::RunCore(Coordinator coordinator, std::shared_ptr<Attempt> attempt, absl
 void RunCore::Watch(const std::stop_token& job_stop, OnLimit on_limit) {
   const std::weak_ptr<RunCore> weak = weak_from_this();
   on_lost_ = {attempt_->lost(), [weak] {
-                if (const auto self = weak.lock()) self->Fire();
+                if (const auto self = weak.lock()) Worker::FireStop(self->stop_);
               }};
   on_job_stop_ = {job_stop, [weak] {
                     if (const auto self = weak.lock()) self->OnJobStop();
@@ -30,7 +31,7 @@ void RunCore::Watch(const std::stop_token& job_stop, OnLimit on_limit) {
     if (self == nullptr) return;
     const std::lock_guard lock(self->ending_);
     if (self->has_ended_.exchange(true)) return;
-    self->Fire();
+    Worker::FireStop(self->stop_);
     std::move(on_limit)(self->CheckLimit());
   };
   timer_ = coordinator_.backend()->loop().At(ends_at_, std::move(at_limit));
@@ -59,13 +60,7 @@ void RunCore::OnJobStop() {
     attempt_->Checkpoint(TickKeys::PointOf(number_ - 1), TickKeys::kTimeout,
                          [](const absl::Status& /*at_worst_it_counts*/) {});
   }
-  Fire();
-}
-
-void RunCore::Fire() {
-  const bool outer = std::exchange(firing_, true);
-  stop_.request_stop();
-  firing_ = outer;
+  Worker::FireStop(stop_);
 }
 
 }  // namespace tenure::client_internal

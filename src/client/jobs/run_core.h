@@ -41,14 +41,8 @@ class RunCore : public std::enable_shared_from_this<RunCore> {
   absl::Status status() const;
   std::stop_token stop() const { return stop_.get_token(); }
 
-  // Whether this thread runs a callback of a run's stop token. A function may wait for its end.
-  static bool IsInStopCallback() { return firing_; }
-
  private:
   void OnJobStop();
-  void Fire();
-
-  static inline thread_local bool firing_ = false;
 
   const Coordinator coordinator_;  // keeps the timer's Loop alive
   const std::shared_ptr<Attempt> attempt_;

@@ -33,7 +33,7 @@ ScheduledJob::~ScheduledJob() {
 
 // Uses a copy, because one of the user's functions may destroy this object meanwhile.
 void ScheduledJob::Stop() {
-  if (!RefusesAloud(core_->sessions(), "a job's stop")) std::shared_ptr(core_)->Stop();
+  if (!LogIfUnusable(core_->sessions(), "a job's stop")) std::shared_ptr(core_)->Stop();
 }
 
 absl::Status ScheduledJob::status() const {

@@ -5,7 +5,7 @@
 #include <variant>
 
 #include "client/errors/describe.h"
-#include "client/session/client_metrics.h"
+#include "client/metrics/client_metrics.h"
 #include "client/session/session_core.h"
 
 namespace tenure::client_internal {

@@ -12,7 +12,7 @@
 
 #include "absl/container/btree_set.h"
 #include "absl/functional/function_ref.h"
-#include "client/session/client_metrics.h"
+#include "client/metrics/client_metrics.h"
 #include "client/session/sequences.h"
 #include "tenure/command.h"
 #include "tenure/types.h"

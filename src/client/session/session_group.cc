@@ -150,7 +150,7 @@ void SessionGroup::Close(const std::shared_ptr<Backend>& fallback, absl::Duratio
   }
 }
 
-bool RefusesAloud(const SessionGroup* group, const char* call) {
+bool LogIfUnusable(const SessionGroup* group, const char* call) {
   if (group == nullptr) return true;
   const absl::Status refusal = HandleRefusal(group);
   if (!refusal.ok()) group->WarnOfMisplacedCall(call, refusal.message());

@@ -152,7 +152,7 @@ bool Refuses(const SessionGroup* group, Done& done) {
 }
 
 // Refuses() for a call that has neither a status nor a callback. In a forked child, it logs.
-bool RefusesAloud(const SessionGroup* group, const char* call);
+bool LogIfUnusable(const SessionGroup* group, const char* call);
 
 // The wait of Leadership::AwaitStop and Partition::AwaitStop. On the Loop, it logs instead.
 void SleepOrWarn(const SessionGroup& group, Loop& loop, absl::Duration timeout,

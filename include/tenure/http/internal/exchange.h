@@ -22,8 +22,8 @@ namespace tenure::http::internal {
 using client_internal::NothingToStore;
 using Handler = absl::FunctionRef<absl::StatusOr<Response>()>;
 
-// These two are in src/client/http.cc. The first logs once in a process, and the second once for
-// each coordinator.
+// These two are in src/client/keys/http.cc. The first logs once in a process, and the second once
+// for each coordinator.
 void WarnOfOmittedScope(const Coordinator& coordinator);
 void WarnIfMisplaced(const Coordinator& coordinator, const absl::Status& status);
 

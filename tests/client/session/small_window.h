@@ -1,6 +1,6 @@
 // A session whose window of unacknowledged commands fills after a few calls.
-#ifndef TENURE_TESTS_CLIENT_SMALL_WINDOW_H_
-#define TENURE_TESTS_CLIENT_SMALL_WINDOW_H_
+#ifndef TENURE_TESTS_CLIENT_SESSION_SMALL_WINDOW_H_
+#define TENURE_TESTS_CLIENT_SESSION_SMALL_WINDOW_H_
 
 #include <cstddef>
 #include <memory>
@@ -24,4 +24,4 @@ inline Session OpenWithWindow(tenure::testing::World& world,
 
 }  // namespace tenure::client_internal
 
-#endif  // TENURE_TESTS_CLIENT_SMALL_WINDOW_H_
+#endif  // TENURE_TESTS_CLIENT_SESSION_SMALL_WINDOW_H_

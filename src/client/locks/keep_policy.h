@@ -1,6 +1,6 @@
 // Decides whether keeping a lock pays, from how earlier grants of its name have ended.
-#ifndef TENURE_CLIENT_CORE_KEEP_POLICY_H_
-#define TENURE_CLIENT_CORE_KEEP_POLICY_H_
+#ifndef TENURE_CLIENT_LOCKS_KEEP_POLICY_H_
+#define TENURE_CLIENT_LOCKS_KEEP_POLICY_H_
 
 #include <algorithm>
 #include <cstddef>
@@ -94,4 +94,4 @@ class KeepPolicy {
 
 }  // namespace tenure::client_internal
 
-#endif  // TENURE_CLIENT_CORE_KEEP_POLICY_H_
+#endif  // TENURE_CLIENT_LOCKS_KEEP_POLICY_H_

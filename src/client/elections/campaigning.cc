@@ -1,4 +1,4 @@
-#include "client/core/campaigning.h"
+#include "client/elections/campaigning.h"
 
 #include <optional>
 #include <utility>
@@ -15,7 +15,7 @@ void Campaigning::Start(std::shared_ptr<HandleCore> core, CampaignOptions option
       new Campaigning(std::move(core), std::move(options), std::move(lead), std::move(done)));
   self->on_stop_ = StopHook(self->rules_.stop(), [weak = self->weak_from_this()] {
     // On a stop request, this hook only has to end the pause between campaigns. A running campaign
-    // watches the stop token itself, and so does a Term.
+    // watches the stop token itself, and so does a LeaderTerm.
     const std::shared_ptr<Campaigning> stopped = weak.lock();
     if (stopped != nullptr && stopped->core_->Refusal().ok())
       stopped->core_->loop().Post([stopped] { stopped->EndPause(); });

@@ -1,7 +1,7 @@
 // Watches one leadership of Election::Run. It passes the run's stop request on, limits the drain,
 // and reports a loss.
-#ifndef TENURE_CLIENT_CORE_TERM_H_
-#define TENURE_CLIENT_CORE_TERM_H_
+#ifndef TENURE_CLIENT_ELECTIONS_LEADER_TERM_H_
+#define TENURE_CLIENT_ELECTIONS_LEADER_TERM_H_
 
 #include <atomic>
 #include <memory>
@@ -16,12 +16,13 @@
 namespace tenure::client_internal {
 
 // Thread-safe.
-class Term : public std::enable_shared_from_this<Term> {
+class LeaderTerm : public std::enable_shared_from_this<LeaderTerm> {
  public:
   // Keep the result until the user's function has ended.
-  static std::shared_ptr<Term> Watch(const Leadership& leadership, const std::stop_token& stop,
-                                     absl::Duration drain_timeout,
-                                     std::shared_ptr<ErrorReporter> reporter);
+  static std::shared_ptr<LeaderTerm> Watch(const Leadership& leadership,
+                                           const std::stop_token& stop,
+                                           absl::Duration drain_timeout,
+                                           std::shared_ptr<ErrorReporter> reporter);
   // What observers see of that leadership.
   static ElectedLeader Describe(const Leadership& leadership);
   static const HandleCore* HandleOf(const Election& election) { return election.core_.get(); }
@@ -31,7 +32,7 @@ class Term : public std::enable_shared_from_this<Term> {
   void ReportLoss();
 
  private:
-  Term() = default;
+  LeaderTerm() = default;
   void BeginDrain(absl::Duration timeout);
 
   std::shared_ptr<Grant> grant_;  // first, because it keeps the timer's Loop alive
@@ -45,4 +46,4 @@ class Term : public std::enable_shared_from_this<Term> {
 
 }  // namespace tenure::client_internal
 
-#endif  // TENURE_CLIENT_CORE_TERM_H_
+#endif  // TENURE_CLIENT_ELECTIONS_LEADER_TERM_H_

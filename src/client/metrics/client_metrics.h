@@ -1,7 +1,7 @@
 // Measures a coordinator and its sessions, and passes the figures to CoordinatorOptions::metrics
 // (docs/operate/metrics.md). A coordinator has this object only if that option is set.
-#ifndef TENURE_CLIENT_SESSION_CLIENT_METRICS_H_
-#define TENURE_CLIENT_SESSION_CLIENT_METRICS_H_
+#ifndef TENURE_CLIENT_METRICS_CLIENT_METRICS_H_
+#define TENURE_CLIENT_METRICS_CLIENT_METRICS_H_
 
 #include <array>
 #include <atomic>
@@ -12,7 +12,7 @@
 #include "absl/status/statusor.h"
 #include "base/tallies.h"
 #include "base/threads/scoped_lock.h"
-#include "client/session/session_group.h"
+#include "client/errors/fork_check.h"
 #include "tenure/backend.h"
 #include "tenure/command.h"
 #include "tenure/loop.h"
@@ -35,11 +35,10 @@ enum class TickEnd : std::uint8_t { kCompleted, kFailed, kSkipped };
 // call them in a forked child.
 class ClientMetrics : public std::enable_shared_from_this<ClientMetrics> {
  public:
-  ClientMetrics(std::shared_ptr<MetricSink> sink, std::shared_ptr<Backend> backend,
-                std::shared_ptr<const SessionGroup> group);
+  ClientMetrics(std::shared_ptr<MetricSink> sink, std::shared_ptr<Backend> backend);
   ~ClientMetrics();
 
-  bool InForkedChild() const { return group_->InForkedChild(); }
+  bool InForkedChild() const { return fork_check_.InChild(); }
   Instant Now() const { return loop_.Now(); }
 
   // The caller of a wait gets `answer`, `waited_ns` after it asked.
@@ -71,7 +70,7 @@ class ClientMetrics : public std::enable_shared_from_this<ClientMetrics> {
   void SetTimer();
 
   const std::shared_ptr<Backend> backend_;  // keeps the timer's Loop alive
-  const std::shared_ptr<const SessionGroup> group_;
+  const ForkCheck fork_check_;
   Loop& loop_;
 
   Tallies tallies_;  // only the timer and the destructor flush it
@@ -90,4 +89,4 @@ class ClientMetrics : public std::enable_shared_from_this<ClientMetrics> {
 
 }  // namespace tenure::client_internal
 
-#endif  // TENURE_CLIENT_SESSION_CLIENT_METRICS_H_
+#endif  // TENURE_CLIENT_METRICS_CLIENT_METRICS_H_

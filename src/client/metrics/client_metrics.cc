@@ -1,4 +1,4 @@
-#include "client/session/client_metrics.h"
+#include "client/metrics/client_metrics.h"
 
 #include <cstddef>
 #include <cstdint>
@@ -78,10 +78,8 @@ metric::Reason ReasonOfRefusal(const absl::StatusOr<Reply>& answer) {
 
 }  // namespace
 
-ClientMetrics::ClientMetrics(std::shared_ptr<MetricSink> sink, std::shared_ptr<Backend> backend,
-                             std::shared_ptr<const SessionGroup> group)
+ClientMetrics::ClientMetrics(std::shared_ptr<MetricSink> sink, std::shared_ptr<Backend> backend)
     : backend_(std::move(backend)),
-      group_(std::move(group)),
       loop_(backend_->loop()),
       tallies_(std::move(sink), {}),
       replayed_(tallies_.NewCounter(metric::kReplayed)),

@@ -7,7 +7,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "client/fixture.h"
-#include "client/small_window.h"
+#include "client/session/small_window.h"
 #include "tenure/election.h"
 #include "tenure/idempotency.h"
 

@@ -1,17 +1,18 @@
-#include "client/core/term.h"
+#include "client/elections/leader_term.h"
 
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "client/core/lead_state.h"
+#include "client/elections/lead_state.h"
 #include "client/session/grant.h"
 
 namespace tenure::client_internal {
 
-std::shared_ptr<Term> Term::Watch(const Leadership& leadership, const std::stop_token& stop,
-                                  absl::Duration drain_timeout,
-                                  std::shared_ptr<ErrorReporter> reporter) {
-  std::shared_ptr<Term> term(new Term());
+std::shared_ptr<LeaderTerm> LeaderTerm::Watch(const Leadership& leadership,
+                                              const std::stop_token& stop,
+                                              absl::Duration drain_timeout,
+                                              std::shared_ptr<ErrorReporter> reporter) {
+  std::shared_ptr<LeaderTerm> term(new LeaderTerm());
   term->grant_ = leadership.grant_;
   term->state_ = leadership.state_;
   term->reporter_ = std::move(reporter);
@@ -24,18 +25,18 @@ std::shared_ptr<Term> Term::Watch(const Leadership& leadership, const std::stop_
   return term;
 }
 
-ElectedLeader Term::Describe(const Leadership& leadership) {
+ElectedLeader LeaderTerm::Describe(const Leadership& leadership) {
   const SessionCore& session = *leadership.grant_->core();
   return {leadership.value(), leadership.term(), session.id(), session.label()};
 }
 
-void Term::ReportLoss() {
+void LeaderTerm::ReportLoss() {
   if (grant_->core()->InForkedChild()) return;
   const absl::Status status = grant_->status();
   if (!status.ok() && !reported_.exchange(true)) reporter_->Report(status);
 }
 
-void Term::BeginDrain(absl::Duration timeout) {
+void LeaderTerm::BeginDrain(absl::Duration timeout) {
   if (grant_->core()->InForkedChild()) return;
   Loop& loop = grant_->core()->loop();
   drained_ = loop.At(loop.Now() + timeout, [weak = weak_from_this(), timeout] {

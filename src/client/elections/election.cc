@@ -9,11 +9,11 @@
 #include "absl/strings/str_cat.h"
 #include "absl/time/time.h"
 #include "base/threads/user_threads.h"
-#include "client/core/campaign_rules.h"
-#include "client/core/campaigning.h"
 #include "client/core/handle_core.h"
-#include "client/core/lead_state.h"
 #include "client/core/observer_core.h"
+#include "client/elections/campaign_rules.h"
+#include "client/elections/campaigning.h"
+#include "client/elections/lead_state.h"
 #include "client/session/grant.h"
 #include "tenure/errors.h"
 
@@ -206,7 +206,7 @@ absl::Status Election::Run(const CampaignOptions& options,
     if (leadership.ok()) {
       {
         Leadership own = *std::move(leadership);  // its destructor resigns
-        const std::shared_ptr<client_internal::Term> term = rules.BeginTerm(own);
+        const std::shared_ptr<client_internal::LeaderTerm> term = rules.BeginTerm(own);
         lead(own);
         term->ReportLoss();
       }

@@ -1,6 +1,6 @@
 // What both forms of Election::Run share: when to stop, how long to pause, and what to report.
-#ifndef TENURE_CLIENT_CORE_CAMPAIGN_RULES_H_
-#define TENURE_CLIENT_CORE_CAMPAIGN_RULES_H_
+#ifndef TENURE_CLIENT_ELECTIONS_CAMPAIGN_RULES_H_
+#define TENURE_CLIENT_ELECTIONS_CAMPAIGN_RULES_H_
 
 #include <memory>
 #include <optional>
@@ -10,8 +10,8 @@
 #include "absl/time/time.h"
 #include "base/backoff.h"
 #include "client/core/handle_core.h"
-#include "client/core/term.h"
 #include "client/core/wait_watch.h"
+#include "client/elections/leader_term.h"
 #include "client/waiting/error_reporter.h"
 #include "client/waiting/stop_hook.h"
 #include "tenure/election.h"
@@ -30,7 +30,7 @@ class CampaignRules {
 
   // Fires on options.cancel, and on the coordinator's shutdown.
   std::stop_token stop() const { return stop_.token(); }
-  std::shared_ptr<Term> BeginTerm(const Leadership& leadership);
+  std::shared_ptr<LeaderTerm> BeginTerm(const Leadership& leadership);
   // The pause after the last term has ended.
   absl::Duration PauseAfterTerm() const;
   // The pause after a campaign that failed with `why`, or nullopt if a retry cannot help. Reports
@@ -51,4 +51,4 @@ class CampaignRules {
 
 }  // namespace tenure::client_internal
 
-#endif  // TENURE_CLIENT_CORE_CAMPAIGN_RULES_H_
+#endif  // TENURE_CLIENT_ELECTIONS_CAMPAIGN_RULES_H_

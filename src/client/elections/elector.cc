@@ -10,14 +10,14 @@
 #include "base/threads/user_threads.h"
 #include "client/core/error_log.h"
 #include "client/core/handle_core.h"
-#include "client/core/lead_state.h"
-#include "client/core/leader_view.h"
-#include "client/core/term.h"
+#include "client/elections/lead_state.h"
+#include "client/elections/leader_term.h"
+#include "client/elections/leader_view.h"
 #include "client/session/session_group.h"
 #include "client/waiting/blocking.h"
-#include "client/waiting/error_reporter.h"
 #include "client/waiting/stop_hook.h"
 #include "client/waiting/user_code.h"
+#include "client/waiting/worker.h"
 #include "tenure/errors.h"
 
 namespace tenure {
@@ -31,33 +31,25 @@ class Elector::Core : public std::enable_shared_from_this<Core> {
         election_(coordinator_.election(name)),
         options_(std::move(options)),
         lead_(std::move(lead)),
-        reporter_(options_.on_error ? options_.on_error
-                                    : client_internal::ErrorLogOf(coordinator_, "election", name)) {
-  }
+        worker_(options_.on_error ? options_.on_error
+                                  : client_internal::ErrorLogOf(coordinator_, "election", name)) {}
 
   void Start() {
     absl::Status status = Refusal();
     if (status.ok()) status = client_internal::MayBlock(loop());
-    if (IsMisplacedCall(status) && !reporter_.has_recipient())
+    if (IsMisplacedCall(status) && !worker_.has_recipient())
       sessions()->WarnOfMisplacedCall("an elector's start", status.message());
     if (status.ok()) status = ApplyOptions();
     if (status.ok()) inbox_ = std::make_shared<Inbox>(loop());
-    if (status.ok()) status = StartOwnThread(observing_, &Core::Observe);
-    if (status.ok()) status = StartOwnThread(campaigning_, &Core::Campaign);
-    if (!status.ok()) Fail(status);
+    if (status.ok()) status = StartThread(&Core::Observe);
+    if (status.ok()) status = StartThread(&Core::Campaign);
+    if (!status.ok()) worker_.Fail(status);
   }
 
   void End() {
-    const bool may_wait =
-        calling_ != this && !loop().OnLoop() && !client_internal::LeadState::IsInStopCallback();
     stopped_ = true;
-    {
-      const ScopedLock lock(mutex_);
-      status_.Update(absl::CancelledError("this Elector was stopped"));
-    }
-    ending_.request_stop();
-    if (may_wait && inbox_ != nullptr) JoinThreads();
-    reporter_.Close();
+    worker_.Stop(absl::CancelledError("this Elector was stopped"),
+                 [this] { election_ = {}; });  // closes a session of its own
   }
 
   // An empty handle or a forked child. No thread runs then, and the mutex may be locked for ever.
@@ -88,10 +80,7 @@ class Elector::Core : public std::enable_shared_from_this<Core> {
   std::optional<ElectedLeader> leader_for_caller() const {
     return telling_ == this ? told_ : leader();
   }
-  absl::Status status() const {
-    const ScopedLock lock(mutex_);
-    return status_;
-  }
+  absl::Status status() const { return worker_.status(); }
 
   void StepDown(absl::Duration stay_out) {
     ScopedLock lock(mutex_);
@@ -114,7 +103,6 @@ class Elector::Core : public std::enable_shared_from_this<Core> {
 
     Monitor monitor;
     bool woken = false;
-    bool joined = false;  // for further callers of Stop()
     std::optional<absl::StatusOr<News>> news;
   };
 
@@ -128,47 +116,19 @@ class Elector::Core : public std::enable_shared_from_this<Core> {
           "a hold_limit needs `lead` or on_stop, whose return shows that the work no longer hangs");
     }
     if (options_.ttl != absl::ZeroDuration())
-      election_ = Election(client_internal::Term::HandleOf(election_)->WithTtl(options_.ttl));
+      election_ = Election(client_internal::LeaderTerm::HandleOf(election_)->WithTtl(options_.ttl));
     return absl::OkStatus();
   }
 
-  void JoinThreads() {
-    if (joining_.exchange(true))
-      return void(inbox_->monitor.Await([this] { return inbox_->joined; }));
-    campaigning_.Join();
-    observing_.Join();
-    election_ = {};  // closes a session of its own
-    inbox_->monitor.Change([this] { inbox_->joined = true; });
-  }
-
-  absl::Status StartOwnThread(UserThread& thread, void (Core::*main)()) {
-    return thread.Start(loop(), [self = shared_from_this(), main] {
-      calling_ = self.get();
-      ((*self).*main)();
-    });
-  }
-
-  void Report(const absl::Status& error) {
-    const Core* const outer = std::exchange(calling_, this);
-    reporter_.Report(error);
-    calling_ = outer;
-  }
-
-  void Fail(const absl::Status& why) {
-    {
-      const ScopedLock lock(mutex_);
-      if (!status_.ok()) return;
-      status_ = why;
-    }
-    ending_.request_stop();
-    Report(why);
+  absl::Status StartThread(void (Core::*main)()) {
+    return worker_.StartThread(loop(), [self = shared_from_this(), main] { ((*self).*main)(); });
   }
 
   void Campaign() {
-    while (!ending_.stop_requested()) {
+    while (!worker_.is_ending()) {
       ScopedLock lock(mutex_);
       const absl::Duration stay_out = std::exchange(stay_out_, absl::ZeroDuration());
-      const client_internal::EitherStop round(round_.get_token(), ending_.get_token());
+      const client_internal::EitherStop round(round_.get_token(), worker_.ending());
       lock.unlock();
       Sleep(std::max(stay_out, PauseAfterTerm()), round.token());
       const absl::Status ended =
@@ -177,11 +137,11 @@ class Elector::Core : public std::enable_shared_from_this<Core> {
                          .cancel = round.token(),
                          .drain_timeout = options_.drain_timeout,
                          .restart_delay = options_.restart_delay,
-                         .on_error = [this](const absl::Status& error) { Report(error); },
+                         .on_error = [this](const absl::Status& error) { worker_.Report(error); },
                          .hold_limit = options_.hold_limit},
                         [this](Leadership& leadership) { Lead(leadership); });
-      if (absl::IsCancelled(ended) || absl::IsInvalidArgument(ended)) return Fail(ended);
-      Report(ended);
+      if (absl::IsCancelled(ended) || absl::IsInvalidArgument(ended)) return worker_.Fail(ended);
+      worker_.Report(ended);
       if (!ended.ok()) Sleep(kPauseAfterRefusal, round.token());
     }
   }
@@ -203,27 +163,27 @@ class Elector::Core : public std::enable_shared_from_this<Core> {
     if (!leadership.stop().stop_requested()) {
       SetLeadership(&leadership);
       const client_internal::StopHook on_lost(leadership.lost(), Waker());
-      client_internal::Term::StateOf(leadership).Watch(Waker());
-      Report(client_internal::RunCatching("the leader's function", [&] {
+      client_internal::LeaderTerm::StateOf(leadership).Watch(Waker());
+      worker_.Report(client_internal::RunCatching("the leader's function", [&] {
         if (options_.on_start) options_.on_start(leadership);
         lead_ == nullptr ? void(leadership.AwaitStop()) : lead_(leadership);
       }));
       if (options_.on_stop) {
-        client_internal::Term::StateOf(leadership).Stop();  // `on_start` may have thrown
-        Report(client_internal::RunCatching("on_stop", options_.on_stop));
+        client_internal::LeaderTerm::StateOf(leadership).Stop();  // `on_start` may have thrown
+        worker_.Report(client_internal::RunCatching("on_stop", options_.on_stop));
       }
       SetLeadership(nullptr);
     }
     // Run would resign in the background, but the process may be about to exit.
     const absl::Status resigned = leadership.Resign(kResignTimeout);
-    if (KindOf(resigned) != ErrorKind::kRefused) Report(resigned);
+    if (KindOf(resigned) != ErrorKind::kRefused) worker_.Report(resigned);
   }
 
   void SetLeadership(const Leadership* leadership) {
     {
       const ScopedLock lock(mutex_);
       leadership_ = leadership;
-      if (leadership != nullptr) view_.OnWon(client_internal::Term::Describe(*leadership));
+      if (leadership != nullptr) view_.OnWon(client_internal::LeaderTerm::Describe(*leadership));
     }
     inbox_->Wake();
   }
@@ -235,16 +195,16 @@ class Elector::Core : public std::enable_shared_from_this<Core> {
   void Observe() {
     if (options_.on_leader) telling_ = this;
     Observer observer = election_.Observe();
-    const client_internal::StopHook on_ending(ending_.get_token(), Waker());
+    const client_internal::StopHook on_ending(worker_.ending(), Waker());
     absl::StatusCode last = absl::StatusCode::kOk;
     bool asks = false;
     Instant ask_at = loop().Now();
     client_internal::StopHook on_win;
     TimerHandle pause;
     // After a shutdown, `on_leader` still gets the end of this Elector's term.
-    while (!ending_.stop_requested() || asks || (!stopped_ && ToldOwnTerm())) {
-      if (!ending_.stop_requested() && loop().Now().Reached(ask_at) && !std::exchange(asks, true)) {
-        observer.Next(absl::InfiniteDuration(), ending_.get_token(),
+    while (!worker_.is_ending() || asks || (!stopped_ && ToldOwnTerm())) {
+      if (!worker_.is_ending() && loop().Now().Reached(ask_at) && !std::exchange(asks, true)) {
+        observer.Next(absl::InfiniteDuration(), worker_.ending(),
                       [inbox = inbox_](absl::StatusOr<News> answer) {
                         inbox->monitor.Change([&] { inbox->news = std::move(answer); });
                       });
@@ -254,7 +214,7 @@ class Elector::Core : public std::enable_shared_from_this<Core> {
         news = std::exchange(inbox_->news, std::nullopt);
         return std::exchange(inbox_->woken, false) || news.has_value();
       });
-      if (!alive) return Fail(absl::CancelledError("this process was killed"));
+      if (!alive) return worker_.Fail(absl::CancelledError("this process was killed"));
       if (news.has_value()) {
         asks = false;
         OnNews(*news,
@@ -275,9 +235,9 @@ class Elector::Core : public std::enable_shared_from_this<Core> {
       view_.OnHeard(client_internal::LeaderOf(holder), own, news->gap);
     } else if (absl::IsCancelled(news.status())) {
       // A member that has stopped cancels this wait, but wakes no thread that sleeps.
-      if (!ending_.stop_requested()) Fail(news.status());
+      if (!worker_.is_ending()) worker_.Fail(news.status());
     } else if (absl::IsResourceExhausted(news.status()) && !repeats) {
-      Report(news.status());  // the campaign meets the other errors too, and reports them
+      worker_.Report(news.status());  // the campaign meets the other errors too, and reports them
     }
   }
 
@@ -286,7 +246,7 @@ class Elector::Core : public std::enable_shared_from_this<Core> {
     const client_internal::LocalWins& wins = client_internal::SessionsOf(coordinator_)->wins();
     const std::stop_token next = wins.next();
     const client_internal::LocalWins::Win win = wins.LatestOf(election_.name());
-    const bool own = win.handle.lock().get() == client_internal::Term::HandleOf(election_);
+    const bool own = win.handle.lock().get() == client_internal::LeaderTerm::HandleOf(election_);
     const ScopedLock lock(mutex_);
     if (!own) view_.OnWonByAnotherHandle(win.term);
     return view_.is_in_doubt() ? next : std::stop_token();
@@ -302,30 +262,23 @@ class Elector::Core : public std::enable_shared_from_this<Core> {
       std::optional<ElectedLeader> next = leader();
       if (next.has_value() && told_.has_value() && next->term != told_->term) next.reset();
       if (std::exchange(told_, next) == next) return;
-      Report(client_internal::RunCatching("on_leader", [&] { options_.on_leader(next); }));
+      worker_.Report(client_internal::RunCatching("on_leader", [&] { options_.on_leader(next); }));
     }
   }
 
-  // The Elector whose thread or whose `on_error` this thread is in.
-  static inline thread_local const Core* calling_ = nullptr;
   static inline thread_local const Core* telling_ = nullptr;  // whose `on_leader` this thread calls
 
   const Coordinator coordinator_;
   Election election_;
   const ElectorOptions options_;
   absl::AnyInvocable<void(Leadership&)> lead_;
-  client_internal::ErrorReporter reporter_;
-  std::stop_source ending_;
-  UserThread campaigning_;
-  std::optional<Instant> term_began_;  // for that thread alone
-  UserThread observing_;
-  std::optional<ElectedLeader> told_;  // to `on_leader`, on that thread
+  client_internal::Worker worker_;
+  std::optional<Instant> term_began_;  // only the campaigning thread uses it
+  std::optional<ElectedLeader> told_;  // what `on_leader` got last; only its thread uses it
   std::shared_ptr<Inbox> inbox_;
   std::atomic<bool> stopped_ = false;
-  std::atomic<bool> joining_ = false;
 
   mutable AnnotatedMutex mutex_;
-  absl::Status status_ ABSL_GUARDED_BY(mutex_);
   const Leadership* leadership_ ABSL_GUARDED_BY(mutex_) = nullptr;
   client_internal::LeaderView view_ ABSL_GUARDED_BY(mutex_);
   std::stop_source round_ ABSL_GUARDED_BY(mutex_);  // stopped and replaced by StepDown
@@ -345,7 +298,7 @@ Elector::~Elector() {
 
 // Uses a copy, because one of the user's functions may destroy the Elector meanwhile.
 void Elector::Stop() {
-  if (!RefusesAloud(core_->sessions(), "an elector's stop")) std::shared_ptr(core_)->End();
+  if (!LogIfUnusable(core_->sessions(), "an elector's stop")) std::shared_ptr(core_)->End();
 }
 
 absl::Duration Elector::remaining() const {
@@ -364,7 +317,7 @@ std::optional<ElectedLeader> Elector::leader() const {
 }
 
 void Elector::StepDown(DurationArg stay_out) {
-  if (!RefusesAloud(core_->sessions(), "an elector's step down")) core_->StepDown(stay_out);
+  if (!LogIfUnusable(core_->sessions(), "an elector's step down")) core_->StepDown(stay_out);
 }
 
 absl::Status Elector::status() const {

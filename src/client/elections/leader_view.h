@@ -1,6 +1,6 @@
 // Whom an Elector names as the leader. Its campaign and its observer learn of a term in any order.
-#ifndef TENURE_CLIENT_CORE_LEADER_VIEW_H_
-#define TENURE_CLIENT_CORE_LEADER_VIEW_H_
+#ifndef TENURE_CLIENT_ELECTIONS_LEADER_VIEW_H_
+#define TENURE_CLIENT_ELECTIONS_LEADER_VIEW_H_
 
 #include <optional>
 #include <utility>
@@ -50,4 +50,4 @@ class LeaderView {
 
 }  // namespace tenure::client_internal
 
-#endif  // TENURE_CLIENT_CORE_LEADER_VIEW_H_
+#endif  // TENURE_CLIENT_ELECTIONS_LEADER_VIEW_H_

@@ -1,4 +1,4 @@
-#include "client/core/idle_lock_cache.h"
+#include "client/locks/idle_lock_cache.h"
 
 #include <algorithm>
 #include <cstddef>

@@ -1,7 +1,7 @@
 // Three members in virtual time, and coordinators whose calls arrive at random, whatever has become
 // of earlier ones.
-#ifndef TENURE_TESTS_CLIENT_OVERLOAD_SCENE_H_
-#define TENURE_TESTS_CLIENT_OVERLOAD_SCENE_H_
+#ifndef TENURE_TESTS_CLIENT_SESSION_OVERLOAD_SCENE_H_
+#define TENURE_TESTS_CLIENT_SESSION_OVERLOAD_SCENE_H_
 
 #include <gtest/gtest.h>
 
@@ -18,8 +18,8 @@
 
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
-#include "client/costly_transport.h"
 #include "client/fixture.h"
+#include "client/session/costly_transport.h"
 #include "member/member.h"
 #include "tenure/errors.h"
 #include "tenure/idempotency.h"
@@ -190,4 +190,4 @@ class OverloadScene {
 
 }  // namespace tenure::client_internal
 
-#endif  // TENURE_TESTS_CLIENT_OVERLOAD_SCENE_H_
+#endif  // TENURE_TESTS_CLIENT_SESSION_OVERLOAD_SCENE_H_

@@ -1,8 +1,8 @@
 // A member's transport and Loop on a slow core. Each command that the member puts into its log
 // takes virtual time, and a refusal a quarter of that. Meanwhile the member takes no turn and sends
 // nothing, so requests pile up in its own queue.
-#ifndef TENURE_TESTS_CLIENT_COSTLY_TRANSPORT_H_
-#define TENURE_TESTS_CLIENT_COSTLY_TRANSPORT_H_
+#ifndef TENURE_TESTS_CLIENT_SESSION_COSTLY_TRANSPORT_H_
+#define TENURE_TESTS_CLIENT_SESSION_COSTLY_TRANSPORT_H_
 
 #include <algorithm>
 #include <cstddef>
@@ -124,4 +124,4 @@ class CostlyTransport final : public Transport, private Loop, private TransportS
 
 }  // namespace tenure::client_internal
 
-#endif  // TENURE_TESTS_CLIENT_COSTLY_TRANSPORT_H_
+#endif  // TENURE_TESTS_CLIENT_SESSION_COSTLY_TRANSPORT_H_

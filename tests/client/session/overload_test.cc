@@ -14,8 +14,8 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
-#include "client/overload_scene.h"
 #include "client/session/call.h"
+#include "client/session/overload_scene.h"
 #include "tenure/lockable.h"
 
 namespace tenure::client_internal {

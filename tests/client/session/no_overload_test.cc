@@ -9,7 +9,7 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
-#include "client/overload_scene.h"
+#include "client/session/overload_scene.h"
 #include "client/session/session_core.h"
 
 namespace tenure::client_internal {

@@ -5,8 +5,8 @@
 #include <utility>
 
 #include "client/core/handle_core.h"
-#include "client/core/idle_lock_cache.h"
 #include "client/errors/fork_check.h"
+#include "client/locks/idle_lock_cache.h"
 #include "client/waiting/blocking.h"
 #include "client/waiting/blocking_caller.h"
 #include "client/waiting/user_code.h"

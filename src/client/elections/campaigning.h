@@ -1,7 +1,7 @@
 // The callback form of Election::Run, which campaigns again after each leadership without a thread
 // of its own.
-#ifndef TENURE_CLIENT_CORE_CAMPAIGNING_H_
-#define TENURE_CLIENT_CORE_CAMPAIGNING_H_
+#ifndef TENURE_CLIENT_ELECTIONS_CAMPAIGNING_H_
+#define TENURE_CLIENT_ELECTIONS_CAMPAIGNING_H_
 
 #include <memory>
 
@@ -9,8 +9,8 @@
 #include "absl/status/status.h"
 #include "absl/time/time.h"
 #include "base/threads/scoped_lock.h"
-#include "client/core/campaign_rules.h"
 #include "client/core/handle_core.h"
+#include "client/elections/campaign_rules.h"
 #include "client/waiting/stop_hook.h"
 #include "tenure/election.h"
 #include "tenure/loop.h"
@@ -54,4 +54,4 @@ class Campaigning : public std::enable_shared_from_this<Campaigning> {
 
 }  // namespace tenure::client_internal
 
-#endif  // TENURE_CLIENT_CORE_CAMPAIGNING_H_
+#endif  // TENURE_CLIENT_ELECTIONS_CAMPAIGNING_H_

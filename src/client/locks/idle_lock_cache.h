@@ -1,6 +1,6 @@
 // Holds the guards of a KeptLocks between their uses.
-#ifndef TENURE_CLIENT_CORE_IDLE_LOCK_CACHE_H_
-#define TENURE_CLIENT_CORE_IDLE_LOCK_CACHE_H_
+#ifndef TENURE_CLIENT_LOCKS_IDLE_LOCK_CACHE_H_
+#define TENURE_CLIENT_LOCKS_IDLE_LOCK_CACHE_H_
 
 #include <cstdint>
 #include <list>
@@ -12,7 +12,7 @@
 #include "absl/strings/string_view.h"
 #include "base/threads/adaptive_mutex.h"
 #include "base/threads/scoped_lock.h"
-#include "client/core/keep_policy.h"
+#include "client/locks/keep_policy.h"
 #include "client/session/grant.h"
 #include "client/session/session_group.h"
 #include "client/waiting/blocking_caller.h"
@@ -101,4 +101,4 @@ class IdleLockCache final : public Keeper, public std::enable_shared_from_this<I
 
 }  // namespace tenure::client_internal
 
-#endif  // TENURE_CLIENT_CORE_IDLE_LOCK_CACHE_H_
+#endif  // TENURE_CLIENT_LOCKS_IDLE_LOCK_CACHE_H_

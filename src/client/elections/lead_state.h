@@ -1,6 +1,6 @@
 // The state that a Leadership shares with its commands in flight.
-#ifndef TENURE_CLIENT_CORE_LEAD_STATE_H_
-#define TENURE_CLIENT_CORE_LEAD_STATE_H_
+#ifndef TENURE_CLIENT_ELECTIONS_LEAD_STATE_H_
+#define TENURE_CLIENT_ELECTIONS_LEAD_STATE_H_
 
 #include <atomic>
 #include <optional>
@@ -13,6 +13,7 @@
 #include "client/core/ownership.h"
 #include "client/session/grant.h"
 #include "client/waiting/stop_hook.h"
+#include "client/waiting/worker.h"
 #include "tenure/election.h"
 
 namespace tenure::client_internal {
@@ -47,16 +48,14 @@ class LeadState {
     if (!linked_.exchange(true)) {
       for (const std::stop_token& cause :
            {grant.lost(), grant.core()->ended(), grant.core()->group()->ending()})
-        links_.emplace_back(cause, [stop = stop_] { Fire(stop); });
+        links_.emplace_back(cause, [stop = stop_] { Worker::FireStop(stop); });
     }
     return stop_.get_token();
   }
   void Stop() {
     NoteChange();
-    Fire(stop_);
+    Worker::FireStop(stop_);
   }
-  // Whether this thread runs a callback of a Leadership::stop(). A leader may wait for its end.
-  static bool IsInStopCallback() { return firing_; }
 
   // `watcher` runs when the leader's own call may have changed Valid(). It must run no user's code.
   void Watch(absl::AnyInvocable<void()> watcher) {
@@ -69,15 +68,6 @@ class LeadState {
   }
 
  private:
-  // NOLINTNEXTLINE(performance-unnecessary-value-param): a callback may end this object
-  static void Fire(std::stop_source stop) {
-    const bool outer = std::exchange(firing_, true);
-    stop.request_stop();
-    firing_ = outer;
-  }
-
-  static inline thread_local bool firing_ = false;
-
   mutable AnnotatedMutex mutex_;
   std::string value_ ABSL_GUARDED_BY(mutex_);
   absl::AnyInvocable<void()> watcher_ ABSL_GUARDED_BY(mutex_);
@@ -88,4 +78,4 @@ class LeadState {
 
 }  // namespace tenure::client_internal
 
-#endif  // TENURE_CLIENT_CORE_LEAD_STATE_H_
+#endif  // TENURE_CLIENT_ELECTIONS_LEAD_STATE_H_

@@ -12,7 +12,7 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
-#include "client/small_window.h"
+#include "client/session/small_window.h"
 #include "tenure/errors.h"
 #include "tenure/idempotency.h"
 #include "tenure/member.h"

@@ -1,4 +1,4 @@
-#include "client/core/campaign_rules.h"
+#include "client/elections/campaign_rules.h"
 
 #include <algorithm>
 #include <utility>
@@ -32,10 +32,10 @@ CampaignRules::CampaignRules(const HandleCore& core, const CampaignOptions& opti
       WaitWatch::Of(*core.group(), core.shared_backend())->Subscribe(report, Campaign{core.name()});
 }
 
-std::shared_ptr<Term> CampaignRules::BeginTerm(const Leadership& leadership) {
+std::shared_ptr<LeaderTerm> CampaignRules::BeginTerm(const Leadership& leadership) {
   backoff_.Reset();
   term_began_ = core_.loop().Now();
-  return Term::Watch(leadership, stop(), options_.drain_timeout, reporter_);
+  return LeaderTerm::Watch(leadership, stop(), options_.drain_timeout, reporter_);
 }
 
 absl::Duration CampaignRules::PauseAfterTerm() const {
