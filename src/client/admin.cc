@@ -62,7 +62,8 @@ void SendInit(const std::shared_ptr<Backend>& backend, absl::StatusOr<Reply> ans
     return std::move(done)(absl::CancelledError("the coordinator is closed; open another"));
   Command command{.operation = tenure::InitCluster{status->cluster}};
   command.machine_version = VersionFor(command.operation);
-  // Older members lack the command, but do not need it once they grant.
+  // A cluster with an older machine version lacks InitCluster. It needs no such command if it
+  // already grants locks.
   if (status->machine_version < command.machine_version && status->machine_version != 0) {
     if (status->held_back_ns == 0) return std::move(done)(absl::OkStatus());
     return std::move(done)(absl::UnimplementedError(absl::StrCat(

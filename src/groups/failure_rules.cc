@@ -6,11 +6,11 @@ namespace tenure::groups_internal {
 namespace {
 
 constexpr int kFailuresMax = 3;
-constexpr absl::Duration kProofMin = absl::Seconds(4);
-constexpr absl::Duration kProofMax = absl::Seconds(512);
+constexpr absl::Duration kProbationMin = absl::Seconds(4);
+constexpr absl::Duration kProbationMax = absl::Seconds(512);
 constexpr absl::Duration kLongRun = absl::Minutes(1);  // no shorter run ends a series
-constexpr absl::Duration kRespiteMin = absl::Seconds(30);
-constexpr absl::Duration kRespiteMax = absl::Minutes(16);
+constexpr absl::Duration kFailureBackoffMin = absl::Seconds(30);
+constexpr absl::Duration kFailureBackoffMax = absl::Minutes(16);
 // After this time, a member without room tries the partitions again that no other member takes.
 constexpr absl::Duration kRoomRetry = absl::Seconds(30);
 // After a shared outage, hosts may recover this far apart.
@@ -35,7 +35,7 @@ FailureRules::FailureRules(const WorkOptions& options)
       restart_delay_(options.restart_delay),
       tie_delay_(options.tie_delay),
       note_{.limit = limit_, .steady = tie_delay_ == absl::ZeroDuration()},
-      proof_(kProofMin) {}
+      probation_(kProbationMin) {}
 
 void FailureRules::OnGroup(absl::Duration now, std::uint32_t share,
                            std::vector<OtherMember> others) {
@@ -56,32 +56,33 @@ bool FailureRules::OnRunEnded(absl::Duration now, std::uint32_t number, absl::St
   CountAgainstSoundness(now, number);
   if (!forget_at_.has_value()) forget_at_ = now + kMemory;
   Series& series = series_[number];
-  if (lasted >= std::clamp(series.proof, kLongRun, kRespiteMax)) series.count = 0;
+  if (lasted >= std::clamp(series.probation, kLongRun, kFailureBackoffMax)) series.count = 0;
   series.count = std::min(series.count + 1, kFailuresMax);
   // The first run of a series may have done good work, so its length is soon forgotten.
-  series.proof = std::max(2 * (lasted + restart_delay_),
-                          series.count == kFailuresMax ? series.proof / 2 : kProofMin);
+  series.probation = std::max(2 * (lasted + restart_delay_),
+                              series.count == kFailuresMax ? series.probation / 2 : kProbationMin);
   series.last = now;
   const bool lacks_room = result == absl::StatusCode::kResourceExhausted;
   if (series.count < kFailuresMax && !lacks_room) return false;
 
-  proof_ = std::clamp(series.proof, kProofMin, kProofMax);
+  probation_ = std::clamp(series.probation, kProbationMin, kProbationMax);
   given_up_.insert(number);
   if (lacks_room && !lack_of_room_ends_.has_value()) lack_of_room_ends_ = now + kRoomRetry;
-  if (!respite_ends_.has_value()) BeginRespite(now);
+  if (!backoff_ends_.has_value()) BeginBackoff(now);
   if (now < quiet_until_) return false;
   quiet_until_ = now + kReportInterval;
   return true;
 }
 
 // Rule 2.
-void FailureRules::BeginRespite(absl::Duration now) {
+void FailureRules::BeginBackoff(absl::Duration now) {
   const auto standbys = std::ranges::count(others_, 0U, &OtherMember::share);
-  const absl::Duration doubled = now < doubles_until_ ? 2 * respite_ : absl::ZeroDuration();
-  had_witness_ &= doubled > absl::ZeroDuration();
-  respite_ = std::clamp(std::max(doubled, (4 + 2 * standbys) * proof_), kRespiteMin, kRespiteMax);
-  respite_ends_ = now + respite_;
-  doubles_until_ = now + respite_ + kRespiteMax;
+  const absl::Duration doubled = now < doubles_until_ ? 2 * backoff_ : absl::ZeroDuration();
+  had_healthy_peer_ &= doubled > absl::ZeroDuration();
+  backoff_ = std::clamp(std::max(doubled, (4 + 2 * standbys) * probation_), kFailureBackoffMin,
+                        kFailureBackoffMax);
+  backoff_ends_ = now + backoff_;
+  doubles_until_ = now + backoff_ + kFailureBackoffMax;
 }
 
 // Rule 3.
@@ -101,11 +102,11 @@ void FailureRules::CountAgainstSoundness(absl::Duration now, std::uint32_t numbe
 FailureRules::End FailureRules::UpdateSoundness(absl::Duration now) {
   const bool needed = std::ranges::any_of(
       others_, [](const OtherMember& other) { return other.note.failed || HasWish(other.note); });
-  const absl::Duration most = needed ? kProofMax : absl::Seconds(note_.sound_s);
+  const absl::Duration most = needed ? kProbationMax : absl::Seconds(note_.sound_s);
   note_.sound_s = 0;
   if (share_ == 0) return std::nullopt;
   if (now < proves_from_) return proves_from_;
-  for (absl::Duration step = kProofMin; step <= most; step *= 2) {
+  for (absl::Duration step = kProbationMin; step <= most; step *= 2) {
     if (now < sound_since_ + step) return sound_since_ + step;
     note_.sound_s = static_cast<std::uint32_t>(absl::ToInt64Seconds(step));
   }
@@ -113,11 +114,11 @@ FailureRules::End FailureRules::UpdateSoundness(absl::Duration now) {
 }
 
 bool FailureRules::IsSound(const OtherMember& other) const {
-  return absl::Seconds(other.note.sound_s) >= proof_;
+  return absl::Seconds(other.note.sound_s) >= probation_;
 }
 
 // Rule 4.
-bool FailureRules::HasWitness() const {
+bool FailureRules::HasHealthyPeer() const {
   return std::ranges::any_of(
       others_, [this](const OtherMember& other) { return IsSound(other) && !HasWish(other.note); });
 }
@@ -134,8 +135,8 @@ bool FailureRules::HasUntriedMember() const {
 
 // Rule 5.
 bool FailureRules::LosesTies(absl::Duration now) const {
-  if (respite_ends_.has_value()) {
-    const bool sound = share_ > 0 && now - sound_since_ >= proof_;
+  if (backoff_ends_.has_value()) {
+    const bool sound = share_ > 0 && now - sound_since_ >= probation_;
     return !sound || !(HasWish(note_) || std::ranges::any_of(others_, HasWish, &OtherMember::note));
   }
   const auto does_well = [this](const OtherMember& other) {
@@ -152,12 +153,12 @@ void FailureRules::ForgetOldFailures(absl::Duration now) {
 
 absl::Duration FailureRules::Update(absl::Duration now,
                                     absl::FunctionRef<bool(std::uint32_t)> is_idle) {
-  const bool witness = respite_ends_.has_value() && HasWitness();
-  const bool may_wish = witness || (respite_ends_.has_value() && HasUntriedMember());
-  had_witness_ |= witness;
-  if (IsDue(respite_ends_, now) || (HasWish(note_) && !may_wish)) {
-    if (!may_wish) respite_ = absl::ZeroDuration();
-    respite_ends_.reset();
+  const bool has_healthy_peer = backoff_ends_.has_value() && HasHealthyPeer();
+  const bool may_wish = has_healthy_peer || (backoff_ends_.has_value() && HasUntriedMember());
+  had_healthy_peer_ |= has_healthy_peer;
+  if (IsDue(backoff_ends_, now) || (HasWish(note_) && !may_wish)) {
+    if (!may_wish) backoff_ = absl::ZeroDuration();
+    backoff_ends_.reset();
     given_up_.clear();
     note_.wish = kPartitionsMax;
   }
@@ -170,7 +171,7 @@ absl::Duration FailureRules::Update(absl::Duration now,
   // Counts down from the share, because a sound partition may be between two runs just now.
   if (const auto failed = static_cast<std::uint32_t>(std::ranges::count_if(given_up_, is_idle))) {
     const std::uint32_t rest = share_ - std::min(share_, failed);
-    if (may_wish && had_witness_) note_.wish = std::min(note_.wish, rest);
+    if (may_wish && had_healthy_peer_) note_.wish = std::min(note_.wish, rest);
     if (may_wish && !HasWish(note_)) note_.wish = std::max(share_, 1U) - 1;
     if (lack_of_room_ends_.has_value()) note_.limit = std::min(note_.limit, rest);
   }
@@ -178,7 +179,7 @@ absl::Duration FailureRules::Update(absl::Duration now,
   note_.steady = now >= tie_delay_;
 
   absl::Duration next = note_.steady ? absl::InfiniteDuration() : tie_delay_;
-  for (const End& end : {UpdateSoundness(now), respite_ends_, lack_of_room_ends_, forget_at_})
+  for (const End& end : {UpdateSoundness(now), backoff_ends_, lack_of_room_ends_, forget_at_})
     next = std::min(next, end.value_or(next));
   return next;
 }

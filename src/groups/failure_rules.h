@@ -41,7 +41,7 @@ class FailureRules {
   // A partition's failures in a row.
   struct Series {
     int count = 0;
-    absl::Duration proof;
+    absl::Duration probation;
     absl::Duration last;
   };
   using Failures = std::list<std::pair<std::uint32_t, absl::Duration>>;
@@ -49,9 +49,9 @@ class FailureRules {
   using End = std::optional<absl::Duration>;
 
   void CountAgainstSoundness(absl::Duration now, std::uint32_t number);
-  void BeginRespite(absl::Duration now);
+  void BeginBackoff(absl::Duration now);
   bool IsSound(const OtherMember& other) const;
-  bool HasWitness() const;
+  bool HasHealthyPeer() const;
   bool HasUntriedMember() const;
   bool LosesTies(absl::Duration now) const;
   End UpdateSoundness(absl::Duration now);
@@ -66,11 +66,11 @@ class FailureRules {
 
   std::map<std::uint32_t, Series> series_;
   std::set<std::uint32_t> given_up_;
-  absl::Duration proof_;      // of the partition that was given up last
-  absl::Duration respite_;    // the length of the last one
-  bool had_witness_ = false;  // since the respites began to double
+  absl::Duration probation_;       // of the partition that was given up last
+  absl::Duration backoff_;         // the length of the last one
+  bool had_healthy_peer_ = false;  // since the backoffs began to double
   absl::Duration doubles_until_, quiet_until_;
-  End respite_ends_, lack_of_room_ends_, forget_at_;
+  End backoff_ends_, lack_of_room_ends_, forget_at_;
 
   absl::Duration sound_since_, proves_from_;
   Failures recent_;  // each partition's last failure after `sound_since_`, the oldest first

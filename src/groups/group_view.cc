@@ -172,7 +172,7 @@ GroupDescription GroupView::Describe() const {
   for (const auto& [place, entry] : members_) {
     description.members.push_back(entry.member);
     description.members.back().owned = OwnedBy(entry.member.session);
-    // Without a witness, a failing member has no wish. A standby's `failed` can be old.
+    // Without a healthy peer, a failing member has no wish. A standby's `failed` can be old.
     const MemberNote note = entry.note.value_or(MemberNote());
     description.members.back().failing |=
         note.failed && (entry.member.share > 0 || note.limit == 0);

@@ -238,9 +238,9 @@ class MemberImpl final : public Member {
         absl::StrCat("the other members did not receive it within ",
                      absl::FormatDuration(absl::Ceil(std::max(limit, absl::ZeroDuration()),
                                                      absl::Milliseconds(100))));
-    return absl::UnavailableError(absl::StrCat(
-        "what ", id().name, " holds may be lost now: ", reply.ok() ? reply->message : late,
-        member::RiskOfStopping(own)));
+    return absl::UnavailableError(
+        absl::StrCat("stopping ", id().name, " may lose data that only it has: ",
+                     reply.ok() ? reply->message : late, member::RiskOfStopping(own)));
   }
 
   absl::Status Shutdown(DurationArg limit, absl::FunctionRef<void()> finish) override {

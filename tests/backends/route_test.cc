@@ -35,7 +35,7 @@ class RouteWalk {
       route_.OnLeaderNamed(AnyMember() + ":1");
     } else if (dice == 2 && used_ != 0) {
       route_.silent() ? route_.OnHeard(now_) : route_.OnSilent(now_, now_);
-    } else if (dice == 3 && route_.has_way() && !route_.silent()) {
+    } else if (dice == 3 && route_.has_leader_connection() && !route_.silent()) {
       random_.Below(2) == 0 ? route_.OnServed() : route_.OnLate(now_);
     } else if (dice < 8 && !open_.empty()) {
       DisturbConnection(
@@ -51,7 +51,7 @@ class RouteWalk {
     demand_ = {Route::Demand::Needs::kLeader};
     while (!open_.empty()) End(open_.begin()->first, Route::Ending::kFailed);
     const Instant deadline = now_ + absl::Seconds(20);
-    for (TakeSteps(); !route_.has_way(); TakeSteps()) {
+    for (TakeSteps(); !route_.has_leader_connection(); TakeSteps()) {
       if (AnswerAsFollower()) continue;
       ASSERT_TRUE(wake_.has_value()) << "the search has stalled";
       now_ = *wake_;
@@ -134,7 +134,7 @@ class RouteWalk {
       return;
     }
     used_ = step.id;
-    EXPECT_TRUE(!route_.has_way() || open.report->may_lead || open.reached_leader);
+    EXPECT_TRUE(!route_.has_leader_connection() || open.report->may_lead || open.reached_leader);
   }
 
   raft::Prng random_;

@@ -317,7 +317,7 @@ TEST_F(RestoreBackupTest, OldMajorityThatReturnsStopsAndNoSideLosesData) {
   ExpectOnlyTheBackupsOutcomes();
 }
 
-// n3 keeps running without a leader. It summons n2 before n2 has any data of the restored cluster.
+// n3 keeps running without a leader. It probes n2 before n2 has any data of the restored cluster.
 TEST_F(RestoreBackupTest, JoiningMemberThatAnOldMemberDrawsAwayComesBack) {
   cluster_.options().storage = [](int member, std::unique_ptr<Storage> disk) {
     return member == 2 ? NewMemoryStorage() : std::move(disk);

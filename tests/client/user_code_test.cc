@@ -22,7 +22,7 @@ namespace {
 
 using absl::StatusCode;
 using ::testing::HasSubstr;
-using Result = absl::StatusOr<std::string>;
+using Response = absl::StatusOr<std::string>;
 using UserCodeTest = ClientTest;
 
 // A callback that blocks until the test releases it. Code that waits for it hangs the test.
@@ -85,7 +85,7 @@ TEST_F(DestructorTest, LastHandleDoesNotWaitForeverForABlockedWatcher) {
 
 TEST_F(UserCodeTest, OperationThatThrowsAbandonsItsAttempt) {
   absl::StatusOr<Begun> first = rival_.idempotency("s").Begin("k", "f");
-  Captured<Result> result;
+  Captured<Response> result;
   IdempotencyStore::ResultCallback kept;
   client_.idempotency("s").Execute(
       "k", "f",
@@ -103,7 +103,7 @@ TEST_F(UserCodeTest, OperationThatThrowsAbandonsItsAttempt) {
 }
 
 TEST_F(UserCodeTest, ResultIsStoredIfTheOperationThrowsAfterCallingFinish) {
-  Captured<Result> result;
+  Captured<Response> result;
   client_.idempotency("s").Execute(
       "k", "f",
       [](Attempt&, IdempotencyStore::ResultCallback finish) {
@@ -116,7 +116,7 @@ TEST_F(UserCodeTest, ResultIsStoredIfTheOperationThrowsAfterCallingFinish) {
 }
 
 TEST_F(UserCodeTest, ExceptionFromExecuteOptionsStoresPredicateAbandonsTheAttempt) {
-  Captured<Result> result;
+  Captured<Response> result;
   IdempotencyStore::ResultCallback kept;
   client_.idempotency("s").Execute(
       "k", "f", [&](Attempt&, auto finish) { kept = std::move(finish); },
@@ -144,7 +144,7 @@ TEST_F(UserCodeTest, LeaderFunctionThatThrowsResignsAndEndsRunWithUnknown) {
 }
 
 TEST_F(UserCodeTest, BlockingFormsPropagateExceptionsAndLeakNoGrant) {
-  const auto fail = [](auto&) -> Result { throw std::runtime_error("thrown"); };
+  const auto fail = [](auto&) -> Response { throw std::runtime_error("thrown"); };
   EXPECT_THROW((void)client_.idempotency("s").Execute("k", "f", fail), std::runtime_error);
   EXPECT_EQ(rival_.idempotency("s").Begin("k", "f")->state, Begun::State::kStarted);
   EXPECT_THROW((void)client_.election("e").Run({}, [&](Leadership& lead) { (void)fail(lead); }),

@@ -65,7 +65,7 @@ active [4] proctype Member() {
   :: d_step { !IN(led) && MAY_VOTE && candidate != 0 -> votes = votes | ME }
   :: d_step { candidate == _pid && QUORUM(votes) -> StepDown(); leader = _pid; led = led | ME }
   :: d_step { leader != 0 && leader != _pid -> StepDown(); led = led | ME }
-  /* A summons of the recovered cluster. */
+  /* A probe of the recovered cluster. */
   :: d_step { !IN(led) -> StepDown(); abstains = abstains | ME }
   /* A timeout or a restart. */
   :: d_step { StepDown();

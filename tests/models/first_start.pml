@@ -154,7 +154,7 @@ hidden byte i, joined;
 #define HAS_START(c) HAS_ME(net[c].start_to)
 #endif
 
-/* Rule 10, and the summons of rule 7. */
+/* Rule 10, and the probe of rule 7. */
 #ifdef JOINER_PROPOSES
 #define MAY_PROPOSE IS_FREE
 #elif defined(JOINER_OBEYS_ORDER)
@@ -268,7 +268,7 @@ inline Complete(c) {
   Enter(c)
 }
 
-/* After a summons or a notice of removal, or from the start with --existing-cluster. */
+/* After a probe or a notice of removal, or from the start with --existing-cluster. */
 inline StopForming() {
   my.only_joins = true;
   refused_from = proposals + 1;
@@ -369,7 +369,7 @@ active [MEMBERS] proctype Member() {
   :: d_step { my.accepted != 0 -> AgreeToRecovery() }
 #ifdef ONLY_JOINS
   :: d_step { IS_FREE && _pid == 0 && !my.only_joins -> StopForming() }
-  :: d_step { IS_FREE && my.only_joins -> ForgetOtherCluster() }  /* the summonses have ended */
+  :: d_step { IS_FREE && my.only_joins -> ForgetOtherCluster() }  /* the probes have ended */
 #endif
 
   /* The write of its choice becomes durable. */

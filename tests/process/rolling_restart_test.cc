@@ -49,8 +49,8 @@ TEST_F(RollingRestartTest, LastInMemoryMemberDelaysExitAfterSigtermUntilTimeoutO
     std::string message;
   };
   for (const auto& [limit, second_signal, message] : std::vector<Case>{
-           {"20s", false, "n1 holds may be lost now: no other member is there"},
-           {"1s", false, "n1 holds may be lost now: the other members did not receive it"},
+           {"20s", false, "n1 may lose data that only it has: no other member is there"},
+           {"1s", false, "n1 may lose data that only it has: the other members did not receive it"},
            {"1h", true, "stops waiting for the other members"}}) {
     Cluster cluster({.members = 2, .flags = {"--leave-timeout=" + limit}});
     cluster.member(1).Signal(SIGTERM);

@@ -118,7 +118,8 @@ class Driver {
         "Execute, or give it an open transaction");
   }
   Cell ReadOutcome(const Key& key);
-  // Misses the outcome inside a transaction, because a read would fix its snapshot too early.
+  // Reads the key's outcome. Returns nothing inside a transaction, because a read would fix the
+  // transaction's snapshot too early.
   Cell LookUp(const Key& key) { return InTransaction() ? Cell(std::nullopt) : ReadOutcome(key); }
 };
 

@@ -58,7 +58,7 @@ class ClusterLink final : private MemberConnection::Owner {
   // True if requests for any member may be sent.
   bool connected() const { return current_ != nullptr; }
   // True if requests for the leader may be sent too.
-  bool reaches_leader() const { return connected() && route_.has_way(); }
+  bool reaches_leader() const { return connected() && route_.has_leader_connection(); }
   // True if those must ask for forwarding (ClientRequest::forward).
   bool forwards() const { return route_.state() == Route::State::kForwarded; }
   // link() and StartWaiting() require connected(). StartWaiting() restarts the silence timer: call

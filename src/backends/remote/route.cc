@@ -43,7 +43,7 @@ Route::Route(KnownCluster* cluster, bool dials_are_free, std::uint64_t seed)
 bool Route::Searches(const Demand& demand) const {
   if (demand.needs == Needs::kNothing) return false;
   if (state_ == State::kDisconnected || silent()) return true;
-  return demand.needs == Needs::kLeader && !has_way();
+  return demand.needs == Needs::kLeader && !has_leader_connection();
 }
 
 std::optional<Route::Step> Route::Next(const Demand& demand, Alarm& alarm) {
@@ -61,15 +61,15 @@ std::optional<Route::Step> Route::Next(const Demand& demand, Alarm& alarm) {
   return DialNextAddress(demand, alarm);
 }
 
-// ---- A way that answers late
+// ---- A leader connection that answers late
 
 void Route::OnLate(Instant now) {
   comparison_.wanted = comparison_.id == 0 && now.Reached(comparison_.next_at);
 }
 
-// The way counts as silent while its second connection is overdue.
+// The leader connection counts as silent while its second connection is overdue.
 std::optional<Route::Step> Route::ComparePath(Alarm& alarm) {
-  if (std::exchange(comparison_.wanted, false) && has_way() && !silent()) {
+  if (std::exchange(comparison_.wanted, false) && has_leader_connection() && !silent()) {
     Step dial = Dial(alarm.now(), current().address);
     comparison_ = {.id = dial.id, .next_at = alarm.now() + kComparisonInterval};
     return dial;
@@ -97,7 +97,8 @@ std::optional<Route::Step> Route::UseBetter(const Demand& demand, Alarm& alarm) 
   if (state_ == State::kDirect && silent()) std::swap(preferred[0], preferred[1]);
   for (const State state : preferred) {
     for (const auto& [id, connection] : connections_) {
-      if (!connection.is_open() || IsWayInUse(id) || StateWith(connection, alarm) != state)
+      if (!connection.is_open() || IsLeaderConnectionInUse(id) ||
+          StateWith(connection, alarm) != state)
         continue;
       const bool better =
           id == current_ ? state != state_ : IsBetter(connection, state, demand, alarm);
@@ -127,16 +128,16 @@ bool Route::MayForward(const Connection& connection, Alarm& alarm) const {
 bool Route::IsBetter(const Connection& other, State state, const Demand& demand,
                      Alarm& alarm) const {
   if (state_ == State::kDisconnected) return true;
-  const bool needs_way = demand.needs == Needs::kLeader;
-  const bool is_way = state != State::kMemberOnly;
-  if (is_way && needs_way && !has_way()) return true;
+  const bool needs_leader = demand.needs == Needs::kLeader;
+  const bool is_leader_connection = state != State::kMemberOnly;
+  if (is_leader_connection && needs_leader && !has_leader_connection()) return true;
   if (ReachesAnotherLeader(other, state)) return true;
   if (silent_since_.has_value()) {
     // A dead end at least answers for itself, and takes no request whose outcome stays unknown.
-    const bool is_tested = is_way || !needs_way || other.stage == Stage::kDeadEnd;
+    const bool is_tested = is_leader_connection || !needs_leader || other.stage == Stage::kDeadEnd;
     return is_tested && alarm.IsDue(*silent_since_ + silence_limit_.value());
   }
-  // Back to the direct way, unless it is the slow one.
+  // Back to the direct connection, unless it is the slow one.
   return state_ == State::kForwarded && state == State::kDirect && !demand.must_stay &&
          other.set_up <= SetUpMax();
 }
@@ -145,7 +146,7 @@ bool Route::IsBetter(const Connection& other, State state, const Demand& demand,
 absl::Duration Route::SetUpMax() const { return 2 * current().set_up + kSlowDial; }
 
 bool Route::ReachesAnotherLeader(const Connection& other, State state) const {
-  return has_way() && state != State::kMemberOnly && !other.report.leader.empty() &&
+  return has_leader_connection() && state != State::kMemberOnly && !other.report.leader.empty() &&
          other.report.leader != current().report.leader;
 }
 
@@ -162,13 +163,14 @@ Route::Step Route::Use(Id id, State state, const Demand& demand) {
   state_ = state;
   silent_since_.reset();
   dial_last_ = connection.address;
-  if (has_way()) {
+  if (has_leader_connection()) {
     took_detour_ = state == State::kForwarded || cluster_.IsIndirect(connection.address);
   }
   // The address of a member that is not added yet looks like a load balancer's. The client must not
   // come to prefer that kind.
-  if (has_way() || !connection.report.leader.empty()) cluster_.NoteConnected(connection.address);
-  if (has_way() || demand.needs == Needs::kAnyMember) DropOthers();
+  if (has_leader_connection() || !connection.report.leader.empty())
+    cluster_.NoteConnected(connection.address);
+  if (has_leader_connection() || demand.needs == Needs::kAnyMember) DropOthers();
   if (state == State::kDirect && !connection.report.leader.empty()) {
     LeaderAt(connection.report.leader).unreached_since.reset();
   }
@@ -199,7 +201,7 @@ void Route::DropOthers() {
         state_ == State::kForwarded && connection.address == current().report.leader;
     if (id != current_ && !may_become_direct) connection.stage = Stage::kUnwanted;
   }
-  for (auto& [address, leader] : leaders_) leader.named_again &= !has_way();
+  for (auto& [address, leader] : leaders_) leader.named_again &= !has_leader_connection();
 }
 
 // Keeps one open connection to each member. `id` has just been greeted.
@@ -210,7 +212,8 @@ void Route::DropTwin(Instant now, Id id) {
         older.report.member != newer.report.member) {
       continue;
     }
-    if (older_id == current_ && (has_way() || silent())) continue;  // IsBetter() decides
+    // IsBetter() decides on the connection in use.
+    if (older_id == current_ && (has_leader_connection() || silent())) continue;
     // The older one may be about to end its ping.
     if (older.report.leader == newer.report.leader && !newer.report.may_lead &&
         !now.Reached(older.dialed_at + older.set_up + kRedialAfter)) {
@@ -237,7 +240,9 @@ void Route::LeaveCurrent() {
 // ---- Leaders that members name
 
 void Route::OnLeaderNamed(const std::string& address) {
-  if (address.empty() || (has_way() && !silent() && address == current().report.leader)) return;
+  if (address.empty() ||
+      (has_leader_connection() && !silent() && address == current().report.leader))
+    return;
   LeaderAt(address).named_again = true;
 }
 
@@ -250,19 +255,19 @@ Route::NamedLeader& Route::LeaderAt(const std::string& address) {
 // Each address has pauses of its own. So the client tries a new leader at once, and two members
 // that name each other cause no busy loop.
 std::optional<Route::Step> Route::TryNamedLeader(const Demand& demand, Alarm& alarm) {
-  const bool needs_way = demand.needs == Needs::kLeader;
-  if (!needs_way && !(has_way() && reach_ == Reach::kMembers)) return std::nullopt;
+  const bool needs_leader = demand.needs == Needs::kLeader;
+  if (!needs_leader && !(has_leader_connection() && reach_ == Reach::kMembers)) return std::nullopt;
   const Instant now = alarm.now();
   for (auto& [address, leader] : leaders_) {
     const bool is_bypassed =
-        needs_way && state_ == State::kForwarded && address == current().report.leader;
+        needs_leader && state_ == State::kForwarded && address == current().report.leader;
     if ((!leader.named_again && !is_bypassed) || !alarm.IsDue(leader.try_at)) continue;
     leader.named_again = false;
     if (!leader.unreached_since.has_value()) leader.unreached_since = now;
     leader.try_at = now + (is_bypassed ? kLeaderRetryInterval : leader.pauses.Next());
 
     const auto known = std::ranges::find_if(connections_, [&, &wanted = address](const auto& each) {
-      return each.second.address == wanted && !IsWayInUse(each.first);
+      return each.second.address == wanted && !IsLeaderConnectionInUse(each.first);
     });
     if (known == connections_.end()) {
       if (Searches(demand)) pace_.OnDial(now, HeadStartOf(address));
@@ -293,8 +298,8 @@ std::optional<Route::Step> Route::PingThroughMember(Alarm& alarm) {
 
 bool Route::MayPing(Id id, Alarm& alarm) const {
   const Connection& connection = connections_.at(id);
-  if (!connection.is_open() || connection.pinging || IsWayInUse(id)) return false;
-  if (connection.report.may_lead) return false;  // it is a way already
+  if (!connection.is_open() || connection.pinging || IsLeaderConnectionInUse(id)) return false;
+  if (connection.report.may_lead) return false;  // it is a leader connection already
   if (MayForward(connection, alarm)) return true;
   // The leader that this member names usually answers its dial, which makes the ping needless.
   return std::ranges::all_of(connections_, [&](const auto& each) {
@@ -318,7 +323,7 @@ std::optional<Route::Step> Route::DialNextAddress(const Demand& demand, Alarm& a
   // A holder that has no member to ask must not miss the end of a short outage.
   const bool is_urgent =
       demand.holds && std::ranges::none_of(connections_, [this](const auto& each) {
-        return each.second.is_open() && !IsWayInUse(each.first);
+        return each.second.is_open() && !IsLeaderConnectionInUse(each.first);
       });
   if (!pace_.MayDial(alarm, is_urgent)) return std::nullopt;
   std::string address = cluster_.NextAddress([&](const std::string& each) {
@@ -360,7 +365,7 @@ absl::Duration Route::HeadStartOf(const std::string& address) const {
 
 Route::Step Route::Dial(Instant now, const std::string& address) {
   connections_.emplace(++last_id_, Connection{address, now});
-  if (!has_way() || silent()) dial_last_ = address;
+  if (!has_leader_connection() || silent()) dial_last_ = address;
   return {Step::Kind::kDial, last_id_, address};
 }
 
@@ -381,7 +386,8 @@ void Route::OnReport(Instant now, Id id, Report report) {
     connection.stage = Stage::kGreeted;
   }
   if (!report.may_lead) OnLeaderNamed(report.leader);
-  if (IsWayInUse(id) && report.may_lead) state_ = State::kDirect;  // a forwarder was elected
+  // The follower that forwards may have been elected.
+  if (IsLeaderConnectionInUse(id) && report.may_lead) state_ = State::kDirect;
   connection.report = std::move(report);
   if (connection.stage == Stage::kDialing) OnGreeted(now, id);
 }
@@ -419,7 +425,7 @@ void Route::OnEnded(Instant now, Id id, Ending how) {
     LeaveCurrent();
   }
   Forget(id);
-  if (has_way() && !silent()) return;
+  if (has_leader_connection() && !silent()) return;
   if (how == Ending::kOtherCluster && reach_ == Reach::kEndpoints) reach_ = Reach::kChecking;
   if (how == Ending::kFailed && ended.stage == Stage::kDialing &&
       now.Reached(ended.dialed_at + timeout_factor_ * kSlowDial)) {
@@ -446,7 +452,7 @@ void Route::OnHeard(Instant now) {
   Require(silent(), "a silence ends once");
   if (comparison_.id != 0) return;  // these answers are old
   silent_since_.reset();
-  if (!has_way()) return;
+  if (!has_leader_connection()) return;
   spares_until_ = now + kSparesLast;
   for (auto& [address, leader] : leaders_) leader.named_again = false;
   EndSearch();

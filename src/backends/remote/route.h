@@ -1,9 +1,10 @@
-// Chooses a client's way to the leader. src/backends/remote/README.md has the property that it
+// Chooses a client's route to the leader. src/backends/remote/README.md has the property that it
 // keeps, and the diagram of its states.
 //
-// A *way* is a connection that is known to reach the leader: its member leads, or the leader has
-// answered a ping through it. Requests for the leader go only over a way. Without one, the client
-// keeps a connection to each member that answers, and pings the leader through those.
+// A *leader connection* is a connection that is known to reach the leader: its member leads, or the
+// leader has answered a ping through it. Requests for the leader go only over a leader connection.
+// Without one, the client keeps a connection to each member that answers, and pings the leader
+// through those.
 #ifndef TENURE_BACKENDS_REMOTE_ROUTE_H_
 #define TENURE_BACKENDS_REMOTE_ROUTE_H_
 
@@ -30,9 +31,9 @@ class Route {
 
   enum class State : std::uint8_t {
     kDisconnected,  // no connection is in use
-    kMemberOnly,  // the one in use is no way. Its member answers only for itself, as with a status
-    kDirect,      // its member leads
-    kForwarded,   // its member forwards requests to the leader
+    kMemberOnly,    // the connection in use reaches a member, but not the leader
+    kDirect,        // its member leads
+    kForwarded,     // its member forwards requests to the leader
   };
 
   // What the client's requests ask of the route now.
@@ -76,7 +77,9 @@ class Route {
   Route(KnownCluster* cluster, bool dials_are_free, std::uint64_t seed);
 
   State state() const { return state_; }
-  bool has_way() const { return state_ == State::kDirect || state_ == State::kForwarded; }
+  bool has_leader_connection() const {
+    return state_ == State::kDirect || state_ == State::kForwarded;
+  }
   bool silent() const { return silent_since_.has_value(); }
   // True while the connection in use does not meet `demand`.
   bool Searches(const Demand& demand) const;
@@ -100,8 +103,9 @@ class Route {
   void OnSilent(Instant now, Instant since);
   // The silent connection has given one.
   void OnHeard(Instant now);
-  // The way in use keeps answering, but has not answered a ping for kSilenceMin. Either the
-  // client's own requests fill it, or its path has become slow. A second connection shows which.
+  // The leader connection in use keeps answering, but has not answered a ping for kSilenceMin.
+  // Either the client's own requests fill it, or its path has become slow. A second connection
+  // shows which.
   void OnLate(Instant now);
   // A leader has answered a request.
   void OnServed() {
@@ -182,7 +186,7 @@ class Route {
   absl::Duration SetUpMax() const;
   absl::Duration HeadStartOf(const std::string& address) const;
   const Connection& current() const { return connections_.at(current_); }
-  bool IsWayInUse(Id id) const { return id == current_ && has_way(); }
+  bool IsLeaderConnectionInUse(Id id) const { return id == current_ && has_leader_connection(); }
 
   KnownCluster& cluster_;
   const std::uint64_t seed_;
@@ -192,7 +196,8 @@ class Route {
   std::optional<Instant> silent_since_;
   SilenceLimit silence_limit_;
   Comparison comparison_;
-  // A slow way soon falls silent again. Until then, what the last search has begun stays open.
+  // A slow connection soon falls silent again. Until then, what the last search has begun stays
+  // open.
   Instant spares_until_;
 
   std::map<Id, Connection> connections_;  // MayDial() bounds their number
@@ -203,7 +208,8 @@ class Route {
   SearchPace pace_;
   Reach reach_ = Reach::kEndpoints;
   int timeout_factor_ = 1;
-  // The last way led through a follower or a load balancer, so the next one probably must too.
+  // The last leader connection led through a follower or a load balancer, so the next one probably
+  // must too.
   bool took_detour_ = false;
   std::string dial_first_;  // the follower that forwarded until the leader changed
   std::string dial_last_;   // the address that was tried or used last

@@ -33,7 +33,7 @@ struct Loss {
 
 // What to do about that loss.
 struct RecoveryAdvice {
-  std::string member;            // it holds most, or it belongs to `other_cluster`
+  std::string member;            // it has the newest data, or belongs to `other_cluster`
   ClusterId other_cluster = {};  // may have been recovered from this one
   std::string command = {};      // recovers `member`. Empty: it may still hear a leader
   bool was_removed = false;      // `member` is `self`, and was removed
@@ -52,7 +52,7 @@ Condition ProposalRefused(Text proposer, const absl::Status& why);
 Condition OnlyJoins(Text self);
 Condition AwaitsOrder(Text self);
 Condition NameTaken(Text self);
-Condition Summoned(Text self, Text summoner, const ClusterId& cluster, bool answers);
+Condition Probed(Text self, Text prober, const ClusterId& cluster, bool answers);
 Condition Rejected(Text self, Text reason_of_peer);
 Condition Ignored(Text self, Text address, Names peers, Text add_command);
 Condition RemovedWithoutData(Text self, const ClusterId& cluster, Text add_command);

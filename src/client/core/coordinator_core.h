@@ -28,7 +28,7 @@ class CoordinatorCore : public std::enable_shared_from_this<CoordinatorCore> {
   using SessionDone = absl::AnyInvocable<void(absl::StatusOr<SessionPtr>) &&>;
 
   CoordinatorCore(std::shared_ptr<Backend> backend, CoordinatorOptions options);
-  // For WithTtl.
+  // Shares the backend and the sessions' group of `shared`. Only WithTtl() uses it.
   CoordinatorCore(const CoordinatorCore& shared, CoordinatorOptions options);
   // Callers that still wait for a session to open get kCancelled.
   ~CoordinatorCore();
@@ -40,7 +40,8 @@ class CoordinatorCore : public std::enable_shared_from_this<CoordinatorCore> {
   const std::shared_ptr<SessionGroup>& sessions() const { return group_; }
   const std::shared_ptr<ClientMetrics>& metrics() const { return metrics_; }  // may be null
 
-  // A coordinator that shares all with this one but the implicit session, whose TTL is `ttl`.
+  // Returns a coordinator with an implicit session of its own, whose TTL is `ttl`. It shares
+  // everything else with this one.
   std::shared_ptr<CoordinatorCore> WithTtl(absl::Duration ttl);
 
   // Returns the implicit session if it is open and valid, and null otherwise.
@@ -89,7 +90,7 @@ class CoordinatorCore : public std::enable_shared_from_this<CoordinatorCore> {
 
   mutable AdaptiveMutex mutex_;
   std::mt19937_64 random_ ABSL_GUARDED_BY(mutex_);
-  // From the first session on, if there is a log.
+  // Logs why calls wait. Null before the first session, and without a log.
   std::shared_ptr<WaitWatch> wait_watch_ ABSL_GUARDED_BY(mutex_);
   SessionPtr implicit_ ABSL_GUARDED_BY(mutex_);
   OpeningPtr next_implicit_ ABSL_GUARDED_BY(mutex_);

@@ -5,7 +5,8 @@
 namespace tenure::client_internal {
 
 const std::shared_ptr<HandleCore>& HandleCore::Of(const std::shared_ptr<HandleCore>& core) {
-  // A fork during the first use of a static would leave the child waiting for it.
+  // Return before the static is used: after a fork during its initialisation, the child would wait
+  // for that for ever.
   if (core != nullptr) return core;
   static const auto* const refuses =
       new std::shared_ptr<HandleCore>(std::make_shared<HandleCore>());

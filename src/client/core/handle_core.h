@@ -126,7 +126,8 @@ class HandleCore {
   const std::shared_ptr<CoordinatorCore> coordinator_;
 };
 
-// `memory:` runs callbacks on the caller's thread, where a blocking call works by chance.
+// Logs once if a callback makes a blocking call on `memory:`. That backend runs callbacks on the
+// caller's thread, so the call works there, but would fail on a cluster.
 void WarnOfBlockingInCallback(Backend& backend, const SessionGroup& group);
 
 template <typename T>

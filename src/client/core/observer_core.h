@@ -52,8 +52,9 @@ class ObserverCore : public std::enable_shared_from_this<ObserverCore> {
   void Ask(absl::Duration wait, Request request);
   absl::Duration TimeLeft(const Request& request) const;
   void OnAnswer(const Call& call, absl::StatusOr<Reply>& answer, Request request);
-  // Goes back to the cluster's `present` revision if after_ is above it. Such a revision is of
-  // another cluster, so a gap follows. Only one that no cluster reaches means "from now on".
+  // Lowers after_ to the cluster's `present` revision, and returns true, if after_ was above it.
+  // Such a revision comes from another cluster, so the observer reports a gap. Only a revision that
+  // no cluster can reach means "from now on", without a gap.
   bool NoteIfAhead(Revision present);
   // Pop() removes and returns the oldest change in fetched_. Enqueue() appends the changes of a
   // reply to fetched_.
@@ -67,10 +68,10 @@ class ObserverCore : public std::enable_shared_from_this<ObserverCore> {
 
   mutable AnnotatedMutex mutex_;
   bool busy_ ABSL_GUARDED_BY(mutex_) = false;
-  // The next News is the initial one, with the current state.
+  // True if the next News is the initial one, with the current state.
   bool needs_initial_ ABSL_GUARDED_BY(mutex_);
   Revision after_ ABSL_GUARDED_BY(mutex_);  // changes up to this revision have been fetched
-  // The next News is a gap, with the current state.
+  // True if the next News is a gap, with the current state.
   bool was_ahead_ ABSL_GUARDED_BY(mutex_) = false;
   Revision returned_revision_ ABSL_GUARDED_BY(mutex_) = 0;
   std::deque<News> fetched_ ABSL_GUARDED_BY(mutex_);

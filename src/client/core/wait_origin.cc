@@ -83,15 +83,17 @@ bool WaitOrigin::AskAgain(const SessionPtr& session, const Call& failed, const a
          AskAsAnotherOwner(session, failed, remake);
 }
 
-// A caller may rely on whatever its coordinator held during the wait, also in another session. Its
-// wait must then fail, so that it learns of the loss.
+// Repeats a wait in the next implicit session, after its own session was lost. It does not if the
+// coordinator held any grant during the wait, in any session: the caller may rely on that grant,
+// and must learn of the loss.
 bool WaitOrigin::AskInNextSession(const Call& failed, Remake remake) const {
   const Operation& request = failed.operation();
   if (std::holds_alternative<Campaign>(request) || std::holds_alternative<AwaitOperation>(request))
     return false;
   const std::shared_ptr<CoordinatorCore> coordinator = coordinator_.lock();
   if (coordinator == nullptr || failed.is_try() || failed.session_was_closed) return false;
-  // In this order, because a session that ends counts its loss before it stops holding.
+  // The order of these two checks matters, because a session that ends counts its loss before it
+  // stops holding its grants.
   const SessionGroup& sessions = *coordinator->sessions();
   if (sessions.HoldsAnything() || sessions.holders_lost() != holders_lost_) return false;
   const CallPtr again = remake(Operation(request));
@@ -100,8 +102,9 @@ bool WaitOrigin::AskInNextSession(const Call& failed, Remake remake) const {
   return true;
 }
 
-// To the cluster, all of a session's callers without an owner are one owner, which may not wait for
-// its own share. Any other conflict recurs under the new owner, and then reaches the caller.
+// Repeats an exclusive request under an owner of its own, after the cluster has refused it. To the
+// cluster, all of a session's callers without an owner are one owner, which may not wait for its
+// own share. Any other conflict recurs under the new owner, and then reaches the caller.
 bool WaitOrigin::AskAsAnotherOwner(const SessionPtr& session, const Call& failed,
                                    Remake remake) const {
   const std::vector<std::string> names = OwnerlessExclusiveNames(failed.operation());

@@ -1,5 +1,5 @@
-// What a request for a lock or an attempt needs to be made again for its caller, after a refusal
-// that the caller could not have avoided.
+// The context in which a caller has requested a lock or an attempt. It lets the client repeat the
+// request, after a refusal that the caller could not have avoided.
 #ifndef TENURE_CLIENT_CORE_WAIT_ORIGIN_H_
 #define TENURE_CLIENT_CORE_WAIT_ORIGIN_H_
 
@@ -30,8 +30,8 @@ class WaitOrigin {
   const std::stop_token& cancel() const { return cancel_; }
   ThreadNumber thread() const { return thread_; }
 
-  // For Call::AsksAgain. If it returns true, it has moved `notifier` into a new call, and started
-  // that. `notifier.origin` is this object.
+  // Implements Call::AsksAgain. If it returns true, it has moved `notifier` into a new call, and
+  // started that. `notifier.origin` is this object.
   template <typename Notifier>
   static bool AskAgain(Notifier& notifier, const SessionPtr& session, const Call& failed,
                        const absl::Status& why) {
@@ -42,7 +42,8 @@ class WaitOrigin {
   // Whether `why` refuses a request for the lock `name` because another caller in the session
   // shared it.
   bool MetOthersShare(SessionCore& session, const std::string& name, const absl::Status& why) const;
-  // For a further call of the request: the current implicit session, or else `session`.
+  // The handle for a repeated request. It uses the coordinator's present implicit session, or
+  // `session` if the caller has used an explicit one.
   HandleCore Handle(const SessionPtr& session) const;
   void Start(const CallPtr& call, const SessionPtr& session) const;
 

@@ -21,11 +21,13 @@
 namespace tenure::client_internal {
 namespace {
 
-constexpr absl::Duration kLookInterval = absl::Seconds(2);
-constexpr int kLooksToLast = 2;  // a change of the cluster's leader is over before the second look
-constexpr absl::Duration kStatusTimeout = absl::Seconds(3);  // longer than such a change too
+constexpr absl::Duration kCheckInterval = absl::Seconds(2);
+// A cause is reported once this many checks in a row have found it. An election is over before the
+// second check.
+constexpr int kChecksToLast = 2;
+constexpr absl::Duration kStatusTimeout = absl::Seconds(3);  // longer than an election
 
-int OneMoreLook(int looks) { return std::min(looks + 1, kLooksToLast); }
+int OneMoreCheck(int checks) { return std::min(checks + 1, kChecksToLast); }
 
 bool StopsGrants(const Condition& condition) {
   constexpr ConditionKind kKinds[] = {ConditionKind::kCommitsStalled, ConditionKind::kShortHanded,
@@ -43,7 +45,8 @@ std::optional<Condition> WhyNoGrants(const ClusterStatus& status) {
                    .message = std::move(why)};
 }
 
-// Members differ in their words and details, so only the kind tells one cause from another.
+// Why the member with this status has no leader, or nullopt. Members differ in their messages and
+// details, so only the condition's kind identifies the cause.
 std::optional<Condition> WhyNoLeaderAt(const ClusterStatus& status) {
   constexpr ConditionKind kMostTellingFirst[] = {
       ConditionKind::kRecoveryNeeded, ConditionKind::kAbstains,      ConditionKind::kNoMajority,
@@ -58,7 +61,8 @@ std::optional<Condition> WhyNoLeaderAt(const ClusterStatus& status) {
   return std::nullopt;
 }
 
-// Another store has no conditions. Only its error tells one cause from another.
+// The condition for a backend's trouble. A store such as etcd reports no conditions, so the text of
+// its error identifies the cause.
 Condition CauseOfTrouble(const absl::Status& trouble, const Backend& backend) {
   Condition cause = conditions::RequestsFail(trouble);
   if (!backend.features().members)
@@ -74,14 +78,15 @@ class WaitWatch::Subscription {
   Report report;
   Operation subject;
   Listener listener = {};
-  int looks = 0;  // up to kLooksToLast. A short wait needs no report
+  // The checks since it subscribed, up to kChecksToLast. A short wait gets no report.
+  int checks = 0;
 };
 
 std::shared_ptr<WaitWatch> WaitWatch::Of(const SessionGroup& sessions,
                                          const std::shared_ptr<Backend>& backend) {
   return sessions.ShareWaitWatch([&] {
     auto watch = MakeForThisProcess<WaitWatch>(backend, sessions.shared_from_this());
-    watch->OnLoop(&WaitWatch::LookLater);
+    watch->OnLoop(&WaitWatch::CheckLater);
     return watch;
   });
 }
@@ -106,14 +111,15 @@ void WaitWatch::WatchAlways(std::string role) {
   OnLoop([role = std::move(role)](WaitWatch& watch) { watch.role_ = role; });
 }
 
-void WaitWatch::LookLater() {
+void WaitWatch::CheckLater() {
   Loop& loop = backend_->loop();
-  timer_ = loop.At(loop.Now() + kLookInterval, [weak = weak_from_this()] {
-    if (const auto self = weak.lock()) self->Look();
+  timer_ = loop.At(loop.Now() + kCheckInterval, [weak = weak_from_this()] {
+    if (const auto self = weak.lock()) self->Check();
   });
 }
 
-// After a refusal, the user's calls fail with an error of their own.
+// The backend's trouble, unless that is a refusal. A refusal needs no log line, because it fails
+// the user's calls.
 absl::Status WaitWatch::TroubleForLog() const {
   const absl::Status trouble = backend_->Trouble();
   return KindOf(trouble) == ErrorKind::kRefused ? absl::OkStatus() : trouble;
@@ -124,25 +130,25 @@ bool WaitWatch::IsLogConcerned() const {
                               sessions_->HasCalls());
 }
 
-void WaitWatch::Look() {
+void WaitWatch::Check() {
   if (sessions_->is_ending()) return;
-  LookLater();
+  CheckLater();
   std::erase_if(subscriptions_, [](const auto& weak) { return weak.expired(); });
   for (const auto& weak : subscriptions_) {
     const std::shared_ptr<Subscription> each = weak.lock();
     if (each == nullptr) continue;
-    each->looks = OneMoreLook(each->looks);
-    int& failing = each->listener.failing_looks;
-    failing = backend_->TroubleOf(each->subject).ok() ? 0 : OneMoreLook(failing);
+    each->checks = OneMoreCheck(each->checks);
+    int& failing = each->listener.failing_checks;
+    failing = backend_->TroubleOf(each->subject).ok() ? 0 : OneMoreCheck(failing);
   }
-  log_.failing_looks = TroubleForLog().ok() ? 0 : OneMoreLook(log_.failing_looks);
-  if (log_.failing_looks > 0) Doubt();
+  log_.failing_checks = TroubleForLog().ok() ? 0 : OneMoreCheck(log_.failing_checks);
+  if (log_.failing_checks > 0) Doubt();
   const bool wants_answer = in_doubt_ && (!subscriptions_.empty() || IsLogConcerned());
   if (!wants_answer) answer_ = of_member_ = std::nullopt;
   TellLog();
   TellSubscribers();
   if (wants_answer && !asks_) Ask();
-  if (wants_answer && log_.failing_looks > 0 && backend_->features().members) AskAnyMember();
+  if (wants_answer && log_.failing_checks > 0 && backend_->features().members) AskAnyMember();
 }
 
 void WaitWatch::AskAnyMember() {
@@ -152,7 +158,7 @@ void WaitWatch::AskAnyMember() {
       self->of_member_ = status != nullptr ? WhyNoLeaderAt(*status) : std::nullopt;
   };
   backend_->Call({.operation = GetStatus{}},
-                 {.timeout = kLookInterval * 0.9, .wanted = weak_from_this()}, note);
+                 {.timeout = kCheckInterval * 0.9, .wanted = weak_from_this()}, note);
 }
 
 void WaitWatch::Ask() {
@@ -179,10 +185,11 @@ void WaitWatch::OnAnswer(const absl::StatusOr<Reply>& answer) {
   TellSubscribers();
 }
 
-// A store can be ready, and still fail each write. So the backend's own trouble comes first.
+// The cause to report to `listener`, if any. The backend's trouble goes before the cluster's
+// status, because a store can be ready and still fail each write.
 std::vector<Condition> WaitWatch::CausesFor(const Listener& listener,
                                             const absl::Status& trouble) const {
-  const bool lasts = listener.failing_looks == kLooksToLast || listener.tracker.is_open();
+  const bool lasts = listener.failing_checks == kChecksToLast || listener.tracker.is_open();
   if (lasts && !trouble.ok()) return {of_member_.value_or(CauseOfTrouble(trouble, *backend_))};
   if (!answer_.has_value()) return {};
   return {answer_->kind == ConditionKind::kRequestsFail ? of_member_.value_or(*answer_) : *answer_};
@@ -190,7 +197,7 @@ std::vector<Condition> WaitWatch::CausesFor(const Listener& listener,
 
 void WaitWatch::TellLog() {
   const std::vector<Condition> causes = CausesFor(log_, TroubleForLog());
-  // Only an answer shows that the wait is over.
+  // The end of the waiting is logged only after the cluster has said that it can grant.
   if (causes.empty() ? in_doubt_ || !backend_->Trouble().ok() : !IsLogConcerned()) return;
   const CauseTracker::News news = log_.tracker.Update(causes, backend_->loop().Now());
   sessions_->set_outage_is_logged(log_.tracker.is_open());
@@ -215,7 +222,7 @@ void WaitWatch::TellLog() {
 void WaitWatch::TellSubscribers() {
   for (const auto& weak : subscriptions_) {
     const std::shared_ptr<Subscription> each = weak.lock();
-    if (each == nullptr || each->looks < kLooksToLast) continue;
+    if (each == nullptr || each->checks < kChecksToLast) continue;
     const std::vector<Condition> causes =
         CausesFor(each->listener, backend_->TroubleOf(each->subject));
     if (each->listener.tracker.Update(causes, backend_->loop().Now()) != CauseTracker::News::kNone)

@@ -27,36 +27,39 @@ namespace tenure::client_internal {
 // Thread-safe. Runs on the Loop.
 class WaitWatch : public std::enable_shared_from_this<WaitWatch> {
  public:
-  // Gets each cause that has lasted for some seconds, again every minute, and null at the end.
+  // A callback that gets each cause of waiting once it has lasted for some seconds, and again every
+  // minute. It gets null when the waiting ends.
   using Report = std::function<void(const Condition* cause)>;
   class Subscription;
 
-  // The watch of the coordinator with these sessions. It runs while somebody holds it.
+  // Returns the watch of the coordinator with these sessions. The watch runs while a reference to
+  // it exists.
   static std::shared_ptr<WaitWatch> Of(const SessionGroup& sessions,
                                        const std::shared_ptr<Backend>& backend);
-  // Only for Of().
+  // Use Of() instead.
   WaitWatch(std::shared_ptr<Backend> backend, std::shared_ptr<const SessionGroup> sessions)
       : backend_(std::move(backend)), sessions_(std::move(sessions)) {}
 
-  // Reports while the result lives. A report that has begun may end later. `subject` names a lock
-  // or an election, for a store that can fail for single names.
+  // Calls `report` for as long as the returned subscription exists. A call that has begun may end
+  // later. `subject` names a lock or an election, for a store that can fail for single names.
   std::shared_ptr<Subscription> Subscribe(Report report, Operation subject = GetStatus{});
   // For a replica: logs even if no call waits, and begins each line with `role`.
   void WatchAlways(std::string role);
-  // The cluster may have changed, so the watch asks it again.
+  // Makes the watch ask for the cluster's status again, because the cluster may have changed.
   void Doubt() { in_doubt_ = true; }
   bool InForkedChild() const { return sessions_->InForkedChild(); }
 
  private:
-  // The log, or a subscriber.
+  // What one recipient of reports, the log or a subscriber, has been told.
   struct Listener {
-    int failing_looks = 0;  // in a row, up to kLooksToLast
+    // How many checks in a row have found that requests fail, up to kChecksToLast.
+    int failing_checks = 0;
     CauseTracker tracker;
   };
 
   void OnLoop(absl::AnyInvocable<void(WaitWatch&)> work);
-  void LookLater();
-  void Look();
+  void CheckLater();
+  void Check();
   void Ask();
   void OnAnswer(const absl::StatusOr<Reply>& answer);
   void AskAnyMember();
@@ -70,14 +73,14 @@ class WaitWatch : public std::enable_shared_from_this<WaitWatch> {
   const std::shared_ptr<const SessionGroup> sessions_;
   std::atomic<bool> in_doubt_ = true;
 
-  // These belong to the Loop.
+  // Only the Loop's thread uses the fields below.
   std::string role_;
   Listener log_;
   std::vector<std::weak_ptr<Subscription>> subscriptions_;
   bool asks_ = false;
-  std::optional<Condition> answer_;     // why the cluster did not grant at the last question
-  std::optional<Condition> of_member_;  // why a member had no leader at the last question
-  bool is_new_cluster_ = false;         // that answer is the wait of a cluster that began empty
+  std::optional<Condition> answer_;     // why the cluster did not grant, by its last status
+  std::optional<Condition> of_member_;  // why a member had no leader, by its last status
+  bool is_new_cluster_ = false;         // answer_ is the initial wait of a new cluster
   TimerHandle timer_;
 };
 

@@ -53,7 +53,8 @@ std::optional<absl::Duration> CampaignRules::PauseAfter(const absl::Status& why)
   return std::clamp(RetryAfter(why), backoff_.Next(), absl::Minutes(1));
 }
 
-// In a forked child, a thread that does not exist there may hold the reporter's mutex.
+// Does nothing in a forked child, because a thread of the parent may have held the reporter's mutex
+// at the fork.
 void CampaignRules::EndReports() {
   if (core_.Refusal().ok()) reporter_->Close();
 }

@@ -18,7 +18,7 @@
 
 namespace tenure::client_internal {
 
-// One thread at a time may call it.
+// Not thread-safe.
 class CampaignRules {
  public:
   // OK, or why Run refuses the handle or the options.
@@ -28,15 +28,15 @@ class CampaignRules {
   CampaignRules(const HandleCore& core, const CampaignOptions& options);
   ~CampaignRules() { EndReports(); }
 
-  // Fires on options.cancel, and on the coordinator's shutdown.
+  // The token that ends the run. It fires on options.cancel, and on the coordinator's shutdown.
   std::stop_token stop() const { return stop_.token(); }
   std::shared_ptr<LeaderTerm> BeginTerm(const Leadership& leadership);
-  // The pause after the last term has ended.
+  // How long to pause before the next campaign, once the last term has ended.
   absl::Duration PauseAfterTerm() const;
   // The pause after a campaign that failed with `why`, or nullopt if a retry cannot help. Reports
   // an error that gets a pause.
   std::optional<absl::Duration> PauseAfter(const absl::Status& why);
-  // `on_error` does not run after this.
+  // Ends the reports. `on_error` does not run after this call.
   void EndReports();
 
  private:

@@ -1,4 +1,5 @@
-// One thread calls Election::Run, and the other one Observer::Next and `on_leader`.
+// Elector. Its first thread campaigns with Election::Run. Its second thread observes the election,
+// and calls `on_leader`.
 #include "tenure/elector.h"
 
 #include <algorithm>
@@ -52,7 +53,8 @@ class Elector::Core : public std::enable_shared_from_this<Core> {
                  [this] { election_ = {}; });  // closes a session of its own
   }
 
-  // An empty handle or a forked child. No thread runs then, and the mutex may be locked for ever.
+  // An error for an empty handle, and in a forked child. No thread runs then, and the mutex may be
+  // locked for ever.
   absl::Status Refusal() const { return client_internal::HandleRefusal(sessions()); }
   const client_internal::SessionGroup* sessions() const {
     return client_internal::SessionsOf(coordinator_).get();
@@ -60,7 +62,8 @@ class Elector::Core : public std::enable_shared_from_this<Core> {
 
   Revision term() const {
     const ScopedLock lock(mutex_);
-    // Inside `on_leader`, a term begins with the call that names it. So no work starts twice.
+    // Inside `on_leader`, the Elector counts as leading only in the call that reports its own term.
+    // So a callback that starts work if IsLeader() starts it once.
     if (telling_ == this && (!told_.has_value() || told_->term != view_.own_term())) return 0;
     return leadership_ != nullptr && leadership_->Valid() ? leadership_->term() : 0;
   }
@@ -94,7 +97,8 @@ class Elector::Core : public std::enable_shared_from_this<Core> {
   static constexpr absl::Duration kPauseAfterRefusal = absl::Seconds(5);
   static constexpr absl::Duration kResignTimeout = absl::Seconds(2);
 
-  // What the observing thread waits for. Callbacks on the Loop hold this, and never the Core.
+  // The events for which the observing thread waits. Callbacks on the Loop hold this, and never the
+  // Core.
   struct Inbox {
     explicit Inbox(Loop& loop) : monitor(loop) {}
     void Wake() {
@@ -146,7 +150,8 @@ class Elector::Core : public std::enable_shared_from_this<Core> {
     }
   }
 
-  // Each StepDown begins a new Run, which knows nothing of the last term.
+  // The rest of restart_delay since the last term began. Run enforces that delay itself, but each
+  // StepDown begins a new Run.
   absl::Duration PauseAfterTerm() const {
     if (!term_began_.has_value()) return absl::ZeroDuration();
     return options_.restart_delay - absl::Nanoseconds(loop().Now().HolderElapsedNs(*term_began_));
@@ -174,7 +179,8 @@ class Elector::Core : public std::enable_shared_from_this<Core> {
       }
       SetLeadership(nullptr);
     }
-    // Run would resign in the background, but the process may be about to exit.
+    // Resign here, and wait for the answer. Run would resign in the background, but the process may
+    // be about to exit.
     const absl::Status resigned = leadership.Resign(kResignTimeout);
     if (KindOf(resigned) != ErrorKind::kRefused) worker_.Report(resigned);
   }
@@ -221,7 +227,7 @@ class Elector::Core : public std::enable_shared_from_this<Core> {
                /*repeats=*/std::exchange(last, news->status().code()) == news->status().code());
         if (!news->ok()) pause = loop().At(ask_at = loop().Now() + absl::Seconds(1), Waker());
       }
-      on_win = {LookAtLocalWins(), Waker()};
+      on_win = {CheckLocalWins(), Waker()};
       TellLeader();
     }
   }
@@ -234,15 +240,17 @@ class Elector::Core : public std::enable_shared_from_this<Core> {
       const ScopedLock lock(mutex_);
       view_.OnHeard(client_internal::LeaderOf(holder), own, news->gap);
     } else if (absl::IsCancelled(news.status())) {
-      // A member that has stopped cancels this wait, but wakes no thread that sleeps.
+      // The observer's wait is cancelled if the coordinator's member has stopped. End the Elector
+      // then, because nothing else would wake its campaigning thread from a pause.
       if (!worker_.is_ending()) worker_.Fail(news.status());
     } else if (absl::IsResourceExhausted(news.status()) && !repeats) {
       worker_.Report(news.status());  // the campaign meets the other errors too, and reports them
     }
   }
 
-  // Returns a token that fires when another look may tell more.
-  std::stop_token LookAtLocalWins() {
+  // Checks whether another handle of the coordinator has won the observed term. While that is
+  // unknown, returns a token that fires when the check should be repeated.
+  std::stop_token CheckLocalWins() {
     const client_internal::LocalWins& wins = client_internal::SessionsOf(coordinator_)->wins();
     const std::stop_token next = wins.next();
     const client_internal::LocalWins::Win win = wins.LatestOf(election_.name());

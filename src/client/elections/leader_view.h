@@ -1,4 +1,5 @@
-// Whom an Elector names as the leader. Its campaign and its observer learn of a term in any order.
+// Decides which leader an Elector reports. It combines the results of the Elector's campaign and of
+// its observer, which can learn of a term in either order.
 #ifndef TENURE_CLIENT_ELECTIONS_LEADER_VIEW_H_
 #define TENURE_CLIENT_ELECTIONS_LEADER_VIEW_H_
 
@@ -17,7 +18,8 @@ class LeaderView {
     gap_since_own_ = false;
     if (heard_term() == 0) heard_.reset();
   }
-  // `may_be_own`: the leader has this Elector's value, and a session of its coordinator.
+  // Records the observer's latest change. `may_be_own` is true if the leader has this Elector's
+  // value, and a session of its coordinator.
   void OnHeard(std::optional<ElectedLeader> leader, bool may_be_own, bool gap) {
     heard_ = std::move(leader);
     may_be_own_ = may_be_own;
@@ -27,14 +29,16 @@ class LeaderView {
 
   // This Elector's latest term, or 0.
   Revision own_term() const { return own_.term; }
-  // Whether it is still unknown which handle has the term that was heard.
+  // True if the observed leader may be this Elector, but its campaign has not returned that term
+  // yet.
   bool is_in_doubt() const { return may_be_own_ && heard_term() != own_.term; }
 
-  // Names this Elector exactly if it `leads`.
+  // The leader to report, if any. That is this Elector if and only if `leads` is true.
   std::optional<ElectedLeader> Leader(bool leads) const {
     if (leads) return heard_term() == own_.term ? heard_ : own_;
     if (heard_term() == 0) return heard_;  // nobody, or a holder of a Lease that is not Tenure
-    // After a gap, the store may have lost its data, and can have lower terms.
+    // An observed term below the Elector's own is outdated, except after a gap in the observed
+    // changes: the store may then have lost its data, and counts from a lower term.
     const bool ended = heard_term() == own_.term || (heard_term() < own_.term && !gap_since_own_);
     return may_be_own_ || ended ? std::nullopt : heard_;
   }

@@ -28,7 +28,8 @@ std::string DescribeWaiters(std::uint64_t waiting) {
   return absl::StrCat(waiting, waiting == 1 ? " waiter" : " waiters", " ahead of you");
 }
 
-// Empty unless the backend takes the holder for dead, but must still watch it.
+// Describes a holder that has stopped renewing, and whose lease the backend still has to wait out.
+// Empty for any other holder.
 std::string DescribeSilentHolder(absl::string_view name, const auto& blocked) {
   if (blocked.held_back_ns <= 0 || blocked.delay != 0 || blocked.holder.session == 0) return "";
   return absl::StrCat(

@@ -43,10 +43,11 @@ absl::Status WaitTimedOutStatus(absl::string_view name, bool is_election, absl::
 // The status for a request, such as AcquireLock, that got no reply at all within `wait`. `last` is
 // the backend's last error, or OK.
 absl::Status NoAnswerStatus(absl::string_view name, absl::Duration wait, const absl::Status& last);
-// The same if the cluster answers, but too slowly for all calls. It has a RetryAfter. It names no
+// The status for a request that timed out because of overload. It has a RetryAfter. It names no
 // call, so that hundreds of thousands of calls a second can share it.
 absl::Status OverloadStatus();
-bool IsOverload(const absl::Status& status);  // for the answer to such a request
+// True if the answer to such a request is OverloadStatus().
+bool IsOverload(const absl::Status& status);
 // True if `trouble`, as from Backend::Trouble(), is a member's refusal for its full queue.
 bool IsFullQueue(const absl::Status& trouble);
 

@@ -1,4 +1,4 @@
-// A job's start and end, and its way from tick to tick.
+// JobCore: starting and stopping a job, and the loop that follows its schedule.
 #include "client/jobs/job_core.h"
 
 #include <algorithm>
@@ -45,7 +45,8 @@ absl::Status JobCore::CheckOptions() const {
     return absl::InvalidArgumentError("a job's runs_max must be at least 1");
   if (std::min(options_.run_limit, options_.late_limit) < absl::Nanoseconds(1))
     return absl::InvalidArgumentError("a job's run_limit and late_limit must be above zero");
-  // A later schedule may ask for a tick that was stored when the period was shorter.
+  // A key must outlast late_limit by its retention alone, because a redeployed job with a longer
+  // period may still ask for that tick.
   if (options_.late_limit >= options_.retention) {
     return absl::InvalidArgumentError(absl::StrCat(
         "a job's retention must be above its late_limit of ",
@@ -82,7 +83,8 @@ void JobCore::Stop() {
 }
 
 void JobCore::FollowSchedule() {
-  // The first tick may be far away. A backend without keys says so without the network.
+  // Check now that the backend supports keys, because the first tick may be far away. A backend
+  // without keys answers without the network.
   const absl::Status has_keys = keys_.After(absl::InfinitePast(), 1, kJobShortPause).status();
   if (absl::IsUnimplemented(has_keys)) return worker_->Fail(has_keys);
   while (!worker_->is_ending()) {
@@ -96,7 +98,8 @@ void JobCore::FollowSchedule() {
   }
 }
 
-// The clock may have jumped either way, so the latest tick can be an earlier one.
+// Sets tick_ to the latest tick that is due. The clock may have jumped back, so that can be an
+// earlier tick than before.
 absl::Status JobCore::FindTick() {
   const absl::Time now = WallTime();
   if (tick_.due <= now && now < tick_.next) return absl::OkStatus();
@@ -112,7 +115,8 @@ absl::Status JobCore::FindTick() {
   return absl::OkStatus();
 }
 
-// A replica whose clock is ahead runs each tick first, so only such a look finds its keys early.
+// Lists later keys shortly before the next tick, to detect a replica with a fast clock. Such a
+// replica runs each tick first, so this one would not list keys otherwise.
 absl::Status JobCore::LookAhead() {
   const bool is_near = tick_.next - WallTime() <= options_.clock_skew_max + 2 * kJobLongPause;
   if (!is_near || worker_->is_ending() || std::exchange(tick_.has_looked_ahead, true))

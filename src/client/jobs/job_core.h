@@ -30,7 +30,8 @@ class JobCore : public std::enable_shared_from_this<JobCore> {
   void Start();
   void Stop();
 
-  // An empty handle or a forked child. No thread runs then, and the mutex may be locked for ever.
+  // An error for an empty handle, and in a forked child. No thread runs then, and the mutex may be
+  // locked for ever.
   absl::Status Refusal() const { return HandleRefusal(sessions()); }
   const SessionGroup* sessions() const { return SessionsOf(coordinator_).get(); }
   absl::Status status() const { return worker_->status(); }
@@ -61,7 +62,8 @@ class JobCore : public std::enable_shared_from_this<JobCore> {
   absl::Status Hold(const AttemptPtr& attempt);
   absl::StatusOr<bool> IsSuperseded();
   absl::Status Store(Attempt& attempt, const absl::StatusOr<std::string>& result);
-  // Absent if the limit has ended the attempt, or if the run does not count and has failed.
+  // Runs the user's function once. The result is absent if run_limit has ended the attempt, or if
+  // the run has failed after an orderly stop.
   std::optional<absl::StatusOr<std::string>> Run(const AttemptPtr& attempt, std::uint32_t number);
   // Reports `last` and the ticks before it, as far back as they lack an outcome.
   void ReportSkipped(absl::Time last);
@@ -80,7 +82,8 @@ class JobCore : public std::enable_shared_from_this<JobCore> {
   Tick tick_;
   absl::Time started_;
   absl::Time accounted_for_ = absl::InfinitePast();  // the last tick that was done or reported
-  std::vector<absl::Time> too_far_ahead_;  // those of the last look, which have had their warning
+  // The ticks of the last listing that were too far in the future. They have been reported.
+  std::vector<absl::Time> too_far_ahead_;
 };
 
 }  // namespace tenure::client_internal

@@ -20,7 +20,8 @@ namespace {
 
 constexpr std::uint32_t kTicksLookedAtMax = 100;
 
-// It has no marks, so it is always stored.
+// The error for a failed run. It drops the payloads of `why`, such as the mark of a lost ownership,
+// so that it can always be stored.
 absl::Status FailureOfRun(const std::string& key, std::uint32_t number, std::uint32_t runs_max,
                           const absl::Status& why) {
   return {why.code(),
@@ -36,12 +37,14 @@ absl::Status JobCore::RunTick() {
     if (!state.ok()) return state.status();
     if (*state == TickKeys::State::kNotBegun) {
       ReportSkipped(tick_.due);
-      // Until then, a replica with a slower clock can still begin the tick, and die.
+      // Keep watching the tick for clock_skew_max, because a replica with a slower clock can still
+      // begin it, and die.
       tick_.is_settled = Lateness() > options_.late_limit + options_.clock_skew_max;
       return absl::OkStatus();
     }
   }
-  // Each replica may ask for the key until the next tick is due by its own clock.
+  // The key must last for a whole period, because each replica may ask for it until the next tick
+  // is due by its own clock.
   const absl::Duration asked_for = std::min(tick_.next - tick_.due, absl::Hours(24 * 366 * 4));
   absl::StatusOr<Begun> begun =
       keys_.Begin(tick_.due, tick_.next - WallTime(),
@@ -51,13 +54,15 @@ absl::Status JobCore::RunTick() {
     tick_.is_settled = true;
     accounted_for_ = tick_.due;
   }
-  // An earlier run may hang, so there may be no next run to report it.
+  // Report the skipped tick now. The run that blocks it may hang, so no later run may come to
+  // report it.
   if (begun->state == Begun::State::kInProgress && WallTime() >= tick_.next)
     ReportSkipped(tick_.due);
   if (begun->state != Begun::State::kStarted) return absl::OkStatus();
   const auto attempt = std::make_shared<Attempt>(std::move(begun->attempt));
   const absl::Status held = Hold(attempt);
-  // The destructor would do it in the background, but the process may be about to exit.
+  // Abandon here, and wait for the answer. The destructor would do so in the background, but the
+  // process may be about to exit.
   if (attempt->Valid()) attempt->Abandon(TickKeys::kTimeout).IgnoreError();
   return held;
 }
@@ -83,7 +88,8 @@ absl::Status JobCore::Hold(const AttemptPtr& attempt) {
     if (tick_.is_settled || (!has_begun && Lateness() > options_.late_limit))
       return absl::OkStatus();
     absl::Status may_run = is_superseded.status();
-    // The lease limits this wait. After a timeout, a run might count that never starts.
+    // The checkpoint counts the run. It has no timeout, because a checkpoint that timed out could
+    // count a run that never starts. The lease still limits the wait.
     if (may_run.ok())
       may_run = attempt->Checkpoint(TickKeys::PointOf(runs + 1), absl::InfiniteDuration());
     if (!may_run.ok()) {
@@ -123,7 +129,7 @@ std::optional<absl::StatusOr<std::string>> JobCore::Run(const AttemptPtr& attemp
   const std::uint32_t runs_max = options_.runs_max;
   const auto core =
       std::make_shared<RunCore>(coordinator_, attempt, tick_.due, number, options_.run_limit);
-  // RunCore lives while it calls this.
+  // The callback may refer to the RunCore, because that stays alive while it calls the callback.
   core->Watch(worker_->ending(), [attempt, worker = worker_, counts = counts_, &run = *core,
                                   runs_max](const absl::Status& why) {
     const absl::Status failure = FailureOfRun(attempt->key(), run.number(), runs_max, why);

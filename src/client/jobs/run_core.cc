@@ -53,7 +53,8 @@ absl::Status RunCore::status() const {
   return limit.ok() ? attempt_->status() : limit;
 }
 
-// The count goes back at once, because a Shutdown or a SIGKILL may not wait for the function.
+// A run that an orderly stop interrupts does not count. The checkpoint that lowers the count is
+// sent at once, because a Shutdown or a SIGKILL may not wait for the user's function.
 void RunCore::OnJobStop() {
   if (!has_ended_) {
     counts_ = false;

@@ -25,12 +25,14 @@ class RunCore : public std::enable_shared_from_this<RunCore> {
   RunCore(Coordinator coordinator, std::shared_ptr<Attempt> attempt, absl::Time due,
           std::uint32_t number, absl::Duration limit);
 
-  // Call it once, before the function. `job_stop` is an orderly stop. `on_limit` runs on the Loop,
-  // after the run has turned invalid and its stop token has fired.
+  // Links the run's stop token to its causes. Call it once, before the user's function. `job_stop`
+  // fires for an orderly stop. `on_limit` runs on the Loop, after the run has turned invalid and
+  // its stop token has fired.
   void Watch(const std::stop_token& job_stop, OnLimit on_limit);
-  // Call it after the function. False if `on_limit` has run. Otherwise it never will.
+  // Ends the watch. Call it after the user's function. False if `on_limit` has run. Otherwise it
+  // never will.
   bool End();
-  // False if an orderly stop has come before the end.
+  // Whether the run counts towards runs_max. False if an orderly stop has come before its end.
   bool counts() const { return counts_; }
 
   const Coordinator& coordinator() const { return coordinator_; }

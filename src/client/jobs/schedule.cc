@@ -7,7 +7,7 @@
 namespace tenure {
 namespace {
 
-// A tick on 29 February is found too.
+// How far UpTo() searches into the past. Four years, so that it finds a tick on 29 February.
 constexpr absl::Duration kScheduleLooksBack = absl::Hours(24 * 366 * 4);
 
 }  // namespace

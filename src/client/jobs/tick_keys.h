@@ -15,7 +15,7 @@
 
 namespace tenure::client_internal {
 
-// The calls that return a status block.
+// Each method that returns a status blocks until the cluster has answered.
 class TickKeys {
  public:
   static constexpr absl::Duration kTimeout = absl::Seconds(5);
@@ -29,7 +29,7 @@ class TickKeys {
   static std::string PointOf(std::uint32_t runs);
   static std::uint32_t RunsIn(const std::string& point);
 
-  // Takes the job's lock with the attempt.
+  // Begins an attempt at the tick's key. The attempt also takes the job's lock.
   absl::StatusOr<Begun> Begin(absl::Time due, absl::Duration wait, absl::Duration retention,
                               std::stop_token cancel) const;
   absl::StatusOr<State> StateOf(absl::Time due) const;

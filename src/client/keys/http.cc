@@ -129,7 +129,8 @@ class AsyncExchange : public std::enable_shared_from_this<AsyncExchange> {
   internal::Exchange::Stored stored_;
 };
 
-// To ignore the option would let a crash repeat a payment.
+// The response if the callback form gets Options::database, which it cannot use. Ignoring that
+// option would let a crash repeat a payment.
 Response RefuseDatabase(const Coordinator& coordinator) {
   const absl::Status why = absl::InvalidArgumentError(
       "Options::database blocks: call http::RunIdempotent on a worker thread instead");

@@ -30,7 +30,8 @@ using client_internal::RunCallback;
 
 namespace {
 
-// It fits the lowest limit of `response_bytes`.
+// The failure that is stored in place of a result that is too long. Its message fits the lowest
+// allowed limit of `response_bytes`.
 absl::Status TooLongStatus() {
   return absl::InternalError(
       "the operation ran, but its result is too long to store (the limit response_bytes, by "
@@ -59,9 +60,10 @@ class client_internal::AttemptCore {
     // command.
     std::atomic<bool> stepping{false};
     std::atomic<bool> has_run{false};   // StoreResult() was called
-    std::atomic<bool> too_long{false};  // and the cluster has refused that result
+    std::atomic<bool> too_long{false};  // the cluster has refused that result as too long
 
-    // The command for an attempt that its caller has left, perhaps after a timeout.
+    // Returns the command that ends an attempt without a handle. It abandons the attempt, or stores
+    // a failure if the result was too long.
     CallPtr EndOf(FinishAttempt abandon) const {
       if (too_long) {
         abandon.outcome = Outcome::kFailed;
@@ -257,7 +259,9 @@ void Attempt::Fail(const absl::Status& failure, DurationArg timeout, Done done) 
     return RunCallback(
         done, absl::InvalidArgumentError("Fail needs an error status: use Complete for a success"));
   }
-  // Each failure of a user's function is stored through this call, whatever `stores` has said.
+  // A misplaced call is no outcome of the operation, so it is never stored. The check is here
+  // because each failure of a user's function is stored through this method, whatever
+  // ExecuteOptions::stores has returned.
   if (IsMisplacedCall(failure)) return Abandon(timeout, std::move(done));
   Finish(Outcome::kFailed, EncodeFailure(failure), timeout, std::move(done));
 }
@@ -352,7 +356,7 @@ struct DeliverBegun {
       const bool is_try = wait == absl::ZeroDuration();
       if (absl::IsAborted(turn.status())) {
         if (is_try) return std::move(self.done)(Begun());
-        return self.LookForOutcome(own, begin, client_internal::kCancelTimeout, Begun());
+        return self.ReadOutcome(own, begin, client_internal::kCancelTimeout, Begun());
       }
       if (!turn.ok()) return std::move(self.done)(turn.status());
       const absl::Duration spent = absl::Nanoseconds(loop.Now().HolderElapsedNs(now));
@@ -368,9 +372,10 @@ struct DeliverBegun {
                session);
   }
 
-  // A Begin that waits for its lock hears nothing of its key's outcome. The look ends when the
-  // answer to the cancel would have.
-  bool LooksOnceMore(const client_internal::Call& call, Begun& in_progress) {
+  // After a Begin with a lock has timed out, reads its key once more. A Begin that waits for its
+  // lock is not told when the key gets an outcome. The read may take as long as the wait's cancel.
+  // False if no read was started.
+  bool RereadKey(const client_internal::Call& call, Begun& in_progress) {
     const auto* const begin = std::get_if<Begin>(&call.operation());
     const client_internal::SessionPtr session = call.session();
     if (begin == nullptr || begin->lock.empty() || call.is_try() || call.sequence() == 0 ||
@@ -380,12 +385,12 @@ struct DeliverBegun {
     const absl::Duration left =
         client_internal::kCancelTimeout + call.TimeUntilDeadline(session->loop().Now());
     if (left <= absl::ZeroDuration()) return false;
-    LookForOutcome(session, *begin, left, std::move(in_progress));
+    ReadOutcome(session, *begin, left, std::move(in_progress));
     return true;
   }
 
-  void LookForOutcome(const client_internal::SessionPtr& session, const Begin& begin,
-                      absl::Duration timeout, Begun in_progress) {
+  void ReadOutcome(const client_internal::SessionPtr& session, const Begin& begin,
+                   absl::Duration timeout, Begun in_progress) {
     client_internal::Read<OperationDescription>(
         origin.Handle(session), GetOperation{begin.scope, begin.key}, timeout,
         [done = std::move(done), begun = std::move(in_progress),
@@ -421,7 +426,7 @@ struct DeliverBegun {
       if (outcome->failed) begun.outcome.result = DecodeFailure(*begun.outcome.result);
     } else if (auto* progress = std::get_if<AttemptInProgress>(&answer->result)) {
       begun.progress = std::move(*progress);
-      if (LooksOnceMore(call, begun)) return;
+      if (RereadKey(call, begun)) return;
     } else if (answer->code == ReplyCode::kOk &&
                std::holds_alternative<std::monostate>(answer->result)) {
       // An OperationEndedEvent does not carry the outcome, so repeat the command to fetch it. If

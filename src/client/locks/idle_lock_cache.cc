@@ -10,7 +10,8 @@
 namespace tenure::client_internal {
 namespace {
 
-// The cache does not hear of a guard that its user destroys, so such entries stay empty.
+// The limit for entries without a guard. The cache is not told if a caller destroys a guard, so the
+// entry of that guard stays empty.
 constexpr std::size_t kEmptyEntriesMax = 10'000;
 constexpr std::size_t kNamesRememberedMin = 1024;
 constexpr std::size_t kNamesRememberedMax = 1 << 20;
@@ -55,7 +56,8 @@ void IdleLockCache::OnAnswered(absl::string_view name, const LockGuard* guard, b
     if (--asked->second == 0) asked_.erase(asked);
     if (guard == nullptr) return;
     ++counts_.granted;
-    // After a wait, the earlier holder probably wants the lock again.
+    // A lock that had to be waited for is not kept, because its earlier holder probably wants it
+    // again.
     if (!keepable || guard->grant_->waited() || !policy_.ShouldKeep(name, backend_->loop().Now()))
       return;
   }
@@ -104,8 +106,9 @@ void IdleLockCache::Yield(absl::string_view name) {
     return Drop(found->second, dropped, /*wanted=*/true);
   const auto found = releasing_.find(name);
   if (found == releasing_.end()) return;
-  // Another thread is about to release it, and may come too late. A release names its token, so
-  // the second of two changes nothing.
+  // Another thread is about to release the lock, but its release may be sent after the caller's
+  // request. So this thread sends a release too. Each names the token, so the second one has no
+  // effect.
   const SessionPtr session = found->second->session.lock();
   ReleaseLock release{std::string(name), found->second->token};
   lock.unlock();
@@ -135,7 +138,8 @@ void IdleLockCache::OnContended(absl::string_view name, const Grant* grant) {
   AskWhetherItWasATry(dropped.entries.front());
 }
 
-// A hint does not say whether its cause still waits. The release does not wait for this answer.
+// Asks the cluster whether the request behind a hint was a try, because the hint does not say so.
+// The lock is released without waiting for the answer.
 void IdleLockCache::AskWhetherItWasATry(const Entry& entry) {
   backend_->Call({.operation = GetLock{entry.name}}, {.timeout = absl::Seconds(1)},
                  [weak = weak_from_this(), name = entry.name,
@@ -154,7 +158,8 @@ void IdleLockCache::OnTried(absl::string_view name) {
   if (const auto found = by_name_.find(name); found != by_name_.end()) Drop(found->second, dropped);
 }
 
-// Also drops the entries that are almost due, so that their releases share a message.
+// Drops the entries whose time is over. Also drops those that are almost due, so that their
+// releases share a message.
 void IdleLockCache::OnTimer() {
   Dropped dropped{*this};
   const ScopedLock lock(mutex_);
@@ -168,7 +173,8 @@ void IdleLockCache::Drop(Entries::iterator entry, Dropped& dropped, bool wanted)
   policy_.OnEnded(entry->name, entry->reuses, wanted);
   if (entry->idle.grant_ != nullptr) {
     --counts_.idle;
-    releasing_.erase(entry->name);  // its key belongs to an earlier entry
+    // An existing key points into the name of an earlier entry, which may be destroyed first.
+    releasing_.erase(entry->name);
     releasing_.emplace(entry->name, &*entry);
   }
   by_name_.erase(entry->name);

@@ -37,8 +37,8 @@ class IdleLockCache final : public Keeper, public std::enable_shared_from_this<I
   // The kept guard of `name` if it is fit for use, and otherwise an empty one.
   LockGuard Take(absl::string_view name, ThreadNumber thread);
   void Put(LockGuard guard);
-  // A caller is about to ask the cluster. No grant of `name` has an entry until its answer, so
-  // callers of one cache need no hints from each other.
+  // Records that a caller is about to request `name` from the cluster. Until the answer, the cache
+  // keeps no grant of that name. So its own callers never wait for a lock that it keeps.
   void OnAsked(absl::string_view name);
   // Gives the new grant an entry, if keeping it is likely to pay. `guard` is null after an error.
   void OnAnswered(absl::string_view name, const LockGuard* guard, bool keepable);
@@ -47,7 +47,7 @@ class IdleLockCache final : public Keeper, public std::enable_shared_from_this<I
   bool MakeRoom(Instant asked_at);
   KeptLockCounts counts() const;
 
-  // `guard` must not be empty.
+  // Returns the CallbackRunner of the guard's session. `guard` must not be empty.
   static CallbackRunner& CallbacksOf(const LockGuard& guard) {
     return guard.grant_->core()->callbacks();
   }
@@ -88,9 +88,9 @@ class IdleLockCache final : public Keeper, public std::enable_shared_from_this<I
   mutable AdaptiveMutex mutex_;
   Entries entries_ ABSL_GUARDED_BY(mutex_);  // the oldest grant first
   absl::flat_hash_map<absl::string_view, Entries::iterator> by_name_ ABSL_GUARDED_BY(mutex_);
-  // The idle ones of all Dropped.
+  // The dropped entries whose idle guards are about to be released, by name.
   absl::flat_hash_map<absl::string_view, const Entry*> releasing_ ABSL_GUARDED_BY(mutex_);
-  // The unanswered requests for each name.
+  // The number of unanswered requests for each name.
   absl::flat_hash_map<std::string, int> asked_ ABSL_GUARDED_BY(mutex_);
   KeepPolicy policy_ ABSL_GUARDED_BY(mutex_);
   KeptLockCounts counts_ ABSL_GUARDED_BY(mutex_);

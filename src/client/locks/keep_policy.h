@@ -25,10 +25,10 @@ namespace tenure::client_internal {
 // Not thread-safe.
 class KeepPolicy {
  public:
-  // Forgets all names when it knows more than `names_max`.
+  // The policy forgets all names when it knows more than `names_max`.
   explicit KeepPolicy(std::size_t names_max) : names_max_(names_max) {}
 
-  // Call it once for each grant that could be kept.
+  // Decides whether to keep a new grant of `name`. Call it once for each grant that could be kept.
   bool ShouldKeep(absl::string_view name, Instant now) {
     if (const auto pause = pauses_.find(name);
         pause != pauses_.end() && !now.Reached(pause->second.until))
@@ -40,7 +40,8 @@ class KeepPolicy {
     return false;
   }
 
-  // A grant is no longer kept. `wanted`: because somebody else has asked for the lock.
+  // Records that a grant is no longer kept. `wanted` is true if the cause is another request for
+  // the lock.
   void OnEnded(absl::string_view name, std::uint64_t reuses, bool wanted) {
     const int gain = kReuse * static_cast<int>(std::min<std::uint64_t>(reuses, kBalanceMax)) -
                      (wanted ? kWanted : 0);
@@ -51,8 +52,8 @@ class KeepPolicy {
     record.tried = true;
   }
 
-  // Somebody has tried the kept lock, and does not wait. The name is not kept for twice the time
-  // since the last such try, so that the next tries succeed.
+  // Records that another caller has made a TryLock on the kept lock, which has failed. The name is
+  // not kept for twice the time since the last such try, so that the next tries succeed.
   void OnTried(absl::string_view name, Instant now) {
     if (pauses_.size() > names_max_) pauses_.clear();
     Pause& pause = pauses_.try_emplace(name, Pause{now, now}).first->second;
@@ -64,7 +65,7 @@ class KeepPolicy {
  private:
   static constexpr absl::Duration kPauseMin = absl::Seconds(3);
   static constexpr absl::Duration kPauseMax = absl::Minutes(10);
-  // The unit is one grant that is not kept.
+  // The changes of a balance, and its limit. A grant that is not kept adds 1.
   static constexpr int kReuse = 16;
   static constexpr int kWanted = 32;
   static constexpr int kBalanceMax = 128;

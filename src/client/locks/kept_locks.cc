@@ -28,7 +28,8 @@ class KeptLocks::Core : public std::enable_shared_from_this<Core> {
     if (!group_->InForkedChild()) group_->keepers().Add(cache_);
   }
 
-  // Other threads can fill the room again before a retry arrives.
+  // How often a request that met a limit is repeated, after the kept locks were released. One retry
+  // is too few, because other threads can reach the limit again before it arrives.
   static constexpr int kRetries = 3;
 
   // OK, or why each call of Lock fails.
@@ -38,14 +39,15 @@ class KeptLocks::Core : public std::enable_shared_from_this<Core> {
       return absl::InvalidArgumentError("keep must not be negative");
     return client_internal::HandleRefusal(core->group_.get());
   }
-  // Null in a forked child.
+  // The cache of idle locks, or null in a forked child.
   IdleLockCache* cache() const { return group_->InForkedChild() ? nullptr : cache_.get(); }
   Loop& loop() const { return backend_->loop(); }
   void WarnOfBlockingInCallback() const {
     client_internal::WarnOfBlockingInCallback(*backend_, *group_);
   }
 
-  // Simulated time passes only while all threads wait, so a loop of reuses would stop it.
+  // In the test kit, sleeps for a millisecond after many calls. Simulated time passes only while
+  // all threads wait, so a loop that only reuses a kept lock would stop the clock.
   absl::Status LetSimulatedTimePass() {
     constexpr int kCallsPerMillisecond = 32;
     if (std::exchange(called_at_, loop().Now()) != loop().Now()) calls_ = 0;
@@ -56,7 +58,7 @@ class KeptLocks::Core : public std::enable_shared_from_this<Core> {
     });
   }
 
-  // The kept guard, or an empty one.
+  // Returns the kept guard of `name`, or an empty guard if none may be reused.
   LockGuard Reuse(absl::string_view name, const LockOptions& options,
                   client_internal::ThreadNumber blocking_thread = 0) const {
     const bool may = IsKeepable(options) && !IsRefused(options) && !group_->is_ending();
@@ -73,7 +75,8 @@ class KeptLocks::Core : public std::enable_shared_from_this<Core> {
                                                absl::StatusOr<LockGuard> guard) mutable {
       if (const auto alive = cache.lock())
         alive->OnAnswered(name, guard.ok() ? &*guard : nullptr, keepable);
-      // The kept locks may be what has reached a limit or a quota.
+      // If the request has met a limit or a quota, the kept locks may be the cause. So release
+      // them, and ask again.
       const bool full = retries > 0 && absl::IsResourceExhausted(guard.status());
       if (const auto self = full ? core.lock() : nullptr; self && self->cache_->MakeRoom(began)) {
         const auto spent = absl::Nanoseconds(self->loop().Now().HolderElapsedNs(began));
@@ -85,7 +88,7 @@ class KeptLocks::Core : public std::enable_shared_from_this<Core> {
   }
 
  private:
-  // Mutex::Lock fails with such options, and sends nothing.
+  // True if Mutex::Lock would fail with these options, without sending a request.
   static bool IsRefused(const LockOptions& options) { return options.cancel.stop_requested(); }
   bool IsKeepable(const LockOptions& options) const {
     return options_.keep > absl::ZeroDuration() && options.value.empty() && options.owner.empty() &&
@@ -98,7 +101,8 @@ class KeptLocks::Core : public std::enable_shared_from_this<Core> {
   const std::shared_ptr<const client_internal::SessionGroup> group_;
   const KeptLocksOptions options_;
   const std::shared_ptr<IdleLockCache> cache_;
-  Instant called_at_;  // these two only in the test kit
+  // The time of the last call, and the number of calls at that time. Only for the test kit.
+  Instant called_at_;
   int calls_ = 0;
 };
 
@@ -109,7 +113,8 @@ KeptLocks::KeptLocks(Coordinator coordinator, KeptLocksOptions options) {
 
 absl::StatusOr<LockGuard> KeptLocks::Lock(TextArg name, LockOptions options) const {
   if (absl::Status refusal = Core::Refusal(core_.get()); !refusal.ok()) return refusal;
-  // Also for a kept lock, so that a call in a callback does not fail only now and then.
+  // A blocking call on the Loop is refused even if the lock is kept. Otherwise that mistake would
+  // show only now and then.
   if (absl::Status refusal = client_internal::MayBlock(core_->loop()); !refusal.ok())
     return refusal;
   if (client_internal::InlineBackend::IsInCallback()) core_->WarnOfBlockingInCallback();
@@ -131,7 +136,8 @@ void KeptLocks::Lock(TextArg name, LockOptions options, Mutex::LockCallback done
   const std::shared_ptr<Core> core = core_;  // a callback may destroy this handle
   LockGuard kept = core->Reuse(name, options);
   if (kept.token() == 0) return core->Ask(std::string(name), std::move(options), std::move(done));
-  // The runner makes a chain of such callbacks take turns with renewals and hints.
+  // The CallbackRunner delivers the kept guard. So a chain of callbacks that each reuse a lock
+  // cannot starve renewals and hints.
   client_internal::CallbackRunner& callbacks = IdleLockCache::CallbacksOf(kept);
   callbacks.Run([kept = std::move(kept), done = std::move(done)]() mutable {
     client_internal::RunCallback(done, std::move(kept));

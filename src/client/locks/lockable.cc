@@ -19,14 +19,16 @@
 namespace tenure {
 namespace {
 
-// The lockable that this thread has locked last, unless it has unlocked it. Only compared.
+// The lockable that this thread has locked last, or null once it has unlocked that. The pointer is
+// only compared, and may dangle.
 constinit thread_local const StdLockable* last_locked = nullptr;
 
 }  // namespace
 
-// std::lock holds one lock, tries the next, and then waits for that one. Grants are first come,
-// first served, so two threads would only exchange their locks in each round. With waits of random
-// length, one of them gives up first.
+// Locks the mutex. If the thread holds another StdLockable, a failed try is followed by a short
+// wait of random length. That prevents a livelock in std::lock, which holds one lock, tries the
+// next, and then waits for that one. Grants are first come, first served, so two threads would
+// otherwise exchange their locks in each round.
 absl::StatusOr<LockGuard> StdLockable::Acquire(LockOptions options) const {
   Loop& loop = client_internal::HandleCore::Of(mutex_.core_)->loop();
   const bool is_nested_try =
@@ -45,8 +47,9 @@ absl::StatusOr<LockGuard> StdLockable::Acquire(LockOptions options) const {
   return absl::IsUnavailable(waited.status()) ? std::move(tried) : std::move(waited);
 }
 
-// The cluster orders the threads. It can grant the lock while another thread has not unlocked yet:
-// after a loss, or to a reentrant owner. That grant is given back, because others may be waiting.
+// Takes the lock for this thread. The cluster's queue orders the threads. But the cluster can grant
+// the lock while another thread has not unlocked yet: after a loss, or to a reentrant owner. That
+// grant is given back, because others may be waiting.
 absl::Status StdLockable::Take(absl::Duration wait) {
   const client_internal::HandleCore& handle = *client_internal::HandleCore::Of(mutex_.core_);
   if (absl::Status refusal = handle.Refusal(); !refusal.ok()) return refusal;

@@ -93,7 +93,8 @@ void LockGuard::Unlock(DurationArg timeout, absl::AnyInvocable<void(absl::Status
   grant_->Release(timeout, std::move(done));
 }
 
-// An unanswered release changes nothing for the function, which has ended under a valid guard.
+// Unlocks after a function that has run under the lock. Fails only if the lock was lost: an
+// unanswered release is no error, because the function has ended under a valid guard.
 absl::Status client_internal::UnlockAfterFunction(LockGuard& guard) {
   const std::string name = guard.name();
   absl::Status lost = guard.status();
@@ -176,7 +177,8 @@ void SharedMutex::Downgrade(LockGuard& guard, DurationArg timeout,
     return RunCallback(done, absl::InvalidArgumentError(absl::StrCat(
                                  "that guard holds ", grant.name(), ", not ", name())));
   }
-  grant.set_keeper(nullptr);  // the next user would take the shared lock for an exclusive one
+  // The lock must not be kept any more, because its next user would expect an exclusive lock.
+  grant.set_keeper(nullptr);
   grant.core()->Start(client_internal::NewChange(tenure::Downgrade{name(), grant.token()}, timeout,
                                                  std::move(done)));
 }

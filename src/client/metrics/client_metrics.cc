@@ -57,7 +57,7 @@ constexpr const char* kReasonLabels[] = {"busy",        "mismatch",   "limit", "
 
 }  // namespace metric
 
-// What the operation asks for. Absent if it only observes.
+// The kind of object that the operation requests. Absent for an operation that requests no grant.
 std::optional<ObjectKind> KindAskedFor(const Operation& asked) {
   if (std::holds_alternative<AcquireLock>(asked) || std::holds_alternative<AcquireAll>(asked))
     return ObjectKind::kLock;
@@ -132,7 +132,8 @@ void ClientMetrics::OnAnswer(const Operation& asked, const absl::StatusOr<Reply>
     of_kind.wait->ObserveNs(waited_ns);
   } else if (std::get_if<OperationDone>(result) != nullptr) {
     replayed_->Add();
-  } else if (std::get_if<std::monostate>(result) == nullptr) {  // else a Begin is repeated
+  } else if (std::get_if<std::monostate>(result) ==
+             nullptr) {  // an empty reply makes the client ask again
     of_kind.refused[ReasonOfRefusal(answer)]->Add();
   }
   FlushLater();

@@ -41,14 +41,14 @@ class ClientMetrics : public std::enable_shared_from_this<ClientMetrics> {
   bool InForkedChild() const { return fork_check_.InChild(); }
   Instant Now() const { return loop_.Now(); }
 
-  // The caller of a wait gets `answer`, `waited_ns` after it asked.
+  // Counts the answer that the caller of a wait gets, `waited_ns` after its request.
   void OnAnswer(const Operation& asked, const absl::StatusOr<Reply>& answer,
                 std::int64_t waited_ns);
   void OnHoldEnded(ObjectKind kind, std::int64_t held_ns);
   void OnGrantLost(ObjectKind kind, Loss loss);
 
   void OnSessionOpened();
-  void OnSessionLost(Loss loss);  // one of the first two
+  void OnSessionLost(Loss loss);  // kLapsed or kEndedByCluster
   // `left_ns` is what was left of the lease when the renewal's answer arrived.
   void OnRenewed(std::int64_t left_ns, std::int64_t ttl_ns);
   void OnRenewalFailed();
@@ -63,7 +63,7 @@ class ClientMetrics : public std::enable_shared_from_this<ClientMetrics> {
     std::array<Tallies::Counter*, 7> refused = {};  // by the reasons in client_metrics.cc
   };
 
-  // Call after each measurement.
+  // Sets the timer for the next flush, unless it is set. Call it after each measurement.
   void FlushLater() {
     if (!flush_pending_) SetTimer();
   }

@@ -51,7 +51,7 @@ class Grant {
     return !broken_.load(std::memory_order_acquire) && core_->Valid() &&
            (limit_ == nullptr || !limit_->passed());
   }
-  // LockGuard::remaining() and LockGuard::Extend().
+  // These two implement LockGuard::remaining() and LockGuard::Extend().
   absl::Duration remaining() const;
   absl::Status Extend(absl::Duration at_least) const;
   // Fires when the grant is revoked or the session is lost.
@@ -62,24 +62,25 @@ class Grant {
   // `how` follows "NAME was " in status().
   void Disown(std::string how);
 
-  // LockGuard::contended(). From the first call on, the session gets hints.
+  // Implements LockGuard::contended(). From the first call on, the session gets hints.
   std::stop_token contended();
-  // True before the callbacks of contended() run.
+  // True once another request wants the lock. It is set before the callbacks of contended() run.
   bool is_contended() const { return contended_.load(std::memory_order_acquire); }
   bool waited() const { return waited_; }
   // The thread whose blocking call got the grant, or 0.
   ThreadNumber thread() const { return thread_.load(std::memory_order_relaxed); }
   void set_thread(ThreadNumber thread) { thread_.store(thread, std::memory_order_relaxed); }
 
-  // Call it when the grant has gone to another holder without a release.
+  // Marks the grant as gone, after a hand-over has passed it to another holder without a release.
   void OnHandedOver();
 
   // The IdleLockCache that may keep this grant, or null.
   const void* keeper() const { return keeper_.load(std::memory_order_relaxed); }
   void set_keeper(const void* keeper) { keeper_.store(keeper, std::memory_order_relaxed); }
-  // That cache has the guard, and no caller.
+  // Records whether the IdleLockCache has the guard, instead of a caller.
   void set_is_idle(bool is_idle) { is_idle_ = is_idle; }
-  // Valid(), with a third of the TTL left. So the next user has about as long as with a new grant.
+  // True if the grant is valid for at least another third of the TTL. A caller that reuses it then
+  // has about as much time as with a new grant.
   bool HasTimeForReuse() const {
     return !broken_.load(std::memory_order_acquire) && core_->HasThirdOfTtlLeft();
   }
@@ -106,7 +107,7 @@ class Grant {
   // `done` gets kNotFound.
   bool EndLimit(StatusDone& done);
 
-  // For the metrics.
+  // The next three methods serve the metrics.
   ObjectKind object_kind() const;
   void CountHold() const;
   void CountLoss(Loss loss) const;

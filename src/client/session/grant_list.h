@@ -42,12 +42,12 @@ class GrantList {
   std::vector<std::stop_source> LoseAll();
   // Counts the grants that are still held as lost, in the metrics.
   void CountLosses(Loss loss) const;
-  // Leaves out idle kept locks.
+  // True if a grant is not released yet. Idle kept locks do not count.
   bool HoldsAnything() const;
   void ForEach(absl::FunctionRef<void(const Grant&)> visit) const;
   bool all_lost() const { return all_lost_; }
 
-  // Makes OnHint work from now on. False if it did before.
+  // Starts to track hints for OnHint(). False if that had already started.
   bool BeginHints();
   // Marks the grants with `token` as contended. Returns stop sources, as Break does.
   std::vector<std::stop_source> OnHint(Revision token);

@@ -78,7 +78,8 @@ void HoldLimit::Extend(absl::Duration at_least) {
   });
 }
 
-// No later extension ends before this timer fires, so Extend sets none.
+// Sets the timer, for at most one limit_ from now. So no later extension can end before it fires,
+// and Extend() needs no timer of its own.
 void HoldLimit::ArmTimer() {
   Loop& loop = session_->loop();
   const absl::Duration pause = std::max(std::min(TimeLeft(), limit_), absl::Milliseconds(1));
@@ -96,7 +97,8 @@ void HoldLimit::OnTimer() {
     for (Grant* const grant : grants_) Lose(*grant, *losses);
   });
   if (!losses.has_value()) return;
-  // The holder hears of the loss before another process can get the grant.
+  // Fire lost() before the releases are sent, so that the holder learns of the loss before another
+  // process can get the grant.
   for (std::stop_source& lost : losses->to_fire) lost.request_stop();
   std::vector<Operation> releases;
   session_->WithGrants([&](GrantList&) {

@@ -37,19 +37,20 @@ class HoldLimit : public std::enable_shared_from_this<HoldLimit> {
 
   HoldLimit(SessionPtr session, absl::Duration limit);
 
-  // Once zero, it stays zero.
+  // The time until the limit passes. Once it is zero, it stays zero.
   absl::Duration remaining() const;
   bool passed() const { return remaining() == absl::ZeroDuration(); }
-  // Does nothing after the limit has passed.
+  // Restarts the limit, for at least `at_least`. Does nothing after the limit has passed.
   void Extend(absl::Duration at_least);
-  // The holder is done with `grant`, so the limit leaves it alone from now on.
+  // Stops watching `grant`, because its holder is done with it. Returns the state that the grant
+  // had.
   State Remove(Grant& grant);
   // The words that follow "NAME was " in the status of a grant after the limit.
   std::string Describe() const;
   bool InForkedChild() const;
 
  private:
-  // What a loss leaves to do outside the mutex.
+  // The work that remains after grants were marked as lost, and that must run without the mutex.
   struct Losses {
     std::vector<std::stop_source> to_fire;
     std::vector<LogRecord> to_log;
@@ -57,7 +58,7 @@ class HoldLimit : public std::enable_shared_from_this<HoldLimit> {
 
   void OnTimer();
   void Log(const Losses& losses) const;
-  // These three need the session's mutex.
+  // The next three methods need the session's mutex.
   absl::Duration TimeLeft() const;
   void ArmTimer();
   void Lose(Grant& grant, Losses& losses) const;

@@ -24,7 +24,8 @@ void Keepers::YieldLocksOf(const Operation& request) {
   }
 }
 
-// Works on a copy, because a release can run callbacks.
+// Calls the keepers from a copy of the list, without the mutex, because a release can run
+// callbacks.
 void Keepers::Yield(absl::string_view name) {
   ScopedLock lock(mutex_);
   const std::vector<std::weak_ptr<Keeper>> keepers = keepers_;

@@ -1,4 +1,5 @@
-// Lets a coordinator's kept locks make room for its other requests.
+// The KeptLocks of a coordinator. They release a kept lock when the same coordinator requests it
+// through another handle.
 #ifndef TENURE_CLIENT_SESSION_KEEPERS_H_
 #define TENURE_CLIENT_SESSION_KEEPERS_H_
 
@@ -25,7 +26,8 @@ class Keeper {
 class Keepers {
  public:
   void Add(std::weak_ptr<Keeper> keeper);
-  // Call it before `request` is sent. Costs one load if there has never been a keeper.
+  // Makes each keeper release the locks that `request` asks for. Call it before `request` is sent.
+  // Costs one load if there has never been a keeper.
   void YieldTo(const Operation& request) {
     if (used_.load(std::memory_order_relaxed)) YieldLocksOf(request);
   }

@@ -21,7 +21,8 @@ class Lease {
  public:
   explicit Lease(double drift_max) : drift_max_(drift_max) {}
 
-  // Raises `drift_max` to a leader's, from the next Begin() or Renewed() on.
+  // Raises `drift_max` to the clock drift that a leader allows for, from the next Begin() or
+  // Renewed() on.
   void AllowFor(std::uint32_t drift_ppm) { drift_max_ = std::max(drift_max_, drift_ppm / 1e6); }
 
   // Starts the lease of a newly opened session. `sent` is when OpenSession was first sent.
@@ -35,8 +36,8 @@ class Lease {
   // Records that renewal `attempt` failed, which puts the lease in jeopardy. Has no effect if a
   // later renewal was already answered.
   void Failed(std::uint64_t attempt, Instant now);
-  // Like Failed(), for a renewal that was lost with its connection or its leader. The next one
-  // takes another way, so it is due at once, though not within TTL/64 of the last.
+  // Like Failed(), for a renewal that was lost with its connection or its leader. The next renewal
+  // takes another connection, so it is due at once, though not within TTL/64 of the last.
   void Lost(std::uint64_t attempt, Instant now);
 
   bool Over(Instant now) const { return now.HolderElapsedNs(basis_) >= length_ns_; }

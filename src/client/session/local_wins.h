@@ -42,7 +42,7 @@ class LocalWins {
     return found == latest_.end() ? Win() : found->second;
   }
 
-  // Fires at the next Add.
+  // A token that fires at the next call of Add().
   std::stop_token next() const {
     const ScopedLock lock(mutex_);
     return next_.get_token();
@@ -51,7 +51,8 @@ class LocalWins {
  private:
   mutable AnnotatedMutex mutex_;
   std::map<std::string, Win> latest_ ABSL_GUARDED_BY(mutex_);
-  std::size_t alive_ ABSL_GUARDED_BY(mutex_) = 0;  // at the last sweep
+  // The size of latest_ when its expired wins were last erased.
+  std::size_t alive_ ABSL_GUARDED_BY(mutex_) = 0;
   std::stop_source next_ ABSL_GUARDED_BY(mutex_);
 };
 

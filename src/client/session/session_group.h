@@ -51,13 +51,14 @@ class SessionGroup : public std::enable_shared_from_this<SessionGroup> {
   // Logs the refusal of a misplaced call that cannot return a status, once for each `call`, which
   // is a literal. It also writes if HasLog() is false. In a forked child, it takes no lock.
   void WarnOfMisplacedCall(const char* call, absl::string_view why) const;
-  // The same for any warning. `key` is a literal. Do not call it in a forked child.
+  // Logs `record` once for each `key`, which is a literal. Do not call it in a forked child.
   void WarnOnce(const char* key, const LogRecord& record) const;
-  // For a coordinator whose Replica has stopped its member and its log.
+  // True if the coordinator's Replica has stopped its member and its log, until
+  // WarnOfMissingMember() has logged that.
   bool lacks_member() const { return lacks_member_.load(std::memory_order_relaxed); }
   void set_lacks_member() { lacks_member_ = true; }
   void WarnOfMissingMember() const;
-  // Logs that calls are refused for overload, at most once a minute. Call it without a mutex held.
+  // Logs that calls time out for overload, at most once a minute. Call it without a mutex held.
   void WarnOfOverload(Instant now, const Loop& loop) const;
   LocalWins& wins() const { return wins_; }
   Keepers& keepers() const { return keepers_; }
@@ -67,7 +68,8 @@ class SessionGroup : public std::enable_shared_from_this<SessionGroup> {
   // this group is used.
   void Join(const std::shared_ptr<SessionGroup>& parent);
 
-  // Null unless it is set, before this group is used. Every guard keeps it alive.
+  // The journal that records this group's sessions, or null. Set it before this group is used.
+  // Every guard keeps it alive.
   const std::shared_ptr<SessionJournal>& journal() const { return journal_; }
   void set_journal(std::shared_ptr<SessionJournal> journal) { journal_ = std::move(journal); }
 
@@ -96,8 +98,8 @@ class SessionGroup : public std::enable_shared_from_this<SessionGroup> {
   std::stop_token ending() const { return ending_.get_token(); }
   bool is_ending() const { return ending_.stop_requested(); }
 
-  // For a holder that gives up shortly before its leases end: the closes of the present sessions
-  // will count as lapses in the history.
+  // Makes the closes of the present sessions count as lapses in the history. It is for a holder
+  // that gives up shortly before its leases end.
   void ReportLapses();
 
   // Closes all sessions. `done` gets OK if the cluster confirms every end within `timeout`, and
@@ -151,10 +153,12 @@ bool Refuses(const SessionGroup* group, Done& done) {
   return !refusal.ok();
 }
 
-// Refuses() for a call that has neither a status nor a callback. In a forked child, it logs.
+// True if the handle is empty, or if this is a forked child. It is for a call that can report no
+// error, and so logs the refusal in a forked child. `call` is a literal that names the call.
 bool LogIfUnusable(const SessionGroup* group, const char* call);
 
-// The wait of Leadership::AwaitStop and Partition::AwaitStop. On the Loop, it logs instead.
+// Sleeps until `timeout` or `stop`, for the methods named AwaitStop. On the Loop, where nothing may
+// block, it logs a warning instead.
 void SleepOrWarn(const SessionGroup& group, Loop& loop, absl::Duration timeout,
                  const std::stop_token& stop);
 

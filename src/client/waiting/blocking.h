@@ -102,8 +102,8 @@ T BlockInSimulation(Loop& loop, Start& start) {
   return T(absl::CancelledError("this process was killed: destroy its objects"));
 }
 
-// A longer call gains nothing from two saved wake-ups. And all other calls and the renewals would
-// depend on its thread.
+// How long a blocking caller runs the Loop on its own thread. A longer call gains nothing from the
+// two wake-ups that this saves, and all other calls and the renewals would depend on its thread.
 inline constexpr std::int64_t kDriveTimeMaxNs = 10'000'000;
 
 // Calls start(done) and waits until `done` is called with a T (an absl::Status or StatusOr). The

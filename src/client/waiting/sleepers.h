@@ -64,7 +64,9 @@ class FutexSlot {
 // A batch of sleeping threads, which the destructor wakes.
 class Wakeups {
  public:
-  // On `loop`, the batch that lasts until the end of the turn. Elsewhere a new one.
+  // Returns the batch for a thread that is to be woken. On `loop`'s thread, all calls of one turn
+  // share a batch, which lasts until the end of the turn. On any other thread, each call gets a new
+  // batch.
   static std::shared_ptr<Wakeups> For(Loop* loop) {
     auto* const of_this_turn = PerThread<std::weak_ptr<Wakeups>>();
     std::shared_ptr<Wakeups> wakeups = of_this_turn == nullptr ? nullptr : of_this_turn->lock();

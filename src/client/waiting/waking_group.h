@@ -24,7 +24,7 @@ class WakingGroup {
 
   explicit WakingGroup(const Loop* loop) : loop_(loop) {}
 
-  // Call it for each thread, before that thread can wake.
+  // Adds a sleeping thread to the group. Call it before that thread can wake.
   void Add() { asleep_.fetch_add(1, std::memory_order_relaxed); }
 
   // Each of the threads calls this when it runs again.
@@ -42,7 +42,7 @@ class WakingGroup {
     if (group->loop_ != loop || !group->has_sleepers()) return nullptr;
     return group;
   }
-  // This thread's next call then waits for no other thread.
+  // Removes this thread from its group, so that its next call waits for no other thread.
   static void Leave() {
     if (auto* const last = PerThread<std::shared_ptr<WakingGroup>>()) last->reset();
   }

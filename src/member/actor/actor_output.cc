@@ -196,7 +196,7 @@ absl::Status Actor::BeginCluster(const raft::Entry& entry) {
   if (const std::optional<Condition> why = reporter_.HeldBack(); why.has_value() && first_leader)
     Log(LogLevel::kWarning, why->message, {{"event", "grants_delayed"}});
   members_.BeginCluster();
-  ask_at_ = now_;  // the next OnHeartbeat() summons the other members
+  ask_at_ = now_;  // the next OnHeartbeat() probes the other members
   OnConfiguration(entry.configuration);
   if (environment_.observer != nullptr)
     environment_.observer->OnApplied(life_.cluster(), entry, {}, applied, machine_);

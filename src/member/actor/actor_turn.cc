@@ -135,7 +135,7 @@ void Actor::HandleHandshake(const ClusterId& of_sender, const MemberId& from,
 
 void Actor::ActOn(Findings findings) {
   if (!findings.answered.empty()) reporter_.links().OnAnswer(findings.answered);
-  if (findings.stranger.has_value()) members_.OnStranger(*findings.stranger);
+  if (findings.joiner.has_value()) members_.OnJoiner(*findings.joiner);
   if (findings.lost.has_value()) members_.OnLost(*findings.lost);
   if (findings.moved.has_value()) members_.OnMoved(*findings.moved);
   for (const Peer& peer : findings.hints) members_.OnHint(peer);
@@ -145,7 +145,7 @@ void Actor::ActOn(Findings findings) {
   if (findings.removed && options_.wait_if_removed) {
     members_.removal().OnTold();
   } else if (findings.removed) {
-    FailAndStop(absl::PermissionDeniedError(kRemoved));
+    FailAndStop(absl::PermissionDeniedError(kWasRemoved));
   }
   if (findings.counted_as_lost.has_value()) {
     const bool replaced = findings.counted_as_lost->replaced;
@@ -288,9 +288,9 @@ absl::Status Actor::BeginTransfer(const MemberId& target) {
 void Actor::ReportProgress() {
   while (!closed()) {
     if (ReportDurable()) continue;
-    if (members_.removal().is_in_log() && !options_.wait_if_removed &&
+    if (members_.removal().is_removed() && !options_.wait_if_removed &&
         members_.removal().IsOutside())
-      return FailAndStop(absl::PermissionDeniedError(kRemoved));
+      return FailAndStop(absl::PermissionDeniedError(kWasRemoved));
     if (core_.has_value() && !members_.PeersAreCurrent()) members_.UpdatePeers();
     if (!core_.has_value() || failed() || applied_reported_ >= applied_) return;
     applied_reported_ = applied_;

@@ -29,10 +29,10 @@ void Admission::OnAccept(const MemberId& from, const BootstrapAccept& accept) {
     context_.Send(from, BootstrapStart{context_.cluster(), accept.number});
 }
 
-void Admission::Summon(const Peer& who) { context_.Send({who.name, 0}, SummonsFor(who)); }
+void Admission::SendProbe(const Peer& who) { context_.Send({who.name, 0}, ProbeFor(who)); }
 
-Handshake Admission::SummonsFor(const Peer& who) const {
-  Require(context_.has_cluster(), "only a member of a cluster summons");
+Handshake Admission::ProbeFor(const Peer& who) const {
+  Require(context_.has_cluster(), "only a member of a cluster probes");
   auto all = std::make_shared<raft::Configuration>(directory_.configuration());
   // Puts in the address from each member's last Hello. Otherwise two members that have both moved
   // could not find each other.
@@ -53,38 +53,38 @@ Handshake Admission::SummonsFor(const Peer& who) const {
   }
   const MemberId any_incarnation{who.name, 0};
   all->learners.push_back({any_incarnation, who.address});
-  return HandshakeOf(Summons{context_.cluster(), std::move(all), own.led});
+  return HandshakeOf(Probe{context_.cluster(), std::move(all), own.led});
 }
 
 // ---- Hellos
 
-std::optional<Stranger> Admission::OnHello(const Statement& hello) {
+std::optional<Joiner> Admission::OnHello(const Statement& hello) {
   if (!hello.says.in) return OnHelloOfFree(hello);
   if (hello.cluster == context_.cluster()) return OnHelloFromInside(hello);
   OnHelloFromOtherCluster(hello);
   return std::nullopt;
 }
 
-std::optional<Stranger> Admission::OnHelloFromInside(const Statement& hello) {
+std::optional<Joiner> Admission::OnHelloFromInside(const Statement& hello) {
   if (directory_.Named(hello.who)) return std::nullopt;
   const Hello& says = hello.says;
   const bool can_follow = CanFollow(says);
   if (!can_follow) context_.Send(hello.who, NotAMember{WhyNotCounted(hello, nullptr)});
   AskForLoss(hello.who);
   if (!can_follow) return std::nullopt;
-  return Stranger{hello.who, /*in=*/true, says.has_log, says.number, says.address};
+  return Joiner{hello.who, /*in=*/true, says.has_log, says.number, says.address};
 }
 
 void Admission::OnHelloFromOtherCluster(const Statement& hello) {
   const MemberId& from = hello.who;
-  // A member of an ancestor switches over when it gets a summons. It gets one even after its
+  // A member of an ancestor switches over when it gets a probe. It gets one even after its
   // removal, or it could help that ancestor to a majority. The own link may still dial its old
   // address. No other message may take the way back, or a copy of a disk could vote by opening a
   // stream.
   if (directory_.CameFrom(hello.cluster)) {
     const Peer peer = {from.name, hello.says.address};
-    context_.host().SendBack({context_.cluster(), context_.self(), from, SummonsFor(peer)});
-    return Summon(peer);
+    context_.host().SendBack({context_.cluster(), context_.self(), from, ProbeFor(peer)});
+    return SendProbe(peer);
   }
   if (peers_.FirstWarningOf(from.name)) {
     context_.host().Log(
@@ -96,13 +96,13 @@ void Admission::OnHelloFromOtherCluster(const Statement& hello) {
       from, NotAMember{absl::StrCat("cluster ", context_.cluster().ToString(), " is not yours")});
 }
 
-std::optional<Stranger> Admission::OnHelloOfFree(const Statement& hello) {
+std::optional<Joiner> Admission::OnHelloOfFree(const Statement& hello) {
   const MemberId& from = hello.who;
   const raft::Server* earlier = FindName(directory_.configuration().voters, from.name);
   // A member that announced its stop has become a learner (membership/changes_leave.cc).
   if (earlier == nullptr) earlier = FindName(directory_.configuration().learners, from.name);
   // The sender may not know the leader's present address, nor the leader the sender's.
-  if (earlier != nullptr) Summon({from.name, hello.says.address});
+  if (earlier != nullptr) SendProbe({from.name, hello.says.address});
   if (directory_.Named(from)) {  // it has missed its Start
     const bool is_founder = first_.has_value() && first_->configuration->Find(from) != nullptr;
     context_.Send(
@@ -126,7 +126,7 @@ std::optional<Stranger> Admission::OnHelloOfFree(const Statement& hello) {
     context_.Send(from, NotAMember{.reason = std::move(reason), .name_taken = name_taken});
   }
   if (!can_follow) return std::nullopt;
-  return Stranger{.id = from, .address = hello.says.address};
+  return Joiner{.id = from, .address = hello.says.address};
 }
 
 // Asks `from` whether other incarnations of its name are lost. Only `from` can tell (rule 8).

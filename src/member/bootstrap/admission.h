@@ -1,4 +1,4 @@
-// How a member of a cluster invites, summons and rejects others, and asks them for their lost
+// How a member of a cluster invites, probes and rejects others, and asks them for their lost
 // predecessors: rules 7 and 8 of formation.h.
 #ifndef TENURE_MEMBER_BOOTSTRAP_ADMISSION_H_
 #define TENURE_MEMBER_BOOTSTRAP_ADMISSION_H_
@@ -18,7 +18,7 @@ namespace tenure::member {
 
 // An incarnation that could join, and that the configuration does not name. The leader invites it
 // if it is free. If it has entered this cluster already (`in`), the leader adds it as a learner.
-struct Stranger {
+struct Joiner {
   MemberId id;
   bool in = false;
   bool has_log = false;
@@ -35,20 +35,20 @@ class Admission {
   // Invites a free incarnation as a learner. Only a leader calls this.
   void Invite(const MemberId& id);
   // Tells `who` that it belongs to this cluster, and where the other members are.
-  void Summon(const Peer& who);
+  void SendProbe(const Peer& who);
 
   // ---- For Bootstrap
 
   // `first` is entry 1 of this cluster, if the member has it.
   void OnJoined(std::optional<raft::Entry> first);
-  std::optional<Stranger> OnHello(const Statement& hello);
+  std::optional<Joiner> OnHello(const Statement& hello);
   void OnAccept(const MemberId& from, const BootstrapAccept& accept);
 
  private:
-  Handshake SummonsFor(const Peer& who) const;
-  std::optional<Stranger> OnHelloFromInside(const Statement& hello);
+  Handshake ProbeFor(const Peer& who) const;
+  std::optional<Joiner> OnHelloFromInside(const Statement& hello);
   void OnHelloFromOtherCluster(const Statement& hello);
-  std::optional<Stranger> OnHelloOfFree(const Statement& hello);
+  std::optional<Joiner> OnHelloOfFree(const Statement& hello);
   void AskForLoss(const MemberId& from);
   bool CanFollow(const Hello& says) const;
   // `earlier`: the member of the same name, or null.

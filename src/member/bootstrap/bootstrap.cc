@@ -17,8 +17,8 @@ namespace {
 
 constexpr std::size_t kKnownMax = 256;  // beyond this, a sender cannot make itself known
 
-std::vector<raft::Server> ServersIn(const Summons& summons) {
-  const raft::Configuration& configuration = *summons.configuration;
+std::vector<raft::Server> ServersIn(const Probe& probe) {
+  const raft::Configuration& configuration = *probe.configuration;
   std::vector<raft::Server> all;
   for (const auto* servers :
        {&configuration.voters, &configuration.voters_outgoing, &configuration.learners})
@@ -72,7 +72,7 @@ Findings Bootstrap::Receive(const ClusterId& cluster, const MemberId& from,
     MeetMemberOfAncestor(sender, question->sender);
   // A member's static list may name no present member of its cluster (rules 7 and 10).
   const bool may_be_unknown =
-      std::holds_alternative<Summons>(body) ||
+      std::holds_alternative<Probe>(body) ||
       (formation_.has_value() && std::holds_alternative<RemovalNotice>(body));
   if (may_be_unknown || IsKnown(sender)) {
     std::visit([&](const auto& message) { On(sender, message); }, body);
@@ -118,7 +118,7 @@ void Bootstrap::On(const Sender& sender, const Hello& hello) {
   if (formation_.has_value()) {
     formation_->OnHello(statement);
   } else if (context_.has_cluster()) {
-    findings_.stranger = admission_.OnHello(statement);
+    findings_.joiner = admission_.OnHello(statement);
   } else {
     return;
   }
@@ -127,7 +127,7 @@ void Bootstrap::On(const Sender& sender, const Hello& hello) {
   if (named == nullptr || (has_moved && IsFromOwnCluster(sender))) {
     findings_.moved = {sender.id, hello.address};
   } else if (has_moved && directory_.CameFrom(sender.cluster)) {
-    // It must get the summons, or it could help the ancestor to a majority. The log records its
+    // It must get the probe, or it could help the ancestor to a majority. The log records its
     // address only after it has followed.
     findings_.hints.push_back({sender.id.name, hello.address});
   }
@@ -164,28 +164,27 @@ void Bootstrap::On(const Sender& sender, const BootstrapStart& start) {
   if (formation_.has_value()) formation_->OnStart(sender.cluster, start);
 }
 
-// ---- Summonses (rule 7)
+// ---- Probes (rule 7)
 
 bool Bootstrap::IsInList(const raft::Server& server) const {
   return std::ranges::count(context_.options().members, Peer{server.id.name, server.address}) > 0;
 }
 
-void Bootstrap::On(const Sender& sender, const Summons& summons) {
-  if (sender.cluster != summons.cluster || summons.cluster.empty()) return;
+void Bootstrap::On(const Sender& sender, const Probe& probe) {
+  if (sender.cluster != probe.cluster || probe.cluster.empty()) return;
   if (context_.host().life().phase() == Phase::kEntering) return;
   if (IsFromOwnCluster(sender) && directory_.has_configuration())
-    return TakeHints(sender.id, summons);
+    return TakeHints(sender.id, probe);
 
   // Another cluster may have a member with this member's name. So the address must match too.
-  const std::vector<raft::Server> servers = ServersIn(summons);
+  const std::vector<raft::Server> servers = ServersIn(probe);
   const bool is_addressed = std::ranges::any_of(servers, [this](const raft::Server& each) {
     return each.id.name == context_.self().name && IsInList(each);
   });
-  if (!is_addressed || summons.configuration->Find(sender.id) == nullptr) return;
-  if (context_.has_cluster() && !IsFromOwnCluster(sender))
-    return OnOtherCluster(sender.id, summons);
+  if (!is_addressed || probe.configuration->Find(sender.id) == nullptr) return;
+  if (context_.has_cluster() && !IsFromOwnCluster(sender)) return OnOtherCluster(sender.id, probe);
 
-  if (formation_.has_value()) formation_->OnSummoned(sender.id, summons.cluster);
+  if (formation_.has_value()) formation_->OnProbed(sender.id, probe.cluster);
   bool has_news = false;
   for (const raft::Server& server : servers) {
     if (server.id.name != context_.self().name && !IsInList(server))
@@ -194,8 +193,8 @@ void Bootstrap::On(const Sender& sender, const Summons& summons) {
   if (has_news) hellos_.AnnounceSoon();
 }
 
-void Bootstrap::TakeHints(const MemberId& from, const Summons& summons) {
-  for (const auto* servers : {&summons.configuration->voters, &summons.configuration->learners}) {
+void Bootstrap::TakeHints(const MemberId& from, const Probe& probe) {
+  for (const auto* servers : {&probe.configuration->voters, &probe.configuration->learners}) {
     for (const raft::Server& server : *servers) {
       if (server.id.name != context_.self().name)
         findings_.hints.push_back({server.id.name, server.address});
@@ -206,18 +205,18 @@ void Bootstrap::TakeHints(const MemberId& from, const Summons& summons) {
   }
 }
 
-void Bootstrap::OnOtherCluster(const MemberId& from, const Summons& summons) {
-  OtherCluster other{summons, from};
-  // A member that has entered a cluster but has no configuration yet follows any summoning cluster,
+void Bootstrap::OnOtherCluster(const MemberId& from, const Probe& probe) {
+  OtherCluster other{probe, from};
+  // A member that has entered a cluster but has no configuration yet follows any probing cluster,
   // because it has no data to lose.
-  const bool is_successor = std::ranges::count(summons.configuration->line, context_.cluster(),
+  const bool is_successor = std::ranges::count(probe.configuration->line, context_.cluster(),
                                                &raft::Ancestor::cluster) > 0;
   if (is_successor || !directory_.has_configuration()) {
     findings_.successor = std::move(other);
     return;
   }
   bool sender_is_listed = false;
-  for (const raft::Server& server : ServersIn(summons)) {
+  for (const raft::Server& server : ServersIn(probe)) {
     if (!IsInList(server)) continue;
     sender_is_listed |= server.id == from;
     other.includes_this_member |=
@@ -225,9 +224,9 @@ void Bootstrap::OnOtherCluster(const MemberId& from, const Summons& summons) {
   }
   const auto is_ancestor = [this](const ClusterId& id) { return directory_.CameFrom(id); };
   const bool has_same_origin =
-      is_ancestor(summons.cluster) ||
-      std::ranges::any_of(summons.configuration->line, is_ancestor, &raft::Ancestor::cluster);
-  if (summons.led && (sender_is_listed || has_same_origin))
+      is_ancestor(probe.cluster) ||
+      std::ranges::any_of(probe.configuration->line, is_ancestor, &raft::Ancestor::cluster);
+  if (probe.led && (sender_is_listed || has_same_origin))
     findings_.foreign_cluster = std::move(other);
 }
 

@@ -68,7 +68,7 @@ class Bootstrap {
   void On(const Sender& sender, const Invitation& invitation);
   void On(const Sender& sender, const BootstrapAccept& accept);
   void On(const Sender& sender, const BootstrapStart& start);
-  void On(const Sender& sender, const Summons& summons);
+  void On(const Sender& sender, const Probe& probe);
   void On(const Sender& sender, const LostQuery& query);
   void On(const Sender& sender, const Lost& lost);
   void On(const Sender& sender, const RemovalNotice& notice);
@@ -80,8 +80,8 @@ class Bootstrap {
   void On(const Sender&, const Attestation&) {}
 
   void MeetMemberOfAncestor(const Sender& sender, const Hello& hello);
-  void TakeHints(const MemberId& from, const Summons& summons);
-  void OnOtherCluster(const MemberId& from, const Summons& summons);
+  void TakeHints(const MemberId& from, const Probe& probe);
+  void OnOtherCluster(const MemberId& from, const Probe& probe);
   bool IsInList(const raft::Server& server) const;
   Findings PopFindings();
 

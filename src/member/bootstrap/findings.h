@@ -13,9 +13,9 @@
 
 namespace tenure::member {
 
-// A summons of another cluster than this member's.
+// A probe of another cluster than this member's.
 struct OtherCluster {
-  Summons summons;
+  Probe probe;
   MemberId from;
   bool includes_this_member = false;  // at its listed address, and not just about to be added
 };
@@ -26,7 +26,7 @@ struct Findings {
 
   // ---- Other members
   std::string answered;  // the sender of a Hello that is no question
-  std::optional<Stranger> stranger;
+  std::optional<Joiner> joiner;
   // The sender, with the address that it gave: if that has changed, or if the configuration does
   // not name this incarnation.
   std::optional<raft::Server> moved;

@@ -25,7 +25,7 @@ namespace {
 
 // A proposal that lacks acceptances after this many sends is abandoned, and a new one follows.
 constexpr int kProposalSendings = 6;
-// For how many steps a member without --new waits for an existing cluster to summon it, before it
+// For how many steps a member without --new waits for an existing cluster to probe it, before it
 // proposes a new cluster. In this time the existing cluster must notice that the member is missing,
 // and reach it.
 constexpr int kListenSteps = 30;
@@ -74,7 +74,7 @@ void Formation::OnHello(const Statement& hello) {
                      absl::StrJoin(options_.members, ",", append)),
         {{"event", "lists_differ"}, {"peer", name}});
   }
-  NoteSummoner(hello.who);
+  NoteProber(hello.who);
   MaybePropose();
 }
 
@@ -90,9 +90,9 @@ bool Formation::MustHeed(const MemberId& sender) const {
   return !directory_.Listed(sender.name) && !options_.assert_new;
 }
 
-void Formation::OnSummoned(const MemberId& from, const ClusterId& cluster) {
+void Formation::OnProbed(const MemberId& from, const ClusterId& cluster) {
   if (!MustHeed(from)) return;
-  summoner_ = {cluster, from, context_.Now(), std::nullopt};
+  prober_ = {cluster, from, context_.Now(), std::nullopt};
   StopForming();
 }
 
@@ -106,19 +106,19 @@ void Formation::StopForming() {
   if (accepted_.has_value() && !accepted_->invitation) Withdraw();
 }
 
-void Formation::NoteSummoner(const MemberId& from) {
-  if (!summoner_.has_value() || summoner_->id.name != from.name) return;
-  if (!summoner_->hello_since.has_value()) {
-    summoner_->hello_since = context_.Now();
-  } else if (!context_.IsRecent(*summoner_->hello_since, context_.Now())) {
-    summoner_.reset();
+void Formation::NoteProber(const MemberId& from) {
+  if (!prober_.has_value() || prober_->id.name != from.name) return;
+  if (!prober_->hello_since.has_value()) {
+    prober_->hello_since = context_.Now();
+  } else if (!context_.IsRecent(*prober_->hello_since, context_.Now())) {
+    prober_.reset();
   }
 }
 
 // ---- Proposing (rules 2, 3, 5 and 11)
 
 bool Formation::EverybodyPresentAndFree() const {
-  if (summoner_.has_value() || OnlyJoins()) return false;
+  if (prober_.has_value() || OnlyJoins()) return false;
   for (const Peer& peer : options_.members) {
     if (peer.name == options_.self.name) continue;
     const Statement* const hello = peers_.Recent(peer.name, context_.Now());
@@ -256,7 +256,7 @@ bool Formation::IsOwn(const ClusterId& proposal) const {
 }
 
 void Formation::OnProposal(const MemberId& from, const Proposal& proposal) {
-  if (summoner_.has_value() || IsOwn(proposal.cluster)) return;
+  if (prober_.has_value() || IsOwn(proposal.cluster)) return;
   if (OnlyJoins()) return context_.Send(from, NotAMember{WhyOnlyJoins().message});
   if (options_.form_on_order && !proposal.ordered)
     return context_.Send(from, NotAMember{conditions::AwaitsOrder(options_.self.name).message});
@@ -320,7 +320,7 @@ void Formation::OnStart(const ClusterId& cluster, const BootstrapStart& start) {
 
 void Formation::Enter() {
   Require(!entering_.has_value(), "a free member chooses one cluster");
-  Require(accepted_->invitation || (!OnlyJoins() && !summoner_.has_value()),
+  Require(accepted_->invitation || (!OnlyJoins() && !prober_.has_value()),
           "a member that knows of an existing cluster founds no other");
   entering_ = Entering{accepted_->proposal, accepted_->first, accepted_->invitation};
 }
@@ -374,9 +374,9 @@ std::vector<Condition> Formation::Trouble(
   }
   conditions::Append(troubles, refused_);
   if (OnlyJoins()) troubles.push_back(WhyOnlyJoins());
-  if (summoner_.has_value()) {
-    troubles.push_back(conditions::Summoned(self, summoner_->id.name, summoner_->cluster,
-                                            context_.IsRecent(summoner_->at, now)));
+  if (prober_.has_value()) {
+    troubles.push_back(conditions::Probed(self, prober_->id.name, prober_->cluster,
+                                          context_.IsRecent(prober_->at, now)));
   }
   if (rejection_.has_value()) {
     troubles.push_back(conditions::Rejected(self, *rejection_));

@@ -13,9 +13,9 @@
 // 6. Each other member enters the cluster when it gets a Start with its newest acceptance number.
 // 7. Members of the cluster invite a member that missed its Start. That member answers as in rule
 //    4. A leader also invites other free members, as learners, without an entry 1. A member's
-//    static list may name no current member. So the cluster sends silent members a summons: a
-//    message with all addresses. A member summoned by an unlisted sender forms no other cluster
-//    until the sender says hello and has stopped summoning. Silence is not enough, because the
+//    static list may name no current member. So the cluster sends silent members a probe: a
+//    message with all addresses. A member probed by an unlisted sender forms no other cluster
+//    until the sender says hello and has stopped probing. Silence is not enough, because the
 //    sender may just be down.
 // 8. Only a younger incarnation of the same name can report an incarnation as lost, and only when
 //    asked about that incarnation.
@@ -81,7 +81,7 @@ class Formation {
   void OnInvitation(const MemberId& from, const ClusterId& cluster, const Invitation& invitation);
   void OnAccept(const MemberId& from, const BootstrapAccept& accept);
   void OnStart(const ClusterId& cluster, const BootstrapStart& start);
-  void OnSummoned(const MemberId& from, const ClusterId& cluster);
+  void OnProbed(const MemberId& from, const ClusterId& cluster);
   void OnRemoved(const MemberId& from, const ClusterId& cluster);
   void OnRejected(const Rejection& rejection);
   // Rule 11. `incarnations` are in the order of the list.
@@ -111,10 +111,10 @@ class Formation {
     bool ordered = false;
   };
 
-  struct Summoner {
+  struct Prober {
     ClusterId cluster;
     MemberId id;
-    Instant at;                          // of its last summons
+    Instant at;                          // of its last probe
     std::optional<Instant> hello_since;  // its first Hello after that
   };
 
@@ -122,7 +122,7 @@ class Formation {
   Condition WhyOnlyJoins() const;
   bool MustHeed(const MemberId& sender) const;
   void StopForming();
-  void NoteSummoner(const MemberId& from);
+  void NoteProber(const MemberId& from);
   bool HasOtherList(const Hello& says) const;
 
   bool EverybodyPresentAndFree() const;
@@ -158,8 +158,8 @@ class Formation {
   std::optional<Entering> entering_;
   std::vector<std::uint64_t> order_;
 
-  std::optional<Summoner> summoner_;  // keeps this member from forming a cluster (rule 7)
-  ClusterId removed_from_;            // the cluster that has told this member so (rule 10)
+  std::optional<Prober> prober_;  // keeps this member from forming a cluster (rule 7)
+  ClusterId removed_from_;        // the cluster that has told this member so (rule 10)
 
   // For Trouble(): the latest reason of another member, and why this member last failed to make a
   // proposal, or refused another's.

@@ -29,7 +29,7 @@ struct Invitation {
 
 // A member of `cluster` tells the receiver that it belongs there, and where the others are (rule
 // 7).
-struct Summons {
+struct Probe {
   ClusterId cluster;
   // Never null. A server with incarnation 0 gives only an address: the cluster does not count it.
   // The receiver is listed that way too, because it may not be a member yet.
@@ -72,7 +72,7 @@ struct Rejection {
 };
 
 using DecodedHandshake =
-    std::variant<Hello, Proposal, Invitation, Summons, BootstrapAccept, BootstrapStart, LostQuery,
+    std::variant<Hello, Proposal, Invitation, Probe, BootstrapAccept, BootstrapStart, LostQuery,
                  Lost, RemovalNotice, LossNotice, Rejection, RecoveryQuestion, StateReport,
                  AttestationQuery, Attestation>;
 
@@ -81,7 +81,7 @@ DecodedHandshake DecodeHandshake(Handshake handshake);
 
 Handshake HandshakeOf(Proposal proposal);
 Handshake HandshakeOf(Invitation invitation);
-Handshake HandshakeOf(Summons summons);
+Handshake HandshakeOf(Probe probe);
 Handshake HandshakeOf(RecoveryQuestion question);
 // A release that compares no states takes the result for the Hello `sender`.
 Handshake HandshakeOf(const StateReport& report, Hello sender);

@@ -209,7 +209,7 @@ bool Changes::AdvanceAdd(const PendingChange& change) {
     if (!HasSeatFor(change.change)) {
       return Fail(change, absl::StrCat("a cluster has ", kMembersMax, " members at most"));
     }
-    return false;  // waits for the new member's Hello: see OnStranger
+    return false;  // waits for the new member's Hello: see OnJoiner
   }
   // PromoteLearners promotes a learner that has caught up. If the learner replaces another member,
   // promotion and removal happen here, in one change. A leader that is the only voter first needs

@@ -149,59 +149,59 @@ void Members::PromoteLearners(absl::FunctionRef<bool(const MemberId&)> leaves) {
 
 // ---- Restarted members
 
-void Members::OnStranger(const Stranger& stranger) {
+void Members::OnJoiner(const Joiner& joiner) {
   if (!leading() || core().commit_index() < core().term_start_index()) return;
   // The Hello may be a very late one from an incarnation that is lost. That one must not join
   // again.
-  if (core().lost(stranger.id)) return SendLost(stranger.id);
+  if (core().lost(joiner.id)) return SendLost(joiner.id);
   const raft::Configuration& now = core().configuration();
   const raft::Server* earlier = nullptr;
   for (const auto* servers : {&now.learners, &now.voters_outgoing, &now.voters}) {
-    if (const raft::Server* found = FindName(*servers, stranger.id.name)) earlier = found;
+    if (const raft::Server* found = FindName(*servers, joiner.id.name)) earlier = found;
   }
   std::string address = earlier == nullptr ? "" : earlier->address;
   // A member that restarted as a new incarnation may have a new address, which is adopted here. But
-  // if the old incarnation still answers, the stranger is a duplicate process, and its address is
+  // if the old incarnation still answers, the joiner is a duplicate process, and its address is
   // ignored.
-  if (earlier != nullptr && MayMove(address, stranger.address) && !Answers(earlier->id)) {
-    address = stranger.address;
-    if (book_.AddFirst(stranger.id.name, address)) UpdatePeers();
+  if (earlier != nullptr && MayMove(address, joiner.address) && !Answers(earlier->id)) {
+    address = joiner.address;
+    if (book_.AddFirst(joiner.id.name, address)) UpdatePeers();
   }
   for (const Peer& added : host_.ToBeAdded()) {
-    if (added.name != stranger.id.name) continue;
+    if (added.name != joiner.id.name) continue;
     address = added.address;
     // The new member's static list may give it a second address that works too.
-    if (MayMove(address, stranger.address) && book_.AddLast(stranger.id.name, stranger.address)) {
+    if (MayMove(address, joiner.address) && book_.AddLast(joiner.id.name, joiner.address)) {
       UpdatePeers();
     }
   }
   if (address.empty()) {
-    if (stranger.in && stranger.has_log) {
-      removal_.Tell(stranger.id, stranger.number);
+    if (joiner.in && joiner.has_log) {
+      removal_.Tell(joiner.id, joiner.number);
     }
     return;
   }
-  if (!stranger.in) return admission_.Invite(stranger.id);
-  if (!MayConfigure()) return;  // the stranger will say hello again
+  if (!joiner.in) return admission_.Invite(joiner.id);
+  if (!MayConfigure()) return;  // the joiner will say hello again
   raft::Configuration next = now;
-  EraseName(next.learners, stranger.id.name);
-  next.learners.push_back({stranger.id, std::move(address)});
+  EraseName(next.learners, joiner.id.name);
+  next.learners.push_back({joiner.id, std::move(address)});
   if (state().version() >= kMediumVersion)
     next.learners.back().medium = MediumOf(next.learners.back());
   Log(LogLevel::kInfo,
-      absl::StrCat(stranger.id.ToString(), " joins as a learner",
+      absl::StrCat(joiner.id.ToString(), " joins as a learner",
                    earlier == nullptr || earlier->id.incarnation == kNotJoined
                        ? std::string()
                        : absl::StrCat(", to replace ", earlier->id.ToString())),
-      {{"event", "peer_joined"}, {"peer", stranger.id.name}});
+      {{"event", "peer_joined"}, {"peer", joiner.id.name}});
   if (earlier != nullptr && MediumOf(*earlier) == raft::Server::Medium::kDisk &&
       MediumOf(next.learners.back()) == raft::Server::Medium::kMemory) {
     Log(LogLevel::kWarning,
-        absl::StrCat(stranger.id.name,
+        absl::StrCat(joiner.id.name,
                      " had a data directory, and now runs in memory. If that is a mistake, restart "
                      "it with its directory (--data, TENURE_DATA), after you have moved the old "
                      "data aside. Restart only one member at a time"),
-        {{"event", "peer_in_memory"}, {"peer", stranger.id.name}});
+        {{"event", "peer_in_memory"}, {"peer", joiner.id.name}});
   }
   Configure(std::move(next));
 }
@@ -219,9 +219,9 @@ void Members::OnMoved(const raft::Server& member) {
     if (changed) UpdatePeers();
     // No transport tries a fallback while another cluster's member of that name has the first
     // address. Only the leader can tell that from a duplicate process, and it may be missing from
-    // the sender's list. A summons gives it the address.
+    // the sender's list. A probe gives it the address.
     if (!leading() && !leader().empty() && HasName(member.id.name))
-      admission_.Summon(book_.Of(leader().name));
+      admission_.SendProbe(book_.Of(leader().name));
     return;
   }
   if (core().lost(member.id) || !MayMove(known->address, member.address)) return;
@@ -250,7 +250,7 @@ void Members::OnHint(const Peer& peer) {
   if (newest == nullptr) newest = FindName(core().configuration().voters, peer.name);
   if (newest == nullptr || Answers(newest->id) || !MayMove(newest->address, peer.address)) return;
   if (book_.AddFirst(peer.name, peer.address)) UpdatePeers();
-  admission_.Summon(peer);
+  admission_.SendProbe(peer);
 }
 
 void Members::OnLost(const MemberId& who) {
@@ -292,7 +292,7 @@ void Members::AskForLosses() {
     for (const raft::Server& server : *servers) {
       const auto progress = core().progress(server.id);
       if (server.id.name == self().name || (progress.has_value() && progress->active)) continue;
-      admission_.Summon({server.id.name, server.address});
+      admission_.SendProbe({server.id.name, server.address});
       // A member that runs and stays silent may be in a recovered cluster. That cluster answers a
       // Hello even after it has removed this member.
       if (leading() && Reaches(server.id.name)) host_.hellos().Ask(server.id.name);
@@ -328,7 +328,7 @@ void Members::GreetTheAdded() {
     const raft::Configuration& now = core().configuration();
     if (FindName(now.voters, peer.name) != nullptr || FindName(now.learners, peer.name) != nullptr)
       continue;
-    admission_.Summon(peer);
+    admission_.SendProbe(peer);
     host_.hellos().Ask(peer.name);
   }
 }

@@ -85,7 +85,7 @@ class Members final : private Part {
   // Promotes a learner that has caught up, unless `leaves` says that it is about to stop.
   void PromoteLearners(absl::FunctionRef<bool(const MemberId&)> leaves);
 
-  void OnStranger(const Stranger& stranger);
+  void OnJoiner(const Joiner& joiner);
   void OnLost(const MemberId& who);
   // Call when a lost incarnation sends a message. True if it counts again, because it has a disk.
   bool TakeBack(const MemberId& who);
@@ -93,7 +93,7 @@ class Members final : private Part {
   // configuration.
   void OnMoved(const raft::Server& member);
   // Call when a third member reports the address of `peer`. It is kept as a fallback. A leader
-  // summons a silent member at that address.
+  // probes a silent member at that address.
   void OnHint(const Peer& peer);
   // Call when a configuration is committed.
   void OnConfiguration(std::shared_ptr<const raft::Configuration> configuration);

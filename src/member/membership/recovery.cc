@@ -163,7 +163,7 @@ absl::Status Recovery::Recover(std::vector<raft::Ancestor> ancestors, bool asser
   members_.removal().LeaveCluster();
   left_.clear();
   host_.Step(std::move(recover));
-  // Sets the configuration before its commit, because summoned members learn the ancestors from it.
+  // Sets the configuration before its commit, because probed members learn the ancestors from it.
   members_.directory().SetConfiguration(
       std::make_shared<const raft::Configuration>(core().configuration()));
   members_.UpdatePeers();

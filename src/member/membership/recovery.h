@@ -42,7 +42,7 @@ class Recovery final : private Part {
   // Abandons this member's own recovery, because it has agreed to a recovery from `name`'s data.
   void YieldTo(const std::string& name);
 
-  // Another cluster has summoned this member: see `successor` and `foreign_cluster` in
+  // Another cluster has probed this member: see `successor` and `foreign_cluster` in
   // Findings.
   void OnSuccessor(const OtherCluster& successor);
   void OnForeignCluster(const OtherCluster& another);

@@ -1,4 +1,4 @@
-// What a member does when another cluster summons it: it follows a recovery, abstains, or reports a
+// What a member does when another cluster probes it: it follows a recovery, abstains, or reports a
 // conflict (docs/internals/raft.md, Recovery and restore).
 #include <algorithm>
 #include <cstdint>
@@ -38,20 +38,20 @@ raft::Ancestor Recovery::InheritedAncestor(const std::vector<raft::Ancestor>& an
 void Recovery::OnSuccessor(const OtherCluster& successor) {
   if (!has_core() || host_.failed()) return;
   if (!leader().empty()) {
-    return ReportConflict(conditions::RecoveredBeside(successor.from.name,
-                                                      successor.summons.cluster, host_.cluster()));
+    return ReportConflict(
+        conditions::RecoveredBeside(successor.from.name, successor.probe.cluster, host_.cluster()));
   }
-  const raft::Ancestor from = InheritedAncestor(successor.summons.configuration->line);
+  const raft::Ancestor from = InheritedAncestor(successor.probe.configuration->line);
   if (host_.log_end() > LogEnd{from.term, from.index}) {
     // A member that lacks a configuration also gets here for a cluster that is no successor.
     if (from.cluster.empty() || core().abstains()) return;
     host_.Step(raft::Abstain{});
     leaderless_at_ = Now();
     return Log(LogLevel::kError, Abstention().message,
-               {{"event", "recovery_refused"}, {"cluster", successor.summons.cluster.ToString()}});
+               {{"event", "recovery_refused"}, {"cluster", successor.probe.cluster.ToString()}});
   }
   const std::string ours = host_.cluster().ToString();
-  const std::string theirs = successor.summons.cluster.ToString();
+  const std::string theirs = successor.probe.cluster.ToString();
   if (from.cluster.empty()) {
     Log(LogLevel::kInfo,
         absl::StrCat("entered cluster ", theirs, ", because it had no data of cluster ", ours,
@@ -65,13 +65,13 @@ void Recovery::OnSuccessor(const OtherCluster& successor) {
   if (asking_.has_value())
     EndRecovery(absl::StrCat("another member was recovered: ", self().name, " joins it by itself"));
   // The change of cluster is stored with its first entry, which a removed member never gets.
-  if (!from.cluster.empty() && !successor.summons.Counts(self().name)) host_.Step(raft::Abstain{});
+  if (!from.cluster.empty() && !successor.probe.Counts(self().name)) host_.Step(raft::Abstain{});
   if (!core().awaits_cluster()) left_.clear();
   left_.push_back(host_.cluster());
   if (left_.size() > kAncestorsMax) left_.erase(left_.begin());
-  life_.FollowCluster(successor.summons.cluster);
-  members_.Follow(successor.summons.configuration);
-  host_.Step(raft::Follow{host_.cluster(), successor.summons.configuration->line});
+  life_.FollowCluster(successor.probe.cluster);
+  members_.Follow(successor.probe.configuration);
+  host_.Step(raft::Follow{host_.cluster(), successor.probe.configuration->line});
   members_.UpdatePeers();
 }
 
@@ -121,9 +121,9 @@ void Recovery::OnForeignCluster(const OtherCluster& another) {
   if (!has_core() || host_.failed()) return;
   // A member without a log has nothing to lose. It may have followed a cluster that has no leader.
   if (core().last_index() == 0 && leader().empty()) return OnSuccessor(another);
-  const std::vector<raft::Ancestor>& ancestors = another.summons.configuration->line;
+  const std::vector<raft::Ancestor>& ancestors = another.probe.configuration->line;
   const std::string& peer = another.from.name;
-  const ClusterId& theirs = another.summons.cluster;
+  const ClusterId& theirs = another.probe.cluster;
   if (CameFrom(theirs) ||
       std::any_of(ancestors.begin(), ancestors.end(),
                   [this](const raft::Ancestor& each) { return CameFrom(each.cluster); })) {
@@ -131,7 +131,7 @@ void Recovery::OnForeignCluster(const OtherCluster& another) {
   }
   // The operator has just chosen the restored data, so this member keeps it and waits.
   if (host_.RestoredAndWaiting()) return ReportConflict(conditions::RestoredBeside(peer, theirs));
-  if (another.summons.IsOfRestoredAndWaiting())
+  if (another.probe.IsOfRestoredAndWaiting())
     return ReportConflict(conditions::PeerWasRestored(peer, theirs));
   Condition what = conditions::HasOtherData(peer, theirs, host_.cluster());
   if (!leader().empty() || !host_.durable() || !another.includes_this_member)

@@ -19,7 +19,7 @@ std::vector<MemberId> Removal::OnConfiguration(const raft::Configuration* before
   if (committed.Find(self()) != nullptr) {
     standing_ = Standing::kNamed;
   } else if (standing_ == Standing::kNamed && !committed.joint()) {
-    standing_ = Standing::kNamedNoMore;
+    standing_ = Standing::kRemoved;
   }
   std::vector<MemberId> removed;
   if (before == nullptr) return removed;
@@ -65,7 +65,7 @@ void Removal::ForgetIfLed() {
 bool Removal::IsOutside() const {
   if (!has_core() || host_.failed() || !leader().empty()) return false;
   if (told_at_.has_value()) return true;
-  return is_in_log() && host_.applied() >= core().commit_known_index();
+  return is_removed() && host_.applied() >= core().commit_known_index();
 }
 
 // Followers tell them too, because a leader that joined later may not know of the removal.
@@ -80,7 +80,7 @@ void Removal::TellDeparted(absl::FunctionRef<bool(const std::string&)> is_back) 
 void Removal::Tell(const MemberId& id, std::uint64_t number) {
   // The removed member will ask to confirm the notice, so its Hellos must still be answered.
   directory_.Welcome(id.name);
-  host_.Send(id, Handshake(NotAMember{.reason = kRemoved, .removed = true, .number = number}));
+  host_.Send(id, Handshake(NotAMember{.reason = kWasRemoved, .removed = true, .number = number}));
 }
 
 }  // namespace tenure::member

@@ -15,7 +15,7 @@
 
 namespace tenure::member {
 
-inline constexpr char kRemoved[] =
+inline constexpr char kWasRemoved[] =
     "it was removed from the cluster. To let it return, start it with --wait-if-removed "
     "(MemberOptions::wait_if_removed), and run `tenure member add`";
 
@@ -43,7 +43,7 @@ class Removal final : private Part {
   // ---- This member
 
   // Whether the last committed configuration has removed this incarnation.
-  bool is_in_log() const { return standing_ == Standing::kNamedNoMore; }
+  bool is_removed() const { return standing_ == Standing::kRemoved; }
   // Call when a leader has confirmed this member's removal, which its own log may lack.
   void OnTold() { told_at_ = Now(); }
   void ForgetIfLed();  // called once a heartbeat
@@ -60,7 +60,7 @@ class Removal final : private Part {
 
  private:
   // What the committed configurations of this cluster say of this incarnation.
-  enum class Standing : std::uint8_t { kNeverNamed, kNamed, kNamedNoMore };
+  enum class Standing : std::uint8_t { kNeverNamed, kNamed, kRemoved };
 
   PeerDirectory& directory_;
   Standing standing_ = Standing::kNeverNamed;

@@ -6,7 +6,7 @@
 // trusts:
 //
 // 1. A name for which a trusted member vouches. A leader, or a member without a leader, vouches by
-//    its summons. A follower vouches for its leader when asked. All releases do both.
+//    its probe. A follower vouches for its leader when asked. All releases do both.
 // 2. A name in its static list, if it has no configuration yet.
 // 3. A name in its static list that it has never seen in a configuration, once all trusted members
 //    have been without a leader for a while. That is how an operator vouches.

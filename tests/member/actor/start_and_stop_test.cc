@@ -159,7 +159,7 @@ TEST_F(DisasterRecoveryTest, SurvivorRepeatsItsHelloToSilentMembersOncePerHeartb
   EXPECT_EQ(std::ranges::count_if(hellos, [](const Hello& each) { return each.number != 0; }), 9);
 }
 
-TEST_F(DisasterRecoveryTest, SurvivorSummonsTheOthersToTheNewClusterAsSoonAsItLeads) {
+TEST_F(DisasterRecoveryTest, SurvivorProbesTheOthersToTheNewClusterAsSoonAsItLeads) {
   Resume();
   AskForRecovery();
   Await([this] { return Status().leader == Id(1); });

@@ -491,19 +491,19 @@ TEST(Bootstrap, ProposerThatAgreesToADisasterRecoveryDropsItsProposal) {
   EXPECT_FALSE(group.In(0));
 }
 
-TEST(Bootstrap, MemberSummonedByAnExistingClusterProposesNoNewOne) {
-  for (const bool summoned : {false, true}) {
+TEST(Bootstrap, MemberProbedByAnExistingClusterProposesNoNewOne) {
+  for (const bool probed : {false, true}) {
     BootstrapGroup group(1);
     group.Start(0, /*asserts_new=*/false);
     const ClusterId theirs{1, 2};
     const MemberId stranger{"n9", 9};
-    BootstrapPropose summons{.proposal = theirs, .invitation = true};
-    summons.first.configuration = std::make_shared<const raft::Configuration>(
+    BootstrapPropose probe{.proposal = theirs, .invitation = true};
+    probe.first.configuration = std::make_shared<const raft::Configuration>(
         raft::Configuration{.voters = {{{"n1", 1}, "h:0"}, {stranger, "h:9"}}});
-    if (summoned) group.Deliver({theirs, stranger, {"n1", 0}, summons});
+    if (probed) group.Deliver({theirs, stranger, {"n1", 0}, probe});
     group.Pass(60'000);
     group.Tick(0);
-    EXPECT_EQ(group.In(0), !summoned);
+    EXPECT_EQ(group.In(0), !probed);
   }
 }
 

@@ -1,4 +1,4 @@
-// How a cluster invites, summons and rejects members (rules 7 to 9 of
+// How a cluster invites, probes and rejects members (rules 7 to 9 of
 // member/bootstrap/formation.h).
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
@@ -15,16 +15,16 @@ using ::testing::Not;
 
 class InvitationsTest : public OneBootstrap {
  protected:
-  static BootstrapPropose Summons(ClusterId cluster, const raft::Configuration& members) {
+  static BootstrapPropose Probe(ClusterId cluster, const raft::Configuration& members) {
     return {cluster, {.configuration = Shared(members)}, /*invitation=*/true, /*led=*/true};
   }
-  Output Summoned(const MemberId& from, const raft::Configuration& members) {
-    return Hear(from, Summons(kForeign, members), kForeign);
+  Output Probed(const MemberId& from, const raft::Configuration& members) {
+    return Hear(from, Probe(kForeign, members), kForeign);
   }
   bool IsStarted(const MemberId& who, ClusterId accepted) {
     return !Sent<BootstrapStart>(Hear(who, BootstrapAccept{accepted, 1})).empty();
   }
-  // `who` says that it is free, and gets a summons and then an invitation. True if the invitation
+  // `who` says that it is free, and gets a probe and then an invitation. True if the invitation
   // has entry 1.
   bool GetsEntryOne(const MemberId& who) {
     return Sent<BootstrapPropose>(Hear(who, Hello{})).at(1).first.index == 1;
@@ -88,29 +88,29 @@ TEST_F(InvitationsTest, NewAddressIsAcceptedOnlyFromWithinTheCluster) {
 TEST_F(InvitationsTest, MemberOfAnotherClusterIsRejectedAndLoggedOnce) {
   StartIn(three_);
   const Output out = Hear(young_n2_, Hello{.in = true}, kForeign);
-  EXPECT_FALSE(out.stranger.has_value());
+  EXPECT_FALSE(out.joiner.has_value());
   EXPECT_THAT(Sent<NotAMember>(out).at(0).reason, HasSubstr("is not yours"));
   EXPECT_THAT(out.log, IsOneLogLine(LogLevel::kWarning, HasSubstr("belongs to another cluster")));
   EXPECT_THAT(Hear(young_n2_, Hello{.in = true}, kForeign).log, IsEmpty());
   EXPECT_EQ(boot_->peers().OtherClusterOf("n2", now_), kForeign);
 }
 
-TEST_F(InvitationsTest, MemberOfAnAncestorClusterIsSummonedInsteadOfRejected) {
+TEST_F(InvitationsTest, MemberOfAnAncestorClusterIsProbedInsteadOfRejected) {
   three_.line = {{kAncestor}};
   StartIn(three_);
   const Output out = Hear(n2_, Hello{.in = true}, kAncestor);
   EXPECT_THAT(Sent<NotAMember>(out), IsEmpty());
-  const BootstrapPropose summons = Sent<BootstrapPropose>(out).at(0);
-  EXPECT_TRUE(summons.invitation);
-  EXPECT_EQ(summons.first.kind, raft::EntryKind::kConfiguration);
-  EXPECT_EQ(summons.first.configuration->line, three_.line);
+  const BootstrapPropose probe = Sent<BootstrapPropose>(out).at(0);
+  EXPECT_TRUE(probe.invitation);
+  EXPECT_EQ(probe.first.kind, raft::EntryKind::kConfiguration);
+  EXPECT_EQ(probe.first.configuration->line, three_.line);
   EXPECT_TRUE(boot_->peers().OtherClusterOf("n2", now_).empty());
 }
 
 TEST_F(InvitationsTest, NewIncarnationIsAskedWhetherItsPredecessorIsLostAndIsLoggedOnce) {
   StartIn(three_);
   const Output out = Hear(young_n2_, Hello{});
-  EXPECT_FALSE(out.stranger.value().in || out.stranger.value().has_log);
+  EXPECT_FALSE(out.joiner.value().in || out.joiner.value().has_log);
   ASSERT_EQ(Sent<LostQuery>(out).size(), 1u);
   EXPECT_EQ(Sent<LostQuery>(out)[0].who, n2_);
   EXPECT_THAT(out.log, IsOneLogLine(LogLevel::kInfo, HasSubstr("n2 restarted without its memory")));
@@ -149,28 +149,28 @@ TEST_F(InvitationsTest, RepeatedRejectionIsLoggedOnceBeforeJoiningAndOnceAfter) 
               IsOneLogLine(LogLevel::kWarning, "n2 says: other"));
 }
 
-// ---- Summonses
+// ---- Probes
 
-TEST_F(InvitationsTest, SummonsIsIgnoredUnlessItNamesItsClusterItsSenderAndTheReceiversAddress) {
-  EXPECT_TRUE(Ignored(Hear(n2_, Summons(kOurs, with_unlisted_), kForeign)));
-  EXPECT_TRUE(Ignored(Hear(n2_, Summons({}, with_unlisted_))));
-  EXPECT_TRUE(Ignored(Summoned(n3_, with_unlisted_)));
+TEST_F(InvitationsTest, ProbeIsIgnoredUnlessItNamesItsClusterItsSenderAndTheReceiversAddress) {
+  EXPECT_TRUE(Ignored(Hear(n2_, Probe(kOurs, with_unlisted_), kForeign)));
+  EXPECT_TRUE(Ignored(Hear(n2_, Probe({}, with_unlisted_))));
+  EXPECT_TRUE(Ignored(Probed(n3_, with_unlisted_)));
   raft::Configuration namesake = with_unlisted_;
   namesake.voters[0].address = "g:1";
-  EXPECT_TRUE(Ignored(Summoned(n2_, namesake)));
-  EXPECT_FALSE(Ignored(Summoned(n2_, with_unlisted_)));
+  EXPECT_TRUE(Ignored(Probed(n2_, namesake)));
+  EXPECT_FALSE(Ignored(Probed(n2_, with_unlisted_)));
 }
 
-TEST_F(InvitationsTest, MemberThatIsEnteringAClusterIgnoresSummonsesAndSendsNone) {
+TEST_F(InvitationsTest, MemberThatIsEnteringAClusterIgnoresProbesAndSendsNone) {
   Hear(n2_, Invited(EntryOne(three_)), kOurs);
-  EXPECT_TRUE(Ignored(Summoned(n2_, with_unlisted_)));
+  EXPECT_TRUE(Ignored(Probed(n2_, with_unlisted_)));
   EXPECT_THAT(Sent<BootstrapPropose>(Hear(n3_, Hello{})), IsEmpty());
 }
 
-TEST_F(InvitationsTest, UnlistedMemberNamedInASummonsBecomesAPeerOnceAndGetsAHelloSoon) {
+TEST_F(InvitationsTest, UnlistedMemberNamedInAProbeBecomesAPeerOnceAndGetsAHelloSoon) {
   boot_->Timer();
-  EXPECT_TRUE(Summoned(n2_, with_unlisted_).introduced);
-  EXPECT_FALSE(Summoned(n2_, with_unlisted_).introduced);
+  EXPECT_TRUE(Probed(n2_, with_unlisted_).introduced);
+  EXPECT_FALSE(Probed(n2_, with_unlisted_).introduced);
   EXPECT_THAT(boot_->directory().introduced(), ElementsAre(Peer{"n9", "h:9"}));
   Pass(100);
   EXPECT_EQ(Sent<Hello>(boot_->Timer()).size(), 3u);
@@ -178,44 +178,44 @@ TEST_F(InvitationsTest, UnlistedMemberNamedInASummonsBecomesAPeerOnceAndGetsAHel
 
 TEST_F(InvitationsTest, OnlyAMemberWithoutAConfigurationFollowsAnUnrelatedCluster) {
   StartIn({});
-  EXPECT_TRUE(Summoned(n2_, three_).successor.has_value());
+  EXPECT_TRUE(Probed(n2_, three_).successor.has_value());
   StartIn(three_);
-  EXPECT_FALSE(Summoned(n2_, three_).successor.has_value());
+  EXPECT_FALSE(Probed(n2_, three_).successor.has_value());
 }
 
-TEST_F(InvitationsTest, ForeignClusterIsReportedOnlyIfAListedMemberSendsItsSummons) {
+TEST_F(InvitationsTest, ForeignClusterIsReportedOnlyIfAListedMemberSendsItsProbe) {
   StartIn(three_);
-  EXPECT_FALSE(Summoned(unlisted_, with_unlisted_).foreign_cluster.has_value());
-  EXPECT_TRUE(Summoned(n2_, with_unlisted_).foreign_cluster.has_value());
+  EXPECT_FALSE(Probed(unlisted_, with_unlisted_).foreign_cluster.has_value());
+  EXPECT_TRUE(Probed(n2_, with_unlisted_).foreign_cluster.has_value());
 }
 
 TEST_F(InvitationsTest, ForeignClusterThatOnlyPlansToAddThisMemberDoesNotCountAsIncludingIt) {
   StartIn(three_);
-  EXPECT_TRUE(Summoned(n2_, three_).foreign_cluster.value().includes_this_member);
+  EXPECT_TRUE(Probed(n2_, three_).foreign_cluster.value().includes_this_member);
   const raft::Configuration plans{.voters = {{n2_, "h:2"}}, .learners = {{{"n1", 0}, "h:1"}}};
-  EXPECT_FALSE(Summoned(n2_, plans).foreign_cluster.value().includes_this_member);
+  EXPECT_FALSE(Probed(n2_, plans).foreign_cluster.value().includes_this_member);
 }
 
-TEST_F(InvitationsTest, SummonsFromAnUnlistedMemberCancelsTheReceiversOwnProposal) {
+TEST_F(InvitationsTest, ProbeFromAnUnlistedMemberCancelsTheReceiversOwnProposal) {
   StartFree(/*assert_new=*/false);
   Pass(5000);
   const BootstrapAccept accept{Sent<BootstrapPropose>(HearAllFree()).at(0).proposal, 1};
-  Summoned(unlisted_, with_unlisted_);
+  Probed(unlisted_, with_unlisted_);
   EXPECT_EQ(boot_->accepted_number(), 0u);
   Hear(n2_, accept);
   EXPECT_FALSE(Hear(n3_, accept).entering.has_value());
 }
 
-TEST_F(InvitationsTest, SummonsDoesNotCancelAnAcceptedInvitation) {
+TEST_F(InvitationsTest, ProbeDoesNotCancelAnAcceptedInvitation) {
   StartFree(/*assert_new=*/false);
   const BootstrapStart start = Invited();
-  Hear(unlisted_, Summons(kOurs, with_unlisted_), kOurs);
+  Hear(unlisted_, Probe(kOurs, with_unlisted_), kOurs);
   EXPECT_TRUE(Hear(n2_, start, kOurs).entering.has_value());
 }
 
-TEST_F(InvitationsTest, SummonedMemberProposesOnlyAfterTheSummonerSaysHelloWithoutSummoning) {
+TEST_F(InvitationsTest, ProbedMemberProposesOnlyAfterTheProberSaysHelloWithoutProbing) {
   StartFree(/*assert_new=*/false);
-  Summoned(unlisted_, with_unlisted_);
+  Probed(unlisted_, with_unlisted_);
   for (const MemberId& from : {n2_, n2_, unlisted_}) {
     Hear(from, Hello{});
     Pass(5000);

@@ -396,7 +396,8 @@ TEST_F(RecoveryAgreementTest, RecoveryAdviceNamesTheMemberWithTheNewestLog) {
   others_["n3"] = {young_n3_, kOurs, Holds(7)};
   EXPECT_THAT(Advice(), HasSubstr("tenure member recover n2"));
   others_["n2"].says.led = true;
-  EXPECT_THAT(Advice(), EndsWith("n2 holds most, and may still hear a leader: wait a moment"));
+  EXPECT_THAT(Advice(),
+              EndsWith("n2 has the newest data, and may still hear a leader: wait a moment"));
 }
 
 TEST_F(RecoveryAgreementTest, RecoveryAdviceNamesTheMembersThatDoNotAnswer) {

@@ -60,7 +60,7 @@ TEST(ChangeRules, OnlyOneOfTwoWaitingMembersGetsTheLastSeat) {
   n1.Ask({MemberAction::kAdd, "n7", "n7:1"});
   const auto second = n1.Ask({MemberAction::kAdd, "n8", "n8:1"});
   for (const char* const name : {"n7", "n8"}) {
-    n1.members.OnStranger({.id = BenchId(name), .in = true});
+    n1.members.OnJoiner({.id = BenchId(name), .in = true});
     n1.DeliverAnswers();
     ASSERT_TRUE(n1.members.MayConfigure());
   }

@@ -39,7 +39,7 @@ TEST(MembershipRules, NewIncarnationJoinsAtItsNewAddress) {
   ChangeBench n1("n1 n2 n3");
   n1.silent = {"n3"};
   n1.Lead();
-  n1.members.OnStranger({.id = BenchId("n3'"), .in = true, .address = "n3:2"});
+  n1.members.OnJoiner({.id = BenchId("n3'"), .in = true, .address = "n3:2"});
   EXPECT_THAT(n1.configuration().learners, ElementsAre(raft::Server{BenchId("n3'"), "n3:2"}));
   EXPECT_EQ(n1.addresses, "n2:1 n3:2|n3:1");
 }
@@ -59,9 +59,9 @@ TEST(MembershipRules, AddressGivenByOperatorIsPreferredToTheOneANewMemberReports
   n1.Lead();
   n1.Ask({MemberAction::kAdd, "n2", "n2:1"});
   EXPECT_EQ(n1.addresses, "n2:1");
-  n1.members.OnStranger({.id = BenchId("n2"), .address = "localhost:2"});
+  n1.members.OnJoiner({.id = BenchId("n2"), .address = "localhost:2"});
   EXPECT_EQ(n1.addresses, "n2:1");
-  n1.members.OnStranger({.id = BenchId("n2"), .address = "n2:2"});
+  n1.members.OnJoiner({.id = BenchId("n2"), .address = "n2:2"});
   EXPECT_EQ(n1.addresses, "n2:1|n2:2");
 }
 
@@ -106,7 +106,7 @@ TEST(MembershipRules, LostIncarnationThatSaysHelloIsToldToStop) {
   ChangeBench n1("n1 n2 n3");
   n1.Lead();
   n1.members.OnLost(BenchId("n3"));
-  n1.members.OnStranger({.id = BenchId("n3"), .in = true});
+  n1.members.OnJoiner({.id = BenchId("n3"), .in = true});
   ASSERT_EQ(n1.Got<NotAMember>(), "n3");
   EXPECT_TRUE(std::get<NotAMember>(n1.sent.back().second).lost);
 }
@@ -127,7 +127,7 @@ TEST(MembershipRules, LeaderAsksOnlySilentMembersWhetherTheirIncarnationIsLost) 
   EXPECT_EQ(n1.Got<LostQuery>(), "n3");
 }
 
-TEST(MembershipRules, LeaderSummonsAndGreetsANewMemberUntilItHasJoined) {
+TEST(MembershipRules, LeaderProbesAndGreetsANewMemberUntilItHasJoined) {
   ChangeBench n1("n1", "n2");
   n1.Lead();
   n1.Ask({MemberAction::kAdd, "n2", "n2:1"});
@@ -151,18 +151,18 @@ TEST(MembershipRules, LearnerAsksWhetherItWasRemovedOnlyWithoutALeader) {
 TEST(MembershipRules, NonMemberIsToldThatItWasRemovedOnlyIfItHasALog) {
   ChangeBench n1("n1");
   n1.Lead();
-  n1.members.OnStranger({.id = BenchId("n2"), .in = true, .has_log = false});
-  n1.members.OnStranger({.id = BenchId("n3"), .in = true, .has_log = true});
+  n1.members.OnJoiner({.id = BenchId("n2"), .in = true, .has_log = false});
+  n1.members.OnJoiner({.id = BenchId("n3"), .in = true, .has_log = true});
   EXPECT_EQ(n1.Got<NotAMember>(), "n3");
 }
 
 TEST(MembershipRules, MemberCountsAsRemovedOnlyIfAnEarlierConfigurationIncludedIt) {
   ChangeBench n1("n2 n3");
   n1.members.OnConfiguration(BenchMembers("n2 n3"));
-  EXPECT_FALSE(n1.members.removal().is_in_log());
+  EXPECT_FALSE(n1.members.removal().is_removed());
   n1.members.OnConfiguration(BenchMembers("n2 n3", "n1"));
   n1.members.OnConfiguration(BenchMembers("n2 n3"));
-  EXPECT_TRUE(n1.members.removal().is_in_log());
+  EXPECT_TRUE(n1.members.removal().is_removed());
 }
 
 TEST(MembershipRules, LeaderNotifiesOnlyTheMemberThatItRemoved) {
@@ -189,7 +189,7 @@ TEST(MembershipRules, FollowingAnotherClusterForgetsEarlierRemovals) {
   n1.members.UpdatePeers();
   EXPECT_EQ(n1.addresses, "n2:1 n4:1");
   n1.members.OnConfiguration(BenchMembers("n4"));
-  EXPECT_FALSE(n1.members.removal().is_in_log());
+  EXPECT_FALSE(n1.members.removal().is_removed());
 }
 
 }  // namespace

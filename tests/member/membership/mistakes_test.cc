@@ -151,7 +151,7 @@ TEST_F(Mistakes, MembersThatRefuseARecoveryElectNobodyEvenAfterARestart) {
   EXPECT_FALSE(FirstClusterElects());
   EXPECT_THAT(Message(1), HasSubstr("`tenure status --endpoints=n1:1`"));
   Kill({1});
-  Pass(5);  // so that no summons is under way
+  Pass(5);  // so that no probe is under way
   Restart({0, 2});
   EXPECT_FALSE(FirstClusterElects());
 }
@@ -331,7 +331,7 @@ TEST_F(Mistakes, MemberVotesAgainOnceOthersLeadAndTheRecoveryIsGone) {
   Pass(3);
   ASSERT_THAT(Message(0), HasSubstr("gives no vote"));
   Kill({1});
-  Pass(1);  // no summons is in transit then
+  Pass(1);  // no probe is in transit then
   Restart({2, 3, 4});
   Pass(10);
   EXPECT_OK(At(2).TransferLeadership("n1"));

@@ -33,7 +33,7 @@ class RecoveryWithMoves : public ::testing::TestWithParam<int> {
     const auto status = survivor.RecoverMember("n2", {.lost = {"n1", "n3"}});
     ASSERT_OK(status);
     recovered_ = status->cluster;
-    world_.RunFor(absl::Milliseconds(1250));  // no summons is in transit then
+    world_.RunFor(absl::Milliseconds(1250));  // no probe is in transit then
   }
   void StartMoved(std::initializer_list<int> members) {
     for (const int i : members) cluster_.Move(i);

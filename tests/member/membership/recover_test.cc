@@ -123,7 +123,7 @@ class Recover : public ::testing::Test {
   ClusterId first_;
   Session session_;
   Revision token_ = 0;
-  // From the last summons: the log index up to which the recovered cluster inherits the old log.
+  // From the last probe: the log index up to which the recovered cluster inherits the old log.
   Index inherited_index_ = 0;
   bool other_cluster_announced_ = false;  // a handshake named a cluster other than `first_`
   int leader_ = -1;

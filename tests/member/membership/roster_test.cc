@@ -39,7 +39,7 @@ class RosterTest : public SoloTest {
                                   ClusterView{.member = Id(i).name, .leader = leader})});
     Hear(Id(i), ForwardedReplies{LastTo<ForwardedRequests>(2).origin, answer});
   }
-  static BootstrapPropose Summons(const std::vector<int>& voters, ClusterId cluster = kOurs) {
+  static BootstrapPropose Probe(const std::vector<int>& voters, ClusterId cluster = kOurs) {
     return {.proposal = cluster,
             .first = {.kind = raft::EntryKind::kConfiguration, .configuration = Voters(voters)},
             .invitation = true,
@@ -84,9 +84,9 @@ TEST_F(RosterTest, HandshakesFromNonMembersNeitherStopTheMemberNorChangeItsClust
   Hear(Id(4), NotAMember{.reason = "stop", .lost = true});
   auto successor = Voters({1, 9});
   successor->line.push_back({kOurs, 9, 9});
-  BootstrapPropose summons = Summons({}, {8, 8});
-  summons.first.configuration = successor;
-  Hear(Id(9), summons, {8, 8});
+  BootstrapPropose probe = Probe({}, {8, 8});
+  probe.first.configuration = successor;
+  Hear(Id(9), probe, {8, 8});
   EXPECT_OK(stopped_);
   EXPECT_EQ(Status().cluster, kOurs);
 }
@@ -110,14 +110,14 @@ TEST_F(RosterTest, UnknownLeaderIsFollowedOnceAKnownMemberNamesItAsLeader) {
   EXPECT_TRUE(Follows(4));
 }
 
-TEST_F(RosterTest, UnknownLeaderIsFollowedOnlySoonAfterAKnownMembersSummonsNamesIt) {
+TEST_F(RosterTest, UnknownLeaderIsFollowedOnlySoonAfterAKnownMembersProbeNamesIt) {
   Resume(WithTls());
-  Hear(Id(4), Summons({1, 2, 3, 4}));
+  Hear(Id(4), Probe({1, 2, 3, 4}));
   EXPECT_FALSE(Follows(4));
-  Hear(Id(2), Summons({1, 2, 3, 4}));
+  Hear(Id(2), Probe({1, 2, 3, 4}));
   Pass(5000);
   EXPECT_FALSE(Follows(4));
-  Hear(Id(2), Summons({1, 2, 3, 4}));
+  Hear(Id(2), Probe({1, 2, 3, 4}));
   EXPECT_TRUE(Follows(4));
 }
 
@@ -134,11 +134,11 @@ TEST_F(RosterTest, LeaderNamedOnlyInTheStaticListIsFollowedOnceNoMemberReportsAL
 
 TEST_F(RosterTest, MemberWithoutAClusterJoinsAnUnlistedLeaderOnlyIfAListedMemberVouches) {
   Start(WithTls());
-  Hear(Id(9), Summons({1, 8, 9}));
+  Hear(Id(9), Probe({1, 8, 9}));
   Hear(Id(9), BootstrapPropose{.proposal = kOurs, .invitation = true});
   EXPECT_THAT(SentTo<BootstrapAccept>(9), ::testing::IsEmpty());
   EXPECT_FALSE(wire_.peers.contains("n8"));
-  Hear(Id(2), Summons({1, 2, 9}));
+  Hear(Id(2), Probe({1, 2, 9}));
   Hear(Id(9), BootstrapPropose{.proposal = kOurs, .invitation = true});
   EXPECT_THAT(SentTo<BootstrapAccept>(9), ::testing::SizeIs(1));
 }

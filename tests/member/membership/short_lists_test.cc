@@ -103,9 +103,9 @@ TEST_P(ShortLists, MemberThatIsAddedAgainFindsAnUnlistedLeader) {
   EXPECT_TRUE(IsVoter(0)) << cluster_->Status(0).message;
 }
 
-// Only the fourth member kept the cluster's data. It summons the others and then goes down. They
+// Only the fourth member kept the cluster's data. It probes the others and then goes down. They
 // wait for it instead of forming a second cluster.
-TEST_P(ShortLists, SummonedMembersFormNoClusterWhileTheSummonerIsDown) {
+TEST_P(ShortLists, ProbedMembersFormNoClusterWhileTheProberIsDown) {
   cluster_->options().assert_new = false;
   for (int i = 0; i < 3; ++i) {
     cluster_->Kill(i);
@@ -125,7 +125,7 @@ TEST_P(ShortLists, SummonedMembersFormNoClusterWhileTheSummonerIsDown) {
 
   cluster_->Start(fourth_);
   if (!GetParam()) {
-    // The fourth member lost its data too, and stops summoning.
+    // The fourth member lost its data too, and stops probing.
     EXPECT_TRUE(cluster_->AwaitLeader(absl::Seconds(30)));
     return;
   }

@@ -45,7 +45,7 @@ class VersionRules : public ::testing::Test {
     return n1_.core()->last_index() > before;
   }
   bool LetsTheOlderProgramIn() {
-    return n1_.Hear("n3'", {.in = true, .machine_version = 1}).stranger.has_value();
+    return n1_.Hear("n3'", {.in = true, .machine_version = 1}).joiner.has_value();
   }
 
   ChangeBench n1_{"n1 n2 n3"};
