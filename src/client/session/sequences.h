@@ -18,10 +18,7 @@ namespace tenure::client_internal {
 
 class Sequences {
  public:
-  Sequence Next() {
-    finished_.push_back(false);
-    return ++last_;
-  }
+  Sequence Next() { return ++last_; }
 
   // Marks a command as finished: its reply has arrived, or it will never be sent again. Later
   // commands acknowledge it. Idempotent.
@@ -29,12 +26,13 @@ class Sequences {
     if (sequence <= through_) return;
     Require(sequence <= last(), "only a sequence that was assigned is finished");
     if (sequence > through_ + 1) {
+      if (finished_.size() < sequence - through_) finished_.resize(sequence - through_);
       if (!std::exchange(finished_[sequence - through_ - 1], true))
         unsent_acks_.push_back(sequence);
       return;
     }
     do {
-      finished_.pop_front();
+      if (!finished_.empty()) finished_.pop_front();
       ++through_;
     } while (!finished_.empty() && finished_.front());
   }
@@ -77,7 +75,8 @@ class Sequences {
 
   Sequence through_ = 0;
   Sequence last_ = 0;
-  std::deque<bool> finished_;          // index 0 is sequence through_ + 1
+  // Index 0 is sequence through_ + 1. The sequences beyond its end are unfinished.
+  std::deque<bool> finished_;
   std::vector<Sequence> unsent_acks_;  // finished out of order, and not acknowledged yet
   std::vector<Sequence> revoked_;
 };
