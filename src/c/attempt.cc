@@ -12,6 +12,7 @@
 #include "c/guard.h"
 #include "c/recipient.h"
 #include "c/waiter.h"
+#include "client/waiting/blocking_caller.h"
 
 namespace c = tenure::c;
 
@@ -108,9 +109,10 @@ tenure_code tenure_begin(tenure_coordinator* coordinator, tenure_slice scope, te
     arguments.Output(attempt, "attempt");
     arguments.Output(response, "response");
     if (!arguments.ok()) return arguments.status();
-    absl::StatusOr<c::Result> begun = c::Waiter(coordinator->coordinator).Block([&](c::Done done) {
+    const auto begin = tenure::client_internal::BlockingCaller::Around([&](c::Done done) {
       arguments.Begin(tenure_signal::TokenOf(arguments.given.cancel), std::move(done));
     });
+    absl::StatusOr<c::Result> begun = c::Waiter(coordinator->coordinator).Block(begin);
     if (begun.ok()) {
       *attempt = begun->attempt.release();
       *response = begun->response.release();

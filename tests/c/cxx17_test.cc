@@ -57,6 +57,13 @@ TEST_F(Cxx17, RefusalForTheOwnShareIsNotStored) {
   EXPECT_TRUE(c_.Execute("s", "k", "", [](tc::Attempt&) { return "booked"; }).ok());
 }
 
+TEST_F(Cxx17, ExecuteDoesNotWaitForItsThreadsOwnShare) {
+  const auto share = c_.LockShared("a");
+  const auto book = [](tc::Attempt&) { return "booked"; };
+  EXPECT_TRUE(
+      c_.Execute("s", "k", "", book, {.wait = 1ms, .lock = "a"}).status().transient_conflict());
+}
+
 TEST_F(Cxx17, DefaultsAreThoseOfTheLibrary) {
   tenure_group_options group;
   tenure_group_options_init(&group, sizeof(group));

@@ -1,9 +1,11 @@
 """Blocks that share one Lock, and tenure.testing."""
 import asyncio
 import contextlib
+import contextvars
 import gc
 import queue
 import unittest
+from concurrent.futures import ThreadPoolExecutor
 from unittest import mock
 
 import tenure.testing
@@ -110,10 +112,69 @@ class Blocks(OnMemory):
         gc.collect()
         self.assertEqual(seen, [False, False])
 
-    def test_writer_waits_for_a_reader_that_began_on_its_thread(self):
-        next(reader := statement(self.c.lock('x', shared=True)))
-        self.assertRaises(tenure.Aborted, next, statement(self.c.lock('x', wait=0.01)))
+
+class OwnShare(OnMemory):
+    """A blocking caller that would wait for its own share is refused. Any other caller waits."""
+
+    def write(self, wait=0.01):
+        self.c.lock('x', wait=wait).acquire().unlock()
+
+    def execute(self, key):
+        return self.c.idempotent('s', wait=0.01).execute(key, '', lambda attempt: b'paid', lock='x')
+
+    def assert_refused(self, function, *arguments):
+        with self.assertRaisesRegex(tenure.FailedPrecondition, 'release it first') as raised:
+            function(*arguments)
+        self.assertTrue(raised.exception.transient_conflict)
+
+    def test_thread_is_refused_until_its_last_share_has_ended(self):
+        outer = self.c.lock('x', shared=True).acquire()
+        with self.c.lock('x', shared=True):
+            outer.unlock()
+            self.assert_refused(self.write)
+            self.assert_refused(self.execute, 'k')
+            self.assertRaises(tenure.Aborted, self.write, 0)
+            self.c.lock('y').acquire().unlock()
+            tenure.open('memory:').lock('x').acquire().unlock()
+        self.write(PATIENCE)
+
+    def test_thread_with_a_share_gets_a_stored_outcome(self):
+        self.execute('k')
+        with self.c.lock('x', shared=True):
+            self.assertEqual(self.execute('k'), b'paid')
+
+    def test_another_context_of_the_thread_waits(self):
+        contextvars.copy_context().run(next, reader := statement(self.c.lock('x', shared=True)))
+        self.assertRaises(tenure.Aborted, self.write)
         reader.close()
+        with self.c.lock('x', shared=True):
+            self.assertRaises(tenure.Aborted, contextvars.copy_context().run, self.write)
+            self.assert_refused(self.write)
+
+    def test_another_thread_in_the_same_context_waits(self):
+        context = contextvars.copy_context()
+        share = context.run(self.c.lock('x', shared=True).acquire)
+        with ThreadPoolExecutor(1) as pool:
+            self.assertRaises(tenure.Aborted, pool.submit(context.run, self.write).result)
+        share.unlock()
+
+    def test_next_job_of_a_pool_thread_waits(self):
+        def upgrade():
+            with self.c.lock('x', shared=True):
+                self.write()
+
+        with ThreadPoolExecutor(1) as pool:
+            self.assert_refused(pool.submit(upgrade).result)
+            share = pool.submit(self.c.lock('x', shared=True).acquire).result()
+            self.assertRaises(tenure.Aborted, pool.submit(self.write).result)
+        share.unlock()
+
+    def test_coroutine_waits(self):
+        async def upgrade():
+            async with self.c.lock('x', shared=True), self.c.lock('x', wait=0.01):
+                pass
+
+        self.assertRaises(tenure.Aborted, asyncio.run, upgrade())
 
 
 class FreshState(OnMemory):

@@ -22,6 +22,7 @@
 #include "client/session/grant.h"
 #include "client/session/session_core.h"
 #include "client/waiting/blocking.h"
+#include "client/waiting/blocking_caller.h"
 #include "tenure/backend.h"
 
 namespace tenure::client_internal {
@@ -40,13 +41,9 @@ struct DeliverGrant {
     absl::Status why_not = WhyNotGranted(call, answer);
     if (!why_not.ok()) return std::move(done)(std::move(why_not));
     if constexpr (std::is_constructible_v<Guard, std::unique_ptr<Grant>>) {
-      std::unique_ptr<Grant> grant = MakeGrant(session, call, *answer);
-      grant->set_thread(origin.thread());
-      std::move(done)(Guard(std::move(grant)));
+      std::move(done)(Guard(MakeGrant(session, call, *answer)));
     } else {
-      std::vector<std::unique_ptr<Grant>> grants = MakeGrants(session, call, *answer);
-      for (const std::unique_ptr<Grant>& grant : grants) grant->set_thread(origin.thread());
-      std::move(done)(Guard(std::move(grants)));
+      std::move(done)(Guard(MakeGrants(session, call, *answer)));
     }
   }
 };
@@ -116,6 +113,7 @@ class HandleCore {
            absl::AnyInvocable<void(absl::StatusOr<Guard>) &&>&& done) const {
     const CallPtr request =
         NewWait(std::move(wanted), wait, DeliverGrant<Guard>{std::move(done), NewOrigin(cancel)});
+    request->thread = BlockingCaller::Take();
     request->hold_limit = hold_limit;
     Start(request, cancel);
   }

@@ -18,35 +18,19 @@ namespace {
 
 constexpr absl::Duration kUpgradeWarnsAfter = absl::Seconds(5);
 
-// The locks that a request without an owner wants exclusively.
-std::vector<std::string> OwnerlessExclusiveNames(const Operation& request) {
-  std::vector<std::string> names;
-  if (const auto* one = std::get_if<AcquireLock>(&request); one != nullptr && one->owner.empty()) {
-    if (one->mode == LockMode::kExclusive) names.push_back(one->name);
-  } else if (const auto* all = std::get_if<AcquireAll>(&request); all && all->owner.empty()) {
-    for (const LockInSet& lock : all->locks) {
-      if (lock.mode == LockMode::kExclusive) names.push_back(lock.name);
-    }
-  }
-  return names;
-}
-
-// The tokens of the session's live grants of these locks. `thread` is 0 for those of all threads.
-std::vector<Revision> TokensOf(SessionCore& session, const std::vector<std::string>& names,
-                               ThreadNumber thread = 0) {
+std::vector<Revision> SharesAgainst(SessionCore& session, const Operation& request,
+                                    ThreadNumber thread = 0) {
   std::vector<Revision> tokens;
-  session.WithGrants([&](const GrantList& grants) {
-    grants.ForEach([&](const Grant& grant) {
-      if (grant.kind() != GrantKind::kLock || grant.is_broken() || grant.released()) return;
-      if (std::ranges::count(names, grant.name()) > 0 && (thread == 0 || grant.thread() == thread))
-        tokens.push_back(grant.token());
-    });
-  });
+  session.WithGrants(
+      [&](const GrantList& grants) { tokens = grants.SharesAgainst(request, thread); });
   return tokens;
 }
 
-bool ThreadHolds(ThreadNumber thread, SessionCore& session, const std::vector<std::string>& names) {
-  return thread != 0 && !TokensOf(session, names, thread).empty();
+// True if the call was refused for a share of the thread that blocks on it. The session refuses
+// such a wait unsent. The cluster refuses a try, and a wait whose share was still being downgraded.
+bool MetOwnShare(SessionCore& session, const Call& failed) {
+  return failed.sequence() == 0 ||
+         (failed.thread != 0 && !SharesAgainst(session, failed.operation(), failed.thread).empty());
 }
 
 void WarnOfUpgrade(SessionCore& session, const std::string& name) {
@@ -61,10 +45,9 @@ void WarnOfUpgrade(SessionCore& session, const std::string& name) {
 
 }  // namespace
 
-bool WaitOrigin::MetOthersShare(SessionCore& session, const std::string& name,
-                                const absl::Status& why) const {
+bool WaitOrigin::MetOthersShare(SessionCore& session, const Call& failed, const absl::Status& why) {
   return IsTransientConflict(why) && absl::StrContains(why.message(), kSessionSharesLock) &&
-         !ThreadHolds(thread_, session, {name});
+         !MetOwnShare(session, failed);
 }
 
 HandleCore WaitOrigin::Handle(const SessionPtr& session) const {
@@ -107,8 +90,10 @@ bool WaitOrigin::AskInNextSession(const Call& failed, Remake remake) const {
 // own share. Any other conflict recurs under the new owner, and then reaches the caller.
 bool WaitOrigin::AskAsAnotherOwner(const SessionPtr& session, const Call& failed,
                                    Remake remake) const {
-  const std::vector<std::string> names = OwnerlessExclusiveNames(failed.operation());
-  if (names.empty() || ThreadHolds(thread_, *session, names)) return false;
+  if (std::holds_alternative<Begin>(failed.operation()) ||
+      OwnerlessExclusiveNames(failed.operation()).empty() || MetOwnShare(*session, failed)) {
+    return false;
+  }
   Operation request = failed.operation();
   std::string& owner = std::holds_alternative<AcquireLock>(request)
                            ? std::get<AcquireLock>(request).owner
@@ -116,15 +101,15 @@ bool WaitOrigin::AskAsAnotherOwner(const SessionPtr& session, const Call& failed
   owner = absl::StrCat("call ", failed.sequence(), " of session ", session->id());
   const CallPtr again = remake(std::move(request));
   again->Continue(failed, session->loop().Now());
-  std::vector<Revision> shares = TokensOf(*session, names);
+  std::vector<Revision> shares = SharesAgainst(*session, failed.operation());
   session->Start(again, cancel_);
   if (shares.empty() || again->timeout != absl::InfiniteDuration()) return true;
-  session->RemindOf(
-      again, kUpgradeWarnsAfter,
-      [names, shares = std::move(shares), name = NameOf(again->operation())](SessionCore& later) {
-        const std::vector<Revision> held = TokensOf(later, names);
-        if (std::ranges::find_first_of(held, shares) != held.end()) WarnOfUpgrade(later, name);
-      });
+  session->RemindOf(again, kUpgradeWarnsAfter,
+                    [asked = failed.operation(), shares = std::move(shares)](SessionCore& later) {
+                      const std::vector<Revision> held = SharesAgainst(later, asked);
+                      if (std::ranges::find_first_of(held, shares) != held.end())
+                        WarnOfUpgrade(later, NameOf(asked));
+                    });
   return true;
 }
 

@@ -6,14 +6,12 @@
 #include <cstdint>
 #include <memory>
 #include <stop_token>
-#include <string>
 #include <utility>
 
 #include "absl/functional/function_ref.h"
 #include "absl/status/status.h"
 #include "client/core/coordinator_core.h"
 #include "client/session/call.h"
-#include "client/waiting/blocking_caller.h"
 
 namespace tenure::client_internal {
 
@@ -28,7 +26,6 @@ class WaitOrigin {
         holders_lost_(coordinator == nullptr ? 0 : coordinator->sessions()->holders_lost()) {}
 
   const std::stop_token& cancel() const { return cancel_; }
-  ThreadNumber thread() const { return thread_; }
 
   // Implements Call::AsksAgain. If it returns true, it has moved `notifier` into a new call, and
   // started that. `notifier.origin` is this object.
@@ -39,9 +36,8 @@ class WaitOrigin {
       return NewWait(std::move(operation), failed.timeout, std::move(notifier));
     });
   }
-  // Whether `why` refuses a request for the lock `name` because another caller in the session
-  // shared it.
-  bool MetOthersShare(SessionCore& session, const std::string& name, const absl::Status& why) const;
+  // True if `why` refuses the call `failed` because another caller in the session shared its lock.
+  static bool MetOthersShare(SessionCore& session, const Call& failed, const absl::Status& why);
   // The handle for a repeated request. It uses the coordinator's present implicit session, or
   // `session` if the caller has used an explicit one.
   HandleCore Handle(const SessionPtr& session) const;
@@ -58,7 +54,6 @@ class WaitOrigin {
   std::weak_ptr<CoordinatorCore> coordinator_;  // a wait keeps nothing alive
   std::stop_token cancel_;
   std::uint32_t holders_lost_;  // SessionGroup::holders_lost() when the caller asked
-  ThreadNumber thread_ = BlockingCaller::Take();
 };
 
 }  // namespace tenure::client_internal

@@ -188,6 +188,14 @@ absl::Status RefusalStatus(const Reply& reply) {
   return absl::UnknownError(reply.message);
 }
 
+absl::Status OwnShareStatus(const Operation& request) {
+  const auto* const begin = std::get_if<Begin>(&request);
+  return WithTransientConflict(absl::FailedPreconditionError(
+      absl::StrCat("this thread shares a lock that it requests exclusively (",
+                   begin != nullptr ? begin->lock : NameOf(request),
+                   "), and would wait for itself: release it first")));
+}
+
 absl::Status HeldStatus(absl::string_view name, bool is_election, const LockHeld& held) {
   const absl::string_view which = held.name.empty() ? name : absl::string_view(held.name);
   const std::string of = which == name ? "" : absl::StrCat(name, " was not acquired: ");

@@ -34,6 +34,9 @@ absl::Status UncertainStatus(const Operation& operation, const absl::Status& why
 absl::Status TimedOutStatus(const Operation& operation, absl::Duration timeout,
                             const absl::Status& trouble);
 
+// The status for a request that would wait for ever for a share of its own thread.
+absl::Status OwnShareStatus(const Operation& request);
+
 // The status for a refused try, such as "invoices/42 is held by host-3 (session 7340041, token
 // 1841) for 12.4 s; 3 waiters ahead of you". `is_election`: `name` names an election.
 absl::Status HeldStatus(absl::string_view name, bool is_election, const LockHeld& held);

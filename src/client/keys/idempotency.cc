@@ -334,12 +334,18 @@ struct DeliverBegun {
   bool AsksAgain(const client_internal::SessionPtr& session, const client_internal::Call& call,
                  const absl::Status& why) {
     const auto* const begin = std::get_if<Begin>(&call.operation());
-    if (session == nullptr || begin == nullptr ||
-        !origin.MetOthersShare(*session, begin->lock, why)) {
-      return client_internal::WaitOrigin::AskAgain(*this, session, call, why);
+    if (session != nullptr && begin != nullptr && IsTransientConflict(why)) {
+      if (call.sequence() == 0) {
+        // The session has refused it for its thread's own share. A stored outcome needs no lock.
+        ReadOutcome(session, *begin, client_internal::kTryTimeout, why);
+        return true;
+      }
+      if (client_internal::WaitOrigin::MetOthersShare(*session, call, why)) {
+        WaitForShares(session, call);
+        return true;
+      }
     }
-    WaitForShares(session, call);
-    return true;
+    return client_internal::WaitOrigin::AskAgain(*this, session, call, why);
   }
 
   // A Begin has no owner, so the cluster refuses it while its session shares the lock. A plain
@@ -389,11 +395,12 @@ struct DeliverBegun {
     return true;
   }
 
+  // Passes the key's outcome to `done`, or `otherwise` if the key has none.
   void ReadOutcome(const client_internal::SessionPtr& session, const Begin& begin,
-                   absl::Duration timeout, Begun in_progress) {
+                   absl::Duration timeout, absl::StatusOr<Begun> otherwise) {
     client_internal::Read<OperationDescription>(
         origin.Handle(session), GetOperation{begin.scope, begin.key}, timeout,
-        [done = std::move(done), begun = std::move(in_progress),
+        [done = std::move(done), begun = std::move(otherwise),
          fingerprint = begin.fingerprint](const absl::StatusOr<OperationDescription>& key) mutable {
           if (key.ok() &&
               (key->state == OperationState::kDone || key->state == OperationState::kFailed)) {
@@ -401,10 +408,9 @@ struct DeliverBegun {
               return std::move(done)(absl::AlreadyExistsError(
                   absl::StrCat("the key '", key->key, "' was begun with another fingerprint")));
             }
-            begun = {};
-            begun.state = Begun::State::kDone;
-            begun.outcome.result = OutcomeOf(*key);
-            begun.outcome.expires_in = absl::Nanoseconds(key->expires_in_ns);
+            begun.emplace().state = Begun::State::kDone;
+            begun->outcome.result = OutcomeOf(*key);
+            begun->outcome.expires_in = absl::Nanoseconds(key->expires_in_ns);
           }
           std::move(done)(std::move(begun));
         });
@@ -450,6 +456,7 @@ void Ask(const std::shared_ptr<HandleCore>& core, Operation asked, absl::Duratio
   const client_internal::CallPtr call = client_internal::NewWait(
       std::move(asked), wait,
       DeliverBegun{std::move(done), HandleCore::Of(core)->NewOrigin(cancel)});
+  call->thread = client_internal::BlockingCaller::Take();
   HandleCore::Of(core)->Start(call, std::move(cancel));
 }
 

@@ -9,6 +9,7 @@
 #include "client/core/handle_core.h"
 #include "client/core/observer_core.h"
 #include "client/session/grant.h"
+#include "client/waiting/blocking_caller.h"
 #include "tenure/errors.h"
 #include "tenure/semaphore.h"
 
@@ -165,7 +166,7 @@ absl::Status SharedMutex::Downgrade(LockGuard& guard, DurationArg timeout) const
   // The guard may belong to another coordinator. The answer comes on the Loop of its session, so
   // the wait must use that Loop.
   if (absl::Status refusal = HandleCore::Of(core_)->Refusal(); !refusal.ok()) return refusal;
-  return client_internal::Await<void>(guard.grant_->core(), start);
+  return client_internal::Await<void>(guard.grant_->core(), BlockingCaller::Around(start));
 }
 void SharedMutex::Downgrade(LockGuard& guard, DurationArg timeout,
                             absl::AnyInvocable<void(absl::Status) &&> done) const {
@@ -179,8 +180,15 @@ void SharedMutex::Downgrade(LockGuard& guard, DurationArg timeout,
   }
   // The lock must not be kept any more, because its next user would expect an exclusive lock.
   grant.set_keeper(nullptr);
+  if (const client_internal::ThreadNumber thread = BlockingCaller::Take()) grant.set_thread(thread);
+  auto mark_shared = [lock = name(), token = grant.token()](
+                         const client_internal::SessionPtr& session,
+                         const absl::StatusOr<Reply>& answer) {
+    if (session != nullptr && answer.ok() && answer->code == ReplyCode::kOk)
+      client_internal::MarkShared(*session, lock, token);
+  };
   grant.core()->Start(client_internal::NewChange(tenure::Downgrade{name(), grant.token()}, timeout,
-                                                 std::move(done)));
+                                                 std::move(done), std::move(mark_shared)));
 }
 
 absl::StatusOr<LockDescription> SharedMutex::Inspect(DurationArg timeout) const {

@@ -43,6 +43,7 @@ Call::Keeps Call::KeepsFor(const Operation& operation, bool has_caller) {
 void Call::Continue(const Call& earlier, Instant now) {
   time_left = earlier.TimeUntilDeadline(now);
   hold_limit = earlier.hold_limit;
+  thread = earlier.thread;
   metrics_ = earlier.metrics_;
   measured_at_ = earlier.measured_at_;
 }
@@ -67,8 +68,9 @@ void Call::Attach(const SessionPtr& session) {
   Require(!std::exchange(is_attached_, true), "a call is started once");
   session_ = session;
   if (!has_caller_) return;
-  time_left = is_try() ? absl::ZeroDuration() : std::max(time_left, absl::Milliseconds(1));
   const bool is_endless = time_left == absl::InfiniteDuration();
+  if (!is_endless)
+    time_left = is_try() ? absl::ZeroDuration() : std::max(time_left, absl::Milliseconds(1));
   const std::int64_t wait_ns = is_endless ? kWaitForever : absl::ToInt64Nanoseconds(time_left);
   std::visit(
       [wait_ns](auto& one) {
@@ -88,7 +90,8 @@ void Call::AnswerCaller(const SessionPtr& session, absl::StatusOr<Reply>& answer
     }
   }
   if (!answer.ok() && is_attached_ && AsksAgain(session, answer.status())) return;
-  if (const auto metrics = metrics_.lock(); metrics && is_wait && !metrics->InForkedChild()) {
+  const auto metrics = is_wait ? metrics_.lock() : nullptr;
+  if (metrics != nullptr && !metrics->InForkedChild()) {
     const Instant asked_at = std::exchange(measured_at_, metrics->Now());
     metrics->OnAnswer(operation(), answer, measured_at_.HolderElapsedNs(asked_at));
   }

@@ -169,6 +169,10 @@ void Grant::Disown(std::string how) {
   if (to_fire.has_value()) to_fire->request_stop();
 }
 
+void MarkShared(SessionCore& session, absl::string_view name, Revision token) {
+  session.WithGrants([&](GrantList& grants) { grants.MarkShared(name, token); });
+}
+
 absl::Status WhyNotGranted(const Call& call, const absl::StatusOr<Reply>& answer) {
   if (!answer.ok()) return answer.status();
   if (std::holds_alternative<LockGranted>(answer->result)) return absl::OkStatus();
@@ -187,6 +191,10 @@ std::unique_ptr<Grant> MakeGrant(const SessionPtr& core, const Call& call, const
   auto grant = std::make_unique<Grant>(
       core, is_election ? GrantKind::kElection : GrantKind::kLock, NameOf(call.operation()),
       std::get<LockGranted>(granted.result), call.answered_at(), call.waited);
+  grant->set_thread(call.thread);
+  const auto* const lock = std::get_if<AcquireLock>(&call.operation());
+  if (lock != nullptr && lock->mode == LockMode::kShared)
+    MarkShared(*core, lock->name, grant->token());
   if (call.has_hold_limit()) HoldLimit::Start({&grant, 1}, call.hold_limit);
   return grant;
 }
@@ -200,6 +208,8 @@ std::vector<std::unique_ptr<Grant>> MakeGrants(const SessionPtr& core, const Cal
     if (grants.size() < all.fences.size()) one.fence = all.fences[grants.size()];
     grants.push_back(std::make_unique<Grant>(core, GrantKind::kLock, lock.name, one,
                                              call.answered_at(), call.waited));
+    grants.back()->set_thread(call.thread);
+    if (lock.mode == LockMode::kShared) MarkShared(*core, lock.name, all.token);
   }
   if (call.has_hold_limit()) HoldLimit::Start(grants, call.hold_limit);
   return grants;

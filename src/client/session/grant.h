@@ -67,7 +67,7 @@ class Grant {
   // True once another request wants the lock. It is set before the callbacks of contended() run.
   bool is_contended() const { return contended_.load(std::memory_order_acquire); }
   bool waited() const { return waited_; }
-  // The thread whose blocking call got the grant, or 0.
+  // The thread whose blocking call got the grant, or has downgraded it. Otherwise 0.
   ThreadNumber thread() const { return thread_.load(std::memory_order_relaxed); }
   void set_thread(ThreadNumber thread) { thread_.store(thread, std::memory_order_relaxed); }
 
@@ -144,6 +144,9 @@ inline SessionPtr SessionOf(const Grant* grant) {
 inline const SessionGroup* GroupOf(const Grant* grant) {
   return grant == nullptr ? nullptr : grant->core()->group();
 }
+
+// Records that the session's grants with `token` hold the lock `name` in shared mode.
+void MarkShared(SessionCore& session, absl::string_view name, Revision token);
 
 // Returns OK if `answer` to `call` is a LockGranted, and otherwise the error for the caller.
 absl::Status WhyNotGranted(const Call& call, const absl::StatusOr<Reply>& answer);

@@ -4,17 +4,65 @@
 #include <memory>
 #include <string>
 #include <utility>
+#include <variant>
 
 #include "base/require.h"
 #include "client/session/grant.h"
 
 namespace tenure::client_internal {
 
+std::vector<absl::string_view> OwnerlessExclusiveNames(const Operation& request) {
+  std::vector<absl::string_view> names;
+  if (const auto* one = std::get_if<AcquireLock>(&request); one != nullptr && one->owner.empty()) {
+    if (one->mode == LockMode::kExclusive) names.emplace_back(one->name);
+  } else if (const auto* all = std::get_if<AcquireAll>(&request); all && all->owner.empty()) {
+    for (const LockInSet& lock : all->locks) {
+      if (lock.mode == LockMode::kExclusive) names.emplace_back(lock.name);
+    }
+  } else if (const auto* begin = std::get_if<Begin>(&request); begin && !begin->lock.empty()) {
+    names.emplace_back(begin->lock);
+  }
+  return names;
+}
+
+Grant*& GrantList::BucketOf(Revision token) {
+  // Fibonacci hashing, because tokens rise in equal steps.
+  return buckets_[(token * 0x9E3779B97F4A7C15 >> 32) & (buckets_.size() - 1)];
+}
+
+void GrantList::Link(Grant* grant) {
+  Grant*& first = BucketOf(grant->token());
+  grant->previous_ = nullptr;
+  grant->next_ = std::exchange(first, grant);
+  if (grant->next_ != nullptr) grant->next_->previous_ = grant;
+}
+
+void GrantList::Rehash(std::size_t bucket_count) {
+  for (Grant* next : std::exchange(buckets_, std::vector<Grant*>(bucket_count))) {
+    while (next != nullptr) Link(std::exchange(next, next->next_));
+  }
+}
+
+bool GrantList::AnyOf(absl::FunctionRef<bool(Grant&)> visit) const {
+  for (Grant* const first : buckets_) {
+    for (Grant* grant = first; grant != nullptr; grant = grant->next_) {
+      if (visit(*grant)) return true;
+    }
+  }
+  return false;
+}
+
+void GrantList::ForEach(absl::FunctionRef<void(Grant&)> visit) const {
+  AnyOf([visit](Grant& grant) {
+    visit(grant);
+    return false;
+  });
+}
+
 void GrantList::Add(Grant* grant) {
-  grant->next_ = first_;
-  if (first_ != nullptr) first_->previous_ = grant;
-  first_ = grant;
-  if (hints_ != nullptr) Index(*grant);
+  if (++size_ > buckets_.size()) Rehash(4 * buckets_.size());
+  if (hints_ != nullptr) ApplyEarlierHints(*grant);
+  Link(grant);
   // The grant may have been revoked before its reply arrived, so check the remembered breaks. Only
   // a break with a revision above the grant's token can match.
   for (auto it = breaks_.rbegin(); it != breaks_.rend() && it->revision > grant->token(); ++it) {
@@ -28,41 +76,68 @@ void GrantList::MarkBroken(const LockLostEvent& lost, Grant& grant) {
 }
 
 void GrantList::Remove(Grant* grant) {
-  Require(grant->previous_ != nullptr || first_ == grant, "a grant is removed from its own list");
-  (grant->previous_ != nullptr ? grant->previous_->next_ : first_) = grant->next_;
+  Grant*& link = grant->previous_ != nullptr ? grant->previous_->next_ : BucketOf(grant->token());
+  Require(link == grant, "a grant is removed from its own list");
+  link = grant->next_;
   if (grant->next_ != nullptr) grant->next_->previous_ = grant->previous_;
-  if (hints_ != nullptr) hints_->by_token.erase({grant->token(), grant});
+  if (has_shares()) shares_.erase({grant->name(), grant});
+  if (--size_ < buckets_.size() / 64) Rehash(buckets_.size() / 4);
+}
+
+void GrantList::MarkShared(absl::string_view name, Revision token) {
+  for (const Grant* grant = BucketOf(token); grant != nullptr; grant = grant->next_) {
+    if (grant->token() == token && grant->name() == name) shares_.emplace(grant->name(), grant);
+  }
+}
+
+std::vector<Revision> GrantList::SharesAgainst(const Operation& request,
+                                               ThreadNumber thread) const {
+  std::vector<Revision> tokens;
+  for (const absl::string_view name : OwnerlessExclusiveNames(request)) {
+    auto share = shares_.lower_bound({name, nullptr});
+    for (; share != shares_.end() && share->first == name; ++share) {
+      const Grant& grant = *share->second;
+      if (!grant.is_broken() && !grant.released() && (thread == 0 || grant.thread() == thread))
+        tokens.push_back(grant.token());
+    }
+  }
+  return tokens;
 }
 
 bool GrantList::BeginHints() {
   if (hints_ != nullptr) return false;
   hints_ = std::make_unique<Hints>();
-  for (Grant* grant = first_; grant != nullptr; grant = grant->next_) Index(*grant);
   return true;
 }
 
-void GrantList::Index(Grant& grant) {
+void GrantList::ApplyEarlierHints(Grant& grant) {
   // Reentrant holds share a token, and so its hint.
-  const auto same = hints_->by_token.lower_bound({grant.token(), nullptr});
-  if ((same != hints_->by_token.end() && same->first == grant.token() &&
-       same->second->is_contended()) ||
-      grant.token() <= hints_->forgotten_through ||
-      std::count(hints_->early.begin(), hints_->early.end(), grant.token()) > 0) {
+  const Grant* same = BucketOf(grant.token());
+  while (same != nullptr && same->token() != grant.token()) same = same->next_;
+  if ((same != nullptr && same->is_contended()) || grant.token() <= hints_->forgotten_through ||
+      std::ranges::count(hints_->early, grant.token()) > 0) {
     grant.contended_.store(true, std::memory_order_release);
   }
-  hints_->by_token.emplace(grant.token(), &grant);
 }
 
 std::vector<std::stop_source> GrantList::OnHint(Revision token) {
   std::vector<std::stop_source> to_fire;
   if (hints_ == nullptr) return to_fire;
-  const auto first = hints_->by_token.lower_bound({token == kEveryGrant ? 0 : token, nullptr});
-  auto it = first;
-  for (; it != hints_->by_token.end() && it->first <= token; ++it) {
-    if (!it->second->contended_.exchange(true, std::memory_order_acq_rel))
-      to_fire.push_back(it->second->contention_);
+  const auto mark = [&to_fire](Grant& grant) {
+    if (!grant.contended_.exchange(true, std::memory_order_acq_rel))
+      to_fire.push_back(grant.contention_);
+  };
+  if (token == kEveryGrant) {
+    ForEach(mark);
+    return to_fire;
   }
-  if (it == first && token != kEveryGrant) {
+  bool is_found = false;
+  for (Grant* grant = BucketOf(token); grant != nullptr; grant = grant->next_) {
+    if (grant->token() != token) continue;
+    is_found = true;
+    mark(*grant);
+  }
+  if (!is_found) {
     Revision& oldest = hints_->early[hints_->early_count++ % hints_->early.size()];
     hints_->forgotten_through = std::max(hints_->forgotten_through, std::exchange(oldest, token));
   }
@@ -79,7 +154,7 @@ bool GrantList::Matches(const LockLostEvent& lost, const Grant& grant) {
 std::vector<std::stop_source> GrantList::Break(Revision revision, const LockLostEvent& lost,
                                                const Sequences& sequences) {
   std::vector<std::stop_source> to_fire;
-  for (Grant* grant = first_; grant != nullptr; grant = grant->next_) {
+  for (Grant* grant = BucketOf(lost.token); grant != nullptr; grant = grant->next_) {
     if (!Matches(lost, *grant)) continue;
     MarkBroken(lost, *grant);
     if (grant->lost_.has_value()) to_fire.push_back(*grant->lost_);
@@ -93,26 +168,19 @@ std::vector<std::stop_source> GrantList::Break(Revision revision, const LockLost
 }
 
 void GrantList::CountLosses(Loss loss) const {
-  for (const Grant* grant = first_; grant != nullptr; grant = grant->next_) grant->CountLoss(loss);
+  ForEach([loss](const Grant& grant) { grant.CountLoss(loss); });
 }
 
 bool GrantList::HoldsAnything() const {
-  for (const Grant* grant = first_; grant != nullptr; grant = grant->next_) {
-    if (!grant->released() && !grant->is_idle_) return true;
-  }
-  return false;
-}
-
-void GrantList::ForEach(absl::FunctionRef<void(const Grant&)> visit) const {
-  for (const Grant* grant = first_; grant != nullptr; grant = grant->next_) visit(*grant);
+  return AnyOf([](const Grant& grant) { return !grant.released() && !grant.is_idle_; });
 }
 
 std::vector<std::stop_source> GrantList::LoseAll() {
   all_lost_ = true;
   std::vector<std::stop_source> holders;
-  for (const Grant* grant = first_; grant != nullptr; grant = grant->next_) {
-    if (grant->lost_.has_value() && !grant->released()) holders.push_back(*grant->lost_);
-  }
+  ForEach([&holders](const Grant& grant) {
+    if (grant.lost_.has_value() && !grant.released()) holders.push_back(*grant.lost_);
+  });
   return holders;
 }
 

@@ -12,8 +12,10 @@
 
 #include "absl/container/btree_set.h"
 #include "absl/functional/function_ref.h"
+#include "absl/strings/string_view.h"
 #include "client/metrics/client_metrics.h"
 #include "client/session/sequences.h"
+#include "client/waiting/blocking_caller.h"
 #include "tenure/command.h"
 #include "tenure/types.h"
 
@@ -21,7 +23,11 @@ namespace tenure::client_internal {
 
 class Grant;
 
-// Not thread-safe. The session's mutex guards it.
+// The names of the locks that `request` wants exclusively, unless it has an owner.
+std::vector<absl::string_view> OwnerlessExclusiveNames(const Operation& request);
+
+// A hash table by token, whose nodes are the grants themselves. So a break or a hint costs O(1),
+// and Add() allocates only to grow the table. Not thread-safe: the session's mutex guards it.
 class GrantList {
  public:
   void Add(Grant* grant);
@@ -44,8 +50,14 @@ class GrantList {
   void CountLosses(Loss loss) const;
   // True if a grant is not released yet. Idle kept locks do not count.
   bool HoldsAnything() const;
-  void ForEach(absl::FunctionRef<void(const Grant&)> visit) const;
   bool all_lost() const { return all_lost_; }
+
+  // Records that the lock `name` is held in shared mode, by the grants with `token`.
+  void MarkShared(absl::string_view name, Revision token);
+  bool has_shares() const { return !shares_.empty(); }
+  // The tokens of the valid shares of the locks that `request` wants exclusively and without an
+  // owner. Unless `thread` is 0, only of that thread's shares. Takes O(log n) for each lock.
+  std::vector<Revision> SharesAgainst(const Operation& request, ThreadNumber thread = 0) const;
 
   // Starts to track hints for OnHint(). False if that had already started.
   bool BeginHints();
@@ -70,15 +82,26 @@ class GrantList {
   static constexpr std::size_t kBreaksMin = 64;
 
   struct Hints {
-    absl::btree_set<std::pair<Revision, Grant*>> by_token;
     // The latest hints that matched no grant. They may have overtaken it, as a break can.
     std::array<Revision, 64> early = {};
     std::size_t early_count = 0;
     Revision forgotten_through = 0;  // a grant that arrives this late may have had a hint
   };
-  void Index(Grant& grant);
+  // Marks a new grant as contended, if a hint for its token may have come before it.
+  void ApplyEarlierHints(Grant& grant);
 
-  Grant* first_ = nullptr;
+  static constexpr std::size_t kBucketsMin = 8;
+  // The first node of the list that has the grants of `token`, among others.
+  Grant*& BucketOf(Revision token);
+  void Link(Grant* grant);
+  void Rehash(std::size_t bucket_count);
+  // Calls `visit` for each grant, until it returns true. Returns whether it did.
+  bool AnyOf(absl::FunctionRef<bool(Grant&)> visit) const;
+  void ForEach(absl::FunctionRef<void(Grant&)> visit) const;
+
+  std::vector<Grant*> buckets_ = std::vector<Grant*>(kBucketsMin);  // their count is a power of two
+  std::size_t size_ = 0;
+  absl::btree_set<std::pair<absl::string_view, const Grant*>> shares_;  // by the name of the lock
   std::unique_ptr<Hints> hints_;  // null while nobody has asked for hints
   bool all_lost_ = false;
   int delayed_grants_ = 0;

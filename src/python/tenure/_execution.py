@@ -3,7 +3,7 @@ from __future__ import annotations
 import ctypes
 from typing import Iterable
 
-from . import _c, errors
+from . import _c, _own_shares, errors
 from ._c import Text, lib
 from ._call import Call
 from .attempt import Attempt
@@ -20,7 +20,17 @@ class Execution:
 
     def begin(self, fingerprint: Text, options: _c.BeginOptions) -> Attempt | bytes:
         """The right to run the operation, or its stored response."""
-        self._start(fingerprint, options).wait()
+        refusal = _own_shares.refusal(self._coordinator, options.lock) if options.wait_ms > 0 else None
+        if refusal:
+            # A stored response needs no lock, so the key is still tried.
+            options = _c.BeginOptions.from_buffer_copy(options)
+            options.wait_ms = 0
+        try:
+            self._start(fingerprint, options).wait()
+        except errors.Aborted:
+            if refusal:
+                raise refusal from None
+            raise
         return self._result()
 
     async def begin_async(self, fingerprint: Text, options: _c.BeginOptions) -> Attempt | bytes:

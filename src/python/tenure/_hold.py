@@ -16,7 +16,7 @@ import itertools
 import threading
 from typing import Iterator
 
-from . import _c, errors
+from . import _c, _own_shares, errors
 from ._c import lib
 from ._call import Call
 from ._log import log
@@ -42,10 +42,18 @@ class Hold:
         self._task = 0
         self._call = Call()
 
+    @property
+    def is_held(self) -> bool:
+        return self in held
+
     def acquire(self, options: _c.LockOptions) -> None:
+        if not options.shared and options.wait_ms > 0 and (refusal := _own_shares.refusal(self.coordinator, self.name)):
+            raise refusal
         if not self._ask(options, min(longest_block_ms(), SLICE_MS)):
             self._call.wait(self._spans_ms())
             self._take()
+        if options.shared:
+            _own_shares.add(self)
 
     async def acquire_async(self, options: _c.LockOptions) -> None:
         self._task = id(asyncio.current_task())

@@ -53,6 +53,8 @@ class Coordinator:
              value: Text = "", lock_delay: Duration = 0, hold_limit: Duration = None) -> Lock:
         """The lock of this name, for `with` or `async with`. It is not reentrant.
 
+        shared: Many can share the lock. A blocking wait for the exclusive lock raises FailedPrecondition if its caller
+            still has a share. The caller is the thread or greenlet, in its contextvars context.
         wait: 0 tries once. Aborted says that the wait is over.
         cancel: Ends the wait with Cancelled.
         value: Text for people who inspect the lock.

@@ -3,6 +3,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include <algorithm>
 #include <chrono>
 #include <stdexcept>
 #include <stop_token>
@@ -86,6 +87,22 @@ TEST_F(HabitsTest, WithLockReportsALossAlsoIfItsEventIsLate) {
   }
 }
 
+// The session's table of grants grows and shrinks meanwhile.
+TEST_F(HabitsTest, BreakFindsItsGrantAmongThousands) {
+  std::vector<Guard> guards;
+  for (int i = 0; i < 3000; ++i) guards.push_back(Lock(client_, std::to_string(i)));
+  const auto count_valid = [&] {
+    return std::ranges::count_if(guards, [](const Guard& guard) { return guard->Valid(); });
+  };
+  Break("2999");
+  EXPECT_FALSE(guards.back()->Valid());
+  EXPECT_EQ(count_valid(), 2999);
+  guards.resize(3);
+  Break("1");
+  EXPECT_FALSE(guards[1]->Valid());
+  EXPECT_EQ(count_valid(), 2);
+}
+
 // ---- Shares
 
 TEST_F(HabitsTest, CallbackThatUpgradesItsOwnShareWaitsAndIsWarnedOfOnce) {
@@ -122,6 +139,76 @@ TEST_F(HabitsTest, ThreadThatHasDowngradedAKeptLockIsRefusedTheExclusiveLock) {
   Guard reused = kept.Lock("a");
   ASSERT_OK(client_.shared_mutex("a").Downgrade(*reused));
   EXPECT_TRUE(IsTransientConflict(client_.mutex("a").TryLockFor(1s).status()));
+}
+
+// The lock is granted under an owner of its own, so the cluster sees no conflict.
+TEST_F(HabitsTest, ThreadThatHasDowngradedALockForWhichItWaitedIsRefusedWithoutARequest) {
+  const SharedMutex mutex = client_.shared_mutex("a");
+  Captured<Guard> share;
+  mutex.LockShared({}, share.Callback());
+  world_.After(Seconds(1), [&] { *share = LockGuard(); });
+  Guard guard = mutex.Lock();
+  ASSERT_OK(mutex.Downgrade(*guard));
+  const std::size_t requests = net_->Count<AcquireLock>();
+  EXPECT_TRUE(IsTransientConflict(mutex.TryLockFor(1s).status()));
+  EXPECT_TRUE(IsTransientConflict(client_.AcquireAll({{"b"}, {"a"}}, {.wait = 1s}).status()));
+  EXPECT_TRUE(IsTransientConflict(
+      client_.idempotency("s").Begin("k", "", {.wait = 1s, .lock = "a"}).status()));
+  EXPECT_EQ(net_->Count<AcquireLock>(), requests);
+  EXPECT_EQ(net_->Count<AcquireAll>() + net_->Count<Begin>(), 0u);
+  *guard = LockGuard();
+  EXPECT_OK(mutex.TryLockFor(1s));
+}
+
+TEST_F(HabitsTest, ThreadThatHasDowngradedACallbacksLockIsRefusedTheExclusiveLock) {
+  Guard guard = Lock(client_, "a");
+  ASSERT_OK(client_.shared_mutex("a").Downgrade(*guard));
+  EXPECT_TRUE(IsTransientConflict(client_.mutex("a").TryLockFor(1s).status()));
+}
+
+TEST_F(HabitsTest, ThreadWithAShareUnderAnOwnerIsRefusedOnlyARequestWithoutOne) {
+  const SharedMutex mutex = client_.shared_mutex("a");
+  const Guard share = mutex.LockShared({.owner = "reader"});
+  EXPECT_TRUE(IsTransientConflict(mutex.TryLockFor(1s).status()));
+  EXPECT_TRUE(absl::IsAborted(mutex.Lock({.wait = 1s, .owner = "writer"}).status()));
+  EXPECT_OK(mutex.TryLockSharedFor(1s));
+  EXPECT_OK(client_.mutex("b").TryLockFor(1s));
+}
+
+TEST_F(HabitsTest, ThreadWhoseShareWasBrokenGetsTheExclusiveLock) {
+  const Guard share = client_.shared_mutex("a").LockShared();
+  ASSERT_OK(rival_.BreakLock("a", share->token(), "stuck"));
+  EXPECT_OK(client_.mutex("a").TryLockFor(1min));
+}
+
+TEST_F(HabitsTest, ThreadWithAShareStillGetsAStoredOutcome) {
+  const IdempotencyStore store = client_.idempotency("s");
+  const auto pay = [](Attempt&) { return "paid"; };
+  ASSERT_OK(store.Execute("k", "", pay, {.lock = "a"}));
+  const Guard share = client_.shared_mutex("a").LockShared();
+  EXPECT_EQ(store.Execute("k", "", pay, {.lock = "a"}), Text("paid"));
+  EXPECT_TRUE(absl::IsAlreadyExists(store.Execute("k", "other", pay, {.lock = "a"}).status()));
+}
+
+TEST_F(HabitsTest, EndlessWaitQueuesAnewWhetherItsTimerOrAnotherCallNoticesTheLapse) {
+  for (const bool is_timer_first : {true, false}) {
+    Guard held = Lock(rival_, "a");
+    Captured<Guard> wait;
+    client_.mutex("a").Lock({}, wait.Callback());
+    world_.RunFor(Seconds(1));
+    net_->hold_events = true;
+    node_.Pause();
+    world_.RunFor(Seconds(15));
+    node_.Resume();
+    net_->hold_events = false;
+    if (is_timer_first) world_.RunFor(absl::Milliseconds(1));
+    client_.mutex("a").TryLock([](const Guard&) {});
+    world_.RunFor(Seconds(3));
+    EXPECT_FALSE(wait.ready()) << is_timer_first;
+    held = LockGuard();
+    ASSERT_TRUE(world_.RunUntil([&] { return wait.ready(); }, Seconds(3)));
+    EXPECT_OK(*wait);
+  }
 }
 
 TEST_F(HabitsTest, UncontendedMutexSendsNoOwner) {

@@ -1,0 +1,79 @@
+"""Finds out whether a blocking request for a lock would wait for a share of its own caller.
+
+The caller is a thread or greenlet, in one contextvars context, and in one job of a ThreadPoolExecutor. A greenlet has a
+context of its own. Frameworks give one to each job of their pools, but a plain ThreadPoolExecutor does not.
+"""
+from __future__ import annotations
+
+import contextvars
+import sys
+import threading
+import types
+import weakref
+from concurrent.futures.thread import _WorkItem
+from typing import TYPE_CHECKING
+
+from . import _c, errors
+
+if TYPE_CHECKING:
+    from ._hold import Hold
+
+_current: contextvars.ContextVar[_Caller | None] = contextvars.ContextVar("tenure.caller")
+
+
+class _Caller:
+    """Only its own thread uses it."""
+
+    def __init__(self) -> None:
+        self.thread = threading.get_ident()
+        self.job = _pool_job()
+        self.shares: dict[bytes, list[Hold]] = {}  # by the name of the lock; some may have ended
+        self.sweep_at = 16
+        _current.set(None)  # or the token would keep the earlier caller alive
+        self.token = _current.set(self)
+
+    def is_current(self) -> bool:
+        if self.thread != threading.get_ident() or self.job != _pool_job():
+            return False
+        try:
+            _current.reset(self.token)  # fails in a copy of the context
+        except (ValueError, RuntimeError):
+            return False
+        self.token = _current.set(self)
+        return True
+
+
+def add(hold: Hold) -> None:
+    """Records a share that a blocking call has got."""
+    caller = _current.get(None)
+    if caller is None or not caller.is_current():
+        caller = _Caller()
+    if len(caller.shares) >= caller.sweep_at:
+        caller.shares = {name: holds for name, holds in caller.shares.items() if any(each.is_held for each in holds)}
+        caller.sweep_at = 2 * len(caller.shares) + 16
+    name = hold.name.read()
+    caller.shares[name] = [each for each in caller.shares.get(name, ()) if each.is_held] + [hold]
+
+
+def refusal(coordinator: _c.Handle, name: _c.Slice) -> errors.Error | None:
+    """The error for a blocking wait for the exclusive lock, if its caller certainly still has a share of it."""
+    caller = _current.get(None)
+    if caller is None:
+        return None
+    holds = caller.shares.get(name.read(), ())
+    if not any(each.coordinator is coordinator and each.is_held and each.loss() is None for each in holds):
+        return None
+    if not caller.is_current():
+        return None
+    error = errors.FailedPrecondition(f"this thread shares the lock {name.text()!r}, and would wait for itself: release "
+                                      "it first")
+    error.transient_conflict = True
+    return error
+
+
+def _pool_job() -> object:
+    """A weak reference to the future of the job that this thread runs for a ThreadPoolExecutor, or None."""
+    frame: types.FrameType | None = sys._getframe(1)
+    while frame is not None and frame.f_code is not _WorkItem.run.__code__:
+        frame = frame.f_back
+    return None if frame is None else weakref.ref(frame.f_locals["self"].future)
