@@ -65,8 +65,8 @@ def refusal(coordinator: _c.Handle, name: _c.Slice) -> errors.Error | None:
         return None
     if not caller.is_current():
         return None
-    error = errors.FailedPrecondition(f"this thread shares the lock {name.text()!r}, and would wait for itself: release "
-                                      "it first")
+    error = errors.FailedPrecondition(f"this thread shares the lock {name.text()!r}, and would wait for itself: "
+                                      "release it first")
     error.transient_conflict = True
     return error
 
