@@ -43,7 +43,8 @@ bool Backlog::IsPatient(const CallState& call) const {
 // come too late. So the newest call goes first. Patient calls keep their order among themselves.
 Backlog::Queue::iterator Backlog::ChooseNewCall(Instant now) {
   Queue& calls = MutableQueue(Rank::kNew);
-  // A call that has outlasted twice the others' time has a stop token that fires later, or never.
+  // The oldest call goes first if it is patient, or has waited twice as long as the callers that
+  // gave up. Such a call's stop token fires later than theirs, or never.
   const CallState& oldest = *calls.front();
   if (IsPatient(oldest) || now.HolderElapsedNs(oldest.unsent_since) >= 2 * gave_up_after_ns_)
     return calls.begin();

@@ -30,10 +30,10 @@ class Backlog {
     return !AwaitsErasure(call) && window_.HasRoomFor(call) &&
            (call.rank != Rank::kNew || limit_.HasRoom());
   }
-  // True if a call that is just being started would pass one that must be sent before it.
+  // True if sending the new `call` now would overtake a queued call that must be sent first.
   bool WouldOvertake(const CallState& call) const;
   void Add(const CallPtr& call);
-  // Removes and returns the next call that may be sent, or returns null. The result may be done.
+  // Removes and returns the next call that may be sent, or null. Its stage may already be kDone.
   CallPtr PopSendable(Instant now);
   void Clear();
 
@@ -68,11 +68,11 @@ class Backlog {
   std::size_t size_ = 0;
   std::size_t passing_count_ = 0;  // the calls for which MayPassReplays() is true
   bool is_recorded_ = false;
-  // The longest time for which a caller has waited here in vain, since no new call waited.
+  // The longest wait of a caller that gave up here, since the Rank::kNew queue was last empty.
   std::int64_t gave_up_after_ns_ = 0;
-  bool has_seen_stop_ = false;          // one of those callers gave up before its deadline
+  bool has_seen_stop_ = false;          // a caller gave up here before its deadline
   std::ptrdiff_t impatient_count_ = 0;  // at least so many of the oldest new calls are not patient
-  Instant moved_at_;                    // when a new call last left
+  Instant moved_at_;                    // when a Rank::kNew call last left the backlog
 };
 
 }  // namespace tenure::client_internal

@@ -49,7 +49,7 @@ void Call::Continue(const Call& earlier, Instant now) {
 }
 
 void Call::Measure(const std::shared_ptr<ClientMetrics>& metrics) {
-  if (!metrics_.expired()) return;  // it continues another call
+  if (!metrics_.expired()) return;  // Continue() has copied an earlier call's metrics
   metrics_ = metrics;
   measured_at_ = metrics->Now();
 }

@@ -42,9 +42,9 @@ enum class Stage : std::uint8_t {
   kDone,
 };
 
-// What a call's caller still expects. The second and third state occur only after a sent wait was
-// given up: its caller gets the error once the wait is undone, so that the old wait cannot block
-// the caller's next request.
+// What a call's caller still expects. kWantsLateGrant and kAwaitsUndo occur only after a sent wait
+// was given up. The caller gets its error once the wait is undone (cancelled, and any grant
+// released), so that the old wait cannot block the caller's next request.
 enum class Caller : std::uint8_t {
   kWaiting,
   kWantsLateGrant,  // it has timed out, but takes a grant that came before the cancel
@@ -102,13 +102,13 @@ struct CallState {
   bool is_counted = false;       // the SendLimit counts it as in flight
   bool is_postponed = false;     // see EventSink::OnPostponed
   bool was_pushed_back = false;  // see EventSink::OnPushedBack
-  Instant unsent_since;          // set unless it was sent at its start
+  Instant unsent_since;          // the call's start time; unset if it was sent at once
 
   // For a call that was given up, and the calls that undo it.
-  CallPtr undoes;                 // for an unfinished cancel, or release of a late grant: its wait
-  absl::Status give_up_error;     // as in ErrorOrQueued()
+  CallPtr undoes;                 // the wait that this unfinished cancel or release undoes
+  absl::Status give_up_error;     // the caller's error; if OK, the caller gets `queued`
   std::uint32_t undos = 0;        // unfinished calls whose `undoes` is this wait
-  std::uint8_t doubts = 0;        // how many of the wait and its cancel the backend has given up
+  std::uint8_t doubts = 0;        // commands that the backend gave up: this wait, its cancel
   bool is_grant_settled = false;  // its late grant is released, or the caller has it
 };
 

@@ -53,8 +53,9 @@ void StartUndo(const CallPtr& wait, Operation&& undo, CallActions& actions) {
   ++wait->undos;
 }
 
-// The end of a wait's last undo answers a caller that has waited for it. The undo lets go of the
-// wait, because a backend resends a command for as long as its call exists.
+// Ends an undo: a wait's cancel, or the release of its late grant. The last undo answers the wait's
+// caller, if that caller still waits. The undo drops its reference to the wait, because a backend
+// resends a command for as long as its call exists.
 void EndUndo(Call& undo, CallActions& actions) {
   actions.undone = std::move(undo.undoes);
   Call& wait = *actions.undone;
@@ -364,7 +365,8 @@ void CallTable::Finish(Call& call, CallActions& actions) {
   window_.open.Extract(call.sequence());
 }
 
-// Once the backend has given up both a wait and its cancel, no answer will finish the wait.
+// Counts that the backend has given up `wait` or its cancel. After both, no answer will come, so
+// the wait leaves the window.
 void CallTable::CountDoubt(Call& wait) {
   if (++wait.doubts == 2) window_.sequences.Finish(wait.sequence());
 }

@@ -26,22 +26,22 @@ struct CallActions {
   enum class Timer : std::uint8_t {
     kUnchanged,
     kShared,     // watch the deadline with the timer that the sent calls share
-    kInBacklog,  // the same, unless the deadline is near
+    kInBacklog,  // like kShared, but like kOwn if the deadline is near
     kOwn,        // set a timer of its own for the deadline
     kUndo,       // set a timer that ends the caller's wait for the undo
   };
   enum class Answer : std::uint8_t {
     kNone,
     kEvent,    // the event's reply or error
-    kFailure,  // the same, but it arose in the client, so the CallbackRunner delivers it
+    kFailure,  // an error that arose in the client, which the CallbackRunner delivers
     kGiveUp,   // CallState::give_up_error
   };
 
   Timer timer = Timer::kUnchanged;
-  bool erase_record = false;      // of the session, in the SessionJournal
+  bool erase_record = false;      // erase the session's record in the SessionJournal
   bool send = false;              // the call has got its sequence number
   absl::Status end_session;       // not OK if the reply says that the session has ended
-  bool warn_of_overload = false;  // in the log
+  bool warn_of_overload = false;  // log a warning about overload
   std::vector<CallPtr> start;     // the cancel of a wait, or the releases of its late grant
   bool send_backlog = false;      // see CallTable::BeginSending()
   bool time_out = false;          // report its timeout at once
@@ -49,7 +49,7 @@ struct CallActions {
   bool run_outcome = false;       // the call is done
   Answer answer = Answer::kNone;
   Call* answered = nullptr;  // whose caller gets `answer`: the call, or `undone`
-  CallPtr undone;            // if the call is a cancel or a release and is done: its wait
+  CallPtr undone;            // the wait that this finished cancel or release has undone
 };
 
 // Holds a session's calls from their start to their final answer, and decides what happens to each.
@@ -86,18 +86,18 @@ class CallTable {
 
   // ---- Events of the backend
 
-  // The reply to a sent call, or the backend's error, which is replaced by the caller's error.
+  // Handles a sent call's reply or backend error. Replaces an error in `answer` with the caller's.
   CallActions OnAnswer(const CallPtr& call, absl::StatusOr<Reply>& answer, Now now);
   // A session event has ended an open wait. `reply` is the equivalent of that event.
   CallActions OnWaitEnded(const CallPtr& wait, const absl::StatusOr<Reply>& reply);
-  // See EventSink. `call` is open.
+  // Handle the EventSink events of the same names. `call` must be sent and unfinished.
   CallActions OnPostponed(Call& call);
   void OnPushedBack(Call& call, Instant now);
 
   // ---- Events of the session
 
   void OnRecorded() { backlog_.set_is_recorded(true); }
-  // CallActions::erase_record has ended. If it has failed, so do the calls that wait for it.
+  // The erasure of the session's journal record has ended. A failure fails the calls that await it.
   std::vector<Step> OnErasureEnded(bool is_erased);
   // Fails all calls, open ones first. With `sends_reserved`, the reserved commands that are still
   // unsent get a sequence number, as far as the window has room.
@@ -122,7 +122,8 @@ class CallTable {
   std::vector<CallPtr> AllCalls() const;  // open ones first
 
  private:
-  // Each event that can make room ends here, so that no sendable call stays in the backlog.
+  // Sets CallActions::send_backlog if needed. Each event that can make room in the window calls
+  // this last, so that no sendable call stays in the backlog.
   void Conclude(CallActions& actions) const {
     actions.send_backlog = !backlog_.empty() && !is_sending_;
   }

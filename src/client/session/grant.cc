@@ -146,7 +146,8 @@ absl::Duration Grant::remaining() const {
 }
 
 absl::Status Grant::Extend(absl::Duration at_least) const {
-  // Also after a drain timeout, which releases nothing while the work makes progress.
+  // Extend the hold limit even after a drain timeout (Disown()). That timeout releases nothing
+  // while the holder's work makes progress.
   if (limit_ != nullptr) limit_->Extend(at_least);
   return status();
 }

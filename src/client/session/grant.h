@@ -62,7 +62,7 @@ class Grant {
   // `how` follows "NAME was " in status().
   void Disown(std::string how);
 
-  // Implements LockGuard::contended(). From the first call on, the session gets hints.
+  // Implements LockGuard::contended(). The first call subscribes the session to contention hints.
   std::stop_token contended();
   // True once another request wants the lock. It is set before the callbacks of contended() run.
   bool is_contended() const { return contended_.load(std::memory_order_acquire); }
@@ -103,8 +103,8 @@ class Grant {
   // Needs the session's mutex. `how` follows "NAME was " in status().
   void MarkBroken(std::string how);
   absl::Status StatusAfter(absl::string_view how) const;
-  // Ends the hold limit for a release. False if the limit has released the grant. After the limit,
-  // `done` gets kNotFound.
+  // Removes the grant from its HoldLimit before a release. Returns false if the HoldLimit has
+  // already released the grant. If the limit has passed, `done` gets kNotFound.
   bool EndLimit(StatusDone& done);
 
   // The next three methods serve the metrics.
@@ -118,7 +118,7 @@ class Grant {
   const LockGranted granted_;
   const Instant since_;
   const bool waited_;
-  std::shared_ptr<HoldLimit> limit_;  // null without one; constant once a guard has the grant
+  std::shared_ptr<HoldLimit> limit_;  // null if unlimited; constant once a guard has the grant
   std::atomic<bool> contended_{false};
   std::atomic<bool> broken_{false};
   std::atomic<bool> released_{false};

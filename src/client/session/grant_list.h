@@ -1,4 +1,5 @@
-// Lists the grants that a session's handles hold, and finds those that a loss or a hint affects.
+// Lists the grants of a session's handles, and finds those that a revocation or a hint affects. A
+// "hint" tells the session that another request wants one of its locks (EventSink::OnHint).
 #ifndef TENURE_CLIENT_SESSION_GRANT_LIST_H_
 #define TENURE_CLIENT_SESSION_GRANT_LIST_H_
 
@@ -23,7 +24,8 @@ namespace tenure::client_internal {
 
 class Grant;
 
-// The names of the locks that `request` wants exclusively, unless it has an owner.
+// The names of the locks that `request` asks for in exclusive mode. Empty if the request sets an
+// owner (LockOptions::owner).
 std::vector<absl::string_view> OwnerlessExclusiveNames(const Operation& request);
 
 // A hash table by token, whose nodes are the grants themselves. So a break or a hint costs O(1),
@@ -39,8 +41,8 @@ class GrantList {
   // sources that the caller must fire after it releases the mutex.
   std::vector<std::stop_source> Break(Revision revision, const LockLostEvent& lost,
                                       const Sequences& sequences);
-  // Between these two calls, Break() forgets no revocation. They enclose a time in which a command
-  // is answered, but its Grant is not added yet. Such times may overlap.
+  // Between BeginDelayedGrant() and EndDelayedGrant(), Break() forgets no revocation. They enclose
+  // the time from a command's answer until its Grant is added. Such times may overlap.
   void BeginDelayedGrant() { ++delayed_grants_; }
   void EndDelayedGrant() { --delayed_grants_; }
   // Records that the session, and so every grant, is lost. Returns the stop sources that the caller
@@ -55,8 +57,8 @@ class GrantList {
   // Records that the lock `name` is held in shared mode, by the grants with `token`.
   void MarkShared(absl::string_view name, Revision token);
   bool has_shares() const { return !shares_.empty(); }
-  // The tokens of the valid shares of the locks that `request` wants exclusively and without an
-  // owner. Unless `thread` is 0, only of that thread's shares. Takes O(log n) for each lock.
+  // The tokens of this session's valid shared holds on the locks in OwnerlessExclusiveNames(). A
+  // nonzero `thread` selects only that thread's holds. Takes O(log n) for each lock.
   std::vector<Revision> SharesAgainst(const Operation& request, ThreadNumber thread = 0) const;
 
   // Starts to track hints for OnHint(). False if that had already started.
@@ -82,10 +84,10 @@ class GrantList {
   static constexpr std::size_t kBreaksMin = 64;
 
   struct Hints {
-    // The latest hints that matched no grant. They may have overtaken it, as a break can.
+    // The tokens of the latest hints that matched no grant. A hint can arrive before its grant.
     std::array<Revision, 64> early = {};
     std::size_t early_count = 0;
-    Revision forgotten_through = 0;  // a grant that arrives this late may have had a hint
+    Revision forgotten_through = 0;  // the highest token dropped from `early`
   };
   // Marks a new grant as contended, if a hint for its token may have come before it.
   void ApplyEarlierHints(Grant& grant);

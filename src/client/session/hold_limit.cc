@@ -78,8 +78,8 @@ void HoldLimit::Extend(absl::Duration at_least) {
   });
 }
 
-// Sets the timer, for at most one limit_ from now. So no later extension can end before it fires,
-// and Extend() needs no timer of its own.
+// Sets the timer to fire at most limit_ from now. An extension lasts at least limit_, so it cannot
+// end before the timer fires, and Extend() needs no timer of its own.
 void HoldLimit::ArmTimer() {
   Loop& loop = session_->loop();
   const absl::Duration pause = std::max(std::min(TimeLeft(), limit_), absl::Milliseconds(1));

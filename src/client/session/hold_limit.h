@@ -1,5 +1,5 @@
 // Ends the grants of a holder that makes no progress (LockOptions::hold_limit).
-// docs/internals/raft.md has the argument.
+// docs/internals/raft.md (The hold limit) explains why that is safe.
 #ifndef TENURE_CLIENT_SESSION_HOLD_LIMIT_H_
 #define TENURE_CLIENT_SESSION_HOLD_LIMIT_H_
 
@@ -21,7 +21,7 @@ namespace tenure::client_internal {
 
 class Grant;
 
-// The grants of one request share a limit. Thread-safe: the session's mutex guards it.
+// The hold limit that all grants of one request share. Thread-safe: the session's mutex guards it.
 class HoldLimit : public std::enable_shared_from_this<HoldLimit> {
  public:
   enum class State : std::uint8_t {

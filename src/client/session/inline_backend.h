@@ -29,7 +29,8 @@ class InlineBackend : public Backend {
   // same thread and without a mutex. The caller must keep the backend alive meanwhile.
   virtual void AnswerInline(bool has_events, absl::FunctionRef<void()> answer) noexcept = 0;
 
-  // Whether this thread is inside the `answer` of any such backend, or most recently of that one.
+  // Whether this thread is inside an AnswerInline() callback: of any backend, or, for the innermost
+  // callback, of `backend`.
   static bool IsInCallback() { return answering_ != nullptr; }
   static bool IsInCallbackOf(const Backend& backend) { return answering_ == &backend; }
 

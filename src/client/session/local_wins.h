@@ -1,5 +1,5 @@
-// Which handle of a coordinator has won an election. The cluster cannot say that, because the
-// handles share a session.
+// Records which handle of a coordinator has won an election. The cluster cannot tell the handles
+// apart, because they share a session.
 #ifndef TENURE_CLIENT_SESSION_LOCAL_WINS_H_
 #define TENURE_CLIENT_SESSION_LOCAL_WINS_H_
 
@@ -21,7 +21,7 @@ class LocalWins {
   struct Win {
     Revision term = 0;
     std::weak_ptr<const void> handle;
-    std::weak_ptr<const void> leadership;  // the win may be forgotten once that is gone
+    std::weak_ptr<const void> leadership;  // once this expires, the win may be forgotten
   };
 
   void Add(const std::string& election, Win win) {

@@ -17,8 +17,8 @@ std::size_t HashName(ObjectKind kind, std::string_view name, std::string_view sc
   return hash(name) + 31 * hash(scope) + static_cast<std::size_t>(kind);
 }
 
-// The hash of the operation's name number `index`, if it has that many. A cancel has no name, and
-// each other change has one.
+// The hash of the operation's name at `index`, or nullopt if there is no such name. A CancelWait
+// has no name, and each other change has one.
 std::optional<std::size_t> NameAt(const Operation& operation, std::size_t index) {
   if (const auto* all = std::get_if<AcquireAll>(&operation); all && index < all->locks.size())
     return HashName(ObjectKind::kLock, all->locks[index].name);

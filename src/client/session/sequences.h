@@ -37,8 +37,8 @@ class Sequences {
     } while (!finished_.empty() && finished_.front());
   }
 
-  // For a finished command that may still be on its way. Every later command acknowledges it, so it
-  // runs before them or never.
+  // Makes every later command acknowledge `sequence`, a finished command that may still be in
+  // transit. That command then runs before the later commands, or never.
   void Revoke(Sequence sequence) { revoked_.push_back(sequence); }
 
   // Writes acknowledgements into `command`. Every command acknowledges all sequences up to
@@ -57,7 +57,7 @@ class Sequences {
     command.acknowledged.insert(command.acknowledged.end(), revoked_.begin(), revoked_.end());
   }
   void ResendAcks(const std::vector<Sequence>& acks) {
-    // Any further ones are in revoked_.
+    // Entries of `acks` beyond kAcksPerCommandMax came from revoked_, which every command repeats.
     std::copy_n(acks.begin(), std::min(acks.size(), kAcksPerCommandMax),
                 std::back_inserter(unsent_acks_));
   }

@@ -54,7 +54,8 @@ void SessionCloser::Send(Backend& backend, std::vector<CallPtr> earlier, absl::D
          } else {
            State closing = State::kClosing;
            state_.compare_exchange_strong(closing, State::kGivenUp, std::memory_order_acq_rel);
-           // If the process ends before the close has had its TTL, the next one may finish it.
+           // Erase the journal record after the close has been retried for a TTL. If the process
+           // ends sooner, the record stays, so that the next process can close the session.
            if (transient && !backend_.expired()) EraseRecord();
          }
          if (done) RunCallback(done, std::move(status));

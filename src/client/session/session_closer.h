@@ -35,7 +35,7 @@ class SessionCloser : public std::enable_shared_from_this<SessionCloser> {
   // No close is needed: the cluster has ended the session, or never opened it.
   void Skip(SessionId id);
 
-  // Makes a later close tell the cluster that the holder gave up (CloseSession::lapsed).
+  // Makes a later close report that the client gave up on its lease (CloseSession::lapsed).
   void ReportLapse() { reports_lapse_.store(true, std::memory_order_relaxed); }
 
   // Sends the close. Call Begin() first. `done` gets OK, kNotFound if the session had already
@@ -67,7 +67,7 @@ class SessionCloser : public std::enable_shared_from_this<SessionCloser> {
   // `done` gets OK, kNotFound if the session had already ended, kUnavailable if the expiring
   // session still exists, or the backend's error.
   void Call(Backend& backend, absl::Duration timeout, StatusDone done);
-  // Repeats the close for a cluster whose machine version does not know CloseSession::lapsed.
+  // Repeats the close without CloseSession::lapsed, for a state machine version that lacks it.
   void CallWithoutReport(absl::Duration timeout, StatusDone done);
 
   const std::weak_ptr<Backend> backend_;

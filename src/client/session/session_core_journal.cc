@@ -12,10 +12,11 @@
 namespace tenure::client_internal {
 namespace {
 
-// A session without a record merely costs its TTL after a crash. So a disk that hangs must not stop
-// the opening.
+// How long opening a session waits for its journal record. A hung disk must not stop the opening:
+// without a record, a crash merely leaves the session's locks held for its TTL.
 constexpr absl::Duration kRecordTimeout = absl::Milliseconds(500);
-// The session's later requests wait behind the one with the lock_delay.
+// How long a request with a lock_delay waits for the erasure of the session's journal record. The
+// session's later requests wait behind that request.
 constexpr absl::Duration kEraseTimeout = absl::Seconds(2);
 
 }  // namespace

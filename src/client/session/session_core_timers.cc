@@ -81,8 +81,8 @@ void SessionCore::RemindOf(const CallPtr& call, absl::Duration delay,
                           });
 }
 
-// A Loop that stops destroys the work of its timers, which this function uses to notice the stop.
-// A stopped Loop brings no answers, so a call that kept its session alive would do so for ever.
+// Detects the Loop's stop, through a timer callback that the stopping Loop destroys. A stopped Loop
+// delivers no answers, so a call that kept its session alive would do so for ever.
 void SessionCore::WatchLoop() {
   absl::Cleanup on_destruction = [weak = weak_from_this()] {
     if (const SessionPtr self = weak.lock()) self->OnLoopStopped();

@@ -39,7 +39,7 @@ void SessionGroup::WarnOfMisplacedCall(const char* call, absl::string_view why) 
   const LogRecord record = {.level = LogLevel::kWarning,
                             .message = absl::StrCat(call, " was refused: ", why),
                             .fields = {{"event", "misplaced_call"}, {"call", call}}};
-  // The sink may need a lock or a thread of the parent.
+  // A forked child bypasses the log callback, which may need a mutex or a thread of the parent.
   if (InForkedChild()) return StandardErrorLog::WriteInForkedChild(record);
   log_ ? log_(record) : standard_error().Write(record);
 }

@@ -48,13 +48,15 @@ class SessionGroup : public std::enable_shared_from_this<SessionGroup> {
   bool HasLog(const Loop& loop) const;
   // Writes to log(), or else to standard error. Never blocks. Call it without a mutex held.
   void Warn(const LogRecord& record, const Loop& loop) const;
-  // Logs the refusal of a misplaced call that cannot return a status, once for each `call`, which
-  // is a literal. It also writes if HasLog() is false. In a forked child, it takes no lock.
+  // Logs that the API call named by the literal `call` was refused for where it was made, such as
+  // in a callback. For calls that cannot return a status. Writes once per `call`: to log() if set,
+  // else to standard error, even if HasLog() is false. A forked child writes to standard error,
+  // without taking a lock.
   void WarnOfMisplacedCall(const char* call, absl::string_view why) const;
   // Logs `record` once for each `key`, which is a literal. Do not call it in a forked child.
   void WarnOnce(const char* key, const LogRecord& record) const;
-  // True if the coordinator's Replica has stopped its member and its log, until
-  // WarnOfMissingMember() has logged that.
+  // True from when the coordinator's Replica stops its member and its log, until
+  // WarnOfMissingMember() has warned of that stop.
   bool lacks_member() const { return lacks_member_.load(std::memory_order_relaxed); }
   void set_lacks_member() { lacks_member_ = true; }
   void WarnOfMissingMember() const;
@@ -69,7 +71,7 @@ class SessionGroup : public std::enable_shared_from_this<SessionGroup> {
   void Join(const std::shared_ptr<SessionGroup>& parent);
 
   // The journal that records this group's sessions, or null. Set it before this group is used.
-  // Every guard keeps it alive.
+  // Every guard, such as a LockGuard, keeps the journal alive.
   const std::shared_ptr<SessionJournal>& journal() const { return journal_; }
   void set_journal(std::shared_ptr<SessionJournal> journal) { journal_ = std::move(journal); }
 
@@ -81,14 +83,14 @@ class SessionGroup : public std::enable_shared_from_this<SessionGroup> {
   bool HasCalls() const;
   // Whether a session that has not ended holds a grant, except for idle kept locks.
   bool HoldsAnything() const;
-  // Counts the sessions that were lost while they held such a grant.
+  // The number of sessions that were lost while they held a grant other than an idle kept lock.
   std::uint32_t holders_lost() const { return holders_lost_; }
   void CountLostHolder() { ++holders_lost_; }
 
-  // Returns the group's watch. If nobody holds one, `make` makes it.
+  // Returns the group's WaitWatch, which finds out why calls wait. Calls `make` if none exists.
   std::shared_ptr<WaitWatch> ShareWaitWatch(
       absl::FunctionRef<std::shared_ptr<WaitWatch>()> make) const;
-  // Whether that watch has told log() of an outage that still lasts.
+  // Whether the group's WaitWatch has reported an outage to log(), and the outage still lasts.
   bool outage_is_logged() const { return outage_is_logged_; }
   void set_outage_is_logged(bool is_logged) const { outage_is_logged_ = is_logged; }
 
@@ -98,8 +100,8 @@ class SessionGroup : public std::enable_shared_from_this<SessionGroup> {
   std::stop_token ending() const { return ending_.get_token(); }
   bool is_ending() const { return ending_.stop_requested(); }
 
-  // Makes the closes of the present sessions count as lapses in the history. It is for a holder
-  // that gives up shortly before its leases end.
+  // Makes the cluster's history record the closes of the current sessions as expired leases
+  // (CloseSession::lapsed). For a holder that gives up shortly before its leases end.
   void ReportLapses();
 
   // Closes all sessions. `done` gets OK if the cluster confirms every end within `timeout`, and

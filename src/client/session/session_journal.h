@@ -1,4 +1,4 @@
-// Where a coordinator records its sessions for the next process
+// Records a coordinator's sessions on disk, so that the next process can close them after a crash
 // (docs/internals/raft.md).
 #ifndef TENURE_CLIENT_SESSION_SESSION_JOURNAL_H_
 #define TENURE_CLIENT_SESSION_SESSION_JOURNAL_H_
@@ -9,8 +9,8 @@
 
 namespace tenure::client_internal {
 
-// Thread-safe, and never blocks. Changes take effect in the order of the calls. `done` may be null.
-// It runs on any thread, or never if the disk hangs.
+// Thread-safe, and never blocks. Changes take effect in the order of the calls. The callback `done`
+// may be null. It runs on any thread, or never if the disk hangs.
 class SessionJournal {
  public:
   using Done = absl::AnyInvocable<void(absl::Status) &&>;
