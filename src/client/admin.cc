@@ -34,7 +34,8 @@ absl::StatusOr<T> BlockingRead(const std::shared_ptr<CoordinatorCore>& core, Ope
   });
 }
 
-// The error of a refusal, or of a status that says that the cluster is not ready.
+// Converts `reply` to a status. Returns an error if the cluster has refused the command, or if the
+// reply is a ClusterStatus that says that the cluster is not ready.
 absl::Status VerdictOf(const Reply& reply) {
   if (reply.code != ReplyCode::kOk) return client_internal::RefusalStatus(reply);
   const auto* const status = std::get_if<ClusterStatus>(&reply.result);
@@ -62,8 +63,8 @@ void SendInit(const std::shared_ptr<Backend>& backend, absl::StatusOr<Reply> ans
     return std::move(done)(absl::CancelledError("the coordinator is closed; open another"));
   Command command{.operation = tenure::InitCluster{status->cluster}};
   command.machine_version = VersionFor(command.operation);
-  // A cluster with an older machine version lacks InitCluster. It needs no such command if it
-  // already grants locks.
+  // A cluster with an older state machine version lacks the InitCluster command. Such a cluster
+  // does not need the command if it already grants locks.
   if (status->machine_version < command.machine_version && status->machine_version != 0) {
     if (status->held_back_ns == 0) return std::move(done)(absl::OkStatus());
     return std::move(done)(absl::UnimplementedError(absl::StrCat(

@@ -62,7 +62,8 @@ CoordinatorCore::~CoordinatorCore() {
 
 InstanceKey CoordinatorCore::NewKey() {
   mutex_.RequireHeld();
-  // Keys must be unguessable. So, without a seed, all bits come from the system's random source.
+  // A session's InstanceKey must be unguessable. So, without CoordinatorOptions::seed, all bits
+  // come from the system's random source.
   if (options_.seed != 0) return {random_(), random_()};
   return {Seed(0), Seed(0)};
 }
@@ -74,7 +75,7 @@ SessionPtr CoordinatorCore::NewSession(SessionOptions options) {
   auto session = MakeForThisProcess<SessionCore>(backend_, callbacks_, group_, metrics_,
                                                  std::move(options), NewKey());
   group_->Add(session);
-  // `memory:` has no outages.
+  // The in-process backend `memory:` needs no WaitWatch, because it has no outages.
   if (wait_watch_ == nullptr && group_->log() && backend_->inline_backend() == nullptr)
     wait_watch_ = WaitWatch::Of(*group_, backend_);
   return session;
@@ -143,7 +144,7 @@ void CoordinatorCore::WithSession(absl::Duration limit, std::stop_token cancel, 
 
 void CoordinatorCore::OpenSession(SessionOptions options, SessionDone done) {
   if (group_->is_ending()) return callbacks_->Refuse(std::move(done), ShutDownStatus());
-  std::stop_token cancel = std::exchange(options.cancel, {});  // it applies only to the opening
+  std::stop_token cancel = std::exchange(options.cancel, {});  // only for the opening
   if (cancel.stop_requested()) {
     return callbacks_->Refuse(std::move(done),
                               absl::CancelledError("cancelled before the session was requested"));
@@ -171,7 +172,7 @@ void CoordinatorCore::Open(const OpeningPtr& opening) {
 
 void CoordinatorCore::OnOpened(const OpeningPtr& opening, absl::StatusOr<SessionPtr> session) {
   std::vector<std::shared_ptr<Waiter>> waiters;
-  SessionPtr ended;  // declared here, so that it is destroyed after mutex_ is released
+  SessionPtr ended;  // declared here, to be destroyed after mutex_ is released
   {
     const ScopedLock lock(mutex_);
     const bool implicit = opening == next_implicit_;
@@ -214,7 +215,7 @@ void CoordinatorCore::FailWaiterOnStop(const OpeningPtr& opening,
 
 void CoordinatorCore::FailWaiter(const OpeningPtr& opening, const std::shared_ptr<Waiter>& waiter,
                                  absl::Status why) {
-  OpeningPtr given_up;  // declared here, so that it is destroyed after mutex_ is released
+  OpeningPtr given_up;  // declared here, to be destroyed after mutex_ is released
   {
     const ScopedLock lock(mutex_);
     if (std::erase(opening->waiters, waiter) == 0) return;

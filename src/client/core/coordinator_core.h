@@ -28,7 +28,8 @@ class CoordinatorCore : public std::enable_shared_from_this<CoordinatorCore> {
   using SessionDone = absl::AnyInvocable<void(absl::StatusOr<SessionPtr>) &&>;
 
   CoordinatorCore(std::shared_ptr<Backend> backend, CoordinatorOptions options);
-  // Shares the backend and the sessions' group of `shared`. Only WithTtl() uses it.
+  // Creates a core that shares the backend and the SessionGroup of `shared`. Only WithTtl() uses
+  // this constructor.
   CoordinatorCore(const CoordinatorCore& shared, CoordinatorOptions options);
   // Callers that still wait for a session to open get kCancelled.
   ~CoordinatorCore();
@@ -90,7 +91,8 @@ class CoordinatorCore : public std::enable_shared_from_this<CoordinatorCore> {
 
   mutable AdaptiveMutex mutex_;
   std::mt19937_64 random_ ABSL_GUARDED_BY(mutex_);
-  // Logs why calls wait. Null before the first session, and without a log.
+  // Logs why calls wait. Null until the first session is created, and if the coordinator has no log
+  // sink.
   std::shared_ptr<WaitWatch> wait_watch_ ABSL_GUARDED_BY(mutex_);
   SessionPtr implicit_ ABSL_GUARDED_BY(mutex_);
   OpeningPtr next_implicit_ ABSL_GUARDED_BY(mutex_);

@@ -1,4 +1,4 @@
-// Where the errors of an elector, a job or a work group go if it has no `on_error`.
+// The default error log of an elector, a job or a work group that has no `on_error` callback.
 #ifndef TENURE_CLIENT_CORE_ERROR_LOG_H_
 #define TENURE_CLIENT_CORE_ERROR_LOG_H_
 
@@ -11,9 +11,9 @@
 
 namespace tenure::client_internal {
 
-// Returns a thread-safe function that never blocks. It logs to the coordinator's sink, or else to
-// standard error. Null for a member's coordinator and in the test kit, unless they have a sink.
-// `subject` is "election", "job", "group" or "scope".
+// Returns a thread-safe, non-blocking function that logs an error to the coordinator's log sink, or
+// else to standard error. Returns null if there is no sink and the coordinator belongs to an
+// embedded member or to the test kit. `subject` is "election", "job", "group" or "scope".
 std::function<void(const absl::Status&)> ErrorLogOf(const Coordinator& coordinator,
                                                     const char* subject, absl::string_view name);
 

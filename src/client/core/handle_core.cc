@@ -5,8 +5,8 @@
 namespace tenure::client_internal {
 
 const std::shared_ptr<HandleCore>& HandleCore::Of(const std::shared_ptr<HandleCore>& core) {
-  // Return before the static is used: after a fork during its initialisation, the child would wait
-  // for that for ever.
+  // Return before the static variable is used. After a fork during the variable's initialisation,
+  // the child would wait for ever for the initialisation to finish.
   if (core != nullptr) return core;
   static const auto* const refuses =
       new std::shared_ptr<HandleCore>(std::make_shared<HandleCore>());
@@ -39,8 +39,8 @@ void HandleCore::Start(const CallPtr& call, std::stop_token cancel) const {
   if (const SessionPtr session = coordinator_->UsableSession()) {
     return session->Start(call, std::move(cancel));
   }
-  // A try has a timeout of zero, in which no session can be opened. So allow kTryTimeout for
-  // opening.
+  // A non-waiting request, such as TryLock, has a timeout of zero, in which no session can be
+  // opened. So allow kTryTimeout for opening the session.
   const absl::Duration limit =
       call->timeout == absl::ZeroDuration() ? kTryTimeout : call->time_left;
   coordinator_->WithSession(

@@ -90,7 +90,8 @@ class HandleCore {
   // True if the handle uses an explicit session. False if it uses the coordinator's implicit
   // session, which is reopened after a loss.
   bool HasOwnSession() const { return session_ != nullptr; }
-  // A handle of the same name, with an implicit session of its own. Not for HasOwnSession().
+  // Returns a handle of the same name, with a separate implicit session whose TTL is `ttl`.
+  // Requires that HasOwnSession() is false.
   std::shared_ptr<HandleCore> WithTtl(absl::Duration ttl) const {
     return std::make_shared<HandleCore>(name_, coordinator_->WithTtl(ttl));
   }
@@ -124,8 +125,8 @@ class HandleCore {
   const std::shared_ptr<CoordinatorCore> coordinator_;
 };
 
-// Logs once if a callback makes a blocking call on `memory:`. That backend runs callbacks on the
-// caller's thread, so the call works there, but would fail on a cluster.
+// Logs once if a callback makes a blocking call on the in-process backend `memory:`. That backend
+// runs callbacks on the caller's thread, so the call works there, but would fail on a cluster.
 void WarnOfBlockingInCallback(Backend& backend, const SessionGroup& group);
 
 template <typename T>

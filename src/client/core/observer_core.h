@@ -52,9 +52,10 @@ class ObserverCore : public std::enable_shared_from_this<ObserverCore> {
   void Ask(absl::Duration wait, Request request);
   absl::Duration TimeLeft(const Request& request) const;
   void OnAnswer(const Call& call, absl::StatusOr<Reply>& answer, Request request);
-  // Lowers after_ to the cluster's `present` revision, and returns true, if after_ was above it.
-  // Such a revision comes from another cluster, so the observer reports a gap. Only a revision that
-  // no cluster can reach means "from now on", without a gap.
+  // If after_ is above the cluster's `present` revision, lowers after_ to `present` and returns
+  // true. Such an after_ comes from another cluster, so the observer reports a gap (News::gap). The
+  // exception is a revision too high for any cluster to reach, which means "from now on" and causes
+  // no gap.
   bool NoteIfAhead(Revision present);
   // Pop() removes and returns the oldest change in fetched_. Enqueue() appends the changes of a
   // reply to fetched_.
@@ -71,7 +72,7 @@ class ObserverCore : public std::enable_shared_from_this<ObserverCore> {
   // True if the next News is the initial one, with the current state.
   bool needs_initial_ ABSL_GUARDED_BY(mutex_);
   Revision after_ ABSL_GUARDED_BY(mutex_);  // changes up to this revision have been fetched
-  // True if the next News is a gap, with the current state.
+  // True if the next News must report a gap (News::gap) and carry the current state.
   bool was_ahead_ ABSL_GUARDED_BY(mutex_) = false;
   Revision returned_revision_ ABSL_GUARDED_BY(mutex_) = 0;
   std::deque<News> fetched_ ABSL_GUARDED_BY(mutex_);

@@ -12,8 +12,8 @@ namespace tenure::client_internal {
 class Ownership {
  public:
   bool owned() const { return state_.load(std::memory_order_acquire) == State::kOwned; }
-  // Passes ownership to a command that may end the grant. Call it before sending the command.
-  // Returns false if the grant is already lent or gone.
+  // Passes ownership to a command that may end the grant. Call Lend() before sending the command.
+  // Returns false if another command owns the grant, or after GiveUp().
   bool Lend() { return Move(State::kOwned, State::kLent); }
   // Returns ownership to the handle after a command that had no effect. Returns false if the handle
   // is gone. The caller must then release the grant.

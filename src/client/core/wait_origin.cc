@@ -26,8 +26,10 @@ std::vector<Revision> SharesAgainst(SessionCore& session, const Operation& reque
   return tokens;
 }
 
-// True if the call was refused for a share of the thread that blocks on it. The session refuses
-// such a wait unsent. The cluster refuses a try, and a wait whose share was still being downgraded.
+// True if `failed` was refused because the thread that blocks on the call holds the same lock in
+// shared mode. The session refuses such a waiting request without sending it. The cluster refuses a
+// non-waiting request, and a waiting request that was made while the thread's lock was still being
+// downgraded.
 bool MetOwnShare(SessionCore& session, const Call& failed) {
   return failed.sequence() == 0 ||
          (failed.thread != 0 && !SharesAgainst(session, failed.operation(), failed.thread).empty());
@@ -66,17 +68,17 @@ bool WaitOrigin::AskAgain(const SessionPtr& session, const Call& failed, const a
          AskAsAnotherOwner(session, failed, remake);
 }
 
-// Repeats a wait in the next implicit session, after its own session was lost. It does not if the
-// coordinator held any grant during the wait, in any session: the caller may rely on that grant,
-// and must learn of the loss.
+// Repeats a waiting request in the next implicit session, after the request's session was lost. The
+// request is not repeated if the coordinator held any grant during the wait, in any session: the
+// caller may rely on that grant, and must learn of the loss.
 bool WaitOrigin::AskInNextSession(const Call& failed, Remake remake) const {
   const Operation& request = failed.operation();
   if (std::holds_alternative<Campaign>(request) || std::holds_alternative<AwaitOperation>(request))
     return false;
   const std::shared_ptr<CoordinatorCore> coordinator = coordinator_.lock();
   if (coordinator == nullptr || failed.is_try() || failed.session_was_closed) return false;
-  // The order of these two checks matters, because a session that ends counts its loss before it
-  // stops holding its grants.
+  // Check HoldsAnything() before holders_lost(), because a session that ends increments
+  // holders_lost() before it stops holding its grants.
   const SessionGroup& sessions = *coordinator->sessions();
   if (sessions.HoldsAnything() || sessions.holders_lost() != holders_lost_) return false;
   const CallPtr again = remake(Operation(request));
@@ -85,9 +87,10 @@ bool WaitOrigin::AskInNextSession(const Call& failed, Remake remake) const {
   return true;
 }
 
-// Repeats an exclusive request under an owner of its own, after the cluster has refused it. To the
-// cluster, all of a session's callers without an owner are one owner, which may not wait for its
-// own share. Any other conflict recurs under the new owner, and then reaches the caller.
+// Repeats a refused request for an exclusive lock, with a unique LockOptions::owner. The cluster
+// treats all of a session's callers that set no owner as one owner. An owner may not wait for a
+// lock that it holds in shared mode. Any other conflict recurs under the new owner, and is then
+// returned to the caller.
 bool WaitOrigin::AskAsAnotherOwner(const SessionPtr& session, const Call& failed,
                                    Remake remake) const {
   if (std::holds_alternative<Begin>(failed.operation()) ||

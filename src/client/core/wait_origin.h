@@ -1,5 +1,6 @@
-// The context in which a caller has requested a lock or an attempt. It lets the client repeat the
-// request, after a refusal that the caller could not have avoided.
+// The context of a caller's request for a lock or an attempt: the coordinator and the cancel token.
+// With this context, the client can repeat the request after a refusal that the caller could not
+// have avoided.
 #ifndef TENURE_CLIENT_CORE_WAIT_ORIGIN_H_
 #define TENURE_CLIENT_CORE_WAIT_ORIGIN_H_
 
@@ -27,8 +28,9 @@ class WaitOrigin {
 
   const std::stop_token& cancel() const { return cancel_; }
 
-  // Implements Call::AsksAgain. If it returns true, it has moved `notifier` into a new call, and
-  // started that. `notifier.origin` is this object.
+  // Implements Call::AsksAgain: repeats the request of `failed` if the error `why` allows that.
+  // Returns true if `notifier` was moved into a new call, and the new call was started.
+  // `notifier.origin` is the request's WaitOrigin.
   template <typename Notifier>
   static bool AskAgain(Notifier& notifier, const SessionPtr& session, const Call& failed,
                        const absl::Status& why) {
@@ -36,7 +38,8 @@ class WaitOrigin {
       return NewWait(std::move(operation), failed.timeout, std::move(notifier));
     });
   }
-  // True if `why` refuses the call `failed` because another caller in the session shared its lock.
+  // True if `why` says that the call `failed` was refused because another caller in the same
+  // session held the requested lock in shared mode.
   static bool MetOthersShare(SessionCore& session, const Call& failed, const absl::Status& why);
   // The handle for a repeated request. It uses the coordinator's present implicit session, or
   // `session` if the caller has used an explicit one.
@@ -51,7 +54,7 @@ class WaitOrigin {
   bool AskInNextSession(const Call& failed, Remake remake) const;
   bool AskAsAnotherOwner(const SessionPtr& session, const Call& failed, Remake remake) const;
 
-  std::weak_ptr<CoordinatorCore> coordinator_;  // a wait keeps nothing alive
+  std::weak_ptr<CoordinatorCore> coordinator_;  // weak, so that a wait does not keep it alive
   std::stop_token cancel_;
   std::uint32_t holders_lost_;  // SessionGroup::holders_lost() when the caller asked
 };

@@ -22,10 +22,10 @@ namespace tenure::client_internal {
 namespace {
 
 constexpr absl::Duration kCheckInterval = absl::Seconds(2);
-// A cause is reported once this many checks in a row have found it. An election is over before the
-// second check.
+// A cause is reported once this many checks in a row have found it. A normal election of the
+// cluster's leader is over before the second check.
 constexpr int kChecksToLast = 2;
-constexpr absl::Duration kStatusTimeout = absl::Seconds(3);  // longer than an election
+constexpr absl::Duration kStatusTimeout = absl::Seconds(3);  // longer than a leader election
 
 int OneMoreCheck(int checks) { return std::min(checks + 1, kChecksToLast); }
 
@@ -61,8 +61,8 @@ std::optional<Condition> WhyNoLeaderAt(const ClusterStatus& status) {
   return std::nullopt;
 }
 
-// The condition for a backend's trouble. A store such as etcd reports no conditions, so the text of
-// its error identifies the cause.
+// Converts `trouble`, an error from Backend::Trouble(), to a Condition. A store such as etcd
+// reports no Conditions, so the text of the store's error identifies the cause.
 Condition CauseOfTrouble(const absl::Status& trouble, const Backend& backend) {
   Condition cause = conditions::RequestsFail(trouble);
   if (!backend.features().members)
@@ -78,7 +78,8 @@ class WaitWatch::Subscription {
   Report report;
   Operation subject;
   Listener listener = {};
-  // The checks since it subscribed, up to kChecksToLast. A short wait gets no report.
+  // The number of checks since Subscribe(), up to kChecksToLast. A subscriber that has waited for
+  // fewer checks gets no report.
   int checks = 0;
 };
 
@@ -118,8 +119,8 @@ void WaitWatch::CheckLater() {
   });
 }
 
-// The backend's trouble, unless that is a refusal. A refusal needs no log line, because it fails
-// the user's calls.
+// Returns Backend::Trouble(), or OK if that error is of the kind ErrorKind::kRefused. Such an error
+// needs no log line, because the user's calls fail with it.
 absl::Status WaitWatch::TroubleForLog() const {
   const absl::Status trouble = backend_->Trouble();
   return KindOf(trouble) == ErrorKind::kRefused ? absl::OkStatus() : trouble;
@@ -185,8 +186,8 @@ void WaitWatch::OnAnswer(const absl::StatusOr<Reply>& answer) {
   TellSubscribers();
 }
 
-// The cause to report to `listener`, if any. The backend's trouble goes before the cluster's
-// status, because a store can be ready and still fail each write.
+// Returns the cause to report to `listener`, if any. The backend's error `trouble` takes precedence
+// over the cluster's status, because a store can be ready and still fail each write.
 std::vector<Condition> WaitWatch::CausesFor(const Listener& listener,
                                             const absl::Status& trouble) const {
   const bool lasts = listener.failing_checks == kChecksToLast || listener.tracker.is_open();

@@ -1,9 +1,11 @@
-// Finds out why a coordinator's calls wait, because a call without a time limit never fails. It
-// tells the coordinator's log, and its subscribers: electors, work groups and the program.
+// WaitWatch finds out why a coordinator's calls wait, because a call without a time limit never
+// fails with an error that would say so. The watch reports the cause to the coordinator's log and
+// to subscribers: electors, work groups and the program.
 //
-// The backend knows without the network that its requests fail. Any member can then say why it has
-// no leader. A leader that answers but grants nothing has to be asked. The watch asks only while
-// somebody waits, and stops once the cluster can grant.
+// If requests fail, the backend knows that without a network call (Backend::Trouble()). The watch
+// can then ask any member why that member has no leader. If the leader answers but grants nothing,
+// the watch must ask the leader for the cause. The watch asks only while somebody waits, and stops
+// once the cluster can grant.
 #ifndef TENURE_CLIENT_CORE_WAIT_WATCH_H_
 #define TENURE_CLIENT_CORE_WAIT_WATCH_H_
 
@@ -27,8 +29,8 @@ namespace tenure::client_internal {
 // Thread-safe. Runs on the Loop.
 class WaitWatch : public std::enable_shared_from_this<WaitWatch> {
  public:
-  // A callback that gets each cause of waiting once it has lasted for some seconds, and again every
-  // minute. It gets null when the waiting ends.
+  // A callback that gets the cause of waiting once the cause has lasted for some seconds, and again
+  // every minute. `cause` is null when the waiting ends.
   using Report = std::function<void(const Condition* cause)>;
   class Subscription;
 
@@ -40,17 +42,18 @@ class WaitWatch : public std::enable_shared_from_this<WaitWatch> {
   WaitWatch(std::shared_ptr<Backend> backend, std::shared_ptr<const SessionGroup> sessions)
       : backend_(std::move(backend)), sessions_(std::move(sessions)) {}
 
-  // Calls `report` for as long as the returned subscription exists. A call that has begun may end
-  // later. `subject` names a lock or an election, for a store that can fail for single names.
+  // Calls `report` for as long as the returned subscription exists. A call of `report` that has
+  // begun may outlast the subscription. `subject` names a lock or an election, for a backend whose
+  // requests can fail for some names only.
   std::shared_ptr<Subscription> Subscribe(Report report, Operation subject = GetStatus{});
-  // For a replica: logs even if no call waits, and begins each line with `role`.
+  // Makes the watch log even if no call waits, and begin each line with `role`. Used by Replica.
   void WatchAlways(std::string role);
   // Makes the watch ask for the cluster's status again, because the cluster may have changed.
   void Doubt() { in_doubt_ = true; }
   bool InForkedChild() const { return sessions_->InForkedChild(); }
 
  private:
-  // What one recipient of reports, the log or a subscriber, has been told.
+  // The reporting state of one recipient: the log or a subscriber.
   struct Listener {
     // How many checks in a row have found that requests fail, up to kChecksToLast.
     int failing_checks = 0;

@@ -1,4 +1,5 @@
-// What both forms of Election::Run share: when to stop, how long to pause, and what to report.
+// The rules that the blocking and callback forms of Election::Run share: when to stop, how long to
+// pause, and which errors to report.
 #ifndef TENURE_CLIENT_ELECTIONS_CAMPAIGN_RULES_H_
 #define TENURE_CLIENT_ELECTIONS_CAMPAIGN_RULES_H_
 
@@ -33,8 +34,8 @@ class CampaignRules {
   std::shared_ptr<LeaderTerm> BeginTerm(const Leadership& leadership);
   // How long to pause before the next campaign, once the last term has ended.
   absl::Duration PauseAfterTerm() const;
-  // The pause after a campaign that failed with `why`, or nullopt if a retry cannot help. Reports
-  // an error that gets a pause.
+  // Returns the pause after a campaign that failed with `why`, and reports `why` to `on_error`.
+  // Returns nullopt, without a report, if a retry cannot help.
   std::optional<absl::Duration> PauseAfter(const absl::Status& why);
   // Ends the reports. `on_error` does not run after this call.
   void EndReports();

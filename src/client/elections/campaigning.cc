@@ -83,7 +83,8 @@ void Campaigning::PauseFor(absl::Duration pause) {
     paused_ = true;
     pause_ = loop.At(loop.Now() + pause, [self = shared_from_this()] { self->EndPause(); });
   }
-  // If the stop request came before paused_ was set, its hook found no pause to end. End it here.
+  // If the stop request came before paused_ was set, the stop hook found no pause to end. So end
+  // the pause here.
   if (rules_.stop().stop_requested()) loop.Post([self = shared_from_this()] { self->EndPause(); });
 }
 

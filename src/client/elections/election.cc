@@ -123,7 +123,7 @@ absl::Status Leadership::Resign(DurationArg timeout) {
 void Leadership::Resign(DurationArg timeout, Done done) {
   if (Refuses(GroupOf(held()), done)) return;
   if (!grant_->MarkReleased()) return RunCallback(done, client_internal::EmptyStatus());
-  // Copies, because a callback on stop() may destroy this object.
+  // Copy the pointers, because a callback on the stop() token may destroy this Leadership.
   const auto [grant, state] = std::pair(grant_, state_);
   state->Stop();
   grant->Release(timeout, std::move(done));

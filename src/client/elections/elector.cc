@@ -23,7 +23,8 @@
 
 namespace tenure {
 
-// The threads share this object with the Elector, because they may outlive it.
+// The state of an Elector. The Elector's threads share ownership of this object, because they may
+// outlive the Elector.
 class Elector::Core : public std::enable_shared_from_this<Core> {
  public:
   Core(Coordinator coordinator, TextArg name, ElectorOptions options,
@@ -50,11 +51,11 @@ class Elector::Core : public std::enable_shared_from_this<Core> {
   void End() {
     stopped_ = true;
     worker_.Stop(absl::CancelledError("this Elector was stopped"),
-                 [this] { election_ = {}; });  // closes a session of its own
+                 [this] { election_ = {}; });  // closes the session for ElectorOptions::ttl
   }
 
-  // An error for an empty handle, and in a forked child. No thread runs then, and the mutex may be
-  // locked for ever.
+  // Returns an error if the coordinator handle is empty, or in a forked child. In both cases the
+  // Elector has no threads, and in a child mutex_ may stay locked for ever.
   absl::Status Refusal() const { return client_internal::HandleRefusal(sessions()); }
   const client_internal::SessionGroup* sessions() const {
     return client_internal::SessionsOf(coordinator_).get();
@@ -97,8 +98,8 @@ class Elector::Core : public std::enable_shared_from_this<Core> {
   static constexpr absl::Duration kPauseAfterRefusal = absl::Seconds(5);
   static constexpr absl::Duration kResignTimeout = absl::Seconds(2);
 
-  // The events for which the observing thread waits. Callbacks on the Loop hold this, and never the
-  // Core.
+  // The events for which the observing thread waits. Callbacks on the Loop hold a reference to the
+  // Inbox, and never to the Core.
   struct Inbox {
     explicit Inbox(Loop& loop) : monitor(loop) {}
     void Wake() {
@@ -150,8 +151,8 @@ class Elector::Core : public std::enable_shared_from_this<Core> {
     }
   }
 
-  // The rest of restart_delay since the last term began. Run enforces that delay itself, but each
-  // StepDown begins a new Run.
+  // Returns how much of restart_delay is left, counted from the start of the last term.
+  // Election::Run enforces that delay itself, but each StepDown begins a new Run.
   absl::Duration PauseAfterTerm() const {
     if (!term_began_.has_value()) return absl::ZeroDuration();
     return options_.restart_delay - absl::Nanoseconds(loop().Now().HolderElapsedNs(*term_began_));
@@ -244,12 +245,12 @@ class Elector::Core : public std::enable_shared_from_this<Core> {
       // then, because nothing else would wake its campaigning thread from a pause.
       if (!worker_.is_ending()) worker_.Fail(news.status());
     } else if (absl::IsResourceExhausted(news.status()) && !repeats) {
-      worker_.Report(news.status());  // the campaign meets the other errors too, and reports them
+      worker_.Report(news.status());  // the campaign gets and reports all other errors
     }
   }
 
-  // Checks whether another handle of the coordinator has won the observed term. While that is
-  // unknown, returns a token that fires when the check should be repeated.
+  // Checks whether another Election handle of the same coordinator has won the observed term. While
+  // the winner is unknown, returns a token that fires when the check should be repeated.
   std::stop_token CheckLocalWins() {
     const client_internal::LocalWins& wins = client_internal::SessionsOf(coordinator_)->wins();
     const std::stop_token next = wins.next();
@@ -304,7 +305,8 @@ Elector::~Elector() {
   if (core_->Refusal().ok()) Stop();
 }
 
-// Uses a copy, because one of the user's functions may destroy the Elector meanwhile.
+// Uses a copy of core_, because one of the user's functions may destroy the Elector during the
+// call.
 void Elector::Stop() {
   if (!LogIfUnusable(core_->sessions(), "an elector's stop")) std::shared_ptr(core_)->End();
 }

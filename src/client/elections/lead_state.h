@@ -43,7 +43,9 @@ class LeadState {
     value_ = std::move(value);
   }
 
-  // Leadership::stop(). The first call links it to its causes, because many leaders never ask.
+  // Returns the token for Leadership::stop(). The token fires when the grant is lost, the session
+  // ends or the coordinator shuts down. Only the first call registers these hooks, because many
+  // leaders never ask for the token.
   std::stop_token StopOf(Grant& grant) {
     if (!linked_.exchange(true)) {
       for (const std::stop_token& cause :
@@ -57,7 +59,8 @@ class LeadState {
     Worker::FireStop(stop_);
   }
 
-  // `watcher` runs when the leader's own call may have changed Valid(). It must run no user's code.
+  // Sets `watcher`, which runs when a call by the leader, such as HandOver or Resign, may have
+  // changed Leadership::Valid(). `watcher` must not run user code.
   void Watch(absl::AnyInvocable<void()> watcher) {
     const ScopedLock lock(mutex_);
     watcher_ = std::move(watcher);

@@ -1,5 +1,5 @@
-// Watches one leadership of Election::Run. It passes the run's stop request on, limits the drain,
-// and reports a loss.
+// LeaderTerm watches one leadership of Election::Run. It forwards the run's stop request to
+// Leadership::stop(), enforces CampaignOptions::drain_timeout, and reports a lost leadership.
 #ifndef TENURE_CLIENT_ELECTIONS_LEADER_TERM_H_
 #define TENURE_CLIENT_ELECTIONS_LEADER_TERM_H_
 
@@ -18,24 +18,24 @@ namespace tenure::client_internal {
 // Thread-safe.
 class LeaderTerm : public std::enable_shared_from_this<LeaderTerm> {
  public:
-  // Keep the result until the user's function has ended.
+  // Starts watching `leadership`. Keep the returned object until the leader's function has ended.
   static std::shared_ptr<LeaderTerm> Watch(const Leadership& leadership,
                                            const std::stop_token& stop,
                                            absl::Duration drain_timeout,
                                            std::shared_ptr<ErrorReporter> reporter);
-  // What observers see of that leadership.
+  // Returns `leadership` as observers of the election see it.
   static ElectedLeader Describe(const Leadership& leadership);
   static const HandleCore* HandleOf(const Election& election) { return election.core_.get(); }
   static LeadState& StateOf(const Leadership& leadership) { return *leadership.state_; }
-  // Reports once that the leadership was lost, if it was. The clocks can show that before lost()
-  // fires.
+  // If the leadership was lost, reports the loss once. The clocks can show that the lease has
+  // expired before Leadership::lost() fires.
   void ReportLoss();
 
  private:
   LeaderTerm() = default;
   void BeginDrain(absl::Duration timeout);
 
-  std::shared_ptr<Grant> grant_;  // first, because it keeps the timer's Loop alive
+  std::shared_ptr<Grant> grant_;  // declared first, to keep the timer's Loop alive
   std::shared_ptr<LeadState> state_;
   std::shared_ptr<ErrorReporter> reporter_;
   std::atomic<bool> reported_{false};

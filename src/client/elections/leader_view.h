@@ -18,8 +18,8 @@ class LeaderView {
     gap_since_own_ = false;
     if (heard_term() == 0) heard_.reset();
   }
-  // Records the observer's latest change. `may_be_own` is true if the leader has this Elector's
-  // value, and a session of its coordinator.
+  // Records the leader from the observer's latest change. `may_be_own` is true if that leader has
+  // this Elector's ElectorOptions::value, and a session of this Elector's coordinator.
   void OnHeard(std::optional<ElectedLeader> leader, bool may_be_own, bool gap) {
     heard_ = std::move(leader);
     may_be_own_ = may_be_own;
@@ -36,7 +36,7 @@ class LeaderView {
   // The leader to report, if any. That is this Elector if and only if `leads` is true.
   std::optional<ElectedLeader> Leader(bool leads) const {
     if (leads) return heard_term() == own_.term ? heard_ : own_;
-    if (heard_term() == 0) return heard_;  // nobody, or a holder of a Lease that is not Tenure
+    if (heard_term() == 0) return heard_;  // no leader, or a non-Tenure holder of a k8s Lease
     // An observed term below the Elector's own is outdated, except after a gap in the observed
     // changes: the store may then have lost its data, and counts from a lower term.
     const bool ended = heard_term() == own_.term || (heard_term() < own_.term && !gap_since_own_);

@@ -12,7 +12,7 @@
 
 namespace tenure::client_internal {
 
-// Ends the message about a session that is over.
+// The suffix of error messages about a session that has ended.
 inline constexpr absl::string_view kNeedsNewSession =
     "; further calls need a new session: a coordinator replaces its implicit session by itself";
 
@@ -34,11 +34,13 @@ absl::Status UncertainStatus(const Operation& operation, const absl::Status& why
 absl::Status TimedOutStatus(const Operation& operation, absl::Duration timeout,
                             const absl::Status& trouble);
 
-// The status for a request that would wait for ever for a share of its own thread.
+// The status for a request that would wait for ever, because the calling thread holds the same lock
+// in shared mode.
 absl::Status OwnShareStatus(const Operation& request);
 
-// The status for a refused try, such as "invoices/42 is held by host-3 (session 7340041, token
-// 1841) for 12.4 s; 3 waiters ahead of you". `is_election`: `name` names an election.
+// The status for a refused non-waiting request (TryLock, for example), such as "invoices/42 is held
+// by host-3 (session 7340041, token 1841) for 12.4 s; 3 waiters ahead of you". `is_election` is
+// true if `name` names an election.
 absl::Status HeldStatus(absl::string_view name, bool is_election, const LockHeld& held);
 // Like HeldStatus, for a wait that timed out. Describes the lock as it was when the wait began.
 absl::Status WaitTimedOutStatus(absl::string_view name, bool is_election, absl::Duration wait,
@@ -46,12 +48,13 @@ absl::Status WaitTimedOutStatus(absl::string_view name, bool is_election, absl::
 // The status for a request, such as AcquireLock, that got no reply at all within `wait`. `last` is
 // the backend's last error, or OK.
 absl::Status NoAnswerStatus(absl::string_view name, absl::Duration wait, const absl::Status& last);
-// The status for a request that timed out because of overload. It has a RetryAfter. It names no
-// call, so that hundreds of thousands of calls a second can share it.
+// The status for a request that timed out because of overload. The status has a RetryAfter hint.
+// Its message names no call, so that hundreds of thousands of calls a second can share one object.
 absl::Status OverloadStatus();
-// True if the answer to such a request is OverloadStatus().
+// True if `status` is kUnavailable with a RetryAfter hint, as OverloadStatus() is.
 bool IsOverload(const absl::Status& status);
-// True if `trouble`, as from Backend::Trouble(), is a member's refusal for its full queue.
+// True if `trouble`, an error from Backend::Trouble(), says that a member has refused a request
+// because the member's queue is full.
 bool IsFullQueue(const absl::Status& trouble);
 
 // Describes why no new attempt at an idempotency key can start, such as "it is being run by host-3

@@ -10,8 +10,9 @@
 
 namespace tenure::client_internal {
 
-// Uses a page that the kernel zeroes in a child, so a check costs one load. Falls back to getpid()
-// without kernel support. Each coordinator has its own ForkCheck, to avoid process-wide state.
+// Detects a fork with a memory page that the kernel zeroes in a child, so a check costs one load.
+// Falls back to getpid() without kernel support. Each coordinator has its own ForkCheck, to avoid
+// process-wide state.
 //
 // A child has no Loop thread, and the sessions belong to the parent. So handles refuse all calls in
 // a child, and their destructors do nothing.

@@ -45,8 +45,8 @@ absl::Status JobCore::CheckOptions() const {
     return absl::InvalidArgumentError("a job's runs_max must be at least 1");
   if (std::min(options_.run_limit, options_.late_limit) < absl::Nanoseconds(1))
     return absl::InvalidArgumentError("a job's run_limit and late_limit must be above zero");
-  // A key must outlast late_limit by its retention alone, because a redeployed job with a longer
-  // period may still ask for that tick.
+  // `retention` alone must keep a tick's key for longer than late_limit, because a redeployed job
+  // with a longer period may still try to run that tick.
   if (options_.late_limit >= options_.retention) {
     return absl::InvalidArgumentError(absl::StrCat(
         "a job's retention must be above its late_limit of ",
@@ -83,8 +83,8 @@ void JobCore::Stop() {
 }
 
 void JobCore::FollowSchedule() {
-  // Check now that the backend supports keys, because the first tick may be far away. A backend
-  // without keys answers without the network.
+  // Check now that the backend supports idempotency keys, because the first tick may be far away. A
+  // backend without that support answers without a network call.
   const absl::Status has_keys = keys_.After(absl::InfinitePast(), 1, kJobShortPause).status();
   if (absl::IsUnimplemented(has_keys)) return worker_->Fail(has_keys);
   while (!worker_->is_ending()) {
@@ -115,8 +115,9 @@ absl::Status JobCore::FindTick() {
   return absl::OkStatus();
 }
 
-// Lists later keys shortly before the next tick, to detect a replica with a fast clock. Such a
-// replica runs each tick first, so this one would not list keys otherwise.
+// Lists the keys of later ticks shortly before the next tick, to detect a replica with a fast
+// clock. Such a replica runs each tick first, so the local replica would otherwise never list the
+// keys.
 absl::Status JobCore::LookAhead() {
   const bool is_near = tick_.next - WallTime() <= options_.clock_skew_max + 2 * kJobLongPause;
   if (!is_near || worker_->is_ending() || std::exchange(tick_.has_looked_ahead, true))

@@ -1,5 +1,5 @@
-// The state behind a ScheduledJob, and its thread. The thread shares this object, because it may
-// outlive the ScheduledJob.
+// The state and the thread of a ScheduledJob. The thread shares ownership of the state, because the
+// thread may outlive the ScheduledJob. A tick is one due time of the job's schedule.
 #ifndef TENURE_CLIENT_JOBS_JOB_CORE_H_
 #define TENURE_CLIENT_JOBS_JOB_CORE_H_
 
@@ -30,8 +30,8 @@ class JobCore : public std::enable_shared_from_this<JobCore> {
   void Start();
   void Stop();
 
-  // An error for an empty handle, and in a forked child. No thread runs then, and the mutex may be
-  // locked for ever.
+  // Returns an error if the coordinator handle is empty, or in a forked child. In both cases the
+  // job has no thread, and in a child the Worker's mutex may stay locked for ever.
   absl::Status Refusal() const { return HandleRefusal(sessions()); }
   const SessionGroup* sessions() const { return SessionsOf(coordinator_).get(); }
   absl::Status status() const { return worker_->status(); }
@@ -41,7 +41,7 @@ class JobCore : public std::enable_shared_from_this<JobCore> {
   struct Tick {
     absl::Time due = absl::InfinitePast();
     absl::Time next = absl::InfinitePast();
-    bool is_settled = false;  // this replica has nothing more to do for it
+    bool is_settled = false;  // this replica has nothing more to do for the tick
     bool has_looked_ahead = false;
   };
   using AttemptPtr = std::shared_ptr<Attempt>;
@@ -62,10 +62,11 @@ class JobCore : public std::enable_shared_from_this<JobCore> {
   absl::Status Hold(const AttemptPtr& attempt);
   absl::StatusOr<bool> IsSuperseded();
   absl::Status Store(Attempt& attempt, const absl::StatusOr<std::string>& result);
-  // Runs the user's function once. The result is absent if run_limit has ended the attempt, or if
-  // the run has failed after an orderly stop.
+  // Runs the user's function once. Returns nullopt if JobOptions::run_limit has ended the attempt,
+  // or if the run has failed after the job was told to stop.
   std::optional<absl::StatusOr<std::string>> Run(const AttemptPtr& attempt, std::uint32_t number);
-  // Reports `last` and the ticks before it, as far back as they lack an outcome.
+  // Reports the tick `last` and the ticks before it as skipped, as far back as they lack an
+  // outcome.
   void ReportSkipped(absl::Time last);
 
   const Coordinator coordinator_;
@@ -73,7 +74,7 @@ class JobCore : public std::enable_shared_from_this<JobCore> {
   const JobOptions options_;
   ScheduledJob::Function function_;
   const TickKeys keys_;
-  // Callbacks on the Loop hold these two, and never the job.
+  // Callbacks on the Loop hold references to worker_ and counts_, and never to the JobCore.
   const std::shared_ptr<Worker> worker_;
   const std::shared_ptr<TickCounts> counts_;
   StopHook on_shutdown_;
@@ -82,7 +83,8 @@ class JobCore : public std::enable_shared_from_this<JobCore> {
   Tick tick_;
   absl::Time started_;
   absl::Time accounted_for_ = absl::InfinitePast();  // the last tick that was done or reported
-  // The ticks of the last listing that were too far in the future. They have been reported.
+  // The ticks in the last listing of keys that were more than clock_skew_max ahead of this host's
+  // clock. These ticks have been reported to `on_error`.
   std::vector<absl::Time> too_far_ahead_;
 };
 

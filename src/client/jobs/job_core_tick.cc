@@ -1,11 +1,14 @@
-// What a replica does for one tick.
+// JobCore: what a replica does for one tick.
 //
-// Why an old tick has no valid run after a newer one has begun, while clocks differ by less than
-// `clock_skew_max` (tests/models/ticks.pml). Before each run, its replica holds the job's lock,
-// lists the later keys, and then reads its clock. No tick begins while that attempt is valid. If a
-// newer tick has begun before, it was due by some replica's clock, and one of these is true:
-// - Its key is listed. That is less than `clock_skew_max` ahead of this clock, and so counts.
-// - Its key has expired. That took more than `clock_skew_max`, so the tick is due by this clock.
+// Invariant: an old tick has no valid run after a newer tick has begun, provided that clocks differ
+// by less than `clock_skew_max` (tests/models/ticks.pml). Before each run, the replica holds the
+// job's lock through its attempt, lists the keys of later ticks, and then reads its own clock. No
+// other tick begins while that attempt is valid. If a newer tick has begun earlier, that tick was
+// due by some replica's clock, and the local replica detects it in one of two ways:
+// - The newer tick's key is listed. The tick is less than `clock_skew_max` ahead of the local
+//   clock, so the key is not ignored.
+// - The newer tick's key has expired. Expiry takes more than `clock_skew_max`, so the tick is due
+//   by the local clock.
 #include <algorithm>
 #include <string>
 #include <utility>
@@ -20,8 +23,8 @@ namespace {
 
 constexpr std::uint32_t kTicksLookedAtMax = 100;
 
-// The error for a failed run. It drops the payloads of `why`, such as the mark of a lost ownership,
-// so that it can always be stored.
+// Returns the error for a failed run. The error omits the payloads of `why`, such as the one that
+// IsOwnershipLost() tests, so that it can always be stored as the tick's outcome.
 absl::Status FailureOfRun(const std::string& key, std::uint32_t number, std::uint32_t runs_max,
                           const absl::Status& why) {
   return {why.code(),
@@ -43,8 +46,8 @@ absl::Status JobCore::RunTick() {
       return absl::OkStatus();
     }
   }
-  // The key must last for a whole period, because each replica may ask for it until the next tick
-  // is due by its own clock.
+  // The tick's key must be retained for a whole period, because each replica may ask for the key
+  // until the next tick is due by that replica's clock.
   const absl::Duration asked_for = std::min(tick_.next - tick_.due, absl::Hours(24 * 366 * 4));
   absl::StatusOr<Begun> begun =
       keys_.Begin(tick_.due, tick_.next - WallTime(),
@@ -54,8 +57,8 @@ absl::Status JobCore::RunTick() {
     tick_.is_settled = true;
     accounted_for_ = tick_.due;
   }
-  // Report the skipped tick now. The run that blocks it may hang, so no later run may come to
-  // report it.
+  // Report the skipped tick now. The run that blocks this tick may hang, and then no later run
+  // would report the tick.
   if (begun->state == Begun::State::kInProgress && WallTime() >= tick_.next)
     ReportSkipped(tick_.due);
   if (begun->state != Begun::State::kStarted) return absl::OkStatus();
@@ -88,8 +91,9 @@ absl::Status JobCore::Hold(const AttemptPtr& attempt) {
     if (tick_.is_settled || (!has_begun && Lateness() > options_.late_limit))
       return absl::OkStatus();
     absl::Status may_run = is_superseded.status();
-    // The checkpoint counts the run. It has no timeout, because a checkpoint that timed out could
-    // count a run that never starts. The lease still limits the wait.
+    // The checkpoint counts the run towards runs_max. The call has no timeout, because a checkpoint
+    // that timed out could count a run that never starts. The session's lease still limits the
+    // wait.
     if (may_run.ok())
       may_run = attempt->Checkpoint(TickKeys::PointOf(runs + 1), absl::InfiniteDuration());
     if (!may_run.ok()) {
@@ -129,7 +133,8 @@ std::optional<absl::StatusOr<std::string>> JobCore::Run(const AttemptPtr& attemp
   const std::uint32_t runs_max = options_.runs_max;
   const auto core =
       std::make_shared<RunCore>(coordinator_, attempt, tick_.due, number, options_.run_limit);
-  // The callback may refer to the RunCore, because that stays alive while it calls the callback.
+  // The callback may hold a plain reference to the RunCore, because the RunCore stays alive while
+  // it runs the callback.
   core->Watch(worker_->ending(), [attempt, worker = worker_, counts = counts_, &run = *core,
                                   runs_max](const absl::Status& why) {
     const absl::Status failure = FailureOfRun(attempt->key(), run.number(), runs_max, why);

@@ -53,8 +53,9 @@ absl::Status RunCore::status() const {
   return limit.ok() ? attempt_->status() : limit;
 }
 
-// A run that an orderly stop interrupts does not count. The checkpoint that lowers the count is
-// sent at once, because a Shutdown or a SIGKILL may not wait for the user's function.
+// Stops the run when the job is told to stop. A run that is interrupted in this way does not count
+// towards runs_max. The checkpoint that lowers the stored count is sent at once, because a Shutdown
+// or a SIGKILL may not wait for the user's function.
 void RunCore::OnJobStop() {
   if (!has_ended_) {
     counts_ = false;

@@ -1,4 +1,5 @@
-// The state behind a JobRun. It fires the run's stop token, and enforces its limit.
+// RunCore, the state behind a JobRun. It fires the run's stop token, and enforces
+// JobOptions::run_limit.
 #ifndef TENURE_CLIENT_JOBS_RUN_CORE_H_
 #define TENURE_CLIENT_JOBS_RUN_CORE_H_
 
@@ -25,14 +26,16 @@ class RunCore : public std::enable_shared_from_this<RunCore> {
   RunCore(Coordinator coordinator, std::shared_ptr<Attempt> attempt, absl::Time due,
           std::uint32_t number, absl::Duration limit);
 
-  // Links the run's stop token to its causes. Call it once, before the user's function. `job_stop`
-  // fires for an orderly stop. `on_limit` runs on the Loop, after the run has turned invalid and
-  // its stop token has fired.
+  // Makes the run's stop token fire when the attempt is lost, when `job_stop` fires, or at the
+  // run_limit. Call Watch() once, before the user's function. `job_stop` fires when the job is told
+  // to stop. `on_limit` runs on the Loop at the run_limit, after the run has turned invalid and its
+  // stop token has fired.
   void Watch(const std::stop_token& job_stop, OnLimit on_limit);
-  // Ends the watch. Call it after the user's function. False if `on_limit` has run. Otherwise it
-  // never will.
+  // Ends the enforcement of the run_limit. Call End() after the user's function. Returns false if
+  // `on_limit` has run. After a result of true, `on_limit` never runs.
   bool End();
-  // Whether the run counts towards runs_max. False if an orderly stop has come before its end.
+  // Whether the run counts towards JobOptions::runs_max. False if the job was told to stop before
+  // the run ended.
   bool counts() const { return counts_; }
 
   const Coordinator& coordinator() const { return coordinator_; }

@@ -32,8 +32,9 @@ absl::StatusOr<absl::Time> Schedule::After(absl::Time time) const {
       "replicas agree on them. For a period, use Every");
 }
 
-// Doubles the distance until a tick lies between `from` and `time`, and then bisects. A walk over
-// the ticks could take long: a schedule may have thousands on Friday, and none at the weekend.
+// Finds the last tick up to `time`. Doubles the look-back interval until the interval contains a
+// tick, and then bisects. A walk over the ticks could take long: a schedule may have thousands on
+// Friday, and none at the weekend.
 absl::StatusOr<absl::Time> Schedule::UpTo(absl::Time time) const {
   absl::Time last = absl::InfinitePast();
   absl::Time none_after = time;  // no tick lies after this and up to `time`
@@ -75,7 +76,8 @@ Schedule DailyAt(DurationArg time_of_day, absl::TimeZone zone) {
           absl::StrCat("DailyAt needs whole seconds from 0 to below 24h, and got ",
                        absl::FormatDuration(time_of_day)));
     }
-    // FromCivil gives the jump for a skipped time, and the earlier of two (absl/time/time.h).
+    // At a daylight saving change, FromCivil returns the moment of the change for a skipped time,
+    // and the earlier moment for a repeated time (absl/time/time.h).
     for (absl::CivilDay day = absl::ToCivilDay(time, zone);; ++day) {
       const absl::Time tick =
           absl::FromCivil(absl::CivilSecond(day) + absl::ToInt64Seconds(time_of_day), zone);

@@ -31,7 +31,8 @@ ScheduledJob::~ScheduledJob() {
   if (core_->Refusal().ok()) Stop();
 }
 
-// Uses a copy, because one of the user's functions may destroy this object meanwhile.
+// Uses a copy of core_, because one of the user's functions may destroy the ScheduledJob during the
+// call.
 void ScheduledJob::Stop() {
   if (!LogIfUnusable(core_->sessions(), "a job's stop")) std::shared_ptr(core_)->Stop();
 }

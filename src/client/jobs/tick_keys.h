@@ -1,5 +1,5 @@
-// A job's keys, one for each tick. Their names, fingerprint and recovery points are a format:
-// replicas of different releases share them.
+// A job's idempotency keys, one for each tick. The keys' names, fingerprint and recovery points
+// must stay compatible, because replicas of different releases share the keys.
 #ifndef TENURE_CLIENT_JOBS_TICK_KEYS_H_
 #define TENURE_CLIENT_JOBS_TICK_KEYS_H_
 
@@ -25,7 +25,8 @@ class TickKeys {
   TickKeys(const Coordinator& coordinator, absl::string_view job);
 
   std::string KeyOf(absl::Time due) const;
-  // The recovery point is the number of runs that count. It is empty until the tick has begun.
+  // Convert between a tick's recovery point and the number of runs that count towards
+  // JobOptions::runs_max. The recovery point is empty until the tick has begun.
   static std::string PointOf(std::uint32_t runs);
   static std::uint32_t RunsIn(const std::string& point);
 
@@ -33,7 +34,8 @@ class TickKeys {
   absl::StatusOr<Begun> Begin(absl::Time due, absl::Duration wait, absl::Duration retention,
                               std::stop_token cancel) const;
   absl::StatusOr<State> StateOf(absl::Time due) const;
-  // The first ticks after `due` that have keys, in their order. `due` may be the infinite past.
+  // Returns the first `limit` ticks after `due` that have keys, in time order. `due` may be the
+  // infinite past.
   absl::StatusOr<std::vector<absl::Time>> After(absl::Time due, std::uint32_t limit,
                                                 absl::Duration timeout = kTimeout) const;
 

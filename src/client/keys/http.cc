@@ -19,7 +19,8 @@ namespace internal {
 
 void WarnOfOmittedScope(const Coordinator& coordinator) {
   static std::atomic<bool> has_warned{false};
-  // The log may need a mutex of the parent process.
+  // Do not log in a forked child: logging may need a mutex that a thread of the parent held at the
+  // fork.
   if (!client_internal::HandleRefusal(client_internal::SessionsOf(coordinator).get()).ok()) return;
   if (has_warned.exchange(true)) return;
   const auto log = client_internal::ErrorLogOf(coordinator, "scope", kDefaultScope);
@@ -43,15 +44,16 @@ namespace {
 
 using AnswerCallback = absl::AnyInvocable<void(Response) &&>;
 
-// Passes exactly one result of an AsyncHandler on, whether the handler finishes, throws, or drops
-// its `finish`. Thread-safe.
+// Runs an AsyncHandler, and passes exactly one result to the callback `then`, whether the handler
+// finishes, throws, or drops its `finish` callback. Thread-safe.
 class HandlerRun {
  public:
   static void Start(AsyncHandler handler, Finish then) {
     const auto run = std::make_shared<HandlerRun>(std::move(then));
     const absl::Status thrown = client_internal::RunCatching("the handler", [&] {
       std::move(handler)([run](absl::StatusOr<Response> made) {
-        // The copy is needed because `done` may destroy this function.
+        // Copy `run`, because the caller's `done` callback may destroy this lambda and its
+        // captures.
         std::shared_ptr(run)->End(std::move(made));
       });
     });
@@ -72,7 +74,8 @@ class HandlerRun {
   std::atomic<bool> has_ended_{false};
 };
 
-// Takes the steps of an Exchange, one after the other. The pending callback owns this object.
+// Handles one HTTP request asynchronously, by running the steps of an internal::Exchange in order.
+// The pending callback owns this object.
 class AsyncExchange : public std::enable_shared_from_this<AsyncExchange> {
  public:
   AsyncExchange(const Request& request, AsyncHandler handler, Options options, AnswerCallback done)
@@ -129,8 +132,8 @@ class AsyncExchange : public std::enable_shared_from_this<AsyncExchange> {
   internal::Exchange::Stored stored_;
 };
 
-// The response if the callback form gets Options::database, which it cannot use. Ignoring that
-// option would let a crash repeat a payment.
+// Returns the error response of RunIdempotentAsync for Options::database, which that function
+// cannot use. Ignoring the option would let a crash repeat an operation, such as a payment.
 Response RefuseDatabase(const Coordinator& coordinator) {
   const absl::Status why = absl::InvalidArgumentError(
       "Options::database blocks: call http::RunIdempotent on a worker thread instead");

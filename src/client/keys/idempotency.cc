@@ -53,8 +53,8 @@ class client_internal::AttemptCore {
 
   // Shared with commands in flight, which may outlive the Attempt.
   struct Progress {
-    // Passes to the FinishAttempt command when that is sent, and back to the Attempt if it is
-    // refused.
+    // The ownership of the attempt. Ownership passes to the FinishAttempt command when the command
+    // is sent, and back to the Attempt if the command is refused.
     Ownership attempt;
     // Only one Checkpoint or Extend may be in flight, so that a delayed command cannot undo a newer
     // command.
@@ -62,8 +62,8 @@ class client_internal::AttemptCore {
     std::atomic<bool> has_run{false};   // StoreResult() was called
     std::atomic<bool> too_long{false};  // the cluster has refused that result as too long
 
-    // Returns the command that ends an attempt without a handle. It abandons the attempt, or stores
-    // a failure if the result was too long.
+    // Returns the command that ends an attempt after its Attempt handle has given it up. The
+    // command abandons the attempt, or stores a failure if the result was too long.
     CallPtr EndOf(FinishAttempt abandon) const {
       if (too_long) {
         abandon.outcome = Outcome::kFailed;
@@ -259,9 +259,9 @@ void Attempt::Fail(const absl::Status& failure, DurationArg timeout, Done done) 
     return RunCallback(
         done, absl::InvalidArgumentError("Fail needs an error status: use Complete for a success"));
   }
-  // A misplaced call is no outcome of the operation, so it is never stored. The check is here
-  // because each failure of a user's function is stored through this method, whatever
-  // ExecuteOptions::stores has returned.
+  // A failure with IsMisplacedCall(), such as a blocking call inside a callback, is no outcome of
+  // the operation, so it is never stored. The check is here because each failure of a user's
+  // function is stored through this method, whatever ExecuteOptions::stores has returned.
   if (IsMisplacedCall(failure)) return Abandon(timeout, std::move(done));
   Finish(Outcome::kFailed, EncodeFailure(failure), timeout, std::move(done));
 }
@@ -279,7 +279,8 @@ void Attempt::Finish(Outcome outcome, std::string response, DurationArg timeout,
   if (!core_->progress->attempt.Lend()) {
     return core_->grant.core()->callbacks().Refuse(std::move(done), FinishedStatus(key()));
   }
-  // A refused outcome leaves the attempt open. If its handle is gone by then, abandon it here.
+  // If the outcome is refused, the attempt stays open. If the Attempt handle is gone by then, the
+  // callback below abandons the attempt.
   FinishAttempt abandon{scope(), key(), token(), Outcome::kAbandoned, ""};
   auto settled = [progress = core_->progress, abandon = std::move(abandon),
                   weak = std::weak_ptr(core_)](const client_internal::SessionPtr& session,
@@ -336,7 +337,8 @@ struct DeliverBegun {
     const auto* const begin = std::get_if<Begin>(&call.operation());
     if (session != nullptr && begin != nullptr && IsTransientConflict(why)) {
       if (call.sequence() == 0) {
-        // The session has refused it for its thread's own share. A stored outcome needs no lock.
+        // The session has refused the Begin without sending it, because the calling thread holds
+        // BeginOptions::lock in shared mode. Read the key anyway: a stored outcome needs no lock.
         ReadOutcome(session, *begin, client_internal::kTryTimeout, why);
         return true;
       }
@@ -348,8 +350,10 @@ struct DeliverBegun {
     return client_internal::WaitOrigin::AskAgain(*this, session, call, why);
   }
 
-  // A Begin has no owner, so the cluster refuses it while its session shares the lock. A plain
-  // request for the lock waits in its place, and holds the lock until the next Begin has queued.
+  // Waits until the session's other callers have released their shared holds of BeginOptions::lock,
+  // and then repeats the Begin. A Begin has no LockOptions::owner, so the cluster refuses it while
+  // the same session holds the lock in shared mode. An AcquireLock therefore waits instead of the
+  // Begin, and holds the lock until the repeated Begin has queued.
   void WaitForShares(const client_internal::SessionPtr& session,
                      const client_internal::Call& call) {
     const Instant now = session->loop().Now();
@@ -378,9 +382,9 @@ struct DeliverBegun {
                session);
   }
 
-  // After a Begin with a lock has timed out, reads its key once more. A Begin that waits for its
-  // lock is not told when the key gets an outcome. The read may take as long as the wait's cancel.
-  // False if no read was started.
+  // Reads the key once more after a Begin with BeginOptions::lock has timed out, because a Begin
+  // that waits for its lock is not told when the key gets an outcome. The read may last until
+  // kCancelTimeout after the Begin's deadline. Returns false if no read was started.
   bool RereadKey(const client_internal::Call& call, Begun& in_progress) {
     const auto* const begin = std::get_if<Begin>(&call.operation());
     const client_internal::SessionPtr session = call.session();

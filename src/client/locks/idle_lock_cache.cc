@@ -56,8 +56,8 @@ void IdleLockCache::OnAnswered(absl::string_view name, const LockGuard* guard, b
     if (--asked->second == 0) asked_.erase(asked);
     if (guard == nullptr) return;
     ++counts_.granted;
-    // A lock that had to be waited for is not kept, because its earlier holder probably wants it
-    // again.
+    // A lock that the caller had to wait for is not kept, because the previous holder probably
+    // wants the lock again.
     if (!keepable || guard->grant_->waited() || !policy_.ShouldKeep(name, backend_->loop().Now()))
       return;
   }
@@ -106,9 +106,9 @@ void IdleLockCache::Yield(absl::string_view name) {
     return Drop(found->second, dropped, /*wanted=*/true);
   const auto found = releasing_.find(name);
   if (found == releasing_.end()) return;
-  // Another thread is about to release the lock, but its release may be sent after the caller's
-  // request. So this thread sends a release too. Each names the token, so the second one has no
-  // effect.
+  // Another thread is about to release the lock, but that release may be sent after the caller's
+  // request. So this thread sends a release too. Both releases name the fencing token, so the
+  // second has no effect.
   const SessionPtr session = found->second->session.lock();
   ReleaseLock release{std::string(name), found->second->token};
   lock.unlock();
@@ -138,8 +138,9 @@ void IdleLockCache::OnContended(absl::string_view name, const Grant* grant) {
   AskWhetherItWasATry(dropped.entries.front());
 }
 
-// Asks the cluster whether the request behind a hint was a try, because the hint does not say so.
-// The lock is released without waiting for the answer.
+// Asks the cluster whether a contention hint (LockGuard::contended) was caused by a non-waiting
+// request, such as TryLock. The hint does not say so. The lock is released without waiting for the
+// answer.
 void IdleLockCache::AskWhetherItWasATry(const Entry& entry) {
   backend_->Call({.operation = GetLock{entry.name}}, {.timeout = absl::Seconds(1)},
                  [weak = weak_from_this(), name = entry.name,
@@ -158,8 +159,8 @@ void IdleLockCache::OnTried(absl::string_view name) {
   if (const auto found = by_name_.find(name); found != by_name_.end()) Drop(found->second, dropped);
 }
 
-// Drops the entries whose time is over. Also drops those that are almost due, so that their
-// releases share a message.
+// Drops the entries that have been kept for KeptLocksOptions::keep. Also drops the entries that are
+// almost due, so that the releases share one message.
 void IdleLockCache::OnTimer() {
   Dropped dropped{*this};
   const ScopedLock lock(mutex_);
@@ -173,7 +174,8 @@ void IdleLockCache::Drop(Entries::iterator entry, Dropped& dropped, bool wanted)
   policy_.OnEnded(entry->name, entry->reuses, wanted);
   if (entry->idle.grant_ != nullptr) {
     --counts_.idle;
-    // An existing key points into the name of an earlier entry, which may be destroyed first.
+    // Erase first: an existing key of releasing_ is a view of an earlier entry's name, and that
+    // entry may be destroyed before this entry.
     releasing_.erase(entry->name);
     releasing_.emplace(entry->name, &*entry);
   }

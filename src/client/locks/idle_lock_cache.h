@@ -1,4 +1,5 @@
-// Holds the guards of a KeptLocks between their uses.
+// The cache behind KeptLocks. It holds the guards of locks that no caller is using, so that a later
+// Lock() can reuse them without a request to the cluster.
 #ifndef TENURE_CLIENT_LOCKS_IDLE_LOCK_CACHE_H_
 #define TENURE_CLIENT_LOCKS_IDLE_LOCK_CACHE_H_
 
@@ -22,11 +23,13 @@
 
 namespace tenure::client_internal {
 
-// Each grant that may be kept has an entry, which is empty while a caller has the guard. A guard
-// that finds no entry is released. So to give a lock up, the cache only drops its entry.
+// The cache has one entry for each grant that it has chosen to keep between uses. The entry holds
+// the grant's guard while the lock is idle, and is empty while a caller has the guard. Put()
+// releases a guard whose grant has no entry. So to give a lock up, the cache only drops the entry:
+// an idle guard is released at once, and a guard in use when the caller returns it.
 //
 // Thread-safe. Guards are destroyed outside the mutex, because a release can run callbacks. Do not
-// call it in a forked child.
+// use the cache in a forked child.
 class IdleLockCache final : public Keeper, public std::enable_shared_from_this<IdleLockCache> {
  public:
   IdleLockCache(std::shared_ptr<Backend> backend, std::shared_ptr<const SessionGroup> group,
@@ -34,16 +37,20 @@ class IdleLockCache final : public Keeper, public std::enable_shared_from_this<I
 
   bool InForkedChild() const { return group_->InForkedChild(); }
 
-  // The kept guard of `name` if it is fit for use, and otherwise an empty one.
+  // Hands out the idle guard of `name`, if enough of its lease is left (Grant::HasTimeForReuse).
+  // Otherwise returns an empty guard.
   LockGuard Take(absl::string_view name, ThreadNumber thread);
   void Put(LockGuard guard);
-  // Records that a caller is about to request `name` from the cluster. Until the answer, the cache
-  // keeps no grant of that name. So its own callers never wait for a lock that it keeps.
+  // Records that a caller is about to request `name` from the cluster. Until the answer arrives,
+  // the cache keeps no grant of that name. So callers of this KeptLocks never wait for a lock that
+  // lies idle in the cache.
   void OnAsked(absl::string_view name);
-  // Gives the new grant an entry, if keeping it is likely to pay. `guard` is null after an error.
+  // Records the answer to a request for `name`. Creates an entry for the new grant, if the grant is
+  // `keepable` and a reuse is likely (KeepPolicy). `guard` is null after an error.
   void OnAnswered(absl::string_view name, const LockGuard* guard, bool keepable);
   void Yield(absl::string_view name) override;
-  // Drops all entries. True if this call or another has released a lock since `asked_at`.
+  // Drops all entries. Returns true if any call of MakeRoom(), including this call, has released a
+  // lock since `asked_at`.
   bool MakeRoom(Instant asked_at);
   KeptLockCounts counts() const;
 
@@ -64,7 +71,8 @@ class IdleLockCache final : public Keeper, public std::enable_shared_from_this<I
     StopHook on_contended = {};
   };
   using Entries = std::list<Entry>;
-  // Releases the guards of dropped entries. Destroy it after mutex_ is released.
+  // Collects dropped entries, and releases their guards in its destructor. Destroy a Dropped only
+  // after mutex_ is unlocked.
   struct Dropped {
     ~Dropped();
 

@@ -1,4 +1,5 @@
-// Decides whether keeping a lock pays, from how earlier grants of its name have ended.
+// Decides whether KeptLocks should keep a lock between uses, from how earlier grants of the same
+// name have ended.
 #ifndef TENURE_CLIENT_LOCKS_KEEP_POLICY_H_
 #define TENURE_CLIENT_LOCKS_KEEP_POLICY_H_
 
@@ -15,12 +16,15 @@
 
 namespace tenure::client_internal {
 
-// Each name has a balance, and is kept while that is not negative. A reuse raises the balance. A
-// request from elsewhere lowers it, because that request has paid for a hint and a wait. A grant
-// that is not kept raises it a little, so that a name is tried again when the routing has changed.
+// Each lock name has a score, its balance. The lock is kept while the balance is not negative. A
+// reuse raises the balance. Another caller's request for the kept lock lowers the balance, because
+// that request has cost a contention hint to the holder and a wait. A grant that is not kept raises
+// the balance a little, so that keeping is tried again in case requests are now routed to other
+// processes.
 //
-// Most names are too rare to learn about one by one. So the first kept grants of all names share a
-// balance too, and a new name starts with a part of that debt.
+// Most names occur too rarely for their own balance to be informative. So the first kept grants of
+// all names also update one shared balance. If the shared balance is negative, a new name starts
+// with a fraction of it.
 //
 // Not thread-safe.
 class KeepPolicy {
@@ -52,8 +56,10 @@ class KeepPolicy {
     record.tried = true;
   }
 
-  // Records that another caller has made a TryLock on the kept lock, which has failed. The name is
-  // not kept for twice the time since the last such try, so that the next tries succeed.
+  // Records that another caller's TryLock has failed on the kept lock. The lock is then not kept
+  // for a pause, so that the next TryLock calls succeed. The pause is twice the time since the
+  // previous such failure, within kPauseMin and kPauseMax. After a very long gap, the pause is
+  // kPauseMin.
   void OnTried(absl::string_view name, Instant now) {
     if (pauses_.size() > names_max_) pauses_.clear();
     Pause& pause = pauses_.try_emplace(name, Pause{now, now}).first->second;
@@ -65,7 +71,8 @@ class KeepPolicy {
  private:
   static constexpr absl::Duration kPauseMin = absl::Seconds(3);
   static constexpr absl::Duration kPauseMax = absl::Minutes(10);
-  // The changes of a balance, and its limit. A grant that is not kept adds 1.
+  // What a reuse adds to a balance, what another caller's request subtracts, and the balance's
+  // limit in both directions. A grant that is not kept adds 1.
   static constexpr int kReuse = 16;
   static constexpr int kWanted = 32;
   static constexpr int kBalanceMax = 128;

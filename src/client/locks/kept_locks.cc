@@ -15,8 +15,8 @@ namespace tenure {
 
 using client_internal::IdleLockCache;
 
-// Timers and hints refer to the IdleLockCache alone. So they never hold the coordinator's last
-// handle.
+// The state behind a KeptLocks. Timers and contention callbacks refer only to the IdleLockCache,
+// and not to this object. So they never hold the last reference to the Coordinator.
 class KeptLocks::Core : public std::enable_shared_from_this<Core> {
  public:
   Core(Coordinator coordinator, const KeptLocksOptions& options)
@@ -28,8 +28,9 @@ class KeptLocks::Core : public std::enable_shared_from_this<Core> {
     if (!group_->InForkedChild()) group_->keepers().Add(cache_);
   }
 
-  // How often a request that met a limit is repeated, after the kept locks were released. One retry
-  // is too few, because other threads can reach the limit again before it arrives.
+  // How often a request that failed with kResourceExhausted is repeated, after the kept locks were
+  // released. One retry is too few, because other threads can reach the limit again before the
+  // retry arrives.
   static constexpr int kRetries = 3;
 
   // OK, or why each call of Lock fails.
@@ -136,8 +137,8 @@ void KeptLocks::Lock(TextArg name, LockOptions options, Mutex::LockCallback done
   const std::shared_ptr<Core> core = core_;  // a callback may destroy this handle
   LockGuard kept = core->Reuse(name, options);
   if (kept.token() == 0) return core->Ask(std::string(name), std::move(options), std::move(done));
-  // The CallbackRunner delivers the kept guard. So a chain of callbacks that each reuse a lock
-  // cannot starve renewals and hints.
+  // Deliver the kept guard through the CallbackRunner, so that a chain of callbacks that each reuse
+  // a lock cannot starve session renewals and contention hints.
   client_internal::CallbackRunner& callbacks = IdleLockCache::CallbacksOf(kept);
   callbacks.Run([kept = std::move(kept), done = std::move(done)]() mutable {
     client_internal::RunCallback(done, std::move(kept));

@@ -29,8 +29,8 @@ LockSetGuard::LockSetGuard() noexcept = default;
 LockSetGuard::LockSetGuard(LockSetGuard&&) noexcept = default;
 
 LockSetGuard& LockSetGuard::operator=(LockSetGuard&& other) noexcept {
-  // Swap, so that ~LockSetGuard disposes of the old state. Unlike ~State, it is safe in a forked
-  // child.
+  // Swap, so that ~LockSetGuard disposes of the old state. ~LockSetGuard is safe in a forked child,
+  // whereas ~State is not.
   LockSetGuard former(std::move(other));
   state_.swap(former.state_);
   return *this;

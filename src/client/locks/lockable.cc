@@ -19,16 +19,16 @@
 namespace tenure {
 namespace {
 
-// The lockable that this thread has locked last, or null once it has unlocked that. The pointer is
-// only compared, and may dangle.
+// The StdLockable that this thread has locked last, or null once the thread has unlocked that
+// object. The pointer is only compared, and may dangle.
 constinit thread_local const StdLockable* last_locked = nullptr;
 
 }  // namespace
 
-// Locks the mutex. If the thread holds another StdLockable, a failed try is followed by a short
-// wait of random length. That prevents a livelock in std::lock, which holds one lock, tries the
-// next, and then waits for that one. Grants are first come, first served, so two threads would
-// otherwise exchange their locks in each round.
+// Locks the distributed mutex. If the thread holds another StdLockable, a failed try_lock is
+// followed by a short wait of random length. The wait prevents a livelock in std::lock, which holds
+// one lock, tries a second, and on failure waits for the second. Grants are first come, first
+// served, so two threads would otherwise exchange their locks in each round.
 absl::StatusOr<LockGuard> StdLockable::Acquire(LockOptions options) const {
   Loop& loop = client_internal::HandleCore::Of(mutex_.core_)->loop();
   const bool is_nested_try =
@@ -48,8 +48,8 @@ absl::StatusOr<LockGuard> StdLockable::Acquire(LockOptions options) const {
 }
 
 // Takes the lock for this thread. The cluster's queue orders the threads. But the cluster can grant
-// the lock while another thread has not unlocked yet: after a loss, or to a reentrant owner. That
-// grant is given back, because others may be waiting.
+// the lock before another thread has called unlock(): if that thread's grant was lost, or with
+// LockOptions::reentrant. The new grant is then released, because other clients may be waiting.
 absl::Status StdLockable::Take(absl::Duration wait) {
   const client_internal::HandleCore& handle = *client_internal::HandleCore::Of(mutex_.core_);
   if (absl::Status refusal = handle.Refusal(); !refusal.ok()) return refusal;

@@ -108,8 +108,9 @@ ClientMetrics::ClientMetrics(std::shared_ptr<MetricSink> sink, std::shared_ptr<B
 
 ClientMetrics::~ClientMetrics() { tallies_.Flush(); }
 
-// The timer clears the flag before it flushes, and a measurement is recorded before the flag is
-// read. So each measurement is in that flush, or sets the next timer.
+// Sets the flush timer. No measurement is missed: the timer clears flush_pending_ before it
+// flushes, and a measurement is recorded before flush_pending_ is read. So each measurement is
+// included in the pending flush, or sets the next timer.
 void ClientMetrics::SetTimer() {
   if (flush_pending_.exchange(true)) return;
   const ScopedLock lock(mutex_);

@@ -24,15 +24,15 @@ enum class Loss : std::uint8_t {
   kLapsed,          // the lease ran out by this host's clocks
   kEndedByCluster,  // the cluster ended the session first
   kRevoked,         // a grant was broken or taken over
-  kHoldLimit,       // its holder made no progress
+  kHoldLimit,       // the holder reported no progress within its hold_limit
 };
 
 // How a tick of a ScheduledJob has ended.
 enum class TickEnd : std::uint8_t { kCompleted, kFailed, kSkipped };
 
-// Thread-safe. A measurement reaches the sink a second later, or when this object is destroyed. An
-// idle coordinator has no timer. The methods run no user code, so callers may hold a mutex. Do not
-// call them in a forked child.
+// Thread-safe. A measurement reaches the MetricSink within a second, or when this object is
+// destroyed. An idle coordinator has no flush timer. The methods run no user code, so callers may
+// hold a mutex. Do not call the methods in a forked child.
 class ClientMetrics : public std::enable_shared_from_this<ClientMetrics> {
  public:
   ClientMetrics(std::shared_ptr<MetricSink> sink, std::shared_ptr<Backend> backend);
@@ -41,7 +41,8 @@ class ClientMetrics : public std::enable_shared_from_this<ClientMetrics> {
   bool InForkedChild() const { return fork_check_.InChild(); }
   Instant Now() const { return loop_.Now(); }
 
-  // Counts the answer that the caller of a wait gets, `waited_ns` after its request.
+  // Counts the answer to the request `asked`, such as an AcquireLock. The caller got the answer
+  // `waited_ns` after the request.
   void OnAnswer(const Operation& asked, const absl::StatusOr<Reply>& answer,
                 std::int64_t waited_ns);
   void OnHoldEnded(ObjectKind kind, std::int64_t held_ns);
@@ -63,7 +64,8 @@ class ClientMetrics : public std::enable_shared_from_this<ClientMetrics> {
     std::array<Tallies::Counter*, 7> refused = {};  // by the reasons in client_metrics.cc
   };
 
-  // Sets the timer for the next flush, unless it is set. Call it after each measurement.
+  // Sets the timer for the next flush, unless the timer is already set. Call FlushLater() after
+  // each measurement.
   void FlushLater() {
     if (!flush_pending_) SetTimer();
   }

@@ -21,11 +21,11 @@ namespace tenure::client_internal {
 template <typename T>
 class Answer {
  public:
-  // Without a Loop, no thread sleeps on the answer, so Set() wakes none.
+  // `loop` may be null. No thread sleeps on the answer then, so Set() wakes no thread.
   explicit Answer(Loop* loop) : loop_(loop) {}
 
-  // Tells the Loop that a thread is about to block on this answer. Set() tells it when that wait
-  // ends.
+  // Tells the Loop that a thread is about to block on this answer. Set() tells the Loop when the
+  // wait ends.
   void Announce() {
     announced_ = true;
     loop_->NoteWaiter(true);
@@ -37,8 +37,8 @@ class Answer {
     if (announced_) loop_->NoteWaiter(false);
     // Copy these members before storing kReady: the waiting thread may then destroy this object.
     Loop* const loop = loop_;
-    // An unannounced waiting thread may run the Loop itself (Loop::Drive) and sleep inside it. So
-    // another thread must post work to wake it.
+    // A waiting thread that has not called Announce() may run the Loop itself (Loop::Drive), and
+    // sleep inside the Loop. So another thread must post work to wake the waiting thread.
     const bool wakes_loop = loop != nullptr && !announced_ && !loop->OnLoop();
     if (State seen = kAwake; !state_.compare_exchange_strong(seen, kReady)) {
       const std::shared_ptr<Wakeups> wakeups = Wakeups::For(loop);
@@ -74,8 +74,8 @@ class Answer {
   std::shared_ptr<WakingGroup> group_;  // set with the value, if the thread sleeps
 };
 
-// The callback of a blocking call. All calls with one result share this type, because the compiler
-// takes long for each type that becomes an absl::AnyInvocable.
+// The callback of a blocking call. All calls with the same result type share this type, because
+// each distinct type that is converted to an absl::AnyInvocable adds much compile time.
 template <typename T>
 struct AnswerSetter {
   void operator()(T value) const { answer->Set(std::move(value)); }
@@ -102,8 +102,9 @@ T BlockInSimulation(Loop& loop, Start& start) {
   return T(absl::CancelledError("this process was killed: destroy its objects"));
 }
 
-// How long a blocking caller runs the Loop on its own thread. A longer call gains nothing from the
-// two wake-ups that this saves, and all other calls and the renewals would depend on its thread.
+// The longest time for which a blocking caller runs the Loop on its own thread (Loop::Drive).
+// Running the Loop there saves two thread wake-ups. A longer call gains nothing from that saving,
+// and all other calls and the session renewals would depend on the caller's thread.
 inline constexpr std::int64_t kDriveTimeMaxNs = 10'000'000;
 
 // Calls start(done) and waits until `done` is called with a T (an absl::Status or StatusOr). The

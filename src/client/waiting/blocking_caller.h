@@ -1,5 +1,6 @@
-// Tells a request for a lock which thread blocks on it. A thread that waited for its own share
-// would never end, whereas any other caller may wait for that share.
+// Records which thread blocks on a lock request, to detect a self-deadlock. A thread would wait for
+// ever for a lock that the same thread holds in shared mode, whereas any other caller may wait for
+// that lock.
 #ifndef TENURE_CLIENT_WAITING_BLOCKING_CALLER_H_
 #define TENURE_CLIENT_WAITING_BLOCKING_CALLER_H_
 
@@ -9,7 +10,7 @@
 
 namespace tenure::client_internal {
 
-// Unlike a std::thread::id, it is never reused. 0: no thread.
+// Identifies a thread. Unlike a std::thread::id, a number is never reused. 0 means no thread.
 using ThreadNumber = std::uint64_t;
 
 inline ThreadNumber ThisThreadNumber() {
@@ -21,8 +22,9 @@ inline ThreadNumber ThisThreadNumber() {
 
 class BlockingCaller {
  public:
-  // Wraps the `start` of Block(), which the test kit runs on another thread. Call it on the thread
-  // that blocks. The first request that `start` makes gets that thread from Take().
+  // Wraps the `start` function of Block(), so that Take() returns the blocking thread's number to
+  // the first request that `start` makes. Call Around() on the blocking thread, because the test
+  // kit runs `start` on another thread.
   static auto Around(auto start) {
     return [start, thread = ThisThreadNumber()](auto done) {
       current_ = thread;

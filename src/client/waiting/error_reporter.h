@@ -17,13 +17,13 @@ class ErrorReporter {
 
   bool has_recipient() const { return on_error_ != nullptr; }
 
-  // Ignores OK.
+  // Passes `error` to `on_error`. Ignores an OK status.
   void Report(const absl::Status& error) noexcept {
     if (error.ok() || !on_error_) return;
     const ScopedLock lock(mutex_);
     if (!closed_) on_error_(error);
   }
-  // Waits for a report on another thread, and drops all later ones.
+  // Waits for an `on_error` call that runs on another thread, and drops all later reports.
   void Close() {
     const ScopedLock lock(mutex_);
     closed_ = true;
@@ -31,7 +31,7 @@ class ErrorReporter {
 
  private:
   const std::function<void(const absl::Status&)> on_error_;
-  std::recursive_mutex mutex_;  // `on_error` may end the run, which closes this object
+  std::recursive_mutex mutex_;  // recursive, because `on_error` may lead to Close()
   bool closed_ = false;
 };
 

@@ -1,6 +1,6 @@
-// Puts blocking callers to sleep and wakes them. One turn of a Loop often answers many callers. The
-// Loop wakes them together at the end of the turn, so that they do not compete with it for the
-// processor and the session's mutex.
+// Puts blocking callers to sleep and wakes them. One turn (iteration) of a Loop often answers many
+// callers. The Loop wakes these callers together at the end of the turn, so that they do not
+// compete with the Loop for the processor and the session's mutex.
 #ifndef TENURE_CLIENT_WAITING_SLEEPERS_H_
 #define TENURE_CLIENT_WAITING_SLEEPERS_H_
 

@@ -1,8 +1,9 @@
-// The blocked threads that one turn of a Loop has answered.
+// A WakingGroup is the set of blocked threads that one turn (iteration) of a Loop has answered.
 //
-// Such threads often make their next calls at once, but get a core only one after the other. If the
-// first calls wait for the last thread, all share one message and one wake-up of the Loop. No call
-// waits for a thread that runs already, so slow work between two calls delays no other thread.
+// Such threads often make their next calls immediately, but get a CPU core only one after the
+// other. If the first of these calls are held back until the last thread is awake, all the calls
+// share one message and one wake-up of the Loop. No call waits for a thread that is already
+// running, so a thread's slow work between two calls delays no other thread.
 #ifndef TENURE_CLIENT_WAITING_WAKING_GROUP_H_
 #define TENURE_CLIENT_WAITING_WAKING_GROUP_H_
 
@@ -27,14 +28,16 @@ class WakingGroup {
   // Adds a sleeping thread to the group. Call it before that thread can wake.
   void Add() { asleep_.fetch_add(1, std::memory_order_relaxed); }
 
-  // Each of the threads calls this when it runs again.
+  // Records that the calling thread, which belongs to `group`, is running again. Each thread of the
+  // group must call NoteAwake().
   static void NoteAwake(std::shared_ptr<WakingGroup> group) {
     if (group->asleep_.fetch_sub(1, std::memory_order_relaxed) == 1) group->RunActions();
     if (auto* const last = PerThread<std::shared_ptr<WakingGroup>>()) *last = std::move(group);
   }
 
-  // The group with which `loop` has woken this thread, if one of its threads does not run yet.
-  // Otherwise null. A thread gets it only once, so a starved thread delays one call of each other.
+  // Returns the group in which `loop` last woke this thread, if a thread of that group is not
+  // running yet. Otherwise returns null. A thread gets its group only once, so a starved thread
+  // delays at most one call of each other thread.
   static std::shared_ptr<WakingGroup> PopUnfinished(const Loop* loop) {
     auto* const last = PerThread<std::shared_ptr<WakingGroup>>();
     if (last == nullptr || *last == nullptr) return nullptr;

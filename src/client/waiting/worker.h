@@ -20,8 +20,8 @@
 
 namespace tenure::client_internal {
 
-// Thread-safe, except that one thread makes all calls of StartThread(), before any call of Stop()
-// from a thread that is not this worker's. Do not use it in a forked child.
+// Thread-safe, with one restriction: a single thread must make all calls of StartThread(), before
+// any thread other than the worker's own calls Stop(). Do not use a Worker in a forked child.
 class Worker {
  public:
   // `on_error` may be null.
@@ -34,11 +34,12 @@ class Worker {
 
   // Fires ending(), and makes the error `why` the status. False if the worker has ended before.
   bool End(const absl::Status& why);
-  // Ends the worker, and reports `why` unless it has ended before.
+  // Ends the worker, and passes `why` to `on_error` unless the worker had already ended.
   void Fail(const absl::Status& why);
-  // Ends the worker, waits for its threads, and drops all later reports. The first caller that has
-  // waited runs `after_join`, before any other returns. It does not wait where that could deadlock:
-  // on the worker's own threads, in its `on_error`, in a callback of FireStop(), and on the Loop.
+  // Ends the worker, joins its threads, and drops all later reports. The first caller that joins
+  // the threads runs `after_join`, before any other waiting caller returns. Stop() does not wait
+  // where waiting could deadlock: on the worker's own threads, in its `on_error`, in a callback of
+  // FireStop(), and on the Loop.
   void Stop(const absl::Status& why, absl::FunctionRef<void()> after_join);
 
   // Passes `error` to `on_error`. Ignores OK.
@@ -48,8 +49,9 @@ class Worker {
   std::stop_token ending() const { return ending_.get_token(); }
   bool is_ending() const { return ending_.stop_requested(); }
 
-  // Fires a stop token that users' code has got, such as Leadership::stop(). That code may wait for
-  // the token's callbacks to return, so no Stop() inside them waits for any worker.
+  // Fires a stop token that user code holds, such as Leadership::stop(). The user code may wait for
+  // the token's callbacks to return. So a Stop() inside those callbacks does not wait for any
+  // worker's threads.
   static void FireStop(std::stop_source stop);
 
  private:
