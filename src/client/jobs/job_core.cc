@@ -34,7 +34,7 @@ JobCore::JobCore(Coordinator coordinator, absl::string_view name, JobOptions opt
 
 absl::Time JobCore::WallTime() const {
   if (options_.wall_clock) return options_.wall_clock();
-  // wall-clock: ticks are times of day
+  // wall-clock: a job's schedule names calendar dates and times
   return HasThread(loop()) ? absl::Now() : static_cast<ThreadlessLoop&>(loop()).WallTime();
 }
 

@@ -49,8 +49,9 @@ class IdleLockCache final : public Keeper, public std::enable_shared_from_this<I
   // `keepable` and a reuse is likely (KeepPolicy). `guard` is null after an error.
   void OnAnswered(absl::string_view name, const LockGuard* guard, bool keepable);
   void Yield(absl::string_view name) override;
-  // Drops all entries. Returns true if any call of MakeRoom(), including this call, has released a
-  // lock since `asked_at`.
+  // Releases all idle locks of the cache, after a lock request that was made at `asked_at` has met
+  // a limit of the cluster. Returns true if that request is worth repeating: if this or another
+  // call of MakeRoom() has released a lock since `asked_at`.
   bool MakeRoom(Instant asked_at);
   KeptLockCounts counts() const;
 

@@ -58,7 +58,9 @@ class Backlog {
   Queue& MutableQueue(Rank rank) { return queues_[static_cast<std::size_t>(rank)]; }
   CallPtr Pop(Queue& queue, const Queue::iterator& position);
   CallPtr PopCancelOfOldest();
-  // True if the call's caller will wait at least twice as long as those that have given up here.
+  // True if the timeout of `call` is over twice the longest time after which another caller has
+  // given up in this backlog. A call with a stop token is not patient once a stop request has ended
+  // a wait in the backlog.
   bool IsPatient(const CallState& call) const;
   Queue::iterator ChooseNewCall(Instant now);
 

@@ -19,8 +19,10 @@ class InlineBackend : public Backend {
  public:
   InlineBackend* inline_backend() final { return this; }
 
-  // False if too many callbacks are nested or have run in a row on this thread. The caller must
-  // then use Call, which posts the answer to the Loop.
+  // Whether a session may run its next command and that command's callback on this thread, with
+  // Execute() and AnswerInline(). False if too many callbacks are nested or have run in a row on
+  // this thread. The session must then use Backend::Call, which posts the command's answer to the
+  // Loop.
   virtual bool MayAnswerInline() = 0;
   // Runs `command`, and returns what Call would pass to `done`. Runs no callback, so the caller may
   // hold a mutex. Sets `*has_events` to whether events wait for delivery.
