@@ -58,9 +58,9 @@ class Backlog {
   Queue& MutableQueue(Rank rank) { return queues_[static_cast<std::size_t>(rank)]; }
   CallPtr Pop(Queue& queue, const Queue::iterator& position);
   CallPtr PopCancelOfOldest();
-  // True if the timeout of `call` is over twice the longest time after which another caller has
-  // given up in this backlog. A call with a stop token is not patient once a stop request has ended
-  // a wait in the backlog.
+  // True if `call` is unlikely to give up in the backlog, so that newer calls need not pass it. Its
+  // timeout is then over twice the longest time that any caller has waited here before giving up.
+  // After a stop request has ended a wait here, no call with a stop token qualifies.
   bool IsPatient(const CallState& call) const;
   Queue::iterator ChooseNewCall(Instant now);
 

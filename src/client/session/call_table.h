@@ -97,7 +97,8 @@ class CallTable {
   // ---- Events of the session
 
   void OnRecorded() { backlog_.set_is_recorded(true); }
-  // The erasure of the session's journal record has ended. A failure fails the calls that await it.
+  // The session's record in the session file (SessionJournal) was erased, or that has failed.
+  // Requests with a lock_delay may be sent only without that record, so a failure fails them.
   std::vector<Step> OnErasureEnded(bool is_erased);
   // Fails all calls, open ones first. With `sends_reserved`, the reserved commands that are still
   // unsent get a sequence number, as far as the window has room.

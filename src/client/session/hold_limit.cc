@@ -78,8 +78,9 @@ void HoldLimit::Extend(absl::Duration at_least) {
   });
 }
 
-// Sets the timer to fire at most limit_ from now. An extension lasts at least limit_, so it cannot
-// end before the timer fires, and Extend() needs no timer of its own.
+// Sets the timer that checks for a hung holder, at most one LockOptions::hold_limit from now.
+// LockGuard::Extend gives the holder at least that long again. So an extension cannot end before
+// this timer fires, and needs no timer of its own.
 void HoldLimit::ArmTimer() {
   Loop& loop = session_->loop();
   const absl::Duration pause = std::max(std::min(TimeLeft(), limit_), absl::Milliseconds(1));
