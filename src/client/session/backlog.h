@@ -58,9 +58,10 @@ class Backlog {
   Queue& MutableQueue(Rank rank) { return queues_[static_cast<std::size_t>(rank)]; }
   CallPtr Pop(Queue& queue, const Queue::iterator& position);
   CallPtr PopCancelOfOldest();
-  // True if `call` is unlikely to give up in the backlog, so that newer calls need not pass it. Its
-  // timeout is then over twice the longest time that any caller has waited here before giving up.
-  // After a stop request has ended a wait here, no call with a stop token qualifies.
+  // Under overload, newer calls overtake the calls that are likely to time out in the backlog.
+  // Returns true if `call` is not such a call: if its timeout is over twice the longest time that
+  // any caller has waited in the backlog before giving up. Once a stop request has ended a wait in
+  // the backlog, returns false for every call with a stop token.
   bool IsPatient(const CallState& call) const;
   Queue::iterator ChooseNewCall(Instant now);
 

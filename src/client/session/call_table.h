@@ -97,8 +97,9 @@ class CallTable {
   // ---- Events of the session
 
   void OnRecorded() { backlog_.set_is_recorded(true); }
-  // The session's record in the session file (SessionJournal) was erased, or that has failed.
-  // Requests with a lock_delay may be sent only without that record, so a failure fails them.
+  // Handles the end of an attempt to erase the session from the session file (SessionJournal).
+  // Requests with a lock_delay wait for that erasure. They can now be sent if `is_erased`, and fail
+  // otherwise.
   std::vector<Step> OnErasureEnded(bool is_erased);
   // Fails all calls, open ones first. With `sends_reserved`, the reserved commands that are still
   // unsent get a sequence number, as far as the window has room.
