@@ -3,3 +3,7 @@ if(TENURE_BUILD_HTTP2 AND TENURE_BUILD_SQLITE)
   tenure_add_to_test(api_test SOURCES replica_test.cc session_file_test.cc)
   tenure_manual_blocks(api_test health_check_readiness)
 endif()
+if(TENURE_BUILD_HTTP2 AND TARGET tenure::monitoring)
+  tenure_add_to_test(api_test SOURCES tls_precedence_test.cc ${PROJECT_SOURCE_DIR}/tests/support/certificates.cc
+    DEPS OpenSSL::Crypto tenure::monitoring)
+endif()
