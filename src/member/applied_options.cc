@@ -4,24 +4,26 @@
 #include <string>
 
 #include "absl/strings/str_cat.h"
+#include "base/tls_settings.h"
 
 namespace tenure::member {
+namespace {
+
+// The first TLS setting that `options` have and the transport has not applied, or null.
+const char* IgnoredSetting(const MemberOptions& options, const TlsFiles& applied) {
+  const char* ignored = options.require_tls && !applied.required ? "require_tls" : nullptr;
+  ForEachTlsPath(options, [&](const char* name, TlsPath path, const std::string& wanted) {
+    if (ignored == nullptr && !wanted.empty() && wanted != applied.*path) ignored = name;
+  });
+  return ignored;
+}
+
+}  // namespace
 
 absl::Status CheckApplied(const MemberOptions& options, const Transport& transport) {
   const std::optional<TransportSecurity> applied = transport.security();
   if (!applied.has_value()) return absl::OkStatus();
-  const auto differs = [](const std::string& wanted, const std::string& has) {
-    return !wanted.empty() && wanted != has;
-  };
-  const char* const ignored = options.require_tls && !applied->require_tls   ? "require_tls"
-                              : differs(options.tls_cert, applied->tls_cert) ? "tls_cert"
-                              : differs(options.tls_key, applied->tls_key)   ? "tls_key"
-                              : differs(options.tls_ca, applied->tls_ca)     ? "tls_ca"
-                              : differs(options.tls_member_ca, applied->tls_member_ca)
-                                  ? "tls_member_ca"
-                              : differs(options.tls_crl, applied->tls_crl) ? "tls_crl"
-                                                                           : nullptr;
-  if (ignored != nullptr) {
+  if (const char* const ignored = IgnoredSetting(options, TlsFilesOf(*applied))) {
     return absl::InvalidArgumentError(absl::StrCat(
         "MemberOptions::", ignored, " has no effect, because the transport ",
         applied->in_process ? "is within this process and has no TLS: leave it out"

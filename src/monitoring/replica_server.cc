@@ -10,6 +10,7 @@
 
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
+#include "base/tls_settings.h"
 #include "monitoring/health/health.h"
 #include "monitoring/http/http_service.h"
 #include "monitoring/metric_tee.h"
@@ -66,16 +67,8 @@ class ReplicaProbes : public std::enable_shared_from_this<ReplicaProbes> {
 // The server's certificate need not name a member, because a replica may be only a client.
 MemberOptions SecurityOf(const ReplicaOptions& options) {
   MemberOptions security = {.permissions = options.member.permissions};
-  const auto inherit = [&security](const auto& from) {
-    if (security.tls_cert.empty()) security.tls_cert = from.tls_cert;
-    if (security.tls_key.empty()) security.tls_key = from.tls_key;
-    if (security.tls_ca.empty()) security.tls_ca = from.tls_ca;
-    if (security.tls_member_ca.empty()) security.tls_member_ca = from.tls_member_ca;
-    if (security.tls_crl.empty()) security.tls_crl = from.tls_crl;
-    security.require_tls |= from.require_tls;
-  };
-  inherit(options.member);
-  inherit(options.transport);
+  InheritTlsFiles(security, TlsFilesOf(options.member));
+  InheritTlsFiles(security, TlsFilesOf(options.transport));
   // A client may have only the authority that it trusts.
   if (security.tls_cert.empty() && !security.require_tls)
     return {.permissions = security.permissions};

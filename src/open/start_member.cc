@@ -7,6 +7,7 @@
 #include "absl/status/statusor.h"
 #include "absl/strings/str_cat.h"
 #include "base/missing_part.h"
+#include "base/tls_settings.h"
 #include "open/grpc_parts.h"
 #include "open/schemes.h"
 #include "tenure/http2/transport.h"
@@ -64,12 +65,7 @@ absl::StatusOr<std::unique_ptr<Member>> StartMember(MemberOptions options,
   // Fills the transport's empty TLS settings from `options`. If both give a setting with different
   // values, Member::Start returns an error.
   TransportOptions merged = transport;
-  if (merged.tls_cert.empty()) merged.tls_cert = options.tls_cert;
-  if (merged.tls_key.empty()) merged.tls_key = options.tls_key;
-  if (merged.tls_ca.empty()) merged.tls_ca = options.tls_ca;
-  if (merged.tls_member_ca.empty()) merged.tls_member_ca = options.tls_member_ca;
-  if (merged.tls_crl.empty()) merged.tls_crl = options.tls_crl;
-  merged.require_tls |= options.require_tls;
+  InheritTlsFiles(merged, TlsFilesOf(options));
   absl::StatusOr<std::unique_ptr<Transport>> network = TransportFor(options.transport, merged);
   if (!network.ok()) return network.status();
   return Member::Start(std::move(options), *std::move(network), *std::move(made));

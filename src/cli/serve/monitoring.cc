@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/log/line_queue.h"
+#include "base/tls_settings.h"
 #include "cli/commands/connection.h"
 #include "cli/commands/status.h"
 #include "cli/io/standard_error.h"
@@ -44,10 +45,9 @@ absl::StatusOr<Monitoring> Monitoring::Start(const ServeOptions& options) {
   Monitoring monitoring = {.health = std::make_unique<Health>(*std::move(health)), .http = nullptr};
   if (options.http.empty() && !ServiceManager::Listens()) return monitoring;
   // IsOutside asks the other members as a client, with this member's certificate.
-  SetConnectOptions({.tls_cert = member.tls_cert,
-                     .tls_key = member.tls_key,
-                     .tls_ca = member.tls_member_ca.empty() ? member.tls_ca : member.tls_member_ca,
-                     .tls_crl = member.tls_crl});
+  ConnectOptions client;
+  InheritTlsFiles(client, AsClient(TlsFilesOf(member)));
+  SetConnectOptions(std::move(client));
   if (absl::Status started = monitoring.health->Start(); !started.ok()) return started;
   if (options.http.empty()) return monitoring;
 

@@ -11,6 +11,7 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "absl/strings/str_cat.h"
+#include "base/tls_settings.h"
 #include "cli/commands/commands.h"
 #include "cli/commands/connection.h"
 #include "cli/flags/exit_status.h"
@@ -26,13 +27,7 @@ namespace tenure::cli {
 namespace {
 
 absl::Status CheckCertificates(const MemberOptions& member) {
-  const absl::StatusOr<std::shared_ptr<net::Tls>> tls =
-      net::Tls::Load({.cert = member.tls_cert,
-                      .key = member.tls_key,
-                      .ca = member.tls_ca,
-                      .required = member.require_tls,
-                      .crl = member.tls_crl,
-                      .member_ca = member.tls_member_ca});
+  const absl::StatusOr<std::shared_ptr<net::Tls>> tls = net::Tls::Load(TlsFilesOf(member));
   if (!tls.ok() || *tls == nullptr) return tls.status();
   return (*tls)->BeginAs(member.id);
 }

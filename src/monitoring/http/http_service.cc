@@ -12,6 +12,7 @@
 #include "absl/strings/str_cat.h"
 #include "base/host_port.h"
 #include "base/text.h"
+#include "base/tls_settings.h"
 #include "monitoring/http/http_server.h"
 #include "monitoring/http/routes.h"
 #include "transport/net/listening_socket.h"
@@ -92,13 +93,7 @@ class RunningHttpService final : public HttpService {
  private:
   // Null without TLS files. The member reads the same files, and logs their changes and faults.
   absl::StatusOr<std::shared_ptr<net::Tls>> LoadTls(const MemberOptions& member) {
-    absl::StatusOr<std::shared_ptr<net::Tls>> tls =
-        net::Tls::Load({.cert = member.tls_cert,
-                        .key = member.tls_key,
-                        .ca = member.tls_ca,
-                        .required = member.require_tls,
-                        .crl = member.tls_crl,
-                        .member_ca = member.tls_member_ca});
+    absl::StatusOr<std::shared_ptr<net::Tls>> tls = net::Tls::Load(TlsFilesOf(member));
     if (!tls.ok() || *tls == nullptr) return tls;
     const absl::Status own = member.id.empty() ? (*tls)->BeginServer() : (*tls)->BeginAs(member.id);
     if (!own.ok()) return own;
@@ -127,15 +122,15 @@ absl::Status HttpService::Check(const std::string& address, const MemberOptions&
     return absl::InvalidArgumentError(
         absl::StrCat("http: '", Shown(address), "' is not host:port; give it as 127.0.0.1:7480"));
   }
-  for (const std::string* const path : {&member.tls_cert, &member.tls_key, &member.tls_ca,
-                                        &member.tls_crl, &member.tls_member_ca}) {
+  absl::Status status;
+  ForEachTlsPath(member, [&status](const char* /*name*/, TlsPath, const std::string& path) {
     struct stat file = {};
-    if (stat(path->c_str(), &file) != 0 || !S_ISFIFO(file.st_mode)) continue;
-    return absl::InvalidArgumentError(
-        absl::StrCat("http: the HTTP server reads the TLS files too, so '", *path,
-                     "' must be a file, not a pipe"));
-  }
-  return absl::OkStatus();
+    if (stat(path.c_str(), &file) != 0 || !S_ISFIFO(file.st_mode)) return;
+    status.Update(absl::InvalidArgumentError(
+        absl::StrCat("http: the HTTP server reads the TLS files too, so '", path,
+                     "' must be a file, not a pipe")));
+  });
+  return status;
 }
 
 absl::StatusOr<std::unique_ptr<HttpService>> HttpService::Start(const std::string& address,

@@ -4,6 +4,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "base/default_label.h"
+#include "base/tls_settings.h"
 #include "tenure/wire.h"
 #include "transport/streams/client_stream.h"
 #include "transport/tls/bearer_token.h"
@@ -175,13 +176,7 @@ void ClientLink::OnAnswered(std::size_t replies) {
 
 absl::StatusOr<ClientLinkOptions> ClientLinkOptionsOf(absl::Span<const std::string> endpoints,
                                                       const ConnectOptions& options) {
-  const absl::StatusOr<std::shared_ptr<Tls>> tls =
-      Tls::Load({.cert = options.tls_cert,
-                 .key = options.tls_key,
-                 .ca = options.tls_ca,
-                 .required = options.require_tls,
-                 .by_token = !options.bearer_token_file.empty(),
-                 .crl = options.tls_crl});
+  const absl::StatusOr<std::shared_ptr<Tls>> tls = Tls::Load(TlsFilesOf(options));
   if (!tls.ok()) return tls.status();
   for (const std::string& endpoint : endpoints) {
     const absl::StatusOr<std::string> token =

@@ -13,6 +13,7 @@
 #include "base/conditions/texts.h"
 #include "base/refusals.h"
 #include "base/require.h"
+#include "base/tls_settings.h"
 #include "tenure/wire.h"
 #include "transport/net/resolver.h"
 #include "transport/streams/client_stream.h"
@@ -119,7 +120,11 @@ absl::Status StreamTransport::Start(const Identity& self, TransportSink* sink) {
   return started;
 }
 
-std::optional<TransportSecurity> StreamTransport::security() const { return SecurityOf(options_); }
+std::optional<TransportSecurity> StreamTransport::security() const {
+  TransportSecurity security;
+  InheritTlsFiles(security, TlsFilesOf(options_));
+  return security;
+}
 
 std::vector<CertificateExpiry> StreamTransport::CertificateExpiries() const {
   if (!tls_.ok() || *tls_ == nullptr) return {};

@@ -43,22 +43,4 @@ PeerLink::Options PeerLinkOptionsOf(const TransportOptions& options, std::shared
           .require_tls = options.require_tls};
 }
 
-TlsFiles TlsFilesOf(const TransportOptions& options) {
-  return {.cert = options.tls_cert,
-          .key = options.tls_key,
-          .ca = options.tls_ca,
-          .required = options.require_tls,
-          .crl = options.tls_crl,
-          .member_ca = options.tls_member_ca};
-}
-
-TransportSecurity SecurityOf(const TransportOptions& options) {
-  return {.tls_cert = options.tls_cert,
-          .tls_key = options.tls_key,
-          .tls_ca = options.tls_ca,
-          .tls_member_ca = options.tls_member_ca,
-          .tls_crl = options.tls_crl,
-          .require_tls = options.require_tls};
-}
-
 }  // namespace tenure::net

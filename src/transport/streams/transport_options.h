@@ -6,10 +6,8 @@
 
 #include "absl/status/status.h"
 #include "tenure/network_options.h"
-#include "tenure/transport.h"
 #include "transport/streams/peer_link.h"
 #include "transport/tls/tls.h"
-#include "transport/tls/tls_files.h"
 
 namespace tenure::net {
 
@@ -18,8 +16,6 @@ absl::Status CheckTimeouts(const TransportOptions& options);
 
 // `tls` is null for plain text.
 PeerLink::Options PeerLinkOptionsOf(const TransportOptions& options, std::shared_ptr<Tls> tls);
-TlsFiles TlsFilesOf(const TransportOptions& options);
-TransportSecurity SecurityOf(const TransportOptions& options);
 
 }  // namespace tenure::net
 

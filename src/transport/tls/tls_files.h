@@ -21,6 +21,7 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "base/threads/require_thread.h"
+#include "base/tls_settings.h"
 #include "transport/tls/certificate.h"
 #include "transport/tls/trust.h"
 
@@ -30,18 +31,6 @@ namespace tenure::net {
 // the `first` read waits for data. Later reads are non-blocking, because the pipe's writer is gone
 // and they would hang. kInvalidArgument if the file is unreadable, empty or huge.
 absl::StatusOr<std::string> ReadOptionFile(const char* option, const std::string& file, bool first);
-
-// Paths of files that are read again while the process runs. pem.h lists their formats.
-struct TlsFiles {
-  std::string cert;  // this process's certificate, and any intermediates
-  std::string key;   // the private key of this process's certificate
-  std::string ca;    // the authorities that are trusted
-  bool required = false;
-  bool by_token = false;  // the process has a bearer token, so it needs no certificate
-  std::string crl = {};   // revocation lists; optional
-  // Optional: the authorities that certify members; `ca` then certifies only clients.
-  std::string member_ca = {};
-};
 
 // A process's own certificate with its key. Empty if the process has a bearer token instead.
 struct KeyPair {
