@@ -31,21 +31,22 @@ absl::StatusOr<Coordinator> ConnectTo(ClusterUri cluster) {
   return MissingTransport(cluster.options.transport);
 }
 
-absl::StatusOr<Coordinator> Open(TextArg uri, CoordinatorOptions options) {
-  if (uri == "memory:") return OpenLocal(std::move(options));
-  absl::string_view rest = uri;
-  if (absl::Status plain = config::RefusePassword(rest); !plain.ok()) return plain;
-  if (absl::ConsumePrefix(&rest, "tenure://")) {
-    absl::StatusOr<ClusterUri> cluster = ParseClusterUri(rest);
+absl::StatusOr<Coordinator> OpenUri(absl::string_view uri, ConnectOptions client) {
+  if (uri == "memory:") return OpenLocal(std::move(client.coordinator));
+  if (absl::Status plain = config::RefusePassword(uri); !plain.ok()) return plain;
+  if (absl::ConsumePrefix(&uri, "tenure://")) {
+    absl::StatusOr<ClusterUri> cluster = ParseClusterUri(uri, std::move(client));
     if (!cluster.ok()) return cluster.status();
-    cluster->options.coordinator = std::move(options);
     return ConnectTo(*std::move(cluster));
   }
-  if (const Scheme* const scheme = SchemeOf(rest))
-    return scheme->open(rest, {.coordinator = std::move(options)});
+  if (const Scheme* const scheme = SchemeOf(uri)) return scheme->open(uri, std::move(client));
   return absl::InvalidArgumentError(absl::StrCat(
-      "'", rest.substr(0, rest.find('?')),
+      "'", uri.substr(0, uri.find('?')),
       "' is not a coordinator: use memory:, tenure://host:port,host:port,...", FormsOfSchemes()));
+}
+
+absl::StatusOr<Coordinator> Open(TextArg uri, CoordinatorOptions options) {
+  return OpenUri(uri, {.coordinator = std::move(options)});
 }
 
 }  // namespace tenure

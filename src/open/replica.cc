@@ -13,8 +13,8 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "absl/strings/string_view.h"
-#include "absl/strings/strip.h"
 #include "base/cluster_list.h"
+#include "base/tls_settings.h"
 #include "client/core/wait_watch.h"
 #include "client/errors/describe.h"
 #include "client/session/session_group.h"
@@ -77,31 +77,12 @@ constexpr absl::Duration kLeaveAtEndMax = absl::Seconds(5);
 // Fills the client's empty settings from those of the member.
 ConnectOptions ClientOptionsOf(const ReplicaOptions& options) {
   ConnectOptions client = options.client;
-  const auto inherit = [&client](const auto& from) {
-    if (client.tls_cert.empty()) client.tls_cert = from.tls_cert;
-    if (client.tls_key.empty()) client.tls_key = from.tls_key;
-    if (client.tls_ca.empty())
-      client.tls_ca = from.tls_member_ca;  // a client verifies members only
-    if (client.tls_ca.empty()) client.tls_ca = from.tls_ca;
-    if (client.tls_crl.empty()) client.tls_crl = from.tls_crl;
-    client.require_tls |= from.require_tls;
-  };
-  inherit(options.member);
-  inherit(options.transport);
+  InheritTlsFiles(client, AsClient(TlsFilesOf(options.member)));
+  InheritTlsFiles(client, AsClient(TlsFilesOf(options.transport)));
   if (client.transport == TransportKind::kDefault) client.transport = options.member.transport;
   std::string& label = client.coordinator.session.label;
   if (label.empty()) label = absl::StrCat(options.member.id, ":", getpid());
   return client;
-}
-
-// Opens a coordinator that has no list of members: "memory:", a cluster elsewhere, or another
-// store.
-absl::StatusOr<Coordinator> OpenByUri(absl::string_view uri, ConnectOptions client) {
-  if (const Scheme* const scheme = SchemeOf(uri)) return scheme->open(uri, std::move(client));
-  if (!absl::ConsumePrefix(&uri, "tenure://")) return Open(uri, std::move(client.coordinator));
-  absl::StatusOr<ClusterUri> cluster = ParseClusterUri(uri, std::move(client));
-  if (!cluster.ok()) return cluster.status();
-  return ConnectTo(*std::move(cluster));
 }
 
 void LogRole(const Replica::Impl& replica, const char* role) {
@@ -182,7 +163,7 @@ absl::Status JoinList(ReplicaOptions options, Replica::Impl& replica) {
 
 absl::Status JoinUri(const ReplicaOptions& options, Replica::Impl& replica) {
   const absl::string_view uri = options.member.cluster;
-  absl::StatusOr<Coordinator> coordinator = OpenByUri(uri, ClientOptionsOf(options));
+  absl::StatusOr<Coordinator> coordinator = OpenUri(uri, ClientOptionsOf(options));
   if (!coordinator.ok()) return coordinator.status();
   replica.coordinator = *std::move(coordinator);
   replica.role = uri == "memory:" ? "runs on memory:, and so agrees with no other process"

@@ -464,6 +464,18 @@ TEST_F(ReplicaTest, UriWithEmptyTlsSettingsIsRefused) {
       HasSubstr("'tls_cert' has no value"));
 }
 
+TEST_F(ReplicaTest, UriWithAPasswordIsRefusedWithoutShowingIt) {
+  for (const std::string scheme : {"tenure", "etcd", "k8s"}) {
+    const std::string uri = scheme + "://alice:s3cret@" + ports_.address(0) + "/app";
+    for (const absl::Status& status :
+         {Open(uri).status(),
+          StartReplica({.member = {.cluster = uri}, .read_environment = false}).status()}) {
+      EXPECT_THAT(status.message(), HasSubstr("a password does not belong in the URI")) << scheme;
+      EXPECT_THAT(status.message(), ::testing::Not(HasSubstr("s3cret")));
+    }
+  }
+}
+
 TEST_F(ReplicaTest, UriMayHaveSpacesAndALastCommaAsOnTheCommandLine) {
   EXPECT_OK(Open(absl::StrCat("tenure://", ports_.address(0), ", ", ports_.address(1), ",")));
 }

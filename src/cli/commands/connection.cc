@@ -64,8 +64,7 @@ absl::StatusOr<Coordinator> ConnectTo(const std::string& endpoints, CoordinatorO
   ConnectOptions client = StoredConnectOptions();
   client.coordinator = std::move(options);
   client.coordinator.log_record = WriteWarning;
-  if (const Scheme* const scheme = SchemeOf(endpoints))
-    return scheme->open(endpoints, std::move(client));
+  if (SchemeOf(endpoints) != nullptr) return OpenUri(endpoints, std::move(client));
   return tenure::ConnectTo({absl::StrSplit(endpoints, ','), std::move(client)});
 }
 
