@@ -8,7 +8,7 @@
 
 namespace tenure::groups_internal {
 
-absl::Status PartitionThreads::Run(WorkGroup group, WorkOptions options) {
+absl::Status PartitionThreads::Run(const WorkGroup& group, WorkOptions options) {
   const std::stop_callback on_cancel(options.cancel, [this] { leave_.request_stop(); });
   options.cancel = leave_.get_token();
   group.Run(

@@ -22,7 +22,7 @@ class PartitionThreads {
       : loop_(loop), work_(work), monitor_(loop) {}
 
   // Call it once. Rethrows the first exception of `work`.
-  absl::Status Run(WorkGroup group, WorkOptions options);
+  absl::Status Run(const WorkGroup& group, WorkOptions options);
 
  private:
   using Threads = std::list<UserThread>;
