@@ -96,7 +96,7 @@ const Deployment& DeploymentOf(const Site& site) {
   return *deployment;
 }
 
-void CycleLock(benchmark::State& state, Mutex mutex) {
+void CycleLock(benchmark::State& state, const Mutex& mutex) {
   while (state.KeepRunning()) {
     absl::StatusOr<LockGuard> guard = mutex.Lock();
     Require(guard.status());

@@ -173,7 +173,7 @@ class BackendWithBlockingLoop final : public ForwardingBackend {
 };
 
 TEST(ForkTest, ChildDoesNotBlockOnMutexesHeldAtTheFork) {
-  const auto refused = [](Mutex mutex) {
+  const auto refused = [](const Mutex& mutex) {
     absl::Status status;
     mutex.TryLock([&status](const absl::StatusOr<LockGuard>& guard) { status = guard.status(); });
     return status.code() == absl::StatusCode::kFailedPrecondition;

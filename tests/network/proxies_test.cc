@@ -232,7 +232,7 @@ class ProxiesTest : public ProcessTest, public ::testing::WithParamInterface<con
   }
 
   // Together, the outcomes exceed nginx's default limit for a request.
-  static void ExpectLargeOutcomesPass(IdempotencyStore store) {
+  static void ExpectLargeOutcomesPass(const IdempotencyStore& store) {
     const std::string outcome(64 << 10, 'x');
     for (int key = 0; key <= 16; ++key) {
       ASSERT_EQ(store.Execute(absl::StrCat(key), "", [&](Attempt&) { return std::string(outcome); })

@@ -167,7 +167,7 @@ void AcquireAll(Actor& actor) {
       actor, kLockCodes,
       [&](auto... done) {
         return actor.From(
-            [&](auto from) { return from.AcquireAll(locks, options, std::move(done)...); });
+            [&](const auto& from) { return from.AcquireAll(locks, options, std::move(done)...); });
       },
       [locks](Actor& after, absl::StatusOr<LockSetGuard>& set) {
         if (!set.ok()) return;

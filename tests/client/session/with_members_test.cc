@@ -80,7 +80,7 @@ TEST(LostForward, RepeatedLossesDoNotLengthenTheWaitForAnAnswer) {
 // With a drift of 0.2, a holder believes in two thirds of its TTL.
 TEST(InheritedDrift, SessionsAllowForTheLeadersDriftFromTheStartAndAfterRenewals) {
   ThreeMembers three(1, {.clock_drift_max = 0.2});
-  for (Coordinator coordinator :
+  for (const Coordinator& coordinator :
        {three.At(three.leader), three.At(three.follower), three.Remote()}) {
     const auto session = coordinator.OpenSession({.ttl = absl::Seconds(3)});
     for (int i = 0; i < 5; ++i) {
