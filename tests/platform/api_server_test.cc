@@ -118,13 +118,16 @@ class ApiServerTest : public ::testing::Test {
   std::optional<ApiServer> server_;
 };
 
-TEST_F(ApiServerTest, AcceptsAllVariantsRunsInitOnceAndEvictsOneMemberAtATime) {
+TEST_F(ApiServerTest, AcceptsAllVariantsRunsNoInitAndEvictsOneMemberAtATime) {
   server_->Must(R"(
       kubectl create namespace other
       kubectl create namespace shop
       kubectl label namespace other shop pod-security.kubernetes.io/{enforce,warn}=restricted)");
-  for (const char* variant : {"serve", "serve-disks", "embedded", "embedded-disks"}) {
+  for (const char* variant :
+       {"serve", "serve-disks", "serve-rules", "embedded", "embedded-disks"}) {
     ExpectAccepted(variant);
+    EXPECT_THAT(server_->Must(absl::StrCat("kubectl kustomize examples/kubernetes/", variant)),
+                ::testing::Not(::testing::ContainsRegex("[ -]init")));
   }
   const std::string container = "/spec/template/spec/containers/0";
   ExpectRefused(container + "/readinesProbe", Json::object(), "unknown field");
@@ -134,7 +137,6 @@ TEST_F(ApiServerTest, AcceptsAllVariantsRunsInitOnceAndEvictsOneMemberAtATime) {
   // The manual's commands. The controllers' pods pass the enforced security level.
   server_->Must("kubectl apply -n other -k examples/kubernetes/serve-disks");
   server_->Must(manual::Block("kubernetes_deploy"));
-  Await("kubectl get -n shop pods -l job-name=tenure-init -o name | grep .");
   server_->Must(manual::Block("kubernetes_scale"));
   for (int ordinal = 0; ordinal < 12; ++ordinal) ASSERT_NO_FATAL_FAILURE(MakeReady(ordinal));
   ExpectServicesSelect("shop", 12);
@@ -158,16 +160,15 @@ TEST_F(ApiServerTest, AcceptsAllVariantsRunsInitOnceAndEvictsOneMemberAtATime) {
                                                                    "maxUnavailable": 1}}')");
   AwaitBudget(3, 0);
 
-  // Applying the manifests again does not bring the Job back.
+  // Applying the manifests again starts no Job.
   server_->Must(R"(
-      kubectl delete -n shop job/tenure-init pdb/replica
+      kubectl delete -n shop pdb/replica
       kubectl apply -n shop -k examples/kubernetes/embedded)");
   EXPECT_EQ(server_->Must("kubectl get jobs -A -o name | sed /tenure-backup/d"), "");
   server_->Must(manual::Block("kubernetes_update_image"));
-  server_->Must(manual::Block("kubernetes_renew_certificate"));
+  server_->Must(manual::Block("kubernetes_replace_secret"));
   server_->Must("kubectl create namespace sales; kubectl create namespace monitoring");
   server_->Must(manual::Block("kubernetes_admit_client"));
-  server_->Must(manual::Block("kubernetes_admit_prometheus"));
 
   // No garbage collector runs, and no kubelet reports the end of the Job.
   server_->Must(R"(
@@ -184,6 +185,15 @@ TEST_F(ApiServerTest, AcceptsAllVariantsRunsInitOnceAndEvictsOneMemberAtATime) {
   server_->Must(restore.substr(last));
   server_->Must(manual::Block("kubernetes_restore_other_pods"));
   Await("kubectl get -n shop pod replica-2");
+}
+
+TEST_F(ApiServerTest, AcceptsTheCommandsForRulesAndCertificates) {
+  server_->Must("for name in shop sales monitoring; do kubectl create namespace $name; done");
+  for (const char* name : {"kubernetes_deploy_with_rules", "kubernetes_admit_with_rule",
+                           "kubernetes_admit_prometheus", "kubernetes_renew_certificate"}) {
+    server_->Must(manual::Block(name));
+  }
+  Await("kubectl get -n shop pod tenure-2");
 }
 
 TEST_F(ApiServerTest, MembersStayApartThroughADrainAndAreReplacedWhileTheFirstIsUnready) {

@@ -3,6 +3,7 @@
 
 #include <cstdlib>
 #include <filesystem>
+#include <fstream>
 #include <functional>
 #include <iostream>
 #include <optional>
@@ -15,6 +16,7 @@
 #include "absl/strings/str_format.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
+#include "tests/manual/block.h"
 #include "tests/platform/job_journal.h"
 #include "tests/platform/manifests.h"
 #include "tests/platform/platform.h"
@@ -41,6 +43,26 @@ std::string ListOf(int members) {
 
 Json& ContainerOf(Json& pod_template) { return pod_template.at("/spec/containers/0"_json_pointer); }
 
+// A line of a secret file.
+std::string SecretOf(char digit) { return std::string(64, digit) + "\n"; }
+
+// The variant `embedded`, as a client of another set.
+Manifests ClientManifests(bool with_certificate) {
+  Manifests manifests("embedded");
+  if (!with_certificate) return manifests;
+  Json& pod = manifests.Of("StatefulSet").at("/spec/template"_json_pointer);
+  pod.at("/spec/volumes/0/secret/secretName"_json_pointer) = "tenure-tls";
+  Json variables = Json::array();
+  for (const Json& variable : ContainerOf(pod).at("env")) {
+    if (variable.at("name") != "TENURE_SECRET_FILE") variables.push_back(variable);
+  }
+  variables.push_back({{"name", "TENURE_TLS_CERT"}, {"value", "/etc/tenure/tls.crt"}});
+  variables.push_back({{"name", "TENURE_TLS_KEY"}, {"value", "/etc/tenure/tls.key"}});
+  variables.push_back({{"name", "TENURE_TLS_CA"}, {"value", "/etc/tenure/ca.crt"}});
+  ContainerOf(pod)["env"] = variables;
+  return manifests;
+}
+
 class DeploymentTest : public ::testing::Test {
  protected:
   void SetUp() override {
@@ -53,21 +75,40 @@ class DeploymentTest : public ::testing::Test {
   // The set that runs the job. With `tenure serve`, that is a second one, of clients.
   StatefulSet& replicas() { return clients_.has_value() ? *clients_ : *members_; }
 
-  // The first start. The Job is created together with the StatefulSet.
+  void SetSecret(const std::string& text) {
+    for (const char* name_space : {"shop", "second"}) platform_->SetSecret(name_space, text);
+  }
+
+  // Runs the manual's `kubectl exec` for the first start.
+  void Init() {
+    const std::string block = manual::Block("kubernetes_init_cluster");
+    const std::string command = block.substr(block.find(" -- ") + sizeof(" -- ") - 1);
+    const process::Result result = members_->pod(0).Exec({"sh", "-ec", command});
+    ASSERT_EQ(result.status, 0) << result.err;
+  }
+
+  // The first start.
   void Deploy(const std::string& variant) {
     members_.emplace(*platform_, Manifests(variant), "shop");
-    platform_->AddRule("shop", "certificate replica-0.replica.second.svc.cluster.local use job");
-    Json job = members_->JobTemplate("tenure-init");
-    Pod& init = members_->StartJob("init", job);
-    ScaleUp(*members_, kMembers);
-    ASSERT_EQ(init.process().Wait().status, 0);
+    has_rules_ = variant == "serve-rules";
+    if (has_rules_) {
+      platform_->IssueCertificate("shop", members_->name());
+      platform_->IssueCertificate("second", "replica");
+      platform_->AddRule("shop", "certificate replica-0.replica.second.svc.cluster.local use job");
+    } else {
+      SetSecret(SecretOf('a'));
+    }
+    members_->Scale(kMembers);
+    ASSERT_NO_FATAL_FAILURE(Init());
+    members_->AwaitReady();
     if (absl::StartsWith(variant, "serve")) {
       const std::string domain = ".tenure.shop.svc.cluster.local:7400";
-      clients_.emplace(*platform_, Manifests("embedded"), "second");
+      clients_.emplace(*platform_, ClientManifests(has_rules_), "second");
       clients_->SetVariable("TENURE_CLUSTER", absl::StrCat("tenure://tenure-0", domain, ",tenure-1",
                                                            domain, ",tenure-2", domain));
       ScaleUp(*clients_, kMembers);
     }
+    Json job = members_->ClientTemplate();
     ContainerOf(job)["command"] = {"tenure", "watch", "election", "job"};
     watch_ = &members_->StartJob("watch", job);
     AwaitJob();
@@ -155,6 +196,29 @@ class DeploymentTest : public ::testing::Test {
     }
   }
 
+  // Waits until each member gives this exit status to a client with the secret file `text`.
+  void AwaitStatusWithSecret(const std::string& text, int status) {
+    for (int ordinal = 0; ordinal < kMembers; ++ordinal) {
+      const Pod& pod = members_->pod(ordinal);
+      std::ofstream(pod.placement().root + "/etc/probe.secret") << text;
+      EXPECT_TRUE(Poll([&] {
+        return pod.Exec({"tenure", "status", "--secret-file=/etc/probe.secret"}).status == status;
+      })) << pod.placement().name;
+    }
+  }
+
+  // The three steps of the manual, without a restart. Each probe shows that its step is in force.
+  void ChangeSecret() {
+    const std::string earlier = SecretOf('a');
+    const std::string later = SecretOf('b');
+    SetSecret(earlier + later);
+    AwaitStatusWithSecret(later + earlier, 0);
+    SetSecret(later + earlier);
+    AwaitStatusWithSecret(later, 0);
+    SetSecret(later);
+    AwaitStatusWithSecret(earlier + later, 64);
+  }
+
   void Kill(StatefulSet& set, int ordinal) {
     const std::string name = set.pod(ordinal).placement().name;
     const bool leads = AwaitJob().replica == name;
@@ -177,7 +241,11 @@ class DeploymentTest : public ::testing::Test {
 
   void ScaleUpdateAndKill() {
     Step("scale from 3 to 12", [&] { ScaleUp(replicas(), kMostReplicas); });
-    Step("renew the certificate", [&] { RenewCertificate(); });
+    if (has_rules_) {
+      Step("renew the certificate", [&] { RenewCertificate(); });
+    } else {
+      Step("change the secret", [&] { ChangeSecret(); });
+    }
     if (clients_.has_value()) Step("update the members", [&] { Update(*members_); });
     Step("update all replicas", [&] { Update(replicas()); });
     Step("scale from 12 to 3", [&] { ScaleDown(replicas(), kMembers); });
@@ -233,21 +301,26 @@ class DeploymentTest : public ::testing::Test {
           platform_->Volume("shop", absl::StrCat("data-", members_->name(), "-", ordinal)));
     members_->Scale(kMembers);
     // This spares the test the 60 s.
-    EXPECT_EQ(
-        members_->StartJob("init", members_->JobTemplate("tenure-init")).process().Wait().status,
-        0);
+    EXPECT_TRUE(Poll([&] {
+      return absl::StrContains(members_->pod(0).Exec({"tenure", "status"}).out,
+                               "restored from a backup");
+    }));
+    Init();
     members_->AwaitReady();
     EXPECT_EQ(Once("saved", "second"), "first\n");
     EXPECT_EQ(Once("later", "second"), "second\n");
   }
 
-  // The certificate `monitor` gets the metrics, and may change nothing.
+  // Prometheus gets the metrics. With rules, it has the certificate `monitor`, which may change
+  // nothing.
   void Monitor() {
-    Json job = members_->JobTemplate("tenure-init");
-    job["spec"]["volumes"][0]["secret"]["secretName"] = "tenure-monitor";
-    ContainerOf(job)["command"] = {"tenure", "member", "remove", "tenure-2"};
-    EXPECT_THAT(members_->StartJob("remove", job).process().Wait().err,
-                HasSubstr("needs the role operate"));
+    Json job = members_->ClientTemplate();
+    if (has_rules_) {
+      job["spec"]["volumes"][0]["secret"]["secretName"] = "tenure-monitor";
+      ContainerOf(job)["command"] = {"tenure", "member", "remove", "tenure-2"};
+      EXPECT_THAT(members_->StartJob("remove", job).process().Wait().err,
+                  HasSubstr("needs the role operate"));
+    }
     if (FindProgram("prometheus").empty()) {
       std::cout << "Skipped the scrapes: prometheus is missing; `tests/setup.sh ci` installs it\n";
       return;
@@ -255,6 +328,10 @@ class DeploymentTest : public ::testing::Test {
     const std::string volume = platform_->Volume("shop", "prometheus");
     std::filesystem::create_directories(volume);
     std::filesystem::copy(TENURE_SOURCE_DIR "/examples/kubernetes/serve/prometheus.yml", volume);
+    if (has_rules_) {
+      Output({FindProgram("sed"), "-i", "-E", "s/#(scheme|tls_config)/\\1/",
+              volume + "/prometheus.yml"});
+    }
     job["spec"]["volumes"].push_back(
         {{"name", "own"}, {"persistentVolumeClaim", {{"claimName", "prometheus"}}}});
     ContainerOf(job)["volumeMounts"].push_back({{"name", "own"}, {"mountPath", "/own"}});
@@ -314,6 +391,7 @@ class DeploymentTest : public ::testing::Test {
   std::optional<Platform> platform_;
   std::optional<StatefulSet> members_;
   std::optional<StatefulSet> clients_;
+  bool has_rules_ = false;
   Pod* watch_ = nullptr;
 };
 
@@ -330,9 +408,28 @@ TEST_F(DeploymentTest, ServeWithDisksIsScrapedAndKeepsItsDataWhenUpdatedStoppedA
   BackUpAndRestore();
 }
 
+TEST_F(DeploymentTest, ServeWithRulesIsScrapedAndKeepsItsDataWhenRestored) {
+  ASSERT_NO_FATAL_FAILURE(Deploy("serve-rules"));
+  Monitor();
+  BackUpAndRestore();
+}
+
+TEST_F(DeploymentTest, EmbeddedInMemoryWaitsForAnOrderAfterAllHaveStopped) {
+  ASSERT_NO_FATAL_FAILURE(Deploy("embedded"));
+  members_->Scale(0);
+  members_->Scale(kMembers);
+  EXPECT_TRUE(Poll([&] {
+    return absl::StrContains(members_->pod(0).Exec({"tenure", "status"}).out, "tenure init --form");
+  }));
+  EXPECT_FALSE(members_->pod(kMembers - 1).Probe("readinessProbe"));
+  ASSERT_NO_FATAL_FAILURE(Init());
+  members_->AwaitReady();
+}
+
 // With `memory:`, each replica wins an election of its own.
 TEST_F(DeploymentTest, JournalShowsJobTwiceAtOnceWithoutCommonElection) {
   StatefulSet set(*platform_, Manifests("embedded"), "shop");
+  SetSecret(SecretOf('a'));
   set.SetVariable("TENURE_CLUSTER", "memory:");
   ScaleUp(set, 2);
   EXPECT_TRUE(Poll([&] { return Journal().Overlaps() > 0 && Journal().WrongTerms() > 0; }));
@@ -350,8 +447,8 @@ TEST_F(DeploymentTest, ServeInMemoryRunsJobOnceWhileScaledUpdatedAndKilled) {
   ScaleUpdateAndKill();
 }
 
-TEST_F(DeploymentTest, ServeWithDisksRunsJobOnceWhileScaledUpdatedAndKilled) {
-  ASSERT_NO_FATAL_FAILURE(Deploy("serve-disks"));
+TEST_F(DeploymentTest, ServeWithRulesRunsJobOnceWhileScaledUpdatedAndKilled) {
+  ASSERT_NO_FATAL_FAILURE(Deploy("serve-rules"));
   ScaleUpdateAndKill();
 }
 

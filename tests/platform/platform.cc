@@ -22,8 +22,6 @@ namespace {
 
 namespace fs = std::filesystem;
 
-constexpr const char* kSecretFiles[] = {"tls.crt", "tls.key", "ca.crt"};
-
 // Gives a file of a volume to root and to the pod's fsGroup, as the kubelet does.
 void GiveToGroup(const fs::path& file, gid_t group, mode_t mode) {
   if (chown(file.c_str(), 0, group) != 0 || chmod(file.c_str(), mode) != 0) {
@@ -37,7 +35,8 @@ void GiveToGroup(const fs::path& file, gid_t group, mode_t mode) {
 void WriteSecret(const fs::path& from, const fs::path& volume, const std::string& version,
                  gid_t group, mode_t mode) {
   fs::create_directories(volume / version);
-  for (const char* file : kSecretFiles) {
+  for (const fs::directory_entry& entry : fs::directory_iterator(from)) {
+    const fs::path file = entry.path().filename();
     fs::copy_file(from / file, volume / version / file);
     GiveToGroup(volume / version / file, group, mode);
     if (!fs::is_symlink(volume / file)) {
@@ -111,13 +110,26 @@ std::string Platform::IssueCertificate(const std::string& name_space, const std:
     fs::rename(directory / "authority/monitor", issued.parent_path() / "tenure-monitor");
   }
   fs::remove(directory / "authority/rules");
-  const fs::path volume = Volume(name_space, "tenure-tls");
-  if (struct stat mounted = {}; stat((volume / "tls.key").c_str(), &mounted) == 0) {
-    WriteSecret(issued, volume, absl::StrCat("..", ++secret_versions_), mounted.st_gid,
-                mounted.st_mode & ACCESSPERMS);
-  }
+  UpdateMountedSecret(name_space, "tenure-tls", "tls.key");
   std::ifstream certificate(issued / "tls.crt");
   return {std::istreambuf_iterator<char>(certificate), {}};
+}
+
+void Platform::SetSecret(const std::string& name_space, const std::string& text) {
+  const fs::path secret = fs::path(scratch_.path()) / "secrets" / name_space / "tenure-secret";
+  fs::create_directories(secret);
+  std::ofstream(secret / "tenure.secret") << text;
+  UpdateMountedSecret(name_space, "tenure-secret", "tenure.secret");
+}
+
+void Platform::UpdateMountedSecret(const std::string& name_space, const std::string& name,
+                                   const std::string& file) {
+  const fs::path volume = Volume(name_space, name);
+  if (struct stat mounted = {}; stat((volume / file).c_str(), &mounted) == 0) {
+    WriteSecret(fs::path(scratch_.path()) / "secrets" / name_space / name, volume,
+                absl::StrCat("..", ++secret_versions_), mounted.st_gid,
+                mounted.st_mode & ACCESSPERMS);
+  }
 }
 
 void Platform::AddRule(const std::string& name_space, const std::string& rule) {

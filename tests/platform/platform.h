@@ -32,6 +32,8 @@ class Platform {
   // Kills the pods. Prints their logs if the test has failed, or if TENURE_TEST_LOGS is set.
   ~Platform();
 
+  // Creates or replaces the secret tenure-secret of a namespace. `text` is its file.
+  void SetSecret(const std::string& name_space, const std::string& text);
   // Creates or renews the secret tenure-tls of a namespace, for the StatefulSet `name`. All secrets
   // have the same authority. Returns the certificate in PEM. The first call also creates
   // the secret tenure-monitor, and the ConfigMap tenure-rules.
@@ -62,6 +64,9 @@ class Platform {
 
   std::string MountSecret(const Json& pod_template, const std::string& name_space,
                           const Json& secret);
+  // Does nothing unless a pod has mounted the secret. `file` is one of its files.
+  void UpdateMountedSecret(const std::string& name_space, const std::string& name,
+                           const std::string& file);
   void ServeNames();
   void WriteNames() const;  // with `mutex_`
 

@@ -18,7 +18,7 @@ namespace {
   throw std::runtime_error("the platform gives up");
 }
 
-// Poll's limit is below the 60 s for which a new cluster waits without `tenure init`.
+// Poll's limit is below the 60 s for which a new cluster waits after `tenure init --form`.
 void AwaitProbe(Pod& pod, const std::string& kind) {
   const auto passes = [&] {
     if (!pod.process().running()) GiveUpOn(pod, "has exited");
@@ -38,7 +38,6 @@ StatefulSet::StatefulSet(Platform& platform, Manifests manifests, std::string na
   EXPECT_EQ(spec.at("podManagementPolicy"), "Parallel");
   EXPECT_FALSE(spec.contains("updateStrategy"));
   EXPECT_TRUE(manifests_.HeadlessService().at("spec").value("publishNotReadyAddresses", false));
-  platform_.IssueCertificate(name_space_, name_);
 }
 
 Pod& StatefulSet::Start(int ordinal) {
@@ -99,6 +98,22 @@ void StatefulSet::AwaitReady() {
 
 Json StatefulSet::JobTemplate(const std::string& cron_job) {
   return manifests_.Of("CronJob", cron_job).at("/spec/jobTemplate/spec/template"_json_pointer);
+}
+
+Json StatefulSet::ClientTemplate() {
+  Json pod = manifests_.Of("StatefulSet").at("/spec/template"_json_pointer);
+  Json& container = pod.at("/spec/containers/0"_json_pointer);
+  Json mounts = Json::array();
+  for (const Json& mount : container.at("volumeMounts")) {
+    if (mount.at("name") != "data") mounts.push_back(mount);
+  }
+  container["volumeMounts"] = mounts;
+  for (Json& variable : container.at("env")) {
+    if (variable.at("name") != "TENURE_ENDPOINTS") continue;
+    variable["value"] =
+        "$(NAME)-0.$(DOMAIN):7400,$(NAME)-1.$(DOMAIN):7400,$(NAME)-2.$(DOMAIN):7400";
+  }
+  return pod;
 }
 
 Pod& StatefulSet::StartJob(const std::string& name, const Json& pod_template) {

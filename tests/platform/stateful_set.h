@@ -19,7 +19,7 @@ namespace tenure::platform {
 // not become ready, or outlasts its grace period.
 class StatefulSet {
  public:
-  // Starts no pod yet.
+  // Starts no pod yet. The namespace needs the secrets that the pods mount.
   StatefulSet(Platform& platform, Manifests manifests, std::string name_space);
 
   const std::string& name() const { return name_; }
@@ -36,8 +36,10 @@ class StatefulSet {
   // Waits until all pods are ready.
   void AwaitReady();
 
-  // The template of the pods of a CronJob, such as "tenure-init".
+  // The template of the pods of a CronJob, such as "tenure-backup".
   Json JobTemplate(const std::string& cron_job);
+  // The template of a pod in which the CLI is a client of the members. Give it a command.
+  Json ClientTemplate();
   Pod& StartJob(const std::string& name, const Json& pod_template);
 
  private:

@@ -1,4 +1,4 @@
-# What all four variants share. Apply a variant, not this folder: see examples/kubernetes/README.md.
+# What all variants share. Apply a variant, not this folder: see examples/kubernetes/README.md.
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
 resources:
@@ -6,4 +6,3 @@ resources:
   - headless-service.yaml
   - disruption-budget.yaml
   - network-policy.yaml
-  - init.yaml

@@ -69,11 +69,7 @@ spec:
                 $(NAME)-2=$(NAME)-2.$(DOMAIN):7400"
             # For the `tenure` program in a member's pod, as in `kubectl exec`.
             - {name: TENURE_ENDPOINTS, value: "$(POD).$(DOMAIN):7400"}
-            - {name: TENURE_TLS_CERT, value: /etc/tenure/tls.crt}
-            - {name: TENURE_TLS_KEY, value: /etc/tenure/tls.key}
-            - {name: TENURE_TLS_CA, value: /etc/tenure/ca.crt}
-            - {name: TENURE_REQUIRE_TLS, value: "true"}
-            - {name: TENURE_PERMISSIONS, value: /etc/tenure-rules/rules}
+            - {name: TENURE_SECRET_FILE, value: /etc/tenure/tenure.secret}
             # This counts only at the first start. Later, use `tenure limit`.
             - {name: TENURE_LIMITS, value: key_memory_bytes=256MiB}
           ports:
@@ -88,13 +84,10 @@ spec:
             capabilities:
               drop: [ALL]
           volumeMounts:
-            # Without `subPath`, because such a mount never gets a renewed certificate.
-            - {name: tls, mountPath: /etc/tenure, readOnly: true}
-            - {name: rules, mountPath: /etc/tenure-rules, readOnly: true}
+            # Without `subPath`, because such a mount never gets a changed secret.
+            - {name: credentials, mountPath: /etc/tenure, readOnly: true}
       volumes:
-        - name: rules
-          configMap: {name: tenure-rules}
-        - name: tls
+        - name: credentials
           secret:
-            secretName: tenure-tls
+            secretName: tenure-secret
             defaultMode: 0440

@@ -1,4 +1,4 @@
-# Takes a backup every hour, and keeps those of one day. kustomization.yaml adds the image, the variables and the user.
+# Takes a backup every hour, and keeps those of one day. kustomization.yaml adds the image, the user and the set's name.
 apiVersion: v1
 kind: PersistentVolumeClaim
 metadata:
@@ -41,14 +41,24 @@ spec:
             - name: main
               # The backup of an earlier cluster is not replaced, but gets a second name.
               command: [sh, -ec, 'tenure backup --timeout=1m "/backups/hour-`date -u +%H`.backup"; ls -lt /backups']
+              env:
+                - name: NAME
+                  valueFrom: {fieldRef: {fieldPath: "metadata.labels['app.kubernetes.io/name']"}}
+                - name: NAMESPACE
+                  valueFrom: {fieldRef: {fieldPath: metadata.namespace}}
+                - name: DOMAIN
+                  value: $(NAME).$(NAMESPACE).svc.cluster.local
+                - name: TENURE_ENDPOINTS
+                  value: $(NAME)-0.$(DOMAIN):7400,$(NAME)-1.$(DOMAIN):7400,$(NAME)-2.$(DOMAIN):7400
+                - {name: TENURE_SECRET_FILE, value: /etc/tenure/tenure.secret}
               resources:
                 requests: {cpu: 100m, memory: 64Mi}
                 limits: {memory: 256Mi}
               volumeMounts:
-                - {name: tls, mountPath: /etc/tenure, readOnly: true}
+                - {name: credentials, mountPath: /etc/tenure, readOnly: true}
                 - {name: backups, mountPath: /backups}
           volumes:
-            - name: tls
-              secret: {secretName: tenure-tls, defaultMode: 0440}
+            - name: credentials
+              secret: {secretName: tenure-secret, defaultMode: 0440}
             - name: backups
               persistentVolumeClaim: {claimName: tenure-backups}

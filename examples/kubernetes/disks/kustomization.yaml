@@ -23,14 +23,6 @@ patches:
       - op: add
         path: /spec/template/spec/containers/0/env/-
         value: {name: TENURE_DATA, value: /var/lib/tenure/data}
-      - op: add
-        path: /spec/template/spec/containers/0/env/-
-        value: {name: TENURE_FORM_ON_ORDER, value: "true"}
-  - target: {kind: CronJob, name: tenure-init}
-    patch: |
-      - op: replace
-        path: /spec/jobTemplate/spec/template/spec/containers/0/command
-        value: [sh, -ec, "tenure init --form --timeout=10m; tenure init --timeout=10m"]
 # The Jobs take these fields from the other objects.
 replacements:
   - source:
@@ -88,12 +80,4 @@ replacements:
       - select: {kind: CronJob, name: tenure-restore}
         fieldPaths:
           - spec.jobTemplate.spec.template.spec.containers.0.resources
-        options: {create: true}
-  - source:
-      name: tenure-init
-      fieldPath: spec.jobTemplate.spec.template.spec.containers.0.env
-    targets:
-      - select: {kind: CronJob, name: tenure-backup}
-        fieldPaths:
-          - spec.jobTemplate.spec.template.spec.containers.0.env
         options: {create: true}

@@ -10,19 +10,18 @@ spec:
           # A removed member waits until it is added again. Otherwise its pod would restart in a loop.
           command: [tenure, serve, --wait-if-removed, "--http=0.0.0.0:7480"]
           ports:
-            - {name: https, containerPort: 7480}
+            - {name: http, containerPort: 7480}
           # /livez also passes while the member opens its data, however long that takes.
           startupProbe:
-            httpGet: {scheme: HTTPS, port: https, path: /livez}
+            httpGet: {port: http, path: /livez}
             periodSeconds: 1
             failureThreshold: 60
-          # The kubelet verifies no certificate. So an expired one restarts no member.
           livenessProbe:
-            httpGet: {scheme: HTTPS, port: https, path: /livez}
+            httpGet: {port: http, path: /livez}
             periodSeconds: 10
             timeoutSeconds: 5
             failureThreshold: 6
           readinessProbe:
-            httpGet: {scheme: HTTPS, port: https, path: "/readyz?probe"}
+            httpGet: {port: http, path: "/readyz?probe"}
             periodSeconds: 2
             timeoutSeconds: 10

@@ -11,13 +11,13 @@ labels:
     includeSelectors: true
 patches:
   - path: container.yaml
-  # The metrics and the status page. Name the namespace of your Prometheus.
+  # The metrics. Name the namespace of your Prometheus.
   - target: {kind: NetworkPolicy}
     patch: |
       - op: add
         path: /spec/ingress/-
         value:
-          ports: [{port: https}]
+          ports: [{port: http}]
           from:
             - namespaceSelector:
                 matchLabels: {kubernetes.io/metadata.name: monitoring}
