@@ -1,6 +1,6 @@
 #!/bin/bash
 # Creates a certificate authority and certificates for members and clients, for those who have none. If you
-# have an authority, it should issue them; docs/operate/security.md says what they need.
+# have an authority, it should issue them (docs/operate/security.md). Without rules, a secret is simpler.
 #
 #   examples/certificates.sh DIR [--domain=DOMAIN] [--host=HOST]... [--days=N] [MEMBER]... [--client=NAME]...
 #     MEMBER      gets DIR/MEMBER.pem and DIR/MEMBER.key

@@ -1,18 +1,18 @@
 # The service of examples/replica.cc: three replicas with members, and any number without.
-# README.md has the steps. The members have no TLS, so do not publish port 7400.
+# README.md has the steps.
 name: shop
 
 x-settings: &settings
   TENURE_CLUSTER: n1=n1:7400,n2=n2:7400,n3=n3:7400
   TENURE_DATA: /var/lib/tenure/data
-  TENURE_FORM_ON_ORDER: "true"
-  TENURE_MACHINE_VERSION_HOLD: "5"
-  TENURE_TRANSPORT: http2
+  TENURE_SECRET_FILE: /etc/shop/tenure.secret
 
 x-replica: &replica
   image: registry.example.com/tenure:1  # from examples/kubernetes/Containerfile
   command: [replica]
   environment: *settings
+  secrets:
+    - {source: tenure, target: /etc/shop/tenure.secret}
   restart: unless-stopped
   stop_grace_period: 40s
 
@@ -42,6 +42,10 @@ services:
   more:
     <<: *replica
     scale: 1
+
+secrets:
+  tenure:
+    file: ./tenure.secret
 
 volumes:
   n1:

@@ -9,7 +9,7 @@ rule_files:
 
 scrape_configs:
   - job_name: tenure
-    # For members with --require-tls:
+    # For members with certificates. With a secret, /metrics is plain HTTP.
     # scheme: https
     # tls_config: {ca_file: ca.pem, cert_file: prometheus.pem, key_file: prometheus.key}
     static_configs:

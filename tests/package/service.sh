@@ -20,7 +20,7 @@ case $1 in
     mkdir -p "$root"/run/{systemd/system,test/bin}
     cp "$3" "$root/run/test/tenure.deb"
     cp --parents -t "$root/run/test" "$tree"/{examples/certificates.sh,tests/package/service.sh}
-    for name in service_cluster_setting service_install_certificates service_init_cluster; do
+    for name in service_cluster_setting deploy_make_secret service_install_secret service_init_cluster; do
       "$tree/tests/manual/block.sh" $name >"$root/run/test/$name"
     done
     exec chroot "$root" env -i PATH=/run/test/bin:/usr/sbin:/usr/bin:/sbin:/bin \
@@ -79,26 +79,40 @@ timeout 60 "${service[@]}" >alpha.log 2>&1 || status=$?
 [[ " $(from_unit RestartPreventExitStatus) " = *" $status "* ]] || fail "without a cluster, the status is $status"
 grep -q cluster alpha.log || fail "the message does not name the missing setting"
 
-echo "With all of the commented settings, it joins a cluster with TLS"
-cluster=$(<service_cluster_setting)
-grep -qxF "#$cluster" $settings || fail "the manual and tenure.conf have different examples"
-sed -i -E '/^#(id|listen) /!s/^#([a-z])/\1/' $settings
-"$tree/examples/certificates.sh" . alpha beta gamma --client=client --host=10.0.0.{1,2,3} >certificates.log 2>&1
-eval "$(<service_install_certificates)"
-printf 'certificate client.tenure.internal %s *\n' use operate >/etc/tenure/permissions
+echo "It refuses to start without a secret"
+cluster=$(grep '^cluster ' service_cluster_setting)
+echo "$cluster" >>$settings
+status=0
+timeout 60 "${service[@]}" >alpha.log 2>&1 || status=$?
+[[ " $(from_unit RestartPreventExitStatus) " = *" $status "* ]] || fail "without a secret, the status is $status"
+grep -q 'openssl rand -hex 32' alpha.log || fail "the message does not say how to make a secret"
+sed -i '$d' $settings
+
+echo "With the commented settings, it joins a cluster with a secret"
+while read -r line; do
+  grep -qxF "#$line" $settings || fail "the manual and tenure.conf have different examples"
+done <service_cluster_setting
+sed -i -E '/^#(id|listen|tls-[a-z]+|permissions) /!s/^#([a-z])/\1/' $settings
+eval "$(cat deploy_make_secret service_install_secret)"
 "${service[@]}" >alpha.log 2>&1 &
 member=$!
 for id in beta gamma; do
-  tenure serve --id=$id --cluster="${cluster#* = }" --tls-cert=$id.pem --tls-key=$id.key --tls-ca=ca.pem --require-tls \
-    --form-on-order --permissions=/etc/tenure/permissions >$id.log 2>&1 &
+  tenure serve --id=$id --cluster="${cluster#* = }" --secret-file=tenure.secret >$id.log 2>&1 &
 done
-client() { TENURE_TLS_CERT=client.pem TENURE_TLS_KEY=client.key TENURE_TLS_CA=ca.pem "$@" >client.log 2>&1 || fail "$*"; }
-client sh -c "$(<service_init_cluster)"
+sh -ec "$(<service_init_cluster)" >client.log 2>&1 || fail "tenure init"
+client() { TENURE_SECRET_FILE=tenure.secret "$@" >client.log 2>&1 || fail "$*"; }
 client tenure lock first --endpoints=10.0.0.1:7400 -- true
-curl -qfsS --noproxy '*' --cacert ca.pem "https://$(sed -n 's/^http = //p' $settings)/livez" >curl.log 2>&1 ||
-  fail "the member is not live"
+curl -qfsS --noproxy '*' "http://$(sed -n 's/^http = //p' $settings)/livez" >curl.log 2>&1 || fail "the member is not live"
 [ "$(from_unit Type)" != notify ] || grep -q libsystemd /proc/$member/maps || fail "the program cannot notify systemd"
-tenure serve --config=<(sed -E 's/^#([a-z])/\1/' $settings) --show-config >show.log 2>&1 || fail "a commented key is wrong"
+
+echo "The other commented settings work in place of the secret"
+"$tree/examples/certificates.sh" . alpha >certificates.log 2>&1
+cp alpha.pem /etc/tenure/member.pem
+cp alpha.key /etc/tenure/member.key
+cp ca.pem /etc/tenure/ca.pem
+echo 'certificate client.tenure.internal use *' >/etc/tenure/permissions
+tenure serve --config=<(sed -E '/^secret-file /d; s/^#([a-z])/\1/' $settings) --show-config >show.log 2>&1 ||
+  fail "a commented key is wrong"
 
 echo "An upgrade keeps the member running, and keeps the settings"
 ln -s $unit $enabled
@@ -114,7 +128,7 @@ echo "A purge stops the service, and keeps its data"
 package --purge tenure
 grep -qx 'stop tenure.service' systemctl.log || fail "the service was not stopped"
 if [ -e $settings ] || [ -L $enabled ]; then fail "the settings or the service's link remain"; fi
-if [ -z "$(ls /var/lib/tenure)" ] || [ ! -e /etc/tenure/member.key ]; then fail "data or keys were deleted"; fi
+if [ -z "$(ls /var/lib/tenure)" ] || [ ! -e /etc/tenure/tenure.secret ]; then fail "the data or the secret was deleted"; fi
 grep -q '/var/lib/tenure is kept' dpkg.log || fail "the purge does not mention the data"
 
 echo "A unit that the operator wrote is left alone"
