@@ -75,10 +75,11 @@ class CommandsTest(unittest.TestCase):
         return self.start(wrap.format(f'{serve} {flags}', number))
 
     def cluster(self, **options):
+        self.run_script(block('deploy_make_secret'))
         members = [self.member(n, options.get('flags', '').format(n), options.get('wrap', '{}')) for n in (1, 2, 3)]
-        self.run_script('tenure init --endpoints=10.0.0.1:7400')
-        endpoints = self.run_script(block('export_three_endpoints') + 'echo $TENURE_ENDPOINTS')
-        self.environment['TENURE_ENDPOINTS'] = endpoints
+        exported = self.run_script(block('export_three_endpoints') + 'env | grep ^TENURE_')
+        self.environment.update(line.split('=', 1) for line in exported.splitlines())
+        self.run_script('tenure init')
         self.run_script('tenure once kept -- echo first')
         self.repeat('tenure status --may-stop-one')
         return members
@@ -193,17 +194,22 @@ class CommandsTest(unittest.TestCase):
         self.run_script(block('recover_without_lost_members'))
         self.expect_outcome_is_kept()
 
-    def test_cluster_with_tls_and_its_nightly_backup(self):
+    def test_cluster_with_certificates(self):
         self.assertIn('leader', self.run_script(block('start_cluster_with_tls')))
+        self.assertEqual(self.attempt('tenure status --endpoints=127.0.0.1:7401')[0], 64)
+
+    def test_nightly_backup(self):
+        self.cluster()
+        del self.environment['TENURE_ENDPOINTS'], self.environment['TENURE_SECRET_FILE']
         (self.folder / 'backups').mkdir()
         backup = cron_job('backup_nightly_crontab')
-        self.run_script(re.sub(r'n(\d):7400', r'127.0.0.1:740\1', backup))
+        self.run_script(re.sub(r'n(\d):7400', r'10.0.0.\1:7400', backup))
         self.assertIn('intact', self.run_script('tenure restore --check backups/*.backup'))
 
     def test_bearer_token(self):
         *prepare, lock = block('lock_with_bearer_token').splitlines()
         self.run_script('\n'.join(['examples/certificates.sh certs n1', *prepare]))
-        self.start('tenure serve --id=n1 --cluster=n1=127.0.0.1:7400 --new --permissions=rules --require-tls '
+        self.start('tenure serve --id=n1 --cluster=n1=127.0.0.1:7400 --new --permissions=rules '
                    '--tls-cert=certs/n1.pem --tls-key=certs/n1.key --tls-ca=certs/ca.pem')
         self.assertIn('token', self.run_script(lock))
         self.assertEqual(self.attempt(lock.replace('orders/1', 'billing/1'))[0], 64)

@@ -90,6 +90,7 @@ class BackupTest(Procedures):
         self.assert_outage_ends_lease()
         cluster.ttl_max = '10m'
         cluster.start()
+        cluster.says('data +restored from a backup', ['n1'])
         cluster.obey(cluster.says('grants nothing', ['n1']), 'tenure init', ['n1'])
         self.next_holder()
         cluster.await_whole()

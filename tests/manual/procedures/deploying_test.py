@@ -13,9 +13,9 @@ from harness import PATIENCE, ROOT, main, processes
 from manual import block
 from network import enter_namespaces
 from proxy import Proxy
-from service import FORM_COMMANDS, PORT, SERVE, TLS_VARIABLES, VARIABLES, Deployments, Service
+from service import PORT, SECRET, SERVE, VARIABLES, Deployments, Service, ServiceOf060
 
-AWAITS_ORDER = 'wait for `tenure init --form`.*wrong if another set'
+AWAITS_ORDER = 'no member has data.*`tenure init'
 ADDRESS_TAKEN = 'leads to another process'
 COMPOSE = ROOT / 'build/tools/compose/bin/docker-compose'
 
@@ -28,24 +28,58 @@ class DeployingTest(Deployments):
             service.logs_line(name, cause)
         print(f'the logs said "{cause}" after {time.monotonic() - begin:.1f} s')
 
-    def test_first_deployment_with_tls(self):
+    def test_first_deployment(self):
         self.cluster = service = Service(self)
-        service.run(f'{ROOT}/{block("deploy_make_certificates")}')
+        service.client_variables = {}
         service.publish()
-        for name in service.addresses:
-            folder = self.new_folder()
-            for source, target in (f'{name}.pem', 'member.pem'), (f'{name}.key', 'member.key'), ('ca.pem', 'ca.pem'):
-                shutil.copy(self.folder / 'certs' / source, folder / target)
-            service.variables.update(line.replace('/etc/shop', str(folder)).split('=') for line in TLS_VARIABLES)
-            service.start(name)
-        for name in service.addresses:
-            service.logs_line(name, 'wait for `tenure init --form`')
-        script = block('deploy_admin_shell') + block('deploy_form_cluster') + 'tenure status'
-        output = service.run(shlex.join(['sh', '-ec', script]))
+        self.start_and_hang(service, service.addresses, AWAITS_ORDER)
+        output = service.run(shlex.join(['sh', '-ec', block('deploy_init_cluster') + 'tenure status']))
         self.assertIn('The cluster grants locks.', output)
         self.assertNotIn('plain text', output)
         self.await_job()
+        self.assertNotEqual(service.attempt('tenure status')[0], 0, 'a client without the secret was served')
+
+    def test_settings_of_0_6_0_work_unchanged(self):
+        service = self.begin(ServiceOf060(self))
+        self.assertNotIn('plain text', service.run('tenure status'))
+        service.deploy_in_turn()
+        self.assert_nothing_lost()
+        service.client_variables = {}
         self.assertNotEqual(service.attempt('tenure status')[0], 0, 'a client without TLS was served')
+
+    def test_member_without_a_secret_does_not_start(self):
+        service = Service(self, TENURE_SECRET_FILE=None)
+        service.publish()
+        self.assertIn('openssl rand -hex 32', service.is_refused('n1', status=1))
+
+    def test_secret_changes_without_a_restart(self):
+        service = Service(self)
+        service.secrets = {name: f'{name}.secret' for name in service.addresses}
+        for own in service.secrets.values():
+            shutil.copy(self.folder / SECRET, self.folder / own)
+        self.begin(service)
+        probe = 'tenure status --secret-file=probe.secret'
+
+        def distribute(lines, status):
+            """A client with these lines gets the status from each member that has read the new file."""
+            (self.folder / 'probe.secret').write_text(''.join(f'{line}\n' for line in lines))
+            for name, own in service.secrets.items():
+                shutil.copy(self.folder / SECRET, self.folder / own)
+                processes.until(lambda: service.attempt(probe, [name])[0] == status,
+                                lambda: f'the new file of {name}:\n{service.log(name)}')
+                self.store_outcome()
+        self.run_block('secret_add_new')
+        old, new = (self.folder / SECRET).read_text().split()
+        distribute([new, old], status=0)
+        self.run_block('secret_swap_lines')
+        distribute([new], status=0)
+        self.run_block('secret_delete_old')
+        distribute([old, new], status=64)
+        self.assertEqual((self.folder / SECRET).read_text().split(), [new])
+        service.await_whole()
+        self.assert_nothing_lost()
+        (self.folder / 'probe.secret').write_text(old)
+        self.assertIn('different secrets', service.run(probe, status=64))
 
     def test_in_turn(self):
         self.begin(Service(self)).deploy_in_turn()
@@ -102,7 +136,7 @@ class DeployingTest(Deployments):
         self.assert_nothing_lost()
 
     def test_green_set_waits_while_the_blue_one_serves(self):
-        blue, green = self.begin(Service(self)), Service(self, TENURE_NEW='true')
+        blue, green = self.begin(Service(self)), Service(self)
         green.publish()
         self.start_and_hang(green, green.addresses, AWAITS_ORDER)
         for name in blue.addresses:
@@ -114,9 +148,9 @@ class DeployingTest(Deployments):
         blue.logs_line('n1', 'no other process answers')
         self.assert_nothing_lost()
 
-    def test_green_set_without_the_setting_is_a_second_cluster_and_the_blue_one_warns(self):
-        blue = self.begin(Service(self, TENURE_FORM_ON_ORDER=None))
-        green = Service(self, TENURE_FORM_ON_ORDER=None)
+    def test_green_set_that_needs_no_order_is_a_second_cluster_and_the_blue_one_warns(self):
+        blue = self.begin(Service(self, TENURE_FORM_ON_ORDER='false'))
+        green = Service(self, TENURE_FORM_ON_ORDER='false')
         green.publish()
         green.start()
         green.runs('paid')
@@ -143,7 +177,8 @@ class DeployingTest(Deployments):
             service.start(name)
             service.await_probe(name)
         service.start('n3')
-        service.obey(service.says(AWAITS_ORDER), 'tenure init')
+        service.says(AWAITS_ORDER)
+        service.run('tenure init --form')
         service.says('grants nothing')
         self.assert_outage_ends_lease()
         service.run('tenure init')
@@ -190,7 +225,7 @@ class DeployingTest(Deployments):
         self.assert_nothing_lost()
 
     def test_order_needs_the_role_operate_and_is_audited(self):
-        service = Service(self, TENURE_TLS_CA='ca.pem', TENURE_REQUIRE_TLS='true', TENURE_PERMISSIONS='rules')
+        service = Service(self, TENURE_SECRET_FILE=None, TENURE_TLS_CA='ca.pem', TENURE_PERMISSIONS='rules')
         service.run(f'{ROOT}/examples/certificates.sh . --host={service.hosts["n1"]} n1 n2 n3 '
                     '--client=shop --client=ops')
         (self.folder / 'rules').write_text('certificate shop.tenure.internal use *\n'
@@ -277,8 +312,9 @@ class DeployingTest(Deployments):
             self.assertCountEqual(map('='.join, service.variables.items()), VARIABLES)
             service.host_names[name] = container.get('hostname', '7f3a90')
             service.start(name)
-        for command in FORM_COMMANDS:
-            service.run(service.inside('n1', f'{command} --timeout={PATIENCE}s'))
+            secret, = container['secrets']
+            self.assertEqual(secret['target'], service.variables['TENURE_SECRET_FILE'])
+        service.run(service.inside('n1', f'tenure init --timeout={PATIENCE}s'))
         service.logs_line('more', 'is a client')
         service.await_whole()
         for name in service.addresses:

@@ -40,6 +40,7 @@ class Cluster:
         self.addresses = {f'n{number + 1}': free_address() for number in range(size)}
         self.data = {name: test.new_folder() for name in self.addresses}
         self.logs = test.new_folder()
+        self.client_variables = {}
 
     def endpoints(self, *names):
         return ','.join(self.addresses[name] for name in names or self.addresses)
@@ -49,7 +50,8 @@ class Cluster:
         return f'--id={name} --cluster={members}' + (f' --data={self.data[name]}' if name in self.data else '')
 
     def spawn(self, command, at=(), **options):
-        environment = {'PATH': f'{PROGRAMS}:{os.environ["PATH"]}', 'TENURE_ENDPOINTS': self.endpoints(*at)}
+        environment = {'PATH': f'{PROGRAMS}:{os.environ["PATH"]}', 'TENURE_ENDPOINTS': self.endpoints(*at),
+                       **self.client_variables}
         options = {'stdin': subprocess.DEVNULL, 'stdout': subprocess.PIPE, 'stderr': subprocess.STDOUT, **options}
         process = processes.start(shlex.split(command), env=environment, cwd=self.test.folder, text=True, **options)
         self.test.addCleanup(processes.kill, process)

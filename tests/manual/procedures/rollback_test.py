@@ -8,7 +8,7 @@ import subprocess
 
 from harness import PROGRAMS, main
 from network import enter_namespaces
-from service import Deployments, Service
+from service import Deployments, ServiceOf060
 
 
 def machine_version_of(program):
@@ -24,7 +24,7 @@ HOLD = OLD_VERSION if OLD_VERSION < machine_version_of(PROGRAMS / 'tenure') else
 class RollbackTest(Deployments):
     def setUp(self):
         super().setUp()
-        self.service = self.begin(Service(self, TENURE_MACHINE_VERSION_HOLD=HOLD))
+        self.service = self.begin(ServiceOf060(self, TENURE_MACHINE_VERSION_HOLD=HOLD))
         self.service.start_client()  # it runs the job while the old build runs the members
 
     def deploy(self, program, *names):

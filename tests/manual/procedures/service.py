@@ -2,30 +2,46 @@
 import itertools
 import re
 import signal
+import subprocess
 import tempfile
 import time
 
-from harness import Cluster, Procedures, processes
+from harness import ROOT, Cluster, Procedures, processes
 from manual import block  # harness has put its folder on the path
 from network import Network
 
 PORT = 7400
 SERVE = 'tenure serve --spin=0'
-TLS_VARIABLES = [line for line in block('deploy_variables').splitlines() if '_TLS' in line]
-VARIABLES = [line for line in block('deploy_variables').splitlines() if line not in TLS_VARIABLES]
-FORM_COMMANDS = block('deploy_form_cluster').splitlines()
+VARIABLES = block('deploy_variables').splitlines()
+SECRET = 'tenure.secret'  # in the test's folder
+# "The settings" in deploying.md of 0.6.0.
+VARIABLES_OF_0_6_0 = '''
+TENURE_CLUSTER=n1=n1:7400,n2=n2:7400,n3=n3:7400
+TENURE_DATA=/var/lib/tenure/data
+TENURE_FORM_ON_ORDER=true
+TENURE_MACHINE_VERSION_HOLD=5
+TENURE_TRANSPORT=http2
+TENURE_TLS_CERT=/etc/shop/member.pem
+TENURE_TLS_KEY=/etc/shop/member.key
+TENURE_TLS_CA=/etc/shop/ca.pem
+TENURE_REQUIRE_TLS=true
+'''.split()
 
 
 class Service(Cluster):
     """One set of copies. They find each other by name, and the test's commands reach them by IP address."""
+    manual_variables, init_commands = VARIABLES, ['tenure init']
 
     def __init__(self, test, **variables):
         """A variable that is None is left out."""
         super().__init__(test)
         self.program = 'replica'
-        self.variables = dict(line.split('=', 1) for line in VARIABLES)
+        self.variables = dict(line.split('=', 1) for line in self.manual_variables)
         self.variables.update(TENURE_TTL_MAX='10s', **variables)
+        if self.variables.get('TENURE_SECRET_FILE'):
+            self.client_variables = {'TENURE_SECRET_FILE': SECRET}
         self.hosts, self.host_names = {}, {}
+        self.secrets = {}  # for the copies that have a file of their own
         for name in self.addresses:
             self.add_host(name)
             self.addresses[name] = f'{self.hosts[name]}:{PORT}'
@@ -37,11 +53,19 @@ class Service(Cluster):
     def publish(self, *names):
         self.test.network.names.update({name: self.hosts[name] for name in names or self.addresses})
 
+    def own_paths(self, name):
+        """What stands for the manual's paths on the copy's host."""
+        paths = {'TENURE_DATA': self.data[name]}
+        if self.variables.get('TENURE_SECRET_FILE'):
+            paths['TENURE_SECRET_FILE'] = self.secrets.get(name, SECRET)
+        return paths
+
     def inside(self, name, command):
         """Returns a command that runs this one on the copy's host, with its variables."""
-        variables = {**self.variables, 'TENURE_DATA': self.data[name]}
-        words = ' '.join(f'{key}={value}' for key, value in variables.items() if value is not None)
-        return Network.on_host(self.hosts[name], self.host_names[name], f'env -u TENURE_ENDPOINTS {words} {command}')
+        variables = {**self.variables, **self.own_paths(name)}
+        words = [f'-u {key}' for key in ('TENURE_ENDPOINTS', *self.client_variables)]
+        words += [f'{key}={value}' for key, value in variables.items() if value is not None]
+        return Network.on_host(self.hosts[name], self.host_names[name], f'env {" ".join(words)} {command}')
 
     def start(self, *names, wait=True):
         for name in names or self.addresses:
@@ -68,7 +92,7 @@ class Service(Cluster):
     def form(self, flags=''):
         self.publish()
         self.start()
-        for command in FORM_COMMANDS:
+        for command in self.init_commands:
             self.run(command)
         self.await_whole()
         return self
@@ -89,6 +113,25 @@ class Service(Cluster):
         self.start()
 
 
+class ServiceOf060(Service):
+    """Has the nine variables of 0.6.0's manual, with its certificates and its commands for the first start."""
+    manual_variables, init_commands = VARIABLES_OF_0_6_0, ['tenure init --form', 'tenure init']
+
+    def __init__(self, test, **variables):
+        super().__init__(test, **variables)
+        hosts = ' '.join(f'--host={name} --host={ip}' for name, ip in self.hosts.items())
+        self.run(f'{ROOT}/examples/certificates.sh certs n1 n2 n3 --client=admin {hosts}')
+        self.client_variables = self.tls_files('admin')
+
+    @staticmethod
+    def tls_files(name):
+        return {'TENURE_TLS_CERT': f'certs/{name}.pem', 'TENURE_TLS_KEY': f'certs/{name}.key',
+                'TENURE_TLS_CA': 'certs/ca.pem'}
+
+    def own_paths(self, name):
+        return {**super().own_paths(name), **self.tls_files(name if name in self.addresses else 'admin')}
+
+
 class Deployments(Procedures):
     @classmethod
     def setUpClass(cls):
@@ -99,6 +142,10 @@ class Deployments(Procedures):
         self.network.names.clear()
         self.network.cached.clear()
         self.journal = self.folder / 'journal'
+        self.run_block('deploy_make_secret')
+
+    def run_block(self, name):
+        subprocess.run(['sh', '-ec', block(name)], cwd=self.folder, check=True)
 
     def store_outcome(self):
         self.cluster.runs(f'order-{len(self.outcomes)}')
