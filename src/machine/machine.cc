@@ -484,7 +484,8 @@ Machine::WaitPage Machine::WaitsOf(SessionId session, Sequence after, std::uint6
     after = claim.acquire;
     if (claim.token != 0) continue;
     const auto& wait = static_cast<const Wait&>(claim);
-    page.waits.push_back({after, wait.lock->full_name(), wait.observes});
+    page.waits.push_back({after, wait.lock->full_name(), wait.observes,
+                          wait.observes && wait.lock->kind == ObjectKind::kOperation});
     if (wait.key != nullptr) {
       const absl::string_view key = wait.key->name;
       const std::size_t end = key.find('\0');

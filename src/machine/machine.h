@@ -196,6 +196,7 @@ class Machine {
       Sequence sequence = 0;
       std::string name;  // the name that permission rules and quotas match
       bool observes = false;
+      bool reads_outcome = false;  // it observes an idempotency key
     };
     std::vector<Name> waits;
     std::optional<Sequence> more_after;  // the next page's `after`; absent on the last page

@@ -233,11 +233,20 @@ bool Permissions::KnowsToken(absl::string_view digest) const {
   return clients_.contains(absl::StrCat(kToken, digest));
 }
 
-absl::Status Permissions::CheckWait(const ClientIdentity& who, const std::string& name,
-                                    bool observes) const {
-  const Role role = observes ? Role::kObserve : Role::kUse;
-  if (Allows(who, role, &name)) return absl::OkStatus();
-  return Denied(observes ? "a watch" : "a wait for a grant", &name, role, who);
+absl::Status Permissions::CheckReadsOutcome(const ClientIdentity& who, absl::string_view what,
+                                            const std::string& name) const {
+  for (const Role role : {Role::kUse, Role::kBreak, Role::kOperate}) {
+    if (Allows(who, role, &name)) return absl::OkStatus();
+  }
+  return Denied(what, &name, Role::kUse, who);
+}
+
+absl::Status Permissions::CheckWait(const ClientIdentity& who,
+                                    const machine::Machine::WaitPage::Name& wait) const {
+  if (wait.reads_outcome) return CheckReadsOutcome(who, "a wait for the outcome", wait.name);
+  const Role role = wait.observes ? Role::kObserve : Role::kUse;
+  if (Allows(who, role, &wait.name)) return absl::OkStatus();
+  return Denied(wait.observes ? "a watch" : "a wait for a grant", &wait.name, role, who);
 }
 
 absl::Status Permissions::Check(const ClientIdentity& who, const Operation& operation) const {
@@ -255,6 +264,8 @@ absl::Status Permissions::Check(const ClientIdentity& who, const Operation& oper
           return Denied(Traits::kName, name, Traits::kRole, who);
         };
         const std::vector<std::string> names = Names()(one);
+        if (std::is_same_v<T, GetOperation> || std::is_same_v<T, AwaitOperation>)
+          return CheckReadsOutcome(who, Traits::kName, names.front());
         if (names.empty() && !Allows(who, Traits::kRole, nullptr)) return denied(nullptr);
         for (const std::string& name : names) {
           if (!Allows(who, Traits::kRole, &name)) return denied(&name);

@@ -14,6 +14,7 @@
 #include "absl/status/statusor.h"
 #include "absl/strings/string_view.h"
 #include "machine/fields.h"
+#include "machine/machine.h"
 #include "tenure/command.h"
 #include "tenure/transport.h"
 
@@ -38,9 +39,9 @@ class Permissions {
   // OK if the rules allow `who` the operation. Otherwise kPermissionDenied, with a message that
   // names the client, the command, and the missing role.
   absl::Status Check(const ClientIdentity& who, const Operation& operation) const;
-  // Like Check(), for a wait on `name` that has already begun. A watch (`observes`) needs the role
-  // `observe`, and a wait for a grant needs the role `use`.
-  absl::Status CheckWait(const ClientIdentity& who, const std::string& name, bool observes) const;
+  // Like Check(), for a wait that has already begun.
+  absl::Status CheckWait(const ClientIdentity& who,
+                         const machine::Machine::WaitPage::Name& wait) const;
 
   // Whether a rule names the token with this digest.
   bool KnowsToken(absl::string_view digest) const;
@@ -61,6 +62,9 @@ class Permissions {
   };
 
   bool Allows(const ClientIdentity& who, machine::Role role, const std::string* name) const;
+  // A stored outcome is a service's data, so the role `observe` alone does not show it.
+  absl::Status CheckReadsOutcome(const ClientIdentity& who, absl::string_view what,
+                                 const std::string& name) const;
 
   // Keyed by the words that name a client: "certificate NAME" or "token DIGEST".
   absl::flat_hash_map<std::string, std::vector<Grant>> clients_;

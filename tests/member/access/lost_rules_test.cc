@@ -198,7 +198,7 @@ TEST_P(LostRulesCallerTest, EachWaitWithoutARuleEndsWithPermissionDenied) {
   ASSERT_EQ(ends_->size(), 0u);
 
   ChangeRules("certificate client observe *\ncertificate client use stays");
-  EXPECT_EQ(*ends_, std::vector(2, absl::StatusCode::kPermissionDenied));
+  EXPECT_EQ(*ends_, std::vector(3, absl::StatusCode::kPermissionDenied));
   ChangeRules("certificate client use stays");
   EXPECT_EQ(*ends_, std::vector(4, absl::StatusCode::kPermissionDenied));
   EXPECT_EQ(Waiting("l"), 0u);

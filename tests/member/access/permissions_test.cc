@@ -149,14 +149,19 @@ template <std::size_t... kIndex>
 void CheckEachCommand(std::index_sequence<kIndex...>) {
   const auto check = [](const Operation& operation) {
     const std::string roles[] = {"observe", "use", "break", "operate"};
-    const std::string& role = roles[static_cast<std::size_t>(RoleFor(operation))];
+    const bool reads_outcome = std::holds_alternative<GetOperation>(operation) ||
+                               std::holds_alternative<AwaitOperation>(operation);
+    const std::string role =
+        reads_outcome ? "use" : roles[static_cast<std::size_t>(RoleFor(operation))];
     SCOPED_TRACE(absl::StrCat(Describe(operation), " needs ", role));
     const ClientIdentity client = {.names = {"a"}};
     const auto rules = Permissions::Parse(absl::StrCat("certificate a ", role, " *"));
     EXPECT_OK(rules->Check(client, operation));
     for (const std::string& other : roles) {
       const auto others = Permissions::Parse(absl::StrCat("certificate a ", other, " *"));
-      EXPECT_EQ(others->Check(client, operation).ok(), other == role || role == "observe") << other;
+      EXPECT_EQ(others->Check(client, operation).ok(),
+                reads_outcome ? other != "observe" : other == role || role == "observe")
+          << other;
     }
     for (const ClientIdentity& stranger : {ClientIdentity{}, ClientIdentity{.names = {"b", "A"}}}) {
       const absl::Status denied = rules->Check(stranger, operation);
