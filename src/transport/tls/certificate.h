@@ -2,6 +2,7 @@
 #ifndef TENURE_TRANSPORT_TLS_CERTIFICATE_H_
 #define TENURE_TRANSPORT_TLS_CERTIFICATE_H_
 
+#include <openssl/evp.h>
 #include <openssl/x509.h>
 
 #include <memory>
@@ -22,6 +23,13 @@ using Owned = std::unique_ptr<T, Deleter<T, kFree>>;
 
 // A certificate, followed by those of its issuers. Cheap to copy.
 using Chain = std::vector<std::shared_ptr<X509>>;
+
+// A process's own certificate with its key. Empty if the process has a bearer token instead.
+struct KeyPair {
+  Chain chain;
+  std::shared_ptr<EVP_PKEY> key;
+  std::string pem;  // the key and the chain
+};
 
 std::vector<std::string> DnsNames(X509* certificate);
 // The names by which permission rules know a client: the certificate's DNS names and URIs, or its
