@@ -186,7 +186,7 @@ typedef struct tenure_open_options {
 } tenure_open_options;
 void tenure_open_options_init(tenure_open_options* options, size_t size);
 
-// Opens "tenure://host:7400,...?tls_ca=FILE&...", "k8s://..." or "memory:". Returns at once,
+// Opens "tenure://host:7400,...?secret_file=FILE", "k8s://..." or "memory:". Returns at once,
 // without waiting for a cluster. Starts one thread. "etcd://" gives TENURE_UNIMPLEMENTED.
 tenure_code tenure_open(tenure_slice uri, const tenure_open_options* options,
                         tenure_coordinator** coordinator, tenure_error** error);

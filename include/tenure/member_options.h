@@ -8,13 +8,14 @@
 #include <memory>
 #include <string>
 
-#include "absl/functional/any_invocable.h"
 #include "absl/status/status.h"
 #include "absl/strings/string_view.h"
 #include "absl/time/time.h"
 #include "tenure/arguments.h"
 #include "tenure/limits.h"
 #include "tenure/log_record.h"
+#include "tenure/shared_callback.h"
+#include "tenure/toggle.h"
 #include "tenure/types.h"
 
 namespace tenure {
@@ -29,6 +30,7 @@ enum class TransportKind : std::uint8_t {
   kHttp2,  // nghttp2 on an epoll loop, which takes less CPU time: tenure::http2
 };
 
+// A copy shares the callbacks and the sink for metrics with its original.
 struct MemberOptions {
   // This member's name, as in `cluster`.
   std::string id = {};
@@ -91,8 +93,8 @@ struct MemberOptions {
   // 64th of this number at a time, so a small number also means small log entries.
   std::size_t commands_pending_max = 65536;
 
-  // Paths of the files for mutual TLS (docs/operate/security.md). The files are read again when
-  // they change. If all three are empty, the process uses plain text.
+  // Paths of the files for mutual TLS with your own certificates, in place of `secret_file`
+  // (docs/operate/security.md). The files are read again when they change.
   //   tls_cert  This process's certificate, and any intermediate certificates
   //   tls_key   The private key of that certificate
   //   tls_ca    The certificate authorities (CAs) to trust
@@ -103,13 +105,16 @@ struct MemberOptions {
   std::string tls_cert = {};
   std::string tls_key = {};
   std::string tls_ca = {};
-  // Rejects members and clients that use plain text. Leave it off while a cluster moves to TLS.
-  bool require_tls = false;
+  // Rejects members and clients that use plain text. If it is not set, it is on for a member that
+  // has a secret or TLS files, or listens beyond loopback. Such a member with neither does not
+  // start. Turn it off behind a service mesh, or while a cluster moves to TLS.
+  Toggle require_tls = {};
 
   // The path of the file that says what each client may do (docs/operate/security.md, ACL rules).
   // Other requests fail with kPermissionDenied. The file is read again when it changes, and must be
   // the same on every member. Empty: every client may do everything. The rules do not apply to this
-  // member's own coordinators. Needs `require_tls`, unless the transport is in-process.
+  // member's own coordinators. Needs certificates and `require_tls`, unless the transport is
+  // in-process.
   std::string permissions = {};
 
   // Leadership moves to the voter with the highest priority, once that voter has caught up.
@@ -134,10 +139,10 @@ struct MemberOptions {
   //
   // With the transport http2, these three callbacks may run on a thread that waits in a blocking
   // call. So do not hold a mutex during Lock() if they lock that mutex.
-  absl::AnyInvocable<void(absl::string_view line)> log = {};
+  SharedCallback<void(absl::string_view line)> log = {};
   // Called on the member's Loop with each line for the audit log, a JSON object without a newline
   // (docs/operate/security.md, Audit log). It must not block.
-  absl::AnyInvocable<void(absl::string_view line)> audit = {};
+  SharedCallback<void(absl::string_view line)> audit = {};
   // Called once, on the Loop, if the member stops by itself. RestartHelps (errors.h) tells whether
   // to start it again, and the code says what to do:
   //   kAborted           Start the member again, as a new incarnation. The cluster lost its
@@ -150,7 +155,7 @@ struct MemberOptions {
   //   kAlreadyExists     The data belongs to another cluster: correct `data`
   //   any other          The storage failed, or the program cannot continue. The process should
   //                      exit
-  absl::AnyInvocable<void(absl::Status why)> on_stopped = {};
+  SharedCallback<void(absl::Status why)> on_stopped = {};
 
   // The path of a file with the CAs for members' certificates. `tls_ca` then applies to clients
   // only. Empty: `tls_ca` applies to both.
@@ -173,7 +178,7 @@ struct MemberOptions {
 
   // Like `log`, but each line comes with its level and fields (docs/reference/logs.md). Set either
   // or both. Only this one gets the lines of LogRecord::Level::kDebug. It must not block.
-  absl::AnyInvocable<void(const LogRecord& record)> log_record = {};
+  SharedCallback<void(const LogRecord& record)> log_record = {};
   // Receives the member's metrics (docs/operate/metrics.md). Null: the member measures nothing.
   std::shared_ptr<MetricSink> metrics = {};
 
@@ -183,16 +188,26 @@ struct MemberOptions {
 
   // Gets the address of each new Raft leader that the member learns of, also its own. It runs on
   // the member's Loop, and must not block. StartReplica uses it for Backend::SuggestLeader.
-  absl::AnyInvocable<void(const std::string& address)> on_new_leader = {};
+  SharedCallback<void(const std::string& address)> on_new_leader = {};
 
-  // Members without data form a cluster only on an operator's order, `tenure init --form`. So a
-  // second set of copies, or one without its volumes, waits. Joining needs no order. Set it on
-  // every member, from the first start on (docs/operate/deploying.md).
-  bool form_on_order = false;
+  // Members without data form a cluster only on an operator's order, `tenure init`. So a second set
+  // of copies, or one without its volumes, waits. Joining needs no order
+  // (docs/operate/deploying.md). If it is not set, it is on, except in these cases:
+  // - Each host in `cluster` is a loopback address or `localhost`.
+  // - The members are in one process, or in the test kit.
+  // - `assert_new` is set.
+  Toggle form_on_order = {};
   // The cluster's machine version does not rise above this one, so that you can go back to the
   // release that has it. It never lowers the version. At least 3, or 0 for no hold. Set it on every
   // member.
   std::uint32_t machine_version_hold = 0;
+
+  // The path of a file with the cluster's secret, which gives mutual TLS without certificates
+  // (docs/operate/security.md). Each of at most 16 lines has 64 hexadecimal digits, as from
+  // `openssl rand -hex 32`. This process signs with the first, and trusts all. The file is read
+  // again when it changes. Whoever has a secret can act as a member, so `permissions` and the
+  // `tls_` files are refused beside it. So is a Transport that does not apply it.
+  std::string secret_file = {};
 };
 
 // Checks `id`, `cluster` and `limits` without starting anything. kInvalidArgument says what to

@@ -11,6 +11,7 @@
 #include "tenure/arguments.h"
 #include "tenure/coordinator.h"
 #include "tenure/member_options.h"
+#include "tenure/toggle.h"
 
 // Both structs are visible in `tenure` and in `tenure::grpc`. They need nothing of gRPC.
 namespace tenure::over_grpc {
@@ -73,9 +74,10 @@ struct TransportOptions {
   std::string tls_cert = {};
   std::string tls_key = {};
   std::string tls_ca = {};
-  bool require_tls = false;
+  Toggle require_tls = {};
   std::string tls_member_ca = {};
   std::string tls_crl = {};
+  std::string secret_file = {};
 };
 
 struct ConnectOptions {
@@ -88,9 +90,9 @@ struct ConnectOptions {
   std::string tls_cert = {};
   std::string tls_key = {};
   std::string tls_ca = {};
-  // Makes Connect fail if the TLS files are not set.
-  bool require_tls = false;
-  // The path of a file with a secret that identifies this client to the cluster's rules
+  // Makes Connect fail without a secret or TLS files. A client that has them never uses plain text.
+  Toggle require_tls = {};
+  // The path of a file with a token that identifies this client to the cluster's rules
   // (docs/operate/security.md, Bearer tokens). Such a client needs no certificate, only
   // `tls_ca`. The file is read again for each connection, so it cannot be a pipe. It is text in
   // UTF-8. A byte-order mark, and white space at its end, are not part of the token.
@@ -108,6 +110,10 @@ struct ConnectOptions {
   // The implementation of the protocol. By default, a client uses tenure::http2 where it is built.
   // Connect fails with kUnimplemented if it cannot use the chosen one.
   TransportKind transport = TransportKind::kDefault;
+
+  // The path of a file with the cluster's secret, as in MemberOptions. The client reads it again
+  // for each connection. It accepts any member that has the secret, whatever its host is called.
+  std::string secret_file = {};
 };
 
 }  // namespace tenure::over_grpc

@@ -40,9 +40,9 @@ struct ReplicaOptions {
   //   "k8s://namespace/app-"    Kubernetes' Leases, as for k8s::Open (k8s/connect.h)
   //   "memory:"                 No cluster: this process alone, for development
   //
-  // The TLS options apply to every replica, and so do `log` and `log_record`. These two may run on
-  // any thread, but on one at a time. Without them, warnings and errors go to standard error
-  // (docs/reference/logs.md).
+  // The secret and the TLS options apply to every replica, and so do `log` and `log_record`. These
+  // two may run on any thread, but on one at a time. Without them, warnings and errors go to
+  // standard error (docs/reference/logs.md).
   //
   // `metrics` also serves the client, unless that has a sink of its own. The other options apply to
   // members only. `wait_if_removed` is always on. `on_stopped` runs on a thread of the replica,
@@ -173,7 +173,9 @@ class Replica {
 
 // Starts a replica, and returns without waiting for other replicas. Starts the threads of Open. A
 // member adds those of StartMember, and one more.
-//   kInvalidArgument  No cluster is set, or an option or environment variable is wrong
+//   kInvalidArgument  No cluster is set, or an option or environment variable is wrong. Or the
+//                     replica's name is not listed, but `member.data` has the data of a member
+//                     that does not know of a removal
 // Other errors are those of Open and StartMember (tenure.h).
 absl::StatusOr<Replica> StartReplica(ReplicaOptions options = {});
 

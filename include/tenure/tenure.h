@@ -50,8 +50,8 @@ namespace tenure {
 // thread. A client on gRPC's library also starts gRPC's threads (docs/use/callbacks.md). Link
 // tenure::all, or tenure::replica to do without gRPC and etcd.
 //
-// "tenure://h1:7400,h2:7400?tls_cert=FILE&tls_key=FILE&tls_ca=FILE" uses TLS
-// (docs/operate/security.md). The URI also takes tls_crl, require_tls, bearer_token_file,
+// "tenure://h1:7400,h2:7400?secret_file=FILE" uses TLS (docs/operate/security.md). The URI also
+// takes tls_cert, tls_key, tls_ca, tls_crl, require_tls, bearer_token_file,
 // cluster_id, and transport=grpc or transport=http2 (ConnectOptions in network_options.h). A
 // setting without a value is an error. etcd/connect.h describes etcd's URI.
 //   kInvalidArgument     The URI is malformed, or names a file that cannot be used
@@ -69,6 +69,7 @@ absl::StatusOr<Coordinator> Open(TextArg uri, CoordinatorOptions options = {});
 // own.
 //
 // Errors are those of Member::Start and of sqlite/storage.h, and:
+//   kInvalidArgument     The member listens beyond loopback, with neither secret nor certificates
 //   kUnimplemented       This build lacks the transport, or lacks SQLite although `data` is set
 //   kResourceExhausted   The process is at its limit of threads or of open files
 //   kFailedPrecondition  gRPC's library is needed in a child of fork() whose parent has used it

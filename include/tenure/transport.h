@@ -181,7 +181,7 @@ struct Peer {
 // The connection of a client to this member. Numbers are never reused.
 using ConnectionId = std::uint64_t;
 
-// How a transport protects its connections. The `tls` fields are those of MemberOptions.
+// How a transport protects its connections. The paths are those of MemberOptions.
 struct TransportSecurity {
   bool in_process = false;  // no other process can connect
   std::string tls_cert = {};
@@ -189,7 +189,8 @@ struct TransportSecurity {
   std::string tls_ca = {};
   std::string tls_member_ca = {};
   std::string tls_crl = {};
-  bool require_tls = false;
+  bool require_tls = false;  // it rejects plain text
+  std::string secret_file = {};
 };
 
 // When a certificate that a transport uses stops being valid.
@@ -311,7 +312,8 @@ class Transport {
   // The same as conditions of the member with that name. If there are any, they replace Warning().
   virtual std::vector<Condition> WarningsAbout(const std::string& /*member*/) const { return {}; }
   // The security settings that the transport applies. Member::Start calls this on its caller's
-  // thread, before Start, and rejects MemberOptions that differ. std::nullopt skips that check.
+  // thread, before Start, and rejects MemberOptions that differ. With std::nullopt, it
+  // rejects only a `secret_file`.
   virtual std::optional<TransportSecurity> security() const { return std::nullopt; }
   // For metrics: the first expiry in each file of certificates that is in use. Must not block.
   virtual std::vector<CertificateExpiry> CertificateExpiries() const { return {}; }

@@ -18,6 +18,11 @@ std::vector<Setting> ClientSettings(Options& options) {
                                const char* group = "TLS") {
     settings.push_back({name, std::move(field), help, group, /*ignores_empty_variable=*/true});
   };
+  if constexpr (requires { options.secret_file; }) {
+    add("secret-file", SecretPathField(options.secret_file),
+        "The cluster's secret, from `openssl rand -hex 32`. It gives mutual TLS without "
+        "certificates");
+  }
   add("tls-cert", PathField(options.tls_cert), "This process's certificate, in PEM");
   add("tls-key", PathField(options.tls_key), "Its private key");
   add("tls-ca", PathField(options.tls_ca), "The authorities to trust");
@@ -30,7 +35,9 @@ std::vector<Setting> ClientSettings(Options& options) {
     add("cluster-id", TextField(options.cluster_id, "ID"),
         "Use only the cluster with this id, as `tenure status` shows it", "");
   }
-  add("require-tls", SwitchField(options.require_tls), "Refuse connections without TLS");
+  add("require-tls", SwitchField(options.require_tls),
+      "Refuse connections without TLS. By default on with a secret or certificates, and for a "
+      "member that listens beyond loopback");
   return settings;
 }
 

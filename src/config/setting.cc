@@ -16,6 +16,7 @@
 #include "absl/strings/str_replace.h"
 #include "absl/strings/str_split.h"
 #include "base/text.h"
+#include "base/tls_settings.h"
 #include "config/limit_values.h"
 #include "config/units.h"
 #include "tenure/own_backend.h"
@@ -39,6 +40,16 @@ std::optional<bool> ParseSwitch(absl::string_view text) {
   return std::nullopt;
 }
 
+// `on` is a bool or a Toggle.
+auto SwitchParser(auto& on) {
+  return [&on](absl::string_view text) {
+    const std::optional<bool> parsed = ParseSwitch(text);
+    if (!parsed.has_value()) return Refusal(text, "is neither true nor false");
+    on = *parsed;
+    return absl::OkStatus();
+  };
+}
+
 }  // namespace
 
 Field TextField(std::string& text, std::string placeholder) {
@@ -57,16 +68,26 @@ Field PathField(std::string& path, std::string placeholder) {
   return field;
 }
 
+Field SecretPathField(std::string& path) {
+  Field field = PathField(path);
+  field.parse = [store = std::move(field.parse)](absl::string_view text) {
+    const absl::Status is_path = CheckIsNoSecret(std::string(text));
+    return is_path.ok() ? store(text) : is_path;
+  };
+  return field;
+}
+
 Field SwitchField(bool& on) {
-  return {.kind = Field::Kind::kSwitch,
-          .parse =
-              [&on](absl::string_view text) {
-                const std::optional<bool> parsed = ParseSwitch(text);
-                if (!parsed.has_value()) return Refusal(text, "is neither true nor false");
-                on = *parsed;
-                return absl::OkStatus();
-              },
-          .print = [&on] { return on ? "true" : "false"; }};
+  return {.kind = Field::Kind::kSwitch, .parse = SwitchParser(on), .print = [&on] {
+            return on ? "true" : "false";
+          }};
+}
+
+Field SwitchField(Toggle& on) {
+  return {.kind = Field::Kind::kSwitch, .parse = SwitchParser(on), .print = [&on] {
+            if (!on.is_set()) return "";
+            return on.value_or(false) ? "true" : "false";
+          }};
 }
 
 Field DurationField(absl::Duration& duration, absl::Duration min, absl::Duration max) {

@@ -16,6 +16,7 @@
 #include "absl/types/span.h"
 #include "tenure/limits.h"
 #include "tenure/member_options.h"
+#include "tenure/toggle.h"
 
 namespace tenure::config {
 
@@ -38,7 +39,10 @@ struct Field {
 
 Field TextField(std::string& text, std::string placeholder);
 Field PathField(std::string& path, std::string placeholder = "FILE");
+// A path that is refused if it seems to be the secret itself, so that nothing prints it.
+Field SecretPathField(std::string& path);
 Field SwitchField(bool& on);
+Field SwitchField(Toggle& on);  // prints nothing while it is not set
 Field DurationField(absl::Duration& duration, absl::Duration min = absl::ZeroDuration(),
                     absl::Duration max = absl::InfiniteDuration());
 Field SizeField(std::size_t& bytes, std::uint64_t min = 1, std::uint64_t max = kNoLimit);

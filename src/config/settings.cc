@@ -8,8 +8,10 @@
 #include "absl/strings/ascii.h"
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_replace.h"
 #include "base/require.h"
 #include "base/text.h"
+#include "base/tls_settings.h"
 #include "config/client_settings.h"
 
 namespace tenure::config {
@@ -58,8 +60,8 @@ void AddCommon(ReplicaOptions& options, std::vector<Setting>& settings) {
       "the "
       "first start");
   add("form-on-order", SwitchField(member.form_on_order),
-      "Members without data bootstrap a cluster only after `tenure init --form`. Set it on every "
-      "member, from the first start on");
+      "Members without data bootstrap a cluster only after `tenure init`. By default on, unless "
+      "all listed hosts are loopback addresses or --new is given");
   add("machine-version-hold", NumberField(member.machine_version_hold, "VERSION"),
       "Do not raise the cluster's machine version above this one, so that you can go back to the "
       "release that has it. The same on every member");
@@ -106,20 +108,24 @@ void AddTls(ReplicaOptions& options, std::vector<Setting>& settings) {
   table.push_back({"tls-member-ca", PathField(member.tls_member_ca),
                    "The authorities to trust for members. Then --tls-ca applies only to clients",
                    "TLS", /*ignores_empty_variable=*/true});
-  const auto add = [&](const char* name, std::function<void()> then) {
+  const auto add = [&](absl::string_view name, std::function<void()> then) {
     Field& field = settings.emplace_back(Named(name, table)).field;
     field = Then(field, std::move(then));
   };
-  // Empty options of the transport and the client stand for those of the member.
-  add("tls-cert", [&] { transport.tls_cert = client.tls_cert = ""; });
-  add("tls-key", [&] { transport.tls_key = client.tls_key = ""; });
-  add("tls-ca", [&] { transport.tls_ca = client.tls_ca = ""; });
-  add("tls-crl", [&] { transport.tls_crl = client.tls_crl = ""; });
-  add("tls-member-ca", [&] { transport.tls_member_ca = ""; });
+  ForEachTlsPath(member, [&](const char* name, TlsPath path, const std::string& /*field*/) {
+    // Empty options of the transport and the client stand for those of the member.
+    const auto clear = [path](const char* /*name*/, TlsPath each, std::string& field) {
+      if (each == path) field.clear();
+    };
+    add(absl::StrReplaceAll(name, {{"_", "-"}}), [&transport, &client, clear] {
+      ForEachTlsPath(transport, clear);
+      ForEachTlsPath(client, clear);
+    });
+  });
   add("require-tls", [&] { transport.require_tls = client.require_tls = member.require_tls; });
   settings.push_back(
       {"permissions", PathField(member.permissions),
-       "The rules of which client may do what, the same on every member. Needs --require-tls",
+       "The rules of which client may do what, the same on every member. Needs certificates",
        "TLS"});
 }
 

@@ -69,9 +69,6 @@ MemberOptions SecurityOf(const ReplicaOptions& options) {
   MemberOptions security = {.permissions = options.member.permissions};
   InheritTlsFiles(security, TlsFilesOf(options.member));
   InheritTlsFiles(security, TlsFilesOf(options.transport));
-  // A client may have only the authority that it trusts.
-  if (security.tls_cert.empty() && !security.require_tls)
-    return {.permissions = security.permissions};
   return security;
 }
 

@@ -1,10 +1,9 @@
 #include "open/member_supervisor.h"
 
+#include <functional>
 #include <utility>
 
-#include "absl/functional/any_invocable.h"
 #include "absl/strings/str_cat.h"
-#include "absl/strings/string_view.h"
 #include "base/backoff.h"
 #include "base/threads/start_thread.h"
 #include "member/member.h"
@@ -17,73 +16,15 @@ namespace {
 
 constexpr absl::Duration kPauseMax = absl::Seconds(16);
 
-template <typename Line>
-absl::AnyInvocable<void(Line)> ReferenceTo(absl::AnyInvocable<void(Line)>& sink,
-                                           const std::shared_ptr<MemberOptions>& owner) {
-  if (!sink) return nullptr;
-  return [&sink, owner](Line line) { sink(line); };
-}
-
-// A copy whose sinks call those of `options`, and that has no `on_stopped`. A new field
-// of MemberOptions makes this fail to compile, so none is forgotten.
-MemberOptions CopyOf(const std::shared_ptr<MemberOptions>& options) {
-  auto& [id, cluster, listen, data, assert_new, revision_floor, strict_restart, heartbeat_interval,
-         election_timeout_min, election_timeout_max, ttl_max, clock_drift_max, snapshot_log_bytes,
-         log_bytes_max, commands_pending_max, tls_cert, tls_key, tls_ca, require_tls, permissions,
-         priority, lease_reads, seed, incarnation, log, audit, on_stopped, tls_member_ca, tls_crl,
-         transport, limits, wait_if_removed, log_record, metrics, existing_cluster, on_new_leader,
-         form_on_order, machine_version_hold] = *options;
-  return {id,
-          cluster,
-          listen,
-          data,
-          assert_new,
-          revision_floor,
-          strict_restart,
-          heartbeat_interval,
-          election_timeout_min,
-          election_timeout_max,
-          ttl_max,
-          clock_drift_max,
-          snapshot_log_bytes,
-          log_bytes_max,
-          commands_pending_max,
-          tls_cert,
-          tls_key,
-          tls_ca,
-          require_tls,
-          permissions,
-          priority,
-          lease_reads,
-          seed,
-          incarnation,
-          ReferenceTo(log, options),
-          ReferenceTo(audit, options),
-          nullptr,
-          tls_member_ca,
-          tls_crl,
-          transport,
-          limits,
-          wait_if_removed,
-          ReferenceTo(log_record, options),
-          metrics,
-          existing_cluster,
-          ReferenceTo(on_new_leader, options),
-          form_on_order,
-          machine_version_hold};
-}
-
 }  // namespace
 
 MemberSupervisor::MemberSupervisor(MemberOptions options, TransportOptions transport,
-                                   FindName find_name,
-                                   std::shared_ptr<client_internal::ReplicaMonitor> monitor) {
-  state_->has_name = find_name == nullptr;
+                                   Policy policy) {
+  state_->has_name = policy.find_name == nullptr;
   if (has_name()) state_->name = options.id;
   state_->options = std::move(options);
   state_->transport = std::move(transport);
-  state_->find_name = std::move(find_name);
-  state_->monitor = std::move(monitor);
+  state_->policy = std::move(policy);
 }
 
 absl::StatusOr<ClusterView> MemberSupervisor::Start() {
@@ -106,12 +47,8 @@ MemberSupervisor::~MemberSupervisor() {
 }
 
 absl::Status MemberSupervisor::State::StartMember() {
-  MemberOptions copy = CopyOf({shared_from_this(), &options});
-  copy.on_stopped = [state = shared_from_this()](absl::Status why) {
-    const std::lock_guard lock(state->mutex);
-    state->stopped = std::move(why);
-    state->changed.notify_one();
-  };
+  MemberOptions copy = options;
+  copy.on_stopped = std::bind_front(&State::OnStop, shared_from_this());
   absl::StatusOr<std::unique_ptr<Member>> started = tenure::StartMember(std::move(copy), transport);
   if (!started.ok()) return started.status();
   const std::lock_guard lock(mutex);
@@ -120,8 +57,19 @@ absl::Status MemberSupervisor::State::StartMember() {
   return absl::OkStatus();
 }
 
+void MemberSupervisor::State::OnStop(absl::Status why) {
+  const std::lock_guard lock(mutex);
+  if (policy.on_stop) policy.on_stop(why, !closing && Restarts(why));
+  stopped = std::move(why);
+  changed.notify_one();
+}
+
+bool MemberSupervisor::State::Restarts(const absl::Status& why) const {
+  return IsDiskFull(why) ? policy.waits_for_room : absl::IsAborted(why);
+}
+
 std::unique_ptr<Member> MemberSupervisor::State::ReplaceMember(std::unique_ptr<Member> next) {
-  if (monitor != nullptr) monitor->SetMember(next.get());
+  if (policy.on_member) policy.on_member(next.get());
   return std::exchange(member, std::move(next));
 }
 
@@ -136,7 +84,7 @@ bool MemberSupervisor::State::AwaitName() {
       break;
     finds_name = true;
     lock.unlock();
-    options.id = find_name();
+    options.id = policy.find_name();
     lock.lock();
     finds_name = false;
     name = options.id;
@@ -147,7 +95,7 @@ bool MemberSupervisor::State::AwaitName() {
 
 void MemberSupervisor::State::Keep() {
   absl::Status why;
-  if (find_name != nullptr) {
+  if (policy.find_name != nullptr) {
     if (!AwaitName()) return;
     why = StartMember();
   }
@@ -156,20 +104,23 @@ void MemberSupervisor::State::Keep() {
     {
       Coordinator of_ended;
       std::unique_lock lock(mutex);
-      changed.wait(lock, [this] { return closing || stopped.has_value(); });
+      const auto is_over = [this] { return closing || stopped.has_value(); };
+      if (policy.on_running && !changed.wait_for(lock, policy.probation, is_over))
+        policy.on_running(*member);
+      changed.wait(lock, is_over);
       if (closing) return;
       ended = ReplaceMember(nullptr);
       std::swap(of_ended, coordinator);
       why = *std::exchange(stopped, std::nullopt);
     }
     ended.reset();  // frees the port and the data directory
+    if (!Restarts(why)) break;
     if (IsDiskFull(why)) {
       ReportStop(why);
       why = StartWhenThereIsRoom(why);
       if (IsDiskFull(why)) return;
       continue;
     }
-    if (!absl::IsAborted(why)) break;
     // A member with a disk has just deleted its data, but clients may still hold earlier locks.
     if (!options.data.empty()) options.assert_new = false;
     why = StartMember();
@@ -247,6 +198,12 @@ std::function<absl::StatusOr<Coordinator>()> MemberSupervisor::CoordinatorSource
     }
     return absl::UnavailableError("its member does not run");
   };
+}
+
+Member* MemberSupervisor::EndRestarts() {
+  EndKeeper();
+  const std::lock_guard lock(state_->mutex);
+  return state_->stopped.has_value() ? nullptr : state_->member.get();
 }
 
 absl::Status MemberSupervisor::LeaveAndStop(absl::Duration limit) {

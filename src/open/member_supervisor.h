@@ -1,4 +1,4 @@
-// A member that starts again when it stops with kAborted, or because its disk is full.
+// Runs a member for `tenure serve` and for a replica, and starts it again when that helps.
 #ifndef TENURE_OPEN_MEMBER_SUPERVISOR_H_
 #define TENURE_OPEN_MEMBER_SUPERVISOR_H_
 
@@ -14,7 +14,6 @@
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
 #include "base/threads/steady_condition.h"
-#include "open/replica_monitor.h"
 #include "tenure/member.h"
 #include "tenure/member_options.h"
 #include "tenure/network_options.h"
@@ -31,10 +30,25 @@ class MemberSupervisor {
   // How long a platform may take to publish the name of a new host.
   static constexpr absl::Duration kNameDelayMax = absl::Minutes(1);
 
-  // With `find_name`, the member starts in the background, as soon as that gives it a name.
-  // `options.on_stopped` runs on the keeping thread. `monitor` may be null.
-  MemberSupervisor(MemberOptions options, TransportOptions transport, FindName find_name,
-                   std::shared_ptr<client_internal::ReplicaMonitor> monitor);
+  // What differs between the owners. Each function may be null. Those named `on_` run one at a
+  // time, under the supervisor's mutex, so they must neither block nor call the supervisor.
+  struct Policy {
+    // If set, the member starts in the background, as soon as this gives it a name.
+    FindName find_name = nullptr;
+    // A member that stopped because its disk is full starts again when there is room.
+    bool waits_for_room = false;
+    // Gets each new member, and null before that member is destroyed.
+    std::function<void(Member*)> on_member = nullptr;
+    // Gets each member that has run for `probation`.
+    std::function<void(Member&)> on_running = nullptr;
+    absl::Duration probation = absl::ZeroDuration();
+    // Runs on the member's Loop when the member has stopped by itself.
+    std::function<void(const absl::Status& why, bool restarts)> on_stop = nullptr;
+  };
+
+  // `options.on_stopped` runs on the keeping thread, when the member has stopped for good or waits
+  // for room.
+  MemberSupervisor(MemberOptions options, TransportOptions transport, Policy policy);
   ~MemberSupervisor();
 
   // Call it once. Returns the cluster that the member has on its disk, if any. The errors are those
@@ -42,7 +56,7 @@ class MemberSupervisor {
   absl::StatusOr<ClusterView> Start();
 
   bool has_name() const { return state_->has_name; }
-  // Empty until `find_name` has found one.
+  // Empty until Policy::find_name has found one.
   std::string name() const;
   // The result gives the member's id at that time, or std::nullopt while it has no name. The id is
   // empty while the member does not run. It never blocks, and may outlive this object.
@@ -50,6 +64,9 @@ class MemberSupervisor {
   // The result gives a coordinator of the member that runs at that time, or why none runs. It never
   // blocks, and may outlive this object.
   std::function<absl::StatusOr<Coordinator>()> CoordinatorSource() const;
+  // Starts no further member. Returns the one that runs, or null. It lives as long as this object.
+  // Waits for a start that is under way.
+  Member* EndRestarts();
   // Member::Leave, and then Stop. A later call waits for that, and returns OK.
   absl::Status LeaveAndStop(absl::Duration limit);
 
@@ -58,6 +75,8 @@ class MemberSupervisor {
   // the MemberSupervisor. TakeMember() breaks the cycle.
   struct State : std::enable_shared_from_this<State> {
     absl::Status StartMember();
+    void OnStop(absl::Status why);
+    bool Restarts(const absl::Status& why) const;
     void Keep();
     // False if `closing` is set first.
     bool AwaitName();
@@ -70,9 +89,9 @@ class MemberSupervisor {
     // Only the keeping thread changes these, and only while no member runs.
     MemberOptions options;
     TransportOptions transport;
-    FindName find_name;
-    // The member's callbacks keep this State, so the monitor outlives its work on the Loop.
-    std::shared_ptr<client_internal::ReplicaMonitor> monitor;
+    // The member's callbacks keep this State, so what the policy owns outlives its work on the
+    // Loop.
+    Policy policy;
 
     std::mutex mutex;
     SteadyCondition changed;

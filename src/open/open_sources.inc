@@ -6,6 +6,7 @@
 #include "replica_log.cc"
 #include "schemes.cc"
 #include "start_member.cc"
+#include "unused_data.cc"
 #include "uri.cc"
 #include "takeover/file_content.cc"
 #include "takeover/file_journal.cc"

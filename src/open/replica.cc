@@ -14,6 +14,7 @@
 #include "absl/strings/str_join.h"
 #include "absl/strings/string_view.h"
 #include "base/cluster_list.h"
+#include "base/text.h"
 #include "base/tls_settings.h"
 #include "client/core/wait_watch.h"
 #include "client/errors/describe.h"
@@ -31,6 +32,7 @@
 #include "open/replica_monitor.h"
 #include "open/takeover/file_journal.h"
 #include "open/takeover/inherited_sessions.h"
+#include "open/unused_data.h"
 #include "open/uri.h"
 #include "tenure/own_backend.h"
 #include "tenure/tenure.h"
@@ -151,13 +153,16 @@ absl::Status JoinList(ReplicaOptions options, Replica::Impl& replica) {
   options.member.wait_if_removed = true;
   options.member.on_new_leader =
       [client = std::weak_ptr(replica.coordinator.backend()),
-       of_user = std::move(options.member.on_new_leader)](const std::string& address) mutable {
+       of_user = std::move(options.member.on_new_leader)](const std::string& address) {
         if (const std::shared_ptr<Backend> backend = client.lock()) backend->SuggestLeader(address);
-        if (of_user) of_user(address);
+        of_user(address);
       };
+  MemberSupervisor::Policy policy = {
+      .find_name = listed ? nullptr : NameFinder(*members, replica.log), .waits_for_room = true};
+  if (replica.monitor != nullptr)
+    policy.on_member = [monitor = replica.monitor](Member* member) { monitor->SetMember(member); };
   replica.member = std::make_unique<MemberSupervisor>(
-      std::move(options.member), std::move(options.transport),
-      listed ? nullptr : NameFinder(*members, replica.log), replica.monitor);
+      std::move(options.member), std::move(options.transport), std::move(policy));
   return absl::OkStatus();
 }
 
@@ -180,25 +185,39 @@ absl::StatusOr<std::string> ChooseName(ReplicaOptions& options) {
   id = config::DefaultName(options.member.cluster);
   const absl::StatusOr<std::vector<Peer>> members = ParseClusterList(options.member.cluster);
   if (!options.id_from_address || !members.ok()) return "";
-  const std::string& data = options.member.data;
-  const bool has_data = !data.empty() && access((data + "/tenure.db").c_str(), F_OK) == 0;
   const absl::StatusOr<config::NameByAddress> found =
-      has_data ? config::FindNameByAddress(*members)
-               : config::FindNameByAddress(*members, absl::ZeroDuration());
+      HasDatabase(options.member.data) ? config::FindNameByAddress(*members)
+                                       : config::FindNameByAddress(*members, absl::ZeroDuration());
   if (!found.ok()) return found.status();
   if (!found->name.empty()) id = found->name;
-  if (std::ranges::count(*members, id, &Peer::name) > 0) return "";
-  // As a client it would be ready, and a rolling deployment would go on without its member.
-  if (has_data) {
-    return absl::UnavailableError(absl::StrCat(
-        "id-from-address: ", data,
-        " has a member's data, but no listed address is this host's: start the replica again once "
-        "DNS leads here. If that member was removed, move its data aside"));
-  }
-  if (found->unresolved.empty()) return "";
+  if (std::ranges::count(*members, id, &Peer::name) > 0 || found->unresolved.empty()) return "";
   return absl::StrCat(
       "found no address for ", absl::StrJoin(found->unresolved, ", "),
       ", and starts as a client. If that name is this host's, its member starts once DNS has it");
+}
+
+// An error if the replica would be only a client of its list, and leave a member's data unused.
+absl::Status CheckNeedsNoMember(const ReplicaOptions& options) {
+  const MemberOptions& member = options.member;
+  const absl::StatusOr<std::vector<Peer>> members = ParseClusterList(member.cluster);
+  if (!members.ok() || std::ranges::count(*members, member.id, &Peer::name) > 0)
+    return absl::OkStatus();
+  const absl::StatusOr<std::string> owner = NeededMemberIn(member.data);
+  if (owner.ok() && owner->empty()) return absl::OkStatus();
+  const std::string found =
+      absl::StrCat(member.data, " has the data of ",
+                   owner.ok() ? "the member " + *owner
+                              : absl::StrCat("a member (", owner.status().message(), ")"));
+  if (options.id_from_address) {
+    return absl::UnavailableError(absl::StrCat(
+        "id-from-address: ", found,
+        ", but no listed address is this host's: start the replica again once DNS leads here. If "
+        "that member was removed, move its data aside"));
+  }
+  return absl::InvalidArgumentError(absl::StrCat(
+      found, ", but this replica's name '", Shown(member.id),
+      "' is not in the list: correct TENURE_ID or TENURE_CLUSTER. If that member was removed, move "
+      "its data aside"));
 }
 
 absl::Duration TimeLeft(absl::Duration limit, Instant since) {
@@ -280,6 +299,7 @@ absl::StatusOr<Replica> StartReplica(ReplicaOptions options) {
   }
   const absl::StatusOr<std::string> doubt = ChooseName(options);
   if (!doubt.ok()) return doubt.status();
+  if (absl::Status named = CheckNeedsNoMember(options); !named.ok()) return named;
   // A sink that is set once serves both the member and the client.
   std::shared_ptr<MetricSink>& client_metrics = options.client.coordinator.metrics;
   if (client_metrics == nullptr) client_metrics = options.member.metrics;

@@ -31,21 +31,22 @@ constexpr char kK8sForm[] = "";
 
 // NOLINTBEGIN(performance-unnecessary-value-param): only a build with the part moves from `client`
 absl::StatusOr<Coordinator> OpenEtcd(absl::string_view uri, ConnectOptions client) {
-  if (!client.bearer_token_file.empty() || !client.tls_crl.empty() || !client.cluster_id.empty()) {
+  if (!client.secret_file.empty() || !client.bearer_token_file.empty() || !client.tls_crl.empty() ||
+      !client.cluster_id.empty()) {
     return absl::UnimplementedError(
-        "on etcd, Tenure has no bearer-token-file, tls-crl or cluster-id: leave these settings "
-        "out");
+        "on etcd, Tenure has no secret-file, bearer-token-file, tls-crl or cluster-id: leave these "
+        "settings out");
   }
   if (const auto open = LinkedGrpcParts().open_etcd) return open(uri, std::move(client));
   return NotInLibrary("etcd");
 }
 
 absl::StatusOr<Coordinator> OpenK8s([[maybe_unused]] absl::string_view uri, ConnectOptions client) {
-  if (!client.tls_cert.empty() || !client.tls_key.empty() || !client.tls_crl.empty() ||
-      !client.cluster_id.empty()) {
+  if (!client.secret_file.empty() || !client.tls_cert.empty() || !client.tls_key.empty() ||
+      !client.tls_crl.empty() || !client.cluster_id.empty()) {
     return absl::UnimplementedError(
-        "on Kubernetes, Tenure has no tls-cert, tls-key, tls-crl or cluster-id: leave these "
-        "settings out");
+        "on Kubernetes, Tenure has no secret-file, tls-cert, tls-key, tls-crl or cluster-id: "
+        "leave these settings out");
   }
 #ifdef TENURE_WITH_K8S
   return k8s::Open(uri, {.coordinator = std::move(client.coordinator),

@@ -4,6 +4,7 @@
 #include "sqlite/database_load.cc"
 #include "sqlite/directory.cc"
 #include "sqlite/format.cc"
+#include "sqlite/inspect_directory.cc"
 #include "sqlite/piece_reader.cc"
 #include "sqlite/progress.cc"
 #include "sqlite/read_ahead.cc"

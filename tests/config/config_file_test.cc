@@ -107,6 +107,8 @@ TEST(ConfigFile, ErrorNamesFileLineAndCause) {
       {"data = ''", "data has no value"},
       {"new", "'new' is not a setting: write key = value"},
       {"cluster: a=h:1", "'cluster: a=h:1' is not a setting"},
+      {"0123456789abcdef0123456789abcdef0123456789abcdef0123456789abcdef",
+       "'...' is not a setting"},
       {"[serve]", "the file has no sections"},
       {"data = \"/d", "the closing quote is missing"},
       {"data = /d\"", "the opening quote is missing"},

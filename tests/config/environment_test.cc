@@ -3,6 +3,7 @@
 
 #include <list>
 #include <string>
+#include <type_traits>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
@@ -143,7 +144,6 @@ TEST(Environment, EachSwitchTurnsItsOptionOnAndOff) {
        {std::pair("TENURE_NEW", &MemberOptions::assert_new),
         std::pair("TENURE_STRICT_RESTART", &MemberOptions::strict_restart),
         std::pair("TENURE_WAIT_IF_REMOVED", &MemberOptions::wait_if_removed),
-        std::pair("TENURE_REQUIRE_TLS", &MemberOptions::require_tls),
         std::pair("TENURE_LEASE_READS", &MemberOptions::lease_reads)}) {
     ReplicaOptions options;
     bool on = false;
@@ -154,6 +154,35 @@ TEST(Environment, EachSwitchTurnsItsOptionOnAndOff) {
       EXPECT_EQ(options.member.*option, on) << variable << "=" << word;
     }
   }
+}
+
+// A program must not compile if it would take "not set" for "off".
+template <typename T>
+concept ComparesWithBool = requires(T value) {
+  value == false;
+};
+static_assert(!std::is_constructible_v<bool, Toggle> && !ComparesWithBool<Toggle>);
+
+TEST(Environment, TogglesHaveAThirdStateUntilTheyAreSet) {
+  for (const auto& [variable, option] :
+       {std::pair("TENURE_REQUIRE_TLS", &MemberOptions::require_tls),
+        std::pair("TENURE_FORM_ON_ORDER", &MemberOptions::form_on_order)}) {
+    ReplicaOptions options;
+    ASSERT_EQ(ReadWith({}, options), "");
+    EXPECT_FALSE((options.member.*option).is_set());
+    for (const bool on : {true, false}) {
+      ASSERT_EQ(ReadWith({{variable, on ? "yes" : "0"}}, options), "");
+      EXPECT_EQ(options.member.*option, Toggle(on)) << variable;
+    }
+  }
+}
+
+TEST(Environment, SecretInPlaceOfItsPathIsRefusedAndNotRepeated) {
+  const std::string secret(64, 'a');
+  ReplicaOptions options;
+  const std::string refusal = ReadWith({{"TENURE_SECRET_FILE", secret.c_str()}}, options);
+  EXPECT_THAT(refusal, ::testing::HasSubstr("seems to be the secret itself"));
+  EXPECT_THAT(refusal, ::testing::Not(::testing::HasSubstr("aaaa")));
 }
 
 TEST(Environment, VariableOverridesTheCodeAndOtherOptionsStay) {
@@ -188,7 +217,7 @@ TEST(Environment, EmptyVariableIsRefusedUnlessReleasesIgnoredIt) {
                      options),
             "");
   EXPECT_EQ(options.member.tls_cert, "code");
-  EXPECT_TRUE(options.member.require_tls);
+  EXPECT_EQ(options.member.require_tls, Toggle(true));
 }
 
 TEST(Environment, WrongValueGivesVariableCauseAndFix) {
@@ -236,16 +265,16 @@ TEST(ClusterQuery, EachSettingSetsItsOwnOption) {
                            got.bearer_token_file, got.cluster_id},
                           " "),
             "c k a=b r t i");
-  EXPECT_TRUE(got.require_tls);
+  EXPECT_EQ(got.require_tls, Toggle(true));
   EXPECT_EQ(got.transport, TransportKind::kGrpc);
 }
 
 TEST(ClusterQuery, EmptyOrWrongValueIsRefusedByNameAndNoValueIsRepeated) {
   const auto refusal = [](const std::string& query) {
     ConnectOptions options;
-    const absl::Status status = ApplyClusterQuery("tls_key=secret&" + query, options);
+    const absl::Status status = ApplyClusterQuery("tls_key=hidden&" + query, options);
     EXPECT_TRUE(absl::IsInvalidArgument(status)) << query;
-    EXPECT_THAT(status.ToString(), ::testing::Not(::testing::HasSubstr("secret")));
+    EXPECT_THAT(status.ToString(), ::testing::Not(::testing::HasSubstr("hidden")));
     return std::string(status.message());
   };
   for (const std::string name : {"tls_cert", "tls_key", "tls_ca", "tls_crl", "bearer_token_file",
@@ -254,7 +283,7 @@ TEST(ClusterQuery, EmptyOrWrongValueIsRefusedByNameAndNoValueIsRepeated) {
       EXPECT_THAT(refusal(name + blank), ::testing::StartsWith("'" + name + "' has no value"));
   }
   for (const std::string name : {"require_tls", "transport", "password"})
-    EXPECT_THAT(refusal(name + "=secret"), ::testing::StartsWith("'" + name + "=...' is not"));
+    EXPECT_THAT(refusal(name + "=hidden"), ::testing::StartsWith("'" + name + "=...' is not"));
 }
 
 TEST(DataPath, OddPathIsKeptAndItsWarningNamesTheCause) {

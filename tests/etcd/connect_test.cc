@@ -37,7 +37,7 @@ TEST(EtcdUriTest, HasEndpointsAPrefixAndSettings) {
   EXPECT_THAT(
       (std::vector{got.prefix, got.tls_cert, got.tls_key, got.tls_ca, got.user, got.password_file}),
       ElementsAre("x/y", "/c", "/k", "/a=b", "u@v", "/p"));
-  EXPECT_TRUE(got.require_tls);
+  EXPECT_EQ(got.require_tls, Toggle(true));
   EXPECT_TRUE(got.etcd_tokens);
 }
 
@@ -48,7 +48,7 @@ TEST(EtcdUriTest, OverridesOnlyTheDefaultsThatItNames) {
   const ConnectOptions got =
       ParseEtcdUri("etcd://a:1/q?user=v&require_tls=false", defaults)->options;
   EXPECT_THAT((std::vector{got.prefix, got.tls_ca, got.user}), ElementsAre("q", "ca", "v"));
-  EXPECT_FALSE(got.require_tls);
+  EXPECT_EQ(got.require_tls, Toggle(false));
   EXPECT_FALSE(got.etcd_tokens);
 }
 
@@ -101,6 +101,23 @@ TEST_F(EtcdConnectTest, AnOptionNeedsItsPartner) {
   EXPECT_THAT(WhyInvalid(With({.require_tls = true})), HasSubstr("needs tls_ca"));
   EXPECT_THAT(WhyInvalid(With({.user = "u"})), HasSubstr("user and password_file"));
   EXPECT_THAT(WhyInvalid(With({.password_file = "p"})), HasSubstr("user and password_file"));
+}
+
+TEST_F(EtcdConnectTest, APasswordLeavesTheMachineOnlyOverTlsUnlessThatIsTurnedOff) {
+  ConnectOptions options = {.user = "u", .password_file = directory_ / "missing"};
+  // The password's file is read after this check, so no case connects anywhere.
+  const auto why = [&](const char* endpoint) {
+    return WhyInvalid(Connect({ports_.address(0), endpoint}, options));
+  };
+  for (const char* const endpoint : {"192.0.2.1:2379", "etcd.invalid:2379", "[2001:db8::1]:2379"})
+    EXPECT_THAT(why(endpoint), AllOf(HasSubstr("others could read"), HasSubstr(endpoint)));
+  for (const char* const endpoint : {"127.0.0.2:2379", "localhost:2379", "[::1]:2379"})
+    EXPECT_THAT(why(endpoint), HasSubstr("password_file: cannot read"));
+  options.require_tls = false;
+  EXPECT_THAT(why("192.0.2.1:2379"), HasSubstr("password_file: cannot read"));
+  options.require_tls = {};
+  options.tls_ca = File("ca", for_testing::Authority("etcd").pem());
+  EXPECT_THAT(why("192.0.2.1:2379"), HasSubstr("password_file: cannot read"));
 }
 
 TEST_F(EtcdConnectTest, AnUnusableFileIsNamed) {

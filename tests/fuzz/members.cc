@@ -19,6 +19,7 @@
 #include "tests/transport/tls/client_hello.h"
 #include "transport/net/first_bytes.h"
 #include "transport/tls/pem.h"
+#include "transport/tls/secret.h"
 
 namespace tenure::fuzz {
 namespace {
@@ -40,7 +41,7 @@ std::vector<std::string> TlsFileSeeds() {
   const testing::Authority authority("trusted");
   const testing::Certificate own = authority.Issue("DNS:n1.prod,URI:spiffe://prod/n1");
   return {own.cert + authority.pem(), "\xef\xbb\xbf" + own.key, "\xff\xfe" + own.cert,
-          authority.Revoke({own.cert})};
+          authority.Revoke({own.cert}), std::string(64, 'a') + "\r\n" + std::string(64, 'B')};
 }
 
 void ReadTlsFile(absl::string_view bytes) {
@@ -50,10 +51,16 @@ void ReadTlsFile(absl::string_view bytes) {
   for (const auto& certificate : certificates.intact) {
     Require(net::Describe(certificate.get()).find('\n') == std::string::npos,
             "a certificate's description is one line");
+    (void)net::ClaimsSecret(certificate.get());
   }
   (void)net::TooWeak(certificates.intact);
   (void)net::RevocationListsIn(bytes);
   (void)net::KeyIn(bytes);
+  if (const auto secrets = net::SecretsIn(bytes); secrets.ok()) {
+    Require(!secrets->empty() && secrets->size() <= net::kSecretsMax &&
+                secrets->size() * 2 * sizeof(net::Secret) <= bytes.size(),
+            "each secret has all its digits in the file");
+  }
 }
 
 std::vector<std::string> FrameSeeds() {

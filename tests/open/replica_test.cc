@@ -25,6 +25,7 @@
 #include "config/host_name.h"
 #include "gmock/gmock.h"
 #include "open/takeover/inherited_sessions.h"
+#include "open/unused_data.h"
 #include "tenure/awaitable.h"
 #include "tenure/elector.h"
 #include "tests/client/coroutine.h"
@@ -350,6 +351,53 @@ TEST_F(ReplicaTest, RemovedReplicaKeepsItsLockAndReturnsWhenItIsAddedAfterAResta
   AwaitReason(2, absl::StrCat("`tenure member add r2=", ports_.address(2), "`"));
   ASSERT_OK(admin.AddMember("r2", ports_.address(2)));
   AwaitWell(2);
+}
+
+TEST_F(ReplicaTest, UnlistedReplicaWithAMembersDataStartsOnlyIfThatRecordsItsRemoval) {
+  on_disk_ = true;
+  StartThree();
+  const auto start_r2 = [&](const std::string& id, int listed) {
+    replicas_.erase(2);
+    ReplicaOptions options = Options(2, listed);
+    options.member.id = id;
+    return StartReplica(std::move(options));
+  };
+  for (const auto& [id, listed] : {std::pair("node-17", 3), {"R2", 3}, {"r2", 2}}) {
+    const absl::Status refusal = start_r2(id, listed).status();
+    EXPECT_TRUE(absl::IsInvalidArgument(refusal)) << id;
+    EXPECT_THAT(refusal.message(), ::testing::AllOf(HasSubstr("has the data of the member r2"),
+                                                    HasSubstr("move its data aside")));
+  }
+  Start(2);
+  AwaitWell(2);
+  ASSERT_OK(replicas_[0].coordinator().RemoveMember("r2"));
+  AwaitReason(2, "r2 was removed from the cluster");
+  const absl::StatusOr<Replica> client = start_r2("r2", 2);
+  ASSERT_OK(client);
+  EXPECT_FALSE(client->is_member());
+}
+
+TEST(RecordsRemoval, OnlyALaterConfigurationOfTheSameClusterCounts) {
+  const raft::Server self = {.id = {"a", 1}};
+  const raft::Server other = {.id = {"b", 1}};
+  const auto entry = [](raft::Configuration configuration, const char* genesis = "") {
+    return raft::Entry{.kind = raft::EntryKind::kConfiguration,
+                       .payload = std::make_shared<std::string>(genesis),
+                       .configuration = std::make_shared<raft::Configuration>(configuration)};
+  };
+  const auto records = [&](std::vector<raft::Entry> entries) {
+    return RecordsRemoval({.self = self.id, .entries = std::move(entries)});
+  };
+  const raft::Entry with = entry({.voters = {self, other}});
+  const raft::Entry without = entry({.voters = {other}});
+  EXPECT_TRUE(records({with, without}));
+  EXPECT_TRUE(records({with, entry({.voters = {other}, .voters_outgoing = {self, other}})}));
+  EXPECT_TRUE(RecordsRemoval(
+      {.self = self.id, .trimmed_configuration = with.configuration, .entries = {without}}));
+  EXPECT_FALSE(records({with}));
+  EXPECT_FALSE(records({without}));  // it still catches up with the entry that adds it
+  EXPECT_FALSE(records({with, without, entry({.voters = {other}, .learners = {self}})}));
+  EXPECT_FALSE(records({with, entry({.voters = {other}}, "of a recovery")}));
 }
 
 TEST_F(ReplicaTest, ShutdownFailsTheProbeFirstHandsOverTheLeadAndSaysWhenItTakesTheMajority) {

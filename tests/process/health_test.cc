@@ -325,7 +325,7 @@ TEST_F(HealthTest, LoopbackServerRefusesForeignHostExceptForProbesAndProxies) {
   EXPECT_THAT(Fetch(url + "/", {"-HHost: localhost:1"}), StartsWith("200 "));
 }
 
-TEST_F(HealthTest, WrongOrTakenAddressAndPipedKeyEndTheStartWithAdvice) {
+TEST_F(HealthTest, WrongOrTakenAddressAndPipedCertificateEndTheStartWithAdvice) {
   const auto start = [&](const std::string& flag, const std::string& other) {
     const Result result = RunTenure({"serve", "--listen=" + Address(0), flag, other});
     return absl::StrCat(result.status, " ", result.err);
@@ -336,7 +336,7 @@ TEST_F(HealthTest, WrongOrTakenAddressAndPipedKeyEndTheStartWithAdvice) {
   EXPECT_THAT(start("--http=" + taken.address(), "--new"),
               AllOf(StartsWith("69 "), HasSubstr("the port is taken")));
   ASSERT_EQ(mkfifo(Path("pipe").c_str(), 0600), 0);
-  EXPECT_THAT(start("--http=127.0.0.1:0", "--tls-key=" + Path("pipe")),
+  EXPECT_THAT(start("--http=127.0.0.1:0", "--tls-cert=" + Path("pipe")),
               AllOf(StartsWith("64 "), HasSubstr("not a pipe")));
 }
 
@@ -396,7 +396,7 @@ constexpr char kMetricsAllowed[] = "501 ";
 #endif
 
 TEST_F(HttpsTest, MemberThatMovesToTlsServesBothOnOnePortAndPresentsRenewedCertificate) {
-  Process member = ServeTls(1, {});
+  Process member = ServeTls(1, {"--require-tls=false"});
   const std::string url = UrlOf(member);
   ASSERT_THAT(url, StartsWith("https://"));
   ASSERT_TRUE(Becomes(url + "/readyz", "200 ", With({})));

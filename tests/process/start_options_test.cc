@@ -58,6 +58,7 @@ TEST_F(StartOptionsTest, MemberStartRejectsTlsOptionsThatGivenTransportWouldIgno
   EXPECT_THAT(Start(WithTls(Plain()), network->NewTransport()),
               HasSubstr("require_tls has no effect"));
   const std::pair<std::string MemberOptions::*, const char*> fields[] = {
+      {&MemberOptions::secret_file, "secret_file has no effect"},
       {&MemberOptions::tls_cert, "tls_cert has no effect"},
       {&MemberOptions::tls_key, "tls_key has no effect"},
       {&MemberOptions::tls_ca, "tls_ca has no effect"},

@@ -194,9 +194,9 @@ TEST_F(TlsTest, MemberThatAcceptsPlainTextBeyondLoopbackWarnsInLogAndStatus) {
       EXPECT_THAT(RunTenure({"status"}, "127.0.0.1:7400").out, AllOf(HasSubstr("n1"), says));
       EXPECT_THAT(member.err(), says);
     };
-    expect("--new", AllOf(HasSubstr("speaks plain text on 0.0.0.0:7400"),
-                          HasSubstr("give it --require-tls")));
-    expect("--require-tls", Not(HasSubstr("plain text")));
+    expect("--require-tls=false", AllOf(HasSubstr("speaks plain text on 0.0.0.0:7400"),
+                                        HasSubstr("stop turning --require-tls off")));
+    expect("--new", Not(HasSubstr("plain text")));
   }).join();
   if (!has_network) GTEST_SKIP() << "this process may not create a network namespace";
 }
@@ -215,9 +215,10 @@ TEST_F(TlsTest, MemberDoesNotStartIfOpenSslsSettingsRuleOutTls13) {
   EXPECT_THAT(result.err, AllOf(HasSubstr("TLS 1.3"), HasSubstr("openssl.cnf")));
 }
 
-TEST_F(TlsTest, ServeRejectsPermissionsFlagWithoutRequireTlsFlag) {
+TEST_F(TlsTest, ServeRejectsPermissionsIfItAcceptsPlainText) {
   std::ofstream(Path("rules")) << "certificate a use *\n";
-  const Result started = RunTenure({"serve", "--permissions=" + Path("rules")});
+  const Result started =
+      RunTenure({"serve", "--permissions=" + Path("rules"), "--require-tls=false"});
   EXPECT_EQ(started.status, 64);
   EXPECT_THAT(started.err, HasSubstr("permissions need require_tls"));
 }

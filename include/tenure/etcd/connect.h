@@ -9,6 +9,7 @@
 #include "absl/status/statusor.h"
 #include "tenure/arguments.h"
 #include "tenure/coordinator.h"
+#include "tenure/toggle.h"
 
 namespace tenure::etcd {
 
@@ -24,12 +25,12 @@ struct ConnectOptions {
   std::string tls_cert = {};
   std::string tls_key = {};
   std::string tls_ca = {};
-  // Makes Connect fail without `tls_ca`.
-  bool require_tls = false;
+  // Makes Connect fail without `tls_ca`. If it is not set, it is on if a password would go to an
+  // endpoint beyond loopback.
+  Toggle require_tls = {};
 
   // An etcd user, and the path of a file with its password. The file is read again for each login.
-  // Its line end and blank last lines are not part of the password. Without TLS, the password is
-  // sent as it is.
+  // Its line end and blank last lines are not part of the password.
   std::string user = {};
   std::string password_file = {};
 

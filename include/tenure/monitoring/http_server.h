@@ -17,8 +17,10 @@ namespace tenure {
 
 // Makes StartReplica serve HTTP on `address`, such as "127.0.0.1:7480", until the Replica is
 // destroyed. The variable TENURE_HTTP overrides `address`, unless `read_environment` is false. No
-// port opens if both are empty. The server has the member's TLS files and rules. Your own
-// MetricSink still gets all metrics. Costs two threads, and one more with TLS.
+// port opens if both are empty. The server has the member's certificate and rules. Without a
+// certificate it speaks plain text, and shows the page only on a loopback address, unless
+// `require_tls` is false. Your own MetricSink still gets all metrics. Costs two threads, and one
+// more with TLS.
 //
 // /readyz gives the replica's `can_grant`, and /readyz?probe its `passes_probe`. /livez fails only
 // while the member's Loop is stuck, because a replica keeps its locks when its member fails.

@@ -1,5 +1,6 @@
 #include "tenure/etcd/connect.h"
 
+#include <algorithm>
 #include <functional>
 #include <memory>
 #include <random>
@@ -13,6 +14,7 @@
 #include "backends/etcd/grpc_channel.h"
 #include "backends/etcd/uri.h"
 #include "base/host_port.h"
+#include "base/loopback.h"
 #include "base/text.h"
 #include "transport/grpc/fork.h"
 #include "transport/grpc/grpc_loop.h"
@@ -37,10 +39,22 @@ absl::Status CheckPlace(const std::vector<std::string>& endpoints, const std::st
       absl::StrCat("the prefix has ", prefix.size(), " bytes; the limit is ", kPrefixBytesMax));
 }
 
+absl::Status CheckPasswordIsProtected(const std::vector<std::string>& endpoints,
+                                      const ConnectOptions& options) {
+  if (options.password_file.empty() || !options.tls_ca.empty() || options.require_tls.is_set())
+    return absl::OkStatus();
+  const auto remote = std::ranges::find_if_not(endpoints, IsLoopback);
+  if (remote == endpoints.end()) return absl::OkStatus();
+  return absl::InvalidArgumentError(
+      absl::StrCat("password_file: others could read the password on its way to ", *remote,
+                   ": give tls_ca. If a service mesh protects that way, give require_tls=false"));
+}
+
 }  // namespace
 
 absl::StatusOr<Coordinator> Connect(std::vector<std::string> endpoints, ConnectOptions options) {
   if (absl::Status valid = CheckPlace(endpoints, options.prefix); !valid.ok()) return valid;
+  if (absl::Status safe = CheckPasswordIsProtected(endpoints, options); !safe.ok()) return safe;
   if (absl::Status may = net::CheckFork(); !may.ok()) return may;
   if (absl::Status room = net::StartGrpcThreads(); !room.ok()) return room;
   const auto credentials = std::make_shared<Credentials>(options);

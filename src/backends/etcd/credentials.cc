@@ -36,7 +36,8 @@ Credentials::Credentials(const ConnectOptions& options) : options_(options) {
 absl::Status Credentials::Load() {
   if (options_.tls_cert.empty() != options_.tls_key.empty())
     return absl::InvalidArgumentError("tls_cert and tls_key go together: give both, or neither");
-  if (options_.tls_ca.empty() && (options_.require_tls || !options_.tls_cert.empty()))
+  if (options_.tls_ca.empty() &&
+      (options_.require_tls.value_or(false) || !options_.tls_cert.empty()))
     return absl::InvalidArgumentError("TLS needs tls_ca, the authority of etcd's certificates");
   if (options_.user.empty() != options_.password_file.empty())
     return absl::InvalidArgumentError("user and password_file go together: give both, or neither");

@@ -18,6 +18,7 @@
 #include "absl/strings/string_view.h"
 #include "absl/strings/strip.h"
 #include "base/require.h"
+#include "base/tls_settings.h"
 #include "cli/flags/completion.h"
 #include "cli/flags/exit_status.h"
 #include "cli/flags/help_subcommands.h"
@@ -47,7 +48,7 @@ std::string DescribeParseError(const CLI::ParseError& error, const CLI::App& app
   std::string wrong = OneLine(error.what());
   if (dynamic_cast<const CLI::ExtrasError*>(&error) != nullptr) {
     // Rebuilds the list, because CLI11's message has the arguments in reverse order.
-    wrong = absl::StrCat("not expected: ", absl::StrJoin(app.remaining(true), " "));
+    wrong = absl::StrCat("not expected: ", HideSecrets(absl::StrJoin(app.remaining(true), " ")));
     if (app.remaining_size() > 0) wrong += "; put flags after the subcommand";
     if (misses_dashes) wrong += "; put COMMAND after `--`";
   } else if (absl::StrContains(absl::AsciiStrToLower(wrong), "at most 1 required")) {

@@ -153,7 +153,7 @@ std::vector<config::Setting> ServeSettings(ServeOptions& options) {
         "renaming it"},
        {"http", config::TextField(options.http, "ADDR"),
         "Serve the status page, /metrics, /livez and /readyz on this address, such as "
-        "127.0.0.1:7480"}});
+        "127.0.0.1:7480. Without a certificate, the page answers only on loopback"}});
   return settings;
 }
 

@@ -35,7 +35,7 @@ std::vector<config::Setting> ServeSettings(ServeOptions& options);
 // names the source of a wrong value.
 absl::StatusOr<ServeFlags> ResolveServeFlags(config::Values command_line);
 
-// New options for each start of the member. `flags` must come from ResolveServeFlags.
+// `flags` must come from ResolveServeFlags.
 ServeOptions OptionsOf(const ServeFlags& flags);
 
 // The endpoints of a client that was given none: those of TENURE_CLUSTER, or else kDefaultEndpoint.

@@ -44,7 +44,7 @@ absl::StatusOr<Monitoring> Monitoring::Start(const ServeOptions& options) {
   if (!health.ok()) return health.status();
   Monitoring monitoring = {.health = std::make_unique<Health>(*std::move(health)), .http = nullptr};
   if (options.http.empty() && !ServiceManager::Listens()) return monitoring;
-  // IsOutside asks the other members as a client, with this member's certificate.
+  // IsOutside asks the other members as a client, with this member's secret or certificate.
   ConnectOptions client;
   InheritTlsFiles(client, AsClient(TlsFilesOf(member)));
   SetConnectOptions(std::move(client));

@@ -10,7 +10,6 @@
 #include <thread>
 #include <utility>
 
-#include "absl/cleanup/cleanup.h"
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "absl/strings/str_cat.h"
@@ -27,8 +26,7 @@
 #include "cli/serve/monitoring.h"
 #include "cli/supervisor/outcome.h"
 #include "config/settings.h"
-#include "tenure/start_member.h"
-#include "tenure/tenure.h"
+#include "open/member_supervisor.h"
 
 namespace tenure::cli {
 namespace {
@@ -123,79 +121,97 @@ void LogStop(int signal) {
   WriteLogLine(LogLevel::kInfo, "stopping", absl::StrCat("stops: ", name), {{"signal", name}});
 }
 
-// The check of the data can take minutes, and a disk can hang. The storage survives a kill at any
-// moment, so a signal ends the process at once.
-absl::StatusOr<std::unique_ptr<Member>> StartUnlessSignalled(ServeOptions& serve, Signals& signals,
-                                                             Outputs& outputs) {
-  const auto start = [&serve] {
-    return StartMember(std::move(serve.replica.member), serve.replica.transport);
-  };
-  if (serve.replica.member.data.empty()) return start();
-  Outcome<absl::StatusOr<std::unique_ptr<Member>>> started;
+// The storage survives a kill at any moment.
+[[noreturn]] void ExitAtOnce(int signal) {
+  LogStop(signal);
+  FlushStandardError();
+  _exit(kExitOk);
+}
+
+// The check of the data can take minutes, and a disk can hang. So a signal ends the process at
+// once.
+absl::Status StartUnlessSignalled(MemberSupervisor& supervisor, Signals& signals,
+                                  Outputs& outputs) {
+  Outcome<absl::Status> started;
   absl::StatusOr<std::thread> starting = StartThreadFor(
-      "serve", "checking the data", [&start, done = started.callback()] { done(start()); });
+      "serve", "checking the data",
+      [&supervisor, done = started.callback()] { done(supervisor.Start().status()); });
   if (!starting.ok()) return starting.status();
-  if (const int signal = AwaitEnd(signals, outputs, started.descriptor())) {
-    LogStop(signal);
-    FlushStandardError();
-    _exit(kExitOk);
-  }
+  if (const int signal = AwaitEnd(signals, outputs, started.descriptor())) ExitAtOnce(signal);
   starting->join();
   return *started.Pop(0);
 }
 
-// Runs the member until it stops. Returns the exit status, or nothing if the member should restart.
-std::optional<int> ServeOnce(const ServeFlags& flags, Signals& signals, Outputs& outputs,
-                             const Monitoring& monitoring) {
+void WarnOfDevelopment(const std::string& data) {
+  const std::string where = data.empty() ? "in memory" : "on disk in " + data;
+  WriteLogLine(LogLevel::kWarning, "development",
+               absl::StrCat("no --cluster: one member, ", where,
+                            ", for development; --new is implied: the first start assumes that "
+                            "no process still holds an earlier lock"));
+}
+
+// Tells `health` of each member and its phase, and `stopped` of a stop that no restart follows.
+MemberSupervisor::Policy PolicyOfServe(const MemberOptions& options, bool development,
+                                       Health& health, Outputs& outputs,
+                                       Outcome<absl::Status>& stopped) {
+  // Delays the "serves on" line, because the member may have been removed while it was down. It
+  // learns that from the first peer that it reaches. No member votes so soon after its start, so
+  // the wait costs nothing.
+  const absl::Duration probation =
+      options.data.empty() || development
+          ? absl::ZeroDuration()
+          : std::min<absl::Duration>(options.election_timeout_max, absl::Seconds(1));
+  return {.on_member = [&health](Member* member) { health.SetMember(member); },
+          .on_running =
+              [&health, &outputs, development, data = options.data](Member& member) {
+                if (development) WarnOfDevelopment(data);
+                health.SetPhase(Phase::kRunning);
+                outputs.standard->Add(
+                    absl::StrCat("tenure: ", member.id().name, " serves on ", member.address()));
+              },
+          .probation = probation,
+          .on_stop =
+              [&health, report = stopped.callback()](const absl::Status& why, bool restarts) {
+                health.SetPhase(restarts ? Phase::kStarting : Phase::kFailed);
+                if (!restarts) report(why);
+              }};
+}
+
+// Runs the member until a signal comes, or until it stops for good. Returns the exit status.
+int Serve(const ServeOptions& serve, bool development, Signals& signals, Outputs& outputs,
+          const Monitoring& monitoring) {
   Health& health = *monitoring.health;
   Outcome<absl::Status> stopped;
-  ServeOptions serve = OptionsOf(flags);
-  MemberOptions& options = serve.replica.member;
-  const std::string id = options.id;
-  const std::string data = options.data;
-  const absl::Duration election_timeout_max = options.election_timeout_max;
+  MemberOptions options = serve.replica.member;
   options.log_record = WriteLogRecord;
-  options.on_stopped = stopped.callback();
+  options.on_stopped = stopped.callback();  // also if a restart fails
   if (AuditFile* const audit = outputs.audit.get()) {
     options.audit = [audit](absl::string_view line) { audit->Append(line); };
   }
   if (monitoring.http != nullptr) options.metrics = monitoring.http->metrics();
-  absl::StatusOr<std::unique_ptr<Member>> member = StartUnlessSignalled(serve, signals, outputs);
-  if (!member.ok()) {
-    WriteErrorLine(member.status().message());
-    const bool usage = ExitStatusFor(member.status()) == kExitUsage;
-    return usage ? kExitUsage : ExitStatusOfMember(member.status(), serve.final_status);
-  }
-  health.SetMember(member->get());
-  const absl::Cleanup forget_member = [&health] { health.SetMember(nullptr); };
-  if (flags.development) {
-    const std::string where = data.empty() ? "in memory" : "on disk in " + data;
-    WriteLogLine(LogLevel::kWarning, "development",
-                 absl::StrCat("no --cluster: one member, ", where,
-                              ", for development; --new is implied: the first start assumes that "
-                              "no process still holds an earlier lock"));
-  }
-  // Delays the "serves on" line, because the member may have been removed while it was down. It
-  // learns that from the first peer that it reaches. No member votes so soon after its start, so
-  // the wait costs nothing. But signals wait too, so a mistaken timeout must not lengthen it.
-  if (!data.empty() && !flags.development)
-    stopped.Await(std::min(election_timeout_max, absl::Seconds(1)));
-  if (!stopped.ready()) {
-    health.SetPhase(Phase::kRunning);
-    outputs.standard->Add(absl::StrCat("tenure: ", id, " serves on ", (*member)->address()));
+  MemberSupervisor supervisor(options, serve.replica.transport,
+                              PolicyOfServe(options, development, health, outputs, stopped));
+  const absl::Status started = options.data.empty()
+                                   ? supervisor.Start().status()
+                                   : StartUnlessSignalled(supervisor, signals, outputs);
+  if (!started.ok()) {
+    WriteErrorLine(started.message());
+    const bool usage = ExitStatusFor(started) == kExitUsage;
+    return usage ? kExitUsage : ExitStatusOfMember(started, serve.final_status);
   }
 
   if (const int signal = AwaitEnd(signals, outputs, stopped.descriptor())) {
+    const bool is_restarting = !health.WithMember([](Member&) {});
+    if (is_restarting && !options.data.empty()) ExitAtOnce(signal);
+    Member* const member = supervisor.EndRestarts();
     health.SetPhase(Phase::kStopping);
     LogStop(signal);
-    LeaveAndStop(**member, signal, serve.leave_timeout, signals, outputs, stopped);
+    if (member != nullptr)
+      LeaveAndStop(*member, signal, serve.leave_timeout, signals, outputs, stopped);
     return kExitOk;
   }
   const absl::Status why = *stopped.Pop(0);
-  health.SetPhase(absl::IsAborted(why) ? Phase::kStarting : Phase::kFailed);
-  // kAborted asks for a restart within this process: the cluster was still empty, or this member's
-  // data was too old and was deleted.
-  if (absl::IsAborted(why)) return std::nullopt;
+  health.SetPhase(Phase::kFailed);
   WriteErrorLine(absl::StrCat("has stopped: ", why.message()));
   return ExitStatusOfMember(why, serve.final_status);
 }
@@ -203,13 +219,13 @@ std::optional<int> ServeOnce(const ServeFlags& flags, Signals& signals, Outputs&
 }  // namespace
 
 int RunServe(const ServeFlags& flags) {
-  const ServeOptions first = OptionsOf(flags);
+  const ServeOptions options = OptionsOf(flags);
   // A person reads the errors of --show-config, unless JSON is asked for.
-  if (!flags.show_config || first.log_format == LogFormat::kJson) {
-    StartLog(first.replica.member.id, first.log_level, first.log_format);
+  if (!flags.show_config || options.log_format == LogFormat::kJson) {
+    StartLog(options.replica.member.id, options.log_level, options.log_format);
   }
   if (flags.show_config) {
-    WarnOfOddSettings(first.replica.member.data);
+    WarnOfOddSettings(options.replica.member.data);
     return RunShowConfig(flags);
   }
   // Ignores SIGPIPE, because a member must keep running when the reader of its log pipe is gone.
@@ -220,29 +236,22 @@ int RunServe(const ServeFlags& flags) {
   // Raises the limit of open files, because a member needs two file descriptors for each client.
   RaiseSoftFileLimit();
   Signals signals({SIGHUP, SIGINT, SIGTERM});
-  absl::StatusOr<Outputs> outputs = OpenOutputs(first);
+  absl::StatusOr<Outputs> outputs = OpenOutputs(options);
   if (!outputs.ok()) {
     WriteErrorLine(outputs.status().message());
     return ExitStatusFor(outputs.status());
   }
-  WarnOfOddSettings(first.replica.member.data);
-  const absl::StatusOr<Monitoring> monitoring = Monitoring::Start(first);
+  WarnOfOddSettings(options.replica.member.data);
+  const absl::StatusOr<Monitoring> monitoring = Monitoring::Start(options);
   if (!monitoring.ok()) {
     WriteErrorLine(monitoring.status().message());
     return ExitStatusFor(monitoring.status());
   }
   if (monitoring->http != nullptr) {
-    outputs->standard->Add(absl::StrCat("tenure: ", first.replica.member.id, " serves HTTP on ",
+    outputs->standard->Add(absl::StrCat("tenure: ", options.replica.member.id, " serves HTTP on ",
                                         monitoring->http->url()));
   }
-  ServeFlags now = flags;
-  while (true) {
-    if (const std::optional<int> status = ServeOnce(now, signals, *outputs, *monitoring))
-      return *status;
-    // A member on disk restarts without --new. Its data was just deleted, but clients may still
-    // hold locks that were granted before.
-    if (now.values.contains("data")) now.values.erase("new");
-  }
+  return Serve(options, flags.development, signals, *outputs, *monitoring);
 }
 
 }  // namespace tenure::cli

@@ -2,15 +2,20 @@
 // port and writes no file, so it can run beside the member.
 #include <unistd.h>
 
+#include <algorithm>
 #include <cerrno>
 #include <filesystem>
 #include <memory>
 #include <string>
 #include <system_error>
+#include <vector>
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "absl/strings/str_cat.h"
+#include "base/cluster_list.h"
+#include "base/host_port.h"
+#include "base/loopback.h"
 #include "base/tls_settings.h"
 #include "cli/commands/commands.h"
 #include "cli/commands/connection.h"
@@ -21,6 +26,8 @@
 #include "member/access/permissions.h"
 #include "member/access/rule_file.h"
 #include "monitoring/http/http_service.h"
+#include "transport/net/host_lookup.h"
+#include "transport/streams/transport_options.h"
 #include "transport/tls/tls.h"
 
 namespace tenure::cli {
@@ -32,11 +39,22 @@ absl::Status CheckCertificates(const MemberOptions& member) {
   return (*tls)->BeginAs(member.id);
 }
 
+// The start looks at the socket that it has bound. A name without an address fails only then.
+absl::Status CheckListener(const MemberOptions& member) {
+  const std::vector<Peer> members = ParseClusterList(member.cluster).value_or(std::vector<Peer>());
+  const auto self = std::ranges::find(members, member.id, &Peer::name);
+  if (self == members.end()) return absl::OkStatus();
+  const std::string listen = net::AddressToBind(self->address, member.listen);
+  if (!HostPort(listen).host.empty()) {
+    const net::Addresses found = net::LookUp(listen);
+    if (!found.ok() || IsLoopback(found->front())) return absl::OkStatus();
+  }
+  return net::CheckBeyondLoopback(TlsFilesOf(member), listen);
+}
+
 absl::Status CheckRuleFile(const MemberOptions& member) {
   if (member.permissions.empty()) return absl::OkStatus();
-  if (!member.require_tls) {
-    return absl::InvalidArgumentError("permissions need require_tls: give --require-tls");
-  }
+  if (absl::Status can = CheckCanEnforceRules(TlsFilesOf(member)); !can.ok()) return can;
   const absl::StatusOr<std::string> rules = member::ReadRulesAtStart(member.permissions);
   if (!rules.ok()) return rules.status();
   const absl::Status valid = member::Permissions::Parse(*rules).status();
@@ -77,6 +95,7 @@ absl::Status CheckAsAtStart(const ServeOptions& options) {
   first.Update(CheckRuleFile(member));
   if (!options.http.empty()) first.Update(monitoring::HttpService::Check(options.http, member));
   first.Update(CheckCertificates(member));
+  first.Update(CheckListener(member));
   first.Update(CheckWritable("audit-log", options.audit_log, /*directory=*/false));
   first.Update(CheckWritable("data", member.data, /*directory=*/true));
   return first;

@@ -179,8 +179,6 @@ void WaitWatch::OnAnswer(const absl::StatusOr<Reply>& answer) {
   answer_ = status != nullptr ? WhyNoGrants(*status) : std::nullopt;
   if (!answer.ok() && KindOf(answer.status()) != ErrorKind::kRefused)
     answer_ = conditions::RequestsFail(absl::UnavailableError(answer.status().message()));
-  is_new_cluster_ = status != nullptr && status->held_back_ns > 0 &&
-                    status->recovered_unix_ms == 0 && status->restored_unix_ms == 0;
   in_doubt_ = answer_.has_value();
   TellLog();
   TellSubscribers();
@@ -211,10 +209,6 @@ void WaitWatch::TellLog() {
   const Condition& cause = causes.front();
   std::string line =
       absl::StrCat(role_, role_.empty() ? "" : ", and its ", "calls have to wait: ", cause.message);
-  if (is_new_cluster_ && !role_.empty() && cause.kind != ConditionKind::kRequestsFail)
-    line +=
-        ". At a first start, TENURE_NEW=true on every member avoids it; remove that setting "
-        "afterwards";
   sessions_->log()({.level = LogRecord::Level::kWarning,
                     .message = std::move(line),
                     .fields = {{"event", "calls_wait"}, {"condition", ConditionName(cause.kind)}}});

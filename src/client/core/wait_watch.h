@@ -83,7 +83,6 @@ class WaitWatch : public std::enable_shared_from_this<WaitWatch> {
   bool asks_ = false;
   std::optional<Condition> answer_;     // why the cluster did not grant, by its last status
   std::optional<Condition> of_member_;  // why a member had no leader, by its last status
-  bool is_new_cluster_ = false;         // answer_ is the initial wait of a new cluster
   TimerHandle timer_;
 };
 

@@ -9,11 +9,11 @@
 #include <utility>
 #include <vector>
 
-#include "absl/functional/any_invocable.h"
 #include "absl/strings/string_view.h"
 #include "absl/types/span.h"
 #include "member/member_view.h"
 #include "member/replies/requesters.h"
+#include "tenure/shared_callback.h"
 
 namespace tenure::member {
 
@@ -21,7 +21,7 @@ namespace tenure::member {
 class AuditLog : private ReadingPart {
  public:
   // `sink` (MemberOptions::audit) receives each line as JSON. If it is null, nothing is written.
-  AuditLog(const MemberView* host, absl::AnyInvocable<void(absl::string_view)> sink)
+  AuditLog(const MemberView* host, SharedCallback<void(absl::string_view)> sink)
       : ReadingPart(host), sink_(std::move(sink)) {}
 
   bool enabled() const { return sink_ != nullptr; }
@@ -84,7 +84,7 @@ class AuditLog : private ReadingPart {
   bool Admit(Event& event, const Line& line, bool proved);
   void Write(const Line& line, std::uint64_t left_out);
 
-  absl::AnyInvocable<void(absl::string_view)> sink_;
+  SharedCallback<void(absl::string_view)> sink_;
   Instant until_;  // the end of the second that `events_` counts
   std::map<std::string, Event> events_;
   bool left_out_ = false;

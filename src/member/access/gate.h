@@ -10,7 +10,6 @@
 #include <vector>
 
 #include "absl/container/flat_hash_map.h"
-#include "absl/functional/any_invocable.h"
 #include "absl/status/status.h"
 #include "absl/strings/string_view.h"
 #include "member/access/audit_log.h"
@@ -19,6 +18,7 @@
 #include "member/access/wait_review.h"
 #include "member/member_view.h"
 #include "member/node.h"
+#include "tenure/shared_callback.h"
 #include "tenure/transport.h"
 
 namespace tenure::member {
@@ -27,7 +27,7 @@ namespace tenure::member {
 class Gate final : private ReadingPart, private PortSink {
  public:
   // `audit`: MemberOptions::audit.
-  Gate(const MemberView* host, absl::AnyInvocable<void(absl::string_view)> audit)
+  Gate(const MemberView* host, SharedCallback<void(absl::string_view)> audit)
       : ReadingPart(host), rules_(host), audit_(host, std::move(audit)), review_(host) {}
 
   // Reads the file MemberOptions::permissions, if any. kInvalidArgument describes an error in the

@@ -18,7 +18,8 @@ struct HttpRequest {
   std::string host = {};  // the host that the client named, without its port; may be empty
   bool has_via = false;   // a proxy has added the header Via
   std::string authorization = {};
-  std::string remote = {};  // the client's IP address and port
+  std::string remote = {};   // the client's IP address and port
+  bool to_loopback = false;  // the client has connected to a loopback address
   bool tls = false;
   net::Chain presented = {};  // the client's certificate and its issuers, not verified yet
 };

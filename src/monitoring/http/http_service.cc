@@ -49,14 +49,17 @@ class RunningHttpService final : public HttpService {
     absl::StatusOr<net::ListeningSocket> socket = net::ListeningSocket::Open(address, "--http");
     if (!socket.ok()) return socket.status();
     url_ = absl::StrCat(*tls == nullptr ? "http://" : "https://", socket->address());
-    exposed_ = !member.require_tls && !socket->loopback();
+    const bool page_is_public = !member.require_tls.value_or(true);
+    exposed_ = page_is_public && !socket->loopback();
 
     Routes::Options options = {.health = health,
                                .readiness = std::move(readiness),
                                .tls = *tls,
-                               .require_tls = member.require_tls,
-                               .has_rules = !member.permissions.empty()};
-    if (socket->loopback()) options.loopback_host = std::string(HostPort(address).host);
+                               .require_tls = *tls != nullptr && !page_is_public,
+                               .has_rules = !member.permissions.empty(),
+                               .host = std::string(HostPort(address).host),
+                               .listens_on_loopback = socket->loopback(),
+                               .page_is_public = page_is_public};
 #ifdef TENURE_WITH_PROMETHEUS
     const auto registry = std::make_shared<::prometheus::Registry>();
     metrics_ = NewPrometheusMetrics(registry);
@@ -84,17 +87,19 @@ class RunningHttpService final : public HttpService {
     records.push_back(
         {.level = LogRecord::Level::kWarning,
          .message = absl::StrCat("everybody who reaches ", url_,
-                                 " can read all names and metrics: give the member --require-tls"),
+                                 " can read all names and metrics: stop turning --require-tls off"),
          .fields = {{"event", "http_exposed"}}});
     return records;
   }
   std::shared_ptr<MetricSink> metrics() const override { return metrics_; }
 
  private:
-  // Null without TLS files. The member reads the same files, and logs their changes and faults.
+  // Null without an own certificate: browsers and Prometheus cannot use a secret. The member reads
+  // the same files, and logs their changes and faults.
   absl::StatusOr<std::shared_ptr<net::Tls>> LoadTls(const MemberOptions& member) {
+    if (member.tls_cert.empty()) return nullptr;
     absl::StatusOr<std::shared_ptr<net::Tls>> tls = net::Tls::Load(TlsFilesOf(member));
-    if (!tls.ok() || *tls == nullptr) return tls;
+    if (!tls.ok()) return tls;
     const absl::Status own = member.id.empty() ? (*tls)->BeginServer() : (*tls)->BeginAs(member.id);
     if (!own.ok()) return own;
     absl::StatusOr<std::unique_ptr<net::TlsWatch>> watch = net::TlsWatch::Start(*tls);
@@ -123,6 +128,7 @@ absl::Status HttpService::Check(const std::string& address, const MemberOptions&
         absl::StrCat("http: '", Shown(address), "' is not host:port; give it as 127.0.0.1:7480"));
   }
   absl::Status status;
+  if (member.tls_cert.empty()) return status;
   ForEachTlsPath(member, [&status](const char* /*name*/, TlsPath, const std::string& path) {
     struct stat file = {};
     if (stat(path.c_str(), &file) != 0 || !S_ISFIFO(file.st_mode)) return;

@@ -67,19 +67,31 @@ void Routes::Serve(HttpRequest request, HttpServer::Load load, HttpServer::Respo
              });
 }
 
+// Metrics name no lock and no holder, so they are open on each address that the server listens on.
+absl::Status Routes::CheckPlainText(const HttpRequest& request) const {
+  const bool is_public = request.path == "/metrics" || options_.page_is_public;
+  if (is_public && !options_.listens_on_loopback) return absl::OkStatus();
+  if (!request.to_loopback) {
+    return absl::PermissionDeniedError(
+        "without a certificate, the page answers only on a loopback address: connect through a "
+        "tunnel (docs/operate/metrics.md)");
+  }
+  // DNS rebinding: a web site can point its own name at loopback, and read the answers. The browser
+  // then sends that name as Host. A script cannot set Via
+  // (https://fetch.spec.whatwg.org/#forbidden-request-header).
+  if (request.has_via || NeedsNoNameServer(request.host) ||
+      absl::EqualsIgnoreCase(request.host, options_.host)) {
+    return absl::OkStatus();
+  }
+  return absl::PermissionDeniedError(
+      "on loopback, Host must be localhost or an IP address; a proxy may add Via instead");
+}
+
 // Like Admission::AdmitClient in the transports, but CheckRules finds out whether a token is known.
 absl::StatusOr<ClientIdentity> Routes::Identify(const HttpRequest& request) const {
   ClientIdentity who = {.address = request.remote};
   if (!request.tls) {
-    // DNS rebinding: a web site can point its own name at loopback, and read the answers. The
-    // browser then sends that name as Host. A script cannot set Via
-    // (https://fetch.spec.whatwg.org/#forbidden-request-header).
-    if (options_.loopback_host.has_value() && !request.has_via &&
-        !NeedsNoNameServer(request.host) &&
-        !absl::EqualsIgnoreCase(request.host, *options_.loopback_host)) {
-      return absl::PermissionDeniedError(
-          "on loopback, Host must be localhost or an IP address; a proxy may add Via instead");
-    }
+    if (absl::Status allowed = CheckPlainText(request); !allowed.ok()) return allowed;
     return who;
   }
   if (const std::string token = TokenIn(request.authorization); !token.empty())

@@ -4,7 +4,6 @@
 
 #include <functional>
 #include <memory>
-#include <optional>
 #include <string>
 
 #include "absl/functional/any_invocable.h"
@@ -23,11 +22,12 @@ class Routes {
   struct Options {
     Health* health = nullptr;
     AskReadiness readiness = {};
-    std::shared_ptr<const net::Tls> tls = {};  // null: the member has no TLS files
+    std::shared_ptr<const net::Tls> tls = {};  // null: the server has no certificate
     bool require_tls = false;
     bool has_rules = false;
-    // Set if the server listens on loopback: the host as --http names it.
-    std::optional<std::string> loopback_host = {};
+    std::string host = {};  // as --http names it
+    bool listens_on_loopback = false;
+    bool page_is_public = false;  // plain text gets the page on every address
     // Returns the metrics in Prometheus' text format. Null: this build has none.
     std::function<std::string()> metrics = {};
   };
@@ -40,6 +40,7 @@ class Routes {
  private:
   using Checked = absl::AnyInvocable<void(absl::Status) &&>;
 
+  absl::Status CheckPlainText(const HttpRequest& request) const;
   absl::StatusOr<ClientIdentity> Identify(const HttpRequest& request) const;
   void CheckRules(const ClientIdentity& who, bool all_names, Checked done) const;
   void ServeReadiness(const HttpRequest& request, HttpServer::Load load,

@@ -244,7 +244,7 @@ class Coordinator:
 
 
 def open(uri: Text, *, ttl: Duration = 10, label: Text = "") -> Coordinator:
-    """Opens "tenure://host:7400,...?tls_ca=FILE&..." or "memory:". Returns at once, without waiting for a cluster.
+    """Opens "tenure://host:7400,...?secret_file=FILE" or "memory:". Returns at once, without waiting for a cluster.
 
     In a child of fork(), a tenure:// coordinator connects anew at its first use. The parent keeps what it holds.
     Python 3.12 and later give a DeprecationWarning at the fork, because the library has a thread.

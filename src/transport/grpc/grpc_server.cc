@@ -32,8 +32,8 @@ class WithoutPlugins final : public ::grpc::ServerBuilderOption {
 
 class GrpcServer final : public StreamServer {
  public:
-  GrpcServer(const TransportOptions& options, const std::shared_ptr<Tls>& tls) {
-    ::grpc::ServerBuilder builder;
+  GrpcServer(const TransportOptions& options, std::shared_ptr<Tls> tls) : tls_(std::move(tls)) {
+    ::grpc::ServerBuilder& builder = *builder_;
     builder.SetOption(std::make_unique<WithoutPlugins>());
     // Null turns the process's default health service off here. The member has its own.
     builder.SetOption(std::make_unique<::grpc::HealthCheckServiceServerBuilderOption>(nullptr));
@@ -47,15 +47,20 @@ class GrpcServer final : public StreamServer {
     builder.AddChannelArgument("grpc.http2.max_ping_strikes", 0);
     builder.AddChannelArgument(GRPC_ARG_TCP_MIN_READ_CHUNK_SIZE, kReadChunkBytes);
     builder.RegisterAsyncGenericService(&service_);
-    if (tls != nullptr) tls_listener_.emplace(builder, ServerCredentialsOf(tls, issuers_));
-    auto queue = builder.AddCompletionQueue();
-    server_ = builder.BuildAndStart();  // no listening port: the acceptor listens
-    loop_ = std::make_unique<GrpcLoop>(Pacing::RulesFor(options.spin), std::move(queue));
+    loop_ =
+        std::make_unique<GrpcLoop>(Pacing::RulesFor(options.spin), builder.AddCompletionQueue());
   }
 
   StreamLoop& loop() override { return *loop_; }
 
-  absl::Status status() const override {
+  // gRPC reads the certificate when it builds the server, and then only once a second. So the build
+  // waits until a certificate from a secret has the member's name.
+  absl::Status Start() override {
+    if (builder_.has_value()) {
+      if (absl::Status listens = AddTlsListener(); !listens.ok()) return listens;
+      server_ = builder_->BuildAndStart();  // no listening port: the acceptor listens
+      builder_.reset();
+    }
     if (server_ == nullptr) return absl::InternalError("gRPC did not start a server");
     return tls_listener_.has_value() ? TlsListener::CheckGrpc() : absl::OkStatus();
   }
@@ -75,8 +80,21 @@ class GrpcServer final : public StreamServer {
   }
 
  private:
+  absl::Status AddTlsListener() {
+    if (tls_ == nullptr) return absl::OkStatus();
+    if (!tls_->files().secret.empty() && tls_->PathOfOwn().empty()) {
+      return absl::InvalidArgumentError(
+          "secret_file: gRPC's library gets the member's certificate through /proc: mount that, or "
+          "set the transport to http2");
+    }
+    tls_listener_.emplace(*builder_, ServerCredentialsOf(tls_, issuers_));
+    return absl::OkStatus();
+  }
+
   const std::shared_ptr<KnownIssuers> issuers_ = std::make_shared<KnownIssuers>();
+  const std::shared_ptr<Tls> tls_;  // null: plain text
   ::grpc::AsyncGenericService service_;
+  std::optional<::grpc::ServerBuilder> builder_{std::in_place};  // until Start
   std::unique_ptr<::grpc::Server> server_;
   std::optional<TlsListener> tls_listener_;  // refers to server_, so it must be destroyed first
   std::unique_ptr<GrpcLoop> loop_;

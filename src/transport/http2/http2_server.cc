@@ -26,7 +26,7 @@ class Http2Server final : public StreamServer {
 
   StreamLoop& loop() override { return loop_; }
 
-  absl::Status status() const override {
+  absl::Status Start() override {
     if (tls_ == nullptr || tls_context_ != nullptr) return absl::OkStatus();
     return absl::InternalError("OpenSSL did not create a context for TLS: check its configuration");
   }

@@ -14,6 +14,7 @@
 #include "absl/strings/str_cat.h"
 #include "base/descriptor.h"
 #include "base/host_port.h"
+#include "base/loopback.h"
 #include "base/threads/close_on_fork.h"
 
 namespace tenure::net {
@@ -105,14 +106,6 @@ ListeningSocket::ListeningSocket(ListeningSocket&& other) noexcept
 
 void ListeningSocket::Close() { CloseCloseOnFork(std::exchange(descriptor_, -1)); }
 
-bool ListeningSocket::loopback() const {
-  sockaddr_storage bound = {};
-  socklen_t size = sizeof(bound);
-  if (getsockname(descriptor_, reinterpret_cast<sockaddr*>(&bound), &size) != 0) return false;
-  if (bound.ss_family == AF_INET6) {
-    return IN6_IS_ADDR_LOOPBACK(&reinterpret_cast<const sockaddr_in6&>(bound).sin6_addr);
-  }
-  return ntohl(reinterpret_cast<const sockaddr_in&>(bound).sin_addr.s_addr) >> 24 == 127;
-}
+bool ListeningSocket::loopback() const { return IsOnLoopback(descriptor_); }
 
 }  // namespace tenure::net

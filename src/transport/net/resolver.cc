@@ -16,6 +16,7 @@
 #include "absl/strings/string_view.h"
 #include "absl/time/time.h"
 #include "base/host_port.h"
+#include "base/loopback.h"
 #include "base/threads/fork_delay.h"
 #include "base/threads/require_thread.h"
 #include "base/threads/start_thread.h"
@@ -62,15 +63,6 @@ bool IsIpAddress(const std::string& host) {
 }
 
 std::string HostOf(const std::string& address) { return std::string(HostPort(address).host); }
-
-bool IsLoopback(const std::string& address) {
-  const std::string host = HostOf(address);
-  in_addr ipv4 = {};
-  if (inet_pton(AF_INET, host.c_str(), &ipv4) == 1) return ntohl(ipv4.s_addr) >> 24 == 127;
-  in6_addr ipv6 = {};
-  if (inet_pton(AF_INET6, host.c_str(), &ipv6) == 1) return IN6_IS_ADDR_LOOPBACK(&ipv6);
-  return host == "localhost";
-}
 
 std::string ListenAddress(const std::string& address, const std::string& host_name,
                           const std::function<Addresses(const std::string&)>& lookup) {

@@ -26,9 +26,6 @@ bool IsIpAddress(const std::string& host);
 // The host of an address, without its port and without the brackets of IPv6.
 std::string HostOf(const std::string& address);
 
-// True if the host in `address` ("host:port") is a loopback IP address or `localhost`.
-bool IsLoopback(const std::string& address);
-
 // The address to bind if others reach this machine at `address`. That is usually `address` itself.
 // But a machine often resolves its own name, `host_name`, to a loopback address: Debian writes
 // "127.0.1.1 NAME" into /etc/hosts. No other machine could connect there, so this returns the

@@ -18,8 +18,9 @@ class StreamServer {
 
   // The loop, which the server owns.
   virtual StreamLoop& loop() = 0;
-  // An error if the server cannot serve.
-  virtual absl::Status status() const = 0;
+  // Called when the member has its certificate, and not on the loop. It is called again if the
+  // transport's start fails and is retried. An error if the server cannot serve.
+  virtual absl::Status Start() = 0;
   // From now on, `owner` gets the incoming streams. Called once, on the loop. Both arguments stay
   // valid until the loop has stopped.
   virtual void Serve(Acceptor* acceptor, ServerStream::Owner* owner) = 0;

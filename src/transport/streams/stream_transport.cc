@@ -1,7 +1,6 @@
 #include "transport/streams/stream_transport.h"
 
 #include <sys/resource.h>
-#include <unistd.h>
 
 #include <algorithm>
 #include <set>
@@ -30,11 +29,6 @@ bool CarriesOperations(const PeerBody& body) {
     return append != nullptr && !append->entries.empty();
   }
   return std::holds_alternative<Forward>(body);
-}
-
-std::string HostName() {
-  char name[256] = {};
-  return gethostname(name, sizeof(name) - 1) == 0 ? name : "";
 }
 
 constexpr absl::Duration kBetweenReports = absl::Seconds(10);
@@ -82,11 +76,9 @@ absl::Status StreamTransport::Start(const Identity& self, TransportSink* sink) {
     tls_watch_ = *std::move(watch);
   }
   if (absl::Status runs = loop_->status(); !runs.ok()) return runs;
-  if (absl::Status serves = server_->status(); !serves.ok()) return serves;
-  const std::string listen =
-      self.listen.empty() ? ListenAddress(self.address, HostName(), LookUp) : self.listen;
+  if (absl::Status serves = server_->Start(); !serves.ok()) return serves;
   auto acceptor = Acceptor::Listen(
-      listen,
+      AddressToBind(self.address, self.listen),
       {.connections = options_.max_connections,
        .handshake_timeout = options_.hello_timeout,
        .frame_bytes = options_.max_frame_bytes,
@@ -96,17 +88,21 @@ absl::Status StreamTransport::Start(const Identity& self, TransportSink* sink) {
       },
       [this](const std::string& remote, const absl::Status& why) { OnRefused(remote, why); });
   if (!acceptor.ok()) return acceptor.status();
+  if (!(*acceptor)->loopback()) {
+    absl::Status safe = CheckBeyondLoopback(TlsFilesOf(options_), (*acceptor)->bound_address());
+    if (!safe.ok()) return safe;
+  }
   acceptor_ = *std::move(acceptor);
   loop_->RunOnLoop([&] {
     self_ = self;
     sink_ = sink;
-    admission_.emplace(*tls_, options_.require_tls, sink);
+    admission_.emplace(*tls_, link_options_.require_tls, sink);
     server_->Serve(acceptor_.get(), this);
     WatchStreams();
     if (self.address != acceptor_->bound_address() || !IsIpAddress(HostOf(self.address)))
       own_address_.emplace(loop_, self, link_options_.stream, sink);
     if (*tls_ != nullptr) WatchCertificates();
-    if (options_.require_tls || acceptor_->loopback()) return;
+    if (link_options_.require_tls || acceptor_->loopback()) return;
     plain_address_ = acceptor_->bound_address();
     sink_->OnLog(
         {.level = LogRecord::Level::kWarning,
@@ -121,13 +117,13 @@ absl::Status StreamTransport::Start(const Identity& self, TransportSink* sink) {
 }
 
 std::optional<TransportSecurity> StreamTransport::security() const {
-  TransportSecurity security;
-  InheritTlsFiles(security, TlsFilesOf(options_));
+  TransportSecurity security = {.require_tls = link_options_.require_tls};
+  InheritTlsPaths(security, TlsFilesOf(options_));
   return security;
 }
 
 std::vector<CertificateExpiry> StreamTransport::CertificateExpiries() const {
-  if (!tls_.ok() || *tls_ == nullptr) return {};
+  if (!tls_.ok() || !TlsFilesOf(options_).HasCertificateFiles()) return {};
   const std::shared_ptr<const TlsContent> content = (*tls_)->content();
   std::vector<CertificateExpiry> expiries;
   const auto add = [&expiries](const char* option, const Chain& certificates) {

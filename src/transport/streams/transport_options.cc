@@ -1,10 +1,13 @@
 #include "transport/streams/transport_options.h"
 
+#include <unistd.h>
+
 #include <algorithm>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
 #include "absl/time/time.h"
+#include "transport/net/resolver.h"
 
 namespace tenure::net {
 namespace {
@@ -13,6 +16,11 @@ namespace {
 constexpr absl::Duration kShortestTime = absl::Milliseconds(1);
 // A message to a peer stays this far below the limit of a frame.
 constexpr std::size_t kFrameMarginBytes = 64 << 10;
+
+std::string HostName() {
+  char name[256] = {};
+  return gethostname(name, sizeof(name) - 1) == 0 ? name : "";
+}
 
 }  // namespace
 
@@ -29,6 +37,20 @@ absl::Status CheckTimeouts(const TransportOptions& options) {
   return absl::OkStatus();
 }
 
+std::string AddressToBind(const std::string& address, const std::string& listen) {
+  return listen.empty() ? ListenAddress(address, HostName(), LookUp) : listen;
+}
+
+absl::Status CheckBeyondLoopback(const TlsFiles& files, const std::string& bound) {
+  if (files.UsesTls() || files.required.is_set()) return absl::OkStatus();
+  return absl::InvalidArgumentError(absl::StrCat(
+      "a member that listens on ", bound,
+      ", beyond loopback, needs a secret or certificates. Make a secret with `openssl rand -hex 32 "
+      "> tenure.secret`, and give that file to all members and clients as secret_file "
+      "(--secret-file, TENURE_SECRET_FILE). If a service mesh protects the port, set require_tls "
+      "to false (docs/operate/security.md)"));
+}
+
 PeerLink::Options PeerLinkOptionsOf(const TransportOptions& options, std::shared_ptr<Tls> tls) {
   return {.stream = {.connect_timeout = options.connect_timeout,
                      .dead_after = options.stall_timeout,
@@ -40,7 +62,7 @@ PeerLink::Options PeerLinkOptionsOf(const TransportOptions& options, std::shared
           .queue_messages = options.peer_queue_messages,
           .max_message_bytes =
               options.max_frame_bytes - std::min(kFrameMarginBytes, options.max_frame_bytes / 2),
-          .require_tls = options.require_tls};
+          .require_tls = TlsFilesOf(options).RejectsPlainText()};
 }
 
 }  // namespace tenure::net

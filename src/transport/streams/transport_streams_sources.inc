@@ -23,6 +23,7 @@
 #include "../tls/certificate.cc"
 #include "../tls/client_certificate_watch.cc"
 #include "../tls/pem.cc"
+#include "../tls/secret.cc"
 #include "../tls/tls.cc"
 #include "../tls/tls_channel.cc"
 #include "../tls/tls_dial.cc"

@@ -9,9 +9,9 @@
 #include "absl/strings/ascii.h"
 #include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
+#include "base/loopback.h"
 #include "base/read_file.h"
 #include "base/text.h"
-#include "transport/net/resolver.h"
 
 namespace tenure::net {
 namespace {

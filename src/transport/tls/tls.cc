@@ -7,16 +7,24 @@
 #include "absl/strings/str_join.h"
 #include "absl/time/clock.h"
 #include "base/keep_openssl.h"
+#include "transport/tls/secret.h"
 #include "transport/tls/trial_handshake.h"
 
 namespace tenure::net {
 
 absl::StatusOr<std::shared_ptr<Tls>> Tls::Load(const TlsFiles& files) {
-  if (files.cert.empty() && files.key.empty() && files.ca.empty() && files.crl.empty() &&
-      files.member_ca.empty()) {
-    if (!files.required) return nullptr;
-    return absl::InvalidArgumentError("TLS is required: give tls_cert, tls_key and tls_ca");
+  if (!files.UsesTls()) {
+    if (!files.RejectsPlainText()) return nullptr;
+    return absl::InvalidArgumentError(
+        "TLS is required: give secret_file, or tls_cert, tls_key and tls_ca");
   }
+  if (!files.secret.empty() && files.HasCertificateFiles()) {
+    return absl::InvalidArgumentError(
+        "secret_file replaces tls_cert, tls_key, tls_ca, tls_member_ca and tls_crl: give either "
+        "the secret or those files");
+  }
+  if (const absl::Status path = CheckIsNoSecret(files.secret); !path.ok())
+    return absl::InvalidArgumentError(absl::StrCat("secret_file: ", path.message()));
   KeepOpenSsl();
   std::shared_ptr<Tls> tls(new Tls(files));
   if (absl::Status read = tls->checked_.Refresh(); !read.ok()) return read;
@@ -24,6 +32,11 @@ absl::StatusOr<std::shared_ptr<Tls>> Tls::Load(const TlsFiles& files) {
 }
 
 absl::Status Tls::BeginAs(const std::string& member) {
+  if (!files_.secret.empty()) {
+    checked_.RenewAs(member + kDomainOfSecrets);
+    Refresh();
+    if (DnsNames(content()->own.chain.front().get()).empty()) return fault();
+  }
   const std::shared_ptr<const TlsContent> content = checked_.content();
   const Chain& own = content->own.chain;
   // Finds this member's longest DNS name. Certificates often list n1, n1.tenure and
@@ -55,7 +68,8 @@ absl::Status Tls::BeginServer() {
   if (usable.ok()) usable = TryTls13Handshake(own.front().get(), content->own.key.get());
   if (!usable.ok()) {
     return absl::InvalidArgumentError(
-        absl::StrCat("tls_cert: in '", files_.cert, "' ", usable.message()));
+        files_.secret.empty() ? absl::StrCat("tls_cert: in '", files_.cert, "' ", usable.message())
+                              : absl::StrCat("secret_file: ", usable.message()));
   }
   is_member_ = true;
   return absl::OkStatus();
@@ -74,18 +88,36 @@ std::string Tls::Warning() const {
   return absl::StrJoin(warnings, "; ");
 }
 
+absl::StatusOr<Chain> Tls::Verify(const Trust& trust, const Chain& presented,
+                                  const Requirements& required) const {
+  absl::StatusOr<Chain> verified = trust.Verify(presented, required);
+  if (verified.ok() || presented.empty()) return verified;
+  const bool has_secret = !files_.secret.empty();
+  if (has_secret != ClaimsSecret(presented.front().get())) {
+    return absl::PermissionDeniedError(
+        "one side has a secret, and the other has certificates: give both the same secret_file");
+  }
+  if (!has_secret || trust.Verify(presented, {}).ok()) return verified;
+  return absl::PermissionDeniedError(
+      "the two sides have different secrets. If both belong to one cluster, give them the same "
+      "secret_file");
+}
+
 absl::StatusOr<Chain> Tls::CheckClient(const Chain& presented) const {
-  return checked_.content()->trust.Verify(presented, {});
+  return Verify(content()->trust, presented, {});
 }
 
 absl::StatusOr<Chain> Tls::CheckMember(const Chain& presented, absl::string_view name) const {
-  return checked_.content()->trust.Verify(presented, {.member = absl::StrCat(name, domain_)});
+  return Verify(content()->trust, presented, {.member = absl::StrCat(name, domain_)});
 }
 
 absl::Status Tls::Recheck(const Chain& chain) const {
   const auto content = checked_.content();
-  const absl::Status current = content->trust.Recheck(chain);
-  return current.ok() ? content->trust.CheckAuthority(chain) : current;
+  absl::Status current = content->trust.Recheck(chain);
+  if (!current.ok()) return current;
+  absl::Status trusted = content->trust.CheckAuthority(chain);
+  if (trusted.ok() || files_.secret.empty()) return trusted;
+  return absl::PermissionDeniedError("its secret is no longer in secret_file");
 }
 
 }  // namespace tenure::net

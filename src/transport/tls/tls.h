@@ -6,6 +6,8 @@
 // - Member n1 needs a valid certificate for n1.DOMAIN, or n1, without a wildcard. Each member takes
 //   DOMAIN from its own certificate, so each cluster can have its own domain.
 // - A client accepts a member whose certificate is valid for the host that the client called.
+// With a secret, the certificates come from that (secret.h). A client then accepts any member,
+// because only this cluster has the secret.
 // This class checks certificates instead of the handshake, so that both sides learn the reason for
 // a refusal.
 #ifndef TENURE_TRANSPORT_TLS_TLS_H_
@@ -27,8 +29,8 @@ namespace tenure::net {
 class Tls {
  public:
   // Reads and checks the TLS files. Returns null, for plain text, if no file is named.
-  // kInvalidArgument: TLS is required but no file is named, or a file is missing, unreadable, or
-  // does not match the others.
+  // kInvalidArgument: TLS is required but no file is named, a secret is named beside other files,
+  // or a file is missing, unreadable, or does not match the others.
   static absl::StatusOr<std::shared_ptr<Tls>> Load(const TlsFiles& files);
 
   // Reads the TLS files again, and may block. In a member, TlsWatch calls this regularly. In a
@@ -63,6 +65,10 @@ class Tls {
 
  private:
   friend class TlsDial;
+
+  // Trust::Verify, whose error also says if the two sides do not share a secret.
+  absl::StatusOr<Chain> Verify(const Trust& trust, const Chain& presented,
+                               const Requirements& required) const;
 
   explicit Tls(const TlsFiles& files) : files_(files), checked_(files) {}
 

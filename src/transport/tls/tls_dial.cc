@@ -36,7 +36,7 @@ constexpr std::pair<const char*, const char*> kRefusals[] = {
 
 TlsDial::TlsDial(std::shared_ptr<const Tls> tls, const std::string& host, const std::string& member)
     : tls_(std::move(tls)),
-      requirements_{.host = member.empty() ? host : "",
+      requirements_{.host = member.empty() && tls_->files_.secret.empty() ? host : "",
                     .member = member.empty() ? "" : member + tls_->domain_,
                     .server = true},
       recheck_at_(ReadMonotonicClocks() + kBetweenRechecks) {
@@ -45,7 +45,7 @@ TlsDial::TlsDial(std::shared_ptr<const Tls> tls, const std::string& host, const 
 
 absl::Status TlsDial::Verify(const Chain& presented) {
   const std::shared_ptr<const TlsContent> content = tls_->checked_.content();
-  absl::StatusOr<Chain> verified = content->trust.Verify(presented, requirements_);
+  absl::StatusOr<Chain> verified = tls_->Verify(content->trust, presented, requirements_);
   const std::lock_guard lock(mutex_);
   verdict_ = verified.status();
   if (verified.ok()) {

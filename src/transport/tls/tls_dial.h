@@ -24,8 +24,8 @@ struct TlsRefusal {
 // Thread-safe.
 class TlsDial {
  public:
-  // Accepts only a server that is certified as `member`, or as `host` if `member` is empty. In a
-  // client, the constructor also reads the TLS files again.
+  // Accepts only a server that is certified as `member`, or as `host` if `member` is empty. With
+  // a secret, `host` is not checked. In a client, the constructor also reads the TLS files again.
   TlsDial(std::shared_ptr<const Tls> tls, const std::string& host, const std::string& member = "");
 
   const Tls& tls() const { return *tls_; }

@@ -6,13 +6,14 @@
 #include <unistd.h>
 
 #include <algorithm>
+#include <filesystem>
+#include <system_error>
 #include <vector>
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "base/descriptor.h"
 #include "base/read_file.h"
-#include "transport/tls/pem.h"
 #include "transport/tls/trial_handshake.h"
 
 namespace tenure::net {
@@ -39,9 +40,10 @@ absl::StatusOr<std::string> ReadOptionFile(const char* option, const std::string
                                            bool first) {
   absl::StatusOr<std::string> bytes = ReadFile(file, kTlsFileBytesMax, /*wait=*/first);
   if (bytes.ok() && !bytes->empty()) return bytes;
-  return absl::InvalidArgumentError(
-      absl::StrCat(option, ": cannot read '", file, "' (",
-                   bytes.ok() ? "it is empty" : bytes.status().message(), ")"));
+  absl::string_view why = bytes.ok() ? "it is empty" : bytes.status().message();
+  if (std::error_code unknown; std::filesystem::is_fifo(file, unknown))
+    why = "it is a pipe, which can be read only once: give a regular file";
+  return absl::InvalidArgumentError(absl::StrCat(option, ": cannot read '", file, "' (", why, ")"));
 }
 
 CheckedFiles::~CheckedFiles() {
@@ -71,7 +73,6 @@ std::string CheckedFiles::member() const {
 absl::Status CheckedFiles::Refresh() {
   const MutexLock refreshing(refresh_mutex_);
   auto next = std::make_shared<TlsContent>(*content());
-  Trust& trust = next->trust;
   std::vector<std::string> faults;
   // The first fault that is too serious to start with; only the first Refresh returns it.
   absl::Status unusable;
@@ -79,26 +80,15 @@ absl::Status CheckedFiles::Refresh() {
     if (!fault.ok()) faults.emplace_back(fault.message());
     if (!accepted_.contains(option)) unusable.Update(fault);
   };
-  note("tls_ca",
-       Load(refreshing, "tls_ca", files_.ca, CertificatesIn, [&](const Chain& authorities) {
-         trust.SetAuthorities(authorities);
-         next->first_authority = ToPem({authorities.front()});
-       }));
-  if (!files_.member_ca.empty()) {
-    note("tls_member_ca",
-         Load(refreshing, "tls_member_ca", files_.member_ca, CertificatesIn,
-              [&](const Chain& authorities) { trust.SetMemberAuthorities(authorities); }));
+  if (files_.secret.empty()) {
+    unusable.Update(LoadCertificates(refreshing, next.get(), note));
+  } else {
+    note("secret_file", LoadSecrets(refreshing, next.get()));
+    if (const absl::Status issued = IssueOwn(refreshing, next.get()); !issued.ok()) {
+      faults.emplace_back(issued.message());
+      unusable.Update(issued);
+    }
   }
-  if (!files_.crl.empty()) {
-    const absl::Status fault = Load(refreshing, "tls_crl", files_.crl, RevocationListsIn,
-                                    [&](const auto& lists) { trust.SetRevocationLists(lists); });
-    note("tls_crl", fault);
-    // Even a partly damaged revocation file prevents the start, because it could let revoked
-    // certificates in.
-    unusable.Update(fault);
-  }
-  // Loaded last, because a new certificate is checked against the authorities and revocations.
-  note("tls_cert", LoadOwn(refreshing, next.get()));
   if (first_ && !unusable.ok()) return unusable;
   next->fault =
       faults.empty() ? absl::OkStatus() : absl::InvalidArgumentError(absl::StrJoin(faults, "; "));
@@ -126,6 +116,79 @@ absl::Status CheckedFiles::Load(const MutexLock& refreshing, const char* option,
     accepted_.insert(option);
   }
   return seen.fault;
+}
+
+absl::Status CheckedFiles::LoadCertificates(const MutexLock& refreshing, TlsContent* next,
+                                            NoteFault note) {
+  Trust& trust = next->trust;
+  note("tls_ca",
+       Load(refreshing, "tls_ca", files_.ca, CertificatesIn, [&](const Chain& authorities) {
+         trust.SetAuthorities(authorities);
+         next->first_authority = ToPem({authorities.front()});
+       }));
+  if (!files_.member_ca.empty()) {
+    note("tls_member_ca",
+         Load(refreshing, "tls_member_ca", files_.member_ca, CertificatesIn,
+              [&](const Chain& authorities) { trust.SetMemberAuthorities(authorities); }));
+  }
+  absl::Status revocations;
+  if (!files_.crl.empty()) {
+    // Even a partly damaged revocation file prevents the start, because it could let revoked
+    // certificates in.
+    revocations = Load(refreshing, "tls_crl", files_.crl, RevocationListsIn,
+                       [&](const auto& lists) { trust.SetRevocationLists(lists); });
+    note("tls_crl", revocations);
+  }
+  // Loaded last, because a new certificate is checked against the authorities and revocations.
+  note("tls_cert", LoadOwn(refreshing, next));
+  return revocations;
+}
+
+absl::Status CheckedFiles::LoadSecrets(const MutexLock& refreshing, TlsContent* next) {
+  return Load(
+      refreshing, "secret_file", files_.secret,
+      [this](absl::string_view bytes) { return AuthoritiesIn(bytes); },
+      [&](const std::vector<std::shared_ptr<SecretAuthority>>& secrets) {
+        secrets_ = secrets;
+        Chain authorities;
+        for (const auto& each : secrets) authorities.push_back(each->certificate());
+        next->trust.SetAuthorities(authorities);
+        next->first_authority = ToPem({authorities.front()});
+      });
+}
+
+// A secret that stays in the file keeps its authority's certificate. Open connections refer to that
+// certificate, and would close if it were replaced (Trust::CheckAuthority).
+Decoded<SecretAuthority> CheckedFiles::AuthoritiesIn(absl::string_view bytes) const {
+  const absl::StatusOr<std::vector<Secret>> secrets = SecretsIn(bytes);
+  if (!secrets.ok()) return {{}, secrets.status()};
+  Decoded<SecretAuthority> decoded;
+  for (const Secret& secret : *secrets) {
+    const auto known = std::ranges::find(secrets_, secret, &SecretAuthority::secret);
+    absl::StatusOr<SecretAuthority> authority =
+        known != secrets_.end() ? **known : SecretAuthority::Derive(secret);
+    if (!authority.ok()) return {{}, authority.status()};
+    decoded.intact.push_back(std::make_shared<SecretAuthority>(*std::move(authority)));
+  }
+  return decoded;
+}
+
+// Issues this process's certificate anew if the first secret or the member's name has changed.
+absl::Status CheckedFiles::IssueOwn(const MutexLock& refreshing, TlsContent* next) {
+  RequireHeld(refreshing, refresh_mutex_);
+  if (secrets_.empty()) return absl::OkStatus();  // LoadSecrets has said why
+  const SecretAuthority& signer = *secrets_.front();
+  const std::pair<Secret, std::string> wanted(signer.secret(), member());
+  if (issued_ == wanted) return absl::OkStatus();
+  absl::StatusOr<KeyPair> own = signer.Issue(wanted.second);
+  if (!own.ok()) return own.status();
+  if (copy_ >= 0 && !WriteCopy(refreshing, own->pem)) {
+    return absl::InvalidArgumentError(
+        "secret_file: cannot copy a certificate into memory; see `ulimit -n`");
+  }
+  next->own = *std::move(own);
+  issued_ = wanted;
+  return absl::OkStatus();
 }
 
 absl::Status CheckedFiles::LoadOwn(const MutexLock& refreshing, TlsContent* next) {

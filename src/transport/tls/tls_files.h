@@ -17,12 +17,17 @@
 #include <set>
 #include <string>
 #include <utility>
+#include <vector>
 
+#include "absl/functional/function_ref.h"
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
+#include "absl/strings/string_view.h"
 #include "base/threads/require_thread.h"
 #include "base/tls_settings.h"
 #include "transport/tls/certificate.h"
+#include "transport/tls/pem.h"
+#include "transport/tls/secret.h"
 #include "transport/tls/trust.h"
 
 namespace tenure::net {
@@ -31,13 +36,6 @@ namespace tenure::net {
 // the `first` read waits for data. Later reads are non-blocking, because the pipe's writer is gone
 // and they would hang. kInvalidArgument if the file is unreadable, empty or huge.
 absl::StatusOr<std::string> ReadOptionFile(const char* option, const std::string& file, bool first);
-
-// A process's own certificate with its key. Empty if the process has a bearer token instead.
-struct KeyPair {
-  Chain chain;
-  std::shared_ptr<EVP_PKEY> key;
-  std::string pem;  // the key and the chain
-};
 
 // A snapshot of the files' usable content.
 struct TlsContent {
@@ -65,7 +63,7 @@ class CheckedFiles {
   std::set<std::string> DrainReplaced();
 
   // From now on, Refresh checks a replacement for this process's certificate against the name
-  // `member`, such as "n1.DOMAIN".
+  // `member`, such as "n1.DOMAIN". With a secret, it issues the certificate for that name.
   void RenewAs(std::string member);
   // Verifies this process's chain `own` as another member with this `trust` would, and returns the
   // verified chain. In a client (no RenewAs), returns `own` unchecked.
@@ -83,6 +81,14 @@ class CheckedFiles {
     absl::Status fault;
   };
 
+  // Records the fault of an option's file, or OK.
+  using NoteFault = absl::FunctionRef<void(const char* option, const absl::Status& fault)>;
+
+  // Returns an error if a damaged file prevents the start, although a part of it is usable.
+  absl::Status LoadCertificates(const MutexLock& refreshing, TlsContent* next, NoteFault note);
+  absl::Status LoadSecrets(const MutexLock& refreshing, TlsContent* next);
+  Decoded<SecretAuthority> AuthoritiesIn(absl::string_view bytes) const;
+  absl::Status IssueOwn(const MutexLock& refreshing, TlsContent* next);
   // Reads `file`. If its bytes have changed and are usable, passes the decoded objects to `apply`.
   template <typename Decoder, typename Apply>
   absl::Status Load(const MutexLock& refreshing, const char* option, const std::string& file,
@@ -95,12 +101,15 @@ class CheckedFiles {
 
   const TlsFiles files_;
 
-  std::mutex refresh_mutex_;  // held during Refresh; guards the next five fields
+  std::mutex refresh_mutex_;  // held during Refresh; guards the fields up to `copy_`
   bool first_ = true;
   std::map<std::string, Seen, std::less<>> seen_;  // by option name, such as "tls_ca"
   // A new certificate and key that were read from the files, but have not passed the checks yet.
   std::optional<KeyPair> pending_;
   std::set<std::string> accepted_;  // the options whose new content this Refresh has accepted
+  std::vector<std::shared_ptr<SecretAuthority>> secrets_;  // in the file's order
+  // The secret that has signed this process's certificate, and the member that it names.
+  std::optional<std::pair<Secret, std::string>> issued_;
   int copy_ = -1;
 
   mutable std::mutex mutex_;

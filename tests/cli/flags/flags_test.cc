@@ -278,6 +278,8 @@ TEST(Flags, InvalidArgumentsGiveOneLineErrorWithAdvice) {
   EXPECT_THAT(UsageError({"--endpoints=a:1", "status"}),
               HasSubstr("not expected: --endpoints=a:1; put flags after the subcommand"));
   EXPECT_THAT(UsageError({"serve", "--colour=red"}), HasSubstr("--colour"));
+  EXPECT_THAT(UsageError({"serve", "--secret=" + std::string(64, 'a')}),
+              HasSubstr("not expected: --secret=...;"));
   EXPECT_THAT(UsageError({"serve", "--cluster=n1=a:1"}), HasSubstr("--id"));
   EXPECT_THAT(UsageError({"serve", "--data="}), HasSubstr("--data= has no value"));
   EXPECT_THAT(UsageError({"status", "--endpoints="}), HasSubstr("--endpoints= has no value"));

@@ -119,7 +119,7 @@ TEST_F(ServeOptionsTest, ClientIgnoresTheLineEndOfAVariableAsAMemberDoes) {
   ConnectOptions client;
   EXPECT_TRUE(std::holds_alternative<StatusFlags>(ParseArguments({"status"}, "", &client)));
   EXPECT_EQ(client.tls_ca, "/ca");
-  EXPECT_TRUE(client.require_tls);
+  EXPECT_EQ(client.require_tls, Toggle(true));
 }
 
 // The endpoints that `tenure status` asks, or its usage error.
@@ -181,9 +181,9 @@ TEST(ClientVariables, FlagOverridesUriWhichOverridesVariable) {
   ParseArguments({"inspect", "locks", "--tls-cert=flag", "--require-tls"}, "", &got);
   EXPECT_THAT((std::vector{got.tls_cert, got.tls_key, got.tls_ca, got.tls_crl}),
               ::testing::ElementsAre("flag", "uri", "variable", ""));
-  EXPECT_TRUE(got.require_tls);
+  EXPECT_EQ(got.require_tls, Toggle(true));
   ParseArguments({"status", "--require-tls=false"}, "", &got);
-  EXPECT_FALSE(got.require_tls);
+  EXPECT_EQ(got.require_tls, Toggle(false));
   EXPECT_THAT(AskedBy({"--require-tls"}, "tenure://h:1?tls_ca="),
               HasSubstr("'tls_ca' has no value"));
 }

@@ -55,7 +55,7 @@ TEST_F(FormOrderTest, MembersPassTheProbeOnlyUntilAllRunAndNewDoesNotLiftTheSett
       EXPECT_EQ(conditions::Has(status.conditions, ConditionKind::kAwaitsOrder), started == 2);
     }
   }
-  EXPECT_TRUE(cluster_.Logged(1, "That order is wrong if another set"));
+  EXPECT_TRUE(cluster_.Logged(1, "At a first start, run `tenure init`"));
 }
 
 TEST_F(FormOrderTest, T10_OrderAtAnyMemberFormsAClusterThatWaitsForEarlierHolders) {

@@ -44,7 +44,8 @@ class TlsFilesTest : public ::testing::Test {
             .tls_ca = files.ca,
             .require_tls = required,
             .tls_member_ca = files.member_ca,
-            .tls_crl = files.crl};
+            .tls_crl = files.crl,
+            .secret_file = files.secret};
   }
 
   const testing::Authority authority_{"trusted"};
