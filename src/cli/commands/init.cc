@@ -1,4 +1,6 @@
-// `tenure init`: ends a new cluster's wait for the holders of an earlier one.
+// `tenure init`: lets members form a cluster, and ends its wait for the holders of an earlier one.
+#include <algorithm>
+
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "cli/commands/commands.h"
@@ -7,19 +9,29 @@
 #include "cli/commands/wait_notice.h"
 #include "cli/io/print.h"
 #include "tenure/coordinator.h"
+#include "tenure/loop.h"
+#include "tenure/own_backend.h"
 
 namespace tenure::cli {
 namespace {
 
 absl::Status Initialize(const InitFlags& flags) {
+  const Instant start = ReadMonotonicClocks();
+  if (SchemeOf(flags.endpoints) == nullptr) {
+    absl::Status formed = OrderToForm(flags.endpoints, flags.timeout, OrderWhen::kAwaited).status();
+    if (!formed.ok()) return formed;
+  }
+  const absl::Duration passed = absl::Nanoseconds(ReadMonotonicClocks().HolderElapsedNs(start));
+  const absl::Duration left = std::max(flags.timeout - passed, absl::ZeroDuration());
   absl::StatusOr<Coordinator> coordinator = ConnectTo(flags.endpoints);
   if (!coordinator.ok()) return coordinator.status();
-  const WaitNotice notice(*coordinator, "init", "the cluster to form", flags.timeout);
-  return coordinator->InitCluster(flags.timeout);
+  const WaitNotice notice(*coordinator, "init", "the cluster to form", left);
+  return coordinator->InitCluster(left);
 }
 
 int RunForm(const InitFlags& flags) {
-  const absl::StatusOr<bool> ordered = OrderToForm(flags.endpoints, flags.timeout);
+  const absl::StatusOr<bool> ordered =
+      OrderToForm(flags.endpoints, flags.timeout, OrderWhen::kAlways);
   if (!ordered.ok()) {
     Complain("init", ordered.status().message());
     return ExitStatusFor(ordered.status());

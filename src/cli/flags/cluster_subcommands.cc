@@ -432,19 +432,19 @@ class Limit final : public Subcommand {
 class Init final : public Subcommand {
  public:
   Init(CLI::App& program, std::string* endpoints)
-      : Subcommand(program, "init",
-                   "Let a new cluster grant locks at once, as there was no earlier one") {
+      : Subcommand(program, "init", "Create the cluster, and let it grant locks at once") {
     app()->add_flag(
         "--form", flags_.form,
-        "Instead, order members with --form-on-order to bootstrap a cluster, which keeps "
-        "its wait. Wrong if another set of these members runs");
+        "Only create the cluster, and keep its wait. For members whose state in memory was lost");
     AddDuration(app(), "--timeout", &flags_.timeout, "How long to wait for the cluster");
     AddEndpoints(app(), endpoints);
     app()->footer(
+        "If the members have no data and wait for an order, this command gives it. That is wrong\n"
+        "if their volumes are missing, or if another set of these members runs.\n"
         "A new cluster waits for the longest TTL, because processes may still hold locks of an\n"
         "earlier cluster. This command asserts that none does, and ends the wait. It erases "
         "nothing.\n"
-        "Run it once, when you set the cluster up. Do not run it at each start of a member.");
+        "Run it once, when you set the cluster up. Never put it into a start script or a hook.");
   }
   Invocation Finish(const std::string& endpoints, std::vector<std::string> /*command*/) override {
     flags_.endpoints = endpoints;
