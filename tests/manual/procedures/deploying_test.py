@@ -68,6 +68,7 @@ class DeployingTest(Deployments):
                 processes.until(lambda: service.attempt(probe, [name])[0] == status,
                                 lambda: f'the new file of {name}:\n{service.log(name)}')
                 self.store_outcome()
+        (self.folder / SECRET).write_text((self.folder / SECRET).read_text().strip())  # as some editors save it
         self.run_block('secret_add_new')
         old, new = (self.folder / SECRET).read_text().split()
         distribute([new, old], status=0)

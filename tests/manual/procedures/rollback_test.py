@@ -6,9 +6,9 @@ import os
 import re
 import subprocess
 
-from harness import PROGRAMS, main
+from harness import PROGRAMS, main, processes
 from network import enter_namespaces
-from service import Deployments, ServiceOf060
+from service import SECRET, Deployments, Service, ServiceOf060
 
 
 def machine_version_of(program):
@@ -55,6 +55,36 @@ class RollbackTest(Deployments):
         service.await_whole()
         service.run('tenure member transfer n3')
         self.assertEqual(service.status('n3')['machine_version'], OLD_VERSION)
+        self.assert_nothing_lost()
+
+
+class SecretRolloutTest(Deployments):
+    """Follows the changelog's steps from plain text to a secret, and then changes the secret."""
+
+    def test_cluster_in_memory_keeps_its_id_its_keys_and_a_lock(self):
+        service = Service(self, TENURE_SECRET_FILE=None)
+        service.program, service.own_paths, service.variables['TENURE_DATA'] = OLD_BUILD, lambda name: {}, None
+        self.begin(service)
+        cluster_id = service.status()['cluster']
+
+        service.program = 'replica'
+        service.variables.update(TENURE_SECRET_FILE=SECRET, TENURE_REQUIRE_TLS='false')
+        service.deploy_in_turn()
+        service.run('tenure lock counter --try -- true', status=75)  # the holder in plain text has kept its lock
+        self.assertEqual(self.holder.release(), 0)
+        service.client_variables = {'TENURE_SECRET_FILE': SECRET}
+        self.next_holder()
+        service.variables['TENURE_REQUIRE_TLS'] = None
+        service.deploy_in_turn()
+        self.assertNotIn('plain text', service.run('tenure status'))
+
+        for count, step in enumerate(('secret_add_new', 'secret_swap_lines', 'secret_delete_old'), start=1):
+            self.run_block(step)
+            processes.until(lambda: all(service.log(name).count('uses a new secret_file') >= count
+                                        for name in service.addresses), lambda: f'each member to read {step}')
+            self.store_outcome()
+        service.await_whole()
+        self.assertEqual(service.status()['cluster'], cluster_id)
         self.assert_nothing_lost()
 
 
