@@ -102,7 +102,8 @@ std::optional<Ending> Prepare(const KnownOptions& known, std::vector<std::string
     const bool needs_value =
         absl::StartsWith(without, "--endpoints") || absl::StartsWith(without, "--tls-") ||
         absl::StartsWith(without, "--cluster-id") || absl::StartsWith(without, "--bearer-") ||
-        subcommand == "serve" || subcommand == "restore" ||
+        absl::StartsWith(without, "--secret-file") || subcommand == "serve" ||
+        subcommand == "restore" ||
         (empty && argument != "--help=" &&
          known.without.contains(argument.substr(0, argument.size() - 1)));
     if ((empty || (argument.empty() && !option.empty())) && needs_value) {

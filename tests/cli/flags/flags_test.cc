@@ -282,6 +282,7 @@ TEST(Flags, InvalidArgumentsGiveOneLineErrorWithAdvice) {
               HasSubstr("not expected: --secret=...;"));
   EXPECT_THAT(UsageError({"serve", "--cluster=n1=a:1"}), HasSubstr("--id"));
   EXPECT_THAT(UsageError({"serve", "--data="}), HasSubstr("--data= has no value"));
+  EXPECT_THAT(UsageError({"status", "--secret-file="}), HasSubstr("has no value"));
   EXPECT_THAT(UsageError({"status", "--endpoints="}), HasSubstr("--endpoints= has no value"));
   EXPECT_THAT(UsageError({"status", "--cluster-id="}), HasSubstr("--cluster-id= has no value"));
   EXPECT_THAT(UsageError({"serve", "--id=n1", "--id=n2"}),
