@@ -85,7 +85,7 @@ class OrderService final : public Orders::Service {
       return tenure::grpc::RunIdempotent(
           context, coordinator_.idempotency(scope), request, receipt,
           [&](tenure::Attempt& /*attempt*/) { return handler(database); },
-          {.required = true, .database = database.keys(), .caller = CustomerOf(*context)});
+          {.database = database.keys(), .caller = CustomerOf(*context)});
     } catch (const pqxx::broken_connection& error) {
       std::cerr << error.what();
       return {grpc::UNAVAILABLE, "the database does not answer"};

@@ -39,8 +39,8 @@ class IdempotentHandlerTest : public ::testing::Test {
   };
   // Makes one call. The handler counts its runs, responds "did <request>", and returns `answer`.
   Call Invoke(const std::string& key, const std::string& request,
-              const ::grpc::Status& answer = ::grpc::Status::OK,
-              const IdempotentOptions& options = {}) {
+              const ::grpc::Status& answer = ::grpc::Status::OK, IdempotentOptions options = {}) {
+    options.shared_keys = true;
     ::grpc::ServerContext context;
     ::grpc::testing::ServerContextTestSpouse spouse(&context);
     if (!key.empty()) spouse.AddClientMetadata(kIdempotencyKey, key);
@@ -104,13 +104,12 @@ TEST_F(IdempotentHandlerTest, SameKeyWithDifferentRequestIsInvalidArgument) {
   EXPECT_EQ(runs_, 1);
 }
 
-TEST_F(IdempotentHandlerTest, CallWithoutKeyAlwaysRunsUnlessKeyIsRequired) {
-  EXPECT_OK(Invoke("", "a").status);
-  EXPECT_OK(Invoke("", "a").status);
+TEST_F(IdempotentHandlerTest, CallWithoutKeyIsRefusedUnlessKeysAreOptional) {
+  for (int call = 0; call < 2; ++call)
+    EXPECT_OK(Invoke("", "a", ::grpc::Status::OK, {.required = false}).status);
   EXPECT_EQ(runs_, 2);
   EXPECT_EQ(token_, 0u);
-  EXPECT_EQ(Invoke("", "a", ::grpc::Status::OK, {.required = true}).status.error_code(),
-            ::grpc::StatusCode::INVALID_ARGUMENT);
+  EXPECT_EQ(Invoke("", "a").status.error_code(), ::grpc::StatusCode::INVALID_ARGUMENT);
   EXPECT_EQ(runs_, 2);
 }
 

@@ -142,7 +142,8 @@ class IdempotentServerTest : public ::testing::TestWithParam<const char*> {
   std::atomic<int> runs_{0};
   std::function<void(FinishCall)> handler_override_;  // if set, replaces the callback API's handler
   std::stop_source service_stops_;
-  IdempotentOptions options_{.wait = absl::Hours(1), .cancel = service_stops_.get_token()};
+  IdempotentOptions options_{
+      .wait = absl::Hours(1), .cancel = service_stops_.get_token(), .shared_keys = true};
   Coordinator coordinator_ = *OpenLocal();
   IdempotencyStore store_ = coordinator_.idempotency("Method");
   Service service_{
@@ -186,8 +187,20 @@ TEST_P(IdempotentServerTest, RepeatedCallGetsStoredResponseOrFailureWithoutRunni
   EXPECT_EQ(runs_, 2);
 }
 
+TEST_P(IdempotentServerTest, HandlerThatNamesNoCallerLearnsHowToKeepItsKeys) {
+  options_.shared_keys = false;
+  const ::grpc::Status refused = Invoke("a").status;
+  EXPECT_EQ(refused.error_code(), ::grpc::StatusCode::INTERNAL);
+  EXPECT_THAT(refused.error_message(), ::testing::HasSubstr("{.shared_keys = true}"));
+  options_.caller = "alice";
+  options_.shared_keys = true;
+  EXPECT_EQ(Invoke("a").status.error_code(), ::grpc::StatusCode::INTERNAL);
+  EXPECT_EQ(runs_, 0);
+}
+
 TEST_P(IdempotentServerTest, EachCallerHasItsOwnKeysAndAnEmptyOneIsRefused) {
   EXPECT_OK(Invoke("without a caller").status);
+  options_.shared_keys = false;
   for (const bool again : {false, true}) {
     for (const std::string caller : {"alice", "bob"}) {
       options_.caller = caller;

@@ -37,6 +37,8 @@ grpc::Status ChargeCard(const payments::ChargeRequest& /*request*/, const std::s
   return grpc::Status::OK;
 }
 
+std::string CustomerOf(const grpc::ServerContext& /*context*/) { return "alice"; }
+
 }  // namespace
 
 #include "blocks/idempotency_grpc_service.inc"
@@ -167,7 +169,7 @@ TEST(ManualFragment, HistoryIsReadToItsEnd) {
   EXPECT_THAT(shown, ::testing::ElementsAre(guard->token()));
 }
 
-TEST(ManualFragment, ExecuteChargesOnce) {
+TEST(ManualFragment, ExecuteChargesEachCustomerOnce) {
   const Coordinator coordinator = Open("memory:").value();
   const struct {
     static std::string key() { return "order-1"; }
@@ -178,11 +180,11 @@ TEST(ManualFragment, ExecuteChargesOnce) {
     ++charges;
     return absl::StatusOr<std::string>("for " + key);
   };
-  for (int call = 0; call < 2; ++call) {
+  for (const std::string customer : {"alice", "bob", "alice"}) {
 #include "blocks/idempotency_execute.inc"
     EXPECT_EQ(receipt.value_or(""), "for order-1");
   }
-  EXPECT_EQ(charges, 1);
+  EXPECT_EQ(charges, 2);
 }
 
 TEST(ManualFragment, PaymentEndpointChargesOnceAndStopsWithItsMember) {

@@ -57,7 +57,7 @@ class GrpcDatabaseTest : public KitFixture {
   void ClusterForgets() { coordinator_ = *OpenLocal(); }
 
   const absl::Status decline_ = absl::AlreadyExistsError("declined");
-  grpc::IdempotentOptions options_;
+  grpc::IdempotentOptions options_ = {.shared_keys = true};
   absl::Status last_;
 };
 
@@ -132,6 +132,7 @@ TEST_F(GrpcDatabaseTest, LongMessageOfTheDatabaseFitsIntoTheMetadata) {
 }
 
 TEST_F(GrpcDatabaseTest, CallWithoutAKeyGetsATransactionUnlessAKeyIsRequired) {
+  options_.required = false;
   ASSERT_OK(coordinator_.Shutdown());
   EXPECT_EQ(Call("a", {.key = ""}), "a a");
   EXPECT_EQ(Call("b", {.key = "", .returns = decline_}), "ALREADY_EXISTS b");

@@ -5,9 +5,9 @@
 //   grpc::Status Transfer(grpc::ServerContext* context, const TransferRequest* request,
 //                         TransferReply* reply) override {
 //     return tenure::grpc::RunIdempotent(
-//         context, store_, *request, reply, [&](tenure::Attempt& attempt) {
-//           return DoTransfer(*request, attempt.key(), reply);
-//         });
+//         context, store_, *request, reply,
+//         [&](tenure::Attempt& attempt) { return DoTransfer(*request, attempt.key(), reply); },
+//         {.caller = CustomerOf(*context)});
 //   }
 //
 // A client that got no answer sends the call again with the same key, to any replica, and gets the
@@ -44,11 +44,12 @@ namespace tenure::over_grpc {
 
 // Runs `handler(attempt)`, which fills in `response` and returns a grpc::Status. A retry with the
 // same key gets the stored reply or failure instead. Blocks the calling thread. Give each method
-// its own scope. If tenants choose their keys, name the tenant as the `caller`.
+// its own scope. A replay skips `handler`, so authenticate first, and name the `caller`.
 //
 //   ABORTED                     Another call with this key is under way, and kRetryPushback says
 //                               when to ask again. Or another process took this attempt over
 //   INVALID_ARGUMENT            The key was used for another request, or a required key is missing
+//   UNAUTHENTICATED             The `caller` is empty
 //   UNAVAILABLE                 The cluster did not answer, and `handler` did not run. Or its
 //                               status is marked IsOwnershipLost, and was not stored
 //   RESOURCE_EXHAUSTED          The cluster is full or overloaded, and `handler` did not run
@@ -246,7 +247,8 @@ class IdempotentReactor final : public ::grpc::ServerUnaryReactor {
 //         context, store_, *request, reply,
 //         [=, this](tenure::Attempt& attempt, tenure::grpc::FinishCall finish) {
 //           StartTransfer(*request, attempt.key(), reply, std::move(finish));
-//         });
+//         },
+//         {.caller = CustomerOf(*context)});
 //   }
 template <typename Request, typename Response>
 ::grpc::ServerUnaryReactor* RunIdempotent(::grpc::CallbackServerContext* context,

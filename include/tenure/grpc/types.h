@@ -32,7 +32,7 @@ inline constexpr char kRetryPushback[] = "grpc-retry-pushback-ms";
 struct IdempotentOptions {
   // If true, a call without a key fails with INVALID_ARGUMENT. If false, the handler runs for every
   // such call, with an empty Attempt.
-  bool required = false;
+  bool required = true;
   // How long a call waits while another call with the same key is in progress. The call's own
   // deadline also ends the wait. The blocking form occupies a server thread meanwhile. Zero returns
   // ABORTED at once.
@@ -54,10 +54,13 @@ struct IdempotentOptions {
   // Empty: the cluster stores the answer afterwards, so a crash in between repeats the handler.
   client_internal::RunOnceFunction database = {};
   // The customer that you have authenticated. Each has keys of its own
-  // (IdempotencyStore::ForCaller). If it is "", a call with a key fails with UNAUTHENTICATED. Do
-  // not add it to a running service, because retries would miss the keys from before.
+  // (IdempotencyStore::ForCaller). If it is "", a call with a key fails with UNAUTHENTICATED. Set
+  // either this or `shared_keys`, or each call fails with INTERNAL.
   std::optional<std::string> caller = {};
   bool also_in_cluster = false;  // for as long as some copies run without `database`
+  // All callers share their keys, so one can get another's reply. That suits a service whose
+  // callers trust each other. A change between this and `caller` forgets the stored keys.
+  bool shared_keys = false;
 };
 
 namespace internal {

@@ -45,7 +45,7 @@ class Replica final : public Payments::Service {
     };
     return tenure::grpc::RunIdempotent(context, coordinator_.idempotency("payments.Charge"),
                                        *request, reply, charge,
-                                       {.required = true, .wait = absl::Seconds(5)});
+                                       {.wait = absl::Seconds(5), .shared_keys = true});
   }
 
   // Pays out every second while this replica leads the election. Returns when a stop is requested.

@@ -81,6 +81,13 @@ class IdempotentCall {
 
   // The error for a call that lacks its key or its caller.
   std::optional<::grpc::Status> Refusal() const {
+    if (options_.caller.has_value() == options_.shared_keys) {
+      return ::grpc::Status(
+          ::grpc::StatusCode::INTERNAL,
+          "IdempotentOptions needs either `caller` or `shared_keys`. A service that already runs "
+          "without a caller keeps its keys only with {.shared_keys = true}. In a new service, set "
+          "`caller` to the authenticated user, so that nobody gets another's reply");
+    }
     if (has_key() && options_.caller == "")
       return ::grpc::Status(::grpc::StatusCode::UNAUTHENTICATED, "the caller is not known");
     if (has_key() || !options_.required) return std::nullopt;
