@@ -141,9 +141,9 @@ TEST_P(KitTest, ClusterReplaysOnlyWhatItStoredWithoutTheKit) {
 
 TEST_P(KitTest, RefusedFingerprintInTheClusterHidesNoOutcome) {
   const auto post = [&](const Coordinator& coordinator, const char* body) {
-    return http::RunIdempotent(coordinator, {"bob", "k", "POST", "/", body},
-                               [] { return http::Response{201}; },
-                               {.database = pg::KeysIn(a_), .also_in_cluster = true})
+    return http::RunIdempotent(
+               coordinator, {"bob", "k", "POST", "/", body}, [] { return http::Response{201}; },
+               {.database = pg::KeysIn(a_), .also_in_cluster = true, .scope = "shop"})
         .status;
   };
   EXPECT_EQ(post(*OpenLocal(), "first"), 201);

@@ -83,7 +83,6 @@ CASES = [
     Case('caller_can_be_a_number', [
         paid(caller=42), replay(201, caller='42'), paid(caller=0), replay(201, caller='0')], booked=2),
     Case('services_have_their_own_keys', [paid(), Deploy({'scope': 'sandbox'}), paid()], booked=2),
-    Case('default_scope_is_http', [Deploy({'scope': None}), paid(), Deploy({'scope': 'http'}), replay(201)], booked=1),
     Case('option_admits_requests_without_a_key', [
         Deploy({'admit_without_key': True}), paid(), replay(201), Post(400, key='""'), CLUSTER_STOPS,
         paid(key=None), paid(key=None), paid(key=None, caller=None), Post(429, Handler(429), key=None)], booked=4),

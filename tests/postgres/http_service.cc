@@ -25,8 +25,8 @@ Coordinator NewCluster() {
 }
 
 http::Options OptionsOf(const Json& order, PGconn* database) {
-  const Json& scope = order.at("scope");
-  http::Options options = scope.is_null() ? http::Options() : http::Options{.scope = scope};
+  http::Options options;
+  if (!order.at("scope").is_null()) options.scope = order.at("scope").get<std::string>();
   if (order.at("database")) options.database = postgres::KeysIn(database);
   order.at("also_in_cluster").get_to(options.also_in_cluster);
   order.at("admit_without_key").get_to(options.admit_without_key);

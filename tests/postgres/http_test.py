@@ -100,10 +100,8 @@ class Table(unittest.TestCase):
 
 
 class Cxx(Table, service=services.Cxx):
-    def test_only_an_omitted_scope_gives_a_warning_and_only_one(self):
-        self.take([paid(), Deploy({'scope': 'http'}), paid()])
-        self.assertEqual(self.service.warnings, [])
-        self.take([Deploy({'scope': None}), paid(key='l'), paid(key='m')])
+    def test_omitted_scope_is_refused_with_the_one_that_keeps_the_keys(self):
+        self.take([Deploy({'scope': None}), Post(500), Deploy({'admit_without_key': True}), Post(500, key=None)])
         [warning] = self.service.warnings
         self.assertIn('.scope = "http"', warning)
 

@@ -138,7 +138,7 @@ class Wsgi(Fixture):
             self.assertEqual(self.call(self.app(lambda: status), target).status, status)
 
     def test_keys_and_fingerprints_are_those_of_earlier_releases(self):
-        self.options.update(database=connect, paths=[''], scope=None)
+        self.options.update(database=connect, paths=[''], scope='http')
         self.call(self.app(pay), '//payments/?a=b', root='/api', key='"k"')
         scope = 'http/' + hashlib.sha256(b'alice').hexdigest()
         fingerprint = hashlib.sha256(b'POST /api//payments?a=b\n1').hexdigest()
@@ -159,14 +159,9 @@ class Wsgi(Fixture):
         self.assertIn(r"'POST /orders\n1'", logged.output[2])
         self.assertEqual(len(logged.output), 10)
 
-    def test_only_an_omitted_scope_gives_a_warning(self):
-        self.options['scope'] = 'http'
-        with self.assertNoLogs('tenure'):
-            self.app()
+    def test_omitted_scope_is_refused_with_the_one_that_keeps_the_keys(self):
         del self.options['scope']
-        with self.assertLogs('tenure') as logged:
-            self.app()
-        self.assertIn('scope="http"', logged.output[0])
+        self.assertRaisesRegex(TypeError, 'scope="http".*scope="shop"', self.app)
 
     def test_caller_is_an_id_and_no_other_object(self):
         for caller, status in (uuid.UUID(int=1), 201), (False, 401):

@@ -3,10 +3,10 @@
 #ifndef TENURE_HTTP_TYPES_H_
 #define TENURE_HTTP_TYPES_H_
 
-#include <atomic>
 #include <concepts>
 #include <cstddef>
 #include <functional>
+#include <optional>
 #include <stop_token>
 #include <string>
 #include <utility>
@@ -50,19 +50,6 @@ using Finish = absl::AnyInvocable<void(absl::StatusOr<Response>) &&>;
 // Starts the work of a request, and does not block.
 using AsyncHandler = absl::AnyInvocable<void(Finish) &&>;
 
-namespace internal {
-
-inline constexpr char kDefaultScope[] = "http";
-// Whether this process has made Options without a scope. The value alone does not tell.
-inline std::atomic<bool> scope_was_omitted{false};
-
-inline std::string OmittedScope() {
-  scope_was_omitted = true;
-  return kDefaultScope;
-}
-
-}  // namespace internal
-
 struct Options {
   using Operation = absl::FunctionRef<absl::StatusOr<std::string>()>;
 
@@ -75,9 +62,9 @@ struct Options {
   client_internal::RunOnceFunction database = {};
   bool also_in_cluster = false;  // for as long as some replicas run without `database`
   // The name of your service. It separates services that share a cluster or a database. Without it,
-  // the process warns once and uses "http". Another scope has other keys, so never change that of a
-  // running service.
-  std::string scope = internal::OmittedScope();
+  // each request gets 500, and Tenure logs why. Another scope has other keys, so never change that
+  // of a running service.
+  std::optional<std::string> scope = {};
   // A replay has these headers of the first response, but never Set-Cookie.
   std::vector<std::string> replayed_headers = {"Content-Type", "Content-Encoding", "Location",
                                                "ETag"};

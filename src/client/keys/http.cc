@@ -7,7 +7,6 @@
 #include <utility>
 
 #include "absl/status/status.h"
-#include "client/core/error_log.h"
 #include "client/session/session_group.h"
 #include "client/waiting/user_code.h"
 #include "tenure/errors.h"
@@ -16,21 +15,6 @@
 
 namespace tenure::http {
 namespace internal {
-
-void WarnOfOmittedScope(const Coordinator& coordinator) {
-  static std::atomic<bool> has_warned{false};
-  // Do not log in a forked child: logging may need a mutex that a thread of the parent held at the
-  // fork.
-  if (!client_internal::HandleRefusal(client_internal::SessionsOf(coordinator).get()).ok()) return;
-  if (has_warned.exchange(true)) return;
-  const auto log = client_internal::ErrorLogOf(coordinator, "scope", kDefaultScope);
-  if (log == nullptr) return;
-  log(absl::FailedPreconditionError(
-      "http::Options has no scope, so this service can replay the answers of another. Give a new "
-      "service its name, as in {.scope = \"shop\"}. If this one already runs, initialize the "
-      "options with "
-      "{.scope = \"http\"}, because another scope forgets its keys"));
-}
 
 void WarnIfMisplaced(const Coordinator& coordinator, const absl::Status& status) {
   if (IsMisplacedCall(status) && client_internal::SessionsOf(coordinator) != nullptr)

@@ -12,6 +12,7 @@
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
 #include "tenure/coordinator.h"
+#include "tenure/errors.h"
 #include "tenure/http/internal/answers.h"
 #include "tenure/http/types.h"
 #include "tenure/idempotency.h"
@@ -22,15 +23,19 @@ namespace tenure::http::internal {
 using client_internal::NothingToStore;
 using Handler = absl::FunctionRef<absl::StatusOr<Response>()>;
 
-// These two are in src/client/keys/http.cc. The first logs once in a process, and the second once
-// for each coordinator.
-void WarnOfOmittedScope(const Coordinator& coordinator);
+// Logs once for each coordinator. It is in src/client/keys/http.cc.
 void WarnIfMisplaced(const Coordinator& coordinator, const absl::Status& status);
 
 // The answer to a request that may not begin an Exchange.
 inline std::optional<Response> Screen(const Coordinator& coordinator, const Request& request,
                                       const Options& options) {
-  if (options.scope == kDefaultScope && scope_was_omitted) WarnOfOmittedScope(coordinator);
+  if (!options.scope.has_value()) {
+    const absl::Status why = WithMisplacedCall(absl::FailedPreconditionError(
+        "http::Options needs a scope. A service that already runs without one keeps its keys only "
+        "with {.scope = \"http\"}. Give a new service its name, as in {.scope = \"shop\"}"));
+    WarnIfMisplaced(coordinator, why);
+    return Failure(why);
+  }
   if (options.admit_without_key && request.key.empty()) return std::nullopt;
   if (request.caller.empty()) return Problem(401, "The caller is not known");
   if (KeyIn(request.key).empty())
@@ -44,9 +49,10 @@ class Exchange {
  public:
   using Stored = absl::StatusOr<std::string>;
 
+  // Call Screen first.
   Exchange(const Request& request, const Options& options)
       : options_(options),
-        scope_(options.scope + "/" + Fingerprint(request.caller)),
+        scope_(options.scope.value() + "/" + Fingerprint(request.caller)),
         key_(KeyIn(request.key)),
         fingerprint_(FingerprintOf(request)) {}
 

@@ -4,13 +4,11 @@ from typing import Any, Callable, ClassVar, Collection
 
 from .. import _c
 from .._c import Duration
-from .._log import log
 from ..coordinator import Coordinator
 from .coverage import Coverage
 from .database import Database, LoopDatabase
 from .exchange import Settings
 
-_DEFAULT_SCOPE = "http"
 COVERED = "tenure.covered"  # marks the environ or the ASGI scope, because an application can have several middlewares
 
 
@@ -21,8 +19,8 @@ class Middleware:
         a UUID. Each customer has keys of its own. None gives 401. A replay skips `app`, and so the checks in it.
         It runs before `app`, so it can use neither FastAPI's dependencies nor `request.user`. It must not raise. 42
         and "42" are one caller.
-    scope: The name of your service. It separates services that share a cluster or a database. Without it, the
-        middleware warns and uses "http". Another scope has other keys, so never change that of a running service.
+    scope: The name of your service. It separates services that share a cluster or a database. It is required.
+        Another scope has other keys, so never change that of a running service.
     database: Returns a context manager for a connection to PostgreSQL or for a session, such as `pool.connection` or a
         sessionmaker. For ASGI it may be asynchronous. A handler must then call complete() for each success. Without
         it, the cluster stores the response, and a crash can repeat the handler. A response can have 16 MiB with
@@ -66,10 +64,8 @@ class Middleware:
         if database is not None and not callable(database):
             raise TypeError("`database` must be a function, such as a sessionmaker or pool.connection")
         if scope is None:
-            scope = _DEFAULT_SCOPE
-            log.warning('the middleware has no scope, so it can replay the answers of another service. Give a new '
-                        'service its name, as in scope="shop". If this one already runs, pass scope="http", because '
-                        'another scope forgets its keys')
+            raise TypeError('the middleware needs a scope. A service that already runs without one keeps its keys only '
+                            'with scope="http". Give a new service its name, as in scope="shop"')
         self.app = app
         self._caller = caller
         self._coverage = Coverage(paths)
