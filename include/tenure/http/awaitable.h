@@ -4,7 +4,6 @@
 #define TENURE_HTTP_AWAITABLE_H_
 
 #include <stop_token>
-#include <string>
 #include <type_traits>
 #include <utility>
 
@@ -16,7 +15,7 @@
 namespace tenure::co {
 
 // Gives the response to send. `request`, `handler` and `options` must be named variables. They are
-// copied, and so is the body. Cancelling acts as http::Options::cancel does.
+// copied. Cancelling acts as http::Options::cancel does.
 //
 // `handler(finish)` typically starts a coroutine on your executor. Via and With do not change where
 // `handler` itself runs. It can outlast a destroyed coroutine, so it must own what it uses.
@@ -25,9 +24,8 @@ requires std::is_same_v<std::remove_const_t<Options>, http::Options> Awaitable<h
 RunIdempotent(Coordinator coordinator, Request& request, Handler& handler, Options& options) {
   return Awaitable<http::Response>(
       options.cancel, [coordinator = std::move(coordinator), request = request,
-                       body = std::string(request.body), handler = http::AsyncHandler(handler),
+                       handler = http::AsyncHandler(handler),
                        options = options](std::stop_token&& cancel, auto done) mutable {
-        request.body = body;
         options.cancel = std::move(cancel);
         http::RunIdempotentAsync(coordinator, request, std::move(handler), std::move(options),
                                  std::move(done));

@@ -43,7 +43,7 @@ inline Response RunIdempotent(const Coordinator& coordinator, const Request& req
 }
 
 // The form of RunIdempotent that does not block, and occupies no thread. `done` gets the response
-// to send. `request` and its body need to live only during this call. Thread-safe.
+// to send. `request` needs to live only during this call. Thread-safe.
 //
 // `handler(finish)` starts the work, and passes its result to `finish`. `handler` runs at most once
 // and `done` exactly once: on the backend's Loop, inside this call, inside `finish`, or on the

@@ -3,7 +3,6 @@
 #ifndef TENURE_HTTP_TYPES_H_
 #define TENURE_HTTP_TYPES_H_
 
-#include <concepts>
 #include <cstddef>
 #include <functional>
 #include <optional>
@@ -29,13 +28,11 @@ struct Request {
   std::string caller = {};
   std::string key = {};  // the value of Idempotency-Key; empty if there is none
   std::string method = {};
-  std::string target = {};      // the path and the query
-  absl::string_view body = {};  // the text must outlive the request
+  std::string target = {};  // the path and the query
+  std::string body = {};
 
-  // Sets `body` from a std::string_view, an absl::string_view or a std::string that stays alive.
-  void set_body(TextArg text) { body = text; }
-  template <std::same_as<std::string> Temporary>
-  void set_body(const Temporary&& text) = delete;  // `body` would dangle
+  // Copies a std::string_view or an absl::string_view into `body`.
+  void set_body(TextArg text) { body = std::string(absl::string_view(text)); }
 };
 
 struct Response {

@@ -518,8 +518,14 @@ constexpr bool kIsBody = requires(http::Request request) {
   request.set_body(std::declval<Body>());
 };
 static_assert(kIsBody<std::string_view> && kIsBody<absl::string_view> && kIsBody<std::string&> &&
-              kIsBody<const std::string&> && kIsBody<const char*>);
-static_assert(!kIsBody<std::string> && !kIsBody<const std::string>);
+              kIsBody<const std::string&> && kIsBody<const char*> && kIsBody<std::string>);
+
+TEST(HttpRequest, OwnsItsBody) {
+  std::string read = "cents=100";
+  const http::Request request = {.body = read};
+  read = "cents=999";
+  EXPECT_EQ(request.body, "cents=100");
+}
 
 }  // namespace
 }  // namespace tenure::client_internal
