@@ -136,7 +136,7 @@ class Coordinator:
 
     def idempotent(self, scope: Text | Callable[[Any], Text], *, wait: Duration = 30, deadline: Duration = None,
                    retention: Duration = 86400, fingerprint: Callable[..., Text] | None = None,
-                   serializer: Serializer | None = None) -> Idempotent:
+                   serializer: Serializer | None = None, outlives_rollback: bool = False) -> Idempotent:
         """Decorates a function or an `async def`, so that all calls with one key get the result of one run.
 
         The caller passes the key as the first argument, and the function gets an Attempt there. The result is stored as
@@ -151,9 +151,11 @@ class Coordinator:
             AlreadyExists. By default these are all arguments that differ from their defaults, as JSON. For a method, it
             gets the instance first.
         serializer: Converts further types to JSON and back.
+        outlives_rollback: Allows calls inside Django's atomic(), where they otherwise raise FailedPrecondition. It
+            suits a function whose effect a rollback cannot undo, such as a charge at a provider.
         """
         return Idempotent(self._get, scope, wait=wait, deadline=deadline, retention=retention, fingerprint=fingerprint,
-                          serializer=serializer, scopes=self._scopes)
+                          serializer=serializer, outlives_rollback=outlives_rollback, scopes=self._scopes)
 
     def readiness(self, timeout: Duration = 1) -> Readiness:
         """Asks the cluster, and blocks for up to twice `timeout`. Ctrl-C waits that long too.

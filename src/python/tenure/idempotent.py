@@ -7,7 +7,7 @@ import inspect
 import sys
 from typing import Any, Awaitable, Callable, Concatenate, Iterable, Iterator, ParamSpec, TypeVar, overload
 
-from . import _c, _fingerprint, errors
+from . import _c, _django, _fingerprint, errors
 from ._c import Duration, Text
 from ._classes import Classes
 from ._execution import Execution
@@ -69,7 +69,7 @@ class Idempotent:
 
     def __init__(self, coordinator: Callable[[], _c.Handle], scope: Text | Callable[[Any], Text], *, wait: Duration,
                  deadline: Duration, retention: Duration, fingerprint: Callable[..., Text] | None,
-                 serializer: Serializer | None, scopes: Scopes) -> None:
+                 serializer: Serializer | None, outlives_rollback: bool, scopes: Scopes) -> None:
         self._coordinator = coordinator
         self._scopes = scopes
         self._scope: Text | Callable[[Any], Text] = scope if callable(scope) else _c.slice_of(scope).text()
@@ -77,6 +77,7 @@ class Idempotent:
                            retention_ms=_c.milliseconds(retention))
         self._fingerprint = fingerprint
         self._serializer = serializer or Serializer()
+        self._outlives_rollback = outlives_rollback
 
     @overload
     def __call__(self, function: Callable[Concatenate[Attempt, Parameters], Result]
@@ -153,6 +154,8 @@ class Idempotent:
     def _run(self, execution: Execution, fingerprints: Iterable[Text], operation: Callable[[Attempt], bytes],
              lock: Text = "") -> bytes:
         try:
+            if not self._outlives_rollback:
+                _django.refuse_inside_atomic()
             begun = execution.begin_any(fingerprints, self._options(lock))
             if isinstance(begun, bytes):
                 return begun
@@ -174,6 +177,8 @@ class Idempotent:
         jobs = PoolJobs()
         has_outcome = False
         try:
+            if not self._outlives_rollback:
+                await _django.refuse_inside_atomic_async()
             begun = await execution.begin_any_async(fingerprints, self._options(lock))
             if isinstance(begun, bytes):
                 return begun
