@@ -2,6 +2,7 @@
 import dataclasses
 import os
 import unittest
+import unittest.mock
 
 import sqlalchemy
 import tenure.postgres
@@ -66,6 +67,7 @@ class Cart(Base):
     __tablename__ = 'carts'
     id = Column(Integer, primary_key=True)
     cents = Column(Integer)
+    wishes = Column(JSON)
     items = orm.relationship('Item', lazy='selectin')
     __mapper_args__ = {'always_refresh': True}
 
@@ -302,6 +304,63 @@ class Fence(Fixture):
         self.session.commit()
         self.assertCountEqual(server.query('SELECT cents FROM cards'), [(5,), (6,)])
         self.assertCountEqual(server.query("SELECT settings->'limit' FROM accounts"), [(4,), (5,)])
+
+    def test_row_with_a_pending_change_gets_its_other_attributes(self):
+        card, account = self.session.query(Card).one(), self.session.get(Account, 2)  # only Account has listeners
+        card.account_id = account.settings['seen'] = 2
+        server.query('UPDATE cards SET cents = 100; UPDATE accounts SET cents = 100')
+        self.assertEqual(set(self.fence()), {'SELECT'})
+        card.cents += 100
+        account.cents += 100
+        self.session.commit()
+        self.assertEqual(server.query('SELECT account_id, cents FROM cards'), [(2, 200)])
+        self.assertEqual(server.query('SELECT settings, cents FROM accounts WHERE id = 2'), [({'seen': 2}, 200)])
+
+    def test_pending_reference_outlasts_a_new_foreign_key(self):
+        card = self.session.query(Card).one()
+        card.account = self.session.get(Account, 2)
+        server.query('UPDATE cards SET account_id = 3')
+        self.fence()
+        self.session.commit()
+        self.assertEqual(server.query('SELECT account_id FROM cards'), [(2,)])
+
+    def test_change_inside_a_value_before_the_fence_fails_each_commit(self):
+        server.query("INSERT INTO carts VALUES (1, 0, '[]')")
+        cart = self.session.get(Cart, 1)
+        cart.wishes.append('book')
+        self.fence()
+        orm.attributes.flag_modified(cart, 'wishes')
+        for _ in range(2):
+            with self.assertRaisesRegex(tenure.FailedPrecondition, 'Cart.wishes') as refused:
+                self.session.commit()
+        self.assertTrue(refused.exception.misplaced_call)
+
+    def test_queued_requests_that_change_a_value_after_the_fence_all_commit(self):
+        server.query("INSERT INTO carts VALUES (1, 0, '[]')")
+        sessions = [server.sessions()() for _ in range(5)]
+        for number, (session, cart) in enumerate([(each, each.get(Cart, 1)) for each in sessions]):
+            with session:
+                tenure.postgres.fence(session, 'x', 1)
+                cart.wishes.append(number)
+                orm.attributes.flag_modified(cart, 'wishes')
+                session.commit()
+        self.assertEqual(server.query('SELECT wishes FROM carts'), [([0, 1, 2, 3, 4],)])
+
+    def test_flag_that_can_have_lost_nothing_is_no_error(self):
+        server.query("INSERT INTO carts VALUES (1, 0, '[]')")
+        self.session().expire_on_commit = False
+        cart = self.session.get(Cart, 1)
+        server.query("UPDATE carts SET cents = 7, wishes = '[1]'")
+        self.fence()
+        for name in 'cents', 'wishes':  # a number has no inside, and then a new transaction has begun
+            orm.attributes.flag_modified(cart, name)
+            self.session.commit()
+
+    def test_expired_rows_are_not_examined(self):
+        rows = self.session.query(Account).all()
+        self.session.commit()
+        with unittest.mock.patch.object(sqlalchemy, 'inspect', side_effect=AssertionError(rows)):
+            self.assertEqual(self.fence(), [])
 
     def test_version_counter_still_notices_another_writer(self):
         document = self.session.get(Document, 1)

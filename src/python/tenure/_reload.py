@@ -11,30 +11,32 @@ import contextlib
 import sys
 from typing import Any
 
+from . import _dropped_changes
+
 _PARAMETERS_MAX = 8000  # in one query. asyncpg takes 32,767
 
 
 def reload_unchanged(session: Any) -> None:
-    """Takes one query for each class, and one for each row that needs _refresh(). Does not flush."""
+    """Takes one query for each class, and one for each row that needs _refresh(). Keeps pending changes unflushed."""
     with session.no_autoflush:
-        for mapper, rows in _unchanged_by_mapper(session).items():
+        for mapper, rows in _rows_by_mapper(session).items():
             rows_max = _PARAMETERS_MAX // len(mapper.primary_key)
             for first in range(0, len(rows), rows_max):
                 _reload(session, mapper, rows[first:first + rows_max])
 
 
-def _unchanged_by_mapper(session: Any) -> dict[Any, list[Any]]:
-    """A new value of a version counter would hide a StaleDataError. A new child is no change of its parent's row.
+def _rows_by_mapper(session: Any) -> dict[Any, list[Any]]:
+    """A new value of a version counter would hide a StaleDataError.
 
     A query here could read another table's row in place of one with an identity token, or one of a polymorphic union.
     """
     deleted = session.deleted
     rows = collections.defaultdict(list)
-    for row in session.identity_map.values():
-        state = sys.modules["sqlalchemy"].inspect(row)
-        is_changed = row in deleted or session.is_modified(row, include_collections=False)
+    # A commit expires all rows, so a batch has thousands that need nothing.
+    for state in [each for each in session.identity_map.all_states() if not each.expired]:
+        row = state.object
         is_ambiguous = state.identity_token is not None or (state.mapper.concrete and state.mapper.with_polymorphic)
-        if state.mapper.version_id_col is None and not is_changed and not is_ambiguous:
+        if row is not None and row not in deleted and state.mapper.version_id_col is None and not is_ambiguous:
             rows[state.mapper].append(row)
     return rows
 
@@ -57,14 +59,20 @@ def _reload(session: Any, mapper: Any, rows: list[Any]) -> None:
         else:
             for name in changed:
                 _set_loaded(row, name, new[name])
+        for name in changed:
+            _dropped_changes.watch(session, row, name, old[name])
 
 
 def _loaded_values(row: Any, columns: set[str]) -> dict[str, object]:
-    """A column that a new row never got is absent, but reads as None without a query."""
+    """Those without a pending change. A column that a new row never got is absent, but reads as None."""
     state = sys.modules["sqlalchemy"].inspect(row)
     deferred = {name for name in columns if state.mapper.column_attrs[name].deferred or name in state.callables}
     unloaded = (deferred | state.expired_attributes) - vars(row).keys()
-    return {name: vars(row).get(name) for name in columns - unloaded}
+    return {name: vars(row).get(name) for name in columns - unloaded if not _is_pending(state, name)}
+
+
+def _is_pending(state: Any, name: str) -> bool:
+    return bool(state.modified and state.attrs[name].history.has_changes())
 
 
 def _select(session: Any, mapper: Any, rows: list[Any], names: list[str]) -> dict[tuple[Any, ...], dict[str, Any]]:
@@ -103,11 +111,13 @@ def _refresh(session: Any, mapper: Any, row: Any, columns: list[str]) -> None:
 
 
 def _references_by(mapper: Any, row: Any, columns: list[str]) -> list[str]:
-    """The loaded many-to-one relationships whose foreign keys are among these attributes."""
+    """The loaded many-to-one relationships without a pending change, whose foreign keys are among these attributes."""
+    state = sys.modules["sqlalchemy"].inspect(row)
     keys = {column for name in columns for column in mapper.column_attrs[name].columns}
     many_to_one = sys.modules["sqlalchemy.orm.interfaces"].MANYTOONE
     return [each.key for each in mapper.relationships
-            if each.direction is many_to_one and each.key in vars(row) and keys & each.local_columns]
+            if each.direction is many_to_one and each.key in vars(row) and keys & each.local_columns
+            and not _is_pending(state, each.key)]
 
 
 def _set_loaded(row: object, name: str, value: object) -> None:

@@ -30,10 +30,14 @@ def fence(cursor: Any, name: str, token: int, idle: Duration = 10) -> None:
     If a higher token has been here, the transaction cannot commit, and the error has `ownership_lost`. From now on,
     the server closes the connection if the transaction is idle for `idle`.
 
-    A session then reads its loaded rows again, with one query for each class, and one for some changed rows. A row
-    keeps its old values if it has a pending change, a version counter, an identity token or a polymorphic union, or was
-    deleted meanwhile. A loaded collection keeps its members, so query their class after the fence. The reload lacks the
-    options of your queries, so set a `schema_translate_map` on the engine or the connection.
+    A session then reads its loaded rows again, with one query for each class, and one for some changed rows. An
+    attribute keeps its pending change. A row keeps its old values if it has a version counter, an identity token or a
+    polymorphic union, or was deleted meanwhile. A loaded collection keeps its members, so query their class after the
+    fence. The reload lacks the options of your queries, so set a `schema_translate_map` on the engine or the
+    connection.
+
+    The reload replaces a value that you have changed in place and not yet flagged. If you then flag it without a new
+    change, the flush raises FailedPrecondition.
     """
     run_blocking(Kit(cursor, is_async=False).fence(name, token, idle))
 
