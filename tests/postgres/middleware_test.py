@@ -490,6 +490,22 @@ class Flask(Fixture):
         self.assertEqual(self.post(handler).status_code, 402)
         self.assertEqual(server.query("SELECT card FROM payments WHERE card LIKE 'before%'"), [])
 
+    def test_decline_in_a_failed_savepoint_is_sent_and_undoes_the_writes_before_it(self):
+        self.options['database'] = connect
+
+        def handler():
+            with connect() as connection:
+                connection.execute("INSERT INTO payments (card) VALUES ('fee')")
+                with connection.transaction():
+                    self.assertRaises(psycopg.DataError, connection.execute, 'SELECT 1 / 0')
+                    tenure.http.complete(connection, 402, {}, 'declined')
+                    raise psycopg.Rollback
+            return 'declined', 402
+        for each in handler, bug:
+            reply = self.post(each)
+            self.assertEqual((reply.status_code, reply.data), (402, b'declined'))
+        self.assertEqual(server.query('SELECT card FROM payments'), [])
+
 
 class Stored(unittest.TestCase):
     def test_random_bytes_are_refused_or_round_trip(self):

@@ -54,9 +54,6 @@ class Driver(abc.ABC):
     async def reload(self) -> None:
         """Reads the rows again that an ORM has loaded."""
 
-    async def forget_failed_flush(self) -> None:
-        """Lets the application's commit of a failed transaction do nothing, as the server's does."""
-
 
 class _DbApi(Driver):
     """A connection as in PEP 249, with the parameter style %s, or its asynchronous form in psycopg."""
@@ -209,13 +206,6 @@ class _Session(Driver):
 
     async def reload(self) -> None:
         await self._run_sync(reload_unchanged)
-
-    async def forget_failed_flush(self) -> None:
-        """https://docs.sqlalchemy.org/en/20/orm/session_api.html#sqlalchemy.orm.Session.is_active"""
-        if not self._session.is_active:
-            await self.roll_back()
-            if self._session.in_transaction():  # version 1.4 has undone only the innermost savepoint
-                await self._run_sync(lambda session: session.get_transaction().rollback())
 
     async def _run_sync(self, function: Callable[[Any], object]) -> None:
         if self.is_async:

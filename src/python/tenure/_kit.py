@@ -64,10 +64,6 @@ class Kit:
             raise TypeError(f"the response must be bytes, not {type(response).__name__}")
         await self._select("tenure_kit.complete({}, {}, {}, {})", *key, response)
 
-    async def forget_failed_flush(self) -> None:
-        with _sql_errors.translated():
-            await self._driver.forget_failed_flush()
-
     # ---- On a connection that has no writes
 
     async def committed_outcome(self, key: Key) -> bytes | None:

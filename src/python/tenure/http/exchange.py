@@ -107,6 +107,7 @@ class Exchange:
         return own
 
     async def _end_with_database(self, execution: Execution, database: Database) -> Answer:
+        self._handling.answer_with_late_decline()
         own = self._own_answer()
         offered = self._handling.offered
         if self._handling.is_key_alone:

@@ -26,6 +26,7 @@ class Handling:
     origin: Origin = Origin.UNKNOWN
     offered: Answer | None = None  # to complete()
     is_key_alone: bool = False  # complete() has stored a success in a transaction that had no writes
+    declined_too_late: bool = False  # complete() has got a decline in a failed transaction, and raised
     raised: Exception | None = None  # has left the application
     caught: BaseException | None = None  # Django has reported it, and answered 500
 
@@ -50,6 +51,15 @@ class Handling:
         while type(error).__name__ == "ExceptionGroup" and len(getattr(error, "exceptions")) == 1:
             [error] = getattr(error, "exceptions")
         return error
+
+    def answer_with_late_decline(self) -> None:
+        """If the exception of complete() has kept the application from sending its decline, that becomes the answer."""
+        failure = self.failure
+        if self.offered is None or not self.declined_too_late or (failure is None and self.answer.status != 500):
+            return
+        self.answer = self.offered
+        if failure is not None and _sql_errors.is_in_failed_transaction(failure):
+            self.raised = self.caught = None
 
     @property
     def has_declined_a_failed_write(self) -> bool:
@@ -97,17 +107,16 @@ async def _complete(cursor: Any, answer: Answer, *, is_async: bool) -> None:
     kit = Kit(cursor, is_async=is_async)
     if handling.key is None:
         return
-    handling.offered = answer
+    handling.offered, handling.declined_too_late = answer, False
     try:
         await kit.send_writes()
         is_key_alone = answer.is_success and not await kit.has_writes()
         await kit.store(handling.key, answer.encode(handling.replayed_headers))
         handling.is_key_alone = is_key_alone
     except Exception as error:
-        # A failed transaction has no writes that a decline could lose. The middleware records it in a new one.
-        if not (answer.is_decline and _sql_errors.is_in_failed_transaction(error)):
-            raise
-        await kit.forget_failed_flush()
+        # It may be only a savepoint that has failed. So the exception must undo the writes before that too.
+        handling.declined_too_late = answer.is_decline and _sql_errors.is_in_failed_transaction(error)
+        raise
 
 
 def _note_caught(**_: object) -> None:
