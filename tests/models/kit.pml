@@ -11,6 +11,9 @@
  * The server can end a transaction at any time, and a
  * COMMIT can arrive after its sender has given up.
  *
+ * A commit is visible before the synchronous standby has it, and a failover loses it until then. A
+ * COMMIT returns once the standby has it. So does that of a replay's row lock, which is later in the log.
+ *
  * Assumed: the write and the key are undone only together, and a committed key stays. SAVEPOINT,
  * SWEPT_EARLY and FAILOVER_LOSES drop these assumptions.
  *
@@ -19,6 +22,7 @@
  * fails: ANSWERS_BEFORE_COMMIT
  * fails: READS_OWN_KEY
  * fails: LOSER_SENDS_OWN
+ * fails: REPLAY_DOES_NOT_WAIT
  * fails: DECLINE_IS_NOT_STORED
  * fails: SAVEPOINT
  * fails: SWEPT_EARLY
@@ -31,6 +35,7 @@ byte booked, key;                  /* committed */
 byte answered;
 byte declining;                    /* what these runs commit is no payment */
 bool sent_decline;
+bool replicated;                   /* the standby has what is committed */
 
 inline End() { wrote = wrote & ~ME; inserted = inserted & ~ME; committing = committing & ~ME }
 active [3] proctype Run() {
@@ -52,10 +57,14 @@ active [3] proctype Run() {
   :: d_step { IN(wrote) && completed -> committing = committing | ME }
   :: d_step { IN(committing) -> booked = booked | ME; key = key | IN(inserted); End() }
   :: d_step { End() }
-  /* COMMIT has succeeded, or outcome() finds the key. */
-  :: d_step { IN(booked) -> answered = answered | ME }
+  :: d_step { key -> replicated = true }
+  :: d_step { !replicated -> key = 0; booked = 0; wrote = 0; inserted = 0; committing = 0 }
+  /* COMMIT has succeeded, or a replay has committed its lock on the key's row. */
+  :: d_step { IN(booked) && replicated -> answered = answered | ME }
+  :: d_step { key && replicated -> answered = answered | key }
+#if defined(REPLAY_DOES_NOT_WAIT)
   :: d_step { key -> answered = answered | key }
-#if defined(ANSWERS_BEFORE_COMMIT)
+#elif defined(ANSWERS_BEFORE_COMMIT)
   :: d_step { IN(committing) -> answered = answered | ME }
 #elif defined(READS_OWN_KEY)
   :: d_step { IN(inserted) -> answered = answered | ME }

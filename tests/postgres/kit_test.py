@@ -126,6 +126,8 @@ class Kit(unittest.TestCase):
         book('first')
         self.assertEqual(self.server.query(sweep), [(0,)])
         self.assertRaisesRegex(psycopg2.Error, 'has an outcome', book, 'second')
+        replay = re.sub(r':(\w+)', '%s', block('kit_replay_in_sql'))
+        self.assertEqual(self.server.query(replay, 'f', 'k'), [(b'1',)])
         self.server.query("UPDATE tenure_kit.keys SET stored = stored - interval '25 hours'")
         self.assertEqual(self.server.query(sweep), [(1,)])
         book('third')

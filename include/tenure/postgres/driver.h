@@ -59,7 +59,8 @@ class Driver {
   // and neither does a time above 24 days. A negative `idle` is refused.
   absl::Status Fence(std::string name, Revision token, DurationArg idle = absl::Seconds(10));
 
-  // The stored response, if there is one.
+  // The stored response, if there is one. Unlike RunOnce, it does not wait until a synchronous
+  // standby has it (docs/use/postgres.md, From any driver).
   Cell Outcome(const Key& key);
 
   // Stores the response. Commit within 10 s. If another run came first, this gives kAborted or
@@ -69,7 +70,7 @@ class Driver {
   // Returns the key's outcome. If there is none, runs `operation`, and commits its writes with its
   // response. It uses the open transaction, or begins one, and always ends it. After a replay, a
   // lost race, a failure or an exception, all writes of that transaction are undone. No failure is
-  // stored.
+  // stored. A replay commits a lock on the key's row, and so waits for a synchronous standby.
   //   kUnknown  The response to COMMIT was lost. Connect again, and repeat the call
   absl::StatusOr<std::string> RunOnce(const Key& key, Operation operation);
 
@@ -117,10 +118,12 @@ class Driver {
         "without a transaction, the kit protects no write: call it inside the operation of "
         "Execute, or give it an open transaction");
   }
-  Cell ReadOutcome(const Key& key);
+  Cell ReadOutcome(const Key& key, absl::string_view clauses = "");
+  // The outcome to send to a client. If there is one, this has rolled the transaction back.
+  Cell Replay(const Key& key);
   // Reads the key's outcome. Returns nothing inside a transaction, because a read would fix the
   // transaction's snapshot too early.
-  Cell LookUp(const Key& key) { return InTransaction() ? Cell(std::nullopt) : ReadOutcome(key); }
+  Cell LookUp(const Key& key) { return InTransaction() ? Cell(std::nullopt) : Replay(key); }
 };
 
 // https://www.postgresql.org/docs/current/errcodes-appendix.html
@@ -160,16 +163,28 @@ inline absl::Status Driver::Fence(std::string name, Revision token, DurationArg 
       .status();
 }
 
-inline Cell Driver::ReadOutcome(const Key& key) {
+inline Cell Driver::ReadOutcome(const Key& key, absl::string_view clauses) {
   // encode() breaks lines (https://www.postgresql.org/docs/current/functions-binarystring.html).
-  Cell encoded =
-      Query("SELECT replace(encode(tenure_kit.outcome($1, $2, $3), 'base64'), chr(10), '')",
-            {key.scope, key.key, key.fingerprint});
+  const std::string sql = absl::StrCat(
+      "SELECT replace(encode(tenure_kit.outcome($1, $2, $3), 'base64'), chr(10), '') ", clauses);
+  Cell encoded = Query(sql.c_str(), {key.scope, key.key, key.fingerprint});
   if (!encoded.ok() || !encoded->has_value()) return encoded;
   std::string response;
   if (!absl::Base64Unescape(**encoded, &response))
     return absl::InternalError("Driver::Run must return the text of the first column unchanged");
   return std::optional(std::move(response));
+}
+
+// A cancel or a restart ends COMMIT's wait for a synchronous standby, and makes the row visible
+// (https://www.postgresql.org/docs/current/warm-standby.html#SYNCHRONOUS-REPLICATION-HA). A lock on
+// the row is a later write in the same log, so its commit waits until the standby has the row.
+inline Cell Driver::Replay(const Key& key) {
+  if (Cell seen = ReadOutcome(key); !seen.ok() || !seen->has_value()) return seen;
+  RollBack();
+  Cell locked =
+      ReadOutcome(key, "FROM tenure_kit.keys WHERE scope = $1 AND key = $2 FOR KEY SHARE");
+  if (!locked.ok() || locked->has_value()) return locked;
+  return absl::UnavailableError("the key's outcome has just disappeared: ask again");
 }
 
 inline Cell Driver::Outcome(const Key& key) {
@@ -189,7 +204,7 @@ inline absl::StatusOr<std::string> Driver::RunOnce(const Key& key, Operation ope
   const absl::Cleanup end = [this] { RollBack(); };
   // The read precedes BEGIN. Inside a serializable transaction, it would lock a page of the index,
   // and so conflict with other keys (https://www.postgresql.org/docs/current/transaction-iso.html).
-  Cell stored = ReadOutcome(key);
+  Cell stored = Replay(key);
   if (!stored.ok()) return stored.status();
   if (stored->has_value()) return **std::move(stored);
   if (!InTransaction()) {
@@ -205,7 +220,7 @@ inline absl::StatusOr<std::string> Driver::RunOnce(const Key& key, Operation ope
   }
   // The winner's writes can also make `operation` itself fail, for example on a unique constraint.
   RollBack();
-  stored = ReadOutcome(key);
+  stored = Replay(key);
   if (!stored.ok() && !MayRetry(status)) return stored.status();
   if (stored.ok() && stored->has_value()) return **std::move(stored);
   return status;

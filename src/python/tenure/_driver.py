@@ -38,6 +38,10 @@ class Driver(abc.ABC):
         """Ends a transaction in which only the kit has read. The rows of an ORM stay loaded."""
         await self.roll_back()
 
+    async def commit_locks(self) -> None:
+        """Commits a transaction in which only the kit has locked rows. Call roll_back() next."""
+        await self.commit()
+
     def is_surely_in_transaction(self) -> bool:
         """Whether the next statement belongs to a transaction. False if only the server can tell."""
         return False
@@ -203,6 +207,10 @@ class _Session(Driver):
     async def end_read(self) -> None:
         """rollback() would expire the rows, and commit() would call the application's listeners of after_commit."""
         await self._run_sync(lambda session: session.get_transaction().close())
+
+    async def commit_locks(self) -> None:
+        """On the driver's connection, because listeners of after_commit would take a replay for a new payment."""
+        await self._run_sync(lambda session: session.connection().connection.commit())
 
     async def reload(self) -> None:
         await self._run_sync(reload_unchanged)

@@ -66,14 +66,28 @@ class Kit:
 
     # ---- On a connection that has no writes
 
-    async def committed_outcome(self, key: Key) -> bytes | None:
+    async def look_up(self, key: Key, confirmed: bytes | None = None) -> bytes | None:
+        """Returns the committed outcome, and ends the transaction. `confirmed`: one whose COMMIT has just returned."""
+        async with self._ending():
+            stored = await self._committed_outcome(key)
+            return stored if stored in (None, confirmed) else await self._lock_outcome(key)
+
+    async def _committed_outcome(self, key: Key) -> bytes | None:
         stored = await self._select_without_writes("tenure_kit.outcome({}, {}, {})", *key)
         return None if stored is None else bytes(stored)
 
-    async def look_up(self, key: Key) -> bytes | None:
-        """Returns the committed outcome, and ends the transaction."""
-        async with self._ending():
-            return await self.committed_outcome(key)
+    async def _lock_outcome(self, key: Key) -> bytes:
+        """A cancel or a restart ends COMMIT's wait for a synchronous standby, and makes the row visible.
+
+        A lock on the row is a later write in the same log, so its commit waits until the standby has the row.
+        See https://www.postgresql.org/docs/current/warm-standby.html#SYNCHRONOUS-REPLICATION-HA
+        """
+        [stored] = await self._select(
+            "(SELECT tenure_kit.outcome({}, {}, {}) FROM tenure_kit.keys WHERE scope = {} AND key = {} FOR KEY SHARE)",
+            *key, key.scope, key.key)
+        if stored is None:
+            raise errors.Unavailable("the key's outcome has just disappeared: ask again")
+        return bytes(stored)
 
     async def offer(self, key: Key, response: bytes) -> None:
         """Stores the response, and ends the transaction. Only look_up() shows whether that has committed.
@@ -109,9 +123,9 @@ class Kit:
 
     async def run_once(self, key: Key, operation: Operation) -> bytes:
         """Commits the operation's writes with its response, unless the key has an outcome. Then call roll_back()."""
-        stored = await self._outcome_or_begin(key)
-        if stored is not None:
-            return stored
+        if await self._has_outcome_or_begin(key):
+            await self.roll_back()
+            return await self._confirm(key)
         transaction = await self._transaction_id()
         try:
             response = await _run_translated(operation)
@@ -126,14 +140,24 @@ class Kit:
             raise
         except Exception:
             # The winner's writes can also make `operation` itself fail, for example on a unique constraint.
-            await self.roll_back()
-            stored = await self.committed_outcome(key)
+            stored = await self.replay(key)
             if stored is None:
                 raise
             return stored
         raise errors.FailedPrecondition("the operation has ended its transaction: leave that to execute()")
 
-    async def _outcome_or_begin(self, key: Key) -> bytes | None:
+    async def replay(self, key: Key) -> bytes | None:
+        """Rolls back, and returns the committed outcome. Then call roll_back()."""
+        await self.roll_back()
+        return None if await self._committed_outcome(key) is None else await self._confirm(key)
+
+    async def _confirm(self, key: Key) -> bytes:
+        stored = await self._lock_outcome(key)
+        with _sql_errors.translated():
+            await self._driver.commit_locks()
+        return stored
+
+    async def _has_outcome_or_begin(self, key: Key) -> bool:
         """A serializable read locks a page of the index, and so conflicts with the transactions of other keys.
 
         So it gets a transaction of its own, unless the application has begun one. An outcome that it misses makes
@@ -143,14 +167,13 @@ class Kit:
             was_idle = self._driver.is_idle()
             await self._driver.begin()
             await self._require_transaction()
-            stored, is_serializable = await self._select(
-                "tenure_kit.outcome({}, {}, {}), current_setting('transaction_isolation') = 'serializable'", *key)
-            if stored is not None:
-                return bytes(stored)
-            if was_idle and is_serializable:
+            has_outcome, is_serializable = await self._select(
+                "tenure_kit.outcome({}, {}, {}) IS NOT NULL AS has_outcome, "
+                "current_setting('transaction_isolation') = 'serializable'", *key)
+            if was_idle and is_serializable and not has_outcome:
                 await self._driver.end_read()
                 await self._driver.begin()
-        return None
+        return bool(has_outcome)
 
     async def roll_back(self) -> None:
         """The server rolls back by itself if the connection is lost."""

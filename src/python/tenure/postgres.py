@@ -47,7 +47,10 @@ async def fence_async(cursor: Any, name: str, token: int, idle: Duration = 10) -
 
 
 def outcome(cursor: Any, scope: str, key: str, fingerprint: str) -> bytes | None:
-    """The stored response, if there is one. Raises AlreadyExists if the key has another fingerprint."""
+    """The stored response, if there is one. Raises AlreadyExists if the key has another fingerprint.
+
+    Unlike execute(), it does not wait until a synchronous standby has it (docs/use/postgres.md, From any driver).
+    """
     return run_blocking(Kit(cursor, is_async=False).outcome(Key(scope, key, fingerprint)))
 
 
@@ -72,7 +75,8 @@ def execute(cursor: Any, scope: str, key: str, fingerprint: str, operation: Call
     """Returns the key's outcome. If there is none, runs `operation`, and commits its writes with its response.
 
     It always ends the cursor's transaction. After a replay, a lost race or an exception, all writes of that transaction
-    are undone. No failure is stored. Unknown says that the answer to COMMIT was lost: repeat the call.
+    are undone. No failure is stored. Unknown says that the answer to COMMIT was lost: repeat the call. A replay commits a
+    lock on the key's row, and so waits for a synchronous standby.
 
     coordinator: Lets other callers of the key wait, each for `wait` at most. The cluster stores no outcome. If the
         cluster is down, the call uses up `wait`, and then still returns a committed outcome.
@@ -108,8 +112,7 @@ async def _execute(cursor: Any, key: Key, operation: Operation, coordinator: Coo
                     begun = execution.begin(key.fingerprint, options)
             except errors.Error:
                 # The cluster is down, or knows another caller or fingerprint. None of that hides an outcome.
-                await kit.roll_back()
-                stored = await kit.committed_outcome(key)
+                stored = await kit.replay(key)
                 if stored is None:
                     raise
                 return stored

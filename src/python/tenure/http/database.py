@@ -23,8 +23,8 @@ class Database:
     def __init__(self, connect: Callable[[], Any]) -> None:
         self._connect = connect
 
-    async def look_up(self, key: Key) -> bytes | None:
-        return await self._run(lambda kit: kit.look_up(key))
+    async def look_up(self, key: Key, confirmed: bytes | None = None) -> bytes | None:
+        return await self._run(lambda kit: kit.look_up(key, confirmed))
 
     async def offer(self, key: Key, response: bytes) -> None:
         await self._run(lambda kit: kit.offer(key, response))

@@ -113,7 +113,11 @@ class Exchange:
         if self._handling.is_key_alone:
             self._warn("has called complete() in a transaction without writes. If the handler commits before that, a "
                        "crash lets the retry write again: flush instead, and commit once, after complete()")
-        stored = await database.look_up(self._key)
+        # A handler that has sent its answer without an exception has waited for its COMMIT.
+        confirmed = None
+        if offered is not None and own.is_success and self._handling.failure is None:
+            confirmed = self._encode(offered)
+        stored = await database.look_up(self._key, confirmed)
         if stored is None and self._must_record(own):
             offered = own
             stored = await self._record(database, own)
