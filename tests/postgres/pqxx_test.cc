@@ -5,6 +5,7 @@
 #include <optional>
 #include <stdexcept>
 #include <string>
+#include <tuple>
 
 #include "gmock/gmock.h"
 #include "tests/postgres/kit_fixture.h"
@@ -50,6 +51,31 @@ TEST_F(PqxxTest, OtherExceptionPassesAndUndoesTheWrites) {
   };
   EXPECT_THROW(Once(fail).IgnoreError(), std::runtime_error);
   EXPECT_EQ(Cards(), "");
+}
+
+TEST_F(PqxxTest, ExceptionAboutAResultPassesAndInvitesNoRetry) {
+  const auto read_null = [](pqxx::work& work) { work.exec("SELECT NULL")[0][0].as<int>(); };
+  EXPECT_THROW(Once(read_null).IgnoreError(), pqxx::conversion_error);
+  const auto read_no_row = [](pqxx::work& work) { work.exec("SELECT 1 WHERE false").at(0); };
+  EXPECT_ANY_THROW(Once(read_no_row).IgnoreError());
+}
+
+TEST_F(PqxxTest, ConnectionIsUsableAfterAFailedCopy) {
+  pqxx::connection connection(Address());
+  for (const Text& result : {Text("imported"), Text(absl::InvalidArgumentError("cut off"))}) {
+    PqxxDriver database(connection);
+    const auto import = [&] {
+#if PQXX_VERSION_MAJOR < 7
+      pqxx::stream_to rows(database.transaction(), "payments");
+#else
+      auto rows = pqxx::stream_to::raw_table(database.transaction(), "payments");
+#endif
+      rows << std::make_tuple(std::string("no number"), std::string("visa"));
+      return result;
+    };
+    EXPECT_FALSE(database.RunOnce(key_, import).ok());
+    EXPECT_OK(database.Query("SELECT 1"));
+  }
 }
 
 TEST_F(PqxxTest, SuccessAfterASwallowedExceptionIsNotStored) {

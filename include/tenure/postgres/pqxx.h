@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// The kit for PostgreSQL on libpqxx 6.4 or 7.10, which you link yourself (docs/use/postgres.md).
+// The kit for PostgreSQL on libpqxx 6.4 to 8, which you link yourself (docs/use/postgres.md).
 #ifndef TENURE_POSTGRES_PQXX_H_
 #define TENURE_POSTGRES_PQXX_H_
 
@@ -77,7 +77,14 @@ class BasicPqxxDriver final : public Driver {
   }
 
   void RollBack() override {
-    if (InTransaction()) End([](Transaction& open) { open.abort(); }).IgnoreError();
+    if (!InTransaction()) return;
+    // A stream's destructor leaves its error for the next statement, which throws it and is not
+    // sent. That statement must not be the ROLLBACK (libpqxx's src/transaction_base.cxx).
+    Catching([this] {
+      transaction_->exec("");
+      return absl::OkStatus();
+    }).IgnoreError();
+    End([](Transaction& open) { open.abort(); }).IgnoreError();
   }
 
   absl::StatusOr<std::string> RunOperation(Operation operation) override {
@@ -137,10 +144,19 @@ class BasicPqxxDriver final : public Driver {
     } catch (const pqxx::insufficient_privilege& error) {
       return ErrorOf("42501", error.what());
     } catch (const pqxx::sql_error& error) {
-      if (error.sqlstate() == "25P01") return Misused(error.what());  // no transaction is open
-      return ErrorOf(error.sqlstate(), error.what());
+      const std::string sqlstate(error.sqlstate());
+      if (sqlstate == "25P01") return Misused(error.what());  // no transaction is open
+      return ErrorOf(sqlstate, error.what());
     } catch (const pqxx::usage_error& error) {
       return Misused(error.what());
+    } catch (const pqxx::argument_error&) {  // in version 8, these four are failures too
+      throw;
+    } catch (const pqxx::conversion_error&) {
+      throw;
+    } catch (const pqxx::internal_error&) {
+      throw;
+    } catch (const pqxx::range_error&) {
+      throw;
     } catch (const pqxx::failure& error) {  // a lost connection, or a conflict in version 6
       return ErrorOf("", error.what());
     }

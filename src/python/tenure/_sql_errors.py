@@ -78,6 +78,8 @@ def _state_of(error: BaseException) -> str:
     """The SQLSTATE, or "". Django and SQLAlchemy raise their own exception from the driver's."""
     for each in (error, error.__cause__):
         state = getattr(each, "sqlstate", None) or getattr(each, "pgcode", None)
+        if not state and each is not None and each.args and isinstance(each.args[0], dict):
+            state = each.args[0].get("C")  # pg8000 gives the fields of the server's message
         if state:
             return str(state)
     return ""
