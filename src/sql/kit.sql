@@ -11,7 +11,11 @@ DO $kit$ BEGIN
     CREATE SCHEMA tenure_kit;
   END IF;
 
-  CREATE FUNCTION tenure_kit.version() RETURNS int LANGUAGE sql AS 'SELECT 1';
+  BEGIN
+    CREATE FUNCTION tenure_kit.version() RETURNS int LANGUAGE sql AS 'SELECT 1';
+  EXCEPTION WHEN duplicate_function THEN
+    RETURN;  -- above READ COMMITTED, the query's snapshot is older than the other copy's commit
+  END;
 
   CREATE TABLE tenure_kit.fences (name text COLLATE "C" PRIMARY KEY, token bigint NOT NULL);
   CREATE TABLE tenure_kit.keys (

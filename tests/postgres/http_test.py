@@ -97,6 +97,7 @@ class Table(unittest.TestCase):
         elif self.options.has_route:
             self.assertEqual(reply.headers['content-type'], 'application/problem+json', context)
             self.assertEqual('retry-after' in reply.headers, post.gets in (409, 503), context)
+            self.assertEqual(reply.headers.get('www-authenticate'), 'Bearer' if post.gets == 401 else None, context)
 
 
 class Cxx(Table, service=services.Cxx):

@@ -32,6 +32,8 @@ inline Response Problem(int status, absl::string_view title, absl::Status cause 
                    absl::StrCat(R"({"status": )", status, R"(, "title": ")", title, "\"}"),
                    std::move(cause)};
   if (status == 409 || status == 503) problem.headers.emplace_back("Retry-After", "1");
+  if (status == 401)
+    problem.headers.emplace_back("WWW-Authenticate", "Bearer");  // RFC 9110, 15.5.2
   return problem;
 }
 

@@ -26,6 +26,8 @@ class Answer:
         headers = [("Content-Type", "application/problem+json")]
         if status in (409, 503):
             headers.append(("Retry-After", "1"))
+        if status == 401:
+            headers.append(("WWW-Authenticate", "Bearer"))  # RFC 9110, 15.5.2
         body = json.dumps({"status": status, "title": title})
         return Answer(status, headers, bytearray(body.encode()))
 
