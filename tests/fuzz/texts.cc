@@ -154,7 +154,7 @@ void ReadConfig(absl::string_view file) {
 
 std::vector<std::string> OutputSeeds() {
   return {cli::EncodeOutcome({.exit_status = 3, .written = 5, .output = "hello"}),
-          cli::EncodeOutcome({.exit_status = 0, .written = 9, .output = "cut"})};
+          cli::EncodeOutcome({.exit_status = 0, .written = 9, .output = "cut", .command = "a"})};
 }
 
 void ReadOutput(absl::string_view stored) {

@@ -62,7 +62,21 @@ TEST_F(OnceTest, RunsForDifferentKeysWithOneLockDoNotOverlap) {
   first.CloseInput();
   EXPECT_EQ(first.Wait().status, 0);
   EXPECT_EQ(second.Wait().out, "second\n");
-  EXPECT_EQ(Run(cluster, "echo again", {"--lock=job"}).out, "second\n");
+  EXPECT_EQ(Run(cluster, "echo second", {"--lock=job"}).out, "second\n");
+}
+
+TEST_F(OnceTest, AnotherCommandIsRefusedOnlyIfBothCallsLackAFingerprint) {
+  const Cluster cluster({.members = 1});
+  EXPECT_EQ(Run(cluster, "exit 1", {"--outcomes=0"}).status, 1);
+  EXPECT_EQ(Run(cluster, "echo corrected").out, "corrected\n");
+  const Result other = Run(cluster, "echo other");
+  EXPECT_EQ(other.status, 73);
+  EXPECT_EQ(other.out, "");
+  EXPECT_THAT(other.err, AllOf(IsOneLine(), HasSubstr("another COMMAND")));
+  EXPECT_EQ(Run(cluster, "echo other", {"--fingerprint="}).out, "corrected\n");
+
+  EXPECT_EQ(Run(cluster, "echo first", {"--scope=s", "--fingerprint="}).out, "first\n");
+  EXPECT_EQ(Run(cluster, "echo other", {"--scope=s"}).out, "first\n");
 }
 
 TEST_F(OnceTest, RepeatedCallReplaysFirstOutputAndExitStatus) {

@@ -39,7 +39,7 @@ class OnceRun final : public LeasedRun {
     const Instant asked = ReadMonotonicClocks();
     session()
         .idempotency(flags_.scope)
-        .Begin(flags_.name, flags_.fingerprint,
+        .Begin(flags_.name, flags_.fingerprint.value_or(""),
                {.wait = Wait(),
                 .cancel = cancel.get_token(),
                 .retention = flags_.retention,
@@ -88,7 +88,8 @@ class OnceRun final : public LeasedRun {
         {absl::StrCat("TENURE_ATTEMPT=", attempt.token()),
          absl::StrCat("TENURE_FENCING_TOKEN=", attempt.token())},
         [&attempt] { return attempt.status(); }, &output_);
-    const CommandOutcome outcome = output_.Read(result.exit_status);
+    CommandOutcome outcome = output_.Read(result.exit_status);
+    outcome.command = command_;
     if (result.lost) {
       PrintLoss(absl::StrCat(flags_.name, ", attempt ", attempt.token()), result, attempt.status());
       Close().IgnoreError();
@@ -178,6 +179,12 @@ class OnceRun final : public LeasedRun {
       PrintError(outcome.status().message());
       return kExitUsage;
     }
+    if (!command_.empty() && !outcome->command.empty() && outcome->command != command_) {
+      PrintError(absl::StrCat(flags_.name,
+                              " was done before by another COMMAND: give each job its own KEY or "
+                              "--scope. If both are the same job, give --fingerprint=''"));
+      return kExitMismatch;
+    }
     PrintError(absl::StrCat(flags_.name, " was done before: replaying the stored outcome"));
     FlushStandardError();  // the note must precede the output if both go to one file
     return StatusAfterStored(Print("once", outcome->output, &signals()), *outcome);
@@ -209,6 +216,10 @@ class OnceRun final : public LeasedRun {
   }
 
   const OnceFlags& flags_;
+  // It is stored with the outcome. As the fingerprint, it would outlast a failed attempt, and block
+  // a corrected COMMAND.
+  const std::string command_ =
+      flags_.fingerprint.has_value() ? "" : DigestOfCommand(flags_.command);
   KeptOutput output_;
   Begun begun_;
 };

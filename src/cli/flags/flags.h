@@ -55,7 +55,8 @@ struct LockFlags : LeaseFlags {
 
 struct OnceFlags : LeaseFlags {  // `name` is the idempotency key
   std::string scope;
-  std::string fingerprint;
+  // If it is not set, the outcome is replayed only for the same COMMAND.
+  std::optional<std::string> fingerprint;
   std::string lock;  // as in BeginOptions
   // The exit statuses of COMMAND that are stored as the key's outcome. After any other status, the
   // next caller runs COMMAND again. Empty: every status is stored.

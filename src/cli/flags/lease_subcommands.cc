@@ -168,9 +168,10 @@ class Once final : public Subcommand {
     once->add_option("KEY,--key,--name", flags_.name, "The operation's key")->required();
     once->add_option("--scope", flags_.scope, "Keeps these keys apart from those of other uses")
         ->type_name("TEXT");
-    once->add_option("--fingerprint", flags_.fingerprint,
-                     "Identifies the operation's parameters. The same key with another fingerprint "
-                     "is refused")
+    once->add_option_function<std::string>(
+            "--fingerprint", [this](const std::string& text) { flags_.fingerprint = text; },
+            "Identifies the operation in place of COMMAND's words, and may be empty. The same key "
+            "with another fingerprint is refused")
         ->type_name("TEXT");
     once->add_option("--lock", flags_.lock,
                      "Also hold this lock, so that runs for different keys do not overlap. All "
@@ -199,7 +200,8 @@ class Once final : public Subcommand {
         "Later callers with this KEY get COMMAND's exit status and the first 65,408 bytes of its\n"
         "standard output. If a signal ends COMMAND, or it cannot be run, the next caller runs it.\n"
         "COMMAND finds its fencing token in TENURE_FENCING_TOKEN.\n",
-        ExitStatuses("done", "73 another fingerprint,\n74 the output cannot be written, ")));
+        ExitStatuses("done",
+                     "73 another COMMAND or fingerprint,\n74 the output cannot be written, ")));
   }
   bool RunsCommand() const override { return true; }
   Invocation Finish(const std::string& endpoints, std::vector<std::string> command) override {

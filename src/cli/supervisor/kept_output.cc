@@ -9,27 +9,38 @@
 #include <utility>
 #include <vector>
 
+#include "absl/strings/escaping.h"
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_split.h"
 #include "absl/strings/strip.h"
 #include "cli/io/system_error.h"
+#include "tenure/idempotency.h"
 
 namespace tenure::cli {
 namespace {
 
 constexpr absl::string_view kHead = "tenure once 1 ";
+constexpr absl::string_view kCommandField = " command=";
 
 }  // namespace
 
+std::string DigestOfCommand(const std::vector<std::string>& words) {
+  const std::string joined = absl::StrJoin(words, absl::string_view("\0", 1));
+  return absl::WebSafeBase64Escape(absl::HexStringToBytes(Fingerprint(joined)));
+}
+
 // The encoding is one readable line with the exit status and the output's size, followed by the
-// output. The line has a third field, `kept`, only if the output was not cut at kKeptOutputDefault.
+// output. The line has the field `kept` only if the output was not cut at kKeptOutputDefault, and
+// `command` only if that is known.
 std::string EncodeOutcome(const CommandOutcome& outcome) {
   const std::size_t kept = outcome.output.size();
   const bool usual = kept == std::min<std::uint64_t>(outcome.written, kKeptOutputDefault);
   return absl::StrCat(kHead, "status=", outcome.exit_status, " bytes=", outcome.written,
-                      usual ? "" : absl::StrCat(" kept=", kept), "\n", outcome.output);
+                      usual ? "" : absl::StrCat(" kept=", kept),
+                      outcome.command.empty() ? "" : kCommandField, outcome.command, "\n",
+                      outcome.output);
 }
 
 absl::StatusOr<CommandOutcome> DecodeOutcome(absl::string_view stored) {
@@ -38,8 +49,10 @@ absl::StatusOr<CommandOutcome> DecodeOutcome(absl::string_view stored) {
   const std::size_t end = stored.find('\n');
   absl::string_view head = stored.substr(0, end);
   if (end == absl::string_view::npos || !absl::ConsumePrefix(&head, kHead)) return not_an_outcome;
-  const std::vector<absl::string_view> fields = absl::StrSplit(head, ' ');
-  CommandOutcome outcome;
+  const std::pair<absl::string_view, std::string> parts =
+      absl::StrSplit(head, absl::MaxSplits(kCommandField, 1));
+  const std::vector<absl::string_view> fields = absl::StrSplit(parts.first, ' ');
+  CommandOutcome outcome = {.command = parts.second};
   if (fields.size() != 2 && fields.size() != 3) return not_an_outcome;
   absl::string_view status = fields[0], bytes = fields[1];
   if (!absl::ConsumePrefix(&status, "status=") || !absl::ConsumePrefix(&bytes, "bytes=") ||

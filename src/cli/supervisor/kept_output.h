@@ -8,6 +8,7 @@
 #include <cstdint>
 #include <deque>
 #include <string>
+#include <vector>
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
@@ -31,10 +32,14 @@ inline constexpr std::size_t kUnprintedOutputMax = 16 << 20;
 struct CommandOutcome {
   int exit_status = 0;
   std::uint64_t written = 0;  // the total size of COMMAND's output, in bytes
-  std::string output;         // that output, or its first part
+  std::string output = {};    // that output, or its first part
+  std::string command = {};   // DigestOfCommand, or empty if any COMMAND may get this outcome
 
   friend bool operator==(const CommandOutcome&, const CommandOutcome&) = default;
 };
+
+// The SHA-256 of COMMAND's words, in 43 characters of base64url.
+std::string DigestOfCommand(const std::vector<std::string>& words);
 
 std::string EncodeOutcome(const CommandOutcome& outcome);
 // Parses the result of EncodeOutcome. Returns kDataLoss if `stored` has another format, as when a

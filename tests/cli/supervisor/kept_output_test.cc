@@ -34,13 +34,20 @@ TEST(CapturedOutputTest, ExitStatusAndOutputSurviveEncodingAndDecoding) {
 
 TEST(CapturedOutputTest, OutputThatIsCutToAnotherLimitSurvivesEncodingAndDecoding) {
   for (const std::size_t kept : {std::size_t{0}, std::size_t{100}, kKeptOutputMax}) {
-    const CommandOutcome cut{255, ~std::uint64_t{0}, std::string(kept, 'x')};
+    const CommandOutcome cut{255, ~std::uint64_t{0}, std::string(kept, 'x'),
+                             DigestOfCommand({"true"})};
     const std::string stored = EncodeOutcome(cut);
     EXPECT_LE(stored.size(), kept + kOutcomeHeadBytes);
     EXPECT_EQ(DecodeOutcome(stored).value(), cut);
     EXPECT_FALSE(DecodeOutcome(stored + "x").ok());
   }
   EXPECT_FALSE(DecodeOutcome("tenure once 1 status=3 bytes=3 kept=4\nfour").ok());
+}
+
+TEST(CapturedOutputTest, DigestOfCommandIsStableAndSeesTheBoundsOfWords) {
+  EXPECT_EQ(DigestOfCommand({"abc"}), "ungWv48Bz-pBQUDeXa4iI7ADYaOWF3qctBD_YfIAFa0");
+  EXPECT_NE(DigestOfCommand({"rm", "a b"}), DigestOfCommand({"rm", "a", "b"}));
+  EXPECT_NE(DigestOfCommand({"rm", ""}), DigestOfCommand({"rm"}));
 }
 
 TEST(CapturedOutputTest, DecodeRejectsTruncatedOrMalformedOutcome) {
