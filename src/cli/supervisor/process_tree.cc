@@ -1,6 +1,5 @@
 #include "cli/supervisor/process_tree.h"
 
-#include <poll.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -12,8 +11,6 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
-#include "base/descriptor.h"
-#include "cli/supervisor/system_calls.h"
 
 namespace tenure::cli {
 namespace {
@@ -45,13 +42,6 @@ std::set<pid_t> Descendants(pid_t root) {
   return found;
 }
 
-// True if `process` exists and is no zombie.
-bool StillRuns(pid_t process) {
-  const Descriptor handle = OpenProcess(process);
-  pollfd exited = {handle.get(), POLLIN, 0};
-  return handle.open() && poll(&exited, 1, 0) == 0;
-}
-
 }  // namespace
 
 std::optional<std::vector<pid_t>> Children() {
@@ -69,20 +59,11 @@ bool HasExited(pid_t child, siginfo_t* how) {
   return waitid(P_PID, child, how, WEXITED | WNOHANG | WNOWAIT) == 0 && how->si_pid == child;
 }
 
-bool AnyRunsInGroup(pid_t group) {
+bool AnyChildRunsInGroup(pid_t group) {
   // Without WEXITED, waitid succeeds only if a living child of this process is in the group (Linux,
-  // wait_consider_task() in kernel/exit.c). Unlike a walk through /proc, it misses no child.
-  const auto any_child = [group] {
-    siginfo_t ignored;
-    return waitid(P_PGID, group, &ignored, WSTOPPED | WNOHANG | WNOWAIT) == 0;
-  };
-  if (any_child()) return true;
-  // waitid sees only direct children. A deeper descendant may still be in the group although its
-  // parent has left it.
-  for (const pid_t process : Descendants(getpid())) {
-    if (getpgid(process) == group && StillRuns(process)) return true;
-  }
-  return any_child();
+  // wait_consider_task() in kernel/exit.c).
+  siginfo_t ignored;
+  return waitid(P_PGID, group, &ignored, WSTOPPED | WNOHANG | WNOWAIT) == 0;
 }
 
 std::set<pid_t> TargetsOutsideGroup(pid_t root, pid_t group) {

@@ -18,9 +18,8 @@ std::optional<std::vector<pid_t>> Children();
 // subreaper has inherited that child's own children (Linux, exit_notify() in kernel/exit.c).
 bool HasExited(pid_t child, siginfo_t* how);
 
-// True while a descendant of this process runs in `group`. Zombies are ignored. Without /proc, only
-// direct children are found. This process must be a subreaper.
-bool AnyRunsInGroup(pid_t group);
+// True while a child of this process runs in `group`. Zombies are ignored. It needs no /proc.
+bool AnyChildRunsInGroup(pid_t group);
 
 // Returns the arguments for kill(2) that together signal each descendant of `root` outside `group`
 // once. A negative value is a whole group, and so also covers children that are forked later. Empty

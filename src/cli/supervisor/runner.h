@@ -40,7 +40,7 @@ Signals CommandSignals();
 // Runs the COMMAND for which `watchdog` was forked, until COMMAND exits. Forwards signals, and
 // lends COMMAND the terminal when COMMAND needs it. ^Z stops both `tenure` and COMMAND if a shell
 // can continue them. The lease is then not renewed and ends at its deadline. After a termination
-// signal, waits for COMMAND's whole process group. Call QueueStandardError first, or a full
+// signal, waits for all of COMMAND's processes. Call QueueStandardError first, or a full
 // standard error pipe blocks this function.
 RunResult RunCommand(Watchdog& watchdog, Signals& signals, const RunOptions& options);
 

@@ -74,9 +74,10 @@ class Watchdog {
   // Sends the watchdog the time at which the lease now ends. That may be earlier than the previous
   // deadline.
   absl::Status Feed(Instant deadline);
-  // Sends `signal` to COMMAND's group, and with `until_idle` also to descendants outside the group.
-  // After a termination signal, kEnded is reported only when the whole group has exited. The same
-  // holds if such a signal reaches COMMAND directly, as ^C does while COMMAND has the terminal.
+  // Sends `signal` to COMMAND's group. With `until_idle`, and from a termination signal on, it also
+  // goes to the descendants outside the group, and kEnded waits for all. So it does if such a
+  // signal ends COMMAND directly, as ^C does while COMMAND has the terminal. Without /proc, only
+  // the group counts.
   void ForwardSignal(int signal);
   // Sends SIGKILL to COMMAND and its descendants. Works also while the watchdog is stopped.
   void KillCommand();
@@ -103,7 +104,7 @@ class Watchdog {
   std::shared_ptr<volatile int> exec_failed_;  // in memory that is shared with COMMAND's process
   pid_t process_ = 0;
   pid_t group_ = 0;
-  bool until_idle_ = false;
+  bool signals_all_ = false;  // also the descendants outside the group
 };
 
 // Whether /proc lists child processes, which is needed to find COMMAND's descendants.

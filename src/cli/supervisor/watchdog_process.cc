@@ -112,8 +112,8 @@ void WatchdogProcess::ReadControl() {
     if (static_cast<size_t>(size) < sizeof(message)) continue;
     std::memcpy(&message, buffer, sizeof(message));
     if (message.magic != FeedMessage::kMagic) continue;
-    if (message.await_group) {
-      await_group_ = true;
+    if (message.terminating) {
+      terminating_ = true;
       continue;
     }
     deadline_ = Instant::FromReadings(message.boottime_ns, message.monotonic_raw_ns);
@@ -174,6 +174,17 @@ void WatchdogProcess::Terminate() {
   SendReport({Report::Kind::kEnding});
 }
 
+// The signal has not come through `tenure`, as with ^C while COMMAND has the terminal. So it has
+// reached COMMAND's group at most.
+void WatchdogProcess::PassOnSignalThatEndedCommand(int wait_status) {
+  if (!WIFSIGNALED(wait_status) || !IsTerminationSignal(WTERMSIG(wait_status))) return;
+  terminating_ = true;
+  const std::set<pid_t> others = TargetsOutsideGroup(getpid(), leader_);
+  for (const int signal : {WTERMSIG(wait_status), SIGCONT}) {
+    for (const pid_t target : others) kill(target, signal);
+  }
+}
+
 void WatchdogProcess::ReportStops(bool leader_exited) {
   // Sends a single kStopped report, even if a signal has stopped several processes of the group.
   int signal = 0;
@@ -192,15 +203,15 @@ void WatchdogProcess::Watch() {
   const bool leader_exited = HasExited(leader_, &info);
   const int status = WaitStatusOf(info);
   if (leader_exited) {
-    // Reads pending messages first. If `tenure` forwarded the signal that ended COMMAND, it sent an
-    // await_group message before, which decides whether to wait for COMMAND's group.
+    // Reads pending messages first. If `tenure` forwarded the signal that ended COMMAND, it has
+    // said so before.
     ReadControl();
-    await_group_ |= WIFSIGNALED(status) && IsTerminationSignal(WTERMSIG(status));
+    if (phase_ == Phase::kRunning && !terminating_) PassOnSignalThatEndedCommand(status);
   }
   const Instant now = ReadMonotonicClocks();
   const bool others = AnyOtherChild();
-  const bool waits =
-      leader_exited && (until_idle_ ? others : await_group_ && AnyRunsInGroup(leader_));
+  const bool waits = leader_exited && (until_idle_ || terminating_) &&
+                     (CanListChildren() ? others : AnyChildRunsInGroup(leader_));
   if (waits && !std::exchange(command_exited_, true))
     SendReport({Report::Kind::kAwaitingDescendants});
   ReportStops(leader_exited);

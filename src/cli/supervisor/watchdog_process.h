@@ -33,9 +33,9 @@ struct FeedMessage {
   std::int64_t window_ns = 0;
   std::int64_t margin_ns = 0;
   bool until_idle = false;
-  // If true, the watchdog reports kEnded only when COMMAND's whole process group has exited. Such a
-  // message carries no deadline.
-  bool await_group = false;
+  // `tenure` passes a termination signal on. The watchdog then reports kEnded only when all of
+  // COMMAND's processes have exited. Such a message carries no deadline.
+  bool terminating = false;
 };
 // The size limit of a message to the watchdog. It is more than COMMAND's longest variable, and less
 // than a socket's default limit of 212,960 bytes (unix(7), SO_SNDBUF).
@@ -66,6 +66,7 @@ class WatchdogProcess {
   void OnHangUp();
   void Watch();
   void Terminate();
+  void PassOnSignalThatEndedCommand(int wait_status);
   void ReportStops(bool leader_exited);
   bool AnyOtherChild();
   void SendReport(const Report& report);
@@ -78,7 +79,7 @@ class WatchdogProcess {
   Phase phase_ = Phase::kWaiting;
   bool finished_ = false;
   bool until_idle_ = false;
-  bool await_group_ = false;
+  bool terminating_ = false;     // COMMAND's processes have got a termination signal
   bool command_exited_ = false;  // COMMAND exited, and kAwaitingDescendants was sent
   Instant deadline_ = Instant::InfiniteFuture();
   Instant term_at_ = Instant::InfiniteFuture();

@@ -424,15 +424,11 @@ TEST_F(GracefulTerminationTest, TenureWaitsForChildOfCommandIfSigtermIsSentDirec
   EXPECT_EQ(ExpectWaitsForWorker(pid), 128 + SIGTERM);
 }
 
-TEST_F(GracefulTerminationTest, TenureWaitsForGrandchildInProcessGroupButNotForChildThatLeftIt) {
-  const pid_t pid =
-      Start(absl::StrCat("echo $$ >command; (", kDrainingWorker,
-                         " & exec setsid sh -c 'echo $$ >parent; exec tail -f /dev/null') & wait"));
+TEST_F(GracefulTerminationTest, SignalThatEndsCommandDirectlyAlsoReachesOtherProcessGroups) {
+  const pid_t pid = Start(absl::StrCat("echo $$ >command; setsid ", kDrainingWorker, "; exit 3"));
   Pid("pid");
-  const pid_t parent = Pid("parent");
-  kill(pid, SIGTERM);
+  kill(-Pid("command"), SIGTERM);
   EXPECT_EQ(ExpectWaitsForWorker(pid), 128 + SIGTERM);
-  EXPECT_TRUE(Alive(parent)) << "other groups are neither signalled nor awaited";
 }
 
 TEST_F(GracefulTerminationTest, LostLeaseKillsChildOfCommandThatIsStillCleaningUpAfterSigterm) {
@@ -446,9 +442,9 @@ TEST_F(GracefulTerminationTest, LostLeaseKillsChildOfCommandThatIsStillCleaningU
 
 // The worker and its parent each have their own Unix session (setsid), so both are outside
 // COMMAND's process group. The parent survives the signal.
-TEST_F(GracefulTerminationTest, UntilIdleFlagForwardsSigtermToDescendantsOutsideProcessGroup) {
+TEST_F(GracefulTerminationTest, TenureForwardsSigtermToDescendantsOutsideProcessGroup) {
   std::ofstream(Path("parent")) << "trap : TERM; setsid " << kDrainingWorker << "; exit 0";
-  const pid_t pid = StartUntilIdle("echo $$ >command; setsid sh parent & wait");
+  const pid_t pid = Start("echo $$ >command; setsid sh parent & wait");
   Pid("pid");
   kill(pid, SIGTERM);
   EXPECT_EQ(ExpectWaitsForWorker(pid), 128 + SIGTERM);
