@@ -14,7 +14,7 @@ endif()
 function(postgres_test name)
   tenure_script_test(postgres_scripts.${name} COMMAND /usr/bin/python3 -B ${name}_test.py PROCESS
     DEPS tenure_part_c tenure_program ${ARGN}
-    ENVIRONMENT LD_LIBRARY_PATH=${PROJECT_BINARY_DIR}/lib PROGRAMS=${PROJECT_BINARY_DIR}/bin LACKS=sqlmodel
+    ENVIRONMENT LD_LIBRARY_PATH=${PROJECT_BINARY_DIR}/lib PROGRAMS=${PROJECT_BINARY_DIR}/bin "LACKS=pg8000 sqlmodel"
       PYTHONPATH=${PROJECT_SOURCE_DIR}/src/python:${PROJECT_SOURCE_DIR}/tests/support:${PROJECT_SOURCE_DIR}/tests/python)
 endfunction()
 postgres_test(drivers)

@@ -93,6 +93,25 @@ TEST_P(DriverTest, LoserGetsTheWinnersOutcomeAndLeavesNoWrite) {
   EXPECT_EQ(Cards(), "winner");
 }
 
+// The lock leaves its transaction's id in the row's xmax. drivers_test.py shows that the commit of
+// such a lock waits for a standby.
+TEST_P(DriverTest, EachReplayCommitsALockOnItsRow) {
+  Driver& database = NewDriver();
+  std::string last_locker = "0";
+  const auto has_new_lock = [&] {
+    const std::string locker =
+        Sql("SELECT xmax FROM tenure_kit.keys WHERE txid_status(xmax::text::bigint) = 'committed'");
+    return !locker.empty() && std::exchange(last_locker, locker) != locker;
+  };
+  const auto lose = [&] { return PayOnce(NewDriver(), "winner"); };
+  EXPECT_EQ(database.RunOnce(key_, lose), Text("winner"));
+  EXPECT_TRUE(has_new_lock());
+  EXPECT_EQ(PayOnce(database, "again"), Text("winner"));
+  EXPECT_TRUE(has_new_lock());
+  EXPECT_EQ(database.keys().look_up(key_.scope, key_.key, key_.fingerprint).value(), "winner");
+  EXPECT_TRUE(has_new_lock());
+}
+
 TEST_P(DriverTest, SerializableRunsOfNeighbouringKeysDoNotConflict) {
   Driver& first = NewDriver();
   const auto overlap = [&] {

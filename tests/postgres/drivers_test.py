@@ -8,14 +8,14 @@ import psycopg
 import tenure.postgres
 from fixtures import needs
 from manual import block
-from postgres import Postgres
+from postgres import ABSENT_STANDBY, Postgres
 
 KEY = 's', "{} %s :p0 $1 '", 'f'
 
 
 def setUpModule():
     global server
-    server = Postgres(os.environ['PROGRAMS'])
+    server = Postgres(os.environ['PROGRAMS'], ABSENT_STANDBY)
     unittest.addModuleCleanup(server.close)
     server.query('CREATE TABLE payments (receipt serial PRIMARY KEY, card text UNIQUE)')
 
@@ -87,6 +87,20 @@ class AnyDriver:
         self.assertEqual(await self.execute('loser', first=win), b'\0\xff')
         await self.commit()
         self.assertEqual(cards(), [])
+
+    async def test_each_replay_waits_for_the_standby(self):
+        def win():
+            server.query('SELECT tenure_kit.complete(%s, %s, %s, %s)', *KEY, b'won')
+        with tenure.open('memory:') as coordinator:
+            async def wait_of(**options):
+                with server.waits_for_standby() as waits:
+                    self.handle = await self.open(autocommit=False)
+                    self.assertEqual(await self.execute('loser', **options), b'won')
+                return b'waited' if waits else b''
+            self.assertTrue(await wait_of(first=win))
+            self.assertTrue(await wait_of())
+            self.assertTrue(await coordinator.idempotent('s').execute_async(
+                *KEY[1:], lambda attempt: wait_of(coordinator=coordinator, wait=0)))
 
     async def test_serializable_runs_of_neighbouring_keys_do_not_conflict(self):
         server.query('ALTER USER app SET default_transaction_isolation = serializable')
@@ -228,6 +242,14 @@ class Session(AnyDriver, unittest.IsolatedAsyncioTestCase):
             with self.assertRaisesRegex(tenure.FailedPrecondition, 'not committed'):
                 await self.execute('visa', first=self.fail)
 
+    async def test_replay_is_no_commit_for_listeners(self):
+        import sqlalchemy
+        commits = []
+        sqlalchemy.event.listen(self.handle, 'after_commit', commits.append)
+        for card in 'first', 'second':
+            self.assertEqual(await self.execute(card), b'first')
+        self.assertEqual(len(commits), 1)
+
     def test_row_of_another_engine_is_refused(self):
         payment = server.payment_class()
         with server.sessions()(binds={payment: self.handle.get_bind()}) as session:
@@ -240,6 +262,15 @@ class Session(AnyDriver, unittest.IsolatedAsyncioTestCase):
         for _ in range(2):
             self.assertEqual(page['charge'](self.handle, 'k', 'visa'), b'paid')
         self.assertEqual(cards(), ['visa'])
+
+
+@needs('pg8000')
+class SessionOnPg8000(AnyDriver, unittest.IsolatedAsyncioTestCase):
+    suffix = ''
+    write = Session.write
+
+    def connect(self, autocommit):
+        return server.sessions('pg8000', isolation_level='AUTOCOMMIT' if autocommit else 'SERIALIZABLE')()
 
 
 @needs('asyncpg')

@@ -1,16 +1,18 @@
 """The kit and tenure.postgres, through PgBouncer."""
+import concurrent.futures
 import importlib
 import itertools
 import os
 import re
 import unittest
 
+import processes
 import psycopg
 import tenure.postgres as kit
 import tenure
 from fixtures import needs
 from manual import block
-from postgres import Postgres
+from postgres import ROOT, Postgres
 
 
 def write(cursor, card):
@@ -116,6 +118,20 @@ class Kit(unittest.TestCase):
         with self.assertRaises(tenure.Aborted):
             kit.execute(cursor, 's', 'l', '', coordinator=c,
                         operation=lambda: kit.execute(self.cursor(), 's', 'l', '', bytes, coordinator=c, wait=0))
+
+    def test_copies_install_the_kit_at_once_at_each_isolation_level(self):
+        kit_sql = (ROOT / 'src/sql/kit.sql').read_text()
+        for level in 'READ COMMITTED', 'REPEATABLE READ', 'SERIALIZABLE':
+            self.server.query('DROP SCHEMA tenure_kit CASCADE')
+            first, second = self.cursor(), self.cursor()
+            first.execute(kit_sql)
+            second.execute(f'SET TRANSACTION ISOLATION LEVEL {level}')
+            with concurrent.futures.ThreadPoolExecutor() as other:
+                installing = other.submit(second.execute, kit_sql)
+                processes.until(lambda: self.server.query('SELECT 1 FROM pg_locks WHERE NOT granted'), lambda: level)
+                first.connection.commit()
+            installing.result()
+            second.connection.commit()
 
     def test_sql_of_the_page_books_once_until_the_key_is_swept(self):
         booking, sweep = block('kit_book_in_sql'), block('kit_sweep_keys')

@@ -19,7 +19,7 @@ import tenure.http
 import tenure.testing
 from fixtures import needs
 from gateways import call_asgi, call_wsgi
-from postgres import Postgres
+from postgres import ABSENT_STANDBY, Postgres
 from processes import PATIENCE
 from tenure.http.answer import Answer
 
@@ -27,7 +27,7 @@ from tenure.http.answer import Answer
 def setUpModule():
     global server, connect
     logging.getLogger('tenure').setLevel(logging.ERROR)
-    server = Postgres(os.environ['PROGRAMS'])
+    server = Postgres(os.environ['PROGRAMS'], ABSENT_STANDBY)
     unittest.addModuleCleanup(server.close)
     server.query('CREATE TABLE payments (receipt serial PRIMARY KEY, card text UNIQUE)')
     connect = functools.partial(psycopg.connect, server.pooled, prepare_threshold=None)
@@ -230,6 +230,19 @@ class Wsgi(Fixture):
         self.assertEqual(self.call(self.app(handle)).status, 500)
         connection.close()
         self.assertEqual(self.call(self.app(handle)).status, 503)
+
+    def test_only_a_commit_that_the_handler_has_not_awaited_needs_another_wait_for_the_standby(self):
+        handle, connection = self.transaction()  # this connection never waits
+        self.options['database'] = functools.partial(psycopg.connect, server.direct)
+
+        def commit_and_time_out():
+            connection.commit()
+            raise TimeoutError
+        for key, after, does_wait in [('k', connection.commit, False), ('k', nothing, True),
+                                      ('l', commit_and_time_out, True)]:
+            with server.waits_for_standby() as waits:
+                self.assertEqual(self.call(self.app(handle, after), key=key).status, 201)
+            self.assertEqual(bool(waits), does_wait)
 
     def test_decline_waits_for_a_commit_that_is_under_way(self):
         handle, connection = self.transaction()

@@ -7,12 +7,14 @@ import shutil
 import signal
 import subprocess
 import tempfile
+import threading
 
 import processes
 import psycopg
 from manual import block
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
+ABSENT_STANDBY = '--fsync=off', '--synchronous_standby_names=absent', '--synchronous_commit=local'
 
 
 class Postgres(contextlib.ExitStack):
@@ -44,9 +46,29 @@ class Postgres(contextlib.ExitStack):
         self._await(self.pooled)
 
     def query(self, sql, *parameters):
-        with psycopg.connect(self.direct, autocommit=True) as connection:
+        with psycopg.connect(self.direct, autocommit=True, options='-c synchronous_commit=local') as connection:
             cursor = connection.execute(sql, parameters or None)
             return cursor.description and cursor.fetchall()
+
+    @contextlib.contextmanager
+    def waits_for_standby(self):
+        """With ABSENT_STANDBY, the commits of new connections wait inside. It ends each wait, and lists them."""
+        waits, stop = [], threading.Event()
+
+        def release():
+            while not stop.wait(0.01):
+                for pid, in self.query("SELECT pid FROM pg_stat_activity WHERE wait_event = 'SyncRep'"):
+                    waits.append(pid)
+                    self.query('SELECT pg_cancel_backend(%s)', pid)
+        releaser = threading.Thread(target=release)
+        self.query('ALTER USER app SET synchronous_commit = on')
+        releaser.start()
+        try:
+            yield waits
+        finally:
+            stop.set()
+            releaser.join()
+            self.query('ALTER USER app RESET synchronous_commit')
 
     def add_user(self, name, application_name):
         with psycopg.connect(self.direct, user='admin', autocommit=True) as admin:
@@ -54,10 +76,10 @@ class Postgres(contextlib.ExitStack):
             admin.execute(f'CREATE USER {name} IN ROLE app')
             admin.execute(f"ALTER USER {name} SET application_name = '{application_name}'")
 
-    def sessions(self, **options):
+    def sessions(self, driver=None, **options):
         """A sessionmaker of SQLAlchemy. It has no pool, so that nothing needs to be closed."""
         import sqlalchemy.orm
-        driver = 'psycopg2' if sqlalchemy.__version__.startswith('1.') else 'psycopg'
+        driver = driver or ('psycopg2' if sqlalchemy.__version__.startswith('1.') else 'psycopg')
         engine = sqlalchemy.create_engine(self._url(driver), poolclass=sqlalchemy.pool.NullPool, **options)
         return sqlalchemy.orm.sessionmaker(engine)
 
@@ -82,7 +104,8 @@ class Postgres(contextlib.ExitStack):
         self._start()
 
     def _url(self, driver):
-        return f'postgresql+{driver}://app@/app?host={self.folder}'
+        place = f'unix_sock={self.folder}/.s.PGSQL.5432' if driver == 'pg8000' else f'host={self.folder}'
+        return f'postgresql+{driver}://app@/app?{place}'
 
     def _run(self, *command):
         with open(f'{self.folder}/log', 'a') as log:

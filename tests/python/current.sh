@@ -30,7 +30,7 @@ run_tests() {  # VERSION LACKS [FILE...]
   done
 }
 
-pure=(starlette httpx uvicorn flask django)
+pure=(starlette httpx uvicorn flask django pg8000)
 compiled=(fastapi-core pydantic greenlet asyncpg psycopg psycopg-pool psycopg2 gevent eventlet celery wrapt)  # or their dependencies are
 create 3.10 "${pure[@]}" "${compiled[@]}" sqlalchemy sqlmodel
 # The newest pydantic and SQLAlchemy have builds for neither 3.10 nor 3.15. SQLModel needs SQLAlchemy 2.0.

@@ -9,13 +9,11 @@ import tenure
 from django.conf import settings
 from django.db import transaction
 
-
-def setUpModule():
-    with tenure.open('memory:') as coordinator:  # Django is imported, but has no settings yet
-        assert coordinator.idempotent('s').execute('k', '', lambda attempt: b'paid') == b'paid'
-    settings.configure(DATABASES={name: {'ENGINE': 'django.db.backends.sqlite3', 'NAME': ':memory:'}
-                                  for name in ('default', 'other')})
-    django.setup()
+with tenure.open('memory:') as coordinator:  # Django is imported, but has no settings yet
+    assert coordinator.idempotent('s').execute('k', '', lambda attempt: b'paid') == b'paid'
+settings.configure(DATABASES={name: {'ENGINE': 'django.db.backends.sqlite3', 'NAME': ':memory:'}
+                              for name in ('default', 'other')})
+django.setup()
 
 
 class Calls:
