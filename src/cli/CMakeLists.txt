@@ -12,7 +12,7 @@ add_library(tenure_cli STATIC
   supervisor/runner.cc supervisor/supervisor.cc supervisor/watchdog.cc supervisor/watchdog_process.cc
   supervisor/watchdog_spawner.cc)
 target_link_libraries(tenure_cli
-  PRIVATE tenure_build_flags tenure_groups nlohmann_json::nlohmann_json
+  PRIVATE tenure_build_flags tenure_groups nlohmann_json::nlohmann_json OpenSSL::Crypto
   PUBLIC tenure_base tenure_config tenure_loop tenure_machine)
 tenure_program_code(tenure_cli)
 add_subdirectory(serve)

@@ -23,7 +23,9 @@ class EtcdReleasedTest : public EtcdTest {
     StartEtcd();
   }
   std::string Once(const std::string& program, const std::string& key, const std::string& output) {
-    return process::RunTenure({"once", key, "--", "echo", output}, etcd().Uri(), program).out;
+    return process::RunTenure({"once", key, "--fingerprint=", "--", "echo", output}, etcd().Uri(),
+                              program)
+        .out;
   }
 
   std::string released_;

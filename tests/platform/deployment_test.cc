@@ -253,7 +253,7 @@ class DeploymentTest : public ::testing::Test {
   }
 
   std::string Once(const std::string& key, const std::string& text) {
-    return members_->pod(0).Exec({"tenure", "once", key, "--", "echo", text}).out;
+    return members_->pod(0).Exec({"tenure", "once", key, "--fingerprint=", "--", "echo", text}).out;
   }
 
   // As `kubectl scale` to 0 and back. Nobody runs `tenure init` again.

@@ -59,7 +59,7 @@ class BackupTest : public ProcessTest {
   }
   static std::string Once(const std::string& endpoints, const std::string& key,
                           const std::string& output) {
-    return RunTenure({"once", key, "--", "echo", output}, endpoints).out;
+    return RunTenure({"once", key, "--fingerprint=", "--", "echo", output}, endpoints).out;
   }
   // Stores 1.8 MB, which are several parts.
   static void Fill(const Cluster& cluster) {

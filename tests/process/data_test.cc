@@ -59,7 +59,8 @@ TEST_F(DataDirectoryTest, AcknowledgedChangesSurviveKillingAllMembers) {
     EXPECT_EQ(Incarnation(cluster, i), incarnations[i]);
     EXPECT_THAT(cluster.member(i).err(), HasSubstr("resumes as n"));
   }
-  const Result again = RunTenure({"once", "k", "--", "echo", "other"}, cluster.endpoints());
+  const Result again =
+      RunTenure({"once", "k", "--fingerprint=", "--", "echo", "other"}, cluster.endpoints());
   EXPECT_EQ(again.status, 7);
   EXPECT_EQ(again.out, "charged\n");
   EXPECT_GE(cluster.Status()["revision"].get<std::int64_t>(), revision);
@@ -76,7 +77,9 @@ TEST_F(DataDirectoryTest, ClusterKeepsDataWhenAllAddressesChange) {
   const std::string before = cluster.endpoints();
   cluster.Move();
   ASSERT_NE(cluster.endpoints(), before);
-  EXPECT_EQ(RunTenure({"once", "k", "--", "echo", "other"}, cluster.endpoints()).out, "kept\n");
+  EXPECT_EQ(
+      RunTenure({"once", "k", "--fingerprint=", "--", "echo", "other"}, cluster.endpoints()).out,
+      "kept\n");
 }
 
 // Restarts the members one by one. Each resumes from its disk with the same incarnation, so the

@@ -94,7 +94,8 @@ TEST_F(ShellEdgeCasesTest, SubcommandsExitWith74IfStandardOutputIsUnwritable) {
       EXPECT_THAT(result.err, ::testing::HasSubstr("cannot write to standard output"));
     }
   }
-  EXPECT_EQ(run("once k -- echo other", "").out, "hi\n") << "the unprinted output must be stored";
+  EXPECT_EQ(run("once k --fingerprint= -- echo other", "").out, "hi\n")
+      << "the unprinted output must be stored";
 }
 
 // COMMAND must be reaped before `tenure lock` exits. Otherwise each run would leave a zombie where

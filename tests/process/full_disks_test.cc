@@ -95,7 +95,9 @@ TEST_F(FullDisksTest, MemberExitsIfAWriteFailsAndStartsOnTheFullDiskForABackup) 
   cluster.Restart(0);
   cluster.AwaitLeader();
   EXPECT_EQ(RunTenure({"backup", Path("backup")}, cluster.endpoints()).status, 0);
-  EXPECT_EQ(RunTenure({"once", "key", "--", "echo", "second"}, cluster.endpoints()).out, "first\n");
+  EXPECT_EQ(
+      RunTenure({"once", "key", "--fingerprint=", "--", "echo", "second"}, cluster.endpoints()).out,
+      "first\n");
   EXPECT_THAT(RunTenure({"status"}, cluster.endpoints()).out, HasSubstr("disk is too full"));
 }
 

@@ -85,7 +85,7 @@ TEST_F(OnceTest, RepeatedCallReplaysFirstOutputAndExitStatus) {
   EXPECT_EQ(first.status, 7);
   EXPECT_EQ(first.out, "k\n");
   EXPECT_EQ(first.err, "bad\n");
-  const Result again = Run(cluster, "echo other");
+  const Result again = Run(cluster, "echo $TENURE_NAME; echo bad >&2; exit 7");
   EXPECT_EQ(again.status, 7);
   EXPECT_EQ(again.out, "k\n");
   EXPECT_THAT(again.err, AllOf(IsOneLine(), HasSubstr("the stored outcome")))
@@ -125,7 +125,7 @@ TEST_F(OnceTest, I5_NoOutcomeIsStoredIfCommandCannotStartOrDiesOfSignal) {
   interrupted.Signal(SIGINT);
   EXPECT_EQ(interrupted.Wait().status, 128 + SIGINT);
   EXPECT_EQ(Run(cluster, "echo ran; exit 127").status, 127) << "COMMAND's own 127 is stored";
-  EXPECT_EQ(Run(cluster, "echo other").out, "ran\n");
+  EXPECT_EQ(Run(cluster, "echo other", {"--fingerprint="}).out, "ran\n");
 }
 
 // After SIGTERM, COMMAND may have stopped halfway even if it exits with 0. So its outcome must not
@@ -152,7 +152,7 @@ TEST_F(OnceTest, OnlyExitStatusesListedInOutcomesFlagAreStored) {
   EXPECT_EQ(failed.status, 1);
   EXPECT_EQ(failed.out, "tried\n");
   EXPECT_EQ(Run(cluster, "echo known; exit 3", flags).out, "known\n");
-  EXPECT_EQ(Run(cluster, "echo other", flags).status, 3);
+  EXPECT_EQ(Run(cluster, "echo other", {"--fingerprint="}).status, 3);
 }
 
 TEST_F(OnceTest, CommandRunsAgainAfterForgetSubcommandRemovesItsKey) {
@@ -292,7 +292,7 @@ TEST_F(OnceTest, I1_CallerPausedPastItsLeaseStoresNothing) {
   const Result late = paused.Wait();
   EXPECT_EQ(late.status, 76) << late.err;
   EXPECT_EQ(late.out, "");
-  EXPECT_EQ(Run(cluster, "echo third").out, "second\n");
+  EXPECT_EQ(Run(cluster, "echo third", {"--fingerprint="}).out, "second\n");
 }
 
 TEST_F(OnceTest, BreakingLockEndsCommandOfHolderWithStatus76AndRecordsReason) {

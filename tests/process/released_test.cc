@@ -33,8 +33,8 @@ class ReleasedTest : public ProcessTest {
   }
   static std::string Once(const Cluster& cluster, const std::string& program,
                           const std::string& key, const std::string& output) {
-    const Result result =
-        RunTenure({"once", key, "--", "echo", output}, cluster.endpoints(), program);
+    const Result result = RunTenure({"once", key, "--fingerprint=", "--", "echo", output},
+                                    cluster.endpoints(), program);
     EXPECT_EQ(result.status, 0) << result.err;
     return result.out;
   }
@@ -117,7 +117,7 @@ constexpr char kLoad[] = R"(
       echo $(($(cat count) + 1)) >count
       echo $TENURE_FENCING_TOKEN >>tokens' || echo "lock: $?"
     key=$$-$((i = i + 1))
-    "$1" once $key -- echo $key >>keys || echo "once: $?"
+    "$1" once $key --fingerprint= -- echo $key >>keys || echo "once: $?"
   done)";
 
 TEST_F(ReleasedTest, ClientsOfBothLoseNothingWhileMembersRollToThisBuildAndBack) {

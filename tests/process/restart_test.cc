@@ -195,8 +195,8 @@ TEST_F(RestartTest, RecoverSubcommandStartsNewClusterFromSurvivorAfterMajorityLo
   // failed. An operation that the old cluster completed is not run again.
   ASSERT_TRUE(Eventually([&] { return cluster.Status()["may_stop_one"] == true; }))
       << cluster.Status();
-  const Result again =
-      RunTenure({"once", "order", "--", "sh", "-c", "echo receipt 8"}, cluster.endpoints());
+  const Result again = RunTenure(
+      {"once", "order", "--fingerprint=", "--", "sh", "-c", "echo receipt 8"}, cluster.endpoints());
   EXPECT_EQ(again.status, 0) << again.err;
   EXPECT_EQ(again.out, first.out);
 }

@@ -1,6 +1,7 @@
 #include "cli/supervisor/kept_output.h"
 
 #include <fcntl.h>
+#include <openssl/sha.h>
 #include <sys/ioctl.h>
 #include <unistd.h>
 
@@ -15,8 +16,8 @@
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_split.h"
 #include "absl/strings/strip.h"
+#include "base/require.h"
 #include "cli/io/system_error.h"
-#include "tenure/idempotency.h"
 
 namespace tenure::cli {
 namespace {
@@ -28,7 +29,11 @@ constexpr absl::string_view kCommandField = " command=";
 
 std::string DigestOfCommand(const std::vector<std::string>& words) {
   const std::string joined = absl::StrJoin(words, absl::string_view("\0", 1));
-  return absl::WebSafeBase64Escape(absl::HexStringToBytes(Fingerprint(joined)));
+  unsigned char digest[SHA256_DIGEST_LENGTH] = {};
+  const bool done = SHA256(reinterpret_cast<const unsigned char*>(joined.data()), joined.size(),
+                           digest) != nullptr;
+  Require(done, "OpenSSL has SHA-256");
+  return absl::WebSafeBase64Escape({reinterpret_cast<const char*>(digest), sizeof(digest)});
 }
 
 // The encoding is one readable line with the exit status and the output's size, followed by the

@@ -366,7 +366,7 @@ TEST(Flags, OnceParsesKeyScopeFingerprintAndRetention) {
   const auto plain = std::get<OnceFlags>(Parse({"once", "k", "--", "echo", "[a,b]"}));
   EXPECT_EQ(plain.name, "k");
   EXPECT_EQ(plain.scope, "");
-  EXPECT_EQ(plain.fingerprint, "") << "not derived from COMMAND";
+  EXPECT_EQ(plain.fingerprint, std::nullopt);
   EXPECT_EQ(plain.retention, absl::Hours(24));
   EXPECT_EQ(plain.wait, absl::Seconds(30));
   EXPECT_EQ(plain.command, (std::vector<std::string>{"echo", "[a,b]"}));
