@@ -197,7 +197,7 @@ void ClientStream::OnEnded(const absl::Status& why, absl::string_view library_er
     if (++target_ < targets_.size()) return Attempt();
     if (timed_out_) why_ = absl::UnavailableError(absl::StrCat(address, ": no answer"));
     if (!refusal_.why.ok())
-      why_ = absl::PermissionDeniedError(absl::StrCat(address, ": ", refusal_.why.message()));
+      why_ = absl::Status(refusal_.why.code(), absl::StrCat(address, ": ", refusal_.why.message()));
   }
   why_.Update(ErrorOf(address, why));
   if (stale_ && !opened_) {

@@ -65,8 +65,13 @@ TlsRefusal TlsDial::Refusal(absl::string_view error) const {
   // "wrong version number".
   std::string words = absl::AsciiStrToLower(error);
   std::replace(words.begin(), words.end(), '_', ' ');
-  if (absl::StrContains(words, "wrong version number"))
-    return {absl::PermissionDeniedError("speaks plain text, not TLS"), /*plain_text=*/true};
+  if (absl::StrContains(words, "wrong version number")) {
+    // Plain text is allowed while a cluster moves to TLS, so this server may offer TLS soon.
+    const absl::StatusCode code = tls_->files_.RejectsPlainText()
+                                      ? absl::StatusCode::kPermissionDenied
+                                      : absl::StatusCode::kUnavailable;
+    return {absl::Status(code, "speaks plain text, not TLS"), /*plain_text=*/true};
+  }
   for (const auto& [reason, cause] : kRefusals) {
     if (absl::StrContains(words, reason)) return {absl::PermissionDeniedError(cause)};
   }

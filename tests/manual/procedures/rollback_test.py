@@ -63,7 +63,14 @@ class SecretRolloutTest(Deployments):
 
     def test_cluster_in_memory_keeps_its_id_its_keys_and_a_lock(self):
         service = Service(self, TENURE_SECRET_FILE=None)
-        service.program, service.own_paths, service.variables['TENURE_DATA'] = OLD_BUILD, lambda name: {}, None
+        service.own_paths, service.variables['TENURE_DATA'] = lambda name: {}, None
+        self.roll_out(service)
+
+    def test_cluster_with_disks_does_too(self):
+        self.roll_out(Service(self, TENURE_SECRET_FILE=None))
+
+    def roll_out(self, service):
+        service.program = OLD_BUILD
         self.begin(service)
         cluster_id = service.status()['cluster']
 

@@ -182,6 +182,16 @@ TEST_P(TlsPairTest, TlsClientRefusesAPlainTextServer) {
               AllOf(HasSubstr("PERMISSION_DENIED"), HasSubstr("speaks plain text, not TLS")));
 }
 
+// So the first replica that gets a secret outlasts the time until its own member listens.
+TEST_P(TlsPairTest, PlainTextServerIsOnlyUnavailableWhileAClusterMovesToTls) {
+  Member n1(member_kind_, kN1);
+  ASSERT_OK(n1.Start());
+  TlsFiles files = Files("client", authority_.Issue("DNS:billing"));
+  files.required = false;
+  EXPECT_THAT(Connect(n1.address(), files).ToString(),
+              AllOf(HasSubstr("UNAVAILABLE"), HasSubstr("speaks plain text, not TLS")));
+}
+
 template <typename Options>
 constexpr bool kSetsTlsVersion = requires {
   &Options::set_min_tls_version;
