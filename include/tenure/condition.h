@@ -93,7 +93,7 @@ enum class ConditionKind : std::uint8_t {
   kTlsFiles = 39,
   // A client's requests get no response. Only its log has this kind.
   kRequestsFail = 40,
-  // All members run without data, and wait for `tenure init --form`.
+  // All members run without data, and wait for the order of `tenure init`.
   kAwaitsOrder = 41,
   // The member's listed address leads to another process.
   kAddressTaken = 42,

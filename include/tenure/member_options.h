@@ -194,7 +194,7 @@ struct MemberOptions {
   // of copies, or one without its volumes, waits. Joining needs no order
   // (docs/operate/deploying.md). If it is not set, it is on, except in these cases:
   // - Each host in `cluster` is a loopback address or `localhost`.
-  // - The members are in one process, or in the test kit.
+  // - The members use the in-process transport, or are in the test kit.
   // - `assert_new` is set.
   Toggle form_on_order = {};
   // The cluster's machine version does not rise above this one, so that you can go back to the

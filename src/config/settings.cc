@@ -94,7 +94,7 @@ void AddCommon(ReplicaOptions& options, std::vector<Setting>& settings) {
   add("transport",
       Then(TransportField(member.transport),
            [&options] { options.client.transport = options.member.transport; }),
-      "The library for the network: grpc, or http2, which is faster. Members and clients of both "
+      "The library for the network: grpc or http2. Members and clients of both "
       "work together");
   settings.back().ignores_empty_variable = true;
 }

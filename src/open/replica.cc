@@ -204,10 +204,12 @@ absl::Status CheckNeedsNoMember(const ReplicaOptions& options) {
     return absl::OkStatus();
   const absl::StatusOr<std::string> owner = NeededMemberIn(member.data);
   if (owner.ok() && owner->empty()) return absl::OkStatus();
+  // The error's own advice is for a member.
+  const absl::string_view cause =
+      owner.status().message().substr(0, owner.status().message().find(": "));
   const std::string found =
       absl::StrCat(member.data, " has the data of ",
-                   owner.ok() ? "the member " + *owner
-                              : absl::StrCat("a member (", owner.status().message(), ")"));
+                   owner.ok() ? "the member " + *owner : absl::StrCat("a member (", cause, ")"));
   if (options.id_from_address) {
     return absl::UnavailableError(absl::StrCat(
         "id-from-address: ", found,
@@ -216,8 +218,8 @@ absl::Status CheckNeedsNoMember(const ReplicaOptions& options) {
   }
   return absl::InvalidArgumentError(absl::StrCat(
       found, ", but this replica's name '", Shown(member.id),
-      "' is not in the list: correct TENURE_ID or TENURE_CLUSTER. If that member was removed, move "
-      "its data aside"));
+      "' is not in the list: correct TENURE_ID or TENURE_CLUSTER, or unset TENURE_DATA for a mere "
+      "client. If that member was removed, move its data aside"));
 }
 
 absl::Duration TimeLeft(absl::Duration limit, Instant since) {

@@ -213,7 +213,8 @@ int Serve(const ServeOptions& serve, bool development, Signals& signals, Outputs
   const absl::Status why = *stopped.Pop(0);
   health.SetPhase(Phase::kFailed);
   WriteErrorLine(absl::StrCat("has stopped: ", why.message()));
-  return ExitStatusOfMember(why, serve.final_status);
+  // A restart reads the files of the settings again.
+  return absl::IsInvalidArgument(why) ? kExitUsage : ExitStatusOfMember(why, serve.final_status);
 }
 
 }  // namespace
