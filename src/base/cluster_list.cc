@@ -15,6 +15,7 @@
 #include "absl/strings/str_split.h"
 #include "base/digest.h"
 #include "base/host_port.h"
+#include "base/tls_settings.h"
 
 namespace tenure {
 namespace {
@@ -53,7 +54,7 @@ absl::StatusOr<std::vector<Peer>> ParseClusterList(absl::string_view text) {
         absl::StrSplit(part, absl::MaxSplits('=', 1));
     if (!absl::StrContains(part, '=')) {
       return absl::InvalidArgumentError(
-          absl::StrCat("the cluster's list has \"", part, "\" in it; ", kShape));
+          absl::StrCat("the cluster's list has \"", HideSecrets(part), "\" in it; ", kShape));
     }
     if (!IsMemberName(pair.first)) {
       return absl::InvalidArgumentError(absl::StrCat(
@@ -62,7 +63,7 @@ absl::StatusOr<std::vector<Peer>> ParseClusterList(absl::string_view text) {
     }
     if (!IsAddress(pair.second)) {
       return absl::InvalidArgumentError(
-          absl::StrCat("member ", pair.first, " has the address \"", pair.second,
+          absl::StrCat("member ", pair.first, " has the address \"", HideSecrets(pair.second),
                        "\", which is not host:port with a port from 1 to 65535; ", kShape));
     }
     members.push_back({std::string(pair.first), std::string(pair.second)});

@@ -325,7 +325,7 @@ TEST_F(HealthTest, LoopbackServerRefusesForeignHostExceptForProbesAndProxies) {
   EXPECT_THAT(Fetch(url + "/", {"-HHost: localhost:1"}), StartsWith("200 "));
 }
 
-TEST_F(HealthTest, WrongOrTakenAddressAndPipedCertificateEndTheStartWithAdvice) {
+TEST_F(HealthTest, WrongOrTakenAddressEndsTheStartWithAdvice) {
   const auto start = [&](const std::string& flag, const std::string& other) {
     const Result result = RunTenure({"serve", "--listen=" + Address(0), flag, other});
     return absl::StrCat(result.status, " ", result.err);
@@ -335,9 +335,6 @@ TEST_F(HealthTest, WrongOrTakenAddressAndPipedCertificateEndTheStartWithAdvice) 
   const Listener taken;
   EXPECT_THAT(start("--http=" + taken.address(), "--new"),
               AllOf(StartsWith("69 "), HasSubstr("the port is taken")));
-  ASSERT_EQ(mkfifo(Path("pipe").c_str(), 0600), 0);
-  EXPECT_THAT(start("--http=127.0.0.1:0", "--tls-cert=" + Path("pipe")),
-              AllOf(StartsWith("64 "), HasSubstr("not a pipe")));
 }
 
 TEST_F(HealthTest, CommandsOfManualWork) {

@@ -5,15 +5,15 @@ namespace tenure::monitoring {
 
 void HttpService::SilenceLibevent() {}
 
-absl::Status HttpService::Check(const std::string& /*address*/, const MemberOptions& /*member*/) {
+absl::Status HttpService::Check(const std::string& /*address*/) {
   return absl::UnimplementedError(
       "http: this build has no HTTP server: build it with libevent-dev");
 }
 
 absl::StatusOr<std::unique_ptr<HttpService>> HttpService::Start(
-    const std::string& address, const MemberOptions& member, Health* /*health*/,
+    const std::string& address, const MemberOptions& /*member*/, Health* /*health*/,
     AskReadiness /*readiness*/) {  // NOLINT(performance-unnecessary-value-param)
-  return Check(address, member);
+  return Check(address);
 }
 
 }  // namespace tenure::monitoring

@@ -93,7 +93,7 @@ absl::Status CheckAsAtStart(const ServeOptions& options) {
 #endif
   absl::Status first = ValidateMemberOptions(member);
   first.Update(CheckRuleFile(member));
-  if (!options.http.empty()) first.Update(monitoring::HttpService::Check(options.http, member));
+  if (!options.http.empty()) first.Update(monitoring::HttpService::Check(options.http));
   first.Update(CheckCertificates(member));
   first.Update(CheckListener(member));
   first.Update(CheckWritable("audit-log", options.audit_log, /*directory=*/false));

@@ -2,7 +2,6 @@
 
 #include <event2/event.h>
 #include <sys/resource.h>
-#include <sys/stat.h>
 
 #include <algorithm>
 #include <cstddef>
@@ -122,21 +121,12 @@ void HttpService::SilenceLibevent() {
   event_set_log_callback([](int /*severity*/, const char* /*message*/) {});
 }
 
-absl::Status HttpService::Check(const std::string& address, const MemberOptions& member) {
+absl::Status HttpService::Check(const std::string& address) {
   if (const HostPort parts(address); !parts.PortNumber().has_value() || parts.LacksBrackets()) {
     return absl::InvalidArgumentError(
         absl::StrCat("http: '", Shown(address), "' is not host:port; give it as 127.0.0.1:7480"));
   }
-  absl::Status status;
-  if (member.tls_cert.empty()) return status;
-  ForEachTlsPath(member, [&status](const char* /*name*/, TlsPath, const std::string& path) {
-    struct stat file = {};
-    if (stat(path.c_str(), &file) != 0 || !S_ISFIFO(file.st_mode)) return;
-    status.Update(absl::InvalidArgumentError(
-        absl::StrCat("http: the HTTP server reads the TLS files too, so '", path,
-                     "' must be a file, not a pipe")));
-  });
-  return status;
+  return absl::OkStatus();
 }
 
 absl::StatusOr<std::unique_ptr<HttpService>> HttpService::Start(const std::string& address,
@@ -144,7 +134,7 @@ absl::StatusOr<std::unique_ptr<HttpService>> HttpService::Start(const std::strin
                                                                 Health* health,
                                                                 AskReadiness readiness) {
   if (readiness == nullptr) readiness = std::bind_front(&Health::AskReadiness, health);
-  if (absl::Status valid = Check(address, member); !valid.ok()) return valid;
+  if (absl::Status valid = Check(address); !valid.ok()) return valid;
   auto service = std::make_unique<RunningHttpService>();
   if (absl::Status opened = service->Open(address, member, health, std::move(readiness));
       !opened.ok())

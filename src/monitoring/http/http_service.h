@@ -20,8 +20,8 @@ class HttpService {
  public:
   // Checks what Start needs, but binds nothing.
   //   kUnimplemented    This build has no libevent
-  //   kInvalidArgument  `address` is not host:port, or a TLS file is a pipe
-  static absl::Status Check(const std::string& address, const MemberOptions& member);
+  //   kInvalidArgument  `address` is not host:port
+  static absl::Status Check(const std::string& address);
   // Serves on `address` from now on. `health` must outlive the service, and the service must
   // outlive the member. Also fails with kInvalidArgument for an unusable TLS file, and with
   // kUnavailable if the address cannot be bound.

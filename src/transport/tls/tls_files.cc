@@ -3,11 +3,13 @@
 #include <fcntl.h>
 #include <openssl/err.h>
 #include <sys/mman.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include <algorithm>
-#include <filesystem>
-#include <system_error>
+#include <map>
+#include <mutex>
+#include <utility>
 #include <vector>
 
 #include "absl/strings/str_cat.h"
@@ -27,6 +29,21 @@ absl::Status InFile(const char* option, const std::string& file, const absl::Sta
   return absl::InvalidArgumentError(absl::StrCat(option, ": '", file, "' ", fault.message()));
 }
 
+// A pipe gives its content once, but each client and member of this process needs it.
+absl::StatusOr<std::string> ReadFileOrKnownPipe(const std::string& file, bool wait) {
+  struct stat facts = {};
+  if (stat(file.c_str(), &facts) != 0 || !S_ISFIFO(facts.st_mode))
+    return ReadFile(file, kTlsFileBytesMax, wait);
+  static std::mutex mutex;
+  static auto& contents = *new std::map<std::pair<dev_t, ino_t>, std::string>();
+  const std::pair pipe(facts.st_dev, facts.st_ino);
+  if (const std::lock_guard lock(mutex); contents.contains(pipe)) return contents[pipe];
+  absl::StatusOr<std::string> bytes = ReadFile(file, kTlsFileBytesMax, wait);
+  const std::lock_guard lock(mutex);
+  if (bytes.ok() && !bytes->empty()) contents[pipe] = *bytes;
+  return bytes;
+}
+
 absl::StatusOr<std::string> ReadTlsFile(const char* option, const std::string& file, bool first) {
   if (!file.empty()) return ReadOptionFile(option, file, first);
   return absl::InvalidArgumentError(
@@ -38,12 +55,11 @@ absl::StatusOr<std::string> ReadTlsFile(const char* option, const std::string& f
 
 absl::StatusOr<std::string> ReadOptionFile(const char* option, const std::string& file,
                                            bool first) {
-  absl::StatusOr<std::string> bytes = ReadFile(file, kTlsFileBytesMax, /*wait=*/first);
+  absl::StatusOr<std::string> bytes = ReadFileOrKnownPipe(file, /*wait=*/first);
   if (bytes.ok() && !bytes->empty()) return bytes;
-  absl::string_view why = bytes.ok() ? "it is empty" : bytes.status().message();
-  if (std::error_code unknown; std::filesystem::is_fifo(file, unknown))
-    why = "it is a pipe, which can be read only once: give a regular file";
-  return absl::InvalidArgumentError(absl::StrCat(option, ": cannot read '", file, "' (", why, ")"));
+  return absl::InvalidArgumentError(
+      absl::StrCat(option, ": cannot read '", file, "' (",
+                   bytes.ok() ? "it is empty" : bytes.status().message(), ")"));
 }
 
 CheckedFiles::~CheckedFiles() {

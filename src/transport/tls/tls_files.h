@@ -33,8 +33,8 @@
 namespace tenure::net {
 
 // Reads the whole file that `option` names. If it is a pipe, as with `--tls-key=<(COMMAND)`, only
-// the `first` read waits for data. Later reads are non-blocking, because the pipe's writer is gone
-// and they would hang. kInvalidArgument if the file is unreadable, empty or huge.
+// the `first` read waits for data. The process keeps that for all later reads of the pipe.
+// kInvalidArgument if the file is unreadable, empty or huge.
 absl::StatusOr<std::string> ReadOptionFile(const char* option, const std::string& file, bool first);
 
 // A snapshot of the files' usable content.

@@ -111,6 +111,8 @@ TEST_F(ServeOptionsTest, VariablesOfAMemberWithoutClusterStartNoDevelopmentMembe
 
 TEST_F(ServeOptionsTest, WrongListOrAddressInTheFileIsReportedWithItsLine) {
   EXPECT_THAT(Refusal({Write("\ncluster = a=h")}), HasSubstr(":2: member a has the address"));
+  EXPECT_THAT(Refusal({Write("cluster = a=h:1?secret_file=" + std::string(64, 'a'))}),
+              HasSubstr("secret_file=...\""));
   EXPECT_THAT(Refusal({Write("\nlisten = 7400")}), HasSubstr(":2: '7400' is not host:port"));
 }
 

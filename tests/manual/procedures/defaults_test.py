@@ -170,7 +170,8 @@ class DefaultsTest(Procedures):
         cluster.says(AWAITS_ORDER)
         self.assertRegex(cluster.run('tenure lock a --wait=2s -- true', status=69), AWAITS_ORDER)
         cluster.run('tenure init --form')
-        self.assertGreater(json.loads(cluster.says(r'"leader": ?"n', command='tenure status --json'))['held_back_ms'], 0)
+        status = json.loads(cluster.says(r'"leader": ?"n', command='tenure status --json'))
+        self.assertGreater(status['held_back_seconds'], 0)
 
     def test_init_gives_the_order_through_a_member_that_needs_none_itself(self):
         cluster = self.with_secret(OUTSIDE, size=2)

@@ -183,15 +183,19 @@ TEST_F(TlsFilesTest, SecretIsRefusedBesideEachTlsFileAndInPlaceOfItsPath) {
 }
 
 // A replica reads the file for its client and for its member.
-TEST_F(TlsFilesTest, SecondReaderOfAPipeIsToldToGiveARegularFile) {
+TEST_F(TlsFilesTest, EachReaderOfAPipeGetsItsSecret) {
   int ends[2] = {};
   ASSERT_EQ(pipe(ends), 0);
   const Descriptor reader(ends[0]);
   const std::string line = SecretLine('a');
   ASSERT_EQ(write(Descriptor(ends[1]).get(), line.data(), line.size()), std::ssize(line));
   const TlsFiles files = {.secret = absl::StrCat("/dev/fd/", reader.get())};
-  EXPECT_OK(Tls::Load(files));
-  EXPECT_THAT(Tls::Load(files).status().message(), HasSubstr("can be read only once"));
+  for (int readers = 0; readers < 2; ++readers) {
+    const absl::StatusOr<std::shared_ptr<Tls>> tls = Tls::Load(files);
+    ASSERT_OK(tls);
+    (*tls)->Refresh();
+    EXPECT_OK((*tls)->fault());
+  }
 }
 
 TEST_P(SecretChangeTest, ConnectionLastsUntilItsOwnSecretIsDeletedAndABadFileChangesNothing) {
