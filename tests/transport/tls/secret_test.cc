@@ -55,7 +55,7 @@ TEST(SecretFile, AllElseIsRefusedWithItsCauseAndWithoutItsContent) {
   for (std::size_t i = 0; i < kSecretsMax; ++i) many += good;
   ASSERT_OK(SecretsIn(many));
   const std::pair<std::string, const char*> cases[] = {
-      {" \n", "has no secret: make one with `openssl rand -hex 32`"},
+      {" \n", "has no secret: copy the cluster's file, or make"},
       {"aaaa-password", "other characters than hexadecimal digits in line 1"},
       {good + "# aaaa\n", "in line 2"},
       {"0x" + good, "other characters"},
