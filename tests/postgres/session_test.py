@@ -329,11 +329,21 @@ class Fence(Fixture):
         cart = self.session.get(Cart, 1)
         cart.wishes.append('book')
         self.fence()
-        orm.attributes.flag_modified(cart, 'wishes')
-        for _ in range(2):
-            with self.assertRaisesRegex(tenure.FailedPrecondition, 'Cart.wishes') as refused:
-                self.session.commit()
-        self.assertTrue(refused.exception.misplaced_call)
+        for value in cart.wishes, list(cart.wishes):
+            cart.wishes = value
+            orm.attributes.flag_modified(cart, 'wishes')
+            self.assertRaisesRegex(tenure.Aborted, 'Cart.wishes', self.session.commit)
+
+    def test_mutable_value_fails_the_commit_only_if_a_change_can_have_escaped_it(self):
+        server.query("""UPDATE accounts SET settings = '{"tags": []}' WHERE id = 2""")
+        flat, nested = self.session.get(Account, 1), self.session.get(Account, 2)
+        nested.settings['tags'].append('new')
+        server.query("""UPDATE accounts SET settings = '{"verified": true}' WHERE id = 1""")
+        self.fence()
+        flat.settings['verified'] = True
+        self.session.flush()
+        nested.settings.changed()
+        self.assertRaises(tenure.Aborted, self.session.flush)
 
     def test_queued_requests_that_change_a_value_after_the_fence_all_commit(self):
         server.query("INSERT INTO carts VALUES (1, 0, '[]')")

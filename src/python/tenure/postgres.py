@@ -37,7 +37,7 @@ def fence(cursor: Any, name: str, token: int, idle: Duration = 10) -> None:
     connection.
 
     The reload replaces a value that you have changed in place and not yet flagged. If you then flag it without a new
-    change, the flush raises FailedPrecondition.
+    change, the flush raises Aborted.
     """
     run_blocking(Kit(cursor, is_async=False).fence(name, token, idle))
 
