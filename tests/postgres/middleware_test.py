@@ -204,6 +204,19 @@ class Wsgi(Fixture):
         self.assertEqual(self.call(app_with('commit', 'close')).status, 500)
         self.assertEqual(self.call(app_with('flush', 'close')).status, 503)
 
+    def test_decline_in_a_failed_transaction_outranks_the_answer_of_an_exception_handler(self):
+        self.options['database'] = connect
+
+        def handle():
+            with connect() as connection:
+                self.assertRaises(psycopg.DataError, connection.execute, 'SELECT 1 / 0')
+                self.assertRaises(psycopg.Error, tenure.http.complete, connection, 402, {}, b'declined')
+            return status
+        for status in 400, 409, 503:
+            for app in self.app(handle), self.app(bug):
+                reply = self.call(app, key=str(status))
+                self.assertEqual((reply.status, reply.body), (402, b'declined'))
+
     def test_lost_connection_of_a_handler_without_writes_invites_a_retry(self):
         def handle():
             with psycopg.connect(server.direct) as connection:

@@ -55,7 +55,9 @@ class Handling:
     def answer_with_late_decline(self) -> None:
         """If the exception of complete() has kept the application from sending its decline, that becomes the answer."""
         failure = self.failure
-        if self.offered is None or not self.declined_too_late or (failure is None and self.answer.status != 500):
+        if self.offered is None or not self.declined_too_late:
+            return
+        if failure is None and self.answer.status == self.offered.status:
             return
         self.answer = self.offered
         if failure is not None and _sql_errors.is_in_failed_transaction(failure):
