@@ -14,6 +14,9 @@ DO $kit$ BEGIN
   BEGIN
     CREATE FUNCTION tenure_kit.version() RETURNS int LANGUAGE sql AS 'SELECT 1';
   EXCEPTION WHEN duplicate_function THEN
+    IF to_regclass('tenure_kit.keys') IS NULL THEN
+      RAISE;
+    END IF;
     RETURN;  -- above READ COMMITTED, the query's snapshot is older than the other copy's commit
   END;
 

@@ -132,6 +132,9 @@ class Kit(unittest.TestCase):
                 first.connection.commit()
             installing.result()
             second.connection.commit()
+        damaged = self.cursor()
+        damaged.execute('DROP TABLE tenure_kit.keys')
+        self.assertRaisesRegex(psycopg2.Error, 'already exists', damaged.execute, kit_sql)
 
     def test_sql_of_the_page_books_once_until_the_key_is_swept(self):
         booking, sweep = block('kit_book_in_sql'), block('kit_sweep_keys')
