@@ -279,6 +279,33 @@ TEST_F(LockTest, HolderOfBrokenLockExitsWith77IfItCannotKillCommandOfAnotherUser
   EXPECT_EQ(holder.Wait().status, 77);
 }
 
+TEST_F(LockTest, ProcessThatOutlastsTheSignalKeepsTheLockAndIsNamed) {
+  Process holder = Start(absl::StrCat("setsid sh -c 'trap \"\" TERM; echo $$ >", Path("daemon"),
+                                      "; exec tail -f /dev/null' & wait"));
+  const int daemon = AwaitNumber("daemon");
+  holder.Signal(SIGTERM);
+  ASSERT_TRUE(holder.AwaitErr(absl::StrCat("processes that it started: ", daemon)));
+  EXPECT_EQ(Run("true", {"--try"}).status, 75);
+  kill(daemon, SIGKILL);
+  EXPECT_EQ(holder.Wait().status, 128 + SIGTERM);
+}
+
+// A second signal would cut the job's cleanup short. The inner `tenure` blocks signals, so a copy
+// of `sh` with the watchdog's name stands for one that has not passed its signal on yet.
+TEST_F(LockTest, SignalIsLeftToANestedTenureForItsOwnCommand) {
+  std::filesystem::copy_file("/bin/sh", Path("lease-watchdog"));
+  std::ofstream(Path("job")) << "echo $$ >" << Path("pid") << "; exec tail -f /dev/null";
+  std::ofstream(Path("inner")) << "trap : TERM; setsid sh " << Path("job") << "; exit 0";
+  Process holder =
+      Start(absl::StrCat("setsid ", Path("lease-watchdog"), " ", Path("inner"), " & wait"));
+  const int job = AwaitNumber("pid");
+  holder.Signal(SIGTERM);
+  ASSERT_TRUE(holder.AwaitErr("processes that it started"));
+  EXPECT_TRUE(Alive(job));
+  kill(job, SIGKILL);
+  EXPECT_EQ(holder.Wait().status, 128 + SIGTERM);
+}
+
 TEST_F(LockTest, UntilIdleFlagHoldsLockUntilBackgroundProcessesExit) {
   const std::string end = Path("end");
   Process holder = Start(

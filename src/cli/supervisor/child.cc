@@ -19,6 +19,7 @@
 #include "absl/strings/str_split.h"
 #include "absl/strings/string_view.h"
 #include "cli/flags/exit_status.h"
+#include "cli/supervisor/process_tree.h"
 #include "cli/supervisor/system_calls.h"
 #include "cli/supervisor/watchdog_process.h"
 
@@ -51,7 +52,7 @@ void CloseInheritedDescriptors(Descriptor& control, Descriptor& go) {
 }  // namespace
 
 void SetWatchdogProcessName() {
-  constexpr absl::string_view kName = "lease-watchdog";
+  constexpr absl::string_view kName = kWatchdogName;
   prctl(PR_SET_NAME, kName.data());
   // The arguments are the bytes from arg_start to arg_end, fields 48 and 49 of /proc/self/stat.
   // Field 2 is the name, in parentheses.

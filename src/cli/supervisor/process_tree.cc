@@ -7,6 +7,7 @@
 #include <filesystem>
 #include <fstream>
 #include <optional>
+#include <string>
 #include <system_error>
 #include <vector>
 
@@ -26,7 +27,15 @@ void AddChildren(pid_t parent, std::vector<pid_t>& processes) {
   }
 }
 
-std::set<pid_t> Descendants(pid_t root) {
+bool IsWatchdog(pid_t process) {
+  std::string name;
+  std::getline(std::ifstream(absl::StrCat("/proc/", process, "/comm")), name);
+  return name == kWatchdogName;
+}
+
+}  // namespace
+
+std::set<pid_t> Descendants(pid_t root, Nested nested) {
   // A walk misses the children of a process that exits during the walk. The next walk finds them.
   // The number of walks is limited, because some programs fork all the time.
   constexpr int kWalksMax = 4;
@@ -34,15 +43,15 @@ std::set<pid_t> Descendants(pid_t root) {
   for (int walk = 0; walk < kWalksMax; ++walk) {
     std::vector<pid_t> seen;
     AddChildren(root, seen);
-    for (std::size_t next = 0; next < seen.size(); ++next) AddChildren(seen[next], seen);
+    for (std::size_t next = 0; next < seen.size(); ++next) {
+      if (nested == Nested::kIncluded || !IsWatchdog(seen[next])) AddChildren(seen[next], seen);
+    }
     const std::size_t before = found.size();
     found.insert(seen.begin(), seen.end());
     if (found.size() == before) break;
   }
   return found;
 }
-
-}  // namespace
 
 std::optional<std::vector<pid_t>> Children() {
   // Reads only the main thread's list, because orphaned processes become children of the main
@@ -66,8 +75,8 @@ bool AnyChildRunsInGroup(pid_t group) {
   return waitid(P_PGID, group, &ignored, WSTOPPED | WNOHANG | WNOWAIT) == 0;
 }
 
-std::set<pid_t> TargetsOutsideGroup(pid_t root, pid_t group) {
-  const std::set<pid_t> descendants = Descendants(root);
+std::set<pid_t> TargetsOutsideGroup(pid_t root, pid_t group, Nested nested) {
+  const std::set<pid_t> descendants = Descendants(root, nested);
   std::set<pid_t> targets;
   for (const pid_t process : descendants) {
     const pid_t its_group = getpgid(process);

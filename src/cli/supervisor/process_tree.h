@@ -11,8 +11,16 @@
 
 namespace tenure::cli {
 
+inline constexpr char kWatchdogName[] = "lease-watchdog";
+
+// What a walk does at the watchdog of another `tenure`, which passes signals on by itself.
+enum class Nested : bool { kIncluded, kSkipped };
+
 // The children of this process, including zombies. Returns nothing if there is no /proc.
 std::optional<std::vector<pid_t>> Children();
+
+// Includes zombies. Empty without /proc. `root` must be a subreaper.
+std::set<pid_t> Descendants(pid_t root, Nested nested);
 
 // True if `child` has exited. Fills in `how`, but does not reap the child. Once this is true, the
 // subreaper has inherited that child's own children (Linux, exit_notify() in kernel/exit.c).
@@ -25,7 +33,7 @@ bool AnyChildRunsInGroup(pid_t group);
 // once. A negative value is a whole group, and so also covers children that are forked later. Empty
 // without /proc. `root` must be a subreaper. Use the result at once, because the pid of a process
 // that exits can be reused.
-std::set<pid_t> TargetsOutsideGroup(pid_t root, pid_t group);
+std::set<pid_t> TargetsOutsideGroup(pid_t root, pid_t group, Nested nested);
 
 }  // namespace tenure::cli
 

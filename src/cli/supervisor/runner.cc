@@ -5,16 +5,22 @@
 #include <unistd.h>
 
 #include <optional>
+#include <set>
 #include <string>
 
 #include "absl/status/statusor.h"
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
 #include "base/escape.h"
 #include "cli/io/standard_error.h"
 #include "cli/io/terminal.h"
+#include "cli/supervisor/process_tree.h"
+#include "tenure/loop.h"
 
 namespace tenure::cli {
 namespace {
+
+constexpr absl::Duration kQuietWait = absl::Seconds(2);
 
 class Run {
  public:
@@ -36,6 +42,7 @@ class Run {
       if (ready[2].revents != 0) options_.output->Proceed();
       if (!supervisor_.Feed().ok()) return Abandon();
       ForwardSignals();
+      ExplainWait();
       while (true) {
         absl::StatusOr<std::optional<Report>> report = supervisor_.Read();
         if (!report.ok()) return Abandon();
@@ -55,6 +62,7 @@ class Run {
         had_terminal_ |= terminal_.lent();
         terminal_.TakeBack();
         command_exited_ = true;
+        if (!options_.until_idle) explain_at_ = ReadMonotonicClocks() + kQuietWait;
         return std::nullopt;
       case Report::Kind::kEnding: {
         const std::string why = options_.why_lost ? options_.why_lost() : "";
@@ -75,6 +83,17 @@ class Run {
         return result;
     }
     return std::nullopt;
+  }
+
+  // A process may ignore the signal that has ended COMMAND, as a daemon ignores SIGINT.
+  void ExplainWait() {
+    if (!ReadMonotonicClocks().Reached(explain_at_)) return;
+    explain_at_ = Instant::InfiniteFuture();
+    std::set<pid_t> awaited = Descendants(watchdog_.process(), Nested::kIncluded);
+    awaited.erase(watchdog_.group());
+    WriteErrorLine(
+        absl::StrCat("tenure: COMMAND has ended; waiting for the processes that it started",
+                     awaited.empty() ? "" : ": ", absl::StrJoin(awaited, " ")));
   }
 
   void ForwardSignals() {
@@ -129,6 +148,7 @@ class Run {
   Supervisor supervisor_;
   Terminal terminal_;
   bool command_exited_ = false;  // COMMAND has exited, but processes that it started still run
+  Instant explain_at_ = Instant::InfiniteFuture();
   bool interrupted_ = false;
   bool had_terminal_ = false;
 };

@@ -85,7 +85,7 @@ absl::Status Watchdog::Start(const std::vector<std::string>& environment, absl::
                                .window_ns = absl::ToInt64Nanoseconds(std::max(window, margin)),
                                .margin_ns = absl::ToInt64Nanoseconds(margin),
                                .until_idle = until_idle};
-  signals_all_ = until_idle;
+  until_idle_ = until_idle;
   std::string bytes(reinterpret_cast<const char*>(&message), sizeof(message));
   for (const std::string& variable : environment)
     bytes.append(variable.c_str(), variable.size() + 1);
@@ -115,21 +115,23 @@ void Watchdog::ForwardSignal(int signal) {
   // Tells the watchdog to wait for all of COMMAND's processes. The message is sent before the
   // signal, so that it has arrived when COMMAND exits.
   if (IsTerminationSignal(signal)) {
-    signals_all_ = true;
+    terminating_ = true;
     const FeedMessage message = {.terminating = true};
     send(control_.get(), &message, sizeof(message), MSG_NOSIGNAL | MSG_DONTWAIT);
   }
   // Lists the target processes before signalling any of them. So cleanup processes that their
   // signal handlers start are not added to the list.
   std::set<pid_t> targets;
-  if (signals_all_) targets = TargetsOutsideGroup(process_, group_);
+  if (until_idle_ || IsTerminationSignal(signal) || (terminating_ && signal == SIGCONT))
+    targets = TargetsOutsideGroup(process_, group_, Nested::kSkipped);
   targets.insert(-group_);
   for (const pid_t target : targets) kill(target, signal);
 }
 
 void Watchdog::KillCommand() {
   kill(-group_, SIGKILL);
-  for (const pid_t target : TargetsOutsideGroup(process_, group_)) kill(target, SIGKILL);
+  for (const pid_t target : TargetsOutsideGroup(process_, group_, Nested::kIncluded))
+    kill(target, SIGKILL);
 }
 
 void Watchdog::Continue() { kill(process_, SIGCONT); }

@@ -74,10 +74,10 @@ class Watchdog {
   // Sends the watchdog the time at which the lease now ends. That may be earlier than the previous
   // deadline.
   absl::Status Feed(Instant deadline);
-  // Sends `signal` to COMMAND's group. With `until_idle`, and from a termination signal on, it also
-  // goes to the descendants outside the group, and kEnded waits for all. So it does if such a
-  // signal ends COMMAND directly, as ^C does while COMMAND has the terminal. Without /proc, only
-  // the group counts.
+  // Sends `signal` to COMMAND's group. A termination signal also goes to the descendants outside
+  // the group, as does a later SIGCONT, and each signal with `until_idle`. After a termination
+  // signal, kEnded waits for all descendants. So it does if such a signal ends COMMAND directly, as
+  // ^C does while COMMAND has the terminal. Without /proc, only the group counts.
   void ForwardSignal(int signal);
   // Sends SIGKILL to COMMAND and its descendants. Works also while the watchdog is stopped.
   void KillCommand();
@@ -94,7 +94,7 @@ class Watchdog {
   bool exec_failed() const { return *exec_failed_ != 0; }
   // COMMAND's process group.
   pid_t group() const { return group_; }
-  // The watchdog's process id, for tests.
+  // The watchdog's process id.
   pid_t process() const { return process_; }
 
  private:
@@ -104,7 +104,8 @@ class Watchdog {
   std::shared_ptr<volatile int> exec_failed_;  // in memory that is shared with COMMAND's process
   pid_t process_ = 0;
   pid_t group_ = 0;
-  bool signals_all_ = false;  // also the descendants outside the group
+  bool until_idle_ = false;
+  bool terminating_ = false;  // a termination signal has been forwarded
 };
 
 // Whether /proc lists child processes, which is needed to find COMMAND's descendants.

@@ -165,7 +165,7 @@ void WatchdogProcess::OnHangUp() {
 
 void WatchdogProcess::Terminate() {
   phase_ = Phase::kEnding;
-  const std::set<pid_t> others = TargetsOutsideGroup(getpid(), leader_);
+  const std::set<pid_t> others = TargetsOutsideGroup(getpid(), leader_, Nested::kIncluded);
   // SIGCONT follows, because a stopped process does not react to SIGTERM.
   for (const int signal : {SIGTERM, SIGCONT}) {
     kill(-leader_, signal);
@@ -179,7 +179,7 @@ void WatchdogProcess::Terminate() {
 void WatchdogProcess::PassOnSignalThatEndedCommand(int wait_status) {
   if (!WIFSIGNALED(wait_status) || !IsTerminationSignal(WTERMSIG(wait_status))) return;
   terminating_ = true;
-  const std::set<pid_t> others = TargetsOutsideGroup(getpid(), leader_);
+  const std::set<pid_t> others = TargetsOutsideGroup(getpid(), leader_, Nested::kSkipped);
   for (const int signal : {WTERMSIG(wait_status), SIGCONT}) {
     for (const pid_t target : others) kill(target, signal);
   }
