@@ -180,9 +180,11 @@ class OnceRun final : public LeasedRun {
       return kExitUsage;
     }
     if (!command_.empty() && !outcome->command.empty() && outcome->command != command_) {
-      PrintError(absl::StrCat(flags_.name,
-                              " was done before by another COMMAND: give each job its own KEY or "
-                              "--scope. If both are the same job, give --fingerprint=''"));
+      PrintError(absl::StrCat(flags_.name, " was done before by another COMMAND, with status ",
+                              outcome->exit_status,
+                              ": give each job its own KEY or --scope. To run this one in its "
+                              "place, use `tenure forget "
+                              "key`. To replay that outcome, give --fingerprint=''"));
       return kExitMismatch;
     }
     PrintError(absl::StrCat(flags_.name, " was done before: replaying the stored outcome"));
