@@ -8,7 +8,7 @@ import unittest
 
 import http_services as services
 from fixtures import needs
-from http_cases import ADMIT_KEYS, CASES, CLUSTER_FORGETS, CLUSTER_STOPS, HEADERS, Deploy, Handler, Post, Sql, paid
+from http_cases import ADMIT_KEYS, CASES, CLUSTER_FORGETS, CLUSTER_STOPS, HEADERS, Deploy, Handler, Post, Sql
 from postgres import Postgres
 
 SCHEMA = """

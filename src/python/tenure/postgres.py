@@ -75,8 +75,8 @@ def execute(cursor: Any, scope: str, key: str, fingerprint: str, operation: Call
     """Returns the key's outcome. If there is none, runs `operation`, and commits its writes with its response.
 
     It always ends the cursor's transaction. After a replay, a lost race or an exception, all writes of that transaction
-    are undone. No failure is stored. Unknown says that the answer to COMMIT was lost: repeat the call. A replay commits a
-    lock on the key's row, and so waits for a synchronous standby.
+    are undone. No failure is stored. Unknown says that the answer to COMMIT was lost: repeat the call. A replay commits
+    a lock on the key's row, and so waits for a synchronous standby.
 
     coordinator: Lets other callers of the key wait, each for `wait` at most. The cluster stores no outcome. If the
         cluster is down, the call uses up `wait`, and then still returns a committed outcome.
