@@ -1,10 +1,12 @@
 """Copies of examples/replica.cc with the settings of docs/operate/deploying.md, each on a host of its own."""
+import functools
 import itertools
 import re
 import signal
 import subprocess
 import tempfile
 import time
+import unittest
 
 from harness import ROOT, Cluster, Procedures, processes
 from manual import block  # harness has put its folder on the path
@@ -132,10 +134,15 @@ class ServiceOf060(Service):
         return {**super().own_paths(name), **self.tls_files(name if name in self.addresses else 'admin')}
 
 
+@functools.cache
+def _network_of_this_process():
+    return Network(unittest.enterModuleContext(tempfile.TemporaryDirectory()))
+
+
 class Deployments(Procedures):
     @classmethod
     def setUpClass(cls):
-        cls.network = Network(cls.enterClassContext(tempfile.TemporaryDirectory()))
+        cls.network = _network_of_this_process()
 
     def setUp(self):
         super().setUp()
