@@ -145,7 +145,7 @@ TEST_F(IncidentTest, CertificateExpires) {
   Start({.members = 1,
          .data = "",
          .flags = {"--tls-cert=" + Path("tls/n1.pem"), "--tls-key=" + Path("tls/n1.key"),
-                   "--tls-ca=" + Path("tls/ca.pem")}});
+                   "--tls-ca=" + Path("tls/ca.pem"), "--require-tls=false"}});
   const auto expiry = [&] {
     poll(nullptr, 0, 100);  // sleep: the member sends no notifications
     return ScrapeOf(cluster_->member(

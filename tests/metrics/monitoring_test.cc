@@ -265,10 +265,10 @@ TEST_F(MonitoringTest, RulesPassTheirUnitTests) {
 TEST_F(MonitoringTest, PrometheusScrapesAClusterAndAlertsOfALostLockAndADeadMember) {
   const Result issued = Process({kCertificates, Path("tls"), "n1", "n2", "n3"}).Wait();
   ASSERT_EQ(issued.status, 0) << issued.err;
-  Cluster cluster(
-      {.data = Path("."),
-       .flags = {"--http=127.0.0.1:0", "--tls-cert=" + Path("tls/{id}.pem"),
-                 "--tls-key=" + Path("tls/{id}.key"), "--tls-ca=" + Path("tls/ca.pem")}});
+  Cluster cluster({.data = Path("."),
+                   .flags = {"--http=127.0.0.1:0", "--tls-cert=" + Path("tls/{id}.pem"),
+                             "--tls-key=" + Path("tls/{id}.key"), "--tls-ca=" + Path("tls/ca.pem"),
+                             "--require-tls=false"}});
   ASSERT_FALSE(HasFailure());
   std::vector<std::string> members;
   for (int i = 0; i < cluster.size(); ++i) {

@@ -211,7 +211,7 @@ class DeployingTest(Deployments):
         service.host_names['n3'] = 'd25e88'
         service.form().stop('n3')
         self.network.names['n3'] = self.network.new_own_ip()
-        self.assertIn("has a member's data", service.is_refused('n3', status=1))
+        self.assertIn('has the data of the member n3', service.is_refused('n3', status=1))
 
     def test_empty_copy_fails_its_probe_until_late_dns_gives_it_a_member(self):
         old, new = self.begin(Service(self)), Service(self, TENURE_ID_FROM_ADDRESS='true')
