@@ -77,6 +77,7 @@ void NetworkImpl::SetClogged(Address from, Address to, bool clogged) {
 }
 
 void NetworkImpl::MendAll() {
+  nodes_.ForgetFaults();
   for (const auto& [from, to] : std::exchange(disturbed_, {})) {
     SetLink(from, to, true);
     if (LinkOf(from, to).clogged) SetClogged(from, to, false);
@@ -92,6 +93,7 @@ absl::Status NetworkImpl::Listen(const std::shared_ptr<Endpoint>& endpoint) {
         absl::StrCat("cannot listen on ", endpoint->self.address, ": address in use"));
   }
   listener = endpoint;
+  nodes_.AddAddress(endpoint->node, Intern(endpoint->self.address));
   return absl::OkStatus();
 }
 
@@ -159,10 +161,10 @@ void NetworkImpl::Deliver(std::unique_ptr<Flight> flight) {
 
 void VirtualNetwork::SetDefaults(const LinkOptions& options) { impl_.SetDefaults(options); }
 void VirtualNetwork::SetLinkOptions(TextArg from, TextArg to, const LinkOptions& options) {
-  impl_.SetLinkOptions(impl_.Intern(from), impl_.Intern(to), options);
+  impl_.nodes().SetOptions(impl_.Intern(from), impl_.Intern(to), options);
 }
 void VirtualNetwork::SetLink(TextArg from, TextArg to, bool up) {
-  impl_.SetLink(impl_.Intern(from), impl_.Intern(to), up);
+  impl_.nodes().SetUp(impl_.Intern(from), impl_.Intern(to), up);
 }
 void VirtualNetwork::SetLinks(TextArg a, TextArg b, bool up) {
   SetLink(a, b, up);
@@ -170,7 +172,7 @@ void VirtualNetwork::SetLinks(TextArg a, TextArg b, bool up) {
 }
 void VirtualNetwork::MendAll() { impl_.MendAll(); }
 void VirtualNetwork::SetClogged(TextArg from, TextArg to, bool clogged) {
-  impl_.SetClogged(impl_.Intern(from), impl_.Intern(to), clogged);
+  impl_.nodes().SetClogged(impl_.Intern(from), impl_.Intern(to), clogged);
 }
 void VirtualNetwork::set_stream_timeout(DurationArg timeout) { impl_.set_stream_timeout(timeout); }
 std::uint64_t VirtualNetwork::messages_sent() const { return impl_.sent(); }

@@ -14,18 +14,17 @@
 #include "raft/prng.h"
 #include "tenure/testing/network.h"
 #include "testing/event_queue.h"
+#include "testing/node_links.h"
 #include "testing/trace.h"
 #include "testing/virtual_loop.h"
 
 namespace tenure::for_testing {
 
-// Addresses have numbers: 0, 1, 2, ... in the order of their first use.
-using Address = std::uint32_t;
-
 // A started transport. Work that was posted to the loop shares ownership of the Endpoint. `sink` is
 // null once the transport has stopped.
 struct Endpoint {
   VirtualLoop* loop = nullptr;
+  Address node = 0;
   Identity self;
   TransportSink* sink = nullptr;
   struct ReplyRoute {
@@ -51,6 +50,7 @@ class NetworkImpl {
   const std::string& TextOf(Address address) const { return *texts_[address]; }
 
   // ---- Links ----
+  NodeLinks& nodes() { return nodes_; }
   void SetDefaults(const LinkOptions& options) { defaults_ = options; }
   void SetLinkOptions(Address from, Address to, const LinkOptions& options);
   void SetLink(Address from, Address to, bool up);
@@ -141,6 +141,7 @@ class NetworkImpl {
   std::unordered_map<std::uint64_t, Link> links_;
   // The links that were cut or clogged since the last MendAll.
   std::vector<std::pair<Address, Address>> disturbed_;
+  NodeLinks nodes_{*this};
 
   std::map<ConnectionId, std::shared_ptr<Stream>> streams_;
   ConnectionId last_connection_ = 0;

@@ -2,6 +2,7 @@
 #include "disk_impl.cc"
 #include "network_impl.cc"
 #include "network_impl_streams.cc"
+#include "node_links.cc"
 #include "threads.cc"
 #include "virtual_loop.cc"
 #include "virtual_node.cc"

@@ -1,5 +1,6 @@
 #include "tenure/testing/world.h"
 
+#include <iostream>
 #include <utility>
 
 #include "testing/random.h"
@@ -15,6 +16,7 @@ NodeImpl::NodeImpl(WorldImpl& owner, absl::string_view node_name, std::uint64_t 
       index(number),
       address(owner.network.Intern(node_name)),
       disk(std::make_shared<DiskImpl>(owner.events, owner.trace, owner.random.Next(), number)) {
+  owner.network.nodes().AddNode(address);
   NewLoop();
 }
 
@@ -33,6 +35,7 @@ Loop& VirtualNode::loop() { return impl_->loop(); }
 std::unique_ptr<Transport> VirtualNode::NewTransport() {
   impl_->endpoint = std::make_shared<Endpoint>();
   impl_->endpoint->loop = &impl_->loop();
+  impl_->endpoint->node = impl_->address;
   return std::make_unique<VirtualTransport>(impl_->world.network, impl_->endpoint);
 }
 
@@ -99,6 +102,10 @@ void VirtualNode::SetTurnCost(DurationArg cost) {
 World::World(std::uint64_t seed) : impl_(std::make_unique<WorldImpl>(seed)) {}
 
 World::~World() {
+  for (const Address address : impl_->network.nodes().UnknownAddresses()) {
+    std::cerr << "tenure: a test has changed the links of '" << impl_->network.TextOf(address)
+              << "', but no node or member of its world has had that name or address\n";
+  }
   // Destroys pending work first, because it may refer to the network and to other loops.
   for (const auto& node : impl_->nodes) node->impl().loop().Kill();
   impl_->events.Clear();
@@ -196,6 +203,8 @@ class VirtualClientStream final : public ClientStream {
 };
 
 }  // namespace
+
+void VirtualNetwork::Isolate(VirtualNode& node) { impl_.nodes().Isolate(node.impl().address); }
 
 std::unique_ptr<ClientStream> VirtualNetwork::Connect(VirtualNode& node, TextArg address,
                                                       ClientStreamSink* sink) {

@@ -194,6 +194,47 @@ TEST(WorldTest, CutLinkDropsOneDirectionIncludingMessagesInFlight) {
   EXPECT_THAT(pair.b.sink.terms(), ElementsAre(4));
 }
 
+TEST(WorldTest, NamesOfTwoNodesStandForTheirMembers) {
+  Pair pair(3);
+  const auto send = [&](std::uint64_t term) {
+    pair.a.SendTo("b", term);
+    pair.world.RunFor(absl::Seconds(1));
+  };
+  pair.world.network().SetLinks("a", "b", false);
+  send(1);
+  pair.world.network().SetLinks("a", "b", true);
+  send(2);
+  pair.world.network().SetClogged("a", "b", true);
+  send(3);
+  EXPECT_THAT(pair.b.sink.terms(), ElementsAre(2));
+  pair.world.network().MendAll();
+  pair.world.network().SetLinkOptions("a", "b", {.loss = 1});
+  send(4);
+  EXPECT_THAT(pair.b.sink.terms(), ElementsAre(2, 3));
+}
+
+TEST(WorldTest, IsolationCoversLaterMembersAndNodesButNotAnAddressThatHasMovedAway) {
+  World world(1);
+  VirtualNode& host = world.AddNode("host");
+  world.network().Isolate(host);
+  const MemberOptions options = {.id = "n1", .cluster = "n1=n1:1", .assert_new = true};
+  auto member = host.StartMember(options).value();
+  const Coordinator remote = world.AddNode("client").Open("tenure://n1:1").value();
+  EXPECT_OK(host.Open("tenure://n1:1")->CheckReady(absl::Minutes(1)));
+  EXPECT_FALSE(remote.CheckReady(absl::Seconds(10)).ok());
+  member.reset();
+  member = world.AddNode("other host").StartMember(options).value();
+  EXPECT_OK(remote.CheckReady(absl::Minutes(1)));
+}
+
+TEST(WorldTest, EndOfTheWorldReportsOnlyANameThatNothingHad) {
+  ::testing::internal::CaptureStderr();
+  Pair(3).world.network().SetLinks("a:1", "bb", false);
+  EXPECT_THAT(
+      ::testing::internal::GetCapturedStderr(),
+      ::testing::AllOf(::testing::HasSubstr("'bb'"), ::testing::Not(::testing::HasSubstr("a:1"))));
+}
+
 TEST(WorldTest, CloggedLinkHoldsMessagesAndDeliversThemShuffledWhenUnclogged) {
   Pair pair(3);
   pair.world.network().SetClogged("a:1", "b:1", true);

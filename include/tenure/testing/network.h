@@ -63,6 +63,10 @@ class ClientStream {
 // An address is any string. A member's address is the one that was passed to Transport::Start. A
 // client's address is the name of its node.
 //
+// If both ends of a link are names of nodes, a call concerns all members and clients on them, also
+// those that start later. When the World ends, it warns on standard error of an end that nothing
+// has ever had, such as a misspelt name.
+//
 // A message reaches the process that has the address at the time of arrival. That can be a later
 // incarnation, so receivers must check the incarnation. The transport drops only messages for
 // another member name.
@@ -80,6 +84,9 @@ class VirtualNetwork {
   void SetLink(TextArg from, TextArg to, bool up);
   // Like SetLink, for both directions.
   void SetLinks(TextArg a, TextArg b, bool up);
+  // Cuts `node` off from all other nodes, also from later ones. Its own clients still reach its
+  // member.
+  void Isolate(VirtualNode& node);
   // Restores all cut and clogged links.
   void MendAll();
   // Holds back the messages in one direction. When the link is unclogged, they all arrive at once,
