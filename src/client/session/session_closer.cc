@@ -16,9 +16,8 @@ bool NeedsNewerVersion(const absl::StatusOr<Reply>& answer) {
 
 }  // namespace
 
-void SessionCloser::Begin(SessionId id, absl::Duration ttl) {
+void SessionCloser::Begin(SessionId id) {
   id_ = id;
-  ttl_ = ttl;
   Enter(State::kClosing);
 }
 
@@ -44,19 +43,17 @@ void SessionCloser::Enter(State state) {
 
 void SessionCloser::Send(Backend& backend, std::vector<CallPtr> earlier, absl::Duration timeout,
                          StatusDone done) {
-  const absl::Duration limit = done == nullptr ? ttl_ : timeout;
+  const absl::Duration limit = done == nullptr ? absl::InfiniteDuration() : timeout;
   Call(backend, limit,
        [this, earlier = std::move(earlier), done = std::move(done)](absl::Status status) mutable {
          const bool transient = !status.ok() && KindOf(status) != ErrorKind::kRefused;
          const std::shared_ptr<Backend> alive = transient && done ? backend_.lock() : nullptr;
          if (alive != nullptr) {
-           Send(*alive, std::move(earlier), ttl_, nullptr);
+           Send(*alive, std::move(earlier), {}, nullptr);
          } else {
+           // The journal record stays, so that the next process can close the session.
            State closing = State::kClosing;
            state_.compare_exchange_strong(closing, State::kGivenUp, std::memory_order_acq_rel);
-           // Erase the journal record after the close has been retried for a TTL. If the process
-           // ends sooner, the record stays, so that the next process can close the session.
-           if (transient && !backend_.expired()) EraseRecord();
          }
          if (done) RunCallback(done, std::move(status));
        });

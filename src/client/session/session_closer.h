@@ -28,7 +28,7 @@ class SessionCloser : public std::enable_shared_from_this<SessionCloser> {
   // it runs any callback.
   //
   // Records that a CloseSession must be sent to the cluster. Send() sends it.
-  void Begin(SessionId id, absl::Duration ttl);
+  void Begin(SessionId id);
   // Records that no close may be sent. The session must expire in the cluster, because a close
   // would free its locks without their lock_delay.
   void LeaveToExpire(SessionId id);
@@ -40,9 +40,10 @@ class SessionCloser : public std::enable_shared_from_this<SessionCloser> {
 
   // Sends the close. Call Begin() first. `done` gets OK, kNotFound if the session had already
   // ended, or the backend's error after `timeout`. After such an error the close continues in the
-  // background for one TTL. If `done` is null, the close runs in the background from the start. The
-  // `earlier` calls stay alive meanwhile, so that the backend resends them before the close after a
-  // reconnect.
+  // background until the cluster answers, because cluster time stops during an outage, and the
+  // session would keep its grants for a TTL after that. If `done` is null, the close runs in the
+  // background from the start. The `earlier` calls stay alive meanwhile, so that the backend
+  // resends them before the close after a reconnect.
   void Send(Backend& backend, std::vector<CallPtr> earlier, absl::Duration timeout,
             StatusDone done);
   // Passes OK to `done` once the cluster has confirmed the end, or an error after `timeout`. The
@@ -75,9 +76,7 @@ class SessionCloser : public std::enable_shared_from_this<SessionCloser> {
   const std::weak_ptr<SessionJournal> journal_;
   std::atomic<State> state_{State::kOpen};
   std::atomic<bool> reports_lapse_{false};
-  // id_ and ttl_ are constant once state_ has left kOpen, so they need no mutex.
-  SessionId id_ = 0;
-  absl::Duration ttl_;
+  SessionId id_ = 0;  // constant once state_ has left kOpen, so it needs no mutex
 };
 
 }  // namespace tenure::client_internal

@@ -97,7 +97,7 @@ void InheritedSessions::OnStatus(const absl::StatusOr<Reply>& answer) {
 void InheritedSessions::Close(const SessionRecord& record) {
   const auto closer =
       std::make_shared<client_internal::SessionCloser>(parts_.backend, record.key, parts_.journal);
-  closer->Begin(record.session, kCloseTimeout);
+  closer->Begin(record.session);
   closer->ReportLapse();
   closer->Confirm(parts_.backend, kCloseTimeout,
                   [weak = weak_from_this(), record](const absl::Status& status) {

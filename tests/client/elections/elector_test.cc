@@ -218,6 +218,22 @@ TEST_F(ElectorTest, OnLeaderFollowsIsLeaderThroughAnOutageAndAShutdown) {
   EXPECT_THAT(leads, ElementsAre(true, false, true, false));
 }
 
+// Cluster time stops while the member is down, so only the old leader's close ends its term early.
+TEST_F(ElectorTest, LeaderWorksAgainSoonAfterAnOutageOfManyLeases) {
+  for_testing::VirtualNode& host = world_.AddNode("n2");
+  const MemberOptions options = {
+      .id = "n2", .cluster = "n2=n2:1", .data = "disk", .assert_new = true};
+  std::unique_ptr<Member> member = host.StartMember(options).value();
+  const Elector elector(*world_.AddNode("c").Open("tenure://n2:1"), "e", {.on_error = LogError});
+  Run(5);
+  ASSERT_TRUE(elector.IsLeader());
+  member.reset();
+  Run(60);
+  member = host.StartMember(options).value();
+  ASSERT_OK(member->coordinator().CheckReady(absl::Minutes(1)));
+  EXPECT_TRUE(world_.RunUntil([&] { return elector.IsLeader(); }, absl::Seconds(3)));
+}
+
 TEST_F(ElectorTest, IsLeaderIsTrueInOneCallOfASlowOnLeader) {
   auto earlier = b_.election("e").Campaign("b");
   std::vector<bool> leads;
