@@ -119,7 +119,7 @@ class BrowserTest(unittest.TestCase):
                 self.until('document.querySelector(".md-search-result a[href*=message-]") != null')
 
     def test_search_finds_the_class_of_a_method(self):
-        self.search('BreakAttempt', '_1Coordinator')
+        self.search('BreakAttempt', '_1Admin')
 
     def test_no_page_is_wider_than_the_screen(self):
         for size in browser.DESKTOP, browser.PHONE:
