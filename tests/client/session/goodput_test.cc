@@ -6,7 +6,7 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
-#include "client/session/overload_scene.h"
+#include "tests/client/session/overload_scene.h"
 
 namespace tenure::client_internal {
 namespace {

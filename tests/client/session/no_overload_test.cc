@@ -9,8 +9,8 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
-#include "client/session/overload_scene.h"
 #include "client/session/session_core.h"
+#include "tests/client/session/overload_scene.h"
 
 namespace tenure::client_internal {
 namespace {

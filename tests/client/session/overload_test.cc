@@ -15,8 +15,8 @@
 
 #include "absl/strings/str_cat.h"
 #include "client/session/call.h"
-#include "client/session/overload_scene.h"
 #include "tenure/lockable.h"
+#include "tests/client/session/overload_scene.h"
 
 namespace tenure::client_internal {
 namespace {
