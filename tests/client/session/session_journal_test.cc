@@ -68,6 +68,9 @@ TEST_F(SessionJournalTest, RecordStaysUntilTheSessionHasEndedInTheCluster) {
   const Session lapsed = Open();
   CutOff();
   world_.RunFor(Seconds(30));
+  EXPECT_THAT(journal_->records, ElementsAre(lapsed.id()));
+  Heal();
+  world_.RunFor(Seconds(5));
   EXPECT_THAT(journal_->records, IsEmpty());
 }
 
