@@ -1,12 +1,27 @@
 #include "tenure/testing/world.h"
 
-#include <iostream>
 #include <utility>
 
+#include "absl/strings/str_cat.h"
+#include "base/log/standard_error_log.h"
 #include "testing/random.h"
 #include "testing/world_impl.h"
 
 namespace tenure::for_testing {
+namespace {
+
+void WarnOfUnknownAddresses(NetworkImpl& network) {
+  for (const Address address : network.nodes().UnknownAddresses()) {
+    StandardErrorLog log("tenure", /*read_environment=*/false);
+    log.Write({.level = LogRecord::Level::kWarning,
+               .message = absl::StrCat(
+                   "a test has changed the links of '", network.TextOf(address),
+                   "', but no node or member of its world has had that name or address")});
+    log.Flush();
+  }
+}
+
+}  // namespace
 
 // ---- Node
 
@@ -102,10 +117,7 @@ void VirtualNode::SetTurnCost(DurationArg cost) {
 World::World(std::uint64_t seed) : impl_(std::make_unique<WorldImpl>(seed)) {}
 
 World::~World() {
-  for (const Address address : impl_->network.nodes().UnknownAddresses()) {
-    std::cerr << "tenure: a test has changed the links of '" << impl_->network.TextOf(address)
-              << "', but no node or member of its world has had that name or address\n";
-  }
+  WarnOfUnknownAddresses(impl_->network);
   // Destroys pending work first, because it may refer to the network and to other loops.
   for (const auto& node : impl_->nodes) node->impl().loop().Kill();
   impl_->events.Clear();

@@ -1,5 +1,6 @@
 #include "tenure/testing/world.h"
 
+#include <cstdlib>
 #include <memory>
 #include <string>
 #include <utility>
@@ -228,10 +229,14 @@ TEST(WorldTest, IsolationCoversLaterMembersAndNodesButNotAnAddressThatHasMovedAw
 }
 
 TEST(WorldTest, EndOfTheWorldReportsOnlyANameThatNothingHad) {
-  ::testing::internal::CaptureStderr();
-  Pair(3).world.network().SetLinks("a:1", "bb", false);
-  EXPECT_THAT(
-      ::testing::internal::GetCapturedStderr(),
+  // A new process, because the log writes only to the standard error that its process began with.
+  GTEST_FLAG_SET(death_test_style, "threadsafe");
+  const auto misspell = [] {
+    Pair(3).world.network().SetLinks("a:1", "bb", false);
+    std::_Exit(0);
+  };
+  EXPECT_EXIT(
+      misspell(), ::testing::ExitedWithCode(0),
       ::testing::AllOf(::testing::HasSubstr("'bb'"), ::testing::Not(::testing::HasSubstr("a:1"))));
 }
 
