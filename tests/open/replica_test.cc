@@ -380,7 +380,7 @@ TEST_F(ReplicaTest, UnlistedReplicaWithAMembersDataStartsOnlyIfThatRecordsItsRem
 TEST(RecordsRemoval, OnlyALaterConfigurationOfTheSameClusterCounts) {
   const raft::Server self = {.id = {"a", 1}};
   const raft::Server other = {.id = {"b", 1}};
-  const auto entry = [](raft::Configuration configuration, const char* genesis = "") {
+  const auto entry = [](const raft::Configuration& configuration, const char* genesis = "") {
     return raft::Entry{.kind = raft::EntryKind::kConfiguration,
                        .payload = std::make_shared<std::string>(genesis),
                        .configuration = std::make_shared<raft::Configuration>(configuration)};

@@ -144,7 +144,8 @@ class BasicPqxxDriver final : public Driver {
     } catch (const pqxx::insufficient_privilege& error) {
       return ErrorOf("42501", error.what());
     } catch (const pqxx::sql_error& error) {
-      const std::string sqlstate(error.sqlstate());
+      // Version 8 gives a std::string_view, which an older Abseil does not take.
+      const absl::string_view sqlstate(error.sqlstate().data(), error.sqlstate().size());
       if (sqlstate == "25P01") return Misused(error.what());  // no transaction is open
       return ErrorOf(sqlstate, error.what());
     } catch (const pqxx::usage_error& error) {
