@@ -205,8 +205,8 @@ struct MemberOptions {
   // The path of a file with the cluster's secret, which gives mutual TLS without certificates
   // (docs/operate/security.md). Each of at most 16 lines has 64 hexadecimal digits, as from
   // `openssl rand -hex 32`. This process signs with the first, and trusts all. The file is read
-  // again when it changes. Whoever has a secret can act as a member, so `permissions` and the
-  // `tls_` files are refused beside it. So is a Transport that does not apply it.
+  // again when it changes. Any process with a secret can act as a member. So Member::Start refuses
+  // it beside `permissions` or a `tls_` file, and with a Transport that does not apply it.
   std::string secret_file = {};
 };
 

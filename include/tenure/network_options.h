@@ -91,7 +91,7 @@ struct ConnectOptions {
   std::string tls_key = {};
   std::string tls_ca = {};
   // Makes Connect fail without a secret or TLS files. A client that has them never uses plain text.
-  // If this is false, it waits for members without TLS to get it, and does not fail its calls.
+  // If this is false, such a client takes a member without TLS for unavailable, and keeps trying.
   Toggle require_tls = {};
   // The path of a file with a token that identifies this client to the cluster's rules
   // (docs/operate/security.md, Bearer tokens). Such a client needs no certificate, only

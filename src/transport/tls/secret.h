@@ -8,8 +8,8 @@
 //   A.2.1 makes the key from those.
 // - Its name has 64 other bits from HKDF, so that a process can trust several secrets at once.
 //
-// Whoever connects to a member gets a signature, and can test guesses of the secret against it.
-// That is why only 256 random bits count as a secret, and no password.
+// A member shows its certificate to anyone who connects. An attacker can test guesses of the secret
+// against that signature. So a secret must have 256 random bits, and cannot be a password.
 #ifndef TENURE_TRANSPORT_TLS_SECRET_H_
 #define TENURE_TRANSPORT_TLS_SECRET_H_
 
