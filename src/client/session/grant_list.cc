@@ -111,7 +111,8 @@ bool GrantList::BeginHints() {
 }
 
 void GrantList::ApplyEarlierHints(Grant& grant) {
-  // Reentrant holds share a token, and so its hint.
+  // Reentrant holds of a lock share one token. If another request already wants the lock of one
+  // such hold, it wants that of the new hold too.
   const Grant* same = BucketOf(grant.token());
   while (same != nullptr && same->token() != grant.token()) same = same->next_;
   if ((same != nullptr && same->is_contended()) || grant.token() <= hints_->forgotten_through ||

@@ -51,7 +51,8 @@ class LocalWins {
  private:
   mutable AnnotatedMutex mutex_;
   std::map<std::string, Win> latest_ ABSL_GUARDED_BY(mutex_);
-  // The size of latest_ when its expired wins were last erased.
+  // The size of latest_ after its last clean-up, which erases the elections whose Leadership is
+  // gone.
   std::size_t alive_ ABSL_GUARDED_BY(mutex_) = 0;
   std::stop_source next_ ABSL_GUARDED_BY(mutex_);
 };
