@@ -175,8 +175,10 @@ class Machine {
   // The session's grants that others wait for now. Visits each of its holds and waits, or gives
   // kEveryGrant if it has more than 16,384.
   std::vector<Hint> HintsFor(SessionId session) const;
-  // These three let the leader estimate a request's search for a deadlock. The first two are O(1)
-  // for each lock, and the third costs as much as the search.
+  // These four let the leader estimate a request's search for a deadlock. The last costs as much
+  // as the search, and the others are O(1) for each lock.
+  bool WouldRun(
+      const OwnedRequest& request) const;  // not after its answer, cancel or session's end
   bool OwnerHasClaims(const OwnedRequest& request) const;  // it holds or waits for a lock
   bool WouldWait(const OwnedRequest& request) const;
   std::size_t SearchSteps(const OwnedRequest& request) const;

@@ -310,13 +310,15 @@ std::optional<OwnedRequest> OwnedRequestOf(const Command& command) {
   if (const auto* const one = std::get_if<AcquireLock>(&command.operation)) {
     if (one->owner.empty()) return std::nullopt;
     return OwnedRequest{command.session,
+                        command.sequence,
                         one->owner,
                         one->detect_deadlock && one->wait_ns != 0,
-                        {{one->name, one->mode, one->permits}}};
+                        {{one->name, one->mode, one->permits, one->total}}};
   }
   const auto* const all = std::get_if<AcquireAll>(&command.operation);
   if (all == nullptr || all->owner.empty()) return std::nullopt;
-  OwnedRequest request{command.session, all->owner, all->detect_deadlock && all->wait_ns != 0, {}};
+  OwnedRequest request{
+      command.session, command.sequence, all->owner, all->detect_deadlock && all->wait_ns != 0, {}};
   for (const LockInSet& lock : all->locks) request.locks.push_back({lock.name, lock.mode});
   return request;
 }

@@ -53,8 +53,10 @@ struct OwnedRequest {
     absl::string_view name;
     LockMode mode = LockMode::kExclusive;
     std::uint64_t permits = 0;
+    std::uint64_t total = 0;
   };
   SessionId session = 0;
+  Sequence sequence = 0;
   absl::string_view owner;
   bool may_search = false;  // it asks for the detection of deadlocks, and may wait
   absl::InlinedVector<Part, 1> locks;

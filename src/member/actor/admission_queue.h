@@ -50,7 +50,8 @@ class AdmissionQueue {
 
  private:
   // After so many requests have passed the surplus, one of its requests is admitted too. So
-  // an endless stream of reserved commands, such as checkpoints, cannot starve new work.
+  // an endless stream of reserved commands, such as checkpoints, cannot starve new work, unless
+  // it fills the whole queue.
   static constexpr std::size_t kPassesPerNewWork = 8;
 
   const std::size_t size_max_;

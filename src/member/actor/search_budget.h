@@ -4,6 +4,7 @@
 
 #include <cstddef>
 #include <deque>
+#include <utility>
 #include <vector>
 
 #include "absl/container/flat_hash_map.h"
@@ -37,17 +38,20 @@ class SearchBudget {
     Index last_index = 0;
     std::size_t steps = 0;
     std::size_t waits = 0;
-    std::vector<std::size_t> keys;  // of `under_way_`
+    std::vector<std::pair<std::size_t, std::size_t>> keys;  // what it has added to `under_way_`
   };
 
+  // Whether the request conflicts with the applied state, or with a request under way.
+  bool MayWait(const machine::Machine& state, machine::OwnedRequest request) const;
   std::size_t CountOf(std::size_t key) const;
-  void Add(std::size_t key);
+  void Add(std::size_t key, std::size_t amount);
 
   Turn present_;
   std::deque<Turn> earlier_;
   std::size_t steps_ = 0;  // of all turns
   std::size_t waits_ = 0;  // of all turns: the requests with an owner that may have to wait
-  // The number of requests under way, by the hash of their owner, and by that of each lock's name.
+  // The number of requests under way, by the hash of their owner, and by that of each lock's name
+  // and mode. For a semaphore, the number of permits.
   absl::flat_hash_map<std::size_t, std::size_t> under_way_;
 };
 

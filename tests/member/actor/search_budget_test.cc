@@ -25,13 +25,15 @@ class SearchBudgetTest : public ::testing::Test {
   }
 
   bool Ask(const std::string& owner, const std::string& name, bool detects = true) {
-    Command command = {
-        .session = session_,
-        .key = kKey,
-        .sequence = sequence_ + 1,
-        .acknowledged_through = sequence_,
-        .operation = AcquireLock{
-            .name = name, .wait_ns = kWaitForever, .owner = owner, .detect_deadlock = detects}};
+    return Send(AcquireLock{
+        .name = name, .wait_ns = kWaitForever, .owner = owner, .detect_deadlock = detects});
+  }
+  bool Send(Operation operation) {
+    Command command = {.session = session_,
+                       .key = kKey,
+                       .sequence = sequence_ + 1,
+                       .acknowledged_through = sequence_,
+                       .operation = std::move(operation)};
     if (!budget_.Admit(machine_, command)) return false;
     ++sequence_;
     under_way_.push_back(std::move(command));
@@ -39,12 +41,15 @@ class SearchBudgetTest : public ::testing::Test {
   }
   // Lets `count` new owners take a lock of their own, and then ask for `name` at once. Returns how
   // many of those requests were admitted.
-  int AskAsHolders(int count, const std::string& name) {
+  int AskAsHolders(int count, const std::string& name, AcquireLock request = {}) {
+    request.name = name;
+    request.wait_ns = kWaitForever;
+    request.detect_deadlock = true;
     int admitted = 0;
     for (int i = 0; i < count; ++i) {
-      const std::string owner = absl::StrCat("txn-", ++owners_);
-      EXPECT_TRUE(Ask(owner, owner));
-      admitted += Ask(owner, name);
+      request.owner = absl::StrCat("txn-", ++owners_);
+      EXPECT_TRUE(Ask(request.owner, request.owner));
+      admitted += Send(request);
     }
     return admitted;
   }
@@ -118,6 +123,40 @@ TEST_F(SearchBudgetTest, UsedBudgetHoldsUpNoRequestThatNeedsNoSearch) {
   EXPECT_TRUE(Ask("holds nothing", "hot"));
   EXPECT_TRUE(Ask("txn-3001", "free"));
   EXPECT_TRUE(Ask("txn-3001", "hot", /*detects=*/false));
+}
+
+TEST_F(SearchBudgetTest, RequestsUnderWayCountOnlyIfTheyConflict) {
+  EXPECT_EQ(AskAsHolders(1000, "table", {.mode = LockMode::kShared}), 1000);
+  const AcquireLock permit = {.mode = LockMode::kPermits, .permits = 1, .total = 1000};
+  EXPECT_EQ(AskAsHolders(1000, "pool", permit), 1000);
+  EXPECT_LT(AskAsHolders(1000, "pool", permit), 200);
+  Commit();
+  EXPECT_EQ(AskAsHolders(1, "other table", {.mode = LockMode::kShared}), 1);
+  EXPECT_EQ(AskAsHolders(1, "other table"), 1);
+  EXPECT_LT(AskAsHolders(1000, "other table", {.mode = LockMode::kShared}), 200);
+}
+
+// The holder's release may be under way, so that its next request queues behind the waiters.
+TEST_F(SearchBudgetTest, HoldersOwnRequestCountsOnlyIfOthersWait) {
+  ASSERT_TRUE(Ask("holder", "quiet"));
+  QueueOwnersThatHoldNothing(3000);
+  ASSERT_LT(AskAsHolders(100, "hot"), 100);
+  EXPECT_FALSE(Ask("holder", "hot"));
+  EXPECT_TRUE(Ask("holder", "quiet"));
+}
+
+TEST_F(SearchBudgetTest, RequestThatIsCancelledAlreadyCostsNothing) {
+  QueueOwnersThatHoldNothing(3000);
+  ASSERT_TRUE(Ask("late", "row"));
+  const Sequence cancelled = ++sequence_;
+  ASSERT_TRUE(Send(CancelWait{cancelled}));
+  Commit();
+  ASSERT_LT(AskAsHolders(100, "hot"), 100);
+  const AcquireLock request = {
+      .name = "hot", .wait_ns = kWaitForever, .owner = "late", .detect_deadlock = true};
+  EXPECT_FALSE(Send(request));
+  EXPECT_TRUE(budget_.Admit(
+      machine_, {.session = session_, .key = kKey, .sequence = cancelled, .operation = request}));
 }
 
 }  // namespace
