@@ -153,5 +153,23 @@ TEST_P(SlowLinkTest, LargeRequestAndReplyArriveAlthoughEachTakesLongerThanTheTim
   client.log.Change([&] { EXPECT_THAT(client.closed, ::testing::IsEmpty()); });
 }
 
+// A second client counts the round trips. With HTTP/2's first window of 64 KiB, each way takes 48.
+TEST_P(SlowLinkTest, LongRoundTripDoesNotLimitTheBandwidth) {
+  Member n1(member_kind_, kN1);
+  ASSERT_OK(n1.Start());
+  const process::Relay proxy({.port = PortOf(n1), .round_trip = absl::Milliseconds(200)});
+  Client bulk(other_kind_, proxy.address());
+  Client counter(other_kind_, proxy.address());
+  ASSERT_TRUE(bulk.log.Await([&] { return bulk.connected; }));
+  bulk.Send({{.id = 1, .command = std::string(3 << 20, 'x')}});
+  bool is_answered = false;
+  for (std::uint64_t trips = 1; !is_answered; ++trips) {
+    ASSERT_LT(trips, 40u);
+    counter.Send({{.id = trips}});
+    ASSERT_TRUE(counter.log.Await([&] { return counter.replies.size() == trips; }));
+    bulk.log.Change([&] { is_answered = !bulk.replies.empty(); });
+  }
+}
+
 }  // namespace
 }  // namespace tenure::net

@@ -33,9 +33,9 @@ int ArgumentMs(absl::Duration time) {
   if (const HostPort parts(address); !IsIpAddress(std::string(parts.host)) && !parts.bracketed)
     arguments.SetString(GRPC_ARG_DEFAULT_AUTHORITY,
                         options.tls == nullptr ? address : TlsAuthorityOf(address));
-  // Turns off bandwidth probes, because they send pings. Uses a large HTTP/2 flow-control window,
-  // because it needs fewer window updates.
-  arguments.SetInt("grpc.http2.bdp_probe", 0);
+  // A large HTTP/2 flow-control window needs fewer updates. This sets only a stream's window.
+  // gRPC's bandwidth probes must stay on, or the connection would carry only 64 KiB in a round
+  // trip.
   arguments.SetInt("grpc.http2.lookahead_bytes", 4 << 20);
   arguments.SetInt(GRPC_ARG_TCP_MIN_READ_CHUNK_SIZE, kReadChunkBytes);
   // No gRPC filters for deadlines, compression, message sizes or retries. Tenure checks sizes and

@@ -40,7 +40,6 @@ class GrpcServer final : public StreamServer {
     // The transport and its Acceptor check message sizes and timeouts, so gRPC's filters for them
     // are not needed.
     builder.AddChannelArgument("grpc.minimal_stack", 1);
-    builder.AddChannelArgument("grpc.http2.bdp_probe", 0);
     builder.AddChannelArgument("grpc.http2.lookahead_bytes", 4 << 20);
     builder.AddChannelArgument("grpc.max_concurrent_streams", 4);
     builder.AddChannelArgument("grpc.http2.min_ping_interval_without_data_ms", 500);
