@@ -135,7 +135,10 @@ bool Route::IsBetter(const Connection& other, State state, const Demand& demand,
   if (silent_since_.has_value()) {
     // A dead end at least answers for itself, and takes no request whose outcome stays unknown.
     const bool is_tested = is_leader_connection || !needs_leader || other.stage == Stage::kDeadEnd;
-    return is_tested && alarm.IsDue(*silent_since_ + silence_limit_.value());
+    // A change loses the renewals that are in flight, so `other` must have proved faster. If the
+    // connection in use still answers, `other` must be twice as fast.
+    const absl::Duration proof = (is_only_slow_ ? 2 : 1) * other.set_up;
+    return is_tested && alarm.IsDue(*silent_since_ + std::max(silence_limit_.value(), proof));
   }
   // Back to the direct connection, unless it is the slow one.
   return state_ == State::kForwarded && state == State::kDirect && !demand.must_stay &&
@@ -437,6 +440,7 @@ void Route::OnEnded(Instant now, Id id, Ending how) {
 void Route::OnSilent(Instant now, Instant since) {
   Require(current_ != 0 && !silent(), "a connection in use falls silent once");
   silent_since_ = since;
+  is_only_slow_ = false;
   for (auto& [id, spare] : connections_) {
     if (spare.stage == Stage::kDeadEnd)
       spare.stage = Stage::kGreeted;  // it may have a leader by now
@@ -450,7 +454,8 @@ void Route::OnSilent(Instant now, Instant since) {
 
 void Route::OnHeard(Instant now) {
   Require(silent(), "a silence ends once");
-  if (comparison_.id != 0) return;  // these answers are old
+  is_only_slow_ = comparison_.id != 0;
+  if (is_only_slow_) return;  // these answers are old
   silent_since_.reset();
   if (!has_leader_connection()) return;
   spares_until_ = now + kSparesLast;

@@ -194,6 +194,7 @@ class Route {
   State state_ = State::kDisconnected;
   Id current_ = 0;
   std::optional<Instant> silent_since_;
+  bool is_only_slow_ = false;  // the silent connection has answered during a comparison
   SilenceLimit silence_limit_;
   Comparison comparison_;
   // A slow connection soon falls silent again. Until then, what the last search has begun stays
