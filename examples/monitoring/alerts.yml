@@ -234,6 +234,15 @@ groups:
           description: "The process was paused, or it could not reach a leader."
           runbook_url: docs/operate/runbook.md#a-holder-lost-its-lock
 
+      - alert: TenureElectionHasNoLeader
+        expr: max by (job, election) (tenure_client_leading) == 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "No replica of {{ $labels.job }} has led the election {{ $labels.election }} for a minute"
+          description: "Its candidates run, but none of them wins. Read what their on_error reports."
+          runbook_url: docs/operate/runbook.md#an-election-has-no-leader
+
       - alert: TenureClientLeasesRunLow
         expr: sum by (job, instance) (increase(tenure_client_lease_left_ratio_bucket{le="0.25"}[5m])) > 0
         labels: {severity: warning}

@@ -404,6 +404,23 @@ tests:
               description: "The process nearly lost its locks. Find the pause, or raise the TTL."
               runbook_url: docs/operate/runbook.md#a-holder-lost-its-lock
 
+  - name: an election changes its leader, and later has none
+    interval: 30s
+    input_series:
+      - {series: 'tenure_client_leading{job="orders",instance="a",election="db"}', values: '1 0 0 0 0 0 0 0'}
+      - {series: 'tenure_client_leading{job="orders",instance="b",election="db"}', values: '0 0 1 1 0 0 0 0'}
+    alert_rule_test:
+      - {alertname: TenureElectionHasNoLeader, eval_time: 1m30s}
+      - {alertname: TenureElectionHasNoLeader, eval_time: 2m30s}
+      - alertname: TenureElectionHasNoLeader
+        eval_time: 3m
+        exp_alerts:
+          - exp_labels: {severity: critical, job: orders, election: db}
+            exp_annotations:
+              summary: "No replica of orders has led the election db for a minute"
+              description: "Its candidates run, but none of them wins. Read what their on_error reports."
+              runbook_url: docs/operate/runbook.md#an-election-has-no-leader
+
   - name: the files of a running member are deleted
     interval: 1m
     input_series:

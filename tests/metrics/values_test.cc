@@ -9,6 +9,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "gtest/gtest.h"
+#include "tenure/elector.h"
 #include "tenure/prometheus/metrics.h"
 #include "tenure/scheduled_job.h"
 #include "tenure/testing/world.h"
@@ -438,6 +439,23 @@ TEST_F(MetricsTest, SinkThatLeavesOutAllSeriesDisturbsNothing) {
   Settle();
   EXPECT_EQ(Get("tenure_has_leader", {{"member", "m"}}), std::nullopt);
   EXPECT_GT(Get("tenure_rejected_series_total"), 100);
+}
+
+TEST_F(MetricsTest, ElectorSaysWhetherItLeadsEvenWhileItsFunctionHangs) {
+  const MetricLabels db = {{"election", "db"}};
+  std::optional<LockGuard> in_the_way = Open(world_.AddNode("other")).mutex("m").Lock().value();
+  std::optional<Elector> elector;
+  elector.emplace(client_, "db", ElectorOptions{.on_error = [](const absl::Status&) {}},
+                  [this](Leadership&) { client_.mutex("m").Lock().IgnoreError(); });
+  Settle();
+  EXPECT_EQ(Get("tenure_client_leading", db), 1);
+  ASSERT_OK(client_.BreakLeadership("db", client_.election("db").Leader().value()->term, "test"));
+  Settle();
+  EXPECT_EQ(Get("tenure_client_leading", db), 0);
+  in_the_way.reset();
+  elector.reset();
+  Settle();
+  EXPECT_EQ(Get("tenure_client_leading", db), std::nullopt);
 }
 
 }  // namespace

@@ -7,8 +7,10 @@
 #include <stop_token>
 #include <utility>
 
+#include "absl/cleanup/cleanup.h"
 #include "base/threads/scoped_lock.h"
 #include "base/threads/user_threads.h"
+#include "client/core/coordinator_core.h"
 #include "client/core/error_log.h"
 #include "client/core/handle_core.h"
 #include "client/elections/lead_state.h"
@@ -43,6 +45,7 @@ class Elector::Core : public std::enable_shared_from_this<Core> {
       sessions()->WarnOfMisplacedCall("an elector's start", status.message());
     if (status.ok()) status = ApplyOptions();
     if (status.ok()) inbox_ = std::make_shared<Inbox>(loop());
+    if (status.ok()) OpenGauge();
     if (status.ok()) status = StartThread(&Core::Observe);
     if (status.ok()) status = StartThread(&Core::Campaign);
     if (!status.ok()) worker_.Fail(status);
@@ -125,11 +128,18 @@ class Elector::Core : public std::enable_shared_from_this<Core> {
     return absl::OkStatus();
   }
 
+  void OpenGauge() {
+    if (const auto& metrics = client_internal::CoreOf(coordinator_)->metrics())
+      leading_ = metrics->OpenLeading(election_.name());
+  }
+
   absl::Status StartThread(void (Core::*main)()) {
     return worker_.StartThread(loop(), [self = shared_from_this(), main] { ((*self).*main)(); });
   }
 
   void Campaign() {
+    // A stopped Elector has no series, so that an alert counts only the candidates that run.
+    const absl::Cleanup close_gauge = [this] { leading_ = nullptr; };
     while (!worker_.is_ending()) {
       ScopedLock lock(mutex_);
       const absl::Duration stay_out = std::exchange(stay_out_, absl::ZeroDuration());
@@ -168,7 +178,13 @@ class Elector::Core : public std::enable_shared_from_this<Core> {
     term_began_ = loop().Now();
     if (!leadership.stop().stop_requested()) {
       SetLeadership(&leadership);
-      const client_internal::StopHook on_lost(leadership.lost(), Waker());
+      if (leading_ != nullptr) leading_->OnTermBegan(leadership.term());
+      // A loss clears the gauge at once, because both of the Elector's threads may be blocked.
+      const auto on_ended = [inbox = inbox_, leading = leading_, term = leadership.term()] {
+        if (leading != nullptr) leading->OnTermEnded(term);
+        inbox->Wake();
+      };
+      const client_internal::StopHook on_lost(leadership.lost(), on_ended);
       client_internal::LeaderTerm::StateOf(leadership).Watch(Waker());
       worker_.Report(client_internal::RunCatching("the leader's function", [&] {
         if (options_.on_start) options_.on_start(leadership);
@@ -179,6 +195,7 @@ class Elector::Core : public std::enable_shared_from_this<Core> {
         worker_.Report(client_internal::RunCatching("on_stop", options_.on_stop));
       }
       SetLeadership(nullptr);
+      on_ended();
     }
     // Resign here, and wait for the answer. Run would resign in the background, but the process may
     // be about to exit.
@@ -285,6 +302,8 @@ class Elector::Core : public std::enable_shared_from_this<Core> {
   std::optional<Instant> term_began_;  // only the campaigning thread uses it
   std::optional<ElectedLeader> told_;  // what `on_leader` got last; only its thread uses it
   std::shared_ptr<Inbox> inbox_;
+  // Null without CoordinatorOptions::metrics. Only the campaigning thread uses it.
+  std::shared_ptr<client_internal::LeadingGauge> leading_;
   std::atomic<bool> stopped_ = false;
 
   mutable AnnotatedMutex mutex_;

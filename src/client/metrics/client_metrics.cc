@@ -8,6 +8,7 @@
 #include <variant>
 
 #include "absl/status/status.h"
+#include "base/escape.h"
 #include "base/threads/scoped_lock.h"
 #include "client/errors/describe.h"
 
@@ -39,6 +40,8 @@ constexpr MetricInfo kRenewalsFailed = {kCounter, "tenure_client_renewals_failed
                                         "The renewals that ended with an error."};
 constexpr MetricInfo kTicks = {kCounter, "tenure_client_job_ticks_total",
                                "The ticks of scheduled jobs that have ended."};
+constexpr MetricInfo kLeading = {kGauge, "tenure_client_leading",
+                                 "1 while an Elector leads the election, and otherwise 0."};
 
 constexpr const char* kTickLabels[] = {"completed", "failed", "skipped"};
 constexpr const char* kLossLabels[] = {"lapsed", "ended_by_cluster", "revoked", "hold_limit"};
@@ -81,7 +84,8 @@ metric::Reason ReasonOfRefusal(const absl::StatusOr<Reply>& answer) {
 ClientMetrics::ClientMetrics(std::shared_ptr<MetricSink> sink, std::shared_ptr<Backend> backend)
     : backend_(std::move(backend)),
       loop_(backend_->loop()),
-      tallies_(std::move(sink), {}),
+      sink_(std::move(sink)),
+      tallies_(sink_, {}),
       replayed_(tallies_.NewCounter(metric::kReplayed)),
       sessions_opened_(tallies_.NewCounter(metric::kSessionsOpened)),
       renewals_failed_(tallies_.NewCounter(metric::kRenewalsFailed)),
@@ -104,6 +108,7 @@ ClientMetrics::ClientMetrics(std::shared_ptr<MetricSink> sink, std::shared_ptr<B
   }
   for (std::size_t end = 0; end < ticks_.size(); ++end)
     ticks_[end] = tallies_.NewCounter(metric::kTicks, {{"result", metric::kTickLabels[end]}});
+  sink_->Describe(metric::kLeading);
 }
 
 ClientMetrics::~ClientMetrics() { tallies_.Flush(); }
@@ -133,8 +138,8 @@ void ClientMetrics::OnAnswer(const Operation& asked, const absl::StatusOr<Reply>
     of_kind.wait->ObserveNs(waited_ns);
   } else if (std::get_if<OperationDone>(result) != nullptr) {
     replayed_->Add();
-  } else if (std::get_if<std::monostate>(result) ==
-             nullptr) {  // an empty reply makes the client ask again
+  } else if (std::get_if<std::monostate>(result) == nullptr) {
+    // An empty reply is no refusal: it makes the client ask again.
     of_kind.refused[ReasonOfRefusal(answer)]->Add();
   }
   FlushLater();
@@ -173,6 +178,17 @@ void ClientMetrics::OnRenewalFailed() {
 void ClientMetrics::OnTicksEnded(TickEnd end, std::uint64_t ticks) {
   ticks_.at(static_cast<std::size_t>(end))->Add(ticks);
   FlushLater();
+}
+
+std::shared_ptr<LeadingGauge> ClientMetrics::OpenLeading(const std::string& election) {
+  const ScopedLock lock(leading_mutex_);
+  std::erase_if(leading_, [](const auto& each) { return each.second.expired(); });
+  std::shared_ptr<LeadingGauge> gauge = leading_[election].lock();
+  if (gauge != nullptr) return gauge;
+  gauge = std::make_shared<LeadingGauge>(
+      sink_, sink_->OpenGauge(metric::kLeading, {{"election", Escaped(election)}}));
+  leading_[election] = gauge;
+  return gauge;
 }
 
 }  // namespace tenure::client_internal

@@ -7,12 +7,15 @@
 #include <atomic>
 #include <cstdint>
 #include <iterator>
+#include <map>
 #include <memory>
+#include <string>
 
 #include "absl/status/statusor.h"
 #include "base/tallies.h"
 #include "base/threads/scoped_lock.h"
 #include "client/errors/fork_check.h"
+#include "client/metrics/leading_gauge.h"
 #include "tenure/backend.h"
 #include "tenure/command.h"
 #include "tenure/loop.h"
@@ -56,6 +59,10 @@ class ClientMetrics : public std::enable_shared_from_this<ClientMetrics> {
 
   void OnTicksEnded(TickEnd end, std::uint64_t ticks);
 
+  // Opens the election's series in the sink, unless it is open. It lasts as long as the result.
+  // Unlike the other methods, this one calls the sink.
+  std::shared_ptr<LeadingGauge> OpenLeading(const std::string& election);
+
  private:
   struct OfKind {
     Tallies::Histogram* wait = nullptr;
@@ -75,6 +82,7 @@ class ClientMetrics : public std::enable_shared_from_this<ClientMetrics> {
   const ForkCheck fork_check_;
   Loop& loop_;
 
+  const std::shared_ptr<MetricSink> sink_;
   Tallies tallies_;  // only the timer and the destructor flush it
   std::array<OfKind, std::size(kKindLabels)> kinds_;
   Tallies::Counter* const replayed_;
@@ -87,6 +95,8 @@ class ClientMetrics : public std::enable_shared_from_this<ClientMetrics> {
   std::atomic<bool> flush_pending_{false};
   AnnotatedMutex mutex_;
   TimerHandle timer_ ABSL_GUARDED_BY(mutex_);
+  AnnotatedMutex leading_mutex_;
+  std::map<std::string, std::weak_ptr<LeadingGauge>> leading_ ABSL_GUARDED_BY(leading_mutex_);
 };
 
 }  // namespace tenure::client_internal
