@@ -183,6 +183,9 @@ typedef struct tenure_open_options {
   // tenure_replica_options, and its thread starts with the first line. May be NULL.
   void (*log)(void* context, int level, tenure_slice line);
   void* context;
+  // How long before an unrenewed lease ends the stop signal of a leadership fires; 5 s. At most a
+  // quarter of the TTL counts. With 0, the signal fires when the lease ends.
+  int64_t grace_ms;
 } tenure_open_options;
 void tenure_open_options_init(tenure_open_options* options, size_t size);
 
@@ -500,6 +503,7 @@ typedef struct tenure_group_options {
   // As in tenure_lock_options, for each partition. This member takes a lost partition again only
   // when its `work` has returned.
   int64_t hold_limit_ms;
+  int64_t grace_ms;  // as in tenure_open_options, for each partition; 5 s
 } tenure_group_options;
 void tenure_group_options_init(tenure_group_options* options, size_t size);
 

@@ -435,11 +435,13 @@ struct GroupOptions {
   Signal cancel = {};
   std::function<void(const Status&)> on_error = nullptr;
   Duration hold_limit = kForever;
+  Duration grace = std::chrono::seconds(5);
 };
 
 struct OpenOptions {
   Duration ttl = std::chrono::seconds(10);
   std::string label = {};
+  Duration grace = std::chrono::seconds(5);
 };
 
 struct ReplicaOptions {
@@ -606,6 +608,7 @@ class Coordinator {
     given.id = internal::Slice(options.id);
     given.value = internal::Slice(options.value);
     given.ttl_ms = options.ttl.ms();
+    given.grace_ms = options.grace.ms();
     given.drain_timeout_ms = options.drain_timeout.ms();
     given.restart_delay_ms = options.restart_delay.ms();
     given.cancel = options.cancel.get();
@@ -667,6 +670,7 @@ inline Result<Coordinator> Open(std::string_view uri, const OpenOptions& options
   tenure_open_options_init(&given, sizeof(given));
   given.ttl_ms = options.ttl.ms();
   given.label = internal::Slice(options.label);
+  given.grace_ms = options.grace.ms();
   tenure_coordinator* made = nullptr;
   Status status = internal::Call(tenure_open, internal::Slice(uri), &given, &made);
   if (!status.ok()) return status;

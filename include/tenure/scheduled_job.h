@@ -95,8 +95,9 @@ class JobRun {
   bool Valid() const { return status().ok(); }
   // kDeadlineExceeded after JobOptions::run_limit. Otherwise that of Attempt::status.
   absl::Status status() const;
-  // Fires when the function should return: the run is no longer valid, or the job is being stopped.
-  // In the second case, the run stays valid. Its callbacks must not block.
+  // Fires when the function should return: the run is no longer valid, the job is being stopped, or
+  // only the grace is left of the lease (Session::expiring). In the last two cases, the run is
+  // still valid. Its callbacks must not block.
   std::stop_token stop() const;
   // Sleeps for `timeout`, and returns true as soon as stop() has fired.
   bool AwaitStop(DurationArg timeout = absl::InfiniteDuration()) const;

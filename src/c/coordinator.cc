@@ -21,7 +21,10 @@ namespace {
 
 static_assert(TENURE_LOG_ERROR == static_cast<int>(LogRecord::Level::kError));
 
-tenure_open_options OpenDefaults() { return {.ttl_ms = MillisecondsOf(SessionOptions().ttl)}; }
+tenure_open_options OpenDefaults() {
+  const SessionOptions defaults;
+  return {.ttl_ms = MillisecondsOf(defaults.ttl), .grace_ms = MillisecondsOf(defaults.grace)};
+}
 tenure_replica_options ReplicaDefaults() { return {.read_environment = true}; }
 
 // `given` has the fields `log` and `context`.
@@ -40,7 +43,8 @@ CoordinatorOptions OptionsFrom(Arguments& arguments, const tenure_open_options* 
   const tenure_open_options given = arguments.Options(options, OpenDefaults());
   if (given.log != nullptr) log.StartOnDemand();
   return {.session = {.ttl = DurationOf(given.ttl_ms),
-                      .label = std::string(arguments.Text(given.label, "label"))},
+                      .label = std::string(arguments.Text(given.label, "label")),
+                      .grace = DurationOf(given.grace_ms)},
           .log_record = given.log == nullptr ? nullptr : SinkOf(given, log)};
 }
 

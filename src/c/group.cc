@@ -20,7 +20,8 @@ tenure_group_options GroupDefaults() {
           .partitions_max = defaults.partitions_max,
           .ttl_ms = MillisecondsOf(defaults.session.ttl),
           .drain_timeout_ms = MillisecondsOf(defaults.drain_timeout),
-          .restart_delay_ms = MillisecondsOf(defaults.restart_delay)};
+          .restart_delay_ms = MillisecondsOf(defaults.restart_delay),
+          .grace_ms = MillisecondsOf(defaults.session.grace)};
 }
 
 }  // namespace
@@ -40,16 +41,17 @@ tenure_code tenure_group_run(tenure_coordinator* coordinator, tenure_slice group
     const absl::string_view name = arguments.Text(group, "group");
     const tenure_group_options given = arguments.Options(options, c::GroupDefaults());
     if (given.work == nullptr) arguments.Refuse("work", "must not be NULL");
-    tenure::WorkOptions work{.partitions = given.partitions,
-                             .weight = given.weight,
-                             .value = std::string(arguments.Text(given.value, "value")),
-                             .id = std::string(arguments.Text(given.id, "id")),
-                             .session = {.ttl = c::DurationOf(given.ttl_ms)},
-                             .drain_timeout = c::DurationOf(given.drain_timeout_ms),
-                             .restart_delay = c::DurationOf(given.restart_delay_ms),
-                             .cancel = tenure_signal::TokenOf(given.cancel),
-                             .partitions_max = given.partitions_max,
-                             .hold_limit = c::HoldLimitOf(given.hold_limit_ms)};
+    tenure::WorkOptions work{
+        .partitions = given.partitions,
+        .weight = given.weight,
+        .value = std::string(arguments.Text(given.value, "value")),
+        .id = std::string(arguments.Text(given.id, "id")),
+        .session = {.ttl = c::DurationOf(given.ttl_ms), .grace = c::DurationOf(given.grace_ms)},
+        .drain_timeout = c::DurationOf(given.drain_timeout_ms),
+        .restart_delay = c::DurationOf(given.restart_delay_ms),
+        .cancel = tenure_signal::TokenOf(given.cancel),
+        .partitions_max = given.partitions_max,
+        .hold_limit = c::HoldLimitOf(given.hold_limit_ms)};
     if (!arguments.ok()) return arguments.status();
     c::Relay errors;
     if (given.on_error != nullptr) {

@@ -196,6 +196,10 @@ std::vector<Setting> ReplicaSettings(ReplicaOptions& options) {
   return {{.name = "session-ttl",
            .field = DurationField(options.client.coordinator.session.ttl, absl::Seconds(1)),
            .help = "The lease of the coordinator's implicit session"},
+          {.name = "session-grace",
+           .field = DurationField(options.client.coordinator.session.grace, absl::ZeroDuration()),
+           .help = "How long before that lease ends a leader or a job is told to stop. At most a "
+                   "quarter of the lease counts"},
           {.name = "session-file",
            .field = PathField(options.session_file, "FILE"),
            .help = "Where the replica records its sessions, so that its restart can end them"},

@@ -143,6 +143,7 @@ class Membership : public LoopObject<Membership> {
   Slot* Find(std::uint32_t number, Revision token);
 
   void OnSessionChanged();
+  void OnExpiring();
   void StopAll();
   void CloseIfDrained();
 
@@ -153,6 +154,7 @@ class Membership : public LoopObject<Membership> {
 
   std::stop_source waits_;  // ends this member's waits when it leaves
   Session session_;
+  std::optional<StopCallback> on_expiring_;
   std::vector<LockGuard> guards_;  // of `size`, and then of `members`
   std::vector<std::unique_ptr<StopCallback>> on_guard_lost_;
 

@@ -6,7 +6,8 @@ tenure_test(client_test
     elections/elector_test.cc jobs/job_faults_test.cc jobs/schedule_test.cc jobs/scheduled_job_test.cc
     keys/attempt_end_test.cc keys/http_test.cc keys/idempotency_test.cc keys/ownership_lost_test.cc locks/habits_test.cc
     locks/hold_limit_test.cc locks/kept_locks_test.cc locks/lock_test.cc session/call_table_test.cc session/call_test.cc
-    session/commands_test.cc session/every_message_test.cc session/goodput_test.cc session/last_moment_test.cc
+    session/commands_test.cc session/every_message_test.cc session/goodput_test.cc session/grace_test.cc
+    session/last_moment_test.cc
     session/lease_test.cc session/no_overload_test.cc session/overload_test.cc session/session_journal_test.cc
     session/session_test.cc session/slow_cluster_test.cc session/with_members_test.cc
   DEPS tenure_groups tenure_local tenure_member tenure_testing MAIN SHARDS 4 USES_TREE

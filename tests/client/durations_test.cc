@@ -582,6 +582,8 @@ constexpr const char* kElsewhere[] = {
     "SharedMutex::TryLockSharedFor(wait)", "Semaphore::TryAcquireFor(wait)",
     // In kept_locks_test.cc
     "KeptLocksOptions::keep",
+    // In session/grace_test.cc
+    "SessionOptions::grace",
     // Only passed on to Election::Describe
     "Election::Leader(timeout)",
     // Only sent on to gRPC clients, as a hint

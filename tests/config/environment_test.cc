@@ -99,6 +99,7 @@ TEST(Environment, EachVariableSetsItsOwnOption) {
                       {"TENURE_FIRST_RETRY", "15s"},
                       {"TENURE_LAST_RETRY", "16s"},
                       {"TENURE_SESSION_TTL", "17s"},
+                      {"TENURE_SESSION_GRACE", "0s"},
                       {"TENURE_CLUSTER_ID", "i"},
                       {"TENURE_BEARER_TOKEN_FILE", "b"}},
                      options),
@@ -136,6 +137,7 @@ TEST(Environment, EachVariableSetsItsOwnOption) {
       "1s 3s 6s 24h 0 0 11s 12s 13s 14s 15s 16s 17s");
   EXPECT_EQ(member.transport, TransportKind::kHttp2);
   EXPECT_EQ(member.clock_drift_max, 0.125);
+  EXPECT_EQ(client.coordinator.session.grace, absl::ZeroDuration());
   EXPECT_EQ(client.coordinator.session.clock_drift_max, 0.125);
 }
 

@@ -51,7 +51,8 @@ class WorkRun {
              .weight = flags_.weight,
              .value = flags_.value,
              .id = flags_.id,
-             .session = {.ttl = flags_.ttl},
+             // The watchdog has a grace of its own.
+             .session = {.ttl = flags_.ttl, .grace = absl::ZeroDuration()},
              // PartitionRunner enforces --drain-timeout, so that COMMAND is dead before its
              // partition moves.
              .drain_timeout = absl::InfiniteDuration(),

@@ -15,6 +15,7 @@
 #include "client/elections/campaigning.h"
 #include "client/elections/lead_state.h"
 #include "client/session/grant.h"
+#include "client/waiting/stop_hook.h"
 #include "tenure/errors.h"
 
 namespace tenure {
@@ -32,7 +33,8 @@ using Done = client_internal::StatusDone;
 
 Leadership::Leadership() noexcept = default;
 Leadership::Leadership(std::unique_ptr<client_internal::Grant> grant)
-    : grant_(std::move(grant)), state_(std::make_shared<client_internal::LeadState>()) {}
+    : grant_(std::move(grant)),
+      state_(std::make_shared<client_internal::LeadState>(grant_->core()->expiring())) {}
 Leadership::Leadership(Leadership&&) noexcept = default;
 
 Leadership& Leadership::operator=(Leadership&& other) noexcept {
@@ -73,9 +75,7 @@ absl::Status Leadership::Extend(DurationArg at_least) const {
 }
 std::stop_token Leadership::stop() const {
   if (held() != nullptr && !grant_->core()->InForkedChild()) return state_->StopOf(*grant_);
-  std::stop_source stopped;  // so that a loop over an empty Leadership ends
-  stopped.request_stop();
-  return stopped.get_token();
+  return client_internal::FiredToken();  // so that a loop over an empty Leadership ends
 }
 bool Leadership::AwaitStop(DurationArg timeout) const {
   if (!Valid()) return true;

@@ -30,6 +30,10 @@ inline std::optional<ElectedLeader> LeaderOf(const LockHolder& holder) {
 // meanwhile, the answer's handler resigns.
 class LeadState {
  public:
+  explicit LeadState(std::stop_token session_expiring) : expiring(std::move(session_expiring)) {}
+
+  // Session::expiring() at the start of the term. A later renewal does not undo its stop request.
+  const std::stop_token expiring;
   Ownership lead;
   // Only one Proclaim may be in flight, so that a delayed Proclaim cannot overwrite a newer value.
   std::atomic<bool> proclaiming{false};
@@ -44,12 +48,12 @@ class LeadState {
   }
 
   // Returns the token for Leadership::stop(). The token fires when the grant is lost, the session
-  // ends or the coordinator shuts down. Only the first call registers these hooks, because many
-  // leaders never ask for the token.
+  // ends, only its grace is left, or the coordinator shuts down. Only the first call registers
+  // these hooks, because many leaders never ask for the token.
   std::stop_token StopOf(Grant& grant) {
     if (!linked_.exchange(true)) {
       for (const std::stop_token& cause :
-           {grant.lost(), grant.core()->ended(), grant.core()->group()->ending()})
+           {grant.lost(), grant.core()->ended(), expiring, grant.core()->group()->ending()})
         links_.emplace_back(cause, [stop = stop_] { Worker::FireStop(stop); });
     }
     return stop_.get_token();

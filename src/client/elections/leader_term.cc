@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "base/grace.h"
 #include "client/elections/lead_state.h"
 #include "client/session/grant.h"
 
@@ -19,6 +20,9 @@ std::shared_ptr<LeaderTerm> LeaderTerm::Watch(const Leadership& leadership,
   term->on_lost_ = {leadership.lost(), [weak = term->weak_from_this()] {
                       if (const auto self = weak.lock()) self->ReportLoss();
                     }};
+  term->on_expiring_ = {term->state_->expiring, [weak = term->weak_from_this()] {
+                          if (const auto self = weak.lock()) self->ReportGrace();
+                        }};
   term->on_stop_ = {stop, [weak = term->weak_from_this(), drain_timeout] {
                       if (const auto self = weak.lock()) self->BeginDrain(drain_timeout);
                     }};
@@ -34,6 +38,12 @@ void LeaderTerm::ReportLoss() {
   if (grant_->core()->InForkedChild()) return;
   const absl::Status status = grant_->status();
   if (!status.ok() && !reported_.exchange(true)) reporter_->Report(status);
+}
+
+// A term that is lost already gets only the report of its loss.
+void LeaderTerm::ReportGrace() {
+  if (grant_->Valid() && !grant_->released())
+    reporter_->Report(GraceStatus(absl::StrCat("the leader of '", grant_->name(), "'")));
 }
 
 void LeaderTerm::BeginDrain(absl::Duration timeout) {

@@ -1,5 +1,6 @@
 // LeaderTerm watches one leadership of Election::Run. It forwards the run's stop request to
-// Leadership::stop(), enforces CampaignOptions::drain_timeout, and reports a lost leadership.
+// Leadership::stop(), enforces CampaignOptions::drain_timeout, and reports a leadership that is
+// lost or about to be.
 #ifndef TENURE_CLIENT_ELECTIONS_LEADER_TERM_H_
 #define TENURE_CLIENT_ELECTIONS_LEADER_TERM_H_
 
@@ -33,6 +34,7 @@ class LeaderTerm : public std::enable_shared_from_this<LeaderTerm> {
 
  private:
   LeaderTerm() = default;
+  void ReportGrace();
   void BeginDrain(absl::Duration timeout);
 
   std::shared_ptr<Grant> grant_;  // declared first, to keep the timer's Loop alive
@@ -41,6 +43,7 @@ class LeaderTerm : public std::enable_shared_from_this<LeaderTerm> {
   std::atomic<bool> reported_{false};
   TimerHandle drained_;
   StopHook on_lost_;
+  StopHook on_expiring_;
   StopHook on_stop_;
 };
 

@@ -44,6 +44,10 @@ absl::Status CheckDurations(const SessionOptions& options) {
     return absl::InvalidArgumentError(absl::StrCat(
         "a session's TTL must be positive and finite, not ", absl::FormatDuration(options.ttl)));
   }
+  if (options.grace < absl::ZeroDuration()) {
+    return absl::InvalidArgumentError(
+        "a session's grace must not be negative: give zero to stop work only when the lease ends");
+  }
   if (std::isnan(options.clock_drift_max)) {
     return absl::InvalidArgumentError(
         "clock_drift_max is not a number: set it to a fraction, such as 0.01 for 1 %");

@@ -14,8 +14,10 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "base/grace.h"
 #include "client/jobs/job_core.h"
 #include "client/jobs/run_core.h"
+#include "client/keys/attempt_session.h"
 #include "client/waiting/user_code.h"
 
 namespace tenure::client_internal {
@@ -85,7 +87,14 @@ absl::Status JobCore::Hold(const AttemptPtr& attempt) {
     ReportSkipped(options_.schedule.UpTo(just_before).value_or(absl::InfinitePast()));
   }
   const EitherStop stop(worker_->ending(), attempt->lost());
-  while (!worker_->is_ending() && attempt->Valid()) {
+  // A run that began with only the grace left would be stopped at once, and still count.
+  const auto await_renewal = [&] {
+    const EitherStop renewed(stop.token(), SessionOfAttempt(*attempt).renewed());
+    if (!renewed.token().stop_requested())
+      SleepUnlessStopped(loop(), absl::InfiniteDuration(), renewed.token());
+    return !worker_->is_ending() && attempt->Valid();
+  };
+  while (await_renewal()) {
     const absl::StatusOr<bool> is_superseded = IsSuperseded();
     tick_.is_settled = is_superseded.value_or(false);
     if (tick_.is_settled || (!has_begun && Lateness() > options_.late_limit))
@@ -102,6 +111,7 @@ absl::Status JobCore::Hold(const AttemptPtr& attempt) {
       continue;
     }
     has_begun = true;
+    await_renewal();  // the checkpoint may have outlasted an outage
     const std::optional<absl::StatusOr<std::string>> result = Run(attempt, ++runs);
     if (!result.has_value()) return absl::OkStatus();
     worker_->Report(result->status());
@@ -135,8 +145,8 @@ std::optional<absl::StatusOr<std::string>> JobCore::Run(const AttemptPtr& attemp
       std::make_shared<RunCore>(coordinator_, attempt, tick_.due, number, options_.run_limit);
   // The callback may hold a plain reference to the RunCore, because the RunCore stays alive while
   // it runs the callback.
-  core->Watch(worker_->ending(), [attempt, worker = worker_, counts = counts_, &run = *core,
-                                  runs_max](const absl::Status& why) {
+  const auto on_limit = [attempt, worker = worker_, counts = counts_, &run = *core,
+                         runs_max](const absl::Status& why) {
     const absl::Status failure = FailureOfRun(attempt->key(), run.number(), runs_max, why);
     worker->Report(failure);
     if (run.number() < runs_max || !run.counts())
@@ -144,7 +154,11 @@ std::optional<absl::StatusOr<std::string>> JobCore::Run(const AttemptPtr& attemp
     attempt->Fail(failure, TickKeys::kTimeout, [counts](const absl::Status& stored) {
       if (stored.ok()) counts->Count(TickEnd::kFailed);
     });
-  });
+  };
+  const auto on_grace = [worker = worker_, key = attempt->key()] {
+    worker->Report(GraceStatus(absl::StrCat("the run for '", key, "'")));
+  };
+  core->Watch(worker_->ending(), on_grace, on_limit);
   const TimerHandle overrun =
       loop().At(loop().Now() + (tick_.next - WallTime()), [worker = worker_, key = attempt->key()] {
         worker->Report(absl::DeadlineExceededError(

@@ -4,6 +4,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "client/jobs/tick_keys.h"
+#include "client/keys/attempt_session.h"
 #include "client/waiting/worker.h"
 
 namespace tenure::client_internal {
@@ -17,11 +18,19 @@ RunCore::RunCore(Coordinator coordinator, std::shared_ptr<Attempt> attempt, absl
       limit_(limit),
       ends_at_(coordinator_.backend()->loop().Now() + limit) {}
 
-void RunCore::Watch(const std::stop_token& job_stop, OnLimit on_limit) {
+void RunCore::Watch(const std::stop_token& job_stop, absl::AnyInvocable<void()> on_grace,
+                    OnLimit on_limit) {
   const std::weak_ptr<RunCore> weak = weak_from_this();
   on_lost_ = {attempt_->lost(), [weak] {
                 if (const auto self = weak.lock()) Worker::FireStop(self->stop_);
               }};
+  on_expiring_ = {SessionOfAttempt(*attempt_).expiring(),
+                  [weak, on_grace = std::move(on_grace)]() mutable {
+                    const auto self = weak.lock();
+                    if (self == nullptr || self->stop_.stop_requested() || self->has_ended_) return;
+                    Worker::FireStop(self->stop_);
+                    on_grace();
+                  }};
   on_job_stop_ = {job_stop, [weak] {
                     if (const auto self = weak.lock()) self->OnJobStop();
                   }};

@@ -26,11 +26,13 @@ class RunCore : public std::enable_shared_from_this<RunCore> {
   RunCore(Coordinator coordinator, std::shared_ptr<Attempt> attempt, absl::Time due,
           std::uint32_t number, absl::Duration limit);
 
-  // Makes the run's stop token fire when the attempt is lost, when `job_stop` fires, or at the
-  // run_limit. Call Watch() once, before the user's function. `job_stop` fires when the job is told
-  // to stop. `on_limit` runs on the Loop at the run_limit, after the run has turned invalid and its
-  // stop token has fired.
-  void Watch(const std::stop_token& job_stop, OnLimit on_limit);
+  // Makes the run's stop token fire when the attempt is lost, when only the grace is left of its
+  // lease, when `job_stop` fires, or at the run_limit. Call Watch() once, before the user's
+  // function. `job_stop` fires when the job is told to stop. `on_grace` runs on the Loop, after the
+  // grace has fired the stop token. `on_limit` runs on the Loop at the run_limit, after the run has
+  // turned invalid and its stop token has fired.
+  void Watch(const std::stop_token& job_stop, absl::AnyInvocable<void()> on_grace,
+             OnLimit on_limit);
   // Ends the enforcement of the run_limit. Call End() after the user's function. Returns false if
   // `on_limit` has run. After a result of true, `on_limit` never runs.
   bool End();
@@ -61,6 +63,7 @@ class RunCore : public std::enable_shared_from_this<RunCore> {
   std::stop_source stop_;
   TimerHandle timer_;
   StopHook on_lost_;
+  StopHook on_expiring_;
   StopHook on_job_stop_;
 };
 

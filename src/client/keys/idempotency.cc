@@ -18,6 +18,7 @@
 #include "client/core/ownership.h"
 #include "client/errors/describe.h"
 #include "client/errors/durations.h"
+#include "client/keys/attempt_session.h"
 #include "client/session/grant.h"
 #include "tenure/errors.h"
 #include "tenure/internal/stored_failure.h"
@@ -92,6 +93,10 @@ class client_internal::AttemptCore {
   const std::string point;
   const std::shared_ptr<Progress> progress = std::make_shared<Progress>();
 };
+
+const client_internal::SessionCore& client_internal::SessionOfAttempt(const Attempt& attempt) {
+  return *AttemptCore::Of(attempt)->grant.core();
+}
 
 namespace {
 

@@ -7,6 +7,7 @@
 #include <cstdint>
 #include <deque>
 
+#include "absl/time/time.h"
 #include "tenure/types.h"
 
 namespace tenure::client_internal {
@@ -19,7 +20,8 @@ namespace tenure::client_internal {
 // is a separate attempt, and an answer counts only for its own attempt.
 class Lease {
  public:
-  explicit Lease(double drift_max) : drift_max_(drift_max) {}
+  explicit Lease(double drift_max, absl::Duration grace = absl::ZeroDuration())
+      : drift_max_(drift_max), grace_max_ns_(absl::ToInt64Nanoseconds(grace)) {}
 
   // Raises `drift_max` to the clock drift that a leader allows for, from the next Begin() or
   // Renewed() on.
@@ -44,6 +46,10 @@ class Lease {
   std::int64_t RemainingNs(Instant now) const;
   // The lease is over when either of the two clocks in an Instant reaches this deadline.
   Instant deadline() const { return basis_.PlusNs(length_ns_); }
+  // When only the grace is left: SessionOptions::grace, but at most a quarter of the TTL.
+  Instant grace_start() const {
+    return basis_.PlusNs(length_ns_ - std::min(grace_max_ns_, ttl_ns_ / 4));
+  }
   Instant next_attempt() const { return next_attempt_; }
   // Set when a renewal fails or is still unanswered when the next is due. Renewed() clears it.
   bool in_jeopardy() const { return in_jeopardy_; }
@@ -60,6 +66,7 @@ class Lease {
   std::int64_t LengthNs(std::int64_t ttl_ns) const;
 
   double drift_max_;
+  std::int64_t grace_max_ns_;
   Instant basis_;
   std::int64_t ttl_ns_ = 0;
   std::int64_t length_ns_ = 0;  // 0 before Begin(), so Over() is true

@@ -1,4 +1,6 @@
 // SessionCore: renews the lease, and detects its expiry.
+#include <optional>
+#include <stop_token>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
@@ -6,23 +8,25 @@
 #include "base/threads/scoped_lock.h"
 #include "client/errors/describe.h"
 #include "client/session/session_core.h"
+#include "client/waiting/stop_hook.h"
 #include "tenure/errors.h"
 
 namespace tenure::client_internal {
 
 void SessionCore::ArmTimer() {
   mutex_.RequireHeld();
-  // The timer fires for the next renewal or at the lease's deadline. While the session is being
-  // opened, no caller relies on the lease yet, so the open timeout replaces that deadline.
-  const Instant when =
-      Instant::Earlier(lease_.next_attempt(), open_done_ ? open_deadline_ : lease_.deadline());
+  // The timer fires for the next renewal, at the start of the grace, and at the lease's deadline.
+  // While the session is being opened, no caller relies on the lease yet, so the open timeout
+  // replaces the last two.
+  const Instant limit = renewed_.has_value() ? lease_.deadline() : lease_.grace_start();
+  const Instant when = Instant::Earlier(lease_.next_attempt(), open_done_ ? open_deadline_ : limit);
   timer_ = loop().At(when, [weak = weak_from_this()] {
     if (const auto self = weak.lock()) self->OnTimer();
   });
 }
 
-// Fails an overdue opening, ends an expired session, or sends a renewal that is due. An early or
-// repeated call is harmless, because only the current time decides which applies.
+// Fails an overdue opening, ends an expired session, begins the grace, or sends a renewal that is
+// due. An early or repeated call is harmless, because only the current time decides which applies.
 void SessionCore::OnTimer() {
   ScopedLock lock(mutex_);
   if (!usable()) return;
@@ -38,8 +42,25 @@ void SessionCore::OnTimer() {
     End(Cause::kExpired, why);
     return;
   }
+  if (now.Reached(lease_.grace_start()) && !open_done_ && !renewed_.has_value()) {
+    renewed_.emplace();
+    ArmTimer();
+    std::stop_source expiring = expiring_;
+    lock.unlock();
+    return void(expiring.request_stop());
+  }
   if (now.Reached(lease_.next_attempt())) return SendRenewal(lock);
   ArmTimer();
+}
+
+std::stop_token SessionCore::expiring() const {
+  return Locked([this]() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) { return expiring_.get_token(); });
+}
+
+std::stop_token SessionCore::renewed() const {
+  return Locked([this]() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) {
+    return renewed_.has_value() ? renewed_->get_token() : FiredToken();
+  });
 }
 
 absl::Status SessionCore::WhyOver() const {
@@ -112,9 +133,15 @@ void SessionCore::OnRenewalAnswer(std::uint64_t attempt, const std::vector<Seque
     lease_.Renewed(attempt, renewed->ttl_ns, now);
     SetState(SessionState::kSafe);
     round_trip_ns_.store(now.HolderElapsedNs(lease_.basis()), std::memory_order_relaxed);
+    std::optional<std::stop_source> ends_grace;
+    if (renewed_.has_value() && !now.Reached(lease_.grace_start())) {
+      ends_grace = std::exchange(renewed_, std::nullopt);
+      expiring_ = {};
+    }
     ArmTimer();
     const bool opened = opening && !lease_.Over(now);
     lock.unlock();
+    if (ends_grace.has_value()) ends_grace->request_stop();
     if (opened) FinishOpening(absl::OkStatus());
     return;
   }

@@ -51,6 +51,12 @@ class StopHook {
   std::shared_ptr<State> state_;
 };
 
+inline std::stop_token FiredToken() {
+  std::stop_source fired;
+  fired.request_stop();
+  return fired.get_token();
+}
+
 // Provides a token that is stopped when either of two tokens is stopped, while this object lives.
 class EitherStop {
  public:

@@ -45,7 +45,8 @@ Notify = CFUNCTYPE(None, c_void_p, c_void_p)
 
 
 class OpenOptions(Structure):
-    _fields_ = [("size", c_size_t), ("ttl_ms", c_int64), ("label", Slice), ("log", Log), ("context", c_void_p)]
+    _fields_ = [("size", c_size_t), ("ttl_ms", c_int64), ("label", Slice), ("log", Log), ("context", c_void_p),
+                ("grace_ms", c_int64)]
 
 
 class ReplicaOptions(Structure):
@@ -74,7 +75,7 @@ class GroupOptions(Structure):
     _fields_ = [("size", c_size_t), ("partitions", c_uint32), ("weight", c_uint32), ("partitions_max", c_uint32),
                 ("id", Slice), ("value", Slice), ("ttl_ms", c_int64), ("drain_timeout_ms", c_int64),
                 ("restart_delay_ms", c_int64), ("cancel", c_void_p), ("work", Work), ("on_error", Notify),
-                ("context", c_void_p), ("hold_limit_ms", c_int64)]
+                ("context", c_void_p), ("hold_limit_ms", c_int64), ("grace_ms", c_int64)]
 
 
 # A wheel has its own library.

@@ -119,20 +119,20 @@ class Coordinator:
     def work_group(self, group: Text, work: Callable[[Partition], object], *, partitions: int, weight: int = 1,
                    partitions_max: int = 65536, id: Text = "", value: Text = "", ttl: Duration = 10,
                    drain_timeout: Duration = 10, restart_delay: Duration = 1, hold_limit: Duration = None,
-                   on_error: Callable[[errors.Error], object] | None = None) -> WorkGroup:
+                   on_error: Callable[[errors.Error], object] | None = None, grace: Duration = 5) -> WorkGroup:
         """Takes a share of the group's partitions until the WorkGroup is closed. Returns at once.
 
         work: Runs for each partition, as `lead` does for a term. After three exceptions in a row, another member tries.
         partitions: From 1 to 65,536, and the same for all members.
         weight: Members get partitions in proportion to it, but at most `partitions_max`.
         id: Names this member across restarts, such as its host.
-        ttl: That of the member's own session. The coordinator's does not apply.
+        ttl, grace: Those of the member's own session, as in open(). The coordinator's do not apply.
         restart_delay: The pause after work that ends before its `stop`.
         hold_limit: As for a lock. This member takes a lost partition again only when its `work` has returned.
         """
         return WorkGroup(self._get(), group, work, partitions=partitions, weight=weight, partitions_max=partitions_max,
                          id=id, value=value, ttl=ttl, drain_timeout=drain_timeout, restart_delay=restart_delay,
-                         hold_limit=hold_limit, on_error=on_error)
+                         hold_limit=hold_limit, on_error=on_error, grace=grace)
 
     def idempotent(self, scope: Text | Callable[[Any], Text], *, wait: Duration = 30, deadline: Duration = None,
                    retention: Duration = 86400, fingerprint: Callable[..., Text] | None = None,
@@ -245,7 +245,7 @@ class Coordinator:
             return self._handle
 
 
-def open(uri: Text, *, ttl: Duration = 10, label: Text = "") -> Coordinator:
+def open(uri: Text, *, ttl: Duration = 10, label: Text = "", grace: Duration = 5) -> Coordinator:
     """Opens "tenure://host:7400,...?secret_file=FILE" or "memory:". Returns at once, without waiting for a cluster.
 
     In a child of fork(), a tenure:// coordinator connects anew at its first use. The parent keeps what it holds.
@@ -254,9 +254,11 @@ def open(uri: Text, *, ttl: Duration = 10, label: Text = "") -> Coordinator:
     ttl: How long others wait for the locks of this process if it dies. The cluster clamps it, by default to between 1
         and 60 seconds.
     label: Names this process to people who inspect a lock. By default "host:pid".
+    grace: How long before an unrenewed lease ends a leader is told to stop. At most a quarter of the TTL counts.
     """
     address = _c.slice_of(uri)
-    options = _c.options(_c.OpenOptions, ttl_ms=_c.milliseconds(ttl), label=_c.slice_of(label), log=SINK)
+    options = _c.options(_c.OpenOptions, ttl_ms=_c.milliseconds(ttl), label=_c.slice_of(label), log=SINK,
+                         grace_ms=_c.milliseconds(grace))
 
     def connect() -> _c.Handle:
         return _c.make(lib.tenure_coordinator_free, lib.tenure_open, address, ctypes.byref(options))

@@ -33,7 +33,7 @@ class WorkGroup(_worker.Worker):
 
     def __init__(self, coordinator: _c.Handle, group: Text, work: Callable[[Partition], object], *, partitions: int,
                  weight: int, partitions_max: int, id: Text, value: Text, ttl: Duration, drain_timeout: Duration,
-                 restart_delay: Duration, hold_limit: Duration,
+                 restart_delay: Duration, hold_limit: Duration, grace: Duration,
                  on_error: Callable[[errors.Error], object] | None) -> None:
         super().__init__(coordinator, f"the work group {group!r}", [work], drain_timeout, hold_limit, on_error)
         self._function = work
@@ -43,7 +43,8 @@ class WorkGroup(_worker.Worker):
             partitions_max=_c.uint32(partitions_max, "partitions_max"), id=_c.slice_of(id), value=_c.slice_of(value),
             ttl_ms=_c.milliseconds(ttl), drain_timeout_ms=_c.milliseconds(drain_timeout),
             restart_delay_ms=_c.milliseconds(restart_delay), cancel=address_of(self._leave), work=_WORK,
-            on_error=self._error_callback(), context=self._context, hold_limit_ms=self._hold_limit_ms)
+            on_error=self._error_callback(), context=self._context, hold_limit_ms=self._hold_limit_ms,
+            grace_ms=_c.milliseconds(grace))
         thread = threading.Thread(target=self._be_member, args=(coordinator, _c.slice_of(group), options), daemon=True)
         _worker.running[self._context] = self
         try:

@@ -1,0 +1,15 @@
+// The session behind an Attempt, for the recipes that are built on attempts.
+#ifndef TENURE_CLIENT_KEYS_ATTEMPT_SESSION_H_
+#define TENURE_CLIENT_KEYS_ATTEMPT_SESSION_H_
+
+#include "client/session/session_core.h"
+#include "tenure/idempotency.h"
+
+namespace tenure::client_internal {
+
+// `attempt` must not be empty. Defined in idempotency.cc.
+const SessionCore& SessionOfAttempt(const Attempt& attempt);
+
+}  // namespace tenure::client_internal
+
+#endif  // TENURE_CLIENT_KEYS_ATTEMPT_SESSION_H_
