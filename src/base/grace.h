@@ -8,9 +8,10 @@
 
 namespace tenure {
 
-// `work` is the subject of the message, such as "the leader of 'billing'".
+// `work` is the subject of the message, such as "the leader of 'billing'". The code is not
+// kUnavailable, because the default log omits such errors during an outage.
 inline absl::Status GraceStatus(absl::string_view work) {
-  return absl::UnavailableError(absl::StrCat(
+  return absl::AbortedError(absl::StrCat(
       work,
       " is told to stop, because no renewal was answered in time, and only the grace is left of "
       "its lease. If this recurs without an outage, choose a longer TTL, or a zero grace"));
