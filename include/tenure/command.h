@@ -32,7 +32,8 @@ inline constexpr std::uint32_t kMachineVersion = 1;
 //   5  The comparison of the members' states, a revision floor for a cluster that exists, a reserve
 //      of sessions for administrators, and the last restore and recovery in the status. A data
 //      directory changes to format 3.
-inline constexpr std::uint32_t kNewestMachineVersion = 5;
+//   6  Shared values.
+inline constexpr std::uint32_t kNewestMachineVersion = 6;
 
 // ---- Commands
 
@@ -205,6 +206,9 @@ struct HandOver {
 // follows, unless a CancelWait or the session's end comes first. To miss nothing, an observer sets
 // `after` to the last revision that it got. The last 32 changes are kept. A lock's changes are
 // recorded only once it has been observed. An `after` of an earlier cluster gives a gap.
+//
+// A shared value keeps only its last change. It is described as a holder: the writer's session, the
+// value's revision as the token, and its bytes.
 struct Observe {
   ObjectKind kind = ObjectKind::kElection;
   std::string name;
@@ -212,6 +216,22 @@ struct Observe {
   // For kLock only: observes all locks and semaphores whose names begin with `name`. A prefix keeps
   // about 32 KiB of changes.
   bool by_prefix = false;
+};
+
+// ---- Shared values. They have names of their own, and outlive sessions.
+
+// Sets or erases a value, if both conditions are true. The answer is ValueWritten. The conditions
+// are checked in this order:
+//   kNotHeld   `if_held` has ended
+//   kConflict  `if_held` is a share or permits
+//   kMismatch  The value's revision is not `if_revision`
+struct WriteValue {
+  std::string name;
+  std::string bytes = {};
+  bool erases = false;  // `bytes` must be empty then
+  bool compares_revision = false;
+  Revision if_revision = 0;  // 0: the value is absent
+  Hold if_held = {};         // of any session; an empty name: no such condition
 };
 
 // ---- Idempotent operations. A scope and a key identify an operation.
@@ -352,6 +372,14 @@ struct ListLocks {
 struct ListHolders {
   HolderQuery query;
 };
+// Reads the shared value `name`, or with `by_prefix` those whose names begin with it. The answer is
+// ValueList, which omits absent values.
+struct ReadValues {
+  std::string name;
+  bool by_prefix = false;
+  std::string after = {};  // with `by_prefix`: only names greater than this
+  std::uint32_t limit = 1000;
+};
 struct GetElection {
   std::string name;
   Revision after = 0;  // the answer lists the election's changes after this revision
@@ -434,7 +462,7 @@ class Operation
                           BreakLock, GetLock, ListLocks, GetElection, ListElections, GetOperation,
                           ListOperations, ListSessions, GetStatus, ChangeMembers, AcquireAll,
                           SetQuota, ListQuotas, SetLimits, InitCluster, SetHistory, ListAttempts,
-                          ReadHistory, ReadBackup, ListHolders> {
+                          ReadHistory, ReadBackup, ListHolders, WriteValue, ReadValues> {
  public:
   using variant::variant;
   Operation();

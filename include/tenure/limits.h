@@ -50,7 +50,7 @@ struct ClusterLimits {
   // A name, scope, key or fingerprint: 512; up to 4,096. It cannot be lowered, because stored keys
   // could then not be replayed.
   std::uint64_t name_bytes = 0;
-  std::uint64_t value_bytes = 0;     // a holder's value or a recovery point: 4,096; 1 to 16 KiB
+  std::uint64_t value_bytes = 0;     // a value of any kind, or a recovery point: 4,096; 1 to 16 KiB
   std::uint64_t label_bytes = 0;     // a label, owner or reason: 256; 256 to 1,024
   std::uint64_t response_bytes = 0;  // one outcome: 64 KiB; 256 to 1 MiB
 
@@ -60,6 +60,10 @@ struct ClusterLimits {
   // MemberOptions::ttl_max of the first start. It cannot exceed that option of the leader, nor fall
   // below the TTL of a live session.
   std::uint64_t ttl_max_ns = 0;
+
+  // ---- Shared values. At this limit, only new names are refused. It needs machine version 6.
+
+  std::uint64_t values = 0;  // stored or observed: 10,000; 1 to 100,000
 
   friend bool operator==(const ClusterLimits&, const ClusterLimits&) = default;
 };

@@ -28,6 +28,17 @@ enum class ObjectKind : std::uint8_t {
   kLock = 0,
   kElection = 1,
   kOperation = 2,  // cannot be observed: use AwaitOperation
+  kValue = 4,      // a shared value; 3 is not available
+};
+
+// Names one grant of a lock, or one term of an election. A write of a shared value can depend on it
+// (shared_value.h). It is plain data: it keeps nothing held, and any process may present it.
+struct Hold {
+  ObjectKind kind = ObjectKind::kLock;  // or kElection
+  std::string name = {};
+  Revision token = 0;  // for an election: the term
+
+  friend bool operator==(const Hold&, const Hold&) = default;
 };
 
 // ---- Replies
@@ -103,13 +114,13 @@ struct Proclaimed {};
 
 enum class ChangeKind : std::uint8_t {
   kGranted = 0,     // `session` got the lock or the leadership, with `token`
-  kValue = 1,       // the holder changed its value
-  kReleased = 2,    // released, or resigned
+  kValue = 1,       // the holder changed its value, or `session` set a shared value
+  kReleased = 2,    // released, or resigned; or `session` erased a shared value
   kHandedOver = 3,  // resigned in favour of a candidate
   kLost = 4,        // the session ended, or its overdue attempt was taken over
   kBroken = 5,      // by an administrator; `value` says by whom and why
 };
-// One change of a lock or an election.
+// One change of a lock, an election or a shared value.
 struct Change {
   Revision revision = 0;
   ChangeKind kind = ChangeKind::kGranted;
@@ -163,6 +174,9 @@ struct AttemptExtended {
 struct AttemptFinished {};
 struct OperationForgotten {};
 struct LockBroken {};
+struct ValueWritten {
+  Revision revision = 0;  // the value's new revision, unless it was erased
+};
 
 // The last time that an administrator broke a lock, leadership or attempt. Kept as long as any
 // other change: see Observe.
@@ -230,6 +244,19 @@ struct HolderList {
   std::vector<ListedHolder> holders;  // sorted by name, and then by token
   bool more = false;
   Revision revision = 0;  // the page shows all changes up to this revision, and no later one
+};
+// A shared value (shared_value.h).
+struct StoredValue {
+  std::string name;
+  std::string bytes;
+  Revision revision = 0;  // of the last write; 0: the value is absent
+  std::string label;      // the label of the writer's session
+
+  friend bool operator==(const StoredValue&, const StoredValue&) = default;
+};
+struct ValueList {
+  std::vector<StoredValue> values;  // sorted by name
+  bool more = false;
 };
 struct Candidate {
   SessionId session = 0;
@@ -434,20 +461,21 @@ enum class ReplyCode : std::uint8_t {
   kForgotten = 6,     // the command ran before, and its reply is no longer known
   kVersion = 7,       // the command needs a newer machine version
   kAbsent = 8,        // the object that the command names does not exist
-  kMismatch = 9,      // the key was begun with another fingerprint
-  kConflict = 10,     // the object's current use forbids the command
-  kDeadlock = 11,     // the wait would deadlock; `result` has the Deadlock
+  kMismatch = 9,   // the key was begun with another fingerprint, or the value has another revision
+  kConflict = 10,  // the object's current use forbids the command
+  kDeadlock = 11,  // the wait would deadlock; `result` has the Deadlock
 };
 
 // The result of a command with kOk, or the cycle of a deadlock.
 class ReplyResult
-    : public std::variant<
-          std::monostate, SessionOpened, SessionRenewed, SessionClosed, LockGranted, LockQueued,
-          LockHeld, LockReleased, WaitCancelled, Proclaimed, Observing, Observed, AttemptStarted,
-          AttemptInProgress, OperationDone, AttemptExtended, AttemptFinished, OperationForgotten,
-          LockBroken, Deadlock, OperationDescription, OperationList, LockDescription, LockList,
-          ElectionDescription, ElectionList, SessionList, ClusterStatus, QuotaList, LimitList,
-          ClusterInitialized, HistoryPage, HistorySettings, BackupPart, HolderList> {
+    : public std::variant<std::monostate, SessionOpened, SessionRenewed, SessionClosed, LockGranted,
+                          LockQueued, LockHeld, LockReleased, WaitCancelled, Proclaimed, Observing,
+                          Observed, AttemptStarted, AttemptInProgress, OperationDone,
+                          AttemptExtended, AttemptFinished, OperationForgotten, LockBroken,
+                          Deadlock, OperationDescription, OperationList, LockDescription, LockList,
+                          ElectionDescription, ElectionList, SessionList, ClusterStatus, QuotaList,
+                          LimitList, ClusterInitialized, HistoryPage, HistorySettings, BackupPart,
+                          HolderList, ValueWritten, ValueList> {
  public:
   using variant::variant;
   ReplyResult();

@@ -29,6 +29,7 @@ bool IsWrite(const Operation& operation) {
   return !std::holds_alternative<GetLock>(operation) &&
          !std::holds_alternative<ListLocks>(operation) &&
          !std::holds_alternative<ListHolders>(operation) &&
+         !std::holds_alternative<ReadValues>(operation) &&
          !std::holds_alternative<GetElection>(operation) &&
          !std::holds_alternative<ListElections>(operation) &&
          !std::holds_alternative<GetOperation>(operation) &&
@@ -43,6 +44,14 @@ bool IsWrite(const Operation& operation) {
 }
 
 std::uint32_t VersionFor(const Operation& operation) {
+  if (std::holds_alternative<WriteValue>(operation) ||
+      std::holds_alternative<ReadValues>(operation))
+    return 6;
+  if (const auto* const set = std::get_if<SetLimits>(&operation); set && set->limits.values != 0)
+    return 6;
+  // Earlier versions can decode no other kind.
+  const auto* const observe = std::get_if<Observe>(&operation);
+  if (observe != nullptr && observe->kind > ObjectKind::kElection) return 6;
   const auto* const open = std::get_if<OpenSession>(&operation);
   if (open != nullptr && open->from_reserve) return 5;
   if (const auto* const set = std::get_if<SetHistory>(&operation);
@@ -57,8 +66,7 @@ std::uint32_t VersionFor(const Operation& operation) {
   if (const auto* const list = std::get_if<ListElections>(&operation);
       list && !list->prefix.empty())
     return 3;
-  if (const auto* const observe = std::get_if<Observe>(&operation); observe && observe->by_prefix)
-    return 3;
+  if (observe != nullptr && observe->by_prefix) return 3;
   if (std::holds_alternative<SetLimits>(operation) ||
       std::holds_alternative<ListHolders>(operation) ||
       std::holds_alternative<InitCluster>(operation) ||

@@ -149,6 +149,10 @@ struct StoredKey {
   std::string& with;
 };
 
+struct StoredValueRecord {
+  std::unique_ptr<ValueRecord>& at;
+};
+
 struct StoredHistory {
   std::unique_ptr<History>& at;
   std::string& with;
@@ -231,7 +235,7 @@ TENURE_COMMAND(SetLimits, 25, kOperate, r.limits.key_memory_bytes, r.limits.keys
                r.limits.locks_per_session, r.limits.locks_at_once, r.limits.permits,
                r.limits.changes_kept, r.limits.name_bytes, r.limits.value_bytes,
                r.limits.label_bytes, r.limits.response_bytes, r.limits.ttl_min_ns,
-               r.limits.ttl_max_ns);
+               r.limits.ttl_max_ns, r.limits.values);
 TENURE_COMMAND(InitCluster, 26, kOperate, Fixed(r.cluster.high), Fixed(r.cluster.low));
 TENURE_COMMAND(SetHistory, 28, kOperate, r.settings.prefixes, r.settings.bytes_max,
                r.keeps_prefixes, r.removed, r.keeps_bytes);
@@ -241,7 +245,7 @@ TENURE_COMMAND(Campaign, 41, kUse, r.name, r.wait_ns, r.value, r.priority);
 TENURE_COMMAND(Proclaim, 42, kUse, r.name, r.term, r.value);
 TENURE_COMMAND(Resign, 43, kUse, r.name, r.term);
 TENURE_COMMAND(HandOver, 44, kUse, r.name, r.term, r.candidate, r.campaign);
-TENURE_COMMAND(Observe, 45, kObserve, ClosedEnum(r.kind, ObjectKind::kElection), r.name, r.after,
+TENURE_COMMAND(Observe, 45, kObserve, ClosedEnum(r.kind, ObjectKind::kValue), r.name, r.after,
                r.by_prefix);
 TENURE_COMMAND(Begin, 51, kUse, r.scope, r.key, r.fingerprint, r.deadline_ns, r.retention_ns,
                r.wait_ns, r.lock, r.value);
@@ -251,6 +255,8 @@ TENURE_COMMAND(FinishAttempt, 54, kUse, r.scope, r.key, r.token,
                ClosedEnum(r.outcome, Outcome::kAbandoned), r.response);
 TENURE_COMMAND(AwaitOperation, 55, kObserve, r.scope, r.key, r.wait_ns);
 TENURE_COMMAND(Forget, 56, kBreak, r.scope, r.key);
+TENURE_COMMAND(WriteValue, 57, kUse, r.name, r.bytes, r.erases, r.compares_revision, r.if_revision,
+               ClosedEnum(r.if_held.kind, ObjectKind::kValue), r.if_held.name, r.if_held.token);
 TENURE_COMMAND(GetLock, 64, kObserve, r.name);
 TENURE_COMMAND(ListLocks, 65, kObserve, r.after, r.limit, r.prefix);
 TENURE_COMMAND(ListSessions, 66, kObserve, r.after, r.limit);
@@ -266,6 +272,7 @@ TENURE_COMMAND(ReadHistory, 74, kObserve, r.query.name, r.query.by_prefix, r.que
                r.query.limit, r.query.only_losses);
 TENURE_COMMAND(ListHolders, 75, kObserve, r.query.name, r.query.by_prefix, r.query.after_lock,
                r.query.after_token, r.query.limit);
+TENURE_COMMAND(ReadValues, 76, kObserve, r.name, r.by_prefix, r.after, r.limit);
 TENURE_COMMAND(ChangeMembers, 96, kOperate, r.action, r.name, r.address, r.lost, r.assert_new,
                r.replaced, r.incarnations);
 TENURE_COMMAND(ReadBackup, 97, kOperate, r.backup, r.offset);
@@ -281,6 +288,7 @@ TENURE_FIELDS(BreakRecord, 0, r.revision, r.token, r.session, r.label, r.by, r.a
 TENURE_FIELDS(Change, 0, r.revision, r.kind, r.token, r.session, r.label, r.value, r.at_ns,
               r.shared_by, r.lock, r.permits, r.seat, r.owner);
 TENURE_FIELDS(ListedHolder, 0, r.lock, r.holder, r.seat);
+TENURE_FIELDS(StoredValue, 0, r.name, r.bytes, r.revision, r.label);
 TENURE_FIELDS(Candidate, 0, r.session, r.campaign, r.label, r.value, r.priority, r.waited_ns);
 TENURE_FIELDS(LockWaiter, 0, r.session, r.label, r.waited_ns, r.mode, r.permits, r.owner);
 TENURE_FIELDS(HeldName, 0, r.subject, r.name);
@@ -314,6 +322,7 @@ TENURE_FIELDS(AttemptFinished, 31);
 TENURE_FIELDS(OperationForgotten, 32);
 TENURE_FIELDS(LockBroken, 33);
 TENURE_FIELDS(Deadlock, 34, r.cycle);
+TENURE_FIELDS(ValueWritten, 35, r.revision);
 TENURE_FIELDS(LockDescription, 64, r.name, r.holder, r.waiting, r.waiters, r.shares, r.sharers,
               r.permits, r.total, r.holds, IfRecorded(r.broken), r.delay_left_ns, r.delay);
 TENURE_FIELDS(LockList, 65, r.locks, r.more);
@@ -348,6 +357,7 @@ TENURE_FIELDS(HistoryPage, 75, r.records, r.next, r.dropped, r.dropped_ordinary,
 TENURE_FIELDS(BackupPart, 77, r.backup, r.bytes, r.data, Fixed(r.cluster.high),
               Fixed(r.cluster.low), r.revision, r.time_unix_ms, r.keys);
 TENURE_FIELDS(HolderList, 78, r.holders, r.more, r.revision);
+TENURE_FIELDS(ValueList, 79, r.values, r.more);
 TENURE_FIELDS(Reply, 0, r.code, r.message, r.revision, r.result);
 
 // ---- Events
@@ -375,7 +385,8 @@ TENURE_FIELDS(machine::Limits, 0, r.ttl_min_ns, r.ttl_max_ns, r.sessions_max, r.
               AddedLater(r.elections_max), AddedLater(r.observers_per_name_max),
               AddedLater(r.changes_kept), AddedLater(r.keys_max), AddedLater(r.key_bytes_max),
               AddedLater(r.response_bytes_max), AddedLater(r.retention_max_ns),
-              AddedLater(r.permits_max), AddedLater(r.locks_at_once_max), r.key_memory_bytes_max);
+              AddedLater(r.permits_max), AddedLater(r.locks_at_once_max), r.key_memory_bytes_max,
+              r.values_max);
 TENURE_FIELDS(machine::Genesis, 0, r.machine_version, r.first_revision, r.grants_from_ns, r.limits);
 
 // ---- Snapshots
@@ -396,19 +407,22 @@ TENURE_FIELDS(machine::StoredKey, 0, r.at->fingerprint, r.at->point, r.at->respo
               r.at->failed, r.at->retention_ns, r.at->attempt_ns, r.at->deadline_ns, r.at->overdue,
               r.at->expires_ns, r.at->expiry, r.at->attempts, r.with, r.at->client,
               r.at->finished_by, r.at->finished_unix_ms);
+TENURE_FIELDS(machine::StoredValueRecord, 0, r.at->bytes, r.at->revision, r.at->writer, r.at->label,
+              r.at->client);
 TENURE_FIELDS(machine::StoredHistory, 0, r.at->changes, r.at->dropped_through, r.at->idle,
-              r.at->untold, IfPresent(machine::StoredKey{r.at->key, r.with}), r.at->observed_at);
+              r.at->untold, IfPresent(machine::StoredKey{r.at->key, r.with}), r.at->observed_at,
+              IfPresent(machine::StoredValueRecord{r.at->value}));
 TENURE_FIELDS(machine::StoredShares, 0, r.at->total, r.at->first, r.held.delay_ns,
               r.at->delayed_until_ns, r.at->delay, r.held.owner, r.at->more_holds);
 TENURE_FIELDS(machine::StoredLock, 5, r.lock.name, r.lock.held.value, r.holder, r.lock.held.token,
               r.lock.held.acquire, r.lock.held.granted_ns, r.lock.pending,
-              ClosedEnum(r.lock.kind, machine::kPrefixKind),
+              ClosedEnum(r.lock.kind, ObjectKind::kValue),
               IfPresent(machine::StoredHistory{r.lock.history, r.with}),
               IfPresent(machine::StoredShares{r.lock.shares, r.lock.held}), r.lock.held.part);
 TENURE_FIELDS(machine::StoredWantedKey, 0, r.at->name, r.at->fingerprint, r.at->retention_ns);
 TENURE_FIELDS(machine::StoredWait, 6, r.session, r.wait.acquire, r.lock, r.wait.id,
               r.wait.queued_ns, r.wait.deadline_ns, r.wait.value,
-              ClosedEnum(r.kind, machine::kPrefixKind), r.wait.priority, r.wait.observes,
+              ClosedEnum(r.kind, ObjectKind::kValue), r.wait.priority, r.wait.observes,
               r.wait.after, r.wait.attempt_ns, ClosedEnum(r.wait.mode, LockMode::kPermits),
               r.wait.permits, r.wait.delay_ns, r.wait.owner, r.wait.token, r.wait.granted_ns,
               Reserved(), r.wait.part, r.parts, IfPresent(machine::StoredWantedKey{r.wait.key}),

@@ -14,6 +14,7 @@ using Unit = LimitRule::Unit;
 
 // Carries 100 operations a second for a day, if key, fingerprint and outcome have 369 bytes.
 constexpr std::uint64_t kKeyMemoryBytesDefault = std::uint64_t{4} << 30;
+constexpr std::uint64_t kValuesDefault = 10'000;
 
 // The greatest sizes are chosen so that every command and every reply fits into one message of
 // 4 MiB. Changing a row would change the behaviour of machine version 3.
@@ -48,6 +49,7 @@ constexpr LimitRule kLimitRules[] = {
      kNoLimit},
     {"ttl_max_ns", &ClusterLimits::ttl_max_ns, nullptr, Unit::kNanoseconds, 1'000'000'000,
      kNoLimit},
+    {"values", &ClusterLimits::values, &Limits::values_max, Unit::kCount, 1, 100'000},
 };
 static_assert(std::size(kLimitRules) * sizeof(std::uint64_t) == sizeof(ClusterLimits),
               "each field of ClusterLimits has a rule");
@@ -85,8 +87,9 @@ absl::Status CheckLimits(const Limits& limits) {
   return absl::OkStatus();
 }
 
-void AdoptMemoryBudget(Limits& limits) {
-  if (limits.key_memory_bytes_max != 0) return;
+void AdoptLimitsOf(std::uint32_t version, Limits& limits) {
+  if (version >= kValuesVersion && limits.values_max == 0) limits.values_max = kValuesDefault;
+  if (version < kLimitsVersion || limits.key_memory_bytes_max != 0) return;
   limits.key_memory_bytes_max = kKeyMemoryBytesDefault;
   if (limits.keys_max == Limits().keys_max) limits.keys_max = kNoLimit;
   if (limits.key_bytes_max == Limits().key_bytes_max) limits.key_bytes_max = kNoLimit;

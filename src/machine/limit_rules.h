@@ -16,11 +16,13 @@ namespace tenure::machine {
 
 // The first machine version that has SetLimits, and a budget of memory for idempotency keys.
 inline constexpr std::uint32_t kLimitsVersion = 3;
+// The first machine version that has shared values.
+inline constexpr std::uint32_t kValuesVersion = 6;
 // The most that Limits::locks_at_once_max can be.
 inline constexpr std::uint64_t kLocksAtOnceMax = 256;
 
 // All members must agree on these limits. So they are replicated state, set by the cluster's first
-// entry and by SetLimits. The defaults are those of machine version 1: see AdoptMemoryBudget().
+// entry and by SetLimits. The defaults are those of machine version 1: see AdoptLimitsOf().
 struct Limits {
   std::int64_t ttl_min_ns = 1'000'000'000;
   std::int64_t ttl_max_ns = 60'000'000'000;
@@ -48,6 +50,9 @@ struct Limits {
   // Limits the memory of all idempotency keys, in the way of `key_bytes_max`. 0: no limit, as in
   // every cluster before kLimitsVersion.
   std::uint64_t key_memory_bytes_max = 0;
+  // The most shared values that are stored or observed. 0 before kValuesVersion, so that older
+  // programs can read the limits.
+  std::uint64_t values_max = 0;
 
   friend bool operator==(const Limits&, const Limits&) = default;
 };
@@ -73,9 +78,10 @@ std::string LimitText(std::uint64_t value);
 // kInvalidArgument, with the reason, if a machine cannot run with these limits.
 absl::Status CheckLimits(const Limits& limits);
 
-// Gives `limits` the defaults of kLimitsVersion, unless it has a budget of memory already. The
-// budget replaces the older default limits on the number of keys and on the bytes of outcomes.
-void AdoptMemoryBudget(Limits& limits);
+// Gives their defaults to the limits that the machine `version` has, and that `limits` still lacks.
+// The budget of memory replaces the older default limits on the number of keys and on the bytes of
+// outcomes.
+void AdoptLimitsOf(std::uint32_t version, Limits& limits);
 
 // Sets the limits that are not 0 in `changes`. kInvalidArgument: a value is not allowed, and
 // `limits` is unchanged.

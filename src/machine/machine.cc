@@ -291,7 +291,7 @@ absl::Status Machine::Start(const Genesis& genesis, std::int64_t stamp_ns) {
   core.revision = genesis.first_revision;
   core.grants_from_ns = genesis.grants_from_ns;
   core.limits = genesis.limits;
-  if (core.version >= kLimitsVersion) AdoptMemoryBudget(core.limits);
+  AdoptLimitsOf(core.version, core.limits);
   core.now_ns = stamp_ns;
   core.hash.Add(core.version);
   core.hash.Add(core.revision);
@@ -378,7 +378,7 @@ void Machine::RaiseVersion(std::uint32_t version) {
     impl_->RestartHash();
   core.version = version;
   core.hash.Add(version);
-  if (version >= kLimitsVersion) AdoptMemoryBudget(core.limits);
+  AdoptLimitsOf(version, core.limits);
   if (version >= kCanonicalNamesVersion) core.quotas.MakeNamesCanonical();
   impl_->RecountUsage();  // machine versions count quota usage differently
   RecordEvent(HistoryEvent::kSettingChanged,

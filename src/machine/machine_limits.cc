@@ -12,7 +12,7 @@ namespace tenure::machine {
 namespace {
 
 void Add(const std::integral auto& limit, StateHash& hash) {
-  // Only the budget of memory can be 0. Older machine versions hash nothing in its place.
+  // A limit is 0 only in the machine versions that lack it, and they hash nothing in its place.
   if (limit != 0) hash.Add(static_cast<std::uint64_t>(limit));
 }
 template <typename T>
@@ -67,10 +67,12 @@ std::vector<LimitUse> Machine::Impl::ListLimits() const {
     if (limit == &Limits::sessions_max) return sessions.counted();
     if (limit == &Limits::locks_max) return locks.table().count(ObjectKind::kLock);
     if (limit == &Limits::elections_max) return locks.table().count(ObjectKind::kElection);
+    if (limit == &Limits::values_max) return locks.table().count(ObjectKind::kValue);
     return std::nullopt;
   };
   std::vector<LimitUse> list;
   for (const LimitRule& rule : LimitRules()) {
+    if (ValueOf(rule, core.limits) == 0) continue;  // of a later machine version
     const std::optional<std::uint64_t> used = use_of(rule.field);
     list.push_back(
         {std::string(rule.name), ValueOf(rule, core.limits), used.has_value(), used.value_or(0)});
@@ -93,7 +95,7 @@ std::uint64_t Machine::key_bytes() const { return impl_->locks.key_usage().total
 std::uint64_t Machine::bytes_besides_keys() const {
   constexpr std::uint64_t kObjectBytes = 128;
   const HistoryLog& history = impl_->core.recorder.log();
-  return history.ring(false).bytes() + history.ring(true).bytes() +
+  return history.ring(false).bytes() + history.ring(true).bytes() + impl_->locks.value_bytes() +
          kObjectBytes * (session_count() + lock_count() + election_count());
 }
 
@@ -139,6 +141,7 @@ void Machine::Impl::RecountUsage(absl::Span<const QuotaUse> known) {
     for (const Claim* claim : session->claims) locks.Count(*claim, 1);
   }
   locks.RecountKeysInQuotas(known);
+  locks.RecountValuesInQuotas(known);
 }
 
 }  // namespace tenure::machine

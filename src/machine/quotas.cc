@@ -8,6 +8,7 @@
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/strip.h"
+#include "machine/limit_rules.h"
 
 namespace tenure::machine {
 namespace {
@@ -46,6 +47,13 @@ const Quota* QuotaOf(absl::Span<const Quota> quotas, absl::string_view client) {
     if (quota.whose == kDefaultClient) found = &quota;
   }
   return found;
+}
+
+const QuotaUse* UseOfPrefix(absl::Span<const QuotaUse> uses, const Quota& quota) {
+  const auto* const same = std::find_if(uses.begin(), uses.end(), [&quota](const QuotaUse& use) {
+    return use.quota.of_names && use.quota.whose == quota.whose;
+  });
+  return same == uses.end() ? nullptr : same;
 }
 
 std::string Describe(const Quota& quota, absl::string_view client) {
@@ -159,7 +167,8 @@ std::string Quotas::NoRoomForLocks(const std::string& client,
 
 std::string Quotas::NoRoomForBytes(const std::string& client, absl::string_view name) const {
   const char* const what = version_ < kWholeRecordsVersion ? "bytes of outcomes and recovery points"
-                                                           : "bytes of keys and their outcomes";
+                           : version_ < kValuesVersion     ? "bytes of keys and their outcomes"
+                                                           : "bytes of keys, outcomes and values";
   return NoRoom({&Quota::bytes, what, "wait until some expire"}, client, 1, {name});
 }
 

@@ -49,6 +49,8 @@ const Quota* QuotaOf(absl::Span<const Quota> quotas, absl::string_view client);
 inline bool Covers(const Quota& quota, absl::string_view name) {
   return quota.of_names && name.substr(0, quota.whose.size()) == quota.whose;
 }
+// The entry of `uses` for the same prefix as `quota`. Null if there is none.
+const QuotaUse* UseOfPrefix(absl::Span<const QuotaUse> uses, const Quota& quota);
 // Names the quota's subject for a message, such as "the client orders.example.com".
 std::string Describe(const Quota& quota, absl::string_view client = "");
 

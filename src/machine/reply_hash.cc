@@ -79,6 +79,7 @@ struct ResultHasher {
   void operator()(const OperationDone& r) const { add(r.failed, r.expires_in_ns, r.response); }
   void operator()(const AttemptExtended& r) const { add(r.ends_in_ns); }
   void operator()(const Observed& r) const { add(r.holder.token, r.gap, r.changes); }
+  void operator()(const ValueWritten& r) const { add(r.revision); }
   template <typename T>
   void operator()(const T&) const {}
 };

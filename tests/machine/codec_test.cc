@@ -72,7 +72,10 @@ std::vector<Command> AllCommands() {
       ReadBackup{1, 2},
       Observe{ObjectKind::kLock, "p/", 8, true},
       ListHolders{{"p/", true, "p/a", kBig, 5}},
-      SetLimits{{1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15, 16, 17, 18, 19}},
+      SetLimits{{1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15, 16, 17, 18, 19, 20}},
+      Observe{ObjectKind::kValue, "v", 8},
+      WriteValue{"v", "bytes", true, true, 3, {ObjectKind::kElection, "e", 4}},
+      ReadValues{"v/", true, "v/a", 5},
   };
   for (const Operation& operation : operations) {
     Command command;
@@ -179,6 +182,8 @@ std::vector<Reply> AllReplies() {
   add(HistorySettings{{"p"}, 12});
   add(BackupPart{1, 2, "data", {3, 4}, 5, 6, 7});
   add(HolderList{{{"a", holder, 5}, {"b", {}, 0}}, true, 6});
+  add(ValueWritten{8});
+  add(ValueList{{{"v", "bytes", 8, "label"}, {"w"}}, true});
   add(FullStatus());
   replies.push_back({ReplyCode::kNotHeld, "not yours", 78, {}});
   return replies;

@@ -116,6 +116,7 @@ TEST_F(SetLimitsTest, EachLimitRefusesBeyondItsValueNamesItselfAndAdmitsOnceRais
   std::vector<absl::string_view> never_refuse;
   for (const LimitRule& rule : LimitRules()) {
     SCOPED_TRACE(rule.name);
+    if (rule.name == "values") continue;  // needs a later machine version: see values_test.cc
     if (!cases.contains(rule.name)) {
       never_refuse.push_back(rule.name);
       continue;

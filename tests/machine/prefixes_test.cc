@@ -359,8 +359,8 @@ TEST_F(PrefixesTest, SnapshotWithAHeldOrRequestedPrefixIsRefused) {
     if (record.has_wait()) record.mutable_wait()->set_observes(false);
   };
   EXPECT_EQ(refusal([](v1::SnapshotRecord& /*record*/) {}), "");
-  EXPECT_THAT(refusal(share), ::testing::HasSubstr("a prefix is held"));
-  EXPECT_THAT(refusal(request), ::testing::HasSubstr("a prefix is waited for"));
+  EXPECT_THAT(refusal(share), ::testing::HasSubstr("a prefix or a value is held"));
+  EXPECT_THAT(refusal(request), ::testing::HasSubstr("a prefix or a value is waited for"));
 }
 
 // What a client relies on: the changes are sorted, and applying them gives the current holders.

@@ -29,10 +29,10 @@ struct Entry {
 class Workload {
  public:
   // If `shares` is true, the workload also has commands that Model does not support, such as shared
-  // locks. If `prefixes` is true, it also observes prefixes, which needs machine version 3.
+  // locks. From the machine `version` 3 on, it also observes prefixes, and from 6 on it has values.
   Workload(std::uint32_t seed, const std::map<Revision, Model::GrantId>* grants,
-           bool shares = false, bool prefixes = false)
-      : random_(seed), grants_(grants), shares_(shares), prefixes_(prefixes) {}
+           bool shares = false, std::uint32_t version = 1)
+      : random_(seed), grants_(grants), shares_(shares), version_(version) {}
 
   Entry Next() {
     Entry entry;
@@ -115,7 +115,7 @@ class Workload {
       command.sequence = ++client.last;
       if (Chance(3)) command.sequence += Below(30);  // sent out of order, or beyond the window
       command.operation = DrawOperation(client, command.sequence);
-      if (prefixes_) command.machine_version = VersionFor(command.operation);
+      if (version_ >= 3) command.machine_version = VersionFor(command.operation);
     }
     return command;
   }
@@ -134,7 +134,8 @@ class Workload {
   }
 
   Operation DrawOperation(const Client& client, Sequence sequence) {
-    if (prefixes_ && Chance(8)) return DrawPrefixObserver();
+    if (version_ >= kValuesVersion && Chance(12)) return DrawValues();
+    if (version_ >= 3 && Chance(8)) return DrawPrefixObserver();
     if (shares_ && Chance(25)) return DrawShares();
     const std::string name = absl::StrCat("lock", Below(4));
     const std::uint64_t what = Below(100);
@@ -176,6 +177,16 @@ class Workload {
     const char* const prefixes[] = {"sh", "sh2", "lock", "lock1", "o"};
     const char* const prefix = prefixes[Below(5)];
     return Observe{ObjectKind::kLock, prefix, DrawAfter(), /*by_prefix=*/true};
+  }
+  Operation DrawValues() {
+    const std::string name = absl::StrCat("lock", Below(3));  // locks have the same names
+    if (Chance(35)) return Observe{ObjectKind::kValue, name, DrawAfter()};
+    WriteValue write{.name = name, .erases = Chance(30)};
+    if (!write.erases) write.bytes.resize(Below(9), 'v');
+    write.compares_revision = Chance(20);
+    if (Chance(30) && !names_.empty())
+      write.if_held = {ObjectKind::kLock, names_.rbegin()->second, names_.rbegin()->first};
+    return write;
   }
   Operation DrawShares() {
     const std::uint64_t what = Below(10);
@@ -257,7 +268,7 @@ class Workload {
   std::mt19937 random_;
   const std::map<Revision, Model::GrantId>* grants_;
   bool shares_;
-  bool prefixes_;
+  std::uint32_t version_;
   std::int64_t now_ = 0;
   std::uint64_t keys_ = 0;
   std::vector<Client> clients_;
@@ -283,7 +294,7 @@ inline std::vector<Entry> RandomLog(int seed, const Genesis& genesis, int entrie
   EXPECT_OK(machine.Start(genesis, 0));
   std::map<Revision, Model::GrantId> grants;
   Workload workload(static_cast<std::uint32_t>(seed), &grants, /*shares=*/true,
-                    /*prefixes=*/genesis.machine_version >= 3);
+                    genesis.machine_version);
   std::vector<Entry> log;
   for (int i = 0; i < entries; ++i) {
     log.push_back(workload.Next());

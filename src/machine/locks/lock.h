@@ -1,4 +1,5 @@
-// The state of one lock, election or idempotency key: its holders, waits and observers.
+// The state of one lock, election, idempotency key or shared value: its holders, waits and
+// observers.
 #ifndef TENURE_MACHINE_LOCKS_LOCK_H_
 #define TENURE_MACHINE_LOCKS_LOCK_H_
 
@@ -25,6 +26,11 @@ struct Wait;
 // The kind of a Lock that stands for an observed prefix of names. It is never held, and its history
 // has the changes of all locks under the prefix. It is no enumerator, because clients never see it.
 inline constexpr ObjectKind kPrefixKind{3};
+
+// True for the kinds that nobody holds or waits for.
+inline bool IsOnlyObserved(ObjectKind kind) {
+  return kind == kPrefixKind || kind == ObjectKind::kValue;
+}
 
 // The memory that a change takes in the history of a prefix, roughly.
 inline std::uint64_t PrefixChangeBytes(const Change& change) {
@@ -99,6 +105,15 @@ struct KeyRecord {
   std::size_t to_pack = 0;  // position in LockTable::to_pack_, from 1; 0: not on that list
 };
 
+// A shared value that is present. Its Lock is never held, and has only observers.
+struct ValueRecord {
+  std::string bytes;
+  Revision revision = 0;
+  SessionId writer = 0;
+  std::string label;   // of the writer's session
+  std::string client;  // the client that created the value and is charged for it; empty: none
+};
+
 // The less common state of a Lock. It is allocated only when the lock becomes a semaphore, is
 // shared, or has a named owner, a lock delay or an attempt of an idempotency key.
 struct Shares {
@@ -119,7 +134,7 @@ struct Shares {
   std::unique_ptr<Wait> Remove(Revision token);
 };
 
-// The recent changes and the observers of an election, a key or a watched lock.
+// The recent changes and the observers of an election, a key, a value or a watched lock.
 struct History {
   std::deque<Change> changes;
   Revision dropped_through = 0;  // changes up to this revision are missing from `changes`
@@ -130,15 +145,16 @@ struct History {
   std::uint64_t untold = 0;      // position in Locks::to_notify_; 0: not queued
   std::map<std::uint8_t, std::uint64_t> candidates;  // priority -> number of candidates
   std::unique_ptr<KeyRecord> key;
+  std::unique_ptr<ValueRecord> value;
 
   Revision last_change() const {
     return changes.empty() ? dropped_through : changes.back().revision;
   }
 };
 
-// A lock, semaphore, election or idempotency key. The object exists while it is held, waited for or
-// watched. If it has a history, LockTable keeps it for a while afterwards. An election is a lock
-// whose waiters have priorities.
+// A lock, semaphore, election, idempotency key or shared value. The object exists while it is held,
+// waited for or watched, or has a record. If it has a history, LockTable keeps it for a while
+// afterwards. An election is a lock whose waiters have priorities.
 struct Lock {
   ObjectKind kind = ObjectKind::kLock;
   std::uint32_t name_hash : 24 = 0;  // hash of `name` for LockTable; differs between processes
@@ -162,6 +178,7 @@ struct Lock {
   }
   Wait* first() const { return queue.empty() ? nullptr : queue.begin()->get(); }
   KeyRecord* key() const { return history == nullptr ? nullptr : history->key.get(); }
+  ValueRecord* value() const { return history == nullptr ? nullptr : history->value.get(); }
   // Returns the idempotency key that belongs to this object: `this` for a key; for a lock, the key
   // whose attempt holds the lock, or null.
   const Lock* attempted() const {
@@ -188,10 +205,12 @@ struct Lock {
   }
   // True if a key has waiters, observers or a deferred grant. Such a key must not be removed.
   bool awaited() const { return !queue.empty() || pending != 0 || watched(); }
-  // True if nothing but a history is left: no holder, waiter, observer, delay, deferred work or key
+  // True if nothing but a history is left: no holder, waiter, observer, delay, deferred work or
   // record.
-  bool idle() const { return !in_use() && pending == 0 && !watched() && key() == nullptr; }
-  // Whether this object counts towards Limits::locks_max or elections_max. False while it is kept
+  bool idle() const {
+    return !in_use() && pending == 0 && !watched() && key() == nullptr && value() == nullptr;
+  }
+  // Whether this object counts towards the limit of its kind. False while it is kept
   // only for its history.
   bool counted() const { return history == nullptr || history->idle == 0; }
 

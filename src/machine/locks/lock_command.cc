@@ -259,6 +259,7 @@ void LockCommand::Run(const Observe& observe) {
   if (observe.kind == ObjectKind::kOperation) {
     return Refuse(ReplyCode::kInvalid, "an operation is not observed but awaited");
   }
+  if (observe.kind == kPrefixKind) return Refuse(ReplyCode::kInvalid, "there is no such kind");
   if (observe.by_prefix && observe.kind != ObjectKind::kLock) {
     return Refuse(ReplyCode::kInvalid, "only locks are observed by a prefix");
   }
@@ -365,10 +366,17 @@ bool LockCommand::CheckFits(const Lock& lock, const AcquireLock& asked) const {
 }
 
 bool LockCommand::HasRoom(const Lock* lock, ObjectKind kind) const {
-  const bool election = kind == ObjectKind::kElection;
+  if (lock != nullptr && lock->counted()) return true;
   const std::uint64_t count = table_.count(kind);
+  if (kind == ObjectKind::kValue) {
+    return count < core_->limits.values_max ||
+           Fail(ReplyCode::kLimit, "the cluster has ", count, " stored or observed values",
+                core_->ItsLimit(&Limits::values_max), "; erase some",
+                core_->HowToRaise(&Limits::values_max));
+  }
+  const bool election = kind == ObjectKind::kElection;
   const auto limit = election ? &Limits::elections_max : &Limits::locks_max;
-  return (lock != nullptr && lock->counted()) || count < core_->limits.*limit ||
+  return count < core_->limits.*limit ||
          Fail(ReplyCode::kLimit, "the cluster has ", count,
               election              ? " elections"
               : kind == kPrefixKind ? " observed prefixes"

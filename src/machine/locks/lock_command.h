@@ -1,4 +1,4 @@
-// Executes one command on a lock, election or idempotency key.
+// Executes one command on a lock, election, idempotency key or shared value.
 #ifndef TENURE_MACHINE_LOCKS_LOCK_COMMAND_H_
 #define TENURE_MACHINE_LOCKS_LOCK_COMMAND_H_
 
@@ -42,6 +42,7 @@ class LockCommand {
   void Run(const FinishAttempt& finish);
   void Run(const AwaitOperation& await);
   void Run(const Forget& forget);
+  void Run(const WriteValue& write);
   // Cancels a wait. If the wait was granted already, replies with the grant instead. Machine calls
   // this only if the reply that it kept for the cancelled command does not already decide the
   // result.
@@ -74,6 +75,8 @@ class LockCommand {
   bool CheckAll(const AcquireAll& all) const;
   bool CheckKey(absl::string_view scope, absl::string_view key) const;
   bool CheckFingerprint(const Begin& begin, const Lock* key) const;
+  bool CheckWrite(const WriteValue& write) const;
+  bool CheckHeld(const Hold& hold) const;
   // Whether the request matches the lock's type (lock or semaphore, number of permits), and does
   // not conflict with holds that this session already has on the lock.
   bool CheckFits(const Lock& lock, const AcquireLock& asked) const;

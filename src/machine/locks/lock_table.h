@@ -1,4 +1,4 @@
-// The table of all locks, elections and idempotency keys, by name. Locks and elections that
+// The table of all locks, elections, idempotency keys and shared values, by name. Those that
 // recently became idle stay in it, so that observers can still read their histories.
 #ifndef TENURE_MACHINE_LOCKS_LOCK_TABLE_H_
 #define TENURE_MACHINE_LOCKS_LOCK_TABLE_H_
@@ -59,7 +59,7 @@ class LockTable {
   // The number of objects of that kind, without idle ones that are kept only for their histories.
   std::uint64_t count(ObjectKind kind) const { return counts_[static_cast<std::size_t>(kind)]; }
 
-  // Adds a new lock, election or key. The name must not be in the table yet.
+  // Adds a new object. The name must not be in the table yet.
   Lock* Create(const Name& name);
   // Marks the lock as in use again: takes it off the idle list, if it is there, and counts it.
   void Use(Lock& lock);
@@ -133,7 +133,7 @@ class LockTable {
   Core* core_;
   mutable absl::flat_hash_set<std::unique_ptr<Lock>, Hash, Equal> recent_;
   mutable absl::btree_set<std::unique_ptr<Lock>, Order> sorted_;
-  std::uint64_t counts_[4] = {};                 // by kind
+  std::uint64_t counts_[5] = {};                 // by kind
   std::map<absl::string_view, Lock*> prefixes_;  // all of kPrefixKind, by their names
   absl::btree_map<std::uint64_t, Lock*> idle_;
   std::vector<std::unique_ptr<Lock>> spare_;  // erased locks, kept to reuse their memory

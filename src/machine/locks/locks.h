@@ -70,6 +70,7 @@ class Locks {
   // Quota accounting: adds the bytes of all idempotency keys, after Quotas::ResetUsage(). The
   // prefixes in `known` keep the bytes that they have there.
   void RecountKeysInQuotas(absl::Span<const QuotaUse> known);
+  void RecountValuesInQuotas(absl::Span<const QuotaUse> known);  // the same for shared values
   // Ends the session's wait with that sequence, if there is one, and sends a kDenied event.
   void DenyWait(Session& session, Sequence sequence);
 
@@ -80,6 +81,7 @@ class Locks {
   const NamedWaits& named_waits() const { return named_; }
   const Reads& reads() const { return reads_; }
   const KeyUsage& key_usage() const { return key_usage_; }
+  std::uint64_t value_bytes() const { return value_bytes_; }  // of all shared values, as for quotas
   // See the functions of Machine.
   std::uint64_t KeyBytesDue() const {
     return key_usage_.total().memory_bytes() +
@@ -248,6 +250,12 @@ class Locks {
   void NotifyOutcome(Wait* wait);
 
   static AttemptStarted StartedOf(const Lock& key);
+
+  // Sets the shared value to `bytes`, or erases it if that is null, and tells its observers.
+  void Write(Lock& value, const std::string* bytes, const Session& writer);
+  // Adds (`sign` 1) or subtracts (-1) the bytes of a shared value that is present.
+  void CountValue(const Lock& value, std::int64_t sign);
+
   struct Timed {  // what a timer belongs to; exactly one pointer is set
     Wait* wait = nullptr;
     Lock* lock = nullptr;
@@ -261,6 +269,7 @@ class Locks {
   Timers<Lock*> expiries_;  // of unpacked keys
   NamedWaits named_;
   KeyUsage key_usage_{&table_};
+  std::uint64_t value_bytes_ = 0;
   // The keys that are attempted or waited for, with their numbers of claims. Never iterated.
   absl::flat_hash_map<const Lock*, std::uint64_t> key_claims_;
   std::uint64_t waiters_[3] = {};  // in all queues, by ObjectKind; without observers

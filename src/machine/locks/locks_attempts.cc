@@ -155,12 +155,10 @@ void Locks::RecountKeysInQuotas(absl::Span<const QuotaUse> known) {
   }
   for (const Quota& quota : quotas.all) {
     if (!quota.of_names) continue;
-    const auto same = std::find_if(known.begin(), known.end(), [&quota](const QuotaUse& use) {
-      return use.quota.of_names && use.quota.whose == quota.whose;
-    });
+    const QuotaUse* const same = UseOfPrefix(known, quota);
     quotas.CountFor(quota, &Quota::bytes,
-                    same == known.end() ? key_usage_.Under(quota.whose).QuotaBytes(core_->version)
-                                        : static_cast<std::int64_t>(same->used.bytes));
+                    same == nullptr ? key_usage_.Under(quota.whose).QuotaBytes(core_->version)
+                                    : static_cast<std::int64_t>(same->used.bytes));
   }
 }
 

@@ -1,4 +1,4 @@
-// The change history of locks and elections, and the notification of their observers.
+// The change history of locks, elections and values, and the notification of their observers.
 #include <algorithm>
 #include <utility>
 #include <vector>
@@ -73,8 +73,8 @@ void Locks::Record(Lock& lock, Change change) {
   const bool prefix = lock.kind == kPrefixKind;
   if (prefix) history.bytes += PrefixChangeBytes(change);
   history.changes.push_back(std::move(change));
-  while (prefix ? history.bytes > kPrefixBytesKept
-                : history.changes.size() > core_->limits.changes_kept) {
+  const std::uint64_t kept = lock.kind == ObjectKind::kValue ? 1 : core_->limits.changes_kept;
+  while (prefix ? history.bytes > kPrefixBytesKept : history.changes.size() > kept) {
     if (prefix) history.bytes -= PrefixChangeBytes(history.changes.front());
     history.dropped_through = history.changes.front().revision;
     history.changes.pop_front();

@@ -1,4 +1,4 @@
-// Descriptions of locks, elections and keys, for replies and for reads.
+// Descriptions of locks, elections, keys and values, for replies and for reads.
 #include "machine/locks/reads.h"
 
 #include <algorithm>
@@ -53,12 +53,13 @@ void FillPage(Walk walk, absl::string_view prefix, std::uint32_t limit,
   });
 }
 using VisitLock = absl::FunctionRef<bool(const Lock&)>;
-// A walk over the locks or elections that follow `list.after`, and do not precede `list.prefix`.
-auto WalkNames(const LockTable& table, ObjectKind kind, const auto& list) {
-  return [&table, kind, &list](VisitLock visit) {
-    if (list.after >= list.prefix) return table.ForEachAfter({kind, list.after}, visit);
-    const Lock* const first = table.Find({kind, list.prefix});
-    if (first == nullptr || visit(*first)) table.ForEachAfter({kind, list.prefix}, visit);
+// A walk over the objects of one kind that follow `after`, and do not precede `prefix`.
+auto WalkNames(const LockTable& table, ObjectKind kind, absl::string_view prefix,
+               absl::string_view after) {
+  return [&table, kind, prefix, after](VisitLock visit) {
+    if (after >= prefix) return table.ForEachAfter({kind, after}, visit);
+    const Lock* const first = table.Find({kind, prefix});
+    if (first == nullptr || visit(*first)) table.ForEachAfter({kind, prefix}, visit);
   };
 }
 bool IsFree(const Lock& lock) { return !lock.in_use(); }
@@ -95,6 +96,8 @@ std::uint64_t Reads::SeatOf(const Claim& hold) {
 }
 
 LockHolder Reads::DescribeHolder(const Lock& lock) const {
+  if (const ValueRecord* const value = lock.value())
+    return {value->writer, value->revision, value->label, value->bytes};
   if (lock.shares == nullptr || lock.shares->holders.empty()) return DescribeHold(lock.held);
   // Skips the shares of dead sessions that clean-up has not removed yet.
   std::uint64_t checks_left = kStepsPerCommand;
@@ -159,8 +162,8 @@ void Reads::Read(const GetLock& get, Reply& reply) const {
 
 void Reads::Read(const ListLocks& list, Reply& reply) const {
   LockList& page = reply.result.emplace<LockList>();
-  FillPage(WalkNames(*table_, ObjectKind::kLock, list), list.prefix, list.limit, page.locks,
-           page.more, &LockDescription::holder, IsFree,
+  FillPage(WalkNames(*table_, ObjectKind::kLock, list.prefix, list.after), list.prefix, list.limit,
+           page.locks, page.more, &LockDescription::holder, IsFree,
            [this](const Lock& lock) { return DescribeLock(lock); });
 }
 
@@ -239,8 +242,8 @@ void Reads::Read(const GetElection& get, Reply& reply) const {
 
 void Reads::Read(const ListElections& list, Reply& reply) const {
   ElectionList& page = reply.result.emplace<ElectionList>();
-  FillPage(WalkNames(*table_, ObjectKind::kElection, list), list.prefix, list.limit, page.elections,
-           page.more, &ElectionDescription::leader, IsFree,
+  FillPage(WalkNames(*table_, ObjectKind::kElection, list.prefix, list.after), list.prefix,
+           list.limit, page.elections, page.more, &ElectionDescription::leader, IsFree,
            [this](const Lock& lock) { return DescribeElection(lock); });
 }
 
@@ -329,6 +332,28 @@ void Reads::Read(const ListAttempts& list, Reply& reply) const {
       walk, "", list.limit, page.operations, page.more, &OperationDescription::holder,
       [](const Lock& key) { return !key.in_use() && !key.watched(); },
       [this](const Lock& key) { return DescribeKey(key, false); });
+}
+
+// ---- Shared values
+
+// A page skips only absent values that are observed, and the limit `values` bounds their number.
+void Reads::Read(const ReadValues& read, Reply& reply) const {
+  if (!read.by_prefix && !CheckName(read.name, *core_, reply)) return;
+  ValueList& page = reply.result.emplace<ValueList>();
+  const std::size_t size = std::clamp<std::uint32_t>(read.limit, 1, kPageMax);
+  std::size_t bytes = 0;
+  const auto add = [&](const Lock& lock) {
+    if (!absl::StartsWith(lock.name, read.name)) return false;
+    const ValueRecord* const value = lock.value();
+    if (value == nullptr) return true;
+    page.more = page.values.size() == size || bytes >= kPageBytesMax;
+    if (page.more) return false;
+    page.values.push_back({lock.name, value->bytes, value->revision, value->label});
+    bytes += lock.name.size() + value->bytes.size() + value->label.size() + 128;
+    return true;
+  };
+  if (read.by_prefix) return WalkNames(*table_, ObjectKind::kValue, read.name, read.after)(add);
+  if (const Lock* const lock = table_->Find({ObjectKind::kValue, read.name})) add(*lock);
 }
 
 }  // namespace tenure::machine

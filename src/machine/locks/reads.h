@@ -1,4 +1,4 @@
-// Describes locks, elections and keys, for replies to reads and to other commands.
+// Describes locks, elections, keys and values, for replies to reads and to other commands.
 #ifndef TENURE_MACHINE_LOCKS_READS_H_
 #define TENURE_MACHINE_LOCKS_READS_H_
 
@@ -25,6 +25,7 @@ class Reads {
   void Read(const GetOperation& get, Reply& reply) const;
   void Read(const ListOperations& list, Reply& reply) const;
   void Read(const ListAttempts& list, Reply& reply) const;
+  void Read(const ReadValues& read, Reply& reply) const;
 
   // How much longer grants of `lock` are blocked, by its delay after a lost hold or by a new
   // cluster's initial pause; 0: not blocked. `lock` may be null.

@@ -55,6 +55,7 @@ Lock* Locks::Restore(std::unique_ptr<Lock> lock) {
   if (restored->delay() != 0) {
     timers_.Add(restored->shares->delayed_until_ns, restored->delay(), {nullptr, restored});
   }
+  if (restored->value() != nullptr) CountValue(*restored, 1);
   if (const KeyRecord* const record = restored->key()) {
     CountKey(*restored, 1);
     if (record->deadline_ns != kWaitForever) {

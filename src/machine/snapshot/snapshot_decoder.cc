@@ -221,8 +221,13 @@ class SnapshotDecoder::Impl {
     if ((lock->key() != nullptr) != (lock->kind == ObjectKind::kOperation)) {
       return Damaged("an operation lacks its record, or a lock or election has one");
     }
-    if (lock->kind == kPrefixKind && (token != 0 || lock->shares != nullptr))
-      return Damaged("a prefix is held");
+    if (IsOnlyObserved(lock->kind) && (token != 0 || lock->shares != nullptr))
+      return Damaged("a prefix or a value is held");
+    if (const ValueRecord* const value = lock->value();
+        value != nullptr && (lock->kind != ObjectKind::kValue || !lock->counted() ||
+                             value->revision == 0 || value->revision > core().revision)) {
+      return Damaged("a value is out of place, or out of range");
+    }
     if (stored.with.empty() && PackedKey::CanPack(*lock)) {
       const Locks* const similar = replaced_ == nullptr ? nullptr : &replaced_->impl_->locks;
       return DamagedUnless(locks().RestorePacked(*lock, similar), "a key appears twice");
@@ -247,8 +252,8 @@ class SnapshotDecoder::Impl {
                                  in.parts != 0 || wait->mode != LockMode::kExclusive)) {
       return Damaged("a wait for an attempt is not a wait for one exclusive lock");
     }
-    if (in.kind == kPrefixKind && (!wait->observes || wait->token != 0))
-      return Damaged("a prefix is waited for");
+    if (IsOnlyObserved(in.kind) && (!wait->observes || wait->token != 0))
+      return Damaged("a prefix or a value is waited for");
     waits_.push_back({std::move(wait), in.session, in.kind, std::move(in.lock), in.parts});
     return absl::OkStatus();
   }

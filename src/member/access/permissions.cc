@@ -29,7 +29,7 @@ constexpr std::size_t kWarningsMax = 20;
 constexpr char kCertificate[] = "certificate ";
 constexpr char kToken[] = "token ";
 
-// Lists the names (of locks, elections or idempotency keys) that a command concerns. The client
+// Lists the names (of locks, elections, keys or values) that a command concerns. The client
 // needs a rule that covers each of them. The empty name stands for all names, so only the prefix
 // `*` covers it. An empty list means that any prefix suffices, as for commands on the client's own
 // session.
@@ -64,6 +64,11 @@ struct Names {
     // it is ignored.
     const bool key = broken.kind == ObjectKind::kOperation;
     return {key ? machine::NameOfKey(broken.scope, broken.name) : broken.name};
+  }
+  List operator()(const WriteValue& write) const {
+    List names = {write.name};
+    if (!write.if_held.name.empty()) names.push_back(write.if_held.name);
+    return names;
   }
   List operator()(const Begin& begin) const {
     List names = {machine::NameOfKey(begin.scope, begin.key)};

@@ -41,11 +41,9 @@ absl::StatusOr<machine::Limits> FirstLimits(const GenesisOptions& options) {
   machine::Limits limits;
   limits.ttl_max_ns = absl::ToInt64Nanoseconds(options.ttl_max);
   ClusterLimits changes = options.limits;
-  if (options.machine_version >= machine::kLimitsVersion) {
-    machine::AdoptMemoryBudget(limits);
-  } else {
-    changes.key_memory_bytes = 0;
-  }
+  machine::AdoptLimitsOf(options.machine_version, limits);
+  if (options.machine_version < machine::kLimitsVersion) changes.key_memory_bytes = 0;
+  if (options.machine_version < machine::kValuesVersion) changes.values = 0;
   if (absl::Status status = machine::ChangeLimits(changes, limits); !status.ok()) return status;
   return limits;
 }

@@ -94,7 +94,7 @@ std::string LimitWarnings::OfOptions() const {
   for (const machine::LimitRule& rule : machine::LimitRules()) {
     const std::uint64_t own = host_.options().limits.*rule.setting;
     const std::uint64_t value = machine::ValueOf(rule, state().limits());
-    if (own == 0 || own == value) continue;
+    if (own == 0 || value == 0 || own == value) continue;
     absl::StrAppend(&in_force, " ", rule.name, "=", machine::LimitText(value));
   }
   if (in_force.empty()) return "";

@@ -491,13 +491,26 @@ TEST_F(GateTest, HistoryAndListsShowAClientOnlyItsPrefixAlsoWhenReadLocally) {
            {ListHolders{{.name = "orders/1"}}, true},
            {ListHolders{{.name = "orders", .by_prefix = true}}, false},
            {ListHolders{{.by_prefix = true, .after_lock = "orders/"}}, false},
+           {ReadValues{"orders/1"}, true},
+           {ReadValues{"orders/", true}, true},
+           {ReadValues{"", true, "orders/"}, false},
            {ListAttempts{"orders"}, false}}) {
     SCOPED_TRACE(Describe(read));
-    const std::string command = machine::EncodeCommand({.machine_version = 3, .operation = read});
+    const std::string command =
+        machine::EncodeCommand({.machine_version = VersionFor(read), .operation = read});
     EXPECT_EQ(orders->Await(orders->Send({.kind = RequestKind::kRead, .command = command})).refusal,
               allowed ? Refusal::kNone : Refusal::kDenied);
     EXPECT_EQ(follower.ReadLocally(read, ClientIdentity{{"orders"}}).status().code(),
               allowed ? absl::StatusCode::kOk : absl::StatusCode::kPermissionDenied);
+  }
+  // The answer to a write would show who holds another client's lock.
+  for (const auto& [name, held] :
+       {std::pair("orders/v", "bank/m"), {"bank/v", "orders/m"}, {"orders/v", "orders/m"}}) {
+    const WriteValue write{.name = name, .if_held = {ObjectKind::kLock, held, 8}};
+    EXPECT_EQ(
+        orders->Await(orders->Write({.machine_version = VersionFor(write), .operation = write}))
+            .refusal,
+        *name == *held ? Refusal::kNone : Refusal::kDenied);
   }
   const Command set{.machine_version = 3, .operation = SetHistory{{{"a/"}, 0}}};
   EXPECT_EQ(orders->Await(orders->Write(set)).refusal, Refusal::kDenied);
