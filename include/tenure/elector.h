@@ -90,6 +90,8 @@ class Elector {
   bool IsLeader() const { return term() != 0; }
   // The fencing token of this process's term. 0 unless IsLeader().
   Revision term() const;
+  // For WriteOptions::if_held (shared_value.h). Unless IsLeader(), a write with it is refused.
+  Hold hold() const;
   // Leadership::remaining() of this process's term. Zero unless IsLeader().
   absl::Duration remaining() const;
   // Leadership::Extend for this process's term. kFailedPrecondition between terms.

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// Reports each change of a lock, of an election, or of all locks under a prefix.
+// Reports each change of a lock, an election or a shared value, or of all locks under a prefix.
 #ifndef TENURE_OBSERVER_H_
 #define TENURE_OBSERVER_H_
 
@@ -26,8 +26,8 @@ struct News {
   // `revision` is set then.
   bool initial = false;
   // True if changes before this one were missed. The cluster keeps only the last 32 of a lock
-  // or election, and about 32 KiB of a prefix. It keeps the changes of only 1,024 names that nobody
-  // uses any more. Also true after a new start, recovery or restore.
+  // or election, the last one of a value, and about 32 KiB of a prefix. It keeps the changes of
+  // only 1,024 names that nobody uses any more. Also true after a new start, recovery or restore.
   bool gap = false;
   Change change;
   // The holder or leader after this change. Session 0 means that there is none. For a shared lock,

@@ -43,6 +43,7 @@
 #include "tenure/running_member.h"
 #include "tenure/semaphore.h"
 #include "tenure/session.h"
+#include "tenure/shared_value.h"
 
 namespace tenure {
 

@@ -42,6 +42,7 @@ Partition::~Partition() {
 
 std::uint32_t Partition::number() const { return ownership_ == nullptr ? 0 : ownership_->number_; }
 Revision Partition::token() const { return ownership_ == nullptr ? 0 : ownership_->token_; }
+Hold Partition::hold() const { return ownership_ == nullptr ? Hold() : ownership_->guard_.hold(); }
 bool Partition::Valid() const { return ownership_ != nullptr && ownership_->guard_.Valid(); }
 absl::Duration Partition::remaining() const {
   return ownership_ == nullptr ? absl::ZeroDuration() : ownership_->guard_.remaining();

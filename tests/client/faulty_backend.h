@@ -104,6 +104,7 @@ class FaultyBackend final : public Backend {
     if (on_next_loop_access) std::exchange(on_next_loop_access, nullptr)();
     return *loop_;
   }
+  BackendFeatures features() const override { return {.shared_values = true}; }
   void Shutdown() override {}
 
  private:

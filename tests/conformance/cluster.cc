@@ -90,6 +90,7 @@ class Tripwire::WatchedBackend final : public Backend {
   }
   void Unlisten(SessionId session) override { below_->Unlisten(session); }
   Loop& loop() override { return below_->loop(); }
+  BackendFeatures features() const override { return below_->features(); }
   void Shutdown() override { below_->Shutdown(); }
 
  private:

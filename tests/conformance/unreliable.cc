@@ -53,6 +53,7 @@ class Unreliable::FaultyBackend final : public Backend,
   }
   void Unlisten(SessionId session) override { below_->Unlisten(session); }
   Loop& loop() override { return below_->loop(); }
+  BackendFeatures features() const override { return below_->features(); }
   void Settle() override { below_->Settle(); }
   void Shutdown() override {
     {

@@ -31,5 +31,6 @@
 #include "rules/request.cc"
 #include "rules/retention.cc"
 #include "rules/room.cc"
+#include "rules/value_writes.cc"
 #include "rules/waits.cc"
 #include "schema/key_space.cc"

@@ -22,8 +22,9 @@ const char* Lack(const T& one, const CallOptions& options) {
   } else if constexpr (std::is_same_v<T, Campaign>) {
     return one.priority != 0 ? "priorities" : nullptr;
   } else if constexpr (std::is_same_v<T, Observe>) {
-    return one.by_prefix || one.kind == ObjectKind::kOperation ? "observers of prefixes or groups"
-                                                               : nullptr;
+    if (one.kind == ObjectKind::kValue) return "shared values";
+    return one.by_prefix || one.kind > ObjectKind::kElection ? "observers of prefixes or groups"
+                                                             : nullptr;
   } else if constexpr (std::is_same_v<T, GetStatus>) {
     return options.from_leader ? nullptr : "members whose status it could show";
   } else if constexpr (kIsOneOf<T, OpenSession, RenewSession, CloseSession, CancelWait, ReleaseLock,
@@ -34,6 +35,8 @@ const char* Lack(const T& one, const CallOptions& options) {
     return "idempotency keys";
   } else if constexpr (kIsOneOf<T, ListLocks, ListElections, ListSessions, ListHolders>) {
     return "lists or work groups (`kubectl get leases` lists the Leases)";
+  } else if constexpr (kIsOneOf<T, WriteValue, ReadValues>) {
+    return "shared values";
   } else if constexpr (std::is_same_v<T, BreakLock>) {
     return "breaks (`kubectl delete lease` ends a hold)";
   } else if constexpr (kIsOneOf<T, AcquireAll, Downgrade, HandOver>) {

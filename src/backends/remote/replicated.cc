@@ -125,6 +125,7 @@ class ReplicatedBackend final : public Backend {
 
   absl::Status Trouble() override { return engine_->last_error(); }
   Loop& loop() override { return *loop_; }
+  BackendFeatures features() const override { return {.shared_values = true}; }
 
   void Settle() override {
     SendParked();

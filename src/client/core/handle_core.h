@@ -75,6 +75,17 @@ class HandleCore {
   bool Refuses(Done& done) const {
     return client_internal::Refuses(group(), done);
   }
+  // Like Refuses(), and also if the backend has no shared values. A user's backend may not know
+  // their commands, and could take the Observe of a value for that of a lock.
+  template <typename Done>
+  bool RefusesValues(Done& done) const {
+    if (Refuses(done)) return true;
+    if (backend().features().shared_values) return false;
+    callbacks().Refuse(std::move(done),
+                       absl::UnimplementedError(
+                           "this backend has no shared values: use a Tenure cluster or etcd"));
+    return true;
+  }
   Backend& backend() const {
     return session_ != nullptr ? session_->backend() : coordinator_->backend();
   }
@@ -113,7 +124,7 @@ class HandleCore {
            const std::stop_token& cancel,
            absl::AnyInvocable<void(absl::StatusOr<Guard>) &&>&& done) const {
     const CallPtr request =
-        NewWait(std::move(wanted), wait, DeliverGrant<Guard>{std::move(done), NewOrigin(cancel)});
+        NewCall(std::move(wanted), wait, DeliverGrant<Guard>{std::move(done), NewOrigin(cancel)});
     request->thread = BlockingCaller::Take();
     request->hold_limit = hold_limit;
     Start(request, cancel);

@@ -37,7 +37,7 @@ Revision ObserverCore::revision() const {
 }
 
 void ObserverCore::Next(absl::Duration wait, const std::stop_token& cancel, Done done) {
-  if (handle_->Refuses(done)) return;
+  if (kind_ == ObjectKind::kValue ? handle_->RefusesValues(done) : handle_->Refuses(done)) return;
   std::optional<News> news;
   {
     ScopedLock lock(mutex_);
@@ -68,7 +68,7 @@ void ObserverCore::Ask(absl::Duration wait, Request request) {
     observe.after = needs_initial_ || was_ahead_ ? 0 : after_;
   }
   const std::stop_token stop = request.ends.token();
-  handle_->Start(NewWait(std::move(observe), wait,
+  handle_->Start(NewCall(std::move(observe), wait,
                          [self = shared_from_this(), request = std::move(request)](
                              const SessionPtr& /*session*/, const Call& call,
                              absl::StatusOr<Reply>& answer) mutable {

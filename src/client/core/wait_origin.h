@@ -35,7 +35,7 @@ class WaitOrigin {
   static bool AskAgain(Notifier& notifier, const SessionPtr& session, const Call& failed,
                        const absl::Status& why) {
     return WaitOrigin(notifier.origin).AskAgain(session, failed, why, [&](Operation&& operation) {
-      return NewWait(std::move(operation), failed.timeout, std::move(notifier));
+      return NewCall(std::move(operation), failed.timeout, std::move(notifier));
     });
   }
   // True if `why` says that the call `failed` was refused because another caller in the same

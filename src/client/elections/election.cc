@@ -256,7 +256,7 @@ void Election::Describe(
   client_internal::Read(core_, GetElection{name(), 0}, timeout, std::move(done));
 }
 
-Observer Election::Observe(Revision after) {
+Observer Election::Observe(Revision after) const {
   return Observer(
       std::make_shared<client_internal::ObserverCore>(core_, ObjectKind::kElection, after));
 }

@@ -64,6 +64,7 @@ class Elector::Core : public std::enable_shared_from_this<Core> {
     return client_internal::SessionsOf(coordinator_).get();
   }
 
+  const std::string& name() const { return election_.name(); }
   Revision term() const {
     const ScopedLock lock(mutex_);
     // Inside `on_leader`, the Elector counts as leading only in the call that reports its own term.
@@ -340,6 +341,8 @@ absl::Status Elector::Extend(DurationArg at_least) const {
 }
 
 Revision Elector::term() const { return core_->Refusal().ok() ? core_->term() : 0; }
+
+Hold Elector::hold() const { return {ObjectKind::kElection, core_->name(), term()}; }
 
 std::optional<ElectedLeader> Elector::leader() const {
   return core_->Refusal().ok() ? core_->leader_for_caller() : std::nullopt;

@@ -69,6 +69,7 @@ struct DescribeOperation {
   std::string operator()(const Proclaim& one) const { return "the proclamation in " + one.name; }
   std::string operator()(const HandOver& one) const { return "the hand-over of " + one.name; }
   std::string operator()(const BreakLock& one) const { return "the break of " + one.name; }
+  std::string operator()(const WriteValue& one) const { return "the write of " + one.name; }
   std::string operator()(const Forget& one) const { return "the Forget of '" + one.key + "'"; }
   std::string operator()(const FinishAttempt& one) const {
     return "storing the outcome of '" + one.key + "'";
@@ -108,6 +109,11 @@ std::string NameOf(const Operation& operation) {
 absl::Status RefusalStatus(const Operation& operation, const Reply& reply) {
   if (reply.code == ReplyCode::kSessionEnded) {
     return NotDoneStatus(operation, RefusalStatus(reply));
+  }
+  if (std::holds_alternative<WriteValue>(operation)) {
+    if (reply.code == ReplyCode::kMismatch) return absl::AbortedError(reply.message);
+    if (reply.code == ReplyCode::kNotHeld)
+      return WithOwnershipLost(absl::FailedPreconditionError(reply.message));
   }
   const bool asks_for_grant = std::holds_alternative<AcquireLock>(operation) ||
                               std::holds_alternative<AcquireAll>(operation) ||

@@ -377,11 +377,11 @@ struct DeliverBegun {
       const absl::Duration spent = absl::Nanoseconds(loop.Now().HolderElapsedNs(now));
       if (is_try) *turn = LockGuard();
       const client_internal::WaitOrigin again_from = self.origin;
-      const auto again = client_internal::NewWait(std::move(begin), wait, std::move(self));
+      const auto again = client_internal::NewCall(std::move(begin), wait, std::move(self));
       again->time_left = left - spent;
       again_from.Start(again, own);
     };
-    from.Start(client_internal::NewWait(
+    from.Start(client_internal::NewCall(
                    AcquireLock{.name = std::get<Begin>(call.operation()).lock}, left,
                    client_internal::DeliverGrant<LockGuard>{std::move(on_turn), from}),
                session);
@@ -448,7 +448,7 @@ struct DeliverBegun {
       // the key was forgotten meanwhile, a repeated Begin starts a new attempt.
       const std::stop_token cancel = origin.cancel();
       const client_internal::CallPtr again =
-          client_internal::NewWait(Operation(call.operation()), call.timeout, std::move(*this));
+          client_internal::NewCall(Operation(call.operation()), call.timeout, std::move(*this));
       if (session->metrics() != nullptr) again->Measure(session->metrics());
       again->rank = client_internal::Rank::kFetch;
       again->time_left = call.TimeUntilDeadline(session->loop().Now());
@@ -462,7 +462,7 @@ struct DeliverBegun {
 
 void Ask(const std::shared_ptr<HandleCore>& core, Operation asked, absl::Duration wait,
          std::stop_token cancel, BegunDone done) {
-  const client_internal::CallPtr call = client_internal::NewWait(
+  const client_internal::CallPtr call = client_internal::NewCall(
       std::move(asked), wait,
       DeliverBegun{std::move(done), HandleCore::Of(core)->NewOrigin(cancel)});
   call->thread = client_internal::BlockingCaller::Take();

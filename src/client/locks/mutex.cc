@@ -131,7 +131,7 @@ void Mutex::Inspect(DurationArg timeout,
   client_internal::Read(core_, GetLock{name()}, timeout, std::move(done));
 }
 
-Observer Mutex::Observe(Revision after) {
+Observer Mutex::Observe(Revision after) const {
   return Observer(std::make_shared<client_internal::ObserverCore>(core_, ObjectKind::kLock, after));
 }
 
@@ -198,7 +198,7 @@ void SharedMutex::Inspect(DurationArg timeout,
                           absl::AnyInvocable<void(absl::StatusOr<LockDescription>) &&> done) const {
   Mutex(core_).Inspect(timeout, std::move(done));
 }
-Observer SharedMutex::Observe(Revision after) { return Mutex(core_).Observe(after); }
+Observer SharedMutex::Observe(Revision after) const { return Mutex(core_).Observe(after); }
 
 // ---- Semaphore
 
@@ -235,6 +235,6 @@ void Semaphore::Inspect(DurationArg timeout,
                         absl::AnyInvocable<void(absl::StatusOr<LockDescription>) &&> done) const {
   Mutex(core_).Inspect(timeout, std::move(done));
 }
-Observer Semaphore::Observe(Revision after) { return Mutex(core_).Observe(after); }
+Observer Semaphore::Observe(Revision after) const { return Mutex(core_).Observe(after); }
 
 }  // namespace tenure

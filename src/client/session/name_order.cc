@@ -33,6 +33,8 @@ std::optional<std::size_t> NameAt(const Operation& operation, std::size_t index)
           return HashName(one.kind, one.name, one.scope);
         } else if constexpr (std::is_same_v<T, Observe>) {
           return HashName(one.kind, one.name);
+        } else if constexpr (std::is_same_v<T, WriteValue>) {
+          return HashName(ObjectKind::kValue, one.name);
         } else if constexpr (requires { one.key; }) {
           return HashName(ObjectKind::kOperation, one.key, one.scope);
         } else if constexpr (std::is_same_v<T, Campaign> || requires { one.term; }) {

@@ -163,6 +163,8 @@ class Rules : public Trial {
     has(features_.lists, one_.ListLocks().status(), "ListLocks");
     has(features_.lists, one_.ObservePrefix(name_).Next(timeout_).status(), "ObservePrefix");
     has(features_.breaks, one_.BreakLock(name_ + "-b", 1, "test"), "BreakLock");
+    has(features_.shared_values, one_.shared_value(name_).Erase({.timeout = timeout_}),
+        "a shared value");
     has(features_.members, one_.ListQuotas(timeout_).status(), "ListQuotas");
   }
 

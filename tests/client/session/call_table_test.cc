@@ -71,7 +71,7 @@ class CallScene {
     return [](const absl::Status&) {};
   }
   static CallPtr Wait(std::string name) {
-    return NewWait(AcquireLock{.name = std::move(name)}, absl::Seconds(1),
+    return NewCall(AcquireLock{.name = std::move(name)}, absl::Seconds(1),
                    [](const SessionPtr&, const Call&, const absl::StatusOr<Reply>&) {});
   }
   CallActions Start(const CallPtr& call) { return table_.Start(call, Now); }

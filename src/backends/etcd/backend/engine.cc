@@ -186,7 +186,7 @@ void Engine::Stop() {
 std::shared_ptr<Backend> NewEtcdBackend(std::shared_ptr<Loop> loop, BackendOptions options) {
   auto engine = std::make_unique<Engine>(*loop, std::move(options));
   return NewEngineBackend(std::move(loop), std::move(engine),
-                          {.deadlock_detection = false, .members = false});
+                          {.deadlock_detection = false, .members = false, .shared_values = true});
 }
 
 }  // namespace tenure::etcd

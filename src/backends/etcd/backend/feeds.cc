@@ -173,8 +173,9 @@ Task<absl::StatusOr<Reply>> Feeds::Observe(const Subject& subject, Revision afte
 Task<absl::StatusOr<Reply>> Feeds::ReadState(const Subject& subject, Revision base, bool gap,
                                              RetryState& retry) {
   Queue queue(context_.keys.Of(subject.name));
-  Txn txn{.success = {Read(queue.keys().held())}};
-  if (!subject.by_prefix) txn.success.push_back(Read(queue.keys().foreign()));
+  const bool is_value = subject.name.kind == ObjectKind::kValue;
+  Txn txn{.success = {Read(is_value ? queue.keys().all() : queue.keys().held())}};
+  if (!subject.by_prefix && !is_value) txn.success.push_back(Read(queue.keys().foreign()));
   const absl::StatusOr<TxnResponse> response = co_await context_.client.Run(txn, retry);
   if (!response.ok()) co_return response.status();
   if (!subject.by_prefix) {

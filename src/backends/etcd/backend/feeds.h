@@ -1,4 +1,4 @@
-// Collects the changes of the locks, elections and prefixes that this client observes.
+// Collects the changes of the locks, elections, values and prefixes that this client observes.
 #ifndef TENURE_BACKENDS_ETCD_BACKEND_FEEDS_H_
 #define TENURE_BACKENDS_ETCD_BACKEND_FEEDS_H_
 

@@ -17,6 +17,7 @@ namespace tenure::etcd {
 namespace {
 
 constexpr std::uint32_t kPageMax = 1000;
+constexpr std::size_t kPageBytesMax = 1 << 20;  // of shared values
 // A record can have 64 KiB, so this many keys stay below 32 MiB.
 constexpr std::int64_t kKeysAtOnce = 500;
 constexpr std::int64_t kKeysOnlyAtOnce = 10'000;
@@ -66,6 +67,7 @@ Task<absl::Status> Reader::Dispatch(const Operation& operation) {
   if (const auto* list = std::get_if<ListOperations>(&operation))
     return ListNames({ObjectKind::kOperation, "", list->scope}, list->after, list->limit);
   if (const auto* list = std::get_if<ListHolders>(&operation)) return List(list->query);
+  if (const auto* read = std::get_if<ReadValues>(&operation)) return List(*read);
   if (const auto* list = std::get_if<ListSessions>(&operation)) return List(*list);
   Require(std::holds_alternative<GetStatus>(operation), "CheckOperation refuses the other reads");
   return Status();
@@ -170,6 +172,27 @@ Task<absl::Status> Reader::ListNames(Name start, std::string after, std::uint32_
     };
   }
   co_return co_await Scan(std::move(keys), /*keys_only=*/false, std::move(visit));
+}
+
+Task<absl::Status> Reader::List(const ReadValues& read) {
+  const Name name{ObjectKind::kValue, read.name};
+  KeyRange keys = context_.keys.Of(name).all();
+  if (read.by_prefix) {
+    keys = context_.keys.NamesFrom(name);
+    keys.key = std::max(keys.key, context_.keys.Of({name.kind, read.after}).all().end);
+  }
+  ValueList& page = reply_.result.emplace<ValueList>();
+  std::size_t bytes = 0;
+  const Visit visit = [&](const Queue& queue) {
+    if (!queue.value().has_value()) return true;
+    page.more = bytes >= kPageBytesMax;
+    const LockHolder value = DescribeHolder(queue, scales_);
+    bytes += queue.name().name.size() + value.value.size() + value.label.size();
+    return !page.more &&
+           AddTo(page.values, page.more, read.limit,
+                 StoredValue{queue.name().name, value.value, value.token, value.label});
+  };
+  co_return co_await Scan(std::move(keys), /*keys_only=*/false, visit);
 }
 
 Task<absl::Status> Reader::List(const HolderQuery& query) {

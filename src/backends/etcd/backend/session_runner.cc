@@ -129,12 +129,14 @@ Task<absl::StatusOr<Reply>> SessionRunner::RunChange(Call& call, Name name) {
   // The end of an attempt frees its lock too, so that lock's commands keep their order with it.
   const Queue* const held = session_.holdings.Find(name);
   Require(held == nullptr || !held->holders().empty(), "Holdings keeps only names with a hold");
-  const std::vector<Name> names = held == nullptr
-                                      ? std::vector<Name>(1, name)
-                                      : NamesOfHold(name, held->holders().begin()->second);
+  Job job{{name}, Job::Guess::kHolds, nullptr, call.command().sequence};
+  const auto* const write = std::get_if<WriteValue>(&operation);
+  if (write != nullptr && !write->if_held.name.empty())
+    job.names.push_back({write->if_held.kind, write->if_held.name});
+  const std::vector<Name> names =
+      held == nullptr ? job.names : NamesOfHold(name, held->holders().begin()->second);
   const std::unique_ptr<KeyedMutex::Turn> turn = session_.Enter(names, /*urgent=*/true);
   co_await turn->Begin();
-  Job job{{name}, Job::Guess::kHolds, nullptr, call.command().sequence};
   job.rule = [&operation](const Facts& facts) { return Decide(operation, facts); };
   absl::StatusOr<Reply> reply = co_await transactor_.Run(job, call.retry());
   if (!reply.ok()) co_return reply;

@@ -37,9 +37,17 @@ void ExplainEnd(const KeySpace& keys, const Claim& hold, const Queue& after,
   if (notice.broken) change.value = notice.by;
 }
 
+Change ChangeOfValue(const Event& event, const Scales& scales) {
+  const Revision revision = scales.RevisionOf(event.kv.mod_revision);
+  if (event.deleted) return {revision, ChangeKind::kReleased};
+  const auto value = ValueOf<Value>(event.kv);
+  return {revision, ChangeKind::kValue, revision, value.writer, value.label, value.bytes};
+}
+
 }  // namespace
 
 KeyRange WatchedKeys(const KeySpace& keys, const Subject& subject) {
+  if (subject.name.kind == ObjectKind::kValue) return {keys.Of(subject.name).value()};
   if (!subject.by_prefix) return Under(keys.Of(subject.name).folder());
   // Under() needs a byte below 0xff. Each ticket has a slash, so it sorts before this end.
   const std::string start = keys.prefix() + subject.name.name;
@@ -63,6 +71,10 @@ ChangeFinder::ChangeFinder(const KeySpace& keys, const Subject& subject,
                            const std::vector<Event>& events)
     : keys_(keys), by_prefix_(subject.by_prefix) {
   const NameKeys observed = keys.Of(subject.name);
+  if (subject.name.kind == ObjectKind::kValue) {
+    writes_ = events;
+    return;
+  }
   for (const Event& event : events) {
     const EtcdRevision revision = event.kv.mod_revision;
     const std::optional<std::pair<Name, ClaimId>> ticket = keys.TicketOf(event.kv.key);
@@ -117,6 +129,7 @@ std::vector<Change> ChangeFinder::Find(const std::vector<OpResponse>& results,
     return kvs;
   };
   std::vector<Change> changes;
+  for (const Event& write : writes_) changes.push_back(ChangeOfValue(write, scales));
   for (const Look& look : looks_) {
     Queue before(look.keys), after(look.keys);
     before.SetAll(gather(look.before));

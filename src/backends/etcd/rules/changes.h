@@ -69,6 +69,7 @@ class ChangeFinder {
   const KeySpace& keys_;
   const bool by_prefix_;
   std::vector<Look> looks_;
+  std::vector<Event> writes_;  // of a shared value; they need no reads
   std::vector<Op> reads_;
 };
 

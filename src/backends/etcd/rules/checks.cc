@@ -10,6 +10,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/string_view.h"
 #include "backends/etcd/schema/key_space.h"
+#include "base/value_rules.h"
 
 namespace tenure::etcd {
 namespace {
@@ -114,7 +115,8 @@ struct Checker {
   absl::Status operator()(const Observe& observe) const {
     return FirstError(
         {CheckName(observe.name),
-         Unless(observe.kind < ObjectKind::kOperation, "an operation is not observed but awaited"),
+         Unless(observe.kind < ObjectKind::kOperation || observe.kind == ObjectKind::kValue,
+                "an operation is not observed but awaited"),
          Unless(!observe.by_prefix || observe.kind == ObjectKind::kLock,
                 "only locks are observed by a prefix")});
   }
@@ -146,6 +148,15 @@ struct Checker {
                        broken.kind == ObjectKind::kOperation ? CheckKey(broken.scope, broken.name)
                                                              : CheckName(broken.name),
                        Fits("the reason", broken.reason, kLabelBytesMax)});
+  }
+  absl::Status operator()(const WriteValue& write) const {
+    const absl::string_view why = WhyMalformed(write);
+    return FirstError({CheckName(write.name), Fits("the value", write.bytes, kValueBytesMax),
+                       Fits("the hold's name", write.if_held.name, kNameBytesMax),
+                       Unless(why.empty(), why)});
+  }
+  absl::Status operator()(const ReadValues& read) const {
+    return read.by_prefix ? absl::OkStatus() : CheckName(read.name);
   }
   absl::Status operator()(const ListHolders& list) const {
     return list.query.by_prefix ? absl::OkStatus() : CheckName(list.query.name);

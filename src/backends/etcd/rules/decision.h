@@ -93,6 +93,7 @@ inline Reply Stamped(Reply reply, Revision revision) {
     granted->token = revision;
   if (auto* started = std::get_if<AttemptStarted>(&reply.result); started && started->token == 0)
     started->token = revision;
+  if (auto* written = std::get_if<ValueWritten>(&reply.result)) written->revision = revision;
   return reply;
 }
 

@@ -70,6 +70,8 @@ LockHolder DescribeHold(const Claim& hold, const Scales& scales) {
 }
 
 LockHolder DescribeHolder(const Queue& queue, const Scales& scales) {
+  if (const std::optional<Value>& value = queue.value())
+    return {value->writer, scales.RevisionOf(value->modified), value->label, value->bytes};
   const std::vector<const Claim*> holders = queue.AllHolders();
   return holders.empty() ? LockHolder() : DescribeHold(*holders[0], scales);
 }

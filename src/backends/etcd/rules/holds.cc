@@ -9,6 +9,7 @@
 #include "absl/strings/str_cat.h"
 #include "backends/etcd/rules/describe.h"
 #include "backends/etcd/rules/retention.h"
+#include "backends/etcd/rules/value_writes.h"
 #include "backends/etcd/schema/coding.h"
 #include "backends/etcd/schema/txn.h"
 #include "base/require.h"
@@ -191,6 +192,8 @@ class Rules {
     return decision;
   }
 
+  Decision operator()(const WriteValue& write) const { return DecideWrite(write, facts_); }
+
  private:
   template <typename... Why>
   Decision Refuse(ReplyCode code, const Why&... why) const {
@@ -240,6 +243,8 @@ std::optional<Name> NameOfChange(const Operation& operation) {
           return std::nullopt;
         } else if constexpr (std::is_same_v<T, BreakLock>) {
           return Name{one.kind, one.name, one.kind == ObjectKind::kOperation ? one.scope : ""};
+        } else if constexpr (std::is_same_v<T, WriteValue>) {
+          return Name{ObjectKind::kValue, one.name};
         } else if constexpr (requires { one.key; }) {
           return Name{ObjectKind::kOperation, one.key, one.scope};
         } else if constexpr (requires { one.term; }) {

@@ -18,7 +18,7 @@ namespace tenure::etcd {
 // The name that `operation` is about, if Decide has a rule for it.
 std::optional<Name> NameOfChange(const Operation& operation);
 // Decides ReleaseLock, Downgrade, Proclaim, Resign, HandOver, Checkpoint, Extend, FinishAttempt,
-// Forget and BreakLock.
+// Forget, BreakLock and WriteValue.
 Decision Decide(const Operation& operation, const Facts& facts);
 
 // Marks the caller's attempt with `token` as overdue, if it still runs.

@@ -40,6 +40,8 @@ void Queue::Set(const KeyValue& kv) {
     delay_ = ValueOf<Delay>(kv);
   } else if (rest == "o") {
     record_ = ValueOf<Record>(kv);
+  } else if (rest == "v") {
+    value_ = ValueOf<Value>(kv);
   } else if (id.has_value() && absl::StartsWith(rest, "h/")) {
     holders_[*id] = claim();
   } else if (id.has_value() && absl::StartsWith(rest, "c/")) {
@@ -65,6 +67,7 @@ void Queue::Erase(absl::string_view key) {
   if (key == "b") last_break_.reset();
   if (key == "d") delay_.reset();
   if (key == "o") record_.reset();
+  if (key == "v") value_.reset();
   const std::optional<ClaimId> id = ClaimIdOf(key);
   if (!id.has_value()) return;
   if (absl::StartsWith(key, "h/")) holders_.erase(*id);

@@ -44,6 +44,7 @@ class Queue {
   const std::optional<Delay>& delay() const { return delay_; }
   const std::optional<LastBreak>& last_break() const { return last_break_; }
   const std::optional<Record>& record() const { return record_; }
+  const std::optional<Value>& value() const { return value_; }
 
   // Each of these returns null if there is none. An earlier request in the same slot does not
   // count.
@@ -79,6 +80,7 @@ class Queue {
   std::optional<Delay> delay_;
   std::optional<LastBreak> last_break_;
   std::optional<Record> record_;
+  std::optional<Value> value_;
   EtcdRevision foreign_created_ = 0;
   EtcdRevision stray_modified_ = 0;  // of keys that Tenure did not write
 };

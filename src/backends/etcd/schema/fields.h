@@ -94,6 +94,7 @@ TENURE_FIELDS(etcd::LastBreak, 0, r.token, r.session, r.label, r.by, r.at_unix_m
 TENURE_FIELDS(etcd::Notice, 0, r.name, r.hold, r.token, r.by, r.broken);
 TENURE_FIELDS(etcd::Record, 0, r.fingerprint, r.attempts, r.point, r.done, r.failed, r.response,
               r.retention_s, r.expires_s, r.settled, r.finished_by, r.finished_unix_ms);
+TENURE_FIELDS(etcd::Value, 0, r.bytes, r.writer, r.label);
 TENURE_FIELDS(etcd::ClockState, 0, r.clock_lease, r.time_s, r.remaining_s, r.term);
 
 }  // namespace tenure

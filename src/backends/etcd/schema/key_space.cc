@@ -18,8 +18,9 @@
 namespace tenure::etcd {
 namespace {
 
-// By ObjectKind.
-constexpr std::array<absl::string_view, 3> kKindFolders = {"lock/", "election/", "operation/"};
+// By ObjectKind, which has no number 3.
+constexpr std::array<absl::string_view, 5> kKindFolders = {"lock/", "election/", "operation/", "",
+                                                           "value/"};
 constexpr std::array<absl::string_view, 2> kTicketMarks = {"tenure.lock.", "tenure.election."};
 
 // An escaped name ends with kEnd. Bytes up to kEscape are written as kEscape and two hex digits. So
@@ -182,7 +183,7 @@ KeyRange KeySpace::NamesFrom(const Name& start) const { return Under(PathWithout
 std::optional<Name> KeySpace::NameOf(absl::string_view key) const {
   if (!absl::ConsumePrefix(&key, own_)) return std::nullopt;
   for (std::size_t kind = 0; kind < kKindFolders.size(); ++kind) {
-    if (!absl::ConsumePrefix(&key, kKindFolders[kind])) continue;
+    if (kKindFolders[kind].empty() || !absl::ConsumePrefix(&key, kKindFolders[kind])) continue;
     Name name{static_cast<ObjectKind>(kind), ""};
     if (name.kind == ObjectKind::kOperation && !ConsumeEscaped(key, name.scope)) break;
     if (!ConsumeEscaped(key, name.name)) break;

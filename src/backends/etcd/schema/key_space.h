@@ -30,6 +30,7 @@ class NameKeys {
   std::string delay() const { return path_ + "d"; }
   std::string Holder(const ClaimId& id) const;
   std::string record() const { return path_ + "o"; }
+  std::string value() const { return path_ + "v"; }
   std::string Waiter(const ClaimId& id) const;
 
   KeyRange all() const;
@@ -40,9 +41,9 @@ class NameKeys {
   KeyRange waiters() const;
 
   // ---- The keys of etcd's own recipe for locks and elections (client/v3/concurrency), in which
-  // the oldest key under "NAME/" holds. Operations take no part in it.
+  // the oldest key under "NAME/" holds. Operations and values take no part in it.
 
-  bool has_tickets() const { return name_.kind != ObjectKind::kOperation; }
+  bool has_tickets() const { return name_.kind <= ObjectKind::kElection; }
   // The key that other etcd clients wait for.
   std::string Ticket(const ClaimId& id) const;
   // Where other etcd clients put their keys. It also has keys of names such as "NAME/b".

@@ -30,7 +30,7 @@ struct Meta : Stored {
   Revision base = 0;         // is added to etcd's revisions, to make tokens and session ids
 };
 
-// Identifies a lock, an election or an operation.
+// Identifies a lock, an election, an operation or a shared value.
 struct Name {
   ObjectKind kind = ObjectKind::kLock;
   std::string name;        // of an operation: its key
@@ -139,6 +139,13 @@ struct Record : Stored {
   bool settled = false;
   std::string finished_by;
   std::int64_t finished_unix_ms = 0;
+};
+
+// A shared value. Its revision is that of its key's last modification.
+struct Value : Stored {
+  std::string bytes;
+  SessionId writer = 0;
+  std::string label;  // of the writer's session
 };
 
 // The retention clock: it read `time_s` when its lease had `remaining_s` left.

@@ -1,0 +1,94 @@
+#include "tenure/shared_value.h"
+
+#include <memory>
+#include <string>
+#include <utility>
+#include <variant>
+
+#include "absl/strings/str_cat.h"
+#include "client/core/handle_core.h"
+#include "client/core/observer_core.h"
+#include "tenure/errors.h"
+
+namespace tenure {
+namespace {
+
+using client_internal::HandleCore;
+using RevisionDone = absl::AnyInvocable<void(absl::StatusOr<Revision>) &&>;
+
+void StartWrite(const HandleCore& core, WriteValue write, WriteOptions options, RevisionDone done) {
+  if (core.RefusesValues(done)) return;
+  // An empty hold must not pass for a write without that condition.
+  if (options.if_held.has_value() && options.if_held->token == 0) {
+    return core.callbacks().Refuse(std::move(done),
+                                   WithOwnershipLost(absl::FailedPreconditionError(absl::StrCat(
+                                       "nothing was written to '", core.name(),
+                                       "', because the guard of `if_held` is empty or released"))));
+  }
+  write.name = core.name();
+  write.compares_revision = options.if_revision.has_value();
+  write.if_revision = options.if_revision.value_or(0);
+  write.if_held = std::move(options.if_held).value_or(Hold());
+  auto notify = [reopens = !core.HasOwnSession(), done = std::move(done)](
+                    const client_internal::SessionPtr& /*session*/,
+                    const client_internal::Call& call,
+                    const absl::StatusOr<Reply>& answer) mutable {
+    // The implicit session's loss says nothing about `if_held`, and a retry gets a new session.
+    if (reopens && IsOwnershipLost(answer.status()) && call.SessionIsOver())
+      return std::move(done)(absl::UnavailableError(answer.status().message()));
+    if (!answer.ok()) return std::move(done)(answer.status());
+    const auto* const written = std::get_if<ValueWritten>(&answer->result);
+    if (written == nullptr) return std::move(done)(client_internal::RefusalStatus(*answer));
+    std::move(done)(written->revision);
+  };
+  core.Start(client_internal::NewCall(std::move(write), options.timeout, std::move(notify)));
+}
+
+}  // namespace
+
+SharedValue::SharedValue(std::shared_ptr<HandleCore> core) : core_(std::move(core)) {}
+
+const std::string& SharedValue::name() const { return HandleCore::Of(core_)->name(); }
+
+absl::StatusOr<StoredValue> SharedValue::Get(DurationArg timeout) const {
+  return client_internal::Await<StoredValue>(core_,
+                                             [&](auto done) { Get(timeout, std::move(done)); });
+}
+void SharedValue::Get(DurationArg timeout,
+                      absl::AnyInvocable<void(absl::StatusOr<StoredValue>) &&> done) const {
+  if (HandleCore::Of(core_)->RefusesValues(done)) return;
+  client_internal::Read<ValueList>(
+      core_, ReadValues{name()}, timeout,
+      [name = name(), done = std::move(done)](absl::StatusOr<ValueList> found) mutable {
+        if (!found.ok()) return std::move(done)(found.status());
+        if (found->values.empty()) return std::move(done)(StoredValue{.name = std::move(name)});
+        std::move(done)(std::move(found->values.front()));
+      });
+}
+
+absl::StatusOr<Revision> SharedValue::Set(TextArg bytes, WriteOptions options) const {
+  return client_internal::Await<Revision>(
+      core_, [&](auto done) { Set(bytes, std::move(options), std::move(done)); });
+}
+void SharedValue::Set(TextArg bytes, WriteOptions options, RevisionDone done) const {
+  StartWrite(*HandleCore::Of(core_), {.bytes = std::string(bytes)}, std::move(options),
+             std::move(done));
+}
+
+absl::Status SharedValue::Erase(WriteOptions options) const {
+  return client_internal::Await<void>(
+      core_, [&](auto done) { Erase(std::move(options), std::move(done)); });
+}
+void SharedValue::Erase(WriteOptions options, client_internal::StatusDone done) const {
+  StartWrite(*HandleCore::Of(core_), {.erases = true}, std::move(options),
+             [done = std::move(done)](const absl::StatusOr<Revision>& erased) mutable {
+               std::move(done)(erased.status());
+             });
+}
+
+Observer SharedValue::Observe(Revision after) const {
+  return Observer(
+      std::make_shared<client_internal::ObserverCore>(core_, ObjectKind::kValue, after));
+}
+
+}  // namespace tenure
