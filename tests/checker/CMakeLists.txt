@@ -1,4 +1,4 @@
-add_library(tenure_checker STATIC lock_history.cc lock_model.cc)
+add_library(tenure_checker STATIC lock_history.cc lock_model.cc value_history.cc)
 target_include_directories(tenure_checker PUBLIC ${PROJECT_SOURCE_DIR})
 target_link_libraries(tenure_checker PRIVATE tenure_build_flags
   PUBLIC tenure_base absl::strings absl::time)

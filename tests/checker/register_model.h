@@ -1,4 +1,4 @@
-// A model of a register, used to test the checker itself.
+// A model of a register, for shared values and for the tests of the checker itself.
 #ifndef TENURE_TESTS_CHECKER_REGISTER_MODEL_H_
 #define TENURE_TESTS_CHECKER_REGISTER_MODEL_H_
 

@@ -24,6 +24,28 @@ Clients::~Clients() {
 
 const std::string& Clients::name(int i) const { return slots_[i].name; }
 
+namespace {
+
+constexpr std::uint64_t kCallsPerValue = 24;
+
+std::string ValueName(std::uint64_t call) { return absl::StrCat("value-", call / kCallsPerValue); }
+
+}  // namespace
+
+std::string Clients::NextValueName() { return ValueName(value_calls_++); }
+
+void Clients::ExcuseValues() {
+  for (std::uint64_t call = 0; call <= value_calls_; call += kCallsPerValue)
+    values_.Excuse(ValueName(call));
+  value_calls_ += kCallsPerValue;
+}
+
+void Clients::NoteGrant(const Hold& hold) {
+  values_.Granted(hold.lock, hold.token);
+  last_grants_.push_back({ObjectKind::kLock, hold.lock, hold.token});
+  if (last_grants_.size() > 3) last_grants_.pop_front();
+}
+
 void Clients::Start(int i) {
   slots_[i].machine->Restart();
   slots_[i].process = std::make_unique<Process>(*this, i);

@@ -4,6 +4,7 @@
 #define TENURE_TESTS_SIM_CLIENTS_H_
 
 #include <cstdint>
+#include <deque>
 #include <memory>
 #include <optional>
 #include <string>
@@ -14,6 +15,7 @@
 #include "absl/strings/match.h"
 #include "tenure/coordinator.h"
 #include "tests/checker/lock_history.h"
+#include "tests/checker/value_history.h"
 #include "tests/sim/members.h"
 #include "tests/sim/scene.h"
 
@@ -72,8 +74,16 @@ class Clients {
   // attempts.
   std::vector<const Share*> Shares() const;
 
+  const checker::ValueHistory& values() const { return values_; }
+  // A recovery can undo writes. So the values so far are not checked, and clients go on to new
+  // ones.
+  void ExcuseValues();
+
  private:
   friend class Process;
+  std::string NextValueName();
+  void NoteGrant(const Hold& hold);
+
   struct Slot {
     std::string name;
     testing::VirtualNode* machine = nullptr;
@@ -88,6 +98,9 @@ class Clients {
   std::uint64_t last_id_ = 0;
   // The number in the key of the first operation not known to be done.
   std::uint64_t newest_key_ = 0;
+  checker::ValueHistory values_;
+  std::uint64_t value_calls_ = 0;
+  std::deque<tenure::Hold> last_grants_;  // of plain locks
   bool quiescent_ = false;
 };
 

@@ -208,6 +208,7 @@ Plan DrawPlan(std::uint64_t seed) {
   // The planted bugs are found within lower seeds, and many of them need a lease.
   plan.peer_reports = seed > 10'000 && seed % 4 != 0;
   plan.stale_caches = seed > 10'000 && seed % 3 == 0;
+  plan.values = seed > 20'000;
   // Wild clocks are meant to produce a stale holder. That needs a client that is cut off while its
   // clock is wrong, so these faults are enabled too.
   for (const Fault fault : {Fault::kCutClient, Fault::kClockDrift, Fault::kClockJump}) {
@@ -219,7 +220,8 @@ Plan DrawPlan(std::uint64_t seed) {
   plan.initial_members = plan.members - (one_later ? 1 : 0);
 
   plan.enabled[static_cast<int>(Fault::kRecovery)] = plan.members >= 3 && chance(0.3);
-  if (chance(0.5) || plan.On(Fault::kRecovery)) plan.program = kNewestMachineVersion;
+  if (chance(plan.values ? 0.8 : 0.5) || plan.On(Fault::kRecovery))
+    plan.program = kNewestMachineVersion;
   plan.enabled[static_cast<int>(Fault::kDirectory)] = on_disk > 0 && chance(density);
   plan.enabled[static_cast<int>(Fault::kMove)] = plan.members > 1 && chance(density);
   plan.rolling = (plan.members > 1 || on_disk > 0) && chance(0.2);
@@ -269,9 +271,10 @@ std::string Plan::Describe() const {
       program > kMachineVersion ? ", seats" : "", rough_start ? ", a rough start" : "",
       initial_members < members ? ", one added later" : "", wild_clocks ? ", wild clocks" : "",
       priorities ? ", priorities" : "", peer_reports ? ", reports of lost peers" : "",
-      stale_caches ? ", stale DNS caches" : "", lease_reads ? ", reads by lease" : "", "), ",
-      clients, " clients with ", sessions, " sessions on ", locks, " locks",
-      varied ? " and all else, " : ", ", absl::FormatDuration(chaos), bursts ? " of bursts" : "",
+      stale_caches ? ", stale DNS caches" : "", values ? ", values" : "",
+      lease_reads ? ", reads by lease" : "", "), ", clients, " clients with ", sessions,
+      " sessions on ", locks, " locks", varied ? " and all else, " : ", ",
+      absl::FormatDuration(chaos), bursts ? " of bursts" : "",
       " of: ", faults.empty() ? "no faults" : absl::StrJoin(faults, ", "),
       rolling ? "; then a rolling restart" : "",
       split_brain ? "; then recoveries on both sides of a partition" : "",

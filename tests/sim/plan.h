@@ -95,6 +95,7 @@ struct Plan {
   bool peer_reports = false;
   // Each start gives a member a new address behind its name, which the others learn late.
   bool stale_caches = false;
+  bool values = false;       // clients also read and write shared values
   bool lease_reads = false;  // MemberOptions::lease_reads; never set together with `wild_clocks`
   testing::LinkOptions link;
 

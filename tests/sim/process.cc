@@ -96,6 +96,7 @@ void Process::Act() {
         static_cast<std::uint32_t>(1 + scene_.world.RandomBelow(kNewestProgram - kMachineVersion));
     return SendVersionedCommand(kMachineVersion + newer, [](std::optional<bool>) {});
   }
+  if (scene_.plan.values && Chance(0.4)) return UseValue(slot);
   if (scene_.plan.varied && Chance(0.4)) return others_->Act(slot.session, coordinator_);
   const std::uint64_t dice = scene_.world.RandomBelow(100);
   if (dice < 50) {
@@ -188,6 +189,7 @@ void Process::OnGuard(LockGuard guard, SessionId session, checker::LockHistory::
   held.last_valid = all_.history_.asked(asked);
   const Hold& hold = held.hold;
   all_.history_.Granted(asked, hold.token, now());
+  all_.NoteGrant(hold);
   scene_.world.MixIntoTrace(hold.token);
   const std::vector<const Hold*> holds = all_.Holds();
   scene_.NotifyInvariants([&](Invariant& each) { each.OnGranted(hold, holds); });

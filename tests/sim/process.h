@@ -5,6 +5,7 @@
 #include <cstdint>
 #include <map>
 #include <memory>
+#include <optional>
 #include <stop_token>
 #include <string>
 #include <utility>
@@ -162,6 +163,13 @@ class Process {
     int point = 0;
   };
 
+  // The last state of a shared value that this process has read or written.
+  struct SeenValue {
+    std::string name;
+    std::int64_t number = 0;
+    Revision revision = 0;
+  };
+
   // Wraps a callback, so that it is skipped once the process is gone.
   template <typename F>
   auto IfAlive(F work) {
@@ -204,6 +212,9 @@ class Process {
   void GuardedWrite(std::uint64_t id);
   void Release(std::uint64_t id);
   void Drop(std::uint64_t id);
+  void UseValue(Slot& slot);
+  void WriteValue(const SharedValue& value);
+  std::optional<tenure::Hold> RandomHold();
   void Inspect();
   void Transfer();
   std::string RandomLock() {
@@ -224,6 +235,7 @@ class Process {
   std::map<std::uint64_t, Wait> waits_;
   std::map<std::uint64_t, Held> holds_;
   std::map<std::uint64_t, Working> attempts_;
+  SeenValue seen_value_;
   int finishing_ = 0;
   int unlocking_ = 0;
   bool progressed_ = false;

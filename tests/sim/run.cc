@@ -37,7 +37,10 @@ class Run {
         recoveries_(scene_, members_),
         rough_start_(scene_, members_),
         faults_(scene_, members_, clients_, operator_, recoveries_, history_) {
-    scene_.on_recovery = [this] { history_.AllMayEnd(scene_.world.now()); };
+    scene_.on_recovery = [this] {
+      history_.AllMayEnd(scene_.world.now());
+      clients_.ExcuseValues();
+    };
   }
 
   Outcome Execute() {
@@ -517,6 +520,8 @@ void Run::CheckHistory() {
   if (excuses::TwoMayServe(scene_.facts)) return;
   const std::string wrong = history_.Check(&checked_calls_, &searches_);
   if (!wrong.empty()) scene_.Violated("linearizability", wrong);
+  const std::string wrong_value = clients_.values().Check(&checked_calls_);
+  if (!wrong_value.empty()) scene_.Violated("values", wrong_value);
 }
 
 Outcome Run::MakeOutcome() {

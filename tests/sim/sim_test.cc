@@ -54,6 +54,19 @@ TEST(SimTest, WrongReportsOfLostPeersBreakNoLease) {
     ASSERT_EQ(absl::StrJoin(RunSeed(seed).violations, "\n"), "") << "seed " << seed;
 }
 
+TEST(SimTest, ValuesAreLinearizableAndFenced) {
+  std::set<std::string> marks;
+  for (std::uint64_t seed = 20'001; seed <= (testing::kSanitized ? 20'001 : 20'008); ++seed) {
+    const Outcome outcome = RunSeed(seed);
+    ASSERT_EQ(absl::StrJoin(outcome.violations, "\n"), "") << "seed " << seed;
+    for (const auto& [mark, visits] : outcome.marks.visits()) marks.emplace(mark);
+  }
+  if (testing::kSanitized) return;
+  for (const char* mark : {"value read", "value written", "value had another revision",
+                           "fenced write done", "fenced write refused"})
+    EXPECT_TRUE(marks.contains(mark)) << mark;
+}
+
 // It takes minutes under a sanitizer.
 TEST(SimTest, DifferentSeedsGiveDifferentTraces_NoSanitizer) {
   std::set<std::uint64_t> hashes;

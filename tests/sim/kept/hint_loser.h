@@ -24,6 +24,7 @@ class HintLoser final : public Backend {
   }
   void Unlisten(SessionId session) override { below_->Unlisten(session); }
   Loop& loop() override { return below_->loop(); }
+  BackendFeatures features() const override { return below_->features(); }
   void Shutdown() override { below_->Shutdown(); }
 
  private:
