@@ -479,6 +479,51 @@ void tenure_attempt_free(tenure_attempt* attempt);
 tenure_code tenure_fingerprint(tenure_slice request, tenure_bytes** fingerprint,
                                tenure_error** error);
 
+// ---- Shared values (shared_value.h)
+//
+// On "k8s://", and below machine version 6, each call gives TENURE_UNIMPLEMENTED.
+
+typedef struct tenure_value tenure_value;
+tenure_slice tenure_value_bytes(const tenure_value* value);
+uint64_t tenure_value_revision(const tenure_value* value);   // of the last write; 0: it is absent
+tenure_slice tenure_value_label(const tenure_value* value);  // of the writer's coordinator
+void tenure_value_free(tenure_value* value);
+
+// Reads the present value, which is not NULL even if it is absent. Costs one round trip.
+tenure_code tenure_get_value(tenure_coordinator* coordinator, tenure_slice name, int64_t timeout_ms,
+                             tenure_value** value, tenure_error** error);
+
+#define TENURE_ANY_REVISION UINT64_MAX
+typedef struct tenure_write_options {
+  size_t size;
+  // Writes only if the value has this revision, or with 0 if it is absent; TENURE_ANY_REVISION.
+  uint64_t if_revision;
+  // Writes only while this exclusive lock, term or partition is held; NULL, for no such condition.
+  const tenure_guard* if_held;
+  int64_t timeout_ms;  // 5 s
+} tenure_write_options;
+void tenure_write_options_init(tenure_write_options* options, size_t size);
+
+// Checks the conditions and writes, in one step. Costs one round trip. `revision` gets the value's
+// new revision, and may be NULL.
+//   TENURE_FAILED_PRECONDITION  `if_held` has ended, or is shared
+//   TENURE_ABORTED              The value's revision is not `if_revision`
+//   TENURE_DEADLINE_EXCEEDED    No answer came. The write goes on in the background
+tenure_code tenure_set_value(tenure_coordinator* coordinator, tenure_slice name, tenure_slice bytes,
+                             const tenure_write_options* options, uint64_t* revision,
+                             tenure_error** error);
+// Makes the value absent, if it is not already. Cost and errors are those of tenure_set_value.
+tenure_code tenure_erase_value(tenure_coordinator* coordinator, tenure_slice name,
+                               const tenure_write_options* options, tenure_error** error);
+
+// Like tenure_observer_new and tenure_observer_next, for a value. The cluster keeps only its last
+// change.
+tenure_code tenure_observer_new_value(tenure_coordinator* coordinator, tenure_slice name,
+                                      tenure_observer** observer, tenure_error** error);
+tenure_code tenure_observer_next_value(tenure_observer* observer, int64_t wait_ms,
+                                       const tenure_signal* cancel, tenure_value** value,
+                                       tenure_error** error);
+
 // ---- Work groups (work_group.h)
 
 typedef struct tenure_group_options {
@@ -549,6 +594,7 @@ tenure_code tenure_get_holders_start(tenure_coordinator* coordinator, tenure_sli
                                      int64_t timeout_ms, tenure_call** call, tenure_error** error);
 tenure_code tenure_get_leader_start(tenure_coordinator* coordinator, tenure_slice election,
                                     int64_t timeout_ms, tenure_call** call, tenure_error** error);
+// Also for the observer of a value.
 tenure_code tenure_observer_next_start(tenure_observer* observer, int64_t wait_ms,
                                        const tenure_signal* cancel, tenure_call** call,
                                        tenure_error** error);
@@ -561,6 +607,15 @@ tenure_code tenure_checkpoint_start(tenure_attempt* attempt, tenure_slice point,
 tenure_code tenure_finish_start(tenure_attempt* attempt, tenure_slice response,
                                 const tenure_error* failure, tenure_call** call,
                                 tenure_error** error);
+tenure_code tenure_get_value_start(tenure_coordinator* coordinator, tenure_slice name,
+                                   int64_t timeout_ms, tenure_call** call, tenure_error** error);
+// Its result is a tenure_value with only the new revision.
+tenure_code tenure_set_value_start(tenure_coordinator* coordinator, tenure_slice name,
+                                   tenure_slice bytes, const tenure_write_options* options,
+                                   tenure_call** call, tenure_error** error);
+tenure_code tenure_erase_value_start(tenure_coordinator* coordinator, tenure_slice name,
+                                     const tenure_write_options* options, tenure_call** call,
+                                     tenure_error** error);
 // Asks only whether the cluster could grant a lock, also on a replica.
 tenure_code tenure_check_ready_start(tenure_coordinator* coordinator, int64_t timeout_ms,
                                      tenure_call** call, tenure_error** error);
@@ -574,8 +629,9 @@ tenure_holders* tenure_call_take_holders(tenure_call* call);
 tenure_leader* tenure_call_take_leader(tenure_call* call);
 tenure_attempt* tenure_call_take_attempt(tenure_call* call);
 tenure_bytes* tenure_call_take_response(tenure_call* call);
+tenure_value* tenure_call_take_value(tenure_call* call);
 // Cancels a wait, and releases a lock or an attempt that you have not taken. An unlock, a
-// checkpoint or a finish goes on in the background.
+// checkpoint, a finish or a write goes on in the background.
 void tenure_call_free(tenure_call* call);
 
 #ifdef __cplusplus

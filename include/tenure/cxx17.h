@@ -120,6 +120,12 @@ struct Holder {
   std::string label;
 };
 
+struct StoredValue {
+  std::string bytes;
+  std::uint64_t revision = 0;  // 0: the value is absent
+  std::string label;
+};
+
 struct Readiness {
   bool can_grant = false;     // a lock could be granted now
   bool passes_probe = false;  // the answer for a platform's readiness probe
@@ -183,6 +189,15 @@ Result<std::optional<Leader>> CallForLeader(Function function, Arguments... argu
   tenure_leader* leader = nullptr;
   if (Status status = Call(function, arguments..., &leader); !status.ok()) return status;
   return LeaderOf(Owned<tenure_leader, tenure_leader_free>(leader).get());
+}
+
+template <typename Function, typename... Arguments>
+Result<StoredValue> CallForValue(Function function, Arguments... arguments) {
+  tenure_value* value = nullptr;
+  if (Status status = Call(function, arguments..., &value); !status.ok()) return status;
+  const Owned<tenure_value, tenure_value_free> owned(value);
+  return StoredValue{Text(tenure_value_bytes(value)), tenure_value_revision(value),
+                     Text(tenure_value_label(value))};
 }
 
 // The context of a callback is an `Options`.
@@ -298,6 +313,9 @@ class Guard {
     return tenure_guard_await_stop(guard_, timeout.ms());
   }
 
+  // For the functions of c.h. Null if the guard is empty.
+  const tenure_guard* get() const { return guard_; }
+
  protected:
   const tenure_guard* guard_;
 };
@@ -348,6 +366,23 @@ class Observer {
   // The present leader at first, and then the leader after each change.
   Result<std::optional<Leader>> Next(Duration wait = kForever, const Signal& cancel = {}) {
     return internal::CallForLeader(tenure_observer_next, owned_.get(), wait.ms(), cancel.get());
+  }
+  // Whether changes before the last result were missed.
+  bool gap() const { return tenure_observer_gap(owned_.get()); }
+
+ private:
+  internal::Owned<tenure_observer, tenure_observer_free> owned_;
+};
+
+// Follows a shared value. Move-only.
+class ValueObserver {
+ public:
+  explicit ValueObserver(tenure_observer* owned) : owned_(owned) {}
+
+  // The present value at first, and then the value after each change.
+  Result<StoredValue> Next(Duration wait = kForever, const Signal& cancel = {}) {
+    return internal::CallForValue(tenure_observer_next_value, owned_.get(), wait.ms(),
+                                  cancel.get());
   }
   // Whether changes before the last result were missed.
   bool gap() const { return tenure_observer_gap(owned_.get()); }
@@ -423,6 +458,12 @@ struct ElectorOptions {
   Duration ttl = std::chrono::seconds(0);  // with zero, it uses the coordinator's session
 };
 
+struct WriteOptions {
+  std::optional<std::uint64_t> if_revision = {};
+  const Guard* if_held = nullptr;
+  Duration timeout = kDefaultTimeout;
+};
+
 struct GroupOptions {
   std::uint32_t partitions = 0;
   std::uint32_t weight = 1;
@@ -450,7 +491,7 @@ struct ReplicaOptions {
   std::function<void(int level, std::string_view line)> log = nullptr;
 };
 
-// Gives you locks, elections, idempotency keys and work groups.
+// Gives you locks, elections, idempotency keys, shared values and work groups.
 //
 // Cheap to copy; all copies are one coordinator. A replica's member stops with the last copy.
 class Coordinator {
@@ -558,6 +599,32 @@ class Coordinator {
     return Observer(made);
   }
 
+  Result<StoredValue> GetValue(std::string_view name, Duration timeout = kDefaultTimeout) const {
+    return internal::CallForValue(tenure_get_value, get(), internal::Slice(name), timeout.ms());
+  }
+  // Returns the value's new revision.
+  Result<std::uint64_t> SetValue(std::string_view name, std::string_view bytes,
+                                 const WriteOptions& options = {}) const {
+    const Result<tenure_write_options> given = ToC(options);
+    if (!given.ok()) return given.status();
+    std::uint64_t revision = 0;
+    Status status = internal::Call(tenure_set_value, get(), internal::Slice(name),
+                                   internal::Slice(bytes), &*given, &revision);
+    if (!status.ok()) return status;
+    return revision;
+  }
+  Status EraseValue(std::string_view name, const WriteOptions& options = {}) const {
+    const Result<tenure_write_options> given = ToC(options);
+    if (!given.ok()) return given.status();
+    return internal::Call(tenure_erase_value, get(), internal::Slice(name), &*given);
+  }
+  Result<ValueObserver> ObserveValue(std::string_view name) const {
+    tenure_observer* made = nullptr;
+    Status status = internal::Call(tenure_observer_new_value, get(), internal::Slice(name), &made);
+    if (!status.ok()) return status;
+    return ValueObserver(made);
+  }
+
   // Returns what `operation` returned for this key, here or in another process. It runs on the
   // calling thread, at most once in one call. If it throws, the next caller may try. tenure_begin
   // and tenure_finish have the errors, and say which failures are stored.
@@ -643,6 +710,18 @@ class Coordinator {
   tenure_coordinator* get() const { return handle_.get(); }
 
  private:
+  static Result<tenure_write_options> ToC(const WriteOptions& options) {
+    tenure_write_options given;
+    tenure_write_options_init(&given, sizeof(given));
+    given.if_revision = options.if_revision.value_or(TENURE_ANY_REVISION);
+    given.timeout_ms = options.timeout.ms();
+    if (options.if_held == nullptr) return given;
+    given.if_held = options.if_held->get();
+    // An empty guard must not pass for a write without that condition.
+    if (given.if_held == nullptr) return options.if_held->status();
+    return given;
+  }
+
   Result<LockGuard> Take(std::string_view name, bool shared, const LockOptions& options) const {
     tenure_lock_options given;
     tenure_lock_options_init(&given, sizeof(given));

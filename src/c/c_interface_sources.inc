@@ -14,3 +14,4 @@
 #include "observer.cc"
 #include "relay.cc"
 #include "signal.cc"
+#include "value.cc"

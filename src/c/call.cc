@@ -73,5 +73,8 @@ tenure_bytes* tenure_call_take_response(tenure_call* call) {
   return call == nullptr ? nullptr
                          : call->Take([](c::Result& of) { return of.response.release(); });
 }
+tenure_value* tenure_call_take_value(tenure_call* call) {
+  return call == nullptr ? nullptr : call->Take([](c::Result& of) { return of.TakeValue(); });
+}
 
 void tenure_call_free(tenure_call* call) { delete call; }

@@ -25,8 +25,12 @@ struct FreeWith {
 // At most one handle is set.
 struct Result {
   tenure_leader* TakeLeader() {
-    if (on_leader_taken != nullptr) on_leader_taken();
+    if (on_taken != nullptr && value == nullptr) on_taken();
     return leader.release();
+  }
+  tenure_value* TakeValue() {
+    if (on_taken != nullptr && value != nullptr) on_taken();
+    return value.release();
   }
 
   std::unique_ptr<tenure_guard, FreeWith<tenure_guard_free>> guard;
@@ -34,7 +38,8 @@ struct Result {
   std::unique_ptr<tenure_leader, FreeWith<tenure_leader_free>> leader;
   std::unique_ptr<tenure_attempt, FreeWith<tenure_attempt_free>> attempt;
   std::unique_ptr<tenure_bytes, FreeWith<tenure_bytes_free>> response;
-  absl::AnyInvocable<void()> on_leader_taken;
+  std::unique_ptr<tenure_value, FreeWith<tenure_value_free>> value;
+  absl::AnyInvocable<void()> on_taken;  // for the leader or the value of an observer
 };
 using Done = absl::AnyInvocable<void(absl::StatusOr<Result>) &&>;
 

@@ -20,6 +20,14 @@ absl::Duration tenure_guard::remaining() const {
   return std::visit([](const auto* grant) { return grant->remaining(); }, grant_);
 }
 
+std::optional<tenure::Hold> tenure_guard::hold() const {
+  const auto hold_of = [](const auto* grant) -> std::optional<tenure::Hold> {
+    if constexpr (requires { grant->hold(); }) return grant->hold();
+    return std::nullopt;
+  };
+  return std::visit(hold_of, grant_);
+}
+
 absl::Status tenure_guard::Extend(absl::Duration at_least) const {
   if (absl::Status released = CheckNotReleased(); !released.ok()) return released;
   const auto extend = [&](const auto* grant) {

@@ -36,6 +36,7 @@ struct tenure_guard {
 
   absl::Status status() const;
   absl::Duration remaining() const;
+  std::optional<tenure::Hold> hold() const;  // an attempt has none
   absl::Status Extend(absl::Duration at_least) const;
   // An error if this is a lock that its holder has released.
   absl::Status CheckNotReleased() const;

@@ -21,7 +21,7 @@ add_subdirectory(serve)
 add_library(tenure_cli_flags STATIC
   flags/backup_subcommands.cc flags/bench_subcommand.cc flags/cluster_subcommands.cc flags/completion.cc flags/flags.cc
   flags/help_subcommands.cc flags/help_topic.cc flags/history_subcommand.cc flags/lease_subcommands.cc flags/man_page.cc
-  flags/moment.cc flags/serve_options.cc flags/serve_subcommand.cc flags/subcommand.cc)
+  flags/moment.cc flags/serve_options.cc flags/serve_subcommand.cc flags/subcommand.cc flags/value_subcommand.cc)
 target_link_libraries(tenure_cli_flags PRIVATE tenure_build_flags tenure_member CLI11::CLI11 PUBLIC tenure_cli)
 tenure_program_code(tenure_cli_flags)
 # `tenure completion` prints the same scripts that are installed.
@@ -46,7 +46,7 @@ tenure_program(tenure
     commands/break.cc commands/connection.cc commands/elect.cc commands/inspect.cc commands/leased_run.cc
     commands/lock.cc main.cc commands/member.cc commands/once.cc commands/quota.cc serve/serve.cc commands/status.cc
     commands/history.cc commands/history_cursor.cc commands/watch.cc commands/limit.cc commands/form_order.cc commands/init.cc commands/inspect_groups.cc
-    commands/wait_notice.cc commands/work.cc supervisor/partition_runner.cc
+    commands/value.cc commands/wait_notice.cc commands/work.cc supervisor/partition_runner.cc
   DEPS tenure_cli_flags tenure::all absl::synchronization nlohmann_json::nlohmann_json OpenSSL::Crypto
   INSTALL)
 tenure_program_code(tenure_program)

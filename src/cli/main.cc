@@ -39,6 +39,7 @@ struct Dispatch {
   int operator()(const StatusFlags& flags) const { return RunStatus(flags); }
   int operator()(const InspectFlags& flags) const { return RunInspect(flags); }
   int operator()(const HistoryFlags& flags) const { return RunHistory(flags); }
+  int operator()(const ValueFlags& flags) const { return RunValue(flags); }
   int operator()(const MemberFlags& flags) const { return RunMember(flags); }
   int operator()(const QuotaFlags& flags) const { return RunQuota(flags); }
   int operator()(const InitFlags& flags) const { return RunInit(flags); }

@@ -161,6 +161,8 @@ TEST_F(CArguments, FunctionsWithoutACodeTakeNull) {
                  tenure_observer_gap, tenure_signal_fire, tenure_signal_free);
   expect_nothing(tenure_call_take_holders, tenure_elector_remaining_ms, tenure_elector_stop,
                  tenure_guard_remaining_ms, tenure_holders_count, tenure_holders_free);
+  expect_nothing(tenure_call_take_value, tenure_value_bytes, tenure_value_free, tenure_value_label,
+                 tenure_value_revision);
   EXPECT_EQ(tenure_holders_token(nullptr, 0), 0);
   EXPECT_STREQ(tenure_holders_value(nullptr, 0).data, "");
   EXPECT_STREQ(tenure_holders_label(nullptr, 0).data, "");

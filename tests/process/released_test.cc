@@ -23,6 +23,9 @@
 namespace tenure::process {
 namespace {
 
+// Keeps the machine version of the release, so that the release can return.
+constexpr char kHold[] = "--machine-version-hold=5";
+
 class ReleasedTest : public ProcessTest {
  protected:
   void SetUp() override {
@@ -37,6 +40,18 @@ class ReleasedTest : public ProcessTest {
                                     cluster.endpoints(), program);
     EXPECT_EQ(result.status, 0) << result.err;
     return result.out;
+  }
+  static void ExpectNoValues(const Cluster& cluster) {
+    for (const std::vector<std::string>& arguments :
+         std::vector<std::vector<std::string>>{{"value", "set", "v", "x"},
+                                               {"value", "get", "v"},
+                                               {"value", "list"},
+                                               {"watch", "value", "v"},
+                                               {"limit", "values=5"}}) {
+      const Result refused = RunTenure(arguments, cluster.endpoints());
+      EXPECT_EQ(refused.status, 64) << refused.err;
+      EXPECT_THAT(refused.err, ::testing::HasSubstr("machine version 6"));
+    }
   }
 
   std::string released_;
@@ -55,6 +70,7 @@ TEST_F(ReleasedTest, MembersAndClientsOfOldReleaseAndThisBuildWorkTogetherUnderE
         const Result moved = RunTenure({"member", "transfer", name}, cluster.endpoints());
         return moved.status == 0 && cluster.AwaitLeader() == leader;
       }));
+      ExpectNoValues(cluster);
       for (const std::string& client : {released_, std::string(kProgram)}) {
         const std::int64_t token = TokenOf(cluster, "x", client);
         EXPECT_GT(token, last);
@@ -96,6 +112,8 @@ TEST_F(ReleasedTest, RollingUpgradeKeepsHeldLockAndStoredOutcomeAndRaisesMachine
   EXPECT_EQ(cluster.Lock("held")["holder"]["token"], held["holder"]["token"]);
   EXPECT_EQ(Once(cluster, kProgram, "k", "twice"), "charged\n");
   EXPECT_GT(TokenOf(cluster, "x"), token);
+  EXPECT_EQ(RunTenure({"value", "set", "v", "x"}, cluster.endpoints()).status, 0);
+  EXPECT_EQ(RunTenure({"status"}, cluster.endpoints(), released_).status, 0);
 
   // An operator can raise a limit of a cluster that the release has begun.
   const std::vector<std::string> lock = {"lock", std::string(600, 'n'), "--", "true"};
@@ -129,8 +147,9 @@ TEST_F(ReleasedTest, ClientsOfBothLoseNothingWhileMembersRollToThisBuildAndBack)
     const auto lines_of = [&](const char* file) -> std::vector<std::string> {
       return absl::StrSplit(Text(absl::StrCat(name, "/", file)), '\n', absl::SkipEmpty());
     };
-    Cluster cluster(
-        {.data = disks ? Path(name) : "", .programs = {released_, released_, released_}});
+    Cluster cluster({.data = disks ? Path(name) : "",
+                     .flags = {kHold},
+                     .programs = {released_, released_, released_}});
     std::vector<Process> clients;
     for (const std::string& program : {released_, std::string(kProgram)}) {
       clients.emplace_back(
@@ -164,8 +183,9 @@ TEST_F(ReleasedTest, ClientsOfBothLoseNothingWhileMembersRollToThisBuildAndBack)
 
 TEST_F(ReleasedTest, ReleaseOpensTodaysDirectories) {
   Cluster cluster({.data = Path("."),
-                   .flags = {"--snapshot-log-bytes=4096"},
+                   .flags = {"--snapshot-log-bytes=4096", kHold},
                    .programs = {kProgram, kProgram, kProgram}});
+  ExpectNoValues(cluster);
   // The long outcome causes a snapshot.
   const std::string long_outcome(5000, 'o');
   EXPECT_EQ(Once(cluster, kProgram, "long", long_outcome), long_outcome + "\n");
@@ -189,7 +209,7 @@ TEST_F(ReleasedTest, ReleaseOpensTodaysDirectories) {
 }
 
 TEST_F(ReleasedTest, ReleaseRestoresTodaysBackup) {
-  Cluster cluster({.members = 1, .data = Path("."), .programs = {kProgram}});
+  Cluster cluster({.members = 1, .data = Path("."), .flags = {kHold}, .programs = {kProgram}});
   EXPECT_EQ(Once(cluster, kProgram, "k", "charged"), "charged\n");
   ASSERT_EQ(RunTenure({"backup", Path("backup")}, cluster.endpoints()).status, 0);
   cluster.member(0).Kill();

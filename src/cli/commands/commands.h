@@ -24,6 +24,8 @@ int RunInspect(const InspectFlags& flags);
 int RunHistory(const HistoryFlags& flags);
 int RunWatch(const WatchFlags& flags);
 
+int RunValue(const ValueFlags& flags);
+
 // These are for administrators. RunForget is in break.cc.
 int RunBreak(const BreakFlags& flags);
 int RunForget(const ForgetFlags& flags);

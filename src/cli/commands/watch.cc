@@ -1,4 +1,4 @@
-// tenure watch: prints each change of a lock, an election or a prefix as a JSON object.
+// tenure watch: prints each change of a lock, an election, a prefix or a value as a JSON object.
 #include <poll.h>
 #include <signal.h>
 #include <unistd.h>
@@ -52,6 +52,8 @@ class WatchRun {
   }
 
  private:
+  using What = WatchFlags::What;
+
   // Returns OK when the program should exit. Sets lost_ if the session was lost. Run then continues
   // with a new session.
   absl::Status WatchUnderOneSession() {
@@ -63,11 +65,7 @@ class WatchRun {
     absl::StatusOr<Session> session = *opened.Pop(0);
     if (!session.ok()) return session.status();
     session_ = *std::move(session);
-    const bool election = flags_.what == WatchFlags::What::kElection;
-    const bool prefix = flags_.what == WatchFlags::What::kPrefix;
-    Observer observer = election ? session_.election(flags_.name).Observe(after_)
-                        : prefix ? session_.ObservePrefix(flags_.name, after_)
-                                 : session_.mutex(flags_.name).Observe(after_);
+    Observer observer = NewObserver();
     const auto watch = client_internal::WaitWatch::Of(*client_internal::SessionsOf(coordinator_),
                                                       coordinator_.backend());
     const auto causes = watch->Subscribe([](const Condition* cause) {
@@ -85,17 +83,26 @@ class WatchRun {
         lost_ = !session_.Valid();
         return news.status();
       }
-      printed_ = Print("watch",
-                       NewsJson(election ? "election"
-                                : prefix ? "prefix"
-                                         : "lock",
-                                flags_.name, *news),
-                       &signals_);
+      printed_ = Print("watch", LinesOf(*news), &signals_);
       if (printed_ != Printed::kAll) return absl::OkStatus();
       // Only the first answer has a timeout. After that, the watch waits out any outage.
       after_ = observer.revision();
       timeout_ = absl::InfiniteDuration();
     }
+  }
+
+  Observer NewObserver() const {
+    if (flags_.what == What::kElection) return session_.election(flags_.name).Observe(after_);
+    if (flags_.what == What::kPrefix) return session_.ObservePrefix(flags_.name, after_);
+    if (flags_.what == What::kValue) return session_.shared_value(flags_.name).Observe(after_);
+    return session_.mutex(flags_.name).Observe(after_);
+  }
+
+  std::string LinesOf(const News& news) const {
+    if (flags_.what == What::kElection) return NewsJson("election", flags_.name, news);
+    if (flags_.what == What::kPrefix) return NewsJson("prefix", flags_.name, news);
+    if (flags_.what == What::kValue) return ValueNewsJson(flags_.name, news);
+    return NewsJson("lock", flags_.name, news);
   }
 
   void Close() {

@@ -18,7 +18,7 @@ class Watch final : public Subcommand {
  public:
   Watch(CLI::App& program, std::string* endpoints)
       : Subcommand(program, "watch",
-                   "Print each change of a lock or an election as a JSON object") {
+                   "Print each change of a lock, an election or a value as a JSON object") {
     CLI::App* const watch = app();
     watch->require_subcommand(0, 1);
     watch->fallthrough();
@@ -26,7 +26,8 @@ class Watch final : public Subcommand {
     election_ = watch->add_subcommand("election", "An election")->fallthrough();
     prefix_ =
         watch->add_subcommand("prefix", "All locks whose names begin with NAME")->fallthrough();
-    for (CLI::App* what : {watch_lock, election_, prefix_}) {
+    value_ = watch->add_subcommand("value", "A shared value")->fallthrough();
+    for (CLI::App* what : {watch_lock, election_, prefix_, value_}) {
       what->add_option("NAME,--name", flags_.name, "Its name")->required();
     }
     watch
@@ -43,21 +44,26 @@ class Watch final : public Subcommand {
         "cluster_time_seconds and holder. event is state (the current state), granted, value,\n"
         "released, handed_over, lost, broken, or gap: earlier changes are no longer kept.\n"
         "For a prefix, lines also have lock, owner, permits and seat, and state has no holder.\n"
+        "For a value, lines have kind, name, event, revision, value, value_base64 and label, and\n"
+        "event is state, set, erased or gap.\n"
         "Ends with status 0 after a signal, or when nobody reads the output any more.");
   }
   Invocation Finish(const std::string& endpoints, std::vector<std::string> /*command*/) override {
     if (app()->get_subcommands().empty()) {
-      return Usage("watch", "missing subcommand; write lock NAME, election NAME or prefix NAME");
+      return Usage("watch",
+                   "missing subcommand; write lock NAME, election NAME, prefix NAME or value NAME");
     }
     flags_.endpoints = endpoints;
     flags_.what = Chosen() == election_ ? WatchFlags::What::kElection
                   : Chosen() == prefix_ ? WatchFlags::What::kPrefix
+                  : Chosen() == value_  ? WatchFlags::What::kValue
                                         : WatchFlags::What::kLock;
     return flags_;
   }
 
  private:
   WatchFlags flags_;
+  CLI::App* value_ = nullptr;
   CLI::App* prefix_ = nullptr;
   CLI::App* election_ = nullptr;
 };

@@ -59,8 +59,9 @@ std::string DescribeParseError(const CLI::ParseError& error, const CLI::App& app
   // CLI11 calls a missing name "--name". The message uses the positional form instead, which users
   // normally type. --name is only for unusual names.
   const char* const name = app.got_subcommand("member") ? "ID is required" : "NAME is required";
-  return absl::StrReplaceAll(
-      wrong, {{"--name is required", name}, {"--key is required", "KEY is required"}});
+  return absl::StrReplaceAll(wrong, {{"--name is required", name},
+                                     {"--key is required", "KEY is required"},
+                                     {"--value is required", "VALUE is required"}});
 }
 
 // The long options of all subcommands, divided into those with a value ("--ttl") and those without.
@@ -90,6 +91,7 @@ struct KnownOptions {
 std::optional<Ending> Prepare(const KnownOptions& known, std::vector<std::string>* arguments) {
   std::vector<std::string> prepared;
   std::string wants_value;  // an option such as "--ttl" whose value is the next argument
+  int words = 0;            // the arguments so far that are neither an option nor its value
   for (const std::string& argument : *arguments) {
     const std::string subcommand = prepared.empty() ? "" : prepared.front();
     const std::string option = std::exchange(wants_value, "");
@@ -126,8 +128,12 @@ std::optional<Ending> Prepare(const KnownOptions& known, std::vector<std::string
                argument != "-h" && !subcommand.empty()) {
       // -h is the only short option, so any other argument with a single dash is the name of a
       // lock, key or the like. Randomly generated names may begin with a dash.
-      prepared.push_back("--name=" + argument);
+      // In `value set NAME -1`, the fourth word is the value.
+      const bool is_value = subcommand == "value" && words == 3;
+      prepared.push_back((is_value ? "--value=" : "--name=") + argument);
+      ++words;
     } else {
+      if (option.empty() && !absl::StartsWith(argument, "--")) ++words;
       prepared.push_back(argument);
       if (known.with_value.contains(argument)) wants_value = argument;
     }
@@ -206,9 +212,9 @@ std::vector<std::unique_ptr<Subcommand>> AddSubcommands(CLI::App& app, std::stri
                                 kWireProtocolVersion, "\nmachine version ", kNewestMachineVersion,
                                 "\ndata format ", kDataFormatVersion));
   std::vector<std::unique_ptr<Subcommand>> subcommands;
-  for (const auto make : {MakeServe, MakeInit, MakeLock, MakeElect, MakeOnce, MakeWork, MakeWatch,
-                          MakeBreak, MakeForget, MakeStatus, MakeInspect, MakeHistory, MakeMembers,
-                          MakeQuota, MakeLimit, MakeBackup, MakeRestore, MakeBench}) {
+  for (const auto make : {MakeServe, MakeInit, MakeLock, MakeElect, MakeOnce, MakeWork, MakeValue,
+                          MakeWatch, MakeBreak, MakeForget, MakeStatus, MakeInspect, MakeHistory,
+                          MakeMembers, MakeQuota, MakeLimit, MakeBackup, MakeRestore, MakeBench}) {
     subcommands.push_back(make(app, endpoints));
   }
   return subcommands;

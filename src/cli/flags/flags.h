@@ -117,12 +117,24 @@ struct WorkFlags : LeaseFlags {  // `wait` and `until_idle` are not used
 };
 
 struct WatchFlags {
-  enum class What { kLock, kElection, kPrefix };
+  enum class What { kLock, kElection, kPrefix, kValue };
   What what = What::kLock;
   std::string name;
   std::uint64_t after = 0;  // print changes after this revision; 0: begin with the current state
   std::string endpoints;
   absl::Duration timeout = absl::Seconds(5);  // for the first answer; later ones have no limit
+};
+
+struct ValueFlags {
+  enum class Action { kGet, kSet, kErase, kList };
+  Action action = Action::kGet;
+  std::string name;  // for kList: the prefix
+  std::string bytes;
+  std::optional<Revision> if_revision;
+  std::optional<Hold> if_held;
+  bool json = false;
+  std::string endpoints;
+  absl::Duration timeout = absl::Seconds(5);
 };
 
 struct StatusFlags {
@@ -231,7 +243,7 @@ struct Ending {
 using Invocation =
     std::variant<Ending, BackupFlags, RestoreFlags, ServeFlags, LockFlags, OnceFlags, ElectFlags,
                  WatchFlags, BreakFlags, ForgetFlags, StatusFlags, InspectFlags, HistoryFlags,
-                 MemberFlags, QuotaFlags, LimitFlags, InitFlags, WorkFlags, BenchFlags>;
+                 MemberFlags, QuotaFlags, LimitFlags, InitFlags, WorkFlags, BenchFlags, ValueFlags>;
 
 // `arguments` are those after the program's name. `environment_endpoints` is the value of
 // TENURE_ENDPOINTS. If `client` is not null, it receives the settings of the connection, such as

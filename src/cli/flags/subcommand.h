@@ -55,6 +55,7 @@ std::unique_ptr<Subcommand> MakeOnce(CLI::App& program, std::string* endpoints);
 std::unique_ptr<Subcommand> MakeElect(CLI::App& program, std::string* endpoints);
 std::unique_ptr<Subcommand> MakeWork(CLI::App& program, std::string* endpoints);
 std::unique_ptr<Subcommand> MakeWatch(CLI::App& program, std::string* endpoints);
+std::unique_ptr<Subcommand> MakeValue(CLI::App& program, std::string* endpoints);
 std::unique_ptr<Subcommand> MakeBreak(CLI::App& program, std::string* endpoints);
 std::unique_ptr<Subcommand> MakeForget(CLI::App& program, std::string* endpoints);
 std::unique_ptr<Subcommand> MakeStatus(CLI::App& program, std::string* endpoints);

@@ -12,6 +12,7 @@
 #include "absl/strings/strip.h"
 #include "cli/supervisor/kept_output.h"
 #include "monitoring/page/json_writer.h"
+#include "tenure/shared_value.h"
 
 namespace tenure::cli {
 namespace {
@@ -281,6 +282,43 @@ std::string NewsJson(absl::string_view kind, absl::string_view name, const News&
   // change to report.
   const bool state = news.initial || news.change.token == 0;
   return lines + line(state ? "state" : NameOf(news.change.kind), news.change, std::move(holder));
+}
+
+namespace {
+
+Json ValueObject(const StoredValue& value) {
+  const auto if_present = [&value](const std::string& text) {
+    return value.revision == 0 ? Json() : Json(text);
+  };
+  return {{"name", value.name},
+          {"revision", value.revision},
+          {"value", if_present(value.bytes)},
+          {"value_base64", if_present(absl::Base64Escape(value.bytes))},
+          {"label", if_present(value.label)}};
+}
+
+}  // namespace
+
+std::string ValueNewsJson(absl::string_view name, const News& news) {
+  const auto line = [name](const char* event, StoredValue value, Revision revision) {
+    value.name = std::string(name);
+    Json object = {{"kind", "value"}, {"name", ""}, {"event", event}};
+    object.update(ValueObject(value));
+    object["revision"] = revision;  // for --after, also if the value is absent
+    return JsonLine(object) + "\n";
+  };
+  const char* const event = news.change.kind == ChangeKind::kValue      ? "set"
+                            : news.change.kind == ChangeKind::kReleased ? "erased"
+                                                                        : "state";
+  return (news.gap ? line("gap", {}, 0) : "") + line(event, ValueOf(news), news.change.revision);
+}
+
+std::string ValueJson(const StoredValue& value) { return JsonLine(ValueObject(value)); }
+
+std::string ValuesJson(const std::vector<StoredValue>& values) {
+  Json list = Json::array();
+  for (const StoredValue& value : values) list.push_back(ValueObject(value));
+  return JsonLine({{"values", std::move(list)}});
 }
 
 std::string QuotasJson(const QuotaList& list) {

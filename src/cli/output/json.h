@@ -36,6 +36,11 @@ std::string GroupJson(const GroupDescription& group);
 std::string RouteJson(absl::string_view key, std::uint32_t partition, const PartitionOwner& owner);
 // Returns a line of `tenure watch`. If changes were missed, a "gap" line comes first.
 std::string NewsJson(absl::string_view kind, absl::string_view name, const News& news);
+// The same for a shared value.
+std::string ValueNewsJson(absl::string_view name, const News& news);
+// A value can be binary, so the field `value_base64` has the exact bytes.
+std::string ValueJson(const StoredValue& value);
+std::string ValuesJson(const std::vector<StoredValue>& values);
 std::string QuotasJson(const QuotaList& list);
 std::string LimitsJson(const LimitList& list);
 // `time` is each record's time in UTC, as RFC 3339.

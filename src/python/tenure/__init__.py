@@ -22,6 +22,7 @@ from .idempotent import Idempotent
 from .lock import Lock, LockGuard
 from .observer import Leader, Observer
 from .serializer import Serializer
+from .shared_value import SharedValue, StoredValue, ValueObserver
 from .signal import Signal
 
 __version__ = "0.7.0"
@@ -30,6 +31,6 @@ __all__ = [
     "Aborted", "AlreadyExists", "Attempt", "Cancelled", "Coordinator", "DataLoss", "DeadlineExceeded", "Elector",
     "Error", "FailedPrecondition", "Guard", "Holder", "Idempotent", "Internal", "InvalidArgument", "Leader", "Lock",
     "LockGuard", "NotFound", "Observer", "OutOfRange", "Partition", "PermissionDenied", "Readiness",
-    "ResourceExhausted", "Serializer", "Signal", "Unauthenticated", "Unavailable", "Unimplemented", "Unknown",
-    "WorkGroup", "may_retry", "open", "partition_of", "start_replica",
+    "ResourceExhausted", "Serializer", "SharedValue", "Signal", "StoredValue", "Unauthenticated", "Unavailable",
+    "Unimplemented", "Unknown", "ValueObserver", "WorkGroup", "may_retry", "open", "partition_of", "start_replica",
 ]

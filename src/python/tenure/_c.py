@@ -20,6 +20,7 @@ Text = str | bytes
 Duration = float | datetime.timedelta | None
 
 FOREVER = 2**63 - 1
+ANY_REVISION = 2**64 - 1
 
 
 class Slice(Structure):
@@ -71,6 +72,10 @@ class BeginOptions(Structure):
                 ("retention_ms", c_int64), ("lock", Slice)]
 
 
+class WriteOptions(Structure):
+    _fields_ = [("size", c_size_t), ("if_revision", c_uint64), ("if_held", c_void_p), ("timeout_ms", c_int64)]
+
+
 class GroupOptions(Structure):
     _fields_ = [("size", c_size_t), ("partitions", c_uint32), ("weight", c_uint32), ("partitions_max", c_uint32),
                 ("id", Slice), ("value", Slice), ("ttl_ms", c_int64), ("drain_timeout_ms", c_int64),
@@ -82,7 +87,7 @@ class GroupOptions(Structure):
 _BUNDLED = os.path.join(os.path.dirname(os.path.dirname(__file__)), "_tenure_native", "libtenure_c.so.1")
 try:
     lib = ctypes.CDLL(_BUNDLED if os.path.exists(_BUNDLED) else "libtenure_c.so.1")
-    lib.tenure_guard_extend  # an earlier release lacks it
+    lib.tenure_set_value  # an earlier release lacks it
 except (OSError, AttributeError) as missing:
     raise ImportError(f"{missing}. Install Tenure's wheel, which has the C library. Or install that library of this "
                       "release (the package libtenure-c1, or `cmake --install` and `ldconfig`), or add its directory "
@@ -114,6 +119,8 @@ SIGNATURES = {
     "guard_extend": "cpmp", "guard_remaining_ms": "mp",
     "holders_count": "Up", "holders_free": "-p", "holders_label": "spU", "holders_token": "UpU", "holders_value": "spU",
     "error_transient_conflict": "bp", "error_new_transient_conflict": "ccsbp",
+    "call_take_value": "pp", "erase_value_start": "cpsppp", "get_value_start": "cpsmpp", "observer_new_value": "cpspp",
+    "set_value_start": "cpssppp", "value_bytes": "sp", "value_free": "-p", "value_label": "sp", "value_revision": "Up",
 }
 for _name, _signature in SIGNATURES.items():
     _function = getattr(lib, f"tenure_{_name}")

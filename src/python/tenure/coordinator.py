@@ -24,6 +24,7 @@ from .idempotent import Idempotent
 from .lock import Lock
 from .observer import Leader, Observer, take_leader
 from .serializer import Serializer
+from .shared_value import SharedValue
 from .signal import Signal
 
 _open: weakref.WeakSet[Coordinator] = weakref.WeakSet()
@@ -115,6 +116,10 @@ class Coordinator:
 
     def observe(self, election: Text) -> Observer:
         return Observer(self._get(), election)
+
+    def shared_value(self, name: Text) -> SharedValue:
+        """The value of this name. Values have names of their own, apart from those of locks and elections."""
+        return SharedValue(self._get, name)
 
     def work_group(self, group: Text, work: Callable[[Partition], object], *, partitions: int, weight: int = 1,
                    partitions_max: int = 65536, id: Text = "", value: Text = "", ttl: Duration = 10,

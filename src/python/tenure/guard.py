@@ -1,5 +1,8 @@
 from __future__ import annotations
 
+import ctypes
+import typing
+
 from . import _c, errors
 from ._c import Duration, lib
 from .signal import Signal
@@ -64,6 +67,13 @@ class Guard:
         if self._guard is None:
             raise errors.FailedPrecondition("the function that got this guard has ended", ownership_lost=True)
         return self._guard
+
+    def _address(self) -> int:
+        """Never NULL, which the library takes for no guard at all."""
+        address = ctypes.cast(typing.cast(ctypes.c_void_p, self._get()), ctypes.c_void_p).value
+        if address is None:
+            raise errors.FailedPrecondition("this guard is released", ownership_lost=True)
+        return address
 
     def _signal(self, name: str) -> Signal:
         with self._mutex():

@@ -1,11 +1,14 @@
 from __future__ import annotations
 
 import dataclasses
+from typing import Callable, Generic, TypeVar
 
 from . import _c
 from ._c import Duration, Text, lib
 from ._call import Call
 from .signal import Signal, address_of
+
+Observed = TypeVar("Observed")
 
 
 @dataclasses.dataclass(frozen=True)
@@ -26,33 +29,34 @@ def take_leader(call: Call) -> Leader | None:
     return leader_of(_c.Handle(lib.tenure_leader_free, lib.tenure_call_take_leader(call)))
 
 
-class Observer:
-    """From Coordinator.observe(). `for` and `async for` give the present leader, and then the leader after each change.
+class BaseObserver(Generic[Observed]):
+    """`for` and `async for` give the present state, and then the state after each change.
 
-    None means that nobody leads. A new wait cancels a pending one. A cancelled wait loses no change.
+    A new wait cancels a pending one. A cancelled wait loses no change.
     """
 
-    def __init__(self, coordinator: _c.Handle, election: Text) -> None:
-        self._handle = _c.make(lib.tenure_observer_free, lib.tenure_observer_new, coordinator, _c.slice_of(election))
+    def __init__(self, new: _c.Function, coordinator: _c.Handle, name: Text, take: Callable[[Call], Observed]) -> None:
+        self._handle = _c.make(lib.tenure_observer_free, new, coordinator, _c.slice_of(name))
+        self._take = take
 
-    def next(self, wait: Duration = None, cancel: Signal | None = None) -> Leader | None:
+    def next(self, wait: Duration = None, cancel: Signal | None = None) -> Observed:
         """Raises Aborted if nothing changed within `wait`."""
         with self._start(wait, cancel) as call:
-            return take_leader(call.wait())
+            return self._take(call.wait())
 
-    async def next_async(self, wait: Duration = None, cancel: Signal | None = None) -> Leader | None:
+    async def next_async(self, wait: Duration = None, cancel: Signal | None = None) -> Observed:
         with self._start(wait, cancel) as call:
-            return take_leader(await call.wait_async())
+            return self._take(await call.wait_async())
 
     @property
     def gap(self) -> bool:
         """Whether changes before the last result were missed."""
         return bool(lib.tenure_observer_gap(self._handle))
 
-    def __iter__(self) -> Observer:
+    def __iter__(self) -> BaseObserver[Observed]:
         return self
 
-    def __aiter__(self) -> Observer:
+    def __aiter__(self) -> BaseObserver[Observed]:
         return self
 
     __next__ = next
@@ -60,3 +64,10 @@ class Observer:
 
     def _start(self, wait: Duration, cancel: Signal | None) -> Call:
         return Call().start(lib.tenure_observer_next_start, self._handle, _c.milliseconds(wait), address_of(cancel))
+
+
+class Observer(BaseObserver[Leader | None]):
+    """From Coordinator.observe(). Gives the leader, or None if nobody leads."""
+
+    def __init__(self, coordinator: _c.Handle, election: Text) -> None:
+        super().__init__(lib.tenure_observer_new, coordinator, election, take_leader)
