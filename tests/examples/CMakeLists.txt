@@ -10,7 +10,7 @@ tenure_test_code(payments_program)
 
 tenure_test(examples_test SOURCES examples_test.cc first_lock_test.cc services_test.cc
   DEPS process_harness payments_schema gRPC::grpc++ ${tenure_sqlite_target} PROCESS USES_TREE
-  SLOW EventConsumerTest.* */PostgreSQL IncidentTest.* MonitoringTest.*)
+  SLOW EventConsumerTest.* RedisFailoverTest.* */PostgreSQL IncidentTest.* MonitoringTest.*)
 add_dependencies(examples_test
   account_program consumer_program count_under_lock_program payments_program routed_accounts_program scheduler_program
   first_lock_program tenure_program twenty_lines_program)
@@ -18,15 +18,16 @@ add_dependencies(examples_test
 # The unit test of the payments service. It starts no processes.
 tenure_add_to_test(api_test SOURCES payments_test.cc DEPS payments_schema tenure_testing tenure::all ${tenure_sqlite_target})
 
-# The event consumer, and its page in the manual.
+# The examples with Redis, and their pages in the manual.
 if(NOT TARGET event_consumer_program)
-  message(STATUS "No hiredis (libhiredis-dev): the example event_consumer is neither built nor tested")
+  message(STATUS "No hiredis (libhiredis-dev): the examples with Redis are neither built nor tested")
   return()
 endif()
 tenure_add_to_test(examples_test
-  SOURCES event_consumer_test.cc event_streams_page_test.cc ../manual/page.cc ../manual/sqlite.cc
-  DEPS tenure::all)
-add_dependencies(examples_test event_consumer_program)
+  SOURCES event_consumer_test.cc event_streams_page_test.cc redis_failover_test.cc ../manual/page.cc ../manual/sqlite.cc
+  DEPS tenure::all ${TENURE_HIREDIS})
+target_include_directories(examples_test SYSTEM PRIVATE ${TENURE_HIREDIS_HEADERS})
+add_dependencies(examples_test event_consumer_program redis_failover_program)
 find_path(libpq_headers libpq-fe.h PATH_SUFFIXES postgresql pgsql)
 find_library(libpq_library pq)
 if(libpq_headers AND libpq_library)

@@ -117,6 +117,11 @@ class CommandsTest(unittest.TestCase):
         self.assertIn('500000', self.run_script(block('show_and_raise_limits')))
         self.assertIn('orders.example.com', self.run_script(block('set_client_quotas')))
 
+    def test_shared_values(self):
+        self.one_member()
+        self.assertRegex(self.run_script(block('values_in_shell')),
+                         r'(?s)^\d+\n10.0.0.5:5432\nNAME.*db/primary +\d+ .* 10.0.0.5:5432\n$')
+
     def test_work_group(self):
         self.one_member()
         self.program('process-partition', 'touch "partition-$TENURE_PARTITION"; exec tail -f /dev/null')

@@ -70,6 +70,33 @@ TEST(ManualFragment, ReadmeLocksLeadsChargesAndStartsItsJob) {
   unsetenv("TENURE_CLUSTER");
 }
 
+TEST(ManualFragment, LeaderWritesAValueThatOthersReadAndFollow) {
+  const Coordinator coordinator = Open("memory:").value();
+  const Leadership leadership = coordinator.election("db").Campaign().value();
+  std::string connected;
+  const auto ConnectTo = [&](const std::string& address) { connected = address; };
+  const auto write = [&]() -> absl::Status {
+#include "blocks/values_set_and_get.inc"
+    return absl::OkStatus();
+  };
+  EXPECT_OK(write());
+  EXPECT_EQ(connected, "10.0.0.5:5432");
+
+  std::stop_source source;
+  const std::stop_token stop = source.get_token();
+  std::vector<bool> seen;
+  const auto SetPaused = [&](bool paused) {
+    seen.push_back(paused);
+    if (paused) return void(source.request_stop());
+    EXPECT_OK(coordinator.shared_value("db/paused").Set(""));
+  };
+  const auto follow = [&]() -> absl::Status {
+#include "blocks/values_observe.inc"
+  };
+  EXPECT_TRUE(absl::IsCancelled(follow()));
+  EXPECT_THAT(seen, ::testing::ElementsAre(false, true));
+}
+
 TEST(ManualFragment, LockIsHeldDuringTheUpdateAndFreeAfterwards) {
   const Coordinator coordinator = Open("memory:").value();
   const int database = 0;
