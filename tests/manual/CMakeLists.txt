@@ -27,7 +27,8 @@ if(TARGET payments_schema)
   tenure_add_to_test(api_test SOURCES fragments_test.cc DEPS payments_schema tenure::all)
   tenure_manual_blocks(api_test calls_share_a_deadline fencing_seat_gates history_read_in_pages idempotency_execute
     idempotency_grpc_client idempotency_grpc_service lock_race_timer lock_update_invoice lock_with_function
-    readme_charge_once readme_elect_leader readme_hourly_job readme_start_replica readme_take_lock session_open_own stop_server_then_member)
+    readme_charge_once readme_elect_leader readme_hourly_job readme_start_replica readme_take_lock session_open_own
+    stop_server_then_member values_observe values_set_and_get)
 endif()
 
 if(TARGET etcd_harness)
