@@ -64,7 +64,7 @@ TEST(Cxx17Values, ConditionsReachTheCluster) {
   EXPECT_EQ(observer.Next()->revision, revision);
   EXPECT_EQ(c.GetValue("v")->label, "me");
   EXPECT_EQ(c.SetValue("v", "x", {.if_revision = 0}).status().code(), TENURE_ABORTED);
-  ASSERT_TRUE(guard.Unlock().ok());
+  ASSERT_EQ(guard.Unlock().code(), TENURE_OK);
   const tc::LockGuard empty;
   for (const tc::Guard* ended : {&std::as_const(guard), &empty}) {
     EXPECT_TRUE(c.SetValue("v", "x", {.if_held = ended}).status().ownership_lost());
@@ -73,7 +73,7 @@ TEST(Cxx17Values, ConditionsReachTheCluster) {
   const auto write = [&](tc::Attempt& attempt) { return c.EraseValue("v", {.if_held = &attempt}); };
   EXPECT_EQ(c.Execute("s", "k", "", write).status().code(), TENURE_INVALID_ARGUMENT);
   EXPECT_EQ(c.GetValue("v")->bytes, "a");
-  EXPECT_TRUE(c.EraseValue("v", {.if_revision = revision}).ok());
+  EXPECT_EQ(c.EraseValue("v", {.if_revision = revision}).code(), TENURE_OK);
   EXPECT_EQ(observer.Next()->revision, 0u);
 }
 
@@ -85,7 +85,7 @@ TEST(Cxx17Values, PartitionGuardsAValue) {
     leave.Fire();
     return written;
   };
-  EXPECT_TRUE(c.RunGroup("g", {.partitions = 1, .cancel = leave}, work).ok());
+  EXPECT_EQ(c.RunGroup("g", {.partitions = 1, .cancel = leave}, work).code(), TENURE_OK);
   EXPECT_EQ(c.GetValue("offset")->bytes, "7");
 }
 

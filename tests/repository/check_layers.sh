@@ -106,9 +106,10 @@ only_public() {  # a backend, and the helpers that it may include too
   xargs -r grep -Hn '^#include "' | grep -vP "\"(absl/|tenure/(?!internal/|v1/)|backends/$1/${2:+|$2})" |
     sed -E 's/^([^:]*:[0-9]+):.*/\1: a backend over another store uses only what the backend of a user can/' >>"$found"
 }
-# Pauses, assertions and the encodings of text and protobuf know nothing of locks or sessions.
+# Pauses, assertions and the encodings of text and protobuf know nothing of locks or sessions. The
+# wording of a value's refusals is shared too: it reads only the public command.
 files src/backends/k8s | only_public k8s 'base/(backoff|text)\.h'
-files src/backends/etcd/*/ | only_public etcd 'base/(backoff|require|threads/require_thread|keep_openssl)\.h|codec/(decoder|encoder|fields)\.h'
+files src/backends/etcd/*/ | only_public etcd 'base/(backoff|require|threads/require_thread|keep_openssl|value_rules)\.h|codec/(decoder|encoder|fields)\.h'
 files src/backends/etcd/rules src/backends/etcd/schema | ban_include "etcd's rules are pure" "tenure/(backend|loop)\.h|absl/time/clock|random>"
 files src/transport/grpc | ban_include "the two network transports share only src/transport/streams" "transport/http2/"
 files src/transport/http2 src/transport/streams src/transport/tls src/transport/net src/backends/http2 |
@@ -127,7 +128,7 @@ files src/client | ban_include "client may use backend.h, loop.h and types.h, bu
 files src/groups | grep -v '/work_group\.cc$' |
   ban_include "a recipe uses only the public handles, as a user's own would" "client/|tenure/internal/"
 files src/groups | grep -vE '/(work_group\.cc|partition_threads\.h)$' | xargs -r grep -Hn '^[ \t]*#[ \t]*include[ \t]*[<"]base/' |
-  grep -vE 'base/(backoff|require|threads/require_thread)\.h"' | sed -E 's/^([^:]*:[0-9]+):.*/\1: a recipe takes only assertions and pauses from src\/base/' >>"$found"
+  grep -vE 'base/(backoff|grace|require|threads/require_thread)\.h"' | sed -E 's/^([^:]*:[0-9]+):.*/\1: a recipe takes only assertions, pauses and messages from src\/base/' >>"$found"
 files src/member src/loop |
   ban_include "member and loop may use interfaces, but not the optional parts or gRPC" "$optional|grpc"
 files include/tenure | grep -v '^include/tenure/grpc/' |

@@ -44,7 +44,7 @@ class ValueSubcommand final : public Subcommand {
     AddDuration(value, "--timeout", &flags_.timeout, "How long to wait for each answer");
     AddEndpoints(value, endpoints);
     value->footer(
-        "Exit status: 75 if the revision is another, or if get without --json finds no value.\n"
+        "Exit status: 75 if the revision is another, or if get without --json finds no value; "
         "76 if the term or the lock has ended.\n"
         "Example: tenure value set db/primary 10.0.0.5 --if-term=\"db:$TENURE_FENCING_TOKEN\"");
   }
@@ -70,10 +70,12 @@ class ValueSubcommand final : public Subcommand {
                      "Only if the value has this revision; 0: only if it is absent")
         ->type_name("REVISION");
     CLI::Option* const term =
-        write->add_option("--if-term", hold_, "Only during this term of this election")
-            ->type_name("NAME:TERM");
-    write->add_option("--if-token", hold_, "Only while this lock is held with this token")
-        ->type_name("NAME:TOKEN")
+        write
+            ->add_option("--if-term", hold_,
+                         "Only during a term of an election, given as NAME:TERM")
+            ->type_name("HOLD");
+    write->add_option("--if-token", hold_, "Only while a lock is held, given as NAME:TOKEN")
+        ->type_name("HOLD")
         ->excludes(term);
   }
 

@@ -270,7 +270,7 @@ TEST(Flags, BreakParsesLockElectionAndKey) {
 TEST(Flags, InvalidArgumentsGiveOneLineErrorWithAdvice) {
   EXPECT_THAT(
       UsageError({}),
-      HasSubstr("serve, init, lock, elect, once, work, watch, break, forget, status, "
+      HasSubstr("serve, init, lock, elect, once, work, value, watch, break, forget, status, "
                 "inspect, history, member, quota, limit, backup, restore, bench, completion, "
                 "manual and schema"));
   EXPECT_THAT(UsageError({"lokc", "x", "--", "true"}),
@@ -338,7 +338,7 @@ TEST(Flags, VersionFlagGivesReleaseAndFormatVersionsAndStatusZero) {
   EXPECT_EQ(ending.status, 0);
   EXPECT_EQ(ending.text, absl::StrCat("tenure ", TENURE_VERSION_MAJOR, ".", TENURE_VERSION_MINOR,
                                       ".", TENURE_VERSION_PATCH,
-                                      "\nwire protocol 1\nmachine version 5\ndata format 3"));
+                                      "\nwire protocol 1\nmachine version 6\ndata format 3"));
 }
 
 TEST(Flags, LockParsesSharedAndPermits) {
@@ -457,7 +457,8 @@ TEST(Flags, WatchParsesLockOrElectionWithNameAndAfterFlag) {
   EXPECT_EQ(election.after, 0u);
   EXPECT_EQ(election.endpoints, "h:1");
   EXPECT_EQ(election.timeout, absl::Seconds(5));
-  EXPECT_THAT(UsageError({"watch"}), HasSubstr("lock NAME, election NAME or prefix NAME"));
+  EXPECT_THAT(UsageError({"watch"}),
+              HasSubstr("lock NAME, election NAME, prefix NAME or value NAME"));
   EXPECT_THAT(UsageError({"watch", "lock"}), HasSubstr("NAME"));
   EXPECT_THAT(UsageError({"watch", "lock", "a", "--", "x"}), HasSubstr("no COMMAND"));
 }

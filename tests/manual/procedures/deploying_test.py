@@ -242,7 +242,6 @@ class DeployingTest(Deployments):
         service.says(r'"init".*ops\.tenure\.internal.*form', command='cat n1.audit')
 
     def assert_held_until_lifted(self, service):
-        """Version 4 is the only way to see a hold while 5 is the newest."""
         service.await_whole()
         self.assert_lock_lost()
         self.assert_one_leader_and_all_keys()
