@@ -195,11 +195,13 @@ TEST_P(SteadyConformance, L14_L20_TenThousandWaitersAreServedInOrderWhileHalfCan
                  }
                  if (seen->answers() == count) done(1);
                });  // the guard unlocks when the callback returns
-  }
-  for (;;) {
-    const absl::StatusOr<LockDescription> lock = two().mutex("a").Inspect(kPatience);
-    ASSERT_OK(lock);
-    if (lock->waiting == count) break;
+    // A longer burst can overload a slow member, and calls that it pushes back lose their places.
+    if ((i + 1) % 1000 != 0 && i + 1 != count) continue;
+    for (;;) {
+      const absl::StatusOr<LockDescription> lock = two().mutex("a").Inspect(kPatience);
+      ASSERT_OK(lock);
+      if (lock->waiting == i + 1) break;
+    }
   }
   std::thread leaving([&stops, count] {
     for (std::size_t i = 1; i < count; i += 2) stops[i].request_stop();
