@@ -243,6 +243,38 @@ groups:
           description: "Its candidates run, but none of them wins. Read what their on_error reports."
           runbook_url: docs/operate/runbook.md#an-election-has-no-leader
 
+      - alert: TenureJobEnded
+        expr: tenure_client_job_ended == 1
+        labels: {severity: critical}
+        annotations:
+          summary: "An error has ended the job {{ $labels.name }} on {{ $labels.instance }}"
+          description: "This replica runs no more ticks. Its log has the error."
+          runbook_url: docs/operate/runbook.md#a-job-does-not-run
+
+      - alert: TenureJobFailed
+        expr: sum by (job, name) (increase(tenure_client_job_ticks_total{result="failed"}[30m])) > 0
+        labels: {severity: critical}
+        annotations:
+          summary: "A tick of the job {{ $labels.name }} of {{ $labels.job }} has failed"
+          description: "All its runs have failed. Remove the cause, and repeat the tick."
+          runbook_url: docs/operate/runbook.md#a-job-does-not-run
+
+      - alert: TenureJobSkipped
+        expr: sum by (job, name) (increase(tenure_client_job_ticks_total{result="skipped"}[30m])) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "The job {{ $labels.name }} of {{ $labels.job }} has skipped a tick"
+          description: "Look for an outage, or for a run that outlasts its period."
+          runbook_url: docs/operate/runbook.md#a-job-does-not-run
+
+      - alert: TenureJobOverdue
+        expr: time() - max by (job, name) (tenure_client_job_next_due_timestamp_seconds) > 15 * 60
+        labels: {severity: critical}
+        annotations:
+          summary: "A tick of the job {{ $labels.name }} of {{ $labels.job }} is 15 minutes overdue"
+          description: "No replica has begun it. A run hangs, the schedule fails, or the cluster does not serve."
+          runbook_url: docs/operate/runbook.md#a-job-does-not-run
+
       - alert: TenureClientLeasesRunLow
         expr: sum by (job, instance) (increase(tenure_client_lease_left_ratio_bucket{le="0.25"}[5m])) > 0
         labels: {severity: warning}

@@ -421,6 +421,55 @@ tests:
               description: "Its candidates run, but none of them wins. Read what their on_error reports."
               runbook_url: docs/operate/runbook.md#an-election-has-no-leader
 
+  - name: jobs fail, skip, hang and end
+    interval: 1m
+    input_series:
+      - {series: 'tenure_client_job_ticks_total{job="orders",instance="a",name="backup",result="failed"}', values: '0 0 1x60'}
+      - {series: 'tenure_client_job_ticks_total{job="orders",instance="a",name="report",result="skipped"}', values: '0 0 1x60'}
+      - {series: 'tenure_client_job_ticks_total{job="orders",instance="a",name="sync",result="completed"}', values: '0+1x60'}
+      - {series: 'tenure_client_job_next_due_timestamp_seconds{job="orders",instance="a",name="report"}', values: '60x60'}
+      # The replica b waits while a has a long run.
+      - {series: 'tenure_client_job_next_due_timestamp_seconds{job="orders",instance="a",name="backup"}', values: '86400x60'}
+      - {series: 'tenure_client_job_next_due_timestamp_seconds{job="orders",instance="b",name="backup"}', values: '0x60'}
+      - {series: 'tenure_client_job_ended{job="orders",instance="a",name="sync"}', values: '0 0 1x60'}
+    alert_rule_test:
+      - {alertname: TenureJobEnded, eval_time: 1m}
+      - {alertname: TenureJobFailed, eval_time: 1m}
+      - {alertname: TenureJobFailed, eval_time: 40m}
+      - {alertname: TenureJobOverdue, eval_time: 15m}
+      - alertname: TenureJobEnded
+        eval_time: 3m
+        exp_alerts:
+          - exp_labels: {severity: critical, job: orders, instance: a, name: sync}
+            exp_annotations:
+              summary: "An error has ended the job sync on a"
+              description: "This replica runs no more ticks. Its log has the error."
+              runbook_url: docs/operate/runbook.md#a-job-does-not-run
+      - alertname: TenureJobFailed
+        eval_time: 3m
+        exp_alerts:
+          - exp_labels: {severity: critical, job: orders, name: backup}
+            exp_annotations:
+              summary: "A tick of the job backup of orders has failed"
+              description: "All its runs have failed. Remove the cause, and repeat the tick."
+              runbook_url: docs/operate/runbook.md#a-job-does-not-run
+      - alertname: TenureJobSkipped
+        eval_time: 3m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: orders, name: report}
+            exp_annotations:
+              summary: "The job report of orders has skipped a tick"
+              description: "Look for an outage, or for a run that outlasts its period."
+              runbook_url: docs/operate/runbook.md#a-job-does-not-run
+      - alertname: TenureJobOverdue
+        eval_time: 17m
+        exp_alerts:
+          - exp_labels: {severity: critical, job: orders, name: report}
+            exp_annotations:
+              summary: "A tick of the job report of orders is 15 minutes overdue"
+              description: "No replica has begun it. A run hangs, the schedule fails, or the cluster does not serve."
+              runbook_url: docs/operate/runbook.md#a-job-does-not-run
+
   - name: the files of a running member are deleted
     interval: 1m
     input_series:

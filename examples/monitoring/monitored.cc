@@ -1,4 +1,5 @@
-// A service that exports Tenure's metrics beside its own. It holds a lock until it gets SIGTERM.
+// A service that exports Tenure's metrics beside its own. It holds a lock, leads an election and
+// runs a job until it gets SIGTERM.
 //
 //   TENURE_CLUSTER=memory: monitored 127.0.0.1:9100 &
 //   curl http://127.0.0.1:9100/metrics
@@ -11,8 +12,10 @@
 #include <memory>
 #include <string>
 
+#include "tenure/elector.h"
 #include "tenure/prometheus/metrics.h"
 #include "tenure/replica.h"
+#include "tenure/scheduled_job.h"
 
 namespace {
 
@@ -34,9 +37,15 @@ absl::Status Serve(const std::string& address) {
   const absl::StatusOr<tenure::LockGuard> guard =
       replica->coordinator().mutex("orders/import").Lock({.wait = absl::Minutes(2)});
   if (!guard.ok()) return guard.status();
+  tenure::Elector scheduler(replica->coordinator(), "scheduler");
+  tenure::ScheduledJob report(replica->coordinator(), "report",
+                              {.schedule = tenure::Cron("@hourly")},
+                              [](tenure::JobRun&) { return absl::OkStatus(); });
   std::cout << "holds the lock" << std::endl;
   int signal = 0;
   sigwait(&ends, &signal);
+  report.Stop();
+  scheduler.Stop();
   return replica->Shutdown(absl::Seconds(5));
 }
 

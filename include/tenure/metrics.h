@@ -25,7 +25,7 @@ struct MetricInfo {
 };
 
 // The labels that tell the series of one metric apart. The values are UTF-8, and never the names of
-// locks or keys. Only the name of an Elector's election is one.
+// locks or keys. Only Electors and ScheduledJobs give their names.
 using MetricLabels = std::map<std::string, std::string>;
 
 // Receives the metrics of members and clients, for a monitoring system.

@@ -3,6 +3,7 @@
 #ifndef TENURE_SCHEDULE_H_
 #define TENURE_SCHEDULE_H_
 
+#include <chrono>
 #include <functional>
 #include <type_traits>
 #include <utility>
@@ -17,16 +18,22 @@ namespace tenure {
 // Copyable. Thread-safe if its function is.
 class Schedule {
  public:
-  Schedule() = default;  // has no ticks, and its calls fail
-  // Your own ticks, for example from a cron library. `next(time)` returns the first tick after
+  Schedule() = default;  // is empty
+  // Your own ticks, for example from a calendar. `next(time)` returns the first tick after
   // `time`, or absl::InfiniteFuture() if there is none. All replicas must compute the same ticks,
   // so `time + absl::Hours(1)` is no schedule. `next` also gets times of the last four years.
   template <typename Next>
   requires std::is_invocable_r_v<absl::StatusOr<absl::Time>, Next&, absl::Time> Schedule(Next next)
-      : next_(std::move(next)) {}
+      : next_(std::move(next)), status_() {}
+  // A schedule whose arguments are not allowed. `why` must be an error.
+  static Schedule Invalid(absl::Status why);
 
-  // The first tick after `time`, or absl::InfiniteFuture(). kInvalidArgument: the schedule's
-  // arguments are not allowed, or its function has failed, thrown or contradicted itself.
+  // kInvalidArgument if the schedule is empty, or its arguments are not allowed. Such a schedule
+  // ends its job. An error of your own function does not: the job reports it, and asks again.
+  const absl::Status& status() const { return status_; }
+
+  // The first tick after `time`, or absl::InfiniteFuture(). kInvalidArgument: status()
+  // is an error, or the function has failed, thrown or contradicted itself.
   absl::StatusOr<absl::Time> After(absl::Time time) const;
   // The last tick up to and including `time`. absl::InfinitePast() if there is none in the four
   // years before. The errors are those of After, which it calls up to about a hundred times.
@@ -34,17 +41,37 @@ class Schedule {
 
  private:
   std::function<absl::StatusOr<absl::Time>(absl::Time)> next_;
+  absl::Status status_ =
+      absl::InvalidArgumentError("the job has no schedule: give it one, such as Every(1h)");
 };
 
 // Each multiple of `period` since 1970-01-01 00:00 UTC, plus `offset`. Every(1h, 5min) is due five
 // minutes after each full hour. `period` must be above zero, and both must be finite. `offset` may
 // be negative.
 Schedule Every(DurationArg period, DurationArg offset = absl::ZeroDuration());
+// std::chrono's months and years have an average length, and do not follow the calendar. Use Cron.
+Schedule Every(std::chrono::months, auto...) = delete;  // use Cron
+Schedule Every(std::chrono::years, auto...) = delete;   // use Cron
 
 // Once a day, when the clocks of `zone` show `time_of_day`, such as 2h + 30min. That must be whole
 // seconds, and below 24 h. If the clocks repeat that time, the tick is the first of the two. If
 // they skip it, the tick is the moment of their jump.
 Schedule DailyAt(DurationArg time_of_day, absl::TimeZone zone = absl::UTCTimeZone());
+
+// The ticks of a line of crontab(5), such as "0 3 * * MON-FRI", in the time zone of that name, such
+// as "Europe/Berlin". Schedule::status() says if the expression is malformed or never fires, or if
+// the zone cannot be loaded.
+//
+// The five fields are minute, hour, day of the month, month and day of the week (0 and 7 are
+// Sunday). Each is a list of values, ranges and `*`. A range or `*` may have a step, as in `*/5`.
+// Months and weekdays also have English names. In place of the fields, you can write @hourly,
+// @daily, @midnight, @weekly, @monthly, @yearly or @annually.
+//
+// If one of the two day fields begins with `*`, a day must match both. Otherwise either suffices.
+//
+// If the minute or the hour begins with `*`, the ticks follow the clocks of `zone`. They come in
+// both repeated hours, and not in a skipped one. Other times follow the rules of DailyAt.
+Schedule Cron(TextArg expression, TextArg zone = "UTC");
 
 }  // namespace tenure
 

@@ -44,9 +44,9 @@ struct JobOptions {
   // is stored. A run counts if it fails, throws, passes `run_limit`, or loses its process or its
   // session. It does not count if Stop() or Shutdown fires its stop token. At least 1.
   std::uint32_t runs_max = 3;
-  // The pause after a run that has failed or thrown. This replica keeps the tick meanwhile. If the
-  // next tick is due first, the failing tick is skipped. If it is infinite, this replica does not
-  // retry.
+  // The pause after a run that has failed or thrown. This replica keeps the tick meanwhile, and
+  // then lets a waiting replica go first. If the next tick is due first, the failing tick is
+  // skipped. If it is infinite, no replica retries while this one lives.
   DurationArg retry_delay = absl::Seconds(10);
   // Ends a run that hangs. After this time the run is no longer Valid(), its stop token fires, and
   // its result is ignored. Then another replica may take over. This replica starts no run until the
@@ -54,23 +54,23 @@ struct JobOptions {
   DurationArg run_limit = absl::InfiniteDuration();
   // A tick that has not begun this long after its due time is skipped. That can follow an outage,
   // or a run that outlasts its period. A tick that has begun is taken over until the next is due.
-  // Of several missed ticks, only the latest runs. Above zero, and below `retention`.
+  // Of several missed ticks, only the latest runs. Finite, and above zero.
   DurationArg late_limit = absl::Minutes(15);
   // While the replicas' wall clocks differ and jump back by less than this, no tick has a valid run
   // after a later tick has begun. A key that is further ahead gets a warning, and holds no tick
   // back. So a replica whose clock shows next year does not stop the job. It must be finite.
   DurationArg clock_skew_max = absl::Minutes(1);
-  // A tick's key stays until the next tick is due, and at least this much longer. So a wall clock
-  // that jumps back by less repeats no tick. Finite, and above zero. The limit of
-  // BeginOptions::retention holds for the sum.
+  // A tick's key stays until the next tick is due, and at least this much longer, or `late_limit`
+  // if that is more. So a wall clock that jumps back by less repeats no tick. Finite, and above
+  // zero. The limit of BeginOptions::retention holds for the sum.
   DurationArg retention = absl::Hours(24);
   // Null: absl::Now, or the virtual time in the test kit. It runs on the job's thread, and must not
   // throw. The job notices a jump within 5 s, unless it runs or waits for its turn.
   std::function<absl::Time()> wall_clock = nullptr;
   // Gets each failed run, a run that outlasts its period, skipped ticks, keys that are too far
-  // ahead, the errors of the cluster, and the error of status(). It runs on any thread, but only
-  // once at a time. It must not block or throw. If it is null, they go to the default log
-  // (docs/reference/logs.md).
+  // ahead or of another schedule, the errors of your schedule and of the cluster, and the error of
+  // status(). It runs on any thread, but only once at a time. It must not block or throw. If it is
+  // null, they go to the default log (docs/reference/logs.md).
   std::function<void(const absl::Status&)> on_error = nullptr;
 };
 
@@ -86,7 +86,7 @@ class JobRun {
   absl::Time due() const;
   // The job's name and the tick. It is the same for all runs of a tick.
   const std::string& key() const;
-  // A fencing token (fencing.h). It rises with each tick, and with each takeover.
+  // A fencing token (fencing.h). It rises with each tick, and with each further run.
   Revision token() const;
   // From 1 to JobOptions::runs_max.
   std::uint32_t number() const;
@@ -154,12 +154,13 @@ class ScheduledJob {
 
   // OK while the job goes on, also in an outage. Otherwise it has ended:
   //   kCancelled           Stop() was called, the coordinator was shut down, or its member stopped
-  //   kInvalidArgument     The name, the schedule or an option is not allowed
+  //   kInvalidArgument     The name or an option is not allowed, or Schedule::status() is an error
   //   kUnimplemented       The backend has no idempotency keys, as on Kubernetes' Leases
   //   kFailedPrecondition  The coordinator is empty, the job was made in a callback, or this is a
   //                        child of fork()
   //   kResourceExhausted   No thread could be started
-  // After other errors, such as kPermissionDenied, the job tries again every 5 s.
+  // After other errors, such as kPermissionDenied or one of your schedule, the job tries again
+  // every 5 s.
   absl::Status status() const;
   JobCounts counts() const;
 

@@ -21,11 +21,12 @@ const Target* target = nullptr;
 void Choose() {
   const char* const wanted = std::getenv("TENURE_FUZZ");
   std::vector<const Target*> all = {
-      &kFirstBytes,  &kTlsFiles,     &kFrames,        &kCalls,          &kCommands,
-      &kEntries,     &kSnapshots,    &kRows,          &kClusterLists,   &kUris,
-      &kRules,       &kCommandLines, &kOutputs,       &kCgroups,        &kSessionFiles,
-      &kConfigFiles, &kAnswers,      &kStorageImages, &kServerSessions, &kClientSessions,
-      &kProbes,      &kBackups,      &kGroupLocks,    &kGroupChanges,   &kRedisReplies};
+      &kFirstBytes,     &kTlsFiles,     &kFrames,        &kCalls,          &kCommands,
+      &kEntries,        &kSnapshots,    &kRows,          &kClusterLists,   &kUris,
+      &kRules,          &kCommandLines, &kOutputs,       &kCgroups,        &kSessionFiles,
+      &kConfigFiles,    &kAnswers,      &kStorageImages, &kServerSessions, &kClientSessions,
+      &kProbes,         &kBackups,      &kGroupLocks,    &kGroupChanges,   &kRedisReplies,
+      &kCronExpressions};
 #ifdef TENURE_WITH_K8S
   all.push_back(&kLeases);
 #endif

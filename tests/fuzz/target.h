@@ -24,7 +24,8 @@ extern const Target kBackups, kGroupLocks, kGroupChanges, kRedisReplies;
 extern const Target kFirstBytes, kTlsFiles, kFrames, kCalls, kCommands, kEntries, kSnapshots, kRows;
 extern const Target kClusterLists, kUris, kRules, kCommandLines, kOutputs, kCgroups, kSessionFiles,
     kAnswers;
-extern const Target kStorageImages, kServerSessions, kClientSessions, kConfigFiles, kProbes;
+extern const Target kStorageImages, kServerSessions, kClientSessions, kConfigFiles, kProbes,
+    kCronExpressions;
 // Defined only in builds with TENURE_BUILD_ETCD.
 extern const Target kEtcdUris, kEtcdKeys, kEtcdMessages, kEtcdRules;
 extern const Target kLeases;  // only with TENURE_BUILD_K8S

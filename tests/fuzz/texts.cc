@@ -1,6 +1,6 @@
-// Fuzzes text that people write: member lists, URIs, permission rules, configuration files and
-// command lines. Also fuzzes the outcomes that `tenure once` stores, and the list of a process's
-// control groups.
+// Fuzzes text that people write: member lists, URIs, permission rules, configuration files,
+// cron expressions and command lines. Also fuzzes the outcomes that `tenure once` stores, and the
+// list of a process's control groups.
 #include <string>
 #include <variant>
 #include <vector>
@@ -21,6 +21,7 @@
 #include "open/takeover/file_content.h"
 #include "open/takeover/processes.h"
 #include "open/uri.h"
+#include "tenure/schedule.h"
 #include "tests/fuzz/target.h"
 
 namespace tenure::fuzz {
@@ -84,6 +85,7 @@ std::vector<std::string> CommandLineSeeds() {
         "serve --id=n1 --cluster=n1=h:1 --data=d --listen=:1 --election-timeout=300ms",
         "inspect key k --scope=s --json",
         "watch lock a --after=3",
+        "value set v -1 --if-revision=3 --if-term=e:8",
         "history a --prefix --since=2026-03-01T03:10:00.5+01:00 --until=03:10 --last=5",
         "history --record=a/* --stop-recording=b --bytes=1MiB",
         "status --ready --endpoints=h:1",
@@ -164,6 +166,19 @@ void ReadOutput(absl::string_view stored) {
   Require(back.ok() && *back == *outcome, "an outcome round-trips");
 }
 
+std::vector<std::string> CronSeeds() {
+  return {"0 3 * * MON-FRI", "*/15 0-23/2 1,15 jan-June 0,7", "@daily", "59\t23 29 2 */7",
+          "* * 31 * sat-sun"};
+}
+
+void ReadCron(absl::string_view text) {
+  const Schedule schedule = Cron(text, "Europe/Berlin");
+  if (!schedule.status().ok())
+    return Require(!absl::StrContains(schedule.status().message(), '\n'), "an error is one line");
+  const absl::StatusOr<absl::Time> tick = schedule.After(absl::FromUnixSeconds(1'893'456'000));
+  Require(tick.ok() && *tick != absl::InfiniteFuture(), "a valid expression fires");
+}
+
 std::vector<std::string> CgroupSeeds() { return {"4:cpu,memory:/docker/1\n0::/a/b\n0::/../c\n"}; }
 
 void ReadCgroups(absl::string_view text) {
@@ -198,6 +213,7 @@ const Target kRules = {"rules", RuleSeeds, ReadRules};
 const Target kCommandLines = {"command_lines", CommandLineSeeds, ReadCommandLine};
 const Target kConfigFiles = {"config_files", ConfigFileSeeds, ReadConfig};
 const Target kOutputs = {"outputs", OutputSeeds, ReadOutput};
+const Target kCronExpressions = {"cron_expressions", CronSeeds, ReadCron};
 const Target kCgroups = {"cgroups", CgroupSeeds, ReadCgroups};
 const Target kSessionFiles = {"session_files", SessionFileSeeds, ReadSessionFile};
 

@@ -153,11 +153,13 @@ class CommandsTest(unittest.TestCase):
             self.run_script(cron_job('jobs_daily_crontab'))
         self.assertEqual((self.folder / 'runs').read_text(), 'ran\n')
 
-    def test_key_of_a_tick_shows_its_outcome(self):
+    def test_key_of_a_tick_shows_its_outcome_until_it_is_forgotten(self):
         self.cluster()
-        inspect = block('jobs_inspect_tick').strip()
+        inspect, forget = block('jobs_inspect_tick').splitlines()
         self.run_script(inspect.replace('inspect key', 'once') + ' -- echo written')
         self.assertIn('written', self.run_script(inspect))
+        self.run_script(forget)
+        self.assertIn('anew', self.run_script(inspect.replace('inspect key', 'once') + ' -- echo anew'))
 
     def test_rolling_restart_keeps_the_state_of_members_in_memory(self):
         self.cluster(wrap='while :; do {0} & echo $! >10.0.0.{1}.pid; wait; done')

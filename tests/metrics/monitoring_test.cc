@@ -284,7 +284,9 @@ TEST_F(MonitoringTest, PrometheusScrapesAClusterAndAlertsOfALostLockAndADeadMemb
   ASSERT_TRUE(service.AwaitOut("holds the lock")) << service.err();
 
   Await("sum(tenure_ready) == 3 and count(tenure_quota_max) == 3 and sum(tenure_peer_up) == 2");
-  Await("sum(tenure_client_wait_seconds_count) == 1 and sum(tenure_wait_seconds_count) == 1");
+  Await(
+      "sum(tenure_client_wait_seconds_count{kind='election'}) == 1 and "
+      "sum(tenure_wait_seconds_count{kind='election'}) == 1 and sum(tenure_client_leading) == 1");
   const Result date =
       Process({"/bin/sh", "-c",
                "date +%s -d \"$(openssl x509 -noout -enddate -in \"$0\" | cut -d= -f2)\"",

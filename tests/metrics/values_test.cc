@@ -431,6 +431,48 @@ TEST_F(MetricsTest, TicksOfAJobAreCountedByTheirResult) {
   EXPECT_EQ(Get("tenure_client_job_ticks_total", {{"result", "skipped"}}), 1);
 }
 
+TEST_F(MetricsTest, JobShowsItsLastSuccessAndItsNextTickUntilItIsStopped) {
+  const MetricLabels nightly = {{"name", "nightly"}};
+  absl::Time due;
+  ScheduledJob job(client_, "nightly", {.schedule = Every(absl::Hours(1), absl::Minutes(30))},
+                   [&](JobRun& run) {
+                     due = run.due();
+                     return absl::OkStatus();
+                   });
+  Settle();
+  EXPECT_EQ(Get("tenure_client_job_last_success_timestamp_seconds", nightly), 0);
+  world_.RunFor(absl::Minutes(31));
+  const auto due_seconds = static_cast<double>(absl::ToUnixSeconds(due));
+  EXPECT_EQ(Get("tenure_client_job_ticks_total", {{"name", "nightly"}, {"result", "completed"}}),
+            1);
+  EXPECT_NEAR(Get("tenure_client_job_last_success_timestamp_seconds", nightly).value(), due_seconds,
+              1);
+  EXPECT_EQ(Get("tenure_client_job_next_due_timestamp_seconds", nightly), due_seconds + 3600);
+  EXPECT_EQ(Get("tenure_client_job_ended", nightly), 0);
+
+  job.Stop();
+  EXPECT_EQ(Get("tenure_client_job_next_due_timestamp_seconds"), std::nullopt);
+  EXPECT_EQ(Get("tenure_client_job_ended"), std::nullopt);
+  EXPECT_EQ(Get("tenure_client_job_ticks_total", nightly), 1);
+}
+
+TEST_F(MetricsTest, JobThatAnErrorHasEndedSaysSo) {
+  const ScheduledJob job(client_, "j", {.schedule = Cron("0 3 31 2 *")},
+                         [](JobRun&) { return absl::OkStatus(); });
+  EXPECT_EQ(Get("tenure_client_job_ended", {{"name", "j"}}), 1);
+}
+
+TEST_F(MetricsTest, JobsBeyondAHundredNamesAreCountedWithoutTheirNames) {
+  for (int i = 0; i < 102; ++i) {
+    const ScheduledJob job(client_, absl::StrCat("j", i), {.schedule = Every(absl::Hours(24))},
+                           [](JobRun&) { return absl::OkStatus(); });
+    ASSERT_TRUE(world_.RunUntil([&] { return job.counts().completed == 1; }, absl::Seconds(5)));
+  }
+  EXPECT_EQ(Get("tenure_client_job_ticks_total"), 102);
+  EXPECT_EQ(Get("tenure_client_job_ticks_total", {{"name", "j99"}}), 1);
+  EXPECT_EQ(Get("tenure_client_job_ticks_total", {{"name", "j100"}}), std::nullopt);
+}
+
 TEST_F(MetricsTest, SinkThatLeavesOutAllSeriesDisturbsNothing) {
   const auto rejecting = NewPrometheusMetrics(registry_, {{"no name", ""}});
   const auto member = world_.AddNode("m").StartMember(

@@ -14,11 +14,13 @@ namespace {
 
 class ErrorLog {
  public:
-  ErrorLog(const Coordinator& coordinator, const char* subject, absl::string_view name)
+  ErrorLog(const Coordinator& coordinator, const char* subject, absl::string_view name,
+           LogRecord::Level level)
       : backend_(coordinator.backend()),
         group_(SessionsOf(coordinator)),
         subject_(subject),
-        name_(name) {
+        name_(name),
+        level_(level) {
     if (!group_->log()) standard_error_.emplace("tenure", /*read_environment=*/true);
   }
   ~ErrorLog() {
@@ -32,7 +34,7 @@ class ErrorLog {
     // A shutdown ends campaigns and sessions on purpose.
     if (group_->is_ending() || !Admit(error)) return;
     const LogRecord record = {
-        .level = LogLevel::kWarning,
+        .level = level_,
         .message = absl::StrCat(subject_, " '", name_, "': ", error.message()),
         .fields = {{"event", "unhandled_error"},
                    {"subject", subject_},
@@ -51,6 +53,7 @@ class ErrorLog {
   const std::shared_ptr<const SessionGroup> group_;
   const char* const subject_;
   const std::string name_;
+  const LogRecord::Level level_;
   std::optional<StandardErrorLog> standard_error_;
   AnnotatedMutex mutex_;
   RepeatFilter repeats_ ABSL_GUARDED_BY(mutex_);
@@ -59,12 +62,13 @@ class ErrorLog {
 }  // namespace
 
 std::function<void(const absl::Status&)> ErrorLogOf(const Coordinator& coordinator,
-                                                    const char* subject, absl::string_view name) {
+                                                    const char* subject, absl::string_view name,
+                                                    LogRecord::Level level) {
   const std::shared_ptr<SessionGroup> group = SessionsOf(coordinator);
   if (!HandleRefusal(group.get()).ok()) return nullptr;
   if (!group->HasLog(coordinator.backend()->loop())) return nullptr;
   return std::bind_front(&ErrorLog::Report,
-                         MakeForThisProcess<ErrorLog>(coordinator, subject, name));
+                         MakeForThisProcess<ErrorLog>(coordinator, subject, name, level));
 }
 
 }  // namespace tenure::client_internal

@@ -7,6 +7,7 @@
 #include <memory>
 #include <optional>
 #include <stop_token>
+#include <string>
 #include <vector>
 
 #include "absl/status/status.h"
@@ -43,24 +44,41 @@ class JobCore : public std::enable_shared_from_this<JobCore> {
     absl::Time next = absl::InfinitePast();
     bool is_settled = false;  // this replica has nothing more to do for the tick
     bool has_looked_ahead = false;
+    bool queues_again = false;  // this replica has just given the tick up after a failed run
+    // Set once this replica has seen the tick's stored failure. The key lasts at least until then,
+    // unless an operator forgets it.
+    std::optional<Instant> failure_kept_until = {};
+    Instant next_look_at_failure = {};
+    bool is_repeated = false;  // an operator has forgotten its failure
   };
   using AttemptPtr = std::shared_ptr<Attempt>;
 
   Loop& loop() const { return coordinator_.backend()->loop(); }
   absl::Time WallTime() const;
   absl::Status CheckOptions() const;
+  // Ends the job for good, and reports `why`.
+  void Fail(const absl::Status& why);
+  void ShowNextDue(absl::Time due) const;
 
   // ---- On the job's thread
   void FollowSchedule();
   absl::Status FindTick();
   absl::Status LookAhead();
+  void WarnOfOtherSchedule(const std::vector<absl::Time>& keys);
   void SleepWithinTick(absl::Duration duration, const std::stop_token& stop) const;
 
   // ---- One tick: job_core_tick.cc
   absl::Status RunTick();
   absl::Duration Lateness() const { return WallTime() - tick_.due; }
+  bool IsTooLateToBegin() const { return !tick_.is_repeated && Lateness() > options_.late_limit; }
+  absl::Duration RetentionOfTick() const;
+  // Notes that the tick has an outcome, which the cluster keeps at least until `kept_until`.
+  void OnOutcome(bool has_failed, Instant kept_until);
+  // Reopens a failed tick if an operator has forgotten its key.
+  absl::Status WatchFailure();
   absl::Status Hold(const AttemptPtr& attempt);
   absl::StatusOr<bool> IsSuperseded();
+  void WarnOfKeysAhead(std::vector<absl::Time> keys);
   absl::Status Store(Attempt& attempt, const absl::StatusOr<std::string>& result);
   // Runs the user's function once. Returns nullopt if JobOptions::run_limit has ended the attempt,
   // or if the run has failed after the job was told to stop.
@@ -70,7 +88,7 @@ class JobCore : public std::enable_shared_from_this<JobCore> {
   void ReportSkipped(absl::Time last);
 
   const Coordinator coordinator_;
-  const bool has_name_;
+  const std::string name_;
   const JobOptions options_;
   ScheduledJob::Function function_;
   const TickKeys keys_;
@@ -86,6 +104,8 @@ class JobCore : public std::enable_shared_from_this<JobCore> {
   // The ticks in the last listing of keys that were more than clock_skew_max ahead of this host's
   // clock. These ticks have been reported to `on_error`.
   std::vector<absl::Time> too_far_ahead_;
+  absl::Time last_look_ = absl::InfinitePast();  // the tick of the last LookAhead()
+  std::optional<absl::Time> foreign_tick_;       // an earlier key that this schedule does not have
 };
 
 }  // namespace tenure::client_internal

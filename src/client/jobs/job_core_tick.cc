@@ -23,7 +23,8 @@
 namespace tenure::client_internal {
 namespace {
 
-constexpr std::uint32_t kTicksLookedAtMax = 100;
+// How often a replica reads the key of a failed tick.
+constexpr absl::Duration kFailureReadInterval = absl::Seconds(10);
 
 // Returns the error for a failed run. The error omits the payloads of `why`, such as the one that
 // IsOwnershipLost() tests, so that it can always be stored as the tick's outcome.
@@ -36,8 +37,37 @@ absl::Status FailureOfRun(const std::string& key, std::uint32_t number, std::uin
 
 }  // namespace
 
+// Each replica may ask for the key until the next tick is due by its own clock. A redeployed job
+// with a longer period may ask for it within `late_limit`.
+absl::Duration JobCore::RetentionOfTick() const {
+  const absl::Duration period = std::min(tick_.next - tick_.due, absl::Hours(24 * 366 * 4));
+  return period + options_.clock_skew_max + std::max(options_.retention, options_.late_limit);
+}
+
+void JobCore::OnOutcome(bool has_failed, Instant kept_until) {
+  tick_.is_settled = true;
+  accounted_for_ = tick_.due;
+  if (!has_failed) return;
+  tick_.failure_kept_until = kept_until;
+  tick_.next_look_at_failure = loop().Now() + kFailureReadInterval;
+}
+
+absl::Status JobCore::WatchFailure() {
+  if (!tick_.failure_kept_until.has_value() || !loop().Now().Reached(tick_.next_look_at_failure))
+    return absl::OkStatus();
+  tick_.next_look_at_failure = loop().Now() + kFailureReadInterval;
+  const absl::StatusOr<TickKeys::State> state = keys_.StateOf(tick_.due);
+  if (!state.ok() || *state == TickKeys::State::kFailed) return state.status();
+  // A key that has merely expired is no order to repeat the tick.
+  if (!loop().Now().Reached(*std::exchange(tick_.failure_kept_until, std::nullopt))) {
+    tick_.is_settled = false;
+    tick_.is_repeated = true;
+  }
+  return absl::OkStatus();
+}
+
 absl::Status JobCore::RunTick() {
-  if (Lateness() > options_.late_limit) {
+  if (IsTooLateToBegin()) {
     const absl::StatusOr<TickKeys::State> state = keys_.StateOf(tick_.due);
     if (!state.ok()) return state.status();
     if (*state == TickKeys::State::kNotBegun) {
@@ -48,17 +78,12 @@ absl::Status JobCore::RunTick() {
       return absl::OkStatus();
     }
   }
-  // The tick's key must be retained for a whole period, because each replica may ask for the key
-  // until the next tick is due by that replica's clock.
-  const absl::Duration asked_for = std::min(tick_.next - tick_.due, absl::Hours(24 * 366 * 4));
+  const Instant asked_at = loop().Now();
   absl::StatusOr<Begun> begun =
-      keys_.Begin(tick_.due, tick_.next - WallTime(),
-                  asked_for + options_.clock_skew_max + options_.retention, worker_->ending());
+      keys_.Begin(tick_.due, tick_.next - WallTime(), RetentionOfTick(), worker_->ending());
   if (!begun.ok()) return begun.status();
-  if (begun->state == Begun::State::kDone) {
-    tick_.is_settled = true;
-    accounted_for_ = tick_.due;
-  }
+  if (begun->state == Begun::State::kDone)
+    OnOutcome(!begun->outcome.result.ok(), asked_at + begun->outcome.expires_in);
   // Report the skipped tick now. The run that blocks this tick may hang, and then no later run
   // would report the tick.
   if (begun->state == Begun::State::kInProgress && WallTime() >= tick_.next)
@@ -73,7 +98,7 @@ absl::Status JobCore::RunTick() {
 }
 
 absl::Status JobCore::Hold(const AttemptPtr& attempt) {
-  bool has_begun = !attempt->recovery_point().empty();
+  const bool has_begun = !attempt->recovery_point().empty();
   std::uint32_t runs = TickKeys::RunsIn(attempt->recovery_point());
   if (runs >= options_.runs_max) {
     const absl::Status failure =
@@ -82,7 +107,7 @@ absl::Status JobCore::Hold(const AttemptPtr& attempt) {
     worker_->Report(failure);
     return Store(*attempt, failure);
   }
-  if (!has_begun) {
+  if (!has_begun && !tick_.is_repeated) {
     const absl::Time just_before = tick_.due - absl::Nanoseconds(1);
     ReportSkipped(options_.schedule.UpTo(just_before).value_or(absl::InfinitePast()));
   }
@@ -97,8 +122,7 @@ absl::Status JobCore::Hold(const AttemptPtr& attempt) {
   while (await_renewal()) {
     const absl::StatusOr<bool> is_superseded = IsSuperseded();
     tick_.is_settled = is_superseded.value_or(false);
-    if (tick_.is_settled || (!has_begun && Lateness() > options_.late_limit))
-      return absl::OkStatus();
+    if (tick_.is_settled || (!has_begun && IsTooLateToBegin())) return absl::OkStatus();
     absl::Status may_run = is_superseded.status();
     // The checkpoint counts the run towards runs_max. The call has no timeout, because a checkpoint
     // that timed out could count a run that never starts. The session's lease still limits the
@@ -110,32 +134,40 @@ absl::Status JobCore::Hold(const AttemptPtr& attempt) {
       SleepWithinTick(absl::Seconds(1), stop.token());
       continue;
     }
-    has_begun = true;
+    ShowNextDue(tick_.next);
     await_renewal();  // the checkpoint may have outlasted an outage
     const std::optional<absl::StatusOr<std::string>> result = Run(attempt, ++runs);
     if (!result.has_value()) return absl::OkStatus();
     worker_->Report(result->status());
     if (result->ok() || runs == options_.runs_max) return Store(*attempt, *result);
     SleepWithinTick(options_.retry_delay, stop.token());
+    // The cause may lie in this replica, so a replica that waits gets the next run.
+    tick_.queues_again = true;
+    break;
   }
   return absl::OkStatus();
 }
 
 absl::StatusOr<bool> JobCore::IsSuperseded() {
-  absl::StatusOr<std::vector<absl::Time>> later = keys_.After(tick_.due, kTicksLookedAtMax);
+  absl::StatusOr<std::vector<absl::Time>> later = keys_.After(tick_.due, TickKeys::kListedMax);
   if (!later.ok()) return later.status();
   const absl::Time now = WallTime();
-  const std::size_t plausible =
-      std::erase_if(*later, [&](absl::Time tick) { return tick <= now + options_.clock_skew_max; });
-  for (const absl::Time tick : *later) {
+  const bool has_newer = !later->empty() && later->front() <= now + options_.clock_skew_max;
+  WarnOfKeysAhead(*std::move(later));
+  return has_newer || now >= tick_.next;
+}
+
+void JobCore::WarnOfKeysAhead(std::vector<absl::Time> keys) {
+  const absl::Time now = WallTime();
+  std::erase_if(keys, [&](absl::Time tick) { return tick <= now + options_.clock_skew_max; });
+  for (const absl::Time tick : keys) {
     if (std::ranges::count(too_far_ahead_, tick) > 0) continue;
     worker_->Report(absl::OutOfRangeError(
         absl::StrCat("ignores the key '", keys_.KeyOf(tick), "', which is ",
                      absl::FormatDuration(absl::Trunc(tick - now, absl::Milliseconds(1))),
                      " ahead of this host's clock: check the clocks of all replicas")));
   }
-  too_far_ahead_ = *std::move(later);
-  return plausible > 0 || now >= tick_.next;
+  too_far_ahead_ = std::move(keys);
 }
 
 std::optional<absl::StatusOr<std::string>> JobCore::Run(const AttemptPtr& attempt,
@@ -184,13 +216,15 @@ std::optional<absl::StatusOr<std::string>> JobCore::Run(const AttemptPtr& attemp
 }
 
 absl::Status JobCore::Store(Attempt& attempt, const absl::StatusOr<std::string>& result) {
+  const Instant kept_until = loop().Now() + RetentionOfTick();
   const absl::Status stored = StoreResult(attempt, result, TickKeys::kTimeout);
   const bool is_too_long = absl::IsInternal(stored);
   if (stored.ok() || is_too_long)
     counts_->Count(stored.ok() && result.ok() ? TickEnd::kCompleted : TickEnd::kFailed);
   if (stored.ok()) {
-    tick_.is_settled = true;
-    accounted_for_ = tick_.due;
+    OnOutcome(!result.ok(), kept_until);
+    if (JobSeries* const series = counts_->series(); series && result.ok())
+      series->OnSuccess(WallTime());
     return stored;
   }
   return {stored.code(), absl::StrCat("the result for '", attempt.key(),
@@ -205,11 +239,12 @@ void JobCore::ReportSkipped(absl::Time last) {
     return !first.ok() || first->empty() || tick < first->front();
   };
   std::uint32_t ticks = 0;
-  for (absl::Time tick = last; ticks < kTicksLookedAtMax; ++ticks) {
+  for (absl::Time tick = last; ticks < TickKeys::kListedMax; ++ticks) {
     if (tick == accounted_for_ || tick == absl::InfinitePast() || worker_->is_ending()) break;
     const TickKeys::State state = keys_.StateOf(tick).value_or(TickKeys::State::kHeld);
-    if (state == TickKeys::State::kDone || state == TickKeys::State::kHeld || is_before_job(tick))
-      break;
+    const bool is_left_undone =
+        state == TickKeys::State::kNotBegun || state == TickKeys::State::kBegun;
+    if (!is_left_undone || is_before_job(tick)) break;
     tick = options_.schedule.UpTo(tick - absl::Nanoseconds(1)).value_or(absl::InfinitePast());
   }
   if (ticks == 0) return;

@@ -12,9 +12,15 @@ constexpr absl::Duration kScheduleLooksBack = absl::Hours(24 * 366 * 4);
 
 }  // namespace
 
+Schedule Schedule::Invalid(absl::Status why) {
+  Schedule invalid;
+  if (!why.ok()) invalid.status_ = std::move(why);
+  return invalid;
+}
+
 absl::StatusOr<absl::Time> Schedule::After(absl::Time time) const {
-  if (next_ == nullptr)
-    return absl::InvalidArgumentError("the job has no schedule: give it one, such as Every(1h)");
+  if (!status_.ok()) return status_;
+  if (next_ == nullptr) return Schedule().status();  // it was moved from
   if (time == absl::InfinitePast() || time == absl::InfiniteFuture())
     return absl::InvalidArgumentError("a schedule needs a finite time");
   absl::StatusOr<absl::Time> tick;
@@ -56,26 +62,26 @@ absl::StatusOr<absl::Time> Schedule::UpTo(absl::Time time) const {
 }
 
 Schedule Every(DurationArg period, DurationArg offset) {
-  return [period, offset](absl::Time time) -> absl::StatusOr<absl::Time> {
-    if (period < absl::Nanoseconds(1) || period == absl::InfiniteDuration() ||
-        absl::AbsDuration(offset) == absl::InfiniteDuration()) {
-      return absl::InvalidArgumentError(
-          absl::StrCat("Every needs a finite period above zero and a finite offset, and got ",
-                       absl::FormatDuration(period), " and ", absl::FormatDuration(offset)));
-    }
+  if (period < absl::Nanoseconds(1) || period == absl::InfiniteDuration() ||
+      absl::AbsDuration(offset) == absl::InfiniteDuration()) {
+    return Schedule::Invalid(absl::InvalidArgumentError(
+        absl::StrCat("Every needs a finite period above zero and a finite offset, and got ",
+                     absl::FormatDuration(period), " and ", absl::FormatDuration(offset))));
+  }
+  return [period, offset](absl::Time time) {
     const absl::Time origin = absl::UnixEpoch() + offset;
     return origin + absl::Floor(time - origin, period) + period;
   };
 }
 
 Schedule DailyAt(DurationArg time_of_day, absl::TimeZone zone) {
-  return [time_of_day, zone](absl::Time time) -> absl::StatusOr<absl::Time> {
-    if (time_of_day < absl::ZeroDuration() || time_of_day >= absl::Hours(24) ||
-        time_of_day % absl::Seconds(1) != absl::ZeroDuration()) {
-      return absl::InvalidArgumentError(
-          absl::StrCat("DailyAt needs whole seconds from 0 to below 24h, and got ",
-                       absl::FormatDuration(time_of_day)));
-    }
+  if (time_of_day < absl::ZeroDuration() || time_of_day >= absl::Hours(24) ||
+      time_of_day % absl::Seconds(1) != absl::ZeroDuration()) {
+    return Schedule::Invalid(absl::InvalidArgumentError(
+        absl::StrCat("DailyAt needs whole seconds from 0 to below 24h, and got ",
+                     absl::FormatDuration(time_of_day))));
+  }
+  return [time_of_day, zone](absl::Time time) {
     // At a daylight saving change, FromCivil returns the moment of the change for a skipped time,
     // and the earlier moment for a repeated time (absl/time/time.h).
     for (absl::CivilDay day = absl::ToCivilDay(time, zone);; ++day) {

@@ -9,7 +9,7 @@
 #include <memory>
 #include <utility>
 
-#include "client/metrics/client_metrics.h"
+#include "client/metrics/job_metrics.h"
 #include "tenure/scheduled_job.h"
 
 namespace tenure::client_internal {
@@ -17,12 +17,13 @@ namespace tenure::client_internal {
 // Thread-safe.
 class TickCounts {
  public:
-  // `metrics` may be null.
-  explicit TickCounts(std::shared_ptr<ClientMetrics> metrics) : metrics_(std::move(metrics)) {}
+  explicit TickCounts(std::unique_ptr<JobSeries> series) : series_(std::move(series)) {}
+
+  JobSeries* series() const { return series_.get(); }  // null without metrics
 
   void Count(TickEnd end, std::uint64_t ticks = 1) {
     CountOf(end) += ticks;
-    if (metrics_ != nullptr) metrics_->OnTicksEnded(end, ticks);
+    if (series_ != nullptr) series_->OnTicksEnded(end, ticks);
   }
   JobCounts counts() {
     return {CountOf(TickEnd::kCompleted), CountOf(TickEnd::kFailed), CountOf(TickEnd::kSkipped)};
@@ -33,7 +34,7 @@ class TickCounts {
     return counts_[static_cast<std::size_t>(end)];
   }
 
-  const std::shared_ptr<ClientMetrics> metrics_;
+  const std::unique_ptr<JobSeries> series_;
   std::array<std::atomic<std::uint64_t>, 3> counts_ = {};
 };
 

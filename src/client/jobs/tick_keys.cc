@@ -34,8 +34,8 @@ absl::StatusOr<Begun> TickKeys::Begin(absl::Time due, absl::Duration wait, absl:
 absl::StatusOr<TickKeys::State> TickKeys::StateOf(absl::Time due) const {
   const absl::StatusOr<OperationDescription> key = store_.Get(KeyOf(due), kTimeout);
   if (!key.ok()) return key.status();
-  if (key->state == OperationState::kDone || key->state == OperationState::kFailed)
-    return State::kDone;
+  if (key->state == OperationState::kDone) return State::kDone;
+  if (key->state == OperationState::kFailed) return State::kFailed;
   if (key->point.empty()) return State::kNotBegun;
   return key->holder.session == 0 ? State::kBegun : State::kHeld;
 }

@@ -19,8 +19,9 @@ namespace tenure::client_internal {
 class TickKeys {
  public:
   static constexpr absl::Duration kTimeout = absl::Seconds(5);
+  static constexpr std::uint32_t kListedMax = 100;  // how many ticks a job looks at in one go
 
-  enum class State : std::uint8_t { kNotBegun, kBegun, kHeld, kDone };
+  enum class State : std::uint8_t { kNotBegun, kBegun, kHeld, kDone, kFailed };
 
   TickKeys(const Coordinator& coordinator, absl::string_view job);
 

@@ -38,12 +38,9 @@ constexpr MetricInfo kSessionsLost = {kCounter, "tenure_client_sessions_lost_tot
                                       "The sessions that were lost."};
 constexpr MetricInfo kRenewalsFailed = {kCounter, "tenure_client_renewals_failed_total",
                                         "The renewals that ended with an error."};
-constexpr MetricInfo kTicks = {kCounter, "tenure_client_job_ticks_total",
-                               "The ticks of scheduled jobs that have ended."};
 constexpr MetricInfo kLeading = {kGauge, "tenure_client_leading",
                                  "1 while an Elector leads the election, and otherwise 0."};
 
-constexpr const char* kTickLabels[] = {"completed", "failed", "skipped"};
 constexpr const char* kLossLabels[] = {"lapsed", "ended_by_cluster", "revoked", "hold_limit"};
 
 enum Reason : std::uint8_t {
@@ -106,8 +103,6 @@ ClientMetrics::ClientMetrics(std::shared_ptr<MetricSink> sink, std::shared_ptr<B
     sessions_lost_[loss] =
         tallies_.NewCounter(metric::kSessionsLost, {{"reason", metric::kLossLabels[loss]}});
   }
-  for (std::size_t end = 0; end < ticks_.size(); ++end)
-    ticks_[end] = tallies_.NewCounter(metric::kTicks, {{"result", metric::kTickLabels[end]}});
   sink_->Describe(metric::kLeading);
 }
 
@@ -172,11 +167,6 @@ void ClientMetrics::OnRenewed(std::int64_t left_ns, std::int64_t ttl_ns) {
 
 void ClientMetrics::OnRenewalFailed() {
   renewals_failed_->Add();
-  FlushLater();
-}
-
-void ClientMetrics::OnTicksEnded(TickEnd end, std::uint64_t ticks) {
-  ticks_.at(static_cast<std::size_t>(end))->Add(ticks);
   FlushLater();
 }
 

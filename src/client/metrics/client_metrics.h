@@ -15,6 +15,7 @@
 #include "base/tallies.h"
 #include "base/threads/scoped_lock.h"
 #include "client/errors/fork_check.h"
+#include "client/metrics/job_metrics.h"
 #include "client/metrics/leading_gauge.h"
 #include "tenure/backend.h"
 #include "tenure/command.h"
@@ -29,9 +30,6 @@ enum class Loss : std::uint8_t {
   kRevoked,         // a grant was broken or taken over
   kHoldLimit,       // the holder reported no progress within its hold_limit
 };
-
-// How a tick of a ScheduledJob has ended.
-enum class TickEnd : std::uint8_t { kCompleted, kFailed, kSkipped };
 
 // Thread-safe. A measurement reaches the MetricSink within a second, or when this object is
 // destroyed. An idle coordinator has no flush timer. The methods run no user code, so callers may
@@ -57,7 +55,7 @@ class ClientMetrics : public std::enable_shared_from_this<ClientMetrics> {
   void OnRenewed(std::int64_t left_ns, std::int64_t ttl_ns);
   void OnRenewalFailed();
 
-  void OnTicksEnded(TickEnd end, std::uint64_t ticks);
+  JobMetrics& jobs() { return jobs_; }
 
   // Opens the election's series in the sink, unless it is open. It lasts as long as the result.
   // Unlike the other methods, this one calls the sink.
@@ -90,7 +88,7 @@ class ClientMetrics : public std::enable_shared_from_this<ClientMetrics> {
   std::array<Tallies::Counter*, 2> sessions_lost_ = {};  // by Loss
   Tallies::Counter* const renewals_failed_;
   Tallies::Histogram* const lease_left_;
-  std::array<Tallies::Counter*, 3> ticks_ = {};  // by TickEnd
+  JobMetrics jobs_{sink_};
 
   std::atomic<bool> flush_pending_{false};
   AnnotatedMutex mutex_;

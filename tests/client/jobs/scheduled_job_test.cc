@@ -25,6 +25,7 @@ namespace {
 using absl::Hours;
 using absl::Minutes;
 using absl::Seconds;
+using ::testing::AllOf;
 using ::testing::ElementsAre;
 using ::testing::HasSubstr;
 using ::testing::IsEmpty;
@@ -65,7 +66,7 @@ class ScheduledJobTest : public ::testing::Test {
 
   // The replica gets a head start on the next one.
   void Start(Replica& replica, const Work& work, JobOptions options = {}) {
-    if (!options.schedule.After(kStart).ok()) options.schedule = Every(Hours(1));
+    if (!options.schedule.status().ok()) options.schedule = Every(Hours(1));
     options.wall_clock = [this, &replica] { return kStart + world_.now() + replica.skew; };
     options.on_error = [this](const absl::Status& error) { errors_.push_back(error.ToString()); };
     replica.job.emplace(replica.coordinator, "j", options, [=, this, &replica](JobRun& run) {
@@ -126,12 +127,11 @@ TEST_F(ScheduledJobTest, AllReplicasOutwaitALongMigrationThatFailsOnce) {
   EXPECT_EQ(started, 2);
 }
 
-TEST_F(ScheduledJobTest, FailureIsRetriedInPlaceAndThenStored) {
+TEST_F(ScheduledJobTest, LoneReplicaRetriesAFailureAndThenStoresIt) {
   Start(a_, [](JobRun& run) -> absl::Status {
     if (run.number() == 1) throw std::runtime_error("no memory");
     return Refuse(run);
   });
-  Start(b_, Succeed);
   RunUntil(Seconds(15));
   EXPECT_THAT(runs_, ElementsAre("a 0/1", "a 0/2"));
   RunUntil(Minutes(2));
@@ -140,6 +140,102 @@ TEST_F(ScheduledJobTest, FailureIsRetriedInPlaceAndThenStored) {
                                    HasSubstr("was the last: no table")));
   EXPECT_THAT(Outcome(0).status().ToString(), HasSubstr("no table"));
   EXPECT_EQ(a_.job->counts().failed, 1);
+}
+
+TEST_F(ScheduledJobTest, WaitingReplicaGetsTheNextRunAfterTheRetryDelay) {
+  Start(a_, Refuse);
+  Start(b_, Refuse);
+  RunUntil(Seconds(9));
+  EXPECT_THAT(runs_, ElementsAre("a 0/1"));
+  RunUntil(Seconds(15));
+  Start(c_, Succeed);
+  RunUntil(Minutes(2));
+  EXPECT_THAT(runs_, ElementsAre("a 0/1", "b 0/2", "a 0/3"));
+  EXPECT_FALSE(Outcome(0).ok());
+  RunUntil(Minutes(62));
+  EXPECT_OK(Outcome(1));
+}
+
+TEST_F(ScheduledJobTest, ForgottenFailureRunsAnewHoweverLateAndASuccessDoesNot) {
+  bool is_repaired = false;
+  Start(a_, Refuse);
+  Start(b_, [&](JobRun& run) { return is_repaired ? Succeed(run) : Refuse(run); });
+  const auto forget_at = [this](absl::Duration time, const char* hour) {
+    RunUntil(time);
+    runs_.clear();
+    ASSERT_OK(
+        reader_.idempotency("j:ticks").Forget(absl::StrCat("j@2030-01-01T", hour, ":00:00+00:00")));
+    RunUntil(time + Minutes(1));
+  };
+  forget_at(Minutes(30), "00");
+  EXPECT_THAT(runs_, SizeIs(3));
+  is_repaired = true;
+  forget_at(Minutes(40), "00");
+  EXPECT_OK(Outcome(0));
+  forget_at(Minutes(50), "00");
+  EXPECT_THAT(runs_, IsEmpty());
+  is_repaired = false;
+  forget_at(Minutes(125), "01");
+  EXPECT_THAT(runs_, IsEmpty()) << "a later tick has begun";
+  EXPECT_EQ(a_.job->counts().skipped + b_.job->counts().skipped, 0);
+}
+
+TEST_F(ScheduledJobTest, FailureThatMerelyExpiresDoesNotRunAnew) {
+  Start(a_, Refuse,
+        {.schedule = Every(Minutes(1)),
+         .runs_max = 1,
+         .late_limit = Seconds(5),
+         .retention = Seconds(5)});
+  a_.job.reset();
+  Start(b_, Succeed);
+  RunUntil(Minutes(10));
+  EXPECT_THAT(runs_, ElementsAre("a 0/1"));
+}
+
+TEST_F(ScheduledJobTest, KeyOutlastsALateLimitAboveItsRetention) {
+  Start(a_, Succeed,
+        {.schedule = Every(Minutes(1)), .late_limit = Hours(1), .retention = Minutes(1)});
+  a_.job.reset();
+  RunUntil(Minutes(50));
+  Start(b_, Succeed, {.late_limit = Hours(1), .retention = Minutes(1)});
+  EXPECT_OK(b_.job->status());
+  EXPECT_THAT(runs_, ElementsAre("a 0/1"));
+}
+
+TEST_F(ScheduledJobTest, SchedulesThatDifferAreReportedUnlessADeploymentEndsThat) {
+  Start(a_, Succeed, {.schedule = Every(Minutes(10))});
+  RunUntil(Minutes(75));
+  Start(b_, Succeed, {.schedule = Every(Minutes(10), Minutes(5))});
+  RunUntil(Minutes(120));
+  a_.job.reset();
+  RunUntil(Hours(4));
+  const auto differ = HasSubstr("give all replicas the same schedule");
+  EXPECT_THAT(errors_, ::testing::Contains(differ).Times(0));
+  Start(c_, Succeed, {.schedule = Every(Minutes(10), Minutes(2))});
+  RunUntil(Hours(4) + Minutes(90));
+  EXPECT_THAT(errors_, ::testing::Contains(AllOf(differ, HasSubstr("T05:05"))).Times(1));
+}
+
+TEST_F(ScheduledJobTest, ErrorOfAUsersScheduleIsReportedEachFiveSecondsAndEndsNothing) {
+  Start(a_, Succeed, {.schedule = [this](absl::Time time) -> absl::StatusOr<absl::Time> {
+          if (world_.now() % Hours(1) < Seconds(12)) return absl::CancelledError("no calendar");
+          return Every(Hours(1)).After(time);
+        }});
+  RunUntil(Minutes(61));
+  EXPECT_OK(a_.job->status());
+  EXPECT_THAT(runs_, ElementsAre("a 0/1", "a 1/1"));
+  EXPECT_THAT(errors_, AllOf(SizeIs(6), ::testing::Each(HasSubstr("no calendar"))));
+}
+
+TEST_F(ScheduledJobTest, EndByAnErrorIsLoggedAsAnErrorAndAFailedRunAsAWarning) {
+  std::vector<LogRecord::Level> levels;
+  const Coordinator logged = *a_.node.Open(
+      "tenure://n1:1",
+      {.log_record = [&](const LogRecord& record) { levels.push_back(record.level); }});
+  const ScheduledJob failing(logged, "j", {.schedule = Every(Hours(1)), .runs_max = 1}, Refuse);
+  RunUntil(Minutes(1));
+  const ScheduledJob ended(logged, "k", {.schedule = Cron("@reboot")}, Succeed);
+  EXPECT_THAT(levels, ElementsAre(LogRecord::Level::kWarning, LogRecord::Level::kError));
 }
 
 TEST_F(ScheduledJobTest, CrashesCountAsRuns) {
@@ -389,7 +485,9 @@ TEST_F(ScheduledJobTest, BadArgumentsEndTheJobAtOnceAndAreReported) {
            {.schedule = hourly, .retry_delay = -Hours(1)},
            {.schedule = hourly, .run_limit = Hours(0)},
            {.schedule = hourly, .late_limit = absl::Nanoseconds(0.25)},
-           {.schedule = hourly, .late_limit = Hours(24)},
+           {.schedule = hourly, .late_limit = absl::InfiniteDuration()},
+           {.schedule = hourly, .retention = Hours(0)},
+           {.schedule = Cron("@daily", "Europe/Nowhere")},
            {.schedule = hourly, .clock_skew_max = -Hours(1)},
            {.schedule = hourly, .clock_skew_max = absl::InfiniteDuration()},
            {.schedule = hourly, .retention = absl::InfiniteDuration()},
@@ -425,7 +523,7 @@ TEST_F(ScheduledJobTest, HugeDurationsEndNothingEarly) {
   EXPECT_THAT(errors_, ElementsAre(HasSubstr("no table")));
 }
 
-TEST_F(ScheduledJobTest, ScheduleThatReadsTheClockEndsTheJobAtItsFirstTick) {
+TEST_F(ScheduledJobTest, ScheduleThatReadsTheClockIsReportedAtItsFirstTick) {
   Start(a_, Succeed, {.schedule = [this](absl::Time) {
           return kStart + absl::Floor(world_.now(), Minutes(1)) + Minutes(1);
         }});

@@ -14,6 +14,8 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "gtest/gtest.h"
+#include "tenure/elector.h"
+#include "tenure/scheduled_job.h"
 #include "tenure/tenure.h"
 #include "tests/manual/references/generated_part.h"
 #include "tests/process/tls_fixture.h"
@@ -66,7 +68,8 @@ class CatalogSink final : public MetricSink {
       for (const auto& [label, values] : metric.labels) {
         labels.push_back(CodeOf(label));
         // The values of a gauge's labels depend on the cluster.
-        if (metric.info.type == MetricInfo::Type::kGauge || label == "kind") continue;
+        if (metric.info.type == MetricInfo::Type::kGauge || label == "kind" || label == "name")
+          continue;
         absl::StrAppend(&meaning, " `", label, "` is one of `", absl::StrJoin(values, "`, `"),
                         "`.");
       }
@@ -121,6 +124,9 @@ TEST_F(MetricsReferenceTest, PageHasEachMetricWithItsLabels) {
       members[0]->coordinator().SetQuota({.of_names = true, .whose = "a/", .locks = 1}, kPatience));
   const absl::StatusOr<Coordinator> client = Open("memory:", {.metrics = sink});
   ASSERT_OK(client);
+  const Elector elector(*client, "e");
+  const ScheduledJob job(*client, "j", {.schedule = Cron("@daily")},
+                         [](JobRun&) { return absl::OkStatus(); });
   ASSERT_TRUE(process::Eventually([&] { return sink->Unopened().empty(); })) << sink->Unopened();
 
   ExpectGeneratedPart("docs/reference/metrics.md",
