@@ -100,9 +100,10 @@ class SharedValue:
         if if_held is not None and not isinstance(if_held, Guard):
             raise TypeError(f"if_held must be a Guard, such as the result of `with`, not {type(if_held).__name__}")
         coordinator = self._coordinator()
-        with contextlib.ExitStack() as stack:
-            if if_held is not None:
-                stack.enter_context(if_held._mutex())
+        held: contextlib.AbstractContextManager[object] = contextlib.nullcontext()
+        if if_held is not None:
+            held = if_held._mutex()
+        with held:
             options = _c.options(_c.WriteOptions, if_revision=_c.ANY_REVISION if if_revision is None else if_revision,
                                  if_held=None if if_held is None else if_held._address(),
                                  timeout_ms=_c.milliseconds(timeout))
