@@ -56,7 +56,7 @@ class SharedValue {
   const std::string& name() const;
 
   // Returns the present value, with revision 0 if it is absent. It shows every write that has
-  // returned before this call. Costs one round trip.
+  // returned before this call. Costs as much as Mutex::Inspect.
   absl::StatusOr<StoredValue> Get(DurationArg timeout = absl::Seconds(5)) const;
   void Get(DurationArg timeout,
            absl::AnyInvocable<void(absl::StatusOr<StoredValue>) &&> done) const;

@@ -75,8 +75,8 @@ class Clients {
   std::vector<const Share*> Shares() const;
 
   const checker::ValueHistory& values() const { return values_; }
-  // A recovery can undo writes. So the values so far are not checked, and clients go on to new
-  // ones.
+  // A recovery or a wipe can undo writes. So the values so far are not checked, and clients go on
+  // to new ones.
   void ExcuseValues();
 
  private:

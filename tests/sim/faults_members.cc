@@ -88,6 +88,7 @@ bool Faults::KillAll(int unaware) {
     for (int i = 0; i < members_.size(); ++i) members_.Empty(i);
     members_.set_assert_new(false);
     history_.AllMayEnd(scene_.world.now());
+    clients_.ExcuseValues();
     operator_.PutIn();  // the new cluster consists of all listed members
   }
   Later(UpTo(absl::Seconds(3)), [this] { ReviveMembers(); });
