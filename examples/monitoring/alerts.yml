@@ -251,8 +251,13 @@ groups:
           description: "This replica runs no more ticks. Its log has the error."
           runbook_url: docs/operate/runbook.md#a-job-does-not-run
 
+      # A new process may count a tick before its first scrape, which increase() would miss.
       - alert: TenureJobFailed
-        expr: sum by (job, name) (increase(tenure_client_job_ticks_total{result="failed"}[30m])) > 0
+        expr: >-
+          sum by (job, name) (
+            increase(tenure_client_job_ticks_total{result="failed"}[30m]) > 0
+            or tenure_client_job_ticks_total{result="failed"} unless tenure_client_job_ticks_total offset 30m
+          ) > 0
         labels: {severity: critical}
         annotations:
           summary: "A tick of the job {{ $labels.name }} of {{ $labels.job }} has failed"
@@ -260,7 +265,11 @@ groups:
           runbook_url: docs/operate/runbook.md#a-job-does-not-run
 
       - alert: TenureJobSkipped
-        expr: sum by (job, name) (increase(tenure_client_job_ticks_total{result="skipped"}[30m])) > 0
+        expr: >-
+          sum by (job, name) (
+            increase(tenure_client_job_ticks_total{result="skipped"}[30m]) > 0
+            or tenure_client_job_ticks_total{result="skipped"} unless tenure_client_job_ticks_total offset 30m
+          ) > 0
         labels: {severity: warning}
         annotations:
           summary: "The job {{ $labels.name }} of {{ $labels.job }} has skipped a tick"

@@ -470,6 +470,23 @@ tests:
               description: "No replica has begun it. A run hangs, the schedule fails, or the cluster does not serve."
               runbook_url: docs/operate/runbook.md#a-job-does-not-run
 
+  - name: a job's replica starts after an outage, and skips ticks before its first scrape
+    interval: 1m
+    input_series:
+      - {series: 'tenure_client_job_ticks_total{job="orders",instance="a",name="report",result="skipped"}', values: '_x40 3x60'}
+      - {series: 'tenure_client_job_ticks_total{job="orders",instance="a",name="report",result="failed"}', values: '_x40 0x60'}
+    alert_rule_test:
+      - {alertname: TenureJobFailed, eval_time: 45m}
+      - {alertname: TenureJobSkipped, eval_time: 75m}
+      - alertname: TenureJobSkipped
+        eval_time: 45m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: orders, name: report}
+            exp_annotations:
+              summary: "The job report of orders has skipped a tick"
+              description: "Look for an outage, or for a run that outlasts its period."
+              runbook_url: docs/operate/runbook.md#a-job-does-not-run
+
   - name: the files of a running member are deleted
     interval: 1m
     input_series:

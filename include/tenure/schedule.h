@@ -5,6 +5,7 @@
 
 #include <chrono>
 #include <functional>
+#include <string>
 #include <type_traits>
 #include <utility>
 
@@ -24,13 +25,13 @@ class Schedule {
   // so `time + absl::Hours(1)` is no schedule. `next` also gets times of the last four years.
   template <typename Next>
   requires std::is_invocable_r_v<absl::StatusOr<absl::Time>, Next&, absl::Time> Schedule(Next next)
-      : next_(std::move(next)), status_() {}
-  // A schedule whose arguments are not allowed. `why` must be an error.
-  static Schedule Invalid(absl::Status why);
+      : next_(std::move(next)) {}
+  // A schedule whose arguments are not allowed. `why` becomes the message of status().
+  static Schedule Invalid(std::string why);
 
   // kInvalidArgument if the schedule is empty, or its arguments are not allowed. Such a schedule
   // ends its job. An error of your own function does not: the job reports it, and asks again.
-  const absl::Status& status() const { return status_; }
+  absl::Status status() const;
 
   // The first tick after `time`, or absl::InfiniteFuture(). kInvalidArgument: status()
   // is an error, or the function has failed, thrown or contradicted itself.
@@ -41,8 +42,7 @@ class Schedule {
 
  private:
   std::function<absl::StatusOr<absl::Time>(absl::Time)> next_;
-  absl::Status status_ =
-      absl::InvalidArgumentError("the job has no schedule: give it one, such as Every(1h)");
+  std::string why_invalid_;
 };
 
 // Each multiple of `period` since 1970-01-01 00:00 UTC, plus `offset`. Every(1h, 5min) is due five

@@ -145,8 +145,9 @@ class ScheduledJob {
 
   // Ends this replica's part for good. Fires JobRun::stop(), and waits for the function to return.
   // Then stores a success, or else leaves the tick to another replica. Waits up to 5 s for each
-  // answer of the cluster, and up to a TTL if a run was about to start. Call it before Shutdown, or
-  // in its `finish` function, because Shutdown ends the attempt even if the function still runs.
+  // answer of the cluster, and up to a TTL if a run was about to start or has just ended. Call it
+  // before Shutdown, or in its `finish` function, because Shutdown ends the attempt even if the
+  // function still runs.
   //
   // Inside one of this job's functions, or in another callback, it cannot wait. The run then ends
   // in the background, and a later call from elsewhere waits for it.

@@ -460,6 +460,7 @@ TEST_F(MetricsTest, JobThatAnErrorHasEndedSaysSo) {
   const ScheduledJob job(client_, "j", {.schedule = Cron("0 3 31 2 *")},
                          [](JobRun&) { return absl::OkStatus(); });
   EXPECT_EQ(Get("tenure_client_job_ended", {{"name", "j"}}), 1);
+  EXPECT_EQ(Get("tenure_client_job_next_due_timestamp_seconds"), std::nullopt);
 }
 
 TEST_F(MetricsTest, JobsBeyondAHundredNamesAreCountedWithoutTheirNames) {

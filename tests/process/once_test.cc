@@ -160,7 +160,9 @@ TEST_F(OnceTest, CommandRunsAgainAfterForgetSubcommandRemovesItsKey) {
   EXPECT_EQ(Run(cluster, "echo first").out, "first\n");
   EXPECT_EQ(RunTenure({"forget", "key", "k"}, cluster.endpoints()).status, 0);
   EXPECT_EQ(Run(cluster, "echo second").out, "second\n");
-  EXPECT_EQ(RunTenure({"forget", "key", "none"}, cluster.endpoints()).status, 0);
+  const auto absent = RunTenure({"forget", "key", "none"}, cluster.endpoints());
+  EXPECT_EQ(absent.status, 0);
+  EXPECT_THAT(absent.err, HasSubstr("nothing is stored under that key"));
 }
 
 TEST_F(OnceTest, WaitTimeoutExitsWith75IfAnotherCallerRunsKeyAnd69WithoutCluster) {

@@ -160,14 +160,23 @@ class Breaker {
   const BreakFlags& flags_;
 };
 
+// Forgetting an absent key succeeds, so a mistyped key or scope needs a word.
+absl::Status ForgetKey(const Coordinator& coordinator, const ForgetFlags& flags) {
+  const IdempotencyStore store = coordinator.idempotency(flags.scope);
+  const absl::StatusOr<OperationDescription> key = store.Get(flags.key, flags.timeout);
+  if (!key.ok()) return key.status();
+  if (key->state == OperationState::kAbsent)
+    Complain("forget", "nothing is stored under that key: check its spelling and its --scope");
+  return store.Forget(flags.key, flags.timeout);
+}
+
 }  // namespace
 
 int RunForget(const ForgetFlags& flags) {
   absl::StatusOr<Coordinator> coordinator =
       ConnectTo(flags.endpoints, {.session = {.may_use_reserve = true}});
   const absl::Status forgotten =
-      coordinator.ok() ? coordinator->idempotency(flags.scope).Forget(flags.key, flags.timeout)
-                       : coordinator.status();
+      coordinator.ok() ? ForgetKey(*coordinator, flags) : coordinator.status();
   if (forgotten.ok()) return kExitOk;
   Complain("forget", forgotten.message());
   return absl::IsFailedPrecondition(forgotten) ? kExitNotAcquired : ExitStatusFor(forgotten);

@@ -48,8 +48,8 @@ absl::Time NextTickOfClock(const CronExpression& expression, absl::TimeZone zone
 
 Schedule Cron(TextArg expression, TextArg zone) {
   const auto invalid = [&](const auto&... why) {
-    return Schedule::Invalid(absl::InvalidArgumentError(
-        absl::StrCat("the cron expression '", Escaped(expression), "' ", why...)));
+    return Schedule::Invalid(
+        absl::StrCat("the cron expression '", Escaped(expression), "' ", why...));
   };
   const absl::StatusOr<CronExpression> parsed = CronExpression::Parse(expression);
   if (!parsed.ok()) return invalid("is not valid: ", parsed.status().message());

@@ -151,7 +151,7 @@ absl::Status JobCore::LookAhead() {
   if (!is_near || worker_->is_ending() || std::exchange(tick_.has_looked_ahead, true))
     return absl::OkStatus();
   const absl::Time from =
-      last_look_ == absl::InfinitePast() ? tick_.due : std::min(last_look_, tick_.due);
+      last_look_ == absl::InfinitePast() ? TickBefore(tick_.due) : std::min(last_look_, tick_.due);
   last_look_ = tick_.due;
   absl::StatusOr<std::vector<absl::Time>> keys = keys_.After(from, TickKeys::kListedMax);
   if (!keys.ok()) return keys.status();
@@ -160,13 +160,17 @@ absl::Status JobCore::LookAhead() {
   return absl::OkStatus();
 }
 
+// A deployment ends the other schedule's ticks soon after their first one, or soon after this
+// replica's start. So it takes two such ticks to show that the schedules differ for good.
 void JobCore::WarnOfOtherSchedule(const std::vector<absl::Time>& keys) {
   const absl::Time now = WallTime();
   for (const absl::Time key : keys) {
-    if (key < started_ || key > now) continue;
+    if (key > now) break;
     if (options_.schedule.After(key - absl::Nanoseconds(1)).value_or(key) == key) continue;
-    if (!foreign_tick_.has_value()) foreign_tick_ = key;
-    if (key - *foreign_tick_ < kDeploymentMax) continue;
+    const TickKeys::State state = keys_.StateOf(key).value_or(TickKeys::State::kNotBegun);
+    if (state == TickKeys::State::kNotBegun) continue;
+    if (!foreign_tick_.has_value() || key - *foreign_tick_ > RetentionOfTick()) foreign_tick_ = key;
+    if (key - std::max(*foreign_tick_, started_) < kDeploymentMax) continue;
     worker_->Report(absl::FailedPreconditionError(absl::StrCat(
         "another replica has run '", keys_.KeyOf(*foreign_tick_), "' and '", keys_.KeyOf(key),
         "', which this replica's schedule lacks, so the ticks of both run: give all replicas the "

@@ -72,6 +72,7 @@ class JobCore : public std::enable_shared_from_this<JobCore> {
   absl::Duration Lateness() const { return WallTime() - tick_.due; }
   bool IsTooLateToBegin() const { return !tick_.is_repeated && Lateness() > options_.late_limit; }
   absl::Duration RetentionOfTick() const;
+  absl::Time TickBefore(absl::Time tick) const;  // absl::InfinitePast() if there is none
   // Notes that the tick has an outcome, which the cluster keeps at least until `kept_until`.
   void OnOutcome(bool has_failed, Instant kept_until);
   // Reopens a failed tick if an operator has forgotten its key.

@@ -10,6 +10,7 @@
 // - The newer tick's key has expired. Expiry takes more than `clock_skew_max`, so the tick is due
 //   by the local clock.
 #include <algorithm>
+#include <atomic>
 #include <string>
 #include <utility>
 
@@ -44,6 +45,10 @@ absl::Duration JobCore::RetentionOfTick() const {
   return period + options_.clock_skew_max + std::max(options_.retention, options_.late_limit);
 }
 
+absl::Time JobCore::TickBefore(absl::Time tick) const {
+  return options_.schedule.UpTo(tick - absl::Nanoseconds(1)).value_or(absl::InfinitePast());
+}
+
 void JobCore::OnOutcome(bool has_failed, Instant kept_until) {
   tick_.is_settled = true;
   accounted_for_ = tick_.due;
@@ -62,6 +67,7 @@ absl::Status JobCore::WatchFailure() {
   if (!loop().Now().Reached(*std::exchange(tick_.failure_kept_until, std::nullopt))) {
     tick_.is_settled = false;
     tick_.is_repeated = true;
+    accounted_for_ = TickBefore(tick_.due);  // so that the repeat can count as skipped
   }
   return absl::OkStatus();
 }
@@ -107,10 +113,7 @@ absl::Status JobCore::Hold(const AttemptPtr& attempt) {
     worker_->Report(failure);
     return Store(*attempt, failure);
   }
-  if (!has_begun && !tick_.is_repeated) {
-    const absl::Time just_before = tick_.due - absl::Nanoseconds(1);
-    ReportSkipped(options_.schedule.UpTo(just_before).value_or(absl::InfinitePast()));
-  }
+  if (!has_begun) ReportSkipped(TickBefore(tick_.due));
   const EitherStop stop(worker_->ending(), attempt->lost());
   // A run that began with only the grace left would be stopped at once, and still count.
   const auto await_renewal = [&] {
@@ -175,17 +178,21 @@ std::optional<absl::StatusOr<std::string>> JobCore::Run(const AttemptPtr& attemp
   const std::uint32_t runs_max = options_.runs_max;
   const auto core =
       std::make_shared<RunCore>(coordinator_, attempt, tick_.due, number, options_.run_limit);
+  const Instant kept_until = loop().Now() + RetentionOfTick();
+  const auto has_stored_failure = std::make_shared<std::atomic<bool>>(false);
   // The callback may hold a plain reference to the RunCore, because the RunCore stays alive while
   // it runs the callback.
-  const auto on_limit = [attempt, worker = worker_, counts = counts_, &run = *core,
-                         runs_max](const absl::Status& why) {
+  const auto on_limit = [attempt, worker = worker_, counts = counts_, &run = *core, runs_max,
+                         has_stored_failure](const absl::Status& why) {
     const absl::Status failure = FailureOfRun(attempt->key(), run.number(), runs_max, why);
     worker->Report(failure);
     if (run.number() < runs_max || !run.counts())
       return attempt->Abandon(TickKeys::kTimeout, [](const absl::Status& /*lease_ends_it*/) {});
-    attempt->Fail(failure, TickKeys::kTimeout, [counts](const absl::Status& stored) {
-      if (stored.ok()) counts->Count(TickEnd::kFailed);
-    });
+    attempt->Fail(failure, absl::InfiniteDuration(),
+                  [counts, has_stored_failure](const absl::Status& stored) {
+                    *has_stored_failure = stored.ok();
+                    if (stored.ok()) counts->Count(TickEnd::kFailed);
+                  });
   };
   const auto on_grace = [worker = worker_, key = attempt->key()] {
     worker->Report(GraceStatus(absl::StrCat("the run for '", key, "'")));
@@ -203,7 +210,10 @@ std::optional<absl::StatusOr<std::string>> JobCore::Run(const AttemptPtr& attemp
     const absl::Status thrown = RunCatching("the function", [&] { result = function_(run); });
     if (!thrown.ok()) result = thrown;
   }
-  if (!core->End()) return std::nullopt;
+  if (!core->End()) {
+    if (*has_stored_failure) OnOutcome(/*has_failed=*/true, kept_until);
+    return std::nullopt;
+  }
   if (sessions()->is_ending() && !attempt->Valid()) {
     sessions()->WarnOfMisplacedCall(
         "the result of a job's run",
@@ -217,7 +227,11 @@ std::optional<absl::StatusOr<std::string>> JobCore::Run(const AttemptPtr& attemp
 
 absl::Status JobCore::Store(Attempt& attempt, const absl::StatusOr<std::string>& result) {
   const Instant kept_until = loop().Now() + RetentionOfTick();
-  const absl::Status stored = StoreResult(attempt, result, TickKeys::kTimeout);
+  // After a timeout, the outcome could be stored without being counted. The session's lease limits
+  // the wait.
+  const absl::Duration timeout =
+      worker_->is_ending() ? TickKeys::kTimeout : absl::InfiniteDuration();
+  const absl::Status stored = StoreResult(attempt, result, timeout);
   const bool is_too_long = absl::IsInternal(stored);
   if (stored.ok() || is_too_long)
     counts_->Count(stored.ok() && result.ok() ? TickEnd::kCompleted : TickEnd::kFailed);
@@ -245,7 +259,7 @@ void JobCore::ReportSkipped(absl::Time last) {
     const bool is_left_undone =
         state == TickKeys::State::kNotBegun || state == TickKeys::State::kBegun;
     if (!is_left_undone || is_before_job(tick)) break;
-    tick = options_.schedule.UpTo(tick - absl::Nanoseconds(1)).value_or(absl::InfinitePast());
+    tick = TickBefore(tick);
   }
   if (ticks == 0) return;
   accounted_for_ = last;

@@ -12,15 +12,20 @@ constexpr absl::Duration kScheduleLooksBack = absl::Hours(24 * 366 * 4);
 
 }  // namespace
 
-Schedule Schedule::Invalid(absl::Status why) {
+Schedule Schedule::Invalid(std::string why) {
   Schedule invalid;
-  if (!why.ok()) invalid.status_ = std::move(why);
+  invalid.why_invalid_ = std::move(why);
   return invalid;
 }
 
+absl::Status Schedule::status() const {
+  if (next_ != nullptr) return absl::OkStatus();
+  if (!why_invalid_.empty()) return absl::InvalidArgumentError(why_invalid_);
+  return absl::InvalidArgumentError("the job has no schedule: give it one, such as Every(1h)");
+}
+
 absl::StatusOr<absl::Time> Schedule::After(absl::Time time) const {
-  if (!status_.ok()) return status_;
-  if (next_ == nullptr) return Schedule().status();  // it was moved from
+  if (next_ == nullptr) return status();
   if (time == absl::InfinitePast() || time == absl::InfiniteFuture())
     return absl::InvalidArgumentError("a schedule needs a finite time");
   absl::StatusOr<absl::Time> tick;
@@ -64,9 +69,9 @@ absl::StatusOr<absl::Time> Schedule::UpTo(absl::Time time) const {
 Schedule Every(DurationArg period, DurationArg offset) {
   if (period < absl::Nanoseconds(1) || period == absl::InfiniteDuration() ||
       absl::AbsDuration(offset) == absl::InfiniteDuration()) {
-    return Schedule::Invalid(absl::InvalidArgumentError(
+    return Schedule::Invalid(
         absl::StrCat("Every needs a finite period above zero and a finite offset, and got ",
-                     absl::FormatDuration(period), " and ", absl::FormatDuration(offset))));
+                     absl::FormatDuration(period), " and ", absl::FormatDuration(offset)));
   }
   return [period, offset](absl::Time time) {
     const absl::Time origin = absl::UnixEpoch() + offset;
@@ -77,9 +82,9 @@ Schedule Every(DurationArg period, DurationArg offset) {
 Schedule DailyAt(DurationArg time_of_day, absl::TimeZone zone) {
   if (time_of_day < absl::ZeroDuration() || time_of_day >= absl::Hours(24) ||
       time_of_day % absl::Seconds(1) != absl::ZeroDuration()) {
-    return Schedule::Invalid(absl::InvalidArgumentError(
+    return Schedule::Invalid(
         absl::StrCat("DailyAt needs whole seconds from 0 to below 24h, and got ",
-                     absl::FormatDuration(time_of_day))));
+                     absl::FormatDuration(time_of_day)));
   }
   return [time_of_day, zone](absl::Time time) {
     // At a daylight saving change, FromCivil returns the moment of the change for a skipped time,

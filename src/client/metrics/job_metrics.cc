@@ -18,7 +18,7 @@ constexpr MetricInfo kJobLastSuccess = {
 constexpr MetricInfo kJobNextDue = {MetricInfo::Type::kGauge,
                                     "tenure_client_job_next_due_timestamp_seconds",
                                     "When the job's next tick is due. It stays in the past until "
-                                    "this replica runs a tick, or sees one end."};
+                                    "this replica runs a tick, skips one, or sees one end."};
 constexpr MetricInfo kJobEnded = {MetricInfo::Type::kGauge, "tenure_client_job_ended",
                                   "1 if an error has ended the job for good, and otherwise 0."};
 
@@ -47,9 +47,15 @@ void JobSeries::OnTicksEnded(TickEnd end, std::uint64_t ticks) {
 
 void JobSeries::OnSuccess(absl::Time now) { Set(&JobSeries::last_success_, UnixSecondsOf(now)); }
 void JobSeries::OnNextDue(absl::Time due) { Set(&JobSeries::next_due_, UnixSecondsOf(due)); }
-void JobSeries::OnEndedByError() { Set(&JobSeries::ended_, 1); }
+
+void JobSeries::OnEndedByError() {
+  Set(&JobSeries::ended_, 1);
+  const ScopedLock lock(mutex_);
+  next_due_ = nullptr;
+}
 
 void JobSeries::CloseGauges() {
+  Set(&JobSeries::ended_, 0);  // another job of this name may keep the series open
   const ScopedLock lock(mutex_);
   last_success_ = nullptr;
   next_due_ = nullptr;

@@ -101,5 +101,11 @@ TEST(ScheduleTest, WhatIsNoScheduleIsRefused) {
   }
 }
 
+TEST(ScheduleTest, NullFunctionIsAnEmptySchedule) {
+  const Schedule null = std::function<absl::Time(absl::Time)>();
+  EXPECT_EQ(null.status(), Schedule().status());
+  EXPECT_EQ(null.After(absl::UnixEpoch()).status(), Schedule().status());
+}
+
 }  // namespace
 }  // namespace tenure::schedule_test

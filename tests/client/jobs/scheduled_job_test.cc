@@ -180,6 +180,38 @@ TEST_F(ScheduledJobTest, ForgottenFailureRunsAnewHoweverLateAndASuccessDoesNot) 
   EXPECT_EQ(a_.job->counts().skipped + b_.job->counts().skipped, 0);
 }
 
+TEST_F(ScheduledJobTest, FailureThatIsForgottenWhileItsRunHangsRunsAnewAfterwards) {
+  const auto hang_once = [this](JobRun& run) {
+    if (runs_.size() == 1) a_.node.SleepFor(Minutes(30));
+    return Succeed(run);
+  };
+  Start(a_, hang_once, {.runs_max = 1, .run_limit = Minutes(5)});
+  RunUntil(Minutes(20));
+  ASSERT_OK(reader_.idempotency("j:ticks").Forget("j@2030-01-01T00:00:00+00:00"));
+  RunUntil(Minutes(31));
+  EXPECT_THAT(runs_, ElementsAre("a 0/1", "a 0/1"));
+  EXPECT_OK(Outcome(0));
+}
+
+TEST_F(ScheduledJobTest, RepeatThatTheNextTickCutsShortCountsAsSkipped) {
+  Start(a_, Refuse, {.retry_delay = Minutes(1)});
+  RunUntil(Minutes(59));
+  ASSERT_OK(reader_.idempotency("j:ticks").Forget("j@2030-01-01T00:00:00+00:00"));
+  RunUntil(Minutes(61));
+  EXPECT_EQ(a_.job->counts().skipped, 1);
+}
+
+TEST_F(ScheduledJobTest, OutcomeThatTheClusterStoresLateIsCounted) {
+  Start(a_, [this](JobRun& run) {
+    server_.Pause();
+    world_.After(Seconds(5.5), [this] { server_.Resume(); });
+    return Succeed(run);
+  });
+  RunUntil(Minutes(1));
+  EXPECT_OK(Outcome(0));
+  EXPECT_EQ(a_.job->counts().completed, 1);
+}
+
 TEST_F(ScheduledJobTest, FailureThatMerelyExpiresDoesNotRunAnew) {
   Start(a_, Refuse,
         {.schedule = Every(Minutes(1)),
@@ -214,6 +246,17 @@ TEST_F(ScheduledJobTest, SchedulesThatDifferAreReportedUnlessADeploymentEndsThat
   Start(c_, Succeed, {.schedule = Every(Minutes(10), Minutes(2))});
   RunUntil(Hours(4) + Minutes(90));
   EXPECT_THAT(errors_, ::testing::Contains(AllOf(differ, HasSubstr("T05:05"))).Times(1));
+}
+
+TEST_F(ScheduledJobTest, DailySchedulesThatDifferAreReportedAlthoughReplicasRestartEachDay) {
+  for (int day = 0; day < 2; ++day) {
+    a_.job.reset();
+    b_.job.reset();
+    Start(a_, Succeed, {.schedule = DailyAt(Hours(3))});
+    Start(b_, Succeed, {.schedule = DailyAt(Hours(2))});
+    RunUntil(Hours(24 * day + (day == 0 ? 12 : 4)));
+  }
+  EXPECT_THAT(errors_, ::testing::Contains(HasSubstr("give all replicas the same schedule")));
 }
 
 TEST_F(ScheduledJobTest, ErrorOfAUsersScheduleIsReportedEachFiveSecondsAndEndsNothing) {
