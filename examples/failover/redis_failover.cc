@@ -37,6 +37,8 @@ void ExitIfFailed(const absl::Status& status) {
 
 // ---- Redis
 
+constexpr char kTermKey[] = "failover:term";
+
 // One connection. Each command waits for a second at most.
 class Redis {
  public:
@@ -75,9 +77,14 @@ class Redis {
     }
     return "";
   }
-  std::int64_t Offset() {
-    std::int64_t offset = 0;
-    return absl::SimpleAtoi(Info("master_repl_offset"), &offset) ? offset : 0;
+  // How new the data is: the term of the primary that it came from, and the offset in that
+  // primary's stream. Offsets alone would prefer an old primary with writes that nobody else got.
+  std::pair<std::int64_t, std::int64_t> Progress() {
+    const auto number = [](const std::string& text) {
+      std::int64_t parsed = 0;
+      return absl::SimpleAtoi(text, &parsed) ? parsed : 0;
+    };
+    return {number(Run({"GET", kTermKey}).value_or("")), number(Info("master_repl_offset"))};
   }
 
   // Blocks until the server is gone.
@@ -142,7 +149,7 @@ class Agent {
   // The primary gives way only after this answer, so a target that is frozen costs nothing.
   void AcceptSwitchover(const tenure::StoredValue& request) {
     if (request.bytes != address_) return;
-    if (Redis(address_).Info("master_link_status") != "up")
+    if (Redis(address_).Info("master_link_status") != "up" || !CheckUnset(paused_).ok())
       return Log("is not fit for a switchover");
     const auto ready = switchover_.Set("ready " + address_, {.if_revision = request.revision});
     if (!ready.ok()) Log(ready.status().ToString());
@@ -163,7 +170,9 @@ class Agent {
     // WAIT covers all writes up to this connection's last one, and a PUBLISH is replicated.
     if (redis.Run({"PUBLISH", "agent", "demoted"}).ok())
       redis.Run({"WAIT", "2", "500"}).IgnoreError();
-    for (const tenure::Candidate& candidate : Candidates()) {
+    const absl::StatusOr<tenure::ElectionDescription> election = election_.Describe();
+    if (!election.ok()) return;
+    for (const tenure::Candidate& candidate : election->candidates) {
       if (candidate.value == successor) return lead.HandOver(candidate).IgnoreError();
     }
   }
@@ -171,11 +180,11 @@ class Agent {
   absl::Status Promote(const tenure::Leadership& lead) {
     const absl::StatusOr<tenure::StoredValue> last = primary_.Get();
     if (!last.ok()) return last.status();
-    if (last->bytes != address_) {
-      if (absl::Status may = MayReplace(); !may.ok()) return may;
-      // Its agent has done that already, unless it is dead or frozen.
-      if (last->revision != 0) Redis(last->bytes).AllowWrites(false).IgnoreError();
-    }
+    const bool replaces = last->bytes != address_;
+    absl::Status may = CheckHasNewestData();
+    if (replaces) may.Update(CheckUnset(paused_));
+    if (replaces) may.Update(CheckUnset(unattended_));
+    if (!may.ok()) return may;
     // These writes fail if this agent was deposed meanwhile.
     if (absl::Status erased = unattended_.Erase({.if_held = lead.hold()}); !erased.ok())
       return erased;
@@ -185,21 +194,29 @@ class Agent {
 
     const std::lock_guard lock(role_mutex_);
     promoted_at_ = *written;
-    if (!lead.Valid() || lead.stop().stop_requested()) return absl::CancelledError("its term ends");
+    // Its agent has done that already, unless it is dead or frozen.
+    if (replaces && last->revision != 0 && lead.Valid())
+      Redis(last->bytes).AllowWrites(false).IgnoreError();
+    if (lead.AwaitStop(absl::ZeroDuration())) return absl::CancelledError("its term ends");
     Redis redis(address_);
     ExitIfFailed(redis.Run({"REPLICAOF", "NO", "ONE"}).status());
-    return redis.AllowWrites(true);
+    ExitIfFailed(redis.AllowWrites(true));
+    return redis.Run({"SET", kTermKey, absl::StrCat(lead.term())}).status();
   }
 
-  absl::Status MayReplace() {
-    for (const tenure::SharedValue* obstacle : {&paused_, &unattended_}) {
-      const absl::StatusOr<tenure::StoredValue> value = obstacle->Get();
-      if (!value.ok()) return value.status();
-      if (value->revision != 0) return absl::AbortedError(value->name + " is set");
-    }
-    for (const tenure::Candidate& other : Candidates()) {
-      const std::int64_t others_offset = Redis(other.value).Offset();
-      if (others_offset > Redis(address_).Offset())
+  static absl::Status CheckUnset(const tenure::SharedValue& obstacle) {
+    const absl::StatusOr<tenure::StoredValue> value = obstacle.Get();
+    if (!value.ok() || value->revision == 0) return value.status();
+    return absl::AbortedError(value->name + " is set");
+  }
+
+  // The last primary must pass this too, because its Redis may have restarted with less data.
+  absl::Status CheckHasNewestData() const {
+    const absl::StatusOr<tenure::ElectionDescription> election = election_.Describe();
+    if (!election.ok()) return election.status();
+    for (const tenure::Candidate& other : election->candidates) {
+      const auto others_progress = Redis(other.value).Progress();
+      if (others_progress > Redis(address_).Progress())
         return absl::AbortedError(other.value + " has newer data");
     }
     return absl::OkStatus();
@@ -231,15 +248,9 @@ class Agent {
            unattended_.Set(address_, {.if_held = lead.hold(), .timeout = kTimeout}).ok();
   }
 
-  std::vector<tenure::Candidate> Candidates() const {
-    return coordinator_.election("redis")
-        .Describe()
-        .value_or(tenure::ElectionDescription())
-        .candidates;
-  }
-
   const tenure::Coordinator coordinator_;
   const std::string address_;  // of this agent's Redis
+  const tenure::Election election_ = coordinator_.election("redis");
   // The leader writes its address here before it promotes its Redis.
   const tenure::SharedValue primary_ = coordinator_.shared_value("redis/primary");
   // While an operator has set it, no other server becomes the primary.

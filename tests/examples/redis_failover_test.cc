@@ -86,8 +86,7 @@ class RedisFailoverTest : public ProcessTest {
                       "--listen=" + endpoint_, "--new"});
     for (int host = 0; host < kHosts; ++host) {
       relays_[host] = std::make_unique<Relay>(RelayOptions{.port = port});
-      Start(host, absl::StrCat("mkdir ", Path(absl::StrCat(host)), "; cd ",
-                               Path(absl::StrCat(host)), "\n", manual::Block("failover_start")));
+      StartWithEmptyRedis(host);
     }
     writer_ = std::make_unique<Writer>(std::vector(ports_.begin(), ports_.begin() + kHosts));
   }
@@ -108,6 +107,19 @@ class RedisFailoverTest : public ProcessTest {
                                    "TENURE_CLUSTER=tenure://" + relays_[host]->address()});
     ASSERT_TRUE(agents_[host].AwaitErr("started"));
   }
+  void StartWithEmptyRedis(int host) {
+    Start(host,
+          absl::StrCat("cd $(mktemp -d -p ", Path("."), ")\n", manual::Block("failover_start")));
+  }
+  std::string Ask(int host, const std::string& command) const {
+    return Shell(absl::StrCat("redis-cli -p ", ports_[host], " ", command), {}).Wait().out;
+  }
+  // Returns the server that accepts writes, once there is one.
+  int AwaitWritable() const {
+    int host = 0;
+    EXPECT_TRUE(Eventually([&] { return Ask(++host % kHosts, "set probe 1") == "OK\n"; }));
+    return host % kHosts;
+  }
   void Operate(const std::string& block, int target = 0) const {
     const Result result = Shell(manual::Block(block), {"TARGET=" + Address(target)}).Wait();
     ASSERT_EQ(result.status, 0) << result.err;
@@ -115,8 +127,7 @@ class RedisFailoverTest : public ProcessTest {
   void AwaitReplicasOf(int primary) const {
     for (int host = 0; host < kHosts; ++host) {
       const auto follows = [&] {
-        const std::string info =
-            Shell(absl::StrCat("redis-cli -p ", ports_[host], " info replication"), {}).Wait().out;
+        const std::string info = Ask(host, "info replication");
         return absl::StrContains(
             info, absl::StrCat("master_port:", ports_[primary], "\r\nmaster_link_status:up"));
       };
@@ -173,6 +184,40 @@ TEST_F(RedisFailoverTest, OneServerAcceptsWritesThroughAPartitionASwitchoverAndA
   writer_->Stop();
   EXPECT_THAT(writer_->primaries(), ::testing::ElementsAre(first, second, target, last));
   EXPECT_EQ(writer_->lost_writes(), 0);
+}
+
+TEST_F(RedisFailoverTest, PrimaryThatRestartsEmptyWipesNoReplica) {
+  const int first = writer_->AwaitPrimary(1);
+  writer_->Stop();
+  AwaitReplicasOf(first);
+  const std::string counter = Ask(first, "get n");
+  Ask(first, "shutdown nosave");
+  EXPECT_EQ(agents_[first].Wait().status, 1);
+  StartWithEmptyRedis(first);
+
+  const int second = AwaitWritable();
+  AwaitReplicasOf(second);
+  for (int host = 0; host < kHosts; ++host) EXPECT_EQ(Ask(host, "get n"), counter) << host;
+}
+
+TEST_F(RedisFailoverTest, OldPrimaryWithManyUnreplicatedWritesDoesNotCountAsNewer) {
+  const int first = writer_->AwaitPrimary(1);
+  writer_->Stop();
+  AwaitReplicasOf(first);
+  agents_[first].Signal(SIGTERM);
+  ASSERT_EQ(agents_[first].Wait().status, 0);
+  const int second = AwaitWritable();
+  const int third = kHosts - first - second;
+  Ask(first, "config set min-replicas-to-write 0");
+  ASSERT_EQ(Ask(first, "-r 5000 set abandoned 1").substr(0, 3), "OK\n");
+  Ask(first, "config set min-replicas-to-write 1000");
+  Ask(second, "set later 1");
+  ASSERT_TRUE(Eventually([&] { return Ask(third, "get later") == "1\n"; }));
+  Ask(second, "shutdown nosave");
+  Start(first);
+
+  EXPECT_EQ(AwaitWritable(), third);
+  EXPECT_EQ(Ask(third, "get later"), "1\n");
 }
 
 }  // namespace
