@@ -46,9 +46,12 @@ class Lease {
   std::int64_t RemainingNs(Instant now) const;
   // The lease is over when either of the two clocks in an Instant reaches this deadline.
   Instant deadline() const { return basis_.PlusNs(length_ns_); }
-  // When only the grace is left: SessionOptions::grace, but at most a quarter of the TTL.
+  // When only the grace is left: SessionOptions::grace, but at most a quarter of the TTL. A large
+  // drift shortens the lease, and then the grace too, so that a renewal keeps a third of the TTL
+  // for its answer.
   Instant grace_start() const {
-    return basis_.PlusNs(length_ns_ - std::min(grace_max_ns_, ttl_ns_ / 4));
+    const std::int64_t spare_ns = std::max<std::int64_t>(0, length_ns_ - ttl_ns_ / 3 * 2);
+    return basis_.PlusNs(length_ns_ - std::min({grace_max_ns_, ttl_ns_ / 4, spare_ns}));
   }
   Instant next_attempt() const { return next_attempt_; }
   // Set when a renewal fails or is still unanswered when the next is due. Renewed() clears it.

@@ -75,6 +75,8 @@ TEST(Grace, IsAQuarterOfTheTtlAndAtMostTheOption) {
       {{}, Seconds(2.5)},
       {{.ttl = Seconds(60)}, Seconds(5)},
       {{.grace = Seconds(1)}, Seconds(1)},
+      {{.clock_drift_max = 0.1}, Seconds(1.515)},
+      {{.clock_drift_max = 0.3}, absl::ZeroDuration()},
       {{.ttl = Seconds(600), .grace = absl::InfiniteDuration()}, Seconds(15)},  // 60 s are granted
       {{.grace = absl::ZeroDuration()}, absl::ZeroDuration()}};
   for (const auto& [options, grace] : cases) {
