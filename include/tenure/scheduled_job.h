@@ -46,7 +46,8 @@ struct JobOptions {
   std::uint32_t runs_max = 3;
   // The pause after a run that has failed or thrown. This replica keeps the tick meanwhile, and
   // then lets a waiting replica go first. If the next tick is due first, the failing tick is
-  // skipped. If it is infinite, no replica retries while this one lives.
+  // skipped. If it is infinite, no replica retries while this one lives. Until it has a success,
+  // the replica also leaves each new tick to the others for up to 5 s.
   DurationArg retry_delay = absl::Seconds(10);
   // Ends a run that hangs. After this time the run is no longer Valid(), its stop token fires, and
   // its result is ignored. Then another replica may take over. This replica starts no run until the

@@ -69,6 +69,7 @@ class JobCore : public std::enable_shared_from_this<JobCore> {
 
   // ---- One tick: job_core_tick.cc
   absl::Status RunTick();
+  void LetOthersGoFirst() const;
   absl::Duration Lateness() const { return WallTime() - tick_.due; }
   bool IsTooLateToBegin() const { return !tick_.is_repeated && Lateness() > options_.late_limit; }
   absl::Duration RetentionOfTick() const;
@@ -101,6 +102,7 @@ class JobCore : public std::enable_shared_from_this<JobCore> {
   // ---- For the job's thread alone
   Tick tick_;
   absl::Time started_;
+  bool has_last_run_failed_ = false;                 // this replica's, of any tick
   absl::Time accounted_for_ = absl::InfinitePast();  // the last tick that was done or reported
   // The ticks in the last listing of keys that were more than clock_skew_max ahead of this host's
   // clock. These ticks have been reported to `on_error`.

@@ -26,6 +26,8 @@ namespace {
 
 // How often a replica reads the key of a failed tick.
 constexpr absl::Duration kFailureReadInterval = absl::Seconds(10);
+// How long a replica whose last run has failed leaves a new tick to the others.
+constexpr absl::Duration kHeadStartMax = absl::Seconds(5);
 
 // Returns the error for a failed run. The error omits the payloads of `why`, such as the one that
 // IsOwnershipLost() tests, so that it can always be stored as the tick's outcome.
@@ -72,7 +74,15 @@ absl::Status JobCore::WatchFailure() {
   return absl::OkStatus();
 }
 
+// Without this, a replica whose runs fail near the next tick could be the first for each tick.
+void JobCore::LetOthersGoFirst() const {
+  const absl::Duration head_start = std::min<absl::Duration>(
+      {kHeadStartMax, options_.late_limit / 2, (tick_.next - tick_.due) / 2});
+  if (Lateness() < head_start) SleepWithinTick(head_start - Lateness(), worker_->ending());
+}
+
 absl::Status JobCore::RunTick() {
+  if (has_last_run_failed_) LetOthersGoFirst();
   if (IsTooLateToBegin()) {
     const absl::StatusOr<TickKeys::State> state = keys_.StateOf(tick_.due);
     if (!state.ok()) return state.status();
@@ -140,6 +150,7 @@ absl::Status JobCore::Hold(const AttemptPtr& attempt) {
     ShowNextDue(tick_.next);
     await_renewal();  // the checkpoint may have outlasted an outage
     const std::optional<absl::StatusOr<std::string>> result = Run(attempt, ++runs);
+    has_last_run_failed_ = !result.has_value() || !result->ok();
     if (!result.has_value()) return absl::OkStatus();
     worker_->Report(result->status());
     if (result->ok() || runs == options_.runs_max) return Store(*attempt, *result);

@@ -156,6 +156,19 @@ TEST_F(ScheduledJobTest, WaitingReplicaGetsTheNextRunAfterTheRetryDelay) {
   EXPECT_OK(Outcome(1));
 }
 
+TEST_F(ScheduledJobTest, ReplicaWhoseRunFailsNearTheNextTickLeavesThatTickToOthers) {
+  const auto fail_slowly = [](JobRun& run) {
+    run.AwaitStop(Seconds(55));
+    return Refuse(run);
+  };
+  a_.skew = Seconds(1);
+  Start(a_, fail_slowly, {.schedule = Every(Minutes(1))});
+  Start(b_, Succeed, {.schedule = Every(Minutes(1))});
+  RunUntil(Minutes(5.5));
+  EXPECT_THAT(runs_, ::testing::Contains(::testing::StartsWith("a")).Times(1));
+  EXPECT_EQ(b_.job->counts().completed, 6);
+}
+
 TEST_F(ScheduledJobTest, ForgottenFailureRunsAnewHoweverLateAndASuccessDoesNot) {
   bool is_repaired = false;
   Start(a_, Refuse);
@@ -445,7 +458,7 @@ TEST_F(ScheduledJobTest, ReplicaThatRunsEachTickEarlyIsWarnedOf) {
 TEST_F(ScheduledJobTest, FailingTickIsSkippedOnceTheNextIsDue) {
   a_.skew = Hours(1) - Seconds(5) - world_.now();
   Start(a_, Refuse, {.retry_delay = std::chrono::minutes(1), .late_limit = Hours(1)});
-  world_.RunFor(Seconds(6));
+  world_.RunFor(Seconds(11));  // it leaves the new tick to others for 5 s
   EXPECT_THAT(runs_, ElementsAre("a 0/1", "a 1/1"));
   EXPECT_EQ(a_.job->counts().skipped, 1);
 }
