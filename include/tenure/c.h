@@ -489,7 +489,7 @@ uint64_t tenure_value_revision(const tenure_value* value);   // of the last writ
 tenure_slice tenure_value_label(const tenure_value* value);  // of the writer's coordinator
 void tenure_value_free(tenure_value* value);
 
-// Reads the present value, which is not NULL even if it is absent. Costs one round trip.
+// Reads the present value, which is not NULL even if it is absent. Costs one linearizable read.
 tenure_code tenure_get_value(tenure_coordinator* coordinator, tenure_slice name, int64_t timeout_ms,
                              tenure_value** value, tenure_error** error);
 

@@ -169,7 +169,9 @@ std::string Quotas::NoRoomForBytes(const std::string& client, absl::string_view 
   const char* const what = version_ < kWholeRecordsVersion ? "bytes of outcomes and recovery points"
                            : version_ < kValuesVersion     ? "bytes of keys and their outcomes"
                                                            : "bytes of keys, outcomes and values";
-  return NoRoom({&Quota::bytes, what, "wait until some expire"}, client, 1, {name});
+  const char* const advice = version_ < kValuesVersion ? "wait until some expire"
+                                                       : "erase values, or wait until keys expire";
+  return NoRoom({&Quota::bytes, what, advice}, client, 1, {name});
 }
 
 }  // namespace tenure::machine

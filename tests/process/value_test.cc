@@ -70,6 +70,23 @@ TEST_F(ValueCommandTest, WatchPrintsTheStateAndEachChange) {
   EXPECT_THAT(watch.out(), ::testing::Not(HasSubstr("gap")));
 }
 
+TEST_F(ValueCommandTest, ClusterThatIsHeldAtVersion5RefusesEachCall) {
+  const Cluster held({.members = 1, .flags = {"--machine-version-hold=5"}});
+  for (const std::vector<std::string>& call : {std::vector<std::string>{"value", "get", "v"},
+                                               {"value", "list"},
+                                               {"value", "set", "v", "a"},
+                                               {"watch", "value", "v"}}) {
+    EXPECT_THAT(RunTenure(call, held.endpoints()).err, HasSubstr("machine version 6")) << call[1];
+  }
+}
+
+TEST_F(ValueCommandTest, FirstLineOfAWatchHasTheRevisionForAConditionalWrite) {
+  const std::string revision(absl::StripAsciiWhitespace(Value({"set", "v", "a"}).out));
+  Value({"set", "other", "b"});
+  Process watch = Tenure({"watch", "value", "v"}, cluster_.endpoints());
+  EXPECT_TRUE(watch.AwaitOut(R"("value_revision":)" + revision));
+}
+
 TEST_F(ValueCommandTest, ValuesOutlastARestartAndComeBackFromABackup) {
   Value({"set", "v", "old"});
   ASSERT_EQ(RunTenure({"backup", Path("backup")}, cluster_.endpoints()).status, 0);

@@ -44,8 +44,9 @@ class Watch final : public Subcommand {
         "cluster_time_seconds and holder. event is state (the current state), granted, value,\n"
         "released, handed_over, lost, broken, or gap: earlier changes are no longer kept.\n"
         "For a prefix, lines also have lock, owner, permits and seat, and state has no holder.\n"
-        "For a value, lines have kind, name, event, revision, value, value_base64 and label, and\n"
-        "event is state, set, erased or gap.\n"
+        "For a value, event is state, set, erased or gap. Each line but a gap has revision, "
+        "value,\n"
+        "value_base64, label, and value_revision for --if-revision.\n"
         "Ends with status 0 after a signal, or when nobody reads the output any more.");
   }
   Invocation Finish(const std::string& endpoints, std::vector<std::string> /*command*/) override {

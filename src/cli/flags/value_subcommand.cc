@@ -36,7 +36,9 @@ class ValueSubcommand final : public Subcommand {
     CLI::App* const list = value->add_subcommand("list", "List the values")->fallthrough();
     for (CLI::App* const action : {get_, set_, erase_})
       action->add_option("NAME,--name", flags_.name, "The value's name")->required();
-    set_->add_option("VALUE,--value", flags_.bytes, "The bytes to store")->required();
+    set_->add_option("VALUE,--value", flags_.bytes,
+                     "The bytes to store. Write --value=VALUE if they may begin with a dash")
+        ->required();
     list->add_option("PREFIX,--name", flags_.name, "Only names that begin with this");
     for (CLI::App* const read : {get_, list})
       read->add_flag("--json", flags_.json, "One JSON object");

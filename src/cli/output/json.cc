@@ -300,17 +300,17 @@ Json ValueObject(const StoredValue& value) {
 }  // namespace
 
 std::string ValueNewsJson(absl::string_view name, const News& news) {
-  const auto line = [name](const char* event, StoredValue value, Revision revision) {
-    value.name = std::string(name);
-    Json object = {{"kind", "value"}, {"name", ""}, {"event", event}};
-    object.update(ValueObject(value));
-    object["revision"] = revision;  // for --after, also if the value is absent
-    return JsonLine(object) + "\n";
-  };
-  const char* const event = news.change.kind == ChangeKind::kValue      ? "set"
-                            : news.change.kind == ChangeKind::kReleased ? "erased"
-                                                                        : "state";
-  return (news.gap ? line("gap", {}, 0) : "") + line(event, ValueOf(news), news.change.revision);
+  Json line = {{"kind", "value"}, {"name", std::string(name)}, {"event", "gap"}};
+  const std::string gap = news.gap ? JsonLine(line) + "\n" : "";
+  StoredValue value = ValueOf(news);
+  value.name = std::string(name);
+  line.update(ValueObject(value));
+  line["event"] = news.change.kind == ChangeKind::kValue      ? "set"
+                  : news.change.kind == ChangeKind::kReleased ? "erased"
+                                                              : "state";
+  line["revision"] = news.change.revision;
+  line["value_revision"] = value.revision;
+  return gap + JsonLine(line) + "\n";
 }
 
 std::string ValueJson(const StoredValue& value) { return JsonLine(ValueObject(value)); }

@@ -44,7 +44,7 @@ class ValueObserver(BaseObserver[StoredValue]):
 
 
 class SharedValue:
-    """From Coordinator.shared_value(). A few bytes that outlive processes. Each call costs one round trip."""
+    """From Coordinator.shared_value(). A few bytes that outlive processes. Each call asks the cluster."""
 
     def __init__(self, coordinator: Callable[[], _c.Handle], name: Text) -> None:
         self._coordinator = coordinator
