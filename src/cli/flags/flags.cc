@@ -87,6 +87,13 @@ struct KnownOptions {
   }
 };
 
+// -h is the only short option, so any other argument with a single dash is the name of a lock, key
+// or the like. Randomly generated names may begin with a dash. For CLI11, `++` ends a subcommand.
+bool OnlyLooksLikeSyntax(const std::string& argument) {
+  const bool has_single_dash = argument.size() > 1 && argument[0] == '-' && argument[1] != '-';
+  return (has_single_dash && argument != "-h") || argument == "++";
+}
+
 // Rewrites the arguments before `--` that CLI11 would misread. Returns a usage error, if any.
 std::optional<Ending> Prepare(const KnownOptions& known, std::vector<std::string>* arguments) {
   std::vector<std::string> prepared;
@@ -124,10 +131,7 @@ std::optional<Ending> Prepare(const KnownOptions& known, std::vector<std::string
     if (empty) {
       prepared.push_back(argument.substr(0, argument.size() - 1));
       prepared.emplace_back();  // an explicit empty value, or CLI11 would take the next argument
-    } else if (option.empty() && argument.size() > 1 && argument[0] == '-' && argument[1] != '-' &&
-               argument != "-h" && !subcommand.empty()) {
-      // -h is the only short option, so any other argument with a single dash is the name of a
-      // lock, key or the like. Randomly generated names may begin with a dash.
+    } else if (option.empty() && !subcommand.empty() && OnlyLooksLikeSyntax(argument)) {
       // In `value set NAME -1`, the fourth word is the value.
       const bool is_value = subcommand == "value" && words == 3;
       prepared.push_back((is_value ? "--value=" : "--name=") + argument);
