@@ -25,7 +25,7 @@ class Interface(unittest.TestCase):
     def test_structs(self):
         structs = ctypes.Structure.__subclasses__()
         structs = [each for each in structs if each.__module__ == _c.__name__]
-        self.assertEqual(len(structs), 8)
+        self.assertEqual(len(structs), 9)
         for struct in structs:
             name = 'tenure' + re.sub('([A-Z])', r'_\1', struct.__name__).lower()
             for place, (field, kind) in enumerate(struct._fields_):
