@@ -59,7 +59,7 @@ class Redis {
     const std::unique_ptr<redisReply, void (*)(void*)> reply(static_cast<redisReply*>(received),
                                                              freeReplyObject);
     if (reply == nullptr) return absl::UnavailableError(absl::StrCat("Redis: ", redis_->errstr));
-    const std::string text = reply->str == nullptr ? "" : reply->str;
+    std::string text = reply->str == nullptr ? "" : reply->str;
     if (reply->type == REDIS_REPLY_ERROR) return absl::UnavailableError("Redis: " + text);
     return text;
   }
