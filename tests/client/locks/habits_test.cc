@@ -211,6 +211,25 @@ TEST_F(HabitsTest, EndlessWaitQueuesAnewWhetherItsTimerOrAnotherCallNoticesTheLa
   }
 }
 
+TEST_F(HabitsTest, EndlessWaitQueuesAnewIfItsGrantCameDuringAPauseThatOutlastedTheLease) {
+  Guard held = Lock(rival_, "a");
+  Captured<Guard> wait;
+  client_.mutex("a").Lock({}, wait.Callback());
+  world_.RunFor(Seconds(1));
+  net_->hold_events = true;
+  node_.Pause();
+  held = LockGuard();
+  world_.RunFor(Seconds(15));
+  held = Lock(rival_, "a");
+  node_.Resume();
+  net_->ReleaseEvents();
+  world_.RunFor(Seconds(3));
+  EXPECT_FALSE(wait.ready());
+  held = LockGuard();
+  ASSERT_TRUE(world_.RunUntil([&] { return wait.ready(); }, Seconds(3)));
+  EXPECT_TRUE((*wait).value().Valid());
+}
+
 TEST_F(HabitsTest, UncontendedMutexSendsNoOwner) {
   ASSERT_OK(client_.mutex("a").Lock());
   for (const Command& command : net_->sent) {
