@@ -11,6 +11,7 @@
 #include <chrono>
 #include <concepts>
 #include <cstddef>
+#include <cstdint>
 #include <string_view>
 
 #include "absl/strings/string_view.h"
@@ -39,7 +40,7 @@ class TextArg : public absl::string_view {
 // `std::min<absl::Duration>(options.wait, absl::Seconds(1))`.
 //
 // These rules hold for the durations of a coordinator and its handles, also in their options:
-// - More than 292 years count as infinite.
+// - A wait or a limit of more than 292 years never ends.
 // - A negative `wait`, `timeout`, `limit` or `at_least` counts as zero.
 // - Other negative durations are refused with kInvalidArgument, even without a cluster, unless
 //   their comments say otherwise. "Above zero" means at least a nanosecond.
@@ -50,14 +51,20 @@ class DurationArg : public absl::Duration {
   template <typename Count, typename Period>
   DurationArg(std::chrono::duration<Count, Period> duration) : absl::Duration(From(duration)) {}
 
+  // Without this, Abseil would take the divisor for a number.
+  friend std::int64_t operator/(absl::Duration dividend, DurationArg divisor) {
+    return dividend / static_cast<absl::Duration>(divisor);
+  }
+
  private:
   template <typename Count, typename Period>
   static absl::Duration From(std::chrono::duration<Count, Period> duration) {
     if constexpr (!std::signed_integral<Count>) {
-      // The exact conversion below works only for a count that fits into 63 bits.
+      // The exact conversion below works only for a whole count that fits into 63 bits.
       const auto count = static_cast<double>(duration.count());
-      if (count >= 0x1p63) return absl::Seconds(count * Period::num / Period::den);
       if (!(count > -0x1p63)) return -absl::InfiniteDuration();
+      if (std::floating_point<Count> || count >= 0x1p63)
+        return absl::Seconds(count * Period::num / Period::den);
     }
     return absl::Seconds(1) * duration.count() * Period::num / Period::den;
   }

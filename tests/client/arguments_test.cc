@@ -41,6 +41,7 @@ TEST(ArgumentsTest, DurationArgAcceptsAbseilAndChronoDurations) {
   EXPECT_EQ(Time(-1500ms), absl::Milliseconds(-1500));
   EXPECT_EQ(Time(std::chrono::days(2)), absl::Hours(48));
   EXPECT_EQ(Time(std::chrono::duration<double>(0.25)), absl::Milliseconds(250));
+  EXPECT_EQ(Time(std::chrono::duration<double, std::chrono::days::period>(3600s)), absl::Hours(1));
   EXPECT_EQ(Time(std::chrono::nanoseconds::max()),
             absl::Nanoseconds(std::numeric_limits<std::int64_t>::max()));
   EXPECT_EQ(Time(std::chrono::hours::max()), absl::InfiniteDuration());
@@ -75,6 +76,10 @@ TEST(ArgumentsTest, OptionsTakeChronoDurationsAndGiveAbseilDurations) {
   LockOptions options{.wait = 3s, .lock_delay = absl::Seconds(2)};
   options.hold_limit = 1500ms;
   EXPECT_EQ(options.wait + options.lock_delay + options.hold_limit, absl::Milliseconds(6500));
+  EXPECT_EQ(absl::Minutes(1) / options.wait, 20);
+  EXPECT_EQ(options.wait / options.hold_limit, 2);
+  EXPECT_EQ(options.wait / absl::Seconds(1), 3);
+  EXPECT_EQ(options.wait / 3, absl::Seconds(1));
   EXPECT_EQ(std::min<absl::Duration>(options.wait, absl::Seconds(1)), absl::Seconds(1));
   EXPECT_EQ(OpenLocal()->OpenSession({.ttl = 7s})->ttl(), absl::Seconds(7));
 }
