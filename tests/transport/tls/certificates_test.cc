@@ -13,6 +13,7 @@
 #include "absl/strings/ascii.h"
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_replace.h"
 #include "tests/support/patience.h"
 #include "tests/support/scratch_directory.h"
 #include "tests/support/status.h"
@@ -88,7 +89,7 @@ TEST_F(TlsFilesTest, JoinedFilesKeepAllBlocksUnlessOneIsInUtf16) {
   for (const std::string& file : {InUtf16(pem), InUtf16(pem, /*big_endian=*/true),
                                   InUtf16(pem).substr(2), pem + InUtf16(pem)}) {
     EXPECT_THAT(Tls::Load(Files("n1", authority_.Issue(kOfN1), file)).status().ToString(),
-                HasSubstr("is in UTF-16: save the file as UTF-8"));
+                HasSubstr("is in UTF-16 or UTF-32: save the file as UTF-8"));
   }
 }
 
@@ -146,6 +147,19 @@ TEST_P(TlsMemberTest, CaFileWithADamagedCertificateStillWorksAndTheLineIsReporte
   EXPECT_EQ(ConnectAsN2(n1.address(), Files("n2", authority_.Issue(kOfN2))), absl::OkStatus());
   EXPECT_TRUE(AwaitNotice(n1, "n1-ca.pem' has a damaged certificate at line 2"));
   EXPECT_THAT(WarningOf(n1), HasSubstr("damaged certificate at line 2"));
+}
+
+TEST_F(TlsFilesTest, BlockThatWasPastedFromADocumentIsNotSkippedInSilence) {
+  const std::string list = Authority("ours").Revoke({});
+  const std::string line = absl::StrCat("BEGIN at line ", std::ranges::count(list, '\n') + 1);
+  for (const std::string& pasted :
+       {" " + list, "\t" + list, "\u200b" + list, "\u201c" + list + "\u201d",
+        absl::StrReplaceAll(list, {{" ", "\u00a0"}}),
+        absl::StrReplaceAll(list, {{"--", "\u2014"}})}) {
+    EXPECT_THAT(RevocationListsIn(list + pasted).fault.ToString(), HasSubstr(line)) << pasted;
+    EXPECT_THAT(RevocationListsIn(pasted).fault.ToString(), HasSubstr("BEGIN at line 1"));
+  }
+  EXPECT_EQ(RevocationListsIn(list + "  # " + list).fault, absl::OkStatus());
 }
 
 TEST_F(TlsFilesTest, BearerTokenIsUtf8WithOrWithoutItsMark) {
