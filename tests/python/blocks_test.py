@@ -6,6 +6,7 @@ import gc
 import queue
 import unittest
 from concurrent.futures import ThreadPoolExecutor
+from multiprocessing.pool import ThreadPool
 from unittest import mock
 
 import tenure.testing
@@ -168,6 +169,27 @@ class OwnShare(OnMemory):
             share = pool.submit(self.c.lock('x', shared=True).acquire).result()
             self.assertRaises(tenure.Aborted, pool.submit(self.write).result)
         share.unlock()
+
+    def test_next_job_of_a_multiprocessing_thread_pool_waits(self):
+        with ThreadPool(1) as pool:
+            share = pool.apply(self.c.lock('x', shared=True).acquire)
+            self.assertRaises(tenure.Aborted, pool.apply, self.write)
+        share.unlock()
+
+    def test_callback_of_a_job_waits(self):
+        go, errors = queue.Queue(), queue.Queue()
+
+        def write(_):
+            with self.assertRaises(tenure.Error) as raised:
+                self.write()
+            errors.put(raised.exception)
+
+        with ThreadPoolExecutor(1) as pool:
+            job = pool.submit(lambda: go.get() and self.c.lock('x', shared=True).acquire())
+            job.add_done_callback(write)
+            go.put(True)
+            self.assertIsInstance(errors.get(timeout=PATIENCE), tenure.Aborted)
+        job.result().unlock()
 
     def test_coroutine_waits(self):
         async def upgrade():

@@ -1,7 +1,7 @@
 """Finds out whether a blocking request for a lock would wait for a share of its own caller.
 
-The caller is a thread or greenlet, in one contextvars context, and in one job of a ThreadPoolExecutor. A greenlet has a
-context of its own. Frameworks give one to each job of their pools, but a plain ThreadPoolExecutor does not.
+The caller is a thread or greenlet, in one contextvars context, and in one job of a thread pool. A greenlet has a context of
+its own. Frameworks give one to each job of their pools, but the two pools of the standard library do not.
 """
 from __future__ import annotations
 
@@ -72,8 +72,14 @@ def refusal(coordinator: _c.Handle, name: _c.Slice) -> errors.Error | None:
 
 
 def _pool_job() -> object:
-    """A weak reference to the future of the job that this thread runs for a ThreadPoolExecutor, or None."""
+    """What tells apart the jobs that this thread runs for a pool of the standard library, or None."""
+    pool = sys.modules.get("multiprocessing.pool")
     frame: types.FrameType | None = sys._getframe(1)
-    while frame is not None and frame.f_code is not _WorkItem.run.__code__:
+    while frame is not None:
+        if frame.f_code is _WorkItem.run.__code__:
+            future = frame.f_locals["self"].future
+            return weakref.ref(future), future.done()  # its callbacks run there too
+        if pool is not None and frame.f_code is pool.worker.__code__:
+            return frame.f_locals.get("job"), frame.f_locals.get("i")
         frame = frame.f_back
-    return None if frame is None else weakref.ref(frame.f_locals["self"].future)
+    return None

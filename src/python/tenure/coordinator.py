@@ -55,7 +55,8 @@ class Coordinator:
         """The lock of this name, for `with` or `async with`. It is not reentrant.
 
         shared: Many can share the lock. A blocking wait for the exclusive lock raises FailedPrecondition if its caller
-            still has a share. The caller is the thread or greenlet, in its contextvars context.
+            still has a share. The caller is the thread or greenlet, in its contextvars context. In a thread pool of the
+            standard library, it is one job.
         wait: 0 tries once. Aborted says that the wait is over.
         cancel: Ends the wait with Cancelled.
         value: Text for people who inspect the lock.
