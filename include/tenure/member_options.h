@@ -120,7 +120,8 @@ struct MemberOptions {
   // Leadership moves to the voter with the highest priority, once that voter has caught up.
   std::uint32_t priority = 0;
   // Lets the leader answer reads under its lease, without asking the followers. This is as safe as
-  // the locks themselves, because both rely on `clock_drift_max`.
+  // the locks themselves, because both rely on `clock_drift_max`. A lock on a follower's host then
+  // takes two round trips instead of one (docs/reference/performance.md, Round trips and syncs).
   bool lease_reads = false;
 
   // For simulations: the seed of all random numbers except the incarnation. 0 picks a random seed.

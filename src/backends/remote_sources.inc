@@ -7,6 +7,7 @@
 #include "remote/remote.cc"
 #include "remote/replicated.cc"
 #include "remote/replicated_engine.cc"
+#include "remote/replicated_engine_shortcut.cc"
 #include "remote/route.cc"
 #include "remote/search_pace.cc"
 #include "remote/send_queue.cc"

@@ -47,6 +47,7 @@
 #include "metrics/cluster_meter.cc"
 #include "metrics/gauge_set.cc"
 #include "metrics/member_metrics.cc"
+#include "replies/early_replies.cc"
 #include "replies/greeter.cc"
 #include "replies/requesters.cc"
 #include "replies/responder.cc"

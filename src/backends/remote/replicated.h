@@ -13,6 +13,7 @@
 #include <vector>
 
 #include "absl/time/time.h"
+#include "base/shortcut.h"
 #include "tenure/backend.h"
 #include "tenure/link.h"
 #include "tenure/log_record.h"
@@ -44,6 +45,10 @@ struct ReplicatedOptions {
 // long as `loop`.
 std::shared_ptr<Backend> NewReplicatedBackend(std::shared_ptr<Loop> loop, LinkFactory factory,
                                               const ReplicatedOptions& options);
+
+// Lets `backend` take answers from the member of its process. `backend` must come from
+// NewReplicatedBackend, and must have no session yet. Call it at most once.
+void UseShortcut(Backend& backend, std::shared_ptr<Shortcut> shortcut);
 
 }  // namespace tenure::backends
 

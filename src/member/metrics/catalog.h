@@ -21,6 +21,9 @@ inline constexpr MetricInfo kSnapshotsTaken = {
 inline constexpr MetricInfo kSnapshotsInstalled = {
     kCounter, "tenure_snapshots_installed_total",
     "The snapshots that the member has received from a leader."};
+inline constexpr MetricInfo kEarlyAnswers = {
+    kCounter, "tenure_early_answers_total",
+    "The replies and events that the member's own process got from it before the leader's."};
 inline constexpr MetricInfo kRequestsRefused = {
     kCounter, "tenure_requests_refused_total",
     "The requests that the member did not pass to the state machine."};

@@ -40,6 +40,7 @@ MemberMetrics::MemberMetrics(const MemberView* host, Transport* transport, Respo
       leader_changes_(tallies_.NewCounter(metric::kLeaderChanges)),
       snapshots_taken_(tallies_.NewCounter(metric::kSnapshotsTaken)),
       snapshots_installed_(tallies_.NewCounter(metric::kSnapshotsInstalled)),
+      early_answers_(tallies_.NewCounter(metric::kEarlyAnswers)),
       commit_(tallies_.NewHistogram(metric::kCommit)),
       sync_(tallies_.NewHistogram(metric::kSync)),
       apply_(tallies_.NewHistogram(metric::kApply)),

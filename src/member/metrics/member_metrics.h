@@ -5,6 +5,7 @@
 
 #include <array>
 #include <cstddef>
+#include <cstdint>
 #include <deque>
 #include <utility>
 #include <vector>
@@ -54,6 +55,7 @@ class MemberMetrics final : private ReadingPart {
   void OnWriteEnded();
   void OnSnapshotTaken() { snapshots_taken_->Add(); }
   void OnSnapshotInstalled() { snapshots_installed_->Add(); }
+  void OnEarlyAnswers(std::uint64_t count) { early_answers_->Add(count); }
 
   // Call these around the application of committed entries.
   void BeginApplying(absl::Span<const raft::Entry> entries);
@@ -82,6 +84,7 @@ class MemberMetrics final : private ReadingPart {
   Tallies::Counter* const leader_changes_;
   Tallies::Counter* const snapshots_taken_;
   Tallies::Counter* const snapshots_installed_;
+  Tallies::Counter* const early_answers_;
   std::array<Tallies::Counter*, Responder::kRefusalKinds> refusals_ = {};  // by Refusal
   Tallies::Histogram* const commit_;
   Tallies::Histogram* const sync_;

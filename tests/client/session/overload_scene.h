@@ -18,6 +18,8 @@
 
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
+#include "backends/remote/replicated.h"
+#include "base/shortcut.h"
 #include "client/fixture.h"
 #include "client/session/costly_transport.h"
 #include "member/member.h"
@@ -73,6 +75,7 @@ class OverloadScene {
                                            : MemberOptions().commands_pending_max;
     CoordinatorOptions client = {};
     std::uint64_t seed = 1;
+    bool with_shortcuts = false;  // each coordinator also gets answers from one of the members
   };
 
   explicit OverloadScene(const Options& options) : world(options.seed) {
@@ -89,10 +92,13 @@ class OverloadScene {
            .incarnation = i + 1},
           std::make_unique<CostlyTransport>(host.NewTransport(), options.command_cost, requests_),
           host.NewStorage(), {.wall_clock = [] { return absl::FromUnixSeconds(1'900'000'000); }}));
+      member::SetShortcut(*members_.back(), shortcuts.emplace_back(std::make_shared<Shortcut>()));
     }
     for (int i = 0; i < options.coordinators; ++i) {
       clients.push_back(
           *world.AddNode(absl::StrCat("c", i)).Open("tenure://n0:1,n1:1,n2:1", options.client));
+      if (options.with_shortcuts)
+        backends::UseShortcut(*clients.back().backend(), shortcuts[i % shortcuts.size()]);
       held_.push_back(*clients.back().mutex(absl::StrCat("held/", i)).Lock());
     }
   }
@@ -139,6 +145,7 @@ class OverloadScene {
   tenure::testing::World world;
   std::vector<tenure::testing::VirtualNode*> hosts;
   std::vector<Coordinator> clients;
+  std::vector<std::shared_ptr<Shortcut>> shortcuts;  // of the members
 
  private:
   static constexpr absl::Duration kHold = absl::Milliseconds(2);

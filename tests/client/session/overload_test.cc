@@ -63,6 +63,29 @@ TEST_P(OverloadTest, MembersServeAtCapacityAtTwiceTheLoadAlsoUnderANewLeader) {
   ExpectRecovery(scene, calls, kCapacity);
 }
 
+TEST_P(OverloadTest, MembersServeAtCapacityWithAShortcutThatComesAndGoes) {
+  OverloadScene scene({.coordinators = std::max(3, coordinators()),
+                       .command_cost = kCommandCost,
+                       .latency = Milliseconds(5),
+                       .with_shortcuts = true});
+  const Calls calls = {.work = work()};
+  auto& leader = scene.Leader();
+  auto& follower = *scene.hosts[scene.hosts[0] == &leader ? 1 : 0];
+  scene.Offer(calls, 2 * kCapacity, Seconds(4));
+  int served = 0;
+  for (int second = 0; second < 4; ++second) {
+    second % 2 == 0 ? follower.Pause() : follower.Resume();
+    const Tally tally = scene.Offer(calls, 2 * kCapacity, Seconds(1));
+    EXPECT_THAT(tally.failed, Each(Key("overload")));
+    served += tally.served;
+  }
+  EXPECT_GE(served, 0.8 * 4 * kCapacity);
+  std::uint64_t early = 0;
+  for (const auto& shortcut : scene.shortcuts) early += shortcut->PopEarlyCount();
+  EXPECT_GT(early, kCapacity);
+  ExpectRecovery(scene, calls, kCapacity);
+}
+
 TEST_P(OverloadTest, MembersServeAtCapacityAtTenTimesTheLoad) {
   OverloadScene scene({.coordinators = coordinators(), .command_cost = kCommandCost});
   const Calls calls = {.work = work()};
