@@ -45,6 +45,7 @@ void PrintMarks(const Marks& marks) {
 struct Total {
   std::uint64_t seeds = 0;
   absl::Duration simulated;
+  std::uint64_t seeds_with_shortcuts = 0;
   absl::Duration simulated_of_three;  // the virtual time of the runs with three members
   double cpu_of_three = 0;
   double cpu = 0;
@@ -56,6 +57,7 @@ struct Total {
 
   void Add(const Outcome& run, double seconds) {
     ++seeds;
+    if (run.plan.clients_with_member > 0) ++seeds_with_shortcuts;
     simulated += run.simulated;
     cpu += seconds;
     if (run.plan.members == 3) {
@@ -144,6 +146,18 @@ int RunOne(std::uint64_t seed, const std::string& program, bool verbose, Total* 
               static_cast<unsigned long long>(seed), static_cast<unsigned long long>(total->seeds),
               total->cpu, outcome.violations.front().c_str());
   std::printf("%s", replay.c_str());
+  return 1;
+}
+
+// Prints the sums. Returns 1 if the seeds have not tested the shortcut, although they should have.
+int Conclude(const Total& total) {
+  total.Print();
+  // About half of these seeds have a cluster that makes offers.
+  constexpr std::uint64_t kSeedsForShortcut = 30;
+  if (total.seeds_with_shortcuts < kSeedsForShortcut ||
+      total.marks.visits().contains(kEarlyAnswers))
+    return 0;
+  std::printf("VIOLATED no answer came by the shortcut\n");
   return 1;
 }
 
@@ -272,8 +286,7 @@ int Main(int argc, char** argv) {
     for (std::uint64_t i = 0; i < count; ++i) {
       if (RunOne(first + i, program, verbose, &total) != 0) return 1;
     }
-    total.Print();
-    return 0;
+    return Conclude(total);
   }
   std::random_device device;
   const auto end = std::chrono::steady_clock::now() + std::chrono::duration<double>(minutes * 60);
@@ -284,8 +297,7 @@ int Main(int argc, char** argv) {
   while (std::chrono::steady_clock::now() < end) {
     if (RunOne(next++, program, verbose, &total) != 0) return 1;
   }
-  total.Print();
-  return 0;
+  return Conclude(total);
 }
 
 }  // namespace

@@ -379,6 +379,7 @@ void Member::Start() {
   absl::StatusOr<std::unique_ptr<member::Node>> node = Run();
   if (!node.ok()) return OnStartFailed(node.status());
   node_ = *std::move(node);
+  node_->SetShortcut(shortcut_);
   for (int i = 0; scene_.plan.stale_caches && i < all_.size(); ++i) {
     const absl::Duration lag = absl::Milliseconds(scene_.world.RandomBelow(6000));
     if (scene_.world.Chance(0.4))
@@ -444,6 +445,7 @@ absl::StatusOr<std::unique_ptr<member::Node>> Member::Run() {
   environment.wall_clock = [this] { return scene_.WallClock(); };
   environment.observer = this;
   environment.machine_version = program_;
+  environment.offer_round_trip_min = plan.offer_round_trip_min;
   // Some members need many turns to load a snapshot or to apply their log, as with a large state.
   if (options.seed % 3 == 0) environment.turn_bytes = std::size_t{64} << (options.seed % 5);
   return member::Node::Start(std::move(options), transport_.get(), storage_.get(),
@@ -506,6 +508,8 @@ void Member::RotIfSurvivable(Index snapshot) {
 void Member::KillWithinTurn() {
   OnEnd();
   scene_.timeline.Log(absl::StrCat(name_, " is killed at a write"));
+  // The rest of this turn still runs, and must reach no client.
+  if (node_ != nullptr) node_->SetShortcut(nullptr);
   machine_->Kill();
   scene_.world.After(absl::ZeroDuration(), [this] {
     if (!alive()) Destroy();

@@ -10,6 +10,7 @@
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
+#include "base/shortcut.h"
 #include "member/node.h"
 #include "tenure/storage.h"
 #include "tenure/testing/world.h"
@@ -50,6 +51,7 @@ class Member final : public member::NodeObserver {
   member::Node* node() const { return node_.get(); }
   const std::string& name() const { return name_; }
   bool has_disk() const { return has_disk_; }
+  const std::shared_ptr<Shortcut>& shortcut() const { return shortcut_; }
 
   // Whether data on its disk was damaged after this process opened the disk.
   bool rotten() const { return bytes_rot_ || unreadable_ != 0; }
@@ -126,6 +128,7 @@ class Member final : public member::NodeObserver {
   const int number_;
   const std::string name_;
   const bool has_disk_;
+  const std::shared_ptr<Shortcut> shortcut_ = std::make_shared<Shortcut>();
   bool upgrade_required_ = false;
   testing::VirtualNode* machine_ = nullptr;
   ByteDisk* bytes_ = nullptr;

@@ -34,6 +34,7 @@ std::vector<std::string> Members::endpoints() const {
   return all;
 }
 testing::VirtualNode& Members::machine(int i) { return members_[i]->machine(); }
+const std::shared_ptr<Shortcut>& Members::shortcut(int i) const { return members_[i]->shortcut(); }
 
 void Members::StartAll() {
   for (int i = 0; i < size(); ++i) {

@@ -34,6 +34,8 @@ class Members {
   // All addresses at which clients may find a member.
   std::vector<std::string> endpoints() const;
   testing::VirtualNode& machine(int i);
+  // It outlives the member's restarts.
+  const std::shared_ptr<Shortcut>& shortcut(int i) const;
   // The member's priority, if the plan has priorities. Several members can have the same.
   std::uint32_t Priority(absl::string_view name) const;
 

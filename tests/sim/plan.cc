@@ -237,6 +237,11 @@ Plan DrawPlan(std::uint64_t seed) {
     plan.election_min *= plan.election_divisor_max;
     plan.election_max *= plan.election_divisor_max;
   }
+  if (seed > 30'000) {
+    plan.clients_with_member = plan.clients - static_cast<int>(random.Below(2));
+    // Some followers are nearer than this, or seem so after a while.
+    if (chance(0.5)) plan.offer_round_trip_min = between({}, plan.link.latency_max);
+  }
   return plan;
 }
 
@@ -272,8 +277,9 @@ std::string Plan::Describe() const {
       initial_members < members ? ", one added later" : "", wild_clocks ? ", wild clocks" : "",
       priorities ? ", priorities" : "", peer_reports ? ", reports of lost peers" : "",
       stale_caches ? ", stale DNS caches" : "", values ? ", values" : "",
-      lease_reads ? ", reads by lease" : "", "), ", clients, " clients with ", sessions,
-      " sessions on ", locks, " locks", varied ? " and all else, " : ", ",
+      lease_reads ? ", reads by lease" : "", "), ", clients, " clients",
+      clients_with_member > 0 ? absl::StrCat(" (", clients_with_member, " with a member)") : "",
+      " with ", sessions, " sessions on ", locks, " locks", varied ? " and all else, " : ", ",
       absl::FormatDuration(chaos), bursts ? " of bursts" : "",
       " of: ", faults.empty() ? "no faults" : absl::StrJoin(faults, ", "),
       rolling ? "; then a rolling restart" : "",

@@ -108,6 +108,9 @@ struct Plan {
   int sessions = 1;  // how many sessions each client has open at once
   int locks = 3;
   bool varied = true;  // clients use all features, not only exclusive locks and operations
+  // So many clients also get answers from a member, as if they ran in its process.
+  int clients_with_member = 0;
+  absl::Duration offer_round_trip_min;  // see NodeEnvironment
   absl::Duration ttl_min = absl::Seconds(1);
   absl::Duration think_max = absl::Milliseconds(500);
 

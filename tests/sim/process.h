@@ -75,6 +75,8 @@ class Process {
                                        DistantLinks(*loop_, all.slots_[number].set_up,
                                                     testing::VirtualLinks(scene_.world, machine_)),
                                        options);
+    if (number < scene_.plan.clients_with_member)
+      backends::UseShortcut(*backend, all.members_.shortcut(number % all.members_.size()));
     // The default label has the process id, which would differ between two runs of a seed.
     coordinator_ =
         Coordinator(std::move(backend), {.session = {.label = absl::StrCat("c", number_)},

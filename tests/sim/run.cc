@@ -539,6 +539,10 @@ Outcome Run::MakeOutcome() {
   outcome.checked_calls = checked_calls_;
   outcome.searches = searches_;
   outcome.counts = scene_.counts;
+  for (int i = 0; i < members_.size(); ++i) {
+    if (const std::uint64_t count = members_.shortcut(i)->PopEarlyCount(); count > 0)
+      scene_.marks.Visit(kEarlyAnswers, count);
+  }
   outcome.marks = scene_.marks;
   return outcome;
 }

@@ -13,6 +13,9 @@
 
 namespace tenure::sim {
 
+// The mark for each reply or event that a client got from its own member before the leader's.
+inline constexpr char kEarlyAnswers[] = "answers by the shortcut";
+
 struct Outcome {
   Plan plan;
   std::vector<std::string> violations;  // empty: the run passed

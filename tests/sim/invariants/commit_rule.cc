@@ -3,8 +3,12 @@
 // sections 3.6.2 and 10.2.1). A joint configuration needs a quorum of each half, and learners never
 // count. If voters are lost, the remaining voters suffice when they all have the entry and they
 // intersect every ordinary quorum.
+//
+// A follower commits an entry first only by an offer (docs/internals/raft.md, Offers).
 #include <algorithm>
 #include <map>
+#include <tuple>
+#include <variant>
 
 #include "absl/strings/str_cat.h"
 #include "tests/sim/invariants/all.h"
@@ -24,6 +28,10 @@ class CommitRule final : public Invariant {
 
   void OnStep(const Actor& actor, const ClusterId& cluster, const raft::Core& core,
               const raft::Output& output) override {
+    for (const raft::Outgoing& each : output.messages) CheckOffer(actor, cluster, core, each);
+    for (const raft::GatedOutgoing& each : output.after_write)
+      CheckOffer(actor, cluster, core, each.outgoing);
+    if (core.role() == raft::Role::kFollower) return CheckFollower(actor, cluster, core);
     if (core.role() != raft::Role::kLeader) return;
     // The leader may apply what it commits here only in later steps.
     const Index index = core.commit_known_index();
@@ -72,7 +80,49 @@ class CommitRule final : public Invariant {
   }
 
  private:
+  void CheckOffer(const Actor& actor, const ClusterId& cluster, const raft::Core& core,
+                  const raft::Outgoing& outgoing) {
+    const auto* const append = std::get_if<raft::AppendRequest>(&outgoing.message);
+    if (append == nullptr || append->commit_if_stored == 0) return;
+    const Index index = append->commit_if_stored;
+    const IncarnationFacts& leader = *actor.facts;
+    const std::string offers =
+        absl::StrCat(leader.id.ToString(), " offers entry ", index, " to ", outgoing.to.name);
+    const EntryFact* const fact = leader.written.At(index);
+    if (leader.kept && (fact == nullptr || !Has(leader.durable, *fact, index)))
+      return Fail(absl::StrCat(offers, ", and has not synced it"));
+    for (const auto* half : {&core.configuration().voters, &core.configuration().voters_outgoing}) {
+      const auto pair = std::ranges::count_if(*half, [&](const raft::Server& voter) {
+        return voter.id == leader.id || voter.id == outgoing.to;
+      });
+      if (!half->empty() && 2 * static_cast<std::size_t>(pair) <= half->size())
+        return Fail(absl::StrCat(offers, ", and the two are no majority of ", half->size()));
+    }
+    Index& offered = offered_[{cluster, append->term, outgoing.to}];
+    offered = std::max(offered, index);
+  }
+
+  void CheckFollower(const Actor& actor, const ClusterId& cluster, const raft::Core& core) {
+    const Index index = core.commit_known_index();
+    Index& checked = checked_[cluster];
+    // A recovered cluster begins with what the member had committed in the old one.
+    if (index <=
+        std::max({checked, scene_.facts.clusters[cluster].last_committed(), actor.facts->commit}))
+      return;
+    const IncarnationFacts& follower = *actor.facts;
+    const std::string commits =
+        absl::StrCat(follower.id.ToString(), " follows, and is the first to commit entry ", index);
+    const EntryFact* const fact = follower.written.At(index);
+    if (fact == nullptr || !Has(follower.durable, *fact, index))
+      return Fail(absl::StrCat(commits, ", which it has not stored"));
+    if (fact->term != core.term() || offered_[{cluster, core.term(), follower.id}] < index)
+      return Fail(absl::StrCat(commits, " of term ", fact->term, ", without such an offer"));
+    checked = index;
+    scene_.marks.Visit("committed by an offer");
+  }
+
   std::map<ClusterId, Index> checked_;
+  std::map<std::tuple<ClusterId, Term, MemberId>, Index> offered_;
 };
 
 }  // namespace
