@@ -1,7 +1,7 @@
 """Finds out whether a blocking request for a lock would wait for a share of its own caller.
 
-The caller is a thread or greenlet, in one contextvars context, and in one job of a thread pool. A greenlet has a context of
-its own. Frameworks give one to each job of their pools, but the two pools of the standard library do not.
+The caller is a thread or greenlet, in one contextvars context, and in one job of a thread pool. A greenlet has a
+context of its own. Frameworks give one to each job of their pools, but the two pools of the standard library do not.
 """
 from __future__ import annotations
 
