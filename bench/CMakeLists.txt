@@ -4,9 +4,9 @@ if(NOT TENURE_BUILD_GRPC OR NOT TARGET tenure_program)
 endif()
 
 # Child processes, free ports and the servers of each system.
-add_library(tenure_bench_servers STATIC compare/loopback.cc compare/process.cc compare/servers.cc)
+add_library(tenure_bench_servers STATIC compare/loopback.cc compare/process.cc compare/servers.cc compare/zones.cc)
 target_include_directories(tenure_bench_servers PUBLIC ${PROJECT_SOURCE_DIR})
-target_link_libraries(tenure_bench_servers PUBLIC tenure_build_flags absl::strings)
+target_link_libraries(tenure_bench_servers PUBLIC tenure_build_flags absl::str_format absl::strings absl::time Threads::Threads)
 tenure_test_code(tenure_bench_servers)
 
 tenure_program(tenure_load

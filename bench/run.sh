@@ -23,9 +23,11 @@
 #   --preset=NAME       builds another preset; `quick` shows soonest whether the benchmarks work
 #
 # For --peers, --tls and --instructions; alone, each implies --peers:
-#   --shapes=A,B        of processes, one, leader, threads, members, replicas, replica-threads, rate, handover, dropped,
+#   --shapes=A,B        of zones, zones-threads, zones-handover, zones-once,
+#                       processes, one, leader, threads, members, replicas, replica-threads, rate, handover, dropped,
 #                       dropped-processes, routed-100, routed-90, routed-50, routed-0, pair, once, once-processes, callbacks, memory
 #                       and memory-threads. With -busy, as in rate-busy, a shape runs beside one spinning process for each core
+#   --round-trip-ms=MS  the delay between the hosts of the shapes `zones` (default 10)
 #   --per-second=N      the cycles a second of the shape `rate` (default 1000)
 #   --systems=A,B       of grpc, http2, redlock, wait (Redis with WAIT), redis, grpc-disk, http2-disk, redlock-disk, wait-disk,
 #                       on-etcd (Tenure on etcd), etcd, new-etcd and zookeeper
@@ -33,6 +35,7 @@
 #   --against-name=NAME that build's name in the tables
 #   --new-grpc          adds each system on gRPC with conda-forge's current version of that library; needs micromamba
 #   --pacing-off=A,B    for each of these rules, adds each Tenure system without it; A+B switches both off together
+#   --secret            adds each Tenure system with a secret, in the replicas' shapes
 #   --own-groups        adds Tenure and Redis with a scheduling group for each server
 # These three also take --seconds=S, --warmup=S, --java-warmup=S, --rounds=N, --processes=N, --threads=N and --json=FILE.
 #
@@ -61,7 +64,8 @@ for argument in "$@"; do
     --preset=?*) preset=${argument#*=} ;;
     --against=?*) against=${argument#*=} compares=1 ;;
     --new-grpc) new_grpc=1 compares=1 ;;
-    --shapes=* | --systems=* | --per-second=* | --pacing-off=* | --own-groups) passed+=("$argument"); compares=1 ;;
+    --shapes=* | --systems=* | --per-second=* | --round-trip-ms=* | --pacing-off=* | --own-groups | --secret)
+      passed+=("$argument"); compares=1 ;;
     *) passed+=("$argument") ;;
   esac
 done

@@ -101,6 +101,10 @@ int Main(int argc, char** argv) {
       ->check(CLI::ExistingDirectory);
   app.add_flag("--own-groups", plan.own_groups,
                "Add Tenure and Redis with a scheduling group for each server");
+  app.add_flag("--secret", plan.secret,
+               "Add each Tenure system with a secret, in the replicas' shapes");
+  app.add_option("--round-trip-ms", plan.round_trip_ms, "Between the zones of the shapes `zones`")
+      ->check(CLI::Range(0.1, 500.0));
   app.add_option("--processes", plan.processes, "Clients of the shapes with many processes")
       ->check(CLI::Range(2, 500));
   app.add_option("--threads", plan.threads, "Threads of the shapes with many threads")

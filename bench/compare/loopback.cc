@@ -7,10 +7,17 @@
 #include <unistd.h>
 
 #include <cstdint>
+#include <filesystem>
 #include <fstream>
 #include <random>
+#include <set>
 #include <sstream>
+#include <system_error>
+#include <vector>
 
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_format.h"
+#include "absl/strings/str_split.h"
 #include "bench/compare/process.h"
 
 namespace tenure::bench {
@@ -49,8 +56,36 @@ std::string FreeCluster() {
   return "n1=" + FreeAddress() + ",n2=" + FreeAddress() + ",n3=" + FreeAddress();
 }
 
+int ListenAt(const std::string& address) {
+  const int fd = OpenAt(PortOf(address), bind);
+  if (fd < 0 || listen(fd, SOMAXCONN) != 0) Abort("cannot listen at " + address);
+  return fd;
+}
+
+int ConnectTo(const std::string& address) { return OpenAt(PortOf(address), connect); }
+
+// https://docs.kernel.org/networking/proc_net_tcp.html describes the tables.
+bool HasConnection(pid_t process, int local_port, int remote_port) {
+  std::set<std::string> descriptors;
+  std::error_code ended;
+  for (const auto& link :
+       std::filesystem::directory_iterator(absl::StrCat("/proc/", process, "/fd"), ended))
+    descriptors.insert(std::filesystem::read_symlink(link, ended));
+  for (const char* const table : {"/proc/net/tcp", "/proc/net/tcp6"}) {
+    std::ifstream file(table);
+    for (std::string line; std::getline(file, line);) {
+      const std::vector<std::string> fields = absl::StrSplit(line, ' ', absl::SkipEmpty());
+      if (fields.at(1).ends_with(absl::StrFormat(":%04X", local_port)) &&
+          fields.at(2).ends_with(absl::StrFormat(":%04X", remote_port)) &&
+          descriptors.contains("socket:[" + fields.at(9) + "]"))
+        return true;
+    }
+  }
+  return false;
+}
+
 std::string Ask(const std::string& address, const std::string& request, int limit_ms) {
-  const int fd = OpenAt(PortOf(address), connect);
+  const int fd = ConnectTo(address);
   if (fd < 0) return "";
   const timeval limit{.tv_sec = limit_ms / 1000, .tv_usec = limit_ms % 1000 * 1000L};
   setsockopt(fd, SOL_SOCKET, SO_RCVTIMEO, &limit, sizeof limit);

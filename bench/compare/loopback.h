@@ -2,6 +2,8 @@
 #ifndef TENURE_BENCH_COMPARE_LOOPBACK_H_
 #define TENURE_BENCH_COMPARE_LOOPBACK_H_
 
+#include <sys/types.h>
+
 #include <cstdint>
 #include <string>
 
@@ -13,6 +15,12 @@ int PortOf(const std::string& address);
 
 // "n1=127.0.0.1:PORT,n2=...,n3=..." with free addresses.
 std::string FreeCluster();
+
+// Both return a socket. ListenAt calls Abort if it fails, and ConnectTo returns -1.
+int ListenAt(const std::string& address);
+int ConnectTo(const std::string& address);
+// Whether the process has the TCP socket that connects these two ports.
+bool HasConnection(pid_t process, int local_port, int remote_port);
 
 // Sends `request`, and returns all that the server sends until it closes the connection or is
 // silent for `limit_ms`. Empty if the server does not listen yet.

@@ -53,7 +53,22 @@ std::vector<Shape> IdleShapes(const PlanOptions& options) {
         .names = 10'000,
         .affinity_percent = percent};
   };
+  const auto zones = [&options](const char* name, const char* title, const char* work,
+                                int workers) {
+    return Shape{
+        .name = name,
+        .title = StrCat("three zones, round trips of ", options.round_trip_ms, " ms: ", title),
+        .work = work,
+        .processes = Zones::kCount,
+        .workers = workers,
+        .members = kReplicas,
+        .round_trip_us = static_cast<int>(1000 * options.round_trip_ms)};
+  };
   return {
+      zones("zones", "a thread in each, with its own lock", "own_lock", 1),
+      zones("zones-threads", "16 threads in each, with their own locks", "own_lock", 16),
+      zones("zones-handover", "a thread in each, with one lock for all", "shared_lock", 1),
+      zones("zones-once", "a thread in each, with idempotent operations", "execute", 1),
       {"processes", StrCat(processes, " client processes, a lock each"), "own_lock", processes},
       {"one", "one client"},
       {"leader", "one thread in the leader's process; a peer has one client", "own_lock", 1, 1,
@@ -147,9 +162,8 @@ bool CanDo(const System& system, const std::string& work) {
   if (system.client == "tenure" || work == "own_lock") return true;
   if (work == "dropped_lock") return UsesRedis(system);
   if (work == "routed") return system.client == "redis";
-  // Redlock has no queue, and stores no outcomes.
-  if (work == "shared_lock" || work == "execute") return system.client != "redlock";
-  return false;
+  if (work == "execute") return system.client != "redlock";  // it stores no outcomes
+  return work == "shared_lock";
 }
 
 // Whether tenure_load has the system's client, and this machine its server.
@@ -193,6 +207,10 @@ void AddVariants(const System& system, const PlanOptions& options, std::vector<S
     added.options.bin = options.new_grpc;
     added.references.insert(added.references.end(), system.references.begin(),
                             system.references.end());
+  }
+  if (options.secret) {
+    systems.push_back(Variant(system, "secret", "a secret"));
+    systems.back().options.secret = true;
   }
   if (options.certificates.empty()) return;
   systems.push_back(Variant(system, "tls", "TLS"));
@@ -264,6 +282,20 @@ void AddKeepers(std::vector<System>& systems) {
   }
 }
 
+// A default deployment across hosts has a secret, and so TLS.
+void FitToZones(std::vector<System>& systems) {
+  std::erase_if(systems, [](const System& system) {
+    return system.options.secret || system.options.own_groups ||
+           (system.client != "tenure" && system.client != "redlock" && system.client != "etcd");
+  });
+  for (System& system : systems) {
+    if (system.client != "tenure") continue;
+    system.options.secret = system.options.certificates.empty();
+    if (system.options.secret) system.title += ", a secret";
+    if (!system.options.disk) system.references.emplace_back("etcd");
+  }
+}
+
 std::vector<System> MemorySystems(const PlanOptions& options) {
   System system{.name = "memory", .title = "Tenure, no transport", .options = {.bin = options.bin}};
   if (options.against.empty()) return {system};
@@ -281,6 +313,9 @@ std::vector<Comparison> Plan(const PlanOptions& options) {
     std::vector<System> systems =
         shape.members == Shape::Members::kNone ? MemorySystems(options) : network;
     std::erase_if(systems, [&](const System& system) { return !CanDo(system, shape.work); });
+    if (shape.members != Shape::Members::kReplicas)
+      std::erase_if(systems, [](const System& system) { return system.options.secret; });
+    if (shape.round_trip_us > 0) FitToZones(systems);
     if (shape.work == "routed") AddKeepers(systems);
     if (!systems.empty()) plan.push_back({shape, std::move(systems)});
   }

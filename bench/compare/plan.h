@@ -27,6 +27,7 @@ struct Shape {
   int affinity_percent = 0;
   int per_second = 0;       // the fixed rate of all threads together; 0: as fast as they can
   bool busy_cores = false;  // beside one spinning process for each core
+  int round_trip_us = 0;    // above 0: each of the three processes is in one of the Zones
 
   bool is_embedded() const {
     return members == Members::kEmbedded || members == Members::kReplicas;
@@ -53,6 +54,7 @@ struct Comparison {
 struct PlanOptions {
   std::string bin;
   std::string shapes =
+      "zones,zones-threads,zones-handover,zones-once,"
       "processes,one,leader,threads,members,replicas,replicas-busy,replica-threads,rate,rate-busy,"
       "handover,dropped,dropped-processes,routed-100,"
       "routed-90,routed-50,routed-0,pair,once,once-processes,callbacks,memory,memory-threads";
@@ -65,6 +67,8 @@ struct PlanOptions {
   std::string against_name = "base";
   std::string new_grpc;
   bool own_groups = false;
+  bool secret = false;
+  double round_trip_ms = 10;
   int processes = 32;
   int threads = 64;
   int per_second = 1000;

@@ -74,9 +74,17 @@ RedisServers::RedisServers(Layout layout, bool disk, bool own_groups)
   if (layout == Layout::kReplicated) StartReplicas();
 }
 
+RedisServers::RedisServers(const Zones& zones, bool disk) : disk_(disk), own_groups_(false) {
+  for (int zone = 0; zone < Zones::kCount; ++zone) {
+    address_by_zone_.push_back(
+        absl::StrJoin({StartOne({}, zones.inner(zone)), zones.outer((zone + 1) % Zones::kCount),
+                       zones.outer((zone + 2) % Zones::kCount)},
+                      ","));
+  }
+}
+
 // https://github.com/redis/redis/blob/7.0/redis.conf has the settings.
-std::string RedisServers::StartOne(const CommandLine& flags) {
-  std::string address = FreeAddress();
+std::string RedisServers::StartOne(const CommandLine& flags, std::string address) {
   const std::string port = StrCat(PortOf(address));
   const std::string data = StrCat(directory(), "/", port);
   std::filesystem::create_directory(data);
@@ -103,22 +111,26 @@ void RedisServers::StartReplicas() {
   }
 }
 
-EtcdServers::EtcdServers(const std::string& program, const CommandLine& flags)
+EtcdServers::EtcdServers(const std::string& program, const CommandLine& flags, const Zones* zones)
     : clients_{FreeAddress(), FreeAddress(), FreeAddress()} {
-  const std::vector<std::string> peers = {FreeAddress(), FreeAddress(), FreeAddress()};
+  address_by_zone_ = clients_;
+  std::vector<std::string> peers;
+  for (int i = 0; i < Zones::kCount; ++i)
+    peers.push_back(zones != nullptr ? zones->outer(i) : FreeAddress());
   const std::string cluster =
       StrCat("n0=http://", peers[0], ",n1=http://", peers[1], ",n2=http://", peers[2]);
-  for (std::size_t i = 0; i < clients_.size(); ++i) {
-    CommandLine command = {program,
-                           StrCat("--name=n", i),
-                           StrCat("--data-dir=", directory(), "/n", i),
-                           "--listen-peer-urls=http://" + peers[i],
-                           "--initial-advertise-peer-urls=http://" + peers[i],
-                           "--listen-client-urls=http://" + clients_[i],
-                           "--advertise-client-urls=http://" + clients_[i],
-                           "--initial-cluster=" + cluster,
-                           "--initial-cluster-state=new",
-                           "--log-level=error"};
+  for (int i = 0; i < Zones::kCount; ++i) {
+    CommandLine command = {
+        program,
+        StrCat("--name=n", i),
+        StrCat("--data-dir=", directory(), "/n", i),
+        "--listen-peer-urls=http://" + (zones != nullptr ? zones->inner(i) : peers[i]),
+        "--initial-advertise-peer-urls=http://" + peers[i],
+        "--listen-client-urls=http://" + clients_[i],
+        "--advertise-client-urls=http://" + clients_[i],
+        "--initial-cluster=" + cluster,
+        "--initial-cluster-state=new",
+        "--log-level=error"};
     command.insert(command.end(), flags.begin(), flags.end());
     Start(command);
   }

@@ -9,7 +9,9 @@
 #include <vector>
 
 #include "bench/compare/files.h"
+#include "bench/compare/loopback.h"
 #include "bench/compare/process.h"
+#include "bench/compare/zones.h"
 
 namespace tenure::bench {
 
@@ -27,6 +29,8 @@ class Servers {
   // Where clients connect: Tenure's URI, host:port of a peer's leader, or a list of Redlock's
   // servers.
   const std::string& address() const { return address_; }
+  // The same for a client in one of the Zones.
+  const std::string& address(int zone) const { return address_by_zone_.at(zone); }
   const Processes& processes() const { return processes_; }
   const std::string& directory() const { return directory_.path(); }
 
@@ -41,6 +45,7 @@ class Servers {
   const TemporaryDirectory directory_;
   Processes processes_;
   std::string address_ = "memory:";
+  std::vector<std::string> address_by_zone_;
 };
 
 // Three `tenure serve` with default settings, named n1, n2 and n3. They may have no leader yet.
@@ -54,6 +59,7 @@ class TenureServers final : public Servers {
     CommandLine prefix = {};        // a program that runs each process, such as env
     bool own_groups = false;        // each server gets a scheduling group of its own
     CommandLine flags = {};         // further flags of `tenure serve`
+    bool secret = false;            // only for replicas
   };
   explicit TenureServers(const Options& options);
 
@@ -83,20 +89,23 @@ class RedisServers final : public Servers {
     kReplicated,   // a primary and two replicas
   };
   RedisServers(Layout layout, bool disk, bool own_groups);
+  // Redlock's servers, one in each zone.
+  RedisServers(const Zones& zones, bool disk);
 
  private:
   // Returns the server's address, once it answers.
-  std::string StartOne(const CommandLine& flags = {});
+  std::string StartOne(const CommandLine& flags = {}, std::string address = FreeAddress());
   void StartReplicas();
 
   const bool disk_;
   const bool own_groups_;
 };
 
-// Three etcd members. They sync each write to disk.
+// Three etcd members. They sync each write to disk. With `zones`, a client asks its zone's member.
 class EtcdServers final : public Servers {
  public:
-  explicit EtcdServers(const std::string& program = kEtcdProgram, const CommandLine& flags = {});
+  explicit EtcdServers(const std::string& program = kEtcdProgram, const CommandLine& flags = {},
+                       const Zones* zones = nullptr);
 
   // Returns the address of another member.
   std::string KillLeader();

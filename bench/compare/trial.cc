@@ -4,6 +4,8 @@
 
 #include <algorithm>
 #include <chrono>
+#include <filesystem>
+#include <random>
 #include <thread>
 #include <utility>
 
@@ -18,16 +20,30 @@ using absl::StrCat;
 using Clock = std::chrono::steady_clock;
 
 constexpr std::chrono::minutes kAnswerLimit(2);
+constexpr char kSecretFile[] = "/secret";
 
-std::unique_ptr<Servers> StartServers(const Shape& shape, const System& system) {
+void WriteSecret(const std::string& path) {
+  std::random_device random;
+  std::string secret;
+  for (int i = 0; i < 8; ++i) absl::StrAppend(&secret, absl::Hex(random(), absl::kZeroPad8));
+  WriteFile(path, secret);
+  std::filesystem::permissions(path, std::filesystem::perms::owner_read);
+}
+
+std::unique_ptr<Servers> StartServers(const Shape& shape, const System& system,
+                                      const Zones* zones) {
+  if (system.client == "redlock" && zones != nullptr)
+    return std::make_unique<RedisServers>(*zones, system.options.disk);
   const auto redis = [&options = system.options](RedisServers::Layout layout) {
     return std::make_unique<RedisServers>(layout, options.disk, options.own_groups);
   };
   if (system.client == "redis") return redis(RedisServers::Layout::kSingle);
   if (system.client == "redlock") return redis(RedisServers::Layout::kIndependent);
   if (system.client == "wait") return redis(RedisServers::Layout::kReplicated);
-  if (system.name == "new-etcd") return std::make_unique<EtcdServers>(kNewEtcdProgram);
-  if (system.client == "etcd" || system.client == "on-etcd") return std::make_unique<EtcdServers>();
+  if (system.client == "etcd" || system.client == "on-etcd") {
+    return std::make_unique<EtcdServers>(system.name == "new-etcd" ? kNewEtcdProgram : kEtcdProgram,
+                                         CommandLine(), zones);
+  }
   if (system.client == "zookeeper") return std::make_unique<ZooKeeperServers>();
   if (shape.members == Shape::Members::kApart)
     return std::make_unique<TenureServers>(system.options);
@@ -82,10 +98,16 @@ Reading ReadMessages() { return {.value = static_cast<double>(TcpMessagesSent())
 
 Trial::Trial(const Shape& shape, const System& system) : shape_(shape), working_(shape.processes) {
   ForgetChildErrors();
-  servers_ = StartServers(shape, system);
+  if (shape.round_trip_us > 0)
+    zones_ = std::make_unique<Zones>(std::chrono::microseconds(shape.round_trip_us));
+  servers_ = StartServers(shape, system, zones_.get());
   const TenureServers::Options& options = system.options;
   const bool embedded = system.client == "tenure" && shape.is_embedded();
-  const std::string cluster = embedded ? FreeCluster() : "";
+  const std::string cluster =
+      zones_ == nullptr
+          ? FreeCluster()
+          : StrCat("n1=", zones_->outer(0), ",n2=", zones_->outer(1), ",n3=", zones_->outer(2));
+  if (options.secret) WriteSecret(servers_->directory() + kSecretFile);
   for (int i = 0; i < (embedded ? 3 : shape.processes); ++i) {
     CommandLine command = options.prefix;
     command.insert(command.end(), {options.bin + "/tenure_load", "--system=" + system.client,
@@ -103,19 +125,30 @@ Trial::Trial(const Shape& shape, const System& system) : shape_(shape), working_
            StrCat("--keep_ms=", system.keep_ms)});
     }
     if (embedded) {
-      command.insert(command.end(), {StrCat("--member=n", i + 1), "--cluster=" + cluster,
-                                     "--certificates=" + options.certificates});
-      if (shape.members == Shape::Members::kReplicas) command.emplace_back("--replica");
-      if (shape.members == Shape::Members::kEmbedded && i == 0) command.emplace_back("--leads");
-      if (options.http2) command.emplace_back("--http2");
-      if (options.disk) command.push_back(StrCat("--data=", servers_->directory(), "/n", i + 1));
+      const CommandLine flags = MemberFlags(options, cluster, i);
+      command.insert(command.end(), flags.begin(), flags.end());
     } else {
-      command.push_back("--address=" + servers_->address());
+      command.push_back("--address=" +
+                        (zones_ == nullptr ? servers_->address() : servers_->address(i)));
     }
-    loads_.push_back(std::make_unique<Process>(command));
+    loads_.push_back(zones_ == nullptr ? std::make_unique<Process>(command)
+                                       : zones_->Start(i, command));
     last_load_ = std::move(command);
   }
   for (const auto& load : loads_) AwaitReady(*load);
+}
+
+CommandLine Trial::MemberFlags(const TenureServers::Options& options, const std::string& cluster,
+                               int i) const {
+  CommandLine flags = {StrCat("--member=n", i + 1), "--cluster=" + cluster,
+                       "--certificates=" + options.certificates};
+  if (shape_.members == Shape::Members::kReplicas) flags.emplace_back("--replica");
+  if (shape_.members == Shape::Members::kEmbedded && i == 0) flags.emplace_back("--leads");
+  if (zones_ != nullptr) flags.push_back("--listen=" + zones_->inner(i));
+  if (options.http2) flags.emplace_back("--http2");
+  if (options.disk) flags.push_back(StrCat("--data=", servers_->directory(), "/n", i + 1));
+  if (options.secret) flags.push_back("--secret_file=" + servers_->directory() + kSecretFile);
+  return flags;
 }
 
 void Trial::WarmUpServers(double seconds) {
@@ -137,10 +170,14 @@ Figures Trial::Measure(double warmup_seconds, double seconds) {
   const Reading clients_before = ReadCpuSeconds(clients());
   const Reading servers_before = ReadCpuSeconds(servers());
   const Reading messages_before = ReadMessages();
+  const auto read_relay = [this] { return Reading{zones_ == nullptr ? 0 : zones_->CpuSeconds()}; };
+  const Reading relay_before = read_relay();
   std::this_thread::sleep_until(end);
   const double client_cores = ReadCpuSeconds(clients()).RateSince(clients_before);
   const double server_cores = ReadCpuSeconds(servers()).RateSince(servers_before);
   const double messages_per_second = ReadMessages().RateSince(messages_before);
+  if (read_relay().RateSince(relay_before) > 1.0 / 3)
+    Abort("the relay between the zones took over a third of a core; raise --round-trip-ms");
 
   Figures figures;
   Histogram latencies;

@@ -45,8 +45,13 @@ class Trial {
   std::vector<const Process*> servers() const;
 
  private:
+  // The flags of tenure_load for the member that its process `i` embeds.
+  CommandLine MemberFlags(const TenureServers::Options& options, const std::string& cluster,
+                          int i) const;
+
   const Shape shape_;
-  const std::size_t working_;  // the first so many of `loads_` have working threads
+  const std::size_t working_;     // the first so many of `loads_` have working threads
+  std::unique_ptr<Zones> zones_;  // null unless the shape has them
   std::unique_ptr<Servers> servers_;
   Processes loads_;
   CommandLine last_load_;

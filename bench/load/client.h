@@ -57,6 +57,8 @@ class Client {
 struct EmbeddedMember {
   std::string id;
   std::string cluster;
+  std::string listen;        // empty: its address in `cluster`
+  std::string secret_file;   // empty: none
   std::string data;          // empty: in memory
   std::string certificates;  // the directory of the TLS files; empty: plain text
   bool http2 = false;

@@ -47,6 +47,8 @@ ABSL_FLAG(double, per_second, 0,
           "The cycles that each thread begins in a second, at random times. 0: as many as it can");
 ABSL_FLAG(std::string, member, "", "Embed the member of this name, instead of using --address");
 ABSL_FLAG(std::string, cluster, "", "The member's cluster");
+ABSL_FLAG(std::string, listen, "", "Where the member listens, if not at its address in --cluster");
+ABSL_FLAG(std::string, secret_file, "", "The file with the cluster's secret");
 ABSL_FLAG(std::string, data, "", "The member's directory");
 ABSL_FLAG(std::string, certificates, "", "The directory of the member's TLS files");
 ABSL_FLAG(bool, http2, false, "The member uses the transport http2");
@@ -82,6 +84,8 @@ std::unique_ptr<Client> Connect() {
   if (absl::GetFlag(FLAGS_member).empty()) return NewTenureClient(address);
   return NewTenureClient({.id = absl::GetFlag(FLAGS_member),
                           .cluster = absl::GetFlag(FLAGS_cluster),
+                          .listen = absl::GetFlag(FLAGS_listen),
+                          .secret_file = absl::GetFlag(FLAGS_secret_file),
                           .data = absl::GetFlag(FLAGS_data),
                           .certificates = absl::GetFlag(FLAGS_certificates),
                           .http2 = absl::GetFlag(FLAGS_http2),

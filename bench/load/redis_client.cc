@@ -1,15 +1,17 @@
 // The Client for Redis. The lock for a single instance and Redlock both follow
 // https://redis.io/docs/latest/develop/use/patterns/distributed-locks/.
 //
-// Redlock needs only a majority. But its servers are healthy here, and each thread has its own
-// lock. So a refusal by any server means that the measurement is broken.
+// Redlock needs only a majority. But its servers are healthy here. So if a thread has its own lock,
+// a refusal by any server means that the measurement is broken.
 #include <unistd.h>
 
 #include <atomic>
 #include <chrono>
 #include <cstdint>
 #include <memory>
+#include <random>
 #include <string>
+#include <thread>
 
 #include "absl/strings/str_cat.h"
 #include "bench/load/client.h"
@@ -21,7 +23,7 @@ namespace {
 class RedisClient final : public Client {
  public:
   RedisClient(const std::string& addresses, bool awaits_replica)
-      : redis_(addresses, awaits_replica) {}
+      : is_redlock_(addresses.find(',') != std::string::npos), redis_(addresses, awaits_replica) {}
 
   Cycle OwnLock(const std::string& name) override {
     return [this, name] {
@@ -52,6 +54,7 @@ class RedisClient final : public Client {
   // (https://redis.io/commands/blpop/). It has no lease, which favours Redis. BLPOP blocks the
   // connection, so a process can have only one thread.
   Cycle SharedLock(const std::string& name) override {
+    if (is_redlock_) return ContendedRedlock(name);
     if (redis_.Call({"SETNX", name + "-created", "1"}) == "1") redis_.Call({"RPUSH", name, "free"});
     return [this, name] {
       redis_.Call({"BLPOP", name, "0"});
@@ -67,6 +70,22 @@ class RedisClient final : public Client {
   }
 
  private:
+  // Without a majority, Redlock releases what it has got, and tries again after a random pause.
+  // That pause is up to twice as long as the try. The lock has no queue, which favours Redlock.
+  Cycle ContendedRedlock(const std::string& name) {
+    return [this, name, random = std::mt19937(std::random_device()())]() mutable {
+      for (const std::string owner = NewOwner();;) {
+        const auto start = std::chrono::steady_clock::now();
+        const bool is_granted = redis_.MostReply("OK", {"SET", name, owner, "NX", "PX", "10000"});
+        const auto took = std::chrono::steady_clock::now() - start;
+        const bool was_held = redis_.MostReply("1", {"EVALSHA", delete_, "1", name, owner});
+        if (is_granted != was_held) Fail("Redlock's servers changed the owner of " + name);
+        if (is_granted) return;
+        std::this_thread::sleep_for(took * std::uniform_real_distribution(0.0, 2.0)(random));
+      }
+    };
+  }
+
   // A lock's value must be unique among all clients and all their requests.
   std::string NewOwner() { return absl::StrCat(process_, "-", ++claims_); }
 
@@ -96,6 +115,7 @@ class RedisClient final : public Client {
     return redis_.Call({"SCRIPT", "LOAD", script});
   }
 
+  const bool is_redlock_;
   RedisPipeline redis_;
   const pid_t process_ = getpid();
   std::atomic<std::uint64_t> claims_ = 0;

@@ -20,6 +20,15 @@ void RedisPipeline::CallLater(RedisCommand command) {
   ++unread_;
 }
 
+bool RedisPipeline::MostReply(std::string_view reply, RedisCommand command) {
+  std::string bytes;
+  AppendRedisCommand(command, bytes);
+  for (const RedisConnection& server : servers_) server.Write(bytes);
+  std::size_t count = 0;
+  for (RedisConnection& server : servers_) count += server.ReadReply() == reply ? 1 : 0;
+  return 2 * count > servers_.size();
+}
+
 std::string RedisPipeline::Call(RedisCommand command) {
   Request request(command);
   std::unique_lock lock(mutex_);

@@ -8,6 +8,7 @@
 #include <mutex>
 #include <optional>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "bench/load/redis_connection.h"
@@ -30,6 +31,10 @@ class RedisPipeline {
   // Queues a command. The next Call sends it, and expects the reply 1. For a process with one
   // thread.
   void CallLater(RedisCommand command);
+
+  // Whether a majority of the servers gives `reply`. They may differ here. For a process with one
+  // thread.
+  bool MostReply(std::string_view reply, RedisCommand command);
 
  private:
   struct Request {

@@ -24,6 +24,14 @@ void RequireOk(const absl::Status& status) {
   if (!status.ok()) Fail(status.ToString());
 }
 
+void SetSecretFile(auto& options, const std::string& path) {
+  if constexpr (requires { options.secret_file; }) {
+    options.secret_file = path;
+  } else {
+    Fail("this version of Tenure has no secrets");
+  }
+}
+
 // Keeps one lock cycle in flight.
 struct Chain {
   static void Lock(std::unique_ptr<Chain> chain) {
@@ -130,6 +138,8 @@ std::unique_ptr<Client> NewTenureClient(const EmbeddedMember& member) {
                         .data = member.data,
                         .assert_new = true,
                         .priority = member.leads ? 1u : 0u};
+  options.listen = member.listen;
+  if (!member.secret_file.empty()) SetSecretFile(options, member.secret_file);
   if (!member.certificates.empty()) {
     options.tls_cert = member.certificates + "/" + member.id + ".pem";
     options.tls_key = member.certificates + "/" + member.id + ".key";
