@@ -283,8 +283,10 @@ void AddKeepers(std::vector<System>& systems) {
 }
 
 // A default deployment across hosts has a secret, and so TLS.
-void FitToZones(std::vector<System>& systems) {
-  std::erase_if(systems, [](const System& system) {
+void FitToZones(const Shape& shape, std::vector<System>& systems) {
+  std::erase_if(systems, [&shape](const System& system) {
+    // Its client here has one batch in flight, so its threads would wait for each other.
+    if (system.client == "redlock" && shape.workers > 1) return true;
     return system.options.secret || system.options.own_groups ||
            (system.client != "tenure" && system.client != "redlock" && system.client != "etcd");
   });
@@ -315,7 +317,7 @@ std::vector<Comparison> Plan(const PlanOptions& options) {
     std::erase_if(systems, [&](const System& system) { return !CanDo(system, shape.work); });
     if (shape.members != Shape::Members::kReplicas)
       std::erase_if(systems, [](const System& system) { return system.options.secret; });
-    if (shape.round_trip_us > 0) FitToZones(systems);
+    if (shape.round_trip_us > 0) FitToZones(shape, systems);
     if (shape.work == "routed") AddKeepers(systems);
     if (!systems.empty()) plan.push_back({shape, std::move(systems)});
   }
