@@ -251,6 +251,7 @@ void Member::OnStep(const ClusterId& cluster, const raft::Core& core, const raft
   facts_->term = core.term();
   facts_->commit = core.commit_index();
   facts_->leads = core.role() == raft::Role::kLeader;
+  facts_->has_committed_own_term = core.commit_index() >= core.term_start_index();
   led_since_copy_ |= facts_->leads;
   if (core.transferring() && scene_.partitioned) scene_.marks.Visit("transfer during a partition");
   if (core.configuration().joint() && core.sending_snapshot())

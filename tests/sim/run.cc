@@ -357,7 +357,9 @@ int Run::PauseLeadersUntilEnded(SessionId session, absl::Duration ttl,
     Advance(kSlice);
     const int leader = members_.Leader();
     const absl::Duration now = scene_.world.now();
-    if (leader < 0) leaderless += kSlice;
+    // A new leader ends no session while the follower that it needs waits for a snapshot.
+    if (leader < 0 || !scene_.facts.incarnations[members_.id(leader)].has_committed_own_term)
+      leaderless += kSlice;
     if (leader != last_leader) led_since = now;
     if (leader >= 0 && leader != last_leader) ++leaders;
     last_leader = leader;
