@@ -25,6 +25,10 @@ absl::Status DiskFull(absl::string_view what) {
   return WithDiskFull(absl::UnavailableError(absl::StrCat(what, "; make room, and start again")));
 }
 
+absl::Status DiskFailed(absl::string_view what) {
+  return absl::UnavailableError(absl::StrCat(what, "; check the disk, and start the member again"));
+}
+
 }  // namespace
 
 absl::Status Damaged(absl::string_view file, absl::string_view why) {
@@ -73,14 +77,18 @@ absl::StatusOr<Connection> Connection::Open(const std::string& file, bool create
   // SQLite would create the file with the mode 0644. Its other files get this file's mode
   // (findCreateFileMode in its os_unix.c). It also reports any error.
   if (create && vfs == nullptr) mknod(file.c_str(), S_IFREG | 0600, 0);
+  // The host may have changed SQLite's defaults for the whole process: the cache, the VFS and the
+  // mapping of files. With a mapping, a failed read would be a SIGBUS.
   sqlite3* opened = nullptr;
-  const int code = sqlite3_open_v2(file.c_str(), &opened,
-                                   SQLITE_OPEN_READWRITE | SQLITE_OPEN_NOMUTEX |
-                                       SQLITE_OPEN_EXRESCODE | (create ? SQLITE_OPEN_CREATE : 0),
-                                   vfs);
+  const int code =
+      sqlite3_open_v2(file.c_str(), &opened,
+                      SQLITE_OPEN_READWRITE | SQLITE_OPEN_NOMUTEX | SQLITE_OPEN_PRIVATECACHE |
+                          SQLITE_OPEN_EXRESCODE | (create ? SQLITE_OPEN_CREATE : 0),
+                      vfs == nullptr ? "unix" : vfs);
   connection.connection_.reset(opened);
   if (code != SQLITE_OK) return connection.Error(code);
   sqlite3_busy_timeout(opened, kBusyTimeoutMs);
+  if (absl::Status unmapped = connection.Run("PRAGMA mmap_size=0"); !unmapped.ok()) return unmapped;
   // Turns off the checkpoint on close, which would delete the write-ahead log. A damaged
   // write-ahead log may be the only evidence that data was lost.
   sqlite3_db_config(opened, SQLITE_DBCONFIG_NO_CKPT_ON_CLOSE, 1, nullptr);
@@ -136,6 +144,20 @@ sqlite3_file* Connection::file() const {
   return found;
 }
 
+// SQLite takes EIO for corruption (unixRead in its os_unix.c), and its quick_check words any failed
+// read as a finding. But each of its files remembers the error.
+absl::Status Connection::Damage(absl::string_view why) const {
+  if (!open()) return Damaged(file_, why);
+  for (sqlite3_file* const each : {file(), log_file()}) {
+    if (each == nullptr || each->pMethods == nullptr) continue;
+    int error = 0;
+    each->pMethods->xFileControl(each, SQLITE_FCNTL_LAST_ERRNO, &error);
+    if (error != 0)
+      return DiskFailed(absl::StrCat(file_, ": disk I/O error (", std::strerror(error), ")"));
+  }
+  return Damaged(file_, why);
+}
+
 absl::Status Connection::Error(int code) const {
   // The connection does not know of an error in a direct call on a file.
   const bool known = connection_ != nullptr && sqlite3_errcode(connection_.get()) == code;
@@ -149,13 +171,12 @@ absl::Status Connection::Error(int code) const {
     case SQLITE_ERROR:  // the SQL is fixed, so this means that a table was altered
     case SQLITE_CONSTRAINT:
     case SQLITE_MISMATCH:
-      return Damaged(file_, reason);
+      return Damage(reason);
     case SQLITE_FULL:
       return DiskFull(what);
     case SQLITE_IOERR:
       if (error == ENOSPC || error == EDQUOT) return DiskFull(what);
-      return absl::UnavailableError(
-          absl::StrCat(what, "; check the disk, and start the member again"));
+      return DiskFailed(what);
     case SQLITE_BUSY:
     case SQLITE_LOCKED:
       return absl::FailedPreconditionError(

@@ -59,6 +59,8 @@ class Connection {
   absl::Status Finish(Statement& statement);
   // Converts `code`, the result of the last SQLite call, to a status.
   absl::Status Error(int code) const;
+  // The error for data that looks damaged: Damaged(), unless the disk has failed a read.
+  absl::Status Damage(absl::string_view why) const;
   // Pages in the write-ahead log after this connection's last transaction.
   int log_pages() const { return *log_pages_; }
   // Rows that the last statement changed.

@@ -234,7 +234,7 @@ absl::StatusOr<raft::Payload> Database::ReadPiece(std::uint64_t number, std::uin
     piece = reader_.Error(code);
   } else if (code == SQLITE_DONE ||
              View(PieceDigest(number, begin, read_piece_.Bytes(1))) != read_piece_.Bytes(0)) {
-    piece = Damage(absl::StrCat("its snapshot does not match its digest at byte ", begin));
+    piece = reader_.Damage(absl::StrCat("its snapshot does not match its digest at byte ", begin));
   } else {
     piece = std::make_shared<const std::string>(read_piece_.Bytes(1));
   }

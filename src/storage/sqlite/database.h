@@ -112,7 +112,7 @@ class Database {
   absl::Status DropSome(Table& table, Rows* stale, std::uint64_t* budget_bytes);
   absl::Status DropAll();
   absl::Status PutHead(Head* head);
-  absl::Status Damage(absl::string_view why) const { return Damaged(directory_->database(), why); }
+  absl::Status Damage(absl::string_view why) const { return writer_.Damage(why); }
   Index last_index() const { return trimmed_through_ + digests_.size(); }
 
   const std::unique_ptr<Directory> directory_;  // first, because it must outlive the connections

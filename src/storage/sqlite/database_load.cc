@@ -52,7 +52,8 @@ absl::Status Database::Load(LogImage* image, Report report) {
   if (!log_bytes.ok()) return log_bytes.status();
   // Checked before opening, because SQLite deletes the write-ahead log of an empty database.
   if (*bytes == 0 && *log_bytes != 0)
-    return Damage("it is missing or empty, but its write-ahead log exists");
+    return Damaged(directory_->database(),
+                   "it is missing or empty, but its write-ahead log exists");
 
   absl::StatusOr<Connection> opened =
       Connection::Open(directory_->database(), /*create=*/true, directory_->vfs());

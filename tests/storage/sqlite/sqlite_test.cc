@@ -7,7 +7,10 @@
 #include <unistd.h>
 
 #include <atomic>
+#include <cerrno>
+#include <cstddef>
 #include <cstdint>
+#include <filesystem>
 #include <future>
 #include <memory>
 #include <string>
@@ -15,6 +18,7 @@
 #include <utility>
 #include <vector>
 
+#include "absl/cleanup/cleanup.h"
 #include "absl/status/status.h"
 #include "absl/strings/str_cat.h"
 #include "gmock/gmock.h"
@@ -66,6 +70,76 @@ TEST_F(SqliteTest, ReopenedDirectoryHasAllWritesIncludingOnePendingAtDestruction
 
 // A member opens the data directory of another member. This happens if a disk was copied, or
 // mounted on the wrong machine.
+// Makes one of SQLite's reads fail with EIO (https://sqlite.org/c3ref/vfs.html, xSetSystemCall).
+class FailingRead {
+ public:
+  explicit FailingRead(int after) {
+    reads_left = after;
+    for (const char* const name : {"pread", "pread64"})
+      vfs_->xSetSystemCall(vfs_, name, reinterpret_cast<sqlite3_syscall_ptr>(Read));
+  }
+  ~FailingRead() { vfs_->xSetSystemCall(vfs_, nullptr, nullptr); }
+  static bool has_failed() { return reads_left < 0; }
+
+ private:
+  static ssize_t Read(int descriptor, void* to, std::size_t bytes, off_t at) {
+    if (reads_left-- != 0) return pread(descriptor, to, bytes, at);
+    errno = EIO;
+    return -1;
+  }
+
+  static inline std::atomic<int> reads_left = 0;
+  sqlite3_vfs* const vfs_ = sqlite3_vfs_find("unix");
+};
+
+TEST_F(SqliteTest, FailedReadAtAnyPointIsAnErrorOfTheDiskAndDamagesNothing) {
+  for (int restart = 0; restart < 2; ++restart) {  // so both the database and its log have data
+    const std::unique_ptr<Storage> storage = Opened();
+    ASSERT_OK(WriteTo(*storage, restart == 0 ? Entering(5) : Append({EntryAt(6, 1)})));
+    ASSERT_OK(WriteTo(*storage, LastPiece(2 + restart, 1, 0, std::string(20'000, 's'))));
+  }
+  const std::string copy = directory_ + "-copy";
+  int errors = 0;
+  for (int reads = 0;; ++reads) {
+    CopyDirectory(directory_, copy);
+    absl::Status status;
+    {
+      const FailingRead failing(reads);
+      const std::unique_ptr<Storage> storage = New(copy);
+      status = storage->Open({"n1", 1}).status();
+      if (status.ok()) status = storage->ReadSnapshot(3, 0).status();
+    }
+    if (!FailingRead::has_failed()) break;
+    errors += status.ok() ? 0 : 1;
+    ASSERT_TRUE(status.ok() || absl::IsUnavailable(status)) << reads << ": " << status;
+    ASSERT_EQ(Reopened(copy).value().entries.back().index, 6) << reads;
+  }
+  EXPECT_GT(errors, 10);
+}
+
+TEST_F(SqliteTest, HostsSettingsOfSqliteDoNotApply) {
+  sqlite3_vfs* const system = sqlite3_vfs_find(nullptr);
+  sqlite3_vfs own = *system;
+  own.zName = "of the host";
+  own.xOpen = [](sqlite3_vfs*, const char*, sqlite3_file* file, int, int*) {
+    file->pMethods = nullptr;
+    return SQLITE_CANTOPEN;
+  };
+  sqlite3_vfs_register(&own, /*makeDflt=*/1);
+  sqlite3_enable_shared_cache(1);
+  const absl::Cleanup restore = [&] {
+    sqlite3_enable_shared_cache(0);
+    sqlite3_vfs_unregister(&own);
+    sqlite3_vfs_register(system, /*makeDflt=*/1);
+  };
+  std::filesystem::create_directories(directory_);
+  Connection writer = Connection::Open(directory_ + kDatabase, /*create=*/true).value();
+  ASSERT_OK(writer.Run("PRAGMA journal_mode=WAL; CREATE TABLE t(x)"));
+  Connection reader = Connection::Open(directory_ + kDatabase, /*create=*/false).value();
+  ASSERT_OK(writer.Run("BEGIN; INSERT INTO t VALUES(1)"));
+  EXPECT_EQ(reader.QueryText("SELECT count(*) FROM t").value(), "0");
+}
+
 TEST_F(SqliteTest, AnotherMembersDirectoryIsRefused) {
   ASSERT_OK(WriteTo(*Opened(), Entering(1)));
   const absl::Status status = New()->Open({"n2", 1}).status();
