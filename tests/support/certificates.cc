@@ -23,9 +23,13 @@ std::string ToPem(Write write) {
   return pem;
 }
 
-void SetName(X509_NAME* to, const std::string& name) {
-  X509_NAME_add_entry_by_txt(to, "CN", MBSTRING_ASC,
-                             reinterpret_cast<const unsigned char*>(name.c_str()), -1, -1, 0);
+std::shared_ptr<X509_NAME> NameOf(const std::vector<std::string>& common_names) {
+  std::shared_ptr<X509_NAME> all(X509_NAME_new(), X509_NAME_free);
+  for (const std::string& name : common_names) {
+    X509_NAME_add_entry_by_txt(all.get(), "CN", MBSTRING_ASC,
+                               reinterpret_cast<const unsigned char*>(name.c_str()), -1, -1, 0);
+  }
+  return all;
 }
 
 std::shared_ptr<EVP_PKEY> NewKey(const Profile& profile = {}) {
@@ -49,9 +53,8 @@ Certificate Make(const Profile& profile, EVP_PKEY* key, const std::string& issue
   ASN1_INTEGER_set(X509_get_serialNumber(certificate), ++serial);
   X509_gmtime_adj(X509_getm_notBefore(certificate), profile.begin_seconds);
   X509_gmtime_adj(X509_getm_notAfter(certificate), profile.end_seconds);
-  for (const std::string& name : profile.common_names)
-    SetName(X509_get_subject_name(certificate), name);
-  SetName(X509_get_issuer_name(certificate), issuer);
+  X509_set_subject_name(certificate, NameOf(profile.common_names).get());
+  X509_set_issuer_name(certificate, NameOf({issuer}).get());
   X509_set_pubkey(certificate, key);
   AddExtension(certificate, extension, value.c_str());
   if (profile.use != nullptr) AddExtension(certificate, NID_ext_key_usage, profile.use);
@@ -79,10 +82,7 @@ Certificate Authority::IssueWith(const std::string& names, const Profile& profil
 
 std::string Authority::Revoke(const std::vector<std::string>& certificates, int due_seconds) const {
   X509_CRL* const list = X509_CRL_new();
-  X509_NAME* const issuer = X509_NAME_new();
-  SetName(issuer, name_);
-  X509_CRL_set_issuer_name(list, issuer);
-  X509_NAME_free(issuer);
+  X509_CRL_set_issuer_name(list, NameOf({name_}).get());
   ASN1_TIME* const time = X509_gmtime_adj(nullptr, due_seconds);
   X509_CRL_set1_nextUpdate(list, time);
   X509_CRL_set1_lastUpdate(list, X509_gmtime_adj(time, -7200));

@@ -34,7 +34,7 @@ std::vector<std::string> AlternativeNames(X509* certificate, int type) {
 
 // The last common name in UTF-8, or empty. The last is the most specific: CN=Users/CN=alice.
 std::string CommonName(X509* certificate) {
-  X509_NAME* const subject = X509_get_subject_name(certificate);
+  const X509_NAME* const subject = X509_get_subject_name(certificate);
   int last = -1;
   for (int at = -1; (at = X509_NAME_get_index_by_NID(subject, NID_commonName, at)) >= 0;) last = at;
   if (last < 0) return "";
