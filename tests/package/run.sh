@@ -48,6 +48,24 @@ member_code() { nm -C "$1" | grep -E ' tenure::(member|raft)::[A-Za-z]+::[A-Z][A
 member_code "$scratch/core/core" >/dev/null || fail "a program with members seems to have none of their code"
 if member_code "$scratch/core/local" >/dev/null; then fail "a program that only calls OpenLocal carries a member's code"; fi
 
+echo "find_package, twice, and beside a project's own gRPC"
+configure() {  # name, the lines after project()
+  mkdir "$scratch/$1"
+  printf 'cmake_minimum_required(VERSION 3.22)\nproject(app CXX)\n%s\n' "$2" >"$scratch/$1/CMakeLists.txt"
+  quietly cmake -S "$scratch/$1" -B "$scratch/$1/build" "-DCMAKE_PREFIX_PATH=$prefix" "-DCMAKE_CXX_COMPILER=$compiler"
+}
+configure twice 'function(add_service)
+  find_package(tenure CONFIG REQUIRED)
+endfunction()
+add_service()
+add_service()'
+# shellcheck disable=SC2016
+configure own 'add_library(own INTERFACE)
+foreach(name c-ares::cares gRPC::grpc++ protobuf::libprotobuf prometheus-cpp::core)
+  add_library(${name} ALIAS own)
+endforeach()
+find_package(tenure CONFIG REQUIRED COMPONENTS testing)'
+
 if [ "$http2" = ON ]; then
   echo "find_package, a member and a client on tenure::http2"
   consume http2 -DCONSUMER_PART=http2 -DCMAKE_DISABLE_FIND_PACKAGE_gRPC=ON -DCMAKE_DISABLE_FIND_PACKAGE_Protobuf=ON
