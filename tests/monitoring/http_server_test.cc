@@ -127,9 +127,17 @@ TEST_F(HttpServerTest, LargeResponseArrivesWholeBeforeConnectionCloses) {
   EXPECT_EQ(all.size() - all.find("\r\n\r\n"), 4 + kLargeBytes + 1);
 }
 
+TEST_F(HttpServerTest, ProbesAnswerTheDefaultCheckOfHaproxy) {
+  Start();
+  for (const std::string path : {"/livez", "/readyz"})
+    EXPECT_THAT(Open("OPTIONS " + path + " HTTP/1.0\r\n\r\n").ReadAll(),
+                StartsWith("HTTP/1.0 200"));
+}
+
 TEST_F(HttpServerTest, OtherMethodsBodiesLongHeadersAndGarbageAreRefused) {
   Start();
   EXPECT_THAT(Open(RequestFor("/", "DELETE")).ReadAll(), HasSubstr("Allow: GET, HEAD"));
+  EXPECT_THAT(Open(RequestFor("/", "OPTIONS")).ReadAll(), HasSubstr("Allow: GET, HEAD"));
   EXPECT_THAT(Open("GET / HTTP/1.1\r\nContent-Length: 5\r\n\r\n").ReadAll(),
               StartsWith("HTTP/1.1 413"));
   EXPECT_FALSE(absl::StrContains(Get("/" + std::string(limits_.header_bytes, 'a')), " 200 "));

@@ -10,8 +10,10 @@
 
 namespace tenure::monitoring {
 
-// A GET or HEAD request.
+// A GET or HEAD request, or OPTIONS for a probe.
 struct HttpRequest {
+  bool is_probe() const { return path == "/livez" || path == "/readyz"; }
+
   // Both are percent-decoded, and may contain any bytes.
   std::string path = {};
   std::map<std::string, std::string> query = {};

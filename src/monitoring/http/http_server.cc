@@ -175,6 +175,8 @@ absl::Status HttpServer::Prepare() {
           "libevent gets memory");
   evconnlistener_set_error_cb(listener_, PauseAccepting);
   evhttp_set_max_headers_size(http_, static_cast<ev_ssize_t>(shared_.limits.header_bytes));
+  evhttp_set_allowed_methods(http_, EVHTTP_REQ_GET | EVHTTP_REQ_HEAD | EVHTTP_REQ_OPTIONS |
+                                        EVHTTP_REQ_POST | EVHTTP_REQ_PUT | EVHTTP_REQ_DELETE);
   evhttp_set_max_body_size(http_, 0);
   evhttp_set_bevcb(
       http_, [](event_base*, void* self) { return ServerAt(self).OnAccepted(); }, this);
@@ -235,14 +237,17 @@ void HttpServer::OnRequest(evhttp_request* request) {
     refusal.headers.emplace_back("Connection", "close");
     return connection.Respond(refusal);
   }
-  if (const evhttp_cmd_type method = evhttp_request_get_command(request);
-      method != EVHTTP_REQ_GET && method != EVHTTP_REQ_HEAD) {
+  HttpRequest asked = RequestOf(request, connection);
+  const evhttp_cmd_type method = evhttp_request_get_command(request);
+  // HAProxy's checks use OPTIONS by default.
+  const bool is_check = method == EVHTTP_REQ_OPTIONS && asked.is_probe();
+  if (method != EVHTTP_REQ_GET && method != EVHTTP_REQ_HEAD && !is_check) {
     PageResponse refusal = TextResponse(HTTP_BADMETHOD, "use GET or HEAD");
     refusal.headers.emplace_back("Allow", "GET, HEAD");
     return connection.Respond(refusal);
   }
   const Load load = unanswered_++ < shared_.limits.unanswered ? Load::kNormal : Load::kHigh;
-  handler_(RequestOf(request, connection), load,
+  handler_(std::move(asked), load,
            [mailbox = mailbox_, filter = connection.filter(),
             step = connection.step()](RenderPage render) {
              mailbox->Add({filter, step, std::move(render)});
