@@ -34,5 +34,5 @@ int main(int argc, char** argv) {
         std::this_thread::sleep_for(pause);
         return true;
       });
-  std::printf("%.0f\n", results.per_second);
+  std::printf("%.0f\n", results.per_second());
 }

@@ -55,6 +55,20 @@ TEST_F(BenchCommandTest, FixedRateGoesOnWhileCallsWaitAndCountsTheirFailures) {
   EXPECT_LT(results["failed"], 1300);
 }
 
+TEST_F(BenchCommandTest, StallAtTheEndIsReportedAndTheRateIsCountOverTime) {
+  Process bench =
+      Tenure({"bench", "--json", "--duration=4s", "--rate=200", "--wait=1m"}, cluster_.endpoints());
+  ASSERT_TRUE(bench.AwaitErr("in a second"));
+  bench.Signal(SIGSTOP);
+  EXPECT_EQ(RunTenure({"bench", "--duration=4s", "--rate=1"}, cluster_.endpoints()).status, 0);
+  bench.Signal(SIGCONT);
+  const Result result = bench.Wait();
+  EXPECT_THAT(result.err, HasSubstr("too slow for --rate"));
+  const nlohmann::json results = nlohmann::json::parse(result.out);
+  EXPECT_NEAR(results["per_second"].get<double>(),
+              1000 * results["succeeded"].get<double>() / results["elapsed_ms"].get<double>(), 1);
+}
+
 TEST_F(BenchCommandTest, KeysStayUnderTheirPrefixAndExpireWithinSeconds) {
   const Process bench =
       Tenure({"bench", "keys", "--duration=1h", "--rate=100"}, cluster_.endpoints());

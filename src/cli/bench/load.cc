@@ -143,13 +143,10 @@ Results RunLoad(const Coordinator& coordinator, const LoadOptions& options,
   const Clock::time_point begin = Clock::now();
   const Clock::time_point end = begin + absl::ToChronoNanoseconds(options.duration);
   Clock::duration behind = {};
-  std::optional<double> per_second;  // set at `end`
   const auto results = [&] {
     Results so_far = caller->results();
     so_far.elapsed = absl::FromChrono(Clock::now() - begin);
     so_far.behind = absl::FromChrono(behind);
-    so_far.per_second = per_second.value_or(static_cast<double>(so_far.succeeded()) /
-                                            absl::ToDoubleSeconds(so_far.elapsed));
     return so_far;
   };
 
@@ -161,14 +158,19 @@ Results RunLoad(const Coordinator& coordinator, const LoadOptions& options,
   }
 
   Clock::time_point next_progress = begin + kProgressEvery;
-  for (Clock::time_point now = begin; now < end || caller->has_calls(); now = Clock::now()) {
-    if (now >= end && !per_second.has_value()) per_second = results().per_second;
+  for (Clock::time_point now = begin;; now = Clock::now()) {
+    if (now >= end && schedule.has_value()) {
+      // The calls that are still due are never made.
+      if (schedule->due() < end) behind = now - schedule->due();
+      schedule.reset();
+    }
+    if (now >= end && !caller->has_calls()) break;
     if (now >= next_progress) {
       progress(results());
       next_progress = now + kProgressEvery;
     }
     Clock::time_point next = now < end ? end : now + kDrainLookEvery;
-    if (schedule.has_value() && now < end) {
+    if (schedule.has_value()) {
       for (int i = 0; i < kCallsBetweenPausesMax && schedule->due() <= now; ++i) {
         behind = now - schedule->due();
         caller->Start(schedule->due());

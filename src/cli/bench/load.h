@@ -44,12 +44,14 @@ struct Results {
 
   std::uint64_t succeeded() const { return latencies.total(); }
   std::uint64_t failed() const;
+  double per_second() const {
+    return static_cast<double>(succeeded()) / absl::ToDoubleSeconds(elapsed);
+  }
 
   absl::Duration elapsed;
-  double per_second = 0;  // the successes while calls were made; the last ones end later
-  Histogram latencies;    // of the successes, from when each was due
+  Histogram latencies;                       // of the successes, from when each was due
   std::map<std::string, Failures> failures;  // by "overloaded", "busy" or a status code
-  absl::Duration behind;                     // how late the last call of a fixed rate was made
+  absl::Duration behind;                     // how late a fixed rate was at the end
 };
 
 // Makes one call that waits for no other, and blocks for about `timeout` at most.

@@ -50,8 +50,8 @@ std::string ResultsText(const BenchFlags& flags, const Results& results) {
       flags.work,
       load.per_second > 0 ? absl::StrCat(load.per_second, " a second")
                           : absl::StrCat(load.concurrency, " at a time"),
-      absl::ToDoubleSeconds(results.elapsed), results.succeeded(), std::llround(results.per_second),
-      results.failed());
+      absl::ToDoubleSeconds(results.elapsed), results.succeeded(),
+      std::llround(results.per_second()), results.failed());
   for (const auto& [cause, failures] : results.failures) {
     absl::StrAppend(&text, "  ", cause, ": ", failures.count,
                     ", such as: ", Printable(failures.example), "\n");
@@ -73,7 +73,7 @@ std::string ResultsJson(const BenchFlags& flags, const Results& results) {
                {"elapsed_ms", absl::ToInt64Milliseconds(results.elapsed)},
                {"behind_ms", absl::ToInt64Milliseconds(results.behind)},
                {"succeeded", results.succeeded()},
-               {"per_second", std::llround(results.per_second)},
+               {"per_second", std::llround(results.per_second())},
                {"failed", results.failed()},
                {"failures", Json::object()},
                {"latency_ms", nullptr}};
