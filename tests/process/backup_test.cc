@@ -185,6 +185,20 @@ TEST_F(BackupTest, BadFileOrFullDiskLeavesNoDirectory) {
   EXPECT_FALSE(fs::exists(Path("data")));
 }
 
+TEST_F(BackupTest, RestoreGivesANewDirectoryToTheOwnerOfItsParent) {
+  fs::create_directories(Path("state"));
+  const uid_t owner = geteuid() == 0 ? 4242 : geteuid();
+  ASSERT_EQ(chown(Path("state").c_str(), owner, -1), 0);
+  const Result restored = RunTenure({"restore", kFirstBackup, "--id=n1", "--revision-floor=1",
+                                     "--cluster=n1=" + alone_, "--data=" + Path("state/data")});
+  ASSERT_EQ(restored.status, 0) << restored.err;
+  for (const auto& file : fs::recursive_directory_iterator(Path("state"))) {
+    struct stat found = {};
+    ASSERT_EQ(stat(file.path().c_str(), &found), 0);
+    EXPECT_EQ(found.st_uid, owner) << file;
+  }
+}
+
 TEST_F(BackupTest, RestoreTakesServesFileAndRefusesADirectoryWithData) {
   EXPECT_THAT(RunTenure({"restore", kFirstBackup, "--data=" + Path("data")}).err,
               HasSubstr("give --data and --cluster"));

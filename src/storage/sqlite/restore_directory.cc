@@ -96,7 +96,10 @@ absl::Status RestoreDirectory(const std::string& path,
   if (!directory.ok()) return directory.status();
   if (absl::Status empty = CheckEmpty(path, inner); !empty.ok()) return empty;
 
-  absl::Status restored = FillAndMove(**directory, path, inner, fill);
+  // A new directory is for the user who owns its parent, such as systemd's StateDirectory.
+  absl::Status restored = existed || GiveToOwner(path + "/..", path)
+                              ? FillAndMove(**directory, path, inner, fill)
+                              : CannotRestore(path);
   if (restored.ok()) return restored;
   RemoveData(path);
   RemoveInner(inner);
