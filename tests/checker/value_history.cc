@@ -1,29 +1,8 @@
 #include "tests/checker/value_history.h"
 
-#include <algorithm>
-
 #include "absl/strings/str_cat.h"
 
 namespace tenure::checker {
-namespace {
-
-// Each unanswered write doubles the search. One that nobody has seen can only explain a refused
-// swap, and one that began earlier does that as well. So each refused swap needs one at most.
-void DropUnseenWrites(std::vector<Call<RegisterOperation>>& history) {
-  using enum RegisterOperation::Kind;
-  std::set<std::int64_t> seen;
-  int needed = 0;
-  for (const Call<RegisterOperation>& call : history) {
-    seen.insert(call.operation.kind == kRead ? call.operation.value : call.operation.expected);
-    if (call.operation.kind == kNotSwapped) ++needed;
-  }
-  std::erase_if(history, [&](const Call<RegisterOperation>& call) {
-    return call.optional && call.operation.kind == kWrite && !seen.contains(call.operation.value) &&
-           --needed < 0;
-  });
-}
-
-}  // namespace
 
 ValueHistory::Id ValueHistory::Writing(const std::string& name, std::int64_t number,
                                        std::optional<std::int64_t> expected, absl::Duration now) {
@@ -66,9 +45,8 @@ std::string ValueHistory::Check(std::uint64_t* calls) const {
     if (!name.empty() && !excused_.contains(name)) by_name[name].push_back(call);
   }
   constexpr std::uint64_t kConfigurationsMax = 2'000'000;
-  for (auto& [name, history] : by_name) {
+  for (const auto& [name, history] : by_name) {
     *calls += history.size();
-    DropUnseenWrites(history);
     const Result result = CheckLinearizable(history, RegisterModel(), kConfigurationsMax);
     if (result.verdict == Verdict::kUnknown) return absl::StrCat("the search gives up on ", name);
     if (result.verdict == Verdict::kLinearizable) continue;

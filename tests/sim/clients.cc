@@ -26,7 +26,9 @@ const std::string& Clients::name(int i) const { return slots_[i].name; }
 
 namespace {
 
-constexpr std::uint64_t kCallsPerValue = 24;
+// After an outage, all calls on a value overlap. The checker's budget has room for each subset of
+// so many calls, with each value.
+constexpr std::uint64_t kCallsPerValue = 16;
 
 std::string ValueName(std::uint64_t call) { return absl::StrCat("value-", call / kCallsPerValue); }
 
