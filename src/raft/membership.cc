@@ -148,6 +148,7 @@ void Core::Impl::OnCommitted() {
 }
 
 void Core::Impl::On(const PeerRestarted& restarted) {
+  if (offer_ticket_ != 0) RenewOfferTicket();
   Peer* const peer = peers_.Find(restarted.who);
   if (peer == nullptr || peer->self) return;
   peer->votes_after = term_;

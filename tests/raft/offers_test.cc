@@ -34,7 +34,7 @@ class OfferingTest : public OneCoreTest {
   }
   Output AckFrom(const MemberId& follower) {
     AppendResponse ack = Ack();
-    ack.wants_offers = follower == kB || follower == kD;
+    ack.offer_ticket = follower == kB || follower == kD ? 77 : 0;
     return From(follower, ack);
   }
   // The offer in the last append of the last step. 0 also if there was no append.
@@ -53,7 +53,8 @@ TEST_F(OfferingTest, LeaderInMemoryOffersAnEntryAsItSendsIt) {
   LeadOverBAndC();
   disk_stalls_ = true;
   EXPECT_EQ(ProposeAndGetOfferTo(kB), 3u);
-  EXPECT_THAT(Sent<AppendRequest>(kB), SizeIs(1));
+  ASSERT_THAT(Sent<AppendRequest>(kB), SizeIs(1));
+  EXPECT_EQ(Sent<AppendRequest>(kB)[0].offer_ticket, 77u);
   EXPECT_EQ(OfferTo(kC), 0u) << "c has not asked";
 }
 
@@ -136,18 +137,46 @@ TEST_F(OfferingTest, ReadDoesNotWaitForALaterOffer) {
 // The core follows.
 class TakingOffersTest : public OneCoreTest {
  protected:
-  static AppendRequest WithOffer(AppendRequest request, Index offer) {
+  TakingOffersTest() { Ask(); }
+
+  void Ask() {
+    Step(WantOffers{});
+    GetTicket();
+  }
+  void GetTicket() {
+    From(kB, Append(1, 0, 0, {}));
+    ticket_ = Sent<AppendResponse>(kB).at(0).offer_ticket;
+  }
+  AppendRequest WithOffer(AppendRequest request, Index offer) const {
     request.commit_if_stored = offer;
+    request.offer_ticket = ticket_;
     return request;
   }
+
+  std::uint64_t ticket_ = 0;
 };
 
 TEST_F(TakingOffersTest, FollowerAsksOnlyAfterWantOffers) {
-  From(kB, Append(2, 1, 1, {}));
-  EXPECT_FALSE(Sent<AppendResponse>(kB).at(0).wants_offers);
-  Step(WantOffers{});
-  From(kB, Append(2, 1, 1, {}));
-  EXPECT_TRUE(Sent<AppendResponse>(kB).at(0).wants_offers);
+  EXPECT_NE(ticket_, 0u);
+  Start();
+  Step(PeerRestarted{kB});
+  GetTicket();
+  EXPECT_EQ(ticket_, 0u);
+}
+
+TEST_F(TakingOffersTest, LateOfferOfALeaderThatHasRestartedCommitsNothing) {
+  const AppendRequest late = WithOffer(Append(2, 1, 1, {Command(2, 2, 0)}), 2);
+  Step(PeerRestarted{kB});
+  From(kB, late);
+  EXPECT_EQ(core_->commit_index(), 0u);
+
+  options_.process = 2;  // the follower restarts too
+  Start();
+  Ask();
+  From(kB, late);
+  EXPECT_EQ(core_->commit_index(), 0u);
+  From(kB, WithOffer(late, 2));
+  EXPECT_EQ(core_->commit_index(), 2u);
 }
 
 TEST_F(TakingOffersTest, FollowerCommitsWhatIsOfferedOnceItHasSyncedIt) {
