@@ -48,6 +48,11 @@ class StateCheck final : private Part {
   bool MaySendSnapshot(Index index, const MemberId& to);
   // The names of the members whose states differ from this one's.
   std::vector<std::string> Differing() const;
+  // Whether the last comparison with `peer` has found a difference.
+  bool DiffersFrom(const MemberId& peer) const {
+    const auto found = peers_.find(peer);
+    return found != peers_.end() && found->second.differs_since != 0;
+  }
   // For the status. Absent if no state differs.
   std::optional<Condition> Advice() const;
 

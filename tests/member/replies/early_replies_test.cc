@@ -179,5 +179,15 @@ TEST_F(EarlyRepliesTest, MemberWhoseStateDiffersPassesNothingOn) {
   EXPECT_THAT(answered_, IsEmpty());
 }
 
+TEST_F(EarlyRepliesTest, MemberThatDiffersFromTheLeaderPassesNothingOnWithoutAMajoritysVerdict) {
+  Begin({.size = 2});
+  spoils_follower_ = true;
+  Run(session_.Renew(1));
+  world_.RunFor(absl::Seconds(5));
+  ASSERT_THAT(cluster_->Status(follower_).message, ::testing::HasSubstr("differs"));
+  EXPECT_EQ(Run(Try("x")).code, ReplyCode::kOk);
+  EXPECT_THAT(answered_, IsEmpty());
+}
+
 }  // namespace
 }  // namespace tenure::member
