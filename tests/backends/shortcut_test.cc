@@ -56,9 +56,10 @@ class ShortcutTest : public ReplicatedTest {
     shortcut_->Flush();
     Settle();
   }
-  void AddEvent(Revision revision) {
-    shortcut_->AddEvents(kSession, [revision](const InstanceKey&, Revision) {
-      return std::vector{*machine::DecodeEvent(Event(kSession, revision))};
+  void AddEvent(Revision revision, std::size_t bytes = 1) {
+    shortcut_->AddEvents(kSession, [&](const InstanceKey&, Revision) {
+      return std::vector{
+          SessionEvent{kSession, revision, WaitEndedEvent{1, std::string(bytes, 'x')}}};
     });
   }
 
@@ -150,6 +151,18 @@ TEST_F(ShortcutTest, ClientStaysAheadOfTheLeadersLongRepliesByOneAtMost) {
   Start(3);
   AnswerEarly(3, 3, /*bytes=*/1 << 20);
   EXPECT_THAT(answers_, ElementsAre(Pair(1, 1), Pair(3, 3)));
+}
+
+TEST_F(ShortcutTest, ClientStaysAheadOfTheLeadersEventsByALimitedSize) {
+  for (Revision revision = 11; revision <= 14; ++revision) AddEvent(revision, /*bytes=*/300 << 10);
+  shortcut_->Flush();
+  Settle();
+  EXPECT_THAT(sink_->revisions, ElementsAre(11, 12));
+  Send(link_, {.events = {Event(kSession, 12), Event(kSession, 13), Event(kSession, 14)}});
+  AddEvent(15);
+  shortcut_->Flush();
+  Settle();
+  EXPECT_THAT(sink_->revisions, ElementsAre(11, 12, 13, 14, 15));
 }
 
 TEST_F(ShortcutTest, ClosedClientIsNoLongerListed) {

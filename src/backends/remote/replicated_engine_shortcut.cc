@@ -1,11 +1,13 @@
 // The engine's end of the shortcut from the member in its process. The numbered rules are those of
 // docs/internals/raft.md, The shortcut.
+#include <cstddef>
 #include <cstdint>
 #include <memory>
 #include <utility>
 
 #include "backends/remote/replicated_engine.h"
 #include "base/require.h"
+#include "machine/codec.h"
 
 namespace tenure::backends {
 
@@ -33,12 +35,7 @@ void ReplicatedEngine::OnShortcut(Shortcut::News news) {
   TurnBudget budget(*loop_);
   std::uint64_t early = 0;
   for (Shortcut::Answer& answer : news.answers) early += OnEarlyAnswer(answer, budget) ? 1 : 0;
-  for (Shortcut::Events& batch : news.events) {
-    // Rule 4: the batch must continue what the listener has.
-    const auto listener = listeners_.find(batch.session);
-    if (listener == listeners_.end() || batch.after > listener->second.after) continue;
-    for (SessionEvent& event : batch.events) early += OnEvent(std::move(event), budget) ? 1 : 0;
-  }
+  for (Shortcut::Events& batch : news.events) early += OnEarlyEvents(batch, budget);
   shortcut_->CountEarly(early);
   FlushSoon();
   SendQueued();
@@ -51,10 +48,26 @@ bool ReplicatedEngine::OnEarlyAnswer(Shortcut::Answer& answer, TurnBudget& budge
   // Rule 3: with two copies under way, this could be the refusal of one while the other runs.
   if (call.unresolved || !call.in_flight) return false;
   // Rule 6: the connection is still expected to bring the leader's reply.
-  overtaken_.Add(call.request.id, answer.reply.size());
+  overtaken_.AddReply(call.request.id, answer.reply.size());
   queue_.OnReturned(call);
   Complete(call, {.id = call.request.id, .reply = std::move(answer.reply)}, budget);
   return true;
+}
+
+std::uint64_t ReplicatedEngine::OnEarlyEvents(Shortcut::Events& batch, TurnBudget& budget) {
+  // Rule 4: the batch must continue what the listener has.
+  const auto listener = listeners_.find(batch.session);
+  if (listener == listeners_.end() || batch.after > listener->second.after) return 0;
+  std::uint64_t taken = 0;
+  for (SessionEvent& event : batch.events) {
+    if (overtaken_.is_full()) break;
+    const Revision revision = event.revision;
+    const std::size_t bytes = machine::EncodeEvent(event).size();
+    if (!OnEvent(std::move(event), budget)) continue;
+    ++taken;
+    if (listeners_.contains(batch.session)) overtaken_.AddEvent(batch.session, revision, bytes);
+  }
+  return taken;
 }
 
 }  // namespace tenure::backends
