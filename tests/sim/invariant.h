@@ -94,6 +94,9 @@ class Invariant {
   };
   virtual void OnApplied(const Actor&, const AppliedEntry&) {}
 
+  // A client that has a member got the state machine's reply to a command, or an event.
+  virtual void OnReply(SessionId, Sequence) {}
+  virtual void OnEvent(const SessionEvent&) {}
   // A client got a new guard. `holds` has all guards that are not released yet.
   virtual void OnGranted(const Hold&, absl::Span<const Hold* const> /*holds*/) {}
   // A client got a new Share. `shares` has all current ones.

@@ -16,6 +16,7 @@
 #include "testing/virtual_link.h"
 #include "tests/sim/clients.h"
 #include "tests/sim/distant_link.h"
+#include "tests/sim/observed_backend.h"
 #include "tests/sim/others.h"
 
 namespace tenure::sim {
@@ -75,8 +76,10 @@ class Process {
                                        DistantLinks(*loop_, all.slots_[number].set_up,
                                                     testing::VirtualLinks(scene_.world, machine_)),
                                        options);
-    if (number < scene_.plan.clients_with_member)
+    if (number < scene_.plan.clients_with_member) {
       backends::UseShortcut(*backend, all.members_.shortcut(number % all.members_.size()));
+      backend = std::make_shared<ObservedBackend>(scene_, std::move(backend));
+    }
     // The default label has the process id, which would differ between two runs of a seed.
     coordinator_ =
         Coordinator(std::move(backend), {.session = {.label = absl::StrCat("c", number_)},

@@ -15,7 +15,7 @@ std::vector<std::unique_ptr<Invariant>> AllInvariants(Scene& scene) {
         NewFencing,        NewTruthfulLoss, NewExactlyOnce,         NewOneOutcome,
         NewSnapshots,      NewMembership,   NewNaiveLocks,          NewOneCluster,
         NewOneLead,        NewVersions,     NewKeptLeases,          NewOwnCluster,
-        NewUnanimousStart}) {
+        NewUnanimousStart, NewHeardResults}) {
     all.push_back(make(scene));
   }
   return all;

@@ -22,6 +22,7 @@ std::unique_ptr<Invariant> NewQuietAfterStart(Scene& scene);
 std::unique_ptr<Invariant> NewCommittedStays(Scene& scene);
 std::unique_ptr<Invariant> NewClusterTime(Scene& scene);
 std::unique_ptr<Invariant> NewLinearizableReads(Scene& scene);
+std::unique_ptr<Invariant> NewHeardResults(Scene& scene);
 std::unique_ptr<Invariant> NewHolders(Scene& scene);
 std::unique_ptr<Invariant> NewFencing(Scene& scene);
 std::unique_ptr<Invariant> NewTruthfulLoss(Scene& scene);
