@@ -416,7 +416,11 @@ Reply Machine::Run(const Command& command) {
 std::vector<SessionEvent> Machine::EndEntry() {
   for (const SessionEvent& event : impl_->core.events) AddEvent(event, impl_->core.hash);
   HistoryLog& history = impl_->core.recorder.log();
-  if (history.has_undated()) history.DateRecords(impl_->core.now_ns);
+  const auto ttl_ns_of = [this](SessionId id) {
+    const Session* const session = impl_->sessions.Find(id);
+    return session == nullptr || version() < kValuesVersion ? 0 : session->ttl_ns;
+  };
+  if (history.has_undated()) history.DateRecords(impl_->core.now_ns, ttl_ns_of);
   return std::exchange(impl_->core.events, {});
 }
 

@@ -4,6 +4,7 @@
 #include <string>
 #include <vector>
 
+#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "gmock/gmock.h"
 #include "tests/machine/fixture.h"
@@ -275,6 +276,22 @@ TEST_F(HistoryTest, RecordsOfANewLeaderWaitForItsClockAndAStallIsRecorded) {
       << records[1].reason;
   EXPECT_EQ(records[2].reason, "no leader worked for about 1h, or a wall clock jumped");
   EXPECT_EQ(records[3].reason, "n2 leads the cluster in term 2");
+}
+
+TEST_F(HistoryTest, StallIsNoReasonForTheLossOfASessionThatBeganAfterIt) {
+  Start({.machine_version = kNewestMachineVersion});
+  SetClock(kStartMs);
+  Client before = Open(1, "before");
+  Acquire(before, "x");
+  machine.ForgetWallClock();
+  SetClock(kStartMs + 22'000, "n2");
+  Advance(1);
+  Advance(39);
+  Client after = Open(1, "after");
+  Acquire(after, "y");
+  Advance(1);
+  EXPECT_TRUE(absl::StrContains(Records({.name = "x"}).at(0).reason, "no working leader"));
+  EXPECT_TRUE(Records({.name = "y"}).at(0).reason.ends_with("hung or was cut off"));
 }
 
 TEST_F(HistoryTest, IdleClusterHasNoStall) {
