@@ -36,6 +36,14 @@ inline bool IsPrintable(std::uint32_t code) {
   });
 }
 
+// U+200C and U+200D belong inside Persian words and emoji. Beside ASCII they would only hide a
+// difference.
+inline bool JoinsLetters(std::uint32_t code, absl::string_view before, absl::string_view after) {
+  const auto is_ascii = [](char byte) { return static_cast<unsigned char>(byte) < 0x80; };
+  return (code == 0x200c || code == 0x200d) && !before.empty() && !is_ascii(before.back()) &&
+         !after.empty() && !is_ascii(after.front());
+}
+
 // Returns printable UTF-8. The bytes of invalid UTF-8 and of characters that are not printable
 // become `\xNN`. A backslash stays, so a message may already contain escaped text.
 inline std::string Printable(absl::string_view bytes) {
@@ -43,7 +51,8 @@ inline std::string Printable(absl::string_view bytes) {
   while (!bytes.empty()) {
     const std::size_t size = CharacterBytes(bytes);
     const absl::string_view character = bytes.substr(0, std::max<std::size_t>(size, 1));
-    if (size != 0 && IsPrintable(CodePointOf(character))) {
+    const std::uint32_t code = size == 0 ? 0 : CodePointOf(character);
+    if (IsPrintable(code) || JoinsLetters(code, text, bytes.substr(size))) {
       text.append(character.data(), size);
     } else {
       for (const char byte : character)

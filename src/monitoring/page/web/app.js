@@ -14,7 +14,7 @@ import {ReadError, read} from './api.js';
 import {el, patch, patchInView} from './dom.js';
 import {group, groups} from './group_views.js';
 import {historyView} from './history_view.js';
-import {empty, failure, marked, muted, notice} from './parts.js';
+import {empty, failure, knowsNothing, marked, muted, notice} from './parts.js';
 import {currentPlace, urlOf} from './place.js';
 import {election, elections, lock, locks, operations, overview, sessions} from './state_views.js';
 import {clock, dateAndClock, parseTime, zone} from './time.js';
@@ -103,6 +103,8 @@ async function update() {
   let content;
   try {
     content = await mine.view.load(() => mine === shown, preview, freshStatus);
+    const isBlank = (await freshStatus.catch(() => status))?.commit === 0;
+    if (isBlank && mine.place.view !== 'overview') content = knowsNothing();
     [mine.loadedAt, mine.error] = [Date.now(), null];
   } catch (error) {
     if (mine === shown && !(error instanceof ReadError)) reportError(error);
@@ -124,6 +126,10 @@ function updateIfWatched() {
 
 // ---- Navigation
 
+// What a viewer types is literal, while a place has the escapes of the JSON.
+const escaped = (typed) => typed.replaceAll('\\', '\\\\');
+const asTyped = (text) => text.replaceAll('\\\\', '\\');
+
 // The search field takes a prefix with or without the view's `prefixBase`.
 function textOfPrefix(prefix = '', base = '') {
   if (!prefix.startsWith(base)) return '';
@@ -143,8 +149,8 @@ async function show() {
       tab[0].toUpperCase() + tab.slice(1))));
   patch(byId('title'), view.title);
   const at = Date.parse(place.at);
-  form.elements.q.value = place.q ?? '';
-  form.elements.prefix.value = textOfPrefix(place.prefix, view.prefixBase);
+  form.elements.q.value = asTyped(place.q ?? '');
+  form.elements.prefix.value = asTyped(textOfPrefix(place.prefix, view.prefixBase));
   form.elements.at.value = at ? dateAndClock(at) : '';
   form.elements.at.setCustomValidity('');
   form.elements.losses.checked = Boolean(place.losses);
@@ -181,7 +187,7 @@ form.addEventListener('submit', (event) => {
     return;
   }
   const {view, name} = shown.place;
-  go({view, name, prefix: prefixOfText(prefix.value, shown.view.prefixBase), q: q.value,
+  go({view, name, prefix: prefixOfText(escaped(prefix.value), shown.view.prefixBase), q: escaped(q.value),
     losses: losses.checked && 1, from: from.value, unowned: unowned.checked && 1,
     at: unixMs && new Date(unixMs).toISOString()});
 });
@@ -215,5 +221,6 @@ addEventListener('keydown', (event) => {
 addEventListener('hashchange', show);
 document.addEventListener('visibilitychange', updateIfWatched);
 setInterval(updateIfWatched, UPDATE_EVERY_MS);
-byId('zone').textContent = `Times are in your time zone, ${zone(Date.now())}.`;
+byId('zone').textContent = `Times are in your time zone, ${zone(Date.now())}. ` +
+    'Durations do not count time without a leader.';
 show();

@@ -1,6 +1,7 @@
 // Reads the records around one place of the history, and finds who got each lost name next. A record never changes, so
 // a repeated load reads only what is new.
 import {read} from './api.js';
+import {isBookkeeping} from './parts.js';
 
 // A member searches about 512 KiB for one request. So one load covers a history of the default size.
 const REQUESTS_PER_SEARCH = 100;
@@ -36,7 +37,8 @@ class Search {
     let joins = false;  // a search backwards has reached what earlier loads found
     for (let requests = 0; requests < REQUESTS_PER_SEARCH && isWanted(); ++requests) {
       this.page = await read('history', {...this.#query, after});
-      found.push(...this.page.records.filter(({number}) => number > this.#seen));
+      const isShown = ({subject, name}) => this.#query.name || subject !== 'lock' || !isBookkeeping(name);
+      found.push(...this.page.records.filter((record) => record.number > this.#seen && isShown(record)));
       after = this.page.next;
       seen = Math.max(seen, after, ...this.page.records.map(({number}) => number));
       joins = backwards && this.#seen !== 0 && after <= this.#seen;

@@ -42,7 +42,8 @@ export function timeLine(reader, at) {
     ['Name', 'name', nameOf],
     ['Holder', 'holder', holderOf],
     ['Reason', 'why', ({reason, held_ms: held}) =>
-        [reason && whole(reason), held > 0 && below(`held for ${duration(held)}`)]],
+        [reason && whole(reason),
+          held > 0 && below(`held for ${duration(held)}, not counting time without a leader`)]],
     ['Next holder', 'holder', (record) => successorOf(record, reader)],
   ];
   const across = (kind, key, ...content) =>

@@ -16,23 +16,32 @@ export const muted = (...content) => el('span.muted', content);
 export const below = (...content) => el('div.below', content);
 export const note = (...content) => el('p.note', content);
 export const empty = (...content) => el('p.empty', content);
+export const knowsNothing = () => empty('This member knows nothing yet. It gets the state once there is a leader.');
 export const section = (heading, ...content) =>
     el('section', {'data-key': heading}, el('h2', {tabindex: -1}, heading), content);
 export const sessionLink = ({session}) => link({view: 'sessions', after: session - 1}, whole(String(session)));
 
+// The JSON writes a backslash as \\ and an unprintable byte as \xNN (api.js). Each becomes one character here.
+const charactersOf = (text) => text.match(/\\x[0-9a-f]{2}|\\\\|[^]/gu) ?? [];
+const shown = (characters) => characters.join('').split(/(\\x[0-9a-f]{2}|\\\\)/)
+    .map((part, i) => i % 2 === 0 ? part : part === '\\\\' ? '\\' : el('span.byte', part));
+
 // Shows a text that a user chose. <bdi> keeps right-to-left letters from moving the text around them.
-export const whole = (text) => el('bdi', text);
+export const whole = (text) => el('bdi', shown([text]));
 
 // Like whole(), without the middle of a long text.
 export function short(text) {
-  const characters = [...text];
+  const characters = charactersOf(text);
   if (characters.length <= SHORT_CHARACTERS) return whole(text);
   const half = SHORT_CHARACTERS / 2;
-  return el('bdi', characters.slice(0, half).join(''), muted('…'), characters.slice(-half).join(''));
+  return el('bdi', shown(characters.slice(0, half)), muted('…'), shown(characters.slice(-half)));
 }
 
 // The name of the work group that `lock` belongs to, if any.
 export const groupOf = (lock) => lock.startsWith(GROUP_PREFIX) && lock.slice(GROUP_PREFIX.length).match(/^([^:]+):/)?.[1];
+
+// Whether a work group keeps its members or its size in `lock`.
+export const isBookkeeping = (lock) => groupOf(lock) && /:(members|memos|size)$/.test(lock);
 
 // A link to the work group that `lock` belongs to. Null if there is none, or if the page shows that group.
 export function groupLink(lock) {

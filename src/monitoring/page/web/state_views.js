@@ -3,8 +3,8 @@ import {read} from './api.js';
 import {el} from './dom.js';
 import {HistoryReader} from './history_reader.js';
 import {gaps, nameOf, timeLine} from './history_view.js';
-import {GROUP_PREFIX, PAGE_ROWS, below, count, empty, facts, failure, groupLink, groupOf, link, marked, muted, note,
-  pager, section, sessionLink, short, size, table, whole} from './parts.js';
+import {GROUP_PREFIX, PAGE_ROWS, below, count, empty, facts, failure, groupLink, groupOf, knowsNothing, link, marked,
+  muted, note, pager, section, sessionLink, short, size, table, whole} from './parts.js';
 import {urlOf} from './place.js';
 import {ago, duration} from './time.js';
 
@@ -63,15 +63,21 @@ function membersOf(status) {
         status.leader && `Open the page of ${status.leader} to see it.`)];
 }
 
-export function overview({prefix}) {
-  const reader = new HistoryReader({prefix, only_losses: 1}, {}, LATEST_LOSSES);
-  let denial;
+// A prefix from another view narrows the losses only if the viewer's rules need that.
+export function overview(place) {
+  const readerOf = (prefix) => new HistoryReader({prefix, only_losses: 1}, {}, LATEST_LOSSES);
+  let reader = readerOf();
+  let prefix, denial;
   const losses = async (isWanted) => {
     try {
       if (!denial) await reader.load(isWanted);
     } catch (error) {
       if (error.status === 0) throw error;
       if (!error.denied) return failure(error);
+      if (place.prefix && !prefix) {
+        [prefix, reader] = [place.prefix, readerOf(place.prefix)];
+        return losses(isWanted);
+      }
       denial = error;
     }
     if (denial) return failure(denial,
@@ -85,15 +91,20 @@ export function overview({prefix}) {
     title: 'Overview',
     async load(isWanted, preview, freshStatus) {
       const status = await freshStatus;
+      const isBlank = status.commit === 0;
+      const known = (number) => isBlank ? muted('not known yet') : count(number);
       const present = () => [
         facts([['Leader', status.leader || marked('bad', 'none')], ['Term', count(status.term)],
-          ['Committed entries', count(status.commit)], ['Sessions', count(status.sessions)],
-          ['Locks', count(status.locks)], ['Version', status.version],
+          ['Committed entries', known(status.commit)], ['Sessions', known(status.sessions)],
+          ['Locks', known(status.locks)], ['Version', status.version],
           ['Cluster', whole(status.cluster || 'not begun')],
           ['Began without data', status.data_since_unix_ms && ago(status.data_since_unix_ms)],
           ['Restored', status.restored_unix_ms && ago(status.restored_unix_ms)],
           ['Recovered', status.recovered_unix_ms && ago(status.recovered_unix_ms)]]),
+        status.locks > 0 &&
+            note('The list of locks leaves out those of work groups, and those that are only observed.'),
         section('Members', membersOf(status))];
+      if (isBlank) return [present(), knowsNothing()];
       preview([present(), section('Latest losses', empty('Searching…')), limitsOf(status)]);
       return [present(), section('Latest losses', await losses(isWanted)), limitsOf(status)];
     },
@@ -184,7 +195,8 @@ const namesView = (words) => (place) => listView(place, {
     ['Name', 'title', ({name}) => [link({view: words.view, name, prefix: place.prefix}, short(name)),
       words === LOCK && groupLink(name) && below(groupLink(name))]],
     [words.holder, 'text', (row) =>
-        [row.holder && short(row.holder.label), stateOf(row) && muted(row.holder && ' · ', stateOf(row))]],
+        [row.holder && short(row.holder.label), row.shares > 1 && ` and ${count(row.shares - 1)} more`,
+          stateOf(row) && muted(row.holder && ' · ', stateOf(row))]],
     [words.token, 'id.token', ({holder}) => holder && whole(String(holder.token))],
     [words.held, 'number', ({holder}) => holder && seconds(holder.held_ms)],
     [words.queue, 'number', ({waiting}) => unlessZero(waiting)],
@@ -193,14 +205,16 @@ const namesView = (words) => (place) => listView(place, {
 export const locks = namesView(LOCK);
 export const elections = namesView(ELECTION);
 
+const nameOfKey = ({scope, key}) => scope ? `${scope}/${key}` : key;
+
 export const operations = (place) => listView(place, {
   title: 'Operations in progress',
   advice: NEEDS_ALL_NAMES,
   nothing: 'No idempotent operation is in progress.',
   cursorOf: ({scope, key}) => ({after_scope: scope, after_key: key}),
   columns: [
-    ['Scope and key', 'title', ({scope, key, lock}) => [
-      link({view: 'history', name: `${scope}/${key}`}, short(`${scope}/${key}`)),
+    ['Scope and key', 'title', ({lock, ...operation}) => [
+      link({view: 'history', name: nameOfKey(operation)}, short(nameOfKey(operation))),
       lock && below('with the lock ', link({view: 'lock', name: lock}, short(lock)))]],
     ['Run by', 'text', ({holder}) => holder ? client(holder) : muted('nobody')],
     ['Attempt', 'number', ({attempts}) => count(attempts)],

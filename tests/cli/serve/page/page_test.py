@@ -12,6 +12,7 @@ import http.server
 import json
 import random
 import signal
+import subprocess
 import sys
 import tempfile
 import threading
@@ -34,7 +35,9 @@ ODD_NAMES = {
     b'odd/a b+c%41&d=#?': 'odd/a b+c%41&d=#?',
     b'odd/nul\0\n\x1b': r'odd/nul\x00\x0a\x1b',
     b'odd/\xff\xc3': r'odd/\xff\xc3',
-    b'odd/\\xff': r'odd/\\xff',
+    b'odd/\\xff': r'odd/\xff',
+    'odd/می\u200cخواهم/👩\u200d💻'.encode(): 'odd/می\u200cخواهم/👩\u200d💻',
+    'odd/a\u200db'.encode(): r'odd/a\xe2\x80\x8db',
     'odd/\u202egpj.exe'.encode(): r'odd/\xe2\x80\xaegpj.exe',
     'odd/größe/שלום/🔒'.encode(): 'odd/größe/שלום/🔒',
 }
@@ -148,6 +151,7 @@ class StatusPageTest(unittest.TestCase):
         self.assertEqual((event, name), ('Lost: expired', LOST))
         self.assertIn(KILLED, holder)
         self.assertIn('no renewal for 2s', why)
+        self.assertIn('not counting time without a leader', why)
         self.assertIn(SUCCESSOR, successor)
 
     def test_keyboard_alone_finds_who_lost_a_lock_at_a_time_and_why_and_who_got_it_next(self):
@@ -230,9 +234,20 @@ class StatusPageTest(unittest.TestCase):
         tab.navigate(lambda: tab.press('Tab', 'Tab', 'Tab', 'Enter'))
         self.assertEqual((tab.texts('h1 bdi'), tab.texts('td.title')), (['long/' + r'\xfe' * 4091], [MARKUP]))
 
+    def test_search_takes_a_backslash_as_it_is_typed(self):
+        name = r'C:\xdata\file'
+        cluster.hold('windows:1', [name])
+        await_applied()
+        self.open('#locks')
+        tab.navigate(lambda: tab.press('/', *name, 'Enter'))
+        self.assertEqual(tab.texts('td.title'), [name])
+        self.assertEqual(tab.run('document.forms[0].prefix.value'), name)
+        self.assertEqual(tab.texts('.byte'), [])
+
     def test_pages_of_random_names_show_each_lock_once(self):
         generator = random.Random(36)
-        names = {b'random/\xff' + generator.randbytes(generator.randrange(1, 12)) for _ in range(130)}
+        names = {b'random/\xff' + generator.randbytes(generator.randrange(1, 12)).replace(b'\\', b'/')
+                 for _ in range(130)}
         cluster.hold('random:1', names)
         await_applied()
         self.open(r'#locks?prefix=random/\xff')
@@ -319,6 +334,22 @@ class StatusPageTest(unittest.TestCase):
         for path in 'operations', 'sessions':
             self.assertNotIn('secret', json.dumps(cluster.read(path)))
 
+    def test_list_counts_the_holders_of_permits(self):
+        for _ in range(3):
+            cluster.start_tenure('lock', 'pool', '--permits=1/3', '--ttl=60s', '--', 'sleep', '600')
+        self.open('#locks?prefix=pool')
+        tab.until_text('td.text', ' and 2 more · 3 of 3 permits taken')
+
+    def test_operation_without_a_scope_leads_to_its_history(self):
+        cluster.tenure('history', '--record=bulk/', '--record=unscoped')
+        once = cluster.start_tenure('once', 'unscoped', '--ttl=60s', '--', 'sleep', '600')
+        self.open('#operations')
+        tab.until(lambda: 'unscoped' in tab.texts('td.title'), 'the operation')
+        self.assertTrue(tab.follow('unscoped'))
+        self.assertEqual(tab.texts('td.name'), ['operation unscoped'])
+        once.terminate()
+        once.wait()
+
     def test_keyboard_leads_to_a_group_with_its_shares_and_owners_and_a_dead_member_leaves(self):
         def work(*flags):
             return cluster.start_tenure('work', 'orders', '--partitions=4', *flags, '--', 'sleep', '600')
@@ -338,7 +369,18 @@ class StatusPageTest(unittest.TestCase):
                                                     str(holder['token'])] for number, holder in enumerate(holders)])
         processes.kill(light)
         tab.until(lambda: members() == [(f'value {MARKUP}', '3', '4', '4')], 'the takeover')
-        tab.until_text('[data-key=History] tr.loss', 'groups/orders:members')
+        for place in '#group?name=orders', '':
+            self.open(place)
+            tab.until_text('tr.loss', 'groups/orders:')
+            self.assertRegex(tab.texts('tr.loss td.name')[0], r'^groups/orders:\d')
+            self.assertNotRegex(''.join(tab.texts('td.name')), ':(members|memos|size)')
+
+    def test_search_in_groups_hides_no_loss_from_the_overview(self):
+        self.open('#groups')
+        tab.navigate(lambda: tab.press('/', *'big', 'Enter'))
+        self.assertTrue(tab.follow('Overview'))
+        self.assertIn('groups/orders:', tab.texts('tr.loss td.name')[0])
+        self.assertIn('leaves out those of work groups', tab.texts('.note')[0])
 
     def test_list_of_locks_leaves_out_those_of_groups(self):
         cluster.hold('after-groups:1', ['guard'])
@@ -514,6 +556,20 @@ class StatusPageTest(unittest.TestCase):
         self.assertIn(LOST, tab.texts('td.title'))
         cluster.members[follower].send_signal(signal.SIGCONT)
         tab.until_text('#alert', f'{follower} knows no leader')
+
+    def test_member_that_has_restarted_alone_says_that_it_knows_nothing_yet(self):
+        for member in cluster.members.values():
+            processes.kill(member)
+        cluster.members['n1'] = processes.start(cluster.members['n1'].args, stderr=subprocess.DEVNULL)
+
+        def answers():
+            with contextlib.suppress(OSError):
+                return cluster.read('status')
+        processes.until(answers, lambda: 'n1')
+        self.open('')
+        self.assertEqual(tab.texts('[data-key=Sessions] dd, [data-key=Locks] dd'), ['not known yet'] * 2)
+        self.assertTrue(tab.follow('Locks'))
+        self.assertIn('knows nothing yet', tab.texts('.empty')[0])
 
 
 if __name__ == '__main__':
