@@ -87,7 +87,7 @@ struct IncarnationFacts {
   Index applied = 0;
   bool leads = false;
   bool has_committed_own_term = false;  // as a leader
-  absl::Duration started;  // when the process started, in the world's time
+  absl::Duration started;               // when the process started, in the world's time
   Instant started_by_own_clock;
   bool recovered = false;     // the process found data on its disk when it started
   bool kept = false;          // its id is on disk, so the incarnation survives a restart
