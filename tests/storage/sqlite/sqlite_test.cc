@@ -68,8 +68,6 @@ TEST_F(SqliteTest, ReopenedDirectoryHasAllWritesIncludingOnePendingAtDestruction
   EXPECT_EQ(ReadWholeSnapshot(*storage, 3), "state");
 }
 
-// A member opens the data directory of another member. This happens if a disk was copied, or
-// mounted on the wrong machine.
 // Makes one of SQLite's reads fail with EIO (https://sqlite.org/c3ref/vfs.html, xSetSystemCall).
 class FailingRead {
  public:
@@ -140,6 +138,8 @@ TEST_F(SqliteTest, HostsSettingsOfSqliteDoNotApply) {
   EXPECT_EQ(reader.QueryText("SELECT count(*) FROM t").value(), "0");
 }
 
+// A member opens the data directory of another member. This happens if a disk was copied, or
+// mounted on the wrong machine.
 TEST_F(SqliteTest, AnotherMembersDirectoryIsRefused) {
   ASSERT_OK(WriteTo(*Opened(), Entering(1)));
   const absl::Status status = New()->Open({"n2", 1}).status();
