@@ -606,6 +606,8 @@ constexpr const char* kElsewhere[] = {
     // tests/transport/contract
     "StorageContractOptions::timeout", "TransportContractOptions::quiet_time",
     "TransportContractOptions::timeout", "BackendContractOptions::timeout",
+    // Only passed on to Abseil
+    "DurationArg::operator/(dividend)", "DurationArg::operator/(divisor)",
     // Building blocks that the rows above use, and one output field
     "DurationArg::DurationArg(duration)", "Instant::operator+(d)", "StoredOutcome::expires_in"};
 
