@@ -161,6 +161,20 @@ tenure_code tenure_signal_on_fire(const tenure_signal* signal, void (*callback)(
                                   void* context, tenure_error** error);
 void tenure_signal_free(tenure_signal* signal);
 
+// Lets an event loop wait for any number of signals with one descriptor. A forked child cannot use
+// its parent's queue.
+typedef struct tenure_signal_queue tenure_signal_queue;
+// `fd` gets a descriptor that is readable while the queue is not empty. It is closed with the
+// queue. Do not read, write or close it.
+tenure_code tenure_signal_queue_new(int* fd, tenure_signal_queue** queue, tenure_error** error);
+// Puts `tag` into the queue when the signal fires, unless the signal is freed before. That counts
+// as the signal's one callback. `tag` must not be 0.
+tenure_code tenure_signal_queue_watch(tenure_signal_queue* queue, const tenure_signal* signal,
+                                      uint64_t tag, tenure_error** error);
+// Removes the oldest tag, and returns it. 0 if the queue is empty. Never blocks.
+uint64_t tenure_signal_queue_pop(tenure_signal_queue* queue);
+void tenure_signal_queue_free(tenure_signal_queue* queue);
+
 // ---- Coordinators (tenure.h, replica.h)
 //
 // Each struct of options begins with its size, so that later releases can add fields. Set it up
@@ -539,7 +553,7 @@ typedef struct tenure_group_options {
   const tenure_signal* cancel;  // makes the member leave
   // Runs for each partition that this member gets, each time on a new thread. It should return soon
   // after the guard's stop signal. An error goes to `on_error`. After three in a row, another
-  // member tries. Must not be NULL.
+  // member tries. Give either this or `on_start`.
   tenure_code (*work)(void* context, uint32_t number, const tenure_guard* partition,
                       tenure_error** error);
   // Gets each error that does not end the call, as in tenure_elector_options. May be NULL.
@@ -549,15 +563,23 @@ typedef struct tenure_group_options {
   // when its `work` has returned.
   int64_t hold_limit_ms;
   int64_t grace_ms;  // as in tenure_open_options, for each partition; 5 s
+  // In place of `work`, for work that needs no thread of its own. It gets each partition on the
+  // thread of tenure_group_run, and should return at once. The guard is yours: pass it to
+  // tenure_partition_end when the work has ended.
+  void (*on_start)(void* context, uint32_t number, tenure_guard* partition);
 } tenure_group_options;
 void tenure_group_options_init(tenure_group_options* options, size_t size);
 
 // Joins the group, and blocks until the member has left and all callbacks have returned. Returns
-// TENURE_OK if `cancel` made it leave. It joins again after a lost session or an outage.
+// TENURE_OK if `cancel` made it leave. It joins again after a lost session or an outage. With
+// `on_start`, each partition has then been ended or lost. You must still end a lost one.
 //   TENURE_FAILED_PRECONDITION  The group has another number of partitions
 //   TENURE_CANCELLED            The coordinator was shut down
 tenure_code tenure_group_run(tenure_coordinator* coordinator, tenure_slice group,
                              const tenure_group_options* options, tenure_error** error);
+// Says that the work on a partition from `on_start` has ended, and frees the guard. `failure`
+// counts as an error of `work`, and may be NULL. Never blocks.
+void tenure_partition_end(tenure_guard* partition, const tenure_error* failure);
 // The partition of `key`. It is the same in every language and every release.
 tenure_code tenure_partition_of(tenure_slice key, uint32_t partitions, uint32_t* number,
                                 tenure_error** error);

@@ -14,4 +14,5 @@
 #include "observer.cc"
 #include "relay.cc"
 #include "signal.cc"
+#include "signal_queue.cc"
 #include "value.cc"

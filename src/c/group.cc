@@ -1,5 +1,10 @@
 // The C functions of work groups.
+#include <condition_variable>
+#include <deque>
 #include <functional>
+#include <memory>
+#include <mutex>
+#include <optional>
 #include <string>
 #include <utility>
 
@@ -9,6 +14,7 @@
 #include "c/guard.h"
 #include "c/relay.h"
 #include "client/core/error_log.h"
+#include "client/waiting/blocking.h"
 #include "tenure/work_group.h"
 
 namespace tenure::c {
@@ -22,6 +28,40 @@ tenure_group_options GroupDefaults() {
           .drain_timeout_ms = MillisecondsOf(defaults.drain_timeout),
           .restart_delay_ms = MillisecondsOf(defaults.restart_delay),
           .grace_ms = MillisecondsOf(defaults.session.grace)};
+}
+
+// Runs the callback form of WorkGroup::Run, and passes each partition to `start` on this thread. So
+// `start` may block, for example on an interpreter's lock, while the Loop renews the leases.
+absl::Status RunWithoutThreads(const WorkGroup& group, WorkOptions options,
+                               absl::FunctionRef<void(Partition)> start) {
+  struct Mail {
+    std::mutex mutex;
+    std::condition_variable changed;
+    std::deque<Partition> granted;
+    std::optional<absl::Status> left;
+  };
+  const auto mail = std::make_shared<Mail>();
+  group.Run(
+      std::move(options),
+      [mail](Partition partition) {
+        const std::lock_guard lock(mail->mutex);
+        mail->granted.push_back(std::move(partition));
+        mail->changed.notify_one();
+      },
+      [mail](absl::Status status) {
+        const std::lock_guard lock(mail->mutex);
+        mail->left = std::move(status);
+        mail->changed.notify_one();
+      });
+  while (true) {
+    std::unique_lock lock(mail->mutex);
+    mail->changed.wait(lock, [&] { return !mail->granted.empty() || mail->left.has_value(); });
+    if (mail->granted.empty()) return *mail->left;
+    Partition next = std::move(mail->granted.front());
+    mail->granted.pop_front();
+    lock.unlock();
+    start(std::move(next));
+  }
 }
 
 }  // namespace
@@ -40,7 +80,8 @@ tenure_code tenure_group_run(tenure_coordinator* coordinator, tenure_slice group
     arguments.Given(coordinator, "coordinator");
     const absl::string_view name = arguments.Text(group, "group");
     const tenure_group_options given = arguments.Options(options, c::GroupDefaults());
-    if (given.work == nullptr) arguments.Refuse("work", "must not be NULL");
+    if ((given.work == nullptr) == (given.on_start == nullptr))
+      arguments.Refuse("work", "or else `on_start` must be set, but not both");
     tenure::WorkOptions work{
         .partitions = given.partitions,
         .weight = given.weight,
@@ -66,15 +107,35 @@ tenure_code tenure_group_run(tenure_coordinator* coordinator, tenure_slice group
     if (given.on_error == nullptr)
       report = tenure::client_internal::ErrorLogOf(coordinator->coordinator, "group", name);
     work.on_error = report;
-    return tenure::WorkGroup(coordinator->coordinator, name)
-        .Run(std::move(work), [&](const tenure::Partition& partition) {
-          const tenure_guard guard(partition);
-          const absl::Status worked = c::RunCallback(nullptr, [&](tenure_error** failure) {
-            return given.work(given.context, partition.number(), &guard, failure);
-          });
-          partition.Fail(worked);
-          if (!worked.ok() && report) report(worked);
-        });
+    const tenure::WorkGroup member(coordinator->coordinator, name);
+    if (given.on_start != nullptr) {
+      const tenure::Loop& loop = coordinator->coordinator.backend()->loop();
+      if (absl::Status may = tenure::client_internal::MayBlock(loop); !may.ok()) return may;
+      return c::RunWithoutThreads(member, std::move(work), [&](tenure::Partition partition) {
+        const uint32_t number = partition.number();
+        auto* const guard = new tenure_guard(
+            std::make_unique<c::OwnedPartition>(c::OwnedPartition{std::move(partition), report}));
+        c::RunUsers(nullptr, [&] { given.on_start(given.context, number, guard); });
+      });
+    }
+    return member.Run(std::move(work), [&](const tenure::Partition& partition) {
+      const tenure_guard guard(partition);
+      const absl::Status worked = c::RunCallback(nullptr, [&](tenure_error** failure) {
+        return given.work(given.context, partition.number(), &guard, failure);
+      });
+      partition.Fail(worked);
+      if (!worked.ok() && report) report(worked);
+    });
+  });
+}
+
+void tenure_partition_end(tenure_guard* partition, const tenure_error* failure) {
+  const std::unique_ptr<tenure_guard> guard(partition);
+  if (guard == nullptr || guard->owned_partition == nullptr || failure == nullptr) return;
+  c::Run(nullptr, [&, &owned = *guard->owned_partition] {
+    owned.partition.Fail(failure->status);
+    if (owned.report) owned.report(failure->status);
+    return absl::OkStatus();
   });
 }
 

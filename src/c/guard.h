@@ -3,6 +3,8 @@
 #define TENURE_C_GUARD_H_
 
 #include <cstdint>
+#include <functional>
+#include <memory>
 #include <mutex>
 #include <optional>
 #include <utility>
@@ -17,10 +19,24 @@
 #include "tenure/mutex.h"
 #include "tenure/work_group.h"
 
+namespace tenure::c {
+
+// A partition that belongs to its guard.
+struct OwnedPartition {
+  Partition partition;
+  std::function<void(const absl::Status&)> report;  // gets the failure of its work; may be null
+};
+
+}  // namespace tenure::c
+
 struct tenure_guard {
  public:
   explicit tenure_guard(tenure::LockGuard owned)
       : lock(std::move(owned)), token(lock.token()), grant_(&lock) {}
+  explicit tenure_guard(std::unique_ptr<tenure::c::OwnedPartition> given)
+      : owned_partition(std::move(given)),
+        token(owned_partition->partition.token()),
+        grant_(&owned_partition->partition) {}
   // These borrow their grants.
   explicit tenure_guard(const tenure::Leadership& term) : token(term.term()), grant_(&term) {}
   explicit tenure_guard(const tenure::Partition& partition)
@@ -43,7 +59,8 @@ struct tenure_guard {
   const tenure_signal& lost() const;
   const tenure_signal& stop() const;
 
-  tenure::LockGuard lock;  // empty for the other kinds
+  tenure::LockGuard lock;                                            // empty for the other kinds
+  const std::unique_ptr<tenure::c::OwnedPartition> owned_partition;  // likewise
   const std::uint64_t token;
   const std::uint64_t fence = lock.token() != 0 ? lock.fence() : token;
 

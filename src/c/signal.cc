@@ -9,6 +9,20 @@
 
 namespace c = tenure::c;
 
+absl::StatusOr<std::shared_ptr<tenure::Descriptor>> c::OpenEvent() {
+  Descriptor event(AboveStandardStreams(eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK)));
+  if (!event.open()) {
+    return absl::ResourceExhaustedError(
+        "cannot open a descriptor for the signal: raise the limit of open files (ulimit -n)");
+  }
+  // A daemon closes all inherited descriptors. So in a child, the number may be the host's.
+  const auto close_in_owner = [pid = getpid()](Descriptor* last) {
+    if (pid != getpid()) static_cast<void>(last->Release());
+    delete last;
+  };
+  return std::shared_ptr<Descriptor>(new Descriptor(std::move(event)), close_in_owner);
+}
+
 struct tenure_signal::Listener {
   std::recursive_mutex mutex;  // held during the callback, which may free the signal
   bool freed = false;
@@ -30,18 +44,10 @@ absl::Status tenure_signal::GetDescriptor(int* fd) const {
   const std::lock_guard lock(mutex_);
   // A forked child shares the descriptors of its parent, but not the signals.
   if (event_ == nullptr || event_pid_ != getpid()) {
-    tenure::Descriptor event(tenure::AboveStandardStreams(eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK)));
-    if (!event.open()) {
-      return absl::ResourceExhaustedError(
-          "cannot open a descriptor for the signal: raise the limit of open files (ulimit -n)");
-    }
+    absl::StatusOr<std::shared_ptr<tenure::Descriptor>> opened = c::OpenEvent();
+    if (!opened.ok()) return opened.status();
+    event_ = *std::move(opened);
     event_pid_ = getpid();
-    // A daemon closes all inherited descriptors. So in a child, the number may be the host's.
-    const auto close_in_owner = [pid = event_pid_](tenure::Descriptor* last) {
-      if (pid != getpid()) static_cast<void>(last->Release());
-      delete last;
-    };
-    event_.reset(new tenure::Descriptor(std::move(event)), close_in_owner);
     writes_event_ = {token_, [event = event_, pid = event_pid_] {
                        if (pid == getpid()) eventfd_write(event->get(), 1);
                      }};
@@ -50,7 +56,7 @@ absl::Status tenure_signal::GetDescriptor(int* fd) const {
   return absl::OkStatus();
 }
 
-absl::Status tenure_signal::OnFire(void (*callback)(void*), void* context) const {
+absl::Status tenure_signal::OnFire(std::function<void()> callback) const {
   const auto listener = std::make_shared<Listener>();
   {
     const std::lock_guard lock(mutex_);
@@ -61,11 +67,11 @@ absl::Status tenure_signal::OnFire(void (*callback)(void*), void* context) const
     listener_ = listener;
   }
   // From here on, the callback may have freed this signal.
-  listener->hook = {token_, [weak = std::weak_ptr(listener), callback, context] {
+  listener->hook = {token_, [weak = std::weak_ptr(listener), callback = std::move(callback)] {
                       const std::shared_ptr<Listener> alive = weak.lock();
                       if (alive == nullptr) return;
                       const std::lock_guard lock(alive->mutex);
-                      if (!alive->freed) c::RunUsers(&c::kSignalOwner, [&] { callback(context); });
+                      if (!alive->freed) c::RunUsers(&c::kSignalOwner, callback);
                     }};
   return absl::OkStatus();
 }
@@ -119,7 +125,7 @@ tenure_code tenure_signal_on_fire(const tenure_signal* signal, void (*callback)(
     c::Arguments arguments;
     arguments.Given(signal, "signal");
     if (callback == nullptr) arguments.Refuse("callback", "must not be NULL");
-    return arguments.ok() ? signal->OnFire(callback, context) : arguments.status();
+    return arguments.ok() ? signal->OnFire([=] { callback(context); }) : arguments.status();
   });
 }
 

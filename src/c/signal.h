@@ -2,16 +2,25 @@
 #ifndef TENURE_C_SIGNAL_H_
 #define TENURE_C_SIGNAL_H_
 
+#include <functional>
 #include <memory>
 #include <mutex>
 #include <stop_token>
 #include <utility>
 
 #include "absl/status/status.h"
+#include "absl/status/statusor.h"
 #include "absl/time/time.h"
 #include "base/descriptor.h"
 #include "client/waiting/stop_hook.h"
 #include "tenure/c.h"
+
+namespace tenure::c {
+
+// A new eventfd. If the last owner is a forked child, that leaves the descriptor open.
+absl::StatusOr<std::shared_ptr<Descriptor>> OpenEvent();
+
+}  // namespace tenure::c
 
 struct tenure_signal {
  public:
@@ -29,7 +38,7 @@ struct tenure_signal {
   void Fire() { std::stop_source(source_).request_stop(); }
   bool Wait(absl::Duration timeout) const;
   absl::Status GetDescriptor(int* fd) const;
-  absl::Status OnFire(void (*callback)(void*), void* context) const;
+  absl::Status OnFire(std::function<void()> callback) const;
   // Waits for the callback if it runs on another thread, and keeps it from beginning.
   void EndCallback() const;
 

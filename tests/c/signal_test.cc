@@ -45,6 +45,36 @@ TEST_F(CSignal, LossReachesTheDescriptorTheCallbackAndAWait) {
   tenure_guard_free(guard);
 }
 
+TEST_F(CSignal, QueueIsReadableWhileItHasTheTagOfASignalThatHasFired) {
+  int fd = -1;
+  tenure_signal_queue* queue = nullptr;
+  ASSERT_EQ(tenure_signal_queue_new(&fd, &queue, error()), TENURE_OK);
+  tenure_signal* signals[4] = {};
+  for (tenure_signal*& signal : signals) ASSERT_EQ(tenure_signal_new(&signal, error()), TENURE_OK);
+  tenure_signal* freed = nullptr;
+  ASSERT_EQ(tenure_signal_copy(signals[0], &freed, error()), TENURE_OK);
+  ASSERT_EQ(tenure_signal_queue_watch(queue, freed, 9, error()), TENURE_OK);
+  tenure_signal_free(freed);
+  EXPECT_EQ(tenure_signal_queue_watch(queue, signals[0], 0, error()), TENURE_INVALID_ARGUMENT);
+  for (const unsigned i : {0, 1, 2})
+    ASSERT_EQ(tenure_signal_queue_watch(queue, signals[i], i + 1, error()), TENURE_OK);
+  EXPECT_FALSE(IsReadable(fd, 0));
+
+  for (const int i : {1, 0, 3}) tenure_signal_fire(signals[i]);
+  ASSERT_EQ(tenure_signal_queue_watch(queue, signals[3], 4, error()), TENURE_OK);
+  for (const unsigned tag : {2, 1, 4}) {
+    EXPECT_TRUE(IsReadable(fd, 0));
+    EXPECT_EQ(tenure_signal_queue_pop(queue), tag);
+  }
+  EXPECT_FALSE(IsReadable(fd, 0));
+  EXPECT_EQ(tenure_signal_queue_pop(queue), 0u);
+
+  tenure_signal_queue_free(queue);
+  EXPECT_EQ(fcntl(fd, F_GETFD), -1);
+  tenure_signal_fire(signals[2]);
+  for (tenure_signal* const signal : signals) tenure_signal_free(signal);
+}
+
 TEST_F(CSignal, ReleaseIsNoLoss) {
   tenure_guard* const guard = Lock("x");
   tenure_signal* lost = nullptr;

@@ -1,6 +1,7 @@
 """The package's calls, on `memory:`."""
 import asyncio
 import datetime
+import gc
 import hashlib
 import os
 import queue
@@ -90,7 +91,7 @@ class Locks(OnMemory):
         self.assertRaisesRegex(tenure.Unimplemented, 'C library', tenure.open, 'etcd://127.0.0.1:1')
         self.assertRaisesRegex(tenure.InvalidArgument, 'no setting', tenure.start_replica, {'clutser': 'memory:'})
 
-    async def test_cancelled_tasks_leave_the_queue_and_no_descriptor(self):
+    async def test_cancelled_tasks_leave_the_queue_and_only_the_loops_descriptor(self):
         async def take():
             async with self.c.lock('x'):
                 pass
@@ -103,7 +104,7 @@ class Locks(OnMemory):
         results = await asyncio.gather(*tasks, return_exceptions=True)
         self.assertEqual(results[1::2], [None] * 20)
         self.assertTrue(self.is_free('x'))
-        processes.until(lambda: len(os.listdir('/proc/self/fd')) <= before, lambda: 'closed descriptors')
+        processes.until(lambda: len(os.listdir('/proc/self/fd')) <= before + 1, lambda: 'closed descriptors')
 
 
 class Elections(OnMemory):
@@ -209,6 +210,53 @@ class Groups(OnMemory):
 
         async with self.c.work_group('g', work, partitions=2):
             self.assertEqual({await numbers.get(), await numbers.get()}, {0, 1})
+
+    async def test_async_work_takes_no_thread_and_no_descriptor(self):
+        numbers = asyncio.Queue()
+
+        async def work(partition):
+            asyncio.get_running_loop().call_soon(numbers.put_nowait, partition.number)
+            await partition.await_stop_async()
+
+        def costs():
+            return [len(os.listdir(f'/proc/self/{kind}')) for kind in ('task', 'fd')]
+
+        before = costs()
+        async with self.c.work_group('g', work, partitions=500):
+            self.assertEqual({await numbers.get() for _ in range(500)}, set(range(500)))
+            self.assertLess(max(now - earlier for now, earlier in zip(costs(), before)), 5)
+
+    async def test_error_of_async_work_is_reported_and_the_work_runs_again(self):
+        tokens, errors = asyncio.Queue(), asyncio.Queue()
+
+        async def work(partition):
+            tokens.put_nowait(partition.token)
+            raise tenure.Unavailable('no database')
+
+        async with self.c.work_group('g', work, partitions=1, restart_delay=0.01, on_error=errors.put):
+            self.assertLess(await tokens.get(), await tokens.get())
+            self.assertIn('no database', str(await errors.get()))
+
+    async def test_close_waits_for_async_work_that_has_outlasted_its_drain_timeout(self):
+        began, steps = asyncio.Event(), []
+
+        async def work(partition):
+            began.set()
+            try:
+                await asyncio.Event().wait()
+            finally:
+                await asyncio.to_thread(steps.append, partition.valid)
+
+        async with self.c.work_group('g', work, partitions=1, drain_timeout=0.01, on_error=id):
+            await began.wait()
+        self.assertEqual(steps, [False])
+
+    def test_loop_that_ends_closes_its_descriptor(self):
+        before = set(os.listdir('/proc/self/fd'))
+        for _ in range(3):
+            self.assertFalse(asyncio.run(tenure.Signal().wait_async(0.001)))
+        gc.collect()
+        self.assertLessEqual(set(os.listdir('/proc/self/fd')), before)
 
     def test_partition_is_that_of_the_manual(self):
         digest = hashlib.sha256(b'key').digest()

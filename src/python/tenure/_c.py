@@ -42,6 +42,7 @@ Log = CFUNCTYPE(None, c_void_p, c_int, Slice)
 Lead = CFUNCTYPE(c_int, c_void_p, c_void_p, c_void_p)
 OnStop = CFUNCTYPE(c_int, c_void_p, c_void_p)
 Work = CFUNCTYPE(c_int, c_void_p, c_uint32, c_void_p, c_void_p)
+StartWork = CFUNCTYPE(None, c_void_p, c_uint32, c_void_p)
 Notify = CFUNCTYPE(None, c_void_p, c_void_p)
 
 
@@ -80,7 +81,7 @@ class GroupOptions(Structure):
     _fields_ = [("size", c_size_t), ("partitions", c_uint32), ("weight", c_uint32), ("partitions_max", c_uint32),
                 ("id", Slice), ("value", Slice), ("ttl_ms", c_int64), ("drain_timeout_ms", c_int64),
                 ("restart_delay_ms", c_int64), ("cancel", c_void_p), ("work", Work), ("on_error", Notify),
-                ("context", c_void_p), ("hold_limit_ms", c_int64), ("grace_ms", c_int64)]
+                ("context", c_void_p), ("hold_limit_ms", c_int64), ("grace_ms", c_int64), ("on_start", StartWork)]
 
 
 # A wheel has its own library.
@@ -121,6 +122,8 @@ SIGNATURES = {
     "error_transient_conflict": "bp", "error_new_transient_conflict": "ccsbp",
     "call_take_value": "pp", "erase_value_start": "cpsppp", "get_value_start": "cpsmpp", "observer_new_value": "cpspp",
     "set_value_start": "cpssppp", "value_bytes": "sp", "value_free": "-p", "value_label": "sp", "value_revision": "Up",
+    "partition_end": "-pp", "signal_queue_free": "-p", "signal_queue_new": "cppp", "signal_queue_pop": "Up",
+    "signal_queue_watch": "cppUp",
 }
 for _name, _signature in SIGNATURES.items():
     _function = getattr(lib, f"tenure_{_name}")

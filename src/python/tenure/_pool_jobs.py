@@ -14,10 +14,10 @@ attempt, three wrapped functions report each job to the PoolJobs. Elsewhere they
 After a cancellation or a timeout, the attempt is abandoned when its running jobs have ended. The package does not see a
 plain Thread, or a job behind an asyncio future that was made outside the attempt.
 
-An async `lead` or `work` with a `hold_limit` has a PoolJobs too. If its guard is lost, its thread of the C library
-waits for those jobs. Otherwise each new term could leave one more thread hanging. That thread also waits while the
-event loop is blocked or stopped, so the process seeks no work that it cannot do. It gives up a coroutine on a stopped
-loop only after close(), once the guard is invalid.
+An async `lead` or `work` with a `hold_limit` has a PoolJobs too. If its guard is lost, the work counts as ended only
+after those jobs. Otherwise each new term could leave one more thread hanging. Nor does it end while the event loop is
+blocked or stopped, so the process seeks no work that it cannot do. A coroutine on a stopped loop is given up only after
+close(), once the guard is invalid.
 """
 from __future__ import annotations
 

@@ -164,8 +164,19 @@ class Worker:
     def _work(self, function: _c.Function, guard: Guard, into: int) -> int:
         """Runs `lead` or `work`, and returns a code for C."""
         jobs = PoolJobs()
+        run = self._until_lost(function, jobs) if is_async(function) else function
+        try:
+            with self._busy():
+                failure = self._run(run, guard, under=guard)
+                if not guard.valid:  # the coroutine may have hung in a thread, which no cancellation ends
+                    concurrent.futures.wait(jobs.running())
+            return code_for_c(failure, into)
+        finally:
+            guard._give_back()
 
-        async def until_lost(guard: Guard) -> None:
+    def _until_lost(self, function: _c.Function, jobs: PoolJobs) -> _c.Function:
+        """Wraps an async `lead` or `work`, so that the loss of its guard cancels it."""
+        async def run(guard: Guard) -> None:
             task = cast("asyncio.Task[None]", asyncio.current_task())
             loss = asyncio.create_task(guard.lost.wait_async())
             loss.add_done_callback(lambda done: done.cancelled() or done.exception() or task.cancel())
@@ -175,17 +186,7 @@ class Worker:
                     undo.enter_context(jobs)
                 await function(guard)
 
-        run = function
-        if is_async(function):
-            run = until_lost
-        try:
-            with self._busy():
-                failure = self._run(run, guard, under=guard)
-                if not guard.valid:  # the coroutine may have hung in a thread, which no cancellation ends
-                    concurrent.futures.wait(jobs.running())
-            return code_for_c(failure, into)
-        finally:
-            guard._give_back()
+        return run
 
     @contextlib.contextmanager
     def _busy(self) -> Iterator[None]:
@@ -216,22 +217,20 @@ class Worker:
                 else:
                     refuse_awaitable(function(*arguments))
             except BaseException as thrown:
-                if isinstance(thrown, errors.Error) and under is not None:
-                    return thrown
-                log.exception("%s: your function raised an exception", self._title)
-                failure = errors.Unknown(f"your function raised {thrown!r}")
-                failure.__cause__ = thrown
-                return failure
+                return self._failure_of(thrown, under)
         return None
+
+    def _failure_of(self, thrown: BaseException, under: Guard | None) -> errors.Error:
+        if isinstance(thrown, errors.Error) and under is not None:
+            return thrown
+        log.error("%s: your function raised an exception", self._title, exc_info=thrown)
+        failure = errors.Unknown(f"your function raised {thrown!r}")
+        failure.__cause__ = thrown
+        return failure
 
     def _run_on_loop(self, loop: asyncio.AbstractEventLoop, function: Callable[[], Any], under: Guard | None) -> None:
         """Blocks until the coroutine has ended, or its loop may never run it again."""
-        async def run() -> None:
-            await function()
-
-        if loop.is_closed():
-            raise RuntimeError("the event loop is closed: use `async with`, so that the work ends before the loop")
-        future = asyncio.run_coroutine_threadsafe(run(), loop)
+        future = self._submit(loop, function)
         ended = threading.Event()
         future.add_done_callback(lambda _: ended.set())
         while not ended.wait(1):
@@ -241,8 +240,21 @@ class Worker:
         if not future.cancelled():
             future.result()
 
+    def _submit(self, loop: asyncio.AbstractEventLoop, function: Callable[[], Any]) -> concurrent.futures.Future[None]:
+        """Runs an async function as a task."""
+        async def run() -> None:
+            calling.set(self)
+            await function()
 
-def code_for_c(failure: errors.Error | None, into: int) -> int:
+        if not loop.is_closed():
+            return asyncio.run_coroutine_threadsafe(run(), loop)
+        refused: concurrent.futures.Future[None] = concurrent.futures.Future()
+        refused.set_exception(
+            RuntimeError("the event loop is closed: use `async with`, so that the work ends before the loop"))
+        return refused
+
+
+def code_for_c(failure: errors.Error | None, into: object) -> int:
     return 0 if failure is None else _c.new_error(failure, into)
 
 

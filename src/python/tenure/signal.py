@@ -11,6 +11,7 @@ import time
 
 from . import _c, errors
 from ._c import Duration, lib
+from ._signal_queue import queue_of
 
 # Python runs the handlers of SIGINT and others on the main thread, and only between two calls into C. A wait
 # without a file descriptor also looks this often.
@@ -62,7 +63,6 @@ def _run_other_greenlets(signal: object, timeout_s: float) -> None:
 
 
 async def wait_for_async(signal: object, timeout_ms: int) -> bool:
-    """Only one task may wait for each C signal, because an event loop has one reader for each descriptor."""
     if not lib.tenure_signal_wait(signal, 0) and timeout_ms > 0:
         loop = asyncio.get_running_loop()
         over = asyncio.Event()
@@ -70,13 +70,11 @@ async def wait_for_async(signal: object, timeout_ms: int) -> bool:
             if timeout_ms != _c.FOREVER:
                 undo.callback(loop.call_later(timeout_ms / 1000, over.set).cancel)
             try:
-                descriptor = _descriptor_of(signal)
+                queue_of(loop).watch(signal, over.set, undo)
             except errors.ResourceExhausted:  # the call is under way, so this must not fail it
                 while not over.is_set() and not lib.tenure_signal_wait(signal, 0):
                     await asyncio.sleep(SLICE_MS / 1000)
             else:
-                loop.add_reader(descriptor, over.set)
-                undo.callback(loop.remove_reader, descriptor)
                 await over.wait()
     return bool(lib.tenure_signal_wait(signal, 0))
 
@@ -119,7 +117,7 @@ class Signal:
         return wait_for(self._handle, _c.milliseconds(timeout))
 
     async def wait_async(self, timeout: Duration = None) -> bool:
-        return await wait_for_async(_copy_of(self._handle), _c.milliseconds(timeout))
+        return await wait_for_async(self._handle, _c.milliseconds(timeout))
 
     def fileno(self) -> int:
         """A descriptor for select(), which is readable once the signal is set. Do not read or close it."""
