@@ -14,7 +14,7 @@ import {ReadError, read} from './api.js';
 import {el, patch, patchInView} from './dom.js';
 import {group, groups} from './group_views.js';
 import {historyView} from './history_view.js';
-import {empty, failure, knowsNothing, marked, muted, notice} from './parts.js';
+import {empty, failure, marked, muted, notice} from './parts.js';
 import {currentPlace, urlOf} from './place.js';
 import {election, elections, lock, locks, operations, overview, sessions} from './state_views.js';
 import {clock, dateAndClock, parseTime, zone} from './time.js';
@@ -103,8 +103,6 @@ async function update() {
   let content;
   try {
     content = await mine.view.load(() => mine === shown, preview, freshStatus);
-    const isBlank = (await freshStatus.catch(() => status))?.commit === 0;
-    if (isBlank && mine.place.view !== 'overview') content = knowsNothing();
     [mine.loadedAt, mine.error] = [Date.now(), null];
   } catch (error) {
     if (mine === shown && !(error instanceof ReadError)) reportError(error);

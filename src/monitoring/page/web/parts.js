@@ -16,7 +16,6 @@ export const muted = (...content) => el('span.muted', content);
 export const below = (...content) => el('div.below', content);
 export const note = (...content) => el('p.note', content);
 export const empty = (...content) => el('p.empty', content);
-export const knowsNothing = () => empty('This member knows nothing yet. It gets the state once there is a leader.');
 export const section = (heading, ...content) =>
     el('section', {'data-key': heading}, el('h2', {tabindex: -1}, heading), content);
 export const sessionLink = ({session}) => link({view: 'sessions', after: session - 1}, whole(String(session)));

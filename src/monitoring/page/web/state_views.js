@@ -3,8 +3,8 @@ import {read} from './api.js';
 import {el} from './dom.js';
 import {HistoryReader} from './history_reader.js';
 import {gaps, nameOf, timeLine} from './history_view.js';
-import {GROUP_PREFIX, PAGE_ROWS, below, count, empty, facts, failure, groupLink, groupOf, knowsNothing, link, marked,
-  muted, note, pager, section, sessionLink, short, size, table, whole} from './parts.js';
+import {GROUP_PREFIX, PAGE_ROWS, below, count, empty, facts, failure, groupLink, groupOf, link, marked, muted, note,
+  pager, section, sessionLink, short, size, table, whole} from './parts.js';
 import {urlOf} from './place.js';
 import {ago, duration} from './time.js';
 
@@ -104,7 +104,7 @@ export function overview(place) {
         status.locks > 0 &&
             note('The list of locks leaves out those of work groups, and those that are only observed.'),
         section('Members', membersOf(status))];
-      if (isBlank) return [present(), knowsNothing()];
+      if (isBlank) return [present(), empty('This member knows nothing yet. It gets the state from a leader.')];
       preview([present(), section('Latest losses', empty('Searching…')), limitsOf(status)]);
       return [present(), section('Latest losses', await losses(isWanted)), limitsOf(status)];
     },

@@ -369,7 +369,7 @@ class StatusPageTest(unittest.TestCase):
                                                     str(holder['token'])] for number, holder in enumerate(holders)])
         processes.kill(light)
         tab.until(lambda: members() == [(f'value {MARKUP}', '3', '4', '4')], 'the takeover')
-        for place in '#group?name=orders', '':
+        for place in '', '#group?name=orders':
             self.open(place)
             tab.until_text('tr.loss', 'groups/orders:')
             self.assertRegex(tab.texts('tr.loss td.name')[0], r'^groups/orders:\d')
@@ -568,8 +568,9 @@ class StatusPageTest(unittest.TestCase):
         processes.until(answers, lambda: 'n1')
         self.open('')
         self.assertEqual(tab.texts('[data-key=Sessions] dd, [data-key=Locks] dd'), ['not known yet'] * 2)
-        self.assertTrue(tab.follow('Locks'))
         self.assertIn('knows nothing yet', tab.texts('.empty')[0])
+        self.assertTrue(tab.follow('Locks'))
+        self.assertIn('n1 has no state', tab.texts('#view')[0])
 
 
 if __name__ == '__main__':
