@@ -106,17 +106,10 @@ set(tenure_sqlite_target SQLite::SQLite3)
 if(TARGET SQLite3::SQLite3)
   set(tenure_sqlite_target SQLite3::SQLite3)
 endif()
-
-# A library that the embedding project builds tells no version. Further arguments name variables that may have it.
-function(tenure_require_version option library least)
-  foreach(variable IN LISTS ARGN)
-    if(${option} AND ${variable} AND ${variable} VERSION_LESS least)
-      message(FATAL_ERROR "Tenure needs ${library} ${least} or later, not ${${variable}}. Set CMAKE_PREFIX_PATH to a "
-        "newer one, or turn off ${option}.")
-    endif()
-  endforeach()
-endfunction()
-tenure_require_version(TENURE_BUILD_SQLITE SQLite 3.37 SQLite3_VERSION)
+if(TENURE_BUILD_SQLITE AND SQLite3_VERSION AND SQLite3_VERSION VERSION_LESS 3.37)
+  message(FATAL_ERROR "Tenure needs SQLite 3.37 or later, not ${SQLite3_VERSION}. Set CMAKE_PREFIX_PATH to a newer one, "
+    "or turn off TENURE_BUILD_SQLITE.")
+endif()
 # Without prometheus-cpp, metrics need a MetricSink of the user's own.
 tenure_optional_part(TENURE_BUILD_PROMETHEUS "Build the sink for Prometheus' metrics"
   prometheus-cpp::core prometheus-cpp CONFIG)
