@@ -212,6 +212,7 @@ TEST_F(ReplicaTest, DestroyedMemberInMemoryGivesUpItsVoteAndItsCoordinatorWarnsO
   EXPECT_OK(guard.Unlock(kPatience));
   for (int i = 0; i < 2; ++i) EXPECT_OK(coordinator.mutex("b").Lock());
   coordinator = Coordinator();
+  EXPECT_TRUE(Eventually([&] { return !output.Text().empty(); }));  // a thread writes the log
   const std::string warnings = output.End();
   EXPECT_THAT(warnings, HasSubstr("after its Replica was destroyed"));
   EXPECT_EQ(std::ranges::count(warnings, '\n'), 1);
@@ -241,6 +242,7 @@ TEST_F(ReplicaTest, ElectorPrintsItsErrorsAfterOpenButNotAfterStartMember) {
     const Elector elector(coordinator, "e", {.drain_timeout = absl::Seconds(-1)});
     EXPECT_TRUE(Eventually([&] { return !elector.status().ok(); }));
   }
+  EXPECT_TRUE(Eventually([&] { return !output.Text().empty(); }));
   EXPECT_THAT(output.End(),
               ::testing::MatchesRegex("[^ ]* warning tenure: election 'e': [^\n]*\n"));
 }

@@ -28,12 +28,15 @@ class RedirectedOutput {
     for (int i = 0; i < result.total_part_count(); ++i) std::cout << result.GetTestPartResult(i);
   }
 
-  // Returns what was written to the default file.
-  std::string End() {
-    Redirect(out_, error_);
+  // What was written to the default file so far.
+  std::string Text() const {
     std::string text(lseek(file_.get(), 0, SEEK_END), '\0');
     EXPECT_EQ(pread(file_.get(), text.data(), text.size(), 0), std::ssize(text));
     return text;
+  }
+  std::string End() {
+    Redirect(out_, error_);
+    return Text();
   }
 
  private:
