@@ -246,8 +246,10 @@ class Worker:
             calling.set(self)
             await function()
 
-        if not loop.is_closed():
-            return asyncio.run_coroutine_threadsafe(run(), loop)
+        coroutine = run()
+        with contextlib.suppress(RuntimeError):
+            return asyncio.run_coroutine_threadsafe(coroutine, loop)
+        coroutine.close()
         refused: concurrent.futures.Future[None] = concurrent.futures.Future()
         refused.set_exception(
             RuntimeError("the event loop is closed: use `async with`, so that the work ends before the loop"))
