@@ -60,7 +60,7 @@ struct tenure_guard {
   const tenure_signal& stop() const;
 
   tenure::LockGuard lock;                                            // empty for the other kinds
-  const std::unique_ptr<tenure::c::OwnedPartition> owned_partition;  // likewise
+  const std::unique_ptr<tenure::c::OwnedPartition> owned_partition;  // only from `on_start`
   const std::uint64_t token;
   const std::uint64_t fence = lock.token() != 0 ? lock.fence() : token;
 
