@@ -238,18 +238,24 @@ class Groups(OnMemory):
             self.assertIn('no database', str(await errors.get()))
 
     async def test_close_waits_for_async_work_that_has_outlasted_its_drain_timeout(self):
-        began, steps = asyncio.Event(), []
+        began, cancelled, may_end = asyncio.Event(), asyncio.Event(), asyncio.Event()
 
         async def work(partition):
             began.set()
             try:
                 await asyncio.Event().wait()
             finally:
-                await asyncio.to_thread(steps.append, partition.valid)
+                cancelled.set()
+                await may_end.wait()
 
-        async with self.c.work_group('g', work, partitions=1, drain_timeout=0.01, on_error=id):
-            await began.wait()
-        self.assertEqual(steps, [False])
+        group = self.c.work_group('g', work, partitions=1, drain_timeout=0.01, on_error=id)
+        await began.wait()
+        closing = asyncio.create_task(group.close_async())
+        await cancelled.wait()
+        closed_early, _ = await asyncio.wait([closing], timeout=0.3)
+        may_end.set()
+        await closing
+        self.assertFalse(closed_early)
 
     def test_loop_that_ends_closes_its_descriptor(self):
         before = set(os.listdir('/proc/self/fd'))
