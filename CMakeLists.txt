@@ -31,10 +31,6 @@ find_package(Threads REQUIRED)
 if(NOT TARGET absl::status)
   find_package(absl CONFIG REQUIRED)
 endif()
-# That version is the first with this target. An Abseil that the embedding project builds tells no version.
-if(NOT TARGET absl::any_invocable)
-  message(FATAL_ERROR "Tenure needs Abseil 20220623 or later. Set CMAKE_PREFIX_PATH to a newer one.")
-endif()
 if(NOT TARGET OpenSSL::Crypto OR NOT TARGET OpenSSL::SSL)
   find_package(OpenSSL REQUIRED)
 endif()
@@ -78,12 +74,6 @@ elseif(TENURE_BUILD_HTTP2)
 elseif(TENURE_BUILD_GRPC)
   message(STATUS "No tenure::http2 (libnghttp2-dev): clients are slower, and fail in a child forked after gRPC was used")
 endif()
-if(OPENSSL_VERSION AND OPENSSL_VERSION VERSION_LESS 1.1.1)
-  message(FATAL_ERROR "Tenure needs OpenSSL 3.0 or later, not ${OPENSSL_VERSION}. Set OPENSSL_ROOT_DIR to a newer one.")
-elseif(OPENSSL_VERSION AND OPENSSL_VERSION VERSION_LESS 3.0 AND (TENURE_BUILD_GRPC OR TENURE_BUILD_HTTP2))
-  message(FATAL_ERROR "Tenure's transports need OpenSSL 3.0 or later, not ${OPENSSL_VERSION}. Set OPENSSL_ROOT_DIR to a "
-    "newer one, or turn off TENURE_BUILD_GRPC and TENURE_BUILD_HTTP2.")
-endif()
 if((TENURE_BUILD_GRPC OR TENURE_BUILD_TESTS) AND NOT TARGET protobuf::libprotobuf)
   # Since protobuf 22, only its own package configuration lists Abseil's libraries. CMake's module is for older
   # versions.
@@ -106,10 +96,6 @@ set(tenure_sqlite_target SQLite::SQLite3)
 if(TARGET SQLite3::SQLite3)
   set(tenure_sqlite_target SQLite3::SQLite3)
 endif()
-if(TENURE_BUILD_SQLITE AND SQLite3_VERSION AND SQLite3_VERSION VERSION_LESS 3.37)
-  message(FATAL_ERROR "Tenure needs SQLite 3.37 or later, not ${SQLite3_VERSION}. Set CMAKE_PREFIX_PATH to a newer one, "
-    "or turn off TENURE_BUILD_SQLITE.")
-endif()
 # Without prometheus-cpp, metrics need a MetricSink of the user's own.
 tenure_optional_part(TENURE_BUILD_PROMETHEUS "Build the sink for Prometheus' metrics"
   prometheus-cpp::core prometheus-cpp CONFIG)
@@ -127,6 +113,11 @@ elseif(TENURE_BUILD_HTTP AND (TENURE_BUILD_GRPC OR TENURE_BUILD_HTTP2))
 else()
   set(TENURE_BUILD_HTTP OFF)
 endif()
+if(TENURE_BUILD_TESTS OR TENURE_BUILD_PROGRAM OR TENURE_BUILD_BENCH OR TENURE_BUILD_EXAMPLES)
+  find_package(CLI11 CONFIG QUIET)
+  find_package(nlohmann_json CONFIG QUIET)
+endif()
+include(src/cmake/least_versions.cmake)
 
 # The C library has its own copy of all layers that it needs. It is shared, whatever BUILD_SHARED_LIBS says.
 option(TENURE_BUILD_C "Build libtenure_c, for C, C++17 and Python (needs nghttp2)" ${PROJECT_IS_TOP_LEVEL})
@@ -192,10 +183,6 @@ if(TENURE_BUILD_C AND TENURE_BUILD_HTTP2)
 endif()
 
 # ---- The program, examples, tests, benchmarks ------------------------------------------------------
-if(TENURE_BUILD_TESTS OR TENURE_BUILD_PROGRAM OR TENURE_BUILD_BENCH OR TENURE_BUILD_EXAMPLES)
-  find_package(CLI11 CONFIG QUIET)
-  find_package(nlohmann_json CONFIG QUIET)
-endif()
 # The tests need a program with gRPC. Only src/packaging/python builds one without.
 if(TENURE_BUILD_PROGRAM AND (TENURE_BUILD_GRPC OR tenure_for_wheel))
   add_subdirectory(src/cli)
