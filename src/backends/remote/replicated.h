@@ -10,6 +10,7 @@
 #include <functional>
 #include <memory>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "absl/time/time.h"
@@ -46,9 +47,18 @@ struct ReplicatedOptions {
 std::shared_ptr<Backend> NewReplicatedBackend(std::shared_ptr<Loop> loop, LinkFactory factory,
                                               const ReplicatedOptions& options);
 
+// The base class of the backends of NewReplicatedBackend.
+class BackendWithShortcut : public Backend {
+ public:
+  virtual void UseShortcut(std::shared_ptr<Shortcut> shortcut) = 0;
+};
+
 // Lets `backend` take answers from the member of its process. `backend` must come from
-// NewReplicatedBackend, and must have no session yet. Call it at most once.
-void UseShortcut(Backend& backend, std::shared_ptr<Shortcut> shortcut);
+// NewReplicatedBackend, and must have no session yet. Call it at most once. It is inline, because
+// StartReplica must also link in a program without this layer (tenure/impl/core.h).
+inline void UseShortcut(Backend& backend, std::shared_ptr<Shortcut> shortcut) {
+  static_cast<BackendWithShortcut&>(backend).UseShortcut(std::move(shortcut));
+}
 
 }  // namespace tenure::backends
 
