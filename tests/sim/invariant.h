@@ -94,6 +94,8 @@ class Invariant {
   };
   virtual void OnApplied(const Actor&, const AppliedEntry&) {}
 
+  // A member has put the reply to a command on its shortcut.
+  virtual void OnPassedOn(const std::string& /*member*/, SessionId, Sequence) {}
   // A client that has a member got the state machine's reply to a command, or an event.
   virtual void OnReply(SessionId, Sequence) {}
   virtual void OnEvent(const SessionEvent&) {}

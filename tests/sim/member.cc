@@ -39,6 +39,12 @@ Member::Member(Scene& scene, Members& all, int number)
   options.disk.latency_max = scene.plan.DiskLatencyMax(number);
   options.turn_cost = scene.plan.member_turn_cost;
   machine_ = &scene.world.AddNode(name_, options);
+  overheard_->deliver = [this](const Shortcut::News& news) {
+    for (const Shortcut::Answer& answer : news.answers) {
+      scene_.NotifyInvariants(
+          [&](Invariant& each) { each.OnPassedOn(name_, answer.session, answer.sequence); });
+    }
+  };
   if (scene.plan.disks[number] != Disk::kBytes) return;
   auto disk = NewByteDisk(scene.world.RandomBelow(std::uint64_t{1} << 62), scene.marks);
   bytes_ = disk.get();
@@ -52,6 +58,10 @@ void Member::Destroy() {
   operator_port_.reset();
   transport_.reset();
   storage_.reset();
+}
+
+void Member::Overhear(SessionId session, const InstanceKey& key) {
+  if (shortcut_->is_wanted()) shortcut_->Listen(session, key, /*after=*/0, overheard_);
 }
 
 // ---- Observing the transport and the storage

@@ -52,6 +52,8 @@ class Member final : public member::NodeObserver {
   const std::string& name() const { return name_; }
   bool has_disk() const { return has_disk_; }
   const std::shared_ptr<Shortcut>& shortcut() const { return shortcut_; }
+  // If this member has a client, the invariants see what it would pass on to this session too.
+  void Overhear(SessionId session, const InstanceKey& key);
 
   // Whether data on its disk was damaged after this process opened the disk.
   bool rotten() const { return bytes_rot_ || unreadable_ != 0; }
@@ -129,6 +131,7 @@ class Member final : public member::NodeObserver {
   const std::string name_;
   const bool has_disk_;
   const std::shared_ptr<Shortcut> shortcut_ = std::make_shared<Shortcut>();
+  const std::shared_ptr<Shortcut::Inbox> overheard_ = std::make_shared<Shortcut::Inbox>();
   bool upgrade_required_ = false;
   testing::VirtualNode* machine_ = nullptr;
   ByteDisk* bytes_ = nullptr;

@@ -36,6 +36,12 @@ std::vector<std::string> Members::endpoints() const {
 testing::VirtualNode& Members::machine(int i) { return members_[i]->machine(); }
 const std::shared_ptr<Shortcut>& Members::shortcut(int i) const { return members_[i]->shortcut(); }
 
+void Members::Overhear(int own, SessionId session, const InstanceKey& key) {
+  for (int i = 0; i < size(); ++i) {
+    if (i != own) members_[i]->Overhear(session, key);
+  }
+}
+
 void Members::StartAll() {
   for (int i = 0; i < size(); ++i) {
     if (!out(i)) Start(i);

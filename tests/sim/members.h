@@ -36,6 +36,8 @@ class Members {
   testing::VirtualNode& machine(int i);
   // It outlives the member's restarts.
   const std::shared_ptr<Shortcut>& shortcut(int i) const;
+  // Member::Overhear on all members but `own`, which the session's client listens to.
+  void Overhear(int own, SessionId session, const InstanceKey& key);
   // The member's priority, if the plan has priorities. Several members can have the same.
   std::uint32_t Priority(absl::string_view name) const;
 

@@ -6,14 +6,16 @@
 #include <utility>
 
 #include "tenure/backend.h"
+#include "tests/sim/members.h"
 #include "tests/sim/scene.h"
 
 namespace tenure::sim {
 
 class ObservedBackend final : public Backend {
  public:
-  ObservedBackend(Scene& scene, std::shared_ptr<Backend> below)
-      : scene_(scene), below_(std::move(below)) {}
+  // `below` uses the shortcut of `member`.
+  ObservedBackend(Scene& scene, Members& members, int member, std::shared_ptr<Backend> below)
+      : scene_(scene), members_(members), member_(member), below_(std::move(below)) {}
 
   void Call(Command command, CallOptions options, Done done) override {
     Done observed = [&scene = scene_, session = command.session, sequence = command.sequence,
@@ -25,6 +27,7 @@ class ObservedBackend final : public Backend {
     below_->Call(std::move(command), std::move(options), std::move(observed));
   }
   void Listen(SessionId session, Revision after, std::shared_ptr<EventSink> sink) override {
+    members_.Overhear(member_, session, sink->key());
     below_->Listen(session, after, std::make_shared<Sink>(scene_, std::move(sink)));
   }
   void Unlisten(SessionId session) override { below_->Unlisten(session); }
@@ -55,6 +58,8 @@ class ObservedBackend final : public Backend {
   };
 
   Scene& scene_;
+  Members& members_;
+  const int member_;
   const std::shared_ptr<Backend> below_;
 };
 

@@ -77,8 +77,9 @@ class Process {
                                                     testing::VirtualLinks(scene_.world, machine_)),
                                        options);
     if (number < scene_.plan.clients_with_member) {
-      backends::UseShortcut(*backend, all.members_.shortcut(number % all.members_.size()));
-      backend = std::make_shared<ObservedBackend>(scene_, std::move(backend));
+      const int member = number % all.members_.size();
+      backends::UseShortcut(*backend, all.members_.shortcut(member));
+      backend = std::make_shared<ObservedBackend>(scene_, all.members_, member, std::move(backend));
     }
     // The default label has the process id, which would differ between two runs of a seed.
     coordinator_ =

@@ -16,6 +16,7 @@ std::unique_ptr<Invariant> NewLogMatching(Scene& scene);
 std::unique_ptr<Invariant> NewLeaderCompleteness(Scene& scene);
 std::unique_ptr<Invariant> NewStateMachineSafety(Scene& scene);
 std::unique_ptr<Invariant> NewCommitRule(Scene& scene);
+std::unique_ptr<Invariant> NewOffers(Scene& scene);
 std::unique_ptr<Invariant> NewMonotone(Scene& scene);
 std::unique_ptr<Invariant> NewDurableBeforeSpoken(Scene& scene);
 std::unique_ptr<Invariant> NewQuietAfterStart(Scene& scene);

@@ -7,7 +7,6 @@
 // A follower commits an entry first only by an offer (docs/internals/raft.md, Offers).
 #include <algorithm>
 #include <map>
-#include <tuple>
 #include <variant>
 
 #include "absl/strings/str_cat.h"
@@ -28,9 +27,9 @@ class CommitRule final : public Invariant {
 
   void OnStep(const Actor& actor, const ClusterId& cluster, const raft::Core& core,
               const raft::Output& output) override {
-    for (const raft::Outgoing& each : output.messages) CheckOffer(actor, cluster, core, each);
+    for (const raft::Outgoing& each : output.messages) CheckOffer(actor, core, each);
     for (const raft::GatedOutgoing& each : output.after_write)
-      CheckOffer(actor, cluster, core, each.outgoing);
+      CheckOffer(actor, core, each.outgoing);
     if (core.role() == raft::Role::kFollower) return CheckFollower(actor, cluster, core);
     if (core.role() != raft::Role::kLeader) return;
     // The leader may apply what it commits here only in later steps.
@@ -80,8 +79,7 @@ class CommitRule final : public Invariant {
   }
 
  private:
-  void CheckOffer(const Actor& actor, const ClusterId& cluster, const raft::Core& core,
-                  const raft::Outgoing& outgoing) {
+  void CheckOffer(const Actor& actor, const raft::Core& core, const raft::Outgoing& outgoing) {
     const auto* const append = std::get_if<raft::AppendRequest>(&outgoing.message);
     if (append == nullptr || append->commit_if_stored == 0) return;
     const Index index = append->commit_if_stored;
@@ -98,8 +96,6 @@ class CommitRule final : public Invariant {
       if (!half->empty() && 2 * static_cast<std::size_t>(pair) <= half->size())
         return Fail(absl::StrCat(offers, ", and the two are no majority of ", half->size()));
     }
-    Index& offered = offered_[{cluster, append->term, outgoing.to}];
-    offered = std::max(offered, index);
   }
 
   void CheckFollower(const Actor& actor, const ClusterId& cluster, const raft::Core& core) {
@@ -115,14 +111,14 @@ class CommitRule final : public Invariant {
     const EntryFact* const fact = follower.written.At(index);
     if (fact == nullptr || !Has(follower.durable, *fact, index))
       return Fail(absl::StrCat(commits, ", which it has not stored"));
-    if (fact->term != core.term() || offered_[{cluster, core.term(), follower.id}] < index)
+    // offers.cc checks that the follower has each offer that it claims.
+    if (fact->term != core.term() || !core.CommittedByOffer({.index = index, .term = fact->term}))
       return Fail(absl::StrCat(commits, " of term ", fact->term, ", without such an offer"));
     checked = index;
     scene_.marks.Visit("committed by an offer");
   }
 
   std::map<ClusterId, Index> checked_;
-  std::map<std::tuple<ClusterId, Term, MemberId>, Index> offered_;
 };
 
 }  // namespace
