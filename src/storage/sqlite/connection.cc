@@ -29,6 +29,18 @@ absl::Status DiskFailed(absl::string_view what) {
   return absl::UnavailableError(absl::StrCat(what, "; check the disk, and start the member again"));
 }
 
+// Whether SQLite guards its global state, such as its allocator's. In single-thread mode, no
+// connection has a mutex, whatever it asks for (https://sqlite.org/threadsafe.html).
+bool SqliteIsThreadSafe() {
+  sqlite3* probe = nullptr;
+  sqlite3_open_v2(":memory:", &probe,
+                  SQLITE_OPEN_READWRITE | SQLITE_OPEN_FULLMUTEX | SQLITE_OPEN_PRIVATECACHE, "unix");
+  // Without memory there is no probe, and opening the file will report that.
+  const bool safe = probe == nullptr || sqlite3_db_mutex(probe) != nullptr;
+  sqlite3_close(probe);
+  return safe;
+}
+
 }  // namespace
 
 absl::Status Damaged(absl::string_view file, absl::string_view why) {
@@ -72,6 +84,12 @@ absl::string_view Statement::Bytes(int column) const {
 // ---- Connection
 
 absl::StatusOr<Connection> Connection::Open(const std::string& file, bool create, const char* vfs) {
+  if (!SqliteIsThreadSafe()) {
+    return absl::FailedPreconditionError(
+        "SQLite is in single-thread mode, but a member uses it from several threads; replace "
+        "SQLITE_CONFIG_SINGLETHREAD by SQLITE_CONFIG_MULTITHREAD, and link an SQLite that was not "
+        "built with SQLITE_THREADSAFE=0");
+  }
   Connection connection;
   connection.file_ = file;
   // SQLite would create the file with the mode 0644. Its other files get this file's mode

@@ -138,6 +138,21 @@ TEST_F(SqliteTest, HostsSettingsOfSqliteDoNotApply) {
   EXPECT_EQ(reader.QueryText("SELECT count(*) FROM t").value(), "0");
 }
 
+TEST_F(SqliteTest, SingleThreadModeIsRefusedAndMultiThreadModeIsNot) {
+  const auto set_mode = [](int mode) {
+    ASSERT_EQ(sqlite3_shutdown(), SQLITE_OK);
+    ASSERT_EQ(sqlite3_config(mode), SQLITE_OK);
+  };
+  const absl::Cleanup restore = [&] { set_mode(SQLITE_CONFIG_SERIALIZED); };
+  set_mode(SQLITE_CONFIG_SINGLETHREAD);
+  const absl::Status status = New()->Open({"n1", 1}).status();
+  EXPECT_EQ(status.code(), absl::StatusCode::kFailedPrecondition);
+  EXPECT_THAT(status.message(), HasSubstr("SQLITE_CONFIG_MULTITHREAD"));
+
+  set_mode(SQLITE_CONFIG_MULTITHREAD);
+  EXPECT_OK(WriteTo(*Opened(), Entering(1)));
+}
+
 // A member opens the data directory of another member. This happens if a disk was copied, or
 // mounted on the wrong machine.
 TEST_F(SqliteTest, AnotherMembersDirectoryIsRefused) {
