@@ -328,6 +328,7 @@ absl::Status Database::Begin(const LogImage& image, Report report, bool fill_log
     }
   }
   if (done.ok()) done = Prepare();
+  if (done.ok()) directory_->MarkInUse();
   // An earlier process may have written data that it could not sync. That data looks intact, but
   // may be only in the page cache. So the write-ahead log is written again, and a checkpoint copies
   // it into the database file, before any new write builds on it.

@@ -14,6 +14,7 @@
 #include <filesystem>
 #include <map>
 #include <utility>
+#include <vector>
 
 #include "absl/strings/str_cat.h"
 #include "base/descriptor.h"
@@ -52,7 +53,9 @@ class SystemDirectory final : public Directory {
  public:
   SystemDirectory(std::string path, int lock) : path_(std::move(path)), lock_(lock) {}
   ~SystemDirectory() override {
-    for_prefetch_.Close();  // before the next storage can open the database
+    // These come first, before the next storage can open the database.
+    for_prefetch_.Close();
+    for (const int mark : marks_) CloseCloseOnFork(mark);
     CloseCloseOnFork(lock_);
   }
 
@@ -67,15 +70,17 @@ class SystemDirectory final : public Directory {
   bool FilesMissing() override;
   void UseReserve() override;
   void KeepReserve() override;
+  void MarkInUse() override;
   void EnablePrefetch() override;
   void Prefetch(std::uint64_t offset, std::uint64_t bytes) const override;
 
  private:
   const std::string path_;
   const int lock_;
-  // A descriptor of the database. To close it drops all of this process's locks on that file, also
-  // those of SQLite (fcntl(2), Advisory record locking). So only the destructor closes it.
+  // Descriptors of SQLite's files. To close one drops SQLite's locks on that file (fcntl(2),
+  // Advisory record locking). So only the destructor closes them.
   Descriptor for_prefetch_;
+  std::vector<int> marks_;
   bool reserve_tried_ = false;
   // By absolute path, because the host program may change its working directory.
   std::map<std::string, std::pair<dev_t, ino_t>> files_;
@@ -143,6 +148,25 @@ void SystemDirectory::KeepReserve() {
   // that lacks the call, such as ZFS, gets no reserve (fallocate(2)).
   if (file.open() && fallocate(file.get(), FALLOC_FL_KEEP_SIZE, 0, bytes) != 0)
     unlink((path_ + kReserveFile).c_str());
+}
+
+// SQLite's locks end when the host closes any descriptor of those files, as in a copy of the
+// directory. A tool such as sqlite3 would then reset the index of the write-ahead log, and delete
+// that log at its end. The locks of an open file description last until that one is closed.
+void SystemDirectory::MarkInUse() {
+  const auto mark = [this](const std::string& file, off_t start, off_t bytes) {
+    const int opened = OpenCloseOnFork([&file] { return OpenDescriptor(file, O_RDONLY); });
+    if (opened < 0) return;
+    marks_.push_back(opened);
+    struct flock lock = {};
+    lock.l_type = F_RDLCK;
+    lock.l_start = start;
+    lock.l_len = bytes;
+    fcntl(opened, F_OFD_SETLK, &lock);  // if this fails, SQLite's own lock remains
+  };
+  // SHARED_FIRST and SHARED_SIZE of SQLite's os.h, and UNIX_SHM_DMS of its os_unix.c.
+  mark(database(), 0x40000002, 510);
+  mark(database() + "-shm", 128, 1);
 }
 
 void SystemDirectory::EnablePrefetch() {

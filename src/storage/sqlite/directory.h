@@ -49,6 +49,10 @@ class Directory {
   virtual void UseReserve() {}
   virtual void KeepReserve() {}
 
+  // Repeats the locks by which other programs see that the database is in use, in a form that
+  // nothing else in this process can drop. Call it once, when SQLite uses its write-ahead log.
+  virtual void MarkInUse() {}
+
   // Call it once, when the database exists, and before its first statement. This object must then
   // outlive all connections.
   virtual void EnablePrefetch() {}

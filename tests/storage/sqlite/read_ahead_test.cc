@@ -1,15 +1,12 @@
 // Counts the disk requests of a database whose file is not in the system's cache.
 #include "storage/sqlite/read_ahead.h"
 
-#include <fcntl.h>
-
 #include <cstdint>
 #include <memory>
 #include <set>
 #include <string>
 #include <utility>
 
-#include "base/descriptor.h"
 #include "gtest/gtest.h"
 #include "tests/storage/sqlite/fixture.h"
 #include "tests/storage/sqlite/virtual_files.h"
@@ -115,23 +112,6 @@ TEST_F(ReadAheadTest, ScatteredReadsTakeOnlyTheirPagesAndABackwardScanTakesItsBl
   requests_ = 0;
   for (std::uint64_t page = 255; page >= 128; --page) read(page);
   EXPECT_EQ(requests_, 3U);
-}
-
-// Without that lock, a tool such as sqlite3 would delete the write-ahead log when it ends.
-TEST_F(SqliteTest, PrefetchKeepsSqlitesLockOnTheDatabase) {
-  std::unique_ptr<Storage> storage = Opened();
-  const std::string snapshot(1 << 20, 's');
-  ASSERT_OK(WriteTo(*storage, Entering(5)));
-  ASSERT_OK(WriteTo(*storage, LastPiece(2, 1, 0, snapshot)));
-  storage.reset();
-  storage = Opened();
-  ASSERT_EQ(ReadWholeSnapshot(*storage, 2), snapshot);
-
-  // F_OFD_GETLK also sees the locks of its own process (fcntl(2)).
-  const Descriptor file(open((directory_ + kDatabase).c_str(), O_RDWR | O_CLOEXEC));
-  struct flock lock = {.l_type = F_WRLCK, .l_whence = SEEK_SET};
-  ASSERT_EQ(fcntl(file.get(), F_OFD_GETLK, &lock), 0);
-  EXPECT_EQ(lock.l_type, F_RDLCK);
 }
 
 }  // namespace

@@ -10,6 +10,7 @@
 #include <cerrno>
 #include <cstddef>
 #include <cstdint>
+#include <cstdlib>
 #include <filesystem>
 #include <future>
 #include <memory>
@@ -136,6 +137,22 @@ TEST_F(SqliteTest, HostsSettingsOfSqliteDoNotApply) {
   Connection reader = Connection::Open(directory_ + kDatabase, /*create=*/false).value();
   ASSERT_OK(writer.Run("BEGIN; INSERT INTO t VALUES(1)"));
   EXPECT_EQ(reader.QueryText("SELECT count(*) FROM t").value(), "0");
+}
+
+TEST_F(SqliteTest, NoWriteIsLostIfTheHostCopiesTheFilesAndAToolThenReadsThem) {
+  for (const Index index : {6, 7}) {  // a new database, and one that exists
+    std::unique_ptr<Storage> storage = Opened();
+    if (index == 6) {
+      ASSERT_OK(WriteTo(*storage, Entering(5)));
+    }
+    CopyDirectory(directory_, directory_ + "-copy");
+    const std::string look =
+        absl::StrCat("sqlite3 '", directory_, kDatabase, "' 'SELECT count(*) FROM log'");
+    ASSERT_EQ(std::system(look.c_str()), 0);
+    ASSERT_OK(WriteTo(*storage, Append({EntryAt(index, 1)})));
+    storage.reset();
+    EXPECT_EQ(Reopened(directory_).value().entries.back().index, index);
+  }
 }
 
 TEST_F(SqliteTest, SingleThreadModeIsRefusedAndMultiThreadModeIsNot) {
