@@ -257,6 +257,42 @@ class Groups(OnMemory):
         await closing
         self.assertFalse(closed_early)
 
+    async def test_stray_cancellation_of_async_work_or_lead_is_a_failure(self):
+        async def work(guard):
+            other = asyncio.get_running_loop().create_future()
+            other.cancel()
+            await other
+
+        for start in (lambda: self.c.work_group('g', work, partitions=1, on_error=errors.put),
+                      lambda: self.c.elector('e', work, on_error=errors.put)):
+            errors = asyncio.Queue()
+            with self.assertLogs('tenure', 'ERROR'):
+                async with start():
+                    self.assertIn('was cancelled', str(await asyncio.wait_for(errors.get(), PATIENCE)))
+
+    def test_group_and_elector_end_with_their_loop_and_report_nothing(self):
+        errors = []
+
+        async def main():
+            began = asyncio.Semaphore(0)
+
+            async def work(guard):
+                began.release()
+                await asyncio.Event().wait()
+
+            group = self.c.work_group('g', work, partitions=1, on_error=errors.append)
+            elector = self.c.elector('e', work, on_error=errors.append)
+            await began.acquire()
+            await began.acquire()
+            return group, elector
+
+        group, elector = asyncio.run(main())
+        with group, elector:
+            self.assertTrue(group.wait(PATIENCE))
+            with self.c.elector('e') as successor:
+                processes.until(lambda: successor.is_leader, lambda: 'a successor')
+        self.assertEqual(errors, [])
+
     def test_loop_that_ends_closes_its_descriptor(self):
         before = set(os.listdir('/proc/self/fd'))
         for _ in range(3):

@@ -15,6 +15,7 @@ from typing import Any, Callable, Collection, Iterator, Sequence, TypeVar, cast
 from . import _c, errors
 from ._call_thread import CallThread, on_new_thread
 from ._log import log
+from ._loop_watch import LoopWatch
 from ._pool_jobs import PoolJobs
 from .guard import Guard
 from .signal import Signal, green_library
@@ -71,6 +72,7 @@ class Worker:
         self._ended = Signal()
         self._failure: errors.Error | None = None
         self._context = next(_contexts)
+        self._loop_watch: LoopWatch | None = None
 
     def wait(self, timeout: _c.Duration = None) -> bool:
         """Blocks until it is closed or has failed, and raises that failure. Returns False after `timeout`."""
@@ -102,6 +104,8 @@ class Worker:
             raise errors.misplaced(errors.FailedPrecondition(
                 f"{self._title} has async functions: use `async with`, or close_async()"))
         self._end()
+        if self._loop_watch is not None:
+            self._loop_watch.close()
         running.pop(self._context, None)
         self._coordinator = None
         self._ended.set()
@@ -134,6 +138,17 @@ class Worker:
         if self._pid != os.getpid() and not self._ended.is_set():
             raise errors.misplaced(errors.FailedPrecondition(
                 f"{self._title} belongs to the parent process: start another one after fork()"))
+
+    def _close_with_loop(self) -> None:
+        """Call it on the loop of an async `lead` or `work`. What starts while that loop ends would be abandoned."""
+        def on_end() -> None:
+            if self._pid == os.getpid():
+                self._begin_to_close()
+
+        self._loop_watch = LoopWatch(on_end)
+
+    def _loop_ends(self) -> bool:
+        return self._loop_watch is not None and self._loop_watch.has_fired
 
     def _begin_to_close(self) -> None:
         raise NotImplementedError
@@ -230,7 +245,7 @@ class Worker:
 
     def _run_on_loop(self, loop: asyncio.AbstractEventLoop, function: Callable[[], Any], under: Guard | None) -> None:
         """Blocks until the coroutine has ended, or its loop may never run it again."""
-        future = self._submit(loop, function)
+        future = self._submit(loop, function, under)
         ended = threading.Event()
         future.add_done_callback(lambda _: ended.set())
         while not ended.wait(1):
@@ -240,11 +255,18 @@ class Worker:
         if not future.cancelled():
             future.result()
 
-    def _submit(self, loop: asyncio.AbstractEventLoop, function: Callable[[], Any]) -> concurrent.futures.Future[None]:
-        """Runs an async function as a task."""
+    def _submit(self, loop: asyncio.AbstractEventLoop, function: Callable[[], Any],
+                under: Guard | None) -> concurrent.futures.Future[None]:
+        """Runs an async function as a task. Work that is cancelled although it should go on has failed."""
         async def run() -> None:
             calling.set(self)
-            await function()
+            try:
+                if under is None or not self._loop_ends():
+                    await function()
+            except asyncio.CancelledError as cancelled:
+                if under is None or self._closing or self._loop_ends() or under.await_stop(0):
+                    raise
+                raise RuntimeError("the work, or a task that it awaited, was cancelled") from cancelled
 
         coroutine = run()
         with contextlib.suppress(RuntimeError):

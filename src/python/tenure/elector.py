@@ -54,6 +54,8 @@ class Elector(_worker.Worker):
         except BaseException:
             del _worker.running[self._context]
             raise
+        if _worker.is_async(lead):
+            self._close_with_loop()
 
     @property
     def term(self) -> int:

@@ -69,6 +69,8 @@ class WorkGroup(_worker.Worker):
         except RuntimeError:
             del _worker.running[self._context]
             raise
+        if is_async:
+            self._close_with_loop()
 
     def _be_member(self, coordinator: _c.Handle, name: _c.Slice, options: _c.GroupOptions) -> None:
         try:
@@ -83,10 +85,13 @@ class WorkGroup(_worker.Worker):
 
     def _start_task(self, partition: Partition) -> None:
         assert self._loop is not None
+        if self._loop_ends():
+            partition._end(None)
+            return
         jobs = PoolJobs()
         run = self._until_lost(self._function, jobs)
         self._calls.add(partition)
-        task = self._submit(self._loop, lambda: run(partition))
+        task = self._submit(self._loop, lambda: run(partition), partition)
         self._tasks[task] = Future()
 
         def end() -> None:
