@@ -59,6 +59,15 @@ configure twice 'function(add_service)
 endfunction()
 add_service()
 add_service()'
+configure old_policies 'cmake_policy(VERSION 3.1)
+find_package(tenure CONFIG REQUIRED COMPONENTS testing)'
+if [ "$grpc" = ON ] && [ "$etcd" = ON ]; then
+  configure more_later 'function(add_service)
+  find_package(tenure CONFIG REQUIRED COMPONENTS grpc)
+endfunction()
+add_service()
+find_package(tenure CONFIG REQUIRED COMPONENTS etcd)'
+fi
 # shellcheck disable=SC2016
 configure own 'add_library(own INTERFACE)
 foreach(name c-ares::cares gRPC::grpc++ protobuf::libprotobuf prometheus-cpp::core)
