@@ -97,7 +97,7 @@ export function overview(place) {
         facts([['Leader', status.leader || marked('bad', 'none')], ['Term', count(status.term)],
           ['Committed entries', known(status.commit)], ['Sessions', known(status.sessions)],
           ['Locks', known(status.locks)], ['Version', status.version],
-          ['Cluster', whole(status.cluster || 'not begun')],
+          ['Cluster', status.cluster ? whole(status.cluster) : muted('not known yet')],
           ['Began without data', status.data_since_unix_ms && ago(status.data_since_unix_ms)],
           ['Restored', status.restored_unix_ms && ago(status.restored_unix_ms)],
           ['Recovered', status.recovered_unix_ms && ago(status.recovered_unix_ms)]]),
@@ -169,6 +169,9 @@ const LOCK = {view: 'lock', list: 'Locks', holder: 'Holder', held: 'Held for', q
 const ELECTION = {view: 'election', list: 'Elections', holder: 'Leader', held: 'Leads for', queue: 'Candidates',
   token: 'Term', nothing: 'No election has a leader or a candidate'};
 
+// Whether the locks of work groups are under this prefix, although it does not ask for them.
+const hidesGroups = (prefix) => GROUP_PREFIX.startsWith(prefix ?? '') && prefix !== GROUP_PREFIX;
+
 // Leaves out the locks of work groups, unless the prefix asks for them.
 async function readLocks(query) {
   if (query.prefix?.startsWith(GROUP_PREFIX)) return read('locks', query);
@@ -189,7 +192,8 @@ const namesView = (words) => (place) => listView(place, {
   readRows: words === LOCK && readLocks,
   filters: ['prefix'],
   asksForPrefix: true,
-  nothing: [words.nothing, place.prefix && [' under ', short(place.prefix)], '.'],
+  nothing: [words.nothing, place.prefix && [' under ', short(place.prefix)],
+    words === LOCK && hidesGroups(place.prefix) && ', apart from those of work groups', '.'],
   cursorOf: ({name}) => ({after: name}),
   columns: [
     ['Name', 'title', ({name}) => [link({view: words.view, name, prefix: place.prefix}, short(name)),

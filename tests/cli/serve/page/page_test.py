@@ -387,6 +387,8 @@ class StatusPageTest(unittest.TestCase):
         await_applied()
         self.open('#locks?prefix=g')
         self.assertEqual(tab.texts('td.title'), ['guard'])
+        self.open('#locks?prefix=groups')
+        self.assertIn('apart from those of work groups', tab.texts('.empty')[0])
 
     def test_lock_of_a_group_leads_to_the_group_from_each_view(self):
         for place in 'history?prefix=groups/', 'locks?prefix=groups/', 'lock?name=groups/orders:2':
@@ -567,7 +569,8 @@ class StatusPageTest(unittest.TestCase):
                 return cluster.read('status')
         processes.until(answers, lambda: 'n1')
         self.open('')
-        self.assertEqual(tab.texts('[data-key=Sessions] dd, [data-key=Locks] dd'), ['not known yet'] * 2)
+        for fact in 'Sessions', 'Locks', 'Cluster':
+            self.assertEqual(tab.texts(f'[data-key={fact}] dd'), ['not known yet'])
         self.assertIn('knows nothing yet', tab.texts('.empty')[0])
         self.assertTrue(tab.follow('Locks'))
         self.assertIn('n1 has no state', tab.texts('#view')[0])
