@@ -1,6 +1,5 @@
 // A follower takes only the offers that its present leader has made to its present process. It
-// passes on only the numbered replies of entries that those cover (docs/internals/raft.md, Offers
-// and The shortcut).
+// passes on only the numbered replies of entries that those cover (docs/internals/raft.md, Offers).
 #include <algorithm>
 #include <cstdint>
 #include <map>
