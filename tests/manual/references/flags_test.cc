@@ -3,6 +3,7 @@
 
 #include <algorithm>
 #include <cstddef>
+#include <map>
 #include <set>
 #include <string>
 #include <vector>
@@ -26,9 +27,13 @@ std::string NameOfOption(const HelpOption& option) {
   return option.positional.empty() ? option.flags.back() : option.positional;
 }
 
-std::string RowOfOption(const HelpOption& option) {
+std::string UsageOf(const HelpOption& option) {
   const bool has_value = option.positional.empty() && !option.value.empty();
-  return TableRow({CodeOf(absl::StrCat(NameOfOption(option), has_value ? "=" + option.value : "")),
+  return absl::StrCat(NameOfOption(option), has_value ? "=" + option.value : "");
+}
+
+std::string RowOfOption(const HelpOption& option) {
+  return TableRow({CodeOf(UsageOf(option)),
                    option.required ? "required" : CodeOf(option.default_value),
                    MarkdownOf(option.description)});
 }
@@ -56,18 +61,44 @@ std::string ParagraphsOf(absl::string_view help) {
   return text;
 }
 
-std::string SectionOfTopic(const HelpTopic& topic, const std::string& heading,
-                           const std::set<std::string>& left_out) {
-  std::string rows;
-  for (const HelpOption& option : topic.options) {
-    if (!left_out.contains(NameOfOption(option))) rows += RowOfOption(option);
+// A nested subcommand is an item of a list, and its arguments are items below that.
+std::string ItemOfNested(const HelpTopic& nested, const std::set<std::string>& left_out) {
+  EXPECT_TRUE(nested.footer.empty() && nested.subcommands.empty()) << nested.name;
+  const std::set<std::string> self_explaining = {"NAME", "KEY", "ID"};
+  std::string usage = nested.name;
+  std::string arguments;
+  for (const HelpOption& option : nested.options) {
+    const std::string name = NameOfOption(option);
+    if (left_out.contains(name)) continue;
+    if (!option.positional.empty()) usage += option.required ? " " + name : " [" + name + "]";
+    if (self_explaining.contains(name)) continue;
+    EXPECT_EQ(option.default_value, "") << name;
+    absl::StrAppend(&arguments, "    - ", CodeOf(UsageOf(option)), ": ",
+                    MarkdownOf(option.description), "\n");
   }
-  std::string text = absl::StrCat("\n", heading, "\n", ParagraphsOf(topic.description),
-                                  rows.empty() ? "" : TableHead({"Argument", "Default", "Meaning"}),
-                                  rows, ParagraphsOf(topic.footer));
-  for (const HelpTopic& nested : topic.subcommands)
-    text += SectionOfTopic(nested, absl::StrCat("#", heading, " ", nested.name), left_out);
-  return text;
+  return absl::StrCat("- ", CodeOf(usage), ": ", MarkdownOf(nested.description), "\n", arguments);
+}
+
+std::string SectionOfTopic(const HelpTopic& topic, const std::set<std::string>& left_out,
+                           const std::set<std::string>& shared_rows) {
+  std::string rows;
+  std::vector<std::string> shared;
+  for (const HelpOption& option : topic.options) {
+    if (left_out.contains(NameOfOption(option))) continue;
+    if (shared_rows.contains(RowOfOption(option))) {
+      shared.push_back(CodeOf(NameOfOption(option)));
+    } else {
+      rows += RowOfOption(option);
+    }
+  }
+  std::string text =
+      absl::StrCat("\n## tenure ", topic.name, "\n", ParagraphsOf(topic.description));
+  if (!topic.subcommands.empty()) text += "\n";
+  for (const HelpTopic& nested : topic.subcommands) text += ItemOfNested(nested, left_out);
+  if (!rows.empty()) absl::StrAppend(&text, TableHead({"Argument", "Default", "Meaning"}), rows);
+  if (!shared.empty())
+    text += WrappedParagraph("[Common flags](#common-flags): " + absl::StrJoin(shared, ", "));
+  return text + ParagraphsOf(topic.footer);
 }
 
 TEST(FlagsReferenceTest, PageHasEachSubcommandAndFlag) {
@@ -89,10 +120,23 @@ TEST(FlagsReferenceTest, PageHasEachSubcommandAndFlag) {
   for (const config::Setting& setting : cli::ServeSettings(options))
     settings.insert("--" + setting.name);
 
+  // A flag that three subcommands have, with one meaning and default, is described once.
+  std::map<std::string, int> counts;
   for (const HelpTopic& topic : program.subcommands) {
-    text +=
-        SectionOfTopic(topic, "## tenure " + topic.name, topic.name == "serve" ? settings : common);
+    for (const HelpOption& option : topic.options) {
+      if (option.positional.empty() && !common.contains(NameOfOption(option)))
+        ++counts[RowOfOption(option)];
+    }
   }
+  std::set<std::string> shared_rows;
+  for (const auto& [row, count] : counts) {
+    if (count >= 3) shared_rows.insert(row);
+  }
+  absl::StrAppend(&text, "\n## Common flags\n", TableHead({"Argument", "Default", "Meaning"}),
+                  absl::StrJoin(shared_rows, ""));
+
+  for (const HelpTopic& topic : program.subcommands)
+    text += SectionOfTopic(topic, topic.name == "serve" ? settings : common, shared_rows);
   ExpectGeneratedPart("docs/reference/cli.md", text);
 }
 
