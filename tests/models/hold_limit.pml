@@ -1,4 +1,4 @@
-/* The hold limit (docs/internals/raft.md, The hold limit).
+/* The hold limit (src/client/session/README.md, The hold limit).
  * Checked: a guard that was seen invalid stays so. The timer releases a grant only after lost() has
  * fired. And the cluster still has the hold of each valid guard.
  *

@@ -1,4 +1,4 @@
-/* The session file (docs/internals/raft.md, The session file).
+/* The session file (src/open/takeover/README.md).
  * Checked: when a close ends a recorded session, no guard of that session is valid, and the session
  * has asked for no lock_delay.
  *

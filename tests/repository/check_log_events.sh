@@ -11,7 +11,10 @@ logged() {
   grep -rhoPz '(WriteLogLine|OwnRecord)\(\s*LogLevel::k\w+,\s*\K"\w+"' src/cli | tr '\0' '\n'
   echo '"stalled"'  # the only event of the history that has a row
 }
-listed() { grep -oP '^\| `\K\w+(?=` \| (debug|info|warning|error)\b)' docs/reference/logs.md; }
+listed() {
+  grep -oP '^\| `\K\w+(?=` \| (debug|info|warning|error)\b)' docs/reference/logs.md
+  sed -n '/^### Normal events/,$p' docs/reference/logs.md | tr '\n' ' ' | sed 's/([^)]*)//g' | grep -oP '`\K\w+(?=`)'
+}
 
 if ! diff <(logged | grep -oP '"\w+"' | tr -d '"' | sort -u) <(listed | sort); then
   echo "docs/reference/logs.md lacks the events with '<', and has too many with '>'"

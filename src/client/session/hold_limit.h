@@ -1,5 +1,5 @@
 // Ends the grants of a holder that makes no progress (LockOptions::hold_limit).
-// docs/internals/raft.md (The hold limit) explains why that is safe.
+// src/client/session/README.md (The hold limit) explains why that is safe.
 #ifndef TENURE_CLIENT_SESSION_HOLD_LIMIT_H_
 #define TENURE_CLIENT_SESSION_HOLD_LIMIT_H_
 
