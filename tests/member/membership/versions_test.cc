@@ -12,6 +12,7 @@
 #include <vector>
 
 #include "machine/codec.h"
+#include "machine/limit_rules.h"
 #include "machine/machine.h"
 #include "tests/member/cluster.h"
 #include "tests/support/status.h"
@@ -19,6 +20,7 @@
 namespace tenure::member {
 namespace {
 
+using ::tenure::machine::kValuesVersion;
 using ::tenure::testing::World;
 using ::testing::HasSubstr;
 
@@ -156,6 +158,19 @@ TEST_F(VersionsTest, LeaderThatDoesNotKnowTheVersionYetRefusesAsOverloaded) {
   EXPECT_EQ(TryNewer().refusal, Refusal::kOverloaded);
   ASSERT_TRUE(AwaitActive(kNewer));
   EXPECT_EQ(TryNewer().refusal, Refusal::kNone);
+}
+
+TEST_F(VersionsTest, ReadOfAValueWaitsUntilTheLeaderKnowsTheVersion) {
+  ASSERT_NO_FATAL_FAILURE(Begin({kValuesVersion, kValuesVersion, kValuesVersion}, true));
+  for (int i = 0; i < 3; ++i) cluster_->Kill(i);
+  world_->RunFor(absl::Seconds(1));
+  cluster_->StartAll();
+  ASSERT_TRUE(world_->RunUntil([&] { return cluster_->Leader() >= 0; }, absl::Seconds(10)));
+  ASSERT_LT(Active(cluster_->Leader()), kValuesVersion);
+  auto port = Caller::Port(*cluster_, cluster_->Leader());
+  const Command command = {.machine_version = kValuesVersion, .operation = ReadValues{"v"}};
+  const ClientRequest read{.kind = RequestKind::kRead, .command = machine::EncodeCommand(command)};
+  EXPECT_EQ(port->Await(port->Send(read)).refusal, Refusal::kNone);
 }
 
 TEST_F(VersionsTest, StatusNamesTheMemberThatDelaysTheUpgrade) {
