@@ -416,11 +416,14 @@ Reply Machine::Run(const Command& command) {
 std::vector<SessionEvent> Machine::EndEntry() {
   for (const SessionEvent& event : impl_->core.events) AddEvent(event, impl_->core.hash);
   HistoryLog& history = impl_->core.recorder.log();
-  const auto ttl_ns_of = [this](SessionId id) {
+  const auto lease_ns_of = [this](SessionId id) -> std::int64_t {
     const Session* const session = impl_->sessions.Find(id);
-    return session == nullptr || version() < kValuesVersion ? 0 : session->ttl_ns;
+    if (session == nullptr || version() < kValuesVersion) return 0;
+    // A session expires only with the first entry after its time.
+    return SaturatingAdd(session->ttl_ns,
+                         std::max<std::int64_t>(0, impl_->core.now_ns - session->due_ns));
   };
-  if (history.has_undated()) history.DateRecords(impl_->core.now_ns, ttl_ns_of);
+  if (history.has_undated()) history.DateRecords(impl_->core.now_ns, lease_ns_of);
   return std::exchange(impl_->core.events, {});
 }
 

@@ -285,8 +285,8 @@ TEST_F(HistoryTest, StallIsNoReasonForTheLossOfASessionThatBeganAfterIt) {
   Acquire(before, "x");
   machine.ForgetWallClock();
   SetClock(kStartMs + 22'000, "n2");
-  Advance(1);
-  Advance(39);
+  Advance(2);  // the entry that ends the session comes a second late
+  Advance(38);
   Client after = Open(1, "after");
   Acquire(after, "y");
   Advance(1);

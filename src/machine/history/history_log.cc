@@ -69,14 +69,14 @@ bool HistoryLog::HasUndatedLapse() const {
 }
 
 void HistoryLog::DateRecords(std::int64_t now_ns,
-                             absl::FunctionRef<std::int64_t(SessionId)> ttl_ns_of) {
+                             absl::FunctionRef<std::int64_t(SessionId)> lease_ns_of) {
   if (!state_.wall_clock_known && state_.undated.size() <= kUndatedMax) return;
   news_.records.clear();
   news_.more = 0;
   for (auto& [record, ordinary] : state_.undated) {
     record.number = ++state_.last_number;
     record.time_unix_ms = UnixMs(now_ns);
-    if (EndsLease(record)) MentionStall(record, now_ns, ttl_ns_of(record.session));
+    if (EndsLease(record)) MentionStall(record, now_ns, lease_ns_of(record.session));
     (ordinary ? ordinary_ : notable_).Append(record);
     if (ordinary) continue;
     if (news_.records.size() < kNewsMax) {
@@ -95,11 +95,12 @@ void HistoryLog::OnStall(std::int64_t stall_ms, std::int64_t now_ns) {
   state_.stall_end_ns = now_ns;
 }
 
-// A session that has outlived a stall by more than its TTL was renewed or opened afterwards.
+// A session that has outlived a stall by more than a lease was renewed or opened afterwards.
 void HistoryLog::MentionStall(HistoryRecord& record, std::int64_t now_ns,
-                              std::int64_t ttl_ns) const {
+                              std::int64_t lease_ns) const {
   const absl::Duration ago = absl::Nanoseconds(now_ns) - absl::Nanoseconds(state_.stall_end_ns);
-  if (state_.stall_ms == 0 || ago > (ttl_ns == 0 ? kStallMentionedFor : absl::Nanoseconds(ttl_ns)))
+  if (state_.stall_ms == 0 ||
+      ago > (lease_ns == 0 ? kStallMentionedFor : absl::Nanoseconds(lease_ns)))
     return;
   absl::StrAppend(
       &record.reason, "; the cluster had no working leader for about ",

@@ -52,8 +52,9 @@ class HistoryLog {
   bool has_undated() const { return !state_.undated.empty(); }
   // Whether one of those is about a lease that has run out.
   bool HasUndatedLapse() const;
-  // Call at the end of an entry, if has_undated(). `ttl_ns_of` gives a session's TTL, or 0.
-  void DateRecords(std::int64_t now_ns, absl::FunctionRef<std::int64_t(SessionId)> ttl_ns_of);
+  // Call at the end of an entry, if has_undated(). `lease_ns_of` gives the length of a session's
+  // last lease, or 0.
+  void DateRecords(std::int64_t now_ns, absl::FunctionRef<std::int64_t(SessionId)> lease_ns_of);
   bool has_news() const { return !news_.records.empty(); }
   HistoryNews PopNews() { return std::exchange(news_, {}); }
 
@@ -75,7 +76,7 @@ class HistoryLog {
 
  private:
   void Trim();
-  void MentionStall(HistoryRecord& record, std::int64_t now_ns, std::int64_t ttl_ns) const;
+  void MentionStall(HistoryRecord& record, std::int64_t now_ns, std::int64_t lease_ns) const;
 
   State state_;
   HistoryRing notable_;
