@@ -199,6 +199,18 @@ TEST_F(BackupTest, RestoreGivesANewDirectoryToTheOwnerOfItsParent) {
   }
 }
 
+TEST_F(BackupTest, RestoreKeepsANewDirectoryInAParentThatIsForEverybody) {
+  fs::create_directories(Path("shared"));
+  fs::permissions(Path("shared"), fs::perms::all | fs::perms::sticky_bit);
+  ASSERT_EQ(chown(Path("shared").c_str(), geteuid() == 0 ? 4242 : geteuid(), -1), 0);
+  const Result restored = RunTenure({"restore", kFirstBackup, "--id=n1", "--revision-floor=1",
+                                     "--cluster=n1=" + alone_, "--data=" + Path("shared/data")});
+  ASSERT_EQ(restored.status, 0) << restored.err;
+  struct stat found = {};
+  ASSERT_EQ(stat(Path("shared/data/tenure.db").c_str(), &found), 0);
+  EXPECT_EQ(found.st_uid, geteuid());
+}
+
 TEST_F(BackupTest, RestoreTakesServesFileAndRefusesADirectoryWithData) {
   EXPECT_THAT(RunTenure({"restore", kFirstBackup, "--data=" + Path("data")}).err,
               HasSubstr("give --data and --cluster"));

@@ -60,6 +60,15 @@ bool GiveToOwner(const std::string& path, const std::string& file) {
   return stat(path.c_str(), &owner) == 0 && lchown(file.c_str(), owner.st_uid, owner.st_gid) == 0;
 }
 
+// A new directory is for the user who owns its parent, such as systemd's StateDirectory. It stays
+// root's in a parent that is for everybody, and if a container forbids the change.
+void GiveToOwnerOfParent(const std::string& path) {
+  const std::string parent = path + "/..";
+  struct stat found = {};
+  if (stat(parent.c_str(), &found) == 0 && (found.st_mode & S_IWOTH) == 0)
+    GiveToOwner(parent, path);
+}
+
 absl::Status FillAndMove(const Directory& directory, const std::string& path,
                          const std::string& inner, absl::FunctionRef<absl::Status(Storage&)> fill) {
   if (mkdir(inner.c_str(), 0700) != 0 && errno != EEXIST) return CannotRestore(path);
@@ -96,10 +105,8 @@ absl::Status RestoreDirectory(const std::string& path,
   if (!directory.ok()) return directory.status();
   if (absl::Status empty = CheckEmpty(path, inner); !empty.ok()) return empty;
 
-  // A new directory is for the user who owns its parent, such as systemd's StateDirectory.
-  absl::Status restored = existed || GiveToOwner(path + "/..", path)
-                              ? FillAndMove(**directory, path, inner, fill)
-                              : CannotRestore(path);
+  if (!existed) GiveToOwnerOfParent(path);
+  absl::Status restored = FillAndMove(**directory, path, inner, fill);
   if (restored.ok()) return restored;
   RemoveData(path);
   RemoveInner(inner);
