@@ -104,6 +104,9 @@ absl::StatusOr<Connection> Connection::Open(const std::string& file, bool create
                           SQLITE_OPEN_EXRESCODE | (create ? SQLITE_OPEN_CREATE : 0),
                       vfs == nullptr ? "unix" : vfs);
   connection.connection_.reset(opened);
+  // Nothing was read yet, so this is no damage. An automatic extension of the host may have failed.
+  if (code == SQLITE_ERROR)
+    return absl::FailedPreconditionError(absl::StrCat(file, ": ", sqlite3_errmsg(opened)));
   if (code != SQLITE_OK) return connection.Error(code);
   sqlite3_busy_timeout(opened, kBusyTimeoutMs);
   if (absl::Status unmapped = connection.Run("PRAGMA mmap_size=0"); !unmapped.ok()) return unmapped;

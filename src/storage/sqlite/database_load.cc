@@ -147,16 +147,24 @@ absl::Status Database::Create() {
 absl::Status Database::CheckStructure() {
   const absl::StatusOr<std::string> check = writer_.QueryText("PRAGMA quick_check(1)");
   if (!check.ok()) return check.status();
+  // The check words a failed allocation as a finding too.
+  if (*check != "ok" && sqlite3_hard_heap_limit64(-1) > 0) {
+    return absl::UnavailableError(absl::StrCat(
+        directory_->database(), " has failed its check (", *check,
+        "), perhaps for lack of memory; start the member without SQLite's hard heap limit"));
+  }
   if (*check != "ok") return Damage(*check);
   absl::StatusOr<Statement> schema = writer_.Prepare("SELECT sql FROM sqlite_schema ORDER BY name");
   if (!schema.ok()) return schema.status();
   for (const char* const table : kTables) {
-    if (schema->Step() != SQLITE_ROW || schema->Bytes(0) != table) {
+    const int code = schema->Step();
+    if (code != SQLITE_ROW && code != SQLITE_DONE) return writer_.Error(code);
+    if (code == SQLITE_DONE || schema->Bytes(0) != table)
       return Damage("its tables do not match the expected schema");
-    }
   }
-  if (schema->Step() != SQLITE_DONE) return Damage("it has an unexpected table");
-  return absl::OkStatus();
+  const int code = schema->Step();
+  if (code == SQLITE_ROW) return Damage("it has an unexpected table");
+  return code == SQLITE_DONE ? absl::OkStatus() : writer_.Error(code);
 }
 
 absl::StatusOr<Head> Database::LoadHead() {

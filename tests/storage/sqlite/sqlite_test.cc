@@ -155,6 +155,25 @@ TEST_F(SqliteTest, NoWriteIsLostIfTheHostCopiesTheFilesAndAToolThenReadsThem) {
   }
 }
 
+TEST_F(SqliteTest, HostsHeapLimitOrFailingExtensionIsNoDamage) {
+  ASSERT_OK(WriteTo(*Opened(), Entering(5)));
+  ASSERT_OK(WriteTo(*Opened(), LastPiece(2, 1, 0, std::string(200'000, 's'))));
+  const absl::Cleanup restore = [] {
+    sqlite3_hard_heap_limit64(0);
+    sqlite3_soft_heap_limit64(0);
+    sqlite3_reset_auto_extension();
+  };
+  for (int kilobytes = 20; kilobytes < 200; kilobytes += 5) {
+    sqlite3_hard_heap_limit64(sqlite3_memory_used() + std::int64_t{1000} * kilobytes);
+    const absl::Status status = New()->Open({"n1", 1}).status();
+    ASSERT_FALSE(absl::IsDataLoss(status)) << kilobytes << ": " << status;
+  }
+  sqlite3_hard_heap_limit64(0);
+  const auto fails = +[](sqlite3*, char**, const sqlite3_api_routines*) { return SQLITE_ERROR; };
+  sqlite3_auto_extension(reinterpret_cast<void (*)()>(fails));
+  EXPECT_EQ(New()->Open({"n1", 1}).status().code(), absl::StatusCode::kFailedPrecondition);
+}
+
 TEST_F(SqliteTest, SingleThreadModeIsRefusedAndMultiThreadModeIsNot) {
   const auto set_mode = [](int mode) {
     ASSERT_EQ(sqlite3_shutdown(), SQLITE_OK);
