@@ -36,28 +36,32 @@ inline bool IsPrintable(std::uint32_t code) {
   });
 }
 
-// U+200C and U+200D belong inside Persian words and emoji. Beside ASCII they would only hide a
-// difference.
-inline bool JoinsLetters(std::uint32_t code, absl::string_view before, absl::string_view after) {
-  const auto is_ascii = [](char byte) { return static_cast<unsigned char>(byte) < 0x80; };
-  return (code == 0x200c || code == 0x200d) && !before.empty() && !is_ascii(before.back()) &&
-         !after.empty() && !is_ascii(after.front());
+// U+200C and U+200D shape the Arabic and Indic scripts, and join emoji. Elsewhere they would only
+// hide a difference.
+inline bool JoinsLetters(std::uint32_t code, std::uint32_t before, absl::string_view after) {
+  const bool in_script = before >= 0x600 && before <= 0xdff;
+  const bool in_emoji =
+      (before >= 0x2600 && before <= 0x27bf) || before == 0xfe0f || (before >> 12) == 0x1f;
+  const bool goes_on = !after.empty() && static_cast<unsigned char>(after.front()) >= 0x80;
+  return goes_on && ((code == 0x200c && in_script) || (code == 0x200d && (in_script || in_emoji)));
 }
 
 // Returns printable UTF-8. The bytes of invalid UTF-8 and of characters that are not printable
 // become `\xNN`. A backslash stays, so a message may already contain escaped text.
 inline std::string Printable(absl::string_view bytes) {
   std::string text;
+  std::uint32_t before = 0;
   while (!bytes.empty()) {
     const std::size_t size = CharacterBytes(bytes);
     const absl::string_view character = bytes.substr(0, std::max<std::size_t>(size, 1));
     const std::uint32_t code = size == 0 ? 0 : CodePointOf(character);
-    if (IsPrintable(code) || JoinsLetters(code, text, bytes.substr(size))) {
+    if (IsPrintable(code) || JoinsLetters(code, before, bytes.substr(size))) {
       text.append(character.data(), size);
     } else {
       for (const char byte : character)
         absl::StrAppendFormat(&text, "\\x%02x", static_cast<unsigned char>(byte));
     }
+    before = code;
     bytes.remove_prefix(character.size());
   }
   return text;

@@ -16,6 +16,7 @@ import subprocess
 import sys
 import tempfile
 import threading
+import time
 import unittest
 import urllib.error
 from pathlib import Path
@@ -38,6 +39,7 @@ ODD_NAMES = {
     b'odd/\\xff': r'odd/\xff',
     'odd/می\u200cخواهم/👩\u200d💻'.encode(): 'odd/می\u200cخواهم/👩\u200d💻',
     'odd/a\u200db'.encode(): r'odd/a\xe2\x80\x8db',
+    'odd/за\u200dказ'.encode(): r'odd/за\xe2\x80\x8dказ',
     'odd/\u202egpj.exe'.encode(): r'odd/\xe2\x80\xaegpj.exe',
     'odd/größe/שלום/🔒'.encode(): 'odd/größe/שלום/🔒',
 }
@@ -145,9 +147,9 @@ class StatusPageTest(unittest.TestCase):
             f'[...document.querySelectorAll({selector})].map((row) => [...row.cells].map((cell) => cell.innerText))')
 
     def assert_shows_loss(self):
-        time, event, name, holder, why, successor = tab.texts('tr.loss td')[:6]
+        when, event, name, holder, why, successor = tab.texts('tr.loss td')[:6]
         local = datetime.datetime.fromtimestamp(loss['time_unix_ms'] // 1000, OFFSET)
-        self.assertIn(local.strftime('%H:%M:%S'), time)
+        self.assertIn(local.strftime('%H:%M:%S'), when)
         self.assertEqual((event, name), ('Lost: expired', LOST))
         self.assertIn(KILLED, holder)
         self.assertIn('no renewal for 2s', why)
@@ -527,6 +529,25 @@ class StatusPageTest(unittest.TestCase):
                 cluster.get(path)
         with self.assertRaisesRegex(urllib.error.HTTPError, '401'):
             cluster.get('api/status', token='unknown')
+
+    def test_outage_is_the_reason_only_for_a_holder_that_did_not_renew_after_it(self):
+        def stalls():
+            records = cluster.read('history', since_unix_ms=began_ms)['records']
+            return any(each['event'] == 'stalled' for each in records)
+        earlier = cluster.hold('earlier:1', ['outage/earlier'], ttl_seconds=10)
+        began_ms = time.time_ns() // 1_000_000
+        for member in cluster.members.values():
+            member.send_signal(signal.SIGSTOP)
+        processes.kill(earlier)
+        time.sleep(3)  # the outage
+        for member in cluster.members.values():
+            member.send_signal(signal.SIGCONT)
+        processes.until(stalls, lambda: 'the record of the outage')
+        processes.kill(cluster.hold('later:1', ['outage/later'], ttl_seconds=2))
+        for name, names_outage in ('outage/later', False), ('outage/earlier', True):
+            self.open(f'#history?prefix={name}')
+            tab.until_text('tr.loss', 'no renewal')
+            self.assertEqual('no working leader' in tab.texts('tr.loss')[0], names_outage, name)
 
     def test_dropped_records_are_reported(self):
         self.open('#history?losses=1&prefix=billing/')
