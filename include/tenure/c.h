@@ -578,7 +578,8 @@ void tenure_group_options_init(tenure_group_options* options, size_t size);
 tenure_code tenure_group_run(tenure_coordinator* coordinator, tenure_slice group,
                              const tenure_group_options* options, tenure_error** error);
 // Says that the work on a partition from `on_start` has ended, and frees the guard. `failure`
-// counts as an error of `work`, and may be NULL. Never blocks.
+// counts as an error of `work`, and may be NULL. `on_error` gets it only while tenure_group_run
+// runs. It waits for a callback on the partition's signals, so hold no mutex that such a one takes.
 void tenure_partition_end(tenure_guard* partition, const tenure_error* failure);
 // The partition of `key`. It is the same in every language and every release.
 tenure_code tenure_partition_of(tenure_slice key, uint32_t partitions, uint32_t* number,

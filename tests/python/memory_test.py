@@ -257,6 +257,22 @@ class Groups(OnMemory):
         await closing
         self.assertFalse(closed_early)
 
+    async def test_async_work_runs_again_after_an_exception_without_a_repr(self):
+        runs = asyncio.Semaphore(0)
+
+        class Detached(Exception):
+            def __repr__(self):
+                raise RuntimeError
+
+        async def work(partition):
+            runs.release()
+            raise Detached
+
+        with self.assertLogs('tenure', 'ERROR'):
+            async with self.c.work_group('g', work, partitions=1, restart_delay=0.01, on_error=id):
+                for _ in range(2):
+                    await asyncio.wait_for(runs.acquire(), PATIENCE)
+
     async def test_stray_cancellation_of_async_work_or_lead_is_a_failure(self):
         async def work(guard):
             other = asyncio.get_running_loop().create_future()

@@ -239,7 +239,10 @@ class Worker:
         if isinstance(thrown, errors.Error) and under is not None:
             return thrown
         log.error("%s: your function raised an exception", self._title, exc_info=thrown)
-        failure = errors.Unknown(f"your function raised {thrown!r}")
+        described = type(thrown).__name__
+        with contextlib.suppress(Exception):  # the repr of an argument may fail, as that of a detached row does
+            described = repr(thrown)
+        failure = errors.Unknown(f"your function raised {described}")
         failure.__cause__ = thrown
         return failure
 

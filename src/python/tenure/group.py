@@ -9,6 +9,7 @@ from typing import Callable
 
 from . import _c, _worker, errors
 from ._c import Duration, Text, lib
+from ._log import log
 from ._pool_jobs import PoolJobs
 from .guard import Guard
 from .signal import Signal, address_of
@@ -51,6 +52,7 @@ class WorkGroup(_worker.Worker):
         super().__init__(coordinator, f"the work group {group!r}", [work], drain_timeout, hold_limit, on_error)
         self._function = work
         self._leave = Signal()
+        self._has_left = False
         # The async work that has not ended, each with the Future of its end.
         self._tasks: dict[Future[None], Future[None]] = {}
         is_async = _worker.is_async(work)
@@ -96,6 +98,8 @@ class WorkGroup(_worker.Worker):
 
         def end() -> None:
             thrown = None if task.cancelled() else task.exception()
+            if isinstance(thrown, errors.Error) and self._has_left and self._on_error is not None:
+                log.warning("%s: %s", self._title, thrown)  # the library calls `on_error` no more
             try:
                 partition._end(None if thrown is None else self._failure_of(thrown, partition))
             finally:
@@ -114,6 +118,7 @@ class WorkGroup(_worker.Worker):
 
     def _await_tasks(self) -> None:
         """Call it when the member has left. The tasks that remain then have lost their partitions."""
+        self._has_left = True
         while concurrent.futures.wait(self._tasks.copy().values(), 1).not_done:
             if self._closing and self._loop is not None and not self._loop.is_running():
                 for task in self._tasks.copy():
