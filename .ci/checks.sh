@@ -2,7 +2,7 @@
 # The checks and their parts, for .ci/run and .ci/release. docs/internals/contributing.md says which change calls for which.
 # The parts of `main` and `neighbours` share the build of the preset `release`, and `packages` gets its objects from ccache.
 
-release_checks=(main sanitizers neighbours packages platforms)
+release_checks=(main neighbours packages sanitizers platforms)
 declare -A parts_of=(
   [main]="lint tidy tests simulator changed_includes"
   [sanitizers]="asan fuzzers tsan"
