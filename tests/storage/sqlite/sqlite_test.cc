@@ -148,7 +148,7 @@ TEST_F(SqliteTest, NoWriteIsLostIfTheHostCopiesTheFilesAndAToolThenReadsThem) {
     CopyDirectory(directory_, directory_ + "-copy");
     const std::string look =
         absl::StrCat("sqlite3 '", directory_, kDatabase, "' 'SELECT count(*) FROM log'");
-    ASSERT_EQ(std::system(look.c_str()), 0);
+    ASSERT_EQ(std::system(look.c_str()), 0);  // NOLINT(bugprone-command-processor)
     ASSERT_OK(WriteTo(*storage, Append({EntryAt(index, 1)})));
     storage.reset();
     EXPECT_EQ(Reopened(directory_).value().entries.back().index, index);
