@@ -99,8 +99,8 @@ INSTANTIATE_TEST_SUITE_P(
                                          FrozenCluster{"16244d8e", 3}, FrozenCluster{"0df26f51", 4},
                                          FrozenCluster{"e452658c", 5}),
                        ::testing::Values("123", "12", "13")),
-    [](const auto& info) {
-      return std::get<0>(info.param).commit + "_members_" + std::get<1>(info.param);
+    [](const auto& each) {
+      return std::get<0>(each.param).commit + "_members_" + std::get<1>(each.param);
     });
 
 }  // namespace
