@@ -62,7 +62,7 @@ TEST_P(EtcdReleasedDataTest, OutcomesAreReplayedHoldersAreSeenAndTokensRise) {
 INSTANTIATE_TEST_SUITE_P(Releases, EtcdReleasedDataTest,
                          ::testing::Values("16244d8e", "0df26f51", "e452658c", "3bd4a8c1",
                                            "1a3f9fbd"),
-                         [](const auto& info) { return info.param; });
+                         [](const auto& each) { return each.param; });
 
 }  // namespace
 }  // namespace tenure::etcd

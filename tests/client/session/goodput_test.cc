@@ -64,7 +64,7 @@ INSTANTIATE_TEST_SUITE_P(
         {"OneLockElevenfold", 3, {.names = 1}, 11 * kOneLockPeak, 0.53, kOneLockPeak},
         {"OneLock110Fold", 3, {.names = 1}, 110 * kOneLockPeak, 0.28, kOneLockPeak},
     }),
-    [](const auto& info) { return info.param.name; });
+    [](const auto& each) { return each.param.name; });
 
 TEST(GoodputBesideAFlood, AnotherClientsLockServesAllItsCalls) {
   OverloadScene scene({.coordinators = 2, .command_cost = kFastCommandCost});
