@@ -19,6 +19,6 @@ if(TENURE_BUILD_SQLITE)
     ARCHIVE_OUTPUT_DIRECTORY ${PROJECT_BINARY_DIR}/layers)
 
   target_sources(storage_test PRIVATE sqlite/format_test.cc sqlite/sqlite_test.cc sqlite/damage_test.cc
-    sqlite/read_ahead_test.cc sqlite/virtual_files_test.cc)
+    sqlite/host_test.cc sqlite/large_data_test.cc sqlite/read_ahead_test.cc sqlite/virtual_files_test.cc)
   target_link_libraries(storage_test PRIVATE tenure_virtual_files)
 endif()
