@@ -257,6 +257,22 @@ class Groups(OnMemory):
         await closing
         self.assertFalse(closed_early)
 
+    async def test_error_of_async_work_is_logged_if_the_group_has_left(self):
+        began = asyncio.Event()
+
+        async def work(partition):
+            began.set()
+            try:
+                await asyncio.Event().wait()
+            except asyncio.CancelledError:
+                await asyncio.to_thread(processes.until, lambda: group._has_left, lambda: group)
+                raise tenure.Unavailable('no rollback') from None
+
+        with self.assertLogs('tenure', 'WARNING') as logs:
+            async with self.c.work_group('g', work, partitions=1, drain_timeout=0.01, on_error=id) as group:
+                await began.wait()
+        self.assertIn('no rollback', logs.output[-1])
+
     async def test_async_work_runs_again_after_an_exception_without_a_repr(self):
         runs = asyncio.Semaphore(0)
 
