@@ -24,7 +24,9 @@ const char* __tsan_default_options() {
 // or header, as they are compiled into our binaries too: how gRPC's thread pool moves its work, how
 // its headers copy the message of a status that its library has put together, how they hand a call
 // of the callback API from one of gRPC's threads to another, and how Abseil counts references to a
-// Status. And protobuf makes its tables once, behind a call_once in its library.
+// Status. And protobuf makes its tables once, behind a call_once in its library. Only gRPC joins
+// the threads that it starts, and it may do so on a detached thread that outlives main
+// (grpc_shutdown in src/core/lib/surface/init.cc).
 const char* __tsan_default_suppressions() {
   return "called_from_lib:libgrpc.so\n"
          "called_from_lib:libgrpc++.so\n"
@@ -45,7 +47,8 @@ const char* __tsan_default_suppressions() {
          "race:grpc::internal::CallOpClientRecvStatus::FinishOp\n"
          "race:grpc::internal::CallbackUnaryHandler\n"
          "race:absl/status/status.h\n"
-         "race:google::protobuf::internal::AssignDescriptors\n";
+         "race:google::protobuf::internal::AssignDescriptors\n"
+         "thread:grpc_core::Thread::Thread\n";
 }
 
 }  // extern "C"
