@@ -71,7 +71,7 @@ class TenureRecipe(ConanFile):
             public("grpc/[>=1.51 <2]")
             public("protobuf/[>=3.21]")
         public("abseil/[>=20220623]")
-        public("openssl/[>=3 <4]")
+        public("openssl/[>=3 <5]")
         if self.options.with_http2:
             public("libnghttp2/[>=1.52 <2]")
         if self.options.with_sqlite:
