@@ -61,17 +61,22 @@ std::string ParagraphsOf(absl::string_view help) {
   return text;
 }
 
+// As NAME does, if its help is only "The lock's name".
+bool ExplainsItself(const HelpOption& option) {
+  return !option.positional.empty() &&
+         (option.description.ends_with("s name") || option.description.ends_with("s key"));
+}
+
 // A nested subcommand is an item of a list, and its arguments are items below that.
 std::string ItemOfNested(const HelpTopic& nested, const std::set<std::string>& left_out) {
   EXPECT_TRUE(nested.footer.empty() && nested.subcommands.empty()) << nested.name;
-  const std::set<std::string> self_explaining = {"NAME", "KEY", "ID"};
   std::string usage = nested.name;
   std::string arguments;
   for (const HelpOption& option : nested.options) {
     const std::string name = NameOfOption(option);
     if (left_out.contains(name)) continue;
     if (!option.positional.empty()) usage += option.required ? " " + name : " [" + name + "]";
-    if (self_explaining.contains(name)) continue;
+    if (ExplainsItself(option)) continue;
     EXPECT_EQ(option.default_value, "") << name;
     absl::StrAppend(&arguments, "    - ", CodeOf(UsageOf(option)), ": ",
                     MarkdownOf(option.description), "\n");
