@@ -21,7 +21,8 @@ option(TENURE_PRECOMPILE_HEADERS
 set(TENURE_LIBRARY_OPTIONS "" CACHE STRING "Compiler options for the library and the program, after all others")
 set(TENURE_TEST_OPTIONS "" CACHE STRING
   "Compiler options for the tests, the examples and the benchmarks, after all others")
-set(TENURE_TEST_COMPILER "" CACHE STRING "In a build with GCC: a Clang that compiles the tests, if it is installed")
+set(TENURE_TEST_COMPILER "" CACHE STRING
+  "In a build with GCC: names of a Clang, 16 or later. The first that is installed compiles the tests")
 set(TENURE_SANITIZE "" CACHE STRING "Sanitizers: empty, address (with undefined) or thread")
 set_property(CACHE TENURE_SANITIZE PROPERTY STRINGS "" address thread)
 

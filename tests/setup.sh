@@ -18,8 +18,8 @@ set -eu
 
 packages="clang cmake ninja-build pkg-config mold libabsl-dev libssl-dev libprotobuf-dev protobuf-compiler libgrpc++-dev
   protobuf-compiler-grpc libcli11-dev nlohmann-json3-dev libnghttp2-dev libsqlite3-dev libevent-dev prometheus-cpp-dev"
-clang_tidy=clang-tidy
-! grep -qsx VERSION_CODENAME=bookworm /etc/os-release || clang_tidy=clang-tidy-22
+new_clang=clang-tidy
+! grep -qsx VERSION_CODENAME=bookworm /etc/os-release || new_clang="clang-22 clang-tidy-22"
 if [ "$*" != --trial ]; then
   packages="$packages g++ git ccache patch procps openssl sqlite3 xz-utils
     libasio-dev libgtest-dev libgmock-dev libbenchmark-dev libhiredis-dev libsystemd-dev libcurl4-openssl-dev"
@@ -30,7 +30,7 @@ site="mkdocs mkdocs-material python3-pymdownx python3-pygments doxygen"
 tools=
 for group in "$@"; do
   case $group in
-    ci) packages="$packages clang-format libclang-rt-dev $clang_tidy lld llvm util-linux valgrind postgresql libpq-dev haproxy nginx
+    ci) packages="$packages clang-format libclang-rt-dev $new_clang lld llvm util-linux valgrind postgresql libpq-dev haproxy nginx
       mandoc zsh fish bash-completion systemd iproute2 tzdata prometheus curl chromium python3 redis-server
       etcd-server etcd-client meson flake8 mypy python3-pip python3-setuptools python3-wheel python3-venv gunicorn golang-go
       python3-gevent python3-eventlet python3-pytest python3-celery python3-fastapi python3-uvicorn

@@ -53,6 +53,10 @@ target_compile_options(tenure_build_flags INTERFACE
 if(absl_VERSION VERSION_GREATER 20220623 OR gRPC_VERSION VERSION_GREATER_EQUAL 1.52)
   target_compile_options(tenure_build_flags INTERFACE -Wno-error=deprecated-declarations)
 endif()
+# Debian 12's Abseil includes <ciso646>, which has a #warning in the library of GCC 16.
+if(absl_VERSION VERSION_EQUAL 20220623)
+  target_compile_options(tenure_build_flags INTERFACE -Wno-cpp)
+endif()
 if(TENURE_SANITIZE STREQUAL "address")
   target_compile_options(tenure_build_flags INTERFACE
     -fsanitize=address,undefined -fno-sanitize-recover=all
@@ -90,9 +94,15 @@ function(tenure_program_code target)
 endfunction()
 
 if(TENURE_TEST_COMPILER AND CMAKE_CXX_COMPILER_ID STREQUAL "GNU" AND NOT TENURE_SANITIZE)
-  find_program(TENURE_TEST_COMPILER_PATH ${TENURE_TEST_COMPILER})
-  if(TENURE_TEST_COMPILER_PATH)
-    set(tenure_test_launcher ${CMAKE_CURRENT_LIST_DIR}/with_clang.sh ${TENURE_TEST_COMPILER_PATH} env)
+  # Clang must use the standard library of this GCC, because the ABI of C++20's types differs between versions.
+  execute_process(COMMAND ${CMAKE_CXX_COMPILER} -print-libgcc-file-name OUTPUT_VARIABLE tenure_libgcc)
+  cmake_path(GET tenure_libgcc PARENT_PATH tenure_gcc_directory)
+  find_program(TENURE_TEST_COMPILER_PATH NAMES ${TENURE_TEST_COMPILER})
+  execute_process(COMMAND ${TENURE_TEST_COMPILER_PATH} --gcc-install-dir=${tenure_gcc_directory} -E -x c++ /dev/null
+    RESULT_VARIABLE tenure_clang_status OUTPUT_QUIET ERROR_QUIET)
+  if(tenure_clang_status EQUAL 0)
+    set(tenure_test_launcher
+      ${CMAKE_CURRENT_LIST_DIR}/with_clang.sh ${TENURE_TEST_COMPILER_PATH} ${tenure_gcc_directory} env)
     if(TENURE_CCACHE)
       list(TRANSFORM tenure_test_launcher REPLACE "^env$" ${TENURE_CCACHE})
     endif()

@@ -12,7 +12,8 @@ trap 'rm -rf "$scratch"' EXIT
 failed=0
 for compiler in g++ clang++; do
   for standard in c++20 c++2b; do
-    "$compiler" -std=$standard -fsyntax-only -Wall -Wextra -Wpedantic -Wconversion -Wshadow -Werror -Iinclude \
+    # -Wno-cpp is for Debian 12's Abseil: see src/cmake/tenure.cmake.
+    "$compiler" -std=$standard -fsyntax-only -Wall -Wextra -Wpedantic -Wconversion -Wshadow -Wno-cpp -Werror -Iinclude \
       -isystem "$(pkg-config --variable=includedir libpq)" "$scratch/all.cc" || failed=1
   done
 done

@@ -30,9 +30,9 @@ run_three_with_disks() {
   [ -s data-a/tenure.db ] || fail "the service has stored nothing"
 }
 
-# The pages' lines run as they are, but through these scripts.
+# The pages' lines run as they are, but through these scripts. -Wno-cpp is for Debian 12's Abseil: see src/cmake/tenure.cmake.
 for compiler in c++ clang++; do
-  printf '#!/bin/sh\nexec /usr/bin/time -a -o %s -f "%%M KiB, %%e s: %%C" %s -Wall -Wextra -Werror "$@"\n' \
+  printf '#!/bin/sh\nexec /usr/bin/time -a -o %s -f "%%M KiB, %%e s: %%C" %s -Wall -Wextra -Wno-cpp -Werror "$@"\n' \
     "$scratch/costs" "$(command -v $compiler)" >bin/$compiler
 done
 chmod +x bin/*

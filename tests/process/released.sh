@@ -23,8 +23,6 @@ PKG_CONFIG_PATH=$(dirname "$(find "$scratch/today" -name tenure-all.pc)")
 export PKG_CONFIG_PATH
 # These settings let ccache reuse objects that an earlier run compiled in another directory.
 export CCACHE_BASEDIR=$scratch CCACHE_NOHASHDIR=1
-# Clang takes half as long.
-compiler=$(command -v clang++ || echo g++)
 
 released=$(tests/process/releases/build.sh "$commit")
 tree=$scratch/$commit
@@ -35,7 +33,7 @@ build_program() {  # SOURCE...: the program gets the name of the first
   local source
   for source in "$@"; do
     # shellcheck disable=SC2046
-    ccache "$compiler" -std=c++20 -I. -c "$source" -o "$source.o" $(pkg-config --cflags tenure-all tenure-testing)
+    ccache g++ -std=c++20 -Wno-cpp -I. -c "$source" -o "$source.o" $(pkg-config --cflags tenure-all tenure-testing)
   done
   # shellcheck disable=SC2046
   g++ -fuse-ld=mold "${@/%/.o}" -o "$(basename "$1" .cc)" $(pkg-config --libs tenure-all tenure-testing)
