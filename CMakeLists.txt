@@ -1,4 +1,4 @@
-cmake_minimum_required(VERSION 3.22...3.25)
+cmake_minimum_required(VERSION 3.22...4.4)
 file(STRINGS include/tenure/version.h tenure_version REGEX "^#define TENURE_VERSION_(MAJOR|MINOR|PATCH) ")
 list(TRANSFORM tenure_version REPLACE ".* " "")
 list(JOIN tenure_version . tenure_version)
@@ -171,6 +171,8 @@ endif()
 if(NOT DEFINED CMAKE_UNITY_BUILD)
   set(CMAKE_UNITY_BUILD ON)
 endif()
+# No source imports a module, and CMake leaves a file that it scans for imports out of the unity build.
+set(CMAKE_CXX_SCAN_FOR_MODULES OFF)
 include(src/cmake/tenure.cmake)
 
 # The layers, from the bottom up: see docs/internals/architecture.md.
