@@ -29,14 +29,14 @@ jobs:
       - run: |
           apt-get update && apt-get install -y --no-install-recommends ca-certificates git bzip2 zstd
           git config --system safe.directory '*'
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v7
         with:
           fetch-depth: 0  # `compat` builds the last release
       - if: matrix.name != 'always'
-        uses: mamba-org/setup-micromamba@v2
+        uses: mamba-org/setup-micromamba@v3
       # A check without a cache of its own begins with that of `main`, which has the optimised library.
       - id: cache
-        uses: actions/cache/restore@v4
+        uses: actions/cache/restore@v6
         with:
           path: |
             /root/ccache
@@ -49,14 +49,14 @@ jobs:
       - run: .ci/run ${{ matrix.name }}
         timeout-minutes: ${{ matrix.name == 'weekly' && 340 || 180 }}
       - if: ${{ !cancelled() && steps.cache.outputs.cache-hit != 'true' }}
-        uses: actions/cache/save@v4
+        uses: actions/cache/save@v6
         with:
           path: |
             /root/ccache
             build/releases
           key: ${{ steps.cache.outputs.cache-primary-key }}
       - if: failure()
-        uses: actions/upload-artifact@v4
+        uses: actions/upload-artifact@v7
         with:
           name: logs-${{ matrix.name }}
           path: |
