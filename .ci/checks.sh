@@ -8,7 +8,7 @@ declare -A parts_of=(
   [sanitizers]="asan fuzzers tsan"
   [neighbours]="integration kubernetes http2 python compat models benchmarks"
   [packages]="installed embedding without_cmake site wheel"
-  [platforms]="debian13 newest"
+  [platforms]="oldest debian13 newest"
   [weekly]="grpc coverage includes debian12 debian13_all newest_all from_source mutants"
 )
 
@@ -105,6 +105,7 @@ part_wheel() {
 }
 
 # ---- platforms -------------------------------------------------------------------------------------
+part_oldest() { step .ci/debian bookworm 'tests/setup.sh && tests/build.sh release installed_targets examples/all'; }
 part_debian13() { step .ci/debian trixie '.ci/readme && .ci/pqxx && .ci/arm64'; }
 part_newest() { step .ci/newest; }
 
