@@ -105,7 +105,9 @@ part_wheel() {
 }
 
 # ---- platforms -------------------------------------------------------------------------------------
-part_oldest() { step .ci/debian bookworm 'tests/setup.sh && tests/build.sh release installed_targets examples/all'; }
+part_oldest() {
+  step .ci/debian bookworm 'tests/setup.sh && tests/build.sh release -DTENURE_LIBRARY_OPTIONS=-O0 installed_targets examples/all'
+}
 part_debian13() { step .ci/debian trixie '.ci/readme && .ci/pqxx && .ci/arm64'; }
 part_newest() { step .ci/newest; }
 

@@ -117,6 +117,10 @@ function(tenure_test_code target)
   tenure_use_precompiled(${target})
   if(tenure_test_launcher)
     set_target_properties(${target} PROPERTIES CXX_COMPILER_LAUNCHER "${tenure_test_launcher}")
+    # Clang 22 takes std::stable_sort of GCC 12's library for the use of a deprecated function.
+    if(CMAKE_CXX_COMPILER_VERSION VERSION_LESS 13)
+      target_compile_options(${target} PRIVATE -Wno-deprecated-declarations)
+    endif()
   endif()
 endfunction()
 
