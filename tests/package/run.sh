@@ -59,7 +59,11 @@ configure twice 'function(add_service)
 endfunction()
 add_service()
 add_service()'
-configure old_policies 'cmake_policy(VERSION 3.1)
+configure old_policies 'if(CMAKE_VERSION VERSION_LESS 4)
+  cmake_policy(VERSION 3.1)
+else()
+  cmake_policy(VERSION 3.5)  # the oldest that CMake 4 has
+endif()
 find_package(tenure CONFIG REQUIRED COMPONENTS testing)'
 if [ "$grpc" = ON ] && [ "$etcd" = ON ]; then
   configure more_later 'function(add_service)
