@@ -16,6 +16,8 @@ export CONAN_HOME=$scratch/home
 # Conan adds options that only repeat the compiler's defaults.
 export CCACHE_BASEDIR=$scratch CCACHE_NOHASHDIR=1 CCACHE_IGNOREOPTIONS="-Werror -m64 -stdlib=libstdc++"
 CXX=$compiler quietly conan profile detect
+# Conan 2.26 does not list GCC 16 (https://docs.conan.io/2/reference/config_files/settings.html#settings-user-yml).
+echo 'compiler: {gcc: {version: ["16"]}}' >"$CONAN_HOME/settings_user.yml"
 cat >"$scratch/like_build" <<EOF
 [settings]
 build_type=RelWithDebInfo
