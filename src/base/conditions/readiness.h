@@ -55,7 +55,8 @@ inline MemberReadiness ReadinessOf(const ClusterStatus& own,
   if (WhyNotFullyReady(own).empty()) return MemberReadiness::kGrants;
   if (WhyNotReady(own).empty()) return MemberReadiness::kLacksLink;
   if (own.waits_for_start) return MemberReadiness::kAwaitsLaterMembers;
-  const bool is_removed = std::ranges::count(own.members, "removed", &MemberStatus::role) > 0;
+  const bool is_removed =
+      std::ranges::count(own.members, std::string("removed"), &MemberStatus::role) > 0;
   return is_removed || (own.leader.empty() && runs_without()) ? MemberReadiness::kOutside
                                                               : MemberReadiness::kNotReady;
 }

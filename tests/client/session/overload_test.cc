@@ -350,7 +350,7 @@ TEST(Overload, ClientLogsOnceAMinute) {
   OverloadScene scene({.command_cost = 10 * kCommandCost, .client = {.log_record = log}});
   events.clear();
   scene.Offer({}, kCapacity / 5, Seconds(70));
-  EXPECT_EQ(std::ranges::count(events, "calls_refused"), 2);
+  EXPECT_EQ(std::ranges::count(events, std::string("calls_refused")), 2);
 }
 
 TEST(Overload, AwaitedOutcomeIsFetchedBeforeNewCalls) {

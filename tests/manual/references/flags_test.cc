@@ -108,7 +108,8 @@ std::string SectionOfTopic(const HelpTopic& topic, const std::set<std::string>& 
 
 TEST(FlagsReferenceTest, PageHasEachSubcommandAndFlag) {
   const HelpTopic program = cli::DescribeProgram();
-  const auto status = std::ranges::find(program.subcommands, "status", &HelpTopic::name);
+  const auto status =
+      std::ranges::find(program.subcommands, std::string("status"), &HelpTopic::name);
   ASSERT_NE(status, program.subcommands.end());
   std::set<std::string> common = {"--help"};
   std::string text =

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <set>
+#include <string>
 
 #include "absl/strings/str_join.h"
 #include "tenure/backup.h"
@@ -13,7 +14,7 @@ constexpr absl::Duration kCommandTimeout = absl::Seconds(3);
 
 // The status can also list an earlier incarnation of the same name, in another role.
 bool SaysItWasRemoved(const ClusterStatus& own) {
-  return std::ranges::count(own.members, "removed", &MemberStatus::role) > 0;
+  return std::ranges::count(own.members, std::string("removed"), &MemberStatus::role) > 0;
 }
 
 // The role of `name` in `status`; empty if it is no member.

@@ -7,6 +7,7 @@
 #include <future>
 #include <memory>
 #include <numeric>
+#include <string>
 
 #include "tests/support/patience.h"
 #include "tests/support/status.h"
@@ -90,7 +91,7 @@ TEST_P(PeerTest, PeerIsReportedDownOnlyWhenItsOwnStreamIsGoneToo) {
   ASSERT_TRUE(n1.log.Await([&] { return n1.down.size() >= 3; }));
   EXPECT_THAT(n1.Get(&Member::down), ::testing::Each("n3"));
   n2.Stop();
-  EXPECT_TRUE(n1.log.Await([&] { return std::ranges::count(n1.down, "n2") > 0; }));
+  EXPECT_TRUE(n1.log.Await([&] { return std::ranges::count(n1.down, std::string("n2")) > 0; }));
 }
 
 TEST_P(PeerTest, SendDropsMessageWhoseSenderIsNotThisMembersIncarnation) {
