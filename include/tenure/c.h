@@ -40,9 +40,9 @@
 extern "C" {
 #endif
 
-// The release of this header: 700 for 0.7.0, 10203 for 1.2.3.
-#define TENURE_C_VERSION 700
-// The release of the loaded library, such as "0.7.0".
+// The release of this header: 800 for 0.8.0, 10203 for 1.2.3.
+#define TENURE_C_VERSION 800
+// The release of the loaded library, such as "0.8.0".
 const char* tenure_version(void);
 
 // A wait or a timeout without a limit. Unlike in C++20, a negative wait is refused.

@@ -8,11 +8,11 @@
 
 // The build reads the project's version from these three lines.
 #define TENURE_VERSION_MAJOR 0
-#define TENURE_VERSION_MINOR 7
+#define TENURE_VERSION_MINOR 8
 #define TENURE_VERSION_PATCH 0
-#define TENURE_VERSION_STRING "0.7.0"
+#define TENURE_VERSION_STRING "0.8.0"
 
-// One number for comparisons: 700 for 0.7.0, 10203 for 1.2.3. tenure.h and types.h include it.
+// One number for comparisons: 800 for 0.8.0, 10203 for 1.2.3. tenure.h and types.h include it.
 #define TENURE_VERSION \
   (TENURE_VERSION_MAJOR * 10000 + TENURE_VERSION_MINOR * 100 + TENURE_VERSION_PATCH)
 

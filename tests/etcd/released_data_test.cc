@@ -1,10 +1,12 @@
 // Restores the snapshots of etcd that tests/etcd/releases/make.sh has made with released programs.
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "absl/strings/match.h"
 #include "absl/strings/str_split.h"
 #include "tests/etcd/etcd_fixture.h"
+#include "tests/process/frozen.h"
 #include "tests/support/patience.h"
 
 namespace tenure::etcd {
@@ -12,8 +14,8 @@ namespace {
 
 class EtcdReleasedDataTest : public EtcdTest, public ::testing::WithParamInterface<std::string> {
  protected:
-  process::Result Once(const std::string& key, const std::string& fingerprint = "") {
-    return StartTenure({"once", key, "--fingerprint=" + fingerprint, "--", "echo", "again"}).Wait();
+  process::Result Once(std::vector<std::string> key_and_flags) {
+    return process::RunFrozenOnce(etcd().Uri(), std::move(key_and_flags));
   }
   // 0.2.0 times the retention by a lease that follows the wall clock of etcd's leader.
   bool HasLeaseOfTheWallClock() {
@@ -43,25 +45,26 @@ TEST_P(EtcdReleasedDataTest, OutcomesAreReplayedHoldersAreSeenAndTokensRise) {
   EXPECT_EQ(grant.token, token);
   EXPECT_EQ(grant.value, "holder");
 
-  EXPECT_EQ(Once("paid", "42").out, "paid 42\n");
-  EXPECT_EQ(Once("paid", "43").status, 73);
-  const process::Result declined = Once("declined");
+  EXPECT_EQ(Once({"paid", "--fingerprint=42"}).out, "paid 42\n");
+  EXPECT_EQ(Once({"paid", "--fingerprint=43"}).status, 73);
+  const process::Result declined = Once({"declined"});
   EXPECT_EQ(declined.out, "declined\n");
   EXPECT_EQ(declined.status, 3);
+  if (GetParam() == "615ebe10") process::ExpectFrozenValues(etcd().Uri());
 
   // The dead holders' leases have to end first.
   const absl::StatusOr<LockGuard> guard = client.mutex("held").Lock({.wait = kPatience});
   ASSERT_OK(guard);
   EXPECT_GT(guard->token(), token);
   EXPECT_OK(client.election("led").Campaign({.wait = kPatience}));
-  EXPECT_EQ(Once("running").out, "again\n");
+  EXPECT_EQ(Once({"running", "--fingerprint="}).out, "again\n");
 
   EXPECT_FALSE(HasLeaseOfTheWallClock());
-  EXPECT_EQ(Once("paid", "42").out, "paid 42\n");
+  EXPECT_EQ(Once({"paid", "--fingerprint=42"}).out, "paid 42\n");
 }
 INSTANTIATE_TEST_SUITE_P(Releases, EtcdReleasedDataTest,
                          ::testing::Values("16244d8e", "0df26f51", "e452658c", "3bd4a8c1",
-                                           "1a3f9fbd"),
+                                           "1a3f9fbd", "615ebe10"),
                          [](const auto& each) { return each.param; });
 
 }  // namespace

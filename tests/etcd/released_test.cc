@@ -3,6 +3,7 @@
 #include <cstdlib>
 #include <optional>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "absl/strings/str_cat.h"
@@ -36,6 +37,14 @@ TEST_F(EtcdReleasedTest, EachReplaysTheOutcomesOfTheOther) {
   EXPECT_EQ(Once(process::kProgram, "old", "second"), "first\n");
   EXPECT_EQ(Once(process::kProgram, "new", "first"), "first\n");
   EXPECT_EQ(Once(released_, "new", "second"), "first\n");
+}
+
+TEST_F(EtcdReleasedTest, EachReadsTheValuesOfTheOther) {
+  const std::string current = process::kProgram;
+  for (const auto& [writer, reader] : {std::pair(released_, current), {current, released_}}) {
+    ASSERT_EQ(process::RunTenure({"value", "set", "v", writer}, etcd().Uri(), writer).status, 0);
+    EXPECT_EQ(process::RunTenure({"value", "get", "v"}, etcd().Uri(), reader).out, writer + "\n");
+  }
 }
 
 TEST_F(EtcdReleasedTest, ALockOnAFurtherLeaseKeepsItOutAndIsObservedAsLost) {

@@ -14,6 +14,7 @@
 #include "nlohmann/json.hpp"
 #include "tenure/command.h"
 #include "tests/process/cluster.h"
+#include "tests/process/frozen.h"
 #include "tests/support/watch.h"
 
 namespace tenure::process {
@@ -47,7 +48,7 @@ class ReleasedClusterTest
   Result Run(std::vector<std::string> arguments) const {
     return RunTenure(std::move(arguments), endpoints_);
   }
-  Result Once(const std::string& key) const { return Run({"once", key, "--", "echo", "again"}); }
+  Result Once(const std::string& key) const { return RunFrozenOnce(endpoints_, {key}); }
   std::vector<std::string> LinesOf(const std::string& file) const {
     return absl::StrSplit(Text(file), '\n', absl::SkipEmpty());
   }
@@ -88,6 +89,7 @@ TEST_P(ReleasedClusterTest, AnyMajorityKeepsOutcomesTokensAndLimits) {
   if (frozen.machine_version >= 3) {
     EXPECT_THAT(Run({"limit"}).out, ::testing::ContainsRegex("sessions +4321 "));
   }
+  if (frozen.machine_version >= 6) ExpectFrozenValues(endpoints_);
   // The leader raises the version only when all members have answered.
   const std::uint32_t version =
       numbers.size() == 3 ? kNewestMachineVersion : frozen.machine_version;
@@ -97,7 +99,7 @@ INSTANTIATE_TEST_SUITE_P(
     Releases, ReleasedClusterTest,
     ::testing::Combine(::testing::Values(FrozenCluster{"ff9c2bd", 1}, FrozenCluster{"e97468a", 2},
                                          FrozenCluster{"16244d8e", 3}, FrozenCluster{"0df26f51", 4},
-                                         FrozenCluster{"e452658c", 5}),
+                                         FrozenCluster{"e452658c", 5}, FrozenCluster{"615ebe10", 6}),
                        ::testing::Values("123", "12", "13")),
     [](const auto& each) {
       return std::get<0>(each.param).commit + "_members_" + std::get<1>(each.param);

@@ -4,9 +4,11 @@
 #include <string>
 
 #include "absl/strings/str_cat.h"
+#include "absl/strings/strip.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
 #include "tests/process/cluster.h"
+#include "tests/process/frozen.h"
 #include "tests/support/watch.h"
 
 namespace tenure::process {
@@ -14,7 +16,7 @@ namespace {
 
 class ReleasedFileTest : public ProcessTest, public ::testing::WithParamInterface<std::string> {
  protected:
-  // Starts a member on the directory "data", and checks the outcomes that all of the files have.
+  // Starts a member on the directory "data", and checks the outcomes and the shared values.
   void ServeAndReplay() {
     member_ = Tenure({"serve", data_, "--id=n1", cluster_, "--new"});
     ASSERT_TRUE(Eventually([&] {
@@ -24,9 +26,10 @@ class ReleasedFileTest : public ProcessTest, public ::testing::WithParamInterfac
     const Result declined = Once("declined");
     EXPECT_EQ(declined.out, "declined\n");
     EXPECT_EQ(declined.status, 3);
+    if (GetParam() == "615ebe10") ExpectFrozenValues(address_);
   }
   Result Once(const std::string& key) const {
-    return RunTenure({"once", key, "--", "echo", "again"}, address_);
+    return RunFrozenOnce(address_, {key});
   }
 
   const std::string address_ = absl::StrCat("127.0.0.1:", FreePorts(1)[0]);
@@ -46,8 +49,10 @@ TEST_P(ReleasedDataTest, OutcomesAreReplayedAndTokensRise) {
   const Result unpacked = Process({"/bin/tar", "-xzf", archive, "-C", Path("")}).Wait();
   ASSERT_EQ(unpacked.status, 0) << unpacked.err;
   ASSERT_NO_FATAL_FAILURE(ServeAndReplay());
-  for (int i = 1; i <= 20; ++i)
-    EXPECT_EQ(Once(absl::StrCat("filler-", i)).out, std::string(300, '0')) << i;
+  for (int i = 1; i <= 20; ++i) {
+    const Result filler = Once(absl::StrCat("filler-", i));
+    EXPECT_EQ(absl::StripSuffix(filler.out, "\n"), std::string(300, '0')) << i;
+  }
   // The dead holder's lease has to end first.
   const Result lock =
       RunTenure({"lock", "held", "--", "sh", "-c", "echo $TENURE_FENCING_TOKEN"}, address_);
@@ -58,7 +63,7 @@ TEST_P(ReleasedDataTest, OutcomesAreReplayedAndTokensRise) {
 }
 INSTANTIATE_TEST_SUITE_P(Releases, ReleasedDataTest,
                          ::testing::Values("ff9c2bd", "e97468a", "16244d8e", "0df26f51", "e452658c",
-                                           "e452658c_restarted", "3bd4a8c1", "1a3f9fbd"),
+                                           "e452658c_restarted", "3bd4a8c1", "1a3f9fbd", "615ebe10"),
                          NameOfFile);
 
 using ReleasedBackupTest = ReleasedFileTest;
@@ -79,7 +84,7 @@ TEST_P(ReleasedBackupTest, RestoreKeepsOutcomesLimitsQuotasAndHistory) {
 }
 INSTANTIATE_TEST_SUITE_P(Releases, ReleasedBackupTest,
                          ::testing::Values("format_1", "16244d8e", "0df26f51", "e452658c",
-                                           "3bd4a8c1", "1a3f9fbd"),
+                                           "3bd4a8c1", "1a3f9fbd", "615ebe10"),
                          NameOfFile);
 
 }  // namespace

@@ -24,7 +24,7 @@ namespace tenure::process {
 namespace {
 
 // Keeps the machine version of the release, so that the release can return.
-constexpr char kHold[] = "--machine-version-hold=5";
+constexpr char kHold[] = "--machine-version-hold=6";
 
 class ReleasedTest : public ProcessTest {
  protected:
@@ -41,17 +41,14 @@ class ReleasedTest : public ProcessTest {
     EXPECT_EQ(result.status, 0) << result.err;
     return result.out;
   }
-  static void ExpectNoValues(const Cluster& cluster) {
-    for (const std::vector<std::string>& arguments :
-         std::vector<std::vector<std::string>>{{"value", "set", "v", "x"},
-                                               {"value", "get", "v"},
-                                               {"value", "list"},
-                                               {"watch", "value", "v"},
-                                               {"limit", "values=5"}}) {
-      const Result refused = RunTenure(arguments, cluster.endpoints());
-      EXPECT_EQ(refused.status, 64) << refused.err;
-      EXPECT_THAT(refused.err, ::testing::HasSubstr("machine version 6"));
-    }
+  static void SetValue(const Cluster& cluster, const std::string& program, const std::string& value) {
+    const Result result = RunTenure({"value", "set", "v", value}, cluster.endpoints(), program);
+    EXPECT_EQ(result.status, 0) << result.err;
+  }
+  static nlohmann::json GetValue(const Cluster& cluster, const std::string& program) {
+    const Result result = RunTenure({"value", "get", "v", "--json"}, cluster.endpoints(), program);
+    EXPECT_EQ(result.status, 0) << result.err;
+    return nlohmann::json::parse(result.out)["value"];
   }
 
   std::string released_;
@@ -70,7 +67,6 @@ TEST_F(ReleasedTest, MembersAndClientsOfOldReleaseAndThisBuildWorkTogetherUnderE
         const Result moved = RunTenure({"member", "transfer", name}, cluster.endpoints());
         return moved.status == 0 && cluster.AwaitLeader() == leader;
       }));
-      ExpectNoValues(cluster);
       for (const std::string& client : {released_, std::string(kProgram)}) {
         const std::int64_t token = TokenOf(cluster, "x", client);
         EXPECT_GT(token, last);
@@ -78,8 +74,24 @@ TEST_F(ReleasedTest, MembersAndClientsOfOldReleaseAndThisBuildWorkTogetherUnderE
         const std::string& other = client == released_ ? kProgram : released_;
         EXPECT_EQ(Once(cluster, client, name + client, "first"), "first\n");
         EXPECT_EQ(Once(cluster, other, name + client, "second"), "first\n");
+        SetValue(cluster, client, name + client);
+        EXPECT_EQ(GetValue(cluster, other), name + client);
       }
     }
+  }
+}
+
+TEST_F(ReleasedTest, HoldAtMachineVersionFiveRefusesSharedValues) {
+  const Cluster cluster({.flags = {"--machine-version-hold=5"}, .programs = {released_, kProgram, kProgram}});
+  for (const std::vector<std::string>& arguments :
+       std::vector<std::vector<std::string>>{{"value", "set", "v", "x"},
+                                             {"value", "get", "v"},
+                                             {"value", "list"},
+                                             {"watch", "value", "v"},
+                                             {"limit", "values=5"}}) {
+    const Result refused = RunTenure(arguments, cluster.endpoints());
+    EXPECT_EQ(refused.status, 64) << refused.err;
+    EXPECT_THAT(refused.err, ::testing::HasSubstr("machine version 6"));
   }
 }
 
@@ -89,6 +101,7 @@ TEST_F(ReleasedTest, RollingUpgradeKeepsHeldLockAndStoredOutcomeAndRaisesMachine
                    .flags = {},
                    .programs = {released_, released_, released_}});
   EXPECT_EQ(Once(cluster, released_, "k", "charged"), "charged\n");
+  SetValue(cluster, released_, "stored");
   const std::int64_t token = TokenOf(cluster, "x", released_);
   Process holder =
       Tenure({"lock", "held", "--", "cat"}, cluster.endpoints(),
@@ -112,7 +125,7 @@ TEST_F(ReleasedTest, RollingUpgradeKeepsHeldLockAndStoredOutcomeAndRaisesMachine
   EXPECT_EQ(cluster.Lock("held")["holder"]["token"], held["holder"]["token"]);
   EXPECT_EQ(Once(cluster, kProgram, "k", "twice"), "charged\n");
   EXPECT_GT(TokenOf(cluster, "x"), token);
-  EXPECT_EQ(RunTenure({"value", "set", "v", "x"}, cluster.endpoints()).status, 0);
+  EXPECT_EQ(GetValue(cluster, kProgram), "stored");
   EXPECT_EQ(RunTenure({"status"}, cluster.endpoints(), released_).status, 0);
 
   // An operator can raise a limit of a cluster that the release has begun.
@@ -185,7 +198,7 @@ TEST_F(ReleasedTest, ReleaseOpensTodaysDirectories) {
   Cluster cluster({.data = Path("."),
                    .flags = {"--snapshot-log-bytes=4096", kHold},
                    .programs = {kProgram, kProgram, kProgram}});
-  ExpectNoValues(cluster);
+  SetValue(cluster, kProgram, "stored");
   // The long outcome causes a snapshot.
   const std::string long_outcome(5000, 'o');
   EXPECT_EQ(Once(cluster, kProgram, "long", long_outcome), long_outcome + "\n");
@@ -202,6 +215,7 @@ TEST_F(ReleasedTest, ReleaseOpensTodaysDirectories) {
         << cluster.member(0).err();
     EXPECT_EQ(Once(cluster, program, "long", "twice"), long_outcome + "\n");
     EXPECT_EQ(Once(cluster, program, "k", "twice"), "charged\n");
+    EXPECT_EQ(GetValue(cluster, program), "stored");
     const std::int64_t token = TokenOf(cluster, "x", program);
     EXPECT_GT(token, last);
     last = token;

@@ -25,7 +25,7 @@ from .serializer import Serializer
 from .shared_value import SharedValue, StoredValue, ValueObserver
 from .signal import Signal
 
-__version__ = "0.7.0"
+__version__ = "0.8.0"
 
 __all__ = [
     "Aborted", "AlreadyExists", "Attempt", "Cancelled", "Coordinator", "DataLoss", "DeadlineExceeded", "Elector",

@@ -5,6 +5,7 @@
 #   tests/backup/files/make.sh PROGRAM FREE_PORT FILE
 set -euo pipefail
 tenure=$1
+. "$(dirname "$0")/../../process/releases/store.sh"
 export TENURE_ENDPOINTS=127.0.0.1:$2
 "$tenure" serve --listen="$TENURE_ENDPOINTS" &
 member=$!
@@ -12,7 +13,8 @@ trap 'kill $member' EXIT
 "$tenure" init
 "$tenure" limit sessions=4321
 "$tenure" quota names orders/ --locks=12
-"$tenure" once paid -- echo "paid 42"
-"$tenure" once declined -- sh -c 'echo declined; exit 3' || true
+store_outcome paid "paid 42" 0
+store_outcome declined declined 3
+store_values
 # The backup has a held lock, a leader and an attempt.
 "$tenure" lock held -- "$tenure" elect led -- "$tenure" once running -- "$tenure" backup "$3"

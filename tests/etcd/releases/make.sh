@@ -6,6 +6,7 @@
 set -euo pipefail
 here=$(cd "$(dirname "$0")" && pwd)
 tenure=$("$here/../../process/releases/build.sh" "$1")
+. "$here/../../process/releases/store.sh"
 address=127.0.0.1:$2 peer=http://127.0.0.1:$(($2 + 1))
 export TENURE_ENDPOINTS=etcd://$address/app
 scratch=$(mktemp -d)
@@ -15,9 +16,10 @@ etcd --data-dir=etcd --listen-client-urls="http://$address" --advertise-client-u
 trap 'kill %1; rm -rf "$scratch"' EXIT
 until etcdctl --endpoints="$address" endpoint health; do :; done
 
-"$tenure" once paid --fingerprint=42 -- echo "paid 42"
-"$tenure" once declined -- sh -c 'echo declined; exit 3' || true
+store_outcome paid "paid 42" 0 --fingerprint=42
+store_outcome declined declined 3
+store_values
 # The snapshot has a held lock, a leader and an attempt.
 "$tenure" lock held --ttl=3s --value=holder -- sh -c 'echo $TENURE_FENCING_TOKEN >token; exec "$@"' - \
-  "$tenure" elect led --ttl=3s -- "$tenure" once running --ttl=3s -- etcdctl --endpoints="$address" snapshot save snapshot
+  "$tenure" elect led --ttl=3s -- "$tenure" once running --fingerprint= --ttl=3s -- etcdctl --endpoints="$address" snapshot save snapshot
 tar --owner=0 --group=0 -cJf "$here/$1.tar.xz" snapshot token

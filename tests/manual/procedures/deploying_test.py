@@ -13,7 +13,7 @@ from harness import PATIENCE, ROOT, main, processes
 from manual import block
 from network import enter_namespaces
 from proxy import Proxy
-from service import PORT, SECRET, SERVE, VARIABLES, Deployments, Service, ServiceOf060
+from service import PORT, SECRET, SERVE, VARIABLES, Deployments, Service, ServiceWithCertificates
 
 AWAITS_ORDER = 'no member has data.*`tenure init'
 ADDRESS_TAKEN = 'leads to another process'
@@ -39,8 +39,8 @@ class DeployingTest(Deployments):
         self.await_job()
         self.assertNotEqual(service.attempt('tenure status')[0], 0, 'a client without the secret was served')
 
-    def test_settings_of_0_6_0_work_unchanged(self):
-        service = self.begin(ServiceOf060(self))
+    def test_certificates_work_in_place_of_the_secret(self):
+        service = self.begin(ServiceWithCertificates(self))
         self.assertNotIn('plain text', service.run('tenure status'))
         service.deploy_in_turn()
         self.assert_nothing_lost()

@@ -8,7 +8,7 @@ import subprocess
 
 from harness import PROGRAMS, main, processes
 from network import enter_namespaces
-from service import SECRET, Deployments, Service, ServiceOf060
+from service import SECRET, Deployments, Service
 
 
 def machine_version_of(program):
@@ -24,7 +24,7 @@ HOLD = OLD_VERSION if OLD_VERSION < machine_version_of(PROGRAMS / 'tenure') else
 class RollbackTest(Deployments):
     def setUp(self):
         super().setUp()
-        self.service = self.begin(ServiceOf060(self, TENURE_MACHINE_VERSION_HOLD=HOLD))
+        self.service = self.begin(Service(self, TENURE_MACHINE_VERSION_HOLD=HOLD))
         self.service.start_client()  # it runs the job while the old build runs the members
 
     def deploy(self, program, *names):
@@ -59,7 +59,7 @@ class RollbackTest(Deployments):
 
 
 class SecretRolloutTest(Deployments):
-    """Follows the changelog's steps from plain text to a secret, and then changes the secret."""
+    """Follows the steps of docs/operate/security.md from plain text to a secret, and then changes the secret."""
 
     def test_cluster_in_memory_keeps_its_id_its_keys_and_a_lock(self):
         service = Service(self, TENURE_SECRET_FILE=None)
@@ -70,12 +70,12 @@ class SecretRolloutTest(Deployments):
         self.roll_out(Service(self, TENURE_SECRET_FILE=None))
 
     def roll_out(self, service):
-        service.program = OLD_BUILD
+        service.program, service.variables['TENURE_REQUIRE_TLS'] = OLD_BUILD, 'false'
         self.begin(service)
         cluster_id = service.status()['cluster']
 
         service.program = 'replica'
-        service.variables.update(TENURE_SECRET_FILE=SECRET, TENURE_REQUIRE_TLS='false')
+        service.variables['TENURE_SECRET_FILE'] = SECRET
         service.deploy_in_turn()
         service.run('tenure lock counter --try -- true', status=75)  # the holder in plain text has kept its lock
         self.assertEqual(self.holder.release(), 0)

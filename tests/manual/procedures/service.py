@@ -16,8 +16,7 @@ PORT = 7400
 SERVE = 'tenure serve --spin=0'
 VARIABLES = block('deploy_variables').splitlines()
 SECRET = 'tenure.secret'  # in the test's folder
-# "The settings" in deploying.md of 0.6.0.
-VARIABLES_OF_0_6_0 = '''
+VARIABLES_WITH_CERTIFICATES = '''
 TENURE_CLUSTER=n1=n1:7400,n2=n2:7400,n3=n3:7400
 TENURE_DATA=/var/lib/tenure/data
 TENURE_FORM_ON_ORDER=true
@@ -115,9 +114,9 @@ class Service(Cluster):
         self.start()
 
 
-class ServiceOf060(Service):
-    """Has the nine variables of 0.6.0's manual, with its certificates and its commands for the first start."""
-    manual_variables, init_commands = VARIABLES_OF_0_6_0, ['tenure init --form', 'tenure init']
+class ServiceWithCertificates(Service):
+    """Has certificates in place of a secret, and names each setting of safety although that is the default."""
+    manual_variables, init_commands = VARIABLES_WITH_CERTIFICATES, ['tenure init --form', 'tenure init']
 
     def __init__(self, test, **variables):
         super().__init__(test, **variables)

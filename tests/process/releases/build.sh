@@ -1,5 +1,5 @@
 #!/bin/bash
-# Builds the `tenure` program of a released commit, unless it has done so before. Prints the program's path.
+# Builds the `tenure` program of the last release, unless it has done so before. Prints the program's path.
 #
 #   tests/process/releases/build.sh COMMIT
 set -euo pipefail
@@ -12,12 +12,9 @@ if ! "$program" --version >/dev/null 2>&1; then
   trap 'rm -rf "$tree"' EXIT
   git archive "$commit" | tar -x -C "$tree" ||
     { echo "The history of this clone does not reach $commit; run git fetch --unshallow" >&2; exit 1; }
-  # Clang without optimisation compiles fastest.
-  { cmake -S "$tree" --preset release "-DCMAKE_CXX_COMPILER=$(command -v clang++ || echo g++)" \
-      -DCMAKE_CXX_FLAGS_RELWITHDEBINFO=-DNDEBUG -DTENURE_PRECOMPILE_HEADERS=ON -DTENURE_CCACHE=OFF \
-      -DTENURE_LIBRARY_OPTIONS=-O0 -DTENURE_WARNINGS_AS_ERRORS=OFF -DTENURE_BUILD_{TESTS,BENCH,EXAMPLES}=OFF &&
-    cmake --build "$tree/build/release" --target tenure_program; } >"$tree/log" 2>&1 ||
+  { cmake -S "$tree" --preset trial -DTENURE_BUILD_{ETCD,K8S}=ON -DTENURE_BUILD_EXAMPLES=OFF &&
+    cmake --build "$tree/build/trial" --target tenure_program; } >"$tree/log" 2>&1 ||
     { tail -n 40 "$tree/log" >&2; exit 1; }
-  install -D "$tree/build/release/bin/tenure" "$program"
+  install -D "$tree/build/trial/bin/tenure" "$program"
 fi
 echo "$program"

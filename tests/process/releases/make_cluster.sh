@@ -9,6 +9,7 @@
 set -euo pipefail
 here=$(cd "$(dirname "$0")" && pwd)
 tenure=$("$here/build.sh" "$1")
+. "$here/store.sh"
 cluster=n1=127.0.0.1:$2,n2=127.0.0.1:$(($2 + 1)),n3=127.0.0.1:$(($2 + 2))
 export TENURE_ENDPOINTS=127.0.0.1:$(($2 + 2))
 scratch=$(mktemp -d)
@@ -19,26 +20,24 @@ clean_up() {
   rm -rf "$scratch"
 }
 trap clean_up EXIT
-has() { [[ $("$tenure" "${@:2}" --help) = *"  $1"* ]]; }  # whether the help lists that subcommand or flag
 
-snapshots=()
-! has --snapshot-log-bytes serve || snapshots=(--snapshot-log-bytes=4096)
 declare -A members
 for id in n1 n2 n3; do
-  "$tenure" serve --id=$id --cluster="$cluster" --new --data=$id "${snapshots[@]}" &
+  "$tenure" serve --id=$id --cluster="$cluster" --new --data=$id --snapshot-log-bytes=4096 &
   members[$id]=$!
 done
 until "$tenure" member transfer n3; do :; done
 
-! has quota || "$tenure" quota names orders/ --locks=12
-! has limit || "$tenure" limit sessions=4321
-"$tenure" once paid -- echo "paid 42"
-"$tenure" once declined -- sh -c 'echo declined; exit 3' || true
+"$tenure" quota names orders/ --locks=12
+"$tenure" limit sessions=4321
+store_outcome paid "paid 42" 0
+store_outcome declined declined 3
+store_values
 
 # The files `keys` and `tokens` have what the cluster has acknowledged.
 touch keys tokens
 for ((i = 1; ; ++i)); do
-  "$tenure" once "key-$i" -- echo "outcome of key-$i" >/dev/null && echo "key-$i" >>keys
+  store_outcome "key-$i" "outcome of key-$i" 0 >/dev/null && echo "key-$i" >>keys
 done 2>/dev/null &
 while :; do "$tenure" lock busy --ttl=2s -- sh -c 'echo $TENURE_FENCING_TOKEN >>tokens' || true; done 2>/dev/null &
 "$tenure" lock held --ttl=2s -- sh -c 'echo $TENURE_FENCING_TOKEN >>tokens; exec tail -f /dev/null' &

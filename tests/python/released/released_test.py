@@ -15,7 +15,7 @@ from processes import PATIENCE
 
 HERE = pathlib.Path(__file__).resolve().parent
 ROOT = HERE.parents[2]
-COMMITS = {'0.3.0': '0df26f51', '0.4.0': 'e452658c', '0.5.0': '3bd4a8c1', '0.6.0': '1a3f9fbd'}
+COMMITS = {'0.3.0': '0df26f51', '0.4.0': 'e452658c', '0.5.0': '3bd4a8c1', '0.6.0': '1a3f9fbd', '0.7.0': '615ebe10'}
 LAST = list(COMMITS)[-1]
 
 

@@ -1,0 +1,15 @@
+# shellcheck shell=bash disable=SC2154
+# What all frozen data has. Set `tenure` to the release's program. tests/process/frozen.h has the checks.
+
+# The words of COMMAND are its fingerprint. So the tests run the same words, without the variables.
+store_outcome() {  # KEY OUTPUT STATUS [FLAG...]
+  OUTPUT=$2 STATUS=$3 "$tenure" once "$1" "${@:4}" -- sh -c 'echo "${OUTPUT:-again}"; exit "${STATUS:-0}"' || [ $? = "$3" ]
+}
+
+store_values() {
+  "$tenure" value set db/primary old
+  "$tenure" value set db/primary 10.0.0.5
+  "$tenure" value set db/empty ''
+  "$tenure" value set db/erased old
+  "$tenure" value erase db/erased
+}
