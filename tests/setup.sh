@@ -30,7 +30,7 @@ site="mkdocs mkdocs-material python3-pymdownx python3-pygments doxygen"
 tools=
 for group in "$@"; do
   case $group in
-    ci) packages="$packages clang-format libclang-rt-dev $new_clang lld llvm util-linux valgrind postgresql libpq-dev haproxy nginx
+    ci) packages="$packages clang-format-22 libclang-rt-dev $new_clang lld llvm util-linux valgrind postgresql libpq-dev haproxy nginx
       mandoc zsh fish bash-completion systemd iproute2 tzdata prometheus curl chromium python3 redis-server
       etcd-server etcd-client meson flake8 mypy python3-pip python3-setuptools python3-wheel python3-venv gunicorn golang-go
       python3-gevent python3-eventlet python3-pytest python3-celery python3-fastapi python3-uvicorn

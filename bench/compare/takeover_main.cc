@@ -227,19 +227,17 @@ int Main(int argc, char** argv) {
     std::function<double()> measure;
     std::vector<double> waits_ms = {};
   };
-  std::vector<Row> rows = {{"the leader is killed", [&] {
-                              return WaitForKilledLeaderMs({bin, http2});
-                            }}};
+  std::vector<Row> rows = {
+      {"the leader is killed", [&] { return WaitForKilledLeaderMs({bin, http2}); }}};
   if (!against.empty())
-    rows.push_back({"killed: " + against_name, [&] {
-                      return WaitForKilledLeaderMs({against, http2});
-                    }});
+    rows.push_back(
+        {"killed: " + against_name, [&] { return WaitForKilledLeaderMs({against, http2}); }});
   if (with_etcd) {
     rows.push_back({"killed: etcd", [] { return WaitForKilledEtcdMs({}); }});
-    rows.push_back(
-        {"killed: etcd, timeout of 300 ms", [] {
-           return WaitForKilledEtcdMs({"--election-timeout=300", "--heartbeat-interval=30"});
-         }});
+    rows.push_back({"killed: etcd, timeout of 300 ms", [] {
+                      return WaitForKilledEtcdMs(
+                          {"--election-timeout=300", "--heartbeat-interval=30"});
+                    }});
   }
 
   std::printf("Three members in memory, on %s\n", transport.c_str());

@@ -26,11 +26,12 @@ class TextArg : public absl::string_view {
   constexpr TextArg() = default;
   constexpr TextArg(const char* data, std::size_t size) : absl::string_view(data, size) {}
   template <typename Text>
-  requires std::convertible_to<const Text&, absl::string_view>
+    requires std::convertible_to<const Text&, absl::string_view>
   constexpr TextArg(const Text& text) : absl::string_view(text) {}
   template <typename Text>
-  requires(!std::convertible_to<const Text&, absl::string_view> &&
-           std::convertible_to<const Text&, std::string_view>) constexpr TextArg(const Text& text)
+    requires(!std::convertible_to<const Text&, absl::string_view> &&
+             std::convertible_to<const Text&, std::string_view>)
+  constexpr TextArg(const Text& text)
       : TextArg(std::string_view(text).data(), std::string_view(text).size()) {}
 };
 

@@ -207,8 +207,8 @@ Awaitable<T> Await(StartCall start) {
 // Calls handle.Lock(options), for a Mutex or a SharedMutex. `options` must be a named variable, and
 // is copied.
 template <typename Handle, typename Options>
-requires std::is_same_v<std::remove_const_t<Options>, LockOptions>
-    Awaitable<absl::StatusOr<LockGuard>> Lock(Handle handle, Options& options) {
+  requires std::is_same_v<std::remove_const_t<Options>, LockOptions>
+Awaitable<absl::StatusOr<LockGuard>> Lock(Handle handle, Options& options) {
   using Result = absl::StatusOr<LockGuard>;
   return Awaitable<Result>(options.cancel, [handle = std::move(handle), options = options](
                                                std::stop_token&& cancel, auto done) mutable {
@@ -224,9 +224,8 @@ Awaitable<absl::StatusOr<LockGuard>> Lock(Handle handle) {
 
 // Calls locks.Lock(name, options).
 template <typename Options>
-requires std::is_same_v<std::remove_const_t<Options>, LockOptions>
-    Awaitable<absl::StatusOr<LockGuard>> Lock(const KeptLocks& locks, TextArg name,
-                                              Options& options) {
+  requires std::is_same_v<std::remove_const_t<Options>, LockOptions>
+Awaitable<absl::StatusOr<LockGuard>> Lock(const KeptLocks& locks, TextArg name, Options& options) {
   using Result = absl::StatusOr<LockGuard>;
   return Awaitable<Result>(options.cancel, [locks, name = std::string(name), options = options](
                                                std::stop_token&& cancel, auto done) mutable {
@@ -240,8 +239,8 @@ inline Awaitable<absl::StatusOr<LockGuard>> Lock(const KeptLocks& locks, TextArg
 }
 
 template <typename Options>
-requires std::is_same_v<std::remove_const_t<Options>, CampaignOptions>
-    Awaitable<absl::StatusOr<Leadership>> Campaign(Election election, Options& options) {
+  requires std::is_same_v<std::remove_const_t<Options>, CampaignOptions>
+Awaitable<absl::StatusOr<Leadership>> Campaign(Election election, Options& options) {
   using Result = absl::StatusOr<Leadership>;
   return Awaitable<Result>(options.cancel, [election = std::move(election), options = options](
                                                std::stop_token&& cancel, auto done) mutable {
@@ -257,8 +256,9 @@ inline Awaitable<absl::StatusOr<Leadership>> Campaign(Election election) {
 // Begins an operation or returns its outcome. Execute has no coroutine form. Instead, await Begin,
 // carry out the operation, and then call Attempt::Complete through Await.
 template <typename Options>
-requires std::is_same_v<std::remove_const_t<Options>, BeginOptions> Awaitable<absl::StatusOr<Begun>>
-Begin(IdempotencyStore store, TextArg key, TextArg fingerprint, Options& options) {
+  requires std::is_same_v<std::remove_const_t<Options>, BeginOptions>
+Awaitable<absl::StatusOr<Begun>> Begin(IdempotencyStore store, TextArg key, TextArg fingerprint,
+                                       Options& options) {
   using Result = absl::StatusOr<Begun>;
   return Awaitable<Result>(
       options.cancel,
@@ -275,8 +275,8 @@ inline Awaitable<absl::StatusOr<Begun>> Begin(IdempotencyStore store, TextArg ke
 }
 
 template <typename Options>
-requires std::is_same_v<std::remove_const_t<Options>, SessionOptions>
-    Awaitable<absl::StatusOr<Session>> OpenSession(Coordinator coordinator, Options& options) {
+  requires std::is_same_v<std::remove_const_t<Options>, SessionOptions>
+Awaitable<absl::StatusOr<Session>> OpenSession(Coordinator coordinator, Options& options) {
   using Result = absl::StatusOr<Session>;
   return Awaitable<Result>(options.cancel,
                            [coordinator = std::move(coordinator), options = options](
@@ -323,8 +323,8 @@ inline Awaitable<absl::StatusOr<GroupDescription>> Next(
 // be named variables, and are copied. After Asio's cancellation, the member leaves and the result
 // is OK. Cancel and await this call before you destroy what `work` uses.
 template <typename Options, typename Work>
-requires std::is_same_v<std::remove_const_t<Options>, WorkOptions> Awaitable<absl::Status> Run(
-    WorkGroup group, Options& options, Work& work) {
+  requires std::is_same_v<std::remove_const_t<Options>, WorkOptions>
+Awaitable<absl::Status> Run(WorkGroup group, Options& options, Work& work) {
   return Awaitable<absl::Status>(options.cancel, [group = std::move(group), options = options,
                                                   work = std::decay_t<Work>(work)](
                                                      std::stop_token&& cancel, auto done) mutable {

@@ -24,8 +24,8 @@ class Schedule {
   // `time`, or absl::InfiniteFuture() if there is none. All replicas must compute the same ticks,
   // so `time + absl::Hours(1)` is no schedule. `next` also gets times of the last four years.
   template <typename Next>
-  requires std::is_invocable_r_v<absl::StatusOr<absl::Time>, Next&, absl::Time> Schedule(Next next)
-      : next_(std::move(next)) {}
+    requires std::is_invocable_r_v<absl::StatusOr<absl::Time>, Next&, absl::Time>
+  Schedule(Next next) : next_(std::move(next)) {}
   // A schedule whose arguments are not allowed. `why` becomes the message of status().
   static Schedule Invalid(std::string why);
 

@@ -27,10 +27,10 @@ class SharedCallback<void(Arguments...)> {
   SharedCallback() = default;
   SharedCallback(std::nullptr_t) {}
   template <typename Callable>
-  requires(!std::same_as<std::remove_cvref_t<Callable>, SharedCallback> &&
-           std::convertible_to<Callable, Target>)
-      // NOLINTNEXTLINE(bugprone-forwarding-reference-overload): the constraint excludes copies
-      SharedCallback(Callable&& callable) {
+    requires(!std::same_as<std::remove_cvref_t<Callable>, SharedCallback> &&
+             std::convertible_to<Callable, Target>)
+  // NOLINTNEXTLINE(bugprone-forwarding-reference-overload): the constraint excludes copies
+  SharedCallback(Callable&& callable) {
     Target target = std::forward<Callable>(callable);
     if (target != nullptr) target_ = std::make_shared<Target>(std::move(target));
   }

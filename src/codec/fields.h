@@ -66,14 +66,10 @@ template <typename T>
 concept IsRecord = !std::is_same_v<std::remove_const_t<decltype(kFields<T>)>, int>;
 // One of several records: a std::variant, or a class that derives from one.
 template <typename T>
-concept IsOneOf = requires(T field) {
-  field.valueless_by_exception();
-};
+concept IsOneOf = requires(T field) { field.valueless_by_exception(); };
 // A field wrapper with its own encoding, such as Fixed below.
 template <typename T>
-concept IsWrapper = requires(T field) {
-  field.Clear();
-};
+concept IsWrapper = requires(T field) { field.Clear(); };
 
 // ---- Protobuf's encoding (https://protobuf.dev/programming-guides/encoding)
 

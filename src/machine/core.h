@@ -141,12 +141,12 @@ struct Core {
   }
 
   // The end of the message of a refusal by that limit: see machine::HowToRaise().
-  std::string HowToRaise(std::uint64_t Limits::*limit) const {
+  std::string HowToRaise(std::uint64_t Limits::* limit) const {
     return machine::HowToRaise(version, limit);
   }
 
   // Follows a count in a refusal's message. From kLimitsVersion on, a count can exceed its limit.
-  std::string ItsLimit(std::uint64_t Limits::*limit) const {
+  std::string ItsLimit(std::uint64_t Limits::* limit) const {
     return version < kLimitsVersion ? ", its limit"
                                     : absl::StrCat(", and the limit is ", limits.*limit);
   }
@@ -178,7 +178,7 @@ bool Fail(Reply& reply, ReplyCode code, const Parts&... message) {
   return false;
 }
 inline bool CheckLength(absl::string_view what, absl::string_view bytes, const Core& core,
-                        std::uint64_t Limits::*limit, Reply& reply) {
+                        std::uint64_t Limits::* limit, Reply& reply) {
   return bytes.size() <= core.limits.*limit ||
          Fail(reply, ReplyCode::kInvalid, what, " has ", bytes.size(), " bytes; the limit is ",
               core.limits.*limit, core.HowToRaise(limit));

@@ -122,7 +122,7 @@ absl::Status ChangeLimits(const ClusterLimits& changes, Limits& limits) {
   return absl::OkStatus();
 }
 
-std::string HowToRaise(std::uint32_t version, std::uint64_t Limits::*field) {
+std::string HowToRaise(std::uint32_t version, std::uint64_t Limits::* field) {
   if (version < kLimitsVersion) return "";
   const auto* const rule = std::find_if(std::begin(kLimitRules), std::end(kLimitRules),
                                         [field](const LimitRule& r) { return r.field == field; });

@@ -62,8 +62,8 @@ struct LimitRule {
   enum class Unit : std::uint8_t { kCount, kBytes, kNanoseconds };
 
   absl::string_view name;  // as in LimitUse
-  std::uint64_t ClusterLimits::*setting;
-  std::uint64_t Limits::*field;  // null for the TTLs, which are signed: use ValueOf()
+  std::uint64_t ClusterLimits::* setting;
+  std::uint64_t Limits::* field;  // null for the TTLs, which are signed: use ValueOf()
   Unit unit;
   std::uint64_t min;
   std::uint64_t max;
@@ -89,7 +89,7 @@ absl::Status ChangeLimits(const ClusterLimits& changes, Limits& limits);
 
 // The end of a refusal's message, which names the command that raises the limit `field`. Empty
 // before kLimitsVersion, because such messages are part of the state hash.
-std::string HowToRaise(std::uint32_t version, std::uint64_t Limits::*field);
+std::string HowToRaise(std::uint32_t version, std::uint64_t Limits::* field);
 
 // Whether the limit is counted, and 80 % or more of it is in use.
 bool IsNearlyFull(const LimitUse& use);

@@ -60,7 +60,7 @@ void Machine::Impl::Run(const Command& command, const SetLimits& set, Reply& rep
 std::vector<LimitUse> Machine::Impl::ListLimits() const {
   if (core.version == 0) return {};
   const KeyUsage::Sum& keys = locks.key_usage().total();
-  const auto use_of = [&](std::uint64_t Limits::*limit) -> std::optional<std::uint64_t> {
+  const auto use_of = [&](std::uint64_t Limits::* limit) -> std::optional<std::uint64_t> {
     if (limit == &Limits::key_memory_bytes_max) return keys.memory_bytes();
     if (limit == &Limits::keys_max) return keys.keys;
     if (limit == &Limits::key_bytes_max) return keys.outcome_bytes;

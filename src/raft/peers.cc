@@ -69,7 +69,7 @@ void Peers::BeginElection() {
   }
 }
 
-bool Peers::Excused(const Peer& peer, bool Peer::*half) const {
+bool Peers::Excused(const Peer& peer, bool Peer::* half) const {
   if (!peer.never_returns()) return false;
   const Peer* const self = Find(self_);
   return peer.lost_before_election || (self != nullptr && self->*half);
@@ -94,7 +94,7 @@ bool Peers::Lost(const MemberId& id) const {
 }
 
 bool Peers::ShortHanded() const {
-  const auto half = [this](bool Peer::*in_half) {
+  const auto half = [this](bool Peer::* in_half) {
     std::size_t all = 0;
     std::size_t left = 0;
     for (const Peer& peer : peers_) {
@@ -107,7 +107,7 @@ bool Peers::ShortHanded() const {
   return half(&Peer::incoming) || half(&Peer::outgoing);
 }
 
-VoteResult Peers::HalfVotes(bool Peer::*half, Ballot Peer::*ballot) const {
+VoteResult Peers::HalfVotes(bool Peer::* half, Ballot Peer::* ballot) const {
   absl::InlinedVector<Ballot, 8> all;
   absl::InlinedVector<Ballot, 8> left;
   for (const Peer& peer : peers_) {
@@ -120,7 +120,7 @@ VoteResult Peers::HalfVotes(bool Peer::*half, Ballot Peer::*ballot) const {
   return CountVotes(all, left);
 }
 
-VoteResult Peers::Votes(Ballot Peer::*ballot) const {
+VoteResult Peers::Votes(Ballot Peer::* ballot) const {
   const VoteResult incoming = HalfVotes(&Peer::incoming, ballot);
   return configuration_->joint() ? Both(incoming, HalfVotes(&Peer::outgoing, ballot)) : incoming;
 }

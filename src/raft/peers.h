@@ -77,7 +77,7 @@ class Peers {
   // Both clear their ballots, and the measured round trips, which may be out of date.
   void BeginPreVote();
   void BeginElection();
-  VoteResult Votes(Ballot Peer::*ballot) const;
+  VoteResult Votes(Ballot Peer::* ballot) const;
 
   // The greatest x for which a quorum of the voters has `value(peer)` >= x. A joint configuration
   // needs a quorum of both its old and its new voters.
@@ -93,10 +93,10 @@ class Peers {
   // them to have outlived it. This member has. But if this member is none of them, it knows that
   // only of those that answered after the report, as all do in an election that began later
   // (docs/internals/raft.md, Half of the voters).
-  bool Excused(const Peer& peer, bool Peer::*half) const;
+  bool Excused(const Peer& peer, bool Peer::* half) const;
 
   template <typename F>
-  auto HalfOf(bool Peer::*half, F& value) const {
+  auto HalfOf(bool Peer::* half, F& value) const {
     using T = decltype(value(peers_.front()));
     absl::InlinedVector<T, 8> all;
     absl::InlinedVector<T, 8> left;
@@ -109,7 +109,7 @@ class Peers {
     if (lost_.empty()) return QuorumValue(absl::MakeSpan(all));
     return HalfValue(absl::MakeSpan(all), absl::MakeSpan(left));
   }
-  VoteResult HalfVotes(bool Peer::*half, Ballot Peer::*ballot) const;
+  VoteResult HalfVotes(bool Peer::* half, Ballot Peer::* ballot) const;
   Peer& Add(const Server& server, std::vector<Peer>& previous, const Progress& fresh);
 
   MemberId self_;

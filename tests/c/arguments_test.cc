@@ -84,8 +84,7 @@ TEST_F(CArguments, EachWrongArgumentGivesAnError) {
   ExpectEachRefused(tenure_signal_new, &signal);
   ExpectEachRefused(tenure_signal_copy, lost, &signal);
   ExpectEachRefused(tenure_signal_fd, lost, &fd);
-  ExpectEachRefused(
-      tenure_signal_on_fire, lost, +[](void*) {}, nullptr);
+  ExpectEachRefused(tenure_signal_on_fire, lost, +[](void*) {}, nullptr);
   ExpectEachRefused(tenure_open, tenure_text("memory:"), nullptr, &coordinator);
   ExpectEachRefused(tenure_open_beside, c_, nullptr, &coordinator);
   ExpectEachRefused(tenure_check_ready_start, c_, 1000, &call);

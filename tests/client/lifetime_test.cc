@@ -222,8 +222,7 @@ TEST_F(LifetimeTest, ShutdownEndsThePauseBetweenCampaignsAtOnce) {
   net_->script = Reply{.code = ReplyCode::kLimit};
   SetFate<Campaign>(Fate::kScript);
   Captured<absl::Status> ran;
-  client_.election("e").Run(
-      {}, [](const Leadership&, const Election::Again&) {}, ran.Callback());
+  client_.election("e").Run({}, [](const Leadership&, const Election::Again&) {}, ran.Callback());
   world_.RunFor(absl::Seconds(3));
   EXPECT_EQ(client_.Shutdown(), absl::OkStatus());
   ASSERT_TRUE(world_.RunUntil([&] { return ran.ready(); }, absl::Milliseconds(1)));

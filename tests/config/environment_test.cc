@@ -160,9 +160,7 @@ TEST(Environment, EachSwitchTurnsItsOptionOnAndOff) {
 
 // A program must not compile if it would take "not set" for "off".
 template <typename T>
-concept ComparesWithBool = requires(T value) {
-  value == false;
-};
+concept ComparesWithBool = requires(T value) { value == false; };
 static_assert(!std::is_constructible_v<bool, Toggle> && !ComparesWithBool<Toggle>);
 
 TEST(Environment, TogglesHaveAThirdStateUntilTheyAreSet) {

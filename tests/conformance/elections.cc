@@ -366,8 +366,7 @@ TEST_P(Conformance, CallbackElectionRunCampaignsAgainAfterEachLeadershipUntilSto
   EXPECT_GT(terms[1], terms[0]);
   EXPECT_GT(terms[2], terms[1]);
   Awaited<absl::Status> refused;
-  one().election("").Run(
-      {}, [](const Leadership&, Election::Again) {}, refused.Callback());
+  one().election("").Run({}, [](const Leadership&, Election::Again) {}, refused.Callback());
   EXPECT_EQ(refused.Get().code(), absl::StatusCode::kInvalidArgument);
 }
 
@@ -434,8 +433,7 @@ TEST_P(Conformance, EmptyElectionHandlesRefuseAllCalls) {
   EXPECT_EQ(Observer().Next().status().code(), absl::StatusCode::kFailedPrecondition);
   EXPECT_FALSE(Leadership().Valid());
   Awaited<absl::Status> ran;
-  Election().Run(
-      {}, [](const Leadership&, Election::Again) {}, ran.Callback());
+  Election().Run({}, [](const Leadership&, Election::Again) {}, ran.Callback());
   EXPECT_EQ(ran.Get().code(), absl::StatusCode::kFailedPrecondition);
   EXPECT_EQ(Coordinator().election("e").Describe().status().code(),
             absl::StatusCode::kFailedPrecondition);

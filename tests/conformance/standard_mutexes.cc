@@ -36,9 +36,7 @@ TEST_P(Conformance, WriterWaitsForTheShareOfAnotherThread) {
   const SharedMutex mutex = one().shared_mutex("a");
   const std::vector<std::function<absl::Status()>> writers = {
       [&] { return mutex.Lock().status(); },
-      [&] {
-        return one().AcquireAll({{"a"}, {"b"}}).status();
-      },
+      [&] { return one().AcquireAll({{"a"}, {"b"}}).status(); },
       [&] {
         const auto write = [](Attempt&) -> absl::StatusOr<std::string> { return "done"; };
         static std::atomic<int> keys = 0;

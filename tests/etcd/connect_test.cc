@@ -129,7 +129,7 @@ TEST_F(EtcdConnectTest, AnUnusableFileIsNamed) {
                             .user = "u",
                             .password_file = File("password", "secret")};
   EXPECT_OK(With(good));
-  const auto why_with = [&](std::string ConnectOptions::*option, const std::string& file) {
+  const auto why_with = [&](std::string ConnectOptions::* option, const std::string& file) {
     ConnectOptions options = good;
     options.*option = file;
     return WhyInvalid(With(std::move(options)));

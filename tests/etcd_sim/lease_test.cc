@@ -19,8 +19,7 @@ class Lease : public FaultTest {
   // Runs until the client `a` sends a matching request, which gets `fate`.
   void RunUntilSent(const Matches& matches, Fate fate) {
     const auto sent = std::make_shared<bool>(false);
-    Once(
-        "a", [matches, sent](const Sent& one) { return *sent = matches(one); }, fate);
+    Once("a", [matches, sent](const Sent& one) { return *sent = matches(one); }, fate);
     ASSERT_TRUE(world.RunUntil([&sent] { return *sent; }, kShortTtl));
   }
 
@@ -164,14 +163,12 @@ TEST_F(Lease, OutlastsRefusalsThatEndInOneSilentMember) {
 TEST_F(Lease, CallThatHasWaitedLongFollowsOthersToAMemberThatAnswers) {
   const auto silence = Fate{.kind = Fate::kLost, .silent = true};
   int last_asked = 0;
-  Always(
-      "a", [&](const Sent& sent) { return (last_asked = sent.member, true); }, silence);
+  Always("a", [&](const Sent& sent) { return (last_asked = sent.member, true); }, silence);
   Later<LockDescription> early, late;
   a_.mutex("x").Inspect(absl::InfiniteDuration(), early.Callback());
   world.RunFor(absl::Seconds(47));  // a try of 16 s has just begun
   EndAlways();
-  Always(
-      "a", [last_asked](const Sent& sent) { return sent.member == last_asked; }, silence);
+  Always("a", [last_asked](const Sent& sent) { return sent.member == last_asked; }, silence);
   a_.mutex("x").Inspect(absl::InfiniteDuration(), late.Callback());
   world.RunFor(absl::Seconds(6));
   EXPECT_OK(late);

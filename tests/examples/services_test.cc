@@ -167,9 +167,8 @@ TEST_F(PaymentsTest, DuplicateChargesAreBookedOnceWhileReplicasRestartAndDie) {
     }
     if (i == 45) {
       ASSERT_TRUE(Eventually([&] { return Ready(stopped); }));
-      ASSERT_TRUE(Eventually([&] {
-        return RunTenure({"status", "--may-stop-one"}, members_).status == 0;
-      }));
+      ASSERT_TRUE(Eventually(
+          [&] { return RunTenure({"status", "--may-stop-one"}, members_).status == 0; }));
       replicas_[Payer()].Kill();
     }
     if (clients.size() == kUnderWay) finish_one();

@@ -36,7 +36,8 @@ TEST_P(K8sReleasedData, HoldersKeepTheirLeasesForTheirTtlAndTokensRise) {
   EXPECT_GT(client.election("Report/1").Campaign()->term(), frozen["term"]);
 }
 INSTANTIATE_TEST_SUITE_P(Releases, K8sReleasedData,
-                         ::testing::Values("0df26f51", "e452658c", "3bd4a8c1", "1a3f9fbd", "615ebe10"),
+                         ::testing::Values("0df26f51", "e452658c", "3bd4a8c1", "1a3f9fbd",
+                                           "615ebe10"),
                          [](const auto& each) { return each.param; });
 
 }  // namespace

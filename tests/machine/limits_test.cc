@@ -94,10 +94,7 @@ TEST_F(SetLimitsTest, EachLimitRefusesBeyondItsValueNamesItselfAndAdmitsOnceRais
         }}},
       {"locks_per_session", {2, 2, [&](const auto& name) { return Acquire(a, name); }}},
       {"locks_at_once",
-       {1, 0,
-        [&](const auto&) {
-          return run(AcquireAll{.locks = {{"x"}, {"y"}}});
-        }}},
+       {1, 0, [&](const auto&) { return run(AcquireAll{.locks = {{"x"}, {"y"}}}); }}},
       {"permits",
        {4, 0,
         [&](const auto& name) {

@@ -169,7 +169,7 @@ void ExpectMatchesSchema(const R& record, std::set<std::string>* seen) {
 
 // Checks each alternative of the member `one_of` with many random contents.
 template <typename Schema, typename R, typename Variant>
-void AllAlternatives(Variant R::*one_of) {
+void AllAlternatives(Variant R::* one_of) {
   std::set<std::string> seen;
   for (std::uint64_t seed = 0; seed < 40; ++seed) {
     for (std::size_t i = 0; i < std::variant_size_v<typename Variant::variant>; ++i) {

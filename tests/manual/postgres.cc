@@ -135,8 +135,7 @@ class PostgresConnection final : public Connection {
   explicit PostgresConnection(const std::string& address)
       : connection_(PQconnectdb(address.c_str())) {
     EXPECT_EQ(PQstatus(connection_), CONNECTION_OK) << PQerrorMessage(connection_);
-    PQsetNoticeProcessor(
-        connection_, [](void*, const char*) {}, nullptr);
+    PQsetNoticeProcessor(connection_, [](void*, const char*) {}, nullptr);
   }
   ~PostgresConnection() override { PQfinish(connection_); }
 

@@ -72,9 +72,8 @@ class BackupTest : public ProcessTest {
     }
   }
   static void AwaitHealthy(const Cluster& cluster) {
-    ASSERT_TRUE(Eventually([&] {
-      return RunTenure({"status", "--may-stop-one"}, cluster.endpoints()).status == 0;
-    }));
+    ASSERT_TRUE(Eventually(
+        [&] { return RunTenure({"status", "--may-stop-one"}, cluster.endpoints()).status == 0; }));
   }
   // The floor makes the restore independent of this machine's clock.
   std::vector<std::string> RestoreAlone(const std::string& file) const {

@@ -80,9 +80,8 @@ TEST_F(MemberCommandTest, LockStaysHeldWhileMembersAreAddedAndRemovedAndLeadersh
 
   // `transfer` moves leadership to the named member, or to any other member if none is named. The
   // first call is retried, because a member that has just started cannot be elected yet.
-  ASSERT_TRUE(Eventually([&] {
-    return RunTenure({"member", "transfer", "n4"}, endpoints_).status == 0;
-  }));
+  ASSERT_TRUE(
+      Eventually([&] { return RunTenure({"member", "transfer", "n4"}, endpoints_).status == 0; }));
   EXPECT_EQ(Leader(), "n4");
   EXPECT_NE(Change({"transfer"})["leader"], "n4");
   EXPECT_EQ(Change({"transfer", Cluster::Name(first)})["leader"], Cluster::Name(first));

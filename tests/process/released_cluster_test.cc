@@ -41,9 +41,8 @@ class ReleasedClusterTest
       running.push_back(absl::StrCat("127.0.0.1:", ports[number - '1']));
     }
     endpoints_ = absl::StrJoin(running, ",");
-    ASSERT_TRUE(Eventually([&] {
-      return Run({"status", "--ready"}).status == 0;
-    })) << members_.front().err();
+    ASSERT_TRUE(Eventually([&] { return Run({"status", "--ready"}).status == 0; }))
+        << members_.front().err();
   }
   Result Run(std::vector<std::string> arguments) const {
     return RunTenure(std::move(arguments), endpoints_);
@@ -99,7 +98,8 @@ INSTANTIATE_TEST_SUITE_P(
     Releases, ReleasedClusterTest,
     ::testing::Combine(::testing::Values(FrozenCluster{"ff9c2bd", 1}, FrozenCluster{"e97468a", 2},
                                          FrozenCluster{"16244d8e", 3}, FrozenCluster{"0df26f51", 4},
-                                         FrozenCluster{"e452658c", 5}, FrozenCluster{"615ebe10", 6}),
+                                         FrozenCluster{"e452658c", 5},
+                                         FrozenCluster{"615ebe10", 6}),
                        ::testing::Values("123", "12", "13")),
     [](const auto& each) {
       return std::get<0>(each.param).commit + "_members_" + std::get<1>(each.param);

@@ -19,18 +19,15 @@ class ReleasedFileTest : public ProcessTest, public ::testing::WithParamInterfac
   // Starts a member on the directory "data", and checks the outcomes and the shared values.
   void ServeAndReplay() {
     member_ = Tenure({"serve", data_, "--id=n1", cluster_, "--new"});
-    ASSERT_TRUE(Eventually([&] {
-      return RunTenure({"status", "--ready"}, address_).status == 0;
-    })) << member_.err();
+    ASSERT_TRUE(Eventually([&] { return RunTenure({"status", "--ready"}, address_).status == 0; }))
+        << member_.err();
     EXPECT_EQ(Once("paid").out, "paid 42\n");
     const Result declined = Once("declined");
     EXPECT_EQ(declined.out, "declined\n");
     EXPECT_EQ(declined.status, 3);
     if (GetParam() == "615ebe10") ExpectFrozenValues(address_);
   }
-  Result Once(const std::string& key) const {
-    return RunFrozenOnce(address_, {key});
-  }
+  Result Once(const std::string& key) const { return RunFrozenOnce(address_, {key}); }
 
   const std::string address_ = absl::StrCat("127.0.0.1:", FreePorts(1)[0]);
   const std::string cluster_ = "--cluster=n1=" + address_;
@@ -63,7 +60,8 @@ TEST_P(ReleasedDataTest, OutcomesAreReplayedAndTokensRise) {
 }
 INSTANTIATE_TEST_SUITE_P(Releases, ReleasedDataTest,
                          ::testing::Values("ff9c2bd", "e97468a", "16244d8e", "0df26f51", "e452658c",
-                                           "e452658c_restarted", "3bd4a8c1", "1a3f9fbd", "615ebe10"),
+                                           "e452658c_restarted", "3bd4a8c1", "1a3f9fbd",
+                                           "615ebe10"),
                          NameOfFile);
 
 using ReleasedBackupTest = ReleasedFileTest;

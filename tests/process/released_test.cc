@@ -41,7 +41,8 @@ class ReleasedTest : public ProcessTest {
     EXPECT_EQ(result.status, 0) << result.err;
     return result.out;
   }
-  static void SetValue(const Cluster& cluster, const std::string& program, const std::string& value) {
+  static void SetValue(const Cluster& cluster, const std::string& program,
+                       const std::string& value) {
     const Result result = RunTenure({"value", "set", "v", value}, cluster.endpoints(), program);
     EXPECT_EQ(result.status, 0) << result.err;
   }
@@ -82,7 +83,8 @@ TEST_F(ReleasedTest, MembersAndClientsOfOldReleaseAndThisBuildWorkTogetherUnderE
 }
 
 TEST_F(ReleasedTest, HoldAtMachineVersionFiveRefusesSharedValues) {
-  const Cluster cluster({.flags = {"--machine-version-hold=5"}, .programs = {released_, kProgram, kProgram}});
+  const Cluster cluster(
+      {.flags = {"--machine-version-hold=5"}, .programs = {released_, kProgram, kProgram}});
   for (const std::vector<std::string>& arguments :
        std::vector<std::vector<std::string>>{{"value", "set", "v", "x"},
                                              {"value", "get", "v"},

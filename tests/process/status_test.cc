@@ -122,9 +122,8 @@ TEST_F(StatusTest, ReadyAndMayStopOneProbesPassOnEveryMemberAndFailAsMembersAreP
     const Result ready = RunTenure({"status", "--ready"}, cluster.address(i));
     EXPECT_EQ(ready.status, 0) << ready.err;
     EXPECT_EQ(ready.out, "");
-    EXPECT_TRUE(Eventually([&] {
-      return RunTenure({"status", "--may-stop-one"}, cluster.address(i)).status == 0;
-    }));
+    EXPECT_TRUE(Eventually(
+        [&] { return RunTenure({"status", "--may-stop-one"}, cluster.address(i)).status == 0; }));
     EXPECT_TRUE(Eventually([&] { return cluster.Status(i)["may_stop_one"] == true; }));
   }
   const std::vector<int> others = cluster.AllBut(leader);

@@ -20,8 +20,9 @@ namespace tenure::co {
 // `handler(finish)` typically starts a coroutine on your executor. Via and With do not change where
 // `handler` itself runs. It can outlast a destroyed coroutine, so it must own what it uses.
 template <typename Request, typename Handler, typename Options>
-requires std::is_same_v<std::remove_const_t<Options>, http::Options> Awaitable<http::Response>
-RunIdempotent(Coordinator coordinator, Request& request, Handler& handler, Options& options) {
+  requires std::is_same_v<std::remove_const_t<Options>, http::Options>
+Awaitable<http::Response> RunIdempotent(Coordinator coordinator, Request& request, Handler& handler,
+                                        Options& options) {
   return Awaitable<http::Response>(
       options.cancel, [coordinator = std::move(coordinator), request = request,
                        handler = http::AsyncHandler(handler),

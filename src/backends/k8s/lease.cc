@@ -203,8 +203,7 @@ absl::StatusOr<WatchEvent> WatchEvent::Parse(absl::string_view line) {
 
 std::string MessageOf(absl::string_view json) {
   std::string message = Text(ObjectOf(json), "message").substr(0, 500);
-  std::ranges::replace_if(
-      message, [](char each) { return !absl::ascii_isprint(each); }, '?');
+  std::ranges::replace_if(message, [](char each) { return !absl::ascii_isprint(each); }, '?');
   return message;
 }
 
@@ -223,8 +222,7 @@ std::string LeaseName(absl::string_view prefix, ObjectKind kind, absl::string_vi
   if (std::string plain = absl::StrCat(prefix, name); election && IsSubdomain(plain)) return plain;
   const char* const word = election ? "election-" : "lock-";
   std::string readable = absl::AsciiStrToLower(name.substr(0, 60));
-  std::ranges::replace_if(
-      readable, [](char each) { return !absl::ascii_isalnum(each); }, '-');
+  std::ranges::replace_if(readable, [](char each) { return !absl::ascii_isalnum(each); }, '-');
   return absl::StrCat(prefix, word, readable, "-",
                       Fingerprint(absl::StrCat(word, name)).substr(0, 32));
 }

@@ -262,7 +262,7 @@ void LocalBackend::Deliver(MutexLock& lock) noexcept {
     next.sink = nullptr;
     lock.lock();
   }
-  std::vector<absl::AnyInvocable<void()&&>> deferred = std::exchange(deferred_, {});
+  std::vector<absl::AnyInvocable<void() &&>> deferred = std::exchange(deferred_, {});
   delivering_.store(std::thread::id(), std::memory_order_relaxed);
   const bool more = delivery_posted_ = !events_.empty();
   lock.unlock();

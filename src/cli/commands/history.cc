@@ -87,7 +87,7 @@ absl::StatusOr<HistoryQuery> QueryOf(const HistoryFlags& flags) {
                      .only_losses = flags.only_losses};
   const absl::Time now = absl::Now();  // wall-clock: the history has wall-clock times
   const auto ms_of = [](const std::string& text, absl::Time latest,
-                        absl::Time Moment::*end) -> std::int64_t {
+                        absl::Time Moment::* end) -> std::int64_t {
     const absl::StatusOr<Moment> moment = ParseMoment(text, latest, LocalZone());
     return moment.ok() ? std::max<std::int64_t>(absl::ToUnixMillis(*moment.*end), 1) : 0;
   };

@@ -308,7 +308,7 @@ class Inspection {
 
   // `read` gets the last item so far, which is empty at first, and returns the next page.
   template <typename Page, typename Item, typename Read>
-  absl::StatusOr<int> List(std::vector<Item> Page::*items, Read read,
+  absl::StatusOr<int> List(std::vector<Item> Page::* items, Read read,
                            std::vector<Row> (*rows)(const std::vector<Item>&),
                            std::string (*json)(const std::vector<Item>&)) {
     ListPrinter printer("inspect");

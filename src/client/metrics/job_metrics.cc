@@ -62,7 +62,7 @@ void JobSeries::CloseGauges() {
   ended_ = nullptr;
 }
 
-void JobSeries::Set(std::unique_ptr<MetricSink::Gauge> JobSeries::*gauge, double value) {
+void JobSeries::Set(std::unique_ptr<MetricSink::Gauge> JobSeries::* gauge, double value) {
   const ScopedLock lock(mutex_);
   if (this->*gauge != nullptr) (this->*gauge)->Set(value);
 }

@@ -31,7 +31,7 @@ class JobSeries {
   void CloseGauges();
 
  private:
-  void Set(std::unique_ptr<MetricSink::Gauge> JobSeries::*gauge, double value);
+  void Set(std::unique_ptr<MetricSink::Gauge> JobSeries::* gauge, double value);
 
   const std::shared_ptr<MetricSink> sink_;  // must outlive the series
   AnnotatedMutex mutex_;                    // guards the rest; each series may be null

@@ -23,8 +23,7 @@ bool MayBeOvertaken(const Operation& change) {
 bool IsWait(const Operation& operation) {
   return std::visit(
       []<typename T>(const T& /*one*/) {
-        return requires(T t) { t.wait_ns; }
-        || std::is_same_v<T, Observe>;
+        return requires(T t) { t.wait_ns; } || std::is_same_v<T, Observe>;
       },
       operation);
 }

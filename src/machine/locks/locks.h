@@ -137,7 +137,7 @@ class Locks {
   void CountKey(const Lock& key, std::int64_t sign);
   // Replaces a text of the key's record, and updates the byte counts for limits and
   // quotas.
-  void Store(Lock& key, std::string KeyRecord::*field, const std::string& bytes);
+  void Store(Lock& key, std::string KeyRecord::* field, const std::string& bytes);
   // True if the wait's deadline has passed, though its timer has not run yet.
   bool IsLate(const Wait& wait) const {
     const Wait* const timed = wait.set == nullptr ? &wait : wait.set->front();

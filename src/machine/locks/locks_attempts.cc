@@ -162,7 +162,7 @@ void Locks::RecountKeysInQuotas(absl::Span<const QuotaUse> known) {
   }
 }
 
-void Locks::Store(Lock& key, std::string KeyRecord::*field, const std::string& bytes) {
+void Locks::Store(Lock& key, std::string KeyRecord::* field, const std::string& bytes) {
   CountKey(key, -1);
   key.key()->*field = bytes;
   CountKey(key, 1);

@@ -35,7 +35,7 @@ void DescribeWaiters(const Lock& lock, std::vector<Described>& waiters, Describe
 // skip.
 template <typename Described, typename Walk, typename Skips, typename Describe>
 void FillPage(Walk walk, absl::string_view prefix, std::uint32_t limit,
-              std::vector<Described>& page, bool& more, LockHolder Described::*holder, Skips skips,
+              std::vector<Described>& page, bool& more, LockHolder Described::* holder, Skips skips,
               Describe describe) {
   const std::size_t size = std::clamp<std::uint32_t>(limit, 1, kPageMax);
   std::size_t bytes = 0, skipped = 0;
@@ -309,14 +309,11 @@ void Reads::Read(const GetOperation& get, Reply& reply) const {
 void Reads::Read(const ListOperations& list, Reply& reply) const {
   OperationList& page = reply.result.emplace<OperationList>();
   const std::string after = KeyName(list.scope, list.after);
-  FillPage(
-      [&](VisitLock visit) {
-        table_->ForEachAfter({ObjectKind::kOperation, after}, visit);
-      },
-      absl::string_view(after).substr(0, after.find('\0') + 1), list.limit, page.operations,
-      page.more, &OperationDescription::holder,
-      [this](const Lock& key) { return Expired(*key.key()); },
-      [this](const Lock& key) { return DescribeKey(key, false); });
+  FillPage([&](VisitLock visit) { table_->ForEachAfter({ObjectKind::kOperation, after}, visit); },
+           absl::string_view(after).substr(0, after.find('\0') + 1), list.limit, page.operations,
+           page.more, &OperationDescription::holder,
+           [this](const Lock& key) { return Expired(*key.key()); },
+           [this](const Lock& key) { return DescribeKey(key, false); });
 }
 
 // A key that is attempted or waited for is never packed, so this visits no packed key.

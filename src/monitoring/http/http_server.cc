@@ -248,10 +248,8 @@ void HttpServer::OnRequest(evhttp_request* request) {
   }
   const Load load = unanswered_++ < shared_.limits.unanswered ? Load::kNormal : Load::kHigh;
   handler_(std::move(asked), load,
-           [mailbox = mailbox_, filter = connection.filter(),
-            step = connection.step()](RenderPage render) {
-             mailbox->Add({filter, step, std::move(render)});
-           });
+           [mailbox = mailbox_, filter = connection.filter(), step = connection.step()](
+               RenderPage render) { mailbox->Add({filter, step, std::move(render)}); });
 }
 
 // Renders one answer in each turn, so that the sockets are served in between.

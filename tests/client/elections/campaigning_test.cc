@@ -105,8 +105,7 @@ TEST_F(CampaigningTest, BlockingRunOnARealThreadEndsItsBackoffWhenStopped) {
 TEST_F(CampaigningTest, ShutdownEndsRunWithCancelled) {
   const Leadership rival = rival_.election("e").Campaign().value();
   Captured<absl::Status> ran;
-  client_.election("e").Run(
-      {}, [](const Leadership&, const Election::Again&) {}, ran.Callback());
+  client_.election("e").Run({}, [](const Leadership&, const Election::Again&) {}, ran.Callback());
   world_.RunFor(absl::Seconds(1));
   EXPECT_EQ(client_.Shutdown(), absl::OkStatus());
   ASSERT_TRUE(ran.ready());

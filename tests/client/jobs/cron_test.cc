@@ -106,9 +106,7 @@ TEST(CronTest, EachErrorNamesItsCause) {
 }
 
 template <typename Period>
-constexpr bool kIsPeriod = requires(Period period) {
-  Every(period);
-};
+constexpr bool kIsPeriod = requires(Period period) { Every(period); };
 static_assert(kIsPeriod<std::chrono::weeks> && kIsPeriod<std::chrono::duration<double>> &&
               kIsPeriod<absl::Duration>);
 static_assert(!kIsPeriod<std::chrono::months> && !kIsPeriod<std::chrono::years>);

@@ -231,7 +231,9 @@ TEST_F(AttemptTest, ResultThatIsRefusedAsTooLongAfterItsCallerHasLeftStillEndsTh
 TEST_F(AttemptTest, RefusedAbandonIsNotRetried) {
   Session session = Open();
   SetFate<FinishAttempt>(Fate::kRefuse);
-  { const auto dropped = Begin(session); }
+  {
+    const auto dropped = Begin(session);
+  }
   world_.RunFor(absl::Seconds(5));
   EXPECT_EQ(net_->Count<FinishAttempt>(), 1u);
 }

@@ -533,9 +533,8 @@ TEST_F(HabitsTest, MemoryWarnsOnceOfABlockingCallInACallback) {
 }
 
 template <typename Body>
-constexpr bool kIsBody = requires(http::Request request) {
-  request.set_body(std::declval<Body>());
-};
+constexpr bool kIsBody =
+    requires(http::Request request) { request.set_body(std::declval<Body>()); };
 static_assert(kIsBody<std::string_view> && kIsBody<absl::string_view> && kIsBody<std::string&> &&
               kIsBody<const std::string&> && kIsBody<const char*> && kIsBody<std::string>);
 

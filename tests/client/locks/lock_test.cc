@@ -411,7 +411,9 @@ TEST_F(ClientTest, RefusedUnlockIsUncertainOnlyIfAnEarlierSendMayHaveApplied) {
 TEST_F(ClientTest, L15_DestroyedGuardReleasesItsLockDespiteFailures) {
   Session session = Open();
   SetFateOfFirst<ReleaseLock>(5, Fate::kTimeOut);
-  { const Guard held = Lock(session, "a"); }
+  {
+    const Guard held = Lock(session, "a");
+  }
   EXPECT_FALSE(IsFree(rival_, "a"));
   world_.RunFor(absl::Seconds(5));
   EXPECT_TRUE(IsFree(rival_, "a"));

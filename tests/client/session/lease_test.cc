@@ -417,7 +417,9 @@ TEST_F(ClientTest, L16_ClosedOrDestroyedSessionSendsNoMoreRenewals) {
   EXPECT_EQ(net_->sent.size(), sent);
   EXPECT_FALSE(session.lost().stop_requested());
 
-  { const Session gone = Open(); }
+  {
+    const Session gone = Open();
+  }
   const std::size_t then = net_->sent.size();
   world_.RunFor(absl::Minutes(5));
   EXPECT_EQ(net_->sent.size(), then);

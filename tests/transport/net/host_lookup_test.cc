@@ -36,10 +36,7 @@ class HostLookupTest : public ::testing::Test {
            [this](const std::string&) { return std::exchange(found_, again_.value_or(found_)); },
        .query = [this](const std::string& name,
                        bool ipv6) { return verdicts_[name + (ipv6 ? " AAAA" : "")]; },
-       .search_list =
-           [] {
-             return std::vector<std::string>{"a", "b"};
-           }}};
+       .search_list = [] { return std::vector<std::string>{"a", "b"}; }}};
 };
 
 TEST_F(HostLookupTest, OnlyADenialOfTheFullNameDeletesItsAddresses) {

@@ -200,8 +200,12 @@ TEST_P(ClientLinkTest, ClientLoopCanBeStoppedWhileItsStreamsAreOpenOrConnecting)
   Member n1(member_kind_, kN1);
   ASSERT_OK(n1.Start());
   const SilentPort silent_port;
-  { const Client never_used(other_kind_, silent_port.address()); }
-  { const Client open(other_kind_, n1.address()); }
+  {
+    const Client never_used(other_kind_, silent_port.address());
+  }
+  {
+    const Client open(other_kind_, n1.address());
+  }
   auto loop = NewStreamLoop(other_kind_);
   struct Silent : LinkSink {
     void OnConnected(std::string) override {}

@@ -126,7 +126,7 @@ class Member : public TransportSink {
 
   // Returns a copy of one of the recorded fields, read under the mutex.
   template <typename Value>
-  Value Get(Value Member::*recorded) {
+  Value Get(Value Member::* recorded) {
     Value value;
     log.Change([&] { value = this->*recorded; });
     return value;

@@ -193,9 +193,7 @@ TEST_P(TlsPairTest, PlainTextServerIsOnlyUnavailableWhileAClusterMovesToTls) {
 }
 
 template <typename Options>
-constexpr bool kSetsTlsVersion = requires {
-  &Options::set_min_tls_version;
-};
+constexpr bool kSetsTlsVersion = requires { &Options::set_min_tls_version; };
 
 std::vector<TransportPair> ClientsThatSetTheTlsVersion() {
   if (kSetsTlsVersion<::grpc::experimental::TlsCredentialsOptions>)

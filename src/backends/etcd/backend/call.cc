@@ -68,11 +68,8 @@ void Call::Answer(absl::StatusOr<Reply> answer) {
     answer = absl::UnavailableError(answer.status().message());
   if (MayHaveTakenEffect() && !absl::IsDeadlineExceeded(answer.status())) {
     // The grant of an ended session is void, but its other changes stay.
-    const bool waits = std::visit(
-        [](const auto& one) {
-          return requires { one.wait_ns; };
-        },
-        command_.operation);
+    const bool waits =
+        std::visit([](const auto& one) { return requires { one.wait_ns; }; }, command_.operation);
     if (!answer.ok()) {
       answer = absl::UnknownError(answer.status().message());
     } else if (answer->code == ReplyCode::kSessionEnded && command_.sequence != 0 && !waits) {
