@@ -176,8 +176,8 @@ set(CMAKE_CXX_SCAN_FOR_MODULES OFF)
 include(src/cmake/tenure.cmake)
 
 # The layers, from the bottom up: see docs/internals/architecture.md.
-foreach(layer IN ITEMS base machine raft loop storage transport client groups backends member backup config open prometheus
-    monitoring testing)
+foreach(layer IN ITEMS base protocol machine raft loop storage transport client groups backends member backup config open
+    prometheus monitoring testing)
   add_subdirectory(src/${layer})
 endforeach()
 tenure_parts()

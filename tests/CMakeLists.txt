@@ -24,8 +24,8 @@ tenure_test(parts_test SHARDS 3)
 tenure_test(api_test DEPS tenure::all CLOCK)
 
 # A folder can add to the targets of those before it.
-foreach(folder IN ITEMS schema base checker config loop testing machine raft storage transport client groups backends member
-    backup open c sim process cli network etcd etcd_sim k8s_sim conformance stress examples metrics manual platform fuzz)
+foreach(folder IN ITEMS schema base protocol checker config loop testing machine raft storage transport client groups backends
+    member backup open c sim process cli network etcd etcd_sim k8s_sim conformance stress examples metrics manual platform fuzz)
   add_subdirectory(${folder})
 endforeach()
 # A sanitizer would find nothing in these.

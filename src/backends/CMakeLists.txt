@@ -8,7 +8,8 @@ tenure_layer(remote
     absl::status absl::statusor absl::strings absl::time Threads::Threads)
 # What a backend over another store builds on.
 tenure_layer(engine_backend
-  DEPS tenure_base tenure_loop absl::any_invocable absl::status absl::statusor absl::time Threads::Threads)
+  DEPS tenure_base tenure_loop tenure_protocol absl::any_invocable absl::status absl::statusor absl::time
+    Threads::Threads)
 
 if(TENURE_BUILD_K8S)
   add_subdirectory(k8s)

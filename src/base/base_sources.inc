@@ -1,8 +1,6 @@
 // The sources of the layer tenure_base, for CMake and for include/tenure/impl.
 #include "cluster_list.cc"
-#include "command.cc"
 #include "errors.cc"
-#include "history.cc"
 #include "loopback.cc"
 #include "pacing_switches.cc"
 #include "read_file.cc"
@@ -11,8 +9,6 @@
 #include "text.cc"
 #include "tls_settings.cc"
 #include "work_chain.cc"
-#include "conditions/kinds.cc"
-#include "conditions/texts.cc"
 #include "log/line_queue.cc"
 #include "log/log_format.cc"
 #include "log/standard_error_log.cc"

@@ -4,8 +4,8 @@
 #include <iterator>
 
 #include "absl/strings/str_cat.h"
-#include "base/conditions/texts.h"
 #include "base/require.h"
+#include "protocol/conditions/texts.h"
 
 namespace tenure::machine {
 namespace {

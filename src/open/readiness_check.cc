@@ -4,9 +4,9 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "base/conditions/readiness.h"
 #include "client/session/session_group.h"
 #include "client/waiting/user_code.h"
+#include "protocol/conditions/readiness.h"
 #include "tenure/errors.h"
 
 namespace tenure {

@@ -1,5 +1,5 @@
 tenure_layer(transport
-  DEPS tenure_base tenure_loop absl::any_invocable absl::span absl::status
+  DEPS tenure_base tenure_loop tenure_protocol absl::any_invocable absl::span absl::status
     absl::statusor absl::strings Threads::Threads)
 
 if(TENURE_BUILD_GRPC OR TENURE_BUILD_HTTP2)

@@ -5,7 +5,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "base/refusals.h"
+#include "protocol/refusals.h"
 #include "tests/backends/replicated_fixture.h"
 #include "tests/support/status.h"
 

@@ -1,6 +1,6 @@
 // The client's end of the shortcut (docs/internals/raft.md, The shortcut). The test plays the
 // leader, and the member of the client's process.
-#include "base/shortcut.h"
+#include "protocol/shortcut.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

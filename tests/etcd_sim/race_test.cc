@@ -1,5 +1,5 @@
 // A Txn meets another state than the one that it was decided for, or answers change their order.
-#include "base/first_revision.h"
+#include "protocol/first_revision.h"
 #include "tests/etcd_sim/fault_test.h"
 #include "tests/etcd_sim/go_mutex.h"
 #include "tests/support/status.h"

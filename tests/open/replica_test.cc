@@ -20,12 +20,12 @@
 
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
-#include "base/conditions/readiness.h"
 #include "base/read_file.h"
 #include "config/host_name.h"
 #include "gmock/gmock.h"
 #include "open/takeover/inherited_sessions.h"
 #include "open/unused_data.h"
+#include "protocol/conditions/readiness.h"
 #include "tenure/awaitable.h"
 #include "tenure/elector.h"
 #include "tests/client/coroutine.h"

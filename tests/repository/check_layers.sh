@@ -59,6 +59,9 @@ only() {  # layer, then the other directories of src/ that it may include
 }
 only base
 only codec
+only protocol
+files src/base src/codec src/loop src/raft src/storage |
+  ban_include "this layer knows no rule of locks, sessions or members" "protocol/"
 only raft
 only machine
 only loop
@@ -86,7 +89,7 @@ top_down() {  # layer, its folders...
     above="$above${above:+|}$layer/$folder/"
   done
 }
-top_down client jobs keys elections locks core session metrics errors waiting
+top_down client jobs keys elections locks values core session metrics errors waiting
 top_down member actor snapshots reports metrics upkeep membership access replies bootstrap
 files src/member/reports src/member/metrics |
   ban_include "reports and metrics get a MemberView, which cannot change the member" "member/(host|life_control|node)\\.h"
@@ -109,7 +112,7 @@ only_public() {  # a backend, and the helpers that it may include too
 # Pauses, assertions and the encodings of text and protobuf know nothing of locks or sessions. The
 # wording of a value's refusals is shared too: it reads only the public command.
 files src/backends/k8s | only_public k8s 'base/(backoff|text)\.h'
-files src/backends/etcd/*/ | only_public etcd 'base/(backoff|require|threads/require_thread|keep_openssl|value_rules)\.h|codec/(decoder|encoder|fields)\.h'
+files src/backends/etcd/*/ | only_public etcd 'base/(backoff|require|threads/require_thread|keep_openssl)\.h|protocol/value_rules\.h|codec/(decoder|encoder|fields)\.h'
 files src/backends/etcd/rules src/backends/etcd/schema | ban_include "etcd's rules are pure" "tenure/(backend|loop)\.h|absl/time/clock|random>"
 files src/transport/grpc | ban_include "the two network transports share only src/transport/streams" "transport/http2/"
 files src/transport/http2 src/transport/streams src/transport/tls src/transport/net src/backends/http2 |
@@ -127,8 +130,9 @@ files src/client | ban_include "client may use backend.h, loop.h and types.h, bu
   "$optional|tenure/(tenure|transport|storage|(running_)?member|link|remote|wire)\.h|grpc"
 files src/groups | grep -v '/work_group\.cc$' |
   ban_include "a recipe uses only the public handles, as a user's own would" "client/|tenure/internal/"
-files src/groups | grep -vE '/(work_group\.cc|partition_threads\.h)$' | xargs -r grep -Hn '^[ \t]*#[ \t]*include[ \t]*[<"]base/' |
-  grep -vE 'base/(backoff|grace|require|threads/require_thread)\.h"' | sed -E 's/^([^:]*:[0-9]+):.*/\1: a recipe takes only assertions, pauses and messages from src\/base/' >>"$found"
+files src/groups | grep -vE '/(work_group\.cc|partition_threads\.h)$' | xargs -r grep -Hn '^[ \t]*#[ \t]*include[ \t]*[<"]\(base\|protocol\)/' |
+  grep -vE '(base/(backoff|require|threads/require_thread)|protocol/grace)\.h"' |
+  sed -E 's/^([^:]*:[0-9]+):.*/\1: a recipe takes only assertions, pauses and messages from src\/base and src\/protocol/' >>"$found"
 files src/member src/loop |
   ban_include "member and loop may use interfaces, but not the optional parts or gRPC" "$optional|grpc"
 files include/tenure | grep -v '^include/tenure/grpc/' |
@@ -140,7 +144,7 @@ public | grep -vE '^include/tenure/(grpc|http2|etcd|k8s|sqlite|postgres|promethe
   ban_include "a core header must not include an optional part" "$optional"
 # shellcheck disable=SC2086
 public | ban_include "a public header may include only installed headers" \
-  "$(echo ${all_dirs/prometheus} | sed 's/ /\/|/g')/|src/|tests/|tenure/impl/"
+  "$(echo ${all_dirs/prometheus} | sed 's/ /\/|/g')/|base/|codec/|protocol/|src/|tests/|tenure/impl/"
 files src include |
   ban_include "the library must not include tests, benchmarks or examples" "tests/|bench/|examples/|gtest|gmock"
 

@@ -24,7 +24,7 @@ COMMENT = re.compile(r'(^|\s)(//|# ).*')
 EXTRACTOR = Path('tests/manual/block.sh')  # its messages have a name as an example
 # docs/PAGE.md#anchor, (docs/PAGE.md, Heading), or docs/PAGE.md (Heading)
 MENTION = re.compile(r'(?<![\w./-])(docs/[\w/]+\.md)(?:#([\w-]+)|(?:, | \()([A-Z][^)\n]*)\))?')
-# A row of the table in src/base/conditions/kinds.cc, with the heading that the condition's messages name.
+# A row of the table in src/protocol/conditions/kinds.cc, with the heading that the condition's messages name.
 CONDITION = re.compile(r'\{ConditionKind::k\w+, "\w+",\s+"([^"]+)"\}')
 
 

@@ -10,8 +10,8 @@
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
-#include "base/shortcut.h"
 #include "member/node.h"
+#include "protocol/shortcut.h"
 #include "tenure/storage.h"
 #include "tenure/testing/world.h"
 #include "tenure/transport.h"

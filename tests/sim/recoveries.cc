@@ -7,7 +7,7 @@
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
-#include "base/first_revision.h"
+#include "protocol/first_revision.h"
 
 namespace tenure::sim {
 

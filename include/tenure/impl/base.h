@@ -13,6 +13,7 @@
 #include "config/config_sources.inc"
 #include "loop/loop_sources.inc"
 #include "machine/machine_sources.inc"
+#include "protocol/protocol_sources.inc"
 // The end of the layers.
 #include "tenure/impl/end.inc"
 

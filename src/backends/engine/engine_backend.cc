@@ -5,8 +5,8 @@
 #include <vector>
 
 #include "base/close_down.h"
-#include "base/first_revision.h"
 #include "base/on_loop.h"
+#include "protocol/first_revision.h"
 #include "tenure/own_backend.h"
 
 namespace tenure {

@@ -6,11 +6,11 @@
 #include <variant>
 
 #include "absl/time/clock.h"
-#include "base/conditions/lists.h"
 #include "base/on_loop.h"
 #include "base/threadless_loop.h"
 #include "loop/turn_budget.h"
 #include "machine/limit_rules.h"
+#include "protocol/conditions/lists.h"
 #include "tenure/local.h"
 
 namespace tenure::backends {

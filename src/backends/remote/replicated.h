@@ -14,7 +14,7 @@
 #include <vector>
 
 #include "absl/time/time.h"
-#include "base/shortcut.h"
+#include "protocol/shortcut.h"
 #include "tenure/backend.h"
 #include "tenure/link.h"
 #include "tenure/log_record.h"

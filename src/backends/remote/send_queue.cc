@@ -5,7 +5,7 @@
 #include <cstdint>
 #include <deque>
 
-#include "base/refusals.h"
+#include "protocol/refusals.h"
 
 namespace tenure::backends {
 

@@ -8,9 +8,9 @@
 
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
-#include "base/refusals.h"
 #include "client/core/handle_core.h"
 #include "client/errors/describe.h"
+#include "protocol/refusals.h"
 #include "tenure/errors.h"
 
 namespace tenure::client_internal {

@@ -13,9 +13,9 @@
 #include "absl/status/statusor.h"
 #include "absl/strings/str_cat.h"
 #include "absl/time/time.h"
-#include "base/conditions/texts.h"
 #include "base/log/repeat_filter.h"
 #include "client/errors/fork_check.h"
+#include "protocol/conditions/texts.h"
 #include "tenure/errors.h"
 
 namespace tenure::client_internal {

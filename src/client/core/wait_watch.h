@@ -20,8 +20,8 @@
 #include "absl/functional/any_invocable.h"
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
-#include "base/conditions/cause_tracker.h"
 #include "client/session/session_group.h"
+#include "protocol/conditions/cause_tracker.h"
 #include "tenure/backend.h"
 
 namespace tenure::client_internal {

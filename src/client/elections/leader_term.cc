@@ -3,9 +3,9 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "base/grace.h"
 #include "client/elections/lead_state.h"
 #include "client/session/grant.h"
+#include "protocol/grace.h"
 
 namespace tenure::client_internal {
 

@@ -8,7 +8,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
 #include "absl/strings/strip.h"
-#include "base/refusals.h"
+#include "protocol/refusals.h"
 #include "tenure/errors.h"
 
 namespace tenure::client_internal {

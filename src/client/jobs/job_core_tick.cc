@@ -15,11 +15,11 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "base/grace.h"
 #include "client/jobs/job_core.h"
 #include "client/jobs/run_core.h"
 #include "client/keys/attempt_session.h"
 #include "client/waiting/user_code.h"
+#include "protocol/grace.h"
 
 namespace tenure::client_internal {
 namespace {

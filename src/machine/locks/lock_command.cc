@@ -5,8 +5,8 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "base/refusals.h"
 #include "base/require.h"
+#include "protocol/refusals.h"
 
 namespace tenure::machine {
 namespace {

@@ -1,8 +1,8 @@
 // The command that writes a shared value.
 #include <string>
 
-#include "base/value_rules.h"
 #include "machine/locks/lock_command.h"
+#include "protocol/value_rules.h"
 
 namespace tenure::machine {
 

@@ -7,8 +7,8 @@
 #include <variant>
 
 #include "absl/strings/str_cat.h"
-#include "base/conditions/texts.h"
 #include "member/actor/actor.h"
+#include "protocol/conditions/texts.h"
 
 namespace tenure::member {
 

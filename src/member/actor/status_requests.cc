@@ -9,10 +9,10 @@
 
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
-#include "base/conditions/lists.h"
-#include "base/conditions/readiness.h"
-#include "base/conditions/texts.h"
 #include "machine/codec.h"
+#include "protocol/conditions/lists.h"
+#include "protocol/conditions/readiness.h"
+#include "protocol/conditions/texts.h"
 
 namespace tenure::member {
 namespace {

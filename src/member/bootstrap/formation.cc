@@ -15,10 +15,10 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "base/cluster_list.h"
-#include "base/conditions/lists.h"
-#include "base/conditions/texts.h"
 #include "base/require.h"
 #include "member/bootstrap/servers.h"
+#include "protocol/conditions/lists.h"
+#include "protocol/conditions/texts.h"
 
 namespace tenure::member {
 namespace {

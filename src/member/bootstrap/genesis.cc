@@ -8,7 +8,7 @@
 #include "absl/status/status.h"
 #include "absl/strings/str_cat.h"
 #include "absl/time/time.h"
-#include "base/first_revision.h"
+#include "protocol/first_revision.h"
 
 namespace tenure::member {
 namespace {

@@ -12,14 +12,14 @@
 #include <vector>
 
 #include "absl/status/status.h"
-#include "base/conditions/cause_tracker.h"
-#include "base/conditions/texts.h"
 #include "member/bootstrap/findings.h"
 #include "member/host.h"
 #include "member/life_control.h"
 #include "member/membership/changes.h"
 #include "member/membership/members.h"
 #include "member/replies/responder.h"
+#include "protocol/conditions/cause_tracker.h"
+#include "protocol/conditions/texts.h"
 #include "tenure/command.h"
 #include "tenure/raft_types.h"
 

@@ -9,8 +9,8 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
-#include "base/conditions/texts.h"
 #include "member/membership/recovery.h"
+#include "protocol/conditions/texts.h"
 
 namespace tenure::member {
 namespace {

@@ -7,9 +7,9 @@
 #include <string>
 
 #include "absl/strings/string_view.h"
-#include "base/conditions/texts.h"
 #include "member/bootstrap/servers.h"
 #include "member/membership/recovery.h"
+#include "protocol/conditions/texts.h"
 
 namespace tenure::member {
 

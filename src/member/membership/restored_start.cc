@@ -6,10 +6,10 @@
 #include <utility>
 #include <vector>
 
-#include "base/conditions/texts.h"
 #include "machine/codec.h"
 #include "member/bootstrap/genesis.h"
 #include "member/bootstrap/servers.h"
+#include "protocol/conditions/texts.h"
 
 namespace tenure::member {
 namespace {

@@ -18,9 +18,9 @@
 #include <string>
 
 #include "absl/types/span.h"
-#include "base/conditions/cause_tracker.h"
 #include "member/host.h"
 #include "member/membership/members.h"
+#include "protocol/conditions/cause_tracker.h"
 #include "tenure/raft_types.h"
 
 namespace tenure::member {

@@ -8,8 +8,8 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
-#include "base/conditions/texts.h"
 #include "machine/codec.h"
+#include "protocol/conditions/texts.h"
 
 namespace tenure::member {
 namespace {

@@ -8,8 +8,8 @@
 #include <utility>
 #include <vector>
 
-#include "base/shortcut.h"
 #include "member/host.h"
+#include "protocol/shortcut.h"
 #include "tenure/command.h"
 #include "tenure/raft_types.h"
 

@@ -8,9 +8,9 @@
 #include <variant>
 #include <vector>
 
-#include "base/refusals.h"
 #include "base/reset_in_place.h"
 #include "machine/codec.h"
+#include "protocol/refusals.h"
 #include "tenure/session.h"
 
 namespace tenure::member {

@@ -9,9 +9,9 @@
 #include <variant>
 #include <vector>
 
-#include "base/refusals.h"
 #include "machine/codec.h"
 #include "member/replies/responder.h"
+#include "protocol/refusals.h"
 
 namespace tenure::member {
 namespace {

@@ -6,8 +6,8 @@
 #include <utility>
 
 #include "absl/time/time.h"
-#include "base/conditions/texts.h"
 #include "member/member_view.h"
+#include "protocol/conditions/texts.h"
 
 namespace tenure::member {
 

@@ -10,9 +10,9 @@
 #include "absl/algorithm/container.h"
 #include "absl/strings/str_cat.h"
 #include "absl/time/time.h"
-#include "base/conditions/lists.h"
-#include "base/conditions/texts.h"
 #include "machine/limit_rules.h"
+#include "protocol/conditions/lists.h"
+#include "protocol/conditions/texts.h"
 
 namespace tenure::member {
 namespace {

@@ -5,7 +5,7 @@
 
 #include "absl/time/time.h"
 #include "base/cluster_list.h"
-#include "base/conditions/texts.h"
+#include "protocol/conditions/texts.h"
 
 namespace tenure::member {
 namespace {

@@ -6,7 +6,7 @@
 
 #include "absl/status/status.h"
 #include "absl/time/time.h"
-#include "base/conditions/texts.h"
+#include "protocol/conditions/texts.h"
 
 namespace tenure::member {
 namespace {

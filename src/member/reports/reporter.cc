@@ -12,11 +12,11 @@
 #include "absl/strings/str_cat.h"
 #include "absl/time/time.h"
 #include "base/cluster_list.h"
-#include "base/conditions/lists.h"
-#include "base/conditions/texts.h"
 #include "member/bootstrap/servers.h"
 #include "member/membership/restored_start.h"
 #include "member/membership/term_floor.h"
+#include "protocol/conditions/lists.h"
+#include "protocol/conditions/texts.h"
 
 namespace tenure::member {
 

@@ -10,8 +10,8 @@
 #include "absl/functional/function_ref.h"
 #include "absl/strings/str_cat.h"
 #include "absl/time/time.h"
-#include "base/conditions/lists.h"
-#include "base/conditions/texts.h"
+#include "protocol/conditions/lists.h"
+#include "protocol/conditions/texts.h"
 
 namespace tenure::member {
 namespace {

@@ -11,10 +11,10 @@
 
 #include "absl/functional/function_ref.h"
 #include "absl/time/time.h"
-#include "base/conditions/cause_tracker.h"
 #include "member/member_view.h"
 #include "member/membership/members.h"
 #include "member/reports/peer_liveness.h"
+#include "protocol/conditions/cause_tracker.h"
 
 namespace tenure::member {
 

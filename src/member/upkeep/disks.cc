@@ -7,9 +7,9 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/time/time.h"
-#include "base/conditions/texts.h"
 #include "machine/codec.h"
 #include "member/snapshot_due.h"
+#include "protocol/conditions/texts.h"
 
 namespace tenure::member {
 namespace {

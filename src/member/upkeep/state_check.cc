@@ -5,7 +5,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/time/time.h"
-#include "base/conditions/texts.h"
+#include "protocol/conditions/texts.h"
 
 namespace tenure::member {
 namespace {

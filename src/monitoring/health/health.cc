@@ -7,8 +7,8 @@
 
 #include "absl/status/statusor.h"
 #include "absl/strings/str_cat.h"
-#include "base/conditions/readiness.h"
 #include "base/threads/start_thread.h"
+#include "protocol/conditions/readiness.h"
 
 namespace tenure::monitoring {
 namespace {

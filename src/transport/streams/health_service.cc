@@ -6,7 +6,7 @@
 #include <utility>
 
 #include "absl/status/status.h"
-#include "base/conditions/readiness.h"
+#include "protocol/conditions/readiness.h"
 #include "transport/health_request.h"
 
 namespace tenure::net {

@@ -8,7 +8,7 @@
 #include "absl/status/status.h"
 #include "absl/strings/string_view.h"
 #include "absl/time/time.h"
-#include "base/conditions/texts.h"
+#include "protocol/conditions/texts.h"
 
 namespace tenure::net {
 namespace {

@@ -13,7 +13,7 @@
 #include <vector>
 
 #include "absl/status/status.h"
-#include "base/conditions/cause_tracker.h"
+#include "protocol/conditions/cause_tracker.h"
 #include "tenure/transport.h"
 #include "tenure/wire.h"
 #include "transport/streams/client_stream.h"

@@ -4,7 +4,7 @@
 #include <vector>
 
 #include "absl/time/clock.h"
-#include "base/conditions/texts.h"
+#include "protocol/conditions/texts.h"
 #include "transport/tls/certificate.h"
 
 namespace tenure::net {

@@ -7,7 +7,7 @@
 #include <string>
 #include <utility>
 
-#include "base/conditions/cause_tracker.h"
+#include "protocol/conditions/cause_tracker.h"
 #include "tenure/log_record.h"
 #include "transport/tls/tls.h"
 

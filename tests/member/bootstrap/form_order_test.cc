@@ -6,8 +6,8 @@
 #include <utility>
 #include <vector>
 
-#include "base/conditions/lists.h"
 #include "machine/codec.h"
+#include "protocol/conditions/lists.h"
 #include "tests/member/cluster.h"
 
 namespace tenure::member {

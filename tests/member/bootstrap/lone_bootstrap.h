@@ -10,9 +10,9 @@
 #include <vector>
 
 #include "absl/strings/string_view.h"
-#include "base/conditions/lists.h"
 #include "member/bootstrap/bootstrap.h"
 #include "member/life_cycle.h"
+#include "protocol/conditions/lists.h"
 
 namespace tenure::member {
 

@@ -10,9 +10,9 @@
 #include <variant>
 #include <vector>
 
-#include "base/shortcut.h"
 #include "machine/codec.h"
 #include "machine/machine.h"
+#include "protocol/shortcut.h"
 #include "tests/member/cluster.h"
 
 namespace tenure::member {

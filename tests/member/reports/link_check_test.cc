@@ -6,7 +6,7 @@
 #include <tuple>
 #include <utility>
 
-#include "base/conditions/readiness.h"
+#include "protocol/conditions/readiness.h"
 #include "tests/member/cluster.h"
 
 namespace tenure::member {

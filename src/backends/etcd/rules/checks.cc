@@ -10,7 +10,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/string_view.h"
 #include "backends/etcd/schema/key_space.h"
-#include "base/value_rules.h"
+#include "protocol/value_rules.h"
 
 namespace tenure::etcd {
 namespace {

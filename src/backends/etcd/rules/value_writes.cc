@@ -5,7 +5,7 @@
 
 #include "backends/etcd/schema/coding.h"
 #include "backends/etcd/schema/txn.h"
-#include "base/value_rules.h"
+#include "protocol/value_rules.h"
 
 namespace tenure::etcd {
 

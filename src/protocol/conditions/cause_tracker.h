@@ -1,6 +1,6 @@
 // Decides when a lasting trouble is reported: each cause once, again every minute, and its end.
-#ifndef TENURE_BASE_CONDITIONS_CAUSE_TRACKER_H_
-#define TENURE_BASE_CONDITIONS_CAUSE_TRACKER_H_
+#ifndef TENURE_PROTOCOL_CONDITIONS_CAUSE_TRACKER_H_
+#define TENURE_PROTOCOL_CONDITIONS_CAUSE_TRACKER_H_
 
 #include <algorithm>
 #include <cstddef>
@@ -10,7 +10,7 @@
 
 #include "absl/time/time.h"
 #include "absl/types/span.h"
-#include "base/conditions/lists.h"
+#include "protocol/conditions/lists.h"
 #include "tenure/condition.h"
 #include "tenure/types.h"
 
@@ -54,4 +54,4 @@ class CauseTracker {
 
 }  // namespace tenure
 
-#endif  // TENURE_BASE_CONDITIONS_CAUSE_TRACKER_H_
+#endif  // TENURE_PROTOCOL_CONDITIONS_CAUSE_TRACKER_H_

@@ -1,6 +1,6 @@
 // The checks and refusals of a WriteValue that all backends share.
-#ifndef TENURE_BASE_VALUE_RULES_H_
-#define TENURE_BASE_VALUE_RULES_H_
+#ifndef TENURE_PROTOCOL_VALUE_RULES_H_
+#define TENURE_PROTOCOL_VALUE_RULES_H_
 
 #include <string>
 
@@ -42,4 +42,4 @@ inline std::string OtherRevisionText(const WriteValue& write, Revision revision)
 
 }  // namespace tenure
 
-#endif  // TENURE_BASE_VALUE_RULES_H_
+#endif  // TENURE_PROTOCOL_VALUE_RULES_H_

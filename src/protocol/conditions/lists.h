@@ -1,6 +1,6 @@
 // Collects and compares conditions.
-#ifndef TENURE_BASE_CONDITIONS_LISTS_H_
-#define TENURE_BASE_CONDITIONS_LISTS_H_
+#ifndef TENURE_PROTOCOL_CONDITIONS_LISTS_H_
+#define TENURE_PROTOCOL_CONDITIONS_LISTS_H_
 
 #include <algorithm>
 #include <optional>
@@ -49,4 +49,4 @@ inline void AddTo(ClusterStatus& status, Condition condition) {
 
 }  // namespace tenure::conditions
 
-#endif  // TENURE_BASE_CONDITIONS_LISTS_H_
+#endif  // TENURE_PROTOCOL_CONDITIONS_LISTS_H_

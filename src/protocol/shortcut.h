@@ -1,8 +1,8 @@
 // The shortcut carries replies and events from a member that follows to the clients in its own
 // process. The leader sends the same ones later, and a client uses whichever come first. So the
 // shortcut may fail at any time (docs/internals/raft.md, The shortcut).
-#ifndef TENURE_BASE_SHORTCUT_H_
-#define TENURE_BASE_SHORTCUT_H_
+#ifndef TENURE_PROTOCOL_SHORTCUT_H_
+#define TENURE_PROTOCOL_SHORTCUT_H_
 
 #include <atomic>
 #include <cstdint>
@@ -122,4 +122,4 @@ class Shortcut {
 
 }  // namespace tenure
 
-#endif  // TENURE_BASE_SHORTCUT_H_
+#endif  // TENURE_PROTOCOL_SHORTCUT_H_

@@ -3,10 +3,10 @@
 #include <gtest/gtest.h>
 
 #include "absl/strings/str_cat.h"
-#include "base/conditions/cause_tracker.h"
-#include "base/conditions/readiness.h"
-#include "base/conditions/texts.h"
 #include "base/log/repeat_filter.h"
+#include "protocol/conditions/cause_tracker.h"
+#include "protocol/conditions/readiness.h"
+#include "protocol/conditions/texts.h"
 
 namespace tenure {
 namespace {

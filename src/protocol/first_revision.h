@@ -1,6 +1,6 @@
 // Where the fencing tokens of a new cluster begin, so that they rise above those of earlier ones.
-#ifndef TENURE_BASE_FIRST_REVISION_H_
-#define TENURE_BASE_FIRST_REVISION_H_
+#ifndef TENURE_PROTOCOL_FIRST_REVISION_H_
+#define TENURE_PROTOCOL_FIRST_REVISION_H_
 
 #include <cstdint>
 
@@ -35,4 +35,4 @@ inline absl::StatusOr<Revision> FirstRevisionAt(absl::Time wall_clock) {
 
 }  // namespace tenure
 
-#endif  // TENURE_BASE_FIRST_REVISION_H_
+#endif  // TENURE_PROTOCOL_FIRST_REVISION_H_

@@ -1,6 +1,6 @@
 // What a client must know of a member's refusals, beyond their Refusal code.
-#ifndef TENURE_BASE_REFUSALS_H_
-#define TENURE_BASE_REFUSALS_H_
+#ifndef TENURE_PROTOCOL_REFUSALS_H_
+#define TENURE_PROTOCOL_REFUSALS_H_
 
 #include <cstddef>
 #include <string_view>
@@ -30,4 +30,4 @@ inline constexpr std::size_t kLongRepliesBytesMax = 2 << 20;
 
 }  // namespace tenure
 
-#endif  // TENURE_BASE_REFUSALS_H_
+#endif  // TENURE_PROTOCOL_REFUSALS_H_

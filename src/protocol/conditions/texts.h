@@ -2,8 +2,8 @@
 //
 // `self` is the member that reports, and `peer` is another one. `member` can be either, or
 // kInOwnLog.
-#ifndef TENURE_BASE_CONDITIONS_TEXTS_H_
-#define TENURE_BASE_CONDITIONS_TEXTS_H_
+#ifndef TENURE_PROTOCOL_CONDITIONS_TEXTS_H_
+#define TENURE_PROTOCOL_CONDITIONS_TEXTS_H_
 
 #include <cstddef>
 #include <cstdint>
@@ -148,4 +148,4 @@ Condition ClientCertificateExpires(Text path, Text fault);
 
 }  // namespace tenure::conditions
 
-#endif  // TENURE_BASE_CONDITIONS_TEXTS_H_
+#endif  // TENURE_PROTOCOL_CONDITIONS_TEXTS_H_

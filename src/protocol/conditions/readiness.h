@@ -1,7 +1,7 @@
 // Decides whether a member is ready (docs/operate/metrics.md). All probes use this: HTTP, gRPC's
 // health service, `tenure status` and Replica::readiness.
-#ifndef TENURE_BASE_CONDITIONS_READINESS_H_
-#define TENURE_BASE_CONDITIONS_READINESS_H_
+#ifndef TENURE_PROTOCOL_CONDITIONS_READINESS_H_
+#define TENURE_PROTOCOL_CONDITIONS_READINESS_H_
 
 #include <algorithm>
 #include <cstdint>
@@ -80,4 +80,4 @@ inline std::string WhyOutside(const ClusterStatus& own) {
 
 }  // namespace tenure
 
-#endif  // TENURE_BASE_CONDITIONS_READINESS_H_
+#endif  // TENURE_PROTOCOL_CONDITIONS_READINESS_H_

@@ -1,6 +1,6 @@
 // The report to `on_error` when work is told to stop because its lease is about to end.
-#ifndef TENURE_BASE_GRACE_H_
-#define TENURE_BASE_GRACE_H_
+#ifndef TENURE_PROTOCOL_GRACE_H_
+#define TENURE_PROTOCOL_GRACE_H_
 
 #include "absl/status/status.h"
 #include "absl/strings/str_cat.h"
@@ -19,4 +19,4 @@ inline absl::Status GraceStatus(absl::string_view work) {
 
 }  // namespace tenure
 
-#endif  // TENURE_BASE_GRACE_H_
+#endif  // TENURE_PROTOCOL_GRACE_H_

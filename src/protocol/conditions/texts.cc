@@ -1,4 +1,4 @@
-#include "base/conditions/texts.h"
+#include "protocol/conditions/texts.h"
 
 #include <algorithm>
 #include <cstddef>

@@ -1,0 +1,1 @@
+tenure_add_to_test(parts_test SOURCES conditions_test.cc DEPS tenure_protocol)
